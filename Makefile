@@ -337,6 +337,7 @@ check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 check-layers:
 	@dev/check-layers
 	@dev/check-names
+	@dev/check-paths
 check-pure: $(LIB)
 	@dev/check-pure $(B)
 	@dev/check-asserts

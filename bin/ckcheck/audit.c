@@ -11,7 +11,7 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/manifest/move_detect.h"
-#include "integrity/manifest/path_aliases.h"
+#include "integrity/scan/path_aliases.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_pool.h"
@@ -136,7 +136,8 @@ static void find_moved(struct audit *a)
 	for (size_t i = 0; i < a->new_count; i++) {
 		struct hash_job *job = hash_pool_job(hash_pool, span_str(a->new_files[i]));
 
-		job->source = a->config->follows_links ? HASH_LISTED : HASH_WALKED;
+		job->source = a->config->follows_links ? HASH_LISTED : HASH_CONFINED;
+		job->tree = a->config->tree;
 		job->algs = a->algs;
 		hash_pool_submit(hash_pool);
 	}
@@ -145,7 +146,8 @@ static void find_moved(struct audit *a)
 
 static void walk_directories(struct audit *a, struct opt_operands directories)
 {
-	struct walk_config config = { .fn = on_file,
+	struct walk_config config = { .tree = a->config->tree,
+				      .fn = on_file,
 				      .context = a,
 				      .limits = &a->config->limits,
 				      .sidecars = &a->sidecars,
@@ -198,13 +200,22 @@ static void release(struct audit *a)
 
 static enum exit_code audit_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct audit a = { .config = config, .out = out };
+	struct verify_config confined = *(const struct verify_config *)config;
+	struct audit a = { .config = &confined, .out = out };
 	const struct verify_listener listener = { .entry = on_entry, .context = &a };
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
 	const struct opt_operands directories = { .items = operands.items + 1,
 						  .count = operands.count - 1 };
 	struct chdir_scope visit;
+	struct subtree tree;
 
+	if (!chdir_enter(&visit, confined.directory, &subtree_anywhere))
+		return EXIT_NO_INPUT;
+	subtree_init(&tree, SUBTREE_NO_LINKS);
+	(void)subtree_add(&tree, ".", &subtree_anywhere); /* opening a file reports the error */
+	walk_add_operands(&tree, directories);
+	chdir_leave(&visit);
+	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;
 	map_init(&a.listed, 0);
 	move_detect_init(&a.moves);
 	sidecars_add_manifest(&a.sidecars, operands.items[0]);
@@ -213,7 +224,7 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
 	 */
 	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT) {
-		if (chdir_enter(&visit, a.config->directory)) {
+		if (chdir_enter(&visit, a.config->directory, &subtree_anywhere)) {
 			walk_directories(&a, directories);
 			find_moved(&a);
 			chdir_leave(&visit);
@@ -221,6 +232,7 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 		report_remaining(&a, operands.items[0]);
 	}
 	release(&a);
+	subtree_release(&tree);
 	return a.code;
 }
 

@@ -10,11 +10,11 @@
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
-#include "integrity/scan/confine.h"
 #include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "integrity/scan/chdir.h"
 
 #include "base/banned.h"
 
@@ -42,62 +42,6 @@ static void write_verdict(const struct verify_config *config, struct out *out,
 		verify_write_row(config, out, verdict_of(state), path, NULL);
 }
 
-/* Return whether the set at `path` may read `file`, and log why if it may not. */
-static bool may_read(struct confine *confine, const char *path, const char *file)
-{
-	const char *why = confine_refusal(confine, file);
-
-	if (why != NULL) {
-		log_error("%s: %s", file, why);
-		confine_log_hint(path);
-	}
-	return why == NULL;
-}
-
-static bool may_read_volumes(const char *path, const char *root)
-{
-	struct confine confine = { .root = root };
-	char *stem = volumes_stem(path);
-	size_t count;
-	char **volumes = volumes_list(stem, &count);
-	bool is_allowed = true;
-
-	for (size_t i = 0; i < count; i++) {
-		is_allowed = is_allowed && may_read(&confine, path, volumes[i]);
-		mem_free(volumes[i]);
-	}
-	mem_free(volumes);
-	mem_free(stem);
-	confine_release(&confine);
-	return is_allowed;
-}
-
-static bool may_read_par2_set(const struct volumes *v, const char *path, const char *root)
-{
-	struct confine confine = { .root = root };
-	bool is_allowed = true;
-
-	for (size_t f = 0; f < v->set->file_count && is_allowed; f++) {
-		char *file = volumes_path(v, v->set->files[f].name);
-
-		is_allowed = may_read(&confine, path, file);
-		mem_free(file);
-	}
-	confine_release(&confine);
-	return is_allowed;
-}
-
-static bool may_read_raid_set(const struct raid_set *m, const char *path, const char *root)
-{
-	struct confine confine = { .root = root };
-	bool is_allowed = true;
-
-	for (size_t f = 0; f < m->count && is_allowed; f++)
-		is_allowed = may_read(&confine, path, m->set->files[f].name);
-	confine_release(&confine);
-	return is_allowed;
-}
-
 /* Log whether the recovery blocks suffice to repair the set. */
 static void log_repair_advice(const struct blocks *b, const char *path,
 			      const struct failure_sample *bad, size_t bad_files)
@@ -122,25 +66,23 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 }
 
 static enum exit_code check_par2_set(const struct verify_config *config, const char *path,
-				     const char *root, struct progress *progress, struct out *out)
+				     const struct subtree *tree, struct progress *progress,
+				     struct out *out)
 {
+	const struct volumes_config opening = { .tree = tree,
+						.volume_tree = tree,
+						.directory = config->directory,
+						.progress = progress };
 	struct volumes v;
 	struct blocks b;
 	struct err err;
 	struct failure_sample bad = { .count = 0 };
 	size_t bad_files = 0, newer = 0;
-	enum exit_code code;
+	enum exit_code code = volumes_open(&v, path, &opening);
 
-	if (root != NULL && !may_read_volumes(path, root))
-		return EXIT_IO;
-	code = volumes_open(&v, path, config->directory, progress);
 	if (code != EXIT_YES)
 		return code;
 	volumes_match_names(&v);
-	if (!may_read_par2_set(&v, path, root)) {
-		volumes_release(&v);
-		return EXIT_IO;
-	}
 	if (blocks_find(&b, &v, (struct opt_operands){ .count = 0 }, config->jobs, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 		code = EXIT_IO;
@@ -168,22 +110,24 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 }
 
 static enum exit_code check_raid_set(const struct verify_config *config, const char *path,
-				     const char *root, struct progress *progress, struct out *out)
+				     const struct subtree *tree, struct progress *progress,
+				     struct out *out)
 {
 	struct chdir_scope visit = { .left = -1 };
 	struct raid_set m;
-	enum exit_code code = raid_set_open(&m, path, progress);
+	enum exit_code code = raid_set_open(&m, tree, path, progress);
 	struct failure_sample names = { .count = 0 };
 	size_t bad = 0, lost = 0, newer = 0;
 
 	if (code == EXIT_YES && config->is_recursive)
 		raid_set_locate(&m, path);
-	if (code == EXIT_YES && !may_read_raid_set(&m, path, root)) {
+	if (code == EXIT_YES && !chdir_enter(&visit, config->directory, &subtree_anywhere))
+		code = EXIT_NO_INPUT;
+	if (code != EXIT_YES) {
 		raid_set_release(&m);
-		return EXIT_IO;
+		return code;
 	}
-	if (code == EXIT_YES)
-		code = raid_set_check(&m, config->directory, config->jobs, &visit);
+	raid_set_check(&m, tree, config->jobs);
 	for (size_t f = 0; f < m.count; f++) {
 		write_verdict(config, out, m.all[f].state, m.set->files[f].name);
 		if (m.all[f].state == FILE_INTACT)
@@ -193,7 +137,7 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 		failure_sample_add(&names, m.set->files[f].name);
 		code = exit_worse(code, m.all[f].state >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
-	for (size_t b = 0; m.count > 0 && b < m.set->files[m.count - 1].block_count; b++)
+	for (size_t b = 0; b < m.set->files[m.count - 1].block_count; b++)
 		lost += raid_set_is_block_lost(&m, b);
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (bad == 0 || config->is_status || raid_set_report_mismatch(&m, path))
@@ -216,10 +160,11 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 }
 
 static enum exit_code check_set(const struct verify_config *config, const char *path,
-				const char *root, struct progress *progress, struct out *out)
+				const struct subtree *tree, struct progress *progress,
+				struct out *out)
 {
-	return is_par2_file(path) ? check_par2_set(config, path, root, progress, out)
-				  : check_raid_set(config, path, root, progress, out);
+	return is_par2_file(tree, path) ? check_par2_set(config, path, tree, progress, out)
+					: check_raid_set(config, path, tree, progress, out);
 }
 
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)

@@ -20,8 +20,10 @@ static enum exit_code list_run(const void *config, struct opt_operands operands,
 	enum exit_code code = EXIT_YES;
 
 	for (size_t i = 0; i < operands.count; i++) {
+		const struct volumes_config opening = { .tree = &subtree_anywhere,
+							.volume_tree = &subtree_own };
 		struct volumes v;
-		enum exit_code opened = volumes_open(&v, operands.items[i], NULL, NULL);
+		enum exit_code opened = volumes_open(&v, operands.items[i], &opening);
 
 		code = exit_worse(code, opened);
 		if (opened != EXIT_YES)

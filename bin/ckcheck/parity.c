@@ -17,15 +17,14 @@
 #include "integrity/par2/protect_write.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/repair/encode.h"
-#include "integrity/repair/restore.h"
 #include "integrity/repair/slices.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_source.h"
-#include "integrity/scan/sidecars.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "integrity/repair/restore_access.h"
 
 #include "base/banned.h"
 
@@ -43,6 +42,7 @@ struct parity_context {
 	struct stat stats[PARITY_DATA_MAX]; /* of the inputs, taken before reading */
 	struct file_replace outputs[PARITY_SUMS_MAX];
 	uint64_t offset; /* where the parity data starts in a parity file */
+	struct subtree tree; /* the base directory */
 	struct slice_reader reader;
 	struct progress progress;
 };
@@ -57,14 +57,21 @@ static bool is_named(const struct parity_set *set, struct span name)
 	return false;
 }
 
+static enum exit_code reject_outside(const char *path)
+{
+	log_error("cannot use %s: not a relative path inside the base directory, without symbolic "
+		  "links; hint: set the base directory with -C DIR",
+		  path);
+	return EXIT_USAGE;
+}
+
 static enum exit_code check_name(const struct parity_context *m, const char *path)
 {
-	if (!path_is_inside(path_strip_dot(path))) {
-		log_error("cannot use %s: not a relative path inside the base directory; hint: "
-			  "set the base directory with -C DIR",
-			  path);
-		return EXIT_USAGE;
-	}
+	struct stat st;
+
+	if (!path_is_inside(path_strip_dot(path)) ||
+	    subtree_stat(&m->tree, path, &st) == SUBTREE_LINK)
+		return reject_outside(path);
 	if (is_named(m->set, path_strip_dot(path))) {
 		log_error("cannot use %s: specified twice", path);
 		return EXIT_USAGE;
@@ -90,12 +97,14 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 	}
 	for (size_t i = 0; i < operands.count; i++) {
 		const char *path = operands.items[i];
-		int r = listed_file_stat(path, LINKS_TRUSTED, &m->stats[i]);
+		int r = subtree_stat_regular(&m->tree, path, &m->stats[i]);
 
+		if (r == SUBTREE_OUTSIDE || r == SUBTREE_LINK)
+			return reject_outside(path);
 		if (r < 0) {
-			(void)listed_file_explain(&err, r);
+			(void)subtree_explain(&err, r);
 			log_error("%s: %s", path, err.text);
-			return exit_from_errno(r == LISTED_NOT_REGULAR ? -EINVAL : r);
+			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
 		for (size_t j = 0; j < i; j++)
 			if (m->stats[j].st_dev == m->stats[i].st_dev &&
@@ -127,7 +136,7 @@ static bool may_replace(const struct parity_context *m, const char *path, const 
 			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
 	if (is_protected)
 		log_error("cannot replace %s: it is one of the input files", path);
-	else if (!is_raid_file(path))
+	else if (!is_raid_file(&m->tree, path))
 		log_error("cannot replace %s: not a parity file", path);
 	else if (!m->config->is_replacing)
 		log_error("cannot create %s: file exists; hint: verify the files with 'ckcheck "
@@ -153,9 +162,9 @@ static enum exit_code add_outputs(struct parity_context *m)
 
 		if (code != EXIT_YES)
 			return code;
-		if (i > 0 && sidecars_are_same(outputs->items[i], outputs->items[0]))
-			return reject_duplicates(outputs->items[i], outputs->items[0]);
-		if (stat(outputs->items[i], &st) == 0 && !may_replace(m, outputs->items[i], &st))
+
+		if (subtree_stat(&m->tree, outputs->items[i], &st) == 0 &&
+		    !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;
 		parity_add(m->set, path_strip_dot(outputs->items[i]), parity_length(m->set), true);
 	}
@@ -205,12 +214,32 @@ static int check_unchanged(const struct parity_context *m, struct err *err)
 		const struct stat *old = &m->stats[f];
 		struct stat now;
 
-		if (stat(m->set->files[f].name, &now) < 0 ||
+		if (subtree_stat(&m->tree, m->set->files[f].name, &now) < 0 ||
 		    hash_source_has_changed(old, &now, m->set->files[f].size))
 			return err_set(err, -EAGAIN, "%s changed while it was being read",
 				       m->set->files[f].name);
 	}
 	return 0;
+}
+
+/* Open a new parity file, which is no more accessible than any input or the file it replaces. */
+static int open_output(struct parity_context *m, size_t index, struct err *err)
+{
+	const char *path = m->config->outputs.items[index];
+	const int dir_fd = subtree_open_parent(&m->tree, path);
+	struct file_replace *file = &m->outputs[index];
+	int r = dir_fd < 0 ? subtree_explain(err, dir_fd)
+			   : file_replace_open_at(file, dir_fd, path, err);
+	struct stat old;
+
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (r == 0)
+		r = file_set_default_mode(file->fd, err);
+	if (r == 0)
+		restore_access_restrict(file->fd, path, m->stats, m->set->data_count);
+	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0)
+		restore_access_restrict(file->fd, path, &old, 1);
+	return r;
 }
 
 static int write_outputs(struct parity_context *m, struct err *err)
@@ -231,10 +260,7 @@ static int write_outputs(struct parity_context *m, struct err *err)
 		r = err_set(err, r, "the table of file names and checksums is too large");
 	m->offset = parity_offset(table.size);
 	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
-		r = file_replace_open_secret(&m->outputs[i], m->config->outputs.items[i], err);
-	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
-		restore_restrict(m->outputs[i].fd, m->config->outputs.items[i], m->stats,
-				 m->set->data_count);
+		r = open_output(m, i, err);
 	if (r == 0) {
 		r = encode_run(&recode);
 		r = r < 0 ? err_set_errno(err, r) : check_unchanged(m, err);
@@ -282,21 +308,25 @@ static void write_rows(const struct parity_context *m, struct out *out)
 
 static enum exit_code parity_run(const void *config, struct opt_operands operands, struct out *out)
 {
-	struct parity_context m = { .config = config, .reader = SLICE_READER_INIT(&m.progress) };
+	struct parity_context m = { .config = config,
+				    .reader = SLICE_READER_INIT(&m.tree, &m.progress) };
 	struct chdir_scope visit;
 	enum exit_code code = EXIT_NO_INPUT;
 
-	m.reader.links = LINKS_TRUSTED;
 	m.set = parity_new();
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
 		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
-	if (chdir_enter(&visit, m.config->directory)) {
+	if (chdir_enter(&visit, m.config->directory, &subtree_named)) {
+		subtree_init(&m.tree, SUBTREE_NO_LINKS);
+		(void)subtree_add(&m.tree, ".",
+				  &subtree_named); /* opening a file reports the error */
 		code = make_parity(&m, operands);
 		if (code == EXIT_YES && m.config->is_json)
 			write_rows(&m, out);
 		chdir_leave(&visit);
 	}
 	slice_reader_release(&m.reader);
+	subtree_release(&m.tree);
 	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
 		file_replace_release(&m.outputs[i]);
 	parity_free(m.set);

@@ -270,7 +270,8 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 	if (code == EXIT_YES)
 		code = download_setup(&tls, c->tls, c->manifest);
 	if (code == EXIT_YES) {
-		fd = r = manifest_file_open(c->manifest, buf_span(&key), &tls, &err);
+		fd = r = manifest_file_open(&subtree_anywhere, c->manifest, buf_span(&key), &tls,
+					    &err);
 		if (fd >= 0) {
 			r = manifest_file_read(fd, &reading, &err);
 			manifest_file_close(fd);

@@ -49,6 +49,7 @@ struct protect {
 	struct out *out;
 	struct par2_set *set;
 	char directory[PATH_MAX]; /* absolute path of the base directory */
+	struct subtree tree; /* the base directory */
 	struct map names; /* name -> index into stats */
 	struct stat *stats; /* taken before reading */
 	char **paths; /* in the order of set->files */
@@ -123,17 +124,22 @@ static bool add_walked(void *context, const char *path, const struct stat *st)
 
 static void add_operand(struct protect *p, const char *path)
 {
-	struct walk_config walk_config = { .fn = add_walked,
-					   .context = p,
-					   .limits = &p->config->limits };
+	struct walk_config walk_config = {
+		.tree = &p->tree, .fn = add_walked, .context = p, .limits = &p->config->limits
+	};
 	struct stat st;
 	struct err err;
+	int error = subtree_stat(&subtree_named, path, &st);
 
-	if (stat(path, &st) < 0) {
-		int error = -errno;
-
-		(void)err_set_errno(&err, error);
+	if (error < 0) {
+		(void)subtree_explain(&err, error);
 		reject_file(p, path, err.text, exit_from_errno(error));
+	} else if (S_ISREG(st.st_mode) && subtree_lstat(&subtree_named, path, &st) == 0 &&
+		   S_ISLNK(st.st_mode)) {
+		reject_file(
+			p, path,
+			"is a symbolic link, and a repair follows none; hint: protect its target",
+			EXIT_USAGE);
 	} else if (S_ISREG(st.st_mode)) {
 		add_file(p, path, &st);
 	} else if (!S_ISDIR(st.st_mode)) {
@@ -141,6 +147,7 @@ static void add_operand(struct protect *p, const char *path)
 	} else if (!p->config->is_recursive) {
 		reject_file(p, path, "is a directory; hint: use -r to include its files", EXIT_IO);
 	} else {
+		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports an error */
 		walk(path, &walk_config);
 		if (walk_config.links_skipped > 0)
 			log_warning("symbolic links skipped: %llu",
@@ -224,7 +231,7 @@ static int confirm(void *context, struct err *err)
 		const struct stat *old = &p->stats[*map_find(&p->names, span_str(name))];
 		struct stat now;
 
-		if (stat(p->paths[f], &now) < 0 ||
+		if (subtree_stat(&p->tree, p->paths[f], &now) < 0 ||
 		    hash_source_has_changed(old, &now, p->set->files[f].size))
 			return err_set(err, -EAGAIN, "%s changed while it was being read", name);
 	}
@@ -243,7 +250,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	/* Each file is read twice: once for its MD5, and once slice by slice. */
 	struct progress progress = { .bytes_total = 2 * p->bytes };
 	struct protect_write write_config = { .set = p->set,
-					      .links = LINKS_TRUSTED,
+					      .tree = &p->tree,
 					      .stats = p->stats,
 					      .stem = stem,
 					      .jobs = p->config->jobs,
@@ -258,10 +265,11 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 	p->paths = mem_zalloc(p->set->file_count, sizeof(*p->paths));
 	make_paths(p);
 	progress_start(&progress, (enum progress_mode)p->config->progress);
-	if (protect_hash_first(p->set, p->paths, p->config->jobs, &progress)) {
+	if (protect_hash_first(p->set, &p->tree, p->paths, p->config->jobs, &progress)) {
 		par2_seal(p->set);
 		make_paths(p); /* sealing has reordered the files */
-		p->hash = protect_hash_begin(p->set, p->paths, p->config->jobs, &progress);
+		p->hash =
+			protect_hash_begin(p->set, &p->tree, p->paths, p->config->jobs, &progress);
 		write_config.paths = p->paths;
 		write_config.recovery_count = recovery_count(p);
 		r = protect_write(&write_config, &err);
@@ -279,7 +287,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 static bool are_names_unused(const char *stem)
 {
 	size_t count;
-	char **there = volumes_list(stem, &count);
+	char **there = volumes_list(&subtree_own, stem, &count);
 
 	if (count > 0)
 		log_error("cannot create the set: %s exists; hint: remove the old set with all "
@@ -339,6 +347,23 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 	return stem;
 }
 
+/* Return false, after logging, if the base directory cannot be opened. */
+static bool open_base(struct protect *p, const char *directory)
+{
+	struct err err;
+	int r;
+
+	subtree_init(&p->tree, SUBTREE_NO_LINKS);
+	r = subtree_add(&p->tree, directory, &subtree_named);
+	if (r == 0 && realpath(directory, p->directory) == NULL)
+		r = -errno;
+	if (r < 0) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s", directory, r == -ENOENT ? "no such directory" : err.text);
+	}
+	return r == 0;
+}
+
 static enum exit_code protect_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
@@ -353,12 +378,8 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 		code = EXIT_NO;
 	} else if (stem != NULL) {
 		code = EXIT_NO_INPUT;
-		if (!chdir_enter(&visit, p.config->directory))
-			;
-		else if (realpath(p.config->directory != NULL ? "." : directory, p.directory) ==
-			 NULL)
-			log_error("%s: no such directory", directory);
-		else
+		if (chdir_enter(&visit, p.config->directory, &subtree_named) &&
+		    open_base(&p, p.config->directory != NULL ? "." : directory))
 			code = protect_operands(&p, operands, stem);
 		chdir_leave(&visit);
 	}
@@ -366,6 +387,7 @@ static enum exit_code protect_run(const void *config, struct opt_operands operan
 		mem_free(p.paths[f]);
 	mem_free(p.paths);
 	mem_free(p.stats);
+	subtree_release(&p.tree);
 	map_release(&p.names);
 	par2_free(p.set);
 	mem_free(directory);

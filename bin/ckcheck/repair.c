@@ -30,6 +30,7 @@ struct open_set {
 struct repair_context {
 	const struct repair_config *config;
 	struct progress progress;
+	struct subtree tree; /* the base directories of the sets, and those of `searched` */
 	struct open_set *sets;
 	size_t set_count;
 	struct map set_files; /* resolved paths of the volumes and parity files of open sets */
@@ -65,7 +66,9 @@ static char *resolve(const char *path)
 
 	for (size_t size = strlen(plain); size > 1 && plain[size - 1] == '/'; size--)
 		plain[size - 1] = '\0';
-	resolved = stat(plain, &st) == 0 && S_ISDIR(st.st_mode) ? real_path(plain) : NULL;
+	resolved = subtree_stat(&subtree_anywhere, plain, &st) == 0 && S_ISDIR(st.st_mode)
+			   ? real_path(plain)
+			   : NULL;
 	if (resolved != NULL) {
 		mem_free(plain);
 		return resolved;
@@ -132,11 +135,30 @@ static void release_set(struct open_set *s)
 	mem_free(s->is_named);
 }
 
+/* Add `directory` to the tree, or the directory of `path` if that is NULL. Log any error. */
+static enum exit_code add_directory(struct repair_context *j, const char *directory,
+				    const char *path)
+{
+	char *parent = path_dir(path);
+	const char *root = directory != NULL ? directory : parent;
+	int r = subtree_add(&j->tree, root, &subtree_named);
+	struct err err;
+
+	if (r < 0) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s", root, err.text);
+	}
+	mem_free(parent);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
 static void open_parity_set(struct repair_context *j, const char *path)
 {
 	struct open_set s = { .path = path, .raid = mem_alloc(sizeof(struct raid_set)) };
-	enum exit_code code = raid_set_open(s.raid, path, &j->progress);
+	enum exit_code code = raid_set_open(s.raid, &subtree_own, path, &j->progress);
 
+	if (code == EXIT_YES)
+		code = add_directory(j, j->config->directory, ".");
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES || has_parity_set(j, s.raid)) {
 		release_set(&s);
@@ -150,12 +172,18 @@ static void open_parity_set(struct repair_context *j, const char *path)
 /* `repair *.par2` names every volume of a set, but the set is read only once. */
 static void open_par2_set(struct repair_context *j, const char *path)
 {
+	const struct volumes_config opening = { .tree = &j->tree,
+						.volume_tree = &subtree_own,
+						.directory = j->config->directory,
+						.progress = &j->progress };
 	struct open_set s = { .path = path };
 	enum exit_code code;
 
 	if (find_path(&j->set_files, NULL, path) != NULL)
 		return;
-	code = volumes_open(&s.volumes, path, j->config->directory, &j->progress);
+	code = add_directory(j, j->config->directory, path);
+	if (code == EXIT_YES)
+		code = volumes_open(&s.volumes, path, &opening);
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES)
 		return;
@@ -170,9 +198,9 @@ static void open_sets(struct repair_context *j, struct opt_operands operands)
 	size_t count = 0;
 
 	for (size_t i = 0; i < operands.count; i++) {
-		if (is_raid_file(operands.items[i]))
+		if (is_raid_file(&subtree_own, operands.items[i]))
 			open_parity_set(j, operands.items[i]);
-		else if (i == 0 || is_par2_file(operands.items[i]))
+		else if (i == 0 || is_par2_file(&subtree_own, operands.items[i]))
 			open_par2_set(j, operands.items[i]);
 		else
 			j->files[count++] = operands.items[i];
@@ -241,7 +269,8 @@ static bool sort_files(struct repair_context *j)
 
 		if ((here != NULL && *here != 0) || (there != NULL && *there != 0))
 			continue;
-		if (stat(j->files[i], &st) == 0 && S_ISREG(st.st_mode)) {
+		if (subtree_stat_regular(&subtree_named, j->files[i], &st) == 0 &&
+		    add_directory(j, NULL, j->files[i]) == EXIT_YES) {
 			j->searched[j->searched_count++] = j->files[i];
 			continue;
 		}
@@ -271,6 +300,8 @@ static enum exit_code repair_set(struct repair_context *j, struct open_set *s, s
 
 static void repair_sets(struct repair_context *j, struct out *out)
 {
+	subtree_restrict_writes(&j->tree, NULL,
+				0); /* before the directories of sources are added */
 	if (!sort_files(j)) {
 		j->code = exit_worse(j->code, EXIT_NO_INPUT);
 		return;
@@ -295,6 +326,7 @@ static enum exit_code repair_run(const void *config, struct opt_operands operand
 				    .searched = mem_zalloc(operands.count, sizeof(char *)),
 				    .is_used = mem_zalloc(operands.count, sizeof(bool)) };
 
+	subtree_init(&j.tree, SUBTREE_NO_LINKS);
 	map_init(&j.set_files, 0);
 	map_init(&j.named, 0);
 	progress_start(&j.progress, (enum progress_mode)j.config->progress);
@@ -304,6 +336,7 @@ static enum exit_code repair_run(const void *config, struct opt_operands operand
 	progress_end(&j.progress);
 	for (size_t i = 0; i < j.set_count; i++)
 		release_set(&j.sets[i]);
+	subtree_release(&j.tree);
 	map_release(&j.set_files);
 	map_release(&j.named);
 	mem_free(j.sets);

@@ -86,8 +86,13 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 		code = load_sets(a, c, &in);
 	if (code != EXIT_YES)
 		return code;
-	if (!chdir_enter(&visit, c->check.directory))
+	if (!chdir_enter(&visit, c->check.directory, &subtree_anywhere))
 		return EXIT_NO_INPUT;
+	/* The files that no update has examined are counted with their current sizes. */
+	subtree_init(&a->lines.tree, SUBTREE_NO_LINKS);
+	(void)subtree_add(&a->lines.tree, ".",
+			  &subtree_anywhere); /* otherwise they count as empty */
+	(void)subtree_add(&a->lines.tree, "/", &subtree_anywhere);
 	in.is_busy |= manifest_edit_is_busy(&a->lines);
 	in.now_s = clock_wall_ms() / 1000;
 	archive_status_collect(&a->status, &in);

@@ -125,7 +125,7 @@ static bool is_skipped(struct sum *s, const struct hash_job *job)
 {
 	struct stat st = { .st_mode = S_IFREG, .st_dev = job->device, .st_ino = job->inode };
 
-	if (job->verdict != HASH_DONE && stat(job->path, &st) < 0)
+	if (job->verdict != HASH_DONE && subtree_stat(job->tree, job->path, &st) < 0)
 		return false;
 	if (!S_ISREG(st.st_mode)) { /* for example, a device is mounted over it */
 		log_warning("%s: skipped: not a regular file", job->path);
@@ -142,7 +142,7 @@ static void sum_done(void *context, void *arg)
 	struct sum *s = context;
 	const struct hash_job *job = arg;
 
-	if ((job->source == HASH_WALKED || job->source == HASH_LISTED) && is_skipped(s, job))
+	if ((job->source == HASH_CONFINED || job->source == HASH_LISTED) && is_skipped(s, job))
 		return;
 	switch (job->verdict) {
 	case HASH_DONE:
@@ -186,6 +186,7 @@ static void submit(struct sum *s, const char *path, enum hash_source source)
 	struct hash_job *job = hash_pool_job(s->hash_pool, span_str(path));
 
 	job->source = source;
+	job->tree = s->walk.tree;
 	job->size_max = s->config->size_max;
 	job->tls = &s->tls;
 	job->algs = s->algorithms.digests;
@@ -199,14 +200,14 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 	struct sum *s = context;
 
 	(void)st;
-	submit(s, path, s->config->follows_links ? HASH_LISTED : HASH_WALKED);
+	submit(s, path, s->config->follows_links ? HASH_LISTED : HASH_CONFINED);
 	return s->out->error == 0;
 }
 
 static void sum_operand(struct sum *s, const char *path)
 {
 	struct stat st;
-	bool exists = strcmp(path, "-") != 0 && stat(path, &st) == 0;
+	bool exists = strcmp(path, "-") != 0 && subtree_stat(&subtree_anywhere, path, &st) == 0;
 
 	if (!exists && download_is_url(path)) {
 		submit(s, path, HASH_FETCHED);
@@ -241,6 +242,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		.reading = (enum hash_cache_mode)s->config->reading,
 	};
 	struct chdir_scope visit;
+	struct subtree tree;
 
 	if (operands.count == 0)
 		operands = (struct opt_operands){
@@ -255,7 +257,7 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		.limits = &s->config->limits,
 		.follows_links = s->config->follows_links != 0,
 	};
-	if (!chdir_enter(&visit, s->config->directory)) {
+	if (!chdir_enter(&visit, s->config->directory, &subtree_anywhere)) {
 		s->has_bad_operand = true;
 		return EXIT_NO_INPUT;
 	}
@@ -269,11 +271,16 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		out_add(s->out, SPAN_LITERAL(",filename"));
 		out_char(s->out, end);
 	}
+	subtree_init(&tree, SUBTREE_NO_LINKS);
+	if (s->config->is_recursive)
+		walk_add_operands(&tree, operands);
+	sizes.tree = s->walk.tree = s->config->follows_links ? &subtree_anywhere : &tree;
 	sizes.paths = operands;
 	s->hash_pool = hash_pool_open(&config);
 	for (size_t i = 0; i < operands.count && s->out->error == 0; i++)
 		sum_operand(s, operands.items[i]);
 	hash_pool_close(s->hash_pool);
+	subtree_release(&tree);
 	chdir_leave(&visit);
 	walk_log_links(&s->walk);
 	s->failures += s->walk.failures;
@@ -292,7 +299,7 @@ static void remove_state(const char *manifest)
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
 		char *path = sidecars_path(manifest, ends[i]);
 
-		(void)unlink(path); /* usually it does not exist */
+		(void)subtree_remove(&subtree_own, path); /* usually it does not exist */
 		mem_free(path);
 	}
 }

@@ -70,6 +70,7 @@ struct worker {
 };
 
 struct test {
+	struct subtree tree; /* holds the files that the walks find */
 	const struct test_config *config;
 	struct out *out;
 	struct thread_pool *pool;
@@ -140,7 +141,7 @@ static enum verdict test_input(struct test_job *job, struct worker *w, struct te
 static enum verdict test_file(struct test *t, struct test_job *job, struct worker *w)
 {
 	bool is_stdin = strcmp(job->path, "-") == 0 && !job->is_walked;
-	int flags = O_RDONLY | O_NOCTTY | (job->is_walked ? O_NOFOLLOW | O_NONBLOCK : 0);
+
 	struct test_source input = { .size = UINT64_MAX,
 				     .path = job->path,
 				     .progress = &t->progress };
@@ -150,10 +151,12 @@ static enum verdict test_file(struct test *t, struct test_job *job, struct worke
 
 	if (!is_stdin && !job->is_walked && file_refuse_named_pipe(job->path, &job->err) < 0)
 		return UNREADABLE;
-	fd = is_stdin ? STDIN_FILENO : fd_open(job->path, flags, 0);
+	fd = is_stdin         ? STDIN_FILENO
+	     : job->is_walked ? subtree_open_regular(&t->tree, job->path, NULL)
+			      : subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY);
 	input.fd = fd;
 	if (fd < 0 || fstat(fd, &before) < 0) {
-		(void)err_set_errno(&job->err, fd < 0 ? fd : -errno);
+		(void)subtree_explain(&job->err, fd < 0 ? fd : -errno);
 		return UNREADABLE;
 	}
 	if (S_ISREG(before.st_mode) && (!is_stdin || lseek(fd, 0, SEEK_CUR) == 0)) {
@@ -265,18 +268,17 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 
 static void test_operand(struct test *t, const char *path)
 {
-	struct walk_config config = { .fn = submit_walked,
-				      .context = t,
-				      .limits = &t->config->limits };
+	struct walk_config config = {
+		.tree = &t->tree, .fn = submit_walked, .context = t, .limits = &t->config->limits
+	};
 	struct stat st;
 	struct err err;
+	int error;
 
 	if (strcmp(path, "-") == 0) {
 		log_if_stdin_is_terminal();
 		submit(t, path, false);
-	} else if (stat(path, &st) < 0) {
-		int error = -errno;
-
+	} else if ((error = subtree_stat(&subtree_anywhere, path, &st)) < 0) {
 		(void)err_set_errno(&err, error);
 		log_error("%s: %s", path, err.text);
 		t->code = exit_worse(t->code, exit_from_errno(error));
@@ -322,7 +324,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 {
 	char *const standard[] = { (char[]){ "-" }, (char[]){ "." } };
 	struct test t = { .config = config, .out = out, .code = EXIT_YES };
-	struct walk_sizes sizes = { .limits = &t.config->limits };
+	struct walk_sizes sizes = { .tree = &t.tree, .limits = &t.config->limits };
 	const struct thread_pool_config pool = { .threads = thread_pool_threads(t.config->jobs),
 						 .window = WINDOW,
 						 .job_size = sizeof(struct test_job),
@@ -334,6 +336,8 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	if (operands.count == 0)
 		operands = (struct opt_operands){ .items = &standard[t.config->is_recursive != 0],
 						  .count = 1 };
+	subtree_init(&t.tree, SUBTREE_NO_LINKS);
+	walk_add_operands(&t.tree, operands);
 	sizes.paths = operands;
 	t.progress.count = walk_count;
 	t.progress.context = &sizes;
@@ -344,6 +348,7 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	thread_pool_drain(t.pool);
 	thread_pool_free(t.pool);
 	progress_end(&t.progress);
+	subtree_release(&t.tree);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++) {
 		inflater_free(t.workers[i].inflater);
 		byte_reader_release(&t.workers[i].reader);

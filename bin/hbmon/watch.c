@@ -538,7 +538,7 @@ static int open_inputs(struct watch_context *w, struct err *err)
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
 
-	daemon_raise_fd_limit();
+	fd_raise_limit();
 	r = job_tracker_prepare(w->jobs, c->sections, err);
 	if (r == 0)
 		r = probe_table_prepare(w->probes, c->sections, err);

@@ -16,6 +16,7 @@
 #include "dev.h"
 #include "join.h"
 #include "member.h"
+#include "os/fd.h"
 #include "settings.h"
 
 #include "base/banned.h"
@@ -127,7 +128,7 @@ enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, st
 
 	if (r < 0)
 		return daemon_fail(r, &err);
-	daemon_raise_fd_limit();
+	fd_raise_limit();
 	/* Leave libuv a thread for the log during name lookups, password hashing and snapshots. */
 	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
 	code = given->dev_members != 0 ? run_dev(source, &log, out)

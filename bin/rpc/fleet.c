@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "daemon/run.h"
+#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "rpc/fleet/fleet_summary.h"
@@ -199,7 +200,7 @@ static uint64_t choose_jobs(const struct fleet_config *c, size_t count)
 	uint64_t per_host = c->directory == NULL ? 1 : 3, possible = 1;
 	struct rlimit files;
 
-	daemon_raise_fd_limit();
+	fd_raise_limit();
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
 		return jobs;
 	if (files.rlim_cur >= RESERVED_FDS + per_host)

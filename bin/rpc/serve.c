@@ -15,6 +15,7 @@
 #include "client/open/store_open.h"
 #include "daemon/listen_check.h"
 #include "daemon/run.h"
+#include "os/fd.h"
 #include "os/log.h"
 #include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
@@ -541,7 +542,7 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 	const char *store = NULL;
 	int r;
 
-	daemon_raise_fd_limit();
+	fd_raise_limit();
 	/* A reload may raise --slots. The entries of the watchdog use no memory until needed. */
 	r = watchdog_open(&s->watchdog, EXECUTOR_RUNNING_MAX, EXECUTOR_GRACE_MS);
 	if (r < 0)

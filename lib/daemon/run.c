@@ -8,23 +8,12 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 
 #include "daemon/hangup.h"
 #include "daemon/readiness.h"
 #include "os/log.h"
 
 #include "base/banned.h"
-
-void daemon_raise_fd_limit(void)
-{
-	struct rlimit files;
-
-	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
-		return;
-	files.rlim_cur = files.rlim_max;
-	(void)setrlimit(RLIMIT_NOFILE, &files); /* on failure, fewer connections are accepted */
-}
 
 struct run_state {
 	const struct daemon_config *config;

@@ -33,12 +33,6 @@ struct daemon_config {
 };
 
 /*
- * Raise the soft limit on file descriptors to the hard limit, if possible. Call it before creating
- * a listener, because listeners derive their connection limits from it. Child processes inherit it.
- */
-void daemon_raise_fd_limit(void);
-
-/*
  * Install on_shutdown for SIGTERM and SIGINT, announce readiness on ready_fd and $NOTIFY_SOCKET
  * (see readiness.h), and run the loop until it is stopped. Call it once clients can connect.
  *

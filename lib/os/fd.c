@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -76,6 +77,16 @@ int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 		fd = open_despite_signals(dir_fd, path, flags, mode);
 	}
 	return fd;
+}
+
+void fd_raise_limit(void)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return;
+	files.rlim_cur = files.rlim_max;
+	(void)setrlimit(RLIMIT_NOFILE, &files); /* on failure, an open reports the limit */
 }
 
 void fd_limit_lease_waits(int64_t total_ms)

@@ -32,6 +32,9 @@ int fd_open(const char *path, int flags, unsigned mode) __attribute__((warn_unus
 int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 	__attribute__((warn_unused_result));
 
+/* Raise the limit on open descriptors to its hard limit, if possible. Children inherit it. */
+void fd_raise_limit(void);
+
 /* Limit the sum of all later waits for leases in this process. There is no limit by default. */
 void fd_limit_lease_waits(int64_t total_ms);
 

@@ -83,7 +83,7 @@ int file_refuse_named_pipe(const char *path, struct err *err)
 	return err_set(err, -ESPIPE, "named pipes are read only as standard input");
 }
 
-static int set_default_mode(int fd, struct err *err)
+int file_set_default_mode(int fd, struct err *err)
 {
 	mode_t mask = umask(0);
 
@@ -205,7 +205,7 @@ static int open_replacement(struct file_replace *f, const char *path, bool is_se
 	if (r < 0)
 		return r;
 	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
-		return set_default_mode(f->fd, err);
+		return file_set_default_mode(f->fd, err);
 	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
 }
 
@@ -224,6 +224,17 @@ int file_replace_open_private(struct file_replace *f, const char *path, struct e
 	struct stat target = { .st_nlink = 0 };
 
 	return open_private(f, path, &target, err);
+}
+
+int file_replace_open_at(struct file_replace *f, int dir_fd, const char *path, struct err *err)
+{
+	const char *name = path_name(path);
+
+	*f = (struct file_replace){ .name = mem_copy(name, strlen(name)),
+				    .dir = mem_copy(path, (size_t)(name - path)),
+				    .dir_fd = fd_open_at(dir_fd, ".", O_RDONLY | O_DIRECTORY, 0) };
+	f->fd = f->dir_fd < 0 ? f->dir_fd : open_new(f);
+	return f->fd < 0 ? err_set_errno(err, f->fd) : 0;
 }
 
 /* Link an anonymous file under a temporary name, because linkat cannot replace the target. */

@@ -70,6 +70,16 @@ int file_replace_open_private(struct file_replace *f, const char *path, struct e
 	__attribute__((warn_unused_result));
 
 /*
+ * Like file_replace_open_private, for a caller that has opened the directory of `path` itself. The
+ * entry is replaced whatever it is, and no link is followed. dir_fd stays the caller's.
+ */
+int file_replace_open_at(struct file_replace *f, int dir_fd, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Give an open file the mode 0666 less the umask. Return 0 or a negative errno. */
+int file_set_default_mode(int fd, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Sync the new file, rename it over the target, and sync the directory. Return 0 or a negative
  * errno.
  *

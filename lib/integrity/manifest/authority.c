@@ -5,14 +5,12 @@
 #include "integrity/manifest/authority.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/manifest_edit.h"
 #include "integrity/scan/hint_path.h"
 #include "os/log.h"
@@ -61,7 +59,10 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 
 bool authority_trusts_manifest(const struct manifest_edit *l)
 {
-	return geteuid() != 0 || (check_file(l->path, NULL) == 0 && check_file(l->name, NULL) == 0);
+	if (geteuid() == 0)
+		return check_file(l->path, NULL) == 0 && check_file(l->name, NULL) == 0;
+	return !l->exists || ((l->before.st_uid == geteuid() || l->before.st_uid == 0) &&
+			      (l->before.st_mode & S_IWOTH) == 0);
 }
 
 enum exit_code authority_refuse_protect(const struct manifest_edit *l)
@@ -100,47 +101,4 @@ void authority_log_hint(const struct manifest_edit *l)
 	log_error("hint: then name the copies in the update, scrub and status commands, run these "
 		  "in the same directory as before, and remove the originals");
 	buf_release(&files);
-}
-
-/* Return whether `name` starts with `directory`, and has no ".." after that. */
-static bool is_below(const char *name, const char *directory)
-{
-	struct span start = path_strip_dot(directory), rest = path_strip_dot(name), part;
-
-	if (span_equal(start, SPAN_LITERAL(".")))
-		start.len = 0;
-	if ((name[0] == '/') != (directory[0] == '/') || !entry_name_is_within(name, directory))
-		return false;
-	while (span_ends(start, SPAN_LITERAL("/")))
-		start.len--;
-	rest = span_from(rest, start.len);
-	while (span_cut(&rest, '/', &part))
-		if (span_equal(part, SPAN_LITERAL("..")))
-			return false;
-	return true;
-}
-
-/* Comparing text is enough, because no link that another user controls is followed. */
-bool authority_allows_names(const struct manifest_edit *l, struct opt_operands directories)
-{
-	char here[PATH_MAX];
-	const bool has_here = getcwd(here, sizeof(here)) != NULL;
-
-	for (size_t i = 0; i < l->count && l->is_confined; i++) {
-		const char *name = l->items[i].name;
-		bool is_allowed =
-			name == NULL || is_below(name, ".") || (has_here && is_below(name, here));
-
-		for (size_t d = 0; d < directories.count && !is_allowed; d++)
-			is_allowed = is_below(name, directories.items[d]);
-		if (is_allowed)
-			continue;
-		log_error("cannot use %s as root: it lists %s, which is outside the working "
-			  "directory%s, and %s; hint: remove that entry, name the top of the tree "
-			  "with -C, or run ckcheck as the owner of the files",
-			  l->name, name, directories.count > 0 ? " and the operands" : "",
-			  l->distrust.text);
-		return false;
-	}
-	return true;
 }

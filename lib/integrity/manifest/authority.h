@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "base/err.h"
-#include "cli/opt.h"
+#include "base/exit.h"
 
 struct manifest_edit;
 struct manifest_edit_options;
@@ -23,7 +23,10 @@ struct manifest_edit_options;
 int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
 		    struct err *err) __attribute__((warn_unused_result));
 
-/* Like authority_check, but examine only the manifest, and return whether it passes. */
+/*
+ * Return whether the names in the manifest are the caller's or root's own. For root, this is
+ * authority_check for the manifest alone. For other users, it must belong to them or to root.
+ */
 bool authority_trusts_manifest(const struct manifest_edit *l);
 
 /* Log why root does not protect an archive that has failed authority_check. Return EXIT_DENIED. */
@@ -31,11 +34,5 @@ enum exit_code authority_refuse_protect(const struct manifest_edit *l);
 
 /* Log the remedy for a failure of authority_check, with a command that carries it out. */
 void authority_log_hint(const struct manifest_edit *l);
-
-/*
- * Return whether the loaded names may be read. If l->is_confined is set, they must all be
- * below the working directory or one of `directories`; otherwise log an error and return false.
- */
-bool authority_allows_names(const struct manifest_edit *l, struct opt_operands directories);
 
 #endif

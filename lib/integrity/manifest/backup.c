@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -23,7 +24,7 @@
 /* Return whether `path` is readable and has the contents of `source`. `blocks` holds two blocks. */
 static bool is_identical(int source, const char *path, char *blocks)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	char *other = blocks + LIMIT_BLOCK_BYTES;
 	bool is_same = fd >= 0;
 	int64_t n = 1;
@@ -75,7 +76,8 @@ static enum exit_code copy_and_free(const char *source, char *path, mode_t allow
 	char *blocks = mem_alloc((size_t)2 * LIMIT_BLOCK_BYTES);
 	struct file_replace file = FILE_REPLACE_INIT;
 	struct err err;
-	int fd = fd_open(source, O_RDONLY, 0), r = fd < 0 ? err_set_errno(&err, fd) : 0;
+	int fd = subtree_open(&subtree_own, source, O_RDONLY | O_NONBLOCK | O_NOCTTY),
+	    r = fd < 0 ? err_set_errno(&err, fd) : 0;
 
 	if (r == 0 && !is_identical(fd, path, blocks)) {
 		r = allowed == 0600 ? file_replace_open_private(&file, path, &err)

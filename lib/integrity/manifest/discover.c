@@ -22,7 +22,6 @@
 #include "integrity/manifest/verify_count.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
-#include "integrity/scan/confine.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/fd.h"
@@ -50,6 +49,8 @@ struct search {
 	size_t root_size; /* length of the operand that is being searched */
 	size_t matches; /* below that operand, including those that were seen before */
 	char root[PATH_MAX]; /* canonical path of that operand */
+	struct subtree operand; /* has that operand as its root */
+	const struct subtree *tree; /* for the search: `operand`, unless -L allows any link */
 	bool has_refused;
 	uint64_t links_found; /* links that were not skipped after all */
 	char *directory; /* of the previous file, or NULL */
@@ -67,23 +68,22 @@ static bool ends_with(const char *path, const char *end)
 }
 
 /* Return whether the path formed by `start` and `end` exists. */
-static bool exists(struct span start, const char *end)
+static bool exists(const struct subtree *t, struct span start, const char *end)
 {
 	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct stat st;
 	bool is_there;
 
 	buf_add(&path, start);
 	buf_add_str(&path, end);
-	is_there = buf_error(&path) == 0 && lstat(path.data, &st) == 0;
+	is_there = buf_error(&path) == 0 && subtree_has(t, path.data);
 	buf_release(&path);
 	return is_there;
 }
 
-static bool file_starts_with(const char *path, const char *text)
+static bool file_starts_with(const struct subtree *t, const char *path, const char *text)
 {
 	char start[64];
-	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int fd = subtree_open_regular(t, path, NULL);
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
 
 	(void)fd_close(fd); /* read-only descriptor */
@@ -134,7 +134,7 @@ static bool sample_record(void *context, struct span record, uint64_t number)
  * Return whether at least a quarter of a file's first lines are checksums. A file that cannot be
  * read counts as a manifest, so that its check reports the error.
  */
-static bool has_checksum_lines(const char *path)
+static bool has_checksum_lines(const struct subtree *t, const char *path)
 {
 	const struct verify_config any = { .alg = -1 };
 	struct sample s = { .reader = verify_manifest_reader(&any, path),
@@ -143,7 +143,7 @@ static bool has_checksum_lines(const char *path)
 						       .record = sample_record,
 						       .is_zero = &s.reader.is_zero,
 						       .is_found = true };
-	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int fd = subtree_open_regular(t, path, NULL);
 	int r = fd < 0 ? fd : manifest_file_read(fd, &reading, NULL);
 
 	(void)fd_close(fd); /* read-only descriptor */
@@ -152,40 +152,41 @@ static bool has_checksum_lines(const char *path)
 }
 
 /* Return whether a file is a clear-signed manifest, as opposed to a detached signature. */
-static bool is_signed_manifest(const char *path)
+static bool is_signed_manifest(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
 	char *stem = mem_copy(name, strlen(name) - strlen(".asc"));
 	bool is_it = (has_manifest_name(stem) || has_ambiguous_name(stem)) &&
-		     file_starts_with(path, "-----BEGIN PGP SIGNED MESSAGE-----");
+		     file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
 
 	mem_free(stem);
 	return is_it;
 }
 
-/* Return whether a file is a manifest. Unless may_read is set, only its name is examined. */
-static bool is_manifest(const char *path, bool may_read)
+/* Return whether a file is a manifest. */
+static bool is_manifest(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
 
 	if (ends_with(name, ".asc"))
-		return may_read && is_signed_manifest(path);
+		return is_signed_manifest(t, path);
 	if (strcmp(name, "Release") == 0 &&
-	    exists(span_of(path, (size_t)(name - path)), "InRelease"))
+	    exists(t, span_of(path, (size_t)(name - path)), "InRelease"))
 		return false; /* it has the same entries */
 	return has_manifest_name(name) ||
-	       (may_read && has_ambiguous_name(name) && has_checksum_lines(path)) ||
+	       (has_ambiguous_name(name) && has_checksum_lines(t, path)) ||
 	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
 }
 
-static bool is_recovery_directory(struct span path)
+static bool is_recovery_directory(const struct subtree *t, struct span path)
 {
 	const struct span end = SPAN_LITERAL(SIDECAR_RECOVERY);
 
-	if (span_ends(path, end) && exists(span_of(path.data, path.len - end.len), ""))
+	if (span_ends(path, end) && exists(t, span_of(path.data, path.len - end.len), ""))
 		return true;
-	return exists(path, "/" RECOVERY_OWNER_FILE) && exists(path, "/" RECOVERY_MANIFEST_COPY) &&
-	       exists(path, "/" RECOVERY_STATE_COPY);
+	return exists(t, path, "/" RECOVERY_OWNER_FILE) &&
+	       exists(t, path, "/" RECOVERY_MANIFEST_COPY) &&
+	       exists(t, path, "/" RECOVERY_STATE_COPY);
 }
 
 static bool is_in_recovery_directory(struct search *s, const char *path)
@@ -199,7 +200,8 @@ static bool is_in_recovery_directory(struct search *s, const char *path)
 	s->is_recovery = false;
 	for (const char *slash = strchr(path + s->root_size - 1, '/');
 	     slash != NULL && !s->is_recovery; slash = strchr(slash + 1, '/'))
-		s->is_recovery = is_recovery_directory(span_of(path, (size_t)(slash - path)));
+		s->is_recovery =
+			is_recovery_directory(s->tree, span_of(path, (size_t)(slash - path)));
 	return s->is_recovery;
 }
 
@@ -209,7 +211,7 @@ static bool add_key(struct search *s, const char *path, char kind, struct span k
 	struct buf whole = BUF_INIT(LIMIT_RECORD_BYTES);
 	char *directory = path_dir(path);
 	struct stat st = { .st_ino = 0 };
-	bool is_new = stat(directory, &st) < 0;
+	bool is_new = subtree_stat(s->tree, directory, &st) < 0;
 
 	buf_addf(&whole, "%llu %llu %c", (unsigned long long)st.st_dev,
 		 (unsigned long long)st.st_ino, kind);
@@ -228,7 +230,7 @@ static bool add_name_key(struct search *s, const char *path)
 /* Volumes belong together if they share a stem or, when they are numbered otherwise, a set ID. */
 static bool add_par2_keys(struct search *s, const char *path)
 {
-	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int fd = subtree_open_regular(s->tree, path, NULL);
 	char *stem = volumes_stem(path_name(path));
 	bool is_new = add_key(s, path, 's', span_str(stem));
 	char bytes[PAR2_HEADER_BYTES];
@@ -249,7 +251,7 @@ static bool add_parity_keys(struct search *s, const char *path)
 	struct raid_set set;
 
 	/* If the table is corrupt, the check of this file reports that. */
-	if (raid_set_load(&set, path, NULL, NULL) == 0 && is_new) {
+	if (raid_set_load(&set, s->tree, path, NULL, NULL) == 0 && is_new) {
 		raid_set_locate(&set, path);
 		for (size_t f = set.set->data_count; f < set.count; f++)
 			(void)add_name_key(s, set.set->files[f].name); /* one of them is `path` */
@@ -260,9 +262,9 @@ static bool add_parity_keys(struct search *s, const char *path)
 
 static bool add_operand_keys(struct search *s, const char *path)
 {
-	if (is_par2_file(path))
+	if (is_par2_file(s->tree, path))
 		return add_par2_keys(s, path);
-	return is_raid_file(path) ? add_parity_keys(s, path) : add_name_key(s, path);
+	return is_raid_file(s->tree, path) ? add_parity_keys(s, path) : add_name_key(s, path);
 }
 
 static void add_path(struct discovered *found, struct span path, const char *root)
@@ -275,30 +277,24 @@ static void add_path(struct discovered *found, struct span path, const char *roo
 	found->paths[found->count] = NULL;
 }
 
-/* Return why a file that the search has found must not be read, or NULL. -L allows any link. */
-static const char *refusal_of(const struct search *s, const char *path)
-{
-	struct confine confine = { .root = s->config->follows_links ? "/" : s->root };
-	const char *why = confine_refusal(&confine, path);
-
-	confine_release(&confine);
-	return why;
-}
-
 static void consider(struct search *s, const char *path,
 		     bool (*add_keys)(struct search *, const char *))
 {
-	const char *why = refusal_of(s, path), *root = s->root;
 	char *directory = path_dir(path);
+	const char *root = s->root;
 	char own[PATH_MAX];
+	struct stat st;
+	struct err err;
+	int r = subtree_stat_regular(s->tree, path, &st);
 
 	s->matches++;
 	/* What -L finds outside the operand is confined to its own directory. */
-	if (s->config->follows_links && !confine_is_below(root, directory) &&
-	    realpath(directory, own) != NULL)
+	if (s->config->follows_links && realpath(directory, own) != NULL &&
+	    subtree_root_depth(&s->operand, own) < 0)
 		root = own;
-	if (why != NULL) {
-		log_error("%s: %s; hint: if you trust this file, check it by name", path, why);
+	if (r == SUBTREE_OUTSIDE || r == SUBTREE_NOT_REGULAR) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s; hint: if you trust this file, check it by name", path, err.text);
 		s->has_refused = true;
 	} else if (add_keys(s, path)) {
 		add_path(s->found, strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path),
@@ -308,7 +304,7 @@ static void consider(struct search *s, const char *path,
 }
 
 /* Return whether a file has a state file, which identifies a manifest of any name. */
-static bool has_state_file(struct span manifest)
+static bool has_state_file(const struct subtree *t, struct span manifest)
 {
 	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct stat st;
@@ -316,25 +312,25 @@ static bool has_state_file(struct span manifest)
 
 	buf_add(&path, manifest);
 	buf_add_str(&path, SIDECAR_STATE);
-	is_it = buf_error(&path) == 0 && stat(path.data, &st) == 0 && S_ISREG(st.st_mode) &&
-		st.st_size > 0 && file_starts_with(path.data, STATE_FILE_MAGIC);
+	is_it = buf_error(&path) == 0 && subtree_stat_regular(t, path.data, &st) == 0 &&
+		st.st_size > 0 && file_starts_with(t, path.data, STATE_FILE_MAGIC);
 	buf_release(&path);
 	return is_it;
 }
 
 /* Return whether a file is one that update keeps next to a manifest. */
-static bool is_sidecar(const char *path)
+static bool is_sidecar(const struct subtree *t, const char *path)
 {
 	const char *dot = strrchr(path_name(path), '.');
 
 	return dot != NULL &&
 	       (strcmp(dot, SIDECAR_STATE) == 0 || strcmp(dot, SIDECAR_PREVIOUS) == 0 ||
 		strcmp(dot, SIDECAR_LOCK) == 0) &&
-	       has_state_file(span_of(path, (size_t)(dot - path)));
+	       has_state_file(t, span_of(path, (size_t)(dot - path)));
 }
 
 /* Add a file if it is a manifest or belongs to a set, and return whether it does. */
-static bool recognize(struct search *s, const char *path, bool may_read)
+static bool recognize(struct search *s, const char *path)
 {
 	const char *name = path_name(path);
 
@@ -342,13 +338,13 @@ static bool recognize(struct search *s, const char *path, bool may_read)
 	if (strncmp(name, "._", 2) == 0 ||
 	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
 		return false;
-	if (is_manifest(path, may_read) || has_state_file(span_str(path)))
+	if (is_manifest(s->tree, path) || has_state_file(s->tree, span_str(path)))
 		consider(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
 	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2"))
 		consider(s, path, add_par2_keys);
-	else if (may_read && is_raid_file(path))
+	else if (is_raid_file(s->tree, path))
 		consider(s, path, add_parity_keys);
 	else
 		return false;
@@ -359,8 +355,7 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 {
 	struct search *s = context;
 
-	if (!is_in_recovery_directory(s, path) && !is_sidecar(path) &&
-	    !recognize(s, path, st->st_blocks > 0 || refusal_of(s, path) == NULL))
+	if (!is_in_recovery_directory(s, path) && !is_sidecar(s->tree, path) && !recognize(s, path))
 		coverage_add_file(&s->found->coverage, st);
 	return true;
 }
@@ -372,8 +367,8 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 
 	(void)st;
 	if (!is_in_recovery_directory(s, path) &&
-	    (stat(path, &target) < 0 || !S_ISDIR(target.st_mode)))
-		s->links_found += recognize(s, path, refusal_of(s, path) == NULL);
+	    (subtree_stat(&subtree_anywhere, path, &target) < 0 || !S_ISDIR(target.st_mode)))
+		s->links_found += recognize(s, path);
 	return true;
 }
 
@@ -387,7 +382,9 @@ static enum exit_code search_operand(struct search *s, const char *path)
 	struct stat st;
 	struct err err;
 
-	if (stat(path, &st) < 0 || (S_ISDIR(st.st_mode) && realpath(path, s->root) == NULL)) {
+	s->tree = &subtree_anywhere;
+	if (subtree_stat(s->tree, path, &st) < 0 ||
+	    (S_ISDIR(st.st_mode) && realpath(path, s->root) == NULL)) {
 		int r = err_set_errno(&err, -errno);
 
 		log_error("%s: %s", path, err.text);
@@ -402,7 +399,11 @@ static enum exit_code search_operand(struct search *s, const char *path)
 		s->root_size--;
 	s->matches = s->links_found = 0;
 	s->has_refused = false;
+	subtree_init(&s->operand, SUBTREE_INNER_LINKS);
+	(void)subtree_add(&s->operand, path, &subtree_anywhere); /* the walk reports an error */
+	config.tree = s->tree = config.follows_links ? &subtree_anywhere : &s->operand;
 	walk(path, &config);
+	subtree_release(&s->operand);
 	mem_free(s->directory);
 	s->directory = NULL;
 	config.links_skipped -= s->links_found;

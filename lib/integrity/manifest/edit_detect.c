@@ -11,20 +11,21 @@
 
 #include "base/mem.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
 static bool describe(const char *manifest, struct manifest_identity *identity)
 {
-	int fd = fd_open(manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	bool is_read = fd >= 0 && manifest_identity_of(fd, identity) == 0;
 
 	(void)fd_close(fd); /* read-only descriptor */
 	return is_read;
 }
 
-bool edit_detect_open(struct edit_detect *d, const char *manifest)
+bool edit_detect_open(struct edit_detect *d, const char *manifest, const struct subtree *tree)
 {
 	char *state = sidecars_path(manifest, SIDECAR_STATE);
 	char *recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
@@ -32,8 +33,8 @@ bool edit_detect_open(struct edit_detect *d, const char *manifest)
 	struct manifest_identity identity = { .size = 0 };
 	bool is_intact = true;
 
-	*d = (struct edit_detect){ .has_state = false };
-	if ((access(state, F_OK) == 0 || access(recovery, F_OK) == 0) &&
+	*d = (struct edit_detect){ .tree = tree };
+	if ((subtree_has(&subtree_own, state) || subtree_has(&subtree_own, recovery)) &&
 	    describe(manifest, &identity)) {
 		d->has_state =
 			state_source_open(&d->source, &paths, &identity) == 0 && d->source.exists;
@@ -102,12 +103,13 @@ static struct stamp recorded_stamp(struct edit_detect *d, uint64_t key)
 }
 
 /* Judge a file by its metadata alone. */
-static enum edit_verdict judge_stamp(const char *path, const struct stamp *then)
+static enum edit_verdict judge_stamp(const struct edit_detect *d, const char *path,
+				     const struct stamp *then)
 {
 	struct stamp now;
 	struct stat st;
 
-	if (stat(path, &st) < 0)
+	if (subtree_stat(d->tree, path, &st) < 0)
 		return EDIT_NO;
 	now = stamp_of(&st);
 	if (change_classify(&now, then) != CHANGE_EDIT)
@@ -122,7 +124,7 @@ enum edit_verdict edit_detect_judge(struct edit_detect *d, const char *path, uin
 	if (!d->has_state)
 		return EDIT_NO;
 	then = recorded_stamp(d, key);
-	return judge_stamp(path, &then);
+	return judge_stamp(d, path, &then);
 }
 
 bool edit_detect_is_copy(struct edit_detect *d)
@@ -132,7 +134,7 @@ bool edit_detect_is_copy(struct edit_detect *d)
 	for (; count < EDIT_DETECT_SAMPLES && d->samples[count].path != NULL; count++) {
 		struct stamp then = recorded_stamp(d, d->samples[count].key);
 
-		copied += judge_stamp(d->samples[count].path, &then) == EDIT_UNLESS_COPIED;
+		copied += judge_stamp(d, d->samples[count].path, &then) == EDIT_UNLESS_COPIED;
 	}
 	return 2 * copied > count;
 }

@@ -16,6 +16,7 @@
 #include "collections/key_table.h"
 #include "integrity/manifest/state_source.h"
 #include "integrity/scan/hash_file.h"
+#include "integrity/scan/subtree.h"
 
 enum {
 	EDIT_DETECT_SAMPLES = 32
@@ -29,6 +30,7 @@ enum edit_verdict {
 
 /* All fields are private. A zeroed struct has no state, so it detects no edits. */
 struct edit_detect {
+	const struct subtree *tree; /* holds the listed files */
 	bool has_state, is_loaded;
 	struct state_source source;
 	uint64_t manifest_mtime_ns;
@@ -46,7 +48,7 @@ struct edit_detect {
  * Open the state of the local file `manifest`, if it has a readable one. Return false, after
  * logging, if the state shows that the manifest is corrupt. Release `d` in either case.
  */
-bool edit_detect_open(struct edit_detect *d, const char *manifest);
+bool edit_detect_open(struct edit_detect *d, const char *manifest, const struct subtree *tree);
 
 /* Free the resources, and zero the struct. */
 void edit_detect_release(struct edit_detect *d);

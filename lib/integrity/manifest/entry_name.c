@@ -48,7 +48,7 @@ bool entry_name_is_bagit_manifest(const char *manifest)
 		return false;
 	directory = path_dir(manifest);
 	declaration = path_join(span_str(directory), SPAN_LITERAL("bagit.txt"));
-	exists = access(declaration, F_OK) == 0;
+	exists = subtree_has(&subtree_own, declaration);
 	mem_free(declaration);
 	mem_free(directory);
 	return exists;
@@ -65,25 +65,33 @@ struct span entry_name_alternative(struct span name, struct buf *other)
 {
 	buf_reset(other);
 	add_other_name(other, name, '\\');
-	return buf_span(other);
+	return buf_error(other) == 0 && path_is_inside(entry_name_strip_dot(buf_span(other)))
+		       ? buf_span(other)
+		       : name;
 }
 
-struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other)
+static bool exists(const struct subtree *tree, struct span name)
 {
-	struct stat st;
+	char *path = mem_copy(name.data, name.len);
+	bool has_path = subtree_has(tree, path);
+
+	mem_free(path);
+	return has_path;
+}
+
+struct span entry_name_on_disk(const struct subtree *tree, struct span name, bool is_bagit,
+			       struct buf *other)
+{
+	struct span converted;
 
 	if (memchr(name.data, '\\', name.len) == NULL && memchr(name.data, '%', name.len) == NULL)
 		return name;
-	if (is_bagit && entry_name_decode_bagit(name, other).len > 0 &&
-	    lstat(other->data, &st) == 0)
+	if (is_bagit && exists(tree, entry_name_decode_bagit(name, other)))
 		return buf_span(other);
-	buf_reset(other);
-	buf_add(other, name);
-	if (buf_error(other) < 0 || lstat(other->data, &st) == 0)
+	if (exists(tree, name))
 		return name;
-	buf_reset(other);
-	add_other_name(other, name, '\\');
-	return lstat(other->data, &st) == 0 ? buf_span(other) : name;
+	converted = entry_name_alternative(name, other);
+	return exists(tree, converted) ? converted : name;
 }
 
 struct span entry_name_strip_dot(struct span name)

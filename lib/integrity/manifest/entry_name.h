@@ -11,15 +11,15 @@
 #include "base/buf.h"
 #include "base/span.h"
 #include "codec/digest/digest.h"
+#include "integrity/scan/subtree.h"
 
 /*
- * Return the spelling of `name` under which the file exists. The alternative spelling replaces
- * Windows backslashes with slashes and decodes the BagIt escapes %0A, %0D and %25. It is used only
- * if it exists and the literal name does not. If is_bagit is set, the decoded name takes precedence
- * instead. If neither exists, return `name`. Relative names are looked up in the current directory.
- * `other` is scratch space, and the result may point into it.
+ * Return the spelling of a name from another program's manifest under which the file exists. That
+ * is `name` if it exists, and otherwise its alternative if that exists. If is_bagit is set, the
+ * decoded name comes first. `other` is scratch space, and the result may point into it.
  */
-struct span entry_name_on_disk(struct span name, bool is_bagit, struct buf *other);
+struct span entry_name_on_disk(const struct subtree *tree, struct span name, bool is_bagit,
+			       struct buf *other);
 
 /* Return whether the path is [tag]manifest-ALG.txt next to a bagit.txt (RFC 8493). */
 bool entry_name_is_bagit_manifest(const char *manifest);
@@ -27,7 +27,10 @@ bool entry_name_is_bagit_manifest(const char *manifest);
 /* Decode the BagIt escapes %0A, %0D and %25 into `other`, and return its contents. */
 struct span entry_name_decode_bagit(struct span name, struct buf *other);
 
-/* Write the alternative spelling of entry_name_on_disk into `other`, and return its contents. */
+/*
+ * Replace Windows backslashes with slashes, and decode the BagIt escapes, into `other`. Return
+ * `name` instead if the result would be absolute or have a "..".
+ */
 struct span entry_name_alternative(struct span name, struct buf *other);
 
 /* Remove any leading "./". */

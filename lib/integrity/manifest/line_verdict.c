@@ -79,7 +79,7 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 		line_verdict_set_unreadable(l, line, job);
 		return CONDITION_UNREADABLE;
 	}
-	if (listed_file_stat(line->name, job->links, &st) < 0)
+	if (subtree_stat_regular(job->tree, line->name, &st) < 0)
 		return set_condition(l, line, CONDITION_MISSING);
 	now = stamp_of(&st);
 	now.access = file_access_of(&st);

@@ -16,7 +16,7 @@
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/manifest_state.h"
 #include "integrity/scan/sidecars.h"
-#include "integrity/scan/unicode_names.h"
+#include "integrity/scan/subtree.h"
 #include "net/http/download.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -69,7 +69,7 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	l->recovery = options->recovery == NULL ? sidecars_path(manifest, SIDECAR_RECOVERY)
 						: sidecars_path(options->recovery, "");
 	l->style = l->is_bagit ? MANIFEST_BAGIT : MANIFEST_UNTAGGED;
-	l->exists = stat(l->path, &l->before) == 0;
+	l->exists = subtree_stat(&subtree_own, l->path, &l->before) == 0;
 	if (strcmp(manifest, "-") == 0 || (!l->exists && download_is_url(manifest))) {
 		log_error("cannot %s %s: the manifest must be a local file",
 			  l->mode == EDIT_MANIFEST ? "update" : "use", manifest);
@@ -90,10 +90,11 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		code = acquire_locks(l);
 		l->is_locked = code == EXIT_YES;
 		l->is_trusted = authority_check(l, options, &l->distrust) == 0;
-		l->is_confined = !l->is_trusted && !authority_trusts_manifest(l);
-		l->exists =
-			stat(l->path, &l->before) == 0; /* it may have been replaced meanwhile */
+
+		l->exists = subtree_stat(&subtree_own, l->path, &l->before) ==
+			    0; /* it may have been replaced meanwhile */
 	}
+	l->is_private = authority_trusts_manifest(l);
 	return code == EXIT_YES && !l->exists ? manifest_state_check_missing(l) : code;
 }
 
@@ -110,6 +111,7 @@ void manifest_edit_release(struct manifest_edit *l)
 {
 	state_lock_release(&l->locks[1]);
 	state_lock_release(&l->locks[0]);
+	subtree_release(&l->tree);
 	name_index_release(&l->names);
 	buf_release(&l->key);
 	arena_release(&l->arena);
@@ -241,7 +243,9 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 					     const uint8_t *digest)
 {
 	struct manifest_edit_line *line = append_line(l);
+	const int depth = subtree_root_depth(&l->tree, name);
 
+	line->root_depth = depth < 0 || depth > UINT8_MAX ? 0 : (uint8_t)depth;
 	line->style = (uint8_t)style;
 	line->encoding = (uint8_t)l->encoding;
 	set_entry(l, line, name, alg, digest);
@@ -255,62 +259,6 @@ void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *l
 	set_entry(l, line, line->name, alg, digest);
 }
 
-static void rename_line(struct manifest_edit *l, struct manifest_edit_line *line, const char *name)
-{
-	line->name = arena_copy(&l->arena, span_str(name));
-	if (l->mode != EDIT_MANIFEST || line->has_extra)
-		return;
-	store_text(l, line,
-		   format_entry(l, name, line->style, line->encoding, manifest_edit_alg_of(l, line),
-				(const uint8_t *)line->digest.data),
-		   line->digest, NULL);
-	l->is_changed = true;
-}
-
-static void index_names(struct manifest_edit *l)
-{
-	name_index_release(&l->names);
-	for (uint32_t i = 0; i < l->count; i++)
-		if (l->items[i].name != NULL && l->items[i].first == i)
-			*name_index_add(&l->names, name_at, l, name_at(l, i)) = i + 1;
-}
-
-static bool may_be_absent(const struct manifest_edit *l, const struct manifest_edit_line *line)
-{
-	return line->name != NULL && (l->mode != EDIT_MANIFEST || line->state != LINE_KEPT);
-}
-
-void manifest_edit_match_names(struct manifest_edit *l, manifest_edit_rename_fn *fn, void *context)
-{
-	struct unicode_names names;
-	size_t first = 0;
-
-	unicode_names_init(&names, NULL);
-	while (first < l->count &&
-	       !(may_be_absent(l, &l->items[first]) &&
-		 unicode_names_has_variant(&names, span_str(l->items[first].name))))
-		first++;
-	for (size_t i = 0; i < l->count && first < l->count; i++)
-		if (l->items[i].name != NULL)
-			unicode_names_add(&names, span_str(l->items[i].name));
-	for (size_t i = first; i < l->count; i++) {
-		struct manifest_edit_line *line = &l->items[i];
-		const char *from = line->name;
-		char *name =
-			may_be_absent(l, line) ? unicode_names_match(&names, span_str(from)) : NULL;
-
-		if (name == NULL)
-			continue;
-		rename_line(l, line, name);
-		mem_free(name);
-		if (fn != NULL)
-			fn(context, line, from);
-	}
-	if (first < l->count)
-		index_names(l);
-	unicode_names_release(&names);
-}
-
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
 				struct stamp stamp)
 {
@@ -318,11 +266,6 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 	line->verified_s = (uint32_t)(clock_wall_ms() / 1000);
 	line->condition = CONDITION_GOOD;
 	l->is_cache_changed = true;
-}
-
-enum link_policy manifest_edit_links(const struct manifest_edit *l)
-{
-	return l->history.follows_links != 0 ? LINKS_TRUSTED : LINKS_TRUSTED_DIRECTORIES;
 }
 
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,
@@ -333,8 +276,8 @@ void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manif
 
 	if (line->has_extra)
 		memcpy(&extra, line->digest.data - sizeof(extra), sizeof(extra));
-	job->source = HASH_LISTED;
-	job->links = manifest_edit_links(l);
+	job->source = HASH_CONFINED;
+	job->tree = &l->tree;
 	job->algs = likely != 0 ? likely : line->algs;
 	job->algs_fallback = algs & ~job->algs;
 	if (l->mode != EDIT_MANIFEST && !l->is_alg_given && extra.part_count == 0)

@@ -24,7 +24,7 @@
 #include "integrity/manifest/state_file.h"
 #include "integrity/manifest/state_lock.h"
 #include "integrity/manifest/verify.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 #include "integrity/scan/name_index.h"
 
 enum manifest_edit_state {
@@ -74,6 +74,7 @@ struct manifest_edit_line {
 	uint8_t state; /* enum manifest_edit_state */
 	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
 	uint8_t mount_level; /* where its mount point is; 0 if unknown (mount_points.h) */
+	uint8_t root_depth; /* where its root in the tree ends (subtree_root_depth) */
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
@@ -103,7 +104,8 @@ struct manifest_edit {
 	enum exit_code read_code;
 	bool is_trusted; /* the caller writes, and authority_check has passed (authority.h) */
 	struct err distrust; /* the reason if it has failed */
-	bool is_confined; /* the caller writes, and authority_trusts_manifest has failed too */
+	bool is_private; /* no other user can have chosen the names (authority_trusts_manifest) */
+	struct subtree tree; /* holds the listed files; empty until manifest_tree_open */
 	struct stat before; /* metadata of the manifest when it was opened or last saved */
 	const char *name; /* the manifest's name, as the user typed it */
 	char *path, *state, *recovery; /* absolute paths; the last two need not exist */
@@ -164,27 +166,12 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
 			   const uint8_t *digest);
 
-/* Called for a line that has been renamed. `from` is its previous name. */
-typedef void manifest_edit_rename_fn(void *context, struct manifest_edit_line *line,
-				     const char *from);
-
-/*
- * Give the loaded lines the Unicode normalization form that their names have in the current
- * directory (scan/unicode_names.h), and call fn, unless it is NULL, for each line that changes.
- *
- * With EDIT_MANIFEST, the text changes too, and LINE_KEPT lines are assumed to exist as they are.
- */
-void manifest_edit_match_names(struct manifest_edit *l, manifest_edit_rename_fn *fn, void *context);
-
 /*
  * Record that the file matched the line just now: set its stamp, verified_s and CONDITION_GOOD, and
  * is_cache_changed.
  */
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
 				struct stamp stamp);
-
-/* Return the symbolic links that may be followed to reach the listed files. */
-enum link_policy manifest_edit_links(const struct manifest_edit *l);
 
 /* Set the source, algorithms and expected result of a job that verifies this line. */
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,

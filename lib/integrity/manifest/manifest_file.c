@@ -19,10 +19,12 @@
 #include "codec/line.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/scan/hash_source.h"
+#include "integrity/scan/subtree.h"
 #include "net/http/download.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -90,8 +92,20 @@ static int open_verified(int fd, struct span key, struct err *err)
 	return r;
 }
 
-int manifest_file_open(const char *path, struct span key, const struct download_tls *tls,
-		       struct err *err)
+/* A manifest that the user names may be a pipe. */
+static int open_local(const struct subtree *tree, const char *path, struct err *err)
+{
+	int fd;
+
+	if (tree == &subtree_own)
+		return safe_path_open(path, O_RDONLY, 0, err); /* which explains a refused link */
+	fd = tree == &subtree_anywhere ? subtree_open(tree, path, O_RDONLY)
+				       : subtree_open_regular(tree, path, NULL);
+	return fd < 0 ? subtree_explain(err, fd) : fd;
+}
+
+int manifest_file_open(const struct subtree *tree, const char *path, struct span key,
+		       const struct download_tls *tls, struct err *err)
 {
 	bool is_stdin = strcmp(path, "-") == 0;
 	int fd = is_stdin ? 0 : file_refuse_named_pipe(path, err), copy;
@@ -100,11 +114,9 @@ int manifest_file_open(const char *path, struct span key, const struct download_
 		return fd;
 	if (is_stdin)
 		log_if_stdin_is_terminal();
-	fd = is_stdin ? STDIN_FILENO : fd_open(path, O_RDONLY, 0);
+	fd = is_stdin ? STDIN_FILENO : open_local(tree, path, err);
 	if (fd < 0 && download_is_url(path))
 		fd = fetch(path, tls, err);
-	else if (fd < 0)
-		(void)err_set_errno(err, fd);
 	if (fd < 0)
 		return fd;
 	if (key.len == 0)
@@ -130,7 +142,7 @@ static bool is_compressed(struct span begin)
 const char *manifest_file_conversion_hint(const char *path)
 {
 	char begin[2];
-	int fd = fd_open(path, O_RDONLY, 0);
+	int fd = subtree_open_regular(&subtree_own, path, NULL);
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, begin, sizeof(begin), 0);
 	struct span text = span_of(begin, n < 0 ? 0 : (size_t)n);
 

@@ -3,7 +3,7 @@
  * gzip-compressed or encoded in UTF-16. If a key is given, the HMAC is verified before any record
  * is delivered.
  *
- *	fd = manifest_file_open(path, key, &tls, &err);
+ *	fd = manifest_file_open(&subtree_anywhere, path, key, &tls, &err);
  *	r = manifest_file_read(fd, &reading, &err);
  *	manifest_file_close(fd);
  */
@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/span.h"
+#include "integrity/scan/subtree.h"
 
 struct download_tls;
 
@@ -47,8 +48,9 @@ struct manifest_file_handler {
  * a descriptor or a negative errno. If `key` is not empty, return -EKEYREJECTED unless the manifest
  * ends with a valid HMAC.
  */
-int manifest_file_open(const char *path, struct span key, const struct download_tls *tls,
-		       struct err *err) __attribute__((warn_unused_result));
+int manifest_file_open(const struct subtree *tree, const char *path, struct span key,
+		       const struct download_tls *tls, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Pass each record to the handler. A seekable file other than standard input is read from its start

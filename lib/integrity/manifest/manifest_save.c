@@ -22,11 +22,11 @@
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_state.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -41,7 +41,7 @@ static bool is_unmodified(const struct manifest_edit *l)
 	const struct stat *old = &l->before;
 	struct stat now;
 
-	if (stat(l->path, &now) < 0)
+	if (subtree_stat(&subtree_own, l->path, &now) < 0)
 		return !l->exists;
 	return l->exists && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
 	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
@@ -119,7 +119,7 @@ static int commit_manifest(struct manifest_edit *l, struct file_replace *file, s
 			       "modified by another process; hint: run the update again");
 	r = file_replace_commit(file, err);
 	if (r == 0)
-		l->exists = stat(l->path, &l->before) == 0;
+		l->exists = subtree_stat(&subtree_own, l->path, &l->before) == 0;
 	return r;
 }
 
@@ -181,7 +181,7 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *l)
 	enum exit_code code = write_state(l, l->state, &l->identity);
 
 	if (code == EXIT_YES) {
-		(void)unlink(pending); /* usually it does not exist */
+		(void)subtree_remove(&subtree_own, pending); /* usually it does not exist */
 		l->is_cache_changed = false;
 		outlast_mtime(l->identity.mtime_ns);
 	}
@@ -195,7 +195,7 @@ enum exit_code manifest_edit_save_state(struct manifest_edit *l)
  */
 static bool overwrite_header(const char *path, const struct state_header *header)
 {
-	int fd = safe_path_open(path, O_RDWR | O_NONBLOCK | O_NOCTTY, 0, NULL);
+	int fd = subtree_open(&subtree_own, path, O_RDWR | O_NONBLOCK | O_NOCTTY);
 	struct state_header old;
 	struct stat st;
 	struct out out;
@@ -242,8 +242,9 @@ void manifest_edit_save_result(struct manifest_edit *l, enum run_result result, 
 	const bool is_error =
 		code >= EXIT_USAGE && (result == RUN_FINISHED || result == RUN_REFUSED);
 	const uint64_t value = is_error ? (uint64_t)code : (uint64_t)result;
-	int fd = l->is_locked ? safe_path_open(l->state, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL)
-			      : -1;
+	int fd = l->is_locked
+			 ? subtree_open(&subtree_own, l->state, O_RDONLY | O_NONBLOCK | O_NOCTTY)
+			 : -1;
 	struct state_header header;
 
 	if (fd >= 0 && state_file_read_header(fd, &header) == 0) {
@@ -261,7 +262,7 @@ void manifest_edit_save_result(struct manifest_edit *l, enum run_result result, 
 /* Overwrite the history in an intact state file of this manifest. Return whether that worked. */
 static bool overwrite_history(const struct manifest_edit *l, const char *path)
 {
-	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL);
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct state_header header;
 	bool is_current = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
 			  header.manifest.checksum == l->identity.checksum;

@@ -12,6 +12,7 @@
 #include "base/path.h"
 #include "collections/key_table.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -33,7 +34,7 @@ struct loader {
 enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 {
 	char *backup = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
-	bool has_backup = access(backup, F_OK) == 0;
+	bool has_backup = subtree_has(&subtree_own, backup);
 
 	if (has_backup)
 		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
@@ -48,7 +49,10 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source *source)
 {
 	const struct state_paths paths = { .state = l->state, .recovery = l->recovery };
-	int fd = S_ISREG(l->before.st_mode) ? fd_open(l->path, O_RDONLY, 0) : -1, r;
+	int fd = S_ISREG(l->before.st_mode)
+			 ? subtree_open(&subtree_own, l->path, O_RDONLY | O_NONBLOCK | O_NOCTTY)
+			 : -1,
+	    r;
 	struct err err;
 
 	r = fd < 0 ? fd : manifest_identity_of(fd, &l->identity);
@@ -133,6 +137,7 @@ static void on_record(void *context, const struct state_record *record)
 	line->is_denied = record->is_denied != 0;
 	line->marks = record->marks;
 	line->mount_level = record->mount_level;
+	line->root_depth = record->root_depth;
 }
 
 void manifest_state_load(struct manifest_edit *l, struct state_source *source)
@@ -189,7 +194,8 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 						     .condition = line->condition,
 						     .is_denied = line->is_denied,
 						     .marks = line->marks,
-						     .mount_level = line->mount_level };
+						     .mount_level = line->mount_level,
+						     .root_depth = line->root_depth };
 
 		if (is_recorded(l, line))
 			state_file_write_record(out, &record);

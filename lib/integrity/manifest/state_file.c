@@ -129,6 +129,7 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->condition &= DENIED_BIT - 1;
 	r->marks = wire_u8(&w);
 	r->mount_level = wire_u8(&w);
+	r->root_depth = wire_u8(&w);
 	return r->condition < CONDITION_COUNT && is_intact(bytes, STATE_RECORD_BYTES);
 }
 
@@ -186,6 +187,7 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0)));
 	wire_put_u8(&w, record->marks);
 	wire_put_u8(&w, record->mount_level);
+	wire_put_u8(&w, record->root_depth);
 	assert(w.used == STATE_RECORD_BYTES - CHECKSUM_SIZE);
 	write_with_checksum(out, bytes, sizeof(bytes));
 }

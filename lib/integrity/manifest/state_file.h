@@ -21,7 +21,7 @@
 
 enum {
 	STATE_HEADER_BYTES = 256,
-	STATE_RECORD_BYTES = 61
+	STATE_RECORD_BYTES = 62
 };
 
 /* What update or scrub found when it last examined a file. The values are stored in the state. */
@@ -90,6 +90,7 @@ struct state_record {
 	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
 	uint8_t marks; /* evidence of a copy; 0 except in a checkpoint of update */
 	uint8_t mount_level; /* see mount_points.h */
+	uint8_t root_depth; /* see manifest_tree.h */
 };
 
 /* Called for each intact record, which is valid only during the call. */

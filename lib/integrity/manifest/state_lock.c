@@ -6,31 +6,64 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/path.h"
+#include "integrity/scan/subtree.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
 	WAIT_HOURS = 12, /* less than a day, so that nightly jobs do not accumulate */
-	POLL_MS = 100
+	POLL_MS = 100,
+	LOCK_LIST_BYTES = 16 << 20
 };
+
+/* Let exactly those users open a new lock file who could remove it from its directory. */
+static void share_with_writers(int fd, int dir_fd)
+{
+	struct stat dir;
+	bool has_group;
+
+	if (fd_stat(dir_fd, &dir) < 0 || (dir.st_mode & S_ISVTX) != 0)
+		return;
+	has_group =
+		fchown(fd, dir.st_uid, dir.st_gid) == 0 || fchown(fd, (uid_t)-1, dir.st_gid) == 0;
+	has_group = has_group && (dir.st_mode & S_IWGRP) != 0;
+	(void)fchmod(fd, (dir.st_mode & S_IWOTH) != 0 ? 0666
+			 : has_group                  ? 0660
+						      : 0600); /* FAT has no modes */
+}
 
 /* Return a descriptor, -ENOENT if the file cannot be created, or another negative errno. */
 static int open_lock_file(const char *path)
 {
 	const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
-	int fd = fd_open(path, O_RDWR | O_CREAT | flags, 0666); /* NFS needs write access */
+	const int dir_fd = subtree_open_parent(&subtree_own, path);
+	const char *name = path_name(path);
+	int fd = -ENOENT;
+	bool exists = dir_fd >= 0;
 
-	if (fd < 0)
-		fd = fd_open(path, O_RDONLY | flags, 0);
-	return fd < 0 && faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) < 0 ? -ENOENT : fd;
+	while (exists && fd == -ENOENT) {
+		fd = fd_open_at(dir_fd, name, O_RDWR | O_CREAT | O_EXCL | flags, 0600);
+		exists = fd == -EEXIST;
+		if (fd >= 0)
+			share_with_writers(fd, dir_fd);
+		if (exists)
+			fd = fd_open_at(dir_fd, name, O_RDWR | flags,
+					0); /* NFS needs write access */
+	}
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return fd >= 0 || (exists && fd != -EROFS) ? fd : -ENOENT;
 }
 
 /* Return false if another process still holds the lock at the deadline. */
@@ -79,12 +112,25 @@ enum exit_code state_lock_acquire(struct state_lock *lock, char *path)
 	return code;
 }
 
+/*
+ * A monitoring user cannot open the file, so its inode is looked up in the kernel's list of locks.
+ */
 bool state_lock_is_held(const char *path)
 {
-	int fd = fd_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	struct buf locks = BUF_INIT(LOCK_LIST_BYTES);
+	char inode[32];
+	struct stat st;
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
 
 	(void)fd_close(fd); /* read-only descriptor */
+	if (fd != -EACCES || subtree_lstat(&subtree_own, path, &st) < 0)
+		return is_held;
+	(void)snprintf(inode, sizeof(inode), ":%llu 0 EOF",
+		       (unsigned long long)st.st_ino); /* always fits */
+	is_held = file_read("/proc/locks", &locks, NULL) == 0 && locks.size > 0 &&
+		  strstr(locks.data, inode) != NULL;
+	buf_release(&locks);
 	return is_held;
 }
 
@@ -92,7 +138,7 @@ void state_lock_release(struct state_lock *lock)
 {
 	if (lock->path == NULL)
 		return;
-	(void)unlink(lock->path); /* a file that remains is harmless */
+	(void)subtree_remove(&subtree_own, lock->path); /* a file that remains is harmless */
 	(void)fd_close(lock->fd); /* nothing was written */
 	mem_free(lock->path);
 	lock->path = NULL;

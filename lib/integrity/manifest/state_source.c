@@ -14,6 +14,7 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -27,7 +28,7 @@ static bool has_same_contents(const struct manifest_identity *a, const struct ma
 /* Open a file for reading without blocking on a named pipe, and free `path`. */
 static int open_and_free(char *path)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 
 	mem_free(path);
 	return fd;
@@ -120,7 +121,7 @@ void state_source_read(struct state_source *s, state_record_fn *fn, void *contex
 /* Return whether the file at `path` has the contents that `wanted` describes. */
 static bool is_copy(const char *path, const struct manifest_identity *wanted)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct manifest_identity copy;
 	bool is_same =
 		fd >= 0 && manifest_identity_of(fd, &copy) == 0 && has_same_contents(&copy, wanted);
@@ -145,7 +146,7 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 	if (is_copy(backup, recorded))
 		log_error("hint: restore its backup copy with: cp --preserve=timestamps %s %s",
 			  backup, name);
-	else if (access(backup, F_OK) == 0)
+	else if (subtree_has(&subtree_own, backup))
 		log_error("hint: compare it with the backup copy %s, which is another version; "
 			  "after correcting it, run: touch %s",
 			  backup, name);

@@ -23,7 +23,6 @@
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/scan/chdir.h"
-#include "integrity/scan/confine.h"
 #include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/download_setup.h"
@@ -59,8 +58,11 @@ struct verifier {
 	struct out *out;
 	const char *manifest; /* name as the user typed it */
 	char *prefix; /* with is_recursive: the manifest's directory, if it has one; or NULL */
-	struct confine confine;
-	bool has_refused; /* `confine` has refused a file of this manifest */
+	const struct subtree *tree; /* holds the listed files */
+	const char *root; /* the directory in which check -r has found the manifest, or NULL */
+	struct subtree searched; /* has that root */
+	bool has_refused; /* a file of this manifest is outside `searched`, or not regular */
+	bool is_literal; /* ckcheck maintains this manifest, so its names are never respelled */
 	struct buf shown; /* scratch space for shown_path */
 	struct unicode_names spellings;
 	struct deferred_entry *deferred;
@@ -263,6 +265,7 @@ static void check_done(void *context, void *arg)
 		verdict = "UNREADABLE";
 		c->tally.unreadable++;
 		c->denied += job->source == HASH_FETCHED && job->is_denied;
+		c->has_refused |= job->is_refused;
 		break;
 	case HASH_UNSTABLE:
 		verdict = "UNSTABLE";
@@ -352,24 +355,6 @@ static bool escapes_base(const struct verifier *c, struct span name)
 	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
 }
 
-/* If the manifest may not read this file, give it the verdict UNREADABLE and return true. */
-static bool refuse_entry(struct verifier *c, struct span name)
-{
-	char *path = mem_copy(name.data, name.len);
-	const char *why = confine_refusal(&c->confine, path);
-
-	if (why != NULL) {
-		struct verify_job job = { .hash.path = path, .hash.verdict = HASH_UNREADABLE };
-
-		hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
-		(void)err_set(&job.hash.err, -EPERM, "%s", why);
-		check_done(c, &job);
-		c->has_refused = true;
-	}
-	mem_free(path);
-	return why != NULL;
-}
-
 /*
  * Try first the algorithms by which other files have matched. Which results have arrived depends on
  * thread timing, so this must change only the order of the candidates, and never their set.
@@ -394,8 +379,6 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	struct hash_job *job;
 	char *url = NULL;
 
-	if (c->confine.root != NULL && refuse_entry(c, entry->name))
-		return;
 	if (base != NULL && entry_name_relative_to(base, entry->name).len == entry->name.len)
 		url = download_url(base, entry->name);
 	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
@@ -405,7 +388,10 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	whole->algs = entry->algs | entry->algs_fallback;
 	whole->is_untagged = c->config->alg < 0 && manifest_is_untagged(entry);
 	job = &whole->hash;
-	job->source = base == NULL ? HASH_LISTED : HASH_FETCHED;
+	job->source = base != NULL                   ? HASH_FETCHED
+		      : c->tree == &subtree_anywhere ? HASH_LISTED
+						     : HASH_CONFINED;
+	job->tree = c->tree;
 	job->size_max = c->config->size_max;
 	job->tls = &c->tls;
 	mem_free(url);
@@ -436,7 +422,7 @@ static bool find_variant(struct verifier *c, struct span *name, struct buf *othe
 	if (span_find(*name, '\\') == name->len && span_find(*name, '%') == name->len)
 		return false;
 	buf_add(other, *name);
-	if (buf_error(other) < 0 || access(other->data, F_OK) == 0)
+	if (buf_error(other) < 0 || subtree_has(c->tree, other->data))
 		return false;
 	converted = entry_name_alternative(*name, other);
 	if (escapes_base(c, converted) || !unicode_names_has_variant(&c->spellings, converted))
@@ -456,7 +442,7 @@ static bool defer_entry(struct verifier *c, const struct manifest_entry *entry, 
 	struct span name = entry->name;
 	struct deferred_entry *copy;
 
-	if (c->config->base != NULL || (c->listener != NULL && c->listener->record != NULL))
+	if (c->config->base != NULL || c->is_literal)
 		return false;
 	if (!find_variant(c, &name, &other)) {
 		buf_release(&other);
@@ -533,7 +519,10 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			entry.name = locate_in_release(c, entry.name);
 		if (c->config->is_recursive && span_equal(entry.name, SPAN_LITERAL("-")))
 			entry.name = SPAN_LITERAL("./-"); /* never wait for standard input */
-		entry.name = entry_name_on_disk(entry.name, c->is_bagit, &c->path);
+		if (!c->is_literal)
+			entry.name = entry_name_on_disk(c->tree, entry.name, c->is_bagit, &c->path);
+		else if (c->is_bagit)
+			entry.name = entry_name_decode_bagit(entry.name, &c->path);
 		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (escapes_base(c, entry.name))
@@ -559,7 +548,7 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 						       .record = submit_record,
 						       .pause = pause_input,
 						       .is_zero = &c->reader.is_zero,
-						       .is_found = c->confine.root != NULL };
+						       .is_found = c->root != NULL };
 	const struct manifest_reader start = c->reader;
 	int r = manifest_file_read(fd, &reading, err);
 
@@ -676,7 +665,10 @@ static enum exit_code summarize(const struct verifier *c)
 		/* Print rows before the summary; errors are reported at exit. */
 		(void)out_flush(c->out);
 	if (c->has_refused)
-		confine_log_hint(c->manifest);
+		log_error(
+			"%s: only regular files below the searched directories are read; hint: if "
+			"you trust this manifest, check it by name",
+			c->manifest);
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
 		hint_at_directory(c);
 	if (files == 0 && c->listener == NULL) {
@@ -692,21 +684,63 @@ static enum exit_code summarize(const struct verifier *c)
 	return code;
 }
 
+/* Return whether the listener loads the manifest for update, scrub or status. */
+static bool is_loading(const struct verifier *c)
+{
+	return c->listener != NULL && c->listener->record != NULL;
+}
+
+/* Return the tree in which the manifest itself is opened. */
+static const struct subtree *tree_of_manifest(const struct verifier *c)
+{
+	if (c->root != NULL && !c->config->follows_links)
+		return c->tree;
+	return c->listener != NULL ? &subtree_own : &subtree_anywhere;
+}
+
 /* Open the manifest's state, if it is of use. Return false if the manifest is corrupt. */
 static bool open_state(struct verifier *c)
 {
-	/* A listener that steers the verification keeps the state itself. */
-	if (c->config->base != NULL || (c->listener != NULL && c->listener->record != NULL) ||
-	    strcmp(c->manifest, "-") == 0)
+	if (c->config->base != NULL || is_loading(c) || strcmp(c->manifest, "-") == 0)
 		return true;
-	return edit_detect_open(&c->edits, c->manifest);
+	return edit_detect_open(&c->edits, c->manifest, c->tree);
+}
+
+/* Open the tree of check -r again, because relative names depend on the working directory. */
+static void open_searched(struct verifier *c, const char *inner)
+{
+	subtree_release(&c->searched);
+	subtree_init(&c->searched, SUBTREE_INNER_LINKS);
+	(void)subtree_add(&c->searched, c->root, &subtree_anywhere); /* an open reports the error */
+	if (inner != NULL)
+		(void)subtree_add(&c->searched, inner, &subtree_named); /* it only saves time */
+}
+
+/* Change to the directory to which the names are relative, and read the manifest. */
+static int read_in_directory(struct verifier *c, int fd, struct err *err)
+{
+	const char *directory = c->prefix != NULL ? c->prefix : c->config->directory;
+
+	struct chdir_scope visit;
+	int r;
+
+	if (!chdir_enter(&visit, directory, c->root != NULL ? c->tree : &subtree_anywhere)) {
+		c->code = EXIT_NO_INPUT;
+		return 0;
+	}
+	if (c->root != NULL && directory != NULL)
+		open_searched(c, ".");
+	unicode_names_init(&c->spellings, c->tree, NULL);
+	r = read_records(c, fd, err);
+	chdir_leave(&visit);
+	return r;
 }
 
 static enum exit_code check_manifest(struct verifier *c, const char *path)
 {
-	struct chdir_scope visit;
+	const struct subtree *source = tree_of_manifest(c);
 	struct err err;
-	int fd = manifest_file_open(path, buf_span(&c->key), &c->tls, &err), r = 0;
+	int fd = manifest_file_open(source, path, buf_span(&c->key), &c->tls, &err), r;
 
 	if (fd < 0) {
 		log_error("%s: %s", path, err.text);
@@ -727,13 +761,8 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	c->is_bagit = entry_name_is_bagit_manifest(path);
 	mem_free(c->prefix);
 	c->prefix = c->config->is_recursive && strchr(path, '/') != NULL ? path_dir(path) : NULL;
-	if (!chdir_enter(&visit, c->prefix != NULL ? c->prefix : c->config->directory)) {
-		c->code = EXIT_NO_INPUT;
-	} else {
-		r = read_records(c, fd, &err);
-		chdir_leave(&visit);
-		confine_release(&c->confine);
-	}
+	c->is_literal = is_loading(c) || c->edits.has_state;
+	r = read_in_directory(c, fd, &err);
 	edit_detect_release(&c->edits);
 	if (!c->config->is_status)
 		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
@@ -750,10 +779,10 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 static enum exit_code check_operand(struct verifier *c, const char *path)
 {
 	struct progress *progress = hash_pool_progress(c->hash_pool);
-	bool is_par2 = is_par2_file(path);
+	const struct subtree *source = tree_of_manifest(c);
 
 	/* With a key, never accept a set: an attacker could substitute one for the manifest. */
-	if (c->key.size > 0 || (!is_par2 && !is_raid_file(path)))
+	if (c->key.size > 0 || (!is_par2_file(source, path) && !is_raid_file(source, path)))
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
 		log_error("cannot check %s: %s requires a manifest, not a recovery set; hint: "
@@ -762,11 +791,27 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 		return EXIT_USAGE;
 	}
 	if (c->check_set != NULL)
-		return c->check_set(c->config, path, c->confine.root, progress, c->out);
+		return c->check_set(c->config, path, c->tree, progress, c->out);
 	log_error("cannot use %s: it is a recovery set, not a manifest; hint: 'ckcheck list' "
 		  "converts a PAR2 set to a manifest",
 		  path);
 	return EXIT_USAGE;
+}
+
+/* Check a manifest or set that was found below `root`, and may name only the files there. */
+static enum exit_code check_found(struct verifier *c, const char *path, const char *root)
+{
+	const struct subtree *usual = c->tree;
+	enum exit_code code;
+
+	c->root = root;
+	open_searched(c, NULL);
+	c->tree = &c->searched;
+	code = check_operand(c, path);
+	c->tree = usual;
+	c->root = NULL;
+	subtree_release(&c->searched);
+	return code;
 }
 
 static enum exit_code check_operands(const struct verify_config *cc, struct opt_operands operands,
@@ -776,6 +821,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	struct verifier c = { .config = cc,
 			      .listener = listener,
 			      .check_set = check_set,
+			      .tree = cc->tree != NULL ? cc->tree : &subtree_anywhere,
 			      .out = out,
 			      .names = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
@@ -806,14 +852,14 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 		buf_release(&c.key);
 		return code;
 	}
-	unicode_names_init(&c.spellings, NULL);
+
 	c.hash_pool = hash_pool_open(&hash_pool);
 	if (operands.count == 0)
 		code = check_manifest(&c, "-");
-	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++) {
-		c.confine.root = cc->roots == NULL ? NULL : cc->roots[i];
-		code = exit_worse(code, check_operand(&c, operands.items[i]));
-	}
+	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++)
+		code = exit_worse(code, cc->roots != NULL && cc->roots[i] != NULL
+						? check_found(&c, operands.items[i], cc->roots[i])
+						: check_operand(&c, operands.items[i]));
 	hash_pool_close(c.hash_pool);
 	download_tls_release(&c.tls);
 	buf_release(&c.names);

@@ -10,6 +10,7 @@
 #include "cli/opt.h"
 #include "codec/manifest/manifest.h"
 #include "integrity/scan/hash_file.h"
+#include "integrity/scan/subtree.h"
 #include "integrity/scan/walk.h"
 #include "net/tls/tls_options.h"
 
@@ -24,8 +25,10 @@ struct verify_config {
 	int is_basename; /* ignore the directory part of names */
 	const char *directory; /* base directory; NULL: the current directory */
 	int is_recursive; /* each manifest's names are relative to its own directory instead */
-	/* The root of each operand (scan/confine.h). The array may be NULL. */
+	/* For each operand, the directory that confines it, or NULL. The array may be NULL. */
 	char *const *roots;
+	const struct subtree
+		*tree; /* confines the files of the other operands, unless it is NULL */
 	struct coverage *coverage; /* counts the verdicts; may be NULL */
 	int is_zero; /* end rows with NUL, and expect NUL-terminated manifest lines */
 	int is_json;
@@ -44,11 +47,12 @@ struct verify_config {
 struct progress;
 
 /*
- * Verify the files of the PAR2 or parity set at path, and return the exit status. `root` is the
- * set's member of config->roots, or NULL.
+ * Verify the files of the PAR2 or parity set at path, and return the exit status. `tree` holds
+ * the set and its files.
  */
 typedef enum exit_code verify_set_fn(const struct verify_config *config, const char *path,
-				     const char *root, struct progress *progress, struct out *out);
+				     const struct subtree *tree, struct progress *progress,
+				     struct out *out);
 
 /*
  * Verify the files of each manifest, write a verdict for each file, and return the worst exit

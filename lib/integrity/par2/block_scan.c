@@ -53,14 +53,13 @@ static uint32_t crc_extend_zeros(struct block_scan *s, uint32_t value, uint64_t 
 	return ~sum;
 }
 
-struct block_scan *block_scan_new(uint64_t slice_size, enum link_policy links,
+struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tree,
 				  struct progress *progress)
 {
 	struct block_scan *s = mem_zalloc(1, sizeof(*s));
 
 	s->slice_size = slice_size;
-	s->head = s->tail = (struct slice_reader)SLICE_READER_INIT(progress);
-	s->head.links = s->tail.links = links;
+	s->head = s->tail = (struct slice_reader)SLICE_READER_INIT(tree, progress);
 	for (unsigned i = 0; i < 256; i++) {
 		char byte = (char)i;
 

@@ -12,12 +12,12 @@
 
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 
 struct block_scan;
 
 /* Create a scanner for slices of slice_size bytes. `progress` may be NULL. */
-struct block_scan *block_scan_new(uint64_t slice_size, enum link_policy links,
+struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tree,
 				  struct progress *progress);
 void block_scan_free(struct block_scan *s); /* accepts NULL */
 

@@ -107,17 +107,15 @@ static void compare_run(void *context, void *arg)
 static void inspect_file(struct blocks *b, size_t file)
 {
 	struct stat st = { .st_nlink = 0 };
-	int r = listed_file_stat(b->sources[file], b->volumes->links, &st);
+	int r = subtree_stat_regular(b->volumes->tree, b->sources[file], &st);
 	struct err err;
 
 	b->states[file] = FILE_UNREADABLE;
-	if (listed_file_is_missing(r)) {
+	if (subtree_is_missing(b->volumes->tree, r)) {
 		b->states[file] = FILE_MISSING;
 	} else if (r < 0) {
-		(void)err_set_errno(&err, r);
+		(void)subtree_explain(&err, r);
 		log_error("%s: %s", b->sources[file], err.text);
-	} else if (!S_ISREG(st.st_mode)) {
-		log_error("%s: not a regular file", b->sources[file]);
 	} else {
 		b->states[file] = (uint64_t)st.st_size == b->volumes->set->files[file].size
 					  ? FILE_INTACT
@@ -152,7 +150,7 @@ static void read_files(struct blocks *b, uint64_t jobs)
 			job->file = f;
 			job->run = (struct slice_run){
 				.path = b->sources[f],
-				.links = b->volumes->links,
+				.tree = b->volumes->tree,
 				.file_size = file->size,
 				.slice_size = set->slice_size,
 				.first = i,
@@ -193,7 +191,7 @@ static int search_source(struct blocks *b, struct block_scan *search, size_t sou
 	struct stat st;
 	int r = 0;
 
-	if (listed_file_stat(path, b->volumes->links, &st) < 0 || !S_ISREG(st.st_mode))
+	if (subtree_stat_regular(b->volumes->tree, path, &st) < 0)
 		return 0;
 	size = (uint64_t)st.st_size;
 	if (source < set->file_count) {
@@ -224,15 +222,15 @@ static void add_source(struct blocks *b, const char *path)
 static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 {
 	char *directory = path_dir(b->sources[file]);
-	DIR *dir = opendir(directory);
+	DIR *dir = subtree_list(b->volumes->tree, directory);
 	const struct dirent *entry;
 	struct stat st;
 
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {
 		char *path = path_join(span_str(directory), span_str(entry->d_name));
 
-		if (map_find(known, span_str(path)) == NULL && lstat(path, &st) == 0 &&
-		    S_ISREG(st.st_mode) && listed_file_stat(path, b->volumes->links, &st) == 0 &&
+		if (map_find(known, span_str(path)) == NULL &&
+		    subtree_lstat(b->volumes->tree, path, &st) == 0 && S_ISREG(st.st_mode) &&
 		    (uint64_t)st.st_size == b->volumes->set->files[file].size)
 			add_source(b, path);
 		mem_free(path);
@@ -268,7 +266,7 @@ static int search_sources(struct blocks *b, struct opt_operands others)
 {
 	const struct par2_set *set = b->volumes->set;
 	struct block_scan *search =
-		block_scan_new(set->slice_size, b->volumes->links, b->volumes->progress);
+		block_scan_new(set->slice_size, b->volumes->tree, b->volumes->progress);
 	int r = 0;
 
 	add_others(b, others);
@@ -309,7 +307,7 @@ static void correct_file(struct blocks *b, size_t f)
 	for (size_t i = 0; i < file->slice_count; i++) {
 		struct block_location *p = &b->locations[file->slice_first + i];
 		const struct damaged_slice slice = { .path = b->sources[f],
-						     .links = b->volumes->links,
+						     .tree = b->volumes->tree,
 						     .offset = i * set->slice_size,
 						     .length = slice_length(set, file, i),
 						     .slice_size = set->slice_size,
@@ -394,7 +392,6 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 	const struct block_location *p = &b->locations[slice];
 	int r;
 
-	reader->links = b->volumes->links;
 	r = slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to, size);
 	if (r == 0 && p->is_corrected)
 		byte_correct_apply(&p->correction, at, to, size);
@@ -440,5 +437,5 @@ size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file)
 bool blocks_file_is_newer(const struct blocks *b, size_t file)
 {
 	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_READ_ERROR) &&
-	       repair_is_newer(&b->stats[file], b->volumes->mtime);
+	       repair_is_newer(&b->stats[file], b->volumes->oldest.st_mtim);
 }

@@ -94,8 +94,7 @@ bool byte_correct_find(const struct damaged_slice *slice, struct byte_correction
 	uint32_t value;
 
 	s->slice = slice;
-	s->reader = (struct slice_reader)SLICE_READER_INIT(NULL);
-	s->reader.links = slice->links;
+	s->reader = (struct slice_reader)SLICE_READER_INIT(slice->tree, NULL);
 	fill_undo_table(s->undo);
 	value = read_syndrome(s);
 	while (value != 0 && candidate.at > 0 && !is_found && tried < CANDIDATES_MAX) {

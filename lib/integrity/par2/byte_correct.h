@@ -9,11 +9,11 @@
 #include <stdint.h>
 
 #include "codec/manifest/par2.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 
 struct damaged_slice {
 	const char *path;
-	enum link_policy links;
+	const struct subtree *tree;
 	uint64_t offset; /* of the slice in the file */
 	uint64_t length; /* bytes that belong to the file; the rest is padding */
 	uint64_t slice_size;

@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/path.h"
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/rebuild.h"
 #include "integrity/repair/restore.h"
@@ -44,41 +45,37 @@ struct repair {
 
 /* --- Rebuilding a file. */
 
-static bool is_symbolic_link(const char *path)
-{
-	struct stat st;
-
-	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
-}
-
-/* Return the path of an identical file outside the set, or NULL if none was found. */
-static const char *find_renamed(const struct repair *r, size_t f)
+/* Return whether an identical file was found outside the set, and store its status. */
+static bool find_renamed(const struct repair *r, size_t f, struct stat *st)
 {
 	const struct par2_file *file = &r->volumes->set->files[f];
 	const struct block_location *first;
-	struct stat st;
 
 	if (file->slice_count == 0)
-		return NULL;
+		return false;
 	first = &r->blocks.locations[file->slice_first];
 	if (!first->is_known || first->source < r->volumes->set->file_count ||
-	    stat(r->blocks.sources[first->source], &st) < 0 || (uint64_t)st.st_size != file->size)
-		return NULL;
+	    subtree_stat(r->volumes->tree, r->blocks.sources[first->source], st) < 0 ||
+	    (uint64_t)st->st_size != file->size)
+		return false;
 	for (size_t i = 0; i < file->slice_count; i++)
 		if (!first[i].is_known || first[i].source != first->source ||
 		    first[i].offset != i * r->volumes->set->slice_size)
-			return NULL;
-	return r->blocks.sources[first->source];
+			return false;
+	return true;
 }
 
 static int replace_file(struct repair *r, size_t f, struct err *err)
 {
-	const struct restore_target place = { .path = r->blocks.sources[f],
-					      .directory = r->volumes->directory,
-					      .seen = &r->blocks.stats[f],
-					      .renamed = find_renamed(r, f),
-					      .set = r->volumes->paths[0],
-					      .set_time = r->volumes->mtime };
+	struct stat renamed;
+	const struct restore_target place = {
+		.tree = r->volumes->tree,
+		.path = r->blocks.sources[f],
+		.seen = &r->blocks.stats[f],
+		.set_time = r->volumes->oldest.st_mtim,
+		.evidence = { .renamed = find_renamed(r, f, &renamed) ? &renamed : NULL,
+			      .set = &r->volumes->oldest }
+	};
 	struct restore file;
 	int error = restore_open(&file, &place, err);
 
@@ -96,56 +93,31 @@ static int replace_file(struct repair *r, size_t f, struct err *err)
 	return error;
 }
 
-/* --- Links. */
+/* --- Hard links. */
 
 static bool is_same_file(const struct stat *a, const struct stat *b)
 {
 	return a->st_nlink > 0 && a->st_dev == b->st_dev && a->st_ino == b->st_ino;
 }
 
-/* Return another file of the set that has the same inode but should differ, or NULL. */
-static const char *find_conflicting_link(const struct repair *r, size_t f)
+/* Return whether another file of the set has the same inode but should differ. */
+static bool has_conflicting_link(const struct repair *r, size_t f)
 {
 	const struct par2_file *files = r->volumes->set->files;
 
 	for (size_t g = 0; g < r->volumes->set->file_count; g++)
 		if (is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
 		    memcmp(&files[f].md5, &files[g].md5, sizeof(struct md5)) != 0)
-			return r->blocks.sources[g];
-	return NULL;
+			return true;
+	return false;
 }
 
-/* A repair follows symbolic links, so refuse a link whose target is a different file. */
-static int check_link(const struct repair *r, size_t f, struct err *err)
-{
-	const char *path = r->blocks.sources[f], *other = find_conflicting_link(r, f);
-	char real[PATH_MAX], other_real[PATH_MAX];
-
-	if (is_symbolic_link(path) && !blocks_file_has_own(&r->blocks, f))
-		return err_set(err, -EEXIST,
-			       "it is a symbolic link to a different file; hint: remove the "
-			       "link and run the repair again");
-	if (other != NULL && realpath(path, real) != NULL && realpath(other, other_real) != NULL &&
-	    strcmp(real, other_real) == 0)
-		return err_set(err, -EEXIST,
-			       "%s resolves to the same file; hint: remove the link and run "
-			       "the repair again",
-			       other);
-	return 0;
-}
-
-/* After repairing file f, mark its other names in the set as intact. */
+/* After repairing file f in place, mark its other names in the set as intact. */
 static void mark_links_repaired(struct repair *r, size_t f)
 {
-	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
-	struct stat now = { .st_nlink = 0 }, other;
-
-	(void)stat(path, &now);
 	for (size_t g = 0; g < r->volumes->set->file_count; g++)
-		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
-		    stat(r->blocks.sources[g], &other) == 0 && is_same_file(&now, &other))
+		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]))
 			r->blocks.states[g] = FILE_INTACT;
-	mem_free(path);
 }
 
 /* --- Repairing a file in place. */
@@ -177,9 +149,11 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 {
 	const char *path = r->blocks.sources[f];
-	int watch = writers_watch(path), error;
+	int watch = writers_watch(fd), error;
+	const int dir_fd = subtree_open_parent(r->volumes->tree, path);
 	const struct stat *old = &r->blocks.stats[f];
-	const struct timespec times[2] = { old->st_atim, restore_mtime(old, r->volumes->mtime) };
+	const struct timespec times[2] = { old->st_atim,
+					   restore_mtime(old, r->volumes->oldest.st_mtim) };
 	struct stat now;
 	bool is_shared;
 
@@ -188,16 +162,20 @@ static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
 	if (fd_close(fd) < 0 && error == 0)
 		error = err_set_errno(err, -EIO);
 	(void)writers_have_closed(watch); /* discard the event from our own close */
-	is_shared = is_shared || writers_check_none(path, NULL) < 0 || writers_have_closed(watch) ||
-		    stat(path, &now) < 0 || !is_same_file(old, &now) ||
+	is_shared = is_shared || writers_check_none(r->volumes->tree, path, NULL) < 0 ||
+		    writers_have_closed(watch) || subtree_stat(r->volumes->tree, path, &now) < 0 ||
+		    !is_same_file(old, &now) ||
 		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
 	(void)fd_close(watch); /* inotify descriptor */
 	if (error == 0 && is_shared)
-		return err_set(err, -EBUSY,
-			       "another process opened it for writing during the repair, so it "
-			       "may contain data from both");
-	if (error == 0 && utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) < 0)
+		error = err_set(err, -EBUSY,
+				"another process opened it for writing during the repair, so it "
+				"may contain data from both");
+	if (error == 0 && utimensat(dir_fd, path_name(path), times, AT_SYMLINK_NOFOLLOW) < 0)
 		log_warning("cannot restore the modification time of %s", path);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (error == 0)
+		mark_links_repaired(r, f);
 	return error;
 }
 
@@ -213,24 +191,21 @@ static bool can_repair_in_place(const struct repair *r, size_t f)
 	/* A file that has grown or been written may have been edited, so its contents are kept. */
 	if (!r->config->overwrites_newer &&
 	    ((uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size ||
-	     repair_may_be_edited(&r->blocks.stats[f], r->volumes->mtime)))
+	     repair_may_be_edited(&r->blocks.stats[f], r->volumes->oldest.st_mtim)))
 		return false;
 	return r->config->is_purging && r->is_in_place && r->reconstruct_error == 0 &&
 	       r->blocks.states[f] == FILE_DAMAGED && blocks_file_has_own(&r->blocks, f) &&
-	       find_conflicting_link(r, f) == NULL &&
-	       !restore_is_linked(r->blocks.sources[f], r->volumes->directory);
+	       !has_conflicting_link(r, f);
 }
 
 static int repair_file(struct repair *r, size_t f, struct err *err)
 {
-	int fd = -1, error = check_link(r, f, err);
-
-	if (error == 0)
-		error = writers_check_none(r->blocks.sources[f], err);
+	int fd = -1, error = restore_check(r->volumes->tree, r->blocks.sources[f], err);
 	if (error < 0 || r->config->is_dry_run)
 		return error;
 	if (can_repair_in_place(r, f))
-		fd = fd_open(r->blocks.sources[f], O_WRONLY | O_NOCTTY | O_NONBLOCK, 0);
+		fd = subtree_open(r->volumes->tree, r->blocks.sources[f],
+				  O_WRONLY | O_NOCTTY | O_NONBLOCK);
 	return fd < 0 ? replace_file(r, f, err) : repair_in_place(r, f, fd, err);
 }
 
@@ -358,8 +333,7 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 		write_verdict(r, out, "FAILED", f);
 		return EXIT_IO;
 	}
-	if (!r->config->is_dry_run)
-		mark_links_repaired(r, f);
+
 	write_verdict(r, out, r->config->is_dry_run ? "REPAIRABLE" : "REPAIRED", f);
 	return EXIT_YES;
 }
@@ -397,8 +371,9 @@ static enum exit_code repair_set(struct repair *r, const char *path, struct out 
 	}
 	r->reconstruct_error = reconstruct_lost(r, path);
 	code = restore_files(r, out);
-	restore_finish_copies(r->copies, r->copy_count, r->config->is_purging != 0,
-			      code == EXIT_YES && !are_copies_needed(r), path);
+	restore_finish_copies(
+		r->volumes->tree, r->copies, r->copy_count,
+		r->config->is_purging != 0 && code == EXIT_YES && !are_copies_needed(r), path);
 	rebuild_release(&r->rebuild);
 	return code;
 }

@@ -24,6 +24,7 @@ enum {
 
 struct protect_hash {
 	struct par2_set *set;
+	const struct subtree *tree;
 	char *const *paths;
 	struct md5 *hashes; /* one per file */
 	uint64_t jobs;
@@ -43,14 +44,13 @@ struct md5_job {
 
 static int hash_file(struct protect_hash *h, size_t file, char *buffer)
 {
-	struct slice_reader reader = SLICE_READER_INIT(h->is_first ? NULL : h->progress);
+	struct slice_reader reader = SLICE_READER_INIT(h->tree, h->is_first ? NULL : h->progress);
 	uint64_t size_all = h->set->files[file].size;
 	uint64_t end = h->is_first && size_all > PAR2_FIRST_BYTES ? PAR2_FIRST_BYTES : size_all;
 	struct digest *digest = NULL;
 	uint8_t bytes[LIMIT_DIGEST_BYTES] = { 0 };
 	int r = digest_open(&digest, DIGEST_MD5, NULL);
 
-	reader.links = LINKS_TRUSTED;
 	for (uint64_t at = 0; at < end && r == 0 && !h->is_stopped; at += BLOCK_BYTES) {
 		size_t size = end - at < BLOCK_BYTES ? (size_t)(end - at) : BLOCK_BYTES;
 
@@ -83,7 +83,7 @@ static void done(void *context, void *arg)
 
 	if (job->error == 0)
 		return;
-	(void)listed_file_explain(&err, job->error);
+	(void)subtree_explain(&err, job->error);
 	log_error("%s: %s", h->paths[job->file], err.text);
 	h->has_failed = true;
 }
@@ -112,12 +112,13 @@ static void *hash_files(void *arg)
 	return NULL;
 }
 
-static struct protect_hash *open_hash(struct par2_set *set, char *const *paths, uint64_t jobs,
-				      struct progress *progress)
+static struct protect_hash *open_hash(struct par2_set *set, const struct subtree *tree,
+				      char *const *paths, uint64_t jobs, struct progress *progress)
 {
 	struct protect_hash *h = mem_zalloc(1, sizeof(*h));
 
 	h->set = set;
+	h->tree = tree;
 	h->paths = paths;
 	h->jobs = jobs;
 	h->progress = progress;
@@ -125,20 +126,21 @@ static struct protect_hash *open_hash(struct par2_set *set, char *const *paths, 
 	return h;
 }
 
-bool protect_hash_first(struct par2_set *set, char *const *paths, uint64_t jobs,
-			struct progress *progress)
+bool protect_hash_first(struct par2_set *set, const struct subtree *tree, char *const *paths,
+			uint64_t jobs, struct progress *progress)
 {
-	struct protect_hash *h = open_hash(set, paths, jobs, progress);
+	struct protect_hash *h = open_hash(set, tree, paths, jobs, progress);
 
 	h->is_first = true;
 	(void)hash_files(h);
 	return protect_hash_end(h, true);
 }
 
-struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths, uint64_t jobs,
+struct protect_hash *protect_hash_begin(struct par2_set *set, const struct subtree *tree,
+					char *const *paths, uint64_t jobs,
 					struct progress *progress)
 {
-	struct protect_hash *h = open_hash(set, paths, jobs, progress);
+	struct protect_hash *h = open_hash(set, tree, paths, jobs, progress);
 
 	h->has_thread = thread_pool_threads(jobs) > 1 &&
 			pthread_create(&h->thread, NULL, hash_files, h) == 0;

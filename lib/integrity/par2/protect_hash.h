@@ -3,9 +3,9 @@
  * and set IDs, so it is needed first. The MD5 of a whole file is inherently serial, so it runs in
  * the background while the other processors compute the recovery blocks.
  *
- *	protect_hash_first(set, paths, jobs, progress);
+ *	protect_hash_first(set, tree, paths, jobs, progress);
  *	par2_seal(set);
- *	h = protect_hash_begin(set, paths, jobs, progress);
+ *	h = protect_hash_begin(set, tree, paths, jobs, progress);
  *	...
  *	protect_hash_end(h, true);
  *
@@ -19,19 +19,21 @@
 
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
+#include "integrity/scan/subtree.h"
 
 /*
  * Set md5_first for every file. `paths` is in the order of set->files. Return false, after logging,
  * if a file cannot be read.
  */
-bool protect_hash_first(struct par2_set *set, char *const *paths, uint64_t jobs,
-			struct progress *progress);
+bool protect_hash_first(struct par2_set *set, const struct subtree *tree, char *const *paths,
+			uint64_t jobs, struct progress *progress);
 
 /*
  * Start hashing the whole files. `set` and `paths` must stay valid until protect_hash_end. If only
  * one thread is available, all hashing is done before this function returns.
  */
-struct protect_hash *protect_hash_begin(struct par2_set *set, char *const *paths, uint64_t jobs,
+struct protect_hash *protect_hash_begin(struct par2_set *set, const struct subtree *tree,
+					char *const *paths, uint64_t jobs,
 					struct progress *progress);
 
 /*

@@ -16,7 +16,7 @@
 #include "core/erasure/reed_solomon.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/encode.h"
-#include "integrity/repair/restore.h"
+#include "integrity/repair/restore_access.h"
 #include "integrity/repair/slices.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -94,8 +94,8 @@ static void set_permissions(const struct protect_write *c, const struct file_rep
 			    const char *path)
 {
 	if (c->is_private)
-		restore_hand_over(file->fd, file->dir_fd, c->stats, c->set->file_count);
-	restore_restrict(file->fd, path, c->stats, c->set->file_count);
+		restore_access_hand_over(file->fd, file->dir_fd, c->stats, c->set->file_count);
+	restore_access_restrict(file->fd, path, c->stats, c->set->file_count);
 }
 
 static int open_output(const struct protect_write *c, struct file_replace *file, const char *path,
@@ -292,7 +292,7 @@ void protect_write_row(struct out *out, const char *path, uint64_t blocks, uint6
 
 	row_open(&row, out, ROW_JSON);
 	row_text(&row, "path", span_str(path));
-	if (stat(path, &st) == 0)
+	if (subtree_stat(&subtree_own, path, &st) == 0)
 		row_number(&row, "size", (uint64_t)st.st_size);
 	else
 		row_nothing(&row, "size");
@@ -347,10 +347,9 @@ int protect_write(const struct protect_write *config, struct err *err)
 {
 	struct write_context w = { .config = config,
 				   .packets = BUF_INIT(LIMIT_PAR2_INDEX_BYTES),
-				   .reader = SLICE_READER_INIT(config->progress) };
+				   .reader = SLICE_READER_INIT(config->tree, config->progress) };
 	int r;
 
-	w.reader.links = config->links;
 	write_packets(&w);
 	r = buf_error(&w.packets);
 	if (r < 0) {

@@ -13,19 +13,19 @@
 #include "base/err.h"
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 #include "os/out.h"
 
 struct protect_write {
 	const struct par2_set *set; /* after par2_seal; receives the slice checksums */
 	char *const *paths; /* in the order of set->files */
-	enum link_policy links; /* for opening `paths` */
+	const struct subtree *tree; /* for opening `paths` */
 	/* One per input file, in any order. The new files grant no more access than any input. */
 	const struct stat *stats;
 	const char *stem; /* the new files are "STEM.par2" and "STEM.vol..." */
 	size_t recovery_count; /* total number of recovery blocks */
 	bool has_one_volume; /* which holds the checksums only once, at its start */
-	bool is_private; /* the new files get mode 0600, and restore_hand_over is applied */
+	bool is_private; /* the new files get mode 0600, and root hands them over */
 	struct span first_packet; /* written before each copy of the checksums; may be empty */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* counts the bytes read; may be NULL */

@@ -44,8 +44,11 @@ int rebuild_solve(struct rebuild *r, const char *directory, uint64_t jobs, struc
 			r->numbers[i] = number++;
 	if (directory != NULL) {
 		char *place = path_join(span_str(directory), SPAN_LITERAL("ckcheck-repair"));
+		int dir_fd = subtree_open_parent(r->blocks->volumes->tree, place);
 
-		error = file_replace_open_private(&r->reconstructed, place, err);
+		error = dir_fd < 0 ? subtree_explain(err, dir_fd)
+				   : file_replace_open_at(&r->reconstructed, dir_fd, place, err);
+		(void)fd_close(dir_fd); /* O_PATH descriptor */
 		mem_free(place);
 	}
 	return error < 0 ? error : reconstruct_blocks(r->blocks, r->reconstructed.fd, jobs, err);
@@ -99,7 +102,8 @@ static int write_slice(struct rebuild *r, struct slice_reader *reader, const str
 int rebuild_write(struct rebuild *r, size_t file, int fd, struct err *err)
 {
 	const struct par2_file *f = &r->blocks->volumes->set->files[file];
-	struct slice_reader reader = SLICE_READER_INIT(r->blocks->volumes->progress);
+	struct slice_reader reader =
+		SLICE_READER_INIT(r->blocks->volumes->tree, r->blocks->volumes->progress);
 	int error = 0;
 
 	for (size_t i = 0; i < f->slice_count && error == 0; i++)

@@ -182,10 +182,12 @@ static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
 int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = b->volumes->set;
-	struct reconstruction s = { .blocks = b,
-				    .fd = fd,
-				    .reader = SLICE_READER_INIT(b->volumes->progress),
-				    .recovery_reader = SLICE_READER_INIT(b->volumes->progress) };
+	struct reconstruction s = {
+		.blocks = b,
+		.fd = fd,
+		.reader = SLICE_READER_INIT(b->volumes->tree, b->volumes->progress),
+		.recovery_reader = SLICE_READER_INIT(b->volumes->volume_tree, b->volumes->progress)
+	};
 	uint16_t *constants, *lost;
 	size_t found = 0;
 	int r;

@@ -31,12 +31,12 @@ struct volume {
 	struct volumes *all;
 	size_t number;
 	int fd;
-	struct timespec mtime;
+	struct stat st;
 	struct err *err;
 	bool is_other; /* it contains packets of another set */
 };
 
-bool is_par2_file(const char *path)
+bool is_par2_file(const struct subtree *tree, const char *path)
 {
 	char bytes[PAR2_HEADER_BYTES] = { 0 };
 	struct span name = span_str(path);
@@ -45,9 +45,9 @@ bool is_par2_file(const char *path)
 
 	if (span_ends(name, SPAN_LITERAL(".par2")) || span_ends(name, SPAN_LITERAL(".PAR2")))
 		return true;
-	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+	if (subtree_stat_regular(tree, path, &st) < 0)
 		return false;
-	fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	fd = subtree_open_regular(tree, path, NULL);
 	if (fd < 0 || fd_read_at(fd, bytes, sizeof(bytes), 0) < MAGIC_BYTES)
 		bytes[0] = '\0';
 	(void)fd_close(fd); /* read-only descriptor */
@@ -87,13 +87,13 @@ static int compare_strings(const void *a, const void *b)
 	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-char **volumes_list(const char *stem, size_t *count)
+char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)
 {
 	char *directory = path_dir(stem);
 	const char *start = path_name(stem);
 	size_t start_size = strlen(start);
 	char **paths = NULL;
-	DIR *dir = opendir(directory);
+	DIR *dir = subtree_list(tree, directory);
 	const struct dirent *entry;
 
 	*count = 0;
@@ -155,15 +155,15 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 
 	if (!all->has_id) {
 		all->set->id = h->set;
-		all->mtime = v->mtime;
+		all->oldest = v->st;
 	}
 	all->has_id = true;
 	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
 		v->is_other = all->has_foreign_packets = true;
 		return 0;
 	}
-	if (repair_is_later(all->mtime, v->mtime))
-		all->mtime = v->mtime;
+	if (repair_is_later(all->oldest.st_mtim, v->st.st_mtim))
+		all->oldest = v->st;
 	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
 		all->packet_size = h->size;
 		add_recovery(v, offset);
@@ -203,15 +203,15 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 	struct stat st;
 	int r = 0;
 
-	packets.fd = v.fd = fd_open(packets.path, O_RDONLY | O_NONBLOCK, 0);
-	if (v.fd < 0 || fstat(v.fd, &st) < 0 || !S_ISREG(st.st_mode)) {
+	packets.fd = v.fd = subtree_open_regular(all->volume_tree, packets.path, &st);
+	if (v.fd < 0) {
 		struct err why;
 
-		(void)err_set_errno(&why, v.fd < 0 ? v.fd : -EINVAL);
+		(void)subtree_explain(&why, v.fd);
 		log_warning("%s: skipped: %s", packets.path, why.text);
 	} else {
 		packets.size = (uint64_t)st.st_size;
-		v.mtime = st.st_mtim;
+		v.st = st;
 		r = packets_read(&packets);
 		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
 			log_damage(all, &packets);
@@ -250,8 +250,7 @@ static void sort_recovery(struct volumes *v)
 static bool exists(const struct volumes *v, const char *name)
 {
 	char *path = volumes_path(v, name);
-	struct stat st;
-	bool exists = lstat(path, &st) == 0;
+	bool exists = subtree_has(v->tree, path);
 
 	mem_free(path);
 	return exists;
@@ -261,17 +260,13 @@ static bool exists(const struct volumes *v, const char *name)
 static void convert_name(const struct volumes *v, char *name)
 {
 	size_t size = strlen(name);
-	char *converted = mem_copy(name, size), *dir;
+	char *converted = mem_copy(name, size);
 
 	for (size_t i = 0; i < size; i++)
 		if (converted[i] == '\\')
 			converted[i] = '/';
-	dir = path_dir(converted);
-	/* ckcheck does not run on Windows, so the name of a lost file in its own set is literal. */
-	if (path_is_inside(span_of(converted, size)) && !exists(v, name) &&
-	    (!v->is_own || exists(v, dir)))
+	if (path_is_inside(span_of(converted, size)) && !exists(v, name))
 		memcpy(name, converted, size);
-	mem_free(dir);
 	mem_free(converted);
 }
 
@@ -286,30 +281,31 @@ static void convert_windows_names(struct volumes *v)
 			convert_name(v, v->set->files[f].name);
 }
 
-static int load_set(struct volumes *v, const char *path, const char *directory,
-		    struct progress *progress, struct err *err)
+static int load_set(struct volumes *v, const char *path, const char *directory, struct err *err)
 {
+	struct progress *progress = v->progress;
 	char *stem = volumes_stem(path);
 	char **others;
 	size_t other_count;
 	struct stat named = { .st_ino = 0 }, other;
-	int r = 0;
+	int r = subtree_stat(v->volume_tree, path, &named);
 
 	v->set = par2_new();
-	v->progress = progress;
 	v->directory = directory == NULL ? path_dir(path) : mem_copy(directory, strlen(directory));
-	others = volumes_list(stem, &other_count);
+	others = volumes_list(v->volume_tree, stem, &other_count);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
-	if (stat(path, &named) == 0)
+	if (r == 0) {
 		v->paths[v->count++] = mem_copy(path, strlen(path));
-	else if (errno == ENOENT && other_count > 0)
+	} else if (r == -ENOENT && other_count > 0) {
 		log_warning("%s: no such file; using the other volumes of the set", path);
-	else
-		r = err_set_errno(err, -errno);
+		r = 0;
+	} else {
+		(void)subtree_explain(err, r);
+	}
 	progress_expect(progress, (uint64_t)named.st_size);
 	for (size_t i = 0; i < other_count; i++) {
-		bool exists = r == 0 && stat(others[i], &other) == 0;
+		bool exists = r == 0 && subtree_stat(v->volume_tree, others[i], &other) == 0;
 
 		if (exists && other.st_ino == named.st_ino) {
 			mem_free(others[i]);
@@ -325,10 +321,10 @@ static int load_set(struct volumes *v, const char *path, const char *directory,
 		r = err_set(err, -EBADMSG, "no valid PAR2 packets found");
 	if (r == 0)
 		r = par2_finish(v->set, err);
-	if (r == 0) {
+	if (r == 0)
 		sort_recovery(v);
+	if (r == 0 && !v->is_own && !v->is_in_archive) /* ckcheck does not run on Windows */
 		convert_windows_names(v);
-	}
 	return r;
 }
 
@@ -343,12 +339,17 @@ void volumes_release(struct volumes *v)
 	*v = (struct volumes){ .set = NULL };
 }
 
-static enum exit_code open_or_log(struct volumes *v, const char *path, const char *directory,
-				  struct progress *progress)
+enum exit_code volumes_open(struct volumes *v, const char *path,
+			    const struct volumes_config *config)
 {
 	struct err err;
-	int r = load_set(v, path, directory, progress, &err);
+	int r;
 
+	*v = (struct volumes){ .tree = config->tree,
+			       .volume_tree = config->volume_tree,
+			       .progress = config->progress,
+			       .is_in_archive = config->is_in_archive };
+	r = load_set(v, path, config->directory, &err);
 	if (r == 0)
 		return EXIT_YES;
 	log_error("%s: %s", path, err.text);
@@ -356,25 +357,11 @@ static enum exit_code open_or_log(struct volumes *v, const char *path, const cha
 	return r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
 }
 
-enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
-			    struct progress *progress)
-{
-	*v = (struct volumes){ .is_in_archive = false };
-	return open_or_log(v, path, directory, progress);
-}
-
-enum exit_code volumes_open_in_archive(struct volumes *v, const char *path, const char *directory,
-				       struct progress *progress)
-{
-	*v = (struct volumes){ .is_in_archive = true };
-	return open_or_log(v, path, directory, progress);
-}
-
 void volumes_match_names(struct volumes *v)
 {
 	struct unicode_names names;
 
-	unicode_names_init(&names, v->directory);
+	unicode_names_init(&names, v->tree, v->directory);
 	for (size_t f = 0; f < v->set->file_count; f++)
 		unicode_names_add(&names, span_str(v->set->files[f].name));
 	for (size_t f = 0; f < v->set->file_count; f++)

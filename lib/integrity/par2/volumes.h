@@ -14,7 +14,7 @@
 #include "base/exit.h"
 #include "codec/manifest/par2.h"
 #include "integrity/repair/slices.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 
 /* The prefix of the creator packet in sets that ckcheck writes. */
 #define VOLUMES_CREATOR "holdfast "
@@ -33,10 +33,10 @@ struct volumes {
 	size_t count; /* number of paths */
 	struct recovery_block *recovery; /* sorted by exponent, without duplicates */
 	size_t recovery_count, recovery_cap;
-	struct timespec mtime; /* of the oldest volume */
+	struct stat oldest; /* of the volume with the earliest mtime */
 	bool has_foreign_packets; /* a volume holds packets of another set */
 	struct progress *progress; /* counts all reads for this set; may be NULL */
-	enum link_policy links; /* for reading the files of the set; initially LINKS_ALL */
+	const struct subtree *tree, *volume_tree; /* as in struct volumes_config */
 	uint64_t packet_size; /* private: size of a recovery packet */
 	bool is_own; /* private: the set was written by ckcheck */
 	bool is_in_archive; /* private */
@@ -44,23 +44,26 @@ struct volumes {
 };
 
 /* Return whether the file has a .par2 extension or starts with the PAR2 magic bytes. */
-bool is_par2_file(const char *path);
+bool is_par2_file(const struct subtree *tree, const char *path);
+
+struct volumes_config {
+	const struct subtree *tree; /* holds the files of the set; must outlive the set */
+	const struct subtree *volume_tree; /* likewise, for the volumes */
+	const char *directory; /* base directory of the file names; NULL: that of the volume */
+	struct progress *progress; /* or NULL */
+	bool is_in_archive; /* scrub rewrites the set, so the user need not recreate it */
+};
 
 /*
- * Open the set that the volume at `path` belongs to. File names are relative to `directory`, or to
- * the volume's own directory if that is NULL. Return EXIT_YES. On failure, log the error, release
- * `v` and return the exit status for that error. Damaged or unreadable volumes cause only a
+ * Open the set that the volume at `path` belongs to. Return EXIT_YES. On failure, log the error,
+ * release `v` and return the exit status for that error. Damaged or unreadable volumes cause only a
  * warning, as long as the others describe the set. A set may open with no recovery blocks.
- * `progress` may be NULL.
  */
-enum exit_code volumes_open(struct volumes *v, const char *path, const char *directory,
-			    struct progress *progress) __attribute__((warn_unused_result));
-void volumes_release(struct volumes *v);
-
-/* Like volumes_open, for a set that scrub rewrites, so that the user need not recreate it. */
-enum exit_code volumes_open_in_archive(struct volumes *v, const char *path, const char *directory,
-				       struct progress *progress)
+enum exit_code volumes_open(struct volumes *v, const char *path,
+			    const struct volumes_config *config)
 	__attribute__((warn_unused_result));
+
+void volumes_release(struct volumes *v);
 
 /* Rename the set's files to the Unicode normalization form that they have on disk. */
 void volumes_match_names(struct volumes *v);
@@ -79,7 +82,7 @@ char *volumes_stem(const char *path);
  * cannot be read. Store their number in *count. The caller frees each path and the array with
  * mem_free.
  */
-char **volumes_list(const char *stem, size_t *count);
+char **volumes_list(const struct subtree *tree, const char *stem, size_t *count);
 
 /* Report that the set at `path` has no usable recovery block. */
 void volumes_log_no_recovery(const char *path);

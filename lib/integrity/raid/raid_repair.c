@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/assert.h"
@@ -17,9 +16,7 @@
 #include "core/erasure/reed_solomon.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/slices.h"
-#include "integrity/repair/writers.h"
 #include "integrity/scan/chdir.h"
-#include "integrity/scan/sidecars.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -33,7 +30,7 @@ enum {
 struct rebuild_context {
 	struct raid_set *raid;
 	const struct repair_config *config;
-	char *path; /* absolute path of the parity file that the user named */
+
 	struct restore *files; /* replacement files, indexed like raid->all */
 	enum repair_plan plans[PARITY_DATA_MAX + PARITY_SUMS_MAX];
 	bool is_rebuilt[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* being rebuilt */
@@ -179,51 +176,20 @@ static int rebuild_block(struct rebuild_context *x, size_t block, struct err *er
 	return 0;
 }
 
-/*
- * Refuse a name that now resolves to another file of the set, or a symbolic link to a file that has
- * none of the expected blocks.
- */
-static int check_link(const struct rebuild_context *x, size_t f, struct err *err)
-{
-	const struct parity_file *file = &x->raid->set->files[f];
-	char real[PATH_MAX], own[PATH_MAX];
-	struct stat st;
-
-	if (realpath(file->name, own) == NULL)
-		own[0] = '\0';
-	for (size_t g = 0; g < x->raid->count; g++) {
-		const char *name = x->raid->set->files[g].name;
-		bool stays = x->raid->all[g].state == FILE_INTACT || x->plans[g] != REPAIR_RESTORE;
-
-		if (stays && realpath(name, real) != NULL && strcmp(real, own) == 0)
-			return err_set(err, -EEXIST,
-				       "%s resolves to %s; hint: remove the link and run the "
-				       "repair again",
-				       file->name, name);
-	}
-	if (lstat(file->name, &st) == 0 && S_ISLNK(st.st_mode) &&
-	    memchr(x->raid->all[f].is_bad, 0, file->block_count) == NULL)
-		return err_set(err, -EEXIST,
-			       "%s is a symbolic link to a different file; hint: remove the "
-			       "link and run the repair again",
-			       file->name);
-	return 0;
-}
-
 /* Open the replacement file, except in a dry run. Return false, after logging, on failure. */
 static bool open_new(struct rebuild_context *x, size_t f)
 {
 	const struct parity_file *file = &x->raid->set->files[f];
-	const struct restore_target target = { .path = file->name,
-					       .directory = "",
+	const struct restore_target target = { .tree = x->raid->tree,
+					       .path = file->name,
 					       .seen = &x->raid->all[f].seen,
-					       .set = x->path,
-					       .set_time = x->raid->mtime };
+					       .set_time = x->raid->oldest.st_mtim,
+					       .evidence.set = &x->raid->oldest };
 	struct err err;
-	int r = x->config->is_dry_run ? writers_check_none(file->name, &err)
+	int r = x->config->is_dry_run ? restore_check(target.tree, target.path, &err)
 				      : restore_open(&x->files[f], &target, &err);
 
-	if (r < 0 || check_link(x, f, &err) < 0) {
+	if (r < 0) {
 		log_error("cannot repair %s: %s", file->name, err.text);
 		x->is_refused[f] = true;
 		return false;
@@ -303,8 +269,8 @@ static enum exit_code commit(struct rebuild_context *x, const char *path, bool i
 		copy_count += copies[copy_count] != NULL;
 		code = exit_worse(code, write_verdict(x, f, is_done, out));
 	}
-	restore_finish_copies(copies, copy_count, x->config->is_purging != 0, code == EXIT_YES,
-			      path);
+	restore_finish_copies(x->raid->tree, copies, copy_count,
+			      x->config->is_purging != 0 && code == EXIT_YES, path);
 	return code;
 }
 
@@ -321,7 +287,8 @@ static enum exit_code repair_files(struct rebuild_context *x, const char *path, 
 		enum file_state state = x->raid->all[f].state;
 
 		x->files[f].file = (struct file_replace)FILE_REPLACE_INIT;
-		x->readers[f] = (struct slice_reader)SLICE_READER_INIT(x->raid->progress);
+		x->readers[f] =
+			(struct slice_reader)SLICE_READER_INIT(x->raid->tree, x->raid->progress);
 		x->rows[f] = x->buffer + f * PIECE_BYTES;
 		x->is_rebuilt[f] = x->plans[f] == REPAIR_RESTORE && state != FILE_INTACT &&
 				   state != FILE_UNREADABLE && !has_lost_block(x->raid, f) &&
@@ -367,14 +334,17 @@ enum exit_code raid_repair(struct raid_set *raid, const char *path,
 {
 	struct rebuild_context *x = mem_zalloc(1, sizeof(*x));
 	struct chdir_scope visit = { .left = -1 };
-	enum exit_code code;
+	enum exit_code code = EXIT_NO_INPUT;
+	struct subtree tree;
 
 	x->raid = raid;
 	x->config = config;
-	x->path = sidecars_path(path, "");
-	code = raid_set_check(raid, config->directory, config->jobs, &visit);
-	if (code == EXIT_YES && raid_set_report_mismatch(raid, path))
-		code = EXIT_NO;
+	subtree_init(&tree, SUBTREE_NO_LINKS);
+	if (chdir_enter(&visit, config->directory, &subtree_named)) {
+		(void)subtree_add(&tree, ".", &subtree_named); /* the check reports an error */
+		raid_set_check(raid, &tree, config->jobs);
+		code = raid_set_report_mismatch(raid, path) ? EXIT_NO : EXIT_YES;
+	}
 	if (code == EXIT_YES) {
 		size_t newer = make_plans(x, is_named);
 
@@ -384,7 +354,7 @@ enum exit_code raid_repair(struct raid_set *raid, const char *path,
 		repair_log_newer(path, newer);
 	}
 	chdir_leave(&visit);
-	mem_free(x->path);
+	subtree_release(&tree);
 	mem_free(x);
 	return code;
 }

@@ -79,15 +79,15 @@ static bool read_last_table(int fd, struct buf *table)
 	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
 }
 
-bool is_raid_file(const char *path)
+bool is_raid_file(const struct subtree *tree, const char *path)
 {
 	char head[PARITY_HEAD_BYTES];
 	struct stat st;
 	bool is_it = false;
 	int fd = -1;
 
-	if (stat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > PARITY_HEAD_BYTES)
-		fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
+	if (subtree_stat_regular(tree, path, &st) == 0 && st.st_size > PARITY_HEAD_BYTES)
+		fd = subtree_open_regular(tree, path, NULL);
 	if (fd < 0)
 		return false;
 	for (int i = 0; i < 2 && !is_it; i++)
@@ -105,7 +105,7 @@ static const char *find_other_table(const struct raid_set *m)
 	const char *found = NULL;
 
 	for (size_t f = m->set->data_count; f < m->count && found == NULL; f++) {
-		int fd = fd_open(m->set->files[f].name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+		int fd = subtree_open_regular(m->tree, m->set->files[f].name, NULL);
 
 		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
 		    !span_equal(buf_span(&table), buf_span(&m->table)))
@@ -124,10 +124,10 @@ bool raid_set_file_is_newer(const struct raid_set *m, size_t file)
 		return false;
 	/* The second parity file is always a little newer than the first. */
 	if (file >= m->set->data_count &&
-	    (is_raid_file(m->set->files[file].name) ||
+	    (is_raid_file(m->tree, m->set->files[file].name) ||
 	     memchr(member->is_bad, 0, m->set->files[file].block_count)))
 		return false;
-	return repair_is_newer(&member->seen, m->mtime);
+	return repair_is_newer(&member->seen, m->oldest.st_mtim);
 }
 
 /* --- Blocks. */
@@ -201,14 +201,14 @@ static void check_file(void *context, void *arg, unsigned thread)
 	struct check_job *job = arg;
 	size_t f = job->file;
 	const struct parity_file *file = &m->set->files[f];
-	int fd = fd_open(file->name, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int fd = subtree_open_regular(m->tree, file->name, NULL);
 	char *piece;
 
 	(void)thread;
 	m->all[f].state = FILE_INTACT;
 	if (fd < 0) {
 		memset(m->all[f].is_bad, 1, file->block_count);
-		m->all[f].state = fd == -ENOENT || fd == -ENOTDIR ? FILE_MISSING : FILE_UNREADABLE;
+		m->all[f].state = subtree_is_missing(m->tree, fd) ? FILE_MISSING : FILE_UNREADABLE;
 		job->error = m->all[f].state == FILE_MISSING ? 0 : fd;
 		return;
 	}
@@ -239,22 +239,23 @@ static void log_reason(void *context, void *arg)
 
 	if (job->error == 0)
 		return;
-	(void)err_set_errno(&err, job->error);
+	(void)subtree_explain(&err, job->error);
 	log_error("%s: %s", m->set->files[job->file].name, err.text);
 }
 
-int raid_set_load(struct raid_set *m, const char *path, struct progress *progress, struct err *err)
+int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *path,
+		  struct progress *progress, struct err *err)
 {
-	int fd = fd_open(path, O_RDONLY, 0), r;
 	struct stat st;
+	int fd = subtree_open_regular(tree, path, &st), r;
 
 	*m = (struct raid_set){ .set = parity_new(),
 				.table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
+				.tree = tree,
 				.progress = progress };
 	if (fd < 0)
-		return err_set_errno(err, fd);
-	if (fstat(fd, &st) == 0) /* otherwise all files count as newer, which is safe */
-		m->mtime = st.st_mtim;
+		return subtree_explain(err, fd);
+	m->oldest = st;
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
 		    : err_set(err, -EBADMSG,
@@ -270,7 +271,7 @@ static void match_names(struct raid_set *m)
 {
 	struct unicode_names names;
 
-	unicode_names_init(&names, NULL);
+	unicode_names_init(&names, m->tree, NULL);
 	for (size_t f = 0; f < m->count; f++)
 		unicode_names_add(&names, span_str(m->set->files[f].name));
 	for (size_t f = 0; f < m->count; f++)
@@ -300,8 +301,8 @@ static void check_files(struct raid_set *m, uint64_t jobs)
 	thread_pool_free(pool);
 	for (size_t f = m->set->data_count; f < m->count; f++)
 		if (m->all[f].state == FILE_INTACT &&
-		    repair_is_later(m->mtime, m->all[f].seen.st_mtim))
-			m->mtime = m->all[f].seen.st_mtim;
+		    repair_is_later(m->oldest.st_mtim, m->all[f].seen.st_mtim))
+			m->oldest = m->all[f].seen;
 }
 
 void raid_set_release(struct raid_set *m)
@@ -313,10 +314,11 @@ void raid_set_release(struct raid_set *m)
 	*m = (struct raid_set){ .count = 0 };
 }
 
-enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progress *progress)
+enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, const char *path,
+			     struct progress *progress)
 {
 	struct err err;
-	int r = raid_set_load(m, path, progress, &err);
+	int r = raid_set_load(m, tree, path, progress, &err);
 
 	if (r == 0)
 		return EXIT_YES;
@@ -328,7 +330,7 @@ enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progre
  * Return the directory from which `name` leads to the file at `path`, or NULL. The current
  * directory is "". The caller frees the result with mem_free.
  */
-static char *find_base(const char *path, const char *name)
+static char *find_base(const struct subtree *tree, const char *path, const char *name)
 {
 	struct span whole = span_str(path), end = span_str(name);
 	struct buf base = BUF_INIT(LIMIT_RECORD_BYTES);
@@ -341,7 +343,7 @@ static char *find_base(const char *path, const char *name)
 	for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/'))
 		buf_add_str(&base, "../");
 	candidate = path_join(buf_span(&base), end);
-	found = stat(path, &wanted) == 0 && stat(candidate, &st) == 0 &&
+	found = subtree_stat(tree, path, &wanted) == 0 && subtree_stat(tree, candidate, &st) == 0 &&
 				st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino
 			? mem_copy(buf_span(&base).data, base.size)
 			: NULL;
@@ -355,7 +357,7 @@ void raid_set_locate(struct raid_set *m, const char *path)
 	char *base = NULL;
 
 	for (size_t f = m->set->data_count; f < m->count; f++) {
-		char *found = find_base(path, m->set->files[f].name);
+		char *found = find_base(m->tree, path, m->set->files[f].name);
 
 		/* Of "p" and "disk/p", the longer name is the one that fits "disk/p". */
 		if (found != NULL && (base == NULL || strlen(found) < strlen(base))) {
@@ -377,16 +379,11 @@ void raid_set_locate(struct raid_set *m, const char *path)
 	match_names(m);
 }
 
-enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_t jobs,
-			      struct chdir_scope *visit)
+void raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs)
 {
-	if (!chdir_enter(visit, directory)) {
-		m->count = 0;
-		return EXIT_NO_INPUT;
-	}
+	m->tree = tree;
 	match_names(m);
 	check_files(m, jobs);
-	return EXIT_YES;
 }
 
 bool raid_set_report_mismatch(const struct raid_set *m, const char *path)

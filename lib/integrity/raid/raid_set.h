@@ -15,7 +15,7 @@
 #include "cli/progress.h"
 #include "codec/manifest/parity.h"
 #include "integrity/repair/repair_rules.h"
-#include "integrity/scan/chdir.h"
+#include "integrity/scan/subtree.h"
 
 struct raid_file {
 	enum file_state state;
@@ -28,20 +28,21 @@ struct raid_set {
 	struct buf table; /* the serialized set, as stored in the parity files */
 	struct raid_file all[PARITY_DATA_MAX + PARITY_SUMS_MAX]; /* indexed like set->files */
 	size_t count;
-	struct timespec mtime; /* of the oldest parity file, once the files have been checked */
+	const struct subtree *tree; /* holds the files */
+	struct stat oldest; /* of the oldest parity file, once the files have been checked */
 	struct progress *progress; /* counts all reads for this set */
 };
 
 /* Return whether the file has a parity header at its start or its end. */
-bool is_raid_file(const char *path);
+bool is_raid_file(const struct subtree *tree, const char *path);
 
 /* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
-enum exit_code raid_set_open(struct raid_set *m, const char *path, struct progress *progress)
-	__attribute__((warn_unused_result));
+enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, const char *path,
+			     struct progress *progress) __attribute__((warn_unused_result));
 
 /* Like raid_set_open, but log nothing, and return 0 or a negative errno. */
-int raid_set_load(struct raid_set *m, const char *path, struct progress *progress, struct err *err)
-	__attribute__((warn_unused_result));
+int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *path,
+		  struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Prefix the names with the set's base directory, given the `path` of a parity file. The base is
@@ -49,13 +50,9 @@ int raid_set_load(struct raid_set *m, const char *path, struct progress *progres
  */
 void raid_set_locate(struct raid_set *m, const char *path);
 
-/*
- * Enter `directory` (unless it is NULL) and verify all files with `jobs` threads (0: one for each
- * processor). The caller must pass `visit` to chdir_leave. On failure, log the error and set
- * m->count to 0.
- */
-enum exit_code raid_set_check(struct raid_set *m, const char *directory, uint64_t jobs,
-			      struct chdir_scope *visit) __attribute__((warn_unused_result));
+/* Verify all files, which are in `tree` from now on, with `jobs` threads (0: one per processor). */
+void raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs);
+
 void raid_set_release(struct raid_set *m);
 
 /*

@@ -13,9 +13,9 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/repair/restore.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/repair/restore_access.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
@@ -58,7 +58,7 @@ static int open_entry(int dir_fd, const char *name, bool is_directory)
 		fd = fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
 	/* The owner of the parent may have substituted an existing directory for the new one. */
 	if (fd >= 0 && is_new && is_empty(fd))
-		restore_hand_over(fd, dir_fd, NULL, 0);
+		restore_access_hand_over(fd, dir_fd, NULL, 0);
 	return fd == -ENOTDIR || fd == -ELOOP ? -EEXIST : fd;
 }
 
@@ -103,9 +103,9 @@ static int create(struct damaged_copy *c, const char *recovery, const char *name
 	struct span rest = span_of(name, (size_t)(last - name)), part;
 	int r;
 
-	c->dir_fd = safe_path_open(recovery, O_RDONLY | O_DIRECTORY, 0, err);
+	c->dir_fd = subtree_open(&subtree_own, recovery, O_RDONLY | O_DIRECTORY);
 	if (c->dir_fd < 0)
-		return c->dir_fd;
+		return subtree_explain(err, c->dir_fd);
 	buf_add_str(&c->path, recovery);
 	r = enter(c, SPAN_LITERAL("damaged"));
 	while (r == 0 && rest.len > 0 && span_cut(&rest, '/', &part))
@@ -134,14 +134,14 @@ static int read_piece(int fd, char *piece, size_t size, uint64_t offset)
 	return 0;
 }
 
-static int copy_contents(const char *name, const struct stat *seen, int to)
+static int copy_contents(const struct subtree *tree, const char *name, const struct stat *seen,
+			 int to)
 {
 	const struct timespec times[2] = { seen->st_atim, seen->st_mtim };
 	const uint64_t size = (uint64_t)seen->st_size;
 	char *piece = mem_alloc(PIECE_BYTES);
-	int from = listed_file_open(name, LINKS_TRUSTED_DIRECTORIES);
 	struct stat st;
-	int r = from < 0 ? from : fd_stat(from, &st);
+	int from = subtree_open_regular(tree, name, &st), r = from < 0 ? from : 0;
 
 	if (r == 0 && restore_has_changed(seen, &st))
 		r = -EAGAIN;
@@ -158,14 +158,14 @@ static int copy_contents(const char *name, const struct stat *seen, int to)
 	return r < 0 ? r : fd_sync(to);
 }
 
-int damaged_copy_save(struct damaged_copy *c, const char *recovery, const char *name,
-		      const struct stat *seen, struct err *err)
+int damaged_copy_save(struct damaged_copy *c, const char *recovery, const struct subtree *tree,
+		      const char *name, const struct stat *seen, struct err *err)
 {
 	int fd = create(c, recovery, name, err), r = fd;
 
 	if (fd >= 0) {
-		restore_hand_over(fd, c->dir_fd, seen, 1);
-		r = copy_contents(name, seen, fd);
+		restore_access_hand_over(fd, c->dir_fd, seen, 1);
+		r = copy_contents(tree, name, seen, fd);
 		if (fd_close(fd) < 0 && r == 0)
 			r = -EIO;
 		if (r == 0)

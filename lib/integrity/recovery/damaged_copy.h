@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "integrity/scan/subtree.h"
 
 struct damaged_copy {
 	struct buf path; /* of the copy; empty if there is none */
@@ -25,8 +26,9 @@ struct damaged_copy {
  * Copy the file `name`, which must still be the one that `seen` describes, and make the copy
  * durable. Unreadable sectors become zeros. Return 0, or a negative errno after removing the copy.
  */
-int damaged_copy_save(struct damaged_copy *c, const char *recovery, const char *name,
-		      const struct stat *seen, struct err *err) __attribute__((warn_unused_result));
+int damaged_copy_save(struct damaged_copy *c, const char *recovery, const struct subtree *tree,
+		      const char *name, const struct stat *seen, struct err *err)
+	__attribute__((warn_unused_result));
 
 /* Remove the copy, if there is one, because the file was not replaced after all. */
 void damaged_copy_remove(struct damaged_copy *c);

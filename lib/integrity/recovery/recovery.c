@@ -17,6 +17,7 @@
 #include "integrity/recovery/set_files.h"
 #include "integrity/recovery/set_index.h"
 #include "integrity/recovery/set_links.h"
+#include "integrity/scan/subtree.h"
 #include "os/file.h"
 #include "os/log.h"
 
@@ -43,7 +44,7 @@ static void read_hints(struct loader *l)
 	struct buf text = BUF_INIT(LIMIT_SET_INDEX_BYTES), base = BUF_INIT(LIMIT_SET_NAME_BYTES);
 	struct span rest = { 0 }, line, name;
 
-	if (file_refuse_named_pipe(path, NULL) == 0 && file_read(path, &text, NULL) == 0)
+	if (set_files_read(path, &text) == 0)
 		rest = buf_span(&text);
 	while (span_cut(&rest, '\n', &line)) {
 		const struct recovery_set *set = NULL;
@@ -133,7 +134,7 @@ static int load_set(struct loader *l, struct recovery_set *set)
 		return r;
 	if (set->volume_path != NULL && r < 0)
 		(void)load_members(l, set, set->volume_path, &volume_size); /* or no members */
-	else if (set->volume_path != NULL && stat(set->volume_path, &st) == 0)
+	else if (set->volume_path != NULL && subtree_stat(&subtree_own, set->volume_path, &st) == 0)
 		volume_size = (uint64_t)st.st_size;
 	/* The volume is a copy of the index file, followed by the recovery packets. */
 	packet_size = PAR2_RECOVERY_HEAD_BYTES + set->block_size;
@@ -181,7 +182,7 @@ int recovery_load(struct recovery *r, const char *directory, struct manifest_edi
 				.first_links = mem_zalloc(lines->count, sizeof(*r->first_links)) };
 	error = set_files_list(r);
 	r->exists = error == 0;
-	if (error == -ENOENT && lstat(directory, &st) < 0)
+	if (error == -ENOENT && subtree_lstat(&subtree_own, directory, &st) < 0)
 		return 0;
 	if (error == -ENOENT)
 		(void)err_set(err, error,
@@ -263,13 +264,13 @@ bool recovery_is_intact(const struct manifest_edit_line *line)
 	       !stamp_has_failed(&line->stamp);
 }
 
-uint64_t recovery_size_of(const struct manifest_edit_line *line)
+uint64_t recovery_size_of(const struct manifest_edit *l, const struct manifest_edit_line *line)
 {
 	struct stat st;
 
 	if (!stamp_is_none(&line->stamp))
 		return line->stamp.size;
-	return listed_file_stat(line->name, LINKS_TRUSTED, &st) == 0 ? (uint64_t)st.st_size : 0;
+	return subtree_stat_regular(&l->tree, line->name, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
 int64_t recovery_blocks_left(const struct recovery *r, const struct recovery_set *set)
@@ -312,7 +313,9 @@ void recovery_summarize(const struct recovery *r, struct recovery_summary *summa
 
 	for (size_t i = 0; i < r->line_count; i++) {
 		const struct recovery_link *link = set_links_first(r, i), *best = NULL;
-		uint64_t size = set_links_is_file(r, i) ? recovery_size_of(&r->lines->items[i]) : 0;
+		uint64_t size = set_links_is_file(r, i)
+					? recovery_size_of(r->lines, &r->lines->items[i])
+					: 0;
 
 		for (; link != NULL && link->is_live; link = set_links_next(r, link))
 			if (!r->sets[link->set].is_removed &&

@@ -11,6 +11,7 @@
 #include "base/path.h"
 #include "integrity/recovery/set_files.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/scan/subtree.h"
 #include "os/file.h"
 #include "os/log.h"
 
@@ -20,7 +21,7 @@ static bool is_next_to_manifest(const struct recovery *r)
 {
 	char *usual = sidecars_path(r->lines->path, SIDECAR_RECOVERY);
 	struct stat st;
-	bool is_usual = lstat(usual, &st) == 0 && S_ISDIR(st.st_mode) &&
+	bool is_usual = subtree_lstat(&subtree_own, usual, &st) == 0 && S_ISDIR(st.st_mode) &&
 			sidecars_are_same(usual, r->directory);
 
 	mem_free(usual);
@@ -46,7 +47,7 @@ static bool may_take_over(const struct recovery *r, const char *owner)
 
 	if (is_next_to_manifest(r))
 		return true;
-	if (stat(owner, &st) == 0)
+	if (subtree_stat(&subtree_own, owner, &st) == 0)
 		return sidecars_are_same(owner, r->lines->path);
 	return are_most_members_live(r);
 }
@@ -58,7 +59,7 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 	enum exit_code code = EXIT_YES;
 	char *owner;
 
-	if (file_refuse_named_pipe(path, NULL) < 0 || file_read(path, &text, NULL) < 0)
+	if (set_files_read(path, &text) < 0)
 		buf_reset(&text);
 	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
 	buf_reset(&text);

@@ -85,7 +85,7 @@ static bool is_every_file_covered(const struct renewal *n)
 	for (size_t i = 0; i < n->r->line_count; i++)
 		if (!n->plan.is_covered[i] && set_links_is_file(n->r, i) &&
 		    set_links_first(n->r, i) == NULL &&
-		    recovery_size_of(&n->r->lines->items[i]) > 0)
+		    recovery_size_of(n->r->lines, &n->r->lines->items[i]) > 0)
 			return false;
 	return true;
 }

@@ -22,7 +22,6 @@
 #include "integrity/recovery/relink.h"
 #include "integrity/recovery/set_sources.h"
 #include "integrity/repair/restore.h"
-#include "integrity/repair/writers.h"
 #include "integrity/scan/failure_sample.h"
 #include "integrity/scan/hint_path.h"
 #include "os/clock.h"
@@ -71,8 +70,8 @@ static bool is_done(const struct repair_target *t)
 static int read_line(struct set_repair *s, struct manifest_edit_line *line,
 		     const struct stamp *before, struct err *err)
 {
-	const struct hasher_config config = { .progress = s->options->progress,
-					      .idle = &(atomic_int){ 0 } };
+	atomic_int idle = 0;
+	const struct hasher_config config = { .progress = s->options->progress, .idle = &idle };
 	struct hasher *hasher = hasher_new(&config);
 	struct hash_job *job = mem_zalloc(1, sizeof(*job));
 	int r = 0;
@@ -153,8 +152,7 @@ static bool is_repairable(const struct candidate *p, enum file_condition found)
 	    kind != CHANGE_LIKELY_CORRUPTION)
 		return false;
 	/* A lack of permission is no sign of damage. */
-	if (found == CONDITION_UNREADABLE &&
-	    faccessat(AT_FDCWD, line->name, R_OK, AT_EACCESS) < 0 && errno == EACCES)
+	if (found == CONDITION_UNREADABLE && line->is_denied)
 		return false;
 	if (found != CONDITION_UNREADABLE && found != CONDITION_CORRUPT)
 		return false;
@@ -173,7 +171,7 @@ static bool examine(struct set_repair *s, struct candidate *p)
 	struct err err;
 	int found;
 
-	if (listed_file_stat(t->line->name, manifest_edit_links(s->lines), &p->seen) < 0)
+	if (subtree_stat_regular(&s->lines->tree, t->line->name, &p->seen) < 0)
 		memset(&p->seen, 0, sizeof(p->seen));
 	now = stamp_of(&p->seen);
 	p->is_certain = change_classify(&now, &then) == CHANGE_CORRUPTION;
@@ -185,7 +183,7 @@ static bool examine(struct set_repair *s, struct candidate *p)
 		t->outcome = OUTCOME_REFUSED;
 	} else if (found > 0 && !is_authorized(s, p)) {
 		t->outcome = OUTCOME_FAILED;
-	} else if (found < 0 || writers_check_none(t->line->name, &err) < 0) {
+	} else if (found < 0 || restore_check(&s->lines->tree, t->line->name, &err) < 0) {
 		log_error("cannot repair %s: %s", t->line->name, err.text);
 		t->outcome = OUTCOME_FAILED;
 	} else {
@@ -241,10 +239,10 @@ static int check_digests(const struct manifest_edit *l, const struct manifest_ed
 }
 
 /* Return whether the first `size` bytes of the file at `path` equal those of fd. */
-static bool is_truncation(const char *path, uint64_t size, int fd)
+static bool is_truncation(const struct subtree *tree, const char *path, uint64_t size, int fd)
 {
 	char *old = mem_alloc(2 * PIECE_BYTES), *new = old + PIECE_BYTES;
-	int old_fd = listed_file_open(path, LINKS_TRUSTED_DIRECTORIES);
+	int old_fd = subtree_open_regular(tree, path, NULL);
 	bool is_equal = old_fd >= 0;
 
 	for (uint64_t at = 0; at < size && is_equal; at += PIECE_BYTES) {
@@ -263,11 +261,11 @@ static bool is_truncation(const char *path, uint64_t size, int fd)
  * Return whether the file at `path`, of `size` bytes, is evidently a damaged version of fd: it has
  * a whole sector of it other than zeros, or is not empty and has at most one wrong byte.
  */
-static bool is_related(const char *path, uint64_t size, int fd)
+static bool is_related(const struct subtree *tree, const char *path, uint64_t size, int fd)
 {
 	static const char zeros[SECTOR_BYTES];
 	char old[SECTOR_BYTES], new[SECTOR_BYTES];
-	int old_fd = listed_file_open(path, LINKS_TRUSTED_DIRECTORIES);
+	int old_fd = subtree_open_regular(tree, path, NULL);
 	bool has_sector = false;
 	uint64_t wrong = 0;
 
@@ -297,9 +295,10 @@ static bool is_doubtful(const struct set_repair *s, const struct candidate *p, i
 	const uint64_t size = (uint64_t)p->seen.st_size;
 	char *former;
 
-	if (!stamp_is_guessed_move(&line->stamp) || is_related(line->name, size, fd))
+	if (!stamp_is_guessed_move(&line->stamp) ||
+	    is_related(&s->lines->tree, line->name, size, fd))
 		return !p->is_certain && size < p->member->size &&
-		       !is_truncation(line->name, size, fd);
+		       !is_truncation(&s->lines->tree, line->name, size, fd);
 	former = path_join(span_str(s->set->base), span_str(p->member->name));
 	log_error("%s: not repaired, because it resembles the former %s only in its metadata; "
 		  "hint: to keep it, add --accept PATH to the usual update command once; to give "
@@ -349,7 +348,8 @@ static uint64_t relink_others(struct set_repair *s, const struct candidate *p, i
 		const struct manifest_edit_line *line = &s->lines->items[i];
 
 		if (line->name == NULL || line->first == own->first ||
-		    !span_equal(line->digest, own->digest) || !relink(line->name, &p->seen, fd))
+		    !span_equal(line->digest, own->digest) ||
+		    !relink(&s->lines->tree, line->name, &p->seen, fd))
 			continue;
 		record_repaired(s, line, stamp);
 		report_link(s, line, own);
@@ -393,7 +393,8 @@ static int save_old_version(struct set_repair *s, const struct candidate *p, str
 			    struct damaged_copy *copy, struct err *err)
 {
 	const char *name = p->target->line->name;
-	int r = damaged_copy_save(copy, s->recovery->directory, name, &p->seen, err);
+	int r = damaged_copy_save(copy, s->recovery->directory, &s->lines->tree, name, &p->seen,
+				  err);
 
 	file->discards_original = r == 0;
 	if (r == 0 || r == -EAGAIN)
@@ -436,12 +437,15 @@ static int commit_file(struct set_repair *s, const struct candidate *p, struct r
 	if (r == 0)
 		r = restore_commit(file, err);
 	/* An error may also occur after the rename. */
-	if (r < 0 && stat(name, &now) == 0 && now.st_ino == p->seen.st_ino)
+	if (r < 0 && subtree_stat(&s->lines->tree, name, &now) == 0 && now.st_ino == p->seen.st_ino)
 		damaged_copy_remove(&copy);
 	saved = copy.path.size > 0 ? copy.path.data : file->copy;
 	if (saved != NULL) {
 		log_warning("%s: the replaced version is saved as %s%s", name, saved,
 			    may_be_edited(p) ? ", in case it was an edit" : "");
+		/* Other files of the set may still need blocks of the old version. */
+		(void)subtree_add(&s->lines->tree, s->recovery->directory,
+				  &subtree_own); /* or they fail */
 		set_sources_redirect(&s->sources, name, saved);
 	}
 	if (r == 0) {
@@ -471,11 +475,11 @@ static struct timespec choose_mtime(const struct set_repair *s, const struct can
 }
 
 /* Return the deepest directory above `path` that exists. The caller frees it. */
-static char *existing_parent(const char *path)
+static char *existing_parent(const struct subtree *tree, const char *path)
 {
 	char *directory = path_dir(path);
 
-	while (access(directory, F_OK) < 0 && strlen(directory) > 1) {
+	while (!subtree_has(tree, directory) && strlen(directory) > 1) {
 		char *parent = path_dir(directory);
 
 		mem_free(directory);
@@ -495,7 +499,7 @@ static int solve_for(struct set_repair *s, const struct candidate *p, size_t f, 
 	if (blocks_count_lost(&s->sources.blocks, &s->sources.volumes.set->files[f]) == 0)
 		return 0;
 	if (s->solve_result > 0) {
-		char *directory = existing_parent(p->target->line->name);
+		char *directory = existing_parent(&s->lines->tree, p->target->line->name);
 
 		s->solve_result =
 			rebuild_solve(&s->rebuild, directory, s->options->jobs, &s->solve_err);
@@ -537,13 +541,13 @@ static int replace_file(struct set_repair *s, const struct candidate *p, size_t 
 {
 	struct manifest_edit_line *line = p->target->line;
 	const struct file_access allowed = choose_access(p);
-	const struct restore_target place = { .path = line->name,
-					      .directory = ".",
+	const struct restore_target place = { .tree = &s->lines->tree,
+					      .path = line->name,
 					      .seen = &p->seen,
 					      .set_time = choose_mtime(s, p),
-					      .access = &allowed };
+					      .evidence.recorded = &allowed };
 	struct restore file;
-	int r = restore_open_listed(&file, &place, err);
+	int r = restore_open(&file, &place, err);
 
 	if (r == 0)
 		r = solve_for(s, p, f, err);
@@ -562,13 +566,14 @@ static int replace_file(struct set_repair *s, const struct candidate *p, size_t 
 }
 
 /* Log a failed repair. Writes are fatal only in the file's directory, so name that as the place. */
-static void log_failure(const char *name, int error, const struct err *err)
+static void log_failure(const struct subtree *tree, const char *name, int error,
+			const struct err *err)
 {
 	const char *hint = error == -EACCES                       ? "make its directory writable"
 			   : error == -EROFS                      ? "remount its disk read-write"
 			   : error == -ENOSPC || error == -EDQUOT ? "free some space there"
 								  : NULL;
-	char *directory = existing_parent(name);
+	char *directory = existing_parent(tree, name);
 
 	if (hint == NULL || strstr(err->text, "hint:") != NULL)
 		log_error("cannot repair %s: %s", name, err->text);
@@ -586,14 +591,13 @@ static void repair_candidate(struct set_repair *s, const struct candidate *p)
 
 	if (f == SIZE_MAX)
 		r = err_set(&err, -ENODATA, "%s does not describe it", s->set->path);
-	else
-		r = restore_check_listed(p->target->line->name, &err);
+
 	if (r == 0 && p->seen.st_nlink == 0) /* create no directories for a file that is lost */
 		r = solve_for(s, p, f, &err);
 	if (r == 0)
 		r = replace_file(s, p, f, &err);
 	if (r < 0)
-		log_failure(p->target->line->name, r, &err);
+		log_failure(&s->lines->tree, p->target->line->name, r, &err);
 	if (r != 0)
 		p->target->outcome = r > 0           ? OUTCOME_REFUSED
 				     : r == -ENODATA ? OUTCOME_LOST

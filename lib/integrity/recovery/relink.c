@@ -7,36 +7,37 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/path.h"
 #include "integrity/repair/restore.h"
 #include "os/fd.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
-bool relink(const char *path, const struct stat *old, int fd)
+bool relink(const struct subtree *tree, const char *path, const struct stat *old, int fd)
 {
 	char source[64], temp[64];
-	struct safe_path at;
+	const int parent_fd = subtree_open_parent(tree, path);
+	const char *name = path_name(path);
 	struct stat st;
 	bool is_linked;
 
-	if (restore_is_linked(path, ".") || safe_path_resolve(&at, path, NULL) < 0)
+	if (parent_fd < 0)
 		return false;
 	(void)snprintf(source, sizeof(source), "/proc/self/fd/%d", fd); /* both always fit */
 	(void)snprintf(temp, sizeof(temp), ".holdfast-%ld-0.tmp", (long)getpid());
-	is_linked = fstatat(at.dir_fd, at.name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	is_linked = fstatat(parent_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
 		    !restore_has_changed(old, &st) &&
-		    linkat(AT_FDCWD, source, at.dir_fd, temp, AT_SYMLINK_FOLLOW) == 0;
-	if (is_linked && renameat(at.dir_fd, temp, at.dir_fd, at.name) < 0) {
-		(void)unlinkat(at.dir_fd, temp, 0); /* walks skip a leftover */
+		    linkat(AT_FDCWD, source, parent_fd, temp, AT_SYMLINK_FOLLOW) == 0;
+	if (is_linked && renameat(parent_fd, temp, parent_fd, name) < 0) {
+		(void)unlinkat(parent_fd, temp, 0); /* walks skip a leftover */
 		is_linked = false;
 	}
 	if (is_linked) {
-		int dir_fd = fd_open_at(at.dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+		int dir_fd = fd_open_at(parent_fd, ".", O_RDONLY | O_DIRECTORY, 0);
 
 		is_linked = dir_fd >= 0 && fd_sync(dir_fd) == 0;
 		(void)fd_close(dir_fd); /* read-only descriptor */
 	}
-	(void)fd_close(at.dir_fd);
+	(void)fd_close(parent_fd);
 	return is_linked;
 }

@@ -8,10 +8,12 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
+#include "integrity/scan/subtree.h"
+
 /*
  * If `path` is a hard link to the file `old`, atomically make it a link to the open file `fd`
  * instead, and return true. Return false if it is not, or cannot be replaced.
  */
-bool relink(const char *path, const struct stat *old, int fd);
+bool relink(const struct subtree *tree, const char *path, const struct stat *old, int fd);
 
 #endif

@@ -95,7 +95,7 @@ static void add_uncovered_files(struct planner *p)
 		if (p->plan->is_covered[i] || !set_links_is_file(p->r, i) ||
 		    !recovery_is_intact(line))
 			continue;
-		size = recovery_size_of(line);
+		size = recovery_size_of(p->r->lines, line);
 		if (size > 0)
 			add_file(p, i, size);
 	}

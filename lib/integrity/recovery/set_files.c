@@ -15,6 +15,7 @@
 #include "base/path.h"
 #include "codec/manifest/par2.h"
 #include "integrity/recovery/member_packet.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -74,7 +75,7 @@ static void add_files(struct recovery *r, char **names, size_t count)
 
 int set_files_list(struct recovery *r)
 {
-	DIR *dir = opendir(r->directory);
+	DIR *dir = subtree_list(&subtree_own, r->directory);
 	struct arena arena = ARENA_INIT;
 	const struct dirent *entry;
 	size_t count = 0, cap = 0;
@@ -125,7 +126,7 @@ static int read_packet(int fd, struct buf *body)
 
 int set_files_read_members(const char *path, struct buf *body, uint64_t *size_out)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct stat st;
 	int r;
 
@@ -147,11 +148,11 @@ int set_files_read_members(const char *path, struct buf *body, uint64_t *size_ou
 static enum exit_code remove_file(const char *path)
 {
 	struct err err;
-	int error;
+	int error = path == NULL ? 0 : subtree_remove(&subtree_own, path);
 
-	if (path == NULL || unlink(path) == 0 || errno == ENOENT)
+	if (error == 0 || error == -ENOENT)
 		return EXIT_YES;
-	error = err_set_errno(&err, -errno);
+	(void)err_set_errno(&err, error);
 	log_error("cannot remove %s: %s", path, err.text);
 	return exit_not_written(error);
 }
@@ -179,6 +180,15 @@ static int replace_file(const char *path, struct span contents, struct err *err)
 	return r;
 }
 
+int set_files_read(const char *path, struct buf *contents)
+{
+	int fd = subtree_open_regular(&subtree_own, path, NULL);
+	int r = fd < 0 ? fd : file_read_fd(fd, contents, NULL);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
+}
+
 enum exit_code set_files_refresh(const char *directory, const char *name, struct span contents)
 {
 	char *path = path_join(span_str(directory), span_str(name));
@@ -186,8 +196,7 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 	struct err err;
 	int r = 0;
 
-	if (file_refuse_named_pipe(path, NULL) < 0 || file_read(path, &old, NULL) < 0 ||
-	    !span_equal(buf_span(&old), contents))
+	if (set_files_read(path, &old) < 0 || !span_equal(buf_span(&old), contents))
 		r = replace_file(path, contents, &err);
 	if (r < 0)
 		log_error("cannot write %s: %s", path, err.text);
@@ -198,7 +207,7 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 
 void set_files_remove_temporary(const char *directory)
 {
-	DIR *dir = opendir(directory);
+	DIR *dir = subtree_list(&subtree_own, directory);
 	const struct dirent *entry;
 
 	while (dir != NULL && (entry = readdir(dir)) != NULL) {

@@ -36,4 +36,7 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 /* Delete the temporary files that killed processes have left in the directory. */
 void set_files_remove_temporary(const char *directory);
 
+/* Append a regular file of the recovery directory to `contents`. Return 0 or a negative errno. */
+int set_files_read(const char *path, struct buf *contents) __attribute__((warn_unused_result));
+
 #endif

@@ -14,7 +14,7 @@
 struct recovery_link {
 	uint32_t set : 31; /* index into r->sets */
 	uint32_t is_live : 1; /* otherwise the set has a dead member with the line's digest */
-	uint32_t next; /* 1 + an index into r->links, or 0 */
+	uint32_t next; /* 1 + an index into r->tree, or 0 */
 };
 
 /* Return the first link of a line, or the link that follows another. Return NULL at the end. */

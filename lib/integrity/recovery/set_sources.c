@@ -16,7 +16,7 @@
 
 #define NO_TWIN UINT64_MAX
 
-/* Map the members to the PAR2 files by name. volumes_open may have converted backslashes. */
+/* Map the members to the PAR2 files by name. */
 static void match_members(struct set_sources *s, const struct recovery_set *set)
 {
 	const struct par2_set *par2 = s->volumes.set;
@@ -28,14 +28,9 @@ static void match_members(struct set_sources *s, const struct recovery_set *set)
 	s->files = mem_zalloc(set->member_count, sizeof(*s->files));
 	for (size_t m = 0; m < set->member_count; m++) {
 		const struct recovery_member *member = &set->members[m];
-		char *name = mem_copy(member->name, strlen(member->name));
-		const uint64_t *f = map_find(&names, span_str(name));
+		const uint64_t *f = map_find(&names, span_str(member->name));
 
-		for (char *c = strchr(name, '\\'); c != NULL; c = strchr(c, '\\'))
-			*c = '/';
-		f = f != NULL ? f : map_find(&names, span_str(name));
 		s->files[m] = f != NULL && par2->files[*f].size == member->size ? *f : SIZE_MAX;
-		mem_free(name);
 	}
 	map_release(&names);
 }
@@ -126,13 +121,17 @@ static int find_blocks(struct set_sources *s, const struct recovery *r,
 bool set_sources_open(struct set_sources *s, const struct recovery *r,
 		      const struct recovery_set *set, uint64_t jobs, struct progress *progress)
 {
-	const char *base = set->base[0] == '\0' ? "." : set->base;
+	const struct volumes_config config = { .tree = &r->lines->tree,
+					       .volume_tree = &subtree_own,
+					       .directory = set->base[0] == '\0' ? "." : set->base,
+					       .progress = progress,
+					       .is_in_archive = true };
 	struct err err;
 
 	*s = (struct set_sources){ .files = NULL };
-	if (volumes_open_in_archive(&s->volumes, set->path, base, progress) != EXIT_YES)
+	if (volumes_open(&s->volumes, set->path, &config) != EXIT_YES)
 		return false;
-	s->volumes.links = manifest_edit_links(r->lines);
+
 	match_members(s, set);
 	if (find_blocks(s, r, set, jobs, &err) == 0)
 		return true;

@@ -119,7 +119,7 @@ static void on_hashed(void *context, void *arg)
 	struct wire crc = wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(in->crc)));
 	enum file_condition condition;
 
-	if (listed_file_stat(in->path, job->hash.links, &in->st) < 0 &&
+	if (subtree_stat_regular(job->hash.tree, in->path, &in->st) < 0 &&
 	    job->hash.verdict == HASH_DONE)
 		job->hash.verdict = HASH_MISSING;
 	if (job->hash.verdict == HASH_DONE && matches(w, job)) {
@@ -149,8 +149,8 @@ static void hash_inputs(struct set_writer *w)
 			continue;
 		job = hash_pool_job(w->pool, span_str(in->line->name));
 		job->input = in;
-		job->hash.source = HASH_LISTED;
-		job->hash.links = manifest_edit_links(w->r->lines);
+		job->hash.source = HASH_CONFINED;
+		job->hash.tree = &w->r->lines->tree;
 		job->hash.algs =
 			algs_of(w->r->lines, in->line) | 1u << DIGEST_MD5 | 1u << DIGEST_CRC32;
 		hash_pool_submit(w->pool);
@@ -209,7 +209,7 @@ static int add_file(struct draft *d, size_t place, struct err *err)
 {
 	const struct input *in = &d->w->inputs[place];
 	struct span name = span_str(in->path + d->head.base.len);
-	struct slice_reader reader = SLICE_READER_INIT(NULL);
+	struct slice_reader reader = SLICE_READER_INIT(&d->w->r->lines->tree, NULL);
 	struct par2_file *file = par2_add_file(d->set);
 	char first[PAR2_FIRST_BYTES];
 	int r;
@@ -220,7 +220,6 @@ static int add_file(struct draft *d, size_t place, struct err *err)
 	(void)map_add(&d->places, name, place); /* the names are distinct */
 	if (in->size <= sizeof(first))
 		return 0;
-	reader.links = manifest_edit_links(d->w->r->lines);
 	r = slice_read(&reader, in->path, 0, in->size, first, sizeof(first));
 	slice_reader_release(&reader);
 	if (r < 0)
@@ -293,7 +292,7 @@ static int write_files(struct draft *d, const char *stem, struct err *err)
 	int r = build_member_packet(d, &packet);
 	const struct protect_write config = { .set = d->set,
 					      .paths = paths,
-					      .links = manifest_edit_links(w->r->lines),
+					      .tree = &w->r->lines->tree,
 					      .stats = stats,
 					      .stem = stem,
 					      .recovery_count = d->head.recovery_count,
@@ -324,7 +323,7 @@ static uint64_t size_at(const char *path)
 {
 	struct stat st;
 
-	return stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+	return subtree_stat(&subtree_own, path, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
 static void add_to_inventory(struct set_writer *w, const struct draft *d, const char *stem)

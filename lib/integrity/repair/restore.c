@@ -7,141 +7,46 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/repair/writers.h"
-#include "integrity/scan/listed_file.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/permissions.h"
-#include "os/safe_path.h"
 
 #include "base/banned.h"
 
 enum {
 	COPIES_MAX = 1000, /* limit for the N in NAME.damaged-N */
-	COMPARE_BYTES = 64 << 10,
-	LINKS_MAX = 100, /* symbolic links examined per path */
-	ATTRIBUTE_BYTES = 64 << 10 /* kernel limit for an xattr value and for the name list */
+	COMPARE_BYTES = 64 << 10
 };
 
-static const char acl_attribute[] = "system.posix_acl_access";
-
-/* Log the warning "WHAT PATH: REASON", with the reason taken from errno. */
-static void warn(const char *path, const char *what)
+/* Create the missing directories above a file. An archive records nothing about them. */
+static int make_directories(const struct restore_target *target)
 {
-	struct err err;
-
-	(void)err_set_errno(&err, -errno);
-	log_warning("%s %s: %s", what, path, err.text);
-}
-
-static size_t relative_start(const char *path, const char *directory)
-{
-	size_t size = strlen(directory);
-
-	while (size > 0 && directory[size - 1] == '/')
-		size--;
-	return strncmp(path, directory, size) == 0 && path[size] == '/' ? size + 1 : path[0] == '/';
-}
-
-/* Create a directory in its safely resolved parent. Return 0 or a negative errno. */
-static int make_directory(const char *path, bool is_listed, mode_t mode)
-{
-	struct safe_path at;
+	const bool is_private = target->evidence.recorded != NULL;
+	char *path = mem_copy(target->path, strlen(target->path));
 	struct stat st;
-	int r;
-
-	if (lstat(path, &st) == 0)
-		return -EEXIST;
-	r = is_listed ? safe_path_resolve_strict(&at, path, false)
-		      : safe_path_resolve(&at, path, NULL);
-	if (r == 0 && mkdirat(at.dir_fd, at.name, mode) < 0)
-		r = -errno;
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
-	return r;
-}
-
-/* Create the missing parent directories of `path` below the target's base directory. */
-static int make_directories(char *path, const struct restore_target *target, bool is_listed)
-{
-	const bool is_private = target->access != NULL;
-
-	for (char *slash = strchr(path + relative_start(path, target->directory), '/');
-	     slash != NULL; slash = strchr(slash + 1, '/')) {
-		int error;
-
-		*slash = '\0';
-		error = make_directory(path, is_listed, is_private ? 0700 : 0777);
-		if (error == 0 && is_private)
-			log_warning("%s: created with mode 700; hint: give it its former owner and "
-				    "mode, which are not recorded",
-				    path);
-		*slash = '/';
-		if (error < 0 && error != -EEXIST)
-			return error;
-	}
-	return 0;
-}
-
-static int count_links(const char *path, const char *directory, int *count, struct err *err);
-
-/* Check the owner of one link, and then examine its target, which may contain further links. */
-static int count_link(const char *link, const struct stat *st, const char *directory, int *count,
-		      struct err *err)
-{
-	char *target, *dir, *next;
-	ssize_t size;
-	int r;
-
-	if (st->st_uid != 0 && st->st_uid != geteuid())
-		return err_set(err, -EPERM,
-			       "%s is a symbolic link owned by another user; hint: run the "
-			       "repair as that user, or remove the link",
-			       link);
-	if (++*count > LINKS_MAX)
-		return err_set_errno(err, -ELOOP);
-	target = mem_alloc(PATH_MAX);
-	size = readlink(link, target, PATH_MAX);
-	dir = path_dir(link);
-	next = size > 0 && target[0] == '/'
-		       ? mem_copy(target, (size_t)size)
-		       : path_join(span_str(dir), span_of(target, size < 0 ? 0 : (size_t)size));
-	r = count_links(next, directory, count, err);
-	mem_free(next);
-	mem_free(dir);
-	mem_free(target);
-	return r;
-}
-
-/* Add the number of symbolic links in `path` to *count. Return -EPERM for an untrusted link. */
-static int count_links(const char *path, const char *directory, int *count, struct err *err)
-{
-	size_t size = strlen(path);
 	int r = 0;
 
-	for (size_t end = relative_start(path, directory); end <= size && r == 0; end++) {
-		char *part = end == size || path[end] == '/' ? mem_copy(path, end) : NULL;
-		struct stat st;
-
-		if (part != NULL && lstat(part, &st) == 0 && S_ISLNK(st.st_mode))
-			r = count_link(part, &st, directory, count, err);
-		mem_free(part);
+	for (char *slash = strchr(path + 1, '/'); slash != NULL && r == 0;
+	     slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		if (subtree_lstat(target->tree, path, &st) == -ENOENT) {
+			r = subtree_make_directory(target->tree, path, is_private ? 0700 : 0777);
+			if (r == 0 && is_private)
+				log_warning(
+					"%s: created with mode 700; hint: give it its former owner "
+					"and mode, which are not recorded",
+					path);
+		}
+		*slash = '/';
 	}
-	return r;
-}
-
-bool restore_is_linked(const char *path, const char *directory)
-{
-	int count = 0;
-
-	return count_links(path, directory, &count, NULL) < 0 || count > 0;
+	mem_free(path);
+	return r == -EEXIST ? 0 : r;
 }
 
 bool restore_has_changed(const struct stat *a, const struct stat *b)
@@ -156,251 +61,56 @@ struct timespec restore_mtime(const struct stat *old, struct timespec set_time)
 									     : old->st_mtim;
 }
 
-/*
- * Set an extended attribute, temporarily making the file writable if that is required. On failure,
- * return false with errno set.
- */
-static bool set_attribute(int fd, const char *name, struct span value)
+/* Get the status of the entry that a repair would replace, or zeros if there is none. */
+static int examine(const char *path, int dir_fd, struct stat *st, struct err *err)
 {
+	memset(st, 0, sizeof(*st));
+	if (dir_fd == SUBTREE_LINK)
+		return err_set(
+			err, dir_fd,
+			"its path has a symbolic link, and a repair follows none; hint: remove "
+			"the link, or use the real directory");
+	if (dir_fd < 0)
+		return dir_fd == -ENOENT ? 0 : subtree_explain(err, dir_fd);
+	if (fstatat(dir_fd, path_name(path), st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? 0 : err_set_errno(err, -errno);
+	if (S_ISLNK(st->st_mode))
+		return err_set(
+			err, SUBTREE_NOT_REGULAR,
+			"it is a symbolic link; hint: remove the link, and restore the file");
+	return S_ISREG(st->st_mode) ? 0 : subtree_explain(err, SUBTREE_NOT_REGULAR);
+}
+
+int restore_check(const struct subtree *tree, const char *path, struct err *err)
+{
+	const int dir_fd = subtree_open_parent(tree, path);
 	struct stat st;
-	bool is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
+	int r = examine(path, dir_fd, &st, err);
 
-	if (is_set || errno != EACCES || fstat(fd, &st) < 0 || fchmod(fd, st.st_mode | S_IWUSR) < 0)
-		return is_set;
-	is_set = fsetxattr(fd, name, value.data, value.len, 0) == 0;
-	return fchmod(fd, st.st_mode) == 0 && is_set;
-}
-
-/*
- * Copy the extended attributes of the damaged file, except for its ACL, which belongs with its
- * mode. Drop capabilities, like set-user-ID bits.
- */
-static void copy_attributes(const struct restore *r)
-{
-	char *names = mem_alloc(2 * ATTRIBUTE_BYTES), *value = names + ATTRIBUTE_BYTES;
-	int from = listed_file_open(r->path, LINKS_TRUSTED_DIRECTORIES);
-	ssize_t size = 0;
-	struct stat st;
-
-	/* Another user may have substituted a file, whose attributes could grant access. */
-	if (from >= 0 && fd_stat(from, &st) == 0 && st.st_uid == r->old.st_uid)
-		size = flistxattr(from, names, ATTRIBUTE_BYTES);
-	for (ssize_t at = 0; at < size; at += (ssize_t)strlen(names + at) + 1) {
-		ssize_t n = fgetxattr(from, names + at, value, ATTRIBUTE_BYTES);
-
-		if (strcmp(names + at, acl_attribute) == 0)
-			continue;
-		if (strcmp(names + at, "security.capability") == 0)
-			log_warning("%s: file capabilities are not restored", r->path);
-		else if (n < 0 || !set_attribute(r->file.fd, names + at, span_of(value, (size_t)n)))
-			warn(r->path, "cannot restore an extended attribute of");
-	}
-	(void)fd_close(from); /* read-only descriptor */
-	mem_free(names);
-}
-
-/* Remove the group and other permissions that `model` does not grant. */
-static int restrict_mode(int fd, const struct stat *model)
-{
-	struct stat now;
-	mode_t allowed = 0700 | model->st_mode;
-
-	if (fstat(fd, &now) < 0)
-		return -errno;
-	if (now.st_gid != model->st_gid) /* for the model, this group counts as "other" */
-		allowed = (allowed & 0707) | (allowed & 07) << 3;
-	if ((now.st_mode & 0777 & ~allowed) == 0)
-		return 0;
-	return fchmod(fd, now.st_mode & 0777 & allowed) < 0 ? -errno : 0;
-}
-
-void restore_restrict(int fd, const char *path, const struct stat *files, size_t count)
-{
-	int r = 0;
-
-	for (size_t f = 0; f < count && r == 0; f++)
-		if (f == 0 || files[f].st_mode != files[f - 1].st_mode ||
-		    files[f].st_gid != files[f - 1].st_gid)
-			r = restrict_mode(fd, &files[f]);
-	if (r < 0)
-		warn(path, "cannot restrict the permissions of");
-}
-
-void restore_hand_over(int fd, int dir_fd, const struct stat *files, size_t count)
-{
-	struct stat dir;
-
-	if (geteuid() != 0 || fd_stat(dir_fd, &dir) < 0 || dir.st_uid == 0)
-		return;
-	for (size_t f = 0; f < count; f++)
-		if (files[f].st_uid != dir.st_uid)
-			return;
-	if (fchown(fd, dir.st_uid, dir.st_gid) < 0)
-		return; /* some file systems have no owners */
-}
-
-/* Set the mode and owner of a file that was missing. */
-static int copy_mode_and_owner(int fd, const struct restore_target *target)
-{
-	struct stat model;
-
-	if (stat(target->renamed != NULL ? target->renamed : target->set, &model) < 0)
-		return -errno;
-	if (target->renamed == NULL || fchown(fd, model.st_uid, model.st_gid) < 0)
-		return restrict_mode(fd, &model);
-	return fchmod(fd, model.st_mode & 0777) < 0 ? -errno : 0;
-}
-
-/* Give the private replacement this access and no ACL, as far as the caller is allowed to. */
-static void set_access(const struct restore *r, struct file_access access)
-{
-	const int fd = r->file.fd;
-	mode_t mode = access.mode & 0777u;
-	struct stat st;
-
-	if (fchown(fd, access.uid, access.gid) < 0 && fchown(fd, (uid_t)-1, access.gid) < 0)
-		mode = permissions_limit_group(mode);
-	/* The directory may have a default ACL, which the mode would activate. */
-	if ((permissions_has_acl(fd) && fremovexattr(fd, acl_attribute) < 0) ||
-	    fchmod(fd, mode) < 0)
-		warn(r->path, "cannot set the permissions of");
-	if (fd_stat(fd, &st) == 0 && (r->old.st_nlink > 0 || st.st_uid != access.uid))
-		log_warning("%s: the repaired file gets uid %u, gid %u and mode %03o", r->path,
-			    (unsigned)st.st_uid, (unsigned)st.st_gid, (unsigned)st.st_mode & 0777);
-}
-
-/*
- * Open a replacement that grants no more than `access` at any time. It keeps the permissions of the
- * damaged file as far as they are within that.
- */
-static int open_within(struct restore *r, const char *path, struct file_access access,
-		       struct err *err)
-{
-	const struct stat *old = &r->old;
-	int error = file_replace_open_private(&r->file, path, err);
-	mode_t mode = access.mode;
-
-	if (error < 0)
-		return error;
-	if (old->st_nlink == 0 || old->st_uid != access.uid) {
-		set_access(r, access);
-		return 0;
-	}
-	if (old->st_gid != access.gid)
-		mode = permissions_limit_group(mode) & (0770 | mode >> 3);
-	if ((old->st_mode & 077 & ~mode) == 0) {
-		error = permissions_inherit(r->file.fd, r->file.dir_fd, r->file.name, old, true,
-					    err);
-	} else {
-		if (getxattr(r->path, acl_attribute, NULL, 0) > 0)
-			mode = permissions_limit_group(
-				mode); /* the group bits were the ACL's mask */
-		access.gid = old->st_gid;
-		access.mode = (uint16_t)(old->st_mode & (0700 | mode));
-		set_access(r, access);
-	}
-	if (error == 0)
-		copy_attributes(r);
-	return error;
-}
-
-/*
- * Return whether the owner of the damaged file may have put it there to obtain contents that the
- * set hides from them. Sets record no owners, but a substituted file has a later ctime.
- */
-static bool may_be_substituted(const struct restore *r, const char *set_path)
-{
-	const struct stat *old = &r->old;
-	struct stat set;
-
-	if (old->st_nlink == 0 || old->st_uid == 0 || old->st_uid == geteuid() || !r->may_be_edited)
-		return false;
-	if (stat(set_path, &set) < 0)
-		return true;
-	return set.st_uid != old->st_uid && (set.st_mode & S_IROTH) == 0 &&
-	       ((set.st_mode & S_IRGRP) == 0 || set.st_gid != old->st_gid);
-}
-
-static int open_target(struct restore *r, const struct restore_target *target, bool is_listed,
-		       struct err *err)
-{
-	struct span name = span_str(target->path);
-	int links = 0, error = count_links(target->path, target->directory, &links, err);
-
-	*r = (struct restore){ .file = FILE_REPLACE_INIT, .is_linked = links > 0 };
-	if (error < 0)
-		return error;
-	if (realpath(target->path, r->path) == NULL || stat(r->path, &r->old) < 0) {
-		memset(&r->old, 0, sizeof(r->old));
-		if (name.len >= sizeof(r->path))
-			return err_set_errno(err, -ENAMETOOLONG);
-		memcpy(r->path, name.data, name.len + 1);
-		error = make_directories(r->path, target, is_listed);
-	}
-	if (error == 0 && restore_has_changed(target->seen, &r->old))
-		return err_set(err, -EAGAIN,
-			       "it changed during the repair; hint: run the repair again");
-	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
-	r->mtime = restore_mtime(&r->old, target->set_time);
-	if (error < 0)
-		return listed_file_explain(err, error);
-	if (target->access != NULL)
-		return open_within(r, target->path, *target->access, err);
-	if (may_be_substituted(r, target->set)) {
-		const struct file_access own = { .uid = geteuid(), .gid = getegid(), .mode = 0600 };
-
-		log_warning("%s: its owner cannot read the set, and may have substituted it; hint: "
-			    "if it belongs to uid %u, give it back with chown",
-			    r->path, (unsigned)r->old.st_uid);
-		return open_within(r, target->path, own, err);
-	}
-	error = file_replace_open(&r->file, target->path, err);
-	if (error == 0 && r->old.st_nlink > 0)
-		copy_attributes(r);
-	else if (error == 0 && copy_mode_and_owner(r->file.fd, target) < 0)
-		warn(r->path, "cannot set the permissions of");
-	return error;
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return r < 0 ? r : writers_check_none(tree, path, err);
 }
 
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 {
-	return open_target(r, target, false, err);
-}
+	int error = target->seen->st_nlink == 0 ? make_directories(target) : 0;
+	const int dir_fd = error < 0 ? error : subtree_open_parent(target->tree, target->path);
 
-/* Return whether the commit will replace the directory entry `path` itself. */
-static bool is_in_place(const struct restore *r, const char *path)
-{
-	struct stat wanted, found;
-	struct safe_path at;
-	bool is_same = safe_path_resolve_strict(&at, path, false) == 0 &&
-		       strcmp(at.name, r->file.name) == 0 && fd_stat(at.dir_fd, &wanted) == 0 &&
-		       fd_stat(r->file.dir_fd, &found) == 0 && wanted.st_dev == found.st_dev &&
-		       wanted.st_ino == found.st_ino;
-
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
-	return is_same;
-}
-
-int restore_check_listed(const char *path, struct err *err)
-{
-	struct stat st;
-	int error = listed_file_stat(path, LINKS_TRUSTED_DIRECTORIES, &st);
-
-	if (error == LISTED_NOT_REGULAR)
-		return err_set(err, error, "%s; hint: remove it, and use 'ckcheck scrub --restore'",
-			       S_ISLNK(st.st_mode) ? "it is a symbolic link"
-						   : "not a regular file");
-	return error == LISTED_UNTRUSTED_LINK ? listed_file_explain(err, error) : 0;
-}
-
-int restore_open_listed(struct restore *r, const struct restore_target *target, struct err *err)
-{
-	int error = open_target(r, target, true, err);
-
-	if (error == 0 && !is_in_place(r, target->path))
-		return err_set(err, -EAGAIN,
-			       "it changed during the repair; hint: run the repair again");
-	return error;
+	*r = (struct restore){ .file = FILE_REPLACE_INIT,
+			       .tree = target->tree,
+			       .path = mem_copy(target->path, strlen(target->path)) };
+	error = examine(r->path, dir_fd, &r->old, err);
+	if (error == 0 && (dir_fd < 0 || restore_has_changed(target->seen, &r->old)))
+		error = err_set(err, -EAGAIN,
+				"it changed during the repair; hint: run the repair again");
+	if (error == 0)
+		error = file_replace_open_at(&r->file, dir_fd, r->path, err);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (error < 0)
+		return error;
+	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
+	r->mtime = restore_mtime(&r->old, target->set_time);
+	return restore_access_apply(&r->file, r->path, &r->old, &target->evidence, err);
 }
 
 /*
@@ -463,7 +173,7 @@ int restore_commit(struct restore *r, struct err *err)
 	int error;
 
 	if (futimens(r->file.fd, times) < 0)
-		warn(r->path, "cannot restore the modification time of");
+		log_warning("cannot restore the modification time of %s", r->path);
 	error = fd_sync(r->file.fd); /* may take minutes, so do it before the final checks */
 	if (error == 0)
 		error = fd_stat(r->file.fd, &r->written);
@@ -475,17 +185,17 @@ int restore_commit(struct restore *r, struct err *err)
 		return err_set(err, -EAGAIN,
 			       "it changed during the repair; hint: run the repair again");
 	/* A writer would continue to write to the damaged copy. */
-	error = exists ? writers_check_none(r->path, err) : 0;
+	error = exists ? writers_check_none(r->tree, r->path, err) : 0;
 	if (error == 0 && exists && !r->discards_original)
 		error = keep_copy(r, err);
 	return error < 0 ? error : file_replace_commit(&r->file, err);
 }
 
 /* Return whether the file `whole` begins with all of the file `part`; false after any error. */
-static bool is_prefix(const char *part, const char *whole)
+static bool is_prefix(const struct subtree *tree, const char *part, const char *whole)
 {
-	const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK;
-	int part_fd = fd_open(part, flags, 0), whole_fd = fd_open(whole, flags, 0);
+	int part_fd = subtree_open_regular(tree, part, NULL);
+	int whole_fd = subtree_open_regular(tree, whole, NULL);
 	char *a = mem_alloc(2 * COMPARE_BYTES), *b = a + COMPARE_BYTES;
 	int64_t size = -1;
 
@@ -506,10 +216,7 @@ static bool is_prefix(const char *part, const char *whole)
  */
 static bool looks_edited(const struct restore *r, const char *copy)
 {
-	struct stat repaired;
-
-	return stat(r->path, &repaired) == 0 && repaired.st_size != r->old.st_size &&
-	       !is_prefix(copy, r->path);
+	return r->written.st_size != r->old.st_size && !is_prefix(r->tree, copy, r->path);
 }
 
 char *restore_detach_copy(struct restore *r, const struct repair_config *config)
@@ -519,11 +226,10 @@ char *restore_detach_copy(struct restore *r, const struct repair_config *config)
 	r->copy = NULL;
 	if (copy == NULL || !config->is_purging)
 		return copy;
-	if (r->is_linked)
-		log_warning("%s: kept, because it was the target of a symbolic link", copy);
-	else if (!config->overwrites_newer && looks_edited(r, copy))
+	if (!config->overwrites_newer && looks_edited(r, copy))
 		log_warning("%s: kept, because its size suggests an edit rather than damage", copy);
-	else if (!config->overwrites_newer && r->may_be_edited && !is_prefix(copy, r->path))
+	else if (!config->overwrites_newer && r->may_be_edited &&
+		 !is_prefix(r->tree, copy, r->path))
 		log_warning(
 			"%s: kept, because its ctime is later than the set, so it may have been "
 			"edited",
@@ -538,30 +244,24 @@ void restore_release(struct restore *r)
 {
 	file_replace_release(&r->file);
 	mem_free(r->copy);
-	r->copy = NULL;
+	mem_free(r->path);
+	r->copy = r->path = NULL;
 }
 
-/* The path of a copy had no links when it was made. */
-static void remove_copy(const char *path)
+static void remove_copy(const struct subtree *tree, const char *path)
 {
-	struct safe_path at;
 	struct err err;
-	int r = safe_path_resolve_strict(&at, path, false);
+	int r = subtree_remove(tree, path);
 
-	if (r == 0 && unlinkat(at.dir_fd, at.name, 0) < 0)
-		r = -errno;
-	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
 	if (r < 0) {
-		(void)listed_file_explain(&err, r);
+		(void)subtree_explain(&err, r);
 		log_warning("cannot remove %s: %s", path, err.text);
 	}
 }
 
-void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is_intact,
+void restore_finish_copies(const struct subtree *tree, char **copies, size_t count, bool removes,
 			   const char *subject)
 {
-	bool removes = is_purging && is_intact;
-
 	if (count == 1 && !removes)
 		log_warning("%s: the damaged original is kept as %s; remove it when you no "
 			    "longer need it",
@@ -572,7 +272,7 @@ void restore_finish_copies(char **copies, size_t count, bool is_purging, bool is
 			    subject, count);
 	for (size_t i = 0; i < count; i++) {
 		if (removes)
-			remove_copy(copies[i]);
+			remove_copy(tree, copies[i]);
 		mem_free(copies[i]);
 	}
 	mem_free(copies);

@@ -19,7 +19,7 @@ int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64
 
 	if (wanted > 0 && (r->path == NULL || strcmp(r->path, path) != 0)) {
 		slice_reader_release(r);
-		r->fd = listed_file_open(path, r->links);
+		r->fd = subtree_open_regular(r->tree, path, NULL);
 		if (r->fd < 0)
 			return r->fd;
 		r->path = path;
@@ -64,11 +64,10 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 
 void slice_run_hash(struct slice_run *run, char *buffer)
 {
-	struct slice_reader reader = SLICE_READER_INIT(run->progress);
+	struct slice_reader reader = SLICE_READER_INIT(run->tree, run->progress);
 	const char *rows[SLICES_BATCH];
 	size_t size;
 
-	reader.links = run->links;
 	for (size_t i = 0; i < SLICES_BATCH; i++)
 		rows[i] = buffer + i * SLICES_ROW_BYTES;
 	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {

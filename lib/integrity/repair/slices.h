@@ -10,7 +10,7 @@
 
 #include "cli/progress.h"
 #include "codec/manifest/par2.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 
 enum {
 	SLICES_BATCH = MD5_ROWS,
@@ -25,10 +25,10 @@ struct slice_reader {
 	int fd;
 	const char *path; /* borrowed; must stay valid until another file is read */
 	struct progress *progress; /* or NULL */
-	enum link_policy links; /* initially LINKS_ALL */
+	const struct subtree *tree; /* holds the files */
 };
 
-#define SLICE_READER_INIT(progress_meter) { .fd = -1, .path = NULL, .progress = (progress_meter) }
+#define SLICE_READER_INIT(files, meter) { .fd = -1, .tree = (files), .progress = (meter) }
 
 /*
  * Read `size` bytes of `path` at `offset` into `to`. Bytes at or after the file offset `end`, or
@@ -51,7 +51,7 @@ void slices_hash(struct par2_slice *results, const char *const *rows, size_t cou
 /* A run of consecutive slices in one file. */
 struct slice_run {
 	const char *path;
-	enum link_policy links;
+	const struct subtree *tree;
 	uint64_t file_size, slice_size;
 	size_t first, count; /* first is a slice index in the file; count <= SLICES_BATCH */
 	struct par2_slice *results; /* count elements; only their MD5s are set */

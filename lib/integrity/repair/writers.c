@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/inotify.h>
 #include <sys/vfs.h>
 
@@ -43,9 +44,9 @@ static int get_lease(int fd)
 	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 ? -errno : 0;
 }
 
-int writers_check_none(const char *path, struct err *err)
+int writers_check_none(const struct subtree *tree, const char *path, struct err *err)
 {
-	int fd = fd_open(path, O_RDONLY | O_NOCTTY | O_NONBLOCK, 0);
+	int fd = subtree_open_regular(tree, path, NULL);
 	int r = fd < 0 ? fd : get_lease(fd);
 
 	(void)fd_close(fd); /* also releases the lease */
@@ -56,10 +57,12 @@ int writers_check_none(const char *path, struct err *err)
 		       "run the repair again");
 }
 
-int writers_watch(const char *path)
+int writers_watch(int fd)
 {
 	int watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	char path[64];
 
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* always fits */
 	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
 		return watch;
 	(void)fd_close(watch); /* inotify descriptor */

@@ -14,23 +14,22 @@
 
 #include "base/banned.h"
 
-bool chdir_enter(struct chdir_scope *v, const char *dir)
+bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via)
 {
 	struct err err;
-	int r;
+	int fd, r;
 
 	v->left = -1;
 	if (dir == NULL)
 		return true;
-	r = fd_open(".", O_PATH | O_DIRECTORY, 0);
-	if (r >= 0) {
-		v->left = r;
-		r = chdir(dir) < 0 ? -errno : 0;
-	}
+	v->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	fd = v->left < 0 ? v->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
+	r = fd < 0 ? fd : fchdir(fd) < 0 ? -errno : 0;
+	(void)fd_close(fd); /* O_PATH descriptor */
 	if (r == 0)
 		return true;
 	chdir_leave(v);
-	(void)err_set_errno(&err, r);
+	(void)subtree_explain(&err, r);
 	log_error("-C %s: %s", dir, err.text);
 	return false;
 }

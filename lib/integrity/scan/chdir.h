@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "cli/opt.h"
+#include "integrity/scan/subtree.h"
 
 struct chdir_scope {
 	int left; /* private: descriptor of the previous directory, or -1 */
@@ -24,10 +25,11 @@ struct chdir_scope {
 	  .help = "resolve file names relative to DIR" }
 
 /*
- * Change to `dir`, or do nothing if it is NULL. Return false, after logging, on failure. The change
- * affects all threads. After success, call chdir_leave with the same scope.
+ * Change to `dir`, which is opened in the tree `via`, or do nothing if it is NULL. Return false,
+ * after logging, on failure. The change affects all threads. After success, call chdir_leave with
+ * the same scope.
  */
-bool chdir_enter(struct chdir_scope *v, const char *dir);
+bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via);
 
 /* Return to the previous directory, if chdir_enter changed it. */
 void chdir_leave(struct chdir_scope *v);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
+#include "integrity/scan/subtree.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -54,7 +55,7 @@ void coverage_add_verdict(struct coverage *c, const char *path, bool is_ok)
 		return;
 	c->good += is_ok;
 	c->bad += !is_ok;
-	if (c->count == 0 || stat(path, &st) < 0)
+	if (c->count == 0 || subtree_stat(&subtree_anywhere, path, &st) < 0)
 		return;
 	sort_files(c);
 	key = (struct coverage_file){ .device = st.st_dev, .inode = st.st_ino };

@@ -276,9 +276,9 @@ static void run_once(struct hasher *h, struct hash_job *job, bool can_reread)
 	} else if (r > 0) {
 		job->verdict = HASH_UNSTABLE;
 		(void)err_set(&job->err, -EAGAIN, "changed while it was being read");
-	} else if (job->links != LINKS_ALL && r == LISTED_LEASED) {
+	} else if (job->source == HASH_CONFINED && r == SUBTREE_LEASED) {
 		job->verdict = HASH_UNSTABLE; /* no reason for a repair */
-	} else if (job->links != LINKS_ALL && listed_file_is_missing(r)) {
+	} else if (job->source == HASH_CONFINED && subtree_is_missing(job->tree, r)) {
 		job->verdict = HASH_MISSING;
 	} else {
 		job->verdict = r == -ENOENT || r == -ENOTDIR ? HASH_MISSING

@@ -16,7 +16,7 @@
 #include "integrity/scan/disks.h"
 #include "integrity/scan/file_access.h"
 #include "integrity/scan/hash_source.h"
-#include "integrity/scan/listed_file.h"
+#include "integrity/scan/subtree.h"
 
 struct download_tls;
 
@@ -28,7 +28,7 @@ enum {
 
 enum hash_source {
 	HASH_NAMED, /* an operand: any file type, including pipes and devices */
-	HASH_WALKED, /* found in a directory: symbolic links are not followed */
+	HASH_CONFINED, /* a regular file of job->tree */
 	/*
 	 * Listed in a manifest, or reached through a link: must be a regular file or block device.
 	 */
@@ -48,7 +48,7 @@ enum hash_verdict {
 struct hash_job {
 	char *path; /* "-" is standard input */
 	enum hash_source source;
-	enum link_policy links; /* unless LINKS_ALL, listed_file_open opens the file */
+	const struct subtree *tree; /* borrowed; required for HASH_CONFINED */
 	uint32_t algs; /* bits (1 << id); all are computed in one pass */
 	uint32_t algs_fallback; /* replaces algs if none of those matches `expected` */
 	uint32_t algs_guess; /* tried last, if they are available and the file can be read again */
@@ -70,6 +70,7 @@ struct hash_job {
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
 	const struct download_tls *tls; /* borrowed; required for HASH_FETCHED */
+	bool is_refused; /* result: the file is outside its tree, or not regular */
 	bool is_denied; /* result: access, a certificate or an untrusted link was refused */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */
 	bool expects_size; /* hash_match_name also compares size with expected_size */

@@ -74,21 +74,14 @@ static bool read_piece(struct hash_many *m, struct hash_many_file *f)
 bool hash_many_add(struct hash_many *m, struct hash_job *job)
 {
 	struct hash_many_file *f = &m->files[m->count];
-	const bool is_safe_to_open = job->source == HASH_WALKED || job->links != LINKS_ALL;
 
 	assert(m->count < HASH_MANY_MAX);
 	*f = (struct hash_many_file){ .job = job };
-	/* Check the type first: opening a FIFO or device could block and stall the queued files. */
-	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
-	    (!is_safe_to_open &&
-	     (stat(job->path, &f->before) < 0 || !should_batch(m, job, &f->before))))
-		return false;
 	__builtin_prefetch(&job->checksum.kind); /* overlap the cache miss with the open call */
-	f->fd = hash_source_open_regular(job);
+	f->fd = hash_source_open_regular(job, &f->before);
 	if (f->fd < 0)
 		return false;
-	if (is_safe_to_open &&
-	    (fd_stat(f->fd, &f->before) < 0 || !should_batch(m, job, &f->before))) {
+	if (!should_batch(m, job, &f->before)) {
 		hash_source_close(f->fd);
 		return false;
 	}

@@ -25,7 +25,7 @@ enum {
 
 bool hash_source_is_stdin(const struct hash_job *job)
 {
-	return job->source != HASH_WALKED && strcmp(job->path, "-") == 0;
+	return job->source != HASH_CONFINED && strcmp(job->path, "-") == 0;
 }
 
 int hash_source_check(struct hash_job *job, const struct stat *st)
@@ -38,48 +38,44 @@ int hash_source_check(struct hash_job *job, const struct stat *st)
 	return err_set(&job->err, -EINVAL, "not a regular file");
 }
 
-static int open_flags(enum hash_source source)
-{
-	switch (source) {
-	case HASH_NAMED:
-		return O_RDONLY | O_NOCTTY;
-	case HASH_WALKED:
-		return O_RDONLY | O_NOCTTY | O_NOFOLLOW | O_NONBLOCK;
-	case HASH_LISTED:
-	case HASH_FETCHED: /* not opened here */
-		return O_RDONLY | O_NOCTTY | O_NONBLOCK;
-	}
-	return O_RDONLY;
-}
-
 int hash_source_open(struct hash_job *job)
 {
+	const int flags = O_RDONLY | O_NOCTTY | (job->source == HASH_LISTED ? O_NONBLOCK : 0);
 	struct stat st;
 	int fd;
 
 	if (hash_source_is_stdin(job))
 		return STDIN_FILENO;
-	if (job->links != LINKS_ALL) {
-		fd = listed_file_open(job->path, job->links);
-		job->is_denied = fd == LISTED_UNTRUSTED_LINK || fd == -EACCES || fd == -EPERM;
-		return fd < 0 ? listed_file_explain(&job->err, fd) : fd;
+	if (job->source == HASH_CONFINED) {
+		fd = subtree_open_regular(job->tree, job->path, NULL);
+		job->is_refused = fd == SUBTREE_OUTSIDE || fd == SUBTREE_NOT_REGULAR;
+		job->is_denied = fd == SUBTREE_UNTRUSTED_LINK || fd == -EACCES || fd == -EPERM;
+		return fd < 0 ? subtree_explain(&job->err, fd) : fd;
 	}
 	if (job->source == HASH_LISTED) {
-		int r = stat(job->path, &st) < 0 ? err_set_errno(&job->err, -errno)
-						 : hash_source_check(job, &st);
+		int r = subtree_stat(&subtree_anywhere, job->path, &st);
 
+		r = r < 0 ? err_set_errno(&job->err, r) : hash_source_check(job, &st);
 		if (r < 0)
 			return r;
 	}
-	fd = fd_open(job->path, open_flags(job->source), 0);
+	fd = subtree_open(&subtree_anywhere, job->path, flags);
 	return fd < 0 ? err_set_errno(&job->err, fd) : fd;
 }
 
-int hash_source_open_regular(const struct hash_job *job)
+/* Outside a tree, the type is checked first, because opening a device can have side effects. */
+int hash_source_open_regular(const struct hash_job *job, struct stat *st)
 {
-	if (job->links != LINKS_ALL)
-		return listed_file_open(job->path, job->links);
-	return fd_open(job->path, open_flags(job->source) | O_NONBLOCK, 0);
+	int r;
+
+	if (job->source == HASH_CONFINED)
+		return subtree_open_regular(job->tree, job->path, st);
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED)
+		return SUBTREE_NOT_REGULAR;
+	r = subtree_stat(&subtree_anywhere, job->path, st);
+	if (r < 0 || !S_ISREG(st->st_mode))
+		return r < 0 ? r : SUBTREE_NOT_REGULAR;
+	return subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY | O_NONBLOCK);
 }
 
 void hash_source_set_identity(struct hash_job *job, const struct stat *st)
@@ -92,13 +88,8 @@ void hash_source_set_identity(struct hash_job *job, const struct stat *st)
 void hash_source_prefetch(const struct hash_job *job)
 {
 	struct stat st;
-	int fd;
+	int fd = hash_source_open_regular(job, &st);
 
-	/* Check the type first, because opening a FIFO or device could block. */
-	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED ||
-	    (job->source != HASH_WALKED && (stat(job->path, &st) < 0 || !S_ISREG(st.st_mode))))
-		return;
-	fd = hash_source_open_regular(job);
 	if (fd < 0)
 		return;
 	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* advisory */

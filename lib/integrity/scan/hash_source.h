@@ -50,8 +50,9 @@ int hash_source_open(struct hash_job *job) __attribute__((warn_unused_result));
 /* Close a descriptor from hash_source_open. Standard input stays open. */
 void hash_source_close(int fd);
 
-/* Like hash_source_open, for a file already known to be regular. Does not set job->err. */
-int hash_source_open_regular(const struct hash_job *job) __attribute__((warn_unused_result));
+/* Like hash_source_open, but open only a regular file, store its status, and leave job->err. */
+int hash_source_open_regular(const struct hash_job *job, struct stat *st)
+	__attribute__((warn_unused_result));
 
 /* Return the bytes that this thread has read from disk, or 0 if the kernel does not count them. */
 uint64_t hash_source_disk_bytes(void);

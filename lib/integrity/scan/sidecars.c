@@ -13,6 +13,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -34,7 +35,7 @@ void sidecars_add(struct sidecars *o, const char *path)
 {
 	struct stat st;
 
-	if (stat(path, &st) == 0)
+	if (subtree_stat(&subtree_own, path, &st) == 0)
 		add(o, &st);
 }
 
@@ -49,7 +50,7 @@ void sidecars_add_fd(struct sidecars *o, int fd)
 static bool stat_directory(const char *path, struct stat *st)
 {
 	char *directory = path_dir(path);
-	bool exists = stat(directory, st) == 0;
+	bool exists = subtree_stat(&subtree_own, directory, st) == 0;
 
 	mem_free(directory);
 	return exists;
@@ -111,7 +112,8 @@ static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
 {
 	char *stem = mem_copy(path, strlen(path) - cut);
 	struct stat st;
-	bool has = stat(stem, &st) == 0 && S_ISREG(st.st_mode) && sidecars_has(o, &st);
+	bool has = subtree_stat(&subtree_own, stem, &st) == 0 && S_ISREG(st.st_mode) &&
+		   sidecars_has(o, &st);
 
 	mem_free(stem);
 	return has;
@@ -149,7 +151,7 @@ bool sidecars_has(const struct sidecars *o, const struct stat *st)
 bool sidecars_may_hold_state(const char *path, const char *head)
 {
 	char start[HEAD_BYTES];
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open_regular(&subtree_own, path, NULL);
 	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
 	bool is_state = n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head));
 
@@ -181,7 +183,8 @@ bool sidecars_are_same(const char *a, const char *b)
 	bool is_same;
 
 	sidecars_add(&there, a);
-	is_same = strcmp(first, second) == 0 || (stat(b, &st) == 0 && sidecars_has(&there, &st));
+	is_same = strcmp(first, second) == 0 ||
+		  (subtree_stat(&subtree_own, b, &st) == 0 && sidecars_has(&there, &st));
 	mem_free(first);
 	mem_free(second);
 	return is_same;

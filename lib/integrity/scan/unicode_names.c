@@ -112,7 +112,7 @@ static bool make_key(struct buf *key, struct span directory, struct span entry)
 /* Record the entries of a directory, whose path is empty or ends with a slash. */
 static void read_directory(struct unicode_names *u, const struct buf *directory, struct buf *key)
 {
-	DIR *stream = opendir(directory->size == 0 ? "." : directory->data);
+	DIR *stream = subtree_list(u->tree, directory->size == 0 ? "." : directory->data);
 	const struct dirent *entry;
 
 	if (stream == NULL)
@@ -146,17 +146,19 @@ static struct span find_variant(struct unicode_names *u, const struct buf *direc
 }
 
 /* Return whether directory + name is known not to exist. Its NFD form may be too long to exist. */
-static bool is_absent(const struct buf *directory, struct span name)
+static bool is_absent(const struct subtree *tree, const struct buf *directory, struct span name)
 {
 	char path[PATH_MAX];
 	struct stat st;
+	int r;
 
 	if (buf_error(directory) < 0 || directory->size + name.len >= sizeof(path))
 		return false;
 	memcpy(path, buf_span(directory).data, directory->size);
 	memcpy(path + directory->size, name.data, name.len);
 	path[directory->size + name.len] = '\0';
-	return lstat(path, &st) < 0 && (errno == ENOENT || errno == ENAMETOOLONG);
+	r = subtree_lstat(tree, path, &st);
+	return r == -ENOENT || r == -ENAMETOOLONG;
 }
 
 /* Follow `name`, respelling the components that need it. The caller releases l->path. */
@@ -168,14 +170,14 @@ static void look_up(struct unicode_names *u, struct span name, struct name_looku
 	if (u->base != NULL && name.data[0] != '/')
 		buf_addf(&l->path, "%s/", u->base);
 	l->base_size = l->path.size;
-	if (!is_absent(&l->path, name))
+	if (!is_absent(u->tree, &l->path, name))
 		return;
 	while (name.len > 0 && l->exists) {
 		const char *slash = memchr(name.data, '/', name.len);
 		size_t size = slash == NULL ? name.len : (size_t)(slash - name.data);
 		struct span component = span_of(name.data, size);
 
-		if (size > 0 && is_absent(&l->path, component)) {
+		if (size > 0 && is_absent(u->tree, &l->path, component)) {
 			component = unicode_names_is_ascii(component)
 					    ? SPAN_LITERAL("")
 					    : find_variant(u, &l->path, component);
@@ -228,9 +230,9 @@ static bool claim(struct unicode_names *u, const struct name_lookup *l, struct s
 	       *map_find(&u->claims, strip_dot(path)) == hash_of(name);
 }
 
-void unicode_names_init(struct unicode_names *u, const char *base)
+void unicode_names_init(struct unicode_names *u, const struct subtree *tree, const char *base)
 {
-	*u = (struct unicode_names){ .base = base };
+	*u = (struct unicode_names){ .tree = tree, .base = base };
 	map_init(&u->directories, 0);
 	map_init(&u->variants, 0);
 	map_init(&u->spellings, 0);
@@ -244,7 +246,7 @@ void unicode_names_release(struct unicode_names *u)
 	map_release(&u->variants);
 	map_release(&u->spellings);
 	map_release(&u->claims);
-	unicode_names_init(u, u->base);
+	unicode_names_init(u, u->tree, u->base);
 }
 
 void unicode_names_add(struct unicode_names *u, struct span name)

@@ -19,9 +19,11 @@
 #include "base/buf.h"
 #include "base/span.h"
 #include "collections/map.h"
+#include "integrity/scan/subtree.h"
 
 /* All fields are private. */
 struct unicode_names {
+	const struct subtree *tree;
 	const char *base;
 	uint64_t *listed; /* hashes of the listed names and of their directories */
 	size_t listed_count, listed_cap;
@@ -33,10 +35,10 @@ struct unicode_names {
 };
 
 /*
- * Start an empty list. Its relative names are resolved in the directory `base`, which must outlive
- * `u`, or in the current directory if base is NULL.
+ * Start an empty list of names in `tree`. Relative names are resolved in the directory `base`, or
+ * in the current directory if that is NULL. Both must outlive `u`.
  */
-void unicode_names_init(struct unicode_names *u, const char *base);
+void unicode_names_init(struct unicode_names *u, const struct subtree *tree, const char *base);
 void unicode_names_release(struct unicode_names *u);
 
 /* Add a name to the list. */

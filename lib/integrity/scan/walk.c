@@ -39,6 +39,7 @@ struct walker {
 	struct walk_config *config;
 	const char *root; /* canonical starting path, "" for "/"; NULL unless following links */
 	struct map entered; /* directories already entered, when following links */
+	struct subtree_cursor cursor;
 	struct walk_directory *stack;
 	size_t depth, stack_cap;
 };
@@ -47,7 +48,7 @@ static void report_failure(struct walker *w, const char *path, int error)
 {
 	struct err err;
 
-	(void)err_set_errno(&err, -error);
+	(void)subtree_explain(&err, -error);
 	if (!w->config->is_silent)
 		log_error("%s: %s", path, err.text);
 	w->config->failures++;
@@ -87,7 +88,7 @@ static bool is_ancestor(const struct walker *w, const struct stat *st)
  */
 static void push_directory(struct walker *w, char *path, const struct stat *st)
 {
-	DIR *stream = opendir(path);
+	DIR *stream = subtree_list(w->config->tree, path);
 	struct walk_directory f = { .path = path,
 				    .names = BUF_INIT(UINT32_MAX),
 				    .device = st->st_dev,
@@ -132,8 +133,9 @@ static const char *skip_reason(struct walker *w, const char *path, const struct 
 
 	if (is_ancestor(w, st))
 		return "symbolic link to an ancestor directory";
-	if (w->root != NULL && lstat(path, &link) == 0 && S_ISLNK(link.st_mode) &&
-	    realpath(path, real) != NULL && strncmp(real, w->root, root) == 0 && real[root] == '/')
+	if (w->root != NULL && subtree_lstat(w->config->tree, path, &link) == 0 &&
+	    S_ISLNK(link.st_mode) && realpath(path, real) != NULL &&
+	    strncmp(real, w->root, root) == 0 && real[root] == '/')
 		return "symbolic link to a directory that is read under its own name";
 	if (!map_add(&w->entered, span_of(&key, sizeof(key)), 0))
 		return "directory already read under another name";
@@ -182,6 +184,15 @@ static bool is_excluded(const struct walker *w, const char *path, const struct s
 	return is_directory && limits->stays_on_device && st->st_dev != w->stack[0].device;
 }
 
+static int examine(struct walker *w, const char *path, struct stat *st)
+{
+	int r = subtree_cursor_lstat(&w->cursor, path, st);
+
+	if (r == 0 && S_ISLNK(st->st_mode) && w->config->follows_links)
+		r = subtree_stat(w->config->tree, path, st);
+	return r;
+}
+
 /* Visit one entry of the directory on top of the stack. Return false to stop the walk. */
 static bool visit(struct walker *w, const char *name)
 {
@@ -190,14 +201,15 @@ static bool visit(struct walker *w, const char *name)
 	bool continues = true, follows = w->config->follows_links;
 	const char *why;
 	struct stat st;
+	int r;
 
 	if (w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) {
 		; /* skipped silently */
 	} else if (w->config->needs_names_only && name[-1] == DT_REG) {
 		continues =
 			is_excluded(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
-	} else if ((follows ? stat(path, &st) : lstat(path, &st)) < 0) {
-		report_failure(w, path, errno);
+	} else if ((r = examine(w, path, &st)) < 0) {
+		report_failure(w, path, -r);
 	} else if (is_excluded(w, path, &st)) {
 		; /* excluded files are skipped silently */
 	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
@@ -234,11 +246,13 @@ void walk(const char *path, struct walk_config *config)
 	bool continues = true;
 	char real[PATH_MAX];
 	struct stat st;
+	int r = subtree_stat(config->tree, path, &st);
 
-	if (stat(path, &st) < 0) {
-		report_failure(&w, path, errno);
+	if (r < 0) {
+		report_failure(&w, path, -r);
 		return;
 	}
+	subtree_cursor_init(&w.cursor, config->tree);
 	map_init(&w.entered, 0);
 	if (config->follows_links && realpath(path, real) != NULL)
 		w.root = strcmp(real, "/") == 0 ? "" : real;
@@ -253,8 +267,20 @@ void walk(const char *path, struct walk_config *config)
 	}
 	while (w.depth > 0)
 		pop_directory(&w);
+	subtree_cursor_release(&w.cursor);
 	map_release(&w.entered);
 	mem_free(w.stack);
+}
+
+void walk_add_operands(struct subtree *t, struct opt_operands operands)
+{
+	struct stat st;
+
+	for (size_t i = 0; i < operands.count; i++)
+		if (subtree_stat(&subtree_anywhere, operands.items[i], &st) == 0 &&
+		    S_ISDIR(st.st_mode))
+			(void)subtree_add(t, operands.items[i],
+					  &subtree_anywhere); /* walk reports it */
 }
 
 bool walk_excludes(const struct walk_limits *limits, const char *directory, const char *path)
@@ -303,7 +329,8 @@ uint64_t walk_count(const void *context, int directory, const atomic_bool *is_ca
 {
 	const struct walk_sizes *sizes = context;
 	struct sum sum = { .is_canceled = is_canceled };
-	struct walk_config config = { .fn = add_size,
+	struct walk_config config = { .tree = sizes->tree,
+				      .fn = add_size,
 				      .context = &sum,
 				      .limits = sizes->limits,
 				      .follows_links = sizes->follows_links,
@@ -314,7 +341,8 @@ uint64_t walk_count(const void *context, int directory, const atomic_bool *is_ca
 	for (size_t i = 0; i < sizes->paths.count && !*is_canceled; i++) {
 		const char *path = sizes->paths.items[i];
 
-		if (stat(path, &st) < 0 || (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)))
+		if (subtree_stat(&subtree_anywhere, path, &st) < 0 ||
+		    (!S_ISDIR(st.st_mode) && !S_ISREG(st.st_mode)))
 			return 0; /* unknown size, as for a pipe or URL */
 		if (S_ISDIR(st.st_mode))
 			walk(path, &config);

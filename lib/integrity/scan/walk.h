@@ -1,7 +1,6 @@
 /*
  * Walks a directory tree and reports its regular files. The entries of each directory are visited
- * in byte order. Symbolic links are followed on request, and otherwise counted; the starting path
- * is always followed.
+ * in byte order. Symbolic links are followed on request, and otherwise counted.
  *
  * An --exclude pattern is matched against the last path component, or against the whole path if it
  * contains a slash. A trailing slash restricts it to directories. An excluded directory is not
@@ -16,6 +15,7 @@
 
 #include "cli/opt.h"
 #include "cli/progress.h"
+#include "integrity/scan/subtree.h"
 
 struct sidecars;
 
@@ -46,6 +46,8 @@ struct walk_limits {
 		  .help = "skip directories on other file systems" }
 
 struct walk_config {
+	const struct subtree
+		*tree; /* holds the starting path, and decides which links can be followed */
 	walk_fn *fn;
 	walk_fn *link_fn; /* called for each link that is not followed; may be NULL */
 	void *context;
@@ -65,6 +67,9 @@ struct walk_config {
  */
 void walk(const char *path, struct walk_config *config);
 
+/* Add the operands that are directories to a tree, following any link in their own paths. */
+void walk_add_operands(struct subtree *t, struct opt_operands operands);
+
 /*
  * Return whether an --exclude pattern keeps a walk of `directory` from the file `path`, which must
  * be spelled as the walk would spell it, apart from a leading "./".
@@ -76,6 +81,7 @@ void walk_log_links(const struct walk_config *config);
 
 /* The operands whose total size walk_count computes for the progress meter. */
 struct walk_sizes {
+	const struct subtree *tree;
 	struct opt_operands paths;
 	const struct walk_limits *limits;
 	bool follows_links;

@@ -142,31 +142,25 @@ void reading_open(struct scrub *s, uint64_t bytes)
 	s->pool = hash_pool_open(&config);
 }
 
-/* Evict the file from the page cache, because a cached copy would hide corruption on the disk. */
-static void drop_page_cache(const char *path, enum link_policy links)
-{
-	int fd = listed_file_open(path, links);
-
-	if (fd >= 0)
-		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
-	(void)fd_close(fd); /* read-only descriptor */
-}
-
 void reading_submit(struct scrub *s, size_t index)
 {
 	const char *name = s->lines.items[index].name;
-	const enum link_policy links = manifest_edit_links(&s->lines);
+
 	struct stamp stamp = { .size = 0 };
 	struct stat st;
+	int fd;
 
 	if (s->files[index].is_submitted)
 		return;
 	s->files[index].is_submitted = true;
 	s->files[index].finding = FINDING_NONE;
-	if (listed_file_stat(name, links, &st) == 0) {
+	/* A cached copy would hide corruption on the disk. */
+	fd = subtree_open_regular(&s->lines.tree, name, &st);
+	if (fd >= 0)
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
+	if (fd >= 0 || subtree_stat_regular(&s->lines.tree, name, &st) == 0)
 		stamp = stamp_of(&st);
-		drop_page_cache(name, links);
-	}
+	(void)fd_close(fd); /* read-only descriptor */
 	do {
 		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));
 

@@ -56,14 +56,13 @@ static void set_budget(struct scrub *s)
 }
 
 /* Return whether a file exists. Other errors are reported when the file is read. */
-static bool survey_file(struct scrub *s, struct listed_cursor *cursor, size_t index)
+static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index)
 {
 	struct stat st;
-	int r = listed_cursor_stat(cursor, s->lines.items[index].name,
-				   manifest_edit_links(&s->lines), &st);
+	int r = subtree_cursor_stat_regular(cursor, s->lines.items[index].name, &st);
 
 	if (r < 0)
-		return !listed_file_is_missing(r);
+		return !subtree_is_missing(cursor->tree, r);
 	s->files[index].size = (uint64_t)st.st_size;
 	s->files[index].ctime_s = (uint32_t)st.st_ctim.tv_sec;
 	return true;
@@ -137,8 +136,9 @@ static int compare_places(const void *a, const void *b)
 void schedule_build(struct scrub *s)
 {
 	struct place *places = mem_zalloc(s->lines.count, sizeof(*places));
-	struct listed_cursor cursor = LISTED_CURSOR_INIT;
+	struct subtree_cursor cursor;
 
+	subtree_cursor_init(&cursor, &s->lines.tree);
 	if (s->config->budget != NULL)
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
@@ -151,7 +151,7 @@ void schedule_build(struct scrub *s)
 		s->bytes += s->files[i].size;
 		places[s->queue_count++] = place_of(s, i);
 	}
-	listed_cursor_release(&cursor);
+	subtree_cursor_release(&cursor);
 	if (s->queue_count > 0)
 		qsort(places, s->queue_count, sizeof(*places), compare_places);
 	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "integrity/manifest/authority.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/line_verdict.h"
+#include "integrity/manifest/manifest_tree.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scrub/reading.h"
@@ -196,16 +196,14 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	}
 	code = load(&s, operands);
 	s.start_ms = clock_now_ms(); /* waiting for the lock does not use the budget */
-	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory)) {
+	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory, &subtree_named)) {
 		code = EXIT_NO_INPUT;
-	} else if (code == EXIT_YES && !authority_allows_names(&s.lines, no_directories)) {
-		code = EXIT_DENIED;
-		chdir_leave(&visit);
 	} else if (code == EXIT_YES) {
-		manifest_edit_match_names(&s.lines, NULL, NULL);
-		if (config->restored.count > 0)
+		code = manifest_tree_open(&s.lines, no_directories,
+					  s.lines.is_private && s.lines.history.follows_links != 0);
+		if (code == EXIT_YES && config->restored.count > 0)
 			restore_files(&s);
-		else
+		else if (code == EXIT_YES)
 			scrub_files(&s);
 		chdir_leave(&visit);
 	}

@@ -14,6 +14,7 @@
 #include "integrity/par2/packets.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
+#include "integrity/scan/subtree.h"
 #include "integrity/scrub/reading.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -53,7 +54,8 @@ static int count_packet(void *context, uint64_t offset, const struct par2_header
 /* Return whether the file consists of intact packets, and add its recovery blocks to the count. */
 static bool is_intact(const char *path, struct progress *progress, uint64_t *recovery_blocks)
 {
-	struct packet_reader reader = { .fd = fd_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0),
+	struct packet_reader reader = { .fd = subtree_open(&subtree_own, path,
+							   O_RDONLY | O_NONBLOCK | O_NOCTTY),
 					.path = path,
 					.progress = progress,
 					.fn = count_packet,
@@ -135,7 +137,8 @@ static bool rewrite_sets(struct scrub *s, bool is_lost)
 
 	/* Only the owner of the manifest creates the directory, which its update must write. */
 	if (!s->recovery.exists &&
-	    (s->lines.before.st_uid != geteuid() || mkdir(s->recovery.directory, 0700) < 0))
+	    (s->lines.before.st_uid != geteuid() ||
+	     subtree_make_directory(&subtree_own, s->recovery.directory, 0700) < 0))
 		return false;
 	if (is_lost && s->lines.history.redundancy <= 100)
 		options.redundancy = (uint32_t)s->lines.history.redundancy;

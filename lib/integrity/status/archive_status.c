@@ -38,7 +38,7 @@ static void count_files(struct archive_status *s, uint64_t now_s)
 
 		if (condition == CONDITION_COUNT)
 			continue;
-		size = recovery_size_of(&l->items[i]);
+		size = recovery_size_of(l, &l->items[i]);
 		s->files++;
 		s->bytes += size;
 		s->conditions[condition]++;

@@ -37,7 +37,7 @@ enum exit_code update_load_accepted(struct update *u)
 		(void)add_name(u, span_str(c->accepted.items[i]), 0); /* always true */
 	if (c->accepted_list == NULL)
 		return EXIT_YES;
-	fd = fd_open(c->accepted_list, O_RDONLY | O_NOCTTY, 0);
+	fd = subtree_open(&subtree_own, c->accepted_list, O_RDONLY | O_NOCTTY);
 	r = fd < 0 ? err_set_errno(&err, fd) : manifest_file_read(fd, &handler, &err);
 	(void)fd_close(fd); /* read-only descriptor */
 	if (r == 0)

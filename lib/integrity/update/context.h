@@ -12,7 +12,7 @@
 #include "integrity/manifest/manifest_edit.h"
 #include "integrity/manifest/move_detect.h"
 #include "integrity/update/origins.h"
-#include "integrity/manifest/path_aliases.h"
+#include "integrity/scan/path_aliases.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/scan/failure_sample.h"
 #include "integrity/scan/hash_pool.h"

@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/scan/subtree.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -21,7 +22,7 @@
  */
 static bool is_other_version(const struct manifest_edit *l, const char *state_copy)
 {
-	int fd = fd_open(state_copy, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
+	int fd = subtree_open(&subtree_own, state_copy, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct state_header header;
 	bool is_other = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
 			header.manifest.checksum != l->identity.checksum;
@@ -40,7 +41,7 @@ static void load(struct update *u, char *manifest, const char *state)
 	const struct opt_operands operands = { .items = items, .count = 1 };
 	struct stat st;
 
-	if (stat(manifest, &st) < 0 || !S_ISREG(st.st_mode))
+	if (subtree_stat(&subtree_own, manifest, &st) < 0 || !S_ISREG(st.st_mode))
 		return;
 	if (manifest_edit_open(&u->former, &options) != EXIT_YES ||
 	    manifest_edit_read(&u->former, &u->config->check, operands, u->out) != EXIT_YES)
@@ -55,7 +56,7 @@ void former_load(struct update *u)
 	char *state_copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
 	char *previous = sidecars_path(l->path, SIDECAR_PREVIOUS);
 
-	if (access(copy, F_OK) == 0) {
+	if (subtree_has(&subtree_own, copy)) {
 		if (l->is_foreign || is_other_version(l, state_copy))
 			load(u, copy, state_copy);
 	} else if (l->is_foreign) {

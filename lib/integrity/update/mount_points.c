@@ -15,7 +15,8 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/manifest/entry_name.h"
-#include "integrity/manifest/path_aliases.h"
+#include "integrity/scan/path_aliases.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -37,18 +38,33 @@ struct candidate {
 };
 
 struct search {
+	const struct subtree *tree;
 	struct map exists; /* directory above a missing file -> whether it exists */
 	struct map names; /* directory -> index in `candidates` */
 	struct candidate *candidates;
 	size_t cap;
 };
 
-static enum answer is_mount_point(const char *path)
+/* The directories above a root are not in the tree, but the user has named them. */
+static const struct subtree *tree_of(const struct subtree *tree, const char *path)
+{
+	return subtree_root_depth(tree, path) < 0 ? &subtree_anywhere : tree;
+}
+
+static bool get_mount(const struct subtree *tree, const char *path, struct statx *stx)
+{
+	const int fd = subtree_open(tree_of(tree, path), path, O_PATH);
+	const bool is_known = fd >= 0 && statx(fd, "", AT_EMPTY_PATH, STATX_MNT_ID, stx) == 0;
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return is_known;
+}
+
+static enum answer is_mount_point(const struct subtree *tree, const char *path)
 {
 	char *parent = path_dir(path);
 	struct statx own, above;
-	bool is_known = statx(AT_FDCWD, path, AT_NO_AUTOMOUNT, STATX_MNT_ID, &own) == 0 &&
-			statx(AT_FDCWD, parent, AT_NO_AUTOMOUNT, STATX_MNT_ID, &above) == 0;
+	bool is_known = get_mount(tree, path, &own) && get_mount(tree, parent, &above);
 
 	mem_free(parent);
 	if (!is_known)
@@ -61,34 +77,36 @@ static enum answer is_mount_point(const char *path)
 }
 
 /* A symbolic link counts too, because it dangles while its target's disk is not mounted. */
-static enum answer is_directory(const char *path)
+static enum answer is_directory(const struct subtree *tree, const char *path)
 {
 	struct stat st;
 
-	return lstat(path, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode)) ? ANSWER_YES
-										     : ANSWER_NO;
+	return subtree_lstat(tree_of(tree, path), path, &st) == 0 &&
+			       (S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode))
+		       ? ANSWER_YES
+		       : ANSWER_NO;
 }
 
 /* Return test(name), which is evaluated once for each name in `cache`. */
-static enum answer test_once(struct map *cache, struct span name,
-			     enum answer (*test)(const char *path))
+static enum answer test_once(const struct subtree *tree, struct map *cache, struct span name,
+			     enum answer (*test)(const struct subtree *tree, const char *path))
 {
 	if (map_add(cache, name, ANSWER_NO)) {
 		struct map_entry *entry = &cache->entries[cache->count - 1];
 
-		entry->value = test(entry->key.data);
+		entry->value = test(tree, entry->key.data);
 	}
 	return (enum answer)(*map_find(cache, name));
 }
 
-static uint8_t find_level(struct map *cache, const char *path)
+static uint8_t find_level(const struct subtree *tree, struct map *cache, const char *path)
 {
 	struct span name = path_strip_dot(path);
 	unsigned level = LEVEL_NONE;
 	bool is_known = true;
 
 	while (++level <= UINT8_MAX && entry_name_cut_last(&name) && name.len > 0) {
-		enum answer answer = test_once(cache, name, is_mount_point);
+		enum answer answer = test_once(tree, cache, name, is_mount_point);
 
 		if (answer == ANSWER_YES)
 			return (uint8_t)level;
@@ -114,7 +132,7 @@ void mount_points_record(struct manifest_edit *l)
 			continue;
 		directory = span_of(line->name, (size_t)(path_name(line->name) - line->name));
 		if (!span_equal(directory, previous))
-			level = find_level(&cache, line->name);
+			level = find_level(&l->tree, &cache, line->name);
 		previous = directory;
 		l->is_cache_changed |= level != line->mount_level;
 		line->mount_level = level;
@@ -132,32 +150,21 @@ static struct candidate *add_candidate(struct search *s, struct span name)
 	return &s->candidates[*map_find(&s->names, name)];
 }
 
-/* Copy a name. That of a missing file in a manifest from Windows still has its backslashes. */
-static char *copy_with_slashes(const char *path)
-{
-	char *copy = mem_copy(path, strlen(path));
-
-	for (char *at = strchr(copy, '\\'); at != NULL; at = strchr(at, '\\'))
-		*at = '/';
-	return copy;
-}
-
 /* Add a vanished file's mount point, and the deepest directory above it that still exists. */
 static void add_directories_above(struct search *s, const struct manifest_edit_line *line)
 {
-	char *copy = copy_with_slashes(line->name);
-	struct span name = path_strip_dot(copy);
+	struct span name = path_strip_dot(line->name);
 	bool has_existing = false;
 
 	for (unsigned level = LEVEL_NONE + 1; entry_name_cut_last(&name) && name.len > 0; level++) {
 		if (level == line->mount_level)
 			add_candidate(s, name)->was_mount_point = true;
-		if (!has_existing && test_once(&s->exists, name, is_directory) == ANSWER_YES) {
+		if (!has_existing &&
+		    test_once(s->tree, &s->exists, name, is_directory) == ANSWER_YES) {
 			(void)add_candidate(s, name); /* it has no special property */
 			has_existing = true;
 		}
 	}
-	mem_free(copy);
 }
 
 static void add_named(struct search *s, const char *directory)
@@ -178,9 +185,7 @@ static void add_named(struct search *s, const char *directory)
 static void count_file(struct search *s, const struct manifest_edit_line *line,
 		       enum file_presence presence)
 {
-	const char *path = line->name;
-	char *copy = presence == PRESENCE_VANISHED ? copy_with_slashes(path) : NULL;
-	struct span name = path_strip_dot(copy != NULL ? copy : path);
+	struct span name = path_strip_dot(line->name);
 
 	while (entry_name_cut_last(&name)) {
 		const uint64_t *index = map_find(&s->names, name);
@@ -191,12 +196,11 @@ static void count_file(struct search *s, const struct manifest_edit_line *line,
 		s->candidates[*index].lacks_record |=
 			presence == PRESENCE_VANISHED && line->mount_level == LEVEL_UNKNOWN;
 	}
-	mem_free(copy);
 }
 
-static bool has_entries(const char *path)
+static bool has_entries(const struct subtree *tree, const char *path)
 {
-	DIR *directory = opendir(path);
+	DIR *directory = subtree_list(tree, path);
 	const struct dirent *e;
 	bool has_any = false;
 
@@ -208,7 +212,7 @@ static bool has_entries(const char *path)
 	return has_any;
 }
 
-static bool is_suspect(const struct candidate *c, const char *path)
+static bool is_suspect(const struct subtree *tree, const struct candidate *c, const char *path)
 {
 	const uint64_t vanished = c->files[PRESENCE_VANISHED];
 	struct stat st;
@@ -217,11 +221,12 @@ static bool is_suspect(const struct candidate *c, const char *path)
 	if (c->files[PRESENCE_FOUND] > 0 || vanished <= c->files[PRESENCE_MOVED])
 		return false;
 	/* Programs may have written into the bare mount point, so its entries prove nothing. */
-	if (stat(path, &st) < 0 || (c->was_mount_point && is_mount_point(path) != ANSWER_YES))
+	if (subtree_stat(tree_of(tree, path), path, &st) < 0 ||
+	    (c->was_mount_point && is_mount_point(tree, path) != ANSWER_YES))
 		return true;
-	if (!c->was_mount_point && !c->lacks_record && is_mount_point(path) == ANSWER_NO)
+	if (!c->was_mount_point && !c->lacks_record && is_mount_point(tree, path) == ANSWER_NO)
 		return false;
-	return (c->is_named || vanished >= MOUNT_POINTS_VANISHED_MIN) && !has_entries(path);
+	return (c->is_named || vanished >= MOUNT_POINTS_VANISHED_MIN) && !has_entries(tree, path);
 }
 
 static enum file_presence presence_of(const struct mount_points_query *q, size_t index)
@@ -236,7 +241,7 @@ uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
 				     struct failure_sample *names)
 {
 	const struct manifest_edit *l = q->lines;
-	struct search s = { .cap = 0 };
+	struct search s = { .tree = &l->tree };
 	uint64_t count = 0;
 	bool has_vanished = false;
 
@@ -251,7 +256,7 @@ uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
 		if (l->items[i].name != NULL)
 			count_file(&s, &l->items[i], presence_of(q, i));
 	for (size_t i = 0; i < s.names.count; i++)
-		if (is_suspect(&s.candidates[i], s.names.entries[i].key.data)) {
+		if (is_suspect(s.tree, &s.candidates[i], s.names.entries[i].key.data)) {
 			failure_sample_add(names, s.names.entries[i].key.data);
 			count++;
 		}

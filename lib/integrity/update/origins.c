@@ -6,9 +6,11 @@
 
 #include <string.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
+#include "integrity/scan/unicode_names.h"
 
 #include "base/banned.h"
 
@@ -45,6 +47,20 @@ void origins_release(struct origins *o)
 	mem_free(o->links);
 }
 
+/* Hash a base name. A copy from Windows or macOS may have changed its separators or accents. */
+static uint64_t hash_name(const char *path, uint64_t seed)
+{
+	const char *name = path_name(path), *backslash = strrchr(name, '\\');
+	struct buf normalized = BUF_INIT(SIZE_MAX);
+	uint64_t hash =
+		xxh3(unicode_names_normalize(span_str(backslash == NULL ? name : backslash + 1),
+					     &normalized),
+		     seed);
+
+	buf_release(&normalized);
+	return hash;
+}
+
 static uint64_t make_key(enum key_kind kind, const char *path, const struct stamp *s)
 {
 	const uint64_t size_and_time[] = { s->size, s->mtime_ns };
@@ -55,11 +71,11 @@ static uint64_t make_key(enum key_kind kind, const char *path, const struct stam
 	case KEY_TIME:
 		return xxh3(span_of(size_and_time, sizeof(size_and_time)), 0);
 	case KEY_NAME:
-		return xxh3(span_str(path_name(path)), s->size + 1);
+		return hash_name(path, s->size + 1);
 	case KEY_NAME_ONLY:
 		break;
 	}
-	return xxh3(span_str(path_name(path)), 0);
+	return hash_name(path, 0);
 }
 
 static void link_last_item(struct origins *o, enum key_kind kind)
@@ -112,7 +128,7 @@ static bool matches_name(const struct origins *o, const struct origin *item, con
 	const struct stamp *then = &item->stamp;
 	enum stamp_age age = stamp_age(s->now, then);
 
-	if (line->state == LINE_KEPT || strcmp(path_name(line->name), path_name(s->path)) != 0)
+	if (line->state == LINE_KEPT || hash_name(line->name, 0) != hash_name(s->path, 0))
 		return false;
 	if (stamp_is_none(then) ? is_claimed(o, item) : s->now->size != then->size)
 		return false;

@@ -17,6 +17,7 @@
 #include "integrity/recovery/recovery_renew.h"
 #include "integrity/recovery/recovery_repair.h"
 #include "integrity/recovery/set_links.h"
+#include "integrity/scan/subtree.h"
 #include "integrity/update/postpone.h"
 #include "integrity/update/report.h"
 #include "os/clock.h"
@@ -107,8 +108,10 @@ static void repair_known_damage(struct update *u, struct recovery *r)
 static int make_directory(const char *path)
 {
 	char *parent = path_dir(path);
-	int fd = mkdir(path, 0700) < 0 ? -errno : fd_open(parent, O_RDONLY | O_DIRECTORY, 0);
-	int r = fd < 0 ? fd : fd_sync(fd);
+	int r = subtree_make_directory(&subtree_own, path, 0700);
+	int fd = r < 0 ? r : subtree_open(&subtree_own, parent, O_RDONLY | O_DIRECTORY);
+
+	r = fd < 0 ? fd : fd_sync(fd);
 
 	(void)fd_close(fd); /* read-only descriptor */
 	mem_free(parent);
@@ -271,7 +274,7 @@ void update_protect(struct update *u, bool is_recorded)
 	if (is_recorded && u->config->redundancy > 0)
 		protect(u);
 	else if (is_recorded && !u->config->is_dry_run &&
-		 (u->lines.history.redundancy > 0 || access(u->lines.recovery, F_OK) == 0))
+		 (u->lines.history.redundancy > 0 || subtree_has(&subtree_own, u->lines.recovery)))
 		warn_if_stale(u);
 	for (size_t i = 0; i < u->deferred.count; i++)
 		update_report_failed(u, u->deferred.entries[i].key.data,

@@ -36,7 +36,7 @@ static bool was_written(const struct update_job *job)
 	/* The stamp and the owner must be of one file, even if a user keeps swapping names. */
 	if (job->hash.inode != job->stamp.inode)
 		return true;
-	if (listed_file_stat(job->hash.path, job->hash.links, &st) < 0)
+	if (subtree_stat_regular(job->hash.tree, job->hash.path, &st) < 0)
 		return false;
 	now = stamp_of(&st);
 	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;
@@ -201,7 +201,7 @@ static void submit_lines(struct update *u, size_t begin, size_t end)
 		if (u->lines.items[i].state != LINE_PENDING)
 			continue;
 		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
-		if (listed_file_stat(name, manifest_edit_links(&u->lines), &st) == 0)
+		if (subtree_stat_regular(&u->lines.tree, name, &st) == 0)
 			job->stamp = stamp_of(&st);
 		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 		job->line = i;
@@ -228,7 +228,7 @@ static bool is_damaged_original(const struct update *u, const char *path)
 		return false;
 	name = mem_copy(path, size);
 	is_original = is_cut || manifest_edit_has_name(&u->lines, path_strip_dot(name)) ||
-		      (stat(name, &st) == 0 && S_ISREG(st.st_mode));
+		      subtree_stat_regular(&u->lines.tree, name, &st) == 0;
 	mem_free(name);
 	return is_original;
 }
@@ -242,11 +242,12 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 	size_t count = u->lines.count;
 
 	if (st == NULL) {
-		if ((u->config->check.follows_links ? stat(path, &own) : lstat(path, &own)) < 0) {
-			if (errno == ENOENT)
-				return;
+		int r = subtree_stat(&u->lines.tree, path, &own);
+
+		if (r == -ENOENT)
+			return;
+		if (r < 0)
 			own = (struct stat){ .st_size = 0 }; /* the read will report the error */
-		}
 		st = &own;
 	}
 	if (sidecars_has(&u->sidecars, st))
@@ -269,8 +270,8 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 	job->stamp = stamp_of(st);
 	job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 	job->line = NO_LINE;
-	job->hash.source = HASH_WALKED;
-	job->hash.links = manifest_edit_links(&u->lines);
+	job->hash.source = HASH_CONFINED;
+	job->hash.tree = &u->lines.tree;
 	job->hash.algs = u->algs_new;
 	hash_pool_submit(u->pool);
 }
@@ -302,7 +303,8 @@ static bool on_file(void *context, const char *path, const struct stat *st)
 
 void read_directories(struct update *u, struct opt_operands directories)
 {
-	struct walk_config config = { .fn = on_file,
+	struct walk_config config = { .tree = &u->lines.tree,
+				      .fn = on_file,
 				      .context = u,
 				      .needs_names_only = true,
 				      .limits = &u->config->check.limits,

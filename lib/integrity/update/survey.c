@@ -23,8 +23,7 @@ struct batch {
 	size_t begin, end; /* indexes of lines */
 	uint64_t bytes; /* total size of the files to read */
 	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
-	enum link_policy links;
-	struct listed_cursor cursor;
+	struct subtree_cursor cursor;
 };
 
 struct survey {
@@ -35,7 +34,7 @@ struct survey {
 static void examine(struct batch *b, struct manifest_edit_line *l)
 {
 	struct stat st;
-	int r = listed_cursor_stat(&b->cursor, l->name, b->links, &st);
+	int r = subtree_cursor_stat_regular(&b->cursor, l->name, &st);
 
 	b->files++;
 	if (r == 0) {
@@ -44,9 +43,9 @@ static void examine(struct batch *b, struct manifest_edit_line *l)
 
 		l->state = is_known ? LINE_KEPT : LINE_PENDING;
 		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
-	} else if (listed_file_is_missing(r)) {
+	} else if (subtree_is_missing(b->cursor.tree, r)) {
 		l->state = LINE_MISSING;
-		b->absent += r != LISTED_NOT_REGULAR; /* which shows that the disk is mounted */
+		b->absent += r != SUBTREE_NOT_REGULAR; /* which shows that the disk is mounted */
 	} else {
 		l->state = LINE_PENDING; /* the read will report the error */
 	}
@@ -59,10 +58,11 @@ static void examine_batch(void *context, void *job, unsigned thread)
 	struct batch b = *(struct batch *)job; /* jobs of other threads share its cache line */
 
 	(void)thread;
+	subtree_cursor_init(&b.cursor, &s->update->lines.tree);
 	for (size_t i = b.begin; i < b.end; i++)
 		if (s->update->lines.items[i].name != NULL)
 			examine(&b, &s->update->lines.items[i]);
-	listed_cursor_release(&b.cursor);
+	subtree_cursor_release(&b.cursor);
 	*(struct batch *)job = b;
 }
 
@@ -78,32 +78,18 @@ static void collect_batch(void *context, void *job)
 	s->changed += b->changed;
 }
 
-/* Examine a file again, now that its name has the normalization form that is on disk. */
-static void on_rename(void *context, struct manifest_edit_line *l, const char *from)
-{
-	struct survey *s = context;
-	struct batch b = { .links = manifest_edit_links(&s->update->lines),
-			   .cursor = LISTED_CURSOR_INIT };
-
-	s->files--;
-	s->absent -= l->state == LINE_MISSING;
-	examine(&b, l);
-	collect_batch(s, &b);
-	if (l->state != LINE_MISSING && &s->update->lines.items[l->first] == l)
-		update_report_change(s->update, "MOVED", l->name, from);
-}
-
-/* Warn, and return true, if a file counts as missing only because of a link's owner. */
+/* Warn, and return true, if a file counts as missing only because a link is not followed. */
 static bool warn_of_link(const struct update *u, const char *name)
 {
 	struct stat st;
 	struct err err;
-	int r = listed_file_stat(name, manifest_edit_links(&u->lines), &st);
+	int r = subtree_stat_regular(&u->lines.tree, name, &st);
 
-	if (r != LISTED_UNTRUSTED_LINK)
+	if (r != SUBTREE_UNTRUSTED_LINK && r != SUBTREE_LINK)
 		return false;
-	(void)listed_file_explain(&err, r);
-	log_warning("%s counts as missing: %s", name, err.text);
+	(void)subtree_explain(&err, r);
+	log_warning("%s counts as missing: %s%s", name, err.text,
+		    r == SUBTREE_LINK ? "; hint: name the link as a DIRECTORY, or use -L" : "");
 	return true;
 }
 
@@ -127,11 +113,12 @@ bool survey_choose_links(struct update *u)
 {
 	const bool follows = u->config->check.follows_links != 0;
 	const bool has_stopped_following = !follows && u->lines.history.follows_links != 0;
-	struct listed_cursor cursor = LISTED_CURSOR_INIT;
+	struct subtree_cursor cursor;
 	struct failure_sample names = { 0 };
 	uint64_t count = 0;
 
 	u->lines.history.follows_links = follows;
+	subtree_cursor_init(&cursor, &u->lines.tree);
 	for (size_t i = 0; i < u->lines.count && !u->config->is_forced; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
 		struct stat st;
@@ -140,9 +127,9 @@ bool survey_choose_links(struct update *u)
 		if ((!has_stopped_following && (l->verified_s != 0 || !stamp_is_none(&l->stamp))) ||
 		    l->name == NULL || l->first != i)
 			continue;
-		r = listed_cursor_stat(&cursor, l->name, manifest_edit_links(&u->lines), &st);
-		if (r == LISTED_UNTRUSTED_LINK ||
-		    (r == LISTED_NOT_REGULAR && !S_ISDIR(st.st_mode))) {
+		r = subtree_cursor_stat_regular(&cursor, l->name, &st);
+		if (r == SUBTREE_UNTRUSTED_LINK ||
+		    (r == SUBTREE_NOT_REGULAR && !S_ISDIR(st.st_mode))) {
 			failure_sample_add(&names, l->name);
 			count++;
 		}
@@ -154,7 +141,7 @@ bool survey_choose_links(struct update *u)
 			  count == 1 ? "" : "s", failure_sample_text(&names),
 			  follows ? "take over other users' links with 'chown -h'"
 				  : "follow your own and root's links with -L");
-	listed_cursor_release(&cursor);
+	subtree_cursor_release(&cursor);
 	failure_sample_release(&names);
 	return count == 0;
 }
@@ -176,16 +163,12 @@ void survey_listed_files(struct update *u)
 		struct batch *b = thread_pool_job(pool);
 
 		*b = (struct batch){ .begin = i,
-				     .end = count - i < BATCH_LINES ? count : i + BATCH_LINES,
-				     .links = manifest_edit_links(&u->lines),
-				     .cursor = LISTED_CURSOR_INIT };
+				     .end = count - i < BATCH_LINES ? count : i + BATCH_LINES };
 		thread_pool_submit(pool);
 	}
 	thread_pool_drain(pool);
 	thread_pool_free(pool);
-	if (s.changed > 0) {
-		manifest_edit_match_names(&u->lines, on_rename, &s);
+	if (s.changed > 0)
 		collect_missing(u);
-	}
 	u->is_lost = s.files > 0 && s.absent == s.files;
 }

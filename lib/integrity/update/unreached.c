@@ -39,7 +39,7 @@ static bool identify(const struct update *u, const char *path, struct file_id *i
 {
 	struct stat st;
 
-	if (listed_file_stat(path, manifest_edit_links(&u->lines), &st) < 0 || st.st_nlink > 1)
+	if (subtree_stat_regular(&u->lines.tree, path, &st) < 0 || st.st_nlink > 1)
 		return false;
 	*id_out = (struct file_id){ .device = st.st_dev, .inode = st.st_ino };
 	return true;
@@ -90,8 +90,7 @@ static bool has_failed(const struct update *u, const struct manifest_edit_line *
 	struct stat st;
 
 	return (l->condition == CONDITION_CORRUPT || l->condition == CONDITION_DOUBTFUL) &&
-	       listed_file_stat(l->name, manifest_edit_links(&u->lines), &st) == 0 &&
-	       st.st_size > 0;
+	       subtree_stat_regular(&u->lines.tree, l->name, &st) == 0 && st.st_size > 0;
 }
 
 /* A mistaken pattern ends the protection of files that exist, so this warns even with --quiet. */

@@ -6,8 +6,8 @@
 #include "integrity/update/update.h"
 
 #include "base/mem.h"
-#include "integrity/manifest/authority.h"
 #include "integrity/manifest/mac.h"
+#include "integrity/manifest/manifest_tree.h"
 #include "integrity/update/mount_points.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/walk.h"
@@ -78,7 +78,8 @@ static bool is_supported(struct update *u)
 static bool read_files(struct update *u, struct opt_operands directories)
 {
 	const struct verify_config *c = &u->config->check;
-	const struct walk_sizes sizes = { .paths = directories,
+	const struct walk_sizes sizes = { .tree = &u->lines.tree,
+					  .paths = directories,
 					  .limits = &c->limits,
 					  .follows_links = c->follows_links != 0 };
 	struct hash_pool_config config = { .jobs = c->jobs,
@@ -159,6 +160,24 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 	return EXIT_YES;
 }
 
+/* Do the update, in the directory to which the names are relative. */
+static void update_tree(struct update *u, struct opt_operands directories)
+{
+	u->code = manifest_tree_open(&u->lines, directories, u->config->check.follows_links != 0);
+	if (u->code == EXIT_YES && !survey_choose_links(u))
+		u->code = EXIT_NO;
+	if (u->code != EXIT_YES)
+		return;
+	u->result = RUN_FINISHED;
+	u->started_s = clock_wall_ms() / 1000;
+	u->was_renewing = u->lines.history.is_renewing != 0;
+	u->lines.history.is_renewing |= u->config->redundancy > 0;
+	postpone_begin(u);
+	survey_listed_files(u);
+	update_protect(u, read_files(u, directories) && record_changes(u, directories));
+	update_report_summary(u, directories.count > 0);
+}
+
 static void release_update(struct update *u)
 {
 	former_release(u);
@@ -216,23 +235,10 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 		u.code = probe_algorithms(&u);
 	if (u.code == EXIT_YES && u.lines.exists)
 		former_load(&u);
-	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory)) {
+	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory, &subtree_named)) {
 		u.code = EXIT_NO_INPUT;
-	} else if (u.code == EXIT_YES && !authority_allows_names(&u.lines, directories)) {
-		u.code = EXIT_DENIED;
-		chdir_leave(&visit);
-	} else if (u.code == EXIT_YES && !survey_choose_links(&u)) {
-		u.code = EXIT_NO;
-		chdir_leave(&visit);
 	} else if (u.code == EXIT_YES) {
-		u.result = RUN_FINISHED;
-		u.started_s = clock_wall_ms() / 1000;
-		u.was_renewing = u.lines.history.is_renewing != 0;
-		u.lines.history.is_renewing |= c->redundancy > 0;
-		postpone_begin(&u);
-		survey_listed_files(&u);
-		update_protect(&u, read_files(&u, directories) && record_changes(&u, directories));
-		update_report_summary(&u, directories.count > 0);
+		update_tree(&u, directories);
 		chdir_leave(&visit);
 	}
 	manifest_edit_save_result(&u.lines, u.result, u.code);

@@ -255,7 +255,7 @@ expect_failed()
 	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	make_tree
 	chmod 600 p/e # makes the update read the file
-	strace -f -o trace -P e -e trace=openat -e inject=openat:signal=STOP:when=1 \
+	strace -f -o trace -P "$PWD/p/e" -e trace=fstat -e inject=fstat:signal=STOP:when=2 \
 		ckcheck update -j 1 S p >rows 3>&- &
 	wait_until 30 grep 'stopped by SIGSTOP' trace
 	echo edited >>p/e

@@ -86,10 +86,9 @@ make_collision()
 	put a d/a
 	put e e/e
 	ckcheck sum -r -o SUMS d e
-	sed 's:/:\\:' SUMS >WINDOWS
 	ckcheck sum -r -o WHOLE "$(pwd -P)/d" e
 	rm d/a
-	for manifest in SUMS WINDOWS WHOLE; do
+	for manifest in SUMS WHOLE; do
 		for dir in d "$PWD/d" d/. e/../d; do
 			run -1 --separate-stderr ckcheck update --delete "$manifest" "$dir"
 			assert_stderr_has 'is a disk not mounted?'

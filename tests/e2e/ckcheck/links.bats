@@ -33,7 +33,7 @@ assert_no_secret()
 # Print a script that runs $1 only once.
 once()
 {
-	echo "mkdir done 2>/dev/null || exit 0; $1"
+	echo "mkdir done 2>&- || exit 0; $1"
 }
 
 # before_name NAME SCRIPT COMMAND...: run COMMAND with preload/before_name.c.

@@ -123,7 +123,6 @@ substitute()
 	cp -a meta trusted
 	for harm in 'chown 12345 meta' 'chmod 1777 meta' 'chown 12345 meta/S' \
 		'chmod g+w meta/S.state' 'chown 12345 meta/S.recovery/*.par2' \
-		'mv meta real; ln -s real meta; chown -h 12345 meta' \
 		'mv meta/S.recovery p/sets; ln -s ../p/sets meta/S.recovery'; do
 		eval "$harm"
 		for option in --repair --restore=p/s; do
@@ -134,6 +133,10 @@ substitute()
 		rm -rf meta real p/sets
 		cp -a trusted meta
 	done
+	ln -s meta link
+	chown -h 12345 link
+	run -77 --separate-stderr ckcheck scrub -q --repair link/S
+	assert_stderr_has 'link is a symbolic link of another user'
 	ckcheck scrub -q --repair meta/S
 	cmp good/s p/s
 }
@@ -162,7 +165,7 @@ substitute()
 		{ cat ../listed && printf '%064d  %s
 ' 0 "$name"; } >../meta/T
 		touch -d 2001-01-01 ../meta/T
-		run -77 --separate-stderr ckcheck update -q ../meta/T ../good
+		run -77 --separate-stderr ckcheck update -q ../meta/T "$PWD" ../good
 		assert_stderr_has 'token, which is outside'
 		run -1 grep -r "$(sha256sum <../token | cut -c 1-64)" ../meta
 	done

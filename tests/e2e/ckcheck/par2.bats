@@ -57,7 +57,7 @@ all_are_good()
 	[[ $stderr == *" are not OK"*": "*$'\n'"hint: run 'ckcheck repair' to restore them"* ]]
 	run -0 --separate-stderr ckcheck repair -q set.par2
 	assert_stderr_is "ckcheck: warning: set.par2: the damaged original is kept as \
-$PWD/sub/large.damaged; remove it when you no longer need it"
+sub/large.damaged; remove it when you no longer need it"
 	assert_output_has $'REPAIRED\tsub/large'
 	assert_output_has $'REPAIRED\tf1'
 	all_are_good
@@ -196,18 +196,15 @@ $PWD/sub/large.damaged; remove it when you no longer need it"
 	cmp a.damaged good/a.damaged
 }
 
-@test "ckcheck: repair --purge keeps the target of a symbolic link" {
-	seq 20000 >v2
-	ln -s v2 current
-	ckcheck protect --block-size 4096 --redundancy 20 current
-	{ head -c 100000 v2; echo later; } >v3
-	cp v3 good
-	ln -sfn v3 current
-	run -0 --separate-stderr ckcheck repair --purge --overwrite-newer current.par2
-	[ "$output" = $'REPAIRED\tcurrent' ]
-	assert_stderr_has 'v3.damaged: kept, because it was the target of a symbolic link'
-	cmp v3.damaged good
-	cmp current v2
+@test "ckcheck: neither protect nor repair follows a symbolic link to a file" {
+	seq 20000 >current
+	ckcheck protect --block-size 4096 --redundancy 100 current
+	{ head -c 100000 current; echo later; } | tee good >v3
+	ln -sf v3 current
+	run -74 --separate-stderr ckcheck repair --purge --overwrite-newer current.par2
+	assert_stderr_has 'it is a symbolic link'
+	cmp v3 good
+	run -64 ckcheck protect -o other current
 }
 
 @test "ckcheck: repair finds blocks after inserted bytes and in renamed files" {
@@ -443,7 +440,7 @@ harm()
 	((step > 5))
 }
 
-@test "ckcheck: repair keeps files in a symlinked directory and refuses other users' symlinks" {
+@test "ckcheck: repair writes through no link below the directory of the set" {
 	mkdir set out set/sub
 	seq 9000 >set/sub/a
 	cd set
@@ -451,18 +448,16 @@ harm()
 	seq 9001 | tee ../later >../out/a
 	rm -r sub
 	ln -s ../out sub
-	run -0 ckcheck repair --purge --overwrite-newer set.par2
-	cmp ../out/a.damaged ../later
-	[ "$(id -u)" -eq 0 ] || skip 'only root can give a link away'
+	run -74 --separate-stderr ckcheck repair --purge --overwrite-newer set.par2
+	assert_stderr_has 'a repair follows none'
+	cmp ../out/a ../later
 	rm ../out/a
-	chown -h 65534 sub
-	run -74 --separate-stderr ckcheck repair set.par2
-	assert_stderr_has 'sub is a symbolic link owned by another user'
+	run -74 ckcheck repair set.par2
 	[ ! -e ../out/a ]
-	mv sub theirs
-	ln -s theirs sub
-	run -74 --separate-stderr ckcheck repair set.par2
-	assert_stderr_has 'theirs is a symbolic link owned by another user'
+	rm sub
+	ln -s set ../named
+	ckcheck repair ../named/set.par2
+	seq 9000 | cmp - sub/a
 }
 
 @test "ckcheck: neither a recovery set nor a repair widens access to a file" {

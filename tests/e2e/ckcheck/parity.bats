@@ -135,7 +135,7 @@ damage()
 	ckcheck parity -o parity a b
 	ln -sf a b
 	run -74 --separate-stderr ckcheck repair --purge parity
-	assert_stderr_has $'b resolves to a\nhint: remove the link'
+	assert_stderr_has $'b: it is a symbolic link\nhint: remove the link'
 	cmp a good
 	rm b
 	run -0 ckcheck repair --purge parity
@@ -151,21 +151,21 @@ damage()
 	ckcheck parity -o P a sub/b
 	ln -sf ../victim a
 	run -74 --separate-stderr ckcheck repair --purge P
-	assert_stderr_has 'a is a symbolic link to a different file'
+	assert_stderr_has 'a: it is a symbolic link'
 	assert_file_is ../victim precious
 	rm a
 	ckcheck repair P
 	rm -r sub
-	ln -s ../out sub # like a link to another disk
-	run -0 ckcheck repair --purge P
-	assert_file_is ../out/b.damaged precious
+	ln -s ../out sub
+	run -74 ckcheck repair --purge P
+	assert_file_is ../out/b precious
 }
 
 @test "ckcheck: parity --replace overwrites only parity files" {
 	make_disks
 	ln -s d5 link
 	run -1 ckcheck parity --replace -o d1/a d2/b d3/c
-	run -1 ckcheck parity --replace -o link/p d5/p d2/b
+	run -64 ckcheck parity --replace -o link/p d5/p d2/b
 	all_are_good
 }
 

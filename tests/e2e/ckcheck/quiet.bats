@@ -211,10 +211,12 @@ uploading()
 	assert_output_is $'REPAIRED\tp/c/1'
 	cmp p/c/1 good
 	[ "$(wc -l <S) $(grep -c p/c/ S)" = '61 12' ]
-	# Files that the walk does not find elsewhere stay listed.
+	# Files behind a link that leaves the tree stay listed, until the user names that link.
 	mv p/c outside
 	ln -s ../outside p/c
 	echo new >p/new
-	silently update
+	run -1 --separate-stderr update
+	assert_stderr_has 'name the link as a DIRECTORY, or use -L'
+	silently ckcheck update -q --delete --protect 5% S p p/c
 	[ "$(grep -c p/c/ S)" = 12 ]
 }

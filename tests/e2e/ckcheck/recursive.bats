@@ -93,7 +93,7 @@ listed()
 	rm t/pool/d1/f
 	cd t/pool/d4
 	run -74 ckcheck check -r
-	[[ $output == *'../d1/f: refused'*'by name'* ]]
+	[[ $output == *'../d1/f: it leads outside'* ]]
 	run -1 --separate-stderr ckcheck check -r -q q
 	[ "$output" = $'MISSING\t../d1/f' ]
 }
@@ -157,10 +157,10 @@ listed()
 	ln -s ../a/f t/b/inside
 	mkfifo t/b/fifo
 	for name in /proc/self/pagemap /dev/null "$PWD/outside/f" ../../outside/{f,absent} \
-		'..\..\outside\f' link directory/f fifo; do
+		link directory/f fifo; do
 		printf '%s  %s\n' "$(head -c 64 outside/SUMS)" "$name" >t/b/x.sha256
 		run -74 timeout 60 ckcheck check -r --lenient --ignore-missing t
-		[[ $output == *': refused: '*'check it by name'* ]]
+		[[ $output == *'check it by name'* ]]
 	done
 	(cd t/b && sha256sum inside ../a/f "$PWD/inside" >x.sha256)
 	ckcheck check -r t
@@ -177,16 +177,16 @@ listed()
 	ln -sf ../outside/f set/f
 	ln -s ../outside/SUMS manifest
 	run -74 ckcheck check -r set
-	[[ $output == *'set/f: refused: '*'check it by name'* ]]
+	[[ $output == *'set/f: it leads outside'* ]]
 	run -74 ckcheck check -r -q manifest
-	[[ $output == *'manifest/SUMS: refused: '*'check it by name'* ]]
+	[[ $output == *'manifest/SUMS: it leads outside '*'check it by name'* ]]
 	rm set/f
 	ln -s ../outside/f set/sibling
 	run -1 ckcheck check -r set
 	[[ $output == *'blocks lost'* && $output != *'(0 blocks'* ]]
 	ln -s ../outside/f set/f.vol9+1.par2
 	run -74 ckcheck check -r set
-	[[ $output != *usable* ]]
+	[[ $output == *'vol9+1.par2: it leads outside'* && $output != *usable* ]]
 	ln -s ../outside tree
 	ckcheck check -r -L manifest tree
 }

@@ -269,10 +269,11 @@ needs_root()
 	ln -s ../victim p/sub
 	chown -h 12345 p/sub
 	cp victim/d before
-	run -0 --separate-stderr ckcheck scrub -q --repair S
-	assert_output_is $'REPAIRED\tp/a'
+	run -1 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_has $'REPAIRED\tp/a'
+	assert_output_has $'MISSING\tp/sub/d'
 	run -1 --separate-stderr ckcheck scrub -q --restore p/sub/d S
-	assert_stderr_has 'symbolic link that another user owns'
+	assert_stderr_has 'its path has a symbolic link'
 	cmp before victim/d
 	[ "$(ls -A trap)" = '' ]
 	[ "$(stat -c '%u %a' S.recovery/damaged/p.2/a)" = '0 600' ]

@@ -174,11 +174,14 @@ repair_with_par2()
 	for tool in md5sum sha1sum b2sum 'sha512sum --tag' 'ckcheck sum -a blake3'; do
 		rm -rf SUMS* x.1
 		$tool ./x inside/* ../outside/* "$top"/absolute/* >SUMS
+		run -77 ckcheck update SUMS
+		ckcheck update -q SUMS inside ../outside "$top/absolute"
 		protect
 		[ "$(cut -f 2 SUMS.recovery/index.tsv | xargs)" = "./ ../outside/ $top/absolute/" ]
 		assert_sets 3
 	done
 	ckcheck sum -o SUMS x inside/* ../outside/* "$top"/absolute/*
+	ckcheck update -q SUMS inside ../outside "$top/absolute"
 	protect
 	assert_sets 3
 	rot x

@@ -111,7 +111,7 @@ ckcheck: warning: tree/d: skipped: directory already read under another name"
 	echo old >SUMS
 	run -74 --separate-stderr ckcheck sum -r -L -o SUMS tree
 	assert_file_is SUMS "$(sha256sum tree/a tree/c)"
-	assert_stderr_is "ckcheck: tree/b: too many levels of symbolic links
+	assert_stderr_is "ckcheck: tree/b: its path has a symbolic link that cannot be followed
 ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	rm tree/a tree/c
 	run -74 ckcheck sum -r -L -o SUMS tree

@@ -63,8 +63,8 @@ hint: their entries are kept; use --delete to remove them'
 	make_tree
 	ckcheck update SUMS tree
 	touch tree/b
-	strace -f -e trace=openat -o trace ckcheck update SUMS tree
-	[ "$(grep -o '["/][a-d]"' trace)" = '"b"' ]
+	strace -f -y -e trace=read,pread64 -o trace ckcheck update SUMS tree
+	[ "$(grep -o '/[a-d]>' trace | uniq)" = '/b>' ]
 }
 
 @test "ckcheck update: a file that differs without a new mtime is FAILED and keeps its entry" {

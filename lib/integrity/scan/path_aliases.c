@@ -1,7 +1,7 @@
 /*
  * The aliases are derived from realpath(3) of the directory and of the current directory.
  */
-#include "integrity/manifest/path_aliases.h"
+#include "integrity/scan/path_aliases.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * absolute path, and as a canonical path relative to the current directory. This keeps a listed
  * file from being reported as new just because its directory was spelled differently.
  */
-#ifndef INTEGRITY_MANIFEST_PATH_ALIASES_H
-#define INTEGRITY_MANIFEST_PATH_ALIASES_H
+#ifndef INTEGRITY_SCAN_PATH_ALIASES_H
+#define INTEGRITY_SCAN_PATH_ALIASES_H
 
 #include <limits.h>
 #include <stddef.h>

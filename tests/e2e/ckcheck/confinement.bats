@@ -1,0 +1,148 @@
+# Root runs ckcheck in a tree that another user can write, and nothing outside it is used.
+# shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+needs_root()
+{
+	[ "$(id -u)" = 0 ] || skip 'this test needs root'
+}
+
+# old_file PATH TEXT: create a file with the same size and mtime as all others.
+old_file()
+{
+	printf '%-3000s' "$2" >"$1"
+	touch -d 2020-01-01 "$1"
+}
+
+# attack ARGUMENT...: run tests/lib/tree_attack.py. ATTACK_SEED and ATTACK_ROUNDS extend the search.
+attack()
+{
+	needs_root
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/tree_attack.py" "${ATTACK_SEED:-1}" \
+		"${ATTACK_ROUNDS:-6}" "$@"
+}
+
+@test "ckcheck: a backslash in a deleted file's name does not lead out of the archive" {
+	local name='p/..\..\etc\conf'
+
+	mkdir -p etc site/p
+	old_file etc/conf secret
+	cd site
+	old_file "$name" planted
+	old_file p/other other
+	ckcheck update -q --delete --protect 100% S p
+	rm "$name"
+	run -1 ckcheck check S
+	[[ $output != *../etc/conf* ]]
+	ckcheck scrub -q --restore p S
+	grep -q planted "$name"
+	rm "$name"
+	run -0 --separate-stderr ckcheck update --delete --protect 100% S p
+	[[ $output == REMOVED* ]]
+	grep -q secret ../etc/conf
+	run -1 grep -r "$(sha256sum <../etc/conf | cut -c 1-64)" .
+}
+
+@test "ckcheck: an entry of an archive never stands for a file with another spelling" {
+	mkdir -p p/d
+	old_file 'p/d\f' planted
+	old_file $'p/e\xcc\x81' planted
+	old_file p/other other
+	ckcheck update -q --protect 100% S p
+	rm 'p/d\f' $'p/e\xcc\x81'
+	old_file p/d/f victim
+	old_file $'p/\xc3\xa9' victim
+	ckcheck scrub -q --repair S
+	ckcheck scrub -q --restore p S
+	grep -q victim p/d/f
+	grep -q victim $'p/\xc3\xa9'
+}
+
+@test "ckcheck check: the Windows spelling of a name never has '..' or a leading slash" {
+	mkdir sub
+	echo secret >f
+	cd sub
+	for name in '..\f' "${BATS_TEST_TMPDIR//\//\\}\\f"; do
+		printf '%s  %s\n' "$(sha256sum <../f | cut -c 1-64)" "$name" >SUMS
+		run -1 --separate-stderr ckcheck check SUMS
+		[[ $output == MISSING* ]]
+	done
+}
+
+@test "ckcheck scrub: the directories of the update confine it, wherever it runs" {
+	mkdir p meta elsewhere
+	old_file p/a a
+	old_file secret secret
+	ln -s p link
+	ckcheck update -q --protect 100% meta/S "$PWD/link"
+	rot p/a
+	cd elsewhere
+	run -0 --separate-stderr ckcheck scrub -q --repair ../meta/S
+	[[ $output == REPAIRED*/link/a ]]
+	for name in "$BATS_TEST_TMPDIR/secret" "$BATS_TEST_TMPDIR/link/../secret"; do
+		cp ../meta/S listed
+		sha256sum "$name" >>../meta/S
+		run -77 --separate-stderr ckcheck scrub ../meta/S
+		assert_stderr_has 'secret, which is outside'
+		cp listed ../meta/S
+	done
+}
+
+@test "ckcheck update, scrub, repair: the kernel refuses writes outside the tree" {
+	/usr/bin/python3 -c 'import ctypes; exit(ctypes.CDLL(None).syscall(444, 0, 0, 1) < 2)' ||
+		skip 'the kernel has no Landlock'
+	compile_preload during_read
+	mkdir p meta outside
+	old_file p/a a
+	ckcheck protect p/a
+	for command in 'update -q --protect 100% meta/S p' 'scrub -q --repair meta/S' \
+		'repair -q p/a.par2'; do
+		rm -f p/inside
+		# shellcheck disable=SC2086 # several words
+		run during_read /p/a 'case $1 in */a) touch p/inside outside/f; esac; true' \
+			ckcheck $command
+		[ -e p/inside ]
+		[ ! -e outside/f ]
+	done
+}
+
+@test "ckcheck update: another user cannot hold its lock, but status still sees it" {
+	local as_other='setpriv --reuid 12345 --regid 12345 --clear-groups'
+
+	needs_root
+	compile_preload during_read
+	mkdir p
+	old_file p/a a
+	chmod o+x "$BATS_RUN_TMPDIR"
+	cp "$HOLDFAST_BIN/ckcheck" .
+	ckcheck update -q --protect 5% S p
+	old_file p/b b
+	old_file p/c c
+	# The read of a recovery set's member happens while the new files have no set yet.
+	during_read /p/b "$as_other flock -n -s -E 0 S.state.lock true || touch refused
+		$as_other ./ckcheck status S >status 2>&1 || :" ckcheck update -q --protect 5% S p
+	[ -e refused ]
+	run -1 grep -e killed -e 'no recovery set' status
+	grep -q health status
+}
+
+@test "ckcheck: a user who changes the tree cannot reach other files" {
+	attack
+}
+
+@test "ckcheck: the same without openat2 and Landlock" {
+	attack --without openat2,landlock
+}
+
+@test "ckcheck: the same with openat2 alone, and with Landlock alone" {
+	mkdir one two
+	(cd one && attack --without landlock)
+	(cd two && attack --without openat2)
+}
+
+@test "ckcheck: the same if the user can change the manifest too" {
+	attack --user-manifest --without landlock
+}
