@@ -57,7 +57,7 @@ static char *real_path(const char *path)
 
 /*
  * Return an absolute form of a path that need not exist; the caller frees it. Symbolic links are
- * resolved in directories only, because a set may protect a file under the name of a link.
+ * resolved in directories only, because a link may have replaced a file of a set.
  */
 static char *resolve(const char *path)
 {

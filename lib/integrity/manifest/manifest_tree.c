@@ -16,12 +16,12 @@
 #include "base/banned.h"
 
 /* A directory that is gone can be restored only from the directory above it. */
-static void add_root(struct manifest_edit *l, const char *directory)
+static void add_root(struct manifest_edit *l, struct span directory, bool is_restoring)
 {
-	char *path = mem_copy(directory, strlen(directory));
+	char *path = mem_copy(directory.data, directory.len);
 
-	while (subtree_add(&l->tree, path, &subtree_named) == -ENOENT && l->is_private &&
-	       strlen(path) > 1) {
+	while (subtree_add(&l->tree, path, &subtree_named) == -ENOENT && is_restoring &&
+	       strcmp(path, ".") != 0) {
 		char *parent = path_dir(path);
 
 		mem_free(path);
@@ -30,24 +30,22 @@ static void add_root(struct manifest_edit *l, const char *directory)
 	mem_free(path);
 }
 
-static void add_recorded_root(struct manifest_edit *l, const struct manifest_edit_line *line)
+static struct span recorded_root(const struct manifest_edit_line *line)
 {
 	const char *name = path_strip_dot(line->name).data, *end = name;
-	char *directory;
 
 	for (unsigned i = 0; i < line->root_depth && strchr(end, '/') != NULL; i++)
 		end = strchr(end, '/') + 1;
-	directory = end == name ? mem_copy(".", 1) : mem_copy(name, (size_t)(end - name));
-	add_root(l, directory);
-	mem_free(directory);
+	return span_of(name, (size_t)(end - name) - (end - name > 1));
 }
 
 static enum exit_code refuse(const struct manifest_edit *l, const char *name)
 {
-	log_error("cannot use %s: it lists %s, which is outside the directories that were named; "
-		  "hint: give its directory to update as an operand, name the top of the tree with "
-		  "-C, or remove that entry",
-		  l->name, name);
+	log_error(
+		"cannot use %s: it lists %s, which is outside the directories that were named; "
+		"hint: run update with its directory as an operand, name the top of the tree with "
+		"-C, or remove that entry",
+		l->name, name);
 	return EXIT_DENIED;
 }
 
@@ -56,10 +54,38 @@ static struct span directory_of(const char *name)
 	return span_of(name, (size_t)(path_name(name) - name));
 }
 
-/* Give each line its root. The recorded roots come first, because "." would hide them. */
-static enum exit_code assign_roots(struct manifest_edit *l, bool takes_working_directory)
+/*
+ * Return the depth of line i's root. `previous` is the result for line i - 1, which may be reused.
+ */
+static int depth_of(const struct manifest_edit *l, size_t i, int previous)
 {
-	const struct manifest_edit_line *previous = NULL;
+	const char *name = l->items[i].name, *before = i == 0 ? NULL : l->items[i - 1].name;
+
+	return before != NULL && span_equal(directory_of(name), directory_of(before))
+		       ? previous
+		       : subtree_root_depth(&l->tree, name);
+}
+
+static void add_recorded_roots(struct manifest_edit *l, bool is_restoring)
+{
+	int depth = SUBTREE_OUTSIDE;
+
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+
+		if (line->name == NULL)
+			continue;
+		depth = depth_of(l, i, depth);
+		if (line->root_depth > 0 && depth < line->root_depth) {
+			add_root(l, recorded_root(line), is_restoring);
+			depth = subtree_root_depth(&l->tree, line->name);
+		}
+	}
+}
+
+/* Check that every line has a root, and let update record the roots that are new. */
+static enum exit_code assign_roots(struct manifest_edit *l, bool may_use_working_directory)
+{
 	int depth = SUBTREE_OUTSIDE;
 
 	for (size_t i = 0; i < l->count; i++) {
@@ -67,18 +93,14 @@ static enum exit_code assign_roots(struct manifest_edit *l, bool takes_working_d
 
 		if (line->name == NULL)
 			continue;
-		if (previous == NULL ||
-		    !span_equal(directory_of(line->name), directory_of(previous->name)))
-			depth = subtree_root_depth(&l->tree, line->name);
-		previous = line;
-		if (depth < 0 && (takes_working_directory || line->root_depth > 0) &&
-		    l->is_private) {
-			add_recorded_root(l, line);
+		depth = depth_of(l, i, depth);
+		if (depth < 0 && may_use_working_directory) {
+			add_root(l, SPAN_LITERAL("."), false);
 			depth = subtree_root_depth(&l->tree, line->name);
 		}
-		if (depth < 0 && takes_working_directory)
+		if (depth < 0)
 			return refuse(l, line->name);
-		if (depth >= 0 && depth <= UINT8_MAX && depth != line->root_depth) {
+		if (l->mode == EDIT_MANIFEST && depth > line->root_depth && depth <= UINT8_MAX) {
 			line->root_depth = (uint8_t)depth;
 			l->is_cache_changed = true;
 		}
@@ -86,19 +108,19 @@ static enum exit_code assign_roots(struct manifest_edit *l, bool takes_working_d
 	return EXIT_YES;
 }
 
-enum exit_code manifest_tree_open(struct manifest_edit *l, struct opt_operands directories,
-				  bool follows_links)
+enum exit_code manifest_tree_open(struct manifest_edit *l,
+				  const struct manifest_tree_config *config)
 {
 	const char *const own_files[] = { l->path, l->state, l->recovery };
+	const struct opt_operands directories = config->directories;
 	enum exit_code code;
 
-	subtree_init(&l->tree, follows_links ? SUBTREE_TRUSTED_LINKS : SUBTREE_NO_LINKS);
+	subtree_init(&l->tree, config->follows_links ? SUBTREE_TRUSTED_LINKS : SUBTREE_NO_LINKS);
 	for (size_t i = 0; i < directories.count; i++)
-		add_root(l, directories.items[i]);
-	if (directories.count == 0 && !l->is_private)
-		add_root(l, ".");
-	(void)assign_roots(l, false); /* it refuses nothing yet */
-	code = assign_roots(l, true);
+		add_root(l, span_str(directories.items[i]), false);
+	if (l->is_private)
+		add_recorded_roots(l, config->is_restoring);
+	code = assign_roots(l, l->is_private || directories.count == 0);
 	subtree_restrict_writes(&l->tree, own_files, sizeof(own_files) / sizeof(own_files[0]));
 	return code;
 }

@@ -3,7 +3,7 @@
  * loaded manifest. They are:
  *
  * - the operands;
- * - for other entries, the operands of the update that recorded them, which the state remembers;
+ * - the operands of earlier updates, which the state remembers;
  * - for the remaining entries, the working directory.
  *
  * A manifest that another user can change chooses nothing: its tree is the operands, or without
@@ -19,12 +19,18 @@
 
 struct manifest_edit;
 
+struct manifest_tree_config {
+	struct opt_operands directories;
+	bool follows_links; /* read through trusted links, as -L asks */
+	bool is_restoring; /* in place of a recorded directory that is gone, use the one above it */
+};
+
 /*
  * Open l->tree from the current working directory, and restrict the writes of this thread to it and
  * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
  * return EXIT_DENIED.
  */
-enum exit_code manifest_tree_open(struct manifest_edit *l, struct opt_operands directories,
-				  bool follows_links);
+enum exit_code manifest_tree_open(struct manifest_edit *l,
+				  const struct manifest_tree_config *config);
 
 #endif

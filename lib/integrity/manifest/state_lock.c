@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/repair/restore_access.h"
 #include "integrity/scan/subtree.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -28,22 +29,6 @@ enum {
 	LOCK_LIST_BYTES = 16 << 20
 };
 
-/* Let exactly those users open a new lock file who could remove it from its directory. */
-static void share_with_writers(int fd, int dir_fd)
-{
-	struct stat dir;
-	bool has_group;
-
-	if (fd_stat(dir_fd, &dir) < 0 || (dir.st_mode & S_ISVTX) != 0)
-		return;
-	has_group =
-		fchown(fd, dir.st_uid, dir.st_gid) == 0 || fchown(fd, (uid_t)-1, dir.st_gid) == 0;
-	has_group = has_group && (dir.st_mode & S_IWGRP) != 0;
-	(void)fchmod(fd, (dir.st_mode & S_IWOTH) != 0 ? 0666
-			 : has_group                  ? 0660
-						      : 0600); /* FAT has no modes */
-}
-
 /* Return a descriptor, -ENOENT if the file cannot be created, or another negative errno. */
 static int open_lock_file(const char *path)
 {
@@ -57,7 +42,7 @@ static int open_lock_file(const char *path)
 		fd = fd_open_at(dir_fd, name, O_RDWR | O_CREAT | O_EXCL | flags, 0600);
 		exists = fd == -EEXIST;
 		if (fd >= 0)
-			share_with_writers(fd, dir_fd);
+			restore_access_hand_over(fd, dir_fd, NULL, 0);
 		if (exists)
 			fd = fd_open_at(dir_fd, name, O_RDWR | flags,
 					0); /* NFS needs write access */

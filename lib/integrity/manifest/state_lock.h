@@ -3,8 +3,8 @@
  *
  * The lock is flock(2) on a file that exists only while it is held, or after its holder was killed.
  * The manifest and the state cannot be locked themselves, because they are replaced during a run.
- * Any process that can open a file can lock it, so only the writers of its directory can open this
- * one.
+ * Any process that can open a file can lock it, so this one has mode 0600. Root gives it to the
+ * owner of its directory.
  */
 #ifndef INTEGRITY_MANIFEST_STATE_LOCK_H
 #define INTEGRITY_MANIFEST_STATE_LOCK_H

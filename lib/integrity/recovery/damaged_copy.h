@@ -1,9 +1,9 @@
 /*
  * Saves the version of a file that a repair is about to replace, as RECOVERY/damaged/NAME.
  *
- * The copy has mode 0600, and belongs to the caller unless restore_hand_over applies. No symbolic
- * link below the recovery directory is followed, and nothing is overwritten: a name that is taken
- * gets a suffix such as ".2".
+ * The copy has mode 0600, and belongs to the caller unless restore_access_hand_over applies. No
+ * symbolic link below the recovery directory is followed, and nothing is overwritten: a name that
+ * is taken gets a suffix such as ".2".
  */
 #ifndef INTEGRITY_RECOVERY_DAMAGED_COPY_H
 #define INTEGRITY_RECOVERY_DAMAGED_COPY_H

@@ -479,7 +479,8 @@ static char *existing_parent(const struct subtree *tree, const char *path)
 {
 	char *directory = path_dir(path);
 
-	while (!subtree_has(tree, directory) && strlen(directory) > 1) {
+	while (!subtree_has(tree, directory) && strcmp(directory, ".") != 0 &&
+	       strcmp(directory, "/") != 0) {
 		char *parent = path_dir(directory);
 
 		mem_free(directory);

@@ -148,6 +148,16 @@ void subtree_release(struct subtree *t)
 	*t = (struct subtree){ .roots = NULL };
 }
 
+/* An alias comes from a second lookup, which a link may have led to another user's directory. */
+static bool leads_to(const struct subtree *via, const char *alias, int fd)
+{
+	struct stat named, opened;
+
+	return fd >= 0 && fd_stat(fd, &opened) == 0 &&
+	       subtree_stat(via, alias[0] == '\0' ? "." : alias, &named) == 0 &&
+	       named.st_dev == opened.st_dev && named.st_ino == opened.st_ino;
+}
+
 int subtree_add(struct subtree *t, const char *directory, const struct subtree *via)
 {
 	const uint64_t *known = map_find(&t->spellings, spelling_of(directory));
@@ -164,9 +174,10 @@ int subtree_add(struct subtree *t, const char *directory, const struct subtree *
 	t->roots = mem_room(t->roots, t->count, &t->cap, sizeof(*t->roots));
 	t->roots[t->count] = fd;
 	path_aliases_find(&aliases, directory);
-	for (size_t i = 0; i < (fd < 0 ? 1 : aliases.count); i++)
-		(void)map_add(&t->spellings, spelling_of(aliases.directories[i]),
-			      t->count); /* an earlier root keeps its spellings */
+	for (size_t i = 0; i < aliases.count; i++)
+		if (i == 0 || leads_to(via, aliases.directories[i], fd))
+			(void)map_add(&t->spellings, spelling_of(aliases.directories[i]),
+				      t->count); /* an earlier root keeps its spellings */
 	t->count++;
 	return fd < 0 ? fd : 0;
 }

@@ -185,7 +185,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 			 struct out *out)
 {
 	struct scrub s = { .config = config, .out = out };
-	const struct opt_operands no_directories = { .count = 0 };
+
 	struct chdir_scope visit;
 	enum exit_code code;
 
@@ -199,8 +199,12 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory, &subtree_named)) {
 		code = EXIT_NO_INPUT;
 	} else if (code == EXIT_YES) {
-		code = manifest_tree_open(&s.lines, no_directories,
-					  s.lines.is_private && s.lines.history.follows_links != 0);
+		const struct manifest_tree_config tree = {
+			.follows_links = s.lines.is_private && s.lines.history.follows_links != 0,
+			.is_restoring = config->restored.count > 0
+		};
+
+		code = manifest_tree_open(&s.lines, &tree);
 		if (code == EXIT_YES && config->restored.count > 0)
 			restore_files(&s);
 		else if (code == EXIT_YES)

@@ -5,7 +5,7 @@
  * it is one of these:
  *
  * - a recorded mount point on which nothing is mounted now, whether or not it still exists;
- * - a dangling symbolic link;
+ * - a symbolic link that is dangling or not followed;
  * - a directory that the user named, and that is missing; or
  * - an empty directory that the user named, or from which at least MOUNT_POINTS_VANISHED_MIN files
  *   vanished, unless it is known not to be a mount point, now or at the last update.

@@ -3,8 +3,8 @@
  * their listed names. Such a file counts as missing if:
  *
  * - the walk has found it under another name that is not a hard link, as happens when a renamed
- *   directory leaves a symbolic link behind, or when only the case of a name changes on a file
- *   system that ignores case; the update then records a move; or
+ *   directory leaves a link behind that -L follows, or when only the case of a name changes on a
+ *   file system that ignores case; the update then records a move; or
  * - --exclude matches it and --delete is set, unless it has failed and --force is not set.
  */
 #ifndef INTEGRITY_UPDATE_UNREACHED_H

@@ -163,7 +163,11 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 /* Do the update, in the directory to which the names are relative. */
 static void update_tree(struct update *u, struct opt_operands directories)
 {
-	u->code = manifest_tree_open(&u->lines, directories, u->config->check.follows_links != 0);
+	const struct manifest_tree_config tree = { .directories = directories,
+						   .follows_links =
+							   u->config->check.follows_links != 0 };
+
+	u->code = manifest_tree_open(&u->lines, &tree);
 	if (u->code == EXIT_YES && !survey_choose_links(u))
 		u->code = EXIT_NO;
 	if (u->code != EXIT_YES)

@@ -91,6 +91,37 @@ attack()
 	done
 }
 
+@test "ckcheck scrub: a linked directory that update was given stays in the tree" {
+	mkdir -p p/a disk
+	old_file p/a/f f
+	old_file disk/g g
+	ln -s ../disk p/b
+	ckcheck update -q --protect 100% S p p/b
+	ckcheck update -q --protect 100% S p
+	rot disk/g
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_is $'REPAIRED\tp/b/g'
+	rm -r p/a p/b disk
+	rmdir p
+	ckcheck scrub -q --restore p S
+	grep -q g p/b/g
+}
+
+@test "ckcheck: exchanging an operand for a link does not capture another operand" {
+	compile_preload before_name
+	mkdir -p alice/data bob/data
+	old_file alice/data/a a
+	old_file bob/data/secret secret
+	ckcheck update -q --protect 100% S "$PWD/alice/data" "$PWD/bob/data"
+	rm bob/data/secret
+	LD_PRELOAD=$PWD/before_name.so BEFORE_NAME=data \
+		BEFORE_COMMAND='mv alice/data alice/old; ln -s ../bob/data alice/data' \
+		ckcheck scrub -q --restore "$PWD/bob/data/secret" S
+	[ -L alice/data ]
+	[ ! -e alice/old/secret ]
+	grep -q secret bob/data/secret
+}
+
 @test "ckcheck update, scrub, repair: the kernel refuses writes outside the tree" {
 	/usr/bin/python3 -c 'import ctypes; exit(ctypes.CDLL(None).syscall(444, 0, 0, 1) < 2)' ||
 		skip 'the kernel has no Landlock'

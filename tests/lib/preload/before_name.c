@@ -1,7 +1,8 @@
 /*
- * Runs the shell command $BEFORE_COMMAND just before a process creates a directory or a hard link
- * whose last component is $BEFORE_NAME.
+ * Runs the shell command $BEFORE_COMMAND just before a process creates a directory or a hard link,
+ * or resolves a path, whose last component is $BEFORE_NAME.
  */
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <spawn.h>
 #include <stdlib.h>
@@ -23,6 +24,23 @@ static void run_command(const char *path)
 	unsetenv("BEFORE_NAME");
 	if (posix_spawn(&pid, "/bin/sh", NULL, NULL, argv, environ) == 0)
 		waitpid(pid, NULL, 0);
+}
+
+char *realpath(const char *path, char *resolved)
+{
+	char *(*next)(const char *, char *);
+
+	*(void **)&next = dlvsym(RTLD_NEXT, "realpath", "GLIBC_2.3");
+	if (next == NULL)
+		*(void **)&next = dlsym(RTLD_NEXT, "realpath");
+	run_command(path);
+	return next(path, resolved);
+}
+
+char *__realpath_chk(const char *path, char *resolved, size_t size)
+{
+	(void)size;
+	return realpath(path, resolved);
 }
 
 int mkdirat(int dir_fd, const char *path, mode_t mode)
