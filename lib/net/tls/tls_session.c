@@ -18,6 +18,7 @@
 #include "net/tls/tls_binding.h"
 #include "net/tls/tls_certificates.h"
 #include "net/tls/tls_failure.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -36,6 +37,7 @@ struct tls_session {
 	size_t in_used, out_sent;
 	size_t unreported; /* plain text that is encrypted, but not yet reported as written */
 	uint64_t sent_bytes;
+	uint64_t client_expiry_s; /* on a server, of the client's certificate; otherwise 0 */
 	bool is_established;
 	bool has_received; /* application data has arrived */
 	bool has_ended; /* the end of input was reached */
@@ -182,6 +184,8 @@ static int check(struct tls_session *s)
 {
 	const char *why = s->error == 0 ? tls_binding_recheck(&s->binding) : NULL;
 
+	if (s->error == 0 && s->client_expiry_s != 0 && clock_wall_ms() / 1000 > s->client_expiry_s)
+		why = "'s certificate has expired";
 	return why != NULL ? fail(s, -EKEYREVOKED, why) : s->error;
 }
 
@@ -239,6 +243,8 @@ static int finish_handshake(struct tls_session *s)
 	if (s->binding.uses_key && s->binding.lib->SSL_session_reused(s->binding.ssl) != 1)
 		return fail(s, -EKEYREJECTED, " has no shared key");
 	s->is_established = true;
+	if (s->binding.lib->SSL_is_server(s->binding.ssl))
+		s->client_expiry_s = tls_session_peer_expiry_s(s);
 	find_name(s);
 	count_issuer(&s->binding);
 	(void)tls_session_flush(s); /* the next write reports a failure */

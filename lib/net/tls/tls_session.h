@@ -14,7 +14,8 @@
  *	-EKEYREJECTED	one side refused the other's certificate or key. No data of this session
  *			has reached the other side's application. In TLS 1.3 a client learns of
  *			its refusal only from its first read.
- *	-EKEYREVOKED	the peer's credential was withdrawn; see tls_credentials_replace
+ *	-EKEYREVOKED	the peer's credential was withdrawn (see tls_credentials_replace), or the
+ *			client's certificate has expired since the handshake
  *	-EPROTO		the peer does not speak TLS, has no common version or cipher, or sent
  *			corrupt data
  *	others		errors of the socket; -ECONNRESET if it closed during the handshake

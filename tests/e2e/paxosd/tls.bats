@@ -383,6 +383,26 @@ start_nginx()
 	assert_output_has 'CN=renewed'
 }
 
+@test "paxosd tls: a certificate that expires loses its open connections" {
+	local name expired_watch
+
+	compile_preload fixed_clock
+	make_certificate ca jobs jobs '' -days 1
+	FIXED_CLOCK_FILE=$PWD/clock LD_PRELOAD=$PWD/fixed_clock.so start_tls
+	for name in root jobs; do
+		curl_as "$name" /v3/watch -N -o "$name.events" 3>&- 4>&- \
+			-d '{"create_request":{"key":"aw=="}}' &
+		expired_watch=$!
+		wait_until 60 grep -q created "$name.events"
+	done
+	touch -d '2 days' clock
+	as root paxosctl put -t 1m k second
+	wait_until 60 grep -q c2Vjb25k root.events
+	logged "audit: .* address=127.* identity=jobs .*has expired"
+	wait "$expired_watch" || true
+	run -1 grep c2Vjb25k jobs.events
+}
+
 @test "paxosd tls: a new member joins with its own certificate" {
 	local peer tls=(--tls-cert server.pem --tls-key server.key --tls-ca ca.pem)
 
