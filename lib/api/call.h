@@ -122,7 +122,6 @@ struct api {
 	struct kv_reply reply;
 	struct kv_events events;
 	struct api_call *free_calls;
-	uint64_t lease_count; /* lease IDs generated so far */
 	uint64_t random_count; /* calls of api_random */
 	struct api_method_stats *stats; /* for metrics; private to info.c */
 	struct api_denials *denials; /* private to auth.c */
@@ -301,7 +300,7 @@ api_handler api_lock, api_unlock;
 api_handler api_campaign, api_proclaim, api_leader, api_observe, api_resign;
 
 /* Return a random, positive ID for a new lease. */
-uint64_t api_choose_lease(struct api *api);
+uint64_t api_choose_lease(struct api_call *call);
 
 /*
  * Serve /version, /health, or a route of api_config.metrics. Return false, without responding, for

@@ -11,7 +11,6 @@
 #include "api/slots.h"
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/splitmix.h"
 #include "collections/fifo.h"
 #include "core/kv/kv.h"
 #include "core/kv/lease.h"
@@ -62,13 +61,15 @@ struct api_renewals {
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
 
-/* The seed differs between members and between starts, so collisions are unlikely. */
-uint64_t api_choose_lease(struct api *api)
+/* Any user may revoke or use a lease that has no keys yet, so its ID must be unpredictable. */
+uint64_t api_choose_lease(struct api_call *call)
 {
+	uint8_t bytes[32];
 	uint64_t id;
 
-	memcpy(&id, api->config.random_bytes, sizeof(id));
-	id = splitmix_of(id + api->lease_count++ * SPLITMIX_STEP) & INT64_MAX;
+	api_random(call, bytes);
+	memcpy(&id, bytes, sizeof(id));
+	id &= INT64_MAX;
 	return id == 0 ? 1 : id;
 }
 
@@ -76,7 +77,7 @@ static void grant(struct api_call *call)
 {
 	struct kv_entry *entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
 
-	entry->lease = call->has_choice ? api_choose_lease(call->api) : call->id;
+	entry->lease = call->has_choice ? api_choose_lease(call) : call->id;
 	entry->ttl_s = call->ttl_s;
 	replica_write(call->api->replica, entry, api_timeout(call), on_granted, call);
 }

@@ -396,7 +396,7 @@ void api_queue_join(struct api_call *call, const struct api_queue_options *optio
 		return;
 	}
 	entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
-	entry->lease = api_choose_lease(call->api);
+	entry->lease = api_choose_lease(call);
 	entry->ttl_s = LEASE_TTL_S;
 	replica_write(call->api->replica, entry, api_timeout(call), on_leased, waiter);
 }
