@@ -32,20 +32,19 @@ enum {
 
 /* The most frequent routes come first, because the search is linear. */
 static const struct api_route routes[] = {
-	{ "/kv/put", "etcdserverpb.KV", "Put", &api__put_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_put, API_UNARY },
-	{ "/kv/range", "etcdserverpb.KV", "Range", &api__range_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_range, API_UNARY },
-	{ "/kv/txn", "etcdserverpb.KV", "Txn", &api__txn_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_txn, API_UNARY },
+	{ "/kv/put", "etcdserverpb.KV", "Put", &api__put_request__descriptor, API_FOR_USERS,
+	  api_put, API_UNARY },
+	{ "/kv/range", "etcdserverpb.KV", "Range", &api__range_request__descriptor, API_FOR_USERS,
+	  api_range, API_UNARY },
+	{ "/kv/txn", "etcdserverpb.KV", "Txn", &api__txn_request__descriptor, API_FOR_USERS,
+	  api_txn, API_UNARY },
 	{ "/lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive",
 	  &api__lease_keep_alive_request__descriptor, API_FOR_USERS, api_lease_keepalive,
 	  API_BIDI_STREAM },
 	{ "/watch", "etcdserverpb.Watch", "Watch", &api__watch_request__descriptor,
 	  API_CHECKED_PER_REQUEST, api_watch, API_BIDI_STREAM },
 	{ "/kv/deleterange", "etcdserverpb.KV", "DeleteRange",
-	  &api__delete_range_request__descriptor, API_CHECKED_PER_REQUEST, api_delete_range,
-	  API_UNARY },
+	  &api__delete_range_request__descriptor, API_FOR_USERS, api_delete_range, API_UNARY },
 	{ "/kv/compaction", "etcdserverpb.KV", "Compact", &api__compaction_request__descriptor,
 	  API_FOR_ROOT, api_compact, API_UNARY },
 	{ "/lease/grant", "etcdserverpb.Lease", "LeaseGrant", &api__lease_grant_request__descriptor,
@@ -57,20 +56,20 @@ static const struct api_route routes[] = {
 	  API_UNARY },
 	{ "/lease/leases", "etcdserverpb.Lease", "LeaseLeases",
 	  &api__lease_leases_request__descriptor, API_FOR_USERS, api_lease_leases, API_UNARY },
-	{ "/lock/lock", "v3lockpb.Lock", "Lock", &api__lock_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_lock, API_UNARY },
+	{ "/lock/lock", "v3lockpb.Lock", "Lock", &api__lock_request__descriptor, API_FOR_USERS,
+	  api_lock, API_UNARY },
 	{ "/lock/unlock", "v3lockpb.Lock", "Unlock", &api__unlock_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_unlock, API_UNARY },
+	  API_FOR_USERS, api_unlock, API_UNARY },
 	{ "/election/campaign", "v3electionpb.Election", "Campaign",
-	  &api__campaign_request__descriptor, API_CHECKED_PER_REQUEST, api_campaign, API_UNARY },
+	  &api__campaign_request__descriptor, API_FOR_USERS, api_campaign, API_UNARY },
 	{ "/election/proclaim", "v3electionpb.Election", "Proclaim",
-	  &api__proclaim_request__descriptor, API_CHECKED_PER_REQUEST, api_proclaim, API_UNARY },
+	  &api__proclaim_request__descriptor, API_FOR_USERS, api_proclaim, API_UNARY },
 	{ "/election/leader", "v3electionpb.Election", "Leader", &api__leader_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_leader, API_UNARY },
+	  API_FOR_USERS, api_leader, API_UNARY },
 	{ "/election/observe", "v3electionpb.Election", "Observe", &api__leader_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_observe, API_SERVER_STREAM },
+	  API_FOR_USERS, api_observe, API_SERVER_STREAM },
 	{ "/election/resign", "v3electionpb.Election", "Resign", &api__resign_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_resign, API_UNARY },
+	  API_FOR_USERS, api_resign, API_UNARY },
 	{ "/auth/authenticate", "etcdserverpb.Auth", "Authenticate",
 	  &api__authenticate_request__descriptor, API_FOR_ALL, api_authenticate, API_UNARY },
 	{ "/auth/enable", "etcdserverpb.Auth", "AuthEnable", &api__auth_enable_request__descriptor,
@@ -82,7 +81,7 @@ static const struct api_route routes[] = {
 	{ "/auth/user/add", "etcdserverpb.Auth", "UserAdd", &api__auth_user_add_request__descriptor,
 	  API_FOR_ROOT, api_user_add, API_UNARY },
 	{ "/auth/user/get", "etcdserverpb.Auth", "UserGet", &api__auth_user_get_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_user_get, API_UNARY },
+	  API_FOR_USERS, api_user_get, API_UNARY },
 	{ "/auth/user/list", "etcdserverpb.Auth", "UserList",
 	  &api__auth_user_list_request__descriptor, API_FOR_ROOT, api_user_list, API_UNARY },
 	{ "/auth/user/delete", "etcdserverpb.Auth", "UserDelete",
@@ -98,7 +97,7 @@ static const struct api_route routes[] = {
 	{ "/auth/role/add", "etcdserverpb.Auth", "RoleAdd", &api__auth_role_add_request__descriptor,
 	  API_FOR_ROOT, api_role_add, API_UNARY },
 	{ "/auth/role/get", "etcdserverpb.Auth", "RoleGet", &api__auth_role_get_request__descriptor,
-	  API_CHECKED_PER_REQUEST, api_role_get, API_UNARY },
+	  API_FOR_USERS, api_role_get, API_UNARY },
 	{ "/auth/role/list", "etcdserverpb.Auth", "RoleList",
 	  &api__auth_role_list_request__descriptor, API_FOR_ROOT, api_role_list, API_UNARY },
 	{ "/auth/role/delete", "etcdserverpb.Auth", "RoleDelete",
@@ -220,12 +219,28 @@ static void serve(struct api_call *call)
 		serve_message(call);
 }
 
-/* Authorize and serve a call once this member has applied all acknowledged changes. */
+/* Admit and serve a call once this member has applied all acknowledged changes. */
 static void serve_late(struct api_call *call)
 {
+	enum kv_error error = api_admit(call);
+
 	arena_reset(&call->api->arena);
-	if (api_admit(call))
+	call->refusal = KV_OK;
+	if (error == KV_OK)
 		serve(call);
+	else
+		api_refuse(call, error);
+}
+
+bool api_retry_denied(struct api_call *call, enum kv_error denial)
+{
+	if (!call->is_provisional)
+		return false;
+	call->refusal = denial;
+	call->request->transport->unread(call->request);
+	call->request->transport->hold(call->request);
+	api_read_then(call, serve_late);
+	return true;
 }
 
 /* Return whether the call may be admitted and served without a linearizable read first. */
@@ -237,7 +252,17 @@ static bool may_use_local_state(const struct api_call *call)
 		return true; /* needed to diagnose a member that cannot catch up */
 	if (handler == api_snapshot && call->request->snapshot_format == API_SNAPSHOT_ETCD)
 		return false; /* etcd's clients cannot be warned that a backup is stale */
+	if (call->request->token.len > 0 && call->route->right != API_FOR_ALL &&
+	    !kv_auth(replica_kv(call->api->replica))->is_enabled)
+		return false; /* the token suggests that this member is behind */
 	return call->route->right != API_FOR_ROOT && replica_has_caught_up(call->api->replica);
+}
+
+/* Return whether an admitted call is anonymous, and its handler will therefore deny it. */
+static bool is_without_rights(const struct api_call *call)
+{
+	return call->route->right == API_CHECKED_PER_REQUEST && call->caller.is_restricted &&
+	       call->caller.user.len == 0;
 }
 
 /*
@@ -247,11 +272,13 @@ static bool may_use_local_state(const struct api_call *call)
  */
 void api_dispatch(struct api_call *call)
 {
-	bool is_admitted = may_use_local_state(call) && api_is_admitted(call);
-
-	if (!is_admitted || call->route->shape == API_BIDI_STREAM)
+	if (may_use_local_state(call)) {
+		call->refusal = api_admit(call);
+		call->is_provisional = call->refusal == KV_OK && !is_without_rights(call);
+	}
+	if (!call->is_provisional || call->route->shape == API_BIDI_STREAM)
 		call->request->transport->hold(call->request);
-	if (is_admitted)
+	if (call->is_provisional)
 		serve(call);
 	else
 		api_read_then(call, serve_late);

@@ -102,7 +102,7 @@ char *api_token(struct api *api, struct span name)
  */
 static bool outlives_token(const struct api_call *call)
 {
-	return call->route->handler == api_lease_keepalive && call->user.len > 0;
+	return call->route->handler == api_lease_keepalive && call->caller.user.len > 0;
 }
 
 /* Verify the token and decode its user into name. Return false if it is invalid or expired. */
@@ -136,7 +136,7 @@ static bool check_token(const struct api_call *call, char *name, size_t *size_ou
 
 /* --- Admission. */
 
-/* Set call->user from the request's token. Return false if the token is invalid. */
+/* Set call->caller.user from the request's token. Return false if the token is invalid. */
 static bool identify_by_token(struct api_call *call)
 {
 	char name[LIMIT_NAME_BYTES + 1];
@@ -144,13 +144,13 @@ static bool identify_by_token(struct api_call *call)
 
 	if (!check_token(call, name, &size))
 		return false;
-	if (call->user.len == 0)
-		call->user = span_of(mem_copy(name, size), size);
+	if (call->caller.user.len == 0)
+		call->caller.user = span_of(mem_copy(name, size), size);
 	return true;
 }
 
 /*
- * Set call->user from the client's certificate, if there is one. The user need not exist. This is
+ * Set the caller's user from the client's certificate, if any. The user need not exist. This is
  * also done while authentication appears disabled, because this member may be behind.
  */
 static void identify_by_certificate(struct api_call *call)
@@ -159,8 +159,8 @@ static void identify_by_certificate(struct api_call *call)
 	struct span name = span_str(tls == NULL ? "" : tls_session_peer_name(tls));
 
 	assert(name.len <= LIMIT_NAME_BYTES);
-	if (name.len > 0 && call->user.len == 0)
-		call->user = span_of(mem_copy(name.data, name.len), name.len);
+	if (name.len > 0 && call->caller.user.len == 0)
+		call->caller.user = span_of(mem_copy(name.data, name.len), name.len);
 }
 
 /* Return whether the client has full access while authentication is disabled. */
@@ -175,22 +175,23 @@ static bool is_trusted(const struct api_call *call)
 /* Return whether the call has a certificate whose common name is not a user. */
 static bool has_unknown_certificate(const struct api_call *call)
 {
-	return call->request->token.len == 0 && call->user.len > 0 &&
-	       kv_auth_user(replica_kv(call->api->replica), call->user) == NULL;
+	return call->request->token.len == 0 && call->caller.user.len > 0 &&
+	       kv_auth_user(replica_kv(call->api->replica), call->caller.user) == NULL;
 }
 
-static enum kv_error check_right(struct api_call *call)
+enum kv_error api_check_again(struct api_call *call)
 {
 	enum api_right right = call->route->right;
+	bool is_enabled = kv_auth(replica_kv(call->api->replica))->is_enabled;
 	bool has_token = call->request->token.len > 0;
 
 	if (right == API_FOR_ALL)
 		return KV_OK;
 	if (!has_token)
 		identify_by_certificate(call);
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		if (!is_trusted(call))
-			return KV_ERR_PERMISSION_DENIED;
+	if (!is_enabled && !is_trusted(call))
+		return KV_ERR_AUTH_DISABLED;
+	if (!is_enabled && !call->caller.is_restricted) {
 		api_set_anonymous(call, false);
 		return KV_OK;
 	}
@@ -198,90 +199,60 @@ static enum kv_error check_right(struct api_call *call)
 		return KV_ERR_AUTH_TOKEN;
 	if (has_unknown_certificate(call)) /* any client may list the alarms */
 		return call->route->handler == api_alarm ? KV_OK : KV_ERR_USER_NOT_FOUND;
-	api_set_anonymous(call, call->user.len == 0);
-	if (right == API_FOR_USERS && call->user.len == 0)
+	api_set_anonymous(call, call->caller.user.len == 0);
+	if (right != API_CHECKED_PER_REQUEST && call->caller.user.len == 0)
 		return KV_ERR_USER_EMPTY;
 	return right == API_FOR_ROOT || right == API_FOR_ROOT_LOCAL ? api_check_root(call) : KV_OK;
 }
 
-/*
- * A token that arrives while authentication appears disabled suggests that this member is behind.
- */
-bool api_is_admitted(struct api_call *call)
+enum kv_error api_admit(struct api_call *call)
 {
-	bool is_known = kv_auth(replica_kv(call->api->replica))->is_enabled ||
-			call->request->token.len == 0 || call->route->right == API_FOR_ALL;
-
-	return is_known && check_right(call) == KV_OK;
+	call->caller.is_restricted = kv_auth(replica_kv(call->api->replica))->is_enabled;
+	return api_check_again(call);
 }
 
-bool api_admit(struct api_call *call)
+void api_log_refused(const struct api_call *call, enum kv_error error)
 {
-	enum kv_error error = check_right(call);
+	struct span user = call->caller.user;
 
-	if (error != KV_OK)
-		api_refuse(call, error);
-	return error == KV_OK;
+	if (error == KV_ERR_AUTH_DISABLED)
+		api_log_refusal(call, "remote client while authentication is disabled", user);
+	else if (error == KV_ERR_USER_NOT_FOUND)
+		api_log_auth_failure(call, "certificate of an unknown user", user);
+	else if (error == KV_ERR_AUTH_TOKEN)
+		api_log_auth_failure(call, "invalid token", user);
+	else
+		api_log_denial(call, error);
 }
 
-enum kv_error api_check_again(struct api_call *call)
-{
-	return check_right(call);
-}
-
-enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys)
-{
-	const struct kv *kv = replica_kv(call->api->replica);
-
-	if (kv_auth_may(kv, call->user, KV_ACCESS_READ, keys))
-		return KV_OK;
-	api_note_keys(call, KV_ACCESS_READ, keys);
-	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
-}
-
-/* Fail a call while authentication is enabled. */
-static void deny(struct api_call *call, enum kv_error error, const char *reason)
-{
-	api_fail_with_reason(call, (enum api_code)kv_error_code(error), kv_error_text(error),
-			     reason);
-}
-
-static void deny_certificate(struct api_call *call)
+static void refuse_certificate(struct api_call *call)
 {
 	char reason[LIMIT_NAME_BYTES + 128];
 
 	(void)snprintf(reason, sizeof(reason),
 		       "the certificate's common name %.*s is not a user; hint: "
 		       "create it with `paxosctl user add NAME --no-password`",
-		       (int)call->user.len, call->user.data);
-	api_log_auth_failure(call, "certificate of an unknown user", call->user);
-	deny(call, KV_ERR_PERMISSION_DENIED, reason);
+		       (int)call->caller.user.len, call->caller.user.data);
+	api_fail_with_reason(call, API_PERMISSION_DENIED, kv_error_text(KV_ERR_PERMISSION_DENIED),
+			     reason);
 }
 
 void api_refuse(struct api_call *call, enum kv_error error)
 {
-	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		api_log_refusal(call, "remote client while authentication is disabled", call->user);
+	/* v3lockpb and v3electionpb, for which etcd reports missing credentials as unknown */
+	bool is_queue = span_starts(span_str(call->route->service), SPAN_LITERAL("v3"));
+
+	api_log_refused(call, error);
+	if (error == KV_ERR_AUTH_DISABLED)
 		api_fail(call, API_PERMISSION_DENIED,
 			 "holdfast: remote clients are refused unless authentication is "
 			 "enabled or the server runs with --insecure; see paxosd(1)");
-	} else if (error == KV_ERR_USER_NOT_FOUND) {
-		deny_certificate(call);
-	} else if (error == KV_ERR_AUTH_TOKEN) {
-		api_log_auth_failure(call, "invalid token", call->user);
-		deny(call, error, "");
-	} else {
-		api_log_denial(call, error);
-		deny(call, error, "");
-	}
-}
-
-enum kv_error api_check_root(struct api_call *call)
-{
-	if (kv_auth_is_root(replica_kv(call->api->replica), call->user))
-		return KV_OK;
-	api_note_root(call);
-	return call->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
+	else if (error == KV_ERR_USER_NOT_FOUND)
+		refuse_certificate(call);
+	else if (error == KV_ERR_USER_EMPTY && is_queue)
+		api_fail(call, API_UNKNOWN, kv_error_text(error));
+	else
+		api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));
 }
 
 /* --- The audit log. */
@@ -334,13 +305,13 @@ void api_log_outcome(struct api_call *call, const char *outcome)
 			    &(struct audit_event){
 				    .what = call->action,
 				    .address = call->address.size == 0 ? NULL : &call->address,
-				    .identity = call->user,
+				    .identity = call->caller.user,
 				    .detail = detail });
 	mem_free(call->subject);
 	call->action = call->subject = NULL;
 }
 
-/* --- Missing permissions. */
+/* --- Permissions. */
 
 /* Write a key with %XX for spaces, percent signs and unprintable bytes, and return text. */
 static const char *key_text(struct span key, char text[static KEY_TEXT_BYTES])
@@ -359,56 +330,56 @@ static const char *key_text(struct span key, char text[static KEY_TEXT_BYTES])
 	return text;
 }
 
-static void set_note(struct api_call *call, const char *note)
+/* Note the permission that the caller lacks, and return the error for it. */
+static enum kv_error deny(struct api_call *call, const struct kv_denial *denial)
 {
+	char key[KEY_TEXT_BYTES], end[KEY_TEXT_BYTES], note[NOTE_BYTES] = "needs the role root";
+	bool is_range = denial->keys.end.len > 0;
+
+	if (denial->need == KV_NEEDS_KEYS)
+		(void)snprintf(note, sizeof(note), "needs %s permission for %s %s%s%s",
+			       denial->access == KV_ACCESS_READ ? "read" : "write",
+			       is_range ? "range" : "key", key_text(denial->keys.key, key),
+			       is_range ? " to " : "", key_text(denial->keys.end, end));
+	else if (denial->need == KV_NEEDS_LEASE)
+		(void)snprintf(note, sizeof(note),
+			       "needs write permission for all keys of lease %llu",
+			       (unsigned long long)denial->lease);
 	mem_free(call->denial);
 	call->denial = mem_copy(note, strlen(note));
+	return kv_auth_denial_error(&call->caller);
 }
 
-void api_note_keys(struct api_call *call, enum kv_access access, const struct kv_keys *keys)
+enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
+			     const struct kv_keys *keys)
 {
-	char key[KEY_TEXT_BYTES], end[KEY_TEXT_BYTES], note[NOTE_BYTES];
-	bool is_range = keys->end.len > 0;
-
-	(void)snprintf(note, sizeof(note), "needs %s permission for %s %s%s%s",
-		       access == KV_ACCESS_READ ? "read" : "write", is_range ? "range" : "key",
-		       key_text(keys->key, key), is_range ? " to " : "", key_text(keys->end, end));
-	set_note(call, note);
+	if (kv_auth_may(replica_kv(call->api->replica), &call->caller, access, keys))
+		return KV_OK;
+	return deny(call,
+		    &(struct kv_denial){ .need = KV_NEEDS_KEYS, .access = access, .keys = *keys });
 }
 
-void api_note_root(struct api_call *call)
+enum kv_error api_check_lease(struct api_call *call, uint64_t lease)
 {
-	set_note(call, "needs the role root");
+	if (kv_auth_may_lease(replica_kv(call->api->replica), &call->caller, lease))
+		return KV_OK;
+	return deny(call, &(struct kv_denial){ .need = KV_NEEDS_LEASE, .lease = lease });
 }
 
-void api_note_program(struct api_call *call, const struct kv_program *program)
+enum kv_error api_check_root(struct api_call *call)
 {
-	const struct kv *kv = replica_kv(call->api->replica);
+	if (kv_auth_is_root(replica_kv(call->api->replica), &call->caller))
+		return KV_OK;
+	return deny(call, &(struct kv_denial){ .need = KV_NEEDS_ROOT });
+}
+
+enum kv_error api_check_entry(struct api_call *call, const struct kv_entry *entry)
+{
 	struct kv_denial denial;
 
-	if (kv_auth_is_root(kv, call->user))
-		return;
-	if (!kv_auth_may_keys(kv, call->user, program, &denial))
-		api_note_keys(call, denial.access, &denial.keys);
-	for (size_t i = 0; i < program->op_count; i++)
-		if (program->ops[i].type == KV_OP_PUT && program->ops[i].put.lease != 0)
-			call->used_lease = program->ops[i].put.lease;
-}
-
-/* Write the route and, if it is known, the missing permission. */
-static void describe(const struct api_call *call, char detail[static DETAIL_BYTES])
-{
-	const char *path = call->route->path;
-
-	if (call->denial != NULL)
-		(void)snprintf(detail, DETAIL_BYTES, "%s: %s", path, call->denial);
-	else if (call->used_lease != 0 &&
-		 !kv_auth_may_lease(replica_kv(call->api->replica), call->user, call->used_lease))
-		(void)snprintf(detail, DETAIL_BYTES,
-			       "%s: needs write permission for all keys of lease %llu", path,
-			       (unsigned long long)call->used_lease);
-	else
-		(void)snprintf(detail, DETAIL_BYTES, "%s", path);
+	if (kv_auth_may_entry(replica_kv(call->api->replica), entry, &denial))
+		return KV_OK;
+	return deny(call, &denial);
 }
 
 /* --- Requests without credentials. */
@@ -472,13 +443,14 @@ void api_log_denial(const struct api_call *call, enum kv_error error)
 
 	if (d->audit == NULL || (error != KV_ERR_PERMISSION_DENIED && error != KV_ERR_USER_EMPTY))
 		return;
-	describe(call, detail);
+	(void)snprintf(detail, sizeof(detail), "%s%s%s", call->route->path,
+		       call->denial == NULL ? "" : ": ", call->denial == NULL ? "" : call->denial);
 	if (error == KV_ERR_USER_EMPTY)
 		defer(d, api_peer_address(call), detail);
 	else
 		audit_refusal(d->audit, &(struct audit_event){ .what = "permission denied",
 							       .address = api_peer_address(call),
-							       .identity = call->user,
+							       .identity = call->caller.user,
 							       .detail = detail });
 }
 

@@ -1,8 +1,10 @@
 /*
  * Authenticates and authorizes requests, and writes the audit log. Private to lib/api.
  *
- * The user of a request is named by its token or, if it has none, by the common name of the
- * connection's verified client certificate.
+ * Every call passes api_admit before its message is decoded, whatever its route and transport.
+ * Admission fixes the caller (struct kv_caller), whom all later checks use: those of the handler,
+ * that of api_write before an entry is proposed, and that of the store when it is applied. The user
+ * is named by the token or, without one, by the common name of a verified client certificate.
  *
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
@@ -17,34 +19,33 @@
 #include "core/kv/auth.h"
 
 /*
- * Identify the user, and return whether this member's local state allows the route. False is not
- * final, because the member may be behind: catch up with api_read_then and then call api_admit.
+ * Set call->caller, and check its access to the route against this member's state. Return KV_OK or
+ * the reason for refusal, which is final only after a linearizable read:
+ *
+ *	KV_ERR_AUTH_DISABLED		a remote client while authentication is disabled
+ *	KV_ERR_AUTH_TOKEN		an invalid or expired token
+ *	KV_ERR_USER_NOT_FOUND		a certificate that names no user
+ *	KV_ERR_USER_EMPTY		no credentials
+ *	KV_ERR_PERMISSION_DENIED	the route is for root
  */
-bool api_is_admitted(struct api_call *call) __attribute__((warn_unused_result));
+enum kv_error api_admit(struct api_call *call);
 
-/* Identify the user and check access to the route. On denial, fail the call and return false. */
-bool api_admit(struct api_call *call) __attribute__((warn_unused_result));
-
-/*
- * Repeat the admission of an open stream, whose token may have become invalid since. Return KV_OK
- * or the reason for denial.
- */
+/* Check that an admitted call, whose token may be invalid by now, would still be admitted. */
 enum kv_error api_check_again(struct api_call *call);
 
-/*
- * Return KV_OK if the user may read the range `keys` or authentication is disabled, or else the
- * reason for denial.
- */
-enum kv_error api_check_read(struct api_call *call, const struct kv_keys *keys);
-
-/*
- * Return KV_OK if the user has root access or authentication is disabled, or else the reason for
- * denial.
- */
-enum kv_error api_check_root(struct api_call *call);
-
-/* Log an authorization error, fail the call with it, and end the call. */
+/* Log a result of the two functions above, or a denial. api_refuse also fails the call with it. */
+void api_log_refused(const struct api_call *call, enum kv_error error);
 void api_refuse(struct api_call *call, enum kv_error error);
+
+/*
+ * Check one of the caller's permissions. Return KV_OK, or else note the missing permission for the
+ * audit log and return a denial: KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY.
+ */
+enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
+			     const struct kv_keys *keys);
+enum kv_error api_check_lease(struct api_call *call, uint64_t lease);
+enum kv_error api_check_root(struct api_call *call);
+enum kv_error api_check_entry(struct api_call *call, const struct kv_entry *entry);
 
 /* Return a new token for an existing user, allocated in the arena. */
 char *api_token(struct api *api, struct span user);
@@ -72,25 +73,11 @@ void api_log_action(struct api_call *call, const char *action, const char *forma
 /* Log the call's administrative action, if it has one that is not logged yet. */
 void api_log_outcome(struct api_call *call, const char *outcome);
 
-/*
- * --- Denials.
- *
- * The store denies a write when it applies it, and the request's keys are gone by then. A handler
- * therefore notes in advance which permission is missing in this member's current state.
- */
+/* --- Denials. */
 
 /* Called by api_new and api_free. api_denial_close logs the denials that are still deferred. */
 void api_denial_open(struct api *api);
 void api_denial_close(struct api *api);
-
-/* Note that the call's user lacks this access to keys. The keys are copied. */
-void api_note_keys(struct api_call *call, enum kv_access access, const struct kv_keys *keys);
-
-/* Note that the call's user lacks the role root. */
-void api_note_root(struct api_call *call);
-
-/* Note the first permission that the user lacks for a write, and the lease that it uses. */
-void api_note_program(struct api_call *call, const struct kv_program *program);
 
 /*
  * Log error with the call's note, if it is KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY. The

@@ -26,6 +26,8 @@ static void on_gone(struct api_request *request)
 {
 	struct api_call *call = request->user;
 
+	if (call->refusal != KV_OK)
+		api_log_refused(call, call->refusal);
 	replica_cancel(call->api->replica, call);
 	api_end(call);
 }
@@ -80,7 +82,7 @@ void api_end(struct api_call *call)
 		api_slot_release(call);
 	if (call->route != NULL)
 		api_count_call(call);
-	mem_free((char *)(uintptr_t)call->user.data);
+	mem_free((char *)(uintptr_t)call->caller.user.data);
 	mem_free(call->kept);
 	mem_free(call->denial);
 	*call = (struct api_call){ .next = api->free_calls };
@@ -110,8 +112,8 @@ bool api_is_local_peer(const struct api_call *call)
 
 void api_set_anonymous(struct api_call *call, bool is_anonymous)
 {
-	if (call->user.len > 0)
-		call->request->user_key = xxh3(call->user, 0);
+	if (call->caller.user.len > 0)
+		call->request->user_key = xxh3(call->caller.user, 0);
 	call->request->transport->set_anonymous(call->request, is_anonymous);
 }
 
@@ -280,8 +282,30 @@ struct kv_entry *api_entry(struct api_call *call, enum kv_entry_type type)
 	struct kv_program program = entry->program;
 
 	kv_program_reset(&program);
-	*entry = (struct kv_entry){ .type = type, .user = call->user, .program = program };
+	*entry = (struct kv_entry){ .type = type, .caller = call->caller, .program = program };
 	return entry;
+}
+
+void api_write(struct api_call *call, replica_done_fn *done, void *arg)
+{
+	struct kv_entry *entry = &call->api->entry;
+	bool has_program = entry->type == KV_ENTRY_WRITE;
+	enum kv_error error = has_program ? kv_program_check(&entry->program) : KV_OK;
+	/* A trial run is rolled back, so it does not change the replicated state. */
+	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(call->api->replica);
+
+	if (error == KV_OK) {
+		error = api_check_entry(call, entry);
+		if (error != KV_OK && api_retry_denied(call, error))
+			return;
+	}
+	if (error == KV_OK && has_program && kv_exceeds_work_limit(kv, &entry->program))
+		error = KV_ERR_WORK_LIMIT;
+	call->is_provisional = false;
+	if (error == KV_OK)
+		replica_write(call->api->replica, entry, api_timeout(call), done, arg);
+	else
+		done(arg, REPLICA_DONE, &(struct kv_reply){ .error = error });
 }
 
 void *api_response(struct api *api, const ProtobufCMessageDescriptor *type, uint64_t revision)
@@ -327,6 +351,7 @@ static void on_readable(void *arg, enum replica_result result, const struct kv_r
 void api_read_then(struct api_call *call, void (*then)(struct api_call *call))
 {
 	call->then = then;
+	call->is_provisional = false;
 	replica_read(call->api->replica, api_timeout(call), on_readable, call);
 }
 

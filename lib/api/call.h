@@ -44,8 +44,8 @@ typedef void api_handler(struct api_call *call, const ProtobufCMessage *message)
 /* The clients that may use a route while authentication is enabled. Every route must set this. */
 enum api_right {
 	API_FOR_ALL = 1, /* any client, even without a token */
-	API_FOR_USERS, /* any authenticated user, subject to the handler's checks */
-	API_CHECKED_PER_REQUEST, /* the handler or the store authorizes each request */
+	API_CHECKED_PER_REQUEST, /* any client, subject to the handler's check of each message */
+	API_FOR_USERS, /* any authenticated user with permission for what the request names */
 	API_FOR_ROOT, /* users with the role root */
 	API_FOR_ROOT_LOCAL /* root, checked against local state; the route reads only local state */
 };
@@ -101,9 +101,11 @@ struct api_call {
 	};
 	struct api_slot *slot; /* NULL unless the call is long-running */
 	void (*on_end)(struct api_call *call);
-	struct span user; /* the authenticated user, or empty; freed with the call */
-	char *denial; /* the permission that the user lacks, or NULL; see api/auth.h */
-	uint64_t used_lease; /* a lease that could explain a denial, or 0 */
+	/* Admission; see api/auth.h. */
+	struct kv_caller caller; /* its user is freed with the call */
+	bool is_provisional; /* admitted from local state that no read or write has confirmed */
+	enum kv_error refusal; /* what the local state says while the member catches up */
+	char *denial; /* the permission that the caller lacks, for the audit log; or NULL */
 	const char *action; /* an administrative action whose outcome is not logged yet, or NULL */
 	char *subject; /* what the action applies to */
 	struct address address; /* of the action's client, which may disconnect first */
@@ -178,6 +180,14 @@ struct api_call *api_start(struct api *api, struct api_request *request,
 
 /* Authorize a new call that has a route, and pass it to its handler. */
 void api_dispatch(struct api_call *call);
+
+/*
+ * Withhold a handler's denial if it rests on local state that may be stale, and return true. The
+ * call is then admitted and handled again once this member has caught up, so the handler must have
+ * left nothing behind. Return false if the denial is final.
+ */
+bool api_retry_denied(struct api_call *call, enum kv_error denial)
+	__attribute__((warn_unused_result));
 
 /*
  * Decode the next message of the call into the arena. Return 0 or an error of the transport's
@@ -262,8 +272,15 @@ void api_end(struct api_call *call);
 /* Return the timeout for the call's replica requests, in milliseconds. */
 uint64_t api_timeout(const struct api_call *call);
 
-/* Reset and return the API's scratch entry, with the call's user and an empty program. */
+/* Reset and return the API's scratch entry, with the call's caller and an empty program. */
 struct kv_entry *api_entry(struct api_call *call, enum kv_entry_type type);
+
+/*
+ * Validate and authorize the scratch entry, and propose it as replica_write does. An entry that
+ * fails a check never reaches the log: done gets the error in a reply, as if from the store. After
+ * api_retry_denied, done is not called.
+ */
+void api_write(struct api_call *call, replica_done_fn *done, void *arg);
 
 /* Return a new response of the given type with its header set, allocated in the arena. */
 void *api_response(struct api *api, const ProtobufCMessageDescriptor *type, uint64_t revision);

@@ -78,18 +78,6 @@ static bool has_failed(struct api_call *call, enum replica_result result,
 	return result != REPLICA_DONE || reply->error != KV_OK;
 }
 
-static void propose(struct api_call *call, replica_done_fn *done)
-{
-	struct kv_entry *entry = &call->api->entry;
-	enum kv_error error = kv_program_check(&entry->program);
-
-	api_note_program(call, &entry->program);
-	if (error != KV_OK)
-		api_fail_service(call, error);
-	else
-		replica_write(call->api->replica, entry, api_timeout(call), done, call);
-}
-
 static void on_unlocked(void *call, enum replica_result result, const struct kv_reply *reply)
 {
 	if (!has_failed(call, result, reply))
@@ -102,7 +90,7 @@ void api_unlock(struct api_call *call, const ProtobufCMessage *message)
 
 	kv_program_add_op(&api_entry(call, KV_ENTRY_WRITE)->program,
 			  (struct kv_op){ .type = KV_OP_DELETE, .del = { .keys.key = key } });
-	propose(call, on_unlocked);
+	api_write(call, on_unlocked, call);
 }
 
 static void on_proclaimed(void *call, enum replica_result result, const struct kv_reply *reply)
@@ -131,7 +119,7 @@ void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 						   .put = { .key = message_span(leader->key),
 							    .value = message_span(request->value),
 							    .lease = (uint64_t)leader->lease } });
-	propose(call, on_proclaimed);
+	api_write(call, on_proclaimed, call);
 }
 
 /* Resigning succeeds even if leadership was already lost. */
@@ -155,7 +143,7 @@ void api_resign(struct api_call *call, const ProtobufCMessage *message)
 	kv_program_add_op(program,
 			  (struct kv_op){ .type = KV_OP_DELETE,
 					  .del = { .keys.key = message_span(leader->key) } });
-	propose(call, on_resigned);
+	api_write(call, on_resigned, call);
 }
 
 /* --- Querying the leader */
@@ -172,7 +160,7 @@ static Api__LeaderResponse *leader_response(struct api *api, uint64_t revision)
 static void answer_leader(struct api_call *call)
 {
 	struct api *api = call->api;
-	enum kv_error error = api_check_read(call, &call->range.keys);
+	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &call->range.keys);
 
 	if (error != KV_OK)
 		api_fail_service(call, error);

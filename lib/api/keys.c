@@ -1,6 +1,6 @@
 /*
- * The routes that write keys, compact history and skip revisions. Each validates the request,
- * proposes it, and builds the response from the store's reply.
+ * The routes that write keys, compact history and skip revisions. Each proposes the request,
+ * and builds the response from the store's reply.
  *
  * The work per log entry is limited. A larger deletion is split into several entries, so that it
  * does not block other requests, or is refused if the client wants the deleted values.
@@ -61,27 +61,11 @@ static void on_txn(void *call, enum replica_result result, const struct kv_reply
 	answer_write(call, result, reply, api_kv_txn_response);
 }
 
-static void write_checked(struct api_call *call, replica_done_fn *done)
-{
-	struct kv_entry *entry = &call->api->entry;
-	enum kv_error error = kv_program_check(&entry->program);
-	/* A trial run is rolled back, so it does not change the replicated state. */
-	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(call->api->replica);
-
-	if (error == KV_OK && kv_exceeds_work_limit(kv, &entry->program))
-		error = KV_ERR_WORK_LIMIT;
-	api_note_program(call, &entry->program);
-	if (error != KV_OK)
-		api_fail_kv(call, error);
-	else
-		replica_write(call->api->replica, entry, api_timeout(call), done, call);
-}
-
 void api_put(struct api_call *call, const ProtobufCMessage *message)
 {
 	api_kv_put_program((const Api__PutRequest *)message,
 			   &api_entry(call, KV_ENTRY_WRITE)->program);
-	write_checked(call, on_put);
+	api_write(call, on_put, call);
 }
 
 /* Delete as many keys as one entry may, and keep the remaining range in the call. */
@@ -94,14 +78,14 @@ static void delete_keys(struct api_call *call, struct kv_delete del)
 
 	call->kept = NULL;
 	/* Splitting scans the range, so it is done only for a client that may delete it. */
-	if (!del.wants_prev && kv_auth_may(kv, call->user, KV_ACCESS_WRITE, &del.keys) &&
+	if (!del.wants_prev && kv_auth_may(kv, &call->caller, KV_ACCESS_WRITE, &del.keys) &&
 	    kv_limit_delete_range(kv, &del.keys)) {
 		left.key = del.keys.end;
 		left = api_keep_keys(call, &left);
 	}
 	call->range.keys = left;
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_DELETE, .del = del });
-	write_checked(call, on_delete);
+	api_write(call, on_delete, call);
 	mem_free(kept);
 }
 
@@ -114,7 +98,7 @@ void api_txn(struct api_call *call, const ProtobufCMessage *message)
 {
 	api_kv_txn_program((const Api__TxnRequest *)message,
 			   &api_entry(call, KV_ENTRY_WRITE)->program);
-	write_checked(call, on_txn);
+	api_write(call, on_txn, call);
 }
 
 static void on_compacted(void *call, enum replica_result result, const struct kv_reply *reply)
@@ -141,7 +125,7 @@ void api_compact(struct api_call *call, const ProtobufCMessage *message)
 	}
 	api_log_action(call, "compact", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
-	replica_write(call->api->replica, entry, api_timeout(call), on_compacted, call);
+	api_write(call, on_compacted, call);
 }
 
 static void on_raised(void *call, enum replica_result result, const struct kv_reply *reply)
@@ -162,5 +146,5 @@ void api_raise_revision(struct api_call *call, const ProtobufCMessage *message)
 	}
 	api_log_action(call, "raise-revision", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
-	replica_write(call->api->replica, entry, api_timeout(call), on_raised, call);
+	api_write(call, on_raised, call);
 }

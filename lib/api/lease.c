@@ -79,7 +79,7 @@ static void grant(struct api_call *call)
 
 	entry->lease = call->has_choice ? api_choose_lease(call) : call->id;
 	entry->ttl_s = call->ttl_s;
-	replica_write(call->api->replica, entry, api_timeout(call), on_granted, call);
+	api_write(call, on_granted, call);
 }
 
 static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -128,11 +128,10 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 
 	entry = api_entry(call, KV_ENTRY_LEASE_REVOKE);
 	entry->lease = (uint64_t)((const Api__LeaseRevokeRequest *)message)->id;
-	call->used_lease = entry->lease;
 	if (entry->lease == 0)
 		api_fail_kv(call, KV_ERR_LEASE_NOT_FOUND);
 	else
-		replica_write(call->api->replica, entry, api_timeout(call), on_revoked, call);
+		api_write(call, on_revoked, call);
 }
 
 /*
@@ -247,8 +246,7 @@ static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
 	Api__LeaseKeepAliveResponse *response;
 
 	if (renewal->denial != KV_OK) {
-		call->used_lease = renewal->lease;
-		api_fail_kv(call, renewal->denial);
+		api_refuse(call, renewal->denial);
 		return false;
 	}
 	if (renewal->result != REPLICA_DONE) {
@@ -301,9 +299,8 @@ static void start_renewal(struct api_call *call, uint64_t lease)
 				     .denial = api_check_again(call) };
 	fifo_push(&all->queue, &renewal->link);
 	all->count++;
-	if (renewal->denial == KV_OK &&
-	    !kv_auth_may_lease(replica_kv(api->replica), call->user, lease))
-		renewal->denial = KV_ERR_PERMISSION_DENIED;
+	if (renewal->denial == KV_OK)
+		renewal->denial = api_check_lease(call, lease);
 	if (renewal->denial != KV_OK || lease == 0) {
 		all->has_input_ended = renewal->denial != KV_OK;
 		renewal->revision = api_revision(api);
@@ -367,7 +364,7 @@ void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
 		return;
 	call->renewals = mem_zalloc(1, sizeof(*call->renewals));
 	call->renewals->call = call;
-	call->renewals->share = acquire_share(call->api, call->user);
+	call->renewals->share = acquire_share(call->api, call->caller.user);
 	fifo_init(&call->renewals->queue);
 	call->on_end = end_renewals;
 	call->request->on_input = call->request->on_drained = on_stream_ready;
@@ -393,27 +390,19 @@ void api_lease_close(struct api *api)
 
 /* --- Queries */
 
-/* Check that the user may use the lease. If not, fail the call and return false. */
-static bool may_use(struct api_call *call, uint64_t lease)
-{
-	bool is_allowed = kv_auth_may_lease(replica_kv(call->api->replica), call->user, lease);
-
-	call->used_lease = lease;
-	if (!is_allowed)
-		api_fail_kv(call, KV_ERR_PERMISSION_DENIED);
-	return is_allowed;
-}
-
 static void answer_timetolive(struct api_call *call)
 {
 	struct api *api = call->api;
 	const struct kv *kv = replica_kv(api->replica);
 	const struct kv_lease *lease = call->id == 0 ? NULL : kv_lease_find(kv, call->id);
 	int64_t left_ms = replica_lease_left_ms(api->replica, call->id);
+	enum kv_error error = api_check_lease(call, call->id);
 	Api__LeaseTimeToLiveResponse *response;
 
-	if (!may_use(call, call->id))
+	if (error != KV_OK) {
+		api_fail_kv(call, error);
 		return;
+	}
 	response =
 		api_response(api, &api__lease_time_to_live_response__descriptor, api_revision(api));
 	response->id = (int64_t)call->id;
@@ -447,8 +436,8 @@ static bool may_see(const struct api_call *call, const struct kv_lease *lease)
 {
 	const struct kv *kv = replica_kv(call->api->replica);
 
-	return kv_auth_is_root(kv, call->user) ||
-	       (lease->key_count > 0 && kv_auth_may_lease(kv, call->user, lease->id));
+	return kv_auth_is_root(kv, &call->caller) ||
+	       (lease->key_count > 0 && kv_auth_may_lease(kv, &call->caller, lease->id));
 }
 
 static void answer_leases(struct api_call *call)

@@ -55,7 +55,7 @@ static bool send_leader(struct api_observer *observer, uint64_t revision)
 			       leader->mod_revision == observer->sent_mod))
 		return true;
 	/* The user may have lost the right to read since the stream began. */
-	error = api_check_read(call, &observer->cursor.keys);
+	error = api_check_keys(call, KV_ACCESS_READ, &observer->cursor.keys);
 	if (error != KV_OK) {
 		api_fail_service(call, error);
 		return false;
@@ -151,7 +151,7 @@ static void on_drained(struct api_request *request)
 static void begin(struct api_call *call)
 {
 	struct api_observer *observer = call->observer;
-	enum kv_error error = api_check_read(call, &observer->cursor.keys);
+	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &observer->cursor.keys);
 	uint64_t revision = api_revision(call->api);
 
 	if (error != KV_OK) {

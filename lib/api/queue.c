@@ -49,14 +49,17 @@ const struct kv_item *api_queue_first(struct api *api, struct kv_keys keys, uint
 	return error == KV_OK && api->reply.item_count > 0 ? &api->reply.items[0] : NULL;
 }
 
-static void end_waiter(struct api_call *call)
+static void free_waiter(struct api_waiter *waiter)
 {
-	struct api_waiter *waiter = call->waiter;
-
 	LIST_UNLINK(waiter);
 	buf_release(&waiter->predecessor);
 	mem_free(waiter->bytes);
 	mem_free(waiter);
+}
+
+static void end_waiter(struct api_call *call)
+{
+	free_waiter(call->waiter);
 }
 
 void api_add_guard(struct kv_program *program, struct span key, uint64_t revision)
@@ -86,7 +89,8 @@ static void leave(struct api_call *call, struct span key, uint64_t revision)
 	api_add_guard(&entry->program, key, revision);
 	kv_program_add_op(&entry->program,
 			  (struct kv_op){ .type = KV_OP_DELETE, .del = { .keys.key = key } });
-	if (kv_program_check(&entry->program) == KV_OK)
+	/* The write outlives the call, so it cannot use api_write. */
+	if (kv_program_check(&entry->program) == KV_OK && api_check_entry(call, entry) == KV_OK)
 		replica_write(call->api->replica, entry, LEASE_TTL_S * 1000, on_left, NULL);
 }
 
@@ -145,6 +149,7 @@ static bool has_predecessor(struct api_waiter *waiter)
 static void check_turn(struct api_waiter *waiter)
 {
 	struct api *api = waiter->call->api;
+	enum kv_error error;
 
 	if (!key_exists(api, waiter->key, waiter->revision)) {
 		enter(waiter); /* rejoin at the tail, if the lease is still alive */
@@ -153,13 +158,12 @@ static void check_turn(struct api_waiter *waiter)
 	if (has_predecessor(waiter))
 		return;
 	/* The user may have lost access while waiting. The key then expires with its lease. */
-	if (kv_auth_may(replica_kv(api->replica), waiter->call->user, KV_ACCESS_WRITE,
-			&(struct kv_keys){ .key = waiter->key })) {
+	error = api_check_keys(waiter->call, KV_ACCESS_WRITE,
+			       &(struct kv_keys){ .key = waiter->key });
+	if (error == KV_OK)
 		waiter->on_turn(waiter);
-		return;
-	}
-	api_note_keys(waiter->call, KV_ACCESS_WRITE, &(struct kv_keys){ .key = waiter->key });
-	api_fail_service(waiter->call, KV_ERR_PERMISSION_DENIED);
+	else
+		api_fail_service(waiter->call, error);
 }
 
 /* Return whether a key may have been deleted. Only deletions can advance the queue. */
@@ -218,7 +222,7 @@ static bool can_continue(struct api_waiter *waiter, enum replica_result result,
 	struct api_call *call = waiter->call;
 
 	if (waiter->is_gone) {
-		if (result == REPLICA_DONE && reply->error == KV_OK && waiter->key.len > 0 &&
+		if (result == REPLICA_DONE && reply->error == KV_OK && reply->result_count > 0 &&
 		    reply->results[0].succeeded)
 			leave(call, waiter->key, reply->revision);
 		api_end(call);
@@ -242,20 +246,6 @@ static void start_waiting(struct api_waiter *waiter, uint64_t revision)
 	waiter->watch.next_revision = revision + 1;
 	set_timer(api);
 	check_turn(waiter);
-}
-
-/* Validate and propose api->entry. */
-static void propose(struct api_waiter *waiter, replica_done_fn *done)
-{
-	struct api_call *call = waiter->call;
-	struct kv_entry *entry = &call->api->entry;
-	enum kv_error error = kv_program_check(&entry->program);
-
-	api_note_program(call, &entry->program);
-	if (error != KV_OK)
-		api_fail_service(call, error);
-	else
-		replica_write(call->api->replica, entry, api_timeout(call), done, waiter);
 }
 
 static void on_changed(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -282,7 +272,7 @@ static void change_value(struct api_waiter *waiter, uint64_t revision)
 	waiter->old_revision = revision;
 	api_add_guard(&entry->program, waiter->key, revision);
 	kv_program_add_op(&entry->program, put_op(waiter));
-	propose(waiter, on_changed);
+	api_write(waiter->call, on_changed, waiter);
 }
 
 static void on_entered(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -304,13 +294,12 @@ static void on_entered(void *arg, enum replica_result result, const struct kv_re
 		change_value(waiter, old->create_revision);
 }
 
-/* Create the waiter's key, or read it if this lease already has one under the name. */
-static void enter(struct api_waiter *waiter)
+/* Return an entry that creates the waiter's key, or reads it if the key exists already. */
+static struct kv_entry *entering_entry(struct api_waiter *waiter)
 {
 	struct kv_entry *entry = api_entry(waiter->call, KV_ENTRY_WRITE);
 	struct kv_program *program = &entry->program;
 
-	waiter->revision = 0;
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_TXN,
 						   .txn = { .compare_count = 1,
 							    .success_count = 1,
@@ -320,7 +309,14 @@ static void enter(struct api_waiter *waiter)
 	kv_program_add_op(program, put_op(waiter));
 	kv_program_add_op(program,
 			  (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = waiter->key });
-	propose(waiter, on_entered);
+	return entry;
+}
+
+static void enter(struct api_waiter *waiter)
+{
+	waiter->revision = 0;
+	(void)entering_entry(waiter); /* it is the scratch entry */
+	api_write(waiter->call, on_entered, waiter);
 }
 
 /* Set the waiter's lease, and its key to NAME/LEASE. */
@@ -338,10 +334,8 @@ static void on_leased(void *arg, enum replica_result result, const struct kv_rep
 {
 	struct api_waiter *waiter = arg;
 
-	if (!can_continue(waiter, result, reply))
-		return;
-	name_key(waiter, reply->lease);
-	enter(waiter);
+	if (can_continue(waiter, result, reply))
+		enter(waiter);
 }
 
 static struct api_waiter *new_waiter(struct api_call *call, const struct api_queue_options *options)
@@ -370,35 +364,37 @@ static struct api_waiter *new_waiter(struct api_call *call, const struct api_que
 	waiter->watch =
 		(struct kv_watch){ .keys = waiter->keys, .no_puts = true, .next_revision = 1 };
 	waiter->call = call;
+	name_key(waiter, options->lease != 0 ? options->lease : api_choose_lease(call));
 	LIST_PUSH(&api->waiters, waiter);
 	return waiter;
 }
 
 void api_queue_join(struct api_call *call, const struct api_queue_options *options)
 {
-	struct api_waiter *waiter;
+	struct api_waiter *waiter = new_waiter(call, options);
+	/* A client that may not enter must get neither a slot nor a lease. */
+	enum kv_error error = api_check_entry(call, entering_entry(waiter));
 	struct kv_entry *entry;
 
-	/* The store would refuse an anonymous client only after granting it a lease. */
-	if (call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled) {
-		api_fail_service(call, KV_ERR_USER_EMPTY);
+	if (error != KV_OK) {
+		free_waiter(waiter);
+		if (!api_retry_denied(call, error))
+			api_fail_service(call, error);
 		return;
 	}
-	if (!api_slot_acquire(call, API_SLOT_STREAM))
-		return;
-	waiter = new_waiter(call, options);
 	call->waiter = waiter;
 	call->on_end = end_waiter;
+	if (!api_slot_acquire(call, API_SLOT_STREAM))
+		return;
 	call->request->on_gone = on_gone;
 	if (options->lease != 0) {
-		name_key(waiter, options->lease);
 		enter(waiter);
 		return;
 	}
 	entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
-	entry->lease = api_choose_lease(call);
+	entry->lease = waiter->lease;
 	entry->ttl_s = LEASE_TTL_S;
-	replica_write(call->api->replica, entry, api_timeout(call), on_leased, waiter);
+	api_write(call, on_leased, waiter);
 }
 
 void api_queue_open(struct api *api)

@@ -14,7 +14,7 @@
 struct api_waiter {
 	struct api_waiter *next, **prev_next;
 	struct api_call *call;
-	struct span name, key, value; /* key is empty until the lease is known */
+	struct span name, key, value;
 	struct kv_keys keys; /* the range of all keys under the name */
 	uint64_t lease;
 	uint64_t revision; /* the key's create revision; 0: its write is pending */

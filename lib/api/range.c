@@ -394,7 +394,7 @@ static void begin(struct api_call *call)
 {
 	struct api *api = call->api;
 	struct kv_cursor keys = kv_cursor_of(&call->range);
-	enum kv_error error = api_check_read(call, &call->range.keys);
+	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &call->range.keys);
 
 	if (error == KV_OK)
 		error = kv_cursor_read(replica_kv(api->replica), &keys, FIRST_BYTES, &api->reply);

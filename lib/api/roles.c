@@ -34,7 +34,7 @@ static void answer_user(struct api_call *call)
 	struct api *api = call->api;
 	struct span name = call->range.keys.key;
 	const struct kv_user *user = kv_auth_user(replica_kv(api->replica), name);
-	enum kv_error error = check_root_or_own(call, span_equal(call->user, name));
+	enum kv_error error = check_root_or_own(call, span_equal(call->caller.user, name));
 	Api__AuthUserGetResponse *response;
 
 	if (error == KV_OK && user == NULL)
@@ -99,7 +99,7 @@ static void answer_role(struct api_call *call)
 	const struct kv *kv = replica_kv(api->replica);
 	struct span name = call->range.keys.key;
 	const struct kv_role *role = kv_auth_role(kv, name);
-	const struct kv_user *user = kv_auth_user(kv, call->user);
+	const struct kv_user *user = kv_auth_user(kv, call->caller.user);
 	enum kv_error error =
 		check_root_or_own(call, user != NULL && tree_find(&user->roles, name) != NULL);
 	bool is_root = span_equal(name, SPAN_LITERAL("root"));

@@ -54,11 +54,11 @@ static struct tree_node *counter_of(const struct api_call *call, enum api_slot_k
 	if (limits[kind][scope].sixteenths == 0)
 		return NULL;
 	if (scope == SCOPE_USER) {
-		if (call->user.len == 0)
+		if (call->caller.user.len == 0)
 			return NULL;
-		assert(call->user.len <= LIMIT_NAME_BYTES);
-		memcpy(key + size, call->user.data, call->user.len);
-		size += call->user.len;
+		assert(call->caller.user.len <= LIMIT_NAME_BYTES);
+		memcpy(key + size, call->caller.user.data, call->caller.user.len);
+		size += call->caller.user.len;
 	} else if (scope == SCOPE_ADDRESS) {
 		uint64_t network;
 
@@ -96,7 +96,7 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 		counter->value = (void *)(others + 1);
 		slot->counters[scope] = counter;
 		if (16 * (uint64_t)others >= connections * limits[kind][scope].sixteenths) {
-			api_log_refusal(call, limits[kind][scope].reason, call->user);
+			api_log_refusal(call, limits[kind][scope].reason, call->caller.user);
 			api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS); /* releases the slot */
 			return false;
 		}

@@ -148,7 +148,8 @@ static bool export_locks_out_root(const struct kv *kv)
 	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n)) {
 		const struct kv_user *user = n->value;
 
-		if (user->password.len == 0 || !kv_auth_is_root(kv, tree_key(n)))
+		if (user->password.len == 0 ||
+		    !kv_auth_is_root(kv, &(struct kv_caller){ .user = tree_key(n) }))
 			continue;
 		if (!kv_etcd_export_loses_password(user))
 			return false;

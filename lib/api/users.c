@@ -77,7 +77,7 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 	log_change(call, &change);
 	call->answer = answer;
 	entry->auth = change;
-	replica_write(call->api->replica, entry, api_timeout(call), on_changed, call);
+	api_write(call, on_changed, call);
 }
 
 void api_auth_enable(struct api_call *call, const ProtobufCMessage *message)

@@ -74,7 +74,7 @@ static const char *denial_of(const struct api_stream *stream, enum kv_error erro
 {
 	if (error == KV_OK)
 		return NULL;
-	api_log_denial(stream->call, error);
+	api_log_refused(stream->call, error);
 	if (error == KV_ERR_USER_EMPTY)
 		return "rpc error: code = InvalidArgument desc = etcdserver: user name is empty";
 	if (error == KV_ERR_AUTH_TOKEN)
@@ -342,8 +342,8 @@ static bool feed_watch(struct api *api, struct api_watch *watch)
 	all->changes_left -= skipped < all->changes_left ? skipped : all->changes_left;
 	if (events->count > 0) {
 		/* The user may have lost the right to read since the watch was created. */
-		const char *denial =
-			denial_of(stream, api_check_read(stream->call, &watch->cursor.keys));
+		const char *denial = denial_of(
+			stream, api_check_keys(stream->call, KV_ACCESS_READ, &watch->cursor.keys));
 
 		if (denial != NULL)
 			return end_watch(watch, denial, 0);
@@ -402,7 +402,7 @@ static const char *refuse_watch(struct api_stream *stream, const struct api_watc
 		return kv_error_text(KV_ERR_COMPACTED);
 	error = api_check_again(stream->call);
 	if (error == KV_OK)
-		error = api_check_read(stream->call, keys);
+		error = api_check_keys(stream->call, KV_ACCESS_READ, keys);
 	if (error != KV_OK)
 		return denial_of(stream, error);
 	if (keys->key.len > LIMIT_KV_KEY_BYTES || keys->end.len > LIMIT_KV_KEY_BYTES)
@@ -428,7 +428,8 @@ static bool create(struct api_stream *stream, const struct api_watch_request *re
 		return false;
 	stream->refusals = reason != NULL && stream->watches.count == 0 ? stream->refusals + 1 : 0;
 	if (stream->refusals > REFUSALS_MAX) {
-		api_log_refusal(stream->call, "too many refused watches", stream->call->user);
+		api_log_refusal(stream->call, "too many refused watches",
+				stream->call->caller.user);
 		api_fail(stream->call, API_RESOURCE_EXHAUSTED,
 			 "holdfast: too many refused watches");
 		return false;
@@ -555,8 +556,8 @@ static bool can_receive(const struct api_stream *stream)
 {
 	const struct api_call *call = stream->call;
 	/* An anonymous client is about to be refused, so collect only a few requests. */
-	bool is_anonymous =
-		call->user.len == 0 && kv_auth(replica_kv(call->api->replica))->is_enabled;
+	bool is_anonymous = call->caller.user.len == 0 &&
+			    !kv_auth_is_root(replica_kv(call->api->replica), &call->caller);
 
 	return stream->has_input &&
 	       stream->next_batch.count < (is_anonymous ? REFUSALS_MAX : BATCH_REQUESTS) &&

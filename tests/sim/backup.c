@@ -63,7 +63,7 @@ static void add_users(struct sim *s, struct kv *kv)
 	      "limit work");
 	apply(s, kv,
 	      &(struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT,
-				  .user = { "guest", 5 },
+				  .caller.user = { "guest", 5 },
 				  .lease = UINT64_MAX,
 				  .ttl_s = 60 },
 	      "grant a lease");
@@ -71,7 +71,7 @@ static void add_users(struct sim *s, struct kv *kv)
 
 static void put(struct sim *s, struct kv *kv)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .user = root };
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .caller.user = root };
 
 	kv_program_add_op(&entry.program,
 			  (struct kv_op){ .type = KV_OP_PUT, .put = { .key = op_key(0) } });

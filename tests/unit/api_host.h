@@ -35,7 +35,10 @@ struct host {
 	bool is_silent; /* withhold completions; see host_answer() */
 	replica_done_fn *done; /* callback of the last pending write */
 	void *waiting; /* callback argument of the last request */
-	size_t write_count, cancel_count;
+	size_t write_count; /* proposals of any kind, which a real replica appends to its log */
+	size_t cancel_count;
+	/* Changes that another member commits just ahead of the next read or write. */
+	struct kv_auth_change overtaking[2];
 	struct cluster_members members;
 	uint64_t no_space; /* ID of the member with a NOSPACE alarm, or 0 */
 	loop_fn *on_applied[REPLICA_HOOKS_MAX];
@@ -331,12 +334,21 @@ void audit_admin(struct audit *a, const struct audit_event *e)
 
 /* --- replica/replica */
 
+static inline void host_apply_overtaking(void)
+{
+	for (size_t i = 0; i < 2 && host.overtaking[i].op != 0; i++) {
+		assert_int_equal(kv_auth_apply(host.kv, &host.overtaking[i]), KV_OK);
+		host.overtaking[i].op = 0;
+	}
+}
+
 /* Apply the pending write and call its callback. */
 static inline void host_answer(void)
 {
 	replica_done_fn *done = host.done;
 
 	host.done = NULL;
+	host_apply_overtaking();
 	kv_apply(host.kv, ++host.index, buf_span(&host.entry), &host.reply);
 	host.is_applied = true;
 	done(host.waiting, REPLICA_DONE, &host.reply);
@@ -370,6 +382,7 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
 	(void)r;
 	(void)timeout_ms;
 	host.waiting = arg;
+	host_apply_overtaking();
 	if (!host.is_silent)
 		done(arg, host.result, NULL);
 }
@@ -398,6 +411,7 @@ void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t mem
 	(void)r;
 	(void)alarm;
 	(void)timeout_ms;
+	host.write_count++;
 	host.no_space = is_on ? member : 0;
 	done(arg, REPLICA_DONE, &host.reply);
 }
@@ -418,6 +432,7 @@ void replica_change(struct replica *r, const struct cluster_change *change, uint
 
 	(void)r;
 	(void)timeout_ms;
+	host.write_count++;
 	done(arg, refusal == CLUSTER_OK ? REPLICA_DONE : REPLICA_REFUSED, NULL);
 }
 

@@ -32,7 +32,7 @@ static bool read_value(struct span value, uint64_t *number_out, struct span *res
 static void put(struct kv *kv, struct span key, struct span value)
 {
 	/* Write as root, which always exists while authentication is enabled. */
-	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .user = SPAN_LITERAL("root") };
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .caller.user = SPAN_LITERAL("root") };
 	struct buf bytes = BUF_INIT(LIMIT_KV_ENTRY_BYTES);
 	struct kv_status status;
 	struct kv_reply reply;

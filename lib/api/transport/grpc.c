@@ -138,6 +138,13 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	return error;
 }
 
+/* The message is still in the connection's buffer, from which on_message will copy it. */
+static void unread(struct api_request *request)
+{
+	assert(grpc_of(request)->is_released != NULL);
+	grpc_of(request)->has_input = true;
+}
+
 /* --- Output */
 
 static void start_stream(struct api_request *request)
@@ -272,6 +279,7 @@ static const struct api_transport transport = {
 	.set_anonymous = set_anonymous,
 	.hold = hold,
 	.receive = receive,
+	.unread = unread,
 	.answer = answer,
 	.fail = fail,
 	.start_stream = start_stream,

@@ -96,6 +96,12 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	return r;
 }
 
+static void unread(struct api_request *request)
+{
+	json_of(request)->input = http_of(request)->body;
+	request->message_bytes = 0;
+}
+
 /* --- Output */
 
 /* Return the status text that Go's net/http uses. */
@@ -279,6 +285,7 @@ static const struct api_transport transport = {
 	.set_anonymous = set_anonymous,
 	.hold = hold,
 	.receive = receive,
+	.unread = unread,
 	.answer = answer,
 	.fail = fail,
 	.start_stream = start_stream,

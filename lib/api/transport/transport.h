@@ -100,6 +100,8 @@ struct api_transport {
 	 */
 	int (*receive)(struct api_request *request, const ProtobufCMessageDescriptor *type,
 		       struct arena *arena, ProtobufCMessage **message_out, struct err *err);
+	/* Put back a request's only message, before control returns to the transport. */
+	api_request_fn *unread;
 
 	/* --- Output. A function that returns -EMSGSIZE has sent nothing and ended nothing. */
 

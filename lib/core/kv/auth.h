@@ -1,11 +1,9 @@
 /*
  * Role-based access control. Users have passwords and roles, and roles have permissions on key
- * ranges. This is part of the replicated state. While authentication is disabled, every operation
- * is allowed.
+ * ranges. This is part of the replicated state, which changes through KV_ENTRY_AUTH.
  *
- * Changes to users and roles are log entries (KV_ENTRY_AUTH). Every entry is authorized when it is
- * applied, against the state left by the preceding entries. The member that serves a read
- * authorizes it with kv_auth_may.
+ * Every entry is authorized when it is applied, against the state left by the preceding entries.
+ * The member that serves a read authorizes it with kv_auth_may.
  *
  * The host hashes and verifies passwords. This module only stores the hashes.
  */
@@ -81,42 +79,53 @@ const struct kv_auth *kv_auth(const struct kv *kv);
 const struct kv_user *kv_auth_user(const struct kv *kv, struct span name); /* NULL if not found */
 const struct kv_role *kv_auth_role(const struct kv *kv, struct span name); /* NULL if not found */
 
-/* Return true if the user has the root role or authentication is disabled. */
-bool kv_auth_is_root(const struct kv *kv, struct span user);
-
 /*
- * Return true if the user has this access to the whole range, has the root role, or authentication
- * is disabled.
+ * Whose rights a request carries. A caller has the permissions of its user's roles. It has full
+ * access while authentication is disabled, but only if it was also admitted in that state, so
+ * disabling authentication gives nothing to a request that is already under way.
  */
-bool kv_auth_may(const struct kv *kv, struct span user, enum kv_access access,
+struct kv_caller {
+	struct span user; /* empty: anonymous */
+	bool is_restricted; /* admitted while authentication was enabled */
+};
+
+/* Return true if the caller has the root role or full access. */
+bool kv_auth_is_root(const struct kv *kv, const struct kv_caller *caller);
+
+/* Return true if the caller has this access to the whole range. */
+bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_access access,
 		 const struct kv_keys *keys);
 
 /*
- * Return true if the user may use the lease. Revoking or renewing a lease affects all of its keys,
- * so this requires write access to each of them.
+ * Return true if the caller may use the lease. Revoking or renewing a lease affects all of its
+ * keys, so this requires write access to each of them.
  */
-bool kv_auth_may_lease(const struct kv *kv, struct span user, uint64_t lease);
+bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint64_t lease);
 
-/* A permission that a user lacks. */
+/* A permission that a caller lacks. */
 struct kv_denial {
+	enum kv_need {
+		KV_NEEDS_ROOT,
+		KV_NEEDS_KEYS, /* access, keys */
+		KV_NEEDS_LEASE /* lease */
+	} need;
 	enum kv_access access; /* KV_ACCESS_READ or KV_ACCESS_WRITE */
 	struct kv_keys keys;
+	uint64_t lease;
 };
 
-struct kv_program;
+/* Return the error for a caller who lacks a permission. */
+static inline enum kv_error kv_auth_denial_error(const struct kv_caller *caller)
+{
+	return caller->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
+}
 
 /*
- * Return true if the user may access all keys that a program names; leases are not checked.
- * Otherwise store the first missing permission, which points into the program.
+ * Return true if an entry's caller has the permissions that kv_apply requires. Otherwise store the
+ * first missing one, which points into the entry. *denial_out is overwritten in either case.
  */
-bool kv_auth_may_keys(const struct kv *kv, struct span user, const struct kv_program *program,
-		      struct kv_denial *denial_out);
-
-/*
- * Authorize an entry for kv_apply. Return KV_OK, KV_ERR_PERMISSION_DENIED, or KV_ERR_USER_EMPTY if
- * the entry needs a user and has none.
- */
-enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry);
+bool kv_auth_may_entry(const struct kv *kv, const struct kv_entry *entry,
+		       struct kv_denial *denial_out);
 
 /*
  * Apply a change to users or roles. On error, the state is unchanged. A change that adds data fails

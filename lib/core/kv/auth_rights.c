@@ -12,12 +12,14 @@
 
 static const struct span endless = { "", 1 }; /* a single NUL: the end of an unbounded range */
 
-bool kv_auth_is_root(const struct kv *kv, struct span name)
+bool kv_auth_is_root(const struct kv *kv, const struct kv_caller *caller)
 {
-	const struct kv_user *user = kv_auth_user(kv, name);
+	const struct kv_user *user;
 
-	return !kv->auth.is_enabled ||
-	       (user != NULL && tree_find(&user->roles, span_of("root", 4)) != NULL);
+	if (!kv->auth.is_enabled && !caller->is_restricted)
+		return true;
+	user = kv_auth_user(kv, caller->user);
+	return user != NULL && tree_find(&user->roles, span_of("root", 4)) != NULL;
 }
 
 static bool allows(const struct kv_permission *permission, enum kv_access access)
@@ -68,13 +70,13 @@ static bool may_key(const struct kv *kv, const struct kv_user *user, enum kv_acc
 	return false;
 }
 
-bool kv_auth_may(const struct kv *kv, struct span name, enum kv_access access,
+bool kv_auth_may(const struct kv *kv, const struct kv_caller *caller, enum kv_access access,
 		 const struct kv_keys *keys)
 {
-	const struct kv_user *user = kv_auth_user(kv, name);
+	const struct kv_user *user = kv_auth_user(kv, caller->user);
 	struct span key = keys->key, end;
 
-	if (kv_auth_is_root(kv, name))
+	if (kv_auth_is_root(kv, caller))
 		return true;
 	if (user == NULL)
 		return false;
@@ -90,53 +92,69 @@ bool kv_auth_may(const struct kv *kv, struct span name, enum kv_access access,
 	return true;
 }
 
-bool kv_auth_may_lease(const struct kv *kv, struct span name, uint64_t lease)
+/* Return the lease's last key, or an empty span if it has none. */
+static struct span last_attached(const struct kv *kv, uint64_t lease)
 {
-	const struct kv_user *user = kv_auth_user(kv, name);
+	struct kv_number_key id = kv_number_key(lease), next_id = kv_number_key(lease + 1);
+	struct tree_node *next = lease == UINT64_MAX
+					 ? NULL
+					 : tree_first_from(&kv->attached, kv_number_span(&next_id));
+	struct tree_node *last = next == NULL ? tree_last(&kv->attached) : tree_prev(next);
+
+	return last != NULL && span_starts(tree_key(last), kv_number_span(&id))
+		       ? span_from(tree_key(last), sizeof(id))
+		       : SPAN_LITERAL("");
+}
+
+bool kv_auth_may_lease(const struct kv *kv, const struct kv_caller *caller, uint64_t lease)
+{
+	const struct kv_user *user = kv_auth_user(kv, caller->user);
 	struct kv_number_key id = kv_number_key(lease);
 	struct tree_node *n = tree_first_from(&kv->attached, kv_number_span(&id));
 	struct span allowed_to = { "", 0 }; /* keys before this are known to be allowed */
 
-	if (kv_auth_is_root(kv, name))
+	if (kv_auth_is_root(kv, caller))
 		return true;
 	for (; n != NULL && span_starts(tree_key(n), kv_number_span(&id)); n = tree_next(n)) {
 		struct kv_keys keys = { .key = span_from(tree_key(n), sizeof(id)) };
 
 		if (span_compare(keys.key, allowed_to) < 0)
 			continue;
-		if (!kv_auth_may(kv, name, KV_ACCESS_WRITE, &keys))
+		if (!kv_auth_may(kv, caller, KV_ACCESS_WRITE, &keys))
 			return false;
 		allowed_to = permitted_end(kv, user, KV_ACCESS_WRITE, keys.key);
-		if (span_equal(allowed_to, endless))
+		/* One permission usually covers all the keys, which saves visiting them. */
+		if (span_equal(allowed_to, endless) ||
+		    span_compare(last_attached(kv, lease), allowed_to) < 0)
 			return true;
 	}
 	return true;
 }
 
 /* Check one permission, and store it in *last. */
-static bool may_access(const struct kv *kv, struct span user, enum kv_access access,
+static bool may_access(const struct kv *kv, const struct kv_caller *caller, enum kv_access access,
 		       struct kv_keys keys, struct kv_denial *last)
 {
-	*last = (struct kv_denial){ .access = access, .keys = keys };
-	return kv_auth_may(kv, user, access, &keys);
+	*last = (struct kv_denial){ .need = KV_NEEDS_KEYS, .access = access, .keys = keys };
+	return kv_auth_may(kv, caller, access, &keys);
 }
 
-static bool may_op(const struct kv *kv, struct span user, const struct kv_op *op,
+static bool may_op(const struct kv *kv, const struct kv_caller *caller, const struct kv_op *op,
 		   struct kv_denial *last)
 {
 	struct kv_keys key;
 
 	switch (op->type) {
 	case KV_OP_RANGE:
-		return may_access(kv, user, KV_ACCESS_READ, op->range.keys, last);
+		return may_access(kv, caller, KV_ACCESS_READ, op->range.keys, last);
 	case KV_OP_PUT:
 		key = (struct kv_keys){ .key = op->put.key };
-		return may_access(kv, user, KV_ACCESS_WRITE, key, last) &&
-		       (!op->put.wants_prev || may_access(kv, user, KV_ACCESS_READ, key, last));
+		return may_access(kv, caller, KV_ACCESS_WRITE, key, last) &&
+		       (!op->put.wants_prev || may_access(kv, caller, KV_ACCESS_READ, key, last));
 	case KV_OP_DELETE:
-		return may_access(kv, user, KV_ACCESS_WRITE, op->del.keys, last) &&
+		return may_access(kv, caller, KV_ACCESS_WRITE, op->del.keys, last) &&
 		       (!op->del.wants_prev ||
-			may_access(kv, user, KV_ACCESS_READ, op->del.keys, last));
+			may_access(kv, caller, KV_ACCESS_READ, op->del.keys, last));
 	case KV_OP_NONE:
 	case KV_OP_TXN:
 		return true;
@@ -144,62 +162,56 @@ static bool may_op(const struct kv *kv, struct span user, const struct kv_op *op
 	return false;
 }
 
-bool kv_auth_may_keys(const struct kv *kv, struct span user, const struct kv_program *program,
-		      struct kv_denial *denial_out)
+/* Check one lease, and store it in *last. */
+static bool may_use_lease(const struct kv *kv, const struct kv_caller *caller, uint64_t lease,
+			  struct kv_denial *last)
 {
-	for (size_t i = 0; i < program->compare_count; i++)
-		if (!may_access(kv, user, KV_ACCESS_READ, program->compares[i].keys, denial_out))
-			return false;
-	for (size_t i = 0; i < program->op_count; i++)
-		if (!may_op(kv, user, &program->ops[i], denial_out))
-			return false;
-	return true;
+	*last = (struct kv_denial){ .need = KV_NEEDS_LEASE, .lease = lease };
+	return kv_auth_may_lease(kv, caller, lease);
 }
 
 /*
- * Check the lease of a put, unless an earlier put names the same lease. The check is expensive,
- * because it visits every attached key.
+ * Return whether an operation is a put with a lease that no earlier put names. Each lease is
+ * checked only once, because the check may visit every attached key.
  */
-static bool may_lease_of(const struct kv *kv, struct span user, const struct kv_program *program,
-			 size_t op)
+static bool has_new_lease(const struct kv_program *program, size_t op)
 {
 	uint64_t lease = program->ops[op].put.lease;
 
 	if (program->ops[op].type != KV_OP_PUT || lease == 0)
-		return true;
+		return false;
 	for (size_t i = 0; i < op; i++)
 		if (program->ops[i].type == KV_OP_PUT && program->ops[i].put.lease == lease)
-			return true;
-	return kv_auth_may_lease(kv, user, lease);
-}
-
-static bool may_program(const struct kv *kv, struct span user, const struct kv_program *program)
-{
-	struct kv_denial denial;
-
-	if (!kv_auth_may_keys(kv, user, program, &denial))
-		return false;
-	for (size_t i = 0; i < program->op_count; i++)
-		if (!may_lease_of(kv, user, program, i))
 			return false;
 	return true;
 }
 
-enum kv_error kv_auth_authorize(const struct kv *kv, const struct kv_entry *entry)
+static bool may_program(const struct kv *kv, const struct kv_caller *caller,
+			const struct kv_program *program, struct kv_denial *last)
 {
-	bool is_allowed = true;
+	for (size_t i = 0; i < program->compare_count; i++)
+		if (!may_access(kv, caller, KV_ACCESS_READ, program->compares[i].keys, last))
+			return false;
+	for (size_t i = 0; i < program->op_count; i++)
+		if (!may_op(kv, caller, &program->ops[i], last))
+			return false;
+	for (size_t i = 0; i < program->op_count; i++)
+		if (has_new_lease(program, i) &&
+		    !may_use_lease(kv, caller, program->ops[i].put.lease, last))
+			return false;
+	return true;
+}
 
-	if (!kv->auth.is_enabled)
-		return KV_OK;
+bool kv_auth_may_entry(const struct kv *kv, const struct kv_entry *entry,
+		       struct kv_denial *denial_out)
+{
+	*denial_out = (struct kv_denial){ .need = KV_NEEDS_ROOT };
+	if (kv_auth_is_root(kv, &entry->caller))
+		return true;
 	if (entry->type == KV_ENTRY_WRITE)
-		is_allowed = may_program(kv, entry->user, &entry->program);
-	else if (entry->type == KV_ENTRY_LEASE_REVOKE)
-		is_allowed = kv_auth_may_lease(kv, entry->user, entry->lease);
-	else if (entry->type == KV_ENTRY_AUTH || entry->type == KV_ENTRY_RAISE)
-		is_allowed = kv_auth_is_root(kv, entry->user);
-	else
-		return KV_OK; /* open to all, or proposed by the cluster itself */
-	if (is_allowed)
-		return KV_OK;
-	return entry->user.len == 0 ? KV_ERR_USER_EMPTY : KV_ERR_PERMISSION_DENIED;
+		return may_program(kv, &entry->caller, &entry->program, denial_out);
+	if (entry->type == KV_ENTRY_LEASE_REVOKE)
+		return may_use_lease(kv, &entry->caller, entry->lease, denial_out);
+	/* The other types are open to all users, or are also proposed by the cluster itself. */
+	return entry->type != KV_ENTRY_AUTH && entry->type != KV_ENTRY_RAISE;
 }

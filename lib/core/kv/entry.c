@@ -17,6 +17,7 @@ enum {
 	AUTOMATIC = 1, /* follows the revision of a compaction that no client has requested */
 	FORMAT = 1,
 	FORMAT_WITH_USER = 2, /* adds the user after the time */
+	FORMAT_RESTRICTED = 3, /* the same fields, for a restricted caller */
 
 	PUT_WANTS_PREV = 1,
 	PUT_IGNORES_VALUE = 2,
@@ -120,15 +121,23 @@ static void put_program(struct wire_writer *w, const struct kv_program *p)
 	}
 }
 
+static uint8_t format_for(const struct kv_caller *caller)
+{
+	if (!caller->is_restricted)
+		return caller->user.len > 0 ? FORMAT_WITH_USER : FORMAT;
+	assert(caller->user.len > 0);
+	return FORMAT_RESTRICTED;
+}
+
 void kv_entry_encode(const struct kv_entry *entry, struct wire_writer *w)
 {
-	wire_put_u8(w, entry->user.len > 0 ? FORMAT_WITH_USER : FORMAT);
+	wire_put_u8(w, format_for(&entry->caller));
 	wire_put_u8(w, (uint8_t)entry->type);
 	wire_put_u64(w, entry->client);
 	wire_put_u64(w, entry->sequence);
 	wire_put_u64(w, entry->time_ms);
-	if (entry->user.len > 0)
-		wire_put_bytes(w, entry->user);
+	if (entry->caller.user.len > 0)
+		wire_put_bytes(w, entry->caller.user);
 	switch (entry->type) {
 	case KV_ENTRY_NOOP:
 		break;
@@ -293,15 +302,16 @@ int kv_entry_decode(struct kv_entry *entry, struct span bytes)
 
 	*entry = (struct kv_entry){ .program = program };
 	kv_program_reset(&entry->program);
-	if (bytes.len > LIMIT_KV_ENTRY_BYTES || (format != FORMAT && format != FORMAT_WITH_USER))
+	if (bytes.len > LIMIT_KV_ENTRY_BYTES || format < FORMAT || format > FORMAT_RESTRICTED)
 		return -EBADMSG;
 	entry->type = (enum kv_entry_type)get_choice(&w, KV_ENTRY_LAST);
 	entry->client = wire_u64(&w);
 	entry->sequence = wire_u64(&w);
 	entry->time_ms = wire_u64(&w);
-	if (format == FORMAT_WITH_USER) {
-		entry->user = wire_bytes(&w, LIMIT_NAME_BYTES);
-		if (entry->user.len == 0)
+	entry->caller.is_restricted = format == FORMAT_RESTRICTED;
+	if (format != FORMAT) {
+		entry->caller.user = wire_bytes(&w, LIMIT_NAME_BYTES);
+		if (entry->caller.user.len == 0)
 			wire_fail(&w);
 	}
 	switch (entry->type) {

@@ -49,7 +49,7 @@ struct kv_entry {
 	uint64_t ttl_s;
 	uint64_t renewal; /* index of the last renewal that the proposer saw */
 	uint64_t work_max; /* 0: no limit */
-	struct span user; /* the authenticated user; empty: anonymous */
+	struct kv_caller caller; /* a restricted caller must have a user */
 	struct kv_auth_change auth;
 	struct kv_program program; /* owned, except for the bytes that its spans refer to */
 };

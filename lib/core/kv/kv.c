@@ -102,15 +102,15 @@ static enum kv_error execute(struct kv *kv, struct kv_entry *entry, struct kv_re
 static void apply_entry(struct kv *kv, struct kv_entry *entry, struct kv_reply *reply)
 {
 	bool has_session = entry->client != 0 && entry->sequence != 0;
+	struct kv_denial denial;
 
 	if (entry->time_ms > kv->time_ms)
 		kv->time_ms = entry->time_ms;
 	if (has_session && !kv_session_begin(kv, entry, reply))
 		return;
 	reply->is_discarded = reply->is_discarded && !has_session;
-	reply->error = kv_auth_authorize(kv, entry);
-	if (reply->error == KV_OK)
-		reply->error = execute(kv, entry, reply);
+	reply->error = kv_auth_may_entry(kv, entry, &denial) ? execute(kv, entry, reply)
+							     : kv_auth_denial_error(&entry->caller);
 	reply->revision = kv->revision;
 	if (has_session)
 		kv_session_keep(kv, entry, reply);

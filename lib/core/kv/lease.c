@@ -160,17 +160,17 @@ void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renew
  * Return the owner ID for a user's new lease, or 0. Owners are tracked only after a KV_ENTRY_LIMIT
  * has been applied, which shows that all members support them.
  */
-static uint64_t owner_of(const struct kv *kv, struct span user)
+static uint64_t owner_of(const struct kv *kv, const struct kv_caller *caller)
 {
-	return kv->work_max == 0 || user.len == 0 || kv_auth_is_root(kv, user)
+	return kv->work_max == 0 || caller->user.len == 0 || kv_auth_is_root(kv, caller)
 		       ? 0
-		       : xxh3(user, OWNER_SEED) | 1;
+		       : xxh3(caller->user, OWNER_SEED) | 1;
 }
 
 /* Grant a lease. A user may not hold more leases than remain free, so one user cannot take all. */
 static enum kv_error grant(struct kv *kv, const struct kv_entry *entry)
 {
-	uint64_t owner = owner_of(kv, entry->user);
+	uint64_t owner = owner_of(kv, &entry->caller);
 
 	if (entry->lease == 0)
 		return KV_ERR_LEASE_NOT_FOUND;

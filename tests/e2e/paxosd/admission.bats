@@ -12,10 +12,78 @@ teardown()
 	end_jobs
 }
 
+# Start a member with the users root and ann, who may use the keys below ann/. The password of both
+# is "secret", whose bcrypt hash has the lowest cost.
+start_with_users()
+{
+	# shellcheck disable=SC2016
+	local name hash='$2a$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW'
+
+	hash=$(printf %s "$hash" | base64 -w 0)
+	start --data d
+	for name in root ann; do
+		post '' auth/user/add "{\"name\":\"$name\",\"hashedPassword\":\"$hash\"}" -f
+		paxosctl role add "$name"
+		paxosctl user grant-role "$name" "$name"
+	done
+	paxosctl role grant-permission -p ann readwrite ann/
+	paxosctl auth enable
+	export HOLDFAST_USER=root:secret
+}
+
 # post TOKEN PATH BODY [OPTION...]
 post()
 {
 	curl -sS -m 60 -H "Authorization: $1" "$HOLDFAST_STORE/v3/$2" -d "$3" "${@:4}"
+}
+
+log_in()
+{
+	post '' auth/authenticate "{\"name\":\"$1\",\"password\":\"secret\"}" -f | jq -r .token
+}
+
+# send_gzip METHOD TOKEN: send the file `packed` as a compressed message, and print the status.
+send_gzip()
+{
+	python3 -c 'import sys; b = sys.stdin.buffer.read()
+sys.stdout.buffer.write(b"\1" + len(b).to_bytes(4, "big") + b)' <packed >request
+	nghttp -nv -t 120 -d request -H 'content-type: application/grpc' -H 'te: trailers' \
+		-H 'grpc-encoding: gzip' ${2:+-H "token: $2"} "$HOLDFAST_STORE/etcdserverpb.$1" |
+		sed -n 's/.*) grpc-status: //p'
+}
+
+# Write to `packed` a compressed put of the key k, with the word "payload" in a value of 1 MiB.
+pack_put()
+{
+	{
+		printf '\12\1k\22\200\200\100payload'
+		head -c $((1048576 - 7)) /dev/zero
+	} | gzip >packed
+}
+
+@test "paxosd admission: a refused write does not reach the write-ahead log" {
+	command -v nghttp >/dev/null || skip 'nghttp is not installed'
+	start_with_users
+	pack_put
+	[ "$(send_gzip KV/Put '')" = 3 ]
+	[ "$(send_gzip KV/Put "$(log_in ann)")" = 7 ]
+	run -0 post "$(log_in ann)" kv/put '{"key":"aw==","value":"cGF5bG9hZA=="}'
+	assert_output_has 'permission denied'
+	run -1 grep -rq payload d
+	[ "$(send_gzip KV/Put "$(log_in root)")" = 0 ]
+	grep -rq payload d
+}
+
+# is_signed_by TOKEN FILE: succeed if any 32 bytes of FILE are the key that signed TOKEN.
+is_signed_by()
+{
+	python3 - "$@" <<-'END'
+		import hmac, sys
+		text, _, mac = sys.argv[1].rpartition(".")
+		data = open(sys.argv[2], "rb").read()
+		keys = {data[i:i + 32] for i in range(len(data))}
+		sys.exit(mac not in {hmac.new(k, text.encode(), "sha256").hexdigest() for k in keys})
+	END
 }
 
 # SplitMix64 is a bijection, so an ID that it produces reveals all later ones.

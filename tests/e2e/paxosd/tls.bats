@@ -190,7 +190,7 @@ logged()
 	assert_output_has "permission denied: the certificate's common name proxy is not a user"
 	curl_as jobs /version -H 'Origin: http://a.example'
 	logged 'audit: origin not allowed address=127.* detail=http://a.example'
-	logged 'audit: request without credentials address=127.* key anonymous"'
+	logged 'audit: request without credentials address=127.* detail=/kv/range '
 }
 
 @test "paxosd tls: a health check or a login is not a security event" {

@@ -6,7 +6,11 @@
 
 #include "unit/unit.h"
 
+#include <inttypes.h>
+
 #include "api/call.h"
+#include "codec/digest/hmac.h"
+#include "codec/hex.h"
 #include "codec/protocol/protobuf.h"
 #include "unit/api_ask.h"
 #include "unit/api_grpc_host.h"
@@ -169,7 +173,7 @@ static void test_api_auth__open_renewals_survive_expiry_and_unrelated_changes(vo
 	replica_write(NULL,
 		      &(struct kv_entry){ .type = KV_ENTRY_LEASE_RENEW,
 					  .lease = 7,
-					  .user = SPAN_LITERAL("root"),
+					  .caller.user = SPAN_LITERAL("root"),
 					  .time_ms = 48 * 3600 * 1000 },
 		      0, ignore_result, NULL);
 	host_answer();
@@ -388,6 +392,7 @@ static const struct {
 	{ "/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}", "nny" },
 	{ "/kv/txn", "{\"success\":[{\"request_put\":{\"key\":\"YQ==\"}}]}", "nny" },
 	{ "/kv/txn", "{\"compare\":[{\"key\":\"YQ==\"}]}", "nny" },
+	{ "/kv/txn", "", "nyy" },
 	{ "/kv/deleterange", "{\"key\":\"YQ==\"}", "nny" },
 	{ "/kv/compaction", "{\"revision\":\"2\"}", "nny" },
 	{ "/maintenance/raise-revision", "{\"revision\":\"2\"}", "nny" },
@@ -401,8 +406,10 @@ static const struct {
 	{ "/lease/leases", "", "nyy" }, /* lists only the user's own leases */
 	{ "/kv/lease/leases", "", "nyy" },
 	{ "/lock/lock", "{\"name\":\"YQ==\",\"lease\":\"7\"}", "nny" },
+	{ "/lock/lock", "{\"name\":\"YQ==\"}", "nny" },
 	{ "/lock/unlock", "{\"key\":\"YQ==\"}", "nny" },
 	{ "/election/campaign", "{\"name\":\"YQ==\",\"lease\":\"7\"}", "nny" },
+	{ "/election/campaign", "{\"name\":\"YQ==\"}", "nny" },
 	{ "/election/proclaim", "{\"leader\":{\"key\":\"YQ==\"}}", "nny" },
 	{ "/election/leader", "{\"name\":\"YQ==\"}", "nny" },
 	{ "/election/observe", "{\"name\":\"YQ==\"}", "nny" },
@@ -519,10 +526,9 @@ struct client {
 	bool by_grpc;
 };
 
-static void check_row(size_t row, struct client client, bool may)
+/* Prepare the store that the table assumes, and the client's credentials. */
+static void open_for_client(struct client client, char token[static 1024])
 {
-	char token[1024] = "";
-
 	open_with_users();
 	ask_as(root_token, "/v3/auth/user/add", "{\"name\":\"w\",\"password\":\"pw\"}", 200,
 	       "{" HEADER("1") "}");
@@ -531,15 +537,28 @@ static void check_row(size_t row, struct client client, bool may)
 	ask_as(root_token, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":\"7\"}", 200,
 	       "{" HEADER("2") "}");
 	host.no_space = 2;
+	token[0] = '\0';
 	if (client.by_certificate)
 		host.certificate = client.name;
 	else if (client.name[0] != '\0')
 		log_in(client.name, token);
+}
+
+static void expect_row(size_t row, struct client client, const char *token, bool may)
+{
 	if (may != (client.by_grpc ? is_let_in_by_grpc(token, row)
 				   : is_let_in(token, rights[row].path, rights[row].body)))
 		fail_msg("%s %s by %s: \"%s\" with a %s is %sadmitted", rights[row].path,
 			 rights[row].body, client.by_grpc ? "gRPC" : "JSON", client.name,
 			 client.by_certificate ? "certificate" : "token", may ? "not " : "");
+}
+
+static void check_row(size_t row, struct client client, bool may)
+{
+	char token[1024];
+
+	open_for_client(client, token);
+	expect_row(row, client, token, may);
 	close_api();
 }
 
@@ -568,6 +587,147 @@ static void test_api_auth__each_grpc_method_enforces_its_access_rule(void **stat
 	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
 		if (route_of(i) != NULL)
 			check_clients(i, true, is_json_only(route_of(i)) ? "nnn" : rights[i].may);
+}
+
+/* Run check for each row, each transport, and each kind of remote client that the row refuses. */
+static void for_each_refusal(void (*check)(size_t row, struct client client, const char *token))
+{
+	static const struct {
+		struct client client;
+		size_t column;
+		const char *token; /* replaces the client's */
+	} kinds[] = {
+		{ { .name = "" }, 0, NULL },
+		{ { .name = "" }, 0, "forged" },
+		{ { .name = "stranger", .by_certificate = true }, 0, NULL },
+		{ { .name = "w" }, 1, NULL },
+		{ { .name = "w", .by_certificate = true }, 1, NULL },
+	};
+	char token[1024];
+
+	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
+		for (size_t i = 0; i < 2 * sizeof(kinds) / sizeof(kinds[0]); i++) {
+			struct client client = kinds[i / 2].client;
+
+			client.by_grpc = i % 2 == 1;
+			if (rights[row].may[kinds[i / 2].column] == 'y' ||
+			    (client.by_grpc && route_of(row) == NULL))
+				continue;
+			open_for_client(client, token);
+			api_set_needs_passwords(api, true);
+			host.is_from_elsewhere = true;
+			check(row, client, kinds[i / 2].token == NULL ? token : kinds[i / 2].token);
+			close_api();
+		}
+	}
+}
+
+static void expect_no_proposal(size_t row, struct client client, const char *token)
+{
+	size_t before = host.write_count;
+
+	expect_row(row, client, token, false);
+	if (host.write_count != before)
+		fail_msg("%s %s by %s: \"%s\" has reached the log", rights[row].path,
+			 rights[row].body, client.by_grpc ? "gRPC" : "JSON", client.name);
+}
+
+static void test_api_auth__a_refused_request_adds_nothing_to_the_log(void **state)
+{
+	(void)state;
+	for_each_refusal(expect_no_proposal);
+}
+
+static void expect_refusal_despite_disabling(size_t row, struct client client, const char *token)
+{
+	if (client.by_certificate)
+		return; /* any verified certificate has full access afterwards */
+	host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_DISABLE };
+	expect_row(row, client, token, false);
+}
+
+static void test_api_auth__disabling_authentication_executes_no_pending_request(void **state)
+{
+	(void)state;
+	for_each_refusal(expect_refusal_despite_disabling);
+}
+
+static void test_api_auth__disabling_authentication_restores_no_lost_permission(void **state)
+{
+	static const char *const paths[] = { "/v3/kv/put", "/v3/kv/range" };
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		open_with_users();
+		host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_ROLE_DELETE,
+							      .role = SPAN_LITERAL("r") };
+		host.overtaking[1] = (struct kv_auth_change){ .op = KV_AUTH_DISABLE };
+		ask_as(user_token, paths[i], "{\"key\":\"YQ==\"}", 403, DENIED);
+		close_api();
+	}
+}
+
+static void test_api_auth__a_member_catches_up_before_it_refuses_a_user(void **state)
+{
+	char token[1024];
+
+	(void)state;
+	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
+		/* An open stream of renewals is judged by the member's own state. */
+		if (route_of(row) == NULL || route_of(row)->handler == api_lease_keepalive ||
+		    strstr(rights[row].body, "serializable") != NULL)
+			continue;
+		for (int by_grpc = 0; by_grpc <= !is_json_only(route_of(row)); by_grpc++) {
+			struct client client = { .name = "w", .by_grpc = by_grpc };
+
+			open_for_client(client, token);
+			host.overtaking[0] =
+				(struct kv_auth_change){ .op = KV_AUTH_USER_GRANT,
+							 .user = SPAN_LITERAL("w"),
+							 .role = SPAN_LITERAL("root") };
+			expect_row(row, client, token, true);
+			close_api();
+		}
+	}
+}
+
+static void test_api_auth__a_member_catches_up_before_it_refuses_an_anonymous_client(void **state)
+{
+	char token[1024];
+
+	(void)state;
+	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
+		open_for_client((struct client){ .name = "" }, token);
+		host.overtaking[0] = (struct kv_auth_change){ .op = KV_AUTH_DISABLE };
+		expect_row(row, (struct client){ .name = "" }, token, true);
+		close_api();
+	}
+}
+
+static void test_api_auth__a_refusal_is_logged_even_if_its_client_disconnects(void **state)
+{
+	const char *const cases[][2] = {
+		{ "", "failure|request without credentials||/kv/put" },
+		{ "forged", "failure|invalid token||" },
+		{ user_token,
+		  "refusal|permission denied|u|/kv/put: needs write permission for key b" },
+	};
+
+	(void)state;
+	open_with_users();
+	host.is_silent = true;
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct http_request request =
+			request_of("POST", "/v3/kv/put", "{\"key\":\"Yg==\"}");
+
+		request.authorization = span_str(cases[i][0]);
+		send(&request);
+		assert_false(host.is_ended);
+		request.on_gone(&request);
+		host_pass(3000); /* the time in which a client without credentials may log in */
+		assert_string_equal(host.audited, cases[i][1]);
+	}
+	close_api();
 }
 
 static void test_api_auth__grpc_refuses_remote_clients_until_auth_is_enabled(void **state)

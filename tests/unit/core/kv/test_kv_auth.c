@@ -13,10 +13,12 @@
 #define CHANGE(s, ...) change(s, (struct kv_auth_change){ __VA_ARGS__ })
 
 static struct span now; /* the user who makes the changes */
+static const struct kv_caller caller_u = { .user = { "u", 1 }, .is_restricted = true };
 
 static enum kv_error change(struct kvs *s, struct kv_auth_change auth)
 {
-	return kvs_apply(s, (struct kv_entry){ .type = KV_ENTRY_AUTH, .user = now, .auth = auth });
+	return kvs_apply(
+		s, (struct kv_entry){ .type = KV_ENTRY_AUTH, .caller.user = now, .auth = auth });
 }
 
 static struct kv_keys keys_of(const char *key, const char *end)
@@ -59,7 +61,7 @@ static bool may(const struct kvs *s, enum kv_access access, const char *key, con
 {
 	struct kv_keys keys = keys_of(key, end);
 
-	return kv_auth_may(s->kv, SPAN_LITERAL("u"), access, &keys);
+	return kv_auth_may(s->kv, &caller_u, access, &keys);
 }
 
 static void test_kv_auth__each_invalid_change_has_its_own_error(void **state)
@@ -114,16 +116,16 @@ static void test_kv_auth__permissions_combine_to_cover_a_range(void **state)
 				.access = KV_ACCESS_READ,
 				.keys = { SPAN_LITERAL("d"), SPAN_LITERAL("\0") }),
 			 KV_OK);
-	assert_true(kv_auth_may(s.kv, SPAN_LITERAL("u"), KV_ACCESS_READ,
+	assert_true(kv_auth_may(s.kv, &caller_u, KV_ACCESS_READ,
 				&(struct kv_keys){ SPAN_LITERAL("a"), SPAN_LITERAL("\0") }));
-	assert_false(kv_auth_may(s.kv, SPAN_LITERAL("u"), KV_ACCESS_WRITE,
+	assert_false(kv_auth_may(s.kv, &caller_u, KV_ACCESS_WRITE,
 				 &(struct kv_keys){ SPAN_LITERAL("b"), SPAN_LITERAL("\0") }));
 	kvs_release(&s);
 }
 
 static enum kv_error put_as(struct kvs *s, const char *user, const char *key, uint64_t lease)
 {
-	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .user = span_str(user) };
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE, .caller.user = span_str(user) };
 	enum kv_error error;
 
 	kv_program_add_op(&entry.program, (struct kv_op){ .type = KV_OP_PUT,
@@ -140,7 +142,7 @@ static void test_kv_auth__permissions_are_checked_when_an_entry_is_applied(void 
 	struct kvs s = open_auth();
 	struct kv_entry revoke = { .type = KV_ENTRY_LEASE_REVOKE,
 				   .lease = 7,
-				   .user = SPAN_LITERAL("u") };
+				   .caller.user = SPAN_LITERAL("u") };
 
 	(void)state;
 	grant(&s, "a", "b", KV_ACCESS_WRITE);
@@ -160,6 +162,32 @@ static void test_kv_auth__permissions_are_checked_when_an_entry_is_applied(void 
 	now = SPAN_LITERAL("root");
 	assert_int_equal(CHANGE(&s, .op = KV_AUTH_DISABLE), KV_OK);
 	assert_int_equal(put_as(&s, "", "z", 0), KV_OK);
+	kvs_release(&s);
+}
+
+static void test_kv_auth__a_lease_needs_permission_for_its_own_keys_only(void **state)
+{
+	static const uint64_t leases[] = { 7, 8, UINT64_MAX - 1, UINT64_MAX };
+	struct kvs s = open_auth();
+
+	(void)state;
+	grant(&s, "a", "c", KV_ACCESS_WRITE);
+	for (size_t i = 0; i < 4; i++)
+		kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT,
+						 .lease = leases[i],
+						 .ttl_s = 9 });
+	for (size_t i = 0; i < 4; i++) {
+		char first[] = { 'a', (char)('0' + i), '\0' }, last[] = { 'b', first[1], '\0' };
+
+		assert_int_equal(put_as(&s, "u", first, leases[i]), KV_OK);
+		assert_int_equal(put_as(&s, "u", last, leases[i]), KV_OK);
+	}
+	/* The first key beyond the permission moves from one lease to the next. */
+	for (size_t i = 0; i < 4; i++) {
+		assert_int_equal(put_as(&s, "root", "c", leases[i]), KV_OK);
+		for (size_t j = 0; j < 4; j++)
+			assert_int_equal(kv_auth_may_lease(s.kv, &caller_u, leases[j]), i != j);
+	}
 	kvs_release(&s);
 }
 

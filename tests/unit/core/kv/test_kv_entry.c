@@ -111,9 +111,11 @@ static bool make(struct kv_entry *e, struct span name)
 		e->type = KV_ENTRY_LEASE_EXPIRE;
 		e->lease = 77;
 		e->renewal = 1000;
-	} else if (span_equal(name, SPAN_LITERAL("auth"))) {
+	} else if (span_equal(name, SPAN_LITERAL("auth")) ||
+		   span_equal(name, SPAN_LITERAL("auth-restricted"))) {
 		e->type = KV_ENTRY_AUTH;
-		e->user = SPAN_LITERAL("root");
+		e->caller.user = SPAN_LITERAL("root");
+		e->caller.is_restricted = span_ends(name, SPAN_LITERAL("restricted"));
 		e->auth =
 			(struct kv_auth_change){ .op = KV_AUTH_ROLE_GRANT,
 						 .role = SPAN_LITERAL("r"),
@@ -187,7 +189,7 @@ static void test_kv_entry__the_golden_entries_encode_and_decode(void **state)
 		kv_entry_release(&decoded);
 		count++;
 	}
-	assert_int_equal(count, 12);
+	assert_int_equal(count, 13);
 	buf_release(&file);
 }
 

@@ -176,7 +176,7 @@ static void test_kv_lease__iteration_visits_all_leases_in_id_order(void **state)
 static enum kv_error grant_to(struct kvs *s, const char *user, uint64_t id)
 {
 	return kvs_apply(s, (struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT,
-					       .user = span_str(user),
+					       .caller.user = span_str(user),
 					       .lease = id,
 					       .ttl_s = 60 });
 }
@@ -215,10 +215,11 @@ static void test_kv_lease__a_user_can_take_only_half_of_the_remaining_leases(voi
 	assert_int_equal(grant_to(&s, "root", id++), KV_OK);
 	assert_null(kv_check_invariants(s.kv));
 	for (uint64_t i = 0; i < 10; i++) /* revoke some of eve's leases */
-		assert_int_equal(kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_REVOKE,
-								  .user = SPAN_LITERAL("root"),
-								  .lease = id - 3 - i }),
-				 KV_OK);
+		assert_int_equal(
+			kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_LEASE_REVOKE,
+							 .caller.user = SPAN_LITERAL("root"),
+							 .lease = id - 3 - i }),
+			KV_OK);
 	assert_int_equal(grant_to(&s, "eve", id), KV_OK);
 	while (grant_to(&s, "root", ++id) == KV_OK)
 		;
