@@ -185,6 +185,17 @@ void node_api_too_large(void *arg, struct http_request *request)
 		   LIMIT_HTTP_BODY_BYTES);
 }
 
+/* The client may have withheld its message until it lost its rights, so admit it again. */
+static void on_late_message(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	request->on_input = NULL;
+	call->is_provisional = false;
+	arena_reset(&call->api->arena);
+	api_dispatch(call);
+}
+
 /* Parse one message and call the handler. An empty body yields the default message. */
 static void serve_message(struct api_call *call)
 {
@@ -195,6 +206,10 @@ static void serve_message(struct api_call *call)
 	struct err err;
 	int error = api_receive(call, &message, &err);
 
+	if (error == -EAGAIN) {
+		call->request->on_input = on_late_message;
+		return;
+	}
 	if (error == -ENODATA)
 		message = message_empty(route->type, &api->arena);
 	if (error == 0 && call->request->message_bytes > LIMIT_REQUEST_BYTES)

@@ -175,6 +175,7 @@ static void on_call(void *arg, struct grpc_call *call)
 	if (route != NULL) {
 		how.has_input_stream = route->shape == API_BIDI_STREAM;
 		how.has_output_stream = route->shape != API_UNARY;
+		how.needs_admission = true;
 		how.start = start_route;
 		how.method = route;
 	} else if (span_equal(service, span_str(health_service))) {

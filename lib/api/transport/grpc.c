@@ -98,10 +98,14 @@ static void set_anonymous(struct api_request *request, bool is_anonymous)
 
 /* --- Input */
 
-/* The token lives as long as the call, and on_message keeps an unread message. */
+/*
+ * The token lives as long as the call, and on_message keeps an unread message. Pausing keeps
+ * further messages from being decompressed before the API asks for them.
+ */
 static void hold(struct api_request *request)
 {
-	(void)request;
+	grpc_of(request)->is_paused = true;
+	grpc_pause_input(call_of(request));
 }
 
 static int decode(struct span bytes, const ProtobufCMessageDescriptor *type, struct arena *arena,
@@ -122,6 +126,11 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	struct grpc_request *r = grpc_of(request);
 	int error;
 
+	if (r->is_paused) {
+		grpc_hold_input(r->call, 0);
+		grpc_resume_input(r->call);
+	}
+	r->is_paused = false;
 	r->is_waiting = !r->has_input && !r->is_input_ended;
 	if (!r->has_input)
 		return r->is_input_ended ? -ENODATA : -EAGAIN;
@@ -130,11 +139,6 @@ static int receive(struct api_request *request, const ProtobufCMessageDescriptor
 	r->has_input = false;
 	mem_free(r->held);
 	r->held = NULL;
-	if (r->is_paused) {
-		grpc_hold_input(r->call, 0);
-		grpc_resume_input(r->call);
-	}
-	r->is_paused = false;
 	return error;
 }
 
@@ -335,9 +339,8 @@ static void on_message(struct grpc_call *call, struct span message)
 	if (r->has_input) {
 		r->held = mem_copy(message.data, message.len);
 		r->input = span_of(r->held, message.len);
-		r->is_paused = true;
 		grpc_hold_input(call, message.len);
-		grpc_pause_input(call);
+		hold(&r->request);
 	}
 }
 
@@ -345,11 +348,16 @@ static void on_input_end(struct grpc_call *call)
 {
 	struct grpc_request *r = call->user;
 
+	if (r->is_input_ended)
+		return;
 	r->is_input_ended = true;
-	if (r->is_started)
+	if (r->method.has_input_stream) {
 		report_input(r);
-	else
-		end_with(r, API_INTERNAL, "grpc: the request has no message");
+		return;
+	}
+	if (r->is_started)
+		r->request.on_gone(&r->request);
+	end_with(r, API_INTERNAL, "grpc: the request has no message");
 }
 
 static void on_drained(struct grpc_call *call)
@@ -446,6 +454,6 @@ void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *c
 		LIST_PUSH(&t->timed, r);
 		wake_by(t, r->deadline_ms);
 	}
-	if (method->has_input_stream)
+	if (method->has_input_stream || (method->needs_admission && call->is_compressed))
 		start(r);
 }

@@ -19,6 +19,7 @@ typedef void api_grpc_start_fn(void *arg, const void *method, struct api_request
 struct api_grpc_method {
 	bool has_input_stream; /* otherwise the request is exactly one message */
 	bool has_output_stream;
+	bool needs_admission; /* before a message is decompressed */
 	api_grpc_start_fn *start; /* must set on_gone, unless it ends the request */
 	void *arg;
 	const void *method; /* passed to start */
@@ -31,8 +32,8 @@ struct api_grpc_transport *api_grpc_transport_new(struct loop *loop);
 void api_grpc_transport_free(struct api_grpc_transport *t);
 
 /*
- * Wrap a new call, and pass it to method->start: at once if its input is a stream, and otherwise
- * when its message has arrived. method is copied.
+ * Wrap a new call, and pass it to method->start: at once if its input is a stream, or is compressed
+ * and needs admission, and otherwise when its message has arrived. method is copied.
  */
 void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *call,
 			       const struct api_grpc_method *method);

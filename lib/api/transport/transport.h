@@ -87,7 +87,10 @@ struct api_transport {
 
 	/* --- Input */
 
-	/* Keep the token and the unread input valid until the request ends. Call it only once. */
+	/*
+	 * Keep the token and the unread input valid until the request ends, and decompress no input
+	 * until the next receive. Call it at most once each time that the transport passes control.
+	 */
 	api_request_fn *hold;
 	/*
 	 * Decode the next message into the arena. Unread input holds the client back. Return 0 or:

@@ -58,6 +58,7 @@ struct grpc_call {
 	struct span token; /* the metadata "token", or else "authorization"; may be empty */
 	uint64_t timeout_ms; /* grpc-timeout, which the handler enforces; 0: none */
 	bool requires_leader; /* the metadata "hasleader: true" */
+	bool is_compressed; /* its messages may be */
 	/* The handler may set these at any time. Each callback may be NULL. */
 	bool is_stream; /* it may stay open indefinitely, so http_server_waiting ignores it */
 	void *user;
@@ -149,7 +150,8 @@ void grpc_resume_input(struct grpc_call *call);
 
 /*
  * Declare whether the client has yet to authenticate, which is true of a new call. A connection
- * with only anonymous calls may be evicted; see http_server_config.connections_max.
+ * with only anonymous calls may be evicted; see http_server_config.connections_max. An anonymous
+ * call fails if a message decompresses to more than 16 KiB.
  */
 void grpc_set_anonymous(struct grpc_call *call, bool is_anonymous);
 

@@ -30,6 +30,7 @@ enum {
 	MOVING_BYTES = 8000, /* a connection that sends this much between sweeps is not stalled */
 	RESPONSE_CREDIT = 8, /* for the frames with which a client reacts to data or a status */
 	CREDITED_BYTES_MIN = 256, /* a smaller part of a message earns nothing */
+	ANONYMOUS_PLAIN_BYTES_MAX = 16 << 10, /* of a decompressed message; enough to log in */
 	FREE_EXPANSION = 32, /* decompression beyond this ratio costs credit */
 	EXPANDED_BYTES_A_WORK = 1 << 10,
 	EXPANDED_BYTES_A_CREDIT = 4 << 10
@@ -154,6 +155,7 @@ struct grpc_stream *grpc_stream_new(struct grpc_connection *c, int32_t id)
 	s->call.token = span_of(s->metadata + h->path_size, h->token_size);
 	s->call.timeout_ms = h->timeout_ms;
 	s->call.requires_leader = h->requires_leader;
+	s->call.is_compressed = h->encoding == GRPC_GZIP;
 	buf_init(&s->in, (size_t)c->server->config.message_bytes_max + 4 * WINDOW_BYTES);
 	buf_init(&s->out, 2 * (size_t)LIMIT_HTTP_REPLY_BYTES + LIMIT_HTTP_QUEUE_BYTES);
 	s->started_ms = grpc_connection_now_ms(c);
@@ -411,7 +413,8 @@ static void deliver(struct grpc_stream *s, struct span message)
 static void deliver_compressed(struct grpc_stream *s, struct span packed)
 {
 	struct grpc_meter *meter = &s->connection->meter;
-	uint32_t size_max = s->connection->server->config.message_bytes_max;
+	uint32_t size_max = s->is_authenticated ? s->connection->server->config.message_bytes_max
+						: ANONYMOUS_PLAIN_BYTES_MAX;
 	struct buf plain = BUF_INIT(size_max);
 	int r = grpc_meter_is_spent(meter) ? -EBUSY : grpc_wire_gunzip(packed, &plain);
 	char text[100];

@@ -74,6 +74,29 @@ pack_put()
 	grep -rq payload d
 }
 
+@test "paxosd admission: a client is authenticated before its message is decompressed" {
+	command -v nghttp >/dev/null || skip 'nghttp is not installed'
+	start_with_users
+	echo 'not gzip' >packed
+	[ "$(send_gzip KV/Put "$(log_in root)")" = 13 ]
+	[ "$(send_gzip KV/Put '')" = 3 ]
+	[ "$(send_gzip KV/Put forged)" = 16 ]
+	[ "$(send_gzip Watch/Watch forged)" = 16 ]
+	[ "$(send_gzip KV/Compact "$(log_in ann)")" = 7 ]
+
+	# A method that waits for a linearizable read still gets its message.
+	paxosctl put k v
+	printf '\10\2' | gzip >packed
+	[ "$(send_gzip KV/Compact "$(log_in root)")" = 0 ]
+	grep -q 'audit: compact .*revision 2: done' log
+
+	# Methods that are open to all take only small messages.
+	printf '\12\3ann\22\6secret' | gzip >packed
+	[ "$(send_gzip Auth/Authenticate '')" = 0 ]
+	pack_put
+	[ "$(send_gzip Auth/Authenticate '')" = 8 ]
+}
+
 # is_signed_by TOKEN FILE: succeed if any 32 bytes of FILE are the key that signed TOKEN.
 is_signed_by()
 {

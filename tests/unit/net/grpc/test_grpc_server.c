@@ -157,9 +157,19 @@ static void test_grpc_server__gzip_is_accepted_up_to_the_size_limit(void **state
 {
 	(void)state;
 	begin(1 << 30);
+	w.authenticates = true;
 	expect_end(&c, put_gzip(2 << 20), "grpc-status: 0\n");
 	assert_int_equal(c.seen[1].data.size, 5 + (2 << 20));
 	expect_end(&c, put_gzip((2 << 20) + 1), "after decompression larger than max 2097152");
+	end();
+}
+
+static void test_grpc_server__an_anonymous_gzip_message_must_be_small(void **state)
+{
+	(void)state;
+	begin(1 << 30);
+	expect_end(&c, put_gzip(16 << 10), "grpc-status: 0\n");
+	expect_end(&c, put_gzip((16 << 10) + 1), "after decompression larger than max 16384");
 	end();
 }
 
