@@ -40,7 +40,7 @@ complete -c paxosctl -n __fish_use_subcommand -a snapshot -d 'Save a backup of t
 complete -c paxosctl -n __fish_use_subcommand -a restore -d 'Create a new cluster\'s data from a snapshot, a member or etcd.'
 complete -c paxosctl -n __fish_use_subcommand -a user -d 'Manage users, their passwords and their roles.'
 complete -c paxosctl -n __fish_use_subcommand -a role -d 'Manage roles and their permissions.'
-complete -c paxosctl -n __fish_use_subcommand -a auth -d 'Enable, disable or query authentication.'
+complete -c paxosctl -n __fish_use_subcommand -a auth -d 'Enable, disable or query authentication, or rotate its key.'
 complete -c paxosctl -n __fish_use_subcommand -a verify -d 'Check the data directory of a stopped member for damage.'
 complete -c paxosctl -n __fish_use_subcommand -a dump -d 'Print the log of a stopped member, one operation per line.'
 complete -c paxosctl -n __fish_use_subcommand -a replay -d 'Replay a member\'s trace and compare the results.'

@@ -76,6 +76,8 @@ static const struct api_route routes[] = {
 	  API_FOR_ROOT, api_auth_enable, API_UNARY },
 	{ "/auth/disable", "etcdserverpb.Auth", "AuthDisable",
 	  &api__auth_disable_request__descriptor, API_FOR_ROOT, api_auth_disable, API_UNARY },
+	{ "/auth/rotate-key", "etcdserverpb.Auth", "RotateKey",
+	  &api__auth_enable_request__descriptor, API_FOR_ROOT, api_auth_rotate_key, API_UNARY },
 	{ "/auth/status", "etcdserverpb.Auth", "AuthStatus", &api__auth_status_request__descriptor,
 	  API_FOR_ALL, api_auth_status, API_UNARY },
 	{ "/auth/user/add", "etcdserverpb.Auth", "UserAdd", &api__auth_user_add_request__descriptor,

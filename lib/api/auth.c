@@ -21,6 +21,7 @@
 
 enum {
 	TOKEN_MS = 24 * 3600 * 1000,
+	TOKEN_SLACK_MS = 3600 * 1000, /* by which the issuer may be ahead of this member */
 	TOKEN_BYTES = 2 * LIMIT_NAME_BYTES + 2 * NUM_TEXT_BYTES + 2 * HMAC_BYTES + 4,
 	SUBJECT_BYTES = 1024, /* a longer subject of an action is truncated */
 	OUTCOME_BYTES = 256,
@@ -114,7 +115,7 @@ static bool check_token(const struct api_call *call, char *name, size_t *size_ou
 	struct span rest = token, parts[4], signed_part;
 	uint8_t sum[HMAC_BYTES], wanted[HMAC_BYTES];
 	const struct kv_user *user;
-	uint64_t since, end_ms;
+	uint64_t since, end_ms, now_ms = time_ms(api);
 
 	for (size_t i = 0; i < 4; i++)
 		if (!span_cut(&rest, '.', &parts[i]))
@@ -126,12 +127,13 @@ static bool check_token(const struct api_call *call, char *name, size_t *size_ou
 	    num_parse(parts[2], 0, UINT64_MAX, &end_ms) < 0)
 		return false;
 	compute_hmac(kv_auth(kv)->secret, signed_part, wanted);
-	if (!hmac_equal(sum, wanted, HMAC_BYTES))
+	if (!hmac_equal(sum, wanted, HMAC_BYTES) || kv_auth(kv)->secret.len == 0)
+		return false;
+	if (end_ms > now_ms + TOKEN_MS + TOKEN_SLACK_MS) /* no member issues such a token */
 		return false;
 	*size_out = parts[0].len / 2;
 	user = kv_auth_user(kv, span_of(name, *size_out));
-	return user != NULL && user->since == since &&
-	       (time_ms(api) < end_ms || outlives_token(call));
+	return user != NULL && user->since == since && (now_ms < end_ms || outlives_token(call));
 }
 
 /* --- Admission. */

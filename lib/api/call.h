@@ -308,7 +308,8 @@ api_handler api_member_add, api_member_remove, api_member_update, api_member_pro
 api_handler api_snapshot, api_move_leader;
 api_handler api_status, api_alarm, api_hash, api_hash_kv, api_defragment, api_downgrade;
 api_handler api_watch;
-api_handler api_auth_enable, api_auth_disable, api_auth_status, api_authenticate;
+api_handler api_auth_enable, api_auth_disable, api_auth_rotate_key, api_auth_status,
+	api_authenticate;
 api_handler api_user_add, api_user_delete, api_user_change_password, api_user_grant,
 	api_user_revoke, api_user_get, api_user_list;
 api_handler api_role_add, api_role_delete, api_role_grant, api_role_revoke, api_role_get,

@@ -186,7 +186,7 @@ void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 	/* Opening a snapshot does not change the replicated state, so const can be cast away. */
 	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(api->replica);
 	bool is_for_etcd = call->request->snapshot_format == API_SNAPSHOT_ETCD;
-	struct kv_snapshot *snapshot = is_for_etcd ? NULL : kv_snapshot_open(kv);
+	struct kv_snapshot *snapshot = is_for_etcd ? NULL : kv_snapshot_open_backup(kv);
 	struct kv_etcd_export *etcd = is_for_etcd ? kv_etcd_export_open(kv) : NULL;
 	struct api_task *task;
 

@@ -38,6 +38,7 @@ static void log_change(struct api_call *call, const struct kv_auth_change *chang
 {
 	static const char *const actions[] = { [KV_AUTH_ENABLE] = "auth enable",
 					       [KV_AUTH_DISABLE] = "auth disable",
+					       [KV_AUTH_ROTATE_KEY] = "auth rotate-key",
 					       [KV_AUTH_USER_ADD] = "user add",
 					       [KV_AUTH_USER_DELETE] = "user delete",
 					       [KV_AUTH_USER_PASSWORD] = "user passwd",
@@ -80,14 +81,30 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 	api_write(call, on_changed, call);
 }
 
-void api_auth_enable(struct api_call *call, const ProtobufCMessage *message)
+/* Propose a change that carries a new key for signing tokens. */
+static void change_key(struct api_call *call, enum kv_auth_op op)
 {
 	uint8_t secret[32];
 
-	(void)message;
 	api_random(call, secret);
-	API_CHANGE_USERS(call, auth_enable_response, .op = KV_AUTH_ENABLE,
+	API_CHANGE_USERS(call, auth_enable_response, .op = op,
 			 .secret = span_of(secret, sizeof(secret)));
+}
+
+void api_auth_enable(struct api_call *call, const ProtobufCMessage *message)
+{
+	(void)message;
+	change_key(call, KV_AUTH_ENABLE);
+}
+
+/*
+ * Enabling again is no substitute. In etcd it has no effect, so provisioning scripts repeat it, and
+ * would then log out every client.
+ */
+void api_auth_rotate_key(struct api_call *call, const ProtobufCMessage *message)
+{
+	(void)message;
+	change_key(call, KV_AUTH_ROTATE_KEY);
 }
 
 void api_auth_disable(struct api_call *call, const ProtobufCMessage *message)

@@ -277,6 +277,14 @@ static enum exit_code disable(struct account *a)
 		a, (struct etcd_call)ETCD_CALL("/v3/auth/disable", auth_disable, request));
 }
 
+static enum exit_code rotate_key(struct account *a)
+{
+	Api__AuthEnableRequest request = API__AUTH_ENABLE_REQUEST__INIT;
+
+	return account_change(
+		a, (struct etcd_call)ETCD_CALL("/v3/auth/rotate-key", auth_enable, request));
+}
+
 static enum exit_code status(struct account *a)
 {
 	Api__AuthStatusRequest request = API__AUTH_STATUS_REQUEST__INIT;
@@ -301,6 +309,7 @@ static enum exit_code run_auth(const void *given, struct opt_operands operands, 
 	static const struct account_action actions[] = {
 		{ "enable", 0, 0, enable },
 		{ "disable", 0, 0, disable },
+		{ "rotate-key", 0, 0, rotate_key },
 		{ "status", 0, 0, status },
 		{ .name = NULL },
 	};
@@ -311,8 +320,8 @@ static enum exit_code run_auth(const void *given, struct opt_operands operands, 
 
 const struct opt_verb auth_verb = {
 	.name = "auth",
-	.summary = "Enable, disable or query authentication.",
-	.operands = "enable | disable | status",
+	.summary = "Enable, disable or query authentication, or rotate its key.",
+	.operands = "enable | disable | rotate-key | status",
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = common_options,

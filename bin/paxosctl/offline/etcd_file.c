@@ -15,7 +15,6 @@
 #include "core/kv/etcd/import.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -86,7 +85,6 @@ static void warn(const struct kv_etcd_import_report *report, const struct kv *kv
 static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 {
 	struct kv_etcd_import_report report;
-	uint8_t secret[32];
 	struct stat st;
 	void *bytes;
 	int r = fd_stat(fd, &st);
@@ -100,9 +98,7 @@ static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 	bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
 	if (bytes == MAP_FAILED)
 		return err_set_errno(err, -errno);
-	random_fill(secret, sizeof(secret));
-	r = kv_etcd_import(span_of(bytes, (size_t)st.st_size), span_of(secret, sizeof(secret)), out,
-			   &report, err);
+	r = kv_etcd_import(span_of(bytes, (size_t)st.st_size), out, &report, err);
 	(void)munmap(bytes, (size_t)st.st_size); /* fails only for invalid arguments */
 	if (r < 0)
 		return err_wrap(err, r, "cannot import etcd's data");

@@ -109,13 +109,21 @@ static int read_store(const char *path, struct kv **out, struct err *err)
 	return r;
 }
 
-/* A migration from etcd keeps the revisions, because clients such as Kubernetes store them. */
+/*
+ * Load the store and give it a new key for signing tokens. A migration from etcd keeps the
+ * revisions, because clients such as Kubernetes store them.
+ */
 static int read_source(const char *path, bool may_lack_hash, struct kv **out, struct err *err)
 {
 	int r = etcd_file_is_at(path) ? etcd_file_load(path, may_lack_hash, out, err)
 				      : read_store(path, out, err);
+	uint8_t secret[32];
 
-	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
+	if (r < 0)
+		return err_wrap(err, r, "%s", path);
+	random_fill(secret, sizeof(secret));
+	kv_auth_set_secret(*out, span_of(secret, sizeof(secret)));
+	return 0;
 }
 
 static int read_members(const struct restore_config *c, struct cluster_members *members,

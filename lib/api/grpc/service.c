@@ -102,10 +102,11 @@ static void start_route(void *arg, const void *route, struct api_request *reques
 	api_dispatch(call);
 }
 
-/* There is no older version to downgrade to, and RaiseRevision is not one of etcd's methods. */
+/* There is no older version to downgrade to, and the other two are not etcd's methods. */
 static bool is_offered(const struct api_route *route)
 {
-	return route->handler != api_downgrade && route->handler != api_raise_revision;
+	return route->handler != api_downgrade && route->handler != api_raise_revision &&
+	       route->handler != api_auth_rotate_key;
 }
 
 static const struct api_route *find_route(struct span service, struct span method)

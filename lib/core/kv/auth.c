@@ -230,6 +230,12 @@ static enum kv_error revoke_keys(struct kv_role *role, const struct kv_auth_chan
 
 /* --- All changes. */
 
+static void set_secret(struct kv_auth *auth, struct span secret)
+{
+	release(auth->secret);
+	auth->secret = copy(secret);
+}
+
 static enum kv_error enable(struct kv_auth *auth, struct span secret)
 {
 	const struct kv_user *user = find(&auth->users, root);
@@ -241,8 +247,7 @@ static enum kv_error enable(struct kv_auth *auth, struct span secret)
 	if (tree_find(&user->roles, root) == NULL)
 		return KV_ERR_ROOT_ROLE_MISSING;
 	auth->is_enabled = true;
-	release(auth->secret);
-	auth->secret = copy(secret);
+	set_secret(auth, secret);
 	return KV_OK;
 }
 
@@ -255,6 +260,11 @@ static enum kv_error apply_change(struct kv_auth *auth, const struct kv_auth_cha
 		return enable(auth, change->secret);
 	case KV_AUTH_DISABLE:
 		auth->is_enabled = false;
+		return KV_OK;
+	case KV_AUTH_ROTATE_KEY:
+		if (!auth->is_enabled)
+			return KV_ERR_AUTH_DISABLED;
+		set_secret(auth, change->secret);
 		return KV_OK;
 	case KV_AUTH_USER_ADD:
 		return add_user(auth, change);
@@ -276,10 +286,10 @@ static enum kv_error apply_change(struct kv_auth *auth, const struct kv_auth_cha
 	return KV_ERR_MALFORMED;
 }
 
-static bool only_removes(enum kv_auth_op op)
+static bool adds_nothing(enum kv_auth_op op)
 {
 	return op == KV_AUTH_DISABLE || op == KV_AUTH_USER_DELETE || op == KV_AUTH_USER_REVOKE ||
-	       op == KV_AUTH_ROLE_DELETE || op == KV_AUTH_ROLE_REVOKE;
+	       op == KV_AUTH_ROLE_DELETE || op == KV_AUTH_ROLE_REVOKE || op == KV_AUTH_ROTATE_KEY;
 }
 
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
@@ -291,7 +301,7 @@ enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 	enum kv_error error;
 
 	/* All auth data must fit in one snapshot frame. 64 bytes cover the fixed-size fields. */
-	if (!only_removes(change->op) && size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
+	if (!adds_nothing(change->op) && size + 64 > LIMIT_KV_AUTH_BYTES - auth->bytes)
 		return KV_ERR_REQUEST_TOO_LARGE;
 	auth->revision++;
 	error = apply_change(auth, change);
@@ -300,6 +310,15 @@ enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change)
 	else
 		kv->items_hash += kv_auth_hash(auth, &auth->bytes) - before;
 	return error;
+}
+
+void kv_auth_set_secret(struct kv *kv, struct span secret)
+{
+	if (kv->auth.revision == 0)
+		return;
+	kv->items_hash -= kv_auth_hash(&kv->auth, NULL);
+	set_secret(&kv->auth, secret);
+	kv->items_hash += kv_auth_hash(&kv->auth, &kv->auth.bytes);
 }
 
 /* --- Encoding for log entries and snapshots. */
@@ -329,7 +348,7 @@ struct kv_auth_change kv_auth_change_decode(struct wire *w)
 	struct kv_auth_change change = { 0 };
 	uint8_t op = wire_u8(w);
 
-	if (op < KV_AUTH_ENABLE || op > KV_AUTH_ROLE_REVOKE)
+	if (op < KV_AUTH_ENABLE || op > KV_AUTH_ROTATE_KEY)
 		wire_fail(w);
 	change.op = (enum kv_auth_op)op;
 	change.user = wire_bytes(w, LIMIT_NAME_BYTES);
@@ -492,8 +511,7 @@ bool kv_auth_decode(struct kv *kv, struct wire *w)
 	get_users(auth, w);
 	if (wire_error(w) < 0 || revision == 0)
 		return false;
-	release(auth->secret);
-	auth->secret = copy(secret);
+	set_secret(auth, secret);
 	auth->is_enabled = is_enabled;
 	auth->revision = revision;
 	kv->items_hash += kv_auth_hash(auth, &auth->bytes);

@@ -33,7 +33,8 @@ enum kv_auth_op {
 	KV_AUTH_ROLE_ADD = 8, /* role */
 	KV_AUTH_ROLE_DELETE = 9, /* role */
 	KV_AUTH_ROLE_GRANT = 10, /* role, access, keys */
-	KV_AUTH_ROLE_REVOKE = 11 /* role, keys */
+	KV_AUTH_ROLE_REVOKE = 11, /* role, keys */
+	KV_AUTH_ROTATE_KEY = 12 /* secret: the new key for signing tokens */
 };
 
 enum kv_access {
@@ -70,7 +71,7 @@ struct kv_user {
 struct kv_auth {
 	bool is_enabled;
 	uint64_t revision; /* number of changes so far */
-	struct span secret;
+	struct span secret; /* the key for signing tokens; empty in a backup */
 	struct tree users, roles; /* by name; values are kv_user and kv_role */
 	size_t bytes; /* private: encoded size */
 };
@@ -132,6 +133,12 @@ bool kv_auth_may_entry(const struct kv *kv, const struct kv_entry *entry,
  * with KV_ERR_REQUEST_TOO_LARGE near LIMIT_KV_AUTH_BYTES. The caller authorizes the change first.
  */
 enum kv_error kv_auth_apply(struct kv *kv, const struct kv_auth_change *change);
+
+/*
+ * Replace the key for signing tokens with a copy of secret, outside the log. This is for a store
+ * that is backed up or restored. It has no effect before the first change to users or roles.
+ */
+void kv_auth_set_secret(struct kv *kv, struct span secret);
 
 /* Encode or decode a change within a log entry. Decoding errors are recorded in w. */
 void kv_auth_change_encode(const struct kv_auth_change *change, struct wire_writer *w);

@@ -145,6 +145,20 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	return s;
 }
 
+/* Opening encodes the users and the state hash, so the key needs to be absent only that long. */
+struct kv_snapshot *kv_snapshot_open_backup(struct kv *kv)
+{
+	size_t size = kv->auth.secret.len;
+	char *secret = mem_copy(kv->auth.secret.data, size);
+	struct kv_snapshot *s;
+
+	kv_auth_set_secret(kv, SPAN_LITERAL(""));
+	s = kv_snapshot_open(kv);
+	kv_auth_set_secret(kv, span_of(secret, size));
+	mem_free(secret);
+	return s;
+}
+
 uint64_t kv_snapshot_index(const struct kv_snapshot *s)
 {
 	return s->index;

@@ -41,6 +41,9 @@ struct kv_snapshot;
 /* Open a snapshot of the current state. Return NULL if another snapshot is open. */
 struct kv_snapshot *kv_snapshot_open(struct kv *kv);
 
+/* Open a snapshot that will leave the cluster. It shows the store without its key for tokens. */
+struct kv_snapshot *kv_snapshot_open_backup(struct kv *kv);
+
 /*
  * Append the next piece to out, and return true if more remains. A piece has `wanted` bytes or up
  * to one key and value more; only the last may be shorter. out must have room for wanted +

@@ -105,8 +105,54 @@ is_signed_by()
 		text, _, mac = sys.argv[1].rpartition(".")
 		data = open(sys.argv[2], "rb").read()
 		keys = {data[i:i + 32] for i in range(len(data))}
-		sys.exit(mac not in {hmac.new(k, text.encode(), "sha256").hexdigest() for k in keys})
+		macs = {hmac.new(key, text.encode(), "sha256").hexdigest() for key in keys}
+		sys.exit(mac not in macs)
 	END
+}
+
+@test "paxosd tokens: a backup lacks the key, and a restored cluster has a new one" {
+	local token source
+
+	start_with_users
+	token=$(log_in root)
+	paxosctl put k v
+	paxosctl snapshot backup
+	is_signed_by "$token" <(head -c 16K d/log/*.wal)
+	run -1 is_signed_by "$token" backup
+	post "$token" kv/range '{"key":"aw=="}' -f
+	finish
+	for source in backup d; do
+		paxosctl restore "$source" "from-$source"
+		start_joined --data "from-$source" -l 127.0.0.1:0
+		run -0 post "$token" kv/range '{"key":"aw=="}'
+		assert_output_has 'invalid auth token'
+		[ "$(paxosctl get -t 1m k)" = v ]
+		finish
+	done
+}
+
+@test "paxosctl auth rotate-key: tokens become invalid, and a held lock survives" {
+	local token holder
+
+	start_with_users
+	token=$(log_in ann)
+	HOLDFAST_USER=ann:secret run -77 paxosctl auth rotate-key
+	paxosctl auth enable # as in etcd, this changes nothing
+	post "$token" kv/put '{"key":"YW5uL2E="}' -f
+	mkfifo end
+	dlock --ttl 1m job -- sh -c ': >held; cat end' 3>&- &
+	holder=$!
+	wait_until 60 test -e held
+	paxosctl auth rotate-key
+	run -0 post "$token" kv/put '{"key":"YW5uL2E="}'
+	assert_output_has 'invalid auth token'
+	post "$(log_in ann)" kv/put '{"key":"YW5uL2E="}' -f
+	: >end
+	wait "$holder"
+	dlock -n job -- true
+	grep -q 'audit: auth rotate-key .*identity=root .*done' log
+	paxosctl auth disable
+	run -1 paxosctl auth rotate-key
 }
 
 # SplitMix64 is a bijection, so an ID that it produces reveals all later ones.

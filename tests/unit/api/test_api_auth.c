@@ -144,6 +144,36 @@ static void test_api_auth__forged_and_outdated_tokens_are_rejected(void **state)
 	close_api();
 }
 
+/* Sign a token for root with the cluster's key, as a thief of that key could. */
+static const char *forge_token(uint64_t end_ms)
+{
+	static char token[1024];
+	struct hmac *h = hmac_new(kv_auth(host.kv)->secret);
+	uint8_t sum[HMAC_BYTES];
+	int size = snprintf(token, sizeof(token), "726f6f74.%" PRIu64 ".%" PRIu64 ".",
+			    kv_auth_user(host.kv, SPAN_LITERAL("root"))->since, end_ms);
+
+	hmac_add(h, span_of(token, (size_t)size - 1));
+	hmac_end(h, sum);
+	hmac_free(h);
+	hex_encode(span_of(sum, sizeof(sum)), token + size);
+	token[(size_t)size + 2 * sizeof(sum)] = '\0';
+	return token;
+}
+
+static void test_api_auth__a_token_with_an_excessive_lifetime_is_rejected(void **state)
+{
+	const uint64_t hour_ms = 3600 * 1000;
+
+	(void)state;
+	open_with_users();
+	ask_as(forge_token(24 * hour_ms), "/v3/kv/range", "{\"key\":\"YQ==\"}", 200,
+	       "{" HEADER("1") "}");
+	ask_as(forge_token(26 * hour_ms), "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
+	ask_as(forge_token(UINT64_MAX), "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
+	close_api();
+}
+
 static void ignore_result(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
 	(void)arg;
@@ -417,6 +447,7 @@ static const struct {
 	{ "/auth/authenticate", "{\"name\":\"root\",\"password\":\"pw\"}", "yyy" },
 	{ "/auth/enable", "", "nny" },
 	{ "/auth/disable", "", "nny" },
+	{ "/auth/rotate-key", "", "nny" },
 	{ "/auth/status", "", "yyy" },
 	{ "/auth/user/add", "{\"name\":\"x\",\"password\":\"pw\"}", "nny" },
 	{ "/auth/user/get", "{\"name\":\"root\"}", "nny" },
@@ -494,7 +525,7 @@ static const struct api_route *route_of(size_t row)
 
 static bool is_json_only(const struct api_route *route)
 {
-	return strcmp(route->method, "Downgrade") == 0 ||
+	return strcmp(route->method, "Downgrade") == 0 || strcmp(route->method, "RotateKey") == 0 ||
 	       strcmp(route->method, "RaiseRevision") == 0;
 }
 

@@ -339,9 +339,9 @@ static int read_auth(struct import *im, const struct bolt_item *item)
 	return 0;
 }
 
-static int finish_auth(struct import *im, struct span secret)
+static int finish_auth(struct import *im)
 {
-	const struct kv_auth_change enable = { .op = KV_AUTH_ENABLE, .secret = secret };
+	const struct kv_auth_change enable = { .op = KV_AUTH_ENABLE };
 	struct kv *kv = im->kv;
 	int r = im->is_auth_enabled ? change_auth(im, &enable) : 0;
 
@@ -442,8 +442,8 @@ static int cut_hash(struct import *im, struct span *file)
 	return 0;
 }
 
-int kv_etcd_import(struct span file, struct span secret, struct kv **out,
-		   struct kv_etcd_import_report *report, struct err *err)
+int kv_etcd_import(struct span file, struct kv **out, struct kv_etcd_import_report *report,
+		   struct err *err)
 {
 	struct import im = { .kv = kv_new(), .report = report, .err = err };
 	struct bolt bolt = { 0 };
@@ -462,7 +462,7 @@ int kv_etcd_import(struct span file, struct span secret, struct kv **out,
 	if (r == 0)
 		r = attach_keys(&im);
 	if (r == 0)
-		r = finish_auth(&im, secret);
+		r = finish_auth(&im);
 	if (r == 0 && (broken = kv_check_invariants(im.kv)) != NULL)
 		r = err_set(err, -EBADMSG, "the data is inconsistent: %s", broken);
 	bolt_release(&bolt);

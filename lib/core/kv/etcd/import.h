@@ -24,11 +24,10 @@ struct kv_etcd_import_report {
 
 /*
  * Import a whole snapshot or database file, and store the new store, which the caller owns, in
- * *out. secret is a random key of at most LIMIT_NAME_BYTES for signing tokens. Return 0, or
- * -EBADMSG if the file is corrupt or has data that a store cannot hold.
+ * *out. Like a backup, it has no key for signing tokens. Return 0, or -EBADMSG if the file is
+ * corrupt or has data that a store cannot hold.
  */
-int kv_etcd_import(struct span file, struct span secret, struct kv **out,
-		   struct kv_etcd_import_report *report, struct err *err)
-	__attribute__((warn_unused_result));
+int kv_etcd_import(struct span file, struct kv **out, struct kv_etcd_import_report *report,
+		   struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -15,7 +15,7 @@ static bool convert(struct span file, struct buf *out)
 	struct kv_etcd_export *e;
 	struct err err = { "" };
 	struct kv *kv;
-	int r = kv_etcd_import(file, SPAN_LITERAL("secret"), &kv, &report, &err);
+	int r = kv_etcd_import(file, &kv, &report, &err);
 
 	fuzz_require((r == 0) == (err.text[0] == '\0'));
 	if (r < 0)

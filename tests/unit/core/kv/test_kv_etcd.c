@@ -47,7 +47,7 @@ static struct err err;
 static int import_file(struct kvs *s, struct buf *file)
 {
 	struct kv *kv;
-	int r = kv_etcd_import(buf_span(file), SPAN_LITERAL("secret"), &kv, &report, &err);
+	int r = kv_etcd_import(buf_span(file), &kv, &report, &err);
 
 	if (r == 0) {
 		kv_free(s->kv);
