@@ -826,6 +826,7 @@ void api_watch_open(struct api *api)
 	if (api->config.watch_turn_us == 0)
 		api->config.watch_turn_us = TURN_US;
 	api->watches = all;
+	start_turn(api);
 	all->idle_ranges.seed =
 		xxh3(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)), 0);
 	fifo_init(&all->ready);
