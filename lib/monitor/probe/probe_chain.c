@@ -28,6 +28,7 @@ struct hop {
 	const char *method;
 	struct span body;
 	struct probe_lookup lookup;
+	bool is_trusted; /* this hop and all earlier ones may receive the credentials */
 	bool is_resolving;
 	struct probe_attempt *attempts;
 	size_t count; /* of attempts; 0 unless the name has been resolved */
@@ -114,9 +115,8 @@ static void prepare_request(struct hop *h)
 	struct probe_http_request request = { .method = h->method,
 					      .url = &h->step.url,
 					      .body = h->body };
-	bool is_trusted = probe_url_is_trusted(&spec->url, &h->step.url);
 
-	if (is_trusted) {
+	if (h->is_trusted) {
 		request.userinfo = spec->url.userinfo;
 		request.headers = buf_span(&spec->headers);
 	}
@@ -124,7 +124,7 @@ static void prepare_request(struct hop *h)
 	assert(buf_error(&h->step.request) == 0);
 	h->step.is_head = strcmp(h->method, "HEAD") == 0;
 	if (h->step.url.scheme == PROBE_HTTPS)
-		h->step.tls = probe_spec_tls(spec, is_trusted);
+		h->step.tls = probe_spec_tls(spec, h->is_trusted);
 }
 
 static void on_attempt_done(void *arg, struct probe_attempt *a);
@@ -138,6 +138,9 @@ static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, c
 	h->index = c->count;
 	h->method = method;
 	h->body = body;
+	/* Another server could otherwise redirect back, to a path of its own choice. */
+	h->is_trusted = (h->index == 0 || c->hops[h->index - 1]->is_trusted) &&
+			probe_url_is_trusted(&c->config.spec->url, url);
 	h->step = (struct probe_step){ .loop = c->config.loop,
 				       .spec = c->config.spec,
 				       .url = *url,

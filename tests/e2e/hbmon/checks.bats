@@ -93,6 +93,18 @@ last_request()
 	done
 }
 
+@test "hbmon probe: a third server cannot direct the credentials to a path of its choice" {
+	local other via='redirect/302?'
+
+	serve others
+	other=$url
+	serve requests
+	check 0 'status 200' --header 'X-Token: secret' \
+		"http://me:secret@127.0.0.1:$port/$via$other/$via$url/$via/chosen"
+	last_request requests 'GET /chosen *'
+	[ "$(grep -ci 'authorization\|: secret' requests)" = 1 ]
+}
+
 @test "hbmon probe: any certificate of the chain that expires soon is a warning" {
 	local other tls=(--tls-ca ca.pem --tls-cert me.pem --tls-key me.key)
 
