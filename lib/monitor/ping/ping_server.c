@@ -279,6 +279,7 @@ static int listen_on(struct ping_server *s, const char *address, struct err *err
 					      .tls_failure_arg = audit,
 					      .on_refused_origin = audit_refused_origin,
 					      .origin_arg = audit,
+					      .accepts_any_host = true,
 					      .connections_max = connections_max,
 					      .body_tail_bytes = HEARTBEAT_OUTPUT_BYTES,
 					      .idle_ms = IDLE_MS });

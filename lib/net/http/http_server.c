@@ -18,6 +18,7 @@
 #include "base/num.h"
 #include "collections/list.h"
 #include "net/http/http_connection.h"
+#include "net/http/http_host.h"
 #include "net/limit.h"
 #include "net/listener.h"
 #include "net/socket.h"
@@ -35,6 +36,7 @@ struct http_server {
 	struct http_owner owner;
 	struct http_server_config config;
 	struct listener *listener;
+	struct buf host_names; /* for http_host_is_trusted */
 	struct http_connection *alive, *closed; /* linked lists */
 	struct http_connection *oldest, *newest; /* idle, or with an incomplete request */
 	struct http_budget budget;
@@ -118,15 +120,27 @@ static void refuse_plaintext(struct http_connection *c)
 		   SPAN_LITERAL(HTTP_TLS_REQUIRED "\n"));
 }
 
-static void refuse_origin(struct http_connection *c, struct span origin)
+static void refuse_origin(struct http_connection *c, struct span origin, const char *reason)
 {
 	const struct http_server_config *config = &server_of(c)->config;
 
 	if (config->on_refused_origin != NULL)
 		config->on_refused_origin(config->origin_arg, c->from.size == 0 ? NULL : &c->from,
 					  origin);
-	http_reply(&c->request, 403, "text/plain; charset=utf-8",
-		   SPAN_LITERAL("this origin is not allowed; see --allow-origin\n"));
+	c->request.is_anonymous = true;
+	http_reply(&c->request, 403, "text/plain; charset=utf-8", span_str(reason));
+}
+
+/* With TLS, the browser itself refuses a server that does not have the page's name. */
+static bool may_be_rebound(const struct http_connection *c)
+{
+	const struct http_server *s = server_of(c);
+	struct address own;
+
+	if (s->config.accepts_any_host || stream_tls(c->stream) != NULL ||
+	    http_host_is_trusted(buf_span(&s->host_names), http_header(&c->request, "Host")))
+		return false;
+	return http_own_address(&c->request, &own) && address_is_loopback(&own);
 }
 
 static void report_plaintext(const struct http_connection *c)
@@ -171,7 +185,7 @@ static void on_request(struct http_connection *c, struct span origin)
 		count_plaintext(c);
 	mem_free(c->origin);
 	c->origin = allowed_origin(server_of(c), origin);
-	c->request.is_anonymous = status != 0 || (origin.len > 0 && c->origin == NULL);
+	c->request.is_anonymous = status != 0;
 	if (status == 413 && config->on_too_large != NULL)
 		config->on_too_large(config->arg, &c->request);
 	else if (status != 0)
@@ -179,7 +193,10 @@ static void on_request(struct http_connection *c, struct span origin)
 			   status == 400 ? SPAN_LITERAL("malformed request\n")
 					 : SPAN_LITERAL("request is too large\n"));
 	else if (origin.len > 0 && c->origin == NULL)
-		refuse_origin(c, origin);
+		refuse_origin(c, origin, "this origin is not allowed; see --allow-origin\n");
+	else if (may_be_rebound(c))
+		refuse_origin(c, http_header(&c->request, "Host"),
+			      "on loopback, Host must be an IP address or a name in /etc/hosts\n");
 	else
 		config->handler(config->arg, &c->request);
 }
@@ -623,6 +640,7 @@ struct http_server *http_server_new(const struct http_server_config *config)
 	s->owner.body_tail_bytes = config->body_tail_bytes;
 	s->owner.stall_ms = s->config.stall_ms;
 	buf_init(&s->owner.head, HEAD_BYTES_MAX);
+	http_host_load_names(&s->host_names);
 	s->owner.on_request = on_request;
 	s->owner.screen = config->screen == NULL ? NULL : screen;
 	s->owner.admit = admit;
@@ -650,6 +668,7 @@ void http_server_free(struct http_server *server)
 	loop_timer_free(server->sweep);
 	loop_timer_free(server->later);
 	buf_release(&server->owner.head);
+	buf_release(&server->host_names);
 	mem_free(server);
 }
 

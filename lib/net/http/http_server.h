@@ -58,7 +58,7 @@ typedef void http_full_fn(void *arg, const struct address *address, bool is_evic
 typedef void http_tls_failure_fn(void *arg, const struct address *address, const char *claimed_name,
 				 const char *reason);
 
-/* A request was refused because of its Origin header. address is NULL if unknown. */
+/* A request was refused because of this Origin or Host header. address is NULL if unknown. */
 typedef void http_origin_fn(void *arg, const struct address *address, struct span origin);
 
 /*
@@ -115,6 +115,12 @@ struct http_server_config {
 	 * server. The list and its strings may change at any time.
 	 */
 	const struct opt_texts *origins; /* NULL: none */
+	/*
+	 * A request in plain text to a loopback address gets status 403 unless its Host names this
+	 * host; see net/http/http_host.h. Set this if a secret protects everything that is served,
+	 * so that a reverse proxy may pass on its public name.
+	 */
+	bool accepts_any_host;
 	/*
 	 * The connection limit; 0: http_default_connections_max. At the limit, a new connection
 	 * evicts the first of these that exists, or else gets status 503:

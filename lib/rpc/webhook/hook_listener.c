@@ -203,6 +203,7 @@ static struct http_server *new_http_server(struct hook_listener *l)
 		.on_refused_origin = audit_refused_origin,
 		.origin_arg = l->config.audit,
 		.origins = l->config.origins,
+		.accepts_any_host = true,
 		.connections_max = share < HOOK_CONNECTIONS_MAX ? share : HOOK_CONNECTIONS_MAX,
 		.body_bytes_max = HOOK_BODY_BYTES_MAX,
 		.idle_ms = HOOK_REQUEST_MS,

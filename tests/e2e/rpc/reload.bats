@@ -234,13 +234,13 @@ connection_count()
 	exec {requests}<>requests
 	openssl s_client -quiet -connect "$server" -cert alice.pem -key alice.key \
 		<requests >responses 2>errors 3>&- 4>&- &
-	printf 'GET /livez HTTP/1.1\r\nHost: a\r\n\r\n' >&"$requests"
+	printf 'GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n' >&"$requests"
 	wait_until 30 grep -q '200 OK' responses
 	make_crl ca alice
 	reload
 	body='{"jsonrpc":"2.0","method":"mark","id":1}'
-	printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' "${#body}" "$body" \
-		>&"$requests"
+	printf 'POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s' \
+		"${#body}" "$body" >&"$requests"
 	log_has 'audit: .*identity=cert:alice .*is revoked'
 	stop_server
 	[ ! -e marked ]

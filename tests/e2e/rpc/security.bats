@@ -82,7 +82,7 @@ refuses_to_start()
 	body='{"jsonrpc":"2.0","method":"mark"}'
 	kill -STOP "$served"
 	for _ in {1..20}; do
-		printf 'POST / HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s' \
+		printf 'POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s' \
 			"${#body}" "$body" >"/dev/tcp/${server/:/\/}"
 	done
 	kill -CONT "$served"
