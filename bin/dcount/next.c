@@ -16,8 +16,8 @@
 #include "codec/crc/crc.h"
 #include "core/kv/limit.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 #include "common.h"
 #include "counter.h"
 #include "rule.h"
@@ -167,7 +167,7 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 
 static enum exit_code next_of_file(const struct next_config *c, const char *name, int64_t *out)
 {
-	int fd = safe_path_open_locked(c->file, O_RDWR | O_CREAT, 0666), r;
+	int fd = file_lock_path(c->file, O_RDWR | O_CREAT, 0666), r;
 	struct state state = { .next = 1 };
 	struct buf file = BUF_INIT(FILE_BYTES);
 	enum exit_code code;

@@ -16,8 +16,8 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 #include "storage/unlink_check.h"
 #include "common.h"
 
@@ -111,7 +111,7 @@ static enum exit_code run(const void *config, struct opt_operands operands, stru
 	(void)config, (void)out; /* no options; the command owns the output */
 	if (!common_parse_token(operands.items[1], &token))
 		return EXIT_USAGE;
-	fd = safe_path_open_locked(path, O_RDWR | O_CREAT, 0666);
+	fd = file_lock_path(path, O_RDWR | O_CREAT, 0666);
 	if (fd < 0)
 		return refuse(path, fd);
 	r = read_token(fd, &highest);

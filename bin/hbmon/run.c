@@ -23,8 +23,8 @@
 #include "monitor/sender/signal_forward.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/log.h"
-#include "os/safe_path.h"
 #include "storage/shared_file.h"
 #include "verbs.h"
 
@@ -132,7 +132,7 @@ static int open_spool(struct run_context *r)
 	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
 	error = shared_file_make_parents(r->path, NULL);
 	mem_free(own);
-	return error < 0 ? error : safe_path_open_locked(r->path, O_RDWR | O_CREAT, 0600);
+	return error < 0 ? error : file_lock_path(r->path, O_RDWR | O_CREAT, 0600);
 }
 
 /*

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -234,19 +233,4 @@ int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 	fd = fd_open_at(at.dir_fd, at.name, at.is_proc_link ? flags : flags | O_NOFOLLOW, mode);
 	(void)fd_close(at.dir_fd);
 	return fd < 0 ? err_set_errno(err, fd) : fd;
-}
-
-int safe_path_open_locked(const char *path, int flags, unsigned mode)
-{
-	for (;;) {
-		int fd = safe_path_open(path, flags, mode, NULL), r = fd < 0 ? fd : -EINTR;
-
-		while (r == -EINTR)
-			r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
-		if (fd < 0 || (r == 0 && fd_is_at(fd, path)))
-			return fd;
-		(void)fd_close(fd); /* nothing was written */
-		if (r < 0)
-			return r;
-	}
 }

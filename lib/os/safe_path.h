@@ -47,12 +47,4 @@ int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follo
 int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 	__attribute__((warn_unused_result));
 
-/*
- * Open a file like safe_path_open and wait for an exclusive flock(2) on it. If the file was removed
- * or replaced during the wait, open and lock the new one. Return a descriptor, which holds the lock
- * until it is closed, or a negative errno.
- */
-int safe_path_open_locked(const char *path, int flags, unsigned mode)
-	__attribute__((warn_unused_result));
-
 #endif

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 
 #include "base/assert.h"
@@ -16,6 +15,7 @@
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/random.h"
 #include "storage/mirrored_file.h"
 
@@ -78,16 +78,13 @@ static int read_meta(struct data_directory *f, const char *dir, struct err *err)
 
 static int lock(struct data_directory *f, const char *dir, int flags, struct err *err)
 {
-	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
-	int fd = fd_open(path, O_RDONLY | flags | O_NOFOLLOW, 0600);
+	int fd = file_lock_directory(dir, O_RDONLY | flags);
 
-	mem_free(path);
+	if (fd == -EBUSY)
+		return err_set(err, fd, "in use by another process");
 	if (fd < 0)
 		return err_set_errno(err, fd);
 	f->lock_fd = fd;
-	if (flock(fd, LOCK_EX | LOCK_NB) < 0)
-		return errno == EWOULDBLOCK ? err_set(err, -EBUSY, "in use by another process")
-					    : err_set_errno(err, -errno);
 	return 0;
 }
 
@@ -228,7 +225,7 @@ int data_directory_peek(struct data_directory *f, const char *dir, struct err *e
 
 bool data_directory_is_unchanged(const struct data_directory *f, const char *dir)
 {
-	char *path = path_join(span_str(dir), SPAN_LITERAL("lock"));
+	char *path = path_join(span_str(dir), SPAN_LITERAL(FILE_LOCK_NAME));
 	bool is_there = fd_is_at(f->lock_fd, path);
 
 	mem_free(path);

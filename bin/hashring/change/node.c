@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -13,6 +14,7 @@
 #include "core/ring/edit.h"
 #include "os/fd.h"
 #include "os/file.h"
+#include "os/file_lock.h"
 #include "os/log.h"
 #include "os/safe_path.h"
 #include "bin/hashring/output.h"
@@ -22,6 +24,8 @@
 #include "comparison.h"
 
 #include "base/banned.h"
+
+#define LOCK_SUFFIX ".node-lock"
 
 struct node_config {
 	const char *path;
@@ -256,13 +260,39 @@ static bool check_operands(const struct action *a, struct opt_operands operands)
 	return true;
 }
 
+static enum exit_code report_lock(const char *path, int error, const struct err *err)
+{
+	log_error("cannot lock %s: %s", path, err->text);
+	return exit_from_errno(error);
+}
+
+/* Lock a temporary file beside the ring, because any reader could lock the ring itself. */
+static enum exit_code change_locked(const struct node_config *c, const struct action *action,
+				    struct opt_operands operands, struct out *out)
+{
+	char path[PATH_MAX + NAME_MAX + sizeof(LOCK_SUFFIX)];
+	struct safe_path ring;
+	enum exit_code code;
+	struct err err;
+	int lock = safe_path_resolve(&ring, c->path, &err);
+
+	if (lock < 0)
+		return report_lock(c->path, lock, &err);
+	(void)fd_close(ring.dir_fd); /* nothing was written */
+	(void)snprintf(path, sizeof(path), "%s%s" LOCK_SUFFIX, ring.dir, ring.name);
+	lock = file_lock_path(path, O_RDWR | O_CREAT, 0666);
+	if (lock < 0)
+		return report_lock(path, err_set_errno(&err, lock), &err);
+	code = change_file(c, action, operands, out);
+	(void)unlink(path); /* otherwise the next run reuses it */
+	(void)fd_close(lock);
+	return code;
+}
+
 static enum exit_code node_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct node_config *c = config;
 	const struct action *action = find_action(operands);
-	enum exit_code code;
-	struct err err;
-	int lock;
 
 	if (action == NULL)
 		return EXIT_USAGE;
@@ -272,15 +302,8 @@ static enum exit_code node_run(const void *config, struct opt_operands operands,
 	}
 	if (!check_operands(action, operands))
 		return EXIT_USAGE;
-	lock = safe_path_open_locked(c->path, O_RDONLY, 0);
-	if (lock < 0) {
-		err_set_errno(&err, lock);
-		log_error("%s: %s", c->path, err.text);
-		return exit_from_errno(lock);
-	}
-	code = change_file(c, action, operands, out);
-	(void)fd_close(lock); /* opened read-only */
-	return code;
+	return c->is_trial ? change_file(c, action, operands, out)
+			   : change_locked(c, action, operands, out);
 }
 
 static struct node_config node_config = { .replicas = REPLICA_DEFAULTS,

@@ -14,7 +14,6 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -28,6 +27,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
+#include "os/file_lock.h"
 #include "os/log.h"
 #include "storage/prealloc.h"
 #include "storage/unlink_check.h"
@@ -41,7 +41,7 @@ enum {
 
 struct event_log {
 	struct event_log_config config;
-	int directory_fd; /* holds the lock */
+	int directory_fd, lock_fd;
 	struct writer *writer;
 	struct loop_timer
 		*timer; /* detects a stall, or retries after a failure or on a full disk */
@@ -373,18 +373,15 @@ bool event_log_is_disk_full(const struct event_log *l)
 }
 
 /* Lock the directory. Retry briefly, because a killed monitor may still be exiting. */
-static int lock_directory(const struct event_log *l)
+static int lock_directory(struct event_log *l)
 {
 	uint64_t deadline_ms = clock_now_ms() + EVENT_LOG_STALL_MS;
 
-	while (flock(l->directory_fd, LOCK_EX | LOCK_NB) < 0) {
-		if (errno != EWOULDBLOCK)
-			return -errno;
-		if (clock_now_ms() >= deadline_ms)
-			return -EBUSY;
+	while ((l->lock_fd = file_lock_directory(l->config.directory, O_RDWR | O_CREAT)) ==
+		       -EBUSY &&
+	       clock_now_ms() < deadline_ms)
 		clock_pause(10);
-	}
-	return 0;
+	return l->lock_fd < 0 ? l->lock_fd : 0;
 }
 
 static int open_file(struct event_log *l, struct err *err)
@@ -429,7 +426,7 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 		l->config.file_bytes = EVENT_LOG_FILE_BYTES;
 	if (config->retry_ms == 0)
 		l->config.retry_ms = EVENT_LOG_RETRY_MS;
-	l->fd = -1;
+	l->fd = l->lock_fd = -1;
 	l->timer = loop_timer_new(config->loop, on_timer, l);
 	l->directory_fd = fd_open(config->directory, O_RDONLY | O_DIRECTORY, 0);
 	r = l->directory_fd < 0 ? l->directory_fd : 0;
@@ -458,5 +455,6 @@ void event_log_free(struct event_log *l)
 	writer_free(l->writer);
 	(void)fd_close(l->fd); /* every write was synced */
 	(void)fd_close(l->directory_fd);
+	(void)fd_close(l->lock_fd);
 	mem_free(l);
 }

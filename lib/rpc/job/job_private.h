@@ -84,7 +84,7 @@ struct job_table {
 	bool has_warned; /* a failure of the disk has been logged and persists */
 
 	/* The state directory. dir_fd is -1 until it has been opened and locked. */
-	int dir_fd, spool_fd;
+	int dir_fd, lock_fd, spool_fd;
 	bool is_locked_out; /* another server has the lock */
 	struct job_journal journal;
 	struct job_index index;

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "codec/hash/sha256.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/state_directory.h"
 #include "rpc/job/job_private.h"
 #include "rpc/job/job_spool.h"
@@ -525,14 +525,14 @@ static int lock_directory(struct job_table *t, bool may_create, struct err *err)
 	r = state_directory_check(t->dir, STATE_DIRECTORY_REFUSE_LINKS, err);
 	if (r < 0)
 		return r;
-	t->dir_fd = fd_open(t->dir, O_RDONLY | O_DIRECTORY, 0);
+	t->lock_fd = file_lock_directory(t->dir, O_RDWR | O_CREAT);
+	if (t->lock_fd == -EBUSY)
+		return err_set(err, -EBUSY,
+			       "another server is using it; hint: give each server its own "
+			       "--state-dir");
+	t->dir_fd = t->lock_fd < 0 ? t->lock_fd : fd_open(t->dir, O_RDONLY | O_DIRECTORY, 0);
 	if (t->dir_fd < 0)
 		return err_set_errno(err, t->dir_fd);
-	if (flock(t->dir_fd, LOCK_EX | LOCK_NB) < 0)
-		return errno != EWOULDBLOCK ? err_set_errno(err, -errno)
-					    : err_set(err, -EBUSY,
-						      "another server is using it; hint: give each "
-						      "server its own --state-dir");
 	if (mkdirat(t->dir_fd, "spool", 0700) < 0 && errno != EEXIST)
 		return err_set_errno(err, -errno);
 	t->spool_fd = fd_open_at(t->dir_fd, "spool", O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
@@ -585,8 +585,9 @@ void job_store_close(struct job_table *t)
 	(void)fd_close(t->journal.fd);
 	(void)fd_close(t->spool_fd);
 	(void)fd_close(t->dir_fd);
+	(void)fd_close(t->lock_fd);
 	t->journal = (struct job_journal){ .fd = -1 };
-	t->spool_fd = t->dir_fd = -1;
+	t->spool_fd = t->dir_fd = t->lock_fd = -1;
 	t->live_bytes = t->spool_bytes = t->output_bytes = 0;
 	job_index_release(&t->index);
 }
@@ -651,11 +652,12 @@ int job_table_check_dir(const char *dir, struct err *err)
 static bool has_abandoned_jobs(int parent_fd, const char *name)
 {
 	int fd = fd_open_at(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	int lock_fd = fd < 0 ? fd : file_lock_at(fd, FILE_LOCK_NAME, O_RDWR | O_NONBLOCK);
 	struct job_table other = { .dir_fd = fd };
 	bool is_found = false;
 
-	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) == 0 && flock(fd, LOCK_UN) == 0 &&
-	    job_journal_inspect(fd, replay, &other) == 0)
+	(void)fd_close(lock_fd); /* at once, so that a server can start there */
+	if (lock_fd >= 0 && job_journal_inspect(fd, replay, &other) == 0)
 		for (size_t i = 0; i < other.index.count; i++)
 			is_found = is_found || other.index.entries[i].ended_s == 0;
 	job_index_release(&other.index);

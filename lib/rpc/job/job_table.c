@@ -721,6 +721,7 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .due_ms = UINT64_MAX,
 				 .jobs_end = &t->jobs,
 				 .dir_fd = -1,
+				 .lock_fd = -1,
 				 .spool_fd = -1,
 				 .journal = { .fd = -1 },
 				 .sync_at_ms = UINT64_MAX };

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -20,6 +19,7 @@
 #include "core/txn/file_bundle.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 
 #include "base/banned.h"
 
@@ -110,10 +110,8 @@ static int lock_branch(struct call_records *records, struct branch_state *state,
 {
 	int found[4], r;
 
-	records->lock_fd = open_record(records, "", O_RDWR | O_CREAT);
-	r = records->lock_fd < 0 ? records->lock_fd : -EINTR;
-	while (r == -EINTR)
-		r = flock(records->lock_fd, LOCK_EX) < 0 ? -errno : 0;
+	records->lock_fd = file_lock_at(records->calls_fd, records->id, O_RDWR | O_CREAT);
+	r = records->lock_fd < 0 ? records->lock_fd : 0;
 	found[0] = file_stage_is_prepared(records->lists_fd, records->id);
 	found[1] = find_marker(records, ABORTED);
 	found[2] = find_marker(records, COMMITTED);

@@ -20,7 +20,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -37,6 +36,7 @@
 #include "coordinator/participant/file/file_tree.h"
 #include "coordinator/participant/file/file_validate.h"
 #include "os/fd.h"
+#include "os/file_lock.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
 
@@ -494,41 +494,13 @@ static int assign_name(const struct root *root, const char *id, struct err *name
 	return read_name(root, name);
 }
 
-/* Return whether the open file is still the entry `name` of DIR/.tpc. */
-static bool is_listed_as(const struct root *root, int fd, const char *name)
-{
-	struct stat opened, named;
-
-	return fd_stat(fd, &opened) == 0 &&
-	       fstatat(root->lists_fd, name, &named, AT_SYMLINK_NOFOLLOW) == 0 &&
-	       opened.st_ino == named.st_ino && opened.st_dev == named.st_dev;
-}
-
-/* Create and lock a draft. Try again if a concurrent sweep removes it before it is locked. */
-static int open_draft(const struct root *root, const char *name)
-{
-	for (;;) {
-		int fd = fd_open_at(root->lists_fd, name, O_RDWR | O_CREAT | O_TRUNC | O_NOFOLLOW,
-				    0600);
-		int r = fd < 0 ? fd : -EINTR;
-
-		while (r == -EINTR)
-			r = flock(fd, LOCK_EX) < 0 ? -errno : 0;
-		if (fd < 0 || (r == 0 && is_listed_as(root, fd, name)))
-			return fd;
-		(void)fd_close(fd); /* nothing was written */
-		if (r < 0)
-			return r;
-	}
-}
-
 static int roll_back(struct root *root, const char *id, struct err *err);
 
 static int prepare(struct root *root, const struct preparation *work, struct err *err)
 {
 	const struct file_stage *s = work->stage;
 	const char *draft = list_name(root, s->id, DRAFT);
-	int fd = open_draft(root, draft);
+	int fd = file_lock_at(root->lists_fd, draft, O_RDWR | O_CREAT | O_TRUNC);
 	int r = fd < 0 ? fd : file_list_write(fd, &work->listed);
 
 	if (r < 0)
@@ -876,8 +848,8 @@ static void remove_stale_draft(struct root *root, const char *draft)
 
 	if (check_lists(root, NULL) < 0)
 		return; /* root may list the branches of another user, but not act on them */
-	fd = fd_open_at(root->lists_fd, draft, O_RDONLY | O_NOFOLLOW, 0);
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && is_listed_as(root, fd, draft))
+	fd = file_lock_at(root->lists_fd, draft, O_RDONLY | O_NONBLOCK);
+	if (fd >= 0)
 		(void)roll_back(root, id, NULL); /* the next list tries again */
 	(void)fd_close(fd); /* it was only read */
 }

@@ -1,0 +1,70 @@
+/*
+ * A new file starts without read permission for other users, because a descriptor that was opened
+ * before a change of mode keeps working.
+ */
+#include "os/file_lock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+
+#include "os/fd.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+/* A file with contents keeps its mode: it may be an unrelated file that was named by mistake. */
+static void let_only_writers_read(int fd, const struct stat *st)
+{
+	mode_t mode = (st->st_mode & 07733) | (st->st_mode & 0022) << 1;
+
+	if (S_ISREG(st->st_mode) && st->st_size == 0 && mode != (st->st_mode & 07777))
+		(void)fchmod(fd, mode); /* another user's file has the mode that its owner chose */
+}
+
+/* Lock fd, which was opened as name. Close it and return -EAGAIN if that is now another file. */
+static int acquire(int fd, int dir_fd, const char *name, int flags)
+{
+	struct stat opened, named;
+	int r = fd_stat(fd, &opened);
+
+	if (r == 0)
+		let_only_writers_read(fd, &opened);
+	while (r == 0 && flock(fd, (flags & O_NONBLOCK) != 0 ? LOCK_EX | LOCK_NB : LOCK_EX) < 0)
+		r = errno == EINTR ? 0 : errno == EWOULDBLOCK ? -EBUSY : -errno;
+	if (r == 0 && fstatat(dir_fd, name, &named, 0) == 0 && named.st_dev == opened.st_dev &&
+	    named.st_ino == opened.st_ino)
+		return fd;
+	(void)fd_close(fd); /* nothing was written */
+	return r < 0 ? r : -EAGAIN;
+}
+
+int file_lock_at(int dir_fd, const char *name, int flags)
+{
+	for (;;) {
+		int fd = fd_open_at(dir_fd, name, flags | O_NOFOLLOW, 0600);
+
+		if (fd < 0 || (fd = acquire(fd, dir_fd, name, flags)) != -EAGAIN)
+			return fd;
+	}
+}
+
+int file_lock_path(const char *path, int flags, unsigned mode)
+{
+	for (;;) {
+		int fd = safe_path_open(path, flags, mode & 0622, NULL);
+
+		if (fd < 0 || (fd = acquire(fd, AT_FDCWD, path, flags)) != -EAGAIN)
+			return fd;
+	}
+}
+
+int file_lock_directory(const char *path, int flags)
+{
+	int dir_fd = fd_open(path, O_PATH | O_DIRECTORY, 0);
+	int fd = dir_fd < 0 ? dir_fd : file_lock_at(dir_fd, FILE_LOCK_NAME, flags | O_NONBLOCK);
+
+	(void)fd_close(dir_fd); /* nothing was written */
+	return fd;
+}
