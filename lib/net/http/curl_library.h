@@ -1,12 +1,17 @@
 /*
  * The libcurl functions used by net/http/http_curl and net/http/download. The library is loaded on
  * first use, because most invocations do not need it.
+ *
+ * It may be older than its header, or built without a feature, and then rejects an option. Options
+ * are therefore set only through CURL_REQUIRE and CURL_TRY. Those of version 7.74 are sufficient.
  */
 #ifndef NET_HTTP_CURL_LIBRARY_H
 #define NET_HTTP_CURL_LIBRARY_H
 
 #define CURL_DISABLE_TYPECHECK
+#define CURL_DISABLE_DEPRECATION /* the successor of CURLOPT_PROTOCOLS needs version 7.85 */
 #include <curl/curl.h>
+#include <stdbool.h>
 
 #include "os/dynlib.h"
 
@@ -37,5 +42,22 @@ struct curl_library {
 
 /* Load and initialize libcurl. Thread-safe. Return NULL and set err if that fails. */
 const struct curl_library *curl_library_load(struct err *err);
+
+/* A transfer, which must not be started if it has a refusal. */
+struct curl_transfer {
+	const struct curl_library *curl;
+	CURL *easy;
+	const char *refusal; /* a static message that names a rejected option; or NULL */
+};
+
+/* Set an option and return whether libcurl has accepted it. The caller must have a fallback. */
+#define CURL_TRY(t, option, value) \
+	((t)->curl->curl_easy_setopt((t)->easy, option, value) == CURLE_OK)
+
+/* Set an option without which the transfer must not be started. */
+#define CURL_REQUIRE(t, option, value) \
+	((t)->refusal = CURL_TRY(t, option, value) ? (t)->refusal \
+						   : "libcurl rejects " #option \
+						     "; hint: install libcurl4")
 
 #endif

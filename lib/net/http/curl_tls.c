@@ -33,41 +33,38 @@ static bool shares_libssl(const struct curl_library *curl)
 	return name != NULL && span_starts(span_str(name), SPAN_LITERAL("OpenSSL/3."));
 }
 
-static bool set_path(const struct curl_library *curl, CURL *easy, CURLoption option,
-		     const char *path)
-{
-	return path == NULL || curl->curl_easy_setopt(easy, option, path) == CURLE_OK;
-}
-
-static bool set_files(const struct curl_library *curl, CURL *easy, const struct tls_options *files)
+static void set_files(struct curl_transfer *transfer, const struct tls_options *files)
 {
 	const char *ca = files->ca != NULL ? files->ca : tls_options_default_ca();
 	const char *directory = files->ca != NULL ? NULL : tls_options_default_ca_directory();
 
 	/* This fails if the TLS library does not support directories, and so trusts none. */
 	if (files->ca != NULL || directory != NULL)
-		(void)curl->curl_easy_setopt(easy, CURLOPT_CAPATH, directory);
-	return set_path(curl, easy, CURLOPT_CAINFO, ca) &&
-	       set_path(curl, easy, CURLOPT_SSLCERT, files->cert) &&
-	       set_path(curl, easy, CURLOPT_SSLKEY, files->key) &&
-	       set_path(curl, easy, CURLOPT_CRLFILE, files->crl);
+		(void)CURL_TRY(transfer, CURLOPT_CAPATH, directory);
+	if (ca != NULL)
+		CURL_REQUIRE(transfer, CURLOPT_CAINFO, ca);
+	if (files->cert != NULL)
+		CURL_REQUIRE(transfer, CURLOPT_SSLCERT, files->cert);
+	if (files->key != NULL)
+		CURL_REQUIRE(transfer, CURLOPT_SSLKEY, files->key);
+	if (files->crl != NULL)
+		CURL_REQUIRE(transfer, CURLOPT_CRLFILE, files->crl);
 }
 
-bool curl_tls_apply(struct curl_tls *t, CURL *easy, const struct tls_options *files)
+void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
+		    const struct tls_options *files)
 {
-	const struct curl_library *curl = curl_library_load(NULL);
-
-	curl->curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+	CURL_REQUIRE(transfer, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	/* A resumed session would skip the verification of both certificates. */
-	curl->curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-	if ((t->client != NULL || t->credentials != NULL) && shares_libssl(curl) &&
-	    curl->curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context) == CURLE_OK) {
-		curl->curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, t);
-		curl->curl_easy_setopt(easy, CURLOPT_CAINFO, NULL);
-		curl->curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-		return true;
+	CURL_REQUIRE(transfer, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+	if ((t->client == NULL && t->credentials == NULL) || !shares_libssl(transfer->curl) ||
+	    !CURL_TRY(transfer, CURLOPT_SSL_CTX_FUNCTION, on_context)) {
+		set_files(transfer, files);
+		return;
 	}
-	return set_files(curl, easy, files);
+	CURL_REQUIRE(transfer, CURLOPT_SSL_CTX_DATA, t);
+	CURL_REQUIRE(transfer, CURLOPT_CAINFO, NULL);
+	CURL_REQUIRE(transfer, CURLOPT_CAPATH, NULL);
 }
 
 static int find_failure(const struct curl_tls *t, CURLcode code, const char **reason)

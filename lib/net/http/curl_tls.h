@@ -10,8 +10,6 @@
 #include "net/tls/tls_client.h"
 #include "net/tls/tls_external.h"
 
-#define CURL_TLS_UNSUPPORTED "this libcurl does not support the TLS options; hint: install libcurl4"
-
 /* The TLS state of one transfer. It starts zeroed, and must not move. */
 struct curl_tls {
 	/* The source of the credentials, which is borrowed. Set at most one. */
@@ -25,12 +23,11 @@ struct curl_tls {
 };
 
 /*
- * Configure easy. files are the paths from which the credentials were loaded. libcurl reads them
- * itself if t has no credentials, or if it was built with another TLS library. Return false if
- * libcurl cannot use the files; the transfer must then not be started.
+ * Configure a transfer. files are the paths from which the credentials were loaded. libcurl reads
+ * them itself if t has no credentials, or if it was built with another TLS library.
  */
-bool curl_tls_apply(struct curl_tls *t, CURL *easy, const struct tls_options *files)
-	__attribute__((warn_unused_result));
+void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
+		    const struct tls_options *files);
 
 /*
  * Return 0 unless TLS is why the transfer failed with code. Otherwise set err, and return

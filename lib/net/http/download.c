@@ -33,13 +33,12 @@ enum {
 };
 
 struct download {
-	const struct curl_library *curl;
+	struct curl_transfer t;
 	char *url;
 	uint64_t size_max, size; /* size: bytes received */
 	bool is_resumed; /* the current request asks for the remainder */
 	pthread_t thread;
 	int ends[2]; /* the pipe: read end, write end */
-	CURL *easy;
 	struct curl_tls tls;
 	struct buf version; /* ETag or Last-Modified; empty if the server sent neither */
 	bool is_left; /* the reader has closed the pipe */
@@ -120,7 +119,7 @@ static bool is_file_status(struct download *d)
 {
 	long status = 0;
 
-	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	d->t.curl->curl_easy_getinfo(d->t.easy, CURLINFO_RESPONSE_CODE, &status);
 	if (status == 200 || status == 203 || (d->is_resumed && (status == 206 || status == 416)))
 		return true;
 	d->error = err_set(&d->err, -EIO, "unexpected HTTP status %ld", status);
@@ -148,9 +147,8 @@ static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 /* Make one request for the bytes that have not arrived yet. */
 static CURLcode request_remainder(struct download *d)
 {
-	bool is_secure = download_is_https(d->url);
 	struct curl_slist *headers = NULL;
-	CURLcode code;
+	CURLcode code = CURLE_OK;
 
 	d->is_resumed = d->size > 0;
 	if (d->is_resumed) {
@@ -158,40 +156,40 @@ static CURLcode request_remainder(struct download *d)
 
 		buf_add_str(&line, "If-Range: ");
 		buf_add(&line, buf_span(&d->version));
-		headers = d->curl->curl_slist_append(NULL, line.data);
+		headers = d->t.curl->curl_slist_append(NULL, line.data);
 		buf_release(&line);
 	}
 	d->reason[0] = '\0';
-	d->curl->curl_easy_setopt(d->easy, CURLOPT_URL, d->url);
-	d->curl->curl_easy_setopt(d->easy, CURLOPT_HTTPHEADER, headers);
-	d->curl->curl_easy_setopt(d->easy, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
-	/* Older versions lack this option and would follow any redirect, so fail in that case. */
-	code = d->curl->curl_easy_setopt(d->easy, CURLOPT_REDIR_PROTOCOLS_STR,
-					 is_secure ? "https" : "http,https");
-	if (code == CURLE_OK)
-		code = d->curl->curl_easy_perform(d->easy);
-	d->curl->curl_slist_free_all(headers);
+	CURL_REQUIRE(&d->t, CURLOPT_HTTPHEADER, headers);
+	CURL_REQUIRE(&d->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
+	if (d->t.refusal != NULL)
+		d->error = err_set(&d->err, -ELIBACC, "%s", d->t.refusal);
+	else
+		code = d->t.curl->curl_easy_perform(d->t.easy);
+	d->t.curl->curl_slist_free_all(headers);
 	return code;
 }
 
 static void set_options(struct download *d)
 {
-	CURL *easy = d->easy;
+	long protocols = CURLPROTO_HTTPS | (download_is_https(d->url) ? 0 : CURLPROTO_HTTP);
+	struct curl_transfer *t = &d->t;
 
-	d->curl->curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-	d->curl->curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 1L);
-	d->curl->curl_easy_setopt(easy, CURLOPT_MAXREDIRS, (long)REDIRECTS);
-	d->curl->curl_easy_setopt(easy, CURLOPT_FAILONERROR, 1L);
-	d->curl->curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	d->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-	d->curl->curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
-	d->curl->curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
-	d->curl->curl_easy_setopt(easy, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
-	d->curl->curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, d->reason);
-	d->curl->curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, on_header);
-	d->curl->curl_easy_setopt(easy, CURLOPT_HEADERDATA, d);
-	d->curl->curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_piece);
-	d->curl->curl_easy_setopt(easy, CURLOPT_WRITEDATA, d);
+	CURL_REQUIRE(t, CURLOPT_URL, d->url);
+	CURL_REQUIRE(t, CURLOPT_PROTOCOLS, protocols); /* this also limits redirects */
+	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
+	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);
+	CURL_REQUIRE(t, CURLOPT_FAILONERROR, 1L);
+	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
+	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
+	CURL_REQUIRE(t, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
+	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, d->reason);
+	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
+	CURL_REQUIRE(t, CURLOPT_HEADERDATA, d);
+	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
+	CURL_REQUIRE(t, CURLOPT_WRITEDATA, d);
 }
 
 /* Return whether a retry might succeed. */
@@ -209,18 +207,18 @@ static bool is_transient(const struct download *d, CURLcode code)
 	for (size_t i = 0; i < sizeof(broken) / sizeof(broken[0]); i++)
 		if (code == broken[i])
 			return true;
-	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	d->t.curl->curl_easy_getinfo(d->t.easy, CURLINFO_RESPONSE_CODE, &status);
 	return code == CURLE_HTTP_RETURNED_ERROR &&
 	       (status == 429 || status == 502 || status == 503 || status == 504);
 }
 
 static void check_result(struct download *d, CURLcode code)
 {
-	const char *reason = d->reason[0] != '\0' ? d->reason : d->curl->curl_easy_strerror(code);
+	const char *reason = d->reason[0] != '\0' ? d->reason : d->t.curl->curl_easy_strerror(code);
 	int tls_error = curl_tls_failure(&d->tls, code, reason, &d->err);
 	long status = 0;
 
-	d->curl->curl_easy_getinfo(d->easy, CURLINFO_RESPONSE_CODE, &status);
+	d->t.curl->curl_easy_getinfo(d->t.easy, CURLINFO_RESPONSE_CODE, &status);
 	if (tls_error < 0)
 		d->error = tls_error == -EKEYREJECTED ? -EACCES : -EIO;
 	else if (code == CURLE_RANGE_ERROR)
@@ -253,7 +251,7 @@ static void *run(void *arg)
 		 is_transient(d, code));
 	if (code != CURLE_OK && d->error == 0 && !d->is_left)
 		check_result(d, code);
-	if (code == CURLE_OK)
+	if (code == CURLE_OK && d->error == 0)
 		(void)is_file_status(d); /* also for an empty body; sets d->error */
 	(void)fd_close(d->ends[1]); /* signals the end of file */
 	return NULL;
@@ -287,19 +285,15 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 	if (curl == NULL)
 		return -ELIBACC;
 	d = mem_zalloc(1, sizeof(*d));
-	d->curl = curl;
+	d->t.curl = curl;
 	d->url = mem_copy(url, strlen(url));
 	d->size_max = size_max;
 	buf_init(&d->version, LIMIT_ERR_BYTES / 2);
-	d->easy = d->curl->curl_easy_init();
+	d->t.easy = d->t.curl->curl_easy_init();
 	d->tls.credentials = tls->credentials;
-	if (d->easy == NULL)
-		r = -ENOMEM;
-	else if (!curl_tls_apply(&d->tls, d->easy, &tls->files))
-		r = -ELIBACC;
-	else
-		r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
+	r = d->t.easy == NULL ? -ENOMEM : pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
 	if (r == 0) {
+		curl_tls_apply(&d->tls, &d->t, &tls->files);
 		r = start(d);
 		if (r == 0) {
 			*out = d;
@@ -308,10 +302,10 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 		(void)fd_close(d->ends[0]); /* nothing was written */
 		(void)fd_close(d->ends[1]);
 	}
-	d->curl->curl_easy_cleanup(d->easy);
+	d->t.curl->curl_easy_cleanup(d->t.easy);
 	mem_free(d->url);
 	mem_free(d);
-	return r == -ELIBACC ? err_set(err, r, CURL_TLS_UNSUPPORTED) : err_set_errno(err, r);
+	return err_set_errno(err, r);
 }
 
 int download_fd(const struct download *d)
@@ -328,7 +322,7 @@ int download_close(struct download *d, struct err *err)
 	(void)fd_close(d->ends[0]); /* the thread's next write fails */
 	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
 	r = d->error < 0 ? err_set(err, d->error, "%s", d->err.text) : 0;
-	d->curl->curl_easy_cleanup(d->easy);
+	d->t.curl->curl_easy_cleanup(d->t.easy);
 	curl_tls_release(&d->tls);
 	buf_release(&d->version);
 	mem_free(d->url);

@@ -68,6 +68,7 @@ int download_fd(const struct download *d);
  *	-EACCES	one side refused the other's certificate
  *	-EFBIG	the file exceeds size_max
  *	-EAGAIN	resuming failed: the file has changed, or the server does not support ranges
+ *	-ELIBACC libcurl rejects an option
  *	-EIO	any other failure, including other interruptions
  */
 int download_close(struct download *d, struct err *err) __attribute__((warn_unused_result));

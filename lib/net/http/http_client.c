@@ -9,7 +9,6 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "net/http/curl_tls.h"
 #include "net/http/http_curl.h"
 #include "net/http/http_direct.h"
 #include "net/tls/tls_client.h"
@@ -39,15 +38,15 @@ int http_client_set_tls(struct http_client *client, const struct tls_options *op
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call)
 {
 	struct http_exchange *x = http_direct_start(client->direct, call);
+	const char *refusal = "libcurl is not installed";
 
 	if (x != NULL)
 		return x;
 	if (client->curl == NULL)
 		client->curl = http_curl_new(client->epoll_fd, client->tls);
-	if (client->curl == NULL)
-		return http_direct_refuse(client->direct, call, "libcurl is not installed");
-	x = http_curl_start(client->curl, call);
-	return x != NULL ? x : http_direct_refuse(client->direct, call, CURL_TLS_UNSUPPORTED);
+	if (client->curl != NULL)
+		x = http_curl_start(client->curl, call, &refusal);
+	return x != NULL ? x : http_direct_refuse(client->direct, call, refusal);
 }
 
 void http_client_cancel(struct http_client *client, struct http_exchange *exchange)

@@ -4,6 +4,9 @@
  * libcurl's pre-request callback marks the moment from which a request may have reached the server.
  * The same callback prevents libcurl from automatically resending a request that is not repeatable
  * when a reused connection dies.
+ *
+ * libcurl before 7.80 has no such callback. Each request then gets a new connection, on which
+ * libcurl never resends it, and counts as sent as soon as that connection is established.
  */
 #include "net/http/http_curl.h"
 
@@ -28,11 +31,11 @@
 struct request {
 	struct http_exchange x; /* must be first: the two are cast to each other */
 	struct http_curl *owner;
-	const struct curl_library *curl;
-	CURL *easy;
+	struct curl_transfer t;
 	struct curl_slist *headers;
 	struct curl_tls tls;
 	bool is_https;
+	bool reports_sends; /* libcurl calls on_send */
 	unsigned send_count;
 	unsigned sent_on; /* tls.connection_count when the request was last sent */
 	char reason[CURL_ERROR_SIZE];
@@ -110,7 +113,7 @@ static int on_connect(void *arg, curl_socket_t fd, curlsocktype purpose)
 static void add_header(struct request *r, struct buf *line)
 {
 	assert(buf_error(line) == 0); /* callers keep headers within the limit */
-	r->headers = r->curl->curl_slist_append(r->headers, line->data);
+	r->headers = r->t.curl->curl_slist_append(r->headers, line->data);
 	buf_reset(line);
 }
 
@@ -122,7 +125,7 @@ static void set_headers(struct request *r, const struct http_call *call)
 	buf_addf(&line, "Content-Type: %s", http_exchange_content_type(call));
 	add_header(r, &line);
 	/* Otherwise libcurl would wait for "100 Continue" before sending a large body. */
-	r->headers = r->curl->curl_slist_append(r->headers, "Expect:");
+	r->headers = r->t.curl->curl_slist_append(r->headers, "Expect:");
 	if (call->authorization != NULL) {
 		buf_addf(&line, "Authorization: %s", call->authorization);
 		add_header(r, &line);
@@ -133,74 +136,77 @@ static void set_headers(struct request *r, const struct http_call *call)
 		rest = span_from(rest, 1); /* the newline */
 	}
 	buf_release(&line);
-	r->curl->curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers);
+	CURL_REQUIRE(&r->t, CURLOPT_HTTPHEADER, r->headers);
 }
 
 static void set_call(struct request *r, const struct http_call *call)
 {
-	CURL *easy = r->easy;
+	struct curl_transfer *t = &r->t;
+	bool is_single_use = call->is_isolated || !r->reports_sends;
 
-	r->curl->curl_easy_setopt(easy, CURLOPT_URL, call->url);
-	r->curl->curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
-	r->curl->curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
+	CURL_REQUIRE(t, CURLOPT_URL, call->url);
+	CURL_REQUIRE(t, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
+	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
 	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
-	r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL));
-	if (call->is_isolated) {
-		r->curl->curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
-		r->curl->curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
-		r->curl->curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
-	}
+	CURL_REQUIRE(t, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL || is_single_use));
+	CURL_REQUIRE(t, CURLOPT_FORBID_REUSE, (long)is_single_use);
+	if (call->is_isolated)
+		CURL_REQUIRE(t, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	set_headers(r, call);
 	if (call->body.data == NULL)
 		return;
-	r->curl->curl_easy_setopt(easy, CURLOPT_POST, 1L);
-	r->curl->curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
-	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.data);
-	r->curl->curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+	CURL_REQUIRE(t, CURLOPT_POST, 1L);
+	CURL_REQUIRE(t, CURLOPT_CUSTOMREQUEST, call->method);
+	CURL_REQUIRE(t, CURLOPT_POSTFIELDS, call->body.data);
+	CURL_REQUIRE(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
 }
 
 static void set_options(struct request *r)
 {
-	CURL *easy = r->easy;
+	struct curl_transfer *t = &r->t;
 
-	r->curl->curl_easy_setopt(easy, CURLOPT_PRIVATE, r);
-	r->curl->curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, r->reason);
-	r->curl->curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_piece);
-	r->curl->curl_easy_setopt(easy, CURLOPT_WRITEDATA, r);
-	r->curl->curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_send);
-	r->curl->curl_easy_setopt(easy, CURLOPT_PREREQDATA, r);
-	r->curl->curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_connect);
-	r->curl->curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-	/* Do not wait for a pending name lookup during cleanup. */
-	r->curl->curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-	r->curl->curl_easy_setopt(easy, CURLOPT_PROXY, "");
-	r->curl->curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	r->curl->curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+	CURL_REQUIRE(t, CURLOPT_PRIVATE, r);
+	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, r->reason);
+	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
+	CURL_REQUIRE(t, CURLOPT_WRITEDATA, r);
+	r->reports_sends =
+		CURL_TRY(t, CURLOPT_PREREQDATA, r) && CURL_TRY(t, CURLOPT_PREREQFUNCTION, on_send);
+	CURL_REQUIRE(t, CURLOPT_SOCKOPTFUNCTION, on_connect);
+	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
+	/* Do not wait for a pending name lookup during cleanup. Versions before 7.87 do wait. */
+	(void)CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
+	CURL_REQUIRE(t, CURLOPT_PROXY, "");
+	CURL_REQUIRE(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
 }
 
-struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call)
+struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call,
+				      const char **refusal_out)
 {
 	struct request *r = mem_zalloc(1, sizeof(*r));
 	CURLMcode code;
 
 	assert(call->on_done != NULL);
 	r->owner = c;
-	r->curl = c->curl;
+	r->t.curl = c->curl;
 	r->x.call = *call;
 	r->x.call.url = r->x.call.authorization = r->x.call.headers = NULL;
 	buf_init(&r->x.body, LIMIT_REPLY_BYTES);
-	r->easy = c->curl->curl_easy_init();
-	assert(r->easy != NULL); /* fails only if out of memory */
+	r->t.easy = c->curl->curl_easy_init();
+	assert(r->t.easy != NULL); /* fails only if out of memory */
 	set_options(r);
 	set_call(r, call);
 	LIST_PUSH(&c->active, &r->x);
 	r->tls.client = c->tls;
 	r->is_https = strncasecmp(call->url, "https:", 6) == 0;
-	if (r->is_https && !curl_tls_apply(&r->tls, r->easy, tls_client_options(c->tls))) {
+	if (r->is_https)
+		curl_tls_apply(&r->tls, &r->t, tls_client_options(c->tls));
+	if (r->t.refusal != NULL) {
+		*refusal_out = r->t.refusal;
 		http_curl_cancel(&r->x);
 		return NULL;
 	}
-	code = c->curl->curl_multi_add_handle(c->multi, r->easy);
+	code = c->curl->curl_multi_add_handle(c->multi, r->t.easy);
 	assert(code == CURLM_OK);
 	return &r->x;
 }
@@ -210,9 +216,9 @@ void http_curl_cancel(struct http_exchange *x)
 	struct request *r = (struct request *)x;
 
 	LIST_UNLINK(x);
-	r->curl->curl_multi_remove_handle(r->owner->multi, r->easy);
-	r->curl->curl_easy_cleanup(r->easy);
-	r->curl->curl_slist_free_all(r->headers);
+	r->t.curl->curl_multi_remove_handle(r->owner->multi, r->t.easy);
+	r->t.curl->curl_easy_cleanup(r->t.easy);
+	r->t.curl->curl_slist_free_all(r->headers);
 	curl_tls_release(&r->tls);
 	buf_release(&x->body);
 	mem_free(r);
@@ -224,7 +230,7 @@ static bool has_received(const struct request *r)
 {
 	long head_bytes = 0;
 
-	r->curl->curl_easy_getinfo(r->easy, CURLINFO_HEADER_SIZE, &head_bytes);
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_HEADER_SIZE, &head_bytes);
 	return head_bytes > 0;
 }
 
@@ -233,9 +239,19 @@ static bool is_closed_at_once(const struct request *r, CURLcode result)
 {
 	long connections = 0;
 
-	r->curl->curl_easy_getinfo(r->easy, CURLINFO_NUM_CONNECTS, &connections);
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_NUM_CONNECTS, &connections);
 	return (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR) && connections > 0 &&
 	       !has_received(r);
+}
+
+/* Return whether the connection, including any TLS handshake, may have been established. */
+static bool may_have_connected(const struct request *r)
+{
+	CURLINFO stage = r->is_https ? CURLINFO_APPCONNECT_TIME_T : CURLINFO_CONNECT_TIME_T;
+	curl_off_t after_us = 0;
+
+	return r->t.curl->curl_easy_getinfo(r->t.easy, stage, &after_us) != CURLE_OK ||
+	       after_us > 0;
 }
 
 static const char *reason_of(const struct request *r, CURLcode result)
@@ -248,7 +264,7 @@ static const char *reason_of(const struct request *r, CURLcode result)
 		return HTTP_CLOSED_REASON;
 	if (result == CURLE_UNSUPPORTED_PROTOCOL)
 		return "the response is not valid HTTP";
-	return r->reason[0] != '\0' ? r->reason : r->curl->curl_easy_strerror(result);
+	return r->reason[0] != '\0' ? r->reason : r->t.curl->curl_easy_strerror(result);
 }
 
 static void finish(struct request *r, CURLcode result)
@@ -259,12 +275,14 @@ static void finish(struct request *r, CURLcode result)
 	struct err err;
 	int error;
 
-	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RESPONSE_CODE, &status);
 	answer.status = (unsigned)status;
-	r->curl->curl_easy_getinfo(r->easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
 	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;
 	if (result != CURLE_OK) {
+		if (!r->reports_sends && may_have_connected(r))
+			(void)on_send(r, NULL, NULL, 0, 0); /* the first call cannot refuse */
 		answer.reason = reason_of(r, result);
 		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
 		answer.reason = error < 0 ? err.text : answer.reason;
@@ -343,10 +361,13 @@ struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls)
 	c->timer_ms = UINT64_MAX;
 	c->multi = open_multi(curl, epoll_fd);
 	assert(c->multi != NULL); /* fails only if out of memory */
-	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
-	c->curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
-	c->curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer);
-	c->curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c);
+	if (curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c) != CURLM_OK) {
+		http_curl_free(c);
+		return NULL;
+	}
 	return c;
 }
 

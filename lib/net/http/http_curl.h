@@ -19,8 +19,9 @@ struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls);
 /* Free the backend, and cancel its requests without callbacks. Accepts NULL. */
 void http_curl_free(struct http_curl *c);
 
-/* Start a request. Return NULL if libcurl cannot use the TLS files. */
-struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call);
+/* Start a request. If libcurl rejects a required option, store a static message and return NULL. */
+struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call,
+				      const char **refusal_out);
 void http_curl_cancel(struct http_exchange *x);
 
 /* Handle epoll events for a socket. This may call on_body, but not on_done. */

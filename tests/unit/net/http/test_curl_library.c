@@ -1,0 +1,170 @@
+/*
+ * Tests of the users of libcurl when that library rejects an option, as an older version does. Each
+ * test runs once for every option that is set, so a new option is covered without a change here.
+ */
+#include "net/http/curl_library.h"
+
+#include <errno.h>
+#include <stdarg.h>
+
+#include "net/http/download.h"
+#include "net/http/http_client.h"
+#include "os/fd.h"
+#include "unit/http_servers.h"
+#include "unit/unit.h"
+
+enum {
+	OPTIONS_MAX = 64,
+	FIRST_NUMBER_AFTER_7_74 = 305 /* options are numbered in the order of their introduction */
+};
+
+static __typeof__(&curl_easy_setopt) real_setopt;
+static CURLoption seen[OPTIONS_MAX], rejected;
+static size_t seen_count;
+static bool is_version_7_74;
+
+static CURLcode rejecting_setopt(CURL *easy, CURLoption option, ...)
+{
+	CURLcode code = CURLE_UNKNOWN_OPTION;
+	size_t i = 0;
+	va_list rest;
+
+	while (i < seen_count && seen[i] != option)
+		i++;
+	assert_true(i < OPTIONS_MAX);
+	seen[i] = option;
+	seen_count += i == seen_count;
+	if (option == rejected || (is_version_7_74 && option % 10000 >= FIRST_NUMBER_AFTER_7_74))
+		return code;
+	va_start(rest, option);
+	if (option < CURLOPTTYPE_OBJECTPOINT)
+		code = real_setopt(easy, option, va_arg(rest, long));
+	else if (option < CURLOPTTYPE_OFF_T)
+		code = real_setopt(easy, option, va_arg(rest, void *));
+	else
+		code = real_setopt(easy, option, va_arg(rest, curl_off_t));
+	va_end(rest);
+	return code;
+}
+
+static void intercept_options(bool is_old)
+{
+	struct curl_library *curl = (struct curl_library *)(uintptr_t)curl_library_load(NULL);
+
+	assert_non_null(curl);
+	if (real_setopt == NULL)
+		real_setopt = curl->curl_easy_setopt;
+	curl->curl_easy_setopt = rejecting_setopt;
+	is_version_7_74 = is_old;
+	seen_count = 0;
+	rejected = CURLOPT_LASTENTRY;
+	server_host = "localhost";
+}
+
+struct result {
+	bool is_done, blames_libcurl;
+	enum http_outcome outcome;
+};
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	*(struct result *)arg =
+		(struct result){ .is_done = true,
+				 .blames_libcurl = answer->reason != NULL &&
+						   strstr(answer->reason, "libcurl rejects"),
+				 .outcome = answer->outcome };
+}
+
+static struct result post(struct http_client *client, const char *url)
+{
+	struct result r = { .is_done = false };
+
+	http_client_start(client, &(struct http_call){ .url = url,
+						       .body = SPAN_LITERAL("{}"),
+						       .timeout_ms = 60000,
+						       .on_done = on_done,
+						       .arg = &r });
+	while (!r.is_done)
+		assert_int_equal(http_client_run(client, UINT64_MAX), 0);
+	return r;
+}
+
+/*
+ * The server answers a request, drops the response to the next, and then numbers a third. Return
+ * false if the client refuses to send the first.
+ */
+static bool reports_lost_response(void)
+{
+	struct http_server_child server = server_start("aca");
+	struct http_client *client;
+	struct result first;
+
+	assert_int_equal(http_client_open(&client, NULL), 0);
+	first = post(client, server.url);
+	if (first.blames_libcurl) {
+		assert_int_equal(first.outcome, HTTP_NOT_SENT);
+		assert_int_equal(kill(server.pid, SIGKILL), 0);
+		assert_int_equal(server_end(&server), -1);
+	} else {
+		assert_int_equal(first.outcome, HTTP_ANSWERED);
+		assert_int_equal(post(client, server.url).outcome, HTTP_UNKNOWN);
+		assert_int_equal(post(client, server.url).outcome, HTTP_ANSWERED);
+		assert_int_equal(server_end(&server), 3);
+		assert_int_equal(post(client, server.url).outcome, HTTP_NOT_SENT);
+	}
+	http_client_free(client);
+	return !first.blames_libcurl;
+}
+
+static void test_curl_library__version_7_74_neither_hides_nor_repeats_a_request(void **state)
+{
+	(void)state;
+	intercept_options(true);
+	assert_true(reports_lost_response());
+}
+
+static void test_curl_library__a_request_is_refused_unless_the_option_is_optional(void **state)
+{
+	(void)state;
+	intercept_options(false);
+	assert_true(reports_lost_response());
+	assert_true(seen_count > 10);
+	for (size_t i = 0; i < seen_count; i++) {
+		rejected = seen[i];
+		assert_int_equal(reports_lost_response(), rejected == CURLOPT_PREREQFUNCTION ||
+								  rejected == CURLOPT_PREREQDATA ||
+								  rejected == CURLOPT_QUICK_EXIT);
+	}
+}
+
+/* Return the result of a download from a server that would answer it. */
+static int download(void)
+{
+	struct http_server_child server = server_start("aa");
+	const struct download_tls tls = { .credentials = NULL };
+	struct download *d;
+	char bytes[64];
+	int r = download_open(&d, server.url, sizeof(bytes), &tls, NULL);
+
+	if (r == 0) {
+		assert_true(fd_read_full(download_fd(d), bytes, sizeof(bytes)) >= 0);
+		r = download_close(d, NULL);
+	}
+	assert_int_equal(kill(server.pid, SIGKILL), 0);
+	assert_int_equal(server_end(&server), -1);
+	return r;
+}
+
+static void test_curl_library__a_download_needs_every_option_but_no_new_one(void **state)
+{
+	(void)state;
+	intercept_options(true);
+	assert_int_equal(setenv("no_proxy", "*", 1), 0);
+	assert_int_equal(unsetenv("SSL_CERT_DIR"), 0); /* its option has a fallback */
+	assert_int_equal(download(), 0);
+	assert_true(seen_count > 10);
+	for (size_t i = 0; i < seen_count; i++) {
+		rejected = seen[i];
+		assert_int_equal(download(), -ELIBACC);
+	}
+}
