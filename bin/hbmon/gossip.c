@@ -18,6 +18,7 @@
 #include "monitor/status/operator_request.h"
 #include "monitor/status/status_table.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/log.h"
 #include "verbs.h"
 
@@ -270,7 +271,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	hangup_block();
 	begin_output(&g, c, out->fd);
 	g.children = child_loop_new(g.loop);
-	child_loop_hide_inherited_fds();
+	fd_keep_all_private();
 	g.dispatch = dispatch_new(&c->dispatch, &(struct dispatch_context){ .loop = g.loop,
 									    .children = g.children,
 									    .events = g.events,

@@ -638,7 +638,7 @@ static enum exit_code watch(struct daemon_settings *settings, const struct watch
 		return daemon_fail(daemon_settings_locate(settings, r, &err), &err);
 	}
 	w.children = child_loop_new(w.loop);
-	child_loop_hide_inherited_fds();
+	fd_keep_all_private();
 	w.audit = audit_new(&w.log, w.loop);
 	open_outputs(&w, output_fd);
 	r = watch_tls_open(&w.tls, c, &err);

@@ -9,10 +9,10 @@
 #include "coordinator/recovery/orphan_sweep.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "os/fd.h"
 #include "daemon_common.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "process/child_loop.h"
 #include "service.h"
 #include "store_health.h"
 #include "verbs.h"
@@ -240,7 +240,7 @@ static enum exit_code serve(struct serve_context *s, const struct serve_config *
 	code = session_open(&s->session, &session);
 	if (code != EXIT_YES)
 		return code;
-	child_loop_hide_inherited_fds();
+	fd_keep_all_private();
 	map_init(&s->recovered, 0); /* no seed: the keys come from the log */
 	s->coordinator = session_coordinator(s->session);
 	s->loop = s->coordinator->loop;

@@ -323,22 +323,41 @@ int fd_close(int fd)
 	return close(fd) < 0 && errno != EINTR ? -errno : 0;
 }
 
-static void close_listed(const int *kept, size_t count)
+static void withdraw(int fd, bool is_closed, const int *kept, size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (fd == kept[i])
+			return;
+	/* The descriptor is inherited or not open, so errors are irrelevant. */
+	(void)(is_closed ? close(fd) : fcntl(fd, F_SETFD, FD_CLOEXEC));
+}
+
+/*
+ * Close each descriptor above 2, or set close-on-exec. close_range does that since Linux 5.9 and
+ * 5.11, but some containers forbid it. Without /proc either, try every possible number.
+ */
+static void withdraw_each(bool is_closed, const int *kept, size_t count)
 {
 	DIR *own = opendir("/proc/self/fd");
 	const struct dirent *entry;
-	uint64_t fd = 0;
+	uint64_t number = 0;
 
-	while (own != NULL && (entry = readdir(own)) != NULL) {
-		bool is_kept = num_parse(span_str(entry->d_name), 3, INT32_MAX, &fd) < 0;
-
-		for (size_t i = 0; i < count; i++)
-			is_kept = is_kept || (int)fd == kept[i];
-		if (!is_kept && (int)fd != dirfd(own))
-			(void)close((int)fd); /* inherited, so errors are irrelevant */
+	if (own == NULL) {
+		for (int fd = getdtablesize() - 1; fd > STDERR_FILENO; fd--)
+			withdraw(fd, is_closed, kept, count);
+		return;
 	}
-	if (own != NULL)
-		closedir(own);
+	while ((entry = readdir(own)) != NULL)
+		if (num_parse(span_str(entry->d_name), 3, INT32_MAX, &number) == 0 &&
+		    (int)number != dirfd(own))
+			withdraw((int)number, is_closed, kept, count);
+	closedir(own);
+}
+
+void fd_keep_all_private(void)
+{
+	if (close_range(3, ~0U, CLOSE_RANGE_CLOEXEC) < 0)
+		withdraw_each(false, NULL, 0);
 }
 
 void fd_close_others(const int *kept, size_t count)
@@ -350,9 +369,8 @@ void fd_close_others(const int *kept, size_t count)
 		for (size_t i = 0; i < count; i++)
 			if (kept[i] >= from && kept[i] < next)
 				next = kept[i];
-		/* close_range requires Linux 5.9, and some containers forbid it. */
 		if (next > from && close_range((unsigned)from, (unsigned)next - 1, 0) < 0) {
-			close_listed(kept, count);
+			withdraw_each(true, kept, count);
 			return;
 		}
 		from = next < INT32_MAX ? next + 1 : next;

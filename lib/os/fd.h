@@ -124,6 +124,12 @@ int fd_close(int fd);
 int fd_keep_private(int fd) __attribute__((warn_unused_result));
 
 /*
+ * Set close-on-exec on all open descriptors above 2. Daemons call this so that inherited
+ * descriptors do not leak to their commands; a wrapper tool should pass them on instead.
+ */
+void fd_keep_all_private(void);
+
+/*
  * Close all descriptors above 2 except those in `kept`. A long-lived process uses this to drop the
  * descriptors that it inherited.
  */

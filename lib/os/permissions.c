@@ -42,7 +42,9 @@ bool permissions_is_planted(int dir_fd, const struct stat *st)
 
 bool permissions_has_acl(int fd)
 {
-	return fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0) > 0;
+	ssize_t size = fgetxattr(fd, ACL_ATTRIBUTE, NULL, 0);
+
+	return size < 0 ? errno != ENODATA && errno != ENOTSUP : size > 0;
 }
 
 int permissions_remove_acl(int fd)

@@ -24,7 +24,7 @@ bool permissions_dir_is_shared(int dir_fd);
  */
 bool permissions_is_planted(int dir_fd, const struct stat *st);
 
-/* Return whether the open file has an access ACL. */
+/* Return whether the open file has an access ACL, or may have one that cannot be read. */
 bool permissions_has_acl(int fd);
 
 /* Remove the access ACL of an open file, if it has one. Return 0 or a negative errno. */

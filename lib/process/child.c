@@ -189,9 +189,11 @@ static _Noreturn void become_command(struct spawn_context *b)
 		(void)setpgid(0, 0);
 	if (config->pid_out != NULL)
 		*config->pid_out = getpid();
-	if (config->parent_death_signal != 0)
-		(void)prctl(PR_SET_PDEATHSIG, (unsigned long)config->parent_death_signal);
-	b->error = set_streams(b);
+	if (config->parent_death_signal != 0 &&
+	    prctl(PR_SET_PDEATHSIG, (unsigned long)config->parent_death_signal) < 0)
+		b->error = errno;
+	else
+		b->error = set_streams(b);
 	if (b->error == 0 && config->before_exec != NULL)
 		b->error = -config->before_exec(config->arg);
 	reset_signals();

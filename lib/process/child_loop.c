@@ -254,11 +254,6 @@ void child_task_signal(const struct child_task *t, int number)
 	child_signal(&t->child, number);
 }
 
-void child_loop_hide_inherited_fds(void)
-{
-	(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC); /* unsupported before Linux 5.11 */
-}
-
 struct child_loop *child_loop_new(struct loop *loop)
 {
 	struct child_loop *l = mem_zalloc(1, sizeof(*l));

@@ -40,13 +40,6 @@ struct child_callbacks {
  */
 struct child_loop *child_loop_new(struct loop *loop);
 
-/*
- * Set close-on-exec on all open descriptors above 2. Daemons call this so that inherited
- * descriptors do not leak to their commands; a wrapper tool should pass them on instead. It has no
- * effect before Linux 5.11.
- */
-void child_loop_hide_inherited_fds(void);
-
 /* Kill the running commands without callbacks. Call it after the loop has stopped. Accepts NULL. */
 void child_loop_free(struct child_loop *l);
 

@@ -18,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "process/descendants.h"
@@ -74,15 +75,40 @@ static int open_pipes(struct supervisor_channels *e)
 	return r;
 }
 
+/*
+ * Ensure that every descendant can be found and terminated. The guard and the parent need not check
+ * again, because they run under the same kernel and sandbox.
+ */
+static int become_subreaper(struct err *err)
+{
+	char self[NUM_TEXT_BYTES];
+	ssize_t size = readlink("/proc/self", self, sizeof(self));
+	uint64_t pid;
+
+	if (size < 0 || num_parse(span_of(self, (size_t)size), 1, INT32_MAX, &pid) < 0 ||
+	    (pid_t)pid != getpid())
+		return err_set(err, -ENOSYS,
+			       "/proc is not mounted, or belongs to another PID namespace; hint: "
+			       "mount -t proc proc /proc");
+	if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
+		return err_set(err, -ENOSYS, "this system does not allow PR_SET_CHILD_SUBREAPER");
+	return 0;
+}
+
 int supervisor_open(struct supervisor **out, const struct supervisor_config *config,
 		    struct err *err)
 {
-	struct supervisor *l = mem_zalloc(1, sizeof(*l));
-	struct supervisor_channels *e = &l->ends;
-	void *page = mmap(NULL, sizeof(struct supervisor_page), PROT_READ | PROT_WRITE,
-			  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	int r;
+	struct supervisor_channels *e;
+	struct supervisor *l;
+	void *page;
+	int r = become_subreaper(err);
 
+	if (r < 0)
+		return err_wrap(err, r, "cannot supervise a command");
+	l = mem_zalloc(1, sizeof(*l));
+	e = &l->ends;
+	page = mmap(NULL, sizeof(struct supervisor_page), PROT_READ | PROT_WRITE,
+		    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	*e = (struct supervisor_channels){ .config = *config,
 					   .control = { -1, -1 },
 					   .status_pipe = { -1, -1 },
@@ -94,7 +120,6 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 	}
 	if (r == 0) {
 		e->page->term_ms = e->page->kill_ms = UINT64_MAX;
-		(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* available since Linux 3.4 */
 		l->guard = fork();
 		if (l->guard == 0)
 			supervisor_guard(e);

@@ -57,8 +57,9 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 	const struct supervisor_channels *e = p->ends;
 
 	/* Kill the command if the parent dies. */
-	(void)prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL);
-	if (getppid() != parent)
+	if (prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) < 0)
+		p->page->error = errno;
+	if (p->page->error != 0 || getppid() != parent)
 		_exit(1);
 	for (char *v = p->page->variables; *v != '\0'; v += strlen(v) + 1)
 		(void)putenv(v); /* the page stays mapped until exec */
@@ -140,8 +141,8 @@ static void write_names(const struct descendant *all, size_t count,
 }
 
 /*
- * Return whether all remaining processes may be left running. Processes that cannot be seen, as
- * without /proc, are waited for, because they may be doing the work that the lock protects.
+ * Return whether all remaining processes may be left running. Processes that /proc hides are
+ * waited for, because they may be doing the work that the lock protects.
  */
 static bool may_exit(struct parent *p)
 {

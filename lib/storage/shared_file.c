@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "os/fd.h"
+#include "os/mount_point.h"
 #include "os/safe_path.h"
 #include "storage/unlink_check.h"
 
@@ -65,21 +66,20 @@ static int check_file_system(const char *path, struct err *err)
 
 /*
  * Reject a file that is reachable under a second name. SQLite derives the path of its WAL from the
- * file name, so a second name would have a second WAL, in which every lock is free. The check is
- * skipped if statx fails.
+ * file name, so a second name would have a second WAL, in which every lock is free.
  */
-static int check_names(const char *path, struct err *err)
+static int check_names(const struct safe_path *at, struct err *err)
 {
-	struct statx info;
+	struct stat info;
 
-	if (statx(AT_FDCWD, path, 0, STATX_NLINK, &info) < 0)
-		return 0;
-	if (info.stx_nlink > 1)
+	if (fstatat(at->dir_fd, at->name, &info, 0) < 0)
+		return err_set_errno(err, -errno);
+	if (info.st_nlink > 1)
 		return err_set(err, -EMLINK,
 			       "the file has multiple hard links, whose users would not see "
 			       "each other's locks; hint: replace all but one with symbolic "
 			       "links");
-	if ((info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+	if (mount_point_is_at(at->dir_fd, at->name))
 		return err_set(err, -EMLINK,
 			       "the file is mounted without the directory that holds its log; "
 			       "hint: mount the directory instead");
@@ -217,7 +217,7 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	if (r == 0)
 		r = check_file_system(path, err);
 	if (r == 0)
-		r = check_names(path, err);
+		r = check_names(&at, err);
 	(void)fd_close(at.dir_fd);
 	mem_free(note);
 	return r;

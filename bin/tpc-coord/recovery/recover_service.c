@@ -18,7 +18,6 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/log_queue.h"
-#include "process/child_loop.h"
 #include "recover.h"
 
 #include "base/banned.h"
@@ -224,7 +223,7 @@ enum exit_code recover_service_run(const struct recover_service_config *config)
 	int r;
 
 	daemon_log_open(&s.log, (enum daemon_log_format)c->daemon.log_format);
-	child_loop_hide_inherited_fds();
+	fd_keep_all_private();
 	s.audit = audit_new(&s.log, s.loop);
 	s.next_pass = loop_timer_new(s.loop, start_pass, &s);
 	r = open_service(&s, c->daemon.metrics, &err);

@@ -635,7 +635,7 @@ struct executor *executor_new(const struct executor_config *config)
 	c->last = &c->first;
 	c->children = child_loop_new(config->loop);
 	c->turns = turns_new(config->loop);
-	child_loop_hide_inherited_fds();
+	fd_keep_all_private();
 	c->timer = loop_timer_new(config->loop, start_next, c);
 	c->once = tool_path("once");
 	c->rpc = tool_path("rpc");

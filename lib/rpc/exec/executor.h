@@ -61,7 +61,7 @@ struct command_callbacks {
 	const char *event; /* for RPC_EVENT; NULL: none */
 };
 
-/* Create an executor. This calls child_loop_new and child_loop_hide_inherited_fds. */
+/* Create an executor. This calls child_loop_new and fd_keep_all_private. */
 struct executor *executor_new(const struct executor_config *config);
 /*
  * Kill the running commands, and refuse all remaining calls with CALL_LEAVING, including those

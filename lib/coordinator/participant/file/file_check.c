@@ -14,6 +14,7 @@
 
 #include "codec/hash/xxh.h"
 #include "os/fd.h"
+#include "os/mount_point.h"
 
 #include "base/banned.h"
 
@@ -58,7 +59,7 @@ int file_check_target(int dir_fd, const char *name, struct err *err)
 		return err_set_errno(err, -errno);
 	if (S_ISDIR(st.stx_mode))
 		return err_set(err, -EISDIR, "is a directory");
-	if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0)
+	if (mount_point_is_at(dir_fd, name))
 		return err_set(err, -EPERM, "the file is a mount point");
 	r = fd_stat(dir_fd, &dir);
 	if (r < 0)

@@ -1,0 +1,49 @@
+/*
+ * statx reports mount points since Linux 5.8, unless a sandbox forbids it. Otherwise the mount IDs
+ * of the entry and its directory are compared, or as a last resort their devices.
+ */
+#include "os/mount_point.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "base/num.h"
+#include "os/fd.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+static uint64_t mount_id(int fd)
+{
+	struct buf info = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	char path[sizeof("/proc/self/fdinfo/") + NUM_TEXT_BYTES];
+	struct span rest, line, word;
+	struct stat st;
+	uint64_t id = fd_stat(fd, &st) == 0 ? st.st_dev : 0;
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fdinfo/%d", fd);
+	rest = file_read(path, &info, NULL) == 0 ? buf_span(&info) : SPAN_LITERAL("");
+	while (rest.len > 0 && span_cut(&rest, '\n', &line))
+		if (span_word(&line, &word) && span_equal(word, SPAN_LITERAL("mnt_id:")) &&
+		    num_parse(span_trim(line), 0, UINT64_MAX, &id) == 0)
+			break;
+	buf_release(&info);
+	return id;
+}
+
+bool mount_point_is_at(int dir_fd, const char *name)
+{
+	struct statx st;
+	bool is_mounted;
+	int fd;
+
+	if (statx(dir_fd, name, AT_SYMLINK_NOFOLLOW, 0, &st) == 0 &&
+	    (st.stx_attributes_mask & STATX_ATTR_MOUNT_ROOT) != 0)
+		return (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+	fd = fd_open_at(dir_fd, name, O_PATH | O_NOFOLLOW, 0);
+	is_mounted = fd >= 0 && mount_id(fd) != mount_id(dir_fd);
+	(void)fd_close(fd); /* nothing was written */
+	return is_mounted;
+}

@@ -1,0 +1,15 @@
+/*
+ * Detects a file that is mounted over another, as a container runtime does for a single file.
+ */
+#ifndef OS_MOUNT_POINT_H
+#define OS_MOUNT_POINT_H
+
+#include <stdbool.h>
+
+/*
+ * Return whether the entry `name` of a directory is a mount point. A link is not followed, and an
+ * entry that cannot be opened is not a mount point.
+ */
+bool mount_point_is_at(int dir_fd, const char *name);
+
+#endif

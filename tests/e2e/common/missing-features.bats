@@ -1,0 +1,122 @@
+#!/usr/bin/env bats
+# If the system lacks a feature on which a guarantee depends, a tool falls back or refuses to run.
+# shellcheck disable=SC2154,SC2016 # set by run; expanded by the inner shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need /proc, and cannot be traced'
+	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	export HOLDFAST_STORE=local:$PWD/store.db STATE_DIRECTORY=$PWD/state
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# without CALL:error=ERRNO COMMAND...: replace the shell by a command in which a system call fails.
+without()
+{
+	exec strace -D -f -o trace -e "trace=${1%%:*}" -e "inject=$1" "${@:2}"
+}
+
+needs_mounts()
+{
+	unshare -m umount -l /proc 2>/dev/null || skip 'there are no mount namespaces here'
+}
+
+no_proc=(unshare -m sh -c 'umount -l /proc && exec "$@"' sh)
+
+# hides_descriptors [WRAPPER...]
+hides_descriptors()
+{
+	echo secret >secret
+	printf '%s\n' '#!/bin/sh' 'cat <&7' >leak
+	chmod 755 leak
+	mkfifo ready
+	without close_range:error=ENOSYS "$@" rpc serve --config /dev/null --listen unix:socket \
+		-m leak=./leak --ready-fd 9 9>ready 7<secret 3>&- 4>&- &
+	read -r _ <ready
+	run_tool rpc call unix:socket leak
+	assert_output_is ''
+	assert_stderr_has 'Bad file descriptor'
+	grep -q INJECTED trace
+}
+
+@test "without close_range, a daemon's command inherits no descriptor" {
+	hides_descriptors
+}
+
+@test "without close_range and /proc, a daemon's command inherits no descriptor" {
+	needs_mounts
+	hides_descriptors "${no_proc[@]}"
+}
+
+@test "without a subreaper, dlock refuses a command that it could not terminate" {
+	run_tool without prctl:error=EINVAL dlock name -- touch ran
+	assert_status 69
+	assert_stderr_has PR_SET_CHILD_SUBREAPER
+	[ ! -e ran ]
+}
+
+@test "without its own /proc, dlock refuses a command that it could not terminate" {
+	needs_mounts
+	run_tool unshare --pid --fork dlock name -- touch ran
+	assert_status 69
+	assert_stderr_has 'another PID namespace'
+	[ ! -e ran ]
+	run_tool "${no_proc[@]}" dlock --store http://127.0.0.1:1 name -- touch ran
+	assert_status 69
+	assert_stderr_has '/proc is not mounted'
+}
+
+@test "without a parent-death signal, tpc-coord does not start a validator" {
+	mkdir site
+	printf '%s\n' "files file:$PWD/site" '	put plan plan' \
+		"	validate touch $PWD/ran" >plan
+	run_tool without prctl:error=EINVAL tpc-coord run --log log plan
+	assert_status 1
+	[ ! -e ran ]
+	tpc-coord run --log log plan
+	[ -e ran ]
+}
+
+@test "without statx, a local store with a second name is still refused" {
+	dcount incr x
+	ln store.db other.db
+	run_tool without statx:error=EPERM dcount incr x
+	assert_stderr_has 'multiple hard links'
+	rm other.db
+	run -0 without statx:error=EPERM dcount incr x
+	assert_output_is 2
+}
+
+# glibc emulates statx after ENOSYS, and then reports no mount points, like Linux before 5.8.
+@test "without statx, a file that is a mount point is still refused" {
+	local bind=(unshare -m sh -c 'mount --bind store.db alone/store.db && exec "$@"' sh)
+
+	needs_mounts
+	dcount incr x
+	mkdir alone
+	touch alone/store.db
+	run_tool without statx:error=ENOSYS "${bind[@]}" dcount incr -s local:alone/store.db x
+	assert_stderr_has 'mounted without the directory'
+
+	printf '%s\n' "files file:$PWD/alone" '	put store.db plan' >plan
+	run_tool without statx:error=ENOSYS "${bind[@]}" tpc-coord run --log log plan
+	assert_status 1
+	assert_stderr_has 'the file is a mount point'
+	run -0 without statx:error=ENOSYS tpc-coord run --log log plan
+}
+
+@test "without access to ACLs, tpc-coord does not assume that a file has none" {
+	mkdir site
+	install -m 660 /dev/null source
+	printf '%s\n' "files file:$PWD/site" '	put copy source' >plan
+	run -0 without fgetxattr:error=EPERM tpc-coord run --log log plan
+	[ "$(stat -c %a site/copy)" = 600 ]
+}
