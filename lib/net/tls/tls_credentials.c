@@ -184,10 +184,10 @@ static int set_keys(struct tls_credentials *c, const struct tls_credentials_conf
 		if (r < 0)
 			return r;
 	}
-	if (c->lib->SSL_CTX_set_ciphersuites(m->context, "TLS_AES_128_GCM_SHA256") != 1)
-		return err_set(err, -ELIBACC, "libssl does not support TLS_AES_128_GCM_SHA256");
-	(void)c->lib->SSL_CTX_ctrl(m->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION,
-				   NULL);
+	if (c->lib->SSL_CTX_set_ciphersuites(m->context, "TLS_AES_128_GCM_SHA256") != 1 ||
+	    c->lib->SSL_CTX_ctrl(m->context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_3_VERSION,
+				 NULL) != 1)
+		return err_set(err, -ELIBACC, "libssl lacks TLS 1.3 with TLS_AES_128_GCM_SHA256");
 	c->lib->SSL_CTX_set_psk_find_session_callback(m->context, on_key_offered);
 	c->lib->SSL_CTX_set_psk_use_session_callback(m->context, on_key_needed);
 	return 0;
@@ -283,27 +283,37 @@ static void set_protocols(struct tls_credentials *c, const char *names)
 	c->lib->SSL_CTX_set_alpn_select_cb(m->context, on_protocols, NULL);
 }
 
-/* Allow only forward-secret AEAD ciphers. A stricter policy of the system stays in effect. */
-static void set_policy(const struct tls_library *lib, SSL_CTX *context)
+/* No finite-field groups: a client could make the server compute 8192-bit keys. */
+static bool set_groups(const struct tls_library *lib, SSL_CTX *context)
 {
-	/* No finite-field groups: a client could make the server compute 8192-bit keys. */
-	char groups[] = "X25519:P-256:P-384:P-521";
-	char hybrid_groups[] = "*X25519MLKEM768:*X25519:P-256:P-384:P-521"; /* OpenSSL 3.5 */
+	char lists[][48] = { "*X25519MLKEM768:*X25519:P-256:P-384:P-521", /* OpenSSL 3.5 */
+			     "X25519:P-256:P-384:P-521", "P-256:P-384:P-521" /* FIPS mode */ };
 
-	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, NULL) < TLS1_2_VERSION)
-		(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION,
-					NULL);
+	for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++)
+		if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, lists[i]) == 1)
+			return true;
+	return false;
+}
+
+/*
+ * Allow only forward-secret AEAD ciphers. A stricter policy of the system stays in effect. Return
+ * false if libssl rejects a restriction.
+ */
+static bool set_policy(const struct tls_library *lib, SSL_CTX *context)
+{
+	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_GET_MIN_PROTO_VERSION, 0, NULL) < TLS1_2_VERSION &&
+	    lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_MIN_PROTO_VERSION, TLS1_2_VERSION, NULL) != 1)
+		return false;
 	if (lib->SSL_CTX_get_security_level(context) < SECURITY_LEVEL)
 		lib->SSL_CTX_set_security_level(context, SECURITY_LEVEL);
-	(void)lib->SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
-	if (lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, hybrid_groups) != 1)
-		(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, groups);
 	(void)lib->SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
 	(void)lib->SSL_CTX_set_num_tickets(context, 0);
 	(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, SSL_SESS_CACHE_OFF, NULL);
 	/* An idle connection holds no record buffers, and sends exactly the chain in its file. */
 	(void)lib->SSL_CTX_ctrl(context, SSL_CTRL_MODE,
 				SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN, NULL);
+	return lib->SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1 &&
+	       set_groups(lib, context);
 }
 
 /* --- Public interface */
@@ -322,11 +332,14 @@ int tls_credentials_open(struct tls_credentials **out, const struct tls_credenti
 		return err_set(err, -ELIBACC, "cannot initialize libssl; hint: check openssl.cnf");
 	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct tls_credentials){ .lib = lib, .material.context = context, .references = 1 };
-	set_policy(lib, context);
 	if (config->protocols != NULL)
 		set_protocols(c, config->protocols);
-	r = config->key_file_count > 0 ? set_keys(c, config, err)
-				       : set_certificates(c, config, err);
+	if (!set_policy(lib, context))
+		r = err_set(err, -ELIBACC, "libssl lacks TLS 1.2 with ECDHE and AEAD ciphers");
+	else if (config->key_file_count > 0)
+		r = set_keys(c, config, err);
+	else
+		r = set_certificates(c, config, err);
 	lib->ERR_clear_error();
 	if (r < 0) {
 		tls_credentials_free(c);
