@@ -91,7 +91,15 @@ PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllh
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)
-MODE_release  := -D_FORTIFY_SOURCE=2 -fstack-protector-strong
+MACHINE       := $(shell $(CC) -dumpmachine 2>/dev/null)
+X86           := $(findstring x86_64,$(MACHINE))
+# Hardening does not rely on the defaults of the compiler; dev/check-hardening verifies the result.
+# Older versions of clang have no stack clash protection for arm64, and warn about the option.
+STACK_CLASH   := $(shell $(CC) -Werror -fstack-clash-protection -fsyntax-only -x c /dev/null 2>/dev/null && \
+                         echo -fstack-clash-protection)
+MODE_release  := -fPIE -D_FORTIFY_SOURCE=2 -fstack-protector-strong $(STACK_CLASH) $(if $(X86),-fcf-protection) \
+                 $(if $(findstring aarch64,$(MACHINE)),-mbranch-protection=standard)
+LINK_release  := -pie -Wl,-z,relro,-z,noexecstack
 # The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
 # two warnings then give false positives.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
@@ -104,7 +112,6 @@ ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -iquote . -isystem $(B)/proto -pth
                  $(MODE_$(MODE)) $(PKG_CFLAGS)
 # With -z now, all symbols are resolved at start-up and the GOT is then read-only.
 ALL_LDFLAGS    = -pthread $(filter -fsanitize%,$(MODE_$(MODE))) $(LINK_$(MODE)) -Wl,--as-needed,-z,now,--gc-sections $(LDFLAGS)
-X86           := $(findstring x86_64,$(shell $(CC) -dumpmachine 2>/dev/null))
 
 ifeq ($(V),1)
 Q :=
@@ -341,9 +348,11 @@ check-layers:
 check-pure: $(LIB)
 	@dev/check-pure $(B)
 	@dev/check-asserts
-.PHONY: check-glibc
+.PHONY: check-glibc check-hardening
 check-glibc: all
 	@dev/check-glibc $(TOOLS:%=$(BIN)/%)
+check-hardening: all
+	@dev/check-hardening $(TOOLS:%=$(BIN)/%)
 check-docs: all $(B)/tests/figures/figures
 	@dev/check-docs
 	@dev/check-links
@@ -354,7 +363,8 @@ check-quickstart: all
 	@examples/quickstart.sh >/dev/null
 
 TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
-CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-glibc check-docs check-headers check-quickstart check-sim check-scenario
+CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-glibc $(if $(filter release,$(MODE)),check-hardening) \
+               check-docs check-headers check-quickstart check-sim check-scenario
 LONG_CHECKS := MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads MODE=asan:check-sim \
                valgrind sim-ci sim-break scenario-break bench-smoke
 .PHONY: check test test-full test-system valgrind

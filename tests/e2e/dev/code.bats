@@ -359,6 +359,32 @@ lines()
 	refuses 'old.c: no versioned glibc symbols' "$HOLDFAST_SOURCE/dev/check-glibc" old.c
 }
 
+# --- dev/check-hardening
+
+@test "hardening: each missing protection is reported" {
+	local flags=(-O2 -fPIE -pie -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fcf-protection
+		-fstack-clash-protection '-Wl,-z,now,-z,relro,-z,noexecstack') flag name
+
+	[ "$(uname -m)" = x86_64 ] || skip 'the flags are those of x86-64'
+	printf '%s\n' '#include <stdio.h>' 'int main(int n, char **v)' \
+		'{ char s[9000]; sprintf(s, "%s%d", *v, n); return puts(s); }' >a.c
+	gcc "${flags[@]}" -o a a.c
+	accepts "$HOLDFAST_SOURCE/dev/check-hardening" a
+	while read -r flag name; do
+		gcc "${flags[@]}" "$flag" -o a a.c
+		refuses "a: lacks $name" "$HOLDFAST_SOURCE/dev/check-hardening" a
+	done <<-EOF
+		-no-pie position independence
+		-Wl,-z,norelro read-only relocations
+		-Wl,-z,lazy immediate binding
+		-Wl,-z,execstack a non-executable stack
+		-fno-stack-protector a stack protector
+		-U_FORTIFY_SOURCE fortified functions
+		-fcf-protection=none branch protection
+		-fno-stack-clash-protection stack clash protection
+	EOF
+}
+
 # --- dev/lint
 
 @test "lint: reports the file and line of each finding" {
