@@ -112,6 +112,26 @@ into_root()
 	grep -m 1 '^## ' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -F "## $version"
 }
 
+# accepts_nghttp2 VERSION: succeed if that version satisfies the package's dependencies on it.
+accepts_nghttp2()
+{
+	printf '%s\n' 'Package: libnghttp2-14' 'Status: install ok installed' "Version: $1" \
+		'Architecture: all' >status
+	dpkg-checkbuilddeps -I --admindir=. -c '' \
+		-d "$(grep '^ libnghttp2-14' "$HOLDFAST_SOURCE/debian/control")" \
+		"$HOLDFAST_SOURCE/debian/control"
+}
+
+@test "deb: the package requires a libnghttp2 with the fix for CVE-2026-27135" {
+	command -v dpkg-checkbuilddeps >/dev/null || skip 'dpkg-dev is not installed'
+	for version in 1.52.0-1+deb12u3 1.64.0-1.1+deb13u1 1.68.1-1; do
+		accepts_nghttp2 "$version"
+	done
+	for version in 1.52.0-1+deb12u2 1.64.0-1.1; do
+		run -1 accepts_nghttp2 "$version"
+	done
+}
+
 @test "dist: the archive depends only on the commit" {
 	git init -q first
 	echo text >first/file
