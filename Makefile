@@ -243,6 +243,9 @@ $(B)/tests/bench/detectors/detectors: $(DETECTORS_OBJ) $(LIB)
 $(filter $(B)/tests/unit/bench/detectors/%,$(UNITS:%=$(B)/tests/unit/%)): $(filter-out %/main.o,$(DETECTORS_OBJ))
 .SECONDARY:
 
+.PHONY: test-programs
+test-programs: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores $(B)/tests/stores/model/model
+
 export HOLDFAST_BIN   := $(CURDIR)/$(BIN)
 export HOLDFAST_BUILD := $(CURDIR)/$(B)
 export HOLDFAST_MODE  := $(MODE)
@@ -284,45 +287,45 @@ scenario-break: $(B)/tests/scenario/scenario
 # - `make hostile MINUTES=5` attacks members as an unauthenticated peer.
 MINUTES ?= 10
 .PHONY: chaos soak hostile
-hostile: all $(HELPERS:%=$(B)/tests/lib/%)
+hostile: test-programs
 	@HOSTILE_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/hostile
-soak: all $(HELPERS:%=$(B)/tests/lib/%)
+soak: test-programs
 	@SOAK_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/soak
-chaos: all $(HELPERS:%=$(B)/tests/lib/%)
+chaos: test-programs
 	@CHAOS_PROTOCOL=$(PROTOCOL) CHAOS_SECONDS=$(SECONDS) dev/run-bats cluster/chaos
 
 # Kill coordinators and databases during money transfers: `make tpc-chaos TRANSACTIONS=500`.
 TRANSACTIONS ?= 500
 .PHONY: tpc-chaos
-tpc-chaos: all
+tpc-chaos: test-programs
 	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
 
 # Queue more waiters for a lock than PostgreSQL has connections.
 .PHONY: test-waiters
-test-waiters: all
+test-waiters: test-programs
 	@WAITERS=200 CONNECTIONS=100 WAITER_OPTIONS= dev/run-bats stores/postgres-waiters
 
 # Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
 STEPS ?= 1000
 .PHONY: alert-model
-alert-model: all
+alert-model: test-programs
 	@tests/system/alert-model --steps $(STEPS)
 
 # Run the nightly jobs of two archives for three years each: `make nightly-model NIGHTS=100`.
 NIGHTS ?= 1100
 .PHONY: nightly-model
-nightly-model: all $(B)/tests/lib/archive_model
+nightly-model: test-programs
 	@MODEL_NIGHTS=$(NIGHTS) dev/run-bats ckcheck/model
 
 # Check rpc against random histories with faults: `make rpc-model HISTORIES=2 SEED=7`.
 HISTORIES ?= 10
 .PHONY: rpc-model
-rpc-model: all $(B)/tests/lib/free_port
+rpc-model: test-programs
 	@MODEL_SEED=$(SEED) MODEL_SEEDS=$(HISTORIES) MODEL_STEPS=600 dev/run-bats rpc/model
 
 # Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
-damage: all
+damage: test-programs
 	@DISK_FLIPS=$(FLIPS) dev/run-bats cluster/disk
 
 # Simulate 24 hours of faults, in longer runs.
@@ -331,14 +334,19 @@ sim-day: $(B)/tests/sim/sim
 	@dev/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
 
 .PHONY: check-unit check-threads check-e2e check-fuzz check-layers check-pure check-docs check-headers check-quickstart
-check-unit: $(UNITS:%=$(B)/tests/unit/%)
+check-unit: $(patsubst %,$(B)/tests/unit/%,$(if $(ONLY),$(filter $(ONLY) $(addprefix %/,$(ONLY)),$(UNITS)),$(UNITS)))
 	@dev/run-programs $^
 # ThreadSanitizer runs only the programs that use threads or signals.
 check-threads: $(UNITS:%=$(B)/tests/unit/%)
 	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
-check-e2e: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores \
-		$(B)/tests/stores/model/model
+check-e2e: test-programs
 	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),$(E2E))
+# The same in two parts. A comment `# bats test_tags=slow` marks a case for the second.
+.PHONY: check-e2e-quick check-e2e-slow check-guides
+check-e2e-quick check-e2e-slow: test-programs
+	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags '$(if $(filter %-quick,$@),!)slow' $(E2E))
+check-guides: test-programs
+	@dev/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
 	@dev/run-fuzz $^
 check-layers:
@@ -362,36 +370,41 @@ check-headers: $(PROTO:%=%.h)
 check-quickstart: all
 	@examples/quickstart.sh >/dev/null
 
+# make test shows that the tools work on this host. The rules for the source, the linters, whose
+# findings depend on their versions, and everything that takes long belong to make test-full.
+USER_CHECKS := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
+               $(if $(filter release,$(MODE)),check-hardening)
+MORE_CHECKS := check-e2e-slow check-guides check-fuzz check-layers check-pure check-docs check-headers
+LONG_CHECKS := lint check-unit MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads \
+               MODE=asan:check-sim valgrind sim-ci sim-break scenario-break bench-smoke
 TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
-CHECKS      := $(TOOL_CHECKS) check-layers check-pure check-glibc $(if $(filter release,$(MODE)),check-hardening) \
-               check-docs check-headers check-quickstart check-sim check-scenario
-LONG_CHECKS := MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads MODE=asan:check-sim \
-               valgrind sim-ci sim-break scenario-break bench-smoke
 .PHONY: check test test-full test-system valgrind
 check:
-	@dev/stages $(if $(TOOL),$(TOOL_CHECKS),$(CHECKS))
+	@dev/stages $(if $(TOOL),$(TOOL_CHECKS),$(USER_CHECKS) $(MORE_CHECKS))
 test:
 	@dev/packages --install build test
-	@dev/stages $(CHECKS) lint
+	@dev/stages $(USER_CHECKS)
+# With HOLDFAST_FULL, the unit tests run all their exhaustive and random cases instead of a sample.
 test-full:
 	@rm -f build/log/totals
+	@dev/packages --install build test full
 	-+@$(MAKE) test
-	@dev/stages --continue $(LONG_CHECKS)
+	@HOLDFAST_FULL=1 dev/stages --continue $(MORE_CHECKS) $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
 		test-production test-waiters test-mysql test-package test-units test-container \
-		test-etcdctl-check test-kubernetes test-debian13
+		test-etcdctl-check test-kubernetes test-minimal test-debian13
 .PHONY: test-etcdctl-check
-test-etcdctl-check: all
+test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 .PHONY: test-mysql
-test-mysql: all $(B)/tests/lib/free_port
+test-mysql: test-programs
 	@tests/system/mysql
 # Run a Kubernetes control plane on paxosd for ten minutes, or for KUBERNETES_SECONDS.
 .PHONY: test-kubernetes
-test-kubernetes: $(BIN)/paxosd $(BIN)/paxosctl
+test-kubernetes: test-programs
 	@tests/system/kubernetes
 .PHONY: test-package test-units
 DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
@@ -411,10 +424,13 @@ valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 
 # These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
-.PHONY: test-container test-debian13
+.PHONY: test-container test-minimal test-debian13
 test-container:
 	@dev/packages --install system
 	@tests/system/container
+test-minimal:
+	@dev/packages --install system
+	@tests/system/debian-root bookworm sh -c 'make quickstart && make test'
 test-debian13:
 	@dev/packages --install system
 	@tests/system/debian-root trixie make test CI=1
@@ -450,10 +466,10 @@ fuzz:
 
 # --- Benchmarks against peers
 .PHONY: bench bench-smoke
-bench: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
+bench: test-programs $(B)/tests/bench/detectors/detectors
 	@dev/packages --install build bench
 	@dev/bench --write $(SUITE)
-bench-smoke: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/bench/detectors/detectors
+bench-smoke: test-programs $(B)/tests/bench/detectors/detectors
 	@dev/bench --smoke
 
 # --- The documentation site, and the pictures in README.md

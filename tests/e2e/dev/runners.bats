@@ -37,6 +37,38 @@ stages_make()
 	grep -q 'not ok 3' build/log/check-unit.log
 }
 
+@test "stages: the summary of a failure has its cause and the command that reruns it" {
+	printf '%s\n' 'not ok 1 a' '# (in test file tests/e2e/x.bats, line 7)' '# ok - noise' \
+		'# the cause' >e2e
+	printf '%s\n' '# test_a' 'ok 1 - a' '# test_b' 'not ok 1 - b' '# test_c' >unit
+	stages_make 'e2e unit: FORCE' '	@cat $@; exit 1' 'FORCE:' 'silent:' '	@echo why; exit 1'
+	HOLDFAST_FULL='' run -1 "$dev/stages" MODE=asan:e2e unit silent
+	output=${output#*failed in asan e2e:}
+	assert_output_has $'# the cause\n    rerun: make e2e MODE=asan ONLY=tests/e2e/x.bats:7\n'
+	assert_output_has $'not ok 1 - b\n    rerun: make unit ONLY=test_b\n'
+	assert_output_has $'status 2\n    # why\n'
+	[[ $output != *noise* ]]
+}
+
+@test "stages: a running stage shows its progress" {
+	mkfifo gate
+	stages_make 'slow:' '	@echo 1..2; echo ok 1; cat gate'
+	PROGRESS_SECONDS=0.1 "$dev/stages" slow 2>progress 3>&- &
+	wait_until 60 grep '^  slow: 1 of 2 tests run, ' progress
+	: >gate
+	wait $!
+}
+
+@test "e2e: FILE:LINE runs one test, and --tags selects tests" {
+	printf '%s\n' '@test "a (1)" {' : '}' '# bats test_tags=slow' \
+		'@test "a (1) b" {' : '}' >x.bats
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/run-bats" "$PWD/x.bats:2"
+	assert_output_is $'1..1\nok 1 a (1)'
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/run-bats" \
+		--tags slow "$PWD/x.bats"
+	assert_output_is $'1..1\nok 1 a (1) b'
+}
+
 @test "stages: exits 0 if all tests pass" {
 	stages_make 'check-pure:' '	@echo ok - a'
 	run "$dev/stages" check-pure
@@ -339,7 +371,7 @@ packages()
 
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
-		$1 !~ /^(build|test|bench|system|site|pictures)$/ ||
+		$1 !~ /^(build|test|full|bench|system|site|pictures)$/ ||
 			$2 !~ /^(cmd|pkg|file)$/ || NF < 4 || NF > 5 ||
 			(NF == 5 && $5 != "optional") { print FILENAME ":" FNR ": " $0; bad++ }
 		END { exit bad > 0 }' "$dev/packages.txt"
