@@ -30,7 +30,7 @@ static void add_root(struct manifest_edit *l, struct span directory, bool is_res
 	mem_free(path);
 }
 
-static struct span recorded_root(const struct manifest_edit_line *line)
+struct span manifest_tree_recorded_root(const struct manifest_edit_line *line)
 {
 	const char *name = path_strip_dot(line->name).data, *end = name;
 
@@ -77,7 +77,7 @@ static void add_recorded_roots(struct manifest_edit *l, bool is_restoring)
 			continue;
 		depth = depth_of(l, i, depth);
 		if (line->root_depth > 0 && depth < line->root_depth) {
-			add_root(l, recorded_root(line), is_restoring);
+			add_root(l, manifest_tree_recorded_root(line), is_restoring);
 			depth = subtree_root_depth(&l->tree, line->name);
 		}
 	}

@@ -15,15 +15,23 @@
 #include <stdbool.h>
 
 #include "base/exit.h"
+#include "base/span.h"
 #include "cli/opt.h"
 
 struct manifest_edit;
+struct manifest_edit_line;
 
 struct manifest_tree_config {
 	struct opt_operands directories;
 	bool follows_links; /* read through trusted links, as -L asks */
 	bool is_restoring; /* in place of a recorded directory that is gone, use the one above it */
 };
+
+/*
+ * Return the operand under which an earlier update found the line's file, as a prefix of its name.
+ * The result is empty for the working directory.
+ */
+struct span manifest_tree_recorded_root(const struct manifest_edit_line *line);
 
 /*
  * Open l->tree from the current working directory, and restrict the writes of this thread to it and

@@ -15,6 +15,7 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/manifest/entry_name.h"
+#include "integrity/manifest/manifest_tree.h"
 #include "integrity/scan/path_aliases.h"
 #include "os/fd.h"
 
@@ -247,7 +248,11 @@ uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
 
 	for (size_t i = 0; i < l->loaded_count; i++)
 		if (presence_of(q, i) == PRESENCE_VANISHED) {
+			const struct span root = manifest_tree_recorded_root(&l->items[i]);
+
 			add_directories_above(&s, &l->items[i]);
+			if (q->directories.count == 0 && root.len > 0)
+				add_candidate(&s, root)->is_named = true;
 			has_vanished = true;
 		}
 	for (size_t i = 0; i < q->directories.count && has_vanished; i++)

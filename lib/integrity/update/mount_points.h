@@ -37,7 +37,7 @@ struct mount_points_query {
 	const struct manifest_edit *lines; /* only the loaded lines are considered */
 	file_presence_fn *presence;
 	const void *context;
-	struct opt_operands directories; /* those that the user named */
+	struct opt_operands directories; /* the operands; if none, those of earlier updates apply */
 };
 
 /* Set mount_level in the lines of existing files, and is_cache_changed if any line changes. */

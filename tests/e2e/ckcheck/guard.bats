@@ -126,6 +126,18 @@ expect_stop()
 	assert_stderr_has '(is a disk not mounted?): q'
 }
 
+@test "ckcheck: without operands, the guard applies to those of earlier updates" {
+	fill p 12
+	fill disk 3
+	ln -s "$PWD/disk" q
+	ckcheck update -q S p q
+	mv disk unmounted
+	run -1 --separate-stderr ckcheck scrub -q S
+	assert_stderr_has 'all listed files are missing from q'
+	run -1 --separate-stderr ckcheck update -q --delete S
+	assert_stderr_has '(is a disk not mounted?): q'
+}
+
 @test "ckcheck update: the guard stops for ransomware in a small tree" {
 	fill p 12
 	record
