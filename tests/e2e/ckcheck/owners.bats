@@ -249,7 +249,8 @@ suggested()
 	local file="p/it's \$(a)"
 
 	make_archive
-	as_user 12348 --version || skip 'the user cannot be changed'
+	setpriv --reuid 12348 --inh-caps +dac_read_search --ambient-caps +dac_read_search true ||
+		skip 'another user cannot be given CAP_DAC_READ_SEARCH'
 	mv p/a "$file"
 	chmod 2775 p
 	chown 12348 meta

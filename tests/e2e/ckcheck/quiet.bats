@@ -143,12 +143,12 @@ uploading()
 	local plain=()
 
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	"${plain[@]}" true || skip 'capabilities cannot be dropped'
 	make_archive
 	for job in 'update S p' 'scrub S'; do
 		chmod 0 p/a/1
 		# shellcheck disable=SC2086 # the job has several words
 		run "${plain[@]}" ckcheck $job
-		[[ $output != setpriv:* && $status != 127 ]] || skip 'setpriv does not work'
 		assert_output_has $'UNREADABLE\tp/a/1'
 		chmod 644 p/a/1
 		echo edited >>p/a/1
@@ -160,11 +160,11 @@ uploading()
 	local plain=()
 
 	[ "$(id -u)" != 0 ] || plain=(setpriv --bounding-set '-dac_override,-dac_read_search')
+	"${plain[@]}" true || skip 'capabilities cannot be dropped'
 	make_archive
 	ckcheck update -q --protect 100% S p
 	chmod 0 p/a/1
 	run --separate-stderr "${plain[@]}" ckcheck scrub -q --repair S
-	[[ $stderr != setpriv:* && $status != 127 ]] || skip 'setpriv does not work'
 	assert_status 74
 	assert_output_is $'UNREADABLE\tp/a/1'
 }

@@ -201,9 +201,11 @@ needs_root()
 		assert_stderr_has 'another process has it open for writing'
 		;;
 	esac
+	python3 -c 'import os; os.open("p", os.O_TMPFILE | os.O_RDWR)' ||
+		skip 'this file system does not support O_TMPFILE'
 	# The unnamed replacement is read when it is checked, just before the rename.
 	run during_read '/p/#' "echo edit >'$PWD/p/a'" ckcheck scrub -q --repair S
-	[[ $output = *'changed during the repair'* ]] || skip 'there are no unnamed files'
+	assert_output_has 'changed during the repair'
 	assert_file_is p/a edit
 	[ ! -e S.recovery/damaged/p/a ]
 	run -0 --separate-stderr ckcheck update --accept p/a S p
@@ -251,9 +253,9 @@ needs_root()
 	smash p/a
 	chmod 555 p
 	[ "$(id -u)" != 0 ] || unprivileged=(setpriv --bounding-set=-dac_override)
+	"${unprivileged[@]}" true || skip 'capabilities cannot be dropped'
 	run --separate-stderr "${unprivileged[@]}" ckcheck scrub -q --repair S
 	chmod 755 p
-	[[ $stderr != setpriv:* && $status != 127 ]] || skip 'capabilities cannot be dropped'
 	assert_status 1
 	assert_stderr_has 'hint: make its directory writable'
 }

@@ -228,7 +228,7 @@ refuses()
 
 	# Root must drop the capabilities that override file permissions.
 	[ "$(id -u)" != 0 ] || bound=(setpriv "--bounding-set=-dac_override,-dac_read_search")
-	"${bound[@]}" ckcheck --version || skip 'rights cannot be given up here'
+	"${bound[@]}" true || skip 'rights cannot be given up here'
 	export HOLDFAST_STORE=local:$PWD/store
 	echo a >secret
 	mkdir closed

@@ -158,17 +158,18 @@ last_request()
 	ADDRESSES='ff0e::1' check 3 'PROBE UNKNOWN' "$target"
 }
 
+# bats test_tags=slow
 @test "hbmon probe: a check that times out while the process is stopped is repeated" {
 	local prober
 
 	serve requests
-	hbmon probe --once -t 2s "$url/hold/release" >result 3>&- 4>&- &
+	hbmon probe --once -t 5s "$url/hold/release" >result 3>&- 4>&- &
 	prober=$!
 	pids+=("$prober")
 	wait_until 60 grep -q hold requests
-	kill -STOP "$prober" || skip 'the check ended too early'
-	[ ! -s result ] || skip 'the check ended too early'
-	pass 2
+	kill -STOP "$prober"
+	[ ! -s result ]
+	pass 5
 	kill -CONT "$prober"
 	wait_until 60 eval '(($(grep -c hold requests) > 1))'
 }

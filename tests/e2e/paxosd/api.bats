@@ -29,8 +29,6 @@ compare()
 	start_store "$1"
 	api_expected "$server" <"$table" >wanted
 	api_ask "$server" "$store_url" <"$table" | api_normalize "$server" | api_shorten >printed
-	# etcd waits for a leader if its only member briefly loses leadership.
-	! grep -qx '< 000' printed || [ "$1" = paxosd ] || skip 'etcd did not answer a request'
 	diff -u wanted printed || fail "$1 says something else (-: the table, +: $1)"
 }
 

@@ -161,15 +161,15 @@ assert_no_temporary_files()
 }
 
 @test "examples: one-of-many.sh runs the job of four hosts once" {
-	hour=$(date +%H)
+	first_hour=$((EPOCHSECONDS / 3600))
 	for host in a b c d; do
 		"$examples/one-of-many.sh" report sh -c 'echo run >>runs; echo ok' >$host 3>&- &
 		hosts+=("$!")
 	done
 	wait "${hosts[@]}"
 	[ "$(cat a b c d)" = $'ok\nok\nok\nok' ]
-	[ "$(date +%H)" = "$hour" ] || skip 'the hosts straddled two slots'
-	assert_file_is runs run
+	# If a new hour has begun meanwhile, the job may have run in both.
+	[ "$(wc -l <runs)" -le $((EPOCHSECONDS / 3600 - first_hour + 1)) ]
 }
 
 @test "examples: agree.sh gives all hosts the same answer" {

@@ -237,7 +237,8 @@ capture_work()
 		>all.pcap 2>tcpdump.log 3>&- &
 	tcpdump=$!
 	wait_until 60 sh -c 'grep -q listening tcpdump.log || ! kill -0 "$0"' "$tcpdump"
-	grep -q listening tcpdump.log || skip "cannot capture packets: $(head -n 1 tcpdump.log)"
+	! grep -qiE 'permi(ssion|tted)' tcpdump.log || skip 'capturing packets is not permitted'
+	grep -q listening tcpdump.log || fail "$(cat tcpdump.log)"
 	for name in a b c; do
 		launch "$name" $((++host)) --cluster "$(list_of a b c)" "$@"
 	done

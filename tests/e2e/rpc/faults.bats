@@ -85,7 +85,7 @@ has_run()
 
 @test "rpc: a server that is out of descriptors refuses calls with a temporary error" {
 	serve -m hello='echo hello'
-	prlimit --nofile=40:40 --pid "$served" || skip 'the limit cannot be set'
+	prlimit --nofile=40:40 --pid "$served"
 	for ((held = 0; held < 40; held++)); do
 		run_tool rpc call --no-input -r 0 "$server" hello
 		[ "$status" = 0 ] || break

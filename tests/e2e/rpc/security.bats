@@ -355,13 +355,11 @@ has_exited()
 	exec {slow}<>request
 	socat -d -d - "TCP:$server,bind=127.0.0.2" <request >response 2>socat.log 3>&- 4>&- &
 	wait_until 30 grep -q 'starting data transfer' socat.log
-	began=$SECONDS
 	for _ in {1..300}; do
 		exec {fd}<>"/dev/tcp/${server/:/\/}"
 	done
 	rpc ping -t 30 -k key "$server"
 	echo 'GET / HTTP/1.1' >&"$slow"
 	wait "$!"
-	((SECONDS - began < 8)) || skip 'the silent connection may have timed out'
 	grep -q '403 Forbidden' response
 }

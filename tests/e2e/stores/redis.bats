@@ -367,16 +367,15 @@ start_watch()
 	wait_until 60 has_moved
 }
 
+# bats test_tags=slow
 @test "a holder that is cut off from the sentinels loses its lock" {
 	redis_start
 	redis_add_sentinel sentinel
 	# shellcheck disable=SC2016 # expanded by the command's shell
-	dlock -t 60s -s "$(redis_sentinel_url sentinel)" --ttl 2s name \
+	dlock -t 60s -s "$(redis_sentinel_url sentinel)" --ttl 5s name \
 		sh -c 'echo $$ >pid; exec tail -f /dev/null' 3>&- 4>&- &
 	holder=$!
-	has_started_or_ended() { test -s pid || ! kill -0 "$holder"; }
-	wait_until 60 has_started_or_ended
-	[ -s pid ] || skip 'the host is too slow for this TTL'
+	wait_until 60 test -s pid
 	redis_kill sentinel
 	wait_until 60 test ! -e "/proc/$(<pid)"
 	redis_restart sentinel # so that the holder can clean up
