@@ -1,16 +1,12 @@
 # shellcheck shell=bash
-# Runs test cases on a local store and, if one is available, on an API server that all tests of a
-# file share. Load it after common and store: `load ../../lib/both_stores`.
+# Runs test cases on a local store and on a paxosd that all tests of a file share. Load it after
+# common and store: `load ../../lib/both_stores`.
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
 setup_file()
 {
-	STORE='' STORE_PID=''
-	if [ -n "$(stores)" ]; then
-		start_store "$(stores | head -n 1)" || return 1
-		STORE=$store_url STORE_PID=$store_pid
-	fi
-	export STORE STORE_PID
+	start_store paxosd || return 1
+	export STORE=$store_url STORE_PID=$store_pid
 }
 
 teardown_file()

@@ -115,7 +115,6 @@ others_can_run()
 compile_preload()
 {
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers want to be loaded first'
-	command -v cc >/dev/null || skip 'there is no compiler'
 	cc -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
 }
 

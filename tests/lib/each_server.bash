@@ -34,7 +34,6 @@ setup()
 # failure can be attributed.
 on_each_server()
 {
-	[ -n "$STORES" ] || skip 'there is no server of the API: etcd is not installed'
 	on_each_of "$STORES" "$@"
 }
 

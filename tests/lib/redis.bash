@@ -21,11 +21,6 @@
 # make a server durable. The files of a server are in $redis_dir/NAME. redis_cli takes the password
 # from a requirepass LINE.
 
-redis_is_installed()
-{
-	command -v redis-server >/dev/null && command -v redis-cli >/dev/null
-}
-
 redis_start()
 {
 	redis_add_server primary "$@" || return 1

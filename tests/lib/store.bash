@@ -9,9 +9,7 @@
 
 stores()
 {
-	if command -v paxosd >/dev/null 2>&1; then
-		echo paxosd
-	fi
+	echo paxosd
 	# Under sanitizers, etcd adds no coverage and only slows the tests down.
 	if [ "$HOLDFAST_MODE" = release ] && command -v etcd >/dev/null 2>&1; then
 		echo etcd

@@ -24,7 +24,6 @@ run_model()
 }
 
 @test "ckcheck: the nightly jobs keep a changing archive intact through damage and kills" {
-	[ -x /usr/bin/python3 ] || skip 'there is no python3'
 	compile_preload die_at
 	"$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-2}" \
 		"${MODEL_NIGHTS:-40}" die_at.so >log 2>&1 || fail "$(tail -n 60 log)"

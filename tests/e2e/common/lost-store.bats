@@ -118,7 +118,7 @@ flip()
 		dcount incr x
 		dcount incr x
 		if [ "$file" = store.db ]; then
-			sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)' || skip 'no sqlite3 here'
+			sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
 			flip store.db 2000 # the root page of the rows, which every call reads
 		else
 			flip store.db-wal 1200

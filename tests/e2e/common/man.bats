@@ -28,7 +28,6 @@ load ../../lib/store
 }
 
 @test "man: the examples of paxosctl produce the documented output on each kind of server" {
-	[ -n "$(stores)" ] || skip 'there is no server of the API: etcd is not installed'
 	cd "$HOLDFAST_SOURCE"
 	for kind in $(stores); do
 		for page in man/paxosctl*.1; do

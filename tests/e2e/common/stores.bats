@@ -18,10 +18,8 @@ setup_file()
 	postgres_sql 'CREATE DATABASE pooled OWNER app'
 	ask postgres "$STORE"
 	ask pgbouncer "${PGBOUNCER_STORE%/app}/pooled"
-	if redis_is_installed; then
-		redis_start || return 1
-		ask redis "$STORE"
-	fi
+	redis_start || return 1
+	ask redis "$STORE"
 	for protocol in paxos raft zab; do
 		start_store paxosd --protocol "$protocol" || return 1
 		ask "$protocol" "$store_url"
@@ -102,7 +100,6 @@ answers_all()
 }
 
 @test "stores: Redis passes all cases" {
-	redis_is_installed || skip 'Redis is not installed'
 	answers_all redis
 }
 

@@ -279,7 +279,6 @@ count_through_stalls()
 }
 
 @test "dcount: while the server stalls, each increment counts once or is reported as unknown" {
-	[ -n "$STORE" ] || skip 'there is no server of the API: etcd is not installed'
 	export HOLDFAST_STORE=$STORE
 	touch 'done' unknown
 	dcount incr "$c" >/dev/null

@@ -57,7 +57,7 @@ memcached_keys() {
 }
 
 @test "hashring and libmemcached agree on 3,000 keys, also on the default port" {
-	needs memcached cc pkg-config
+	needs memcached
 	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
 	cc -o put "$HOLDFAST_SOURCE/tests/peers/memcached_put.c" -lmemcached
 	for server in 1:11211 2:11211 3:11212; do
@@ -73,7 +73,7 @@ memcached_keys() {
 }
 
 @test "hashring and twemproxy agree on 3,000 keys, also on the default port" {
-	needs nutcracker redis-server redis-cli
+	needs nutcracker
 	cat >conf <<-END
 		pool:
 		  listen: $net.9:22121
@@ -100,7 +100,7 @@ memcached_keys() {
 }
 
 @test "hashring and twemproxy agree on Unix sockets and on names equal to the address" {
-	needs nutcracker redis-server redis-cli
+	needs nutcracker
 	cat >conf <<-END
 		pool:
 		  listen: $net.9:22121
@@ -125,7 +125,7 @@ memcached_keys() {
 }
 
 @test "hashring agrees with nginx and with haproxy on 3,000 requests" {
-	needs nginx haproxy curl
+	needs nginx
 	seq -f 'user:%g' 3000 >keys
 	cat >nginx.conf <<-END
 		daemon off;
@@ -195,7 +195,7 @@ memcached_keys() {
 }
 
 @test "hashring export: nginx, haproxy and twemproxy accept what it writes" {
-	needs nginx haproxy nutcracker
+	needs nginx nutcracker
 	ring_of() {
 		printf 'hashring 1\nlayout %s\n' "$1"
 		printf 'node %s\n' "$net.1:80 weight=2" "$net.2:80 state=down" '[::1]:80' "${@:2}"
@@ -237,7 +237,6 @@ needs_python_module() {
 }
 
 @test "hashring and haproxy agree on random rings, with balance source, uri and url_param" {
-	needs haproxy
 	random_rings 4 haproxy haproxy-map-based
 }
 
@@ -292,7 +291,6 @@ needs_python_module() {
 }
 
 @test "hashring and redis agree on random rings" {
-	needs redis-server redis-cli
 	random_rings 1 redis
 }
 

@@ -4,11 +4,6 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-setup() {
-	setup_directory
-	[ -x /usr/bin/python3 ] || skip 'python3 is not installed'
-}
-
 # print_ring COUNT FORMAT [ZONES]: the nodes take turns in the zones z0, z1, ...
 print_ring() {
 	echo 'hashring 1'

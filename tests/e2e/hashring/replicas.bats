@@ -21,7 +21,6 @@ zones() {
 }
 
 model() {
-	[ -x /usr/bin/python3 ] || skip 'python3 is not installed'
 	"$HOLDFAST_SOURCE/tests/lib/replica_model.py" "$@"
 }
 

@@ -12,7 +12,6 @@ start_redis() {
 
 setup() {
 	setup_directory
-	command -v redis-server >/dev/null || skip 'redis-server is not installed'
 	started=()
 	for name in a b; do
 		start_redis "$name"

@@ -112,7 +112,6 @@ set_nat_ports()
 }
 
 @test "hbmon: observers overrule a rejecting firewall and a proxy that exits" {
-	command -v socat >/dev/null || skip 'socat is not installed'
 	start_hosts mon1 mon2 walled proxied
 	for name in mon1 mon2; do
 		start_monitor "$name" --detect 1500ms --observers 10.0.0.1:7788,10.0.0.2:7788

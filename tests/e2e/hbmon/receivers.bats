@@ -303,7 +303,6 @@ backup()
 @test "hbmon: Alertmanager notifies of an alert and its resolution, although a member is down" {
 	local address
 
-	command -v prometheus-alertmanager >/dev/null || skip 'Alertmanager is not installed'
 	start_server
 	address=127.0.0.1:$(free_port)
 	cat >alertmanager.yml <<-END

@@ -118,7 +118,6 @@ post()
 }
 
 @test "elect: interoperates with the election requests of the API" {
-	[ -n "$STORE" ] || skip 'there is no server of the API'
 	export HOLDFAST_STORE=$STORE
 	name=$(printf %s "$k" | base64)
 	lead one

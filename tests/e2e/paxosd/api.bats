@@ -93,7 +93,6 @@ post()
 }
 
 @test "paxosd-api: each chunk of a stream is one newline-terminated message" {
-	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/kv/put '{"key":"YQ=="}'
 	# Read two chunks. Each chunk size must match the line that follows it.
@@ -111,7 +110,6 @@ post()
 }
 
 @test "paxosd-api: consecutive snapshots are delivered completely" {
-	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/kv/put '{"key":"YQ=="}'
 	paxosctl snapshot -s "$store_url" first
@@ -129,7 +127,6 @@ count_keys()
 }
 
 @test "paxosd-api: a client that disconnects while it waits for a lock leaves no key" {
-	command -v paxosd >/dev/null || skip "paxosd is not built"
 	start_store paxosd
 	post /v3/lease/grant '{"ID":"7","TTL":"9999"}'
 	post /v3/lease/grant '{"ID":"8","TTL":"9999"}'

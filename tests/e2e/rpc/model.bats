@@ -11,7 +11,6 @@ load ../../lib/common
 @test "rpc: every response is true, and no key runs twice, through kills and lost replies" {
 	local first=${MODEL_SEED:-1} seed
 
-	[ -x /usr/bin/python3 ] || skip 'there is no python3'
 	for ((seed = first; seed < first + ${MODEL_SEEDS:-1}; seed++)); do
 		mkdir "$seed"
 		env -C "$seed" /usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/rpc_model" "$seed" \

@@ -104,7 +104,6 @@ logged_calls()
 	diff <(awk '/^# TYPE rpc_/ { print $3 }' metrics | sort) \
 		<(awk '/^\.Sh/ { on = $2 == "METRICS" } on && /^\.It Li rpc_/ { print $3 }' \
 			"$HOLDFAST_SOURCE/man/rpc-serve.1" | sort)
-	command -v promtool >/dev/null || skip 'promtool is not installed'
 	promtool check metrics <./metrics
 }
 

@@ -282,7 +282,6 @@ refuses_to_start()
 }
 
 @test "rpc: a command cannot open the terminal of the server" {
-	command -v script >/dev/null || skip 'script is not installed'
 	echo ': </dev/tty' >open-terminal
 	server=unix:socket
 	script -qc "sh open-terminal && exec rpc serve -l $server -m 'tty=sh open-terminal'" \

@@ -89,7 +89,7 @@ set_aside_count()
 
 @test "local repair: a store in another format is set aside, but not another program's file" {
 	rm z/s.db z/s.db-wal z/s.db-shm
-	sqlite3 z/s.db 'CREATE TABLE log (entry)' || skip 'no sqlite3 here'
+	sqlite3 z/s.db 'CREATE TABLE log (entry)'
 	cp z/s.db other.db
 	run -65 dcount incr --new-store -s local:other.db n
 	run -65 --separate-stderr dcount incr n

@@ -10,7 +10,6 @@ load ../../lib/redis_script
 setup()
 {
 	setup_directory
-	redis_is_installed || skip 'Redis is not installed'
 	export HOLDFAST_STORE
 }
 

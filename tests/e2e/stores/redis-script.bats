@@ -9,7 +9,6 @@ load ../../lib/redis_script
 setup()
 {
 	setup_directory
-	redis_is_installed || skip 'Redis is not installed'
 	redis_start 'appendfsync no'
 }
 
