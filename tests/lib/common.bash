@@ -104,6 +104,29 @@ free_port()
 	"$HOLDFAST_BUILD/tests/lib/free_port"
 }
 
+# needs_program NAME...: skip the test unless all of these optional programs are installed.
+needs_program()
+{
+	local name
+
+	for name; do
+		command -v "$name" >/dev/null || skip "$name is not installed"
+	done
+}
+
+needs_root()
+{
+	[ "$EUID" -eq 0 ] || skip 'this test needs root'
+}
+
+# Skip the test unless strace can trace the tools.
+needs_strace()
+{
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under strace'
+	needs_program strace
+	strace -o /dev/null true 2>/dev/null || skip 'tracing is not permitted'
+}
+
 # others_can_run TOOL: succeed if an unprivileged user can run TOOL, whose directory may be
 # inaccessible. env is needed because setpriv looks up its own command with root's privileges.
 others_can_run()

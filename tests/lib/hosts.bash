@@ -30,7 +30,7 @@ start_hosts()
 	local name number=0 pids_up=()
 
 	unshare -n true 2>/dev/null || skip 'no network namespaces here'
-	command -v nft ip >/dev/null || skip 'nftables and iproute2 are not installed'
+	needs_program nft ip
 	for name in switch "$@"; do
 		unshare -n tail -f /dev/null 3>&- 4>&- &
 		host_pid[$name]=$!

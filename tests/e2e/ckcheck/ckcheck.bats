@@ -262,7 +262,7 @@ odd_names() {
 	chmod 4757 SUMS
 	ckcheck sum -o SUMS a
 	[ "$(stat -c %a SUMS)" = 757 ]
-	[ "$(id -u)" = 0 ] || skip "only root can give files away"
+	needs_root
 	chown 12345:12345 SUMS
 	ckcheck sum -o SUMS a
 	[ "$(stat -c %u:%g SUMS)" = 12345:12345 ]

@@ -5,11 +5,6 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
 
-needs_root()
-{
-	[ "$(id -u)" = 0 ] || skip 'this test needs root'
-}
-
 # old_file PATH TEXT: create a file with the same size and mtime as all others.
 old_file()
 {

@@ -251,8 +251,7 @@ expect_failed()
 }
 
 @test "ckcheck update: an edit just before a file is read is not taken for corruption" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	make_tree
 	chmod 600 p/e # makes the update read the file
 	strace -f -o trace -P "$PWD/p/e" -e trace=fstat -e inject=fstat:signal=STOP:when=2 \

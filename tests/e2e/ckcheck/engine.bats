@@ -74,7 +74,7 @@ cached() {
 }
 
 @test "ckcheck: --from-disk and --nocache leave the page cache as it was" {
-	command -v fincore >/dev/null || skip "fincore is not installed"
+	needs_program fincore
 	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
 	seq 900000 >large
 	head -c 5000 large >small
@@ -95,10 +95,9 @@ cached() {
 }
 
 @test "ckcheck: files that are not cached are prefetched" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	command -v fincore >/dev/null || skip "fincore is not installed"
+	needs_strace
+	needs_program fincore
 	[ "$(stat -f -c %T .)" != tmpfs ] || skip "there is no disk here"
-	strace -o trace true 2>/dev/null || skip "nothing can be traced here"
 	mkdir tree
 	seq 200000 | split -a 3 -b 8000 - tree/f
 	sync tree/*
@@ -194,7 +193,7 @@ long_files()
 }
 
 @test "ckcheck: every BLAKE3 kernel matches b3sum for short inputs and at chunk boundaries" {
-	command -v b3sum >/dev/null || skip 'b3sum is not installed'
+	needs_program b3sum
 	mkdir tree
 	head -c 5M /dev/urandom >bytes
 	for size in $(seq 0 300) $((2 ** 22 + 2 ** 19)) $((2 ** 22 + 1)) 65536 65537 131072; do

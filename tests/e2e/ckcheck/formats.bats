@@ -228,7 +228,7 @@ corrupt()
 }
 
 @test "ckcheck: a Debian Release file is checked, except for files that do not exist" {
-	command -v apt-ftparchive >/dev/null || skip 'apt-ftparchive is not installed'
+	needs_program apt-ftparchive
 	mkdir -p stable/main
 	echo 'Package: a' >stable/main/Packages
 	gzip -k stable/main/Packages

@@ -20,11 +20,6 @@ update()
 	timeout 60 ckcheck update --protect 100% "$@" S p
 }
 
-needs_root()
-{
-	[ "$(id -u)" = 0 ] || skip 'this test needs root'
-}
-
 assert_no_secret()
 {
 	run -1 grep -r -l -e 'of secret' -e "$(sha256sum <secret/f | cut -c 1-64)" S*

@@ -327,8 +327,7 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 }
 
 @test "ckcheck pipe: reports an error that truncates its output" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	seq 100000 >data
 	sum=$(sha256sum <data | cut -c -64)
 	strace -e trace=pread64 -o trace ckcheck pipe "$sum" <data >/dev/null

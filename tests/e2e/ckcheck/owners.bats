@@ -8,7 +8,7 @@ load ../../lib/rot
 # make_archive: as root, protect a tree p that belongs to a user, but holds root's secret p/s.
 make_archive()
 {
-	[ "$(id -u)" = 0 ] || skip 'this test needs root'
+	needs_root
 	umask 022
 	mkdir -p p/private meta
 	for name in s a private/b; do

@@ -105,8 +105,7 @@ sub/large.damaged; remove it when you no longer need it"
 }
 
 @test "ckcheck: repair reports why it cannot remove a damaged file" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	seq 1000 >data
 	ckcheck protect data
 	keep_mtime data sed -i '1i inserted' data
@@ -305,7 +304,7 @@ packets()
 }
 
 @test "ckcheck: par2cmdline writes identical packets, and each tool uses the other's sets" {
-	command -v par2 >/dev/null || skip 'par2 is not installed'
+	needs_program par2
 	make_files
 	: >f0 # neither tool protects an empty file
 	files='f0 f1 f16383 f16384 f16385 f40960 sub/large'
@@ -359,7 +358,7 @@ harm()
 }
 
 @test "ckcheck: ckcheck and par2cmdline repair the same damage from each other's sets" {
-	command -v par2 >/dev/null || skip 'par2 is not installed'
+	needs_program par2
 	make_files
 	mkdir ours theirs
 	for dir in ours theirs; do
@@ -391,9 +390,7 @@ harm()
 }
 
 @test "ckcheck: protect reports an unreadable file and leaves no output" {
-	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
-	command -v strace >/dev/null || skip "strace is not installed"
-	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
+	needs_strace
 	head -c 1000000 /dev/urandom >data
 	for jobs in 1 4; do
 		run -74 --separate-stderr strace -f -o trace -P "$PWD/data" \

@@ -25,11 +25,6 @@ smash()
 			status=none
 }
 
-needs_root()
-{
-	[ "$(id -u)" = 0 ] || skip 'this test needs root'
-}
-
 @test "ckcheck scrub: --repair repairs all corrupt files of a set, and nothing else" {
 	make_archive 50%
 	chmod 440 p/a

@@ -60,7 +60,7 @@ repair_with_par2()
 {
 	local name base
 
-	command -v par2 >/dev/null || skip 'par2 is not installed'
+	needs_program par2
 	while IFS=$'\t' read -r name base; do
 		par2 repair -B "$base" "SUMS.recovery/$name" >/dev/null
 	done <SUMS.recovery/index.tsv
@@ -118,7 +118,7 @@ repair_with_par2()
 }
 
 @test "ckcheck update --protect: par2 repairs a file as ckcheck-archive(7) describes" {
-	command -v par2 >/dev/null || skip 'par2 is not installed'
+	needs_program par2
 	make_files photos/2023 100 1000
 	echo picture >photos/2023/a.jpg
 	make_files photos/2025 100 1000

@@ -95,7 +95,7 @@ change()
 }
 
 @test "ckcheck: test reads archives made by zip and names the damaged entry" {
-	command -v zip >/dev/null || skip 'zip is not installed'
+	needs_program zip
 	seq 100000 >packed
 	head -c 1000 /dev/urandom >stored
 	zip -q plain.zip packed stored
@@ -110,7 +110,7 @@ change()
 }
 
 @test "ckcheck: test does not mistake part of a zip archive for a complete one" {
-	command -v zip >/dev/null || skip 'zip is not installed'
+	needs_program zip
 	seq 20000 >a
 	zip -q inner.zip a
 	zip -q outer.zip a inner.zip

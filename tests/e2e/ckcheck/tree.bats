@@ -39,11 +39,9 @@ ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
 }
 
 @test "ckcheck: an error while reading a directory exits 74" {
-	[ "$HOLDFAST_MODE" = release ] || skip "sanitizers need /proc, and cannot be traced"
-	command -v strace >/dev/null || skip "strace is not installed"
+	needs_strace
 	mkdir many
 	for i in $(seq 1 50); do : >"many/$i"; done
-	strace -o trace true 2>/dev/null || skip "nothing may be traced here"
 	run -74 strace -f -o trace -P "$PWD/many" -e inject=getdents64:error=EIO:when=2 \
 		ckcheck sum -r -o S many
 	[[ "$output" == *"ckcheck: many: "*"S is incomplete"* ]]

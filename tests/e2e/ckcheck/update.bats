@@ -58,8 +58,7 @@ hint: their entries are kept; use --delete to remove them'
 }
 
 @test "ckcheck update: reads only the files that were modified since the last update" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	make_tree
 	ckcheck update SUMS tree
 	touch tree/b
@@ -250,8 +249,7 @@ hint: choose another location with --state FILE"
 }
 
 @test "ckcheck update: kill -9 at any step loses nothing" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	make_tree
 	ckcheck update SUMS tree
 	cp SUMS old

@@ -89,7 +89,7 @@ refuses()
 }
 
 @test "config: root refuses a file that other users can write" {
-	[ "$(id -u)" = 0 ] || skip 'needs root'
+	needs_root
 	echo 'store = http://trap:1' >user/holdfast.conf
 	chmod 666 user/holdfast.conf
 	run_tool dcount incr x
@@ -122,7 +122,7 @@ refuses()
 }
 
 @test "config: the members of a group can share a store in a group-writable directory" {
-	[ "$(id -u)" = 0 ] || skip 'needs root'
+	needs_root
 	local -a a=(setpriv --reuid=65533 --regid=65533 --groups=65500)
 	local -a b=(setpriv --reuid=65534 --regid=65534 --groups=65500)
 

@@ -62,9 +62,8 @@ fill_store()
 # is reported as a full disk.
 fails_as_full()
 {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	needs_strace
 	paxosctl put color red
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
 	run_tool strace -o trace -P "$PWD/small/$1" -e "inject=pwrite64:error=$2" \
 		paxosctl put color blue
 	assert_status 74

@@ -42,7 +42,7 @@ lock_everything()
 # is_not_blocked COMMAND...: the command succeeds, and again while its files are locked.
 is_not_blocked()
 {
-	[ "$(id -u)" -eq 0 ] || skip 'only root can act as another user'
+	needs_root
 	"$@"
 	lock_everything
 	"$@"

@@ -8,8 +8,7 @@ load ../../lib/common
 setup()
 {
 	setup_directory
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers need /proc, and cannot be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	export HOLDFAST_STORE=local:$PWD/store.db STATE_DIRECTORY=$PWD/state
 }
 

@@ -10,7 +10,7 @@ load ../../lib/tls
 setup()
 {
 	setup_directory
-	[ "$(id -u)" = 0 ] || skip 'needs root'
+	needs_root
 	umask 022
 	mkdir -m 777 shared
 	mkdir private

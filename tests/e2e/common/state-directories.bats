@@ -15,11 +15,6 @@ setup()
 	echo 'step exec:./hook' >plan
 }
 
-needs_root()
-{
-	[ "$(id -u)" -eq 0 ] || skip 'only root can create the files of another user'
-}
-
 create_log()
 {
 	tpc-coord run --log log --gid first plan

@@ -123,7 +123,7 @@ accepts_nghttp2()
 }
 
 @test "deb: the package requires a libnghttp2 with the fix for CVE-2026-27135" {
-	command -v dpkg-checkbuilddeps >/dev/null || skip 'dpkg-dev is not installed'
+	needs_program dpkg-checkbuilddeps
 	for version in 1.52.0-1+deb12u3 1.64.0-1.1+deb13u1 1.68.1-1; do
 		accepts_nghttp2 "$version"
 	done

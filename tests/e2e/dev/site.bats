@@ -29,7 +29,7 @@ small_site()
 }
 
 @test "site: no page scrolls sideways on a phone or a desktop" {
-	command -v chromium >/dev/null || skip 'chromium is not installed'
+	needs_program chromium
 	"$dev/site" site
 	"$dev/check-site" site 360 1280
 }
@@ -69,7 +69,7 @@ orphan.html: cannot be reached from index.html' ]
 }
 
 @test "check-site: reports a page that scrolls sideways" {
-	command -v chromium >/dev/null || skip 'chromium is not installed'
+	needs_program chromium
 	mkdir site
 	echo '<!DOCTYPE html><body style="margin: 0; width: 500px">wide' >site/index.html
 	run -1 "$dev/check-site" site 360 1280

@@ -248,8 +248,7 @@ here()
 @test "dlock: no process of a command survives if its parent and then the owner are killed" {
 	local count guard
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	export HOLDFAST_STORE=local:$PWD/store.db
 	mkfifo wake # never written, so its readers block
 	for count in 2 3 4; do

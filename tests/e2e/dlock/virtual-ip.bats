@@ -14,7 +14,7 @@ load ../../lib/virtual_ip
 setup()
 {
 	setup_directory
-	command -v arping >/dev/null || skip 'iputils-arping is not installed'
+	needs_program arping
 	export TTL=30 CHECK_TIMEOUT=30
 	start_network
 	start_store

@@ -21,12 +21,6 @@ teardown() {
 	end_jobs "${started[@]}"
 }
 
-needs() {
-	for name in "$@"; do
-		command -v "$name" >/dev/null || skip "$name is not installed"
-	done
-}
-
 can_connect() {
 	(exec 4<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null
 }
@@ -57,7 +51,7 @@ memcached_keys() {
 }
 
 @test "hashring and libmemcached agree on 3,000 keys, also on the default port" {
-	needs memcached
+	needs_program memcached
 	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
 	cc -o put "$HOLDFAST_SOURCE/tests/peers/memcached_put.c" -lmemcached
 	for server in 1:11211 2:11211 3:11212; do
@@ -73,7 +67,7 @@ memcached_keys() {
 }
 
 @test "hashring and twemproxy agree on 3,000 keys, also on the default port" {
-	needs nutcracker
+	needs_program nutcracker
 	cat >conf <<-END
 		pool:
 		  listen: $net.9:22121
@@ -100,7 +94,7 @@ memcached_keys() {
 }
 
 @test "hashring and twemproxy agree on Unix sockets and on names equal to the address" {
-	needs nutcracker
+	needs_program nutcracker
 	cat >conf <<-END
 		pool:
 		  listen: $net.9:22121
@@ -125,7 +119,7 @@ memcached_keys() {
 }
 
 @test "hashring agrees with nginx and with haproxy on 3,000 requests" {
-	needs nginx
+	needs_program nginx
 	seq -f 'user:%g' 3000 >keys
 	cat >nginx.conf <<-END
 		daemon off;
@@ -195,7 +189,7 @@ memcached_keys() {
 }
 
 @test "hashring export: nginx, haproxy and twemproxy accept what it writes" {
-	needs nginx nutcracker
+	needs_program nginx nutcracker
 	ring_of() {
 		printf 'hashring 1\nlayout %s\n' "$1"
 		printf 'node %s\n' "$net.1:80 weight=2" "$net.2:80 state=down" '[::1]:80' "${@:2}"
@@ -232,7 +226,7 @@ needs_python_module() {
 }
 
 @test "hashring and nginx agree on random rings" {
-	needs nginx
+	needs_program nginx
 	random_rings 2 nginx nginx-consistent nginx-ip-hash
 }
 
@@ -241,7 +235,7 @@ needs_python_module() {
 }
 
 @test "hashring and twemproxy agree on random rings" {
-	needs nutcracker
+	needs_program nutcracker
 	random_rings 4 twemproxy twemproxy-modula
 }
 
@@ -261,13 +255,13 @@ needs_python_module() {
 }
 
 @test "hashring and librdkafka agree on random partition counts" {
-	needs kcat
+	needs_program kcat
 	random_rings 4 librdkafka
 }
 
 # The mock cluster of librdkafka creates topics with four partitions.
 @test "hashring predicts the partitions to which kcat produces" {
-	needs kcat
+	needs_program kcat
 	# An idle producer hosts the cluster. It exits when its input is closed.
 	mkfifo idle
 	kcat -P -b unused -t unused -X test.mock.num.brokers=1 -d mock <idle &>log 3>&- &
@@ -300,7 +294,7 @@ needs_python_module() {
 }
 
 @test "hashring and carbon-c-relay agree on random rings" {
-	needs carbon-c-relay
+	needs_program carbon-c-relay
 	random_rings 4 carbon_ch fnv1a_ch jump_fnv1a_ch
 }
 

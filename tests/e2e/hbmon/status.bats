@@ -198,7 +198,7 @@ store()
 @test "hbmon: a browser shows the status page, with hostile names and output as text" {
 	local name="<script>alert('1')</script>&amp;" text='</pre><img src=x onerror=alert(1)>'
 
-	command -v chromium >/dev/null || skip 'chromium is not installed'
+	needs_program chromium
 	printf '%s\n' '[sender <*]' "group = '\"><h1>" >hbmon.conf
 	serve --config hbmon.conf
 	send "$name"

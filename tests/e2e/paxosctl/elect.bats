@@ -140,7 +140,7 @@ post()
 
 @test "elect: interoperates with etcdctl elect" {
 	[[ $(stores) == *etcd* ]] || skip 'there is no etcd, or it sees nothing new'
-	command -v etcdctl || skip 'etcdctl is not installed'
+	needs_program etcdctl
 	start_store etcd
 	etcd=$store_pid
 	export HOLDFAST_STORE=$store_url ETCDCTL_API=3 ETCDCTL_ENDPOINTS=$store_url

@@ -62,7 +62,7 @@ pack_put()
 }
 
 @test "paxosd admission: a refused write does not reach the write-ahead log" {
-	command -v nghttp >/dev/null || skip 'nghttp is not installed'
+	needs_program nghttp
 	start_with_users
 	pack_put
 	[ "$(send_gzip KV/Put '')" = 3 ]
@@ -75,7 +75,7 @@ pack_put()
 }
 
 @test "paxosd admission: a client is authenticated before its message is decompressed" {
-	command -v nghttp >/dev/null || skip 'nghttp is not installed'
+	needs_program nghttp
 	start_with_users
 	echo 'not gzip' >packed
 	[ "$(send_gzip KV/Put "$(log_in root)")" = 13 ]

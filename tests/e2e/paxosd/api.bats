@@ -24,7 +24,7 @@ compare()
 {
 	local table=$HOLDFAST_SOURCE/tests/e2e/paxosd/${2#paxosd-}.table server=$1
 
-	command -v "$1" >/dev/null || skip "$1 is not installed"
+	needs_program "$1"
 	[ "$1" != etcd ] || server=etcd$(etcd_version)
 	start_store "$1"
 	api_expected "$server" <"$table" >wanted

@@ -18,8 +18,7 @@ teardown()
 
 need_etcd()
 {
-	command -v etcd >/dev/null || skip 'etcd is not installed'
-	command -v etcdctl >/dev/null || skip 'etcdctl is not installed'
+	needs_program etcd etcdctl
 	version=$(etcdctl version | sed -n 's/^API version: //p')
 	export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s ETCDCTL_KEEPALIVE_TIMEOUT=60s
 	scheme=http curl_options=() etcd_options=() paxosd_options=()

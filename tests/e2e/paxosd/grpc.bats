@@ -16,7 +16,7 @@ WATCH_A='\12\3\12\1a'
 setup()
 {
 	setup_directory
-	command -v nghttp >/dev/null || skip 'nghttp is not installed'
+	needs_program nghttp
 }
 
 teardown()

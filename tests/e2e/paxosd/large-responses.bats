@@ -28,11 +28,6 @@ etcd_client()
 	etcdctl --endpoints "$store_url" --dial-timeout 60s --command-timeout 120s "$@"
 }
 
-need_etcdctl()
-{
-	command -v etcdctl >/dev/null || skip 'etcdctl is not installed'
-}
-
 @test "large responses: a list in pages has every key once, and the right counts" {
 	paged_list fill 1050 5000
 	[ "$(paged_list read 500)" = '1050 5250000 3' ]
@@ -56,7 +51,7 @@ need_etcdctl()
 }
 
 @test "large responses: sorted, limited and empty ranges have the announced size" {
-	need_etcdctl
+	needs_program etcdctl
 	paged_list fill 6000 100
 	etcd_client get --prefix /registry/ --keys-only | grep . >keys
 	[ "$(wc -l <keys)" -eq 6000 ]
@@ -68,7 +63,7 @@ need_etcdctl()
 }
 
 @test "large responses: a put and a transaction return values of the largest size" {
-	need_etcdctl
+	needs_program etcdctl
 	head -c 1500000 /dev/zero | tr '\0' x >value
 	etcd_client put a <value
 	etcd_client put b <value
@@ -79,7 +74,7 @@ need_etcdctl()
 }
 
 @test "large responses: a deletion returns the previous values within the work budget" {
-	need_etcdctl
+	needs_program etcdctl
 	paged_list fill 7000 5000
 	run -1 etcd_client del --prefix /registry/ --prev-kv
 	[[ $output == *'too much at once'* ]] || fail "$(show_run)"

@@ -10,8 +10,7 @@ load ../../lib/tls
 
 setup_file()
 {
-	command -v etcd >/dev/null || skip 'etcd is not installed'
-	command -v etcdctl >/dev/null || skip 'etcdctl is not installed'
+	needs_program etcd etcdctl
 	export ETCDCTL_API=3 ETCDCTL_COMMAND_TIMEOUT=120s ETCDCTL_DIAL_TIMEOUT=120s
 	export ETCD_HEARTBEAT_INTERVAL=10 ETCD_ELECTION_TIMEOUT=100 ETCD_BCRYPT_COST=4
 	export SAVED=$BATS_FILE_TMPDIR

@@ -273,7 +273,7 @@ secrets_in()
 }
 
 @test "secure: a capture of plain text contains the key, the value and the password" {
-	command -v tcpdump || skip 'tcpdump is not installed'
+	needs_program tcpdump
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
 	capture_work
 	[ "$(secrets_in clients.pcap)" = 'key value password' ]
@@ -281,7 +281,7 @@ secrets_in()
 }
 
 @test "secure: a capture of a cluster with TLS contains no key, value or password" {
-	command -v tcpdump || skip 'tcpdump is not installed'
+	needs_program tcpdump
 	make_key peer.key
 	make_ca ca
 	make_certificate ca server server "IP:$net.1,IP:$net.2,IP:$net.3"

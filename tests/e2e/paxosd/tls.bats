@@ -133,7 +133,7 @@ logged()
 		assert_output_has "New, TLSv1.$version"
 		assert_output_has 'ALPN protocol: http/1.1'
 	done
-	command -v sslscan || skip 'sslscan is not installed'
+	needs_program sslscan
 	sslscan --no-colour --no-groups "$address" >scan
 	[ "$(awk '$2 == "enabled" { print $1 }' scan | xargs)" = 'TLSv1.2 TLSv1.3' ] ||
 		fail "$(cat scan)"
@@ -312,7 +312,7 @@ start_nginx()
 	local token path proxy=(curl -sS -m 60 --unix-socket proxy.sock)
 
 	PATH+=:/usr/sbin
-	command -v nginx || skip 'nginx is not installed'
+	needs_program nginx
 	start_tls
 	enable_auth
 	start_nginx

@@ -195,7 +195,7 @@ check_columns()
 }
 
 @test "authorization: local users" {
-	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	needs_root
 	public=$(mktemp -d /tmp/rpc-authorization.XXXXXX)
 	chmod 755 "$public"
 	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"

@@ -205,7 +205,7 @@ check_config()
 }
 
 @test "methods: root runs nothing that another user can replace" {
-	((EUID == 0)) || skip 'requires root'
+	needs_root
 	mkdir -m 755 bin ops
 	script bin/run 'touch ran'
 	ln -s bin/run link
@@ -227,7 +227,7 @@ check_config()
 }
 
 @test "methods: a command changes its user before it enters its directory" {
-	((EUID == 0)) || skip 'requires root'
+	needs_root
 	mkdir -m 700 private
 	configure <<-'END'
 		[method *]

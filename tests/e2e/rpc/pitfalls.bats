@@ -71,7 +71,7 @@ rejects()
 }
 
 @test "pitfalls: another user can open the standard streams by name" {
-	[ "$(id -u)" = 0 ] || skip 'requires root'
+	needs_root
 	configure '[method m]' 'user = nobody' 'allow = any' \
 		"command = sh -ec 'cat /dev/stdin >/dev/stdout; : >/dev/stderr'"
 	serve_from_file

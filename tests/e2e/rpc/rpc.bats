@@ -74,7 +74,7 @@ load ../../lib/rpc
 	[ "$(rpc list "$server")" = $'one\tonce\t0\t' ]
 	cp methods/one methods/new
 	[ "$(rpc call --no-input "$server" new)" = "new anonymous" ]
-	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	needs_root
 	stop_server
 	serve -m id,user=nobody='id -un'
 	[ "$(rpc call --no-input "$server" id)" = nobody ]

@@ -11,7 +11,7 @@ load ../../lib/rpc
 # with a copy of rpc, and changes to it.
 need_other_users()
 {
-	[ "$(id -u)" = 0 ] || skip 'only root can change the user'
+	needs_root
 	public=$(mktemp -d /tmp/rpc-security.XXXXXX)
 	chmod 755 "$public"
 	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"

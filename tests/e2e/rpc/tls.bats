@@ -191,7 +191,7 @@ serve_openssl()
 }
 
 @test "tls: sslscan finds only TLS 1.2 and 1.3, with forward secrecy and AEAD ciphers" {
-	command -v sslscan >/dev/null || skip 'sslscan is not installed'
+	needs_program sslscan
 	serve_tls
 	sslscan --no-colour --no-groups --no-heartbleed --certs=alice.pem --pk=alice.key \
 		"$server" >scan

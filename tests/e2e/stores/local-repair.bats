@@ -43,8 +43,7 @@ set_aside_count()
 @test "local repair: a repair that is killed at any step loses nothing and can be repeated" {
 	local call step
 
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	damage
 	cp -a z saved
 	for call in '/^rename' '/^unlink' fsync fdatasync; do
@@ -99,7 +98,7 @@ set_aside_count()
 }
 
 @test "local repair: root keeps the owner and mode of the files" {
-	[ "$(id -u)" = 0 ] || skip 'only root can change owners'
+	needs_root
 	damage
 	chown -R 65534 z
 	chmod 640 z/*

@@ -384,7 +384,7 @@ start_watch()
 }
 
 @test "stores: root does not read a Redis password through another user's link" {
-	[ "$(id -u)" -eq 0 ] || skip 'needs root'
+	needs_root
 	(umask 077 && echo s3cret >secret)
 	mkdir theirs
 	ln -s "$PWD/secret" theirs/password

@@ -90,8 +90,7 @@ has_all()
 }
 
 @test "tpc-coord: an unsynced commit record counts unless it is torn" {
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
+	needs_strace
 	tpc-coord run --log log --gid first plan
 	[ "$(outcome first)" = committed ]
 	run_with 'TRACE=prepare:two signal=KILL' whole

@@ -52,7 +52,7 @@ refused()
 	[ "$(find app/.tpc -mindepth 1 ! -name .name)" = '' ]
 }
 
-needs_root()
+needs_second_user()
 {
 	touch probe
 	chown 65534:65534 probe 2>/dev/null || skip 'needs root and a second user'
@@ -96,7 +96,7 @@ needs_root()
 }
 
 @test "tpc-coord: owner= sets the owner, also in a sticky directory" {
-	needs_root
+	needs_second_user
 	chmod 1777 app
 	chmod 640 app/conf source
 	change 'put conf source owner=:65534' 'put f source owner=65534:65534' \
@@ -108,7 +108,7 @@ needs_root()
 }
 
 @test "tpc-coord: options do not override the rules for shared directories" {
-	needs_root
+	needs_second_user
 	chmod 777 app
 	chown 65534 app/conf
 	refused 'readable by more users' 'put conf source mode=600'
@@ -199,7 +199,7 @@ needs_root()
 }
 
 @test "tpc-coord: another user's file in a sticky directory is a no vote" {
-	needs_root
+	needs_second_user
 	chown 65534 app app/conf
 	chmod 1777 app
 	for line in 'delete conf' 'link conf x'; do
@@ -208,7 +208,7 @@ needs_root()
 }
 
 @test "tpc-coord: another user's link does not redirect an input file" {
-	needs_root
+	needs_second_user
 	install -d -o 65534 theirs
 	ln -s ../source theirs/link
 	chown -h 65534 theirs/link

@@ -168,7 +168,7 @@ effects_are()
 }
 
 @test "tpc-coord: root takes no HTTP header from a file that another user controls" {
-	[ "$(id -u)" -eq 0 ] || skip 'needs root'
+	needs_root
 	start_service http://127.0.0.1
 	(umask 077 && echo s3cret >secret && mkdir theirs && echo planted >theirs/file)
 	ln -s "$PWD/secret" theirs/link

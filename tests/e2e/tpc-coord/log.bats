@@ -128,8 +128,7 @@ flip()
 }
 
 @test "tpc-coord: a transaction needs one sync, and opening the log needs none" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	tpc-coord run --log log plan
 	strace -f -o trace -e trace=fsync,fdatasync tpc-coord run --log log plan
 	[ "$(grep -c 'sync(' trace)" = 1 ] || fail "$(grep 'sync(' trace)"
@@ -137,8 +136,7 @@ flip()
 
 # If the sync of the decision fails, the outcome is unknown until another process reads the log.
 @test "tpc-coord: a failed sync leaves an unknown outcome, which recovery resolves" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	tpc-coord run --log log plan
 	rm state/*
 	HOOK_TRACE='prepare:two error=EIO' run_tool tpc-coord run --log log --gid lost plan
@@ -177,8 +175,7 @@ write_large()
 }
 
 @test "tpc-coord: a crash during compaction loses nothing" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	write_large
 	for i in $(seq 6); do
 		tpc-coord run --log log --gid "g$i" large >/dev/null
@@ -271,8 +268,7 @@ leave_prepared()
 
 # The outcome of transaction x depends on an SQLite file that has been deleted.
 @test "tpc-coord: resolve and forget work while serve is using the log" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	printf 'one exec:./hook\n\thello\nlite sqlite:lite.db\n\tselect 1\n' >asking
 	: >lite.db
 	tpc-coord run --log log --gid first asking
@@ -389,8 +385,7 @@ leave_prepared()
 
 # shellcheck disable=SC2016 # the quoted text is a script
 @test "tpc-coord: a process that syncs no decision syncs its epoch" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	printf '%s\n' '#!/bin/sh' '[ "$1" = list ] && a=unsupported' \
 		'echo "tpc-answer: ${a:-read-only}"' >hook
 	tpc-coord run --log log plan
@@ -412,8 +407,7 @@ is_all_ended()
 
 # The injected error is what a reader sees just before another process creates the log.
 @test "tpc-coord: a log that is created while it is being read is not corrupt" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	tpc-coord run --log log --gid first plan
 	run_tool strace -o trace -P "$PWD/log/0/meta" -e inject=openat:error=ENOENT:when=1 \
 		tpc-coord dump --log "$PWD/log"

@@ -114,8 +114,7 @@ shop_has_prepared()
 }
 
 @test "tpc-coord --store: a commit is durable in the log before the store forgets it" {
-	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not want to be traced'
-	strace -o trace true 2>/dev/null || skip 'nothing can be traced here'
+	needs_strace
 	strace -f -s 200 -o trace tpc-coord run --store "$store_url" --log log plan
 	sed -n '/COMMIT PREPARED/,$p' trace | grep -q fdatasync
 }
