@@ -38,6 +38,16 @@ make_certificate()
 		2>>openssl.log
 }
 
+# make_certificate_with_subject CA FILE SUBJECT: sign any subject, such as /O=example, even if the
+# policy of the CA would refuse it.
+make_certificate_with_subject()
+{
+	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$3" \
+		-keyout "$2.key" -out "$2.csr" 2>>openssl.log
+	openssl x509 -req -in "$2.csr" -CA "$1.pem" -CAkey "$1.key" -days 90 -out "$2.pem" \
+		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl.log
+}
+
 # make_expired_certificate CA FILE NAME
 make_expired_certificate()
 {

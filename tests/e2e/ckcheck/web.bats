@@ -3,6 +3,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/tls
 
 setup()
 {
@@ -98,17 +99,15 @@ hint: use --base $url/ to download the files"
 @test "ckcheck: a redirect from https to http is refused" {
 	local secure pid
 
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
-		-subj /CN=localhost -addext subjectAltName=DNS:localhost -keyout key \
-		-out certificate 2>log
+	make_self_signed_certificate server localhost
 	secure=$(free_port)
 	mkfifo answers
 	exec 5<>answers
-	openssl s_server -accept "127.0.0.1:$secure" -key key -cert certificate -quiet \
+	openssl s_server -accept "127.0.0.1:$secure" -key server.key -cert server.pem -quiet \
 		<answers >>log 2>&1 3>&- 4>&- &
 	pid=$!
 	printf 'HTTP/1.1 302 X\r\nLocation: %s/large\r\nContent-Length: 0\r\n\r\n' "$url" >&5
-	run_tool ckcheck sum --tls-ca certificate "https://localhost:$secure/large"
+	run_tool ckcheck sum --tls-ca server.pem "https://localhost:$secure/large"
 	exec 5>&-
 	kill "$pid"
 	assert_status 74

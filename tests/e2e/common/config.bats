@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/tls
 
 setup()
 {
@@ -173,8 +174,7 @@ refuses()
 @test "config: every tool refuses a key that other users can read or write" {
 	make_key key
 	echo a >a
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a \
-		-keyout tls.key -out tls.pem 2>/dev/null
+	make_self_signed_certificate tls a
 	for mode in 644 620 602; do
 		chmod "$mode" key tls.key
 		while read -r call; do

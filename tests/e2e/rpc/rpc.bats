@@ -6,6 +6,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
+load ../../lib/tls
 
 @test "rpc: arguments, streams and the exit status pass through unchanged" {
 	cat >all <<-'END'
@@ -367,20 +368,10 @@ load ../../lib/rpc
 }
 
 @test "rpc: certificates authenticate both sides and identify the caller" {
-	curve=(-newkey ec -pkeyopt ec_paramgen_curve:P-256)
-	new()
-	{
-		openssl req "${curve[@]}" -nodes -subj "/CN=$1" -keyout "$1.key" -out "$1.csr"
-		openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -CAcreateserial -days 2 \
-			-out "$1.pem" -extfile <(echo 'subjectAltName=IP:127.0.0.1')
-	}
-	{
-		openssl req -x509 "${curve[@]}" -nodes -subj /CN=ca -days 2 \
-			-keyout ca.key -out ca.pem
-		new server
-		new alice
-		new bob
-	} 2>openssl
+	make_ca ca
+	for name in server alice bob; do
+		make_certificate ca "$name" "$name"
+	done
 	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem \
 		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
 	as()

@@ -6,6 +6,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rpc
+load ../../lib/tls
 
 # Skip unless commands can run as other users. Sets `public` to a directory that they can reach,
 # with a copy of rpc, and changes to it.
@@ -31,21 +32,11 @@ as()
 	setpriv --reuid="$1" --regid=65534 --clear-groups "${@:2}"
 }
 
-# issue FILE SUBJECT: write FILE.key, and FILE.pem signed by the CA.
-issue()
-{
-	openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "$2" \
-		-keyout "$1.key" -out "$1.csr" 2>>openssl.log
-	openssl x509 -req -in "$1.csr" -CA ca.pem -CAkey ca.key -days 2 -out "$1.pem" \
-		-extfile <(echo 'subjectAltName=IP:127.0.0.1') 2>>openssl.log
-}
-
 # serve_with_certificates [OPTION...]
 serve_with_certificates()
 {
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
-		-days 2 -keyout ca.key -out ca.pem 2>>openssl.log
-	issue server /CN=server
+	make_ca ca
+	make_certificate ca server server
 	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem "$@"
 }
 
@@ -149,24 +140,24 @@ refuses_to_start()
 	me=$(id -un)
 	serve_with_certificates -m "local,allow=$me=true" -m "remote,allow=cert:$me=true" \
 		-m who='printenv RPC_CALLER'
-	issue me "/CN=$me"
+	make_certificate ca me "$me"
 	[ "$(with_certificate me call who)" = "cert:$me" ]
 	with_certificate me call remote
 	run -77 with_certificate me call local
 	run -77 with_certificate me drain
-	issue prefixed "/CN=user:$me"
+	make_certificate ca prefixed "user:$me"
 	run -77 with_certificate prefixed call local
 }
 
 @test "rpc: a certificate needs exactly one common name, without control characters" {
 	serve_with_certificates -m a=true
-	issue alice /CN=alice
+	make_certificate ca alice alice
 	with_certificate alice call a
-	issue two /CN=alice/CN=mallory
-	issue none /O=alice
-	issue newline $'/CN=alice\nmallory'
+	make_certificate_with_subject ca two /CN=alice/CN=mallory
+	make_certificate_with_subject ca none /O=alice
+	make_certificate_with_subject ca newline $'/CN=alice\nmallory'
 	# Patch a NUL into the subject, then sign the certificate again.
-	issue nul /CN=alice@.mallory
+	make_certificate_with_subject ca nul /CN=alice@.mallory
 	openssl x509 -in nul.pem -outform DER | LC_ALL=C sed 's/alice@/alice\x00/' >nul.der
 	openssl x509 -inform DER -in nul.der -signkey nul.key -clrext |
 		openssl x509 -CA ca.pem -CAkey ca.key -days 2 -out nul.pem
@@ -179,7 +170,7 @@ refuses_to_start()
 
 @test "rpc: a client that caches TLS sessions can connect repeatedly" {
 	serve_with_certificates -m a=true
-	issue alice /CN=alice
+	make_certificate ca alice alice
 	run_tool curl -sS --cacert ca.pem --cert alice.pem --key alice.key -H 'Connection: close' \
 		"https://$server/readyz?[1-4]"
 	assert_output_is $'ok\nok\nok\nok'

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/tls
 
 teardown()
 {
@@ -138,16 +139,15 @@ effects_are()
 }
 
 @test "tpc-coord: an HTTPS step verifies its server, and keeps its token out of the log" {
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test \
-		-addext subjectAltName=DNS:localhost -keyout key -out cert 2>/dev/null
-	start_service https://localhost cert key
+	make_self_signed_certificate server test
+	start_service https://localhost server.pem server.key
 	(umask 077 && echo 'Bearer s3cret' >token)
 	sed -i "1a\\  header Authorization @$PWD/token" plan
 	order
 	assert_status 1
 	[ ! -s requests ]
 	rm -r log
-	SSL_CERT_FILE=$PWD/cert order
+	SSL_CERT_FILE=$PWD/server.pem order
 	assert_status 0
 	[ "$(jq -r .token effects | xargs)" = 'Bearer s3cret null null' ]
 	run -1 grep -r s3cret log
