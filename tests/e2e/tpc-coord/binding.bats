@@ -5,6 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/databases
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -259,14 +260,11 @@ query()
 }
 
 @test "tpc-coord: rows have all columns, their names and their exact bytes, in a reused session" {
-	local long note=$'\xf0\x9f\x92\xb6' pid
+	local long note=$'\xf0\x9f\x92\xb6'
 
 	long=$(printf 'x%.0s' {1..1000})
 	printf 'a\0b' >nul
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	pid=$!
-	read -r _ <ready
+	start_serve --log log
 	for db in pg my; do
 		query $db 'insert into item values (:x, null, :note)' -v x=@nul -v "note=$long$note"
 		for condition in true 'a = :x'; do # MariaDB has a different protocol for parameters
@@ -277,8 +275,7 @@ query()
 		done
 		gives $db 'select char_length(note) from item' 1001
 	done
-	kill "$pid"
-	wait "$pid"
+	stop_serve
 }
 
 @test "tpc-coord: the deadline interrupts a statement with parameters" {

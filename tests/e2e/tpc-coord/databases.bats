@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/databases
 load ../../lib/dies
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -532,15 +533,8 @@ is_asleep()
 	kill -KILL "$(cat pid)"
 }
 
-start_serve()
-{
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	read -r _ <ready
-}
-
 @test "tpc-coord: a prepared branch that cannot be listed is a no vote and is rolled back" {
-	start_serve
+	start_serve --log log
 	pg 'create role guest login; grant all on account to guest'
 	transfer
 	sed -i s/user=test/user=guest/ plan
@@ -557,7 +551,7 @@ start_serve()
 }
 
 @test "tpc-coord: a server that crashes between the work and the vote causes an abort" {
-	start_serve
+	start_serve --log log
 	transfer
 	tpc-coord begin --log log --gid move plan
 	crash pg
@@ -693,7 +687,7 @@ is_preparing()
 
 # A transaction that sees a setting left by an earlier one moves no money.
 @test "tpc-coord: a session is reset for each transaction and replaced if it was terminated" {
-	start_serve
+	start_serve --log log
 	plan ledger "$pg_address" "update account set balance = balance - 1
 		where coalesce(current_setting('tpc.was_here', true), '') = '';
 		select set_config('tpc.was_here', 'yes', false)" \

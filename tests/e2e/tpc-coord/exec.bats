@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -11,9 +12,7 @@ setup()
 	sqlite3 db 'create table account (id integer primary key, balance integer, note text);
 		insert into account values (1, 100, null), (2, 50, null)'
 	echo 'lite sqlite:db' >plan
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	read -r _ <ready
+	start_serve --log log
 }
 
 teardown()

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 # The hook "subject" records each call in ./calls, and runs the script ./on-VERB if it exists.
 # The plan also replaces files/data, which shows whether the transaction committed.
@@ -141,9 +142,7 @@ assert_calls()
 
 @test "tpc-coord: serve and commit report why a participant is pending" {
 	echo 'exit 7' >on-commit
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 2>serve.log 3>&- 4>&- &
-	read -r _ <ready
+	start_serve --log log 2>serve.log
 	printf 'subject exec:./hook\n\twork\n' | tpc-coord begin --log log --gid stuck -
 	wait_until 60 sh -c 'tpc-coord commit --log log stuck 2>&1 | grep "failed: exit status 7"'
 	[ "$(grep -c 'stuck: subject: commit failed: exit status 7' serve.log)" = 1 ]

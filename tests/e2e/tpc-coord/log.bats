@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -55,9 +56,7 @@ flip()
 	flip flipped 1
 	run_tool tpc-coord run --log log --gid flipped plan
 	assert_stderr_has 'may hide an earlier use of this name'
-	tpc-coord serve --log log 3>&- &
-	server=$!
-	wait_until 60 test -S log/socket
+	start_serve --log log
 	run_tool tpc-coord begin --log log --gid other plan
 	assert_status 0
 	assert_stderr_has 'may hide an earlier use of this name'
@@ -282,10 +281,7 @@ leave_prepared()
 		'exec ./hook "$@"' >rebel
 	chmod +x rebel
 	printf 'one exec:./rebel\n\thello\n' >plan
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 2>served 3>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --log log 2>served
 	tpc-coord begin --log log --gid y plan
 	run -123 tpc-coord commit --log log y
 	run -1 tpc-coord resolve y abort --reason no --log log
@@ -300,8 +296,7 @@ leave_prepared()
 	tpc-coord dump --log log | grep 'resolved.*the file is gone'
 	grep "transaction resolved .*identity=uid:$UID detail=.x abort: the file is gone" served
 	[ "$(grep -c 'audit:' served)" = 2 ] # refused requests have changed nothing
-	kill "$server"
-	wait "$server"
+	stop_serve
 	run_tool tpc-coord recover --log log
 	assert_output_is ''
 }
@@ -357,8 +352,7 @@ leave_prepared()
 	tpc-coord serve --log log 3>&- &
 	server=$!
 	wait_until 20 is_all_ended
-	kill "$server"
-	wait "$server"
+	stop_serve
 	rm -r log
 	HOOK_KILL=commit:one run_tool tpc-coord run --log log --gid x plan
 	leave_prepared 3

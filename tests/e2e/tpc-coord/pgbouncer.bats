@@ -7,6 +7,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/postgres
 load ../../lib/dies
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -104,19 +105,15 @@ is_prepared()
 }
 
 @test "tpc-coord: serve keeps its encoding when it reuses a connection to PgBouncer" {
-	local latin=${PGBOUNCER_STORE%/app}/latin server
+	local latin=${PGBOUNCER_STORE%/app}/latin
 
 	postgres_psql "$latin" -c 'create table note(body text)'
 	printf 'ledger pg:%s\n\tinsert into note values (:body)\n' "$latin" >plan
 	add_hook
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --log log
 	for _ in 1 2 3 4; do
 		tpc-coord commit --log log "$(tpc-coord begin --log log -v body=é plan)"
 	done
-	kill "$server"
-	wait "$server"
+	stop_serve
 	[ "$(postgres_psql "$latin" -c 'select count(*) from note where length(body) = 1')" = 4 ]
 }

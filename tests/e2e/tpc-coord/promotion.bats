@@ -8,6 +8,7 @@ load ../../lib/common
 load ../../lib/store
 load ../../lib/databases
 load ../../lib/standby
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -134,8 +135,7 @@ fill_archive()
 }
 
 @test "tpc-coord serve: finds archived commits whose work the standby received, but not the rest" {
-	tpc-coord serve --log log --every 100ms 2>served 3>&- 4>&- &
-	wait_until 60 grep -q ready served
+	start_serve --log log --every 100ms 2>served
 	start_standby
 	commit_served kept
 	echo "ledger $address" | tpc-coord begin --log log -t 120 --gid cut -
@@ -221,8 +221,7 @@ has_no_standby()
 	run_tool commit asynchronous
 	assert_status 0
 	assert_stderr_has "$warning"
-	tpc-coord serve --log log 2>served 3>&- 4>&- &
-	wait_until 60 grep -q ready served
+	start_serve --log log 2>served
 	for gid in first second; do # the second needs no request to the database
 		run_tool commit_served "$gid"
 		assert_status 0

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -142,10 +143,7 @@ assert_orphan()
 }
 
 @test "tpc-coord: serve commits a branch that reappears while it runs" {
-	mkfifo ready
-	tpc-coord serve --log log --every 0.05 --ready-fd 9 9>ready 3>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --log log --every 0.05
 	tpc-coord commit --log log "$(tpc-coord begin --log log plan)"
 	reappear
 	wait_until 60 is_committed

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/store
 load ../../lib/databases
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -87,12 +88,6 @@ moved()
 		my 'select balance from books.account; xa recover')
 	[ "$money" = "$((1000 - $1))/$((1000 + $1))" ] ||
 		fail "expected $1 transfers, but there is: $money" "$(show_run)"
-}
-
-serve()
-{
-	tpc-coord serve --log log 2>serve.log 3>&- &
-	wait_until 60 test -S log/socket
 }
 
 # is_blocked STATUS TEXT PLAN: succeed if the plan fails with this status and message. The blocker
@@ -213,7 +208,7 @@ is_blocked()
 
 @test "tpc-coord: exec and commit exit 75, and begin can use the name again" {
 	printf '%s\n' "ledger $pg_address" >plan
-	serve
+	start_serve --log log 2>serve.log
 	conflicts 2
 	for _ in 1 2; do
 		tpc-coord begin --log log --gid t plan
@@ -247,7 +242,7 @@ is_asleep()
 
 @test "tpc-coord: an abort that no client is waiting for uses up the name" {
 	printf '%s\n' "ledger $pg_address" >plan
-	serve
+	start_serve --log log 2>serve.log
 	tpc-coord begin --log log --gid t --timeout 10m plan
 	tpc-coord exec --log log t ledger 'select pg_sleep(600)' 3>&- &
 	wait_until 60 is_asleep
@@ -397,7 +392,7 @@ has_prepared()
 	done
 	[[ $gid == dry-run.* ]]
 	echo 'exit 1' >on-rollback # keeps it unfinished
-	serve
+	start_serve --log log 2>serve.log
 	run_tool tpc-coord resolve --log log --reason x "$gid" commit
 	assert_status 1
 	assert_stderr_has 'is a dry run'
@@ -413,7 +408,7 @@ has_prepared()
 	plan debit ledger "$pg_address" "$debit"
 	plan credit shop "$my_address" "$credit"
 	plan both ledger "$pg_address" "$debit" shop "$my_address" "$credit"
-	serve
+	start_serve --log log 2>serve.log
 	tpc-coord begin --log log --gid holder --timeout 10m both
 	wait_until 60 is_blocked 75 'participant 1 of the tpc-coord transaction holder (ses' debit
 	wait_until 60 is_blocked 75 'blocked by another client (session ' credit
@@ -447,7 +442,7 @@ has_prepared()
 
 @test "tpc-coord --lock-timeout: ends a deadlock between two databases" {
 	printf '%s\n' "ledger $pg_address" "shop $my_address" >plan
-	serve
+	start_serve --log log 2>serve.log
 	tpc-coord begin --log log --gid one --timeout 10m --lock-timeout 0 plan
 	tpc-coord begin --log log --gid two --timeout 10m --lock-timeout 0.2 plan
 	tpc-coord exec --log log one ledger "$debit"

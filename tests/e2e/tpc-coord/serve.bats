@@ -7,6 +7,7 @@ load ../../lib/common
 load ../../lib/store
 load ../../lib/postgres
 load ../../lib/database_plan
+load ../../lib/coordinator
 
 setup()
 {
@@ -16,28 +17,12 @@ setup()
 	cp "$HOLDFAST_SOURCE/tests/lib/participant.sh" hook
 	cp hook other
 	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./other' ' world' >plan
-	mkfifo ready
 }
 
 teardown()
 {
 	end_jobs
 	postgres_stop
-}
-
-# start_serve [OPTION...]
-start_serve()
-{
-	tpc-coord serve --log "$BATS_TEST_TMPDIR/log" --ready-fd 9 "$@" \
-		9>"$BATS_TEST_TMPDIR/ready" 3>&- 4>&- &
-	server=$!
-	read -r _ <"$BATS_TEST_TMPDIR/ready"
-}
-
-stop_serve()
-{
-	kill "$server"
-	wait "$server"
 }
 
 # Leave transaction x committed but pending: the hook of participant "two" has not committed and is
@@ -59,12 +44,12 @@ leave_undecided()
 	run -137 die_before "PREPARE TRANSACTION" \
 		tpc-coord run --log log --store "$store_url" --gid x plan
 	kill -STOP "$store_pid"
-	start_serve -t 0.1
+	start_serve --log "$PWD/log" -t 0.1
 }
 
 @test "tpc-coord: serve forgets a pending transaction that a dead process left" {
 	leave_pending
-	start_serve
+	start_serve --log "$PWD/log"
 	tpc-coord forget --unfinished --log log x
 	run_tool tpc-coord list --log log
 	assert_output_is ''
@@ -82,7 +67,7 @@ leave_undecided()
 	: >lite.db
 	printf 'lite sqlite:lite.db\n' >empty
 	printf 'lite sqlite:lite.db\n\tselect * from missing\n' >failing
-	start_serve
+	start_serve --log "$PWD/log"
 	for round in {1..10}; do
 		run_tool tpc-coord begin --log log failing
 		assert_status 1
@@ -98,7 +83,7 @@ leave_undecided()
 	start_store paxosd
 	postgres_start max_prepared_transactions=10
 	write_database_plan
-	start_serve --store "$store_url"
+	start_serve --log "$PWD/log" --store "$store_url"
 	tpc-coord begin --log log --gid x -t 3 plan
 	kill -STOP "$store_pid"
 	run -120 timeout 30 tpc-coord commit --log log x
@@ -109,7 +94,7 @@ leave_undecided()
 
 @test "tpc-coord: commit reports a transaction that a dead process has committed" {
 	leave_pending
-	start_serve
+	start_serve --log "$PWD/log"
 	run_tool tpc-coord commit --log log x
 	assert_status 0
 	assert_output_is $'x\tcommitted\tpending:two'
@@ -124,7 +109,7 @@ leave_undecided()
 }
 
 @test "tpc-coord: commit finds a transaction in another log of the directory" {
-	start_serve
+	start_serve --log "$PWD/log"
 	tpc-coord run --log log --gid ended plan
 	leave_pending
 	run_tool tpc-coord commit --log log ended
@@ -137,7 +122,7 @@ leave_undecided()
 }
 
 @test "tpc-coord: commit reports an unknown outcome while another process runs the name" {
-	start_serve
+	start_serve --log "$PWD/log"
 	HOOK_MEET=3 tpc-coord run --log log --gid x plan 3>&- &
 	wait_until 30 test -d prepared
 	run_tool tpc-coord commit --log log x
@@ -148,7 +133,7 @@ leave_undecided()
 
 @test "tpc-coord: serve commits a pending participant that was missing at startup" {
 	leave_pending
-	start_serve
+	start_serve --log "$PWD/log"
 	run -69 tpc-coord begin --log log plan
 	mv away other
 	wait_until 30 test -e state/two.x
@@ -156,7 +141,7 @@ leave_undecided()
 
 @test "tpc-coord: serve begins transactions with a participant that has returned" {
 	leave_pending
-	start_serve
+	start_serve --log "$PWD/log"
 	mv away other
 	tpc-coord begin --log log --gid y plan
 	tpc-coord commit --log log y
@@ -168,7 +153,7 @@ leave_undecided()
 
 	mkdir papers $'a b\\c\nd'
 	echo wrong | tee source >'my source'
-	start_serve
+	start_serve --log "$PWD/log"
 	cd $'a b\\c\nd'
 	echo right | tee source >'my source'
 	printf 'papers file:%s\n\tput  one  source\n\tlink latest one\n' "${log%/*}/papers" >plan

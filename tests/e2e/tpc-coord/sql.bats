@@ -6,6 +6,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/databases
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -71,20 +72,6 @@ has_open()
 	[ -n "$(find "/proc/$1/fd" -lname "*/$2")" ]
 }
 
-start_serve()
-{
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	serve_pid=$!
-	read -r _ <ready
-}
-
-stop_serve()
-{
-	kill "$serve_pid"
-	wait "$serve_pid"
-}
-
 @test "tpc-coord: SQLite work cannot attach another file" {
 	cp lite.db other.db
 	plan lite sqlite:lite.db "update account set balance = balance - 10;
@@ -135,7 +122,7 @@ stop_serve()
 	END
 	chmod +x slow
 	mkfifo go
-	start_serve
+	start_serve --log log
 	plan first exec:./slow x last saga:./slow early
 	tpc-coord begin --log log --gid late plan
 	tpc-coord commit --log log late 3>&- 4>&- &
@@ -149,7 +136,7 @@ stop_serve()
 }
 
 @test "tpc-coord: work with a NUL byte is refused" {
-	start_serve
+	start_serve --log log
 	plan ledger "$pg_address" 'select 1' lite sqlite:lite.db 'select 1'
 	tpc-coord begin --log log --gid nul plan
 	printf 'update account set balance = 0\0 where false' >work
@@ -198,7 +185,7 @@ stop_serve()
 }
 
 @test "tpc-coord: work without a statement keeps the earlier changes in MariaDB" {
-	start_serve
+	start_serve --log log
 	plan shop "$my_address" "insert into books.note values ('a', 'b')"
 	tpc-coord begin --log log --gid empty plan
 	tpc-coord exec --log log empty shop '/* nothing */'
@@ -241,7 +228,7 @@ stop_serve()
 		grant all on *.* to teller@localhost; grant clerk to teller@localhost"
 	printf '[client]\nsocket=%s\nuser=teller\npassword=secret\n' "$db_dir/my.sock" >none.cnf
 	printf 'database=books\n' | cat none.cnf - >books.cnf
-	start_serve
+	start_serve --log log
 	for file in none books; do
 		for work in 'use other' "$look" 'set role clerk' "$look" 'USE other' "$look"; do
 			plan shop "mysql:$file.cnf" "$work"
@@ -285,7 +272,7 @@ stop_serve()
 }
 
 @test "tpc-coord: exec prints the rows, warnings and failures of database servers" {
-	start_serve
+	start_serve --log log
 	plan ledger "$pg_address" '' shop "$my_address" ''
 	tpc-coord begin --log log --gid t --timeout 10m -v "v=it's" plan
 	for name in ledger shop; do

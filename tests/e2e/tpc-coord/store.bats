@@ -8,6 +8,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/store
 load ../../lib/databases
+load ../../lib/coordinator
 
 setup_file()
 {
@@ -173,14 +174,10 @@ has_no_unfinished()
 
 @test "tpc-coord --store: begin refuses a name that another host has used" {
 	on A run --gid invoice plan
-	mkfifo ready
-	tpc-coord serve --store "$store_url" --log B --ready-fd 9 9>ready 3>&- 4>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --store "$store_url" --log B
 	run -122 tpc-coord begin --log B --gid invoice plan
 	tpc-coord commit --log B "$(tpc-coord begin --log B plan)"
-	kill "$server"
-	wait "$server"
+	stop_serve
 	server=
 	on B run --gid invoice plan # its own log has only the refused attempt
 	assert_output_is $'invoice\tcommitted\t-'
@@ -309,10 +306,7 @@ is_stopped()
 		assert_stderr_has 'other: cannot use this participant with --store'
 		assert_stderr_has 'hint: '
 	done
-	mkfifo ready
-	tpc-coord serve --store "$store_url" --log log --ready-fd 9 9>ready 3>&- 4>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --store "$store_url" --log log
 	run -65 tpc-coord begin --log log --gid x refused
 	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/
 }

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 # The hook keeps a prepared branch in the file $HOOK_DIR/ID, and renames it to the participant's
 # name on commit.
@@ -299,10 +300,7 @@ plan()
 }
 
 @test "tpc-coord: an interactive transaction commits, or aborts at its deadline" {
-	mkfifo ready
-	tpc-coord serve --log log --ready-fd 9 9>ready 3>&- &
-	server=$!
-	read -r _ <ready
+	start_serve --log log
 	printf 'one exec:./hook\ntwo exec:./hook\nthree exec:./hook\n\tfirst\n' >plan
 	gid=$(tpc-coord begin --log log plan)
 	tpc-coord exec --log log "$gid" one hello world
@@ -329,8 +327,7 @@ plan()
 	run_tool tpc-coord resolve --log log --reason hope late commit
 	assert_status 1
 	[[ $stderr == *'late: the transaction is already aborted' ]] || fail "$stderr"
-	kill "$server"
-	wait "$server"
+	stop_serve
 	[ ! -e log/socket ]
 }
 
