@@ -43,6 +43,18 @@ serve_from_file()
 	start_server --config rpc.conf "$@"
 }
 
+# Print the identity that a server gives this user on a Unix socket. The user may have no name.
+local_caller()
+{
+	local name
+
+	if name=$(id -un 2>/dev/null); then
+		echo "user:$name"
+	else
+		echo "uid:$EUID"
+	fi
+}
+
 reload_count()
 {
 	grep -Ec 'config: reload|"text":"reload' log || :

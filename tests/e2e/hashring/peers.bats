@@ -55,7 +55,7 @@ memcached_keys() {
 	pkg-config --exists libmemcached || skip 'libmemcached-dev is not installed'
 	cc -o put "$HOLDFAST_SOURCE/tests/peers/memcached_put.c" -lmemcached
 	for server in 1:11211 2:11211 3:11212; do
-		start "$net.$server" memcached -u "$(id -un)" -l "$net.${server%:*}" \
+		start "$net.$server" memcached -u root -l "$net.${server%:*}" \
 			-p "${server#*:}" -U 0 -m 8 -t 1
 	done
 	./put "$net.1:11211 2,$net.2:11211 0,$net.3:11212 3" <keys

@@ -70,10 +70,10 @@ logged_calls()
 	wait_until 30 has_count running 1
 	wait_until 30 has_count waiting 1
 	run -75 rpc call --no-input -r 0 "$server" block
-	log_has "caller=user:$(id -un) address=unix protocol=rpc method=block outcome=busy"
+	log_has "caller=$(local_caller) address=unix protocol=rpc method=block outcome=busy"
 	curl -sf "$url/readyz"
 	rpc drain "$server"
-	log_has "audit: drain .*identity=user:$(id -un)"
+	log_has "audit: drain .*identity=$(local_caller)"
 	curl -sf "$url/livez"
 	[[ $(curl -s -w '%{http_code}' "$url/readyz") == *draining*503 ]]
 	curl -s "$url/metrics" >metrics

@@ -56,10 +56,10 @@ assert_runs()
 		curl -s -H 'Idempotency-Key: k' -d '{"jsonrpc":"2.0","method":"who","id":1}' "$@" |
 			jq -r .result
 	}
-	[ "$(rpc call --no-input -i k unix:socket who)" = "user:$(id -un)" ]
+	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
 	[ "$(post "http://$server")" = anonymous ]
 	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
-	[ "$(post --unix-socket socket http://localhost)" = "user:$(id -un)" ]
+	[ "$(post --unix-socket socket http://localhost)" = "$(local_caller)" ]
 	has_count replayed 2
 }
 

@@ -66,7 +66,7 @@ refuses_to_start()
 }
 
 @test "rpc: a TCP client is never identified as a local user" {
-	serve -m who='printenv RPC_CALLER' -m "mark,allow=$(id -un)=touch marked"
+	serve -m who='printenv RPC_CALLER' -m "mark,allow=uid:$EUID=touch marked"
 	[ "$(rpc call --no-input "$server" who)" = anonymous ]
 	run -77 rpc call --no-input "$server" mark
 	# The client has closed each socket by the time that the server accepts it.
@@ -94,7 +94,7 @@ refuses_to_start()
 	"${command[@]}" XDG_RUNTIME_DIR="$PWD" rpc serve -m who='printenv RPC_CALLER' 3>&- 4>&- &
 	wait_until 30 rpc ping unix:holdfast-rpc.sock
 	[ "$(stat -c %a holdfast-rpc.sock)" = 600 ]
-	[ "$(rpc call --no-input unix:holdfast-rpc.sock who)" = "user:$(id -un)" ]
+	[ "$(rpc call --no-input unix:holdfast-rpc.sock who)" = "$(local_caller)" ]
 }
 
 @test "rpc: a local user can use only the methods that allow that user" {
@@ -137,15 +137,14 @@ refuses_to_start()
 }
 
 @test "rpc: certificate names and local user names are separate" {
-	me=$(id -un)
-	serve_with_certificates -m "local,allow=$me=true" -m "remote,allow=cert:$me=true" \
+	serve_with_certificates -m local,allow=root=true -m remote,allow=cert:root=true \
 		-m who='printenv RPC_CALLER'
-	make_certificate ca me "$me"
-	[ "$(with_certificate me call who)" = "cert:$me" ]
-	with_certificate me call remote
-	run -77 with_certificate me call local
-	run -77 with_certificate me drain
-	make_certificate ca prefixed "user:$me"
+	make_certificate ca root root
+	[ "$(with_certificate root call who)" = cert:root ]
+	with_certificate root call remote
+	run -77 with_certificate root call local
+	run -77 with_certificate root drain
+	make_certificate ca prefixed user:root
 	run -77 with_certificate prefixed call local
 }
 
@@ -215,8 +214,8 @@ refuses_to_start()
 		chmod +x "methods/$name"
 	done
 	ln -s direct methods/link
-	PATH=$PATH:$PWD/methods serve --dir methods -m "a,allow=$(id -un)=./methods/direct" \
-		-m "b,allow=$(id -un)=sh methods/script" -m "c,allow=$(id -un)=found"
+	PATH=$PATH:$PWD/methods serve --dir methods -m "a,allow=uid:$EUID=./methods/direct" \
+		-m "b,allow=uid:$EUID=sh methods/script" -m "c,allow=uid:$EUID=found"
 	for name in open.bak directory direct link script found; do
 		run -127 rpc call --no-input "$server" "$name"
 	done
@@ -230,7 +229,7 @@ refuses_to_start()
 @test "rpc: the attributes of --dir apply to each of its methods" {
 	mkdir methods
 	ln -s "$(command -v basename)" methods/base
-	serve -l unix:socket --dir "methods,args=1,allow=$(id -un)"
+	serve -l unix:socket --dir "methods,args=1,allow=uid:$EUID"
 	[ "$(rpc call --no-input unix:socket base a/b)" = b ]
 	run -77 rpc call --no-input "$server" base a/b
 }
