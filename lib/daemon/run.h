@@ -1,7 +1,7 @@
 /*
  * The start-up steps that all daemons share.
  *
- *	daemon_raise_fd_limit();
+ *	fd_raise_limit();
  *	r = daemon_settings_load(&settings, &spec, &err);
  *	if (r == 0)
  *		r = open_listeners(&state, daemon_settings_values(settings), &err);
