@@ -150,6 +150,7 @@ class Attacker:
 
 
 def commands(round_number):
+    """Use every verb but pipe, which reads only standard input and the manifest that it is given."""
     sets = f'p/r{round_number}'
     return ['update -q --force --delete --protect 100% meta/S p',
             'update -q --force meta/S p',
@@ -157,6 +158,7 @@ def commands(round_number):
             'scrub -q --repair meta/S', 'scrub -q --restore p meta/S', 'status meta/S',
             'audit meta/S p', 'sum -r p', 'test -r p', 'check -r p',
             f'protect -r --redundancy 100 -o {sets}.par2 p', f'repair --overwrite-newer {sets}.par2',
+            f'list {sets}.par2',
             f'parity -C p -o r{round_number}.p -o r{round_number}.q d/f e/f',
             f'repair --purge --overwrite-newer -C p {sets}.p',
             f'repair --purge --overwrite-newer {sets}.par2', 'scrub -q --restore p meta/S']

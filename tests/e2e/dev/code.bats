@@ -116,6 +116,19 @@ layers_tree()
 	refuses 'function span_find is defined in bin/lincheck/load.c' dev/check-names
 }
 
+# --- dev/check-paths
+
+@test "paths: ckcheck may not go around its subtree module" {
+	copy_tree lib/integrity bin/ckcheck dev
+	accepts dev/check-paths
+	append lib/integrity/repair/restore.c 'unlink(path);'
+	refuses 'passes paths to the kernel' dev/check-paths
+	append lib/integrity/repair/restore.c 'file_replace_open(&file, path, err);'
+	refuses 'are replaced by path' dev/check-paths
+	append lib/integrity/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
+	refuses 'with every link followed' dev/check-paths
+}
+
 # --- dev/check-pure
 
 # Copy the sources and their objects, so that single files can be recompiled.
