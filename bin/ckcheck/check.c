@@ -4,7 +4,6 @@
  */
 #include "check.h"
 
-#include "base/mem.h"
 #include "integrity/manifest/discover.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/par2/blocks.h"

@@ -300,8 +300,8 @@ static enum exit_code repair_set(struct repair_context *j, struct open_set *s, s
 
 static void repair_sets(struct repair_context *j, struct out *out)
 {
-	subtree_restrict_writes(&j->tree, NULL,
-				0); /* before the directories of sources are added */
+	/* This precedes sort_files, which adds directories that are only read. */
+	subtree_restrict_writes(&j->tree, NULL, 0);
 	if (!sort_files(j)) {
 		j->code = exit_worse(j->code, EXIT_NO_INPUT);
 		return;

@@ -308,8 +308,7 @@ static void load_entry(struct manifest_edit *l, struct manifest_edit_line *line,
 	line->algs_fallback = e->algs_fallback;
 }
 
-static enum verify_action on_record(void *context, struct span record,
-				    const struct manifest_entry *e)
+static void on_record(void *context, struct span record, const struct manifest_entry *e)
 {
 	struct manifest_edit *l = context;
 	struct manifest_edit_line *line = append_line(l);
@@ -322,7 +321,7 @@ static enum verify_action on_record(void *context, struct span record,
 			l->has_mac = true;
 			line->state = LINE_REMOVED; /* saving appends a new HMAC */
 		}
-		return VERIFY_SKIP;
+		return;
 	}
 	load_entry(l, line, record, e);
 	if (l->mode == EDIT_MANIFEST && (line->has_extra || e->style == MANIFEST_HASHDEEP)) {
@@ -331,7 +330,7 @@ static enum verify_action on_record(void *context, struct span record,
 				  "recreate the manifest with 'ckcheck sum'",
 				  l->name);
 		l->code = EXIT_USAGE;
-		return VERIFY_SKIP;
+		return;
 	}
 	l->style = e->style == MANIFEST_UNTAGGED && l->is_bagit ? MANIFEST_BAGIT : e->style;
 	line->style = (uint8_t)l->style;
@@ -339,10 +338,9 @@ static enum verify_action on_record(void *context, struct span record,
 	line->encoding = (uint8_t)e->encoding;
 	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-")))
-		return VERIFY_SKIP; /* standard input: preserve the line like a comment */
+		return; /* standard input: preserve the line like a comment */
 	name_last_line(l, e->name);
 	l->has_dot_prefix = path_strip_dot(line->name).data != line->name;
-	return VERIFY_SKIP;
 }
 
 /* Tell the progress meter that loading the manifest reads no data files. */

@@ -80,7 +80,6 @@ struct verifier {
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
 	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
-	bool is_repeated; /* the listener has requested another pass */
 	enum exit_code code; /* EXIT_NO_INPUT if the base directory cannot be entered */
 };
 
@@ -331,12 +330,10 @@ static uint32_t guess_algs(const struct verifier *c, const struct manifest_entry
 	return manifest_guess_algs(entry->style, entry->digest_size);
 }
 
-static enum verify_action notify_listener(const struct verifier *c, struct span record,
-					  const struct manifest_entry *entry)
+/* Return whether the listener loads the manifest for update, scrub or status. */
+static bool is_loading(const struct verifier *c)
 {
-	if (c->listener == NULL || c->listener->record == NULL)
-		return entry == NULL ? VERIFY_SKIP : VERIFY_READ;
-	return c->listener->record(c->listener->context, record, entry);
+	return c->listener != NULL && c->listener->record != NULL;
 }
 
 /*
@@ -477,15 +474,16 @@ static void submit_deferred(struct verifier *c)
 
 static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
 {
-	enum verify_action wish = notify_listener(c, record, entry);
-	uint64_t key = wish == VERIFY_SKIP ? 0 : state_file_key(record);
+	uint64_t key;
 
-	if (wish == VERIFY_SKIP)
+	if (is_loading(c)) {
+		c->listener->record(c->listener->context, record, entry);
 		c->tally.ignored++;
-	else if (!defer_entry(c, entry, key))
+		return;
+	}
+	key = state_file_key(record);
+	if (!defer_entry(c, entry, key))
 		submit_job(c, entry, key);
-	if (wish == VERIFY_READ_AND_WAIT)
-		hash_pool_drain(c->hash_pool);
 }
 
 /* Handle one record. Return false to stop reading after an output error. */
@@ -498,12 +496,13 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 	switch (manifest_read(&c->reader, record, &c->names, &entry, &why)) {
 	case MANIFEST_NOTHING:
 		c->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
-		(void)notify_listener(c, record, NULL); /* there is no file to read */
+		if (is_loading(c))
+			c->listener->record(c->listener->context, record, NULL);
 		break;
 	case MANIFEST_MALFORMED:
 		if (entry.is_unsupported && c->listener == NULL)
 			report_unsupported(c, number, entry.name, why);
-		else if (!c->is_repeated)
+		else
 			report_malformed(c, number, why);
 		break;
 	case MANIFEST_ENTRY:
@@ -541,7 +540,7 @@ static void pause_input(void *context)
 	hash_pool_pause(c->hash_pool);
 }
 
-/* Read the manifest, repeating as long as the listener asks. Return 0 or a negative errno. */
+/* Read the manifest, and wait for all its results. Return 0 or a negative errno. */
 static int read_records(struct verifier *c, int fd, struct err *err)
 {
 	const struct manifest_file_handler reading = { .context = c,
@@ -549,19 +548,11 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 						       .pause = pause_input,
 						       .is_zero = &c->reader.is_zero,
 						       .is_found = c->root != NULL };
-	const struct manifest_reader start = c->reader;
 	int r = manifest_file_read(fd, &reading, err);
 
 	submit_deferred(c);
 	hash_pool_drain(c->hash_pool);
 	decide_edits(c);
-	while (r == 0 && c->listener != NULL && c->listener->again != NULL &&
-	       c->listener->again(c->listener->context)) {
-		c->is_repeated = true;
-		c->reader = start;
-		r = manifest_file_read(fd, &reading, err);
-		hash_pool_drain(c->hash_pool);
-	}
 	return r;
 }
 
@@ -682,12 +673,6 @@ static enum exit_code summarize(const struct verifier *c)
 		hint_at_algorithm(c, files);
 	}
 	return code;
-}
-
-/* Return whether the listener loads the manifest for update, scrub or status. */
-static bool is_loading(const struct verifier *c)
-{
-	return c->listener != NULL && c->listener->record != NULL;
 }
 
 /* Return the tree in which the manifest itself is opened. */

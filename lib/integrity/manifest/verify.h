@@ -70,25 +70,17 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
 
-/* What the verifier should do with a manifest entry. */
-enum verify_action {
-	VERIFY_SKIP, /* do not read the file */
-	VERIFY_READ,
-	VERIFY_READ_AND_WAIT /* read it, and wait for all outstanding results */
-};
-
 /* Callbacks that observe and steer a verification. Any of them may be NULL. */
 struct verify_listener {
 	void *context;
 	/*
-	 * Called for each well-formed record in order, before its file is read. `entry` is NULL for
-	 * a record that names no file, such as a comment.
+	 * Called for each well-formed record in order. `entry` is NULL for a record that names no
+	 * file, such as a comment. With this callback, no listed file is read.
 	 */
-	enum verify_action (*record)(void *context, struct span record,
-				     const struct manifest_entry *entry);
+	void (*record)(void *context, struct span record, const struct manifest_entry *entry);
 	/*
-	 * Called with the result for each file that was not skipped. Return true to take over the
-	 * verdict, which the verifier then neither prints nor counts.
+	 * Called with the result for each file. Return true to take over the verdict, which the
+	 * verifier then neither prints nor counts.
 	 */
 	bool (*entry)(void *context, const struct hash_job *job);
 	/*
@@ -96,8 +88,6 @@ struct verify_listener {
 	 * another thread. NULL means all of them.
 	 */
 	uint64_t (*share)(const void *context, uint64_t bytes);
-	/* Called at the end of the manifest. Return true to make another pass. */
-	bool (*again)(void *context);
 };
 
 /* Like verify_all, but report each entry to a listener, and refuse recovery sets. */

@@ -18,7 +18,6 @@
 #include "integrity/recovery/set_index.h"
 #include "integrity/recovery/set_links.h"
 #include "integrity/scan/subtree.h"
-#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -326,11 +325,9 @@ void recovery_summarize(const struct recovery *r, struct recovery_summary *summa
 			if (r->lines->items[i].condition == CONDITION_EDITED)
 				continue;
 			s.unprotected_files += size > 0;
-			s.unprotected_bytes += size;
 			continue;
 		}
 		s.protected_files++;
-		s.protected_bytes += size;
 		if (s.weakest == NULL || left[best->set] < s.redundancy_left) {
 			s.weakest = &r->sets[best->set];
 			s.redundancy_left = left[best->set];

@@ -128,8 +128,8 @@ static inline struct span recovery_digest_of(const struct recovery_member *membe
 struct recovery_summary {
 	uint64_t sets, damaged_sets;
 	uint64_t stale_sets; /* sets with a dead member */
-	uint64_t protected_files, protected_bytes; /* files that are live in a set */
-	uint64_t unprotected_files, unprotected_bytes; /* all others, except empty files */
+	uint64_t protected_files; /* files that are live in a set */
+	uint64_t unprotected_files; /* all others, except empty files */
 	uint64_t recovery_bytes; /* total size of the sets */
 	/*
 	 * The least redundancy that any protected file has left, as a percentage of the data blocks

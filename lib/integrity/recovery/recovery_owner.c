@@ -12,7 +12,6 @@
 #include "integrity/recovery/set_files.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/subtree.h"
-#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

@@ -9,7 +9,6 @@
 
 #include <sys/stat.h>
 
-#include "integrity/update/report.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
 
