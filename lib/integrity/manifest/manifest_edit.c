@@ -343,20 +343,10 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	l->has_dot_prefix = path_strip_dot(line->name).data != line->name;
 }
 
-/* Tell the progress meter that loading the manifest reads no data files. */
-static uint64_t estimate_bytes(const void *context, uint64_t bytes)
-{
-	(void)context;
-	(void)bytes;
-	return 0;
-}
-
 enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_config *config,
 				  struct opt_operands manifest, struct out *out)
 {
-	const struct verify_listener listener = { .record = on_record,
-						  .share = estimate_bytes,
-						  .context = l };
+	const struct verify_listener listener = { .record = on_record, .context = l };
 	enum exit_code code;
 	const char *recoding = NULL;
 	struct state_source source;

@@ -83,11 +83,6 @@ struct verify_listener {
 	 * verifier then neither prints nor counts.
 	 */
 	bool (*entry)(void *context, const struct hash_job *job);
-	/*
-	 * Return how many of the total bytes will be read, for the progress meter. Called on
-	 * another thread. NULL means all of them.
-	 */
-	uint64_t (*share)(const void *context, uint64_t bytes);
 };
 
 /* Like verify_all, but report each entry to a listener, and refuse recovery sets. */

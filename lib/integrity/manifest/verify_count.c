@@ -4,7 +4,6 @@
  */
 #include "integrity/manifest/verify_count.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -57,38 +56,16 @@ static bool add_entry(void *context, struct span record, uint64_t number)
 	return !*c->is_canceled;
 }
 
-/* Like fd_open, but resolve a relative path against the descriptor `directory`. */
-static int open_below(int directory, const char *path, int flags)
-{
-	struct buf place = BUF_INIT(LIMIT_RECORD_BYTES);
-	int fd;
-
-	if (path[0] != '/')
-		buf_addf(&place, "/proc/self/fd/%d/", directory);
-	buf_add_str(&place, path);
-	fd = buf_error(&place) < 0 ? -ENAMETOOLONG : fd_open(place.data, flags, 0);
-	buf_release(&place);
-	return fd;
-}
-
 /* Add the sizes of a manifest's files. Return false if it cannot be reread, as with a pipe. */
 static bool add_manifest(struct size_counter *c, int directory, const char *path)
 {
 	const struct manifest_file_handler reading = { .context = c,
 						       .record = add_entry,
-						       .is_zero = &c->reader.is_zero,
-						       .is_found = c->config->is_recursive != 0 };
-	int fd = open_below(directory, path, O_RDONLY | O_NONBLOCK);
+						       .is_zero = &c->reader.is_zero };
+	int fd = fd_open_at(directory, path, O_RDONLY | O_NONBLOCK, 0);
 	struct stat st;
 	bool is_read;
 
-	if (c->config->is_recursive) {
-		char *own = path_dir(path);
-
-		(void)fd_close(c->directory); /* O_PATH descriptor */
-		c->directory = open_below(directory, own, O_PATH | O_DIRECTORY);
-		mem_free(own);
-	}
 	c->reader = verify_manifest_reader(c->config, path);
 	is_read = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) &&
 		  manifest_file_read(fd, &reading, NULL) == 0;
@@ -99,21 +76,16 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 uint64_t verify_count_bytes(const void *context, int directory, const atomic_bool *is_canceled)
 {
 	const struct verify_sizes *sizes = context;
-	const struct verify_listener *listener = sizes->listener;
 	const char *dir = sizes->config->directory;
 	struct size_counter c = { .config = sizes->config,
 				  .is_canceled = is_canceled,
 				  .names = BUF_INIT(LIMIT_RECORD_BYTES) };
 	bool is_known = sizes->config->base == NULL && sizes->manifests.count > 0;
 
-	c.directory = open_below(directory, dir == NULL ? "." : dir, O_PATH | O_DIRECTORY);
+	c.directory = fd_open_at(directory, dir == NULL ? "." : dir, O_PATH | O_DIRECTORY, 0);
 	for (size_t i = 0; i < sizes->manifests.count && is_known && !*is_canceled; i++)
 		is_known = add_manifest(&c, directory, sizes->manifests.items[i]);
 	(void)fd_close(c.directory); /* O_PATH descriptor */
 	buf_release(&c.names);
-	if (!is_known || *is_canceled)
-		return 0;
-	return listener == NULL || listener->share == NULL
-		       ? c.bytes
-		       : listener->share(listener->context, c.bytes);
+	return is_known && !*is_canceled ? c.bytes : 0;
 }

@@ -1,5 +1,6 @@
 /*
- * Adds up the sizes of the files that manifests list, for the progress meter.
+ * Adds up the sizes of the files that manifests list, for the progress meter. It follows every name
+ * and link, so it must not be given a manifest that a search has found.
  */
 #ifndef INTEGRITY_MANIFEST_VERIFY_COUNT_H
 #define INTEGRITY_MANIFEST_VERIFY_COUNT_H
@@ -12,7 +13,6 @@
 struct verify_sizes {
 	const struct verify_config *config;
 	struct opt_operands manifests;
-	const struct verify_listener *listener; /* or NULL */
 };
 
 /* Return the total in bytes, or 0 if it is unknown, as for downloads or a piped manifest. */

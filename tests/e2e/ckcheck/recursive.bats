@@ -191,6 +191,20 @@ listed()
 	ckcheck check -r -L manifest tree
 }
 
+@test "check -r: the progress meter does not examine files outside the operand" {
+	compile_preload during_read
+	listed t SUMS
+	truncate -s 1G outside
+	printf '%064d  ../outside\n' 0 >>t/SUMS
+	mkfifo resume
+	during_read /t/f "cd '$PWD'; [ ! -p resume ] || { cat resume; rm resume; }" \
+		ckcheck check -r --progress t 2>err 3>&- &
+	wait_until 60 grep -q B/s err
+	: >resume
+	wait $! || [ $? = 74 ]
+	run -1 grep ' of .*B/s' err
+}
+
 @test "check -r: a found manifest is not unpacked without bounds" {
 	head -c 1M /dev/zero | gzip >member
 	for _ in {1..70}; do cat member; done >a.md5
