@@ -300,7 +300,8 @@ static void send_until_end(struct send_context *s, char *const *argv)
 	s->signals.loop = s->sender.loop;
 	signal_forward_install(&s->signals);
 	s->timer = loop_timer_new(s->sender.loop, on_beat, s);
-	s->start_ms = loop_now_ms(s->sender.loop) - s->interval_ms;
+	s->start_ms = loop_now_ms(s->sender.loop);
+	s->start_number = 1;
 	on_beat(s);
 	if (s->pid_fd >= 0)
 		s->pid_poll = loop_poll_new(s->sender.loop, s->pid_fd, on_process_end, s);

@@ -45,6 +45,23 @@ load ../../lib/hbmon
 	done
 }
 
+@test "hbmon: a sender keeps an interval that is longer than the host's uptime" {
+	local uptime http
+	unshare -T true 2>/dev/null || skip 'no time namespaces here'
+	http=127.0.0.1:$(free_port)
+	watch --detect 1h --http "$http"
+	# The offset is relative to the host's clock, even inside another time namespace.
+	uptime=$(unshare -fT --boottime 0 cut -d . -f 1 /proc/uptime)
+	unshare -fT --kill-child --boottime $((1 - uptime)) \
+		hbmon send --name early --interval 10m "$monitor" 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has early up heard
+	pass 0.2
+	kill -KILL "${pids[1]}" # unshare ignores SIGTERM
+	run -0 curl -sf "http://$http/metrics"
+	[ "$(awk '$1 == "hbmon_heartbeats_total" { print $2 }' <<<"$output")" -lt 5 ]
+}
+
 @test "hbmon: a sender with --pid is down when that process exits" {
 	watch --detect 10m
 	tail -f /dev/null 3>&- 4>&- &
