@@ -115,9 +115,13 @@ int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
 							       .on_done = on_end,
 							       .arg = s });
 	}
-	while (w->begun < count && w->ended == 0 && clock_now_ms() < end_ms)
-		if (http_client_run(endpoints_http(l->cluster), end_ms - clock_now_ms()) < 0)
+	while (w->begun < count && w->ended == 0) {
+		uint64_t now_ms = clock_now_ms();
+
+		if (now_ms >= end_ms ||
+		    http_client_run(endpoints_http(l->cluster), end_ms - now_ms) < 0)
 			break;
+	}
 	if (w->begun < count)
 		return err_set(err, -ETIMEDOUT, "only %llu of %llu watches started%s%s",
 			       (unsigned long long)w->begun, (unsigned long long)count,
