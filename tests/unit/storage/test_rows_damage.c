@@ -16,7 +16,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "os/clock.h"
@@ -445,7 +444,7 @@ static void test_rows_damage__killed_processes_leave_no_damage(void **state)
 	enum {
 		WORKERS = 3
 	};
-	uint64_t seed = unit_seed((uint64_t)time(NULL));
+	uint64_t seed = unit_seed(1);
 	volatile int *latest =
 		mmap(NULL, sizeof(int), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	unsigned kills = unit_is_few() ? 10 : 300;

@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sqlite3.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "storage/page_format.h"
@@ -197,12 +196,12 @@ static void check_repair(const char *url)
 }
 
 /*
- * Flip one bit in each byte. The bit changes daily, because testing all eight takes a minute.
- * HOLDFAST_SEED selects the bit; 8 selects all.
+ * Flip one bit in each byte. The bit rotates from byte to byte, because testing all eight takes a
+ * minute. HOLDFAST_SEED selects the bit of the first byte; 8 selects all.
  */
 static void flip_each_byte(bool is_checkpointed)
 {
-	uint64_t seed = unit_seed((uint64_t)time(NULL) / 86400 % BITS);
+	uint64_t seed = unit_seed(0);
 	size_t step = seed == BITS ? 1 : unit_is_few() ? 61 * BITS : BITS;
 	struct buf before = BUF_INIT(FILE_BYTES), after = BUF_INIT(FILE_BYTES);
 	char url[UNIT_PATH_BYTES + 16], path[UNIT_PATH_BYTES + 16];
@@ -221,7 +220,9 @@ static void flip_each_byte(bool is_checkpointed)
 	assert_int_equal(image.bytes[0][PAGE_BYTES], INTERIOR_PAGE); /* the root of the rows */
 	assert_true(ask(url, &before));
 	for (int i = 0; i < FILES; i++)
-		for (size_t bit = seed % BITS; bit < image.sizes[i] * BITS; bit += step) {
+		for (size_t at = seed % BITS; at < image.sizes[i] * BITS; at += step) {
+			size_t byte = at / BITS, bit = byte * BITS + (at + byte) % BITS;
+
 			write_store(&dir, &image, i, bit);
 			if (!ask(url, &after)) {
 				if (refused++ % REPAIR_EVERY == 0)
