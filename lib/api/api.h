@@ -35,7 +35,6 @@ struct api_config {
 	/* While authentication is disabled, refuse remote clients without a certificate. */
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
-	uint64_t watch_turn_us; /* time slice shared by all watches; 0: 5 ms */
 	uint64_t watch_progress_ms; /* interval of progress notifications; 0: 10 minutes */
 	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
 	/* Receives authentication failures, refusals and administrative actions; may be NULL. */

@@ -11,6 +11,7 @@
 #include "api/kv.h"
 #include "api/queue.h"
 #include "api/slots.h"
+#include "api/watch.h"
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/list.h"
@@ -113,7 +114,7 @@ static bool feed_observer(struct api_observer *o, uint64_t until_us)
 static void feed_observers(void *arg)
 {
 	struct api *api = arg;
-	uint64_t until_us = clock_now_us() + api->config.watch_turn_us;
+	uint64_t until_us = clock_now_us() + API_WATCH_TURN_US;
 	struct api_observer *o = api->next_observer;
 
 	/* After a partial pass, the observers at the head of the list may be behind. */

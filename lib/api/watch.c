@@ -37,7 +37,6 @@ enum {
 	STREAM_BYTES_MAX = 32 << 20, /* memory of the watches of a stream */
 	TOTAL_BYTES_MAX = 512 << 20, /* memory of all watches */
 	PROGRESS_MS = 600000, /* default interval between progress notifications */
-	TURN_US = 5000, /* default length of a time slice */
 	LAG_MS = 2, /* pause between the time slices of lagging streams */
 	REFUSALS_MAX = 16, /* in a row, on a stream without watches */
 	PROMPT_REQUESTS = 4, /* a stream may handle this many even after the time slice */
@@ -254,7 +253,7 @@ static void remove_watch(struct api_watch *watch)
 static void start_turn(struct api *api)
 {
 	api->watches->changes_left = CHANGES;
-	api->watches->until_us = clock_now_us() + api->config.watch_turn_us;
+	api->watches->until_us = clock_now_us() + API_WATCH_TURN_US;
 }
 
 /* Return whether the time slice has not been used up. */
@@ -694,7 +693,7 @@ static void resume(struct api_stream *stream, bool may_receive)
 {
 	struct api *api = stream->call->api;
 
-	if (clock_now_us() >= api->watches->until_us + api->config.watch_turn_us)
+	if (clock_now_us() >= api->watches->until_us + API_WATCH_TURN_US)
 		start_turn(api);
 	scan(api); /* in the middle of a batch of entries; on_applied follows */
 	serve(stream, may_receive);
@@ -823,8 +822,6 @@ void api_watch_open(struct api *api)
 {
 	struct api_watches *all = mem_zalloc(1, sizeof(*all));
 
-	if (api->config.watch_turn_us == 0)
-		api->config.watch_turn_us = TURN_US;
 	api->watches = all;
 	start_turn(api);
 	all->idle_ranges.seed =

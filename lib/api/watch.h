@@ -10,6 +10,10 @@
 
 struct api;
 
+enum {
+	API_WATCH_TURN_US = 5000 /* the time slice of all watches, and that of all observers */
+};
+
 /* Called by api_new and api_free. */
 void api_watch_open(struct api *api);
 void api_watch_close(struct api *api);

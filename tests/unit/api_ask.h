@@ -32,7 +32,6 @@ static inline void open_api_with_connections(uint32_t connections_max)
 					    .metrics = &api_metrics,
 					    .audit = (struct audit *)(void *)&host,
 					    .password_rounds = 10,
-					    .watch_turn_us = UINT32_MAX,
 					    .connections_max = connections_max });
 }
 

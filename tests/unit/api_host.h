@@ -19,6 +19,7 @@
 #include "net/loop.h"
 #include "net/tls/tls_session.h"
 #include "replica/replica.h"
+#include "unit/fake_clock.h"
 
 struct loop_timer {
 	uint64_t at_ms;
@@ -89,6 +90,7 @@ static inline void host_open(void)
 						      .peer_urls = "http://p",
 						      .client_urls = "http://c,http://d" } } } };
 	kv_reply_init(&host.reply);
+	fake_clock_start(); /* no time slice ends unless the test advances this clock */
 }
 
 static inline void host_close(void)

@@ -22,13 +22,14 @@
 #include "net/http/http_server.h"
 #include "net/limit.h"
 #include "os/clock.h"
+#include "unit/fake_clock.h"
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 
-/* Run the server and the client until the condition holds. */
+/* Run the server and the client until the condition holds. The real clock detects a hang. */
 #define UNTIL(c, condition) \
-	for (uint64_t end_ms = clock_now_ms() + 120000; !(condition); client_step(c)) \
-	assert_true(clock_now_ms() < end_ms)
+	for (uint64_t end_ms = clock_wall_ms() + 120000; !(condition); client_step(c)) \
+	assert_true(clock_wall_ms() < end_ms)
 
 enum {
 	FRAME_BYTES = 16384,
@@ -133,9 +134,10 @@ static inline void world_stop(void *loop)
 	loop_stop(loop);
 }
 
-/* Unless config sets stall_ms, nothing times out. */
+/* Nothing times out unless config sets stall_ms and the test advances the clock. */
 static inline void world_open(struct world *w, struct http_server_config config)
 {
+	fake_clock_start();
 	*w = (struct world){ .loop = loop_new() };
 	w->stop = loop_timer_new(w->loop, world_stop, w->loop);
 	config.loop = w->loop;

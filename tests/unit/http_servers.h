@@ -30,6 +30,7 @@
 
 enum {
 	SERVER_SURPRISED = 99,
+	SERVER_STARTS_MAX = 1024,
 	SERVER_REQUEST_BYTES = 4096
 };
 
@@ -40,6 +41,10 @@ enum {
 static const char *const *server_streams;
 static const char *const *server_texts;
 static const char *server_host = "127.0.0.1"; /* or "localhost" or "[::1]" */
+
+/* The servers that have been started. */
+static pid_t server_pids[SERVER_STARTS_MAX];
+static size_t server_count;
 
 struct http_server_child {
 	pid_t pid;
@@ -215,6 +220,8 @@ static inline struct http_server_child server_start(const char *script)
 	close(listener);
 	close(ends[0]);
 	server.go = ends[1];
+	assert_true(server_count < SERVER_STARTS_MAX);
+	server_pids[server_count++] = server.pid;
 	return server;
 }
 

@@ -1,6 +1,7 @@
 /*
  * A test fixture that runs an HTTP server on real sockets. The client is a blocking function that
- * runs in the event loop's thread pool; the loop stops when it returns.
+ * runs in the event loop's thread pool; the loop stops when it returns. Nothing times out until the
+ * test advances the clock of unit/fake_clock.h.
  */
 #ifndef UNIT_HTTP_WORLD_H
 #define UNIT_HTTP_WORLD_H
@@ -13,6 +14,7 @@
 
 #include "base/mem.h"
 #include "net/http/http_server.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -112,8 +114,10 @@ static inline void on_request(void *arg, struct http_request *request)
 		request->user = w;
 		request->on_gone = note_gone;
 		w->waiting = request;
-		if (span_equal(request->path, SPAN_LITERAL("/late")))
+		if (span_equal(request->path, SPAN_LITERAL("/late"))) {
 			loop_timer_set(w->timer, loop_now_ms(w->loop) + 5);
+			fake_clock_set_step_us(100);
+		}
 	}
 }
 
@@ -148,6 +152,13 @@ static inline ssize_t client_receive(int fd, void *bytes, size_t size)
 	while ((n = recv(fd, bytes, size, 0)) < 0 && errno == EINTR)
 		;
 	return n;
+}
+
+/* Wait for the start of a response, without consuming it. */
+static inline void client_await_response(int fd)
+{
+	assert_int_equal(poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, PATIENCE_S * 1000),
+			 1);
 }
 
 /* Read until the server closes the connection. */
@@ -225,6 +236,7 @@ static inline void world_open(struct world *w, const struct http_server_config *
 	struct http_server_config full = *config;
 	struct address_list any = { .count = 0 };
 
+	fake_clock_start();
 	*w = (struct world){ .loop = loop_new() };
 	full.loop = w->loop;
 	full.handler = on_request;

@@ -208,14 +208,14 @@ static void test_api_election__a_waiter_whose_predecessor_leaves_keeps_waiting(v
 	close_api();
 }
 
-/* The time slice is a microsecond, which is less than the lookups for all observers take. */
+/* Each lookup takes a millisecond, so a time slice is too short for all observers. */
 static void test_api_election__observers_yield_and_still_see_every_leader(void **state)
 {
 	static struct http_request observers[200];
 
 	(void)state;
-	host_open();
-	api = api_new(&(struct api_config){ .watch_turn_us = 1 });
+	open_api();
+	fake_clock_set_step_us(1000);
 	for (size_t i = 0; i < 200; i++)
 		wait_for(&observers[i], "/v3/election/observe", "{\"name\":\"ZQ==\"}");
 	for (int i = 0; i < 3; i++)

@@ -5,9 +5,17 @@
 #include "client/open/store_open.h"
 #include "client/store.h"
 
+#include "unit/client/server_clock.h"
 #include "unit/http_servers.h"
 #include "unit/open_store.h"
 #include "unit/unit.h"
+
+static int setup_all(void **state)
+{
+	(void)state;
+	fake_clock_start();
+	return 0;
+}
 
 /*
  * Renew a lease. The scripted server responds with {"n":N}, which has no revision; it is enough

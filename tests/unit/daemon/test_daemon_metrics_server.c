@@ -31,6 +31,7 @@ static struct metrics_server *open_server(struct world *w)
 	char line[200] = "";
 	int r;
 
+	fake_clock_start();
 	*w = (struct world){ .loop = loop_new() };
 	assert_int_equal(pipe(ends), 0);
 	dup2(ends[1], STDERR_FILENO);

@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <sys/socket.h>
 
-#include "os/clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -65,7 +64,7 @@ static void test_loop__a_timer_fires_once_and_never_early(void **state)
 	loop_timer_set(s.timers[1], at_ms + 10);
 	loop_run(s.loop);
 	assert_string_equal(s.said, "as");
-	assert_true(clock_now_ms() >= at_ms + 10);
+	assert_true(loop_now_ms(s.loop) >= at_ms + 10);
 	loop_timer_free(s.timers[0]);
 	loop_timer_free(s.timers[1]);
 	loop_free(s.loop);
@@ -261,7 +260,7 @@ static void test_loop__data_received_before_an_error_is_fully_read(void **state)
 	s.poll = loop_poll_new(s.loop, s.pipe[0], say_event, &s);
 	loop_poll_set(s.poll, LOOP_READABLE);
 	s.timers[0] = loop_timer_new(s.loop, stop, &s);
-	loop_timer_set(s.timers[0], clock_now_ms() + 10000);
+	loop_timer_set(s.timers[0], loop_now_ms(s.loop) + 60000);
 	loop_run(s.loop);
 	assert_string_equal(s.said, "xyzh");
 	loop_timer_free(s.timers[0]);

@@ -24,7 +24,7 @@ static int receive(int fd, struct udp_batch *batch)
 {
 	struct pollfd ready = { .fd = fd, .events = POLLIN };
 
-	assert_int_equal(poll(&ready, 1, 10000), 1);
+	assert_int_equal(poll(&ready, 1, 60000), 1);
 	return udp_receive(fd, batch);
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/exit.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -47,6 +48,7 @@ static struct flood start_flood(bool is_socket, void (*finish)(void))
 	f.pid = fork();
 	if (f.pid == 0) {
 		alarm(60);
+		fake_clock_start(); /* a flush waits for the reader, however slow it is */
 		dup2(log[1], STDERR_FILENO);
 		log_queue_open(add_notice);
 		for (int i = 0; i < LINES; i++) {
@@ -166,10 +168,22 @@ static void test_log_queue__a_failed_assertion_follows_the_queued_lines(void **s
 	expect_exit(&f, EXIT_INTERNAL);
 }
 
+static void exit_as_time_passes(void)
+{
+	fake_clock_set_step_us(10000);
+	exit_normally();
+}
+
+static void fail_as_time_passes(void)
+{
+	fake_clock_set_step_us(10000);
+	fail_assertion();
+}
+
 static void test_log_queue__a_stalled_reader_does_not_prevent_an_exit(void **state)
 {
-	struct flood exiting = start_flood(false, exit_normally);
-	struct flood failing = start_flood(false, fail_assertion);
+	struct flood exiting = start_flood(false, exit_as_time_passes);
+	struct flood failing = start_flood(false, fail_as_time_passes);
 
 	(void)state;
 	expect_exit(&exiting, 0);

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <signal.h>
 
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 #include "base/buf.h"
@@ -138,23 +139,29 @@ static void test_child__background_processes_do_not_delay_completion(void **stat
 	release(&o);
 }
 
-/* Start a command, wait until it writes to MARK, and stop it. */
-static struct child_result stop_begun(const char *shell, uint64_t grace_ms)
+/*
+ * Start a command, wait until it writes to MARK, and stop it. If its shell exits on SIGTERM, the
+ * grace period lasts until it has.
+ */
+static struct child_result stop_begun(const char *shell, bool exits_on_term)
 {
-	const struct child_config config = { .shell = shell,
-					     .has_group = true,
-					     .grace_ms = grace_ms };
+	const struct child_config config = { .shell = shell, .has_group = true, .grace_ms = 50 };
 	struct child_result result;
 	struct child child;
 	struct output o;
 	char byte;
 
 	open_mark(&o);
+	fake_clock_start();
 	assert_int_equal(child_start(&child, &config), 0);
 	assert_int_equal(read(o.mark, &byte, 1), 1);
 	child_stop(&child);
+	while (child_poll(&child) != UINT64_MAX && exits_on_term && !child.has_ended)
+		clock_pause(1);
+	fake_clock_advance_ms(config.grace_ms);
 	while (child_poll(&child) != UINT64_MAX)
 		clock_pause(1);
+	fake_clock_end();
 	assert_all_ended(&o);
 	assert_true(child.is_over);
 	result = child.result;
@@ -167,7 +174,7 @@ static void test_child__stop_kills_all_descendants(void **state)
 	/* One process has its own session, one is an orphan, and all ignore SIGTERM. */
 	struct child_result result = stop_begun("trap '' TERM; setsid tail -f /dev/null & "
 						"(tail -f /dev/null &); echo >&9; wait",
-						50);
+						false);
 
 	(void)state;
 	assert_true(result.is_late);
@@ -181,7 +188,7 @@ static void test_child__no_descendant_outlives_the_grace_period(void **state)
 						"setsid sh -c 'trap \"\" TERM; echo >&9; "
 						"while :; do tail -f /dev/null; done' & "
 						"while :; do wait; done",
-						3000);
+						true);
 
 	(void)state;
 	assert_true(result.is_late);
@@ -316,12 +323,27 @@ static void resume(void *arg)
 	child_task_resume(t->task, 1);
 }
 
+static struct loop *new_loop_on_fake_clock(void)
+{
+	fake_clock_start();
+	return loop_new();
+}
+
+/* Let time pass only once the command has written, so that it cannot time out before. */
+static void pass_time(void *arg)
+{
+	const struct task *t = arg;
+
+	if (t->received > 0)
+		fake_clock_advance_ms(1);
+}
+
 /*
  * Both commands fill their pipe and block: one until its timeout, the other until reading resumes.
  */
 static void test_child_loop__a_slow_reader_applies_backpressure(void **state)
 {
-	struct loop *loop = loop_new();
+	struct loop *loop = new_loop_on_fake_clock();
 	struct child_loop *l = child_loop_new(loop);
 	size_t running = 0;
 	struct task late = { .loop = loop, .running = &running, .is_slow = true }, slow = late;
@@ -331,6 +353,7 @@ static void test_child_loop__a_slow_reader_applies_backpressure(void **state)
 	start(l, &late, (struct child_config){ .shell = "yes", .timeout_ms = 200 });
 	start(l, &slow, (struct child_config){ .shell = "head -c 1000000 /dev/zero" });
 	loop_timer_set(timer, loop_now_ms(loop) + 100);
+	loop_before_sleep(loop, pass_time, &late);
 	assert_int_equal(loop_run(loop), 0);
 	assert_true(late.result.is_late);
 	assert_in_range(late.received, 1, 1 << 16);
@@ -339,6 +362,7 @@ static void test_child_loop__a_slow_reader_applies_backpressure(void **state)
 	loop_timer_free(timer);
 	child_loop_free(l);
 	loop_free(loop);
+	fake_clock_end();
 }
 
 static void test_child_loop__daemons_are_not_awaited_and_stopped_commands_die(void **state)

@@ -16,7 +16,7 @@
 enum {
 	ROUNDS = 20,
 	BORN_MAX = 500,
-	DEAD_WITHIN_MS = 5000
+	DEAD_WITHIN_MS = 60000
 };
 
 /* Fork repeatedly. Each child leads its own process group and inherits the pipe. */

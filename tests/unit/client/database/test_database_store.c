@@ -5,6 +5,7 @@
  */
 #include "client/database/database_store.h"
 
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -13,6 +14,7 @@
 #include "base/mem.h"
 #include "client/database/database_client.h"
 
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -31,7 +33,6 @@ static struct {
 	struct step steps[STEPS_MAX];
 	struct buf requests[STEPS_MAX];
 	size_t step_count, calls, connections, inherited;
-	bool expects_probe;
 	struct span fields[FIELDS_MAX];
 	int sockets[2]; /* the client's end and the server's; -1 if not connected */
 } fake;
@@ -43,6 +44,16 @@ static struct err err;
 static const struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = { "k", 1 } };
 static const struct kv_op put = { .type = KV_OP_PUT, .put = { { "k", 1 }, { "v", 1 } } };
 
+/* Override the C library's function, so that the client's pauses pass on the fake clock. */
+int poll(struct pollfd *fds, nfds_t count, int timeout_ms)
+{
+	int ready = (int)syscall(SYS_ppoll, fds, count, &(struct timespec){ 0 }, NULL, 0);
+
+	if (ready == 0)
+		fake_clock_advance_ms((uint64_t)timeout_ms);
+	return ready;
+}
+
 static enum database_outcome fake_call(struct database_driver *d, const struct database_call *call,
 				       struct database_fields *reply_out, struct err *why)
 {
@@ -50,9 +61,6 @@ static enum database_outcome fake_call(struct database_driver *d, const struct d
 	struct span rest, word;
 
 	(void)d;
-	/* Any write follows a probe if this process is paused for long enough. */
-	if (!fake.expects_probe && span_equal(call->request.items[1], SPAN_LITERAL("remaining")))
-		return DATABASE_ANSWERED;
 	assert_true(fake.calls < fake.step_count);
 	for (size_t i = 0; i < call->request.count; i++) {
 		struct span field = call->request.items[i];
@@ -114,6 +122,7 @@ static int teardown_all(void **state)
 static void open_store(void)
 {
 	teardown_all(NULL);
+	fake_clock_start();
 	memset(&fake, 0, sizeof(fake));
 	fake.driver = (struct database_driver){ .ops = &ops, .name = "fake://" };
 	fake.sockets[0] = fake.sockets[1] = -1;
@@ -337,8 +346,7 @@ static void test_database__an_idle_connection_is_tested_before_a_write(void **st
 	will_fail(DATABASE_INTERRUPTED);
 	will_reply("ok 9 9 0");
 	assert_int_equal(run(put), STORE_DONE);
-	((struct database_client *)store)->answered_ms = 0;
-	fake.expects_probe = true;
+	fake_clock_advance_ms(60000);
 	assert_int_equal(run(put), STORE_DONE);
 	assert_string_equal(fake.requests[1].data, "9 remaining 1");
 	assert_int_equal(fake.connections, 2);

@@ -6,9 +6,17 @@
 
 #include "client/store.h"
 
+#include "unit/client/server_clock.h"
 #include "unit/http_servers.h"
 #include "unit/open_store.h"
 #include "unit/unit.h"
+
+static int setup_all(void **state)
+{
+	(void)state;
+	fake_clock_start();
+	return 0;
+}
 
 enum {
 	SERVERS_MAX = 3,

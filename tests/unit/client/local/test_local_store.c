@@ -12,6 +12,7 @@
 #include "client/local/local_state.h"
 #include "os/clock.h"
 
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -196,22 +197,23 @@ static void test_local_store__any_handle_can_expire_a_lease(void **state)
 {
 	struct store_watch_options options = { .keys.key = SPAN_LITERAL("a") };
 	struct shared shared = share();
-	struct store *one = open_store(&shared), *two = open_store(&shared);
+	struct store *one, *two;
 	uint64_t short_s = 1, long_s = 600, ending = 0, lasting;
 	struct store_events events;
 	struct store_watch *w;
 	struct err err;
 
 	(void)state;
+	fake_clock_start();
+	one = open_store(&shared);
+	two = open_store(&shared);
 	assert_int_equal(store_lease_grant(one, &long_s, &lasting, &err), STORE_DONE);
 	assert_true(put(one, "b", 2, lasting) > 0);
-	/* On a busy machine, the lease may expire before the key is written. */
-	while (options.from_revision == 0) {
-		assert_int_equal(store_lease_grant(one, &short_s, &ending, &err), STORE_DONE);
-		options.from_revision = put(one, "a", 1, ending);
-	}
-	options.from_revision++;
+	assert_int_equal(store_lease_grant(one, &short_s, &ending, &err), STORE_DONE);
+	options.from_revision = put(one, "a", 1, ending) + 1;
 	assert_int_equal(store_watch_open(two, &options, &w, &err), STORE_DONE);
+	check_value(one, "a", "1");
+	fake_clock_set_step_us(100000);
 	assert_int_equal(store_watch_next(w, TIMEOUT_MS, &events, &err), STORE_DONE);
 	assert_int_equal(events.count, 1);
 	assert_true(events.items[0].is_deletion);
@@ -224,6 +226,7 @@ static void test_local_store__any_handle_can_expire_a_lease(void **state)
 	store_free(one);
 	store_free(two);
 	unit_dir_remove(&shared.dir);
+	fake_clock_end();
 }
 
 /* Acquire a lock, write a byte to ready, and hold the lock until killed. */

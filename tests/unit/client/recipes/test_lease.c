@@ -7,7 +7,15 @@
 #include "client/backend.h"
 #include "os/clock.h"
 
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
+
+static int setup_all(void **state)
+{
+	(void)state;
+	fake_clock_start();
+	return 0;
+}
 
 /* A fake store that delays each response. */
 static uint64_t answer_ttl_s;
@@ -17,7 +25,7 @@ static enum store_result slow_renew(struct store *s, uint64_t lease, uint64_t *t
 				    struct err *err)
 {
 	(void)s, (void)lease, (void)err;
-	clock_pause(30);
+	fake_clock_advance_ms(30);
 	*ttl_s_out = answer_ttl_s;
 	return answer_result;
 }
@@ -35,9 +43,8 @@ static void test_lease__the_deadline_counts_from_when_the_renewal_was_sent(void 
 	answer_ttl_s = 600;
 	answer_result = STORE_DONE;
 	assert_int_equal(lease_adopt(&l, &s, 1, &err), STORE_DONE);
-	assert_true(l.deadline_ms >= before_ms + 600000);
-	assert_true(l.deadline_ms + 30 <= clock_now_ms() + 600000);
-	assert_true(lease_due_ms(&l) <= 200000);
+	assert_int_equal(l.deadline_ms, before_ms + 600000);
+	assert_int_equal(lease_due_ms(&l), 200000 - 30);
 	assert_int_equal(lease_renew_if_due(&l, &err), STORE_DONE); /* not due, so no request */
 }
 

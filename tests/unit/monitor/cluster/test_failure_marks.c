@@ -5,6 +5,7 @@
 #include "monitor/cluster/failure_marks.h"
 
 #include "os/clock.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 struct fixture {
@@ -34,6 +35,7 @@ static void set_up(struct fixture *f)
 					      .observers = "mon2:7788",
 					      .detect_ms = 60000 };
 
+	fake_clock_start();
 	config.loop = f->loop = loop_new();
 	f->events = event_queue_new(f->loop);
 	f->subjects = subject_table_new(
@@ -106,6 +108,7 @@ static void run_timers(const struct fixture *f)
 	struct loop_timer *timer = loop_timer_new(f->loop, stop, f->loop);
 
 	loop_timer_set(timer, loop_now_ms(f->loop) + 1);
+	fake_clock_advance_ms(1);
 	(void)loop_run(f->loop);
 	loop_timer_free(timer);
 }

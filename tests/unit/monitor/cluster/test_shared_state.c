@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "os/clock.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 struct fixture {
@@ -29,6 +30,7 @@ static void open_state(struct fixture *f)
 {
 	struct shared_state_config config = { .name = "mon1", .directory = f->directory };
 
+	fake_clock_start();
 	config.loop = f->loop = loop_new();
 	assert_int_equal(shared_state_open(&f->state, &config, NULL), 0);
 	shared_state_subscribe(f->state, SHARED_JOB,
@@ -55,8 +57,12 @@ static void set_up(struct fixture *f)
 /* This also proves that no other file has been left behind. */
 static void tear_down(struct fixture *f)
 {
+	char lock[sizeof(f->file)];
+
 	close_state(f);
 	assert_int_equal(unlink(f->file), 0);
+	(void)snprintf(lock, sizeof(lock), "%s/lock", f->shared);
+	assert_int_equal(unlink(lock), 0);
 	assert_int_equal(rmdir(f->shared), 0);
 	assert_int_equal(rmdir(f->directory), 0);
 }

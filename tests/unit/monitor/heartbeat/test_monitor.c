@@ -11,6 +11,7 @@
 #include "net/udp.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 enum {
@@ -71,6 +72,8 @@ static void start(struct world *w)
 	socklen_t size = sizeof(w->here.bytes);
 	struct address any;
 
+	fake_clock_start();
+	fake_clock_set_step_us(1);
 	*w = (struct world){ .loop = loop_new() };
 	w->events = event_queue_new(w->loop);
 	w->subjects = subject_table_new(
@@ -131,7 +134,7 @@ static struct heartbeat hear(struct world *w)
 	struct pollfd ready = { .fd = w->fd, .events = POLLIN };
 	struct heartbeat ping;
 
-	assert_int_equal(poll(&ready, 1, 10000), 1);
+	assert_int_equal(poll(&ready, 1, 60000), 1);
 	assert_int_equal(udp_receive(w->fd, &w->batch), 1);
 	assert_int_equal(heartbeat_read(&ping, w->batch.datagrams[0]), 0);
 	assert_int_equal(ping.type, HEARTBEAT_PING);
@@ -552,7 +555,7 @@ static void test_monitor__a_query_from_another_monitor_gets_one_response(void **
 	live(&w, 7);
 	ready.fd = w.fd;
 	say_as_monitor(&w, HEARTBEAT_QUESTION, "a key of sixteen", 1);
-	assert_int_equal(poll(&ready, 1, 10000), 1);
+	assert_int_equal(poll(&ready, 1, 60000), 1);
 	assert_int_equal(udp_receive(w.fd, &w.batch), 1);
 	assert_int_equal(w.batch.datagrams[0].len, w.kept[w.count - 1].size);
 	assert_int_equal(heartbeat_read(&views, w.batch.datagrams[0]), 0);

@@ -8,6 +8,7 @@
 #include "base/num.h"
 #include "monitor/journal/event_log.h"
 #include "os/fd.h"
+#include "unit/fake_clock.h"
 #include "unit/unit.h"
 
 struct world {
@@ -68,6 +69,7 @@ static int open_log(struct world *w)
 
 static void begin(struct world *w, uint64_t file_bytes)
 {
+	fake_clock_start();
 	*w = (struct world){ .loop = loop_new(), .file_bytes = file_bytes };
 	w->directory = unit_dir_make_fast();
 	w->file = unit_path(&w->directory, "events");
@@ -80,6 +82,15 @@ static void end(struct world *w)
 	loop_free(w->loop);
 	mem_free(w->file);
 	unit_dir_remove(&w->directory);
+}
+
+/* Let the clock run until a retry has made the position durable. */
+static void await_retry(struct world *w, uint64_t position)
+{
+	fake_clock_set_step_us(1000);
+	while (!event_log_is_durable(w->log, position))
+		(void)loop_run(w->loop);
+	fake_clock_set_step_us(0);
 }
 
 /* Append the numbers from 1 to count, each in a separate write. */
@@ -162,8 +173,7 @@ static void test_event_log__a_checkpoint_restores_what_a_full_disk_lost(void **s
 	assert_true(event_log_is_stalled(w.log));
 	assert_false(event_log_is_durable(w.log, position));
 	fd_test_fail_after(0);
-	while (!event_log_is_durable(w.log, position))
-		(void)loop_run(w.loop);
+	await_retry(&w, position);
 	assert_false(event_log_is_stalled(w.log));
 	event_log_free(w.log);
 	assert_int_equal(open_log(&w), 0);
@@ -183,8 +193,7 @@ static void test_event_log__a_deleted_file_is_recreated_with_the_full_state(void
 	assert_int_equal(unlink(w.file), 0);
 	w.total += 10;
 	position = event_log_append(w.log, SPAN_LITERAL("10"));
-	while (!event_log_is_durable(w.log, position))
-		(void)loop_run(w.loop);
+	await_retry(&w, position);
 	event_log_free(w.log);
 	assert_int_equal(open_log(&w), 0);
 	assert_int_equal(w.sum, 16);

@@ -24,7 +24,7 @@ static void end(void)
 
 static const struct http_server_config defaults;
 
-/* Repeat an attack until the server disconnects. The bound leaves minutes for credit by time. */
+/* Repeat an attack until the server disconnects. */
 static void expect_disconnect(void (*attack)(void))
 {
 	for (int round = 0; !c.is_closed; round++) {
@@ -177,8 +177,10 @@ static void test_grpc_limits__only_stalled_streams_time_out(void **state)
 	put_data(&c, put_headers(&c, CALL("/chat")), HELLO); /* has no window */
 	put_data(&c, put_headers(&c, CALL("/chat")), SPAN_LITERAL("\0\0\0\0\5hel"));
 	put_headers(&c, CALL("/wait")); /* lacks its message */
-	UNTIL(&c, poll(NULL, 0, 5) == 0 && c.seen[3].is_reset && c.seen[5].is_reset &&
-			  c.seen[7].is_reset);
+	client_sync(&c);
+	fake_clock_set_step_us(10000);
+	UNTIL(&c, c.seen[3].is_reset && c.seen[5].is_reset && c.seen[7].is_reset);
+	fake_clock_set_step_us(0);
 	assert_int_equal(w.gone, 3);
 	put_end(&c, 1);
 	expect_end(&c, 1, "grpc-status: 0\n");

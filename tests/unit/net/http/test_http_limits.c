@@ -5,6 +5,10 @@
 #include "net/limit.h"
 #include "unit/http_world.h"
 
+enum {
+	SHORT_MS = 100
+};
+
 static const char from_page[] =
 	"POST /echo HTTP/1.1\r\nHost: localhost\r\nEmpty:\r\nOrigin: http://a.example"
 	"\r\nContent-Length: 2\r\n" LAST "\r\nhi";
@@ -92,7 +96,7 @@ static void client_until_let_in(struct world *w)
 	w->text = span_str(once_more);
 	do {
 		w->size = 0;
-		poll(NULL, 0, 20);
+		fake_clock_advance_ms(SHORT_MS);
 		client_ask(w);
 	} while (!span_starts(span_of(w->said, w->size), SPAN_LITERAL("HTTP/1.1 200 ")));
 	assert_int_equal(client_receive(first, &byte, 1), 0);
@@ -216,8 +220,7 @@ static void test_http_limits__anonymous_connections_go_before_a_lone_idle_one(vo
 
 enum {
 	BODIES = 60,
-	BODY_BYTES = 3000000,
-	SHORT_MS = 100
+	BODY_BYTES = 3000000
 };
 
 /* Wait until at most count connections are open. */
@@ -267,9 +270,10 @@ static void client_trickle(struct world *w)
 
 	client_send(fd, w->text);
 	while (recv(fd, &byte, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN) {
-		assert_true(i++ < PATIENCE_S * 100);
+		assert_true(i++ < PATIENCE_S * 1000);
 		client_send(fd, SPAN_LITERAL("x"));
-		poll(NULL, 0, 10);
+		fake_clock_advance_ms(10);
+		poll(NULL, 0, 1);
 	}
 	close(fd);
 }
@@ -280,8 +284,10 @@ static void client_idle(struct world *w)
 	int fd = client_connect(w);
 
 	client_send(fd, w->text);
+	client_await_response(fd);
 	while (w->open == 0)
 		poll(NULL, 0, 1);
+	fake_clock_set_step_us(SHORT_MS * 1000);
 	await_open(w, 0);
 	close(fd);
 }

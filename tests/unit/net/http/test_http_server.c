@@ -224,16 +224,25 @@ static void test_http_server__large_bodies_passed_without_a_copy_arrive_intact(v
 	world_close(&w);
 }
 
+/* Send a request, and let the clock run once the response has arrived. */
+static void client_stay(struct world *w)
+{
+	int fd = client_connect(w);
+
+	client_send(fd, w->text);
+	client_await_response(fd);
+	fake_clock_set_step_us(10000);
+	client_read_all(w, fd);
+	close(fd);
+}
+
 static void test_http_server__an_idle_connection_times_out(void **state)
 {
 	struct world w;
 
 	(void)state;
 	world_open(&w, &(struct http_server_config){ .idle_ms = 100, .stall_ms = 100 });
-	/* If the client is delayed before it sends, the server times it out too, so retry. */
-	do {
-		world_run(&w, client_ask, "GET /echo HTTP/1.1\r\n\r\n");
-	} while (w.size == 0);
+	world_run(&w, client_stay, "GET /echo HTTP/1.1\r\n\r\n");
 	assert_string_equal(w.said, ECHO("", "0", ""));
 	world_run(&w, client_ask, "GET /echo HTT");
 	assert_string_equal(w.said, "");

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "net/limit.h"
 #include "net/socket.h"
+#include "unit/fake_clock.h"
 #include "unit/net/peer/keys.h"
 #include "unit/unit.h"
 
@@ -137,7 +138,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 			      .keys = config->arg == NULL ? NULL : keys_open(config->arg) };
 	full.keys = m->keys;
 	full.loop = w->loop;
-	full.silence_ms = NOTICE_MS; /* no session may time out on a slow machine */
+	full.silence_ms = NOTICE_MS; /* no session may time out */
 	full.self = id;
 	full.cluster = config->cluster == 0 ? 7 : config->cluster;
 	full.protocol = config->protocol == NULL ? "paxos" : config->protocol;
@@ -173,6 +174,13 @@ static void check_done(void *arg)
 		loop_stop(w->loop);
 }
 
+/* Let each iteration take a millisecond, and a lookup in another thread no time at all. */
+static void pass_time(void *loop)
+{
+	if (!loop_has_background(loop))
+		fake_clock_advance_ms(1);
+}
+
 static void wake(void *arg)
 {
 	(void)arg;
@@ -187,6 +195,8 @@ static void give_up(void *arg)
 static void world_open(struct world *w, const struct peer_config *one,
 		       const struct peer_config *two)
 {
+	fake_clock_start();
+	fake_clock_set_step_us(1); /* a round trip takes some time */
 	*w = (struct world){ .loop = loop_new() };
 	w->patience = loop_timer_new(w->loop, give_up, w);
 	w->busy = loop_timer_new(w->loop, wake, w);
@@ -196,6 +206,7 @@ static void world_open(struct world *w, const struct peer_config *one,
 	introduce(w, 1, 2);
 	introduce(w, 2, 1);
 	loop_before_sleep(w->loop, check_done, w);
+	loop_before_sleep(w->loop, pass_time, w->loop);
 }
 
 static void world_run(struct world *w, bool (*is_done)(struct world *))
@@ -246,8 +257,6 @@ static void expect_frames(const struct peer_config *config)
 	struct world w;
 
 	world_open(&w, config, config);
-	/* If starting libssl takes seconds, member 1 would connect too, and replace the session. */
-	peer_net_remove(w.members[1].net, 2);
 	world_run(&w, is_linked);
 	send_numbered(&w.members[1], 2, 1000, 100);
 	send_numbered(&w.members[2], 1, 1000, 10);
