@@ -339,6 +339,14 @@ lines()
 	refuses 'tests/e2e/a.bash:2: a banned command' dev/tidy tests/e2e/a.bash
 }
 
+@test "tidy: a unit test reads only a fake clock" {
+	tidy_tree
+	printf '/* x */\nint f(void) { return clock_now_ms(); }\n' >tests/unit/a.c
+	refuses 'tests/unit/a.c:2: a unit test reads the real clock' dev/tidy tests/unit/a.c
+	sed -i '1a #include "unit/fake_clock.h"' tests/unit/a.c
+	accepts dev/tidy tests/unit/a.c
+}
+
 # --- dev/check-words. The words are assembled from pieces, so that it does not flag this file.
 
 @test "words: a nonstandard word is refused in text and in identifiers, with the word to use" {
