@@ -307,6 +307,12 @@ static void set_timer(struct replica *r)
 	    (replica_writes_are_pending(&r->writes) || replica_reads_are_pending(&r->reads) ||
 	     r->hash_check.vote.index != 0 || replica_membership_is_pending(&r->membership)))
 		next_ms = r->node.next_check_ms;
+	/*
+	 * A stall is recognized by a late wakeup. A follower that slept until its election timeout
+	 * would mistake a stall that ends just after that timeout for the leader's silence.
+	 */
+	if (!r->node.is_leader && now_ms + r->node.config.heartbeat_ms < next_ms)
+		next_ms = now_ms + r->node.config.heartbeat_ms;
 	r->driver.wake_ms = next_ms > now_ms ? next_ms : now_ms;
 	loop_timer_set(r->timer, next_ms);
 }
