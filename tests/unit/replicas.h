@@ -2,8 +2,8 @@
  * A cluster of replicas that share one process and one event loop. By default, its links are
  * reliable until a test cuts them. Include this header after unit/unit.h.
  *
- * A test runs the loop until a condition holds. The timeout is long enough that only a broken
- * cluster reaches it.
+ * A test runs the loop until a condition holds. Time is simulated: it advances in steps of one
+ * millisecond, and each step waits for the disk, so the speed of the host cannot cause a timeout.
  */
 #ifndef UNIT_REPLICAS_H
 #define UNIT_REPLICAS_H
@@ -14,12 +14,14 @@
 #include "os/clock.h"
 #include "replica/replica.h"
 
+#include "unit/fake_clock.h"
 #include "unit/kvs.h"
 #include "unit/unit.h"
 
 enum {
 	REPLICAS_MAX = 3,
 	REPLICAS_LARGE_BYTES = 4096, /* smallest frame that `thin` holds back */
+	REPLICAS_STEP_TURNS = 16, /* most turns in one millisecond */
 	REPLICAS_PATIENCE_MS = 120000
 };
 
@@ -27,6 +29,7 @@ struct replicas_frame {
 	struct replicas_frame *next;
 	uint32_t from, to;
 	uint64_t session;
+	uint64_t arrival_ms; /* the frame is not delivered before this time */
 	uint8_t type;
 	size_t size;
 	char bytes[];
@@ -56,10 +59,12 @@ struct replicas {
 	struct replicas_frame *first, **end;
 	uint32_t thin; /* ID of a member that receives no large frames; 0: none */
 	replicas_fact *fact;
-	uint64_t give_up_ms;
+	uint32_t turns; /* in the current millisecond */
 	struct replica_config config; /* settings shared by all members */
 	/* Selects frames to drop; may be NULL. */
 	bool (*loses)(struct replicas *c, const struct replicas_frame *f);
+	/* Returns when a frame that is sent now arrives; NULL: immediately. */
+	uint64_t (*arrival_ms)(struct replicas *c, const struct replicas_frame *f);
 	void *user;
 };
 
@@ -84,6 +89,8 @@ static inline void replicas_send(void *arg, uint64_t peer, uint64_t session, uin
 			memcpy(f->bytes + f->size, parts[i].data, parts[i].len);
 		f->size += parts[i].len;
 	}
+	if (c->arrival_ms != NULL)
+		f->arrival_ms = c->arrival_ms(c, f);
 	*c->end = f;
 	c->end = &f->next;
 }
@@ -100,20 +107,31 @@ static inline void replicas_differs(void *arg)
 	replicas_failed(arg, "differs");
 }
 
-/* Requeue a large frame that is addressed to the `thin` member. Return whether it was requeued. */
-static inline bool replicas_hold(struct replicas *c, struct replicas_frame *f)
+/* Remove the frames that have arrived from the queue, and return them in order. */
+static inline struct replicas_frame *replicas_arrivals(struct replicas *c)
 {
-	if (f->to + 1 != c->thin || f->size < REPLICAS_LARGE_BYTES)
-		return false;
-	f->next = NULL;
-	*c->end = f;
-	c->end = &f->next;
-	return true;
+	struct replicas_frame *arrived = NULL, **end = &arrived;
+
+	c->end = &c->first;
+	while (*c->end != NULL) {
+		struct replicas_frame *f = *c->end;
+
+		if (f->arrival_ms > clock_now_ms() ||
+		    (f->to + 1 == c->thin && f->size >= REPLICAS_LARGE_BYTES)) {
+			c->end = &f->next;
+			continue;
+		}
+		*c->end = f->next;
+		*end = f;
+		end = &f->next;
+	}
+	*end = NULL;
+	return arrived;
 }
 
 /*
- * Give each member a turn, deliver the queued frames, and stop the loop if the condition holds or
- * the timeout has expired.
+ * Give each member a turn and deliver the frames. Stop the loop if the condition holds or the
+ * millisecond is over; loop_run then waits for the jobs in other threads.
  */
 static inline void replicas_pump(void *arg)
 {
@@ -123,20 +141,17 @@ static inline void replicas_pump(void *arg)
 	for (uint32_t i = 0; i < c->count; i++)
 		if (c->members[i].replica != NULL)
 			replica_turn(c->members[i].replica);
-	f = c->first;
-	c->first = NULL;
-	c->end = &c->first;
-	if (f != NULL)
-		loop_timer_set(c->pulse, loop_now_ms(c->loop));
-	else
-		loop_timer_set(c->pulse, loop_now_ms(c->loop) + 20);
+	f = replicas_arrivals(c);
+	if (f != NULL && ++c->turns < REPLICAS_STEP_TURNS) {
+		loop_timer_set(c->pulse, 0);
+	} else {
+		c->turns = 0;
+		fake_clock_advance_ms(1);
+		loop_stop(c->loop);
+	}
 	while (f != NULL) {
 		struct replicas_frame *next = f->next;
 
-		if (replicas_hold(c, f)) {
-			f = next;
-			continue;
-		}
 		if (c->members[f->to].replica != NULL && f->session != 0 &&
 		    c->sessions[f->from][f->to] == f->session &&
 		    (c->loses == NULL || !c->loses(c, f)))
@@ -147,8 +162,6 @@ static inline void replicas_pump(void *arg)
 	}
 	if (c->fact != NULL && c->fact(c)) {
 		c->fact = NULL;
-		loop_stop(c->loop);
-	} else if (loop_now_ms(c->loop) > c->give_up_ms) {
 		loop_stop(c->loop);
 	}
 }
@@ -181,9 +194,11 @@ static inline void replicas_print(const struct replicas *c)
  */
 #define replicas_until(c, holds) \
 	do { \
+		uint64_t give_up_ms = clock_now_ms() + REPLICAS_PATIENCE_MS; \
+\
 		(c)->fact = (holds); \
-		(c)->give_up_ms = clock_now_ms() + REPLICAS_PATIENCE_MS; \
-		(void)loop_run((c)->loop); \
+		while ((c)->fact != NULL && clock_now_ms() < give_up_ms) \
+			(void)loop_run((c)->loop); \
 		if ((c)->fact != NULL) \
 			replicas_print(c); \
 		assert_null((c)->fact); \
@@ -214,7 +229,7 @@ static inline int replicas_start(struct replicas *c, uint32_t at, struct err *er
 
 	config.loop = c->loop;
 	if (config.leader_wait_ms == 0)
-		config.leader_wait_ms = REPLICAS_PATIENCE_MS; /* tolerate a heavily loaded host */
+		config.leader_wait_ms = REPLICAS_PATIENCE_MS; /* requests outlast any election */
 	config.dir = m->dir.path;
 	config.protocol = c->protocol;
 	config.cluster = 77;
@@ -256,6 +271,7 @@ static inline void replicas_make(struct replicas *c, const char *protocol, uint3
 		c->config.heartbeat_ms = 40;
 	}
 	c->end = &c->first;
+	fake_clock_start();
 	c->loop = loop_new();
 	c->pulse = loop_timer_new(c->loop, replicas_pulse, c);
 	for (uint32_t i = 0; i < count; i++) {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# A cluster under network faults: full, one-way and repeated partitions, and slow links.
+# A cluster under network faults: full and one-way partitions, and slow links. A busy host can
+# cause an election at any time, so test_replica_leader.c checks that a working leader stays.
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
@@ -15,14 +16,14 @@ setup()
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
 }
 
-# for_each_protocol FUNCTION [PROTOCOL]: run FUNCTION on one cluster per protocol. The clusters run
-# in parallel, because the tests mostly wait.
+# for_each_protocol FUNCTION [PROTOCOL [OPTION...]]: run FUNCTION on one cluster per protocol. The
+# clusters run in parallel, because the tests mostly wait.
 for_each_protocol()
 {
 	local protocol pid failed='' pids=()
 
 	for protocol in ${2:-$(protocols)}; do
-		on_cluster "$protocol" "$1" >"$protocol.out" 2>&1 3>&- 4>&- &
+		on_cluster "$protocol" "$1" "${@:3}" >"$protocol.out" 2>&1 3>&- 4>&- &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do
@@ -40,7 +41,7 @@ on_cluster()
 	set +T
 	trap - DEBUG ERR
 	set -ex
-	start_network --protocol "$1"
+	start_network --protocol "$1" "${@:3}"
 	"$2"
 	stop_cluster
 	assert_sound
@@ -155,95 +156,35 @@ leader_half_cut_off()
 	for_each_protocol leader_half_cut_off
 }
 
-# Print the URL and epoch of each member that claims to be the leader.
-leadership()
+# is_traced PATTERN: succeed if the consensus core of a member has received such an event.
+is_traced()
 {
-	paxosctl status | awk -F '\t' '$2 == "leader" { print $1, $6 }'
+	paxosctl replay --show trace* | grep -E "$1"
 }
 
-is_settled()
-{
-	[ "$(leadership | wc -l)" = 1 ]
-}
-
-# Partition a follower in three ways. Each time it must rejoin without causing an election.
-stays_in_office()
-{
-	local before other way
-
-	wait_until 60 is_settled
-	before=$(leadership)
-	other=n1
-	[[ $before != "$(url_of n1) "* ]] || other=n2
-	for way in "cut $other *" "mute $other *" "mute * $other"; do
-		set -f
-		# shellcheck disable=SC2086
-		network $way
-		set +f
-		wait_until 10 is_past $((${EPOCHREALTIME/./} + 1000000))
-		network heal '*' '*'
-		wait_until 60 has "$(url_of "$other")" first
-	done
-	[ "$(leadership)" = "$before" ]
-}
-
-member_flaps()
-{
-	wait_until 60 takes "$HOLDFAST_STORE" first
-	# A busy machine can cause an occasional election, so retry.
-	wait_until 90 stays_in_office
-}
-
-@test "partition: a flapping member does not depose a healthy leader" {
-	for_each_protocol member_flaps
-}
-
-# Write a large value through the leader, then through a follower that forwards it.
-large_put_keeps_leader()
-{
-	local before
-
-	wait_until 60 is_settled
-	before=$(leadership)
-	paxosctl put -t 30s -s "${before% *}" value <large
-	paxosctl put -t 30s -s "$(urls_without "$(cluster_leader)")" value <large
-	[ "$(leadership)" = "$before" ]
-}
-
-# Sending a megabyte takes almost a second, which is longer than the election timeout.
-large_puts()
+# Sending a megabyte takes almost a second.
+large_put()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	head -c 1000000 /dev/zero | tr '\0' x >large
 	network slow '*' '*' 1250000 5 0
-	wait_until 90 large_put_keeps_leader
+	paxosctl put -t 2m value <large
+	wait_until 60 is_traced 'part of a large message'
 }
 
-@test "partition: a large value is written over slow links without causing an election" {
-	for_each_protocol large_puts
+@test "partition: a large value crosses slow links, and its progress counts as a sign of life" {
+	for_each_protocol large_put raft --trace trace --election 5s
 }
 
-stays_far_away()
-{
-	local before i
-
-	wait_until 60 is_settled
-	before=$(leadership)
-	for i in 1 2 3 4 5; do
-		wait_until 10 is_past $((${EPOCHREALTIME/./} + 1000000))
-		paxosctl put -t 5s key "$i"
-	done
-	[ "$(leadership)" = "$before" ]
-}
-
-# Simulate lossy intercontinental links, with the default timeouts.
+# Simulate lossy intercontinental links. The default election timeout is 300ms.
 far_members()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	network slow '*' '*' 12500000 100 10
-	wait_until 120 stays_far_away
+	wait_until 60 is_traced 'elections after ([4-9][0-9]{2}|[0-9]{4,})ms'
+	wait_until 60 takes "$HOLDFAST_STORE" second
 }
 
-@test "partition: distant members keep their leader despite heavy packet loss" {
-	for_each_protocol far_members
+@test "partition: distant members extend their election timeout and accept writes" {
+	for_each_protocol far_members raft --trace trace
 }

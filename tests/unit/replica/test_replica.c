@@ -14,7 +14,6 @@
 struct tally {
 	uint32_t asked, done, other;
 	uint64_t revision;
-	uint64_t until_ms; /* for is_late */
 };
 
 static void count(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -370,54 +369,6 @@ static void test_replica__requests_complete_across_a_leader_change(void **state)
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		run_three(core_protocols[i]->name);
-}
-
-/* Return whether until_ms has passed. Also count, in t->other, the members without a leader. */
-static bool is_late(struct replicas *c)
-{
-	struct tally *t = c->user;
-	struct replica_status status;
-
-	for (uint32_t i = 0; i < c->count; i++) {
-		replica_status(c->members[i].replica, &status);
-		t->other += status.leader == 0;
-	}
-	return clock_now_ms() >= t->until_ms;
-}
-
-/*
- * Stall the whole process, and so every member, for longer than the election timeout. Return
- * whether every member kept its leader.
- */
-static bool survives_stalls(const char *protocol)
-{
-	struct replicas c = { 0 };
-	struct tally t = { 0 };
-
-	replicas_make(&c, protocol, 3);
-	c.user = &t;
-	put(&c, 0, "a", "1");
-	replicas_until(&c, all_answered);
-	replicas_until(&c, replicas_are_level);
-	for (int i = 0; i < 2; i++) {
-		clock_pause(800);
-		t.until_ms = clock_now_ms() + 100;
-		replicas_until(&c, is_late);
-	}
-	replicas_end(&c);
-	return t.other == 0;
-}
-
-/*
- * A busy host adds stalls of its own, and one that ends just after an election timeout cannot be
- * told from that timeout. A member that counts long stalls fails every attempt.
- */
-static void test_replica__a_process_stall_does_not_depose_the_leader(void **state)
-{
-	(void)state;
-	for (size_t i = 0; core_protocols[i] != NULL; i++)
-		for (int attempt = 1; !survives_stalls(core_protocols[i]->name); attempt++)
-			assert_in_range(attempt, 1, 9);
 }
 
 static void test_replica__requests_fail_without_a_quorum(void **state)

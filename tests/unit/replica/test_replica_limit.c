@@ -6,6 +6,7 @@
 
 #include "unit/unit.h"
 
+#include "unit/fake_clock.h"
 #include "unit/replicas.h"
 
 struct tally {
