@@ -10,6 +10,18 @@
 # The range of all keys, in the JSON and base64 encoding of the API.
 all_keys='"key":"AA==","range_end":"AA=="'
 
+# Store the values that the attackers request and never read.
+store_large_values()
+{
+	local i
+
+	wait_until 60 paxosctl put -t 5s ready yes
+	head -c 1000000 /dev/zero | tr '\0' x >large
+	for i in 1 2 3 4 5 6 7 8; do
+		paxosctl put -t 30s "large/$i" <large
+	done
+}
+
 # Print the names of all attacks.
 attacks()
 {

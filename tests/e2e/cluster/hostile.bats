@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Unauthenticated clients attack a cluster while legitimate clients use it.
+# Unauthenticated clients attack a cluster while legitimate clients use it. The effect on their
+# latency is measured by `make bench SUITE=hostile`.
 #
 #	make hostile MINUTES=5     run longer, with attacks in random order
 # Takes long: starts first.
@@ -17,12 +18,6 @@ teardown()
 	stop_cluster
 }
 
-# wait_of_others DURATION: print the 99th percentile of the write latency, in microseconds.
-wait_of_others()
-{
-	paxosctl bench put --clients 4 --duration "$1" --no-progress | sed -n 's/^p99_us\t//p'
-}
-
 # next_attack N: print the Nth kind of attack, or a random one if HOSTILE_SECONDS is set.
 next_attack()
 {
@@ -36,16 +31,20 @@ next_attack()
 	fi
 }
 
-# endures ATTACK BASELINE: succeed if the latency under ATTACK is at most five times BASELINE.
-endures()
+# endure ATTACK: assert that every member serves new clients during ATTACK.
+endure()
 {
-	local waited
+	local name
 
+	echo "attack: $1"
 	attack "$1"
-	waited=$(wait_of_others 1s)
+	# These writes take at least a second, in which the attack builds up.
+	paxosctl bench put -t 1m --clients 4 --count 200 --rate 200 --no-progress >/dev/null
+	for name in n1 n2 n3; do
+		paxosctl put -t 1m -s "$(url_of "$name")" served "$1 $name"
+		[ "$(paxosctl get -t 1m -s "$(url_of "$name")" served)" = "$1 $name" ]
+	done
 	end_attack
-	echo "$1: $waited us, quiet $2 us" >>waits
-	((waited <= 5 * $2))
 }
 
 # Print the highest peak memory usage of any member, in MiB.
@@ -59,24 +58,17 @@ memory_max()
 }
 
 @test "hostile: attackers cannot block other clients, and no acknowledged write is lost" {
-	local i=0 end quiet name kinds
+	local i end kinds
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'nothing here is new to a sanitizer'
 	# shellcheck disable=SC2046 # a list of words
 	start_network --protocol "$(shuf -n 1 -e $(protocols))"
-	wait_until 60 paxosctl put -t 5s ready yes
-	head -c 1000000 /dev/zero | tr '\0' x >large
-	for i in 1 2 3 4 5 6 7 8; do
-		paxosctl put -t 30s "large/$i" <large
-	done
+	store_large_values
 	start_load --rate 100
-	quiet=$(wait_of_others 2s)
 	kinds=$(attacks | wc -l)
 	end=$((SECONDS + ${HOSTILE_SECONDS:-0}))
 	for ((i = 0; i < kinds || SECONDS < end; i++)); do
-		name=$(next_attack "$i")
-		# A busy machine can raise the latency occasionally, so retry.
-		wait_until 60 endures "$name" "$quiet" || fail "$(cat waits)"
+		endure "$(next_attack "$i")"
 	done
 	echo "# $i attacks; the largest member had $(memory_max) MB" >&3
 	(($(memory_max) < 1000))
