@@ -279,23 +279,31 @@ load ../../lib/hbmon
 	wait_until 60 grep -q $'down\tunknown' unknown
 }
 
+# Print the number of messages that the monitor has received from senders.
+message_count()
+{
+	curl -fsS "http://$metrics/metrics" | sed -n 's/^hbmon_heartbeats_total //p'
+}
+
+has_received()
+{
+	(($(message_count) >= $1))
+}
+
 @test "hbmon: a sender shortens its interval to what the monitor needs" {
 	mkdir state
-	watch --detect 1s --mistake-every 30d --state state
-	# The event log records each sender's last heartbeat interval, in microseconds. A busy host
-	# can make a sender suspect, so each attempt has its own sender.
-	has_sped_up()
-	{
-		local name=web${#pids[@]}
-
-		send "$name" --interval 500ms
-		pass 2
-		kill "$sender"
-		wait_until 60 has "$name" left leave
-		grep -Eqr "	$name	left	.*	[23][0-9]{5}(	|\$)" state &&
-			! grep -q "	$name	suspect" events && ! grep -w "$name" log
-	}
-	wait_until 120 has_sped_up
+	metrics=127.0.0.1:$(free_port)
+	watch --detect 1s --mistake-every 30d --state state --metrics "$metrics"
+	send web --interval 500ms
+	wait_until 60 has web up heard
+	# The next heartbeats cause the request, and those after them carry the new interval.
+	wait_until 60 has_received $(($(message_count) + 3))
+	wait_until 60 has_received $(($(message_count) + 3))
+	kill "$sender"
+	wait_until 60 has web left leave
+	# The event log records each sender's last heartbeat interval, in microseconds.
+	wait_until 60 grep -Eqr $'\tweb\tleft\t.*\t[23][0-9]{5}(\t|$)' state
+	run ! grep -e 'ignores requests' -e 'cannot limit' log
 }
 
 @test "hbmon: an sd_notify service is up once ready, and hung when its watchdog pings stop" {

@@ -3,6 +3,7 @@
  */
 #include "core/detect/rate.h"
 
+#include "core/detect/peer.h"
 #include "unit/unit.h"
 
 enum {
@@ -85,6 +86,27 @@ static void test_detect_rate__the_first_heartbeat_can_trigger_a_rate_request(voi
 	pass(&w, 1);
 	assert_int_equal(w.asked, 1);
 	assert_in_range(w.interval_us, 200000, 340000);
+}
+
+static void test_detect_rate__a_change_of_interval_causes_no_suspicion(void **state)
+{
+	const struct peer_rules rules = { .detect_us = SECOND };
+	struct world w = start(SECOND);
+	struct peer peer = { 0 };
+
+	(void)state;
+	assert_int_equal(peer_start(&peer, w.interval_us, w.now_us), PEER_CHANGED);
+	for (int i = 0; i < 200; i++) {
+		struct detector_beat beat = { .number = w.number + 1,
+					      .sent_us = w.now_us,
+					      .interval_us = w.interval_us };
+
+		assert_int_equal(peer_beat(&peer, &beat, w.now_us), PEER_QUIET);
+		pass(&w, 1);
+		assert_int_equal(peer_tick(&peer, &rules, w.now_us), PEER_QUIET);
+	}
+	assert_true(w.interval_us < w.own_us);
+	assert_int_equal(w.ignored + w.impossible, 0);
 }
 
 static void test_detect_rate__an_unattainable_goal_is_reported_once(void **state)
