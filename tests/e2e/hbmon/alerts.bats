@@ -133,18 +133,19 @@ start_probe()
 	watch
 	hbmon send -n web "$monitor" -- true
 	wait_until 60 has web left exit:0
-	# A sender waits only briefly for the monitor, so a busy host may need several attempts.
-	fail_to_start()
+	# A sender waits only briefly for the monitor. Only a report that it gave up is sent again.
+	is_reported()
 	{
-		hbmon send -n "$1" "$monitor" "${@:3}" || :
-		has "$1" down "$2"
+		! hbmon send -n "$1" "$monitor" "${@:2}" 2>&1 | grep 'did not respond in time'
 	}
-	wait_until 60 fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
-	fail_to_start web exit:3 --sd-notify -- sh -c 'exit 3'
-	wait_until 60 fail_to_start typo exit:127 -- ./missing
+	wait_until 60 is_reported web --sd-notify -- sh -c 'exit 3'
+	wait_until 60 has web down exit:3
+	wait_until 60 is_reported web --sd-notify -- sh -c 'exit 3'
+	wait_until 60 is_reported typo -- ./missing
+	wait_until 60 has typo down exit:127
 	send db
 	wait_until 60 has db up heard
-	run ! fail_to_start db exit:127 -- ./missing
+	run -127 hbmon send -n db "$monitor" -- ./missing
 	kill "$watcher"
 	wait "$watcher"
 	[ "$(cut -f 2,3 events | grep -v suspect | paste -s -d , | tr '\t' ' ')" = \

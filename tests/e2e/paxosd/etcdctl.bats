@@ -121,7 +121,7 @@ all_hashes_agree()
 		[ "$(cut -d , -f 2 hashes | uniq -c | awk '{ print $1 }')" = 3 ]
 }
 
-# Transfer leadership. Fail if the leader changes by itself in the meantime.
+# Transfer leadership, and check that the target leads.
 move_to_follower()
 {
 	local target
@@ -133,11 +133,11 @@ move_to_follower()
 
 @test "etcdctl: the members of a cluster are discovered, agree, and transfer leadership" {
 	need_etcd
-	start_cluster
+	start_cluster --election 5s # a busy host must not cause an election
 	export ETCDCTL_ENDPOINTS=$HOLDFAST_STORE
 	wait_until 60 etcdctl put a 1
 	wait_until 60 all_hashes_agree
-	wait_until 60 move_to_follower
+	move_to_follower
 	assert_sound
 }
 
