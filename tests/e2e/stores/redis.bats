@@ -36,11 +36,10 @@ assert_fails()
 	[[ $stderr != *hunter2* ]] || fail "a password is shown: $stderr"
 }
 
-# Likewise for an error that is retried until the timeout. On a slow host, a short timeout can hide
-# the reason, so the call is repeated.
+# Likewise for an error that is retried until the timeout.
 assert_keeps_failing()
 {
-	wait_until 60 assert_fails "$@" -t 200ms || assert_fails "$@" -t 200ms
+	assert_fails "$@" -t 3s
 }
 
 # write_password FILE PASSWORD
