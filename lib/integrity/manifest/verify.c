@@ -812,6 +812,8 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .shown = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	/* The total comes from the listed names, wherever they lead. */
+	const bool is_confined = listener != NULL || cc->is_recursive;
 	const struct verify_sizes sizes = { .config = cc, .manifests = operands };
 	struct hash_pool_config hash_pool = {
 		.jobs = cc->jobs,
@@ -821,7 +823,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 		.context = &c,
 		.progress = (enum progress_mode)cc->progress,
 		.reading = (enum hash_cache_mode)cc->reading,
-		.count = is_loading(&c) || cc->is_recursive ? NULL : verify_count_bytes,
+		.count = is_confined ? NULL : verify_count_bytes,
 		.count_context = &sizes,
 	};
 	enum exit_code code = mac_read_key(cc->hmac, &c.key);

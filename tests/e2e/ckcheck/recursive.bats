@@ -205,6 +205,21 @@ listed()
 	run -1 grep ' of .*B/s' err
 }
 
+@test "audit: the progress meter does not examine files outside the operand" {
+	compile_preload during_read
+	listed t SUMS
+	truncate -s 1G outside
+	ln -s ../outside t/link
+	{ sha256sum t/f && printf '%064d  t/link\n' 0; } >S
+	mkfifo resume
+	during_read /t/f "cd '$PWD'; [ ! -p resume ] || { cat resume; rm resume; }" \
+		ckcheck audit --progress S t 2>err 3>&- &
+	wait_until 60 grep -q B/s err
+	: >resume
+	wait $! || :
+	run -1 grep ' of .*GiB' err
+}
+
 @test "check -r: a found manifest is not unpacked without bounds" {
 	head -c 1M /dev/zero | gzip >member
 	for _ in {1..70}; do cat member; done >a.md5
