@@ -161,6 +161,38 @@ wait_until()
 	done
 }
 
+# hold_clock_until FILE COMMAND...: run COMMAND, which may be a function, so that no timer of the
+# tools that it starts expires before FILE exists. Use it when a short timeout must pass only after
+# an event, however slow the host is. Retry delays do not end before that either.
+hold_clock_until()
+{
+	local library=$BATS_FILE_TMPDIR/held_clock.so
+
+	[ -e "$library" ] || cc -D_GNU_SOURCE -shared -fPIC -o "$library" \
+		"$HOLDFAST_SOURCE/tests/lib/preload/held_clock.c"
+	# The library allocates nothing, so it may be loaded before a sanitizer.
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=$library \
+		HELD_CLOCK_UNTIL=$PWD/$1 "${@:2}"
+}
+
+# touch_when FILE COMMAND...: create FILE in the background as soon as COMMAND succeeds. FILE is
+# also created if the wait fails, so that the test does not hang.
+touch_when()
+{
+	{
+		wait_until 60 "${@:2}" || :
+		touch "$1"
+	} 3>&- 4>&- &
+}
+
+# assert_job_status PID STATUS: wait for a background job, and assert its exit status.
+assert_job_status()
+{
+	status=0
+	wait "$1" || status=$?
+	[ "$status" -eq "$2" ] || fail "expected exit status $2, not $status"
+}
+
 # end_jobs [PID...]: terminate all background jobs and these processes, for use in teardown. The
 # jobs of a failed test may be blocked, so they are killed after 10 seconds.
 end_jobs()

@@ -31,6 +31,7 @@ prepare)
 	;;
 commit)
 	while [ -e down ]; do
+		: >../blocked
 		pause
 	done
 	[ ! -e "$2" ] || mv "$2" "$TPC_BRANCH.$TPC_GID"

@@ -1,6 +1,7 @@
 #!/usr/bin/perl
 # A store that demands a login and then stops answering: it refuses every request that has no
 # token, and never answers a request whose path matches the pattern. Prints its URL when it listens.
+# Creates the file `unanswered` when such a request has arrived.
 #
 #	silent_store.pl PATTERN
 use strict;
@@ -18,6 +19,7 @@ while (my $client = $server->accept) {
 	sysread($client, my $request, 65536) or next;
 	if ($request =~ /^POST \S*$ARGV[0]/) {
 		push @unanswered, $client;
+		open(my $marker, '>', 'unanswered') or die "unanswered: $!";
 		next;
 	}
 	print $client "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: ",

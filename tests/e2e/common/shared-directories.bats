@@ -150,7 +150,7 @@ assert_private_is_unchanged()
 	END
 	chmod +x swap
 	printf 'files file:shared\n\tdelete sub/victim\nswap saga:./swap\n\tx\n' >plan
-	run_tool tpc-coord run --log log -t 2s --gid swap plan
+	hold_clock_until moved run_tool tpc-coord run --log log -t 2s --gid swap plan
 	assert_file_is private/victim original
 	[ "$output" != $'swap\tcommitted\t-' ]
 }

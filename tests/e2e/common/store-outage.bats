@@ -28,7 +28,7 @@ silent_store()
 
 @test "outage: a write that was sent and not answered is 120" {
 	silent_store kv/
-	run -120 paxosctl put -t 1s a 1
+	hold_clock_until unanswered run -120 paxosctl put -t 300ms a 1
 }
 
 @test "outage: a lock whose lease was never granted is 69, not 120" {

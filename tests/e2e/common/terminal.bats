@@ -51,8 +51,8 @@ on_terminal()
 	paxosctl elect mailer db1 -- sh -c 'echo >leads; exec tail -f /dev/null' &
 	holders="$holders $!"
 	wait_until 60 test -e held -a -e leads
-	on_terminal dlock -w 1.5 job -- true >lock &
-	on_terminal paxosctl elect -w 1.5 mailer db2 -- true >election &
+	script -qec 'dlock job -- true' /dev/null </dev/null >lock &
+	script -qec 'paxosctl elect mailer db2 -- true' /dev/null </dev/null >election &
 	run -75 dlock -w 1.5 job -- true
 	[ -z "$output" ]
 	wait_until 60 grep -q "job: waiting for process .* on $(uname -n), .* ago: sh -c" lock

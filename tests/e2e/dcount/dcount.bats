@@ -91,17 +91,21 @@ times()
 {
 	yields 0 1 incr --ttl 1s "$c"
 	dcount incr --shards 8 --ttl 1s "$c-shards"
-	dcount incr --shards 8 "$c-shards"
+	# A later change joins the lease of the first, which is revoked instead of waited for.
+	dcount incr --shards 8 --ttl 1h "$c-joined"
+	lease=$(paxosctl get --json --prefix "holdfast/count/$c-joined" | jq -rs '.[0].lease')
+	dcount incr --shards 8 "$c-joined"
+	paxosctl lease revoke "$lease"
 	dcount set --ttl 1h "$c-set" 5
 	dcount set --ttl 1s "$c-set" 6
-	yields 0 1 limit --per 3s "$c-rate" 2
-	yields 0 2 limit --per 1h "$c-rate" 2
-	yields 1 '' limit --per 1h "$c-rate" 2
-	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the first change has expired
+	yields 0 1 limit --per 1h "$c-rate" 2
+	yields 0 2 limit --per 3s "$c-rate" 2
+	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the second change has expired
 	dcount watch --wait 60s --until 'eq 0' "$c-shards"
 	dcount watch --wait 60s --until 'eq 0' "$c-set"
 	dcount watch --wait 60s --until 'eq 0' "$c"
 	yields 0 2 limit --per 1h "$c-rate" 2
+	yields 1 '' limit --per 1h "$c-rate" 2
 	yields 0 "$c-rate"$'\t2' list "$c"
 }
 

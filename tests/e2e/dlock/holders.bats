@@ -106,17 +106,20 @@ is_told()
 	hold
 	kill -STOP "$holder"
 	mkfifo bad # the store can serve reads, but not writes
-	run -120 --separate-stderr timeout 60 dlock break --timeout 1s "$k"
-	assert_stderr_has "cannot confirm that the holder of $k has terminated"
-	exec 5>bad
+	hold_clock_until stalled timeout 60 dlock break --timeout 1s "$k" 2>printed &
+	exec 5>bad # blocks until the store syncs
+	touch stalled
+	assert_job_status "$!" 120
+	grep -q "cannot confirm that the holder of $k has terminated" printed
 	rm bad
 	echo 'all goes on' >&5
 	exec 5>&-
 	paxosctl put behind 'what was sent before'
 	before=$(version)
-	timeout 60 dlock break --timeout 1s "$k" 2>printed &
+	hold_clock_until stopped timeout 60 dlock break --timeout 1s "$k" 2>printed &
 	wait_until 60 is_told "$before"
 	kill -STOP "$store_pid"
+	touch stopped
 	status=0
 	wait "$!" || status=$?
 	stop_store "$store_pid"
@@ -128,7 +131,8 @@ is_told()
 @test "dlock: a failed release reports the lock, the reason and the expiry time" {
 	start_store paxosd
 	export HOLDFAST_STORE=$store_url
-	run -0 --separate-stderr dlock --timeout 500ms -T 20s "$k" -- kill -STOP "$store_pid"
+	hold_clock_until stopped run -0 --separate-stderr \
+		dlock --timeout 500ms -T 20s "$k" -- sh -c "kill -STOP $store_pid; touch stopped"
 	stop_store "$store_pid"
 	assert_stderr_has "cannot release $k, which expires in "
 	assert_stderr_has " s: $store_url: timed out waiting for a response"

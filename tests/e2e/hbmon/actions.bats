@@ -12,15 +12,25 @@ has_no_zombie()
 	[[ $(ps -o stat= --ppid "$1") != *Z* ]]
 }
 
-@test "hbmon: the hooks of a sender run in order and are terminated at their timeout" {
-	watch --hook-timeout 200ms --hook '
-		echo "$HBMON_NAME $HBMON_STATE $HBMON_CAUSE" >>hooks
-		[ "$HBMON_STATE" != up ] || tail -f /dev/null'
+@test "hbmon: the hooks of a sender run in order" {
+	mkfifo gate
+	exec 5<>gate
+	watch --hook-timeout 10m --hook '
+		[ "$HBMON_STATE" != up ] || read -r _ <gate
+		echo "$HBMON_NAME $HBMON_STATE $HBMON_CAUSE" >>hooks'
 	hbmon send -n job "$monitor" -- true
 	hbmon send -n job "$monitor" -- false || :
+	wait_until 60 has job down exit:1
+	printf '\n\n' >&5
 	wait_until 20 has_lines 4 hooks
 	assert_file_is hooks $'job up heard\njob left exit:0\njob up heard\njob down exit:1'
-	grep -q 'job, up: timed out after 200ms' log
+}
+
+@test "hbmon: a hook is terminated at its timeout, and the next one runs" {
+	watch --hook-timeout 200ms --hook 'tail -f /dev/null'
+	hbmon send -n job "$monitor" -- true
+	wait_until 60 grep -q 'job, up: timed out after 200ms' log
+	wait_until 60 grep -q $'job\thook\tleft' events
 	wait_until 20 has_no_zombie "$watcher"
 }
 
@@ -83,7 +93,7 @@ has_no_zombie()
 
 @test "hbmon: a monitor that was killed resumes from its saved state" {
 	mkdir state
-	watch --state state --detect 500ms
+	watch --state state --detect 10m
 	send a --interval 100ms
 	send b --interval 100ms
 	wait_until 60 has_lines 2 events

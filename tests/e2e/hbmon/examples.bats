@@ -52,7 +52,7 @@ start_monitor()
 	mkdir state
 	MAILTO=ops start_monitor "$recipe" state
 	schedule=(--every 1s --max-late 1s --spool .)
-	"$recipe" job backup "${schedule[@]}" -- true
+	"$recipe" job backup --every 1h --spool . -- true
 	run -3 "$recipe" job backup "${schedule[@]}" -- sh -c 'echo the disk is full; exit 3'
 	wait_until 60 has_lines 3 mail.log
 	run -0 sed 's/: $//; s/: due: .*; last success: .*//' mail.log

@@ -89,8 +89,8 @@ load ../../lib/hbmon
 	watch --detect 500ms
 	for name in a b c; do
 		send "$name" --interval 50ms
+		wait_until 60 has "$name" up heard
 	done
-	wait_until 60 has_lines 3 events
 	kill -STOP "$watcher"
 	pass 1
 	kill -CONT "$watcher"
@@ -110,10 +110,9 @@ load ../../lib/hbmon
 	hbmon send -k web2.key "$monitor" 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 has web2 up heard
-	pass 0.6
-	[ "$(wc -l <events)" = 1 ]
 	wait_until 60 grep -q 'key is not derived.*identity=web1' log
 	wait_until 60 grep -q 'possibly because the keys do not match' sent
+	run -1 grep -w web1 events
 	run_tool hbmon send -k web2.key -n web1 "$monitor"
 	assert_status 64
 	run_tool hbmon send -k master "$monitor"

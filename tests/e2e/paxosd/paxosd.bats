@@ -254,7 +254,10 @@ watches()
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start -d data
 	paxosctl put a 1
 	mkfifo bad
-	run -120 paxosctl put -t 1s a 2
+	hold_clock_until stalled paxosctl put -t 300ms a 2 3>&- &
+	exec 5>bad # blocks until the server syncs
+	touch stalled
+	assert_job_status "$!" 120
 	kill "$pid"
 	wait_until 60 grep -q 'daemon: ending' log
 	kill "$pid"

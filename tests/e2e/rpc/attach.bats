@@ -130,15 +130,11 @@ lossy_proxy()
 @test "rpc: an attach that times out or is interrupted leaves the job running" {
 	start
 	id=$(detach -t 60 "$server" work)
-	# Status 69 means that the deadline passed before the server was reached.
-	times_out()
-	{
-		run_tool rpc attach -t 0.2 "$server" "$id"
-		[ "$status" != 69 ]
-	}
-	wait_until 60 times_out
-	assert_status 75
-	assert_stderr_has 'which was not canceled'
+	hold_clock_until attached follow_job -t 0.2 "$server" "$id"
+	touch attached
+	assert_follower_exits 75
+	grep -q 'which was not canceled' err
+	rm err
 	follow_job "$server" "$id"
 	kill -INT "$follower"
 	assert_follower_exits 130

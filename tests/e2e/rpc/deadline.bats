@@ -90,10 +90,11 @@ assert_not_sent()
 }
 
 @test "rpc: a server that stops responding during a call gives status 120 soon after the deadline" {
-	echo 'kill -STOP "$(cat pid)"' >freeze
-	serve -m freeze='sh freeze'
+	echo 'kill -STOP "$(cat pid)"; touch stopped' >freeze
+	hold_clock_until stopped serve -m freeze='sh freeze'
 	echo "$served" >pid
-	run_tool timeout -s KILL 8 rpc call --no-input -t 1.5 "$server" freeze
+	hold_clock_until stopped run_tool timeout -s KILL 8 \
+		rpc call --no-input -t 1.5 "$server" freeze
 	assert_status 120
 	assert_stderr_is "rpc: freeze: $server: the server does not respond"
 }
@@ -126,8 +127,8 @@ assert_not_sent()
 }
 
 @test "rpc: a JSON-RPC call that exceeds its time limit fails even if the command exits 0" {
-	echo 'trap "exit 0" TERM; tail -f /dev/null & wait' >job
-	serve -m job,timeout=500ms='sh job'
+	echo 'trap "exit 0" TERM; touch trapped; tail -f /dev/null & wait' >job
+	hold_clock_until trapped serve -m job,timeout=500ms='sh job'
 	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" >answer
 	[ "$(jq .error.code answer)" = 124 ]
 }

@@ -121,7 +121,7 @@ has_run()
 	serve -N 1 --queue 5 --per-peer 2 -m job='sh job'
 	rpc call --no-input "$server" job &
 	wait_until 30 test -s runs
-	run_tool rpc call --no-input -t 1 "$server" job
+	hold_clock_until never run_tool rpc call --no-input -t 0.2 "$server" job
 	assert_status 124
 	assert_stderr_is 'rpc: job: the deadline expired before the call could start'
 	rpc call --no-input "$server" job &

@@ -142,7 +142,8 @@ assert_runs()
 	rpc call --no-input -i k "$server" deploy >first 3>&- &
 	first=$!
 	wait_until 60 test -e started
-	run rpc call --no-input -t 2s -i k "$server" deploy
+	touch_when answered grep 'method=deploy' log
+	hold_clock_until answered run rpc call --no-input -t 2s -i k "$server" deploy
 	echo >finish
 	wait "$first"
 	assert_status 120
@@ -156,17 +157,17 @@ assert_runs()
 	rpc call --no-input -i k "$server" deploy 3>&- &
 	first=$!
 	wait_until 60 test -e started
-	# Status 69 means that the deadline passed before the call was sent.
-	times_out()
-	{
-		run_tool rpc call --no-input -t 0.3 -i k "$server" deploy
-		[[ $status != 69 && $stderr != *'does not respond'* && $stderr != *'was sent'* ]]
-	}
-	wait_until 60 times_out
+	hold_clock_until never run_tool rpc call --no-input -t 0.3 -i k "$server" deploy
 	echo >finish
 	wait "$first"
 	assert_status 120
 	assert_stderr_has 'an earlier call with this key may still be running'
+}
+
+# Succeed if the process whose ID is in the file `pid` has exited. It may be a zombie.
+command_has_exited()
+{
+	[ -s pid ] && ! grep -q '^State:.[^Z]' "/proc/$(<pid)/status"
 }
 
 @test "rpc: a keyed command that succeeded is not reported as timed out if the store dies" {
@@ -181,25 +182,27 @@ assert_runs()
 	read -r _ <store-ready
 	export HOLDFAST_STORE=http://$store
 	wait_until 60 once run warm-up -- true
-	echo "kill -KILL $store_pid; echo paid" >pay
-	serve -m pay='sh pay'
-	run_tool rpc call --no-input -t 3s -i k "$server" pay
+	echo "kill -KILL $store_pid; echo paid; echo \$\$ >pid" >pay
+	hold_clock_until exited serve -m pay='sh pay'
+	touch_when exited command_has_exited
+	hold_clock_until never run_tool rpc call --no-input -t 3s -i k "$server" pay
 	assert_output_is paid
 	assert_status 120
 	assert_stderr_has 'its result could not be stored'
 }
 
 @test "rpc: a keyed command that succeeded is not reported as timed out if once is stuck" {
-	echo 'kill -STOP "$PPID"' >pay
-	serve -m 'pay,timeout=2s=sh pay'
+	echo 'kill -STOP "$PPID"; echo $$ >pid' >pay
+	hold_clock_until exited serve -m 'pay,timeout=500ms=sh pay'
+	touch_when exited command_has_exited
 	run_tool rpc call --no-input -i k "$server" pay
 	assert_status 120
 	assert_stderr_has 'its result could not be stored'
 }
 
 @test "rpc: a keyed command that ignores SIGTERM is reported as timed out" {
-	echo 'trap "" TERM; exec tail -f /dev/null' >stubborn
-	serve -m 'stubborn,timeout=2s=sh stubborn'
+	echo 'trap "" TERM; touch trapped; exec tail -f /dev/null' >stubborn
+	hold_clock_until trapped serve -m 'stubborn,timeout=500ms=sh stubborn'
 	run_tool rpc call --no-input -i k "$server" stubborn
 	assert_status 124
 }

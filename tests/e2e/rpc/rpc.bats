@@ -90,8 +90,8 @@ load ../../lib/tls
 }
 
 @test "rpc: a deadline, a signal or the client's death terminates the whole process tree" {
-	echo 'tail -f /dev/null & echo $! >child; wait' >tree
-	serve -m tree='sh tree' -m late,timeout=300ms='sh tree' -m stubborn='sh stubborn' \
+	echo 'tail -f /dev/null & echo $! >child; touch forked; wait' >tree
+	serve -m tree='sh tree' -m stubborn='sh stubborn' \
 		-m outer="rpc call --no-input $server inner" -m inner='printenv RPC_DEADLINE'
 	# The deadline propagates to nested calls.
 	[ "$(rpc call --no-input "$server" outer)" = '' ]
@@ -103,11 +103,14 @@ load ../../lib/tls
 			'! grep -q "^State:.[^Z]" "/proc/$(cat child)/status" 2>/dev/null'
 		rm child
 	}
-	run_tool rpc call --no-input -t 1 "$server" tree
+	server=unix:a hold_clock_until forked serve -m tree='sh tree'
+	hold_clock_until never run_tool rpc call --no-input -t 0.3 unix:a tree
 	assert_status 124
 	assert_stderr_is 'rpc: tree: terminated at its deadline'
 	gone
-	run_tool rpc call --no-input "$server" late
+	rm forked
+	server=unix:b hold_clock_until forked serve -m late,timeout=300ms='sh tree'
+	run_tool rpc call --no-input unix:b late
 	assert_status 124
 	gone
 	rpc call --no-input "$server" tree &
@@ -135,7 +138,7 @@ load ../../lib/tls
 		echo run >>runs
 		cat
 		echo "$1"
-		test ! -e slow || timeout 1 tail -f /dev/null
+		test ! -e finish || read -r _ <finish
 		exit 3
 	END
 	serve -m job,args=1='sh job'
@@ -149,10 +152,13 @@ load ../../lib/tls
 	assert_status 122
 	[ "$(wc -l <runs)" = 1 ]
 	run -64 rpc call -i '' "$server" job one
-	: >slow
+	mkfifo finish
 	rpc call --no-input -i b "$server" job one >/dev/null &
 	wait_until 30 eval '[ "$(wc -l <runs)" = 2 ]'
 	kill -9 "$!"
+	assert_job_status "$!" 137
+	rpc ping "$server" # the server has now seen the disconnection
+	timeout 60 sh -c 'echo >finish'
 	run_tool rpc call --no-input -i b "$server" job one
 	assert_status 3
 	assert_output_is one
@@ -160,7 +166,8 @@ load ../../lib/tls
 }
 
 @test "rpc: a keyed command survives the death of the server" {
-	echo 'echo run >>runs; timeout 1 tail -f /dev/null; echo done' >job
+	mkfifo finish
+	echo 'echo run >>runs; read -r _ <finish; echo done' >job
 	serve -m job='sh job'
 	rpc call --no-input -r 1 -i a "$server" job 2>lost &
 	call=$!
@@ -170,6 +177,7 @@ load ../../lib/tls
 	[[ $(cat lost) == 'rpc: job: the command may have run, and the retry failed: '* ]]
 	[[ $(cat lost) == *'connection refused' ]]
 	serve -m job='sh job'
+	timeout 60 sh -c 'echo >finish'
 	[ "$(rpc call --no-input --quiet -i a "$server" job)" = 'done' ]
 	[ "$(wc -l <runs)" = 1 ]
 }
@@ -340,7 +348,8 @@ load ../../lib/tls
 	# A request with many parameters does not stall the server.
 	jq -nc '[range(60000) | {key: "a\(.)", value: 0}] | from_entries |
 		{jsonrpc: "2.0", method: "update", params: ., id: 1}' >many
-	[ "$(ask @many -m 5)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
+	[ "$(ask @many)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
+	(($(ps -o cputimes= -p "$served") < 5))
 	ask '{"jsonrpc":"2.0","method":"fail","id":7}' | jq -c .error.code,.error.data >failure
 	[ "$(cat failure)" = '9'$'\n''{"output_base64":"Yf8=","errors":"no\n"}' ]
 

@@ -303,7 +303,8 @@ has_exited()
 	# timeout(1) moves to a process group of its own.
 	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
 	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
-	serve -m job,args=1='sh job' -m limited,timeout=5s='sh job limited' -m ignore='sh ignore'
+	hold_clock_until killed serve -m job,args=1='sh job' \
+		-m limited,timeout=1s='sh job limited' -m ignore='sh ignore'
 	rpc call --no-input -r 0 "$server" job plain &
 	rpc call --no-input -r 0 "$server" ignore &
 	rpc call --no-input -r 0 -i key "$server" job keyed &
@@ -314,6 +315,7 @@ has_exited()
 	rpc call --no-input -r 0 -i key "$server" limited &
 	wait_until 30 test -s limited
 	kill -9 "$served"
+	touch killed
 	for file in plain stubborn limited; do
 		wait_until 30 has_exited "$file"
 	done
@@ -339,7 +341,7 @@ has_exited()
 
 @test "rpc: a flood from one address does not evict a slow client at another" {
 	make_key key
-	serve -k key -m a=true
+	hold_clock_until never serve -k key -m a=true
 	mkfifo request
 	exec {slow}<>request
 	socat -d -d - "TCP:$server,bind=127.0.0.2" <request >response 2>socat.log 3>&- 4>&- &

@@ -112,7 +112,7 @@ has_all()
 	assert_status 0
 	[ "$(outcome commit)" = committed ]
 	touch state/down
-	run_tool tpc-coord run --log log --gid down -t 2 plan
+	hold_clock_until blocked run_tool tpc-coord run --log log --gid down -t 0.5 plan
 	assert_status 0
 	[[ $output == down$'\tcommitted\t'*one* ]] || fail "$(show_run)"
 	run_tool tpc-coord recover --log log -t 0.1
@@ -179,8 +179,10 @@ start_one()
 
 @test "tpc-coord: a terminal shows which participant the coordinator is waiting for" {
 	touch state/down
-	script -qec 'tpc-coord run --log log --gid slow -t 1.2 plan' /dev/null >shown </dev/null
-	grep -q 'slow: waiting for .*one commit' shown || fail "$(cat -v shown)"
+	script -qec 'tpc-coord run --log log --gid slow plan' /dev/null >shown </dev/null 3>&- &
+	wait_until 60 grep -q 'slow: waiting for .*one commit' shown || fail "$(cat -v shown)"
+	rm state/down
+	wait "$!"
 }
 
 # with_clock COMMAND...: run COMMAND with a clock that goes back an hour once the file `old` exists.

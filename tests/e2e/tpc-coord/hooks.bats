@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # How tpc-coord interprets the exit status and the output of a hook.
-# shellcheck disable=SC2154 # set by run
+# shellcheck disable=SC2154,SC2016 # set by run; eval expands
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -126,7 +126,8 @@ assert_calls()
 
 @test "tpc-coord: run, recover and list report why a participant is pending" {
 	echo 'exit 7' >on-commit
-	run_with exec --gid stuck -t 3s
+	touch_when failed eval 'grep -r failed log/pending && [ -z "$(find files -name ".tpc?*")" ]'
+	hold_clock_until failed run_with exec --gid stuck -t 1s
 	assert_output_is $'stuck\tcommitted\tpending:subject'
 	assert_stderr_has 'stuck: subject: commit failed: exit status 7'
 	echo 'exit 6' >on-commit
@@ -155,13 +156,14 @@ assert_calls()
 		#!/bin/bash
 		case $1 in
 		list | status) echo tpc-answer: unsupported ;;
-		commit) until grep -qs failed log/pending/*; do :; done ;;
+		commit) until grep -qs failed log/pending/*; do :; done; echo $$ >pid ;;
 		esac
 	END
 	chmod +x late
 	echo 'exit 7' >on-commit
 	printf 'late exec:./late\n\twork\nsubject exec:./hook\n\twork\n' >plan
-	run_tool tpc-coord run --log log -t 3s plan
+	touch_when committed eval '[ -s pid ] && [ ! -e "/proc/$(<pid)" ]'
+	hold_clock_until committed run_tool tpc-coord run --log log -t 1s plan
 	[ "$(tpc-coord list --log log --json | jq -r .reason)" = \
 		'subject: commit failed: exit status 7' ] || fail "$(cat log/pending/*)"
 }

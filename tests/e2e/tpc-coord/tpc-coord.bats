@@ -162,7 +162,7 @@ plan()
 	END
 	chmod +x late
 	plan one exec:./hook hello two exec:./late world
-	run_tool tpc-coord run --log log -t 1 plan
+	hold_clock_until state/one run_tool tpc-coord run --log log -t 1 plan
 	[[ $output == *$'\tcommitted\t'*two ]] || fail "$output"
 	tpc-coord forget --unfinished --log log "${output%%$'\t'*}"
 	run_tool tpc-coord recover --log log
@@ -206,7 +206,7 @@ plan()
 	cat >stubborn <<-'END'
 		#!/bin/sh
 		echo "$1" >>"$HOOK_DIR/calls"
-		[ "$1 $TPC_GID" != 'commit b' ] || exit 1
+		[ "$1 $TPC_GID" != 'commit b' ] || { touch decided; exit 1; }
 		exec ./hook "$@"
 	END
 	chmod +x stubborn
@@ -214,7 +214,7 @@ plan()
 	tpc-coord run --log log --gid a plan
 	cp -a log old
 	tpc-coord run --log log --gid a2 plan
-	run_tool tpc-coord run --log log --gid b -t 1 plan
+	hold_clock_until decided run_tool tpc-coord run --log log --gid b -t 1 plan
 	[[ $output == $'b\tcommitted\tpending:one'* ]] || fail "$(show_run)"
 	rm -r log
 	mv old log
@@ -337,7 +337,7 @@ plan()
 		case $1:$TPC_BRANCH in
 		prepare:loud) head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2 ;;
 		prepare:parent) tail -f /dev/null & echo $! >left ;;
-		prepare:hung) echo $$ >"$HOOK_DIR/pid"; trap '' TERM; tail -f /dev/null ;;
+		prepare:hung) echo $$ >"$HOOK_DIR/pid"; trap '' TERM; : >hung; tail -f /dev/null ;;
 		esac
 		exec ./hook "$@"
 	END
@@ -348,12 +348,13 @@ plan()
 	[ "$(cat state/loud state/parent)" = $'x\ny' ]
 	rm state/*
 	plan one exec:./hook x hung exec:./odd y
-	run_tool tpc-coord run --log log -t 0.3 plan
+	hold_clock_until hung run_tool tpc-coord run --log log -t 0.3 plan
 	assert_status 124
 	[[ $stderr == *'aborted: the deadline has passed'*'hint: '*--timeout* ]] || fail "$stderr"
-	# On a busy machine, the deadline may pass before the hook has started.
-	[ ! -e state/pid ] || wait_until 10 test ! -e "/proc/$(cat state/pid)"
-	[ "$(ls state)" = pid ] || [ "$(ls state)" = '' ]
+	wait_until 10 test ! -e "/proc/$(cat state/pid)"
+	# The short timeout also limits each rollback, so a slow host may report one as pending.
+	[[ $output != *pending:* ]] || tpc-coord recover --log log
+	[ "$(ls state)" = pid ]
 }
 
 @test "tpc-coord: an unknown participant type is a plan error with a line number" {

@@ -1,0 +1,59 @@
+/*
+ * LD_PRELOAD library that keeps timeouts from expiring before an event. CLOCK_BOOTTIME stands still
+ * from the start of the program until the file $HELD_CLOCK_UNTIL exists, and then jumps to the real
+ * time. See hold_clock_until in common.bash.
+ */
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+static struct timespec start;
+static const char *release_path;
+static atomic_bool is_released;
+
+__attribute__((constructor)) static void hold(void)
+{
+	syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &start);
+	release_path = getenv("HELD_CLOCK_UNTIL");
+}
+
+static bool is_held(void)
+{
+	int saved_errno = errno;
+
+	if (release_path == NULL)
+		return false;
+	if (access(release_path, F_OK) == 0)
+		is_released = true;
+	errno = saved_errno;
+	return !is_released;
+}
+
+static int64_t to_ns(struct timespec time)
+{
+	return (int64_t)time.tv_sec * 1000000000 + time.tv_nsec;
+}
+
+int clock_gettime(clockid_t clock, struct timespec *out)
+{
+	if (clock != CLOCK_BOOTTIME || !is_held())
+		return (int)syscall(SYS_clock_gettime, clock, out);
+	*out = start;
+	return 0;
+}
+
+/* An event loop would spin on a timer that is due only by the kernel's clock, so make it poll. */
+int timerfd_settime(int fd, int flags, const struct itimerspec *due, struct itimerspec *old)
+{
+	static const struct itimerspec soon = { .it_value.tv_nsec = 20000000 };
+
+	if (flags == TFD_TIMER_ABSTIME && is_held() && to_ns(due->it_value) > to_ns(start))
+		return (int)syscall(SYS_timerfd_settime, fd, 0, &soon, old);
+	return (int)syscall(SYS_timerfd_settime, fd, flags, due, old);
+}
