@@ -104,12 +104,22 @@ stages_make()
 }
 
 @test "stages: a stage that hangs is terminated, and its remaining processes are listed" {
-	stages_make 'check-e2e:' '	@echo ok 1; tail -f /dev/null & echo $$! >pid; wait' \
-		'lint:' '	@echo ok 1'
-	STAGE_SECONDS=1 run "$dev/stages" check-e2e lint
+	# SIGALRM makes timeout(1), the parent of make, act as if its limit had passed.
+	cat >hang <<-'END'
+		tail -f /dev/null &
+		echo $! >pid
+		until grep -qx tail /proc/$!/comm; do :; done
+		timer=$(ps -o ppid= -p $PPID)
+		ps -o args= -p $timer >timer
+		kill -ALRM $timer
+		wait
+	END
+	stages_make 'check-e2e:' '	@echo ok 1; exec sh hang' 'lint:' '	@echo ok 1'
+	STAGE_SECONDS=77 run "$dev/stages" check-e2e lint
 	kill "$(cat pid)"
 	assert_status 1
-	assert_output_has 'not ok - check-e2e took longer than 1 s'
+	assert_output_has 'not ok - check-e2e took longer than 77 s'
+	grep '^timeout .* 77 ' timer
 	assert_output_has 'tail -f /dev/null'
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }

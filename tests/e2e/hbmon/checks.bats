@@ -158,18 +158,25 @@ last_request()
 	ADDRESSES='ff0e::1' check 3 'PROBE UNKNOWN' "$target"
 }
 
+# start_prober URL: start a single check in the background, and set prober to its process ID.
+start_prober()
+{
+	hbmon probe --once -t 2s "$1" >result 3>&- 4>&- &
+	prober=$!
+	pids+=("$prober")
+}
+
 # bats test_tags=slow
 @test "hbmon probe: a check that times out while the process is stopped is repeated" {
 	local prober
 
 	serve requests
-	hbmon probe --once -t 5s "$url/hold/release" >result 3>&- 4>&- &
-	prober=$!
-	pids+=("$prober")
+	hold_clock_until stopped start_prober "$url/hold/release"
 	wait_until 60 grep -q hold requests
 	kill -STOP "$prober"
 	[ ! -s result ]
-	pass 5
+	touch stopped
+	pass 2
 	kill -CONT "$prober"
 	wait_until 60 eval '(($(grep -c hold requests) > 1))'
 }
