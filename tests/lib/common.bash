@@ -5,7 +5,7 @@
 #	run_tool hashring map --nodes a,b <keys    sets status, output (stdout), stderr
 #	assert_status 0
 #	assert_output_is $'k\ta'
-#	wait_until 10 test -s ready
+#	wait_until 60 test -s ready
 #	port=$(free_port)
 #
 # dev/run-bats sets HOLDFAST_BIN, HOLDFAST_BUILD, HOLDFAST_MODE and HOLDFAST_SOURCE from the

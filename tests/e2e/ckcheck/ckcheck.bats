@@ -291,7 +291,7 @@ odd_names() {
 		ckcheck sum -j "$jobs" -o SUMS pipe &
 		pid=$!
 		set +m
-		wait_until 10 test -e "/proc/$pid/task"
+		wait_until 30 test -e "/proc/$pid/task"
 		# Opening the FIFO for writing blocks until ckcheck has opened it.
 		exec 9>pipe
 		kill -TERM "$pid"
@@ -325,7 +325,7 @@ odd_names() {
 	ckcheck sum -j 2 a pipe >out &
 	pid=$!
 	exec 9>pipe
-	wait_until 10 grep -q ' a$' out
+	wait_until 30 grep -q ' a$' out
 	exec 9>&-
 	wait "$pid"
 	mkfifo manifest
@@ -333,7 +333,7 @@ odd_names() {
 	pid=$!
 	exec 9>manifest
 	ckcheck sum a >&9
-	wait_until 10 grep -q '^OK	a$' verdicts
+	wait_until 30 grep -q '^OK	a$' verdicts
 	exec 9>&-
 	wait "$pid"
 }

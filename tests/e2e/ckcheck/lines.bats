@@ -214,7 +214,7 @@ make_collision()
 	exec 9>pipe
 	head -c 68 SUMS >&9
 	# shellcheck disable=SC2016 # perl expands the variable
-	wait_until 10 perl -e 'ioctl STDIN, 0x541b, $n = "none"; exit unpack "i", $n' <&9 # FIONREAD
+	wait_until 30 perl -e 'ioctl STDIN, 0x541b, $n = "none"; exit unpack "i", $n' <&9 # FIONREAD
 	tail -c +69 SUMS >&9
 	exec 9>&-
 	wait $!

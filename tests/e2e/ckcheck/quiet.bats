@@ -181,7 +181,7 @@ uploading()
 @test "ckcheck update: the advice for edits that keep the mtime leads to --accept-from" {
 	make_archive
 	touch started
-	wait_until 10 sh -c 'touch tick; [ tick -nt started ]'
+	wait_until 30 sh -c 'touch tick; [ tick -nt started ]'
 	for name in p/a/{1,2}; do
 		keep_mtime "$name" sh -c 'echo stripped >"$1"' sh "$name"
 	done

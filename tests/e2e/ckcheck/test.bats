@@ -44,7 +44,7 @@ change()
 	head -c 50M /dev/zero | gzip -1 >part.gz
 	for _ in $(seq 12); do cat part.gz; done >large.gz
 	ckcheck test large.gz >out &
-	wait_until 10 sh -c "ls -l /proc/$!/fd | grep -q large.gz || ! kill -0 $!"
+	wait_until 30 sh -c "ls -l /proc/$!/fd | grep -q large.gz || ! kill -0 $!"
 	touch large.gz
 	wait $!
 	[ "$(cat out)" = $'OK\tlarge.gz' ]

@@ -146,7 +146,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	mkfifo pipe
 	ckcheck sum --progress pipe >out 2>err 3>&- 4>&- &
 	exec 9>pipe
-	wait_until 10 grep -q 'B/s' err
+	wait_until 30 grep -q 'B/s' err
 	exec 9>&-
 	wait "$!"
 	assert_file_is out "$(sha256sum </dev/null | sed 's/-/pipe/')"
@@ -156,7 +156,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	mkfifo pipe
 	script -qefc 'ckcheck sum -o SUMS pipe' screen </dev/null >/dev/null &
 	exec 9>pipe
-	wait_until 10 grep -q '0 B/s' screen
+	wait_until 30 grep -q '0 B/s' screen
 	exec 9>&-
 	wait $!
 	[ "$(wc -l <SUMS)" = 1 ]

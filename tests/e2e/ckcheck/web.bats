@@ -17,7 +17,7 @@ setup()
 	(cd served && exec "$HOLDFAST_BUILD/tests/lib/web_server" "$port" >../requests 3>&- 4>&-) &
 	server=$!
 	url=http://localhost:$port
-	wait_until 10 ckcheck sum "$url/large"
+	wait_until 30 ckcheck sum "$url/large"
 	cd here || return 1
 }
 

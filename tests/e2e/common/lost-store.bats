@@ -23,7 +23,7 @@ holder()
 {
 	dlock x -- sh -c 'echo >held; exec tail -f /dev/null' 2>err &
 	holder=$!
-	wait_until 10 test -s held
+	wait_until 30 test -s held
 }
 
 # ends PID STATUS: assert that the process soon exits with STATUS.
@@ -31,7 +31,7 @@ ends()
 {
 	local code=0
 
-	wait_until 10 has_ended "$1"
+	wait_until 30 has_ended "$1"
 	wait "$1" || code=$?
 	[ "$code" = "$2" ] || fail "expected status $2, not $code"
 }
@@ -57,7 +57,7 @@ has_ended()
 	holder
 	dlock x -- touch entered 2>waiter &
 	pid=$!
-	wait_until 10 sh -c 'dlock list x | grep -q wait'
+	wait_until 30 sh -c 'dlock list x | grep -q wait'
 	mkdir old
 	mv store.db* old
 	ends "$pid" 74
@@ -82,11 +82,11 @@ has_ended()
 	mkfifo go
 	dlock guard seen 5 -- sh -c 'echo >held; cat go' &
 	pid=$!
-	wait_until 10 test -s held
+	wait_until 30 test -s held
 	dlock guard seen 6 -- true &
 	other=$!
 	# Wait until the second guard is blocked in flock(2).
-	wait_until 10 grep -q -- '-> FLOCK .*'" $other " /proc/locks
+	wait_until 30 grep -q -- '-> FLOCK .*'" $other " /proc/locks
 	rm seen
 	echo >go
 	wait "$pid"

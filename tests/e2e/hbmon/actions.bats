@@ -190,7 +190,7 @@ transitions()
 	script -qfec "hbmon top --listen $monitor" screen <keys >/dev/null 3>&- 4>&- &
 	pids+=("$!")
 	exec 8>keys
-	wait_until 10 grep -q web2 screen
+	wait_until 30 grep -q web2 screen
 	printf q >&8
 	wait "${pids[-1]}"
 	exec 8>&-

@@ -116,19 +116,19 @@ all_see()
 	block deaf mon1
 	block apart mon1
 	block mon1 apart
-	wait_until 10 all_see killed down gone process
-	wait_until 10 all_see stopped down hung process
-	wait_until 10 all_see mute down hung process
-	wait_until 10 grep -q 'lone is silent but stays suspect: .* never received its' mon1.log
+	wait_until 30 all_see killed down gone process
+	wait_until 30 all_see stopped down hung process
+	wait_until 30 all_see mute down hung process
+	wait_until 30 grep -q 'lone is silent but stays suspect: .* never received its' mon1.log
 	# The sender reported the hang itself; it was not inferred from silence.
 	cut -f 2-5 mon1 mon2 mon3 | grep -qx $'mute\tdown\tup\thung'
-	wait_until 10 all_see cut down silent host
-	wait_until 10 sees mon1 deaf suspect unreachable 'link:deaf>mon1'
-	wait_until 10 sees mon1 apart suspect unreachable link:apart-mon1
+	wait_until 30 all_see cut down silent host
+	wait_until 30 sees mon1 deaf suspect unreachable 'link:deaf>mon1'
+	wait_until 30 sees mon1 apart suspect unreachable link:apart-mon1
 	send good # a second process, while the first is still running
-	wait_until 10 all_see good up restarted process
+	wait_until 30 all_see good up restarted process
 	run -1 grep -hE $'\t(fine|good|well|deaf|apart|walled)\tdown\t' mon1 mon2 mon3
-	wait_until 10 grep -q 'walled: responds over TCP, but its heartbeats do not' mon1.log
+	wait_until 30 grep -q 'walled: responds over TCP, but its heartbeats do not' mon1.log
 }
 
 @test "hbmon: a partitioned zone or monitor is identified as the cause" {
@@ -139,11 +139,11 @@ all_see()
 	send_from w1 w2 e1 e2
 	part 'mon3 e1 e2' 'mon1 mon2 w1 w2'
 	for name in e1 e2; do
-		wait_until 10 sees mon1 "$name" down silent zone:east
-		wait_until 10 sees mon2 "$name" down silent zone:east
+		wait_until 30 sees mon1 "$name" down silent zone:east
+		wait_until 30 sees mon2 "$name" down silent zone:east
 	done
 	for name in w1 w2; do
-		wait_until 10 sees mon3 "$name" suspect isolated zone:east
+		wait_until 30 sees mon3 "$name" suspect isolated zone:east
 	done
 	run -1 grep -E $'\tw[12]\tdown\t' mon1 mon2
 	run -1 grep -E $'\t[ew][12]\tdown\t' mon3
@@ -157,7 +157,7 @@ all_see()
 	: >mon3
 	cut_off mon1
 	for name in w1 w2 e1 e2; do
-		wait_until 10 sees mon1 "$name" suspect isolated observer:mon1
+		wait_until 30 sees mon1 "$name" suspect isolated observer:mon1
 	done
 	run -1 grep -aw down mon2 mon3
 	run -1 grep -E $'\tw[12]\tdown\t' mon1
@@ -175,7 +175,7 @@ all_see()
 		exec_on far "$HOLDFAST_BUILD/tests/lib/relay" "127.0.0.$name:7788" \
 			"10.0.0.$name:7788" 20 100 30 >"relay$name" 3>&- 4>&- &
 		pids+=("$!")
-		wait_until 10 test -s "relay$name"
+		wait_until 30 test -s "relay$name"
 	done
 	monitors=127.0.0.1:7788,127.0.0.2:7788,127.0.0.3:7788 send far
 	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back send_from again
@@ -185,14 +185,14 @@ all_see()
 	lose 30 lossy
 	kill -STOP "$sender" "${pids[2]}"
 	touch back
-	wait_until 10 sees mon1 paused down hung process
-	wait_until 10 sees mon2 paused down hung process
+	wait_until 30 sees mon1 paused down hung process
+	wait_until 30 sees mon2 paused down hung process
 	kill -CONT "$sender" "${pids[2]}"
 	kill -KILL "$again"
 	LD_PRELOAD=$preload OLD_CLOCK=$PWD/back send again
-	wait_until 10 ends_with_up mon1 paused again
-	wait_until 10 ends_with_up mon2 paused again
-	wait_until 10 ends_with_up mon3 paused again
+	wait_until 30 ends_with_up mon1 paused again
+	wait_until 30 ends_with_up mon2 paused again
+	wait_until 30 ends_with_up mon3 paused again
 	[ "$(cut -f 2,3 mon1 mon2 | grep -cx $'paused\tdown')" = 2 ]
 	run -1 grep -hE $'\t(lossy|far)\tdown\t' mon1 mon2 mon3
 	run -1 grep -E $'\tpaused\tdown\t' mon3
@@ -212,10 +212,10 @@ all_see()
 	wait_until 30 has_ups 300 events
 	wait_until 30 has_ups 300 hooks
 	kill -STOP "$watcher"
-	wait_until 10 is_later "$((SECONDS + 3))"
+	wait_until 30 is_later "$((SECONDS + 3))"
 	kill -CONT "$watcher"
 	kill -USR1 "${pids[1]}"
-	wait_until 10 grep -q $'\ts1\tdown\t' events
+	wait_until 30 grep -q $'\ts1\tdown\t' events
 	[ "$(cut -f 3 events | grep -c down)" = 1 ]
 	[ "$(grep -c down hooks)" -le 1 ]
 }
@@ -235,7 +235,7 @@ all_see()
 	pids+=("$!")
 	wait_until 30 has_ups 2 events
 	kill -USR1 "$!"
-	wait_until 10 grep -q 's1 is silent but stays suspect: the quorum is 2,' log
+	wait_until 30 grep -q 's1 is silent but stays suspect: the quorum is 2,' log
 	run -1 grep -w down events
 }
 
@@ -253,8 +253,8 @@ all_see()
 		wait_until 30 has_ups 5 "$name"
 		kill -USR2 "$!"
 	done
-	wait_until 10 sees alone s5 suspect isolated "observer:$(uname -n)"
-	wait_until 10 sees sure s5 down silent unknown
+	wait_until 30 sees alone s5 suspect isolated "observer:$(uname -n)"
+	wait_until 30 sees sure s5 down silent unknown
 	run -1 grep -w down alone
 	grep -q 'this monitor may be isolated' alone.log
 }

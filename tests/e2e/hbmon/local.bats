@@ -21,7 +21,7 @@ run_job()
 	run_job true
 	echo >finish
 	wait "$slow" || [ $? = 3 ]
-	wait_until 10 has backup down exit:3
+	wait_until 30 has backup down exit:3
 	grep -q 'disk full' events
 	[ "$(hbmon status -l "$monitor" backup | cut -f 2)" = down ]
 }

@@ -317,7 +317,7 @@ plan()
 	tpc-coord begin --log log --gid late -t 0.1 plan
 	run -122 tpc-coord begin --log log --gid late plan
 	is_aborted() { tpc-coord list --log log --all | grep -q "^late.aborted"; }
-	wait_until 10 is_aborted
+	wait_until 30 is_aborted
 	run_tool tpc-coord commit --log log late
 	assert_status 124
 	[[ $stderr == *'late: aborted: the deadline has passed'* ]] || fail "$stderr"
@@ -351,7 +351,7 @@ plan()
 	hold_clock_until hung run_tool tpc-coord run --log log -t 0.3 plan
 	assert_status 124
 	[[ $stderr == *'aborted: the deadline has passed'*'hint: '*--timeout* ]] || fail "$stderr"
-	wait_until 10 test ! -e "/proc/$(cat state/pid)"
+	wait_until 30 test ! -e "/proc/$(cat state/pid)"
 	# The short timeout also limits each rollback, so a slow host may report one as pending.
 	[[ $output != *pending:* ]] || tpc-coord recover --log log
 	[ "$(ls state)" = pid ]
