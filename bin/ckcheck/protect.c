@@ -22,6 +22,7 @@
 #include "integrity/par2/volumes.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_source.h"
+#include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -324,7 +325,7 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 {
 	const char *output = c->output != NULL ? c->output : operands.items[0];
 	struct span name = span_str(output);
-	char real[PATH_MAX], *dir, *named, *stem;
+	char *named, *stem, *absolute;
 
 	if (c->output == NULL && operands.count > 1) {
 		log_error("-o FILE is required with more than one operand");
@@ -337,14 +338,9 @@ static char *choose_stem(const struct protect_config *c, struct opt_operands ope
 	mem_free(named);
 	if (c->directory == NULL)
 		return stem;
-	dir = path_dir(stem);
-	if (realpath(dir, real) != NULL) {
-		named = path_join(span_str(real), span_str(path_name(stem)));
-		mem_free(stem);
-		stem = named;
-	}
-	mem_free(dir);
-	return stem;
+	absolute = sidecars_path(stem, "");
+	mem_free(stem);
+	return absolute;
 }
 
 /* Return false, after logging, if the base directory cannot be opened. */

@@ -13,7 +13,9 @@
 #include "base/path.h"
 #include "integrity/manifest/manifest_edit.h"
 #include "integrity/scan/hint_path.h"
+#include "os/fd.h"
 #include "os/log.h"
+#include "os/safe_path.h"
 #include "os/state_directory.h"
 
 #include "base/banned.h"
@@ -55,6 +57,18 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 	if (hint != NULL)
 		*hint = '\0'; /* that hint is meant for daemons */
 	return r;
+}
+
+bool authority_refuses_path(const char *path)
+{
+	struct safe_path at = { .dir_fd = -1 };
+	struct err err;
+	const bool is_refused = geteuid() == 0 && safe_path_resolve(&at, path, &err) == -EACCES;
+
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	if (is_refused)
+		log_error("cannot use %s: %s", path, err.text);
+	return is_refused;
 }
 
 bool authority_trusts_manifest(const struct manifest_edit *l)

@@ -35,4 +35,10 @@ enum exit_code authority_refuse_protect(const struct manifest_edit *l);
 /* Log the remedy for a failure of authority_check, with a command that carries it out. */
 void authority_log_hint(const struct manifest_edit *l);
 
+/*
+ * Return true, after logging why, if root may not follow a link in `path` (os/safe_path.h). Each
+ * open refuses that link too, but only after work has been done, and often without the reason.
+ */
+bool authority_refuses_path(const char *path);
+
 #endif

@@ -81,6 +81,8 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 	}
 	if (options->needs_trust && authority_check(l, options, &l->distrust) == -EACCES)
 		return authority_refuse_protect(l);
+	if (authority_refuses_path(manifest) || (state != NULL && authority_refuses_path(state)))
+		return EXIT_DENIED;
 	if (state != NULL && !sidecars_may_hold_state(state, STATE_FILE_MAGIC))
 		return EXIT_USAGE;
 	code = mac_read_key(options->hmac, &l->key);

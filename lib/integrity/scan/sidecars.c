@@ -161,15 +161,31 @@ bool sidecars_may_hold_state(const char *path, const char *head)
 	return is_state;
 }
 
+/*
+ * Store the canonical path of a directory, unless subtree_own refuses it. realpath(3) follows any
+ * user's link, and its result has no link left for a later open to refuse.
+ */
+static bool resolve_directory(const char *dir, char real[static PATH_MAX])
+{
+	/* A link is judged by the directory that holds the last component. */
+	char *inside = path_join(span_str(dir), SPAN_LITERAL("."));
+	const int fd = subtree_open(&subtree_own, inside, O_PATH);
+	const bool is_resolved = fd >= 0 && realpath(dir, real) != NULL && fd_is_at(fd, real);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	mem_free(inside);
+	return is_resolved;
+}
+
 char *sidecars_path(const char *path, const char *end)
 {
 	struct buf whole = BUF_INIT(2 * PATH_MAX);
 	char *dir = path_dir(path), real[PATH_MAX];
+	const bool is_resolved = resolve_directory(dir, real);
 
-	if (realpath(dir, real) == NULL) /* opening the file will report the error */
-		buf_add_str(&whole, path);
-	else
-		buf_addf(&whole, "%s/%s", strcmp(real, "/") == 0 ? "" : real, path_name(path));
+	if (is_resolved || (path[0] != '/' && realpath(".", real) != NULL))
+		buf_addf(&whole, "%s/", strcmp(real, "/") == 0 ? "" : real);
+	buf_add_str(&whole, is_resolved ? path_name(path) : path);
 	buf_add_str(&whole, end);
 	mem_free(dir);
 	return buf_detach(&whole, NULL);

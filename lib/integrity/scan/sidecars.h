@@ -74,8 +74,9 @@ bool sidecars_has(const struct sidecars *o, const struct stat *st);
 bool sidecars_may_hold_state(const char *path, const char *head);
 
 /*
- * Return `path` with `end` appended, made absolute so that it stays valid after -C. If its
- * directory cannot be resolved, the path stays relative. The caller frees the result with mem_free.
+ * Return `path` with `end` appended, made absolute so that it stays valid after -C. Its directory
+ * is made canonical only if subtree_own can open it; otherwise opening the result reports the
+ * error. The caller frees the result with mem_free.
  */
 char *sidecars_path(const char *path, const char *end);
 

@@ -117,6 +117,28 @@ attack()
 	grep -q secret bob/data/secret
 }
 
+@test "ckcheck: another user's link to a directory does not redirect a manifest, state or set" {
+	needs_root
+	mkdir -p home/p etc
+	old_file home/p/a a
+	ln -s ../etc home/meta
+	chown -hR 12345 home
+	ckcheck update -q S home/p
+	for command in 'update home/meta/S home/p' 'update -C home home/meta/S p' \
+		'update --state home/meta/state T home/p' 'scrub --state home/meta/state S' \
+		'protect -C home -o home/meta/set.par2 p/a'; do
+		# shellcheck disable=SC2086 # several words
+		run ! --separate-stderr ckcheck $command
+		assert_stderr_has 'meta is a symbolic link of another user'
+		[ -z "$(ls -A etc)" ]
+	done
+
+	# The link may lead to a directory of the same user.
+	chown 12345 etc
+	ckcheck update -q home/meta/S home/p
+	[ -s etc/S ]
+}
+
 @test "ckcheck update, scrub, repair: the kernel refuses writes outside the tree" {
 	/usr/bin/python3 -c 'import ctypes; exit(ctypes.CDLL(None).syscall(444, 0, 0, 1) < 2)' ||
 		skip 'the kernel has no Landlock'
