@@ -341,10 +341,13 @@ check-threads: $(UNITS:%=$(B)/tests/unit/%)
 	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
 check-e2e: test-programs
 	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),$(E2E))
-# The same in two parts. A comment `# bats test_tags=slow` marks a case for the second.
+# The same in two parts. The bats tag `slow` marks a case, or a whole file, for the second. Each
+# part gets only the files that concern it, because bats parses them all before it starts.
 .PHONY: check-e2e-quick check-e2e-slow check-guides
-check-e2e-quick check-e2e-slow: test-programs
-	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags '$(if $(filter %-quick,$@),!)slow' $(E2E))
+check-e2e-quick: test-programs
+	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags '!slow' $$(grep -L file_tags=slow $(E2E)))
+check-e2e-slow: test-programs
+	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags slow $$(grep -l _tags=slow $(E2E)))
 check-guides: test-programs
 	@dev/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)

@@ -37,6 +37,7 @@ odd_names() {
 	ckcheck sum -a md5 odd/* | md5sum -c --strict --status
 }
 
+# bats test_tags=slow
 @test "ckcheck: check reads the output of coreutils, openssl, xxhsum and b3sum" {
 	odd_names
 	for tool in sha{1,224,256,384,512}sum md5sum b2sum; do
@@ -53,6 +54,7 @@ odd_names() {
 	sed 's/  \(.*\)/  \L\1/; s/$/\r/' upper | ckcheck check -s
 }
 
+# bats test_tags=slow
 @test "ckcheck: check verifies the output of sum for every algorithm and format" {
 	odd_names
 	for alg in sha{1,224,256,384,512} md5 blake2b blake3 crc32 crc32c xxh{3,32,64,128}; do
@@ -115,6 +117,7 @@ odd_names() {
 	grep -qx 'OK	odd/back\\\\slash' <<<"$output"
 }
 
+# bats test_tags=slow
 @test "ckcheck: results keep the order of the input with any number of threads" {
 	mkdir many
 	for i in $(seq 1 300); do head -c $((i * 37 % 9000)) /dev/zero >"many/$i"; done
@@ -377,6 +380,7 @@ odd_names() {
 	[ "$(find . -name '.holdfast*')" = "" ]
 }
 
+# bats test_tags=slow
 @test "ckcheck: a file that grows while it is read gets no checksum and exits 74" {
 	truncate -s 512M growing
 	ckcheck sum growing >SUMS &
@@ -470,6 +474,7 @@ odd_names() {
 	[[ "$stderr" != *$'\033'* ]]
 }
 
+# bats test_tags=slow
 @test "ckcheck: every option in the table is accepted and in --help" {
 	every_option_works ckcheck sum
 	every_option_works ckcheck check

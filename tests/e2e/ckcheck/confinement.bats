@@ -1,5 +1,6 @@
 # Root runs ckcheck in a tree that another user can write, and nothing outside it is used.
 # shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -96,6 +96,7 @@ expect_failed()
 	expect_failed p/i
 }
 
+# bats test_tags=slow
 @test "ckcheck update: a rounded or older mtime is not an edit" {
 	make_tree
 	cp S.state state
@@ -118,6 +119,7 @@ expect_failed()
 	expect_failed p/a
 }
 
+# bats test_tags=slow
 @test "ckcheck update: new mtimes in a copy are not edits" {
 	for variant in whole subdirectory renamed stateless touched; do
 		echo "$variant"

@@ -1,5 +1,6 @@
 # The hashing engine of ckcheck: CPU kernels, threads and caches. None of them may affect results.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -45,6 +45,7 @@ corrupt()
 	[ "$(ckcheck help verify)" = "$(ckcheck check --help)" ]
 }
 
+# bats test_tags=slow
 @test "ckcheck: base64 digests are written and read, tagged and untagged" {
 	echo a >a
 	echo b >b
@@ -132,6 +133,7 @@ corrupt()
 	run -64 ckcheck sum --part-size 8M -a blake3 a
 }
 
+# bats test_tags=slow
 @test "ckcheck: finds the part size of common S3 clients" {
 	seq 2400000 >a # 17.2 MiB
 	for size in $((8 << 20)) $((5 << 20)) $((15 << 20)) 17179870 $((7 << 20)) $((64 << 20)); do

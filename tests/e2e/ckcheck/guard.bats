@@ -51,6 +51,7 @@ expect_stop()
 	done
 }
 
+# bats test_tags=slow
 @test "ckcheck update: the guard lets ordinary changes pass in silence" {
 	fill p/a 35
 	fill p/b 5

@@ -133,6 +133,7 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	[ ! -e deep ] || run -1 ckcheck check deep
 }
 
+# bats test_tags=slow
 @test "ckcheck: manifests written with --format are accepted by the corresponding tools" {
 	mkdir d
 	echo a >d/a
@@ -206,6 +207,7 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_has 'if xxhsum wrote them, use -a xxh128'
 }
 
+# bats test_tags=slow
 @test "ckcheck --hmac: a tampered manifest is rejected" {
 	make_key key
 	echo a >a

@@ -1,6 +1,7 @@
 # Random histories of an archive, checked against tests/lib/archive_model.c and
 # tests/lib/nightly_model.py. For a longer search, set MODEL_SEED (the first seed), MODEL_SEEDS (how
 # many) and MODEL_NIGHTS.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -259,6 +259,7 @@ sub/large.damaged; remove it when you no longer need it"
 	cmp data good
 }
 
+# bats test_tags=slow
 @test "ckcheck: repair reads a set of 20000 blocks whose volumes repeat the metadata" {
 	head -c 80000 /dev/urandom >data
 	cp data good
@@ -303,6 +304,7 @@ packets()
 	done | grep -v 43726561746f7200 | sort -u
 }
 
+# bats test_tags=slow
 @test "ckcheck: par2cmdline writes identical packets, and each tool uses the other's sets" {
 	needs_program par2
 	make_files
@@ -357,6 +359,7 @@ harm()
 	esac
 }
 
+# bats test_tags=slow
 @test "ckcheck: ckcheck and par2cmdline repair the same damage from each other's sets" {
 	needs_program par2
 	make_files
@@ -401,6 +404,7 @@ harm()
 	done
 }
 
+# bats test_tags=slow
 @test "ckcheck: kill -9 at any step of protect and repair loses nothing" {
 	compile_preload die_at
 	mkdir sub good

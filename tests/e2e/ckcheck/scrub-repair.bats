@@ -207,6 +207,7 @@ smash()
 	assert_output_is $'CHANGED\tp/a'
 }
 
+# bats test_tags=slow
 @test "ckcheck scrub: a kill at any point of a repair loses nothing" {
 	compile_preload die_at
 	make_archive

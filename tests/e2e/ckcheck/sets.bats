@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # shellcheck disable=SC2030,SC2031 # each test has its own variables
 # shellcheck disable=SC2016 # some commands are expanded by another shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

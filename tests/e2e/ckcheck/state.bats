@@ -1,5 +1,6 @@
 # The state file: its backup copy, its lock, and what it tells check and audit.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

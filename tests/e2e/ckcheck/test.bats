@@ -40,6 +40,7 @@ change()
 	run -1 ckcheck test < <(cat cut.gz)
 }
 
+# bats test_tags=slow
 @test "ckcheck: test rereads a file that changes, and exits 74 if it changes again" {
 	head -c 50M /dev/zero | gzip -1 >part.gz
 	for _ in $(seq 12); do cat part.gz; done >large.gz

@@ -116,6 +116,7 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	[ "$(wc -l <SUMS)" = 2 ]
 }
 
+# bats test_tags=slow
 @test "ckcheck: every long-running verb supports --progress" {
 	compile_preload slow_disk
 	mkdir tree

@@ -248,6 +248,7 @@ hint: choose another location with --state FILE"
 	assert_output_is ''
 }
 
+# bats test_tags=slow
 @test "ckcheck update: kill -9 at any step loses nothing" {
 	needs_strace
 	make_tree

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # With 1 MB values, memory usage must stay bounded even if followers or watchers fall behind.
 # shellcheck disable=SC2154 # status, net and the pids are set elsewhere
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -3,6 +3,7 @@
 # cause an election at any time, so test_replica_leader.c checks that a working leader stays.
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

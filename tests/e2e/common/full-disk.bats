@@ -99,6 +99,7 @@ fails_as_full()
 	done
 }
 
+# bats test_tags=slow
 @test "full: keys, locks and results can still be deleted" {
 	local key token
 
@@ -117,6 +118,7 @@ fails_as_full()
 	[ -z "$(paxosctl get --prefix k)" ]
 }
 
+# bats test_tags=slow
 @test "full: a deletion that finally fails for lack of space has no effect" {
 	local count=0 status=0
 

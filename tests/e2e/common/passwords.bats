@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # No tool prints the password of a URL, whether the URL is well formed or not.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

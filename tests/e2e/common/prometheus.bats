@@ -1,5 +1,6 @@
 # Tests the alerting rules in contrib/prometheus. The cases for TOOL.rules.yml are in
 # tests/prometheus/TOOL.test.yml.
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/metrics

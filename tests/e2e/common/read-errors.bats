@@ -47,6 +47,7 @@ load ../../lib/rpc
 	has_count started 1
 }
 
+# bats test_tags=slow
 @test "rpc: a command whose server is killed does not treat partial input as complete" {
 	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
 	mkfifo input
@@ -69,6 +70,7 @@ load ../../lib/rpc
 	assert_status 143
 }
 
+# bats test_tags=slow
 @test "tools exit 74 if standard input is a directory or is closed" {
 	printf 'hashring 1\nnode a\nnode b\n' >ring
 	while read -r command; do

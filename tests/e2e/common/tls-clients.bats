@@ -2,6 +2,7 @@
 # The HTTP clients over TLS, against openssl s_server, nginx and etcd. An address goes through the
 # built-in client and a name through libcurl, so most tests try both.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

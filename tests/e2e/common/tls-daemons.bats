@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The TLS behavior that all daemons share: checks on load, reloads, readiness, audit and metrics.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own daemon
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -50,6 +50,7 @@ changes()
 	yields 0 9223372036854775807 get "$c"
 }
 
+# bats test_tags=slow
 @test "dcount: each operation applies its change, or has no effect if it is refused" {
 	on_each_store changes
 }
@@ -109,6 +110,7 @@ times()
 	yields 0 "$c-rate"$'\t2' list "$c"
 }
 
+# bats test_tags=slow
 @test "dcount: a counter expires with --ttl, and each change expires with --per" {
 	on_each_store times
 }
@@ -152,6 +154,7 @@ crowd()
 	rm seen?
 }
 
+# bats test_tags=slow
 @test "dcount: concurrent increments return distinct values" {
 	on_each_store crowd
 }
@@ -182,6 +185,7 @@ shards()
 	yields 0 0 get "$c"
 }
 
+# bats test_tags=slow
 @test "dcount: a sharded counter behaves like a single counter" {
 	on_each_store shards
 }
@@ -219,6 +223,7 @@ numbers()
 	rm "state$1"
 }
 
+# bats test_tags=slow
 @test "dcount: a reserved block yields consecutive numbers that no other caller gets" {
 	on_each_store numbers ''
 }
@@ -282,6 +287,7 @@ count_through_stalls()
 	done >/dev/null
 }
 
+# bats test_tags=slow
 @test "dcount: while the server stalls, each increment counts once or is reported as unknown" {
 	export HOLDFAST_STORE=$STORE
 	touch 'done' unknown
@@ -328,6 +334,7 @@ count_in_a_crowd()
 	done
 }
 
+# bats test_tags=slow
 @test "dcount: 64 processes increment across leader crashes, and the sum is consistent" {
 	local crowd=64 sum sure unknown
 
@@ -414,6 +421,7 @@ lines_are()
 	dlock "$c" true
 }
 
+# bats test_tags=slow
 @test "dcount: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	for verb in get incr limit next set watch; do

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Tests how dev/bench records its results, and how dev/bench-report renders them.
+# bats file_tags=slow
 
 load ../../lib/dev
 

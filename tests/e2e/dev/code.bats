@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Tests the source checks: dev/check-layers, dev/check-pure, dev/check-headers, base/banned.h,
 # dev/tidy and dev/lint. Each test violates a rule in a copy of the tree.
+# bats file_tags=slow
 
 load ../../lib/dev
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Tests the documentation tools: dev/check-docs, dev/gen-completions and dev/man-examples. Each test
 # violates a rule in the files of a small demo tool.
+# bats file_tags=slow
 
 load ../../lib/dev
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Tests dev/run-guide, dev/check-guides and dev/check-links, mostly with pages that must fail.
 # shellcheck disable=SC2016 # the pages contain shell syntax
+# bats file_tags=slow
 
 load ../../lib/dev
 

@@ -3,6 +3,7 @@
 # dev/unit-main, dev/run-fuzz, dev/packages, .ci/run and dev/help), and make install. A test that
 # fails, crashes or never runs must be reported.
 # shellcheck disable=SC2016 # the fixtures contain shell code
+# bats file_tags=slow
 
 load ../../lib/dev
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Tests the documentation site (dev/site) and its checker (dev/check-site).
 # shellcheck disable=SC2016 # the fixtures contain Markdown
+# bats file_tags=slow
 
 load ../../lib/dev
 

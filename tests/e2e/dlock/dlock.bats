@@ -25,6 +25,7 @@ statuses()
 	places_are 0
 }
 
+# bats test_tags=slow
 @test "dlock: exits with the command's status, or 128 plus its signal" {
 	on_each_store statuses
 }
@@ -121,6 +122,7 @@ signals()
 	places_are 0
 }
 
+# bats test_tags=slow
 @test "dlock: signals are forwarded to the command" {
 	on_each_store signals
 }
@@ -274,6 +276,7 @@ dead_waiter()
 	[ "$(cat ran)" -gt "$(cat held)" ]
 }
 
+# bats test_tags=slow
 @test "dlock: a waiter whose lease has expired does not get the lock, but queues again" {
 	on_each_store dead_waiter
 }
@@ -322,6 +325,7 @@ revoked()
 	[ ! -e ran ]
 }
 
+# bats test_tags=slow
 @test "dlock: a lock stays exclusive whichever holder process is killed or stopped" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
 	export HOLDFAST_STORE=local:$PWD/store.db
@@ -362,6 +366,7 @@ left_behind()
 	[ -e ran ]
 }
 
+# bats test_tags=slow
 @test "dlock: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	every_option_works dlock run "$k" true

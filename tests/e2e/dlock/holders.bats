@@ -59,6 +59,7 @@ broken()
 	[ "$(sort -u log | wc -l)" = 2 ]
 }
 
+# bats test_tags=slow
 @test "dlock: break terminates the holder before the next one gets the lock" {
 	on_each_store broken
 }
@@ -83,6 +84,7 @@ broken_by_token()
 	rm first second third
 }
 
+# bats test_tags=slow
 @test "dlock: break --if-token terminates one of several holders and spares the others" {
 	on_each_store broken_by_token
 }
@@ -99,6 +101,7 @@ is_told()
 	[ "$(version)" -gt "${1:-1}" ]
 }
 
+# bats test_tags=slow
 @test "dlock: break reports an unknown outcome if the store stalls at any point" {
 	compile_preload bad_disk
 	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/bad start_store paxosd
@@ -347,6 +350,7 @@ fleeing()
 	[ "$(sort -u log | wc -l)" = 2 ]
 }
 
+# bats test_tags=slow
 @test "dlock: processes that fork and exit faster than they can be listed are killed too" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'a sanitizer leaves no time for so much work'
 	export HOLDFAST_STORE=local:$PWD/store.db
@@ -445,6 +449,7 @@ holds_on()
 	[ ! -e ran ]
 }
 
+# bats test_tags=slow
 @test "dlock: --min-hold and --delay keep a lock held after its command has ended" {
 	on_each_store holds_on
 }
@@ -503,6 +508,7 @@ by_hand()
 	[ ! -e ran ]
 }
 
+# bats test_tags=slow
 @test "dlock: a script acquires, renews and releases a lock by its token" {
 	on_each_store by_hand
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Tests how dlock changes from one server of the store to another.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

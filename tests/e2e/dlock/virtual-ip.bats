@@ -5,6 +5,7 @@
 # The timeouts are long unless a test waits for one. On a slow host, a short timeout can move the
 # address at any time, so those tests make the failure permanent and wait for the only possible
 # outcome. tests/bench/move-address measures the times.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

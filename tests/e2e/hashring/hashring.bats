@@ -35,6 +35,7 @@ golden_ring() {
 	[ "$output" = "hashring: -N: layout redis gives a key one master, not 2 nodes" ]
 }
 
+# bats test_tags=slow
 @test "hashring: layout redis gives each of many thousand nodes a slot" {
 	for count in 7542 12000 16383; do
 		{ printf 'hashring 1\nlayout redis\n'; seq -f 'node n%g' "$count"; } >ring

@@ -60,6 +60,7 @@ ring_of() {
 	assert_output_has 'input line 2: the key is not an IP address'
 }
 
+# bats test_tags=slow
 @test "hashring: the layouts without points work with each verb or refuse it" {
 	seq -f '10.%g.0.1' 200 >keys
 	for layout in nginx-ip-hash haproxy-map-based twemproxy-modula pymemcache {,librd}kafka; do

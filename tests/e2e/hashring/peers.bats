@@ -2,6 +2,7 @@
 # they arrive where hashring predicts. Each test uses its own loopback addresses so that it can bind
 # the default memcached port, which some clients treat specially.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

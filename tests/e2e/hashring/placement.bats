@@ -118,6 +118,7 @@ hint: use layout ring or balanced" ]
 	[ "$(cat moves)" = "0 1" ]
 }
 
+# bats test_tags=slow
 @test "hashring plan --steps: works for weighted peer layouts; --max-move applies per step" {
 	printf 'a:1\nb:1\nc:1\n' >old
 	printf 'a:1\nb:1\nc:1\nd:1\n' >new
@@ -152,6 +153,7 @@ hint: use layout ring or balanced" ]
 	every_option_works hashring dump -N a
 }
 
+# bats test_tags=slow
 @test "hashring self-test: every layout passes" {
 	run -0 hashring self-test
 	[ "$(cut -f 1 <<<"$output" | sort -u)" = OK ]
@@ -220,6 +222,7 @@ hint: use layout ring or balanced" ]
 	[[ "$output" == $'ketama\t-\t'*'-l ketama'* ]]
 }
 
+# bats test_tags=slow
 @test "hashring map: layout tree repeats no zone while another region has one left" {
 	printf 'hashring 1\nlayout tree\n' >ring
 	printf 'node %s zone=%s\n' a eu/r1 b eu/r2 c eu/r3 d us/r1 e us/r1 f us/r1 g eu h eu >>ring

@@ -24,16 +24,19 @@ model() {
 	"$HOLDFAST_SOURCE/tests/lib/replica_model.py" "$@"
 }
 
+# bats test_tags=slow
 @test "hashring: plan, stats and lint agree with map on random rings with arcs" {
 	model ring 10
 	model ketama 3
 }
 
+# bats test_tags=slow
 @test "hashring: plan, stats and lint agree with map on random rings without arcs" {
 	model jump 1
 	model tree 1
 }
 
+# bats test_tags=slow
 @test "hashring: plan, stats and lint agree with map in compatibility layouts without arcs" {
 	for layout in nginx-ip-hash haproxy-map-based twemproxy-modula pymemcache; do
 		model "$layout" 1
@@ -155,6 +158,7 @@ model() {
 	[ "$(cat st1 st2 st3 | grep -c '^node n.a .*state=down')" = 9 ]
 }
 
+# bats test_tags=slow
 @test "hashring plan --steps: a drained node loses its weight gradually, unlike a failed one" {
 	for layout in ring ketama nginx; do
 		zones 8 8 | sed "1a layout $layout" >old

@@ -25,6 +25,7 @@ teardown() {
 	end_jobs "${started[@]}"
 }
 
+# bats test_tags=slow
 @test "examples: move-redis-keys.sh loses no key while a server joins and another leaves" {
 	start_redis c
 	start_redis d

@@ -209,6 +209,7 @@ ended_with()
 	done
 }
 
+# bats test_tags=slow
 @test "hbmon: two monitors run one recovery, and another one for the next incident" {
 	local other
 

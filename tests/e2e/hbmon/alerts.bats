@@ -74,6 +74,7 @@ load ../../lib/hbmon
 	assert_file_is statuses $'143\n130\n143\n3'
 }
 
+# bats test_tags=slow
 @test "hbmon: a hook that keeps asking for a retry blocks newer events only for a while" {
 	watch --hook-timeout 200ms --hook '[ "$HBMON_STATE" != up ] || exit 75'
 	hbmon send -n web "$monitor" -- false || :

@@ -2,6 +2,7 @@
 # Single health checks, made with hbmon probe --once.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # expanded by eval
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -166,7 +167,6 @@ start_prober()
 	pids+=("$prober")
 }
 
-# bats test_tags=slow
 @test "hbmon probe: a check that times out while the process is stopped is repeated" {
 	local prober
 

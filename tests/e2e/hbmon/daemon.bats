@@ -2,6 +2,7 @@
 # hbmon watch as a daemon: its configuration file, reload, TLS, audit log and metrics.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

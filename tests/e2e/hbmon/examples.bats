@@ -1,4 +1,5 @@
 # Runs the recipes examples/watch-workers.sh and examples/watch-cron.sh on one host.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

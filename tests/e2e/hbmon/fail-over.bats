@@ -3,6 +3,7 @@
 # makes node a fail in each way that the recipe claims to survive.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run and start_store
 # shellcheck disable=SC2016 # the service's variables are expanded by its own shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -118,6 +118,7 @@ count_ids()
 	awk -v name="$2" '$2 == name { print $4 }' "$1" | sort -u | wc -l
 }
 
+# bats test_tags=slow
 @test "hbmon: an outage during a receiver's failure is delivered after a crash, in order" {
 	receiver ops
 	receiver admin 'groups = none'
@@ -289,6 +290,7 @@ count_ids()
 	assert_messages ops mon1 'firing degraded' 'resolved degraded'
 }
 
+# bats test_tags=slow
 @test "hbmon: a state directory that cannot be written is an incident of the monitor" {
 	receiver ops
 	trap '' XFSZ
@@ -305,6 +307,7 @@ count_ids()
 	grep -q 'firing mon1 degraded' ops # a failed attempt may have written one byte
 }
 
+# bats test_tags=slow
 @test "hbmon: a failure on a full state disk is resolved after a restart" {
 	local state=$PWD/mon1.state
 

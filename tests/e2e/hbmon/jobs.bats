@@ -90,6 +90,7 @@ failure_id()
 	[ ! -s backup ]
 }
 
+# bats test_tags=slow
 @test "jobs: a job that has never run is missed, counted from its first declaration" {
 	compile_preload old_clock
 	declare_job 'every = 30m' 'grace = 1m' \
@@ -116,6 +117,7 @@ failure_id()
 	wait_until 60 eval '! hbmon status -l "$monitor" backup'
 }
 
+# bats test_tags=slow
 @test "jobs: a step of the monitor's clock neither causes nor hides a failure" {
 	compile_preload old_clock
 	declare_job 'every = 30m' 'grace = 1m'
@@ -132,6 +134,7 @@ failure_id()
 	wait_until 60 shows down exit:3
 }
 
+# bats test_tags=slow
 @test "jobs: a forward clock step does not excuse a scheduled run, whose due time is reported" {
 	local minute due
 
@@ -215,6 +218,7 @@ failure_id()
 	wait_until 60 shows down exit:5
 }
 
+# bats test_tags=slow
 @test "jobs: a failure that the records have lost lasts until a run succeeds" {
 	declare_job 'every = 1h' '[job never]' 'every = 1h'
 	mkdir state
@@ -252,6 +256,7 @@ failure_id()
 	shows down gone
 }
 
+# bats test_tags=slow
 @test "jobs: a run is hung until it ends, even if another run succeeds" {
 	declare_job 'every = 1h' 'max-run-time = 100ms'
 	watch --config hbmon.conf
@@ -264,6 +269,7 @@ failure_id()
 	wait_until 60 shows up heard
 }
 
+# bats test_tags=slow
 @test "jobs: a run survives a restart of the monitor, unless it is killed meanwhile" {
 	declare_job 'every = 1h'
 	mkdir state
@@ -334,6 +340,7 @@ start_monitors()
 	wait_until 60 shows down gone "${address[0]}"
 }
 
+# bats test_tags=slow
 @test "jobs: without a quorum, a missed job is only suspect" {
 	local second third
 

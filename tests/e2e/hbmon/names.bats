@@ -2,6 +2,7 @@
 # The names of senders: two processes that use the same one, and names that expire.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # the variables of hooks are expanded by their own shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -2,6 +2,7 @@
 # hbmon behind NATs, firewalls and proxies, and with names whose addresses change.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2094 # $name is not a file that is read
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -3,6 +3,7 @@
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 # shellcheck disable=SC2317,SC2094 # watch calls hbmon(); $1 is not a file that is read
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

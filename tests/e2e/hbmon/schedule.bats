@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Cron expressions and time zones, compared with independent implementations.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

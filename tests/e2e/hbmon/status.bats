@@ -2,6 +2,7 @@
 # The status page, its JSON view, the metrics, status and report, which must agree with each other.
 # shellcheck disable=SC2030,SC2031 # each test has its own page
 # shellcheck disable=SC2154,SC2016 # set by run and the library; expanded by another shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -77,6 +77,7 @@ endless()
 	assert_output_is "$want"
 }
 
+# bats test_tags=slow
 @test "lincheck: all input formats give the same result, whether specified or detected" {
 	stale >tsv
 	awk -F '\t' '{
@@ -350,6 +351,7 @@ END
 	[ "$(wc -l <<<"$output")" = 3 ]
 }
 
+# bats test_tags=slow
 @test "lincheck: large histories are decided, and do not hang" {
 	make_history clients=20 keys=50 ops=100000 info=2 >many
 	run -0 timeout 300 lincheck many

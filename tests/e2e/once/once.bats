@@ -74,6 +74,7 @@ failures()
 	[ "$(once status "$k-none" | cut -f 2,3)" = $'failed\t126' ]
 }
 
+# bats test_tags=slow
 @test "once: a failed command can run again, unless --keep always is set" {
 	on_each_store failures
 }
@@ -112,6 +113,7 @@ crashes()
 	[ ! -e runs ]
 }
 
+# bats test_tags=slow
 @test "once: after a crash at any step, the state is accurate and --on-crash decides" {
 	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
 	on_each_store crashes
@@ -169,6 +171,7 @@ is_crashed()
 	[ "$(once list "$1" | cut -f 2)" = crashed ]
 }
 
+# bats test_tags=slow
 @test "once: gc deletes old results, and crashed runs only with --crashed" {
 	# shellcheck disable=SC2034 # read by on_each_store
 	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
@@ -215,6 +218,7 @@ busy()
 	[ "$(cat out)" = ended ]
 }
 
+# bats test_tags=slow
 @test "once: a caller that does not wait exits 75 while the command is still running" {
 	on_each_store busy
 }
@@ -284,6 +288,7 @@ slow_reader()
 	[ "$(wc -c <out)" = 200000 ]
 }
 
+# bats test_tags=slow
 @test "once: a run that is blocked on its output is not treated as crashed" {
 	on_each_store slow_reader
 }
@@ -344,6 +349,7 @@ slow_reader()
 	run -64 once '' -- true
 }
 
+# bats test_tags=slow
 @test "once: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	every_option_works once run # without operands, so that options are parsed but nothing runs
@@ -352,6 +358,7 @@ slow_reader()
 	every_option_works once gc
 }
 
+# bats test_tags=slow
 @test "once: a failure that a full store cannot record is dropped, so the command can rerun" {
 	start_store paxosd --quota 1M
 	export HOLDFAST_STORE=$store_url

@@ -82,6 +82,7 @@ endings()
 }
 
 # Both commands ignore requests to terminate. Their tokens must not interleave in the log.
+# bats test_tags=slow
 @test "elect: a killed leader is succeeded only after all of its processes have exited" {
 	[ "$HOLDFAST_MODE" = release ] || skip 'its times are too short for sanitizers'
 	export HOLDFAST_STORE=${STORE:-local:$PWD/store.db}

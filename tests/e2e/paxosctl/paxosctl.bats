@@ -42,6 +42,7 @@ put_get_del()
 	done
 }
 
+# bats test_tags=slow
 @test "paxosctl: keys can be written, read, listed and deleted" {
 	on_each_store put_get_del
 }
@@ -76,6 +77,7 @@ conditions()
 	assert_output_is 1
 }
 
+# bats test_tags=slow
 @test "paxosctl: a change whose condition is false exits 1 and has no effect" {
 	on_each_store conditions
 }
@@ -115,6 +117,7 @@ decisions()
 	paxosctl del -p holdfast/decide/
 }
 
+# bats test_tags=slow
 @test "paxosctl: decide returns the first proposed value to every caller" {
 	k=1$((k % 10))
 	on_each_store decisions
@@ -134,6 +137,7 @@ hex_values()
 	assert_status 64
 }
 
+# bats test_tags=slow
 @test "paxosctl: binary keys and values can be given and printed in hexadecimal" {
 	k=1$((k % 10))
 	on_each_store hex_values
@@ -166,6 +170,7 @@ transactions()
 	[ "$(paxosctl del "$k")" = 1 ]
 }
 
+# bats test_tags=slow
 @test "paxosctl: a transaction executes one branch atomically" {
 	on_each_store transactions
 }
@@ -321,6 +326,7 @@ is_gone()
 	! paxosctl get "$1"
 }
 
+# bats test_tags=slow
 @test "paxosctl: keys are deleted when their lease ends" {
 	on_each_store leases
 }
@@ -377,6 +383,7 @@ one_is_down()
 	on_each_server one_is_down
 }
 
+# bats test_tags=slow
 @test "paxosctl: an unreachable server exits 69 promptly and names the address" {
 	for words in 'get a' 'put a 1' 'del a' 'watch a' 'lease renew 1' 'member' 'status'; do
 		# shellcheck disable=SC2086
@@ -398,6 +405,7 @@ one_is_down()
 	done
 }
 
+# bats test_tags=slow
 @test "paxosctl: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	for verb in get put del watch decide; do

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The store tools against a paxosd cluster that requires client certificates.
 # shellcheck disable=SC2154 # set by run and by the helpers
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Long-running watches across restarts, compactions and expired logins.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by choose_net, in the same shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

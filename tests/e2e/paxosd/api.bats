@@ -2,6 +2,7 @@
 # Compares the JSON API byte by byte. paxosd and Debian's etcd get the same requests from the tables
 # in this directory, which also record the intended differences.
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -259,6 +259,7 @@ exits_with()
 	grep 'ignoring the cluster setting' one.log
 }
 
+# bats test_tags=slow
 @test "paxosd.conf: a new member takes the name that it was added with" {
 	launch_pair
 	configure "join = $HOLDFAST_STORE"
@@ -295,6 +296,7 @@ exits_with()
 	[ ! -e d/members ]
 }
 
+# bats test_tags=slow
 @test "paxosd.conf: a reload rotates the members' key" {
 	local files
 
@@ -334,6 +336,7 @@ exits_with()
 	grep 'has lost its data directory' two.log
 }
 
+# bats test_tags=slow
 @test "paxosd.conf: with join, a lost member does not take the place of a new one" {
 	start --data d --listen-peer 127.0.0.1:0 -n a
 	paxosctl member add -t 1m b 203.0.113.201:2380

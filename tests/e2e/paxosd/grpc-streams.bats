@@ -1,5 +1,6 @@
 # Tests the gRPC streams of paxosd: watches, lease renewals, locks and observers.
 # shellcheck disable=SC2154 # net and the process IDs are set by members.bash
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/members

@@ -46,6 +46,7 @@ peak_kb()
 	awk '/^VmHWM/ { print $2 }' "/proc/$pid/status"
 }
 
+# bats test_tags=slow
 @test "paxosd http2: floods are disconnected and cost little memory, while a client keeps working" {
 	local attack attacker before_kb
 

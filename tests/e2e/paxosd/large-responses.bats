@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Large responses over gRPC.
 # shellcheck disable=SC2154 # status, output and the store are set elsewhere
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

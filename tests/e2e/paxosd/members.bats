@@ -2,6 +2,7 @@
 # Cluster operation: members are added, removed, moved, restarted and found corrupt while the
 # cluster serves clients.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,5 +1,6 @@
 # Tests the metrics of paxosd, /livez and /readyz.
 # shellcheck disable=SC2154 # net, leading and the process IDs are set by members.bash
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/members

@@ -50,6 +50,7 @@ raise_revision()
 	curl -sS "$HOLDFAST_STORE/v3/maintenance/raise-revision" -d "{\"revision\":\"$1\"}"
 }
 
+# bats test_tags=slow
 @test "paxosd: watches, compaction, restarts and backups continue after skipped revisions" {
 	local far=2000000000000000 number
 
@@ -78,6 +79,7 @@ raise_revision()
 	finish
 }
 
+# bats test_tags=slow
 @test "paxosd: history is compacted automatically, and at the quota before writes are refused" {
 	local number=0
 
@@ -143,6 +145,7 @@ lease_has()
 	test "$left" "$2" "$3"
 }
 
+# bats test_tags=slow
 @test "paxosd: lease keep reports the lease as lost if the server stops responding" {
 	local lease keeper
 
@@ -172,6 +175,7 @@ lease_has()
 	[ ! -e copy ]
 }
 
+# bats test_tags=slow
 @test "paxosd: a snapshot waits until the previous one has finished" {
 	local other
 
@@ -265,6 +269,7 @@ watches()
 	wait "$pid"
 }
 
+# bats test_tags=slow
 @test "paxosd: exits on SIGTERM even if the name server does not respond" {
 	compile_preload silent_names
 	LD_PRELOAD=$PWD/silent_names.so start -n a -d data --insecure --listen-peer 127.0.0.1:0 \
@@ -297,6 +302,7 @@ has_ended()
 	grep -q INJECTED trace
 }
 
+# bats test_tags=slow
 @test "paxosd: clients cannot use up the descriptors that the log needs" {
 	local load _
 
@@ -325,6 +331,7 @@ has_ended()
 	jq -e -s 'all(.[]; .time and .level and .area and .text)' log
 }
 
+# bats test_tags=slow
 @test "paxosd: a cluster survives the loss of its leader, for every protocol" {
 	local protocol
 
@@ -396,6 +403,7 @@ reads()
 	[ "$(paxosctl get -s "$1" "$2")" = "$3" ]
 }
 
+# bats test_tags=slow
 @test "paxosd: a lost member is replaced, and exits if it returns, for every protocol" {
 	local protocol net list name status
 
@@ -442,6 +450,7 @@ reads()
 	done
 }
 
+# bats test_tags=slow
 @test "paxosd: a member that lost its data directory is refused until it is added again" {
 	local net list status=0
 

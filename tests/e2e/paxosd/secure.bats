@@ -1,6 +1,7 @@
 # A whole cluster under TLS: examples/secure-cluster.sh under load, and what the network reveals.
 # shellcheck disable=SC2016 # commands are expanded by their own shells
 # shellcheck disable=SC2030,SC2031,SC2154 # each test has its own environment; choose_net sets net
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

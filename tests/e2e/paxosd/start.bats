@@ -16,6 +16,7 @@ has_ended()
 	! kill -0 "$1" 2>/dev/null
 }
 
+# bats test_tags=slow
 @test "paxosd: a busy data directory, a wrong name or an unknown protocol is refused" {
 	start --data d --protocol raft
 	run_tool paxosd -l 127.0.0.1:0 --data d

@@ -80,6 +80,7 @@ logged()
 	wait_until 60 grep -q -e "$1" log || fail "$(cat log)"
 }
 
+# bats test_tags=slow
 @test "paxosd tls: each kind of bad certificate is refused, and the log says which" {
 	local version name reason
 
@@ -142,6 +143,7 @@ logged()
 	run -1 grep -iE 'insecure|compression enabled|[23] vulnerable' scan
 }
 
+# bats test_tags=slow
 @test "paxosd tls: a certificate identifies its user, unless the client has a password" {
 	local replay=(--from-rev 1 --count 1)
 
@@ -167,6 +169,7 @@ logged()
 	run -77 as jobs dlock x true
 }
 
+# bats test_tags=slow
 @test "paxosd tls: a refusal says what was refused" {
 	local lease
 
@@ -193,6 +196,7 @@ logged()
 	logged 'audit: request without credentials address=127.* detail=/kv/range '
 }
 
+# bats test_tags=slow
 @test "paxosd tls: a health check or a login is not a security event" {
 	start_tls --tls-client-auth optional
 	enable_auth
@@ -218,6 +222,7 @@ logged()
 	logged "audit: remote client while authentication is disabled address=$elsewhere"
 }
 
+# bats test_tags=slow
 @test "paxosd tls: large values pass through puts, ranges and watches intact" {
 	local key keys='"key":"YmlnLw==","range_end":"YmlnMA=="'
 
@@ -237,6 +242,7 @@ logged()
 		'[.[].result.events[]? | select(.kv.value == $v)] | length == 6' events
 }
 
+# bats test_tags=slow
 @test "paxosd tls: urllib3 makes repeated requests on new and on reused connections" {
 	/usr/bin/python3 -c 'import urllib3' || skip 'python3-urllib3 is not installed'
 	start_tls
@@ -308,6 +314,7 @@ start_nginx()
 	wait_until 60 test -S proxy.sock || fail "$(cat nginx.log)"
 }
 
+# bats test_tags=slow
 @test "paxosd tls: behind nginx, callers authenticate with their own tokens" {
 	local token path proxy=(curl -sS -m 60 --unix-socket proxy.sock)
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # A deadline covers the whole call, and status 120 means that the call was sent.
 # shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

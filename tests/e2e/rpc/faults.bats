@@ -3,6 +3,7 @@
 # limit.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016,SC2094,SC2317 # eval expands; files are only read; serve calls rpc
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

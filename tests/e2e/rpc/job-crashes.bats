@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The job engine under crashes, restarts, disk failures and limits. See "Jobs" in rpc-serve(1).
 # shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts expand later
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -4,6 +4,7 @@
 #
 # For a longer search, set MODEL_SEED (the first seed), MODEL_SEEDS (how many) and MODEL_STEPS (the
 # requests for each seed), or use `make rpc-model`.
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

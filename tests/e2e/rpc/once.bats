@@ -170,6 +170,7 @@ command_has_exited()
 	[ -s pid ] && ! grep -q '^State:.[^Z]' "/proc/$(<pid)/status"
 }
 
+# bats test_tags=slow
 @test "rpc: a keyed command that succeeded is not reported as timed out if the store dies" {
 	local store store_pid
 
@@ -191,6 +192,7 @@ command_has_exited()
 	assert_stderr_has 'its result could not be stored'
 }
 
+# bats test_tags=slow
 @test "rpc: a keyed command that succeeded is not reported as timed out if once is stuck" {
 	echo 'kill -STOP "$PPID"; echo $$ >pid' >pay
 	hold_clock_until exited serve -m 'pay,timeout=500ms=sh pay'
@@ -200,6 +202,7 @@ command_has_exited()
 	assert_stderr_has 'its result could not be stored'
 }
 
+# bats test_tags=slow
 @test "rpc: a keyed command that ignores SIGTERM is reported as timed out" {
 	echo 'trap "" TERM; touch trapped; exec tail -f /dev/null' >stubborn
 	hold_clock_until trapped serve -m 'stubborn,timeout=500ms=sh stubborn'

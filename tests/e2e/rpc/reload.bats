@@ -48,6 +48,7 @@ connection_count()
 	grep 'call: ' log | grep -o 'address=[^ ]*' | sort -u | wc -l
 }
 
+# bats test_tags=slow
 @test "reload: --check-config validates everything, also while the server runs" {
 	make_key key
 	configure 'key-file = key' "$(method a true)" "metrics = 127.0.0.1:$(free_port)"

@@ -8,6 +8,7 @@ load ../../lib/common
 load ../../lib/rpc
 load ../../lib/tls
 
+# bats test_tags=slow
 @test "rpc: arguments, streams and the exit status pass through unchanged" {
 	cat >all <<-'END'
 		printf '%s|' "$@"
@@ -44,6 +45,7 @@ load ../../lib/tls
 	assert_status 137
 }
 
+# bats test_tags=slow
 @test "rpc: large streams pass intact in both directions, and stop when the reader exits" {
 	echo 'IFS=" "; echo "$*" | wc -c' >count
 	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count,args=any='sh count'
@@ -89,6 +91,7 @@ load ../../lib/tls
 	[ "$(cat names)" = $'hello a\nhello b' ]
 }
 
+# bats test_tags=slow
 @test "rpc: a deadline, a signal or the client's death terminates the whole process tree" {
 	echo 'tail -f /dev/null & echo $! >child; touch forked; wait' >tree
 	serve -m tree='sh tree' -m stubborn='sh stubborn' \
@@ -201,6 +204,7 @@ load ../../lib/tls
 	[ "$(wc -l <runs)" = 3 ]
 }
 
+# bats test_tags=slow
 @test "rpc: a server with a key refuses callers without that key" {
 	make_key key
 	make_key other
@@ -278,6 +282,7 @@ load ../../lib/tls
 	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
 }
 
+# bats test_tags=slow
 @test "rpc: map makes one call per line and prints the results in input order" {
 	cat >work <<-'END'
 		[ "$1" != bad ] || exit 3
@@ -298,6 +303,7 @@ load ../../lib/tls
 	assert_status 0
 }
 
+# bats test_tags=slow
 @test "rpc: map reports truncated output as a failure" {
 	serve -m large='head -c 70000000 /dev/zero'
 	code=0
@@ -307,6 +313,7 @@ load ../../lib/tls
 	[ "$(cat err)" = "rpc: 1 of 1 calls failed: $server (74)" ]
 }
 
+# bats test_tags=slow
 @test "rpc: JSON-RPC 2.0 over HTTP is served on the same port" {
 	cat >subtract <<-'END'
 		for word; do
@@ -376,6 +383,7 @@ load ../../lib/tls
 	curl -s "http://$server/metrics" | grep -qx 'rpc_running_calls 0'
 }
 
+# bats test_tags=slow
 @test "rpc: certificates authenticate both sides and identify the caller" {
 	make_ca ca
 	for name in server alice bob; do
@@ -428,6 +436,7 @@ load ../../lib/tls
 	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
 }
 
+# bats test_tags=slow
 @test "rpc: --hash accepts hundreds of servers, and fails over to any of them" {
 	serve -m who='echo here'
 	for key in a b c; do

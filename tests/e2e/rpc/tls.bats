@@ -202,6 +202,7 @@ serve_openssl()
 	rpc ping "${alice[@]}" "$server"
 }
 
+# bats test_tags=slow
 @test "tls: large input and output survive slow readers on both sides" {
 	echo 'read -r _ <command-reads; cat' >slow
 	mkfifo command-reads client-reads

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # paxosctl health, schema and failover-wait, and the password of a store in holdfast.conf.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

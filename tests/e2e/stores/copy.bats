@@ -2,6 +2,7 @@
 # paxosctl copy: what the tools have stored means the same in the destination, and status 0 is given
 # only for a complete copy.
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -40,6 +40,7 @@ set_aside_count()
 	[ "$(set_aside_count)" = 1 ]
 }
 
+# bats test_tags=slow
 @test "local repair: a repair that is killed at any step loses nothing and can be repeated" {
 	local call step
 

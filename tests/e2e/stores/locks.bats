@@ -2,6 +2,7 @@
 # dlock, paxosctl elect and hbmon guard on PostgreSQL and Redis.
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2034 # holder is read by let_go
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # How the PostgreSQL driver finds a server, and what it does when a server or connection fails.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/postgres

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # What a PostgreSQL store does when two servers of its URL accept writes.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/postgres

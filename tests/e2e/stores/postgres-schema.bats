@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The limits and the upkeep of the functions that keep a store in PostgreSQL. The conformance suite
 # covers their ordinary answers.
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/postgres

@@ -3,6 +3,7 @@
 #
 #	make test-waiters     200 waiters and 100 connections, with the default TTL and timeout
 # shellcheck disable=SC2154,SC2016 # status is set by run; commands expand their own variables
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/postgres

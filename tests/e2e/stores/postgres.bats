@@ -83,6 +83,7 @@ documented_grants()
 
 # --- Roles and settings.
 
+# bats test_tags=slow
 @test "postgres: concurrent clients create the store and use it, also through PgBouncer" {
 	count_together "$STORE"
 	postgres_reset
@@ -129,6 +130,7 @@ documented_grants()
 	[ "$(paxosctl get -t 60s key)" = value ]
 }
 
+# bats test_tags=slow
 @test "postgres: a second role needs the documented privileges, and no others" {
 	paxosctl put -t 60s key value
 	run_tool paxosctl get -s "$GUEST" -t 60s key
@@ -230,6 +232,7 @@ documented_grants()
 	[ "$(paxosctl get -t 60s key)" = value ]
 }
 
+# bats test_tags=slow
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
 	wait_until 60 fails_with 'server does not support SSL' \
 		paxosctl put -s "$STORE?sslmode=require" -t 300ms key value
@@ -259,6 +262,7 @@ documented_grants()
 	assert_fails 69 'database "missing" does not exist'
 }
 
+# bats test_tags=slow
 @test "postgres: a standby refuses requests, and a list of hosts leads to the primary" {
 	paxosctl put -t 60s key value
 	postgres_sql "$(documented_grants)"

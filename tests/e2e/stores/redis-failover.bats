@@ -2,6 +2,7 @@
 # What a Redis store does when its server is replaced, restarts, or loses keys.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # shellcheck disable=SC2016 # the commands expand their own variables
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/redis

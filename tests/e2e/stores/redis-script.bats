@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # The limits and the housekeeping of the script that keeps a store in Redis. The conformance suite
 # covers its ordinary answers.
+# bats file_tags=slow
 
 load ../../lib/common
 load ../../lib/redis

@@ -164,6 +164,7 @@ prepare_tls()
 	[ "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" = 'config|get' ]
 }
 
+# bats test_tags=slow
 @test "a user that lacks a permission is told so, and changes nothing" {
 	redis_start
 	for lacking in -evalsha -info -time -zadd resetkeys; do
@@ -176,6 +177,7 @@ prepare_tls()
 
 # --- TLS.
 
+# bats test_tags=slow
 @test "TLS verifies the server's certificate and name" {
 	prepare_tls
 	make_ca other
@@ -222,6 +224,7 @@ prepare_tls()
 	assert_keeps_failing 120 'timed out waiting for a reply' "redis://$fake"
 }
 
+# bats test_tags=slow
 @test "a replica is refused, also for reads" {
 	redis_start
 	assert_next 1 "$STORE"
@@ -231,6 +234,7 @@ prepare_tls()
 	assert_status 69
 }
 
+# bats test_tags=slow
 @test "Redis Cluster and a sentinel are not mistaken for a server" {
 	redis_start 'cluster-enabled yes' "cluster-port $(free_port)"
 	assert_fails 69 'Redis Cluster is not supported' "$STORE"
@@ -260,6 +264,7 @@ prepare_tls()
 	assert_next 1 "$STORE"
 }
 
+# bats test_tags=slow
 @test "a server that is loading or running a long script is unavailable" {
 	start_fake_server 'b"-LOADING Redis is loading the dataset in memory\r\n"'
 	assert_keeps_failing 69 'still loading' "redis://$fake"
@@ -270,6 +275,7 @@ prepare_tls()
 	assert_keeps_failing 69 'SCRIPT KILL' "$STORE"
 }
 
+# bats test_tags=slow
 @test "an old, foreign or hostile server is refused" {
 	start_fake_server 'b"+redis_version:6.2.14\r\n"'
 	assert_fails 69 'Redis 7.0 or later' "redis://$fake"
@@ -283,6 +289,7 @@ prepare_tls()
 
 # --- Sentinel.
 
+# bats test_tags=slow
 @test "sentinels name the primary while at least half of them answer" {
 	redis_start
 	for name in s1 s2 s3; do
@@ -300,6 +307,7 @@ prepare_tls()
 	assert_keeps_failing 69 '1 of 3 sentinels named the primary, but 2 must' "$url"
 }
 
+# bats test_tags=slow
 @test "a sentinel that has missed a failover is overruled" {
 	redis_start
 	redis_add_server new
@@ -320,6 +328,7 @@ prepare_tls()
 		"$(redis_sentinel_url sentinel)"
 }
 
+# bats test_tags=slow
 @test "a wrong name and a server that is no sentinel are reported" {
 	redis_start
 	redis_add_sentinel sentinel
@@ -327,6 +336,7 @@ prepare_tls()
 	assert_keeps_failing 69 'it is not a sentinel' "$STORE?sentinel=holdfast"
 }
 
+# bats test_tags=slow
 @test "sentinels have their own login, and use TLS with rediss://" {
 	prepare_tls
 	tls+=('tls-auth-clients no')
@@ -353,6 +363,7 @@ start_watch()
 	wait_until 60 change_is_seen
 }
 
+# bats test_tags=slow
 @test "a long-lived client leaves a deposed primary that still responds" {
 	redis_start
 	redis_add_server new

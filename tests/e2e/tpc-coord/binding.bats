@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Parameters, row counts, warnings and error details of PostgreSQL and MariaDB participants.
 # shellcheck disable=SC2154 # set by run and by databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

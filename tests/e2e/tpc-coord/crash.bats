@@ -2,6 +2,7 @@
 # Transactions over a directory and two hooks while a process crashes or hangs. Each transaction
 # must be atomic, and the exit status must report its outcome.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

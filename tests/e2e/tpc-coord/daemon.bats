@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # serve and recover --every as daemons: their configuration file, reload, signals and metrics.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

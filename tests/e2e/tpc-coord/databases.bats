@@ -2,6 +2,7 @@
 # Transfers between an account in PostgreSQL and one in MariaDB. The tests check that the total is
 # conserved, that no branch stays prepared, and that the exit status reports the outcome.
 # shellcheck disable=SC2154 # set by run and by databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

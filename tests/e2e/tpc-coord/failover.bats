@@ -2,6 +2,7 @@
 # Transactions over PostgreSQL and MariaDB while an asynchronous PostgreSQL standby is promoted. The
 # promoted standby takes over the address of the primary.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

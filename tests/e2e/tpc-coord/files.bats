@@ -131,6 +131,7 @@ shown()
 	[ "$(find small -type f -o -type l)" = "" ]
 }
 
+# bats test_tags=slow
 @test "tpc-coord: a commit stays pending while the directory's disk is not mounted" {
 	compile_preload die_at
 	printf 'papers file:papers\n\tput invoice source\n' >plan
@@ -174,6 +175,7 @@ shown()
 	[ "$(find papers -name '.tpc?*')" = "" ]
 }
 
+# bats test_tags=slow
 @test "tpc-coord: a renamed directory keeps its locks and still commits" {
 	decide_and_die 'put invoice source'
 	mv papers moved
@@ -186,6 +188,7 @@ shown()
 	[ "$(find moved -name '.tpc?*')" = "" ]
 }
 
+# bats test_tags=slow
 @test "tpc-coord: a commit stays pending while a subdirectory is unavailable" {
 	mkdir papers/sub
 	decide_and_die 'put invoice source' 'put sub/page source'
@@ -204,6 +207,7 @@ shown()
 	[ "$(find papers -name '.tpc?*' -o -name 'tpc.*')" = "" ]
 }
 
+# bats test_tags=slow
 @test "tpc-coord: a change to several files is atomic after a kill at any step" {
 	compile_preload die_at
 	mkdir papers/sub

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # How tpc-coord interprets the exit status and the output of a hook.
 # shellcheck disable=SC2154,SC2016 # set by run; eval expands
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

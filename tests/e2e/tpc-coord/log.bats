@@ -63,6 +63,7 @@ flip()
 }
 
 # shellcheck disable=SC2016 # the quoted text is a script
+# bats test_tags=slow
 @test "tpc-coord: the name of a forgotten transaction stays in use after compaction" {
 	local i hook
 
@@ -173,6 +174,7 @@ write_large()
 	[ "$(tpc-coord list --all --log log | wc -l)" = 11 ]
 }
 
+# bats test_tags=slow
 @test "tpc-coord: a crash during compaction loses nothing" {
 	needs_strace
 	write_large

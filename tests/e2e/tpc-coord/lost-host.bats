@@ -2,6 +2,7 @@
 # A host without a log inspects and repairs the transactions of a lost host through the store. The
 # lost host's clock is an hour slow, so its transactions are overdue unless the timeout is long.
 # shellcheck disable=SC2154 # set by run and databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Aborts that leave the name free: outages of a participant, but not crashes of the coordinator.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -2,6 +2,7 @@
 # PostgreSQL participants behind PgBouncer in transaction mode. The pool of the database "app" has
 # one session, so every client gets the session that the coordinator has just used.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

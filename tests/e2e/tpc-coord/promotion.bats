@@ -2,6 +2,7 @@
 # Transactions that had already finished when a PostgreSQL standby was promoted. The promoted
 # standby takes over the address of the primary.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

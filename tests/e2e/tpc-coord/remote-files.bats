@@ -99,6 +99,7 @@ roll_out()
 	roll_out "rpc call unix:$PWD/socket a" "rpc call unix:$PWD/socket b"
 }
 
+# bats test_tags=slow
 @test "tpc-coord: files are rolled out through ssh, and recovered after a kill" {
 	[ -x /usr/sbin/sshd ] || skip 'sshd is not installed'
 	port=$(free_port)

@@ -2,6 +2,7 @@
 # How long tpc-coord retains decisions, and what it does with a branch that reappears. The
 # participants are hooks, whose state can be restored from a copy.
 # shellcheck disable=SC2154 # set by run
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Retryable aborts, lock timeouts and dry runs.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, store.bash and databases.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

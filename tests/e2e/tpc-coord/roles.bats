@@ -2,6 +2,7 @@
 # PostgreSQL roles: work that changes its role, and a coordinator that lacks a privilege.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 # shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -188,6 +188,7 @@ crash_soon()
 	wait_until 60 test -e survived
 }
 
+# bats test_tags=slow
 @test "tpc-coord: calls of a branch stay in order when the coordinator is killed at any step" {
 	local at code file
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bats
 # Transactions that scripts run step by step: tpc-coord serve, begin, exec, commit and abort.
 # shellcheck disable=SC2154 # set by run and store.bash
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

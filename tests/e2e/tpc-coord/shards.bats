@@ -2,6 +2,7 @@
 # Transactions with many participants.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
 # shellcheck disable=SC2016 # hook scripts and SQL contain literal dollar signs
+# bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
