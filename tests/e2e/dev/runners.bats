@@ -53,9 +53,9 @@ stages_make()
 
 @test "stages: a running stage shows its progress" {
 	mkfifo gate
-	stages_make 'slow:' '	@echo 1..2; echo ok 1; cat gate'
+	stages_make 'slow:' '	@echo 1..2; echo "not ok 1 # SKIP"; cat gate'
 	PROGRESS_SECONDS=0.1 "$dev/stages" slow 2>progress 3>&- &
-	wait_until 60 grep '^  slow: 1 of 2 tests run, ' progress
+	wait_until 60 grep '^  slow: 1 of 2 tests run, [0-9]* s$' progress
 	: >gate
 	wait $!
 }
