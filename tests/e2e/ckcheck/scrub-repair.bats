@@ -27,8 +27,8 @@ smash()
 
 @test "ckcheck scrub: --repair repairs all corrupt files of a set, and nothing else" {
 	make_archive 50%
-	chmod 440 p/a
 	smash p/a
+	chmod 440 p/a
 	keep_mtime p/sub/d truncate -s 95000 p/sub/d
 	cp p/a damaged
 	echo caption >>p/b

@@ -116,6 +116,7 @@ refuses()
 		assert_stderr_has 'no store specified'
 		assert_stderr_has "hint: set 'store = URL' in /etc/holdfast.conf"
 		[ "$(wc -l <<<"$stderr")" = 2 ] # the warning and its hint
+		rm -rf state
 		# shellcheck disable=SC2086
 		HOLDFAST_STORE=local: run_tool "${here[@]}" $call
 		assert_stderr_is ''
