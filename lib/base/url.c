@@ -1,0 +1,246 @@
+/*
+ * The parsers of libcurl and uriparser reject a list of hosts with ports, which store URLs have,
+ * and loading a library would slow down every store call.
+ */
+#include "base/url.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+
+#include "base/banned.h"
+
+enum {
+	HTTP_PORT = 80,
+	HTTPS_PORT = 443
+};
+
+static const struct {
+	char prefix[sizeof("postgresql://")];
+	enum url_scheme scheme;
+} schemes[] = {
+	{ "http://", URL_HTTP },           { "https://", URL_HTTPS },
+	{ "icmp://", URL_ICMP },           { "postgres://", URL_POSTGRES },
+	{ "postgresql://", URL_POSTGRES }, { "redis://", URL_REDIS },
+	{ "rediss://", URL_REDISS },       { "tcp://", URL_TCP },
+};
+
+static char to_lower(char c)
+{
+	return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+}
+
+/* Return whether c is an ASCII letter, a digit, or one of the characters of punctuation. */
+static bool is_name_character(char c, const char *punctuation)
+{
+	return (to_lower(c) >= 'a' && to_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
+	       (c != '\0' && strchr(punctuation, c) != NULL);
+}
+
+/* --- Schemes. */
+
+/* Return the size of the SCHEME:// that text starts with, or 0. */
+static size_t prefix_size(struct span text)
+{
+	const struct span separator = SPAN_LITERAL("://");
+	size_t size = 0;
+
+	while (size < text.len && is_name_character(text.data[size], "+-."))
+		size++;
+	return size > 0 && span_starts(span_from(text, size), separator) ? size + separator.len : 0;
+}
+
+static enum url_scheme scheme_of(struct span text)
+{
+	size_t size = prefix_size(text);
+
+	if (size == 0)
+		return URL_NO_SCHEME;
+	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+		if (strncasecmp(text.data, schemes[i].prefix, size) == 0)
+			return schemes[i].scheme;
+	return URL_OTHER;
+}
+
+enum url_scheme url_scheme(const char *text)
+{
+	return scheme_of(span_str(text));
+}
+
+const char *url_scheme_prefix(enum url_scheme scheme)
+{
+	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+		if (schemes[i].scheme == scheme)
+			return schemes[i].prefix;
+	return "";
+}
+
+bool url_scheme_is_http(enum url_scheme scheme)
+{
+	return scheme == URL_HTTP || scheme == URL_HTTPS;
+}
+
+struct span url_after_scheme(struct span text)
+{
+	return span_from(text, prefix_size(text));
+}
+
+char *url_normalize(const char *text)
+{
+	char *copy = mem_copy(text, strlen(text));
+	size_t size = prefix_size(span_str(text));
+
+	for (size_t i = 0; i < size; i++)
+		copy[i] = to_lower(copy[i]);
+	return copy;
+}
+
+/* --- Parts. */
+
+/* Shorten *text to the part before the first separator, and return the part after it, if any. */
+static struct span cut_after(struct span *text, char separator)
+{
+	struct span whole = *text;
+
+	text->len = span_find(whole, separator);
+	return text->len < whole.len ? span_from(whole, text->len + 1) : span_of(NULL, 0);
+}
+
+/* Return the size of the USER[:PASSWORD]@ that text starts with, or 0. */
+static size_t login_size(struct span text, enum url_scheme scheme)
+{
+	text.len = span_find(text, '/');
+	/* libpq ends the login at the first '@', and allows '?' and '#' in it. */
+	if (scheme == URL_POSTGRES)
+		return cut_after(&text, '@').data != NULL ? text.len + 1 : 0;
+	text.len = span_find(text, '?');
+	text.len = span_find(text, '#');
+	while (text.len > 0 && text.data[text.len - 1] != '@')
+		text.len--;
+	return text.len;
+}
+
+struct url url_split(struct span text)
+{
+	struct url url = { .scheme = scheme_of(text) };
+	struct span rest = url_after_scheme(text);
+	size_t login = login_size(rest, url.scheme);
+
+	if (login > 0) {
+		url.user = span_of(rest.data, login - 1);
+		url.password = cut_after(&url.user, ':');
+		rest = span_from(rest, login);
+	}
+	url.fragment = cut_after(&rest, '#');
+	url.query = cut_after(&rest, '?');
+	url.authority = span_of(rest.data, span_find(rest, '/'));
+	url.path = span_from(rest, url.authority.len);
+	return url;
+}
+
+/* Bytes outside ASCII are allowed, because libcurl resolves international names. */
+static bool is_host_name(struct span name, const char *punctuation)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if ((unsigned char)name.data[i] < 0x80 &&
+		    !is_name_character(name.data[i], punctuation))
+			return false;
+	return name.len > 0 && name.len <= URL_HOST_BYTES_MAX;
+}
+
+const char *url_parse_host(struct span text, struct url_host *out)
+{
+	struct span name = text, digits;
+	uint64_t port = 0;
+	bool is_valid;
+
+	if (span_starts(text, SPAN_LITERAL("["))) {
+		struct span after;
+
+		name = span_from(text, 1);
+		after = cut_after(&name, ']');
+		digits = cut_after(&after, ':');
+		is_valid = after.data != NULL && after.len == 0 &&
+			   span_find(name, ':') < name.len && is_host_name(name, "-._:%");
+	} else {
+		digits = cut_after(&name, ':');
+		is_valid = is_host_name(name, "-._");
+	}
+	if (!is_valid)
+		return "the host is not a name, an IPv4 address or an IPv6 address in brackets";
+	if (digits.data != NULL && num_parse(digits, 1, UINT16_MAX, &port) < 0)
+		return "the port is not a number from 1 to 65535";
+	*out = (struct url_host){ .name = name, .port = (uint16_t)port };
+	return NULL;
+}
+
+const char *url_parse(struct span text, struct url *out)
+{
+	struct url url = url_split(text);
+	const char *why;
+
+	if (url.scheme == URL_NO_SCHEME)
+		return "the URL does not start with a scheme, such as https://";
+	for (size_t i = 0; i < text.len; i++)
+		if ((unsigned char)text.data[i] < ' ' || text.data[i] == 0x7f)
+			return "the URL contains a control character";
+	why = url_parse_host(url.authority, &url.host);
+	if (why == NULL)
+		*out = url;
+	return why;
+}
+
+uint16_t url_port(const struct url *url)
+{
+	if (url->host.port != 0 || !url_scheme_is_http(url->scheme))
+		return url->host.port;
+	return url->scheme == URL_HTTPS ? HTTPS_PORT : HTTP_PORT;
+}
+
+/* --- Percent-encoding. */
+
+/* Return the byte that the %XX at the start of text stands for, or -1. */
+static int escaped_byte(struct span text)
+{
+	const struct span digits = SPAN_LITERAL("0123456789abcdef");
+	size_t high, low;
+
+	if (text.len < 3 || text.data[0] != '%')
+		return -1;
+	high = span_find(digits, to_lower(text.data[1]));
+	low = span_find(digits, to_lower(text.data[2]));
+	return high < digits.len && low < digits.len ? (int)(high * 16 + low) : -1;
+}
+
+bool url_decode(struct span text, struct buf *out)
+{
+	bool is_valid = true;
+
+	for (size_t i = 0; i < text.len; i++) {
+		int byte = escaped_byte(span_from(text, i));
+
+		if (byte >= 0) {
+			buf_add_char(out, (char)byte);
+			i += 2;
+		} else {
+			buf_add_char(out, text.data[i]);
+			is_valid = is_valid && text.data[i] != '%';
+		}
+	}
+	return is_valid;
+}
+
+bool url_decode_form(struct span text, struct buf *out)
+{
+	bool is_valid = true;
+	struct span word;
+
+	while (span_cut(&text, '+', &word)) {
+		is_valid = url_decode(word, out) && is_valid;
+		if (text.data != NULL)
+			buf_add_char(out, ' ');
+	}
+	return is_valid;
+}
