@@ -68,8 +68,7 @@ struct send_context {
 	const struct send_config *config;
 	struct local_sender sender;
 	struct loop_timer *timer;
-	uint64_t interval_ms;
-	uint64_t start_ms, start_number; /* heartbeats are scheduled from this time and number */
+	uint64_t start_ms; /* heartbeats are scheduled from this time */
 	struct child_loop *commands;
 	struct signal_forward signals; /* also holds the running command */
 	struct notify *notify; /* NULL without --sd-notify */
@@ -118,37 +117,16 @@ static void on_beat(void *arg)
 {
 	struct send_context *s = arg;
 	uint64_t now_ms = loop_now_ms(s->sender.loop);
-	uint64_t next = detector_next_beat(s->start_ms, s->interval_ms, now_ms);
+	uint64_t next = detector_next_beat(s->start_ms, s->config->interval_ms, now_ms);
 
 	if (s->end_ms != 0) {
 		end_when_settled(s, now_ms);
 		return;
 	}
-	s->sender.number = s->start_number + next - 1;
+	s->sender.number = next;
 	if (!s->sender.is_hung)
 		send_all(s, HEARTBEAT_BEAT);
-	loop_timer_set(s->timer, s->start_ms + next * s->interval_ms);
-}
-
-/* Use the shortest interval that any monitor has requested, but never more than --interval. */
-static void adopt_interval(void *arg)
-{
-	struct send_context *s = arg;
-	uint64_t interval_ms = s->config->interval_ms;
-
-	for (size_t i = 0; i < s->sender.target_count; i++) {
-		uint64_t wish_ms = target_requested_interval_us(s->sender.targets[i]) / 1000;
-
-		if (wish_ms >= INTERVAL_MIN_MS && wish_ms < interval_ms)
-			interval_ms = wish_ms;
-	}
-	if (interval_ms == s->interval_ms || s->end_ms != 0)
-		return;
-	s->start_ms = loop_now_ms(s->sender.loop);
-	s->start_number = s->sender.number;
-	s->interval_ms = interval_ms;
-	s->sender.interval_us = (uint32_t)(interval_ms * 1000);
-	loop_timer_set(s->timer, s->start_ms + interval_ms);
+	loop_timer_set(s->timer, s->start_ms + next * s->config->interval_ms);
 }
 
 /* --- The command. */
@@ -301,7 +279,6 @@ static void send_until_end(struct send_context *s, char *const *argv)
 	signal_forward_install(&s->signals);
 	s->timer = loop_timer_new(s->sender.loop, on_beat, s);
 	s->start_ms = loop_now_ms(s->sender.loop);
-	s->start_number = 1;
 	on_beat(s);
 	if (s->pid_fd >= 0)
 		s->pid_poll = loop_poll_new(s->sender.loop, s->pid_fd, on_process_end, s);
@@ -344,9 +321,6 @@ static enum exit_code begin(const struct send_config *c, struct send_context *s,
 	s->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
 	s->sender.interval_us = (uint32_t)(c->interval_ms * 1000);
 	s->sender.token = lock_token();
-	s->sender.on_interval_request = adopt_interval;
-	s->sender.arg = s;
-	s->interval_ms = c->interval_ms;
 	s->final_message = HEARTBEAT_LEAVE;
 	s->pid_fd = -1;
 	s->addresses = operands.items[0];

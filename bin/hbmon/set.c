@@ -97,7 +97,7 @@ static void wait_until_spread(const struct set_config *c)
 	}
 	if (r == 0)
 		warn_pending(buf_span(&text));
-	else if (r != -ENOENT) /* a member of a gossip group shares nothing */
+	else
 		log_warning("cannot check that the change has reached all monitors: %s", err.text);
 	buf_release(&text);
 }

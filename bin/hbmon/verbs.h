@@ -6,8 +6,7 @@
 
 #include "cli/opt.h"
 
-extern const struct opt_verb ack_verb, forget_verb, gossip_verb, guard_verb, key_verb, plan_verb,
-	probe_verb, report_verb, run_verb, send_verb, set_verb, status_verb, test_alert_verb,
-	top_verb, watch_verb;
+extern const struct opt_verb ack_verb, forget_verb, guard_verb, key_verb, probe_verb, report_verb,
+	run_verb, send_verb, set_verb, status_verb, test_alert_verb, top_verb, watch_verb;
 
 #endif

@@ -128,8 +128,7 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 		put_token(w, h->token);
 	if (h->views.len > 0)
 		put_field(w, FIELD_VIEWS, h->views);
-	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_GOSSIP ||
-	    h->type == HEARTBEAT_SHARED)
+	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_SHARED)
 		put_field(w, FIELD_OUTPUT, h->output);
 	if (!is_job)
 		return;

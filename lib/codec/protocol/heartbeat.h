@@ -60,7 +60,6 @@ enum heartbeat_type {
 	HEARTBEAT_QUESTION, /* asks about the senders in `views` */
 	HEARTBEAT_VIEWS, /* the response to a question */
 	HEARTBEAT_RELAY, /* forwards a pong, in `output`, that is meant for another monitor */
-	HEARTBEAT_GOSSIP, /* between group members; `output` holds a gossip message */
 	HEARTBEAT_SHARED /* between monitors; `output` holds a message about their shared state */
 };
 

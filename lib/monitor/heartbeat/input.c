@@ -216,7 +216,6 @@ static void open_monitor(struct input *r, const struct input_config *c, struct l
 	struct monitor_config config = { .loop = loop,
 					 .name = r->name,
 					 .detect_ms = c->detect_ms,
-					 .mistake_every_ms = c->mistake_every_ms,
 					 .keys = &r->files.keys,
 					 .inventory = r->files.inventory,
 					 .has_observers = c->observers != NULL,

@@ -16,7 +16,7 @@
 /* The corresponding options of hbmon watch. */
 struct input_config {
 	const char *name, *listen, *key_file, *old_key_file, *observers, *canary;
-	uint64_t quorum, detect_ms, mistake_every_ms;
+	uint64_t quorum, detect_ms;
 	int is_insecure;
 	struct tls_options canary_tls;
 	const struct config_sections *sections; /* borrowed until the next reload; may be NULL */
@@ -55,9 +55,9 @@ int input_open(struct input **out, const struct input_config *config,
 int input_listen(struct input *r, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Read the keys again, and adopt them with the other settings of config. name,
- * listen, observers, canary and mistake_every_ms must be unchanged, and r must be listening. Return
- * 0, or a negative errno without changing anything.
+ * Read the keys again, and adopt them with the other settings of config. name, listen, observers
+ * and canary must be unchanged, and r must be listening. Return 0, or a negative errno without
+ * changing anything.
  */
 int input_reload(struct input *r, const struct input_config *config, struct err *err)
 	__attribute__((warn_unused_result));

@@ -39,7 +39,6 @@ struct monitor {
 	struct monitor_config config;
 	struct monitor_diagnosis diagnosis; /* all NULL until monitor_set_diagnosis */
 	struct peer_rules rules;
-	struct rate_goal rate_goal;
 	struct keyring_key last_key; /* key of the frame that was read last */
 	struct hmac *nonces;
 	struct duplicates *duplicates;
@@ -54,12 +53,6 @@ struct monitor {
 	enum monitor_rejection rejection; /* why monitor_read last returned NULL */
 	bool is_full; /* reaching the sender limit has been logged */
 };
-
-/* Return the rate estimator that is allocated just before s, or NULL without --mistake-every. */
-static struct rate *rate_of(struct sender *s)
-{
-	return s->monitor->config.mistake_every_ms == 0 ? NULL : (struct rate *)(void *)s - 1;
-}
 
 /* --- The TCP connection of a sender. */
 
@@ -123,37 +116,6 @@ static void check_udp_arrives(struct sender *s)
 		    s->name);
 }
 
-/* Update the loss and delay estimates. Return true to request a new interval from the sender. */
-static bool update_rate(const struct sender *s, struct rate *rate, const struct rate_goal *goal,
-			const struct peer_input *beat)
-{
-	struct detector_beat b = { .number = beat->a,
-				   .sent_us = beat->b,
-				   .interval_us = (uint32_t)beat->c };
-	char every[NUM_TEXT_BYTES], wanted[NUM_TEXT_BYTES];
-
-	switch (rate_beat(rate, goal, &b, beat->at_us)) {
-	case RATE_OK:
-		break;
-	case RATE_REQUEST:
-		return true;
-	case RATE_IGNORED:
-		log_warning("%s: ignores requests to send every %s, as needed for one false "
-			    "alarm in %s at %.1f %% heartbeat loss",
-			    s->name, num_duration_text(rate->wanted_us / 1000, wanted),
-			    num_duration_text(goal->mistake_every_us / 1000, every),
-			    100 * rate->loss);
-		break;
-	case RATE_IMPOSSIBLE:
-		log_warning("%s: cannot limit false alarms to one in %s at %.1f %% heartbeat "
-			    "loss; hint: increase --detect",
-			    s->name, num_duration_text(goal->mistake_every_us / 1000, every),
-			    100 * rate->loss);
-		break;
-	}
-	return false;
-}
-
 /* --- Pings. */
 
 static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t context)
@@ -184,7 +146,6 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 	struct monitor *mon = s->monitor;
 	bool is_known = incarnation == s->incarnation, is_suspect = s->peer.state == PEER_SUSPECT;
 	const struct keyring_key *key = is_known ? &s->key : &mon->last_key;
-	const struct rate *rate = rate_of(s);
 	uint16_t flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
 			 (is_known && !sender_is_connected(s) ? HEARTBEAT_NO_LINK : 0) |
 			 (duplicates_exist(mon->duplicates, s) ? HEARTBEAT_DUPLICATE : 0);
@@ -192,7 +153,6 @@ size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
 				  .flags = flags,
 				  .incarnation = incarnation,
 				  .number = nonce_of(s, incarnation, context),
-				  .interval_us = rate == NULL ? 0 : rate->wanted_us,
 				  .name = span_str(s->name) };
 
 	return heartbeat_sign(&ping, keyring_use(mon->config.keys, key), frame);
@@ -370,7 +330,6 @@ static void track(struct sender *s, const struct duplicate *process)
 {
 	const struct duplicate *known = monitor_find_duplicate(s, process->incarnation);
 	struct address address = process->address;
-	struct rate *rate = rate_of(s);
 
 	if (address.size == 0)
 		address = known != NULL ? known->address : s->address;
@@ -381,8 +340,6 @@ static void track(struct sender *s, const struct duplicate *process)
 	s->address = address;
 	s->heard_us = process->heard_us;
 	s->window = (struct heartbeat_window){ .highest = 0 };
-	if (rate != NULL)
-		*rate = (struct rate){ .wanted_us = 0 };
 	sender_disconnect(s); /* the connection belongs to the previous process */
 }
 
@@ -440,8 +397,7 @@ static bool confirm_other(struct sender *s, const struct heartbeat *pong,
 	track(s, &process);
 	s->is_unconfirmed = false;
 	apply_input(s, in);
-	if (rate_of(s) == NULL)
-		check_interval(s);
+	check_interval(s);
 	return true;
 }
 
@@ -631,10 +587,8 @@ static struct span name_of(const void *senders, size_t index)
 
 static struct sender *add_sender(struct monitor *mon, struct span name)
 {
-	size_t rate_size = mon->config.mistake_every_ms == 0 ? 0 : sizeof(struct rate);
 	size_t count = mon->names.count;
 	struct sender *s;
-	char *bytes;
 
 	if (count == LIMIT_HEARTBEAT_SENDERS) {
 		if (!mon->is_full)
@@ -643,9 +597,8 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 		return NULL;
 	}
 	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* the name is new */
-	bytes = mem_zalloc(1, rate_size + offsetof(struct sender, name) + name.len + 1);
+	s = mem_zalloc(1, offsetof(struct sender, name) + name.len + 1);
 	mon->senders = mem_room(mon->senders, count, &mon->cap, sizeof(mon->senders[0]));
-	s = (void *)(bytes + rate_size);
 	memcpy(s->name, name.data, name.len);
 	s->monitor = mon;
 	s->peer.changes = mon->first_changes; /* old pongs of this name stay invalid */
@@ -658,13 +611,11 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 
 static void free_sender(struct sender *s)
 {
-	struct rate *rate = rate_of(s);
-
 	timer_heap_set(&s->monitor->timers, &s->due, UINT64_MAX);
 	sender_disconnect(s);
 	port_probe_free(s->port_probe);
 	mem_free(s->suspicion);
-	mem_free(rate != NULL ? (void *)rate : s);
+	mem_free(s);
 }
 
 void monitor_pin(struct sender *s)
@@ -866,7 +817,6 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 				   .a = h->number,
 				   .b = h->sent_us,
 				   .c = h->interval_us };
-	struct rate *rate = rate_of(s);
 
 	if (h->incarnation != s->incarnation || s->peer.state == PEER_UNKNOWN ||
 	    s->is_unconfirmed) {
@@ -882,8 +832,7 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 	 * After a partition, a sender may not know that its connection is gone. The ping reports
 	 * it.
 	 */
-	if ((rate != NULL && update_rate(s, rate, &s->monitor->rate_goal, &beat)) ||
-	    (!sender_is_connected(s) && h->number % LINK_BEATS == 0))
+	if (!sender_is_connected(s) && h->number % LINK_BEATS == 0)
 		send_ping(s, s->incarnation, &s->address);
 }
 
@@ -924,8 +873,6 @@ struct monitor *monitor_new(const struct monitor_config *config)
 	memcpy(&m->names.seed, secret, sizeof(m->names.seed));
 	m->config = *config;
 	m->rules = (struct peer_rules){ .detect_us = config->detect_ms * 1000 };
-	m->rate_goal = (struct rate_goal){ .detect_us = m->rules.detect_us,
-					   .mistake_every_us = config->mistake_every_ms * 1000 };
 	m->timer = loop_timer_new(config->loop, on_timer, m);
 	m->duplicates =
 		duplicates_new(&(struct duplicates_config){ .loop = config->loop,
@@ -963,7 +910,7 @@ void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64
 
 	m->config.inventory = inventory;
 	m->config.detect_ms = detect_ms;
-	m->rules.detect_us = m->rate_goal.detect_us = detect_ms * 1000;
+	m->rules.detect_us = detect_ms * 1000;
 	for (size_t i = 0; i < m->names.count; i++) {
 		struct sender *s = m->senders[i];
 

@@ -11,7 +11,6 @@
 #include "collections/timer_heap.h"
 #include "core/detect/peer_input.h"
 #include "core/detect/locate.h"
-#include "core/detect/rate.h"
 #include "daemon/audit.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/keyring.h"
@@ -93,7 +92,6 @@ struct monitor_config {
 	 * verdict.
 	 */
 	uint64_t detect_ms;
-	uint64_t mistake_every_ms; /* minimum mean time between false alarms; 0 to disable */
 	struct keyring *keys;
 	const struct inventory *inventory; /* may be NULL */
 	bool has_observers; /* the diagnosis must confirm that a closed connection is a crash */

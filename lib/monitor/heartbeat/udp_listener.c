@@ -95,7 +95,6 @@ void udp_listener_dispatch(struct monitor *monitor, struct observers *observers,
 	case HEARTBEAT_VIEWS:
 	case HEARTBEAT_RELAY:
 	case HEARTBEAT_SHARED:
-	case HEARTBEAT_GOSSIP: /* for hbmon gossip */
 		break;
 	}
 }

@@ -48,7 +48,6 @@ struct target {
 	bool is_asked; /* the monitor has pinged on this connection, so the keys match */
 	uint64_t linked_ms; /* time at which the connection was established */
 	bool is_known; /* a ping has been answered, so the monitor knows this sender */
-	uint32_t requested_interval_us;
 	bool has_duplicate; /* according to the last ping */
 	bool is_reported; /* a failure to reach the monitor has been logged */
 };
@@ -148,10 +147,6 @@ static void answer_ping(struct target *t, struct span frame, bool is_udp)
 		if (s->targets[i] != t)
 			(void)send_frame(s->targets[i], &pong, true); /* relayed to the asker */
 	warn_of_duplicate(t, (ping.flags & HEARTBEAT_DUPLICATE) != 0);
-	if (ping.interval_us != t->requested_interval_us) {
-		t->requested_interval_us = ping.interval_us;
-		s->on_interval_request(s->arg);
-	}
 	if ((ping.flags & HEARTBEAT_NO_LINK) != 0 && t->is_linked && is_udp &&
 	    loop_now_ms(s->loop) - t->linked_ms > LINK_MS)
 		schedule_retry(t, 0);
@@ -387,11 +382,6 @@ struct target *target_new(struct local_sender *sender, struct span text)
 		open_sockets(t);
 	}
 	return t;
-}
-
-uint32_t target_requested_interval_us(const struct target *t)
-{
-	return t->requested_interval_us;
 }
 
 bool target_is_settled(const struct target *t)

@@ -25,8 +25,6 @@ struct local_sender {
 	uint64_t token; /* fencing token of the lock that the sender runs under, or 0 */
 	uint64_t number; /* sequence number of the last heartbeat */
 	uint32_t interval_us; /* time between heartbeats */
-	loop_fn *on_interval_request; /* called when target_requested_interval_us changes */
-	void *arg;
 	bool is_hung; /* the command is hung */
 	uint8_t start_status; /* exit status of a command that failed before it was ready, or 0 */
 	struct udp_batch batch; /* receive buffer shared by all targets */
@@ -58,9 +56,6 @@ bool target_is_settled(const struct target *t);
 
 /* Log a warning if the target is not settled. Call this when giving up on it. */
 void target_warn_unsettled(const struct target *t);
-
-/* Return the longest heartbeat interval that this monitor accepts, or 0 if it has set none. */
-uint32_t target_requested_interval_us(const struct target *t);
 
 /*
  * Sign and send a frame, ignoring errors. A heartbeat is one datagram; any other frame is sent as

@@ -95,8 +95,8 @@ static void apply(void *arg, struct subject *s)
 	if (is_applied && r->kind == ACKNOWLEDGE)
 		is_applied =
 			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position) ||
-			(o->config.acknowledge_warnings != NULL &&
-			 o->config.acknowledge_warnings(o->config.arg, s, &o->position));
+
+			o->config.acknowledge_warnings(o->config.arg, s, &o->position);
 	else if (is_applied && r->kind == FORGET)
 		is_applied = !is_declared(s) &&
 			     failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);

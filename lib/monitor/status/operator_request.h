@@ -20,8 +20,8 @@ struct operator_requests_config {
 	struct loop *loop;
 	struct shared_state *shared;
 	struct subject_table *subjects; /* already restored; its subject_prepare_fn gets set */
-	const struct cluster_health *health; /* may be NULL without observers */
-	/* Optional. Acknowledge the warnings of a subject that is not down; see alerter.h. */
+	const struct cluster_health *health;
+	/* Acknowledge the warnings of a subject that is not down; see alerter.h. */
 	bool (*acknowledge_warnings)(void *arg, const struct subject *s, uint64_t *position_out);
 	void *arg;
 };

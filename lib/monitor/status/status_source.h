@@ -15,7 +15,7 @@ struct cluster_health;
 struct monitor;
 struct shared_state;
 
-/* The parts of a monitor. All but subjects may be NULL, as they are in hbmon gossip. */
+/* The parts of a monitor. All but subjects may be NULL. */
 struct status_source {
 	const struct subject_table *subjects;
 	const struct monitor *monitor;

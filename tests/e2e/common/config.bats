@@ -201,7 +201,7 @@ refuses()
 
 @test "config: hbmon refuses a key together with --insecure" {
 	make_key key
-	for call in 'watch -l 127.0.0.1:0' 'send 127.0.0.1:1' 'gossip -l 127.0.0.1:0' run; do
+	for call in 'watch -l 127.0.0.1:0' 'send 127.0.0.1:1' run; do
 		# shellcheck disable=SC2086 # split into words
 		run -64 timeout 60 hbmon $call --insecure -k key </dev/null
 		assert_output_has '--insecure cannot be used with --key-file'

@@ -184,8 +184,6 @@ load ../../lib/hbmon
 		run_tool hbmon watch --listen "$monitor" "$option"
 		assert_status 64
 	done
-	run_tool hbmon gossip --join web1
-	assert_status 64
 }
 
 @test "hbmon: every option works" {
@@ -198,11 +196,9 @@ load ../../lib/hbmon
 	every_option_works hbmon forget web1
 	every_option_works hbmon run true
 	every_option_works hbmon probe --once exec:true
-	every_option_works hbmon plan
 	every_option_works hbmon key web1
 	every_option_works hbmon send '?' true
 	every_option_works hbmon watch --listen '?'
-	every_option_works hbmon gossip --listen '?'
 }
 
 @test "hbmon: a failed or missed job is detected, even if the monitor was down" {
@@ -279,33 +275,6 @@ load ../../lib/hbmon
 	wait_until 60 grep -q $'down\tunknown' unknown
 }
 
-# Print the number of messages that the monitor has received from senders.
-message_count()
-{
-	curl -fsS "http://$metrics/metrics" | sed -n 's/^hbmon_heartbeats_total //p'
-}
-
-has_received()
-{
-	(($(message_count) >= $1))
-}
-
-@test "hbmon: a sender shortens its interval to what the monitor needs" {
-	mkdir state
-	metrics=127.0.0.1:$(free_port)
-	watch --detect 1s --mistake-every 30d --state state --metrics "$metrics"
-	send web --interval 500ms
-	wait_until 60 has web up heard
-	# The next heartbeats cause the request, and those after them carry the new interval.
-	wait_until 60 has_received $(($(message_count) + 3))
-	wait_until 60 has_received $(($(message_count) + 3))
-	kill "$sender"
-	wait_until 60 has web left leave
-	# The event log records each sender's last heartbeat interval, in microseconds.
-	wait_until 60 grep -Eqr $'\tweb\tleft\t.*\t[23][0-9]{5}(\t|$)' state
-	run ! grep -e 'ignores requests' -e 'cannot limit' log
-}
-
 @test "hbmon: an sd_notify service is up once ready, and hung when its watchdog pings stop" {
 	watch
 	NOTIFY_EXTRA=WATCHDOG_USEC=400000 hbmon send -n web --sd-notify "$monitor" -- \
@@ -337,62 +306,4 @@ has_received()
 		hbmon send -n inner "$monitor" >/dev/null 2>&1 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 has outer up heard
-}
-
-# member NAME PORT [OPTION...]: start a gossip member that writes to NAME.events.
-member()
-{
-	hbmon gossip --name "$1" --listen "127.0.0.1:$2" --interval 100ms "${@:3}" \
-		>"$1.events" 2>>log 3>&- 4>&- &
-	pids+=("$!")
-}
-
-# knows NAME EVENT: succeed if that member has written this event.
-knows()
-{
-	cut -f 2,3 "$1.events" | grep -qx "$2"
-}
-
-@test "hbmon: a gossip member survives SIGHUP, and still leaves on SIGTERM" {
-	a=$(free_port)
-	member a "$a"
-	member b "$(free_port)" --join "127.0.0.1:$a"
-	wait_until 60 knows a 'b	up'
-	kill -HUP "${pids[1]}"
-	wait_until 60 grep -q 'ignoring SIGHUP' log
-	kill "${pids[1]}"
-	wait "${pids[1]}"
-	wait_until 60 knows a 'b	left'
-}
-
-@test "hbmon: gossip members discover each other, and detect failures and departures" {
-	a=$(free_port) b=$(free_port) c=$(free_port)
-	make_key key
-	make_key other
-	member b "$b" -k key --join "127.0.0.1:$a"
-	member c "$c" -k key --join "127.0.0.1:$b"
-	wait_until 60 knows b 'c	up'
-	# The member that b was configured to join starts only now.
-	# shellcheck disable=SC2016 # expanded by the hook
-	member a "$a" -k key --join "127.0.0.1:$a" --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'
-	member stranger "$(free_port)" -k other --join "127.0.0.1:$a"
-	for name in a b c; do
-		for other in a b c; do
-			[ "$name" = "$other" ] || wait_until 60 knows "$name" "$other	up"
-		done
-	done
-	kill "${pids[0]}"
-	wait_until 60 knows a 'b	left'
-	kill -KILL "${pids[1]}"
-	wait_until 60 knows a 'c	down'
-	[ "$(hbmon status --listen "127.0.0.1:$a" | cut -f 1,2 | sort | paste -s -d ' ')" = \
-		$'b\tleft c\tdown' ]
-	wait_until 60 grep -qx 'c down' hooks
-	run -1 grep suspect hooks
-	hbmon set --listen "127.0.0.1:$a" c maintenance=on
-	[ ! -s stranger.events ]
-	[ ! -s log ]
-	run_tool hbmon gossip --listen 0.0.0.0:0
-	assert_status 64
-	assert_stderr_has 'requires --key-file or --insecure'
 }

@@ -1,64 +1,16 @@
 /*
- * Tests for the failure detectors and the interval planner, against worked examples from the
- * literature and a quality-of-service model with a closed-form solution.
+ * Tests for the failure detectors, against a quality-of-service model with a closed-form solution.
  */
 #include "core/detect/detector.h"
 
 #include <math.h>
 
-#include "core/detect/interval_plan.h"
 #include "core/detect/streak.h"
 #include "unit/unit.h"
 
 enum {
 	SECOND = 1000000
 };
-
-static bool is_near(double actual, double expected, double share)
-{
-	if (fabs(actual - expected) <= share * fabs(expected))
-		return true;
-	print_message("# have %g, want %g\n", actual, expected);
-	return false;
-}
-
-/*
- * The example from Chen, Toueg and Aguilera, section 5: detection within 30 s, and at most one
- * false suspicion per month, lasting a minute.
- */
-static void test_detector__the_plan_matches_the_example_in_the_paper(void **state)
-{
-	struct interval_plan_goal wish = { .detect = 30,
-					   .mistake_every = 30 * 86400.0,
-					   .mistake_for = 60,
-					   .loss = 0.01,
-					   .delay_mean = 0.02,
-					   .delay_deviation = sqrt(0.02) };
-	struct interval_plan plan;
-
-	(void)state;
-	assert_true(interval_plan_compute(&wish, &plan));
-	assert_true(is_near(plan.interval, 9.71, 0.001));
-	assert_true(is_near(plan.margin, 20.29, 0.001));
-	assert_true(plan.mistake_every >= wish.mistake_every);
-	assert_int_equal(plan.losses, 3);
-}
-
-static void test_detector__an_infeasible_goal_is_rejected(void **state)
-{
-	struct interval_plan_goal wish = { .detect = 0.01,
-					   .mistake_every = 86400,
-					   .mistake_for = 60,
-					   .delay_mean = 0.02,
-					   .delay_deviation = 0.01 };
-	struct interval_plan plan;
-
-	(void)state;
-	assert_false(interval_plan_compute(&wish, &plan)); /* shorter than the mean delay */
-	wish.detect = 3;
-	wish.loss = 0.999;
-	assert_false(interval_plan_compute(&wish, &plan));
-}
 
 /* A network with random loss and exponential delays, and its count of false suspicions. */
 struct world {
