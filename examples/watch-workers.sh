@@ -14,12 +14,15 @@ set -eu
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 monitor=${MONITOR:-127.0.0.1:7788}
 
+# Status 75 makes the monitor retry with backoff, as when systemd's start limit refuses a restart.
+# With --hook-newest, the retries end when the worker is up again.
+# shellcheck disable=SC2016 # expanded by the hook's shell
+hook='[ "$HBMON_STATE" != down ] || systemctl restart "$HBMON_NAME" || exit 75'
+
 if [ $# -ge 1 ] && [ "$1" = monitor ]; then
 	shift
-	# Use --restart rather than --hook: a hook also runs for `up`, and may run after the worker
-	# has recovered. --restart runs only while the worker is down, with exponential backoff.
-	# shellcheck disable=SC2016 # expanded by the command's shell
-	exec hbmon watch --listen "$monitor" --restart 'systemctl restart "$HBMON_NAME"' "$@"
+	# Flap suppression is off, because it would delay a restart.
+	exec hbmon watch --listen "$monitor" --flap-half-life 0 --hook-newest --hook "$hook" "$@"
 elif [ $# -ge 3 ] && [ "$1" = worker ]; then
 	name=$2
 	shift 2

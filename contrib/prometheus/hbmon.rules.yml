@@ -17,12 +17,12 @@ groups:
       - alert: HbmonActionsStuck
         expr: >-
           min_over_time(hbmon_actions_left[10m]) > 0
-          and on (job, instance, action) increase(hbmon_actions_total{result="done"}[10m]) == 0
+          and on (job, instance) increase(hbmon_actions_total{result="done"}[10m]) == 0
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "The {{ $labels.action }} queue of {{ $labels.instance }} makes no progress."
+          summary: "The hook queue of {{ $labels.instance }} makes no progress."
           description: "Automatic reactions are delayed. The log of the monitor has the reason."
       - alert: HbmonActionsFailing
         expr: >-
@@ -32,14 +32,14 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Every recent {{ $labels.action }} attempt of {{ $labels.instance }} has failed."
+          summary: "Every recent hook attempt of {{ $labels.instance }} has failed."
           description: "The events of the monitor have the status and output of each attempt."
       - alert: HbmonActionsDropped
         expr: increase(hbmon_actions_dropped_total[15m]) > 0
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.instance }} has dropped {{ $labels.action }} actions."
+          summary: "{{ $labels.instance }} has dropped hook actions."
           description: "The command did not run for some state changes. See hbmon report."
       - alert: HbmonNotificationsRejected
         expr: increase(hbmon_notifications_total{result="rejected"}[15m]) > 0

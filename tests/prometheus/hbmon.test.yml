@@ -25,13 +25,13 @@ tests:
   - name: HbmonActionsStuck
     interval: 1m
     input_series:
-      - series: 'hbmon_actions_left{instance="bad",action="hook"}'
+      - series: 'hbmon_actions_left{instance="bad"}'
         values: '3x30'
-      - series: 'hbmon_actions_left{instance="good",action="hook"}'
+      - series: 'hbmon_actions_left{instance="good"}'
         values: '3x30'
-      - series: 'hbmon_actions_total{instance="bad",action="hook",result="done"}'
+      - series: 'hbmon_actions_total{instance="bad",result="done"}'
         values: '5x30'
-      - series: 'hbmon_actions_total{instance="good",action="hook",result="done"}'
+      - series: 'hbmon_actions_total{instance="good",result="done"}'
         values: '5+1x30'
     alert_rule_test:
       - eval_time: 3m
@@ -39,20 +39,20 @@ tests:
       - eval_time: 15m
         alertname: HbmonActionsStuck
         exp_alerts:
-          - exp_labels: {instance: bad, action: hook, severity: critical}
+          - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: "The hook queue of bad makes no progress."
               description: "Automatic reactions are delayed. The log of the monitor has the reason."
   - name: HbmonActionsFailing
     interval: 1m
     input_series:
-      - series: 'hbmon_actions_total{instance="bad",action="hook",result="failed"}'
+      - series: 'hbmon_actions_total{instance="bad",result="failed"}'
         values: '0 0 1x20'
-      - series: 'hbmon_actions_total{instance="good",action="hook",result="failed"}'
+      - series: 'hbmon_actions_total{instance="good",result="failed"}'
         values: '0 0 1x20'
-      - series: 'hbmon_actions_total{instance="bad",action="hook",result="done"}'
+      - series: 'hbmon_actions_total{instance="bad",result="done"}'
         values: '0x22'
-      - series: 'hbmon_actions_total{instance="good",action="hook",result="done"}'
+      - series: 'hbmon_actions_total{instance="good",result="done"}'
         values: '0 0 0 1x20'
     alert_rule_test:
       - eval_time: 4m
@@ -60,16 +60,16 @@ tests:
       - eval_time: 8m
         alertname: HbmonActionsFailing
         exp_alerts:
-          - exp_labels: {instance: bad, action: hook, result: failed, severity: warning}
+          - exp_labels: {instance: bad, result: failed, severity: warning}
             exp_annotations:
               summary: "Every recent hook attempt of bad has failed."
               description: "The events of the monitor have the status and output of each attempt."
   - name: HbmonActionsDropped
     interval: 1m
     input_series:
-      - series: 'hbmon_actions_dropped_total{instance="bad",action="hook"}'
+      - series: 'hbmon_actions_dropped_total{instance="bad"}'
         values: '0 0 0 1x30'
-      - series: 'hbmon_actions_dropped_total{instance="good",action="hook"}'
+      - series: 'hbmon_actions_dropped_total{instance="good"}'
         values: '2x30'
     alert_rule_test:
       - eval_time: 25m
@@ -77,7 +77,7 @@ tests:
       - eval_time: 4m
         alertname: HbmonActionsDropped
         exp_alerts:
-          - exp_labels: {instance: bad, action: hook, severity: critical}
+          - exp_labels: {instance: bad, severity: critical}
             exp_annotations:
               summary: "bad has dropped hook actions."
               description: "The command did not run for some state changes. See hbmon report."

@@ -26,7 +26,6 @@ struct action_entry {
 
 struct action_queue {
 	struct action_queue_config config;
-	const char *name;
 	struct loop_timer *timer; /* runs start_next */
 	struct map names; /* subject key -> index in all */
 	struct action_slot **all;
@@ -56,7 +55,6 @@ static void drop_first(struct action_slot *a)
 		a->last = &a->first;
 	a->owner->count--;
 	a->attempt = 1;
-	a->is_cancelled = false;
 	event_release(w->event);
 	mem_free(w);
 }
@@ -78,7 +76,7 @@ static void post_result(const struct action_slot *a, struct event_cause cause, s
 			bool is_done)
 {
 	struct event end = { .name = a->name,
-			     .kind = a->owner->config.kind,
+			     .kind = EVENT_HOOK,
 			     .previous = a->event->state,
 			     .cause = cause,
 			     .number = a->event->number,
@@ -118,8 +116,6 @@ static void count_attempt(const struct action_slot *a, struct event_cause cause)
 {
 	struct action_stats *stats = a->owner->config.stats;
 
-	if (cause.kind == CAUSE_CANCELLED)
-		return;
 	*(event_cause_is_success(cause) ? &stats->done : &stats->failed) += 1;
 	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
 }
@@ -139,10 +135,10 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		a->failing_since_ms = now_ms;
 	if (will_retry && a->first->next != NULL &&
 	    now_ms - a->failing_since_ms >= s->config.policy.block_ms) {
-		log_error(
-			"--%s: dropped an event that blocks newer ones: name=%s state=%s cause=%s",
-			s->name, a->name, peer_state_names[a->event->state],
-			event_cause_text(cause, text));
+		log_error("--hook: dropped an event that blocks newer ones: "
+			  "name=%s state=%s cause=%s",
+			  a->name, peer_state_names[a->event->state],
+			  event_cause_text(cause, text));
 		s->config.stats->dropped++;
 		will_retry = false;
 	}
@@ -221,11 +217,6 @@ static void start_next(void *arg)
 		a->is_running = true;
 		a->started_us = clock_now_us();
 		s->running++;
-		if (a->is_cancelled) {
-			action_finish(a, (struct event_cause){ .kind = CAUSE_CANCELLED },
-				      span_of(NULL, 0));
-			continue;
-		}
 		r = s->config.start(s->config.start_arg, a);
 		if (r < 0)
 			action_finish(a, (struct event_cause){ .kind = CAUSE_START_FAILED },
@@ -282,15 +273,19 @@ static void drop_queued(struct action_slot *a)
 		a->last = &first->next;
 }
 
-void action_queue_add(struct action_queue *s, struct event *e)
+/*
+ * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event
+ * replaces all of its subject's queued events except the first.
+ */
+static void enqueue(struct action_queue *s, struct event *e)
 {
 	struct action_slot *a = find_or_add_slot(s, e);
 
 	if (s->count >= LIMIT_HOOKS) {
 		if (!s->is_full)
-			log_error("--%s: the queue is full with %zu events; keeping only each "
+			log_error("--hook: the queue is full with %zu events; keeping only each "
 				  "subject's newest",
-				  s->name, s->count);
+				  s->count);
 		drop_queued(a);
 	}
 	s->is_full = s->count >= LIMIT_HOOKS;
@@ -302,10 +297,10 @@ void action_queue_add(struct action_queue *s, struct event *e)
 		push_ready(a);
 }
 
-/* Return whether the event reports that an action of this queue needs no further attempt. */
-static bool is_completion(const struct action_queue *s, const struct event *e)
+/* Return whether the event reports that an action needs no further attempt. */
+static bool is_completion(const struct event *e)
 {
-	return e->is_done && e->kind == s->config.kind;
+	return e->is_done && e->kind == EVENT_HOOK;
 }
 
 static void release_if_forgotten(const struct action_queue *s, const struct event *e)
@@ -323,31 +318,20 @@ static void release_if_forgotten(const struct action_queue *s, const struct even
 static void on_event(void *arg, struct event *e)
 {
 	struct action_queue *s = arg;
-	struct action_slot *a = is_completion(s, e) ? find(s, e) : NULL;
+	struct action_slot *a = is_completion(e) ? find(s, e) : NULL;
 
 	if (a != NULL && a->is_completing)
 		complete(a);
-	if (e->is_announced && !s->config.is_manual && !s->config.policy.is_retired)
-		action_queue_add(s, e);
+	if (e->is_announced && !s->config.policy.is_retired)
+		enqueue(s, e);
 	release_if_forgotten(s, e);
-}
-
-void action_queue_cancel(struct action_queue *s, const struct event *e)
-{
-	struct action_slot *a = find(s, e);
-
-	if (a == NULL || a->first == NULL)
-		return;
-	a->is_cancelled = true;
-	if (a->retry_timer != NULL)
-		retry_now(a);
 }
 
 /* Return the event that stands for all completed actions of a subject in the journal. */
 static struct event completion_of(const struct action_slot *a)
 {
 	return (struct event){ .name = a->name,
-			       .kind = a->owner->config.kind,
+			       .kind = EVENT_HOOK,
 			       .type = a->type,
 			       .number = a->last_completed,
 			       .is_done = true };
@@ -363,18 +347,6 @@ void action_queue_skip(struct action_queue *s, const struct event *e)
 	a->last_completed = e->number;
 	end = completion_of(a);
 	journal_store(s->config.journal, &end);
-}
-
-bool action_queue_has_pending(const struct action_queue *s, const struct event *e)
-{
-	const struct action_slot *a = find(s, e);
-
-	return a != NULL && a->first != NULL;
-}
-
-const char *action_queue_name(const struct action_queue *s)
-{
-	return s->name;
 }
 
 bool action_queue_is_idle(const struct action_queue *s)
@@ -394,12 +366,12 @@ static void on_replay(void *arg, struct event *e)
 	struct action_queue *s = arg;
 	struct action_slot *a;
 
-	if (is_completion(s, e)) {
+	if (is_completion(e)) {
 		a = find_or_add_slot(s, e);
 		while (a->first != NULL && a->first->event->number <= e->number)
 			drop_first(a);
 		a->last_completed = e->number;
-	} else if (e->is_announced && !s->config.is_manual) {
+	} else if (e->is_announced) {
 		a = find_or_add_slot(s, e);
 		if (e->number > a->last_completed)
 			append(a, e);
@@ -446,7 +418,6 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	struct action_queue *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
-	s->name = event_kind_names[config->kind];
 	s->last_ready = &s->ready;
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	map_init(&s->names, 0); /* no seed: the names are authenticated */

@@ -1,13 +1,13 @@
 /*
- * Schedules one kind of action, hooks or restarts, for the events that the journal delivers. The
- * actions of one subject run in order; those of different subjects run concurrently, at most
- * ACTION_QUEUE_RUNNING_MAX at a time.
+ * Schedules an action, which is a run of the hook, for each announced event that the journal
+ * delivers. The actions of one subject run in order; those of different subjects run concurrently,
+ * at most ACTION_QUEUE_RUNNING_MAX at a time.
  *
  * An attempt that exits with status 75 (EX_TEMPFAIL) is retried with exponential backoff. A
  * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
  *
  * The result of each attempt is posted as an event, and a subject's next action starts only when
- * that event is durable. After a restart, the unfinished actions run again unless is_manual is set.
+ * that event is durable. After a restart, the unfinished actions run again.
  * Only each subject's first action can be a duplicate, and it starts as attempt 2. These guarantees
  * need an open journal whose disk neither stalls nor fails.
  */
@@ -38,7 +38,6 @@ struct action_slot {
 	struct action_entry *first, **last;
 	uint64_t last_completed; /* number of the last event whose action has completed */
 	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
-	bool is_cancelled; /* the first event must not be attempted again */
 	uint64_t started_us; /* start of the current attempt */
 	bool is_running, is_completing; /* completing: the result is not durable yet */
 };
@@ -67,12 +66,10 @@ struct action_queue_config {
 	struct loop *loop;
 	struct event_queue *events; /* receives the results */
 	struct journal *journal; /* the queue subscribes to it */
-	enum event_kind kind; /* kind of the events that report results */
 	action_start_fn *start;
 	void *start_arg;
 	struct action_policy policy;
 	struct action_stats *stats; /* required */
-	bool is_manual; /* run only for action_queue_add, not for every announced event */
 	loop_fn *on_idle; /* required; called when action_queue_is_idle becomes true */
 	void *idle_arg;
 };
@@ -90,25 +87,10 @@ void action_queue_free(struct action_queue *s);
 void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy);
 
 /*
- * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event
- * replaces all of its subject's queued events except the first.
- */
-void action_queue_add(struct action_queue *s, struct event *e);
-
-/* Skip further attempts at the first event of e's subject. A running attempt continues. */
-void action_queue_cancel(struct action_queue *s, const struct event *e);
-
-/*
  * Record that e and the earlier events of its subject need no action, so that a restart does not
  * queue them. Do nothing if the subject has pending actions.
  */
 void action_queue_skip(struct action_queue *s, const struct event *e);
-
-/* Return whether an action is running or queued for the subject of e. */
-bool action_queue_has_pending(const struct action_queue *s, const struct event *e);
-
-/* Return the name of the queue for log messages: "hook" or "restart". */
-const char *action_queue_name(const struct action_queue *s);
 
 /* Finish the current attempt. cause and output are copied into the event that reports it. */
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output);

@@ -5,7 +5,6 @@
 #include "monitor/action/hook_runner.h"
 
 #include <stdio.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
@@ -92,16 +91,15 @@ static void on_end(void *arg, const struct child_result *result)
 	char time[NUM_TEXT_BYTES];
 
 	if (result->is_late) {
-		log_warning("--%s: %s, %s: timed out after %s", action_queue_name(a->owner),
-			    a->event->name, peer_state_names[a->event->state],
+		log_warning("--hook: %s, %s: timed out after %s", a->event->name,
+			    peer_state_names[a->event->state],
 			    num_duration_text(run->timeout_ms, time));
 	} else {
 		cause = (struct event_cause){ .kind = CAUSE_EXIT,
 					      .status = (uint16_t)result->code };
 		if (result->code != 0)
-			log_warning("--%s: %s, %s: exit status %u", action_queue_name(a->owner),
-				    a->event->name, peer_state_names[a->event->state],
-				    result->code);
+			log_warning("--hook: %s, %s: exit status %u", a->event->name,
+				    peer_state_names[a->event->state], result->code);
 	}
 	run->action = NULL;
 	action_finish(a, cause, buf_span(&run->output));
@@ -124,15 +122,13 @@ static int start(void *arg, struct action_slot *a)
 
 	while (run->action != NULL)
 		run++; /* the queue's concurrency limit guarantees a free entry */
-	if (h->config.starts_daemon)
-		config.streams[1] = config.streams[2] = STDERR_FILENO;
 	buf_reset(&run->output);
 	calls.arg = run;
 	build_environment(&env, a);
 	r = child_loop_start(h->config.children, &config, &calls, &task);
 	if (r < 0) {
-		log_error("--%s: %s, %s: cannot start the command", action_queue_name(a->owner),
-			  a->event->name, peer_state_names[a->event->state]);
+		log_error("--hook: %s, %s: cannot start the command", a->event->name,
+			  peer_state_names[a->event->state]);
 		return r;
 	}
 	run->action = a;

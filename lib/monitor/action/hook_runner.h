@@ -17,7 +17,6 @@ enum {
 struct hook_runner_config {
 	struct action_queue_config actions; /* hook_runner_new sets start and start_arg */
 	struct child_loop *children;
-	bool starts_daemon; /* output is not captured, but goes to the monitor's standard error */
 };
 
 /* Return the reason why command is invalid, or NULL. This is a validator for struct opt. */

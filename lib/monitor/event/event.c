@@ -48,7 +48,6 @@ static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 const char *const event_kind_names[] = {
 	[EVENT_STATE_CHANGE] = "-",
 	[EVENT_HOOK] = "hook",
-	[EVENT_RESTART] = "restart",
 	[EVENT_DROPPED] = "dropped",
 };
 

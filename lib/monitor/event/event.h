@@ -20,9 +20,7 @@
 
 enum event_kind {
 	EVENT_STATE_CHANGE, /* of a sender or job */
-	/* The result of one attempt at an action. */
-	EVENT_HOOK,
-	EVENT_RESTART,
+	EVENT_HOOK, /* the result of one attempt at a hook */
 	EVENT_DROPPED /* events were omitted from standard output; number is their count */
 } __attribute__((packed));
 

@@ -31,7 +31,6 @@ static const char *const names[] = {
 	[CAUSE_PARTIAL] = "partial",
 	[CAUSE_HTTP_STATUS] = "status",
 	[CAUSE_TIMEOUT] = "late",
-	[CAUSE_CANCELLED] = "cancelled",
 	[CAUSE_START_FAILED] = "failed",
 	[CAUSE_UNREAD] = "unread",
 };

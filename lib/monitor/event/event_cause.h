@@ -47,7 +47,6 @@ enum event_cause_kind {
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,
-	CAUSE_CANCELLED,
 	CAUSE_START_FAILED,
 	/* Standard output was not being read. */
 	CAUSE_UNREAD

@@ -49,19 +49,6 @@ has_no_zombie()
 	[[ $(grep -w hook events | cut -f 9) =~ ^x{8192}$ ]]
 }
 
-@test "hbmon: --restart revives a sender that is down" {
-	export monitor
-	watch --restart '
-		hbmon send -n "$HBMON_NAME" "$monitor" -- tail -f /dev/null &
-		echo $! >restarted'
-	send web1
-	wait_until 60 has web1 up heard
-	kill -KILL "$sender"
-	wait_until 60 grep -q $'up\tdown\theard' events
-	pids+=("$(cat restarted)")
-	wait_until 60 has web1 restart exit:0
-}
-
 @test "hbmon: maintenance suppresses hooks across a restart; they resume when it ends" {
 	mkdir state
 	set -- --state state --hook 'echo "$HBMON_NAME $HBMON_STATE" >>hooks'

@@ -81,14 +81,6 @@ load ../../lib/hbmon
 	wait_until 30 grep -q $'web\thook\tdown' events
 }
 
-@test "hbmon: a pending restart is cancelled when the sender recovers" {
-	watch --restart 'exit 75'
-	hbmon send -n web "$monitor" -- false || :
-	wait_until 60 has web restart exit:75
-	send web
-	wait_until 20 has web restart cancelled
-}
-
 # start_probe TARGET: probe it until the test ends, and write the changes to `changes`
 start_probe()
 {

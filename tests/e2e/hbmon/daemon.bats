@@ -90,10 +90,10 @@ start_tls_receiver()
 		64|metrics = 127.0.0.1:7788|other:2: --metrics 127.0.0.1:7788: conflicts with
 		64|http = *:7788|conflicts with --listen
 		64|hook = echo "unclosed|other:2: --hook is not a valid shell command: sh:
-		64|restart = if true|other:2: --restart is not a valid
+		64|hook = if true|other:2: --hook is not a valid
 		0|hook = /no/such/prog|warning: --hook: cannot find the program /no/such/prog
 		0|hook = ./key now|warning: --hook: cannot find the program ./key
-		0|restart = no-such-prog; true|warning: --restart: cannot find
+		0|hook = no-such-prog; true|warning: --hook: cannot find
 		0|control = missing/s|warning: --control missing/s: cannot use the directory
 	END
 	for line in 'touch ran' 'if true; then :; fi' 'A=b env' 'f () { :; }; f' '"$X" y' 'cd /'; do
@@ -118,9 +118,9 @@ start_tls_receiver()
 	wait_until 60 has db down exit:1
 	wait_until 60 has web hook exit:75
 	hbmon set -l "$monitor" web maintenance=on
-	exports 'actions_left{action="hook"} 3'
+	exports 'actions_left 3'
 	reload 'hook = echo "$HBMON_NAME $HBMON_STATE" >>hooks' 'log-format = json' 'name = other'
-	wait_until 60 exports 'actions_left{action="hook"} 0'
+	wait_until 60 exports 'actions_left 0'
 	[ "$(sort -s -k 1,1 hooks | paste -s -d ,)" = 'db up,db down,web up' ]
 	hbmon status -l "$monitor" web | grep -q maintenance
 	[ "$(grep -c $'web\tup\tunknown' events)" = 1 ]
@@ -128,14 +128,13 @@ start_tls_receiver()
 	run -1 grep -q '^{' events
 }
 
-@test "hbmon: a reload adds actions for a current failure, and ends the retries of removed ones" {
+@test "hbmon: a reload that removes the hook ends its retries" {
 	start 'hook = exit 75' 'hook-timeout = 1h'
 	hbmon send -n db "$monitor" -- false || :
 	wait_until 60 has db down exit:1
-	wait_until 60 exports 'actions_left{action="hook"} 2'
-	reload 'restart = touch restarted'
-	wait_until 60 test -e restarted
-	wait_until 60 exports 'actions_left{action="hook"} 0'
+	wait_until 60 exports 'actions_left 2'
+	reload 'hook-timeout = 1h'
+	wait_until 60 exports 'actions_left 0'
 	wait_until 60 grep -q $'db\thook\tdown' events
 	[ "$(grep -c $'db\thook\tdown' events)" = 1 ]
 }
@@ -288,7 +287,7 @@ start_tls_receiver()
 	mkfifo release
 	start 'state = state' 'hook = [ "$HBMON_NAME" = web ] || { : >started; cat release; }'
 	send web
-	wait_until 60 exports 'action_duration_seconds_count{action="hook"} 1'
+	wait_until 60 exports 'action_duration_seconds_count 1'
 	exports 'journal_fsync_duration_seconds_count [1-9][0-9]*'
 	curl -sf "http://$metrics/metrics" >scraped
 	assert_metrics_match_manual scraped hbmon-http.7 hbmon
@@ -298,7 +297,7 @@ start_tls_receiver()
 	kill "$watcher"
 	wait_until 60 grep -q 'waiting for hooks' log
 	[ "$(curl -s "http://$metrics/readyz")" = 'not ready: shutting down' ]
-	exports 'actions_left{action="hook"} 1'
+	exports 'actions_left 1'
 	: >release
 	wait "$watcher"
 }

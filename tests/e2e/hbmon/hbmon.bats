@@ -180,7 +180,7 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: an invalid option is refused at startup, not at the first failure" {
-	for option in --hook= --restart= --canary=web1; do
+	for option in --hook= --canary=web1; do
 		run_tool hbmon watch --listen "$monitor" "$option"
 		assert_status 64
 	done

@@ -51,7 +51,6 @@ static void begin(struct world *w, bool is_newest_only)
 		&(struct action_queue_config){ .loop = w->loop,
 					       .events = w->events,
 					       .journal = w->journal,
-					       .kind = EVENT_HOOK,
 					       .start = start_action,
 					       .start_arg = w,
 					       .policy.is_newest_only = is_newest_only,

@@ -120,7 +120,7 @@ static void test_monitor_event__states_and_causes_keep_their_journal_names(void 
 	check_columns("a\thook\tlate", "hook", "late");
 	check_columns("a\tdown\tstatus:503", "down", "status:503");
 	check_columns("a\thook\texit:255", "hook", "exit:255");
-	check_columns("a\trestart\t-", "restart", "-");
+	check_columns("a\tdropped\t-", "dropped", "-");
 }
 
 static void test_monitor_event__only_an_unknown_state_rejects_a_line(void **state)
