@@ -2,12 +2,14 @@
 # Send mail when a cron job fails, does not run at all (a dead man's switch), or succeeds again.
 #
 #	watch-cron.sh monitor STATE-DIR [OPTION...]		on the monitor's host
-#	watch-cron.sh job NAME OPTION... -- COMMAND [ARG...]	in a crontab, for example:
+#	watch-cron.sh job NAME [OPTION...] -- COMMAND [ARG...]	in a crontab, for example:
 #
-#	0 2 * * * watch-cron.sh job backup --every 24h -- /usr/local/bin/backup
+#	0 2 * * * watch-cron.sh job backup -- /usr/local/bin/backup
 #
-# A job that is declared in hbmon.conf needs no --every, and is missed even if it has never run; see
-# hbmon-jobs(5).
+# Declare each job in the monitor's hbmon.conf; see hbmon-jobs(5):
+#
+#	[job backup]
+#	schedule = 0 2 * * *
 #
 # Environment:
 #	MONITOR		the monitor's address (default: 127.0.0.1:7788)
@@ -34,5 +36,5 @@ elif [ $# -ge 3 ] && [ "$1" = job ]; then
 	shift 2
 	exec hbmon run --name "$name" --to "$monitor" ${KEY_FILE:+--key-file "$KEY_FILE"} "$@"
 fi
-echo "usage: ${0##*/} monitor STATE-DIR [OPTION...] | job NAME OPTION... -- COMMAND [ARG...]" >&2
+echo "usage: ${0##*/} monitor STATE-DIR [OPTION...] | job NAME [OPTION...] -- COMMAND [ARG...]" >&2
 exit 64

@@ -27,7 +27,7 @@ static const struct opt_tool tool = {
 	.groups = groups,
 	.examples = "hbmon watch --hook 'logger \"$HBMON_NAME is $HBMON_STATE\"'\n"
 		    "hbmon send --name web 127.0.0.1:7788 -- ./server\n"
-		    "hbmon run --name backup --to 127.0.0.1:7788 --every 24h -- ./backup\n",
+		    "hbmon run --name backup --to 127.0.0.1:7788 -- ./backup\n",
 };
 
 int main(int argc, char **argv)

@@ -39,11 +39,11 @@ enum {
 
 struct run_config {
 	const char *name, *to, *key_file, *spool;
-	uint64_t every_ms, grace_ms, retry_ms;
+	uint64_t retry_ms;
 	int is_insecure;
 };
 
-static struct run_config config = { .grace_ms = 3600000, .retry_ms = 3600000 };
+static struct run_config config = { .retry_ms = 3600000 };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -52,12 +52,6 @@ static const struct opt options[] = {
 	  .help = "name of the job (default: the name in the key file)" },
 	{ .name = "to", .kind = OPT_TEXT, .argument = "HOST:PORT,...",
 	  .offset = offsetof(struct run_config, to), .help = "addresses of the monitors" },
-	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
-	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, every_ms),
-	  .help = "expected time between two starts, if hbmon.conf does not declare the job" },
-	{ .name = "max-late", .kind = OPT_DURATION, .argument = "TIME",
-	  .max = (uint64_t)INT32_MAX * 1000, .offset = offsetof(struct run_config, grace_ms),
-	  .help = "with --every, grace period before a run counts as missed (default: 1h)" },
 	KEY_FILES_OPTION(struct run_config, "this job's key, from hbmon key"),
 	{ .name = "insecure", .kind = OPT_FLAG, .value = 1, .conflicts = "key-file",
 	  .offset = offsetof(struct run_config, is_insecure),
@@ -101,8 +95,6 @@ static void add_report(struct run_context *r, enum heartbeat_type type, struct s
 			       .incarnation = r->sender.incarnation,
 			       .sent_us = is_start ? r->start_us : r->end_us,
 			       .status = (uint8_t)r->code,
-			       .every_s = (uint32_t)(r->config->every_ms / 1000),
-			       .grace_s = (uint32_t)(r->config->grace_ms / 1000),
 			       .number = is_start ? 0 : r->end_ms - r->start_ms,
 			       .output = output,
 			       .name = r->sender.name };
@@ -300,8 +292,7 @@ static void warn_undelivered(const struct run_context *r, size_t index, bool is_
 
 	if (d->is_undeclared)
 		log_warning("%.*s: the job is not monitored, because it has no schedule; hint: add "
-			    "a section [job %.*s] to hbmon.conf, or specify --every, as in --every "
-			    "24h",
+			    "a section [job %.*s] to hbmon.conf",
 			    (int)to.len, to.data, (int)name.len, name.data);
 	else if (d->answered < r->outbox.reports.size)
 		log_warning("%.*s: %s%s", (int)to.len, to.data,

@@ -412,7 +412,7 @@ static void open_outputs(struct watch_context *w, int fd)
 	w->output = event_output_new(&output);
 	event_queue_subscribe(w->events, count_event, &w->metrics);
 	w->jobs = job_tracker_new(&(struct job_tracker_config){ .loop = w->loop,
-								.events = w->events,
+
 								.subjects = w->subjects,
 								.shared = w->shared });
 	w->probes = probe_table_new(w->loop, w->subjects, w->shared);

@@ -5,7 +5,7 @@ function __hbmon_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" watch send run status top report ack set forget guard probe gossip key test-alert plan
+	if contains -- "$words[1]" watch send run status top report ack set forget guard probe key test-alert
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -30,10 +30,8 @@ complete -c hbmon -n __fish_use_subcommand -a set -d 'Start or end maintenance o
 complete -c hbmon -n __fish_use_subcommand -a forget -d 'Remove a sender that is down or has left.'
 complete -c hbmon -n __fish_use_subcommand -a guard -d 'Run a recovery command under a lock, once per incident.'
 complete -c hbmon -n __fish_use_subcommand -a probe -d 'Run health checks against a service that sends no heartbeats.'
-complete -c hbmon -n __fish_use_subcommand -a gossip -d 'Join a group whose members monitor each other without a server.'
 complete -c hbmon -n __fish_use_subcommand -a key -d 'Derive a sender\'s key from the monitor\'s key.'
 complete -c hbmon -n __fish_use_subcommand -a test-alert -d 'Send a test alert and its recovery to receivers, and print the results.'
-complete -c hbmon -n __fish_use_subcommand -a plan -d 'Compute the heartbeat interval for a detection time and false alarm rate.'
 complete -c hbmon -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hbmon -n __fish_use_subcommand -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -s n -l name -x -d 'name of this monitor in events (default: the host name)'
@@ -42,7 +40,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -s k -l key-file -r -F 
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l old-key-file -r -F -d 'also accept keys derived from this previous key'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l insecure -d 'allow a non-loopback address without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l detect -x -d 'maximum time to detect a failure (default: 3s)'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l mistake-every -x -d 'ask senders to send often enough for this mean time between false alarms'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l observers -x -d 'other monitors to consult before a sender is declared down'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l quorum -x -d 'monitors that must miss a sender before it is down (default: a majority)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l canary -x -d 'probe target that responds whenever the network works'
@@ -50,7 +47,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -l canary-public -d 've
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook -x -d 'run this shell command when a sender becomes up, down or left'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook-timeout -x -d 'terminate a hook and its children after this time (default: 30s)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l hook-newest -d 'skip a queued event if the sender has a newer one'
-complete -c hbmon -n '__fish_seen_subcommand_from watch' -l restart -x -d 'run this command, with backoff, while a sender is down'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l flap-half-life -x -d 'half-life of the flap penalty; 0 disables flap suppression (default: 15m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l state -x -a '(__fish_complete_directories)' -d 'directory in which to persist events and state (default: none)'
@@ -81,12 +77,10 @@ complete -c hbmon -n '__fish_seen_subcommand_from send' -l sd-notify -d 'accept 
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l insecure -d 'allow non-loopback monitors without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from send' -l version -d 'show the version'
-complete -c hbmon -n '__hbmon_types run -eq 0 --name -n --to --every --max-late --key-file -k --spool --retry-for' -a '(__fish_complete_command)'
-complete -c hbmon -n '__hbmon_types run -ge 1 --name -n --to --every --max-late --key-file -k --spool --retry-for' -F
+complete -c hbmon -n '__hbmon_types run -eq 0 --name -n --to --key-file -k --spool --retry-for' -a '(__fish_complete_command)'
+complete -c hbmon -n '__hbmon_types run -ge 1 --name -n --to --key-file -k --spool --retry-for' -F
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s n -l name -x -d 'name of the job (default: the name in the key file)'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l to -x -d 'addresses of the monitors'
-complete -c hbmon -n '__fish_seen_subcommand_from run' -l every -x -d 'expected time between two starts, if hbmon.conf does not declare the job'
-complete -c hbmon -n '__fish_seen_subcommand_from run' -l max-late -x -d 'with --every, grace period before a run counts as missed (default: 1h)'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -s k -l key-file -r -F -d 'this job\'s key, from hbmon key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l insecure -d 'allow a non-loopback monitor without a key'
 complete -c hbmon -n '__fish_seen_subcommand_from run' -l spool -x -a '(__fish_complete_directories)' -d 'keep undelivered reports here (default: in the user\'s state directory)'
@@ -159,19 +153,6 @@ complete -c hbmon -n '__fish_seen_subcommand_from probe' -l tls-key -r -F -d 'pr
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l version -d 'show the version'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s n -l name -x -d 'name of this member (default: the host name)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s l -l listen -x -d 'UDP address to listen on (default: 127.0.0.1:7789)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l join -x -d 'seed members to contact (default: wait to be contacted)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s k -l key-file -r -F -d 'the group\'s key, which all members share'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l insecure -d 'allow a non-loopback address without a key'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l interval -x -d 'time between probes (default: 1s)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l hook -x -d 'run this shell command when a member becomes up, down or left'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l hook-timeout -x -d 'terminate a hook and its children after this time (default: 30s)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l control -r -F -d 'the monitor\'s control socket (default: named after the port)'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -s j -l json -d 'print one JSON object per line'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l ready-fd -x -d 'write a newline to this descriptor and close it once listening'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l help -d 'show this help'
-complete -c hbmon -n '__fish_seen_subcommand_from gossip' -l version -d 'show the version'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -s k -l key-file -r -F -d 'the monitor\'s key'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l ping -d 'print the ID with which the job NAME reports over HTTP'
 complete -c hbmon -n '__fish_seen_subcommand_from key' -l help -d 'show this help'
@@ -184,12 +165,3 @@ complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l resolve-after -
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -s j -l json -d 'print one JSON object per line'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l help -d 'show this help'
 complete -c hbmon -n '__fish_seen_subcommand_from test-alert' -l version -d 'show the version'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l detect -x -d 'maximum time to detect a failure (default: 3s)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l mistake-every -x -d 'minimum mean time between false alarms (default: 30d)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l mistake-for -x -d 'maximum mean duration of a false alarm (default: 1m)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l packet-loss -x -d 'percentage of heartbeats that are lost (default: 1)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l latency -x -d 'mean network delay (default: 10ms)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l jitter -x -d 'standard deviation of the delay (default: 10ms)'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -s j -l json -d 'write a JSON object'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l help -d 'show this help'
-complete -c hbmon -n '__fish_seen_subcommand_from plan' -l version -d 'show the version'

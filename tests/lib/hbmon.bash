@@ -56,8 +56,8 @@ pass()
 	read -r -t "$1" _ <>never || :
 }
 
-# job COMMAND...: run COMMAND as the job "backup", which is due every second.
-job()
+# add_job NAME [TIME]: declare a job in hbmon.conf, with TIME or 1h as its period and its grace.
+add_job()
 {
-	hbmon run -n backup --to "$monitor" --every 1s --max-late 1s --spool . --retry-for 0 -- "$@"
+	printf '%s\n' "[job $1]" "every = ${2:-1h}" "grace = ${2:-1h}" >>hbmon.conf
 }

@@ -18,19 +18,17 @@ enum {
 	SIZE_AT = 46,
 	FIELD_NAME = 1,
 	FIELD_STATUS = 2,
-	FIELD_TIMES = 3,
-	FIELD_OUTPUT = 4,
-	FIELD_VIEWS = 5,
-	FIELD_TOKEN = 6,
+	FIELD_OUTPUT = 3,
+	FIELD_VIEWS = 4,
+	FIELD_TOKEN = 5,
 	TOKEN_BYTES = 8,
 	VIEW_BYTES = 14, /* excluding the name */
-	TIMES_BYTES = 8,
 	FIELD_HEAD_BYTES = 4,
 	FIELDS_BYTES_MAX = HEARTBEAT_BYTES_MAX - HEARTBEAT_HEAD_BYTES - HEARTBEAT_MAC_BYTES
 };
 
-static_assert((int)HEARTBEAT_NAME_BYTES + 1 + (int)TIMES_BYTES + (int)HEARTBEAT_OUTPUT_BYTES +
-			      4 * (int)FIELD_HEAD_BYTES <=
+static_assert((int)HEARTBEAT_NAME_BYTES + 1 + (int)HEARTBEAT_OUTPUT_BYTES +
+			      3 * (int)FIELD_HEAD_BYTES <=
 		      (int)FIELDS_BYTES_MAX,
 	      "all fields have room");
 
@@ -116,8 +114,6 @@ static void put_token(struct wire_writer *w, uint64_t token)
 
 static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 {
-	uint8_t times[TIMES_BYTES];
-	struct wire_writer t = wire_writer(times, sizeof(times));
 	bool is_job = h->type == HEARTBEAT_JOB_BEGIN || h->type == HEARTBEAT_JOB_END;
 
 	put_field(w, FIELD_NAME, h->name);
@@ -128,14 +124,8 @@ static void put_fields(struct wire_writer *w, const struct heartbeat *h)
 		put_token(w, h->token);
 	if (h->views.len > 0)
 		put_field(w, FIELD_VIEWS, h->views);
-	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_SHARED)
-		put_field(w, FIELD_OUTPUT, h->output);
-	if (!is_job)
-		return;
-	wire_put_u32(&t, h->every_s);
-	wire_put_u32(&t, h->grace_s);
-	put_field(w, FIELD_TIMES, span_of(times, sizeof(times)));
-	if (h->output.len > 0)
+	if (h->type == HEARTBEAT_RELAY || h->type == HEARTBEAT_SHARED ||
+	    (is_job && h->output.len > 0))
 		put_field(w, FIELD_OUTPUT, h->output);
 }
 
@@ -183,14 +173,6 @@ size_t heartbeat_size(struct span head)
 	return fields > FIELDS_BYTES_MAX ? 0 : HEARTBEAT_HEAD_BYTES + fields + HEARTBEAT_MAC_BYTES;
 }
 
-static void read_times(struct heartbeat *h, struct span bytes)
-{
-	struct wire w = wire_reader(bytes);
-
-	h->every_s = wire_u32(&w);
-	h->grace_s = wire_u32(&w);
-}
-
 static uint64_t read_token(struct span bytes)
 {
 	struct wire w = wire_reader(bytes);
@@ -211,8 +193,6 @@ static int read_fields(struct heartbeat *h, struct span fields)
 			h->name = bytes;
 		else if (type == FIELD_STATUS && bytes.len == 1)
 			h->status = (uint8_t)bytes.data[0];
-		else if (type == FIELD_TIMES && bytes.len == TIMES_BYTES)
-			read_times(h, bytes);
 		else if (type == FIELD_OUTPUT && bytes.len <= HEARTBEAT_OUTPUT_BYTES)
 			h->output = bytes;
 		else if (type == FIELD_VIEWS && bytes.len <= HEARTBEAT_VIEWS_BYTES)

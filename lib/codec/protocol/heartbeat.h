@@ -69,7 +69,7 @@ enum heartbeat_flag {
 	HEARTBEAT_IS_HUNG = 4, /* pong: the command is hung */
 	HEARTBEAT_START_FAILED = 8, /* pong: the command failed with `status` before it was ready */
 	HEARTBEAT_DUPLICATE = 16, /* ping: several processes use this name */
-	HEARTBEAT_UNDECLARED = 128 /* HEARTBEAT_JOB_TAKEN: ignored, for lack of a schedule */
+	HEARTBEAT_UNDECLARED = 128 /* HEARTBEAT_JOB_TAKEN: ignored, as the job is not declared */
 };
 
 enum heartbeat_link {
@@ -87,7 +87,6 @@ struct heartbeat {
 	uint64_t token; /* HEARTBEAT_PONG: fencing token of the sender's lock, or 0 */
 	uint32_t interval_us; /* time until the sender's next beat */
 	uint8_t status; /* HEARTBEAT_EXIT, HEARTBEAT_JOB_END, HEARTBEAT_START_FAILED */
-	uint32_t every_s, grace_s; /* job reports: the interval, or 0, and the grace period */
 	struct span output; /* a job's last output, or the payload of a later type; not copied */
 	struct span views; /* see heartbeat_view_next; a view of the frame */
 	struct span name; /* the sender's name; after heartbeat_read, a view of the frame */

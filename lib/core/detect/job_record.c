@@ -19,11 +19,7 @@ size_t job_record_write(const struct job_record *r, uint8_t bytes[static JOB_REC
 	assert(r->output.len <= JOB_RECORD_OUTPUT_BYTES);
 	wire_put_u64(&w, r->declaration);
 	wire_put_u64(&w, r->declared_ms);
-	wire_put_u64(&w, r->forgotten_ms);
 	wire_put_u64(&w, r->success_ms);
-	wire_put_u64(&w, r->every_ms);
-	wire_put_u64(&w, r->grace_ms);
-	wire_put_u64(&w, r->every_start_ms);
 	wire_put_u64(&w, r->output_run);
 	wire_put_bytes(&w, r->output);
 	wire_put_u64(&w, r->history.dropped_ms);
@@ -76,11 +72,7 @@ bool job_record_read(struct job_record *out, struct span bytes)
 
 	out->declaration = wire_u64(&w);
 	out->declared_ms = read_time(&w);
-	out->forgotten_ms = read_time(&w);
 	out->success_ms = read_time(&w);
-	out->every_ms = read_time(&w);
-	out->grace_ms = read_time(&w);
-	out->every_start_ms = read_time(&w);
 	out->output_run = wire_u64(&w);
 	out->output = wire_bytes(&w, JOB_RECORD_OUTPUT_BYTES);
 	out->history.dropped_ms = read_time(&w);
@@ -116,12 +108,6 @@ void job_record_merge(struct job_record *all, const struct job_record *one, bool
 	if (is_live && one->declaration == all->declaration &&
 	    (all->declared_ms == 0 || one->declared_ms < all->declared_ms))
 		all->declared_ms = one->declared_ms;
-	if (one->every_ms != 0 && one->every_start_ms > all->every_start_ms) {
-		all->every_ms = one->every_ms;
-		all->grace_ms = one->grace_ms;
-		all->every_start_ms = one->every_start_ms;
-	}
-	raise_to(&all->forgotten_ms, one->forgotten_ms);
 	raise_to(&all->success_ms, one->success_ms);
 	raise_to(&all->history.dropped_ms, one->history.dropped_ms);
 	for (size_t i = 0; i < one->history.count; i++) {
@@ -139,21 +125,13 @@ void job_record_merge(struct job_record *all, const struct job_record *one, bool
  */
 void job_record_finish(struct job_record *all)
 {
-	struct job_history *h = &all->history;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < h->count; i++)
-		if (h->runs[i].phase_ms > all->forgotten_ms)
-			h->runs[kept++] = h->runs[i];
-	h->count = kept;
-	job_history_trim(h);
+	job_history_trim(&all->history);
 }
 
 uint64_t job_record_latest_ms(const struct job_record *r)
 {
 	uint64_t latest_ms = r->declared_ms;
 
-	raise_to(&latest_ms, r->forgotten_ms);
 	for (size_t i = 0; i < r->history.count; i++)
 		raise_to(&latest_ms, r->history.runs[i].phase_ms);
 	return latest_ms;
@@ -170,9 +148,7 @@ static void shift(uint64_t *time_ms, int64_t step_ms)
 void job_record_shift(struct job_record *r, int64_t step_ms)
 {
 	shift(&r->declared_ms, step_ms);
-	shift(&r->forgotten_ms, step_ms);
 	shift(&r->success_ms, step_ms);
-	shift(&r->every_start_ms, step_ms);
 	shift(&r->host_since_ms, step_ms);
 	shift(&r->history.dropped_ms, step_ms);
 	for (size_t i = 0; i < r->history.count; i++) {

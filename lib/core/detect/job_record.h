@@ -20,10 +20,7 @@ enum {
 struct job_record {
 	uint64_t declaration; /* identifies the declared schedule; 0 if the job is not declared */
 	uint64_t declared_ms; /* when that schedule was first seen */
-	uint64_t forgotten_ms; /* when an operator discarded the runs */
 	uint64_t success_ms; /* the end of the last successful run */
-	/* The interval of a job that is not declared, and the start of the run that gave it. */
-	uint64_t every_ms, grace_ms, every_start_ms;
 	uint64_t output_run; /* the ID of the run that wrote the output */
 	struct span output; /* borrowed */
 	struct job_history history;
@@ -47,7 +44,7 @@ void job_record_set_host(struct job_record *r, uint64_t run, struct span host);
  */
 void job_record_merge(struct job_record *all, const struct job_record *one, bool is_live);
 
-/* Drop the forgotten and the old runs. Call this after the last job_record_merge. */
+/* Drop the old runs. Call this after the last job_record_merge. */
 void job_record_finish(struct job_record *all);
 
 /* Return the latest time in the record. */

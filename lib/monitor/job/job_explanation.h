@@ -11,7 +11,7 @@ struct job_explanation {
 	const struct job_result *result; /* for PEER_MISSED, its id is the due time */
 	const struct job_record *record; /* merged */
 	const struct job_rule *rule;
-	const char *schedule; /* as declared; NULL if the job is not declared */
+	const char *schedule; /* as declared */
 	struct span host; /* of the run; empty if unknown */
 };
 

@@ -8,11 +8,8 @@
  */
 #include "monitor/job/job_tracker.h"
 
-#include <stdio.h>
-
 #include "base/assert.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "base/printable.h"
 #include "codec/hash/xxh.h"
 #include "collections/list.h"
@@ -62,14 +59,7 @@ struct job_entry {
 	uint64_t set_back_ms; /* how far backward clock steps have moved the record */
 	bool is_restored_down; /* see awaits_success */
 	bool is_written; /* this process has written times to the record */
-	bool is_shown; /* the subject existed after the last update */
 	char name[HEARTBEAT_NAME_BYTES + 1];
-};
-
-/* The strings of struct job_details. */
-struct job_texts {
-	char schedule[sizeof("every ") + NUM_TEXT_BYTES];
-	char output[ESCAPED_BYTES];
 };
 
 struct job_tracker {
@@ -78,7 +68,7 @@ struct job_tracker {
 	struct map names; /* job name -> index in entries */
 	struct job_entry **entries;
 	size_t cap;
-	struct job_texts *texts;
+	char *details_output; /* ESCAPED_BYTES for job_details.output */
 	struct loop_timer *tick_timer;
 	uint64_t timeout_ms;
 	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
@@ -219,7 +209,6 @@ static bool correct_declaration(const struct job_entry *e, struct job_record *ow
 		return false;
 	own->declaration = id;
 	own->declared_ms = id == 0 ? 0 : since_ms;
-	own->every_ms = 0;
 	return true;
 }
 
@@ -245,10 +234,6 @@ static void correct_own(struct job_entry *e, uint64_t now_ms)
 			shift_for_step(e, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own)));
 		is_changed = true;
 	}
-	if (e->is_shown && find_subject(e) == NULL) { /* an operator has forgotten the job */
-		own.forgotten_ms = now_ms;
-		is_changed = true;
-	}
 	if (is_changed)
 		(void)write_own(e, &own); /* nothing waits for it */
 }
@@ -258,9 +243,8 @@ static void correct_own(struct job_entry *e, uint64_t now_ms)
 /* A job as all monitors know it. */
 struct job_view {
 	struct job_record all;
-	struct job_rule rule;
-	struct job_state state; /* set only if is_tracked */
-	bool is_tracked; /* the job is declared, or has run with an interval */
+	struct job_rule rule; /* set only if the job is declared */
+	struct job_state state; /* likewise */
 	const char *skewed_monitor; /* see job_store_read_all */
 };
 
@@ -275,15 +259,11 @@ static void read_view(const struct job_entry *e, uint64_t now_ms, struct job_vie
 		job_store_read_all(e->owner->config.shared, span_str(e->name), now_ms, all);
 	if (all->declared_ms == 0)
 		all->declared_ms = now_ms;
-	v->rule = (struct job_rule){ .every_ms = all->every_ms, .grace_ms = all->grace_ms };
-	if (e->declaration != NULL) {
-		v->rule = e->declaration->rule;
-		v->rule.since_ms =
-			all->declared_ms > all->forgotten_ms ? all->declared_ms : all->forgotten_ms;
-	}
-	v->is_tracked = e->declaration != NULL || (all->every_ms != 0 && all->history.count > 0);
-	if (v->is_tracked)
-		v->state = job_evaluate(&all->history, &v->rule, now_ms);
+	if (e->declaration == NULL)
+		return;
+	v->rule = e->declaration->rule;
+	v->rule.since_ms = all->declared_ms;
+	v->state = job_evaluate(&all->history, &v->rule, now_ms);
 }
 
 /* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
@@ -303,7 +283,7 @@ static struct span escaped_explanation(const struct job_entry *e, const struct j
 		.result = r,
 		.record = &v->all,
 		.rule = &v->rule,
-		.schedule = e->declaration == NULL ? NULL : e->declaration->text,
+		.schedule = e->declaration->text,
 		.host = job_store_host(e->owner->config.shared, span_str(e->name), r->id),
 	};
 	struct buf line = BUF_INIT(JOB_RECORD_OUTPUT_BYTES);
@@ -382,7 +362,7 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 	if (s == NULL && !view->is_settled && (r.id == 0 || r.id != e->reported_run))
 		return;
 	if (r.cause == PEER_NO_CAUSE) {
-		if (s == NULL ? e->declaration != NULL : view->is_settled)
+		if (s == NULL || view->is_settled)
 			show(e, v, &r);
 	} else if (r.cause == PEER_HEARD || r.cause == PEER_EXIT ||
 		   (r.state == PEER_DOWN && !is_patient && view->live >= view->quorum)) {
@@ -436,7 +416,7 @@ static bool accounts_for(const struct job_view *v, const struct event *failure)
 	const struct job_run *run = job_history_find(&v->all.history, failure->incarnation);
 	uint64_t early_ms = v->rule.schedule == NULL ? 0 : JOB_EARLY_MS;
 
-	if (v->all.success_ms >= failure->since_ms || v->all.forgotten_ms >= failure->since_ms)
+	if (v->all.success_ms >= failure->since_ms)
 		return true;
 	if (failure->reason.kind == CAUSE_MISSED)
 		return v->state.last_start_ms + early_ms >= failure->incarnation;
@@ -447,7 +427,7 @@ static bool accounts_for(const struct job_view *v, const struct event *failure)
  * Return whether to keep a failure that was restored from the journal. The records may have lost it
  * because the disk was full, and their older state is no evidence of a recovery.
  */
-static bool awaits_success(struct job_entry *e, const struct job_view *v, bool was_declared)
+static bool awaits_success(struct job_entry *e, const struct job_view *v)
 {
 	const struct subject *s = find_subject(e);
 	struct event failure;
@@ -455,8 +435,6 @@ static bool awaits_success(struct job_entry *e, const struct job_view *v, bool w
 	e->is_restored_down = e->is_restored_down && s != NULL && s->state == PEER_DOWN;
 	if (!e->is_restored_down)
 		return false;
-	if (!v->is_tracked)
-		return !was_declared && v->all.history.count == 0 && v->all.forgotten_ms == 0;
 	if (v->state.missed_ms != 0 || v->state.result.state == PEER_DOWN)
 		return false;
 	failure = subject_last_event(s);
@@ -482,7 +460,6 @@ static void update(void *arg)
 	uint64_t now_ms, change_ms = UINT64_MAX;
 	struct job_record own;
 	struct job_view v;
-	bool is_kept_down;
 
 	if (!j->is_running)
 		return;
@@ -497,22 +474,20 @@ static void update(void *arg)
 	}
 	/* Until the view is settled, a write could replace a record that is about to come back. */
 	job_store_read_own(j->config.shared, span_str(e->name), &own);
-	is_kept_down = awaits_success(e, &v, own.declaration != 0);
 	if (view.is_settled && correct_declaration(e, &own, v.all.declared_ms))
 		(void)write_own(e, &own); /* nothing waits for it */
-	if (v.is_tracked) {
+	if (e->declaration != NULL) {
 		await_backlog(e, &v, now_ms);
-		if (!is_kept_down && !holds_failure(e, &v.state, view.is_settled, now_ms))
+		if (!awaits_success(e, &v) && !holds_failure(e, &v.state, view.is_settled, now_ms))
 			publish(e, &v, &view);
 		change_ms = v.state.change_ms;
-	} else if (view.is_settled && !is_kept_down && find_subject(e) != NULL) {
+	} else if (view.is_settled && find_subject(e) != NULL) {
 		subject_retire(find_subject(e));
 	}
 	if (v.skewed_monitor != NULL && now_ms + JOB_STORE_SKEW_MS < change_ms)
 		change_ms = now_ms + JOB_STORE_SKEW_MS;
-	if (v.is_tracked && v.state.result.state != PEER_DOWN)
+	if (e->declaration != NULL && v.state.result.state != PEER_DOWN)
 		e->held_run = 0;
-	e->is_shown = find_subject(e) != NULL;
 	schedule_update(e, change_ms);
 }
 
@@ -570,17 +545,6 @@ static void on_entry(void *arg, const struct shared_entry *entry)
 static void on_view(void *arg)
 {
 	schedule_all(arg);
-}
-
-static void on_event(void *arg, struct event *event)
-{
-	const struct job_entry *e;
-
-	if (event->type != SUBJECT_JOB || event->cause.kind != CAUSE_FORGOTTEN)
-		return;
-	e = find(arg, span_str(event->name));
-	if (e != NULL)
-		loop_timer_set(e->timer, 0);
 }
 
 /* --- Reports. */
@@ -702,17 +666,12 @@ enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct hear
 	struct job_record own;
 
 	*position_out = 0;
-	if ((e == NULL || e->declaration == NULL) && report->every_s == 0) {
+	if (e == NULL || e->declaration == NULL) {
 		if (*link != NULL) /* the job's section was removed during the run */
 			free_link(*link);
 		*link = NULL;
 		return JOB_RECEIPT_UNDECLARED;
 	}
-	if (e == NULL && j->names.count >= LIMIT_HEARTBEAT_JOBS) {
-		log_error("cannot track another job: the limit is %d", LIMIT_HEARTBEAT_JOBS);
-		return JOB_RECEIPT_FULL;
-	}
-	e = find_or_add(j, report->name);
 	/* The end of a connected run is always accepted, or the run would appear killed. */
 	if ((run.phase != JOB_ENDED || *link == NULL || (*link)->run.id != run.id) &&
 	    !admit(e, &e->reports_paid_ms))
@@ -721,12 +680,6 @@ enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct hear
 	job_store_read_own(j->config.shared, report->name, &own);
 	if (run.phase == JOB_ATTACHED)
 		job_record_set_host(&own, run.id, report->output);
-	if (e->declaration == NULL && (own.every_ms == 0 || run.start_ms >= own.every_start_ms)) {
-		own.declaration = 0;
-		own.every_ms = (uint64_t)report->every_s * 1000;
-		own.grace_ms = (uint64_t)report->grace_s * 1000;
-		own.every_start_ms = run.start_ms;
-	}
 	*position_out = record(e, &own, &run, report->output);
 	return JOB_RECEIPT_RECORDED;
 }
@@ -808,18 +761,13 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 {
 	const struct job_entry *e = find(j, name);
 	const struct job_run *last;
-	char number[NUM_TEXT_BYTES];
 	struct job_view v;
 
-	if (e == NULL)
+	if (e == NULL || e->declaration == NULL)
 		return false;
 	read_view(e, clock_now_ms() + j->offset_ms, &v);
-	if (!v.is_tracked)
-		return false;
-	(void)snprintf(j->texts->schedule, sizeof(j->texts->schedule), "every %s",
-		       num_duration_text(v.rule.every_ms, number));
 	*out = (struct job_details){
-		.schedule = e->declaration == NULL ? j->texts->schedule : e->declaration->text,
+		.schedule = e->declaration->text,
 		.last_start_ms = v.state.last_start_ms,
 		.last_success_ms = v.all.success_ms,
 		.next_due_ms = v.state.due_ms,
@@ -830,7 +778,7 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 	if (last != NULL) {
 		out->last_end_ms = last->phase_ms;
 		out->last_status = last->status;
-		out->output = escaped_output(e, last->id, j->texts->output);
+		out->output = escaped_output(e, last->id, j->details_output);
 	}
 	return true;
 }
@@ -843,10 +791,9 @@ struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
 
 	j->config = *config;
 	map_init(&j->names, 0); /* no seed: the names are authenticated */
-	j->texts = mem_alloc(sizeof(*j->texts));
+	j->details_output = mem_alloc(ESCAPED_BYTES);
 	j->tick_timer = loop_timer_new(config->loop, on_tick, j);
 	j->offset_ms = read_offset_ms();
-	event_queue_subscribe(config->events, on_event, j);
 	shared_state_subscribe(
 		config->shared, SHARED_JOB,
 		&(struct shared_subscriber){ .on_entry = on_entry, .on_view = on_view, .arg = j });
@@ -908,7 +855,7 @@ void job_tracker_free(struct job_tracker *j)
 	job_declarations_release(&j->declared);
 	job_declarations_release(&j->prepared);
 	loop_timer_free(j->tick_timer);
-	mem_free(j->texts);
+	mem_free(j->details_output);
 	mem_free(j->entries);
 	map_release(&j->names);
 	mem_free(j);

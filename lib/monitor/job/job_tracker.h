@@ -16,16 +16,11 @@
 #include "monitor/job/job_section.h"
 #include "net/loop.h"
 
-enum {
-	LIMIT_HEARTBEAT_JOBS = 10000 /* a monitor with this many jobs accepts only declared ones */
-};
-
 struct job_tracker;
 
-/* Free events before the tracker, which subscribes to it, and the others afterwards. */
+/* Everything that the configuration points to must outlive the tracker. */
 struct job_tracker_config {
 	struct loop *loop;
-	struct event_queue *events;
 	struct subject_table *subjects;
 	struct shared_state *shared;
 };
@@ -52,8 +47,8 @@ void job_tracker_free(struct job_tracker *j);
 
 enum job_receipt {
 	JOB_RECEIPT_RECORDED,
-	JOB_RECEIPT_UNDECLARED, /* the job is not declared, and the report has no interval */
-	JOB_RECEIPT_FULL /* there are too many jobs, or this job exceeds its rate limit */
+	JOB_RECEIPT_UNDECLARED, /* the job has no section, so the report is ignored */
+	JOB_RECEIPT_FULL /* the job exceeds its rate limit */
 };
 
 /* Stands for the connection of a run in progress. */

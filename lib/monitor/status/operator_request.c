@@ -79,7 +79,9 @@ static bool is_declared(const struct subject *s)
 	const struct config_sections *sections = subject_sections(s);
 	enum subject_type type = subject_type(s);
 
-	if (type != SUBJECT_SENDER && type != SUBJECT_JOB && type != SUBJECT_PROBE)
+	if (type == SUBJECT_JOB)
+		return true;
+	if (type != SUBJECT_SENDER && type != SUBJECT_PROBE)
 		return false;
 	return config_sections_find(sections,
 				    config_sections_type(sections, subject_type_names[type]),

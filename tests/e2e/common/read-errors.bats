@@ -118,7 +118,7 @@ load ../../lib/rpc
 
 @test "hbmon: run does not overwrite a spool file that it cannot read" {
 	compile_preload during_read
-	job=(hbmon run -n nightly --to "$server" --every 1h --spool . --retry-for 0 --)
+	job=(hbmon run -n nightly --to "$server" --spool . --retry-for 0 --)
 	run -1 "${job[@]}" false
 	cp nightly before
 	run_tool during_read /nightly false "${job[@]}" true

@@ -77,11 +77,14 @@ teardown()
 
 @test "terminal: the output of a job is escaped by hbmon run, and in every event" {
 	monitor=127.0.0.1:$(free_port)
+	printf '%s\n' '[job job]' 'every = 1h' >conf
 	# shellcheck disable=SC2016 # expanded by the hook
-	start_daemon hbmon watch -l "$monitor" --hook 'echo "$HBMON_OUTPUT" >>hook'
-	set -- hbmon run -n job --to "$monitor" --every 1h --spool . -- printf 'a\033[2Jb'
+	start_daemon hbmon watch -l "$monitor" --config conf --hook 'echo "$HBMON_OUTPUT" >>hook'
+	run -1 hbmon run -n job --to "$monitor" --spool . -- false # a recovery runs the hook
+	set -- hbmon run -n job --to "$monitor" --spool . -- printf 'a\033[2Jb'
 	[ "$("$@")" = $'a\033[2Jb' ]
-	wait_until 60 test -s hook -a -s daemon
+	wait_until 60 grep -q 2Jb hook
+	wait_until 60 grep -q 2Jb daemon
 	run -1 grep $'\033' daemon hook
 	grep -qF 'a\x1b[2Jb' hook
 	[ "$(on_terminal "$@")" = 'a\x1b[2Jb' ]

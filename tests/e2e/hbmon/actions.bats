@@ -35,16 +35,18 @@ has_no_zombie()
 }
 
 @test "hbmon: a hook's output is reported, and exit status 75 requests a retry" {
-	watch --hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
-	hbmon run -n job --to "$monitor" --every 1h -- true
+	add_job job
+	watch --config hbmon.conf \
+		--hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
 	wait_until 60 has_lines 3 events
 	[ "$(grep -w hook events | cut -f 2,4,5,9 | paste -s -d ' ')" = \
 		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
 }
 
 @test "hbmon: the last 8192 bytes of a hook's output are reported" {
-	watch --hook 'x=$(head -c 5000 /dev/zero | tr "\0" x); printf "$x"; printf "$x" >&2'
-	hbmon run -n job --to "$monitor" --every 1h -- true
+	add_job job
+	watch --config hbmon.conf \
+		--hook 'x=$(head -c 5000 /dev/zero | tr "\0" x); printf "$x"; printf "$x" >&2'
 	wait_until 60 has_lines 2 events
 	[[ $(grep -w hook events | cut -f 9) =~ ^x{8192}$ ]]
 }
@@ -220,9 +222,10 @@ ended_with()
 }
 
 @test "hbmon: a command under send or run inherits the caller's descriptors" {
-	watch
+	add_job b
+	watch --config hbmon.conf
 	echo given >file
 	[ "$(hbmon send -n a "$monitor" -- sh -c 'cat <&7' 7<file)" = given ]
-	[ "$(hbmon run -n b --to "$monitor" --every 1h --retry-for 0 -- \
+	[ "$(hbmon run -n b --to "$monitor" --retry-for 0 -- \
 		sh -c 'cat <&7' 7<file)" = given ]
 }

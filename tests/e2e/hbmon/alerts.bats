@@ -39,10 +39,11 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a failure that lasts is announced while the job is flapping" {
-	watch --flap-half-life 1m \
+	add_job job
+	watch --config hbmon.conf --flap-half-life 1m \
 		--hook 'echo "$HBMON_STATE $HBMON_CONDITION $HBMON_OUTPUT" >>hooks'
 	for command in true false true false true false true 'printf full; false'; do
-		hbmon run -n job --to "$monitor" --every 1h --spool . -- sh -c "$command" || :
+		hbmon run -n job --to "$monitor" --spool . -- sh -c "$command" || :
 	done
 	wait_until 30 grep -qx 'down flapping full' hooks
 }
@@ -165,8 +166,9 @@ start_probe()
 }
 
 @test "hbmon: a job whose output cannot be written is down" {
-	watch
-	run_tool sh -c "hbmon run -n dump --to $monitor --every 1h --spool . -- echo hi >/dev/full"
+	add_job dump
+	watch --config hbmon.conf
+	run_tool sh -c "hbmon run -n dump --to $monitor --spool . -- echo hi >/dev/full"
 	assert_status 74
 	wait_until 60 has dump down exit:74
 }

@@ -21,7 +21,8 @@ start_monitor()
 	export MONITOR=$monitor
 	mkfifo ready
 	"$1" monitor "${@:2}" --ready-fd 9 9>ready >events 2>log 3>&- 4>&- &
-	pids+=($!)
+	watcher=$!
+	pids+=("$watcher")
 	read -r _ <ready
 }
 
@@ -51,13 +52,15 @@ start_monitor()
 	# shellcheck disable=SC2016 # expanded by the stub
 	stub mail 'echo "$3: $2: $(cat)"'
 	mkdir state
-	MAILTO=ops start_monitor "$recipe" state
-	schedule=(--every 1s --max-late 1s --spool .)
-	"$recipe" job backup --every 1h --spool . -- true
-	run -3 "$recipe" job backup "${schedule[@]}" -- sh -c 'echo the disk is full; exit 3'
+	add_job backup
+	MAILTO=ops start_monitor "$recipe" state --config hbmon.conf
+	run -3 "$recipe" job backup --spool . -- sh -c 'echo the disk is full; exit 3'
+	rm hbmon.conf
+	add_job backup 1s
+	kill -HUP "$watcher"
 	wait_until 60 has_lines 3 mail.log
 	run -0 sed 's/: $//; s/: due: .*; last success: .*//' mail.log
-	assert_output_is "ops: backup is up (heard)
+	assert_output_is "ops: backup is up (pending)
 ops: backup is down (exit:3): the disk is full
 ops: backup is down (missed)"
 }

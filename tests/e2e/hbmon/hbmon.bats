@@ -202,32 +202,37 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a failed or missed job is detected, even if the monitor was down" {
-	run_tool sh -c "hbmon run -n full --to $monitor --every 1h --spool . --retry-for 0 \
+	local job=(hbmon run -n backup --to "$monitor" --spool . --retry-for 0 --)
+
+	run_tool sh -c "hbmon run -n full --to $monitor --spool . --retry-for 0 \
 		-- echo hi >/dev/full"
 	assert_status 74
 	assert_stderr_has 'cannot write output: no space left on device'
-	run_tool hbmon run -n kept --to "$monitor" --every 1h --spool new/spool --retry-for 0 true
+	run_tool hbmon run -n kept --to "$monitor" --spool new/spool --retry-for 0 true
 	assert_stderr_has 'the report is kept in new/spool/kept'
 	[ -s new/spool/kept ]
-	run_tool hbmon run -n lost --to "$monitor" --every 1h --spool /dev/null/spool -- true
+	run_tool hbmon run -n lost --to "$monitor" --spool /dev/null/spool -- true
 	assert_status 0
 	assert_stderr_has "$monitor: connection refused; the report is lost"
-	run_tool job sh -c 'echo some; echo more >&2; exit 4'
+	run_tool "${job[@]}" sh -c 'echo some; echo more >&2; exit 4'
 	assert_status 4
 	assert_output_is some
 	assert_stderr_has 'more'
 	assert_stderr_has 'the report is kept in ./backup'
 	mkdir state
-	watch --state state
-	run_tool job true
+	add_job backup
+	watch --config hbmon.conf --state state
+	run_tool "${job[@]}" true
 	assert_status 0
 	assert_stderr_is ''
-	[ "$(cut -f 2,3,5 events | paste -s -d ' ')" = $'backup\tdown\texit:4 backup\tup\theard' ]
+	[ "$(cut -f 2,3,5 events | grep -vw pending | paste -s -d ' ')" = \
+		$'backup\tdown\texit:4 backup\tup\theard' ]
 	[ ! -s backup ]
 	kill "$watcher"
 	wait "$watcher"
-	rm ready
-	watch --state state
+	rm ready hbmon.conf
+	add_job backup 1s
+	watch --config hbmon.conf --state state
 	wait_until 60 has backup down missed
 	[ "$(hbmon status --listen "$monitor" backup | cut -f 3)" = missed ]
 }

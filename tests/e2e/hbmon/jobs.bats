@@ -106,12 +106,8 @@ failure_id()
 	(($(failure_id events missed) / 1000 < $(date +%s) - 1700))
 	wait_until 60 has cron down missed
 	(($(grep -w cron events | tail -n 1 | cut -f 12) % 600000 == 0))
-	# The declaration wins over --every, and a manual run resolves the failure.
-	hbmon run -n backup --to "$monitor" --every 1s --max-late 0 --spool . -- true
+	backup true # a manual run resolves the failure
 	wait_until 60 shows up heard
-	hbmon run -n later --to "$monitor" --every 1s --max-late 1s --spool . -- true
-	wait_until 60 has later down missed
-	shows up heard
 	: >hbmon.conf
 	kill -HUP "$watcher"
 	wait_until 60 eval '! hbmon status -l "$monitor" backup'
@@ -121,12 +117,13 @@ failure_id()
 @test "jobs: a step of the monitor's clock neither causes nor hides a failure" {
 	compile_preload old_clock
 	declare_job 'every = 30m' 'grace = 1m'
+	add_job later 2s
 	touch behind
 	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf
 	backup true
 	rm behind
-	hbmon run -n later --to "$monitor" --every 1s --max-late 2s --spool . -- true
-	wait_until 60 has later down missed
+	hbmon run -n later --to "$monitor" --spool . -- true
+	wait_until 60 eval 'hbmon status -l "$monitor" later | grep -qw missed'
 	shows up heard
 	backup true
 	touch behind
@@ -227,15 +224,14 @@ failure_id()
 	cp -a state/shared before
 	run -3 backup sh -c 'exit 3'
 	run -4 hbmon run -n never --to "$monitor" --spool . -- sh -c 'exit 4'
-	run -5 hbmon run -n undeclared --every 1h --to "$monitor" --spool . -- sh -c 'exit 5'
 	kill "$watcher"
 	wait "$watcher"
 	rm -r ready state/shared
 	mv before state/shared # as if the disk had been full
+	add_job later 1s
 	watch --config hbmon.conf --state state
-	hbmon run -n later --to "$monitor" --every 1s --max-late 1s --spool . -- true
 	wait_until 60 has later down missed
-	[ "$(hbmon status -l "$monitor" | cut -f 2,3 | grep -c '^down	exit:[345]')" = 3 ]
+	[ "$(hbmon status -l "$monitor" | cut -f 2,3 | grep -c '^down	exit:[34]')" = 2 ]
 	backup true
 	wait_until 60 shows up heard
 }

@@ -9,11 +9,12 @@ load ../../lib/hbmon
 # run_job COMMAND...
 run_job()
 {
-	hbmon run -n backup --to "$monitor" --every 1h --spool . -- "$@"
+	hbmon run -n backup --to "$monitor" --spool . -- "$@"
 }
 
 @test "hbmon: the failure of a slow run is reported after a later run has succeeded" {
-	watch
+	add_job backup
+	watch --config hbmon.conf
 	mkfifo finish
 	run_job sh -c 'touch started; read -r _ <finish; echo disk full; exit 3' 3>&- 4>&- &
 	slow=$!
@@ -94,7 +95,7 @@ watch_as()
 	run -69 as 0 /run/hbmon.bin status -l "$monitor"
 
 	as 1002 mkdir /var/tmp/hbmon-1001
-	run -0 as 1001 /run/hbmon.bin run -n job --to "127.0.0.1:$(free_port)" --every 1h \
+	run -0 as 1001 /run/hbmon.bin run -n job --to "127.0.0.1:$(free_port)" \
 		--retry-for 0 true
 	assert_output_has 'the report is kept in /run/home1001/'
 }
@@ -115,7 +116,8 @@ stop_with_stalled_disk()
 {
 	compile_preload bad_disk
 	mkdir state
-	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --state state
+	add_job backup
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --config hbmon.conf --state state
 	run_job true # returns when the report is durable
 	mkfifo disk
 	for name in first second; do
@@ -145,7 +147,8 @@ stop_with_stalled_disk()
 @test "hbmon: watch fails at exit if the disk has failed" {
 	compile_preload bad_disk
 	mkdir state
-	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --state state
+	add_job backup
+	LD_PRELOAD=$PWD/bad_disk.so BAD_DISK=$PWD/disk watch --config hbmon.conf --state state
 	run_job true
 	touch disk
 	send web
@@ -159,7 +162,8 @@ stop_with_stalled_disk()
 	mkfifo events
 	exec {reader}<>events
 	dd if=/dev/zero of=events bs=4096 count=1024 oflag=nonblock 2>/dev/null || :
-	watch
+	add_job backup
+	watch --config hbmon.conf
 	run_job true
 	send web
 	wait_until 60 hbmon status -l "$monitor" web

@@ -166,10 +166,11 @@ set_nat_ports()
 	start_hosts dead mon1 mon2 web
 	cut_off dead
 	printf '10.0.0.1 monitor\n10.0.0.2 monitor\n' >hosts
-	start_monitor mon1 --observers 10.0.0.3:7788
+	printf '%s\n' '[job job]' 'every = 1h' >hbmon.conf
+	start_monitor mon1 --config hbmon.conf --observers 10.0.0.3:7788
 	start_monitor mon2 --detect 300ms --observers monitor:7788
 	start_sender web monitor:7788,10.0.0.3:7788
-	(exec_with_names web hbmon run -n job --to monitor:7788 --every 1h --insecure \
+	(exec_with_names web hbmon run -n job --to monitor:7788 --insecure \
 		--spool . true)
 	wait_until 30 sees mon1 job up heard
 	wait_until 30 sees mon1 web up heard

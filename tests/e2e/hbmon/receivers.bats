@@ -15,6 +15,12 @@ configure()
 	printf '%s\n' "listen = $monitor" 'name = mon1' "$@" >conf
 }
 
+# configure_job LINE...: likewise, and declare the job "backup". The first line starts a section.
+configure_job()
+{
+	configure '[job backup]' 'every = 1h' "$@"
+}
+
 # start_server: start an HTTP server at $url, which appends its requests to `requests`.
 start_server()
 {
@@ -40,7 +46,7 @@ has_delivered()
 # backup SCRIPT: run a job that is not due again during the test.
 backup()
 {
-	hbmon run -n backup --to "$monitor" --every 1h --spool . -- sh -c "$1" >/dev/null || :
+	hbmon run -n backup --to "$monitor" --spool . -- sh -c "$1" >/dev/null || :
 }
 
 @test "hbmon: an invalid receiver is refused with its line, and without its secrets" {
@@ -152,7 +158,8 @@ backup()
 	(umask 077 && echo "$secret" >key)
 	start_server
 	echo 503 >"$port.response"
-	configure '[receiver r]' 'type = webhook' "url = $url/in" 'key-file = key' 'group-wait = 0'
+	configure_job '[receiver r]' 'type = webhook' "url = $url/in" 'key-file = key' \
+		'group-wait = 0'
 	watch --config conf
 	backup false
 	wait_until 60 has_request '.status == 503'
@@ -170,7 +177,7 @@ backup()
 @test "hbmon: a rejected message does not block newer ones" {
 	start_server
 	echo '400 no such channel' >"$port.response"
-	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0'
+	configure_job '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0'
 	watch --config conf
 	backup false
 	wait_until 60 grep -q 'HTTP status 400: no such channel' log
@@ -181,7 +188,7 @@ backup()
 @test "hbmon: a test alert that is accepted ends the failure of a receiver" {
 	start_server
 	echo 404 >"$port.response"
-	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'timeout = 1s'
+	configure_job '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'timeout = 1s'
 	watch --config conf
 	backup false
 	wait_until 60 has r down failed
@@ -194,7 +201,7 @@ backup()
 
 @test "hbmon: a reminder has the result of the latest run" {
 	start_server
-	configure '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'repeat = 1s'
+	configure_job '[receiver r]' 'type = webhook' "url = $url" 'group-wait = 0' 'repeat = 1s'
 	watch --config conf
 	backup 'echo first; exit 1'
 	wait_until 60 has_request '.body | contains("first")'
@@ -217,7 +224,7 @@ backup()
 @test "hbmon: a reminder is a new message, and escalation survives a clock that is set back" {
 	compile_preload old_clock
 	start_server
-	configure '[receiver *]' 'type = webhook' 'group-wait = 0' \
+	configure_job '[receiver *]' 'type = webhook' 'group-wait = 0' \
 		'[receiver first]' "url = $url/first" 'repeat = 1s' \
 		'[receiver second]' "url = $url/second" 'after = 2s'
 	LD_PRELOAD=$PWD/old_clock.so OLD_CLOCK=$PWD/back watch --config conf
@@ -232,7 +239,7 @@ backup()
 @test "hbmon: the output of a job cannot break a template, add a header, or mention a channel" {
 	start_server
 	# A URL with a host name takes a different code path, through libcurl.
-	configure '[receiver *]' 'type = webhook' 'group-wait = 0' \
+	configure_job '[receiver *]' 'type = webhook' 'group-wait = 0' \
 		'[receiver slack]' 'template = slack' "url = $url/slack" \
 		'[receiver ntfy]' 'template = ntfy' "url = http://localhost:$port/ntfy" \
 		'[receiver own]' "url = $url/own" 'method = PUT' 'header = X-Output: {{output}}' \
@@ -279,7 +286,7 @@ backup()
 }
 
 @test "hbmon: mail is valid MIME, and the recovery is a reply to the alert" {
-	configure '[receiver r]' 'type = mail' 'to = Ops <ops@example.org>, b@example.org' \
+	configure_job '[receiver r]' 'type = mail' 'to = Ops <ops@example.org>, b@example.org' \
 		'sendmail = cat >mail && mv mail "$HBMON_STATUS"' 'group-wait = 0'
 	watch --config conf
 	backup 'printf "gr\303\274n = %0200d\n.\nBcc: x@example.org\n" 0; false'
@@ -337,7 +344,7 @@ backup()
 
 	start_server
 	metrics=127.0.0.1:$(free_port)
-	configure '[receiver r]' 'type = alertmanager' "url = $url/hang" "url = $url" \
+	configure_job '[receiver r]' 'type = alertmanager' "url = $url/hang" "url = $url" \
 		'group-wait = 0' 'timeout = 10m'
 	watch --config conf --metrics "$metrics"
 	backup false
@@ -441,7 +448,7 @@ backup()
 @test "hbmon: a retry waits for as long as Retry-After asks" {
 	start_server
 	echo 429 >"$port.response"
-	configure '[receiver *]' 'type = webhook' 'group-wait = 0' \
+	configure_job '[receiver *]' 'type = webhook' 'group-wait = 0' \
 		'[receiver direct]' "url = $url/busy/direct" \
 		'[receiver curl]' "url = http://localhost:$port/busy/curl"
 	watch --config conf

@@ -201,10 +201,11 @@ store()
 
 	needs_program chromium
 	printf '%s\n' '[sender <*]' "group = '\"><h1>" >hbmon.conf
+	add_job backup
 	serve --config hbmon.conf
 	send "$name"
-	wait_until 60 has_lines 1 events
-	run -3 hbmon run -n backup --to "$monitor" --every 1h --spool . -- \
+	wait_until 60 has "$name" up heard
+	run -3 hbmon run -n backup --to "$monitor" --spool . -- \
 		sh -c 'echo "$1"; exit 3' - "$text"
 	wait_until 60 has backup down exit:3
 	[ "$(view '.subjects[] | select(.type == "sender") | .name')" = "$name" ]

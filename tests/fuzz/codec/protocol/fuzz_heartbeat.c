@@ -42,8 +42,7 @@ static void check_frame(struct span bytes)
 	fuzz_require(h.type != HEARTBEAT_PONG || again.token == h.token);
 	check_views(h.views);
 	if (h.type == HEARTBEAT_JOB_END) {
-		fuzz_require(again.status == h.status && again.every_s == h.every_s);
-		fuzz_require(again.every_s == h.every_s && again.grace_s == h.grace_s);
+		fuzz_require(again.status == h.status);
 		fuzz_require(span_equal(again.output, h.output));
 	}
 }

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct job_record one, all = { .declaration = 0 };
 	uint8_t bytes[JOB_RECORD_BYTES];
-	struct job_rule rule = { .max_run_ms = 1000 };
+	struct job_rule rule = { .every_ms = 60000, .grace_ms = 1000, .max_run_ms = 1000 };
 	struct job_state state;
 	uint64_t now_ms;
 
@@ -22,8 +22,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	job_record_merge(&all, &one, false);
 	job_record_finish(&all);
 	fuzz_require(all.history.count <= one.history.count);
-	rule.every_ms = one.every_ms == 0 ? 1 : one.every_ms;
-	rule.grace_ms = one.grace_ms;
 	now_ms = job_record_latest_ms(&one);
 	state = job_evaluate(&all.history, &rule, now_ms);
 	fuzz_require(state.change_ms > now_ms && state.missed_ms <= now_ms);
