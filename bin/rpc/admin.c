@@ -84,14 +84,13 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 		return code;
 	}
 	a.loop = targets.loop;
-	retry = retry_start(
-		&(struct retry_config){ .loop = a.loop,
-					.targets = targets.all,
-					.count = targets.count,
-					.due_ms = targets_due_ms(&targets, SPAN_LITERAL("")),
-					.is_query = is_query,
-					.method = span_str(method) },
-		&events);
+	retry = retry_start(&(struct retry_config){ .loop = a.loop,
+						    .targets = targets.all,
+						    .count = targets.count,
+						    .due_ms = targets_due_ms(&targets),
+						    .is_query = is_query,
+						    .method = span_str(method) },
+			    &events);
 	retry_end_input(retry);
 	(void)loop_run(a.loop);
 	if (buf_error(&a.text) < 0) {

@@ -205,7 +205,7 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 		.targets = c->targets.all,
 		.count = c->targets.count,
 		.retries = c->config->retries,
-		.due_ms = targets_due_ms(&c->targets, SPAN_LITERAL("")),
+		.due_ms = targets_due_ms(&c->targets),
 		.is_detached = is_detached,
 		.is_key_generated = is_key_generated,
 		.method = span_str(words.items[0]),

@@ -60,10 +60,7 @@ static void list_method(const struct method *m, struct buf *out)
 {
 	buf_addf(out, "%s\t%s\t%llu\t", m->name, m->is_idempotent ? "idem" : "once",
 		 (unsigned long long)m->timeout_ms);
-	if (m->is_from_section)
-		conditions_write_usage(m->arguments, out);
-	else if (m->arguments_max > 0)
-		buf_addf(out, "[arg%s]", m->arguments_max > 1 ? "..." : "");
+	conditions_write_usage(m->arguments, out);
 	buf_add_char(out, '\n');
 }
 

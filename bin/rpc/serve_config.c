@@ -50,10 +50,7 @@ const struct opt serve_options[] = {
 	{ .name = "method", .letter = 'm', .kind = OPT_TEXTS, .argument = "NAME=COMMAND",
 	  .offset = offsetof(struct serve_config, methods), .is_command_line_only = true,
 	  .max = OPT_TEXTS_CAPACITY,
-	  .help = "offer COMMAND as a method; attributes may follow NAME: see rpc-serve(1)" },
-	{ .name = "dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
-	  .offset = offsetof(struct serve_config, dir), .is_command_line_only = true,
-	  .help = "offer each executable in DIR; attributes may follow: see rpc-serve(1)" },
+	  .help = "offer COMMAND as a method without arguments; see also rpc.conf(5)" },
 	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXTS, .argument = "FILE",
 	  .hint = OPT_HINT_FILE, .offset = offsetof(struct serve_config, key_files),
 	  .is_reloadable = true,
@@ -251,16 +248,18 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 		const struct config_sections *sections, struct err *err)
 {
 	struct shared_keys keys;
-	int r = methods_open(&out->methods, &c->methods, c->dir, err);
+	int r = 0;
 
+	for (size_t i = 0; r == 0 && i < c->methods.count; i++)
+		r = method_section_add_option(&out->methods, c->methods.items[i], err);
 	if (r == 0)
 		r = method_section_load(&out->methods, sections, err);
 	if (r < 0)
 		return r;
 	if (out->methods.first == NULL && out->methods.sources == NULL)
 		return err_set(err, -EINVAL,
-			       "no methods to serve; hint: specify --method NAME=COMMAND or "
-			       "--dir DIR, or add a [method NAME] section to rpc.conf");
+			       "no methods to serve; hint: specify --method NAME=COMMAND, "
+			       "or add a [method NAME] section to rpc.conf");
 	r = shared_keys_list(&keys, &c->key_files, sections, err);
 	if (r == 0)
 		r = load_credentials(out, c, &keys, err);

@@ -133,11 +133,6 @@ static bool is_unix_address(struct span text)
 	return span_starts(text, SPAN_LITERAL("unix:"));
 }
 
-bool targets_is_address(struct span text)
-{
-	return hosts_config_is_name(text);
-}
-
 static void find_deadline(struct targets *t, const struct target_options *o)
 {
 	const char *text = getenv("RPC_DEADLINE");
@@ -233,7 +228,7 @@ enum exit_code targets_find(struct targets *t, struct span address, struct call_
 		*out = t->all[*found];
 		return EXIT_YES;
 	}
-	if (t->count == TARGETS_MAX || !targets_is_address(address)) {
+	if (t->count == TARGETS_MAX || !hosts_config_is_name(address)) {
 		(void)err_set(err, -EINVAL, "%.*s: %s", (int)address.len, address.data,
 			      t->count == TARGETS_MAX ? "too many servers"
 						      : "must be HOST, HOST:PORT or unix:PATH");
@@ -252,12 +247,10 @@ uint64_t targets_timeout_ms(const struct targets *t, struct span name)
 	return found == NULL ? 0 : t->timeouts_ms[*found];
 }
 
-uint64_t targets_due_ms(const struct targets *t, struct span name)
+uint64_t targets_due_ms(const struct targets *t)
 {
 	uint64_t latest_ms = 0;
 
-	if (name.len > 0)
-		return deadline_for(t, targets_timeout_ms(t, name));
 	for (size_t i = 0; i < t->count; i++) {
 		uint64_t due_ms = deadline_for(t, t->timeouts_ms[i]);
 

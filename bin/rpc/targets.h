@@ -40,9 +40,6 @@ const char *targets_key_validate(const char *key);
  */
 const char *targets_choose_key(const char *option, char generated[static TARGETS_KEY_BYTES]);
 
-/* Return whether text has the form HOST, HOST:PORT or unix:PATH. */
-bool targets_is_address(struct span text);
-
 struct targets {
 	struct loop *loop;
 	const struct target_options *options;
@@ -84,10 +81,10 @@ enum exit_code targets_find(struct targets *t, struct span address, struct call_
 uint64_t targets_timeout_ms(const struct targets *t, struct span name);
 
 /*
- * Return the deadline for a call that starts now, or 0 for none. Without --timeout, the timeout of
- * the named host applies. If name is empty, the call may go to any server, and the longest applies.
+ * Return the deadline for a call that starts now, or 0 for none. Without --timeout, the longest
+ * timeout of the hosts applies, because the call may go to any of them.
  */
-uint64_t targets_due_ms(const struct targets *t, struct span name);
+uint64_t targets_due_ms(const struct targets *t);
 
 /*
  * Sort the servers into the key's preference order under consistent hashing, as printed by

@@ -39,10 +39,8 @@ if command -v socat >/dev/null 2>&1; then
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-days 2 -keyout "$bench_dir/tls.key" -out "$bench_dir/tls.pem" 2>/dev/null
 	cat "$bench_dir/tls.key" >>"$bench_dir/tls.pem"
-	echo 'int main(void) { return 0; }' >"$bench_dir/static.c"
-	gcc -O2 -static -o "$bench_dir/static" "$bench_dir/static.c"
 	rpc serve -l "127.0.0.1:$rpc_port" -l "unix:$bench_dir/rpc" --insecure -m cat=cat \
-		-m true,args=1=/bin/true -m "static,args=1=$bench_dir/static" 2>/dev/null &
+		-m true=/bin/true 2>/dev/null &
 	rpc_pids=$!
 	rpc serve -l "127.0.0.1:$tls_port" -k "$bench_dir/rpc.key" -m cat=cat 2>/dev/null &
 	rpc_pids="$rpc_pids $!"
@@ -77,15 +75,6 @@ if command -v socat >/dev/null 2>&1; then
 		budget row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
 			'60 runs of /bin/true' \
 			"$rpc_loop /bin/true; /bin/true; /bin/true; done"
-		# Starting the command dominates a short call, and a static program starts faster.
-		rpc_map="seq 2000 | rpc map --jobs 32 --via 127.0.0.1:$rpc_port"
-		rpc_title='2,000 calls by rpc map, over one connection'
-		rpc_second='timeout 1 tail -f /dev/null || :'
-		budget row wall 1 "$rpc_title" "$rpc_map true >/dev/null" \
-			'xargs -P 8, on this host' 'seq 2000 | xargs -n 1 -P 8 /bin/true'
-		budget row wall 1 "$rpc_title" "$rpc_map true >/dev/null" 'one second' "$rpc_second"
-		budget row wall 1 "$rpc_title, of a static program" "$rpc_map static >/dev/null" \
-			'one second' "$rpc_second"
 	fi
 	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
 		"head -c $bench_bytes /dev/zero | rpc call unix:$bench_dir/rpc cat >/dev/null" \

@@ -14,9 +14,22 @@ teardown()
 	end_jobs "${pids[@]}"
 }
 
+# offer NAME COMMAND [LINE...]: give the next server a [method] section with these further lines.
+# Unless one of them is an allow key, every TCP client may call the method.
+offer()
+{
+	printf '%s\n' "[method $1]" "command = $2" "${@:3}" >>offered.conf
+	[[ $* == *'allow = '* ]] || echo 'allow = any' >>offered.conf
+	chmod 600 offered.conf
+}
+
 # start_server OPTION...: start a server that logs to the file `log`, and wait until it is ready.
 start_server()
 {
+	if [ -e offered.conf ]; then
+		mv offered.conf "server${#pids[@]}.conf"
+		set -- "$@" --config "server${#pids[@]}.conf"
+	fi
 	rm -f ready
 	mkfifo ready
 	rpc serve "$@" --ready-fd 9 9>ready 2>>log 3>&- 4>&- &
@@ -41,6 +54,14 @@ serve()
 serve_from_file()
 {
 	start_server --config rpc.conf "$@"
+}
+
+# offer_directory PATH [LINE...]: like offer, for a [directory] section.
+offer_directory()
+{
+	printf '%s\n' '[directory all]' "path = $1" "${@:2}" >>offered.conf
+	[[ $* == *'allow = '* ]] || echo 'allow = any' >>offered.conf
+	chmod 600 offered.conf
 }
 
 # Print the identity that a server gives this user on a Unix socket. The user may have no name.

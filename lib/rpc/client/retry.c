@@ -501,7 +501,6 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 
 	a->config = *config;
 	a->events = *events;
-	a->next = config->first;
 	a->backoff_ms = BACKOFF_MS;
 	random_fill(&a->seed, sizeof(a->seed));
 	buf_init(&a->input, 2 * INPUT_RETAINED);

@@ -22,7 +22,6 @@ struct retry_config {
 	struct loop *loop;
 	struct call_client *const *targets; /* borrowed; tried in this order */
 	size_t count;
-	size_t first; /* index of the first target to try */
 	uint64_t retries; /* after the first attempt; an unsent call still tries every target */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */

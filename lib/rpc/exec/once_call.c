@@ -35,7 +35,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		c->tool,
 		"run",
 		"--quiet",
-		"--pass-credentials", /* to rpc --launch, which applies env= */
+		"--pass-credentials", /* to rpc --launch, which applies the env keys */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
 		"--status-fd",

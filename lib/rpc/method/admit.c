@@ -10,19 +10,6 @@
 
 #include "base/banned.h"
 
-static int check_arguments(const struct method *m, const struct call_start *start, struct err *err)
-{
-	if (m->is_from_section)
-		return conditions_check_arguments(m->arguments, start->arguments, start->count,
-						  err);
-	if (start->count <= m->arguments_max)
-		return 0;
-	if (m->arguments_max == 0)
-		return err_set(err, -EACCES, "the method accepts no arguments (see args=)");
-	return err_set(err, -EACCES, "too many arguments: the method has args=%llu",
-		       (unsigned long long)m->arguments_max);
-}
-
 static bool refuse(struct call_refused *why, enum call_refusal kind, const char *text)
 {
 	*why = (struct call_refused){ .why = kind, .text = span_str(text) };
@@ -40,7 +27,8 @@ bool admit_call(const struct method *method, const struct call_start *start,
 		(void)err_set(reason, 0, "the method does not allow %s", caller->name);
 		return refuse(why, CALL_DENIED, reason->text);
 	}
-	if (check_arguments(method, start, reason) < 0)
+	if (conditions_check_arguments(method->arguments, start->arguments, start->count, reason) <
+	    0)
 		return refuse(why, CALL_DENIED, reason->text);
 	r = method_check_path(method, method->words[0], reason);
 	if (r != -EACCES)

@@ -31,7 +31,7 @@ struct caller {
 	char key_file[96]; /* for the log; empty unless a shared key has been presented */
 	uint32_t uid; /* only for CALLER_USER */
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
-	bool is_trusted; /* may call methods without allow=, and read statistics */
+	bool is_trusted; /* may call the methods of --method, and read statistics */
 	uint64_t source; /* for --per-peer: a remote network or a local user; 0 for loopback TCP */
 	struct address address; /* its size is 0 on a Unix socket */
 	bool uses_http; /* rather than the native protocol */

@@ -319,6 +319,24 @@ static int add_directory(struct methods *all, const struct config_section *s, st
 	return 0;
 }
 
+int method_section_add_option(struct methods *all, const char *text, struct err *err)
+{
+	const char *equals = strchr(text, '=');
+	struct method m = { .name = NULL };
+	int r;
+
+	if (equals == NULL)
+		return err_set(err, -EINVAL, "--method %s: must be NAME=COMMAND", text);
+	m.name = arena_copy(&all->memory, span_of(text, (size_t)(equals - text)));
+	r = read_command(&m, equals + 1, &all->memory, err);
+	if (r == 0)
+		r = methods_add(all, &m, err);
+	if (r < 0)
+		return err_wrap(err, r, "--method %s", text);
+	warn_about_shell_syntax(&m, equals + 1);
+	return 0;
+}
+
 int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)
 {
 	const struct config_section *s = NULL;

@@ -1,5 +1,5 @@
 /*
- * The text of a --method option is copied and split in place; the method's strings point into it.
+ * The list holds the commands first. A file in a method directory is appended when it is found.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "rpc/method/methods.h"
@@ -51,25 +51,14 @@ static struct method *add_method(struct methods *m, char *text, const struct met
 	return method;
 }
 
-static int add_word(struct method *m, const char *word, struct err *err)
-{
-	if (m->count == METHOD_WORDS_MAX)
-		return err_set(err, -EINVAL, "the command has more than %d words",
-			       METHOD_WORDS_MAX);
-	m->words[m->count++] = word;
-	return 0;
-}
-
 int method_set_user(struct method *m, const char *user, struct err *err)
 {
 	const struct passwd *entry = getpwnam(user);
 
 	if (entry == NULL)
 		return err_set(err, -EINVAL, "no such user: %s", user);
-	if (m->user != NULL)
-		return err_set(err, -EINVAL, "user= may be given only once");
 	if (geteuid() != 0 && geteuid() != entry->pw_uid)
-		return err_set(err, -EINVAL, "user=%s requires a server that runs as root", user);
+		return err_set(err, -EINVAL, "user = %s requires a server that runs as root", user);
 	m->user = user;
 	m->uid = entry->pw_uid;
 	return 0;
@@ -79,14 +68,12 @@ int method_add_variable(struct method *m, const char *name, struct err *err)
 {
 	size_t used = strlen(m->variables), room = sizeof(m->variables) - used;
 
-	if (name[0] == '\0')
-		return err_set(err, -EINVAL, "env= requires the name of a variable");
 	if ((size_t)snprintf(m->variables + used, room, "%s,", name) >= room)
-		return err_set(err, -EINVAL, "too many env= attributes");
+		return err_set(err, -EINVAL, "too many env keys");
 	return 0;
 }
 
-/* Parse the value of allow=: NAME, user:NAME, uid:N or cert:NAME. */
+/* Parse the value of allow: NAME, user:NAME, uid:N or cert:NAME. */
 int method_add_grant(struct method *m, const char *who, struct err *err)
 {
 	struct method_grant grant = { .kind = CALLER_USER };
@@ -94,7 +81,7 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 	uint64_t uid;
 
 	if (m->grant_count == METHOD_ALLOWED_MAX)
-		return err_set(err, -EINVAL, "more than %d allow= attributes", METHOD_ALLOWED_MAX);
+		return err_set(err, -EINVAL, "more than %d allow keys", METHOD_ALLOWED_MAX);
 	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
 	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > 4) {
@@ -115,59 +102,6 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 	}
 	m->grants[m->grant_count++] = grant;
 	return 0;
-}
-
-static int set_attribute(struct method *m, char *text, struct err *err)
-{
-	struct span s = span_str(text);
-
-	if (span_equal(s, SPAN_LITERAL("idem"))) {
-		m->is_idempotent = true;
-		return 0;
-	}
-	if (span_starts(s, SPAN_LITERAL("timeout="))) {
-		if (num_parse_duration(span_from(s, 8), 1, (uint64_t)1 << 40, &m->timeout_ms) < 0)
-			return err_set(err, -EINVAL, "%s: must be a duration such as 10s", text);
-		return 0;
-	}
-	if (span_starts(s, SPAN_LITERAL("args="))) {
-		if (span_equal(s, SPAN_LITERAL("args=any")))
-			m->arguments_max = CALL_ARGUMENTS_MAX;
-		else if (num_parse(span_from(s, 5), 0, CALL_ARGUMENTS_MAX, &m->arguments_max) < 0)
-			return err_set(err, -EINVAL, "%s: must be args=N or args=any", text);
-		return 0;
-	}
-	if (span_starts(s, SPAN_LITERAL("result="))) {
-		m->has_json_result = span_equal(s, SPAN_LITERAL("result=json"));
-		if (!m->has_json_result && !span_equal(s, SPAN_LITERAL("result=string")))
-			return err_set(err, -EINVAL, "%s: must be result=string or result=json",
-				       text);
-		return 0;
-	}
-	if (span_starts(s, SPAN_LITERAL("env=")))
-		return method_add_variable(m, text + 4, err);
-	if (span_starts(s, SPAN_LITERAL("user=")))
-		return method_set_user(m, text + 5, err);
-	if (!span_starts(s, SPAN_LITERAL("allow=")) || s.len == 6)
-		return err_set(
-			err, -EINVAL,
-			"%s: must be allow=, args=, env=, idem, result=, timeout= or user=", text);
-	return method_add_grant(m, text + 6, err);
-}
-
-/* Find the "=" before the command, skipping the "=" that every attribute except idem contains. */
-static char *find_command(char *text)
-{
-	char *at = text + strcspn(text, ",=");
-
-	while (*at == ',') {
-		const char *name = at + 1;
-
-		at += 1 + strcspn(name, ",=");
-		if (*at == '=' && strncmp(name, "idem=", 5) != 0)
-			at += 1 + strcspn(at + 1, ",=");
-	}
-	return *at == '=' ? at : NULL;
 }
 
 static bool is_executable(const char *path, struct stat *out)
@@ -232,14 +166,13 @@ int method_resolve_program(struct method *m, struct arena *a, struct err *err)
 	return r < 0 ? err_wrap(err, r, "cannot trust the command") : 0;
 }
 
-static int check_name(const struct methods *m, const char *name, const struct method *end,
-		      struct err *err)
+static int check_name(const struct methods *m, const char *name, struct err *err)
 {
-	if (name == NULL || !is_valid_name(span_str(name)))
+	if (!is_valid_name(span_str(name)))
 		return err_set(err, -EINVAL,
 			       "a name may contain only letters, digits, \".\", \"-\" and "
 			       "\"_\", and must not begin with \".\" or \"rpc.\"");
-	for (const struct method *other = m->first; other != end; other = other->next)
+	for (const struct method *other = m->first; other != NULL; other = other->next)
 		if (strcmp(other->name, name) == 0)
 			return err_set(err, -EINVAL, "duplicate method name");
 	return 0;
@@ -247,89 +180,11 @@ static int check_name(const struct methods *m, const char *name, const struct me
 
 int methods_add(struct methods *m, const struct method *method, struct err *err)
 {
-	int r = check_name(m, method->name, NULL, err);
+	int r = check_name(m, method->name, err);
 
 	if (r == 0)
 		(void)add_method(m, mem_copy(method->name, strlen(method->name)), method);
 	return r;
-}
-
-#define NO_SHELL_HINT "; hint: put the command in a script"
-
-static bool has_unpaired(const char *word, char quote)
-{
-	bool is_open = false;
-
-	for (; *word != '\0'; word++)
-		is_open ^= *word == quote;
-	return is_open;
-}
-
-/* Return whether a quotation begins in this word and ends in a later one, as in "a b". */
-static bool opens_quotation(const struct method *m, size_t index)
-{
-	const char *word = m->words[index];
-	char quote = word[0];
-
-	/* A lone quote can be a real argument, as in tr -d ". */
-	if ((quote != '"' && quote != '\'') || word[1] == '\0' || !has_unpaired(word, quote))
-		return false;
-	for (size_t i = index + 1; i < m->count; i++)
-		if (has_unpaired(m->words[i], quote))
-			return true;
-	return false;
-}
-
-static bool looks_like_shell_syntax(const char *word)
-{
-	const char *redirection = word + strspn(word, "012");
-
-	return strchr("#\"'`", word[0]) != NULL || word[strspn(word, "|&;")] == '\0' ||
-	       redirection[0] == '<' || redirection[0] == '>' || has_unpaired(word, '"') ||
-	       has_unpaired(word, '\'');
-}
-
-/* Most shell syntax causes only a warning, because programs such as find and tr take it as data. */
-static int check_words(const struct method *m, struct err *err)
-{
-	for (size_t i = 1; i < m->count; i++)
-		if (opens_quotation(m, i))
-			return err_set(err, -EINVAL,
-				       "quotes do not group words, because no shell runs the "
-				       "command" NO_SHELL_HINT);
-	for (size_t i = 1; i < m->count; i++) {
-		if (!looks_like_shell_syntax(m->words[i]))
-			continue;
-		log_warning("method %s: %s is passed to %s as an argument, because no shell runs "
-			    "the command" NO_SHELL_HINT,
-			    m->name, m->words[i], m->words[0]);
-		break;
-	}
-	return 0;
-}
-
-static int read_method(struct methods *m, const char *text, struct err *err)
-{
-	struct method *method = add_method(m, mem_copy(text, strlen(text)), &(struct method){ 0 });
-	char *command = find_command(method->text), *save = NULL, *word;
-	int r = 0;
-
-	if (command == NULL || command[1 + strspn(command + 1, " \t")] == '\0')
-		return err_set(err, -EINVAL,
-			       "must be NAME=COMMAND or NAME,ATTRIBUTE=COMMAND; see rpc-serve(1)");
-	*command++ = '\0';
-	word = strtok_r(method->text, ",", &save);
-	if (check_name(m, word, method, err) < 0)
-		return -EINVAL;
-	method->name = word;
-	while (r == 0 && (word = strtok_r(NULL, ",", &save)) != NULL)
-		r = set_attribute(method, word, err);
-	for (word = strtok_r(command, " \t", &save); r == 0 && word != NULL;
-	     word = strtok_r(NULL, " \t", &save))
-		r = add_word(method, word, err);
-	if (r == 0 && !method_has_program(method))
-		r = err_set(err, -ENOENT, "cannot find the program %s", method->words[0]);
-	return r < 0 ? r : check_words(method, err);
 }
 
 /*
@@ -359,9 +214,7 @@ static void warn_about_files(const struct method_source *source, DIR *stream)
 		bool is_program = is_executable(path, &file);
 
 		if (is_program && !is_valid_file_name(span_str(entry->d_name)))
-			log_warning(
-				"not offering %s because of its name; see --dir in rpc-serve(1)",
-				path);
+			log_warning("not offering %s because of its name; see rpc.conf(5)", path);
 		else if (is_program && method_check_path(&source->attributes, path, &err) < 0)
 			log_warning("calls of %s will be refused: %s", path, err.text);
 		mem_free(path);
@@ -400,35 +253,6 @@ int methods_add_directory(struct methods *m, const char *path, const struct meth
 	warn_about_files(*end, stream);
 	(void)closedir(stream); /* it was only read */
 	return 0;
-}
-
-static int read_dir(struct methods *m, const char *text, struct err *err)
-{
-	char *path = arena_copy(&m->memory, span_str(text)), *save = NULL;
-	char *rest = path + strcspn(path, ",");
-	struct method attributes = { .name = NULL };
-	int r = 0;
-
-	if (*rest == ',')
-		*rest++ = '\0';
-	for (char *word = strtok_r(rest, ",", &save); r == 0 && word != NULL;
-	     word = strtok_r(NULL, ",", &save))
-		r = set_attribute(&attributes, word, err);
-	return r < 0 ? r : methods_add_directory(m, path, &attributes, err);
-}
-
-int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
-{
-	int r;
-
-	*m = (struct methods){ .first = NULL };
-	for (size_t i = 0; i < texts->count; i++) {
-		r = read_method(m, texts->items[i], err);
-		if (r < 0)
-			return err_wrap(err, r, "--method %s", texts->items[i]);
-	}
-	r = dir == NULL ? 0 : read_dir(m, dir, err);
-	return r < 0 ? err_wrap(err, r, "--dir %s", dir) : 0;
 }
 
 void methods_release(struct methods *m)
@@ -636,5 +460,5 @@ bool method_allows(const struct method *m, const struct caller *caller)
 		return true;
 	if (m->is_from_section)
 		return m->allows_any && is_remote;
-	return caller->is_trusted && m->grant_count == 0;
+	return caller->is_trusted;
 }

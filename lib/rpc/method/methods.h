@@ -31,7 +31,7 @@ enum method_reply {
 	METHOD_REPLY_OUTPUT
 };
 
-/* One allow= attribute. */
+/* One value of the key allow. */
 struct method_grant {
 	enum caller_kind kind; /* CALLER_USER, CALLER_KEY or CALLER_CERTIFICATE */
 	uint32_t uid; /* of a user */
@@ -40,10 +40,10 @@ struct method_grant {
 
 struct method {
 	struct method *next;
-	char *text; /* the option's text, split in place into strings */
+	char *text; /* the storage of name */
 	const char *user; /* NULL: the user of the server */
 	uint32_t uid; /* of user, or 0 */
-	char variables[METHOD_VARIABLES_BYTES]; /* the names in env=, each followed by a comma */
+	char variables[METHOD_VARIABLES_BYTES]; /* the names to pass, each followed by a comma */
 	const char *settings; /* lines of NAME=VALUE for the environment; NULL: none */
 	const char *directory; /* the working directory; NULL: the server's, or the home of user */
 	const struct method_source *source; /* the method directory that contains it, or NULL */
@@ -51,8 +51,7 @@ struct method {
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* the command; NULL-terminated */
 	size_t count;
-	uint64_t arguments_max; /* unless is_from_section: the number that a call may add */
-	struct conditions arguments; /* if is_from_section */
+	struct conditions arguments;
 	uint64_t concurrency; /* maximum number of simultaneous runs; 0: no limit */
 	bool is_idempotent; /* may run twice for one call */
 	bool has_json_result; /* for JSON-RPC, the output is a JSON value rather than a string */
@@ -76,21 +75,13 @@ struct method_source {
 	struct method attributes; /* copied into each of its methods */
 };
 
+/* A zeroed struct has no methods. */
 struct methods {
 	struct method *first, **last;
 	struct method_source *sources; /* in order of precedence */
 	size_t count; /* methods found in the directories */
-	struct arena memory; /* for the directories, and the strings of sections */
+	struct arena memory; /* for the directories, and the strings of commands */
 };
-
-/*
- * Parse the --method options, "NAME[,ATTRIBUTE...]=COMMAND [ARG...]", and the --dir option,
- * "DIR[,ATTRIBUTE...]" or NULL. Return -EINVAL for a malformed option, and -ENOENT if a program or
- * the directory is missing. Warn about words that look like shell syntax. Call methods_release in
- * any case.
- */
-int methods_open(struct methods *m, const struct opt_texts *texts, const char *dir, struct err *err)
-	__attribute__((warn_unused_result));
 
 /* Free all methods. */
 void methods_release(struct methods *m);
@@ -122,14 +113,14 @@ int method_check_path(const struct method *m, const char *path, struct err *err)
 
 /*
  * Return whether the caller is authorized to call the method. An administrator always is. A method
- * without grants is open to trusted callers only if it comes from the command line.
+ * from the command line has no grants, and is open to every trusted caller.
  */
 bool method_allows(const struct method *m, const struct caller *caller);
 
-/* Return whether any method has an allow= attribute for a caller of this kind. */
+/* Return whether any method has a grant for a caller of this kind. */
 bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 
-/* Return whether any method has an allow= attribute for this local user. */
+/* Return whether any method has a grant for this local user. */
 bool methods_allow_user(const struct methods *m, uint32_t uid);
 
 /*

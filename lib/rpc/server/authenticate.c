@@ -24,7 +24,7 @@ static void set_identity(const struct authenticator *a, struct caller *caller,
 			 enum caller_kind kind, const char *prefix, const char *name)
 {
 	caller->kind = kind;
-	/* A named key, like an ordinary local user, gets only what allow= grants to it. */
+	/* A named key, like an ordinary local user, gets only what a method grants to it. */
 	if (kind == CALLER_KEY)
 		caller->is_trusted = strcmp(name, SHARED_KEYS_DEFAULT) == 0;
 	else

@@ -407,17 +407,15 @@ static void submit(struct jsonrpc_call *c, struct call_start *start, struct span
 						 .on_refused = on_refused,
 						 .arg = c };
 	struct jsonrpc_arguments arguments = { .text = BUF_INIT(CALL_START_BYTES_MAX) };
-	struct conditions declared = { .count = 0 };
 	struct call_refused why;
 	struct err err;
-	int r;
+	int r = 0;
 
-	/* Only a caller that may use the method learns the names of its arguments. */
+	/* executor_add refuses any other caller, which must not learn the names of arguments. */
 	if (method != NULL && method_allows(method, caller)) {
-		declared = method->arguments;
+		r = jsonrpc_add_arguments(params, method->arguments, &arguments, &err);
 		c->has_json_result = method->has_json_result;
 	}
-	r = jsonrpc_add_arguments(params, declared, &arguments, &err);
 	start->count = arguments.count;
 	start->arguments = buf_span(&arguments.text);
 	if (r < 0) {

@@ -139,18 +139,12 @@ bool jsonrpc_body_next(struct jsonrpc_body *body, struct jsonrpc_message *out)
 
 /* --- Parameters. */
 
-/* Append one argument, preceded by "NAME=" unless raw_name is NULL. */
-static int add_argument(struct jsonrpc_arguments *out, const struct span *raw_name,
-			struct span value, struct err *err)
+static int add_argument(struct jsonrpc_arguments *out, struct span value, struct err *err)
 {
 	struct arena scratch = ARENA_INIT;
 	size_t begin = out->text.size;
 	struct span added;
 
-	if (raw_name != NULL) {
-		buf_add(&out->text, json_pull_text(*raw_name, &scratch));
-		buf_add_char(&out->text, '=');
-	}
 	if (starts_with(value, "\""))
 		value = json_pull_text(without_quotes(value), &scratch);
 	buf_add(&out->text, value);
@@ -172,19 +166,7 @@ static int add_items(struct jsonrpc_arguments *out, struct span array, struct er
 
 	enter(&p, array);
 	while (r == 0 && json_pull_item(&p))
-		r = add_argument(out, NULL, read_value(&p), err);
-	return r;
-}
-
-static int add_members(struct jsonrpc_arguments *out, struct span object, struct err *err)
-{
-	struct json_pull p;
-	struct span name;
-	int r = 0;
-
-	enter(&p, object);
-	while (r == 0 && json_pull_member(&p, &name))
-		r = add_argument(out, &name, read_value(&p), err);
+		r = add_argument(out, read_value(&p), err);
 	return r;
 }
 
@@ -192,6 +174,8 @@ static int fail_unknown(struct conditions declared, struct err *err)
 {
 	struct buf usage = BUF_INIT(LIMIT_RECORD_BYTES);
 
+	if (declared.count == 0)
+		return err_set(err, -EINVAL, "the method accepts no arguments");
 	conditions_write_usage(declared, &usage);
 	(void)err_set(err, -EINVAL, "a parameter has an unknown name; the method takes: %s",
 		      usage.data);
@@ -241,7 +225,7 @@ static int add_declared(struct jsonrpc_arguments *out, struct span object,
 		else if (c->is_rest && starts_with(values[i], "["))
 			r = add_items(out, values[i], err);
 		else
-			r = add_argument(out, NULL, values[i], err);
+			r = add_argument(out, values[i], err);
 		/* After a gap, a value would take the position of another argument. */
 		if (r == 0 && omitted != NULL && out->count > before)
 			r = err_set(err, -EINVAL, "the parameter %s also requires %s", c->name,
@@ -259,7 +243,5 @@ int jsonrpc_add_arguments(struct span params, struct conditions declared,
 		return add_items(out, params, err);
 	if (!starts_with(params, "{"))
 		return err_set(err, -EINVAL, "params must be an array or an object");
-	if (declared.count == 0)
-		return add_members(out, params, err);
 	return add_declared(out, params, declared, err);
 }

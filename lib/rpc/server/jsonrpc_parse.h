@@ -56,8 +56,8 @@ bool jsonrpc_body_next(struct jsonrpc_body *body, struct jsonrpc_message *out);
  * Append the params of a valid message as arguments: a string without its quotes and escapes, and
  * any other value as it was written.
  *
- * If the method declares arguments, named parameters are put in their order. A null counts as
- * absent, and an array supplies the values of NAME.... Otherwise each becomes NAME=VALUE.
+ * Named parameters are put in the order of the declared arguments. A null counts as
+ * absent, and an array supplies the values of NAME....
  *
  * Return 0, or -EINVAL with a message that contains no text from the request.
  */

@@ -35,18 +35,6 @@ load ../../lib/rpc
 	done
 }
 
-@test "rpc: after a read error map reports its complete lines and does not call a partial one" {
-	compile_preload during_read
-	serve -m hello='echo hello'
-	run_tool rpc map hello </
-	assert_status 74
-	printf '%s\n%s' "$server" "$server" >hosts
-	run_tool during_read /hosts '[ "$2" = 0 ]' rpc map hello <hosts
-	assert_status 74
-	assert_output_is "$server"$'\t0\thello\t'
-	has_count started 1
-}
-
 # bats test_tags=slow
 @test "rpc: a command whose server is killed does not treat partial input as complete" {
 	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save

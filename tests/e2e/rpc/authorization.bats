@@ -95,10 +95,7 @@ verb()
 		[ "$1" != --id ] || { words+=("$2") && shift; }
 		shift
 	done
-	case ${words[0]} in
-	map) hosts=$address address= ;;
-	fleet) hosts=$address address=- ;;
-	esac
+	[ "${words[0]}" != fleet ] || hosts=$address address=-
 	printf '%s' "$hosts" |
 		"${client[@]}" rpc "${words[@]}" "${rpc_options[@]}" ${address:+"$address"} "$@"
 }

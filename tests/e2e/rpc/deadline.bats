@@ -45,9 +45,6 @@ assert_not_sent()
 	full_listener "$server"
 	assert_not_sent call "$server" mark
 	assert_not_sent drain "$server"
-	run_tool timeout -s KILL 6 rpc map -t 0.2 mark <<<"$server"
-	assert_status 1
-	assert_output_has $'\t69\t'
 	full_listener unix:socket
 	assert_not_sent call unix:socket mark
 	(umask 077 && openssl rand -hex 32 >key)
@@ -85,8 +82,6 @@ assert_not_sent()
 	run_tool rpc call --no-input -t 5 --via "$silent,$frozen,unix:a,unix:b,unix:c,$server" mark
 	assert_status 0
 	assert_output_is good
-	run_tool rpc map -t 3 --via "$frozen,$server" <<<$'mark\nmark'
-	assert_status 0
 	[ ! -e frozen-ran ]
 }
 
@@ -129,7 +124,8 @@ assert_not_sent()
 
 @test "rpc: a JSON-RPC call that exceeds its time limit fails even if the command exits 0" {
 	echo 'trap "exit 0" TERM; touch trapped; tail -f /dev/null & wait' >job
-	hold_clock_until trapped serve -m job,timeout=500ms='sh job'
+	offer job 'sh job' 'timeout = 500ms'
+	hold_clock_until trapped serve
 	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" >answer
 	[ "$(jq .error.code answer)" = 124 ]
 }

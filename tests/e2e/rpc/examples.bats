@@ -14,7 +14,8 @@ load ../../lib/rpc
 	END
 	mkfifo proceed
 	server=unix:socket
-	serve -m 'deploy,args=1=sh deploy'
+	offer deploy 'sh deploy' 'argument = word? any'
+	serve
 	rpc call --no-input --id deploy-v17 "$server" deploy v17 2>/dev/null 3>&- &
 	client=$!
 	wait_until 30 test -s runs
@@ -22,7 +23,8 @@ load ../../lib/rpc
 	wait "$client" "$served" 2>/dev/null || :
 	echo | timeout 30 tee proceed
 
-	serve -m 'deploy,args=1=sh deploy'
+	offer deploy 'sh deploy' 'argument = word? any'
+	serve
 	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" v17
 	assert_output_is 'deployed v17'
 	[ "$(cat runs)" = v17 ]

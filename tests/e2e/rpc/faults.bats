@@ -34,7 +34,8 @@ has_run()
 @test "rpc: if the server is killed at any step, a command runs at most once" {
 	need_die_at
 	for ((at = 1; at < 50; at++)); do
-		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
+		offer job 'sh job' 'argument = word? any'
+		DIE_AT=$at DIE_OF=rpc serve
 		run_tool rpc call -r 0 "$server" job "plain-$at" <job
 		case $status in
 		0) has_run "plain-$at" 1 ;;
@@ -43,11 +44,13 @@ has_run()
 		*) fail "$(show_run)" ;;
 		esac
 		kill_server
-		DIE_AT=$at DIE_OF=rpc serve -m job,args=1='sh job'
+		offer job 'sh job' 'argument = word? any'
+		DIE_AT=$at DIE_OF=rpc serve
 		run_tool rpc call -r 0 -i "key-$at" "$server" job "key-$at" <job
 		first=$status
 		kill_server
-		serve -m job,args=1='sh job'
+		offer job 'sh job' 'argument = word? any'
+		serve
 		# If the input was truncated, the watchdog has terminated the command.
 		run_tool rpc call --quiet -i "key-$at" "$server" job "key-$at" <job
 		if [ "$status" = 0 ]; then
@@ -67,7 +70,8 @@ has_run()
 
 @test "rpc: a client that is killed at any step leaves no command running and can retry" {
 	need_die_at
-	serve -m job,args=1='sh job'
+	offer job 'sh job' 'argument = word? any'
+	serve
 	for ((at = 1; at < 50; at++)); do
 		code=0
 		DIE_AT=$at rpc call "$server" job "plain-$at" <job >/dev/null || code=$?
@@ -104,17 +108,14 @@ has_run()
 	assert_status 65
 	run_tool rpc call --no-input "$server" hello {1..70000}
 	assert_stderr_is $'rpc: hello: more than 65536 arguments\nhint: pass them on standard input'
-	printf 'hello\ta\0b\tc\n' >lines
-	run_tool rpc map --via "$server" <lines
-	[[ $output == *$'\t65\t\t'* ]] || fail "$(show_run)"
 	head -c 100K /dev/zero | rpc call "$server" cat | cmp - <(head -c 100K /dev/zero)
 	run_tool sh -c "head -c 200K /dev/zero | rpc call $server cat | wc -c"
 	assert_stderr_is "rpc: cat: terminated because its input exceeds the server's limit"
 	run_tool rpc serve -m x=no-such-program
 	assert_status 66
 	assert_stderr_is 'rpc: --method x=no-such-program: cannot find the program no-such-program'
-	run_tool rpc serve -m x=true -m x,idem=false
-	assert_stderr_is 'rpc: --method x,idem=false: duplicate method name'
+	run_tool rpc serve -m x=true -m x=false
+	assert_stderr_is 'rpc: --method x=false: duplicate method name'
 }
 
 @test "rpc: --per-peer limits each host, and a call that expires in the queue never runs" {

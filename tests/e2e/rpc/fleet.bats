@@ -18,7 +18,9 @@ start_hosts()
 		if [ -e "$1.sh" ]; then . "./$1.sh"; elif [ -e all.sh ]; then . ./all.sh; fi
 	END
 	for host in $1; do
-		server=unix:$host serve -m "work,args=2=sh work $host" "${@:2}"
+		offer fail false 'idempotent = yes'
+		offer work "sh work $host" 'argument = first? any' 'argument = second? any'
+		server=unix:$host serve "${@:2}"
 		echo "unix:$host" >>hosts
 	done
 }
@@ -57,7 +59,8 @@ assert_runs()
 	start_hosts 'ok bad spare dies'
 	echo 'exit 120' >bad.sh
 	echo "kill -9 $served" >dies.sh
-	server=unix:late serve -m 'work,timeout=100ms=tail -f /dev/null'
+	offer work 'tail -f /dev/null' 'timeout = 100ms'
+	server=unix:late serve
 	printf '%s\n' '# comment' '' unix:ok 'unix:bad # why' unix:late unix:dies unix:gone \
 		unix:spare >hosts
 	run_tool rpc fleet --jobs 1 -r 0 --max-failures 4 --retry-file retry --json hosts work
@@ -179,7 +182,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 }
 
 @test "rpc fleet: a failure of an idempotent method is retried before other hosts start" {
-	start_hosts 'a b' -m 'fail,idem=false'
+	start_hosts 'a b'
 	run -1 rpc fleet --id k <(echo unix:b) fail
 	run_tool rpc fleet --max-failures 1 --id k hosts fail
 	assert_stderr_has 'not-started: unix:a'

@@ -31,7 +31,9 @@ hosts()
 		"tls-key = $PWD/alice.key"
 	export HOME=$PWD
 	[ "$(rpc call --no-input web1 who)" = key:default ]
-	[ "$(printf '%s\n' web1 db | rpc map who | cut -f 3 | xargs)" = 'key:default cert:alice' ]
+	printf '%s\n' web1 db | rpc fleet - who >callers
+	grep -q 'web1.*key:default' callers
+	grep -q 'db.*cert:alice' callers
 	rpc ping --json -t 60 db | grep -Eqx '\{"host":"db","time_us":[0-9]+\}'
 	# Options and RPC_KEY_FILE win over the section, which wins over the shared defaults.
 	run -77 rpc call --no-input -k wrong web1 who

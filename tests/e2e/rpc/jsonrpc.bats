@@ -36,12 +36,14 @@ expect()
 		result = json
 		allow = any
 	END
-	serve --config rpc.conf -m echo,args=any=echo
+	printf '%s\n' '[method echo]' 'command = echo' 'allow = any' 'argument = word... any' \
+		>>rpc.conf
+	serve --config rpc.conf
 	expect 200 .result '"1.10"' "$(message echo '"params":["1.10"],"id":1')"
 	expect 200 .result '"true"' "$(message echo '"params":[true],"id":1')"
 	expect 200 .result '"1.10 18446744073709551617 [1e2]"' \
 		"$(message echo '"params":[1.10, 18446744073709551617, [1e2]],"id":1')"
-	expect 200 .result '"a=1.10"' "$(message echo '"params":{"a":1.10},"id":1')"
+	expect 200 .result '"1.10"' "$(message echo '"params":{"word":1.10},"id":1')"
 	[ "$(post "$(message json '"params":[1.10],"id":18446744073709551617.0')")" = 200 ]
 	[ "$(cat body)" = '{"jsonrpc": "2.0", "result": 1.10, "id": 18446744073709551617.0}' ]
 	expect 200 '.error | [.code, .data.output]' '[-32603,"1, 2\n"]' \
@@ -50,7 +52,8 @@ expect()
 
 @test "json-rpc: a call that did not run has an error status" {
 	cp /bin/true gone
-	serve -m true=true -m false=false -m private,allow=user:root=true -m gone=./gone
+	offer private true 'allow = user:root'
+	serve -m true=true -m false=false -m gone=./gone
 	rm gone
 	expect 200 .error.code 1 "$(message false '"id":1')"
 	expect 404 .error.code -32601 "$(message missing '"id":1')"
@@ -76,8 +79,8 @@ expect()
 @test "json-rpc: a notification is acknowledged when it starts, or gets an error" {
 	mkfifo gate
 	cp /bin/true gone
-	serve -N 1 --queue 1 -m hold='cat gate' -m mark='touch marked' -m gone=./gone \
-		-m echo,args=1=echo
+	offer echo echo 'argument = word? any'
+	serve -N 1 --queue 1 -m hold='cat gate' -m mark='touch marked' -m gone=./gone
 	rm gone
 	expect 500 .error.data.notification 0 "$(message gone)"
 	expect 424 'map(.error.data.notification)' '[1]' "[$(message echo),$(message missing)]"

@@ -23,7 +23,8 @@ call()
 open_idle()
 {
 	mkfifo "questions.$1" "answers.$1"
-	rpc map -r 0 --via "$server" -k "$1" <"questions.$1" >"answers.$1" 3>&- 4>&- &
+	"$HOLDFAST_BUILD/tests/lib/rpc_session" "$server" -k "$1" \
+		<"questions.$1" >"answers.$1" 3>&- 4>&- &
 	pids+=($!)
 	exec {questions}>"questions.$1" {answers}<"answers.$1"
 	echo who >&"$questions"
@@ -33,8 +34,9 @@ open_idle()
 @test "keys: a named key is a caller of its own, and gets only what allows it" {
 	for key in ci ops plain unknown; do make_key "$key"; done
 	configure 'key-file = plain' '[key ci]' 'file = ci' '[key ops]' 'file = ops' \
-		'[method deploy]' 'command = true' 'allow = key:ci'
-	serve_from_file -m open=true -m 'restricted,allow=key:ops=true'
+		'[method deploy]' 'command = true' 'allow = key:ci' \
+		'[method restricted]' 'command = true' 'allow = key:ops'
+	serve_from_file -m open=true
 	[ "$(call ci who) $(call ops who) $(call plain who)" = 'key:ci key:ops key:default' ]
 	call ci deploy
 	log_has 'call: .*method=deploy.*key:ci|call: .*key:ci.*method=deploy'

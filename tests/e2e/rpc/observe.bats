@@ -20,8 +20,9 @@ logged_calls()
 
 @test "log: every call is logged once, without its arguments, key, input or output" {
 	cp "$(type -P true)" gone
-	serve --log-format json --max-in 1K -m echo,args=1=echo -m cat=cat -m false=false \
-		-m slow,timeout=50ms='tail -f /dev/null' -m gone=./gone
+	offer echo echo 'argument = word? any'
+	offer slow 'tail -f /dev/null' 'timeout = 50ms'
+	serve --log-format json --max-in 1K -m cat=cat -m false=false -m gone=./gone
 	rm gone
 	rpc call --no-input "$server" echo secret
 	rpc call -i secret "$server" cat <<<secret
@@ -91,7 +92,9 @@ logged_calls()
 		-l unix:socket -m a=true -m unused=true
 	url=http://$(sed -n 's/.*metrics: listening address=//p' log)
 	rpc call --no-input unix:socket a
-	run -1 rpc map --via unix:socket < <(seq -f invented%g 20)
+	for name in invented{1..20}; do
+		run -127 rpc call --no-input unix:socket "$name"
+	done
 	curl -s "$url/metrics" >metrics
 	grep -qx 'rpc_calls_total{method="a",outcome="ok"} 1' metrics
 	grep -qx 'rpc_calls_total{method="unused",outcome="error"} 0' metrics
@@ -111,7 +114,8 @@ logged_calls()
 	mkdir methods
 	touch methods/m{1..520}
 	chmod +x methods/*
-	serve --dir methods
+	offer_directory methods
+	serve
 	curl -s "http://$server/metrics" | grep '^rpc_calls_total.*outcome="ok"' >labels
 	[ "$(wc -l <labels)" = 501 ]
 	grep -qF 'method="(other)"' labels

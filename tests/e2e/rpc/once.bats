@@ -25,8 +25,10 @@ assert_runs()
 }
 
 @test "rpc: servers that share a store but no group each run a call with the same key" {
-	start A -m 'deploy,args=1=sh pay A'
-	start B -m 'deploy,args=1=sh pay B'
+	offer deploy 'sh pay A' 'argument = word? any'
+	start A
+	offer deploy 'sh pay B' 'argument = word? any'
+	start B
 	for host in A B A B; do
 		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" v17
 		assert_status 0
@@ -73,12 +75,6 @@ assert_runs()
 	assert_status 120
 	assert_stderr_has 'unix:D: the server is not in the same group'
 	assert_runs A
-	start A
-	touch crash
-	run_tool rpc map -i k --via unix:A,unix:B <<<pay
-	assert_status 1
-	assert_output_has $'pay\t120\t'
-	assert_runs 'A A'
 }
 
 @test "rpc: a started call is retried only on a server with the same group, store and caller" {
@@ -110,15 +106,6 @@ assert_runs()
 	assert_stderr_has '--group requires a store'
 }
 
-@test "rpc: map distinguishes long keys, and --id auto never replays" {
-	start A
-	long=$(printf 'k%.0s' {1..110})
-	for key in "$long-1" "$long-2" "$long-1" auto auto; do
-		rpc map -i "$key" pay <<<unix:A
-	done
-	assert_runs 'A A A A'
-}
-
 @test "rpc: the diagnostics of a refused attempt do not hide the output of the next" {
 	echo 'echo important >&2' >warn
 	server=unix:A serve --store http://127.0.0.1:1 -m 'warn=sh warn'
@@ -138,7 +125,8 @@ assert_runs()
 @test "rpc: a repeated call that times out does not report the running command as terminated" {
 	mkfifo finish
 	echo 'touch started; read -r _ <finish; echo deployed' >deploy
-	serve -m 'deploy,timeout=120s=sh deploy'
+	offer deploy 'sh deploy' 'timeout = 120s'
+	serve
 	rpc call --no-input -i k "$server" deploy >first 3>&- &
 	first=$!
 	wait_until 60 test -e started
@@ -195,7 +183,8 @@ command_has_exited()
 # bats test_tags=slow
 @test "rpc: a keyed command that succeeded is not reported as timed out if once is stuck" {
 	echo 'kill -STOP "$PPID"; echo $$ >pid' >pay
-	hold_clock_until exited serve -m 'pay,timeout=500ms=sh pay'
+	offer pay 'sh pay' 'timeout = 500ms'
+	hold_clock_until exited serve
 	touch_when exited command_has_exited
 	run_tool rpc call --no-input -i k "$server" pay
 	assert_status 120
@@ -205,7 +194,8 @@ command_has_exited()
 # bats test_tags=slow
 @test "rpc: a keyed command that ignores SIGTERM is reported as timed out" {
 	echo 'trap "" TERM; touch trapped; exec tail -f /dev/null' >stubborn
-	hold_clock_until trapped serve -m 'stubborn,timeout=500ms=sh stubborn'
+	offer stubborn 'sh stubborn' 'timeout = 500ms'
+	hold_clock_until trapped serve
 	run_tool rpc call --no-input -i k "$server" stubborn
 	assert_status 124
 }

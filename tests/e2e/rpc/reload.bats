@@ -28,7 +28,7 @@ method()
 open_session()
 {
 	mkfifo questions answers
-	rpc map -r 0 --via "$server" "$@" <questions >answers 3>&- 4>&- &
+	"$HOLDFAST_BUILD/tests/lib/rpc_session" "$server" "$@" <questions >answers 3>&- 4>&- &
 	exec {questions}>questions {answers}<answers
 }
 
@@ -39,7 +39,7 @@ ask()
 
 	echo "$1" >&"$questions"
 	IFS= read -r -t 30 line <&"$answers"
-	cut -f 2,3 --output-delimiter=' ' <<<"$line"
+	echo "$line"
 }
 
 # Print the number of client addresses in the log of calls.
@@ -81,13 +81,11 @@ connection_count()
 		assert_status "$code"
 		assert_stderr_has "$message"
 	done <<-END
-		64|must be args=N|--method=b,args=many=true
+		64|must be NAME=COMMAND|--method=b
 		66|--method b=absent: cannot find the program|--method=b=absent
-		66|--dir absent|--dir=absent
-		64|quotes do not group words|--method=b=sh -c "echo hi | wc"
-		0|warning: method b: # is passed to echo|--method=b=echo hi # say hi
+		0|warning: method b: # is passed to|--method=b=echo hi # say hi
 		0|warning: method b: 2>&1 is passed|--method=b=echo hi 2>&1
-		0|warning: method b: " is passed|--method=b=tr -d "
+		64|with balanced quotes|--method=b=tr -d "
 		0|warning: method b: ; is passed|--method=b=find . -exec echo {} ;
 	END
 	configure 'key-file = key' "$(method a 'sed -e s/a|b/#/ -e 1d')" 'store = local:unused' \

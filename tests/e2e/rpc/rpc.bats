@@ -16,7 +16,9 @@ load ../../lib/tls
 		echo errors >&2
 		exit 7
 	END
-	serve -m all,args=any='sh all' -m hello,args=1='echo hello' -l "unix:$PWD/socket"
+	offer all 'sh all' 'argument = word... any'
+	offer hello 'echo hello' 'argument = word? any'
+	serve -l "unix:$PWD/socket"
 	odd=$'a  b\n"$(x)"\xff'
 	printf 'in\0put' >input
 	run_tool rpc call "$server" all '' "$odd" -- -t <input
@@ -27,11 +29,9 @@ load ../../lib/tls
 	[ "$(rpc call --no-input "unix:$PWD/socket" hello you)" = 'hello you' ]
 	run -127 --separate-stderr rpc call --no-input "$server" nothing
 	assert_stderr_is 'rpc: nothing: no such method'
-	for tool in call 'map --via'; do
-		run_tool sh -c "echo | rpc $tool $server -t 9 hello >/dev/full"
-		assert_status 74
-		[[ $stderr == *': no space left on device' ]]
-	done
+	run_tool sh -c "echo | rpc call $server -t 9 hello >/dev/full"
+	assert_status 74
+	[[ $stderr == *': no space left on device' ]]
 	# Input may still arrive after the command has exited.
 	for _ in {1..20}; do
 		head -c 2000000 /dev/zero | rpc call "$server" hello || [ "$?" = 141 ]
@@ -48,7 +48,8 @@ load ../../lib/tls
 # bats test_tags=slow
 @test "rpc: large streams pass intact in both directions, and stop when the reader exits" {
 	echo 'IFS=" "; echo "$*" | wc -c' >count
-	serve -m cat=cat -m yes=yes -m sum='sha256sum' -m count,args=any='sh count'
+	offer count 'sh count' 'argument = word... any'
+	serve -m cat=cat -m yes=yes -m sum='sha256sum'
 	head -c 20000000 /dev/urandom >data
 	rpc call "$server" cat <data | cmp - data
 	# The server did not buffer the stream.
@@ -65,12 +66,13 @@ load ../../lib/tls
 	[ "$(rpc call --no-input "$server" count "${words[@]}")" = 1000010 ]
 }
 
-@test "rpc: --dir offers executables as methods, and user= runs a method as that user" {
+@test "rpc: a directory offers executables as methods, and a method can run as another user" {
 	mkdir methods
 	printf '#!/bin/sh\necho "$RPC_METHOD $RPC_CALLER"\n' >methods/one
 	chmod +x methods/one
 	echo text >methods/two
-	serve --dir methods
+	offer_directory methods
+	serve
 	[ "$(rpc call --no-input "$server" one)" = "one anonymous" ]
 	run -127 rpc call --no-input "$server" two
 	run -127 rpc call --no-input "$server" ../methods/one
@@ -79,12 +81,14 @@ load ../../lib/tls
 	[ "$(rpc call --no-input "$server" new)" = "new anonymous" ]
 	needs_root
 	stop_server
-	serve -m id,user=nobody='id -un'
+	offer id 'id -un' 'user = nobody'
+	serve
 	[ "$(rpc call --no-input "$server" id)" = nobody ]
 }
 
 @test "rpc: --no-input does not consume the standard input of an enclosing loop" {
-	serve -m hello,args=1='echo hello'
+	offer hello 'echo hello' 'argument = word? any'
+	serve
 	printf 'a\nb\n' | while read -r name; do
 		rpc call --no-input "$server" hello "$name"
 	done >names
@@ -112,7 +116,8 @@ load ../../lib/tls
 	assert_stderr_is 'rpc: tree: terminated at its deadline'
 	gone
 	rm forked
-	server=unix:b hold_clock_until forked serve -m late,timeout=300ms='sh tree'
+	offer late 'sh tree' 'timeout = 300ms'
+	server=unix:b hold_clock_until forked serve
 	run_tool rpc call --no-input unix:b late
 	assert_status 124
 	gone
@@ -144,7 +149,8 @@ load ../../lib/tls
 		test ! -e finish || read -r _ <finish
 		exit 3
 	END
-	serve -m job,args=1='sh job'
+	offer job 'sh job' 'argument = word? any'
+	serve
 	for _ in 1 2; do
 		run_tool rpc call -i a "$server" job one <<<in
 		assert_status 3
@@ -190,7 +196,8 @@ load ../../lib/tls
 	all=
 	for _ in 1 2 3; do
 		server=127.0.0.1:$(free_port)
-		serve -m job='sh job' -m safe,idem='sh job'
+		offer safe 'sh job' 'idempotent = yes'
+		serve -m job='sh job'
 		all+=${all:+,}$server
 	done
 	run_tool rpc call --no-input --via "$all" job
@@ -211,7 +218,8 @@ load ../../lib/tls
 	run_tool rpc serve -l '*:0' -m id=id
 	assert_status 64
 	[[ $stderr == *'requires --key-file, --tls-cert or --insecure' ]]
-	serve -k key -m hello='echo hello' -m touch,args=1=touch
+	offer touch touch 'argument = word? any'
+	serve -k key -m hello='echo hello'
 	[ "$(rpc call --no-input -k key "$server" hello)" = hello ]
 	run_tool rpc call --no-input "$server" touch started
 	assert_status 77
@@ -268,7 +276,8 @@ load ../../lib/tls
 
 @test "rpc: a call fails over to the next server if one is down" {
 	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
-	serve -m who,args=1='echo first' -m large='sh large' --group g
+	offer who 'echo first' 'argument = word? any'
+	serve -m large='sh large' --group g
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)
 	[ "$(rpc call --no-input --via "$gone,$server" who -x)" = 'first -x' ]
@@ -283,55 +292,20 @@ load ../../lib/tls
 }
 
 # bats test_tags=slow
-@test "rpc: map makes one call per line and prints the results in input order" {
-	cat >work <<-'END'
-		[ "$1" != bad ] || exit 3
-		timeout "0.$((RANDOM % 3))1" tail -f /dev/null
-		printf '%s\t%s\n' "$@"
-	END
-	serve --queue 1000 --per-peer 1000 -m work,args=2='bash work'
-	seq 50 | rpc map --via "$server" --jobs 20 work x >out
-	[ "$(cut -f 1 out)" = "$(seq 50)" ]
-	[ "$(sed -n 7p out)" = $'7\t0\tx\\t7\t' ]
-	run_tool rpc map work <<<$"$server"$'\tbad\n'"$server"$'\ta\nno/host'
-	assert_status 123
-	assert_output_is "$(printf '%s\t%s\t%s\t%s\n' "$server\\tbad" 3 '' '' \
-		"$server\\ta" 0 'a\t' '' no/host 65 '' \
-		'the first field must be HOST, HOST:PORT or unix:PATH')"
-	assert_stderr_is "rpc: 2 of 3 calls failed: $server\tbad (3), no/host (65)"
-	run_tool rpc map work </dev/null
-	assert_status 0
-}
-
-# bats test_tags=slow
-@test "rpc: map reports truncated output as a failure" {
-	serve -m large='head -c 70000000 /dev/zero'
-	code=0
-	rpc map large <<<"$server" >out 2>err || code=$?
-	[ "$code" = 1 ]
-	[[ $(tail -c 60 out | tr -d '\0') == *'rpc call has no such limit' ]]
-	[ "$(cat err)" = "rpc: 1 of 1 calls failed: $server (74)" ]
-}
-
-# bats test_tags=slow
 @test "rpc: JSON-RPC 2.0 over HTTP is served on the same port" {
-	cat >subtract <<-'END'
-		for word; do
-			case $word in
-			minuend=*) minuend=${word#*=} ;;
-			subtrahend=*) subtrahend=${word#*=} ;;
-			esac
-		done
-		echo $((${minuend:-$1} - ${subtrahend:-$2}))
-	END
+	echo 'echo $(($1 - $2))' >subtract
 	echo 'echo $(($1 + $2 + $3))' >sum
 	echo "echo '[\"hello\", 5]'" >get_data
 	printf 'printf "a\\377"; echo no >&2; exit 9' >fail
 	echo 'touch begun; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >slow
-	serve -m subtract,args=2,result=json='sh subtract' -m sum,args=3,result=json='sh sum' \
-		-m get_data,result=json='sh get_data' -m fail='sh fail' -m slow='sh slow' \
-		-m update,args=any=true -m notify_sum,args=3=true \
-		-m notify_hello,args=1='touch hello'
+	offer subtract 'sh subtract' 'argument = minuend any' 'argument = subtrahend any' \
+		'result = json'
+	offer sum 'sh sum' 'argument = word... any' 'result = json'
+	offer get_data 'sh get_data' 'result = json'
+	offer update true 'argument = word... any'
+	offer notify_sum true 'argument = word... any'
+	offer notify_hello 'touch hello' 'argument = word? any'
+	serve -m fail='sh fail' -m slow='sh slow'
 	ask()
 	{
 		curl -s -d "$1" "${@:2}" "http://$server"
@@ -353,8 +327,7 @@ load ../../lib/tls
 	[ "$(ask '{"jsonrpc":"2.0","method":"update"}' -w '%{http_code}')" = 204 ]
 	wait_until 30 test -e hello
 	# A request with many parameters does not stall the server.
-	jq -nc '[range(60000) | {key: "a\(.)", value: 0}] | from_entries |
-		{jsonrpc: "2.0", method: "update", params: ., id: 1}' >many
+	jq -nc '{jsonrpc: "2.0", method: "update", params: {word: [range(60000)]}, id: 1}' >many
 	[ "$(ask @many)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
 	(($(ps -o cputimes= -p "$served") < 5))
 	ask '{"jsonrpc":"2.0","method":"fail","id":7}' | jq -c .error.code,.error.data >failure
@@ -389,8 +362,9 @@ load ../../lib/tls
 	for name in server alice bob; do
 		make_certificate ca "$name" "$name"
 	done
+	offer hers 'echo hers' 'allow = cert:alice'
 	serve --tls-cert server.pem --tls-key server.key --tls-ca ca.pem \
-		-m who='printenv RPC_CALLER' -m hers,allow=cert:alice='echo hers'
+		-m who='printenv RPC_CALLER'
 	as()
 	{
 		rpc call --no-input --tls-ca ca.pem --tls-cert "$1.pem" \
@@ -457,7 +431,8 @@ load ../../lib/tls
 		*) exit 64 ;;
 		esac
 	END
-	serve -m "hook,args=2=sh $PWD/hook"
+	offer hook "sh $PWD/hook" 'argument = first? any' 'argument = second? any'
+	serve
 	printf 'far rpc:%s/hook\n\thello\nnear exec:%s/no\n\tx\n' "$server" "$PWD" >plan
 	printf '#!/bin/sh\n[ "$1" != prepare ] || exit 2\n' >no
 	chmod +x no

@@ -62,12 +62,16 @@ refuses_to_start()
 	refuses_to_start 'cannot be combined' -l "$server" -k key --insecure -m a=true
 	refuses_to_start 'require --listen HOST:PORT' -k key -m a=true
 	refuses_to_start 'require --tls-cert' -l "$server" -k key --tls-ca key -m a=true
-	refuses_to_start 'requires --tls-cert' -l unix:socket -m a,allow=cert:alice=true
-	refuses_to_start 'no local user no-such-user' -l unix:socket -m a,allow=no-such-user=true
+	offer a true 'allow = cert:alice'
+	refuses_to_start 'requires --tls-cert' -l unix:socket --config offered.conf
+	rm offered.conf
+	offer a true 'allow = no-such-user'
+	refuses_to_start 'no local user no-such-user' -l unix:socket --config offered.conf
 }
 
 @test "rpc: a TCP client is never identified as a local user" {
-	serve -m who='printenv RPC_CALLER' -m "mark,allow=uid:$EUID=touch marked"
+	offer mark 'touch marked' "allow = uid:$EUID"
+	serve -m who='printenv RPC_CALLER'
 	[ "$(rpc call --no-input "$server" who)" = anonymous ]
 	run -77 rpc call --no-input "$server" mark
 	# The client has closed each socket by the time that the server accepts it.
@@ -101,7 +105,8 @@ refuses_to_start()
 @test "rpc: a local user can use only the methods that allow that user" {
 	need_other_users
 	server=unix:socket
-	serve -m id=id -m who,allow=nobody,allow=uid:54321='printenv RPC_CALLER'
+	offer who 'printenv RPC_CALLER' 'allow = nobody' 'allow = uid:54321'
+	serve -m id=id
 	[ "$(as nobody rpc call --no-input "$server" who)" = user:nobody ]
 	[ "$(as 54321 rpc call --no-input "$server" who)" = uid:54321 ]
 	run_tool as nobody rpc call --no-input "$server" id
@@ -119,7 +124,8 @@ refuses_to_start()
 @test "rpc: the server buffers nothing for a local user that no method allows" {
 	need_other_users
 	server=unix:socket
-	serve -m a,allow=daemon=true
+	offer a true 'allow = daemon'
+	serve
 	# The beginning of a 3 MB request.
 	printf '\0rpc\1\r\n\n\1\0\0\0\1\0\57\0\0' >request
 	head -c 2000000 /dev/zero >>request
@@ -138,8 +144,9 @@ refuses_to_start()
 }
 
 @test "rpc: certificate names and local user names are separate" {
-	serve_with_certificates -m local,allow=root=true -m remote,allow=cert:root=true \
-		-m who='printenv RPC_CALLER'
+	offer local true 'allow = root'
+	offer remote true 'allow = cert:root'
+	serve_with_certificates -m who='printenv RPC_CALLER'
 	make_certificate ca root root
 	[ "$(with_certificate root call who)" = cert:root ]
 	with_certificate root call remote
@@ -195,28 +202,31 @@ refuses_to_start()
 
 @test "rpc: a method accepts only as many arguments as it declares" {
 	echo 'top secret' >secret
-	serve -m when=date -m two,args=2=echo
+	offer two echo 'argument = first? any' 'argument = second? any'
+	serve -m when=date
 	run_tool rpc call --no-input "$server" when -f secret
 	assert_status 77
-	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments (see args=)'
+	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments'
 	run -77 rpc call --no-input -i key "$server" when -f secret
 	run_tool curl -s -d '{"jsonrpc":"2.0","method":"when","params":["-fsecret"],"id":1}' \
 		"http://$server"
 	assert_output_has 'accepts no arguments'
 	[ "$(rpc call --no-input "$server" two a b)" = 'a b' ]
 	run -77 rpc call --no-input "$server" two a b c
-	refuses_to_start 'must be args=N or args=any' -l unix:socket -m a,args=many=true
 }
 
-@test "rpc: --dir offers no backup files, and no file that --method restricts" {
+@test "rpc: a directory offers no backup files, and no file that a method restricts" {
 	mkdir -p methods/directory
 	for name in open open.sh open.{bak,orig,dpkg-old,sh.1,old.sh} open~ direct script found; do
 		printf '#!/bin/sh\necho "$@"\n' >"methods/$name"
 		chmod +x "methods/$name"
 	done
 	ln -s direct methods/link
-	PATH=$PATH:$PWD/methods serve --dir methods -m "a,allow=uid:$EUID=./methods/direct" \
-		-m "b,allow=uid:$EUID=sh methods/script" -m "c,allow=uid:$EUID=found"
+	offer_directory methods
+	offer a ./methods/direct "allow = uid:$EUID"
+	offer b 'sh methods/script' "allow = uid:$EUID"
+	offer c found "allow = uid:$EUID"
+	PATH=$PATH:$PWD/methods serve
 	for name in open.bak directory direct link script found; do
 		run -127 rpc call --no-input "$server" "$name"
 	done
@@ -227,17 +237,19 @@ refuses_to_start()
 	run -127 rpc call --no-input "$server" open
 }
 
-@test "rpc: the attributes of --dir apply to each of its methods" {
+@test "rpc: the keys of a directory apply to each of its methods" {
 	mkdir methods
 	ln -s "$(command -v basename)" methods/base
-	serve -l unix:socket --dir "methods,args=1,allow=uid:$EUID"
+	offer_directory methods 'argument = path any' "allow = uid:$EUID"
+	serve -l unix:socket
 	[ "$(rpc call --no-input unix:socket base a/b)" = b ]
 	run -77 rpc call --no-input "$server" base a/b
 }
 
-@test "rpc: a command inherits only standard variables and those that env= names" {
+@test "rpc: a command inherits only standard variables and those that env names" {
 	export SECRET=hidden WANTED=shown LC_PAPER=C HOLDFAST_USER=name:password RPC_KEY_FILE=key
-	serve -m plain=env -m more,env=WANTED,env=HOLDFAST_USER=env
+	offer more env 'env = WANTED' 'env = HOLDFAST_USER'
+	serve -m plain=env
 	unset RPC_KEY_FILE
 	standard='PATH|HOME|USER|LOGNAME|SHELL|LANG|LANGUAGE|TZ|LC_.*|HOLDFAST_STORE'
 	for key in '' first; do
@@ -257,18 +269,22 @@ refuses_to_start()
 	[ -e store ]
 }
 
-@test "rpc: a user= method gets the identity, home and working directory of that user" {
+@test "rpc: a method with a user gets the identity, home and working directory of that user" {
 	need_other_users
 	printf '#!/bin/sh\necho "$(id -un) $(id -G) $USER $HOME $(pwd -P) ${SECRET-}"\n' >show
 	chmod 755 show
-	SECRET=hidden serve -m daemon,user=daemon=./show -m nobody,user=nobody=./show
+	offer daemon ./show 'user = daemon'
+	offer nobody ./show 'user = nobody'
+	SECRET=hidden serve
 	for user in daemon nobody; do
 		home=$(getent passwd "$user" | cut -d : -f 6)
 		expected="$user $(id -G "$user") $user $home $(cd "$home" || cd / && pwd -P) "
 		[ "$(rpc call --no-input "$server" "$user")" = "$expected" ]
 		[ "$(rpc call --no-input -i key "$server" "$user")" = "$expected" ]
 	done
-	run_tool as nobody timeout 10 rpc serve -l unix:socket -m a,user=root=true
+	offer a true 'user = root'
+	chown nobody offered.conf
+	run_tool as nobody timeout 10 rpc serve -l unix:socket --config offered.conf
 	assert_status 64
 }
 
@@ -304,8 +320,9 @@ has_exited()
 	# timeout(1) moves to a process group of its own.
 	echo 'timeout 100 tail -f /dev/null & echo $! >"$1"; wait' >job
 	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
-	hold_clock_until killed serve -m job,args=1='sh job' \
-		-m limited,timeout=1s='sh job limited' -m ignore='sh ignore'
+	offer job 'sh job' 'argument = word? any'
+	offer limited 'sh job limited' 'timeout = 1s'
+	hold_clock_until killed serve -m ignore='sh ignore'
 	rpc call --no-input -r 0 "$server" job plain &
 	rpc call --no-input -r 0 "$server" ignore &
 	rpc call --no-input -r 0 -i key "$server" job keyed &
@@ -326,9 +343,10 @@ has_exited()
 @test "rpc: a command is terminated even if the watchdog is killed with the server" {
 	user=
 	if [ "$(id -u)" = 0 ]; then
-		user=,user=nobody
+		user='user = nobody'
 	fi
-	serve -m "wait$user=tail -f /dev/null"
+	offer wait 'tail -f /dev/null' "$user"
+	serve
 	rpc call --no-input -r 0 "$server" wait &
 	wait_until 30 pgrep -x -P "$served" tail
 	pgrep -P "$served" >pid

@@ -125,6 +125,7 @@ serve_openssl()
 	[ "$(rpc call --no-input "${alice[@]}" "$server" who)" = cert:alice ]
 	is_refused 'it is revoked' --tls-ca ca.pem --tls-cert revoked.pem --tls-key revoked.key
 	is_refused 'the server requires TLS'
+	printf '%s\n' '[method b]' 'command = true' 'allow = cert:alice' >"$BATS_TEST_TMPDIR/b.conf"
 	while IFS='|' read -r message options; do
 		# shellcheck disable=SC2086 # split into words
 		run_tool timeout 10 rpc serve -l 127.0.0.1:0 -m a=true --tls-cert server.pem \
@@ -136,7 +137,7 @@ serve_openssl()
 		requires --insecure|--tls-ca ca.pem --tls-client-auth optional
 		requires --insecure|--tls-ca ca.pem --tls-client-auth none
 		cannot be combined with required client certificates|--tls-ca ca.pem --insecure
-		allow=cert:NAME requires|--insecure -m b,allow=cert:alice=true
+		allow=cert:NAME requires|--insecure --config $BATS_TEST_TMPDIR/b.conf
 	END
 }
 
@@ -149,7 +150,7 @@ serve_openssl()
 		>holdfast.conf
 	[ "$(rpc call --no-input "$server" who)" = cert:alice ]
 	export HOLDFAST_TLS_CERT=elsewhere.pem HOLDFAST_TLS_KEY=elsewhere.key
-	[ "$(rpc map who <<<"$server" | cut -f 3)" = cert:elsewhere ]
+	[ "$(rpc call --no-input "$server" who)" = cert:elsewhere ]
 	[ "$(rpc call --no-input --tls-cert revoked.pem --tls-key revoked.key "$server" who)" = \
 		cert:revoked ]
 }
@@ -166,8 +167,6 @@ serve_openssl()
 	serve -m a=true
 	rpc call --no-input --no-tls "$server" a
 	run -66 rpc call --no-input "$server" a
-	run -123 --separate-stderr rpc map a <<<"$server"$'\nunix:socket'
-	[ "$(cut -f 2 <<<"$output" | xargs)" = '66 0' ]
 	# The client never falls back to plain text.
 	unset HOLDFAST_TLS_CERT HOLDFAST_TLS_CRL
 	HOLDFAST_TLS_CA=$BATS_FILE_TMPDIR/ca.pem run_tool rpc call --no-input -r 0 "$server" a

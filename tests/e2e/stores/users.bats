@@ -221,8 +221,8 @@ replicate()
 
 	use redis 'requirepass sesame'
 	url=redis://:sesame@${STORE#redis://}
-	HOLDFAST_STORE=$url serve -m 'plain=printenv HOLDFAST_STORE' \
-		-m 'trusted,env=HOLDFAST_STORE=printenv HOLDFAST_STORE'
+	offer trusted 'printenv HOLDFAST_STORE' 'env = HOLDFAST_STORE'
+	HOLDFAST_STORE=$url serve -m 'plain=printenv HOLDFAST_STORE'
 	for id in '' --id=key; do
 		[ "$(rpc call --no-input ${id:+"$id"} "$server" plain)" = "$STORE" ]
 		[ "$(rpc call --no-input ${id:+"$id"} "$server" trusted)" = "$url" ]

@@ -93,8 +93,9 @@ roll_out()
 	printf '#!/bin/sh\n! grep bad conf\n' >check
 	chmod +x check
 	hook="$(command -v tpc-coord) file-hook --validate $PWD/check $PWD"
-	rpc serve -l "unix:$PWD/socket" -m "a,args=2=$hook/a" -m "b,args=2=$hook/b" \
-		2>rpc.log 3>&- &
+	printf '%s\n' '[method *]' 'argument = word... any' \
+		'[method a]' "command = $hook/a" '[method b]' "command = $hook/b" >rpc.conf
+	rpc serve -l "unix:$PWD/socket" --config rpc.conf 2>rpc.log 3>&- &
 	wait_until 60 rpc call "unix:$PWD/socket" a list </dev/null
 	roll_out "rpc call unix:$PWD/socket a" "rpc call unix:$PWD/socket b"
 }
