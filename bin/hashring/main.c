@@ -10,9 +10,8 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&map_verb,    &grep_verb,   &split_verb,   &node_verb,      &plan_verb,
-	&import_verb, &export_verb, &explain_verb, &stats_verb,     &lint_verb,
-	&tune_verb,   &plot_verb,   &dump_verb,    &self_test_verb, NULL,
+	&map_verb,     &grep_verb,  &split_verb, &node_verb, &plan_verb, &import_verb, &export_verb,
+	&explain_verb, &stats_verb, &lint_verb,  &tune_verb, &plot_verb, &dump_verb,   NULL,
 };
 
 static const struct opt_group groups[] = {

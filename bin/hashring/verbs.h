@@ -10,8 +10,7 @@
 #include "core/ring/spec.h"
 
 extern const struct opt_verb map_verb, explain_verb, grep_verb, split_verb, stats_verb, plan_verb,
-	node_verb, lint_verb, import_verb, export_verb, tune_verb, dump_verb, plot_verb,
-	self_test_verb;
+	node_verb, lint_verb, import_verb, export_verb, tune_verb, dump_verb, plot_verb;
 
 /* The options that select a ring. */
 struct ring_choice {

@@ -13,7 +13,6 @@ complete -c hashring -n __fish_use_subcommand -a lint -d 'Check a ring for commo
 complete -c hashring -n __fish_use_subcommand -a tune -d 'Find how many virtual nodes distribute the keys evenly enough.'
 complete -c hashring -n __fish_use_subcommand -a plot -d 'Draw the loads of a ring, or the data that a change moves, as SVG.'
 complete -c hashring -n __fish_use_subcommand -a dump -d 'Print the points of the ring with their nodes.'
-complete -c hashring -n __fish_use_subcommand -a self-test -d 'Check this build\'s key placement against reference results.'
 complete -c hashring -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c hashring -n __fish_use_subcommand -l version -d 'show the version'
 complete -c hashring -n '__fish_seen_subcommand_from map' -l ring -r -F -d 'read a ring file, or a server list of ADDRESS [WEIGHT] lines'
@@ -143,5 +142,3 @@ complete -c hashring -n '__fish_seen_subcommand_from dump' -s l -l layout -x -a 
 complete -c hashring -n '__fish_seen_subcommand_from dump' -l json -d 'print JSON objects'
 complete -c hashring -n '__fish_seen_subcommand_from dump' -l help -d 'show this help'
 complete -c hashring -n '__fish_seen_subcommand_from dump' -l version -d 'show the version'
-complete -c hashring -n '__fish_seen_subcommand_from self-test' -l help -d 'show this help'
-complete -c hashring -n '__fish_seen_subcommand_from self-test' -l version -d 'show the version'

@@ -153,12 +153,6 @@ hint: use layout ring or balanced" ]
 	every_option_works hashring dump -N a
 }
 
-# bats test_tags=slow
-@test "hashring self-test: every layout passes" {
-	run -0 hashring self-test
-	[ "$(cut -f 1 <<<"$output" | sort -u)" = OK ]
-}
-
 @test "hashring lint: reports client quirks, host names and point collisions" {
 	run -1 hashring lint -l ketama -N 172.31.1.125,172.31.1.202
 	[[ $output == $'collision\t172.31.1.'* ]]

@@ -1,5 +1,5 @@
 /*
- * hashring self-test checks that this build places keys correctly on this processor. The reference
+ * Tests that every layout places keys correctly in this build and on this processor. The reference
  * results come from the original programs, or from implementations verified against them.
  */
 #include <stddef.h>
@@ -11,14 +11,11 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "cli/row.h"
 #include "codec/hash/md5.h"
 #include "codec/hex.h"
 #include "core/ring/ring.h"
-#include "os/log.h"
-#include "bin/hashring/verbs.h"
 
-#include "base/banned.h"
+#include "unit/unit.h"
 
 enum {
 	KEYS = 100000,
@@ -119,36 +116,10 @@ static bool is_golden(const struct golden *g)
 	return span_equal(span_of(digits, sizeof(digits)), span_str(g->md5));
 }
 
-static enum exit_code self_test_run(const void *config, struct opt_operands operands,
-				    struct out *out)
+static void test_ring_vectors__every_layout_matches_its_reference(void **state)
 {
-	unsigned failures = 0;
-
-	(void)config;
-	(void)operands;
-	for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++) {
-		bool is_good = is_golden(&goldens[i]);
-		struct row row;
-
-		failures += !is_good;
-		row_open(&row, out, ROW_TSV);
-		row_text(&row, "result", span_str(is_good ? "OK" : "FAILED"));
-		row_text(&row, "layout", span_str(ring_layout_names[goldens[i].layout]));
-		row_close(&row);
-	}
-	if (failures == 0)
-		return EXIT_YES;
-	log_error("%u layout%s do%s not match the reference results: do not use this build",
-		  failures, failures == 1 ? "" : "s", failures == 1 ? "es" : "");
-	return EXIT_NO;
+	(void)state;
+	for (size_t i = 0; i < sizeof(goldens) / sizeof(goldens[0]); i++)
+		if (!is_golden(&goldens[i]))
+			fail_msg("the layout %s differs", ring_layout_names[goldens[i].layout]);
 }
-
-static const struct opt self_test_options[] = { { .name = NULL } };
-
-const struct opt_verb self_test_verb = {
-	.name = "self-test",
-	.summary = "Check this build's key placement against reference results.",
-	.operands = "",
-	.options = self_test_options,
-	.run = self_test_run,
-};
