@@ -9,7 +9,6 @@
 #include "codec/accel/cpu.h"
 #include "audit.h"
 #include "check.h"
-#include "list.h"
 #include "parity.h"
 #include "pipe.h"
 #include "protect.h"
@@ -23,9 +22,8 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&sum_verb,    &check_verb, &test_verb,   &pipe_verb,    &update_verb,
-	&audit_verb,  &scrub_verb, &status_verb, &protect_verb, &parity_verb,
-	&repair_verb, &list_verb,  NULL,
+	&sum_verb,   &check_verb,  &test_verb,    &pipe_verb,   &update_verb, &audit_verb,
+	&scrub_verb, &status_verb, &protect_verb, &parity_verb, &repair_verb, NULL,
 };
 
 static const struct opt_group groups[] = {

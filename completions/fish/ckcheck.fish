@@ -11,7 +11,6 @@ complete -c ckcheck -n __fish_use_subcommand -a status -d 'Show whether an archi
 complete -c ckcheck -n __fish_use_subcommand -a protect -d 'Create a PAR2 recovery set for files.'
 complete -c ckcheck -n __fish_use_subcommand -a parity -d 'Create RAID 5 or RAID 6 parity for files on different disks.'
 complete -c ckcheck -n __fish_use_subcommand -a repair -d 'Restore corrupt and missing files from a PAR2 or parity set.'
-complete -c ckcheck -n __fish_use_subcommand -a list -d 'List the files of a PAR2 set in md5sum format.'
 complete -c ckcheck -n __fish_use_subcommand -l help -d 'show the verbs'
 complete -c ckcheck -n __fish_use_subcommand -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -F
@@ -210,8 +209,3 @@ complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l progress -d 'show
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l no-progress -d 'do not show progress'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l help -d 'show this help'
 complete -c ckcheck -n '__fish_seen_subcommand_from repair' -l version -d 'show the version'
-complete -c ckcheck -n '__fish_seen_subcommand_from list' -F
-complete -c ckcheck -n '__fish_seen_subcommand_from list' -s z -l zero -d 'end each record with NUL and do not escape names'
-complete -c ckcheck -n '__fish_seen_subcommand_from list' -l json -d 'print one JSON object per line'
-complete -c ckcheck -n '__fish_seen_subcommand_from list' -l help -d 'show this help'
-complete -c ckcheck -n '__fish_seen_subcommand_from list' -l version -d 'show the version'

@@ -770,16 +770,13 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 	if (c->key.size > 0 || (!is_par2_file(source, path) && !is_raid_file(source, path)))
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
-		log_error("cannot check %s: %s requires a manifest, not a recovery set; hint: "
-			  "'ckcheck list' converts a PAR2 set to a manifest",
-			  path, c->config->base != NULL ? "--base" : "--from-disk");
+		log_error("cannot check %s: %s requires a manifest, not a recovery set", path,
+			  c->config->base != NULL ? "--base" : "--from-disk");
 		return EXIT_USAGE;
 	}
 	if (c->check_set != NULL)
 		return c->check_set(c->config, path, c->tree, progress, c->out);
-	log_error("cannot use %s: it is a recovery set, not a manifest; hint: 'ckcheck list' "
-		  "converts a PAR2 set to a manifest",
-		  path);
+	log_error("cannot use %s: it is a recovery set, not a manifest", path);
 	return EXIT_USAGE;
 }
 

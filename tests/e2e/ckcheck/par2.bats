@@ -1,4 +1,4 @@
-# ckcheck protect, repair, list and check of PAR2 files, alone and with par2cmdline.
+# ckcheck protect, repair and check of PAR2 files, alone and with par2cmdline.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
 bats_require_minimum_version 1.5.0
@@ -43,8 +43,6 @@ all_are_good()
 	[ "$output" = '' ]
 	run -0 ckcheck check -q set.par2
 	[ "$output" = '' ]
-	run -0 ckcheck list set.par2
-	md5sum --quiet -c - <<<"$output"
 
 	overwrite sub/large 5000 9000 # three blocks
 	touch -d 2020-01-01 sub/large

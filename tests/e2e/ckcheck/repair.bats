@@ -190,11 +190,10 @@ from_windows()
 		66 check A gone B
 		66 check a.par2 gone.par2 B
 		66 check A gone b.par2
-		66 list a.par2 gone.par2 b.par2
 		66 repair a.par2 gone.par2 b.par2
 		74 audit other x gone y
 		74 update new x gone y
-		0 list both.par2
+		0 check both.par2
 		0 check P
 	END
 }

@@ -245,7 +245,7 @@ repair_with_par2()
 		[ "$(list_sets)" = "${before:=$(list_sets)}" ]
 	done
 	new=$(set_of tree/a/ | grep -v "$a")
-	[ "$(ckcheck list "SUMS.recovery/$new" | wc -l)" -eq 100 ]
+	[ "$(ckcheck check "SUMS.recovery/$new" | wc -l)" -eq 100 ]
 	cp -p good/a/large0000 tree/a
 	cp -p good/b/f0001 tree/b
 	protect tree

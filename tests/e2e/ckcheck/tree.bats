@@ -222,7 +222,7 @@ NEW\ttree/sub/newer'
 	assert_output_is $'NEW\ttree/b.log'
 	echo 1 >tree/sub/d
 	run -0 ckcheck protect -r --exclude x -o set.par2 tree
-	[ "$(ckcheck list set.par2 | cut -c 35-)" = tree/sub/d ]
+	[ "$(ckcheck check set.par2 | cut -f 2)" = tree/sub/d ]
 	gzip -k tree/a tree/sub/d
 	run -0 ckcheck test -r --exclude sub tree
 	[ "${lines[0]}" = $'OK\ttree/a.gz' ]
@@ -237,11 +237,9 @@ NEW\ttree/sub/newer'
 	[ "$(cut -c 67- <<<"$output")" = $'tree/a\n\ntree/a\ntree/proc/b' ]
 }
 
-@test "ckcheck: list and repair support --json for PAR2 sets" {
+@test "ckcheck: repair supports --json for PAR2 sets" {
 	seq 1000 >x
 	ckcheck protect x
-	run -0 ckcheck list --json x.par2
-	assert_output_is "$(ckcheck sum -a md5 --json x)"
 	rot x
 	run -0 --separate-stderr ckcheck repair --json x.par2
 	assert_output_is '{"verdict":"REPAIRED","path":"x"}'
