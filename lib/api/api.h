@@ -31,7 +31,7 @@ struct api_config {
 	uint8_t random_bytes[32];
 	/* Answers /metrics, /livez and /readyz; borrowed. If NULL, these routes do not exist. */
 	const struct metrics_source *metrics;
-	uint32_t password_rounds; /* for hashing a new password; 0: PASSWORD_ROUNDS */
+	unsigned password_cost; /* of the bcrypt hash of a new password; 0: BCRYPT_COST */
 	/* While authentication is disabled, refuse remote clients without a certificate. */
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */

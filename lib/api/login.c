@@ -29,8 +29,8 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "codec/digest/bcrypt.h"
 #include "codec/digest/hmac.h"
-#include "codec/digest/password.h"
 
 #include "base/banned.h"
 
@@ -80,7 +80,7 @@ static const struct kv_user *user_of(const struct account *account)
 	const struct kv_user *user =
 		kv_auth_user(replica_kv(account->api->replica), name_of(account));
 
-	return user != NULL && password_is_stored_form(user->password) ? user : NULL;
+	return user != NULL && bcrypt_is_supported(user->password) ? user : NULL;
 }
 
 /* Return the account of a call, creating it if needed. name has at most LIMIT_NAME_BYTES. */
@@ -190,7 +190,7 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
 		break;
 	case OUTCOME_NO_LIBRARY:
-		api_fail(call, API_UNKNOWN, "holdfast: libcrypto or libcrypt is not installed");
+		api_fail(call, API_UNKNOWN, "holdfast: libcrypt is not installed");
 		break;
 	}
 }

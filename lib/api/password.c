@@ -11,17 +11,15 @@
 #include "codec/base64.h"
 #include "codec/digest/bcrypt.h"
 #include "codec/digest/hmac.h"
-#include "codec/digest/password.h"
 
 #include "base/banned.h"
 
-/* One hash. The worker thread touches only password, salt, rounds, cost, stored and result. */
+/* One hash. The worker thread touches only password, salt, cost, stored and result. */
 struct api_work {
 	struct api *api;
 	struct api_work *next; /* in the queue, or among the running hashes */
 	char *name, *password;
-	uint8_t stored[BCRYPT_HASH_BYTES]; /* the longer form; padded with zeros */
-	size_t stored_size;
+	uint8_t stored[BCRYPT_HASH_BYTES];
 	int result;
 	/* For a check. */
 	api_password_fn *done; /* NULL for a new password */
@@ -29,13 +27,9 @@ struct api_work {
 	/* For a new password. */
 	struct api_call *call; /* NULL if the client has disconnected */
 	enum kv_auth_op op;
-	uint8_t salt[PASSWORD_SALT_BYTES];
-	uint32_t rounds;
-	unsigned cost; /* of bcrypt; 0 selects PBKDF2 */
+	uint8_t salt[BCRYPT_SALT_BYTES];
+	unsigned cost; /* 0 for a check */
 };
-
-static_assert((int)PASSWORD_STORED_BYTES <= (int)BCRYPT_HASH_BYTES, "stored holds both forms");
-static_assert((int)PASSWORD_SALT_BYTES == (int)BCRYPT_SALT_BYTES, "salt serves both forms");
 
 enum {
 	THREADS_MAX = 2
@@ -65,10 +59,8 @@ static void compute(void *arg)
 
 	if (work->cost != 0)
 		work->result = bcrypt_hash(work->password, work->salt, work->cost, work->stored);
-	else if (work->done == NULL)
-		work->result = password_hash(password, work->salt, work->rounds, work->stored);
 	else
-		work->result = password_check(password, span_of(work->stored, work->stored_size));
+		work->result = bcrypt_check(password, span_of(work->stored, sizeof(work->stored)));
 }
 
 /* Return whether a thread is free and no hash is running for the same user. */
@@ -124,7 +116,7 @@ static bool is_same_check(const struct api_work *a, const struct api_work *b)
 {
 	size_t size = strlen(a->password);
 
-	return a->done != NULL && b->done != NULL && a->stored_size == b->stored_size &&
+	return a->done != NULL && b->done != NULL &&
 	       memcmp(a->stored, b->stored, sizeof(a->stored)) == 0 &&
 	       strlen(b->password) == size &&
 	       hmac_equal((const uint8_t *)a->password, (const uint8_t *)b->password, size);
@@ -164,9 +156,9 @@ static void store_password(const struct api_work *work)
 
 	call->on_end = NULL;
 	if (work->result < 0)
-		api_fail(call, API_UNKNOWN, "holdfast: libcrypto or libcrypt is not installed");
+		api_fail(call, API_UNKNOWN, "holdfast: libcrypt is not installed");
 	else
-		store_hash(call, work->op, work->name, span_of(work->stored, work->stored_size));
+		store_hash(call, work->op, work->name, span_of(work->stored, sizeof(work->stored)));
 }
 
 static void on_computed(void *arg)
@@ -195,8 +187,7 @@ bool api_password_check(struct api *api, struct span name, const char *password,
 {
 	struct api_work *work = new_work(api, name, password);
 
-	assert(password_is_stored_form(stored));
-	work->stored_size = stored.len;
+	assert(bcrypt_is_supported(stored));
 	memcpy(work->stored, stored.data, stored.len);
 	work->done = done;
 	work->arg = arg;
@@ -208,25 +199,21 @@ static void abandon_work(struct api_call *call)
 	call->work->call = NULL;
 }
 
-/*
- * Return the bcrypt cost for a user's new password, or 0 to use PBKDF2. A user with a bcrypt hash
- * keeps that form, so that the password still works after a return to etcd.
- */
-static unsigned choose_bcrypt_cost(const struct api *api, const char *name, const char *password)
+/* Return the cost for a user's new password, which is never below that of the old one. */
+static unsigned choose_bcrypt_cost(const struct api *api, const char *name)
 {
 	const struct kv_user *user = kv_auth_user(replica_kv(api->replica), span_str(name));
+	unsigned cost = api->config.password_cost != 0 ? api->config.password_cost : BCRYPT_COST;
 
-	if (user == NULL || !bcrypt_is_supported(user->password) ||
-	    strlen(password) > BCRYPT_PASSWORD_BYTES_MAX)
-		return 0;
-	return bcrypt_cost(user->password) > BCRYPT_COST ? bcrypt_cost(user->password)
-							 : BCRYPT_COST;
+	if (user != NULL && bcrypt_is_supported(user->password) &&
+	    bcrypt_cost(user->password) > cost)
+		return bcrypt_cost(user->password);
+	return cost;
 }
 
 static void hash_password(struct api_call *call, enum kv_auth_op op, const char *name,
 			  const char *password)
 {
-	uint32_t rounds = call->api->config.password_rounds;
 	struct api_work *work;
 	uint8_t salt[32];
 
@@ -234,18 +221,15 @@ static void hash_password(struct api_call *call, enum kv_auth_op op, const char 
 		api_fail(call, API_INVALID_ARGUMENT, "holdfast: the password is empty");
 		return;
 	}
-	if (strlen(password) > LIMIT_PASSWORD_BYTES) {
+	if (strlen(password) > BCRYPT_PASSWORD_BYTES_MAX) {
 		api_fail(call, API_INVALID_ARGUMENT,
-			 "holdfast: the password is longer than 1024 bytes");
+			 "holdfast: the password is longer than 72 bytes");
 		return;
 	}
 	work = new_work(call->api, span_str(name), password);
 	work->call = call;
 	work->op = op;
-	work->rounds = rounds == 0 ? PASSWORD_ROUNDS : rounds;
-	work->cost = choose_bcrypt_cost(call->api, name, password);
-	work->stored_size =
-		work->cost != 0 ? (size_t)BCRYPT_HASH_BYTES : (size_t)PASSWORD_STORED_BYTES;
+	work->cost = choose_bcrypt_cost(call->api, name);
 	api_random(call, salt);
 	memcpy(work->salt, salt, sizeof(work->salt));
 	call->work = work;

@@ -11,15 +11,15 @@
 #include "api/call.h"
 
 enum {
-	LIMIT_PASSWORD_BYTES = 1024,
+	LIMIT_PASSWORD_BYTES = 1024, /* in a login; etcd may have truncated a long password */
 	LIMIT_PASSWORD_QUEUE = 1024 /* hashes that wait for a thread */
 };
 
-/* Receives the result of password_check: 1 if correct, 0 if wrong, or a negative errno. */
+/* Receives the result of bcrypt_check: 1 if correct, 0 if wrong, or a negative errno. */
 typedef void api_password_fn(void *arg, int result);
 
 /*
- * Check password against stored, a hash that password_is_stored_form accepts, and
+ * Check password against stored, a hash that bcrypt_is_supported accepts, and
  * later call done(arg, result) on the event loop. name, password and stored are copied. Return
  * false, without calling done, if the queue is full. done is not called for a check that is still
  * queued when the API is freed.

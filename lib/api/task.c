@@ -15,13 +15,11 @@
 #include "core/kv/etcd/export.h"
 #include "core/kv/kv.h"
 #include "core/kv/snapshot.h"
-#include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
 	PIECE_BYTES = 256 << 10,
-	LOGGED_USERS_MAX = 20,
 	STALL_MS = 30000, /* a backup is aborted if its client reads nothing for this long */
 	NEXT_MS = 1, /* delay between pieces */
 	POLL_MS = 20 /* interval for polling the client's queue or the leader */
@@ -137,49 +135,6 @@ static void send_piece(void *arg)
 		api_finish(call);
 }
 
-/* Return whether an export loses the password of a user with the root role, and keeps no other. */
-static bool export_locks_out_root(const struct kv *kv)
-{
-	const struct kv_auth *auth = kv_auth(kv);
-	bool is_any_lost = false;
-
-	if (!auth->is_enabled)
-		return false;
-	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n)) {
-		const struct kv_user *user = n->value;
-
-		if (user->password.len == 0 ||
-		    !kv_auth_is_root(kv, &(struct kv_caller){ .user = tree_key(n) }))
-			continue;
-		if (!kv_etcd_export_loses_password(user))
-			return false;
-		is_any_lost = true;
-	}
-	return is_any_lost;
-}
-
-/* The response has no field for warnings, so the log is the only place for them. */
-static void warn_of_lost_passwords(const struct kv *kv)
-{
-	const struct kv_auth *auth = kv_auth(kv);
-	size_t count = 0;
-
-	for (struct tree_node *n = tree_first(&auth->users); n != NULL; n = tree_next(n))
-		if (kv_etcd_export_loses_password(n->value) && count++ < LOGGED_USERS_MAX)
-			log_warning(
-				"snapshot: etcd cannot verify the PBKDF2 password of user %.*s, "
-				"who cannot log in there until it is set again",
-				(int)tree_key(n).len, tree_key(n).data);
-	if (count > LOGGED_USERS_MAX)
-		log_warning("snapshot: the passwords of %zu more users are not carried over",
-			    count - LOGGED_USERS_MAX);
-	if (export_locks_out_root(kv))
-		log_warning("snapshot: no user with the root role can log in with a password to an "
-			    "etcd that is restored from this snapshot; hint: disable "
-			    "authentication before saving, or see "
-			    "\"Snapshots for etcd\" in paxosd-api(7)");
-}
-
 void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct api *api = call->api;
@@ -196,8 +151,6 @@ void api_snapshot(struct api_call *call, const ProtobufCMessage *message)
 		api_fail(call, API_UNAVAILABLE, "holdfast: another snapshot is being taken");
 		return;
 	}
-	if (is_for_etcd)
-		warn_of_lost_passwords(kv);
 	task = start(call, send_piece);
 	task->snapshot = snapshot;
 	task->etcd = etcd;

@@ -31,7 +31,7 @@ static inline void open_api_with_connections(uint32_t connections_max)
 	api = api_new(&(struct api_config){ .random_bytes = { 7 },
 					    .metrics = &api_metrics,
 					    .audit = (struct audit *)(void *)&host,
-					    .password_rounds = 10,
+					    .password_cost = 4,
 					    .connections_max = connections_max });
 }
 

@@ -22,9 +22,7 @@
 	X(EVP_DigestUpdate) \
 	X(EVP_DigestFinal_ex) \
 	X(EVP_MD_fetch) \
-	X(EVP_MD_free) \
-	X(PKCS5_PBKDF2_HMAC) \
-	X(OPENSSL_thread_stop)
+	X(EVP_MD_free)
 
 struct crypto {
 	CRYPTO_FUNCTIONS(DYNLIB_MEMBER)

@@ -1,5 +1,5 @@
 /*
- * libcrypt is loaded on first use, because only a cluster with passwords from etcd needs it.
+ * libcrypt is loaded on first use, because only a cluster with passwords needs it.
  */
 #include "codec/digest/bcrypt.h"
 

@@ -98,6 +98,15 @@ pack_put()
 	[ "$(send_gzip Auth/Authenticate '')" = 8 ]
 }
 
+@test "paxosd admission: a burst of 150 logins succeeds" {
+	start_with_users
+	paxosctl user passwd -t 1m ann <<<other # this hash has the default cost
+	curl -fsS -m 120 --parallel --parallel-immediate --parallel-max 150 -o 'reply.#1' \
+		-d '{"name":"ann","password":"other"}' \
+		"$HOLDFAST_STORE/v3/auth/authenticate?[1-150]"
+	[ "$(grep -l '"token"' reply.* | wc -l)" = 150 ]
+}
+
 # is_signed_by TOKEN FILE: succeed if any 32 bytes of FILE are the key that signed TOKEN.
 is_signed_by()
 {

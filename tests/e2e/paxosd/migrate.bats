@@ -7,7 +7,6 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/member
 load ../../lib/store
-load ../../lib/tls
 
 setup_file()
 {
@@ -56,7 +55,7 @@ etcd_at()
 	etcdctl --endpoints "$1" "${@:2}"
 }
 
-# start_restored FILE SCHEME [OPTION...]: restore a snapshot, start etcd on it, and set url.
+# start_restored FILE: restore a snapshot, start etcd on it, and set url.
 start_restored()
 {
 	local tool=etcdctl try
@@ -66,9 +65,9 @@ start_restored()
 	"$tool" snapshot status "$1"
 	"$tool" snapshot restore "$1" --data-dir restored
 	for try in 1 2 3 4 5; do
-		url=$2://127.0.0.1:$(free_port)
+		url=http://127.0.0.1:$(free_port)
 		etcd --data-dir restored --listen-peer-urls http://127.0.0.1:0 \
-			--listen-client-urls "$url" --advertise-client-urls "$url" "${@:3}" \
+			--listen-client-urls "$url" --advertise-client-urls "$url" \
 			>"etcd$try.log" 2>&1 3>&- 4>&- &
 		restored_pid=$!
 		wait_until 60 serves_or_ended "etcd$try.log"
@@ -150,7 +149,7 @@ login()
 	paxosctl del key/000100
 	migrate dump "$HOLDFAST_STORE" >expected
 	etcd_at "$HOLDFAST_STORE" snapshot save back.db
-	start_restored back.db http
+	start_restored back.db
 	migrate dump "$url" >found
 	assert_same_dump expected found
 	# etcd can rebalance the tree down to nothing.
@@ -164,12 +163,12 @@ login()
 	paxosctl put a 1
 	curl -fsS "$HOLDFAST_STORE/v3/maintenance/raise-revision" -d '{"revision":5000}'
 	etcd_at "$HOLDFAST_STORE" snapshot save back.db
-	start_restored back.db http
+	start_restored back.db
 	[ "$(paxosctl put -s "$url" b 2)" = 5001 ]
 	[ "$(paxosctl get -s "$url" --prefix '')" = $'a\t1\nb\t2' ]
 }
 
-@test "migrate: in etcd, bcrypt passwords work and users with PBKDF2 are locked out" {
+@test "migrate: every password works in etcd, however it was set" {
 	paxosctl restore "$SAVED/closed.db" new
 	start --data new
 	etcd_at "$HOLDFAST_STORE" --user root:secret user add bob:secret
@@ -183,57 +182,32 @@ login()
 		-d "{\"name\":\"carol\",\"hashedPassword\":\"$hash\"}"
 	login "$HOLDFAST_STORE" carol secret
 	etcd_at "$HOLDFAST_STORE" --user root:secret snapshot save back.db
-	wait_until 60 grep -q 'PBKDF2 password of user bob' log
-	run ! grep 'password of user \(alice\|carol\|robot\|root\)' log
-	start_restored back.db http
+	start_restored back.db
 	run ! etcd_at "$url" get a
 	login "$url" carol secret
-	run ! login "$url" bob secret
+	login "$url" bob secret
 	run ! login "$url" bob ''
 	run ! login "$url" robot ''
 	etcd_at "$url" --user alice:pässword get key/000001
 	etcd_at "$url" --user alice:pässword put a 3
 	run ! etcd_at "$url" --user alice:pässword get a
-	etcd_at "$url" --user root:secret user passwd --interactive=false bob <<<other
-	login "$url" bob other
 }
 
-@test "migrate: a changed password remains bcrypt if it has at most 72 bytes" {
+@test "migrate: a password of 72 bytes works in etcd, and a longer one is refused" {
 	local longest
 
 	longest=ä$(printf %070d 0)
 	paxosctl restore "$SAVED/closed.db" new
 	start --data new
 	export HOLDFAST_USER=root:secret
-	paxosctl user grant-role -t 1m alice root
-	paxosctl user passwd -t 1m alice <<<"${longest}x"
+	run ! paxosctl user passwd -t 1m alice <<<"${longest}x"
+	assert_output_has 'longer than 72 bytes'
 	etcd_at "$HOLDFAST_STORE" --user root:secret user passwd --interactive=false root \
 		<<<"$longest"
 	run ! login "$HOLDFAST_STORE" alice "$longest"
 	etcd_at "$HOLDFAST_STORE" --user "root:$longest" snapshot save back.db
 	finish
-	grep -q 'PBKDF2 password of user alice' log
-	run ! grep 'password of user root\|no user with the root role' log
-	start_restored back.db http
+	start_restored back.db
 	login "$url" root "$longest"
 	run ! login "$url" root secret
-}
-
-@test "migrate: a certificate lets root back into an etcd that lacks its password" {
-	start --data new
-	etcd_at "$HOLDFAST_STORE" user add root:secret
-	etcd_at "$HOLDFAST_STORE" user grant-role root root
-	etcd_at "$HOLDFAST_STORE" auth enable
-	etcd_at "$HOLDFAST_STORE" --user root:secret snapshot save back.db
-	wait_until 60 grep -q 'no user with the root role can log in' log
-	make_ca ca
-	make_certificate ca root root
-	make_certificate ca other other
-	start_restored back.db https --client-cert-auth --trusted-ca-file ca.pem \
-		--cert-file other.pem --key-file other.key
-	other=(--cacert ca.pem --cert other.pem --key other.key)
-	run ! etcd_at "$url" "${other[@]}" --user root:secret user list
-	etcd_at "$url" --cacert ca.pem --cert root.pem --key root.key \
-		user passwd --interactive=false root <<<secret
-	etcd_at "$url" "${other[@]}" --user root:secret user list
 }

@@ -9,10 +9,10 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/bolt/bolt_write.h"
-#include "codec/digest/bcrypt.h"
 #include "codec/hash/sha256.h"
 #include "codec/protocol/flat_message.h"
 #include "codec/wire_buf.h"
+#include "core/kv/auth.h"
 #include "core/kv/etcd/format.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
@@ -116,22 +116,12 @@ static void copy_leases(struct wire_writer *w, const struct kv *kv, struct buf *
 	end_bucket(w, "lease");
 }
 
-bool kv_etcd_export_loses_password(const struct kv_user *user)
-{
-	return user->password.len > 0 && !bcrypt_is_supported(user->password);
-}
-
-/*
- * A lost password becomes an empty hash, which etcd rejects for every password. The option
- * no_password would do that too, but etcd then ignores every attempt to set a new password.
- */
 static void encode_user(struct buf *message, struct span name, const struct kv_user *user)
 {
 	struct buf options = BUF_INIT(16);
 
 	flat_message_add_bytes(message, ETCD_USER_NAME, name);
-	if (!kv_etcd_export_loses_password(user))
-		flat_message_add_bytes(message, ETCD_USER_PASSWORD, user->password);
+	flat_message_add_bytes(message, ETCD_USER_PASSWORD, user->password);
 	for (struct tree_node *n = tree_first(&user->roles); n != NULL; n = tree_next(n))
 		flat_message_add_bytes(message, ETCD_USER_ROLE, tree_key(n));
 	flat_message_add_integer(&options, ETCD_OPTIONS_NO_PASSWORD, user->password.len == 0);

@@ -3,7 +3,6 @@
  * snapshot shows the store as it was when the export was opened.
  *
  * It has the revision, the compacted revision, the history, the leases, the users and the roles.
- * etcd cannot verify PBKDF2, so a user with such a password gets a hash that matches no password.
  * Sessions and the owners of leases have no equivalent in etcd and are left out.
  *
  * An export counts as the store's one open snapshot (core/kv/snapshot.h). It needs 24 bytes of
@@ -17,7 +16,6 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "core/kv/auth.h"
 #include "core/kv/kv.h"
 
 enum {
@@ -40,8 +38,5 @@ uint64_t kv_etcd_export_remaining(const struct kv_etcd_export *e);
 
 /* Close and free an export, even if it was not read to the end. e may be NULL. */
 void kv_etcd_export_close(struct kv_etcd_export *e);
-
-/* Return whether the user has a password that an export cannot carry over. */
-bool kv_etcd_export_loses_password(const struct kv_user *user);
 
 #endif
