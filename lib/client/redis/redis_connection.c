@@ -123,9 +123,8 @@ int redis_connection_open(struct redis_connection **out, const struct redis_endp
 	c->deadline_ms = deadline_ms;
 	c->tls = tls;
 	buf_init(&c->output, SIZE_MAX / 2); /* the backend limits the size of requests */
-	r = resp_reader_open(&c->reader, err);
-	if (r == 0)
-		r = start_connecting(c, err);
+	c->reader = resp_reader_new();
+	r = start_connecting(c, err);
 	if (r == 0)
 		*out = c;
 	else

@@ -1,64 +1,35 @@
 /*
- * hiredis's own reply objects would allocate an array as soon as a server announces its length, so
- * callbacks build the replies here.
+ * The protocol is specified at https://redis.io/docs/latest/develop/reference/protocol-spec/.
  *
- * A package that is built with hiredis 0.14 must also run with 1.x, whose structs differ. This file
- * therefore uses only what they have in common: the first three callbacks and the type of a task.
- * hiredis skips a value that has no callback, which shows in the number of items.
+ * An element is a line that starts with its type; a bulk string's bytes follow its line. The reader
+ * consumes only whole elements, and never allocates memory for a length that is merely announced.
  */
 #include "client/redis/resp.h"
 
 #include <errno.h>
-#include <hiredis/hiredis.h>
 #include <stdbool.h>
-#include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/database/driver.h"
-#include "os/dynlib.h"
 
 #include "base/banned.h"
 
-#if HIREDIS_MAJOR == 0
-#define ARRAY_LENGTH int
-#define LIBRARIES \
-	"libhiredis0.14 or libhiredis1.1.0", "libhiredis.so.0.14", "libhiredis.so.1.1.0", \
-		"libhiredis.so.1"
-#else
-#define ARRAY_LENGTH size_t
-#define LIBRARIES "libhiredis1.1.0", "libhiredis.so.1.1.0", "libhiredis.so.1", "libhiredis.so.1.0.0"
-#endif
+#define LINE_END SPAN_LITERAL("\r\n")
 
-#define HIREDIS_FUNCTIONS(X) \
-	X(redisReaderCreateWithFunctions) \
-	X(redisReaderFeed) \
-	X(redisReaderFree) \
-	X(redisReaderGetReply)
-
-/* A macro expands LIBRARIES into the separate arguments of DYNLIB_INIT. */
-#define HIREDIS_INIT(...) DYNLIB_INIT(function_names, &hiredis, __VA_ARGS__)
-
-static struct {
-	HIREDIS_FUNCTIONS(DYNLIB_MEMBER)
-} hiredis;
-static const char *const function_names[] = { HIREDIS_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = HIREDIS_INIT(LIBRARIES);
-
-struct resp_reader {
-	redisReader *parser;
-	struct {
-		redisReplyObjectFunctions table;
-		void *later_members[16]; /* NULL for the callbacks that later versions add */
-	} callbacks;
-	struct resp_reply partial;
-	size_t items_cap, announced_count;
-	size_t allowed_bytes;
-	int error;
+enum {
+	LINE_BYTES_MAX = 64 << 10 /* an incomplete line is searched again when input arrives */
 };
 
-/* The reader that is being called back. The offset of a task's privdata depends on the version. */
-static _Thread_local struct resp_reader *current;
+struct resp_reader {
+	struct buf input;
+	size_t consumed_bytes; /* of input */
+	size_t allowed_bytes;
+	struct resp_reply partial;
+	size_t items_cap, announced_count;
+	int error;
+};
 
 void resp_reply_release(struct resp_reply *reply)
 {
@@ -88,84 +59,104 @@ void resp_add_argument(struct buf *b, struct span argument)
 	buf_add_str(b, "\r\n");
 }
 
-/* --- The callbacks return any pointer to continue, or NULL to stop. */
+/* --- Elements. Each function returns 0 or an error of resp_reader_next. */
 
-static void *stop(int error)
+/* Move `size` bytes from *rest to *out, and skip the line end that must follow them. */
+static int cut_bytes(struct span *rest, uint64_t size, struct span *out)
 {
-	current->error = error;
-	return NULL;
+	if (size > rest->len || rest->len - size < LINE_END.len)
+		return -EAGAIN;
+	if (!span_starts(span_from(*rest, (size_t)size), LINE_END))
+		return -EBADMSG;
+	*out = span_of(rest->data, (size_t)size);
+	*rest = span_from(*rest, out->len + LINE_END.len);
+	return 0;
 }
 
-static void *add_value(enum resp_type type, struct span text)
+static int add_value(struct resp_reader *r, enum resp_type type, struct span text)
 {
-	struct resp_reply *reply = &current->partial;
+	struct resp_reply *reply = &r->partial;
 
 	text.data = arena_copy(&reply->arena, text);
 	if (reply->type != RESP_ARRAY) {
 		reply->type = type;
 		reply->text = text;
-		return reply;
+		return 0;
 	}
-	if (type == RESP_ERROR)
-		return stop(-EBADMSG);
-	reply->items = mem_room(reply->items, reply->count, &current->items_cap, sizeof(text));
+	if (type != RESP_STRING)
+		return -EBADMSG;
+	reply->items = mem_room(reply->items, reply->count, &r->items_cap, sizeof(text));
 	reply->items[reply->count++] = text;
-	return reply;
+	return 0;
 }
 
-static void *on_string(const redisReadTask *task, char *text, size_t size)
+static int add_integer(struct resp_reader *r, struct span line)
 {
-	return add_value(task->type == REDIS_REPLY_ERROR ? RESP_ERROR : RESP_STRING,
-			 span_of(text, size));
+	bool is_negative = span_starts(line, SPAN_LITERAL("-"));
+	uint64_t magnitude;
+
+	if (num_parse(span_from(line, is_negative), 0, (uint64_t)INT64_MAX + is_negative,
+		      &magnitude) < 0)
+		return -EBADMSG;
+	return add_value(r, RESP_STRING, line);
 }
 
-static void *on_integer(const redisReadTask *task, long long value)
+static int start_array(struct resp_reader *r, uint64_t count)
 {
-	char text[NUM_TEXT_BYTES];
-
-	(void)task;
-	(void)snprintf(text, sizeof(text), "%lld", value);
-	return add_value(RESP_STRING, span_str(text));
+	if (r->partial.type == RESP_ARRAY)
+		return -EBADMSG;
+	if (count > DATABASE_REPLY_FIELDS)
+		return -EMSGSIZE;
+	r->partial.type = RESP_ARRAY;
+	r->announced_count = (size_t)count;
+	return 0;
 }
 
-static void *on_array(const redisReadTask *task, ARRAY_LENGTH length)
+/* Move one element from *rest, which is not empty, to the partial reply. */
+static int read_element(struct resp_reader *r, struct span *rest)
 {
-	if (task->type != REDIS_REPLY_ARRAY || current->partial.type == RESP_ARRAY)
-		return stop(-EBADMSG);
-	if ((size_t)length > DATABASE_REPLY_FIELDS)
-		return stop(-EMSGSIZE);
-	current->partial.type = RESP_ARRAY;
-	current->announced_count = (size_t)length;
-	return &current->partial;
+	const struct span types = SPAN_LITERAL("+-:$*");
+	size_t line_size = span_find(*rest, '\r');
+	char type = rest->data[0];
+	struct span text;
+	uint64_t length;
+	int result;
+
+	if (span_find(types, type) == types.len)
+		return -EBADMSG;
+	result = line_size > LINE_BYTES_MAX ? -EMSGSIZE : cut_bytes(rest, line_size, &text);
+	if (result < 0)
+		return result;
+	text = span_from(text, 1);
+	if (type == '+' || type == '-')
+		return add_value(r, type == '+' ? RESP_STRING : RESP_ERROR, text);
+	if (type == ':')
+		return add_integer(r, text);
+	if (span_equal(text, SPAN_LITERAL("-1")))
+		return add_value(r, RESP_NULL, SPAN_LITERAL(""));
+	if (num_parse(text, 0, INT64_MAX, &length) < 0)
+		return -EBADMSG;
+	if (type == '*')
+		return start_array(r, length);
+	result = cut_bytes(rest, length, &text);
+	return result < 0 ? result : add_value(r, RESP_STRING, text);
 }
 
 /* --- The reader. */
 
-int resp_reader_open(struct resp_reader **out, struct err *err)
+struct resp_reader *resp_reader_new(void)
 {
-	struct resp_reader *r;
-	int loaded = dynlib_load(&library, err);
+	struct resp_reader *r = mem_zalloc(1, sizeof(*r));
 
-	if (loaded < 0)
-		return loaded;
-	r = mem_zalloc(1, sizeof(*r));
-	r->callbacks.table.createString = on_string;
-	r->callbacks.table.createArray = on_array;
-	r->callbacks.table.createInteger = on_integer;
-	r->parser = hiredis.redisReaderCreateWithFunctions(&r->callbacks.table);
-	if (r->parser == NULL) {
-		mem_free(r);
-		return err_set_errno(err, -ENOMEM);
-	}
-	*out = r;
-	return 0;
+	buf_init(&r->input, SIZE_MAX / 2); /* allowed_bytes is the limit */
+	return r;
 }
 
 void resp_reader_free(struct resp_reader *r)
 {
 	if (r == NULL)
 		return;
-	hiredis.redisReaderFree(r->parser);
+	buf_release(&r->input);
 	resp_reply_release(&r->partial);
 	mem_free(r);
 }
@@ -177,29 +168,34 @@ void resp_reader_allow(struct resp_reader *r, size_t size)
 
 void resp_reader_feed(struct resp_reader *r, struct span bytes)
 {
+	if (r->error == 0 && bytes.len > r->allowed_bytes)
+		r->error = -EMSGSIZE;
 	if (r->error < 0)
 		return;
-	if (bytes.len > r->allowed_bytes ||
-	    hiredis.redisReaderFeed(r->parser, bytes.data, bytes.len) != REDIS_OK)
-		r->error = -EMSGSIZE;
-	else
-		r->allowed_bytes -= bytes.len;
+	if (r->consumed_bytes > 0) {
+		r->input.size -= r->consumed_bytes;
+		memmove(r->input.data, r->input.data + r->consumed_bytes, r->input.size);
+		r->consumed_bytes = 0;
+	}
+	buf_add(&r->input, bytes);
+	r->allowed_bytes -= bytes.len;
 }
 
 int resp_reader_next(struct resp_reader *r, struct resp_reply *reply)
 {
-	void *complete = NULL;
+	struct span rest = span_from(buf_span(&r->input), r->consumed_bytes);
 
 	if (r->error < 0)
 		return r->error;
-	current = r;
-	if (hiredis.redisReaderGetReply(r->parser, &complete) != REDIS_OK && r->error == 0)
-		r->error = -EBADMSG;
-	current = NULL;
-	if (r->error == 0 && complete != NULL && r->partial.count != r->announced_count)
-		r->error = -EBADMSG;
-	if (r->error < 0 || complete == NULL)
-		return r->error < 0 ? r->error : -EAGAIN;
+	do {
+		int result = rest.len == 0 ? -EAGAIN : read_element(r, &rest);
+
+		if (result != -EAGAIN)
+			r->error = result;
+		if (result < 0)
+			return result;
+		r->consumed_bytes = r->input.size - rest.len;
+	} while (r->partial.count < r->announced_count);
 	resp_reply_release(reply);
 	*reply = r->partial;
 	r->partial = (struct resp_reply){ .type = RESP_NULL };

@@ -1,6 +1,6 @@
 /*
- * Encodes commands and decodes replies in RESP2, the protocol of Redis. Replies are decoded by
- * hiredis, which is loaded on first use. Only the types that a store needs are accepted.
+ * Encodes commands and decodes replies in RESP2, the protocol of Redis. Only the types that a store
+ * needs are accepted.
  *
  * The memory for a reply is proportional to the bytes that have arrived, whatever lengths the
  * server announces, and the caller limits those bytes.
@@ -12,7 +12,6 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
-#include "base/err.h"
 #include "base/span.h"
 
 enum resp_type {
@@ -42,8 +41,7 @@ void resp_add_argument(struct buf *b, struct span argument);
 
 struct resp_reader;
 
-/* Create a reader. Return 0, or -ELIBACC if hiredis is not installed. */
-int resp_reader_open(struct resp_reader **out, struct err *err) __attribute__((warn_unused_result));
+struct resp_reader *resp_reader_new(void);
 void resp_reader_free(struct resp_reader *r); /* r may be NULL */
 
 /* Accept at most this many bytes from now on. A new reader accepts none. */
@@ -54,8 +52,8 @@ void resp_reader_feed(struct resp_reader *r, struct span bytes);
 
 /*
  * Replace *reply with the next reply. Return 0, -EAGAIN if it is incomplete, -EMSGSIZE if the input
- * exceeds its allowance or an array has more than DATABASE_REPLY_FIELDS items, or -EBADMSG if it is
- * malformed or of another type. The last two errors are permanent.
+ * exceeds its allowance, a line exceeds 64 KiB or an array has more than DATABASE_REPLY_FIELDS
+ * items, or -EBADMSG if it is malformed or of another type. The last two errors are permanent.
  */
 int resp_reader_next(struct resp_reader *r, struct resp_reply *reply)
 	__attribute__((warn_unused_result));

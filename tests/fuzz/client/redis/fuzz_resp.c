@@ -12,10 +12,9 @@
 static void read_all(struct span input, size_t step, struct buf *log)
 {
 	struct resp_reply reply = { .type = RESP_NULL };
-	struct resp_reader *reader;
+	struct resp_reader *reader = resp_reader_new();
 	int r = -EAGAIN;
 
-	fuzz_require(resp_reader_open(&reader, NULL) == 0);
 	resp_reader_allow(reader, input.len);
 	for (size_t at = 0; at < input.len && r == -EAGAIN; at += step) {
 		resp_reader_feed(reader, span_of(input.data + at,

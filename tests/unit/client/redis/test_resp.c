@@ -10,10 +10,9 @@
 /* Return the result of reading one reply from input, of which `allowed` bytes are accepted. */
 static int read_one(struct span input, size_t allowed, struct resp_reply *reply)
 {
-	struct resp_reader *reader;
+	struct resp_reader *reader = resp_reader_new();
 	int r;
 
-	assert_int_equal(resp_reader_open(&reader, NULL), 0);
 	resp_reader_allow(reader, allowed);
 	resp_reader_feed(reader, input);
 	r = resp_reader_next(reader, reply);
@@ -58,7 +57,9 @@ static void test_resp__only_flat_arrays_without_nulls_are_accepted(void **state)
 	static const char *const wrong[] = { "*1\r\n*0\r\n",     "*2\r\n$-1\r\n+a\r\n",
 					     "*1\r\n*-1\r\n",    "*1\r\n-ERR\r\n",
 					     "*1\r\n#t\r\n",     "%1\r\n+a\r\n+b\r\n",
-					     "HTTP/1.1 400\r\n", "$x\r\n" };
+					     "HTTP/1.1 400\r\n", "$x\r\n",
+					     "$1\r\nabc\r\n",    "$-2\r\n",
+					     ":1x\r\n",          "\x15" };
 	struct resp_reply reply = { .type = RESP_NULL };
 
 	(void)state;
@@ -74,4 +75,15 @@ static void test_resp__a_reply_is_limited_in_bytes_and_items(void **state)
 	assert_int_equal(read_one(span_str("+OK\r\n"), 4, &reply), -EMSGSIZE);
 	assert_int_equal(read_one(span_str("*2147483647\r\n"), 100, &reply), -EMSGSIZE);
 	assert_int_equal(read_one(span_str("$999999999999\r\nabc"), 100, &reply), -EAGAIN);
+}
+
+static void test_resp__a_line_is_limited(void **state)
+{
+	struct resp_reply reply = { .type = RESP_NULL };
+	struct buf line = BUF_INIT(1 << 20);
+
+	(void)state;
+	buf_addf(&line, "+%*s", 64 << 10, "");
+	assert_int_equal(read_one(buf_span(&line), line.size, &reply), -EMSGSIZE);
+	buf_release(&line);
 }
