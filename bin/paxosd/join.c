@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "client/etcd/server_urls.h"
 #include "client/etcd/endpoints.h"
 #include "client/etcd/etcd.h"
 #include "client/open/store_open.h"
@@ -185,7 +186,7 @@ static int query_members(struct join *out, const struct settings *settings,
  */
 static bool presents_server_certificate(const struct run_config *c)
 {
-	return c->join_cert == NULL && strstr(c->join, "https://") != NULL &&
+	return c->join_cert == NULL && server_urls_has_https(c->join) &&
 	       credentials_has_certificate(c) && tls_options_with_environment(c->tls).ca != NULL &&
 	       (c->tls_client_auth == TLS_CLIENT_AUTH_AUTO ||
 		c->tls_client_auth == TLS_CLIENT_AUTH_REQUIRED);
@@ -197,7 +198,7 @@ static int suggest_join_cert(const struct run_config *c, int error, struct err *
 	const struct err cause = *err;
 	const char *hint = strstr(cause.text, "; hint: ");
 
-	if (c->join_cert != NULL || strstr(c->join, "https://") == NULL)
+	if (c->join_cert != NULL || !server_urls_has_https(c->join))
 		return error;
 	return err_set(err, error,
 		       "%.*s; hint: specify a client certificate with --join-cert and --join-key",
@@ -232,7 +233,7 @@ int join_check(const struct settings *settings, struct err *err)
 
 	endpoints_free(cluster);
 	if (r == 0 && c->join != NULL && settings->given->join == NULL &&
-	    strstr(c->join, "https://") == NULL && credentials_has_certificate(c) &&
+	    !server_urls_has_https(c->join) && credentials_has_certificate(c) &&
 	    !c->allows_plaintext)
 		return err_set(err, -EINVAL,
 			       "--join: members with this configuration refuse plain text; hint: "

@@ -7,6 +7,7 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "codec/hash/xxh.h"
 #include "core/consensus/core.h"
 #include "net/socket.h"
@@ -32,10 +33,11 @@ const char *settings_check_address(const char *text)
 /* An origin must have the form that browsers send, because it is compared literally. */
 const char *settings_check_origin(const char *text)
 {
-	const char *host = strstr(text, "://");
+	struct url_host host;
 
 	if (strcmp(text, "*") == 0 || strcmp(text, "null") == 0 ||
-	    (host != NULL && host > text && host[3] != '\0' && strpbrk(host + 3, "/ \r\n") == NULL))
+	    (url_scheme(text) != URL_NO_SCHEME &&
+	     url_parse_host(url_after_scheme(span_str(text)), &host) == NULL))
 		return NULL;
 	return "not an origin such as http://localhost:3000";
 }

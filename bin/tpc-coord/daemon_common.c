@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "base/url.h"
 #include "client/open/config_search.h"
 #include "coordinator/log/log_directory.h"
 #include "daemon/metrics_server.h"
@@ -30,8 +31,8 @@ int common_load_settings(struct daemon_settings **out, struct daemon_settings_sp
 int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,
 		       struct err *err)
 {
-	bool is_tls = url != NULL && (span_starts(span_str(url), SPAN_LITERAL("https://")) ||
-				      span_starts(span_str(url), SPAN_LITERAL("rediss://")));
+	bool is_tls =
+		url != NULL && (url_scheme(url) == URL_HTTPS || url_scheme(url) == URL_REDISS);
 	struct tls_credentials_config config = { .is_server = false };
 	struct tls_credentials *credentials = NULL;
 	int r = decision_store_check(url, tls, err);

@@ -6,6 +6,7 @@
 
 #include "api/auth.h"
 #include "base/assert.h"
+#include "base/url.h"
 #include "os/random.h"
 
 #include "base/banned.h"
@@ -207,22 +208,10 @@ static void propose(struct api_call *call)
 /* Return whether url has exactly the form "http://host:port". */
 static bool is_url(struct span url)
 {
-	struct span rest = url, host;
+	struct url_host host;
 
-	if (!span_starts(url, SPAN_LITERAL("http://")))
-		return false;
-	rest = span_from(url, strlen("http://"));
-	for (size_t i = 0; i < rest.len; i++)
-		if (rest.data[i] <= ' ' || rest.data[i] >= 0x7f || strchr("/,?#@", rest.data[i]))
-			return false;
-	while (span_find(rest, ':') < rest.len)
-		(void)span_cut(&rest, ':', &host);
-	if (rest.len == 0 || rest.len > 5 || rest.data - url.data <= (long)strlen("http://") + 1)
-		return false;
-	for (size_t i = 0; i < rest.len; i++)
-		if (rest.data[i] < '0' || rest.data[i] > '9')
-			return false;
-	return true;
+	return url_split(url).scheme == URL_HTTP &&
+	       url_parse_host(url_after_scheme(url), &host) == NULL && host.port != 0;
 }
 
 /*
@@ -241,7 +230,8 @@ static bool keep_urls(struct api_call *call, char *const *urls, size_t count, co
 			break;
 		if (i > 0)
 			buf_add_char(&all, ',');
-		buf_add(&all, span_str(urls[i]));
+		buf_add_str(&all, "http://"); /* in lower case, because URLs are compared as text */
+		buf_add(&all, url_after_scheme(span_str(urls[i])));
 	}
 	if (is_good) {
 		buf_add_char(&all, '\0');

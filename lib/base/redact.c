@@ -1,11 +1,13 @@
 /*
- * Only text is examined here, and nothing is allocated, so error paths can always use it.
+ * Only redact_keywords allocates memory, so error paths can always use the other functions.
  */
 #include "base/redact.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+
+#include "base/url.h"
 
 #include "base/banned.h"
 
@@ -91,15 +93,15 @@ static void hide_in_queries(char *text, size_t stars_max)
 /* In redis://NAME@HOST, NAME is a user for holdfast, but a password for redis-cli. */
 static void hide_redis_users(char *text)
 {
-	for (char *p = strstr(text, "redis"); p != NULL; p = strstr(p + 1, "redis")) {
-		char *rest = p + strlen("redis"), *at;
+	for (char *p = strcasestr(text, "redis"); p != NULL; p = strcasestr(p + 1, "redis")) {
+		enum url_scheme scheme = url_scheme(p);
+		char *user = p + strlen(url_scheme_prefix(scheme)), *at;
 
-		rest += *rest == 's';
-		if (strncmp(rest, "://", 3) != 0)
+		if (scheme != URL_REDIS && scheme != URL_REDISS)
 			continue;
-		at = memrchr(rest + 3, '@', strcspn(rest + 3, ":/" WHITESPACE));
+		at = memrchr(user, '@', strcspn(user, ":/" WHITESPACE));
 		if (at != NULL)
-			(void)hide(rest + 2, at, 3);
+			(void)hide(user - 1, at, 3);
 	}
 }
 
@@ -193,4 +195,57 @@ struct redacted redact_address(struct span address)
 	if (shown < address.len)
 		(void)snprintf(r.text + size, sizeof(r.text) - size, "***");
 	return r;
+}
+
+/* Return the length of a libpq value, which ends at a space or at its closing quote. */
+static size_t value_size(struct span value)
+{
+	size_t i = 0;
+	bool is_quoted = value.len > 0 && value.data[0] == '\'';
+
+	for (i = is_quoted; i < value.len; i++) {
+		if (value.data[i] == '\\')
+			i++;
+		else if (is_quoted ? value.data[i] == '\'' : value.data[i] == ' ')
+			return i + is_quoted;
+	}
+	return value.len;
+}
+
+/*
+ * Return the length of the words before the next KEYWORD=, which may be the rest of an unquoted
+ * password.
+ */
+static size_t stray_size(struct span text)
+{
+	struct span before = span_of(text.data, span_find(text, '='));
+
+	if (before.len == text.len)
+		return text.len;
+	while (before.len > 0 && before.data[before.len - 1] == ' ')
+		before.len--;
+	while (before.len > 0 && before.data[before.len - 1] != ' ')
+		before.len--;
+	return before.len == 0 ? 0 : before.len - 1;
+}
+
+void redact_keywords(struct span address, struct buf *out)
+{
+	static const char word[] = "password";
+	size_t i = 0;
+
+	while (i < address.len) {
+		struct span rest = span_from(address, i);
+		size_t size = sizeof(word) - 1;
+
+		if (!span_starts(rest, span_str(word))) {
+			buf_add_char(out, address.data[i++]);
+			continue;
+		}
+		while (size < rest.len && (rest.data[size] == ' ' || rest.data[size] == '='))
+			size++;
+		buf_add_str(out, "password=***");
+		size += value_size(span_from(rest, size));
+		i += size + stray_size(span_from(rest, size));
+	}
 }

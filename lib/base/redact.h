@@ -9,6 +9,7 @@
 
 #include <stdbool.h>
 
+#include "base/buf.h"
 #include "base/limit.h"
 #include "base/span.h"
 
@@ -37,5 +38,8 @@ struct redacted {
  * So is everything after "password=".
  */
 struct redacted redact_address(struct span address);
+
+/* Append a libpq connection string to out, with the value of each password keyword hidden. */
+void redact_keywords(struct span address, struct buf *out);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/num.h"
 #include "base/redact.h"
+#include "base/url.h"
 
 #include "base/banned.h"
 
@@ -124,12 +125,12 @@ int address_resolve(struct span text, struct address_list *list, struct err *err
 
 int address_resolve_urls(struct span urls, struct address_list *list, struct err *err)
 {
-	struct span scheme = SPAN_LITERAL("http://"), url;
+	struct span url;
 	int r = -EINVAL;
 
 	while (span_cut(&urls, ',', &url)) {
-		if (span_starts(url, scheme))
-			url = span_from(url, scheme.len);
+		if (url_split(url).scheme == URL_HTTP)
+			url = url_after_scheme(url);
 		r = address_resolve(url, list, err);
 	}
 	return list->count > 0 ? 0 : r;

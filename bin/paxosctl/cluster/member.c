@@ -6,8 +6,8 @@
 
 #include "base/limit.h"
 #include "base/redact.h"
+#include "base/url.h"
 #include "core/cluster/members.h"
-#include "net/address.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "member_change.h"
@@ -84,12 +84,13 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
  */
 static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 {
-	struct span scheme = SPAN_LITERAL("http://"), address = span_str(given);
+	struct span address = span_str(given);
+	struct url_host host;
 
-	if (span_starts(address, scheme))
-		address = span_from(address, scheme.len);
-	if (address_is_valid(address) && !span_ends(address, SPAN_LITERAL(":0")) &&
-	    address.len + scheme.len < LIMIT_URL_BYTES) {
+	if (url_scheme(given) == URL_HTTP)
+		address = url_after_scheme(address);
+	if (url_parse_host(address, &host) == NULL && host.port != 0 &&
+	    address.len + strlen("http://") < LIMIT_URL_BYTES) {
 		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);
 		return true;
 	}

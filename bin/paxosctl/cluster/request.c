@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "base/url.h"
 #include "client/open/store_open.h"
 #include "os/clock.h"
 
@@ -56,10 +57,9 @@ size_t request_each(const struct store_options *options, struct endpoints *c, st
 const char *request_member_url(const struct endpoints *c, const char *url,
 			       char text[static LIMIT_URL_BYTES])
 {
-	const struct span plain = SPAN_LITERAL("http://");
-
-	if (endpoints_is_encrypted(c) && span_starts(span_str(url), plain))
-		(void)snprintf(text, LIMIT_URL_BYTES, "https://%s", url + plain.len);
+	if (endpoints_is_encrypted(c) && url_scheme(url) == URL_HTTP)
+		(void)snprintf(text, LIMIT_URL_BYTES, "https://%s",
+			       url_after_scheme(span_str(url)).data);
 	else
 		(void)snprintf(text, LIMIT_URL_BYTES, "%s", url);
 	return text;

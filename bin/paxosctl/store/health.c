@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "base/url.h"
 #include "client/postgres/postgres_driver.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -40,7 +41,7 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 
 	if (code == EXIT_USAGE)
 		return code;
-	if (code == EXIT_YES && span_starts(span_str(url), SPAN_LITERAL("postgres")) &&
+	if (code == EXIT_YES && url_scheme(url) == URL_POSTGRES &&
 	    postgres_driver_check_primaries(url, c->store.timeout_ms, &err) < 0) {
 		store_free(s);
 		print_health(c, url, "split", clock_now_ms() - start_ms, out);

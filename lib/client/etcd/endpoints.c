@@ -23,6 +23,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/splitmix.h"
+#include "base/url.h"
 #include "client/etcd/identity.h"
 #include "client/etcd/server_urls.h"
 #include "client/etcd/user.h"
@@ -494,7 +495,7 @@ enum store_result endpoints_request(struct endpoints *c, const struct etcd_call 
 
 static bool is_https(const char *url)
 {
-	return span_starts(span_str(url), SPAN_LITERAL("https://"));
+	return url_scheme(url) == URL_HTTPS;
 }
 
 static int set_tls(struct endpoints *c, const struct endpoints_config *config, struct err *err)
@@ -508,7 +509,7 @@ static int set_tls(struct endpoints *c, const struct endpoints_config *config, s
 			return err_set(err, -EINVAL,
 				       "store %s: TLS options require an https:// URL; hint: pass "
 				       "--store https://%s",
-				       url, url + strlen("http://"));
+				       url, url_after_scheme(span_str(url)).data);
 		has_https = has_https || is_https(url);
 	}
 	c->has_certificate = has_https && config->tls.cert != NULL;

@@ -4,61 +4,34 @@
 #include "client/etcd/server_urls.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "base/redact.h"
 #include "base/span.h"
+#include "base/url.h"
 
 #include "base/banned.h"
 
-/* Return whether text has the form "host", "host:2379" or "[::1]:2379". Any path is ignored. */
-static bool is_authority(struct span text)
+static int add_url(struct server_urls *out, enum url_scheme *scheme, struct span part,
+		   struct err *err)
 {
-	struct span host;
-	uint64_t port;
-
-	text.len = span_find(text, '/');
-	for (size_t i = 0; i < text.len; i++)
-		if ((unsigned char)text.data[i] <= ' ' || strchr("\"<>\\^`{|}?#", text.data[i]))
-			return false;
-	if (span_starts(text, SPAN_LITERAL("["))) {
-		host = span_from(text, 1);
-		host.len = span_find(host, ']');
-		text = span_from(text, 1 + host.len);
-		if (!span_starts(text, SPAN_LITERAL("]")) || span_find(host, ':') == host.len)
-			return false;
-		text = span_from(text, 1);
-	} else {
-		host = text;
-		host.len = span_find(text, ':');
-		text = span_from(text, host.len);
-	}
-	return host.len > 0 &&
-	       (text.len == 0 ||
-		(text.data[0] == ':' && num_parse(span_from(text, 1), 1, UINT16_MAX, &port) == 0));
-}
-
-static int add_url(struct server_urls *out, struct span *scheme, struct span part, struct err *err)
-{
-	const struct span schemes[] = { SPAN_LITERAL("http://"), SPAN_LITERAL("https://") };
 	struct buf url = BUF_INIT(LIMIT_URL_BYTES);
+	struct url parts = url_split(part);
 	struct span host = part;
 
-	for (size_t i = 0; i < 2; i++)
-		if (span_starts(part, schemes[i])) {
-			*scheme = schemes[i];
-			host = span_from(part, schemes[i].len);
-		}
+	if (url_scheme_is_http(parts.scheme))
+		host = url_after_scheme(part);
+	if (parts.scheme != URL_NO_SCHEME)
+		*scheme = parts.scheme;
 	while (span_ends(host, SPAN_LITERAL("/")))
 		host.len--;
 	if (host.len == 0 || out->count == LIMIT_ENDPOINTS)
 		return err_set(err, -EINVAL, host.len == 0 ? "missing host" : "too many hosts");
-	if (!is_authority(host))
+	if (!url_scheme_is_http(*scheme) || parts.query.data != NULL ||
+	    parts.fragment.data != NULL || url_parse_host(parts.authority, &parts.host) != NULL)
 		return err_set(err, -EINVAL, "%.*s is not HOST:PORT", (int)host.len, host.data);
-	buf_add(&url, *scheme);
+	buf_add_str(&url, url_scheme_prefix(*scheme));
 	buf_add(&url, host);
 	if (buf_error(&url) < 0)
 		return err_set(err, -EINVAL, "URL is too long");
@@ -68,7 +41,8 @@ static int add_url(struct server_urls *out, struct span *scheme, struct span par
 
 int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 {
-	struct span rest = span_str(urls), scheme = SPAN_LITERAL("http://"), part;
+	struct span rest = span_str(urls), part;
+	enum url_scheme scheme = URL_HTTP;
 	int r = 0;
 
 	*out = (struct server_urls){ .count = 0 };
@@ -88,4 +62,14 @@ void server_urls_release(struct server_urls *u)
 	for (size_t i = 0; i < u->count; i++)
 		mem_free(u->all[i]);
 	u->count = 0;
+}
+
+bool server_urls_has_https(const char *urls)
+{
+	struct span rest = span_str(urls), part;
+
+	while (span_cut(&rest, ',', &part))
+		if (url_split(span_trim(part)).scheme == URL_HTTPS)
+			return true;
+	return false;
 }

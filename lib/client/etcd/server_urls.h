@@ -5,6 +5,7 @@
 #ifndef CLIENT_ETCD_SERVER_URLS_H
 #define CLIENT_ETCD_SERVER_URLS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/err.h"
@@ -25,5 +26,8 @@ struct server_urls {
 int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 	__attribute__((warn_unused_result));
 void server_urls_release(struct server_urls *u);
+
+/* Return whether any entry of the list is an https URL. */
+bool server_urls_has_https(const char *urls);
 
 #endif

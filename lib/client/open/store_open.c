@@ -8,6 +8,8 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "base/url.h"
+#include "client/etcd/server_urls.h"
 #include "client/database/database_store.h"
 #include "client/etcd/http_store.h"
 #include "client/local/local_store.h"
@@ -46,32 +48,22 @@ enum exit_code store_open_exit(int error)
 	}
 }
 
-static bool has_scheme(const char *url, const char *scheme)
-{
-	return span_starts(span_str(url), span_str(scheme));
-}
-
 bool store_url_is_cluster(const char *url)
 {
-	return has_scheme(url, "http://") || has_scheme(url, "https://");
-}
-
-static bool is_postgres(const char *url)
-{
-	return has_scheme(url, "postgres://") || has_scheme(url, "postgresql://");
+	return url_scheme_is_http(url_scheme(url));
 }
 
 static bool is_redis(const char *url)
 {
-	return has_scheme(url, "redis://") || has_scheme(url, "rediss://");
+	return url_scheme(url) == URL_REDIS || url_scheme(url) == URL_REDISS;
 }
 
 const char *store_url_validate(const char *url)
 {
-	if (store_url_is_cluster(url) || is_postgres(url) || is_redis(url) ||
-	    has_scheme(url, "local:"))
+	if (store_url_is_cluster(url) || url_scheme(url) == URL_POSTGRES || is_redis(url) ||
+	    span_starts(span_str(url), SPAN_LITERAL("local:")))
 		return NULL;
-	if (strchr(url, '=') != NULL && strstr(url, "://") == NULL)
+	if (strchr(url, '=') != NULL && url_scheme(url) == URL_NO_SCHEME)
 		return "not a URL; hint: instead of libpq's keywords, use postgres://USER@HOST/DB";
 	return "not a store such as " URL_EXAMPLES;
 }
@@ -94,7 +86,7 @@ int store_open_servers_with(struct endpoints **out, struct store_settings settin
 	char *login;
 	int r = 0;
 
-	if (strstr(settings.url, "https://") != NULL)
+	if (server_urls_has_https(settings.url))
 		r = config_search_tls(&config.tls, settings.tls, err);
 	if (r < 0)
 		return r;
@@ -145,7 +137,7 @@ static int open_redis(struct store **out, struct store_settings settings, struct
 	struct database_driver *driver;
 	int r = 0;
 
-	if (has_scheme(settings.url, "rediss://"))
+	if (url_scheme(settings.url) == URL_REDISS)
 		r = config_search_tls(&config.tls, settings.tls, err);
 	else if (settings.requires_tls)
 		r = err_set(err, -EINVAL, "TLS options require a rediss:// URL, not redis://");
@@ -165,7 +157,7 @@ int store_open_with(struct store **out, struct store_settings settings, struct e
 
 	if (store_url_is_cluster(settings.url))
 		r = open_http(out, settings, err);
-	else if (is_postgres(settings.url))
+	else if (url_scheme(settings.url) == URL_POSTGRES)
 		r = open_postgres(out, settings, err);
 	else if (is_redis(settings.url))
 		r = open_redis(out, settings, err);

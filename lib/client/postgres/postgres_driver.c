@@ -13,6 +13,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "client/postgres/postgres_array.h"
 #include "client/postgres/postgres_connection.h"
 #include "client/postgres/postgres_error.h"
@@ -399,9 +400,11 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 	size_t count;
 	int r = 0;
 
-	if (pq_library_check_address(url, err) < 0)
+	c.url = url_normalize(url);
+	if (pq_library_check_address(c.url, err) < 0) {
+		mem_free(c.url);
 		return 0;
-	c.url = mem_copy(url, strlen(url));
+	}
 	count = postgres_connection_count_servers(&c);
 	for (size_t i = 0; count > 1 && i < count && r == 0; i++) {
 		struct database_call call = { .wake_fd = -1 };
@@ -500,27 +503,29 @@ static const struct database_driver_ops ops = {
 /* Name the store by its URL without the password and the parameters. */
 static void set_name(struct postgres_driver *p, const char *url)
 {
-	const char *authority = strstr(url, "://") + 3;
-	const char *hosts = authority + strcspn(authority, "@/");
-	int user_size = *hosts == '@' ? (int)strcspn(authority, ":?@") : 0;
+	struct url parts = url_split(span_str(url));
+	const char *at = parts.user.data != NULL ? "@" : "";
+	const char *user_end =
+		*at != '\0' ? parts.user.data + span_find(parts.user, '?') : parts.authority.data;
 
-	if (*hosts != '@')
-		hosts = authority;
-	(void)snprintf(p->name, sizeof(p->name), "%.*s%.*s", (int)(authority - url) + user_size,
-		       url, (int)strcspn(hosts, "?"), hosts);
+	(void)snprintf(p->name, sizeof(p->name), "%.*s%s%.*s", (int)(user_end - url), url, at,
+		       (int)(parts.authority.len + parts.path.len), parts.authority.data);
 }
 
 int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
 {
-	int r = pq_library_check_address(url, err);
+	char *normal = url_normalize(url); /* libpq requires a scheme in lower case */
+	int r = pq_library_check_address(normal, err);
 	struct postgres_driver *p;
 
-	if (r < 0)
+	if (r < 0) {
+		mem_free(normal);
 		return err_wrap(err, r, "cannot open the PostgreSQL store");
+	}
 	p = mem_zalloc(1, sizeof(*p));
 	p->driver = (struct database_driver){ .ops = &ops, .name = p->name };
-	p->connection.url = mem_copy(url, strlen(url));
-	set_name(p, url);
+	p->connection.url = normal;
+	set_name(p, normal);
 	*out = &p->driver;
 	return 0;
 }

@@ -10,7 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
-#include "codec/hex.h"
+#include "base/url.h"
 #include "net/address.h"
 #include "net/unix_socket.h"
 
@@ -19,60 +19,56 @@
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 #define ENCODING_HINT "hint: percent-encode special characters, such as @ as %40 and / as %2F"
 
+enum {
+	SERVER_PORT = 6379,
+	SENTINEL_PORT = 26379
+};
+
 static int invalid(struct err *err, const char *reason)
 {
 	return err_set(err, -EINVAL, "invalid Redis URL: %s", reason);
 }
 
-/* Return the part of *rest before the first `separator`, and leave the others, or a NULL span. */
-static struct span cut(struct span *rest, char separator)
-{
-	struct span part = { NULL, 0 };
-
-	(void)span_cut(rest, separator, &part); /* an exhausted span has no part */
-	return part;
-}
-
 /* Set *out to the percent-decoded text, which the caller frees even after an error. */
 static int decode(char **out, struct span text, struct err *err)
 {
-	char *next = *out = mem_zalloc(text.len + 1, 1);
+	struct buf decoded = BUF_INIT(REDIS_URL_BYTES);
+	bool is_valid = url_decode(text, &decoded);
+	size_t size;
 
-	for (size_t i = 0; i < text.len; i++, next++) {
-		*next = text.data[i];
-		if (*next != '%')
-			continue;
-		if (text.len - i < 3 || hex_decode(span_of(text.data + i + 1, 2), next) < 0)
-			return invalid(err, "a % is not followed by two hexadecimal digits; "
-					    "hint: write % as %25");
-		if (*next == '\0')
-			return invalid(err, "%00 is not allowed");
-		i += 2;
-	}
-	return 0;
+	*out = buf_detach(&decoded, &size);
+	if (!is_valid)
+		return invalid(err, "a % is not followed by two hexadecimal digits; "
+				    "hint: write % as %25");
+	return strlen(*out) < size ? invalid(err, "%00 is not allowed") : 0;
 }
 
 /* --- Hosts. */
 
-bool redis_endpoint_set(struct redis_endpoint *out, struct span host, struct span port)
+static bool set_endpoint(struct redis_endpoint *out, struct span host, uint16_t port)
 {
 	bool is_ipv6 = span_find(host, ':') < host.len;
 	struct redis_endpoint e = { .is_unix = false };
 	struct address address;
-	uint64_t number;
 
-	if (host.len == 0 || host.len >= sizeof(e.host) ||
-	    num_parse(port, 1, UINT16_MAX, &number) < 0)
+	if (host.len == 0 || host.len >= sizeof(e.host))
 		return false;
 	memcpy(e.host, host.data, host.len);
 	if (strspn(e.host, NAME_CHARACTERS ":") != host.len)
 		return false;
-	(void)snprintf(e.text, sizeof(e.text), is_ipv6 ? "[%s]:%hu" : "%s:%hu", e.host,
-		       (uint16_t)number);
+	(void)snprintf(e.text, sizeof(e.text), is_ipv6 ? "[%s]:%hu" : "%s:%hu", e.host, port);
 	if (is_ipv6 && !address_parse(span_str(e.text), &address))
 		return false;
 	*out = e;
 	return true;
+}
+
+bool redis_endpoint_set(struct redis_endpoint *out, struct span host, struct span port)
+{
+	uint64_t number;
+
+	return num_parse(port, 1, UINT16_MAX, &number) == 0 &&
+	       set_endpoint(out, host, (uint16_t)number);
 }
 
 static int parse_socket_path(struct redis_endpoint *out, struct span text, struct err *err)
@@ -95,9 +91,9 @@ static int parse_socket_path(struct redis_endpoint *out, struct span text, struc
 
 static int parse_host(struct redis_url *url, struct span text, struct err *err)
 {
-	struct span port = span_str(url->sentinel != NULL ? "26379" : "6379"), host, after;
+	uint16_t default_port = url->sentinel != NULL ? SENTINEL_PORT : SERVER_PORT;
 	struct redis_endpoint *out;
-	bool is_valid = true;
+	struct url_host host;
 
 	if (url->host_count == REDIS_HOSTS_MAX)
 		return err_set(err, -EINVAL, "invalid Redis URL: more than %d hosts",
@@ -107,19 +103,8 @@ static int parse_host(struct redis_url *url, struct span text, struct err *err)
 		return url->is_tls
 			       ? invalid(err, "a Unix socket cannot use TLS; hint: use redis://")
 			       : parse_socket_path(out, text, err);
-	if (span_starts(text, SPAN_LITERAL("["))) {
-		after = span_from(text, 1);
-		host = cut(&after, ']');
-		is_valid = after.data != NULL && span_find(host, ':') < host.len;
-	} else {
-		host = span_of(text.data, span_find(text, ':'));
-		after = span_from(text, host.len);
-	}
-	if (after.len > 0) {
-		is_valid = is_valid && after.data[0] == ':';
-		port = span_from(after, 1);
-	}
-	if (!is_valid || !redis_endpoint_set(out, host, port))
+	if (url_parse_host(text, &host) != NULL ||
+	    !set_endpoint(out, host.name, host.port != 0 ? host.port : default_port))
 		return invalid(err, "expected HOST, HOST:PORT or [IPV6]:PORT");
 	for (const struct redis_endpoint *earlier = url->hosts; earlier < out; earlier++)
 		if (strcmp(earlier->text, out->text) == 0)
@@ -127,26 +112,23 @@ static int parse_host(struct redis_url *url, struct span text, struct err *err)
 	return 0;
 }
 
-static int parse_login(struct redis_login *login, struct span text, struct err *err)
+static int parse_login(struct redis_login *login, const struct url *parts, struct err *err)
 {
-	struct span user = cut(&text, ':');
-	int r = user.len > 0 ? decode(&login->user, user, err) : 0;
+	int r = parts->user.len > 0 ? decode(&login->user, parts->user, err) : 0;
 
-	if (r == 0 && text.data != NULL)
-		r = decode(&login->password, text, err);
+	if (r == 0 && parts->password.data != NULL)
+		r = decode(&login->password, parts->password, err);
 	if (r == 0 && login->user == NULL && login->password == NULL)
 		r = invalid(err, "there is no user or password before the @");
 	return r;
 }
 
-static int parse_authority(struct redis_url *url, struct span text, struct err *err)
+static int parse_authority(struct redis_url *url, const struct url *parts, struct err *err)
 {
-	struct span host;
-	int r = 0;
+	struct span hosts = parts->authority, host;
+	int r = parts->user.data != NULL ? parse_login(&url->login, parts, err) : 0;
 
-	if (span_find(text, '@') < text.len)
-		r = parse_login(&url->login, cut(&text, '@'), err);
-	while (r == 0 && span_cut(&text, ',', &host))
+	while (r == 0 && span_cut(&hosts, ',', &host))
 		r = parse_host(url, host, err);
 	return r;
 }
@@ -174,11 +156,11 @@ static char **find_parameter(struct redis_url *url, struct span name, char **acc
 static int parse_query(struct redis_url *url, struct span query, struct err *err)
 {
 	char *accept = NULL;
-	struct span value;
+	struct span name, value;
 	int r = 0;
 
-	while (r == 0 && span_cut(&query, '&', &value)) {
-		char **place = find_parameter(url, cut(&value, '='), &accept);
+	while (r == 0 && span_cut(&query, '&', &value) && span_cut(&value, '=', &name)) {
+		char **place = find_parameter(url, name, &accept);
 
 		if (place == NULL)
 			r = invalid(err, "unknown parameter; hint: the parameters are "
@@ -237,25 +219,23 @@ static int check_combination(const struct redis_url *url, struct err *err)
 
 static int parse(struct redis_url *url, struct span text, struct err *err)
 {
-	struct span query, path, authority;
+	struct url parts = url_split(text);
+	struct span path = span_from(parts.path, 1);
 	int r;
 
-	url->is_tls = span_starts(text, SPAN_LITERAL("rediss://"));
-	if (!url->is_tls && !span_starts(text, SPAN_LITERAL("redis://")))
+	url->is_tls = parts.scheme == URL_REDISS;
+	if (!url->is_tls && parts.scheme != URL_REDIS)
 		return invalid(err, "it must start with redis:// or rediss://");
 	if (text.len > REDIS_URL_BYTES)
 		return err_set(err, -EINVAL, "invalid Redis URL: longer than %d bytes",
 			       REDIS_URL_BYTES);
-	query = span_from(text, span_find(text, ':') + strlen("://"));
-	r = check_characters(query, err);
-	path = cut(&query, '?');
-	authority = cut(&path, '/');
-	if (r == 0 && authority.len == 0)
+	r = check_characters(url_after_scheme(text), err);
+	if (r == 0 && parts.authority.len == 0)
 		r = invalid(err, "there is no host; hint: use redis://HOST[:PORT][/DATABASE]");
 	if (r == 0)
-		r = parse_query(url, query, err); /* first, because it selects the default port */
+		r = parse_query(url, parts.query, err); /* first, as it selects the default port */
 	if (r == 0)
-		r = parse_authority(url, authority, err);
+		r = parse_authority(url, &parts, err);
 	if (r == 0 && path.len > 0 && num_parse(path, 0, INT32_MAX, &url->database) < 0)
 		r = invalid(err, "the database after the / must be a number");
 	return r == 0 ? check_combination(url, err) : r;

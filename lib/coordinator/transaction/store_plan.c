@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/mem.h"
+#include "base/url.h"
 #include "coordinator/participant/participant.h"
 #include "net/address.h"
 #include "net/sql/pq_library.h"
@@ -130,31 +132,21 @@ static bool is_local_participant(const char *address)
 									: is_local_mariadb(rest);
 }
 
-/* Return the host of [SCHEME://][USER@]HOST[:PORT][/PATH]. */
-static struct span host_of(struct span url)
-{
-	const char *scheme_end = memmem(url.data, url.len, "://", 3);
-	size_t user_end;
-
-	if (scheme_end != NULL)
-		url = span_from(url, (size_t)(scheme_end - url.data) + 3);
-	url.len = span_find(url, '/');
-	user_end = span_find(url, '@');
-	if (user_end < url.len)
-		url = span_from(url, user_end + 1);
-	if (span_starts(url, SPAN_LITERAL("[")))
-		return span_of(url.data + 1, span_find(url, ']') - 1);
-	return span_of(url.data, span_find(url, ':'));
-}
-
 static bool is_local_store(const char *url)
 {
 	struct span rest = span_of(url, strcspn(url, "?")), one;
+	struct url_host host;
 
-	if (span_starts(rest, SPAN_LITERAL("postgres")))
-		return is_local_postgres(url);
+	if (url_scheme(url) == URL_POSTGRES) {
+		char *normal = url_normalize(url);
+		bool is_local = is_local_postgres(normal);
+
+		mem_free(normal);
+		return is_local;
+	}
 	while (span_cut(&rest, ',', &one))
-		if (!is_local_host(host_of(one)))
+		if (url_parse_host(url_split(one).authority, &host) != NULL ||
+		    !is_local_host(host.name))
 			return false;
 	return true;
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/url.h"
 #include "codec/hash/xxh.h"
 
 #include "base/banned.h"
@@ -95,12 +96,7 @@ void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct 
 
 struct span cluster_member_address(const char *urls)
 {
-	struct span text = span_str(urls), scheme = SPAN_LITERAL("https://");
-
-	text.len = span_find(text, ',');
-	if (!span_starts(text, scheme))
-		scheme = SPAN_LITERAL("http://");
-	return span_starts(text, scheme) ? span_from(text, scheme.len) : text;
+	return url_after_scheme(span_of(urls, span_find(span_str(urls), ',')));
 }
 
 /* Return true if address has the form HOST:PORT. The host is not resolved here. */

@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/redact.h"
+#include "base/url.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/plan_work.h"
 
@@ -368,49 +369,15 @@ struct txn_plan_location txn_plan_locate(const struct txn_plan *p, uint32_t inde
 	return (struct txn_plan_location){ p->path, part->line };
 }
 
-/* Return the length of a libpq value, which ends at a space or at its closing quote. */
-static size_t value_size(struct span value)
-{
-	size_t i = 0;
-	bool is_quoted = value.len > 0 && value.data[0] == '\'';
-
-	for (i = is_quoted; i < value.len; i++) {
-		if (value.data[i] == '\\')
-			i++;
-		else if (is_quoted ? value.data[i] == '\'' : value.data[i] == ' ')
-			return i + is_quoted;
-	}
-	return value.len;
-}
-
-/*
- * Return the length of the words before the next KEYWORD=, which may be the rest of an unquoted
- * password.
- */
-static size_t stray_size(struct span text)
-{
-	struct span before = span_of(text.data, span_find(text, '='));
-
-	if (before.len == text.len)
-		return text.len;
-	while (before.len > 0 && before.data[before.len - 1] == ' ')
-		before.len--;
-	while (before.len > 0 && before.data[before.len - 1] != ' ')
-		before.len--;
-	return before.len == 0 ? 0 : before.len - 1;
-}
-
 void txn_plan_redact_address(struct span address, struct buf *out)
 {
-	static const char word[] = "password";
 	struct buf copy = BUF_INIT(address.len + sizeof("***"));
 	struct span conninfo = span_from(address, strlen("pg:"));
-	size_t i = 0;
 
 	/* A colon before the first '=' means a URI, even if its scheme is mistyped. */
 	if (span_starts(address, SPAN_LITERAL("pg:")) &&
 	    span_find(conninfo, ':') < span_find(conninfo, '=') &&
-	    !span_starts(span_from(conninfo, span_find(conninfo, ':')), SPAN_LITERAL("://")))
+	    url_split(conninfo).scheme == URL_NO_SCHEME)
 		buf_addf(&copy, "pg:%s", redact_address(conninfo).text);
 	else
 		buf_add(&copy, address);
@@ -418,19 +385,6 @@ void txn_plan_redact_address(struct span address, struct buf *out)
 		redact_urls(copy.data);
 		address = span_str(copy.data);
 	}
-	while (i < address.len) {
-		struct span rest = span_from(address, i);
-		size_t size = sizeof(word) - 1;
-
-		if (!span_starts(rest, span_str(word))) {
-			buf_add_char(out, address.data[i++]);
-			continue;
-		}
-		while (size < rest.len && (rest.data[size] == ' ' || rest.data[size] == '='))
-			size++;
-		buf_add_str(out, "password=***");
-		size += value_size(span_from(rest, size));
-		i += size + stray_size(span_from(rest, size));
-	}
+	redact_keywords(address, out);
 	buf_release(&copy);
 }

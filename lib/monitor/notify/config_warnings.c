@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "base/redact.h"
 #include "monitor/event/subject_labels.h"
 #include "monitor/notify/receiver_settings.h"
 #include "os/log.h"
@@ -29,22 +30,10 @@ static const struct config_section *next_section(const struct config_sections *a
 
 /* --- Secrets. */
 
-static bool has_password(const char *url)
-{
-	const char *start = strstr(url, "://");
-	struct span authority;
-
-	if (start == NULL)
-		return false;
-	authority = span_of(start + 3, strcspn(start + 3, "/?#"));
-	return span_find(authority, '@') < authority.len &&
-	       span_find(authority, ':') < span_find(authority, '@');
-}
-
 static bool is_secret(const char *key, const char *value)
 {
 	if (strcmp(key, "url") == 0 || strcmp(key, "target") == 0)
-		return has_password(value);
+		return redact_has_password(value);
 	if (strcmp(key, "header") == 0)
 		return strncasecmp(value, "Authorization:", strlen("Authorization:")) == 0;
 	return strcmp(key, "ping-id") == 0 && value[0] != '\0';

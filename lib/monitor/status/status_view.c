@@ -3,10 +3,11 @@
  */
 #include "monitor/status/status_view.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "codec/hex.h"
+#include "base/url.h"
 #include "monitor/alert/alerter.h"
 
 #include "base/banned.h"
@@ -22,22 +23,13 @@ const struct status_range status_ranges[STATUS_RANGES] = {
 /* Decode a percent-encoded group name (RFC 3986, section 2.1). */
 static bool parse_group(struct span text, char group[static HEARTBEAT_NAME_BYTES + 1])
 {
-	size_t size = 0;
+	struct buf name = BUF_INIT(HEARTBEAT_NAME_BYTES);
+	bool is_valid = url_decode(text, &name) && buf_error(&name) == 0 &&
+			(name.size == 0 || heartbeat_name_is_valid(buf_span(&name)));
 
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.data[i];
-
-		if (size == HEARTBEAT_NAME_BYTES)
-			return false;
-		if (c == '%') {
-			if (text.len - i < 3 || hex_decode(span_of(text.data + i + 1, 2), &c) < 0)
-				return false;
-			i += 2;
-		}
-		group[size++] = c;
-	}
-	group[size] = '\0';
-	return size == 0 || heartbeat_name_is_valid(span_of(group, size));
+	(void)snprintf(group, HEARTBEAT_NAME_BYTES + 1, "%s", name.size == 0 ? "" : name.data);
+	buf_release(&name);
+	return is_valid;
 }
 
 static const struct status_range *find_range(struct span name)

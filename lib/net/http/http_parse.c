@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/num.h"
+#include "base/url.h"
 #include "net/http/http_library.h"
 #include "net/limit.h"
 
@@ -117,15 +118,11 @@ static int on_value(http_parser *parser, const char *at, size_t size)
  */
 static void cut_url(struct http_parse *p)
 {
-	struct span url = http_parse_span(p->data, p->url), rest = url;
+	struct span url = http_parse_span(p->data, p->url), rest = url_after_scheme(url);
 	size_t at = 0, end;
 
-	if (url.len > 0 && url.data[0] != '/') {
-		while (at < url.len && !span_starts(span_from(url, at), SPAN_LITERAL("://")))
-			at++;
-		at = at == url.len ? 0 : at + 3;
-		at += at == 0 ? 0 : span_find(span_from(url, at), '/');
-	}
+	if (rest.len < url.len)
+		at = url.len - rest.len + span_find(rest, '/');
 	rest = span_from(url, at);
 	end = span_find(rest, '?');
 	p->path = (struct http_part){ p->url.from + (uint32_t)at, (uint32_t)end };

@@ -4,32 +4,30 @@
 #include "net/http/http_target.h"
 
 #include "base/num.h"
+#include "base/url.h"
 #include "net/http/http_exchange.h"
 
 #include "base/banned.h"
 
 bool http_target_of(const char *url, struct http_target *out)
 {
-	struct span scheme, rest = span_str(url);
+	struct span text = span_str(url);
 	char with_port[ADDRESS_TEXT_BYTES];
+	struct url parts;
 
-	for (size_t i = 0; i < rest.len; i++)
-		if ((unsigned char)rest.data[i] <= ' ' || rest.data[i] == 0x7f ||
-		    rest.data[i] == '#')
-			return false;
-	out->is_tls = span_starts(rest, SPAN_LITERAL("https://"));
-	scheme = span_str(out->is_tls ? "https://" : "http://");
-	if (!span_starts(rest, scheme))
+	if (url_parse(text, &parts) != NULL || !url_scheme_is_http(parts.scheme) ||
+	    parts.user.data != NULL || parts.fragment.data != NULL ||
+	    (parts.path.len == 0 && parts.query.data != NULL) || span_find(text, ' ') < text.len)
 		return false;
-	rest = span_from(rest, scheme.len);
-	out->host = span_of(rest.data, span_find(rest, '/'));
-	out->path = span_from(rest, out->host.len);
-	if (address_parse(out->host, &out->address))
-		return true;
+	out->is_tls = parts.scheme == URL_HTTPS;
+	out->host = parts.authority;
+	out->path = span_str(parts.path.data); /* including the query */
+	if (parts.host.port != 0)
+		return address_parse(out->host, &out->address);
 	if (out->host.len > sizeof(with_port) - sizeof(":443"))
 		return false;
-	(void)snprintf(with_port, sizeof(with_port), "%.*s:%s", (int)out->host.len, out->host.data,
-		       out->is_tls ? "443" : "80");
+	(void)snprintf(with_port, sizeof(with_port), "%.*s:%hu", (int)out->host.len, out->host.data,
+		       url_port(&parts));
 	return address_parse(span_str(with_port), &out->address);
 }
 

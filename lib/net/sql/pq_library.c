@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/url.h"
+
 #include "base/banned.h"
 
 static struct pq_library functions;
@@ -23,9 +25,9 @@ static bool has_ambiguous_password(const char *address)
 {
 	const char *rest;
 
-	if (strncmp(address, "postgres://", 11) != 0 && strncmp(address, "postgresql://", 13) != 0)
+	if (url_scheme(address) != URL_POSTGRES)
 		return false;
-	rest = strstr(address, "://") + 3;
+	rest = url_after_scheme(span_str(address)).data;
 	rest += strcspn(rest, "@/");
 	/* Without a path, an '@' in a password parameter also ends the user information. */
 	if (*rest == '@' && memmem(address, (size_t)(rest - address), "password=", 9) != NULL)

@@ -7,8 +7,8 @@
 #include <errno.h>
 
 #include "base/num.h"
+#include "base/url.h"
 #include "base/utf8.h"
-#include "codec/hex.h"
 #include "codec/json/json_pull.h"
 
 #include "base/banned.h"
@@ -32,25 +32,15 @@ bool payload_is_path(struct span path)
 /* Decode the value of a form's only field (application/x-www-form-urlencoded). */
 static int decode_form(struct payload *payload, struct span text, struct err *err)
 {
-	char *json = arena_alloc(&payload->arena, text.len + 1, 1);
-	size_t size = 0;
+	struct buf json = BUF_INIT(text.len);
+	bool is_valid;
 
-	for (size_t i = 0; i < text.len; i++) {
-		char c = text.data[i];
-
-		if (c == '&')
-			return err_set(err, -EBADMSG, "the form has other fields than payload");
-		if (c == '+') {
-			c = ' ';
-		} else if (c == '%') {
-			if (text.len - i < 3 || hex_decode(span_of(text.data + i + 1, 2), &c) < 0)
-				return err_set(err, -EBADMSG, "the form has an invalid %% escape");
-			i += 2;
-		}
-		json[size++] = c;
-	}
-	payload->json = span_of(json, size);
-	return 0;
+	if (span_find(text, '&') < text.len)
+		return err_set(err, -EBADMSG, "the form has other fields than payload");
+	is_valid = url_decode_form(text, &json);
+	payload->json = span_of(arena_copy(&payload->arena, buf_span(&json)), json.size);
+	buf_release(&json);
+	return is_valid ? 0 : err_set(err, -EBADMSG, "the form has an invalid %% escape");
 }
 
 static int check_syntax(struct span json, struct err *err)
