@@ -1,6 +1,5 @@
 /*
- * All budgets share one period, which starts with the first event and ends by a timer. An idle
- * daemon therefore never wakes up for the audit log.
+ * Each kind of event has a range of slots in the limiter, which its texts claim for one period.
  */
 #include "daemon/audit.h"
 
@@ -9,7 +8,7 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
-#include "base/num.h"
+#include "daemon/log_limit.h"
 
 #include "base/banned.h"
 
@@ -37,46 +36,26 @@ static const struct {
 	[KIND_PLAINTEXT] = { "plaintext", DAEMON_LOG_WARNING, AUDIT_LINES_MAX },
 };
 
-struct text_budget {
-	char what[WHAT_BYTES];
-	uint64_t events; /* in this period; 0: unused */
+enum {
+	KIND_SLOTS = AUDIT_TEXTS_MAX + 1, /* the last is for all further texts */
+	SLOTS = KIND_COUNT * KIND_SLOTS
 };
 
 struct audit {
 	const struct daemon_log *log;
-	struct loop *loop;
-	struct loop_timer *period_end;
-	bool is_in_period;
-	struct text_budget budgets[KIND_COUNT][AUDIT_TEXTS_MAX + 1]; /* the last is for the rest */
+	struct log_limit *limit;
+	char texts[SLOTS][WHAT_BYTES];
 	uint64_t totals[KIND_COUNT];
 	struct address plaintext_hosts[AUDIT_LINES_MAX]; /* logged in this period */
 	size_t plaintext_host_count;
 };
 
-static void log_suppressed(const struct audit *a, enum audit_kind kind, const struct text_budget *b)
+static void log_suppressed(void *arg, size_t slot, const char *count)
 {
-	char count[NUM_TEXT_BYTES];
-	const char *words[] = { "audit", b->what,          "suppressed", count,
-				"kind",  kinds[kind].name, NULL };
+	const struct audit *a = arg;
 
-	if (b->events <= kinds[kind].lines_max)
-		return;
-	count[num_put(b->events - kinds[kind].lines_max, count)] = '\0';
-	daemon_log_line(a->log, DAEMON_LOG_WARNING, words);
-}
-
-static void end_period(void *arg)
-{
-	struct audit *a = arg;
-
-	for (enum audit_kind kind = 0; kind < KIND_COUNT; kind++) {
-		for (size_t i = 0; i <= AUDIT_TEXTS_MAX; i++) {
-			log_suppressed(a, kind, &a->budgets[kind][i]);
-			a->budgets[kind][i].events = 0;
-		}
-	}
-	a->plaintext_host_count = 0;
-	a->is_in_period = false;
+	DAEMON_LOG(a->log, WARNING, "audit", a->texts[slot], "suppressed", count, "kind",
+		   kinds[slot / KIND_SLOTS].name);
 }
 
 struct audit *audit_new(const struct daemon_log *log, struct loop *loop)
@@ -84,8 +63,7 @@ struct audit *audit_new(const struct daemon_log *log, struct loop *loop)
 	struct audit *a = mem_zalloc(1, sizeof(*a));
 
 	a->log = log;
-	a->loop = loop;
-	a->period_end = loop_timer_new(loop, end_period, a);
+	a->limit = log_limit_new(loop, AUDIT_PERIOD_MS, SLOTS, log_suppressed, a);
 	return a;
 }
 
@@ -93,22 +71,20 @@ void audit_free(struct audit *a)
 {
 	if (a == NULL)
 		return;
-	end_period(a);
-	loop_timer_free(a->period_end);
+	log_limit_free(a->limit);
 	mem_free(a);
 }
 
-static struct text_budget *find_budget(struct text_budget *budgets, const char *what)
+static size_t find_slot(struct audit *a, enum audit_kind kind, const char *what)
 {
-	size_t i = 0;
+	size_t i = (size_t)kind * KIND_SLOTS, last = i + AUDIT_TEXTS_MAX;
 
-	while (i < AUDIT_TEXTS_MAX && budgets[i].events > 0 &&
-	       strncmp(budgets[i].what, what, WHAT_BYTES - 1) != 0)
+	while (i < last && log_limit_is_used(a->limit, i) &&
+	       strncmp(a->texts[i], what, WHAT_BYTES - 1) != 0)
 		i++;
-	if (budgets[i].events == 0)
-		(void)snprintf(budgets[i].what, WHAT_BYTES, "%s",
-			       i < AUDIT_TEXTS_MAX ? what : "other events");
-	return &budgets[i];
+	if (!log_limit_is_used(a->limit, i))
+		(void)snprintf(a->texts[i], WHAT_BYTES, "%s", i < last ? what : "other events");
+	return i;
 }
 
 /* Copy an identity. A NUL is replaced, so that "root\0x" cannot appear as "root". */
@@ -143,14 +119,8 @@ static void log_event(const struct audit *a, enum audit_kind kind, const struct 
 
 static void record(struct audit *a, enum audit_kind kind, const struct audit_event *e)
 {
-	struct text_budget *budget = find_budget(a->budgets[kind], e->what);
-
-	if (!a->is_in_period)
-		loop_timer_set(a->period_end, loop_now_ms(a->loop) + AUDIT_PERIOD_MS);
-	a->is_in_period = true;
 	a->totals[kind]++;
-	budget->events++;
-	if (budget->events <= kinds[kind].lines_max)
+	if (log_limit_admit(a->limit, find_slot(a, kind, e->what), kinds[kind].lines_max))
 		log_event(a, kind, e);
 }
 
@@ -204,6 +174,8 @@ void audit_plaintext(void *audit, const struct address *address)
 {
 	struct audit *a = audit;
 
+	if (!log_limit_is_used(a->limit, (size_t)KIND_PLAINTEXT * KIND_SLOTS))
+		a->plaintext_host_count = 0; /* a new period */
 	for (size_t i = 0; address != NULL && i < a->plaintext_host_count; i++)
 		if (address_is_same_host(address, &a->plaintext_hosts[i]))
 			return;

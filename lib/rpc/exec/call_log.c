@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/map.h"
+#include "daemon/log_limit.h"
 #include "os/clock.h"
 #include "rpc/refusal.h"
 
@@ -40,10 +41,7 @@ struct method_counts {
 struct call_log {
 	const struct daemon_log *log;
 	struct audit *audit;
-	struct loop *loop;
-	struct loop_timer *period_end;
-	bool is_in_period;
-	uint64_t unstarted[OUTCOMES]; /* calls in this period that started no command */
+	struct log_limit *unstarted; /* for calls that started no command, by outcome */
 	struct map labels; /* label -> index in counts */
 	struct method_counts *counts;
 };
@@ -73,21 +71,12 @@ static struct method_counts *counts_of(struct call_log *l, const struct call_rec
 	return find_counts(l, call->is_known ? call->method : SPAN_LITERAL("(unknown)"));
 }
 
-static void end_period(void *arg)
+static void log_suppressed(void *arg, size_t outcome, const char *count)
 {
-	struct call_log *l = arg;
-	char count[NUM_TEXT_BYTES];
+	const struct call_log *l = arg;
 
-	for (size_t outcome = 0; outcome < OUTCOMES; outcome++) {
-		if (l->unstarted[outcome] > CALL_LOG_UNSTARTED_MAX) {
-			count[num_put(l->unstarted[outcome] - CALL_LOG_UNSTARTED_MAX, count)] =
-				'\0';
-			DAEMON_LOG(l->log, WARNING, "call", "not logged", "outcome",
-				   outcome_names[outcome], "suppressed", count);
-		}
-		l->unstarted[outcome] = 0;
-	}
-	l->is_in_period = false;
+	DAEMON_LOG(l->log, WARNING, "call", "not logged", "outcome", outcome_names[outcome],
+		   "suppressed", count);
 }
 
 /* Count a call against the budget of its outcome, and return whether to log it. */
@@ -95,10 +84,7 @@ static bool admit_line(struct call_log *l, const struct call_record *call, enum 
 {
 	if (call->has_started)
 		return true;
-	if (!l->is_in_period)
-		loop_timer_set(l->period_end, loop_now_ms(l->loop) + AUDIT_PERIOD_MS);
-	l->is_in_period = true;
-	return ++l->unstarted[outcome] <= CALL_LOG_UNSTARTED_MAX;
+	return log_limit_admit(l->unstarted, outcome, CALL_LOG_UNSTARTED_MAX);
 }
 
 static void write_line(const struct call_log *l, const struct call_record *call,
@@ -188,8 +174,7 @@ struct call_log *call_log_new(const struct daemon_log *log, struct audit *audit,
 
 	l->log = log;
 	l->audit = audit;
-	l->loop = loop;
-	l->period_end = loop_timer_new(loop, end_period, l);
+	l->unstarted = log_limit_new(loop, AUDIT_PERIOD_MS, OUTCOMES, log_suppressed, l);
 	map_init(&l->labels, 0); /* no seed: clients cannot choose the keys */
 	call_log_add_method(l, "(unknown)");
 	return l;
@@ -199,8 +184,7 @@ void call_log_free(struct call_log *l)
 {
 	if (l == NULL)
 		return;
-	end_period(l);
-	loop_timer_free(l->period_end);
+	log_limit_free(l->unstarted);
 	map_release(&l->labels);
 	mem_free(l->counts);
 	mem_free(l);
