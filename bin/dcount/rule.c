@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/open/options.h"
@@ -29,7 +30,7 @@
 enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
 	VALUE_BYTES = 48,
-	PAUSE_SHIFT_MAX = 6
+	PAUSE_MS_MAX = 64
 };
 
 /*
@@ -253,9 +254,9 @@ static enum exit_code find_own_change(struct change_context *c, int64_t *value_o
 /* Sleep with exponential backoff and jitter, to spread out contending callers. */
 static void pause_between(unsigned failures, uint64_t mark)
 {
-	unsigned shift = failures < PAUSE_SHIFT_MAX ? failures : PAUSE_SHIFT_MAX;
+	uint64_t delay_ms = backoff_ms(1, PAUSE_MS_MAX, failures);
 
-	clock_pause((mark ^ clock_now_us()) % ((uint64_t)1 << shift));
+	clock_pause(backoff_jitter_ms(delay_ms, mark ^ clock_now_us()));
 }
 
 /*

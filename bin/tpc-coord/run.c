@@ -381,10 +381,10 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 /* Wait for a random time in the upper half of the backoff, so that rivals do not meet again. */
 static void pause_before_retry(uint64_t retry_count)
 {
-	uint64_t half_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry_count - 1) / 2, jitter;
+	uint64_t delay_ms = backoff_ms(RETRY_MS, RETRY_MS_MAX, retry_count - 1), jitter;
 
 	random_fill(&jitter, sizeof(jitter));
-	clock_pause(half_ms + jitter % half_ms);
+	clock_pause(backoff_jitter_ms(delay_ms, jitter));
 }
 
 static enum exit_code run_attempts(struct run_context *ctx, const struct session_options *session,

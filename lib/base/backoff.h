@@ -1,5 +1,5 @@
 /*
- * Exponential backoff. Callers add jitter where many clients may retry together.
+ * Exponential backoff, and jitter for delays after which many clients may retry together.
  */
 #ifndef BASE_BACKOFF_H
 #define BASE_BACKOFF_H
@@ -10,6 +10,12 @@
 static inline uint64_t backoff_ms(uint64_t first_ms, uint64_t max_ms, uint64_t retries)
 {
 	return retries >= 64 || first_ms > max_ms >> retries ? max_ms : first_ms << retries;
+}
+
+/* Return a time from half of delay_ms to delay_ms, chosen by the caller's random bits. */
+static inline uint64_t backoff_jitter_ms(uint64_t delay_ms, uint64_t random_bits)
+{
+	return delay_ms - random_bits % (delay_ms / 2 + 1);
 }
 
 #endif

@@ -35,7 +35,7 @@ static uint64_t jitter(uint64_t ms)
 	uint64_t bits;
 
 	random_fill(&bits, sizeof(bits));
-	return ms - bits % (ms / 2 + 1);
+	return backoff_jitter_ms(ms, bits);
 }
 
 static bool is_readable(int fd)

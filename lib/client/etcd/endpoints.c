@@ -83,7 +83,7 @@ uint64_t endpoints_pause_ms(struct endpoints *c, unsigned rounds)
 {
 	uint64_t most = backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, rounds);
 
-	return most / 2 + splitmix_below(&c->draws, most / 2 + 1);
+	return backoff_jitter_ms(most, splitmix_next(&c->draws));
 }
 
 void endpoints_wait(struct endpoints *c, uint64_t ms)

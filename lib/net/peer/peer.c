@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
 #include "net/dial.h"
@@ -44,7 +45,7 @@ struct remote_member {
 	bool needs_renewal; /* peer_net_renew was called, and no renewal has started since */
 	struct dial dial; /* its addresses */
 	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
-	uint64_t retry_ms, backoff_ms;
+	uint64_t retry_ms, retries;
 	uint64_t reconnect_ms; /* earliest time for the next immediate reconnection */
 	uint64_t unlinked_ms; /* when it lost its link, or was added */
 };
@@ -132,7 +133,6 @@ static struct remote_member *add_peer(struct peer_net *net, uint64_t id)
 
 	*p = (struct remote_member){ .next = net->peers,
 				     .id = id,
-				     .backoff_ms = RETRY_FIRST_MS,
 				     .unlinked_ms = loop_now_ms(net->config.loop) };
 	net->peers = p;
 	return p;
@@ -200,7 +200,7 @@ static void on_up(struct link *l)
 	p->link = l;
 	p->is_dialling = false;
 	p->is_troubled = p->is_missed = false;
-	p->backoff_ms = RETRY_FIRST_MS;
+	p->retries = 0;
 	if (old != NULL) {
 		link_fail(old, NULL);
 		link_end(old);
@@ -213,9 +213,10 @@ static void on_up(struct link *l)
 static void retry_later(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = false;
-	p->retry_ms = loop_now_ms(net->config.loop) + p->backoff_ms / 2 +
-		      splitmix_below(&net->draws, p->backoff_ms);
-	p->backoff_ms = p->backoff_ms * 2 > RETRY_LAST_MS ? RETRY_LAST_MS : p->backoff_ms * 2;
+	p->retry_ms = loop_now_ms(net->config.loop) +
+		      backoff_jitter_ms(backoff_ms(RETRY_FIRST_MS, RETRY_LAST_MS, p->retries),
+					splitmix_next(&net->draws));
+	p->retries++;
 }
 
 static void forget(struct peer_net *net, struct remote_member *p)

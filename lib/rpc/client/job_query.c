@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "rpc/refusal.h"
 
@@ -27,7 +28,6 @@ struct job_query {
 	struct call_request *call; /* NULL between attempts */
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
-	uint64_t backoff_ms;
 	uint64_t described; /* JOB frames in the current response */
 	bool was_sent, has_job;
 	struct err why; /* the last failure */
@@ -66,7 +66,6 @@ static void on_job(void *arg, const struct call_job *job)
 	q->has_job = true;
 	q->described++;
 	q->failures = 0;
-	q->backoff_ms = BACKOFF_MS;
 	if (q->request.action == CALL_JOB_LIST)
 		set_id(q, job->id);
 	if (q->request.action == CALL_JOB_TAIL) {
@@ -121,8 +120,8 @@ static void on_end(void *arg, const struct call_result *result)
 	}
 	if (q->has_job && q->failures == 1)
 		q->events.on_lost(q->events.arg, q->why.text);
-	loop_timer_set(q->retry_timer, now_ms + q->backoff_ms);
-	q->backoff_ms = q->backoff_ms * 2 < BACKOFF_MS_MAX ? q->backoff_ms * 2 : BACKOFF_MS_MAX;
+	loop_timer_set(q->retry_timer,
+		       now_ms + backoff_ms(BACKOFF_MS, BACKOFF_MS_MAX, q->failures - 1));
 }
 
 static void send_request(void *arg)
@@ -162,7 +161,6 @@ struct job_query *job_query_start(const struct job_query_config *config,
 	q->events = *events;
 	q->request = config->request;
 	set_id(q, config->request.id);
-	q->backoff_ms = BACKOFF_MS;
 	q->retry_timer = loop_timer_new(config->loop, start_attempt, q);
 	q->deadline_timer = loop_timer_new(config->loop, on_deadline, q);
 	if (config->due_ms > 0)

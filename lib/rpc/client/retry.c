@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
 #include "os/random.h"
@@ -51,7 +52,7 @@ struct retry {
 	char scope[CALL_SCOPE_BYTES]; /* key scope of the server that last received the call */
 	char server_id[CALL_SERVER_ID_BYTES]; /* of that server */
 	uint64_t passed[3]; /* output bytes passed on, by stream */
-	uint64_t used, backoff_ms, seed;
+	uint64_t used, delay_ms, seed;
 	size_t next; /* index of the target for the next attempt */
 	struct retry_result result; /* the last failure */
 };
@@ -222,8 +223,8 @@ static bool record_refusal(struct retry *a, const struct call_refused *refused)
 	call_explain_refusal(refused, &err);
 	fail(a, meaning.code, err.text);
 	a->result.refusal = refused->why;
-	if (refused->retry_ms > a->backoff_ms && a->config.count == 1)
-		a->backoff_ms = refused->retry_ms;
+	if (refused->retry_ms > a->delay_ms && a->config.count == 1)
+		a->delay_ms = refused->retry_ms;
 	return meaning.may_retry;
 }
 
@@ -285,7 +286,7 @@ static void on_end(void *arg, const struct call_result *result)
 {
 	struct attempt *t = arg;
 	struct retry *a = t->owner;
-	uint64_t now_ms = loop_now_ms(a->config.loop), backoff_ms;
+	uint64_t now_ms = loop_now_ms(a->config.loop), delay_ms;
 	bool is_last;
 
 	t->request = NULL;
@@ -297,20 +298,18 @@ static void on_end(void *arg, const struct call_result *result)
 	}
 	if (is_pinned(a))
 		a->next = t->target;
-	backoff_ms = a->used < a->config.count && !is_pinned(a) ? 0 : a->backoff_ms;
-	if (is_last || (a->config.due_ms > 0 && now_ms + backoff_ms >= a->config.due_ms)) {
+	delay_ms = a->used < a->config.count && !is_pinned(a) ? 0 : a->delay_ms;
+	if (is_last || (a->config.due_ms > 0 && now_ms + delay_ms >= a->config.due_ms)) {
 		give_up(a);
 		return;
 	}
 	if (result->error == -ETIMEDOUT && a->events.on_silence != NULL)
 		a->events.on_silence(a->events.arg, result->why);
-	if (backoff_ms > 0) {
-		backoff_ms =
-			backoff_ms * 4 / 5 + splitmix_next(&a->seed) % (backoff_ms * 2 / 5 + 1);
-		a->backoff_ms =
-			a->backoff_ms * 2 < BACKOFF_MS_MAX ? a->backoff_ms * 2 : BACKOFF_MS_MAX;
+	if (delay_ms > 0) {
+		delay_ms = backoff_jitter_ms(delay_ms, splitmix_next(&a->seed));
+		a->delay_ms = backoff_ms(a->delay_ms, BACKOFF_MS_MAX, 1);
 	}
-	loop_timer_set(a->retry_timer, now_ms + backoff_ms);
+	loop_timer_set(a->retry_timer, now_ms + delay_ms);
 }
 
 /* --- Starting an attempt. */
@@ -501,7 +500,7 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 
 	a->config = *config;
 	a->events = *events;
-	a->backoff_ms = BACKOFF_MS;
+	a->delay_ms = BACKOFF_MS;
 	random_fill(&a->seed, sizeof(a->seed));
 	buf_init(&a->input, 2 * INPUT_RETAINED);
 	a->retry_timer = loop_timer_new(config->loop, on_retry_timer, a);

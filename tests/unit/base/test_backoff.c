@@ -17,3 +17,14 @@ static void test_backoff__doubles_up_to_the_limit(void **state)
 	assert_int_equal(backoff_ms(3, UINT64_MAX, 63), UINT64_MAX);
 	assert_int_equal(backoff_ms(5000, 1000, 0), 1000);
 }
+
+static void test_backoff__jitter_covers_the_upper_half(void **state)
+{
+	(void)state;
+	for (uint64_t bits = 0; bits < 200; bits++)
+		assert_in_range(backoff_jitter_ms(100, bits), 50, 100);
+	assert_int_equal(backoff_jitter_ms(100, 0), 100);
+	assert_int_equal(backoff_jitter_ms(100, 50), 50);
+	assert_int_equal(backoff_jitter_ms(1, UINT64_MAX), 1);
+	assert_int_equal(backoff_jitter_ms(0, UINT64_MAX), 0);
+}
