@@ -129,7 +129,7 @@ enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, st
 	if (r < 0)
 		return daemon_fail(r, &err);
 	fd_raise_limit();
-	/* Leave libuv a thread for the log during name lookups, password hashing and snapshots. */
+	/* Leave libuv a thread for the log during password hashing and snapshots. */
 	(void)setenv("UV_THREADPOOL_SIZE", "8", 0);
 	code = given->dev_members != 0 ? run_dev(source, &log, out)
 				       : run_member(source, given, &log);

@@ -1,42 +1,61 @@
 /*
- * Each lookup is one loop_background job.
+ * Each lookup is the only request of its own resolver.
  */
 #include "net/lookup.h"
 
 #include "base/mem.h"
+#include "net/loop_hold.h"
 
 #include "base/banned.h"
 
 struct lookup_job {
-	struct lookup found;
-	char *urls;
+	struct loop *loop;
+	struct resolver *resolver;
+	struct resolver_request request;
+	uint64_t id;
+	int start_error;
 	lookup_fn *on_found;
 	void *arg;
 };
 
-static void resolve(void *arg)
+static void on_resolved(void *arg, const struct lookup *result)
 {
 	struct lookup_job *q = arg;
+	struct lookup found = *result;
 
-	q->found.result = address_resolve_urls(span_str(q->urls), &q->found.list, &q->found.err);
+	found.id = q->id;
+	loop_release_hold(q->loop);
+	q->on_found(q->arg, &found);
+	resolver_free(q->resolver);
+	mem_free(q);
 }
 
-static void on_resolved(void *arg)
+static void do_nothing(void *arg)
+{
+	(void)arg;
+}
+
+static void report_start_error(void *arg)
 {
 	struct lookup_job *q = arg;
+	struct lookup found = { .id = 0 };
 
-	q->on_found(q->arg, &q->found);
-	mem_free(q->urls);
-	mem_free(q);
+	found.result = err_set_errno(&found.err, q->start_error);
+	on_resolved(q, &found);
 }
 
 void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *on_found, void *arg)
 {
 	struct lookup_job *q = mem_zalloc(1, sizeof(*q));
 
-	q->found.id = id;
-	q->urls = mem_copy(urls.data, urls.len);
+	q->loop = loop;
+	q->resolver = resolver_new(loop);
+	q->request = (struct resolver_request){ .on_found = on_resolved, .arg = q };
+	q->id = id;
 	q->on_found = on_found;
 	q->arg = arg;
-	loop_background(loop, resolve, on_resolved, q);
+	loop_hold(loop);
+	q->start_error = resolver_start(q->resolver, urls, &q->request);
+	if (q->start_error < 0) /* on_found must not run before this function returns */
+		loop_background(loop, do_nothing, report_start_error, q);
 }

@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "collections/timer_heap.h"
+#include "net/loop_hold.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
@@ -340,6 +341,17 @@ void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
 void loop_background(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)
 {
 	start_work(loop, &loop->background_count, work, done, arg);
+}
+
+void loop_hold(struct loop *loop)
+{
+	loop->background_count++;
+}
+
+void loop_release_hold(struct loop *loop)
+{
+	assert(loop->background_count > 0);
+	loop->background_count--;
 }
 
 bool loop_has_background(const struct loop *loop)

@@ -51,6 +51,7 @@ struct observer {
 	struct loop_poll *poll;
 	bool is_reported; /* a failure to reach it has been logged */
 	bool has_answered; /* since the last greeting */
+	bool is_resolving;
 	bool is_silent; /* it did not answer between the last two greetings */
 	bool has_responded; /* to anything, ever */
 	bool has_new_key; /* since the last reload, it has responded with the current key */
@@ -439,6 +440,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 {
 	struct observer *to = arg;
 
+	to->is_resolving = false;
 	if (to->owner->is_stopped)
 		return;
 	if (found->result == 0)
@@ -467,10 +469,12 @@ static void greet(void *arg)
 		}
 		to->is_silent = !to->has_answered;
 		to->has_answered = false;
-		if (address_parse(to->text, &address))
+		if (address_parse(to->text, &address)) {
 			set_address(to, &address);
-		else
+		} else if (!to->is_resolving) {
+			to->is_resolving = true;
 			lookup_begin(o->config.loop, to->text, 0, on_resolved, to);
+		}
 	}
 	send_question(o);
 	loop_timer_set(o->timer,

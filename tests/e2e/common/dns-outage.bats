@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # A daemon that starts during a DNS outage exits with a status that its systemd unit retries.
+# A name server that does not respond delays neither its other work nor its exit.
 # shellcheck disable=SC2154 # set by run
 
 bats_require_minimum_version 1.5.0
@@ -57,4 +58,70 @@ has_asked_twice()
 	LD_PRELOAD=$PWD/failing_names.so hbmon send --name web a.test:1 3>&- &
 	wait_until has_asked_twice
 	kill -0 "$!"
+}
+
+# Start the daemon under test, and wait until one of its lookups is blocked. Its thread pool has a
+# single thread, so a lookup in the pool would block all writes.
+start_blocked()
+{
+	UV_THREADPOOL_SIZE=1 LD_PRELOAD=$PWD/../silent_names.so "$@" >out 2>log 3>&- &
+	daemon=$!
+	wait_until 30 test -e asked
+}
+
+monitor_prints_events()
+{
+	start_blocked hbmon watch --control socket --listen "$address" --observers a.test:1
+	hbmon send --name web "$address" 3>&- &
+	wait_until 30 grep -qw up out
+}
+
+sender_reaches_other_monitor()
+{
+	hbmon watch --control socket --listen "$address" >events 3>&- &
+	start_blocked hbmon send --name web "a.test:1,localhost:${address#*:}"
+	wait_until 30 grep -qw up events
+}
+
+member_commits()
+{
+	wait_until 30 paxosctl member add --store "http://$address" b b.test:1 3>&- &
+	start_blocked paxosd --new -k ../key -n a -d data --listen-client "$address" \
+		--cluster "a=127.0.0.1:$(free_port)"
+	wait_until 30 paxosctl put --store "http://$address" key value
+}
+
+coordinator_serves_metrics()
+{
+	mkdir -m 700 decisions
+	echo "metrics = $address" >conf
+	start_blocked tpc-coord serve --log decisions --config conf --store http://a.test:1
+	wait_until 30 curl -fsS --noproxy '*' --max-time 30 "http://$address/metrics"
+}
+
+has_ended()
+{
+	! kill -0 "$1"
+}
+
+# rpc serve has no row, because it resolves only the addresses on which it listens.
+# bats test_tags=slow
+@test "every daemon works and terminates while the name server is silent" {
+	local row address daemon
+
+	needs_program curl
+	compile_preload silent_names
+	for row in monitor_prints_events sender_reaches_other_monitor member_commits \
+		coordinator_serves_metrics; do
+		echo "$row"
+		mkdir "$row"
+		cd "$row"
+		address=127.0.0.1:$(free_port)
+		"$row"
+		kill "$daemon"
+		wait_until 30 has_ended "$daemon"
+		wait "$daemon"
+		end_jobs
+		cd "$OLDPWD"
+	done
 }
