@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "core/txn/command_words.h"
 #include "core/txn/file_changes.h"
 #include "core/txn/plan.h"
@@ -32,10 +33,14 @@ const struct participant_type *const participant_types[] = { &participant_exec,
 
 const struct participant_type *participant_type_find(const char *text, const char **address_out)
 {
+	enum url_scheme scheme = url_scheme(text);
+	const char *prefix = url_scheme_is_http(scheme) ? url_scheme_prefix(scheme) : text;
+
 	for (size_t i = 0; participant_types[i] != NULL; i++) {
 		size_t size = strlen(participant_types[i]->scheme);
 
-		if (strncmp(text, participant_types[i]->scheme, size) == 0 && text[size] == ':') {
+		if (strncmp(prefix, participant_types[i]->scheme, size) == 0 &&
+		    prefix[size] == ':') {
 			*address_out = text + size + 1;
 			return participant_types[i];
 		}
