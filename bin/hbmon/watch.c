@@ -29,7 +29,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/log_queue.h"
-#include "os/state_directory.h"
+#include "os/trust.h"
 #include "verbs.h"
 #include "watch_options.h"
 
@@ -428,7 +428,7 @@ static void open_outputs(struct watch_context *w, int fd)
 /* The state determines which hooks run and what they are told. */
 static int check_state(const char *directory, struct err *err)
 {
-	int r = state_directory_check(directory, STATE_DIRECTORY_REFUSE_LINKS, err);
+	int r = trust_check_state(directory, TRUST_REFUSE_LINKS, err);
 
 	return r < 0 ? err_wrap(err, r, "--state %s", directory) : 0;
 }

@@ -11,7 +11,7 @@
 #include "core/consensus/core.h"
 #include "os/clock.h"
 #include "os/random.h"
-#include "os/state_directory.h"
+#include "os/trust.h"
 #include "replica/roster.h"
 #include "storage/snapshot_file.h"
 #include "join.h"
@@ -158,7 +158,7 @@ static int reject_cluster_option(const struct settings *settings, struct err *er
 
 static int check_directory(const char *dir, struct err *err)
 {
-	int r = state_directory_check(dir, STATE_DIRECTORY_ALLOW_LINKS, err);
+	int r = trust_check_state(dir, TRUST_ALLOW_LINKS, err);
 
 	return r < 0 ? err_wrap(err, r, "cannot use data directory %s", dir) : 0;
 }

@@ -15,6 +15,7 @@
 #include "base/buf.h"
 #include "os/fd.h"
 #include "os/safe_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -29,19 +30,6 @@ static const char *concatenate(struct arena *memory, const char *a, const char *
 
 	(void)snprintf(text, size, "%s%s%s", a, b, c);
 	return text;
-}
-
-/* The group bits also cover an ACL, because they hold its mask. */
-static int check_writers(const struct stat *st, const char *path, struct err *err)
-{
-	if (st->st_uid != 0 && st->st_uid != geteuid())
-		return err_set(err, -EACCES,
-			       "it belongs to another user (uid %u); hint: chown root %s",
-			       (unsigned)st->st_uid, path);
-	if ((st->st_mode & (S_IWGRP | S_IWOTH)) != 0)
-		return err_set(err, -EACCES, "other users can write to it; hint: chmod go-w %s",
-			       path);
-	return 0;
 }
 
 static bool is_null_device(const struct stat *st)
@@ -82,7 +70,7 @@ static int read_open_file(struct config_sources *sources, int fd, const char *pa
 		return 0;
 	if (!S_ISREG(st.st_mode))
 		return err_set(err, -EINVAL, "not a regular file");
-	r = check_writers(&st, path, err);
+	r = trust_check_fd(fd, path, err);
 	return r < 0 ? r : read_contents(sources, fd, path, err);
 }
 
@@ -131,7 +119,6 @@ static int collect_names(struct fragment_list *list, DIR *dir, struct arena *mem
 static int list_fragments(struct fragment_list *list, struct arena *memory, struct err *err)
 {
 	int fd = safe_path_open(list->directory, O_RDONLY | O_DIRECTORY, 0, err), r;
-	struct stat st;
 	DIR *dir;
 
 	if (fd < 0)
@@ -142,8 +129,7 @@ static int list_fragments(struct fragment_list *list, struct arena *memory, stru
 		(void)fd_close(fd); /* read-only */
 		return r;
 	}
-	r = fd_stat(fd, &st);
-	r = r < 0 ? err_set_errno(err, r) : check_writers(&st, list->directory, err);
+	r = trust_check_fd(fd, list->directory, err);
 	if (r == 0)
 		r = collect_names(list, dir, memory, err);
 	(void)closedir(dir); /* read-only */

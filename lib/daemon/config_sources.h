@@ -2,9 +2,8 @@
  * Reads the files that make up a daemon's configuration: FILE, and then the fragments in FILE.d
  * whose names end in ".conf", in bytewise order of their names.
  *
- * A configuration can hold commands, so each file and the directory of the fragments must belong to
- * root or to the effective user, and must not be writable by its group or by others. Only regular
- * files and /dev/null are read, so that a named pipe cannot block a running daemon.
+ * Each file and the directory of the fragments must be trusted (os/trust.h). Only regular files and
+ * /dev/null are read, so that a named pipe cannot block a running daemon.
  */
 #ifndef DAEMON_CONFIG_SOURCES_H
 #define DAEMON_CONFIG_SOURCES_H

@@ -25,6 +25,7 @@
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -204,7 +205,7 @@ static int open_replacement(struct file_replace *f, const char *path, bool is_se
 
 	if (r < 0)
 		return r;
-	if (target.st_nlink == 0 || (is_secret && permissions_dir_is_shared(f->dir_fd)))
+	if (target.st_nlink == 0 || (is_secret && trust_check_fd(f->dir_fd, ".", NULL) < 0))
 		return file_set_default_mode(f->fd, err);
 	return permissions_inherit(f->fd, f->dir_fd, f->name, &target, true, err);
 }

@@ -15,22 +15,9 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/safe_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
-
-static int check_mode(const struct stat *st, const char *path, struct err *err)
-{
-	/* No other user can open a file without a name, such as a memfd, whatever its mode. */
-	if (!S_ISREG(st->st_mode) || st->st_nlink == 0)
-		return 0;
-	if ((st->st_mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
-		return 0;
-	return err_set(err, -EPERM,
-		       "holds a secret but is %s (mode %04o); hint: chmod "
-		       "g-w,o-rw %s",
-		       st->st_mode & S_IROTH ? "world-readable" : "writable by other users",
-		       (unsigned)st->st_mode & 07777, strcmp(path, "-") == 0 ? "FILE" : path);
-}
 
 /*
  * Return whether path names a descriptor of this process. In a user namespace, the links in such a
@@ -65,8 +52,7 @@ static int check_type(int fd, const struct stat *st, bool must_be_owned, struct 
 {
 	struct statfs fs;
 
-	if (must_be_owned &&
-	    (!S_ISREG(st->st_mode) || (st->st_uid != 0 && st->st_uid != geteuid())))
+	if (must_be_owned && (!S_ISREG(st->st_mode) || !trust_has_owner(st)))
 		return err_set(err, -EPERM,
 			       "not a regular file that belongs to this user or to root");
 	if (S_ISFIFO(st->st_mode) && fstatfs(fd, &fs) == 0 && fs.f_type != PIPEFS_MAGIC)
@@ -114,7 +100,7 @@ static int read_path(const char *path, bool must_be_owned, struct buf *out, stru
 
 	if (fd < 0)
 		return fd;
-	r = check_mode(&st, path, err);
+	r = trust_check_secret(&st, path, err);
 	if (r == 0)
 		r = read_contents(fd, out, err);
 	(void)fd_close(fd); /* read-only, so no data can be lost */
@@ -127,7 +113,7 @@ int key_file_check_mode(const char *path, struct err *err)
 
 	if ((strcmp(path, "-") == 0 ? fstat(STDIN_FILENO, &st) : stat(path, &st)) < 0)
 		return 0;
-	return check_mode(&st, path, err);
+	return trust_check_secret(&st, path, err);
 }
 
 int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)

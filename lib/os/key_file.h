@@ -14,10 +14,8 @@ enum {
 };
 
 /*
- * Check that the file at path ("-" is standard input) is fit to hold a secret. Return -EPERM if it
- * is a regular file that is world-readable, or writable by its group or by others. Group-readable
- * files and pipes are accepted, and so is a path that does not exist, which the caller reports when
- * it opens the file. The text in err does not begin with the path.
+ * Apply trust_check_secret to path ("-" is standard input). A path that does not exist is accepted,
+ * because the caller reports that when it opens the file.
  */
 int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_unused_result));
 

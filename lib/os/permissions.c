@@ -22,14 +22,6 @@
 
 #define ACL_ATTRIBUTE "system.posix_acl_access"
 
-bool permissions_dir_is_shared(int dir_fd)
-{
-	struct stat dir;
-
-	return fd_stat(dir_fd, &dir) < 0 || (dir.st_mode & (S_IWGRP | S_IWOTH)) != 0 ||
-	       (dir.st_uid != 0 && dir.st_uid != geteuid());
-}
-
 bool permissions_is_planted(int dir_fd, const struct stat *st)
 {
 	struct stat dir;

@@ -13,12 +13,6 @@
 #include "base/err.h"
 
 /*
- * Return whether a user other than root and the caller may be able to add or rename entries in a
- * directory: it is writable by its group or by others, has another owner, or cannot be examined.
- */
-bool permissions_dir_is_shared(int dir_fd);
-
-/*
  * Return whether the file `st` may have been planted: the directory is sticky, and the file belongs
  * neither to the caller nor to the directory's owner (the rule of fs.protected_regular).
  */

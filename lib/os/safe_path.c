@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
@@ -32,7 +33,31 @@ struct walk {
 	bool is_link_held; /* the last such link is root's, in a directory of link_owner */
 	bool is_exposed; /* strict: another user can rename a directory that was entered */
 	char link_name[NAME_MAX + 1]; /* of the last untrusted link */
+	safe_path_visitor *visit; /* or NULL */
+	void *visit_arg;
+	struct err *err;
+	bool is_refused; /* by the visitor, which has set err */
 };
+
+/* Show an entry of the current directory to the visitor. "" is the directory itself. */
+static int visit_entry(struct walk *w, const char *name)
+{
+	char path[PATH_MAX + NAME_MAX];
+	struct safe_path_component c = { .path = path };
+	int size = snprintf(path, sizeof(path), "%s%s", w->at->dir, name), r;
+
+	if (size == 0)
+		c.path = ".";
+	else if (size > 1 && path[size - 1] == '/')
+		path[size - 1] = '\0';
+	if (fstatat(w->at->dir_fd, name, &c.st, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH) < 0)
+		return -errno;
+	c.is_last =
+		name[0] != '\0' && w->rest[strspn(w->rest, "/")] == '\0' && !S_ISLNK(c.st.st_mode);
+	r = w->visit(w->visit_arg, &c, w->err);
+	w->is_refused = r < 0;
+	return r;
+}
 
 /* Descend into the directory `name`; "/" restarts at the root. */
 static int enter(struct safe_path *at, const char *name)
@@ -52,17 +77,20 @@ static int enter(struct safe_path *at, const char *name)
 	return 0;
 }
 
+bool safe_path_trusts_user(uid_t user)
+{
+	struct stat top;
+
+	return user == 0 || user == geteuid() || (stat("/", &top) == 0 && user == top.st_uid);
+}
+
 /* Return whether another user can rename the entries of a directory. */
 static bool is_shared(int dir_fd, bool trusts_sticky)
 {
 	const uid_t self = geteuid();
-	struct stat dir, top;
+	struct stat dir;
 
-	if (fd_stat(dir_fd, &dir) < 0)
-		return true;
-	/* In a user namespace, the directories of the host's root have another ID. */
-	if (dir.st_uid != 0 && dir.st_uid != self &&
-	    (stat("/", &top) < 0 || dir.st_uid != top.st_uid))
+	if (fd_stat(dir_fd, &dir) < 0 || !safe_path_trusts_user(dir.st_uid))
 		return true;
 	if (trusts_sticky && (dir.st_mode & S_ISVTX) != 0)
 		return false;
@@ -124,8 +152,8 @@ static int follow(struct walk *w)
 	if (fd < 0)
 		return fd == -ENOENT ? 0 : fd;
 	r = fd_stat(fd, &st);
-	if (r == 0 && S_ISLNK(st.st_mode) && w->is_strict) {
-		r = is_strictly_trusted(w, &st) ? expand_link(w, fd) : -EXDEV;
+	if (r == 0 && S_ISLNK(st.st_mode) && (w->is_strict || w->visit != NULL)) {
+		r = w->visit != NULL || is_strictly_trusted(w, &st) ? expand_link(w, fd) : -EXDEV;
 		r = r < 0 ? r : 1;
 	} else if (r == 0 && S_ISLNK(st.st_mode)) {
 		note_owner(w, st.st_uid);
@@ -153,11 +181,13 @@ static int step(struct walk *w)
 		return -ENAMETOOLONG;
 	if (size == 0) {
 		memcpy(name, ".", 2);
-		return 0;
+		return w->visit == NULL ? 0 : visit_entry(w, name);
 	}
 	memcpy(name, start, size);
 	name[size] = '\0';
 	w->rest = start + size;
+	if (w->visit != NULL && ((r = visit_entry(w, "")) < 0 || (r = visit_entry(w, name)) < 0))
+		return r;
 	if (w->rest[0] == '\0' && strcmp(name, "..") != 0)
 		return w->follows_last ? follow(w) : 0;
 	w->is_exposed = w->is_exposed || (w->is_strict && is_shared(w->at->dir_fd, true));
@@ -203,7 +233,8 @@ static int resolve(struct walk w, const char *path, struct err *err)
 	do {
 		r = step(&w);
 	} while (r > 0);
-	r = r < 0 ? err_set_errno(err, r) : check_destination(&w, err);
+	if (!w.is_refused)
+		r = r < 0 ? err_set_errno(err, r) : check_destination(&w, err);
 	if (r < 0) {
 		(void)fd_close(out->dir_fd);
 		out->dir_fd = -1;
@@ -221,6 +252,18 @@ int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follo
 	const struct walk w = { .at = out, .is_strict = true, .follows_last = follows_last };
 
 	return resolve(w, path, NULL);
+}
+
+int safe_path_visit(const char *path, safe_path_visitor *visit, void *arg, struct err *err)
+{
+	struct safe_path at;
+	const struct walk w = {
+		.at = &at, .follows_last = true, .visit = visit, .visit_arg = arg, .err = err
+	};
+	int r = resolve(w, path, err);
+
+	(void)fd_close(at.dir_fd);
+	return r;
 }
 
 int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)

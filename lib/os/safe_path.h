@@ -15,6 +15,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <sys/stat.h>
 
 #include "base/err.h"
 
@@ -46,5 +47,27 @@ int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follo
 /* Open a file like fd_open, with the checks above. Return a descriptor or a negative errno. */
 int safe_path_open(const char *path, int flags, unsigned mode, struct err *err)
 	__attribute__((warn_unused_result));
+
+struct safe_path_component {
+	const char *path; /* for messages */
+	struct stat st;
+	bool is_last; /* the file that the whole path names */
+};
+
+typedef int safe_path_visitor(void *arg, const struct safe_path_component *c, struct err *err);
+
+/*
+ * Call `visit` for each directory before it is searched, for each link before it is followed, and
+ * for the file itself. The visitor replaces the rule for links. Return 0, or the first error of the
+ * visitor or of the lookup.
+ */
+int safe_path_visit(const char *path, safe_path_visitor *visit, void *arg, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return whether a user is root, the caller, or the owner of "/". In a user namespace, that owner
+ * stands for the host's root.
+ */
+bool safe_path_trusts_user(uid_t user);
 
 #endif

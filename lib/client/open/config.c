@@ -15,7 +15,7 @@
 #include "base/redact.h"
 #include "codec/hex.h"
 #include "os/fd.h"
-#include "os/key_file.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -107,22 +107,6 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 	return r;
 }
 
-/* A user who can write the file could redirect root to a store in which every lock is free. */
-static int check_owner(int fd, struct err *err)
-{
-	struct stat info;
-
-	if (geteuid() != 0)
-		return 0;
-	if (fstat(fd, &info) < 0)
-		return err_set_errno(err, -errno);
-	if (info.st_uid == 0 && (info.st_mode & 022) == 0)
-		return 0;
-	return err_set(err, -EPERM,
-		       "root cannot use a file that other users can write; hint: chown it to "
-		       "root and chmod go-w, or specify the store with --store");
-}
-
 static bool has_password(const struct config_file *c)
 {
 	const char *store = c->values[CONFIG_STORE];
@@ -134,13 +118,19 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 {
 	int fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	struct buf text = BUF_INIT(FILE_BYTES_MAX);
+	struct stat st;
 	int64_t size;
 	int r;
 
 	*out = (struct config_file){ { NULL } };
 	if (fd == -ENOENT || fd == -ENOTDIR)
 		return 0;
-	r = fd < 0 ? err_set_errno(err, fd) : check_owner(fd, err);
+	r = fd < 0 ? fd : fd_stat(fd, &st);
+	if (r < 0)
+		(void)err_set_errno(err, r);
+	/* A writer of the file could redirect root to a store in which every lock is free. */
+	if (r == 0 && geteuid() == 0 && trust_check_fd(fd, path, err) < 0)
+		r = -EPERM;
 	if (r == 0) {
 		size = fd_read_full(fd, buf_room(&text, FILE_BYTES_MAX), FILE_BYTES_MAX);
 		if (size < 0)
@@ -151,7 +141,7 @@ int config_load(struct config_file *out, const char *path, struct err *err)
 			r = config_parse(out, span_of(text.data, (size_t)size), err);
 	}
 	if (r == 0 && has_password(out))
-		r = key_file_check_mode(path, err);
+		r = trust_check_secret(&st, path, err);
 	if (r < 0)
 		config_release(out);
 	(void)fd_close(fd); /* read-only */

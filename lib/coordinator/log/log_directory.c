@@ -22,7 +22,7 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "os/state_directory.h"
+#include "os/trust.h"
 #include "storage/data_directory.h"
 #include "storage/shared_file.h"
 
@@ -52,7 +52,7 @@ static int choose_path(struct log_directory *d, const char *dir, bool should_cre
 
 int log_directory_check(const char *dir, struct err *err)
 {
-	return state_directory_check(dir, STATE_DIRECTORY_REFUSE_LINKS, err);
+	return trust_check_state(dir, TRUST_REFUSE_LINKS, err);
 }
 
 static int check_or_create(const char *dir, struct err *err)

@@ -27,7 +27,7 @@ struct log_directory {
 
 /*
  * Check that no other user can change the directory, because its logs name the hooks to run. Return
- * 0 or an error of state_directory_check.
+ * 0 or an error of trust_check_state.
  */
 int log_directory_check(const char *dir, struct err *err) __attribute__((warn_unused_result));
 

@@ -16,7 +16,7 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/safe_path.h"
-#include "os/state_directory.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -32,9 +32,9 @@ static int check_file(const char *path, struct err *err)
 	if (path == NULL)
 		return 0;
 	directory = path_dir(path);
-	r = state_directory_check_path(lstat(path, &st) == 0 ? path : directory, err);
-	if (r == 0 && stat(directory, &st) == 0 && (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
-		r = err_set(err, -EACCES, "other users can write to %s", directory);
+	r = trust_check_path(directory, err);
+	if (r == 0 && lstat(path, &st) == 0)
+		r = trust_check_path(path, err);
 	mem_free(directory);
 	return r;
 }
@@ -52,7 +52,7 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && r == 0; i++)
 		r = check_file(paths[i], err);
 	if (r == 0 && access(l->recovery, F_OK) == 0)
-		r = state_directory_check(l->recovery, STATE_DIRECTORY_ALLOW_LINKS, err);
+		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
 	hint = r < 0 ? strstr(err->text, "; hint: ") : NULL;
 	if (hint != NULL)
 		*hint = '\0'; /* that hint is meant for daemons */
@@ -75,8 +75,7 @@ bool authority_trusts_manifest(const struct manifest_edit *l)
 {
 	if (geteuid() == 0)
 		return check_file(l->path, NULL) == 0 && check_file(l->name, NULL) == 0;
-	return !l->exists || ((l->before.st_uid == geteuid() || l->before.st_uid == 0) &&
-			      (l->before.st_mode & S_IWOTH) == 0);
+	return !l->exists || (trust_has_owner(&l->before) && (l->before.st_mode & S_IWOTH) == 0);
 }
 
 enum exit_code authority_refuse_protect(const struct manifest_edit *l)

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "os/trust.h"
 #include "process/child.h"
 
 #include "base/banned.h"
@@ -53,24 +54,10 @@ static bool shell_fails(const char *const *words, char message[static MESSAGE_BY
 	return has_failed;
 }
 
-/* Return the first word if it is a literal command name, and otherwise an empty span. */
-static struct span program_of(const char *command)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "0123456789_./+-";
-	const char *start = command + strspn(command, " \t\n");
-	size_t length = strspn(start, plain);
-	const char *end = start + length;
-	bool is_whole = *end == '\0' || strchr(" \t\n;|&", *end) != NULL;
-	bool is_function = end[strspn(end, " \t")] == '(';
-
-	return span_of(start, is_whole && !is_function ? length : 0);
-}
-
 int command_check(const char *option, struct span command, struct err *err)
 {
 	char *text = mem_copy(command.data, command.len), message[MESSAGE_BYTES];
-	struct span word = program_of(text);
+	struct span word = trust_first_word(text);
 	char *program = mem_copy(word.data, word.len);
 	const char *const parse[] = { "/bin/sh", "-n", "-c", text, "sh", NULL };
 	const char *const look_up[] = { "/bin/sh", "-c", lookup_script, "sh", program, NULL };
@@ -78,6 +65,8 @@ int command_check(const char *option, struct span command, struct err *err)
 
 	if (shell_fails(parse, message))
 		r = err_set(err, -EINVAL, "%s is not a valid shell command: %s", option, message);
+	else if (trust_check_command(text, NULL, err) < 0)
+		r = err_wrap(err, -EACCES, "%s", option);
 	else if (word.len > 0 && shell_fails(look_up, message))
 		log_warning("%s: cannot find the program %s, or it is not executable", option,
 			    program);

@@ -9,8 +9,8 @@
 #include "base/span.h"
 
 /*
- * Return -EINVAL if /bin/sh finds a syntax error in the command, and otherwise 0. Warn if the
- * command begins with the name of a program that cannot be executed; it may be installed later.
+ * Return 0, -EINVAL if /bin/sh finds a syntax error in the command, or -EACCES if its program is
+ * not trusted (os/trust.h). Warn if that program cannot be executed; it may be installed later.
  * Messages begin with option. This blocks while the shell runs.
  */
 int command_check(const char *option, struct span command, struct err *err)

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "os/log.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -118,8 +119,13 @@ static int start(void *arg, struct action_slot *a)
 				       .grace_ms = GRACE_MS };
 	struct child_callbacks calls = { .on_output = on_output, .on_end = on_end };
 	struct child_task *task;
-	int r;
+	struct err err;
+	int r = trust_check_command(h->command, NULL, &err);
 
+	if (r < 0) {
+		log_error("not running the hook for %s: %s", a->event->name, err.text);
+		return r;
+	}
 	while (run->action != NULL)
 		run++; /* the queue's concurrency limit guarantees a free entry */
 	buf_reset(&run->output);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "monitor/notify/wording.h"
+#include "os/trust.h"
 #include "process/child_loop.h"
 
 #include "base/banned.h"
@@ -84,8 +85,12 @@ int command_delivery_start(struct command_delivery **out,
 	const struct child_callbacks calls = {
 		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = d
 	};
-	int r;
+	int r = trust_check_command(config->command, NULL, err);
 
+	if (r < 0) {
+		mem_free(d);
+		return r;
+	}
 	for (size_t i = 0; i < MESSAGE_FIELDS; i++) {
 		(void)snprintf(names[i], NAME_BYTES, "HBMON_%s", message_field_names[i]);
 		for (char *c = names[i]; *c != '\0'; c++)

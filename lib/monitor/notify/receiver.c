@@ -89,13 +89,15 @@ static int set_command(struct receiver *r, const struct config_section *section,
 		       const char *command, struct err *err)
 {
 	struct err label;
+	int error;
 
 	r->command = copy(r, command);
 	(void)err_set(&label, 0, "[receiver %s]", r->name);
-	if (command_check(label.text, span_str(command), err) < 0)
-		return config_section_error(section, key, err, "%s%s", key,
-					    err->text + strlen(label.text));
-	return 0;
+	error = command_check(label.text, span_str(command), err);
+	if (error < 0)
+		(void)config_section_error(section, key, err, "%s%s", key,
+					   err->text + strlen(label.text));
+	return error;
 }
 
 static int configure(struct receiver *r, const struct config_section *section, struct err *err)

@@ -14,6 +14,7 @@
 #include "collections/list.h"
 #include "monitor/probe/probe_chain.h"
 #include "os/clock.h"
+#include "os/trust.h"
 #include "process/child_loop.h"
 
 #include "base/banned.h"
@@ -238,7 +239,9 @@ static void start_command(struct probe *p)
 	if (r->children == NULL)
 		r->children = child_loop_new(r->loop);
 	buf_reset(&p->output);
-	p->error = child_loop_start(r->children, &command, &calls, &p->task);
+	p->error = trust_check_command(command.shell, NULL, NULL);
+	if (p->error == 0)
+		p->error = child_loop_start(r->children, &command, &calls, &p->task);
 	if (p->error < 0)
 		loop_timer_set(p->timer, loop_now_ms(r->loop));
 }

@@ -12,6 +12,7 @@
 #include "monitor/probe/probe_http.h"
 #include "codec/regex.h"
 #include "os/key_file.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -197,7 +198,7 @@ static int set_target(struct builder *b)
 		s->command = s->target + strlen(COMMAND_PREFIX);
 	s->is_path_secret = c->target_file != NULL;
 	s->shown = shown_target(&s->url, s->is_path_secret);
-	return 0;
+	return s->command == NULL ? 0 : trust_check_command(s->command, NULL, b->err);
 }
 
 /* --- HTTP. */

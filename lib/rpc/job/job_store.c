@@ -15,7 +15,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
-#include "os/state_directory.h"
+#include "os/trust.h"
 #include "rpc/job/job_private.h"
 #include "rpc/job/job_spool.h"
 
@@ -522,7 +522,7 @@ static int lock_directory(struct job_table *t, bool may_create, struct err *err)
 		r = -ENOENT;
 	if (r < 0)
 		return err_set_errno(err, r);
-	r = state_directory_check(t->dir, STATE_DIRECTORY_REFUSE_LINKS, err);
+	r = trust_check_state(t->dir, TRUST_REFUSE_LINKS, err);
 	if (r < 0)
 		return r;
 	t->lock_fd = file_lock_directory(t->dir, O_RDWR | O_CREAT);

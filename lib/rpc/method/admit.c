@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "os/log.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -30,7 +31,7 @@ bool admit_call(const struct method *method, const struct call_start *start,
 	if (conditions_check_arguments(method->arguments, start->arguments, start->count, reason) <
 	    0)
 		return refuse(why, CALL_DENIED, reason->text);
-	r = method_check_path(method, method->words[0], reason);
+	r = trust_check_program_path(method->words[0], method->uid, reason);
 	if (r != -EACCES)
 		return r == 0 || refuse(why, CALL_NOT_RUNNABLE, reason->text);
 	log_warning("not running method %s: %s", method->name, reason->text);

@@ -16,7 +16,7 @@
  *
  * CALL_NO_METHOD     method is NULL
  * CALL_DENIED        the caller or an argument is not allowed
- * CALL_NOT_RUNNABLE  the program fails method_check_path
+ * CALL_NOT_RUNNABLE  the program fails trust_check_program_path
  */
 bool admit_call(const struct method *method, const struct call_start *start,
 		const struct caller *caller, struct call_refused *why, struct err *reason)

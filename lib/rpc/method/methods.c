@@ -1,7 +1,6 @@
 /*
  * The list holds the commands first. A file in a method directory is appended when it is found.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
 #include "rpc/method/methods.h"
 
 #include <dirent.h>
@@ -17,7 +16,7 @@
 #include "base/path.h"
 #include "codec/protocol/call.h"
 #include "os/log.h"
-#include "rpc/method/trusted_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -104,31 +103,10 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 	return 0;
 }
 
-static bool is_executable(const char *path, struct stat *out)
-{
-	return stat(path, out) == 0 && S_ISREG(out->st_mode) && access(path, X_OK) == 0;
-}
-
-/* Search as execvp(3) does. Return the allocated path and store its status, or return NULL. */
-static char *search_path(const char *name, struct stat *out)
-{
-	const char *path = strchr(name, '/') != NULL ? "" : getenv("PATH");
-	struct span rest = span_str(path == NULL ? "/bin:/usr/bin" : path), dir;
-
-	while (span_cut(&rest, ':', &dir)) {
-		char *file = path_join(dir, span_str(name));
-
-		if (is_executable(file, out))
-			return file;
-		mem_free(file);
-	}
-	return NULL;
-}
-
 static bool find_program(const char *name, struct stat *out)
 {
-	char *path = search_path(name, out);
-	bool is_there = path != NULL;
+	char *path = trust_find_program(name);
+	bool is_there = path != NULL && stat(path, out) == 0;
 
 	mem_free(path);
 	return is_there;
@@ -141,17 +119,9 @@ bool method_has_program(const struct method *m)
 	return find_program(m->words[0], &file);
 }
 
-int method_check_path(const struct method *m, const char *path, struct err *err)
-{
-	if (!m->is_from_section || geteuid() != 0)
-		return 0;
-	return trusted_path_check(path, m->uid, err);
-}
-
 int method_resolve_program(struct method *m, struct arena *a, struct err *err)
 {
-	struct stat file;
-	char *path = search_path(m->words[0], &file);
+	char *path = trust_find_program(m->words[0]);
 	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
 	int r;
 
@@ -162,7 +132,7 @@ int method_resolve_program(struct method *m, struct arena *a, struct err *err)
 	m->words[0] = arena_copy(a, buf_span(&text));
 	buf_release(&text);
 	mem_free(path);
-	r = method_check_path(m, m->words[0], err);
+	r = trust_check_program_path(m->words[0], m->uid, err);
 	return r < 0 ? err_wrap(err, r, "cannot trust the command") : 0;
 }
 
@@ -211,11 +181,12 @@ static void warn_about_files(const struct method_source *source, DIR *stream)
 
 	while ((entry = readdir(stream)) != NULL) {
 		char *path = path_join(span_str(source->path), span_str(entry->d_name));
-		bool is_program = is_executable(path, &file);
+		bool is_program = find_program(path, &file);
 
 		if (is_program && !is_valid_file_name(span_str(entry->d_name)))
 			log_warning("not offering %s because of its name; see rpc.conf(5)", path);
-		else if (is_program && method_check_path(&source->attributes, path, &err) < 0)
+		else if (is_program &&
+			 trust_check_program_path(path, source->attributes.uid, &err) < 0)
 			log_warning("calls of %s will be refused: %s", path, err.text);
 		mem_free(path);
 	}
@@ -240,7 +211,7 @@ int methods_add_directory(struct methods *m, const char *path, const struct meth
 	for (; *end != NULL; end = &(*end)->next)
 		if (stat((*end)->path, &other) == 0 && is_same_file(&file, &other))
 			return err_set(err, -EINVAL, "the directory is already offered");
-	if (method_check_path(attributes, path, err) < 0)
+	if (trust_check_program_path(path, attributes->uid, err) < 0)
 		return -EACCES;
 	stream = opendir(path);
 	if (stream == NULL) {
@@ -316,7 +287,7 @@ static bool is_offered(const struct methods *m, const char *path)
 {
 	struct stat file;
 
-	if (!is_executable(path, &file))
+	if (!find_program(path, &file))
 		return false;
 	for (const struct method *method = m->first; method != NULL && method->source == NULL;
 	     method = method->next)

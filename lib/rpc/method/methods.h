@@ -105,13 +105,6 @@ void methods_replace(struct methods *m, struct methods *fresh);
 bool method_has_program(const struct method *m);
 
 /*
- * If the server is root and the method comes from a section, check that only root and the method's
- * user can modify path. Return 0, or an error of trusted_path_check.
- */
-int method_check_path(const struct method *m, const char *path, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
  * Return whether the caller is authorized to call the method. An administrator always is. A method
  * from the command line has no grants, and is open to every trusted caller.
  */
@@ -143,7 +136,7 @@ int method_add_variable(struct method *m, const char *name, struct err *err);
 /* Authorize a caller. The text is borrowed. */
 int method_add_grant(struct method *m, const char *who, struct err *err);
 
-/* Replace the first word with the path of the program, and check it with method_check_path. */
+/* Replace the first word with the path of the program, and check it (os/trust.h). */
 int method_resolve_program(struct method *m, struct arena *a, struct err *err);
 
 /* Add a shallow copy of a method with a command. Only its name is copied deeply. */

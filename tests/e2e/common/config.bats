@@ -89,19 +89,6 @@ refuses()
 	done
 }
 
-@test "config: root refuses a file that other users can write" {
-	needs_root
-	echo 'store = http://trap:1' >user/holdfast.conf
-	chmod 666 user/holdfast.conf
-	run_tool dcount incr x
-	assert_status 77
-	assert_stderr_has "$PWD/user/holdfast.conf: root cannot use a file that other users"
-	chmod 644 user/holdfast.conf
-	chown 65534 user/holdfast.conf
-	run -77 dcount incr x
-	dcount incr -s "local:$PWD/store.db" x
-}
-
 @test "config: falling back to the default store warns once, unless it is named explicitly" {
 	local -a here=(env XDG_STATE_HOME="$PWD/state")
 

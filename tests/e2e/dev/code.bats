@@ -119,7 +119,7 @@ layers_tree()
 
 # --- dev/check-paths
 
-@test "paths: ckcheck may not go around its subtree module" {
+@test "paths: no module may go around the rules for files" {
 	copy_tree lib/integrity bin/ckcheck dev
 	accepts dev/check-paths
 	append lib/integrity/repair/restore.c 'unlink(path);'
@@ -128,6 +128,10 @@ layers_tree()
 	refuses 'are replaced by path' dev/check-paths
 	append lib/integrity/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
 	refuses 'with every link followed' dev/check-paths
+	append lib/integrity/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
+	refuses 'not ok - only os/trust tests the owner' dev/check-paths
+	refuses 'not ok - only os/trust tests who can write' dev/check-paths
+	refuses 'not ok - no other module resolves links' dev/check-paths
 }
 
 # --- dev/check-pure

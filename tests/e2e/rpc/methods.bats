@@ -214,16 +214,16 @@ check_config()
 	serve_from_file
 	chown nobody bin/run
 	run -126 rpc call --no-input "$server" run
-	log_has 'not running method run: .*bin/run belongs to user'
+	log_has 'not running method run: .*bin/run belongs to another user'
 	[ ! -e ran ]
 	chmod 1777 ops
-	check_config 77 'ops is writable by other users'
+	check_config 77 'other users can write to'
 	configure '[method a]' 'command = ./link' </dev/null
-	check_config 77 'bin/run belongs to user'
+	check_config 77 'bin/run belongs to another user'
 	echo 'user = nobody' >>rpc.conf
 	rpc serve --config rpc.conf --check-config
 	chmod g+w bin
-	check_config 77 'bin is writable by other users'
+	check_config 77 'other users can write to'
 }
 
 @test "methods: a command changes its user before it enters its directory" {

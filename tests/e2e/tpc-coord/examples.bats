@@ -20,8 +20,9 @@ teardown_file()
 # set_both ALICE BOB LAST: give each participant one line of work, and run LAST as a saga step.
 set_both()
 {
-	local hook=$HOLDFAST_SOURCE/examples/participant.sh
+	local hook=$PWD/participant.sh
 
+	install "$HOLDFAST_SOURCE/examples/participant.sh" "$hook"
 	printf '%s\n' "alice exec:'$hook' '$PWD/alice'" "	$1" \
 		"bob exec:'$hook' '$PWD/bob'" "	$2" \
 		"last saga:sh -c '[ \$0 = undo ] || $3'" | tpc-coord run --log log -

@@ -204,8 +204,8 @@ static void test_config_file__files_that_others_can_write_are_refused(void **sta
 	put(paths[2], "");
 	for (size_t i = 0; i < 3; i++) {
 		(void)snprintf(message, sizeof(message),
-			       "cannot load %s: other users can write to it; hint: chmod go-w %s",
-			       paths[i], paths[i]);
+			       "cannot load %s: other users can write to %s; hint: chmod go-w %s",
+			       paths[i], paths[i], paths[i]);
 		assert_int_equal(chmod(paths[i], 0775), 0);
 		refused("", -EACCES, message);
 		assert_int_equal(chmod(paths[i], 01757), 0);
@@ -213,18 +213,6 @@ static void test_config_file__files_that_others_can_write_are_refused(void **sta
 		assert_int_equal(chmod(paths[i], 0755), 0);
 	}
 	(void)load("");
-}
-
-static void test_config_file__a_file_of_another_user_is_refused(void **state)
-{
-	(void)state;
-	begin();
-	put("demo.conf", "");
-	if (geteuid() != 0 || chown("demo.conf", 1234, 0) < 0)
-		skip();
-	refused("", -EACCES,
-		"cannot load ./demo.conf: it belongs to another user (uid 1234); "
-		"hint: chown root ./demo.conf");
 }
 
 static void load_unprivileged(void *arg)

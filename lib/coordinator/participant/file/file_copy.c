@@ -14,6 +14,7 @@
 #include "os/fd.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -141,7 +142,7 @@ static int set_new(const struct file_change *change, int to, const struct stat *
 
 static int set_permissions(const struct file_copy *c, int to, struct stat *source, struct err *err)
 {
-	bool is_shared = permissions_dir_is_shared(c->dir_fd), allow_acl;
+	bool is_shared = trust_check_fd(c->dir_fd, ".", NULL) < 0, allow_acl;
 	struct stat old, wanted;
 
 	apply_options(c->change, source); /* the readers that the options name are intended */

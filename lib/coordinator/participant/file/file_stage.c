@@ -39,6 +39,7 @@
 #include "os/file_lock.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -109,7 +110,7 @@ static int check_lists(const struct root *root, struct err *err)
 		return err_wrap(err, r, "cannot create %s/" LISTS, root->path);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
-	if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+	if (st.st_uid != geteuid() || trust_check_fd(root->lists_fd, LISTS, NULL) < 0)
 		return err_set(err, -EACCES,
 			       "%s/" LISTS " must belong to uid %u and not be writable by others",
 			       root->path, (unsigned)geteuid());

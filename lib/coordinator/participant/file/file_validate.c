@@ -22,6 +22,7 @@
 #include "coordinator/participant/file/file_tree.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/trust.h"
 #include "process/child.h"
 
 #include "base/banned.h"
@@ -363,8 +364,10 @@ int file_validate(const struct file_view *view, const char *command, bool hides_
 				       .grace_ms = GRACE_MS };
 	struct output_tail tail = { .size = 0 };
 	struct child child;
-	int r = start_validator(&child, &config, view->dir, err);
+	int r = trust_check_command(command, view->dir, err);
 
+	if (r == 0)
+		r = start_validator(&child, &config, view->dir, err);
 	if (r < 0)
 		return r;
 	wait_for(&child, view->cancel, &tail);

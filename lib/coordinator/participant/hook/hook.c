@@ -20,6 +20,7 @@
 #include "core/txn/hook_output.h"
 #include "os/fd.h"
 #include "os/log_queue.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -98,6 +99,8 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 		r = err_set_errno(err, -errno);
 		err_wrap(err, r, "cannot run %s", h->command.items[0]);
 	}
+	if (r == 0)
+		r = trust_check_program(h->command.items[0], err);
 	if (r == 0)
 		return h;
 	hook_release(h);

@@ -17,6 +17,7 @@
 #include "coordinator/participant/hook/hook_lock.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -128,8 +129,10 @@ static int spawn(struct hook_process *p, struct err *err)
 				       .timeout_ms = p->timeout_ms,
 				       .grace_ms = HOOK_GRACE_MS };
 	struct arena arena = ARENA_INIT;
-	int r = p->config.has_outputs && p->directory != NULL ? write_outputs(p, err) : 0;
+	int r = trust_check_program(p->config.command->items[0], err);
 
+	if (r == 0 && p->config.has_outputs && p->directory != NULL)
+		r = write_outputs(p, err);
 	if (r < 0)
 		return r;
 	if (p->config.input.len > 0) {

@@ -1,0 +1,255 @@
+/*
+ * Each step along a path is made in a directory that has already passed the check, so no untrusted
+ * user can change the result afterwards. The group bits of a mode also cover an ACL, because they
+ * hold its mask.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "os/trust.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/fd.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+enum {
+	DEPTH_MAX = 4 /* deeper than any file that the tools create in a state directory */
+};
+
+/* --- Single files. */
+
+bool trust_has_owner(const struct stat *st)
+{
+	return st->st_uid == 0 || st->st_uid == geteuid();
+}
+
+static int refuse_owner(const char *path, const struct stat *st, struct err *err)
+{
+	return err_set(err, -EACCES,
+		       "%s belongs to another user (uid %u); hint: run as that user, with "
+		       "runuser or with User= in the unit, or chown it",
+		       path, (unsigned)st->st_uid);
+}
+
+static int check_mode(const char *path, const struct stat *st, struct err *err)
+{
+	if ((st->st_mode & (S_IWGRP | S_IWOTH)) == 0)
+		return 0;
+	return err_set(err, -EACCES, "other users can write to %s; hint: chmod go-w %s", path,
+		       path);
+}
+
+int trust_check_fd(int fd, const char *name, struct err *err)
+{
+	struct stat st;
+	int r = fd_stat(fd, &st);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	return trust_has_owner(&st) ? check_mode(name, &st, err) : refuse_owner(name, &st, err);
+}
+
+int trust_check_secret(const struct stat *st, const char *name, struct err *err)
+{
+	/* No other user can open a file without a name, such as a memfd, whatever its mode. */
+	if (!S_ISREG(st->st_mode) || st->st_nlink == 0)
+		return 0;
+	if ((st->st_mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
+		return 0;
+	return err_set(err, -EPERM,
+		       "holds a secret but is %s (mode %04o); hint: chmod "
+		       "g-w,o-rw %s",
+		       st->st_mode & S_IROTH ? "world-readable" : "writable by other users",
+		       (unsigned)st->st_mode & 07777, strcmp(name, "-") == 0 ? "FILE" : name);
+}
+
+/* --- Paths. */
+
+struct path_check {
+	uid_t user; /* is trusted too */
+	bool is_in_sticky; /* other users can add entries to the last directory so far */
+};
+
+static int check_component(void *arg, const struct safe_path_component *c, struct err *err)
+{
+	struct path_check *check = arg;
+
+	if (c->st.st_uid != check->user && !safe_path_trusts_user(c->st.st_uid))
+		return refuse_owner(c->path, &c->st, err);
+	if (S_ISLNK(c->st.st_mode))
+		return 0;
+	/* In a sticky directory such as /tmp, other users cannot replace a trusted entry. */
+	check->is_in_sticky = !c->is_last && (c->st.st_mode & S_ISVTX) != 0 &&
+			      check_mode(c->path, &c->st, NULL) < 0;
+	return check->is_in_sticky ? 0 : check_mode(c->path, &c->st, err);
+}
+
+int trust_check_path(const char *path, struct err *err)
+{
+	return safe_path_visit(path, check_component, &(struct path_check){ .user = 0 }, err);
+}
+
+/* --- State directories. */
+
+struct tree_walk {
+	enum trust_links links;
+	unsigned depth;
+	bool is_reachable; /* other users can search all directories above the entry */
+};
+
+static int check_entry(const char *path, const struct stat *st, struct tree_walk walk,
+		       struct err *err);
+
+static int check_children(const char *dir, struct tree_walk walk, struct err *err)
+{
+	DIR *stream = opendir(dir);
+	const struct dirent *entry;
+	int r = 0;
+
+	/* A directory may have been removed just now, or be root's, such as lost+found. */
+	if (stream == NULL)
+		return errno == ENOENT || errno == EACCES ? 0 : err_set_errno(err, -errno);
+	while (r == 0 && (entry = readdir(stream)) != NULL) {
+		struct stat st;
+		char *path;
+
+		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+			continue;
+		path = path_join(span_str(dir), span_str(entry->d_name));
+		if (lstat(path, &st) == 0)
+			r = check_entry(path, &st, walk, err);
+		else if (errno != ENOENT)
+			r = err_set_errno(err, -errno);
+		mem_free(path);
+	}
+	(void)closedir(stream);
+	return r;
+}
+
+static int check_entry(const char *path, const struct stat *st, struct tree_walk walk,
+		       struct err *err)
+{
+	int r = safe_path_trusts_user(st->st_uid) ? 0 : refuse_owner(path, st, err);
+
+	if (r == 0 && S_ISLNK(st->st_mode) && walk.links == TRUST_REFUSE_LINKS)
+		return err_set(err, -EACCES, "%s is a symbolic link; hint: remove it", path);
+	if (r == 0 && walk.is_reachable && (S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
+		r = check_mode(path, st, err);
+	if (r < 0 || !S_ISDIR(st->st_mode) || walk.depth == DEPTH_MAX)
+		return r;
+	walk.depth++;
+	walk.is_reachable = walk.is_reachable && (st->st_mode & (S_IXGRP | S_IXOTH)) != 0;
+	return check_children(path, walk, err);
+}
+
+int trust_check_state(const char *path, enum trust_links links, struct err *err)
+{
+	int r = geteuid() == 0 ? trust_check_path(path, err) : 0;
+	struct stat st;
+
+	if (r < 0)
+		return r;
+	if (stat(path, &st) < 0)
+		return err_set_errno(err, -errno);
+	if (!S_ISDIR(st.st_mode))
+		return err_set_errno(err, -ENOTDIR);
+	return check_entry(path, &st, (struct tree_walk){ .links = links, .is_reachable = true },
+			   err);
+}
+
+/* --- Programs. */
+
+char *trust_find_program(const char *name)
+{
+	const char *path = strchr(name, '/') != NULL ? "" : getenv("PATH");
+	struct span rest = span_str(path == NULL ? "/bin:/usr/bin" : path), dir;
+	struct stat st;
+
+	while (span_cut(&rest, ':', &dir)) {
+		char *file = path_join(dir, span_str(name));
+
+		if (stat(file, &st) == 0 && S_ISREG(st.st_mode) && access(file, X_OK) == 0)
+			return file;
+		mem_free(file);
+	}
+	return NULL;
+}
+
+/*
+ * Return whether a program has the directory, owner, group and mode of the running one, as the
+ * tools in a build directory do. A user who can change it already controls this process.
+ */
+static bool is_like_own_program(const char *path)
+{
+	const size_t directory_size = (size_t)(path_name(path) - path);
+	char own_path[PATH_MAX] = "";
+	struct stat own, st;
+
+	if (readlink("/proc/self/exe", own_path, sizeof(own_path) - 1) < 0 ||
+	    lstat(own_path, &own) < 0 || lstat(path, &st) < 0)
+		return false;
+	return (size_t)(path_name(own_path) - own_path) == directory_size &&
+	       memcmp(own_path, path, directory_size) == 0 && st.st_uid == own.st_uid &&
+	       st.st_gid == own.st_gid && st.st_mode == own.st_mode;
+}
+
+int trust_check_program_path(const char *path, uid_t user, struct err *err)
+{
+	struct path_check check = { .user = user };
+	char here[PATH_MAX] = "", *absolute;
+	int r;
+
+	if (geteuid() != 0)
+		return 0;
+	if (path[0] != '/' && getcwd(here, sizeof(here)) == NULL)
+		return err_set(err, -EACCES, "cannot determine the directory of %s", path);
+	absolute = path_join(span_str(here), span_str(path));
+	r = safe_path_visit(absolute, check_component, &check, err);
+	if (r == -ENOENT && check.is_in_sticky)
+		r = err_set(err, -EACCES, "%s does not exist, and other users can create it", path);
+	else if (r == -EACCES && is_like_own_program(absolute))
+		r = 0;
+	mem_free(absolute);
+	return r;
+}
+
+int trust_check_program(const char *name, struct err *err)
+{
+	char *found = geteuid() == 0 ? trust_find_program(name) : NULL;
+	const char *path = strchr(name, '/') != NULL ? name : found;
+	int r = path == NULL ? 0 : trust_check_program_path(path, 0, err);
+
+	mem_free(found);
+	return r == 0 || r == -ENOENT ? 0 : err_wrap(err, -EACCES, "cannot trust the command");
+}
+
+struct span trust_first_word(const char *command)
+{
+	const char *start = command + strspn(command, " \t\n");
+	const bool is_quoted = *start == '\'' || *start == '"';
+	const char *word = start + is_quoted;
+	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[~=#!");
+	const char *end = word + size + (is_quoted && word[size] == *start);
+	const bool is_whole = *end == '\0' || strchr(" \t\n;|&", *end) != NULL;
+	const bool is_function = end[strspn(end, " \t")] == '(';
+
+	return span_of(word, is_whole && !is_function ? size : 0);
+}
+
+int trust_check_command(const char *command, const char *directory, struct err *err)
+{
+	const struct span word = trust_first_word(command);
+	const bool is_relative = memchr(word.data, '/', word.len) != NULL && word.data[0] != '/';
+	char *name = path_join(span_str(is_relative && directory != NULL ? directory : ""), word);
+	int r = trust_check_program(name, err);
+
+	mem_free(name);
+	return r;
+}

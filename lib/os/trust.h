@@ -1,0 +1,71 @@
+/*
+ * Decides whether a configuration, a secret, a state directory or a program may be used.
+ *
+ * A file is trusted if it belongs to root or to the effective user, and neither its group nor
+ * others can write to it. A path is trusted if that also holds for every directory and link on the
+ * way, except that a sticky directory may be writable. See TRUSTED FILES in holdfast(7).
+ *
+ * Unless stated otherwise, a check returns 0, -EACCES with the offending file and a hint in err, or
+ * an error of the lookup such as -ENOENT.
+ */
+#ifndef OS_TRUST_H
+#define OS_TRUST_H
+
+#include <stdbool.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+#include "base/span.h"
+
+enum trust_links {
+	TRUST_REFUSE_LINKS,
+	TRUST_ALLOW_LINKS /* those of trusted users; their targets are not checked */
+};
+
+/* Return whether a file belongs to root or to the effective user. */
+bool trust_has_owner(const struct stat *st);
+
+/* Check an open file or directory, but not its path. `name` is used only in the message. */
+int trust_check_fd(int fd, const char *name, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return -EPERM if a regular file is world-readable, or writable by its group or by others. The
+ * owner is not checked, so that root can use the key of a service. `name` is used only in the hint.
+ */
+int trust_check_secret(const struct stat *st, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Check a file or directory and its path. The check of a relative path starts at ".". */
+int trust_check_path(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Check a state directory and everything in it, and also its path if the caller is root. Only
+ * trusted users can change a directory that has passed, so its files can be opened by path.
+ */
+int trust_check_state(const char *path, enum trust_links links, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Search for an executable file as execvp(3) does. Return its allocated path, or NULL. */
+char *trust_find_program(const char *name);
+
+/*
+ * If the caller is root, check the absolute path of a program, or of a directory of programs.
+ * `user`, who will run it, is trusted too. `path` is not searched for in PATH.
+ */
+int trust_check_program_path(const char *path, uid_t user, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Check the program that execvp(3) would run, with trust_check_program_path. Return 0 or -EACCES:
+ * a missing program passes unless another user could create it.
+ */
+int trust_check_program(const char *name, struct err *err) __attribute__((warn_unused_result));
+
+/* Return the first word of a shell command if it is a literal name, and otherwise an empty span. */
+struct span trust_first_word(const char *command);
+
+/* Check the first word of a shell command that will run in `directory` (NULL: the current one). */
+int trust_check_command(const char *command, const char *directory, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
