@@ -83,8 +83,8 @@ critical()
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
 	disconnect_standby
-	wait_until 60 critical
-	wait_until 60 critical
+	critical
+	critical
 	mkfifo finish
 	critical 'trap "" TERM; touch held; cat finish' &
 	holder=$!
@@ -93,7 +93,7 @@ critical()
 	postgres_kill
 	postgres_promote standby
 	for _ in 1 2 3; do
-		wait_until 120 critical &
+		critical &
 		contenders+=($!)
 	done
 	for pid in "${contenders[@]}"; do

@@ -106,8 +106,8 @@ hold_unreplicated_lock()
 	HOLDFAST_STORE=$(redis_sentinel_url sentinel)
 	wait_until 60 has_the_store 4
 	disconnect_replica
-	wait_until 60 critical
-	wait_until 60 critical
+	critical
+	critical
 	HOLDFAST_STORE=${1:-$HOLDFAST_STORE} \
 		critical 'trap "" TERM; touch held; exec tail -f /dev/null' &
 	holder=$!
@@ -119,7 +119,7 @@ contend_after_failover()
 	local contenders=() pid result=0
 
 	for _ in 1 2 3; do
-		wait_until 120 critical &
+		critical &
 		contenders+=($!)
 	done
 	for pid in "${contenders[@]}"; do

@@ -91,14 +91,13 @@ moved()
 		fail "expected $1 transfers, but there is: $money" "$(show_run)"
 }
 
-# is_blocked STATUS TEXT PLAN: succeed if the plan fails with this status and message. The blocker
-# is sampled during the wait, which a paused process can miss, so tests repeat this.
-is_blocked()
+# assert_blocked STATUS TEXT PLAN: the plan fails with this status and message. The database times
+# the wait, which must be long enough for the coordinator to look up the blocker.
+assert_blocked()
 {
-	coordinator --lock-timeout 0.4 "$3"
-	[ "$status" = "$1" ] && [[ $stderr == *"$2"* ]] && return
-	show_run
-	return 1
+	coordinator --lock-timeout 2 "$3"
+	assert_status "$1"
+	assert_stderr_has "$2"
 }
 
 @test "tpc-coord: a retryable abort exits 75 with its details, and does not use up the name" {
@@ -411,8 +410,8 @@ has_prepared()
 	plan both ledger "$pg_address" "$debit" shop "$my_address" "$credit"
 	start_serve --log log 2>serve.log
 	tpc-coord begin --log log --gid holder --timeout 10m both
-	wait_until 60 is_blocked 75 'participant 1 of the tpc-coord transaction holder (ses' debit
-	wait_until 60 is_blocked 75 'blocked by another client (session ' credit
+	assert_blocked 75 'participant 1 of the tpc-coord transaction holder (ses' debit
+	assert_blocked 75 'blocked by another client (session ' credit
 	tpc-coord abort --log log holder
 }
 
@@ -424,8 +423,8 @@ has_prepared()
 	echo 'kill -9 "$(cat pid)"' >on-run
 	run sh -c 'echo $$ >pid; exec tpc-coord run --log dead --gid stuck plan'
 	assert_status 137
-	wait_until 60 is_blocked 75 '1 of the prepared tpc-coord transaction stuck' debit
-	wait_until 60 is_blocked 75 '2 of the prepared tpc-coord transaction stuck' credit
+	assert_blocked 75 '1 of the prepared tpc-coord transaction stuck' debit
+	assert_blocked 75 '2 of the prepared tpc-coord transaction stuck' credit
 	tpc-coord recover --log dead
 	moved 0
 }
@@ -437,7 +436,7 @@ has_prepared()
 	exec 7>statements
 	echo 'lock tables books.account write; select 1;' >&7
 	wait_until 60 test -s locked
-	wait_until 60 is_blocked 75 'blocked by a metadata lock' credit
+	assert_blocked 75 'blocked by a metadata lock' credit
 	exec 7>&-
 }
 
@@ -460,7 +459,7 @@ has_prepared()
 	plan debit one "$pg_address" "$debit" two "$pg_address connect_timeout=60" "$debit"
 	plan credit one "$my_address" "$credit" two "$my_address" "$credit"
 	for file in debit credit; do
-		wait_until 60 is_blocked 1 '1 of this transaction, which is the same' "$file"
+		assert_blocked 1 '1 of this transaction, which is the same' "$file"
 	done
 	moved 0
 }
