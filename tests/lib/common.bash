@@ -161,18 +161,32 @@ wait_until()
 	done
 }
 
+# with_clock NAME COMMAND...: run COMMAND, which may be a function, with preload/NAME.c.
+with_clock()
+{
+	local library=$BATS_FILE_TMPDIR/$1.so
+
+	[ -e "$library" ] || cc -D_GNU_SOURCE -shared -fPIC -o "$library" \
+		"$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
+	# These libraries allocate nothing, so they may be loaded before a sanitizer.
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 \
+		LD_PRELOAD=$library${LD_PRELOAD:+:$LD_PRELOAD} "${@:2}"
+}
+
 # hold_clock_until FILE COMMAND...: run COMMAND, which may be a function, so that no timer of the
 # tools that it starts expires before FILE exists. Use it when a short timeout must pass only after
 # an event, however slow the host is. Retry delays do not end before that either.
 hold_clock_until()
 {
-	local library=$BATS_FILE_TMPDIR/held_clock.so
+	HELD_CLOCK_UNTIL=$PWD/$1 with_clock held_clock "${@:2}"
+}
 
-	[ -e "$library" ] || cc -D_GNU_SOURCE -shared -fPIC -o "$library" \
-		"$HOLDFAST_SOURCE/tests/lib/preload/held_clock.c"
-	# The library allocates nothing, so it may be loaded before a sanitizer.
-	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 LD_PRELOAD=$library \
-		HELD_CLOCK_UNTIL=$PWD/$1 "${@:2}"
+# within_ideal_time SECONDS COMMAND...: run COMMAND, which may be a function, on a clock that counts
+# only timers and retry delays, and not the slowness of the host or of a database store. A tool
+# that needs more than SECONDS on that clock is killed.
+within_ideal_time()
+{
+	IDEAL_CLOCK_LIMIT=$1 with_clock ideal_clock "${@:2}"
 }
 
 # touch_when FILE COMMAND...: create FILE in the background as soon as COMMAND succeeds. FILE is

@@ -52,10 +52,10 @@ last_request()
 	check 2 'the first MiB of the body does not match' --body-match '^b' "$url/endless"
 	check 2 'without a complete response' "$url/cut"
 	check 2 'not valid HTTP' "$url/garbage"
-	wait_until 60 eval "hbmon probe --once -t 60 --max-latency 1ms $url/slow |
-		grep 'WARNING.*but the limit is 1ms'"
-	wait_until 60 eval "hbmon probe --once -t 200ms $url/hold/never |
-		grep 'CRITICAL.*no response within 200ms'"
+	within_ideal_time 60 check 1 'but the limit is 1ms' --max-latency 1ms "$url/slow"
+	assert_output_has WARNING
+	within_ideal_time 1 check 2 'no response within 200ms' -t 200ms "$url/hold/never"
+	assert_output_has CRITICAL
 }
 
 @test "hbmon probe: matching a hostile body takes limited time and memory" {

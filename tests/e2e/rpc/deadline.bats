@@ -33,10 +33,16 @@ frozen_server()
 	kill -STOP "$served"
 }
 
+# run_briefly COMMAND...: like run_tool, but kill a client that waits for more than 4 s.
+run_briefly()
+{
+	within_ideal_time 4 run_tool timeout -s KILL 60 "$@"
+}
+
 # assert_not_sent ARG...: rpc gives up at its deadline of 0.2 s, well before any other timeout.
 assert_not_sent()
 {
-	run_tool timeout -s KILL 6 rpc "$1" -t 0.2 "${@:2}" </dev/null
+	run_briefly rpc "$1" -t 0.2 "${@:2}" </dev/null
 	assert_status 69
 	assert_stderr_has 'before the deadline'
 }
@@ -66,7 +72,7 @@ assert_not_sent()
 	serve -m hello='echo hello'
 	compile_preload silent_names
 	LD_PRELOAD=$PWD/silent_names.so assert_not_sent call host.test:1 hello
-	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 6 rpc ping -t 0.2 host.test:1
+	LD_PRELOAD=$PWD/silent_names.so run_briefly rpc ping -t 0.2 host.test:1
 	assert_status 124
 	LD_PRELOAD=$PWD/silent_names.so run_tool timeout -s KILL 30 \
 		rpc call --no-input -t 3 --via "host.test:1,localhost:${server#*:}" hello
@@ -89,8 +95,7 @@ assert_not_sent()
 	echo 'kill -STOP "$(cat pid)"; touch stopped' >freeze
 	hold_clock_until stopped serve -m freeze='sh freeze'
 	echo "$served" >pid
-	hold_clock_until stopped run_tool timeout -s KILL 8 \
-		rpc call --no-input -t 1.5 "$server" freeze
+	HELD_CLOCK_UNTIL=$PWD/stopped run_briefly rpc call --no-input -t 1.5 "$server" freeze
 	assert_status 120
 	assert_stderr_is "rpc: freeze: $server: the server does not respond"
 }

@@ -248,7 +248,7 @@ load ../../lib/tls
 	END
 	serve -N 1 --queue 1 -m job='sh job' -l "unix:$PWD/a" -l "unix:$PWD/b"
 	kill -STOP "$served"
-	run_tool timeout 5 rpc ping -t 0.2 "$server"
+	within_ideal_time 4 run_tool timeout 60 rpc ping -t 0.2 "$server"
 	kill -CONT "$served"
 	assert_status 124
 	assert_stderr_is 'rpc: the server does not respond'

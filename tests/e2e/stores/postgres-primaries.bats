@@ -21,12 +21,6 @@ teardown()
 	postgres_stop
 }
 
-is_refused_with_hint()
-{
-	run_tool dcount next -t 500ms -s "$STORE" numbers
-	[[ $status == 69 && $stderr == *"superseded by"*"SET superseded_by = NULL' here"* ]]
-}
-
 @test "postgres primaries: a former primary that restarts is superseded" {
 	dcount next -t 60s numbers
 	postgres_catch_up standby
@@ -40,7 +34,10 @@ is_refused_with_hint()
 	run postgres_request inspect
 	[[ $output == *"superseded by 127.0.0.1:$(cat "$POSTGRES_DIR/standby.port")"* ]]
 	postgres_kill standby
-	wait_until 60 is_refused_with_hint
+	within_ideal_time 60 run_tool dcount next -t 3s -s "$STORE" numbers
+	assert_status 69
+	assert_stderr_has 'superseded by'
+	assert_stderr_has "SET superseded_by = NULL' here"
 
 	postgres_set synchronous_standby_names ''
 	postgres_sql 'UPDATE holdfast.head SET superseded_by = NULL'

@@ -48,14 +48,6 @@ assert_fails()
 	[[ $output$stderr != *"$PASSWORD"* ]] || fail 'the password is shown' "$(show_run)"
 }
 
-# fails_with TEXT COMMAND...: for errors that are retried until a short timeout, which can
-# also pass before the server has answered.
-fails_with()
-{
-	run_tool "${@:2}"
-	[[ $stderr == *"$1"* ]]
-}
-
 # count_together URL: increment a counter from several clients at once, with and without a lock.
 count_together()
 {
@@ -234,8 +226,8 @@ documented_grants()
 
 # bats test_tags=slow
 @test "postgres: sslmode=verify-full verifies the server's certificate and name" {
-	wait_until 60 fails_with 'server does not support SSL' \
-		paxosctl put -s "$STORE?sslmode=require" -t 300ms key value
+	within_ideal_time 60 run_tool paxosctl put -s "$STORE?sslmode=require" -t 3s key value
+	assert_fails 69 'server does not support SSL'
 	make_ca ca
 	make_ca other
 	make_certificate ca server server IP:127.0.0.1
@@ -255,8 +247,9 @@ documented_grants()
 
 @test "postgres: an unreachable server and a missing database are named" {
 	port=$(free_port)
-	wait_until 60 fails_with 'Connection refused' \
-		dlock -s "postgres://guest:$PASSWORD@127.0.0.1:$port/app" -t 300ms -n job -- true
+	within_ideal_time 60 run_tool \
+		dlock -s "postgres://guest:$PASSWORD@127.0.0.1:$port/app" -t 3s -n job -- true
+	assert_fails 69 'Connection refused'
 	assert_fails 69 "$port"
 	run_tool paxosctl get -s "${GUEST%/app}/missing" -t 60s key
 	assert_fails 69 'database "missing" does not exist'
@@ -270,7 +263,8 @@ documented_grants()
 	standby=$(postgres_url standby)
 	standby=${standby/app@/guest:$PASSWORD@}
 	for url in "$standby" "$standby?target_session_attrs=any"; do
-		wait_until 60 fails_with 'read-only' paxosctl get -s "$url" -t 300ms key
+		within_ideal_time 60 run_tool paxosctl get -s "$url" -t 3s key
+		assert_fails 69 'read-only'
 		assert_fails 69 'primary'
 	done
 

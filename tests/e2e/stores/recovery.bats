@@ -84,8 +84,8 @@ sets_wait_silently()
 
 sets_wait_with_warning()
 {
-	run paxosctl failover-wait -t 1s "$1"
-	[[ $status = 0 && $output = *'cannot confirm that the replicas'* ]]
+	within_ideal_time 60 run -0 paxosctl failover-wait -t 3s "$1"
+	assert_output_has 'cannot confirm that the replicas'
 }
 
 @test "recovery: PostgreSQL confirms no lock or slot that may have passed to another holder" {
@@ -104,14 +104,14 @@ sets_wait_with_warning()
 	use postgres
 	sets_wait_silently 2h
 	postgres_add_standby standby
-	wait_until 60 sets_wait_with_warning 3h
+	sets_wait_with_warning 3h
 	[[ $output = *pg_read_all_stats* ]]
 	sets_wait_silently 1h
 	postgres_sql 'GRANT pg_read_all_stats TO app'
 	postgres_catch_up standby
 	sets_wait_silently 4h
 	postgres_shut_down standby
-	wait_until 60 sets_wait_with_warning 5h
+	sets_wait_with_warning 5h
 }
 
 @test "recovery: failover-wait waits for the replicas of Redis, or warns" {
@@ -121,7 +121,7 @@ sets_wait_with_warning()
 	sets_wait_silently 3h
 	[ "$(redis_cli replica hget '{holdfast}:head' failover_wait_s)" = 10800 ]
 	kill -STOP "$(redis_pid replica)"
-	wait_until 60 sets_wait_with_warning 4h
+	sets_wait_with_warning 4h
 	redis_kill replica
-	wait_until 60 sets_wait_with_warning 5h
+	sets_wait_with_warning 5h
 }

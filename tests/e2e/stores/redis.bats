@@ -39,7 +39,7 @@ assert_fails()
 # Likewise for an error that is retried until the timeout.
 assert_keeps_failing()
 {
-	assert_fails "$@" -t 3s
+	within_ideal_time 60 assert_fails "$@" -t 3s
 }
 
 # write_password FILE PASSWORD
@@ -216,12 +216,12 @@ prepare_tls()
 
 @test "a server that does not respond is unavailable, because nothing was sent to it" {
 	start_fake_server 'b""'
-	assert_keeps_failing 69 'timed out' "redis://:hunter2@$fake"
+	assert_fails 69 'timed out' "redis://:hunter2@$fake" -t 3s
 }
 
 @test "a write whose reply never arrives has an unknown outcome" {
 	start_fake_server 'b"+redis_version:7.0.0\nrole:master\r\n"'
-	assert_keeps_failing 120 'timed out waiting for a reply' "redis://$fake"
+	assert_fails 120 'timed out waiting for a reply' "redis://$fake" -t 3s
 }
 
 # bats test_tags=slow
