@@ -162,12 +162,12 @@ short_lived()
 }
 
 @test "tls daemons: an expired certificate or revocation list makes a daemon not ready" {
-	local kind seconds
+	local kind seconds=0
 	local -A reasons=([cert]='the TLS certificate' [crl]='a revocation list') urls pids
 
 	for name in paxosd rpc hbmon tpc-coord; do
 		choose "$name"
-		launch --tls-crl ca.crl
+		FIXED_CLOCK_FILE=$PWD/clock with_clock fixed_clock launch --tls-crl ca.crl
 		urls[$name]=$metrics pids[$name]=$pid
 	done
 	for kind in cert crl; do
@@ -175,15 +175,13 @@ short_lived()
 			# No store is running for tpc-coord.
 			wait_until 60 readiness_is "${urls[$name]}" 'ok|not ready: .*store.*'
 		done
-		# A slow host may need longer to load the file before it expires.
-		for seconds in 2 8 30; do
-			short_lived "$kind" "$seconds"
-			for name in "${!urls[@]}"; do
-				pid=${pids[$name]} log=$name.log reload reload |
-					grep -q reloaded || continue 2
-			done
-			break
+		# The clock never goes back, so only new files can make a daemon ready again.
+		seconds=$((seconds + 3600))
+		short_lived "$kind" "$seconds"
+		for name in "${!urls[@]}"; do
+			pid=${pids[$name]} log=$name.log reload reloaded
 		done
+		touch -d "$((seconds + 1)) seconds" clock
 		for name in "${!urls[@]}"; do
 			wait_until 60 readiness_is "${urls[$name]}" \
 				"not ready: ${reasons[$kind]} has expired"
