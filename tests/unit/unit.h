@@ -41,12 +41,13 @@ static inline uint64_t unit_random(uint64_t *state)
 }
 
 /*
- * Return whether HOLDFAST_FEW is set, as it is under valgrind. Valgrind runs the code thirty times
- * slower, and finds uninitialized values as well in the first few cases as in a million.
+ * Return whether to run only a sample of the exhaustive and random cases. make test-full asks for
+ * all of them with HOLDFAST_FULL, except under valgrind (HOLDFAST_FEW), which is thirty times
+ * slower and finds uninitialized values as well in the first few cases as in a million.
  */
 static inline bool unit_is_few(void)
 {
-	return getenv("HOLDFAST_FEW") != NULL;
+	return getenv("HOLDFAST_FULL") == NULL || getenv("HOLDFAST_FEW") != NULL;
 }
 
 /* Return how many of `count` similar cases to run. */
@@ -61,7 +62,7 @@ static inline size_t unit_cases(size_t count)
  */
 #define UNIT_SKIP_IF_FEW() \
 	do { \
-		if (unit_is_few()) \
+		if (getenv("HOLDFAST_FEW") != NULL) \
 			skip(); \
 	} while (0)
 
