@@ -249,14 +249,24 @@ static const struct opt audit_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Input", .first = "dereference" },
+	{ .title = "Output", .first = "quiet" },
+	{ .title = "Manifest", .first = "directory" },
+	{ .title = "Reading and reporting", .first = "jobs" },
+	{ .title = NULL },
+};
+
 const struct opt_verb audit_verb = {
 	.name = "audit",
 	.summary = "Verify a manifest, and report new and moved files too.",
+	.page = "ckcheck-maintain",
 	.operands = "MANIFEST [DIRECTORY...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.options = audit_options,
+	.groups = option_groups,
 	.config = &audit_config,
 	.run = audit_run,
 };

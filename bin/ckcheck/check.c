@@ -225,13 +225,23 @@ static const struct opt check_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Input", .first = "algorithm" },
+	{ .title = "Results", .first = "quiet" },
+	{ .title = "Manifest", .first = "basename" },
+	{ .title = "Reading and reporting", .first = "max-size" },
+	{ .title = NULL },
+};
+
 const struct opt_verb check_verb = {
 	.name = "check",
 	.summary = "Verify files against a manifest, a PAR2 set or a parity set.",
+	.page = "ckcheck-verify",
 	.operands = "[MANIFEST...]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = SIZE_MAX,
 	.options = check_options,
+	.groups = option_groups,
 	.config = &check_config,
 	.run = check_run,
 };

@@ -27,9 +27,9 @@ static const struct opt_verb *const verbs[] = {
 };
 
 static const struct opt_group groups[] = {
-	{ .title = "Create and verify checksums", .first_verb = "sum" },
-	{ .title = "Maintain a manifest", .first_verb = "update" },
-	{ .title = "Protect and repair files", .first_verb = "protect" },
+	{ .title = "Create and verify checksums", .first = "sum" },
+	{ .title = "Maintain a manifest", .first = "update" },
+	{ .title = "Protect and repair files", .first = "protect" },
 	{ .title = NULL },
 };
 

@@ -360,6 +360,7 @@ static const struct opt parity_options[] = {
 const struct opt_verb parity_verb = {
 	.name = "parity",
 	.summary = "Create RAID 5 or RAID 6 parity for files on different disks.",
+	.page = "ckcheck-repair",
 	.operands = "FILE FILE...",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

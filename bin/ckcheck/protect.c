@@ -422,6 +422,7 @@ static const struct opt protect_options[] = {
 const struct opt_verb protect_verb = {
 	.name = "protect",
 	.summary = "Create a PAR2 recovery set for files.",
+	.page = "ckcheck-repair",
 	.operands = "FILE...",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

@@ -366,6 +366,7 @@ static const struct opt repair_options[] = {
 const struct opt_verb repair_verb = {
 	.name = "repair",
 	.summary = "Restore corrupt and missing files from a PAR2 or parity set.",
+	.page = "ckcheck-repair",
 	.operands = "SET... [FILE...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

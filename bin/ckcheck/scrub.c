@@ -42,14 +42,24 @@ static const struct opt scrub_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Scrubbing", .first = "budget" },
+	{ .title = "Output", .first = "quiet" },
+	{ .title = "Files", .first = "state" },
+	{ .title = "Reading and reporting", .first = "jobs" },
+	{ .title = NULL },
+};
+
 const struct opt_verb scrub_verb = {
 	.name = "scrub",
 	.summary = "Verify the least recently verified files, and repair bit rot.",
+	.page = "ckcheck-maintain",
 	.operands = "MANIFEST",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = scrub_options,
+	.groups = option_groups,
 	.config = &scrub_config,
 	.run = run,
 };

@@ -226,6 +226,7 @@ static const struct opt status_options[] = {
 const struct opt_verb status_verb = {
 	.name = "status",
 	.summary = "Show whether an archive is intact, protected and regularly verified.",
+	.page = "ckcheck-maintain",
 	.operands = "MANIFEST",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

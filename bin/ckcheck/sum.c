@@ -512,13 +512,22 @@ static const struct opt sum_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Input", .first = "algorithm" },
+	{ .title = "Checksums", .first = "format" },
+	{ .title = "Reading and reporting", .first = "max-size" },
+	{ .title = NULL },
+};
+
 const struct opt_verb sum_verb = {
 	.name = "sum",
 	.summary = "Print the checksums of files in sha256sum format.",
+	.page = "ckcheck-verify",
 	.operands = "[FILE...]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = SIZE_MAX,
 	.options = sum_options,
+	.groups = option_groups,
 	.config = &sum_config,
 	.run = sum_run,
 };

@@ -60,14 +60,25 @@ static const struct opt update_options[] = {
 	{ .name = NULL },
 };
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Input", .first = "algorithm" },
+	{ .title = "Changes", .first = "delete" },
+	{ .title = "Output", .first = "quiet" },
+	{ .title = "Manifest", .first = "state" },
+	{ .title = "Reading and reporting", .first = "jobs" },
+	{ .title = NULL },
+};
+
 const struct opt_verb update_verb = {
 	.name = "update",
 	.summary = "Update a manifest, reading only new and modified files.",
+	.page = "ckcheck-maintain",
 	.operands = "MANIFEST [DIRECTORY...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.options = update_options,
+	.groups = option_groups,
 	.config = &update_config,
 	.run = run,
 };

@@ -314,6 +314,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return exit_as_command(code);
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Lock and command", .first = "also" },
+	{ .title = "Supervision", .first = "grace" },
+	{ .title = NULL },
+};
+
 const struct opt_verb run_verb = {
 	.name = "run",
 	.summary = "Run a command while holding a lock.",
@@ -323,6 +329,7 @@ const struct opt_verb run_verb = {
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

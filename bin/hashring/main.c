@@ -15,10 +15,10 @@ static const struct opt_verb *const verbs[] = {
 };
 
 static const struct opt_group groups[] = {
-	{ .title = "Map keys", .first_verb = "map" },
-	{ .title = "Change a ring", .first_verb = "node" },
-	{ .title = "Convert configurations", .first_verb = "import" },
-	{ .title = "Inspect a ring", .first_verb = "explain" },
+	{ .title = "Map keys", .first = "map" },
+	{ .title = "Change a ring", .first = "node" },
+	{ .title = "Convert configurations", .first = "import" },
+	{ .title = "Inspect a ring", .first = "explain" },
 	{ .title = NULL },
 };
 

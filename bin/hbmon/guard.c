@@ -260,6 +260,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb guard_verb = {
 	.name = "guard",
 	.summary = "Run a recovery command under a lock, once per incident.",
+	.page = "hbmon-watch",
 	.operands = "NAME -- COMMAND [ARG...]",
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,

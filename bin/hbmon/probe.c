@@ -237,13 +237,22 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return p.code;
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Output", .first = "once" },
+	{ .title = "Timing", .first = "interval" },
+	{ .title = "HTTP and certificates", .first = "http-method" },
+	{ .title = NULL },
+};
+
 const struct opt_verb probe_verb = {
 	.name = "probe",
 	.summary = "Run health checks against a service that sends no heartbeats.",
+	.page = "hbmon-probe",
 	.operands = "http[s]://HOST/PATH | tcp://HOST:PORT | icmp://HOST | exec:COMMAND",
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

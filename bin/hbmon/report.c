@@ -344,6 +344,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 const struct opt_verb report_verb = {
 	.name = "report",
 	.summary = "Report the availability and failures of senders, jobs and probes.",
+	.page = "hbmon-status",
 	.operands = "[NAME...]",
 	.operands_max = SIZE_MAX,
 	.options = options,

@@ -209,6 +209,7 @@ static enum exit_code run_forget(const void *given, struct opt_operands names, s
 const struct opt_verb set_verb = {
 	.name = "set",
 	.summary = "Start or end maintenance of a sender, or mark it as degraded.",
+	.page = "hbmon-status",
 	.operands = "NAME maintenance=on|off [until=+TIME] | NAME degraded=on|off",
 	.operands_min = 2,
 	.operands_max = 3,
@@ -220,6 +221,7 @@ const struct opt_verb set_verb = {
 const struct opt_verb ack_verb = {
 	.name = "ack",
 	.summary = "Acknowledge a failure, which stops reminders, escalation and restarts.",
+	.page = "hbmon-status",
 	.operands = "NAME...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
@@ -231,6 +233,7 @@ const struct opt_verb ack_verb = {
 const struct opt_verb forget_verb = {
 	.name = "forget",
 	.summary = "Remove a sender that is down or has left.",
+	.page = "hbmon-status",
 	.operands = "NAME...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -217,6 +217,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 const struct opt_verb status_verb = {
 	.name = "status",
 	.summary = "Show the state of the senders, jobs and probes of a local monitor.",
+	.page = "hbmon-status",
 	.operands = "[NAME...]",
 	.operands_max = NAMES_MAX,
 	.options = options,

@@ -279,6 +279,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb top_verb = {
 	.name = "top",
 	.summary = "Show a continuously updated table of senders, jobs and probes.",
+	.page = "hbmon-status",
 	.operands = "",
 	.options = options,
 	.config = &config,

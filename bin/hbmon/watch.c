@@ -740,11 +740,22 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return code;
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Heartbeats", .first = "name" },
+	{ .title = "Failure detection", .first = "detect" },
+	{ .title = "Hooks and alerts", .first = "hook" },
+	{ .title = "State and interfaces", .first = "state" },
+	{ .title = "Daemon", .first = "config" },
+	{ .title = NULL },
+};
+
 const struct opt_verb watch_verb = {
 	.name = "watch",
 	.summary = "Monitor senders and jobs, print their state changes, and run hooks.",
+	.page = "hbmon-watch",
 	.operands = "",
 	.options = watch_options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

@@ -115,11 +115,23 @@ static const struct opt options[] = {
 
 static opt_run start;
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Member", .first = "name" },
+	{ .title = "Clients", .first = "listen-client" },
+	{ .title = "Cluster", .first = "listen-peer" },
+	{ .title = "Storage", .first = "quota" },
+	{ .title = "Timing", .first = "watch-progress-notify-interval" },
+	{ .title = "Development", .first = "trace" },
+	{ .title = "Daemon", .first = "config" },
+	{ .title = NULL },
+};
+
 static const struct opt_verb run_verb = {
 	.name = "run",
 	.summary = "Run a member of a replicated key-value store.",
 	.operands = "",
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = start,
 };

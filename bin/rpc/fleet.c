@@ -322,9 +322,18 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return code;
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Rollout", .first = "jobs" },
+	{ .title = "Input and output", .first = "input" },
+	{ .title = "Retries", .first = "retry-file" },
+	{ .title = "Connection", .first = "timeout" },
+	{ .title = NULL },
+};
+
 const struct opt_verb fleet_verb = {
 	.name = "fleet",
 	.summary = "Run one command on every host of a list.",
+	.page = "rpc-fleet",
 	.operands = "HOSTS_FILE METHOD [ARG...]",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,
@@ -332,6 +341,7 @@ const struct opt_verb fleet_verb = {
 	.command_at = 2,
 	.warns_of_late_options = true,
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

@@ -15,10 +15,10 @@ static const struct opt_verb *const verbs[] = {
 };
 
 static const struct opt_group groups[] = {
-	{ .title = "Call commands", .first_verb = "call" },
-	{ .title = "Manage the jobs of call --detach", .first_verb = "jobs" },
-	{ .title = "Run a server", .first_verb = "serve" },
-	{ .title = "Diagnose a server", .first_verb = "ping" },
+	{ .title = "Call commands", .first = "call" },
+	{ .title = "Manage the jobs of call --detach", .first = "jobs" },
+	{ .title = "Run a server", .first = "serve" },
+	{ .title = "Diagnose a server", .first = "ping" },
 	{ .title = NULL },
 };
 

@@ -692,11 +692,24 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return r < 0 ? daemon_fail(r, &err) : EXIT_YES;
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Service", .first = "listen" },
+	{ .title = "Access control", .first = "key-file" },
+	{ .title = "Webhooks", .first = "hook-listen" },
+	{ .title = "Limits", .first = "slots" },
+	{ .title = "Idempotency", .first = "store" },
+	{ .title = "Jobs", .first = "state-dir" },
+	{ .title = "Daemon", .first = "config" },
+	{ .title = NULL },
+};
+
 const struct opt_verb serve_verb = {
 	.name = "serve",
 	.summary = "Offer local commands as methods that clients can call.",
+	.page = "rpc-serve",
 	.operands = "",
 	.options = serve_options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

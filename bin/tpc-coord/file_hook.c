@@ -159,6 +159,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb file_hook_verb = {
 	.name = "file-hook",
 	.summary = "Change a directory on behalf of a remote-file: participant.",
+	.page = "tpc-coord-file-hook",
 	.operands = "DIR VERB [ID]",
 	.instead = "options must precede DIR",
 	.hint = OPT_HINT_DIR,

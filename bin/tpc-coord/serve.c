@@ -309,6 +309,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb serve_verb = {
 	.name = "serve",
 	.summary = "Run the coordinator for interactive transactions.",
+	.page = "tpc-coord-serve",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -67,6 +67,13 @@ enum opt_hint {
 	OPT_HINT_NAME /* the first operand is a name that `TOOL list` prints */
 };
 
+/* Options that many verbs share. Help lists only their names, and refers to their manual page. */
+enum opt_topic {
+	OPT_TOPIC_NONE,
+	OPT_TOPIC_STORE,
+	OPT_TOPIC_TLS
+};
+
 /* A set of options of one verb; see cli/opt_value.h. */
 struct opt_set {
 	uint64_t bits[OPT_OPTIONS_MAX / 64]; /* by index in the option table */
@@ -103,6 +110,7 @@ struct opt {
 	 */
 	const char *conflicts;
 	enum opt_hint hint;
+	enum opt_topic topic;
 	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
 	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */
 	bool is_command_line_only; /* not a key in the configuration file of a daemon */
@@ -121,9 +129,16 @@ struct opt {
 	  .offset = offsetof(struct config, is_json), .help = "print one JSON object per line" }
 /* clang-format on */
 
+/* A heading in a list of verbs or options in --help. Groups are in the order of that list. */
+struct opt_group {
+	const char *title; /* NULL terminates a list */
+	const char *first; /* the name of the first verb or option under the heading */
+};
+
 struct opt_verb {
 	const char *name;
 	const char *summary;
+	const char *page; /* the manual page that describes the verb; NULL: that of the tool */
 	const char *operands; /* as shown in help, such as "FILE..."; "" for none */
 	const char *instead; /* advice added to an operand count error; may be NULL */
 	enum opt_hint hint;
@@ -136,14 +151,9 @@ struct opt_verb {
 	/* Warn if an argument of the command is a long option of the verb, unless after "--". */
 	bool warns_of_late_options;
 	const struct opt *options;
+	const struct opt_group *groups; /* NULL: all options are listed under one heading */
 	void *config; /* filled by the parser; its initial contents are the defaults */
 	opt_run *run;
-};
-
-/* A heading in the list of verbs in --help. It applies from first_verb up to the next heading. */
-struct opt_group {
-	const char *title; /* NULL terminates a list */
-	const char *first_verb;
 };
 
 struct opt_tool {

@@ -84,10 +84,10 @@ static bool is_default(const struct opt_tool *tool, const struct opt_verb *verb)
 	return tool->default_verb != NULL && strcmp(tool->default_verb, verb->name) == 0;
 }
 
-static void point_to_page(const struct opt_tool *tool, struct out *out)
+static void point_to_page(const char *page, struct out *out)
 {
 	add(out, "\nFull documentation: man ");
-	add(out, tool->name);
+	add(out, page);
 	out_char(out, '\n');
 }
 
@@ -104,11 +104,64 @@ static void usage(const struct opt_tool *tool, const struct opt_verb *verb, stru
 	add(out, verb->operands);
 }
 
+/* Write the heading of group, which may be NULL, if it starts at name. Return the next to start. */
+static const struct opt_group *start_group(const struct opt_group *group, const char *name,
+					   struct out *out)
+{
+	if (group == NULL || group->title == NULL || strcmp(group->first, name) != 0)
+		return group;
+	out_char(out, '\n');
+	add(out, group->title);
+	add(out, ":\n");
+	return group + 1;
+}
+
+/* Write the verb's own options, and end under a heading that suits --help and --version. */
 static void list_options(const struct opt_verb *verb, struct out *out)
 {
-	for (const struct opt *o = verb->options; o->name != NULL; o++)
-		if (!o->is_hidden)
+	const struct opt_group *group = verb->groups;
+
+	if (group == NULL)
+		add(out, "\nOptions:\n");
+	for (const struct opt *o = verb->options; o->name != NULL; o++) {
+		group = start_group(group, o->name, out);
+		if (!o->is_hidden && o->topic == OPT_TOPIC_NONE)
 			option_row(out, o);
+	}
+	if (group != NULL) {
+		assert(group->title == NULL); /* groups are in the order of the options */
+		add(out, "\nHelp:\n");
+	}
+}
+
+/* Write one line for each topic of which the verb has options. */
+static void list_topics(const struct opt_verb *verb, struct out *out)
+{
+	static const struct {
+		enum opt_topic topic;
+		const char *label, *reference;
+	} lines[] = {
+		{ OPT_TOPIC_STORE, "\nStore: ", " (see man holdfast-stores)" },
+		{ OPT_TOPIC_TLS, "\nTLS: ", " (see man holdfast-tls)" },
+	};
+	size_t total = 0;
+
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		size_t count = 0;
+
+		for (const struct opt *o = verb->options; o->name != NULL; o++) {
+			if (o->topic != lines[i].topic)
+				continue;
+			add(out, count++ == 0 ? lines[i].label : ", ");
+			add(out, "--");
+			add(out, o->name);
+		}
+		if (count > 0)
+			add(out, lines[i].reference);
+		total += count;
+	}
+	if (total > 0)
+		out_char(out, '\n');
 }
 
 static void list_verbs(const struct opt_tool *tool, struct out *out)
@@ -118,12 +171,7 @@ static void list_verbs(const struct opt_tool *tool, struct out *out)
 	if (group == NULL)
 		add(out, "\nVerbs:\n");
 	for (size_t i = 0; tool->verbs[i] != NULL; i++) {
-		if (group != NULL && group->title != NULL &&
-		    strcmp(group->first_verb, tool->verbs[i]->name) == 0) {
-			out_char(out, '\n');
-			add(out, group++->title);
-			add(out, ":\n");
-		}
+		group = start_group(group, tool->verbs[i]->name, out);
 		row(out, tool->verbs[i]->name, tool->verbs[i]->summary);
 	}
 	assert(group == NULL || group->title == NULL); /* groups are in the order of the verbs */
@@ -169,13 +217,16 @@ void opt_help_tool(const struct opt_tool *tool, struct out *out)
 	add(out, tool->summary);
 	out_char(out, '\n');
 	list_verbs(tool, out);
-	add(out, "\nOptions:\n");
 	if (standard != NULL && tool->shows_default_options)
 		list_options(standard, out);
+	else
+		add(out, "\nOptions:\n");
 	row(out, "-h, --help", "show this help; VERB --help shows a verb's options");
 	row(out, "    --version", "show the version");
+	if (standard != NULL && tool->shows_default_options)
+		list_topics(standard, out);
 	list_examples(tool, out);
-	point_to_page(tool, out);
+	point_to_page(tool->name, out);
 }
 
 void opt_help_verb(const struct opt_tool *tool, const struct opt_verb *verb, struct out *out)
@@ -184,13 +235,14 @@ void opt_help_verb(const struct opt_tool *tool, const struct opt_verb *verb, str
 	usage(tool, verb, out);
 	add(out, "\n\n");
 	add(out, verb->summary);
-	add(out, "\n\nOptions:\n");
+	out_char(out, '\n');
 	list_options(verb, out);
 	row(out, "-h, --help", "show this help");
 	row(out, "    --version", "show the version");
+	list_topics(verb, out);
 	if (has_only_default_verb(tool))
 		list_examples(tool, out);
-	point_to_page(tool, out);
+	point_to_page(verb->page != NULL ? verb->page : tool->name, out);
 }
 
 void opt_version(const struct opt_tool *tool, struct out *out)

@@ -384,6 +384,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb export_verb = {
 	.name = "export",
 	.summary = "Convert a ring file to the configuration of a proxy or client.",
+	.page = "hashring-change",
 	.operands = "RING",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

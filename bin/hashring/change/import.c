@@ -77,6 +77,7 @@ static const struct opt import_options[] = {
 const struct opt_verb import_verb = {
 	.name = "import",
 	.summary = "Convert the configuration of a proxy or cluster to a ring file.",
+	.page = "hashring-change",
 	.operands = "[FILE]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 1,

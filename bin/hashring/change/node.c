@@ -330,6 +330,7 @@ static const struct opt node_options[] = {
 const struct opt_verb node_verb = {
 	.name = "node",
 	.summary = "Add, remove or change one node in a ring file, and print what moves.",
+	.page = "hashring-change",
 	.operands = "add|rm|weight|zone|drain|down|up NODE [VALUE...]",
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,

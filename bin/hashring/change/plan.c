@@ -121,6 +121,7 @@ static const struct opt plan_options[] = {
 const struct opt_verb plan_verb = {
 	.name = "plan",
 	.summary = "Show how many keys a ring change would move, and between which nodes.",
+	.page = "hashring-change",
 	.operands = "OLD NEW",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

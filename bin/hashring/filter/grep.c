@@ -95,6 +95,7 @@ static const struct opt grep_options[] = {
 const struct opt_verb grep_verb = {
 	.name = "grep",
 	.summary = "Print the input records that belong to one node.",
+	.page = "hashring-map",
 	.operands = "NODE",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -246,6 +246,7 @@ static const struct opt map_options[] = {
 const struct opt_verb map_verb = {
 	.name = "map",
 	.summary = "Print each input record with the node that owns its key.",
+	.page = "hashring-map",
 	.operands = "",
 	.instead = "keys come from standard input, the ring from --ring or -N",
 	.options = map_options,

@@ -176,6 +176,7 @@ static const struct opt split_options[] = {
 const struct opt_verb split_verb = {
 	.name = "split",
 	.summary = "Write the input records to one file per node.",
+	.page = "hashring-map",
 	.operands = "",
 	.instead = "keys come from standard input, the ring from --ring or -N",
 	.options = split_options,

@@ -215,6 +215,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb role_verb = {
 	.name = "role",
 	.summary = "Manage roles and their permissions.",
+	.page = "paxosctl-cluster",
 	.operands = "list | add ROLE | delete ROLE | get ROLE | grant-permission ROLE "
 		    "read|write|readwrite KEY [END] | revoke-permission ROLE KEY [END]",
 	.operands_min = 1,

@@ -250,6 +250,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb user_verb = {
 	.name = "user",
 	.summary = "Manage users, their passwords and their roles.",
+	.page = "paxosctl-cluster",
 	.operands = "list | add NAME | passwd NAME | delete NAME | get NAME | grant-role NAME ROLE "
 		    "| revoke-role NAME ROLE",
 	.operands_min = 1,
@@ -321,6 +322,7 @@ static enum exit_code run_auth(const void *given, struct opt_operands operands, 
 const struct opt_verb auth_verb = {
 	.name = "auth",
 	.summary = "Enable, disable or query authentication, or rotate its key.",
+	.page = "paxosctl-cluster",
 	.operands = "enable | disable | rotate-key | status",
 	.operands_min = 1,
 	.operands_max = 1,

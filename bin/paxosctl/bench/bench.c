@@ -306,13 +306,22 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return run_load(c, &load, out);
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Load", .first = "clients" },
+	{ .title = "Measurement", .first = "find-capacity" },
+	{ .title = "Output", .first = "progress" },
+	{ .title = NULL },
+};
+
 const struct opt_verb bench_verb = {
 	.name = "bench",
 	.summary = "Measure the throughput and latency of a store.",
+	.page = "paxosctl-debug",
 	.operands = "put|range|txn|lease|watch|mix",
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

@@ -111,6 +111,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb check_history_verb = {
 	.name = "check-history",
 	.summary = "Check a history for linearizability, using its revisions.",
+	.page = "paxosctl-debug",
 	.operands = "[FILE]",
 	.hint = OPT_HINT_FILE,
 	.operands_max = 1,

@@ -108,6 +108,7 @@ static enum exit_code run_compact(const void *given, struct opt_operands operand
 const struct opt_verb alarm_verb = {
 	.name = "alarm",
 	.summary = "List or disarm the active alarms.",
+	.page = "paxosctl-cluster",
 	.operands = "[disarm]",
 	.operands_max = 1,
 	.options = common_options,
@@ -118,6 +119,7 @@ const struct opt_verb alarm_verb = {
 const struct opt_verb compact_verb = {
 	.name = "compact",
 	.summary = "Discard the history before a revision.",
+	.page = "paxosctl-cluster",
 	.operands = "REV",
 	.operands_min = 1,
 	.operands_max = 1,

@@ -145,6 +145,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb member_verb = {
 	.name = "member",
 	.summary = "List, add, remove or replace cluster members.",
+	.page = "paxosctl-cluster",
 	.operands = "[list | add NAME URL | remove MEMBER | promote MEMBER | update MEMBER URL | "
 		    "replace MEMBER NAME URL]",
 	.operands_max = 4,

@@ -191,6 +191,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb move_leader_verb = {
 	.name = "move-leader",
 	.summary = "Transfer leadership to another member.",
+	.page = "paxosctl-cluster",
 	.operands = "[MEMBER]",
 	.operands_max = 1,
 	.options = common_options,

@@ -233,6 +233,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb snapshot_verb = {
 	.name = "snapshot",
 	.summary = "Save a backup of the whole store to a file.",
+	.page = "paxosctl-cluster",
 	.operands = "FILE",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 1,

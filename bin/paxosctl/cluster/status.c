@@ -199,6 +199,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 const struct opt_verb status_verb = {
 	.name = "status",
 	.summary = "Print the role and log position of each server.",
+	.page = "paxosctl-cluster",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,
@@ -208,6 +209,7 @@ const struct opt_verb status_verb = {
 const struct opt_verb health_verb = {
 	.name = "health",
 	.summary = "Check that the store works, and warn about risks.",
+	.page = "paxosctl-cluster",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,

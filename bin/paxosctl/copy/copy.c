@@ -188,13 +188,23 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	return code;
 }
 
+static const struct opt_group option_groups[] = {
+	{ .title = "Copying", .first = "dry-run" },
+	{ .title = "Source", .first = "from-credentials" },
+	{ .title = "Destination", .first = "to-credentials" },
+	{ .title = "Requests and output", .first = "timeout" },
+	{ .title = NULL },
+};
+
 const struct opt_verb copy_verb = {
 	.name = "copy",
 	.summary = "Copy counters, results and keys to another store.",
+	.page = "paxosctl-copy",
 	.operands = "FROM TO",
 	.operands_min = 2,
 	.operands_max = 2,
 	.options = options,
+	.groups = option_groups,
 	.config = &config,
 	.run = run,
 };

@@ -88,6 +88,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb del_verb = {
 	.name = "del",
 	.summary = "Delete keys and print how many were deleted.",
+	.page = "paxosctl-keys",
 	.operands = "KEY",
 	.operands_min = 1,
 	.operands_max = 1,

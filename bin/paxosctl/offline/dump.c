@@ -174,6 +174,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb dump_verb = {
 	.name = "dump",
 	.summary = "Print the log of a stopped member, one operation per line.",
+	.page = "paxosctl-debug",
 	.operands = "DIR",
 	.hint = OPT_HINT_DIR,
 	.operands_min = 1,

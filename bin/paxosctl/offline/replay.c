@@ -166,6 +166,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb replay_verb = {
 	.name = "replay",
 	.summary = "Replay a member's trace and compare the results.",
+	.page = "paxosctl-debug",
 	.operands = "FILE...",
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,

@@ -314,6 +314,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb restore_verb = {
 	.name = "restore",
 	.summary = "Create a new cluster's data from a snapshot, a member or etcd.",
+	.page = "paxosctl-cluster",
 	.operands = "FILE DIR",
 	.hint = OPT_HINT_FILE,
 	.operands_min = 2,

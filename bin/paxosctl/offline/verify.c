@@ -167,6 +167,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb verify_verb = {
 	.name = "verify",
 	.summary = "Check the data directory of a stopped member for damage.",
+	.page = "paxosctl-debug",
 	.operands = "DIR",
 	.hint = OPT_HINT_DIR,
 	.operands_min = 1,

@@ -107,6 +107,7 @@ static enum exit_code run_failover_wait(const void *given, struct opt_operands o
 const struct opt_verb schema_verb = {
 	.name = "schema",
 	.summary = "Print the SQL that creates a PostgreSQL store.",
+	.page = "paxosctl-cluster",
 	.operands = "",
 	.options = common_options,
 	.config = &common_config,
@@ -116,6 +117,7 @@ const struct opt_verb schema_verb = {
 const struct opt_verb failover_wait_verb = {
 	.name = "failover-wait",
 	.summary = "Show or set how long locks wait after a failover.",
+	.page = "paxosctl-cluster",
 	.operands = "[TIME]",
 	.operands_max = 1,
 	.options = common_options,

@@ -171,6 +171,7 @@ static enum exit_code dump(const void *given, struct opt_operands operands, stru
 const struct opt_verb check_verb = {
 	.name = "check",
 	.summary = "Check the decision logs for corrupt or lost records.",
+	.page = "tpc-coord-recover",
 	.operands = "",
 	.options = options,
 	.config = &config,
@@ -180,6 +181,7 @@ const struct opt_verb check_verb = {
 const struct opt_verb dump_verb = {
 	.name = "dump",
 	.summary = "Print every record in the decision logs.",
+	.page = "tpc-coord-recover",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -286,6 +286,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 const struct opt_verb list_verb = {
 	.name = "list",
 	.summary = "List unfinished transactions and the reasons they are pending.",
+	.page = "tpc-coord-recover",
 	.operands = "",
 	.options = options,
 	.config = &config,

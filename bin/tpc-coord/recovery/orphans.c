@@ -343,6 +343,7 @@ static enum exit_code orphans(const void *given, struct opt_operands addresses, 
 const struct opt_verb orphans_verb = {
 	.name = "orphans",
 	.summary = "Report stuck transactions and orphaned branches (Nagios plugin).",
+	.page = "tpc-coord-recover",
 	.operands = "[ADDRESS...]",
 	.operands_max = 64,
 	.options = options,

@@ -110,6 +110,7 @@ static enum exit_code outcome(const void *given, struct opt_operands operands, s
 const struct opt_verb outcome_verb = {
 	.name = "outcome",
 	.summary = "Print the outcome of a transaction.",
+	.page = "tpc-coord-recover",
 	.operands = "GID",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

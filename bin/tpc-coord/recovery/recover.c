@@ -180,6 +180,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 const struct opt_verb recover_verb = {
 	.name = "recover",
 	.summary = "Resolve the transactions that a crash left in doubt.",
+	.page = "tpc-coord-recover",
 	.operands = "",
 	.options = options,
 	.config = &config,

@@ -572,6 +572,7 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 const struct opt_verb resolve_verb = {
 	.name = "resolve",
 	.summary = "Manually commit or abort a transaction that is in doubt.",
+	.page = "tpc-coord-recover",
 	.operands = "GID commit|abort",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 2,
@@ -584,6 +585,7 @@ const struct opt_verb resolve_verb = {
 const struct opt_verb forget_verb = {
 	.name = "forget",
 	.summary = "Discard a transaction with a heuristic outcome.",
+	.page = "tpc-coord-recover",
 	.operands = "GID",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

@@ -36,16 +36,20 @@ struct store_options {
 #define STORE_OPTIONS \
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL", \
 	  .validate = store_url_validate, .offset = offsetof(struct store_options, url), \
+	  .topic = OPT_TOPIC_STORE, \
 	  .help = "postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH " \
 		  "(default: HOLDFAST_STORE, or this host)" }, \
 	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", \
 	  .min = 1, .max = 86400000, .offset = offsetof(struct store_options, timeout_ms), \
+	  .topic = OPT_TOPIC_STORE, \
 	  .help = "timeout for each store request (default: 5s)" }, \
 	{ .name = "new-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_new), \
+	  .topic = OPT_TOPIC_STORE, \
 	  .help = "continue if the file of local:PATH is missing or corrupt" }, \
 	{ .name = "show-store", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, is_shown), .answer = store_options_show, \
+	  .topic = OPT_TOPIC_STORE, \
 	  .help = "print the selected store and its source, then exit" }, \
 	TLS_OPTIONS(offsetof(struct store_options, tls))
 

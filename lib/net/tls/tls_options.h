@@ -33,17 +33,21 @@ enum tls_client_auth {
 extern const char *const tls_client_auth_names[];
 
 /* clang-format off */
-#define TLS_FILE_OPTION(long_name, at, member, text) \
+#define TLS_FILE_ROW(long_name, at, member, text, help_topic) \
 	{ .name = (long_name), .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE, \
 	  .offset = (at) + offsetof(struct tls_options, member), .is_reloadable = true, \
-	  .help = (text) }
+	  .help = (text), .topic = (help_topic) }
+
+/* A row that is specific to one verb, whose help describes it in full. */
+#define TLS_FILE_OPTION(long_name, at, member, text) \
+	TLS_FILE_ROW(long_name, at, member, text, OPT_TOPIC_NONE)
 
 /* Option table rows for the struct tls_options at offset `at` of the verb's config. */
 #define TLS_OPTIONS(at) \
-	TLS_FILE_OPTION("tls-ca", at, ca, "CA certificates for verifying TLS peers"), \
-	TLS_FILE_OPTION("tls-cert", at, cert, "certificate to present to TLS peers"), \
-	TLS_FILE_OPTION("tls-key", at, key, "private key for --tls-cert"), \
-	TLS_FILE_OPTION("tls-crl", at, crl, "certificate revocation lists")
+	TLS_FILE_ROW("tls-ca", at, ca, "CA certificates for verifying TLS peers", OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-cert", at, cert, "certificate to present to TLS peers", OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-key", at, key, "private key for --tls-cert", OPT_TOPIC_TLS), \
+	TLS_FILE_ROW("tls-crl", at, crl, "certificate revocation lists", OPT_TOPIC_TLS)
 
 /* The row for servers. The int at offset `at` receives an enum tls_client_auth. */
 #define TLS_CLIENT_AUTH_OPTION(at) \
