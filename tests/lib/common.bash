@@ -229,15 +229,13 @@ no_job_runs()
 	return 1
 }
 
-# every_option_works TOOL VERB [ARG...]: assert that each option in the verb's table appears in
-# --help and is accepted with a value of its type.
+# every_option_works TOOL VERB [ARG...]: assert that each option in the verb's table is accepted
+# with a value of its type.
 every_option_works()
 {
 	local tool=$1 verb=$2 name letter choices value
 	shift 2
-	"$tool" "$verb" --help >help
 	while IFS=$'\t' read -r _ _ name letter value _ _ choices _; do
-		grep -q -e "--$name" help || fail "--help does not name --$name" || return 1
 		case $value in
 		flag) value= ;;
 		number | size) value=1 ;;

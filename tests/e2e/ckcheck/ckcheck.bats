@@ -475,7 +475,7 @@ odd_names() {
 }
 
 # bats test_tags=slow
-@test "ckcheck: every option in the table is accepted and in --help" {
+@test "ckcheck: every option in the table is accepted" {
 	every_option_works ckcheck sum
 	every_option_works ckcheck check
 }

@@ -221,7 +221,7 @@ golden_ring() {
 	[ "$output" = "hashring: ring: line 2: given twice: weight" ]
 }
 
-@test "hashring: every option in the table is accepted and in --help" {
+@test "hashring: every option in the table is accepted" {
 	every_option_works hashring map
 }
 

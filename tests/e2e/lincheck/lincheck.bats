@@ -363,7 +363,7 @@ END
 	done
 }
 
-@test "lincheck: every option in the table is accepted and in --help" {
+@test "lincheck: every option in the table is accepted" {
 	every_option_works lincheck check
 	run -0 lincheck --help
 	[[ ${lines[0]} == 'Usage: lincheck [OPTION...] [FILE]' ]]
