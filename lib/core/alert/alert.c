@@ -1,7 +1,16 @@
 /*
- * A tick merges the records that have changed, and then visits every active incident: for the
- * witness rules, for the zones, and once for each receiver. Ticks are spaced in proportion to that
- * work, so that a burst of inputs costs linear time.
+ * The entry points of the alert core. alert_state.h defines the terms and the data structures.
+ *
+ * Most inputs only note what has changed. alert_tick then does the work, in this order:
+ *
+ * 1. Merge the monitors' records of each incident that has changed (alert_state.c).
+ * 2. Open and resolve the incidents of subjects (alert_lifecycle.c) and of zones (alert_zone.c).
+ * 3. Start the next message to each receiver (alert_queue.c).
+ * 4. Deactivate the incidents that need no more work, and remove the oldest (alert_history.c).
+ * 5. Tell the other monitors which receivers this monitor claims (alert_claim.c).
+ *
+ * A tick visits every active incident. Ticks are spaced in proportion to that work, so that a burst
+ * of inputs costs linear time.
  */
 #include "core/alert/alert.h"
 
@@ -14,17 +23,18 @@
 #include "core/alert/alert_claim.h"
 #include "core/alert/alert_history.h"
 #include "core/alert/alert_queue.h"
-#include "core/alert/alert_witness.h"
+#include "core/alert/alert_lifecycle.h"
 #include "core/alert/alert_zone.h"
 
 #include "base/banned.h"
 
 enum {
-	VISITS_PER_MS = 100, /* after a tick, rest 1 ms for this many incidents */
-	UNSETTLED_MS = 100, /* a short stall may pass without a notice of the view */
+	VISITS_PER_MS = 100, /* the next tick is delayed by 1 ms for this many incidents */
+	UNSETTLED_MS = 100, /* poll interval; a view may settle without alert_notice_view */
 	SWEEP_MS = 6 * 3600 * 1000
 };
 
+/* The core's clock is this far ahead of the monotonic clock; see alert_state.h. */
 static const uint64_t clock_offset_ms = (uint64_t)1 << 40;
 
 struct alert_core *alert_new(const struct alert_host *host)
@@ -41,26 +51,27 @@ void alert_free(struct alert_core *c)
 {
 	if (c == NULL)
 		return;
-	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
-		struct alert_case *k = n->value;
+	for (struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
+		struct alert_incident *incident = n->value;
 
-		mem_free(k->own_record);
-		mem_free(k->sent_at);
-		mem_free(k);
+		mem_free(incident->own_record);
+		mem_free(incident->sent_at);
+		mem_free(incident);
 	}
-	for (struct tree_node *n = tree_first(&c->tracks); n != NULL; n = tree_next(n)) {
-		struct alert_track *t = n->value;
+	for (struct tree_node *n = tree_first(&c->subjects); n != NULL; n = tree_next(n)) {
+		struct alert_subject *subject = n->value;
 
-		mem_free(t->sighting);
-		mem_free(t);
+		mem_free(subject->observed);
+		mem_free(subject);
 	}
 	for (size_t i = 0; i < c->queue_count; i++)
 		mem_free(c->queues[i].batch);
-	tree_release(&c->cases);
-	tree_release(&c->tracks);
+	tree_release(&c->incidents);
+	tree_release(&c->subjects);
 	mem_free(c);
 }
 
+/* Update the clocks and the view of the other monitors. */
 static void set_time(struct alert_core *c, struct alert_time t)
 {
 	bool has_jumped = c->wall_ms != 0 && t.wall_ms > c->wall_ms + ALERT_DAY_MS;
@@ -72,8 +83,9 @@ static void set_time(struct alert_core *c, struct alert_time t)
 		return;
 	/* Entries expire by the wall clock, and a step leaves no time for a sweep to renew them. */
 	c->have_claims_changed = true;
-	for (struct alert_case *k = c->active; k != NULL; k = k->next)
-		alert_state_revive(c, k);
+	for (struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next)
+		alert_state_revive(c, incident);
 }
 
 /* --- Configuration. */
@@ -102,12 +114,12 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 	c->queue_count = count;
 	c->have_claims_changed = true;
 	c->due_at = 0;
-	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
-		struct alert_case *k = n->value;
+	for (struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
+		struct alert_incident *incident = n->value;
 
-		k->given_up = k->ever_attempted = 0;
-		alert_state_note_attempts(c, k);
-		alert_state_touch(c, k);
+		incident->given_up = incident->ever_attempted = 0;
+		alert_state_note_attempts(c, incident);
+		alert_state_mark_dirty(c, incident);
 	}
 }
 
@@ -119,7 +131,7 @@ void alert_restore_failure(struct alert_core *c, size_t receiver, uint64_t since
 	if (q->health != ALERT_UNDECIDED)
 		return;
 	q->health = ALERT_FAILING;
-	q->doubted_ms = since_ms;
+	q->accepted_before_failure_ms = since_ms;
 }
 
 void alert_confirm_receiver(struct alert_core *c, size_t receiver, struct alert_time t)
@@ -132,9 +144,9 @@ void alert_confirm_receiver(struct alert_core *c, size_t receiver, struct alert_
 	c->due_at = 0;
 }
 
-void alert_set_patience(struct alert_core *c, uint64_t patience_ms)
+void alert_set_grace_period(struct alert_core *c, uint64_t grace_ms)
 {
-	c->patience_ms = patience_ms;
+	c->grace_ms = grace_ms;
 	c->due_at = 0;
 }
 
@@ -143,13 +155,13 @@ void alert_set_patience(struct alert_core *c, uint64_t patience_ms)
 void alert_observe(struct alert_core *c, const struct alert_observation *o, struct alert_time t)
 {
 	set_time(c, t);
-	alert_witness_observe(c, o);
+	alert_lifecycle_observe(c, o);
 }
 
 bool alert_acknowledge_warnings(struct alert_core *c, struct span subject, struct alert_time t)
 {
 	set_time(c, t);
-	return alert_witness_acknowledge(c, subject);
+	return alert_lifecycle_acknowledge(c, subject);
 }
 
 void alert_notice(struct alert_core *c, struct span key, struct span value)
@@ -159,17 +171,18 @@ void alert_notice(struct alert_core *c, struct span key, struct span value)
 	struct alert_record r;
 
 	if (wire_done(&w) == 0 && alert_record_decode(value, &r)) {
-		struct alert_case *k = alert_state_add(c, id, &r);
+		struct alert_incident *incident = alert_state_add(c, id, &r);
 
-		alert_state_note_attempts(c, k);
-		alert_state_touch(c, k);
+		alert_state_note_attempts(c, incident);
+		alert_state_mark_dirty(c, incident);
 	}
 }
 
 void alert_notice_view(struct alert_core *c)
 {
-	for (struct alert_case *k = c->active; k != NULL; k = k->next)
-		k->is_dirty = true;
+	for (struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next)
+		incident->is_dirty = true;
 	c->have_claims_changed = true; /* the others may hold an entry from before a restart */
 	c->due_at = 0;
 }
@@ -201,46 +214,53 @@ static void sweep(struct alert_core *c)
 
 	c->sweep_at = c->now_at + SWEEP_MS;
 	c->have_claims_changed = true;
-	for (struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
-		struct alert_case *k = n->value;
+	for (struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
+		struct alert_incident *incident = n->value;
 		struct alert_record r;
 
-		if (k->ended_ms != 0 && c->wall_ms > k->ended_ms + ALERT_RETENTION_MS)
-			alert_state_touch(c, k);
-		else if (k->ended_ms == 0 && !is_first && alert_state_load(c, k, &r))
-			alert_state_store(c, k, &r);
+		if (incident->ended_ms != 0 && c->wall_ms > incident->ended_ms + ALERT_RETENTION_MS)
+			alert_state_mark_dirty(c, incident);
+		else if (incident->ended_ms == 0 && !is_first && alert_state_load(c, incident, &r))
+			alert_state_store(c, incident, &r);
 	}
 }
 
+/* Merge the records of the changed incidents, and free those whose records have all expired. */
 static void merge_changes(struct alert_core *c)
 {
-	struct alert_case *next;
+	struct alert_incident *next;
 
-	for (struct alert_case *k = c->active; k != NULL; k = next) {
-		next = k->next;
-		if (k->is_dirty && !alert_state_merge(c, k))
-			alert_state_remove(c, k);
+	for (struct alert_incident *incident = c->active; incident != NULL; incident = next) {
+		next = incident->next;
+		if (incident->is_dirty && !alert_state_merge(c, incident))
+			alert_state_remove(c, incident);
 		else
-			alert_state_restore_attempts(c, k);
+			alert_state_restore_attempts(c, incident);
 	}
+}
+
+/* Return whether an incident is resolved, and needs neither a merge nor a message. */
+static bool is_finished(const struct alert_core *c, const struct alert_incident *incident)
+{
+	return c->view.is_settled && incident->ended_ms != 0 && !incident->is_dirty &&
+	       incident->merge_at == 0 && !alert_queue_has_work(c, incident);
 }
 
 /* Take the finished incidents out of the active list, and return the number of the others. */
 static size_t deactivate_finished(struct alert_core *c)
 {
-	struct alert_case *next;
+	struct alert_incident *next;
 	size_t count = 0;
 
-	for (struct alert_case *k = c->active; k != NULL; k = next) {
-		next = k->next;
-		if (k->merge_at != 0 && alert_state_is_time(c, k->merge_at))
-			alert_state_touch(c, k);
-		if (!c->view.is_settled || k->ended_ms == 0 || k->is_dirty || k->merge_at != 0 ||
-		    alert_queue_has_work(c, k)) {
-			count++;
+	for (struct alert_incident *incident = c->active; incident != NULL; incident = next) {
+		next = incident->next;
+		if (incident->merge_at != 0 && alert_state_is_time(c, incident->merge_at))
+			alert_state_mark_dirty(c, incident);
+		if (is_finished(c, incident)) {
+			LIST_UNLINK(incident);
+			incident->is_active = false;
 		} else {
-			LIST_UNLINK(k);
-			k->is_active = false;
+			count++;
 		}
 	}
 	return count;
@@ -259,7 +279,7 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 	c->due_at = c->sweep_at;
 	alert_claim_read(c);
 	if (c->view.is_settled) {
-		alert_witness_tick(c);
+		alert_lifecycle_tick(c);
 		alert_zone_tick(c);
 	} else {
 		c->due_at = c->now_at + UNSETTLED_MS;
@@ -269,14 +289,15 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 	visits = deactivate_finished(c);
 	alert_history_tick(c);
 	alert_claim_publish(c);
-	for (const struct alert_track *w = c->waiting; w != NULL; w = w->next)
+	for (const struct alert_subject *w = c->waiting; w != NULL; w = w->next)
 		visits++;
-	c->rested_at = c->now_at + visits / VISITS_PER_MS;
+	c->earliest_tick_at = c->now_at + visits / VISITS_PER_MS;
 }
 
 uint64_t alert_due_ms(const struct alert_core *c)
 {
-	return alert_max(alert_max(c->due_at, c->rested_at), clock_offset_ms) - clock_offset_ms;
+	return alert_max(alert_max(c->due_at, c->earliest_tick_at), clock_offset_ms) -
+	       clock_offset_ms;
 }
 
 void alert_stop(struct alert_core *c)
@@ -299,33 +320,33 @@ struct alert_receiver_status alert_receiver_status(const struct alert_core *c, s
 
 static int compare_newest_first(const void *a, const void *b)
 {
-	const struct alert_case *x = *(const struct alert_case *const *)a;
-	const struct alert_case *y = *(const struct alert_case *const *)b;
+	const struct alert_incident *x = *(const struct alert_incident *const *)a;
+	const struct alert_incident *y = *(const struct alert_incident *const *)b;
 
 	if (x->started_ms != y->started_ms)
 		return x->started_ms > y->started_ms ? -1 : 1;
 	return (x->id > y->id) - (x->id < y->id);
 }
 
-void alert_each(const struct alert_core *c, size_t ended_max, alert_incident_fn *each, void *arg)
+void alert_each(const struct alert_core *c, size_t ended_max, alert_summary_fn *each, void *arg)
 {
-	const struct alert_case **all = mem_zalloc(c->cases.count, sizeof(all[0]));
+	const struct alert_incident **all = mem_zalloc(c->incidents.count, sizeof(all[0]));
 	size_t count = 0, ended = 0;
 
-	for (const struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
-		const struct alert_case *k = n->value;
+	for (const struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
+		const struct alert_incident *incident = n->value;
 
-		if (k->track->kind != ALERT_ZONE && k->seen_at != 0 &&
-		    (k->ended_ms == 0 || ended_max > 0))
-			all[count++] = k;
+		if (incident->subject->kind != ALERT_ZONE && incident->seen_at != 0 &&
+		    (incident->ended_ms == 0 || ended_max > 0))
+			all[count++] = incident;
 	}
 	qsort(all, count, sizeof(all[0]), compare_newest_first);
 	for (size_t i = 0; i < count; i++) {
-		struct alert_incident incident;
+		struct alert_summary summary;
 
 		if ((all[i]->ended_ms == 0 || ended++ < ended_max) &&
-		    alert_state_describe(c, all[i], &incident))
-			each(arg, &incident);
+		    alert_state_describe(c, all[i], &summary))
+			each(arg, &summary);
 	}
 	mem_free(all);
 }

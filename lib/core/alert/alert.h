@@ -61,7 +61,8 @@ struct alert_census {
 	uint32_t size, down, suspect;
 };
 
-struct alert_incident {
+/* What a message or a status report says about one incident. */
+struct alert_summary {
 	uint64_t id;
 	struct span details; /* from the observation that opened or last updated it */
 	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it is open */
@@ -75,7 +76,7 @@ struct alert_message {
 	/* Equal for repeated attempts, but different for a reminder and for a later recovery. */
 	uint64_t round;
 	struct span zone; /* empty unless the message is about a whole zone */
-	const struct alert_incident *incidents;
+	const struct alert_summary *incidents;
 	size_t count; /* at least 1 */
 };
 
@@ -134,7 +135,7 @@ void alert_confirm_receiver(struct alert_core *c, size_t receiver, struct alert_
  * Set the time within which every monitor notices a failure or a recovery. The core waits this long
  * before it concludes anything from the absence of news.
  */
-void alert_set_patience(struct alert_core *c, uint64_t patience_ms);
+void alert_set_grace_period(struct alert_core *c, uint64_t grace_ms);
 
 /* --- Inputs. */
 
@@ -210,12 +211,12 @@ struct alert_receiver_status {
 /* Return the status of a receiver as of the last alert_tick. */
 struct alert_receiver_status alert_receiver_status(const struct alert_core *c, size_t receiver);
 
-typedef void alert_incident_fn(void *arg, const struct alert_incident *i);
+typedef void alert_summary_fn(void *arg, const struct alert_summary *i);
 
 /*
  * Call each for all open incidents and the newest ended_max ended ones, newest first. The callback
  * must not change the store.
  */
-void alert_each(const struct alert_core *c, size_t ended_max, alert_incident_fn *each, void *arg);
+void alert_each(const struct alert_core *c, size_t ended_max, alert_summary_fn *each, void *arg);
 
 #endif

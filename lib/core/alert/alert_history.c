@@ -12,37 +12,40 @@
 #include "base/banned.h"
 
 /* A member that a zone's messages stood for would be sent if it outlived the zone's incident. */
-static bool is_needed_by_zone(const struct alert_case *k)
+static bool is_needed_by_zone(const struct alert_incident *incident)
 {
-	for (const struct alert_case *m = k->track->members; m != NULL; m = m->next_in_zone)
-		if (alert_zone_contains(k, m))
+	for (const struct alert_incident *m = incident->subject->members; m != NULL;
+	     m = m->next_in_zone)
+		if (alert_zone_contains(incident, m))
 			return true;
-	for (const struct alert_case *z = k->zone == NULL ? NULL : k->zone->cases; z != NULL;
-	     z = z->next_in_track)
-		if (z->is_active && alert_zone_overlaps(z, k))
+	for (const struct alert_incident *z = incident->zone == NULL ? NULL
+								     : incident->zone->incidents;
+	     z != NULL; z = z->next_in_subject)
+		if (z->is_active && alert_zone_overlaps(z, incident))
 			return true;
 	return false;
 }
 
-/* Return whether a failure that is still observed, or is observed late, may belong to k. */
-static bool may_be_observed(const struct alert_core *c, const struct alert_case *k)
+/* Return whether a current or late observation of a failure may belong to the incident. */
+static bool may_be_observed(const struct alert_core *c, const struct alert_incident *incident)
 {
-	const struct alert_sighting *s = k->track->sighting;
+	const struct alert_observed_failure *observed = incident->subject->observed;
 
-	return k->role == ALERT_ROLE_FAILING || k->failing_count > 0 ||
-	       c->now_at < k->ended_at + c->patience_ms || (s != NULL && !s->is_recorded);
+	return incident->role == ALERT_ROLE_FAILING || incident->failing_count > 0 ||
+	       c->now_at < incident->ended_at + c->grace_ms ||
+	       (observed != NULL && !observed->is_recorded);
 }
 
-static bool is_removable(const struct alert_core *c, const struct alert_case *k)
+static bool is_removable(const struct alert_core *c, const struct alert_incident *incident)
 {
-	return !k->is_active && !may_be_observed(c, k) && !is_needed_by_zone(k) &&
-	       alert_state_are_writers_live(c, k);
+	return !incident->is_active && !may_be_observed(c, incident) &&
+	       !is_needed_by_zone(incident) && alert_state_are_writers_live(c, incident);
 }
 
 static int compare_latest_end_first(const void *a, const void *b)
 {
-	const struct alert_case *x = *(const struct alert_case *const *)a;
-	const struct alert_case *y = *(const struct alert_case *const *)b;
+	const struct alert_incident *x = *(const struct alert_incident *const *)a;
+	const struct alert_incident *y = *(const struct alert_incident *const *)b;
 
 	if (x->ended_ms != y->ended_ms)
 		return x->ended_ms > y->ended_ms ? -1 : 1;
@@ -51,16 +54,16 @@ static int compare_latest_end_first(const void *a, const void *b)
 
 static void review(struct alert_core *c)
 {
-	struct alert_case **all = mem_zalloc(c->cases.count, sizeof(all[0]));
+	struct alert_incident **all = mem_zalloc(c->incidents.count, sizeof(all[0]));
 	size_t count = 0;
 
-	for (const struct tree_node *n = tree_first(&c->cases); n != NULL; n = tree_next(n)) {
-		struct alert_case *k = n->value;
-		bool was_removable = k->is_removable;
+	for (const struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
+		struct alert_incident *incident = n->value;
+		bool was_removable = incident->is_removable;
 
-		k->is_removable = is_removable(c, k);
-		if (was_removable && k->is_removable)
-			all[count++] = k;
+		incident->is_removable = is_removable(c, incident);
+		if (was_removable && incident->is_removable)
+			all[count++] = incident;
 	}
 	qsort(all, count, sizeof(all[0]), compare_latest_end_first);
 	for (size_t i = c->host.history_max; i < count; i++) {
@@ -75,7 +78,7 @@ static void review(struct alert_core *c)
 
 void alert_history_tick(struct alert_core *c)
 {
-	if (c->cases.count <= c->host.history_max || !c->view.is_settled ||
+	if (c->incidents.count <= c->host.history_max || !c->view.is_settled ||
 	    !alert_state_is_time(c, c->history_at))
 		return;
 	c->history_at = c->now_at + ALERT_HISTORY_MS;

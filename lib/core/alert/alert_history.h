@@ -7,7 +7,7 @@
  * - An incident is kept while one of its writers is not live, because that monitor may return with
  *   the incident still open. An absent monitor adds no entries, so these incidents are bounded too.
  * - Another monitor may send a removed incident back, one entry at a time. Messages about an old
- *   incident therefore wait for its other entries; see alert_case.complete_at.
+ *   incident therefore wait for its other entries; see alert_incident.complete_at.
  * - The monitors share the highest generation that they have removed, and new incidents start above
  *   it, so that no ID is reused.
  */

@@ -35,37 +35,41 @@ static const struct next_message nothing = { ALERT_NOTHING, ALERT_NEVER, ALERT_N
 
 /* --- What is due. */
 
-/* Return until when the first message about k waits for related failures. */
-static uint64_t held_until(const struct alert_core *c, const struct alert_case *k)
+/* Return until when the first message about the incident waits for related failures. */
+static uint64_t held_until(const struct alert_core *c, const struct alert_incident *incident)
 {
-	const struct alert_track *zone = k->track->kind == ALERT_ZONE ? k->track : k->zone;
+	const struct alert_subject *zone =
+		incident->subject->kind == ALERT_ZONE ? incident->subject : incident->zone;
 	uint64_t at = zone == NULL ? 0 : zone->hold_at;
 
-	if (k->track->kind == ALERT_SUSPECT && c->next_suspect_at <= c->now_at + ALERT_QUIET_MS)
+	if (incident->subject->kind == ALERT_SUSPECT &&
+	    c->next_suspect_at <= c->now_at + ALERT_QUIET_MS)
 		at = c->next_suspect_at + 1;
-	return alert_min(at, k->seen_at + ALERT_HOLD_MS_MAX);
+	return alert_min(at, incident->seen_at + ALERT_HOLD_MS_MAX);
 }
 
-static struct next_message first_message(const struct alert_core *c, const struct alert_case *k,
-					 size_t index)
+static struct next_message first_message(const struct alert_core *c,
+					 const struct alert_incident *incident, size_t index)
 {
 	const struct alert_route *route = &c->queues[index].route;
-	uint64_t at = k->seen_at, ready_at;
+	uint64_t at = incident->seen_at, ready_at;
 
-	if (k->ended_ms == 0)
-		at = alert_max(at, k->started_at + route->after_ms);
-	ready_at = alert_max(at, held_until(c, k));
+	if (incident->ended_ms == 0)
+		at = alert_max(at, incident->started_at + route->after_ms);
+	ready_at = alert_max(at, held_until(c, incident));
 	return (struct next_message){ ALERT_FIRE, ready_at,
 				      alert_max(ready_at, at + route->group_wait_ms) };
 }
 
 /* Retry a rejected message after as long as it has been rejected, which doubles the interval. */
-static struct next_message retry_rejected(const struct alert_core *c, const struct alert_case *k,
-					  size_t index, enum alert_action action)
+static struct next_message retry_rejected(const struct alert_core *c,
+					  const struct alert_incident *incident, size_t index,
+					  enum alert_action action)
 {
-	uint64_t sent_at = k->sent_at[index];
+	uint64_t sent_at = incident->sent_at[index];
 	uint64_t age_ms =
-		sent_at - alert_min(sent_at, k->ended_ms == 0 ? k->started_at : k->ended_at);
+		sent_at - alert_min(sent_at, incident->ended_ms == 0 ? incident->started_at
+								     : incident->ended_at);
 	uint64_t due_at = sent_at + alert_min(alert_max(age_ms, REJECTED_MS), REJECTED_MS_MAX);
 
 	return (struct next_message){
@@ -74,88 +78,94 @@ static struct next_message retry_rejected(const struct alert_core *c, const stru
 }
 
 /* Return whether a recovery notice is too old to retry, or would follow the next failure. */
-static bool is_obsolete(const struct alert_core *c, const struct alert_case *k)
+static bool is_obsolete(const struct alert_core *c, const struct alert_incident *incident)
 {
-	if (c->wall_ms > k->ended_ms + REJECTED_RECOVERY_MS)
+	if (c->wall_ms > incident->ended_ms + REJECTED_RECOVERY_MS)
 		return true;
-	for (const struct alert_case *n = k->track->cases; n != NULL; n = n->next_in_track)
-		if (n->started_ms > k->started_ms && n->attempted != 0)
+	for (const struct alert_incident *n = incident->subject->incidents; n != NULL;
+	     n = n->next_in_subject)
+		if (n->started_ms > incident->started_ms && n->attempted != 0)
 			return true;
 	return false;
 }
 
 /* The records of a zone's incident can arrive before those of its members. */
-static bool lacks_members(const struct alert_case *k, uint32_t receiver)
+static bool lacks_members(const struct alert_incident *incident, uint32_t receiver)
 {
-	return k->track->kind == ALERT_ZONE && !alert_zone_has_member(k, receiver);
+	return incident->subject->kind == ALERT_ZONE && !alert_zone_has_member(incident, receiver);
 }
 
-static struct next_message new_cause_message(const struct alert_case *k,
+static struct next_message new_cause_message(const struct alert_incident *incident,
 					     const struct alert_route *route)
 {
-	return (struct next_message){ ALERT_FIRE, k->cause_at, k->cause_at + route->group_wait_ms };
+	return (struct next_message){ ALERT_FIRE, incident->cause_at,
+				      incident->cause_at + route->group_wait_ms };
 }
 
-static struct next_message next_for_ended(const struct alert_core *c, const struct alert_case *k,
-					  size_t index)
+static struct next_message next_for_ended(const struct alert_core *c,
+					  const struct alert_incident *incident, size_t index)
 {
 	uint32_t bit = (uint32_t)1 << index;
 
-	if (alert_case_is_expiring(c, k) || lacks_members(k, bit))
+	if (alert_incident_is_expiring(c, incident) || lacks_members(incident, bit))
 		return nothing;
-	if ((k->rejected & ~k->given_up & k->unresolved & bit) != 0 && k->track->kind != ALERT_ZONE)
-		return first_message(c, k, index);
-	if ((k->delivered & k->unresolved & bit) != 0)
-		return (struct next_message){ ALERT_RESOLVE, k->ended_at,
-					      k->ended_at + c->queues[index].route.group_wait_ms };
-	if ((k->refused & ~k->rejected & bit) != 0 && !is_obsolete(c, k))
-		return retry_rejected(c, k, index, ALERT_RESOLVE);
-	if ((k->delivered & bit) != 0)
+	if ((incident->rejected & ~incident->given_up & incident->unresolved & bit) != 0 &&
+	    incident->subject->kind != ALERT_ZONE)
+		return first_message(c, incident, index);
+	if ((incident->delivered & incident->unresolved & bit) != 0)
+		return (struct next_message){ ALERT_RESOLVE, incident->ended_at,
+					      incident->ended_at +
+						      c->queues[index].route.group_wait_ms };
+	if ((incident->refused & ~incident->rejected & bit) != 0 && !is_obsolete(c, incident))
+		return retry_rejected(c, incident, index, ALERT_RESOLVE);
+	if ((incident->delivered & bit) != 0)
 		return nothing;
-	if ((k->attempted & bit) != 0 || ((k->owed & bit) != 0 && !alert_zone_covers(c, k, index)))
-		return first_message(c, k, index);
+	if ((incident->attempted & bit) != 0 ||
+	    ((incident->owed & bit) != 0 && !alert_zone_covers(c, incident, index)))
+		return first_message(c, incident, index);
 	return nothing;
 }
 
-static struct next_message next_for(const struct alert_core *c, const struct alert_case *k,
-				    size_t index)
+static struct next_message next_for(const struct alert_core *c,
+				    const struct alert_incident *incident, size_t index)
 {
 	const struct alert_route *route = &c->queues[index].route;
 	uint32_t bit = (uint32_t)1 << index;
-	bool is_muted = alert_case_is_muted(k);
+	bool is_muted = alert_incident_is_muted(incident);
 	uint64_t repeat_at = ALERT_NEVER;
 
-	if (k->ended_ms != 0)
-		return next_for_ended(c, k, index);
-	if (lacks_members(k, bit))
+	if (incident->ended_ms != 0)
+		return next_for_ended(c, incident, index);
+	if (lacks_members(incident, bit))
 		return nothing;
-	if ((k->delivered & bit) == 0 || (k->rejected & bit) != 0) {
-		if ((k->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
-		    ((k->attempted & bit) == 0 && alert_zone_covers(c, k, index)))
+	if ((incident->delivered & bit) == 0 || (incident->rejected & bit) != 0) {
+		if ((incident->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
+		    ((incident->attempted & bit) == 0 && alert_zone_covers(c, incident, index)))
 			return nothing;
-		if ((k->rejected & k->given_up & bit) == 0)
-			return first_message(c, k, index);
+		if ((incident->rejected & incident->given_up & bit) == 0)
+			return first_message(c, incident, index);
 		/* The members of a rejected zone are sent individually. */
-		return k->track->kind == ALERT_ZONE ? nothing
-						    : retry_rejected(c, k, index, ALERT_FIRE);
+		return incident->subject->kind == ALERT_ZONE
+			       ? nothing
+			       : retry_rejected(c, incident, index, ALERT_FIRE);
 	}
-	if (route->repeat_ms > 0 && !is_muted && (k->selected & bit) != 0)
-		repeat_at = k->sent_at[index] + route->repeat_ms;
-	if ((k->outdated & k->selected & bit) != 0 && !is_muted)
-		return (k->refused & k->given_up & bit) != 0
-			       ? retry_rejected(c, k, index, ALERT_FIRE)
-			       : new_cause_message(k, route);
-	if ((k->stale & bit) != 0 && repeat_at > c->now_at)
+	if (route->repeat_ms > 0 && !is_muted && (incident->selected & bit) != 0)
+		repeat_at = incident->sent_at[index] + route->repeat_ms;
+	if ((incident->outdated & incident->selected & bit) != 0 && !is_muted)
+		return (incident->refused & incident->given_up & bit) != 0
+			       ? retry_rejected(c, incident, index, ALERT_FIRE)
+			       : new_cause_message(incident, route);
+	if ((incident->stale & bit) != 0 && repeat_at > c->now_at)
 		return (struct next_message){ ALERT_REFRESH, c->now_at, c->now_at };
 	if (repeat_at == ALERT_NEVER)
 		return nothing;
 	return (struct next_message){ ALERT_FIRE, repeat_at, repeat_at };
 }
 
-bool alert_queue_has_work(const struct alert_core *c, const struct alert_case *k)
+bool alert_queue_has_work(const struct alert_core *c, const struct alert_incident *incident)
 {
 	for (size_t i = 0; i < c->queue_count; i++)
-		if (next_for_ended(c, k, i).action != ALERT_NOTHING)
+		if (next_for_ended(c, incident, i).action != ALERT_NOTHING)
 			return true;
 	return false;
 }
@@ -164,54 +174,60 @@ bool alert_queue_has_work(const struct alert_core *c, const struct alert_case *k
 static void mark_oldest(struct alert_core *c, size_t index)
 {
 	c->survey++;
-	for (const struct alert_case *k = c->active; k != NULL; k = k->next) {
-		struct alert_track *t = k->track;
+	for (const struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next) {
+		struct alert_subject *subject = incident->subject;
 
-		if (k->ended_ms == 0 || next_for_ended(c, k, index).action == ALERT_NOTHING)
+		if (incident->ended_ms == 0 ||
+		    next_for_ended(c, incident, index).action == ALERT_NOTHING)
 			continue;
-		if (((k->refused & ~k->unresolved) >> index & 1) != 0)
+		if (((incident->refused & ~incident->unresolved) >> index & 1) != 0)
 			continue; /* a rejected recovery notice blocks nothing */
-		if (t->survey != c->survey || k->started_ms < t->oldest->started_ms)
-			t->oldest = k;
-		t->survey = c->survey;
+		if (subject->survey != c->survey ||
+		    incident->started_ms < subject->oldest->started_ms)
+			subject->oldest = incident;
+		subject->survey = c->survey;
 	}
 }
 
 /* Like next_for, but a failure follows the previous recovery of its subject and its zone. */
-static struct next_message next_in_order(const struct alert_core *c, const struct alert_case *k,
-					 size_t index)
+static struct next_message next_in_order(const struct alert_core *c,
+					 const struct alert_incident *incident, size_t index)
 {
-	struct next_message m = next_for(c, k, index);
-	bool must_wait = (k->track->survey == c->survey && k->track->oldest != k) ||
-			 (k->zone != NULL && k->zone->survey == c->survey);
+	struct next_message m = next_for(c, incident, index);
+	bool must_wait =
+		(incident->subject->survey == c->survey && incident->subject->oldest != incident) ||
+		(incident->zone != NULL && incident->zone->survey == c->survey);
 
-	m.ready_at = alert_max(m.ready_at, k->complete_at);
-	m.due_at = alert_max(m.due_at, k->complete_at);
+	m.ready_at = alert_max(m.ready_at, incident->complete_at);
+	m.due_at = alert_max(m.due_at, incident->complete_at);
 	return m.action == ALERT_FIRE && must_wait ? nothing : m;
 }
 
 /* Count the pending incidents, and return the one that has been due the longest, or NULL. */
-static struct alert_case *survey(struct alert_core *c, size_t index)
+static struct alert_incident *survey(struct alert_core *c, size_t index)
 {
 	struct alert_queue *q = &c->queues[index];
 	struct next_message best = nothing;
-	struct alert_case *first = NULL;
+	struct alert_incident *first = NULL;
 
 	mark_oldest(c, index);
 	q->pending = 0;
 	q->has_rejections = false;
-	for (struct alert_case *k = c->active; k != NULL; k = k->next) {
-		struct next_message m = next_in_order(c, k, index);
+	for (struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next) {
+		struct next_message m = next_in_order(c, incident, index);
 
 		if (m.action == ALERT_NOTHING)
 			continue;
 		q->pending += m.ready_at <= c->now_at;
-		q->has_rejections |= k->ended_ms == 0 && (k->rejected >> index & 1) != 0;
+		q->has_rejections |=
+			incident->ended_ms == 0 && (incident->rejected >> index & 1) != 0;
 		if (!alert_state_is_time(c, alert_max(m.ready_at, m.due_at)))
 			continue;
 		if (m.due_at < best.due_at || (m.due_at == best.due_at && m.action < best.action)) {
 			best = m;
-			first = k;
+			first = incident;
 		}
 	}
 	return first;
@@ -225,8 +241,10 @@ static void schedule_refresh(struct alert_core *c, size_t index)
 		return;
 	if (q->refresh_at <= c->now_at) {
 		q->refresh_at = c->now_at + q->route.refresh_ms;
-		for (struct alert_case *k = c->active; k != NULL; k = k->next)
-			k->stale |= k->delivered & ~k->rejected & (uint32_t)1 << index;
+		for (struct alert_incident *incident = c->active; incident != NULL;
+		     incident = incident->next)
+			incident->stale |=
+				incident->delivered & ~incident->rejected & (uint32_t)1 << index;
 	}
 	(void)alert_state_is_time(c, q->refresh_at);
 }
@@ -234,20 +252,21 @@ static void schedule_refresh(struct alert_core *c, size_t index)
 /* --- Batches. */
 
 static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
-			 const struct alert_case *k)
+			 const struct alert_incident *incident)
 {
-	struct alert_delivery total = alert_state_total(c, k, &q->route);
+	struct alert_delivery total = alert_state_total(c, incident, &q->route);
 
 	q->batch = mem_room(q->batch, q->batch_count, &q->batch_cap, sizeof(q->batch[0]));
-	q->batch[q->batch_count++] = (struct alert_batch_item){ k->id, total.stamp, k->causes };
+	q->batch[q->batch_count++] =
+		(struct alert_batch_item){ incident->id, total.stamp, incident->causes };
 	if (q->action == ALERT_RESOLVE)
 		q->round += total.stamp;
-	else if ((k->rejected >> (q - c->queues) & 1) == 0)
+	else if ((incident->rejected >> (q - c->queues) & 1) == 0)
 		q->round += total.sent_ms;
 }
 
 /* Collect the incidents that are ready for the same action as first. A zone goes alone. */
-static void fill_batch(struct alert_core *c, size_t index, const struct alert_case *first)
+static void fill_batch(struct alert_core *c, size_t index, const struct alert_incident *first)
 {
 	struct alert_queue *q = &c->queues[index];
 
@@ -256,15 +275,15 @@ static void fill_batch(struct alert_core *c, size_t index, const struct alert_ca
 	q->round = 0;
 	q->attempt_accepted_ms = q->accepted_ms;
 	add_to_batch(c, q, first);
-	if (first->track->kind == ALERT_ZONE)
+	if (first->subject->kind == ALERT_ZONE)
 		return;
-	for (const struct alert_case *k = c->active; k != NULL && q->batch_count < q->batch_max;
-	     k = k->next) {
-		struct next_message m = next_in_order(c, k, index);
+	for (const struct alert_incident *incident = c->active;
+	     incident != NULL && q->batch_count < q->batch_max; incident = incident->next) {
+		struct next_message m = next_in_order(c, incident, index);
 
-		if (k != first && k->track->kind != ALERT_ZONE && m.action == q->action &&
-		    m.ready_at <= c->now_at)
-			add_to_batch(c, q, k);
+		if (incident != first && incident->subject->kind != ALERT_ZONE &&
+		    m.action == q->action && m.ready_at <= c->now_at)
+			add_to_batch(c, q, incident);
 	}
 }
 
@@ -274,15 +293,15 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 	const struct alert_queue *q = &c->queues[index];
 
 	for (size_t i = 0; i < q->batch_count; i++) {
-		struct alert_case *k = alert_state_find(c, q->batch[i].id);
+		struct alert_incident *incident = alert_state_find(c, q->batch[i].id);
 		struct alert_delivery *d;
 		struct alert_record r;
 
-		if (k != NULL && result != ALERT_FAILED)
-			k->stale &= ~((uint32_t)1 << index);
-		if (k == NULL || q->action == ALERT_REFRESH ||
+		if (incident != NULL && result != ALERT_FAILED)
+			incident->stale &= ~((uint32_t)1 << index);
+		if (incident == NULL || q->action == ALERT_REFRESH ||
 		    (q->action == ALERT_RESOLVE && result == ALERT_FAILED) ||
-		    !alert_state_load(c, k, &r))
+		    !alert_state_load(c, incident, &r))
 			continue;
 		d = alert_record_delivery(&r, q->route.key);
 		if (q->action == ALERT_FIRE) {
@@ -297,39 +316,40 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 			d->causes |= d->is_rejected ? 0 : q->batch[i].causes;
 			d->is_accepted |= q->action == ALERT_FIRE && !d->is_rejected;
 		}
-		k->given_up |= (uint32_t)(result == ALERT_REJECTED) << index;
-		alert_state_store(c, k, &r);
+		incident->given_up |= (uint32_t)(result == ALERT_REJECTED) << index;
+		alert_state_store(c, incident, &r);
 	}
 }
 
 /* --- Messages. */
 
 struct incident_list {
-	struct alert_incident *items;
+	struct alert_summary *items;
 	size_t count, cap;
 };
 
-static void list_incident(const struct alert_core *c, const struct alert_case *k,
+static void list_incident(const struct alert_core *c, const struct alert_incident *incident,
 			  struct incident_list *list)
 {
 	list->items = mem_room(list->items, list->count, &list->cap, sizeof(list->items[0]));
-	list->count += alert_state_describe(c, k, &list->items[list->count]);
+	list->count += alert_state_describe(c, incident, &list->items[list->count]);
 }
 
 /* List a zone's members. If the receiver's have all outlasted the zone's incident, list those. */
-static void list_members(const struct alert_core *c, const struct alert_case *z, size_t index,
+static void list_members(const struct alert_core *c, const struct alert_incident *z, size_t index,
 			 struct incident_list *list)
 {
 	bool is_reminder = z->ended_ms == 0 && (z->delivered >> index & 1) != 0;
 
 	for (int is_strict = 1; is_strict >= 0 && list->count == 0; is_strict--) {
-		for (const struct alert_case *k = z->track->members; k != NULL;
-		     k = k->next_in_zone) {
-			if (is_strict && is_reminder && k->ended_ms != 0)
+		for (const struct alert_incident *incident = z->subject->members; incident != NULL;
+		     incident = incident->next_in_zone) {
+			if (is_strict && is_reminder && incident->ended_ms != 0)
 				continue;
-			if ((k->selected >> index & 1) != 0 &&
-			    (is_strict ? alert_zone_contains(z, k) : alert_zone_overlaps(z, k)))
-				list_incident(c, k, list);
+			if ((incident->selected >> index & 1) != 0 &&
+			    (is_strict ? alert_zone_contains(z, incident)
+				       : alert_zone_overlaps(z, incident)))
+				list_incident(c, incident, list);
 		}
 	}
 }
@@ -341,14 +361,14 @@ static void send_batch(struct alert_core *c, size_t index)
 	struct incident_list list = { .count = 0 };
 
 	for (size_t i = 0; i < q->batch_count; i++) {
-		const struct alert_case *k = alert_state_find(c, q->batch[i].id);
+		const struct alert_incident *incident = alert_state_find(c, q->batch[i].id);
 
 		m.id += q->batch_count == 1 ? q->batch[i].id : splitmix_of(q->batch[i].id);
-		if (k != NULL && k->track->kind == ALERT_ZONE) {
-			m.zone = alert_state_subject(k->track);
-			list_members(c, k, index, &list);
-		} else if (k != NULL) {
-			list_incident(c, k, &list);
+		if (incident != NULL && incident->subject->kind == ALERT_ZONE) {
+			m.zone = alert_subject_name(incident->subject);
+			list_members(c, incident, index, &list);
+		} else if (incident != NULL) {
+			list_incident(c, incident, &list);
 		}
 	}
 	for (size_t i = 0; i < list.count; i++)
@@ -376,7 +396,8 @@ static void reset_failures(struct alert_queue *q)
 /* A failing receiver recovers only through a delivery, and not because nothing is due. */
 static void review_health(struct alert_queue *q, bool is_idle)
 {
-	bool was_reached = q->health != ALERT_FAILING || q->accepted_ms > q->doubted_ms;
+	bool was_reached =
+		q->health != ALERT_FAILING || q->accepted_ms > q->accepted_before_failure_ms;
 
 	if (!q->has_rejections && (q->is_confirmed || (is_idle && was_reached)))
 		q->health = ALERT_HEALTHY;
@@ -400,7 +421,7 @@ void alert_queue_tick(struct alert_core *c, size_t index)
 	if (q->phase == ALERT_SENDING || (q->phase == ALERT_RELEASING && !try_release(c, q)))
 		return;
 	if (q->phase != ALERT_SYNCING) {
-		const struct alert_case *first;
+		const struct alert_incident *first;
 
 		if (!c->view.is_settled) {
 			alert_claim_release(c, q);
@@ -446,7 +467,7 @@ void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result re
 
 	assert(q->phase == ALERT_SENDING);
 	q->is_confirmed = result == ALERT_DELIVERED;
-	q->doubted_ms = q->attempt_accepted_ms;
+	q->accepted_before_failure_ms = q->attempt_accepted_ms;
 	if (result == ALERT_REJECTED && q->batch_count > 1) {
 		record_batch(c, index, ALERT_FAILED);
 		q->batch_max = q->batch_count / 2;

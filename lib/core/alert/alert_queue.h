@@ -16,6 +16,6 @@ void alert_queue_tick(struct alert_core *c, size_t index);
 void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result result);
 
 /* Return whether any receiver still needs a message about an ended incident. */
-bool alert_queue_has_work(const struct alert_core *c, const struct alert_case *k);
+bool alert_queue_has_work(const struct alert_core *c, const struct alert_incident *incident);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The store is the source of truth. A struct alert_case only caches what its records add up to, so
- * that a tick does not have to decode them.
+ * The store is the source of truth. A struct alert_incident only caches what its records add up to,
+ * so that a tick does not have to decode them.
  */
 #include "core/alert/alert_state.h"
 
@@ -15,7 +15,7 @@
 
 enum {
 	ID_BYTES = 8,
-	TRACK_KEY_BYTES = 1 + ALERT_NAME_BYTES
+	SUBJECT_KEY_BYTES = 1 + ALERT_NAME_BYTES
 };
 
 /* The sums over all records of an incident, by receiver. */
@@ -44,71 +44,72 @@ static uint64_t to_core_time(const struct alert_core *c, uint64_t time_ms)
 	return c->now_at - alert_min(age_ms, c->now_at);
 }
 
-/* --- Tracks. */
+/* --- Subjects. */
 
-static struct span track_key(enum alert_kind kind, struct span subject,
-			     char room[static TRACK_KEY_BYTES])
+static struct span encode_subject_key(enum alert_kind kind, struct span name,
+				      char room[static SUBJECT_KEY_BYTES])
 {
-	assert(subject.len > 0);
-	assert(subject.len <= ALERT_NAME_BYTES);
+	assert(name.len > 0);
+	assert(name.len <= ALERT_NAME_BYTES);
 	room[0] = (char)kind;
-	memcpy(room + 1, subject.data, subject.len);
-	return span_of(room, subject.len + 1);
+	memcpy(room + 1, name.data, name.len);
+	return span_of(room, name.len + 1);
 }
 
-struct alert_track *alert_state_find_track(const struct alert_core *c, enum alert_kind kind,
-					   struct span subject)
+struct alert_subject *alert_state_find_subject(const struct alert_core *c, enum alert_kind kind,
+					       struct span name)
 {
-	char room[TRACK_KEY_BYTES];
-	const struct tree_node *node = tree_find(&c->tracks, track_key(kind, subject, room));
+	char room[SUBJECT_KEY_BYTES];
+	const struct tree_node *node =
+		tree_find(&c->subjects, encode_subject_key(kind, name, room));
 
 	return node == NULL ? NULL : node->value;
 }
 
-struct alert_track *alert_state_add_track(struct alert_core *c, enum alert_kind kind,
-					  struct span subject)
+struct alert_subject *alert_state_add_subject(struct alert_core *c, enum alert_kind kind,
+					      struct span name)
 {
-	char room[TRACK_KEY_BYTES];
-	struct tree_node *node = tree_add(&c->tracks, track_key(kind, subject, room));
-	struct alert_track *t = node->value;
+	char room[SUBJECT_KEY_BYTES];
+	struct tree_node *node = tree_add(&c->subjects, encode_subject_key(kind, name, room));
+	struct alert_subject *subject = node->value;
 
-	if (t == NULL) {
-		t = node->value = mem_zalloc(1, sizeof(*t));
-		t->node = node;
-		t->kind = kind;
+	if (subject == NULL) {
+		subject = node->value = mem_zalloc(1, sizeof(*subject));
+		subject->node = node;
+		subject->kind = kind;
 	}
-	return t;
+	return subject;
 }
 
-struct span alert_state_subject(const struct alert_track *t)
+struct span alert_subject_name(const struct alert_subject *subject)
 {
-	return span_from(tree_key(t->node), 1);
+	return span_from(tree_key(subject->node), 1);
 }
 
-void alert_state_list_track(struct alert_core *c, struct alert_track *t)
+void alert_state_schedule_review(struct alert_core *c, struct alert_subject *subject)
 {
-	struct alert_track **list = t->kind == ALERT_ZONE ? &c->zones : &c->waiting;
+	struct alert_subject **list = subject->kind == ALERT_ZONE ? &c->zones : &c->waiting;
 
-	if (!t->is_listed)
-		LIST_PUSH(list, t);
-	t->is_listed = true;
+	if (!subject->needs_review)
+		LIST_PUSH(list, subject);
+	subject->needs_review = true;
 }
 
-static void free_if_unused(struct alert_core *c, struct alert_track *t)
+static void free_if_unused(struct alert_core *c, struct alert_subject *subject)
 {
-	if (t->is_listed || t->health != ALERT_HEALTHY || t->sighting != NULL || t->cases != NULL ||
-	    t->members != NULL)
+	if (subject->needs_review || subject->health != ALERT_HEALTHY ||
+	    subject->observed != NULL || subject->incidents != NULL || subject->members != NULL)
 		return;
-	tree_remove(&c->tracks, t->node);
-	mem_free(t);
+	tree_remove(&c->subjects, subject->node);
+	mem_free(subject);
 }
 
-void alert_state_unlist_track(struct alert_core *c, struct alert_track *t)
+void alert_state_finish_review(struct alert_core *c, struct alert_subject *subject)
 {
-	if (t->is_listed)
-		LIST_UNLINK(t);
-	t->is_listed = false;
-	free_if_unused(c, t);
+	if (subject->needs_review)
+		LIST_UNLINK(subject);
+	subject->needs_review = false;
+	free_if_unused(c, subject);
 }
 
 /* --- Incidents. */
@@ -129,96 +130,97 @@ static size_t get_entries(const struct alert_core *c, uint64_t id,
 	return c->host.get(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(id, room), out);
 }
 
-struct alert_case *alert_state_find(const struct alert_core *c, uint64_t id)
+struct alert_incident *alert_state_find(const struct alert_core *c, uint64_t id)
 {
 	char room[ID_BYTES];
-	const struct tree_node *node = tree_find(&c->cases, id_key(id, room));
+	const struct tree_node *node = tree_find(&c->incidents, id_key(id, room));
 
 	return node == NULL ? NULL : node->value;
 }
 
-struct alert_case *alert_state_add(struct alert_core *c, uint64_t id, const struct alert_record *r)
+struct alert_incident *alert_state_add(struct alert_core *c, uint64_t id,
+				       const struct alert_record *r)
 {
 	const struct alert_failure *f = &r->failure;
 	char room[ID_BYTES];
-	struct tree_node *node = tree_add(&c->cases, id_key(id, room));
-	struct alert_case *k = node->value;
+	struct tree_node *node = tree_add(&c->incidents, id_key(id, room));
+	struct alert_incident *incident = node->value;
 
-	if (k != NULL)
-		return k;
-	k = node->value = mem_zalloc(1, sizeof(*k));
-	k->id = id;
-	k->fact = f->fact;
-	k->generation = r->generation;
-	k->is_local = f->is_local;
-	k->is_fact_unique = f->is_fact_unique;
-	k->track = alert_state_add_track(c, f->kind, f->subject);
-	k->next_in_track = k->track->cases;
-	if (k->next_in_track != NULL)
-		k->next_in_track->prev_in_track = &k->next_in_track;
-	k->prev_in_track = &k->track->cases;
-	k->track->cases = k;
+	if (incident != NULL)
+		return incident;
+	incident = node->value = mem_zalloc(1, sizeof(*incident));
+	incident->id = id;
+	incident->fact = f->fact;
+	incident->generation = r->generation;
+	incident->is_local = f->is_local;
+	incident->is_fact_unique = f->is_fact_unique;
+	incident->subject = alert_state_add_subject(c, f->kind, f->subject);
+	incident->next_in_subject = incident->subject->incidents;
+	if (incident->next_in_subject != NULL)
+		incident->next_in_subject->prev_in_subject = &incident->next_in_subject;
+	incident->prev_in_subject = &incident->subject->incidents;
+	incident->subject->incidents = incident;
 	if (f->kind == ALERT_DOWN && f->zone.len > 0) {
-		k->zone = alert_state_add_track(c, ALERT_ZONE, f->zone);
-		k->next_in_zone = k->zone->members;
-		if (k->next_in_zone != NULL)
-			k->next_in_zone->prev_in_zone = &k->next_in_zone;
-		k->prev_in_zone = &k->zone->members;
-		k->zone->members = k;
+		incident->zone = alert_state_add_subject(c, ALERT_ZONE, f->zone);
+		incident->next_in_zone = incident->zone->members;
+		if (incident->next_in_zone != NULL)
+			incident->next_in_zone->prev_in_zone = &incident->next_in_zone;
+		incident->prev_in_zone = &incident->zone->members;
+		incident->zone->members = incident;
 	}
-	return k;
+	return incident;
 }
 
-void alert_state_activate(struct alert_core *c, struct alert_case *k)
+void alert_state_activate(struct alert_core *c, struct alert_incident *incident)
 {
-	if (!k->is_active)
-		LIST_PUSH(&c->active, k);
-	k->is_active = true;
+	if (!incident->is_active)
+		LIST_PUSH(&c->active, incident);
+	incident->is_active = true;
 }
 
-void alert_state_touch(struct alert_core *c, struct alert_case *k)
+void alert_state_mark_dirty(struct alert_core *c, struct alert_incident *incident)
 {
-	alert_state_activate(c, k);
-	k->is_dirty = true;
+	alert_state_activate(c, incident);
+	incident->is_dirty = true;
 	c->due_at = 0;
 }
 
-void alert_state_remove(struct alert_core *c, struct alert_case *k)
+void alert_state_remove(struct alert_core *c, struct alert_incident *incident)
 {
 	char room[ID_BYTES];
 
-	*k->prev_in_track = k->next_in_track;
-	if (k->next_in_track != NULL)
-		k->next_in_track->prev_in_track = k->prev_in_track;
-	if (k->track->sighting != NULL)
-		alert_state_list_track(c, k->track);
-	free_if_unused(c, k->track);
-	if (k->zone != NULL) {
-		*k->prev_in_zone = k->next_in_zone;
-		if (k->next_in_zone != NULL)
-			k->next_in_zone->prev_in_zone = k->prev_in_zone;
-		free_if_unused(c, k->zone);
+	*incident->prev_in_subject = incident->next_in_subject;
+	if (incident->next_in_subject != NULL)
+		incident->next_in_subject->prev_in_subject = incident->prev_in_subject;
+	if (incident->subject->observed != NULL)
+		alert_state_schedule_review(c, incident->subject);
+	free_if_unused(c, incident->subject);
+	if (incident->zone != NULL) {
+		*incident->prev_in_zone = incident->next_in_zone;
+		if (incident->next_in_zone != NULL)
+			incident->next_in_zone->prev_in_zone = incident->prev_in_zone;
+		free_if_unused(c, incident->zone);
 	}
-	if (k->is_active)
-		LIST_UNLINK(k);
-	tree_remove(&c->cases, tree_find(&c->cases, id_key(k->id, room)));
-	mem_free(k->own_record);
-	mem_free(k->sent_at);
-	mem_free(k);
+	if (incident->is_active)
+		LIST_UNLINK(incident);
+	tree_remove(&c->incidents, tree_find(&c->incidents, id_key(incident->id, room)));
+	mem_free(incident->own_record);
+	mem_free(incident->sent_at);
+	mem_free(incident);
 }
 
-void alert_state_forget(struct alert_core *c, struct alert_case *k)
+void alert_state_forget(struct alert_core *c, struct alert_incident *incident)
 {
 	char room[ID_BYTES];
 
-	c->host.forget(c->host.arg, id_key(k->id, room));
-	alert_state_remove(c, k);
+	c->host.forget(c->host.arg, id_key(incident->id, room));
+	alert_state_remove(c, incident);
 }
 
-bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_case *k)
+bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_incident *incident)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 
 	for (size_t i = 0; i < count; i++)
 		if (!entries[i].is_live)
@@ -262,7 +264,7 @@ static uint64_t effective_stamp(const struct alert_core *c, const struct alert_d
 	return d->stamp + (d->is_sending && in_flight_ms(c, d, route) == 0);
 }
 
-static void merge_deliveries(struct alert_core *c, struct alert_case *k,
+static void merge_deliveries(struct alert_core *c, struct alert_incident *incident,
 			     const struct alert_record *r, struct delivery_totals *totals)
 {
 	for (size_t j = 0; j < r->delivery_count; j++) {
@@ -273,9 +275,9 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 			i++;
 		if (i == c->queue_count)
 			continue;
-		k->owed |= (uint32_t)d->is_owed << i;
-		k->attempted |= (uint32_t)(d->stamp != 0) << i;
-		k->delivered |= (uint32_t)(d->sent_ms != 0) << i;
+		incident->owed |= (uint32_t)d->is_owed << i;
+		incident->attempted |= (uint32_t)(d->stamp != 0) << i;
+		incident->delivered |= (uint32_t)(d->sent_ms != 0) << i;
 		totals->accepted |= (uint32_t)d->is_accepted << i;
 		totals->in_flight_ms =
 			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
@@ -293,63 +295,66 @@ static void merge_deliveries(struct alert_core *c, struct alert_case *k,
 	}
 }
 
-static void merge_view(struct alert_case *k, const struct alert_entry *e,
+static void merge_view(struct alert_incident *incident, const struct alert_entry *e,
 		       const struct alert_record *r)
 {
 	bool is_witness = e->is_live && r->role == ALERT_ROLE_FAILING;
 
 	if (e->is_own) {
-		k->role = r->role;
-		k->own_started_ms = r->started_ms;
-		k->own_recovered_ms = r->recovered_ms;
-		k->is_own_acknowledged = r->is_acknowledged;
-		k->is_own_paused = r->is_paused;
-		k->is_own_recovering = r->is_recovering;
-		k->has_own_acknowledgement = r->acknowledged_causes != 0;
+		incident->role = r->role;
+		incident->own_started_ms = r->started_ms;
+		incident->own_recovered_ms = r->recovered_ms;
+		incident->is_own_acknowledged = r->is_acknowledged;
+		incident->is_own_paused = r->is_paused;
+		incident->is_own_recovering = r->is_recovering;
+		incident->has_own_acknowledgement = r->acknowledged_causes != 0;
 		if (r->ended_ms == 0) {
-			k->own_record = mem_copy(e->value.data, e->value.len);
-			k->own_record_size = (uint32_t)e->value.len;
+			incident->own_record = mem_copy(e->value.data, e->value.len);
+			incident->own_record_size = (uint32_t)e->value.len;
 		}
 	} else if (is_witness) {
-		k->failing_count++;
+		incident->failing_count++;
 	}
 	if (r->role == ALERT_ROLE_RECOVERED)
-		k->recovered_count++;
-	if (r->ended_ms != 0 && (k->ended_ms == 0 || r->ended_ms < k->ended_ms))
-		k->ended_ms = r->ended_ms;
-	k->causes |= r->failure.causes;
-	k->acknowledged_causes |= r->acknowledged_causes;
-	k->is_zone_blamed |= r->failure.is_zone_blamed;
-	k->is_acknowledged |= (is_witness || r->role == ALERT_ROLE_RECOVERED) && r->is_acknowledged;
-	k->is_paused |= is_witness && r->is_paused;
+		incident->recovered_count++;
+	if (r->ended_ms != 0 && (incident->ended_ms == 0 || r->ended_ms < incident->ended_ms))
+		incident->ended_ms = r->ended_ms;
+	incident->causes |= r->failure.causes;
+	incident->acknowledged_causes |= r->acknowledged_causes;
+	incident->is_zone_blamed |= r->failure.is_zone_blamed;
+	incident->is_acknowledged |=
+		(is_witness || r->role == ALERT_ROLE_RECOVERED) && r->is_acknowledged;
+	incident->is_paused |= is_witness && r->is_paused;
 }
 
-static void apply_totals(const struct alert_core *c, struct alert_case *k,
+static void apply_totals(const struct alert_core *c, struct alert_incident *incident,
 			 const struct delivery_totals *totals)
 {
-	k->rejected = k->delivered & ~totals->accepted;
-	k->refused = totals->refused;
-	k->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
-	mem_free(k->sent_at);
-	k->sent_at = NULL;
-	if ((k->ended_ms == 0 ? k->delivered : k->refused) != 0)
-		k->sent_at = mem_zalloc(c->queue_count, sizeof(k->sent_at[0]));
+	incident->rejected = incident->delivered & ~totals->accepted;
+	incident->refused = totals->refused;
+	incident->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
+	mem_free(incident->sent_at);
+	incident->sent_at = NULL;
+	if ((incident->ended_ms == 0 ? incident->delivered : incident->refused) != 0)
+		incident->sent_at = mem_zalloc(c->queue_count, sizeof(incident->sent_at[0]));
 	for (size_t i = 0; i < c->queue_count; i++) {
-		k->unresolved |= (uint32_t)(totals->resolved_stamps[i] < totals->stamps[i]) << i;
-		k->outdated |= (uint32_t)((k->causes & ~totals->causes[i]) != 0) << i;
-		if (k->sent_at != NULL)
-			k->sent_at[i] = to_core_time(c, totals->sent_ms[i]);
+		incident->unresolved |= (uint32_t)(totals->resolved_stamps[i] < totals->stamps[i])
+					<< i;
+		incident->outdated |= (uint32_t)((incident->causes & ~totals->causes[i]) != 0) << i;
+		if (incident->sent_at != NULL)
+			incident->sent_at[i] = to_core_time(c, totals->sent_ms[i]);
 	}
 }
 
 /* Return whether a message with this ID may have described a later failure. */
-static bool is_usurped(const struct alert_case *k, const struct alert_entry *entries, size_t count)
+static bool is_id_reused(const struct alert_incident *incident, const struct alert_entry *entries,
+			 size_t count)
 {
 	struct alert_record r;
 
-	for (size_t i = 0; i < count && k->ended_ms != 0; i++) {
+	for (size_t i = 0; i < count && incident->ended_ms != 0; i++) {
 		if (!alert_record_decode(entries[i].value, &r) ||
-		    r.started_ms <= k->ended_ms + ALERT_SKEW_MS)
+		    r.started_ms <= incident->ended_ms + ALERT_SKEW_MS)
 			continue;
 		for (size_t j = 0; j < r.delivery_count; j++)
 			if (r.deliveries[j].sent_ms != 0 && r.deliveries[j].stamp != 0)
@@ -377,62 +382,64 @@ static bool is_recovering(const struct alert_entry *entries, size_t count)
 }
 
 /* Schedule everything that depends on an incident. */
-static void propagate(struct alert_core *c, struct alert_case *k)
+static void propagate(struct alert_core *c, struct alert_incident *incident)
 {
-	alert_state_activate(c, k);
-	if (k->zone != NULL)
-		alert_state_list_track(c, k->zone);
-	if (k->track->kind == ALERT_ZONE)
-		k->track->has_changed = true;
-	if (k->track->kind == ALERT_ZONE || k->track->sighting != NULL)
-		alert_state_list_track(c, k->track);
+	alert_state_activate(c, incident);
+	if (incident->zone != NULL)
+		alert_state_schedule_review(c, incident->zone);
+	if (incident->subject->kind == ALERT_ZONE)
+		incident->subject->has_changed = true;
+	if (incident->subject->kind == ALERT_ZONE || incident->subject->observed != NULL)
+		alert_state_schedule_review(c, incident->subject);
 }
 
-bool alert_state_merge(struct alert_core *c, struct alert_case *k)
+bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 	struct delivery_totals totals = { .stamps = { 0 } };
-	uint16_t known_causes = k->causes;
+	uint16_t known_causes = incident->causes;
 	struct alert_record r;
 
 	if (!read_earliest(entries, count, &r))
 		return false;
-	if (k->seen_at == 0 || r.started_ms != k->started_ms)
-		k->started_at = to_core_time(c, r.started_ms);
+	if (incident->seen_at == 0 || r.started_ms != incident->started_ms)
+		incident->started_at = to_core_time(c, r.started_ms);
 	/* Only alert_notice makes a new incident dirty, so this does not delay one opened here. */
-	if (k->seen_at == 0 && k->is_dirty && c->view.count > 1 &&
-	    k->started_at + ALERT_HISTORY_MS < c->now_at)
-		k->complete_at = c->now_at + ALERT_HOLD_MS_MAX;
-	if (k->seen_at == 0)
-		k->seen_at = c->now_at;
-	k->started_ms = r.started_ms;
-	if (k->track->kind != ALERT_ZONE)
-		k->selected = c->host.route(c->host.arg, r.failure.details);
-	k->role = ALERT_ROLE_NONE;
-	k->owed = k->attempted = k->delivered = k->unresolved = 0;
-	k->failing_count = k->recovered_count = 0;
-	k->outdated = k->acknowledged_causes = 0;
-	mem_free(k->own_record);
-	k->own_record = NULL;
-	k->is_acknowledged = k->is_paused = k->is_dirty = k->is_removable = false;
+	if (incident->seen_at == 0 && incident->is_dirty && c->view.count > 1 &&
+	    incident->started_at + ALERT_HISTORY_MS < c->now_at)
+		incident->complete_at = c->now_at + ALERT_HOLD_MS_MAX;
+	if (incident->seen_at == 0)
+		incident->seen_at = c->now_at;
+	incident->started_ms = r.started_ms;
+	if (incident->subject->kind != ALERT_ZONE)
+		incident->selected = c->host.route(c->host.arg, r.failure.details);
+	incident->role = ALERT_ROLE_NONE;
+	incident->owed = incident->attempted = incident->delivered = incident->unresolved = 0;
+	incident->failing_count = incident->recovered_count = 0;
+	incident->outdated = incident->acknowledged_causes = 0;
+	mem_free(incident->own_record);
+	incident->own_record = NULL;
+	incident->is_acknowledged = incident->is_paused = incident->is_dirty =
+		incident->is_removable = false;
 	for (size_t i = 0; i < count; i++) {
 		if (!alert_record_decode(entries[i].value, &r))
 			continue;
-		merge_view(k, &entries[i], &r);
-		merge_deliveries(c, k, &r, &totals);
+		merge_view(incident, &entries[i], &r);
+		merge_deliveries(c, incident, &r, &totals);
 	}
-	if (k->ended_ms != 0 && k->ended_at == 0) {
-		k->ended_at = c->now_at;
-		k->given_up = 0;
+	if (incident->ended_ms != 0 && incident->ended_at == 0) {
+		incident->ended_at = c->now_at;
+		incident->given_up = 0;
 	}
-	if (k->causes != known_causes)
-		k->cause_at = c->now_at;
-	k->is_acknowledged |= ((k->causes | ALERT_CAUSE_ANY) & ~k->acknowledged_causes) == 0;
-	k->is_usurped = is_usurped(k, entries, count);
-	k->is_recovering = is_recovering(entries, count);
-	apply_totals(c, k, &totals);
-	propagate(c, k);
+	if (incident->causes != known_causes)
+		incident->cause_at = c->now_at;
+	incident->is_acknowledged |=
+		((incident->causes | ALERT_CAUSE_ANY) & ~incident->acknowledged_causes) == 0;
+	incident->is_id_reused = is_id_reused(incident, entries, count);
+	incident->is_recovering = is_recovering(entries, count);
+	apply_totals(c, incident, &totals);
+	propagate(c, incident);
 	return true;
 }
 
@@ -453,23 +460,23 @@ static bool is_retired(const struct alert_entry *entries, size_t count)
 	return is_found;
 }
 
-bool alert_state_describe(const struct alert_core *c, const struct alert_case *k,
-			  struct alert_incident *out)
+bool alert_state_describe(const struct alert_core *c, const struct alert_incident *incident,
+			  struct alert_summary *out)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 	struct alert_record r;
 	uint64_t updated_ms = 0;
 
 	if (!read_earliest(entries, count, &r))
 		return false;
-	*out = (struct alert_incident){ .id = k->id,
-					.details = r.failure.details,
-					.started_ms = r.started_ms,
-					.ended_ms = k->ended_ms,
-					.is_retired =
-						k->ended_ms != 0 && is_retired(entries, count),
-					.is_acknowledged = k->is_acknowledged };
+	*out = (struct alert_summary){ .id = incident->id,
+				       .details = r.failure.details,
+				       .started_ms = r.started_ms,
+				       .ended_ms = incident->ended_ms,
+				       .is_retired = incident->ended_ms != 0 &&
+						     is_retired(entries, count),
+				       .is_acknowledged = incident->is_acknowledged };
 	for (size_t i = 0; i < count; i++) {
 		if (alert_record_decode(entries[i].value, &r) && r.updated_ms > updated_ms) {
 			updated_ms = r.updated_ms;
@@ -479,11 +486,12 @@ bool alert_state_describe(const struct alert_core *c, const struct alert_case *k
 	return true;
 }
 
-struct alert_delivery alert_state_total(const struct alert_core *c, const struct alert_case *k,
+struct alert_delivery alert_state_total(const struct alert_core *c,
+					const struct alert_incident *incident,
 					const struct alert_route *route)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 	struct alert_delivery total = { .receiver = route->key };
 
 	for (size_t i = 0; i < count; i++) {
@@ -499,11 +507,11 @@ struct alert_delivery alert_state_total(const struct alert_core *c, const struct
 	return total;
 }
 
-static bool has_witnessed(const struct alert_core *c, const struct alert_case *k,
+static bool has_witnessed(const struct alert_core *c, const struct alert_incident *incident,
 			  const char *monitor)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 	struct alert_record r;
 
 	for (size_t i = 0; i < count; i++)
@@ -513,8 +521,8 @@ static bool has_witnessed(const struct alert_core *c, const struct alert_case *k
 	return false;
 }
 
-bool alert_state_has_reported(const struct alert_core *c, const struct alert_case *zone,
-			      const struct alert_case *member, const struct alert_route *route)
+bool alert_state_has_reported(const struct alert_core *c, const struct alert_incident *zone,
+			      const struct alert_incident *member, const struct alert_route *route)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
 	size_t count = get_entries(c, zone->id, entries);
@@ -537,11 +545,11 @@ bool alert_state_has_reported(const struct alert_core *c, const struct alert_cas
 
 /* --- Writing. */
 
-bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
+bool alert_state_load(const struct alert_core *c, const struct alert_incident *incident,
 		      struct alert_record *out)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 	bool has_own = false;
 
 	for (size_t i = 0; i < count && !has_own; i++)
@@ -555,36 +563,37 @@ bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
 		out->delivery_count = 0;
 	}
 	/* The record will outlive the older ones, so it must not reopen the incident then. */
-	if (k->ended_ms != 0)
-		out->ended_ms = k->ended_ms;
+	if (incident->ended_ms != 0)
+		out->ended_ms = incident->ended_ms;
 	return true;
 }
 
-void alert_state_store(struct alert_core *c, struct alert_case *k, const struct alert_record *r)
+void alert_state_store(struct alert_core *c, struct alert_incident *incident,
+		       const struct alert_record *r)
 {
 	char key[ID_BYTES], value[ALERT_RECORD_BYTES];
 
-	c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(k->id, key),
+	c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(incident->id, key),
 		    alert_record_encode(r, value), c->wall_ms + ALERT_RETENTION_MS);
-	if (!alert_state_merge(c, k))
-		k->is_dirty = true;
+	if (!alert_state_merge(c, incident))
+		incident->is_dirty = true;
 	c->due_at = 0;
 }
 
-void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_t causes)
+void alert_state_acknowledge(struct alert_core *c, struct alert_incident *incident, uint16_t causes)
 {
 	struct alert_record r;
 
-	if (!alert_state_load(c, k, &r))
+	if (!alert_state_load(c, incident, &r))
 		return;
 	r.acknowledged_causes = causes;
-	alert_state_store(c, k, &r);
+	alert_state_store(c, incident, &r);
 }
 
-void alert_state_note_attempts(const struct alert_core *c, struct alert_case *k)
+void alert_state_note_attempts(const struct alert_core *c, struct alert_incident *incident)
 {
 	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, k->id, entries);
+	size_t count = get_entries(c, incident->id, entries);
 
 	for (size_t i = 0; i < count; i++) {
 		struct alert_record r;
@@ -595,61 +604,62 @@ void alert_state_note_attempts(const struct alert_core *c, struct alert_case *k)
 			for (size_t q = 0; q < c->queue_count; q++)
 				if (r.deliveries[j].stamp != 0 &&
 				    r.deliveries[j].receiver == c->queues[q].route.key)
-					k->ever_attempted |= (uint32_t)1 << q;
+					incident->ever_attempted |= (uint32_t)1 << q;
 	}
 }
 
-void alert_state_restore_attempts(struct alert_core *c, struct alert_case *k)
+void alert_state_restore_attempts(struct alert_core *c, struct alert_incident *incident)
 {
-	uint32_t lost = k->ever_attempted & ~k->attempted;
+	uint32_t lost = incident->ever_attempted & ~incident->attempted;
 	struct alert_record r;
 
-	k->ever_attempted = k->attempted;
-	if (lost == 0 || alert_case_is_expiring(c, k) || !alert_state_load(c, k, &r))
+	incident->ever_attempted = incident->attempted;
+	if (lost == 0 || alert_incident_is_expiring(c, incident) ||
+	    !alert_state_load(c, incident, &r))
 		return;
 	for (size_t i = 0; i < c->queue_count; i++)
 		if ((lost >> i & 1) != 0)
 			alert_record_delivery(&r, c->queues[i].route.key)->stamp = c->wall_ms;
-	alert_state_store(c, k, &r);
+	alert_state_store(c, incident, &r);
 }
 
-void alert_state_revive(struct alert_core *c, struct alert_case *k)
+void alert_state_revive(struct alert_core *c, struct alert_incident *incident)
 {
-	if (k->own_record != NULL && k->ended_ms == 0) {
+	if (incident->own_record != NULL && incident->ended_ms == 0) {
 		char key[ID_BYTES];
 
-		c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(k->id, key),
-			    span_of(k->own_record, k->own_record_size),
+		c->host.put(c->host.arg, ALERT_TABLE_INCIDENTS, id_key(incident->id, key),
+			    span_of(incident->own_record, incident->own_record_size),
 			    c->wall_ms + ALERT_RETENTION_MS);
 	}
-	k->complete_at = c->view.count > 1 ? c->now_at + ALERT_HOLD_MS_MAX : 0;
-	alert_state_touch(c, k);
+	incident->complete_at = c->view.count > 1 ? c->now_at + ALERT_HOLD_MS_MAX : 0;
+	alert_state_mark_dirty(c, incident);
 }
 
 /*
  * A single monitor has no other to agree with, so it includes the time. Its IDs are then unique
  * even if it forgets the generations in a restart.
  */
-static uint64_t derive_id(const struct alert_core *c, const struct alert_track *t,
+static uint64_t derive_id(const struct alert_core *c, const struct alert_subject *subject,
 			  const struct alert_record *r)
 {
-	uint64_t id = xxh3(tree_key(t->node), c->salt);
+	uint64_t id = xxh3(tree_key(subject->node), c->salt);
 
 	id = splitmix_of(id ^ r->failure.fact);
 	id = splitmix_of(id ^ r->generation);
 	return c->view.count > 1 ? id : splitmix_of(id ^ r->started_ms);
 }
 
-struct alert_case *alert_state_open(struct alert_core *c, const struct alert_track *t,
-				    struct alert_record *r)
+struct alert_incident *alert_state_open(struct alert_core *c, const struct alert_subject *subject,
+					struct alert_record *r)
 {
-	struct alert_case *k;
+	struct alert_incident *incident;
 
 	r->generation = c->generation_floor + 1;
-	for (k = t->cases; k != NULL; k = k->next_in_track)
-		if (k->fact == r->failure.fact && k->generation >= r->generation)
-			r->generation = k->generation + 1;
-	k = alert_state_add(c, derive_id(c, t, r), r);
-	alert_state_store(c, k, r);
-	return k;
+	for (incident = subject->incidents; incident != NULL; incident = incident->next_in_subject)
+		if (incident->fact == r->failure.fact && incident->generation >= r->generation)
+			r->generation = incident->generation + 1;
+	incident = alert_state_add(c, derive_id(c, subject, r), r);
+	alert_state_store(c, incident, r);
+	return incident;
 }

@@ -2,6 +2,14 @@
  * The state that the modules of core/alert share, and the merging of the monitors' records into it.
  * This header is private to the directory.
  *
+ * The terms are those of hbmon-alerts(7):
+ *
+ * - A subject is something that is monitored, such as a sender, a job or a probe.
+ * - An incident is one failure of a subject, from its start until it is resolved.
+ * - A record is what one monitor has written about an incident in the replicated store.
+ * - A witness of an incident is a monitor that has observed the failure itself.
+ * - The grace period is the time within which every monitor notices a failure or a recovery.
+ *
  * Members that end in _ms are Unix times or durations. Members that end in _at are on the core's
  * clock, which is the monotonic clock plus an offset, so that it can express times before the boot.
  */
@@ -17,7 +25,7 @@
 #define ALERT_HISTORY_MS 30000 /* between reviews of the history; no younger incident is removed */
 
 /* A failure that this monitor observes, or has observed but could not yet record. */
-struct alert_sighting {
+struct alert_observed_failure {
 	struct alert_failure failure; /* its strings point into text */
 	uint64_t since_ms;
 	uint64_t recovered_ms; /* 0 while it lasts */
@@ -28,32 +36,36 @@ struct alert_sighting {
 	char text[];
 };
 
-/* All incidents of one kind and subject. */
-struct alert_track {
-	struct alert_track *next, **prev_next; /* in core.waiting or core.zones, if is_listed */
-	struct tree_node *node; /* in core.tracks; the key is the kind and the subject */
-	struct alert_case *cases;
-	struct alert_sighting *sighting; /* may be NULL */
+/*
+ * A subject or zone, with its incidents of one kind. A subject that is both degraded and down has
+ * two of these.
+ */
+struct alert_subject {
+	struct alert_subject *next, **prev_next; /* in core.waiting or .zones, if needs_review */
+	struct tree_node *node; /* in core.subjects; the key is the kind and the name */
+	struct alert_incident *incidents;
+	struct alert_observed_failure *observed; /* may be NULL */
 	enum alert_kind kind;
 	enum alert_health health;
-	bool is_listed, is_paused, is_recovering;
+	bool needs_review, is_paused, is_recovering;
 	bool is_acknowledged; /* for a zone: its open incident is, which covers the members */
 	/* For a queue: the incident that must be finished first, during one survey. */
 	uint64_t survey;
-	const struct alert_case *oldest;
+	const struct alert_incident *oldest;
 	/* For a zone. */
-	struct alert_case *members;
+	struct alert_incident *members;
 	uint64_t hold_at; /* messages wait for further members until then */
 	bool has_changed; /* one of its own incidents has changed */
 	bool is_retired; /* in the last observation */
 };
 
 /* The merged records of one incident. Each set has one bit per receiver. */
-struct alert_case {
-	struct alert_case *next, **prev_next; /* in core.active, if is_active */
-	struct alert_case *next_in_track, **prev_in_track, *next_in_zone, **prev_in_zone;
-	struct alert_track *track;
-	struct alert_track *zone; /* NULL unless it is a failure of a zone's member */
+struct alert_incident {
+	struct alert_incident *next, **prev_next; /* in core.active, if is_active */
+	struct alert_incident *next_in_subject, **prev_in_subject;
+	struct alert_incident *next_in_zone, **prev_in_zone;
+	struct alert_subject *subject;
+	struct alert_subject *zone; /* NULL unless it is a failure of a zone's member */
 	uint64_t id, fact;
 	uint64_t started_ms, ended_ms;
 	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
@@ -83,7 +95,7 @@ struct alert_case {
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
 	bool has_own_acknowledgement; /* this monitor's record has acknowledged_causes */
 	bool is_relapse; /* it began after its acknowledged zone had begun to recover */
-	bool is_usurped; /* a later failure was sent with the same ID */
+	bool is_id_reused; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */
 	bool is_dirty; /* its records must be merged again */
@@ -127,7 +139,8 @@ struct alert_queue {
 	uint64_t accepted_ms; /* the latest delivery by any monitor */
 	uint64_t tested_ms; /* of the last alert_confirm_receiver; 0 if none */
 	uint64_t attempt_accepted_ms; /* accepted_ms when the last attempt began */
-	uint64_t doubted_ms; /* while it fails, a later accepted_ms shows that it works again */
+	/* While the receiver is failing, an accepted_ms after this shows that it works again. */
+	uint64_t accepted_before_failure_ms;
 	bool is_confirmed; /* this monitor's last attempt has succeeded */
 	bool has_rejections; /* the first message about an open incident is still rejected */
 	enum alert_health health;
@@ -139,15 +152,15 @@ struct alert_core {
 	struct alert_view view;
 	uint64_t now_at, wall_ms;
 	uint64_t due_at; /* of the next tick */
-	uint64_t rested_at; /* no tick is due before then, which bounds their share of the time */
+	uint64_t earliest_tick_at; /* limits the share of the time that ticks take */
 	uint64_t sweep_at, history_at;
-	uint64_t patience_ms;
+	uint64_t grace_ms;
 	uint64_t salt; /* of IDs; a hash of the names of all monitors */
-	struct tree tracks;
-	struct tree cases; /* by their key in the store */
-	struct alert_case *active;
-	struct alert_track *waiting; /* the tracks whose sighting needs a decision */
-	struct alert_track *zones; /* the zones with recent or unfinished incidents */
+	struct tree subjects;
+	struct tree incidents; /* by their key in the store */
+	struct alert_incident *active;
+	struct alert_subject *waiting; /* subjects whose observed failure needs an incident */
+	struct alert_subject *zones; /* the zones with recent or unfinished incidents */
 	uint64_t next_suspect_at; /* when the next persistent suspicion begins to count */
 	uint64_t survey;
 	struct alert_queue queues[ALERT_RECEIVERS_MAX];
@@ -168,108 +181,115 @@ static inline uint64_t alert_max(uint64_t a, uint64_t b)
 }
 
 /* Return whether reminders and escalation are suspended. */
-static inline bool alert_case_is_muted(const struct alert_case *k)
+static inline bool alert_incident_is_muted(const struct alert_incident *incident)
 {
-	return k->is_acknowledged || k->is_paused || k->is_recovering ||
-	       k->track->is_acknowledged || k->track->is_paused ||
-	       (k->zone != NULL && k->zone->is_acknowledged && !k->is_relapse);
+	return incident->is_acknowledged || incident->is_paused || incident->is_recovering ||
+	       incident->subject->is_acknowledged || incident->subject->is_paused ||
+	       (incident->zone != NULL && incident->zone->is_acknowledged && !incident->is_relapse);
 }
 
 /* Return whether an incident ended so long ago that the records of its deliveries may expire. */
-static inline bool alert_case_is_expiring(const struct alert_core *c, const struct alert_case *k)
+static inline bool alert_incident_is_expiring(const struct alert_core *c,
+					      const struct alert_incident *incident)
 {
-	return k->ended_ms != 0 && c->wall_ms > k->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS;
+	return incident->ended_ms != 0 &&
+	       c->wall_ms > incident->ended_ms + ALERT_RETENTION_MS - ALERT_DAY_MS;
 }
 
 /* Return whether the time has come. If it has not, make sure that there is a tick then. */
 bool alert_state_is_time(struct alert_core *c, uint64_t at);
 
-/* Return the track, or NULL if there is none. */
-struct alert_track *alert_state_find_track(const struct alert_core *c, enum alert_kind kind,
-					   struct span subject);
+/* Return the subject, or NULL if there is none. */
+struct alert_subject *alert_state_find_subject(const struct alert_core *c, enum alert_kind kind,
+					       struct span name);
 
-/* Return the track, which is created if necessary. */
-struct alert_track *alert_state_add_track(struct alert_core *c, enum alert_kind kind,
-					  struct span subject);
+/* Return the subject, which is created if necessary. */
+struct alert_subject *alert_state_add_subject(struct alert_core *c, enum alert_kind kind,
+					      struct span name);
 
-/* Return the name of a track's subject or zone. */
-struct span alert_state_subject(const struct alert_track *t);
+/* Return the name of a subject or zone. */
+struct span alert_subject_name(const struct alert_subject *subject);
 
-/* Have the next tick look at a zone, or at a track that has a sighting. */
-void alert_state_list_track(struct alert_core *c, struct alert_track *t);
+/* Have the next tick look at a zone, or at a subject that has an observed failure. */
+void alert_state_schedule_review(struct alert_core *c, struct alert_subject *subject);
 
-/* Undo alert_state_list_track, and free the track if it holds no information. */
-void alert_state_unlist_track(struct alert_core *c, struct alert_track *t);
+/* Undo alert_state_schedule_review, and free the subject if it holds no information. */
+void alert_state_finish_review(struct alert_core *c, struct alert_subject *subject);
 
 /* Return the incident with this ID, or NULL. */
-struct alert_case *alert_state_find(const struct alert_core *c, uint64_t id);
+struct alert_incident *alert_state_find(const struct alert_core *c, uint64_t id);
 
 /* Return the incident that a record describes, which is created if necessary. */
-struct alert_case *alert_state_add(struct alert_core *c, uint64_t id, const struct alert_record *r);
+struct alert_incident *alert_state_add(struct alert_core *c, uint64_t id,
+				       const struct alert_record *r);
 
 /* Put an incident in the active list. */
-void alert_state_activate(struct alert_core *c, struct alert_case *k);
+void alert_state_activate(struct alert_core *c, struct alert_incident *incident);
 
 /* Have the next tick merge the records of an incident again. */
-void alert_state_touch(struct alert_core *c, struct alert_case *k);
+void alert_state_mark_dirty(struct alert_core *c, struct alert_incident *incident);
 
 /* Merge the records of an incident. Return false if it has none left. */
-bool alert_state_merge(struct alert_core *c, struct alert_case *k);
+bool alert_state_merge(struct alert_core *c, struct alert_incident *incident);
 
 /* Free an incident. */
-void alert_state_remove(struct alert_core *c, struct alert_case *k);
+void alert_state_remove(struct alert_core *c, struct alert_incident *incident);
 
 /* Free an incident, and remove its records from this monitor's replica. */
-void alert_state_forget(struct alert_core *c, struct alert_case *k);
+void alert_state_forget(struct alert_core *c, struct alert_incident *incident);
 
 /* Return whether all monitors that have a record of an incident are live. */
-bool alert_state_are_writers_live(const struct alert_core *c, const struct alert_case *k);
+bool alert_state_are_writers_live(const struct alert_core *c,
+				  const struct alert_incident *incident);
 
 /*
  * Describe an incident, with its latest details. They are valid until the next
  * put. Return false if it has no records.
  */
-bool alert_state_describe(const struct alert_core *c, const struct alert_case *k,
-			  struct alert_incident *out);
+bool alert_state_describe(const struct alert_core *c, const struct alert_incident *incident,
+			  struct alert_summary *out);
 
 /* Return the sum of all monitors' stamps for a receiver, and the latest sent_ms. */
-struct alert_delivery alert_state_total(const struct alert_core *c, const struct alert_case *k,
+struct alert_delivery alert_state_total(const struct alert_core *c,
+					const struct alert_incident *incident,
 					const struct alert_route *route);
 
 /*
  * Return whether the delivered alert about a zone certainly stands for a member that has ended:
  * either the alert was firing by then, or a witness of the member has sent it.
  */
-bool alert_state_has_reported(const struct alert_core *c, const struct alert_case *zone,
-			      const struct alert_case *member, const struct alert_route *route);
+bool alert_state_has_reported(const struct alert_core *c, const struct alert_incident *zone,
+			      const struct alert_incident *member, const struct alert_route *route);
 
 /*
  * Read this monitor's record of an incident, or derive an empty one from another monitor's. Its
  * strings are valid until the next put. Return false if the incident has no records.
  */
-bool alert_state_load(const struct alert_core *c, const struct alert_case *k,
+bool alert_state_load(const struct alert_core *c, const struct alert_incident *incident,
 		      struct alert_record *out);
 
 /* Write this monitor's record of an incident, and merge the records again. */
-void alert_state_store(struct alert_core *c, struct alert_case *k, const struct alert_record *r);
+void alert_state_store(struct alert_core *c, struct alert_incident *incident,
+		       const struct alert_record *r);
 
 /* Write the causes that this monitor acknowledges for an incident, or 0 for none. */
-void alert_state_acknowledge(struct alert_core *c, struct alert_case *k, uint16_t causes);
+void alert_state_acknowledge(struct alert_core *c, struct alert_incident *incident,
+			     uint16_t causes);
 
 /* Add the attempts in the current records of an incident to its ever_attempted. */
-void alert_state_note_attempts(const struct alert_core *c, struct alert_case *k);
+void alert_state_note_attempts(const struct alert_core *c, struct alert_incident *incident);
 
 /*
  * Record as this monitor's own the attempts that have vanished from the merged records, so that a
  * recovery follows them. A monitor that has lost its disk may overwrite its earlier record.
  */
-void alert_state_restore_attempts(struct alert_core *c, struct alert_case *k);
+void alert_state_restore_attempts(struct alert_core *c, struct alert_incident *incident);
 
 /* Write this monitor's record of an open incident again, even if it has expired. */
-void alert_state_revive(struct alert_core *c, struct alert_case *k);
+void alert_state_revive(struct alert_core *c, struct alert_incident *incident);
 
-/* Create the track's next incident from r, whose generation this sets. */
-struct alert_case *alert_state_open(struct alert_core *c, const struct alert_track *t,
-				    struct alert_record *r);
+/* Create the subject's next incident from r, whose generation this sets. */
+struct alert_incident *alert_state_open(struct alert_core *c, const struct alert_subject *subject,
+					struct alert_record *r);
 
 #endif

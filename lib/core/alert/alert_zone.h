@@ -3,7 +3,7 @@
  *
  * A zone's incident opens when a new failure is blamed on the zone, or when all its subjects are
  * down. It ends when all members have recovered, or when some have and no other follows within the
- * patience and it is not acknowledged. Members keep their own incidents, but the zone's
+ * grace period and it is not acknowledged. Members keep their own incidents, but the zone's
  * messages stand for theirs.
  */
 #ifndef CORE_ALERT_ALERT_ZONE_H
@@ -15,15 +15,16 @@
 void alert_zone_tick(struct alert_core *c);
 
 /* Return whether a member's incident began or ended within the zone's, and does not outlast it. */
-bool alert_zone_contains(const struct alert_case *zone, const struct alert_case *member);
+bool alert_zone_contains(const struct alert_incident *zone, const struct alert_incident *member);
 
 /* Return whether a member's incident overlaps the zone's, allowing for clock skew. */
-bool alert_zone_overlaps(const struct alert_case *zone, const struct alert_case *member);
+bool alert_zone_overlaps(const struct alert_incident *zone, const struct alert_incident *member);
 
 /* Return whether a message about a zone's incident would have a member for this receiver bit. */
-bool alert_zone_has_member(const struct alert_case *zone, uint32_t receiver);
+bool alert_zone_has_member(const struct alert_incident *zone, uint32_t receiver);
 
-/* Return whether the messages of a zone's incident stand for k at the receiver with this index. */
-bool alert_zone_covers(const struct alert_core *c, const struct alert_case *k, size_t index);
+/* Return whether a zone's messages stand for the incident at the receiver with this index. */
+bool alert_zone_covers(const struct alert_core *c, const struct alert_incident *incident,
+		       size_t index);
 
 #endif

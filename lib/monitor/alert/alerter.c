@@ -23,7 +23,7 @@ static_assert((int)ALERT_RECORD_BYTES <= (int)SHARED_VALUE_BYTES, "a record is o
 enum {
 	ERROR_BYTES = 512,
 	RESULTS = ALERT_REJECTED + 1,
-	PATIENCE_DETECTIONS = 3 /* the least patience, in detection times */
+	GRACE_DETECTIONS = 3 /* the least grace period, in detection times */
 };
 
 /* What is kept about a receiver across reloads, for as long as its name is configured. */
@@ -141,7 +141,7 @@ static struct alert_census count_zone(void *arg, struct span zone)
 static uint32_t route_incident(void *arg, struct span details)
 {
 	const struct alerter *a = arg;
-	struct incident i = incident_details_decode(&(struct alert_incident){ .details = details });
+	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
 	uint32_t selected = 0;
 
 	for (size_t j = 0; j < a->count; j++) {
@@ -156,7 +156,7 @@ static uint32_t route_incident(void *arg, struct span details)
 
 static void warn_unrouted(void *arg, struct span details)
 {
-	struct incident i = incident_details_decode(&(struct alert_incident){ .details = details });
+	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
 
 	(void)arg;
 	log_warning("%s %s is %s, but no %sreceiver matches it (group %s, severity %s)",
@@ -472,11 +472,12 @@ static void retire_if_removed(void *arg, struct subject *s)
 
 void alerter_adopt(struct alerter *a, const struct alerter_config *config)
 {
-	uint64_t least_ms = PATIENCE_DETECTIONS * config->detect_ms;
+	uint64_t least_ms = GRACE_DETECTIONS * config->detect_ms;
 
 	adopt_receivers(a);
 	a->suspect_ms = config->suspect_ms;
-	alert_set_patience(a->core, config->suspect_ms > least_ms ? config->suspect_ms : least_ms);
+	alert_set_grace_period(a->core,
+			       config->suspect_ms > least_ms ? config->suspect_ms : least_ms);
 	event_queue_flush(a->context.events); /* older events must not follow the latest ones */
 	subject_table_each(a->context.subjects, observe_last_event, a);
 	subject_table_each(a->context.subjects, retire_if_removed, a);
@@ -548,7 +549,7 @@ struct incident_visitor {
 	void *arg;
 };
 
-static void visit_incident(void *arg, const struct alert_incident *from)
+static void visit_incident(void *arg, const struct alert_summary *from)
 {
 	const struct incident_visitor *v = arg;
 	struct incident i = incident_details_decode(from);
@@ -562,7 +563,7 @@ void alerter_each_incident(const struct alerter *a, incident_fn *each, void *arg
 		   &(struct incident_visitor){ each, arg });
 }
 
-static void count_open(void *arg, const struct alert_incident *from)
+static void count_open(void *arg, const struct alert_summary *from)
 {
 	uint64_t *counts = arg;
 

@@ -61,7 +61,7 @@ struct span incident_details_encode(const struct incident *i, char room[static A
 	return span_of(room, w.used);
 }
 
-struct incident incident_details_decode(const struct alert_incident *from)
+struct incident incident_details_decode(const struct alert_summary *from)
 {
 	struct wire w = wire_reader(from->details);
 	uint8_t type = wire_u8(&w), severity = wire_u8(&w);

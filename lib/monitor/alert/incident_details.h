@@ -18,7 +18,7 @@ struct span incident_details_encode(const struct incident *i,
  * Decode an incident of the core. Its strings point into from->details. Malformed details yield an
  * incident with the name "unknown", so that the failure is still reported.
  */
-struct incident incident_details_decode(const struct alert_incident *from);
+struct incident incident_details_decode(const struct alert_summary *from);
 
 /* Format an ID as hexadecimal digits. */
 void incident_details_format_id(uint64_t id, char text[static INCIDENT_ID_BYTES]);

@@ -165,7 +165,7 @@ static bool follow_note(const struct sender_sync *y, struct span name)
 
 static struct incident details_of(const struct alert_record *r)
 {
-	const struct alert_incident incident = { .details = r->failure.details };
+	const struct alert_summary incident = { .details = r->failure.details };
 
 	return incident_details_decode(&incident);
 }

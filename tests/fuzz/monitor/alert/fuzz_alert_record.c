@@ -11,7 +11,7 @@
 
 static void check_details(struct span details)
 {
-	struct incident i = incident_details_decode(&(struct alert_incident){ .details = details });
+	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
 	char room[ALERT_DETAILS_BYTES];
 	struct incident again;
 
@@ -19,7 +19,7 @@ static void check_details(struct span details)
 	fuzz_require(strlen(i.name) > 0 && strlen(i.state) > 0);
 	fuzz_require(strlen(i.cause) > 0 && strlen(i.blame) > 0);
 	again = incident_details_decode(
-		&(struct alert_incident){ .details = incident_details_encode(&i, room) });
+		&(struct alert_summary){ .details = incident_details_encode(&i, room) });
 	fuzz_require(again.type == i.type && span_equal(again.output, i.output));
 	fuzz_require(strncmp(again.name, i.name, HEARTBEAT_NAME_BYTES) == 0);
 }

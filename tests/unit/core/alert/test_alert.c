@@ -44,7 +44,7 @@ static void test_alert__a_zone_that_fails_over_seconds_is_one_alert(void **state
 	for (uint32_t i = 1; i <= 5; i++) {
 		w.census.down--;
 		observe_all(&w, down(i), healthy);
-		world_run(&w, PATIENCE_MS / 2);
+		world_run(&w, GRACE_MS / 2);
 	}
 	assert_messages(&w, 0, "ZF5 ZR5");
 	assert_int_equal(w.notices[0].message_id, w.notices[5].message_id);
@@ -65,7 +65,7 @@ static void test_alert__a_member_that_outlasts_its_zone_gets_its_own_alert(void 
 	assert_messages(&w, 0, "ZF2");
 	observe_all(&w, down(1), healthy);
 	observe_all(&w, down(2), healthy);
-	world_run(&w, 2 * PATIENCE_MS);
+	world_run(&w, 2 * GRACE_MS);
 	assert_messages(&w, 0, "ZF2 ZR2 F1");
 	observe_all(&w, down(3), healthy);
 	world_run(&w, 5 * SECOND);
@@ -345,7 +345,7 @@ static void test_alert__a_single_monitor_without_a_disk_does_not_reuse_ids(void 
 	world_release(&w);
 }
 
-static void test_alert__an_incident_outlives_its_only_witness_by_the_patience(void **state)
+static void test_alert__an_incident_outlives_its_only_witness_by_the_grace_period(void **state)
 {
 	struct world w = { .count = 3, .receiver_count = 1 };
 
@@ -353,9 +353,9 @@ static void test_alert__an_incident_outlives_its_only_witness_by_the_patience(vo
 	world_start(&w);
 	node_observe(&w.nodes[0], down(1), failing);
 	node_observe(&w.nodes[1], down(1), healthy);
-	world_run(&w, 3 * PATIENCE_MS);
+	world_run(&w, 3 * GRACE_MS);
 	node_crash(&w.nodes[0], true);
-	world_run(&w, PATIENCE_MS);
+	world_run(&w, GRACE_MS);
 	assert_messages(&w, 0, "F1");
 	world_run(&w, 2 * DETECT_MS);
 	assert_messages(&w, 0, "F1 R1");
@@ -375,7 +375,7 @@ static void test_alert__a_majority_overrules_a_witness_unless_the_failure_is_loc
 	world_run(&w, 5 * SECOND);
 	for (size_t i = 0; i < 4; i++)
 		node_observe(&w.nodes[i / 2], down(1 + i % 2), healthy);
-	world_run(&w, 5 * PATIENCE_MS);
+	world_run(&w, 5 * GRACE_MS);
 	assert_messages(&w, 0, "F2 R1");
 	assert_int_equal(w.notices[2].tag.subject, 1);
 	world_release(&w);
@@ -441,13 +441,13 @@ static void test_alert__a_restored_state_counts_only_if_it_is_newer(void **state
 	observe_all(&w, down(2), restored);
 	restored.health = ALERT_FAILING;
 	observe_all(&w, down(3), restored);
-	world_run(&w, PATIENCE_MS / 2);
+	world_run(&w, GRACE_MS / 2);
 	assert_messages(&w, 0, "F2 F1 R1");
 	assert_int_equal(w.notices[3].tag.subject, 2);
 	world_release(&w);
 }
 
-static void count_incident(void *arg, const struct alert_incident *i)
+static void count_incident(void *arg, const struct alert_summary *i)
 {
 	(void)i;
 	++*(size_t *)arg;

@@ -162,7 +162,7 @@ static void test_alert__an_old_acknowledgement_does_not_cover_a_zone(void **stat
 	fail_in_zone(&w, 2, true);
 	world_run(&w, 20 * SECOND);
 	observe_all(&w, down(2), healthy);
-	world_run(&w, 2 * PATIENCE_MS);
+	world_run(&w, 2 * GRACE_MS);
 	assert_messages(&w, 0, "F1 ZF2 ZR1");
 	world_release(&w);
 }

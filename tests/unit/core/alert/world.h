@@ -15,7 +15,7 @@ enum {
 	RECEIVERS = 2,
 	STEP_MS = 50,
 	DETECT_MS = 3000,
-	PATIENCE_MS = 10000,
+	GRACE_MS = 10000,
 	TIMEOUT_MS = 4000,
 	SECOND = 1000
 };
@@ -345,7 +345,7 @@ static inline void host_send(void *arg, size_t receiver, const struct alert_mess
 	a->fault = n->faults[receiver];
 	a->ends_ms = w->now_ms + (a->fault >= HANGS ? TIMEOUT_MS : unit_below(&w->random, 300));
 	for (size_t i = 0; i < m->count; i++) {
-		const struct alert_incident *from = &m->incidents[i];
+		const struct alert_summary *from = &m->incidents[i];
 
 		assert_int_equal(from->ended_ms != 0, m->is_resolved);
 		a->notices[i] = (struct notice){ .id = from->id,
@@ -407,7 +407,7 @@ static inline void node_start(struct node *n)
 	n->booted_ms = w->now_ms;
 	n->is_settled = w->count == 1;
 	alert_set_receivers(n->core, w->routes, w->receiver_count);
-	alert_set_patience(n->core, PATIENCE_MS);
+	alert_set_grace_period(n->core, GRACE_MS);
 	for (size_t i = 0; i < w->count; i++) {
 		struct node *other = &w->nodes[i];
 

@@ -111,7 +111,7 @@ static void test_subject_health__maintenance_hides_a_failure_but_not_a_recovery(
 static void test_subject_health__a_degraded_subject_is_a_warning_with_its_reason(void **state)
 {
 	struct fixture f = start(0);
-	struct alert_incident shared = { .id = 0xabc };
+	struct alert_summary shared = { .id = 0xabc };
 	struct subject_health_room room;
 	struct incident i;
 	struct event e;

@@ -5,23 +5,23 @@
  *
  * - when a witness observes the recovery, and no live witness still observes the failure;
  * - when a majority of the monitors have observed the recovery, unless the failure is local;
- * - when it has had no live witness for the patience, at a monitor that observes no failure.
+ * - when it has had no live witness for the grace period, at a monitor that observes no failure.
  */
-#ifndef CORE_ALERT_ALERT_WITNESS_H
-#define CORE_ALERT_ALERT_WITNESS_H
+#ifndef CORE_ALERT_ALERT_LIFECYCLE_H
+#define CORE_ALERT_ALERT_LIFECYCLE_H
 
 #include "core/alert/alert_state.h"
 
 /* Record an observation, and open or join an incident at once if that is possible. */
-void alert_witness_observe(struct alert_core *c, const struct alert_observation *o);
+void alert_lifecycle_observe(struct alert_core *c, const struct alert_observation *o);
 
-/* Review the active incidents and the waiting tracks. The view must be settled. */
-void alert_witness_tick(struct alert_core *c);
+/* Review the active incidents and the waiting subjects. The view must be settled. */
+void alert_lifecycle_tick(struct alert_core *c);
 
 /* End an open incident at ended_ms, and record which receivers must learn about it. */
-void alert_witness_end(struct alert_core *c, struct alert_case *k, uint64_t ended_ms);
+void alert_lifecycle_end(struct alert_core *c, struct alert_incident *incident, uint64_t ended_ms);
 
 /* See alert_acknowledge_warnings. */
-bool alert_witness_acknowledge(struct alert_core *c, struct span subject);
+bool alert_lifecycle_acknowledge(struct alert_core *c, struct span name);
 
 #endif

@@ -1,0 +1,485 @@
+/*
+ * Monitors observe the same failure at different times, so a failure that this monitor observes may
+ * belong to an incident that is open, to one that has just ended, or to none. Where that is in
+ * doubt, the monitor waits, and opens a new incident if the failure persists.
+ */
+#include "core/alert/alert_lifecycle.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "core/alert/alert_claim.h"
+
+#include "base/banned.h"
+
+static bool is_overruled(const struct alert_core *c, const struct alert_incident *incident)
+{
+	return !incident->is_local && incident->recovered_count > c->view.count / 2;
+}
+
+/* Return the receivers that an incident concerns if it ends at ended_ms. */
+static uint32_t owed_receivers(const struct alert_core *c, const struct alert_incident *incident,
+			       uint64_t ended_ms)
+{
+	bool is_muted = alert_incident_is_muted(incident);
+	uint32_t owed = 0;
+
+	for (size_t i = 0; i < c->queue_count; i++) {
+		uint64_t after_ms = c->queues[i].route.after_ms;
+
+		if (after_ms == 0 || (!is_muted && ended_ms >= incident->started_ms + after_ms))
+			owed |= (uint32_t)1 << i;
+	}
+	return owed & incident->selected;
+}
+
+void alert_lifecycle_end(struct alert_core *c, struct alert_incident *incident, uint64_t ended_ms)
+{
+	uint32_t owed = owed_receivers(c, incident, ended_ms);
+	struct alert_record r;
+
+	if (!alert_state_load(c, incident, &r))
+		return;
+	r.ended_ms = alert_max(ended_ms, incident->started_ms);
+	for (size_t i = 0; i < c->queue_count; i++)
+		if ((owed >> i & 1) != 0)
+			alert_record_delivery(&r, c->queues[i].route.key)->is_owed = true;
+	alert_state_store(c, incident, &r);
+}
+
+static void set_role(struct alert_core *c, struct alert_incident *incident, enum alert_role role)
+{
+	struct alert_record r;
+
+	if (!alert_state_load(c, incident, &r))
+		return;
+	r.role = role;
+	r.is_retired = incident->subject->is_retired;
+	r.recovered_ms = role == ALERT_ROLE_RECOVERED ? c->wall_ms : 0;
+	if (role == ALERT_ROLE_FAILING) {
+		r.is_acknowledged = incident->subject->is_acknowledged;
+		r.is_paused = incident->subject->is_paused;
+		r.is_recovering = incident->subject->is_recovering;
+	}
+	alert_state_store(c, incident, &r);
+}
+
+/* A witness tells the others about an acknowledgement, maintenance and a delayed recovery. */
+static void publish_muting(struct alert_core *c, struct alert_incident *incident)
+{
+	if (incident->role == ALERT_ROLE_FAILING && incident->ended_ms == 0 &&
+	    (incident->is_own_acknowledged != incident->subject->is_acknowledged ||
+	     incident->is_own_paused != incident->subject->is_paused ||
+	     incident->is_own_recovering != incident->subject->is_recovering))
+		set_role(c, incident, ALERT_ROLE_FAILING);
+}
+
+/* --- Observed failures. */
+
+static struct span copy_to(char **room, struct span text)
+{
+	struct span copy = span_of(*room, text.len);
+
+	if (text.len > 0)
+		memcpy(*room, text.data, text.len);
+	*room += text.len;
+	return copy;
+}
+
+static struct alert_observed_failure *new_observed_failure(const struct alert_failure *f,
+							   uint64_t since_ms)
+{
+	struct alert_observed_failure *observed =
+		mem_zalloc(1, sizeof(*observed) + f->subject.len + f->zone.len + f->details.len);
+	char *room = observed->text;
+
+	assert(f->zone.len <= ALERT_NAME_BYTES);
+	assert(f->details.len <= ALERT_DETAILS_BYTES);
+	observed->failure = *f;
+	observed->failure.subject = copy_to(&room, f->subject);
+	observed->failure.zone = copy_to(&room, f->zone);
+	observed->failure.details = copy_to(&room, f->details);
+	observed->since_ms = since_ms;
+	return observed;
+}
+
+static void drop_observed_failure(struct alert_subject *subject)
+{
+	mem_free(subject->observed);
+	subject->observed = NULL;
+}
+
+static void open_incident(struct alert_core *c, const struct alert_subject *subject,
+			  const struct alert_observed_failure *observed)
+{
+	struct alert_record r = { .failure = observed->failure,
+				  .role = observed->recovered_ms == 0 ? ALERT_ROLE_FAILING
+								      : ALERT_ROLE_RECOVERED,
+				  .is_acknowledged = subject->is_acknowledged,
+				  .is_paused = subject->is_paused,
+				  .started_ms = observed->since_ms,
+				  .recovered_ms = observed->recovered_ms };
+	struct alert_incident *incident;
+
+	alert_claim_read(c);
+	incident = alert_state_open(c, subject, &r);
+	if (incident->selected == 0 && c->queue_count > 0)
+		c->host.on_unrouted(c->host.arg, observed->failure.details);
+	if (observed->recovered_ms != 0)
+		alert_lifecycle_end(c, incident, observed->recovered_ms);
+}
+
+static void join_incident(struct alert_core *c, struct alert_incident *incident,
+			  const struct alert_observed_failure *observed)
+{
+	struct alert_record r;
+
+	if (!alert_state_load(c, incident, &r))
+		return;
+	r.role = ALERT_ROLE_FAILING;
+	r.failure.is_zone_blamed |= observed->failure.is_zone_blamed;
+	/* A later start keeps the details of the monitor that opened the incident. */
+	r.started_ms = alert_max(observed->since_ms, incident->started_ms + 1);
+	r.recovered_ms = 0;
+	r.is_acknowledged = incident->subject->is_acknowledged;
+	r.is_paused = incident->subject->is_paused;
+	r.is_recovering = false;
+	alert_state_store(c, incident, &r);
+}
+
+/* Record the details of an observed failure, if they are an update or have a cause that is new. */
+static void update_incident(struct alert_core *c, struct alert_incident *incident,
+			    const struct alert_observed_failure *observed, bool is_update)
+{
+	struct alert_summary current;
+	struct alert_record r;
+
+	if ((observed->failure.causes & ~incident->causes) == 0 &&
+	    (!is_update || !alert_state_describe(c, incident, &current) ||
+	     span_equal(current.details, observed->failure.details)))
+		return;
+	if (!alert_state_load(c, incident, &r))
+		return;
+	r.failure.details = observed->failure.details;
+	r.failure.causes |= observed->failure.causes;
+	r.updated_ms = alert_max(c->wall_ms, r.updated_ms + 1);
+	alert_state_store(c, incident, &r);
+}
+
+/* Return whether this monitor has recorded the failure in the incident, even before a restart. */
+static bool is_recorded_in(const struct alert_incident *incident,
+			   const struct alert_observed_failure *observed)
+{
+	return incident->role == ALERT_ROLE_FAILING ||
+	       (incident->role == ALERT_ROLE_RECOVERED && observed->is_restored &&
+		observed->since_ms <= incident->own_recovered_ms);
+}
+
+/* Return the open incident that an observed failure belongs to, or NULL. */
+static struct alert_incident *find_open(const struct alert_subject *subject,
+					const struct alert_observed_failure *observed)
+{
+	struct alert_incident *found = NULL;
+
+	for (struct alert_incident *incident = subject->incidents; incident != NULL;
+	     incident = incident->next_in_subject) {
+		bool has_lasted =
+			incident->failing_count > 0 && incident->fact == observed->failure.fact;
+
+		if (incident->ended_ms == 0 && is_recorded_in(incident, observed))
+			return incident;
+		if (incident->ended_ms != 0 ||
+		    (incident->role == ALERT_ROLE_RECOVERED && !has_lasted))
+			continue;
+		if (found == NULL || incident->fact == observed->failure.fact)
+			found = incident;
+	}
+	return found;
+}
+
+/*
+ * Return when an observed failure may open an incident, given that it may be a late view of
+ * one that has ended. Return 0 if it cannot be.
+ */
+static uint64_t earliest_open_at(const struct alert_core *c, const struct alert_subject *subject,
+				 const struct alert_observed_failure *observed)
+{
+	uint64_t at = 0;
+
+	for (const struct alert_incident *incident = subject->incidents; incident != NULL;
+	     incident = incident->next_in_subject) {
+		bool is_alike = incident->role == ALERT_ROLE_NONE &&
+				incident->fact == observed->failure.fact;
+
+		if (incident->ended_ms == 0)
+			continue;
+		if (is_recorded_in(incident, observed) ||
+		    (is_alike &&
+		     (incident->is_fact_unique || observed->since_ms <= incident->ended_ms)))
+			at = alert_max(at, is_overruled(c, incident)
+						   ? ALERT_NEVER
+						   : incident->ended_at + c->grace_ms);
+		else if (is_alike && observed->since_ms <= incident->ended_ms + ALERT_SKEW_MS)
+			at = alert_max(at, observed->counts_at + ALERT_SKEW_MS);
+	}
+	return at;
+}
+
+/* Return whether a subject is known to be down, which makes a suspicion redundant. */
+static bool is_known_down(const struct alert_core *c, struct span name)
+{
+	const struct alert_subject *down = alert_state_find_subject(c, ALERT_DOWN, name);
+
+	for (const struct alert_incident *incident = down == NULL ? NULL : down->incidents;
+	     incident != NULL; incident = incident->next_in_subject)
+		if (incident->ended_ms == 0)
+			return true;
+	return false;
+}
+
+/* Open or join an incident for the subject's observed failure. Return false if that has to wait. */
+static bool assign_to_incident(struct alert_core *c, struct alert_subject *subject)
+{
+	struct alert_observed_failure *observed = subject->observed;
+	struct alert_incident *incident;
+	uint64_t open_at;
+
+	if (observed == NULL)
+		return true;
+	if (!c->view.is_settled)
+		return false;
+	if (!alert_state_is_time(c, observed->counts_at)) {
+		if (subject->kind == ALERT_SUSPECT)
+			c->next_suspect_at = alert_min(c->next_suspect_at, observed->counts_at);
+		return false;
+	}
+	incident = find_open(subject, observed);
+	open_at = incident == NULL ? earliest_open_at(c, subject, observed) : 0;
+	if (observed->recovered_ms != 0) {
+		if (incident == NULL && open_at == 0)
+			open_incident(c, subject, observed);
+		drop_observed_failure(subject);
+		return true;
+	}
+	if (incident == NULL &&
+	    (!alert_state_is_time(c, open_at) ||
+	     (subject->kind == ALERT_SUSPECT && is_known_down(c, alert_subject_name(subject)))))
+		return false;
+	if (incident == NULL)
+		open_incident(c, subject, observed);
+	else if (incident->role != ALERT_ROLE_FAILING)
+		join_incident(c, incident, observed);
+	if (incident != NULL)
+		update_incident(c, incident, observed, observed->is_update);
+	observed->is_recorded = true;
+	observed->is_update = false;
+	return true;
+}
+
+/* Replace the details of a subject's observed failure, which remains the same failure. */
+static void renew_observed_failure(struct alert_subject *subject,
+				   const struct alert_failure *update)
+{
+	const struct alert_observed_failure *old = subject->observed;
+	struct alert_failure f = old->failure;
+	struct alert_observed_failure *observed;
+
+	f.details = update->details;
+	f.causes = update->causes;
+	observed = new_observed_failure(&f, old->since_ms);
+	observed->counts_at = old->counts_at;
+	observed->is_restored = old->is_restored;
+	observed->is_recorded = old->is_recorded;
+	observed->is_update = true;
+	drop_observed_failure(subject);
+	subject->observed = observed;
+}
+
+static void update_observed_failure(struct alert_core *c, struct alert_subject *subject,
+				    const struct alert_observation *o)
+{
+	struct alert_observed_failure *observed = subject->observed;
+	bool counts = observed != NULL && observed->counts_at <= c->now_at;
+
+	if (o->health == ALERT_FAILING) {
+		if (counts && observed->recovered_ms == 0) {
+			if (o->is_update)
+				renew_observed_failure(subject, &o->failure);
+			return;
+		}
+		drop_observed_failure(subject);
+		subject->observed = new_observed_failure(&o->failure, o->since_ms);
+		subject->observed->is_restored = o->is_restored;
+		subject->observed->is_update = o->is_update;
+		subject->observed->counts_at = c->now_at + o->delay_ms;
+	} else if (!counts || observed->is_recorded || c->view.is_settled ||
+		   (observed->is_restored && o->health == ALERT_UNDECIDED)) {
+		drop_observed_failure(subject);
+	} else if (o->health == ALERT_HEALTHY && observed->recovered_ms == 0) {
+		observed->recovered_ms = c->wall_ms; /* it is recorded once the view has settled */
+	}
+}
+
+/* Return whether this monitor has recorded an acknowledgement of the subject's open incident. */
+static bool was_acknowledged(const struct alert_subject *subject)
+{
+	for (const struct alert_incident *incident = subject->incidents; incident != NULL;
+	     incident = incident->next_in_subject)
+		if (incident->ended_ms == 0 && incident->role == ALERT_ROLE_FAILING &&
+		    incident->is_own_acknowledged)
+			return true;
+	return false;
+}
+
+void alert_lifecycle_observe(struct alert_core *c, const struct alert_observation *o)
+{
+	struct alert_subject *subject =
+		alert_state_find_subject(c, o->failure.kind, o->failure.subject);
+
+	assert(o->failure.kind != ALERT_ZONE);
+	if (subject == NULL && o->health == ALERT_HEALTHY)
+		return;
+	if (subject == NULL)
+		subject = alert_state_add_subject(c, o->failure.kind, o->failure.subject);
+	for (struct alert_incident *incident = subject->incidents; incident != NULL;
+	     incident = incident->next_in_subject)
+		if (incident->is_dirty) /* the next tick removes it if it has expired */
+			(void)alert_state_merge(c, incident);
+	/* The previously observed failure may have become due since the last tick. */
+	(void)assign_to_incident(c, subject);
+	subject->health = o->health;
+	subject->is_retired = o->is_retired;
+	/* A recovery clears the subject's acknowledgement, but the incident still needs it. */
+	subject->is_acknowledged =
+		o->is_acknowledged || (o->is_recovering && was_acknowledged(subject));
+	subject->is_recovering = o->is_recovering;
+	subject->is_paused = o->is_paused;
+	update_observed_failure(c, subject, o);
+	for (struct alert_incident *incident = subject->incidents; incident != NULL;
+	     incident = incident->next_in_subject) {
+		if (o->is_restored && o->health == ALERT_HEALTHY &&
+		    o->since_ms <= incident->own_started_ms)
+			continue;
+		if (incident->role == ALERT_ROLE_FAILING && o->health == ALERT_HEALTHY)
+			set_role(c, incident, ALERT_ROLE_RECOVERED);
+		else
+			publish_muting(c, incident);
+	}
+	if (subject->observed != NULL || subject->incidents != NULL)
+		c->due_at = 0;
+	if (assign_to_incident(c, subject))
+		alert_state_finish_review(c, subject);
+	else
+		alert_state_schedule_review(c, subject);
+}
+
+bool alert_lifecycle_acknowledge(struct alert_core *c, struct span name)
+{
+	bool has_open = false;
+
+	if (is_known_down(c, name))
+		return false;
+	for (enum alert_kind kind = ALERT_DEGRADED; kind <= ALERT_SUSPECT; kind++) {
+		const struct alert_subject *subject = alert_state_find_subject(c, kind, name);
+
+		for (struct alert_incident *incident = subject == NULL ? NULL : subject->incidents;
+		     incident != NULL; incident = incident->next_in_subject) {
+			if (incident->ended_ms != 0)
+				continue;
+			alert_state_acknowledge(c, incident, incident->causes | ALERT_CAUSE_ANY);
+			has_open = true;
+		}
+	}
+	return has_open;
+}
+
+/* --- Review. */
+
+static bool overlaps_another(const struct alert_incident *incident,
+			     const struct alert_observed_failure *observed)
+{
+	for (const struct alert_incident *other = incident->subject->incidents; other != NULL;
+	     other = other->next_in_subject)
+		if (other != incident && other->started_ms <= observed->recovered_ms &&
+		    (other->ended_ms == 0 || other->ended_ms >= observed->since_ms))
+			return true;
+	return false;
+}
+
+/*
+ * Return whether the two sides of a partition have given one ID to different failures, and this
+ * monitor's is the later one or may have been left out of the messages.
+ */
+static bool has_collided(const struct alert_incident *incident)
+{
+	if (incident->ended_ms == 0 || incident->role == ALERT_ROLE_NONE ||
+	    incident->is_fact_unique)
+		return false;
+	return incident->own_started_ms > incident->ended_ms + ALERT_SKEW_MS ||
+	       (incident->is_id_reused && incident->role == ALERT_ROLE_RECOVERED);
+}
+
+/* Move this monitor's failure to a new incident. One that still lasts is decided afresh. */
+static void split_incident(struct alert_core *c, struct alert_incident *incident)
+{
+	struct alert_record r;
+
+	if (incident->role == ALERT_ROLE_RECOVERED && alert_state_load(c, incident, &r)) {
+		struct alert_observed_failure *observed =
+			new_observed_failure(&r.failure, r.started_ms);
+
+		observed->recovered_ms = alert_max(r.recovered_ms, r.started_ms);
+		if (!overlaps_another(incident, observed))
+			open_incident(c, incident->subject, observed);
+		mem_free(observed);
+	}
+	set_role(c, incident, ALERT_ROLE_NONE);
+}
+
+static bool is_over(struct alert_core *c, struct alert_incident *incident)
+{
+	if (incident->role == ALERT_ROLE_RECOVERED)
+		return incident->failing_count == 0 || is_overruled(c, incident);
+	if (incident->role == ALERT_ROLE_FAILING || incident->failing_count > 0) {
+		incident->orphaned_at = 0;
+		return false;
+	}
+	if (incident->orphaned_at == 0)
+		incident->orphaned_at = c->now_at;
+	return incident->subject->health == ALERT_HEALTHY &&
+	       alert_state_is_time(c, incident->orphaned_at + c->grace_ms);
+}
+
+static void review(struct alert_core *c, struct alert_incident *incident)
+{
+	const struct alert_observed_failure *observed = incident->subject->observed;
+
+	/* This monitor has lost its view in a restart, so it has not observed a recovery. */
+	if (incident->role == ALERT_ROLE_FAILING && incident->subject->health == ALERT_HEALTHY)
+		set_role(c, incident, ALERT_ROLE_NONE);
+	publish_muting(c, incident);
+	if (incident->ended_ms == 0 && is_over(c, incident))
+		alert_lifecycle_end(c, incident, c->wall_ms);
+	if (has_collided(incident))
+		split_incident(c, incident);
+	/* Partitioned monitors may each have opened an incident for the same failure. */
+	if (incident->ended_ms == 0 && incident->role == ALERT_ROLE_NONE &&
+	    incident->failing_count == 0 && observed != NULL && observed->is_recorded)
+		join_incident(c, incident, observed);
+}
+
+void alert_lifecycle_tick(struct alert_core *c)
+{
+	struct alert_subject *next;
+
+	assert(c->view.is_settled);
+	for (struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next)
+		if (incident->subject->kind != ALERT_ZONE)
+			review(c, incident);
+	c->next_suspect_at = ALERT_NEVER;
+	for (struct alert_subject *subject = c->waiting; subject != NULL; subject = next) {
+		next = subject->next;
+		if (assign_to_incident(c, subject))
+			alert_state_finish_review(c, subject);
+	}
+}
