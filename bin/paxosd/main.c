@@ -5,133 +5,21 @@
 #include <stddef.h>
 
 #include "cli/opt.h"
-#include "replica/replica.h"
+#include "options.h"
 #include "run.h"
-#include "settings.h"
 
 #include "base/banned.h"
 
 static struct run_config config;
 
-#define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct run_config, field)
-#define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct run_config, field)
-#define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct run_config, field)
-#define NUMBER(field, least, most) \
-	.kind = OPT_NUMBER, .min = (least), .max = (most), \
-	.offset = offsetof(struct run_config, field)
-#define SIZE(field, least) \
-	.kind = OPT_SIZE, .argument = "SIZE", .min = (least), .max = (uint64_t)1 << 50, \
-	.offset = offsetof(struct run_config, field)
-#define TIME(field, least) \
-	.kind = OPT_DURATION, .argument = "TIME", .min = (least), .max = UINT64_MAX / 2, \
-	.offset = offsetof(struct run_config, field)
-#define CHOICE(field, names) \
-	.kind = OPT_CHOICE, .choices = (names), .offset = offsetof(struct run_config, field)
-#define RELOADABLE .is_reloadable = true
-
-static const char *const auto_compact_names[] = {
-	[REPLICA_COMPACT_YIELD] = "yield",
-	[REPLICA_COMPACT_ALWAYS] = "always",
-	[REPLICA_COMPACT_NEVER] = "never",
-	NULL,
-};
-
-/* clang-format off */
-static const struct opt options[] = {
-	{ .name = "name", .letter = 'n', .argument = "NAME", .validate = settings_check_name,
-	  .help = "name of this member (default: from the data directory or the member list)",
-	  TEXT(name) },
-	{ .name = "data", .letter = 'd', .argument = "DIR", .hint = OPT_HINT_DIR,
-	  .help = "data directory (default: ./NAME.paxosd)", TEXT(data) },
-	{ .name = "new", .is_command_line_only = true,
-	  .help = "create a new store in an empty data directory", FLAG(is_new) },
-	{ .name = "listen-client", .letter = 'l', .argument = "ADDRESS",
-	  .validate = settings_check_address,
-	  .help = "listening address for clients; repeatable (default: 127.0.0.1:2379)",
-	  TEXTS(listen_client) },
-	{ .name = "advertise", .argument = "ADDRESS", .validate = settings_check_address,
-	  .help = "client address to advertise (default: listening address)",
-	  TEXTS(advertise), RELOADABLE },
-	{ .name = "allow-origin", .argument = "ORIGIN", .validate = settings_check_origin,
-	  .help = "allow browsers from this origin, such as http://localhost:3000",
-	  TEXTS(allow_origin), RELOADABLE },
-	TLS_OPTIONS(offsetof(struct run_config, tls)),
-	TLS_CLIENT_AUTH_OPTION(offsetof(struct run_config, tls_client_auth)),
-	{ .name = "allow-plaintext", .help = "also serve clients without TLS, for a migration",
-	  FLAG(allows_plaintext), RELOADABLE },
-	{ .name = "listen-peer", .argument = "ADDRESS", .validate = settings_check_address,
-	  .help = "address to listen on for peers (default: from the member list)",
-	  TEXT(listen_peer) },
-	{ .name = "cluster", .letter = 'c', .argument = "NAME=ADDRESS,...",
-	  .validate = settings_check_cluster,
-	  .help = "names and peer addresses of the members of a new cluster", TEXT(cluster) },
-	{ .name = "join", .argument = "URL,...", .conflicts = "cluster new",
-	  .help = "join the running cluster at these client URLs", TEXT(join) },
-	{ .name = "join-cert", .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .help = "client certificate for --join (default: this member's certificate)",
-	  TEXT(join_cert) },
-	{ .name = "join-key", .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .help = "private key for --join-cert", TEXT(join_key) },
-	{ .name = "protocol", .argument = "PROTOCOL", .validate = settings_check_protocol,
-	  .help = "consensus protocol: paxos (default), raft or zab", TEXT(protocol) },
-	{ .name = "key-file", .letter = 'k', .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .help = "shared key that authenticates members and encrypts their traffic; repeatable",
-	  TEXTS(key_files), RELOADABLE },
-	{ .name = "insecure", .help = "serve remote clients even while authentication is disabled",
-	  FLAG(is_insecure), RELOADABLE },
-	{ .name = "quota",
-	  .help = "store size at which writes are refused (default: 2G)",
-	  SIZE(quota_bytes, 1 << 20), RELOADABLE },
-	{ .name = "auto-compact", .argument = "MODE",
-	  .help = "automatic compaction: always, never, or yield to clients (the default)",
-	  CHOICE(auto_compact, auto_compact_names), RELOADABLE },
-	{ .name = "keep-revisions", .argument = "N",
-	  .help = "keep at most N revisions of history (default: 50000)",
-	  NUMBER(keep_revisions, 1, UINT64_MAX - 1), RELOADABLE },
-	{ .name = "keep-time", .help = "keep history for at most this time (default: 1h)",
-	  TIME(keep_ms, 1), RELOADABLE },
-	{ .name = "keep-size",
-	  .help = "keep at most this much history (default: an eighth of the quota)",
-	  SIZE(keep_bytes, 1 << 16), RELOADABLE },
-	{ .name = "watch-progress-notify-interval",
-	  .help = "interval of progress notifications to idle watches (default: 10m)",
-	  TIME(watch_progress_ms, 100), RELOADABLE },
-	{ .name = "election", .help = "minimum election timeout (default: 300ms)",
-	  TIME(election_ms, 10), RELOADABLE },
-	{ .name = "heartbeat", .help = "interval between the leader's heartbeats",
-	  TIME(heartbeat_ms, 1) },
-	{ .name = "trace", .argument = "FILE", .hint = OPT_HINT_FILE,
-	  .help = "record consensus events for paxosctl replay", TEXT(trace) },
-	{ .name = "trace-max",
-	  .help = "maximum size of all traces, including earlier ones (default: 1G)",
-	  SIZE(trace_bytes, 1 << 16) },
-	{ .name = "dev", .argument = "N", .is_command_line_only = true, .conflicts = "config",
-	  .help = "run a development cluster of N members on this host",
-	  NUMBER(dev_members, 1, 9) },
-	DAEMON_OPTIONS(offsetof(struct run_config, daemon)),
-	{ .name = NULL },
-};
-/* clang-format on */
-
 static opt_run start;
-
-static const struct opt_group option_groups[] = {
-	{ .title = "Member", .first = "name" },
-	{ .title = "Clients", .first = "listen-client" },
-	{ .title = "Cluster", .first = "listen-peer" },
-	{ .title = "Storage", .first = "quota" },
-	{ .title = "Timing", .first = "watch-progress-notify-interval" },
-	{ .title = "Development", .first = "trace" },
-	{ .title = "Daemon", .first = "config" },
-	{ .title = NULL },
-};
 
 static const struct opt_verb run_verb = {
 	.name = "run",
 	.summary = "Run a member of a replicated key-value store.",
 	.operands = "",
-	.options = options,
-	.groups = option_groups,
+	.options = run_options,
+	.groups = run_option_groups,
 	.config = &config,
 	.run = start,
 };

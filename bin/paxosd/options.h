@@ -1,0 +1,15 @@
+/*
+ * The options of paxosd, most of which are also the keys of paxosd.conf(5).
+ */
+#ifndef PAXOSD_OPTIONS_H
+#define PAXOSD_OPTIONS_H
+
+#include "cli/opt.h"
+
+/* The offsets refer to struct run_config. */
+extern const struct opt run_options[];
+
+/* The headings of run_options in --help. */
+extern const struct opt_group run_option_groups[];
+
+#endif
