@@ -1,6 +1,5 @@
 /*
- * This module drives its HTTP client itself, because net/http/http_loop takes one of the few hooks
- * of the loop, and the number of receivers is not limited.
+ * URLs and headers may contain secrets, so messages show only the host.
  */
 #include "monitor/notify/http_delivery.h"
 
@@ -16,8 +15,8 @@
 #include "monitor/notify/secret_mask.h"
 #include "monitor/notify/template.h"
 #include "monitor/notify/wording.h"
-#include "net/http/http_client.h"
-#include "net/loop.h"
+#include "net/http/http_loop.h"
+#include "net/tls/tls_client.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -52,9 +51,9 @@ struct http_delivery {
 	size_t headers_bytes; /* upper bound after expansion */
 	uint64_t timeout_ms;
 	uint64_t retry_after_s; /* of the last response */
-	struct http_client *client;
-	struct loop_poll *poll;
-	struct loop_timer *timer;
+	const char *proxy; /* NULL: as the environment specifies */
+	struct tls_client *tls;
+	struct http_loop *client;
 	struct request *requests;
 };
 
@@ -198,8 +197,10 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 		return config_section_error(section, s->url_file != NULL ? "url-file" : "url", err,
 					    "a webhook has one URL; hint: add another receiver");
 	d->timeout_ms = s->route.timeout_ms;
-	if (http_client_open(&d->client, err) < 0 ||
-	    http_client_set_tls(d->client, &s->tls, err) < 0)
+	if (s->proxy != NULL)
+		d->proxy = arena_copy(&d->arena, span_str(s->proxy));
+	d->tls = tls_client_new(NULL, "http/1.1");
+	if (http_loop_load(err) < 0 || tls_client_set(d->tls, &s->tls, err) < 0)
 		return config_section_error(section, NULL, err, "%s", err->text);
 	return 0;
 }
@@ -223,12 +224,6 @@ static void add_redacted(struct buf *out, const struct request *r, struct span t
 	secret_mask_free(mask);
 }
 
-/* Return the final status, even if the body is incomplete, or 0 if none has arrived. */
-static unsigned status_of(const struct http_answer *answer)
-{
-	return answer->status >= 200 ? answer->status : 0;
-}
-
 /* Append the reason for a failed request, without the address if that only repeats host. */
 static void add_reason(struct buf *out, struct span host, const char *reason)
 {
@@ -250,7 +245,7 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 	struct span host = host_of(r->url), reason;
 	char time[NUM_TEXT_BYTES];
 
-	if (status_of(answer) != 0) {
+	if (answer->status != 0) {
 		buf_addf(&text, "HTTP status %u%s", answer->status,
 			 r->response.size > 0 ? ": " : "");
 		add_redacted(&text, r, buf_span(&r->response));
@@ -285,7 +280,7 @@ static bool on_body(void *arg, struct span piece)
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct request *r = arg;
-	unsigned status = status_of(answer);
+	unsigned status = answer->status;
 	struct err err;
 
 	LIST_UNLINK(r);
@@ -295,20 +290,6 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	r->on_done(r->arg, status / 100 == 2 ? NULL : err.text,
 		   status == 400 || status == 413 || status == 422);
 	free_request(r);
-}
-
-static void run_client(void *arg)
-{
-	struct http_delivery *d = arg;
-
-	(void)http_client_run(d->client, 0); /* cannot fail without a wait */
-	loop_timer_set(d->timer, http_client_due_ms(d->client));
-}
-
-static void on_readable(void *arg, unsigned events)
-{
-	(void)events;
-	run_client(arg);
 }
 
 static void add_target(struct buf *out, const char *url, const char *path)
@@ -328,11 +309,13 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 {
 	struct request *r = mem_zalloc(1, sizeof(*r));
 	struct buf url = BUF_INIT(2 * URL_BYTES), headers = BUF_INIT(2 * HEADERS_BYTES);
-	struct http_call call = { .method = request->method,
-				  .content_type = request->content_type,
+	struct http_service service = { .method = request->method,
+					.content_type = request->content_type,
+					.proxy = d->proxy,
+					.tls = d->tls };
+	struct http_call call = { .service = &service,
 				  .body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
 				  .timeout_ms = d->timeout_ms,
-				  .is_isolated = true,
 				  .on_body = on_body,
 				  .on_done = on_answer,
 				  .arg = r };
@@ -350,10 +333,9 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 		buf_add_str(&headers, "\r\n");
 	}
 	call.url = url.data;
-	call.headers = headers.data;
+	service.headers = headers.data;
 	LIST_PUSH(&d->requests, r);
-	r->exchange = http_client_start(d->client, &call);
-	loop_timer_set(d->timer, http_client_due_ms(d->client));
+	r->exchange = http_loop_start(d->client, &call);
 	buf_release(&headers);
 	buf_release(&url);
 }
@@ -364,7 +346,7 @@ void http_delivery_cancel(struct http_delivery *d)
 		struct request *r = d->requests;
 
 		d->requests = r->next;
-		http_client_cancel(d->client, r->exchange);
+		http_loop_cancel(d->client, r->exchange);
 		free_request(r);
 	}
 }
@@ -377,14 +359,8 @@ int http_delivery_open(struct http_delivery **out, const struct config_section *
 	struct http_delivery *d = mem_zalloc(1, sizeof(*d));
 	int r = configure(d, section, err);
 
-	if (r == 0 && loop != NULL) {
-		d->timer = loop_timer_new(loop, run_client, d);
-		d->poll = loop_poll_new(loop, http_client_fd(d->client), on_readable, d);
-		if (d->poll == NULL)
-			r = config_section_error(section, NULL, err, "cannot watch another socket");
-		else
-			loop_poll_set(d->poll, LOOP_READABLE);
-	}
+	if (r == 0 && loop != NULL && http_loop_open(&d->client, loop, err) < 0)
+		r = config_section_error(section, NULL, err, "%s", err->text);
 	if (r < 0) {
 		http_delivery_free(d);
 		return r;
@@ -398,9 +374,8 @@ void http_delivery_free(struct http_delivery *d)
 	if (d == NULL)
 		return;
 	http_delivery_cancel(d);
-	loop_timer_free(d->timer);
-	loop_poll_free(d->poll);
-	http_client_free(d->client);
+	http_loop_free(d->client);
+	tls_client_free(d->tls);
 	arena_release(&d->arena);
 	mem_free(d);
 }

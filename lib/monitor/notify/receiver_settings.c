@@ -8,6 +8,7 @@
 
 #include "base/mem.h"
 #include "monitor/event/subject_labels.h"
+#include "monitor/probe/probe_url.h"
 
 #include "base/banned.h"
 
@@ -94,6 +95,8 @@ static const struct opt options[] = {
 	  .help = "add this HTTP header, in the form NAME: VALUE" },
 	{ .name = "header-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = AT(header_file), .help = "read further headers from this file, one per line" },
+	{ .name = "proxy", .kind = OPT_TEXT, .argument = "URL", .offset = AT(proxy),
+	  .validate = probe_url_validate_proxy, .help = "send requests through this HTTP proxy" },
 	TLS_OPTIONS(AT(tls)),
 	{ .name = "template", .kind = OPT_CHOICE, .argument = "NAME", .choices = template_names,
 	  .offset = AT(template), .conflicts = "body body-file content-type",
@@ -128,12 +131,13 @@ static const struct receiver_settings defaults = {
 	.template = RECEIVER_NO_TEMPLATE,
 };
 
-const struct config_section_type receiver_section = { .name = "receiver",
-						      .options = options,
-						      .defaults = &defaults,
-						      .size = sizeof(defaults),
-						      .secrets =
-							      "url header body command sendmail" };
+const struct config_section_type receiver_section = {
+	.name = "receiver",
+	.options = options,
+	.defaults = &defaults,
+	.size = sizeof(defaults),
+	.secrets = "url proxy header body command sendmail"
+};
 
 /* Return whether the key at this offset applies to the type. The members are ordered by type. */
 static bool applies(size_t offset, int type)

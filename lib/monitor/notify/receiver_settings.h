@@ -29,7 +29,7 @@ struct receiver_settings {
 	struct receiver_route route;
 	/* For Alertmanager and webhooks. */
 	struct opt_texts urls, headers;
-	const char *url_file, *header_file;
+	const char *url_file, *header_file, *proxy;
 	struct tls_options tls;
 	/* For webhooks. */
 	int template; /* enum receiver_template */

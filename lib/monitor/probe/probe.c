@@ -33,6 +33,7 @@ struct probe_runner {
 	struct loop *loop;
 	struct probe_resolver *resolver;
 	struct child_loop *children; /* created on first use */
+	struct http_loop *http; /* likewise */
 	struct probe *checks;
 	struct loop_timer *tick;
 	uint64_t tick_ms; /* when the tick is due; UINT64_MAX while no check runs */
@@ -271,8 +272,12 @@ static void start_try(struct probe *p)
 		start_command(p);
 		return;
 	}
+	if (r->http == NULL && probe_url_is_http(&p->spec->url) &&
+	    http_loop_open(&r->http, r->loop, NULL) < 0)
+		r->http = NULL; /* the chain reports the shortage */
 	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,
 								   .resolver = r->resolver,
+								   .http = r->http,
 								   .spec = p->spec,
 								   .fd_max = highest_fd(),
 								   .on_done = on_end,
@@ -303,6 +308,7 @@ void probe_runner_free(struct probe_runner *r)
 	while (r->checks != NULL)
 		free_check(r->checks);
 	probe_resolver_free(r->resolver);
+	http_loop_free(r->http);
 	loop_timer_free(r->tick);
 	mem_free(r);
 }

@@ -1,9 +1,13 @@
 /*
  * The process is blamed whenever its host has answered, even if only to refuse the connection.
+ *
+ * An HTTP check connects as a TCP check does, and then passes the socket to libcurl, which could not
+ * tell a missing route on this host from an error that came back from the network.
  */
 #include "monitor/probe/probe_attempt.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netinet/in.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -19,8 +23,7 @@
 #include "base/banned.h"
 
 enum {
-	PACKET_BYTES = 512,
-	READ_BYTES = 32 << 10
+	PACKET_BYTES = 512
 };
 
 /* --- Results. */
@@ -85,22 +88,24 @@ static void fail_to_start(struct probe_attempt *a, int error)
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_START_FAILED, error);
 }
 
-/* Handle an error of an established connection. */
-static void fail_in_stream(struct probe_attempt *a, int error)
+static void time_out(struct probe_attempt *a, const char *what)
 {
-	const struct tls_session *session = stream_tls(a->stream);
+	char time[NUM_TEXT_BYTES];
 	struct err err;
 
-	if (session == NULL ||
-	    (a->phase != PROBE_PHASE_HANDSHAKE && error != -EKEYREJECTED && error != -EPROTO)) {
-		end_with_errno(a, PROBE_FAILED, CAUSE_PROTOCOL, error);
-		return;
-	}
-	tls_client_explain(a->step->tls, tls_session_error(session), &err);
-	end(a, PROBE_FAILED, CAUSE_TLS, err.text);
+	(void)err_set(&err, 0, "no %s within %s", what,
+		      num_duration_text(a->step->spec->timeout_ms, time));
+	end(a, PROBE_FAILED, CAUSE_NO_RESPONSE, err.text);
 }
 
 /* --- HTTP. */
+
+static bool is_expected(void *arg, unsigned status)
+{
+	const struct probe_attempt *a = arg;
+
+	return probe_http_status_is_listed(a->step->spec->status, status) == 1;
+}
 
 static bool on_body(void *arg, struct span piece)
 {
@@ -150,80 +155,87 @@ static void judge_body(struct probe_attempt *a, unsigned status)
 	end(a, PROBE_FAILED, CAUSE_BODY, err.text);
 }
 
-static void read_response(struct probe_attempt *a)
+static void on_answer(void *arg, const struct http_answer *answer)
 {
-	char room[READ_BYTES];
-	int64_t n = stream_read(a->stream, room, sizeof(room));
-	struct span bytes = span_of(room, n < 0 ? 0 : (size_t)n);
-	enum http_parse_result parsed;
-	unsigned status;
+	struct probe_attempt *a = arg;
+	bool is_https = a->step->url.scheme == PROBE_HTTPS;
+	bool is_complete = answer->outcome == HTTP_ANSWERED ||
+			   (answer->status != 0 && a->received == PROBE_HTTP_READ_BYTES);
+	bool is_expired = a->exchange == NULL;
 
-	if (n < 0) {
-		if (n != -EAGAIN)
-			fail_in_stream(a, (int)n);
-		return;
-	}
-	parsed = http_response(&a->response, &bytes, on_body, a);
-	status = a->response.status;
-	if (status != 0 && probe_http_status_is_listed(a->step->spec->status, status) != 1)
-		reject_status(a, status);
-	else if (parsed == HTTP_PARSE_DONE || a->received == PROBE_HTTP_READ_BYTES)
-		judge_body(a, status);
-	else if (n == 0)
-		end(a, PROBE_FAILED, CAUSE_PROTOCOL,
-		    "the server closed the connection without a complete response");
-	else if (parsed == HTTP_PARSE_BAD)
-		end(a, PROBE_FAILED, CAUSE_PROTOCOL, "the response is not valid HTTP");
+	a->exchange = NULL;
+	a->result.certificate_expires_ms =
+		answer->is_denied ? 0 : answer->certificate_expiry_s * 1000;
+	buf_add(&a->location, answer->location);
+	if (is_expired && is_https && answer->outcome == HTTP_NOT_SENT)
+		time_out(a, "TLS handshake");
+	else if (is_expired)
+		time_out(a, answer->status != 0 ? "complete body" : "response");
+	else if (answer->status != 0 && !is_expected(a, answer->status))
+		reject_status(a, answer->status);
+	else if (!is_complete)
+		end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
+		    answer->reason);
+	else
+		judge_body(a, answer->status);
+	if (a->result.outcome == PROBE_PASSED && is_https && answer->certificate_expiry_s == 0 &&
+	    a->step->spec->certificate_warning_ms != 0)
+		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
+		    "certificate-warning must be 0 unless libcurl uses OpenSSL 3");
+	if (!is_expired)
+		a->step->on_done(a->step->arg, a);
 }
 
-/* A server may respond and close before it has read everything, so only a read reports errors. */
-static void write_request(struct probe_attempt *a)
+/* Append the URL of the proxy, with the connected address instead of its name. */
+static void write_proxy(const struct probe_attempt *a, struct buf *out)
 {
-	const struct buf *request = &a->step->request;
-	struct iovec rest = { request->data + a->sent, request->size - a->sent };
-	int64_t n = stream_write(a->stream, &rest, 1);
+	struct probe_url url = a->step->spec->proxy_url;
+	char address[ADDRESS_TEXT_BYTES];
 
-	if (n != -EAGAIN)
-		a->sent = n < 0 ? request->size : a->sent + (size_t)n;
-	stream_watch(a->stream, LOOP_READABLE | (a->sent < request->size ? LOOP_WRITABLE : 0));
+	url.authority = span_str(address_text(&a->address, address));
+	probe_http_write_url(&url, url.userinfo, out);
 }
 
+/* Headers, the URL's password and the client certificate are all treated as credentials. */
 static void start_exchange(struct probe_attempt *a)
 {
-	a->phase = PROBE_PHASE_EXCHANGE;
-	http_response_start(&a->response);
-	a->response.is_head = a->step->is_head;
-	a->response.location = &a->location;
-	write_request(a);
-}
-
-static void start_handshake(struct probe_attempt *a)
-{
-	struct span name = a->step->url.host;
+	const struct probe_step *step = a->step;
+	const struct probe_spec *spec = step->spec;
+	struct buf url = BUF_INIT(PROBE_HTTP_URL_BYTES), proxy = BUF_INIT(PROBE_HTTP_URL_BYTES);
+	int fd = stream_fd(a->stream);
+	struct http_service service = { .method = step->method,
+					.content_type = "",
+					.headers = step->is_trusted ? spec->headers.data : NULL,
+					.tls = probe_spec_tls(spec, step->is_trusted),
+					.socket = &fd,
+					.on_status = is_expected };
+	struct http_call call = {
+		.service = &service, .on_body = on_body, .on_done = on_answer, .arg = a
+	};
 	struct tls_credentials *credentials;
-	char host[PROBE_URL_HOST_BYTES + 1];
 	struct err err;
 
-	if (tls_client_credentials(a->step->tls, &credentials, &err) < 0) {
+	if (step->url.scheme == PROBE_HTTPS &&
+	    tls_client_credentials(service.tls, &credentials, &err) < 0) {
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, err.text);
 		return;
 	}
-	(void)snprintf(host, sizeof(host), "%.*s", (int)name.len, name.data);
-	a->phase = PROBE_PHASE_HANDSHAKE;
-	stream_connect_tls(a->stream, credentials, host);
-}
-
-static void end_handshake(struct probe_attempt *a)
-{
-	int r = stream_status(a->stream);
-
-	if (r == 0) {
-		a->result.certificate_expires_ms =
-			tls_session_peer_expiry_s(stream_tls(a->stream)) * 1000;
-		start_exchange(a);
-	} else if (r != -EAGAIN) {
-		fail_in_stream(a, r);
-	}
+	if (spec->proxy != NULL)
+		write_proxy(a, &proxy);
+	service.proxy = spec->proxy != NULL ? proxy.data : "";
+	probe_http_write_url(&step->url, step->is_trusted ? spec->url.userinfo : SPAN_LITERAL(""),
+			     &url);
+	call.url = url.data;
+	if (step->body.len > 0)
+		call.body = step->body;
+	else if (strcmp(step->method, "GET") != 0)
+		call.body = SPAN_LITERAL("");
+	a->phase = PROBE_PHASE_EXCHANGE;
+	a->exchange = http_loop_start(step->http, &call);
+	stream_free(a->stream);
+	a->stream = NULL;
+	buf_release(&url);
+	buf_release(&proxy);
 }
 
 /* --- Connections and pings. */
@@ -289,8 +301,8 @@ static void end_connect(struct probe_attempt *a)
 		end(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
-	else if (a->step->tls != NULL)
-		start_handshake(a);
+	else if (a->step->http == NULL || check_descriptors(INT_MAX) < 0)
+		fail_to_start(a, -EMFILE);
 	else
 		start_exchange(a);
 }
@@ -299,16 +311,11 @@ static void on_event(void *arg, unsigned events)
 {
 	struct probe_attempt *a = arg;
 
+	(void)events;
 	if (a->step->url.scheme == PROBE_ICMP)
 		read_ping_reply(a);
-	else if (a->phase == PROBE_PHASE_CONNECT)
-		end_connect(a);
-	else if (a->phase == PROBE_PHASE_HANDSHAKE)
-		end_handshake(a);
-	else if (events & LOOP_READABLE)
-		read_response(a);
 	else
-		write_request(a);
+		end_connect(a);
 	if (a->phase == PROBE_PHASE_DONE)
 		a->step->on_done(a->step->arg, a);
 }
@@ -339,26 +346,17 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 
 void probe_attempt_expire(struct probe_attempt *a)
 {
-	char time[NUM_TEXT_BYTES];
-	const char *what = "response";
-	struct err err;
+	struct http_exchange *exchange = a->exchange;
 
-	if (a->phase == PROBE_PHASE_DONE)
-		return;
-	if (a->phase == PROBE_PHASE_HANDSHAKE)
-		what = "TLS handshake";
-	else if (a->phase == PROBE_PHASE_CONNECT && a->step->url.scheme != PROBE_ICMP)
-		what = "connection";
-	else if (a->response.status != 0)
-		what = "complete body";
-	(void)err_set(&err, 0, "no %s within %s", what,
-		      num_duration_text(a->step->spec->timeout_ms, time));
-	end(a, PROBE_FAILED, CAUSE_NO_RESPONSE, err.text);
+	a->exchange = NULL;
+	if (exchange != NULL)
+		http_loop_expire(a->step->http, exchange);
+	if (a->phase != PROBE_PHASE_DONE)
+		time_out(a, a->step->url.scheme == PROBE_ICMP ? "response" : "connection");
 }
 
 void probe_attempt_release(struct probe_attempt *a)
 {
-	stream_free(a->stream);
+	probe_attempt_expire(a);
 	buf_release(&a->location);
-	buf_release(&a->body);
 }

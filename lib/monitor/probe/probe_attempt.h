@@ -8,7 +8,7 @@
 #include "monitor/probe/probe_result.h"
 #include "monitor/probe/probe_spec.h"
 #include "net/address.h"
-#include "net/http/http_response.h"
+#include "net/http/http_loop.h"
 #include "net/stream.h"
 
 struct probe_attempt;
@@ -20,10 +20,11 @@ struct probe_step {
 	struct loop *loop;
 	const struct probe_spec *spec;
 	struct probe_url url;
-	struct buf request;
-	bool is_head;
+	struct http_loop *http; /* NULL if it could not be created */
+	const char *method;
+	struct span body;
+	bool is_trusted; /* this URL and all that led to it may receive the credentials */
 	bool is_redirected; /* the server has chosen the URL */
-	struct tls_client *tls; /* NULL unless the scheme is https */
 	int fd_max; /* higher descriptors are left to the rest of the process */
 	probe_attempt_fn *on_done; /* may release the attempt */
 	void *arg;
@@ -32,8 +33,7 @@ struct probe_step {
 enum probe_phase {
 	PROBE_PHASE_DONE,
 	PROBE_PHASE_CONNECT, /* or wait for the reply to a ping */
-	PROBE_PHASE_HANDSHAKE,
-	PROBE_PHASE_EXCHANGE
+	PROBE_PHASE_EXCHANGE /* libcurl has the connection */
 };
 
 struct probe_attempt {
@@ -47,8 +47,8 @@ struct probe_attempt {
 	const struct probe_step *step;
 	struct stream *stream;
 	uint64_t nonce;
-	size_t sent, received; /* bytes of the request, and of the response body */
-	struct http_response response;
+	struct http_exchange *exchange;
+	size_t received; /* bytes of the response body */
 	struct buf body;
 };
 

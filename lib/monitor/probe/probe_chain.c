@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "monitor/probe/probe_attempt.h"
-#include "monitor/probe/probe_http.h"
 
 #include "base/banned.h"
 
@@ -25,10 +24,8 @@ struct hop {
 	size_t index;
 	struct probe_step step;
 	char *text; /* of step.url; NULL for the target itself */
-	const char *method;
-	struct span body;
+	const struct probe_url *peer; /* what to connect to: step.url, or the proxy */
 	struct probe_lookup lookup;
-	bool is_trusted; /* this hop and all earlier ones may receive the credentials */
 	bool is_resolving;
 	struct probe_attempt *attempts;
 	size_t count; /* of attempts; 0 unless the name has been resolved */
@@ -48,7 +45,7 @@ static_assert(offsetof(struct sockaddr_in, sin_port) == offsetof(struct sockaddr
 
 static void start_attempts(struct hop *h, const struct address_list *list)
 {
-	uint16_t port = htons(h->step.url.port);
+	uint16_t port = htons(h->peer->port);
 
 	h->attempts = mem_zalloc(list->count, sizeof(h->attempts[0]));
 	h->count = list->count;
@@ -90,7 +87,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 
 static void resolve(struct hop *h)
 {
-	struct span host = h->step.url.host;
+	struct span host = h->peer->host;
 	char text[PROBE_URL_HOST_BYTES + sizeof(":0")];
 	struct address_list list = { .count = 1 };
 	struct err err;
@@ -108,25 +105,6 @@ static void resolve(struct hop *h)
 		fail_lookup(h, err_set_errno(&err, r), err.text);
 }
 
-/* Headers, the URL's password and the client certificate are all treated as credentials. */
-static void prepare_request(struct hop *h)
-{
-	const struct probe_spec *spec = h->step.spec;
-	struct probe_http_request request = { .method = h->method,
-					      .url = &h->step.url,
-					      .body = h->body };
-
-	if (h->is_trusted) {
-		request.userinfo = spec->url.userinfo;
-		request.headers = buf_span(&spec->headers);
-	}
-	probe_http_write(&request, &h->step.request);
-	assert(buf_error(&h->step.request) == 0);
-	h->step.is_head = strcmp(h->method, "HEAD") == 0;
-	if (h->step.url.scheme == PROBE_HTTPS)
-		h->step.tls = probe_spec_tls(spec, h->is_trusted);
-}
-
 static void on_attempt_done(void *arg, struct probe_attempt *a);
 
 static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, const char *method,
@@ -136,22 +114,21 @@ static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, c
 
 	h->chain = c;
 	h->index = c->count;
-	h->method = method;
-	h->body = body;
-	/* Another server could otherwise redirect back, to a path of its own choice. */
-	h->is_trusted = (h->index == 0 || c->hops[h->index - 1]->is_trusted) &&
-			probe_url_is_trusted(&c->config.spec->url, url);
+	h->peer = c->config.spec->proxy != NULL ? &c->config.spec->proxy_url : &h->step.url;
 	h->step = (struct probe_step){ .loop = c->config.loop,
 				       .spec = c->config.spec,
 				       .url = *url,
 				       .is_redirected = h->index > 0,
-				       .request = BUF_INIT(PROBE_HTTP_REQUEST_BYTES),
+				       .http = c->config.http,
+				       .method = method,
+				       .body = body,
 				       .fd_max = c->config.fd_max,
 				       .on_done = on_attempt_done,
 				       .arg = h };
 	c->hops[c->count++] = h;
-	if (probe_url_is_http(url))
-		prepare_request(h);
+	/* Another server could otherwise redirect back, to a path of its own choice. */
+	h->step.is_trusted = (h->index == 0 || c->hops[h->index - 1]->step.is_trusted) &&
+			     probe_url_is_trusted(&c->config.spec->url, url);
 	resolve(h);
 	return h;
 }
@@ -164,9 +141,9 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 	const struct probe_spec *spec = h->step.spec;
 	unsigned status = a->result.cause.status;
 	/* RFC 9110, section 15.4 */
-	bool becomes_get =
-		status == 303 ? !h->step.is_head : status < 303 && strcmp(h->method, "POST") == 0;
-	struct span body = h->body;
+	bool becomes_get = status == 303 ? strcmp(h->step.method, "HEAD") != 0
+					 : status < 303 && strcmp(h->step.method, "POST") == 0;
+	struct span body = h->step.body;
 	struct probe_url url;
 
 	if (h->index == spec->redirects)
@@ -180,7 +157,8 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 	if (body.len > 0 && !probe_url_is_trusted(&spec->url, &url))
 		return "the request body is not sent to another server";
 	if (h->index + 1 == h->chain->count) {
-		struct hop *next = add_hop(h->chain, &url, becomes_get ? "GET" : h->method, body);
+		struct hop *next =
+			add_hop(h->chain, &url, becomes_get ? "GET" : h->step.method, body);
 
 		next->text = buf_detach(text, NULL);
 	}
@@ -306,8 +284,8 @@ static void finish_hop(struct hop *h)
 
 	if (h->is_resolving) {
 		probe_resolver_cancel(&h->lookup);
-		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->step.url.host.len,
-			      h->step.url.host.data,
+		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->peer->host.len,
+			      h->peer->host.data,
 			      num_duration_text(h->step.spec->timeout_ms, time));
 		fail_lookup(h, -EHOSTUNREACH, err.text);
 	}
@@ -336,7 +314,6 @@ static void free_hop(struct hop *h, uint64_t *expires_ms)
 			*expires_ms = at_ms;
 		probe_attempt_release(&h->attempts[i]);
 	}
-	buf_release(&h->step.request);
 	mem_free(h->attempts);
 	mem_free(h->text);
 	mem_free(h);
@@ -370,9 +347,14 @@ bool probe_chain_is_done(const struct probe_chain *c)
 
 void probe_chain_finish(struct probe_chain *c, struct probe_result *out)
 {
+	struct span proxy = c->config.spec->proxy_url.authority;
+
 	for (size_t i = c->count; i > 0; i--)
 		finish_hop(c->hops[i - 1]);
 	*out = c->hops[0]->result;
+	if (c->config.spec->proxy != NULL && !is_success(out))
+		(void)err_wrap(&out->detail, 0, "through the proxy %.*s", (int)proxy.len,
+			       proxy.data);
 	for (size_t i = 0; i < c->count; i++)
 		free_hop(c->hops[i], &out->certificate_expires_ms);
 	mem_free(c);

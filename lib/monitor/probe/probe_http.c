@@ -8,11 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/assert.h"
 #include "base/num.h"
-#include "base/version.h"
-#include "codec/base64.h"
-#include "codec/hex.h"
 
 #include "base/banned.h"
 
@@ -32,15 +28,10 @@ bool probe_http_is_token(struct span text)
 	return text.len > 0;
 }
 
-/* Return whether a line of headers starts with name, which includes the colon. */
-static bool has_header(struct span headers, const char *name)
+/* Return whether line starts with name, which includes the colon. */
+static bool has_name(struct span line, const char *name)
 {
-	struct span line;
-
-	while (span_cut(&headers, '\n', &line))
-		if (line.len >= strlen(name) && strncasecmp(line.data, name, strlen(name)) == 0)
-			return true;
-	return false;
+	return line.len >= strlen(name) && strncasecmp(line.data, name, strlen(name)) == 0;
 }
 
 const char *probe_http_add_header(struct buf *headers, struct span line)
@@ -52,78 +43,35 @@ const char *probe_http_add_header(struct buf *headers, struct span line)
 	for (size_t i = 0; i < line.len; i++)
 		if (iscntrl((unsigned char)line.data[i]) && line.data[i] != '\t')
 			return "the value contains a control character";
-	if (has_header(line, "Content-Length:") || has_header(line, "Transfer-Encoding:"))
+	if (has_name(line, "Content-Length:") || has_name(line, "Transfer-Encoding:"))
 		return "Content-Length and Transfer-Encoding cannot be specified";
 	buf_add(headers, line);
 	buf_add_str(headers, "\r\n");
 	return buf_error(headers) < 0 ? "the headers are too long" : NULL;
 }
 
-/* Append part of a URL, with spaces and non-ASCII bytes percent-encoded. */
-static void write_encoded(struct span text, struct buf *out)
+/* Append part of a URL, with the reserved character, spaces and non-ASCII bytes percent-encoded. */
+static void write_encoded(struct span text, char reserved, struct buf *out)
 {
 	for (size_t i = 0; i < text.len; i++) {
 		unsigned char c = (unsigned char)text.data[i];
 
-		if (c > ' ' && c < 0x7f)
+		if (c > ' ' && c < 0x7f && text.data[i] != reserved)
 			buf_add_char(out, (char)c);
 		else
 			buf_addf(out, "%%%02X", c);
 	}
 }
 
-static void write_authorization(struct span userinfo, struct buf *out)
+void probe_http_write_url(const struct probe_url *url, struct span userinfo, struct buf *out)
 {
-	char plain[PROBE_URL_BYTES], *room;
-	size_t size = 0;
-
-	assert(userinfo.len < sizeof(plain));
-	for (size_t i = 0; i < userinfo.len; i++) {
-		char c = userinfo.data[i], decoded;
-
-		if (c == '%' && i + 2 < userinfo.len &&
-		    hex_decode(span_of(userinfo.data + i + 1, 2), &decoded) == 0) {
-			c = decoded;
-			i += 2;
-		}
-		plain[size++] = c;
-	}
-	if (span_find(userinfo, ':') == userinfo.len)
-		plain[size++] = ':';
-	buf_add_str(out, "Authorization: Basic ");
-	room = buf_room(out, base64_size(size));
-	if (room == NULL)
-		return;
-	base64_encode(span_of(plain, size), room);
-	buf_commit(out, base64_size(size));
-	buf_add_str(out, "\r\n");
-}
-
-void probe_http_write(const struct probe_http_request *request, struct buf *out)
-{
-	const struct probe_url *url = request->url;
-	bool is_read = strcmp(request->method, "GET") == 0 || strcmp(request->method, "HEAD") == 0;
-
-	buf_add_str(out, request->method);
-	buf_add_str(out, url->path.len == 0 ? " /" : " ");
-	write_encoded(url->path, out);
-	write_encoded(url->query, out);
-	buf_add_str(out, " HTTP/1.1\r\n");
-	if (!has_header(request->headers, "Host:"))
-		buf_addf(out, "Host: %.*s\r\n", (int)url->authority.len, url->authority.data);
-	if (!has_header(request->headers, "User-Agent:"))
-		buf_add_str(out, "User-Agent: hbmon/" HOLDFAST_VERSION "\r\n");
-	if (!has_header(request->headers, "Accept:"))
-		buf_add_str(out, "Accept: */*\r\n");
-	if (!has_header(request->headers, "Connection:"))
-		buf_add_str(out, "Connection: close\r\n");
-	if (request->userinfo.len > 0 && !has_header(request->headers, "Authorization:"))
-		write_authorization(request->userinfo, out);
-	if (request->body.len > 0 || !is_read)
-		buf_addf(out, "Content-Length: %zu\r\n", request->body.len);
-	buf_add(out, request->headers);
-	buf_add_str(out, "\r\n");
-	buf_add(out, request->body);
+	buf_add_str(out, url->scheme == PROBE_HTTPS ? "https://" : "http://");
+	write_encoded(userinfo, '@', out);
+	if (userinfo.len > 0)
+		buf_add_char(out, '@');
+	buf_add(out, url->authority);
+	write_encoded(url->path, '?', out);
+	write_encoded(url->query, '#', out);
 }
 
 /* --- The response. */

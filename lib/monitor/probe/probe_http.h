@@ -12,16 +12,8 @@
 enum {
 	PROBE_HTTP_HEADERS_BYTES = 16 << 10,
 	PROBE_HTTP_BODY_BYTES = 64 << 10, /* of a request */
-	PROBE_HTTP_REQUEST_BYTES = 128 << 10, /* holds any request within the limits above */
+	PROBE_HTTP_URL_BYTES = 6 * PROBE_URL_BYTES, /* holds any result of probe_http_write_url */
 	PROBE_HTTP_READ_BYTES = 1 << 20 /* the rest of a response body is ignored */
-};
-
-struct probe_http_request {
-	const char *method;
-	const struct probe_url *url;
-	struct span userinfo; /* for Basic authentication, percent-encoded; may be empty */
-	struct span headers; /* from probe_http_add_header; they replace the default headers */
-	struct span body;
 };
 
 /* Return whether text is a token (RFC 9110, section 5.6.2), as methods and header names are. */
@@ -30,8 +22,8 @@ bool probe_http_is_token(struct span text);
 /* Append a line "NAME: VALUE" to headers. Return NULL, or the reason why it is invalid. */
 const char *probe_http_add_header(struct buf *headers, struct span line);
 
-/* Append an HTTP/1.1 request that asks the server to close the connection. */
-void probe_http_write(const struct probe_http_request *request, struct buf *out);
+/* Append url in the form that libcurl accepts, with userinfo instead of its own. */
+void probe_http_write_url(const struct probe_url *url, struct span userinfo, struct buf *out);
 
 /*
  * Return 1 if a list such as "200-299,401" includes the status, 0 if it does not, or -EINVAL if the

@@ -24,4 +24,4 @@ const struct config_section_type probe_section = { .name = "probe",
 						   .options = options,
 						   .defaults = &defaults,
 						   .size = sizeof(defaults),
-						   .secrets = "target header body" };
+						   .secrets = "target proxy header body" };

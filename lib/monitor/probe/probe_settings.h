@@ -20,7 +20,7 @@ struct probe_settings {
 	const char *target, *target_file;
 	uint64_t interval_ms, timeout_ms, rise, fall;
 	uint64_t max_latency_ms; /* 0: no limit */
-	const char *method, *header_file, *body, *body_file, *status, *body_match;
+	const char *method, *header_file, *body, *body_file, *status, *body_match, *proxy;
 	uint64_t redirects;
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	struct tls_options tls;
@@ -74,6 +74,8 @@ struct probe_settings {
 	{ .name = "redirects", .kind = OPT_NUMBER, .argument = "N", .max = PROBE_REDIRECTS_MAX, \
 	  .offset = PROBE_OFFSET(redirects), \
 	  .help = "follow at most N redirects (default: 10)" }, \
+	{ .name = "proxy", .kind = OPT_TEXT, .argument = "URL", .offset = PROBE_OFFSET(proxy), \
+	  .help = "send requests through this HTTP proxy" }, \
 	{ .name = "certificate-warning", .kind = OPT_DURATION, .argument = "TIME", \
 	  .max = 36500 * (uint64_t)PROBE_DAY_MS, .offset = PROBE_OFFSET(certificate_warning_ms), \
 	  .help = "warn this long before a certificate expires (default: 14d)" }, \

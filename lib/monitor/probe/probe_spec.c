@@ -11,6 +11,7 @@
 #include "codec/hash/xxh.h"
 #include "monitor/probe/probe_http.h"
 #include "codec/regex.h"
+#include "net/http/http_loop.h"
 #include "os/key_file.h"
 #include "os/trust.h"
 
@@ -213,7 +214,7 @@ static int refuse_http_keys(struct builder *b)
 		{ "http-method", c->method != NULL },      { "header", c->headers.count > 0 },
 		{ "header-file", c->header_file != NULL }, { "body", c->body != NULL },
 		{ "body-file", c->body_file != NULL },     { "http-status", c->status != NULL },
-		{ "body-match", c->body_match != NULL }
+		{ "body-match", c->body_match != NULL },   { "proxy", c->proxy != NULL }
 	};
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
@@ -271,13 +272,26 @@ static int set_body(struct builder *b)
 	return r < 0 ? err_wrap(b->err, r, "%s", c->body_file) : 0;
 }
 
+static int set_proxy(struct builder *b)
+{
+	struct probe_spec *s = b->spec;
+	const char *why = probe_url_validate_proxy(b->settings->proxy);
+
+	s->proxy = copy_text(b->settings->proxy);
+	if (why == NULL)
+		why = probe_url_parse(span_str(s->proxy), &s->proxy_url);
+	return why == NULL ? 0 : refuse(b, "proxy", why);
+}
+
 static int set_http(struct builder *b)
 {
 	const struct probe_settings *c = b->settings;
 	struct probe_spec *s = b->spec;
 	bool has_body = c->body != NULL || c->body_file != NULL;
-	int r;
+	int r = http_loop_load(b->err);
 
+	if (r < 0)
+		return r;
 	s->method = copy_text(c->method != NULL ? c->method : has_body ? "POST" : "GET");
 	s->status = copy_text(c->status != NULL ? c->status : "200-299");
 	s->body_match = copy_text(c->body_match);
@@ -293,6 +307,8 @@ static int set_http(struct builder *b)
 	r = s->body_match == NULL ? 0 : regex_check(s->body_match, b->err);
 	if (r == 0)
 		r = set_headers(b);
+	if (r == 0 && c->proxy != NULL)
+		r = set_proxy(b);
 	return r < 0 ? r : set_body(b);
 }
 
@@ -300,8 +316,8 @@ static int set_http(struct builder *b)
 
 static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *tls)
 {
-	const char *const texts[] = { s->target, s->method, s->status, s->body_match,
-				      tls->ca,   tls->cert, tls->key,  tls->crl };
+	const char *const texts[] = { s->target, s->method, s->status, s->body_match, tls->ca,
+				      tls->cert, tls->key,  tls->crl,  s->proxy };
 	const uint64_t numbers[] = { s->interval_ms,
 				     s->timeout_ms,
 				     s->rise,
@@ -369,6 +385,7 @@ void probe_spec_release(struct probe_spec *spec)
 	buf_release(&spec->headers);
 	buf_release(&spec->body);
 	mem_free(spec->body_match);
+	mem_free(spec->proxy);
 	mem_free(spec->status);
 	mem_free(spec->method);
 	mem_free(spec->shown);

@@ -28,6 +28,8 @@ struct probe_spec {
 	/* HTTP and HTTPS */
 	char *method, *status;
 	char *body_match; /* may be NULL */
+	char *proxy; /* may be NULL, and may contain secrets */
+	struct probe_url proxy_url; /* views of proxy */
 	struct buf headers, body;
 	uint64_t redirects, certificate_warning_ms;
 	/* private */

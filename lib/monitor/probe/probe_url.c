@@ -119,6 +119,17 @@ const char *probe_url_parse(struct span text, struct probe_url *out)
 	return why;
 }
 
+const char *probe_url_validate_proxy(const char *text)
+{
+	struct probe_url url;
+
+	/* Programs disagree about the default port of a proxy. */
+	if (probe_url_parse(span_str(text), &url) != NULL || url.scheme != PROBE_HTTP ||
+	    url.host.len == url.authority.len || url.path.len > 1 || strpbrk(text, "?# ") != NULL)
+		return "expected http://[USER:PASSWORD@]HOST:PORT";
+	return NULL;
+}
+
 bool probe_url_is_http(const struct probe_url *url)
 {
 	return url->scheme == PROBE_HTTP || url->scheme == PROBE_HTTPS;

@@ -40,6 +40,9 @@ struct probe_url {
  */
 const char *probe_url_parse(struct span text, struct probe_url *out);
 
+/* Return NULL, or the reason why text is not the URL of an HTTP proxy. */
+const char *probe_url_validate_proxy(const char *text);
+
 /* Return whether the scheme is http or https. */
 bool probe_url_is_http(const struct probe_url *url);
 

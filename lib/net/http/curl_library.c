@@ -4,7 +4,11 @@
 #include "net/http/curl_library.h"
 
 #include <errno.h>
-#include <pthread.h>
+#include <signal.h>
+
+#include "base/assert.h"
+#include "base/span.h"
+#include "base/version.h"
 
 #include "base/banned.h"
 
@@ -29,4 +33,42 @@ const struct curl_library *curl_library_load(struct err *err)
 		return &curl;
 	(void)err_set(err, -ELIBACC, "libcurl: %s", curl.curl_easy_strerror(started));
 	return NULL;
+}
+
+int curl_library_start_thread(pthread_t *out, void *(*run)(void *arg), void *arg)
+{
+	sigset_t all, old;
+	int r;
+
+	(void)sigfillset(&all); /* these cannot fail */
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	r = pthread_create(out, NULL, run, arg);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return -r;
+}
+
+void curl_transfer_open(struct curl_transfer *t, const struct curl_library *loaded, const char *url,
+			const char *proxy)
+{
+	*t = (struct curl_transfer){ .curl = loaded, .easy = loaded->curl_easy_init() };
+	assert(t->easy != NULL); /* fails only if out of memory */
+	CURL_REQUIRE(t, CURLOPT_URL, url);
+	CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
+	CURL_REQUIRE(t, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
+	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, t->reason);
+	/* A proxy's response to CONNECT must not be mistaken for the server's. */
+	CURL_REQUIRE(t, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
+	if (proxy != NULL) {
+		CURL_REQUIRE(t, CURLOPT_PROXY, proxy);
+		CURL_REQUIRE(t, CURLOPT_NOPROXY, "");
+	}
+}
+
+const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code)
+{
+	/* These messages quote the whole URL. */
+	if (span_starts(span_str(t->reason), SPAN_LITERAL("Unsupported proxy")))
+		return "the URL of the proxy is invalid";
+	return t->reason[0] != '\0' ? t->reason : t->curl->curl_easy_strerror(code);
 }

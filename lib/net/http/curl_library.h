@@ -11,6 +11,7 @@
 #define CURL_DISABLE_TYPECHECK
 #define CURL_DISABLE_DEPRECATION /* the successor of CURLOPT_PROTOCOLS needs version 7.85 */
 #include <curl/curl.h>
+#include <pthread.h>
 #include <stdbool.h>
 
 #include "os/dynlib.h"
@@ -43,12 +44,29 @@ struct curl_library {
 /* Load and initialize libcurl. Thread-safe. Return NULL and set err if that fails. */
 const struct curl_library *curl_library_load(struct err *err);
 
+/*
+ * Start a thread for calls that block. It blocks all signals, so that they go to the main thread,
+ * and so that writing to a closed pipe cannot kill the process. Return 0 or a negative errno.
+ */
+int curl_library_start_thread(pthread_t *out, void *(*run)(void *arg), void *arg);
+
 /* A transfer, which must not be started if it has a refusal. */
 struct curl_transfer {
 	const struct curl_library *curl;
 	CURL *easy;
 	const char *refusal; /* a static message that names a rejected option; or NULL */
+	char reason[CURL_ERROR_SIZE]; /* private */
 };
+
+/*
+ * Create t->easy with the options that all requests share. t must not move afterwards. url and
+ * proxy are copied. proxy is a URL, "" for none, or NULL to obey the environment.
+ */
+void curl_transfer_open(struct curl_transfer *t, const struct curl_library *loaded, const char *url,
+			const char *proxy);
+
+/* Return the message for a transfer that has failed with code. It contains no password. */
+const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code);
 
 /* Set an option and return whether libcurl has accepted it. The caller must have a fallback. */
 #define CURL_TRY(t, option, value) \

@@ -16,8 +16,8 @@ struct curl_tls {
 	struct tls_client *client;
 	struct tls_credentials *credentials;
 	unsigned connection_count; /* TLS connections that this transfer has opened */
-	/* private */
 	struct tls_external *connection; /* the latest one that this transfer opened */
+	/* private */
 	int error; /* from preparing that connection */
 	struct err err;
 };

@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -16,7 +15,6 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/version.h"
 #include "net/http/curl_library.h"
 #include "net/http/curl_tls.h"
 #include "os/clock.h"
@@ -34,7 +32,6 @@ enum {
 
 struct download {
 	struct curl_transfer t;
-	char *url;
 	uint64_t size_max, size; /* size: bytes received */
 	bool is_resumed; /* the current request asks for the remainder */
 	pthread_t thread;
@@ -44,7 +41,6 @@ struct download {
 	bool is_left; /* the reader has closed the pipe */
 	int error; /* the result */
 	struct err err;
-	char reason[CURL_ERROR_SIZE];
 };
 
 void download_tls_release(struct download_tls *tls)
@@ -159,7 +155,6 @@ static CURLcode request_remainder(struct download *d)
 		headers = d->t.curl->curl_slist_append(NULL, line.data);
 		buf_release(&line);
 	}
-	d->reason[0] = '\0';
 	CURL_REQUIRE(&d->t, CURLOPT_HTTPHEADER, headers);
 	CURL_REQUIRE(&d->t, CURLOPT_RESUME_FROM_LARGE, (curl_off_t)d->size);
 	if (d->t.refusal != NULL)
@@ -170,22 +165,18 @@ static CURLcode request_remainder(struct download *d)
 	return code;
 }
 
-static void set_options(struct download *d)
+static void set_options(struct download *d, const char *url)
 {
-	long protocols = CURLPROTO_HTTPS | (download_is_https(d->url) ? 0 : CURLPROTO_HTTP);
 	struct curl_transfer *t = &d->t;
 
-	CURL_REQUIRE(t, CURLOPT_URL, d->url);
-	CURL_REQUIRE(t, CURLOPT_PROTOCOLS, protocols); /* this also limits redirects */
+	if (download_is_https(url)) /* this also limits redirects */
+		CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
 	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
 	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);
 	CURL_REQUIRE(t, CURLOPT_FAILONERROR, 1L);
-	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
 	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_LIMIT, 1L);
 	CURL_REQUIRE(t, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
-	CURL_REQUIRE(t, CURLOPT_USERAGENT, "holdfast/" HOLDFAST_VERSION);
-	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, d->reason);
 	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
 	CURL_REQUIRE(t, CURLOPT_HEADERDATA, d);
 	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
@@ -214,7 +205,7 @@ static bool is_transient(const struct download *d, CURLcode code)
 
 static void check_result(struct download *d, CURLcode code)
 {
-	const char *reason = d->reason[0] != '\0' ? d->reason : d->t.curl->curl_easy_strerror(code);
+	const char *reason = curl_transfer_reason(&d->t, code);
 	int tls_error = curl_tls_failure(&d->tls, code, reason, &d->err);
 	long status = 0;
 
@@ -239,7 +230,6 @@ static void *run(void *arg)
 	CURLcode code = CURLE_OK;
 	unsigned vain = 0;
 
-	set_options(d);
 	do {
 		uint64_t before = d->size;
 
@@ -259,22 +249,6 @@ static void *run(void *arg)
 
 /* --- The reader's side. */
 
-/*
- * Start the thread with all signals blocked, so that they go to the main thread, and so that
- * writing to a closed pipe cannot kill the process.
- */
-static int start(struct download *d)
-{
-	sigset_t all, old;
-	int r;
-
-	(void)sigfillset(&all); /* these cannot fail */
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	r = pthread_create(&d->thread, NULL, run, d);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-	return -r;
-}
-
 int download_open(struct download **out, const char *url, uint64_t size_max,
 		  const struct download_tls *tls, struct err *err)
 {
@@ -285,16 +259,15 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 	if (curl == NULL)
 		return -ELIBACC;
 	d = mem_zalloc(1, sizeof(*d));
-	d->t.curl = curl;
-	d->url = mem_copy(url, strlen(url));
 	d->size_max = size_max;
 	buf_init(&d->version, LIMIT_ERR_BYTES / 2);
-	d->t.easy = d->t.curl->curl_easy_init();
+	curl_transfer_open(&d->t, curl, url, NULL);
+	set_options(d, url);
 	d->tls.credentials = tls->credentials;
-	r = d->t.easy == NULL ? -ENOMEM : pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
+	r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
 	if (r == 0) {
 		curl_tls_apply(&d->tls, &d->t, &tls->files);
-		r = start(d);
+		r = curl_library_start_thread(&d->thread, run, d);
 		if (r == 0) {
 			*out = d;
 			return 0;
@@ -303,7 +276,6 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 		(void)fd_close(d->ends[1]);
 	}
 	d->t.curl->curl_easy_cleanup(d->t.easy);
-	mem_free(d->url);
 	mem_free(d);
 	return err_set_errno(err, r);
 }
@@ -325,7 +297,6 @@ int download_close(struct download *d, struct err *err)
 	d->t.curl->curl_easy_cleanup(d->t.easy);
 	curl_tls_release(&d->tls);
 	buf_release(&d->version);
-	mem_free(d->url);
 	mem_free(d);
 	return r;
 }

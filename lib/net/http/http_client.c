@@ -37,7 +37,8 @@ int http_client_set_tls(struct http_client *client, const struct tls_options *op
 
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call)
 {
-	struct http_exchange *x = http_direct_start(client->direct, call);
+	struct http_exchange *x =
+		call->service == NULL ? http_direct_start(client->direct, call) : NULL;
 	const char *refusal = "libcurl is not installed";
 
 	if (x != NULL)

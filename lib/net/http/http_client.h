@@ -1,5 +1,6 @@
 /*
- * A single-threaded HTTP client with concurrent requests and persistent connections.
+ * The single-threaded HTTP client of stores, with concurrent requests and persistent connections.
+ * Requests to other services go through net/http/http_loop.
  *
  * Requests to a host name need libcurl (any flavor), and https needs libssl. Each is loaded on
  * first use, because loading takes longer than most tools run. If it is not installed, such
@@ -28,6 +29,7 @@
 
 struct http_client;
 struct http_exchange; /* a request in progress, owned by its client */
+struct tls_client;
 
 enum http_outcome {
 	HTTP_ANSWERED, /* a complete response arrived */
@@ -38,12 +40,16 @@ enum http_outcome {
 struct http_answer {
 	enum http_outcome outcome;
 	unsigned status; /* HTTP status; 0 if none arrived */
-	uint64_t retry_after_s; /* Retry-After; 0 if it is absent, and possibly if it is a date */
 	bool is_late; /* the request timed out */
 	/* One side refused the other's certificate, so an immediate retry would fail too. */
 	bool is_denied;
 	struct span body; /* valid during the callback; empty if on_body is set */
 	const char *reason; /* error message, unless the outcome is HTTP_ANSWERED */
+	/* Only for a request with a struct http_service: */
+	uint64_t retry_after_s; /* Retry-After; 0 if it is absent */
+	struct span location; /* the last Location header; valid during the callback */
+	bool is_tls_failure;
+	uint64_t certificate_expiry_s; /* Unix time; 0 unless libcurl uses OpenSSL 3 */
 };
 
 /* Receive the result, once per request that was not cancelled. It may start new requests. */
@@ -52,13 +58,26 @@ typedef void http_done_fn(void *arg, const struct http_answer *answer);
 /* Receive a piece of the response body as it arrives. Return false to abort the request. */
 typedef bool http_body_fn(void *arg, struct span piece);
 
+/*
+ * The additional settings of a request to a service other than a store. Such a request always uses
+ * libcurl and a new connection. Every member may be NULL.
+ */
+struct http_service {
+	const char *method; /* default: POST with a body, and otherwise GET */
+	const char *content_type; /* default: application/json; "": none */
+	const char *headers; /* each ends in "\r\n" */
+	const char *proxy; /* a URL; default: as the environment specifies; "": none */
+	struct tls_client *tls; /* borrowed until on_done; default: the client's */
+	/* A socket, which is duplicated, that is connected to the server or to a numeric proxy. */
+	const int *socket;
+	/* Receive the status before the body. Return false to abort the request. */
+	bool (*on_status)(void *arg, unsigned status);
+};
+
 struct http_call {
 	const char *url; /* copied */
 	struct span body; /* JSON to POST, borrowed until on_done; NULL data makes a GET */
-	/* For a request with a body; borrowed until on_done. NULL: POST, and application/json. */
-	const char *method, *content_type;
 	const char *authorization; /* the header's value, or NULL; copied */
-	const char *headers; /* extra headers, each ending in "\r\n", or NULL; copied */
 	uint64_t timeout_ms; /* for the whole request; 0: none */
 	uint64_t connect_timeout_ms; /* 0: only timeout_ms applies */
 	/*
@@ -66,8 +85,7 @@ struct http_call {
 	 * dead. Otherwise the outcome in that case is HTTP_UNKNOWN.
 	 */
 	bool is_repeatable;
-	/* Use a new connection and close it afterwards; reuse no TLS session or cached address. */
-	bool is_isolated;
+	const struct http_service *service; /* copied, with its strings; NULL for a store */
 	http_body_fn *on_body; /* streams the response; NULL: collect up to LIMIT_REPLY_BYTES */
 	http_done_fn *on_done; /* required */
 	void *arg; /* passed to both callbacks */

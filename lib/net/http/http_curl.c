@@ -7,6 +7,10 @@
  *
  * libcurl before 7.80 has no such callback. Each request then gets a new connection, on which
  * libcurl never resends it, and counts as sent as soon as that connection is established.
+ *
+ * libcurl before 7.87 blocks if a request is removed or times out during its name lookup. Timeouts
+ * are therefore enforced here, and such a request is abandoned instead of removed: it stays in
+ * libcurl until the lookup ends, and is then denied a connection.
  */
 #include "net/http/http_curl.h"
 
@@ -20,6 +24,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "collections/list.h"
+#include "net/address.h"
 #include "net/http/curl_library.h"
 #include "net/http/curl_tls.h"
 #include "net/limit.h"
@@ -28,26 +33,40 @@
 
 #include "base/banned.h"
 
+enum {
+	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
+};
+
 struct request {
 	struct http_exchange x; /* must be first: the two are cast to each other */
 	struct http_curl *owner;
 	struct curl_transfer t;
-	struct curl_slist *headers;
+	struct curl_slist *headers, *route;
 	struct curl_tls tls;
 	bool is_https;
 	bool reports_sends; /* libcurl calls on_send */
 	unsigned send_count;
 	unsigned sent_on; /* tls.connection_count when the request was last sent */
-	char reason[CURL_ERROR_SIZE];
+	uint64_t late_ms, connect_late_ms; /* the deadlines; UINT64_MAX: none */
+	bool may_block; /* removing the request may wait for a name lookup */
+	bool is_abandoned;
+	bool is_preconnected; /* the caller has supplied the socket */
+	int socket; /* that socket, until libcurl takes it; otherwise -1 */
+	struct address peer; /* of the latest attempt to connect */
+	size_t head_size; /* bytes of response headers so far */
+	unsigned status; /* 0 until the headers of the final response are complete */
+	struct buf location;
+	bool (*on_status)(void *arg, unsigned status);
 };
 
 struct http_curl {
 	const struct curl_library *curl;
 	CURLM *multi;
-	struct http_exchange *active;
+	struct http_exchange *active, *abandoned;
 	struct tls_client *tls;
 	int epoll_fd;
 	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
+	uint64_t late_ms; /* no request times out before this */
 };
 
 /* --- Callbacks from libcurl. */
@@ -81,6 +100,30 @@ static int on_timer(CURLM *multi, long after_ms, void *arg)
 	return 0;
 }
 
+static size_t on_header(char *data, size_t size, size_t count, void *arg)
+{
+	struct request *r = arg;
+	struct span line = span_of(data, size * count), name = SPAN_LITERAL("Location:");
+	long status = 0;
+
+	r->head_size += line.len;
+	if (r->head_size > LIMIT_HTTP_HEAD_BYTES)
+		return 0;
+	line.len = span_find(line, '\n');
+	line.len = span_find(line, '\r');
+	if (line.len >= name.len && strncasecmp(line.data, name.data, name.len) == 0) {
+		buf_reset(&r->location);
+		buf_add(&r->location, span_trim(span_from(line, name.len)));
+	}
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	if (line.len == 0 && status >= 200) {
+		r->status = (unsigned)status;
+		if (r->on_status != NULL && !r->on_status(r->x.call.arg, r->status))
+			return 0;
+	}
+	return size * count;
+}
+
 static size_t on_piece(char *data, size_t size, size_t count, void *arg)
 {
 	struct request *r = arg;
@@ -93,19 +136,35 @@ static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
 	struct request *r = arg;
 
 	(void)to, (void)from, (void)to_port, (void)from_port; /* the addresses are not needed */
-	if (r->send_count > 0 && !r->x.call.is_repeatable)
+	if (r->is_abandoned || (r->send_count > 0 && !r->x.call.is_repeatable))
 		return CURL_PREREQFUNC_ABORT;
+	r->may_block = false;
 	r->send_count++;
 	r->sent_on = r->tls.connection_count;
 	return CURL_PREREQFUNC_OK;
 }
 
-/* Keep connections from leaking to child processes. */
-static int on_connect(void *arg, curl_socket_t fd, curlsocktype purpose)
+static curl_socket_t on_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
 {
-	(void)arg;
+	struct request *r = arg;
+	int fd = r->socket;
+
 	(void)purpose;
-	return fcntl(fd, F_SETFD, FD_CLOEXEC) < 0 ? CURL_SOCKOPT_ERROR : CURL_SOCKOPT_OK;
+	if (r->is_abandoned || to->addrlen > sizeof(r->peer.bytes))
+		return CURL_SOCKET_BAD;
+	r->may_block = false;
+	r->socket = -1;
+	if (r->is_preconnected)
+		return fd;
+	memcpy(r->peer.bytes, &to->addr, to->addrlen);
+	r->peer.size = (uint16_t)to->addrlen;
+	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+}
+
+static int on_preconnected(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)arg, (void)fd, (void)purpose;
+	return CURL_SOCKOPT_ALREADY_CONNECTED;
 }
 
 /* --- Requests. */
@@ -117,12 +176,14 @@ static void add_header(struct request *r, struct buf *line)
 	buf_reset(line);
 }
 
-static void set_headers(struct request *r, const struct http_call *call)
+static void set_headers(struct request *r, const struct http_call *call,
+			const struct http_service *s)
 {
 	struct buf line = BUF_INIT(LIMIT_HTTP_HEAD_BYTES);
-	struct span rest = span_str(call->headers == NULL ? "" : call->headers), header;
+	struct span rest = span_str(s->headers == NULL ? "" : s->headers), header;
 
-	buf_addf(&line, "Content-Type: %s", http_exchange_content_type(call));
+	buf_addf(&line, "Content-Type: %s",
+		 s->content_type != NULL ? s->content_type : "application/json");
 	add_header(r, &line);
 	/* Otherwise libcurl would wait for "100 Continue" before sending a large body. */
 	r->headers = r->t.curl->curl_slist_append(r->headers, "Expect:");
@@ -131,7 +192,9 @@ static void set_headers(struct request *r, const struct http_call *call)
 		add_header(r, &line);
 	}
 	while (rest.len > 0 && span_cut(&rest, '\r', &header)) {
-		buf_add(&line, header);
+		buf_add(&line, span_trim(header));
+		if (span_find(header, ':') + 1 == line.size)
+			line.data[line.size - 1] = ';'; /* libcurl's notation for an empty value */
 		add_header(r, &line);
 		rest = span_from(rest, 1); /* the newline */
 	}
@@ -139,26 +202,50 @@ static void set_headers(struct request *r, const struct http_call *call)
 	CURL_REQUIRE(&r->t, CURLOPT_HTTPHEADER, r->headers);
 }
 
-static void set_call(struct request *r, const struct http_call *call)
+static void set_call(struct request *r, const struct http_call *call, const struct http_service *s)
 {
 	struct curl_transfer *t = &r->t;
-	bool is_single_use = call->is_isolated || !r->reports_sends;
+	bool is_single_use = call->service != NULL || !r->reports_sends;
 
-	CURL_REQUIRE(t, CURLOPT_URL, call->url);
-	CURL_REQUIRE(t, CURLOPT_TIMEOUT_MS, (long)call->timeout_ms);
-	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT_MS, (long)call->connect_timeout_ms);
 	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
 	CURL_REQUIRE(t, CURLOPT_FRESH_CONNECT, (long)(call->on_body != NULL || is_single_use));
 	CURL_REQUIRE(t, CURLOPT_FORBID_REUSE, (long)is_single_use);
-	if (call->is_isolated)
+	if (call->service != NULL)
 		CURL_REQUIRE(t, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
-	set_headers(r, call);
-	if (call->body.data == NULL)
+	set_headers(r, call, s);
+	CURL_REQUIRE(t, CURLOPT_CUSTOMREQUEST, s->method);
+	if (s->method != NULL && strcmp(s->method, "HEAD") == 0) {
+		CURL_REQUIRE(t, CURLOPT_NOBODY, 1L);
+	} else if (call->body.data != NULL) {
+		CURL_REQUIRE(t, CURLOPT_POSTFIELDS, call->body.data);
+		CURL_REQUIRE(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+	}
+}
+
+static void set_socket(struct request *r, const struct http_service *s)
+{
+	assert(s->proxy != NULL); /* the caller has chosen the peer */
+	r->is_preconnected = true;
+	r->may_block = false;
+	r->socket = fcntl(*s->socket, F_DUPFD_CLOEXEC, 0); /* on_open reports a failure */
+	CURL_REQUIRE(&r->t, CURLOPT_SOCKOPTFUNCTION, on_preconnected);
+	if (s->proxy[0] != '\0')
 		return;
-	CURL_REQUIRE(t, CURLOPT_POST, 1L);
-	CURL_REQUIRE(t, CURLOPT_CUSTOMREQUEST, call->method);
-	CURL_REQUIRE(t, CURLOPT_POSTFIELDS, call->body.data);
-	CURL_REQUIRE(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+	/* Any numeric address keeps libcurl from looking up the name. */
+	r->route = r->t.curl->curl_slist_append(NULL, "::127.0.0.1:");
+	CURL_REQUIRE(&r->t, CURLOPT_CONNECT_TO, r->route);
+}
+
+static void set_deadlines(struct request *r, const struct http_call *call)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	r->late_ms = call->timeout_ms == 0 ? UINT64_MAX : now_ms + call->timeout_ms;
+	r->connect_late_ms = r->late_ms;
+	if (call->connect_timeout_ms != 0 && now_ms + call->connect_timeout_ms < r->late_ms)
+		r->connect_late_ms = now_ms + call->connect_timeout_ms;
+	if (r->connect_late_ms < r->owner->late_ms)
+		r->owner->late_ms = r->connect_late_ms;
 }
 
 static void set_options(struct request *r)
@@ -166,44 +253,66 @@ static void set_options(struct request *r)
 	struct curl_transfer *t = &r->t;
 
 	CURL_REQUIRE(t, CURLOPT_PRIVATE, r);
-	CURL_REQUIRE(t, CURLOPT_ERRORBUFFER, r->reason);
+	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
+	CURL_REQUIRE(t, CURLOPT_HEADERDATA, r);
 	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
 	CURL_REQUIRE(t, CURLOPT_WRITEDATA, r);
 	r->reports_sends =
 		CURL_TRY(t, CURLOPT_PREREQDATA, r) && CURL_TRY(t, CURLOPT_PREREQFUNCTION, on_send);
-	CURL_REQUIRE(t, CURLOPT_SOCKOPTFUNCTION, on_connect);
-	CURL_REQUIRE(t, CURLOPT_NOSIGNAL, 1L);
-	/* Do not wait for a pending name lookup during cleanup. Versions before 7.87 do wait. */
-	(void)CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
-	CURL_REQUIRE(t, CURLOPT_PROXY, "");
+	CURL_REQUIRE(t, CURLOPT_OPENSOCKETFUNCTION, on_open);
+	CURL_REQUIRE(t, CURLOPT_OPENSOCKETDATA, r);
+	r->may_block = !CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
+	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
 	CURL_REQUIRE(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-	CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+	CURL_REQUIRE(t, CURLOPT_PATH_AS_IS, 1L);
+}
+
+static void free_request(struct request *r)
+{
+	LIST_UNLINK(&r->x);
+	r->t.curl->curl_multi_remove_handle(r->owner->multi, r->t.easy);
+	r->t.curl->curl_easy_cleanup(r->t.easy);
+	r->t.curl->curl_slist_free_all(r->headers);
+	r->t.curl->curl_slist_free_all(r->route);
+	if (r->socket >= 0)
+		(void)fd_close(r->socket); /* nothing was written */
+	curl_tls_release(&r->tls);
+	buf_release(&r->location);
+	buf_release(&r->x.body);
+	mem_free(r);
 }
 
 struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call,
 				      const char **refusal_out)
 {
+	static const struct http_service store = { .proxy = "" };
+	const struct http_service *s = call->service != NULL ? call->service : &store;
 	struct request *r = mem_zalloc(1, sizeof(*r));
 	CURLMcode code;
 
 	assert(call->on_done != NULL);
 	r->owner = c;
-	r->t.curl = c->curl;
 	r->x.call = *call;
-	r->x.call.url = r->x.call.authorization = r->x.call.headers = NULL;
+	r->x.call.url = r->x.call.authorization = NULL;
+	r->x.call.service = NULL;
+	r->on_status = s->on_status;
+	r->socket = -1;
+	buf_init(&r->location, LIMIT_HTTP_HEAD_BYTES);
 	buf_init(&r->x.body, LIMIT_REPLY_BYTES);
-	r->t.easy = c->curl->curl_easy_init();
-	assert(r->t.easy != NULL); /* fails only if out of memory */
+	curl_transfer_open(&r->t, c->curl, call->url, s->proxy);
 	set_options(r);
-	set_call(r, call);
+	set_call(r, call, s);
+	set_deadlines(r, call);
+	if (s->socket != NULL)
+		set_socket(r, s);
 	LIST_PUSH(&c->active, &r->x);
-	r->tls.client = c->tls;
+	r->tls.client = s->tls != NULL ? s->tls : c->tls;
 	r->is_https = strncasecmp(call->url, "https:", 6) == 0;
 	if (r->is_https)
-		curl_tls_apply(&r->tls, &r->t, tls_client_options(c->tls));
+		curl_tls_apply(&r->tls, &r->t, tls_client_options(r->tls.client));
 	if (r->t.refusal != NULL) {
 		*refusal_out = r->t.refusal;
-		http_curl_cancel(&r->x);
+		free_request(r);
 		return NULL;
 	}
 	code = c->curl->curl_multi_add_handle(c->multi, r->t.easy);
@@ -215,24 +324,16 @@ void http_curl_cancel(struct http_exchange *x)
 {
 	struct request *r = (struct request *)x;
 
+	if (!r->may_block) {
+		free_request(r);
+		return;
+	}
+	r->is_abandoned = true;
 	LIST_UNLINK(x);
-	r->t.curl->curl_multi_remove_handle(r->owner->multi, r->t.easy);
-	r->t.curl->curl_easy_cleanup(r->t.easy);
-	r->t.curl->curl_slist_free_all(r->headers);
-	curl_tls_release(&r->tls);
-	buf_release(&x->body);
-	mem_free(r);
+	LIST_PUSH(&r->owner->abandoned, x);
 }
 
 /* --- Events and completion. */
-
-static bool has_received(const struct request *r)
-{
-	long head_bytes = 0;
-
-	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_HEADER_SIZE, &head_bytes);
-	return head_bytes > 0;
-}
 
 /* Return whether the server closed a new connection without sending anything. */
 static bool is_closed_at_once(const struct request *r, CURLcode result)
@@ -241,7 +342,7 @@ static bool is_closed_at_once(const struct request *r, CURLcode result)
 
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_NUM_CONNECTS, &connections);
 	return (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR) && connections > 0 &&
-	       !has_received(r);
+	       r->head_size == 0;
 }
 
 /* Return whether the connection, including any TLS handshake, may have been established. */
@@ -254,39 +355,60 @@ static bool may_have_connected(const struct request *r)
 	       after_us > 0;
 }
 
-static const char *reason_of(const struct request *r, CURLcode result)
+/* Return why a request has failed. The message may be stored in err. */
+static const char *reason_of(const struct request *r, CURLcode result, struct err *err)
 {
-	if (buf_error(&r->x.body) < 0)
+	char peer[ADDRESS_TEXT_BYTES];
+	long error = 0;
+
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_OS_ERRNO, &error);
+	if (result == CURLE_COULDNT_CONNECT && error != 0) {
+		(void)err_set_errno(err, (int)-error);
+		if (r->peer.size > 0)
+			(void)err_wrap(err, 0, "cannot connect to %s",
+				       address_text(&r->peer, peer));
+		return err->text;
+	}
+	if (result == CURLE_OPERATION_TIMEDOUT)
+		return r->peer.size == 0 && r->send_count == 0 ? "the name lookup timed out"
+							       : "connection timed out";
+	if (result == CURLE_PARTIAL_FILE)
+		return "the server closed the connection without a complete response";
+	if (buf_error(&r->x.body) < 0 || r->head_size > LIMIT_HTTP_HEAD_BYTES)
 		return "the response is too large";
 	if (!r->is_https && is_closed_at_once(r, result))
 		return HTTP_CLOSED_PLAIN_REASON;
-	if (result == CURLE_ABORTED_BY_CALLBACK)
+	if (result == CURLE_ABORTED_BY_CALLBACK || result == CURLE_GOT_NOTHING)
 		return HTTP_CLOSED_REASON;
-	if (result == CURLE_UNSUPPORTED_PROTOCOL)
+	if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY)
 		return "the response is not valid HTTP";
-	return r->reason[0] != '\0' ? r->reason : r->t.curl->curl_easy_strerror(result);
+	return curl_transfer_reason(&r->t, result);
 }
 
 static void finish(struct request *r, CURLcode result)
 {
 	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
 	curl_off_t retry_after_s = 0;
-	long status = 0;
-	struct err err;
+	struct err err, detail;
 	int error;
 
-	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RESPONSE_CODE, &status);
-	answer.status = (unsigned)status;
+	/* libcurl accepts a response that ends within its headers. */
+	if (result == CURLE_OK && r->status == 0)
+		result = CURLE_PARTIAL_FILE;
+	answer.status = r->status;
+	answer.location = buf_span(&r->location);
+	answer.certificate_expiry_s = tls_external_expiry_s(r->tls.connection);
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
 	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;
 	if (result != CURLE_OK) {
 		if (!r->reports_sends && may_have_connected(r))
 			(void)on_send(r, NULL, NULL, 0, 0); /* the first call cannot refuse */
-		answer.reason = reason_of(r, result);
+		answer.reason = reason_of(r, result, &detail);
 		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
 		answer.reason = error < 0 ? err.text : answer.reason;
-		answer.is_denied = error == -EKEYREJECTED && !has_received(r);
+		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR;
+		answer.is_denied = error == -EKEYREJECTED && r->head_size == 0;
 		/* In TLS 1.3 a refusal arrives after the request, which the server never read. */
 		if (answer.is_denied && r->send_count > 0 && r->sent_on == r->tls.connection_count)
 			r->send_count--;
@@ -294,6 +416,30 @@ static void finish(struct request *r, CURLcode result)
 	}
 	r->x.call.on_done(r->x.call.arg, &answer);
 	http_curl_cancel(&r->x);
+}
+
+void http_curl_expire(struct http_exchange *x)
+{
+	finish((struct request *)x, CURLE_OPERATION_TIMEDOUT);
+}
+
+/* Expire one overdue request, whose on_done may cancel any other, or else advance c->late_ms. */
+static void expire_next(struct http_curl *c, uint64_t now_ms)
+{
+	uint64_t next_ms = UINT64_MAX;
+
+	for (struct http_exchange *x = c->active; x != NULL; x = x->next) {
+		const struct request *r = (struct request *)x;
+		bool is_connected = r->send_count > 0 || may_have_connected(r);
+		uint64_t late_ms = is_connected ? r->late_ms : r->connect_late_ms;
+
+		if (late_ms <= now_ms) {
+			http_curl_expire(x);
+			return;
+		}
+		next_ms = late_ms < next_ms ? late_ms : next_ms;
+	}
+	c->late_ms = next_ms;
 }
 
 void http_curl_event(struct http_curl *c, int fd, uint32_t events)
@@ -308,10 +454,11 @@ void http_curl_event(struct http_curl *c, int fd, uint32_t events)
 
 void http_curl_report(struct http_curl *c)
 {
+	uint64_t now_ms = clock_now_ms();
 	const CURLMsg *message;
 	int left;
 
-	if (c->timer_ms <= clock_now_ms()) {
+	if (c->timer_ms <= now_ms) {
 		c->timer_ms = UINT64_MAX;
 		c->curl->curl_multi_socket_action(c->multi, CURL_SOCKET_TIMEOUT, 0, &left);
 	}
@@ -321,13 +468,19 @@ void http_curl_report(struct http_curl *c)
 		if (message->msg != CURLMSG_DONE)
 			continue;
 		c->curl->curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &r);
-		finish(r, message->data.result);
+		r->may_block = false;
+		if (r->is_abandoned)
+			free_request(r);
+		else
+			finish(r, message->data.result);
 	}
+	while (c->late_ms <= now_ms)
+		expire_next(c, now_ms);
 }
 
 uint64_t http_curl_due_ms(const struct http_curl *c)
 {
-	return c->timer_ms;
+	return c->timer_ms < c->late_ms ? c->timer_ms : c->late_ms;
 }
 
 /*
@@ -358,7 +511,7 @@ struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls)
 	c->curl = curl;
 	c->epoll_fd = epoll_fd;
 	c->tls = tls;
-	c->timer_ms = UINT64_MAX;
+	c->timer_ms = c->late_ms = UINT64_MAX;
 	c->multi = open_multi(curl, epoll_fd);
 	assert(c->multi != NULL); /* fails only if out of memory */
 	if (curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket) != CURLM_OK ||
@@ -371,12 +524,29 @@ struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls)
 	return c;
 }
 
+/* Wait for the lookups of abandoned requests, and free the backend. */
+static void *destroy(void *arg)
+{
+	struct http_curl *c = arg;
+
+	while (c->abandoned != NULL)
+		free_request((struct request *)c->abandoned);
+	c->curl->curl_multi_cleanup(c->multi);
+	mem_free(c);
+	return NULL;
+}
+
 void http_curl_free(struct http_curl *c)
 {
+	pthread_t thread;
+
 	if (c == NULL)
 		return;
 	while (c->active != NULL)
 		http_curl_cancel(c->active);
-	c->curl->curl_multi_cleanup(c->multi);
-	mem_free(c);
+	c->epoll_fd = -1; /* the client is about to close it */
+	if (c->abandoned != NULL && curl_library_start_thread(&thread, destroy, c) == 0)
+		(void)pthread_detach(thread); /* cannot fail for a new thread */
+	else
+		(void)destroy(c);
 }

@@ -1,6 +1,6 @@
 /*
- * The libcurl backend of net/http/http_client, for host names, which it resolves asynchronously.
- * Private to http_client, whose header defines the semantics.
+ * The libcurl backend of net/http/http_client, for services, and for stores that have host names.
+ * Private to http_client and http_loop, whose headers define the semantics.
  */
 #ifndef NET_HTTP_HTTP_CURL_H
 #define NET_HTTP_HTTP_CURL_H
@@ -23,6 +23,9 @@ void http_curl_free(struct http_curl *c);
 struct http_exchange *http_curl_start(struct http_curl *c, const struct http_call *call,
 				      const char **refusal_out);
 void http_curl_cancel(struct http_exchange *x);
+
+/* End a request as timed out, and call its on_done. */
+void http_curl_expire(struct http_exchange *x);
 
 /* Handle epoll events for a socket. This may call on_body, but not on_done. */
 void http_curl_event(struct http_curl *c, int fd, uint32_t events);

@@ -109,7 +109,8 @@ static void set_call(struct http_direct *d, struct http_wire *w, const struct ht
 
 	assert(call->on_done != NULL);
 	w->x.call = *call;
-	w->x.call.url = w->x.call.authorization = w->x.call.headers = NULL;
+	w->x.call.url = w->x.call.authorization = NULL;
+	w->x.call.service = NULL;
 	w->sent = 0;
 	w->has_received = w->is_over = w->is_late = w->is_resent = false;
 	w->outcome = HTTP_NOT_SENT;
@@ -130,7 +131,7 @@ struct http_exchange *http_direct_start(struct http_direct *d, const struct http
 	if (!http_target_of(call->url, &to))
 		return NULL;
 	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
-	if (call->on_body == NULL && !call->is_isolated)
+	if (call->on_body == NULL)
 		w = reuse_kept(d, &to);
 	if (w == NULL)
 		w = new_wire(d);
@@ -205,7 +206,6 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	bool is_answered = w->outcome == HTTP_ANSWERED;
 	struct http_answer answer = { .outcome = w->outcome,
 				      .status = w->response.status,
-				      .retry_after_s = w->response.retry_after_s,
 				      .is_late = w->is_late,
 				      .is_denied = w->error == -EKEYREJECTED };
 	struct http_call call = w->x.call;
@@ -215,7 +215,7 @@ static void report_done(struct http_direct *d, struct http_wire *w)
 	answer.body = buf_span(&body);
 	answer.reason = is_answered ? NULL : http_wire_reason(w, &err);
 	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
-	if (is_answered && w->response.is_kept && !call.is_isolated && d->kept_count < KEPT_MAX)
+	if (is_answered && w->response.is_kept && d->kept_count < KEPT_MAX)
 		keep_alive(d, w);
 	else
 		free_wire(d, w);

@@ -15,16 +15,10 @@
 
 struct http_exchange {
 	struct http_exchange *next, **prev_next;
-	struct http_call call; /* url, authorization and headers are set to NULL */
+	struct http_call call; /* url, authorization and service are set to NULL */
 	struct buf body; /* the response body, unless on_body is set */
 	bool is_direct;
 };
-
-/* Return the media type of a request's body. */
-static inline const char *http_exchange_content_type(const struct http_call *call)
-{
-	return call->content_type != NULL ? call->content_type : "application/json";
-}
 
 /* Deliver or collect a piece of the response body. Return false to abort the request. */
 static inline bool http_exchange_add(struct http_exchange *x, struct span piece)

@@ -1,17 +1,18 @@
 /*
- * The loop polls the client's epoll descriptor. The timer is updated before each sleep, because any
- * callback may have started a request.
+ * The loop polls the client's epoll descriptor.
  */
 #include "net/http/http_loop.h"
 
 #include <errno.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
+#include "net/http/curl_library.h"
+#include "net/http/http_curl.h"
 
 #include "base/banned.h"
 
 struct http_loop {
-	struct loop *loop;
 	struct http_client *client;
 	struct loop_poll *poll;
 	struct loop_timer *timer;
@@ -22,6 +23,7 @@ static void run(void *arg)
 	const struct http_loop *l = arg;
 
 	(void)http_client_run(l->client, 0); /* cannot fail without a wait */
+	loop_timer_set(l->timer, http_client_due_ms(l->client));
 }
 
 static void on_event(void *arg, unsigned events)
@@ -30,11 +32,9 @@ static void on_event(void *arg, unsigned events)
 	run(arg);
 }
 
-static void set_timer(void *arg)
+int http_loop_load(struct err *err)
 {
-	const struct http_loop *l = arg;
-
-	loop_timer_set(l->timer, http_client_due_ms(l->client));
+	return curl_library_load(err) == NULL ? -ELIBACC : 0;
 }
 
 int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
@@ -51,10 +51,8 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 		mem_free(l);
 		return r;
 	}
-	l->loop = loop;
 	l->timer = loop_timer_new(loop, run, l);
 	loop_poll_set(l->poll, LOOP_READABLE);
-	loop_before_sleep(loop, set_timer, l);
 	*out = l;
 	return 0;
 }
@@ -63,14 +61,30 @@ void http_loop_free(struct http_loop *l)
 {
 	if (l == NULL)
 		return;
-	loop_remove_hook(l->loop, set_timer, l);
 	loop_timer_free(l->timer);
 	loop_poll_free(l->poll);
 	http_client_free(l->client);
 	mem_free(l);
 }
 
-struct http_client *http_loop_client(const struct http_loop *l)
+struct http_exchange *http_loop_start(struct http_loop *l, const struct http_call *call)
 {
-	return l->client;
+	struct http_exchange *exchange = http_client_start(l->client, call);
+
+	assert(call->service != NULL);
+	loop_timer_set(l->timer, http_client_due_ms(l->client));
+	return exchange;
+}
+
+void http_loop_cancel(struct http_loop *l, struct http_exchange *exchange)
+{
+	http_client_cancel(l->client, exchange);
+}
+
+void http_loop_expire(struct http_loop *l, struct http_exchange *exchange)
+{
+	if (exchange->is_direct)
+		http_loop_cancel(l, exchange);
+	else
+		http_curl_expire(exchange);
 }

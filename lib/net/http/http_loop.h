@@ -1,12 +1,10 @@
 /*
- * Runs net/http/http_client on net/loop, for daemons that probe URLs. It is a
- * separate module so that short-lived tools need not load libuv.
+ * Sends the HTTP requests of receivers, sagas and probes, with libcurl on net/loop. It is separate
+ * from net/http/http_client, which defines requests and outcomes, so that short-lived tools need
+ * not load libuv.
  *
- *	http_loop_open(&http, loop, &err);
- *	http_client_start(http_loop_client(http),
- *		&(struct http_call){ .url = "https://example.org/health", .timeout_ms = 5000,
- *				     .on_done = done, .arg = me });
- *	loop_run(loop);
+ * A proxy may itself respond to an http request, typically with a status of 500 or more if it has
+ * lost the server. Such a status therefore does not tell whether the server has seen the request.
  */
 #ifndef NET_HTTP_HTTP_LOOP_H
 #define NET_HTTP_HTTP_LOOP_H
@@ -16,9 +14,10 @@
 
 struct http_loop;
 
-/*
- * Create the client of a loop, using one of its LOOP_HOOKS_MAX hooks. Return 0 or a negative errno.
- */
+/* Load libcurl, in order to validate a configuration that needs it. Return 0 or -ELIBACC. */
+int http_loop_load(struct err *err) __attribute__((warn_unused_result));
+
+/* Create a client. A loop may have any number. Return 0 or a negative errno. */
 int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -28,7 +27,13 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
  */
 void http_loop_free(struct http_loop *l);
 
-/* Return the client, for starting and cancelling requests. Do not call http_client_run on it. */
-struct http_client *http_loop_client(const struct http_loop *l);
+/* Start a request, as http_client_start does. call->service is required. */
+struct http_exchange *http_loop_start(struct http_loop *l, const struct http_call *call);
+
+/* Cancel a request without calling on_done. Do not call it from on_body. */
+void http_loop_cancel(struct http_loop *l, struct http_exchange *exchange);
+
+/* End a request now as timed out. This calls on_done, unless libcurl has refused the request. */
+void http_loop_expire(struct http_loop *l, struct http_exchange *exchange);
 
 #endif

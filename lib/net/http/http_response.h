@@ -15,7 +15,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/buf.h"
 #include "base/span.h"
 #include "net/http/http_parse.h"
 
@@ -25,17 +24,9 @@ typedef bool http_response_fn(void *arg, struct span piece);
 struct http_response {
 	unsigned status; /* 0 until it is known */
 	bool is_kept; /* after HTTP_PARSE_DONE: the connection is persistent */
-	uint32_t retry_after_s; /* Retry-After; 0 if it is absent or is a date */
-	/* The caller may set these two after http_response_start. */
-	bool is_head; /* the request was HEAD, so the response has no body */
-	struct buf *location; /* receives the value of the last Location header; may be NULL */
 	/* private */
 	uint64_t parser[14];
 	size_t head_size; /* header bytes seen so far */
-	size_t name_size; /* bytes seen so far of the current header's name */
-	char name[sizeof("retry-after")]; /* the start of that name */
-	bool is_retry_after; /* the current value belongs to Retry-After, and is a number so far */
-	bool is_location; /* the current value belongs to a Location header */
 	http_response_fn *take;
 	void *arg;
 };

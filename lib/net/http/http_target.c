@@ -5,7 +5,6 @@
 
 #include "base/num.h"
 #include "base/url.h"
-#include "net/http/http_exchange.h"
 
 #include "base/banned.h"
 
@@ -36,11 +35,7 @@ void http_target_write(const struct http_target *to, const struct http_call *cal
 	char digits[NUM_TEXT_BYTES];
 
 	buf_reset(head);
-	if (call->body.data == NULL)
-		buf_add_str(head, "GET");
-	else
-		buf_add_str(head, call->method != NULL ? call->method : "POST");
-	buf_add_char(head, ' ');
+	buf_add_str(head, call->body.data == NULL ? "GET " : "POST ");
 	buf_add(head, to->path.len == 0 ? SPAN_LITERAL("/") : to->path);
 	buf_add_str(head, " HTTP/1.1\r\nHost: ");
 	buf_add(head, to->host);
@@ -49,14 +44,10 @@ void http_target_write(const struct http_target *to, const struct http_call *cal
 		buf_add_str(head, call->authorization);
 	}
 	if (call->body.data != NULL) {
-		buf_add_str(head, "\r\nContent-Type: ");
-		buf_add_str(head, http_exchange_content_type(call));
+		buf_add_str(head, "\r\nContent-Type: application/json");
 		buf_add_str(head, "\r\nContent-Length: ");
 		/* cppcheck-suppress uninitvar */
 		buf_add(head, span_of(digits, num_put(call->body.len, digits)));
 	}
-	buf_add_str(head, "\r\n");
-	if (call->headers != NULL)
-		buf_add_str(head, call->headers);
-	buf_add_str(head, "\r\n");
+	buf_add_str(head, "\r\n\r\n");
 }

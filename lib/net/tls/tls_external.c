@@ -8,12 +8,14 @@
 
 #include "base/mem.h"
 #include "net/tls/tls_binding.h"
+#include "net/tls/tls_certificates.h"
 #include "net/tls/tls_failure.h"
 
 #include "base/banned.h"
 
 struct tls_external {
 	SSL_CTX *context; /* holds a reference, and points back to this struct */
+	uint64_t expiry_s;
 	int error;
 	char failure[TLS_FAILURE_BYTES];
 };
@@ -48,6 +50,7 @@ static void on_progress(const SSL *ssl, int where, int value)
 	if (x == NULL || x->error != 0)
 		return;
 	if (where == SSL_CB_HANDSHAKE_DONE) {
+		x->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
 		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)x->context);
 		lib->BIO_set_callback_ex(lib->SSL_get_wbio(ssl), on_io);
 	}
@@ -94,4 +97,9 @@ int tls_external_error(const struct tls_external *x, const char **text_out)
 	if (x->error != 0)
 		*text_out = x->failure;
 	return x->error;
+}
+
+uint64_t tls_external_expiry_s(const struct tls_external *x)
+{
+	return x == NULL ? 0 : x->expiry_s;
 }

@@ -28,6 +28,12 @@ void tls_external_free(struct tls_external *x);
  */
 int tls_external_error(const struct tls_external *x, const char **text_out);
 
+/*
+ * Return the Unix time at which the first certificate of the server's verified chain expires, or 0
+ * if x is NULL or the handshake is incomplete.
+ */
+uint64_t tls_external_expiry_s(const struct tls_external *x);
+
 /* The reason to report if the other library finds that the host name does not match. */
 #define TLS_EXTERNAL_WRONG_NAME "the server's certificate is issued for another name"
 

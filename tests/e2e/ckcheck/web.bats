@@ -8,7 +8,6 @@ load ../../lib/tls
 setup()
 {
 	setup_directory
-	unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
 	mkdir -p served/sub here
 	head -c 350000 /dev/urandom >served/large
 	echo small >'served/sub/a name+%'

@@ -33,7 +33,7 @@ last_request()
 	(umask 077 && printf '# a comment\r\nX-Token: secret\r\n\r\nHost: shop\n' >headers)
 	check 0 'status 200' --header 'X-A: 1' --header 'X-B: 2' --header-file headers \
 		--body hi "$url"
-	last_request requests 'POST / *|X-A: 1|X-B: 2|X-Token: secret|Host: shop| body=hi *'
+	last_request requests 'POST / |Host: shop|*|X-A: 1|X-B: 2|X-Token: secret|*| body=hi *'
 	run -1 grep -F 'POST / |Host: 127' requests
 	printf 'from a file' >body
 	check 0 'status 200' --http-method PUT --body-file body "$url"
@@ -76,7 +76,7 @@ last_request()
 	serve requests
 	url=http://me:secret@127.0.0.1:$port
 	check 0 'status 200' "${secrets[@]}" "$url/redirect/307?../next"
-	last_request requests 'POST /next *|Authorization: *|X-Token: secret| body=secret *'
+	last_request requests 'POST /next *|Authorization: *|X-Token: secret|*| body=secret *'
 	check 0 'status 200' "${secrets[@]}" "$url/redirect/302?$other/next"
 	last_request others 'GET /next *'
 	check 2 'the request body is not sent' "${secrets[@]}" "$url/redirect/307?$other/next"

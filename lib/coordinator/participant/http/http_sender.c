@@ -1,16 +1,14 @@
 /*
- * A plan can name hundreds of services, and a loop has few hooks, so this module does not use
- * net/http/http_loop. It updates the client's timer itself after each change.
+ * A status of 500 or more leaves a request in doubt, because it may come from a proxy that has lost
+ * the response of the service.
  */
 #include "coordinator/participant/http/http_sender.h"
-
-#include <errno.h>
 
 #include "base/backoff.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "core/txn/parameter.h"
-#include "net/http/http_client.h"
+#include "net/http/http_loop.h"
 
 #include "base/banned.h"
 
@@ -22,9 +20,7 @@ enum {
 
 struct http_sender {
 	struct loop *loop;
-	struct http_client *client;
-	struct loop_poll *poll;
-	struct loop_timer *timer;
+	struct http_loop *client;
 };
 
 struct http_sending {
@@ -37,57 +33,28 @@ struct http_sending {
 	struct buf response;
 };
 
-static void update_timer(const struct http_sender *s)
-{
-	loop_timer_set(s->timer, http_client_due_ms(s->client));
-}
-
-static void run_client(void *arg)
-{
-	const struct http_sender *s = arg;
-
-	(void)http_client_run(s->client, 0); /* cannot fail without a wait */
-	update_timer(s);
-}
-
-static void on_readable(void *arg, unsigned events)
-{
-	(void)events;
-	run_client(arg);
-}
-
 struct http_sender *http_sender_new(struct loop *loop, struct err *err)
 {
 	struct http_sender *s = mem_zalloc(1, sizeof(*s));
-	int r = http_client_open(&s->client, err);
 
-	if (r == 0) {
-		s->poll = loop_poll_new(loop, http_client_fd(s->client), on_readable, s);
-		r = s->poll == NULL ? err_set_errno(err, -ENOSPC) : 0;
-	}
-	if (r < 0) {
-		http_client_free(s->client);
+	if (http_loop_load(err) < 0 || http_loop_open(&s->client, loop, err) < 0) {
 		mem_free(s);
 		return NULL;
 	}
 	s->loop = loop;
-	s->timer = loop_timer_new(loop, run_client, s);
-	loop_poll_set(s->poll, LOOP_READABLE);
 	return s;
 }
 
 void http_sender_free(struct http_sender *s)
 {
-	loop_timer_free(s->timer);
-	loop_poll_free(s->poll);
-	http_client_free(s->client);
+	http_loop_free(s->client);
 	mem_free(s);
 }
 
 void http_sending_cancel(struct http_sending *sending)
 {
 	if (sending->exchange != NULL)
-		http_client_cancel(sending->sender->client, sending->exchange);
+		http_loop_cancel(sending->sender->client, sending->exchange);
 	loop_timer_free(sending->retry);
 	buf_release(&sending->response);
 	mem_free(sending);
@@ -152,11 +119,12 @@ static void attempt(void *arg)
 	struct http_sending *sending = arg;
 	const struct http_sending_request *request = &sending->request;
 	uint64_t now_ms = loop_now_ms(sending->sender->loop);
+	const struct http_service service = { .method = request->method,
+					      .headers = request->headers };
 	const struct http_call call = {
 		.url = request->url,
-		.method = request->method,
+		.service = &service,
 		.body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
-		.headers = request->headers,
 		.timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 1,
 		/* A silent repetition on a new connection would hide that an attempt was sent. */
 		.is_repeatable = false,
@@ -167,8 +135,7 @@ static void attempt(void *arg)
 
 	sending->attempts++;
 	buf_reset(&sending->response);
-	sending->exchange = http_client_start(sending->sender->client, &call);
-	update_timer(sending->sender);
+	sending->exchange = http_loop_start(sending->sender->client, &call);
 }
 
 struct http_sending *http_sender_start(struct http_sender *s,

@@ -11,21 +11,14 @@
 
 #include "fuzz/fuzz.h"
 
-/* Return the number of lines in a request for url. */
-static size_t count_lines(const struct probe_url *url)
+static void check_request(const struct probe_url *url)
 {
-	struct buf request = BUF_INIT(PROBE_HTTP_REQUEST_BYTES);
-	size_t count = 0;
+	struct buf text = BUF_INIT(PROBE_HTTP_URL_BYTES);
 
-	probe_http_write(&(struct probe_http_request){ .method = "GET",
-						       .url = url,
-						       .userinfo = url->userinfo },
-			 &request);
-	fuzz_require(buf_error(&request) == 0);
-	for (size_t i = 0; i < request.size; i++)
-		count += request.data[i] == '\n';
-	buf_release(&request);
-	return count - (url->userinfo.len > 0);
+	probe_http_write_url(url, url->userinfo, &text);
+	fuzz_require(buf_error(&text) == 0);
+	fuzz_require(strpbrk(text.data, " \r\n") == NULL);
+	buf_release(&text);
 }
 
 static void follow(struct span location)
@@ -37,7 +30,7 @@ static void follow(struct span location)
 	probe_url_resolve(&base, location, &text);
 	if (probe_url_parse(buf_span(&text), &url) == NULL && probe_url_is_http(&url)) {
 		fuzz_require(url.host.len > 0 && url.host.len <= PROBE_URL_HOST_BYTES);
-		fuzz_require(count_lines(&url) == count_lines(&base));
+		check_request(&url);
 		fuzz_require(!probe_url_is_trusted(&base, &url) ||
 			     (url.scheme == PROBE_HTTPS && url.port == 443 && url.host.len == 1));
 	}

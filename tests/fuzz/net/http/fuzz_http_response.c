@@ -1,6 +1,6 @@
 /*
  * Fuzzes the HTTP response parser. The first byte selects the chunk size, and the rest is what a
- * server sends before it closes the connection. The body, the Location header and the amount of
+ * server sends before it closes the connection. The body and the amount of
  * unconsumed input must not depend on the chunk size.
  */
 #include "base/buf.h"
@@ -19,11 +19,9 @@ static void read_all(struct buf *found, struct span rest, size_t step)
 {
 	enum http_parse_result result = HTTP_PARSE_MORE;
 	struct http_response r;
-	struct buf location = BUF_INIT(1 << 14);
 	struct span piece;
 
 	http_response_start(&r);
-	r.location = &location;
 	do {
 		piece = span_of(rest.data, rest.len < step ? rest.len : step);
 		rest = span_from(rest, piece.len);
@@ -35,9 +33,6 @@ static void read_all(struct buf *found, struct span rest, size_t step)
 	if (result != HTTP_PARSE_DONE)
 		piece = rest = span_of("", 0); /* the position after an error is unspecified */
 	buf_addf(found, "\n%d %u %d %zu\n", (int)result, r.status, r.is_kept, piece.len + rest.len);
-	if (r.status != 0)
-		buf_add(found, span_trim(buf_span(&location)));
-	buf_release(&location);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -5,7 +5,12 @@
 #include "net/http/curl_library.h"
 
 #include <errno.h>
+#include <dlfcn.h>
+#include <netdb.h>
+#include <sched.h>
+#include <semaphore.h>
 #include <stdarg.h>
+#include <sys/stat.h>
 
 #include "net/http/download.h"
 #include "net/http/http_client.h"
@@ -166,5 +171,55 @@ static void test_curl_library__a_download_needs_every_option_but_no_new_one(void
 	for (size_t i = 0; i < seen_count; i++) {
 		rejected = seen[i];
 		assert_int_equal(download(), -ELIBACC);
+	}
+}
+
+static sem_t name_server;
+
+/* Replace libc's function, so that a lookup of silent.test waits until name_server is posted. */
+__attribute__((visibility("default"))) int getaddrinfo(const char *host, const char *port,
+						       const struct addrinfo *hints,
+						       struct addrinfo **out)
+{
+	__typeof__(&getaddrinfo) resolve;
+
+	if (strcmp(host, "silent.test") == 0)
+		return sem_wait(&name_server) == 0 ? EAI_AGAIN : EAI_SYSTEM;
+	*(void **)&resolve = dlsym(RTLD_NEXT, "getaddrinfo");
+	return resolve(host, port, hints, out);
+}
+
+/* Return a number that grows by one with each thread. */
+static nlink_t thread_links(void)
+{
+	struct stat tasks;
+
+	assert_int_equal(stat("/proc/self/task", &tasks), 0);
+	return tasks.st_nlink;
+}
+
+static void test_curl_library__no_version_waits_for_a_silent_name_server(void **state)
+{
+	nlink_t before = thread_links();
+	struct http_client *client;
+
+	(void)state;
+	for (int is_old = 0; is_old < 2; is_old++) {
+		struct result r = { .is_done = false };
+
+		intercept_options(is_old);
+		assert_int_equal(sem_init(&name_server, 0, 0), 0);
+		assert_int_equal(http_client_open(&client, NULL), 0);
+		http_client_start(client, &(struct http_call){ .url = "http://silent.test/",
+							       .timeout_ms = 50,
+							       .on_done = on_done,
+							       .arg = &r });
+		while (!r.is_done)
+			assert_int_equal(http_client_run(client, UINT64_MAX), 0);
+		assert_int_equal(r.outcome, HTTP_NOT_SENT);
+		http_client_free(client);
+		assert_int_equal(sem_post(&name_server), 0);
+		while (thread_links() > before)
+			sched_yield();
 	}
 }

@@ -1,6 +1,5 @@
 /*
- * Tests of HTTP requests on an event loop, both to a numeric address and to a host name (which uses
- * libcurl).
+ * Tests of HTTP requests on an event loop, both to a numeric address and to a host name.
  */
 #include "net/http/http_loop.h"
 
@@ -41,12 +40,12 @@ static void on_done(void *arg, const struct http_answer *answer)
 
 static void ask(struct probe *p)
 {
-	http_client_start(
-		http_loop_client(p->http),
+	http_loop_start(
+		p->http,
 		&(struct http_call){ .url = p->server.url,
 				     .body = p->is_post ? SPAN_LITERAL("{}") : (struct span){ 0 },
 				     .timeout_ms = p->timeout_ms,
-				     .is_repeatable = true,
+				     .service = &(struct http_service){ .proxy = "" },
 				     .on_done = on_done,
 				     .arg = p });
 }

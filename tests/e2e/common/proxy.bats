@@ -1,0 +1,126 @@
+#!/usr/bin/env bats
+# Outgoing HTTP: every tool that calls a web service, against tinyproxy.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run and serve; each test has its own variables
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/probes
+load ../../lib/tls
+
+teardown()
+{
+	end_jobs
+}
+
+# start_proxy: start a proxy that requires a password, and set proxy to its URL. Also create a
+# trusted certificate for servers.
+start_proxy()
+{
+	local port
+
+	port=$(free_port)
+	printf '%s\n' "Port $port" 'Listen 127.0.0.1' 'BasicAuth me s3cret' >proxy.conf
+	tinyproxy -d -c proxy.conf >proxy.log 3>&- &
+	wait_until 60 hbmon probe --once "tcp://127.0.0.1:$port"
+	proxy=http://me:s3cret@127.0.0.1:$port
+	make_ca ca
+	make_certificate ca server server
+	export SSL_CERT_FILE=$PWD/ca.pem
+	umask 077
+}
+
+# Each of these four makes one request to $url, with $setting as its proxy setting, if any.
+receiver()
+{
+	printf '%s\n' '[receiver r]' 'type = webhook' "url = $url" "timeout = ${limit:-60s}" \
+		${setting:+"proxy = $setting"} >conf
+	hbmon test-alert --config conf
+}
+
+probe()
+{
+	hbmon probe --once -t "${limit:-60s}" --certificate-warning 0 \
+		${setting:+--proxy "$setting"} "$url"
+}
+
+saga()
+{
+	rm -rf log
+	printf '%s\n' "step $url" '  run POST /charge' '  undo POST /refund' >plan
+	tpc-coord run --log log -t "${limit:-60s}" plan
+}
+
+download()
+{
+	ckcheck sum "$url/file"
+}
+
+# with VARIABLES CLIENT: run a client with these space-separated assignments in its environment.
+with()
+{
+	# shellcheck disable=SC2086,SC2163 # a list
+	(export $1 && "$2")
+}
+
+@test "proxy: each client takes the route that its setting and the environment specify" {
+	local certificate client route variables before name
+
+	start_proxy
+	for certificate in '' server; do
+		serve "requests$certificate" ${certificate:+server ca}
+		name=${url%%:*}_proxy
+		while read -r client route variables; do
+			echo "$url: $client $route $variables"
+			before=$(grep -c ': Request ' proxy.log || :)
+			run with "$variables" "$client" </dev/null
+			[[ $output != *s3cret* ]] || fail "$output"
+			case $route in
+			proxy) ((status == 0 && $(grep -c ': Request ' proxy.log) > before)) ;;
+			direct) ((status == 0 && $(grep -c ': Request ' proxy.log) == before)) ;;
+			none) ((status != 0)) ;;
+			esac || fail "$output"
+		done <<-END
+			receiver proxy  $name=$proxy
+			saga     proxy  $name=$proxy
+			download proxy  $name=$proxy
+			probe    direct $name=$proxy
+			receiver direct $name=$proxy no_proxy=127.0.0.1
+			saga     direct $name=$proxy no_proxy=127.0.0.1
+			download direct $name=$proxy no_proxy=127.0.0.1
+			receiver proxy  setting=$proxy no_proxy=127.0.0.1
+			probe    proxy  setting=$proxy no_proxy=127.0.0.1
+			receiver none   setting=${proxy/me/other}
+			probe    none   setting=${proxy/me/other}
+			receiver none   setting=${proxy}x
+			probe    none   setting=${proxy}x
+			receiver none   $name=${proxy}x
+			download none   $name=${proxy}x
+		END
+		run -1 grep -i authorization "requests$certificate"
+	done
+}
+
+@test "proxy: a response that is lost behind the proxy leaves the request in doubt" {
+	local certificate
+
+	start_proxy
+	for certificate in '' server; do
+		rm -f port effects
+		"$HOLDFAST_SOURCE/tests/lib/saga_service.py" \
+			${certificate:+server.pem server.key} 2>service.log 3>&- &
+		wait_until 60 test -s port
+		url=http${certificate:+s}://127.0.0.1:$(cat port)
+		printf 'lose\n404\n404\n' >charge.faults
+		run ! with "all_proxy=$proxy" saga
+		wait_until 60 tpc-coord recover --log log
+		[ "$(jq -r .request effects | xargs)" = 'POST /charge POST /refund' ]
+		echo lose >alert.faults
+		run ! with "all_proxy=$proxy url=$url/alert" receiver
+	done
+	# Without a tunnel, nothing was sent, so there is nothing to undo.
+	rm effects
+	run -1 with "all_proxy=${proxy/me/other}" saga
+	tpc-coord recover --log log
+	[ ! -e effects ]
+}
