@@ -167,13 +167,13 @@ static int open_spec(struct probe_context *p, const char *target, struct err *er
 {
 	struct probe_settings settings = p->config->settings;
 	struct tls_options files = { .ca = NULL };
-	struct probe_url url;
+	struct url url;
 	const char *key;
 	bool is_https;
 	int r;
 
 	settings.target = target;
-	is_https = probe_url_parse(span_str(target), &url) == NULL && url.scheme == PROBE_HTTPS;
+	is_https = probe_url_parse(span_str(target), &url) == NULL && url.scheme == URL_HTTPS;
 	/* As in the other tools, a TLS option on the command line never results in plain text. */
 	if (!is_https && tls_options_is_specified(settings.tls))
 		return err_set(err, -EINVAL, "TLS options require an https:// URL");
@@ -201,7 +201,7 @@ static char *shown_target(const char *target, const struct probe_spec *spec)
 		redacted = redact_address(span_str(target));
 		return mem_copy(redacted.text, strcspn(redacted.text, "?"));
 	}
-	if (spec->url.scheme != PROBE_EXEC)
+	if (spec->command == NULL)
 		return mem_copy(spec->shown, strlen(spec->shown));
 	shown = mem_copy(target, strlen(target));
 	redact_urls(shown);

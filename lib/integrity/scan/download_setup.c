@@ -4,6 +4,7 @@
 #include "integrity/scan/download_setup.h"
 
 #include "base/redact.h"
+#include "base/url.h"
 #include "client/open/config_search.h"
 #include "os/log.h"
 
@@ -16,12 +17,12 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 
 	if (path == NULL || !download_is_url(path))
 		return EXIT_YES;
-	if (!download_is_https(path) && tls_options_is_specified(given)) {
+	if (url_scheme(path) != URL_HTTPS && tls_options_is_specified(given)) {
 		log_error("%s: TLS options require an https:// URL",
 			  redact_address(span_str(path)).text);
 		return EXIT_USAGE;
 	}
-	if (!download_is_https(path) || tls->credentials != NULL)
+	if (url_scheme(path) != URL_HTTPS || tls->credentials != NULL)
 		return EXIT_YES;
 	r = config_search_tls(&tls->files, given, &err);
 	if (r == 0)

@@ -211,15 +211,16 @@ static int set_canary(struct diagnosis *d, const struct diagnosis_config *config
 	struct probe_settings settings = { .target = d->config.canary,
 					   .timeout_ms = config->detect_us / 1000 };
 	struct probe_spec *spec;
-	struct probe_url url;
+	struct url url;
 	const char *key;
 	int r;
 
 	if (settings.target == NULL)
 		return 0;
-	if (probe_url_parse(span_str(settings.target), &url) == NULL && probe_url_is_http(&url)) {
+	if (probe_url_parse(span_str(settings.target), &url) == NULL &&
+	    url_scheme_is_http(url.scheme)) {
 		settings.status = "200-399";
-		if (url.scheme == PROBE_HTTPS)
+		if (url.scheme == URL_HTTPS)
 			settings.tls = config->canary_tls;
 	}
 	r = probe_spec_open(&spec, &settings, NULL, &key, err);

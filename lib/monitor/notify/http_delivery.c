@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/url.h"
 #include "collections/list.h"
 #include "monitor/notify/receiver_settings.h"
 #include "monitor/notify/secret_mask.h"
@@ -59,42 +60,15 @@ struct http_delivery {
 
 /* --- Configuration. */
 
-/* Return the part of a valid URL between the scheme and the path. */
-static struct span authority_of(const char *url)
-{
-	const char *start = strstr(url, "://") + 3;
-
-	return span_of(start, strcspn(start, "/?#"));
-}
-
-static struct span host_of(const char *url)
-{
-	struct span host = authority_of(url);
-
-	while (span_find(host, '@') < host.len)
-		host = span_from(host, span_find(host, '@') + 1);
-	return host;
-}
-
 static int add_url(struct http_delivery *d, struct span text, struct err *err)
 {
 	const char *url = arena_copy(&d->arena, text);
-	struct span authority;
+	const char *why = http_loop_validate_url(url);
 
-	if ((!span_starts(text, SPAN_LITERAL("http://")) &&
-	     !span_starts(text, SPAN_LITERAL("https://"))) ||
-	    host_of(url).len == 0)
-		return err_set(err, -EINVAL, "expected http://HOST/PATH or https://HOST/PATH");
-	for (size_t i = 0; i < text.len; i++)
-		if ((unsigned char)url[i] <= ' ' || url[i] == 0x7f || url[i] == '{')
-			return err_set(err, -EINVAL, "a URL cannot have spaces or placeholders");
-	/* If a password contains / or ?, its start looks like the port, which messages show. */
-	authority = authority_of(url);
-	if (span_find(authority, ':') < authority.len &&
-	    strchr(authority.data + authority.len, '@') != NULL)
-		return err_set(err, -EINVAL,
-			       "the URL is ambiguous; hint: percent-encode the password, and "
-			       "write @ in the path as %%40");
+	if (strcspn(url, " {") < text.len)
+		why = "a URL cannot have spaces or placeholders";
+	if (why != NULL)
+		return err_set(err, -EINVAL, "%s", why);
 	if (text.len > URL_BYTES || d->urls.count == LINES_MAX)
 		return err_set(err, -EINVAL, "more than %d URLs, or a URL longer than %d bytes",
 			       LINES_MAX, URL_BYTES);
@@ -211,12 +185,14 @@ static int configure(struct http_delivery *d, const struct config_section *secti
 static void add_redacted(struct buf *out, const struct request *r, struct span text)
 {
 	const struct http_delivery *d = r->owner;
-	struct span host = host_of(r->url), authority = authority_of(r->url);
+	struct url url = url_split(span_str(r->url));
 	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
 
-	if (host.len < authority.len)
-		secret_mask_add_user(mask, span_of(authority.data, authority.len - host.len - 1));
-	secret_mask_add_words(mask, span_str(host.data + host.len));
+	if (url.user.data != NULL)
+		secret_mask_add_user(
+			mask,
+			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+	secret_mask_add_words(mask, span_str(url.path.data));
 	for (size_t i = 0; i < d->headers.count; i++)
 		secret_mask_add_words(mask,
 				      span_trim(span_str(strchr(d->headers.items[i], ':') + 1)));
@@ -242,7 +218,7 @@ static void add_reason(struct buf *out, struct span host, const char *reason)
 static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
 {
 	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
-	struct span host = host_of(r->url), reason;
+	struct span host = url_split(span_str(r->url)).authority, reason;
 	char time[NUM_TEXT_BYTES];
 
 	if (answer->status != 0) {

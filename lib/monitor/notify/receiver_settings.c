@@ -8,7 +8,7 @@
 
 #include "base/mem.h"
 #include "monitor/event/subject_labels.h"
-#include "monitor/probe/probe_url.h"
+#include "net/http/http_loop.h"
 
 #include "base/banned.h"
 
@@ -96,7 +96,7 @@ static const struct opt options[] = {
 	{ .name = "header-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .offset = AT(header_file), .help = "read further headers from this file, one per line" },
 	{ .name = "proxy", .kind = OPT_TEXT, .argument = "URL", .offset = AT(proxy),
-	  .validate = probe_url_validate_proxy, .help = "send requests through this HTTP proxy" },
+	  .validate = http_loop_validate_proxy, .help = "send requests through this HTTP proxy" },
 	TLS_OPTIONS(AT(tls)),
 	{ .name = "template", .kind = OPT_CHOICE, .argument = "NAME", .choices = template_names,
 	  .offset = AT(template), .conflicts = "body body-file content-type",

@@ -268,11 +268,11 @@ static void start_try(struct probe *p)
 	p->tries++;
 	p->start_us = clock_now_us();
 	p->start_stalled_ms = stalled_ms(r);
-	if (p->spec->url.scheme == PROBE_EXEC) {
+	if (p->spec->command != NULL) {
 		start_command(p);
 		return;
 	}
-	if (r->http == NULL && probe_url_is_http(&p->spec->url) &&
+	if (r->http == NULL && url_scheme_is_http(p->spec->url.scheme) &&
 	    http_loop_open(&r->http, r->loop, NULL) < 0)
 		r->http = NULL; /* the chain reports the shortage */
 	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,

@@ -81,7 +81,7 @@ static void fail_to_start(struct probe_attempt *a, int error)
 	else if (error == -ENETUNREACH || error == -EHOSTUNREACH || error == -EAFNOSUPPORT ||
 		 error == -EADDRNOTAVAIL || (a->step->is_redirected && !is_shortage(error)))
 		end_with_errno(a, PROBE_UNCHECKED, CAUSE_UNREACHABLE, error);
-	else if ((error == -EPERM || error == -EACCES) && a->step->url.scheme == PROBE_ICMP)
+	else if ((error == -EPERM || error == -EACCES) && a->step->url.scheme == URL_ICMP)
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
 		    "this user may not send pings (see net.ipv4.ping_group_range)");
 	else
@@ -158,7 +158,7 @@ static void judge_body(struct probe_attempt *a, unsigned status)
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct probe_attempt *a = arg;
-	bool is_https = a->step->url.scheme == PROBE_HTTPS;
+	bool is_https = a->step->url.scheme == URL_HTTPS;
 	bool is_complete = answer->outcome == HTTP_ANSWERED ||
 			   (answer->status != 0 && a->received == PROBE_HTTP_READ_BYTES);
 	bool is_expired = a->exchange == NULL;
@@ -189,11 +189,11 @@ static void on_answer(void *arg, const struct http_answer *answer)
 /* Append the URL of the proxy, with the connected address instead of its name. */
 static void write_proxy(const struct probe_attempt *a, struct buf *out)
 {
-	struct probe_url url = a->step->spec->proxy_url;
+	struct url url = a->step->spec->proxy_url;
 	char address[ADDRESS_TEXT_BYTES];
 
 	url.authority = span_str(address_text(&a->address, address));
-	probe_http_write_url(&url, url.userinfo, out);
+	probe_http_write_url(&url, &url, out);
 }
 
 /* Headers, the URL's password and the client certificate are all treated as credentials. */
@@ -215,7 +215,7 @@ static void start_exchange(struct probe_attempt *a)
 	struct tls_credentials *credentials;
 	struct err err;
 
-	if (step->url.scheme == PROBE_HTTPS &&
+	if (step->url.scheme == URL_HTTPS &&
 	    tls_client_credentials(service.tls, &credentials, &err) < 0) {
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, err.text);
 		return;
@@ -223,8 +223,7 @@ static void start_exchange(struct probe_attempt *a)
 	if (spec->proxy != NULL)
 		write_proxy(a, &proxy);
 	service.proxy = spec->proxy != NULL ? proxy.data : "";
-	probe_http_write_url(&step->url, step->is_trusted ? spec->url.userinfo : SPAN_LITERAL(""),
-			     &url);
+	probe_http_write_url(&step->url, step->is_trusted ? &spec->url : NULL, &url);
 	call.url = url.data;
 	if (step->body.len > 0)
 		call.body = step->body;
@@ -297,7 +296,7 @@ static void end_connect(struct probe_attempt *a)
 	int r = socket_error(stream_fd(a->stream));
 
 	/* Some services reset a connection right after accepting it. */
-	if (a->step->url.scheme == PROBE_TCP && (r == 0 || r == -ECONNRESET || r == -EPIPE))
+	if (a->step->url.scheme == URL_TCP && (r == 0 || r == -ECONNRESET || r == -EPIPE))
 		end(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
@@ -312,7 +311,7 @@ static void on_event(void *arg, unsigned events)
 	struct probe_attempt *a = arg;
 
 	(void)events;
-	if (a->step->url.scheme == PROBE_ICMP)
+	if (a->step->url.scheme == URL_ICMP)
 		read_ping_reply(a);
 	else
 		end_connect(a);
@@ -325,7 +324,7 @@ static void on_event(void *arg, unsigned events)
 void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 			 const struct address *address)
 {
-	bool is_ping = step->url.scheme == PROBE_ICMP;
+	bool is_ping = step->url.scheme == URL_ICMP;
 	int fd;
 
 	*a = (struct probe_attempt){ .address = *address,
@@ -352,7 +351,7 @@ void probe_attempt_expire(struct probe_attempt *a)
 	if (exchange != NULL)
 		http_loop_expire(a->step->http, exchange);
 	if (a->phase != PROBE_PHASE_DONE)
-		time_out(a, a->step->url.scheme == PROBE_ICMP ? "response" : "connection");
+		time_out(a, a->step->url.scheme == URL_ICMP ? "response" : "connection");
 }
 
 void probe_attempt_release(struct probe_attempt *a)

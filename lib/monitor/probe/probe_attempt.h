@@ -19,7 +19,7 @@ typedef void probe_attempt_fn(void *arg, struct probe_attempt *a);
 struct probe_step {
 	struct loop *loop;
 	const struct probe_spec *spec;
-	struct probe_url url;
+	struct url url;
 	struct http_loop *http; /* NULL if it could not be created */
 	const char *method;
 	struct span body;

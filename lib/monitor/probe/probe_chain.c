@@ -24,7 +24,7 @@ struct hop {
 	size_t index;
 	struct probe_step step;
 	char *text; /* of step.url; NULL for the target itself */
-	const struct probe_url *peer; /* what to connect to: step.url, or the proxy */
+	const struct url *peer; /* what to connect to: step.url, or the proxy */
 	struct probe_lookup lookup;
 	bool is_resolving;
 	struct probe_attempt *attempts;
@@ -45,7 +45,7 @@ static_assert(offsetof(struct sockaddr_in, sin_port) == offsetof(struct sockaddr
 
 static void start_attempts(struct hop *h, const struct address_list *list)
 {
-	uint16_t port = htons(h->peer->port);
+	uint16_t port = htons(url_port(h->peer));
 
 	h->attempts = mem_zalloc(list->count, sizeof(h->attempts[0]));
 	h->count = list->count;
@@ -87,12 +87,14 @@ static void on_resolved(void *arg, const struct lookup *found)
 
 static void resolve(struct hop *h)
 {
-	struct span host = h->peer->host;
-	char text[PROBE_URL_HOST_BYTES + sizeof(":0")];
+	struct span host = h->peer->host.name;
+	char text[URL_HOST_BYTES_MAX + sizeof("[]:0")];
 	struct address_list list = { .count = 1 };
 	struct err err;
 	int r;
 
+	if (h->peer->authority.data[0] == '[')
+		host = span_of(h->peer->authority.data, host.len + strlen("[]"));
 	(void)snprintf(text, sizeof(text), "%.*s:0", (int)host.len, host.data);
 	if (address_parse(span_str(text), &list.all[0])) {
 		start_attempts(h, &list);
@@ -107,7 +109,7 @@ static void resolve(struct hop *h)
 
 static void on_attempt_done(void *arg, struct probe_attempt *a);
 
-static struct hop *add_hop(struct probe_chain *c, const struct probe_url *url, const char *method,
+static struct hop *add_hop(struct probe_chain *c, const struct url *url, const char *method,
 			   struct span body)
 {
 	struct hop *h = mem_zalloc(1, sizeof(*h));
@@ -144,13 +146,13 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 	bool becomes_get = status == 303 ? strcmp(h->step.method, "HEAD") != 0
 					 : status < 303 && strcmp(h->step.method, "POST") == 0;
 	struct span body = h->step.body;
-	struct probe_url url;
+	struct url url;
 
 	if (h->index == spec->redirects)
 		return h->index == 0 ? "redirects are turned off" : "too many redirects";
 	probe_url_resolve(&h->step.url, span_trim(buf_span(&a->location)), text);
 	if (buf_error(text) < 0 || probe_url_parse(buf_span(text), &url) != NULL ||
-	    !probe_url_is_http(&url))
+	    !url_scheme_is_http(url.scheme))
 		return "the Location header is not a valid http or https URL";
 	if (becomes_get)
 		body.len = 0;
@@ -211,7 +213,7 @@ static void describe_failure(const struct hop *h, const struct probe_attempt *a,
 	struct err before = *text;
 
 	(void)address_text(&a->address, address);
-	if (h->step.url.scheme == PROBE_ICMP)
+	if (h->step.url.scheme == URL_ICMP)
 		*strrchr(address, ':') = '\0';
 	(void)err_set(text, 0, "%s%s%s: %s", before.text, before.text[0] == '\0' ? "" : "; ",
 		      address, result_of(h, a)->detail.text);
@@ -284,8 +286,8 @@ static void finish_hop(struct hop *h)
 
 	if (h->is_resolving) {
 		probe_resolver_cancel(&h->lookup);
-		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->peer->host.len,
-			      h->peer->host.data,
+		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->peer->host.name.len,
+			      h->peer->host.name.data,
 			      num_duration_text(h->step.spec->timeout_ms, time));
 		fail_lookup(h, -EHOSTUNREACH, err.text);
 	}

@@ -63,14 +63,19 @@ static void write_encoded(struct span text, char reserved, struct buf *out)
 	}
 }
 
-void probe_http_write_url(const struct probe_url *url, struct span userinfo, struct buf *out)
+void probe_http_write_url(const struct url *url, const struct url *login, struct buf *out)
 {
-	buf_add_str(out, url->scheme == PROBE_HTTPS ? "https://" : "http://");
-	write_encoded(userinfo, '@', out);
-	if (userinfo.len > 0)
+	buf_add_str(out, url_scheme_prefix(url->scheme));
+	if (login != NULL && login->user.data != NULL) {
+		write_encoded(login->user, '@', out);
+		buf_add_char(out, ':');
+		write_encoded(login->password, '@', out);
 		buf_add_char(out, '@');
+	}
 	buf_add(out, url->authority);
 	write_encoded(url->path, '?', out);
+	if (url->query.data != NULL)
+		buf_add_char(out, '?');
 	write_encoded(url->query, '#', out);
 }
 

@@ -22,8 +22,8 @@ bool probe_http_is_token(struct span text);
 /* Append a line "NAME: VALUE" to headers. Return NULL, or the reason why it is invalid. */
 const char *probe_http_add_header(struct buf *headers, struct span line);
 
-/* Append url in the form that libcurl accepts, with userinfo instead of its own. */
-void probe_http_write_url(const struct probe_url *url, struct span userinfo, struct buf *out);
+/* Append url in the form that libcurl accepts, with the user of login, which may be NULL. */
+void probe_http_write_url(const struct url *url, const struct url *login, struct buf *out);
 
 /*
  * Return 1 if a list such as "200-299,401" includes the status, 0 if it does not, or -EINVAL if the

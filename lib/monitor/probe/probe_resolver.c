@@ -30,7 +30,7 @@ struct job {
 	atomic_int references;
 	int fd; /* an eventfd, readable once found is set */
 	struct lookup found;
-	char address[PROBE_URL_HOST_BYTES + sizeof(":0")];
+	char address[URL_HOST_BYTES_MAX + sizeof(":0")];
 };
 
 struct probe_resolver {

@@ -111,49 +111,41 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 	struct tls_credentials *credentials;
 
 	b->key = first_tls_key(o);
-	if (!probe_url_is_http(&s->url) && tls_options_is_specified(*o))
+	if (!url_scheme_is_http(s->url.scheme) && tls_options_is_specified(*o))
 		return refuse(b, b->key, "TLS options require an http:// or https:// URL");
-	if (!probe_url_is_http(&s->url))
+	if (!url_scheme_is_http(s->url.scheme))
 		return 0;
 	s->tls = find_tls(pool, o);
 	if (s->tls == NULL)
 		s->tls = new_tls(pool, o);
 	s->tls->references++;
-	if (s->url.scheme != PROBE_HTTPS && !tls_options_is_specified(*o))
+	if (s->url.scheme != URL_HTTPS && !tls_options_is_specified(*o))
 		return 0;
 	return tls_client_credentials(s->tls->client, &credentials, b->err);
 }
 
 /* --- The target. */
 
-static const char *parse_target(const char *target, struct probe_url *url)
+static const char *parse_target(const char *target, struct url *url)
 {
 	struct span text = span_str(target);
 	const char *why;
 
 	if (span_starts(text, SPAN_LITERAL(COMMAND_PREFIX))) {
-		url->scheme = PROBE_EXEC;
+		url->scheme = URL_NO_SCHEME;
 		return strcmp(target, COMMAND_PREFIX) == 0 ? "expected exec:COMMAND" : NULL;
 	}
 	why = probe_url_parse(text, url);
-	if (why != NULL)
-		return why;
-	if (strchr(target, ' ') != NULL)
-		return "the URL contains a space; hint: write it as %20";
-	/* What looks like a host or a port may be part of a password with an unescaped slash. */
-	if (strchr(url->host.data, '@') != NULL &&
-	    (url->userinfo.len > 0 || url->host.len < url->authority.len))
-		return "the URL is ambiguous; hint: write @ as %40 after the host, and "
-		       "percent-encode the password";
-	return NULL;
+	return why == NULL && url_scheme_is_http(url->scheme) ? http_loop_validate_url(target)
+							      : why;
 }
 
-static char *shown_target(const struct probe_url *url, bool is_secret)
+static char *shown_target(const struct url *url, bool is_secret)
 {
 	struct buf text = BUF_INIT(2 * PROBE_URL_BYTES);
 	char *shown;
 
-	if (url->scheme == PROBE_EXEC)
+	if (url->scheme == URL_NO_SCHEME)
 		return copy_text("exec");
 	probe_url_write_origin(url, &text);
 	if (!is_secret)
@@ -195,7 +187,7 @@ static int set_target(struct builder *b)
 	why = parse_target(s->target, &s->url);
 	if (why != NULL)
 		return refuse(b, b->key, why);
-	if (s->url.scheme == PROBE_EXEC)
+	if (s->url.scheme == URL_NO_SCHEME)
 		s->command = s->target + strlen(COMMAND_PREFIX);
 	s->is_path_secret = c->target_file != NULL;
 	s->shown = shown_target(&s->url, s->is_path_secret);
@@ -275,7 +267,7 @@ static int set_body(struct builder *b)
 static int set_proxy(struct builder *b)
 {
 	struct probe_spec *s = b->spec;
-	const char *why = probe_url_validate_proxy(b->settings->proxy);
+	const char *why = http_loop_validate_proxy(b->settings->proxy);
 
 	s->proxy = copy_text(b->settings->proxy);
 	if (why == NULL)
@@ -334,7 +326,7 @@ static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *
 
 const char *probe_spec_validate_target(const char *target)
 {
-	struct probe_url url;
+	struct url url;
 
 	return parse_target(target, &url);
 }
@@ -358,7 +350,7 @@ int probe_spec_open(struct probe_spec **out, const struct probe_settings *settin
 				  .references = 1 };
 	r = set_target(&b);
 	if (r == 0)
-		r = probe_url_is_http(&s->url) ? set_http(&b) : refuse_http_keys(&b);
+		r = url_scheme_is_http(s->url.scheme) ? set_http(&b) : refuse_http_keys(&b);
 	if (r == 0)
 		r = set_tls(&b, pool);
 	if (r < 0) {

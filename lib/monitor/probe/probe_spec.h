@@ -20,16 +20,16 @@ struct probe_tls_pool {
 struct probe_spec {
 	char *target; /* may contain secrets */
 	char *shown; /* the target without user, password, query or command */
-	struct probe_url url; /* views of target; only the scheme is set for PROBE_EXEC */
+	struct url url; /* views of target; URL_NO_SCHEME for a command */
 	bool is_path_secret; /* also that of a redirect, which may repeat it */
-	const char *command; /* of PROBE_EXEC */
+	const char *command; /* NULL unless the target is exec:COMMAND */
 	uint64_t interval_ms, timeout_ms, rise, fall, max_latency_ms;
 	uint64_t hash; /* of everything that determines how the target is checked */
 	/* HTTP and HTTPS */
 	char *method, *status;
 	char *body_match; /* may be NULL */
 	char *proxy; /* may be NULL, and may contain secrets */
-	struct probe_url proxy_url; /* views of proxy */
+	struct url proxy_url; /* views of proxy */
 	struct buf headers, body;
 	uint64_t redirects, certificate_warning_ms;
 	/* private */

@@ -140,7 +140,7 @@ static struct probe_tally count_votes(const struct entry *e, struct probe_result
 /* Return the text for an event's output field, which is stored in out. */
 static struct span describe(const struct entry *e, const char *detail, struct err *out)
 {
-	if (e->spec->url.scheme == PROBE_EXEC)
+	if (e->spec->command != NULL)
 		(void)err_set(out, 0, "%s", detail);
 	else
 		(void)err_set(out, 0, "%.*s: %s", TARGET_TEXT_BYTES, e->spec->shown, detail);
@@ -151,9 +151,8 @@ static struct span describe(const struct entry *e, const char *detail, struct er
 static const char *blame_of(const struct entry *e, const struct probe_result *r, uint32_t failing,
 			    struct err *room)
 {
-	bool is_silence =
-		e->spec->url.scheme != PROBE_EXEC &&
-		(r->cause.kind == CAUSE_NO_RESPONSE || r->cause.kind == CAUSE_UNREACHABLE);
+	bool is_silence = e->spec->command == NULL && (r->cause.kind == CAUSE_NO_RESPONSE ||
+						       r->cause.kind == CAUSE_UNREACHABLE);
 
 	if (r->outcome == PROBE_UNCHECKED) {
 		(void)err_set(room, 0, "observer:%s", shared_state_name(e->owner->shared));

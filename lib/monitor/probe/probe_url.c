@@ -3,11 +3,8 @@
  */
 #include "monitor/probe/probe_url.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
-
-#include "base/num.h"
 
 #include "base/banned.h"
 
@@ -15,11 +12,6 @@ enum {
 	HTTP_PORT = 80,
 	HTTPS_PORT = 443
 };
-
-static const char *const prefixes[] = { [PROBE_TCP] = "tcp://",
-					[PROBE_ICMP] = "icmp://",
-					[PROBE_HTTP] = "http://",
-					[PROBE_HTTPS] = "https://" };
 
 /* Remove from *rest everything before the first of the delimiters, and return it. */
 static struct span cut_before(struct span *rest, const char *delimiters)
@@ -40,104 +32,28 @@ static struct span through_last(struct span text, char c)
 	return text;
 }
 
-static bool cut_scheme(struct span *rest, enum probe_scheme *out)
+const char *probe_url_parse(struct span text, struct url *out)
 {
-	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++) {
-		size_t size = strlen(prefixes[i]);
-
-		if (rest->len >= size && strncasecmp(rest->data, prefixes[i], size) == 0) {
-			*rest = span_from(*rest, size);
-			*out = (enum probe_scheme)i;
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool is_valid_host(struct span host)
-{
-	const char *punctuation = "-._";
-
-	if (host.len > PROBE_URL_HOST_BYTES)
-		return false;
-	if (span_starts(host, SPAN_LITERAL("[")) && span_ends(host, SPAN_LITERAL("]"))) {
-		host = span_of(host.data + 1, host.len - 2);
-		punctuation = "-._:%";
-	}
-	for (size_t i = 0; i < host.len; i++)
-		if (!isalnum((unsigned char)host.data[i]) &&
-		    strchr(punctuation, host.data[i]) == NULL)
-			return false;
-	return host.len > 0;
-}
-
-static const char *parse_authority(struct probe_url *url)
-{
-	size_t port_at = through_last(url->authority, ':').len;
-	bool has_port = port_at > 0 && !span_ends(url->authority, SPAN_LITERAL("]"));
-	uint64_t port = url->scheme == PROBE_HTTP    ? HTTP_PORT
-			: url->scheme == PROBE_HTTPS ? HTTPS_PORT
-						     : 0;
-
-	url->host = has_port ? span_of(url->authority.data, port_at - 1) : url->authority;
-	if (!is_valid_host(url->host))
-		return "the host is not a name, an IPv4 address or an IPv6 address in brackets";
-	if (has_port && url->scheme == PROBE_ICMP)
-		return "expected icmp://HOST, without a port";
-	if (has_port && num_parse(span_from(url->authority, port_at), 1, UINT16_MAX, &port) < 0)
-		return "the port is not a number from 1 to 65535";
-	if (port == 0 && url->scheme == PROBE_TCP)
-		return "expected tcp://HOST:PORT";
-	url->port = (uint16_t)port;
-	return NULL;
-}
-
-const char *probe_url_parse(struct span text, struct probe_url *out)
-{
-	struct probe_url url = { .port = 0 };
-	struct span rest = text, server;
+	enum url_scheme scheme = url_split(text).scheme;
 	const char *why;
 
-	if (!cut_scheme(&rest, &url.scheme))
+	if (!url_scheme_is_http(scheme) && scheme != URL_TCP && scheme != URL_ICMP)
 		return "expected http[s]://HOST/PATH, tcp://HOST:PORT, icmp://HOST or exec:COMMAND";
 	if (text.len > PROBE_URL_BYTES)
 		return "the URL is too long";
-	for (size_t i = 0; i < text.len; i++)
-		if (iscntrl((unsigned char)text.data[i]))
-			return "the URL contains a control character";
-	server = cut_before(&rest, "/?#");
-	url.userinfo = through_last(server, '@');
-	url.authority = span_from(server, url.userinfo.len);
-	url.userinfo.len -= url.userinfo.len > 0;
-	if (!probe_url_is_http(&url) && (rest.len > 0 || url.authority.len < server.len))
+	why = url_parse(text, out);
+	if (why != NULL || url_scheme_is_http(scheme))
+		return why;
+	if (out->authority.len < url_after_scheme(text).len)
 		return "only http and https URLs can have a user or a path";
-	url.path = cut_before(&rest, "?#");
-	url.query = cut_before(&rest, "#");
-	why = parse_authority(&url);
-	if (why == NULL)
-		*out = url;
-	return why;
+	if (scheme == URL_ICMP && out->host.port != 0)
+		return "expected icmp://HOST, without a port";
+	return scheme == URL_TCP && out->host.port == 0 ? "expected tcp://HOST:PORT" : NULL;
 }
 
-const char *probe_url_validate_proxy(const char *text)
+void probe_url_write_origin(const struct url *url, struct buf *out)
 {
-	struct probe_url url;
-
-	/* Programs disagree about the default port of a proxy. */
-	if (probe_url_parse(span_str(text), &url) != NULL || url.scheme != PROBE_HTTP ||
-	    url.host.len == url.authority.len || url.path.len > 1 || strpbrk(text, "?# ") != NULL)
-		return "expected http://[USER:PASSWORD@]HOST:PORT";
-	return NULL;
-}
-
-bool probe_url_is_http(const struct probe_url *url)
-{
-	return url->scheme == PROBE_HTTP || url->scheme == PROBE_HTTPS;
-}
-
-void probe_url_write_origin(const struct probe_url *url, struct buf *out)
-{
-	buf_add_str(out, prefixes[url->scheme]);
+	buf_add_str(out, url_scheme_prefix(url->scheme));
 	buf_add(out, url->authority);
 }
 
@@ -161,7 +77,7 @@ static void write_relative(struct span base_path, struct span path, struct buf *
 	buf_add(out, path);
 }
 
-void probe_url_resolve(const struct probe_url *base, struct span location, struct buf *out)
+void probe_url_resolve(const struct url *base, struct span location, struct buf *out)
 {
 	struct span rest = location, first = cut_before(&rest, "/?#");
 
@@ -170,7 +86,7 @@ void probe_url_resolve(const struct probe_url *base, struct span location, struc
 		return;
 	}
 	if (span_starts(location, SPAN_LITERAL("//"))) {
-		buf_add_str(out, prefixes[base->scheme]);
+		buf_add_str(out, url_scheme_prefix(base->scheme));
 		buf_add(out, span_from(location, 2));
 		return;
 	}
@@ -181,23 +97,19 @@ void probe_url_resolve(const struct probe_url *base, struct span location, struc
 	}
 	if (!span_starts(location, SPAN_LITERAL("/")))
 		buf_add(out, base->path);
-	if (location.len == 0 || location.data[0] == '#')
-		buf_add(out, base->query);
+	if (base->query.data != NULL && (location.len == 0 || location.data[0] == '#'))
+		buf_addf(out, "?%.*s", (int)base->query.len, base->query.data);
 	buf_add(out, location);
 }
 
-bool probe_url_is_same_host(const struct probe_url *a, const struct probe_url *b)
+bool probe_url_is_trusted(const struct url *target, const struct url *url)
 {
-	return a->host.len == b->host.len &&
-	       strncasecmp(a->host.data, b->host.data, a->host.len) == 0;
-}
+	struct span a = target->host.name, b = url->host.name;
 
-bool probe_url_is_trusted(const struct probe_url *target, const struct probe_url *url)
-{
-	if (!probe_url_is_same_host(target, url))
+	if (a.len != b.len || strncasecmp(a.data, b.data, a.len) != 0)
 		return false;
 	if (target->scheme == url->scheme)
-		return target->port == url->port;
-	return target->scheme == PROBE_HTTP && target->port == HTTP_PORT &&
-	       url->scheme == PROBE_HTTPS && url->port == HTTPS_PORT;
+		return url_port(target) == url_port(url);
+	return target->scheme == URL_HTTP && url_port(target) == HTTP_PORT &&
+	       url->scheme == URL_HTTPS && url_port(url) == HTTPS_PORT;
 }

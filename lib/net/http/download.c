@@ -15,6 +15,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/url.h"
 #include "net/http/curl_library.h"
 #include "net/http/curl_tls.h"
 #include "os/clock.h"
@@ -52,12 +53,7 @@ void download_tls_release(struct download_tls *tls)
 
 bool download_is_url(const char *text)
 {
-	return strncasecmp(text, "http://", 7) == 0 || download_is_https(text);
-}
-
-bool download_is_https(const char *text)
-{
-	return strncasecmp(text, "https://", 8) == 0;
+	return url_scheme_is_http(url_scheme(text));
 }
 
 char *download_url(const char *directory, struct span name)
@@ -169,7 +165,7 @@ static void set_options(struct download *d, const char *url)
 {
 	struct curl_transfer *t = &d->t;
 
-	if (download_is_https(url)) /* this also limits redirects */
+	if (url_scheme(url) == URL_HTTPS) /* this also limits redirects */
 		CURL_REQUIRE(t, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
 	CURL_REQUIRE(t, CURLOPT_FOLLOWLOCATION, 1L);
 	CURL_REQUIRE(t, CURLOPT_MAXREDIRS, (long)REDIRECTS);

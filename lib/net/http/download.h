@@ -36,9 +36,6 @@ void download_tls_release(struct download_tls *tls);
 /* Return whether text begins with http:// or https://. */
 bool download_is_url(const char *text);
 
-/* Return whether text begins with https://. */
-bool download_is_https(const char *text);
-
 /*
  * Percent-encode name, except for its slashes, and append it to the directory URL. The caller frees
  * the result with mem_free.

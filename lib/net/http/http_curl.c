@@ -23,6 +23,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "collections/list.h"
 #include "net/address.h"
 #include "net/http/curl_library.h"
@@ -307,7 +308,7 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 		set_socket(r, s);
 	LIST_PUSH(&c->active, &r->x);
 	r->tls.client = s->tls != NULL ? s->tls : c->tls;
-	r->is_https = strncasecmp(call->url, "https:", 6) == 0;
+	r->is_https = url_scheme(call->url) == URL_HTTPS;
 	if (r->is_https)
 		curl_tls_apply(&r->tls, &r->t, tls_client_options(r->tls.client));
 	if (r->t.refusal != NULL) {

@@ -4,9 +4,11 @@
 #include "net/http/http_loop.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/url.h"
 #include "net/http/curl_library.h"
 #include "net/http/http_curl.h"
 
@@ -30,6 +32,33 @@ static void on_event(void *arg, unsigned events)
 {
 	(void)events;
 	run(arg);
+}
+
+const char *http_loop_validate_url(const char *text)
+{
+	struct url url = url_split(span_str(text));
+
+	if (!url_scheme_is_http(url.scheme) || url.authority.len == 0)
+		return "expected http://HOST/PATH or https://HOST/PATH";
+	if (strchr(text, ' ') != NULL)
+		return "the URL contains a space; hint: write it as %20";
+	/* What looks like a host or a port may be part of a password with an unescaped slash. */
+	if (strchr(url.authority.data, '@') != NULL &&
+	    (url.user.data != NULL || span_find(url.authority, ':') < url.authority.len))
+		return "the URL is ambiguous; hint: percent-encode the password, and write @ as "
+		       "%40 after the host";
+	return url_parse(span_str(text), &url);
+}
+
+const char *http_loop_validate_proxy(const char *text)
+{
+	struct url url;
+
+	/* Programs disagree about the default port of a proxy. */
+	if (url_parse(span_str(text), &url) != NULL || url.scheme != URL_HTTP ||
+	    url.host.port == 0 || url.path.len > 1 || strpbrk(text, "?# ") != NULL)
+		return "expected http://[USER:PASSWORD@]HOST:PORT";
+	return NULL;
 }
 
 int http_loop_load(struct err *err)

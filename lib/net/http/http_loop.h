@@ -14,6 +14,12 @@
 
 struct http_loop;
 
+/* Return NULL, or the reason why text is not a usable http or https URL, without quoting it. */
+const char *http_loop_validate_url(const char *text);
+
+/* Likewise for a proxy setting. */
+const char *http_loop_validate_proxy(const char *text);
+
 /* Load libcurl, in order to validate a configuration that needs it. Return 0 or -ELIBACC. */
 int http_loop_load(struct err *err) __attribute__((warn_unused_result));
 

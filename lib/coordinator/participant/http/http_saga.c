@@ -14,6 +14,7 @@
 #include "coordinator/participant/http/http_sender.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/http_step.h"
+#include "net/http/http_loop.h"
 #include "os/key_file.h"
 
 #include "base/banned.h"
@@ -399,23 +400,23 @@ static void *create(const struct participant_host *host, const char *scheme, con
 {
 	struct buf url = BUF_INIT(LIMIT_URL_BYTES);
 	struct span rest = span_str(address);
-	struct http_sender *sender;
+	struct http_sender *sender = NULL;
 	struct service *s;
 
-	if (!span_starts(rest, SPAN_LITERAL("//")) || rest.len == 2 || address[2] == '/' ||
-	    strpbrk(address, " ?#@") != NULL || !http_step_is_header_value(rest) ||
-	    rest.len > LIMIT_URL_BYTES - sizeof("https:")) {
+	buf_addf(&url, "%s:%.*s", scheme, (int)rest.len - span_ends(rest, SPAN_LITERAL("/")),
+		 address);
+	if (buf_error(&url) < 0 || strpbrk(address, "?#@") != NULL ||
+	    http_loop_validate_url(url.data) != NULL)
 		(void)err_set(err, 0,
 			      "expected %s://HOST[:PORT][/PATH], without credentials or a query; "
 			      "hint: a header line can authenticate",
 			      scheme);
+	else
+		sender = http_sender_new(host->loop, err);
+	if (sender == NULL) {
+		buf_release(&url);
 		return NULL;
 	}
-	sender = http_sender_new(host->loop, err);
-	if (sender == NULL)
-		return NULL;
-	buf_addf(&url, "%s:%.*s", scheme, (int)rest.len - span_ends(rest, SPAN_LITERAL("/")),
-		 address);
 	s = mem_alloc(sizeof(*s));
 	*s = (struct service){ .base_url = buf_detach(&url, NULL), .sender = sender };
 	return s;

@@ -11,11 +11,11 @@
 
 #include "fuzz/fuzz.h"
 
-static void check_request(const struct probe_url *url)
+static void check_request(const struct url *url)
 {
 	struct buf text = BUF_INIT(PROBE_HTTP_URL_BYTES);
 
-	probe_http_write_url(url, url->userinfo, &text);
+	probe_http_write_url(url, url, &text);
 	fuzz_require(buf_error(&text) == 0);
 	fuzz_require(strpbrk(text.data, " \r\n") == NULL);
 	buf_release(&text);
@@ -24,15 +24,16 @@ static void check_request(const struct probe_url *url)
 static void follow(struct span location)
 {
 	struct buf text = BUF_INIT(PROBE_URL_BYTES);
-	struct probe_url base, url;
+	struct url base, url;
 
 	fuzz_require(probe_url_parse(SPAN_LITERAL("https://a/b/c?d"), &base) == NULL);
 	probe_url_resolve(&base, location, &text);
-	if (probe_url_parse(buf_span(&text), &url) == NULL && probe_url_is_http(&url)) {
-		fuzz_require(url.host.len > 0 && url.host.len <= PROBE_URL_HOST_BYTES);
+	if (probe_url_parse(buf_span(&text), &url) == NULL && url_scheme_is_http(url.scheme)) {
+		fuzz_require(url.host.name.len > 0 && url.host.name.len <= URL_HOST_BYTES_MAX);
 		check_request(&url);
 		fuzz_require(!probe_url_is_trusted(&base, &url) ||
-			     (url.scheme == PROBE_HTTPS && url.port == 443 && url.host.len == 1));
+			     (url.scheme == URL_HTTPS && url_port(&url) == 443 &&
+			      url.host.name.len == 1));
 	}
 	buf_release(&text);
 }

@@ -8,9 +8,9 @@
 #include "codec/regex.h"
 #include "unit/unit.h"
 
-static struct probe_url url_of(const char *text)
+static struct url url_of(const char *text)
 {
-	struct probe_url url;
+	struct url url;
 
 	assert_null(probe_url_parse(span_str(text), &url));
 	return url;
@@ -23,13 +23,12 @@ static void test_probe_url__malformed_urls_are_refused(void **state)
 					    "http://[]/", "http://a b/",    "http://a/\r\nX: 1",
 					    "tcp://a",    "tcp://a:1/",     "tcp://me@a:1",
 					    "icmp://a:1" };
-	struct probe_url url;
+	struct url url;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
 		assert_non_null(probe_url_parse(span_str(urls[i]), &url));
-	assert_int_equal(url_of("HTTPS://[::1]").port, 443);
-	assert_int_equal(url_of("tcp://[::1]:22").host.len, 5);
+	assert_int_equal(url_of("tcp://[::1]:22").host.port, 22);
 }
 
 static void test_probe_url__a_location_is_resolved_against_its_base(void **state)
@@ -41,7 +40,7 @@ static void test_probe_url__a_location_is_resolved_against_its_base(void **state
 		{ "../../../y", "http://h:81/y" }, { "?z", "http://h:81/a/b/c?z" },
 		{ "#z", "http://h:81/a/b/c?q#z" },
 	};
-	struct probe_url base = url_of("http://me:secret@h:81/a/b/c?q");
+	struct url base = url_of("http://me:secret@h:81/a/b/c?q");
 	struct buf text = BUF_INIT(PROBE_URL_BYTES);
 
 	(void)state;
@@ -55,7 +54,7 @@ static void test_probe_url__a_location_is_resolved_against_its_base(void **state
 
 static bool is_trusted(const char *target, const char *other)
 {
-	struct probe_url a = url_of(target), b = url_of(other);
+	struct url a = url_of(target), b = url_of(other);
 
 	return probe_url_is_trusted(&a, &b);
 }
