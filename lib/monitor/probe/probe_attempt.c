@@ -1,13 +1,13 @@
 /*
  * The process is blamed whenever its host has answered, even if only to refuse the connection.
  *
- * An HTTP check connects as a TCP check does, and then passes the socket to libcurl, which could not
- * tell a missing route on this host from an error that came back from the network.
+ * An HTTP check connects as a TCP check does, and then passes the socket to libcurl, which could
+ * not tell a missing route on this host from an error that came back from the network.
  */
 #include "monitor/probe/probe_attempt.h"
 
 #include <errno.h>
-#include <limits.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -181,7 +181,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	if (a->result.outcome == PROBE_PASSED && is_https && answer->certificate_expiry_s == 0 &&
 	    a->step->spec->certificate_warning_ms != 0)
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
-		    "certificate-warning must be 0 unless libcurl uses OpenSSL 3");
+		    "this libcurl does not report when certificates expire");
 	if (!is_expired)
 		a->step->on_done(a->step->arg, a);
 }
@@ -197,16 +197,16 @@ static void write_proxy(const struct probe_attempt *a, struct buf *out)
 }
 
 /* Headers, the URL's password and the client certificate are all treated as credentials. */
-static void start_exchange(struct probe_attempt *a)
+static void send_request(struct probe_attempt *a, int fd)
 {
 	const struct probe_step *step = a->step;
 	const struct probe_spec *spec = step->spec;
 	struct buf url = BUF_INIT(PROBE_HTTP_URL_BYTES), proxy = BUF_INIT(PROBE_HTTP_URL_BYTES);
-	int fd = stream_fd(a->stream);
 	struct http_service service = { .method = step->method,
 					.content_type = "",
 					.headers = step->is_trusted ? spec->headers.data : NULL,
 					.tls = probe_spec_tls(spec, step->is_trusted),
+					.needs_expiry = true,
 					.socket = &fd,
 					.on_status = is_expected };
 	struct http_call call = {
@@ -231,10 +231,23 @@ static void start_exchange(struct probe_attempt *a)
 		call.body = SPAN_LITERAL("");
 	a->phase = PROBE_PHASE_EXCHANGE;
 	a->exchange = http_loop_start(step->http, &call);
-	stream_free(a->stream);
-	a->stream = NULL;
 	buf_release(&url);
 	buf_release(&proxy);
+}
+
+/* The stream is freed first, so that the request's copy of the socket stays within fd_max. */
+static void start_exchange(struct probe_attempt *a)
+{
+	int fd = fcntl(stream_fd(a->stream), F_DUPFD_CLOEXEC, 0);
+
+	if (fd < 0) {
+		fail_to_start(a, -errno);
+		return;
+	}
+	stream_free(a->stream);
+	a->stream = NULL;
+	send_request(a, fd);
+	(void)fd_close(fd); /* nothing was written */
 }
 
 /* --- Connections and pings. */
@@ -300,7 +313,7 @@ static void end_connect(struct probe_attempt *a)
 		end(a, PROBE_PASSED, CAUSE_NONE, "connected");
 	else if (r < 0)
 		fail_to_connect(a, r);
-	else if (a->step->http == NULL || check_descriptors(INT_MAX) < 0)
+	else if (a->step->http == NULL)
 		fail_to_start(a, -EMFILE);
 	else
 		start_exchange(a);

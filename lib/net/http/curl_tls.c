@@ -6,6 +6,7 @@
 #include "net/http/curl_tls.h"
 
 #include <errno.h>
+#include <time.h>
 
 #include "base/span.h"
 
@@ -60,6 +61,8 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
 	if ((t->client == NULL && t->credentials == NULL) || !shares_libssl(transfer->curl) ||
 	    !CURL_TRY(transfer, CURLOPT_SSL_CTX_FUNCTION, on_context)) {
 		set_files(transfer, files);
+		if (t->needs_expiry)
+			(void)CURL_TRY(transfer, CURLOPT_CERTINFO, 1L); /* or it is unknown */
 		return;
 	}
 	CURL_REQUIRE(transfer, CURLOPT_SSL_CTX_DATA, t);
@@ -93,6 +96,33 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 	else if (r < 0)
 		err_set(err, r, "%s", reason);
 	return r;
+}
+
+/* Return a certificate's expiry, or 0. OpenSSL has the first form, and the others the second. */
+static uint64_t find_expiry_s(const struct curl_slist *field)
+{
+	struct tm time = { 0 };
+
+	for (; field != NULL; field = field->next)
+		if (strptime(field->data, "Expire date:%b %d %T %Y", &time) != NULL ||
+		    strptime(field->data, "Expire Date:%Y-%m-%d %T", &time) != NULL)
+			return (uint64_t)timegm(&time);
+	return 0;
+}
+
+uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer)
+{
+	uint64_t earliest_s = tls_external_expiry_s(t->connection);
+	struct curl_certinfo *chain = NULL;
+
+	transfer->curl->curl_easy_getinfo(transfer->easy, CURLINFO_CERTINFO, &chain);
+	for (int i = 0; chain != NULL && i < chain->num_of_certs; i++) {
+		uint64_t expiry_s = find_expiry_s(chain->certinfo[i]);
+
+		if (i == 0 || expiry_s < earliest_s)
+			earliest_s = expiry_s;
+	}
+	return earliest_s;
 }
 
 void curl_tls_release(struct curl_tls *t)

@@ -15,9 +15,10 @@ struct curl_tls {
 	/* The source of the credentials, which is borrowed. Set at most one. */
 	struct tls_client *client;
 	struct tls_credentials *credentials;
+	bool needs_expiry; /* set it in order to use curl_tls_expiry_s */
 	unsigned connection_count; /* TLS connections that this transfer has opened */
-	struct tls_external *connection; /* the latest one that this transfer opened */
 	/* private */
+	struct tls_external *connection; /* the latest one that this transfer opened */
 	int error; /* from preparing that connection */
 	struct err err;
 };
@@ -34,6 +35,9 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
  * -EKEYREJECTED for a refused certificate, or another negative errno. reason is libcurl's message.
  */
 int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason, struct err *err);
+
+/* Return the Unix time at which the first of the server's certificates expires, or 0. */
+uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
 
 /* Release the state. The connection may outlive it. */
 void curl_tls_release(struct curl_tls *t);

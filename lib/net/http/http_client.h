@@ -49,7 +49,7 @@ struct http_answer {
 	uint64_t retry_after_s; /* Retry-After; 0 if it is absent */
 	struct span location; /* the last Location header; valid during the callback */
 	bool is_tls_failure;
-	uint64_t certificate_expiry_s; /* Unix time; 0 unless libcurl uses OpenSSL 3 */
+	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
 };
 
 /* Receive the result, once per request that was not cancelled. It may start new requests. */
@@ -60,7 +60,7 @@ typedef bool http_body_fn(void *arg, struct span piece);
 
 /*
  * The additional settings of a request to a service other than a store. Such a request always uses
- * libcurl and a new connection. Every member may be NULL.
+ * libcurl and a new connection. Every member is optional.
  */
 struct http_service {
 	const char *method; /* default: POST with a body, and otherwise GET */
@@ -68,6 +68,7 @@ struct http_service {
 	const char *headers; /* each ends in "\r\n" */
 	const char *proxy; /* a URL; default: as the environment specifies; "": none */
 	struct tls_client *tls; /* borrowed until on_done; default: the client's */
+	bool needs_expiry; /* report certificate_expiry_s with any TLS library */
 	/* A socket, which is duplicated, that is connected to the server or to a numeric proxy. */
 	const int *socket;
 	/* Receive the status before the body. Return false to abort the request. */

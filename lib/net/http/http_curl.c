@@ -308,6 +308,7 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 		set_socket(r, s);
 	LIST_PUSH(&c->active, &r->x);
 	r->tls.client = s->tls != NULL ? s->tls : c->tls;
+	r->tls.needs_expiry = s->needs_expiry;
 	r->is_https = url_scheme(call->url) == URL_HTTPS;
 	if (r->is_https)
 		curl_tls_apply(&r->tls, &r->t, tls_client_options(r->tls.client));
@@ -398,7 +399,7 @@ static void finish(struct request *r, CURLcode result)
 		result = CURLE_PARTIAL_FILE;
 	answer.status = r->status;
 	answer.location = buf_span(&r->location);
-	answer.certificate_expiry_s = tls_external_expiry_s(r->tls.connection);
+	answer.certificate_expiry_s = curl_tls_expiry_s(&r->tls, &r->t);
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
 	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;

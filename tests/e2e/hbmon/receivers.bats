@@ -238,7 +238,6 @@ backup()
 
 @test "hbmon: the output of a job cannot break a template, add a header, or mention a channel" {
 	start_server
-	# A URL with a host name takes a different code path, through libcurl.
 	configure_job '[receiver *]' 'type = webhook' 'group-wait = 0' \
 		'[receiver slack]' 'template = slack' "url = $url/slack" \
 		'[receiver ntfy]' 'template = ntfy' "url = http://localhost:$port/ntfy" \
