@@ -56,7 +56,7 @@ void address_list_add(struct address_list *list, const struct address *address);
 
 /*
  * Append the addresses of HOST:PORT to the list, as address_list_add does, in this host's order of
- * preference. This may block for seconds, so call it only at startup or through loop_background.
+ * preference. This may block for seconds, so call it only at startup or through net/resolver.
  * Return 0, -EINVAL if text is malformed, or -EHOSTUNREACH if the name cannot be resolved. That
  * includes an unknown name, because a resolver that is still starting may report one.
  */

@@ -31,7 +31,7 @@ enum {
 
 struct probe_runner {
 	struct loop *loop;
-	struct probe_resolver *resolver;
+	struct resolver *resolver;
 	struct child_loop *children; /* created on first use */
 	struct http_loop *http; /* likewise */
 	struct probe *checks;
@@ -294,7 +294,7 @@ struct probe_runner *probe_runner_new(struct loop *loop)
 	struct probe_runner *r = mem_zalloc(1, sizeof(*r));
 
 	r->loop = loop;
-	r->resolver = probe_resolver_new(loop);
+	r->resolver = resolver_new(loop);
 	r->tick = loop_timer_new(loop, on_tick, r);
 	r->tick_ms = UINT64_MAX;
 	return r;
@@ -307,7 +307,7 @@ void probe_runner_free(struct probe_runner *r)
 	child_loop_free(r->children);
 	while (r->checks != NULL)
 		free_check(r->checks);
-	probe_resolver_free(r->resolver);
+	resolver_free(r->resolver);
 	http_loop_free(r->http);
 	loop_timer_free(r->tick);
 	mem_free(r);

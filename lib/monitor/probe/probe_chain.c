@@ -25,7 +25,7 @@ struct hop {
 	struct probe_step step;
 	char *text; /* of step.url; NULL for the target itself */
 	const struct url *peer; /* what to connect to: step.url, or the proxy */
-	struct probe_lookup lookup;
+	struct resolver_request lookup;
 	bool is_resolving;
 	struct probe_attempt *attempts;
 	size_t count; /* of attempts; 0 unless the name has been resolved */
@@ -100,8 +100,8 @@ static void resolve(struct hop *h)
 		start_attempts(h, &list);
 		return;
 	}
-	h->lookup = (struct probe_lookup){ .on_found = on_resolved, .arg = h };
-	r = probe_resolver_start(h->chain->config.resolver, host, &h->lookup);
+	h->lookup = (struct resolver_request){ .on_found = on_resolved, .arg = h };
+	r = resolver_start(h->chain->config.resolver, span_str(text), &h->lookup);
 	h->is_resolving = r == 0;
 	if (r < 0)
 		fail_lookup(h, err_set_errno(&err, r), err.text);
@@ -285,7 +285,7 @@ static void finish_hop(struct hop *h)
 	struct err err;
 
 	if (h->is_resolving) {
-		probe_resolver_cancel(&h->lookup);
+		resolver_cancel(&h->lookup);
 		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->peer->host.name.len,
 			      h->peer->host.name.data,
 			      num_duration_text(h->step.spec->timeout_ms, time));

@@ -5,16 +5,16 @@
 #ifndef MONITOR_PROBE_PROBE_CHAIN_H
 #define MONITOR_PROBE_PROBE_CHAIN_H
 
-#include "monitor/probe/probe_resolver.h"
 #include "monitor/probe/probe_result.h"
 #include "monitor/probe/probe_spec.h"
 #include "net/http/http_loop.h"
+#include "net/resolver.h"
 
 struct probe_chain;
 
 struct probe_chain_config {
 	struct loop *loop;
-	struct probe_resolver *resolver;
+	struct resolver *resolver;
 	struct http_loop *http; /* if NULL, an HTTP target is left unchecked */
 	const struct probe_spec *spec; /* must outlive the chain */
 	int fd_max; /* the highest descriptor that a connection may use */
