@@ -273,7 +273,7 @@ compare_probes() {
 		compared '1,000 HTTP probes every 10 s: one check' blackbox_exporter cpu-us 2
 		mv "$hbmon_dir/ours.memory" "$hbmon_dir/ours"
 		mv "$hbmon_dir/peer.memory" "$hbmon_dir/peer"
-		compared '1,000 HTTP probes every 10 s: memory' blackbox_exporter MiB 3
+		compared '1,000 HTTP probes every 10 s: memory' blackbox_exporter MiB 1
 	else
 		failed '1,000 HTTP probes every 10 s'
 	fi
