@@ -404,7 +404,11 @@ static bool next_step(struct txn *t, uint32_t branch, struct txn_effect *out)
 					    .branch = branch };
 		return true;
 	}
-	return b->step == TXN_WRITTEN && !b->is_busy && call(t, branch, TXN_PREPARE, out);
+	if (b->step != TXN_WRITTEN || b->is_busy)
+		return false;
+	/* From now on the step must be undone, even if a rollback overtakes its answer. */
+	b->state = TXN_MAYBE;
+	return call(t, branch, TXN_PREPARE, out);
 }
 
 /* Return whether this is the only branch with changes, and can commit in one phase. */

@@ -105,6 +105,17 @@ effects_are()
 	jq -se '.[3].body.input.amount == 1' effects
 }
 
+@test "tpc-coord: an interrupted HTTP step is undone even if the first attempt at that fails" {
+	start_service http://127.0.0.1
+	printf 'hang\n404\n' >charge.faults
+	tpc-coord run --log log -t 100s -v customer=ann -v amount=1 plan 3>&- &
+	wait_until 60 grep charge effects
+	kill -TERM "$!"
+	wait "$!" || :
+	wait_until 60 tpc-coord recover --log log
+	effects_are 'POST /charge' 'POST /refund/charge-1'
+}
+
 @test "tpc-coord: a failing HTTP service is compensated if undo needs no output" {
 	start_service http://127.0.0.1
 	yes 500 | head -n 20 >ship.faults

@@ -126,6 +126,9 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 		assert_true((w->durable_steps >> i & 1) != 0); /* its input precedes this record */
 		assert_int_equal(w->durable_outputs, w->written_outputs);
 	}
+	/* A call can take effect even if an abort or a crash keeps its answer from arriving. */
+	if (e->verb == TXN_PREPARE)
+		w->truth[i] = w->t.branches[i].capabilities == SAGA ? DONE : PREPARED;
 	if (e->verb == TXN_COMMIT_ALONE)
 		assert_int_equal(w->durable_outputs, w->written_outputs);
 	w->has_call[i] = true;
