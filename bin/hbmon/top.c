@@ -80,7 +80,6 @@ struct top {
 	struct loop_poll *keys;
 	int terminal;
 	struct termios before;
-	enum exit_code code;
 };
 
 static int compare(const void *a, const void *b)

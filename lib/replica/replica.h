@@ -43,7 +43,6 @@ typedef void replica_send_fn(void *arg, uint64_t peer, uint64_t session, uint8_t
 
 enum {
 	REPLICA_FRAME_FIRST = 16, /* the lowest frame type that the replica uses */
-	REPLICA_FRAME_BYTES_MAX = 8 << 20, /* the largest frame */
 	REPLICA_ELECTION_MS = 300, /* the default for election_ms */
 };
 

@@ -361,10 +361,11 @@ static int run(void)
 
 int main(int argc, char **argv)
 {
+	const struct store_settings settings = { .url = argv[1], .timeout_ms = CALL_MS };
 	struct rlimit files;
 	struct err err;
 
-	if (argc != 5 || store_open_servers(&cluster, argv[1], CALL_MS, &err) < 0) {
+	if (argc != 5 || store_open_servers_with(&cluster, settings, &err) < 0) {
 		fprintf(stderr, "usage: crowd URL,... WATCHES LEASES TTL\n");
 		return 64;
 	}

@@ -98,13 +98,6 @@ int store_open_servers_with(struct endpoints **out, struct store_settings settin
 	return r;
 }
 
-int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
-		       struct err *err)
-{
-	return store_open_servers_with(
-		out, (struct store_settings){ .url = urls, .timeout_ms = timeout_ms }, err);
-}
-
 static int open_http(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct endpoints *cluster;

@@ -68,10 +68,6 @@ int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct 
 int store_open_servers_with(struct endpoints **out, struct store_settings settings, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Call store_open_servers_with with default settings. */
-int store_open_servers(struct endpoints **out, const char *urls, uint64_t timeout_ms,
-		       struct err *err) __attribute__((warn_unused_result));
-
 /*
  * Map a negative errno from the functions above to an exit status:
  *

@@ -18,7 +18,6 @@
 
 enum {
 	REED_SOLOMON_SLICES = 32768, /* maximum number of data slices, one per constant */
-	REED_SOLOMON_EXPONENTS = 65535
 };
 
 /* Store the constants of the first `count` slices. count is at most REED_SOLOMON_SLICES. */

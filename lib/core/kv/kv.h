@@ -88,12 +88,6 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 void kv_cursor_release(struct kv_cursor *r);
 
 /*
- * Run a program that contains no put or delete, and return reply->error. A transaction may fail
- * with KV_ERR_WORK_LIMIT, but a single range has no limit.
- */
-enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
-
-/*
  * Return true if a checked program exceeds LIMIT_KV_WORK_BYTES and the host must reject it, because
  * the store has no limit yet (KV_ENTRY_LIMIT). A store with a limit enforces it when the program is
  * applied, since the data may have grown by then. The program may be run and rolled back to

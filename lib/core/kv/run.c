@@ -273,23 +273,6 @@ static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct tak
 	return taken->work.left == 0;
 }
 
-/* Return the budget for a read. A single range has none, because the caller can split it. */
-static uint64_t work_max_of(const struct kv_program *program)
-{
-	return program->ops[0].type == KV_OP_TXN ? LIMIT_KV_WORK_BYTES : 0;
-}
-
-enum kv_error kv_read(struct kv *kv, struct kv_program *program, struct kv_reply *reply)
-{
-	uint64_t revision = kv->revision;
-
-	kv_reply_reset(reply);
-	reply->error = kv_run(kv, program, work_max_of(program), reply);
-	reply->revision = revision;
-	assert(kv->revision == revision);
-	return reply->error;
-}
-
 bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program)
 {
 	struct taken taken;

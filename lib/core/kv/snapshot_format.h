@@ -44,7 +44,6 @@ enum kv_frame {
 
 enum {
 	KV_SNAPSHOT_FORMAT = 1,
-	KV_FRAME_FIXED_BYTES = 5, /* size and type */
 	KV_HEAD_BYTES = 4 + 8 * 7 + 4,
 	KV_LEASE_BYTES = 24,
 	KV_FLOOR_BYTES = 8,

@@ -46,7 +46,6 @@ static bool is_obsolete(const struct renewal *n, size_t set)
 static void remove_set(struct renewal *n, size_t set)
 {
 	n->code = exit_worse(n->code, set_files_remove(&n->r->sets[set]));
-	n->result->sets_removed += n->r->sets[set].is_removed;
 }
 
 static void count_dependents(struct renewal *n)

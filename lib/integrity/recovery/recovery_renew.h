@@ -38,7 +38,7 @@ struct recovery_renew_options {
 };
 
 struct recovery_renew_result {
-	uint64_t sets_written, sets_removed;
+	uint64_t sets_written;
 	uint64_t files, bytes; /* the members of the new sets, and their total size */
 	uint64_t damaged_files; /* files that were found damaged and were not repaired */
 };

@@ -143,7 +143,6 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		will_retry = false;
 	}
 	post_result(a, cause, output, !will_retry);
-	a->is_running = false;
 	s->running--;
 	loop_timer_set(s->timer, now_ms); /* another action can start */
 	if (will_retry) {
@@ -214,7 +213,6 @@ static void start_next(void *arg)
 		while (is_outdated(a))
 			drop_first(a);
 		a->event = a->first->event;
-		a->is_running = true;
 		a->started_us = clock_now_us();
 		s->running++;
 		r = s->config.start(s->config.start_arg, a);

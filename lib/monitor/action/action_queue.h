@@ -39,7 +39,7 @@ struct action_slot {
 	uint64_t last_completed; /* number of the last event whose action has completed */
 	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
 	uint64_t started_us; /* start of the current attempt */
-	bool is_running, is_completing; /* completing: the result is not durable yet */
+	bool is_completing; /* the result is not durable yet */
 };
 
 /*

@@ -312,19 +312,6 @@ void observers_relay(struct observers *o, struct span pong)
 		broadcast(o, &h);
 }
 
-uint32_t observers_count(const struct observers *o)
-{
-	return o == NULL ? 0 : o->count;
-}
-
-bool observers_contains(const struct observers *o, struct span name)
-{
-	for (uint32_t i = 0; o != NULL && i < o->count; i++)
-		if (span_equal(span_str(o->all[i].name), name))
-			return true;
-	return false;
-}
-
 /*
  * Record an observer's name, or return false if another entry has it. This gives each observer one
  * vote, even if it is listed twice or its answer is replayed.

@@ -47,12 +47,6 @@ void observers_stop(struct observers *o);
 /* Stop and free o. Call this after the loop has stopped, because a name lookup may be pending. */
 void observers_free(struct observers *o);
 
-/* Return the number of listed observers, which may include this monitor. */
-uint32_t observers_count(const struct observers *o);
-
-/* Return whether an observer has answered under this name. */
-bool observers_contains(const struct observers *o, struct span name);
-
 /* Ask all observers about a sender. Questions are batched until the end of the loop iteration. */
 void observers_ask(struct observers *o, struct sender *s);
 

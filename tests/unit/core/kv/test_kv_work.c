@@ -63,7 +63,6 @@ static void test_kv_work__an_expensive_request_is_refused_before_it_writes(void 
 		p = sweep(compares);
 		assert_int_equal(kv_program_check(&p), KV_OK);
 		assert_true(kv_exceeds_work_limit(s.kv, &p)); /* the host rejects it */
-		assert_int_equal(kv_read(s.kv, &p, &s.reply), KV_ERR_WORK_LIMIT);
 		kv_program_release(&p);
 	}
 	limit(&s, LIMIT_KV_WORK_BYTES);
