@@ -105,15 +105,12 @@ static void write_state(struct buf *b, const struct state *state, struct span na
 	buf_add(b, name);
 }
 
-/*
- * Parse a block file. Return the counter's name, which is empty in the earlier format, or NULL if
- * the file is malformed.
- */
+/* Parse a block file. Return the counter's name, or NULL if the file is malformed. */
 static const char *read_state(const struct buf *file, struct state *out)
 {
 	struct span rest = buf_span(file), next, last;
 	struct buf again = BUF_INIT(FILE_BYTES);
-	bool is_ours = file->size >= LINE_BYTES && span_word(&rest, &next) &&
+	bool is_ours = file->size > LINE_BYTES && span_word(&rest, &next) &&
 		       span_word(&rest, &last) && counter_parse(next, &out->next) &&
 		       counter_parse(last, &out->last);
 
@@ -159,7 +156,7 @@ static enum exit_code load(const char *path, const struct buf *file, const char 
 		log_error("%s: corrupt, or not a dcount block file", path);
 		return EXIT_MALFORMED;
 	}
-	if (owner[0] == '\0' || strcmp(owner, name) == 0)
+	if (strcmp(owner, name) == 0)
 		return EXIT_YES;
 	log_error("%s: block file belongs to another counter, %s", path, owner);
 	return EXIT_MALFORMED;

@@ -23,7 +23,7 @@
 
 enum {
 	FORMAT = 1,
-	META_BYTES_MAX = 4088 /* earlier versions padded the contents with zeros to this size */
+	META_BYTES_MAX = 4088 /* each copy fits in one 4 KiB sector */
 };
 
 static int write_meta(const struct data_directory *f, const char *dir, struct err *err)

@@ -22,8 +22,7 @@ enum {
 	SUM_BYTES = 4,
 	HEAD_BYTES = 8,
 	SECTOR_BYTES = 4096,
-	COPIES = 2,
-	NO_SIZE = 0x48464d31 /* "HFM1": earlier versions wrote this instead of a size */
+	COPIES = 2
 };
 
 static size_t copy_size(size_t size)
@@ -37,8 +36,6 @@ static bool read_copy(struct span from, struct span *out)
 	struct wire w = wire_reader(from);
 	uint32_t sum = wire_u32(&w), size = wire_u32(&w);
 
-	if (size == NO_SIZE)
-		size = SECTOR_BYTES - HEAD_BYTES;
 	*out = wire_raw(&w, size);
 	if (wire_error(&w) < 0 || copy_size(size) > from.len)
 		return false;

@@ -234,10 +234,6 @@ numbers()
 	run -65 --separate-stderr dcount next -f block order
 	[[ $stderr == *'another counter, invoice' ]]
 	yields 0 2 next -f block invoice
-	# A file in the older format, which has no counter name.
-	printf '%020d %020d e9e484c5\n' 5 102 >old
-	yields 0 5 next -f old invoice
-	run -65 dcount next -f old order
 }
 
 barrier()

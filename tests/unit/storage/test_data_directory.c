@@ -4,12 +4,10 @@
  */
 #include "storage/data_directory.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#include "codec/crc/crc.h"
 #include "os/fd.h"
 
 #include "unit/unit.h"
@@ -157,37 +155,5 @@ static void test_data_directory__a_log_without_a_meta_file_is_corrupt_not_new(vo
 	assert_int_equal(rmdir(log), 0);
 	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), -ENOENT);
 	free(log);
-	unit_dir_remove(&dir);
-}
-
-/*
- * The old format is two identical sectors, each with: checksum, "HFM1", format, cluster, member,
- * secret, boots, protocol, has_log.
- */
-static void test_data_directory__the_previous_meta_format_is_readable(void **state)
-{
-	struct unit_dir dir = unit_dir_make_fast();
-	char *path = unit_path(&dir, "meta"), sector[4096] = "....HFM1";
-	struct data_directory f;
-	uint32_t sum;
-	int fd;
-
-	(void)state;
-	sector[11] = 1;
-	sector[19] = 5;
-	sector[27] = 6;
-	sector[43] = 7;
-	memcpy(sector + 44, "raft", 4);
-	sum = htonl(crc32c(0, span_of(sector + 4, sizeof(sector) - 4)));
-	memcpy(sector, &sum, sizeof(sum));
-	fd = fd_open(path, O_WRONLY | O_CREAT, 0600);
-	for (int i = 0; i < 2; i++)
-		assert_int_equal(fd_write(fd, span_of(sector, sizeof(sector))), 0);
-	fd_close(fd);
-	assert_int_equal(data_directory_inspect(&f, dir.path, NULL), 0);
-	assert_true(f.cluster == 5 && f.member == 6 && f.boots == 7 && !f.has_bad_copy);
-	assert_string_equal(f.protocol, "raft");
-	data_directory_release(&f);
-	free(path);
 	unit_dir_remove(&dir);
 }
