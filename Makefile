@@ -73,7 +73,7 @@ LIB       := $(B)/libholdfast.a
 PROTO     := $(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto))
 
 # --- Flags. CFLAGS, CPPFLAGS and LDFLAGS belong to the user; the project adds its own to them.
-PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash jansson libprotobuf-c libuv libnghttp2 zlib libpcre2-8 libpq libmariadb 2>/dev/null)
+PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash libprotobuf-c libuv libnghttp2 zlib libpcre2-8 libpq libmariadb 2>/dev/null)
 # Use llhttp if it is installed, and otherwise its predecessor http-parser.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))
@@ -86,7 +86,7 @@ library        = -l$(1)
 endif
 PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllhttp) 2>/dev/null) \
                  $(call library,uv,uv_a) $(call library,$(or $(LLHTTP),http_parser)) $(call library,protobuf-c) \
-                 $(call library,jansson) $(call library,z) $(call library,sqlite3) $(call library,inih) \
+                 $(call library,z) $(call library,sqlite3) $(call library,inih) \
                  $(call library,nghttp2) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
@@ -207,11 +207,11 @@ $(B)/tests/lib/%: tests/lib/%.c $(B)/flags $(LIB)
 $(B)/tests/fuzz/%: tests/fuzz/%.c tests/fuzz/replay.c $(wildcard tests/fuzz/*.h) $(LIB)
 	@mkdir -p $(@D)
 	$(say) LINK $@
-	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< tests/fuzz/replay.c $(LIB) $(PKG_LIBS)
+	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< tests/fuzz/replay.c $(LIB) -ljansson $(PKG_LIBS)
 build/fuzz/bin/%: tests/fuzz/%.c $(wildcard tests/fuzz/*.h) build/fuzz/libholdfast.a
 	@mkdir -p $(@D)
 	$(say) LINK $@
-	$(Q)clang $(ALL_CFLAGS) -Itests -fsanitize=fuzzer,address,undefined -o $@ $< build/fuzz/libholdfast.a $(PKG_LIBS)
+	$(Q)clang $(ALL_CFLAGS) -Itests -fsanitize=fuzzer,address,undefined -o $@ $< build/fuzz/libholdfast.a -ljansson $(PKG_LIBS)
 SIM_SRC := $(wildcard tests/sim/*.c)
 $(B)/tests/sim/sim: $(SIM_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/limit.h"
+#include "base/utf8.h"
 
 #include "base/banned.h"
 
@@ -380,4 +381,13 @@ struct span json_pull_text(struct span raw, struct arena *arena)
 			*to++ = letter == NULL ? c : meanings[letter - letters];
 	}
 	return span_of(text, (size_t)(to - text));
+}
+
+bool json_pull_is_valid(struct span text)
+{
+	struct json_pull p;
+
+	json_pull_init(&p, text);
+	json_pull_skip(&p);
+	return p.error == 0 && json_pull_is_end(&p) && utf8_is_valid(text);
 }

@@ -1,6 +1,5 @@
 /*
- * A single-pass JSON pull parser that builds no tree and does not allocate. Use it if the structure
- * of the input is known, and codec/json/json_read otherwise.
+ * A single-pass JSON pull parser that builds no tree and does not allocate.
  *
  * Errors are sticky: after the first one, every call reports that nothing follows, so the caller
  * checks p.error once at the end. The parser does not validate UTF-8, and ignores text after the
@@ -76,5 +75,8 @@ struct span json_pull_text(struct span raw, struct arena *arena);
 
 /* Skip whitespace, and return whether the input is exhausted. */
 bool json_pull_is_end(struct json_pull *p);
+
+/* Return whether text is exactly one JSON value in UTF-8, nested at most LIMIT_JSON_DEPTH deep. */
+bool json_pull_is_valid(struct span text);
 
 #endif

@@ -45,15 +45,6 @@ static size_t count_while(struct span text, const char *set, bool is_member)
 	return i;
 }
 
-static bool is_json(struct span text)
-{
-	struct json_pull p;
-
-	json_pull_init(&p, text);
-	json_pull_skip(&p);
-	return p.error == 0 && json_pull_is_end(&p) && utf8_is_valid(text);
-}
-
 /* --- References. */
 
 /* Advance to the member or item `name` of the next value. Return false if there is none. */
@@ -112,7 +103,7 @@ static int resolve(struct builder *b, struct span name, struct value *out)
 	if (found == NULL)
 		return err_set(b->err, -ENOENT, ":%.*s: there is no output of a step named %.*s",
 			       SHOWN(name), SHOWN(step));
-	if (!is_json(found->value))
+	if (!json_pull_is_valid(found->value))
 		return err_set(b->err, -EBADMSG, ":%.*s: the output of %.*s is not JSON",
 			       SHOWN(name), SHOWN(step));
 	if (!find_field(b, found->value, span_from(name, step.len + 1), &out->bytes))
@@ -214,7 +205,7 @@ static int add_value(struct builder *b, struct span word, bool wants_json, struc
 
 	if (r < 0)
 		return r;
-	if ((wants_json || v.is_json) && !is_json(v.bytes))
+	if ((wants_json || v.is_json) && !json_pull_is_valid(v.bytes))
 		return err_set(b->err, -EBADMSG, "the value of %.*s is not valid JSON",
 			       SHOWN(word));
 	if (wants_json) {
@@ -280,7 +271,7 @@ void http_step_write_default_undo(struct span input, struct span output, struct 
 	buf_add_str(body, ",\"output\":");
 	if (output.len == 0)
 		buf_add_str(body, "null");
-	else if (is_json(output))
+	else if (json_pull_is_valid(output))
 		buf_add(body, output);
 	else
 		json_string_write(body, output);

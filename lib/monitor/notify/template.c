@@ -9,7 +9,7 @@
 #include <strings.h>
 
 #include "base/assert.h"
-#include "codec/json/json_read.h"
+#include "codec/json/json_pull.h"
 #include "codec/json/json_string.h"
 #include "monitor/notify/wording.h"
 
@@ -120,13 +120,16 @@ static bool is_in_name(struct span rest)
  */
 static int check_json(struct span sample, struct err *err)
 {
-	struct json_value *root;
+	struct json_pull p;
+	struct span raw;
+	enum json_pull_kind kind;
 
-	if (json_read_open(&root, sample, NULL) < 0)
+	json_pull_init(&p, sample);
+	kind = json_pull_value(&p, &raw);
+	if ((kind != JSON_PULL_OBJECT && kind != JSON_PULL_ARRAY) || !json_pull_is_valid(sample))
 		return err_set(err, -EINVAL,
 			       "not a valid JSON object or array; hint: put each placeholder "
 			       "inside a string, or set content-type");
-	json_read_free(root);
 	return 0;
 }
 

@@ -10,7 +10,7 @@
 #include "base/assert.h"
 #include "base/exit.h"
 #include "base/limit.h"
-#include "codec/json/json_read.h"
+#include "codec/json/json_pull.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -120,23 +120,33 @@ static bool was_terminated(struct span status, const struct child_result *result
 	return result->killed_by != SIGTERM;
 }
 
+/* Return the text of a member of once's report, a flat object. It is empty if there is none. */
+static struct span report_member(struct span report, const char *wanted)
+{
+	struct json_pull p;
+	struct span name, value;
+
+	json_pull_init(&p, report);
+	if (json_pull_value(&p, &value) == JSON_PULL_OBJECT)
+		while (json_pull_member(&p, &name) && json_pull_value(&p, &value) != JSON_PULL_NONE)
+			if (span_equal(name, span_str(wanted)))
+				return value;
+	return SPAN_LITERAL("");
+}
+
 /*
  * Return whether once failed to store the result. It then exits with EXIT_UNKNOWN instead of the
  * command's status, or is still waiting for the store when it is killed. A command that was still
  * running would have been killed with it.
  */
-static bool has_lost_result(const struct json_value *root, const struct child_result *result)
+static bool has_lost_result(struct span report, const struct child_result *result)
 {
-	struct buf code = BUF_INIT(STATUS_BYTES);
 	uint64_t command_code = EXIT_UNKNOWN;
 	bool has_code;
 
-	if (root == NULL)
+	if (report.len == 0)
 		return result->killed_by == SIGKILL && result->killed_count == 1;
-	if (json_read_member(root, "code") != NULL)
-		json_read_copy(json_read_member(root, "code"), &code);
-	has_code = num_parse(buf_span(&code), 0, UINT8_MAX, &command_code) == 0;
-	buf_release(&code);
+	has_code = num_parse(report_member(report, "code"), 0, UINT8_MAX, &command_code) == 0;
 	return has_code && result->code == EXIT_UNKNOWN && command_code != EXIT_UNKNOWN;
 }
 
@@ -145,22 +155,20 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 {
 	char text[STATUS_BYTES];
 	int64_t n = fd_read(status_fd, text, sizeof(text));
-	struct json_value *root = NULL;
-	struct span status = SPAN_LITERAL("");
-	struct err err;
+	struct span report = span_of(text, n > 0 ? (size_t)n : 0), status;
 	bool has_result;
 
-	if (n > 0 && json_read_open(&root, span_of(text, (size_t)n), &err) == 0)
-		status = json_read_text(json_read_member(root, "result"));
+	if (!json_pull_is_valid(report))
+		report.len = 0;
+	status = report_member(report, "result");
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	end->is_late = end->is_late && !end->is_replayed; /* nothing was left to terminate */
-	end->is_cut = json_read_member(root, "cut") != NULL;
+	end->is_cut = report_member(report, "cut").len > 0;
 	has_result = result->is_late ? was_terminated(status, result, why)
 				     : has_run(status, result, why);
-	if (has_result && result->is_late && has_lost_result(root, result)) {
+	if (has_result && result->is_late && has_lost_result(report, result)) {
 		*why = CALL_KEY_NOT_STORED;
 		has_result = false;
 	}
-	json_read_free(root);
 	return has_result;
 }

@@ -133,7 +133,7 @@ static void add_result(struct jsonrpc_call *c)
 
 	while (text.len > 0 && text.data[text.len - 1] == '\n')
 		text.len--;
-	if (c->has_json_result && !jsonrpc_is_json(text)) {
+	if (c->has_json_result && !json_pull_is_valid(text)) {
 		add_failure(c, INTERNAL_ERROR, "the command ran, but its output is not JSON");
 		return;
 	}

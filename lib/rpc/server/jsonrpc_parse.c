@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/utf8.h"
 #include "codec/protocol/call.h"
 
 #include "base/banned.h"
@@ -58,21 +57,12 @@ static size_t find_name(struct span raw, const char *const *names, size_t count)
 
 /* --- Messages. */
 
-bool jsonrpc_is_json(struct span text)
-{
-	struct json_pull p;
-
-	json_pull_init(&p, text);
-	json_pull_skip(&p);
-	return p.error == 0 && json_pull_is_end(&p) && utf8_is_valid(text);
-}
-
 int jsonrpc_body_open(struct jsonrpc_body *body, struct span text)
 {
 	struct json_pull *p = &body->parser;
 	struct span ignored;
 
-	if (!jsonrpc_is_json(text))
+	if (!json_pull_is_valid(text))
 		return -EBADMSG;
 	json_pull_init(p, text);
 	body->is_batch = json_pull_value(p, &ignored) == JSON_PULL_ARRAY;

@@ -42,10 +42,7 @@ struct jsonrpc_arguments {
 	uint32_t count;
 };
 
-/* Return whether text is exactly one JSON value in UTF-8, nested at most LIMIT_JSON_DEPTH deep. */
-bool jsonrpc_is_json(struct span text);
-
-/* Start reading a request or a batch. Return 0, or -EBADMSG unless jsonrpc_is_json. */
+/* Start reading a request or a batch. Return 0, or -EBADMSG unless json_pull_is_valid. */
 int jsonrpc_body_open(struct jsonrpc_body *body, struct span text)
 	__attribute__((warn_unused_result));
 

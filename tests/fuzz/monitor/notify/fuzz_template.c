@@ -6,7 +6,7 @@
 
 #include "base/mem.h"
 #include "base/utf8.h"
-#include "codec/json/json_read.h"
+#include "codec/json/json_pull.h"
 #include "fuzz/fuzz.h"
 #include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
@@ -25,10 +25,7 @@ static size_t count_of(struct span text, const char *characters)
 
 static void require_json(struct span text)
 {
-	struct json_value *root;
-
-	fuzz_require(json_read_open(&root, text, NULL) == 0);
-	json_read_free(root);
+	fuzz_require(json_pull_is_valid(text));
 }
 
 static void check_template(struct span text, enum template_syntax syntax, const struct message *m)

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	for (; jsonrpc_body_next(&body, &message); count++) {
 		if (!message.is_valid)
 			continue;
-		fuzz_require(message.id.len == 0 || jsonrpc_is_json(message.id));
+		fuzz_require(message.id.len == 0 || json_pull_is_valid(message.id));
 		check_arguments(message.params, (struct conditions){ .count = 0 });
 		check_arguments(message.params,
 				(struct conditions){ .items = declared, .count = 3 });

@@ -6,23 +6,23 @@
 
 #include <string.h>
 
+#include <jansson.h>
+
 #include "base/num.h"
 #include "base/utf8.h"
-#include "codec/json/json_read.h"
 #include "fuzz/fuzz.h"
 
-static const struct json_value *follow(const struct json_value *value, struct span path)
+static const json_t *follow(const json_t *value, struct span path)
 {
 	struct arena names = ARENA_INIT;
 	struct span name;
 	uint64_t index;
 
 	while (span_cut(&path, '.', &name)) {
-		if (json_read_kind(value) == JSON_READ_ARRAY &&
-		    num_parse(name, 0, SIZE_MAX, &index) == 0)
-			value = json_read_item(value, (size_t)index);
+		if (json_is_array(value) && num_parse(name, 0, SIZE_MAX, &index) == 0)
+			value = json_array_get(value, (size_t)index);
 		else
-			value = json_read_member(value, arena_copy(&names, name));
+			value = json_object_get(value, arena_copy(&names, name));
 	}
 	arena_release(&names);
 	return value;
@@ -30,20 +30,23 @@ static const struct json_value *follow(const struct json_value *value, struct sp
 
 static void compare(struct span json, struct span path, const struct span *found)
 {
-	struct json_value *root;
-	const struct json_value *value;
+	json_t *root;
+	const json_t *value;
 	struct span text;
 
-	if (span_find(path, '\0') < path.len || json_read_open(&root, json, NULL) < 0)
+	if (span_find(path, '\0') < path.len)
+		return;
+	root = json_loadb(json.data, json.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+	if (root == NULL)
 		return;
 	value = follow(root, path);
-	text = json_read_text(value);
-	if (json_read_kind(value) == JSON_READ_NONE)
+	text = span_of(json_string_value(value), json_string_length(value));
+	if (value == NULL)
 		fuzz_require(found == NULL);
-	if (json_read_kind(value) == JSON_READ_TEXT && text.len <= PAYLOAD_FIELD_BYTES_MAX &&
+	if (json_is_string(value) && text.len <= PAYLOAD_FIELD_BYTES_MAX &&
 	    span_find(text, '\0') == text.len)
 		fuzz_require(found != NULL && span_equal(*found, text));
-	json_read_free(root);
+	json_decref(root);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -3,7 +3,7 @@
  */
 #include <errno.h>
 
-#include "codec/json/json_read.h"
+#include "codec/json/json_pull.h"
 #include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
 #include "monitor/notify/template.h"
@@ -80,13 +80,16 @@ static void test_message__the_json_object_has_the_documented_members(void **stat
 static size_t alertmanager_count(const struct notification *n)
 {
 	struct buf out = BUF_INIT(1 << 20);
-	struct json_value *root;
-	size_t count;
+	struct json_pull p;
+	struct span raw;
+	size_t count = 0;
 
 	alertmanager_write(n, &out);
-	assert_int_equal(json_read_open(&root, buf_span(&out), NULL), 0);
-	count = json_read_count(root);
-	json_read_free(root);
+	assert_true(json_pull_is_valid(buf_span(&out)));
+	json_pull_init(&p, buf_span(&out));
+	assert_int_equal(json_pull_value(&p, &raw), JSON_PULL_ARRAY);
+	for (; json_pull_item(&p); json_pull_skip(&p))
+		count++;
 	buf_release(&out);
 	return count;
 }
