@@ -62,17 +62,22 @@ bool utf8_is_utf16(struct span text)
 	       (text.len > 1 && (text.data[0] == '\0') != (text.data[1] == '\0'));
 }
 
-static void add_character(struct buf *b, uint32_t c)
+size_t utf8_put(uint32_t code, char *bytes)
 {
 	static const uint8_t marks[] = { 0, 0, 0xc0, 0xe0, 0xf0 }; /* indexed by length */
-	char bytes[4] = { (char)c };
-	size_t length = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
+	size_t length = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
 
-	for (size_t i = length - 1; length > 1 && i > 0; i--, c >>= 6)
-		bytes[i] = (char)(0x80 | (c & 0x3f));
-	if (length > 1)
-		bytes[0] = (char)(marks[length] | c);
-	buf_add(b, span_of(bytes, length));
+	for (size_t i = length - 1; i > 0; i--, code >>= 6)
+		bytes[i] = (char)(0x80 | (code & 0x3f));
+	bytes[0] = (char)(marks[length] | code);
+	return length;
+}
+
+static void add_character(struct buf *b, uint32_t code)
+{
+	char bytes[4];
+
+	buf_add(b, span_of(bytes, utf8_put(code, bytes)));
 }
 
 void utf8_add_utf16(struct buf *b, struct span text)

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/buf.h"
 #include "base/span.h"
@@ -34,5 +35,8 @@ bool utf8_is_utf16(struct span text);
  * an odd final byte is ignored. Use buf_error to detect overflow.
  */
 void utf8_add_utf16(struct buf *b, struct span text);
+
+/* Encode a code point, without a terminating NUL. Return the number of bytes, at most 4. */
+size_t utf8_put(uint32_t code, char *bytes);
 
 #endif

@@ -316,26 +316,6 @@ static uint32_t code_unit(const char *digits)
 	return code;
 }
 
-static char *put_utf8(char *to, uint32_t code)
-{
-	if (code < 0x80) {
-		*to++ = (char)code;
-	} else if (code < 0x800) {
-		*to++ = (char)(0xc0 | code >> 6);
-		*to++ = (char)(0x80 | (code & 0x3f));
-	} else if (code < 0x10000) {
-		*to++ = (char)(0xe0 | code >> 12);
-		*to++ = (char)(0x80 | (code >> 6 & 0x3f));
-		*to++ = (char)(0x80 | (code & 0x3f));
-	} else {
-		*to++ = (char)(0xf0 | code >> 18);
-		*to++ = (char)(0x80 | (code >> 12 & 0x3f));
-		*to++ = (char)(0x80 | (code >> 6 & 0x3f));
-		*to++ = (char)(0x80 | (code & 0x3f));
-	}
-	return to;
-}
-
 /*
  * Decode the \u escape whose digits start at text[*i], combining a surrogate pair, and advance *i.
  * An unpaired surrogate yields U+FFFD.
@@ -376,7 +356,7 @@ struct span json_pull_text(struct span raw, struct arena *arena)
 		c = raw.data[i++];
 		letter = strchr(letters, c);
 		if (c == 'u')
-			to = put_utf8(to, decode_character(raw, &i));
+			to += utf8_put(decode_character(raw, &i), to);
 		else
 			*to++ = letter == NULL ? c : meanings[letter - letters];
 	}

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/utf8.h"
 #include "codec/base64.h"
 #include "codec/hex.h"
 
@@ -45,12 +46,7 @@ static size_t unescape_percent(struct span text, struct view *out)
 
 static void add_utf8(struct view *out, uint64_t code)
 {
-	static const uint8_t leads[] = { 0, 0xc0, 0xe0, 0xf0 };
-	unsigned rest = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-
-	out->bytes[out->size++] = (char)(leads[rest] | code >> 6 * rest);
-	while (rest-- > 0)
-		out->bytes[out->size++] = (char)(0x80 | (code >> 6 * rest & 0x3f));
+	out->size += utf8_put((uint32_t)code, out->bytes + out->size);
 }
 
 static bool read_code_unit(struct span text, uint64_t *out)
