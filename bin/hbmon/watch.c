@@ -44,7 +44,7 @@ static struct watch_config config = {
 	.input = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
 	.half_life_ms = SUPPRESSION_HALF_LIFE_MS,
 	.suspect_alert_ms = ALERTER_SUSPECT_MS,
-	.dispatch = { .hook_timeout_ms = 30000 },
+	.hooks = { .hook_timeout_ms = 30000 },
 };
 
 struct watch_context {
@@ -67,7 +67,7 @@ struct watch_context {
 	struct event_queue *events;
 	struct subject_table *subjects;
 	struct event_output *output;
-	struct dispatch *dispatch;
+	struct hook_runner *hooks;
 	struct alerter *alerter; /* NULL until open_alerter */
 	struct journal *journal;
 	struct control *control; /* NULL if there is no control socket */
@@ -108,7 +108,7 @@ static void check_shutdown(void *arg)
 	/* The other monitors would repeat a delivery if its result did not reach them. */
 	if (alerter_is_idle(w->alerter))
 		input_stop(w->input);
-	has_hooks = !dispatch_is_idle(w->dispatch) || !alerter_is_idle(w->alerter);
+	has_hooks = !hook_runner_is_idle(w->hooks) || !alerter_is_idle(w->alerter);
 	is_busy = has_hooks || !is_disk_idle(w);
 	if (is_busy && now_ms >= w->grace_end_ms) {
 		log_warning("%s", has_hooks
@@ -203,7 +203,7 @@ static void write_metrics(void *arg, struct metrics_writer *writer)
 	monitor_metrics_write(&w->metrics, &source, writer);
 	input_write_metrics(w->input, writer);
 	cluster_health_write_metrics(w->health, writer);
-	dispatch_write_metrics(w->dispatch, writer);
+	hook_runner_write_metrics(w->hooks, writer);
 	alerter_write_metrics(w->alerter, writer);
 	journal_write_metrics(w->journal, writer);
 	metrics_tls_expiry(writer, w->tls.expiry);
@@ -305,7 +305,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0)
 		r = alerter_prepare(w->alerter, c.sections, err);
 	if (r == 0)
-		r = dispatch_check(&c.dispatch, err);
+		r = hook_runner_check(&c.hooks, err);
 	if (r == 0)
 		r = job_tracker_prepare(w->jobs, c.sections, err);
 	if (r == 0)
@@ -324,7 +324,7 @@ static int reload(void *arg, const void *values, struct err *err)
 	subject_table_set_sections(w->subjects, c.sections);
 	operator_requests_refresh(w->requests);
 	subject_table_set_half_life(w->subjects, c.half_life_ms);
-	dispatch_adopt(w->dispatch, &c.dispatch);
+	hook_runner_adopt(w->hooks, &c.hooks);
 	adopt_alerter(w, &c);
 	job_tracker_adopt(w->jobs, c.input.detect_ms);
 	probe_table_adopt(w->probes);
@@ -455,18 +455,18 @@ static int open_shared(struct watch_context *w, struct err *err)
 static int open_journal(struct watch_context *w, struct err *err)
 {
 	const struct watch_config *c = w->config;
-	struct dispatch_context context = { .loop = w->loop,
-					    .children = w->children,
-					    .events = w->events,
-					    .journal = w->journal,
-					    .subjects = w->subjects,
-					    .on_idle = on_idle,
-					    .arg = w };
-	int r = dispatch_check(&c->dispatch, err);
+	struct hook_runner_context context = { .loop = w->loop,
+					       .children = w->children,
+					       .events = w->events,
+					       .journal = w->journal,
+					       .subjects = w->subjects,
+					       .on_idle = on_idle,
+					       .arg = w };
+	int r = hook_runner_check(&c->hooks, err);
 
 	if (r < 0)
 		return r;
-	w->dispatch = dispatch_new(&c->dispatch, &context);
+	w->hooks = hook_runner_new(&c->hooks, &context);
 	if (c->http != NULL)
 		w->status_server = status_server_new(
 			&(struct status_server_config){ .loop = w->loop,
@@ -578,7 +578,7 @@ static void log_ready(const struct watch_context *w)
 /* Warn about actions that were interrupted or are waiting for a retry. */
 static void warn_pending_actions(const struct watch_context *w)
 {
-	size_t left = w->dispatch == NULL ? 0 : dispatch_pending_count(w->dispatch);
+	size_t left = w->hooks == NULL ? 0 : hook_runner_pending_count(w->hooks);
 	size_t alerts = alerter_pending_count(w->alerter);
 
 	if (alerts > 0)
@@ -603,7 +603,7 @@ static void close_monitor(struct watch_context *w)
 	event_queue_free(w->events);
 	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);
-	dispatch_free(w->dispatch);
+	hook_runner_free(w->hooks);
 	test_alert_server_release(&w->tests);
 	alerter_free(w->alerter);
 	child_loop_free(w->children);
@@ -696,7 +696,7 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 	if (r == 0)
 		r = alerter_check(c->sections, &err);
 	if (r == 0)
-		r = dispatch_check(&c->dispatch, &err);
+		r = hook_runner_check(&c->hooks, &err);
 	if (r == 0)
 		r = input_check(&c->input, &err);
 	if (r == 0)

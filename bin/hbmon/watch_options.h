@@ -7,7 +7,7 @@
 #include "cli/opt.h"
 #include "daemon/config_file.h"
 #include "daemon/options.h"
-#include "monitor/action/dispatch.h"
+#include "monitor/action/hook_runner.h"
 #include "monitor/heartbeat/input.h"
 #include "monitor/ping/ping_server.h"
 #include "net/tls/tls_credentials.h"
@@ -19,7 +19,7 @@ struct watch_config {
 	uint64_t suspect_alert_ms;
 	uint64_t half_life_ms; /* of the flap penalty; 0: off */
 	const char *control; /* path of the control socket; NULL: named after the port */
-	struct dispatch_config dispatch;
+	struct hook_runner_config hooks;
 	struct daemon_options daemon;
 	struct tls_options tls;
 	int client_auth; /* enum tls_client_auth */

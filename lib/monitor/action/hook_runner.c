@@ -1,6 +1,9 @@
 /*
  * The monitor's standard output is reserved for events, so a command's output is captured and
  * included in the event that reports its result.
+ *
+ * The queue is created when a configuration first has a hook. It is kept from then on, so that a
+ * reload never discards queued events.
  */
 #include "monitor/action/hook_runner.h"
 
@@ -9,6 +12,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "monitor/action/command_check.h"
 #include "os/log.h"
 #include "os/trust.h"
 
@@ -16,7 +20,9 @@
 
 enum {
 	GRACE_MS = 5000,
-	NAME_BYTES = 32
+	NAME_BYTES = 32,
+	OUTPUT_BYTES_MAX = 8192, /* only the tail of the output is kept */
+	BLOCK_TIMEOUTS = 10 /* action_policy.block_ms, in multiples of --hook-timeout */
 };
 
 /* A running command. */
@@ -27,10 +33,12 @@ struct hook_process {
 };
 
 struct hook_runner {
-	struct hook_runner_config config;
+	struct hook_runner_context context;
+	struct action_stats stats;
+	bool has_hook; /* in the current configuration */
 	char *command;
 	uint64_t timeout_ms;
-	struct action_queue *actions;
+	struct action_queue *actions; /* NULL until it is needed */
 	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
 	struct out json; /* buffer for a command's standard input */
 };
@@ -71,11 +79,11 @@ static bool on_output(void *arg, int stream, struct span chunk)
 	struct buf *b = &run->output;
 
 	(void)stream;
-	if (chunk.len > HOOK_RUNNER_OUTPUT_BYTES_MAX)
-		chunk = span_from(chunk, chunk.len - HOOK_RUNNER_OUTPUT_BYTES_MAX);
+	if (chunk.len > OUTPUT_BYTES_MAX)
+		chunk = span_from(chunk, chunk.len - OUTPUT_BYTES_MAX);
 	if (chunk.len > buf_left(b)) {
 		struct span kept = span_from(buf_span(b), chunk.len - buf_left(b));
-		struct buf rest = BUF_INIT(HOOK_RUNNER_OUTPUT_BYTES_MAX);
+		struct buf rest = BUF_INIT(OUTPUT_BYTES_MAX);
 
 		buf_add(&rest, kept);
 		buf_move(b, &rest);
@@ -131,7 +139,7 @@ static int start(void *arg, struct action_slot *a)
 	buf_reset(&run->output);
 	calls.arg = run;
 	build_environment(&env, a);
-	r = child_loop_start(h->config.children, &config, &calls, &task);
+	r = child_loop_start(h->context.children, &config, &calls, &task);
 	if (r < 0) {
 		log_error("--hook: %s, %s: cannot start the command", a->event->name,
 			  peer_state_names[a->event->state]);
@@ -145,6 +153,54 @@ static int start(void *arg, struct action_slot *a)
 	return 0;
 }
 
+bool hook_runner_is_idle(const struct hook_runner *h)
+{
+	return h->actions == NULL || action_queue_is_idle(h->actions);
+}
+
+size_t hook_runner_pending_count(const struct hook_runner *h)
+{
+	return h->actions == NULL ? 0 : action_queue_pending_count(h->actions);
+}
+
+void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_writer *w)
+{
+	metrics_gauge(w, "actions_left", "Hooks that are running, queued or waiting for a retry.",
+		      hook_runner_pending_count(h));
+	metrics_begin(w, "actions_total", METRICS_COUNTER, "Finished attempts at hooks.");
+	metrics_sample(w, &(struct metrics_label){ "result", "done" }, 1, h->stats.done);
+	metrics_sample(w, &(struct metrics_label){ "result", "failed" }, 1, h->stats.failed);
+	metrics_counter(w, "actions_dropped_total",
+			"Hooks discarded because they blocked newer ones or the queue was full.",
+			h->stats.dropped);
+	metrics_begin(w, "action_duration_seconds", METRICS_HISTOGRAM,
+		      "Time taken by each attempt at a hook.");
+	metrics_histogram_sample(w, NULL, 0, &h->stats.durations);
+}
+
+/* --- Configuration. */
+
+static struct action_queue *new_queue(struct hook_runner *h)
+{
+	const struct action_queue_config actions = { .loop = h->context.loop,
+						     .events = h->context.events,
+						     .journal = h->context.journal,
+						     .start = start,
+						     .start_arg = h,
+						     .stats = &h->stats,
+						     .on_idle = h->context.on_idle,
+						     .idle_arg = h->context.arg };
+
+	return action_queue_new(&actions);
+}
+
+static void skip_subject(void *arg, struct subject *s)
+{
+	const struct event last = subject_last_event(s);
+
+	action_queue_skip(arg, &last);
+}
+
 const char *hook_runner_validate_command(const char *command)
 {
 	return command[0] == '\0' ? "the command is empty; hint: check for an unset shell "
@@ -152,26 +208,45 @@ const char *hook_runner_validate_command(const char *command)
 				  : NULL;
 }
 
-struct hook_runner *hook_runner_new(const struct hook_runner_config *config)
+int hook_runner_check(const struct hook_runner_config *c, struct err *err)
 {
-	struct hook_runner *h = mem_zalloc(1, sizeof(*h));
-	struct action_queue_config actions = config->actions;
-
-	h->config = *config;
-	out_open(&h->json, -1);
-	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
-		buf_init(&h->runs[i].output, HOOK_RUNNER_OUTPUT_BYTES_MAX);
-	actions.start = start;
-	actions.start_arg = h;
-	h->actions = action_queue_new(&actions);
-	return h;
+	return c->hook == NULL ? 0 : command_check("--hook", span_str(c->hook), err);
 }
 
-void hook_runner_set_command(struct hook_runner *h, struct span command, uint64_t timeout_ms)
+void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *c)
 {
-	mem_free(h->command);
-	h->command = mem_copy(command.data, command.len);
-	h->timeout_ms = timeout_ms;
+	const struct action_policy policy = { .block_ms = BLOCK_TIMEOUTS * c->hook_timeout_ms,
+					      .is_newest_only = c->is_newest_only != 0,
+					      .is_retired = c->hook == NULL };
+	bool is_added = c->hook != NULL && !h->has_hook;
+
+	h->has_hook = c->hook != NULL;
+	if (h->actions == NULL && !h->has_hook)
+		return;
+	if (h->actions == NULL)
+		h->actions = new_queue(h);
+	action_queue_set_policy(h->actions, &policy);
+	if (h->has_hook) {
+		mem_free(h->command);
+		h->command = mem_copy(c->hook, strlen(c->hook));
+		h->timeout_ms = c->hook_timeout_ms;
+	}
+	/* After a restart, the events from before the hook was added would look unfinished. */
+	if (is_added)
+		subject_table_each(h->context.subjects, skip_subject, h->actions);
+}
+
+struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
+				    const struct hook_runner_context *context)
+{
+	struct hook_runner *h = mem_zalloc(1, sizeof(*h));
+
+	h->context = *context;
+	out_open(&h->json, -1);
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		buf_init(&h->runs[i].output, OUTPUT_BYTES_MAX);
+	hook_runner_adopt(h, config);
+	return h;
 }
 
 void hook_runner_free(struct hook_runner *h)
@@ -184,9 +259,4 @@ void hook_runner_free(struct hook_runner *h)
 	action_queue_free(h->actions);
 	mem_free(h->command);
 	mem_free(h);
-}
-
-struct action_queue *hook_runner_queue(const struct hook_runner *h)
-{
-	return h->actions;
 }

@@ -1,43 +1,64 @@
 /*
  * Runs a shell command for each event of an action queue. The command receives the fields of the
  * event in its environment, and as a JSON object on standard input; see hbmon-watch(1).
+ *
+ * The runner applies the --hook options, also on reload, and exports the metrics of the hook. Its
+ * action queue receives the events directly from the journal.
  */
 #ifndef MONITOR_ACTION_HOOK_RUNNER_H
 #define MONITOR_ACTION_HOOK_RUNNER_H
 
+#include "base/err.h"
 #include "monitor/action/action_queue.h"
 #include "process/child_loop.h"
 
 struct hook_runner;
 
-enum {
-	HOOK_RUNNER_OUTPUT_BYTES_MAX = 8192 /* only the tail of the output is kept */
+struct hook_runner_config {
+	const char *hook; /* a shell command, or NULL for none */
+	uint64_t hook_timeout_ms; /* applies to each attempt */
+	int is_newest_only; /* see action_queue.h */
 };
 
-struct hook_runner_config {
-	struct action_queue_config actions; /* hook_runner_new sets start and start_arg */
+/* The parts of the monitor that the queue connects to. */
+struct hook_runner_context {
+	struct loop *loop;
 	struct child_loop *children;
+	struct event_queue *events;
+	struct journal *journal;
+	const struct subject_table *subjects;
+	loop_fn *on_idle; /* required; called when the queue becomes idle */
+	void *arg;
 };
 
 /* Return the reason why command is invalid, or NULL. This is a validator for struct opt. */
 const char *hook_runner_validate_command(const char *command);
 
-/*
- * Create a runner and its action queue. Everything that config points to must outlive it. Call
- * hook_runner_set_command before the loop runs again.
- */
-struct hook_runner *hook_runner_new(const struct hook_runner_config *config);
+/* Check the syntax of the command. Return 0 or -EINVAL. */
+int hook_runner_check(const struct hook_runner_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Create the runner for a valid config, which is copied. Call it before journal_open. */
+struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
+				    const struct hook_runner_context *context);
 
 /*
- * Set the command, which is copied, for all attempts that have not started. The process group of
- * an attempt is terminated after timeout_ms.
+ * Adopt a config that hook_runner_check has accepted. Running attempts continue, and queued events
+ * get the new command. If the hook was removed, each of its queued events gets one more attempt
+ * with the old command.
  */
-void hook_runner_set_command(struct hook_runner *h, struct span command, uint64_t timeout_ms);
+void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *config);
 
-/* Free the runner, which may be NULL. The loop must have stopped. */
+/* Free h, which may be NULL, after the loop has stopped. child_loop_free kills the commands. */
 void hook_runner_free(struct hook_runner *h);
 
-/* Return the runner's action queue, which the runner owns. */
-struct action_queue *hook_runner_queue(const struct hook_runner *h);
+/* Return the number of unfinished actions. */
+size_t hook_runner_pending_count(const struct hook_runner *h);
+
+/* Return whether the queue is idle; see action_queue_is_idle. */
+bool hook_runner_is_idle(const struct hook_runner *h);
+
+/* Write the length of the queue, and the results and durations of attempts. */
+void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_writer *w);
 
 #endif
