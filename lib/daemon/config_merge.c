@@ -13,7 +13,7 @@
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
 #include "cli/opt_value.h"
-#include "os/key_file.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -50,6 +50,7 @@ struct merger {
 	struct assignment *assignments; /* by index in the option table */
 	void *scratch;
 	const char *path; /* of the current file */
+	mode_t mode; /* likewise */
 	enum scope scope;
 	const struct opt_verb *section_verb;
 };
@@ -172,7 +173,7 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	if (entry->key == NULL)
 		return enter_section(m, entry, err);
 	if (strcmp(entry->key, "store") == 0 && redact_has_password(entry->value) &&
-	    key_file_check_mode(m->path, err) < 0)
+	    trust_check_secret(m->mode, m->path, err) < 0)
 		return -EPERM;
 	if (m->scope == SCOPE_NAMED)
 		return assign_in_named_section(m, entry, err);
@@ -190,6 +191,7 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 static int read_source(struct merger *m, const struct ini_source *source, struct err *err)
 {
 	m->path = arena_copy(&m->result->memory, span_str(source->path));
+	m->mode = source->mode;
 	m->scope = SCOPE_TOP;
 	m->section_verb = m->input->verb;
 	for (const struct opt *o = m->input->verb->options; o->name != NULL; o++) {

@@ -1,5 +1,5 @@
 /*
- * Permissions are checked on the open descriptor, so a file cannot be exchanged after the check.
+ * Each source keeps the mode of its file, because only the parser finds out if it holds a password.
  */
 #include "daemon/config_sources.h"
 
@@ -9,19 +9,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "os/fd.h"
-#include "os/safe_path.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
-
-enum {
-	CHUNK_BYTES = 4096
-};
 
 static const char *concatenate(struct arena *memory, const char *a, const char *b, const char *c)
 {
@@ -32,55 +26,22 @@ static const char *concatenate(struct arena *memory, const char *a, const char *
 	return text;
 }
 
-static bool is_null_device(const struct stat *st)
-{
-	return S_ISCHR(st->st_mode) && st->st_rdev == makedev(1, 3);
-}
-
-static int read_contents(struct config_sources *sources, int fd, const char *path, struct err *err)
-{
-	struct buf text = BUF_INIT(CONFIG_SOURCES_FILE_BYTES);
-	char chunk[CHUNK_BYTES];
-	int64_t size;
-	int r = 0;
-
-	while ((size = fd_read(fd, chunk, sizeof(chunk))) > 0 && buf_error(&text) == 0)
-		buf_add(&text, span_of(chunk, (size_t)size));
-	if (buf_error(&text) < 0)
-		r = err_set(err, -EINVAL, "it is larger than %d bytes", CONFIG_SOURCES_FILE_BYTES);
-	else if (size < 0)
-		r = err_set_errno(err, (int)size);
-	else
-		sources->items[sources->count++] = (struct ini_source){
-			.path = arena_copy(&sources->memory, span_str(path)),
-			.text = span_of(arena_copy(&sources->memory, buf_span(&text)), text.size)
-		};
-	buf_release(&text);
-	return r;
-}
-
-static int read_open_file(struct config_sources *sources, int fd, const char *path, struct err *err)
-{
-	struct stat st;
-	int r = fd_stat(fd, &st);
-
-	if (r < 0)
-		return err_set_errno(err, r);
-	if (is_null_device(&st))
-		return 0;
-	if (!S_ISREG(st.st_mode))
-		return err_set(err, -EINVAL, "not a regular file");
-	r = trust_check_fd(fd, path, err);
-	return r < 0 ? r : read_contents(sources, fd, path, err);
-}
-
 /* Add a file to the sources, unless it is the null device. */
 static int read_file(struct config_sources *sources, const char *path, struct err *err)
 {
-	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err);
-	int r = fd < 0 ? fd : read_open_file(sources, fd, path, err);
+	struct buf text = BUF_INIT(CONFIG_SOURCES_FILE_BYTES);
+	mode_t mode;
+	int r = trust_read(path, TRUST_CONFIG, &text, &mode, err);
 
-	(void)fd_close(fd); /* read-only */
+	if (r == -EMSGSIZE)
+		r = err_set(err, -EINVAL, "it is larger than %d bytes", CONFIG_SOURCES_FILE_BYTES);
+	if (r == 0 && S_ISREG(mode))
+		sources->items[sources->count++] = (struct ini_source){
+			.path = arena_copy(&sources->memory, span_str(path)),
+			.text = span_of(arena_copy(&sources->memory, buf_span(&text)), text.size),
+			.mode = mode
+		};
+	buf_release(&text);
 	return r < 0 ? err_wrap(err, r, "cannot load %s", path) : 0;
 }
 
@@ -118,7 +79,7 @@ static int collect_names(struct fragment_list *list, DIR *dir, struct arena *mem
 
 static int list_fragments(struct fragment_list *list, struct arena *memory, struct err *err)
 {
-	int fd = safe_path_open(list->directory, O_RDONLY | O_DIRECTORY, 0, err), r;
+	int fd = trust_open(list->directory, TRUST_CONFIG_DIRECTORY, NULL, err), r;
 	DIR *dir;
 
 	if (fd < 0)
@@ -129,9 +90,7 @@ static int list_fragments(struct fragment_list *list, struct arena *memory, stru
 		(void)fd_close(fd); /* read-only */
 		return r;
 	}
-	r = trust_check_fd(fd, list->directory, err);
-	if (r == 0)
-		r = collect_names(list, dir, memory, err);
+	r = collect_names(list, dir, memory, err);
 	(void)closedir(dir); /* read-only */
 	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_paths);
 	return r;

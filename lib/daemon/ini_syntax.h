@@ -33,6 +33,7 @@ typedef int ini_entry_fn(void *arg, const struct ini_entry *entry, struct err *e
 struct ini_source {
 	const char *path; /* only for messages */
 	struct span text;
+	unsigned mode; /* from trust_open, or 0 if the text is not from a file */
 };
 
 /*

@@ -1,6 +1,6 @@
 /*
- * Reads files that hold a secret, such as a shared key, a password or a token, and checks their
- * permissions.
+ * Reads files that hold a secret, such as a shared key, a password or a token. os/trust opens
+ * and checks them.
  */
 #ifndef OS_KEY_FILE_H
 #define OS_KEY_FILE_H
@@ -14,19 +14,13 @@ enum {
 };
 
 /*
- * Apply trust_check_secret to path ("-" is standard input). A path that does not exist is accepted,
- * because the caller reports that when it opens the file.
- */
-int key_file_check_mode(const char *path, struct err *err) __attribute__((warn_unused_result));
-
-/*
  * Append the secret in path ("-" is standard input) to out, without trailing CR and LF bytes. out
  * must be limited to LIMIT_KEY_FILE_BYTES. The text in err begins with the path. Return 0, an error
  * of open(2) or read(2), or:
  *
  *	-EACCES		path leads through an untrusted symbolic link (see os/safe_path.h)
  *	-EMSGSIZE	the file is larger than LIMIT_KEY_FILE_BYTES
- *	-EPERM		the file fails key_file_check_mode
+ *	-EPERM		the file fails trust_check_secret
  *	-EBADMSG	the key is shorter than size_min bytes
  *	-ESPIPE		path is a named pipe, whose writer might never arrive; the <(...) of a
  *			shell is accepted
@@ -39,13 +33,6 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
  * to root. "-" has no special meaning, and the file may be empty.
  */
 int key_file_read_owned(const char *path, struct buf *out, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
- * Like file_read, but refuse untrusted links and named pipes as key_file_read does. The file's mode
- * is not checked, so a caller that finds a secret in it must call key_file_check_mode.
- */
-int key_file_read_raw(const char *path, struct buf *out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

@@ -8,13 +8,18 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "base/path.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
@@ -56,18 +61,141 @@ int trust_check_fd(int fd, const char *name, struct err *err)
 	return trust_has_owner(&st) ? check_mode(name, &st, err) : refuse_owner(name, &st, err);
 }
 
-int trust_check_secret(const struct stat *st, const char *name, struct err *err)
+int trust_check_secret(mode_t mode, const char *name, struct err *err)
 {
+	if (!S_ISREG(mode) || (mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
+		return 0;
+	return err_set(err, -EPERM, "holds a secret but is %s (mode %04o); hint: chmod g-w,o-rw %s",
+		       mode & S_IROTH ? "world-readable" : "writable by other users",
+		       (unsigned)mode & 07777, strcmp(name, "-") == 0 ? "FILE" : name);
+}
+
+/* --- Opening. */
+
+/*
+ * Return whether path names a descriptor of this process. In a user namespace, the links in such a
+ * path belong to an unmapped user, so safe_path would not trust them.
+ */
+static bool is_own_descriptor(const char *path)
+{
+	static const char *const directories[] = { "/dev/fd/", "/proc/self/fd/" };
+
+	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
+		size_t size = strlen(directories[i]);
+
+		if (strncmp(path, directories[i], size) == 0)
+			return path[size + strspn(path + size, "0123456789")] == '\0';
+	}
+	return strcmp(path, "/dev/stdin") == 0;
+}
+
+static bool is_standard_input(const char *path, enum trust_use use)
+{
+	return (use == TRUST_INPUT || use == TRUST_SECRET) && strcmp(path, "-") == 0;
+}
+
+/* Open path without waiting for the writer of a named pipe. Return a descriptor or an error. */
+static int open_path(const char *path, enum trust_use use, struct err *err)
+{
+	const int flags = O_RDONLY | O_NONBLOCK | O_NOCTTY |
+			  (use == TRUST_CONFIG_DIRECTORY ? O_DIRECTORY : 0);
+	int fd;
+
+	if (is_standard_input(path, use)) {
+		fd = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0);
+		return fd < 0 ? err_set_errno(err, -errno) : fd;
+	}
+	if (!is_own_descriptor(path))
+		return safe_path_open(path, flags, 0, err);
+	fd = fd_open(path, flags, 0);
+	return fd < 0 ? err_set_errno(err, fd) : fd;
+}
+
+struct open_file {
+	const char *path;
+	int fd;
+	struct stat st;
+};
+
+/* Refuse a named pipe, and let reads wait for the writer of an anonymous one. */
+static int prepare_input(const struct open_file *f, struct err *err)
+{
+	struct statfs fs;
+
+	if (S_ISFIFO(f->st.st_mode) && fstatfs(f->fd, &fs) == 0 && fs.f_type != PIPEFS_MAGIC)
+		return err_set(err, -ESPIPE, "named pipes are read only as standard input");
+	return fcntl(f->fd, F_SETFL, 0) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+static bool is_null_device(const struct stat *st)
+{
+	return S_ISCHR(st->st_mode) && st->st_rdev == makedev(1, 3);
+}
+
+static int check_config(const struct open_file *f, bool must_be_trusted, struct err *err)
+{
+	if (is_null_device(&f->st))
+		return 0;
+	if (!S_ISREG(f->st.st_mode))
+		return err_set(err, -EINVAL, "not a regular file");
+	return must_be_trusted ? trust_check_fd(f->fd, f->path, err) : 0;
+}
+
+static int check_use(const struct open_file *f, enum trust_use use, struct err *err)
+{
+	int r = 0;
+
+	switch (use) {
+	case TRUST_CONFIG:
+		return check_config(f, true, err);
+	case TRUST_CLIENT_CONFIG:
+		/* Its writer could redirect root to a store in which every lock is free. */
+		return check_config(f, geteuid() == 0, err);
+	case TRUST_CONFIG_DIRECTORY:
+		return trust_check_fd(f->fd, f->path, err);
+	case TRUST_INPUT:
+	case TRUST_SECRET:
+		if (!is_standard_input(f->path, use))
+			r = prepare_input(f, err);
+		break;
+	case TRUST_OWNED_SECRET:
+		if (!S_ISREG(f->st.st_mode) || !trust_has_owner(&f->st))
+			r = err_set(err, -EPERM,
+				    "not a regular file that belongs to this user or to root");
+		break;
+	}
+	return r < 0 || use == TRUST_INPUT ? r : trust_check_secret(f->st.st_mode, f->path, err);
+}
+
+int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
+{
+	struct open_file f = { .path = path, .fd = open_path(path, use, err) };
+	int r;
+
+	if (f.fd < 0)
+		return f.fd;
+	r = fd_stat(f.fd, &f.st);
 	/* No other user can open a file without a name, such as a memfd, whatever its mode. */
-	if (!S_ISREG(st->st_mode) || st->st_nlink == 0)
-		return 0;
-	if ((st->st_mode & (S_IROTH | S_IWGRP | S_IWOTH)) == 0)
-		return 0;
-	return err_set(err, -EPERM,
-		       "holds a secret but is %s (mode %04o); hint: chmod "
-		       "g-w,o-rw %s",
-		       st->st_mode & S_IROTH ? "world-readable" : "writable by other users",
-		       (unsigned)st->st_mode & 07777, strcmp(name, "-") == 0 ? "FILE" : name);
+	if (f.st.st_nlink == 0)
+		f.st.st_mode &= S_IFMT | S_IRWXU;
+	r = r < 0 ? err_set_errno(err, r) : check_use(&f, use, err);
+	if (r < 0) {
+		(void)fd_close(f.fd); /* read-only */
+		return r;
+	}
+	if (mode_out != NULL)
+		*mode_out = f.st.st_mode;
+	return f.fd;
+}
+
+int trust_read(const char *path, enum trust_use use, struct buf *out, mode_t *mode_out,
+	       struct err *err)
+{
+	int fd = trust_open(path, use, mode_out, err);
+	int r = fd < 0 ? fd : file_read_fd(fd, out, err);
+
+	(void)fd_close(fd); /* read-only */
+	return r;
 }
 
 /* --- Paths. */

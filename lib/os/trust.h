@@ -1,5 +1,5 @@
 /*
- * Decides whether a configuration, a secret, a state directory or a program may be used.
+ * Opens configuration files and secrets, and checks state directories and programs.
  *
  * A file is trusted if it belongs to root or to the effective user, and neither its group nor
  * others can write to it. A path is trusted if that also holds for every directory and link on the
@@ -14,13 +14,41 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
+
+/* What a file is opened for, and what is therefore required of it. */
+enum trust_use {
+	TRUST_CONFIG, /* a trusted regular file, or /dev/null */
+	TRUST_CLIENT_CONFIG, /* likewise, but only root requires it to be trusted */
+	TRUST_CONFIG_DIRECTORY, /* a trusted directory */
+	TRUST_INPUT, /* anything but a named pipe; "-" is standard input */
+	TRUST_SECRET, /* an input that passes trust_check_secret */
+	TRUST_OWNED_SECRET /* a regular file that passes trust_check_secret and trust_has_owner */
+};
 
 enum trust_links {
 	TRUST_REFUSE_LINKS,
 	TRUST_ALLOW_LINKS /* those of trusted users; their targets are not checked */
 };
+
+/*
+ * Open a file for reading and check the descriptor, so that the file cannot be exchanged after the
+ * check. mode_out, which may be NULL, receives the type and permissions for trust_check_secret.
+ * Return the descriptor, an error of open(2), or:
+ *
+ *	-EACCES		the file is not trusted, or a link on the way is not (os/safe_path.h)
+ *	-EINVAL		a configuration is not a regular file
+ *	-EPERM		a secret has the wrong mode or owner
+ *	-ESPIPE		an input is a named pipe, whose writer might never arrive
+ */
+int trust_open(const char *path, enum trust_use use, mode_t *mode_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Append a file to `out`. Return 0, or an error of trust_open or file_read_fd. */
+int trust_read(const char *path, enum trust_use use, struct buf *out, mode_t *mode_out,
+	       struct err *err) __attribute__((warn_unused_result));
 
 /* Return whether a file belongs to root or to the effective user. */
 bool trust_has_owner(const struct stat *st);
@@ -29,10 +57,11 @@ bool trust_has_owner(const struct stat *st);
 int trust_check_fd(int fd, const char *name, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Return -EPERM if a regular file is world-readable, or writable by its group or by others. The
- * owner is not checked, so that root can use the key of a service. `name` is used only in the hint.
+ * Check the mode from trust_open of a file that has turned out to hold a secret. Return -EPERM if a
+ * regular file is world-readable, or writable by its group or by others. The owner is not checked,
+ * so that root can use the key of a service. `name` is used only in the hint.
  */
-int trust_check_secret(const struct stat *st, const char *name, struct err *err)
+int trust_check_secret(mode_t mode, const char *name, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Check a file or directory and its path. The check of a relative path starts at ".". */

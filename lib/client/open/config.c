@@ -5,16 +5,12 @@
 #include "client/open/config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/redact.h"
 #include "codec/hex.h"
-#include "os/fd.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
@@ -116,35 +112,21 @@ static bool has_password(const struct config_file *c)
 
 int config_load(struct config_file *out, const char *path, struct err *err)
 {
-	int fd = fd_open(path, O_RDONLY | O_NONBLOCK, 0);
 	struct buf text = BUF_INIT(FILE_BYTES_MAX);
-	struct stat st;
-	int64_t size;
-	int r;
+	mode_t mode = 0;
+	int r = trust_read(path, TRUST_CLIENT_CONFIG, &text, &mode, err);
 
 	*out = (struct config_file){ { NULL } };
-	if (fd == -ENOENT || fd == -ENOTDIR)
-		return 0;
-	r = fd < 0 ? fd : fd_stat(fd, &st);
-	if (r < 0)
-		(void)err_set_errno(err, r);
-	/* A writer of the file could redirect root to a store in which every lock is free. */
-	if (r == 0 && geteuid() == 0 && trust_check_fd(fd, path, err) < 0)
-		r = -EPERM;
-	if (r == 0) {
-		size = fd_read_full(fd, buf_room(&text, FILE_BYTES_MAX), FILE_BYTES_MAX);
-		if (size < 0)
-			r = err_set_errno(err, (int)size);
-		else if (size == FILE_BYTES_MAX)
-			r = err_set(err, -EINVAL, "file is too large");
-		else
-			r = config_parse(out, span_of(text.data, (size_t)size), err);
-	}
+	if (r == 0)
+		r = config_parse(out, buf_span(&text), err);
+	else if (r == -ENOENT || r == -ENOTDIR)
+		r = 0;
+	else if (r == -EMSGSIZE)
+		r = err_set(err, -EINVAL, "file is too large");
 	if (r == 0 && has_password(out))
-		r = trust_check_secret(&st, path, err);
+		r = trust_check_secret(mode, path, err);
 	if (r < 0)
 		config_release(out);
-	(void)fd_close(fd); /* read-only */
 	buf_release(&text);
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }

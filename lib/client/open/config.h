@@ -40,10 +40,8 @@ int config_parse(struct config_file *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Read and parse a file; a missing file counts as empty. Return an error from reading or from
- * config_parse, or -EPERM if the caller is root and the file has another owner or is writable by
- * its group or by all users. A file with a user setting must also pass key_file_check_mode. err
- * includes the path.
+ * Read and parse a file; a missing file counts as empty. Return 0, or an error of trust_read or
+ * config_parse. A file with a password must also pass trust_check_secret. err includes the path.
  */
 int config_load(struct config_file *out, const char *path, struct err *err)
 	__attribute__((warn_unused_result));

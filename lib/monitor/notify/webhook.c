@@ -17,7 +17,7 @@
 #include "monitor/notify/template.h"
 #include "os/clock.h"
 #include "os/key_file.h"
-#include "os/key_file.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -63,7 +63,7 @@ static int read_body(struct webhook *w, const struct receiver_settings *s, struc
 	int r = 0;
 
 	if (s->body_file != NULL) {
-		r = key_file_read_raw(s->body_file, &text, err);
+		r = trust_read(s->body_file, TRUST_INPUT, &text, NULL, err);
 		if (r < 0)
 			(void)err_wrap(err, r, "cannot read %s", s->body_file);
 	} else if (given == NULL) {

@@ -260,7 +260,7 @@ static int set_body(struct builder *b)
 	if (c->body_file == NULL)
 		return 0;
 	b->key = "body-file";
-	r = key_file_read_raw(c->body_file, &b->spec->body, b->err);
+	r = trust_read(c->body_file, TRUST_INPUT, &b->spec->body, NULL, b->err);
 	return r < 0 ? err_wrap(b->err, r, "%s", c->body_file) : 0;
 }
 

@@ -10,7 +10,7 @@
 #include "base/buf.h"
 #include "os/clock.h"
 #include "os/file.h"
-#include "os/key_file.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -28,6 +28,7 @@ struct loader {
 	uint64_t now_s;
 	bool omits_certificate; /* see tls_options.is_server_cert */
 	struct buf text; /* the current file */
+	mode_t mode; /* of that file, if it should hold the private key */
 };
 
 typedef int parse_fn(struct loader *l, BIO *input, struct err *err);
@@ -153,7 +154,7 @@ static int parse_key(struct loader *l, BIO *input, struct err *err)
 	if (key == NULL)
 		return err_set(err, -EBADMSG, "contains no private key in PEM format%s",
 			       files->key == NULL ? "; hint: specify it with --tls-key" : "");
-	r = key_file_check_mode(files->key != NULL ? files->key : files->cert, err);
+	r = trust_check_secret(l->mode, files->key != NULL ? files->key : files->cert, err);
 	if (r == 0 && (l->lib->SSL_CTX_use_PrivateKey(l->context, key) != 1 ||
 		       l->lib->SSL_CTX_check_private_key(l->context) != 1))
 		r = err_set(err, -EBADMSG, "the private key does not match the certificate %s",
@@ -307,9 +308,10 @@ static int load_file(struct loader *l, const char *option, const char *path, par
 	if (path == NULL)
 		return 0;
 	buf_reset(&l->text);
-	r = file_refuse_named_pipe(path, err);
-	if (r == 0)
-		r = (has_key ? key_file_read_raw : file_read)(path, &l->text, err);
+	if (has_key)
+		r = trust_read(path, TRUST_INPUT, &l->text, &l->mode, err);
+	else if ((r = file_refuse_named_pipe(path, err)) == 0)
+		r = file_read(path, &l->text, err);
 	if (r == 0)
 		r = parse_text(l, parse, err);
 	if (r == 0 && parse == parse_chain && has_key && !l->omits_certificate)

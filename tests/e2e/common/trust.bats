@@ -115,9 +115,23 @@ all_refuse()
 	all_refuse "$kinds" 'chmod 777 top' 'other users can write'
 	all_refuse "$kinds" 'chown 65534 top' 'another user (uid 65534)'
 	all_refuse "$kinds" "$link; chown 65534 real" 'another user (uid 65534)'
-	all_refuse "$kinds conf" "$link; chown -h 65534 top" 'another user (uid 65534)'
+	all_refuse "$kinds conf holdfast.conf" "$link; chown -h 65534 top" \
+		'another user (uid 65534)'
 	mkdir -m 1777 shared
 	refuses 'other users can create it' hbmon watch --check-config --hook shared/absent
+}
+
+@test "a password is refused by the mode of the file that was read" {
+	local store='store = redis://:s3cret@cache'
+
+	all_refuse 'conf holdfast.conf' "echo '$store' | tee top/*conf" 'world-readable'
+	echo "$store" >./- # as a configuration, this name is not standard input
+	refuses 'world-readable' tpc-coord recover --config - </dev/null
+}
+
+@test "a client's configuration can be masked with a link to /dev/null" {
+	ln -s /dev/null holdfast.conf
+	XDG_CONFIG_HOME=$PWD dlock --show-store
 }
 
 @test "a wrapped command is not checked, and neither is a tool next to the running one" {

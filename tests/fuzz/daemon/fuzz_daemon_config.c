@@ -90,8 +90,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span all = span_of(data, size);
 	size_t split = span_find(all, '\f');
-	const struct ini_source sources[] = { { "f", span_of(data, split) },
-					      { "f", span_from(all, split + 1) } };
+	const struct ini_source sources[] = { { "f", span_of(data, split), 0 },
+					      { "f", span_from(all, split + 1), 0 } };
 	const struct config_merge_input input = { .verb = &demo_serve,
 						  .siblings = demo_siblings,
 						  .section_types = demo_section_types,

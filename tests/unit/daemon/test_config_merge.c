@@ -21,8 +21,8 @@ static int teardown_all(void **state)
 
 static int run(const char *words, const char *file, const char *fragment)
 {
-	const struct ini_source sources[] = { { "main", span_str(file) },
-					      { "extra", span_str(fragment) } };
+	const struct ini_source sources[] = { { "main", span_str(file), 0 },
+					      { "extra", span_str(fragment), 0 } };
 
 	config_merge_release(&merge);
 	return config_merge_run(&merge,

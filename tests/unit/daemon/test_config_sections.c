@@ -13,8 +13,8 @@
 
 static int load(struct config_merge *merge, const char *file, const char *fragment, struct err *err)
 {
-	const struct ini_source sources[] = { { "f", span_str(file) },
-					      { "g", span_str(fragment) } };
+	const struct ini_source sources[] = { { "f", span_str(file), 0 },
+					      { "g", span_str(fragment), 0 } };
 	const struct config_merge_input input = { .verb = &demo_serve,
 						  .section_types = demo_section_types,
 						  .size = sizeof(struct demo_config),

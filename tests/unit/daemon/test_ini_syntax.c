@@ -26,7 +26,7 @@ static void expect(struct span text, int result, const char *wanted)
 	struct err err = { "" };
 
 	assert_int_equal(
-		ini_syntax_parse(&(struct ini_source){ "f", text }, record, &entries, &err),
+		ini_syntax_parse(&(struct ini_source){ "f", text, 0 }, record, &entries, &err),
 		result);
 	assert_span(result == 0 ? buf_span(&entries) : span_str(err.text), wanted);
 	buf_release(&entries);
