@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -23,10 +22,6 @@
 #include "storage/unlink_check.h"
 
 #include "base/banned.h"
-
-enum {
-	LINKS_MAX = 40 /* the kernel's limit on symbolic links */
-};
 
 int shared_file_make_parents(const char *path, struct err *err)
 {
@@ -86,36 +81,16 @@ static int check_names(const struct safe_path *at, struct err *err)
 	return 0;
 }
 
-/*
- * Follow a chain of symbolic links, even if its target does not exist. The caller frees the path.
- */
-static char *follow_links(const char *path)
-{
-	char *at = mem_copy(path, strlen(path)), text[PATH_MAX];
-
-	for (int i = 0; i < LINKS_MAX; i++) {
-		ssize_t size = readlink(at, text, sizeof(text));
-		struct span target = span_of(text, size > 0 ? (size_t)size : 0);
-		char *dir, *next;
-
-		if (target.len == 0)
-			break;
-		dir = text[0] == '/' ? mem_copy("", 0) : path_dir(at);
-		next = path_join(span_str(dir), target);
-		mem_free(dir);
-		mem_free(at);
-		at = next;
-	}
-	return at;
-}
-
 char *shared_file_sibling_path(const char *path, const char *suffix)
 {
 	struct buf beside = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	char *file = follow_links(path);
+	struct safe_path at;
 
-	buf_addf(&beside, "%s%s", file, suffix);
-	mem_free(file);
+	if (safe_path_resolve(&at, path, NULL) == 0)
+		buf_addf(&beside, "%s%s%s", at.dir, at.name, suffix);
+	else
+		buf_addf(&beside, "%s%s", path, suffix); /* opening the store reports the error */
+	(void)fd_close(at.dir_fd);
 	return buf_detach(&beside, NULL);
 }
 

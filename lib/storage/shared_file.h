@@ -29,7 +29,8 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 
 /*
  * Return the path with a suffix appended after following symbolic links, which is how SQLite names
- * its auxiliary files. The caller frees the result with mem_free.
+ * its auxiliary files. A path that os/safe_path refuses is not resolved. The caller frees the
+ * result with mem_free.
  */
 char *shared_file_sibling_path(const char *path, const char *suffix);
 
