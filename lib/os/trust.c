@@ -310,6 +310,16 @@ char *trust_find_program(const char *name)
 	return NULL;
 }
 
+/* Get the status of the running program. Its name may refer to another file by now. */
+static int stat_own_program(struct stat *out)
+{
+	int fd = fd_open("/proc/self/exe", O_RDONLY, 0); /* valgrind redirects open, but not stat */
+	int r = fd < 0 ? fd : fd_stat(fd, out);
+
+	(void)fd_close(fd); /* read-only */
+	return r;
+}
+
 /*
  * Return whether a program has the directory, owner, group and mode of the running one, as the
  * tools in a build directory do. A user who can change it already controls this process.
@@ -321,7 +331,7 @@ static bool is_like_own_program(const char *path)
 	struct stat own, st;
 
 	if (readlink("/proc/self/exe", own_path, sizeof(own_path) - 1) < 0 ||
-	    lstat(own_path, &own) < 0 || lstat(path, &st) < 0)
+	    stat_own_program(&own) < 0 || lstat(path, &st) < 0)
 		return false;
 	return (size_t)(path_name(own_path) - own_path) == directory_size &&
 	       memcmp(own_path, path, directory_size) == 0 && st.st_uid == own.st_uid &&
@@ -363,12 +373,15 @@ struct span trust_first_word(const char *command)
 	const char *start = command + strspn(command, " \t\n");
 	const bool is_quoted = *start == '\'' || *start == '"';
 	const char *word = start + is_quoted;
-	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[~=#!");
+	const size_t size = strcspn(word, is_quoted ? "'\"$`\\" : "'\"$`\\ \t\n;|&<>(){*?[=");
 	const char *end = word + size + (is_quoted && word[size] == *start);
-	const bool is_whole = *end == '\0' || strchr(" \t\n;|&", *end) != NULL;
+	const bool is_whole = *end == '\0' || strchr(" \t\n;|&<>", *end) != NULL;
 	const bool is_function = end[strspn(end, " \t")] == '(';
+	const bool is_descriptor =
+		(*end == '<' || *end == '>') && strspn(start, "0123456789") == size;
+	const bool is_special = strchr("~#!", *start) != NULL; /* only at the start of a word */
 
-	return span_of(word, is_whole && !is_function ? size : 0);
+	return span_of(word, is_whole && !is_function && !is_descriptor && !is_special ? size : 0);
 }
 
 int trust_check_command(const char *command, const char *directory, struct err *err)

@@ -54,6 +54,8 @@ uses()
 		archive 77 ckcheck update --protect 5 top/archive/SUMS files
 		program 77 $watch --hook 'top/program now'
 		program 77 $watch --hook '"top/program"; true'
+		program 77 $watch --hook 'top/program>out'
+		program 77 $watch --hook top/program~rc1
 		program 77 env PATH="top:\$PATH" $watch --hook program
 		program 77 $watch --config receiver.conf
 		program 77 $watch --config probe.conf
@@ -71,6 +73,7 @@ create_files()
 	mkdir -p top/state top/archive files
 	touch top/conf top/holdfast.conf
 	cp hook top/program
+	cp hook top/program~rc1
 	printf '%s\n' '[receiver a]' 'type = command' 'command = top/program' >receiver.conf
 	printf '%s\n' '[probe a]' 'target = exec:top/program' >probe.conf
 	printf '%s\n' '[method a]' 'command = top/program' >method.conf
@@ -146,6 +149,17 @@ all_refuse()
 	needs_root
 	chmod 777 bin/hook
 	refuses 'other users can write' bin/hbmon watch --check-config --hook bin/hook
+}
+
+@test "another user's file cannot pose as a running tool that has been deleted" {
+	needs_root
+	[ "$HOLDFAST_MODE" = release ] || skip 'the tools may be wrapped in scripts'
+	mkdir -m 1777 bin
+	install "$HOLDFAST_BIN/hbmon" bin
+	install -o 65534 hook bin
+	install -o 65534 hook 'bin/hbmon (deleted)'
+	refuses 'another user' sh -c 'exec <bin/hbmon; rm bin/hbmon
+		exec /proc/self/fd/0 watch --check-config --hook bin/hook'
 }
 
 @test "tpc-coord: no verb that runs hooks or writes accepts the log of another user" {
