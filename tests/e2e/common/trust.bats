@@ -187,6 +187,15 @@ all_refuse()
 	refuses 'log/0/meta belongs to another user' tpc-coord recover --log log
 }
 
+@test "tpc-coord: root checks the directories above a relative log" {
+	needs_root
+	mkdir -p top/work
+	cd top/work
+	tpc-coord run --log log - <<<'a saga:true'
+	chown 65534 ..
+	refuses 'top belongs to another user' tpc-coord run --log log - <<<'a saga:true'
+}
+
 @test "a symbolic link in the directory is not written through" {
 	create_log
 	echo intact >victim
