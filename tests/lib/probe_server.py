@@ -15,6 +15,7 @@ headers, the body and the common name of the client. The path selects the respon
 /random          an endless line of random hexadecimal digits
 /cut             half of a body
 /garbage         something other than HTTP
+/misspelled      status 503 in a malformed status line
 anything else    status 200, and a body of two lines
 """
 import http.server
@@ -49,6 +50,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             time.sleep(0.2)
         while kind == "hold" and not os.path.exists(argument):
             time.sleep(0.05)
+        if kind == "misspelled":
+            self.wfile.write(b"HTTP/one 503 Unavailable\r\n\r\n")
+            return
         if kind == "garbage":
             self.wfile.write(b"SSH-2.0-test\r\n")
             return

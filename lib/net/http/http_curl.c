@@ -56,6 +56,7 @@ struct request {
 	struct address peer; /* of the latest attempt to connect */
 	size_t head_size; /* bytes of response headers so far */
 	unsigned status; /* 0 until the headers of the final response are complete */
+	bool has_bad_status_line;
 	struct buf location;
 	bool (*on_status)(void *arg, unsigned status);
 };
@@ -101,6 +102,17 @@ static int on_timer(CURLM *multi, long after_ms, void *arg)
 	return 0;
 }
 
+/* libcurl assumes status 200 if it cannot parse a line that starts like a status line. */
+static bool is_bad_status_line(struct span line, long status)
+{
+	struct span prefix = SPAN_LITERAL("HTTP/");
+	struct span code = span_trim(span_from(line, span_find(line, ' ')));
+
+	return status == 200 && line.len >= prefix.len &&
+	       strncasecmp(line.data, prefix.data, prefix.len) == 0 &&
+	       !span_starts(code, SPAN_LITERAL("200"));
+}
+
 static size_t on_header(char *data, size_t size, size_t count, void *arg)
 {
 	struct request *r = arg;
@@ -117,6 +129,9 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 		buf_add(&r->location, span_trim(span_from(line, name.len)));
 	}
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	r->has_bad_status_line = is_bad_status_line(line, status);
+	if (r->has_bad_status_line)
+		return 0;
 	if (line.len == 0 && status >= 200) {
 		r->status = (unsigned)status;
 		if (r->on_status != NULL && !r->on_status(r->x.call.arg, r->status))
@@ -382,7 +397,8 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 		return HTTP_CLOSED_PLAIN_REASON;
 	if (result == CURLE_ABORTED_BY_CALLBACK || result == CURLE_GOT_NOTHING)
 		return HTTP_CLOSED_REASON;
-	if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY)
+	if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY ||
+	    r->has_bad_status_line)
 		return "the response is not valid HTTP";
 	return curl_transfer_reason(&r->t, result);
 }

@@ -52,6 +52,7 @@ last_request()
 	check 2 'the first MiB of the body does not match' --body-match '^b' "$url/endless"
 	check 2 'without a complete response' "$url/cut"
 	check 2 'not valid HTTP' "$url/garbage"
+	check 2 'not valid HTTP' "$url/misspelled"
 	within_ideal_time 60 check 1 'but the limit is 1ms' --max-latency 1ms "$url/slow"
 	assert_output_has WARNING
 	within_ideal_time 1 check 2 'no response within 200ms' -t 200ms "$url/hold/never"
