@@ -11,11 +11,15 @@
  * libcurl before 7.87 blocks if a request is removed or times out during its name lookup. Timeouts
  * are therefore enforced here, and such a request is abandoned instead of removed: it stays in
  * libcurl until the lookup ends, and is then denied a connection.
+ *
+ * Older versions also let libssl write to the socket itself, which raises SIGPIPE after a reset.
+ * That signal is blocked during every call that can use or close a connection.
  */
 #include "net/http/http_curl.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/epoll.h>
@@ -70,6 +74,35 @@ struct http_curl {
 	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
 	uint64_t late_ms; /* no request times out before this */
 };
+
+/* --- SIGPIPE. */
+
+static sigset_t only_sigpipe(void)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGPIPE);
+	return set;
+}
+
+/* Block SIGPIPE in this thread, and return the previous signal mask. */
+static sigset_t block_sigpipe(void)
+{
+	sigset_t set = only_sigpipe(), old;
+
+	(void)pthread_sigmask(SIG_BLOCK, &set, &old); /* it cannot fail */
+	return old;
+}
+
+/* Discard a pending SIGPIPE, and restore the signal mask. */
+static void discard_sigpipe(const sigset_t *old)
+{
+	sigset_t set = only_sigpipe();
+
+	(void)sigtimedwait(&set, NULL, &(struct timespec){ 0 }); /* usually none is pending */
+	(void)pthread_sigmask(SIG_SETMASK, old, NULL);
+}
 
 /* --- Callbacks from libcurl. */
 
@@ -285,9 +318,12 @@ static void set_options(struct request *r)
 
 static void free_request(struct request *r)
 {
+	sigset_t signals = block_sigpipe();
+
 	LIST_UNLINK(&r->x);
 	r->t.curl->curl_multi_remove_handle(r->owner->multi, r->t.easy);
 	r->t.curl->curl_easy_cleanup(r->t.easy);
+	discard_sigpipe(&signals);
 	r->t.curl->curl_slist_free_all(r->headers);
 	r->t.curl->curl_slist_free_all(r->route);
 	if (r->socket >= 0)
@@ -465,9 +501,11 @@ void http_curl_event(struct http_curl *c, int fd, uint32_t events)
 	int mask = (events & EPOLLIN ? CURL_CSELECT_IN : 0) |
 		   (events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
 		   (events & (EPOLLERR | EPOLLHUP) ? CURL_CSELECT_ERR : 0);
+	sigset_t signals = block_sigpipe();
 	int running;
 
 	c->curl->curl_multi_socket_action(c->multi, fd, mask, &running);
+	discard_sigpipe(&signals);
 }
 
 void http_curl_report(struct http_curl *c)
@@ -478,7 +516,7 @@ void http_curl_report(struct http_curl *c)
 
 	if (c->timer_ms <= now_ms) {
 		c->timer_ms = UINT64_MAX;
-		c->curl->curl_multi_socket_action(c->multi, CURL_SOCKET_TIMEOUT, 0, &left);
+		http_curl_event(c, CURL_SOCKET_TIMEOUT, 0);
 	}
 	while ((message = c->curl->curl_multi_info_read(c->multi, &left)) != NULL) {
 		struct request *r;
@@ -546,10 +584,12 @@ struct http_curl *http_curl_new(int epoll_fd, struct tls_client *tls)
 static void *destroy(void *arg)
 {
 	struct http_curl *c = arg;
+	sigset_t signals = block_sigpipe();
 
 	while (c->abandoned != NULL)
 		free_request((struct request *)c->abandoned);
 	c->curl->curl_multi_cleanup(c->multi);
+	discard_sigpipe(&signals);
 	mem_free(c);
 	return NULL;
 }

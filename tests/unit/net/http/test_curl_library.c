@@ -142,6 +142,42 @@ static void test_curl_library__a_request_is_refused_unless_the_option_is_optiona
 	}
 }
 
+static struct curl_library real;
+
+static CURLMcode raising_action(CURLM *multi, curl_socket_t fd, int mask, int *running)
+{
+	assert_int_equal(raise(SIGPIPE), 0);
+	return real.curl_multi_socket_action(multi, fd, mask, running);
+}
+
+static CURLMcode raising_remove(CURLM *multi, CURL *easy)
+{
+	assert_int_equal(raise(SIGPIPE), 0);
+	return real.curl_multi_remove_handle(multi, easy);
+}
+
+static CURLMcode raising_cleanup(CURLM *multi)
+{
+	assert_int_equal(raise(SIGPIPE), 0);
+	return real.curl_multi_cleanup(multi);
+}
+
+/* Older versions raise it when they use or close a TLS connection that the server has reset. */
+static void test_curl_library__sigpipe_from_libcurl_does_not_kill_the_process(void **state)
+{
+	struct curl_library *curl = (struct curl_library *)(uintptr_t)curl_library_load(NULL);
+
+	(void)state;
+	intercept_options(true);
+	real = *curl;
+	curl->curl_multi_socket_action = raising_action;
+	curl->curl_multi_remove_handle = raising_remove;
+	curl->curl_multi_cleanup = raising_cleanup;
+	signal(SIGPIPE, SIG_DFL);
+	assert_true(reports_lost_response());
+	*curl = real;
+}
+
 /* Return the result of a download from a server that would answer it. */
 static int download(void)
 {
