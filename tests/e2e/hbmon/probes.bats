@@ -71,7 +71,6 @@ await_checks()
 		'[probe hidden]' 'target-file = target' \
 		'[probe closed]' "target = tcp://127.0.0.1:$(free_port)" \
 		'[probe text]' "target = $url" 'body-match = ^fine' \
-		'[probe hung]' "target = $url/hold/never" 'timeout = 200ms' 'fall = 1' \
 		'[probe slow]' "target = $url/slow" 'max-latency = 1ms' 'fall = 1' \
 		'[probe foreign]' "target = $secure" \
 		'[probe expiring]' "target = $secure" 'tls-ca = ca.pem' \
@@ -85,7 +84,6 @@ await_checks()
 	reports hidden down status:503 process "$url: redirected to $url: status 503"
 	reports closed down refused process 'connection refused'
 	reports text down body process 'does not match ^fine'
-	reports hung down timeout process 'no response within 200ms'
 	reports slow up slow degraded 'but the limit is 1ms'
 	reports foreign down tls process 'untrusted CA'
 	reports expiring up certificate degraded 'a certificate expires at'
@@ -95,6 +93,14 @@ await_checks()
 	wait_until 60 is_back web
 	wait_until 60 eval '[ "$(grep ^web hooks | xargs)" = "web up web down web up" ]'
 	run -1 grep -r secret events log state
+}
+
+@test "hbmon: a probe that gets no response blames the process" {
+	serve requests
+	configure '[probe hung]' "target = $url/hold/never" 'timeout = 200ms' 'fall = 1'
+	# On the real clock, a busy host stalls the monitor, which then discards the result.
+	within_ideal_time 600 watch --config conf
+	reports hung down timeout process 'no response within 200ms'
 }
 
 @test "hbmon: a further warning of a degraded probe is announced, once" {

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "os/clock.h"
+#include "unit/fake_clock.h"
 #include "unit/http_servers.h"
 #include "unit/unit.h"
 
@@ -142,11 +143,15 @@ static void test_http_client__a_silent_server_causes_a_timeout(void **state)
 	struct result r = { 0 };
 
 	(void)state;
+	fake_clock_start();
+	fake_clock_set_step_us(100);
 	http_client_start(client, &(struct http_call){ .url = server.url,
 						       .timeout_ms = SHORT_MS,
 						       .on_done = on_done,
 						       .arg = &r });
-	finish(client, &r);
+	while (!r.is_done)
+		assert_int_equal(http_client_run(client, 1), 0);
+	fake_clock_end();
 	assert_int_equal(r.outcome, HTTP_UNKNOWN);
 	assert_true(r.is_late);
 	http_client_free(client);

@@ -3,6 +3,7 @@
  */
 #include "net/http/http_loop.h"
 
+#include "unit/fake_clock.h"
 #include "unit/http_servers.h"
 #include "unit/unit.h"
 
@@ -93,7 +94,10 @@ static void test_http_loop__a_silent_server_causes_a_timeout(void **state)
 	struct probe p = { .timeout_ms = SHORT_MS };
 
 	(void)state;
+	fake_clock_start();
+	fake_clock_set_step_us(100);
 	run_probe(&p, "sss");
+	fake_clock_end();
 	for (size_t i = 0; i < CALLS; i++) {
 		assert_int_equal(p.answers[i].outcome, HTTP_UNKNOWN);
 		assert_true(p.answers[i].is_late);
