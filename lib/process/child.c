@@ -194,6 +194,8 @@ static _Noreturn void become_command(struct spawn_context *b)
 		b->error = errno;
 	else
 		b->error = set_streams(b);
+	if (config->has_only_streams) /* the fallback of fd_keep_all_private would allocate */
+		(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
 	if (b->error == 0 && config->before_exec != NULL)
 		b->error = -config->before_exec(config->arg);
 	reset_signals();

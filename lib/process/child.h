@@ -51,6 +51,11 @@ struct child_config {
 	bool has_only_variables; /* inherit no environment; ignored if `variables` is NULL */
 	int streams[3]; /* standard input, output and error: a descriptor, or a special value */
 	/*
+	 * Pass on no other descriptor, unless before_exec does, because a library in another thread
+	 * may have opened one without close-on-exec. Has no effect before Linux 5.11.
+	 */
+	bool has_only_streams;
+	/*
 	 * Run the command in its own process group, so that it gets no signals from the terminal
 	 * and cannot read from it. Intended for the commands of daemons.
 	 */

@@ -356,6 +356,7 @@ int file_validate(const struct file_view *view, const char *command, bool hides_
 	struct file_view entered = *view;
 	struct child_config config = { .variables = hides_credentials ? hidden : NULL,
 				       .streams = { CHILD_DEV_NULL, CHILD_PIPE, STDOUT_FILENO },
+				       .has_only_streams = true,
 				       .has_group = true,
 				       .parent_death_signal = SIGKILL,
 				       .before_exec = mount_view,

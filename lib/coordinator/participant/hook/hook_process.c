@@ -123,6 +123,7 @@ static int spawn(struct hook_process *p, struct err *err)
 {
 	const struct child_callbacks calls = { .on_output = on_output, .on_end = on_end, .arg = p };
 	struct child_config config = { .streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
+				       .has_only_streams = true,
 				       .has_group = true,
 				       .before_exec = before_exec,
 				       .arg = p,
