@@ -12,6 +12,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -489,8 +490,6 @@ static void resume(struct mariadb *m, int ready)
 {
 	int wanted;
 
-	if (m->step == CONNECT)
-		sql_session_unwatch(&m->s);
 	do {
 		wanted = run_step(m, ready);
 		ready = 0;
@@ -503,7 +502,7 @@ static void on_event(void *arg, unsigned events)
 {
 	struct mariadb *m = arg;
 
-	if (m->s.call.on_answer == NULL && m->step != CONNECT) {
+	if (m->s.call.on_answer == NULL) {
 		m->s.is_outage = true;
 		sql_session_end(&m->s, "the server closed the session");
 		return;
@@ -520,8 +519,51 @@ static void on_event(void *arg, unsigned events)
 			  (events & LOOP_WRITABLE ? MYSQL_WAIT_WRITE : 0));
 }
 
+static int dial_step(void *arg, int ready, int *fd)
+{
+	struct mariadb *m = arg;
+	int wanted = run_step(m, (ready & ~POLLOUT ? MYSQL_WAIT_READ : 0) |
+					 (ready & POLLOUT ? MYSQL_WAIT_WRITE : 0));
+
+	if (wanted == 0)
+		return 0;
+	*fd = my->mysql_get_socket(m->db);
+	return POLLIN | (wanted & MYSQL_WAIT_WRITE ? POLLOUT : 0);
+}
+
+static void on_dialed(void *arg)
+{
+	struct mariadb *m = arg;
+
+	m->s.dial = NULL;
+	if (advance(m))
+		resume(m, 0);
+}
+
+/* A graceful close could block if the server hangs, so shut down a busy or failed socket first. */
+static void free_connection(void *arg)
+{
+	struct mariadb *m = arg;
+	const struct sql_session *s = &m->s;
+	int fd = my->mysql_get_socket(m->db);
+
+	if (fd >= 0 && (s->call.on_answer != NULL || s->is_finished || m->step == CONNECT))
+		(void)shutdown(fd, SHUT_RDWR);
+	if (m->rows != NULL && s->is_finished)
+		my->mysql_free_result(m->rows);
+	my->mysql_close(m->db);
+	if (m->statement != NULL) /* with the connection closed, this only frees memory */
+		(void)my->mysql_stmt_close(m->statement);
+	mariadb_values_release(&m->values);
+	buf_release(&m->text);
+	mem_free(m->columns);
+	mem_free(m->database);
+	mem_free(m);
+}
+
 static struct sql_session *connect_session(struct loop *loop, const char *address)
 {
+	static const struct sql_dial_ops ops = { dial_step, on_dialed, free_connection };
 	struct mariadb *m = mem_zalloc(1, sizeof(*m));
 	unsigned no = 0;
 
@@ -536,7 +578,7 @@ static struct sql_session *connect_session(struct loop *loop, const char *addres
 	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_FILE, address);
 	(void)my->mysql_options(m->db, MYSQL_READ_DEFAULT_GROUP, "tpc-coord");
 	m->step = CONNECT;
-	resume(m, 0);
+	sql_session_dial(&m->s, &ops);
 	return &m->s;
 }
 
@@ -566,28 +608,15 @@ static void run(struct sql_session *s, const struct sql_call *call)
 	s->is_starting = false;
 }
 
-/* A graceful close could block if the server hangs, so shut down a busy or failed socket first. */
 static void disconnect(struct sql_session *s)
 {
-	struct mariadb *m = (struct mariadb *)s;
-	int fd;
-
 	if (s == NULL)
 		return;
-	fd = my->mysql_get_socket(m->db);
-	if (fd >= 0 && (s->call.on_answer != NULL || s->is_finished || m->step == CONNECT))
-		(void)shutdown(fd, SHUT_RDWR);
 	sql_session_release(s); /* before its descriptor is closed */
-	if (m->rows != NULL && s->is_finished)
-		my->mysql_free_result(m->rows);
-	my->mysql_close(m->db);
-	if (m->statement != NULL) /* with the connection closed, this only frees memory */
-		(void)my->mysql_stmt_close(m->statement);
-	mariadb_values_release(&m->values);
-	buf_release(&m->text);
-	mem_free(m->columns);
-	mem_free(m->database);
-	mem_free(m);
+	if (s->dial != NULL)
+		sql_dial_cancel(s->dial);
+	else
+		free_connection(s);
 }
 
 const struct sql_driver sql_mariadb = {

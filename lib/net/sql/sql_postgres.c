@@ -6,6 +6,7 @@
  * Rows are fetched in single-row mode, so a large result needs little memory.
  */
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,6 +25,7 @@ enum {
 
 struct postgres {
 	struct sql_session s; /* must be first: the two are cast to each other */
+	char *address;
 	PGconn *db;
 	struct pq_pipeline pipeline;
 	char encoding[ENCODING_BYTES]; /* the client encoding when the session began */
@@ -290,21 +292,12 @@ static void on_event(void *arg, unsigned events)
 			return;
 }
 
-static void on_connecting(void *arg, unsigned events)
+static void on_dialed(void *arg)
 {
 	struct postgres *p = arg;
-	PostgresPollingStatusType status;
 
-	(void)events; /* only one event is polled at a time */
-	sql_session_unwatch(&p->s);
-	status = pq->PQconnectPoll(p->db);
-	if (status == PGRES_POLLING_READING || status == PGRES_POLLING_WRITING) {
-		sql_session_wait(&p->s, pq->PQsocket(p->db),
-				 status == PGRES_POLLING_READING ? LOOP_READABLE : LOOP_WRITABLE,
-				 on_connecting);
-		return;
-	}
-	if (status != PGRES_POLLING_OK || pq->PQsetnonblocking(p->db, 1) != 0) {
+	p->s.dial = NULL;
+	if (pq->PQstatus(p->db) != CONNECTION_OK || pq->PQsetnonblocking(p->db, 1) != 0) {
 		end(p);
 		return;
 	}
@@ -320,28 +313,58 @@ static void on_connecting(void *arg, unsigned events)
 static void on_notice(void *arg, const PGresult *notice)
 {
 	struct postgres *p = arg;
-	struct sql_diagnostic warning = diagnostic_of(p, notice);
+	struct sql_diagnostic warning;
 
+	if (!p->s.is_connected)
+		return; /* the thread of the dial must not use the call */
+	warning = diagnostic_of(p, notice);
 	sql_session_pass_warning(&p->s, &warning);
 }
 
 /* The address comes last, so that its settings override the defaults. */
-static struct sql_session *connect_session(struct loop *loop, const char *address)
+static PostgresPollingStatusType start_connecting(struct postgres *p)
 {
 	static const char *const names[] = { "client_encoding", "fallback_application_name",
 					     "dbname", NULL };
-	const char *const values[] = { "UTF8", "tpc-coord", address, NULL };
-	struct postgres *p = mem_zalloc(1, sizeof(*p));
+	const char *const values[] = { "UTF8", "tpc-coord", p->address, NULL };
 
-	sql_session_init(&p->s, loop);
 	p->db = pq->PQconnectStartParams(names, values, 1);
 	assert(p->db != NULL); /* fails only if out of memory */
 	pq->PQsetNoticeReceiver(p->db, on_notice, p);
 	(void)pq->PQsetErrorVerbosity(p->db, PQERRORS_VERBOSE); /* for is_outage */
-	if (pq->PQstatus(p->db) == CONNECTION_BAD)
-		end(p);
-	else
-		sql_session_wait(&p->s, pq->PQsocket(p->db), LOOP_WRITABLE, on_connecting);
+	return pq->PQstatus(p->db) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
+}
+
+static int dial_step(void *arg, int ready, int *fd)
+{
+	struct postgres *p = arg;
+	PostgresPollingStatusType status =
+		ready == 0 ? start_connecting(p) : pq->PQconnectPoll(p->db);
+
+	*fd = pq->PQsocket(p->db);
+	if (status == PGRES_POLLING_READING)
+		return POLLIN;
+	return status == PGRES_POLLING_WRITING ? POLLOUT : 0;
+}
+
+static void free_connection(void *arg)
+{
+	struct postgres *p = arg;
+
+	pq->PQfinish(p->db);
+	pq_pipeline_release(&p->pipeline);
+	mem_free(p->address);
+	mem_free(p);
+}
+
+static struct sql_session *connect_session(struct loop *loop, const char *address)
+{
+	static const struct sql_dial_ops ops = { dial_step, on_dialed, free_connection };
+	struct postgres *p = mem_zalloc(1, sizeof(*p));
+
+	sql_session_init(&p->s, loop);
+	p->address = mem_copy(address, strlen(address));
+	sql_session_dial(&p->s, &ops);
 	return &p->s;
 }
 
@@ -354,14 +377,13 @@ static void run(struct sql_session *s, const struct sql_call *call)
 
 static void disconnect(struct sql_session *s)
 {
-	struct postgres *p = (struct postgres *)s;
-
 	if (s == NULL)
 		return;
 	sql_session_release(s); /* before its descriptor is closed */
-	pq->PQfinish(p->db);
-	pq_pipeline_release(&p->pipeline);
-	mem_free(p);
+	if (s->dial != NULL)
+		sql_dial_cancel(s->dial);
+	else
+		free_connection(s);
 }
 
 const struct sql_driver sql_postgres = {

@@ -25,9 +25,15 @@ void sql_session_init(struct sql_session *s, struct loop *loop)
 	s->late = loop_timer_new(loop, on_late, s);
 }
 
+static void unwatch(struct sql_session *s)
+{
+	loop_poll_free(s->poll);
+	s->poll = NULL;
+}
+
 void sql_session_release(struct sql_session *s)
 {
-	sql_session_unwatch(s);
+	unwatch(s);
 	loop_timer_free(s->late);
 	mem_free((void *)(uintptr_t)s->call.text);
 	mem_free(s->message);
@@ -51,10 +57,13 @@ void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_
 		loop_poll_set(s->poll, events);
 }
 
-void sql_session_unwatch(struct sql_session *s)
+void sql_session_dial(struct sql_session *s, const struct sql_dial_ops *ops)
 {
-	loop_poll_free(s->poll);
-	s->poll = NULL;
+	s->dial = sql_dial_start(s->loop, ops, s);
+	if (s->dial != NULL)
+		return;
+	s->is_outage = true;
+	sql_session_end(s, "cannot connect: too many threads or open files");
 }
 
 bool sql_session_begin(struct sql_session *s, const struct sql_call *call)
@@ -168,7 +177,7 @@ void sql_session_end(struct sql_session *s, const char *why)
 {
 	bool was_connected = s->is_connected;
 
-	sql_session_unwatch(s);
+	unwatch(s);
 	s->is_finished = true;
 	s->is_connected = false;
 	if (s->outcome == SQL_DONE)

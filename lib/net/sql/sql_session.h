@@ -6,9 +6,11 @@
 #define NET_SQL_SQL_SESSION_H
 
 #include "net/sql/sql.h"
+#include "net/sql/sql_dial.h"
 
 struct sql_session {
 	struct loop *loop;
+	struct sql_dial *dial; /* while connecting, when its thread owns the library's handle */
 	struct loop_poll *poll; /* for the connection's socket */
 	struct loop_timer *late; /* defers a result that is known inside run */
 	struct sql_call call; /* active while on_answer is set; owns its text */
@@ -30,12 +32,11 @@ void sql_session_init(struct sql_session *s, struct loop *loop);
 void sql_session_release(struct sql_session *s);
 bool sql_session_is_open(const struct sql_session *s);
 
-/*
- * Poll fd for a mask of loop_event. While connecting, a library may reopen its socket with the same
- * number, so call sql_session_unwatch before each connection step.
- */
+/* Start connecting, or end the session if that is impossible. ops->on_done must clear s->dial. */
+void sql_session_dial(struct sql_session *s, const struct sql_dial_ops *ops);
+
+/* Poll fd for a mask of loop_event. */
 void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_fn *on_event);
-void sql_session_unwatch(struct sql_session *s);
 
 /*
  * Store the call and copy its text; no other call may be active. Return false if the session has

@@ -99,12 +99,51 @@ coordinator_serves_metrics()
 	wait_until 30 curl -fsS --noproxy '*' --max-time 30 "http://$address/metrics"
 }
 
+recovery_serves_metrics()
+{
+	mkdir -m 700 decisions
+	start_blocked tpc-coord recover --every 1 --log decisions --metrics "$address" \
+		--store http://a.test:1
+	wait_until 30 curl -fsS --noproxy '*' --max-time 30 "http://$address/metrics"
+}
+
+# coordinator_commits_beside PARTICIPANT: a transaction commits while another waits for a name.
+coordinator_commits_beside()
+{
+	mkdir -m 700 decisions site
+	printf '%s\n' "db $1" ' select 1' >blocked
+	printf '%s\n' "files file:$PWD/site" ' put plan plan' >plan
+	{ wait_until 30 grep -qw ready log && exec tpc-coord begin --log decisions blocked; } 3>&- &
+	start_blocked tpc-coord serve --log decisions
+	timeout 30 tpc-coord begin --log decisions --gid x plan
+	timeout 30 tpc-coord commit --log decisions x
+}
+
+# libpq resolves the second host only after the first has failed.
+coordinator_commits_beside_postgres()
+{
+	coordinator_commits_beside pg:postgresql://127.0.0.1:1,a.test/db
+}
+
+coordinator_commits_beside_mariadb()
+{
+	(umask 077 && printf '%s\n' '[client]' host=a.test >my.cnf)
+	coordinator_commits_beside "mysql:$PWD/my.cnf"
+}
+
+# Only a call with an idempotency key uses the store.
+server_answers_calls()
+{
+	{ wait_until 30 test -S socket && exec rpc call --no-input -i key unix:socket a; } 3>&- &
+	start_blocked rpc serve --listen unix:socket -m a=true --store http://a.test:1
+	timeout 30 rpc call --no-input unix:socket a
+}
+
 has_ended()
 {
 	! kill -0 "$1"
 }
 
-# rpc serve has no row, because it resolves only the addresses on which it listens.
 # bats test_tags=slow
 @test "every daemon works and terminates while the name server is silent" {
 	local row address daemon
@@ -112,7 +151,8 @@ has_ended()
 	needs_program curl
 	compile_preload silent_names
 	for row in monitor_prints_events sender_reaches_other_monitor member_commits \
-		coordinator_serves_metrics; do
+		server_answers_calls coordinator_serves_metrics recovery_serves_metrics \
+		coordinator_commits_beside_{postgres,mariadb}; do
 		echo "$row"
 		mkdir "$row"
 		cd "$row"

@@ -1,0 +1,28 @@
+/*
+ * Establishes a database connection in its own thread. libpq and libmariadb resolve host names
+ * synchronously even in non-blocking mode, so a silent name server would stall the loop.
+ */
+#ifndef NET_SQL_SQL_DIAL_H
+#define NET_SQL_SQL_DIAL_H
+
+#include "net/loop.h"
+
+struct sql_dial;
+
+struct sql_dial_ops {
+	/*
+	 * Start connecting (ready is 0) or continue, in the thread. Set *fd and return the poll(2)
+	 * events to wait for, or return 0 once the attempt has succeeded or failed.
+	 */
+	int (*step)(void *arg, int ready, int *fd);
+	loop_fn *on_done; /* runs on the loop after the last step; the dial is already freed */
+	loop_fn *discard; /* frees arg after sql_dial_cancel, in either thread */
+};
+
+/* Start connecting. ops is borrowed. Return NULL if threads or descriptors run out. */
+struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *ops, void *arg);
+
+/* Abandon the attempt, and take ownership of its arg. on_done is not called. */
+void sql_dial_cancel(struct sql_dial *d);
+
+#endif
