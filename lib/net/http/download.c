@@ -11,6 +11,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -230,7 +231,7 @@ static void *run(void *arg)
 		uint64_t before = d->size;
 
 		if (vain > 0)
-			clock_pause((uint64_t)PAUSE_MS << (vain - 1));
+			clock_pause(backoff_ms(PAUSE_MS, UINT64_MAX, vain - 1));
 		code = request_remainder(d);
 		vain = d->size > before ? 1 : vain + 1;
 	} while (code != CURLE_OK && d->error == 0 && !d->is_left && vain < ATTEMPTS &&
