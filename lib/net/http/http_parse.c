@@ -122,7 +122,7 @@ static void cut_url(struct http_parse *p)
 	size_t at = 0, end;
 
 	if (rest.len < url.len)
-		at = url.len - rest.len + span_find(rest, '/');
+		at = (size_t)(url_split(url).path.data - url.data);
 	rest = span_from(url, at);
 	end = span_find(rest, '?');
 	p->path = (struct http_part){ p->url.from + (uint32_t)at, (uint32_t)end };
