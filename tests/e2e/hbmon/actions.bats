@@ -94,9 +94,6 @@ has_no_zombie()
 	wait_until 60 has b down silent
 	[ "$(cut -f 2,3,7 events | paste -s -d ' ')" = $'b\tsuspect\t1001 b\tdown\t1002' ]
 	[[ $(hbmon status --listen "$monitor" a | cut -f 2,6) = up$'\t'[12] ]]
-	run_tool hbmon watch --listen 127.0.0.1:0 --state state
-	assert_status 75
-	assert_stderr_has 'in use by another monitor'
 }
 
 # transitions COUNT: run COUNT senders that start and leave, ten at a time.

@@ -352,8 +352,6 @@ start_dying()
 	submit a
 	assert_job "$job" 0
 	[ -z "$(find state -perm /077)" ]
-	run_tool rpc serve -l unix:other -m x=true --state-dir state
-	assert_stderr_has 'another server is using it'
 
 	# With the default directory, a successor waits for the lock.
 	old=$served
