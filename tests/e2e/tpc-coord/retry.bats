@@ -155,7 +155,7 @@ assert_blocked()
 	conflicts 1
 	coordinator --gid t plan
 	assert_status 75
-	serve # takes log 0
+	start_serve --log log 2>serve.log # takes log 0
 	coordinator --gid t plan
 	assert_status 0
 	run_tool tpc-coord begin --log log --gid t plan
