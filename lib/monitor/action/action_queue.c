@@ -198,6 +198,15 @@ static void complete(struct action_slot *a)
 		s->config.on_idle(s->config.idle_arg);
 }
 
+static void suspend(struct action_slot *a)
+{
+	struct action_queue *s = a->owner;
+
+	a->is_suspended = true;
+	if (action_queue_is_idle(s))
+		s->config.on_idle(s->config.idle_arg);
+}
+
 static void start_next(void *arg)
 {
 	struct action_queue *s = arg;
@@ -210,6 +219,10 @@ static void start_next(void *arg)
 		s->ready = a->next_ready;
 		if (s->ready == NULL)
 			s->last_ready = &s->ready;
+		if (a->is_in_maintenance) {
+			suspend(a);
+			continue;
+		}
 		while (is_outdated(a))
 			drop_first(a);
 		a->event = a->first->event;
@@ -312,6 +325,23 @@ static void release_if_forgotten(const struct action_queue *s, const struct even
 	remove_if_unused(a);
 }
 
+/*
+ * Record whether the subject is in maintenance, and resume its actions afterwards. The subject
+ * table would show the end too early, before the event that may supersede them has been queued.
+ */
+static void track_maintenance(const struct action_queue *s, const struct event *e)
+{
+	struct action_slot *a = e->kind == EVENT_STATE_CHANGE ? find(s, e) : NULL;
+
+	if (a == NULL)
+		return;
+	a->is_in_maintenance = e->condition == SUPPRESSION_CONDITION_MAINTENANCE;
+	if (a->is_suspended && !a->is_in_maintenance) {
+		a->is_suspended = false;
+		push_ready(a);
+	}
+}
+
 /* Queue an announced event, or advance to a subject's next action once a result is durable. */
 static void on_event(void *arg, struct event *e)
 {
@@ -322,6 +352,7 @@ static void on_event(void *arg, struct event *e)
 		complete(a);
 	if (e->is_announced && !s->config.policy.is_retired)
 		enqueue(s, e);
+	track_maintenance(s, e);
 	release_if_forgotten(s, e);
 }
 
@@ -374,6 +405,7 @@ static void on_replay(void *arg, struct event *e)
 		if (e->number > a->last_completed)
 			append(a, e);
 	}
+	track_maintenance(s, e);
 	release_if_forgotten(s, e);
 }
 

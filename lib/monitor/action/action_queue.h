@@ -6,6 +6,8 @@
  * An attempt that exits with status 75 (EX_TEMPFAIL) is retried with exponential backoff. A
  * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
  *
+ * No attempt starts while a subject is in maintenance; its actions stay queued.
+ *
  * The result of each attempt is posted as an event, and a subject's next action starts only when
  * that event is durable. After a restart, the unfinished actions run again.
  * Only each subject's first action can be a duplicate, and it starts as attempt 2. These guarantees
@@ -40,6 +42,8 @@ struct action_slot {
 	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
 	uint64_t started_us; /* start of the current attempt */
 	bool is_completing; /* the result is not durable yet */
+	bool is_in_maintenance; /* according to the last event that the journal has delivered */
+	bool is_suspended; /* an attempt is due, and waits for the end of maintenance */
 };
 
 /*

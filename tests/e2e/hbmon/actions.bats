@@ -80,6 +80,32 @@ has_no_zombie()
 	assert_status 64
 }
 
+@test "hbmon: maintenance suspends the retries of a hook, also across restarts" {
+	mkdir state
+	mkfifo gate
+	exec 5<>gate
+	add_job a
+	add_job b
+	set -- --config hbmon.conf --state state --hook-timeout 10m --hook '
+		echo "$HBMON_ATTEMPT" >>"$HBMON_NAME.attempts"
+		[ "$HBMON_ATTEMPT" != 1 ] || { head -c 1 gate; exit 75; }'
+	watch "$@"
+	wait_until 60 test -s a.attempts
+	hbmon set --listen "$monitor" a maintenance=on until=+1h
+	wait_until 60 has a up maintenance
+	printf xx >&5
+	wait_until 60 has_lines 2 b.attempts # the retry of a is due at the same time
+	for _ in 1 2 3; do
+		kill "$watcher"
+		wait "$watcher"
+		assert_file_is a.attempts 1
+		rm ready
+		watch "$@"
+	done
+	hbmon set --listen "$monitor" a maintenance=off
+	wait_until 60 has_lines 2 a.attempts
+}
+
 @test "hbmon: a monitor that was killed resumes from its saved state" {
 	mkdir state
 	watch --state state --detect 10m
