@@ -32,7 +32,7 @@ static const struct config_section *next_section(const struct config_sections *a
 
 static bool is_secret(const char *key, const char *value)
 {
-	if (strcmp(key, "url") == 0 || strcmp(key, "target") == 0)
+	if (strcmp(key, "url") == 0 || strcmp(key, "target") == 0 || strcmp(key, "proxy") == 0)
 		return redact_has_password(value);
 	if (strcmp(key, "header") == 0)
 		return strncasecmp(value, "Authorization:", strlen("Authorization:")) == 0;

@@ -399,6 +399,8 @@ backup()
 		[job j];every = 1h;ping-id = s3cret-0123456789abcdef
 		[receiver r];type = webhook;url = http://me:s3cret@a/
 		[probe *];header = authorization: Bearer s3cret
+		[receiver r];type = webhook;url = http://a/;proxy = http://me:s3cret@h:1
+		[probe p];target = http://a/;proxy = http://me:s3cret@h:1
 	END
 	configure '[receiver r]' 'type = webhook' 'url = http://me:s3cret@a/'
 	watch --config conf
