@@ -233,6 +233,11 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 	}
 	reason = span_trim(buf_span(&text));
 	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);
+	if (r->owner->proxy != NULL) {
+		struct span proxy = url_split(span_str(r->owner->proxy)).authority;
+
+		(void)err_wrap(err, 0, "through the proxy %.*s", (int)proxy.len, proxy.data);
+	}
 	buf_release(&text);
 }
 

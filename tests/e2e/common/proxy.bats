@@ -124,3 +124,16 @@ with()
 	tpc-coord recover --log log
 	[ ! -e effects ]
 }
+
+@test "proxy: a failure names the configured proxy, without its password" {
+	local client scheme
+
+	start_proxy
+	for client in probe receiver; do
+		for scheme in http https; do
+			run ! with "setting=${proxy/me/other} url=$scheme://127.0.0.1:1/" "$client"
+			assert_output_has "through the proxy ${proxy#*@}: "
+			[[ $output != *s3cret* ]]
+		done
+	done
+}
