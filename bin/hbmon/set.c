@@ -220,7 +220,7 @@ const struct opt_verb set_verb = {
 
 const struct opt_verb ack_verb = {
 	.name = "ack",
-	.summary = "Acknowledge a failure, which stops reminders, escalation and restarts.",
+	.summary = "Acknowledge a failure, which stops reminders and escalation.",
 	.page = "hbmon-status",
 	.operands = "NAME...",
 	.operands_min = 1,

@@ -25,7 +25,7 @@ complete -c hbmon -n __fish_use_subcommand -a run -d 'Run a periodic job and rep
 complete -c hbmon -n __fish_use_subcommand -a status -d 'Show the state of the senders, jobs and probes of a local monitor.'
 complete -c hbmon -n __fish_use_subcommand -a top -d 'Show a continuously updated table of senders, jobs and probes.'
 complete -c hbmon -n __fish_use_subcommand -a report -d 'Report the availability and failures of senders, jobs and probes.'
-complete -c hbmon -n __fish_use_subcommand -a ack -d 'Acknowledge a failure, which stops reminders, escalation and restarts.'
+complete -c hbmon -n __fish_use_subcommand -a ack -d 'Acknowledge a failure, which stops reminders and escalation.'
 complete -c hbmon -n __fish_use_subcommand -a set -d 'Start or end maintenance of a sender, or mark it as degraded.'
 complete -c hbmon -n __fish_use_subcommand -a forget -d 'Remove a sender that is down or has left.'
 complete -c hbmon -n __fish_use_subcommand -a guard -d 'Run a recovery command under a lock, once per incident.'
