@@ -64,11 +64,10 @@ static void list_method(const struct method *m, struct buf *out)
 	buf_add_char(out, '\n');
 }
 
-static void list_methods(struct rpc_server *s, const struct caller *caller, struct buf *out)
+static void list_methods(const struct rpc_server *s, const struct caller *caller, struct buf *out)
 {
-	methods_refresh(&s->methods);
 	for (const struct method *m = s->methods.first; m != NULL; m = m->next)
-		if (method_allows(m, caller) && methods_is_offered(&s->methods, m))
+		if (method_allows(m, caller))
 			list_method(m, out);
 }
 
@@ -261,7 +260,6 @@ static int adopt(struct serve_context *s, const struct serve_config *c, struct m
 	if (r < 0)
 		return r;
 	methods_replace(&s->server.methods, fresh);
-	methods_refresh(&s->server.methods);
 	for (const struct method *m = s->server.methods.first; m != NULL; m = m->next) {
 		call_log_add_method(s->server.call_log, m->name);
 		turns_set_limit(executor_turns(s->server.executor), m);

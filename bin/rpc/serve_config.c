@@ -27,7 +27,6 @@ static const char *group_validate(const char *name)
 
 const struct config_section_type *const serve_section_types[] = {
 	&method_section,
-	&directory_section,
 	&key_section,
 	NULL,
 };
@@ -178,13 +177,12 @@ static int check_authentication(const struct serve_config *c, const struct tls_o
 }
 
 /* This is not an error, because a reload that revokes a key must not fail for it. */
-static void warn_of_missing_keys(const struct method *m, const char *name,
-				 const struct shared_keys *keys)
+static void warn_of_missing_keys(const struct method *m, const struct shared_keys *keys)
 {
 	for (size_t i = 0; i < m->grant_count; i++)
 		if (m->grants[i].kind == CALLER_KEY &&
 		    !shared_keys_have(keys, m->grants[i].name + strlen("key:")))
-			log_warning("%s allows %s, but there is no such key", name,
+			log_warning("%s allows %s, but there is no such key", m->name,
 				    m->grants[i].name);
 }
 
@@ -213,10 +211,7 @@ static int load_credentials(struct serve_resources *out, const struct serve_conf
 	if (methods_have_grant(&out->methods, CALLER_KEY) && !has_key)
 		return err_set(err, -EINVAL, "allow=key:NAME requires a [key NAME] section");
 	for (const struct method *m = out->methods.first; m != NULL; m = m->next)
-		if (m->source == NULL)
-			warn_of_missing_keys(m, m->name, keys);
-	for (const struct method_source *s = out->methods.sources; s != NULL; s = s->next)
-		warn_of_missing_keys(&s->attributes, s->path, keys);
+		warn_of_missing_keys(m, keys);
 	return has_key || tls.files.cert != NULL ? tls_credentials_open(&out->tls, &tls, err) : 0;
 }
 
@@ -256,7 +251,7 @@ static int load(struct serve_resources *out, const struct serve_config *c,
 		r = method_section_load(&out->methods, sections, err);
 	if (r < 0)
 		return r;
-	if (out->methods.first == NULL && out->methods.sources == NULL)
+	if (out->methods.first == NULL)
 		return err_set(err, -EINVAL,
 			       "no methods to serve; hint: specify --method NAME=COMMAND, "
 			       "or add a [method NAME] section to rpc.conf");

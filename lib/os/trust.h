@@ -78,7 +78,7 @@ int trust_check_state(const char *path, enum trust_links links, struct err *err)
 char *trust_find_program(const char *name);
 
 /*
- * If the caller is root, check the absolute path of a program, or of a directory of programs.
+ * If the caller is root, check the absolute path of a program.
  * `user`, who will run it, is trusted too. `path` is not searched for in PATH.
  */
 int trust_check_program_path(const char *path, uid_t user, struct err *err)

@@ -56,14 +56,6 @@ serve_from_file()
 	start_server --config rpc.conf "$@"
 }
 
-# offer_directory PATH [LINE...]: like offer, for a [directory] section.
-offer_directory()
-{
-	printf '%s\n' '[directory all]' "path = $1" "${@:2}" >>offered.conf
-	[[ $* == *'allow = '* ]] || echo 'allow = any' >>offered.conf
-	chmod 600 offered.conf
-}
-
 # Print the identity that a server gives this user on a Unix socket. The user may have no name.
 local_caller()
 {

@@ -1,5 +1,5 @@
 /*
- * Both types of section share one struct of values, and all keys but a few.
+ * Values are copied into the arena of the methods, so that they can outlive the sections.
  */
 #include "rpc/method/method_section.h"
 
@@ -19,7 +19,7 @@ enum {
 };
 
 struct values {
-	const char *command, *path, *user, *directory;
+	const char *command, *user, *directory;
 	struct opt_few_texts env, allow, arguments, webhooks, matches, events;
 	uint64_t timeout_ms, concurrency;
 	int is_idempotent, has_json_result, webhook_reply, ignores_mismatch;
@@ -38,24 +38,21 @@ static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 	.name = key, .kind = type, .offset = offsetof(struct values, member), \
 	.argument = placeholder, .help = text
 
-#define COMMON_KEYS \
-	{ KEY("user", OPT_TEXT, user, "USER", "run the command as USER") }, \
-	{ KEY("directory", OPT_TEXT, directory, "DIR", "run the command in DIR") }, \
-	{ KEY("env", OPT_TEXTS, env, "NAME[=VALUE]", "set or pass an environment variable") }, \
-	{ KEY("timeout", OPT_DURATION, timeout_ms, "DURATION", "limit on the run time"), \
-	  .min = 1, .max = (uint64_t)1 << 40 }, \
-	{ KEY("concurrency", OPT_NUMBER, concurrency, "N", "limit on simultaneous runs"), \
-	  .min = 1, .max = CONCURRENCY_MAX }, \
-	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"), \
-	  .value = 1 }, \
-	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"), \
-	  .choices = result_types }, \
-	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") }, \
-	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") }
-
 static const struct opt method_keys[] = {
 	{ KEY("command", OPT_TEXT, command, "COMMAND", "the program and its first arguments") },
-	COMMON_KEYS,
+	{ KEY("user", OPT_TEXT, user, "USER", "run the command as USER") },
+	{ KEY("directory", OPT_TEXT, directory, "DIR", "run the command in DIR") },
+	{ KEY("env", OPT_TEXTS, env, "NAME[=VALUE]", "set or pass an environment variable") },
+	{ KEY("timeout", OPT_DURATION, timeout_ms, "DURATION", "limit on the run time"),
+	  .min = 1, .max = (uint64_t)1 << 40 },
+	{ KEY("concurrency", OPT_NUMBER, concurrency, "N", "limit on simultaneous runs"),
+	  .min = 1, .max = CONCURRENCY_MAX },
+	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"),
+	  .value = 1 },
+	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"),
+	  .choices = result_types },
+	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") },
+	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") },
 	{ KEY("webhook", OPT_TEXTS, webhooks, "SCHEME FILE", "accept webhooks with a secret") },
 	{ KEY("match", OPT_TEXTS, matches, "CONDITION", "require a field in a webhook's body") },
 	{ KEY("webhook-event", OPT_TEXTS, events, "NAME", "accept only these webhook events") },
@@ -65,12 +62,6 @@ static const struct opt method_keys[] = {
 	  .choices = webhook_replies },
 	{ .name = NULL },
 };
-
-static const struct opt directory_keys[] = {
-	{ KEY("path", OPT_TEXT, path, "DIR", "offer each executable in DIR") },
-	COMMON_KEYS,
-	{ .name = NULL },
-};
 /* clang-format on */
 
 const struct config_section_type method_section = { .name = "method",
@@ -78,11 +69,6 @@ const struct config_section_type method_section = { .name = "method",
 						    .size = sizeof(struct values),
 						    .secrets = "env webhook",
 						    .has_strict_values = true };
-
-const struct config_section_type directory_section = { .name = "directory",
-						       .options = directory_keys,
-						       .size = sizeof(struct values),
-						       .secrets = "env" };
 
 static const char *copy(struct arena *a, const char *text)
 {
@@ -174,14 +160,13 @@ static int read_directory(struct method *m, const char *path, struct arena *a, s
 	return 0;
 }
 
-/* Read the keys that both types of section have. */
-static int read_common(struct method *m, const struct config_section *s, struct arena *a,
-		       struct err *err)
+/* Read all keys except for command and those of webhooks. */
+static int read_attributes(struct method *m, const struct config_section *s, struct arena *a,
+			   struct err *err)
 {
 	const struct values *v = s->values;
 	int r;
 
-	m->is_from_section = true;
 	m->timeout_ms = v->timeout_ms;
 	m->concurrency = v->concurrency;
 	m->is_idempotent = v->is_idempotent != 0;
@@ -270,23 +255,23 @@ static void warn_about_shell_syntax(const struct method *m, const char *command)
 	}
 }
 
-static void warn_about_options(const struct method *m, const struct config_section *s)
+static void warn_about_options(const struct method *m)
 {
-	if (m->count > 0 && strcmp(m->words[m->count - 1], "--") == 0)
+	if (strcmp(m->words[m->count - 1], "--") == 0)
 		return;
 	for (size_t i = 0; i < m->arguments.count; i++)
 		if (condition_admits_option(&m->arguments.items[i]))
 			log_warning(
-				"%s %s: the argument %s may begin with \"-\", so a caller can pass "
-				"options; hint: begin the pattern with (?!-)",
-				s->type->name, s->name, m->arguments.items[i].name);
+				"method %s: the argument %s may begin with \"-\", so a caller can "
+				"pass options; hint: begin the pattern with (?!-)",
+				m->name, m->arguments.items[i].name);
 }
 
 static int add_method(struct methods *all, const struct config_section *s, struct err *err)
 {
 	const struct values *v = s->values;
-	struct method m = { .name = s->name };
-	int r = read_common(&m, s, &all->memory, err);
+	struct method m = { .name = copy(&all->memory, s->name) };
+	int r = read_attributes(&m, s, &all->memory, err);
 
 	if (r == 0)
 		r = read_webhooks(&m, s, &all->memory, err);
@@ -298,31 +283,14 @@ static int add_method(struct methods *all, const struct config_section *s, struc
 	if (methods_add(all, &m, err) < 0)
 		return fail_at(s, NULL, -EINVAL, err);
 	warn_about_shell_syntax(&m, v->command);
-	warn_about_options(&m, s);
-	return 0;
-}
-
-static int add_directory(struct methods *all, const struct config_section *s, struct err *err)
-{
-	const struct values *v = s->values;
-	struct method m = { .name = NULL };
-	int r = read_common(&m, s, &all->memory, err);
-
-	if (r < 0)
-		return r;
-	if (v->path == NULL)
-		return config_section_error(s, NULL, err, "path is required");
-	r = methods_add_directory(all, v->path, &m, err);
-	if (r < 0)
-		return fail_at(s, "path", err_wrap(err, r, "cannot use %s", v->path), err);
-	warn_about_options(&m, s);
+	warn_about_options(&m);
 	return 0;
 }
 
 int method_section_add_option(struct methods *all, const char *text, struct err *err)
 {
 	const char *equals = strchr(text, '=');
-	struct method m = { .name = NULL };
+	struct method m = { .allows_trusted = true };
 	int r;
 
 	if (equals == NULL)
@@ -344,7 +312,5 @@ int method_section_load(struct methods *m, const struct config_sections *section
 
 	while (r == 0 && (s = config_sections_next(sections, &method_section, s)) != NULL)
 		r = s->is_pattern ? 0 : add_method(m, s, err);
-	while (r == 0 && (s = config_sections_next(sections, &directory_section, s)) != NULL)
-		r = s->is_pattern ? 0 : add_directory(m, s, err);
 	return r;
 }

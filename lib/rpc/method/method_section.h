@@ -1,5 +1,5 @@
 /*
- * The [method NAME] and [directory NAME] sections of rpc.conf(5).
+ * The [method NAME] sections of rpc.conf(5).
  */
 #ifndef RPC_METHOD_METHOD_SECTION_H
 #define RPC_METHOD_METHOD_SECTION_H
@@ -8,11 +8,11 @@
 #include "daemon/config_sections.h"
 #include "rpc/method/methods.h"
 
-extern const struct config_section_type method_section, directory_section;
+extern const struct config_section_type method_section;
 
 /*
- * Add the methods and directories of all sections to m, after those of the options. The strings
- * are copied. Return 0, -ENOENT if a program or directory is missing, -EACCES if an untrusted user
+ * Add the methods of all sections to m, after those of the options. The strings are copied.
+ * Return 0, -ENOENT if a program or directory is missing, -EACCES if an untrusted user
  * can modify it, or -EINVAL. The message starts with "FILE:LINE: ".
  */
 int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)

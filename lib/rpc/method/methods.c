@@ -1,26 +1,20 @@
 /*
- * The list holds the commands first. A file in a method directory is appended when it is found.
+ * The methods form a list in the order of their definition, and all of them live in one arena.
  */
 #include "rpc/method/methods.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/path.h"
 #include "codec/protocol/call.h"
-#include "os/log.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
 
-/* Restrict names to letters, digits, ".", "-" and "_", so that none can escape the directory. */
 static bool is_valid_name(struct span name)
 {
 	if (name.len == 0 || name.len > CALL_METHOD_BYTES_MAX || name.data[0] == '.' ||
@@ -34,20 +28,6 @@ static bool is_valid_name(struct span name)
 			return false;
 	}
 	return true;
-}
-
-static struct method *add_method(struct methods *m, char *text, const struct method *attributes)
-{
-	struct method *method = mem_alloc(sizeof(*method));
-
-	*method = *attributes;
-	method->text = text;
-	method->name = text;
-	if (m->first == NULL)
-		m->last = &m->first;
-	*m->last = method;
-	m->last = &method->next;
-	return method;
 }
 
 int method_set_user(struct method *m, const char *user, struct err *err)
@@ -103,20 +83,13 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 	return 0;
 }
 
-static bool find_program(const char *name, struct stat *out)
+bool method_has_program(const struct method *m)
 {
-	char *path = trust_find_program(name);
-	bool is_there = path != NULL && stat(path, out) == 0;
+	char *path = trust_find_program(m->words[0]);
+	bool is_there = path != NULL;
 
 	mem_free(path);
 	return is_there;
-}
-
-bool method_has_program(const struct method *m)
-{
-	struct stat file;
-
-	return find_program(m->words[0], &file);
 }
 
 int method_resolve_program(struct method *m, struct arena *a, struct err *err)
@@ -136,107 +109,25 @@ int method_resolve_program(struct method *m, struct arena *a, struct err *err)
 	return r < 0 ? err_wrap(err, r, "cannot trust the command") : 0;
 }
 
-static int check_name(const struct methods *m, const char *name, struct err *err)
+int methods_add(struct methods *m, const struct method *method, struct err *err)
 {
-	if (!is_valid_name(span_str(name)))
+	struct method **end = &m->first;
+
+	if (!is_valid_name(span_str(method->name)))
 		return err_set(err, -EINVAL,
 			       "a name may contain only letters, digits, \".\", \"-\" and "
 			       "\"_\", and must not begin with \".\" or \"rpc.\"");
-	for (const struct method *other = m->first; other != NULL; other = other->next)
-		if (strcmp(other->name, name) == 0)
-			return err_set(err, -EINVAL, "duplicate method name");
-	return 0;
-}
-
-int methods_add(struct methods *m, const struct method *method, struct err *err)
-{
-	int r = check_name(m, method->name, err);
-
-	if (r == 0)
-		(void)add_method(m, mem_copy(method->name, strlen(method->name)), method);
-	return r;
-}
-
-/*
- * Editors and package managers name their backups in too many ways to list. So the name of a file
- * may contain a dot only before the extension of a script language.
- */
-static bool is_valid_file_name(struct span name)
-{
-	static const char *const extensions[] = { "",    ".sh", ".bash", ".py",
-						  ".pl", ".rb", ".js",   ".php" };
-	struct span extension = span_from(name, span_find(name, '.'));
-
-	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]); i++)
-		if (span_equal(extension, span_str(extensions[i])))
-			return is_valid_name(name);
-	return false;
-}
-
-static void warn_about_files(const struct method_source *source, DIR *stream)
-{
-	const struct dirent *entry;
-	struct stat file;
-	struct err err;
-
-	while ((entry = readdir(stream)) != NULL) {
-		char *path = path_join(span_str(source->path), span_str(entry->d_name));
-		bool is_program = find_program(path, &file);
-
-		if (is_program && !is_valid_file_name(span_str(entry->d_name)))
-			log_warning("not offering %s because of its name; see rpc.conf(5)", path);
-		else if (is_program &&
-			 trust_check_program_path(path, source->attributes.uid, &err) < 0)
-			log_warning("calls of %s will be refused: %s", path, err.text);
-		mem_free(path);
-	}
-}
-
-static bool is_same_file(const struct stat *a, const struct stat *b)
-{
-	return a->st_dev == b->st_dev && a->st_ino == b->st_ino;
-}
-
-int methods_add_directory(struct methods *m, const char *path, const struct method *attributes,
-			  struct err *err)
-{
-	struct method_source **end = &m->sources;
-	struct stat file, other;
-	DIR *stream;
-
-	if (stat(path, &file) < 0 || access(path, X_OK) < 0) {
-		(void)err_set_errno(err, -errno);
-		return -ENOENT;
-	}
 	for (; *end != NULL; end = &(*end)->next)
-		if (stat((*end)->path, &other) == 0 && is_same_file(&file, &other))
-			return err_set(err, -EINVAL, "the directory is already offered");
-	if (trust_check_program_path(path, attributes->uid, err) < 0)
-		return -EACCES;
-	stream = opendir(path);
-	if (stream == NULL) {
-		(void)err_set_errno(err, -errno);
-		return -ENOENT;
-	}
+		if (strcmp((*end)->name, method->name) == 0)
+			return err_set(err, -EINVAL, "duplicate method name");
 	*end = arena_alloc(&m->memory, 1, sizeof(**end));
-	**end = (struct method_source){ .path = arena_copy(&m->memory, span_str(path)),
-					.attributes = *attributes };
-	warn_about_files(*end, stream);
-	(void)closedir(stream); /* it was only read */
+	**end = *method;
 	return 0;
 }
 
 void methods_release(struct methods *m)
 {
-	while (m->first != NULL) {
-		struct method *method = m->first;
-
-		m->first = method->next;
-		if (method->source != NULL)
-			mem_free((char *)(uintptr_t)method->words[0]);
-		mem_free(method->text);
-		mem_free(method);
-	}
+	m->first = NULL;
 	arena_release(&m->memory);
 }
 
@@ -246,8 +137,6 @@ const struct method *method_copy(const struct method *m, struct arena *a)
 
 	*copy = *m;
 	copy->next = NULL;
-	copy->text = NULL;
-	copy->source = NULL;
 	copy->grant_count = copy->webhook_count = copy->event_count = 0;
 	copy->webhooks = copy->events = NULL;
 	copy->arguments = copy->matches = (struct conditions){ .count = 0 };
@@ -270,126 +159,20 @@ void methods_replace(struct methods *m, struct methods *fresh)
 	*fresh = (struct methods){ .first = NULL };
 }
 
-/* Return whether any word of the command names the file, as the program or as its script. */
-static bool uses_file(const struct method *m, const struct stat *file)
-{
-	struct stat other;
-
-	for (size_t i = 0; i < m->count; i++)
-		if ((stat(m->words[i], &other) == 0 && is_same_file(&other, file)) ||
-		    (find_program(m->words[i], &other) && is_same_file(&other, file)))
-			return true;
-	return false;
-}
-
-/* A file that a command uses is not offered, because that would bypass the method's rules. */
-static bool is_offered(const struct methods *m, const char *path)
-{
-	struct stat file;
-
-	if (!find_program(path, &file))
-		return false;
-	for (const struct method *method = m->first; method != NULL && method->source == NULL;
-	     method = method->next)
-		if (uses_file(method, &file))
-			return false;
-	return true;
-}
-
-/* Return the first directory that offers a file with this name, or NULL. */
-static const struct method_source *find_source(const struct methods *m, struct span name)
-{
-	for (const struct method_source *source = m->sources; source != NULL;
-	     source = source->next) {
-		char *path = path_join(span_str(source->path), name);
-		bool is_there = is_offered(m, path);
-
-		mem_free(path);
-		if (is_there)
-			return source;
-	}
-	return NULL;
-}
-
-/* Return the listed method with this name from source. A NULL source stands for the commands. */
-static const struct method *find_listed(const struct methods *m, const struct method_source *source,
-					struct span name)
+const struct method *methods_find(const struct methods *m, struct span name)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
-		if (method->source == source && span_equal(span_str(method->name), name))
+		if (span_equal(span_str(method->name), name))
 			return method;
 	return NULL;
-}
-
-static const struct method *add_file(struct methods *m, const struct method_source *source,
-				     struct span name)
-{
-	struct method *method;
-
-	if (m->count == METHODS_MAX)
-		return NULL;
-	method = add_method(m, mem_copy(name.data, name.len), &source->attributes);
-	method->source = source;
-	method->words[method->count++] = path_join(span_str(source->path), name);
-	m->count++;
-	return method;
-}
-
-const struct method *methods_find(struct methods *m, struct span name)
-{
-	const struct method *method = find_listed(m, NULL, name);
-	const struct method_source *source;
-
-	if (method != NULL || !is_valid_file_name(name))
-		return method;
-	source = find_source(m, name);
-	if (source == NULL)
-		return NULL;
-	method = find_listed(m, source, name);
-	return method != NULL ? method : add_file(m, source, name);
-}
-
-static void scan_directory(struct methods *m, const char *path)
-{
-	DIR *stream = opendir(path);
-	const struct dirent *entry;
-
-	if (stream == NULL)
-		return;
-	while ((entry = readdir(stream)) != NULL)
-		if (entry->d_type != DT_DIR)
-			/* Adds the method if it is new. */
-			(void)methods_find(m, span_str(entry->d_name));
-	(void)closedir(stream); /* it was only read */
-}
-
-void methods_refresh(struct methods *m)
-{
-	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
-		scan_directory(m, source->path);
-}
-
-bool methods_is_offered(const struct methods *m, const struct method *method)
-{
-	return method->source == NULL || find_source(m, span_str(method->name)) == method->source;
-}
-
-static bool has_grant(const struct method *m, enum caller_kind kind)
-{
-	for (size_t i = 0; i < m->grant_count; i++)
-		if (m->grants[i].kind == kind)
-			return true;
-	return false;
 }
 
 bool methods_have_grant(const struct methods *m, enum caller_kind kind)
 {
 	for (const struct method *method = m->first; method != NULL; method = method->next)
-		if (has_grant(method, kind))
-			return true;
-	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
-		if (has_grant(&source->attributes, kind))
-			return true;
+		for (size_t i = 0; i < method->grant_count; i++)
+			if (method->grants[i].kind == kind)
+				return true;
 	return false;
 }
 
@@ -413,9 +196,6 @@ bool methods_allow_user(const struct methods *m, uint32_t uid)
 	for (const struct method *method = m->first; method != NULL; method = method->next)
 		if (is_granted(method, &user))
 			return true;
-	for (const struct method_source *source = m->sources; source != NULL; source = source->next)
-		if (is_granted(&source->attributes, &user))
-			return true;
 	return false;
 }
 
@@ -429,7 +209,5 @@ bool method_allows(const struct method *m, const struct caller *caller)
 		return m->webhook_count > 0; /* its route has selected the method */
 	if (caller->is_admin || is_granted(m, caller))
 		return true;
-	if (m->is_from_section)
-		return m->allows_any && is_remote;
-	return caller->is_trusted;
+	return (m->allows_any && is_remote) || (m->allows_trusted && caller->is_trusted);
 }

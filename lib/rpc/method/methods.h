@@ -1,7 +1,6 @@
 /*
- * The methods that a server offers: commands that --method or a [method] section defines, and the
- * executables in method directories. A call's arguments are appended to the command's words; no
- * shell interprets them.
+ * The methods that a server offers: commands that --method or a [method] section defines.
+ * A call's arguments are appended to the command's words; no shell interprets them.
  */
 #ifndef RPC_METHOD_METHODS_H
 #define RPC_METHOD_METHODS_H
@@ -21,8 +20,7 @@
 enum {
 	METHOD_WORDS_MAX = 64,
 	METHOD_ALLOWED_MAX = 16,
-	METHOD_VARIABLES_BYTES = 512,
-	METHODS_MAX = 10000 /* from all directories */
+	METHOD_VARIABLES_BYTES = 512
 };
 
 /* When a webhook is answered. */
@@ -40,14 +38,11 @@ struct method_grant {
 
 struct method {
 	struct method *next;
-	char *text; /* the storage of name */
 	const char *user; /* NULL: the user of the server */
 	uint32_t uid; /* of user, or 0 */
 	char variables[METHOD_VARIABLES_BYTES]; /* the names to pass, each followed by a comma */
 	const char *settings; /* lines of NAME=VALUE for the environment; NULL: none */
 	const char *directory; /* the working directory; NULL: the server's, or the home of user */
-	const struct method_source *source; /* the method directory that contains it, or NULL */
-	bool is_from_section; /* rather than from the command line */
 	const char *name;
 	const char *words[METHOD_WORDS_MAX + 1]; /* the command; NULL-terminated */
 	size_t count;
@@ -59,6 +54,7 @@ struct method {
 	struct method_grant grants[METHOD_ALLOWED_MAX];
 	size_t grant_count; /* see method_allows */
 	bool allows_any; /* allow = any */
+	bool allows_trusted; /* set by --method; see is_trusted in struct caller */
 	const char *const *webhooks; /* the values of the key webhook: "SCHEME FILE" */
 	size_t webhook_count;
 	struct conditions matches; /* on the fields of a webhook's body */
@@ -68,29 +64,20 @@ struct method {
 	enum method_reply webhook_reply;
 };
 
-/* A directory whose executables are methods. */
-struct method_source {
-	struct method_source *next;
-	const char *path;
-	struct method attributes; /* copied into each of its methods */
-};
-
 /* A zeroed struct has no methods. */
 struct methods {
-	struct method *first, **last;
-	struct method_source *sources; /* in order of precedence */
-	size_t count; /* methods found in the directories */
-	struct arena memory; /* for the directories, and the strings of commands */
+	struct method *first;
+	struct arena memory; /* for the methods and their strings */
 };
 
 /* Free all methods. */
 void methods_release(struct methods *m);
 
 /*
- * Return the method with this name, or NULL if none is offered. A new file in a directory is
- * added to the list. The result is valid until methods_release or methods_replace.
+ * Return the method with this name, or NULL if none is offered. The result is valid until
+ * methods_release or methods_replace.
  */
-const struct method *methods_find(struct methods *m, struct span name);
+const struct method *methods_find(const struct methods *m, struct span name);
 
 /*
  * Return a copy of the method in the arena, which survives methods_release. It is only for running
@@ -116,15 +103,6 @@ bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 /* Return whether any method has a grant for this local user. */
 bool methods_allow_user(const struct methods *m, uint32_t uid);
 
-/*
- * Scan the directories for new methods. Those that have disappeared stay in the list at m->first,
- * so check each with methods_is_offered.
- */
-void methods_refresh(struct methods *m);
-
-/* Return whether the method may be offered now. A file in a directory may have changed. */
-bool methods_is_offered(const struct methods *m, const struct method *method);
-
 /* --- Building, for method_section. Each function returns 0, or sets err and a negative errno. */
 
 /* Set the user of the command. The name is borrowed. */
@@ -139,11 +117,7 @@ int method_add_grant(struct method *m, const char *who, struct err *err);
 /* Replace the first word with the path of the program, and check it (os/trust.h). */
 int method_resolve_program(struct method *m, struct arena *a, struct err *err);
 
-/* Add a shallow copy of a method with a command. Only its name is copied deeply. */
+/* Add a shallow copy of a method, whose strings must be in m->memory. */
 int methods_add(struct methods *m, const struct method *method, struct err *err);
-
-/* Add a directory, with a shallow copy of the attributes of its methods. */
-int methods_add_directory(struct methods *m, const char *path, const struct method *attributes,
-			  struct err *err);
 
 #endif

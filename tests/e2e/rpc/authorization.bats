@@ -22,15 +22,13 @@ teardown()
 # the global keys of the configuration.
 start()
 {
-	mkdir methods
-	cat >methods/script <<-END
+	cat >script <<-END
 		#!/bin/sh
 		echo "\$RPC_METHOD \$RPC_CALLER" >>"$PWD/runs"
 		echo classified
 	END
-	cp methods/script script
 	echo 'while [ -e holding ]; do timeout 0.05 tail -f /dev/null; done' >hold
-	chmod 755 methods methods/script script
+	chmod 755 script
 	touch holding runs
 	(umask 077 && echo "$token" >hooked.secret)
 	make_key other.secret
@@ -51,9 +49,6 @@ start()
 		[method other]
 		command = $PWD/script
 		webhook = bearer $PWD/other.secret
-		[directory scripts]
-		path = $PWD/methods
-		allow = $granted
 	END
 	hook=127.0.0.1:$(free_port)
 	serve_from_file --listen "unix:$PWD/socket" --hook-listen "$hook" --state-dir "$PWD/state" \
@@ -175,7 +170,7 @@ check_columns()
 	check_columns none cert owner admin
 	wait "$served"
 	admin="(user|uid):[^ ]*"
-	run -1 grep -Ev "^((deploy|script) cert:owner|hooked webhook:bearer|[a-z]* $admin)\$" runs
+	run -1 grep -Ev "^(deploy cert:owner|hooked webhook:bearer|[a-z]* $admin)\$" runs
 }
 
 @test "authorization: peers with and without a shared key" {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The [method] and [directory] sections of rpc.conf.
+# The [method] sections of rpc.conf.
 # shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts are quoted
 
 bats_require_minimum_version 1.5.0
@@ -37,18 +37,16 @@ check_config()
 	assert_stderr_has "$2"
 }
 
-@test "methods: conditions apply to native calls, JSON-RPC and directories" {
-	mkdir -m 755 ops
+@test "methods: conditions apply to native calls and JSON-RPC" {
 	script record 'echo "$*" | tee -a runs'
-	cp -p record ops/restart
 	configure <<-'END'
 		[method deploy]
 		command = ./record 'a  b'
 		allow = any
 		argument = version matches v[0-9]+
 		argument = stage? in staging production
-		[directory ops]
-		path = ops
+		[method restart]
+		command = ./record
 		allow = any
 		argument = unit... in web db
 	END
@@ -71,27 +69,16 @@ check_config()
 }
 
 @test "methods: a section is only for administrators unless it allows a caller" {
-	mkdir -m 755 first second
-	script first/both 'echo first'
-	script second/both 'echo second'
 	configure 'listen = unix:socket' <<-'END'
 		[method closed]
 		command = echo closed
-		[directory first]
-		path = first
-		[directory second]
-		path = second
-		allow = any
 	END
 	serve_from_file
 	[ -z "$(rpc list "$server")" ]
 	refuses 'does not allow anonymous' closed
-	refuses 'does not allow anonymous' both
 	[ "$(rpc call --no-input unix:socket closed)" = closed ]
 	[ "$(stat -c %a socket)" = 600 ]
-	rm first/both
-	[ "$(rpc call --no-input "$server" both)" = second ]
-	[ "$(rpc list unix:socket | cut -f 1 | xargs)" = 'closed both' ]
+	[ "$(rpc list unix:socket | cut -f 1)" = closed ]
 }
 
 @test "methods: the directory, environment and timeout apply, with and without a key" {
@@ -197,8 +184,6 @@ check_config()
 		64|balanced quotes|[method b]|command = echo 'a
 		66|rpc.conf:6: [method b]: cannot find the program|[method b]|command = absent
 		64|must not begin with|[method rpc.b]|command = true
-		64|path is required|[directory b]
-		66|rpc.conf:6: [directory b]: cannot use absent|[directory b]|path = absent
 		0|the argument v may begin with "-"|argument = v matches [a-z-]+
 		0|$HOME is passed to|[method b]|command = echo $HOME
 	END
@@ -206,19 +191,15 @@ check_config()
 
 @test "methods: root runs nothing that another user can replace" {
 	needs_root
-	mkdir -m 755 bin ops
+	mkdir -m 755 bin
 	script bin/run 'touch ran'
 	ln -s bin/run link
-	ln -s ../bin/run ops/run
-	configure '[directory ops]' 'path = ops' 'allow = any' </dev/null
+	configure '[method run]' 'command = ./link' 'allow = any' </dev/null
 	serve_from_file
 	chown nobody bin/run
 	run -126 rpc call --no-input "$server" run
 	log_has 'not running method run: .*bin/run belongs to another user'
 	[ ! -e ran ]
-	chmod 1777 ops
-	check_config 77 'other users can write to'
-	configure '[method a]' 'command = ./link' </dev/null
 	check_config 77 'bin/run belongs to another user'
 	echo 'user = nobody' >>rpc.conf
 	rpc serve --config rpc.conf --check-config

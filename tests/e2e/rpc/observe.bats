@@ -111,10 +111,8 @@ logged_calls()
 }
 
 @test "metrics: the number of method labels is bounded" {
-	mkdir methods
-	touch methods/m{1..520}
-	chmod +x methods/*
-	offer_directory methods
+	printf '[method m%d]\ncommand = true\n' {1..519} >offered.conf
+	offer m520 true
 	serve
 	curl -s "http://$server/metrics" | grep '^rpc_calls_total.*outcome="ok"' >labels
 	[ "$(wc -l <labels)" = 501 ]

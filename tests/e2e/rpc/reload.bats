@@ -128,22 +128,19 @@ connection_count()
 	run -22 curl -sf -H 'Origin: http://old.example' "http://$server/livez"
 }
 
-@test "reload: new limits and a new directory take effect" {
-	mkdir methods
-	ln -s "$(type -P cat)" methods/copy
-	directory=$'[directory all]\npath = methods\nallow = any'
+@test "reload: new limits and a new method take effect" {
 	configure insecure=yes slots=1 "$(method block 'tail -f /dev/null')"
 	serve_from_file
 	for _ in 1 2 3; do
 		rpc call --no-input -r 0 "$server" block 2>/dev/null 3>&- 4>&- &
 	done
 	wait_until 30 has_count waiting 2
-	configure insecure=yes slots=4 max-in=1K "$directory"
+	configure insecure=yes slots=4 max-in=1K "$(method copy cat)"
 	reload
 	wait_until 30 has_count running 3
 	[ "$(rpc call "$server" copy <<<small)" = small ]
 	run -65 rpc call "$server" copy < <(seq 1000)
-	configure insecure=yes slots=1 queue=1 "$directory"
+	configure insecure=yes slots=1 queue=1 "$(method copy cat)"
 	reload
 	run -75 rpc call --no-input -r 0 "$server" copy
 	has_count running 3

@@ -66,19 +66,12 @@ load ../../lib/tls
 	[ "$(rpc call --no-input "$server" count "${words[@]}")" = 1000010 ]
 }
 
-@test "rpc: a directory offers executables as methods, and a method can run as another user" {
-	mkdir methods
-	printf '#!/bin/sh\necho "$RPC_METHOD $RPC_CALLER"\n' >methods/one
-	chmod +x methods/one
-	echo text >methods/two
-	offer_directory methods
+@test "rpc: a command is told its method and caller, and can run as another user" {
+	offer one 'printenv RPC_METHOD RPC_CALLER'
 	serve
-	[ "$(rpc call --no-input "$server" one)" = "one anonymous" ]
+	[ "$(rpc call --no-input "$server" one)" = $'one\nanonymous' ]
 	run -127 rpc call --no-input "$server" two
-	run -127 rpc call --no-input "$server" ../methods/one
 	[ "$(rpc list "$server")" = $'one\tonce\t0\t' ]
-	cp methods/one methods/new
-	[ "$(rpc call --no-input "$server" new)" = "new anonymous" ]
 	needs_root
 	stop_server
 	offer id 'id -un' 'user = nobody'

@@ -215,37 +215,6 @@ refuses_to_start()
 	run -77 rpc call --no-input "$server" two a b c
 }
 
-@test "rpc: a directory offers no backup files, and no file that a method restricts" {
-	mkdir -p methods/directory
-	for name in open open.sh open.{bak,orig,dpkg-old,sh.1,old.sh} open~ direct script found; do
-		printf '#!/bin/sh\necho "$@"\n' >"methods/$name"
-		chmod +x "methods/$name"
-	done
-	ln -s direct methods/link
-	offer_directory methods
-	offer a ./methods/direct "allow = uid:$EUID"
-	offer b 'sh methods/script' "allow = uid:$EUID"
-	offer c found "allow = uid:$EUID"
-	PATH=$PATH:$PWD/methods serve
-	for name in open.bak directory direct link script found; do
-		run -127 rpc call --no-input "$server" "$name"
-	done
-	[ "$(rpc list "$server" | cut -f 1 | sort)" = $'open\nopen.sh' ]
-	grep -q 'not offering methods/open.bak' log
-	run -77 rpc call --no-input "$server" open x
-	ln -f methods/direct methods/open
-	run -127 rpc call --no-input "$server" open
-}
-
-@test "rpc: the keys of a directory apply to each of its methods" {
-	mkdir methods
-	ln -s "$(command -v basename)" methods/base
-	offer_directory methods 'argument = path any' "allow = uid:$EUID"
-	serve -l unix:socket
-	[ "$(rpc call --no-input unix:socket base a/b)" = b ]
-	run -77 rpc call --no-input "$server" base a/b
-}
-
 @test "rpc: a command inherits only standard variables and those that env names" {
 	export SECRET=hidden WANTED=shown LC_PAPER=C HOLDFAST_USER=name:password RPC_KEY_FILE=key
 	offer more env 'env = WANTED' 'env = HOLDFAST_USER'
