@@ -47,11 +47,6 @@ static void on_output(void *arg, int stream, struct span piece)
 	buf_add(&a->text, piece);
 }
 
-static void on_room(void *arg)
-{
-	(void)arg; /* there is no input */
-}
-
 static void on_end(void *arg, const struct retry_result *result)
 {
 	struct admin_context *a = arg;
@@ -68,9 +63,7 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 	struct targets targets;
 	struct admin_context a = { .text = BUF_INIT(LIMIT_RECORD_BYTES) };
 	enum exit_code code = targets_open(&targets, &c->target);
-	const struct retry_events events = {
-		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = &a
-	};
+	const struct retry_events events = { .on_output = on_output, .on_end = on_end, .arg = &a };
 	struct retry *retry;
 
 	if (code == EXIT_YES)

@@ -26,11 +26,6 @@ static void on_output(void *arg, int stream, struct span piece)
 		buf_add(&s->output, piece);
 }
 
-static void on_room(void *arg)
-{
-	(void)arg; /* the calls have no input */
-}
-
 static void on_end(void *arg, const struct retry_result *result)
 {
 	struct session *s = arg;
@@ -49,9 +44,7 @@ static void call_method(struct session *s, struct span method)
 					     .count = 1,
 					     .method = method,
 					     .key = SPAN_LITERAL("") };
-	const struct retry_events events = {
-		.on_output = on_output, .on_room = on_room, .on_end = on_end, .arg = s
-	};
+	const struct retry_events events = { .on_output = on_output, .on_end = on_end, .arg = s };
 
 	retry_end_input(retry_start(&config, &events));
 	(void)loop_run(s->loop);

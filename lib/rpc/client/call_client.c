@@ -1,6 +1,6 @@
 /*
- * Requests wait in a list until the server has greeted the client, and only then can be sent. When
- * the connection fails, all requests end, and the next request makes a new connection.
+ * A request can be sent only after the server has greeted the client. When the connection fails,
+ * the request ends, and the next request makes a new connection.
  *
  * The server greets only a client that it has authenticated. A refused key or certificate therefore
  * always means that no call was sent, even in TLS 1.3, where the refusal follows the handshake.
@@ -13,7 +13,6 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "collections/list.h"
 #include "net/dial.h"
 #include "net/lookup.h"
 #include "net/socket.h"
@@ -39,10 +38,9 @@ enum state {
 	PROBING /* ready, and the server must send a frame before the timer expires */
 };
 
-struct call_request {
-	struct call_request *next, **prev_next;
-	struct call_client *client;
-	struct call_events events; /* on_end is NULL after call_client_drop */
+/* All members are zero while the client has no request. */
+struct request {
+	struct call_events events;
 	uint32_t number; /* 0: not sent yet */
 	int64_t room; /* flow-control credit for input, in bytes */
 	uint32_t taken[3]; /* output bytes consumed but not yet credited, by stream */
@@ -53,8 +51,8 @@ struct call_client {
 	struct call_client_config config;
 	char *address;
 	enum state state;
-	struct call_request *sent, *unsent; /* both newest first */
-	uint32_t last;
+	struct request request;
+	uint32_t last; /* the highest call number so far */
 	struct loop_timer *timer;
 	uint64_t connect_by_ms;
 	struct loop_poll *poll; /* for a socket that is connecting */
@@ -66,17 +64,6 @@ struct call_client {
 	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
 	bool is_freed; /* the end of the lookup frees the memory */
 };
-
-/* Move all requests to another list, which reverses their order. */
-static void move_all(struct call_request **from, struct call_request **to)
-{
-	while (*from != NULL) {
-		struct call_request *r = *from;
-
-		*from = r->next;
-		LIST_PUSH(to, r);
-	}
-}
 
 static void enter_state(struct call_client *c, enum state state, uint64_t until_ms)
 {
@@ -91,12 +78,16 @@ static uint64_t time_after(const struct call_client *c, uint64_t ms)
 
 /* --- Ending calls. */
 
-static void finish_request(struct call_request *r, const struct call_result *result)
+static void forget_request(struct call_client *c)
 {
-	struct call_events events = r->events;
+	c->request = (struct request){ .number = 0 };
+}
 
-	LIST_UNLINK(r);
-	mem_free(r);
+static void finish_request(struct call_client *c, const struct call_result *result)
+{
+	struct call_events events = c->request.events;
+
+	forget_request(c);
 	if (events.on_end != NULL)
 		events.on_end(events.arg, result);
 }
@@ -110,20 +101,16 @@ static void close_socket(struct call_client *c)
 	c->fd = -1;
 }
 
-/* End all requests. Any that their callbacks create belong to the next connection. */
+/* End the request, if any. One that its callback creates belongs to the next connection. */
 static void disconnect(struct call_client *c, const struct call_result *of_unsent)
 {
 	const struct call_result lost = { .outcome = CALL_LOST, .why = c->why.text };
-	struct call_request *ending = NULL;
 
 	close_socket(c);
 	call_link_free(c->link);
 	c->link = NULL;
 	enter_state(c, IDLE, UINT64_MAX);
-	move_all(&c->sent, &ending);
-	move_all(&c->unsent, &ending);
-	while (ending != NULL)
-		finish_request(ending, call_client_is_sent(ending) ? &lost : of_unsent);
+	finish_request(c, call_client_is_sent(c) ? &lost : of_unsent);
 }
 
 /* Disconnect after a failure. The caller has stored the reason in c->why. */
@@ -135,46 +122,43 @@ static void fail(struct call_client *c, int error)
 
 /* --- Frames from the server. */
 
-static struct call_request *find(const struct call_client *c, uint32_t number)
+static void deliver_output(struct call_client *c, int stream, struct span piece)
 {
-	struct call_request *r = c->sent;
-
-	while (r != NULL && r->number != number)
-		r = r->next;
-	return r;
-}
-
-static void deliver_output(struct call_request *r, int stream, struct span piece)
-{
-	struct call_client *c = r->client;
-	uint32_t number = r->number;
+	struct request *r = &c->request;
 
 	r->taken[stream] += (uint32_t)piece.len;
 	if (r->taken[stream] >= CREDIT_BYTES) {
-		call_write_credit(call_link_out(c->link), number, (unsigned)stream,
+		call_write_credit(call_link_out(c->link), r->number, (unsigned)stream,
 				  r->taken[stream]);
 		r->taken[stream] = 0;
 	}
-	if (r->events.on_end != NULL)
-		r->events.on_output(r->events.arg, stream, piece);
+	r->events.on_output(r->events.arg, stream, piece);
 }
 
-static int add_credit(struct call_request *r, struct span payload)
+static void on_room(void *arg)
+{
+	const struct call_client *c = arg;
+
+	if (c->request.room > 0 && c->request.events.on_room != NULL)
+		c->request.events.on_room(c->request.events.arg);
+}
+
+static int add_credit(struct call_client *c, struct span payload)
 {
 	unsigned stream;
 	uint32_t bytes;
-	bool was_full = r->room <= 0;
+	bool was_full = c->request.room <= 0;
 
 	if (call_read_credit(payload, &stream, &bytes) < 0 || stream != STDIN_FILENO ||
 	    bytes > 2 * CALL_WINDOW_BYTES)
 		return -EBADMSG;
-	r->room += bytes;
-	if (was_full && r->room > 0 && r->events.on_end != NULL && r->events.on_room != NULL)
-		r->events.on_room(r->events.arg);
+	c->request.room += bytes;
+	if (was_full)
+		on_room(c);
 	return 0;
 }
 
-static int read_end(struct call_request *r, const struct call_frame *frame)
+static int read_end(struct call_client *c, const struct call_frame *frame)
 {
 	struct call_result result = { .outcome = CALL_COMPLETED };
 
@@ -183,25 +167,23 @@ static int read_end(struct call_request *r, const struct call_frame *frame)
 	if ((frame->type == CALL_REFUSED ? call_read_refused(frame->payload, &result.refused)
 					 : call_read_end(frame->payload, &result.end)) < 0)
 		return -EBADMSG;
-	finish_request(r, &result);
+	finish_request(c, &result);
 	return 0;
 }
 
-static int deliver_job(const struct call_request *r, struct span payload)
+static int deliver_job(const struct call_client *c, struct span payload)
 {
 	struct call_job job;
 
-	if (r->events.on_job == NULL || call_read_job(payload, &job) < 0)
+	if (c->request.events.on_job == NULL || call_read_job(payload, &job) < 0)
 		return -EBADMSG;
-	if (r->events.on_end != NULL)
-		r->events.on_job(r->events.arg, &job);
+	c->request.events.on_job(c->request.events.arg, &job);
 	return 0;
 }
 
 static int read_greeting(struct call_client *c, const struct call_frame *frame)
 {
 	struct call_result result = { .outcome = CALL_WAS_REFUSED };
-	struct call_request *waiting = NULL;
 
 	if (frame->type == CALL_REFUSED &&
 	    call_read_refused(frame->payload, &result.refused) == 0) {
@@ -214,21 +196,14 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
 	memcpy(c->server_id, frame->payload.data + sizeof(c->scope), sizeof(c->server_id));
 	enter_state(c, READY, time_after(c, LOOK_MS));
-	move_all(&c->unsent, &waiting);
-	while (waiting != NULL) {
-		struct call_request *r = waiting;
-
-		LIST_UNLINK(r);
-		LIST_PUSH(&c->unsent, r);
-		r->events.on_ready(r->events.arg);
-	}
+	if (call_client_has_request(c))
+		c->request.events.on_ready(c->request.events.arg);
 	return 0;
 }
 
 static int on_frame(void *arg, const struct call_frame *frame)
 {
 	struct call_client *c = arg;
-	struct call_request *r = find(c, frame->call);
 
 	if (c->state == AWAITING_HELLO)
 		return read_greeting(c, frame);
@@ -236,32 +211,20 @@ static int on_frame(void *arg, const struct call_frame *frame)
 		enter_state(c, READY, time_after(c, LOOK_MS));
 	if (frame->type == CALL_DRAINING)
 		return 0; /* the server refuses new calls itself */
-	if (r == NULL)
+	if (!call_client_is_sent(c) || frame->call != c->request.number)
 		return frame->call > c->last ? -EBADMSG : 0;
 	if (frame->type == CALL_OUTPUT || frame->type == CALL_ERRORS) {
-		deliver_output(r, frame->type == CALL_OUTPUT ? STDOUT_FILENO : STDERR_FILENO,
+		deliver_output(c, frame->type == CALL_OUTPUT ? STDOUT_FILENO : STDERR_FILENO,
 			       frame->payload);
 		return 0;
 	}
 	if (frame->type == CALL_CREDIT)
-		return add_credit(r, frame->payload);
+		return add_credit(c, frame->payload);
 	if (frame->type == CALL_JOB)
-		return deliver_job(r, frame->payload);
+		return deliver_job(c, frame->payload);
 	if (frame->type == CALL_END || frame->type == CALL_REFUSED)
-		return read_end(r, frame);
+		return read_end(c, frame);
 	return -EBADMSG;
-}
-
-static void on_room(void *arg)
-{
-	const struct call_client *c = arg;
-	struct call_request *next;
-
-	for (struct call_request *r = c->sent; r != NULL; r = next) {
-		next = r->next;
-		if (r->room > 0 && r->events.on_end != NULL && r->events.on_room != NULL)
-			r->events.on_room(r->events.arg);
-	}
 }
 
 static void on_link_end(void *arg, int error)
@@ -449,15 +412,17 @@ static void on_time(void *arg)
 
 /* --- Public interface. */
 
-struct call_request *call_client_request(struct call_client *c, const struct call_events *events)
+void call_client_request(struct call_client *c, const struct call_events *events)
 {
-	struct call_request *r = mem_zalloc(1, sizeof(*r));
-
-	*r = (struct call_request){ .client = c, .events = *events };
-	LIST_PUSH(&c->unsent, r);
+	assert(!call_client_has_request(c));
+	c->request.events = *events;
 	if (c->state == IDLE)
 		enter_state(c, IDLE, time_after(c, 0));
-	return r;
+}
+
+bool call_client_has_request(const struct call_client *c)
+{
+	return c->request.events.on_end != NULL;
 }
 
 bool call_client_is_ready(const struct call_client *c)
@@ -478,86 +443,71 @@ struct span call_client_server_id(const struct call_client *c)
 }
 
 /* Give the request its number, and return the queue for its first frame. */
-static struct buf *begin_request(struct call_request *r)
+static struct buf *begin_request(struct call_client *c)
 {
-	struct call_client *c = r->client;
-
 	assert(call_client_is_ready(c));
-	assert(!call_client_is_sent(r));
-	LIST_UNLINK(r);
-	LIST_PUSH(&c->sent, r);
-	r->number = ++c->last;
-	r->room = CALL_WINDOW_BYTES;
+	assert(!call_client_is_sent(c));
+	c->request.number = ++c->last;
+	c->request.room = CALL_WINDOW_BYTES;
 	return call_link_out(c->link);
 }
 
-void call_client_send(struct call_request *r, const struct call_start *start,
+void call_client_send(struct call_client *c, const struct call_start *start,
 		      const char *const *arguments)
 {
-	struct buf *out = begin_request(r);
+	struct buf *out = begin_request(c);
 
-	call_write_start(out, r->number, start, arguments);
+	call_write_start(out, c->request.number, start, arguments);
 }
 
-void call_client_send_job_request(struct call_request *r, const struct call_job_request *request)
+void call_client_send_job_request(struct call_client *c, const struct call_job_request *request)
 {
-	struct buf *out = begin_request(r);
+	struct buf *out = begin_request(c);
 
-	call_write_job_request(out, r->number, request);
+	call_write_job_request(out, c->request.number, request);
 }
 
-bool call_client_is_sent(const struct call_request *r)
+bool call_client_is_sent(const struct call_client *c)
 {
-	return r->number != 0;
+	return c->request.number != 0;
 }
 
-/* The link is gone while disconnect() is ending the requests one by one. */
-static void write_frame(const struct call_request *r, enum call_type type, struct span payload)
+static void write_frame(const struct call_client *c, enum call_type type, struct span payload)
 {
-	assert(call_client_is_sent(r));
-	if (r->client->link != NULL)
-		call_write(call_link_out(r->client->link), type, r->number, payload);
+	assert(call_client_is_sent(c));
+	call_write(call_link_out(c->link), type, c->request.number, payload);
 }
 
-size_t call_client_room(const struct call_request *r)
+size_t call_client_room(const struct call_client *c)
 {
-	const struct call_client *c = r->client;
-
-	if (r->is_whole || r->room <= 0 || c->link == NULL || call_link_is_full(c->link))
+	if (c->request.is_whole || c->request.room <= 0 || call_link_is_full(c->link))
 		return 0;
-	return r->room < CALL_DATA_BYTES_MAX ? (size_t)r->room : CALL_DATA_BYTES_MAX;
+	return c->request.room < CALL_DATA_BYTES_MAX ? (size_t)c->request.room
+						     : CALL_DATA_BYTES_MAX;
 }
 
-void call_client_write(struct call_request *r, struct span bytes)
+void call_client_write(struct call_client *c, struct span bytes)
 {
-	r->room -= (int64_t)bytes.len;
-	write_frame(r, CALL_INPUT, bytes);
+	c->request.room -= (int64_t)bytes.len;
+	write_frame(c, CALL_INPUT, bytes);
 }
 
-void call_client_end_input(struct call_request *r)
+void call_client_end_input(struct call_client *c)
 {
-	r->is_whole = true;
-	write_frame(r, CALL_INPUT_END, SPAN_LITERAL(""));
+	c->request.is_whole = true;
+	write_frame(c, CALL_INPUT_END, SPAN_LITERAL(""));
 }
 
-void call_client_cancel(struct call_request *r)
+void call_client_cancel(struct call_client *c)
 {
-	write_frame(r, CALL_CANCEL, SPAN_LITERAL(""));
+	write_frame(c, CALL_CANCEL, SPAN_LITERAL(""));
 }
 
-void call_client_drop(struct call_request *r)
+void call_client_drop(struct call_client *c)
 {
-	r->events.on_end = NULL;
-	if (call_client_is_sent(r))
-		call_client_cancel(r);
-	else
-		finish_request(r, NULL);
-}
-
-void call_client_abandon(struct call_request *r)
-{
-	assert(call_client_is_sent(r));
-	r->events.on_end = NULL;
+	if (call_client_is_sent(c))
+		call_client_cancel(c);
+	forget_request(c);
 }
 
 /* Any frame counts as the response, even a refusal. No request has the number of the ping. */
@@ -572,13 +522,9 @@ void call_client_probe(struct call_client *c, uint64_t timeout_ms)
 	enter_state(c, PROBING, time_after(c, timeout_ms));
 }
 
-void call_client_close_idle(struct call_client *c)
+void call_client_close(struct call_client *c)
 {
-	if (c->unsent != NULL)
-		return;
-	for (const struct call_request *r = c->sent; r != NULL; r = r->next)
-		if (r->events.on_end != NULL)
-			return;
+	forget_request(c);
 	fail(c, 0);
 }
 
@@ -604,13 +550,6 @@ void call_client_free(struct call_client *c)
 		return;
 	close_socket(c);
 	call_link_free(c->link);
-	move_all(&c->unsent, &c->sent);
-	while (c->sent != NULL) {
-		struct call_request *r = c->sent;
-
-		c->sent = r->next;
-		mem_free(r);
-	}
 	loop_timer_free(c->timer);
 	mem_free(c->address);
 	c->is_freed = true;

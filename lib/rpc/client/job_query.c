@@ -25,7 +25,6 @@ struct job_query {
 	struct job_query_events events;
 	struct call_job_request request;
 	char id[CALL_JOB_ID_BYTES_MAX]; /* storage for request.id */
-	struct call_request *call; /* NULL between attempts */
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
 	uint64_t described; /* JOB frames in the current response */
@@ -35,9 +34,7 @@ struct job_query {
 
 static void stop(struct job_query *q)
 {
-	if (q->call != NULL)
-		call_client_drop(q->call);
-	q->call = NULL;
+	call_client_drop(q->config.client);
 	loop_timer_set(q->retry_timer, UINT64_MAX);
 	loop_timer_set(q->deadline_timer, UINT64_MAX);
 }
@@ -104,7 +101,6 @@ static void on_end(void *arg, const struct call_result *result)
 	uint64_t now_ms = loop_now_ms(q->config.loop);
 	struct refusal_meaning failure;
 
-	q->call = NULL;
 	if (result->outcome == CALL_COMPLETED) {
 		q->failures = 0;
 		if (q->request.action == CALL_JOB_LIST && q->described >= CALL_JOBS_PER_PAGE)
@@ -130,7 +126,7 @@ static void send_request(void *arg)
 
 	q->was_sent = true;
 	q->described = 0;
-	call_client_send_job_request(q->call, &q->request);
+	call_client_send_job_request(q->config.client, &q->request);
 }
 
 static void start_attempt(void *arg)
@@ -142,7 +138,7 @@ static void start_attempt(void *arg)
 					    .on_end = on_end,
 					    .arg = q };
 
-	q->call = call_client_request(q->config.client, &events);
+	call_client_request(q->config.client, &events);
 	if (call_client_is_ready(q->config.client))
 		send_request(q);
 }

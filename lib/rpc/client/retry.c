@@ -29,9 +29,7 @@ enum {
 };
 
 struct attempt {
-	struct retry *owner;
-	struct call_request *request; /* NULL: none */
-	struct loop_timer *failover; /* gives up on a server that has not greeted the client */
+	struct call_client *client; /* config.targets[target] */
 	size_t target;
 	size_t sent; /* bytes of the retained input sent in this attempt */
 	uint64_t written[3]; /* output bytes received in this attempt, by stream */
@@ -44,6 +42,7 @@ struct retry {
 	struct retry_events events;
 	struct attempt current;
 	struct loop_timer *retry_timer, *deadline_timer;
+	struct loop_timer *failover_timer; /* gives up on a server that has not sent a greeting */
 	struct buf input;
 	bool is_input_discarded, is_input_complete;
 	bool has_output; /* some output has been passed on */
@@ -57,38 +56,22 @@ struct retry {
 	struct retry_result result; /* the last failure */
 };
 
-static bool is_sent(const struct attempt *t)
+static void drop(struct retry *a)
 {
-	return t->request != NULL && call_client_is_sent(t->request);
-}
-
-static void drop(struct attempt *t)
-{
-	if (t->request != NULL)
-		call_client_drop(t->request);
-	t->request = NULL;
-	loop_timer_set(t->failover, UINT64_MAX);
+	call_client_drop(a->current.client);
+	loop_timer_set(a->failover_timer, UINT64_MAX);
 }
 
 void retry_free(struct retry *a)
 {
 	if (a == NULL)
 		return;
-	drop(&a->current);
-	loop_timer_free(a->current.failover);
+	drop(a);
+	loop_timer_free(a->failover_timer);
 	loop_timer_free(a->retry_timer);
 	loop_timer_free(a->deadline_timer);
 	buf_release(&a->input);
 	mem_free(a);
-}
-
-void retry_abandon(struct retry *a)
-{
-	if (is_sent(&a->current)) {
-		call_client_abandon(a->current.request);
-		a->current.request = NULL;
-	}
-	retry_free(a);
 }
 
 static void fail(struct retry *a, enum exit_code code, const char *why)
@@ -124,50 +107,47 @@ static void give_up(struct retry *a)
 
 static void on_output(void *arg, int stream, struct span piece)
 {
-	struct attempt *t = arg;
-	struct retry *a = t->owner;
-	uint64_t begin = t->written[stream];
+	struct retry *a = arg;
+	uint64_t begin = a->current.written[stream];
 
-	t->written[stream] += piece.len;
+	a->current.written[stream] += piece.len;
 	a->has_output = true;
-	if (t->written[stream] <= a->passed[stream])
+	if (a->current.written[stream] <= a->passed[stream])
 		return;
 	piece = span_from(piece, (size_t)(a->passed[stream] - begin));
-	a->passed[stream] = t->written[stream];
+	a->passed[stream] = a->current.written[stream];
 	if (stream == STDERR_FILENO)
-		t->new_errors += piece.len;
+		a->current.new_errors += piece.len;
 	a->events.on_output(a->events.arg, stream, piece);
 }
 
 /* --- Input. */
 
-static void send_input(struct attempt *t)
+static void send_input(struct retry *a)
 {
-	struct retry *a = t->owner;
-	struct span rest = span_from(buf_span(&a->input), t->sent);
+	struct span rest = span_from(buf_span(&a->input), a->current.sent);
 
-	if (!is_sent(t))
+	if (!call_client_is_sent(a->current.client))
 		return;
-	while (rest.len > 0 && call_client_room(t->request) > 0) {
+	while (rest.len > 0 && call_client_room(a->current.client) > 0) {
 		struct span piece = rest;
 
-		if (piece.len > call_client_room(t->request))
-			piece.len = call_client_room(t->request);
-		call_client_write(t->request, piece);
-		t->sent += piece.len;
+		if (piece.len > call_client_room(a->current.client))
+			piece.len = call_client_room(a->current.client);
+		call_client_write(a->current.client, piece);
+		a->current.sent += piece.len;
 		rest = span_from(rest, piece.len);
 	}
 	if (a->is_input_complete && rest.len == 0 && !a->is_input_discarded)
-		call_client_end_input(t->request);
+		call_client_end_input(a->current.client);
 }
 
 static void on_room(void *arg)
 {
-	struct attempt *t = arg;
-	struct retry *a = t->owner;
+	struct retry *a = arg;
 
-	if (!a->is_input_discarded && t->sent < a->input.size)
-		send_input(t);
+	if (!a->is_input_discarded && a->current.sent < a->input.size)
+		send_input(a);
 	if (retry_room(a) > 0)
 		a->events.on_room(a->events.arg);
 }
@@ -175,7 +155,7 @@ static void on_room(void *arg)
 /* Return whether input can go directly to the server, because no retained byte precedes it. */
 static bool can_write_directly(const struct retry *a)
 {
-	return a->current.request != NULL &&
+	return call_client_has_request(a->current.client) &&
 	       (a->is_input_discarded || a->current.sent == a->input.size);
 }
 
@@ -185,7 +165,7 @@ size_t retry_room(const struct retry *a)
 		return 0;
 	if (!a->is_input_discarded && a->input.size < INPUT_RETAINED)
 		return INPUT_RETAINED - a->input.size;
-	return can_write_directly(a) ? call_client_room(a->current.request) : 0;
+	return can_write_directly(a) ? call_client_room(a->current.client) : 0;
 }
 
 void retry_write(struct retry *a, struct span bytes)
@@ -193,23 +173,23 @@ void retry_write(struct retry *a, struct span bytes)
 	/* A retry may have begun since retry_room offered the room. */
 	if (!a->is_input_discarded && (a->input.size < INPUT_RETAINED || !can_write_directly(a))) {
 		buf_add(&a->input, bytes);
-		send_input(&a->current);
+		send_input(a);
 		return;
 	}
 	/* The input is too large to retain, so the call ends when this attempt does. */
 	a->is_input_discarded = true;
 	buf_release(&a->input);
-	assert(a->current.request != NULL);
-	call_client_write(a->current.request, bytes);
+	assert(call_client_has_request(a->current.client));
+	call_client_write(a->current.client, bytes);
 }
 
 void retry_end_input(struct retry *a)
 {
 	a->is_input_complete = true;
-	if (a->is_input_discarded && a->current.request != NULL)
-		call_client_end_input(a->current.request);
+	if (a->is_input_discarded && call_client_has_request(a->current.client))
+		call_client_end_input(a->current.client);
 	else
-		send_input(&a->current);
+		send_input(a);
 }
 
 /* --- Ending an attempt. */
@@ -284,20 +264,18 @@ static bool is_pinned(const struct retry *a)
 
 static void on_end(void *arg, const struct call_result *result)
 {
-	struct attempt *t = arg;
-	struct retry *a = t->owner;
+	struct retry *a = arg;
 	uint64_t now_ms = loop_now_ms(a->config.loop), delay_ms;
 	bool is_last;
 
-	t->request = NULL;
-	loop_timer_set(t->failover, UINT64_MAX);
+	loop_timer_set(a->failover_timer, UINT64_MAX);
 	is_last = record_outcome(a, result) || a->is_stopping || !may_retry(a);
 	if (result->outcome == CALL_COMPLETED) {
 		finish(a);
 		return;
 	}
 	if (is_pinned(a))
-		a->next = t->target;
+		a->next = a->current.target;
 	delay_ms = a->used < a->config.count && !is_pinned(a) ? 0 : a->delay_ms;
 	if (is_last || (a->config.due_ms > 0 && now_ms + delay_ms >= a->config.due_ms)) {
 		give_up(a);
@@ -348,18 +326,17 @@ static bool knows_key(const struct retry *a, const struct call_client *client)
  * Send the call to a server that has greeted the client. A key prevents a second run only within
  * its scope, so a call with a key that may have started is not sent anywhere else.
  */
-static void send_call(struct attempt *t)
+static void send_call(struct retry *a)
 {
-	struct retry *a = t->owner;
 	struct call_start start = make_call_start(a);
-	const struct call_client *client = a->config.targets[t->target];
+	const struct call_client *client = a->current.client;
 	struct span scope = call_client_scope(client);
 
 	if (is_overdue(a))
 		return; /* on_deadline follows in this loop iteration */
 	if (start.is_repeated && start.key.len > 0 && !knows_key(a, client)) {
-		t->is_out_of_scope = true;
-		loop_timer_set(t->failover, loop_now_ms(a->config.loop));
+		a->current.is_out_of_scope = true;
+		loop_timer_set(a->failover_timer, loop_now_ms(a->config.loop));
 		return;
 	}
 	if (a->events.approve != NULL &&
@@ -369,9 +346,9 @@ static void send_call(struct attempt *t)
 	}
 	memcpy(a->scope, scope.data, sizeof(a->scope));
 	memcpy(a->server_id, call_client_server_id(client).data, sizeof(a->server_id));
-	loop_timer_set(t->failover, UINT64_MAX);
-	call_client_send(t->request, &start, a->config.arguments);
-	send_input(t);
+	loop_timer_set(a->failover_timer, UINT64_MAX);
+	call_client_send(a->current.client, &start, a->config.arguments);
+	send_input(a);
 }
 
 static void on_ready(void *arg)
@@ -382,23 +359,21 @@ static void on_ready(void *arg)
 
 static void on_failover(void *arg)
 {
-	struct attempt *t = arg;
+	struct retry *a = arg;
 	const char *text = "the server does not respond";
 	struct err why;
 
-	if (t->is_out_of_scope)
-		text = is_pinned(t->owner) ? "this is not the server that received the job"
-					   : "the server is not in the same group for this caller";
-	(void)err_set(&why, 0, "%s: %s", call_client_address(t->owner->config.targets[t->target]),
-		      text);
-	drop(t);
-	on_end(t, &(struct call_result){ .outcome = CALL_NOT_SENT, .why = why.text });
+	if (a->current.is_out_of_scope)
+		text = is_pinned(a) ? "this is not the server that received the job"
+				    : "the server is not in the same group for this caller";
+	(void)err_set(&why, 0, "%s: %s", call_client_address(a->current.client), text);
+	drop(a);
+	on_end(a, &(struct call_result){ .outcome = CALL_NOT_SENT, .why = why.text });
 }
 
 /* Give this server only its share of the remaining time, so that the untried ones get theirs. */
-static void set_failover(const struct attempt *t)
+static void set_failover(const struct retry *a)
 {
-	const struct retry *a = t->owner;
 	uint64_t now_ms = loop_now_ms(a->config.loop), wait_ms = FAILOVER_MS_MAX;
 
 	if (a->used >= a->config.count || is_pinned(a))
@@ -410,7 +385,7 @@ static void set_failover(const struct attempt *t)
 		if (wait_ms < FAILOVER_MS_MIN)
 			wait_ms = left_ms / 2 < FAILOVER_MS_MIN ? left_ms / 2 : FAILOVER_MS_MIN;
 	}
-	loop_timer_set(t->failover,
+	loop_timer_set(a->failover_timer,
 		       now_ms + (wait_ms < FAILOVER_MS_MAX ? wait_ms : FAILOVER_MS_MAX));
 }
 
@@ -418,21 +393,20 @@ static void set_failover(const struct attempt *t)
 static void start_attempt(struct retry *a)
 {
 	const struct retry_config *c = &a->config;
-	struct attempt *t = &a->current;
 	const struct call_events events = { .on_ready = on_ready,
 					    .on_output = on_output,
 					    .on_room = on_room,
 					    .on_end = on_end,
-					    .arg = t };
+					    .arg = a };
 
-	*t = (struct attempt){ .owner = a, .failover = t->failover, .target = a->next };
-	t->request = call_client_request(c->targets[t->target], &events);
-	a->next = (t->target + 1) % c->count;
+	a->current = (struct attempt){ .client = c->targets[a->next], .target = a->next };
+	call_client_request(a->current.client, &events);
+	a->next = (a->current.target + 1) % c->count;
 	a->used++;
-	if (call_client_is_ready(c->targets[t->target]))
-		send_call(t);
+	if (call_client_is_ready(a->current.client))
+		send_call(a);
 	else
-		set_failover(t);
+		set_failover(a);
 }
 
 static void on_retry_timer(void *arg)
@@ -457,37 +431,38 @@ static void stop(struct retry *a)
 
 	a->is_stopping = true;
 	loop_timer_set(a->deadline_timer, now_ms + TERMINATE_MS);
-	if (is_sent(&a->current)) {
-		call_client_probe(a->config.targets[a->current.target], PROBE_MS);
+	if (call_client_is_sent(a->current.client)) {
+		call_client_probe(a->current.client, PROBE_MS);
 		return;
 	}
-	drop(&a->current);
+	drop(a);
 	loop_timer_set(a->retry_timer, now_ms);
 }
 
 static void on_deadline(void *arg)
 {
 	struct retry *a = arg;
-	const struct attempt *t = &a->current;
+	bool is_sent = call_client_is_sent(a->current.client);
 	struct err why;
 
 	if (a->config.is_query) {
 		fail(a, EXIT_DEADLINE, "the server does not respond");
 		finish(a);
-	} else if (a->is_stopping && is_sent(t)) {
+	} else if (a->is_stopping && is_sent) {
 		fail(a, EXIT_UNKNOWN,
 		     a->config.is_detached
 			     ? "the server has not said whether it accepted the job"
 			     : "the server has not confirmed that the command terminated");
 		finish(a);
 	} else {
-		if (t->request != NULL && !is_sent(t)) {
+		if (call_client_has_request(a->current.client) && !is_sent) {
 			(void)err_set(&why, 0, "cannot reach %s before the deadline",
-				      call_client_address(a->config.targets[t->target]));
+				      call_client_address(a->current.client));
 			fail(a, EXIT_UNAVAILABLE, why.text);
 		}
-		if (a->config.is_detached && is_sent(t))
-			call_client_cancel(t->request); /* effective until the input is complete */
+		/* Canceling a submission is effective until its input is complete. */
+		if (a->config.is_detached && is_sent)
+			call_client_cancel(a->current.client);
 		stop(a);
 	}
 }
@@ -505,8 +480,8 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	buf_init(&a->input, 2 * INPUT_RETAINED);
 	a->retry_timer = loop_timer_new(config->loop, on_retry_timer, a);
 	a->deadline_timer = loop_timer_new(config->loop, on_deadline, a);
-	a->current.owner = a;
-	a->current.failover = loop_timer_new(config->loop, on_failover, &a->current);
+	a->current.client = config->targets[0];
+	a->failover_timer = loop_timer_new(config->loop, on_failover, a);
 	start = make_call_start(a);
 	problem = call_start_validate(&start, config->arguments);
 	if (problem != NULL)
@@ -525,15 +500,15 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 
 bool retry_may_have_started(const struct retry *a)
 {
-	return a->lost > 0 || is_sent(&a->current);
+	return a->lost > 0 || call_client_is_sent(a->current.client);
 }
 
 void retry_cancel(struct retry *a)
 {
 	if (a->result.code == EXIT_YES)
 		fail(a, EXIT_UNAVAILABLE, ""); /* the caller knows why nothing was sent */
-	if (is_sent(&a->current))
-		call_client_cancel(a->current.request);
+	if (call_client_is_sent(a->current.client))
+		call_client_cancel(a->current.client);
 	if (!a->is_stopping)
 		stop(a);
 }

@@ -52,7 +52,7 @@ struct retry_events {
 	 */
 	bool (*approve)(void *arg, struct span server_id);
 	void (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_room)(void *arg); /* more input can be written */
+	void (*on_room)(void *arg); /* more input can be written; NULL if the call has no input */
 	/* A server has not greeted the client in time, and a retry follows. May be NULL. */
 	void (*on_silence)(void *arg, const char *why);
 	void (*on_end)(void *arg, const struct retry_result *result);
@@ -79,12 +79,6 @@ bool retry_may_have_started(const struct retry *a);
 
 /* Stop retrying, and terminate the command if the call was sent. on_end follows. */
 void retry_cancel(struct retry *a);
-
-/*
- * Like retry_free, but do not ask the server to terminate the command. Once the connection is
- * closed, the server treats the call like that of a client that has died.
- */
-void retry_abandon(struct retry *a);
 
 /* Abandon a call that has not ended, without calling on_end. Accepts NULL. */
 void retry_free(struct retry *a);

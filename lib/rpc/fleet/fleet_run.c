@@ -305,7 +305,7 @@ static void advance(void *arg)
 	struct run *r = arg;
 
 	for (; r->ended != NULL; r->ended = r->ended->next_ended)
-		call_client_close_idle(r->config->hosts[r->ended->index].client);
+		call_client_close(r->config->hosts[r->ended->index].client);
 	while (may_start_host(r))
 		start_next_host(r);
 	if (r->running == 0)
@@ -349,7 +349,8 @@ static void abandon(struct task *t)
 	struct retry_result result = { .code = EXIT_UNKNOWN };
 
 	(void)snprintf(result.why, sizeof(result.why), "interrupted while the command was running");
-	retry_abandon(t->retry);
+	call_client_close(t->run->config->hosts[t->index].client);
+	retry_free(t->retry);
 	on_end(t, &result);
 }
 
