@@ -17,6 +17,7 @@
 #include "daemon/run.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "rpc/refusal.h"
 #include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
 #include "rpc/server/jsonrpc.h"
@@ -94,12 +95,6 @@ static void write_counts(const struct rpc_server *s, struct buf *out)
 
 static void drain(struct serve_context *s, const char *requester);
 
-static bool deny(struct call_refused *why, const char *text)
-{
-	*why = (struct call_refused){ .why = CALL_DENIED, .text = span_str(text) };
-	return false;
-}
-
 static bool call_builtin(struct rpc_server *server, const struct caller *caller, struct span name,
 			 struct buf *out, struct call_refused *why)
 {
@@ -107,20 +102,20 @@ static bool call_builtin(struct rpc_server *server, const struct caller *caller,
 		list_methods(server, caller, out);
 		if (buf_error(out) < 0) {
 			buf_release(out);
-			return deny(why, "the list of methods is too long");
+			return refusal_set(why, CALL_DENIED, "the list of methods is too long");
 		}
 	} else if (span_equal(name, SPAN_LITERAL("stat"))) {
 		if (!caller->is_trusted)
-			return deny(why, "this caller may not read statistics");
+			return refusal_set(why, CALL_DENIED, "this caller may not read statistics");
 		write_counts(server, out);
 	} else if (span_equal(name, SPAN_LITERAL("drain"))) {
 		if (!caller->is_admin)
-			return deny(why, "only root and the server's user may drain the "
-					 "server, through a Unix socket");
+			return refusal_set(why, CALL_DENIED,
+					   "only root and the server's user may drain the "
+					   "server, through a Unix socket");
 		drain((struct serve_context *)server, caller->name);
 	} else if (!span_equal(name, SPAN_LITERAL("ping"))) {
-		*why = (struct call_refused){ .why = CALL_NO_METHOD };
-		return false;
+		return refusal_set(why, CALL_NO_METHOD, "");
 	}
 	return true;
 }

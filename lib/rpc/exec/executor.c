@@ -259,20 +259,14 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 static int start_process(struct command *c, uint64_t now_ms)
 {
 	uint64_t left_ms = time_left(c, now_ms);
-	const char *store = c->key == NULL ? NULL : c->owner->config.store;
-	char due[NUM_TEXT_BYTES];
-	struct child_variable variables[] = {
-		{ "RPC_METHOD", c->method->name },
-		{ "RPC_CALLER", c->caller.name },
-		{ "RPC_KEY", c->key_text },
-		{ "RPC_EVENT", c->event },
-		{ "RPC_DEADLINE", due }, /* CLOCK_BOOTTIME, in milliseconds */
-		{ store == NULL ? NULL : LAUNCH_STORE, store }, /* NULL ends the list */
-		{ LAUNCH_SAVED_STORE, launch_server_store() },
-		{ NULL, NULL },
-	};
+	const struct launch_call call = { .method = c->method->name,
+					  .caller = c->caller.name,
+					  .key = c->key_text,
+					  .event = c->event,
+					  .due_ms = left_ms == 0 ? 0 : now_ms + left_ms,
+					  .store = c->key == NULL ? NULL : c->owner->config.store };
 	struct child_config config = { .argv = c->argv,
-				       .variables = variables,
+				       .variables = launch_call_variables(&call, &c->texts),
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
 				       .has_session = true,
 				       .awaits_output = true,
@@ -284,7 +278,6 @@ static int start_process(struct command *c, uint64_t now_ms)
 	uint64_t wait_ms = left_ms == 0 ? WAIT_MS_MAX : left_ms;
 	int ends[2] = { -1, -1 }, r;
 
-	due[left_ms == 0 ? 0 : num_put(now_ms + left_ms, due)] = '\0';
 	if (c->is_input_complete && c->input.size == 0)
 		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* cheaper than a pipe */
 	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
@@ -482,28 +475,11 @@ static bool is_refused(struct executor *all, const struct method *method,
 		why->why = CALL_LEAVING;
 	else if (!admit_call(method, start, caller, why, &all->denial))
 		return true;
-	else if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
-		why->why = CALL_NOT_REPEATABLE;
 	else if (has_room(all, method, caller))
 		return false;
 	else
 		why->retry_ms = (uint32_t)(RETRY_MS * (1 + all->counts.waiting));
 	return true;
-}
-
-/* Concatenate the method's words and the call's arguments. */
-static char **build_argv(struct command *c, const struct call_start *start)
-{
-	struct span rest = start->arguments;
-	char **argv = arena_alloc(&c->texts, c->method->count + start->count + 1, sizeof(argv[0]));
-	size_t used = 0;
-
-	for (; used < c->method->count; used++)
-		argv[used] = (char *)(uintptr_t)c->method->words[used];
-	for (uint32_t i = 0; i < start->count; i++)
-		argv[used++] = arena_copy(&c->texts, call_argument(&rest));
-	argv[used] = NULL;
-	return argv;
 }
 
 void executor_set_limits(struct executor *all, const struct executor_limits *limits)
@@ -540,7 +516,7 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 			       .status_fd = -1 };
 	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
 	c->method = method_copy(method, &c->texts);
-	c->argv = build_argv(c, start);
+	c->argv = method_argv(c->method, start->arguments, start->count, &c->texts);
 	c->turn = turn_new(all->turns, method, on_turn, all);
 	c->input_hash = start->input_hash;
 	c->is_lookup = start->is_lookup;

@@ -60,7 +60,8 @@ bool launch_is_needed(const struct method *m)
 	return m->user != NULL || m->directory != NULL || m->settings != NULL;
 }
 
-const char *launch_server_store(void)
+/* Return the HOLDFAST_STORE with which the server was started, or "". */
+static const char *server_store(void)
 {
 	const char *url = getenv(LAUNCH_SAVED_STORE);
 
@@ -69,13 +70,32 @@ const char *launch_server_store(void)
 	return url == NULL ? "" : url;
 }
 
+struct child_variable *launch_call_variables(const struct launch_call *call, struct arena *a)
+{
+	char *due = arena_zalloc(a, NUM_TEXT_BYTES, 1);
+	const struct child_variable variables[] = {
+		{ "RPC_METHOD", call->method },
+		{ "RPC_CALLER", call->caller },
+		{ "RPC_KEY", call->key },
+		{ "RPC_EVENT", call->event },
+		{ "RPC_DEADLINE", due },
+		{ call->store == NULL ? NULL : LAUNCH_STORE, call->store }, /* NULL ends the list */
+		{ LAUNCH_SAVED_STORE, server_store() },
+		{ NULL, NULL },
+	};
+
+	if (call->due_ms > 0)
+		(void)num_put(call->due_ms, due);
+	return memcpy(arena_alloc(a, 1, sizeof(variables)), variables, sizeof(variables));
+}
+
 /*
  * Return the HOLDFAST_STORE of a command, or NULL. Without it, dlock and once would silently use a
  * store private to this host, so only its password is withheld, unless `names` lists the variable.
  */
 static const char *store_of_command(const char *names, struct arena *a)
 {
-	const char *url = launch_server_store();
+	const char *url = server_store();
 	char *copy;
 
 	if (url[0] == '\0')

@@ -26,6 +26,16 @@
 #define LAUNCH_STORE "HOLDFAST_STORE"
 #define LAUNCH_SAVED_STORE "RPC_SAVED_STORE"
 
+/* What the environment tells a command about its call. */
+struct launch_call {
+	const char *method, *caller, *key, *event;
+	uint64_t due_ms; /* on CLOCK_BOOTTIME; 0: no deadline */
+	const char *store; /* for once(1), or NULL */
+};
+
+/* Return the variables of a call, allocated in the arena. The texts of the call are borrowed. */
+struct child_variable *launch_call_variables(const struct launch_call *call, struct arena *a);
+
 /* Return whether the method needs `rpc --launch` for its user, directory or settings. */
 bool launch_is_needed(const struct method *m);
 
@@ -38,9 +48,6 @@ bool launch_is_needed(const struct method *m);
  */
 struct child_variable *launch_environment(const struct child_variable *set, const char *names,
 					  struct arena *a);
-
-/* Return the HOLDFAST_STORE of the server, or an empty string if it has none. */
-const char *launch_server_store(void);
 
 /* Return argv preceded by "RPC --launch USER DIRECTORY NAMES", allocated in the arena. */
 char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a);

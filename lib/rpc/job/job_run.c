@@ -324,37 +324,19 @@ void job_run_recover(struct live_job *j)
 
 /* --- Starting a runner. */
 
-static char **build_argv(const struct method *m, const struct stored_job *r, struct arena *a)
-{
-	char **argv = arena_zalloc(a, m->count + r->count + 1, sizeof(argv[0]));
-	struct span rest = r->arguments;
-
-	memcpy(argv, m->words, m->count * sizeof(argv[0]));
-	for (uint32_t i = 0; i < r->count; i++)
-		argv[m->count + i] = arena_copy(a, call_argument(&rest));
-	return argv;
-}
-
 static struct child_variable *build_variables(const struct live_job *j, const struct method *m,
 					      uint64_t timeout_ms, struct arena *a)
 {
-	const char *store = j->record.uses_once ? j->table->config.store : NULL;
-	char *due = arena_zalloc(a, NUM_TEXT_BYTES, 1);
-	const struct child_variable variables[] = {
-		{ "RPC_METHOD", m->name },
-		{ "RPC_CALLER", j->caller.name },
-		{ "RPC_KEY", j->record.info.key },
-		{ "RPC_EVENT", j->record.event },
-		{ "RPC_DEADLINE", due },
-		{ store == NULL ? NULL : LAUNCH_STORE, store }, /* NULL ends the list */
-		{ LAUNCH_SAVED_STORE, launch_server_store() },
-		{ NULL, NULL },
+	const struct launch_call call = {
+		.method = m->name,
+		.caller = j->caller.name,
+		.key = j->record.info.key,
+		.event = j->record.event,
+		.due_ms = timeout_ms == 0 ? 0 : clock_now_ms() + timeout_ms,
+		.store = j->record.uses_once ? j->table->config.store : NULL,
 	};
 
-	if (timeout_ms > 0)
-		(void)num_put(clock_now_ms() + timeout_ms, due);
-	return launch_variables(
-		m, memcpy(arena_alloc(a, 1, sizeof(variables)), variables, sizeof(variables)), a);
+	return launch_variables(m, launch_call_variables(&call, a), a);
 }
 
 /* Return the read end of the runner's events, or a negative errno. */
@@ -363,13 +345,14 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 {
 	const struct job_table *t = j->table;
 	uint64_t retention_ms = t->config.limits.retention_ms;
+	char **argv = method_argv(m, r->arguments, r->count, a);
 	struct job_runner_config config = { .rpc = t->rpc,
 					    .spool_fd = t->spool_fd,
 					    .id = r->info.id,
 					    .has_input = r->input_bytes > 0,
 					    .timeout_ms = r->timeout_ms,
 					    .output_max = t->config.limits.output_max,
-					    .argv = launch_argv(t->rpc, m, build_argv(m, r, a), a),
+					    .argv = launch_argv(t->rpc, m, argv, a),
 					    .status_fds = { -1, -1 } };
 	int fd;
 

@@ -21,6 +21,7 @@
 #include "rpc/job/job_runner.h"
 #include "rpc/job/job_spool.h"
 #include "rpc/method/admit.h"
+#include "rpc/refusal.h"
 
 #include "base/banned.h"
 
@@ -342,8 +343,7 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why)
 
 	if (r == 0 || r == -ENOENT)
 		return true;
-	*why = (struct call_refused){ .why = CALL_BUSY, .text = span_str(t->refusal.text) };
-	return false;
+	return refusal_set(why, CALL_BUSY, t->refusal.text);
 }
 
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
@@ -431,12 +431,6 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 }
 
 /* --- Submitting. */
-
-static bool refuse(struct call_refused *why, enum call_refusal kind, const char *text)
-{
-	*why = (struct call_refused){ .why = kind, .text = span_str(text) };
-	return false;
-}
 
 static bool copy_text(char *out, size_t size, struct span text)
 {
@@ -563,11 +557,11 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *r
 	}
 	if (all >= max &&
 	    (all >= 2 * max || of_caller >= max + max / 2 || of_pair * QUEUE_SHARES >= max))
-		return refuse(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
+		return refusal_set(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
 	if (input_bytes > 0 && r->input_bytes > 0 &&
 	    input_bytes + r->input_bytes > t->config.limits.total_max / 2)
-		return refuse(why, CALL_BUSY,
-			      "the caller has too much queued input (see job-disk-max)");
+		return refusal_set(why, CALL_BUSY,
+				   "the caller has too much queued input (see job-disk-max)");
 	return true;
 }
 
@@ -575,15 +569,17 @@ static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *r, struct call_refused *why)
 {
 	if (job_store_is_deleted(t))
-		return refuse(why, CALL_NO_STORE, "the state directory has been deleted");
+		return refusal_set(why, CALL_NO_STORE, "the state directory has been deleted");
 	if (t->needs_rewrite)
-		return refuse(why, CALL_BUSY, "the server cannot sync its journal");
+		return refusal_set(why, CALL_BUSY, "the server cannot sync its journal");
 	if (!has_queue_room(t, r, why))
 		return false;
 	if (t->index.count >= JOBS_MAX)
-		return refuse(why, CALL_BUSY, "too many jobs are retained (see job-retention)");
+		return refusal_set(why, CALL_BUSY,
+				   "too many jobs are retained (see job-retention)");
 	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len, r->info.caller))
-		return refuse(why, CALL_BUSY, "the jobs use too much space (see job-disk-max)");
+		return refusal_set(why, CALL_BUSY,
+				   "the jobs use too much space (see job-disk-max)");
 	return true;
 }
 
@@ -640,15 +636,14 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 	int r;
 
 	if (t->is_draining)
-		return refuse(why, CALL_LEAVING, "");
+		return refusal_set(why, CALL_LEAVING, "");
 	if (!admit_call(request->method, start, request->caller, why, &t->refusal))
 		return false;
-	if (start->is_repeated && start->key.len == 0 && !request->method->is_idempotent)
-		return refuse(why, CALL_NOT_REPEATABLE, "");
 	if (t->config.limits.input_max > 0 && request->input.len > t->config.limits.input_max)
-		return refuse(why, CALL_BAD, "the input exceeds the server's max-in");
+		return refusal_set(why, CALL_BAD, "the input exceeds the server's max-in");
 	if (!build_record(t, request, record))
-		return refuse(why, CALL_BAD, "the key, the arguments or the input is too long");
+		return refusal_set(why, CALL_BAD,
+				   "the key, the arguments or the input is too long");
 	r = job_store_open(t, true, &t->refusal);
 	if (r == 0)
 		return true;
@@ -656,8 +651,8 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", t->refusal.text);
 	t->has_warned = true;
 	job_table_wake(t, 0);
-	return refuse(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
-		      t->refusal.text);
+	return refusal_set(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
+			   t->refusal.text);
 }
 
 static bool submit(struct job_table *t, const struct job_request *request,
@@ -672,10 +667,10 @@ static bool submit(struct job_table *t, const struct job_request *request,
 		return false;
 	r = find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
-		return refuse(why, CALL_NO_STORE, "the server cannot read its journal");
+		return refusal_set(why, CALL_NO_STORE, "the server cannot read its journal");
 	if (r == 0 && !is_key_free(&earlier.info, request->method)) {
 		if (memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
-			return refuse(why, CALL_KEY_REUSED, "");
+			return refusal_set(why, CALL_KEY_REUSED, "");
 		j = job_of(t, job_index_find(&t->index, span_str(earlier.info.id)));
 		*out = job_watch_new(t, j, &earlier.info, calls);
 		job_watch_expect_acceptance(*out, true);

@@ -8,14 +8,9 @@
 
 #include "os/log.h"
 #include "os/trust.h"
+#include "rpc/refusal.h"
 
 #include "base/banned.h"
-
-static bool refuse(struct call_refused *why, enum call_refusal kind, const char *text)
-{
-	*why = (struct call_refused){ .why = kind, .text = span_str(text) };
-	return false;
-}
 
 bool admit_call(const struct method *method, const struct call_start *start,
 		const struct caller *caller, struct call_refused *why, struct err *reason)
@@ -23,18 +18,20 @@ bool admit_call(const struct method *method, const struct call_start *start,
 	int r;
 
 	if (method == NULL)
-		return refuse(why, CALL_NO_METHOD, "");
+		return refusal_set(why, CALL_NO_METHOD, "");
 	if (!method_allows(method, caller)) {
 		(void)err_set(reason, 0, "the method does not allow %s", caller->name);
-		return refuse(why, CALL_DENIED, reason->text);
+		return refusal_set(why, CALL_DENIED, reason->text);
 	}
 	if (conditions_check_arguments(method->arguments, start->arguments, start->count, reason) <
 	    0)
-		return refuse(why, CALL_DENIED, reason->text);
+		return refusal_set(why, CALL_DENIED, reason->text);
+	if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
+		return refusal_set(why, CALL_NOT_REPEATABLE, "");
 	r = trust_check_program_path(method->words[0], method->uid, reason);
 	if (r != -EACCES)
-		return r == 0 || refuse(why, CALL_NOT_RUNNABLE, reason->text);
+		return r == 0 || refusal_set(why, CALL_NOT_RUNNABLE, reason->text);
 	log_warning("not running method %s: %s", method->name, reason->text);
-	return refuse(why, CALL_NOT_RUNNABLE,
-		      "an untrusted user can modify the program; see the server's log");
+	return refusal_set(why, CALL_NOT_RUNNABLE,
+			   "an untrusted user can modify the program; see the server's log");
 }

@@ -152,6 +152,16 @@ const struct method *method_copy(const struct method *m, struct arena *a)
 	return copy;
 }
 
+char **method_argv(const struct method *m, struct span arguments, uint32_t count, struct arena *a)
+{
+	char **argv = arena_zalloc(a, m->count + count + 1, sizeof(argv[0]));
+
+	memcpy(argv, m->words, m->count * sizeof(argv[0]));
+	for (uint32_t i = 0; i < count; i++)
+		argv[m->count + i] = arena_copy(a, call_argument(&arguments));
+	return argv;
+}
+
 void methods_replace(struct methods *m, struct methods *fresh)
 {
 	methods_release(m);

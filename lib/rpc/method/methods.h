@@ -85,6 +85,9 @@ const struct method *methods_find(const struct methods *m, struct span name);
  */
 const struct method *method_copy(const struct method *m, struct arena *a);
 
+/* Return the method's words, which are borrowed, followed by the encoded arguments of a call. */
+char **method_argv(const struct method *m, struct span arguments, uint32_t count, struct arena *a);
+
 /* Move the methods of fresh into m, after releasing those that m had. fresh is left empty. */
 void methods_replace(struct methods *m, struct methods *fresh);
 

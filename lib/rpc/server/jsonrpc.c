@@ -14,6 +14,7 @@
 #include "codec/json/json_string.h"
 #include "daemon/metrics_server.h"
 #include "os/clock.h"
+#include "rpc/refusal.h"
 #include "rpc/server/jsonrpc_parse.h"
 
 #include "base/banned.h"
@@ -159,24 +160,6 @@ static void merge_status(struct jsonrpc_request *r, unsigned status)
 	r->status = r->status == 0 || r->status == status ? status : MIXED_STATUS;
 }
 
-static unsigned status_of(enum call_refusal why)
-{
-	static const struct {
-		enum call_refusal why;
-		unsigned status;
-	} statuses[] = {
-		{ CALL_BAD, 400 },         { CALL_DENIED, 403 },     { CALL_NO_METHOD, 404 },
-		{ CALL_KEY_RUNS, 409 },    { CALL_KEY_REUSED, 422 }, { CALL_BUSY, 503 },
-		{ CALL_LEAVING, 503 },     { CALL_NO_STORE, 503 },   { CALL_LATE, 504 },
-		{ CALL_KEY_WAITING, 504 },
-	};
-
-	for (size_t i = 0; i < sizeof(statuses) / sizeof(statuses[0]); i++)
-		if (statuses[i].why == why)
-			return statuses[i].status;
-	return 500;
-}
-
 static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
 {
 	struct err err;
@@ -192,7 +175,7 @@ static void add_refusal(struct jsonrpc_call *c, const struct call_refused *why)
 		add_error(c, METHOD_NOT_FOUND, "Method not found", NULL);
 	else
 		add_error(c, REFUSED - (int)why->why, err.text, NULL);
-	merge_status(c->owner, status_of(why->why));
+	merge_status(c->owner, refusal_meaning_of(why->why).http_status);
 }
 
 static void free_call(struct jsonrpc_call *c)
