@@ -12,6 +12,7 @@
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/job_query.h"
+#include "rpc/job/stored_job.h"
 #include "rpc/refusal.h"
 #include "targets.h"
 #include "verbs.h"
@@ -73,22 +74,6 @@ struct jobs_context {
 };
 
 /* --- The outcome of a job. */
-
-static const char *state_name(enum call_job_state state)
-{
-	static const char *const names[] = {
-		[CALL_JOB_QUEUED] = "queued",   [CALL_JOB_RUNNING] = "running",
-		[CALL_JOB_EXITED] = "exited",   [CALL_JOB_CANCELED] = "canceled",
-		[CALL_JOB_REFUSED] = "refused", [CALL_JOB_UNKNOWN] = "unknown",
-	};
-
-	return names[state];
-}
-
-static bool has_ended(const struct call_job *job)
-{
-	return job->state > CALL_JOB_RUNNING;
-}
 
 /* Return the status of a job that has ended. It is 0 only if the command ran to its own end. */
 static enum exit_code status_of(const struct call_job *job)
@@ -244,7 +229,7 @@ static enum exit_code run_verb(const struct query_kind *kind, const struct jobs_
 	if (c.code == EXIT_YES)
 		run_query(&c);
 	/* A job that died of SIGINT does not interrupt the caller's script. */
-	if (!has_ended(&c.job))
+	if (!job_state_is_final(c.job.state))
 		c.code = exit_as_command(c.code);
 	targets_close(&c.targets, c.code, out);
 	return c.code;
@@ -306,8 +291,8 @@ static void print_job(void *arg, const struct call_job *job)
 
 	row_open(&row, c->out, c->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "id", job->id);
-	row_text(&row, "state", span_str(state_name(job->state)));
-	if (has_ended(job))
+	row_text(&row, "state", span_str(job_state_name(job->state)));
+	if (job_state_is_final(job->state))
 		row_number(&row, "code", status_of(job));
 	else
 		row_nothing(&row, "code");
@@ -345,7 +330,7 @@ static void on_attached_job(void *arg, const struct call_job *job)
 {
 	const struct jobs_context *c = arg;
 
-	if (!has_ended(job) && job->end.is_cut && !c->job.end.is_cut)
+	if (!job_state_is_final(job->state) && job->end.is_cut && !c->job.end.is_cut)
 		log_warning("job %s: the output is truncated, and its end is shown only "
 			    "when the job ends; %s",
 			    c->id, limits_hint);
@@ -378,7 +363,7 @@ static enum exit_code report_end(const struct jobs_context *c)
 
 static enum exit_code conclude_attach(struct jobs_context *c, const struct job_query_result *result)
 {
-	if (result->code == EXIT_YES && has_ended(&c->job))
+	if (result->code == EXIT_YES && job_state_is_final(c->job.state))
 		return report_end(c);
 	if (result->code != EXIT_DEADLINE || !result->was_sent)
 		return report_failure(c, result);
@@ -410,7 +395,7 @@ static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_q
 		log_error("cannot confirm that job %s has stopped: %s", c->id, c->problem.text);
 		return EXIT_UNKNOWN;
 	}
-	if (has_ended(&c->job)) {
+	if (job_state_is_final(c->job.state)) {
 		log_error("cannot cancel job %s: it has already ended with status %d", c->id,
 			  (int)status_of(&c->job));
 		return EXIT_NO;

@@ -213,12 +213,12 @@ void call_write_job_request(struct buf *out, uint32_t call, const struct call_jo
 int call_read_job_request(struct span payload, struct call_job_request *out)
 	__attribute__((warn_unused_result));
 
-/* The states after CALL_JOB_RUNNING are final. */
+/* The numbers are also stored in the journal. The states after CALL_JOB_RUNNING are final. */
 enum call_job_state {
 	CALL_JOB_QUEUED = 1,
 	CALL_JOB_RUNNING,
-	CALL_JOB_EXITED,
-	CALL_JOB_CANCELED,
+	CALL_JOB_EXITED, /* the command ran; see `end`, whose is_late means a timeout */
+	CALL_JOB_CANCELED, /* if the command had started, `end` has its status */
 	CALL_JOB_REFUSED, /* the command did not run and will not run */
 	CALL_JOB_UNKNOWN /* the command may have run, but its result was lost */
 };

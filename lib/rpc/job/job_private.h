@@ -65,7 +65,7 @@ struct live_job {
 	struct job_watch *submitter; /* receives the output; may be NULL */
 	size_t input_sent, input_consumed;
 	bool is_feeding;
-	bool is_starting; /* it has waited, and its state JOB_RUNNING is not durable yet */
+	bool is_starting; /* it has waited, and its state CALL_JOB_RUNNING is not durable yet */
 };
 
 struct job_table {

@@ -48,7 +48,7 @@ static void refuse(struct live_job *j, enum call_refusal why, struct span text)
 
 	(void)snprintf(reason, sizeof(reason), "%.*s", (int)text.len,
 		       text.len == 0 ? "" : text.data);
-	if (!j->record.is_direct && j->record.info.state == JOB_QUEUED &&
+	if (!j->record.is_direct && j->record.info.state == CALL_JOB_QUEUED &&
 	    j->record.info.started_ms != 0)
 		why = CALL_KEY_CRASHED; /* an earlier attempt has run */
 	job_info_set_refusal(&j->record.info, why, reason);
@@ -57,7 +57,7 @@ static void refuse(struct live_job *j, enum call_refusal why, struct span text)
 
 static void finish_unknown(struct live_job *j, const char *reason)
 {
-	j->record.info.state = JOB_UNKNOWN;
+	j->record.info.state = CALL_JOB_UNKNOWN;
 	(void)snprintf(j->record.info.reason, sizeof(j->record.info.reason), "%s", reason);
 	job_finish(j, j->record.is_direct);
 }
@@ -106,7 +106,8 @@ static void on_direct_end(void *arg, const struct call_end *end)
 {
 	struct live_job *j = arg;
 
-	j->record.info.state = j->record.is_canceled && end->code != 0 ? JOB_CANCELED : JOB_EXITED;
+	j->record.info.state =
+		j->record.is_canceled && end->code != 0 ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
 	j->record.info.end = *end;
 	job_finish(j, true);
 }
@@ -114,23 +115,23 @@ static void on_direct_end(void *arg, const struct call_end *end)
 /* End a direct job that its server could not complete. */
 static void abandon_direct(struct live_job *j, const char *reason)
 {
-	if (j->record.info.state == JOB_QUEUED)
+	if (j->record.info.state == CALL_JOB_QUEUED)
 		refuse(j, CALL_BUSY, span_str(reason));
 	else
 		finish_unknown(j, reason);
 }
 
 /*
- * The first record says JOB_RUNNING, so a job that starts at once needs no other. One that must
- * wait is recorded as queued, and starts only when JOB_RUNNING is durable again.
+ * The first record says CALL_JOB_RUNNING, so a job that starts at once needs no other. One that
+ * must wait is recorded as queued, and starts only when CALL_JOB_RUNNING is durable again.
  */
 static bool may_start_direct(void *arg, bool has_slot)
 {
 	struct live_job *j = arg;
 	struct job_info *info = &j->record.info;
 
-	if (has_slot != (info->state == JOB_RUNNING)) {
-		info->state = has_slot ? JOB_RUNNING : JOB_QUEUED;
+	if (has_slot != (info->state == CALL_JOB_RUNNING)) {
+		info->state = has_slot ? CALL_JOB_RUNNING : CALL_JOB_QUEUED;
 		info->started_ms = has_slot ? clock_wall_ms() : 0;
 		j->is_starting = has_slot;
 		j->is_dirty = true;
@@ -146,7 +147,7 @@ static void on_direct_refused(void *arg, const struct call_refused *why)
 	if (why->why == CALL_LEAVING) { /* the executor is being freed */
 		abandon_direct(j, "the server was stopped");
 	} else if (why->why == CALL_LATE && j->record.is_canceled) {
-		j->record.info.state = JOB_CANCELED;
+		j->record.info.state = CALL_JOB_CANCELED;
 		j->record.info.started_ms = 0;
 		job_finish(j, true);
 	} else {
@@ -181,7 +182,7 @@ static void start_direct(struct live_job *j)
 
 static void queue_again(struct live_job *j)
 {
-	j->record.info.state = JOB_QUEUED;
+	j->record.info.state = CALL_JOB_QUEUED;
 	j->phase = JOB_PHASE_WAITING;
 	j->is_dirty = true;
 	job_table_wake(j->table, 0);
@@ -213,14 +214,14 @@ static int collect(struct live_job *j)
 	bool is_whole = job_spool_size(j->table->spool_fd, result.id, JOB_FILE_OUTPUT) >=
 			JOB_OUTPUT_HEAD_BYTES;
 	bool is_unstarted =
-		(r == -ENODATA || r == -ENOENT) && (is_whole || result.state == JOB_QUEUED);
+		(r == -ENODATA || r == -ENOENT) && (is_whole || result.state == CALL_JOB_QUEUED);
 
 	if (fd < 0 && fd != -ENOENT)
 		return fd;
 	if (r == 0 && job_state_is_final(result.state)) {
 		j->record.info = result;
 		job_finish(j, true);
-	} else if (r == 0 && j->record.info.state == JOB_QUEUED && j->record.attempts > 0 &&
+	} else if (r == 0 && j->record.info.state == CALL_JOB_QUEUED && j->record.attempts > 0 &&
 		   method_of(j) != NULL && method_of(j)->is_idempotent) {
 		queue_again(j); /* this loss has been counted before the restart */
 	} else if (!is_unstarted) {
@@ -232,7 +233,7 @@ static int collect(struct live_job *j)
 		j->record.info.started_ms = 0;
 		if (j->pid != 0)
 			j->retry_at_ms = loop_now_ms(j->table->config.loop) + JOB_RETRY_MS;
-		if (j->record.info.state != JOB_QUEUED)
+		if (j->record.info.state != CALL_JOB_QUEUED)
 			queue_again(j);
 	}
 	(void)fd_close(fd); /* it was only read */
@@ -284,8 +285,8 @@ static void watch_runner(struct live_job *j, int events_fd, const char *event)
 		loop_poll_set(j->poll, LOOP_READABLE);
 	j->phase = JOB_PHASE_RUNNING;
 	t->runner_count++;
-	if (info->state != JOB_RUNNING) {
-		info->state = JOB_RUNNING;
+	if (info->state != CALL_JOB_RUNNING) {
+		info->state = CALL_JOB_RUNNING;
 		info->started_ms = clock_wall_ms();
 		j->is_dirty = true;
 	}
@@ -544,7 +545,7 @@ void job_run_advance(struct live_job *j)
 	if (j->phase != JOB_PHASE_WAITING)
 		return;
 	if (j->record.is_canceled) {
-		j->record.info.state = JOB_CANCELED;
+		j->record.info.state = CALL_JOB_CANCELED;
 		if (j->record.is_direct)
 			j->record.info.started_ms = 0;
 		job_finish(j, false);

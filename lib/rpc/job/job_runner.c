@@ -157,10 +157,10 @@ void job_info_set_refusal(struct job_info *info, enum call_refusal why, const ch
 {
 	struct err explanation;
 
-	info->state = JOB_REFUSED;
+	info->state = CALL_JOB_REFUSED;
 	info->refusal = why;
 	if (why == CALL_KEY_CRASHED || why == CALL_KEY_WAITING || why == CALL_KEY_NOT_STORED) {
-		info->state = JOB_UNKNOWN;
+		info->state = CALL_JOB_UNKNOWN;
 		call_explain_refusal(&(struct call_refused){ .why = why }, &explanation);
 		text = explanation.text;
 	} else {
@@ -349,7 +349,7 @@ static void judge_cancellation(struct runner *r)
 	    once_call_read_result(r->fds[STATUS_READ_FD], &r->child.result, &end, &why) ||
 	    why != CALL_KEY_WAITING)
 		return;
-	r->info.state = JOB_UNKNOWN;
+	r->info.state = CALL_JOB_UNKNOWN;
 	(void)snprintf(r->info.reason, sizeof(r->info.reason),
 		       "canceled while waiting; an earlier call with its key may still be running");
 }
@@ -360,7 +360,7 @@ static void judge(struct runner *r)
 	bool is_canceled = r->is_canceled && result->is_late;
 	enum call_refusal why;
 
-	r->info.state = is_canceled ? JOB_CANCELED : JOB_EXITED;
+	r->info.state = is_canceled ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
 	r->info.end.code = (uint8_t)result->code;
 	r->info.end.is_late = result->is_late && !is_canceled;
 	if (is_canceled) {
@@ -380,7 +380,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 
 	read_requests(r);
 	if (r->is_canceled) {
-		r->info.state = JOB_CANCELED;
+		r->info.state = CALL_JOB_CANCELED;
 		r->info.started_ms = 0;
 		return;
 	}
@@ -425,7 +425,7 @@ static int prepare(struct runner *r)
 	if (ftruncate(r->fds[OUTPUT_FD], (off_t)job_cursor_offset(&r->end)) < 0)
 		return -errno;
 	error = fd_sync(r->fds[SPOOL_FD]);
-	r->info.state = JOB_RUNNING;
+	r->info.state = CALL_JOB_RUNNING;
 	r->info.started_ms = clock_wall_ms();
 	return error < 0 ? error : store_result(r);
 }

@@ -4,8 +4,8 @@
  *
  *	rpc --run-job ID NUMBER... COMMAND [ARG...]
  *
- * The runner makes the state JOB_RUNNING durable in the output file before it starts the command.
- * If that file has no result and no runner is alive, the command has therefore not run.
+ * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
+ * command. If that file has no result and no runner is alive, the command has therefore not run.
  */
 #ifndef RPC_JOB_JOB_RUNNER_H
 #define RPC_JOB_JOB_RUNNER_H

@@ -82,21 +82,21 @@ void job_describe(const struct live_job *j, struct job_info *out)
 	if (j->is_settled)
 		return;
 	if (job_state_is_final(out->state))
-		out->state = out->started_ms == 0 ? JOB_QUEUED : JOB_RUNNING;
+		out->state = out->started_ms == 0 ? CALL_JOB_QUEUED : CALL_JOB_RUNNING;
 	out->ended_ms = out->output_bytes = out->dropped_bytes = 0;
 	out->reason[0] = '\0';
 }
 
 static enum job_outcome outcome_of(const struct job_info *info)
 {
-	if (info->state == JOB_EXITED && info->end.is_late)
+	if (info->state == CALL_JOB_EXITED && info->end.is_late)
 		return JOB_OUTCOME_TIMEOUT;
-	if (info->state == JOB_EXITED)
+	if (info->state == CALL_JOB_EXITED)
 		return info->end.code == 0 && !info->end.is_flooded ? JOB_OUTCOME_OK
 								    : JOB_OUTCOME_FAILED;
-	if (info->state == JOB_CANCELED)
+	if (info->state == CALL_JOB_CANCELED)
 		return JOB_OUTCOME_CANCELED;
-	return info->state == JOB_REFUSED ? JOB_OUTCOME_REFUSED : JOB_OUTCOME_UNKNOWN;
+	return info->state == CALL_JOB_REFUSED ? JOB_OUTCOME_REFUSED : JOB_OUTCOME_UNKNOWN;
 }
 
 static void log_end(const struct job_table *t, const struct job_info *info)
@@ -307,9 +307,9 @@ static int read_entry(struct job_table *t, const struct job_index_entry *e, stru
 	if (j != NULL) {
 		*out = j->record;
 		job_describe(j, info);
-		if (info->state == JOB_RUNNING && !out->is_direct)
+		if (info->state == CALL_JOB_RUNNING && !out->is_direct)
 			job_spool_read_progress(t->spool_fd, info);
-		if (info->state == JOB_QUEUED)
+		if (info->state == CALL_JOB_QUEUED)
 			job_run_explain_wait(j, info);
 	} else {
 		r = job_store_read(t, e, &room, out);
@@ -451,19 +451,20 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	uint8_t sum[SHA256_BYTES];
 	char number[NUM_TEXT_BYTES];
 
-	*r = (struct stored_job){ .info = { .state = JOB_QUEUED, .submitted_ms = clock_wall_ms() },
-				  .is_direct = request->is_direct,
-				  .uses_once = start->key.len > 0 &&
-					       (!request->is_webhook || t->config.has_group),
-				  .caller_kind = request->caller->kind,
-				  .uid = request->caller->uid,
-				  .is_trusted = request->caller->is_trusted,
-				  .input_hash = start->input_hash,
-				  .key_scope = request->caller->key_scope,
-				  .timeout_ms = start->timeout_ms,
-				  .count = start->count };
+	*r = (struct stored_job){
+		.info = { .state = CALL_JOB_QUEUED, .submitted_ms = clock_wall_ms() },
+		.is_direct = request->is_direct,
+		.uses_once = start->key.len > 0 && (!request->is_webhook || t->config.has_group),
+		.caller_kind = request->caller->kind,
+		.uid = request->caller->uid,
+		.is_trusted = request->caller->is_trusted,
+		.input_hash = start->input_hash,
+		.key_scope = request->caller->key_scope,
+		.timeout_ms = start->timeout_ms,
+		.count = start->count
+	};
 	if (r->is_direct) {
-		r->info.state = JOB_RUNNING;
+		r->info.state = CALL_JOB_RUNNING;
 		r->info.started_ms = r->info.submitted_ms;
 	} else {
 		r->input_bytes = request->input.len;
@@ -484,7 +485,7 @@ static bool is_key_free(const struct job_info *earlier, const struct method *m)
 {
 	if (!job_state_is_final(earlier->state))
 		return false;
-	if (earlier->state != JOB_UNKNOWN && earlier->started_ms == 0)
+	if (earlier->state != CALL_JOB_UNKNOWN && earlier->started_ms == 0)
 		return true;
 	return m->is_idempotent && outcome_of(earlier) != JOB_OUTCOME_OK;
 }

@@ -41,33 +41,23 @@ enum {
 	JOB_OUTPUT_PIECE_BYTES = CALL_DATA_BYTES_MAX /* the most that on_output receives at once */
 };
 
-/* The numbers are stored in the journal. The states after JOB_RUNNING are final. */
-enum rpc_job_state {
-	JOB_QUEUED = 1,
-	JOB_RUNNING,
-	JOB_EXITED, /* the command ran; see job_info.end, whose is_late means a timeout */
-	JOB_CANCELED, /* by job_table_cancel; if it had started, job_info.end has its status */
-	JOB_REFUSED, /* the command did not run and will not run; see job_info.refusal */
-	JOB_UNKNOWN /* the command may have run, but its result was lost in a crash */
-};
-
 struct job_info {
 	char id[JOB_ID_BYTES + 1];
-	enum rpc_job_state state;
+	enum call_job_state state;
 	char method[CALL_METHOD_BYTES_MAX + 1];
 	char caller[CALLER_NAME_BYTES];
 	char key[CALL_KEY_BYTES_MAX + 1]; /* empty if the job has none */
 	uint64_t submitted_ms, started_ms,
 		ended_ms; /* since the Unix epoch; 0: not yet, or never */
 	struct call_end end; /* is_cut: output is missing from the spool, see dropped_bytes */
-	enum call_refusal refusal; /* only for JOB_REFUSED */
-	char reason[JOB_REASON_BYTES]; /* may explain JOB_QUEUED, JOB_REFUSED or JOB_UNKNOWN */
+	enum call_refusal refusal; /* only for CALL_JOB_REFUSED */
+	char reason[JOB_REASON_BYTES]; /* may explain a queued, refused or unknown job */
 	/* Of both streams together: spooled so far, and missing. */
 	uint64_t output_bytes, dropped_bytes;
 };
 
 /* Return "queued", "running", "exited", "canceled", "refused" or "unknown". */
-const char *job_state_name(enum rpc_job_state state);
+const char *job_state_name(enum call_job_state state);
 
 /* --- Submitting and following. */
 

@@ -70,7 +70,7 @@ void job_watch_settle_all(struct live_job *j)
 		if (w->job != j)
 			continue;
 		job_describe(j, &w->info);
-		w->is_rejected = j->is_new && j->record.info.state == JOB_REFUSED;
+		w->is_rejected = j->is_new && j->record.info.state == CALL_JOB_REFUSED;
 		w->is_direct = j->submitter == w;
 		w->job = NULL;
 	}

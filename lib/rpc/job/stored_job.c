@@ -17,19 +17,20 @@ enum {
 	CHECKED_BYTES = JOB_RESULT_BYTES - 4
 };
 
-const char *job_state_name(enum rpc_job_state state)
+const char *job_state_name(enum call_job_state state)
 {
 	static const char *const names[] = {
-		[JOB_QUEUED] = "queued",     [JOB_RUNNING] = "running", [JOB_EXITED] = "exited",
-		[JOB_CANCELED] = "canceled", [JOB_REFUSED] = "refused", [JOB_UNKNOWN] = "unknown",
+		[CALL_JOB_QUEUED] = "queued",   [CALL_JOB_RUNNING] = "running",
+		[CALL_JOB_EXITED] = "exited",   [CALL_JOB_CANCELED] = "canceled",
+		[CALL_JOB_REFUSED] = "refused", [CALL_JOB_UNKNOWN] = "unknown",
 	};
 
-	return state >= JOB_QUEUED && state <= JOB_UNKNOWN ? names[state] : "unknown";
+	return state >= CALL_JOB_QUEUED && state <= CALL_JOB_UNKNOWN ? names[state] : "unknown";
 }
 
-bool job_state_is_final(enum rpc_job_state state)
+bool job_state_is_final(enum call_job_state state)
 {
-	return state > JOB_RUNNING;
+	return state > CALL_JOB_RUNNING;
 }
 
 bool job_id_is_valid(struct span id)
@@ -75,9 +76,9 @@ static void get_result(struct wire *w, struct job_info *info)
 {
 	uint8_t version = wire_u8(w), state = wire_u8(w);
 
-	if (version != VERSION || state < JOB_QUEUED || state > JOB_UNKNOWN)
+	if (version != VERSION || state < CALL_JOB_QUEUED || state > CALL_JOB_UNKNOWN)
 		wire_fail(w);
-	info->state = (enum rpc_job_state)state;
+	info->state = (enum call_job_state)state;
 	info->started_ms = wire_u64(w);
 	if (!job_state_is_final(info->state))
 		return;

@@ -33,7 +33,7 @@ struct stored_job {
 };
 
 /* Return whether a job in this state has ended. */
-bool job_state_is_final(enum rpc_job_state state);
+bool job_state_is_final(enum call_job_state state);
 
 /* Return whether the text has the form of a job ID. */
 bool job_id_is_valid(struct span id);

@@ -152,7 +152,7 @@ static bool answer_from_ended_job(struct job_call *call, const struct call_start
 	    !job_table_is_available(call->owner->server->jobs, &why))
 		return false;
 	if (!job_table_find_key(call->owner->server->jobs, call->owner->caller, start, &found) ||
-	    found.state <= JOB_RUNNING)
+	    found.state <= CALL_JOB_RUNNING)
 		return false;
 	answer_submission(call, found.id, true);
 	return true;
@@ -266,32 +266,13 @@ static void begin_submission(struct job_call *call, struct span payload)
 
 /* --- Listing. */
 
-static enum call_job_state state_on_wire(enum rpc_job_state state)
-{
-	switch (state) {
-	case JOB_QUEUED:
-		return CALL_JOB_QUEUED;
-	case JOB_RUNNING:
-		return CALL_JOB_RUNNING;
-	case JOB_EXITED:
-		return CALL_JOB_EXITED;
-	case JOB_CANCELED:
-		return CALL_JOB_CANCELED;
-	case JOB_REFUSED:
-		return CALL_JOB_REFUSED;
-	case JOB_UNKNOWN:
-		break;
-	}
-	return CALL_JOB_UNKNOWN;
-}
-
 static void describe(const struct job_call *call, const struct job_info *job, uint64_t offset)
 {
 	call_write_job(queue_of(call), call->number,
 		       &(struct call_job){ .id = span_str(job->id),
 					   .method = span_str(job->method),
 					   .caller = span_str(job->caller),
-					   .state = state_on_wire(job->state),
+					   .state = job->state,
 					   .submitted_ms = job->submitted_ms,
 					   .started_ms = job->started_ms,
 					   .ended_ms = job->ended_ms,

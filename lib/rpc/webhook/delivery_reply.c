@@ -84,27 +84,27 @@ static unsigned describe_job(const struct job_info *job, struct err *text)
 	struct err why;
 
 	switch (job->state) {
-	case JOB_QUEUED:
-	case JOB_RUNNING:
+	case CALL_JOB_QUEUED:
+	case CALL_JOB_RUNNING:
 		(void)err_set(text, 0, "job %s is %s", job->id, job_state_name(job->state));
 		return 202;
-	case JOB_EXITED:
+	case CALL_JOB_EXITED:
 		if (job->end.is_late) {
 			(void)err_set(text, 0, "job %s was terminated at its timeout", job->id);
 			return 504;
 		}
 		(void)err_set(text, 0, "job %s exited with status %u", job->id, job->end.code);
 		return job->end.code == 0 && !job->end.is_flooded ? 200 : 500;
-	case JOB_CANCELED:
+	case CALL_JOB_CANCELED:
 		(void)err_set(text, 0, "job %s was canceled", job->id);
 		return 409;
-	case JOB_REFUSED:
+	case CALL_JOB_REFUSED:
 		explain_refusal(&(struct call_refused){ .why = job->refusal,
 							.text = span_str(job->reason) },
 				&why);
 		(void)err_set(text, 0, "job %s did not run: %s", job->id, why.text);
 		return refusal_status(job->refusal);
-	case JOB_UNKNOWN:
+	case CALL_JOB_UNKNOWN:
 		break;
 	}
 	(void)err_set(text, 0, "job %s may have run, but its result was lost", job->id);
@@ -116,7 +116,7 @@ static void set_headers(struct reply *r, const struct job_info *job)
 {
 	char status[sizeof("Rpc-Exit-Status: 255\r\n")] = "";
 
-	if (job != NULL && job->state == JOB_EXITED)
+	if (job != NULL && job->state == CALL_JOB_EXITED)
 		(void)snprintf(status, sizeof(status), "Rpc-Exit-Status: %u\r\n", job->end.code);
 	(void)snprintf(r->headers, sizeof(r->headers), "Rpc-Job: %s\r\n%s%s", r->job_id, status,
 		       r->is_duplicate ? "Idempotent-Replayed: true\r\n" : "");
@@ -189,7 +189,7 @@ static void send_state(struct reply *r, const struct job_info *job)
 {
 	struct err state, text;
 	unsigned status = describe_job(job, &state);
-	bool has_failed = r->is_duplicate && job->state == JOB_EXITED && status != 200;
+	bool has_failed = r->is_duplicate && job->state == CALL_JOB_EXITED && status != 200;
 
 	(void)err_set(&text, 0, "%s: %s%s", r->is_duplicate ? "duplicate" : "accepted", state.text,
 		      has_failed ? "; hint: to run it again, use rpc call with the same arguments"

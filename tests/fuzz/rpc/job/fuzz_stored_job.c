@@ -33,7 +33,7 @@ static void try_result(struct span bytes)
 	char sector[JOB_RESULT_BYTES] = "";
 	const struct span checked = span_of(sector, sizeof(sector) - 4);
 	struct wire_writer w = wire_writer(sector + checked.len, 4);
-	struct job_info info = { .state = JOB_QUEUED };
+	struct job_info info = { .state = CALL_JOB_QUEUED };
 
 	if (bytes.len > 0)
 		memcpy(sector, bytes.data, bytes.len < checked.len ? bytes.len : checked.len);
@@ -41,7 +41,7 @@ static void try_result(struct span bytes)
 	if (job_result_decode(bytes, &info) == 0 ||
 	    job_result_decode(span_of(sector, sizeof(sector)), &info) == 0)
 		fuzz_require(strlen(info.reason) < sizeof(info.reason));
-	fuzz_require(info.state >= JOB_QUEUED && info.state <= JOB_UNKNOWN);
+	fuzz_require(info.state >= CALL_JOB_QUEUED && info.state <= CALL_JOB_UNKNOWN);
 }
 
 static void try_output(struct span bytes)
