@@ -280,35 +280,21 @@ static void apply_step(struct sender *s, enum peer_step step)
 	schedule(s);
 }
 
-/* Apply one input to the state machine of a sender, and act on the result. */
-static void apply_input(struct sender *s, const struct peer_input *in)
+/* Act on the step that the state machine took for this monitor's own observation at at_us. */
+static void observe(struct sender *s, enum peer_step step, uint64_t at_us)
 {
-	const struct monitor *mon = s->monitor;
-	enum peer_step step = peer_input_apply(&s->peer, &mon->rules, in);
-
 	if (step == PEER_CHANGED)
-		s->blame = peer_input_blame(in, &s->peer);
-	s->learned_us = in->at_us;
+		s->blame = locate_by_cause(s->peer.state, s->peer.cause);
+	s->learned_us = at_us;
 	apply_step(s, step);
 }
 
-/* Convert a pong to an input: the process is alive, is hung, or failed to start. */
-static struct peer_input input_of_pong(const struct heartbeat *pong, bool is_new, uint64_t now_us)
+/* Return PEER_EXIT if the process failed to start, PEER_HUNG if it is hung, or PEER_HEARD. */
+static enum peer_cause cause_of_pong(const struct heartbeat *pong)
 {
-	struct peer_input in = { .kind = PEER_INPUT_ANSWER, .at_us = now_us };
-
-	if ((pong->flags & HEARTBEAT_START_FAILED) != 0) {
-		in.kind = PEER_INPUT_EXIT;
-		in.a = pong->status;
-		in.b = is_new;
-	} else if ((pong->flags & HEARTBEAT_IS_HUNG) != 0) {
-		in.kind = PEER_INPUT_HUNG;
-		in.b = is_new;
-	} else if (is_new) {
-		in.kind = PEER_INPUT_START;
-		in.a = pong->interval_us;
-	}
-	return in;
+	if ((pong->flags & HEARTBEAT_START_FAILED) != 0)
+		return PEER_EXIT;
+	return (pong->flags & HEARTBEAT_IS_HUNG) != 0 ? PEER_HUNG : PEER_HEARD;
 }
 
 bool monitor_has_given_up(const struct sender *s)
@@ -361,7 +347,7 @@ static void examine_duplicate(struct sender *s, const struct duplicate *process)
 	uint64_t now_us = clock_now_us();
 
 	track_duplicate(s, process, now_us - peer_suspect_us(&other, &s->monitor->rules));
-	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
+	observe(s, peer_tick(&s->peer, &s->monitor->rules, now_us), now_us);
 }
 
 static void notify_of_duplicate(struct sender *s)
@@ -371,13 +357,14 @@ static void notify_of_duplicate(struct sender *s)
 
 /* Handle the pong of an untracked process. Return whether s now tracks that process. */
 static bool confirm_other(struct sender *s, const struct heartbeat *pong,
-			  const struct peer_input *in, const struct address *from)
+			  const struct address *from, uint64_t now_us)
 {
+	enum peer_cause cause = cause_of_pong(pong);
 	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
 	const struct duplicate *known = monitor_find_duplicate(s, pong->incarnation);
 	struct duplicate process = { .incarnation = pong->incarnation,
 				     .token = pong->token,
-				     .heard_us = in->at_us,
+				     .heard_us = now_us,
 				     .last_sent_us = pong->sent_us,
 				     .interval_us = pong->interval_us,
 				     .key = s->monitor->last_key };
@@ -385,55 +372,61 @@ static bool confirm_other(struct sender *s, const struct heartbeat *pong,
 	if (from != NULL)
 		process.address = *from;
 	/* A process that has failed does not displace one that may be running. */
-	if (is_alive && in->kind != PEER_INPUT_START)
+	if (is_alive && cause != PEER_HEARD)
 		return false;
 	if (is_alive && !monitor_has_given_up(s) &&
 	    (known != NULL || pong->incarnation < s->incarnation)) {
 		duplicates_add_answer(s->monitor->duplicates, s, &process);
 		return false;
 	}
-	if (in->kind == PEER_INPUT_EXIT && s->peer.state != PEER_DOWN)
+	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
 		s->status = pong->status;
 	track(s, &process);
 	s->is_unconfirmed = false;
-	apply_input(s, in);
+	if (cause == PEER_HEARD)
+		observe(s, peer_start(&s->peer, pong->interval_us, now_us), now_us);
+	else
+		observe(s, peer_start_failed(&s->peer, cause), now_us);
 	check_interval(s);
 	return true;
 }
 
 bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struct address *from)
 {
-	bool is_new = pong->incarnation != s->incarnation;
-	struct peer_input in = input_of_pong(pong, is_new, clock_now_us());
+	enum peer_cause cause = cause_of_pong(pong);
+	uint64_t now_us = clock_now_us();
 
-	if (is_new)
-		return confirm_other(s, pong, &in, from);
+	if (pong->incarnation != s->incarnation)
+		return confirm_other(s, pong, from, now_us);
 	if (from != NULL)
 		s->address = *from;
 	/* An exit is final. Its datagram can overtake a pong that was sent over the connection. */
-	if (in.kind == PEER_INPUT_ANSWER && s->peer.state == PEER_DOWN &&
-	    s->peer.cause == PEER_EXIT)
+	if (cause == PEER_HEARD && s->peer.state == PEER_DOWN && s->peer.cause == PEER_EXIT)
 		return false;
-	if (in.kind == PEER_INPUT_EXIT && s->peer.state != PEER_DOWN)
+	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
 		s->status = pong->status;
-	s->heard_us = in.at_us;
+	s->heard_us = now_us;
 	s->is_unconfirmed = false;
-	apply_input(s, &in);
+	if (cause == PEER_HEARD)
+		observe(s, peer_answer(&s->peer, now_us), now_us);
+	else
+		observe(s, peer_end(&s->peer, cause, pong->status), now_us);
 	return true;
 }
 
 static void on_port_closed(void *arg)
 {
-	apply_input(arg,
-		    &(struct peer_input){ .kind = PEER_INPUT_REFUSED, .at_us = clock_now_us() });
+	struct sender *s = arg;
+
+	observe(s, peer_refused(&s->peer), clock_now_us());
 }
 
 /* Without observers, a closed UDP port confirms the crash, which is faster than waiting. */
 void monitor_link_end(struct sender *s)
 {
-	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_LINK_END,
-					     .at_us = clock_now_us(),
-					     .a = ANSWER_US + 2 * (uint64_t)s->round_trip_us });
+	uint64_t now_us = clock_now_us(), wait_us = ANSWER_US + 2 * (uint64_t)s->round_trip_us;
+
+	observe(s, peer_link_end(&s->peer, now_us, wait_us), now_us);
 	if (s->peer.state != PEER_SUSPECT || s->address.size == 0 ||
 	    s->monitor->config.has_observers)
 		return;
@@ -460,16 +453,16 @@ static void end_other(struct sender *s, const struct heartbeat *h)
 
 void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
 {
+	enum peer_cause cause = h->type == HEARTBEAT_EXIT   ? PEER_EXIT
+				: h->type == HEARTBEAT_HUNG ? PEER_HUNG
+							    : PEER_LEAVE;
+
 	if (h->incarnation != s->incarnation)
 		end_other(s, h);
 	if (h->incarnation != s->incarnation || !heartbeat_window_add(&s->window, h->number))
 		return;
 	s->status = h->status;
-	apply_input(s, &(struct peer_input){ .kind = h->type == HEARTBEAT_EXIT   ? PEER_INPUT_EXIT
-						     : h->type == HEARTBEAT_HUNG ? PEER_INPUT_HUNG
-										 : PEER_INPUT_LEAVE,
-					     .at_us = clock_now_us(),
-					     .a = h->status });
+	observe(s, peer_end(&s->peer, cause, h->status), clock_now_us());
 }
 
 static struct subject *subject_of(const struct sender *s)
@@ -509,10 +502,10 @@ uint64_t monitor_detect_ms(const struct monitor *m)
 /* Exclude a period from every sender's silence, because this monitor could not receive then. */
 static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
 {
-	struct peer_input stall = { .kind = PEER_INPUT_STALL, .at_us = now_us, .a = stall_us };
-
-	for (size_t i = 0; i < mon->names.count; i++)
-		apply_input(mon->senders[i], &stall);
+	for (size_t i = 0; i < mon->names.count; i++) {
+		peer_discount_stall(&mon->senders[i]->peer, now_us, stall_us);
+		observe(mon->senders[i], PEER_QUIET, now_us);
+	}
 }
 
 /* Discount a stall if the timer is very late, as after this process or its host was suspended. */
@@ -541,11 +534,8 @@ static void diagnose(struct sender *s, uint64_t now_us)
 	if (wait_us > mon->rules.detect_us)
 		wait_us = mon->rules.detect_us;
 	s->blame = v.blame; /* even if the state does not change */
-	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_VERDICT,
-					     .at_us = now_us,
-					     .a = v.cause,
-					     .b = v.is_down ? 0 : now_us + wait_us,
-					     .c = v.blame });
+	s->learned_us = now_us;
+	apply_step(s, peer_apply_verdict(&s->peer, v.cause, v.is_down ? 0 : now_us + wait_us));
 	if (has_subject(s))
 		subject_of(s)->is_unwitnessed = v.is_unwitnessed;
 }
@@ -566,7 +556,7 @@ void monitor_tick(struct sender *s)
 		monitor_forget(s);
 	if (mon->diagnosis.decide != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
 		diagnose(s, now_us);
-	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_TICK, .at_us = now_us });
+	observe(s, peer_tick(&s->peer, &mon->rules, now_us), now_us);
 }
 
 static void on_timer(void *arg)
@@ -676,10 +666,8 @@ static void restore_sender(void *arg, struct subject *subject)
 	s->token = last.token;
 	s->is_unconfirmed = true;
 	s->heard_us = clock_now_us();
-	apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_RESTORE,
-					     .at_us = clock_now_us(),
-					     .a = last.state,
-					     .b = (uint32_t)last.interval_us });
+	peer_restore(&s->peer, last.state, (uint32_t)last.interval_us, s->heard_us);
+	observe(s, PEER_QUIET, s->heard_us);
 	if (last.cause.kind == CAUSE_DUPLICATE)
 		duplicates_restore(mon->duplicates, s);
 }
@@ -701,8 +689,7 @@ void monitor_mark_missing(struct monitor *mon, struct span name)
 	if (s == NULL)
 		s = add_sender(mon, name);
 	if (s != NULL && s->peer.state == PEER_UNKNOWN)
-		apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_MISSED,
-						     .at_us = clock_now_us() });
+		observe(s, peer_miss(&s->peer), clock_now_us());
 }
 
 void monitor_adopt(struct monitor *mon, struct span name, uint64_t incarnation,
@@ -812,11 +799,9 @@ void monitor_reject(struct monitor *mon, struct span frame, const struct address
 void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
 		  uint64_t at_us)
 {
-	struct peer_input beat = { .kind = PEER_INPUT_BEAT,
-				   .at_us = at_us > s->learned_us ? at_us : s->learned_us,
-				   .a = h->number,
-				   .b = h->sent_us,
-				   .c = h->interval_us };
+	struct detector_beat beat = { .number = h->number,
+				      .sent_us = h->sent_us,
+				      .interval_us = h->interval_us };
 
 	if (h->incarnation != s->incarnation || s->peer.state == PEER_UNKNOWN ||
 	    s->is_unconfirmed) {
@@ -826,8 +811,8 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 	if (h->number == 0 || !heartbeat_window_add(&s->window, h->number))
 		return;
 	s->address = *from;
-	s->heard_us = beat.at_us;
-	apply_input(s, &beat);
+	s->heard_us = at_us > s->learned_us ? at_us : s->learned_us;
+	observe(s, peer_beat(&s->peer, &beat, s->heard_us), s->heard_us);
 	/*
 	 * After a partition, a sender may not know that its connection is gone. The ping reports
 	 * it.
@@ -898,10 +883,12 @@ static void check_key(struct sender *s)
 /* Silence that was acceptable until now must not make a sender down without a ping. */
 static void shorten_detection(struct sender *s, uint64_t by_us)
 {
-	if (!s->peer.is_link_closed) /* that wait does not depend on the detection time */
-		apply_input(s, &(struct peer_input){ .kind = PEER_INPUT_STALL,
-						     .at_us = clock_now_us(),
-						     .a = by_us });
+	uint64_t now_us = clock_now_us();
+
+	if (s->peer.is_link_closed) /* that wait does not depend on the detection time */
+		return;
+	peer_discount_stall(&s->peer, now_us, by_us);
+	observe(s, PEER_QUIET, now_us);
 }
 
 void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64_t detect_ms)

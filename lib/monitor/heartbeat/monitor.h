@@ -9,7 +9,6 @@
 
 #include "codec/protocol/heartbeat.h"
 #include "collections/timer_heap.h"
-#include "core/detect/peer_input.h"
 #include "core/detect/locate.h"
 #include "daemon/audit.h"
 #include "monitor/event/subject_table.h"
