@@ -17,7 +17,7 @@
 #include "daemon/run.h"
 #include "monitor/control.h"
 #include "monitor/key_files.h"
-#include "monitor/notify/test_alert.h"
+#include "monitor/alert/test_alert.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/random.h"

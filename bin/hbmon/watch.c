@@ -6,8 +6,11 @@
  * Standard output, the alerter and the status server subscribe to the event queue.
  */
 #include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "base/version.h"
 #include "daemon/listen_check.h"
 #include "daemon/metrics_server.h"
@@ -19,7 +22,7 @@
 #include "monitor/heartbeat/input.h"
 #include "monitor/key_files.h"
 #include "monitor/notify/config_warnings.h"
-#include "monitor/notify/test_alert.h"
+#include "monitor/alert/test_alert.h"
 #include "monitor/probe/probe_table.h"
 #include "monitor/status/event_output.h"
 #include "monitor/status/monitor_metrics.h"
@@ -36,6 +39,8 @@
 #include "base/banned.h"
 
 enum {
+	CONTROL_CONNECTIONS_MAX = 16,
+	CONTROL_REQUEST_BYTES = 512,
 	POLL_MS = 20, /* at shutdown, interval between checks for pending disk writes */
 	GRACE_MS = 1000 /* at shutdown, wait for the output's reader, and before a warning */
 };
@@ -70,7 +75,7 @@ struct watch_context {
 	struct hook_runner *hooks;
 	struct alerter *alerter; /* NULL until open_alerter */
 	struct journal *journal;
-	struct control *control; /* NULL if there is no control socket */
+	struct control_server *control; /* NULL if there is no control socket */
 	struct test_alert_server tests;
 	struct status_server *status_server; /* NULL without --http */
 	struct metrics_server *metrics_server; /* NULL without --metrics */
@@ -136,7 +141,7 @@ static void begin_shutdown(struct watch_context *w)
 	if (alerter_is_idle(w->alerter))
 		input_stop(w->input);
 	test_alert_server_disconnect(&w->tests);
-	control_free(w->control); /* a successor that binds the port needs this path too */
+	control_server_free(w->control); /* a successor that binds the port needs this path too */
 	w->control = NULL;
 	w->grace_end_ms = loop_now_ms(w->loop) + GRACE_MS;
 	on_idle(w);
@@ -332,68 +337,87 @@ static int reload(void *arg, const void *values, struct err *err)
 	return 0;
 }
 
-/* --- Startup. */
+/* --- The control socket. */
 
-static void write_status(void *arg, struct out *out)
+/* Record a request that has changed the state. */
+static void audit_change(const struct control_connection *connection, struct span request)
 {
-	const struct status_source source = status_source_of(arg);
+	char *words = mem_copy(request.data, request.len);
 
-	status_table_write(&source, out);
+	for (char *tab = words; (tab = strchr(tab, '\t')) != NULL;)
+		*tab = ' ';
+	control_audit_admin(connection, "operator request", words);
+	mem_free(words);
 }
 
-static bool change(void *arg, struct span request, struct out *out)
+/*
+ * Write the response to fd. A successful response ends with an empty line, and a refusal has none.
+ * Return false on a write error.
+ */
+static bool write_response(struct watch_context *w, const struct control_connection *connection,
+			   struct span request, int fd)
 {
-	const struct watch_context *w = arg;
+	const struct status_source source = status_source_of(w);
+	struct out out;
 
-	return operator_requests_apply(w->requests, request, out);
+	out_open(&out, fd);
+	if (span_equal(request, SPAN_LITERAL("status")))
+		status_table_write(&source, &out);
+	else if (span_equal(request, SPAN_LITERAL("pending")))
+		operator_requests_write_pending(w->requests, &out);
+	else if (operator_requests_apply(w->requests, request, &out))
+		audit_change(connection, request);
+	else
+		return out_finish(&out) == 0;
+	out_char(&out, '\n');
+	return out_finish(&out) == 0;
 }
 
-static void write_pending(void *arg, struct out *out)
-{
-	const struct watch_context *w = arg;
-
-	operator_requests_write_pending(w->requests, out);
-}
-
-static struct receiver *receiver_at(void *arg, size_t index)
-{
-	return alerter_receiver(arg, index);
-}
-
-static void on_test_accepted(void *arg, const struct receiver *r)
-{
-	alerter_confirm(arg, r);
-}
-
-static bool claim_test(void *arg, struct control_connection *connection, struct span request)
+/*
+ * The response is a file in memory whose descriptor is passed to the client, so that a slow reader
+ * cannot delay the monitor.
+ */
+static void on_request(void *arg, struct control_connection *connection, struct span request)
 {
 	struct watch_context *w = arg;
 	const struct config_sections *sections =
 		daemon_settings_sections(w->settings, daemon_settings_values(w->settings));
 	const struct test_alert_source source = { .monitor = shared_state_name(w->shared),
 						  .sections_hash = config_sections_hash(sections),
-						  .receiver_at = receiver_at,
-						  .on_accepted = on_test_accepted,
-						  .arg = w->alerter };
+						  .alerter = w->alerter };
+	int fd;
 
-	return test_alert_server_handle(&w->tests, &source, connection, request);
+	if (test_alert_server_handle(&w->tests, &source, connection, request))
+		return;
+	fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
+	if (fd >= 0 && write_response(w, connection, request, fd))
+		control_reply_file(connection, fd);
+	else
+		control_reply(connection, span_str(""));
+	(void)fd_close(fd); /* the client has its own descriptor */
 }
 
 static int open_control(struct watch_context *w, struct err *err)
 {
-	struct control_config control = { .loop = w->loop,
-					  .path = w->config->control,
-					  .report = write_status,
-					  .report_pending = write_pending,
-					  .change = change,
-					  .claim = claim_test,
-					  .arg = w,
-					  .audit = w->audit };
+	struct control_server_config control = { .loop = w->loop,
+						 .path = w->config->control,
+						 .request_bytes = CONTROL_REQUEST_BYTES,
+						 .connections_max = CONTROL_CONNECTIONS_MAX,
+						 .checks_peer = true,
+						 .on_request = on_request,
+						 .arg = w,
+						 .audit = w->audit };
 	char text[ADDRESS_TEXT_BYTES];
+	uint16_t port = 0;
 
-	(void)control_port(span_str(address_text(input_address(w->input), text)), &control.port);
-	return control_open(&w->control, &control, err);
+	if (control.path != NULL)
+		return control_server_open(&w->control, &control, err);
+	(void)control_port(span_str(address_text(input_address(w->input), text)), &port);
+	w->control = control_open_default(control, port);
+	return 0;
 }
+
+/* --- Startup. */
 
 static void open_outputs(struct watch_context *w, int fd)
 {
@@ -594,7 +618,7 @@ static void warn_pending_actions(const struct watch_context *w)
 
 static void close_monitor(struct watch_context *w)
 {
-	control_free(w->control);
+	control_server_free(w->control);
 	metrics_server_free(w->metrics_server);
 	ping_server_free(w->pings);
 	job_tracker_stop(w->jobs);

@@ -1,6 +1,5 @@
 /*
- * The response is a file in memory whose descriptor is passed to the client, so that a slow reader
- * cannot delay the monitor.
+ * Both sides derive the default path from the port, so a client needs no configuration.
  */
 #include "monitor/control.h"
 
@@ -9,7 +8,6 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -19,7 +17,6 @@
 #include "base/num.h"
 #include "base/path.h"
 #include "client/open/options.h"
-#include "daemon/control.h"
 #include "net/address.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
@@ -30,19 +27,10 @@
 
 enum {
 	NAME_BYTES = 48,
-	CONNECTIONS_MAX = 16,
-	ANSWER_S = 5,
-	REQUEST_BYTES = 512
+	ANSWER_S = 5
 };
 
-static const char status_request[] = "status";
 static const char system_directory[] = "/run/hbmon";
-
-struct control {
-	struct control_config config;
-	char *path;
-	struct control_server *server;
-};
 
 bool control_port(struct span address, uint16_t *out)
 {
@@ -91,116 +79,32 @@ static bool is_owner(const char *directory, uint32_t user)
 	return stat(directory, &st) == 0 && st.st_uid == user;
 }
 
-/* Record a request that has changed the state. */
-static void audit_change(const struct control_connection *connection, struct span request)
+static int make_system_directory(struct err *err)
 {
-	char *words = mem_copy(request.data, request.len);
-
-	for (char *tab = words; (tab = strchr(tab, '\t')) != NULL;)
-		*tab = ' ';
-	control_audit_admin(connection, "operator request", words);
-	mem_free(words);
-}
-
-/*
- * Write the response to fd. A successful response ends with an empty line, and a refusal has none.
- * Return false on a write error.
- */
-static bool write_answer(const struct control *c, const struct control_connection *connection,
-			 struct span request, int fd)
-{
-	bool is_good = span_equal(request, span_str(status_request));
-	struct out out;
-
-	out_open(&out, fd);
-	if (is_good) {
-		c->config.report(c->config.arg, &out);
-	} else if (c->config.report_pending != NULL &&
-		   span_equal(request, SPAN_LITERAL("pending"))) {
-		c->config.report_pending(c->config.arg, &out);
-		is_good = true;
-	} else if (c->config.change != NULL && c->config.change(c->config.arg, request, &out)) {
-		audit_change(connection, request);
-		is_good = true;
-	}
-	if (is_good)
-		out_char(&out, '\n');
-	return out_finish(&out) == 0;
-}
-
-static void on_request(void *arg, struct control_connection *connection, struct span request)
-{
-	const struct control *c = arg;
-	int fd;
-
-	if (c->config.claim != NULL && c->config.claim(c->config.arg, connection, request))
-		return;
-	fd = request.len == 0 ? -1 : memfd_create("hbmon", MFD_CLOEXEC);
-	if (fd >= 0 && write_answer(c, connection, request, fd))
-		control_reply_file(connection, fd);
-	else
-		control_reply(connection, span_str(""));
-	(void)fd_close(fd); /* the client has its own descriptor */
-}
-
-/* Set c->path. A service user gets the system's directory if it owns that directory. */
-static int choose_path(struct control *c, struct err *err)
-{
-	bool is_system = geteuid() == 0 || is_owner(system_directory, geteuid());
-
-	if (c->config.path != NULL) {
-		c->path = mem_copy(c->config.path, strlen(c->config.path));
-		return 0;
-	}
-	c->path = default_path(is_system, c->config.port);
-	if (!is_system)
-		return shared_file_make_parents(c->path, err);
 	if (mkdir(system_directory, 0755) < 0 && errno != EEXIST)
 		return err_wrap(err, err_set_errno(err, -errno), "cannot create %s",
 				system_directory);
 	return 0;
 }
 
-static int start_listening(struct control *c, struct err *err)
+/* A service user gets the system's directory if it owns that directory. */
+struct control_server *control_open_default(struct control_server_config config, uint16_t port)
 {
-	int r = choose_path(c, err);
-	const struct control_server_config config = { .loop = c->config.loop,
-						      .path = c->path,
-						      .request_bytes = REQUEST_BYTES,
-						      .connections_max = CONNECTIONS_MAX,
-						      .checks_peer = true,
-						      .audit = c->config.audit,
-						      .on_request = on_request,
-						      .arg = c };
+	bool is_system = geteuid() == 0 || is_owner(system_directory, geteuid());
+	char *path = default_path(is_system, port);
+	struct control_server *server = NULL;
+	struct err err;
+	int r = is_system ? make_system_directory(&err) : shared_file_make_parents(path, &err);
 
-	return r < 0 ? r : control_server_open(&c->server, &config, err);
-}
-
-int control_open(struct control **out, const struct control_config *config, struct err *err)
-{
-	struct control *c = mem_zalloc(1, sizeof(*c));
-	int r;
-
-	c->config = *config;
-	r = start_listening(c, err);
-	*out = r == 0 ? c : NULL;
+	config.path = path;
 	if (r == 0)
-		return 0;
-	control_free(c);
-	if (config->path != NULL)
-		return r;
-	log_warning("hbmon status will not find this process: %s", err->text);
-	log_warning("hint: choose another socket with --control PATH");
-	return 0;
-}
-
-void control_free(struct control *c)
-{
-	if (c == NULL)
-		return;
-	control_server_free(c->server);
-	mem_free(c->path);
-	mem_free(c);
+		r = control_server_open(&server, &config, &err);
+	if (r < 0) {
+		log_warning("hbmon status will not find this process: %s", err.text);
+		log_warning("hint: choose another socket with --control PATH");
+	}
+	mem_free(path);
+	return server;
 }
 
 /* --- Client side. */
@@ -283,7 +187,7 @@ const char *control_target_name(const struct control_target *target)
 int control_ask(const struct control_target *target, const char *request, struct buf *text,
 		struct err *err)
 {
-	int r = ask(target, request == NULL ? status_request : request, text, err);
+	int r = ask(target, request == NULL ? "status" : request, text, err);
 
 	return r == 0 && text->size == 0 ? err_set_errno(err, -ENOENT) : r;
 }

@@ -12,38 +12,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/exit.h"
-#include "daemon/audit.h"
-#include "net/loop.h"
-#include "os/out.h"
-
-struct control;
-struct control_connection;
+#include "daemon/control.h"
 
 /*
  * Parse the port of a HOST:PORT address. Return false if the address is invalid or the port is 0.
  */
 bool control_port(struct span address, uint16_t *out);
-
-/* Write the response to a query. */
-typedef void control_fn(void *arg, struct out *out);
-
-/* Apply a request and write the response. Return false if it is invalid or matches nothing. */
-typedef bool control_change_fn(void *arg, struct span request, struct out *out);
-
-/* Return true to take over a request, and reply to it now or later; see daemon/control.h. */
-typedef bool control_claim_fn(void *arg, struct control_connection *c, struct span request);
-
-struct control_config {
-	struct loop *loop;
-	const char *path; /* socket path, or NULL for the default */
-	uint16_t port; /* the monitor's listening port; part of the default path */
-	control_fn *report; /* handles the status request */
-	control_fn *report_pending; /* handles the request "pending"; may be NULL */
-	control_change_fn *change; /* handles all other requests; may be NULL */
-	control_claim_fn *claim; /* sees each request first; may be NULL */
-	void *arg; /* passed to all callbacks */
-	struct audit *audit; /* records changes and refused connections; may be NULL */
-};
 
 #define CONTROL_PATH_OPTION(config, member) \
 	{ .name = "control", \
@@ -54,15 +28,10 @@ struct control_config {
 	  .help = "the monitor's control socket (default: named after the port)" }
 
 /*
- * Create the socket and start serving requests. Return 0, or a negative errno if config->path
- * cannot be used. If the default path cannot be used, log a warning, set *out to NULL and return 0:
- * monitoring matters more than queries.
+ * Open a server at the default path for the monitor's port. If that path cannot be used, log a
+ * warning and return NULL: monitoring matters more than queries.
  */
-int control_open(struct control **out, const struct control_config *config, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Stop serving and remove the socket. c may be NULL. */
-void control_free(struct control *c);
+struct control_server *control_open_default(struct control_server_config config, uint16_t port);
 
 /* --- Client side. */
 

@@ -8,10 +8,11 @@
  *	test-alert STATUS NUMBER	"ok", or "failed" and the error, once the attempt has ended
  *		STARTED_MS NAME
  */
-#ifndef MONITOR_NOTIFY_TEST_ALERT_H
-#define MONITOR_NOTIFY_TEST_ALERT_H
+#ifndef MONITOR_ALERT_TEST_ALERT_H
+#define MONITOR_ALERT_TEST_ALERT_H
 
 #include "daemon/control.h"
+#include "monitor/alert/alerter.h"
 #include "monitor/notify/receiver.h"
 
 /* A made-up incident. */
@@ -29,11 +30,7 @@ void test_alert_send(struct receiver *r, const char *monitor, const struct test_
 struct test_alert_source {
 	const char *monitor;
 	uint64_t sections_hash;
-	/* Return the running receiver with this index, or NULL after the last. */
-	struct receiver *(*receiver_at)(void *arg, size_t index);
-	/* Optional. It is called later, if the receiver accepts the test, and needs arg then. */
-	void (*on_accepted)(void *arg, const struct receiver *r);
-	void *arg;
+	struct alerter *alerter; /* has the receivers; must outlive the request */
 };
 
 struct test_alert_request;

@@ -2,19 +2,17 @@
  * A test goes straight to the receiver. It opens no incident, is not retried, and is not shared
  * with other monitors.
  */
-#include "monitor/notify/test_alert.h"
+#include "monitor/alert/test_alert.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/list.h"
 #include "monitor/event/incident.h"
 #include "os/clock.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -22,8 +20,7 @@ struct test_alert_request {
 	struct test_alert_request *next, **prev_next;
 	struct control_connection *connection; /* NULL if the control socket has been closed */
 	struct receiver *receiver;
-	void (*on_accepted)(void *arg, const struct receiver *r);
-	void *arg;
+	struct alerter *alerter;
 };
 
 void test_alert_send(struct receiver *r, const char *monitor, const struct test_alert *test,
@@ -50,19 +47,14 @@ void test_alert_send(struct receiver *r, const char *monitor, const struct test_
 
 static void list_receivers(const struct test_alert_source *source, struct control_connection *c)
 {
-	int fd = memfd_create("hbmon", MFD_CLOEXEC);
 	struct buf text = BUF_INIT(SIZE_MAX / 2);
 	const struct receiver *r;
 
 	buf_addf(&text, "%" PRIu64 "\n", source->sections_hash);
-	for (size_t i = 0; (r = source->receiver_at(source->arg, i)) != NULL; i++)
+	for (size_t i = 0; (r = alerter_receiver(source->alerter, i)) != NULL; i++)
 		buf_addf(&text, "%s\t%" PRIu64 "\t%" PRIu64 "\n", receiver_name(r),
 			 receiver_route(r)->timeout_ms, receiver_route(r)->refresh_ms);
-	if (fd >= 0 && fd_write(fd, buf_span(&text)) == 0)
-		control_reply_file(c, fd);
-	else
-		control_reply(c, span_str(""));
-	(void)fd_close(fd); /* the client has its own descriptor */
+	control_reply_long(c, buf_span(&text));
 	buf_release(&text);
 }
 
@@ -81,8 +73,8 @@ static void on_done(void *arg, const char *error, bool is_rejected)
 	(void)is_rejected;
 	if (error != NULL)
 		(void)snprintf(reply, sizeof(reply), "failed\t%s\n", error);
-	else if (request->on_accepted != NULL)
-		request->on_accepted(request->arg, request->receiver);
+	else
+		alerter_confirm(request->alerter, request->receiver);
 	if (request->connection != NULL)
 		control_reply(request->connection, span_str(reply));
 	free_request(request);
@@ -101,7 +93,7 @@ static struct receiver *parse_test(const struct test_alert_source *source, struc
 	    num_parse(started, 0, UINT32_MAX * 1000ULL, &out->started_ms) < 0)
 		return NULL;
 	out->is_resolved = span_equal(status, SPAN_LITERAL("resolved"));
-	for (size_t i = 0; (r = source->receiver_at(source->arg, i)) != NULL; i++)
+	for (size_t i = 0; (r = alerter_receiver(source->alerter, i)) != NULL; i++)
 		if (span_equal(rest, span_str(receiver_name(r))))
 			break;
 	return r;
@@ -131,8 +123,7 @@ bool test_alert_server_handle(struct test_alert_server *s, const struct test_ale
 	pending = mem_zalloc(1, sizeof(*pending));
 	pending->connection = connection;
 	pending->receiver = receiver_retain(r);
-	pending->on_accepted = source->on_accepted;
-	pending->arg = source->arg;
+	pending->alerter = source->alerter;
 	LIST_PUSH(&s->requests, pending);
 	test_alert_send(r, source->monitor, &test, on_done, pending);
 	return true;
