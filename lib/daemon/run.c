@@ -44,10 +44,8 @@ static void on_hangup(void *arg)
 	if (state->is_stopping)
 		return;
 	readiness_announce_reload(state->notify_socket);
-	if (c->settings == NULL)
-		log_warning("ignoring SIGHUP: there is no configuration file to reload");
-	else /* A failure is logged, and the daemon continues with its old settings. */
-		(void)daemon_settings_reload(c->settings, c->apply, c->arg, c->log);
+	/* A failure is logged, and the daemon continues with its old settings. */
+	(void)daemon_settings_reload(c->settings, c->apply, c->arg, c->log);
 	if (c->on_reloaded != NULL)
 		c->on_reloaded(c->arg);
 	readiness_notify(state->notify_socket, "READY=1");

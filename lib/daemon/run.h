@@ -25,11 +25,10 @@ struct daemon_config {
 	loop_fn *on_shutdown;
 	void *arg; /* passed to the callbacks */
 	int ready_fd; /* the value of --ready-fd, or 0 */
-	/* Reloaded on SIGHUP. If it is NULL, SIGHUP only logs a warning. */
-	struct daemon_settings *settings;
-	daemon_apply_fn *apply; /* required with settings */
+	struct daemon_settings *settings; /* reloaded on SIGHUP */
+	daemon_apply_fn *apply;
 	loop_fn *on_reloaded; /* optional; called after each SIGHUP, whatever the result */
-	struct daemon_log *log; /* required with settings */
+	struct daemon_log *log;
 };
 
 /*
