@@ -15,7 +15,7 @@ FROM $BASE
 # A minimal base has no useradd.
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-        libcurl4t64 libinih1 libisal2 libllhttp9.2 \
+        libcurl4t64 libisal2 libllhttp9.2 \
         libnghttp2-14 libpq5 libprotobuf-c1 libsqlite3-0 libssl3t64 libunistring5 libuv1t64 \
         zlib1g && \
     apt-get clean && rm -rf /var/lib/apt/lists/* && \

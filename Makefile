@@ -86,7 +86,7 @@ library        = -l$(1)
 endif
 PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllhttp) 2>/dev/null) \
                  $(call library,uv,uv_a) $(call library,$(or $(LLHTTP),http_parser)) $(call library,protobuf-c) \
-                 $(call library,z) $(call library,sqlite3) $(call library,inih) \
+                 $(call library,z) $(call library,sqlite3) \
                  $(call library,nghttp2) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \

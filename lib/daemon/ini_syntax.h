@@ -1,5 +1,5 @@
 /*
- * Splits the text of a configuration file into section headers and assignments, with libinih.
+ * Splits the text of a configuration file into section headers and assignments.
  * holdfast-daemon(7) describes the syntax.
  *
  * Values are often shell commands, so a value is the rest of its line, without surrounding white
@@ -38,7 +38,7 @@ struct ini_source {
 
 /*
  * Call on_entry for each entry, in order. Return 0, -EINVAL for a syntax error, or the error of
- * on_entry. The message starts with "PATH:LINE: ". Only one thread may use this function.
+ * on_entry. The message starts with "PATH:LINE: ".
  */
 int ini_syntax_parse(const struct ini_source *source, ini_entry_fn *on_entry, void *arg,
 		     struct err *err) __attribute__((warn_unused_result));

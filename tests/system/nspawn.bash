@@ -16,7 +16,7 @@
 #	HOSTS_CACHE  the directory for root file systems (default: build/system)
 
 HOSTS_INSTALLED=systemd,systemd-sysv,dbus,cron,iproute2,procps,openssl,openssh-server,openssh-client
-HOSTS_DOWNLOADED='libcurl4 libhttp-parser2.9 libinih1 libisal2 libprotobuf-c1
+HOSTS_DOWNLOADED='libcurl4 libhttp-parser2.9 libisal2 libprotobuf-c1
 	libnghttp2-14 libsqlite3-0 libuv1 curl prometheus'
 
 # wait_until SECONDS COMMAND...: retry the command until it succeeds, or fail after the timeout.

@@ -1,5 +1,5 @@
 /*
- * Tests of the syntax of configuration files, especially input that libinih alone would alter.
+ * Tests of the syntax of configuration files, especially input that a lax parser would alter.
  */
 #include "daemon/ini_syntax.h"
 
