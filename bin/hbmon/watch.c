@@ -522,13 +522,6 @@ static int open_alerter(struct watch_context *w, struct err *err)
 	return r;
 }
 
-static bool acknowledge_warnings(void *arg, const struct subject *s, uint64_t *position_out)
-{
-	const struct watch_context *w = arg;
-
-	return alerter_acknowledge(w->alerter, s, position_out);
-}
-
 static void open_cluster(struct watch_context *w)
 {
 	w->health = cluster_health_new(
@@ -542,13 +535,12 @@ static void open_cluster(struct watch_context *w)
 		w->shared, SHARED_MONITOR,
 		&(struct shared_subscriber){ .on_durable = update_faults, .arg = w });
 	update_faults(w);
-	w->requests = operator_requests_new(
-		&(struct operator_requests_config){ .loop = w->loop,
-						    .shared = w->shared,
-						    .subjects = w->subjects,
-						    .health = w->health,
-						    .acknowledge_warnings = acknowledge_warnings,
-						    .arg = w });
+	w->requests =
+		operator_requests_new(&(struct operator_requests_config){ .loop = w->loop,
+									  .shared = w->shared,
+									  .subjects = w->subjects,
+									  .health = w->health,
+									  .alerter = w->alerter });
 }
 
 static int open_inputs(struct watch_context *w, struct err *err)

@@ -116,7 +116,7 @@ static void count_attempt(const struct action_slot *a, struct event_cause cause)
 {
 	struct action_stats *stats = a->owner->config.stats;
 
-	*(event_cause_is_success(cause) ? &stats->done : &stats->failed) += 1;
+	*(cause.kind == CAUSE_EXIT && cause.status == 0 ? &stats->done : &stats->failed) += 1;
 	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
 }
 

@@ -173,9 +173,8 @@ void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_write
 	metrics_counter(w, "actions_dropped_total",
 			"Hooks discarded because they blocked newer ones or the queue was full.",
 			h->stats.dropped);
-	metrics_begin(w, "action_duration_seconds", METRICS_HISTOGRAM,
-		      "Time taken by each attempt at a hook.");
-	metrics_histogram_sample(w, NULL, 0, &h->stats.durations);
+	metrics_histogram(w, "action_duration_seconds", "Time taken by each attempt at a hook.",
+			  &h->stats.durations);
 }
 
 /* --- Configuration. */

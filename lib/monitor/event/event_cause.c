@@ -57,12 +57,6 @@ enum peer_cause event_cause_to_peer(struct event_cause cause)
 	return cause.kind <= CAUSE_ISOLATED ? (enum peer_cause)cause.kind : PEER_NO_CAUSE;
 }
 
-bool event_cause_is_success(struct event_cause cause)
-{
-	return (cause.kind == CAUSE_EXIT && cause.status == 0) ||
-	       (cause.kind == CAUSE_HTTP_STATUS && cause.status / 100 == 2);
-}
-
 const char *event_cause_text(struct event_cause cause, char buffer[static EVENT_CAUSE_TEXT_BYTES])
 {
 	if (!has_status(cause.kind))

@@ -67,9 +67,6 @@ struct event_cause event_cause_from_peer(enum peer_cause cause, uint8_t exit_sta
 /* Return the failure detector's cause, or PEER_NO_CAUSE if the cause has another origin. */
 enum peer_cause event_cause_to_peer(struct event_cause cause);
 
-/* Return whether the cause is exit status 0 or an HTTP status of 2xx. */
-bool event_cause_is_success(struct event_cause cause);
-
 /* Return the cause as it appears in output, such as "gone" or "exit:3". May use the buffer. */
 const char *event_cause_text(struct event_cause cause, char buffer[static EVENT_CAUSE_TEXT_BYTES]);
 

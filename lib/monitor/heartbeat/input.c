@@ -241,12 +241,11 @@ static int open_diagnosis(struct input *r, const struct input_config *c, struct 
 					   .canary_tls = c->canary_tls,
 					   .quorum = (uint32_t)c->quorum,
 					   .detect_us = c->detect_ms * 1000 };
-	int error = 0;
 
 	if (c->observers != NULL)
-		error = observers_open(&r->observers, &others, c->observers, err);
+		r->observers = observers_new(&others, c->observers);
 	config.observers = r->observers;
-	return error < 0 ? error : diagnosis_open(&r->diagnosis, &config, err);
+	return diagnosis_open(&r->diagnosis, &config, err);
 }
 
 static void acknowledge_reports(void *arg)

@@ -484,16 +484,11 @@ int observers_check_list(const char *list, struct err *err)
 	return count;
 }
 
-int observers_open(struct observers **out, const struct observers_config *config, const char *list,
-		   struct err *err)
+struct observers *observers_new(const struct observers_config *config, const char *list)
 {
+	struct observers *o = mem_zalloc(1, sizeof(*o));
 	struct span rest = span_str(list), text;
-	struct observers *o;
-	int r = observers_check_list(list, err);
 
-	if (r < 0)
-		return r;
-	o = mem_zalloc(1, sizeof(*o));
 	o->config = *config;
 	derive_keys(o);
 	o->incarnation = clock_wall_ms();
@@ -505,8 +500,7 @@ int observers_open(struct observers **out, const struct observers_config *config
 	greet(o);
 	if (config->shared != NULL)
 		shared_state_connect(config->shared, send_shared, o);
-	*out = o;
-	return 0;
+	return o;
 }
 
 void observers_reload(struct observers *o, uint64_t detect_us)

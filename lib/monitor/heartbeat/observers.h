@@ -4,7 +4,7 @@
  * A monitor asks the others about each sender that it suspects, and answers their questions. Each
  * observer signs with its own derived key.
  *
- *	r = observers_open(&o, &config, "mon2:7788,mon3:7788", &err);
+ *	o = observers_new(&config, "mon2:7788,mon3:7788");
  *	observers_ask(o, s);                       // repeatedly while s is suspect
  *	observers_facts(o, s, now_us, &facts);     // collect the answers
  *
@@ -28,15 +28,14 @@ struct observers_config {
 	uint64_t detect_us; /* the monitor's detection time; an answer is valid for half of it */
 };
 
-/* Validate a list for observers_open. Return the number of addresses, or -EINVAL. */
+/* Validate a list for observers_new. Return the number of addresses, or -EINVAL. */
 int observers_check_list(const char *list, struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Start contacting the comma-separated addresses in list. list and config->name must outlive the
- * result. Return 0, or -EINVAL if the list is invalid or too long.
+ * result. The list must have passed observers_check_list.
  */
-int observers_open(struct observers **out, const struct observers_config *config, const char *list,
-		   struct err *err) __attribute__((warn_unused_result));
+struct observers *observers_new(const struct observers_config *config, const char *list);
 
 /* Adopt a new detection time, and any change to the contents of config->keys. */
 void observers_reload(struct observers *o, uint64_t detect_us);

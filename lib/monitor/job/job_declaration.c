@@ -21,7 +21,7 @@ enum {
 static char *schedule_text(const struct job_settings *s)
 {
 	struct buf text = BUF_INIT(TEXT_BYTES);
-	char number[NUM_TEXT_BYTES], *copy;
+	char number[NUM_TEXT_BYTES];
 
 	if (s->schedule == NULL)
 		buf_addf(&text, "every %s", num_duration_text(s->every_ms, number));
@@ -29,9 +29,7 @@ static char *schedule_text(const struct job_settings *s)
 		buf_add_str(&text, s->schedule);
 	else
 		buf_addf(&text, "%s %s", s->schedule, s->time_zone);
-	copy = mem_copy(buf_span(&text).data, text.size);
-	buf_release(&text);
-	return copy;
+	return buf_detach(&text, NULL);
 }
 
 static int read_section(struct job_declaration *out, const struct config_section *section,

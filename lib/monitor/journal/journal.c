@@ -382,9 +382,8 @@ bool journal_is_disk_full(const struct journal *j)
 
 void journal_write_metrics(const struct journal *j, struct metrics_writer *w)
 {
-	metrics_begin(w, "journal_fsync_duration_seconds", METRICS_HISTOGRAM,
-		      "Time taken to sync events to the state directory.");
-	metrics_histogram_sample(w, NULL, 0, &j->syncs);
+	metrics_histogram(w, "journal_fsync_duration_seconds",
+			  "Time taken to sync events to the state directory.", &j->syncs);
 	metrics_gauge(w, "journal_failed",
 		      "Whether events cannot be written to the state directory.",
 		      journal_has_failed(j));

@@ -98,7 +98,7 @@ static void apply(void *arg, struct subject *s)
 		is_applied =
 			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position) ||
 
-			o->config.acknowledge_warnings(o->config.arg, s, &o->position);
+			alerter_acknowledge(o->config.alerter, s, &o->position);
 	else if (is_applied && r->kind == FORGET)
 		is_applied = !is_declared(s) &&
 			     failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);

@@ -12,6 +12,7 @@
 #ifndef MONITOR_STATUS_OPERATOR_REQUEST_H
 #define MONITOR_STATUS_OPERATOR_REQUEST_H
 
+#include "monitor/alert/alerter.h"
 #include "monitor/cluster/cluster_health.h"
 
 struct operator_requests;
@@ -21,9 +22,7 @@ struct operator_requests_config {
 	struct shared_state *shared;
 	struct subject_table *subjects; /* already restored; its subject_prepare_fn gets set */
 	const struct cluster_health *health;
-	/* Acknowledge the warnings of a subject that is not down; see alerter.h. */
-	bool (*acknowledge_warnings)(void *arg, const struct subject *s, uint64_t *position_out);
-	void *arg;
+	struct alerter *alerter; /* acknowledges the warnings of subjects that are not down */
 };
 
 /* Start applying the requests of this and the other monitors, including the stored ones. */

@@ -62,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	event_queue_subscribe(events, check_change, NULL);
 	keyring_init(&keys, NULL, NULL);
 	others.monitor = monitor_new(&config);
-	fuzz_require(observers_open(&observers, &others, "127.0.0.1:9", NULL) == 0);
+	observers = observers_new(&others, "127.0.0.1:9");
 	while (wire_done(&in) < 0 && wire_error(&in) == 0) {
 		struct span datagram = wire_raw(&in, wire_u16(&in));
 		uint8_t frame[UDP_BYTES];

@@ -539,7 +539,7 @@ static void start_with_observers(struct world *w)
 	config.loop = w->loop;
 	config.monitor = w->monitor;
 	config.keys = &w->keys;
-	assert_int_equal(observers_open(&w->observers, &config, "127.0.0.1:9", NULL), 0);
+	w->observers = observers_new(&config, "127.0.0.1:9");
 }
 
 static void test_monitor__a_query_from_another_monitor_gets_one_response(void **state)
