@@ -120,9 +120,11 @@ start_tls_receiver()
 	hbmon set -l "$monitor" web maintenance=on
 	exports 'actions_left 3'
 	reload 'hook = echo "$HBMON_NAME $HBMON_STATE" >>hooks' 'log-format = json' 'name = other'
+	wait_until 60 exports 'actions_left 1'
+	hbmon status -l "$monitor" web | grep -q maintenance
+	hbmon set -l "$monitor" web maintenance=off
 	wait_until 60 exports 'actions_left 0'
 	[ "$(sort -s -k 1,1 hooks | paste -s -d ,)" = 'db up,db down,web up' ]
-	hbmon status -l "$monitor" web | grep -q maintenance
 	[ "$(grep -c $'web\tup\tunknown' events)" = 1 ]
 	grep -q '^{.*restart required.*"name"' log
 	run -1 grep -q '^{' events
