@@ -25,8 +25,7 @@
 
 enum {
 	TOKEN_DIGITS = 20,
-	LINE_BYTES = TOKEN_DIGITS + 1 + 16 + 1, /* token, checksum and newline; one write */
-	OLD_LINE_BYTES = TOKEN_DIGITS + 1 /* the earlier format had no checksum */
+	LINE_BYTES = TOKEN_DIGITS + 1 + 16 + 1 /* token, checksum and newline; one write */
 };
 
 static const struct opt options[] = { { .name = NULL } };
@@ -59,11 +58,11 @@ static int read_token(int fd, uint64_t *out)
 	*out = 0;
 	if (size <= 0)
 		return (int)size;
-	if ((size != LINE_BYTES && size != OLD_LINE_BYTES) || line[size - 1] != '\n')
+	if (size != LINE_BYTES)
 		return -EBADMSG;
 	r = num_parse(span_of(line, TOKEN_DIGITS), 0, UINT64_MAX, out);
 	write_line(*out, whole);
-	return r == 0 && size == LINE_BYTES && memcmp(line, whole, LINE_BYTES) != 0 ? -EBADMSG : r;
+	return r == 0 && memcmp(line, whole, LINE_BYTES) != 0 ? -EBADMSG : r;
 }
 
 static int write_token(int fd, uint64_t token, const char *path, bool is_new)

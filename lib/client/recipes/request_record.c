@@ -88,8 +88,7 @@ static void read_line(struct span line, struct request_record *r)
 	if (!span_word(&line, &word))
 		return;
 	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)word.len, word.data);
-	r->until_s = 0; /* earlier versions did not write this field */
-	if (span_word(&line, &word) && num_parse(word, 0, UINT64_MAX, &r->until_s) < 0)
+	if (!span_word(&line, &word) || num_parse(word, 0, UINT64_MAX, &r->until_s) < 0)
 		return;
 	r->print = numbers[0];
 	r->code = numbers[1];

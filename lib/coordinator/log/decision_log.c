@@ -130,7 +130,7 @@ static void replay_state(struct decision_log *l, struct span body)
 	if (l->archived_index <= base)
 		archive_discard_pending(&l->archive);
 	l->base = base;
-	l->epoch = wire_u64(&w); /* 0 if an earlier version wrote the record */
+	l->epoch = wire_u64(&w);
 	l->is_stale = wire_u8(&w) != 0;
 	l->archive.first = wire_u64(&w);
 	l->archive.next = wire_u64(&w);

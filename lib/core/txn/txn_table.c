@@ -194,8 +194,7 @@ static bool end(struct txn_entry *t, const struct txn_log_record *r)
 		t->answers[i] = answer <= TXN_HEURISTIC_HAZARD ? answer : TXN_HEURISTIC_HAZARD;
 		is_plain_abort = is_plain_abort && answer < TXN_HEURISTIC_COMMIT;
 	}
-	/* Records from earlier versions lack this field. */
-	flags = r->body.len > sizeof(uint64_t) + t->description.count ? wire_u8(&w) : 0;
+	flags = wire_u8(&w);
 	t->is_late = (flags & TXN_END_LATE) != 0;
 	t->is_released = (flags & TXN_END_RELEASED) != 0 && is_plain_abort && !r->is_lost;
 	return !r->is_lost && wire_error(&w) == 0;

@@ -144,7 +144,4 @@ flip()
 	assert_status 65
 	assert_stderr_has 'corrupt'
 	[ ! -e ran ]
-	printf '%020d\n' 7 >seen # the older format, without a checksum
-	run -121 dlock guard seen 6 -- touch ran
-	dlock guard seen 7 -- true
 }
