@@ -11,11 +11,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/num.h"
-#include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/file_lock.h"
 #include "os/log.h"
 #include "storage/unlink_check.h"
@@ -29,17 +28,6 @@ enum {
 };
 
 static const struct opt options[] = { { .name = NULL } };
-
-/* Sync the parent directory of path, which makes the name of a new file durable. */
-static int sync_directory(const char *path)
-{
-	char *dir = path_dir(path);
-	int fd = fd_open(dir, O_RDONLY | O_DIRECTORY, 0), r = fd < 0 ? fd : fd_sync(fd);
-
-	(void)fd_close(fd); /* read-only */
-	mem_free(dir);
-	return r;
-}
 
 static void write_line(uint64_t token, char line[static LINE_BYTES + 1])
 {
@@ -74,7 +62,7 @@ static int write_token(int fd, uint64_t token, const char *path, bool is_new)
 	r = fd_write_at(fd, span_of(line, LINE_BYTES), 0);
 	if (r == 0)
 		r = fd_sync(fd);
-	return r == 0 && is_new ? sync_directory(path) : r;
+	return r == 0 && is_new ? file_sync_parent(path) : r;
 }
 
 static enum exit_code refuse(const char *what, int error)

@@ -9,7 +9,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limit.h"
-#include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 
@@ -37,18 +36,9 @@ char *output_path(const char *pattern, const char *name)
 
 enum exit_code output_replace(const char *path, struct span text)
 {
-	struct file_replace file;
 	struct err err;
-	int r = file_replace_open(&file, path, &err);
+	int r = file_write(path, text, &err);
 
-	if (r == 0) {
-		r = fd_write(file.fd, text);
-		if (r < 0)
-			err_set_errno(&err, r);
-		else
-			r = file_replace_commit(&file, &err);
-	}
-	file_replace_release(&file);
 	if (r < 0)
 		log_error("%s: %s", path, err.text);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;

@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "os/fd.h"
 #include "os/file.h"
 
 #include "base/banned.h"
@@ -18,17 +17,8 @@ static const char text[] = "The store of this member differed from that of the o
 int quarantine_mark(const char *dir, struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("differs"));
-	struct file_replace file = FILE_REPLACE_INIT;
-	int r = file_replace_open(&file, path, err);
+	int r = file_write(path, span_str(text), err);
 
-	if (r == 0) {
-		r = fd_write(file.fd, span_str(text));
-		if (r < 0)
-			err_set_errno(err, r);
-	}
-	if (r == 0)
-		r = file_replace_commit(&file, err);
-	file_replace_release(&file);
 	if (r < 0)
 		r = err_wrap(err, r, "cannot write %s", path);
 	mem_free(path);

@@ -6,21 +6,18 @@
  */
 #include "coordinator/participant/file/file_hook.h"
 
+#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "coordinator/participant/file/file_stage.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/file_bundle.h"
-#include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "verbs.h"
 
 #include "base/banned.h"
-
-enum {
-	READ_BYTES = 64 << 10
-};
 
 struct file_hook_config {
 	struct opt_texts validators, allowed;
@@ -91,16 +88,14 @@ static enum txn_answer prepare(const struct file_hook *hook, struct err *err)
 {
 	struct buf input = BUF_INIT(FILE_BUNDLE_BYTES);
 	enum txn_answer answer = TXN_REFUSED;
-	char block[READ_BYTES];
-	int64_t n = 0;
+	int r;
 
 	log_if_stdin_is_terminal();
-	while (buf_error(&input) == 0 && (n = fd_read(STDIN_FILENO, block, sizeof(block))) > 0)
-		buf_add(&input, span_of(block, (size_t)n));
-	if (n < 0)
-		err_wrap(err, err_set_errno(err, (int)n), "cannot read the input");
-	else if (buf_error(&input) < 0)
+	r = file_read("-", &input, err);
+	if (r == -EMSGSIZE)
 		err_set(err, 0, "the input exceeds %d MiB", FILE_BUNDLE_BYTES >> 20);
+	else if (r < 0)
+		err_wrap(err, r, "cannot read the input");
 	else
 		answer = file_hook_prepare(hook, buf_span(&input), err);
 	buf_release(&input);

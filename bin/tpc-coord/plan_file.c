@@ -36,21 +36,16 @@ struct loader {
 
 int plan_file_read(const char *path, struct buf *contents, struct err *err)
 {
-	char block[READ_BYTES];
-	int64_t n = 0;
-	int fd;
+	int fd, r;
 
 	if (strcmp(path, "-") == 0)
 		return file_read(path, contents, err);
 	fd = safe_path_open(path, O_RDONLY | O_NOCTTY, 0, err);
 	if (fd < 0)
 		return fd;
-	while (buf_error(contents) == 0 && (n = fd_read(fd, block, sizeof(block))) > 0)
-		buf_add(contents, span_of(block, (size_t)n));
+	r = file_read_fd(fd, contents, NULL);
 	(void)fd_close(fd); /* it was only read */
-	if (n < 0)
-		return err_set_errno(err, (int)n);
-	return buf_error(contents) < 0 ? err_set_errno(err, -EMSGSIZE) : 0;
+	return r < 0 ? err_set_errno(err, r) : 0;
 }
 
 static int read_file(struct loader *l, const char *path)

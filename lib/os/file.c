@@ -301,3 +301,34 @@ void file_replace_release(struct file_replace *f)
 	mem_free(f->name);
 	*f = (struct file_replace)FILE_REPLACE_INIT;
 }
+
+int file_write(const char *path, struct span contents, struct err *err)
+{
+	struct file_replace file = FILE_REPLACE_INIT;
+	int r = file_replace_open(&file, path, err);
+
+	if (r == 0) {
+		r = fd_write(file.fd, contents);
+		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
+	}
+	file_replace_release(&file);
+	return r;
+}
+
+int file_sync_path(const char *path)
+{
+	int fd = fd_open(path, O_RDONLY, 0);
+	int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read-only */
+	return r;
+}
+
+int file_sync_parent(const char *path)
+{
+	char *dir = path_dir(path);
+	int r = file_sync_path(dir);
+
+	mem_free(dir);
+	return r;
+}

@@ -92,4 +92,14 @@ int file_replace_commit(struct file_replace *f, struct err *err)
 /* Close the descriptors, and remove the new file unless it was committed. */
 void file_replace_release(struct file_replace *f);
 
+/* Replace path with contents in one call. The rules and errors are those of the steps above. */
+int file_write(const char *path, struct span contents, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Sync the file or directory at path. Return 0 or a negative errno. */
+int file_sync_path(const char *path) __attribute__((warn_unused_result));
+
+/* Like file_sync_path, for the directory that contains path. This makes a new name durable. */
+int file_sync_parent(const char *path) __attribute__((warn_unused_result));
+
 #endif

@@ -17,6 +17,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "storage/shared_file.h"
@@ -72,17 +73,6 @@ static int save_mark(const struct replacement *p, struct commit_mark mark)
 	mark.floor = p->floor > mark.floor ? p->floor : mark.floor;
 	r = commit_mark_write(p->marker.fd, &mark);
 	return r < 0 ? r : fd_sync_data(p->marker.fd);
-}
-
-static int sync_parent(const struct replacement *p)
-{
-	char *dir = path_dir(p->new_path);
-	int fd = fd_open(dir, O_RDONLY, 0);
-	int r = fd < 0 ? fd : fd_sync(fd);
-
-	(void)fd_close(fd); /* nothing was written */
-	mem_free(dir);
-	return r;
 }
 
 /*
@@ -194,10 +184,10 @@ static int move_files(const struct replacement *p, const char *from, const char 
 	if (r == 0)
 		r = move_sibling(from, to, "-shm");
 	if (r == 0)
-		r = sync_parent(p);
+		r = file_sync_parent(p->new_path);
 	if (r == 0)
 		r = move_sibling(from, to, "");
-	return r < 0 ? r : sync_parent(p);
+	return r < 0 ? r : file_sync_parent(p->new_path);
 }
 
 /* The time in the name is that of the new file, so that a later attempt uses the same name. */
@@ -230,7 +220,7 @@ static int rename_files(const struct replacement *p)
 
 int replacement_finish(struct replacement *p, struct err *err)
 {
-	int fd = shared_file_open_marker(p->new_path), r = sync_parent(p);
+	int fd = shared_file_open_marker(p->new_path), r = file_sync_parent(p->new_path);
 	struct commit_mark mark = mark_of(fd);
 
 	(void)fd_close(fd); /* nothing was written */

@@ -22,6 +22,7 @@
 #include "codec/crc/crc.h"
 #include "codec/wire.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -144,10 +145,8 @@ void snapshot_write_release(struct snapshot_writer *w)
 int snapshot_accept(const char *dir, uint64_t index)
 {
 	char *path = snapshot_part_path(dir, index);
-	int fd = fd_open(path, O_RDONLY, 0);
-	int r = fd < 0 ? fd : fd_sync(fd);
+	int r = file_sync_path(path);
 
-	(void)fd_close(fd); /* already synced */
 	mem_free(path);
 	return r < 0 ? r : name_file(dir, index, ".part");
 }

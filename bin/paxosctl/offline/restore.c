@@ -17,6 +17,7 @@
 #include "core/kv/snapshot.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "replica/seed.h"
@@ -149,15 +150,6 @@ static int read_members(const struct restore_config *c, struct cluster_members *
 	return r;
 }
 
-static int sync_directory(const char *path)
-{
-	int fd = fd_open(path, O_RDONLY | O_DIRECTORY, 0);
-	int r = fd < 0 ? fd : fd_sync(fd);
-
-	(void)fd_close(fd); /* read only */
-	return r;
-}
-
 /* Return a member's directory, which the caller frees: top/NAME with --cluster, or else top. */
 static char *directory_of(const struct seed *seed, const struct cluster_member *m, const char *top)
 {
@@ -175,7 +167,7 @@ static int write_directories(const struct seed *seed, const char *top, struct er
 		r = seed_write(seed, seed->members->all[i].id, dir, err);
 		mem_free(dir);
 	}
-	if (r == 0 && (r = sync_directory(top)) < 0)
+	if (r == 0 && (r = file_sync_path(top)) < 0)
 		(void)err_set_errno(err, r);
 	return r;
 }
@@ -194,7 +186,6 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 {
 	static const char end[] = ".part.XXXXXX";
 	struct buf name = BUF_INIT(strlen(dir) + sizeof(end));
-	char *parent = path_dir(dir);
 	int r;
 
 	buf_addf(&name, "%s%s", dir, end);
@@ -206,7 +197,7 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 	} else {
 		r = write_directories(seed, name.data, err);
 		if (r == 0) {
-			r = rename(name.data, dir) < 0 ? -errno : sync_directory(parent);
+			r = rename(name.data, dir) < 0 ? -errno : file_sync_parent(dir);
 			if (r < 0)
 				err_set_errno(err, r);
 		}
@@ -215,7 +206,6 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 	}
 	if (r < 0)
 		(void)err_wrap(err, r, "cannot create %s", dir);
-	mem_free(parent);
 	buf_release(&name);
 	return r;
 }

@@ -203,7 +203,6 @@ static int encode_file(const struct archive *a, struct buf *out)
 
 int archive_flush(struct archive *a)
 {
-	struct file_replace file = FILE_REPLACE_INIT;
 	struct buf bytes = BUF_INIT(2 * (size_t)ENTRIES_BYTES);
 	char *path;
 	int r;
@@ -213,12 +212,7 @@ int archive_flush(struct archive *a)
 	path = path_of(a, a->next);
 	r = encode_file(a, &bytes);
 	if (r == 0)
-		r = file_replace_open(&file, path, NULL);
-	if (r == 0)
-		r = fd_write(file.fd, buf_span(&bytes));
-	if (r == 0)
-		r = file_replace_commit(&file, NULL);
-	file_replace_release(&file);
+		r = file_write(path, buf_span(&bytes), NULL);
 	buf_release(&bytes);
 	mem_free(path);
 	if (r < 0)
