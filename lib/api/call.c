@@ -291,16 +291,12 @@ void api_write(struct api_call *call, replica_done_fn *done, void *arg)
 	struct kv_entry *entry = &call->api->entry;
 	bool has_program = entry->type == KV_ENTRY_WRITE;
 	enum kv_error error = has_program ? kv_program_check(&entry->program) : KV_OK;
-	/* A trial run is rolled back, so it does not change the replicated state. */
-	struct kv *kv = (struct kv *)(uintptr_t)replica_kv(call->api->replica);
 
 	if (error == KV_OK) {
 		error = api_check_entry(call, entry);
 		if (error != KV_OK && api_retry_denied(call, error))
 			return;
 	}
-	if (error == KV_OK && has_program && kv_exceeds_work_limit(kv, &entry->program))
-		error = KV_ERR_WORK_LIMIT;
 	call->is_provisional = false;
 	if (error == KV_OK)
 		replica_write(call->api->replica, entry, api_timeout(call), done, arg);

@@ -245,23 +245,6 @@ static void compact(struct replica_housekeeping *hk, const struct kv_status *sta
 	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 }
 
-/*
- * Enable the limit on the work of a single request. The limit changes the results of entries, so
- * all members must enable it at the same entry. During a rolling upgrade some members cannot decode
- * that entry, so the leader waits until every member has reported that it can.
- */
-static void enable_work_limit(struct replica_housekeeping *hk, const struct kv_status *status)
-{
-	const struct kv_entry entry = { .type = KV_ENTRY_LIMIT, .work_max = LIMIT_KV_WORK_BYTES };
-
-	if (status->work_max != 0)
-		return;
-	for (uint32_t i = 0; i < hk->node->members.count; i++)
-		if (!replica_node_can_decode(hk->node, hk->node->members.all[i].id, entry.type))
-			return;
-	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
-}
-
 void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 {
 	uint64_t now_ms = loop_now_ms(hk->node->config.loop);
@@ -282,7 +265,6 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 	hk->next_revision = status.revision + STEP_MAX;
 	replica_hash_check_poll(hk->hash_check);
 	compact(hk, &status);
-	enable_work_limit(hk, &status);
 	if (status.scrub_left > 0)
 		replica_writes_add(hk->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
 				   OWN_TIMEOUT_MS, replica_ignore_result, NULL);

@@ -62,7 +62,6 @@ bool replica_node_set_link(struct replica_node *node, uint64_t peer, uint64_t se
 		old = node->links[at].session;
 	node->links[at].peer = is_up ? peer : 0;
 	node->links[at].session = is_up ? session : 0;
-	node->links[at].last_entry_type = 0;
 	*old_out = old;
 	return true;
 }
@@ -86,33 +85,4 @@ void replica_node_request_read_index(struct replica_node *node, uint64_t id)
 {
 	replica_node_send(node, node->leader, replica_node_session(node, node->leader),
 			  REPLICA_FRAME_READ, &id, 1, span_of(NULL, 0));
-}
-
-void replica_node_send_entry_types(struct replica_node *node, uint64_t peer, uint64_t session)
-{
-	const uint8_t last = KV_ENTRY_LAST;
-
-	replica_node_send(node, peer, session, REPLICA_FRAME_ENTRIES, NULL, 0,
-			  span_of(&last, sizeof(last)));
-}
-
-void replica_node_on_entry_types(struct replica_node *node, uint64_t peer, struct span payload)
-{
-	struct wire w = wire_reader(payload);
-	uint8_t last = wire_u8(&w);
-
-	for (size_t i = 0; wire_done(&w) == 0 && i < REPLICA_LINKS_MAX; i++)
-		if (node->links[i].peer == peer)
-			node->links[i].last_entry_type = last;
-}
-
-bool replica_node_can_decode(const struct replica_node *node, uint64_t member,
-			     enum kv_entry_type type)
-{
-	if (member == node->config.self)
-		return true;
-	for (size_t i = 0; i < REPLICA_LINKS_MAX; i++)
-		if (node->links[i].peer == member)
-			return node->links[i].last_entry_type >= type;
-	return false;
 }

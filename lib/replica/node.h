@@ -34,12 +34,10 @@ enum replica_frame {
 	REPLICA_FRAME_MEMBERS, /* a configuration for the leader to propose; see membership.c */
 	REPLICA_FRAME_REMOVED, /* the receiver is not a member; see membership.c */
 	REPLICA_FRAME_HASH, /* the hash of the store at an index; see hash_check.c */
-	REPLICA_FRAME_ENTRIES, /* u8: the last kv_entry_type that the sender can decode */
 };
 
 struct replica_link {
 	uint64_t peer, session; /* both 0 in an unused slot */
-	uint8_t last_entry_type; /* highest kv_entry_type the peer can decode; 0 until reported */
 };
 
 struct replica_node {
@@ -78,13 +76,5 @@ void replica_node_send(struct replica_node *node, uint64_t peer, uint64_t sessio
 
 /* Send REPLICA_FRAME_READ to the leader, to which there must be a link. */
 void replica_node_request_read_index(struct replica_node *node, uint64_t id);
-
-/* Send and receive REPLICA_FRAME_ENTRIES. */
-void replica_node_send_entry_types(struct replica_node *node, uint64_t peer, uint64_t session);
-void replica_node_on_entry_types(struct replica_node *node, uint64_t peer, struct span payload);
-
-/* Return whether member is known to be able to decode entries of this type. */
-bool replica_node_can_decode(const struct replica_node *node, uint64_t member,
-			     enum kv_entry_type type);
 
 #endif

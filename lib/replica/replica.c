@@ -784,9 +784,6 @@ void replica_on_frame(struct replica *r, uint64_t peer, uint64_t session, uint8_
 	case REPLICA_FRAME_HASH:
 		replica_hash_check_on_hash(&r->hash_check, peer, session, payload);
 		break;
-	case REPLICA_FRAME_ENTRIES:
-		replica_node_on_entry_types(&r->node, peer, payload);
-		break;
 	default:
 		break; /* a frame type from a newer version */
 	}
@@ -812,10 +809,8 @@ void replica_on_link(struct replica *r, uint64_t peer, uint64_t session, bool is
 							     .is_up = is_up });
 	if (old != 0)
 		replica_transfer_on_link_lost(&r->transfer, peer, old);
-	if (is_up) {
+	if (is_up)
 		replica_membership_notify_removed(&r->membership, peer, session);
-		replica_node_send_entry_types(&r->node, peer, session);
-	}
 	if (peer == r->node.leader)
 		resubmit(r);
 }

@@ -48,7 +48,7 @@ struct kv_entry {
 	uint64_t lease; /* nonzero; the proposer picks an ID if the client did not */
 	uint64_t ttl_s;
 	uint64_t renewal; /* index of the last renewal that the proposer saw */
-	uint64_t work_max; /* 0: no limit */
+	uint64_t work_max; /* 0: LIMIT_KV_WORK_BYTES */
 	struct kv_caller caller; /* a restricted caller must have a user */
 	struct kv_auth_change auth;
 	struct kv_program program; /* owned, except for the bytes that its spans refer to */

@@ -57,7 +57,7 @@ static enum kv_error raise_revision(struct kv *kv, uint64_t revision)
 static enum kv_error run_program(struct kv *kv, struct kv_entry *entry, struct kv_reply *reply)
 {
 	uint64_t revision = kv->revision;
-	enum kv_error error = kv_run(kv, &entry->program, kv->work_max, reply);
+	enum kv_error error = kv_run(kv, &entry->program, reply);
 
 	if (kv->revision != revision && kv_is_compaction_announced(kv))
 		kv_set_client_compaction(kv, entry->time_ms);

@@ -88,14 +88,6 @@ enum kv_error kv_cursor_read(const struct kv *kv, struct kv_cursor *r, size_t wa
 void kv_cursor_release(struct kv_cursor *r);
 
 /*
- * Return true if a checked program exceeds LIMIT_KV_WORK_BYTES and the host must reject it, because
- * the store has no limit yet (KV_ENTRY_LIMIT). A store with a limit enforces it when the program is
- * applied, since the data may have grown by then. The program may be run and rolled back to
- * find out, which leaves the state and all views of it intact.
- */
-bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program);
-
-/*
  * Shorten a range whose deletion would exceed the work limit, and return true. The rest of the
  * range begins at the new keys->end, which is valid until the next kv_apply. Return false and leave
  * the range unchanged if it is within the limit.
@@ -106,7 +98,7 @@ struct kv_status {
 	uint64_t revision;
 	uint64_t compact_revision; /* 0: never compacted */
 	uint64_t applied_index;
-	uint64_t work_max; /* work budget per request in bytes; 0: no limit has been set */
+	uint64_t work_max; /* work budget per request in bytes; 0: LIMIT_KV_WORK_BYTES */
 	uint64_t time_ms; /* the latest proposer time in any entry */
 	/*
 	 * The proposer time of the last entry that showed that a client compacts the history, or 0.

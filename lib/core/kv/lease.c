@@ -156,13 +156,10 @@ void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renew
 	add(kv, id, ttl_s, renewal, owner);
 }
 
-/*
- * Return the owner ID for a user's new lease, or 0. Owners are tracked only after a KV_ENTRY_LIMIT
- * has been applied, which shows that all members support them.
- */
+/* Return the owner ID for a user's new lease, or 0. */
 static uint64_t owner_of(const struct kv *kv, const struct kv_caller *caller)
 {
-	return kv->work_max == 0 || caller->user.len == 0 || kv_auth_is_root(kv, caller)
+	return caller->user.len == 0 || kv_auth_is_root(kv, caller)
 		       ? 0
 		       : xxh3(caller->user, OWNER_SEED) | 1;
 }

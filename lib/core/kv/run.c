@@ -75,11 +75,10 @@ static bool all_hold(const struct kv *kv, const struct kv_program *p, const stru
 	return true;
 }
 
-/* Select the operations to run (pass 1). A work_max of 0 means no limit. */
-static void choose(const struct kv *kv, const struct kv_program *p, uint64_t work_max,
-		   struct taken *taken)
+/* Select the operations to run (pass 1). */
+static void choose(const struct kv *kv, const struct kv_program *p, struct taken *taken)
 {
-	taken->work.left = work_max == 0 ? UINT64_MAX : work_max;
+	taken->work.left = kv_work_budget(kv);
 	for (size_t i = 0; i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
 
@@ -103,7 +102,7 @@ static bool is_full(const struct kv *kv, const struct kv_lease *lease, struct sp
 {
 	const struct kv_record *before;
 
-	if (kv->work_max == 0 || lease->key_count < kv->work_max / KV_DELETION_COST)
+	if (lease->key_count < kv_work_budget(kv) / KV_DELETION_COST)
 		return false;
 	before = find_live(kv, key);
 	return before == NULL || before->lease != lease->id;
@@ -238,15 +237,14 @@ static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *t
 	return work->left > 0;
 }
 
-enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_max,
-		     struct kv_reply *reply)
+enum kv_error kv_run(struct kv *kv, struct kv_program *program, struct kv_reply *reply)
 {
 	enum kv_error error = kv_program_check(program);
 	struct taken taken;
 
 	if (error != KV_OK)
 		return error;
-	choose(kv, program, work_max, &taken);
+	choose(kv, program, &taken);
 	error = taken.work.left == 0 ? KV_ERR_WORK_LIMIT : check_taken(kv, program, &taken);
 	if (error != KV_OK)
 		return error;
@@ -257,28 +255,4 @@ enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_ma
 	}
 	kv_write_end(kv);
 	return KV_OK;
-}
-
-/* Run the selected operations and roll them back. Return whether the budget ran out. */
-static bool exceeds_budget(struct kv *kv, const struct kv_program *p, struct taken *taken)
-{
-	struct kv_reply reply;
-
-	kv_reply_init(&reply);
-	reply.is_discarded = true;
-	if (check_taken(kv, p, taken) == KV_OK)
-		(void)run_taken(kv, p, taken, &reply); /* the result is the remaining budget */
-	kv_write_roll_back(kv);
-	kv_reply_release(&reply);
-	return taken->work.left == 0;
-}
-
-bool kv_exceeds_work_limit(struct kv *kv, const struct kv_program *program)
-{
-	struct taken taken;
-
-	if (kv->work_max != 0 || program->ops[0].type == KV_OP_PUT)
-		return false;
-	choose(kv, program, LIMIT_KV_WORK_BYTES, &taken);
-	return exceeds_budget(kv, program, &taken);
 }

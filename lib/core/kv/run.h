@@ -8,9 +8,8 @@
 
 /*
  * Check a program, run it atomically as one revision, and add its results to reply. On error, the
- * store is unchanged. work_max is the work budget in bytes (core/kv/work.h), or 0 for no limit.
+ * store is unchanged. The program must stay within the work budget (core/kv/work.h).
  */
-enum kv_error kv_run(struct kv *kv, struct kv_program *program, uint64_t work_max,
-		     struct kv_reply *reply);
+enum kv_error kv_run(struct kv *kv, struct kv_program *program, struct kv_reply *reply);
 
 #endif

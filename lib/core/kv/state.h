@@ -24,7 +24,7 @@ struct kv_snapshot;
 
 struct kv {
 	uint64_t revision, compact_revision, applied_index, time_ms;
-	uint64_t work_max; /* work budget per request (core/kv/work.h); 0: no limit */
+	uint64_t work_max; /* work budget per request (core/kv/work.h); 0: the default */
 	uint64_t client_compaction_ms; /* see struct kv_status */
 	struct kv_auth auth;
 	struct tree keys; /* values: kv_history; summarized by kv_history_summarize */

@@ -9,6 +9,11 @@
 
 #include "base/banned.h"
 
+uint64_t kv_work_budget(const struct kv *kv)
+{
+	return kv->work_max == 0 ? LIMIT_KV_WORK_BYTES : kv->work_max;
+}
+
 void kv_work_limit(struct kv *kv, uint64_t work_max)
 {
 	kv->items_hash += kv_hash_limit(work_max) - kv_hash_limit(kv->work_max);

@@ -54,7 +54,10 @@ static inline bool kv_work_delete(struct kv_work *work, const struct tree_node *
 	       kv_work_spend(work, kv_live(node) == NULL ? 0 : KV_DELETION_COST - KV_ITEM_COST);
 }
 
-/* Set the budget of all later requests; 0 means unlimited. */
+/* Return the budget of a request, in bytes. */
+uint64_t kv_work_budget(const struct kv *kv);
+
+/* Set the budget of all later requests; 0 means the default, LIMIT_KV_WORK_BYTES. */
 void kv_work_limit(struct kv *kv, uint64_t work_max);
 
 #endif

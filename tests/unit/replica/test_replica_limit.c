@@ -1,5 +1,5 @@
 /*
- * Tests for a replica's limits on its history, its log and the work of a single request.
+ * Tests for a replica's limits on its history and its log.
  */
 #include "replica/replica.h"
 #include "replica/node.h"
@@ -11,7 +11,6 @@
 
 struct tally {
 	uint32_t asked, done;
-	uint64_t until_ms; /* for has_looked */
 };
 
 static void count(void *arg, enum replica_result result, const struct kv_reply *reply)
@@ -39,11 +38,6 @@ static void put(struct replicas *c, const char *key, const char *value)
 
 	t->asked++;
 	replica_write(c->members[0].replica, &entry, REPLICAS_PATIENCE_MS, count, t);
-}
-
-static bool has_leader(struct replicas *c)
-{
-	return replicas_leader(c) < c->count;
 }
 
 enum {
@@ -124,55 +118,4 @@ static void test_replica_limit__a_few_large_entries_are_trimmed_from_the_log(voi
 		replicas_end(&c);
 	}
 	free(value);
-}
-
-/* Simulate older members by dropping the frames that announce which entry types they support. */
-static bool is_old(struct replicas *c, const struct replicas_frame *f)
-{
-	(void)c;
-	return f->type == REPLICA_FRAME_ENTRIES;
-}
-
-static uint64_t work_max(struct replicas *c, uint32_t at)
-{
-	struct kv_status status;
-
-	kv_status(replica_kv(c->members[at].replica), &status);
-	return status.work_max;
-}
-
-static bool has_limit(struct replicas *c)
-{
-	return work_max(c, 0) != 0 && work_max(c, 1) != 0 && work_max(c, 2) != 0;
-}
-
-/* Return whether until_ms, which is set beyond the leader's next check, has passed. */
-static bool has_looked(struct replicas *c)
-{
-	const struct tally *t = c->user;
-
-	return clock_now_ms() >= t->until_ms;
-}
-
-static void test_replica_limit__the_work_limit_waits_for_all_members_to_upgrade(void **state)
-{
-	struct replicas c = { .loses = is_old };
-	struct tally t = { 0 };
-
-	(void)state;
-	replicas_make(&c, "raft", 3);
-	c.user = &t;
-	replicas_until(&c, has_leader);
-	t.until_ms = clock_now_ms() + 1200;
-	replicas_until(&c, has_looked);
-	for (uint32_t at = 0; at < 3; at++)
-		assert_int_equal(work_max(&c, at), 0);
-	c.loses = NULL; /* perform a rolling upgrade */
-	for (uint32_t at = 0; at < 3; at++) {
-		replicas_stop(&c, at);
-		assert_int_equal(replicas_start(&c, at, NULL), 0);
-		replicas_until(&c, has_leader);
-	}
-	replicas_until(&c, has_limit);
-	replicas_end(&c);
 }

@@ -61,13 +61,6 @@ static void test_kv_work__an_expensive_request_is_refused_before_it_writes(void 
 	fill(&s, MANY);
 	for (int compares = 0; compares < 2; compares++) {
 		p = sweep(compares);
-		assert_int_equal(kv_program_check(&p), KV_OK);
-		assert_true(kv_exceeds_work_limit(s.kv, &p)); /* the host rejects it */
-		kv_program_release(&p);
-	}
-	limit(&s, LIMIT_KV_WORK_BYTES);
-	for (int compares = 0; compares < 2; compares++) {
-		p = sweep(compares);
 		assert_int_equal(kvs_run(&s, &p), KV_ERR_WORK_LIMIT);
 		assert_int_equal(kvs_revision(&s), 1 + MANY);
 		assert_int_equal(s.reply.item_count, 0);
@@ -75,7 +68,7 @@ static void test_kv_work__an_expensive_request_is_refused_before_it_writes(void 
 	kvs_release(&s);
 }
 
-static void test_kv_work__entries_logged_before_the_limit_apply_unchanged(void **state)
+static void test_kv_work__a_discarded_reply_allocates_no_items(void **state)
 {
 	struct kvs read = kvs_new(), unread = kvs_new();
 	struct kv_program p = sweep(false), q = sweep(false);
@@ -311,7 +304,6 @@ static void test_kv_work__an_oversized_range_is_deleted_in_batches(void **state)
 
 	(void)state;
 	fill(&s, count);
-	limit(&s, LIMIT_KV_WORK_BYTES);
 	assert_int_equal(kvs_op(&s, op), KV_ERR_WORK_LIMIT);
 	assert_true(kv_limit_delete_range(s.kv, &op.del.keys));
 	(void)snprintf(next, sizeof(next), "%.*s", (int)op.del.keys.end.len, op.del.keys.end.data);
