@@ -167,19 +167,6 @@ enum exit_code set_files_remove(struct recovery_set *set)
 	return code;
 }
 
-static int replace_file(const char *path, struct span contents, struct err *err)
-{
-	struct file_replace file;
-	int r = file_replace_open(&file, path, err);
-
-	if (r == 0) {
-		r = fd_write(file.fd, contents);
-		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
-	}
-	file_replace_release(&file);
-	return r;
-}
-
 int set_files_read(const char *path, struct buf *contents)
 {
 	int fd = subtree_open_regular(&subtree_own, path, NULL);
@@ -197,7 +184,7 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 	int r = 0;
 
 	if (set_files_read(path, &old) < 0 || !span_equal(buf_span(&old), contents))
-		r = replace_file(path, contents, &err);
+		r = file_write(path, contents, &err);
 	if (r < 0)
 		log_error("cannot write %s: %s", path, err.text);
 	buf_release(&old);
