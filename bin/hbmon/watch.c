@@ -603,7 +603,7 @@ static void warn_pending_actions(const struct watch_context *w)
 				    ? "undelivered, and are lost without --state"
 				    : "left for the next start or for another monitor");
 	if (left > 0)
-		log_warning("%zu hooks or restarts are %s", left,
+		log_warning("%zu hooks are %s", left,
 			    w->config->state == NULL ? "unfinished, and are lost without --state"
 						     : "left for the next start");
 }
