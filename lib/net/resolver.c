@@ -6,13 +6,13 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 
 #include "base/mem.h"
 #include "collections/list.h"
 #include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -87,17 +87,13 @@ static void on_resolved(void *arg, unsigned events)
 static int start_thread(struct job *j)
 {
 	pthread_attr_t attributes;
-	sigset_t all, before;
 	int r;
 
 	(void)pthread_attr_init(&attributes); /* these calls cannot fail with valid arguments */
 	(void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-	sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	r = pthread_create(&j->thread, &attributes, resolve, j);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	r = thread_start(&j->thread, &attributes, resolve, j);
 	(void)pthread_attr_destroy(&attributes);
-	return -r;
+	return r;
 }
 
 static int start_job(struct resolver *r, struct span urls, struct job **out)

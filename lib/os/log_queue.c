@@ -7,7 +7,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/terminal.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -96,13 +96,9 @@ static void *run_writer(void *arg)
 /* Start the writer with all signals blocked. After a failure, the next line tries again. */
 static void start_writer(void)
 {
-	sigset_t all, before;
 	pthread_t thread;
 
-	sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before); /* cannot fail with a valid set */
-	queue.has_writer = pthread_create(&thread, NULL, run_writer, NULL) == 0;
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	queue.has_writer = thread_start(&thread, NULL, run_writer, NULL) == 0;
 	if (queue.has_writer)
 		(void)pthread_detach(thread); /* cannot fail for a new thread */
 }

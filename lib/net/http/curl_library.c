@@ -4,7 +4,7 @@
 #include "net/http/curl_library.h"
 
 #include <errno.h>
-#include <signal.h>
+#include <pthread.h>
 
 #include "base/assert.h"
 #include "base/span.h"
@@ -33,18 +33,6 @@ const struct curl_library *curl_library_load(struct err *err)
 		return &curl;
 	(void)err_set(err, -ELIBACC, "libcurl: %s", curl.curl_easy_strerror(started));
 	return NULL;
-}
-
-int curl_library_start_thread(pthread_t *out, void *(*run)(void *arg), void *arg)
-{
-	sigset_t all, old;
-	int r;
-
-	(void)sigfillset(&all); /* these cannot fail */
-	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
-	r = pthread_create(out, NULL, run, arg);
-	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-	return -r;
 }
 
 void curl_transfer_open(struct curl_transfer *t, const struct curl_library *loaded, const char *url,

@@ -11,7 +11,6 @@
 #define CURL_DISABLE_TYPECHECK
 #define CURL_DISABLE_DEPRECATION /* the successor of CURLOPT_PROTOCOLS needs version 7.85 */
 #include <curl/curl.h>
-#include <pthread.h>
 #include <stdbool.h>
 
 #include "os/dynlib.h"
@@ -43,12 +42,6 @@ struct curl_library {
 
 /* Load and initialize libcurl. Thread-safe. Return NULL and set err if that fails. */
 const struct curl_library *curl_library_load(struct err *err);
-
-/*
- * Start a thread for calls that block. It blocks all signals, so that they go to the main thread,
- * and so that writing to a closed pipe cannot kill the process. Return 0 or a negative errno.
- */
-int curl_library_start_thread(pthread_t *out, void *(*run)(void *arg), void *arg);
 
 /* A transfer, which must not be started if it has a refusal. */
 struct curl_transfer {

@@ -21,6 +21,7 @@
 #include "net/http/curl_tls.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -264,7 +265,7 @@ int download_open(struct download **out, const char *url, uint64_t size_max,
 	r = pipe2(d->ends, O_CLOEXEC) < 0 ? -errno : 0;
 	if (r == 0) {
 		curl_tls_apply(&d->tls, &d->t, &tls->files);
-		r = curl_library_start_thread(&d->thread, run, d);
+		r = thread_start(&d->thread, NULL, run, d);
 		if (r == 0) {
 			*out = d;
 			return 0;

@@ -35,6 +35,7 @@
 #include "net/limit.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -603,7 +604,7 @@ void http_curl_free(struct http_curl *c)
 	while (c->active != NULL)
 		http_curl_cancel(c->active);
 	c->epoll_fd = -1; /* the client is about to close it */
-	if (c->abandoned != NULL && curl_library_start_thread(&thread, destroy, c) == 0)
+	if (c->abandoned != NULL && thread_start(&thread, NULL, destroy, c) == 0)
 		(void)pthread_detach(thread); /* cannot fail for a new thread */
 	else
 		(void)destroy(c);

@@ -7,13 +7,13 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
@@ -80,19 +80,6 @@ static void on_thread_done(void *arg, unsigned events)
 	on_done(done_arg);
 }
 
-/* Start the thread with all signals blocked, and return whether that succeeded. */
-static bool start_thread(struct sql_dial *d)
-{
-	sigset_t all, before;
-	int r;
-
-	sigfillset(&all);
-	(void)pthread_sigmask(SIG_SETMASK, &all, &before); /* cannot fail with a valid set */
-	r = pthread_create(&d->thread, NULL, run_steps, d);
-	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-	return r == 0;
-}
-
 struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *ops, void *arg)
 {
 	struct sql_dial *d = mem_zalloc(1, sizeof(*d));
@@ -104,7 +91,7 @@ struct sql_dial *sql_dial_start(struct loop *loop, const struct sql_dial_ops *op
 	d->cancel_fd = eventfd(0, EFD_CLOEXEC);
 	if (d->done_fd >= 0 && d->cancel_fd >= 0)
 		d->poll = loop_poll_new(loop, d->done_fd, on_thread_done, d);
-	if (d->poll == NULL || !start_thread(d)) {
+	if (d->poll == NULL || thread_start(&d->thread, NULL, run_steps, d) < 0) {
 		loop_poll_free(d->poll);
 		free_dial(d);
 		return NULL;
