@@ -608,21 +608,10 @@ static void run(struct sql_session *s, const struct sql_call *call)
 	s->is_starting = false;
 }
 
-static void disconnect(struct sql_session *s)
-{
-	if (s == NULL)
-		return;
-	sql_session_release(s); /* before its descriptor is closed */
-	if (s->dial != NULL)
-		sql_dial_cancel(s->dial);
-	else
-		free_connection(s);
-}
-
 const struct sql_driver sql_mariadb = {
 	.check = check,
 	.connect = connect_session,
 	.run = run,
 	.is_open = sql_session_is_open,
-	.disconnect = disconnect,
+	.disconnect = sql_session_disconnect,
 };

@@ -31,14 +31,20 @@ static void unwatch(struct sql_session *s)
 	s->poll = NULL;
 }
 
-void sql_session_release(struct sql_session *s)
+void sql_session_disconnect(struct sql_session *s)
 {
-	unwatch(s);
+	if (s == NULL)
+		return;
+	unwatch(s); /* before its descriptor is closed */
 	loop_timer_free(s->late);
 	mem_free((void *)(uintptr_t)s->call.text);
 	mem_free(s->message);
 	mem_free(s->detail);
 	mem_free(s->hint);
+	if (s->dial != NULL)
+		sql_dial_cancel(s->dial);
+	else
+		s->discard(s);
 }
 
 bool sql_session_is_open(const struct sql_session *s)
@@ -59,6 +65,7 @@ void sql_session_wait(struct sql_session *s, int fd, unsigned events, loop_poll_
 
 void sql_session_dial(struct sql_session *s, const struct sql_dial_ops *ops)
 {
+	s->discard = ops->discard;
 	s->dial = sql_dial_start(s->loop, ops, s);
 	if (s->dial != NULL)
 		return;

@@ -11,6 +11,7 @@
 struct sql_session {
 	struct loop *loop;
 	struct sql_dial *dial; /* while connecting, when its thread owns the library's handle */
+	loop_fn *discard; /* closes the connection and frees the driver's struct */
 	struct loop_poll *poll; /* for the connection's socket */
 	struct loop_timer *late; /* defers a result that is known inside run */
 	struct sql_call call; /* active while on_answer is set; owns its text */
@@ -29,7 +30,9 @@ struct sql_session {
 
 /* Initialize a zeroed session. */
 void sql_session_init(struct sql_session *s, struct loop *loop);
-void sql_session_release(struct sql_session *s);
+
+/* These implement the members of struct sql_driver with the same names. */
+void sql_session_disconnect(struct sql_session *s);
 bool sql_session_is_open(const struct sql_session *s);
 
 /* Start connecting, or end the session if that is impossible. ops->on_done must clear s->dial. */
