@@ -168,7 +168,6 @@ static void drain(struct serve_context *s, const char *requester)
 	http_server_drain(s->http);
 	if (s->hooks != NULL)
 		hook_listener_drain(s->hooks);
-	rpc_connection_drain_all(&s->server);
 	job_table_drain(s->server.jobs, on_jobs_idle, s);
 	executor_drain(s->server.executor, on_calls_idle, s);
 }

@@ -32,7 +32,6 @@ static size_t payload_max(enum call_type type)
 	case CALL_CANCEL:
 	case CALL_CREDIT:
 	case CALL_END:
-	case CALL_DRAINING:
 	case CALL_TYPES:
 		break;
 	}

@@ -66,8 +66,6 @@ enum call_type {
 	CALL_ERRORS, /* the command's standard error */
 	CALL_END,
 	CALL_REFUSED,
-	/* The server accepts no new calls on this connection; running calls continue. */
-	CALL_DRAINING,
 	CALL_HELLO, /* the server is ready for calls */
 	CALL_SUBMIT, /* like START, but the call becomes a job */
 	CALL_JOB_REQUEST,

@@ -209,8 +209,6 @@ static int on_frame(void *arg, const struct call_frame *frame)
 		return read_greeting(c, frame);
 	if (c->state == PROBING)
 		enter_state(c, READY, time_after(c, LOOK_MS));
-	if (frame->type == CALL_DRAINING)
-		return 0; /* the server refuses new calls itself */
 	if (!call_client_is_sent(c) || frame->call != c->request.number)
 		return frame->call > c->last ? -EBADMSG : 0;
 	if (frame->type == CALL_OUTPUT || frame->type == CALL_ERRORS) {

@@ -363,12 +363,6 @@ void rpc_connection_finish(struct rpc_connection *c)
 	call_link_finish(c->link);
 }
 
-void rpc_connection_drain_all(struct rpc_server *s)
-{
-	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
-		call_write(call_link_out(c->link), CALL_DRAINING, 0, SPAN_LITERAL(""));
-}
-
 void rpc_connection_check_all(struct rpc_server *s)
 {
 	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)

@@ -58,9 +58,6 @@ struct rpc_connection *rpc_connection_next(const struct rpc_connection *c);
 /* Close the connection after its queued frames have been sent. */
 void rpc_connection_finish(struct rpc_connection *c);
 
-/* Notify all clients that the server is draining and will refuse new calls. */
-void rpc_connection_drain_all(struct rpc_server *s);
-
 /*
  * Close the connections with active calls whose host no longer responds, or whose credential has
  * been withdrawn. Call it periodically.

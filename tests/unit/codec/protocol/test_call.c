@@ -165,7 +165,7 @@ static void test_call__oversized_and_unknown_frames_are_rejected(void **state)
 {
 	static const char *const bad[] = {
 		"\0",
-		"\x0f",
+		"\x0e",
 		"\x07\0\0\0\1\0\1\0\1", /* 65537 bytes of output */
 		"\x01\0\0\0\1\0\x30\0\1",
 	};
