@@ -74,6 +74,10 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 typedef int ring_maker(struct ring **out, const struct ring_spec *spec, uint32_t replicas,
 		       struct err *err);
 
+/*
+ * Build a ring that yields `replicas` nodes per key, and warn about nodes whose weight is too small
+ * to get a point. name identifies the ring in messages. The caller frees *out with ring_free.
+ */
 static enum exit_code build(const struct ring_spec *spec, const char *name, uint32_t replicas,
 			    ring_maker *make, struct ring **out)
 {
@@ -95,12 +99,6 @@ static enum exit_code build(const struct ring_spec *spec, const char *name, uint
 				    "as 1",
 				    name, spec->nodes[i].address);
 	return EXIT_YES;
-}
-
-enum exit_code ring_build(const struct ring_spec *spec, const char *name, uint32_t replicas,
-			  struct ring **out)
-{
-	return build(spec, name, replicas, ring_new, out);
 }
 
 static enum exit_code open_ring(struct loaded_ring *l, const struct ring_choice *choice,
@@ -152,7 +150,7 @@ enum exit_code loaded_ring_open_replicated(struct loaded_ring *l, const struct r
 enum exit_code loaded_ring_build(struct loaded_ring *l, const char *name,
 				 const struct replica_choice *replicas)
 {
-	enum exit_code code = ring_build(&l->spec, name, (uint32_t)replicas->count, &l->ring);
+	enum exit_code code = build(&l->spec, name, (uint32_t)replicas->count, ring_new, &l->ring);
 
 	if (code != EXIT_YES || replicas->spread < 0)
 		return code;

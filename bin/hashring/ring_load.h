@@ -17,13 +17,6 @@
  */
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec);
 
-/*
- * Build a ring that yields `replicas` nodes per key, and warn about nodes whose weight is too small
- * to get a point. name identifies the ring in messages. The caller frees *out with ring_free.
- */
-enum exit_code ring_build(const struct ring_spec *spec, const char *name, uint32_t replicas,
-			  struct ring **out);
-
 /* A ring and the specification from which it was built. */
 struct loaded_ring {
 	struct ring_spec spec;

@@ -30,8 +30,12 @@ int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 	return r;
 }
 
-int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
-			  struct err *err)
+/*
+ * Read a sender key into a new HMAC, which the caller frees. text receives the file, and *name
+ * points into it. Return 0 or a negative errno, which is -EBADMSG if it is not a sender key.
+ */
+static int key_files_open_sender(const char *path, struct hmac **out, struct buf *text,
+				 struct span *name, struct err *err)
 {
 	uint8_t key[HMAC_BYTES];
 	int r = key_file_read(path, 0, text, err);

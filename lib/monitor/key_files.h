@@ -28,13 +28,6 @@ int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Read a sender key into a new HMAC, which the caller frees. text receives the file, and *name
- * points into it. Return 0 or a negative errno, which is -EBADMSG if it is not a sender key.
- */
-int key_files_open_sender(const char *path, struct hmac **out, struct buf *text, struct span *name,
-			  struct err *err) __attribute__((warn_unused_result));
-
-/*
  * Store a sender's name in `out`: the string `given`, or the host name if `given` is NULL. Return
  * 0, or -EINVAL if the name is invalid.
  */

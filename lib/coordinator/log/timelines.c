@@ -73,8 +73,12 @@ static struct participant_timeline *find_or_add(struct timelines *s, struct span
 	return p;
 }
 
-/* The evidence is "TXID:TIMELINE:LSN"; see participant/sql/pg.c. */
-uint32_t timelines_of_branch(const struct txn_participant *part)
+/*
+ * Return the timeline on which a branch did its work, or 0 if it is not a PostgreSQL branch with
+ * changes. A nonzero result guarantees that the evidence is safe within an SQL string.
+ * The evidence is "TXID:TIMELINE:LSN"; see participant/sql/pg.c.
+ */
+static uint32_t timelines_of_branch(const struct txn_participant *part)
 {
 	struct span rest = part->evidence, txid, digits;
 	uint64_t timeline;

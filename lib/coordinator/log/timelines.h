@@ -29,12 +29,9 @@ void timelines_release(struct timelines *s);
 struct span timelines_tag(struct span address, char room[static TIMELINES_TAG_BYTES]);
 
 /*
- * Return the timeline on which a branch did its work, or 0 if it is not a PostgreSQL branch with
- * changes. A nonzero result guarantees that the evidence is safe within an SQL string.
+ * Return the timeline of a PostgreSQL branch with changes that has ended and counts as committed,
+ * and otherwise 0. A nonzero result guarantees that the evidence is safe within an SQL string.
  */
-uint32_t timelines_of_branch(const struct txn_participant *part);
-
-/* Like timelines_of_branch, but return 0 unless the branch has ended and counts as committed. */
 uint32_t timelines_of_commit(const struct txn_entry *t, uint32_t branch);
 
 /* Account for the commits of a transaction that has just ended. */

@@ -19,17 +19,18 @@
 
 #include "base/banned.h"
 
-const struct participant_type *const participant_types[] = { &participant_exec,
-							     &participant_rpc,
-							     &participant_saga,
-							     &participant_file,
-							     &participant_remote_file,
-							     &participant_pg,
-							     &participant_mysql,
-							     &participant_sqlite,
-							     &participant_http,
-							     &participant_https,
-							     NULL };
+/* All participant types, terminated by NULL. */
+static const struct participant_type *const participant_types[] = { &participant_exec,
+								    &participant_rpc,
+								    &participant_saga,
+								    &participant_file,
+								    &participant_remote_file,
+								    &participant_pg,
+								    &participant_mysql,
+								    &participant_sqlite,
+								    &participant_http,
+								    &participant_https,
+								    NULL };
 
 const struct participant_type *participant_type_find(const char *text, const char **address_out)
 {

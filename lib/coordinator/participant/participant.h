@@ -155,9 +155,6 @@ struct participant_type {
 	void (*release)(void *participant);
 };
 
-/* All participant types, terminated by NULL. */
-extern const struct participant_type *const participant_types[];
-
 extern const struct participant_type participant_exec, participant_rpc, participant_saga,
 	participant_file, participant_remote_file, participant_pg, participant_mysql,
 	participant_sqlite, participant_http, participant_https;

@@ -138,22 +138,14 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 	return t;
 }
 
-void host_takeover_stop(struct host_takeover *t)
-{
-	for (struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
-	     one = one->next) {
-		participant_pool_free(one->participants);
-		one->participants = NULL;
-	}
-}
-
 void host_takeover_free(struct host_takeover *t)
 {
 	struct adopted_transaction *one;
 
 	if (t == NULL)
 		return;
-	host_takeover_stop(t);
+	for (one = t->first; one != NULL; one = one->next)
+		participant_pool_free(one->participants);
 	while ((one = t->first) != NULL) {
 		t->first = one->next;
 		transaction_free(one->transaction);

@@ -32,10 +32,7 @@ struct host_takeover_options {
  */
 struct host_takeover *host_takeover_start(const struct host_takeover_options *options);
 
-/* Release the participants after the loop has stopped. NULL is accepted. */
-void host_takeover_stop(struct host_takeover *t);
-
-/* Stop the takeover if necessary, and free it. NULL is accepted. */
+/* Free the takeover and its participants after the loop has stopped. NULL is accepted. */
 void host_takeover_free(struct host_takeover *t);
 
 /*

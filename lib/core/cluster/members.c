@@ -65,7 +65,8 @@ bool cluster_members_put(struct cluster_members *members, const struct cluster_m
 	return true;
 }
 
-void cluster_members_remove(struct cluster_members *members, uint64_t id)
+/* Remove the member with this ID, if present. */
+static void cluster_members_remove(struct cluster_members *members, uint64_t id)
 {
 	uint32_t kept = 0;
 

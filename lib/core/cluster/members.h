@@ -39,9 +39,6 @@ uint32_t cluster_members_count(const struct cluster_members *members, enum core_
 /* Insert a member, or replace the member with the same ID. Return false if the list is full. */
 bool cluster_members_put(struct cluster_members *members, const struct cluster_member *member);
 
-/* Remove the member with this ID, if present. */
-void cluster_members_remove(struct cluster_members *members, uint64_t id);
-
 /*
  * Parse the value of --cluster: a comma-separated list of NAME=PEER_ADDRESS or
  * NAME=PEER_ADDRESS/CLIENT_ADDRESS. Return 0, or -EINVAL with a message that names the option.

@@ -43,11 +43,6 @@ struct kv_record *kv_record_new(const struct kv_record *fields, struct span valu
 	return record;
 }
 
-void kv_record_free(struct kv_record *record)
-{
-	mem_free(record);
-}
-
 static bool is_array(const struct tree_node *node)
 {
 	return ((uintptr_t)node->value & ARRAY_BIT) != 0;
@@ -196,14 +191,14 @@ void kv_history_drop_oldest(struct tree_node *node)
 
 	if (!is_array(node)) {
 		assert(node->value != NULL);
-		kv_record_free(node->value);
+		mem_free(node->value);
 		node->value = NULL;
 		return;
 	}
 	h = array_of(node);
 	assert(h->base == h->head);
 	assert(h->head < h->count);
-	kv_record_free(h->records[h->base]);
+	mem_free(h->records[h->base]);
 	h->base = ++h->head;
 	shrink(node);
 }
@@ -218,7 +213,7 @@ void kv_history_drop_newest(struct tree_node *node)
 	}
 	h = array_of(node);
 	assert(h->head < h->count);
-	kv_record_free(h->records[--h->count]);
+	mem_free(h->records[--h->count]);
 	shrink(node);
 }
 
@@ -238,7 +233,7 @@ void kv_history_flush(struct tree_node *node)
 		return;
 	h = array_of(node);
 	while (h->base < h->head)
-		kv_record_free(h->records[h->base++]);
+		mem_free(h->records[h->base++]);
 	shrink(node);
 }
 
@@ -268,7 +263,7 @@ void kv_history_release(struct tree_node *node)
 	struct kv_record *record;
 
 	for (size_t i = 0; (record = kv_history_get(node, i)) != NULL; i++)
-		kv_record_free(record);
+		mem_free(record);
 	if (is_array(node))
 		mem_free(array_of(node));
 	node->value = NULL;

@@ -29,7 +29,6 @@ struct kv_record {
 
 /* Allocate a record that holds a copy of value. All other fields are copied from *fields. */
 struct kv_record *kv_record_new(const struct kv_record *fields, struct span value);
-void kv_record_free(struct kv_record *record);
 
 static inline struct span kv_record_key(const struct kv_record *record)
 {

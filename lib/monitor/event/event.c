@@ -45,7 +45,8 @@ static_assert(EVENT_TEXT_BYTES >= (int)NUM_TEXT_BYTES &&
 		      EVENT_TEXT_BYTES >= (int)EVENT_CAUSE_TEXT_BYTES,
 	      "one buffer fits every field");
 
-const char *const event_kind_names[] = {
+/* The name of each kind of event, other than a state change, in output. */
+static const char *const event_kind_names[] = {
 	[EVENT_STATE_CHANGE] = "-",
 	[EVENT_HOOK] = "hook",
 	[EVENT_DROPPED] = "dropped",

@@ -38,9 +38,6 @@ enum {
 	SUBJECT_TYPES = SUBJECT_RECEIVER + 1
 };
 
-/* The name of each kind of event, other than a state change, in output. */
-extern const char *const event_kind_names[];
-
 /* The name of each type in output. */
 extern const char *const subject_type_names[];
 

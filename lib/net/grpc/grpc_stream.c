@@ -81,7 +81,8 @@ void grpc_stream_account(struct grpc_stream *s)
 	grpc_connection_hold(c);
 }
 
-void grpc_stream_notify_later(struct grpc_stream *s)
+/* Have grpc_stream_notify called at the end of the iteration. */
+static void grpc_stream_notify_later(struct grpc_stream *s)
 {
 	struct grpc_server *server = s->connection->server;
 

@@ -243,8 +243,9 @@ static int finish_handshake(struct tls_session *s)
 	if (s->binding.uses_key && s->binding.lib->SSL_session_reused(s->binding.ssl) != 1)
 		return fail(s, -EKEYREJECTED, " has no shared key");
 	s->is_established = true;
-	if (s->binding.lib->SSL_is_server(s->binding.ssl))
-		s->client_expiry_s = tls_session_peer_expiry_s(s);
+	if (s->binding.lib->SSL_is_server(s->binding.ssl) && s->binding.presented != NULL)
+		s->client_expiry_s = tls_certificates_expiry_s(
+			s->binding.lib->SSL_get0_verified_chain(s->binding.ssl));
 	find_name(s);
 	count_issuer(&s->binding);
 	(void)tls_session_flush(s); /* the next write reports a failure */
@@ -545,13 +546,6 @@ const char *tls_session_peer_name(const struct tls_session *s)
 const char *tls_session_key_file(const struct tls_session *s)
 {
 	return s->binding.key_file;
-}
-
-uint64_t tls_session_peer_expiry_s(const struct tls_session *s)
-{
-	if (!s->is_established || s->binding.presented == NULL)
-		return 0;
-	return tls_certificates_expiry_s(s->binding.lib->SSL_get0_verified_chain(s->binding.ssl));
 }
 
 const char *tls_session_claimed_name(const struct tls_session *s)

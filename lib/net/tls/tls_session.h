@@ -116,12 +116,6 @@ const char *tls_session_peer_name(const struct tls_session *s);
 const char *tls_session_key_file(const struct tls_session *s);
 
 /*
- * Return the earliest expiry in the peer's verified certificate chain, including its trust anchor,
- * in seconds since the epoch. Return 0 if no certificate has been verified.
- */
-uint64_t tls_session_peer_expiry_s(const struct tls_session *s);
-
-/*
  * Return the common name in the certificate that the peer presented, even if it was refused, or "".
  * With shared keys, return the name of the offered key. It proves nothing, and is meant for logs.
  */

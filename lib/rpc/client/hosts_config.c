@@ -140,10 +140,10 @@ static const struct opt host_keys[] = {
 };
 /* clang-format on */
 
-const struct config_section_type host_section = { .name = "host",
-						  .options = host_keys,
-						  .size = sizeof(struct host_values),
-						  .has_strict_values = true };
+static const struct config_section_type host_section = { .name = "host",
+							 .options = host_keys,
+							 .size = sizeof(struct host_values),
+							 .has_strict_values = true };
 
 struct reader {
 	struct config_sections *sections;

@@ -63,8 +63,6 @@ struct hosts_config {
 	struct arena memory;
 };
 
-extern const struct config_section_type host_section;
-
 /* Return whether text names a server in one of the forms above. */
 bool hosts_config_is_name(struct span text);
 
