@@ -9,12 +9,10 @@
 
 enum {
 	TYPE_BITS = 3,
-	TYPE_INTEGER = 0,
-	TYPE_BYTES = 2,
 	VARINT_BYTES_MAX = 10
 };
 
-static bool cut_varint(struct span *rest, uint64_t *value_out)
+bool flat_message_cut_varint(struct span *rest, uint64_t *value_out)
 {
 	uint64_t value = 0;
 
@@ -34,20 +32,27 @@ static bool cut_varint(struct span *rest, uint64_t *value_out)
 bool flat_message_next(struct span *message, struct flat_field *field_out)
 {
 	struct span rest = *message;
-	uint64_t tag, value, type;
+	struct flat_field field = { 0 };
+	uint64_t tag, size = 0;
+	bool is_valid = true;
 
-	if (!cut_varint(&rest, &tag) || !cut_varint(&rest, &value))
+	if (!flat_message_cut_varint(&rest, &tag) || tag > UINT32_MAX || tag >> TYPE_BITS == 0)
 		return false;
-	type = tag & ((1 << TYPE_BITS) - 1);
-	if (type != TYPE_INTEGER && (type != TYPE_BYTES || value > rest.len))
-		return false;
-	*field_out = (struct flat_field){ .number = tag >> TYPE_BITS };
-	if (type == TYPE_INTEGER)
-		field_out->integer = value;
+	field.number = (uint32_t)(tag >> TYPE_BITS);
+	field.wire_type = (enum flat_wire_type)(tag & ((1 << TYPE_BITS) - 1));
+	if (field.wire_type == FLAT_INTEGER)
+		is_valid = flat_message_cut_varint(&rest, &field.integer);
+	else if (field.wire_type == FLAT_BYTES)
+		is_valid = flat_message_cut_varint(&rest, &size);
+	else if (field.wire_type == FLAT_FIXED32 || field.wire_type == FLAT_FIXED64)
+		size = field.wire_type == FLAT_FIXED32 ? 4 : 8;
 	else
-		field_out->bytes =
-			span_of(message->data + (message->len - rest.len), (size_t)value);
-	*message = span_from(rest, field_out->bytes.len);
+		return false; /* a group, which proto3 does not have */
+	if (!is_valid || size > rest.len)
+		return false;
+	field.bytes = span_of(rest.data, (size_t)size);
+	*message = span_from(rest, field.bytes.len);
+	*field_out = field;
 	return true;
 }
 
@@ -58,8 +63,8 @@ bool flat_message_read(struct span message, const char *types, struct flat_field
 
 	memset(fields, 0, (count + 1) * sizeof(*fields));
 	while (flat_message_next(&message, &field)) {
-		if (field.number == 0 || field.number > count ||
-		    (types[field.number - 1] == 'b') != (field.bytes.data != NULL))
+		if (field.number > count ||
+		    field.wire_type != (types[field.number - 1] == 'b' ? FLAT_BYTES : FLAT_INTEGER))
 			return false;
 		fields[field.number] = field;
 	}
@@ -81,13 +86,13 @@ void flat_message_add_integer(struct buf *out, unsigned number, uint64_t value)
 {
 	if (value == 0)
 		return;
-	add_varint(out, number << TYPE_BITS | TYPE_INTEGER);
+	add_varint(out, number << TYPE_BITS | FLAT_INTEGER);
 	add_varint(out, value);
 }
 
 void flat_message_start_bytes(struct buf *out, unsigned number, size_t size)
 {
-	add_varint(out, number << TYPE_BITS | TYPE_BYTES);
+	add_varint(out, number << TYPE_BITS | FLAT_BYTES);
 	add_varint(out, size);
 }
 

@@ -1,6 +1,6 @@
 /*
  * Reads and writes the fields of a protobuf message without a schema and without copying. It
- * supports the two wire types that etcd's storage uses: integers (varints) and byte strings.
+ * writes only the two wire types that etcd's storage uses: integers (varints) and byte strings.
  */
 #ifndef CODEC_PROTOCOL_FLAT_MESSAGE_H
 #define CODEC_PROTOCOL_FLAT_MESSAGE_H
@@ -12,11 +12,22 @@
 #include "base/buf.h"
 #include "base/span.h"
 
-struct flat_field {
-	uint64_t number;
-	uint64_t integer; /* 0 for a byte string */
-	struct span bytes; /* points into the message; data is NULL for an integer */
+enum flat_wire_type {
+	FLAT_INTEGER = 0,
+	FLAT_FIXED64 = 1,
+	FLAT_BYTES = 2,
+	FLAT_FIXED32 = 5
 };
+
+struct flat_field {
+	uint32_t number; /* at least 1 */
+	enum flat_wire_type wire_type;
+	uint64_t integer; /* 0 unless the type is FLAT_INTEGER */
+	struct span bytes; /* points into the message; empty for FLAT_INTEGER */
+};
+
+/* Remove a varint from the start of *rest. Return false if it is truncated or exceeds 64 bits. */
+bool flat_message_cut_varint(struct span *rest, uint64_t *value_out);
 
 /* Remove the first field from *message. Return false if none remains or it is malformed. */
 bool flat_message_next(struct span *message, struct flat_field *field_out);

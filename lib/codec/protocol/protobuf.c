@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "codec/protocol/flat_message.h"
 
 #include "base/banned.h"
 
@@ -22,63 +23,8 @@ struct checker {
 	struct err *err;
 };
 
-/* One field as it is encoded. */
-struct record {
-	uint32_t id;
-	unsigned wire_type;
-	uint64_t number; /* of a varint */
-	struct span bytes; /* of any other wire type */
-};
-
 static int check_message(struct checker *c, const ProtobufCMessageDescriptor *type,
 			 struct span bytes);
-
-static bool cut_varint(struct span *rest, uint64_t *number_out)
-{
-	uint64_t number = 0;
-
-	for (size_t i = 0; i < rest->len && i < 10; i++) {
-		uint8_t byte = (uint8_t)rest->data[i];
-
-		number |= (uint64_t)(byte & 0x7f) << (7 * i);
-		if (byte < 0x80) {
-			*rest = span_from(*rest, i + 1);
-			*number_out = number;
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool cut_record(struct span *rest, struct record *out)
-{
-	uint64_t tag, size;
-
-	if (!cut_varint(rest, &tag) || tag > UINT32_MAX || tag >> 3 == 0)
-		return false;
-	*out = (struct record){ .id = (uint32_t)(tag >> 3), .wire_type = (unsigned)(tag & 7) };
-	switch (out->wire_type) {
-	case PROTOBUF_C_WIRE_TYPE_VARINT:
-		return cut_varint(rest, &out->number);
-	case PROTOBUF_C_WIRE_TYPE_32BIT:
-		size = 4;
-		break;
-	case PROTOBUF_C_WIRE_TYPE_64BIT:
-		size = 8;
-		break;
-	case PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED:
-		if (!cut_varint(rest, &size))
-			return false;
-		break;
-	default: /* groups, which proto3 does not have */
-		return false;
-	}
-	if (size > rest->len)
-		return false;
-	out->bytes = span_of(rest->data, (size_t)size);
-	*rest = span_from(*rest, (size_t)size);
-	return true;
-}
 
 static int malformed(struct checker *c, const char *name)
 {
@@ -112,11 +58,10 @@ static int check_enum(struct checker *c, const ProtobufCFieldDescriptor *field, 
 
 /* Check a singular field or a list item. *count is the number of its earlier occurrences. */
 static int check_value(struct checker *c, const ProtobufCFieldDescriptor *field,
-		       const struct record *record, uint32_t *count)
+		       const struct flat_field *record, uint32_t *count)
 {
 	bool is_list = field->label == PROTOBUF_C_LABEL_REPEATED;
-	unsigned expected = is_varint(field) ? PROTOBUF_C_WIRE_TYPE_VARINT
-					     : PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED;
+	enum flat_wire_type expected = is_varint(field) ? FLAT_INTEGER : FLAT_BYTES;
 
 	if (record->wire_type != expected)
 		return malformed(c, field->name);
@@ -124,7 +69,7 @@ static int check_value(struct checker *c, const ProtobufCFieldDescriptor *field,
 		return err_set(c->err, -EMSGSIZE, "more than %d in %s", LIMIT_API_LIST,
 			       field->name);
 	if (field->type == PROTOBUF_C_TYPE_ENUM)
-		return check_enum(c, field, record->number);
+		return check_enum(c, field, record->integer);
 	if (field->type == PROTOBUF_C_TYPE_STRING && record->bytes.len > 0 &&
 	    memchr(record->bytes.data, '\0', record->bytes.len) != NULL)
 		return err_set(c->err, -EBADMSG, "holdfast: a string contains a NUL character");
@@ -143,11 +88,11 @@ static int check_value(struct checker *c, const ProtobufCFieldDescriptor *field,
 static int check_packed(struct checker *c, const ProtobufCFieldDescriptor *field, struct span rest,
 			uint32_t *count)
 {
-	struct record item = { .id = field->id, .wire_type = PROTOBUF_C_WIRE_TYPE_VARINT };
+	struct flat_field item = { .number = field->id, .wire_type = FLAT_INTEGER };
 	int r = 0;
 
 	while (r == 0 && rest.len > 0) {
-		if (!cut_varint(&rest, &item.number))
+		if (!flat_message_cut_varint(&rest, &item.integer))
 			return malformed(c, field->name);
 		r = count_field(c);
 		if (r == 0)
@@ -167,18 +112,18 @@ static int check_message(struct checker *c, const ProtobufCMessageDescriptor *ty
 			       LIMIT_PROTOBUF_DEPTH);
 	while (bytes.len > 0) {
 		const ProtobufCFieldDescriptor *field;
-		struct record record;
+		struct flat_field record;
 		int r = count_field(c);
 
 		if (r < 0)
 			return r;
-		if (!cut_record(&bytes, &record))
+		if (!flat_message_next(&bytes, &record))
 			return malformed(c, type->short_name);
-		field = protobuf_c_message_descriptor_get_field(type, record.id);
+		field = protobuf_c_message_descriptor_get_field(type, record.number);
 		if (field == NULL)
 			continue;
 		if (field->label == PROTOBUF_C_LABEL_REPEATED && is_varint(field) &&
-		    record.wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED)
+		    record.wire_type == FLAT_BYTES)
 			r = check_packed(c, field, record.bytes, &counts[field - type->fields]);
 		else
 			r = check_value(c, field, &record, &counts[field - type->fields]);
