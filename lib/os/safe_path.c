@@ -256,7 +256,7 @@ int safe_path_resolve_strict(struct safe_path *out, const char *path, bool follo
 
 int safe_path_visit(const char *path, safe_path_visitor *visit, void *arg, struct err *err)
 {
-	struct safe_path at;
+	struct safe_path at = { .dir_fd = -1 };
 	const struct walk w = {
 		.at = &at, .follows_last = true, .visit = visit, .visit_arg = arg, .err = err
 	};
