@@ -45,6 +45,7 @@ smash()
 	run -0 ckcheck scrub -q --repair S
 	assert_output_is ''
 
+	chmod u+w p/a
 	smash p/a
 	ckcheck scrub -q --repair S
 	cmp damaged S.recovery/damaged/p/a
