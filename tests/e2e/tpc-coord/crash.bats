@@ -186,8 +186,8 @@ start_one()
 	wait "$!"
 }
 
-# with_clock COMMAND...: run COMMAND with a clock that goes back an hour once the file `old` exists.
-with_clock()
+# with_old_clock COMMAND...: run COMMAND on a clock that goes back an hour once `old` exists.
+with_old_clock()
 {
 	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so run_tool "$@"
 }
@@ -197,19 +197,19 @@ with_clock()
 	run_with KILL=commit:one x
 	assert_status 137
 	touch old
-	with_clock tpc-coord list --log log
+	with_old_clock tpc-coord list --log log
 	[[ $output == x$'\tcommitting\t0\t'* ]] || fail "$(show_run)"
-	with_clock tpc-coord recover --log log
+	with_old_clock tpc-coord recover --log log
 	assert_output_is $'x\tcommitted\t-'
 	[ "$(outcome x)" = committed ]
-	with_clock tpc-coord run --log log --gid x plan
+	with_old_clock tpc-coord run --log log --gid x plan
 	assert_output_is $'x\tcommitted\t-'
 	# Set the clock back in the middle of a transaction.
 	rm old
 	printf '#!/bin/sh\ntouch old\n' >set_back
 	chmod +x set_back
 	printf 'clock saga:./set_back\n x\n' >>plan
-	with_clock tpc-coord run --log log --gid y -t 20s plan
+	with_old_clock tpc-coord run --log log --gid y -t 20s plan
 	assert_status 0
 	[ -e old ]
 	[ "$(outcome y)" = committed ]
