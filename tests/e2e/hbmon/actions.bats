@@ -109,10 +109,10 @@ has_no_zombie()
 @test "hbmon: a monitor that was killed resumes from its saved state" {
 	mkdir state
 	watch --state state --detect 10m
-	send a --interval 100ms
+	send a --interval 1m # which keeps it from becoming suspect on a slow host
 	send b --interval 100ms
-	wait_until 60 has_lines 2 events
-	wait_until 60 grep -q 'b.*up' state/events
+	wait_until 60 grep -q $'\ta\tup\t' state/events
+	wait_until 60 grep -q $'\tb\tup\t' state/events
 	kill -KILL "$watcher" "$sender"
 	wait "$watcher" || :
 	rm ready
