@@ -87,16 +87,16 @@ load ../../lib/hbmon
 }
 
 @test "hbmon: a monitor that was paused declares no sender down" {
-	watch --detect 500ms
+	SLEPT_CLOCK=$PWD/slept with_clock slept_clock watch --detect 10m
 	for name in a b c; do
-		send "$name" --interval 50ms
+		send "$name" --interval 1m
 		wait_until 60 has "$name" up heard
 	done
-	kill -STOP "$watcher"
-	pass 1
-	kill -CONT "$watcher"
-	pass 0.7
-	run -1 grep -w down events
+	kill -STOP "${pids[@]:1}" # so that no heartbeat refutes the silence
+	touch slept
+	pass 0.3
+	run -0 hbmon status --listen "$monitor"
+	[ "$(awk '$2 != "down" && $5 >= 3600000' <<<"$output" | wc -l)" = 3 ] || fail "$(show_run)"
 }
 
 @test "hbmon: with keys, one sender cannot impersonate another" {

@@ -1,0 +1,33 @@
+/*
+ * LD_PRELOAD library that simulates a host that slept: CLOCK_BOOTTIME is an hour ahead once the
+ * file $SLEPT_CLOCK exists.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <sys/timerfd.h>
+#include <time.h>
+#include <unistd.h>
+
+int clock_gettime(clockid_t clock, struct timespec *out)
+{
+	const char *path = getenv("SLEPT_CLOCK");
+	int saved_errno = errno, r = (int)syscall(SYS_clock_gettime, clock, out);
+
+	if (r < 0)
+		return r;
+	if (clock == CLOCK_BOOTTIME && path != NULL && access(path, F_OK) == 0)
+		out->tv_sec += 3600;
+	errno = saved_errno;
+	return 0;
+}
+
+/* The kernel's timers know nothing of the jump, so make an event loop poll. */
+int timerfd_settime(int fd, int flags, const struct itimerspec *due, struct itimerspec *old)
+{
+	static const struct itimerspec soon = { .it_value.tv_nsec = 20000000 };
+
+	if (flags == TFD_TIMER_ABSTIME)
+		return (int)syscall(SYS_timerfd_settime, fd, 0, &soon, old);
+	return (int)syscall(SYS_timerfd_settime, fd, flags, due, old);
+}
