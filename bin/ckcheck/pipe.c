@@ -3,7 +3,6 @@
  * only if the digest matches. The next program in the pipeline never sees a partial or altered
  * download.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
 #include "pipe.h"
 
 #include <errno.h>
@@ -26,6 +25,7 @@
 #include "integrity/scan/hash_multipart.h"
 #include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/log.h"
 #include "common_options.h"
 
@@ -521,11 +521,10 @@ static int copy_to_output(struct pipe_input *r, int file, struct out *out, struc
 static enum exit_code copy_if_verified(const struct pipe_config *c,
 				       const struct expected_digests *expected, struct out *out)
 {
-	const char *dir = getenv("TMPDIR");
 	struct pipe_input *r = mem_zalloc(1, sizeof(*r));
 	enum exit_code code = EXIT_IO;
 	struct err err;
-	int file = fd_open(dir == NULL || dir[0] == '\0' ? "/tmp" : dir, O_TMPFILE | O_RDWR, 0600);
+	int file = file_open_temporary();
 
 	r->expected = expected;
 	r->part_size = c->part_size;

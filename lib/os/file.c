@@ -2,6 +2,7 @@
  * Atomic replacement depends on the order of operations: sync the data, rename the file, and then
  * sync its directory (Pillai et al., "All File Systems Are Not Created Equal", OSDI 2014).
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "os/file.h"
 
 #include <errno.h>
@@ -82,6 +83,25 @@ int file_refuse_named_pipe(const char *path, struct err *err)
 	    fs.f_type == PIPEFS_MAGIC)
 		return 0;
 	return err_set(err, -ESPIPE, "named pipes are read only as standard input");
+}
+
+int file_open_temporary(void)
+{
+	const char *variable = getenv("TMPDIR");
+	const char *dir = variable == NULL || variable[0] == '\0' ? "/tmp" : variable;
+	int fd = fd_open(dir, O_TMPFILE | O_RDWR, 0600);
+	char *path;
+
+	if (fd != -EOPNOTSUPP && fd != -EISDIR)
+		return fd;
+	path = path_join(span_str(dir), SPAN_LITERAL("holdfast.XXXXXX"));
+	fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0)
+		fd = -errno;
+	else
+		(void)unlink(path); /* at worst, the file is left behind */
+	mem_free(path);
+	return fd;
 }
 
 int file_set_default_mode(int fd, struct err *err)

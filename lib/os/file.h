@@ -32,6 +32,12 @@ int file_read_fd(int fd, struct buf *b, struct err *err) __attribute__((warn_unu
  */
 int file_refuse_named_pipe(const char *path, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Create a file without a name in $TMPDIR or /tmp, open for reading and writing. Return its
+ * descriptor or a negative errno.
+ */
+int file_open_temporary(void) __attribute__((warn_unused_result));
+
 struct file_replace {
 	int fd; /* the new file, open for reading and writing */
 	char *name; /* name of the target in dir_fd, after following symbolic links */
