@@ -134,6 +134,14 @@ static enum exit_code check_end(const struct opt_verb *verb, size_t count, struc
 	return EXIT_USAGE;
 }
 
+static enum exit_code refuse_missing_dashes(const struct opt_verb *verb, char *const *operands,
+					    struct err *err)
+{
+	err_set(err, -EINVAL, "%s is not a verb, and no -- follows it: expected %s", operands[0],
+		verb->operands);
+	return EXIT_USAGE;
+}
+
 const struct opt *opt_question(const struct opt_verb *verb)
 {
 	for (const struct opt *o = verb->options; o->name != NULL; o++)
@@ -188,6 +196,8 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 
 		if (is_ended || word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1)) {
 			argv[count++] = word;
+			if (!is_ended && verb->needs_dashes && count == verb->command_at)
+				code = refuse_missing_dashes(verb, argv, err);
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {
 			is_ended = true;

@@ -148,6 +148,7 @@ struct opt_verb {
 	 * later arguments, including options, belong to that command.
 	 */
 	size_t command_at;
+	bool needs_dashes; /* the command must follow "--" */
 	/* Warn if an argument of the command is a long option of the verb, unless after "--". */
 	bool warns_of_late_options;
 	const struct opt *options;
