@@ -3,15 +3,58 @@
  */
 #include "records.h"
 
+#include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "cli/row.h"
+#include "codec/tsv.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
-#include "run.h"
+#include "steps.h"
 
 #include "base/banned.h"
+
+struct records_config {
+	struct once_options common;
+	const char *where; /* forget: HOST:PID of the only run that may be forgotten; NULL: any */
+	uint64_t older_ms; /* gc: minimum age of the records to delete */
+	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
+};
+
+/* An operation on an existing record. */
+typedef enum exit_code record_fn(const struct records_config *c, struct once_target *t,
+				 struct out *out);
+
+/* Apply the operation to the record that the operands KEY [STEP] name. */
+static enum exit_code with_record(const struct records_config *c, struct opt_operands operands,
+				  record_fn *call, struct out *out)
+{
+	struct once_target t;
+	enum exit_code code =
+		once_target_open(&t, &c->common.store, operands.items[0], operands.items[1]);
+
+	if (code != EXIT_YES)
+		return code;
+	code = once_target_find(&t, true);
+	if (code == EXIT_YES)
+		code = call(c, &t, out);
+	once_target_close(&t);
+	return code;
+}
+
+/* Call `each` for the records of all runs whose keys start with the operand, if there is one. */
+static enum exit_code each_record(struct store *s, struct opt_operands operands,
+				  request_record_fn *each, void *arg)
+{
+	const char *prefix = operands.count == 0 ? "" : operands.items[0];
+	struct err err;
+
+	return store_report(request_record_list(s, RUNBOOK_RUN_KIND, prefix, each, arg, &err),
+			    &err);
+}
+
+/* --- Inspecting. */
 
 static void print(const struct once_options *c, const char *key,
 		  const struct request_record *record, struct out *out)
@@ -34,91 +77,41 @@ static void print(const struct once_options *c, const char *key,
 	row_close(&row);
 }
 
-static enum exit_code refuse_unknown(const char *key)
+static enum exit_code print_status(const struct records_config *c, struct once_target *t,
+				   struct out *out)
 {
-	log_error("%s: no such key; hint: if it was run with --slot, try: once list %s", key, key);
-	return EXIT_NO;
-}
-
-/* An operation on an existing record. */
-typedef enum exit_code record_fn(const struct once_options *c, const char *key,
-				 struct request_record *r, struct out *out);
-
-static enum exit_code with_record(const struct once_options *c, const char *key, record_fn *call,
-				  struct out *out)
-{
-	struct request_record record;
-	struct store *s;
-	enum exit_code code = once_open(c, key, &s);
-
-	if (code != EXIT_YES)
-		return code;
-	request_record_init(&record, s, ONCE_KIND, key);
-	code = once_read_record(&record, key, true);
-	if (code == EXIT_YES && record.state == REQUEST_NONE)
-		code = refuse_unknown(key);
-	else if (code == EXIT_YES)
-		code = call(c, key, &record, out);
-	request_record_release(&record);
-	store_free(s);
-	return code;
-}
-
-static enum exit_code print_status(const struct once_options *c, const char *key,
-				   struct request_record *r, struct out *out)
-{
-	print(c, key, r, out);
+	print(&c->common, t->key, &t->record, out);
 	return EXIT_YES;
 }
 
-static enum exit_code print_output(const struct once_options *c, const char *key,
-				   struct request_record *r, struct out *out)
+static enum exit_code run_status(const void *given, struct opt_operands operands, struct out *out)
 {
+	return with_record(given, operands, print_status, out);
+}
+
+/* A crashed attempt has a status and output if its command was killed, and not its once. */
+static enum exit_code print_output(const struct records_config *c, struct once_target *t,
+				   struct out *out)
+{
+	const struct request_record *r = &t->record;
+
 	(void)c; /* the output is replayed unformatted */
-	if (!request_record_has_result(r)) {
-		log_error("%s: no result is stored (state: %s)", key,
+	if (!request_record_has_result(r) && r->code == 0) {
+		log_error("%s: no result is stored (state: %s)", t->name,
 			  request_state_names[r->state]);
 		return EXIT_NO;
 	}
 	out_add(out, buf_span(&r->out));
-	return terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0 ? EXIT_IO : EXIT_YES;
+	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
+		return EXIT_IO;
+	if (r->cut != 0)
+		log_warning("%s: the stored output is truncated", t->name);
+	return (r->cut & REQUEST_OUT_CUT) != 0 ? EXIT_IO : EXIT_YES;
 }
 
-/* Delete a record, unless its command is running: the next call would start a second instance. */
-static enum exit_code forget(const struct once_options *c, const char *key,
-			     struct request_record *r, struct out *out)
+static enum exit_code run_show(const void *given, struct opt_operands operands, struct out *out)
 {
-	const char *where = ((const struct forget_config *)c)->where;
-	enum exit_code code;
-	bool is_ours = false;
-
-	(void)out; /* the exit status is the only result */
-	if (where != NULL && strcmp(where, r->where) != 0) {
-		log_error("cannot forget %s: its latest run is that of %s, not %s", key, r->where,
-			  where);
-		return EXIT_NO;
-	}
-	if (r->state == REQUEST_RUNNING) {
-		log_error("cannot forget %s: still running (%s)", key, r->where);
-		return EXIT_RETRY;
-	}
-	code = store_report(request_record_forget(r, &is_ours), &r->why);
-	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
-}
-
-enum exit_code status_run(const void *given, struct opt_operands operands, struct out *out)
-{
-	return with_record(given, operands.items[0], print_status, out);
-}
-
-enum exit_code show_run(const void *given, struct opt_operands operands, struct out *out)
-{
-	return with_record(given, operands.items[0], print_output, out);
-}
-
-enum exit_code forget_run(const void *given, struct opt_operands operands, struct out *out)
-{
-	return with_record(given, operands.items[0], forget, out);
+	return with_record(given, operands, print_output, out);
 }
 
 struct list_context {
@@ -133,18 +126,190 @@ static void print_listed(void *arg, const char *key, const struct request_record
 	print(l->common, key, r, l->out);
 }
 
-enum exit_code list_run(const void *given, struct opt_operands operands, struct out *out)
+static enum exit_code run_list(const void *given, struct opt_operands operands, struct out *out)
 {
-	const char *prefix = operands.count == 0 ? "" : operands.items[0];
 	struct list_context l = { .common = given, .out = out };
 	struct store *s;
-	enum exit_code code = once_open(given, "all", &s);
-	struct err err;
+	enum exit_code code = store_open_or_log(&s, &l.common->store, STORE_DEFAULT_LOCAL);
 
 	if (code != EXIT_YES)
 		return code;
-	code = store_report(request_record_list(s, ONCE_KIND, prefix, print_listed, &l, &err),
-			    &err);
+	code = each_record(s, operands, print_listed, &l);
 	store_free(s);
 	return code;
 }
+
+/* --- Deleting. */
+
+/* Delete a run and its steps, unless the record has changed since it was read. */
+static enum exit_code delete_run(struct once_target *t, bool *is_ours)
+{
+	struct request_record *r = &t->record;
+	enum exit_code code = r->has_steps ? steps_check_idle(t) : EXIT_YES;
+	bool is_absent;
+
+	*is_ours = false;
+	if (code == EXIT_YES)
+		code = store_report(request_record_forget(r, is_ours), &r->why);
+	if (code != EXIT_YES || !*is_ours || !r->has_steps)
+		return code;
+	return store_report(runbook_delete_steps(r, t->store, t->key, &is_absent), &r->why);
+}
+
+/* A running command is never forgotten, because the next call would start a second instance. */
+static enum exit_code forget(const struct records_config *c, struct once_target *t, struct out *out)
+{
+	const struct request_record *r = &t->record;
+	enum exit_code code;
+	bool is_ours;
+
+	(void)out; /* the exit status is the only result */
+	if (c->where != NULL && strcmp(c->where, r->where) != 0) {
+		log_error("cannot forget %s: its latest run is that of %s, not %s", t->name,
+			  r->where, c->where);
+		return EXIT_NO;
+	}
+	if (r->state == REQUEST_RUNNING) {
+		log_error("cannot forget %s: still running (%s)", t->name, r->where);
+		return EXIT_RETRY;
+	}
+	if (t->path != NULL)
+		return steps_repeat(t);
+	code = delete_run(t, &is_ours);
+	return code == EXIT_YES ? once_target_report(t, STORE_DONE, &is_ours) : code;
+}
+
+static enum exit_code run_forget(const void *given, struct opt_operands operands, struct out *out)
+{
+	return with_record(given, operands, forget, out);
+}
+
+struct gc_context {
+	const struct records_config *config;
+	struct buf keys; /* each terminated by a NUL */
+};
+
+/* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
+static bool is_garbage(const struct records_config *c, const struct request_record *r)
+{
+	bool is_harmless =
+		r->state == REQUEST_DONE || (r->state == REQUEST_FAILED && !r->has_steps);
+
+	return r->state != REQUEST_NONE && r->state != REQUEST_RUNNING &&
+	       (is_harmless || c->takes_crashed) &&
+	       r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+}
+
+static void add_garbage(void *arg, const char *key, const struct request_record *r)
+{
+	struct gc_context *search = arg;
+
+	if (is_garbage(search->config, r))
+		buf_add(&search->keys, span_of(key, strlen(key) + 1));
+}
+
+/* Read the record again, because a list does not show whether it has steps. */
+static enum exit_code collect(const struct records_config *c, struct store *s, const char *key,
+			      struct out *out)
+{
+	struct once_target t;
+	bool is_ours = false;
+	enum exit_code code;
+
+	once_target_init(&t, s, key, NULL);
+	code = once_target_read(&t, false);
+	if (code == EXIT_YES && is_garbage(c, &t.record))
+		code = delete_run(&t, &is_ours);
+	if (is_ours) {
+		tsv_field(out, span_str(key));
+		out_char(out, '\n');
+	}
+	request_record_release(&t.record);
+	return code;
+}
+
+static enum exit_code run_gc(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct gc_context search = { .config = given, .keys = BUF_INIT(LIMIT_REPLY_BYTES) };
+	struct span rest, key;
+	struct store *s;
+	enum exit_code code =
+		store_open_or_log(&s, &search.config->common.store, STORE_DEFAULT_LOCAL);
+
+	if (code != EXIT_YES)
+		return code;
+	code = each_record(s, operands, add_garbage, &search);
+	rest = buf_span(&search.keys);
+	while (code == EXIT_YES && span_cut(&rest, '\0', &key) && key.len > 0)
+		code = collect(search.config, s, key.data, out); /* key.data is NUL-terminated */
+	store_free(s);
+	buf_release(&search.keys);
+	return code;
+}
+
+/* --- Options. */
+
+static struct records_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
+					.older_ms = 2592000000 };
+
+/* clang-format off */
+static const struct opt table_options[] = {
+	OPT_JSON(once_options),
+	STORE_OPTIONS,
+	{ .name = NULL },
+};
+
+static const struct opt show_options[] = {
+	STORE_OPTIONS,
+	{ .name = NULL },
+};
+
+static const struct opt forget_options[] = {
+	{ .name = "if-where", .kind = OPT_TEXT, .argument = "HOST:PID",
+	  .offset = offsetof(struct records_config, where),
+	  .help = "forget the key only if this process made its latest run" },
+	STORE_OPTIONS,
+	{ .name = NULL },
+};
+
+static const struct opt gc_options[] = {
+	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
+	  .offset = offsetof(struct records_config, older_ms),
+	  .help = "minimum age of the results to delete (default: 30d)" },
+	{ .name = "crashed", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct records_config, takes_crashed),
+	  .help = "also delete crashed runs and unfinished runbooks, which can then run again" },
+	STORE_OPTIONS,
+	{ .name = NULL },
+};
+
+const struct opt_verb status_verb = {
+	.name = "status", .summary = "Show the state and exit status of a key.",
+	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
+	.options = table_options, .config = &config, .run = run_status,
+};
+
+const struct opt_verb show_verb = {
+	.name = "show", .summary = "Print the stored output of a key, or of one of its steps.",
+	.hint = OPT_HINT_NAME, .operands = "KEY [STEP]", .operands_min = 1, .operands_max = 2,
+	.options = show_options, .config = &config, .run = run_show,
+};
+
+const struct opt_verb list_verb = {
+	.name = "list", .summary = "List all keys, or those that start with PREFIX.",
+	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
+	.options = table_options, .config = &config, .run = run_list,
+};
+
+const struct opt_verb forget_verb = {
+	.name = "forget", .summary = "Delete the result of a key or step, so that it runs again.",
+	.hint = OPT_HINT_NAME, .operands = "KEY [STEP]", .operands_min = 1, .operands_max = 2,
+	.options = forget_options, .config = &config, .run = run_forget,
+};
+
+const struct opt_verb gc_verb = {
+	.name = "gc", .summary = "Delete old results and print their keys.",
+	.hint = OPT_HINT_NAME, .operands = "[PREFIX]", .operands_max = 1,
+	.options = gc_options, .config = &config, .run = run_gc,
+};
+/* clang-format on */

@@ -77,7 +77,7 @@ void store_wake_on(struct store *s, int fd)
 
 void store_set_wait(struct store *s, uint64_t wait_ms)
 {
-	s->wait_end_ms = clock_now_ms() + wait_ms;
+	s->wait_end_ms = wait_ms == UINT64_MAX ? UINT64_MAX : clock_now_ms() + wait_ms;
 }
 
 bool store_has_responded(const struct store *s)
@@ -114,7 +114,8 @@ static bool wait_for_store(struct store *s, enum store_result result, const stru
 	now_ms = clock_now_ms();
 	if (now_ms >= s->wait_end_ms)
 		return false;
-	if (!s->has_reported_wait && err != NULL && isatty(STDERR_FILENO))
+	if (!s->has_reported_wait && err != NULL &&
+	    (s->wait_end_ms == UINT64_MAX || isatty(STDERR_FILENO)))
 		log_warning("waiting for the store: %s", err->text);
 	s->has_reported_wait = true;
 	left_ms = s->wait_end_ms - now_ms;

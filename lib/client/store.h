@@ -70,8 +70,8 @@ void store_wake_on(struct store *s, int fd);
  * Wait for an unavailable store until wait_ms from now: store_run, store_lease_grant and
  * store_watch_open retry instead of returning STORE_UNAVAILABLE, which is safe because the request
  * had no effect. The retries stop early when the descriptor of store_wake_on is readable, or when a
- * blocked SIGTERM, SIGINT or SIGHUP is pending. If standard error is a terminal, the wait is
- * reported there once.
+ * blocked SIGTERM, SIGINT or SIGHUP is pending. The wait is reported once if standard error is a
+ * terminal, or if wait_ms is UINT64_MAX, which means no limit.
  */
 void store_set_wait(struct store *s, uint64_t wait_ms);
 

@@ -2,17 +2,11 @@
  * The command is not reaped until all work on it is done. Its process ID, which may also be its
  * process group ID, therefore cannot be reused while signals may still be sent to it.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
 #include "process/child.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -20,7 +14,6 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "os/clock.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -73,31 +66,11 @@ static char **environment_with(char *const *inherited, const struct child_variab
 	return all;
 }
 
-static int open_pipes(struct child *c, const struct child_config *config)
-{
-	int ends[2];
-
-	for (int i = 0; i < 3; i++) {
-		int ours = i == STDIN_FILENO ? 1 : 0;
-
-		if (config->streams[i] != CHILD_PIPE)
-			continue;
-		if (pipe2(ends, O_CLOEXEC) < 0)
-			return -errno;
-		c->pipes[i] = ends[ours];
-		c->child_fds[i] = ends[1 - ours];
-		if (fcntl(c->pipes[i], F_SETFL, O_NONBLOCK) < 0)
-			return -errno;
-	}
-	return 0;
-}
-
 /* State shared with the vfork child. */
 struct spawn_context {
 	const struct child_config *config;
 	char *const *argv, *const *environment;
-	const char *directories; /* the search path */
-	const int *child_fds;
+	const struct child_pipes *pipes;
 	volatile int error; /* errno, set by the child if it cannot exec */
 };
 
@@ -120,61 +93,13 @@ static void reset_signals(void)
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-static int set_streams(const struct spawn_context *b)
-{
-	for (int i = 0; i < 3; i++) {
-		int from = b->config->streams[i];
-
-		if (from == CHILD_PIPE)
-			from = b->child_fds[i];
-		else if (from == CHILD_DEV_NULL)
-			from = fd_open("/dev/null", O_RDWR, 0);
-		if (from != CHILD_INHERIT && dup2(from, i) < 0)
-			return from < 0 ? -from : errno;
-	}
-	return 0;
-}
-
-/* Like execvpe(3), but never run a file without #! as a shell script. Return a positive errno. */
-static int execute(const struct spawn_context *b)
-{
-	const char *name = b->argv[0], *directory = b->directories;
-	char path[PATH_MAX];
-	int error = ENOENT;
-
-	if (strchr(name, '/') != NULL) {
-		(void)execve(name, b->argv, b->environment);
-		return errno;
-	}
-	for (size_t size;; directory += size + 1) {
-		size = strcspn(directory, ":");
-		if (snprintf(path, sizeof(path), "%.*s%s%s", (int)size, directory,
-			     size == 0 ? "" : "/", name) < (int)sizeof(path)) {
-			(void)execve(path, b->argv, b->environment);
-			if (errno != ENOENT && errno != ENOTDIR && errno != EACCES)
-				return errno;
-			error = errno == EACCES ? EACCES : error;
-		}
-		if (directory[size] == '\0')
-			return error;
-	}
-}
-
-static const char *search_path(void)
-{
-	const char *path = getenv("PATH");
-
-	return path == NULL ? "/bin:/usr/bin" : path;
-}
-
 int child_exec(char *const *argv, const struct child_variable *variables)
 {
 	struct arena a = ARENA_INIT;
-	int error = execute(
-		&(struct spawn_context){ .argv = argv,
-					 .environment = environment_with(NULL, variables, &a),
-					 .directories = search_path() });
+	int error;
 
+	(void)execvpe(argv[0], argv, environment_with(NULL, variables, &a));
+	error = errno;
 	arena_release(&a);
 	return -error;
 }
@@ -187,20 +112,22 @@ static _Noreturn void become_command(struct spawn_context *b)
 		(void)setsid();
 	else if (config->has_group)
 		(void)setpgid(0, 0);
+	if (config->timeout_ms != 0) /* if this fails, the group or session is all there is */
+		(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	if (config->pid_out != NULL)
 		*config->pid_out = getpid();
 	if (config->parent_death_signal != 0 &&
 	    prctl(PR_SET_PDEATHSIG, (unsigned long)config->parent_death_signal) < 0)
 		b->error = errno;
 	else
-		b->error = set_streams(b);
+		b->error = -child_pipes_connect(b->pipes, config->streams);
 	if (config->has_only_streams) /* the fallback of fd_keep_all_private would allocate */
 		(void)close_range(3, ~0U, CLOSE_RANGE_CLOEXEC);
 	if (b->error == 0 && config->before_exec != NULL)
 		b->error = -config->before_exec(config->arg);
 	reset_signals();
-	if (b->error == 0)
-		b->error = execute(b);
+	if (b->error == 0 && execvpe(b->argv[0], b->argv, b->environment) < 0)
+		b->error = errno;
 	_exit(1);
 }
 
@@ -212,11 +139,9 @@ static int spawn(struct child *c, const struct child_config *config)
 {
 	struct arena a = ARENA_INIT;
 	char shell[] = "/bin/sh", flag[] = "-c", *words[] = { shell, flag, NULL, NULL };
-	struct spawn_context b = { .config = config,
-				   .argv = config->argv,
-				   .environment = environ,
-				   .directories = search_path(),
-				   .child_fds = c->child_fds };
+	struct spawn_context b = {
+		.config = config, .argv = config->argv, .environment = environ, .pipes = &c->pipes
+	};
 	sigset_t all, before;
 
 	if (config->shell != NULL) {
@@ -240,8 +165,7 @@ static int spawn(struct child *c, const struct child_config *config)
 	return -b.error;
 }
 
-/* If SIGCHLD was inherited as ignored, the kernel would discard the command's exit status. */
-static void restore_sigchld(void)
+void child_restore_sigchld(void)
 {
 	struct sigaction now;
 
@@ -253,23 +177,19 @@ int child_start(struct child *c, const struct child_config *config)
 {
 	int r;
 
-	*c = (struct child){ .pipes = { -1, -1, -1 },
-			     .child_fds = { -1, -1, -1 },
-			     .timeout_at_ms = config->timeout_ms == 0
+	*c = (struct child){ .timeout_at_ms = config->timeout_ms == 0
 						      ? UINT64_MAX
 						      : clock_now_ms() + config->timeout_ms,
 			     .grace_ms = config->grace_ms,
 			     .awaits_output = config->awaits_output,
 			     .pause_ms = LOOK_MS };
-	restore_sigchld();
-	r = open_pipes(c, config);
-	if (r == 0 && config->on_input_pipe != NULL && c->pipes[STDIN_FILENO] >= 0)
-		config->on_input_pipe(config->arg, c->pipes[STDIN_FILENO]);
+	child_restore_sigchld();
+	r = child_pipes_open(&c->pipes, config->streams);
+	if (r == 0 && config->on_input_pipe != NULL && c->pipes.fds[STDIN_FILENO] >= 0)
+		config->on_input_pipe(config->arg, c->pipes.fds[STDIN_FILENO]);
 	if (r == 0)
 		r = spawn(c, config);
-	/* Keep the child's output ends open, or each would cause an extra wakeup before SIGCHLD. */
-	(void)fd_close(c->child_fds[STDIN_FILENO]); /* the child has its own copy */
-	c->child_fds[STDIN_FILENO] = -1;
+	child_pipes_started(&c->pipes);
 	if (r < 0) {
 		c->is_over = true;
 		child_release(c);
@@ -291,70 +211,11 @@ void child_stop(struct child *c)
 		c->timeout_at_ms = 0;
 }
 
-/* Record the amount of buffered output. Later output is not read. */
-static void measure_output(struct child *c)
-{
-	int size;
-
-	for (int i = 1; i < 3; i++)
-		if (c->pipes[i] >= 0 && ioctl(c->pipes[i], FIONREAD, &size) == 0)
-			c->unread[i] = (size_t)size;
-}
-
-static bool has_writer(int pipe_fd)
-{
-	struct pollfd p = { .fd = pipe_fd };
-
-	return pipe_fd >= 0 && poll(&p, 1, 0) == 0;
-}
-
-static void begin_lingering(struct child *c)
-{
-	uint64_t until_ms = clock_now_ms() + CHILD_LINGER_MS;
-
-	for (int i = 1; i < 3; i++) {
-		(void)fd_close(c->child_fds[i]); /* nothing was written */
-		c->child_fds[i] = -1;
-	}
-	c->is_lingering = true;
-	if (until_ms < c->timeout_at_ms)
-		c->timeout_at_ms = until_ms;
-}
-
-/* Return true while the output of a command that has exited is still worth waiting for. */
-static bool linger(struct child *c, uint64_t now_ms)
-{
-	bool is_held = has_writer(c->pipes[STDOUT_FILENO]) || has_writer(c->pipes[STDERR_FILENO]);
-
-	if (is_held && !c->is_terminating && now_ms < c->timeout_at_ms)
-		return true;
-	c->result.is_output_held = is_held;
-	c->is_lingering = false;
-	measure_output(c);
-	return false;
-}
-
-/* Leave a pipe to a reader that outlives this process. The shell exits at once, orphaning it. */
-static void discard_rest(int pipe_fd)
-{
-	static const struct child_variable variables[] = { { "PATH", "/usr/bin:/bin" },
-							   { NULL, NULL } };
-	struct child shell = { .pid = 0 };
-
-	if (fcntl(pipe_fd, F_SETFL, 0) == 0 &&
-	    spawn(&shell,
-		  &(struct child_config){ .shell = "cd /; exec 3<&0; cat <&3 &",
-					  .variables = variables,
-					  .has_only_variables = true,
-					  .streams = { pipe_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
-					  .has_session = true }) == 0)
-		(void)waitpid(shell.pid, NULL, 0); /* a failure cannot be remedied */
-}
-
 /* Record the exit status, if the command has exited. */
 static void check_exit(struct child *c)
 {
 	siginfo_t info = { .si_pid = 0 };
+	uint64_t linger_until_ms;
 
 	if (c->has_ended || waitid(P_PID, (id_t)c->pid, &info, WEXITED | WNOHANG | WNOWAIT) < 0 ||
 	    info.si_pid != c->pid)
@@ -362,10 +223,10 @@ static void check_exit(struct child *c)
 	c->has_ended = true;
 	c->result.killed_by = info.si_code == CLD_EXITED ? 0 : info.si_status;
 	c->result.code = (unsigned)info.si_status + (info.si_code == CLD_EXITED ? 0 : 128);
-	if (c->awaits_output && !c->is_terminating)
-		begin_lingering(c);
-	else
-		measure_output(c);
+	child_pipes_end(&c->pipes, c->awaits_output && !c->is_terminating);
+	linger_until_ms = clock_now_ms() + CHILD_LINGER_MS;
+	if (linger_until_ms < c->timeout_at_ms)
+		c->timeout_at_ms = linger_until_ms;
 }
 
 /* Send SIGTERM or SIGKILL when due. Return true while there are processes to wait for. */
@@ -393,8 +254,11 @@ static bool terminate_remaining(struct child *c, uint64_t now_ms)
 static void finish(struct child *c)
 {
 	c->is_over = true;
+	c->result.is_output_held = c->pipes.is_held;
 	if (!c->has_ended)
 		c->result.code = 128U + (unsigned)(c->result.killed_by = SIGKILL);
+	if (c->result.is_late)
+		c->result.code = child_cut_short_code(c->result.code, SIGTERM);
 	(void)waitpid(c->pid, NULL, WNOHANG); /* the status is already recorded */
 }
 
@@ -405,8 +269,8 @@ uint64_t child_poll(struct child *c)
 	if (c->is_over)
 		return UINT64_MAX;
 	check_exit(c);
-	if (c->is_lingering && linger(c, now_ms))
-		return now_ms + LOOK_MS;
+	if (child_pipes_linger(&c->pipes, !c->is_terminating && now_ms < c->timeout_at_ms))
+		return now_ms + CHILD_LINGER_POLL_MS;
 	if (!c->is_terminating && !c->has_ended && now_ms < c->timeout_at_ms)
 		return c->timeout_at_ms;
 	c->result.is_late = c->is_terminating || !c->has_ended;
@@ -427,35 +291,7 @@ void child_release(struct child *c)
 	}
 	while (child_poll(c) != UINT64_MAX)
 		clock_pause(1);
-	for (int i = 0; i < 3; i++)
-		child_close(c, i);
+	child_pipes_release(&c->pipes);
 	mem_free(c->tree.items);
 	c->tree = (struct descendant_tree){ 0 };
-}
-
-int64_t child_read(struct child *c, int stream, void *bytes, size_t size)
-{
-	bool is_bounded = c->has_ended && !c->is_lingering;
-	int64_t n = 0;
-
-	if (c->pipes[stream] < 0)
-		return 0;
-	if (is_bounded && c->unread[stream] < size)
-		size = c->unread[stream];
-	if (size > 0)
-		n = fd_read(c->pipes[stream], bytes, size);
-	if (n == -EAGAIN && !is_bounded)
-		return n;
-	if (n > 0 && is_bounded)
-		c->unread[stream] -= (size_t)n;
-	return n > 0 ? n : 0;
-}
-
-void child_close(struct child *c, int stream)
-{
-	if (c->result.is_output_held && stream != STDIN_FILENO && has_writer(c->pipes[stream]))
-		discard_rest(c->pipes[stream]);
-	(void)fd_close(c->pipes[stream]); /* unread data is discarded */
-	(void)fd_close(c->child_fds[stream]);
-	c->pipes[stream] = c->child_fds[stream] = -1;
 }

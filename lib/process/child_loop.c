@@ -51,7 +51,7 @@ static void end_stream(struct child_stream *s)
 {
 	loop_poll_free(s->poll);
 	s->poll = NULL;
-	child_close(&s->task->child, s->number);
+	child_pipes_close(&s->task->child.pipes, s->number);
 }
 
 static void free_task(struct child_task *t)
@@ -82,7 +82,7 @@ static bool read_piece(struct child_stream *s)
 
 	if (s->poll == NULL || s->is_paused)
 		return false;
-	n = child_read(&t->child, s->number, piece, PIECE_BYTES);
+	n = child_pipes_read(&t->child.pipes, s->number, piece, PIECE_BYTES);
 	s->is_read = n == 0;
 	if (n == 0 && !t->child.is_over)
 		end_stream(s); /* it would stay readable while the other stream is awaited */
@@ -191,9 +191,9 @@ int child_loop_start(struct child_loop *l, const struct child_config *config,
 		struct child_stream *s = &t->streams[i];
 
 		*s = (struct child_stream){ .task = t, .number = i };
-		if (t->child.pipes[i] < 0)
+		if (t->child.pipes.fds[i] < 0)
 			continue;
-		s->poll = loop_poll_new(l->loop, t->child.pipes[i], on_stream, s);
+		s->poll = loop_poll_new(l->loop, t->child.pipes.fds[i], on_stream, s);
 		if (s->poll == NULL) {
 			free_task(t);
 			return -ENOSPC;
@@ -212,7 +212,7 @@ size_t child_task_write(struct child_task *t, struct span bytes)
 
 	if (s->poll == NULL)
 		return bytes.len;
-	n = fd_write_some(t->child.pipes[STDIN_FILENO], bytes);
+	n = fd_write_some(t->child.pipes.fds[STDIN_FILENO], bytes);
 	if (n < 0) {
 		end_stream(s);
 		return bytes.len;

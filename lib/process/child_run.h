@@ -12,20 +12,15 @@
 #ifndef PROCESS_CHILD_RUN_H
 #define PROCESS_CHILD_RUN_H
 
-#include "base/buf.h"
+#include <signal.h>
+
 #include "process/child.h"
 
 /* Do periodic work while waiting. Return the maximum delay until the next call, in milliseconds. */
 typedef uint64_t child_wait_fn(void *arg);
 
 struct child_run {
-	struct child_config command; /* standard input must not be CHILD_PIPE */
-	/*
-	 * Set both or neither. If set, the command's standard output and error are forwarded to
-	 * ours as they arrive, and captured in these buffers up to their limits. This process then
-	 * ignores SIGPIPE.
-	 */
-	struct buf *out, *err;
+	struct child_config command; /* no stream may be CHILD_PIPE */
 	child_wait_fn *on_wait; /* may be NULL */
 	void *arg;
 };
@@ -34,9 +29,12 @@ struct child_run {
 int child_run(const struct child_run *run, struct child_result *out)
 	__attribute__((warn_unused_result));
 
+/* Return the termination signals, except those that are ignored, as under nohup(1). */
+sigset_t child_termination_signals(void);
+
 /*
- * Block the termination signals that are not ignored. child_run blocks them only while it runs;
- * call this to keep them blocked afterwards too.
+ * Block those signals. child_run blocks them only while it runs; call this to keep them blocked
+ * afterwards too.
  */
 void child_block_signals(void);
 

@@ -21,6 +21,7 @@
 #include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "process/child.h"
 #include "process/descendants.h"
 #include "process/supervisor_shared.h"
 
@@ -58,7 +59,7 @@ static int choose_line_fd(int fd)
 	return fd;
 }
 
-static int open_pipes(struct supervisor_channels *e)
+static int open_line(struct supervisor_channels *e)
 {
 	int low[2], r;
 
@@ -69,8 +70,14 @@ static int open_pipes(struct supervisor_channels *e)
 	r = e->line[0] >= 0 ? 0 : errno == EINVAL ? -EMFILE : -errno;
 	(void)fd_close(low[0]); /* it has been duplicated */
 	e->command_line_fd = choose_line_fd(e->line[0]);
-	if (r == 0 && (fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ||
-		       pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->status_pipe, O_CLOEXEC) < 0))
+	return r == 0 && fcntl(e->line[1], F_SETFL, O_NONBLOCK) < 0 ? -errno : r;
+}
+
+static int open_pipes(struct supervisor_channels *e)
+{
+	int r = e->config.has_line ? open_line(e) : 0;
+
+	if (r == 0 && (pipe2(e->control, O_CLOEXEC) < 0 || pipe2(e->status_pipe, O_CLOEXEC) < 0))
 		r = -errno;
 	return r;
 }
@@ -105,6 +112,7 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 
 	if (r < 0)
 		return err_wrap(err, r, "cannot supervise a command");
+	child_restore_sigchld();
 	l = mem_zalloc(1, sizeof(*l));
 	e = &l->ends;
 	page = mmap(NULL, sizeof(struct supervisor_page), PROT_READ | PROT_WRITE,
@@ -201,7 +209,6 @@ void supervisor_run(struct supervisor *l, const char *const *variables)
 	struct supervisor_page *page = l->ends.page;
 	size_t used = 0;
 
-	assert(page->term_ms != UINT64_MAX);
 	for (size_t i = 0; variables[i] != NULL; i++) {
 		size_t size = strlen(variables[i]) + 1;
 
@@ -277,6 +284,8 @@ static void set_result(struct supervisor *l)
 		       : page->has_expired ? SUPERVISOR_EXPIRED
 					   : SUPERVISOR_DONE,
 		.error = -page->error,
+		.ended_ms = page->ended_ms,
+		.was_killed = page->was_killed,
 		.left = page->left,
 		.code = WIFSIGNALED(status) ? 128U + (unsigned)WTERMSIG(status)
 					    : (unsigned)WEXITSTATUS(status),

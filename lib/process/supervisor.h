@@ -44,6 +44,7 @@ enum supervisor_leftovers {
 	SUPERVISOR_LEAVE_DAEMONS, /* wait only for those in the owner's session */
 	SUPERVISOR_WAIT, /* wait for all */
 	SUPERVISOR_LEAVE, /* wait for none */
+	SUPERVISOR_LEAVE_UNLESS_KILLED, /* the same, but terminate all if the command was killed */
 	SUPERVISOR_KILL /* terminate those that remain after the grace period */
 };
 
@@ -54,6 +55,8 @@ enum {
 struct supervisor_result {
 	enum supervisor_end end;
 	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
+	uint64_t ended_ms; /* when it exited, on clock_now_ms; 0 if that was not observed */
+	bool was_killed; /* it died of a signal, or says so of its child, as a shell does */
 	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
 	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons: "nginx (4711), ..." */
 	int error; /* for SUPERVISOR_NOT_RUN: a negative errno */
@@ -66,6 +69,10 @@ struct supervisor_config {
 	/* Time from SIGTERM to SIGKILL. With SUPERVISOR_KILL, also the wait before SIGTERM. */
 	uint64_t grace_ms;
 	int liveness_fd; /* held open until all three supervising processes have exited; or -1 */
+	bool has_line; /* give the command the descriptor of supervisor_line_fd */
+	/* Called just before exec, in a process forked by supervisor_open; see child_config. */
+	int (*before_exec)(void *arg);
+	void *arg;
 };
 
 /*
@@ -79,8 +86,8 @@ int supervisor_open(struct supervisor **out, const struct supervisor_config *con
 void supervisor_free(struct supervisor *l);
 
 /*
- * Set the times of SIGTERM and SIGKILL, as values of clock_now_ms with term_ms <= kill_ms. Call it
- * at least once before supervisor_run.
+ * Set the times of SIGTERM and SIGKILL, as values of clock_now_ms with term_ms <= kill_ms. Until
+ * the first call, there is no deadline.
  */
 void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms);
 

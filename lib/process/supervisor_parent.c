@@ -59,12 +59,16 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 	/* Kill the command if the parent dies. */
 	if (prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) < 0)
 		p->page->error = errno;
+	else if (e->config.before_exec != NULL)
+		p->page->error = -e->config.before_exec(e->config.arg);
 	if (p->page->error != 0 || getppid() != parent)
 		_exit(1);
 	for (char *v = p->page->variables; *v != '\0'; v += strlen(v) + 1)
 		(void)putenv(v); /* the page stays mapped until exec */
-	(void)dup2(e->line[0], e->command_line_fd);
-	(void)fcntl(e->command_line_fd, F_SETFD, 0);
+	if (e->config.has_line) {
+		(void)dup2(e->line[0], e->command_line_fd);
+		(void)fcntl(e->command_line_fd, F_SETFD, 0);
+	}
 	(void)sigprocmask(SIG_SETMASK, &e->config.mask, NULL);
 	(void)execvp(e->config.argv[0], e->config.argv);
 	p->page->error = errno;
@@ -152,6 +156,8 @@ static bool may_exit(struct parent *p)
 
 	if (p->ended_ms == 0 || p->is_terminating || !p->is_owned || now_ms >= p->page->term_ms)
 		return false;
+	if (p->ends->config.leftovers == SUPERVISOR_LEAVE_UNLESS_KILLED)
+		return p->term_ms == UINT64_MAX;
 	if (p->ends->config.leftovers == SUPERVISOR_LEAVE || now_ms < p->look_ms)
 		return p->ends->config.leftovers == SUPERVISOR_LEAVE;
 	all = descendants_find(&count);
@@ -182,7 +188,14 @@ static void end_command(struct parent *p, int status)
 
 	p->command = 0;
 	p->page->status = status;
-	p->ended_ms = clock_now_ms();
+	p->page->was_killed = WIFSIGNALED(status) || WEXITSTATUS(status) == 128 + SIGKILL ||
+			      WEXITSTATUS(status) == 128 + SIGTERM;
+	p->page->ended_ms = p->ended_ms = clock_now_ms();
+	if (p->ends->config.leftovers == SUPERVISOR_LEAVE_UNLESS_KILLED) {
+		if (was_ended || p->signals[SIGHUP] || p->page->was_killed)
+			schedule_termination(p, 0);
+		return;
+	}
 	/* The leftovers of a terminated command get no time to finish their work. */
 	if (p->ends->config.leftovers == SUPERVISOR_KILL)
 		schedule_termination(

@@ -28,11 +28,12 @@ struct supervisor_page {
 	_Atomic uint64_t term_ms, kill_ms;
 	_Atomic int state; /* enum supervisor_state; once ENDED, the members below are final */
 	int status; /* from waitpid */
+	uint64_t ended_ms;
 	int error; /* errno of fork or exec, or 0 */
 	unsigned left;
 	char awaited[SUPERVISOR_NAMES_BYTES]; /* valid once a byte arrives on status_pipe */
 	char names[SUPERVISOR_NAMES_BYTES];
-	int has_expired;
+	int has_expired, was_killed;
 	char variables[SUPERVISOR_VARIABLES_BYTES]; /* "A=1\0B=2\0\0" */
 };
 
@@ -41,7 +42,7 @@ struct supervisor_channels {
 	struct supervisor_config config;
 	int control[2]; /* owner to parent; closes when the owner exits */
 	int status_pipe[2]; /* parent to owner; see `awaited` */
-	int line[2]; /* owner to command */
+	int line[2]; /* owner to command; -1 without has_line */
 	int command_line_fd; /* the number of line[0] in the command */
 };
 

@@ -19,7 +19,7 @@ enum {
 static bool read_some(struct child *c, struct buf *to)
 {
 	char room[4096];
-	int64_t n = child_read(c, STDOUT_FILENO, room, sizeof(room));
+	int64_t n = child_pipes_read(&c->pipes, STDOUT_FILENO, room, sizeof(room));
 
 	if (n > 0)
 		buf_add(to, span_of(room, (size_t)n));

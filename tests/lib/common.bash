@@ -148,6 +148,11 @@ during_read()
 	LD_PRELOAD=$PWD/during_read.so DURING_PATH=$1 DURING_COMMAND=$2 "${@:3}"
 }
 
+# A shell expression for the process ID of the once that runs that shell. Two processes of its
+# supervisor are in between.
+# shellcheck disable=SC2016,SC2034 # the tests pass it to commands
+ONCE_PID='$(ps -o ppid= -p $(ps -o ppid= -p $PPID))'
+
 # wait_until SECONDS COMMAND...: retry COMMAND until it succeeds, or fail after SECONDS.
 wait_until()
 {

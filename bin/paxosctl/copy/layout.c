@@ -28,9 +28,11 @@ static bool is_candidate(const struct kv_item *item)
 
 enum layout_kind layout_kind_of(const struct kv_item *item)
 {
-	static const char *const active[] = { LOCK_PREFIX, "holdfast/lock-slot/",
-					      "holdfast/once-run/", "holdfast/hbmon-run/",
-					      "holdfast/tpc/begun/" };
+	static const char *const active[] = {
+		LOCK_PREFIX,           "holdfast/lock-slot/",     "holdfast/once-run/",
+		"holdfast/once-slot/", "holdfast/once-step-run/", "holdfast/hbmon-run/",
+		"holdfast/tpc/begun/"
+	};
 
 	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
 		if (span_starts(item->key, span_str(active[i])))
@@ -61,9 +63,15 @@ const char *layout_request_of(struct span key, struct span *name)
 {
 	static const struct {
 		const char *prefix, *kind;
-	} parts[] = { { "holdfast/once/", "once" },       { "holdfast/once-out/", "once" },
-		      { "holdfast/once-err/", "once" },   { "holdfast/hbmon/", "hbmon" },
-		      { "holdfast/hbmon-out/", "hbmon" }, { "holdfast/hbmon-err/", "hbmon" } };
+	} parts[] = { { "holdfast/once/", "once" },
+		      { "holdfast/once-out/", "once" },
+		      { "holdfast/once-err/", "once" },
+		      { "holdfast/once-step/", "once-step" },
+		      { "holdfast/once-step-out/", "once-step" },
+		      { "holdfast/once-step-err/", "once-step" },
+		      { "holdfast/hbmon/", "hbmon" },
+		      { "holdfast/hbmon-out/", "hbmon" },
+		      { "holdfast/hbmon-err/", "hbmon" } };
 
 	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
 		return NULL; /* no tool writes such a key */

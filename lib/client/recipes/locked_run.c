@@ -114,7 +114,8 @@ static int open_supervisor(struct run_context *h)
 	struct supervisor_config config = { .argv = h->options->argv,
 					    .mask = h->mask,
 					    .leftovers = leftovers[h->options->leftovers + 1],
-					    .grace_ms = h->options->grace_ms };
+					    .grace_ms = h->options->grace_ms,
+					    .has_line = true };
 	int r = 0;
 
 	h->liveness_fd = store_options_liveness(h->options->store, h->options->standard);

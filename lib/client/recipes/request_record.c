@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/arena.h"
 #include "base/limit.h"
 #include "base/num.h"
 #include "client/pages.h"
@@ -17,14 +18,16 @@
 #include "base/banned.h"
 
 enum {
-	LINE_BYTES = 256,
-	NUMBERS = 5, /* numeric fields before HOST:PID */
+	NUMBERS = 7, /* numeric fields before HOST:PID */
 	UNKNOWN_MAX = 5 /* consecutive lost responses */
 };
 
 const char *const request_state_names[] = {
-	[REQUEST_NONE] = "none",     [REQUEST_RUNNING] = "running", [REQUEST_CRASHED] = "crashed",
-	[REQUEST_FAILED] = "failed", [REQUEST_DONE] = "done",       [REQUEST_FOREIGN] = "foreign",
+	[REQUEST_NONE] = "none",       [REQUEST_RUNNING] = "running",
+	[REQUEST_CRASHED] = "crashed", [REQUEST_FAILED] = "failed",
+	[REQUEST_DONE] = "done",       [REQUEST_WAITING] = "waiting",
+	[REQUEST_PENDING] = "pending", [REQUEST_RETRYING] = "retrying",
+	[REQUEST_FOREIGN] = "foreign",
 };
 
 void request_record_init(struct request_record *r, struct store *s, const char *kind,
@@ -38,12 +41,15 @@ void request_record_init(struct request_record *r, struct store *s, const char *
 		buf_init(keys[i], LIMIT_KV_KEY_BYTES);
 		buf_addf(keys[i], "holdfast/%s%s/%s", kind, suffixes[i], key);
 	}
+	buf_init(&r->guard_key, LIMIT_KV_KEY_BYTES);
+	buf_init(&r->steps_prefix, LIMIT_KV_KEY_BYTES);
 	kv_reply_init(&r->reply);
 }
 
 void request_record_release(struct request_record *r)
 {
-	struct buf *all[] = { &r->key, &r->out_key, &r->err_key, &r->run_key, &r->out, &r->err };
+	struct buf *all[] = { &r->key, &r->out_key, &r->err_key,   &r->run_key,
+			      &r->out, &r->err,     &r->guard_key, &r->steps_prefix };
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		buf_release(all[i]);
@@ -52,50 +58,51 @@ void request_record_release(struct request_record *r)
 
 /* --- The record's text format. */
 
-/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT HOST:PID UNTIL" */
-static void write_line(char line[static LINE_BYTES], const struct request_record *r)
+/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT UNTIL DURATION HOST:PID NOTE" */
+void request_record_format(const struct request_record *r, char line[static REQUEST_LINE_BYTES])
 {
-	(void)snprintf(line, LINE_BYTES,
-		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %d %" PRIu64 " %s %" PRIu64,
-		       request_state_names[r->state], r->print, r->code, r->time_s, r->is_cut,
-		       r->attempt, r->where, r->until_s);
+	(void)snprintf(line, REQUEST_LINE_BYTES,
+		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
+		       " %" PRIu64 " %s%s%s",
+		       request_state_names[r->state], r->print, r->code, r->time_s, r->cut,
+		       r->attempt, r->until_s, r->duration_ms, r->where,
+		       r->note[0] == '\0' ? "" : " ", r->note);
 }
 
 static enum request_state state_of(struct span word)
 {
-	static const enum request_state written[] = { REQUEST_RUNNING, REQUEST_FAILED,
-						      REQUEST_DONE };
+	enum request_state state = REQUEST_RUNNING;
 
-	for (size_t i = 0; i < sizeof(written) / sizeof(written[0]); i++)
-		if (span_equal(word, span_str(request_state_names[written[i]])))
-			return written[i];
-	return REQUEST_FOREIGN;
+	while (state < REQUEST_FOREIGN && !span_equal(word, span_str(request_state_names[state])))
+		state++;
+	return state;
 }
 
-/* Parse a record. The line alone cannot distinguish a running request from a crashed one. */
+/* Parse a record. The line alone cannot show whether a claim on it is still alive. */
 static void read_line(struct span line, struct request_record *r)
 {
-	uint64_t numbers[NUMBERS] = { 0 };
+	uint64_t *const numbers[NUMBERS] = { &r->print,   &r->code,    &r->time_s,     &r->cut,
+					     &r->attempt, &r->until_s, &r->duration_ms };
 	struct span word = { 0 };
 	enum request_state state;
 
 	r->state = REQUEST_FOREIGN;
-	(void)span_word(&line, &word); /* a missing word matches no state */
+	(void)span_cut(&line, ' ', &word); /* a missing word matches no state */
 	state = state_of(word);
 	for (size_t i = 0; i < NUMBERS; i++)
-		if (!span_word(&line, &word) || num_parse(word, 0, UINT64_MAX, &numbers[i]) < 0)
+		if (!span_cut(&line, ' ', &word) || num_parse(word, 0, UINT64_MAX, numbers[i]) < 0)
 			return;
-	if (!span_word(&line, &word))
+	if (!span_cut(&line, ' ', &word))
 		return;
 	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)word.len, word.data);
-	if (!span_word(&line, &word) || num_parse(word, 0, UINT64_MAX, &r->until_s) < 0)
-		return;
-	r->print = numbers[0];
-	r->code = numbers[1];
-	r->time_s = numbers[2];
-	r->is_cut = numbers[3] != 0;
-	r->attempt = numbers[4];
+	(void)snprintf(r->note, sizeof(r->note), "%.*s", (int)line.len,
+		       line.len == 0 ? "" : line.data);
 	r->state = state;
+}
+
+static bool is_claim(enum request_state state)
+{
+	return state == REQUEST_RUNNING || state == REQUEST_RETRYING;
 }
 
 /* --- Reading. */
@@ -120,47 +127,89 @@ static void copy_output(const struct kv_item *item, struct buf *out)
 		buf_add(out, item->value);
 }
 
-enum store_result request_record_read(struct request_record *r, bool wants_output)
+static void read_record(const struct kv_item *item, bool has_runner, struct request_record *r)
 {
-	struct kv_program p = { 0 };
-	const struct kv_item *item;
-	enum store_result result;
-
-	kv_program_add_op(
-		&p, (struct kv_op){ .type = KV_OP_TXN, .txn.success_count = wants_output ? 4 : 2 });
-	kv_program_add_op(&p, get_of(&r->key));
-	kv_program_add_op(&p, get_of(&r->run_key));
-	if (wants_output) {
-		kv_program_add_op(&p, get_of(&r->out_key));
-		kv_program_add_op(&p, get_of(&r->err_key));
-	}
-	result = store_run(r->store, &p, &r->reply, &r->why);
-	kv_program_release(&p);
-	if (result != STORE_DONE)
-		return result;
-	r->read_revision = r->reply.revision;
-	item = item_of(r, 1);
 	r->revision = item == NULL ? 0 : item->mod_revision;
+	r->created = item == NULL ? 0 : item->create_revision;
 	r->lease = item == NULL ? 0 : item->lease;
 	r->state = REQUEST_NONE;
 	r->attempt = 0;
 	if (item != NULL)
 		read_line(item->value, r);
-	if (r->state == REQUEST_RUNNING && item_of(r, 2) == NULL)
-		r->state = REQUEST_CRASHED;
+	if (is_claim(r->state) && has_runner)
+		r->state = REQUEST_RUNNING;
+	else if (is_claim(r->state))
+		r->state = r->state == REQUEST_RUNNING ? REQUEST_CRASHED : REQUEST_FAILED;
+}
+
+static void read_guard(const struct kv_item *item, struct request_record *r)
+{
+	if (r->guard_value.len > 0)
+		r->is_barred = item == NULL || !span_equal(item->value, r->guard_value);
+	else
+		r->is_barred = item != NULL;
+	if (item != NULL)
+		(void)snprintf(r->guard_owner, sizeof(r->guard_owner), "%.*s", (int)item->value.len,
+			       item->value.data);
+}
+
+enum store_result request_record_read(struct request_record *r, bool wants_output)
+{
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_op first_step = { .type = KV_OP_RANGE,
+				    .range = {
+					    .keys = store_prefix(buf_span(&r->steps_prefix), &end),
+					    .limit = 1,
+					    .is_keys_only = true } };
+	struct kv_program p = { 0 };
+	enum store_result result;
+	size_t next = 3; /* the index of the first optional result */
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
+	kv_program_add_op(&p, get_of(&r->key));
+	kv_program_add_op(&p, get_of(&r->run_key));
+	if (r->guard_key.size > 0)
+		kv_program_add_op(&p, get_of(&r->guard_key));
+	if (r->steps_prefix.size > 0)
+		kv_program_add_op(&p, first_step);
 	if (wants_output) {
-		copy_output(item_of(r, 3), &r->out);
-		copy_output(item_of(r, 4), &r->err);
+		kv_program_add_op(&p, get_of(&r->out_key));
+		kv_program_add_op(&p, get_of(&r->err_key));
+	}
+	p.ops[0].txn.success_count = (uint32_t)p.op_count - 1;
+	result = store_run(r->store, &p, &r->reply, &r->why);
+	kv_program_release(&p);
+	buf_release(&end);
+	if (result != STORE_DONE)
+		return result;
+	r->read_revision = r->reply.revision;
+	r->claim_lease = 0;
+	read_record(item_of(r, 1), item_of(r, 2) != NULL, r);
+	if (r->guard_key.size > 0)
+		read_guard(item_of(r, next++), r);
+	if (r->steps_prefix.size > 0)
+		r->has_steps = item_of(r, next++) != NULL;
+	if (wants_output) {
+		copy_output(item_of(r, next), &r->out);
+		copy_output(item_of(r, next + 1), &r->err);
 	}
 	return STORE_DONE;
+}
+
+uint64_t request_record_lease(const struct request_record *r)
+{
+	return r->lease;
 }
 
 /* The run key is deleted both when the run finishes and when its lease expires. */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms)
 {
-	struct store_watch_options options = { .keys.key = buf_span(&r->run_key),
+	const struct buf *awaited = r->state == REQUEST_RUNNING   ? &r->run_key
+				    : r->state == REQUEST_WAITING ? &r->key
+								  : &r->guard_key;
+	struct store_watch_options options = { .keys.key = buf_span(awaited),
 					       .from_revision = r->read_revision + 1,
-					       .is_delete_only = true };
+					       .is_delete_only = r->state != REQUEST_WAITING };
 	struct store_watch *w = NULL;
 	struct store_events events;
 	enum store_result result = store_watch_open(r->store, &options, &w, &r->why);
@@ -189,14 +238,15 @@ static void add_delete(struct kv_program *p, const struct buf *key)
 
 /* The record that a change would produce. The lease identifies the writer. */
 struct expected {
-	char line[LINE_BYTES]; /* empty: the record is deleted */
+	char line[REQUEST_LINE_BYTES]; /* empty: the record is deleted */
 	uint64_t lease;
 };
 
 /* Return whether the stored record matches what an earlier attempt would have written. */
 static bool is_stored(const struct request_record *r, const struct expected *expected)
 {
-	const struct kv_item *key = item_of(r, 1), *run_key = item_of(r, 2);
+	const struct kv_item *key = item_of(r, 1);
+	const struct kv_item *run_key = r->state == REQUEST_RUNNING ? item_of(r, 2) : NULL;
 
 	if (key == NULL || expected->line[0] == '\0')
 		return key == NULL && expected->line[0] == '\0';
@@ -205,9 +255,9 @@ static bool is_stored(const struct request_record *r, const struct expected *exp
 }
 
 /*
- * Run a transaction conditional on the record being unchanged, and retry it if the response is
- * lost. At most one attempt can succeed. If the condition fails on a retry, the stored record shows
- * whether an earlier attempt succeeded.
+ * Run a transaction conditional on the record being unchanged, and on any compares that it already
+ * has. Retry it if the response is lost. At most one attempt can succeed. If the condition fails on
+ * a retry, the stored record shows whether an earlier attempt succeeded.
  */
 static enum store_result commit(struct request_record *r, struct kv_program *p,
 				const struct expected *expected, bool *is_ours)
@@ -216,7 +266,7 @@ static enum store_result commit(struct request_record *r, struct kv_program *p,
 	enum store_result result;
 	unsigned unknown = 0;
 
-	p->ops[0].txn.compare_count = 1;
+	p->ops[0].txn.compare_count = (uint32_t)p->compare_count + 1;
 	p->ops[0].txn.success_count = (uint32_t)p->op_count - 1;
 	p->ops[0].txn.failure_count = 2;
 	kv_program_add_op(p, get_of(&r->key));
@@ -247,25 +297,44 @@ static void end_lease(struct request_record *r, uint64_t lease)
 		(void)store_lease_revoke(r->store, lease, &err);
 }
 
-static void set_where(struct request_record *r)
+void request_record_set_where(struct request_record *r)
 {
 	char host[REQUEST_WHERE_BYTES - 16] = "";
 
 	(void)gethostname(host, sizeof(host) - 1); /* a longer name is truncated */
+	host[strcspn(host, " ")] = '\0';
 	(void)snprintf(r->where, sizeof(r->where), "%s:%ld", host, (long)getpid());
 }
 
+/* A guard key that this process has created is compared by its lease; an absent key has lease 0. */
+static struct kv_compare guard_condition(const struct request_record *r)
+{
+	return (struct kv_compare){ .keys.key = buf_span(&r->guard_key),
+				    .target = r->guard_value.len > 0 ? KV_COMPARE_VALUE
+								     : KV_COMPARE_LEASE,
+				    .value = r->guard_value,
+				    .number = (int64_t)r->claim_lease };
+}
+
 static enum store_result commit_claim(struct request_record *r, const struct expected *expected,
-				      bool *is_ours)
+				      bool checks_guard, bool *is_ours)
 {
 	struct kv_program p = { 0 };
+	enum store_result result;
 
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
 	add_put(&p, &r->key, span_str(expected->line), 0);
 	add_put(&p, &r->run_key, SPAN_LITERAL("1"), expected->lease);
 	add_delete(&p, &r->out_key);
 	add_delete(&p, &r->err_key);
-	return commit(r, &p, expected, is_ours);
+	if (r->guard_key.size > 0 && checks_guard)
+		kv_program_add_compare(&p, guard_condition(r));
+	if (r->guard_key.size > 0 && r->guard_value.len == 0)
+		add_put(&p, &r->guard_key, span_str(r->where), expected->lease);
+	result = commit(r, &p, expected, is_ours);
+	if (result == STORE_DONE && *is_ours)
+		r->claim_lease = expected->lease;
+	return result;
 }
 
 enum store_result request_record_start(struct request_record *r, uint64_t print,
@@ -278,12 +347,12 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	r->state = REQUEST_RUNNING;
 	r->print = print;
 	r->attempt++;
-	r->code = r->until_s = r->lease = 0;
-	r->is_cut = false;
-	set_where(r);
+	r->code = r->until_s = r->duration_ms = r->cut = r->lease = 0;
+	r->note[0] = '\0';
+	request_record_set_where(r);
 	r->time_s = clock_wall_ms() / 1000;
-	write_line(expected.line, r);
-	result = commit_claim(r, &expected, is_ours);
+	request_record_format(r, expected.line);
+	result = commit_claim(r, &expected, true, is_ours);
 	if (result == STORE_DONE && *is_ours)
 		end_lease(r, old_lease);
 	return result;
@@ -298,7 +367,8 @@ static enum store_result commit_result(struct request_record *r, const struct ex
 	add_put(&p, &r->key, span_str(expected->line), expected->lease);
 	add_put(&p, &r->out_key, buf_span(&r->out), expected->lease);
 	add_put(&p, &r->err_key, buf_span(&r->err), expected->lease);
-	add_delete(&p, &r->run_key);
+	if (r->state != REQUEST_RETRYING)
+		add_delete(&p, &r->run_key);
 	return commit(r, &p, expected, is_ours);
 }
 
@@ -338,11 +408,11 @@ enum store_result request_record_restore(struct request_record *r, const struct 
 	struct expected expected = { .lease = lease->id };
 	enum store_result result;
 
-	write_line(expected.line, r);
-	result = commit_claim(r, &expected, is_ours);
+	request_record_format(r, expected.line);
+	result = commit_claim(r, &expected, false, is_ours);
 	if (result == STORE_DONE && !*is_ours &&
 	    (adopt_own_claim(r, &expected) || adopt_after_failover(r)))
-		result = commit_claim(r, &expected, is_ours);
+		result = commit_claim(r, &expected, false, is_ours);
 	return result;
 }
 
@@ -362,12 +432,14 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	r->state = state;
 	r->time_s = clock_wall_ms() / 1000;
 	r->until_s = kept_s == 0 ? 0 : r->time_s + kept_s;
-	write_line(expected.line, r);
+	request_record_format(r, expected.line);
 	result = commit_result(r, &expected, is_ours);
 	if (result == STORE_DONE && !*is_ours && adopt_after_failover(r))
 		result = commit_result(r, &expected, is_ours);
 	if (result != STORE_UNKNOWN && (result != STORE_DONE || !*is_ours))
 		end_lease(r, expected.lease);
+	else
+		r->lease = expected.lease;
 	return result;
 }
 
@@ -382,30 +454,14 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
 	add_delete(&p, &r->err_key);
 	add_delete(&p, &r->run_key);
 	result = commit(r, &p, &(struct expected){ .lease = 0 }, is_ours);
-	if (result == STORE_DONE && *is_ours)
+	if (result == STORE_DONE && *is_ours) {
+		r->revision = 0;
 		end_lease(r, r->lease);
+	}
 	return result;
 }
 
 /* --- Listing. */
-
-/* Mark a running record as crashed if its run key is gone. */
-static enum store_result check_runner(struct store *s, const char *kind, const char *key,
-				      struct request_record *r, struct err *err)
-{
-	struct buf run_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
-	enum store_result result;
-	struct kv_reply reply;
-
-	buf_addf(&run_key, "holdfast/%s-run/%s", kind, key);
-	kv_reply_init(&reply);
-	result = store_run_op(s, get_of(&run_key), &reply, err);
-	if (result == STORE_DONE && reply.item_count == 0)
-		r->state = REQUEST_CRASHED;
-	kv_reply_release(&reply);
-	buf_release(&run_key);
-	return result;
-}
 
 /*
  * Report one page of records. They are copied first, because the next store call invalidates them.
@@ -413,29 +469,31 @@ static enum store_result check_runner(struct store *s, const char *kind, const c
 static enum store_result list_page(struct store *s, const char *kind, const struct kv_reply *reply,
 				   request_record_fn *each, void *arg, struct err *err)
 {
-	size_t prefix_bytes = strlen("holdfast/") + strlen(kind) + 1;
+	size_t prefix_bytes = strlen("holdfast/") + strlen(kind) + 1, count = reply->item_count;
+	struct arena copies = ARENA_INIT;
+	struct kv_item *items = arena_alloc(&copies, count + 1, sizeof(items[0]));
 	enum store_result result = STORE_DONE;
-	struct buf lines = BUF_INIT(LIMIT_REPLY_BYTES);
-	struct span rest, key, line;
 
-	for (size_t i = 0; i < reply->item_count; i++) {
-		buf_add(&lines, span_from(reply->items[i].key, prefix_bytes));
-		buf_add_char(&lines, '\0');
-		buf_add(&lines, reply->items[i].value);
-		buf_add_char(&lines, '\0');
+	for (size_t i = 0; i < count; i++) {
+		items[i] = reply->items[i];
+		items[i].key.data = arena_copy(&copies, items[i].key);
+		items[i].value.data = arena_copy(&copies, items[i].value);
 	}
-	rest = buf_span(&lines);
-	while (result == STORE_DONE && span_cut(&rest, '\0', &key) &&
-	       span_cut(&rest, '\0', &line)) {
-		struct request_record r = { .store = s };
+	for (size_t i = 0; i < count && result == STORE_DONE; i++) {
+		const char *key = items[i].key.data + prefix_bytes;
+		struct request_record r;
 
-		read_line(line, &r);
-		if (r.state == REQUEST_RUNNING)
-			result = check_runner(s, kind, key.data, &r, err);
-		if (result == STORE_DONE && r.state != REQUEST_FOREIGN)
-			each(arg, key.data, &r);
+		request_record_init(&r, s, kind, key);
+		read_record(&items[i], true, &r);
+		if (r.state == REQUEST_RUNNING) /* only a new read shows whether it still is */
+			result = request_record_read(&r, false);
+		if (result != STORE_DONE)
+			*err = r.why;
+		else if (r.state != REQUEST_FOREIGN && r.state != REQUEST_NONE)
+			each(arg, key, &r);
+		request_record_release(&r);
 	}
-	buf_release(&lines);
+	arena_release(&copies);
 	return result;
 }
 

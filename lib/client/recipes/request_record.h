@@ -29,16 +29,27 @@
 #include "client/store.h"
 
 enum {
-	REQUEST_WHERE_BYTES = 96
+	REQUEST_WHERE_BYTES = 96,
+	REQUEST_NOTE_BYTES = 320,
+	REQUEST_LINE_BYTES = 640
 };
 
 enum request_state {
 	REQUEST_NONE, /* there is no record, or it has expired */
 	REQUEST_RUNNING,
-	REQUEST_CRASHED, /* the lease of its process ended before a result was stored */
+	REQUEST_CRASHED, /* its outcome is unknown: it was killed, or its process lost the lease */
 	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
+	REQUEST_WAITING, /* for an operator to mark it as done */
+	REQUEST_PENDING, /* an operator has asked for it to run again */
+	REQUEST_RETRYING, /* reads as RUNNING while the lease lasts, and then as FAILED */
 	REQUEST_FOREIGN /* the key's value is not a record */
+};
+
+/* Flags for the stored output that is truncated. */
+enum {
+	REQUEST_OUT_CUT = 1,
+	REQUEST_ERR_CUT = 2
 };
 
 struct request_record {
@@ -47,21 +58,41 @@ struct request_record {
 	uint64_t code; /* exit status, for REQUEST_DONE and REQUEST_FAILED */
 	uint64_t time_s; /* start or finish time, in seconds since the epoch */
 	uint64_t until_s; /* expiry time, in seconds since the epoch; 0: never */
-	bool is_cut; /* the stored output is truncated */
+	uint64_t duration_ms; /* of the last attempt, once it has ended */
+	uint64_t cut; /* REQUEST_OUT_CUT and REQUEST_ERR_CUT */
 	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
+	char note[REQUEST_NOTE_BYTES]; /* an operator's note, or empty */
 	struct buf out, err; /* stored output, if wants_output was set */
 	struct err why; /* the reason for any result other than STORE_DONE */
+	uint64_t revision; /* last modification of the record; 0: it does not exist */
+	uint64_t created; /* the revision at which it was created */
+	struct buf key; /* the key of the record's line in the store */
+
+	/*
+	 * A condition on claims, which the caller may set before reading. With a value, the guard
+	 * key must have that value. Without one, the key must be absent, and the claim creates it
+	 * under its lease, so that requests with the same guard exclude each other.
+	 */
+	struct buf guard_key;
+	struct span guard_value; /* borrowed */
+	bool is_barred; /* the condition did not hold at the last read */
+	char guard_owner[REQUEST_WHERE_BYTES]; /* if is_barred without a value: HOST:PID */
+
+	/* The prefix of the records of this request's steps, which the caller may set likewise. */
+	struct buf steps_prefix;
+	bool has_steps; /* there was such a record at the last read */
+
 	/* private */
 	struct store *store;
-	struct buf key, out_key, err_key, run_key;
+	struct buf out_key, err_key, run_key;
 	struct kv_reply reply;
-	uint64_t revision; /* last modification of the record; 0: it does not exist */
 	uint64_t read_revision; /* store revision at the last read */
 	uint64_t lease; /* the record's lease, or 0 */
+	uint64_t claim_lease; /* the lease of this process's last claim, or 0 */
 };
 
-/* Return whether the record has an exit status and output. */
+/* Return whether the record has an exit status. */
 static inline bool request_record_has_result(const struct request_record *r)
 {
 	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED;
@@ -87,7 +118,7 @@ enum store_result request_record_read(struct request_record *r, bool wants_outpu
 /*
  * Claim the key for a run of the command whose fingerprint is print. This replaces the record that
  * was last read, whatever its state, so check the state first. On STORE_DONE, *is_ours is false if
- * the record has changed since it was read.
+ * the record has changed since it was read, or if the guard bars the claim.
  *
  * The run counts as crashed if lease ends before request_record_finish. To store output, release
  * r->out and r->err, initialize them with a size limit, and fill them.
@@ -103,17 +134,28 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 enum store_result request_record_restore(struct request_record *r, const struct lease *lease,
 					 bool *is_ours);
 
+/* Format the record's line, which a claim keeps unchanged until its run ends or is taken over. */
+void request_record_format(const struct request_record *r, char line[static REQUEST_LINE_BYTES]);
+
 /*
- * Finish the claimed run as REQUEST_DONE or REQUEST_FAILED, and store r->code, r->is_cut, r->out
- * and r->err. The record expires after kept_s seconds (0: never). On STORE_DONE, *is_ours is false
- * if another process has taken over the key.
+ * Store a state other than REQUEST_RUNNING, with the other fields of r, r->out and r->err. This
+ * ends a claim, unless the state is REQUEST_RETRYING. The record expires after kept_s seconds (0:
+ * never). On STORE_DONE, *is_ours is false if another process has changed the record since it was
+ * read or claimed.
  */
 enum store_result request_record_finish(struct request_record *r, enum request_state state,
 					uint64_t kept_s, bool *is_ours);
 
+/* Return the lease with which the record expires, or 0. */
+uint64_t request_record_lease(const struct request_record *r);
+
+/* Record this process as the one that ran the request. request_record_start does this itself. */
+void request_record_set_where(struct request_record *r);
+
 /*
- * Wait up to timeout_ms for the run that was last read to finish or crash. A timeout also returns
- * STORE_DONE, so read the record again afterwards.
+ * Wait up to timeout_ms for a change of what was last read: for a run to end, for a waiting request
+ * to be marked, or for the guard to be released. A timeout also returns STORE_DONE, so read the
+ * record again afterwards.
  */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms);
 

@@ -46,7 +46,7 @@ static bool shell_fails(const char *const *words, char message[static MESSAGE_BY
 		clock_pause(1);
 		(void)child_poll(&child); /* the pause is shorter than any that it asks for */
 	}
-	n = child_read(&child, STDERR_FILENO, message, MESSAGE_BYTES - 1);
+	n = child_pipes_read(&child.pipes, STDERR_FILENO, message, MESSAGE_BYTES - 1);
 	message[n > 0 ? n : 0] = '\0';
 	message[strcspn(message, "\n")] = '\0';
 	has_failed = child.result.code != 0 && child.result.killed_by == 0;

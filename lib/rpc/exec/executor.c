@@ -290,12 +290,14 @@ static int start_process(struct command *c, uint64_t now_ms)
 		 */
 		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
 			return -errno;
+		config.grace_ms += ONCE_CALL_RECORD_MS;
 		config.argv = once_call_argv(
 			&(struct once_call){ .tool = c->owner->once,
 					     .method = c->method,
 					     .key = c->key,
 					     .input_hash = c->input_hash,
 					     .is_lookup = c->is_lookup,
+					     .due_ms = call.due_ms,
 					     .scope = c->caller.key_scope.text,
 					     .argv = config.argv,
 					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,

@@ -17,7 +17,7 @@
 
 enum {
 	STATUS_BYTES = 1024,
-	WORDS = 21
+	WORDS = 23
 };
 
 static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX +
@@ -25,9 +25,16 @@ static_assert(sizeof("rpc//@") - 1 + CALL_METHOD_BYTES_MAX + CALL_KEY_BYTES_MAX 
 		      LIMIT_NAME_BYTES,
 	      "the key of once is never truncated");
 
+static char *number_word(uint64_t number, struct arena *texts)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	return arena_copy(texts, span_of(digits, num_put(number, digits)));
+}
+
 char **once_call_argv(const struct once_call *c, struct arena *texts)
 {
-	char **words, *fd = arena_alloc(texts, NUM_TEXT_BYTES, 1);
+	char **words, *fd = number_word((uint64_t)c->status_fd, texts);
 	char *wait = arena_alloc(texts, NUM_TEXT_BYTES, 1), *key;
 	size_t count = 0, used = 0, size = LIMIT_NAME_BYTES + 1;
 	bool is_idempotent = c->method->is_idempotent;
@@ -44,7 +51,6 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		wait,
 	};
 
-	(void)snprintf(fd, NUM_TEXT_BYTES, "%d", c->status_fd);
 	(void)snprintf(wait, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->wait_ms);
 	key = arena_alloc(texts, size, 1);
 	(void)snprintf(key, size, "rpc/%s/%s@%s", c->method->name, c->key, c->scope);
@@ -66,11 +72,12 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	if (c->is_lookup)
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--replay-only"));
 	if (c->input_hash != 0) {
-		char *match = arena_alloc(texts, NUM_TEXT_BYTES, 1);
-
-		match[num_put(c->input_hash, match)] = '\0';
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--match"));
-		words[used++] = match;
+		words[used++] = number_word(c->input_hash, texts);
+	}
+	if (c->due_ms != 0) { /* so that once records a timeout, and not an unknown outcome */
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--end-at"));
+		words[used++] = number_word(c->due_ms, texts);
 	}
 	words[used++] = key;
 	words[used++] = arena_copy(texts, SPAN_LITERAL("--"));
@@ -157,16 +164,20 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	int64_t n = fd_read(status_fd, text, sizeof(text));
 	struct span report = span_of(text, n > 0 ? (size_t)n : 0), status;
 	bool has_result;
+	uint64_t code;
 
 	if (!json_pull_is_valid(report))
 		report.len = 0;
 	status = report_member(report, "result");
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
-	end->is_late = end->is_late && !end->is_replayed; /* nothing was left to terminate */
+	if (report.len > 0) /* otherwise once itself was terminated */
+		end->is_late = report_member(report, "timed_out").len > 0;
+	if (end->is_replayed && num_parse(report_member(report, "code"), 0, UINT8_MAX, &code) == 0)
+		end->code = (uint8_t)code; /* the client decides what truncated output means */
 	end->is_cut = report_member(report, "cut").len > 0;
 	has_result = result->is_late ? was_terminated(status, result, why)
 				     : has_run(status, result, why);
-	if (has_result && result->is_late && has_lost_result(report, result)) {
+	if (has_result && (result->is_late || end->is_late) && has_lost_result(report, result)) {
 		*why = CALL_KEY_NOT_STORED;
 		has_result = false;
 	}

@@ -9,6 +9,11 @@
 #include "process/child.h"
 #include "rpc/method/methods.h"
 
+enum {
+	ONCE_CALL_RECORD_MS =
+		2000 /* time for once to store a result after it has killed a command */
+};
+
 struct once_call {
 	const char *tool; /* the path of once(1) */
 	const struct method *method;
@@ -16,6 +21,7 @@ struct once_call {
 	char *const *argv; /* of the command */
 	uint64_t input_hash; /* must equal that of the first call with this key; 0: none */
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
+	uint64_t due_ms; /* the deadline of the call, on CLOCK_BOOTTIME; 0: none */
 	/* For a job: keep the result this long, without output, and wait for the store. Or 0. */
 	uint64_t job_keep_ms;
 	bool is_lookup; /* see struct call_start */
@@ -29,8 +35,8 @@ struct once_call {
 char **once_call_argv(const struct once_call *c, struct arena *texts);
 
 /*
- * Read once's status report after it has exited, and set end->is_replayed and end->is_cut. Return
- * false and set *why if the command did not run or its outcome is unknown.
+ * Read once's status report after it has exited, and complete *end with it. Return false
+ * and set *why if the command did not run or its outcome is unknown.
  */
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why);

@@ -271,10 +271,10 @@ static bool spool_output(struct runner *r, int stream, struct span output)
 /* Spool one piece of a stream. Return false if none is available. */
 static bool spool_piece(struct runner *r, int stream)
 {
-	int64_t n = child_read(&r->child, stream, r->piece, sizeof(r->piece));
+	int64_t n = child_pipes_read(&r->child.pipes, stream, r->piece, sizeof(r->piece));
 
 	if (n == 0)
-		child_close(&r->child, stream);
+		child_pipes_close(&r->child.pipes, stream);
 	return n > 0 && spool_output(r, stream, span_of(r->piece, (size_t)n));
 }
 
@@ -311,10 +311,12 @@ static void await_command(struct runner *r)
 {
 	for (uint64_t due_ms = child_poll(&r->child); !r->child.is_over;
 	     due_ms = child_poll(&r->child)) {
-		struct pollfd fds[] = { { .fd = r->signal_fd, .events = POLLIN },
-					{ .fd = r->child.pipes[STDOUT_FILENO], .events = POLLIN },
-					{ .fd = r->child.pipes[STDERR_FILENO], .events = POLLIN },
-					{ .fd = r->fds[CONTROL_FD], .events = POLLIN } };
+		struct pollfd fds[] = {
+			{ .fd = r->signal_fd, .events = POLLIN },
+			{ .fd = r->child.pipes.fds[STDOUT_FILENO], .events = POLLIN },
+			{ .fd = r->child.pipes.fds[STDERR_FILENO], .events = POLLIN },
+			{ .fd = r->fds[CONTROL_FD], .events = POLLIN }
+		};
 		uint64_t now_ms = clock_now_ms(), left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
 
 		(void)poll(fds, 4,
@@ -375,6 +377,8 @@ static void judge(struct runner *r)
 
 static void run_command(struct runner *r, char **argv, struct watchdog_entry *watched)
 {
+	uint64_t grace_ms =
+		EXECUTOR_GRACE_MS + (r->fds[STATUS_READ_FD] > 0 ? ONCE_CALL_RECORD_MS : 0);
 	struct err err;
 	int error;
 
@@ -392,7 +396,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 					       .parent_death_signal = SIGTERM,
 					       .pid_out = &watched->pid,
 					       .timeout_ms = r->timeout_ms,
-					       .grace_ms = EXECUTOR_GRACE_MS });
+					       .grace_ms = grace_ms });
 	if (error < 0) {
 		(void)err_set_errno(&err, error);
 		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, err.text);

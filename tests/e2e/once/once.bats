@@ -68,7 +68,7 @@ failures()
 	once "$k-other" -- true # a failed run does not reserve the key
 	[ "$(once list "$k-other" | cut -f 2,3)" = $'done\t0' ]
 	# shellcheck disable=SC2016
-	run -143 once "$k-signal" -- sh -c 'kill $$'
+	run -120 once "$k-signal" -- sh -c 'kill $$'
 	run -127 once "$k-none" -- no-such-command
 	run -126 once "$k-none" -- /
 	[ "$(once status "$k-none" | cut -f 2,3)" = $'failed\t126' ]
@@ -95,14 +95,13 @@ crashes()
 	runs_are 1
 	for step in claimed running ran; do
 		dies_at "$step"
-		[ "$step" = claimed ] || wait_until 60 test -s runs # the command itself survives
 		run -120 once --wait 60s "$k$step" -- sh -c "$(command_of 0)"
+		rm -f runs
 		[ "$(once list "$k$step" | cut -f 2,3)" = $'crashed\t-' ]
 		run -120 once --on-crash 'ask:exit 2' "$k$step" -- sh -c "$(command_of 0)"
 		# shellcheck disable=SC2016
 		run -0 once --on-crash 'ask:exit 1' "$k$step" -- sh -c "$(command_of 0)"
-		[ "$step" = claimed ] && runs_are 1
-		[ "$step" = claimed ] || runs_are 2
+		runs_are 1
 	done
 	dies_at kept
 	run -0 once "${k}kept" -- sh -c "$(command_of 0)"
@@ -223,7 +222,7 @@ busy()
 	on_each_store busy
 }
 
-@test "once: a signal is forwarded to the command, and its exit status is recorded" {
+@test "once: a signal is forwarded to the command, whose outcome is then unknown" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	# shellcheck disable=SC2016
 	once --keep always "$k" -- sh -c 'tail -f /dev/null &
@@ -236,7 +235,8 @@ busy()
 	wait "$runner" || status=$?
 	assert_status 5
 	[ "$(cat out)" = caught ]
-	[ "$(once status "$k" | cut -f 2,3)" = $'done\t5' ]
+	[ "$(once status "$k" | cut -f 2,3)" = $'crashed\t-' ]
+	[ "$(once show "$k")" = caught ]
 }
 
 # shellcheck disable=SC2016
@@ -253,9 +253,13 @@ busy()
 	echo in | once --max-out 3 "$k" -- sh -c 'cat; echo "$ONCE_KEY"' >out
 	assert_file_is out "in"$'\n'"$k"
 	# shellcheck disable=SC2016
-	run -0 --separate-stderr once "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
+	run -74 --separate-stderr once "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
 	assert_output_is in
 	assert_stderr_has 'the stored output is truncated'
+	# shellcheck disable=SC2016
+	run -0 once -q --max-out 0 "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
+	assert_output_is ''
+	run -74 once show "$k"
 }
 
 open_files()
@@ -304,18 +308,6 @@ slow_reader()
 	[ "${PIPESTATUS[*]}$(cat first)" = '0 01' ]
 }
 
-# shellcheck disable=SC2016
-@test "once: a failed command is retried up to --retries times" {
-	export HOLDFAST_STORE=local:$PWD/store.db
-	run -0 --separate-stderr once --retries 5 "$k" -- \
-		sh -c 'echo "$ONCE_ATTEMPT"; [ "$ONCE_ATTEMPT" = 2 ]'
-	assert_output_is $'1\n2'
-	[ "$(once show "$k")" = 2 ]
-	run -3 once --retries 0 "$k-never" -- sh -c 'exit 3'
-	run once --retries 5 "$k-signal" -- sh -c 'kill -TERM "$PPID"; exit 3'
-	[ "$(once status -j "$k-signal" | jq -c '[.state, .attempt]')" = '["failed",1]' ]
-}
-
 @test "once: each --slot has its own key, whose result is kept for the length of a slot" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	once --slot 3600000000ms "$k" -- sh -c 'echo >>runs'
@@ -325,6 +317,25 @@ slow_reader()
 	once --slot month "$k-day" -- true
 	[[ $(once list "$k-day") == "$k-day.$(date +%Y-%m)"$'\t'* ]]
 	run -64 once --slot today "$k" -- true
+}
+
+slots_exclude_each_other()
+{
+	mkfifo go
+	once --slot 1000d --lost-after 1m "$k" -- \
+		sh -c 'echo >started; read -r _ <go; echo 1 >>log' &
+	wait_until 60 test -e started
+	run -75 once --slot day "$k" -- sh -c 'echo 2 >>log'
+	assert_output_has 'the run of another slot is still in progress'
+	once --slot day "$k.other" -- true
+	once --slot day --wait 5m "$k" -- sh -c 'echo 2 >>log' &
+	echo >go
+	wait
+	assert_file_is log $'1\n2'
+}
+
+@test "once: a run never overlaps that of another --slot" {
+	on_each_store slots_exclude_each_other
 }
 
 @test "once: the hint for a changed command does not suggest a second run in the same --slot" {
@@ -342,7 +353,7 @@ slow_reader()
 	run -69 --separate-stderr once -s http://127.0.0.1:1 "$k" -- touch ran
 	[ ! -e ran ]
 	for words in '' 'key' 'key --' '--on-crash maybe key -- true' 'status' \
-		'-w x key -- true'; do
+		'-w x key -- true' 'key true' 'stp build -- true' '--retry-on 0 key -- true'; do
 		# shellcheck disable=SC2086
 		run -64 once $words
 	done
@@ -353,6 +364,8 @@ slow_reader()
 @test "once: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
 	every_option_works once run # without operands, so that options are parsed but nothing runs
+	every_option_works once step
+	every_option_works once mark
 	every_option_works once status
 	every_option_works once list
 	every_option_works once gc

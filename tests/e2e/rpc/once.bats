@@ -182,7 +182,7 @@ command_has_exited()
 
 # bats test_tags=slow
 @test "rpc: a keyed command that succeeded is not reported as timed out if once is stuck" {
-	echo 'kill -STOP "$PPID"; echo $$ >pid' >pay
+	echo "kill -STOP $ONCE_PID; echo \$\$ >pid" >pay
 	offer pay 'sh pay' 'timeout = 500ms'
 	hold_clock_until exited serve
 	touch_when exited command_has_exited
@@ -201,7 +201,7 @@ command_has_exited()
 }
 
 @test "rpc: a keyed command does not see a premature end of input if once is killed" {
-	echo 'echo $$ >pid; kill -9 "$PPID"; cat >input; touch completed' >pay
+	echo "echo \$\$ >pid; kill -9 $ONCE_PID; cat >input; touch completed" >pay
 	serve -m 'pay=sh pay'
 	mkfifo endless
 	run_tool rpc call -i k "$server" pay <>endless

@@ -233,7 +233,7 @@ finish_copy()
 @test "copy: --overwrite never lets a completed command run again or sooner" {
 	local key job=(sh -c 'echo "$WHERE"; exit "${CODE:-0}"')
 
-	WHERE=a run ! once -s "$a" crashed -- sh -c 'kill -KILL "$PPID"'
+	WHERE=a run ! once -s "$a" crashed -- sh -c 'kill -KILL $$'
 	has_crashed() { once list -s "$a" | grep -q 'crashed.*crashed'; }
 	wait_until 60 has_crashed
 	WHERE=a CODE=1 run -1 once -s "$a" failed -- "${job[@]}"

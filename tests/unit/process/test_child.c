@@ -14,7 +14,7 @@
 #include "net/loop.h"
 #include "os/clock.h"
 #include "process/child_loop.h"
-#include "process/child_run.h"
+#include "process/recorded_run.h"
 
 enum {
 	MARK = 9 /* descriptor of the inherited pipe */
@@ -24,7 +24,7 @@ enum {
 
 struct output {
 	struct buf out, err;
-	struct child_result result;
+	struct recorded_result result;
 	int mark; /* read end of the pipe on MARK */
 };
 
@@ -50,24 +50,34 @@ static void assert_all_ended(struct output *o)
 	(void)close(o->mark);
 }
 
-/* Run a command and capture its output, keeping it out of the test's own output. */
-static void run(struct output *o, struct child_run run)
+static uint64_t never(void *arg)
 {
-	int saved[] = { dup(1), dup(2) }, null = open("/dev/null", O_WRONLY);
+	(void)arg;
+	return UINT64_MAX;
+}
 
-	fflush(stdout);
-	buf_init(&o->out, 100);
-	buf_init(&o->err, 100);
-	run.out = &o->out;
-	run.err = &o->err;
-	(void)dup2(null, 1);
+/* Run a shell command and capture its output, keeping it out of the test's own output. */
+static void run(struct output *o, const char *shell)
+{
+	int saved = dup(2), null = open("/dev/null", O_WRONLY | O_CLOEXEC), error;
+	const char *const argv[] = { "sh", "-c", shell, NULL };
+	const struct recorded_run run = { .argv = (char *const *)(uintptr_t)argv,
+					  .variables = (const char *const[]){ "A=new", NULL },
+					  .deadline_ms = UINT64_MAX,
+					  .liveness_fd = -1,
+					  .out_fd = null,
+					  .out = &o->out,
+					  .err = &o->err,
+					  .on_wait = never };
+
+	buf_init(&o->out, 20);
+	buf_init(&o->err, 20);
 	(void)dup2(null, 2);
-	assert_int_equal(child_run(&run, &o->result), 0);
-	(void)dup2(saved[0], 1);
-	(void)dup2(saved[1], 2);
-	(void)close(saved[0]);
-	(void)close(saved[1]);
+	error = recorded_run(&run, &o->result, NULL);
+	(void)dup2(saved, 2);
+	(void)close(saved);
 	(void)close(null);
+	assert_int_equal(error, 0);
 }
 
 static void release(struct output *o)
@@ -76,65 +86,92 @@ static void release(struct output *o)
 	buf_release(&o->err);
 }
 
-static void test_child__a_command_has_its_streams_variables_and_status(void **state)
+static void test_child__a_command_has_its_variables_and_status(void **state)
 {
-	const struct child_variable variables[] = { { "A", "new" },
-						    { "PATH", getenv("PATH") },
-						    { .name = NULL } };
-	struct output o;
+	const struct child_variable variables[] = { { "A", "new" }, { .name = NULL } };
+	const struct child_run run = {
+		.command = { .shell = "[ \"$A $B $(env | grep -c ^A=)\" = 'new kept 1' ] && exit 3",
+			     .variables = variables }
+	};
+	struct child_result result;
 
 	(void)state;
 	(void)setenv("A", "old", 1);
 	(void)setenv("B", "kept", 1);
-	run(&o, (struct child_run){ .command = { .shell = "echo $A $B $(env | grep -c ^A=); "
-							  "cat; echo no >&2; exit 3",
-						 .streams = { CHILD_DEV_NULL },
-						 .variables = variables } });
-	assert_span(buf_span(&o.out), "new kept 1\n");
-	assert_span(buf_span(&o.err), "no\n");
-	assert_int_equal(o.result.code, 3);
-	assert_int_equal(o.result.killed_by, 0);
-	assert_false(o.result.is_late);
-	release(&o);
+	assert_int_equal(child_run(&run, &result), 0);
+	assert_int_equal(result.code, 3);
+	assert_int_equal(result.killed_by, 0);
+	assert_false(result.is_late);
 }
 
 static void test_child__a_fatal_signal_is_reported(void **state)
 {
+	struct child_result result;
+
+	(void)state;
+	assert_int_equal(
+		child_run(&(struct child_run){ .command.shell = "kill -KILL $$" }, &result), 0);
+	assert_int_equal(result.code, 128 + SIGKILL);
+	assert_int_equal(result.killed_by, SIGKILL);
+}
+
+static void test_recorded_run__each_way_of_ending_is_recognized(void **state)
+{
+	static const struct {
+		const char *shell;
+		enum recorded_end end;
+		unsigned code;
+	} cases[] = {
+		{ "[ $A = new ]", RECORDED_EXITED, 0 },
+		{ "exit 124", RECORDED_EXITED, 124 },
+		{ "exit 129", RECORDED_EXITED, 129 },
+		{ "exit 130", RECORDED_INTERRUPTED, 130 },
+		{ "kill -KILL $$", RECORDED_KILLED, 137 },
+		{ "kill -USR1 $$", RECORDED_KILLED, 128 + SIGUSR1 },
+		{ "sh -c 'kill -KILL $$'; exit", RECORDED_KILLED, 137 },
+		{ "exit 120", RECORDED_KILLED, 120 },
+		{ "exit 121", RECORDED_KILLED, 121 },
+	};
 	struct output o;
 
 	(void)state;
-	run(&o, (struct child_run){ .command.shell = "kill -KILL $$" });
-	assert_int_equal(o.result.code, 128 + SIGKILL);
-	assert_int_equal(o.result.killed_by, SIGKILL);
-	release(&o);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		run(&o, cases[i].shell);
+		assert_int_equal(o.result.end, cases[i].end);
+		assert_int_equal(o.result.code, cases[i].code);
+		release(&o);
+	}
 }
 
-static void test_child__output_beyond_the_cap_is_forwarded_but_not_captured(void **state)
+static void test_recorded_run__the_start_of_output_and_the_end_of_errors_are_kept(void **state)
 {
 	struct output o;
 
 	(void)state;
-	run(&o, (struct child_run){ .command.shell = "head -c 1000000 /dev/zero" });
-	assert_int_equal(o.out.size, 100);
-	assert_true(o.result.is_cut);
+	run(&o, "seq 100000; seq 100000 >&2; echo why >&2");
+	assert_span(buf_span(&o.out), "1\n2\n3\n4\n5\n6\n7\n8\n9\n10");
+	assert_span(buf_span(&o.err), "98\n99999\n100000\nwhy\n");
+	assert_true(o.result.is_out_cut);
+	assert_true(o.result.is_err_cut);
 	assert_int_equal(o.result.code, 0);
 	release(&o);
 }
 
 /* One background process writes endlessly to the inherited stdout; the other just holds it open. */
-static void test_child__background_processes_do_not_delay_completion(void **state)
+static void test_recorded_run__background_processes_do_not_prevent_completion(void **state)
 {
 	struct output o;
-	char pid[16] = "";
+	char pids[32] = "", *second;
 
 	(void)state;
 	open_mark(&o);
-	run(&o, (struct child_run){ .command.shell = "echo first; tail -f /dev/null & echo $! >&9; "
-						     "yes & exit 4" });
+	run(&o, "echo first; tail -f /dev/null & t=$!; yes & echo $t $! >&9; exit 4");
 	assert_int_equal(o.result.code, 4);
 	assert_int_equal(memcmp(o.out.data, "first\n", 6), 0);
-	assert_true(read(o.mark, pid, sizeof(pid) - 1) > 0);
-	assert_int_equal(kill((pid_t)strtol(pid, NULL, 10), SIGKILL), 0);
+	assert_true(o.result.is_output_held);
+	assert_true(read(o.mark, pids, sizeof(pids) - 1) > 0);
+	assert_int_equal(kill((pid_t)strtol(pids, &second, 10), SIGKILL), 0);
+	assert_int_equal(kill((pid_t)strtol(second, NULL, 10), SIGKILL), 0);
 	assert_all_ended(&o);
 	release(&o);
 }
@@ -145,7 +182,9 @@ static void test_child__background_processes_do_not_delay_completion(void **stat
  */
 static struct child_result stop_begun(const char *shell, bool exits_on_term)
 {
-	const struct child_config config = { .shell = shell, .has_group = true, .grace_ms = 50 };
+	const struct child_config config = {
+		.shell = shell, .has_group = true, .timeout_ms = 60000, .grace_ms = 50
+	};
 	struct child_result result;
 	struct child child;
 	struct output o;
@@ -171,10 +210,12 @@ static struct child_result stop_begun(const char *shell, bool exits_on_term)
 
 static void test_child__stop_kills_all_descendants(void **state)
 {
-	/* One process has its own session, one is an orphan, and all ignore SIGTERM. */
-	struct child_result result = stop_begun("trap '' TERM; setsid tail -f /dev/null & "
-						"(tail -f /dev/null &); echo >&9; wait",
-						false);
+	/* One process has its own session, one is an orphan, one is both; all ignore SIGTERM. */
+	struct child_result result =
+		stop_begun("trap '' TERM; setsid tail -f /dev/null & "
+			   "(tail -f /dev/null &); "
+			   "(setsid sh -c 'echo >&9; tail -f /dev/null' &); wait",
+			   false);
 
 	(void)state;
 	assert_true(result.is_late);
@@ -195,16 +236,25 @@ static void test_child__no_descendant_outlives_the_grace_period(void **state)
 	assert_int_equal(result.code, 5);
 }
 
-static void test_child__a_command_is_killed_at_its_timeout(void **state)
+static void test_child__a_command_that_was_stopped_does_not_succeed(void **state)
 {
-	struct output o;
+	struct child_result result =
+		stop_begun("trap 'exit 0' TERM; tail -f /dev/null & echo >&9; wait", true);
 
 	(void)state;
-	run(&o,
-	    (struct child_run){ .command = { .shell = "tail -f /dev/null", .timeout_ms = 50 } });
-	assert_true(o.result.is_late);
-	assert_int_equal(o.result.killed_by, SIGKILL);
-	release(&o);
+	assert_int_equal(result.code, 128 + SIGTERM);
+}
+
+static void test_child__a_command_is_killed_at_its_timeout(void **state)
+{
+	const struct child_run run = { .command = { .shell = "tail -f /dev/null",
+						    .timeout_ms = 50 } };
+	struct child_result result;
+
+	(void)state;
+	assert_int_equal(child_run(&run, &result), 0);
+	assert_true(result.is_late);
+	assert_int_equal(result.killed_by, SIGKILL);
 }
 
 static void tell_ignored(void *arg)

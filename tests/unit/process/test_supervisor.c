@@ -24,9 +24,11 @@ static struct supervisor *open_with(const char *script, uint64_t grace_ms,
 	static char shell[] = "/bin/sh", flag[] = "-c", text[256];
 	static char *argv[] = { shell, flag, text, NULL };
 	struct supervisor *l;
-	struct supervisor_config config = {
-		.argv = argv, .grace_ms = grace_ms, .leftovers = leftovers, .liveness_fd = -1
-	};
+	struct supervisor_config config = { .argv = argv,
+					    .grace_ms = grace_ms,
+					    .leftovers = leftovers,
+					    .liveness_fd = -1,
+					    .has_line = true };
 
 	sigemptyset(&config.mask);
 	(void)snprintf(text, sizeof(text), "%s", script);

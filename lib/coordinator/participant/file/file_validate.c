@@ -296,7 +296,8 @@ struct output_tail {
 /* Read one piece of output. Return false if none is available. */
 static bool read_output(struct child *child, struct output_tail *tail)
 {
-	int64_t n = child_read(child, STDOUT_FILENO, tail->text + tail->size, PIPE_BUF);
+	int64_t n =
+		child_pipes_read(&child->pipes, STDOUT_FILENO, tail->text + tail->size, PIPE_BUF);
 
 	if (n <= 0)
 		return false;
@@ -313,7 +314,7 @@ static void wait_for(struct child *child, const struct file_cancel *cancel,
 		     struct output_tail *tail)
 {
 	while (!child->is_over) {
-		struct pollfd output = { .fd = child->pipes[STDOUT_FILENO], .events = POLLIN };
+		struct pollfd output = { .fd = child->pipes.fds[STDOUT_FILENO], .events = POLLIN };
 
 		if (!read_output(child, tail))
 			(void)poll(&output, 1, POLL_MS); /* a worker thread receives no SIGCHLD */

@@ -1,0 +1,72 @@
+/*
+ * The pipes between this process and the standard streams of a command.
+ *
+ * Once the command has exited, only the output that has been written until then can be read,
+ * because descendants may hold the pipes open indefinitely. The caller can let them write for a
+ * little longer. A pipe that is then still held is passed to a detached cat(1), which discards the
+ * rest, so that the writer does not die of SIGPIPE.
+ */
+#ifndef PROCESS_CHILD_PIPES_H
+#define PROCESS_CHILD_PIPES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What a standard stream of the command is connected to, if not to a descriptor. */
+enum {
+	CHILD_INHERIT = 0, /* inherit this process's stream */
+	CHILD_PIPE = -1, /* a pipe to this process */
+	CHILD_DEV_NULL = -2 /* /dev/null */
+};
+
+enum {
+	CHILD_LINGER_MS = 1000, /* how long the output of descendants is waited for */
+	CHILD_LINGER_POLL_MS = 5 /* the interval at which to call child_pipes_linger */
+};
+
+/* The warning for child_pipes.is_held. */
+#define CHILD_HELD_WARNING \
+	"a background process still holds the command's output, and the rest is discarded; " \
+	"hint: redirect its output, as in COMMAND >FILE 2>&1 &"
+
+struct child_pipes {
+	int fds[3]; /* this process's non-blocking ends; -1: none, or closed */
+	bool is_held; /* a descendant still had an output pipe open when the lingering ended */
+	/* private */
+	int child_fds[3]; /* the command's ends */
+	bool has_ended, is_lingering;
+	size_t unread[3]; /* bytes that are left to read once has_ended is set */
+};
+
+/*
+ * Create a pipe for each stream that is CHILD_PIPE. Return 0 or a negative errno. Call
+ * child_pipes_release in either case.
+ */
+int child_pipes_open(struct child_pipes *p, const int streams[static 3])
+	__attribute__((warn_unused_result));
+
+/* In the child, connect the standard streams. This does not allocate. Return 0 or -errno. */
+int child_pipes_connect(const struct child_pipes *p, const int streams[static 3])
+	__attribute__((warn_unused_result));
+
+/* Give up the read end of the input pipe, which the child has inherited. */
+void child_pipes_started(struct child_pipes *p);
+
+/* Announce that the command has exited. With lingers, call child_pipes_linger until it is false. */
+void child_pipes_end(struct child_pipes *p, bool lingers);
+
+/* Return true while descendants can still write output, and may_wait is set. */
+bool child_pipes_linger(struct child_pipes *p, bool may_wait);
+
+/* Read from stream 1 or 2. Return the byte count, 0 at the end, or -EAGAIN if none is available. */
+int64_t child_pipes_read(struct child_pipes *p, int stream, void *bytes, size_t size)
+	__attribute__((warn_unused_result));
+
+/* Close the pipe of a stream, if it has one. */
+void child_pipes_close(struct child_pipes *p, int stream);
+
+/* Close all pipes. */
+void child_pipes_release(struct child_pipes *p);
+
+#endif

@@ -1,0 +1,156 @@
+#!/usr/bin/env bats
+# How once judges an attempt, and what its retries get and deliver.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	export HOLDFAST_STORE=local:$PWD/store.db
+	once warm-up -- true 2>/dev/null # creates the store, which may cause a warning
+}
+
+teardown()
+{
+	end_jobs
+}
+
+state_is()
+{
+	[ "$(once status k | cut -f 2,3)" = "$1"$'\t'"$2" ]
+}
+
+# retry [OPTION...] SCRIPT: run a shell script under the key k, with one immediate retry.
+retry()
+{
+	once --retries 1 --retry-delay 0 "${@:1:$#-1}" k -- sh -c "${*: -1}"
+}
+
+has_exited()
+{
+	! grep -qs '^State:.[^Z]' "/proc/$(<"$1")/status"
+}
+
+@test "once: a command that was killed has an unknown outcome, and is not retried" {
+	run -120 retry 'echo half >>f; kill -9 $$'
+	run -120 retry 'echo half >>f; kill -9 $$'
+	assert_file_is f half
+	run -120 retry --on-crash rerun 'echo half >>f; kill -9 $$'
+	assert_file_is f $'half\nhalf\nhalf'
+}
+
+@test "once: a command that exits with status 0 after a signal has not succeeded" {
+	local case signal expected state code
+
+	for case in 'TERM 143 crashed -' 'HUP 129 crashed -' 'INT 130 failed 130'; do
+		read -r signal expected state code <<<"$case"
+		once forget k 2>/dev/null || :
+		run perl -e '$SIG{INT} = "DEFAULT"; exec @ARGV' once --retries 5 k -- sh -c "
+			trap 'kill \$!; exit 0' $signal
+			tail -f /dev/null &
+			kill -$signal $ONCE_PID
+			wait"
+		assert_status "$expected"
+		state_is "$state" "$code"
+		[ "$(once status -j k | jq .attempt)" = 1 ]
+	done
+}
+
+@test "once: an attempt has failed at its time limit, whatever its status" {
+	hold_clock_until pid run -124 once --time-limit 100ms k -- sh -c '
+		trap "exit 0" TERM
+		(setsid sh -c "echo \$\$ >pid.new; mv pid.new pid; exec tail -f /dev/null" &)
+		tail -f /dev/null & wait'
+	state_is failed 124
+	has_exited pid
+}
+
+@test "once: if it is killed, all descendants are gone before the run counts as crashed" {
+	once k -- sh -c '(setsid sh -c "echo \$\$ >pid; exec tail -f /dev/null" &)
+		exec tail -f /dev/null' 3>&- &
+	wait_until 60 test -s pid
+	kill -KILL $!
+	wait_until 60 state_is crashed -
+	has_exited pid
+}
+
+@test "once: the descendants of a killed command are terminated, but not those of a finished one" {
+	run -120 once k -- sh -c 'tail -f /dev/null & echo $! >pid; kill -9 $$'
+	has_exited pid
+	once daemon -- sh -c 'tail -f /dev/null >/dev/null 2>&1 & echo $! >pid' 3>&-
+	kill "$(<pid)"
+}
+
+@test "once: only the standard output of the last attempt is delivered and stored" {
+	run -0 --separate-stderr once --retries 5 --retry-delay 0 k -- \
+		sh -c 'n=$ONCE_ATTEMPT; echo "$n"; echo "error $n" >&2; [ "$n" = 3 ]'
+	assert_output_is 3
+	assert_stderr_has 'error 1'
+	[ "$(once show k 2>&1 | sort)" = $'3\nerror 3' ]
+	once forget k
+	run -3 --separate-stderr retry 'echo "$ONCE_ATTEMPT"; exit 3'
+	assert_output_is 2
+	retry 'seq 200000' | cmp - <(seq 200000)
+}
+
+@test "once: --retry-on lists the statuses that are retried" {
+	run -4 --separate-stderr once --retries 9 --retry-delay 0 --retry-on 1,3,2 k -- \
+		sh -c 'echo "$ONCE_ATTEMPT"; exit "$ONCE_ATTEMPT"'
+	assert_output_is 4
+}
+
+@test "once: a crash between two attempts leaves a failure, and not an unknown outcome" {
+	once --retries 1 --retry-delay 1h k -- false 2>log 3>&- &
+	wait_until 60 grep -q 'retry 1 of 1 in' log
+	state_is running -
+	[ "$(once list k | cut -f 2)" = running ]
+	kill -KILL $!
+	wait_until 60 state_is failed 1
+}
+
+@test "once: each attempt gets the same input from a file, a pipe or a socket" {
+	local script='if [ $ONCE_ATTEMPT = 1 ]; then head -c 300000 >/dev/null; exit 1; fi; cat >f'
+
+	seq 100000 >input
+	{ read -r _ && retry "$script"; } <input
+	tail -n +2 input | cmp - f
+	once forget k
+	seq 100000 | retry "$script"
+	cmp input f
+	once forget k
+	perl -MSocket -e 'socketpair(A, B, AF_UNIX, SOCK_STREAM, 0);
+		if (fork) { close B; open(STDIN, "<&A"); exec @ARGV }
+		print B <STDIN>' once --retries 1 --retry-delay 0 k -- sh -c "$script" <input
+	cmp input f
+}
+
+@test "once: input that the command does not read is left to the next reader" {
+	seq 3 | while read -r n; do once --retries 1 "k$n" -- echo "$n"; done >out
+	assert_file_is out $'1\n2\n3'
+	seq 3 | { retry 'read -r _; false' || cat; } >out
+	assert_file_is out $'2\n3'
+}
+
+# bats test_tags=slow
+@test "once: a command that has read more input than is kept is not retried" {
+	run_tool sh -c 'head -c 70M /dev/zero | once --retries 1 k -- sh -c "wc -c; false"'
+	assert_status 1
+	assert_output_is 73400320
+	assert_stderr_has 'cannot be repeated'
+}
+
+@test "once: a terminal is passed to each attempt" {
+	needs_program script
+	echo 'test -t 0 && echo >>terminal; false' >command
+	script -qec 'once --retries 1 --retry-delay 0 k -- sh command' /dev/null || :
+	[ "$(wc -l <terminal)" = 2 ]
+}
+
+@test "once: without a place for the output of an attempt, nothing runs" {
+	TMPDIR=$PWD/none run -74 retry 'touch ran'
+	[ ! -e ran ]
+	run -1 once status k
+}
