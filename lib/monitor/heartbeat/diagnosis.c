@@ -205,41 +205,50 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	return v;
 }
 
-/* Replace the canary's spec. After an error, the previous one stays in use. */
-static int set_canary(struct diagnosis *d, const struct diagnosis_config *config, struct err *err)
+/* Replace *spec, which may be NULL, with that of a canary. After an error, *spec is unchanged. */
+static int set_canary(struct probe_spec **spec, const char *canary,
+		      const struct diagnosis_config *config, struct err *err)
 {
-	struct probe_settings settings = { .target = d->config.canary,
+	struct probe_settings settings = { .target = canary,
 					   .timeout_ms = config->detect_us / 1000 };
-	struct probe_spec *spec;
+	struct probe_spec *previous = *spec;
 	struct url url;
 	const char *key;
 	int r;
 
-	if (settings.target == NULL)
+	if (canary == NULL)
 		return 0;
-	if (probe_url_parse(span_str(settings.target), &url) == NULL &&
-	    url_scheme_is_http(url.scheme)) {
+	if (probe_url_parse(span_str(canary), &url) == NULL && url_scheme_is_http(url.scheme)) {
 		settings.status = "200-399";
 		if (url.scheme == URL_HTTPS)
 			settings.tls = config->canary_tls;
 	}
-	r = probe_spec_open(&spec, &settings, NULL, &key, err);
+	r = probe_spec_open(spec, &settings, NULL, &key, err);
 	if (r < 0)
-		return r;
-	probe_spec_release(d->canary);
-	d->canary = spec;
+		return err_wrap(err, r, "--canary");
+	probe_spec_release(previous);
 	return 0;
+}
+
+int diagnosis_check(const struct diagnosis_config *config, struct err *err)
+{
+	struct probe_spec *spec = NULL;
+	int r = set_canary(&spec, config->canary, config, err);
+
+	probe_spec_release(spec);
+	return r;
 }
 
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 {
 	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
+	int r = set_canary(&d->canary, config->canary, config, err);
 
 	d->config = *config;
 	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
-	if (set_canary(d, config, err) < 0) {
+	if (r < 0) {
 		diagnosis_free(d);
-		return err_wrap(err, -EINVAL, "--canary");
+		return r;
 	}
 	if (d->canary != NULL)
 		d->runner = probe_runner_new(config->loop);
@@ -255,8 +264,8 @@ void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config
 	struct err err;
 
 	/* This fails only if a file has changed since it was validated. */
-	if (set_canary(d, config, &err) < 0)
-		log_error("--canary: %s", err.text);
+	if (set_canary(&d->canary, d->config.canary, config, &err) < 0)
+		log_error("%s", err.text);
 	d->config.inventory = config->inventory;
 	d->config.quorum = config->quorum;
 	d->config.detect_us = config->detect_us;

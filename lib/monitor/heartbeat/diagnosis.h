@@ -27,9 +27,13 @@ struct diagnosis_config {
 	uint64_t detect_us; /* the monitor's detection time; also the canary's timeout */
 };
 
+/* Validate the canary of config. Return 0, or an error of probe_spec_open. */
+int diagnosis_check(const struct diagnosis_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Create the diagnosis and attach it to the monitor. Everything that config points to must outlive
- * it. Return 0, or -EINVAL if the canary's probe cannot be created.
+ * it. Return 0, or an error of diagnosis_check.
  */
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));

@@ -120,10 +120,14 @@ int input_check(const struct input_config *config, struct err *err)
 {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct address_list list = { .count = 0 };
+	struct diagnosis_config diagnosis = { .canary = config->canary,
+					      .canary_tls = config->canary_tls };
 	struct input_files files;
 	int error = read_files(&files, config, err);
 
 	release_files(&files);
+	if (error == 0)
+		error = diagnosis_check(&diagnosis, err);
 	if (error == 0)
 		error = key_files_find_name(config->name, name, err);
 	if (error == 0)

@@ -57,6 +57,8 @@ uses()
 		program 77 $watch --hook 'top/program>out'
 		program 77 $watch --hook top/program~rc1
 		program 77 env PATH="top:\$PATH" $watch --hook program
+		program 77 $watch --canary exec:top/program
+		program 77 $watch --canary exec:top/program --check-config
 		program 77 $watch --config receiver.conf
 		program 77 $watch --config probe.conf
 		program 77 $serve -m a=top/program
