@@ -79,15 +79,16 @@ static void report_warning(struct peer_net *net, uint64_t id, const struct addre
 {
 	struct remote_member *p = find(net, id);
 	uint64_t now_ms = loop_now_ms(net->config.loop);
+	bool is_refusal = id == 0 && address != NULL;
 
 	if (net->config.on_warning == NULL || (p != NULL && p->is_troubled))
 		return;
-	/* Rate-limit warnings about unknown peers, so that they cannot flood the log. */
-	if (p == NULL && now_ms < net->unknown_log_ms)
+	/* Rate-limit the other warnings about unknown peers, so that they cannot flood the log. */
+	if (p == NULL && !is_refusal && now_ms < net->unknown_log_ms)
 		return;
 	if (p != NULL)
 		p->is_troubled = true;
-	else
+	else if (!is_refusal)
 		net->unknown_log_ms = now_ms + UNKNOWN_LOG_MS;
 	net->config.on_warning(net->config.arg, id, address, what);
 }

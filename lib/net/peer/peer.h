@@ -52,6 +52,8 @@ typedef void peer_moving_fn(void *arg, uint64_t peer, uint64_t session);
  * Report a problem for the operator, such as a mismatched key, cluster or protocol, or why a member
  * has been unreachable for some seconds. peer is 0 if it is unknown. address is the remote address
  * of the connection, or NULL if the warning is not about one connection.
+ *
+ * Every refused connection of an unknown peer is reported, so the callback must limit its log.
  */
 typedef void peer_warning_fn(void *arg, uint64_t peer, const struct address *address,
 			     const char *what);

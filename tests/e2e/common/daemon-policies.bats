@@ -73,6 +73,22 @@ launch()
 	done
 }
 
+@test "every refused peer of paxosd is counted" {
+	local peer
+
+	needs_program curl
+	peer=127.0.0.1:$(free_port)
+	choose paxosd
+	"${daemon[@]}" -n a -c "a=$peer" 2>log 3>&- 4>&- &
+	wait_until 60 curl -fs "http://$address/readyz"
+	for _ in {1..30}; do
+		curl -s "http://$peer/" || :
+	done
+	run -0 curl -fs "http://$address/metrics"
+	assert_output_has 'paxosd_auth_failures_total 30'
+	(($(grep -c 'peer refused address=' log) < 30)) || fail "$(cat log)"
+}
+
 @test "a request target may be an absolute URL" {
 	needs_program curl
 	for name in paxosd rpc hbmon tpc-coord; do
