@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/list.h"
 #include "coordinator/transaction/store_plan.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
@@ -47,7 +48,7 @@ struct served_transaction {
 
 struct request {
 	struct service *owner;
-	struct request *next;
+	struct request *next, **prev_next;
 	struct control_connection *connection;
 	struct txn_request message; /* its strings belong to the connection or the arena */
 	struct arena arena;
@@ -81,11 +82,7 @@ struct service {
 
 static void free_request(struct request *req)
 {
-	struct request **at = &req->owner->requests;
-
-	while (*at != req)
-		at = &(*at)->next;
-	*at = req->next;
+	LIST_UNLINK(req);
 	if (req->served != NULL)
 		req->served->waiters--;
 	loop_timer_free(req->timer);
@@ -681,12 +678,11 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 	struct request *req = mem_alloc(sizeof(*req));
 
 	*req = (struct request){ .owner = s,
-				 .next = s->requests,
 				 .connection = c,
 				 .arena = ARENA_INIT,
 				 .reports = BUF_INIT(TXN_REPORTS_BYTES),
 				 .end_ms = UINT64_MAX };
-	s->requests = req;
+	LIST_PUSH(&s->requests, req);
 	req->timer = loop_timer_new(s->loop, on_timeout, req);
 	if (txn_request_read(bytes, &req->arena, &req->message) < 0)
 		refuse(req, EXIT_MALFORMED,

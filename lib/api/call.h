@@ -145,9 +145,7 @@ struct api {
 	struct api_watches *watches; /* private to api/watch */
 	size_t watch_count;
 	/* Large ranges. */
-	struct api_range_cursors {
-		struct api_range_cursor *oldest, *newest;
-	} cursors, blocked_cursors; /* blocked until the client reads its pending data */
+	struct fifo cursors, blocked_cursors; /* blocked until the client reads its pending data */
 	bool is_newest_next;
 	struct buf range_piece; /* scratch space */
 	struct loop_timer *orphan_timer; /* ends the cursors that hold a replaced store */

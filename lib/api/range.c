@@ -43,8 +43,8 @@ enum stage {
 };
 
 struct api_range_cursor {
-	struct api_range_cursor *older, *newer;
-	struct api_range_cursors *list; /* the list that contains this cursor */
+	struct fifo_link link; /* in api->cursors or api->blocked_cursors */
+	bool is_blocked;
 	struct api_call *call;
 	enum stage stage;
 	struct kv_pin *pin;
@@ -56,25 +56,12 @@ struct api_range_cursor {
 	uint32_t orphaned_checks;
 };
 
-static void add_to_list(struct api_range_cursor *r, struct api_range_cursors *list)
+static void set_blocked(struct api_range_cursor *r, bool is_blocked)
 {
-	r->list = list;
-	r->newer = NULL;
-	r->older = list->newest;
-	*(r->older == NULL ? &list->oldest : &r->older->newer) = r;
-	list->newest = r;
-}
+	struct api *api = r->call->api;
 
-static void remove_from_list(struct api_range_cursor *r)
-{
-	*(r->older == NULL ? &r->list->oldest : &r->older->newer) = r->newer;
-	*(r->newer == NULL ? &r->list->newest : &r->newer->older) = r->older;
-}
-
-static void move(struct api_range_cursor *r, struct api_range_cursors *list)
-{
-	remove_from_list(r);
-	add_to_list(r, list);
+	r->is_blocked = is_blocked;
+	fifo_push(is_blocked ? &api->blocked_cursors : &api->cursors, &r->link);
 }
 
 static void wake(struct api *api)
@@ -99,7 +86,7 @@ static void end_cursor(struct api_call *call)
 
 	if (orphaned != NULL) /* freeing a large store would stall the loop */
 		loop_background(call->api->loop, free_store, do_nothing, orphaned);
-	remove_from_list(r);
+	fifo_remove(&r->link);
 	kv_cursor_release(&r->keys);
 	buf_release(&r->buffered);
 	mem_free(r);
@@ -158,9 +145,9 @@ static void on_drained(struct api_request *request)
 {
 	struct api_call *call = request->user;
 
-	if (call->cursor->list == &call->api->cursors)
+	if (!call->cursor->is_blocked)
 		return;
-	move(call->cursor, &call->api->cursors);
+	set_blocked(call->cursor, false);
 	wake(call->api);
 }
 
@@ -183,7 +170,7 @@ static bool start_pieces(struct api_range_cursor *r, uint64_t total_bytes)
 static void wait_for_client(struct api_range_cursor *r)
 {
 	if (api_queued_bytes(r->call) > 0)
-		move(r, &r->call->api->blocked_cursors);
+		set_blocked(r, true);
 }
 
 /* Send api->range_piece, which may be empty, and end the call if it is the last piece. */
@@ -332,24 +319,29 @@ static void before_sleep(void *arg)
 	struct api_range_cursor *r;
 
 	api->is_newest_next = !api->is_newest_next;
-	r = api->is_newest_next ? api->cursors.oldest : api->cursors.newest;
-	if (r != NULL && read_piece(r))
+	if (fifo_is_empty(&api->cursors))
+		return;
+	r = api->is_newest_next ? FIFO_FIRST(&api->cursors, struct api_range_cursor, link)
+				: FIFO_LAST(&api->cursors, struct api_range_cursor, link);
+	if (read_piece(r))
 		process_piece(r);
-	if (api->cursors.oldest != NULL)
+	if (!fifo_is_empty(&api->cursors))
 		wake(api);
 }
 
 static bool has_cursors(const struct api *api)
 {
-	return api->cursors.oldest != NULL || api->blocked_cursors.oldest != NULL;
+	return !fifo_is_empty(&api->cursors) || !fifo_is_empty(&api->blocked_cursors);
 }
 
-static void expire_orphaned(const struct api_range_cursors *list)
+static void expire_orphaned(const struct fifo *cursors)
 {
-	struct api_range_cursor *next;
+	struct fifo_link *next;
 
-	for (struct api_range_cursor *r = list->oldest; r != NULL; r = next) {
-		next = r->newer;
+	for (struct fifo_link *link = fifo_first(cursors); link != NULL; link = next) {
+		struct api_range_cursor *r = FIFO_ITEM(link, struct api_range_cursor, link);
+
+		next = fifo_next(cursors, link);
 		if (kv_pin_is_orphaned(r->pin) && ++r->orphaned_checks > ORPHANED_CHECKS_MAX)
 			fail(r, KV_ERR_COMPACTED);
 	}
@@ -382,7 +374,7 @@ static void resume_later(struct api_call *call, const struct kv_cursor *keys)
 	arena_reset(&api->arena);
 	if (!has_cursors(api))
 		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
-	add_to_list(r, &api->cursors);
+	fifo_push(&api->cursors, &r->link);
 	wake(api);
 	call->cursor = r;
 	call->on_end = end_cursor;
@@ -434,6 +426,8 @@ void api_range(struct api_call *call, const ProtobufCMessage *message)
 
 void api_range_open(struct api *api)
 {
+	fifo_init(&api->cursors);
+	fifo_init(&api->blocked_cursors);
 	api->resume_timer = loop_timer_new(api->loop, do_nothing, NULL);
 	api->orphan_timer = loop_timer_new(api->loop, on_check, api);
 	buf_init(&api->range_piece, LIMIT_HTTP_REPLY_BYTES);

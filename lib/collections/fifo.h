@@ -29,8 +29,9 @@ struct fifo {
 /* Return the item of this type whose given member is `link`, which must not be NULL. */
 #define FIFO_ITEM(link, type, member) ((type *)(void *)((char *)(link) - offsetof(type, member)))
 
-/* Return the oldest item of a queue that is not empty. */
+/* Return the oldest or the newest item of a queue that is not empty. */
 #define FIFO_FIRST(q, type, member) FIFO_ITEM((q)->ends.next, type, member)
+#define FIFO_LAST(q, type, member) FIFO_ITEM((q)->ends.prev, type, member)
 
 /* Initialize an empty queue. */
 static inline void fifo_init(struct fifo *q)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "collections/list.h"
 #include "net/listener.h"
 #include "net/socket.h"
 #include "net/unix_socket.h"
@@ -27,7 +28,7 @@ enum {
 
 struct control_connection {
 	struct control_server *server;
-	struct control_connection *next;
+	struct control_connection *next, **prev_next;
 	int fd;
 	struct loop_poll *poll; /* only while the request is incomplete */
 	struct loop_timer *timer;
@@ -78,11 +79,7 @@ static int read_to_end(read_fn *read_some, int fd, struct buf *out)
 
 static void close_connection(struct control_connection *c)
 {
-	struct control_connection **at = &c->server->connections;
-
-	while (*at != c)
-		at = &(*at)->next;
-	*at = c->next;
+	LIST_UNLINK(c);
 	c->server->count--;
 	loop_poll_free(c->poll);
 	loop_timer_free(c->timer);
@@ -181,12 +178,10 @@ static void on_connection(void *arg, int fd, const struct address *from)
 		return;
 	}
 	c = mem_alloc(sizeof(*c));
-	*c = (struct control_connection){ .server = s,
-					  .next = s->connections,
-					  .fd = fd,
-					  .request =
-						  BUF_INIT(s->config.request_bytes + READ_BYTES) };
-	s->connections = c;
+	*c = (struct control_connection){
+		.server = s, .fd = fd, .request = BUF_INIT(s->config.request_bytes + READ_BYTES)
+	};
+	LIST_PUSH(&s->connections, c);
 	s->count++;
 	c->timer = loop_timer_new(s->config.loop, on_timeout, c);
 	loop_timer_set(c->timer, loop_now_ms(s->config.loop) + REQUEST_TIMEOUT_MS);

@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "core/txn/plan_work.h"
 
 #include "base/banned.h"
@@ -22,7 +23,7 @@ struct branch_pending_call {
 	struct participant_call call;
 	struct branch *branch;
 	struct arena arena; /* owns the list of earlier outputs */
-	struct branch_pending_call *next;
+	struct branch_pending_call *next, **prev_next;
 };
 
 static void on_retry(void *arg)
@@ -46,11 +47,7 @@ void branch_init(struct branch *b, const struct branch_config *config, const str
 
 static void free_call(struct branch_pending_call *c)
 {
-	struct branch_pending_call **at = &c->branch->calls;
-
-	while (*at != c)
-		at = &(*at)->next;
-	*at = c->next;
+	LIST_UNLINK(c);
 	arena_release(&c->arena);
 	mem_free(c);
 }
@@ -309,9 +306,8 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 						     .on_answer = on_answer,
 						     .on_report = on_report,
 						     .arg = c },
-					   .branch = b,
-					   .next = b->calls };
-	b->calls = c;
+					   .branch = b };
+	LIST_PUSH(&b->calls, c);
 	if (is_saga_step(b))
 		call_saga_step(c);
 	else

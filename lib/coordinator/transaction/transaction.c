@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/wire_buf.h"
+#include "collections/list.h"
 #include "coordinator/log/pending_note.h"
 #include "coordinator/transaction/branch.h"
 #include "coordinator/transaction/branch_summary.h"
@@ -27,7 +28,7 @@ struct record_wait {
 	struct transaction *owner;
 	struct txn_effect effect;
 	struct buf body; /* body of the record */
-	struct record_wait *next;
+	struct record_wait *next, **prev_next;
 };
 
 struct transaction {
@@ -124,11 +125,7 @@ static void describe_to_buf(const struct transaction *t, struct buf *out)
 
 static void free_wait(struct record_wait *wait)
 {
-	struct record_wait **at = &wait->owner->records;
-
-	while (*at != wait)
-		at = &(*at)->next;
-	*at = wait->next;
+	LIST_UNLINK(wait);
 	buf_release(&wait->body);
 	mem_free(wait);
 }
@@ -180,9 +177,8 @@ static struct record_wait *add_wait(struct transaction *t, const struct txn_effe
 
 	*wait = (struct record_wait){ .owner = t,
 				      .effect = *e,
-				      .body = BUF_INIT(TXN_DESCRIPTION_BYTES),
-				      .next = t->records };
-	t->records = wait;
+				      .body = BUF_INIT(TXN_DESCRIPTION_BYTES) };
+	LIST_PUSH(&t->records, wait);
 	return wait;
 }
 

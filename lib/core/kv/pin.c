@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "core/kv/range.h"
 #include "core/kv/state.h"
 
@@ -17,7 +18,7 @@
 
 struct kv_pin {
 	struct kv *kv;
-	struct kv_pin *previous, *next; /* in kv->pins */
+	struct kv_pin *next, **prev_next; /* in kv->pins */
 	struct kv_keys keys;
 	uint64_t revision;
 	bool needs_values;
@@ -33,15 +34,12 @@ struct kv_pin *kv_pin_new(struct kv *kv, const struct kv_range *range)
 	assert(kv_range_check(kv, range) == KV_OK);
 	*pin = (struct kv_pin){
 		.kv = kv,
-		.next = kv->pins,
 		.keys = range->keys,
 		.revision = range->revision == 0 ? kv->revision : range->revision,
 		.needs_values = !range->is_count_only &&
 				(!range->is_keys_only || range->target == KV_SORT_VALUE),
 	};
-	if (pin->next != NULL)
-		pin->next->previous = pin;
-	kv->pins = pin;
+	LIST_PUSH(&kv->pins, pin);
 	return pin;
 }
 
@@ -60,9 +58,7 @@ struct kv *kv_pin_free(struct kv_pin *pin)
 	struct kv *kv = pin->kv;
 
 	revoke_pin(pin);
-	*(pin->previous == NULL ? &kv->pins : &pin->previous->next) = pin->next;
-	if (pin->next != NULL)
-		pin->next->previous = pin->previous;
+	LIST_UNLINK(pin);
 	mem_free(pin);
 	return kv->is_orphaned && kv->pins == NULL ? kv : NULL;
 }

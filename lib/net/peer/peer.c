@@ -14,6 +14,7 @@
 #include "base/backoff.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
+#include "collections/list.h"
 #include "net/dial.h"
 #include "net/listener.h"
 #include "net/lookup.h"
@@ -37,7 +38,7 @@ enum {
 };
 
 struct remote_member {
-	struct remote_member *next;
+	struct remote_member *next, **prev_next;
 	uint64_t id;
 	char *address; /* NULL: unlisted, and forgotten when its link ends */
 	struct link *link; /* the link that is up, or NULL */
@@ -132,10 +133,8 @@ static struct remote_member *add_peer(struct peer_net *net, uint64_t id)
 {
 	struct remote_member *p = mem_zalloc(1, sizeof(*p));
 
-	*p = (struct remote_member){ .next = net->peers,
-				     .id = id,
-				     .unlinked_ms = loop_now_ms(net->config.loop) };
-	net->peers = p;
+	*p = (struct remote_member){ .id = id, .unlinked_ms = loop_now_ms(net->config.loop) };
+	LIST_PUSH(&net->peers, p);
 	return p;
 }
 
@@ -220,13 +219,9 @@ static void retry_later(struct peer_net *net, struct remote_member *p)
 	p->retries++;
 }
 
-static void forget(struct peer_net *net, struct remote_member *p)
+static void forget(struct remote_member *p)
 {
-	struct remote_member **at = &net->peers;
-
-	while (*at != p)
-		at = &(*at)->next;
-	*at = p->next;
+	LIST_UNLINK(p);
 	mem_free(p->address);
 	mem_free(p);
 }
@@ -301,7 +296,7 @@ static void end_link(struct peer_net *net, struct link *l)
 	/* Forget an unlisted peer with its link. The callback may have listed or removed it. */
 	p = was_up ? find(net, l->peer) : NULL;
 	if (p != NULL && p->address == NULL && p->link == NULL)
-		forget(net, p);
+		forget(p);
 	link_free(l);
 }
 
@@ -482,7 +477,7 @@ void peer_net_remove(struct peer_net *net, uint64_t peer)
 
 	if (p == NULL)
 		return;
-	forget(net, p);
+	forget(p);
 	for (struct link *l = net->links; l != NULL; l = l->next) {
 		if (l->peer != peer)
 			continue;
@@ -560,7 +555,7 @@ void peer_net_free(struct peer_net *net)
 		link_free(l);
 	}
 	while (net->peers != NULL)
-		forget(net, net->peers);
+		forget(net->peers);
 	loop_remove_hook(net->config.loop, flush, net);
 	loop_timer_free(net->tick);
 	loop_timer_free(net->later);

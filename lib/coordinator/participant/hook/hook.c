@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/exit.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "collections/tree.h"
 #include "coordinator/participant/hook/hook_data.h"
 #include "coordinator/participant/hook/hook_process.h"
@@ -33,7 +34,7 @@ enum {
 
 struct invocation {
 	struct hook *owner;
-	struct invocation *next;
+	struct invocation *next, **prev_next; /* prev_next: only among the running calls */
 	const struct participant_call *call; /* exactly one of call, list and batch is set */
 	const struct participant_list *list;
 	struct invocation *batch; /* the calls that this one process answers */
@@ -119,11 +120,7 @@ static void free_waiting(struct invocation *c)
 
 static void free_call(struct invocation *c)
 {
-	struct invocation **at = &c->owner->calls;
-
-	while (*at != c)
-		at = &(*at)->next;
-	*at = c->next;
+	LIST_UNLINK(c);
 	hook_process_free(c->process);
 	free_waiting(c->batch);
 	buf_release(&c->output);
@@ -226,10 +223,9 @@ static struct invocation *add_call(struct hook *h)
 	struct invocation *c = mem_zalloc(1, sizeof(*c));
 
 	c->owner = h;
-	c->next = h->calls;
 	buf_init(&c->output, HOOK_LIST_BYTES);
 	buf_init(&c->input, HOOK_LIST_BYTES);
-	h->calls = c;
+	LIST_PUSH(&h->calls, c);
 	return c;
 }
 

@@ -11,6 +11,7 @@
 
 #include "base/limit.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "coordinator/participant/http/http_sender.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/http_step.h"
@@ -42,16 +43,12 @@ struct step_call {
 	struct buf output;
 	bool has_output; /* the step is known to have run */
 	struct http_sending *sending; /* NULL if no request is in progress */
-	struct step_call *next;
+	struct step_call *next, **prev_next;
 };
 
 static void free_call(struct step_call *c)
 {
-	struct step_call **at = &c->service->calls;
-
-	while (*at != c)
-		at = &(*at)->next;
-	*at = c->next;
+	LIST_UNLINK(c);
 	if (c->sending != NULL)
 		http_sending_cancel(c->sending);
 	buf_release(&c->url);
@@ -362,12 +359,12 @@ static struct step_call *new_call(struct service *s, const struct participant_ca
 {
 	struct step_call *c = mem_zalloc(1, sizeof(*c));
 
-	*c = (struct step_call){ .service = s, .call = call, .next = s->calls };
+	*c = (struct step_call){ .service = s, .call = call };
 	buf_init(&c->url, LIMIT_URL_BYTES + HTTP_STEP_PATH_BYTES);
 	buf_init(&c->headers, HEADERS_BYTES);
 	buf_init(&c->body, BODY_BYTES);
 	buf_init(&c->output, TXN_OUTPUT_BYTES);
-	s->calls = c;
+	LIST_PUSH(&s->calls, c);
 	return c;
 }
 

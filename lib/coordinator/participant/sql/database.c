@@ -18,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/list.h"
 #include "collections/tree.h"
 #include "coordinator/participant/sql/database_work.h"
 #include "coordinator/participant/sql/sql_pool.h"
@@ -57,7 +58,7 @@ struct database_branch {
 
 struct database_task {
 	struct database *db;
-	struct database_task *next;
+	struct database_task *next, **prev_next;
 	const struct participant_call *call; /* exactly one of call and list is set */
 	const struct participant_list *list;
 	struct database_branch *branch; /* NULL for a list */
@@ -124,11 +125,7 @@ static uint64_t deadline_of(const struct database_task *t)
 
 static void free_task(struct database_task *t)
 {
-	struct database_task **at = &t->db->tasks;
-
-	while (*at != t)
-		at = &(*at)->next;
-	*at = t->next;
+	LIST_UNLINK(t);
 	loop_timer_free(t->timer);
 	database_work_release(&t->work);
 	mem_free(t);
@@ -709,8 +706,7 @@ static struct database_task *add_task(struct database *db, uint64_t deadline_ms)
 	struct database_task *t = mem_zalloc(1, sizeof(*t));
 
 	t->db = db;
-	t->next = db->tasks;
-	db->tasks = t;
+	LIST_PUSH(&db->tasks, t);
 	t->timer = loop_timer_new(db->loop, on_timer, t);
 	loop_timer_set(t->timer, deadline_ms);
 	return t;
