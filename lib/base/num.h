@@ -46,6 +46,17 @@ int num_parse_duration(struct span text, uint64_t min_ms, uint64_t max_ms, uint6
 int num_parse_seconds(struct span text, uint64_t min_ms, uint64_t max_ms, uint64_t *ms_out)
 	__attribute__((warn_unused_result));
 
+/* Return the smaller or the larger of two numbers. */
+static inline uint64_t num_min(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static inline uint64_t num_max(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
 /* Compute a + b or a * b. On overflow, return false and leave *out unchanged. */
 bool num_add(uint64_t a, uint64_t b, uint64_t *out) __attribute__((warn_unused_result));
 bool num_mul(uint64_t a, uint64_t b, uint64_t *out) __attribute__((warn_unused_result));

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/log.h"
 #include "bin/hashring/input.h"
 #include "bin/hashring/shares.h"
@@ -28,11 +29,6 @@ struct bounded {
 	uint64_t total, moved, spilled;
 	uint32_t next[INPUT_BATCH * LIMIT_RING_REPLICAS];
 };
-
-static uint32_t least(uint32_t a, uint32_t b)
-{
-	return a < b ? a : b;
-}
 
 enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uint32_t replicas,
 			   uint64_t cap)
@@ -60,7 +56,8 @@ enum exit_code bounded_new(struct bounded **out, struct loaded_ring *loaded, uin
 		b->weight_sum += b->weights[i];
 		takers += b->weights[i] > 0;
 	}
-	b->next_count = least(takers, least(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
+	b->next_count =
+		(uint32_t)num_min(takers, num_min(replicas + MORE_ASKED, LIMIT_RING_REPLICAS));
 	/* Some layouts yield fewer nodes per key. The loaded ring is the last resort. */
 	while (b->next_count > replicas && ring_new(&ring, spec, b->next_count, NULL) < 0)
 		b->next_count--;

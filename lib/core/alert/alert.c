@@ -18,6 +18,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/wire.h"
 #include "collections/list.h"
 #include "core/alert/alert_claim.h"
@@ -203,8 +204,7 @@ void alert_sent(struct alert_core *c, size_t receiver, enum alert_result result,
 void alert_postpone(struct alert_core *c, size_t receiver, uint64_t delay_ms)
 {
 	assert(receiver < c->queue_count);
-	c->queues[receiver].retry_at =
-		alert_max(c->queues[receiver].retry_at, c->now_at + delay_ms);
+	c->queues[receiver].retry_at = num_max(c->queues[receiver].retry_at, c->now_at + delay_ms);
 }
 
 /* Renew the records of open incidents before they expire, and look for expired incidents. */
@@ -296,8 +296,7 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 
 uint64_t alert_due_ms(const struct alert_core *c)
 {
-	return alert_max(alert_max(c->due_at, c->earliest_tick_at), clock_offset_ms) -
-	       clock_offset_ms;
+	return num_max(num_max(c->due_at, c->earliest_tick_at), clock_offset_ms) - clock_offset_ms;
 }
 
 void alert_stop(struct alert_core *c)

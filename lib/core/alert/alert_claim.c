@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 
+#include "base/num.h"
 #include "codec/hash/xxh.h"
 
 #include "base/banned.h"
@@ -22,7 +23,7 @@ static void read_tests(struct alert_core *c, const struct alert_claims *claims)
 		for (struct alert_queue *q = c->queues; q < c->queues + c->queue_count; q++)
 			if (q->route.key == claims->tests[i].receiver)
 				q->accepted_ms =
-					alert_max(q->accepted_ms, claims->tests[i].accepted_ms);
+					num_max(q->accepted_ms, claims->tests[i].accepted_ms);
 }
 
 void alert_claim_read(struct alert_core *c)
@@ -42,7 +43,7 @@ void alert_claim_read(struct alert_core *c)
 		/* The own entry may be from before a restart, with obsolete tickets. */
 		if (claims.clock > c->clock || claims.generation_floor > c->generation_floor)
 			c->have_claims_changed = true;
-		c->clock = alert_max(c->clock, claims.clock);
+		c->clock = num_max(c->clock, claims.clock);
 		if (claims.generation_floor > c->generation_floor)
 			c->generation_floor = claims.generation_floor;
 	}

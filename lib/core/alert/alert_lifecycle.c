@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "core/alert/alert_claim.h"
 
 #include "base/banned.h"
@@ -39,7 +40,7 @@ void alert_lifecycle_end(struct alert_core *c, struct alert_incident *incident, 
 
 	if (!alert_state_load(c, incident, &r))
 		return;
-	r.ended_ms = alert_max(ended_ms, incident->started_ms);
+	r.ended_ms = num_max(ended_ms, incident->started_ms);
 	for (size_t i = 0; i < c->queue_count; i++)
 		if ((owed >> i & 1) != 0)
 			alert_record_delivery(&r, c->queues[i].route.key)->is_owed = true;
@@ -138,7 +139,7 @@ static void join_incident(struct alert_core *c, struct alert_incident *incident,
 	r.role = ALERT_ROLE_FAILING;
 	r.failure.is_zone_blamed |= observed->failure.is_zone_blamed;
 	/* A later start keeps the details of the monitor that opened the incident. */
-	r.started_ms = alert_max(observed->since_ms, incident->started_ms + 1);
+	r.started_ms = num_max(observed->since_ms, incident->started_ms + 1);
 	r.recovered_ms = 0;
 	r.is_acknowledged = incident->subject->is_acknowledged;
 	r.is_paused = incident->subject->is_paused;
@@ -161,7 +162,7 @@ static void update_incident(struct alert_core *c, struct alert_incident *inciden
 		return;
 	r.failure.details = observed->failure.details;
 	r.failure.causes |= observed->failure.causes;
-	r.updated_ms = alert_max(c->wall_ms, r.updated_ms + 1);
+	r.updated_ms = num_max(c->wall_ms, r.updated_ms + 1);
 	alert_state_store(c, incident, &r);
 }
 
@@ -215,11 +216,11 @@ static uint64_t earliest_open_at(const struct alert_core *c, const struct alert_
 		if (is_recorded_in(incident, observed) ||
 		    (is_alike &&
 		     (incident->is_fact_unique || observed->since_ms <= incident->ended_ms)))
-			at = alert_max(at, is_overruled(c, incident)
-						   ? ALERT_NEVER
-						   : incident->ended_at + c->grace_ms);
+			at = num_max(at, is_overruled(c, incident)
+						 ? ALERT_NEVER
+						 : incident->ended_at + c->grace_ms);
 		else if (is_alike && observed->since_ms <= incident->ended_ms + ALERT_SKEW_MS)
-			at = alert_max(at, observed->counts_at + ALERT_SKEW_MS);
+			at = num_max(at, observed->counts_at + ALERT_SKEW_MS);
 	}
 	return at;
 }
@@ -249,7 +250,7 @@ static bool assign_to_incident(struct alert_core *c, struct alert_subject *subje
 		return false;
 	if (!alert_state_is_time(c, observed->counts_at)) {
 		if (subject->kind == ALERT_SUSPECT)
-			c->next_suspect_at = alert_min(c->next_suspect_at, observed->counts_at);
+			c->next_suspect_at = num_min(c->next_suspect_at, observed->counts_at);
 		return false;
 	}
 	incident = find_open(subject, observed);
@@ -427,7 +428,7 @@ static void split_incident(struct alert_core *c, struct alert_incident *incident
 		struct alert_observed_failure *observed =
 			new_observed_failure(&r.failure, r.started_ms);
 
-		observed->recovered_ms = alert_max(r.recovered_ms, r.started_ms);
+		observed->recovered_ms = num_max(r.recovered_ms, r.started_ms);
 		if (!overlaps_another(incident, observed))
 			open_incident(c, incident->subject, observed);
 		mem_free(observed);

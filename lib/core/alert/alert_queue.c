@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/splitmix.h"
 #include "core/alert/alert_claim.h"
 #include "core/alert/alert_zone.h"
@@ -45,7 +46,7 @@ static uint64_t held_until(const struct alert_core *c, const struct alert_incide
 	if (incident->subject->kind == ALERT_SUSPECT &&
 	    c->next_suspect_at <= c->now_at + ALERT_QUIET_MS)
 		at = c->next_suspect_at + 1;
-	return alert_min(at, incident->seen_at + ALERT_HOLD_MS_MAX);
+	return num_min(at, incident->seen_at + ALERT_HOLD_MS_MAX);
 }
 
 static struct next_message first_message(const struct alert_core *c,
@@ -55,10 +56,10 @@ static struct next_message first_message(const struct alert_core *c,
 	uint64_t at = incident->seen_at, ready_at;
 
 	if (incident->ended_ms == 0)
-		at = alert_max(at, incident->started_at + route->after_ms);
-	ready_at = alert_max(at, held_until(c, incident));
+		at = num_max(at, incident->started_at + route->after_ms);
+	ready_at = num_max(at, held_until(c, incident));
 	return (struct next_message){ ALERT_FIRE, ready_at,
-				      alert_max(ready_at, at + route->group_wait_ms) };
+				      num_max(ready_at, at + route->group_wait_ms) };
 }
 
 /* Retry a rejected message after as long as it has been rejected, which doubles the interval. */
@@ -67,13 +68,12 @@ static struct next_message retry_rejected(const struct alert_core *c,
 					  enum alert_action action)
 {
 	uint64_t sent_at = incident->sent_at[index];
-	uint64_t age_ms =
-		sent_at - alert_min(sent_at, incident->ended_ms == 0 ? incident->started_at
-								     : incident->ended_at);
-	uint64_t due_at = sent_at + alert_min(alert_max(age_ms, REJECTED_MS), REJECTED_MS_MAX);
+	uint64_t age_ms = sent_at - num_min(sent_at, incident->ended_ms == 0 ? incident->started_at
+									     : incident->ended_at);
+	uint64_t due_at = sent_at + num_min(num_max(age_ms, REJECTED_MS), REJECTED_MS_MAX);
 
 	return (struct next_message){
-		action, alert_max(due_at, c->queues[index].rejected_at + REJECTED_GAP_MS), due_at
+		action, num_max(due_at, c->queues[index].rejected_at + REJECTED_GAP_MS), due_at
 	};
 }
 
@@ -199,8 +199,8 @@ static struct next_message next_in_order(const struct alert_core *c,
 		(incident->subject->survey == c->survey && incident->subject->oldest != incident) ||
 		(incident->zone != NULL && incident->zone->survey == c->survey);
 
-	m.ready_at = alert_max(m.ready_at, incident->complete_at);
-	m.due_at = alert_max(m.due_at, incident->complete_at);
+	m.ready_at = num_max(m.ready_at, incident->complete_at);
+	m.due_at = num_max(m.due_at, incident->complete_at);
 	return m.action == ALERT_FIRE && must_wait ? nothing : m;
 }
 
@@ -223,7 +223,7 @@ static struct alert_incident *survey(struct alert_core *c, size_t index)
 		q->pending += m.ready_at <= c->now_at;
 		q->has_rejections |=
 			incident->ended_ms == 0 && (incident->rejected >> index & 1) != 0;
-		if (!alert_state_is_time(c, alert_max(m.ready_at, m.due_at)))
+		if (!alert_state_is_time(c, num_max(m.ready_at, m.due_at)))
 			continue;
 		if (m.due_at < best.due_at || (m.due_at == best.due_at && m.action < best.action)) {
 			best = m;
@@ -305,7 +305,7 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 			continue;
 		d = alert_record_delivery(&r, q->route.key);
 		if (q->action == ALERT_FIRE) {
-			d->stamp = alert_max(d->stamp + 2, c->wall_ms); /* a reader may add 1 */
+			d->stamp = num_max(d->stamp + 2, c->wall_ms); /* a reader may add 1 */
 			d->is_sending = q->phase == ALERT_CLAIMING;
 		} else {
 			d->resolved_stamps = q->batch[i].stamps;
@@ -457,7 +457,7 @@ static void count_failure(const struct alert_core *c, struct alert_queue *q)
 	if (q->failures == 0)
 		q->failing_at = q->phase_at;
 	q->retry_at = c->now_at + backoff_ms(ALERT_RETRY_MS, ALERT_RETRY_MS_MAX, q->failures++);
-	if (c->now_at >= q->failing_at + alert_min(DOWN_AFTER_MS, q->route.timeout_ms))
+	if (c->now_at >= q->failing_at + num_min(DOWN_AFTER_MS, q->route.timeout_ms))
 		q->health = ALERT_FAILING;
 }
 
@@ -476,7 +476,7 @@ void alert_queue_finish(struct alert_core *c, size_t index, enum alert_result re
 		count_failure(c, q);
 	} else {
 		record_batch(c, index, result);
-		q->batch_max = alert_min(2 * q->batch_max, ALERT_BATCH_MAX);
+		q->batch_max = num_min(2 * q->batch_max, ALERT_BATCH_MAX);
 		q->rejected_at = result == ALERT_REJECTED ? c->now_at : 0;
 		if (result == ALERT_REJECTED)
 			q->health = ALERT_FAILING;

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/splitmix.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire.h"
@@ -32,16 +33,16 @@ bool alert_state_is_time(struct alert_core *c, uint64_t at)
 {
 	if (at <= c->now_at)
 		return true;
-	c->due_at = alert_min(c->due_at, at);
+	c->due_at = num_min(c->due_at, at);
 	return false;
 }
 
 /* Convert a past Unix time. A time in the future, from another clock, counts as now. */
 static uint64_t to_core_time(const struct alert_core *c, uint64_t time_ms)
 {
-	uint64_t age_ms = c->wall_ms - alert_min(time_ms, c->wall_ms);
+	uint64_t age_ms = c->wall_ms - num_min(time_ms, c->wall_ms);
 
-	return c->now_at - alert_min(age_ms, c->now_at);
+	return c->now_at - num_min(age_ms, c->now_at);
 }
 
 /* --- Subjects. */
@@ -280,18 +281,18 @@ static void merge_deliveries(struct alert_core *c, struct alert_incident *incide
 		incident->delivered |= (uint32_t)(d->sent_ms != 0) << i;
 		totals->accepted |= (uint32_t)d->is_accepted << i;
 		totals->in_flight_ms =
-			alert_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
+			num_max(totals->in_flight_ms, in_flight_ms(c, d, &c->queues[i].route));
 		totals->causes[i] |= d->causes;
 		totals->stamps[i] += effective_stamp(c, d, &c->queues[i].route);
 		totals->resolved_stamps[i] =
-			alert_max(totals->resolved_stamps[i], d->resolved_stamps);
+			num_max(totals->resolved_stamps[i], d->resolved_stamps);
 		if (d->sent_ms > totals->sent_ms[i]) {
 			totals->sent_ms[i] = d->sent_ms;
 			totals->refused &= ~((uint32_t)1 << i);
 			totals->refused |= (uint32_t)d->is_rejected << i;
 		}
 		if (!d->is_rejected)
-			c->queues[i].accepted_ms = alert_max(c->queues[i].accepted_ms, d->sent_ms);
+			c->queues[i].accepted_ms = num_max(c->queues[i].accepted_ms, d->sent_ms);
 	}
 }
 
@@ -502,7 +503,7 @@ struct alert_delivery alert_state_total(const struct alert_core *c,
 			continue;
 		d = alert_record_delivery(&r, route->key);
 		total.stamp += effective_stamp(c, d, route);
-		total.sent_ms = alert_max(total.sent_ms, d->sent_ms);
+		total.sent_ms = num_max(total.sent_ms, d->sent_ms);
 	}
 	return total;
 }

@@ -170,16 +170,6 @@ struct alert_core {
 	bool have_claims_changed, is_stopped;
 };
 
-static inline uint64_t alert_min(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static inline uint64_t alert_max(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 /* Return whether reminders and escalation are suspended. */
 static inline bool alert_incident_is_muted(const struct alert_incident *incident)
 {

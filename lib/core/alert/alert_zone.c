@@ -5,6 +5,7 @@
  */
 #include "core/alert/alert_zone.h"
 
+#include "base/num.h"
 #include "core/alert/alert_lifecycle.h"
 
 #include "base/banned.h"
@@ -74,7 +75,7 @@ static struct zone_failures count_failures(const struct alert_subject *zone)
 	uint64_t last_ended_ms = 0;
 
 	for (const struct alert_incident *z = zone->incidents; z != NULL; z = z->next_in_subject)
-		last_ended_ms = alert_max(last_ended_ms, z->ended_ms);
+		last_ended_ms = num_max(last_ended_ms, z->ended_ms);
 	for (const struct alert_incident *incident = zone->members; incident != NULL;
 	     incident = incident->next_in_zone) {
 		if (incident->ended_ms != 0)
@@ -82,7 +83,7 @@ static struct zone_failures count_failures(const struct alert_subject *zone)
 		f.count++;
 		if (incident->started_ms <= last_ended_ms)
 			continue;
-		f.newest_at = alert_max(f.newest_at, incident->seen_at);
+		f.newest_at = num_max(f.newest_at, incident->seen_at);
 		f.is_blamed |= incident->is_zone_blamed;
 	}
 	return f;
@@ -127,7 +128,7 @@ static bool review_relapses(const struct alert_incident *z)
 	for (const struct alert_incident *incident = z->subject->members; incident != NULL;
 	     incident = incident->next_in_zone)
 		if (incident->ended_ms != 0 && alert_zone_contains(z, incident))
-			first_recovery_ms = alert_min(first_recovery_ms, incident->ended_ms);
+			first_recovery_ms = num_min(first_recovery_ms, incident->ended_ms);
 	for (struct alert_incident *incident = z->subject->members; incident != NULL;
 	     incident = incident->next_in_zone) {
 		incident->is_relapse = z->is_acknowledged && incident->ended_ms == 0 &&
@@ -158,8 +159,8 @@ static void review_open(struct alert_core *c, struct alert_incident *z)
 		has_recovering |= incident->is_recovering;
 		is_waiting |= incident->is_recovering && incident->ended_ms == 0;
 		has_failing |= incident->ended_ms == 0 && !incident->is_recovering;
-		recovered_at = alert_max(recovered_at, incident->ended_at);
-		ended_ms = alert_max(ended_ms, incident->ended_ms);
+		recovered_at = num_max(recovered_at, incident->ended_at);
+		ended_ms = num_max(ended_ms, incident->ended_ms);
 	}
 	z->is_paused = is_muted || (has_recovering && !has_failing);
 	is_waiting |= recovered_at == 0;

@@ -5,18 +5,9 @@
 #include "core/detect/job.h"
 
 #include "base/assert.h"
+#include "base/num.h"
 
 #include "base/banned.h"
-
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
-static uint64_t later(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 /* The run with the highest key among those offered to choose(). */
 struct choice {
@@ -78,7 +69,7 @@ void job_history_merge(struct job_history *h, const struct job_run *run)
 {
 	struct job_run *known = entry_of(h, run);
 
-	known->start_ms = earlier(known->start_ms, run->start_ms);
+	known->start_ms = num_min(known->start_ms, run->start_ms);
 	known->is_anonymous = known->is_anonymous || run->is_anonymous;
 	if (run->status > known->status)
 		known->status = run->status;
@@ -86,8 +77,8 @@ void job_history_merge(struct job_history *h, const struct job_run *run)
 		known->phase = run->phase;
 		known->phase_ms = run->phase_ms;
 	} else if (run->phase == known->phase) {
-		known->phase_ms = run->phase == JOB_ENDED ? earlier(known->phase_ms, run->phase_ms)
-							  : later(known->phase_ms, run->phase_ms);
+		known->phase_ms = run->phase == JOB_ENDED ? num_min(known->phase_ms, run->phase_ms)
+							  : num_max(known->phase_ms, run->phase_ms);
 	}
 }
 
@@ -155,7 +146,7 @@ void job_history_trim(struct job_history *h)
 	while (h->count > JOB_RUNS_KEPT) {
 		const struct job_run *victim = least_important(h);
 
-		h->dropped_ms = later(h->dropped_ms, victim->start_ms);
+		h->dropped_ms = num_max(h->dropped_ms, victim->start_ms);
 		h->count--;
 		h->runs[victim - h->runs] = h->runs[h->count];
 	}
@@ -170,17 +161,17 @@ static uint64_t last_start_until(const struct job_history *h, uint64_t limit_ms)
 
 	for (size_t i = 0; i < h->count; i++)
 		if (h->runs[i].start_ms <= limit_ms)
-			start_ms = later(start_ms, h->runs[i].start_ms);
+			start_ms = num_max(start_ms, h->runs[i].start_ms);
 	return start_ms;
 }
 
 static uint64_t unmet_by_schedule(const struct job_history *h, const struct job_rule *rule,
 				  uint64_t after_ms)
 {
-	uint64_t met_ms = later(rule->since_ms, after_ms - earlier(after_ms, rule->grace_ms));
+	uint64_t met_ms = num_max(rule->since_ms, after_ms - num_min(after_ms, rule->grace_ms));
 
 	if (h->dropped_ms != 0)
-		met_ms = later(met_ms, h->dropped_ms + JOB_EARLY_MS);
+		met_ms = num_max(met_ms, h->dropped_ms + JOB_EARLY_MS);
 	for (;;) {
 		uint64_t due_ms = schedule_next(rule->schedule, met_ms);
 
@@ -197,7 +188,7 @@ static uint64_t unmet_by_interval(const struct job_history *h, const struct job_
 				  uint64_t after_ms)
 {
 	uint64_t base_ms =
-		later(later(rule->since_ms, h->dropped_ms), last_start_until(h, after_ms));
+		num_max(num_max(rule->since_ms, h->dropped_ms), last_start_until(h, after_ms));
 	uint64_t due_ms = base_ms + rule->every_ms;
 
 	if (base_ms == 0)
@@ -233,7 +224,7 @@ static uint64_t hangs_until_ms(const struct job_rule *rule, const struct job_run
 			       uint64_t time_ms)
 {
 	if (run->phase == JOB_STARTED)
-		return time_ms + later(job_run_limit_ms(rule, run), JOB_HANG_MIN_MS);
+		return time_ms + num_max(job_run_limit_ms(rule, run), JOB_HANG_MIN_MS);
 	return run->phase == JOB_ATTACHED ? UINT64_MAX : 0;
 }
 
@@ -280,10 +271,10 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 			choose(&last, r, time_ms);
 			if (until_ms > now_ms) {
 				choose(&hung, r, time_ms);
-				s->change_ms = earlier(s->change_ms, until_ms);
+				s->change_ms = num_min(s->change_ms, until_ms);
 			}
 		} else {
-			s->change_ms = earlier(s->change_ms, time_ms);
+			s->change_ms = num_min(s->change_ms, time_ms);
 		}
 		if (r->phase == JOB_DETACHED)
 			choose(&detached, r, r->phase_ms);
@@ -314,7 +305,7 @@ struct job_state job_evaluate(const struct job_history *h, const struct job_rule
 	if (s.due_ms == 0)
 		return s;
 	if (s.due_ms + rule->grace_ms > now_ms) {
-		s.change_ms = earlier(s.change_ms, s.due_ms + rule->grace_ms);
+		s.change_ms = num_min(s.change_ms, s.due_ms + rule->grace_ms);
 		return s;
 	}
 	s.missed_ms = s.due_ms;

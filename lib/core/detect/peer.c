@@ -5,6 +5,7 @@
 #include "core/detect/peer.h"
 
 #include "base/assert.h"
+#include "base/num.h"
 
 #include "base/banned.h"
 
@@ -33,20 +34,15 @@ static enum peer_step change(struct peer *p, enum peer_state state, enum peer_ca
 	return PEER_CHANGED;
 }
 
-static uint64_t larger(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 uint64_t peer_detect_us(const struct peer *p, const struct peer_rules *rules)
 {
-	return larger(rules->detect_us, 3 * (uint64_t)p->detector.interval_us);
+	return num_max(rules->detect_us, 3 * (uint64_t)p->detector.interval_us);
 }
 
 /* A heartbeat may be half an interval late. */
 uint64_t peer_suspect_us(const struct peer *p, const struct peer_rules *rules)
 {
-	return larger(peer_detect_us(p, rules) * 2 / 5, (uint64_t)p->detector.interval_us * 3 / 2);
+	return num_max(peer_detect_us(p, rules) * 2 / 5, (uint64_t)p->detector.interval_us * 3 / 2);
 }
 
 /*
@@ -58,7 +54,7 @@ static uint64_t deadline_us(const struct peer *p, uint64_t within_us)
 
 	return p->detector.last_number == 0
 		       ? by_answer_us
-		       : larger(detector_deadline(&p->detector, within_us), by_answer_us);
+		       : num_max(detector_deadline(&p->detector, within_us), by_answer_us);
 }
 
 /*
@@ -72,7 +68,7 @@ static uint64_t ask_us(const struct peer *p, const struct peer_rules *rules)
 	if (p->detector.last_number != 0 &&
 	    detector_deadline(&p->detector, within_us) >= p->alive_us + within_us)
 		return UINT64_MAX;
-	return larger(p->alive_us + within_us / 2, p->next_ping_us);
+	return num_max(p->alive_us + within_us / 2, p->next_ping_us);
 }
 
 void peer_restore(struct peer *p, enum peer_state state, uint32_t interval_us, uint64_t now_us)
@@ -169,7 +165,7 @@ static uint64_t down_us(const struct peer *p, const struct peer_rules *rules)
 {
 	return p->is_link_closed
 		       ? p->wait_until_us
-		       : larger(deadline_us(p, peer_detect_us(p, rules)), p->wait_until_us);
+		       : num_max(deadline_us(p, peer_detect_us(p, rules)), p->wait_until_us);
 }
 
 bool peer_has_timed_out(const struct peer *p, const struct peer_rules *rules, uint64_t now_us)
@@ -203,12 +199,12 @@ static void ask_again_later(struct peer *p, const struct peer_rules *rules, uint
 	uint64_t rest_us = peer_detect_us(p, rules) - peer_suspect_us(p, rules);
 
 	if (p->wait_until_us != 0)
-		rest_us = larger(rest_us, now_us - larger(p->alive_us, p->detector.last_at_us));
+		rest_us = num_max(rest_us, now_us - num_max(p->alive_us, p->detector.last_at_us));
 	if (p->wait_until_us != 0 && rest_us > BACKOFF_DETECTS * rules->detect_us)
 		rest_us = BACKOFF_DETECTS * rules->detect_us;
 	p->next_ping_us = now_us + 1;
 	p->next_ping_us += p->is_link_closed
-				   ? larger((p->wait_until_us - now_us) / LINK_PINGS, LINK_PING_US)
+				   ? num_max((p->wait_until_us - now_us) / LINK_PINGS, LINK_PING_US)
 				   : rest_us / PINGS;
 }
 
@@ -251,7 +247,7 @@ uint64_t peer_due_us(const struct peer *p, const struct peer_rules *rules)
 
 void peer_discount_stall(struct peer *p, uint64_t now_us, uint64_t stall_us)
 {
-	uint64_t heard_us = larger(p->alive_us, p->detector.last_at_us) + stall_us;
+	uint64_t heard_us = num_max(p->alive_us, p->detector.last_at_us) + stall_us;
 
 	p->alive_us = heard_us < now_us ? heard_us : now_us;
 	if (p->is_link_closed)

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/num.h"
 #include "base/splitmix.h"
 #include "codec/hash/xxh.h"
 
@@ -33,14 +34,9 @@ struct route {
 	uint64_t now_ms;
 };
 
-static uint64_t min_ms(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 static uint64_t interval_ms(const struct shared_sync *s)
 {
-	return min_ms(s->detect_ms / 4, INTERVAL_MS_MAX);
+	return num_min(s->detect_ms / 4, INTERVAL_MS_MAX);
 }
 
 /* --- The view. */
@@ -127,7 +123,7 @@ static bool has_settled(const struct shared_sync *s, uint64_t now_ms)
 	for (uint32_t i = 0; i < s->link_count; i++) {
 		const struct shared_link *l = &s->links[i];
 		uint64_t wait_ms = v.live >= v.quorum && v.live > 1
-					   ? min_ms(SETTLE_MS, s->detect_ms)
+					   ? num_min(SETTLE_MS, s->detect_ms)
 					   : s->detect_ms;
 
 		if (shared_sync_is_heard(s, l, now_ms))
@@ -172,7 +168,7 @@ static void reply(struct shared_sync *s, struct shared_message *m)
 
 static uint32_t age_of(uint64_t at_ms, uint64_t now_ms)
 {
-	return at_ms == 0 ? UINT32_MAX : (uint32_t)min_ms(now_ms - at_ms, UINT32_MAX);
+	return at_ms == 0 ? UINT32_MAX : (uint32_t)num_min(now_ms - at_ms, UINT32_MAX);
 }
 
 /* A monitor seems to have started. Probe the links that may lead to it without the usual delay. */
@@ -225,7 +221,7 @@ static void merge_batch(struct shared_sync *s, struct shared_message *m, struct 
 			shared_table_merge(&s->table, &r, m->session, now.wall_ms);
 
 		if (result == SHARED_MERGE_REFUSED)
-			s->renew_ms = min_ms(s->renew_ms, now.ms + REFUSED_MS);
+			s->renew_ms = num_min(s->renew_ms, now.ms + REFUSED_MS);
 		else if (result != SHARED_MERGE_KNOWN)
 			s->config.on_merge(s->config.arg, &r, result);
 	}
@@ -392,14 +388,14 @@ static uint64_t probe_due_ms(const struct shared_sync *s, const struct shared_li
 	if (l->probed_ms == 0)
 		return now_ms;
 	if (l->retry_ms == 0) /* see look_for; the delay limits the effect of replayed probes */
-		return min_ms(due_ms, l->probed_ms + RETRY_MS);
+		return num_min(due_ms, l->probed_ms + RETRY_MS);
 	if (is_behind)
-		return min_ms(due_ms, l->probed_ms + l->retry_ms);
+		return num_min(due_ms, l->probed_ms + l->retry_ms);
 	if (l->feed.count > 0) {
 		uint64_t sent_ms = l->feed.batches[0].sent_ms;
 
-		return min_ms(due_ms,
-			      (sent_ms > l->probed_ms ? sent_ms : l->probed_ms) + l->retry_ms);
+		return num_min(due_ms,
+			       (sent_ms > l->probed_ms ? sent_ms : l->probed_ms) + l->retry_ms);
 	}
 	return due_ms;
 }
@@ -434,11 +430,11 @@ static uint64_t serve_link(struct shared_sync *s, struct shared_link *l, uint64_
 	if (now_ms >= probe_due_ms(s, l, now_ms)) {
 		l->probed_ms = now_ms;
 		l->retry_ms =
-			l->retry_ms == 0 ? RETRY_MS : min_ms(2 * l->retry_ms, INTERVAL_MS_MAX);
+			l->retry_ms == 0 ? RETRY_MS : num_min(2 * l->retry_ms, INTERVAL_MS_MAX);
 		send_request(&to, &probe);
 	}
 	due_ms = probe_due_ms(s, l, now_ms);
-	return shared_sync_is_live(s, l, now_ms) ? min_ms(due_ms, l->current_ms + s->detect_ms)
+	return shared_sync_is_live(s, l, now_ms) ? num_min(due_ms, l->current_ms + s->detect_ms)
 						 : due_ms;
 }
 
@@ -460,7 +456,7 @@ uint64_t shared_sync_tick(struct shared_sync *s, struct shared_time now)
 		renew_session(s);
 	shared_table_expire(&s->table, now.wall_ms);
 	for (uint32_t i = 0; i < s->link_count; i++)
-		due_ms = min_ms(due_ms, serve_link(s, &s->links[i], now.ms));
+		due_ms = num_min(due_ms, serve_link(s, &s->links[i], now.ms));
 	s->is_settled = s->is_settled || has_settled(s, now.ms);
 	return due_ms;
 }

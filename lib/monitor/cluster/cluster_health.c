@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
@@ -48,11 +49,6 @@ struct cluster_health {
 	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
 	bool is_fault_reported;
 };
-
-static uint64_t later_ms(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 /* --- Names. */
 
@@ -254,8 +250,8 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 	if (m->due_ms == 0 || (is_duplicate && m->due_ms > now_ms + CONFIRM_DETECTS * detect_ms))
 		m->due_ms = now_ms + (is_duplicate ? CONFIRM_DETECTS : 1) * detect_ms;
 	if (l->left_ms != 0)
-		m->due_ms = later_ms(m->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
-	m->due_ms = later_ms(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
+		m->due_ms = num_max(m->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
+	m->due_ms = num_max(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
 	if (v.is_settled && now_ms >= m->due_ms &&
 	    (!m->is_down || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
 		report_down(h, m, now_ms);

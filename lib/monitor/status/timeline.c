@@ -233,11 +233,6 @@ double timeline_summary_percent(const struct timeline_summary *s, unsigned steps
 	return (double)(uint64_t)(fraction * 100 * steps) / steps;
 }
 
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
-{
-	return a_ms < b_ms ? a_ms : b_ms;
-}
-
 struct summary_builder {
 	struct timeline_summary sum;
 	uint64_t from_ms, cell_ms;
@@ -254,7 +249,7 @@ static void add_part(struct summary_builder *b, const struct segment *s,
 	b->sum.down_ms += (uint64_t)(watched_ms * s->down_share / WHOLE + 0.5);
 	for (uint64_t i = (part.from_ms - b->from_ms) / b->cell_ms; part.from_ms < part.to_ms;
 	     i++) {
-		uint64_t end_ms = earlier(b->from_ms + (i + 1) * b->cell_ms, part.to_ms);
+		uint64_t end_ms = num_min(b->from_ms + (i + 1) * b->cell_ms, part.to_ms);
 
 		b->gap_ms[i] += (double)(end_ms - part.from_ms) * (1 - running);
 		if (running > 0)
@@ -281,8 +276,8 @@ struct timeline_summary timeline_summarize(const struct timeline *t, const char 
 			next++;
 		while (start_of(monitor, next_run) <= part.from_ms)
 			next_run++;
-		part.to_ms = earlier(start_of(h, next), start_of(monitor, next_run));
-		part.to_ms = earlier(part.to_ms, period.to_ms);
+		part.to_ms = num_min(start_of(h, next), start_of(monitor, next_run));
+		part.to_ms = num_min(part.to_ms, period.to_ms);
 		running = next_run == 0 ? WHOLE : monitor->all[next_run - 1].up_share;
 		if (next > 0)
 			add_part(&b, &h->all[next - 1], part, (double)running / WHOLE);
