@@ -16,6 +16,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/num.h"
 #include "os/clock.h"
 
@@ -72,8 +73,7 @@ int fd_open_at(int dir_fd, const char *path, int flags, unsigned mode)
 	       atomic_fetch_sub(&lease_wait_left_ms, pause_ms) > 0) {
 		clock_pause((uint64_t)pause_ms);
 		waited_ms += pause_ms;
-		if (pause_ms < LEASE_PAUSE_MS_MAX)
-			pause_ms *= 2;
+		pause_ms = (int64_t)backoff_ms((uint64_t)pause_ms, LEASE_PAUSE_MS_MAX, 1);
 		fd = open_despite_signals(dir_fd, path, flags, mode);
 	}
 	return fd;

@@ -4,6 +4,7 @@
 #include "replica/writes.h"
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/mem.h"
 #include "codec/wire_buf.h"
 #include "core/cluster/batch.h"
@@ -234,7 +235,7 @@ static bool is_overdue(const struct replica_batch *b, uint64_t now_ms)
 {
 	uint64_t wait_ms = REPLICA_RESEND_MS + 2 * b->blob->size / SLOW_LINK_BYTES_PER_MS;
 
-	return now_ms - b->submitted_ms >= wait_ms << (b->resends < 8 ? b->resends : 8);
+	return now_ms - b->submitted_ms >= backoff_ms(wait_ms, wait_ms * 256, b->resends);
 }
 
 /*

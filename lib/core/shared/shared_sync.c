@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/backoff.h"
 #include "base/num.h"
 #include "base/splitmix.h"
 #include "codec/hash/xxh.h"
@@ -430,7 +431,7 @@ static uint64_t serve_link(struct shared_sync *s, struct shared_link *l, uint64_
 	if (now_ms >= probe_due_ms(s, l, now_ms)) {
 		l->probed_ms = now_ms;
 		l->retry_ms =
-			l->retry_ms == 0 ? RETRY_MS : num_min(2 * l->retry_ms, INTERVAL_MS_MAX);
+			l->retry_ms == 0 ? RETRY_MS : backoff_ms(l->retry_ms, INTERVAL_MS_MAX, 1);
 		send_request(&to, &probe);
 	}
 	due_ms = probe_due_ms(s, l, now_ms);
