@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -69,8 +68,7 @@ static int find_algorithm(struct span name)
 
 	if (span_equal(name, SPAN_LITERAL("blake2b512"))) /* as in OpenSSL */
 		return DIGEST_BLAKE2B;
-	while (id < DIGEST_COUNT && (name.len != strlen(digest_names[id]) ||
-				     strncasecmp(name.data, digest_names[id], name.len) != 0))
+	while (id < DIGEST_COUNT && !span_case_equal(name, span_str(digest_names[id])))
 		id++;
 	return id;
 }

@@ -9,7 +9,6 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "replica/roster.h"
@@ -52,7 +51,7 @@ static bool is_same_host_name(struct span a, struct span b)
 		a.len = span_find(a, '.');
 		b.len = span_find(b, '.');
 	}
-	return a.len > 0 && a.len == b.len && strncasecmp(a.data, b.data, a.len) == 0;
+	return a.len > 0 && span_case_equal(a, b);
 }
 
 static bool has_host_name(const struct cluster_member *member)

@@ -36,6 +36,24 @@ bool span_ends(struct span s, struct span suffix)
 	return s.len >= suffix.len && span_equal(span_from(s, s.len - suffix.len), suffix);
 }
 
+bool span_case_equal(struct span a, struct span b)
+{
+	return a.len == b.len && span_case_starts(a, b);
+}
+
+bool span_case_starts(struct span s, struct span prefix)
+{
+	for (size_t i = 0; i < prefix.len; i++)
+		if (i == s.len || span_lower(s.data[i]) != span_lower(prefix.data[i]))
+			return false;
+	return true;
+}
+
+bool span_case_ends(struct span s, struct span suffix)
+{
+	return s.len >= suffix.len && span_case_starts(span_from(s, s.len - suffix.len), suffix);
+}
+
 int span_compare(struct span a, struct span b)
 {
 	size_t common = a.len < b.len ? a.len : b.len;

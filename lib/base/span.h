@@ -37,6 +37,17 @@ bool span_equal(struct span a, struct span b);
 bool span_starts(struct span s, struct span prefix);
 bool span_ends(struct span s, struct span suffix);
 
+/* Return an ASCII letter in lower case, whatever the locale, and any other byte unchanged. */
+static inline char span_lower(char c)
+{
+	return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
+}
+
+/* Like span_equal, span_starts and span_ends, but ignore the case of ASCII letters. */
+bool span_case_equal(struct span a, struct span b);
+bool span_case_starts(struct span s, struct span prefix);
+bool span_case_ends(struct span s, struct span suffix);
+
 /*
  * Compare bytewise like memcmp, and return a negative, zero or positive value. A prefix sorts
  * before any longer string that starts with it.

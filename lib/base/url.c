@@ -27,15 +27,10 @@ static const struct {
 	{ "rediss://", URL_REDISS },       { "tcp://", URL_TCP },
 };
 
-static char to_lower(char c)
-{
-	return (char)(c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
-}
-
 /* Return whether c is an ASCII letter, a digit, or one of the characters of punctuation. */
 static bool is_name_character(char c, const char *punctuation)
 {
-	return (to_lower(c) >= 'a' && to_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
+	return (span_lower(c) >= 'a' && span_lower(c) <= 'z') || (c >= '0' && c <= '9') ||
 	       (c != '\0' && strchr(punctuation, c) != NULL);
 }
 
@@ -93,7 +88,7 @@ char *url_normalize(const char *text)
 	size_t size = prefix_size(span_str(text));
 
 	for (size_t i = 0; i < size; i++)
-		copy[i] = to_lower(copy[i]);
+		copy[i] = span_lower(copy[i]);
 	return copy;
 }
 
@@ -209,8 +204,8 @@ static int escaped_byte(struct span text)
 
 	if (text.len < 3 || text.data[0] != '%')
 		return -1;
-	high = span_find(digits, to_lower(text.data[1]));
-	low = span_find(digits, to_lower(text.data[2]));
+	high = span_find(digits, span_lower(text.data[1]));
+	low = span_find(digits, span_lower(text.data[2]));
 	return high < digits.len && low < digits.len ? (int)(high * 16 + low) : -1;
 }
 

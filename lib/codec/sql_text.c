@@ -222,7 +222,7 @@ static struct span next_word(struct span s, size_t *at)
 
 bool sql_text_is_keyword(struct span word, const char *text)
 {
-	return word.len == strlen(text) && strncasecmp(word.data, text, word.len) == 0;
+	return span_case_equal(word, span_str(text));
 }
 
 /* If the next token is this keyword, advance *at past it and return true. */

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "codec/archive/png.h"
 #include "codec/archive/zip.h"
@@ -63,13 +62,9 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 		return CONTAINER_PNG;
 	if (zip_has_magic(first))
 		return CONTAINER_ZIP;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		size_t len = strlen(names[i].end);
-
-		if (name.len > len &&
-		    strncasecmp(name.data + name.len - len, names[i].end, len) == 0)
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (name.len > strlen(names[i].end) && span_case_ends(name, span_str(names[i].end)))
 			return names[i].kind;
-	}
 	return guesses && has_zlib_magic(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
 }
 

@@ -23,11 +23,10 @@ enum {
 static bool find_named(struct span name, struct checksum *out)
 {
 	for (const struct checksum *c = checksum_table; c->kind != CHECKSUM_NONE; c++) {
-		const char *known = c->name;
+		struct span known = span_str(c->name);
 
-		if ((strlen(known) == name.len && strncasecmp(known, name.data, name.len) == 0) ||
-		    (c->kind == CHECKSUM_CRC && strlen(known + 4) == name.len &&
-		     strncasecmp(known + 4, name.data, name.len) == 0)) {
+		if (span_case_equal(name, known) ||
+		    (c->kind == CHECKSUM_CRC && span_case_equal(name, span_from(known, 4)))) {
 			*out = *c;
 			return true;
 		}

@@ -43,19 +43,13 @@ static uint32_t bit(enum digest_id id)
 	return (uint32_t)1 << id;
 }
 
-/* Compare a tag with a name, ignoring case. */
-static bool is_named(struct span tag, const char *name)
-{
-	return tag.len == strlen(name) && strncasecmp(tag.data, name, tag.len) == 0;
-}
-
 static uint32_t alg_of_tag(struct span tag)
 {
 	for (unsigned id = 0; id < DIGEST_COUNT; id++)
-		if (is_named(tag, digest_alg(id)->tag))
+		if (span_case_equal(tag, span_str(digest_alg(id)->tag)))
 			return bit(id);
 	for (size_t i = 0; i < sizeof(other_tags) / sizeof(other_tags[0]); i++)
-		if (is_named(tag, other_tags[i].tag))
+		if (span_case_equal(tag, span_str(other_tags[i].tag)))
 			return bit(other_tags[i].id);
 	return 0;
 }

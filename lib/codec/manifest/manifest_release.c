@@ -6,7 +6,6 @@
 
 #include <ctype.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/num.h"
 #include "codec/manifest/manifest_digest.h"
@@ -20,19 +19,14 @@ static const char *const first_fields[] = {
 	"Version",
 };
 
-static bool is_named(struct span field, const char *name)
-{
-	return field.len == strlen(name) && strncasecmp(field.data, name, field.len) == 0;
-}
-
 /* Return the algorithm of a field that lists files, or DIGEST_COUNT for any other field. */
 static enum digest_id alg_of_field(struct span field)
 {
-	return is_named(field, "MD5Sum")   ? DIGEST_MD5
-	       : is_named(field, "SHA1")   ? DIGEST_SHA1
-	       : is_named(field, "SHA256") ? DIGEST_SHA256
-	       : is_named(field, "SHA512") ? DIGEST_SHA512
-					   : DIGEST_COUNT;
+	return span_case_equal(field, SPAN_LITERAL("MD5Sum"))   ? DIGEST_MD5
+	       : span_case_equal(field, SPAN_LITERAL("SHA1"))   ? DIGEST_SHA1
+	       : span_case_equal(field, SPAN_LITERAL("SHA256")) ? DIGEST_SHA256
+	       : span_case_equal(field, SPAN_LITERAL("SHA512")) ? DIGEST_SHA512
+								: DIGEST_COUNT;
 }
 
 /* Return the name of the field that starts on this line, or an empty span. */
@@ -50,7 +44,7 @@ static bool starts_release(struct span line)
 	struct span field = field_of(line), value = span_from(line, field.len + 1);
 
 	for (size_t i = 0; i < sizeof(first_fields) / sizeof(first_fields[0]); i++)
-		if (is_named(field, first_fields[i]))
+		if (span_case_equal(field, span_str(first_fields[i])))
 			return span_starts(value, SPAN_LITERAL(" "));
 	return alg_of_field(field) != DIGEST_COUNT && span_trim(value).len == 0;
 }

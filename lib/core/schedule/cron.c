@@ -43,19 +43,10 @@ static bool has(uint64_t set, int value)
 	return (set >> value & 1) != 0;
 }
 
-/* Compare with a name of three lower-case letters, ignoring case in every locale. */
-static bool is_name(struct span text, const char *name)
-{
-	for (size_t i = 0; i < text.len && i < 3; i++)
-		if (text.data[i] != name[i] && text.data[i] != name[i] - 'a' + 'A')
-			return false;
-	return text.len == 3;
-}
-
 static int parse_value(const struct field *f, struct span text, uint64_t *out, struct err *err)
 {
 	for (size_t i = 0; f->names[3 * i] != '\0'; i++)
-		if (is_name(text, f->names + 3 * i)) {
+		if (span_case_equal(text, span_of(f->names + 3 * i, 3))) {
 			*out = f->min + i;
 			return 0;
 		}

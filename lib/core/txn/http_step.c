@@ -295,15 +295,9 @@ static bool is_reserved_header(struct span name)
 		"host",       "idempotency-key", "transfer-encoding"
 	};
 
-	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++) {
-		size_t same = 0;
-
-		/* Setting this bit makes a letter lower case, and does not change a hyphen. */
-		while (same < name.len && (name.data[same] | 0x20) == reserved[i][same])
-			same++;
-		if (same == name.len && reserved[i][same] == '\0')
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+		if (span_case_equal(name, span_str(reserved[i])))
 			return true;
-	}
 	return false;
 }
 

@@ -73,7 +73,7 @@ char *volumes_stem(const char *path)
 	struct span stem = span_str(path);
 	const char *volume;
 
-	if (stem.len > 5 && strncasecmp(stem.data + stem.len - 5, ".par2", 5) == 0)
+	if (stem.len > 5 && span_case_ends(stem, SPAN_LITERAL(".par2")))
 		stem.len -= 5;
 	volume = memrchr(stem.data, '.', stem.len);
 	if (volume != NULL && is_numbered(volume) &&

@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/assert.h"
 #include "codec/json/json_pull.h"
@@ -69,13 +68,6 @@ static int next_piece(struct span *rest, struct piece *p, struct err *err)
 	return parse_placeholder(span_of(inside.data, end), p, err);
 }
 
-static bool has_suffix(struct span type, const char *suffix)
-{
-	size_t size = strlen(suffix);
-
-	return type.len >= size && strncasecmp(type.data + type.len - size, suffix, size) == 0;
-}
-
 bool template_syntax_of(const char *content_type, enum template_syntax *out)
 {
 	static const struct {
@@ -93,7 +85,7 @@ bool template_syntax_of(const char *content_type, enum template_syntax *out)
 	struct span type = span_trim(span_of(content_type, strcspn(content_type, ";")));
 
 	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-		if (has_suffix(type, types[i].suffix)) {
+		if (span_case_ends(type, span_str(types[i].suffix))) {
 			*out = types[i].syntax;
 			return true;
 		}

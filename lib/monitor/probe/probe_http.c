@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 
 #include "base/num.h"
 
@@ -28,12 +27,6 @@ bool probe_http_is_token(struct span text)
 	return text.len > 0;
 }
 
-/* Return whether line starts with name, which includes the colon. */
-static bool has_name(struct span line, const char *name)
-{
-	return line.len >= strlen(name) && strncasecmp(line.data, name, strlen(name)) == 0;
-}
-
 const char *probe_http_add_header(struct buf *headers, struct span line)
 {
 	size_t colon = span_find(line, ':');
@@ -43,7 +36,8 @@ const char *probe_http_add_header(struct buf *headers, struct span line)
 	for (size_t i = 0; i < line.len; i++)
 		if (iscntrl((unsigned char)line.data[i]) && line.data[i] != '\t')
 			return "the value contains a control character";
-	if (has_name(line, "Content-Length:") || has_name(line, "Transfer-Encoding:"))
+	if (span_case_starts(line, SPAN_LITERAL("Content-Length:")) ||
+	    span_case_starts(line, SPAN_LITERAL("Transfer-Encoding:")))
 		return "Content-Length and Transfer-Encoding cannot be specified";
 	buf_add(headers, line);
 	buf_add_str(headers, "\r\n");

@@ -3,9 +3,6 @@
  */
 #include "monitor/probe/probe_url.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "base/banned.h"
 
 enum {
@@ -106,7 +103,7 @@ bool probe_url_is_trusted(const struct url *target, const struct url *url)
 {
 	struct span a = target->host.name, b = url->host.name;
 
-	if (a.len != b.len || strncasecmp(a.data, b.data, a.len) != 0)
+	if (!span_case_equal(a, b))
 		return false;
 	if (target->scheme == url->scheme)
 		return url_port(target) == url_port(url);

@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
@@ -92,9 +91,8 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	/*
 	 * Prefer the ETag to the date, but not a weak ETag, which does not promise identical bytes.
 	 */
-	if ((name.len == 4 && strncasecmp(name.data, "ETag", 4) == 0) ||
-	    (name.len == 13 && strncasecmp(name.data, "Last-Modified", 13) == 0 &&
-	     d->version.size == 0)) {
+	if (span_case_equal(name, SPAN_LITERAL("ETag")) ||
+	    (span_case_equal(name, SPAN_LITERAL("Last-Modified")) && d->version.size == 0)) {
 		struct span value = span_from(line, name.len + 1);
 
 		while (value.len > 0 && strchr("\r\n", value.data[value.len - 1]) != NULL)

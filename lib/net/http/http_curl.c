@@ -21,7 +21,6 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/epoll.h>
 
 #include "base/assert.h"
@@ -142,8 +141,7 @@ static bool is_bad_status_line(struct span line, long status)
 	struct span prefix = SPAN_LITERAL("HTTP/");
 	struct span code = span_trim(span_from(line, span_find(line, ' ')));
 
-	return status == 200 && line.len >= prefix.len &&
-	       strncasecmp(line.data, prefix.data, prefix.len) == 0 &&
+	return status == 200 && span_case_starts(line, prefix) &&
 	       !span_starts(code, SPAN_LITERAL("200"));
 }
 
@@ -158,7 +156,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 		return 0;
 	line.len = span_find(line, '\n');
 	line.len = span_find(line, '\r');
-	if (line.len >= name.len && strncasecmp(line.data, name.data, name.len) == 0) {
+	if (span_case_starts(line, name)) {
 		buf_reset(&r->location);
 		buf_add(&r->location, span_trim(span_from(line, name.len)));
 	}

@@ -6,7 +6,6 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/limit.h"
@@ -40,8 +39,7 @@ static bool is_listed(struct span names, struct span host)
 	while (names.len > 0 && span_cut(&names, '\n', &line)) {
 		line.len = span_find(line, '#');
 		while (span_word(&line, &word))
-			if (word.len == host.len &&
-			    strncasecmp(word.data, host.data, host.len) == 0)
+			if (span_case_equal(word, host))
 				return true;
 	}
 	return false;

@@ -42,11 +42,6 @@ static int on_url(http_parser *parser, const char *at, size_t size)
 	return 0;
 }
 
-static bool is_named(struct span name, const char *wanted)
-{
-	return name.len == strlen(wanted) && strncasecmp(name.data, wanted, name.len) == 0;
-}
-
 uint64_t http_parse_timeout(struct span text)
 {
 	static const struct {
@@ -72,18 +67,19 @@ static void end_header(struct http_parse *p)
 	struct span name = http_parse_span(p->data, p->name);
 	struct span value = http_parse_span(p->data, p->value);
 
-	if (is_named(name, "authorization"))
+	if (span_case_equal(name, SPAN_LITERAL("authorization")))
 		p->authorization = p->value;
-	else if (is_named(name, "origin"))
+	else if (span_case_equal(name, SPAN_LITERAL("origin")))
 		p->origin = p->value;
-	else if (is_named(name, "idempotency-key"))
+	else if (span_case_equal(name, SPAN_LITERAL("idempotency-key")))
 		p->idempotency_key = p->value;
-	else if (is_named(name, "grpc-timeout"))
+	else if (span_case_equal(name, SPAN_LITERAL("grpc-timeout")))
 		p->timeout_ms = http_parse_timeout(value);
-	else if (is_named(name, "grpc-metadata-hasleader") || is_named(name, "hasleader"))
-		p->requires_leader = is_named(value, "true");
-	else if (is_named(name, "expect"))
-		p->wants_continue = is_named(value, "100-continue");
+	else if (span_case_equal(name, SPAN_LITERAL("grpc-metadata-hasleader")) ||
+		 span_case_equal(name, SPAN_LITERAL("hasleader")))
+		p->requires_leader = span_case_equal(value, SPAN_LITERAL("true"));
+	else if (span_case_equal(name, SPAN_LITERAL("expect")))
+		p->wants_continue = span_case_equal(value, SPAN_LITERAL("100-continue"));
 	p->name = p->value = (struct http_part){ .size = 0 };
 	p->is_value = false;
 }
@@ -244,7 +240,7 @@ struct span http_parse_header(struct span header_lines, const char *name)
 	while (span_cut(&header_lines, '\n', &line)) {
 		size_t colon = span_find(line, ':');
 
-		if (colon < line.len && is_named(span_of(line.data, colon), name))
+		if (colon < line.len && span_case_equal(span_of(line.data, colon), span_str(name)))
 			return span_trim(span_from(line, colon + 1));
 	}
 	return SPAN_LITERAL("");

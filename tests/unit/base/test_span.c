@@ -127,3 +127,18 @@ static void test_span__no_word_leaves_the_output_alone(void **state)
 	assert_false(span_word(&rest, &word));
 	assert_span(word, "untouched");
 }
+
+static void test_span__case_is_ignored_only_for_letters(void **state)
+{
+	const struct span text = SPAN_LITERAL("Content-Type");
+
+	(void)state;
+	assert_true(span_case_equal(text, SPAN_LITERAL("CONTENT-type")));
+	assert_false(span_case_equal(text, SPAN_LITERAL("content")));
+	assert_false(span_case_equal(SPAN_LITERAL("["), SPAN_LITERAL("{")));
+	assert_false(span_case_equal(SPAN_LITERAL("\0a"), SPAN_LITERAL("\0b")));
+	assert_true(span_case_starts(text, SPAN_LITERAL("content")));
+	assert_true(span_case_ends(text, SPAN_LITERAL("TYPE")));
+	assert_false(span_case_starts(span_of(text.data, 3), text));
+	assert_false(span_case_ends(span_of(NULL, 0), text));
+}
