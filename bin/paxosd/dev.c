@@ -6,7 +6,6 @@
 #include "dev.h"
 
 #include <errno.h>
-#include <ftw.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -15,6 +14,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "net/socket.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -250,15 +250,6 @@ static void supervise_members(struct dev *d, const sigset_t *signals)
 	}
 }
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
-{
-	(void)st;
-	(void)type;
-	(void)place;
-	(void)remove(path); /* leftovers stay in the temporary directory */
-	return 0;
-}
-
 static void stop_members(struct dev *d)
 {
 	for (size_t i = 0; i < d->count; i++)
@@ -273,7 +264,7 @@ static void stop_members(struct dev *d)
 		(void)fd_close(m->reserved[1]);
 	}
 	if (d->is_temporary)
-		(void)nftw(d->dir, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
+		(void)directory_remove(AT_FDCWD, d->dir); /* leftovers only waste space */
 	buf_release(&d->cluster);
 }
 

@@ -3,7 +3,6 @@
  */
 #include "daemon/config_sources.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/trust.h"
 
@@ -56,44 +56,26 @@ static int compare_paths(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-static int collect_names(struct fragment_list *list, DIR *dir, struct arena *memory,
-			 struct err *err)
-{
-	for (;;) {
-		const struct dirent *entry;
-
-		errno = 0;
-		entry = readdir(dir);
-		if (entry == NULL)
-			return errno == 0 ? 0 : err_set_errno(err, -errno);
-		if (entry->d_name[0] == '.' ||
-		    !span_ends(span_str(entry->d_name), SPAN_LITERAL(".conf")))
-			continue;
-		if (list->count == CONFIG_SOURCES_FRAGMENTS_MAX)
-			return err_set(err, -EINVAL, "it has more than %d fragments",
-				       CONFIG_SOURCES_FRAGMENTS_MAX);
-		list->paths[list->count++] =
-			concatenate(memory, list->directory, "/", entry->d_name);
-	}
-}
-
 static int list_fragments(struct fragment_list *list, struct arena *memory, struct err *err)
 {
-	int fd = trust_open(list->directory, TRUST_CONFIG_DIRECTORY, NULL, err), r;
-	DIR *dir;
+	int fd = trust_open(list->directory, TRUST_CONFIG_DIRECTORY, NULL, err), r = 0;
+	struct directory d;
 
 	if (fd < 0)
 		return fd == -ENOENT ? 0 : fd;
-	dir = fdopendir(fd);
-	if (dir == NULL) {
-		r = err_set_errno(err, -errno);
-		(void)fd_close(fd); /* read-only */
-		return r;
+	d = directory_of_fd(fd);
+	while (r == 0 && directory_next(&d)) {
+		if (d.name[0] == '.' || !span_ends(span_str(d.name), SPAN_LITERAL(".conf")))
+			continue;
+		if (list->count == CONFIG_SOURCES_FRAGMENTS_MAX)
+			r = err_set(err, -EINVAL, "it has more than %d fragments",
+				    CONFIG_SOURCES_FRAGMENTS_MAX);
+		else
+			list->paths[list->count++] =
+				concatenate(memory, list->directory, "/", d.name);
 	}
-	r = collect_names(list, dir, memory, err);
-	(void)closedir(dir); /* read-only */
 	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_paths);
-	return r;
+	return directory_close(&d) < 0 ? err_set_errno(err, d.error) : r;
 }
 
 static int read_fragments(struct config_sources *sources, const char *path, struct err *err)

@@ -4,13 +4,12 @@
  */
 #include "daemon/process_metrics.h"
 
-#include <dirent.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/num.h"
+#include "os/directory.h"
 #include "os/file.h"
 
 #include "base/banned.h"
@@ -39,29 +38,9 @@ static void write_cpu_time(struct metrics_writer *w)
 	metrics_sample_seconds(w, NULL, 0, timeval_us(usage.ru_utime) + timeval_us(usage.ru_stime));
 }
 
-/* Return the number of open descriptors, or 0 if it is unknown. */
-static uint64_t count_descriptors(void)
-{
-	static const char path[] = "/proc/self/fd";
-	uint64_t count = 0;
-	struct stat st;
-	DIR *directory;
-
-	/* Since Linux 6.2 the size is the count, which saves listing thousands of connections. */
-	if (stat(path, &st) == 0 && st.st_size > 0)
-		return (uint64_t)st.st_size;
-	directory = opendir(path);
-	if (directory == NULL)
-		return 0;
-	for (const struct dirent *e = readdir(directory); e != NULL; e = readdir(directory))
-		count += e->d_name[0] != '.';
-	(void)closedir(directory); /* it was only read */
-	return count == 0 ? 0 : count - 1; /* without the directory's own descriptor */
-}
-
 static void write_descriptors(struct metrics_writer *w)
 {
-	uint64_t count = count_descriptors();
+	uint64_t count = directory_count_descriptors();
 	struct rlimit files;
 
 	if (count > 0)

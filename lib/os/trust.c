@@ -6,7 +6,6 @@
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "os/trust.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
@@ -18,6 +17,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/safe_path.h"
@@ -237,27 +237,22 @@ static int check_entry(const char *path, const struct stat *st, struct tree_walk
 
 static int check_children(const char *dir, struct tree_walk walk, struct err *err)
 {
-	DIR *stream = opendir(dir);
-	const struct dirent *entry;
+	struct directory d = directory_open(AT_FDCWD, dir);
 	int r = 0;
 
-	/* A directory may have been removed just now, or be root's, such as lost+found. */
-	if (stream == NULL)
-		return errno == ENOENT || errno == EACCES ? 0 : err_set_errno(err, -errno);
-	while (r == 0 && (entry = readdir(stream)) != NULL) {
+	while (r == 0 && directory_next(&d)) {
+		char *path = path_join(span_str(dir), span_str(d.name));
 		struct stat st;
-		char *path;
 
-		if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-			continue;
-		path = path_join(span_str(dir), span_str(entry->d_name));
 		if (lstat(path, &st) == 0)
 			r = check_entry(path, &st, walk, err);
 		else if (errno != ENOENT)
 			r = err_set_errno(err, -errno);
 		mem_free(path);
 	}
-	(void)closedir(stream);
+	/* A directory may have been removed just now, or be root's, such as lost+found. */
+	if (directory_close(&d) < 0 && d.error != -ENOENT && d.error != -EACCES)
+		return err_set_errno(err, d.error);
 	return r;
 }
 

@@ -7,7 +7,6 @@
  */
 #include "storage/snapshot_file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
@@ -21,6 +20,7 @@
 #include "codec/archive/gz.h"
 #include "codec/crc/crc.h"
 #include "codec/wire.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -229,52 +229,39 @@ static bool name_index(const char *name, uint64_t *index_out, const char **end_o
 
 uint64_t snapshot_find(const char *dir, uint64_t below)
 {
-	DIR *stream = opendir(dir);
-	const struct dirent *entry;
+	struct directory d = directory_open(AT_FDCWD, dir);
 	uint64_t found = 0, index;
 	const char *end;
 
-	if (stream == NULL) {
-		if (errno != ENOENT)
-			log_warning("cannot list snapshots in %s: %s", dir, strerror(errno));
-		return 0;
-	}
-	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0)
-		if (name_index(entry->d_name, &index, &end) && *end == '\0' && index < below &&
+	while (directory_next(&d))
+		if (name_index(d.name, &index, &end) && *end == '\0' && index < below &&
 		    index > found)
 			found = index;
-	if (errno != 0)
-		log_warning("cannot list snapshots in %s: %s", dir, strerror(errno));
-	(void)closedir(stream);
+	if (directory_close(&d) < 0 && d.error != -ENOENT)
+		log_warning("cannot list snapshots in %s: %s", dir, strerror(-d.error));
 	return found;
+}
+
+/* Remove the files below an index, and unfinished ones if asked. A later call retries failures. */
+static void remove_files(const char *dir, uint64_t below, bool removes_unfinished)
+{
+	struct directory d = directory_open(AT_FDCWD, dir);
+	uint64_t index;
+	const char *end;
+
+	while (directory_next(&d))
+		if (name_index(d.name, &index, &end) &&
+		    (index < below || (removes_unfinished && strcmp(end, ".new") == 0)))
+			(void)unlinkat(d.fd, d.name, 0);
+	(void)directory_close(&d);
 }
 
 void snapshot_clean(const char *dir, uint64_t below)
 {
-	DIR *stream = opendir(dir);
-	const struct dirent *entry;
-	uint64_t index;
-	const char *end;
-
-	while (stream != NULL && (entry = readdir(stream)) != NULL)
-		if (name_index(entry->d_name, &index, &end) && index < below)
-			/* Retried on the next call. */
-			(void)unlinkat(dirfd(stream), entry->d_name, 0);
-	if (stream != NULL)
-		(void)closedir(stream);
+	remove_files(dir, below, false);
 }
 
 void snapshot_sweep(const char *dir)
 {
-	DIR *stream = opendir(dir);
-	const struct dirent *entry;
-	uint64_t index;
-	const char *end;
-
-	while (stream != NULL && (entry = readdir(stream)) != NULL)
-		if (name_index(entry->d_name, &index, &end) && strcmp(end, ".new") == 0)
-			/* Retried on the next call. */
-			(void)unlinkat(dirfd(stream), entry->d_name, 0);
-	if (stream != NULL)
-		(void)closedir(stream);
+	remove_files(dir, 0, true);
 }

@@ -5,7 +5,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "codec/bolt/bolt_read.h"
 #include "core/kv/snapshot.h"
 #include "os/clock.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -172,15 +172,6 @@ static int write_directories(const struct seed *seed, const char *top, struct er
 	return r;
 }
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *place)
-{
-	(void)st;
-	(void)type;
-	(void)place;
-	(void)remove(path); /* leftovers are recognizable by their name */
-	return 0;
-}
-
 /* Write all directories under a temporary name, then rename it to dir. */
 static int write_all(const struct seed *seed, const char *dir, struct err *err)
 {
@@ -201,8 +192,8 @@ static int write_all(const struct seed *seed, const char *dir, struct err *err)
 			if (r < 0)
 				err_set_errno(err, r);
 		}
-		if (r < 0)
-			(void)nftw(name.data, remove_entry, 16, FTW_DEPTH | FTW_PHYS);
+		if (r < 0) /* leftovers are recognizable by their name */
+			(void)directory_remove(AT_FDCWD, name.data);
 	}
 	if (r < 0)
 		(void)err_wrap(err, r, "cannot create %s", dir);

@@ -5,7 +5,6 @@
  */
 #include "integrity/par2/blocks.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <string.h>
 
@@ -13,6 +12,7 @@
 #include "base/path.h"
 #include "collections/map.h"
 #include "integrity/par2/block_scan.h"
+#include "os/directory.h"
 #include "os/log.h"
 #include "os/thread_pool.h"
 
@@ -222,12 +222,11 @@ static void add_source(struct blocks *b, const char *path)
 static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 {
 	char *directory = path_dir(b->sources[file]);
-	DIR *dir = subtree_list(b->volumes->tree, directory);
-	const struct dirent *entry;
+	struct directory dir = subtree_list(b->volumes->tree, directory);
 	struct stat st;
 
-	while (dir != NULL && (entry = readdir(dir)) != NULL) {
-		char *path = path_join(span_str(directory), span_str(entry->d_name));
+	while (directory_next(&dir)) {
+		char *path = path_join(span_str(directory), span_str(dir.name));
 
 		if (map_find(known, span_str(path)) == NULL &&
 		    subtree_lstat(b->volumes->tree, path, &st) == 0 && S_ISREG(st.st_mode) &&
@@ -235,8 +234,7 @@ static void add_siblings(struct blocks *b, const struct map *known, size_t file)
 			add_source(b, path);
 		mem_free(path);
 	}
-	if (dir != NULL)
-		(void)closedir(dir); /* read-only */
+	(void)directory_close(&dir); /* unlisted files are not searched */
 	mem_free(directory);
 }
 

@@ -4,7 +4,6 @@
 #include "integrity/par2/volumes.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -17,6 +16,7 @@
 #include "integrity/par2/packets.h"
 #include "integrity/repair/repair_rules.h"
 #include "integrity/scan/unicode_names.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -93,28 +93,24 @@ char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)
 	const char *start = path_name(stem);
 	size_t start_size = strlen(start);
 	char **paths = NULL;
-	DIR *dir = subtree_list(tree, directory);
-	const struct dirent *entry;
+	struct directory dir = subtree_list(tree, directory);
 
 	*count = 0;
-	while (dir != NULL && (entry = readdir(dir)) != NULL) {
-		size_t size = strlen(entry->d_name);
+	while (directory_next(&dir)) {
+		size_t size = strlen(dir.name);
 		bool is_volume = size >= start_size + 5 &&
-				 memcmp(entry->d_name, start, start_size) == 0 &&
-				 entry->d_name[start_size] == '.' &&
-				 strcasecmp(entry->d_name + size - 5, ".par2") == 0;
+				 memcmp(dir.name, start, start_size) == 0 &&
+				 dir.name[start_size] == '.' &&
+				 strcasecmp(dir.name + size - 5, ".par2") == 0;
 
-		if (!is_volume ||
-		    (size > start_size + 5 && !is_numbered(entry->d_name + start_size)))
+		if (!is_volume || (size > start_size + 5 && !is_numbered(dir.name + start_size)))
 			continue;
 		paths = mem_resize(paths, *count + 1, sizeof(*paths));
-		paths[(*count)++] =
-			strcmp(directory, ".") == 0 && stem == start
-				? mem_copy(entry->d_name, size)
-				: path_join(span_str(directory), span_str(entry->d_name));
+		paths[(*count)++] = strcmp(directory, ".") == 0 && stem == start
+					    ? mem_copy(dir.name, size)
+					    : path_join(span_str(directory), span_str(dir.name));
 	}
-	if (dir != NULL)
-		(void)closedir(dir); /* read-only */
+	(void)directory_close(&dir); /* unlisted volumes count as missing */
 	mem_free(directory);
 	if (*count > 0)
 		qsort(paths, *count, sizeof(*paths), compare_strings);

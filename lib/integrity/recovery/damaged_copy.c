@@ -4,7 +4,6 @@
  */
 #include "integrity/recovery/damaged_copy.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -15,6 +14,7 @@
 #include "integrity/repair/restore.h"
 #include "integrity/repair/restore_access.h"
 #include "integrity/scan/subtree.h"
+#include "os/directory.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -28,18 +28,10 @@ enum {
 
 static bool is_empty(int dir_fd)
 {
-	int fd = fd_open_at(dir_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-	unsigned count = 0;
+	struct directory d = directory_open(dir_fd, ".");
+	bool has_entry = directory_next(&d);
 
-	if (dir == NULL) {
-		(void)fd_close(fd); /* read-only descriptor */
-		return false;
-	}
-	while (count <= 2 && readdir(dir) != NULL)
-		count++;
-	(void)closedir(dir); /* read-only */
-	return count <= 2; /* "." and ".." */
+	return directory_close(&d) == 0 && !has_entry;
 }
 
 /* Open or create a directory, or create a file. Return -EEXIST if the name is taken. */

@@ -4,7 +4,6 @@
  */
 #include "integrity/recovery/set_files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -16,6 +15,7 @@
 #include "codec/manifest/par2.h"
 #include "integrity/recovery/member_packet.h"
 #include "integrity/scan/subtree.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -75,27 +75,21 @@ static void add_files(struct recovery *r, char **names, size_t count)
 
 int set_files_list(struct recovery *r)
 {
-	DIR *dir = subtree_list(&subtree_own, r->directory);
+	struct directory dir = subtree_list(&subtree_own, r->directory);
 	struct arena arena = ARENA_INIT;
-	const struct dirent *entry;
 	size_t count = 0, cap = 0;
 	char **names = NULL;
-	int error;
 
-	if (dir == NULL)
-		return -errno;
-	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
-		if (!is_set_file(entry->d_name))
+	while (directory_next(&dir)) {
+		if (!is_set_file(dir.name))
 			continue;
 		names = mem_room(names, count, &cap, sizeof(*names));
-		names[count++] = arena_copy(&arena, span_str(entry->d_name));
+		names[count++] = arena_copy(&arena, span_str(dir.name));
 	}
-	error = -errno;
-	(void)closedir(dir); /* read-only */
 	add_files(r, names, count);
 	mem_free(names);
 	arena_release(&arena);
-	return error;
+	return directory_close(&dir);
 }
 
 static int read_packet(int fd, struct buf *body)
@@ -194,16 +188,14 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 
 void set_files_remove_temporary(const char *directory)
 {
-	DIR *dir = subtree_list(&subtree_own, directory);
-	const struct dirent *entry;
+	struct directory dir = subtree_list(&subtree_own, directory);
 
-	while (dir != NULL && (entry = readdir(dir)) != NULL) {
-		struct span name = span_str(entry->d_name);
+	while (directory_next(&dir)) {
+		struct span name = span_str(dir.name);
 
 		if (span_starts(name, SPAN_LITERAL(".holdfast-")) &&
 		    span_ends(name, SPAN_LITERAL(".tmp")))
-			(void)unlinkat(dirfd(dir), entry->d_name, 0); /* it only wastes space */
+			(void)unlinkat(dir.fd, dir.name, 0); /* it only wastes space */
 	}
-	if (dir != NULL)
-		(void)closedir(dir); /* read-only */
+	(void)directory_close(&dir); /* the next run tries again */
 }

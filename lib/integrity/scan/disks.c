@@ -3,7 +3,6 @@
  */
 #include "integrity/scan/disks.h"
 
-#include <dirent.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "os/directory.h"
 #include "os/file.h"
 
 #include "base/banned.h"
@@ -95,18 +95,15 @@ static bool is_spinning(const char *directory)
 static char *find_parent_device(const char *directory)
 {
 	char *members, *first = NULL;
-	const struct dirent *entry;
-	DIR *dir;
+	struct directory d;
 
 	if (has_file(directory, "partition"))
 		return path_dir(directory);
 	members = path_join(span_str(directory), SPAN_LITERAL("slaves"));
-	dir = opendir(members);
-	while (dir != NULL && first == NULL && (entry = readdir(dir)) != NULL)
-		if (entry->d_name[0] != '.')
-			first = path_join(span_str(members), span_str(entry->d_name));
-	if (dir != NULL)
-		(void)closedir(dir); /* read-only */
+	d = directory_open(AT_FDCWD, members);
+	if (directory_next(&d))
+		first = path_join(span_str(members), span_str(d.name));
+	(void)directory_close(&d); /* without members, it is a whole disk */
 	mem_free(members);
 	return first;
 }

@@ -4,7 +4,6 @@
  */
 #include "integrity/scan/hash_pool.h"
 
-#include <dirent.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -12,6 +11,7 @@
 #include "base/mem.h"
 #include "integrity/scan/hash_source.h"
 #include "os/clock.h"
+#include "os/directory.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -21,7 +21,7 @@ enum {
 	LOOK_AHEAD = 32, /* number of files to prefetch */
 	READERS = 16, /* minimum default thread count when prefetching is not possible */
 	FLUSH_EVERY_MS = 200,
-	OWN_FILES = 8
+	OWN_FILES = 11
 };
 
 struct hash_pool {
@@ -38,17 +38,11 @@ struct hash_pool {
 /* Return how many more files may be opened, leaving OWN_FILES descriptors in reserve. */
 static uint64_t count_free_descriptors(void)
 {
-	uint64_t used = OWN_FILES;
+	uint64_t used = OWN_FILES + directory_count_descriptors();
 	struct rlimit files;
-	DIR *inherited;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
 		return UINT64_MAX;
-	inherited = opendir("/proc/self/fd");
-	while (inherited != NULL && readdir(inherited) != NULL)
-		used++;
-	if (inherited != NULL)
-		(void)closedir(inherited); /* read-only */
 	return files.rlim_cur > used ? files.rlim_cur - used : 1;
 }
 

@@ -329,18 +329,9 @@ int subtree_open_parent(const struct subtree *t, const char *name)
 	return fd;
 }
 
-DIR *subtree_list(const struct subtree *t, const char *directory)
+struct directory subtree_list(const struct subtree *t, const char *directory)
 {
-	int fd = subtree_open(t, directory, O_RDONLY | O_DIRECTORY | O_NONBLOCK);
-	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
-
-	if (stream == NULL) {
-		int error = fd < 0 ? -fd : errno;
-
-		(void)fd_close(fd); /* read-only descriptor */
-		errno = error;
-	}
-	return stream;
+	return directory_of_fd(subtree_open(t, directory, O_RDONLY | O_DIRECTORY | O_NONBLOCK));
 }
 
 /* --- Examining and changing entries. */

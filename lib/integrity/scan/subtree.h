@@ -18,7 +18,6 @@
 #ifndef INTEGRITY_SCAN_SUBTREE_H
 #define INTEGRITY_SCAN_SUBTREE_H
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -27,6 +26,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "collections/map.h"
+#include "os/directory.h"
 
 /*
  * The symbolic links that are followed for reading. subtree_open_parent follows none in any tree.
@@ -103,8 +103,8 @@ int subtree_open_regular(const struct subtree *t, const char *name, struct stat 
 int subtree_open_parent(const struct subtree *t, const char *name)
 	__attribute__((warn_unused_result));
 
-/* Like opendir(3): return NULL with errno set on failure. */
-DIR *subtree_list(const struct subtree *t, const char *directory);
+/* Start listing a directory. The caller ends the listing with directory_close. */
+struct directory subtree_list(const struct subtree *t, const char *directory);
 
 /* Like stat(2) and lstat(2). */
 int subtree_stat(const struct subtree *t, const char *name, struct stat *st);

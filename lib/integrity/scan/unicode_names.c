@@ -5,7 +5,6 @@
  */
 #include "integrity/scan/unicode_names.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -18,6 +17,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
+#include "os/directory.h"
 #include "os/dynlib.h"
 #include "os/log.h"
 
@@ -112,13 +112,10 @@ static bool make_key(struct buf *key, struct span directory, struct span entry)
 /* Record the entries of a directory, whose path is empty or ends with a slash. */
 static void read_directory(struct unicode_names *u, const struct buf *directory, struct buf *key)
 {
-	DIR *stream = subtree_list(u->tree, directory->size == 0 ? "." : directory->data);
-	const struct dirent *entry;
+	struct directory dir = subtree_list(u->tree, directory->size == 0 ? "." : directory->data);
 
-	if (stream == NULL)
-		return; /* the caller reports the listed file as missing */
-	while ((entry = readdir(stream)) != NULL) {
-		struct span name = span_str(entry->d_name);
+	while (directory_next(&dir)) {
+		struct span name = span_str(dir.name);
 
 		if (!make_key(key, buf_span(directory), name))
 			continue;
@@ -126,7 +123,7 @@ static void read_directory(struct unicode_names *u, const struct buf *directory,
 		if (!map_add(&u->variants, buf_span(key), *map_find(&u->spellings, name)))
 			*map_find(&u->variants, buf_span(key)) = AMBIGUOUS;
 	}
-	(void)closedir(stream); /* read-only */
+	(void)directory_close(&dir); /* the caller reports the listed file as missing */
 }
 
 /* Return the only entry of a directory that is equivalent to `component`, or an empty span. */

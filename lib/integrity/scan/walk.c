@@ -21,6 +21,7 @@
 #include "collections/map.h"
 #include "collections/text_sort.h"
 #include "integrity/scan/sidecars.h"
+#include "os/directory.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -60,14 +61,10 @@ static void report_skipped(const struct walker *w, const char *path, const char 
 		log_warning("%s: skipped: %s", path, why);
 }
 
-static void add_name(struct walk_directory *f, const struct dirent *entry)
+static void add_name(struct walk_directory *f, const char *name, unsigned char type)
 {
-	const char *name = entry->d_name;
-
-	if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
-		return;
 	f->offsets = mem_room(f->offsets, f->count, &f->cap, sizeof(f->offsets[0]));
-	buf_add_char(&f->names, (char)entry->d_type);
+	buf_add_char(&f->names, (char)type);
 	f->offsets[f->count] = (uint32_t)f->names.size;
 	buf_add(&f->names, span_of(name, strlen(name) + 1));
 	f->count += buf_error(&f->names) == 0;
@@ -88,28 +85,16 @@ static bool is_ancestor(const struct walker *w, const struct stat *st)
  */
 static void push_directory(struct walker *w, char *path, const struct stat *st)
 {
-	DIR *stream = subtree_list(w->config->tree, path);
+	struct directory d = subtree_list(w->config->tree, path);
 	struct walk_directory f = { .path = path,
 				    .names = BUF_INIT(UINT32_MAX),
 				    .device = st->st_dev,
 				    .inode = st->st_ino };
 
-	if (stream == NULL)
-		report_failure(w, path, errno);
-	while (stream != NULL) {
-		const struct dirent *entry;
-
-		errno = 0;
-		entry = readdir(stream);
-		if (entry == NULL) {
-			if (errno != 0)
-				report_failure(w, path, errno);
-			break;
-		}
-		add_name(&f, entry);
-	}
-	if (stream != NULL)
-		(void)closedir(stream); /* read-only */
+	while (directory_next(&d))
+		add_name(&f, d.name, d.type);
+	if (directory_close(&d) < 0)
+		report_failure(w, path, -d.error);
 	if (buf_error(&f.names) < 0)
 		report_failure(w, path, EOVERFLOW);
 	text_sort(f.names.data, f.offsets, (uint32_t)f.count);

@@ -6,7 +6,6 @@
  */
 #include "integrity/update/mount_points.h"
 
-#include <dirent.h>
 #include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -17,6 +16,7 @@
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/manifest_tree.h"
 #include "integrity/scan/path_aliases.h"
+#include "os/directory.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -201,16 +201,10 @@ static void count_file(struct search *s, const struct manifest_edit_line *line,
 
 static bool has_entries(const struct subtree *tree, const char *path)
 {
-	DIR *directory = subtree_list(tree, path);
-	const struct dirent *e;
-	bool has_any = false;
+	struct directory d = subtree_list(tree, path);
+	bool has_any = directory_next(&d);
 
-	if (directory == NULL)
-		return false;
-	while (!has_any && (e = readdir(directory)) != NULL)
-		has_any = strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0;
-	(void)closedir(directory); /* read-only */
-	return has_any;
+	return directory_close(&d) == 0 && has_any;
 }
 
 static bool is_suspect(const struct subtree *tree, const struct candidate *c, const char *path)

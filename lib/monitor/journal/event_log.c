@@ -9,7 +9,6 @@
  */
 #include "monitor/journal/event_log.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -25,6 +24,7 @@
 #include "codec/crc/crc.h"
 #include "net/writer.h"
 #include "os/clock.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/file_lock.h"
@@ -81,25 +81,19 @@ static uint64_t rotated_file_number(const char *name)
 /* Find the lowest and highest numbers of the rotated files. If there are none, *first > *last. */
 static int find_files(const char *directory, uint64_t *first, uint64_t *last)
 {
-	DIR *dir = opendir(directory);
-	struct dirent *entry;
-	int r;
+	struct directory d = directory_open(AT_FDCWD, directory);
 
 	*first = UINT64_MAX;
 	*last = 0;
-	if (dir == NULL)
-		return -errno;
-	for (errno = 0; (entry = readdir(dir)) != NULL; errno = 0) {
-		uint64_t number = rotated_file_number(entry->d_name);
+	while (directory_next(&d)) {
+		uint64_t number = rotated_file_number(d.name);
 
 		if (number == 0)
 			continue;
 		*first = number < *first ? number : *first;
 		*last = number > *last ? number : *last;
 	}
-	r = -errno;
-	(void)closedir(dir);
-	return r;
+	return directory_close(&d);
 }
 
 /* Call each for every line with a valid checksum. *size_out excludes a partial last line. */

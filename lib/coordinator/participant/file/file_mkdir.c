@@ -13,6 +13,7 @@
 #include "base/path.h"
 #include "coordinator/participant/file/file_owner.h"
 #include "coordinator/participant/file/file_tree.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/permissions.h"
 
@@ -188,7 +189,7 @@ int file_mkdir_install(int dir_fd, const char *staged, const char *target)
 int file_mkdir_discard(int dir_fd, const char *staged)
 {
 	int holder = file_mkdir_open_holder(dir_fd, staged);
-	int r = holder < 0 ? 0 : file_tree_remove(holder, FILE_MKDIR_ENTRY);
+	int r = holder < 0 ? 0 : directory_remove(holder, FILE_MKDIR_ENTRY);
 
 	(void)fd_close(holder); /* the removal need not be durable */
 	return r == 0 && unlinkat(dir_fd, staged, AT_REMOVEDIR) < 0 ? -errno : r;

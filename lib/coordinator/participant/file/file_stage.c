@@ -13,7 +13,6 @@
  */
 #include "coordinator/participant/file/file_stage.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -33,8 +32,8 @@
 #include "coordinator/participant/file/file_list.h"
 #include "coordinator/participant/file/file_mkdir.h"
 #include "coordinator/participant/file/file_owner.h"
-#include "coordinator/participant/file/file_tree.h"
 #include "coordinator/participant/file/file_validate.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
 #include "os/permissions.h"
@@ -454,7 +453,7 @@ static int show_change(struct root *root, const struct file_view *view, const st
 
 static int remove_view(struct root *root, const char *id)
 {
-	return file_tree_remove(root->lists_fd, join(&root->arena, VIEW_PREFIX, id, ""));
+	return directory_remove(root->lists_fd, join(&root->arena, VIEW_PREFIX, id, ""));
 }
 
 /* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
@@ -857,29 +856,22 @@ static void remove_stale_draft(struct root *root, const char *draft)
 
 static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
 {
-	int fd = root->lists_fd < 0 ? root->lists_fd
-				    : fd_open_at(root->lists_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
-	const struct dirent *entry;
-	int r;
+	struct directory d;
 
-	if (stream == NULL) {
-		(void)fd_close(fd);
-		return fd < 0 ? fd : -ENOMEM;
-	}
-	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
-		struct span id = span_str(entry->d_name);
+	if (root->lists_fd < 0)
+		return root->lists_fd;
+	d = directory_open(root->lists_fd, ".");
+	while (directory_next(&d)) {
+		struct span id = span_str(d.name);
 
 		if (span_ends(id, span_str(DRAFT)))
-			remove_stale_draft(root, entry->d_name);
+			remove_stale_draft(root, d.name);
 		else if (span_ends(id, span_str(RENAMED)))
 			fn(arg, span_of(id.data, id.len - strlen(RENAMED)));
 		else if (id.data[0] != '.')
 			fn(arg, id);
 	}
-	r = -errno;
-	(void)closedir(stream);
-	return r;
+	return directory_close(&d);
 }
 
 int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)

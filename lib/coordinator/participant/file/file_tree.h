@@ -22,16 +22,9 @@ int file_tree_open_parent(int dir_fd, const char *path) __attribute__((warn_unus
 typedef int file_tree_fn(void *arg, int dir_fd, const char *name);
 
 /*
- * Call fn for each entry of a directory except "." and "..", until it returns a negative errno.
- * Return 0, that errno, or the error of reading the directory.
+ * Call fn for each entry of a directory except "." and "..", until it returns a negative errno
+ * instead of 0. Return 0, that errno, or the error of reading the directory.
  */
 int file_tree_each(int dir_fd, file_tree_fn *fn, void *arg) __attribute__((warn_unused_result));
-
-/*
- * Remove `name` and everything below it. No other user may be able to rename entries of dir_fd,
- * because that user could substitute another tree. Return 0, also if the entry does not exist, or
- * a negative errno.
- */
-int file_tree_remove(int dir_fd, const char *name);
 
 #endif

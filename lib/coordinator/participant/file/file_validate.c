@@ -20,6 +20,7 @@
 #include "base/path.h"
 #include "client/open/options.h"
 #include "coordinator/participant/file/file_tree.h"
+#include "os/directory.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/trust.h"
@@ -212,7 +213,7 @@ int file_view_replace(const struct file_view *view, const char *path, int from_f
 				  .fd = file_tree_open_parent(view->fd, path),
 				  .err = err,
 				  .is_reported = &is_reported };
-	int r = to.fd < 0 ? to.fd : file_tree_remove(to.fd, path_name(path));
+	int r = to.fd < 0 ? to.fd : directory_remove(to.fd, path_name(path));
 
 	for (const char *c = path; *c != '\0'; c++)
 		to.depth += *c == '/';

@@ -3,7 +3,6 @@
  */
 #include "coordinator/participant/hook/hook_data.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -13,6 +12,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "os/directory.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -107,14 +107,12 @@ int hook_data_write_outputs(const char *path, const struct participant_call *cal
 
 void hook_data_remove_outputs(const char *path)
 {
-	DIR *directory = opendir(path);
+	struct directory d = directory_open(AT_FDCWD, path);
 
-	if (directory == NULL)
-		return;
-	for (const struct dirent *e = readdir(directory); e != NULL; e = readdir(directory))
-		(void)unlinkat(dirfd(directory), e->d_name, 0); /* fails for "." and ".." */
-	closedir(directory);
-	(void)rmdir(path); /* the hook may have created a subdirectory */
+	while (directory_next(&d))
+		(void)unlinkat(d.fd, d.name, 0); /* fails for a subdirectory */
+	if (directory_close(&d) == 0)
+		(void)rmdir(path); /* the hook may have created a subdirectory */
 }
 
 int hook_data_open_input(struct span input)
