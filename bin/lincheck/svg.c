@@ -15,6 +15,7 @@
 #include "base/utf8.h"
 #include "codec/svg.h"
 #include "codec/xml.h"
+#include "collections/compare.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -122,13 +123,6 @@ static void add_label(struct buf *b, const struct history *h, const struct histo
 
 /* --- Layout */
 
-static int compare_positions(const void *a, const void *b)
-{
-	const uint32_t *one = a, *two = b;
-
-	return *one < *two ? -1 : *one > *two;
-}
-
 /* Return the number of drawn events before a position. */
 static size_t rank(const struct drawing *d, uint32_t position)
 {
@@ -182,7 +176,7 @@ static void lay_out(struct drawing *d)
 			d->rows[d->row_count++] = op->process;
 	}
 	if (d->position_count > 0)
-		qsort(d->positions, d->position_count, sizeof(d->positions[0]), compare_positions);
+		qsort(d->positions, d->position_count, sizeof(d->positions[0]), compare_u32);
 }
 
 /* --- Drawing */

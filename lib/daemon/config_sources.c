@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "collections/compare.h"
 #include "os/directory.h"
 #include "os/fd.h"
 #include "os/trust.h"
@@ -51,11 +52,6 @@ struct fragment_list {
 	size_t count;
 };
 
-static int compare_paths(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int list_fragments(struct fragment_list *list, struct arena *memory, struct err *err)
 {
 	int fd = trust_open(list->directory, TRUST_CONFIG_DIRECTORY, NULL, err), r = 0;
@@ -74,7 +70,7 @@ static int list_fragments(struct fragment_list *list, struct arena *memory, stru
 			list->paths[list->count++] =
 				concatenate(memory, list->directory, "/", d.name);
 	}
-	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_paths);
+	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_strings);
 	return directory_close(&d) < 0 ? err_set_errno(err, d.error) : r;
 }
 

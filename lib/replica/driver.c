@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "codec/wire.h"
+#include "collections/compare.h"
 #include "trace/trace.h"
 
 #include "base/banned.h"
@@ -65,13 +66,6 @@ uint64_t replica_driver_deadline_ms(const struct replica_driver *driver)
 
 	return deadline_ms > UINT64_MAX - driver->stalled_ms ? UINT64_MAX
 							     : deadline_ms + driver->stalled_ms;
-}
-
-static int compare_u64(const void *a, const void *b)
-{
-	const uint64_t *x = a, *y = b;
-
-	return (*x > *y) - (*x < *y);
 }
 
 /*

@@ -19,6 +19,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/splitmix.h"
+#include "collections/compare.h"
 
 #include "base/banned.h"
 
@@ -38,16 +39,9 @@ static bool is_register(enum history_kind kind)
 	return kind == HISTORY_READ || kind == HISTORY_WRITE || kind == HISTORY_SWAP;
 }
 
-static int compare_words(const void *a, const void *b)
-{
-	const uint64_t *one = a, *two = b;
-
-	return compare_numbers(*one, *two);
-}
-
 static uint32_t number_of(const uint64_t *sorted, size_t count, uint64_t value)
 {
-	const uint64_t *found = bsearch(&value, sorted, count, sizeof(value), compare_words);
+	const uint64_t *found = bsearch(&value, sorted, count, sizeof(value), compare_u64);
 
 	assert(found != NULL);
 	return (uint32_t)(found - sorted);
@@ -145,7 +139,7 @@ static void init_values(struct search_state *s)
 		sorted[count++] = op->second;
 		sorted[count++] = op->out;
 	}
-	qsort(sorted, count, sizeof(sorted[0]), compare_words);
+	qsort(sorted, count, sizeof(sorted[0]), compare_u64);
 	s->value_count = (uint32_t)count; /* includes duplicates, of which only one is used */
 	for (uint32_t i = 0; i < s->completed_count; i++)
 		number_values(sorted, count, &s->completed[i]);

@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "collections/compare.h"
 
 #include "base/banned.h"
 
@@ -41,13 +42,6 @@ static bool is_broken(struct window_search *s, const struct history_slice *slice
 	return answer.verdict == HISTORY_BROKEN;
 }
 
-static int compare_positions(const void *a, const void *b)
-{
-	const uint32_t *one = a, *two = b;
-
-	return *one < *two ? -1 : *one > *two;
-}
-
 /*
  * Find the earliest end, among the positions just after a return. The history is known to be
  * linearizable up to reached.
@@ -63,7 +57,7 @@ static void find_end(struct window_search *s, uint32_t reached)
 		if (part->ops[i].returned != HISTORY_NEVER)
 			ends[count++] = part->ops[i].returned + 1;
 	assert(count > 0); /* a history without returns is always linearizable */
-	qsort(ends, count, sizeof(ends[0]), compare_positions);
+	qsort(ends, count, sizeof(ends[0]), compare_u32);
 	while (low + 1 < count && ends[low] <= reached)
 		low++;
 	for (high = low; high < count - 1; step *= 2) { /* the last end is known to fail */
@@ -103,7 +97,7 @@ static void find_start(struct window_search *s)
 		if (part->ops[i].returned < slice.end)
 			starts[count++] = part->ops[i].returned + 1;
 	}
-	qsort(starts, count, sizeof(starts[0]), compare_positions);
+	qsort(starts, count, sizeof(starts[0]), compare_u32);
 	slice.initial = (struct history_state){ .is_free = true };
 	/* The slice from starts[high] is always linearizable. Initially it is empty. */
 	for (high = count - 1;; step *= 2) {

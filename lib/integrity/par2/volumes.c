@@ -13,6 +13,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "collections/compare.h"
 #include "integrity/par2/packets.h"
 #include "integrity/repair/repair_rules.h"
 #include "integrity/scan/unicode_names.h"
@@ -80,11 +81,6 @@ char *volumes_stem(const char *path)
 	    memchr(volume, '+', stem.len - (size_t)(volume - stem.data)) != NULL)
 		stem.len = (size_t)(volume - stem.data);
 	return mem_copy(stem.data, stem.len);
-}
-
-static int compare_strings(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/manifest/par2.h"
+#include "collections/compare.h"
 #include "integrity/recovery/member_packet.h"
 #include "integrity/scan/subtree.h"
 #include "os/directory.h"
@@ -50,11 +51,6 @@ static bool is_set_file(const char *name)
 	if (strncmp(name, ".vol", 4) == 0)
 		name += 4 + strspn(name + 4, "0123456789+");
 	return strcmp(name, ".par2") == 0;
-}
-
-static int compare_strings(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 static void add_files(struct recovery *r, char **names, size_t count)

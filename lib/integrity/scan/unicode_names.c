@@ -17,6 +17,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
+#include "collections/compare.h"
 #include "os/directory.h"
 #include "os/dynlib.h"
 #include "os/log.h"
@@ -193,13 +194,6 @@ static void look_up(struct unicode_names *u, struct span name, struct name_looku
 		l->respelled_size = 0;
 }
 
-static int compare_hashes(const void *a, const void *b)
-{
-	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
-
-	return x < y ? -1 : x > y;
-}
-
 /* Return whether a path is a listed name, or a directory in one. */
 static bool is_listed(struct unicode_names *u, struct span path)
 {
@@ -208,9 +202,9 @@ static bool is_listed(struct unicode_names *u, struct span path)
 	if (u->listed_count == 0)
 		return false;
 	if (!u->is_sorted)
-		qsort(u->listed, u->listed_count, sizeof(hash), compare_hashes);
+		qsort(u->listed, u->listed_count, sizeof(hash), compare_u64);
 	u->is_sorted = true;
-	return bsearch(&hash, u->listed, u->listed_count, sizeof(hash), compare_hashes) != NULL;
+	return bsearch(&hash, u->listed, u->listed_count, sizeof(hash), compare_u64) != NULL;
 }
 
 /* Reserve the path that was found for a listed name. Return false if it belongs to another. */
