@@ -19,6 +19,7 @@
 #include "base/path.h"
 #include "codec/archive/gz.h"
 #include "codec/crc/crc.h"
+#include "codec/hex.h"
 #include "codec/wire.h"
 #include "os/directory.h"
 #include "os/fd.h"
@@ -209,22 +210,13 @@ void snapshot_read_release(struct snapshot_reader *s)
  */
 static bool name_index(const char *name, uint64_t *index_out, const char **end_out)
 {
-	static const char start[] = "snapshot.", digits[] = "0123456789abcdef";
+	static const char start[] = "snapshot.";
 	const char *at = name + sizeof(start) - 1;
-	uint64_t index = 0;
 
-	if (strncmp(name, start, sizeof(start) - 1) != 0)
+	if (strncmp(name, start, sizeof(start) - 1) != 0 || strspn(at, "0123456789abcdef") < DIGITS)
 		return false;
-	for (int i = 0; i < DIGITS; i++, at++) {
-		const char *digit = *at == '\0' ? NULL : strchr(digits, *at);
-
-		if (digit == NULL)
-			return false;
-		index = index << 4 | (uint64_t)(digit - digits);
-	}
-	*index_out = index;
-	*end_out = at;
-	return true;
+	*end_out = at + DIGITS;
+	return hex_number(span_of(at, DIGITS), index_out) == 0;
 }
 
 uint64_t snapshot_find(const char *dir, uint64_t below)

@@ -4,6 +4,7 @@
  */
 #include "codec/json/json_pull.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "base/assert.h"
 #include "base/limit.h"
 #include "base/utf8.h"
+#include "codec/hex.h"
 
 #include "base/banned.h"
 
@@ -95,11 +97,6 @@ static size_t plain_size(struct span text)
 	return size;
 }
 
-static bool is_hex(char c)
-{
-	return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
-}
-
 /* Validate and skip the escape sequence that starts at the current backslash. */
 static void pull_escape(struct json_pull *p)
 {
@@ -113,7 +110,7 @@ static void pull_escape(struct json_pull *p)
 	}
 	advance(p, 1);
 	for (int i = 0; c == 'u' && i < 4; i++) {
-		if (p->rest.len == 0 || !is_hex(p->rest.data[0])) {
+		if (p->rest.len == 0 || !isxdigit((unsigned char)p->rest.data[0])) {
 			fail_unexpected(p, "in \\u hexadecimal character escape");
 			return;
 		}
@@ -306,14 +303,10 @@ void json_pull_skip(struct json_pull *p)
 /* Decode four hexadecimal digits that have already been validated. */
 static uint32_t code_unit(const char *digits)
 {
-	uint32_t code = 0;
+	uint64_t code = 0;
 
-	for (int i = 0; i < 4; i++) {
-		char c = digits[i];
-
-		code = code << 4 | (uint32_t)(c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10);
-	}
-	return code;
+	(void)!hex_number(span_of(digits, 4), &code);
+	return (uint32_t)code;
 }
 
 /*

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "codec/little_endian.h"
 #include "collections/map.h"
 
 #include "base/banned.h"
@@ -42,15 +43,6 @@ struct par2_packets {
 
 static_assert(sizeof(struct md5) == ID_BYTES, "a hash is stored as it is");
 
-static uint64_t get_number(const char *bytes, size_t size)
-{
-	uint64_t value = 0;
-
-	for (size_t i = size; i > 0; i--)
-		value = value << 8 | (uint8_t)bytes[i - 1];
-	return value;
-}
-
 static void put_number(char *bytes, size_t size, uint64_t value)
 {
 	for (size_t i = 0; i < size; i++)
@@ -67,7 +59,7 @@ static void add_number(struct buf *b, size_t size, uint64_t value)
 
 bool par2_header_read(const char bytes[static PAR2_HEADER_BYTES], struct par2_header *header)
 {
-	struct par2_header h = { .size = get_number(bytes + 8, 8) };
+	struct par2_header h = { .size = little_endian_read(bytes + 8, 8) };
 
 	if (memcmp(bytes, magic, sizeof(magic)) != 0 || h.size < PAR2_HEADER_BYTES ||
 	    h.size % 4 != 0)
@@ -89,7 +81,7 @@ size_t par2_find(struct span bytes)
 
 uint32_t par2_exponent(const char bytes[static 4])
 {
-	return (uint32_t)get_number(bytes, 4);
+	return (uint32_t)little_endian_read(bytes, 4);
 }
 
 struct par2_set *par2_new(void)
@@ -148,8 +140,8 @@ static int add_main(struct par2_set *set, struct span body, struct err *err)
 		return 0;
 	if (body.len < MAIN_HEAD_BYTES)
 		return err_set(err, -EBADMSG, "the main packet is truncated");
-	slice_size = get_number(body.data, 8);
-	count = get_number(body.data + 8, 4);
+	slice_size = little_endian_read(body.data, 8);
+	count = little_endian_read(body.data + 8, 4);
 	if (slice_size == 0 || slice_size % 4 != 0 || slice_size > LIMIT_PAR2_SLICE_BYTES)
 		return err_set(err, -EBADMSG, "the block size %llu is not supported",
 			       (unsigned long long)slice_size);
@@ -174,7 +166,7 @@ static int add_description(struct par2_packets *p, struct span body, struct err 
 		return 0;
 	memcpy(&file->md5, body.data + 16, ID_BYTES);
 	memcpy(&file->md5_first, body.data + 32, ID_BYTES);
-	file->size = get_number(body.data + 48, 8);
+	file->size = little_endian_read(body.data + 48, 8);
 	file->name = mem_copy(body.data + FILE_HEAD_BYTES, body.len - FILE_HEAD_BYTES);
 	return 0;
 }
@@ -200,7 +192,7 @@ static int add_checksums(struct par2_packets *p, struct span body, struct err *e
 		const char *from = body.data + ID_BYTES + i * CHECKSUM_BYTES;
 
 		memcpy(&file->slices[i].md5, from, ID_BYTES);
-		file->slices[i].crc = (uint32_t)get_number(from + ID_BYTES, 4);
+		file->slices[i].crc = (uint32_t)little_endian_read(from + ID_BYTES, 4);
 	}
 	return 0;
 }
