@@ -68,6 +68,17 @@ char *arena_copy(struct arena *a, struct span bytes)
 	return copy;
 }
 
+char *arena_join(struct arena *a, const char *left, const char *middle, const char *right)
+{
+	size_t first = strlen(left), second = strlen(middle), third = strlen(right);
+	char *text = arena_alloc(a, first + second + third + 1, 1);
+
+	memcpy(text, left, first);
+	memcpy(text + first, middle, second);
+	memcpy(text + first + second, right, third + 1);
+	return text;
+}
+
 void arena_reset(struct arena *a)
 {
 	struct arena_block *block = a->newest, *kept = NULL;

@@ -42,6 +42,10 @@ void *arena_zalloc(struct arena *a, size_t count, size_t size)
 char *arena_copy(struct arena *a, struct span bytes)
 	__attribute__((returns_nonnull, warn_unused_result));
 
+/* Concatenate three strings in the arena. */
+char *arena_join(struct arena *a, const char *left, const char *middle, const char *right)
+	__attribute__((returns_nonnull, warn_unused_result));
+
 /* Invalidate all allocations. One block of the standard size is kept for reuse. */
 void arena_reset(struct arena *a);
 

@@ -65,3 +65,14 @@ size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines
 	}
 	return used;
 }
+
+void printable_add(struct buf *out, struct span text, bool keeps_lines)
+{
+	char piece[256];
+
+	while (text.len > 0) {
+		size_t size = printable_copy(piece, sizeof(piece), &text, keeps_lines);
+
+		buf_add(out, span_of(piece, size));
+	}
+}

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "base/buf.h"
 #include "base/span.h"
 
 /*
@@ -21,5 +22,8 @@
  * escaped; backslashes are not. If keeps_lines is set, newlines and tabs are copied unchanged.
  */
 size_t printable_copy(char *to, size_t room, struct span *text, bool keeps_lines);
+
+/* Append all of text to out, escaped as printable_copy does. */
+void printable_add(struct buf *out, struct span text, bool keeps_lines);
 
 #endif

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -17,15 +16,6 @@
 #include "os/trust.h"
 
 #include "base/banned.h"
-
-static const char *concatenate(struct arena *memory, const char *a, const char *b, const char *c)
-{
-	size_t size = strlen(a) + strlen(b) + strlen(c) + 1;
-	char *text = arena_alloc(memory, size, 1);
-
-	(void)snprintf(text, size, "%s%s%s", a, b, c);
-	return text;
-}
 
 /* Add a file to the sources, unless it is the null device. */
 static int read_file(struct config_sources *sources, const char *path, struct err *err)
@@ -68,7 +58,7 @@ static int list_fragments(struct fragment_list *list, struct arena *memory, stru
 				    CONFIG_SOURCES_FRAGMENTS_MAX);
 		else
 			list->paths[list->count++] =
-				concatenate(memory, list->directory, "/", d.name);
+				arena_join(memory, list->directory, "/", d.name);
 	}
 	qsort(list->paths, list->count, sizeof(list->paths[0]), compare_strings);
 	return directory_close(&d) < 0 ? err_set_errno(err, d.error) : r;
@@ -76,7 +66,7 @@ static int list_fragments(struct fragment_list *list, struct arena *memory, stru
 
 static int read_fragments(struct config_sources *sources, const char *path, struct err *err)
 {
-	struct fragment_list list = { .directory = concatenate(&sources->memory, path, ".d", "") };
+	struct fragment_list list = { .directory = arena_join(&sources->memory, path, ".d", "") };
 	int r = list_fragments(&list, &sources->memory, err);
 
 	if (r < 0)

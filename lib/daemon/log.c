@@ -75,15 +75,6 @@ static void log_library_message(const void *log, const struct log_message *m)
 	daemon_log_line(log, m->is_error ? DAEMON_LOG_ERROR : DAEMON_LOG_WARNING, words);
 }
 
-static void add_printable(struct buf *b, struct span text)
-{
-	char piece[256];
-
-	while (text.len > 0)
-		/* cppcheck-suppress uninitvar */
-		buf_add(b, span_of(piece, printable_copy(piece, sizeof(piece), &text, false)));
-}
-
 /* Append a JSON string. Invalid UTF-8 is replaced, because a log collector would reject it. */
 static void add_json_string(struct buf *b, struct span text)
 {
@@ -117,7 +108,7 @@ static void add_field(struct buf *line, bool is_json, const char *key, const cha
 	if (is_json)
 		buf_add(&escaped, buf_span(&field));
 	else
-		add_printable(&escaped, buf_span(&field));
+		printable_add(&escaped, buf_span(&field), false);
 	if (buf_error(&field) == 0 && buf_error(&escaped) == 0 &&
 	    escaped.size + 2 <= buf_left(line))
 		buf_add(line, buf_span(&escaped));
@@ -135,7 +126,7 @@ static void add_text(struct buf *line, bool is_json, struct span text)
 		if (is_json)
 			add_json_string(&escaped, text);
 		else
-			add_printable(&escaped, text);
+			printable_add(&escaped, text, false);
 		text.len /= 2;
 	} while (buf_error(&escaped) < 0);
 	buf_add(line, buf_span(&escaped));

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/num.h"
+#include "base/printable.h"
 #include "codec/hash/xxh.h"
 #include "codec/json/json_string.h"
 #include "monitor/event/incident.h"
@@ -74,7 +75,7 @@ static void set_field(struct message *m, size_t field, struct span value)
 {
 	struct buf text = BUF_INIT(MESSAGE_BODY_BYTES);
 
-	wording_add_printable(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
+	printable_add(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
 	m->fields[field] = arena_copy(&m->arena, buf_span(&text));
 	buf_release(&text);
 }
@@ -126,7 +127,7 @@ static void add_member(struct buf *out, size_t field, struct span value)
 	struct buf text = BUF_INIT(MESSAGE_BODY_BYTES);
 
 	buf_addf(out, ",\"%s\":", message_field_names[field]);
-	wording_add_printable(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
+	printable_add(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
 	if (value.len == 0 && field != MESSAGE_OUTPUT)
 		buf_add_str(out, "null");
 	else

@@ -82,20 +82,9 @@ struct span wording_tail(struct span text, size_t bytes_max)
 	return span_from(text, start);
 }
 
-void wording_add_printable(struct buf *out, struct span text, bool keeps_lines)
-{
-	char piece[256];
-
-	while (text.len > 0) {
-		size_t size = printable_copy(piece, sizeof(piece), &text, keeps_lines);
-
-		buf_add(out, span_of(piece, size));
-	}
-}
-
 static void add_name(struct buf *out, const char *name)
 {
-	wording_add_printable(out, span_str(name), false);
+	printable_add(out, span_str(name), false);
 }
 
 /* Append text, and truncate it with an ellipsis if it has more than bytes_max. */
@@ -185,8 +174,7 @@ static void add_cause(struct buf *out, const struct incident *i)
 	const char *words = cause_words(i), *cause = is_known(i->cause) ? i->cause : "unknown";
 
 	if (has_reason(i))
-		wording_add_printable(out, wording_head(i->output, WORDING_OUTPUT_BYTES / 2),
-				      false);
+		printable_add(out, wording_head(i->output, WORDING_OUTPUT_BYTES / 2), false);
 	else if (words != NULL)
 		buf_add_str(out, words);
 	else if (span_starts(span_str(cause), SPAN_LITERAL("exit:")))
@@ -222,7 +210,7 @@ static void add_output(struct buf *out, struct span output, size_t bytes_max)
 	struct buf text = BUF_INIT(DRAFT_BYTES), indented = BUF_INIT(DRAFT_BYTES);
 	struct span rest, line;
 
-	wording_add_printable(&text, wording_tail(output, bytes_max), true);
+	printable_add(&text, wording_tail(output, bytes_max), true);
 	for (rest = buf_span(&text); rest.len > 0 && span_cut(&rest, '\n', &line);)
 		buf_addf(&indented, "  %.*s\n", (int)line.len, line.data);
 	rest = wording_tail(buf_span(&indented), bytes_max);

@@ -30,9 +30,6 @@ void wording_add_summary(struct buf *out, const struct notification *n);
 /* Append at most WORDING_TEXT_BYTES of lines. Incidents that do not fit are counted. */
 void wording_add_text(struct buf *out, const struct notification *n);
 
-/* Append text, escaped as printable_copy does. */
-void wording_add_printable(struct buf *out, struct span text, bool keeps_lines);
-
 /* Return the first or the last bytes_max bytes of text, or fewer to keep UTF-8 characters whole. */
 struct span wording_head(struct span text, size_t bytes_max);
 struct span wording_tail(struct span text, size_t bytes_max);

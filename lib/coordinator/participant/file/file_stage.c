@@ -69,22 +69,12 @@ struct change_paths {
 	const char *target, *lock, *staged; /* names in dir_fd */
 };
 
-static const char *join(struct arena *a, const char *left, const char *middle, const char *right)
-{
-	size_t first = strlen(left), second = strlen(middle), third = strlen(right);
-	char *text = arena_alloc(a, first + second + third + 1, 1);
-
-	memcpy(text, left, first);
-	memcpy(text + first, middle, second);
-	memcpy(text + first + second, right, third + 1);
-	return text;
-}
-
 /* Open DIR. If DIR/.tpc cannot be opened, lists_fd is a negative errno. Always close_root. */
 static int open_root(struct root *root, const char *path, struct err *err)
 {
 	*root = (struct root){ .path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT };
-	root->fd = safe_path_open(join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0, err);
+	root->fd = safe_path_open(arena_join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0,
+				  err);
 	if (root->fd < 0)
 		return root->fd;
 	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
@@ -198,8 +188,8 @@ static int open_change(struct root *root, const char *name, struct change_paths 
 	p->target = path_name(name);
 	(void)snprintf(hash, sizeof(hash), "%016llx",
 		       (unsigned long long)xxh64(span_str(p->target), 0));
-	p->lock = join(&root->arena, ".tpc-", hash, "");
-	p->staged = join(&root->arena, p->lock, "", ".new");
+	p->lock = arena_join(&root->arena, ".tpc-", hash, "");
+	p->staged = arena_join(&root->arena, p->lock, "", ".new");
 	p->dir_fd = open_parent(root, parent_of(name), err);
 	return p->dir_fd < 0 ? p->dir_fd : 0;
 }
@@ -207,7 +197,7 @@ static int open_change(struct root *root, const char *name, struct change_paths 
 /* The name of a list in DIR/.tpc. */
 static const char *list_name(struct root *root, const char *id, const char *suffix)
 {
-	return join(&root->arena, id, "", suffix);
+	return arena_join(&root->arena, id, "", suffix);
 }
 
 /* Compare only the id, because the directory may have had another path when it was locked. */
@@ -263,7 +253,7 @@ static bool is_stale_lock(struct root *root, const struct change_paths *p)
 static int lock_change(struct root *root, const char *id, const struct change_paths *p,
 		       struct err *err)
 {
-	const char *list = join(&root->arena, root->path, "/" LISTS "/", id);
+	const char *list = arena_join(&root->arena, root->path, "/" LISTS "/", id);
 	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
 
 	if (r == -EEXIST && is_stale_lock(root, p)) {
@@ -324,7 +314,7 @@ static int select_changes(struct root *root, const struct file_changes *changes,
 			r = check_place(root, c, err);
 		if (r >= 0 && c->kind == FILE_MKDIR)
 			(void)tree_add(r == 0 ? &created : &existing,
-				       span_str(join(&root->arena, c->name, "/", "")));
+				       span_str(arena_join(&root->arena, c->name, "/", "")));
 		if (r == 0 && !is_nested)
 			work->listed.items[work->listed.count++] = *c;
 		if (r < 0)
@@ -374,7 +364,7 @@ static int identify_staged(struct root *root, const struct change_paths *p, stru
 			   struct err *err)
 {
 	const char *entry = c->kind == FILE_MKDIR ? "/" FILE_MKDIR_ENTRY : "";
-	int r = file_check_identity(p->dir_fd, join(&root->arena, p->staged, entry, ""),
+	int r = file_check_identity(p->dir_fd, arena_join(&root->arena, p->staged, entry, ""),
 				    &c->identity);
 
 	return r < 0 ? err_set_errno(err, r) : 0;
@@ -453,7 +443,7 @@ static int show_change(struct root *root, const struct file_view *view, const st
 
 static int remove_view(struct root *root, const char *id)
 {
-	return directory_remove(root->lists_fd, join(&root->arena, VIEW_PREFIX, id, ""));
+	return directory_remove(root->lists_fd, arena_join(&root->arena, VIEW_PREFIX, id, ""));
 }
 
 /* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
@@ -462,8 +452,8 @@ static int validate(struct root *root, const struct preparation *work, const cha
 {
 	const struct file_stage *s = work->stage;
 	struct file_view view = { .dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel };
-	int r = file_view_create(&view, root->lists_fd, join(&root->arena, VIEW_PREFIX, s->id, ""),
-				 err);
+	int r = file_view_create(&view, root->lists_fd,
+				 arena_join(&root->arena, VIEW_PREFIX, s->id, ""), err);
 
 	for (size_t i = 0; i < work->listed.count && r == 0; i++)
 		r = show_change(root, &view, &work->listed.items[i], err);
@@ -666,7 +656,7 @@ static int begin_commit(struct root *root, struct file_commit *c)
 /* Record missing changes too, because the coordinator may crash before it logs the answer. */
 static int mark_list(struct root *root, const struct file_commit *c)
 {
-	const char *mixed = join(&root->arena, MIXED_PREFIX, c->id, "");
+	const char *mixed = arena_join(&root->arena, MIXED_PREFIX, c->id, "");
 
 	if (c->gone > 0 && symlinkat(c->id, root->lists_fd, mixed) < 0 && errno != EEXIST)
 		return -errno;
@@ -734,7 +724,7 @@ static bool was_mixed(struct root *root, struct file_commit *c)
 {
 	struct stat st;
 
-	if (fstatat(root->lists_fd, join(&root->arena, MIXED_PREFIX, c->id, ""), &st,
+	if (fstatat(root->lists_fd, arena_join(&root->arena, MIXED_PREFIX, c->id, ""), &st,
 		    AT_SYMLINK_NOFOLLOW) < 0)
 		return false;
 	err_set(&c->err, 0, "some staged changes were missing");
