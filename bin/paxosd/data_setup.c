@@ -23,15 +23,6 @@ enum {
 	BUSY_STEP_MS = 50
 };
 
-/* Return the protocol of a new directory when --protocol is not specified. */
-static const char *default_protocol(void)
-{
-	for (size_t i = 0; core_protocols[i] != NULL; i++)
-		if (strcmp(core_protocols[i]->name, "paxos") == 0)
-			return "paxos";
-	return core_protocols[0]->name;
-}
-
 /*
  * Return whether an empty directory may become a new store. It could be the mount point of a
  * missing disk, so this requires --new or --dev, other members that can confirm that this one is
@@ -66,7 +57,7 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
 			       settings->data);
 	h->first = settings->members;
-	identity->protocol = identity->protocol == NULL ? default_protocol() : identity->protocol;
+	identity->protocol = identity->protocol == NULL ? "paxos" : identity->protocol;
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
 	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;

@@ -358,28 +358,6 @@ int config_sections_finish(struct config_sections *all, struct err *err)
 	return r;
 }
 
-static int add_from_text(void *all, const struct ini_entry *entry, struct err *err)
-{
-	return config_sections_add(all, "text", entry, err) < 0 ? -EINVAL : 0;
-}
-
-int config_sections_parse(struct config_sections **out,
-			  const struct config_section_type *const *types, struct span text,
-			  struct err *err)
-{
-	struct config_sections *all = config_sections_new(types);
-	int r = ini_syntax_parse(&(struct ini_source){ .path = "text", .text = text },
-				 add_from_text, all, err);
-
-	if (r == 0)
-		r = config_sections_finish(all, err);
-	if (r < 0)
-		config_sections_free(all);
-	else
-		*out = all;
-	return r;
-}
-
 void config_sections_free(struct config_sections *all)
 {
 	if (all == NULL)

@@ -103,14 +103,6 @@ const char *config_section_find_key(const struct config_section *s,
 int config_section_error(const struct config_section *s, const char *key, struct err *err,
 			 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/*
- * Parse text that consists only of named sections, for tests and fuzzers. types is NULL-terminated.
- * Return 0, or -EINVAL with a message that starts with "text:LINE: ".
- */
-int config_sections_parse(struct config_sections **out,
-			  const struct config_section_type *const *types, struct span text,
-			  struct err *err) __attribute__((warn_unused_result));
-
 /* Free the sections and their values. all may be NULL. */
 void config_sections_free(struct config_sections *all);
 

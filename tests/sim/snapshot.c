@@ -16,15 +16,17 @@ void snapshot_start(struct sim *s, uint32_t at)
 {
 	struct sim_member *m = &s->members[at];
 	uint64_t last = m->snapshot == NULL ? 0 : m->snapshot->index;
+	struct kv_status status;
 
 	if (m->saver != NULL || m->is_installing ||
 	    m->applied < last + (m->needs_snapshot ? 1 : s->snapshot_every))
 		return;
 	m->needs_snapshot = false;
 	m->saver = kv_snapshot_open(m->kv);
+	kv_status(m->kv, &status);
 	m->saved = (struct sim_snapshot){ .index = m->applied,
 					  .epoch = m->mirror[m->applied].epoch,
-					  .store_index = kv_snapshot_index(m->saver),
+					  .store_index = status.applied_index,
 					  .membership = m->membership };
 	if (s->broken_rule == BREAK_MEMBERS)
 		m->saved.membership = s->first_membership;

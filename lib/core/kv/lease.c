@@ -131,7 +131,7 @@ static void set_count(struct kv *kv, uint64_t owner, uint64_t count)
 	tree_remove(&kv->lease_owners, node);
 }
 
-static void add(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner)
+void kv_lease_add(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner)
 {
 	struct kv_number_key key = kv_number_key(id);
 	struct tree_node *node = tree_add(&kv->leases, kv_number_span(&key));
@@ -149,11 +149,6 @@ static void add(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, ui
 	kv->items_hash += kv_hash_lease(lease);
 	kv->bytes += KV_ITEM_COST;
 	set_count(kv, owner, count_of(kv, owner) + 1);
-}
-
-void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner)
-{
-	add(kv, id, ttl_s, renewal, owner);
 }
 
 /* Return the owner ID for a user's new lease, or 0. */
@@ -179,7 +174,7 @@ static enum kv_error grant(struct kv *kv, const struct kv_entry *entry)
 		return KV_ERR_TOO_MANY_REQUESTS;
 	if (owner != 0 && count_of(kv, owner) >= LIMIT_KV_LEASES - kv->leases.count)
 		return KV_ERR_TOO_MANY_LEASES;
-	add(kv, entry->lease, entry->ttl_s, kv->applied_index, owner);
+	kv_lease_add(kv, entry->lease, entry->ttl_s, kv->applied_index, owner);
 	return KV_OK;
 }
 

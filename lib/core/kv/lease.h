@@ -49,8 +49,8 @@ enum kv_error kv_lease_apply(struct kv *kv, const struct kv_entry *entry, struct
 /* Move a key from one lease to another. An ID of 0 means no lease. Any other ID must exist. */
 void kv_lease_move_key(struct kv *kv, struct span key, uint64_t from, uint64_t to);
 
-/* Add a lease from a snapshot. The ID must be unused. */
-void kv_lease_restore(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner);
+/* Add a lease without keys. The ID must be unused. */
+void kv_lease_add(struct kv *kv, uint64_t id, uint64_t ttl_s, uint64_t renewal, uint64_t owner);
 
 /* Free all leases. */
 void kv_lease_release_all(struct kv *kv);

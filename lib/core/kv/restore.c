@@ -141,7 +141,7 @@ static const char *read_lease(struct kv_restore *r, struct wire *w)
 		return "lease owner is zero";
 	if (r->kv->leases.count >= LIMIT_KV_LEASES)
 		return "too many leases";
-	kv_lease_restore(r->kv, id, ttl_s, renewal, owner);
+	kv_lease_add(r->kv, id, ttl_s, renewal, owner);
 	return NULL;
 }
 

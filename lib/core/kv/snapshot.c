@@ -27,7 +27,7 @@ static_assert(KV_SNAPSHOT_ROOM_BYTES >= KV_FRAME_BYTES_MAX + LIMIT_KV_KEY_BYTES 
 
 struct kv_snapshot {
 	struct kv *kv;
-	uint64_t index, revision;
+	uint64_t revision;
 	struct buf head; /* the frames built when the snapshot was opened */
 	size_t head_used;
 	struct tree_node *node; /* the current key, or NULL after the last */
@@ -128,7 +128,6 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	assert(kv->hidden_count == 0);
 	s = mem_zalloc(1, sizeof(*s));
 	s->kv = kv;
-	s->index = kv->applied_index;
 	s->revision = kv->revision;
 	s->node = tree_first(&kv->keys);
 	buf_init(&s->head, SIZE_MAX - 1); /* bounded by the store's own limits */
@@ -157,11 +156,6 @@ struct kv_snapshot *kv_snapshot_open_backup(struct kv *kv)
 	kv_auth_set_secret(kv, span_of(secret, size));
 	mem_free(secret);
 	return s;
-}
-
-uint64_t kv_snapshot_index(const struct kv_snapshot *s)
-{
-	return s->index;
 }
 
 static void put_key(struct wire_writer *w, struct span key)

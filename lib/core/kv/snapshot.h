@@ -51,9 +51,6 @@ struct kv_snapshot *kv_snapshot_open_backup(struct kv *kv);
  */
 bool kv_snapshot_read(struct kv_snapshot *s, struct buf *out, size_t wanted);
 
-/* Return the index of the last entry included in the snapshot. */
-uint64_t kv_snapshot_index(const struct kv_snapshot *s);
-
 /* Close and free a snapshot, even if it was not read to the end. s may be NULL. */
 void kv_snapshot_close(struct kv_snapshot *s);
 

@@ -9,6 +9,7 @@
 #include "daemon/config_merge.h"
 
 #include "unit/demo_daemon.h"
+#include "unit/sections.h"
 #include "unit/unit.h"
 
 static int load(struct config_merge *merge, const char *file, const char *fragment, struct err *err)
@@ -128,15 +129,15 @@ static void expect_limit(const struct config_section_type *type, const char *bef
 {
 	const struct config_section_type *const types[] = { type, NULL };
 	struct buf text = BUF_INIT(1 << 24);
-	struct config_sections *all;
+	struct config_sections *all = NULL;
 
 	buf_add_str(&text, before[0] == '[' ? "" : "[task a]\n");
 	for (unsigned i = 0; i < limit; i++)
 		buf_addf(&text, "%s%u%s\n", before, i, after);
-	assert_int_equal(config_sections_parse(&all, types, buf_span(&text), NULL), 0);
+	assert_int_equal(sections_parse(&all, types, buf_span(&text), NULL), 0);
 	config_sections_free(all);
 	buf_addf(&text, "%s%u%s\n", before, limit, after);
-	assert_int_equal(config_sections_parse(&all, types, buf_span(&text), NULL), -EINVAL);
+	assert_int_equal(sections_parse(&all, types, buf_span(&text), NULL), -EINVAL);
 	buf_release(&text);
 }
 

@@ -102,7 +102,7 @@ static int read_lease(struct import *im, const struct bolt_item *item)
 	if (im->kv->leases.count == LIMIT_KV_LEASES)
 		return err_set(im->err, -EBADMSG, "there are more than %d leases", LIMIT_KV_LEASES);
 	im->report->extended_leases += f[ETCD_LEASE_REMAINING_TTL].integer != 0;
-	kv_lease_restore(im->kv, id, f[ETCD_LEASE_TTL].integer, im->kv->applied_index, 0);
+	kv_lease_add(im->kv, id, f[ETCD_LEASE_TTL].integer, im->kv->applied_index, 0);
 	return 0;
 }
 

@@ -134,7 +134,6 @@ static void test_kv_snapshot__a_snapshot_captures_the_state_when_it_was_opened(v
 	struct kvs s = filled();
 	struct buf before = save(s.kv, SAVED_MAX), saved = BUF_INIT(SAVED_MAX);
 	struct kv_snapshot *snapshot = kv_snapshot_open(s.kv);
-	uint64_t index = s.index;
 	struct kv_status status;
 
 	(void)state;
@@ -150,7 +149,6 @@ static void test_kv_snapshot__a_snapshot_captures_the_state_when_it_was_opened(v
 		(void)kvs_lease(&s, KV_ENTRY_LEASE_REVOKE, 7, 0); /* succeeds only the first time */
 		assert_null(kv_check_invariants(s.kv));
 	}
-	assert_int_equal(kv_snapshot_index(snapshot), index);
 	kv_snapshot_close(snapshot);
 	assert_true(span_equal(buf_span(&saved), buf_span(&before)));
 	assert_null(kv_check_invariants(s.kv));

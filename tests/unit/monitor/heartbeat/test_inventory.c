@@ -3,15 +3,16 @@
  */
 #include "monitor/heartbeat/inventory.h"
 
+#include "unit/sections.h"
 #include "unit/unit.h"
 
 static struct config_sections *parse(const char *text)
 {
 	static const struct config_section_type *const types[] = { &sender_section,
 								   &monitor_section, NULL };
-	struct config_sections *sections;
+	struct config_sections *sections = NULL;
 
-	assert_int_equal(config_sections_parse(&sections, types, span_str(text), NULL), 0);
+	assert_int_equal(sections_parse(&sections, types, span_str(text), NULL), 0);
 	return sections;
 }
 

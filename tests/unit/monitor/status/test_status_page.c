@@ -6,6 +6,7 @@
 #include "monitor/status/status_json.h"
 #include "monitor/status/status_page.h"
 #include "net/limit.h"
+#include "unit/sections.h"
 #include "unit/unit.h"
 
 static const struct opt label_options[] = { SUBJECT_LABEL_OPTIONS, { .name = NULL } };
@@ -41,7 +42,7 @@ static void begin(struct world *w, const char *config)
 	w->events = event_queue_new(w->loop);
 	w->subjects = subject_table_new(
 		&(struct subject_table_config){ .loop = w->loop, .events = w->events });
-	assert_int_equal(config_sections_parse(&w->sections, types, span_str(config), &err), 0);
+	assert_int_equal(sections_parse(&w->sections, types, span_str(config), &err), 0);
 	subject_table_set_sections(w->subjects, w->sections);
 	w->timeline = timeline_new();
 	event_queue_subscribe(w->events, on_event, w);
