@@ -45,6 +45,12 @@ static inline bool fifo_is_empty(const struct fifo *q)
 	return q->ends.next == &q->ends;
 }
 
+/* Return whether a link is in a queue. */
+static inline bool fifo_is_linked(const struct fifo_link *link)
+{
+	return link->next != NULL;
+}
+
 /* Return the link after `link`, or NULL at the end of the queue. */
 static inline struct fifo_link *fifo_next(const struct fifo *q, const struct fifo_link *link)
 {

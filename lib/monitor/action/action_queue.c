@@ -30,7 +30,7 @@ struct action_queue {
 	struct map names; /* subject key -> index in all */
 	struct action_slot **all;
 	size_t cap;
-	struct action_slot *ready, **last_ready;
+	struct fifo ready;
 	size_t count, running, completing;
 	bool is_full; /* the overflow has been logged */
 };
@@ -40,9 +40,7 @@ static void push_ready(struct action_slot *a)
 	struct action_queue *s = a->owner;
 
 	a->event = a->first->event;
-	a->next_ready = NULL;
-	*s->last_ready = a;
-	s->last_ready = &a->next_ready;
+	fifo_push(&s->ready, &a->ready_link);
 	loop_timer_set(s->timer, loop_now_ms(s->config.loop));
 }
 
@@ -212,13 +210,11 @@ static void start_next(void *arg)
 	struct action_queue *s = arg;
 	struct err err;
 
-	while (s->ready != NULL && s->running < ACTION_QUEUE_RUNNING_MAX) {
-		struct action_slot *a = s->ready;
+	while (!fifo_is_empty(&s->ready) && s->running < ACTION_QUEUE_RUNNING_MAX) {
+		struct action_slot *a = FIFO_FIRST(&s->ready, struct action_slot, ready_link);
 		int r;
 
-		s->ready = a->next_ready;
-		if (s->ready == NULL)
-			s->last_ready = &s->ready;
+		fifo_remove(&a->ready_link);
 		if (a->is_in_maintenance) {
 			suspend(a);
 			continue;
@@ -380,7 +376,7 @@ void action_queue_skip(struct action_queue *s, const struct event *e)
 
 bool action_queue_is_idle(const struct action_queue *s)
 {
-	return s->running == 0 && s->completing == 0 && s->ready == NULL;
+	return s->running == 0 && s->completing == 0 && fifo_is_empty(&s->ready);
 }
 
 size_t action_queue_pending_count(const struct action_queue *s)
@@ -448,7 +444,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	struct action_queue *s = mem_zalloc(1, sizeof(*s));
 
 	s->config = *config;
-	s->last_ready = &s->ready;
+	fifo_init(&s->ready);
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	map_init(&s->names, 0); /* no seed: the names are authenticated */
 	journal_subscribe(config->journal,

@@ -16,6 +16,7 @@
 #ifndef MONITOR_ACTION_ACTION_QUEUE_H
 #define MONITOR_ACTION_ACTION_QUEUE_H
 
+#include "collections/fifo.h"
 #include "daemon/metrics.h"
 #include "monitor/journal/journal.h"
 
@@ -34,7 +35,7 @@ struct action_slot {
 	uint64_t failing_since_ms; /* when the current series of retries began, or 0 */
 	struct loop_timer *retry_timer; /* NULL unless a retry is scheduled */
 	struct action_queue *owner;
-	struct action_slot *next_ready;
+	struct fifo_link ready_link;
 	char *name;
 	enum subject_type type;
 	struct action_entry *first, **last;

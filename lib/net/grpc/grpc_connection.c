@@ -84,16 +84,6 @@ static void disconnect(struct grpc_connection *c, const char *reason)
 	fail(c, NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
-static void cancel_flush(struct grpc_connection *c)
-{
-	if (c->prev_unflushed == NULL)
-		return;
-	if (c->next_unflushed != NULL)
-		c->next_unflushed->prev_unflushed = c->prev_unflushed;
-	*c->prev_unflushed = c->next_unflushed;
-	c->prev_unflushed = NULL;
-}
-
 static void on_carrier_gone(struct http_request *carrier)
 {
 	struct grpc_connection *c = carrier->user;
@@ -102,7 +92,7 @@ static void on_carrier_gone(struct http_request *carrier)
 	while (c->streams != NULL)
 		grpc_stream_free(c->streams);
 	nghttp2_session_del(c->session);
-	cancel_flush(c);
+	fifo_remove(&c->flush_link);
 	LIST_UNLINK(c);
 	mem_free(c);
 }
@@ -124,15 +114,8 @@ void grpc_connection_close(struct grpc_connection *c)
 
 void grpc_connection_flush_later(struct grpc_connection *c)
 {
-	struct grpc_server *server = c->server;
-
-	if (c->prev_unflushed != NULL)
-		return;
-	if (server->unflushed != NULL)
-		server->unflushed->prev_unflushed = &c->next_unflushed;
-	c->next_unflushed = server->unflushed;
-	c->prev_unflushed = &server->unflushed;
-	server->unflushed = c;
+	if (!fifo_is_linked(&c->flush_link))
+		fifo_push(&c->server->unflushed, &c->flush_link);
 }
 
 static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *header,
@@ -165,7 +148,7 @@ void grpc_connection_flush(struct grpc_connection *c)
 
 	grpc_stream_reserve(c);
 	if (http_stream_queued_bytes(c->carrier) > 0) {
-		cancel_flush(c); /* until the carrier has drained */
+		fifo_remove(&c->flush_link); /* until the carrier has drained */
 		return;
 	}
 	buf_reset(output);
@@ -177,7 +160,7 @@ void grpc_connection_flush(struct grpc_connection *c)
 			buf_add(output, span_of(frame, (size_t)n));
 	}
 	assert(buf_error(output) == 0);
-	cancel_flush(c);
+	fifo_remove(&c->flush_link);
 	if (output->size > 0)
 		http_handover_write(c->carrier, buf_span(output));
 	if (n < 0)
@@ -484,7 +467,7 @@ static bool is_waiting(const struct http_request *carrier)
 	for (const struct grpc_stream *s = c->streams; s != NULL; s = s->next)
 		if (!s->call.is_stream || !s->is_handled || s->out.size > 0)
 			return true;
-	return c->prev_unflushed != NULL;
+	return fifo_is_linked(&c->flush_link);
 }
 
 static bool is_overloaded(const struct http_request *carrier)

@@ -7,6 +7,7 @@
 #include <nghttp2/nghttp2.h>
 
 #include "base/buf.h"
+#include "collections/fifo.h"
 #include "net/grpc/grpc_meter.h"
 #include "net/grpc/grpc_server.h"
 #include "net/http/http_handover.h"
@@ -40,7 +41,7 @@ struct grpc_server {
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *options;
 	struct grpc_connection *connections;
-	struct grpc_connection *unflushed; /* linked by next_unflushed */
+	struct fifo unflushed; /* connections, linked by flush_link */
 	struct grpc_stream *notified; /* the streams that await callbacks from `later` */
 	size_t stream_count;
 	size_t work; /* frames and messages since the last reset; other work counts as several */
@@ -58,7 +59,7 @@ enum grpc_connection_state {
 
 struct grpc_connection {
 	struct grpc_connection *next, **prev_next;
-	struct grpc_connection *next_unflushed, **prev_unflushed; /* NULL: not in that list */
+	struct fifo_link flush_link;
 	struct grpc_server *server;
 	struct http_request *carrier;
 	nghttp2_session *session;

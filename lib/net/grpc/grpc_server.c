@@ -40,16 +40,15 @@ bool grpc_server_is_overloaded(const struct grpc_server *server)
 static void before_sleep(void *arg)
 {
 	struct grpc_server *server = arg;
-	struct grpc_connection *batch = server->unflushed;
+	struct fifo batch;
 
 	server->work = 0;
-	server->unflushed = NULL;
-	if (batch != NULL)
-		batch->prev_unflushed = &batch;
-	while (batch != NULL)
-		grpc_connection_flush(batch);
+	fifo_init(&batch);
+	fifo_append(&batch, &server->unflushed);
+	while (!fifo_is_empty(&batch))
+		grpc_connection_flush(FIFO_FIRST(&batch, struct grpc_connection, flush_link));
 	buf_release(&server->discarded);
-	if (server->unflushed != NULL || server->notified != NULL)
+	if (!fifo_is_empty(&server->unflushed) || server->notified != NULL)
 		loop_timer_set(server->later, loop_now_ms(server->config.loop));
 }
 
@@ -79,6 +78,7 @@ struct grpc_server *grpc_server_new(const struct grpc_server_config *config)
 {
 	struct grpc_server *server = mem_zalloc(1, sizeof(*server));
 
+	fifo_init(&server->unflushed);
 	server->config = *config;
 	if (config->message_bytes_max == 0)
 		server->config.message_bytes_max = DEFAULT_MESSAGE_BYTES;

@@ -65,7 +65,6 @@ struct database_task {
 	struct sql_pooled *session;
 	struct database_work work;
 	struct sql_pool_wait wait;
-	bool is_waiting; /* waiting for a session */
 	bool is_own; /* the branch began in this session */
 	struct loop_timer *timer; /* fires at the deadline, or at the end of a pause */
 	enum database_step step;
@@ -136,9 +135,7 @@ static void close_session(struct database_task *t)
 	struct sql_pooled *s = t->session;
 
 	t->session = NULL;
-	if (t->is_waiting)
-		sql_pool_cancel(t->db->pool, &t->wait);
-	t->is_waiting = false;
+	sql_pool_cancel(&t->wait);
 	if (s != NULL)
 		sql_pool_end(t->db->pool, s);
 }
@@ -264,7 +261,6 @@ static void on_session(void *arg, struct sql_pooled *s)
 {
 	struct database_task *t = arg;
 
-	t->is_waiting = false;
 	t->session = s;
 	if (t->step == STEP_WORK && s->is_used && !s->is_resetting)
 		reset(t->db, s);
@@ -277,7 +273,6 @@ static void on_session(void *arg, struct sql_pooled *s)
 static void send_step_in_any_session(struct database_task *t, enum database_step step)
 {
 	t->step = step;
-	t->is_waiting = true;
 	t->is_own = step == STEP_WORK;
 	t->wait = (struct sql_pool_wait){ .is_work = step == STEP_WORK,
 					  .on_session = on_session,

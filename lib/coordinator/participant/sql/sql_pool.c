@@ -14,7 +14,7 @@ struct sql_pool {
 	const struct sql_driver *driver;
 	char *address;
 	struct sql_pooled *idle;
-	struct sql_pool_wait *waits; /* oldest first */
+	struct fifo waits; /* oldest first */
 	size_t count; /* number of open sessions */
 	uint64_t last; /* number of the newest session */
 	size_t users;
@@ -36,6 +36,7 @@ struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
 		node->value = p;
 		p->shared = shared;
 	}
+	fifo_init(&p->waits);
 	p->users = 1;
 	p->loop = loop;
 	p->driver = driver;
@@ -94,37 +95,28 @@ uint64_t sql_pool_last(const struct sql_pool *p)
 void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait)
 {
 	struct sql_pooled *s = find(p, wait->is_work);
-	struct sql_pool_wait **at = &p->waits;
 
-	if (s != NULL) {
+	if (s != NULL)
 		wait->on_session(wait->arg, s);
-		return;
-	}
-	while (*at != NULL)
-		at = &(*at)->next;
-	wait->next = NULL;
-	*at = wait;
+	else
+		fifo_push(&p->waits, &wait->link);
 }
 
-void sql_pool_cancel(struct sql_pool *p, const struct sql_pool_wait *wait)
+void sql_pool_cancel(struct sql_pool_wait *wait)
 {
-	for (struct sql_pool_wait **at = &p->waits; *at != NULL; at = &(*at)->next)
-		if (*at == wait) {
-			*at = wait->next;
-			return;
-		}
+	fifo_remove(&wait->link);
 }
 
 /* Give a session to the oldest waiter that the limits allow. */
 static void serve_next(struct sql_pool *p)
 {
-	for (struct sql_pool_wait **at = &p->waits; *at != NULL; at = &(*at)->next) {
-		struct sql_pool_wait *wait = *at;
+	for (struct fifo_link *l = fifo_first(&p->waits); l != NULL; l = fifo_next(&p->waits, l)) {
+		struct sql_pool_wait *wait = FIFO_ITEM(l, struct sql_pool_wait, link);
 		struct sql_pooled *s = find(p, wait->is_work);
 
 		if (s == NULL)
 			continue;
-		*at = wait->next;
+		fifo_remove(l);
 		wait->on_session(wait->arg, s);
 		return;
 	}

@@ -5,6 +5,7 @@
 #ifndef COORDINATOR_PARTICIPANT_SQL_SQL_POOL_H
 #define COORDINATOR_PARTICIPANT_SQL_SQL_POOL_H
 
+#include "collections/fifo.h"
 #include "collections/tree.h"
 #include "net/sql/sql.h"
 
@@ -28,7 +29,7 @@ struct sql_pool_wait {
 	void (*on_session)(void *arg, struct sql_pooled *s);
 	void *arg;
 	/* private */
-	struct sql_pool_wait *next;
+	struct fifo_link link;
 };
 
 struct sql_pool;
@@ -51,8 +52,8 @@ void sql_pool_close(struct sql_pool *p);
  */
 void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait);
 
-/* Withdraw a request that is still waiting. */
-void sql_pool_cancel(struct sql_pool *p, const struct sql_pool_wait *wait);
+/* Withdraw a request, if it is waiting. */
+void sql_pool_cancel(struct sql_pool_wait *wait);
 
 /* Return the number of the most recently opened session, or 0 if there was none. */
 uint64_t sql_pool_last(const struct sql_pool *p);
