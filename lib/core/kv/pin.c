@@ -77,11 +77,6 @@ enum kv_error kv_pin_read(const struct kv_pin *pin, struct kv_cursor *cursor, si
 	return reply->error;
 }
 
-uint64_t kv_pin_bytes(const struct kv_pin *pin)
-{
-	return pin->bytes;
-}
-
 bool kv_pin_orphan_store(struct kv *kv)
 {
 	kv->is_orphaned = kv->pins != NULL;

@@ -54,9 +54,6 @@ struct kv *kv_pin_free(struct kv_pin *pin) __attribute__((warn_unused_result));
 enum kv_error kv_pin_read(const struct kv_pin *pin, struct kv_cursor *cursor, size_t wanted,
 			  struct kv_reply *reply);
 
-/* Return the size of the copies that the pin holds. */
-uint64_t kv_pin_bytes(const struct kv_pin *pin);
-
 /*
  * Pass the ownership of a store that is no longer in use to its pins, and return true. Return false
  * if it has no pins.

@@ -3,6 +3,7 @@
  */
 #include "core/kv/pin.h"
 
+#include "core/kv/state.h"
 #include "unit/unit.h"
 
 #include "core/kv/snapshot.h"
@@ -133,7 +134,7 @@ static void test_kv_pin__only_the_versions_of_the_range_are_held(void **state)
 		(void)kvs_put(&s, "other", "newer");
 		assert_int_equal(kvs_compact(&s, kvs_put(&s, "k", "newer")), KV_OK);
 	}
-	assert_int_equal(kv_pin_bytes(pin), 64 + strlen("k1"));
+	assert_int_equal(s.kv->pinned_bytes, 64 + strlen("k1"));
 	assert_int_equal(read_all(pin, &s.reply), KV_OK);
 	assert_string_equal(kvs_shown(&s.reply), "k=1");
 	assert_null(kv_pin_free(pin));
@@ -149,7 +150,7 @@ static void test_kv_pin__the_largest_pins_are_revoked_at_the_limit(void **state)
 	static char value[VALUE_BYTES + 1];
 	struct kv_pin *small, *large[COUNT];
 	struct kvs s = kvs_new();
-	uint64_t bytes = 0;
+	uint64_t bytes;
 	size_t revoked = 0;
 
 	(void)state;
@@ -159,8 +160,8 @@ static void test_kv_pin__the_largest_pins_are_revoked_at_the_limit(void **state)
 	for (size_t i = 0; i < COUNT; i++)
 		large[i] = kv_pin_new(s.kv, &prefix);
 	assert_int_equal(kvs_compact(&s, kvs_put(&s, "k", "2")), KV_OK);
+	bytes = s.kv->pinned_bytes;
 	for (size_t i = 0; i < COUNT; i++) {
-		bytes += kv_pin_bytes(large[i]);
 		revoked += read_all(large[i], &s.reply) == KV_ERR_COMPACTED;
 		assert_null(kv_pin_free(large[i]));
 	}
