@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "codec/digest/hmac.h"
 #include "os/dynlib.h"
 
@@ -28,26 +29,19 @@ static struct {
 static const char *const functions[] = { CRYPT_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct dynlib library = DYNLIB_INIT(functions, &libcrypt, "libcrypt1", "libcrypt.so.1");
 
-static bool is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
 unsigned bcrypt_cost(struct span hash)
 {
 	const char *h = hash.data;
-	unsigned cost;
+	uint64_t cost;
 
 	if (hash.len != BCRYPT_HASH_BYTES || !span_starts(hash, SPAN_LITERAL("$2")) ||
-	    (h[2] != 'a' && h[2] != 'b' && h[2] != 'y') || h[3] != '$' || !is_digit(h[4]) ||
-	    !is_digit(h[5]) || h[6] != '$')
+	    (h[2] != 'a' && h[2] != 'b' && h[2] != 'y') || h[3] != '$' || h[6] != '$')
 		return 0;
 	for (size_t i = PREFIX_BYTES; i < hash.len; i++)
-		if (h[i] != '.' && h[i] != '/' && !is_digit(h[i]) && (h[i] < 'a' || h[i] > 'z') &&
-		    (h[i] < 'A' || h[i] > 'Z'))
+		if (h[i] != '.' && h[i] != '/' && (h[i] < '0' || h[i] > '9') &&
+		    (h[i] < 'a' || h[i] > 'z') && (h[i] < 'A' || h[i] > 'Z'))
 			return 0;
-	cost = (unsigned)((h[4] - '0') * 10 + h[5] - '0');
-	return cost >= COST_MIN && cost <= COST_MAX ? cost : 0;
+	return num_parse(span_of(h + 4, 2), COST_MIN, COST_MAX, &cost) == 0 ? (unsigned)cost : 0;
 }
 
 bool bcrypt_is_supported(struct span hash)
