@@ -3,7 +3,6 @@
  */
 #include "common.h"
 
-#include "base/err.h"
 #include "base/limit.h"
 #include "cli/row.h"
 #include "os/log.h"

@@ -12,7 +12,6 @@
 #include "base/err.h"
 #include "base/limit.h"
 #include "base/mem.h"
-#include "base/utf8.h"
 #include "codec/svg.h"
 #include "codec/xml.h"
 #include "collections/compare.h"

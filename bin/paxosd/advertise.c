@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-#include "base/buf.h"
-
 #include "base/banned.h"
 
 /* Return the port of an address with its colon, such as ":2379". */

@@ -20,7 +20,6 @@
 #include "net/http/http_server.h"
 #include "net/loop.h"
 #include "net/peer/peer.h"
-#include "os/fd.h"
 #include "os/log_queue.h"
 #include "os/random.h"
 #include "replica/replica.h"

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 
-#include "base/limit.h"
 #include "base/mem.h"
 #include "base/url.h"
 #include "codec/hash/xxh.h"

@@ -18,7 +18,6 @@
 #include "api/task.h"
 #include "api/transport/json.h"
 #include "api/watch.h"
-#include "base/assert.h"
 #include "base/limit.h"
 #include "base/mem.h"
 #include "net/http/http_server.h"

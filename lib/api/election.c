@@ -7,7 +7,6 @@
 #include "api/auth.h"
 #include "api/kv.h"
 #include "api/queue.h"
-#include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/kv.h"
 

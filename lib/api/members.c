@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "api/auth.h"
-#include "base/assert.h"
 #include "base/url.h"
 #include "os/random.h"
 

@@ -10,7 +10,6 @@
 #include <errno.h>
 
 #include "api/auth.h"
-#include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/etcd/export.h"
 #include "core/kv/kv.h"

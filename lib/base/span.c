@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-#include "base/assert.h"
-
 #include "base/banned.h"
 
 struct span span_str(const char *text)

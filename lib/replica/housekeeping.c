@@ -5,7 +5,6 @@
 #include "replica/housekeeping.h"
 
 #include "core/kv/lease.h"
-#include "core/kv/limit.h"
 #include "os/clock.h"
 
 #include "base/banned.h"

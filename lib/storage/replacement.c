@@ -15,7 +15,6 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/path.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"

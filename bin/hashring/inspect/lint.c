@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
-#include "os/log.h"
 #include "bin/hashring/attainable.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/shares.h"

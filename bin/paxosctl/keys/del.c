@@ -4,7 +4,6 @@
 #include <stddef.h>
 
 #include "base/limit.h"
-#include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 #include "guard.h"

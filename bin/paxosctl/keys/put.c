@@ -5,7 +5,6 @@
 
 #include "base/limit.h"
 #include "core/kv/limit.h"
-#include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 #include "guard.h"

@@ -6,7 +6,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "core/kv/kv.h"
 #include "os/log.h"
 #include "replica/snapshot_load.h"
 #include "storage/data_directory.h"

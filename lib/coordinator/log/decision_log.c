@@ -20,7 +20,6 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/wire.h"
-#include "core/txn/plan.h"
 #include "os/clock.h"
 #include "storage/data_directory.h"
 #include "storage/wal.h"

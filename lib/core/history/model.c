@@ -6,8 +6,6 @@
 
 #include <stddef.h>
 
-#include "base/assert.h"
-
 #include "base/banned.h"
 
 const char *const history_model_names[] = {

@@ -4,7 +4,6 @@
  */
 #include "core/kv/program.h"
 
-#include "base/assert.h"
 #include "base/mem.h"
 #include "core/kv/limit.h"
 

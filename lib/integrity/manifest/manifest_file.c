@@ -18,7 +18,6 @@
 #include "codec/archive/gz.h"
 #include "codec/line.h"
 #include "integrity/manifest/mac.h"
-#include "integrity/scan/hash_source.h"
 #include "integrity/scan/subtree.h"
 #include "net/http/download.h"
 #include "os/fd.h"

@@ -26,7 +26,6 @@
 #include "integrity/repair/restore.h"
 #include "integrity/repair/writers.h"
 #include "os/fd.h"
-#include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"

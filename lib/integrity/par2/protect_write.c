@@ -13,7 +13,6 @@
 #include "cli/row.h"
 #include "codec/crc/crc.h"
 #include "codec/digest/digest.h"
-#include "core/erasure/reed_solomon.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/encode.h"
 #include "integrity/repair/restore_access.h"

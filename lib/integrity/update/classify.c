@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/path.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/protect.h"
 #include "integrity/update/racy.h"

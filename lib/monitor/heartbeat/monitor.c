@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/wire.h"

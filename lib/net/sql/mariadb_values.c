@@ -14,7 +14,6 @@
 
 #include <string.h>
 
-#include "base/mem.h"
 #include "base/num.h"
 #include "base/utf8.h"
 #include "codec/sql_text.h"

@@ -23,7 +23,6 @@
 #include <unistd.h>
 
 #include "base/arena.h"
-#include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "collections/tree.h"

@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "base/buf.h"
-#include "base/mem.h"
 #include "base/path.h"
 #include "client/open/options.h"
 #include "coordinator/participant/file/file_tree.h"
