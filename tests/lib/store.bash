@@ -39,6 +39,7 @@ start_store()
 		"$@" >"$dir/log" 2>&1 3>&- 4>&- &
 		store_pid=$!
 		wait_until 60 store_answers_or_ended && kill -0 "$store_pid" 2>/dev/null && return 0
+		grep -q 'address already in use' "$dir/log" || break
 	done
 	cat "$dir/log"
 	fail "$kind does not start"

@@ -6,6 +6,7 @@
 # bats file_tags=slow
 
 load ../../lib/dev
+load ../../lib/store
 
 setup()
 {
@@ -13,6 +14,22 @@ setup()
 	only_in_release
 	export HOLDFAST_ROOT=$PWD
 	dev=$HOLDFAST_SOURCE/dev
+}
+
+# --- tests/lib/store.bash
+
+@test "start_store: a server that fails is started again only if its port was in use" {
+	local message
+
+	mkdir tools
+	for message in 'assertion failed' 'address already in use'; do
+		printf '%s\n' '#!/bin/sh' "echo '$message' | tee -a starts" >tools/paxosd
+		chmod +x tools/paxosd
+		PATH=$PWD/tools:$PATH run start_store paxosd
+		assert_status 1
+	done
+	[ "$(grep -c assertion starts)" = 1 ]
+	[ "$(grep -c address starts)" = 5 ]
 }
 
 # --- dev/stages

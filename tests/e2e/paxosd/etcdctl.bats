@@ -63,6 +63,7 @@ serve()
 		fi >>log 2>&1 3>&- 4>&- &
 		echo $! >>../pids
 		wait_until 60 is_healthy_or_ended $! && kill -0 $! 2>/dev/null && return 0
+		tail -n 3 log | grep -q 'address already in use' || break
 	done
 	fail "$1 does not start" "$(cat log)"
 }

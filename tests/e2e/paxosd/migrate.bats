@@ -72,8 +72,9 @@ start_restored()
 		restored_pid=$!
 		wait_until 60 serves_or_ended "etcd$try.log"
 		! kill -0 "$restored_pid" 2>/dev/null || return 0
+		grep -q 'address already in use' "etcd$try.log" || break
 	done
-	fail 'etcd does not start' "$(cat etcd1.log)"
+	fail 'etcd does not start' "$(cat "etcd$try.log")"
 }
 
 serves_or_ended()
