@@ -9,11 +9,11 @@
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
+#include "integrity/repair/set_kind.h"
 #include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
 #include "os/log.h"
 #include "common_options.h"
-#include "integrity/scan/chdir.h"
 
 #include "base/banned.h"
 
@@ -112,7 +112,6 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 				     const struct subtree *tree, struct progress *progress,
 				     struct out *out)
 {
-	struct chdir_scope visit = { .left = -1 };
 	struct raid_set m;
 	enum exit_code code = raid_set_open(&m, tree, path, progress);
 	struct failure_sample names = { .count = 0 };
@@ -120,8 +119,8 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 
 	if (code == EXIT_YES && config->is_recursive)
 		raid_set_locate(&m, path);
-	if (code == EXIT_YES && !chdir_enter(&visit, config->directory, &subtree_anywhere))
-		code = EXIT_NO_INPUT;
+	else if (code == EXIT_YES)
+		code = raid_set_place(&m, path, config->directory);
 	if (code != EXIT_YES) {
 		raid_set_release(&m);
 		return code;
@@ -152,7 +151,6 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 			path, bad, m.count, lost, m.set->parity_count, failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
-	chdir_leave(&visit);
 	failure_sample_release(&names);
 	raid_set_release(&m);
 	return code;
@@ -162,8 +160,9 @@ static enum exit_code check_set(const struct verify_config *config, const char *
 				const struct subtree *tree, struct progress *progress,
 				struct out *out)
 {
-	return is_par2_file(tree, path) ? check_par2_set(config, path, tree, progress, out)
-					: check_raid_set(config, path, tree, progress, out);
+	if (set_kind_of(tree, path) == SET_PARITY)
+		return check_raid_set(config, path, tree, progress, out);
+	return check_par2_set(config, path, tree, progress, out);
 }
 
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)

@@ -17,6 +17,7 @@
 #include "integrity/par2/protect_write.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/repair/encode.h"
+#include "integrity/repair/set_kind.h"
 #include "integrity/repair/slices.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_source.h"
@@ -162,7 +163,11 @@ static enum exit_code add_outputs(struct parity_context *m)
 
 		if (code != EXIT_YES)
 			return code;
-
+		if (set_kind_of(&m->tree, outputs->items[i]) == SET_PAR2) {
+			log_error("cannot use %s: it would be read as a PAR2 file",
+				  outputs->items[i]);
+			return EXIT_USAGE;
+		}
 		if (subtree_stat(&m->tree, outputs->items[i], &st) == 0 &&
 		    !may_replace(m, outputs->items[i], &st))
 			return EXIT_NO;

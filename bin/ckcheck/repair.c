@@ -1,6 +1,8 @@
 /*
  * Sorts the operands into sets, files of those sets, and other files to search for blocks. All sets
  * are opened before anything is repaired, so that a mistyped file name changes nothing.
+ *
+ * Only add_directory adds a root to the tree, and it uses nothing but the command line.
  */
 #include "repair.h"
 
@@ -14,6 +16,7 @@
 #include "integrity/par2/par2_repair.h"
 #include "integrity/raid/raid_repair.h"
 #include "integrity/repair/repair_rules.h"
+#include "integrity/repair/set_kind.h"
 #include "os/log.h"
 #include "common_options.h"
 
@@ -139,8 +142,7 @@ static void release_set(struct open_set *s)
 static enum exit_code add_directory(struct repair_context *j, const char *directory,
 				    const char *path)
 {
-	char *parent = path_dir(path);
-	const char *root = directory != NULL ? directory : parent;
+	char *root = repair_base_directory(directory, path);
 	int r = subtree_add(&j->tree, root, &subtree_named);
 	struct err err;
 
@@ -148,7 +150,7 @@ static enum exit_code add_directory(struct repair_context *j, const char *direct
 		(void)subtree_explain(&err, r);
 		log_error("%s: %s", root, err.text);
 	}
-	mem_free(parent);
+	mem_free(root);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
@@ -158,14 +160,14 @@ static void open_parity_set(struct repair_context *j, const char *path)
 	enum exit_code code = raid_set_open(s.raid, &subtree_own, path, &j->progress);
 
 	if (code == EXIT_YES)
-		code = add_directory(j, j->config->directory, ".");
+		code = raid_set_place(s.raid, path, j->config->directory);
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES || has_parity_set(j, s.raid)) {
 		release_set(&s);
 		return;
 	}
 	for (size_t f = s.raid->set->data_count; f < s.raid->count; f++)
-		add_path(&j->set_files, j->config->directory, s.raid->set->files[f].name);
+		add_path(&j->set_files, NULL, s.raid->set->files[f].name);
 	j->sets[j->set_count++] = s;
 }
 
@@ -181,9 +183,7 @@ static void open_par2_set(struct repair_context *j, const char *path)
 
 	if (find_path(&j->set_files, NULL, path) != NULL)
 		return;
-	code = add_directory(j, j->config->directory, path);
-	if (code == EXIT_YES)
-		code = volumes_open(&s.volumes, path, &opening);
+	code = volumes_open(&s.volumes, path, &opening);
 	j->code = exit_worse(j->code, code);
 	if (code != EXIT_YES)
 		return;
@@ -193,15 +193,27 @@ static void open_par2_set(struct repair_context *j, const char *path)
 	j->sets[j->set_count++] = s;
 }
 
+static void open_set(struct repair_context *j, const char *path, enum set_kind kind)
+{
+	const enum exit_code code = add_directory(j, j->config->directory, path);
+
+	if (code != EXIT_YES)
+		j->code = exit_worse(j->code, code);
+	else if (kind == SET_PARITY)
+		open_parity_set(j, path);
+	else
+		open_par2_set(j, path);
+}
+
 static void open_sets(struct repair_context *j, struct opt_operands operands)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < operands.count; i++) {
-		if (is_raid_file(&subtree_own, operands.items[i]))
-			open_parity_set(j, operands.items[i]);
-		else if (i == 0 || is_par2_file(&subtree_own, operands.items[i]))
-			open_par2_set(j, operands.items[i]);
+		const enum set_kind kind = set_kind_of(&subtree_own, operands.items[i]);
+
+		if (i == 0 || kind != SET_NONE)
+			open_set(j, operands.items[i], kind);
 		else
 			j->files[count++] = operands.items[i];
 	}
@@ -241,10 +253,9 @@ static void match_set(struct repair_context *j, struct open_set *s)
 
 	s->is_named = mem_zalloc(count, sizeof(*s->is_named));
 	for (size_t f = 0; f < count; f++) {
-		s->is_named[f] =
-			is_parity ? match_file(j, j->config->directory, s->raid->set->files[f].name)
-				  : match_file(j, s->volumes.directory,
-					       s->volumes.set->files[f].name);
+		s->is_named[f] = is_parity ? match_file(j, NULL, s->raid->set->files[f].name)
+					   : match_file(j, s->volumes.directory,
+							s->volumes.set->files[f].name);
 		s->has_named |= s->is_named[f];
 	}
 	j->has_named |= s->has_named;
@@ -293,9 +304,10 @@ static enum exit_code repair_set(struct repair_context *j, struct open_set *s, s
 
 	if (j->file_count > 0 && !s->has_named && (s->raid != NULL || j->searched_count == 0))
 		return EXIT_YES;
-	if (s->raid != NULL)
-		return raid_repair(s->raid, s->path, j->config, s->is_named, out);
-	return par2_repair(&s->volumes, s->path, &request, out);
+	if (s->raid == NULL)
+		return par2_repair(&s->volumes, s->path, &request, out);
+	raid_set_check(s->raid, &j->tree, j->config->jobs);
+	return raid_repair(s->raid, s->path, j->config, s->is_named, out);
 }
 
 static void repair_sets(struct repair_context *j, struct out *out)

@@ -22,6 +22,7 @@
 #include "integrity/manifest/verify_count.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
+#include "integrity/repair/set_kind.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/fd.h"
@@ -262,9 +263,11 @@ static bool add_parity_keys(struct search *s, const char *path)
 
 static bool add_operand_keys(struct search *s, const char *path)
 {
-	if (is_par2_file(s->tree, path))
+	const enum set_kind kind = set_kind_of(s->tree, path);
+
+	if (kind == SET_PAR2)
 		return add_par2_keys(s, path);
-	return is_raid_file(s->tree, path) ? add_parity_keys(s, path) : add_name_key(s, path);
+	return kind == SET_PARITY ? add_parity_keys(s, path) : add_name_key(s, path);
 }
 
 static void add_path(struct discovered *found, struct span path, const char *root)
@@ -342,10 +345,9 @@ static bool recognize(struct search *s, const char *path)
 		consider(s, path, add_name_key);
 	else if (s->config->hmac != NULL)
 		return false; /* a set cannot be authenticated */
-	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2"))
-		consider(s, path, add_par2_keys);
-	else if (is_raid_file(s->tree, path))
-		consider(s, path, add_parity_keys);
+	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2") ||
+		 is_raid_file(s->tree, path))
+		consider(s, path, add_operand_keys);
 	else
 		return false;
 	return true;

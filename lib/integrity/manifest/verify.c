@@ -20,8 +20,7 @@
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/tally.h"
 #include "integrity/manifest/verify_count.h"
-#include "integrity/par2/volumes.h"
-#include "integrity/raid/raid_set.h"
+#include "integrity/repair/set_kind.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"
@@ -767,7 +766,7 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 	const struct subtree *source = tree_of_manifest(c);
 
 	/* With a key, never accept a set: an attacker could substitute one for the manifest. */
-	if (c->key.size > 0 || (!is_par2_file(source, path) && !is_raid_file(source, path)))
+	if (c->key.size > 0 || set_kind_of(source, path) == SET_NONE)
 		return check_manifest(c, path);
 	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
 		log_error("cannot check %s: %s requires a manifest, not a recovery set", path,

@@ -283,7 +283,7 @@ static int load_set(struct volumes *v, const char *path, const char *directory, 
 	int r = subtree_stat(v->volume_tree, path, &named);
 
 	v->set = par2_new();
-	v->directory = directory == NULL ? path_dir(path) : mem_copy(directory, strlen(directory));
+	v->directory = repair_base_directory(directory, path);
 	others = volumes_list(v->volume_tree, stem, &other_count);
 	mem_free(stem);
 	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));

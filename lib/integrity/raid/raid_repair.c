@@ -16,7 +16,6 @@
 #include "core/erasure/reed_solomon.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/slices.h"
-#include "integrity/scan/chdir.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -332,29 +331,19 @@ enum exit_code raid_repair(struct raid_set *raid, const char *path,
 			   const struct repair_config *config, const bool *is_named,
 			   struct out *out)
 {
-	struct rebuild_context *x = mem_zalloc(1, sizeof(*x));
-	struct chdir_scope visit = { .left = -1 };
-	enum exit_code code = EXIT_NO_INPUT;
-	struct subtree tree;
+	struct rebuild_context *x;
+	enum exit_code code;
+	size_t newer;
 
+	if (raid_set_report_mismatch(raid, path))
+		return EXIT_NO;
+	x = mem_zalloc(1, sizeof(*x));
 	x->raid = raid;
 	x->config = config;
-	subtree_init(&tree, SUBTREE_NO_LINKS);
-	if (chdir_enter(&visit, config->directory, &subtree_named)) {
-		(void)subtree_add(&tree, ".", &subtree_named); /* the check reports an error */
-		raid_set_check(raid, &tree, config->jobs);
-		code = raid_set_report_mismatch(raid, path) ? EXIT_NO : EXIT_YES;
-	}
-	if (code == EXIT_YES) {
-		size_t newer = make_plans(x, is_named);
-
-		code = exit_worse(repair_files(x, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
-		(void)out_flush(
-			out); /* rows come before the summary; errors are reported at exit */
-		repair_log_newer(path, newer);
-	}
-	chdir_leave(&visit);
-	subtree_release(&tree);
+	newer = make_plans(x, is_named);
+	code = exit_worse(repair_files(x, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
+	(void)out_flush(out); /* rows come before the summary; errors are reported at exit */
+	repair_log_newer(path, newer);
 	mem_free(x);
 	return code;
 }

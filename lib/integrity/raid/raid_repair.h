@@ -8,7 +8,7 @@
 #include "integrity/repair/repair_rules.h"
 
 /*
- * Check the files of the set that was opened from `path`, repair them, and write their verdicts.
+ * Repair the set that was opened from `path`, after raid_set_check, and write its verdicts.
  * `is_named` has one element for each file and selects it; NULL selects all files. Errors are
  * logged. Return the worst exit status, including:
  *

@@ -326,6 +326,35 @@ enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, con
 	return exit_from_errno(r);
 }
 
+static void prefix_names(struct raid_set *m, const char *base)
+{
+	for (size_t f = 0; f < m->count; f++) {
+		char *name = m->set->files[f].name;
+
+		m->set->files[f].name = path_join(span_str(base), span_str(name));
+		mem_free(name);
+	}
+}
+
+enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *directory)
+{
+	char *base;
+
+	for (size_t f = m->set->data_count; f < m->count && directory == NULL; f++) {
+		if (strchr(m->set->files[f].name, '/') == NULL)
+			continue;
+		log_error(
+			"cannot use %s: its parity files are not all in its base directory; hint: "
+			"name the directory in which the set was created with -C DIR",
+			path);
+		return EXIT_USAGE;
+	}
+	base = repair_base_directory(directory, path);
+	prefix_names(m, strcmp(base, ".") == 0 ? "" : base);
+	mem_free(base);
+	return EXIT_YES;
+}
+
 /*
  * Return the directory from which `name` leads to the file at `path`, or NULL. The current
  * directory is "". The caller frees the result with mem_free.
@@ -369,12 +398,7 @@ void raid_set_locate(struct raid_set *m, const char *path)
 	}
 	if (base == NULL)
 		base = mem_copy(path, (size_t)(path_name(path) - path));
-	for (size_t f = 0; f < m->count; f++) {
-		char *name = m->set->files[f].name;
-
-		m->set->files[f].name = path_join(span_str(base), span_str(name));
-		mem_free(name);
-	}
+	prefix_names(m, base);
 	mem_free(base);
 	match_names(m);
 }

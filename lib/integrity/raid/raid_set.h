@@ -45,8 +45,16 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 		  struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Prefix the names with the set's base directory, given the `path` of a parity file. The base is
- * where the name that the set records for that file leads to it, or else the file's own directory.
+ * Prefix the names with repair_base_directory(directory, path). Return EXIT_YES, or log an error and
+ * return EXIT_USAGE if `directory` is NULL and the set has a parity file in a subdirectory.
+ */
+enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *directory)
+	__attribute__((warn_unused_result));
+
+/*
+ * Prefix the names with a guess of the base directory, for check -r, which has no -C. The base is
+ * where the name that the set records for `path` leads to it, or else the file's own directory.
+ * The set thus chooses its base, so the result must not become the root of a tree.
  */
 void raid_set_locate(struct raid_set *m, const char *path);
 

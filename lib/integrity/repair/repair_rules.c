@@ -6,10 +6,19 @@
 
 #include <string.h>
 
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
 #include "cli/row.h"
 #include "os/log.h"
 
 #include "base/banned.h"
+
+char *repair_base_directory(const char *directory, const char *path)
+{
+	return directory == NULL ? path_dir(path) : mem_copy(directory, strlen(directory));
+}
 
 bool repair_is_later(struct timespec a, struct timespec b)
 {

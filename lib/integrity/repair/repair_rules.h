@@ -21,7 +21,7 @@ enum file_state {
 };
 
 struct repair_config {
-	const char *directory; /* base directory; NULL: the default for the kind of set */
+	const char *directory; /* base directory; NULL: the directory of each set */
 	int is_purging; /* remove the damaged originals if the repair succeeds */
 	int is_dry_run;
 	int overwrites_newer; /* also repair files that may have been edited; see repair_is_newer */
@@ -37,6 +37,12 @@ enum repair_plan {
 	REPAIR_KEEP_NEWER, /* it differs from the set, but may have been edited */
 	REPAIR_IGNORE /* the user named other files */
 };
+
+/*
+ * Return the directory to which the names in the set at `path` are relative: `directory`, from -C,
+ * or if that is NULL the directory of `path`. No file is read. The caller frees the result.
+ */
+char *repair_base_directory(const char *directory, const char *path);
 
 /* Return whether `a` is later than `b`. */
 bool repair_is_later(struct timespec a, struct timespec b);

@@ -140,6 +140,23 @@ attack()
 	[ -s etc/S ]
 }
 
+@test "ckcheck repair: a set cannot choose the working directory as its base" {
+	mkdir -p forge/etc home/u
+	: >forge/a
+	: >forge/b
+	# A parity file of empty files can be restored from its table alone.
+	ckcheck parity -C forge -o etc/key a b
+	ckcheck parity -C forge -o key a b
+	for forged in forge/etc/key forge/key; do
+		for set in home/u/photos.par2 home/u/parity; do
+			cp $forged $set
+			run ckcheck repair $set
+			[ "$(echo *)" = 'forge home' ]
+		done
+	done
+	cmp forge/key home/u/key
+}
+
 @test "ckcheck update, scrub, repair: the kernel refuses writes outside the tree" {
 	/usr/bin/python3 -c 'import ctypes; exit(ctypes.CDLL(None).syscall(444, 0, 0, 1) < 2)' ||
 		skip 'the kernel has no Landlock'

@@ -49,7 +49,7 @@ damage()
 			rm "$first" "$second"
 			from=d5/p
 			[ -e d5/p ] || from=d6/q
-			run -0 ckcheck repair -q "$from"
+			run -0 ckcheck repair -q -C . "$from"
 			all_are_good
 		done
 	done
@@ -66,12 +66,12 @@ damage()
 	damage d5/p 3 # two files damaged in block 3
 	keep_mtime d3/c truncate -s +1000 d3/c
 	touch -d 2020-01-01 d4/d
-	run_tool ckcheck check d5/p
+	run_tool ckcheck check -C . d5/p
 	assert_status 1
 	assert_output_is "$(printf '%s\t%s\n' FAILED d1/a FAILED d2/b FAILED d3/c FAILED d4/d \
 		FAILED d5/p OK d6/q)"
 	[[ $stderr == *" are not OK"*": "*$'\n'"hint: run 'ckcheck repair' to restore them"* ]]
-	run_tool ckcheck repair --purge --overwrite-newer d6/q
+	run_tool ckcheck repair --purge --overwrite-newer -C . d6/q
 	assert_status 0
 	assert_output_has $'REPAIRED\td5/p'
 	all_are_good
@@ -83,10 +83,10 @@ damage()
 	damage d4/d 0
 	damage d4/d 1
 	cp d4/d damaged
-	run_tool ckcheck check -q d5/p
+	run_tool ckcheck check -q -C . d5/p
 	assert_status 1
 	assert_stderr_has '1 blocks are damaged in more than 2 of them and cannot be restored'
-	run_tool ckcheck repair -q d5/p
+	run_tool ckcheck repair -q -C . d5/p
 	assert_status 1
 	assert_output_is $'LOST\td1/a\nLOST\td2/b\nLOST\td4/d'
 	cmp d4/d damaged
@@ -96,13 +96,13 @@ damage()
 	make_disks
 	head -c 100 /dev/zero | dd of=d5/p conv=notrunc status=none
 	damage d1/a 1
-	run -0 ckcheck repair -q --purge d5/p
+	run -0 ckcheck repair -q --purge -C . d5/p
 	all_are_good
 	run_tool ckcheck parity -o d5/p d1/a d2/b
 	assert_status 1
 	assert_stderr_has $'cannot create d5/p: file exists\nhint: verify the files with'
 	run -0 ckcheck parity --replace -o d5/p d1/a d2/b
-	run -0 ckcheck check -s d5/p
+	run -0 ckcheck check -s -C . d5/p
 }
 
 @test "ckcheck: parity stores names relative to a base directory and refuses invalid operands" {
@@ -111,9 +111,14 @@ damage()
 	rm d2/b
 	cd elsewhere
 	run -0 ckcheck repair --json -q -C .. ../d5/p
-	[ "$output" = '{"verdict":"REPAIRED","path":"d2/b"}' ]
+	[ "$output" = '{"verdict":"REPAIRED","path":"../d2/b"}' ]
 	cd "$OLDPWD"
 	all_are_good
+	for verb in check repair; do
+		run -64 --separate-stderr ckcheck $verb d5/p
+		assert_stderr_has 'with -C DIR'
+	done
+	run -64 ckcheck parity -o new.par2 d1/a d2/b
 	run_tool ckcheck parity -o new /etc/passwd d1/a
 	assert_status 64
 	assert_stderr_has 'cannot use /etc/passwd: not a relative path inside the base directory'
@@ -127,6 +132,18 @@ damage()
 	run_tool ckcheck parity -o new d1/a gone
 	assert_status 66
 	[ ! -e new ]
+}
+
+@test "ckcheck: without -C, the base of a parity set is its directory, as for PAR2" {
+	mkdir -p pool/d1 pool/d2
+	seq 9000 >pool/d1/a
+	seq 8000 >pool/d2/b
+	ckcheck parity -C pool -o P d1/a d2/b
+	rm pool/d2/b
+	run -1 --separate-stderr ckcheck check -q pool/P
+	assert_output_is $'MISSING\tpool/d2/b'
+	run -0 --separate-stderr ckcheck repair -q pool/P
+	assert_output_is $'REPAIRED\tpool/d2/b'
 }
 
 @test "ckcheck: repair from parity follows no link to another file of the set" {
