@@ -3,15 +3,20 @@
     tree_attack.py SEED ROUNDS [--without openat2,landlock] [--user-manifest]
 
 Run this as root in an empty directory. An unprivileged process creates, renames, links and removes
-files with hostile names in site/p, between the commands and while they run. Next to the tree are
-private directories that inotify watches. The test fails if a file there is opened or changed, or if
-its contents or checksum appear anywhere in the output.
+files with hostile names in site/p, between the commands and while they run. It also plants valid
+PAR2 and parity sets there. Next to the tree are private directories that inotify watches. The test
+fails if a file there is opened or changed, or if its contents or checksum appear in the output.
+
+The attacker sits out round 0, in which every ordinary command must succeed and every repair must
+restore a file. This shows that the commands are valid, and creates the sets for the later rounds.
 """
 import argparse
 import ctypes
 import errno
+import gzip
 import hashlib
 import os
+import pathlib
 import random
 import select
 import struct
@@ -77,8 +82,9 @@ class Watch:
 class Attacker:
     """Changes the tree. Most changes fail, because the names are chosen blindly."""
 
-    def __init__(self, seed, top, owns_manifest):
+    def __init__(self, seed, top, owns_manifest, sets):
         self.random = random.Random(seed)
+        self.sets = sets
         self.targets = [f'{top}/secret', '../secret', '../../secret']
         if not owns_manifest:  # otherwise scrub has only the working directory to go by
             self.targets.append(f'{top}/site/secret')
@@ -110,6 +116,17 @@ class Attacker:
         with open(os.open(manifest, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NONBLOCK), 'w') as file:
             file.write('0' * 64 + '  ' + name.replace('\n', '') + '\n')
 
+    def plant_set(self, name):
+        """Write a set of either kind, whatever the name suggests."""
+        with open(name + '.new', 'xb') as file:
+            file.write(self.random.choice(self.sets))
+        os.rename(name + '.new', name)
+
+    def clear(self):
+        """Remove a file that root's sets protect, or the link that is in the way of its repair."""
+        name = self.random.choice(['p/d', 'p/e'])
+        os.unlink(name if os.path.islink(name) else name + '/f')
+
     def meddle_with_manifest(self):
         name = 'meta/S' + self.random.choice(['', '.state', '.state.new', '.previous', '.recovery'])
         action = self.random.choice([self.replace_with_link, self.list_secret, os.unlink, os.unlink])
@@ -124,6 +141,9 @@ class Attacker:
                    (1, lambda: os.link(self.path(), self.path())),
                    (1, lambda: self.replace_with_link(self.path())),
                    (3, self.exchange_directory),
+                   (2, self.clear),
+                   (1, lambda: self.plant_set('p/x.par2')),
+                   (0.5, lambda: self.plant_set(self.path())),
                    (0.2, lambda: os.mkfifo(self.path())),
                    (0.3, lambda: self.list_secret('p/SHA256SUMS')),
                    (0.1, self.meddle_with_manifest)]
@@ -151,23 +171,46 @@ class Attacker:
 
 def commands(round_number):
     """Use every verb but pipe, which reads only standard input and the manifest that it is given."""
-    sets = f'p/r{round_number}'
+    new = f'sets/r{round_number}'
     return ['update -q --force --delete --protect 100% meta/S p',
             'update -q --force meta/S p',
             'update -q --force -L --state meta/L.state meta/L p',
             'scrub -q --repair meta/S', 'scrub -q --restore p meta/S', 'status meta/S',
             'audit meta/S p', 'sum -r p', 'test -r p', 'check -r p',
-            f'protect -r --redundancy 100 -o {sets}.par2 p', f'repair --overwrite-newer {sets}.par2',
-            f'list {sets}.par2',
-            f'parity -C p -o r{round_number}.p -o r{round_number}.q d/f e/f',
-            f'repair --purge --overwrite-newer -C p {sets}.p',
-            f'repair --purge --overwrite-newer {sets}.par2', 'scrub -q --restore p meta/S']
+            f'protect -r --redundancy 100 -C p -o {new}.par2 .',
+            f'parity -o {new}.p -o {new}.q p/d/f p/e/f',
+            'repair --overwrite-newer -C p sets/r0.par2 d/f e/f',
+            'repair --purge --overwrite-newer -C p sets/r0.par2',
+            'repair --purge --overwrite-newer -C . sets/r0.p']
+
+
+def hostile_commands(round_number):
+    """Use the attacker's sets, in the tree and as the copies that root has made of them."""
+    copy = ['sets/parity.par2', 'sets/parity', 'sets/par2.par2'][round_number % 3]
+    return ['repair --overwrite-newer p/x.par2', 'repair --dry-run p/x.par2',
+            f'repair --overwrite-newer {copy}']
+
+
+def forge_sets(top):
+    """Return sets whose names lead to the secrets if the working directory is their base."""
+    forge = pathlib.Path(top, 'forge')
+    for name in ['secret/f', 'd/f', 'p/f']:
+        (forge / name).parent.mkdir(parents=True)
+        write(forge / name, 'forged')
+    for command in ['parity -o parity secret/f d/f', 'parity -o p/x secret/f d/f',
+                    'protect --redundancy 100 -o par2.par2 secret/f d/f']:
+        subprocess.run(['ckcheck'] + command.split(), cwd=forge, check=True)
+    parity = (forge / 'parity').read_bytes()
+    par2 = b''.join(volume.read_bytes() for volume in sorted(forge.glob('*.par2')))
+    for name, contents in [('parity.par2', parity), ('parity', parity), ('par2.par2', par2)]:
+        pathlib.Path(top, 'site/sets', name).write_bytes(contents)
+    return [parity, par2, (forge / 'p/x').read_bytes()]
 
 
 def make_site(top, owns_manifest):
     """Create the directories, and return the marks by which a leaked secret is recognized."""
     marks = [b'top secret']
-    for directory in ['secret', 'site/secret', 'site/p/d/e', 'site/p/e', 'site/meta']:
+    for directory in ['secret', 'site/secret', 'site/p/d/e', 'site/p/e', 'site/meta', 'site/sets']:
         os.makedirs(f'{top}/{directory}')
     for directory in ['secret', 'site/secret']:
         os.chmod(f'{top}/{directory}', 0o700)
@@ -177,8 +220,40 @@ def make_site(top, owns_manifest):
     os.chdir(f'{top}/site')
     for name in ['p/d/f', 'p/e/f', 'p/d/conf', 'p/d/e/f', 'p/..\\..\\secret\\conf']:
         write(name, 'planted ' + name)
+    pathlib.Path('p/a.gz').write_bytes(gzip.compress(b'planted'))
+    pathlib.Path('p/SHA256SUMS').write_text(
+        hashlib.sha256(pathlib.Path('p/a.gz').read_bytes()).hexdigest() + '  a.gz\n')
     subprocess.run(['chown', '-R', str(USER), 'p'] + ['meta'] * owns_manifest, check=True)
     return marks
+
+
+def run(command):
+    """Return the exit status and all output of a command."""
+    result = subprocess.run(['ckcheck'] + command.split(), capture_output=True, timeout=200)
+    return result.returncode, result.stdout + result.stderr
+
+
+def run_undisturbed(command, owns_manifest):
+    """Run a command of round 0, and exit unless it does its job."""
+    is_repair = command.startswith('repair')
+    if is_repair:
+        os.unlink('p/d/f')
+    status, output = run(command)
+    is_refused = owns_manifest and '--protect' in command
+    if status != (77 if is_refused else 0) or is_repair and b'REPAIRED' not in output:
+        sys.exit(f'round 0: ckcheck {command}: status {status}\n{output.decode(errors="replace")}')
+
+
+def run_under_attack(command, attacker, is_concurrent):
+    pid = attacker.start(None if is_concurrent else 10)
+    if not is_concurrent:
+        os.waitpid(pid, 0)
+    try:
+        return run(command)
+    finally:
+        if is_concurrent:
+            os.kill(pid, 9)
+            os.waitpid(pid, 0)
 
 
 def main():
@@ -190,27 +265,20 @@ def main():
     options = parser.parse_args()
     top = os.getcwd()
     marks = make_site(top, options.user_manifest)
-    attacker = Attacker(options.seed, top, options.user_manifest)
+    attacker = Attacker(options.seed, top, options.user_manifest, forge_sets(top))
     watch = Watch([f'{top}/secret', f'{top}/site/secret'])
     deny([n for name in options.without.split(',') if name for n in SYSTEM_CALLS[name]])
-    successes = 0
-    for number in range(options.rounds):
-        for command in commands(number):
-            pid = attacker.start(None if number % 2 else 10)
-            if number % 2 == 0:
-                os.waitpid(pid, 0)
-            result = subprocess.run(['ckcheck'] + command.split(), capture_output=True, timeout=200)
-            if number % 2:
-                os.kill(pid, 9)
-                os.waitpid(pid, 0)
-            successes += result.returncode == 0
-            output = result.stdout + result.stderr
+    for command in commands(0):
+        run_undisturbed(command, options.user_manifest)
+    for number in range(1, options.rounds):
+        for command in commands(number) + hostile_commands(number):
+            status, output = run_under_attack(command, attacker, number % 2 == 0)
             problems = watch.events() + [mark for mark in marks if mark in output]
-            if problems or not 0 <= result.returncode < 128 or result.returncode == 70:
+            # parity reports a link among its operands as a usage error.
+            is_misused = status == 64 and not command.startswith('parity')
+            if problems or is_misused or not 0 <= status < 128 or status == 70:
                 sys.exit(f'seed {options.seed}, round {number}: ckcheck {command}: status '
-                         f'{result.returncode}: {problems}\n{output.decode(errors="replace")}')
-    if successes < options.rounds:
-        sys.exit(f'only {successes} commands succeeded, so the test shows little')
+                         f'{status}: {problems}\n{output.decode(errors="replace")}')
 
 
 main()
