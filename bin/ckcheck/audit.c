@@ -206,14 +206,16 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
 	const struct opt_operands directories = { .items = operands.items + 1,
 						  .count = operands.count - 1 };
+	const struct subtree *via = confined.follows_links ? &subtree_anywhere : &subtree_named;
 	struct chdir_scope visit;
 	struct subtree tree;
 
-	if (!chdir_enter(&visit, confined.directory, &subtree_anywhere))
+	if (!chdir_enter(&visit, confined.directory, via))
 		return EXIT_NO_INPUT;
 	subtree_init(&tree, SUBTREE_NO_LINKS);
-	(void)subtree_add(&tree, ".", &subtree_anywhere); /* opening a file reports the error */
-	walk_add_operands(&tree, directories);
+	(void)subtree_add(&tree, ".", via); /* opening a file reports the error */
+	for (size_t i = 0; i < directories.count; i++)
+		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
 	chdir_leave(&visit);
 	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;
 	map_init(&a.listed, 0);
@@ -224,7 +226,7 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
 	 */
 	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT) {
-		if (chdir_enter(&visit, a.config->directory, &subtree_anywhere)) {
+		if (chdir_enter(&visit, a.config->directory, via)) {
 			walk_directories(&a, directories);
 			find_moved(&a);
 			chdir_leave(&visit);
