@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "collections/map.h"
+#include "integrity/manifest/authority.h"
 #include "integrity/par2/par2_repair.h"
 #include "integrity/raid/raid_repair.h"
 #include "integrity/repair/repair_rules.h"
@@ -154,11 +155,31 @@ static enum exit_code add_directory(struct repair_context *j, const char *direct
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
+/*
+ * Check `file`, from which the set at `path` was read. A user who can change it would choose the
+ * names and contents of the files that root writes. Log a refusal.
+ */
+static enum exit_code check_authority(const struct repair_context *j, const char *path,
+				      const char *file)
+{
+	struct err err;
+
+	if (j->config->is_dry_run || authority_check_file(file, &err) == 0)
+		return EXIT_YES;
+	log_error("cannot repair from %s as root: %s; hint: run ckcheck as the owner of the files, "
+		  "or if you trust the set, copy it with 'cp --preserve=timestamps' to a directory "
+		  "that only root can write, and use -C",
+		  path, err.text);
+	return EXIT_DENIED;
+}
+
 static void open_parity_set(struct repair_context *j, const char *path)
 {
 	struct open_set s = { .path = path, .raid = mem_alloc(sizeof(struct raid_set)) };
 	enum exit_code code = raid_set_open(s.raid, &subtree_own, path, &j->progress);
 
+	if (code == EXIT_YES)
+		code = check_authority(j, path, path);
 	if (code == EXIT_YES)
 		code = raid_set_place(s.raid, path, j->config->directory);
 	j->code = exit_worse(j->code, code);
@@ -184,9 +205,13 @@ static void open_par2_set(struct repair_context *j, const char *path)
 	if (find_path(&j->set_files, NULL, path) != NULL)
 		return;
 	code = volumes_open(&s.volumes, path, &opening);
+	for (size_t i = 0; i < s.volumes.count && code == EXIT_YES; i++)
+		code = check_authority(j, path, s.volumes.paths[i]);
 	j->code = exit_worse(j->code, code);
-	if (code != EXIT_YES)
+	if (code != EXIT_YES) {
+		release_set(&s);
 		return;
+	}
 	volumes_match_names(&s.volumes);
 	for (size_t i = 0; i < s.volumes.count && !s.volumes.has_foreign_packets; i++)
 		add_path(&j->set_files, NULL, s.volumes.paths[i]);

@@ -22,21 +22,30 @@
 
 #define SUGGESTED_DIRECTORY "/var/lib/ckcheck"
 
-/* Check a file, which need not exist, and its directory. `path` may be NULL. */
-static int check_file(const char *path, struct err *err)
+/* Remove the hint from an error of os/trust, because it is meant for daemons. Return `r`. */
+static int without_hint(int r, struct err *err)
+{
+	char *hint = r < 0 ? strstr(err->text, "; hint: ") : NULL;
+
+	if (hint != NULL)
+		*hint = '\0';
+	return r;
+}
+
+int authority_check_file(const char *path, struct err *err)
 {
 	struct stat st;
 	char *directory;
 	int r;
 
-	if (path == NULL)
+	if (path == NULL || geteuid() != 0)
 		return 0;
 	directory = path_dir(path);
 	r = trust_check_path(directory, err);
 	if (r == 0 && lstat(path, &st) == 0)
 		r = trust_check_path(path, err);
 	mem_free(directory);
-	return r;
+	return without_hint(r, err);
 }
 
 int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
@@ -44,19 +53,15 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 {
 	const char *const paths[] = { l->path,           l->state,       l->recovery,
 				      options->manifest, options->state, options->recovery };
-	char *hint;
 	int r = 0;
 
 	if (geteuid() != 0)
 		return 0;
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && r == 0; i++)
-		r = check_file(paths[i], err);
+		r = authority_check_file(paths[i], err);
 	if (r == 0 && access(l->recovery, F_OK) == 0)
 		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
-	hint = r < 0 ? strstr(err->text, "; hint: ") : NULL;
-	if (hint != NULL)
-		*hint = '\0'; /* that hint is meant for daemons */
-	return r;
+	return without_hint(r, err);
 }
 
 bool authority_refuses_path(const char *path)
@@ -74,7 +79,7 @@ bool authority_refuses_path(const char *path)
 bool authority_trusts_manifest(const struct manifest_edit *l)
 {
 	if (geteuid() == 0)
-		return check_file(l->path, NULL) == 0 && check_file(l->name, NULL) == 0;
+		return l->is_trusted;
 	return !l->exists || (trust_has_owner(&l->before) && (l->before.st_mode & S_IWOTH) == 0);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Decides whether root may protect an archive, and repair files from it.
+ * Decides whether root may protect an archive, and repair files from it or from a set.
  *
  * A user who can change or replace the manifest, the state or the recovery directory could choose
  * the names, contents and owners of the files that a repair writes, and the files that root reads.
@@ -16,6 +16,12 @@ struct manifest_edit;
 struct manifest_edit_options;
 
 /*
+ * Return 0 if the caller is not root, or if only root can change a file and its directory.
+ * Otherwise return a negative errno. The file need not exist, and `path` may be NULL.
+ */
+int authority_check_file(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Return 0 if the caller is not root, or if only root can change the files of the archive, under
  * both the paths in `l` and the names in `options`. Otherwise return a negative errno. Call this
  * before reading the files: once they have passed, no other user can make them fail.
@@ -24,8 +30,8 @@ int authority_check(const struct manifest_edit *l, const struct manifest_edit_op
 		    struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Return whether the names in the manifest are the caller's or root's own. For root, this is
- * authority_check for the manifest alone. For other users, it must belong to them or to root.
+ * Return whether the names in the manifest, and the roots in its state, are the caller's or root's
+ * own. Root requires l->is_trusted. For other users, the manifest must belong to them or to root.
  */
 bool authority_trusts_manifest(const struct manifest_edit *l);
 

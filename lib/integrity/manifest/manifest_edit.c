@@ -91,11 +91,10 @@ enum exit_code manifest_edit_open(struct manifest_edit *l,
 		fd_limit_lease_waits(LEASE_WAITS_MS);
 		code = acquire_locks(l);
 		l->is_locked = code == EXIT_YES;
-		l->is_trusted = authority_check(l, options, &l->distrust) == 0;
-
 		l->exists = subtree_stat(&subtree_own, l->path, &l->before) ==
 			    0; /* it may have been replaced meanwhile */
 	}
+	l->is_trusted = l->mode != EDIT_NOTHING && authority_check(l, options, &l->distrust) == 0;
 	l->is_private = authority_trusts_manifest(l);
 	return code == EXIT_YES && !l->exists ? manifest_state_check_missing(l) : code;
 }

@@ -102,7 +102,7 @@ struct manifest_edit {
 	 * does in every mode but EDIT_MANIFEST. The caller includes this in its exit status.
 	 */
 	enum exit_code read_code;
-	bool is_trusted; /* the caller writes, and authority_check has passed (authority.h) */
+	bool is_trusted; /* the mode writes, and authority_check has passed (authority.h) */
 	struct err distrust; /* the reason if it has failed */
 	bool is_private; /* no other user can have chosen the names (authority_trusts_manifest) */
 	struct subtree tree; /* holds the listed files; empty until manifest_tree_open */

@@ -6,8 +6,8 @@
  * - the operands of earlier updates, which the state remembers;
  * - for the remaining entries, the working directory.
  *
- * A manifest that another user can change chooses nothing: its tree is the operands, or without
- * operands the working directory.
+ * A manifest or state that another user can change chooses nothing: the tree is then the operands,
+ * or without operands the working directory.
  */
 #ifndef INTEGRITY_MANIFEST_MANIFEST_TREE_H
 #define INTEGRITY_MANIFEST_MANIFEST_TREE_H

@@ -87,6 +87,36 @@ attack()
 	done
 }
 
+@test "ckcheck scrub: a state that another user can change does not choose the tree" {
+	needs_root
+	mkdir p elsewhere
+	old_file p/a a
+	ckcheck update -q S "$PWD/p"
+	cd elsewhere
+	ckcheck scrub -q ../S
+	chown 12345 ../S.state
+	run -77 --separate-stderr ckcheck scrub ../S
+	assert_stderr_has 'p/a, which is outside'
+}
+
+@test "ckcheck audit: another user's link is not followed as an operand or with -C" {
+	needs_root
+	mkdir p private
+	old_file p/a a
+	old_file private/secret secret
+	ckcheck update -q S p
+	ln -s ../private p/d
+	chown -hR 12345 p
+	for operands in 'S p/d' 'S p/d/' '-C p/d S'; do
+		# shellcheck disable=SC2086 # several words
+		run ! --separate-stderr ckcheck audit $operands
+		[[ $output != *secret* ]]
+		assert_stderr_has 'symbolic link'
+	done
+	run -1 ckcheck audit -L S p/d
+	assert_output_has p/d/secret
+}
+
 @test "ckcheck scrub: a linked directory that update was given stays in the tree" {
 	mkdir -p p/a disk
 	old_file p/a/f f

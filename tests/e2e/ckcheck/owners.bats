@@ -210,6 +210,31 @@ substitute()
 	done
 }
 
+@test "ckcheck repair: root writes nothing from a set that another user can change" {
+	needs_root
+	mkdir etc disk
+	seq 1000 >etc/conf
+	seq 2000 >other
+	ckcheck protect --redundancy 100 -C . -o disk/s.par2 etc/conf
+	ckcheck parity -o disk/parity etc/conf other
+	rm etc/conf
+	for set in disk/s.par2 disk/parity; do
+		file=$(find disk -name "$(basename $set .par2)*" | sort | tail -n 1) # for PAR2, a volume
+		for change in "chown 12345 $file" "chmod g+w $file" 'chown 12345 disk' 'chmod 1777 disk'; do
+			$change
+			run -77 --separate-stderr ckcheck repair -C . $set
+			assert_stderr_has "cannot repair from $set as root"
+			run -0 --separate-stderr ckcheck repair -q --dry-run -C . $set
+			assert_output_is $'REPAIRABLE\tetc/conf'
+			[ ! -e etc/conf ]
+			chown -R 0 disk
+			chmod -R go-w disk
+		done
+		ckcheck repair -q -C . $set
+		rm etc/conf
+	done
+}
+
 # as_user UID ARGUMENT...: run ckcheck as a member of group 12346. It may search any directory,
 # because those above the test's directory and the program may be private.
 as_user()
