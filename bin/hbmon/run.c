@@ -370,7 +370,7 @@ static bool retry_once(struct run_context *r)
 /* Give up the job's session, descriptors and directory, so that nothing waits for this process. */
 static bool detach(const char *directory)
 {
-	static const int caught[] = { SIGHUP, SIGINT, SIGTERM, SIGCHLD };
+	static const int caught[] = { SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGCHLD };
 	int null = fd_open("/dev/null", O_RDWR, 0);
 
 	(void)setsid(); /* cannot fail in a new process */
@@ -426,12 +426,19 @@ static void report_end(void *arg)
 	finish_outbox(r);
 }
 
+/* Return the status of a run. A command that was asked to stop may exit with 0 halfway through. */
+static enum exit_code status_of_run(unsigned code, int received_signal)
+{
+	return (enum exit_code)(code == 0 && received_signal != 0 ? 128U + (unsigned)received_signal
+								  : code);
+}
+
 static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct run_context *r = arg;
 
 	r->signals.command = NULL;
-	r->code = (enum exit_code)result->code;
+	r->code = status_of_run(result->code, signal_forward_last_received());
 	r->end_ms = clock_now_ms();
 	r->end_us = clock_wall_us();
 	if (job_output_flush(r->output))

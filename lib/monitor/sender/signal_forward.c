@@ -7,31 +7,23 @@
 
 #include "base/banned.h"
 
-/* The loop does not report who sent a signal, so record_interrupt runs before its handler. */
+/*
+ * The loop does not report who sent a signal, and may report the exit of the command first, so
+ * record_signal runs before the loop's handler, which is the same for all signals.
+ */
 static struct {
 	void (*loop_handler)(int number);
-	volatile sig_atomic_t is_from_process;
-} interrupt;
+	volatile sig_atomic_t last_number;
+	volatile sig_atomic_t is_from_process[NSIG];
+} received;
 
-static void record_interrupt(int number, siginfo_t *info, void *context)
+static void record_signal(int number, siginfo_t *info, void *context)
 {
 	(void)context;
+	received.last_number = number;
 	if (info->si_code != SI_KERNEL)
-		interrupt.is_from_process = 1;
-	interrupt.loop_handler(number);
-}
-
-static void record_interrupts(void)
-{
-	struct sigaction action;
-
-	if (sigaction(SIGINT, NULL, &action) < 0 || action.sa_handler == SIG_IGN ||
-	    (action.sa_flags & SA_SIGINFO) != 0)
-		return;
-	interrupt.loop_handler = action.sa_handler;
-	action.sa_sigaction = record_interrupt;
-	action.sa_flags |= SA_SIGINFO;
-	(void)sigaction(SIGINT, &action, NULL); /* cannot fail for SIGINT */
+		received.is_from_process[number] = 1;
+	received.loop_handler(number);
 }
 
 static void forward(struct signal_forward *f, int number)
@@ -55,30 +47,54 @@ static void on_hangup(void *arg)
 	forward(arg, SIGHUP);
 }
 
-/* A SIGINT from the terminal has reached the command already. */
+/* Forward a signal that has a key on the terminal, from where it reaches the command too. */
+static void forward_unless_typed(struct signal_forward *f, int number)
+{
+	bool is_from_process = received.is_from_process[number] != 0;
+
+	received.is_from_process[number] = 0;
+	if (f->command == NULL || is_from_process)
+		forward(f, number);
+}
+
 static void on_interrupt(void *arg)
 {
 	struct signal_forward *f = arg;
-	bool is_from_process = interrupt.is_from_process != 0;
 
-	interrupt.is_from_process = 0;
 	f->stop_signal = SIGINT;
-	if (f->command == NULL || is_from_process)
-		forward(f, SIGINT);
+	forward_unless_typed(f, SIGINT);
 }
 
+static void on_quit(void *arg)
+{
+	forward_unless_typed(arg, SIGQUIT);
+}
+
+/* sigaction cannot fail for these signals. */
 static void catch_signal(struct signal_forward *f, int number, loop_fn *on_signal)
 {
-	struct sigaction now;
+	struct sigaction action;
 
-	if (sigaction(number, NULL, &now) < 0 || now.sa_handler != SIG_IGN)
-		loop_signal(f->loop, number, on_signal, f);
+	(void)sigaction(number, NULL, &action);
+	if (action.sa_handler == SIG_IGN)
+		return;
+	loop_signal(f->loop, number, on_signal, f);
+	(void)sigaction(number, NULL, &action);
+	received.loop_handler = action.sa_handler;
+	action.sa_sigaction = record_signal;
+	action.sa_flags |= SA_SIGINFO;
+	(void)sigaction(number, &action, NULL);
 }
 
 void signal_forward_install(struct signal_forward *f)
 {
 	catch_signal(f, SIGTERM, on_term);
 	catch_signal(f, SIGINT, on_interrupt);
-	record_interrupts();
 	catch_signal(f, SIGHUP, on_hangup);
+	catch_signal(f, SIGQUIT, on_quit);
+}
+
+int signal_forward_last_received(void)
+{
+	return received.last_number;
 }

@@ -1,7 +1,8 @@
 /*
- * Forwards SIGTERM, SIGINT and SIGHUP to the running command, or stops the loop if there is none.
+ * Forwards SIGTERM, SIGINT, SIGHUP and SIGQUIT to the running command, or stops the loop if there
+ * is none.
  *
- * A SIGINT from the terminal is not forwarded, because Ctrl-C reaches the command too.
+ * A SIGINT or SIGQUIT from the terminal is not forwarded, because it reaches the command too.
  */
 #ifndef MONITOR_SENDER_SIGNAL_FORWARD_H
 #define MONITOR_SENDER_SIGNAL_FORWARD_H
@@ -19,5 +20,11 @@ struct signal_forward {
  * r must stay valid as long as its loop runs.
  */
 void signal_forward_install(struct signal_forward *r);
+
+/*
+ * Return the last of these signals that this process has received, even if the loop has not handled
+ * it yet, or 0 if there was none.
+ */
+int signal_forward_last_received(void);
 
 #endif
