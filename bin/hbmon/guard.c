@@ -10,6 +10,7 @@
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -94,6 +95,25 @@ static uint64_t renew_lease(void *arg)
 	return lease_due_ms(&r->lease) + 1;
 }
 
+/* Return whether the outer process has closed DLOCK_LEASE_FD, which precedes its SIGTERM. */
+static bool is_lock_lost(void)
+{
+	uint64_t fd = number_of("DLOCK_LEASE_FD");
+	struct pollfd lease = { .fd = (int)fd };
+
+	return fd != 0 && poll(&lease, 1, 0) > 0 && (lease.revents & POLLHUP) != 0;
+}
+
+/* Return the status of a recovery. A command that was asked to stop may exit with 0 halfway. */
+static enum exit_code status_of_recovery(const struct child_result *result)
+{
+	if (result->code != 0)
+		return (enum exit_code)result->code;
+	if (result->end_signal != 0)
+		return (enum exit_code)(128 + result->end_signal);
+	return is_lock_lost() ? EXIT_LOST : EXIT_YES;
+}
+
 static enum exit_code run_command(struct guard_context *r)
 {
 	char number[NUM_TEXT_BYTES + 1];
@@ -108,7 +128,7 @@ static enum exit_code run_command(struct guard_context *r)
 	number[num_put(r->record.attempt, number)] = '\0';
 	error = child_run(&run, &result);
 	if (error == 0)
-		return (enum exit_code)result.code;
+		return status_of_recovery(&result);
 	err_set_errno(&err, error);
 	log_error("%s: cannot run %s: %s", r->name, r->argv[0], err.text);
 	return exit_not_run(error);

@@ -53,3 +53,22 @@ interrupt()
 		run -0 interrupt "$signal" process 0 hbmon send -n web "$monitor"
 	done
 }
+
+@test "commands: guard repeats a recovery that was interrupted" {
+	export HOLDFAST_STORE=local:$PWD/store
+	run -143 interrupt TERM process 0 hbmon guard --epoch 1 db
+	run -129 interrupt HUP group 0 hbmon guard --epoch 1 db
+	run -0 hbmon guard --epoch 1 db -- sh -c 'echo "attempt $GUARD_ATTEMPT"'
+	assert_output_is 'attempt 3'
+}
+
+@test "commands: guard repeats a recovery that stopped because it lost the lock" {
+	export HOLDFAST_STORE=local:$PWD/store
+	hbmon guard --epoch 1 db -- bash -c 'trap "" TERM; touch started
+		while read -r -u "$DLOCK_LEASE_FD"; do :; done' 3>&- 4>&- &
+	wait_until 60 test -e started
+	dlock break hbmon/db
+	assert_job_status "$!" 121
+	hbmon guard --epoch 1 db -- touch repeated
+	[ -e repeated ]
+}
