@@ -113,7 +113,7 @@ start_probe()
 }
 
 @test "hbmon: an interrupted probe --once does not report success" {
-	run -3 hbmon probe --once --timeout 60s 'exec:kill $PPID; exec tail -f /dev/null'
+	run -3 sh -c 'exec hbmon probe --once --timeout 60s "exec:kill $$; exec tail -f /dev/null"'
 	assert_output_has 'PROBE UNKNOWN'
 }
 

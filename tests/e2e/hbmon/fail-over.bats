@@ -22,14 +22,14 @@ teardown()
 	end_jobs
 }
 
-# start_node NAME: the service records its process IDs and token in the directory NAME, and appends
+# start_node NAME: the service records its process ID and token in the directory NAME, and appends
 # NAME to the file `data`. It hangs when NAME/alive is removed.
 start_node()
 {
 	mkdir "$1"
 	touch "$1/alive"
 	"$HOLDFAST_SOURCE/examples/fail-over.sh" node "$1" sh -c '
-		echo $$ >"$1/service"; echo $PPID >"$1/sender"; echo "$DLOCK_TOKEN" >"$1/token"
+		echo $$ >"$1/service"; echo "$DLOCK_TOKEN" >"$1/token"
 		dlock guard highest "$DLOCK_TOKEN" sh -c "echo $1 >>data"
 		cd "$1" && exec perl "$HOLDFAST_SOURCE/tests/lib/service.pl"' sh "$1" \
 		2>"$1/log" 3>&- 4>&- &
@@ -117,7 +117,10 @@ process_tree()
 
 @test "examples: fail-over.sh breaks the lock of a service that is stopped with its sender" {
 	start_failover
-	frozen=("$(cat a/sender)" "$(cat a/service)")
+	frozen=("$(cat a/service)")
+	for pid in $(process_tree "$(cat a/node)"); do
+		[ "$(cat "/proc/$pid/comm")" != hbmon ] || frozen+=("$pid")
+	done
 	kill -STOP "${frozen[@]}"
 	assert_failover down
 }
