@@ -25,6 +25,7 @@
 #include "os/fd.h"
 #include "os/file_lock.h"
 #include "os/log.h"
+#include "process/child_run.h"
 #include "storage/shared_file.h"
 #include "verbs.h"
 
@@ -72,9 +73,7 @@ struct run_context {
 	struct signal_forward signals;
 	struct child_loop *commands;
 	struct job_outbox outbox;
-	struct span monitors[TARGETS_MAX];
-	struct job_reporter *reporters[TARGETS_MAX];
-	size_t monitor_count;
+	struct job_reporter *reporters[TARGETS_MAX]; /* one for each of sender.monitors */
 	struct loop_timer *timer; /* ends the delivery */
 	uint64_t deadline_ms; /* of the timer */
 	uint64_t start_ms, start_us; /* on the monotonic clock, and as Unix time */
@@ -214,7 +213,7 @@ static size_t delivered_size(const struct run_context *r)
 {
 	size_t recorded = 0, refused = SIZE_MAX;
 
-	for (size_t i = 0; i < r->monitor_count; i++) {
+	for (size_t i = 0; i < r->sender.monitor_count; i++) {
 		const struct job_delivery *d = job_reporter_delivery(r->reporters[i]);
 
 		if (!d->is_undeclared && d->answered > recorded)
@@ -239,9 +238,9 @@ static void on_reporter_done(void *arg)
 	struct run_context *r = arg;
 	size_t done = 0;
 
-	for (size_t i = 0; i < r->monitor_count; i++)
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		done += job_reporter_delivery(r->reporters[i])->is_done;
-	if (done == r->monitor_count)
+	if (done == r->sender.monitor_count)
 		loop_stop(r->sender.loop);
 	else if (delivered_size(r) == r->outbox.reports.size)
 		set_deadline(r, LINGER_MS);
@@ -265,21 +264,21 @@ static void open_outbox(struct run_context *r)
 		(struct job_outbox){ .sender = &r->sender, .on_done = on_reporter_done, .arg = r };
 	buf_init(&r->outbox.reports, SPOOL_BYTES);
 	(void)fd_close(read_spool(r, &r->outbox.reports, &ignored)); /* end_delivery warns */
-	for (size_t i = 0; i < r->monitor_count; i++)
-		r->reporters[i] = job_reporter_new(&r->outbox, r->monitors[i]);
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
+		r->reporters[i] = job_reporter_new(&r->outbox, r->sender.monitors[i]);
 }
 
 static void finish_outbox(struct run_context *r)
 {
 	set_deadline(r, NOTICE_MS);
-	for (size_t i = 0; i < r->monitor_count; i++)
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		job_reporter_finish(r->reporters[i]);
 }
 
 /* The loop must have no background work. */
 static void free_outbox(struct run_context *r)
 {
-	for (size_t i = 0; i < r->monitor_count; i++)
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		job_reporter_free(r->reporters[i]);
 	buf_release(&r->outbox.reports);
 	loop_timer_free(r->timer);
@@ -288,7 +287,7 @@ static void free_outbox(struct run_context *r)
 static void warn_undelivered(const struct run_context *r, size_t index, bool is_lost)
 {
 	const struct job_delivery *d = job_reporter_delivery(r->reporters[index]);
-	struct span to = r->monitors[index], name = r->sender.name;
+	struct span to = r->sender.monitors[index], name = r->sender.name;
 
 	if (d->is_undeclared)
 		log_warning("%.*s: the job is not monitored, because it has no schedule; hint: add "
@@ -308,10 +307,10 @@ static bool end_delivery(struct run_context *r)
 	bool is_left = delivered < r->outbox.reports.size;
 	int error;
 
-	for (size_t i = 0; i < r->monitor_count; i++)
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		job_reporter_close(r->reporters[i]);
 	error = update_spool(r, delivered);
-	for (size_t i = 0; i < r->monitor_count; i++)
+	for (size_t i = 0; i < r->sender.monitor_count; i++)
 		warn_undelivered(r, i, is_left && error < 0);
 	/* A user without a home directory is warned only if the spool file is needed. */
 	if (error < 0 && (is_left || r->has_backlog || r->config->spool != NULL))
@@ -355,7 +354,7 @@ static bool retry_once(struct run_context *r)
 		return false;
 	/* A late name lookup would use the reporters, so a new process takes over from this one. */
 	if (loop_has_background(r->sender.loop)) {
-		for (size_t i = 0; i < r->monitor_count; i++)
+		for (size_t i = 0; i < r->sender.monitor_count; i++)
 			job_reporter_close(r->reporters[i]);
 		if (fork() != 0)
 			_exit(0);
@@ -506,59 +505,78 @@ static void run_job(struct run_context *r, char *const *argv)
 	mem_free(r->path);
 }
 
-static bool parse_monitors(const char *list, struct run_context *r)
+/* Run the command although no monitor can be told. The monitors will find the job missed. */
+static enum exit_code run_unmonitored(char *const *argv)
 {
-	struct span rest = span_str(list), each;
+	struct child_run command = { .command.argv = argv };
+	struct child_result result;
+	struct err err;
+	int error = child_run(&command, &result);
 
-	while (span_cut(&rest, ',', &each)) {
-		if (r->monitor_count == TARGETS_MAX || !address_is_valid(each))
-			return false;
-		r->monitors[r->monitor_count++] = each;
-	}
-	return r->monitor_count > 0;
+	if (error == 0)
+		return status_of_run(result.code, result.end_signal);
+	(void)err_set_errno(&err, error);
+	log_error("%s: %s", argv[0], err.text);
+	return exit_not_run(error);
 }
 
-static enum exit_code check(const struct run_config *c, struct run_context *r, struct buf *text)
+/* Find the job's name, key and monitors. After an error, some of the monitors may be usable. */
+static int prepare_sender(struct run_context *r, struct buf *key, struct err *err)
 {
-	enum exit_code code;
+	struct local_sender *s = &r->sender;
+	int error = key_files_find_sender(r->config->key_file, r->config->name, key, &s->hmac,
+					  &s->name, err);
 
-	if (c->to == NULL || !parse_monitors(c->to, r)) {
-		log_error("--to HOST:PORT is required, for at most %d monitors; hint: specify them "
-			  "as in --to mon1:7788,mon2:7788",
-			  TARGETS_MAX);
-		return EXIT_USAGE;
+	if (error < 0)
+		return error;
+	if (span_find(s->name, '/') < s->name.len || s->name.data[0] == '.')
+		return err_set(err, -EINVAL,
+			       "--name: a job name cannot contain a slash or start with a dot");
+	s->is_insecure = r->config->is_insecure != 0;
+	s->incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
+	return target_parse_monitors(s, r->config->to, err);
+}
+
+static bool has_required_options(const struct run_config *c)
+{
+	if (c->to == NULL) {
+		log_error("--to HOST:PORT is required; hint: specify the monitors as in --to "
+			  "mon1:7788,mon2:7788");
+		return false;
 	}
-	code = key_files_find_sender(c->key_file, c->name, text, &r->sender.hmac, &r->sender.name);
-	if (code != EXIT_YES)
-		return code;
 	if (c->name == NULL && c->key_file == NULL) {
 		log_error("--name or --key-file is required to identify the job");
-		return EXIT_USAGE;
+		return false;
 	}
-	if (span_find(r->sender.name, '/') == r->sender.name.len && r->sender.name.data[0] != '.')
-		return EXIT_YES;
-	log_error("--name: a job name cannot contain a slash or start with a dot");
-	return EXIT_USAGE;
+	return true;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct run_context *r = mem_zalloc(1, sizeof(*r));
-	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
-	char **argv = mem_zalloc(operands.count + 1, sizeof(argv[0]));
-	enum exit_code code = check(given, r, &text);
+	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct run_context *r;
+	enum exit_code code;
+	struct err err;
+	char **argv;
 
 	(void)out; /* job_output forwards the command's output */
+	if (!has_required_options(given))
+		return EXIT_USAGE;
+	argv = mem_zalloc(operands.count + 1, sizeof(argv[0]));
 	memcpy(argv, operands.items, operands.count * sizeof(argv[0]));
+	r = mem_zalloc(1, sizeof(*r));
 	r->config = given;
-	r->sender.is_insecure = r->config->is_insecure != 0;
-	r->sender.incarnation = clock_wall_ms() * 1000 + clock_now_us() % 1000;
-	if (code == EXIT_YES) {
+	if (prepare_sender(r, &key, &err) < 0)
+		log_warning("%s%s",
+			    r->sender.monitor_count == 0 ? "the job is not monitored: " : "",
+			    err.text);
+	if (r->sender.monitor_count == 0)
+		r->code = run_unmonitored(argv);
+	else
 		run_job(r, argv);
-		code = r->code;
-	}
+	code = r->code;
 	hmac_free(r->sender.hmac);
-	buf_release(&text);
+	buf_release(&key);
 	mem_free(argv);
 	mem_free(r);
 	return exit_as_command(code);

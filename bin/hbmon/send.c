@@ -72,7 +72,6 @@ struct send_context {
 	struct child_loop *commands;
 	struct signal_forward signals; /* also holds the running command */
 	struct notify *notify; /* NULL without --sd-notify */
-	const char *addresses; /* comma-separated monitor addresses */
 	int pid_fd; /* pidfd for --pid, or -1 */
 	struct loop_poll *pid_poll;
 	uint64_t end_ms; /* deadline for reaching the monitors; 0 until the command exits */
@@ -133,12 +132,12 @@ static void on_beat(void *arg)
 
 static void open_targets(struct send_context *s)
 {
-	struct span rest = span_str(s->addresses), each;
+	struct local_sender *sender = &s->sender;
 
-	if (s->sender.target_count > 0)
-		return;
-	while (span_cut(&rest, ',', &each))
-		s->sender.targets[s->sender.target_count++] = target_new(&s->sender, each);
+	for (size_t i = sender->target_count; i < sender->monitor_count; i++) {
+		sender->targets[i] = target_new(sender, sender->monitors[i]);
+		sender->target_count++;
+	}
 }
 
 /* Handle an sd_notify message. Monitors are not contacted until the command is ready or fails. */
@@ -214,31 +213,6 @@ static void on_process_end(void *arg, unsigned events)
 
 /* --- Setup. */
 
-static bool check_addresses(const struct send_context *s)
-{
-	struct span rest = span_str(s->addresses), each;
-	struct address to;
-	size_t count = 0;
-
-	while (span_cut(&rest, ',', &each)) {
-		if (!address_is_valid(each) || count++ == TARGETS_MAX) {
-			log_error("%.*s: %s", (int)each.len, each.data,
-				  address_is_valid(each) ? "more than 16 monitors"
-							 : "invalid address; "
-							   "expected HOST:PORT");
-			return false;
-		}
-		if (address_parse(each, &to) && !target_is_allowed(&s->sender, &to)) {
-			log_error("%.*s: a non-loopback monitor requires --key-file or "
-				  "--insecure; hint: derive a key with: hbmon key -k "
-				  "MONITOR-KEY NAME",
-				  (int)each.len, each.data);
-			return false;
-		}
-	}
-	return true;
-}
-
 static enum exit_code open_process(struct send_context *s, uint64_t pid)
 {
 	struct err err;
@@ -254,23 +228,39 @@ static enum exit_code open_process(struct send_context *s, uint64_t pid)
 	return code == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
 }
 
-static enum exit_code open_notify(struct send_context *s)
+static int open_notify(struct send_context *s, struct err *err)
 {
 	struct notify_config notify = { .loop = s->sender.loop,
 					.on_notification = on_notification,
 					.arg = s,
 					.socket = getenv("NOTIFY_SOCKET"),
 					.watchdog = getenv("WATCHDOG_USEC") };
-	struct err err;
 
-	if (!s->config->has_notify) {
-		open_targets(s);
-		return EXIT_YES;
+	return s->config->has_notify ? notify_open(&s->notify, &notify, err) : 0;
+}
+
+/* Prepare to send. A problem is fatal only if there is no command, which must run regardless. */
+static enum exit_code prepare(struct send_context *s, struct opt_operands operands, struct buf *key)
+{
+	struct err err;
+	int r = open_notify(s, &err);
+
+	if (r == 0)
+		r = key_files_find_sender(s->config->key_file, s->config->name, key,
+					  &s->sender.hmac, &s->sender.name, &err);
+	if (r == 0)
+		r = target_parse_monitors(&s->sender, operands.items[0], &err);
+	if (r < 0 && operands.count == 1) {
+		log_error("%s", err.text);
+		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
-	if (notify_open(&s->notify, &notify, &err) == 0)
-		return EXIT_YES;
-	log_error("%s", err.text);
-	return EXIT_IO;
+	if (r < 0)
+		log_warning("%s%s",
+			    s->sender.monitor_count == 0 ? "the command is not monitored: " : "",
+			    err.text);
+	if (s->notify == NULL)
+		open_targets(s);
+	return EXIT_YES;
 }
 
 static void send_until_end(struct send_context *s, char *const *argv)
@@ -323,7 +313,11 @@ static enum exit_code begin(const struct send_config *c, struct send_context *s,
 	s->sender.token = lock_token();
 	s->final_message = HEARTBEAT_LEAVE;
 	s->pid_fd = -1;
-	s->addresses = operands.items[0];
+	/* Otherwise the command's first word could pass for a bad address, and the rest be run. */
+	if (operands.count > 1 && operands.count_before_end != 1) {
+		log_error("expected HOST:PORT,... and then -- before the command");
+		return EXIT_USAGE;
+	}
 	if (c->pid != 0 && operands.count > 1) {
 		log_error("--pid cannot be combined with a command");
 		return EXIT_USAGE;
@@ -345,12 +339,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)out; /* the command writes to standard output itself */
 	if (code == EXIT_YES)
-		code = key_files_find_sender(s->config->key_file, s->config->name, &key,
-					     &s->sender.hmac, &s->sender.name);
-	if (code == EXIT_YES && !check_addresses(s))
-		code = EXIT_USAGE;
-	if (code == EXIT_YES)
-		code = open_notify(s);
+		code = prepare(s, operands, &key);
 	if (code == EXIT_YES) {
 		memcpy(argv, operands.items + 1, (operands.count - 1) * sizeof(argv[0]));
 		send_until_end(s, argv);

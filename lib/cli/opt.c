@@ -189,7 +189,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	struct cursor c = { .argv = argv, .argc = argc, .at = 0 };
 	enum exit_code code = EXIT_YES;
 	bool is_ended = false;
-	size_t count = 0;
+	size_t count = 0, count_before_end = 0;
 
 	while (c.at < argc && code == EXIT_YES) {
 		char *word = argv[c.at++];
@@ -201,6 +201,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {
 			is_ended = true;
+			count_before_end = count;
 			code = check_end(verb, count, err);
 		} else if (word[1] == '-') {
 			code = parse_long(verb, word + 2, &c, err);
@@ -216,6 +217,9 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 		return code;
 	if (count < (size_t)argc)
 		argv[count] = NULL; /* otherwise argv[argc] is already NULL */
-	*operands_out = (struct opt_operands){ .items = argv, .count = count, .given = c.given };
+	*operands_out = (struct opt_operands){ .items = argv,
+					       .count = count,
+					       .given = c.given,
+					       .count_before_end = count_before_end };
 	return EXIT_YES;
 }

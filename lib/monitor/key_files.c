@@ -8,7 +8,6 @@
 #include <sys/utsname.h>
 
 #include "os/key_file.h"
-#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -69,30 +68,24 @@ int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES 
 	return 0;
 }
 
-enum exit_code key_files_find_sender(const char *key_file, const char *name, struct buf *text,
-				     struct hmac **hmac, struct span *out)
+int key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+			  struct hmac **hmac, struct span *out, struct err *err)
 {
 	char own[HEARTBEAT_NAME_BYTES + 1];
-	struct err err;
 	int r;
 
-	if (key_file != NULL) {
-		r = key_files_open_sender(key_file, hmac, text, out, &err);
-	} else {
-		r = key_files_find_name(name, own, &err);
+	if (key_file == NULL) {
+		r = key_files_find_name(name, own, err);
 		if (r == 0)
 			buf_add_str(text, own);
 		*out = buf_span(text);
+		return r;
 	}
-	if (r < 0) {
-		log_error("%s", err.text);
-		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
-	}
-	if (name != NULL && key_file != NULL && !span_equal(*out, span_str(name))) {
-		log_error("--name %s: the key belongs to %.*s; hint: derive another with: "
-			  "hbmon key -k MONITOR-KEY %s",
-			  name, (int)out->len, out->data, name);
-		return EXIT_USAGE;
-	}
-	return EXIT_YES;
+	r = key_files_open_sender(key_file, hmac, text, out, err);
+	if (r == 0 && name != NULL && !span_equal(*out, span_str(name)))
+		return err_set(err, -EINVAL,
+			       "--name %s: the key belongs to %.*s; hint: derive another with: "
+			       "hbmon key -k MONITOR-KEY %s",
+			       name, (int)out->len, out->data, name);
+	return r;
 }

@@ -7,7 +7,6 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/exit.h"
 #include "codec/protocol/heartbeat.h"
 #include "os/key_file.h"
 
@@ -37,9 +36,10 @@ int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES 
 /*
  * Determine a sender's name and key. With a key_file, use the name in it, which must equal name if
  * that is set. Otherwise use name, or the host name if name is NULL, and leave *hmac unchanged.
- * *out points into text. On failure, log the error and return its exit status.
+ * *out points into text. Return 0 or a negative errno, which is -EINVAL for a wrong name.
  */
-enum exit_code key_files_find_sender(const char *key_file, const char *name, struct buf *text,
-				     struct hmac **hmac, struct span *out);
+int key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+			  struct hmac **hmac, struct span *out, struct err *err)
+	__attribute__((warn_unused_result));
 
 #endif

@@ -369,6 +369,30 @@ bool target_is_allowed(const struct local_sender *s, const struct address *to)
 	return s->hmac != NULL || s->is_insecure || address_is_loopback(to);
 }
 
+int target_parse_monitors(struct local_sender *s, const char *list, struct err *err)
+{
+	struct span rest = span_str(list), each;
+	struct address to;
+	int r = 0;
+
+	while (span_cut(&rest, ',', &each)) {
+		const char *problem = NULL;
+
+		if (!address_is_valid(each))
+			problem = "invalid address; expected HOST:PORT";
+		else if (address_parse(each, &to) && !target_is_allowed(s, &to))
+			problem = "a non-loopback monitor requires --key-file or --insecure; hint: "
+				  "derive a key with: hbmon key -k MONITOR-KEY NAME";
+		else if (s->monitor_count == TARGETS_MAX)
+			problem = "more than 16 monitors";
+		else
+			s->monitors[s->monitor_count++] = each;
+		if (problem != NULL)
+			r = err_set(err, -EINVAL, "%.*s: %s", (int)each.len, each.data, problem);
+	}
+	return r;
+}
+
 struct target *target_new(struct local_sender *sender, struct span text)
 {
 	struct address address;

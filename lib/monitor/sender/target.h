@@ -5,6 +5,7 @@
 #ifndef MONITOR_SENDER_TARGET_H
 #define MONITOR_SENDER_TARGET_H
 
+#include "base/err.h"
 #include "codec/protocol/heartbeat.h"
 #include "net/loop.h"
 #include "net/udp.h"
@@ -27,6 +28,8 @@ struct local_sender {
 	uint32_t interval_us; /* time between heartbeats */
 	bool is_hung; /* the command is hung */
 	uint8_t start_status; /* exit status of a command that failed before it was ready, or 0 */
+	struct span monitors[TARGETS_MAX]; /* their addresses, as HOST:PORT */
+	size_t monitor_count;
 	struct udp_batch batch; /* receive buffer shared by all targets */
 	struct target *targets[TARGETS_MAX];
 	size_t target_count;
@@ -34,6 +37,13 @@ struct local_sender {
 
 /* Return whether s may send to this address: it is loopback, or s has a key or is insecure. */
 bool target_is_allowed(const struct local_sender *s, const struct address *to);
+
+/*
+ * Add the usable addresses of a comma-separated list, which is borrowed, to s->monitors. Return 0,
+ * or -EINVAL if any was left out. The key must have been read.
+ */
+int target_parse_monitors(struct local_sender *s, const char *list, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Create a target for text, which is HOST:PORT and must outlive it. The caller stores the result in

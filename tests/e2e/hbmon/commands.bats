@@ -72,3 +72,59 @@ interrupt()
 	hbmon guard --epoch 1 db -- touch repeated
 	[ -e repeated ]
 }
+
+# runs_despite WARNING WRAPPER...: assert that the wrapper warns, and still runs a command.
+runs_despite()
+{
+	run_tool "${@:2}" -- sh -c 'echo ran; exit 3'
+	assert_status 3
+	assert_output_is ran
+	assert_stderr_has 'hbmon: warning: '
+	assert_stderr_has "$1"
+}
+
+@test "commands: run and send start the command despite an unusable key, name or address" {
+	make_key master
+	hbmon key -k master web >web.key
+	install -m 644 web.key open.key
+	while IFS='|' read -r warning to options; do
+		read -r -a options <<<"$options"
+		runs_despite "$warning" hbmon run "${options[@]}" --to "$to" --spool . --retry-for 0
+		runs_despite "$warning" hbmon send "${options[@]}" "$to"
+	done <<-END
+		(mode 0644)|$monitor|-k open.key
+		none.key: no such file|$monitor|-k none.key
+		not a sender key|$monitor|-k master
+		the key belongs to web|$monitor|-k web.key -n db
+		--name: must be|$monitor|--name=
+		invalid address|mon1|-n web
+		invalid address||-n web
+		requires --key-file|10.255.255.1:7788|-n web
+		more than 16 monitors|$(seq -s , -f "127.0.0.%g:${monitor#*:}" 17)|-n web
+	END
+	runs_despite 'contain a slash' hbmon run -n a/b --to "$monitor"
+	runs_despite '--spool: ' hbmon run -n web --to "$monitor" --spool /dev/null/spool
+	run -127 hbmon run -k none.key --to "$monitor" -- ./none
+	run -143 interrupt TERM process 0 hbmon run -k none.key --to "$monitor"
+	run -64 hbmon run -n web -- touch ran
+	run -64 hbmon send -n web -- echo touch ran
+	run -64 hbmon send -n web echo touch ran
+	[ ! -e ran ]
+}
+
+@test "commands: an invalid address does not keep reports from the other monitors" {
+	add_job backup
+	watch --config hbmon.conf
+	runs_despite 'mon1: invalid address' hbmon run -n backup --to "mon1,$monitor" --spool .
+	wait_until 20 has backup down exit:3
+	hbmon send -n web "mon1,$monitor" -- tail -f /dev/null 3>&- 4>&- &
+	wait_until 60 has web up heard
+}
+
+@test "commands: send passes readiness on to systemd even if its key is unusable" {
+	watch
+	hbmon send -n outer --sd-notify "$monitor" -- \
+		hbmon send -k none.key --sd-notify "$monitor" -- \
+		hbmon watch -l 127.0.0.1:0 >/dev/null 2>&1 3>&- 4>&- &
+	wait_until 20 has outer up heard
+}
