@@ -92,6 +92,17 @@ const struct job_run *job_history_last_ended(const struct job_history *h)
 	return last.run;
 }
 
+/* Return the successful run that started last, or NULL. */
+static const struct job_run *last_success(const struct job_history *h)
+{
+	struct choice last = { .run = NULL };
+
+	for (size_t i = 0; i < h->count; i++)
+		if (h->runs[i].phase == JOB_ENDED && h->runs[i].status == 0)
+			choose(&last, &h->runs[i], h->runs[i].start_ms);
+	return last.run;
+}
+
 /* Return whether a run has neither finished, nor been ended by another anonymous run. */
 static bool is_open(const struct job_history *h, const struct job_run *run)
 {
@@ -120,7 +131,7 @@ static const struct job_run *least_important(const struct job_history *h)
 {
 	struct choice finished = { .run = NULL }, started = finished, first_open = finished;
 	struct choice inactive = finished, attached = finished;
-	const struct job_run *end = h->runs + h->count;
+	const struct job_run *end = h->runs + h->count, *success = last_success(h);
 
 	for (const struct job_run *r = h->runs; r < end; r++) {
 		choose(&started, r, r->start_ms);
@@ -131,7 +142,7 @@ static const struct job_run *least_important(const struct job_history *h)
 		if (!is_finished(r) && r->start_ms > finished.key)
 			choose(&first_open, r, UINT64_MAX - r->start_ms);
 	for (const struct job_run *r = h->runs; r < end; r++) {
-		if (r == finished.run || r == started.run || r == first_open.run)
+		if (r == finished.run || r == started.run || r == first_open.run || r == success)
 			continue;
 		if (r->phase == JOB_ATTACHED)
 			choose(&attached, r, r->start_ms);
@@ -294,21 +305,48 @@ static uint64_t evaluate_runs(const struct job_history *h, const struct job_rule
 	return last.key;
 }
 
+/* Fill in the due times whose grace ends after after_ms. */
+static void evaluate_due_times(const struct job_history *h, const struct job_rule *rule,
+			       uint64_t after_ms, uint64_t now_ms, struct job_state *s)
+{
+	s->due_ms = first_unmet(h, rule, after_ms);
+	if (s->due_ms == 0)
+		return;
+	if (s->due_ms + rule->grace_ms > now_ms) {
+		s->change_ms = num_min(s->change_ms, s->due_ms + rule->grace_ms);
+		return;
+	}
+	s->missed_ms = s->due_ms;
+	s->due_ms = first_unmet(h, rule, now_ms);
+}
+
+/* Evaluate the due times as if the last success were the only run, and tolerate other failures. */
+static void evaluate_deadline(const struct job_history *h, const struct job_rule *rule,
+			      uint64_t now_ms, struct job_state *s)
+{
+	const struct job_run *success = last_success(h);
+	struct job_history only = { .count = 0 };
+	bool is_before_due;
+
+	if (success != NULL)
+		job_history_merge(&only, success);
+	evaluate_due_times(&only, rule, success == NULL ? 0 : success->start_ms, now_ms, s);
+	is_before_due = rule->schedule != NULL && s->outcome_ms + JOB_EARLY_MS < s->missed_ms;
+	if (s->missed_ms == 0 || is_before_due || s->result.state == PEER_SUSPECT)
+		s->result.state = PEER_UP;
+}
+
 struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms)
 {
 	struct job_state s = { .change_ms = UINT64_MAX,
 			       .last_start_ms = last_start_until(h, UINT64_MAX) };
+	uint64_t latest_ms = evaluate_runs(h, rule, now_ms, &s);
 
 	assert(rule->schedule != NULL || rule->every_ms > 0);
-	s.due_ms = first_unmet(h, rule, evaluate_runs(h, rule, now_ms, &s));
-	if (s.due_ms == 0)
-		return s;
-	if (s.due_ms + rule->grace_ms > now_ms) {
-		s.change_ms = num_min(s.change_ms, s.due_ms + rule->grace_ms);
-		return s;
-	}
-	s.missed_ms = s.due_ms;
-	s.due_ms = first_unmet(h, rule, now_ms);
+	if (rule->needs_success)
+		evaluate_deadline(h, rule, now_ms, &s);
+	else
+		evaluate_due_times(h, rule, latest_ms, now_ms, &s);
 	return s;
 }

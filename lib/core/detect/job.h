@@ -12,6 +12,9 @@
  * its limit again, or JOB_HANG_MIN_MS if that is longer. The job is missed if, since the latest
  * outcome, the grace period of a due time has expired without the start of a run.
  *
+ * If the rule needs a success, only the start of a run that has succeeded meets a due time, and the
+ * end of the grace period is the job's deadline. A failure leaves the job up unless it is missed.
+ *
  * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
  * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
  */
@@ -68,7 +71,7 @@ void job_history_observe(struct job_history *h, const struct job_run *run);
 /* Add what any monitor knows about a run, in any order. The history must not be full. */
 void job_history_merge(struct job_history *h, const struct job_run *run);
 
-/* Keep the JOB_RUNS_KEPT runs that matter most, which include the latest start and outcome. */
+/* Keep the JOB_RUNS_KEPT runs that matter most, such as the latest start, outcome and success. */
 void job_history_trim(struct job_history *h);
 
 /* Return the run that ended last, or NULL. */
@@ -84,6 +87,7 @@ struct job_rule {
 	uint64_t grace_ms;
 	uint64_t max_run_ms; /* 0: no limit, except grace_ms for a run that is JOB_STARTED */
 	uint64_t since_ms; /* no run is due until after this time */
+	bool needs_success; /* a run must succeed within grace_ms, rather than start */
 };
 
 /* Return how long a run may take, or 0 if it has no limit. */
@@ -96,6 +100,9 @@ uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run
  *	PEER_UP       PEER_HEARD         the run has succeeded
  *	PEER_SUSPECT  PEER_UNREACHABLE   the job is up, but the run is detached
  *	PEER_DOWN     PEER_EXIT, PEER_GONE or PEER_HUNG
+ *
+ * If the rule needs a success, the state is PEER_DOWN only if the job is missed and the run has
+ * failed since that due time. Otherwise it is PEER_UP, with any of these causes.
  */
 struct job_result {
 	enum peer_state state;
@@ -107,7 +114,7 @@ struct job_result {
 struct job_state {
 	struct job_result result;
 	uint64_t outcome_ms; /* when the run of the result had its outcome, or 0 */
-	uint64_t missed_ms; /* the first due time that was missed since the latest outcome, or 0 */
+	uint64_t missed_ms; /* the first missed due time that no outcome has superseded, or 0 */
 	uint64_t due_ms; /* the next due time that a run can still meet, or 0 */
 	uint64_t change_ms; /* when time alone may change the state; UINT64_MAX for never */
 	uint64_t last_start_ms;

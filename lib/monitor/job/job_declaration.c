@@ -37,6 +37,7 @@ static int read_section(struct job_declaration *out, const struct config_section
 {
 	const struct job_settings *s = section->values;
 	struct schedule *schedule = NULL;
+	bool has_deadline = s->deadline_ms != 0;
 	int r = 0;
 
 	if (s->schedule == NULL && s->every_ms == 0)
@@ -51,7 +52,9 @@ static int read_section(struct job_declaration *out, const struct config_section
 	*out = (struct job_declaration){ .name = mem_copy(section->name, strlen(section->name)),
 					 .rule = { .schedule = schedule,
 						   .every_ms = s->every_ms,
-						   .grace_ms = s->grace_ms,
+						   .grace_ms = has_deadline ? s->deadline_ms
+									    : s->grace_ms,
+						   .needs_success = has_deadline,
 						   .max_run_ms = s->max_run_ms },
 					 .text = schedule_text(s),
 					 .schedule = schedule };

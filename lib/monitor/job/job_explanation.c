@@ -28,7 +28,8 @@ static void explain_missed(const struct job_explanation *x, struct buf *out)
 	buf_add_str(out, "due: ");
 	add_time(x->rule, x->result->id, out);
 	buf_addf(out, "; schedule: %.200s", x->schedule);
-	buf_addf(out, "; grace: %s; last success: ", num_duration_text(x->rule->grace_ms, number));
+	buf_addf(out, "; %s: %s; last success: ", x->rule->needs_success ? "deadline" : "grace",
+		 num_duration_text(x->rule->grace_ms, number));
 	if (x->record->success_ms == 0)
 		buf_add_str(out, "none");
 	else

@@ -13,6 +13,7 @@ struct job_settings {
 	const char *time_zone; /* NULL for the host's zone */
 	uint64_t every_ms; /* 0 if schedule is set */
 	uint64_t grace_ms;
+	uint64_t deadline_ms; /* replaces grace_ms; 0 for none */
 	uint64_t max_run_ms; /* 0 for no limit */
 	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
 };

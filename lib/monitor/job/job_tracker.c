@@ -3,8 +3,9 @@
  * update() corrects this monitor's record, evaluates the merged records, and posts an event if the
  * result differs from what the subject table shows. Restarts and reloads take the same path.
  *
- * A failure other than an exit status is inferred from the absence of a report. Such a failure is
- * posted only if a quorum of monitors lacks the report, and if it cannot still be on its way.
+ * A failure other than an exit status is inferred from the absence of a report, and so is every
+ * missed deadline. Such a failure is posted only if a quorum of monitors lacks the report, and if
+ * it cannot still be on its way.
  */
 #include "monitor/job/job_tracker.h"
 
@@ -313,13 +314,12 @@ static bool is_shown(const struct subject *s, const struct job_result *r)
 		return false;
 	last = subject_last_event(s);
 	return last.reason.kind == cause_of(r).kind &&
-	       (r->state != PEER_DOWN || last.incarnation == r->id);
+	       (r->cause == PEER_HEARD || r->state == PEER_SUSPECT || last.incarnation == r->id);
 }
 
-static void show(const struct job_entry *e, const struct job_view *v, const struct job_result *r)
+static void post(const struct job_entry *e, const struct job_result *r, struct span output)
 {
 	const struct subject *s = find_subject(e);
-	char output[ESCAPED_BYTES];
 	struct event change = {
 		.name = e->name,
 		.type = SUBJECT_JOB,
@@ -328,15 +328,22 @@ static void show(const struct job_entry *e, const struct job_view *v, const stru
 		.cause = cause_of(r),
 		.blame = r->cause == PEER_EXIT || r->cause == PEER_HUNG ? "process" : "-",
 		.incarnation = r->id,
+		.output = output,
 	};
 
-	if (is_shown(s, r))
+	subject_table_update(e->owner->config.subjects, &change);
+}
+
+static void show(const struct job_entry *e, const struct job_view *v, const struct job_result *r)
+{
+	char output[ESCAPED_BYTES];
+
+	if (is_shown(find_subject(e), r))
 		return;
 	if (r->cause == PEER_EXIT || r->cause == PEER_HEARD)
-		change.output = escaped_output(e, r->id, output);
+		post(e, r, escaped_output(e, r->id, output));
 	else
-		change.output = escaped_explanation(e, v, r, output);
-	subject_table_update(e->owner->config.subjects, &change);
+		post(e, r, escaped_explanation(e, v, r, output));
 }
 
 static uint64_t catch_up_until_ms(const struct job_entry *e)
@@ -352,22 +359,23 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 	const struct job_state *state = &v->state;
 	const struct subject *s = find_subject(e);
 	struct job_result r = state->result;
-	bool is_patient;
+	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success, is_patient;
 
-	if (state->missed_ms != 0)
+	/* The last failure is the best explanation of a missed deadline. */
+	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
 		r = (struct job_result){ PEER_DOWN, PEER_MISSED, 0, state->missed_ms };
 	is_patient = !view->is_settled ||
-		     (r.cause != PEER_GONE && clock_now_ms() < catch_up_until_ms(e));
+		     ((is_missed || r.cause != PEER_GONE) && clock_now_ms() < catch_up_until_ms(e));
 	/* A monitor that has lost its disk must not take a partial history for a recovery. */
 	if (s == NULL && !view->is_settled && (r.id == 0 || r.id != e->reported_run))
 		return;
 	if (r.cause == PEER_NO_CAUSE) {
 		if (s == NULL || view->is_settled)
 			show(e, v, &r);
-	} else if (r.cause == PEER_HEARD || r.cause == PEER_EXIT ||
+	} else if (r.state == PEER_UP || (r.cause == PEER_EXIT && !is_missed) ||
 		   (r.state == PEER_DOWN && !is_patient && view->live >= view->quorum)) {
 		show(e, v, &r);
-	} else if (state->result.cause == PEER_EXIT && !is_shown(s, &r)) {
+	} else if (state->result.cause == PEER_EXIT && !has_deadline && !is_shown(s, &r)) {
 		show(e, v, &state->result);
 	} else if (!is_patient && (s == NULL || s->state != PEER_DOWN)) {
 		r.state = PEER_SUSPECT;
@@ -566,11 +574,27 @@ static bool admit(struct job_entry *e, uint64_t *paid_ms)
 	return false;
 }
 
+/*
+ * Post a failure that a deadline tolerates as soon as it is reported. update() would skip it if
+ * another host's later success has arrived first.
+ */
+static void show_tolerated(const struct job_entry *e, const struct job_run *run, struct span output)
+{
+	const struct subject *s = find_subject(e);
+	struct job_result r = { PEER_UP, PEER_EXIT, run->status, run->id };
+	char text[ESCAPED_BYTES];
+
+	if (e->declaration->rule.needs_success && s != NULL && s->state == PEER_UP &&
+	    !is_shown(s, &r))
+		post(e, &r, span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true)));
+}
+
 /* Add a run to own, which is this monitor's record, write it, and return the position. */
 static uint64_t record(struct job_entry *e, struct job_record *own, const struct job_run *run,
 		       struct span output)
 {
-	const struct job_run *last;
+	const struct job_run *last, *known = job_history_find(&own->history, run->id);
+	bool is_new_failure = run->status != 0 && (known == NULL || known->phase != JOB_ENDED);
 	uint64_t position;
 
 	job_history_observe(&own->history, run);
@@ -584,6 +608,8 @@ static uint64_t record(struct job_entry *e, struct job_record *own, const struct
 	if (run->phase == JOB_ENDED)
 		e->reported_run = run->id;
 	position = write_own(e, own);
+	if (is_new_failure)
+		show_tolerated(e, run, output);
 	update(e);
 	return position;
 }

@@ -298,6 +298,82 @@ failure_id()
 	wait_until 60 has backup up heard
 }
 
+# watch_with_deadline: start a monitor for the jobs "backup" and "other", which were due half an
+# hour ago. Their deadline lasts until pass_deadline is called. Alerts go to the file `alerts`.
+watch_with_deadline()
+{
+	compile_preload old_clock
+	printf '%s\n' '[job *]' "schedule = $(date -u -d '30 minutes ago' '+%-M %-H') * * *" \
+		'time-zone = UTC' 'deadline = 6h' '[job backup]' '[job other]' \
+		'[receiver pager]' 'type = command' 'group-wait = 0s' \
+		'command = printf "%s\n" "$HBMON_SUMMARY" "$HBMON_TEXT" >>alerts' >hbmon.conf
+	touch behind
+	OLD_CLOCK=behind LD_PRELOAD=$PWD/old_clock.so watch --config hbmon.conf
+	wait_until 60 shows up pending
+	rm behind
+}
+
+pass_deadline()
+{
+	sed -i 's/^deadline = .*/deadline = 1m/' hbmon.conf
+	kill -HUP "$watcher"
+}
+
+# bats test_tags=slow
+@test "jobs: there is no alert if one of three hosts succeeds by the deadline" {
+	local host
+
+	watch_with_deadline
+	cat >job <<-'END'
+		echo >>attempts
+		case $(wc -l <attempts) in
+		1) echo 'disk full'; exit 3 ;;
+		2) echo $$ >>children; echo "$HOST" >victim; exec tail -f /dev/null ;;
+		esac
+	END
+	for host in 1 2 3; do
+		HOST=$host setsid hbmon run -n backup --to "$monitor" --spool . -- \
+			once -s local:store --slot 3600000000ms --wait 1h --lost-after 5s \
+			--on-crash rerun backup -- sh job >"log.$host" 2>&1 3>&- 4>&- &
+		pids[host]=$!
+	done
+	wait_until 60 test -s victim
+	wait_until 60 grep -P '\tbackup\tup\tup\texit:3\t.*disk full' events
+	runner=${pids[$(<victim)]}
+	wait_until 60 is_attached "$monitor"
+	kill -KILL -- "-$runner"
+	wait_until 60 has backup up heard
+	run -75 backup sh -c 'exit 75' # a failure after the success
+	pass_deadline
+	wait_until 60 grep -q 'job other has failed: it did not run on time' alerts
+	grep -q 'deadline: 1m' alerts
+	shows up exit:75
+	run ! grep -w backup alerts
+	run ! grep -P '\tbackup\t(down|suspect)' events
+}
+
+# bats test_tags=slow
+@test "jobs: a missed deadline is one alert, with the output of the last failure" {
+	watch_with_deadline
+	# This failure is reported last, after a later run of its job has succeeded.
+	run -2 hbmon run -n other --to "127.0.0.1:$(free_port)" --spool late --retry-for 0 -- \
+		sh -c 'echo delayed; exit 2'
+	run -3 backup sh -c 'echo first; exit 3'
+	run -4 backup sh -c 'echo disk full; exit 4'
+	hbmon run -n other --to "$monitor" --spool . -- true
+	hbmon run -n other --to "$monitor" --spool late -- true
+	wait_until 60 grep -P '\tother\tup\tup\texit:2\t.*delayed' events
+	shows up exit:4
+	[ ! -e alerts ]
+	pass_deadline
+	wait_until 60 grep -qx '  disk full' alerts
+	run -5 backup sh -c 'exit 5'
+	wait_until 60 shows down exit:5
+	backup true
+	wait_until 60 grep -q '^RESOLVED' alerts
+	[ "$(grep ^CRITICAL alerts)" = 'CRITICAL: job backup has failed: it exited with status 4' ]
+}
+
 # start_monitors: start three monitors, with the arrays "address" and "process", and files events.N.
 start_monitors()
 {
@@ -349,4 +425,24 @@ start_monitors()
 	pids+=("$!")
 	wait_until 60 shows down missed
 	wait_until 60 eval '[ "$(failure_id events.1 missed)" = "$(failure_id events missed)" ]'
+}
+
+# bats test_tags=slow
+@test "jobs: without a quorum, a job that has failed is only suspect at its deadline" {
+	local second
+
+	second=127.0.0.1:$(free_port)
+	declare_job 'every = 1s' 'deadline = 1h'
+	set -- --observers "$monitor,$second" --config hbmon.conf --detect 300ms
+	watch -n mon0 "$@"
+	run -3 backup sh -c 'exit 3'
+	wait_until 60 shows up exit:3
+	declare_job 'every = 1s' 'deadline = 1ms'
+	kill -HUP "$watcher"
+	wait_until 60 shows suspect exit:3
+	run ! has backup down exit:3
+	hbmon watch -n mon1 -l "$second" "$@" >events.1 2>log.1 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 shows down exit:3
+	wait_until 60 shows down exit:3 "$second"
 }

@@ -99,6 +99,38 @@ static void test_job__a_hung_http_run_outweighs_a_success_for_a_limited_time(voi
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + 4 * HOUR).result.cause, PEER_HEARD);
 }
 
+static void add_failure(struct job_history *h, uint64_t start_ms, uint64_t end_ms)
+{
+	job_history_observe(h,
+			    &(struct job_run){ start_ms, start_ms, end_ms, JOB_ENDED, 1, false });
+	job_history_trim(h);
+}
+
+static void test_job__only_a_success_since_the_due_time_meets_a_deadline(void **state)
+{
+	struct schedule *s = open_utc("30 2 * * *");
+	struct job_rule rule = {
+		.schedule = s, .grace_ms = HOUR, .since_ms = MONDAY, .needs_success = true
+	};
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	add(&h, DUE - HOUR, JOB_ENDED, DUE + MINUTE);
+	add_failure(&h, DUE, DUE + 2 * MINUTE);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR - 1).result.state, PEER_UP);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR - 1).result.cause, PEER_EXIT);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR).result.state, PEER_DOWN);
+	add(&h, DUE + 1, JOB_ENDED, DUE + 3 * MINUTE);
+	for (uint64_t i = 0; i < 2 * JOB_RUNS_KEPT; i++)
+		add_failure(&h, DUE + 2 + i, DUE + 4 * MINUTE);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR).result.state, PEER_UP);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + HOUR).missed_ms, 0);
+	/* Those failures do not explain why nothing runs on the next day. */
+	assert_int_equal(job_evaluate(&h, &rule, DUE + DAY + HOUR).result.state, PEER_UP);
+	assert_int_equal(job_evaluate(&h, &rule, DUE + DAY + HOUR).missed_ms, DUE + DAY);
+	schedule_free(s);
+}
+
 static enum peer_cause merged_cause(const struct job_record *live, const struct job_record *other,
 				    bool is_other_live)
 {
@@ -139,7 +171,7 @@ struct true_run {
 };
 
 struct world {
-	bool has_schedule;
+	bool has_schedule, needs_success;
 	uint64_t grace_s, max_run_s, declared_s, now_s;
 	struct true_run runs[RUNS_MAX]; /* in the order of their starts; the ID is the index + 1 */
 	size_t count;
@@ -161,6 +193,7 @@ static void invent(struct world *w, uint64_t *seed)
 	size_t endless = 0;
 
 	*w = (struct world){ .has_schedule = unit_below(seed, 2) == 0 };
+	w->needs_success = unit_below(seed, 2) == 0;
 	w->grace_s = 10 + some_seconds(seed, unit_below(seed, 4) == 0 ? 900 : 100);
 	w->max_run_s = unit_below(seed, 2) == 0 ? 0 : 10 + some_seconds(seed, 600);
 	w->count = unit_below(seed, unit_below(seed, 4) == 0 ? RUNS_MAX : 6);
@@ -206,6 +239,37 @@ static void simulate_outcomes(const struct world *w, uint64_t t, struct job_stat
 	}
 }
 
+/* Return whether a run that started at from_s or later has succeeded by now. */
+static bool has_success_since(const struct world *w, uint64_t from_s)
+{
+	for (const struct true_run *r = w->runs; r < w->runs + w->count; r++)
+		if (r->start_s >= from_s && r->end_s <= w->now_s && !r->is_killed && r->status == 0)
+			return true;
+	return false;
+}
+
+/* Correct the state of a job that needs a success, by looking back from now. */
+static void simulate_deadline(const struct world *w, struct job_state *s)
+{
+	uint64_t due_s = (w->declared_s / PERIOD_S + 1) * PERIOD_S, failed_s;
+
+	if (w->has_schedule) {
+		while (has_success_since(w, due_s - 30))
+			due_s += PERIOD_S;
+	} else {
+		for (due_s = w->declared_s; has_success_since(w, due_s + 10);)
+			due_s += 10;
+		due_s += PERIOD_S;
+	}
+	s->missed_ms = due_s + w->grace_s <= w->now_s ? ms_of(due_s) : 0;
+	if (s->result.state == PEER_UP)
+		return;
+	failed_s = s->result.cause == PEER_HUNG ? w->runs[s->result.id - 1].start_s + w->max_run_s
+						: w->runs[s->result.id - 1].end_s;
+	if (s->missed_ms == 0 || (w->has_schedule && failed_s + 30 < due_s))
+		s->result.state = PEER_UP;
+}
+
 /* Follow the job through time, as an observer who sees everything when it happens. */
 static struct job_state simulate(const struct world *w)
 {
@@ -232,6 +296,8 @@ static struct job_state simulate(const struct world *w)
 		    w->runs[i].start_s + w->max_run_s <= w->now_s)
 			s.result = (struct job_result){ PEER_DOWN, PEER_HUNG, 0, i + 1 };
 	}
+	if (w->needs_success)
+		simulate_deadline(w, &s);
 	return s;
 }
 
@@ -303,7 +369,8 @@ static void check_world(const struct world *w, const struct schedule *schedule, 
 				 .every_ms = PERIOD_S * SECOND,
 				 .grace_ms = w->grace_s * SECOND,
 				 .max_run_ms = w->max_run_s * SECOND,
-				 .since_ms = ms_of(w->declared_s) };
+				 .since_ms = ms_of(w->declared_s),
+				 .needs_success = w->needs_success };
 	struct job_state expected = simulate(w);
 
 	deliver_all(w, seed, records);
