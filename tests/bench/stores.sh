@@ -5,33 +5,19 @@
 
 # shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
+# shellcheck source=/dev/null
+. ./tests/bench/store/servers.sh
 
 stores_keys=$((bench_keys / 10))
 stores_loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
 stores_psql=$(printf '%s\n' /usr/lib/postgresql/*/bin/psql | sort -V | tail -n 1)
-
-# start_servers KIND: set $empty_url and $large_url to two new stores.
-start_servers() {
-	rm -f "$bench_dir/ready" "$bench_dir/stop"
-	mkfifo "$bench_dir/ready" "$bench_dir/stop"
-	{ tests/bench/store/servers.bash "$1" "$bench_dir/ready" "$bench_dir/stop" ||
-		echo >"$bench_dir/ready"; } &
-	servers_pid=$!
-	read -r empty_url large_url <"$bench_dir/ready"
-	[ -n "$large_url" ] || { failed "$1 does not start" && false; }
-}
-
-stop_servers() {
-	echo >"$bench_dir/stop"
-	wait "$servers_pid"
-}
 
 # size_rows NAME: fill the large store, and compare calls on it with calls on the empty one.
 size_rows() {
 	[ "$mode" = --write ] || stores_keys=1000
 	"${measure%/*}/fill_store" "$large_url" "$stores_keys" || failed "filling $1"
 	# shellcheck disable=SC2016 # expanded by the loop
-	for call in 'dlock x true' 'once "$$-$i" true' 'dcount incr x'; do
+	for call in 'dlock x true' 'once "$$-$i" -- true' 'dcount incr x'; do
 		budget row wall 0.67 "$1: 20 calls of ${call%% *} with $stores_keys keys" \
 			"export HOLDFAST_STORE=$large_url; $stores_loop $call; done" \
 			'an empty store' \
