@@ -13,11 +13,12 @@ load ../../lib/store
 	done
 }
 
-@test "examples: quickstart.sh runs a job once, finds damage, and moves no keys needlessly" {
+@test "examples: quickstart.sh resumes a script, runs a job once, finds damage, and moves few keys" {
 	mkdir -p tree/sub
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
 	mkdir tmp
 	TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
+	assert_output_has 'in this order: migrate build build deploy'
 	assert_output_has 'the job ran 1 time; hosts that have its result: 3'
 	assert_output_has $'FAILED\tcopy'
 	assert_output_has "keys that moved between other nodes: 0"
