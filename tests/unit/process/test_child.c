@@ -161,7 +161,7 @@ static void test_recorded_run__the_start_of_output_and_the_end_of_errors_are_kep
 static void test_recorded_run__background_processes_do_not_prevent_completion(void **state)
 {
 	struct output o;
-	char pids[32] = "", *second;
+	char pids[32] = "", *next = pids;
 
 	(void)state;
 	open_mark(&o);
@@ -170,8 +170,13 @@ static void test_recorded_run__background_processes_do_not_prevent_completion(vo
 	assert_int_equal(memcmp(o.out.data, "first\n", 6), 0);
 	assert_true(o.result.is_output_held);
 	assert_true(read(o.mark, pids, sizeof(pids) - 1) > 0);
-	assert_int_equal(kill((pid_t)strtol(pids, &second, 10), SIGKILL), 0);
-	assert_int_equal(kill((pid_t)strtol(second, NULL, 10), SIGKILL), 0);
+	for (int i = 0; i < 2; i++) {
+		pid_t pid = (pid_t)strtol(next, &next, 10);
+
+		assert_true(pid > 0);
+		assert_int_equal(kill(pid, SIGKILL), 0);
+		(void)waitpid(pid, NULL, 0); /* this process may have adopted it */
+	}
 	assert_all_ended(&o);
 	release(&o);
 }

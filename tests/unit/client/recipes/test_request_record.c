@@ -44,7 +44,14 @@ static enum store_result lossy_grant(struct store *s, uint64_t *ttl_s, uint64_t 
 	return store_lease_grant(((struct lossy *)s)->file, ttl_s, lease_out, err);
 }
 
-static const struct store_backend backend = { .run = lossy_run, .lease_grant = lossy_grant };
+static enum store_result lossy_revoke(struct store *s, uint64_t lease, struct err *err)
+{
+	return store_lease_revoke(((struct lossy *)s)->file, lease, err);
+}
+
+static const struct store_backend backend = { .run = lossy_run,
+					      .lease_grant = lossy_grant,
+					      .lease_revoke = lossy_revoke };
 
 struct world {
 	struct unit_dir dir;
