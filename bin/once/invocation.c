@@ -69,26 +69,24 @@ static bool has_log_output(const struct invocation *in)
 static enum exit_code replay(struct invocation *in, struct out *out)
 {
 	const struct request_record *r = &in->target.record;
-	bool wants_output = in->config->output_max > 0;
+	bool needs_output = in->config->output_max > 0;
 
 	in->result_name = "replayed";
 	in->code = (unsigned)r->code;
 	in->is_part = r->cut != 0;
-	if (wants_output) {
-		out_add(out, buf_span(&r->out));
-		if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
-			return EXIT_IO;
-	}
+	out_add(out, buf_span(&r->out));
+	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
+		return EXIT_IO;
 	if (!in->is_quiet)
 		report_replay(&in->target);
-	if (wants_output && (r->cut & REQUEST_OUT_CUT) != 0 && r->code == 0 &&
+	if (needs_output && (r->cut & REQUEST_OUT_CUT) != 0 && r->code == 0 &&
 	    !has_log_output(in)) {
 		log_error("%s: the command has succeeded, but the stored output is truncated; "
 			  "hint: if the output is not needed, use --max-out 0",
 			  in->target.name);
 		return EXIT_IO;
 	}
-	if (wants_output && in->is_part)
+	if (needs_output && in->is_part)
 		log_warning("%s: the stored output is truncated", in->target.name);
 	return (enum exit_code)in->code;
 }

@@ -258,7 +258,7 @@ busy()
 	assert_stderr_has 'the stored output is truncated'
 	# shellcheck disable=SC2016
 	run -0 once -q --max-out 0 "$k" -- sh -c 'cat; echo "$ONCE_KEY"'
-	assert_output_is ''
+	assert_output_is in
 	run -74 once show "$k"
 }
 
