@@ -96,7 +96,7 @@ refuses()
 		unshare -m true 2>/dev/null || skip 'no mount namespace here'
 		here=(unshare -m sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh)
 	fi
-	for call in 'dcount incr x' 'dlock x true' 'once x true'; do
+	for call in 'dcount incr x' 'dlock x true' 'once x -- true'; do
 		# shellcheck disable=SC2086
 		run_tool "${here[@]}" $call
 		assert_status 0

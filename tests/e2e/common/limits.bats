@@ -30,7 +30,7 @@ says_under()
 		says_under -n "$count" 'ulimit -n' dlock x true
 	done
 	says_under -n 5 'ulimit -n' dcount incr x
-	says_under -n 5 'ulimit -n' once x true
+	says_under -n 5 'ulimit -n' once x -- true
 	says_under -n 5 'ulimit -n' paxosctl get x
 	[ "$(dcount incr x)" = 2 ]
 }
@@ -38,7 +38,7 @@ says_under()
 @test "limits: a call that exceeds ulimit -f fails and has no effect" {
 	says_under -f 8 'ulimit -f' dcount incr x
 	says_under -f 8 'ulimit -f' dlock x true
-	says_under -f 8 'ulimit -f' once x true
+	says_under -f 8 'ulimit -f' once x -- true
 	says_under -f 8 'ulimit -f' paxosctl put x 1
 	seq 10000 >many
 	says_under -f 8 'ulimit -f' sh -c 'hashring map -N a,b <many >out'

@@ -25,7 +25,7 @@ load ../../lib/common
 		dlock --shared -N 2 lock true
 		dlock acquire --nonblock -w 1 lock
 		hashring plan --steps 2 --keys old new
-		once -n -w 1 key true
+		once -n -w 1 key -- true
 		paxosctl del --prefix --if-rev 1 key
 		paxosctl get --count-only --keys-only key
 		paxosctl get --raw --json key

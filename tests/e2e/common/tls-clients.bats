@@ -272,7 +272,7 @@ start_nginx()
 		run -77 paxosctl $verb "${alice[@]}" -s "$bad"
 	done
 	run -77 dlock "${alice[@]}" -w 1h -s "$bad" a true
-	run -77 once "${alice[@]}" -s "$bad" a true
+	run -77 once "${alice[@]}" -s "$bad" a -- true
 	run -77 dcount incr "${alice[@]}" -s "$bad" a
 }
 

@@ -10,7 +10,7 @@ load ../../lib/common
 rows=(
 	'http 69 dlock -n --timeout 100ms --store URL name true'
 	'https 69 paxosctl get --timeout 100ms --store URL,URL key'
-	'redis 69 once --timeout 100ms --store URL key true'
+	'redis 69 once --timeout 100ms --store URL key -- true'
 	'rediss 69 dcount next --timeout 100ms --store URL name'
 	'postgres 69 paxosctl health --timeout 100ms --store URL'
 	'postgresql 69 paxosctl get --timeout 100ms --store URL key'

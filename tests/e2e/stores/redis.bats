@@ -157,8 +157,8 @@ prepare_tls()
 	export HOLDFAST_STORE=redis://holdfast@${STORE#redis://}/1 REDISCLI_AUTH=hunter2
 	assert_next 1 "$HOLDFAST_STORE"
 	dlock -t 60s name true
-	[ "$(once -t 60s key echo first)" = first ]
-	[ "$(once -t 60s key echo first)" = first ]
+	[ "$(once -t 60s key -- echo first)" = first ]
+	[ "$(once -t 60s key -- echo first)" = first ]
 	paxosctl put -t 60s a 1
 	paxosctl del -t 60s a
 	[ "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" = 'config|get' ]

@@ -95,9 +95,9 @@ basics()
 	postgres_resume standby
 	postgres_promote standby
 
-	run -75 --separate-stderr once fresh -- touch ran
+	run -69 --separate-stderr once fresh -- touch ran
 	[[ $stderr = *'not run: '*failover*--wait ]]
-	run -75 once -w 0.1 fresh -- touch ran
+	run -69 once -w 0.1 fresh -- touch ran
 	once -w 2m fresh -- touch ran &
 	waiters+=($!)
 	[ "$(dcount incr --id first --ttl 2h visits)" = 1 ]
