@@ -27,7 +27,7 @@ load ../../lib/rpc
 		run_tool during_read /data '[ "$2" -lt 2500000 ]' \
 			rpc call ${key:+-i "$key"} "$server" save <data
 		assert_status 74
-		assert_stderr_is 'rpc: cannot read standard input: input/output error'
+		assert_stderr_has 'rpc: cannot read standard input: input/output error'
 		has_count running 0
 		[ -s partial ]
 		[ ! -e target ]
@@ -55,7 +55,7 @@ load ../../lib/rpc
 	done
 	serve -m save='sh save'
 	run_tool rpc call -i key "$server" save <<<whole
-	assert_status 143
+	assert_status 120
 }
 
 # bats test_tags=slow

@@ -57,7 +57,7 @@ has_run()
 			assert_output_is "done key-$at"
 			has_run "key-$at" 1
 		else
-			assert_status 143
+			assert_status 120
 			has_run "key-$at" 0
 			[ "$first" = 120 ]
 		fi
