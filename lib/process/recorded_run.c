@@ -138,10 +138,11 @@ static void pass_signals(struct run_context *r)
 static void handle_events(struct run_context *r, uint64_t limit_ms)
 {
 	struct input_replay *input = r->run->input;
+	const struct pollfd unused = { .fd = -1 };
 	struct pollfd fds[] = {
 		next_event(&r->pipes, &r->copies[0]),
 		next_event(&r->pipes, &r->copies[1]),
-		input == NULL ? (struct pollfd){ .fd = -1 } : input_replay_event(input),
+		input == NULL ? unused : input_replay_event(input),
 		{ .fd = r->signals, .events = POLLIN },
 		{ .fd = r->supervisor == NULL ? -1 : supervisor_fd(r->supervisor),
 		  .events = POLLIN },

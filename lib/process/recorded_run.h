@@ -38,8 +38,7 @@ enum recorded_end {
 
 struct recorded_result {
 	enum recorded_end end;
-	unsigned
-		code; /* exit status; 0 only for RECORDED_EXITED, and 124 for a timeout */
+	unsigned code; /* exit status; 0 only for RECORDED_EXITED, and 124 for a timeout */
 	int end_signal; /* the first termination signal that this process received, or 0 */
 	bool is_out_cut, is_err_cut; /* the captured output is truncated */
 	bool is_output_held; /* see struct child_pipes */

@@ -34,7 +34,7 @@ has_exited()
 @test "contract: a script without #! runs under every tool" {
 	local tool
 
-	echo "touch '$PWD/ran'" >command
+	echo "touch '$PWD/ran'" >./command
 	chmod +x command
 	serve -m "method=$PWD/command"
 	for tool in dlock elect once step run send call keyed-call job hook; do
@@ -49,7 +49,7 @@ has_exited()
 	local tool
 
 	# The descendant has left both its parent and its session.
-	cat >command <<-END
+	cat >./command <<-END
 		#!/bin/sh
 		[ "\${1:-run}" = run ] || exit 0
 		cd '$PWD'
@@ -77,7 +77,7 @@ has_exited()
 @test "contract: a keyed command that was killed has an unknown outcome" {
 	local tool
 
-	printf '#!/bin/sh\necho >>"%s/runs"; kill -9 $$\n' "$PWD" >command
+	printf '#!/bin/sh\necho >>"%s/runs"; kill -9 $$\n' "$PWD" >./command
 	chmod +x command
 	serve -m "method=$PWD/command"
 	for tool in once step keyed-call job; do

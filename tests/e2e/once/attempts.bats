@@ -144,7 +144,7 @@ has_exited()
 
 @test "once: a terminal is passed to each attempt" {
 	needs_program script
-	echo 'test -t 0 && echo >>terminal; false' >command
+	echo 'test -t 0 && echo >>terminal; false' >./command
 	script -qec 'once --retries 1 --retry-delay 0 k -- sh command' /dev/null || :
 	[ "$(wc -l <terminal)" = 2 ]
 }
