@@ -194,7 +194,8 @@ static uint64_t deadline_of(const struct run_config *c)
 }
 
 /* Run argv, and set a->result and the record's output. Return EXIT_YES if it was started. */
-static enum exit_code run_command(struct attempts *a, char *const *argv, struct input_replay *input)
+static enum exit_code run_command(struct attempts *a, char *const *argv, struct input_replay *input,
+				  int out_fd)
 {
 	const struct invocation *in = a->in;
 	const struct once_target *t = a->target;
@@ -209,7 +210,7 @@ static enum exit_code run_command(struct attempts *a, char *const *argv, struct 
 				    .grace_ms = grace_ms < GRACE_MS_MAX ? grace_ms : GRACE_MS_MAX,
 				    .liveness_fd = a->liveness_fd,
 				    .input = input,
-				    .out_fd = a->held_fd < 0 ? STDOUT_FILENO : a->held_fd,
+				    .out_fd = out_fd,
 				    .out = &a->record->out,
 				    .err = &a->record->err,
 				    .before_exec = before_exec,
@@ -260,16 +261,50 @@ static void publish_context(struct attempts *a)
 	step_parent_open(&a->steps, &context);
 }
 
-/* A script that has ignored the failure of a step, or has not waited for it, has not succeeded. */
+/* Append the name of a step of the run that has failed or crashed, perhaps in an earlier call. */
+static void find_failed_step(const struct once_target *t, struct buf *out)
+{
+	struct arena arena = ARENA_INIT;
+	struct runbook_step *steps = NULL;
+	size_t count = 0;
+	struct err err;
+
+	if (runbook_list(t->store, t->key, &arena, &steps, &count, &err) != STORE_DONE) {
+		log_warning("%s: cannot check its steps: %s", t->name, err.text);
+		count = 0;
+	}
+	for (size_t i = 0; i < count && out->size == 0; i++) {
+		enum request_state state = steps[i].record.state;
+
+		/* An operator may have marked the step that contains a failed one. */
+		if ((state == REQUEST_FAILED || state == REQUEST_CRASHED) &&
+		    strchr(steps[i].path, '/') == NULL)
+			buf_add_str(out, steps[i].path);
+	}
+	arena_release(&arena);
+}
+
+/*
+ * A script has not succeeded if it has ignored or skipped a failed step, or has not waited for one.
+ * Neither has a step that got its input from a failed one.
+ */
 static void check_steps(struct attempts *a)
 {
 	struct buf unfinished = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool is_resumed = a->in->step == NULL && a->record->has_steps;
 
 	if (step_parent_close(&a->steps, &unfinished))
 		a->record->has_steps = true;
+	if (a->result.code == 0 && unfinished.size == 0 && is_resumed)
+		find_failed_step(a->target, &unfinished);
+	if (a->result.code == 0 && a->in->step != NULL && step_child_has_bad_input(a->in->step)) {
+		log_error("%s: its input comes from a step that has failed", a->target->name);
+		a->result.code = EXIT_MIXED;
+	}
 	if (unfinished.size > 0 && a->result.code == 0) {
 		log_error("%s: the script exited with status 0, but its step %s has not succeeded; "
-			  "hint: use set -e, and wait for steps that run in the background",
+			  "hint: use set -e, and wait for steps that run in the background; if the "
+			  "step is obsolete, use once mark",
 			  a->target->name, unfinished.data);
 		a->result.code = EXIT_MIXED;
 	}
@@ -361,7 +396,7 @@ static enum exit_code finish_in_doubt(struct attempts *a)
 	(void)store_state(a, REQUEST_CRASHED);
 	a->in->result_name = "crashed";
 	log_error("%s: cut short with status %u; %s", a->target->name, a->result.code,
-		  a->record->has_steps ? "the next call resumes it" : "its outcome is unknown");
+		  a->record->has_steps ? "see once steps" : "its outcome is unknown");
 	return a->result.end_signal != 0 ? (enum exit_code)a->result.code : EXIT_UNKNOWN;
 }
 
@@ -409,7 +444,8 @@ static enum exit_code attempt(struct attempts *a)
 	crash_if_requested(a, CRASH_CLAIMED);
 	start_ms = clock_now_ms();
 	publish_context(a);
-	code = run_command(a, a->in->argv, c->retries > 0 ? &a->input : NULL);
+	code = run_command(a, a->in->argv, c->retries > 0 ? &a->input : NULL,
+			   a->held_fd < 0 ? STDOUT_FILENO : a->held_fd);
 	check_steps(a);
 	a->record->duration_ms = clock_now_ms() - start_ms;
 	if (a->result.end == RECORDED_TIMED_OUT && c->limit_ms != 0)
@@ -461,7 +497,7 @@ static bool pause_before_retry(struct attempts *a)
 	uint64_t bits, pause_ms;
 	char text[NUM_TEXT_BYTES];
 
-	/* After a crash during the pause, the failure is then known. */
+	/* Record the failure, so that a crash during the pause does not leave it in doubt. */
 	if (a->result.end != RECORDED_KILLED && store_state(a, REQUEST_RETRYING) != EXIT_YES)
 		return false;
 	random_fill(&bits, sizeof(bits));
@@ -504,9 +540,10 @@ static enum exit_code run_after_probe(struct attempts *a)
 {
 	char shell[] = "/bin/sh", flag[] = "-c";
 	char *const argv[] = { shell, flag, strchr(a->in->config->on_crash, ':') + 1, NULL };
+	enum exit_code code;
 
-	if (run_command(a, argv, NULL) != EXIT_YES || a->result.end != RECORDED_EXITED ||
-	    a->result.code > 1) {
+	if (run_command(a, argv, NULL, STDERR_FILENO) != EXIT_YES ||
+	    a->result.end != RECORDED_EXITED || a->result.code > 1) {
 		log_error("%s: the previous run crashed, and the --on-crash probe was "
 			  "inconclusive",
 			  a->target->name);
@@ -514,10 +551,12 @@ static enum exit_code run_after_probe(struct attempts *a)
 	}
 	if (a->result.code == 1)
 		return run_with_retries(a);
-	a->result = (struct recorded_result){ .end = RECORDED_EXITED };
+	a->result = (struct recorded_result){ .end = RECORDED_EXITED,
+					      .is_out_cut = a->in->step != NULL };
 	buf_reset(&a->record->out);
 	buf_reset(&a->record->err);
-	return finish(a);
+	code = finish(a);
+	return code == EXIT_YES ? invocation_check_output(a->in) : code;
 }
 
 /* SIGXFSZ is blocked too, so that a limit on the size of files is an ordinary write error. */

@@ -65,11 +65,23 @@ static bool has_log_output(const struct invocation *in)
 	return in->step != NULL ? in->step->context.has_log_output : in->target.record.has_steps;
 }
 
+enum exit_code invocation_check_output(const struct invocation *in)
+{
+	const struct once_target *t = &in->target;
+
+	if (in->config->output_max == 0 || (t->record.cut & REQUEST_OUT_CUT) == 0 ||
+	    has_log_output(in))
+		return EXIT_YES;
+	log_error("%s: the command has succeeded, but the stored output is truncated; hint: if the "
+		  "output is not needed, use --max-out 0%s",
+		  t->name, t->path == NULL ? "" : "; to supply it, use once mark --result");
+	return EXIT_IO;
+}
+
 /* Replay the stored output, and return the stored exit status. */
 static enum exit_code replay(struct invocation *in, struct out *out)
 {
 	const struct request_record *r = &in->target.record;
-	bool needs_output = in->config->output_max > 0;
 
 	in->result_name = "replayed";
 	in->code = (unsigned)r->code;
@@ -79,14 +91,10 @@ static enum exit_code replay(struct invocation *in, struct out *out)
 		return EXIT_IO;
 	if (!in->is_quiet)
 		report_replay(&in->target);
-	if (needs_output && (r->cut & REQUEST_OUT_CUT) != 0 && r->code == 0 &&
-	    !has_log_output(in)) {
-		log_error("%s: the command has succeeded, but the stored output is truncated; "
-			  "hint: if the output is not needed, use --max-out 0",
-			  in->target.name);
+	if (r->code == 0 && invocation_check_output(in) != EXIT_YES)
 		return EXIT_IO;
-	}
-	if (needs_output && in->is_part)
+	/* A step that a mark or a probe has completed has no output at all. */
+	if (in->config->output_max > 0 && in->is_part && (in->step == NULL || r->out.size > 0))
 		log_warning("%s: the stored output is truncated", in->target.name);
 	return (enum exit_code)in->code;
 }
@@ -114,7 +122,9 @@ static enum exit_code refuse_reused(struct invocation *in)
 			  t->name, t->key, t->path);
 	else
 		log_error("%s: key was used for a different command; hint: %s", t->key,
-			  in->config->slot != NULL
+			  t->record.has_steps
+				  ? "to resume the runbook, repeat its command line exactly"
+			  : in->config->slot != NULL
 				  ? "use the same command on all hosts; a changed command first "
 				    "runs in the next slot"
 				  : "choose another key, or free this one with once forget");

@@ -43,6 +43,9 @@ struct invocation {
 /* Replay the stored result, or run the command. Return the exit status. */
 enum exit_code invocation_run(struct invocation *in, struct out *out);
 
+/* Log an error and return EXIT_IO if the caller needs output that was not stored completely. */
+enum exit_code invocation_check_output(const struct invocation *in);
+
 /* Return whether the command may run again after a crash, without a probe or an operator. */
 bool invocation_may_rerun(const struct invocation *in);
 

@@ -157,6 +157,8 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 		code = check_step(given, operands) ? run_in_context(&in, name, out) : EXIT_USAGE;
 	if (code == EXIT_YES)
 		code = step_child_report(&step, name, true);
+	else if (in.store_options != NULL)
+		step_child_report_failure(&step);
 	step_child_release(&step);
 	return exit_after(&in, code);
 }

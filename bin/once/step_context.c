@@ -4,7 +4,8 @@
  *
  *	the inode of the log's pipe, or 0; the ID; the size of the rest of the context
  *	the fields of struct step_context, and then the environment
- *	the steps' lines: "+NAME" for a start and "=NAME" for a success
+ *	the steps' lines: "+NAME" for a start, "=NAME" for a success, and "-INODE" for a failure
+ *	of a step whose standard output is that pipe
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "step_context.h"
@@ -47,12 +48,12 @@ static const char **text_field(struct step_context *c, size_t index)
 	return all[index];
 }
 
-/* Return the inode of standard output if that is a pipe, and otherwise 0. */
-static uint64_t output_pipe(void)
+/* Return the inode of a descriptor if that is a pipe, and otherwise 0. */
+static uint64_t pipe_of(int fd)
 {
 	struct stat st;
 
-	return fd_stat(STDOUT_FILENO, &st) == 0 && S_ISFIFO(st.st_mode) ? st.st_ino : 0;
+	return fd_stat(fd, &st) == 0 && S_ISFIFO(st.st_mode) ? st.st_ino : 0;
 }
 
 /* --- The enclosing once. */
@@ -113,7 +114,7 @@ void step_parent_note_output(const struct step_parent *p)
 	char field[8];
 	struct wire_writer w = wire_writer(field, sizeof(field));
 
-	wire_put_u64(&w, output_pipe());
+	wire_put_u64(&w, pipe_of(STDOUT_FILENO));
 	if (p->has_log_output && fd_write_at(p->fd, span_of(field, sizeof(field)), 0) < 0)
 		return; /* steps then treat their output as a result, which is safe */
 }
@@ -183,12 +184,13 @@ static char **read_context(struct step_child *c, uint64_t id)
 	if (fd_read_at(c->fd, header, sizeof(header), 0) != HEADER_BYTES)
 		return NULL;
 	log_pipe = wire_u64(&w);
-	c->context.has_log_output = log_pipe != 0 && log_pipe == output_pipe();
+	c->context.has_log_output = log_pipe != 0 && log_pipe == pipe_of(STDOUT_FILENO);
 	if (wire_u64(&w) != id || (size = wire_u64(&w)) > CONTEXT_BYTES)
 		return NULL;
 	body = arena_alloc(&c->texts, size + 1, 1);
 	if (fd_read_at(c->fd, body, size, HEADER_BYTES) != (int64_t)size)
 		return NULL;
+	c->context_size = HEADER_BYTES + size;
 	return decode(c, span_of(body, size));
 }
 
@@ -264,4 +266,33 @@ enum exit_code step_child_report(const struct step_child *c, const char *name, b
 	err_set_errno(&err, r);
 	log_error("cannot report step %s to its run: %s", name, err.text);
 	return EXIT_IO;
+}
+
+void step_child_report_failure(const struct step_child *c)
+{
+	char line[NUM_TEXT_BYTES + 2];
+
+	(void)snprintf(line, sizeof(line), "-%" PRIu64 "\n", pipe_of(STDOUT_FILENO));
+	if (c->fd >= 0 && fd_write(c->fd, span_str(line)) < 0)
+		log_error("cannot report the failure of a step to its run");
+}
+
+bool step_child_has_bad_input(const struct step_child *c)
+{
+	uint64_t input = pipe_of(STDIN_FILENO);
+	struct buf lines = BUF_INIT(SIZE_MAX / 2);
+	char wanted[NUM_TEXT_BYTES + 1];
+	struct span rest, line;
+	bool is_bad;
+
+	if (input == 0)
+		return false;
+	(void)snprintf(wanted, sizeof(wanted), "-%" PRIu64, input);
+	is_bad = lseek(c->fd, (off_t)c->context_size, SEEK_SET) < 0 ||
+		 file_read_fd(c->fd, &lines, NULL) < 0;
+	rest = buf_span(&lines);
+	while (!is_bad && lines.size > 0 && span_cut(&rest, '\n', &line))
+		is_bad = span_equal(line, span_str(wanted));
+	buf_release(&lines);
+	return is_bad;
 }

@@ -52,6 +52,7 @@ bool step_parent_close(struct step_parent *p, struct buf *unfinished);
 struct step_child {
 	struct step_context context; /* has_log_output refers to this process */
 	int fd, directory_fd; /* this and the following members are private */
+	size_t context_size;
 	char **environment;
 	struct arena texts;
 };
@@ -70,5 +71,11 @@ int step_child_restore(const struct step_child *c) __attribute__((warn_unused_re
 
 /* Report that the step has started or succeeded. Log any failure, and return the exit status. */
 enum exit_code step_child_report(const struct step_child *c, const char *name, bool has_succeeded);
+
+/* Report that the step has failed. Call this before its standard output is closed. */
+void step_child_report_failure(const struct step_child *c);
+
+/* Return whether standard input is a pipe from a step that has failed, and so may be incomplete. */
+bool step_child_has_bad_input(const struct step_child *c);
 
 #endif

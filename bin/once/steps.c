@@ -122,13 +122,14 @@ static enum exit_code mark(const struct mark_config *c, struct once_target *t)
 		log_error("%s: still running (%s)", t->name, r->where);
 		return EXIT_RETRY;
 	}
-	if (r->state == REQUEST_DONE) {
+	if (r->state == REQUEST_DONE && (c->result == NULL || (r->cut & REQUEST_OUT_CUT) == 0)) {
 		log_error("%s: already done", t->name);
 		return EXIT_NO;
 	}
 	if (r->state == REQUEST_WAITING && now_s > r->time_s)
 		r->duration_ms = (now_s - r->time_s) * 1000;
-	r->print = r->code = r->cut = 0;
+	r->print = r->code = 0;
+	r->cut = c->result == NULL && r->state != REQUEST_WAITING ? REQUEST_OUT_CUT : 0U;
 	sign_note(r, c->note);
 	request_record_set_where(r);
 	buf_init(&r->out, RESULT_BYTES + 1);

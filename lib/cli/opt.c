@@ -124,11 +124,12 @@ static bool is_number(const struct opt_verb *verb, const char *word)
 
 /*
  * Check the operands before "--". If there are any, all those that precede the command must be
- * present, so that the command's words are not mistaken for them.
+ * present, so that the command's words are not mistaken for them. With needs_dashes, they always
+ * must.
  */
 static enum exit_code check_end(const struct opt_verb *verb, size_t count, struct err *err)
 {
-	if (count == 0 || count + 1 >= verb->command_at)
+	if ((count == 0 && !verb->needs_dashes) || count + 1 >= verb->command_at)
 		return EXIT_YES;
 	err_set(err, -EINVAL, "missing operand before --: expected %s", verb->operands);
 	return EXIT_USAGE;

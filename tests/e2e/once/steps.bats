@@ -225,3 +225,46 @@ life_of_a_runbook()
 	wait "$run_pid"
 	[ -e ran ]
 }
+
+@test "once: a step whose input comes from a step that has failed is not done" {
+	runbook <<<'once step dump -- cat data | once step upload -- tee uploaded'
+	run ! once r -- ./runbook
+	echo rows >data
+	once r -- ./runbook
+	assert_file_is uploaded rows
+}
+
+@test "once: a runbook does not succeed by skipping a step that has failed earlier" {
+	runbook <<<'[ -e begun ] || once step deploy -- sh -c "touch begun; false"'
+	run -1 once r -- ./runbook
+	run -123 once r -- ./runbook
+	assert_output_has 'its step deploy has not succeeded'
+	once mark r deploy --note 'finished by hand'
+	once r -- ./runbook
+}
+
+@test "once: a captured step is not replayed without its output after a mark or a probe" {
+	echo 'echo lost; kill -9 $$' >build
+	for policy in refuse 'ask:echo found'; do
+		runbook <<-END
+			image=\$(once step build --on-crash '$policy' -- sh build)
+			echo "\$image" >deployed
+		END
+		run -120 once r -- ./runbook
+		[ "$policy" != refuse ] || once mark r build --note built
+		run -74 once r -- ./runbook
+		assert_output_has --result
+		[ ! -e deployed ]
+		once mark r build --note built --result app
+		once r -- ./runbook
+		assert_file_is deployed app
+		rm deployed
+		once forget r
+	done
+}
+
+@test "once: the first word after -- is not taken for a name" {
+	run -64 once run -- env touch ran
+	run -64 once r -- once step -- env touch ran
+	[ ! -e ran ]
+}
