@@ -323,6 +323,12 @@ HISTORIES ?= 10
 rpc-model: test-programs
 	@MODEL_SEED=$(SEED) MODEL_SEEDS=$(HISTORIES) MODEL_STEPS=600 dev/run-bats rpc/model
 
+# Run random runbooks with faults on every kind of store: `make runbook-model RUNBOOKS=10 SEED=7`.
+RUNBOOKS ?= 20
+.PHONY: runbook-model
+runbook-model: test-programs
+	@MODEL_SEED=$(SEED) MODEL_RUNBOOKS=$(RUNBOOKS) dev/run-bats once/model
+
 # Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
 .PHONY: damage
 damage: test-programs
@@ -396,8 +402,8 @@ test-full:
 test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
-		test-production test-waiters test-mysql test-package test-units test-container \
-		test-etcdctl-check test-kubernetes test-minimal test-debian13
+		runbook-model test-production test-waiters test-mysql test-package test-units \
+		test-container test-etcdctl-check test-kubernetes test-minimal test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check

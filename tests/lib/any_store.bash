@@ -3,8 +3,9 @@
 # store, postgres and redis.
 #
 #	any_store_start KIND   start a durable store and export HOLDFAST_STORE. KIND is local,
-#	                       paxosd, postgres, pgbouncer or redis
+#	                       paxosd, etcd, postgres, pgbouncer or redis
 #	any_store_crash        kill -9 its server, if it has one, and start it again
+#	any_store_signal NAME  send a signal, such as STOP, to all processes of its server
 #	any_store_stop
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
@@ -13,7 +14,7 @@ any_store_start()
 	any_store_kind=$1
 	case $1 in
 	local) HOLDFAST_STORE=local:$PWD/store.db ;;
-	paxosd) start_store paxosd && HOLDFAST_STORE=$store_url ;;
+	paxosd | etcd) start_store "$1" && HOLDFAST_STORE=$store_url ;;
 	postgres) postgres_start && HOLDFAST_STORE=$STORE ;;
 	pgbouncer) postgres_start && postgres_add_pgbouncer && HOLDFAST_STORE=$PGBOUNCER_STORE ;;
 	redis) redis_start && HOLDFAST_STORE=$STORE ;;
@@ -25,16 +26,32 @@ any_store_start()
 any_store_crash()
 {
 	case $any_store_kind in
-	paxosd) restart_store ;;
+	paxosd | etcd) restart_store ;;
 	postgres | pgbouncer) postgres_kill primary && postgres_resume primary ;;
 	redis) redis_restart primary ;;
 	esac
 }
 
+any_store_signal()
+{
+	local pid
+
+	case $any_store_kind in
+	local) return 0 ;;
+	paxosd | etcd) pid=$store_pid ;;
+	postgres | pgbouncer) pid=$(cat "$POSTGRES_DIR/primary.pid") ;;
+	redis) pid=$(redis_pid primary) ;;
+	esac
+	kill "-$1" "$pid" || return 1
+	for pid in $(pgrep -P "$pid"); do
+		kill "-$1" "$pid" 2>/dev/null || : # it may have exited
+	done
+}
+
 any_store_stop()
 {
 	case ${any_store_kind:-} in
-	paxosd) stop_store "$store_pid" ;;
+	paxosd | etcd) stop_store "$store_pid" ;;
 	postgres | pgbouncer) postgres_stop ;;
 	redis) redis_stop ;;
 	esac

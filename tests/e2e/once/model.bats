@@ -1,0 +1,67 @@
+#!/usr/bin/env bats
+# Random runbooks inside random wrappers, while commands, wrappers and servers are killed and
+# stopped. The effects are recorded outside the tools; see tests/lib/runbook_model.py.
+#
+# For a longer search, set MODEL_SEED and MODEL_RUNBOOKS (how many for each store), or use
+# `make runbook-model`.
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/any_store
+
+teardown()
+{
+	any_store_stop
+	end_jobs
+}
+
+# agrees_with_model KIND: run the model, and fail the server whenever it asks.
+agrees_with_model()
+{
+	local seed=$((${MODEL_SEED:-1} * 10000 + BATS_TEST_NUMBER * 1000)) model request
+	local -a size=(1 7) # by default, one runbook with about half of the kinds of fault
+
+	[ -z "${MODEL_RUNBOOKS:-}" ] || size=("$MODEL_RUNBOOKS")
+	any_store_start "$1"
+	case $1 in
+	postgres | redis) paxosctl failover-wait 10m ;; # the limit of a lease's TTL
+	esac
+	mkfifo requests replies
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/runbook_model.py" "$seed" \
+		"${size[@]}" >requests <replies 2>log 3>&- 4>&- &
+	model=$!
+	while read -r request <&5; do
+		case $request in
+		crash) any_store_crash ;;
+		*) any_store_signal "$request" ;;
+		esac 5<&- 6>&-
+		echo >&6
+	done 5<requests 6>replies
+	wait "$model" || fail "$(tail -n 200 log)"
+	echo "# $(tail -n 1 log)" >&3
+}
+
+@test "once: random runbooks survive faults, on a local store" {
+	agrees_with_model local
+}
+
+@test "once: random runbooks survive faults, on paxosd" {
+	agrees_with_model paxosd
+}
+
+@test "once: random runbooks survive faults, on etcd" {
+	stores | grep -qx etcd || skip 'etcd is not installed, or adds nothing under sanitizers'
+	agrees_with_model etcd
+}
+
+@test "once: random runbooks survive faults, on PostgreSQL" {
+	agrees_with_model postgres
+}
+
+@test "once: random runbooks survive faults, on Redis" {
+	agrees_with_model redis
+}
