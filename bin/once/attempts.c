@@ -539,7 +539,9 @@ static enum exit_code run_with_retries(struct attempts *a)
 static enum exit_code run_after_probe(struct attempts *a)
 {
 	char shell[] = "/bin/sh", flag[] = "-c";
-	char *const argv[] = { shell, flag, strchr(a->in->config->on_crash, ':') + 1, NULL };
+	char script[] = "exec /bin/sh -c \"$0\" </dev/null"; /* the input is for the command */
+	char *const argv[] = { shell, flag, script, strchr(a->in->config->on_crash, ':') + 1,
+			       NULL };
 	enum exit_code code;
 
 	if (run_command(a, argv, NULL, STDERR_FILENO) != EXIT_YES ||

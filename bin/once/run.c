@@ -152,11 +152,11 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	enum exit_code code = step_child_join(&step);
 
 	if (code == EXIT_YES)
-		code = step_child_report(&step, name, false);
+		code = step_child_report(&step, name, in.print, false);
 	if (code == EXIT_YES)
 		code = check_step(given, operands) ? run_in_context(&in, name, out) : EXIT_USAGE;
 	if (code == EXIT_YES)
-		code = step_child_report(&step, name, true);
+		code = step_child_report(&step, name, in.print, true);
 	else if (in.store_options != NULL)
 		step_child_report_failure(&step);
 	step_child_release(&step);

@@ -4,8 +4,8 @@
  *
  *	the inode of the log's pipe, or 0; the ID; the size of the rest of the context
  *	the fields of struct step_context, and then the environment
- *	the steps' lines: "+NAME" for a start, "=NAME" for a success, and "-INODE" for a failure
- *	of a step whose standard output is that pipe
+ *	the steps' lines: "+STEP" for a start, "=STEP" for a success, and "-INODE" for a failure
+ *	of a step whose standard output is that pipe; STEP is the fingerprint and then the name
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "step_context.h"
@@ -26,6 +26,7 @@
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
+#include "os/trust.h"
 
 #include "base/banned.h"
 
@@ -33,6 +34,7 @@ enum {
 	HEADER_BYTES = 3 * 8,
 	CONTEXT_BYTES = 16 << 20, /* more than the kernel allows for an environment */
 	TEXTS = 9,
+	PRINT_DIGITS = 16,
 	PROC_PATH_BYTES = 64
 };
 
@@ -131,7 +133,8 @@ static void find_unfinished(struct span lines, struct buf *out)
 	while (out->size == 0 && span_cut(&lines, '\n', &line))
 		if (span_starts(line, SPAN_LITERAL("+")) &&
 		    map_add(&succeeded, span_from(line, 1), 0))
-			buf_add(out, span_from(line, 1));
+			buf_add(out,
+				span_from(line, line.len > PRINT_DIGITS ? 1 + PRINT_DIGITS : 0));
 	map_release(&succeeded);
 }
 
@@ -219,7 +222,7 @@ enum exit_code step_child_join(struct step_child *c)
 		return EXIT_USAGE;
 	}
 	(void)snprintf(path, sizeof(path), "/proc/%" PRIu64 "/fd/%" PRIu64, numbers[0], numbers[1]);
-	if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
+	if (stat(path, &st) == 0 && S_ISREG(st.st_mode) && trust_has_owner(&st))
 		c->fd = fd_open(path, O_RDWR | O_APPEND, 0);
 	if (c->fd >= 0)
 		environment = read_context(c, numbers[2]);
@@ -252,13 +255,15 @@ int step_child_restore(const struct step_child *c)
 	return c->directory_fd >= 0 && fchdir(c->directory_fd) < 0 ? -errno : 0;
 }
 
-enum exit_code step_child_report(const struct step_child *c, const char *name, bool has_succeeded)
+enum exit_code step_child_report(const struct step_child *c, const char *name, uint64_t print,
+				 bool has_succeeded)
 {
 	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct err err;
 	int r;
 
-	buf_addf(&line, "%c%s\n", has_succeeded ? '=' : '+', name);
+	buf_addf(&line, "%c%0*" PRIx64 "%s\n", has_succeeded ? '=' : '+', PRINT_DIGITS, print,
+		 name);
 	r = fd_write(c->fd, buf_span(&line));
 	buf_release(&line);
 	if (r == 0)

@@ -69,8 +69,12 @@ void step_child_release(struct step_child *c);
 /* In the command's process, restore the step's environment and directory. Return 0 or -errno. */
 int step_child_restore(const struct step_child *c) __attribute__((warn_unused_result));
 
-/* Report that the step has started or succeeded. Log any failure, and return the exit status. */
-enum exit_code step_child_report(const struct step_child *c, const char *name, bool has_succeeded);
+/*
+ * Report that the step has started or succeeded; print is the fingerprint of its command. Log any
+ * failure, and return the exit status.
+ */
+enum exit_code step_child_report(const struct step_child *c, const char *name, uint64_t print,
+				 bool has_succeeded);
 
 /* Report that the step has failed. Call this before its standard output is closed. */
 void step_child_report_failure(const struct step_child *c);

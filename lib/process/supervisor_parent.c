@@ -177,6 +177,17 @@ static bool may_exit(struct parent *p)
 	return count > 0 && awaited == 0;
 }
 
+/* Return whether this is the status with which a shell or a wrapper reports a killed child. */
+static bool reports_kill(int code)
+{
+	static const int fatal[] = { SIGHUP, SIGQUIT, SIGABRT, SIGBUS, SIGKILL, SIGSEGV, SIGTERM };
+
+	for (size_t i = 0; i < sizeof(fatal) / sizeof(fatal[0]); i++)
+		if (code == 128 + fatal[i])
+			return true;
+	return false;
+}
+
 /*
  * Record the command's exit. A forwarded signal such as SIGHUP may only have requested a reload, so
  * it counts as a termination only if it killed the command.
@@ -188,8 +199,7 @@ static void end_command(struct parent *p, int status)
 
 	p->command = 0;
 	p->page->status = status;
-	p->page->was_killed = WIFSIGNALED(status) || WEXITSTATUS(status) == 128 + SIGKILL ||
-			      WEXITSTATUS(status) == 128 + SIGTERM;
+	p->page->was_killed = WIFSIGNALED(status) || reports_kill(WEXITSTATUS(status));
 	p->page->ended_ms = p->ended_ms = clock_now_ms();
 	if (p->ends->config.leftovers == SUPERVISOR_LEAVE_UNLESS_KILLED) {
 		if (was_ended || p->signals[SIGHUP] || p->page->was_killed)

@@ -268,3 +268,17 @@ life_of_a_runbook()
 	run -64 once r -- once step -- env touch ran
 	[ ! -e ran ]
 }
+
+@test "once: the success of one command does not hide another that has the same step name" {
+	run -123 once r -- sh -c 'for x in a b; do once step deploy -- echo $x; done; true'
+}
+
+@test "once: a probe does not consume the input of the command" {
+	echo '[ $ONCE_ATTEMPT != 1 ] || kill -9 $$; wc -l' >count
+	run -120 once r -- sh count
+	[ "$(seq 3 | once --on-crash 'ask:cat; exit 1' r -- sh count)" = 3 ]
+}
+
+@test "once: a command that crashes inside a wrapper has an unknown outcome" {
+	run -120 once r -- dlock l -- sh -c 'kill -HUP $$'
+}

@@ -124,7 +124,7 @@ static void test_recorded_run__each_way_of_ending_is_recognized(void **state)
 	} cases[] = {
 		{ "[ $A = new ]", RECORDED_EXITED, 0 },
 		{ "exit 124", RECORDED_EXITED, 124 },
-		{ "exit 129", RECORDED_EXITED, 129 },
+		{ "exit 129", RECORDED_KILLED, 129 },
 		{ "exit 130", RECORDED_INTERRUPTED, 130 },
 		{ "kill -KILL $$", RECORDED_KILLED, 137 },
 		{ "kill -USR1 $$", RECORDED_KILLED, 128 + SIGUSR1 },
