@@ -9,7 +9,7 @@
 #include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 #include "integrity/scan/failure_sample.h"
 #include "net/http/download.h"
 #include "os/log.h"

@@ -17,7 +17,7 @@
 #include "integrity/par2/protect_write.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/repair/encode.h"
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 #include "integrity/repair/slices.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/hash_source.h"

@@ -17,7 +17,7 @@
 #include "integrity/par2/par2_repair.h"
 #include "integrity/raid/raid_repair.h"
 #include "integrity/repair/repair_rules.h"
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 #include "os/log.h"
 #include "common_options.h"
 

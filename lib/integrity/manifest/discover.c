@@ -22,7 +22,7 @@
 #include "integrity/manifest/verify_count.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
 #include "os/fd.h"

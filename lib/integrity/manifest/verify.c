@@ -20,7 +20,7 @@
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/tally.h"
 #include "integrity/manifest/verify_count.h"
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"

@@ -4,8 +4,8 @@
  * The writer of a file chooses its kind, so the kind must never decide which directories a verb
  * uses. Both kinds of set have the same base directory; see repair_base_directory.
  */
-#ifndef INTEGRITY_REPAIR_SET_KIND_H
-#define INTEGRITY_REPAIR_SET_KIND_H
+#ifndef INTEGRITY_SET_SET_KIND_H
+#define INTEGRITY_SET_SET_KIND_H
 
 #include "integrity/scan/subtree.h"
 

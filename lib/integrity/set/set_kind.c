@@ -1,7 +1,7 @@
 /*
  * PAR2 is tested first, because a volume may end in recovery data that looks like a parity header.
  */
-#include "integrity/repair/set_kind.h"
+#include "integrity/set/set_kind.h"
 
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"
