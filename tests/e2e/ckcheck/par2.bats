@@ -87,8 +87,8 @@ sub/large.damaged; remove it when you no longer need it"
 @test "ckcheck: repair reports FAILED, not LOST, if it cannot write" {
 	mkdir disk
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
-	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M none disk && seq 50000 >disk/x &&
-		ckcheck protect disk/x &&
+	run_tool unshare -m sh -c 'mount -t tmpfs -o size=1M,mode=755 none disk &&
+		seq 50000 >disk/x && ckcheck protect disk/x &&
 		printf ZZ | dd of=disk/x bs=1 seek=9 conv=notrunc status=none
 		touch -d 2020-01-01 disk/x
 		cat /dev/zero >disk/filler 2>/dev/null
