@@ -125,9 +125,12 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 	gzip -c tree/b >tree/c.gz
 	ckcheck sum -r -o SUMS tree
 	while read -r call; do
+		shown=' of .*B/s'
+		[[ $call != audit* ]] || shown='B/s' # audit computes no total
 		# shellcheck disable=SC2086,SC2094 # split into words; slow_disk only reads err
-		SLOW_DISK=err LD_PRELOAD=$PWD/slow_disk.so ckcheck $call --progress 2>err
-		grep -q ' of .*B/s' err
+		SLOW_DISK=err SLOW_DISK_UNTIL=$shown LD_PRELOAD=$PWD/slow_disk.so \
+			ckcheck $call --progress 2>err
+		grep -q "$shown" err || fail "$call: no '$shown' in: $(tail -c 200 err)"
 	done <<-'END'
 		sum -r tree
 		check SUMS
