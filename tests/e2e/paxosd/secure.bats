@@ -234,8 +234,9 @@ capture_work()
 {
 	local name url host=0 tcpdump
 
-	tcpdump -i lo -U --immediate-mode -B 16384 -w - "net $net.0/24" \
-		>all.pcap 2>tcpdump.log 3>&- &
+	# The buffer holds the whole capture even if tcpdump gets no CPU time. With --immediate-mode
+	# it would not, because each packet would take a slot of the largest possible size.
+	tcpdump -i lo -U -B 131072 -w - "net $net.0/24" >all.pcap 2>tcpdump.log 3>&- &
 	tcpdump=$!
 	wait_until 60 sh -c 'grep -q listening tcpdump.log || ! kill -0 "$0"' "$tcpdump"
 	! grep -qiE 'permi(ssion|tted)' tcpdump.log || skip 'capturing packets is not permitted'
