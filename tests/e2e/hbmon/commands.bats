@@ -15,14 +15,15 @@ interrupt()
 
 	[ "$2" = process ] || sign=-
 	env --default-signal setsid sh -c 'echo $$ >wrapper; exec "$@"' sh "${@:4}" -- sh -c "
-		trap 'exit $3' $1
+		tail -f /dev/null &
+		trap 'kill -KILL \$! 2>/dev/null; exit $3' $1
 		kill -s $1 -- $sign\$(cat wrapper)
-		for _ in \$(seq 1000); do sleep 0.02; done" 3>&- 4>&- &
+		wait" 3>&- 4>&- &
 	wait "$!"
 }
 
 @test "commands: run does not report a command that was interrupted as a success" {
-	local job=(hbmon run -n backup --to "$monitor" --spool .) signal target code
+	local job=(hbmon run -n backup --to "$monitor" --spool .) signal target code state
 
 	add_job backup
 	watch --config hbmon.conf
@@ -30,7 +31,8 @@ interrupt()
 		code=$((128 + $(kill -l "$signal")))
 		for target in process group; do
 			run "-$code" interrupt "$signal" "$target" 0 "${job[@]}"
-			[ "$(hbmon status -l "$monitor" backup | cut -f 2,3)" = "down	exit:$code" ]
+			state=$(hbmon status -l "$monitor" backup | cut -f 2,3)
+			[ "$state" = "down	exit:$code" ]
 		done
 	done
 	run -3 interrupt TERM process 3 "${job[@]}"
@@ -40,7 +42,7 @@ interrupt()
 @test "commands: run does not report a command that survives Ctrl-C as a success" {
 	add_job backup
 	watch --config hbmon.conf
-	echo 'trap "exit 0" INT; touch started; for _ in $(seq 1000); do sleep 0.02; done' >job
+	echo 'tail -f /dev/null & trap "kill -KILL $!; exit 0" INT; touch started; wait' >job
 	{ wait_until 60 test -e started && printf '\003'; } |
 		env --default-signal script -qec \
 			"exec hbmon run -n backup --to $monitor --spool . -- sh job" /dev/null || :
