@@ -3,9 +3,10 @@
  *
  * Every call passes api_admit before its message is decoded, whatever its route and transport.
  * It passes again if its message arrives later, or if a denial may rest on stale state.
- * The last admission fixes the caller (struct kv_caller), whom all later checks use: those of the handler,
- * that of api_write before an entry is proposed, and that of the store when it is applied. The user
- * is named by the token or, without one, by the common name of a verified client certificate.
+ * The last admission fixes the caller (struct kv_caller), whom all later checks use: those of the
+ * handler, that of api_write before an entry is proposed, and that of the store when it is applied.
+ * The user is named by the token or, without one, by the common name of a verified client
+ * certificate.
  *
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token

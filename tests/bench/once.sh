@@ -80,7 +80,8 @@ fi
 if command -v parallel >/dev/null 2>&1; then
 	row wall 0.83 "$once_items items with xargs, four at a time, on a local store" \
 		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q --wait 1h \
-			-s local:$bench_dir/items.db --keep always --keep-for 0 \$key/{} -- /bin/true {}" \
+			-s local:$bench_dir/items.db --keep always --keep-for 0 \
+			\$key/{} -- /bin/true {}" \
 		'parallel --joblog --resume' \
 		"$new_key; seq $once_items | PARALLEL_HOME=$bench_dir PARALLEL_SHELL=/bin/sh \
 			parallel -j 4 --joblog $bench_dir/joblog.\$key --resume /bin/true"

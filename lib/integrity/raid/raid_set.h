@@ -45,8 +45,8 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 		  struct progress *progress, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Prefix the names with repair_base_directory(directory, path). Return EXIT_YES, or log an error and
- * return EXIT_USAGE if `directory` is NULL and the set has a parity file in a subdirectory.
+ * Prefix the names with repair_base_directory(directory, path). Return EXIT_YES, or log an error
+ * and return EXIT_USAGE if `directory` is NULL and the set has a parity file in a subdirectory.
  */
 enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *directory)
 	__attribute__((warn_unused_result));

@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#include <string.h>
-
 #include "base/mem.h"
 #include "base/path.h"
 #include "cli/row.h"

@@ -219,8 +219,10 @@ substitute()
 	ckcheck parity -o disk/parity etc/conf other
 	rm etc/conf
 	for set in disk/s.par2 disk/parity; do
-		file=$(find disk -name "$(basename $set .par2)*" | sort | tail -n 1) # for PAR2, a volume
-		for change in "chown 12345 $file" "chmod g+w $file" 'chown 12345 disk' 'chmod 1777 disk'; do
+		# For PAR2, this is a volume.
+		file=$(find disk -name "$(basename $set .par2)*" | sort | tail -n 1)
+		for change in "chown 12345 $file" "chmod g+w $file" \
+			'chown 12345 disk' 'chmod 1777 disk'; do
 			$change
 			run -77 --separate-stderr ckcheck repair -C . $set
 			assert_stderr_has "cannot repair from $set as root"

@@ -13,7 +13,7 @@ load ../../lib/store
 	done
 }
 
-@test "examples: quickstart.sh resumes a script, runs a job once, finds damage, and moves few keys" {
+@test "examples: quickstart.sh resumes a script, runs a job once, finds damage, moves few keys" {
 	mkdir -p tree/sub
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
 	mkdir tmp
