@@ -234,6 +234,16 @@ static enum exit_code start_watch(struct watch_context *w, struct store *s,
 	return code;
 }
 
+/* A watch is silent during an outage, so only a read shows that the counter was really idle. */
+static enum exit_code report_timeout(const struct watch_context *w, struct store *s)
+{
+	uint64_t revision;
+	int64_t value;
+	enum exit_code code = counter_read(s, w->name, 0, &value, &revision);
+
+	return code == EXIT_YES ? EXIT_DEADLINE : code;
+}
+
 static enum exit_code follow_changes(struct watch_context *w, struct store *s)
 {
 	uint64_t end_ms = clock_now_ms() + w->config->wait_ms, left_ms = UINT64_MAX;
@@ -261,7 +271,7 @@ static enum exit_code follow_changes(struct watch_context *w, struct store *s)
 		}
 		code = store_report(result, &err);
 		if (code == EXIT_YES && events.count == 0)
-			code = out_has_no_reader(w->out) ? EXIT_IO : EXIT_DEADLINE;
+			code = out_has_no_reader(w->out) ? EXIT_IO : report_timeout(w, s);
 		if (code == EXIT_YES)
 			code = show_events(w, &events);
 	}

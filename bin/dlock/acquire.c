@@ -68,9 +68,10 @@ static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l
 	(void)lock_leave(l, NULL); /* on failure, the lease expires */
 	if (outcome == LOCK_ATTEMPT_FAILED)
 		return store_report(attempt->result, &err);
-	if (outcome == LOCK_ATTEMPT_RECOVERING || outcome == LOCK_ATTEMPT_TTL_TOO_LONG)
-		log_error("cannot acquire %s: %s", attempt->options.name, err.text);
-	return outcome == LOCK_ATTEMPT_TTL_TOO_LONG ? EXIT_USAGE : EXIT_RETRY;
+	if (outcome != LOCK_ATTEMPT_TTL_TOO_LONG)
+		return EXIT_RETRY;
+	log_error("cannot acquire %s: %s", attempt->options.name, err.text);
+	return EXIT_USAGE;
 }
 
 /* Find the lease of the holder with this token. Return EXIT_NO if there is no such holder. */

@@ -137,7 +137,7 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	enum exit_code code = find_holder(b, name, token, &last);
 
 	if (code == EXIT_YES && b->token == 0)
-		return EXIT_NO;
+		return store_report_no_holder(b->store);
 	while (code == EXIT_YES && b->token != 0) {
 		enum store_result result = notify_holder(b);
 

@@ -43,8 +43,5 @@ enum exit_code common_confirm_lease(struct store *s, uint64_t lease, bool renews
 
 	if (result == STORE_DONE)
 		return is_held ? EXIT_YES : EXIT_NO;
-	if (result != STORE_UNAVAILABLE || store_recovery_ms(s) == 0)
-		return store_report_answer(result, &err);
-	log_error("%s", err.text);
-	return EXIT_RETRY;
+	return store_report_answer(result, &err);
 }

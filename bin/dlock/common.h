@@ -49,7 +49,7 @@ bool common_parse_token(const char *text, uint64_t *out);
 
 /*
  * Confirm that a holder's lease is valid, and renew it if renews is set. Return EXIT_NO if it is
- * not, and EXIT_RETRY if the store cannot tell because of a failover. Errors are logged.
+ * not, and EXIT_UNAVAILABLE if the store cannot tell because of a failover. Errors are logged.
  */
 enum exit_code common_confirm_lease(struct store *s, uint64_t lease, bool renews);
 

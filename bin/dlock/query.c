@@ -79,6 +79,9 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 		if (out != NULL)
 			print(c, &entries[i], out);
 	}
+	/* A holder that the store has forgotten has lost its lock, so check needs no exception. */
+	if (code == EXIT_NO && q->token == 0)
+		code = store_report_no_holder(s);
 	mem_free(entries);
 	kv_reply_release(&reply);
 	store_free(s);

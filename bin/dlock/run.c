@@ -183,6 +183,8 @@ static void find_inheritance(const struct run_config *c, const struct lock_optio
 	if (out->token == 0 || lease == 0 ||
 	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
 		return; /* the attempt to acquire the lock reports store errors */
+	if (!c->is_try && c->wait_ms != UINT64_MAX)
+		store_set_wait(s, c->wait_ms);
 	classify(out, s, wanted->name, lease);
 	for (size_t i = 0; i < c->also.count && out->result == STORE_DONE; i++)
 		classify(out, s, c->also.items[i], lease);
@@ -198,8 +200,6 @@ static enum exit_code run_inherited(const struct run_config *c,
 					    .token = in->token,
 					    .is_released = true };
 
-	if (in->result != STORE_DONE)
-		return store_report(in->result, &in->err);
 	if (in->missing != NULL) {
 		log_error("cannot add %s to the locks of the enclosing dlock, which holds %s; "
 			  "hint: add --also %s to the enclosing call",
@@ -253,9 +253,16 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 
 	if (c->is_reentrant)
 		find_inheritance(c, &hold->lock, &inheritance);
-	if (inheritance.held != NULL)
+	/* Without the store's answer, this call could queue behind the holder that encloses it. */
+	if (inheritance.result != STORE_DONE)
+		result = (struct locked_run_result){ .end = LOCKED_RUN_FAILED,
+						     .store = inheritance.result,
+						     .err = inheritance.err,
+						     .is_released = true };
+	else if (inheritance.held != NULL)
 		return run_inherited(c, hold, &inheritance);
-	locked_run(hold, &result);
+	else
+		locked_run(hold, &result);
 	store_options_hide_credentials(&c->store);
 	code = locked_run_report(hold, &result);
 	if (result.end == LOCKED_RUN_BUSY)

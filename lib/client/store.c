@@ -4,6 +4,7 @@
 #include "client/store.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <unistd.h>
@@ -90,6 +91,19 @@ uint64_t store_recovery_ms(const struct store *s)
 	uint64_t now_ms = clock_now_ms();
 
 	return s->recovery_end_ms > now_ms ? s->recovery_end_ms - now_ms : 0;
+}
+
+enum store_result store_check_recovery(const struct store *s, struct err *err)
+{
+	uint64_t left_ms = store_recovery_ms(s);
+
+	if (left_ms == 0)
+		return STORE_DONE;
+	err_set(err, 0,
+		"the store is recovering from a failover or restart, and cannot tell for another "
+		"%" PRIu64 " s which locks are held",
+		(left_ms + 999) / 1000);
+	return STORE_UNAVAILABLE;
 }
 
 static bool is_termination_pending(void)

@@ -211,6 +211,13 @@ enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, stru
  */
 uint64_t store_recovery_ms(const struct store *s);
 
+/*
+ * Return STORE_UNAVAILABLE if store_recovery_ms is not 0, and otherwise STORE_DONE. Call this
+ * before reporting that a lock is free or taken: a recovering store may have forgotten a holder
+ * that is running, or may keep one that is gone.
+ */
+enum store_result store_check_recovery(const struct store *s, struct err *err);
+
 /* --- Watches deliver every change to a range exactly once and in order. */
 
 struct store_watch_options {

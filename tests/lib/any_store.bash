@@ -6,6 +6,9 @@
 #	                       paxosd, etcd, postgres, pgbouncer or redis
 #	any_store_crash        kill -9 its server, if it has one, and start it again
 #	any_store_signal NAME  send a signal, such as STOP, to all processes of its server
+#	any_store_kill         kill -9 its server
+#	any_store_begin_recovery
+#	                       put a database into a long recovery period, as a failover does
 #	any_store_stop
 # shellcheck disable=SC2154 # store_url and store_pid are set by start_store
 
@@ -46,6 +49,25 @@ any_store_signal()
 	for pid in $(pgrep -P "$pid"); do
 		kill "-$1" "$pid" 2>/dev/null || : # it may have exited
 	done
+}
+
+any_store_kill()
+{
+	case $any_store_kind in
+	paxosd) stop_store "$store_pid" ;;
+	postgres | pgbouncer) postgres_kill primary ;;
+	redis) redis_kill primary ;;
+	esac
+}
+
+any_store_begin_recovery()
+{
+	case $any_store_kind in
+	postgres | pgbouncer)
+		postgres_sql "UPDATE holdfast.head SET recovery_end = now() + interval '1 hour'"
+		;;
+	redis) redis_cli primary hset '{holdfast}:head' recovery_end_ms 9000000000000 ;;
+	esac
 }
 
 any_store_stop()

@@ -101,9 +101,9 @@ static enum exit_code show_leader(const struct paxosctl_options *c, const char *
 	op.range.keys = store_prefix(buf_span(&prefix), &end);
 	code = common_open(c, &s);
 	if (code == EXIT_YES)
-		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
+		code = store_report(store_run_op(s, op, &reply, &err), &err);
 	if (code == EXIT_YES && reply.item_count == 0)
-		code = EXIT_NO;
+		code = store_report_no_holder(s);
 	if (code == EXIT_YES)
 		print(c, name, &reply.items[0], out);
 	kv_reply_release(&reply);

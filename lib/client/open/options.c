@@ -241,6 +241,14 @@ enum exit_code store_report_answer(enum store_result result, const struct err *e
 	return report(result, EXIT_NO, err);
 }
 
+enum exit_code store_report_no_holder(const struct store *s)
+{
+	struct err err;
+	enum store_result result = store_check_recovery(s, &err);
+
+	return result == STORE_DONE ? EXIT_NO : store_report(result, &err);
+}
+
 enum exit_code store_open_or_log(struct store **out, const struct store_options *options,
 				 const char *standard)
 {

@@ -156,4 +156,10 @@ enum exit_code store_report(enum store_result result, const struct err *err);
 /* Like store_report, but for a request that the user wrote: STORE_REFUSED maps to EXIT_NO. */
 enum exit_code store_report_answer(enum store_result result, const struct err *err);
 
+/*
+ * Return the exit status for a read that found no holder of a lock: EXIT_NO, or EXIT_UNAVAILABLE
+ * and a message if the store is recovering and may have forgotten the holder.
+ */
+enum exit_code store_report_no_holder(const struct store *s);
+
 #endif

@@ -444,6 +444,16 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err)
 		*err = why;
 }
 
+enum store_result lock_refresh(struct lock *l, struct err *err)
+{
+	enum store_result result = read_queues(l, err);
+
+	l->is_watch_over = true;
+	if (may_have_lapsed(l, l->lease.deadline_ms))
+		l->state = LOCK_ENDED;
+	return result;
+}
+
 /* --- Slots. */
 
 /* Return the lowest slot number that is not among the sorted keys. */

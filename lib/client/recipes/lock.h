@@ -107,6 +107,12 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 
 /*
+ * Read the queues and update the state of a waiter. A watch is silent during an outage, so only
+ * this shows that the lock is still taken.
+ */
+enum store_result lock_refresh(struct lock *l, struct err *err);
+
+/*
  * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
  * released with the lock. If a failover loses the slot, the state becomes LOCK_ENDED.
  */

@@ -140,23 +140,43 @@ static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lo
 	if (a->is_ttl_too_long)
 		return LOCK_ATTEMPT_TTL_TOO_LONG;
 	if (!may_retry(a))
-		return is_recovering(a) ? LOCK_ATTEMPT_RECOVERING : LOCK_ATTEMPT_FAILED;
+		return LOCK_ATTEMPT_FAILED;
 	report_wait(a, why);
 	pause_before_retry(a);
 	return LOCK_ATTEMPT_PENDING;
 }
 
+/* --- Steps. */
+
+/* Join the queue or wait in it. Set *is_last if the time is over; the state is then current. */
+static enum store_result advance(struct lock_attempt *a, struct lock *l, bool *is_last,
+				 struct err *err)
+{
+	enum store_result result;
+
+	if (l->state == LOCK_ENDED) {
+		result = enter(a, l, err);
+		*is_last = left_ms(a) == 0;
+		return result;
+	}
+	lock_notice_wait(&a->notice, l, passed_ms(a), left_ms(a), err);
+	*is_last = left_ms(a) == 0;
+	return *is_last && l->state == LOCK_WAITING ? lock_refresh(l, err) : STORE_DONE;
+}
+
 enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l, struct err *err)
 {
+	bool is_last, is_busy;
+
 	if (!a->has_started) {
 		a->has_started = true;
 		a->start_ms = clock_now_ms();
 		*l = (struct lock){ .state = LOCK_ENDED, .store = a->store };
 	}
-	if (l->state == LOCK_ENDED)
-		a->result = enter(a, l, err);
-	else
-		lock_notice_wait(&a->notice, l, passed_ms(a), left_ms(a), err);
+	a->result = advance(a, l, &is_last, err);
+	is_busy = l->state == LOCK_BUSY || (l->state == LOCK_WAITING && is_last);
+	if (a->result == STORE_DONE && is_busy)
+		a->result = store_check_recovery(a->store, err);
 	if (a->result == STORE_DONE && l->state == LOCK_HELD && a->options.mode == LOCK_SLOTS)
 		a->result = lock_acquire_slot(l, &a->slot, err);
 	if (a->result != STORE_DONE)
@@ -165,7 +185,5 @@ enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock 
 		return LOCK_ATTEMPT_HELD;
 	if (l->state == LOCK_RELEASE_REQUESTED)
 		return LOCK_ATTEMPT_BROKEN;
-	if (l->state == LOCK_BUSY || (l->state == LOCK_WAITING && left_ms(a) == 0))
-		return LOCK_ATTEMPT_BUSY;
-	return LOCK_ATTEMPT_PENDING;
+	return is_busy ? LOCK_ATTEMPT_BUSY : LOCK_ATTEMPT_PENDING;
 }

@@ -24,11 +24,10 @@
 enum lock_attempt_outcome {
 	LOCK_ATTEMPT_PENDING,
 	LOCK_ATTEMPT_HELD,
-	LOCK_ATTEMPT_BUSY, /* the time ran out while another client held the lock */
-	LOCK_ATTEMPT_RECOVERING, /* the time ran out during the store's recovery period */
+	LOCK_ATTEMPT_BUSY, /* the time ran out, and the store confirms that the lock is taken */
 	LOCK_ATTEMPT_BROKEN, /* the client was asked to release the lock before it could use it */
 	LOCK_ATTEMPT_TTL_TOO_LONG, /* a TTL exceeds the store's failover wait */
-	LOCK_ATTEMPT_FAILED /* the store failed; see result */
+	LOCK_ATTEMPT_FAILED /* the store failed, is busy or is recovering; see result */
 };
 
 /* The caller sets the members up to is_kept_default, and zeroes the others. */
@@ -54,7 +53,7 @@ struct lock_attempt {
 /*
  * Take the next step, which returns early if the store_wake_on descriptor is readable. The first
  * step initializes l. After any step, the caller may end the attempt, and must then pass l to
- * lock_leave, lock_detach or lock_release. err is set for RECOVERING, TTL_TOO_LONG and FAILED.
+ * lock_leave, lock_detach or lock_release. err is set for TTL_TOO_LONG and FAILED.
  */
 enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l,
 					    struct err *err);

@@ -179,7 +179,6 @@ static bool acquire(struct run_context *h)
 {
 	static const enum locked_run_end ends[] = {
 		[LOCK_ATTEMPT_BUSY] = LOCKED_RUN_BUSY,
-		[LOCK_ATTEMPT_RECOVERING] = LOCKED_RUN_BUSY,
 		[LOCK_ATTEMPT_BROKEN] = LOCKED_RUN_LOST,
 		[LOCK_ATTEMPT_TTL_TOO_LONG] = LOCKED_RUN_FAILED,
 		[LOCK_ATTEMPT_FAILED] = LOCKED_RUN_FAILED,
@@ -414,8 +413,6 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 	case LOCKED_RUN_STOPPED:
 		return (enum exit_code)result->code;
 	case LOCKED_RUN_BUSY:
-		if (result->store != STORE_DONE)
-			log_error("%s: the command was not run: %s", name, result->err.text);
 		return EXIT_RETRY;
 	case LOCKED_RUN_FAILED:
 		log_error("%s: the command was not run: %s", name, result->err.text);

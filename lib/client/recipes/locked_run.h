@@ -48,9 +48,9 @@ struct locked_run_options {
 
 enum locked_run_end {
 	LOCKED_RUN_RAN, /* code is the command's exit status */
-	LOCKED_RUN_BUSY, /* not run: the lock stayed taken, or the store was recovering */
+	LOCKED_RUN_BUSY, /* not run: the lock stayed taken */
 	LOCKED_RUN_STOPPED, /* not run: a signal arrived; code is 128 plus its number */
-	LOCKED_RUN_FAILED, /* not run: the store or the setup failed */
+	LOCKED_RUN_FAILED, /* not run: the store was unavailable or failed, or the setup failed */
 	LOCKED_RUN_NOT_RUN, /* the command could not be executed; see error */
 	LOCKED_RUN_LOST /* the lock was lost and the command killed; token 0: it never started */
 };
@@ -62,7 +62,7 @@ struct locked_run_result {
 	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
 	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons */
 	int error; /* negative errno for LOCKED_RUN_NOT_RUN, or if the setup failed */
-	enum store_result store; /* for LOCKED_RUN_FAILED, and for BUSY during a recovery period */
+	enum store_result store; /* for LOCKED_RUN_FAILED */
 	bool is_ttl_too_long; /* for LOCKED_RUN_FAILED: the TTL exceeds the failover wait */
 	/* False if releasing failed: the lock is held until it expires, and kept_err says why. */
 	bool is_released;
@@ -89,7 +89,7 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
  * Log any failure or leftover processes, and return the exit status for result->end:
  *
  *	RAN, STOPPED	result->code
- *	BUSY		75; only a recovery period is logged
+ *	BUSY		75, without a message
  *	FAILED		the status for the store or setup error, usually 69; 64 for the TTL
  *	NOT_RUN		126 or 127
  *	LOST		121

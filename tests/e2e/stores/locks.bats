@@ -107,11 +107,11 @@ crash_postgres()
 # refused_by_recovery COMMAND...
 refused_by_recovery()
 {
-	run -75 --separate-stderr "$@"
+	run -69 --separate-stderr "$@"
 	[[ $stderr = *failover* ]] || fail "$*" "$stderr"
 }
 
-@test "locks: after a failover, callers wait for the recovery period or exit with 75" {
+@test "locks: after a failover, callers wait for the recovery period or exit with 69" {
 	use postgres
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
@@ -131,7 +131,7 @@ refused_by_recovery()
 	postgres_resume standby
 	postgres_promote standby
 
-	refused_by_recovery dlock -n free -- true
+	refused_by_recovery dlock -n -E 0 free -- true
 	refused_by_recovery dlock -w 0.1 free -- true
 	refused_by_recovery dlock acquire -n free
 	refused_by_recovery paxosctl elect -w 0 free me -- true

@@ -57,8 +57,8 @@ acquired_lock()
 	dlock check -t 60s job "$token"
 	dlock renew -t 60s job "$token"
 	"lapse_$kind"
-	run -75 dlock renew -t 60s job "$token"
-	run -75 dlock check -t 60s job "$token"
+	run -69 dlock renew -t 60s job "$token"
+	run -69 dlock check -t 60s job "$token"
 	[[ $output = *'deadline has passed'* ]]
 	dlock release -t 60s job "$token"
 }
