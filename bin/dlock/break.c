@@ -1,5 +1,6 @@
 /*
- * Implements dlock break, which terminates the command that holds a lock.
+ * Implements dlock break, which terminates the command that holds a lock, and clears the failures
+ * that --stop-on-failure has recorded.
  *
  * The request is written to the holder's own key. The holder then terminates its command and
  * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
@@ -137,7 +138,7 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	enum exit_code code = find_holder(b, name, token, &last);
 
 	if (code == EXIT_YES && b->token == 0)
-		return store_report_no_holder(b->store);
+		return EXIT_NO;
 	while (code == EXIT_YES && b->token != 0) {
 		enum store_result result = notify_holder(b);
 
@@ -154,6 +155,36 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 			code = find_holder(b, name, token, &last);
 	}
 	return code;
+}
+
+static enum exit_code clear_failure(struct break_context *b, const char *name, uint64_t token)
+{
+	struct kv_op op = { .type = KV_OP_DELETE };
+
+	buf_reset(&b->key);
+	lock_marker_key(name, token, &b->key);
+	op.del.keys.key = buf_span(&b->key);
+	return store_report(store_run_op(b->store, op, &b->reply, &b->err), &b->err);
+}
+
+/*
+ * Break the holders, and then clear the failures that existed before. A holder that is broken here
+ * may become a new failure, so in this order the lock stays halted throughout.
+ */
+static enum exit_code break_and_clear(struct break_context *b, const char *name, uint64_t token)
+{
+	struct lock_entry *before = NULL;
+	size_t count = 0;
+	enum exit_code code = store_report(
+		lock_queue_read(b->store, name, &b->reply, &before, &count, &b->err), &b->err);
+
+	if (code == EXIT_YES)
+		code = break_all(b, name, token);
+	for (size_t i = 0; i < count && (code == EXIT_YES || code == EXIT_NO); i++)
+		if (before[i].has_failed && (token == 0 || before[i].token == token))
+			code = clear_failure(b, name, before[i].token);
+	mem_free(before);
+	return code == EXIT_NO ? store_report_no_holder(b->store) : code;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -173,7 +204,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return code;
 	b.timeout_ms = c->store.timeout_ms;
 	kv_reply_init(&b.reply);
-	code = break_all(&b, operands.items[0], token);
+	code = break_and_clear(&b, operands.items[0], token);
 	kv_reply_release(&b.reply);
 	buf_release(&b.key);
 	buf_release(&b.value);
@@ -183,7 +214,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 const struct opt_verb break_verb = {
 	.name = "break",
-	.summary = "Terminate the command that holds a lock.",
+	.summary = "Terminate the command that holds a lock, or clear its failure.",
 	.operands = "NAME",
 	.hint = OPT_HINT_NAME,
 	.operands_min = 1,

@@ -29,7 +29,7 @@ static const struct opt_tool tool = {
 	.examples = "dlock deploy -- ./deploy.sh\n"
 		    "dlock --no-wait report -- ./report.sh\n"
 		    "dlock db --also files -- ./backup.sh\n"
-		    "dlock --slots 2 --wait 1h restart -- systemctl restart web\n",
+		    "dlock --slots 2 --stop-on-failure restart -- systemctl restart web\n",
 	.default_verb = "run",
 };
 

@@ -1,5 +1,5 @@
 /*
- * Implements dlock who, list and check, which report the holders and waiters of locks.
+ * Implements dlock who, list and check, which report the holders, waiters and failures of locks.
  */
 #include "base/mem.h"
 #include "cli/row.h"
@@ -33,11 +33,12 @@ static const struct opt check_options[] = {
 
 static void print(const struct query_config *c, const struct lock_entry *entry, struct out *out)
 {
+	const char *state = entry->has_failed ? "failed" : entry->is_holder ? "holds" : "waits";
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", entry->name);
-	row_text(&row, "state", span_str(entry->is_holder ? "holds" : "waits"));
+	row_text(&row, "state", span_str(state));
 	row_number(&row, "token", entry->token);
 	row_text(&row, "host", entry->host);
 	row_number(&row, "pid", entry->pid);
@@ -49,9 +50,16 @@ static void print(const struct query_config *c, const struct lock_entry *entry, 
 /* Selects queue entries. A NULL name selects all locks. */
 struct query {
 	const char *name;
-	uint64_t token; /* 0: any */
-	bool holders_only;
+	uint64_t token; /* unless 0, select only the current holder with this token */
+	bool omits_waiters;
 };
+
+static bool matches(const struct query *q, const struct lock_entry *entry)
+{
+	if (q->token != 0)
+		return entry->is_holder && entry->token == q->token;
+	return !q->omits_waiters || entry->is_holder || entry->has_failed;
+}
 
 /* Print the matching entries, unless out is NULL. Return EXIT_NO if none match. */
 static enum exit_code run_query(const struct query_config *c, const struct query *q,
@@ -72,8 +80,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	if (code == EXIT_YES)
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++) {
-		if ((q->holders_only && !entries[i].is_holder) ||
-		    (q->token != 0 && entries[i].token != q->token))
+		if (!matches(q, &entries[i]))
 			continue;
 		code = q->token == 0 ? EXIT_YES : common_confirm_lease(s, entries[i].lease, false);
 		if (out != NULL)
@@ -90,7 +97,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 
 static enum exit_code who(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct query q = { .name = operands.items[0], .holders_only = true };
+	struct query q = { .name = operands.items[0], .omits_waiters = true };
 
 	return common_check_name(q.name) ? run_query(given, &q, out) : EXIT_USAGE;
 }
@@ -108,7 +115,7 @@ static enum exit_code list(const void *given, struct opt_operands operands, stru
 
 static enum exit_code check(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct query q = { .name = operands.items[0], .holders_only = true };
+	struct query q = { .name = operands.items[0] };
 
 	(void)out; /* the exit status is the only result */
 	if (!common_check_name(q.name) || !common_parse_token(operands.items[1], &q.token))

@@ -22,7 +22,7 @@
 struct run_config {
 	struct store_options store;
 	struct opt_texts also;
-	int is_try, mode, is_reentrant, leftovers;
+	int is_try, mode, is_reentrant, stops_on_failure, leftovers;
 	uint64_t wait_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
 	uint64_t ttl_ms; /* 0: the default */
 	const char *on_lost, *command;
@@ -50,6 +50,9 @@ static const struct opt options[] = {
 	{ .name = "slots", .letter = 'N', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = 65536, .offset = offsetof(struct run_config, slots),
 	  .conflicts = "shared exclusive also", .help = "allow up to N concurrent holders" },
+	{ .name = "stop-on-failure", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct run_config, stops_on_failure), .conflicts = "delay reentrant",
+	  .help = "if the command fails or this host dies, grant no slot until 'dlock break'" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for the lock and for an unavailable store" },
@@ -93,6 +96,7 @@ static const char *const end_names[] = {
 	[LOCKED_RUN_RAN] = "ran",         [LOCKED_RUN_BUSY] = "busy",
 	[LOCKED_RUN_STOPPED] = "stopped", [LOCKED_RUN_FAILED] = "failed",
 	[LOCKED_RUN_NOT_RUN] = "not run", [LOCKED_RUN_LOST] = "lost",
+	[LOCKED_RUN_HALTED] = "halted",
 };
 
 /* Write the --status-fd object: {"name":"deploy","result":"ran","code":0,"token":17} */
@@ -300,6 +304,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	(void)out; /* the command owns the output */
 	if (!common_check_names(operands.items[0], &c->also) || !has_command(c, operands))
 		return EXIT_USAGE;
+	if (c->stops_on_failure && c->slots == 0) {
+		log_error("--stop-on-failure requires --slots; hint: add --slots 1 to run one "
+			  "command at a time");
+		return EXIT_USAGE;
+	}
 	code = run_locked(
 		c, &(struct locked_run_options){
 			   .store = &c->store,
@@ -309,6 +318,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				     .also_count = c->also.count,
 				     .mode = c->slots > 0 ? LOCK_SLOTS : (enum lock_mode)c->mode,
 				     .slots = c->slots,
+				     .stops_on_failure = c->stops_on_failure,
 				     .delay_s = (c->delay_ms + 999) / 1000,
 				     .ttl_s = ttl_s,
 				     .is_ttl_default = c->ttl_ms == 0,

@@ -27,7 +27,7 @@ complete -c dlock -n __fish_use_subcommand -a release -d 'Release an acquired lo
 complete -c dlock -n __fish_use_subcommand -a who -d 'Show the holders of a lock.'
 complete -c dlock -n __fish_use_subcommand -a list -d 'List the holders and waiters of one or all locks.'
 complete -c dlock -n __fish_use_subcommand -a check -d 'Test whether a token belongs to a current holder.'
-complete -c dlock -n __fish_use_subcommand -a break -d 'Terminate the command that holds a lock.'
+complete -c dlock -n __fish_use_subcommand -a break -d 'Terminate the command that holds a lock, or clear its failure.'
 complete -c dlock -n '__dlock_types run -eq 0 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(dlock list -t 1 2>/dev/null | cut -f 1)'
 complete -c dlock -n '__dlock_types run -eq 1 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
 complete -c dlock -n '__dlock_types run -ge 2 --also --command -c --slots -N --wait -w --ttl -T --conflict-exit-code -E --grace --leftovers --delay --min-hold --on-lost --status-fd --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
@@ -37,6 +37,7 @@ complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew releas
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s x -l exclusive -d 'take an exclusive lock (default)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s c -l command -x -d 'run TEXT with /bin/sh -c'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s N -l slots -x -d 'allow up to N concurrent holders'
+complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l stop-on-failure -d 'if the command fails or this host dies, grant no slot until \'dlock break\''
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s w -l wait -x -d 'maximum wait for the lock and for an unavailable store'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s T -l ttl -x -d 'time until the lock expires if this host fails (default: 15s)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s E -l conflict-exit-code -x -d 'exit status if the lock is held (default: 75)'

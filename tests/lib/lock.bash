@@ -13,7 +13,7 @@ setup()
 # Print the number of processes that hold the lock or wait for it.
 places()
 {
-	paxosctl get --prefix "holdfast/lock/$k"$'\t' | grep -c . || true
+	paxosctl get --prefix "holdfast/lock/$k"$'\t' | cut -f 1 | grep -vc marker- || true
 }
 
 places_are()

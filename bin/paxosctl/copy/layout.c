@@ -34,6 +34,8 @@ enum layout_kind layout_kind_of(const struct kv_item *item)
 		"holdfast/tpc/begun/"
 	};
 
+	if (span_starts(item->key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
+		return LAYOUT_DATA; /* a marker */
 	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
 		if (span_starts(item->key, span_str(active[i])))
 			return LAYOUT_ACTIVE;

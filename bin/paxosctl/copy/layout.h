@@ -4,6 +4,9 @@
  *
  * No tool depends on a key's version or revisions between calls, except that the create revision of
  * a lock is its token. Only locks, elections and one key of tpc-coord contain a lease ID.
+ *
+ * The marker of dlock --stop-on-failure is data, so a halted lock stays halted in the destination.
+ * It contains its token, and while its holder runs, the queue entry is active.
  */
 #ifndef PAXOSCTL_COPY_LAYOUT_H
 #define PAXOSCTL_COPY_LAYOUT_H

@@ -243,7 +243,10 @@ static void add_part(struct lock *l, const char *name)
 	buf_init(&part->queue_end, LIMIT_KV_KEY_BYTES);
 	buf_init(&part->key, LIMIT_KV_KEY_BYTES);
 	buf_addf(&part->queue, l->options.is_election ? "%s/" : LOCK_PREFIX "%s\t", name);
-	(void)store_prefix(buf_span(&part->queue), &part->queue_end);
+	if (l->options.is_election)
+		(void)store_prefix(buf_span(&part->queue), &part->queue_end);
+	else
+		buf_addf(&part->queue_end, "%s" LOCK_MARKER, part->queue.data);
 }
 
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
@@ -256,6 +259,7 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	*l = (struct lock){ .store = s, .options = *options };
 	buf_init(&l->blocker, LIMIT_KV_KEY_BYTES);
 	buf_init(&l->slot_key, LIMIT_KV_KEY_BYTES);
+	buf_init(&l->marker_key, LIMIT_KV_KEY_BYTES);
 	kv_reply_init(&l->reply);
 	add_part(l, options->name);
 	for (size_t i = 0; i < options->also_count; i++)
@@ -454,6 +458,73 @@ enum store_result lock_refresh(struct lock *l, struct err *err)
 	return result;
 }
 
+/* --- Markers. */
+
+/* Add a write of this client's marker. Its value is kept in `value`. */
+static void add_marker_put(const struct lock *l, struct buf *value, struct kv_program *p)
+{
+	write_value(l, value);
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_PUT,
+					     .put = { .key = buf_span(&l->marker_key),
+						      .value = buf_span(value) } });
+}
+
+/* Run an idempotent program without interruption, and retry for wait_ms during an outage. */
+static enum store_result run_with_retries(struct lock *l, const struct kv_program *p,
+					  uint64_t wait_ms, struct err *err)
+{
+	int wake_fd = l->store->wake_fd;
+	enum store_result result;
+	unsigned unknown = 0;
+
+	store_wake_on(l->store, -1);
+	store_set_wait(l->store, wait_ms);
+	do
+		result = store_run(l->store, p, &l->reply, err);
+	while (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX);
+	store_set_wait(l->store, 0);
+	store_wake_on(l->store, wake_fd);
+	return result;
+}
+
+enum store_result lock_remove_marker(struct lock *l, struct err *err)
+{
+	struct kv_keys marker = { .key = buf_span(&l->marker_key) };
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	if (l->marker_key.size == 0)
+		return STORE_DONE;
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 1 } });
+	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&l->parts[0].key),
+							.target = KV_COMPARE_MOD,
+							.number = (int64_t)l->token });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_DELETE, .del.keys = marker });
+	/* An attempt whose response was lost may have deleted the marker in time. */
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = marker });
+	result = run_with_retries(l, &p, lease_left_ms(&l->lease), err);
+	kv_program_release(&p);
+	if (result != STORE_DONE || l->reply.item_count == 0)
+		return result;
+	err_set(err, 0, "the lock was lost or broken");
+	return STORE_REFUSED;
+}
+
+enum store_result lock_restore_marker(struct lock *l, struct err *err)
+{
+	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	if (l->marker_key.size == 0 || !store_has_failover_wait(l->store))
+		return STORE_DONE;
+	add_marker_put(l, &value, &p);
+	result = run_with_retries(l, &p, l->options.ttl_s * 1000, err);
+	kv_program_release(&p);
+	buf_release(&value);
+	return result;
+}
+
 /* --- Slots. */
 
 /* Return the lowest slot number that is not among the sorted keys. */
@@ -469,14 +540,44 @@ static uint64_t free_slot(const struct kv_reply *reply, size_t prefix_size)
 	return slot;
 }
 
+/*
+ * Create the key of a slot, together with any marker, and set l->slot_key unless the slot is taken.
+ * The store refuses this if the lease has ended, and during a recovery period.
+ */
+static enum store_result claim_slot(struct lock *l, struct span key, struct err *err)
+{
+	uint32_t put_count = l->options.stops_on_failure ? 2 : 1;
+	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, put_count, 0 } });
+	kv_program_add_compare(&p,
+			       (struct kv_compare){ .keys.key = key, .target = KV_COMPARE_CREATE });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
+					      .put = { .key = key,
+						       .value = SPAN_LITERAL("1"),
+						       .lease = l->lease.id } });
+	if (l->options.stops_on_failure) {
+		lock_marker_key(l->options.name, l->token, &l->marker_key);
+		add_marker_put(l, &value, &p);
+	}
+	result = store_run(l->store, &p, &l->reply, err);
+	if (result == STORE_DONE && l->reply.results[0].succeeded)
+		buf_add(&l->slot_key, key);
+	else if (result != STORE_UNKNOWN)
+		buf_reset(&l->marker_key);
+	kv_program_release(&p);
+	buf_release(&value);
+	return result;
+}
+
 enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct err *err)
 {
 	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	struct kv_op list = { .type = KV_OP_RANGE };
 	enum store_result result;
-	struct kv_program p = { 0 };
-	bool is_taken = false;
 
 	buf_addf(&prefix, "holdfast/lock-slot/%s\t", l->options.name);
 	list.range.keys = store_prefix(buf_span(&prefix), &end);
@@ -487,20 +588,8 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 		*slot_out = free_slot(&l->reply, prefix.size);
 		buf_reset(&key);
 		buf_addf(&key, "%.*s%010" PRIu64, (int)prefix.size, prefix.data, *slot_out);
-		kv_program_reset(&p);
-		kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 0 } });
-		kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&key),
-								.target = KV_COMPARE_CREATE });
-		kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
-						      .put = { .key = buf_span(&key),
-							       .value = SPAN_LITERAL("1"),
-							       .lease = l->lease.id } });
-		result = store_run(l->store, &p, &l->reply, err);
-		is_taken = result == STORE_DONE && l->reply.results[0].succeeded;
-	} while (result == STORE_DONE && !is_taken);
-	if (is_taken)
-		buf_add(&l->slot_key, buf_span(&key));
-	kv_program_release(&p);
+		result = claim_slot(l, buf_span(&key), err);
+	} while (result == STORE_DONE && l->slot_key.size == 0);
 	buf_release(&prefix);
 	buf_release(&end);
 	buf_release(&key);
@@ -560,6 +649,7 @@ void lock_release(struct lock *l)
 	}
 	buf_release(&l->blocker);
 	buf_release(&l->slot_key);
+	buf_release(&l->marker_key);
 }
 
 enum store_result lock_leave(struct lock *l, struct err *err)

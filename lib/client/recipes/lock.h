@@ -42,6 +42,7 @@ struct lock_options {
 	enum lock_mode mode;
 	enum lock_kind kind;
 	uint64_t slots; /* for LOCK_SLOTS: the maximum number of holders */
+	bool stops_on_failure; /* for LOCK_SLOTS: write a marker; see lock_queue.h */
 	uint64_t ttl_s; /* how long the lock can be relied on after each renewal */
 	uint64_t delay_s; /* time beyond ttl_s for which an unreleased lock stays taken */
 	bool is_ttl_default; /* lock_attempt_step may lower ttl_s to the store's failover wait */
@@ -80,6 +81,7 @@ struct lock {
 	bool may_have_entries; /* in LOCK_ENDED: the lease and some entries may still exist */
 	struct buf blocker;
 	struct buf slot_key; /* empty until lock_acquire_slot has succeeded */
+	struct buf marker_key; /* empty unless this client's marker may exist */
 	struct kv_reply reply;
 	uint64_t revision; /* store revision of the last queue read */
 	uint64_t queue_revision; /* for the hint in struct store_watch_options */
@@ -115,8 +117,24 @@ enum store_result lock_refresh(struct lock *l, struct err *err);
 /*
  * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
  * released with the lock. If a failover loses the slot, the state becomes LOCK_ENDED.
+ *
+ * With stops_on_failure, the marker is written in the same transaction. After STORE_DONE or
+ * STORE_UNKNOWN, leaving the lock counts as a failure unless lock_remove_marker is called first.
  */
 enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct err *err);
+
+/*
+ * Delete this client's marker, if it has one. Return STORE_REFUSED if the lock has been lost or
+ * broken, because other clients may already have seen the failure. An outage is waited out until
+ * the lease's deadline.
+ */
+enum store_result lock_remove_marker(struct lock *l, struct err *err);
+
+/*
+ * Write this client's marker again, if it has one and a failover may have lost it. Call this after
+ * a failure, in any state. An outage is waited out for one TTL.
+ */
+enum store_result lock_restore_marker(struct lock *l, struct err *err);
 
 /*
  * Leave the lock held for time_s seconds without renewal, and free l's resources. Return

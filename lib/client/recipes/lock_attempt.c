@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "client/backend.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -135,6 +136,7 @@ static void pause_before_retry(const struct lock_attempt *a)
 static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lock *l,
 					       const struct err *why)
 {
+	(void)lock_remove_marker(l, NULL); /* on failure, the lock halts, which is safe */
 	(void)lock_leave(l, NULL); /* on failure, the lease expires */
 	l->state = LOCK_ENDED;
 	if (a->is_ttl_too_long)
@@ -147,6 +149,37 @@ static enum lock_attempt_outcome after_failure(struct lock_attempt *a, struct lo
 }
 
 /* --- Steps. */
+
+/*
+ * Set *is_halted and err if a holder of the lock has failed. This runs after the client has reached
+ * the front of the queue, so it sees the failure of any holder whose place the client takes.
+ */
+static enum store_result find_failure(const struct lock_attempt *a, bool *is_halted,
+				      struct err *err)
+{
+	const char *name = a->options.name;
+	struct lock_entry *entries = NULL;
+	enum store_result result;
+	struct kv_reply reply;
+	size_t count = 0;
+
+	kv_reply_init(&reply);
+	result = lock_queue_read(a->store, name, &reply, &entries, &count, err);
+	for (size_t i = 0; i < count && !*is_halted; i++) {
+		const struct lock_entry *entry = &entries[i];
+
+		*is_halted = entry->has_failed;
+		if (entry->has_failed)
+			err_set(err, 0,
+				"halted by the failure of process %" PRIu64
+				" on %.*s" LOCK_HALTED_HINT,
+				entry->pid, (int)entry->host.len, entry->host.data, entry->token,
+				name);
+	}
+	mem_free(entries);
+	kv_reply_release(&reply);
+	return result;
+}
 
 /* Join the queue or wait in it. Set *is_last if the time is over; the state is then current. */
 static enum store_result advance(struct lock_attempt *a, struct lock *l, bool *is_last,
@@ -166,6 +199,7 @@ static enum store_result advance(struct lock_attempt *a, struct lock *l, bool *i
 
 enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l, struct err *err)
 {
+	bool has_slots = a->options.mode == LOCK_SLOTS, is_halted = false;
 	bool is_last, is_busy;
 
 	if (!a->has_started) {
@@ -175,9 +209,13 @@ enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock 
 	}
 	a->result = advance(a, l, &is_last, err);
 	is_busy = l->state == LOCK_BUSY || (l->state == LOCK_WAITING && is_last);
+	if (a->result == STORE_DONE && has_slots && (is_busy || l->state == LOCK_HELD))
+		a->result = find_failure(a, &is_halted, err);
+	if (is_halted)
+		return LOCK_ATTEMPT_HALTED;
 	if (a->result == STORE_DONE && is_busy)
 		a->result = store_check_recovery(a->store, err);
-	if (a->result == STORE_DONE && l->state == LOCK_HELD && a->options.mode == LOCK_SLOTS)
+	if (a->result == STORE_DONE && has_slots && l->state == LOCK_HELD)
 		a->result = lock_acquire_slot(l, &a->slot, err);
 	if (a->result != STORE_DONE)
 		return after_failure(a, l, err);

@@ -13,6 +13,7 @@
 #ifndef CLIENT_RECIPES_LOCK_ATTEMPT_H
 #define CLIENT_RECIPES_LOCK_ATTEMPT_H
 
+#include <inttypes.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,10 +22,14 @@
 #include "client/recipes/lock_notice.h"
 #include "client/store.h"
 
+/* The end of a message about a halted lock. Its arguments are the failed token and the name. */
+#define LOCK_HALTED_HINT "; hint: repair the host, then run: dlock break --if-token %" PRIu64 " %s"
+
 enum lock_attempt_outcome {
 	LOCK_ATTEMPT_PENDING,
 	LOCK_ATTEMPT_HELD,
 	LOCK_ATTEMPT_BUSY, /* the time ran out, and the store confirms that the lock is taken */
+	LOCK_ATTEMPT_HALTED, /* no slot is granted, because a holder has failed */
 	LOCK_ATTEMPT_BROKEN, /* the client was asked to release the lock before it could use it */
 	LOCK_ATTEMPT_TTL_TOO_LONG, /* a TTL exceeds the store's failover wait */
 	LOCK_ATTEMPT_FAILED /* the store failed, is busy or is recovering; see result */
@@ -53,7 +58,7 @@ struct lock_attempt {
 /*
  * Take the next step, which returns early if the store_wake_on descriptor is readable. The first
  * step initializes l. After any step, the caller may end the attempt, and must then pass l to
- * lock_leave, lock_detach or lock_release. err is set for TTL_TOO_LONG and FAILED.
+ * lock_leave, lock_detach or lock_release. err is set for HALTED, TTL_TOO_LONG and FAILED.
  */
 enum lock_attempt_outcome lock_attempt_step(struct lock_attempt *a, struct lock *l,
 					    struct err *err);

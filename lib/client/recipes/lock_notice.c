@@ -38,19 +38,23 @@ static void name_holder(struct lock *l, struct kv_reply *reply)
 	const char *name = l->parts[l->awaited].name;
 	uint64_t now_s = clock_wall_ms() / 1000;
 	struct lock_entry *entries = NULL;
+	const struct lock_entry *holder = NULL;
 	char time[NUM_TEXT_BYTES];
 	size_t count = 0;
 
-	if (lock_queue_read(l->store, name, reply, &entries, &count, NULL) != STORE_DONE ||
-	    count == 0 || entries[0].token == l->token) {
+	(void)lock_queue_read(l->store, name, reply, &entries, &count, NULL); /* count stays 0 */
+	for (size_t i = 0; i < count && holder == NULL; i++)
+		if (entries[i].is_holder)
+			holder = &entries[i];
+	if (holder == NULL || holder->token == l->token) {
 		mem_free(entries);
 		return;
 	}
 	/* The holder's clock may be ahead of this host's. */
-	num_format_time(entries[0].since_s < now_s ? (now_s - entries[0].since_s) * 1000 : 0, time);
+	num_format_time(holder->since_s < now_s ? (now_s - holder->since_s) * 1000 : 0, time);
 	log_warning("%s: waiting for process %" PRIu64 " on %.*s, started %s ago: %.*s", name,
-		    entries[0].pid, (int)entries[0].host.len, entries[0].host.data, time,
-		    (int)entries[0].command.len, entries[0].command.data);
+		    holder->pid, (int)holder->host.len, holder->host.data, time,
+		    (int)holder->command.len, holder->command.data);
 	mem_free(entries);
 }
 

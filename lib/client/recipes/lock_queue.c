@@ -27,17 +27,24 @@ bool lock_name_is_valid(const char *name)
 	return size > 0 && size <= LIMIT_NAME_BYTES;
 }
 
-/* Extract the lock name. The ID after it only makes the key unique. */
+/* Extract the lock name, and the token of a marker. An entry's ID only makes its key unique. */
 static bool parse_key(struct span key, struct lock_entry *out)
 {
-	struct span rest = span_from(key, sizeof(LOCK_PREFIX) - 1);
+	struct span rest = span_from(key, strlen(LOCK_PREFIX));
 	size_t tab = span_find(rest, '\t');
-	uint8_t id[8];
+	uint64_t id;
 
 	out->key = key;
 	out->name = span_of(rest.data, tab);
 	rest = span_from(rest, tab + 1);
-	return tab > 0 && rest.len == 2 * sizeof(id) && hex_decode(rest, id) == 0;
+	out->has_failed = span_starts(rest, SPAN_LITERAL(LOCK_MARKER));
+	if (out->has_failed)
+		rest = span_from(rest, strlen(LOCK_MARKER));
+	if (tab == 0 || rest.len != 2 * sizeof(id) || hex_number(rest, &id) < 0)
+		return false;
+	if (out->has_failed)
+		out->token = id;
+	return true;
 }
 
 bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out)
@@ -75,6 +82,11 @@ void lock_entry_write(const struct lock_entry *entry, struct buf *out)
 					  : entry->command.data[i]);
 }
 
+void lock_marker_key(const char *name, uint64_t token, struct buf *out)
+{
+	buf_addf(out, LOCK_PREFIX "%s\t" LOCK_MARKER "%016" PRIx64, name, token);
+}
+
 size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before)
 {
 	size_t exclusive = before->counts[LOCK_EXCLUSIVE], shared = before->counts[LOCK_SHARED];
@@ -91,12 +103,17 @@ size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_pre
 	return exclusive;
 }
 
+/* A marker sorts directly after the entry of its holder. */
 static int by_name_and_token(const void *a, const void *b)
 {
 	const struct lock_entry *p = a, *q = b;
 	int r = span_compare(p->name, q->name);
 
-	return r != 0 ? r : p->token < q->token ? -1 : p->token > q->token;
+	if (r != 0)
+		return r;
+	if (p->token != q->token)
+		return p->token < q->token ? -1 : 1;
+	return p->has_failed - q->has_failed;
 }
 
 static void find_holders(struct lock_entry *entries, size_t count)
@@ -106,9 +123,27 @@ static void find_holders(struct lock_entry *entries, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		if (i == 0 || !span_equal(entries[i].name, entries[i - 1].name))
 			before = (struct lock_predecessors){ { 0 } };
+		if (entries[i].has_failed)
+			continue;
 		entries[i].is_holder = lock_entry_blockers(&entries[i], &before) == 0;
 		before.counts[entries[i].mode]++;
 	}
+}
+
+/* Remove the markers of holders that are still in the queue, and return the new count. */
+static size_t drop_running_markers(struct lock_entry *entries, size_t count)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		bool is_running = entries[i].has_failed && kept > 0 &&
+				  entries[kept - 1].token == entries[i].token &&
+				  span_equal(entries[kept - 1].name, entries[i].name);
+
+		if (!is_running)
+			entries[kept++] = entries[i];
+	}
+	return kept;
 }
 
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
@@ -133,6 +168,7 @@ enum store_result lock_queue_read(struct store *s, const char *name, struct kv_r
 		if (lock_entry_parse(&reply->items[i], &(*out)[*count_out]))
 			++*count_out;
 	qsort(*out, *count_out, sizeof((*out)[0]), by_name_and_token);
+	*count_out = drop_running_markers(*out, *count_out);
 	find_holders(*out, *count_out);
 	return STORE_DONE;
 }

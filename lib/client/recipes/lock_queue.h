@@ -12,6 +12,15 @@
  * An exclusive lock has one holder, a lock with slots has up to SLOTS, and a shared lock has any
  * number. The entries of a client that takes several locks have the same ID and token.
  *
+ * A holder that stops on failure also has a marker, with the same value but without a lease:
+ *
+ *	holdfast/lock/NAME<tab>marker-TOKEN
+ *
+ * TOKEN has 16 hexadecimal digits. The marker is written with the grant of the slot and deleted
+ * after success, so a marker without a queue entry is a failure. The release or expiry that frees
+ * the slot thus records the failure in the same step. Markers sort after the queue, so one range
+ * read returns both. Two ranges would need a transaction, which paxosd writes to its log.
+ *
  * An election instead uses etcd's keys, NAME/LEASE with the lease ID in hexadecimal, and values
  * chosen by its users. etcd clients and holdfast clients can therefore share one election.
  */
@@ -27,6 +36,7 @@
 #include "client/store.h"
 
 #define LOCK_PREFIX "holdfast/lock/"
+#define LOCK_MARKER "marker-"
 
 enum lock_mode {
 	LOCK_EXCLUSIVE,
@@ -51,6 +61,7 @@ struct lock_entry {
 	struct span host, command;
 	uint64_t pid, since_s; /* since_s: seconds since the epoch, by the clock of host */
 	bool is_holder; /* set only by lock_queue_read */
+	bool has_failed; /* a marker; lock_queue_read omits those of running holders */
 };
 
 /* The number of entries that precede an entry, indexed by enum lock_mode. */
@@ -61,17 +72,22 @@ struct lock_predecessors {
 /* Return whether name has 1 to 255 bytes and no control characters. */
 bool lock_name_is_valid(const char *name);
 
-/* Parse a queue entry, leaving is_holder false. Return false if the item is malformed. */
+/* Parse a queue entry or a marker. Return false if the item is malformed. */
 bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out);
 
 /* Append the stored value of entry to out. */
 void lock_entry_write(const struct lock_entry *entry, struct buf *out);
 
+/* Append the key of the marker of the holder with this token to out. */
+void lock_marker_key(const char *name, uint64_t token, struct buf *out);
+
 /* Return how many predecessors must leave before entry holds the lock, or 0 if it holds it now. */
 size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before);
 
 /*
- * Read the entries of one lock, or of all locks if name is NULL, sorted by name and then by token.
+ * Read the entries and failures of one lock, or of all locks if name is NULL, at one revision. They
+ * are sorted by name and then by token.
+ *
  * Malformed entries and elections are omitted. reply must be initialized. On STORE_DONE, the caller
  * frees *out with mem_free, even if there are no entries. The entries' spans are valid until the
  * next call on the store.

@@ -53,6 +53,7 @@ struct run_context {
 	uint64_t slot; /* for LOCK_SLOTS */
 	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
 	bool is_cut; /* early termination has been requested */
+	bool was_signaled; /* a signal has arrived since the command started */
 };
 
 /* --- Signals. */
@@ -179,6 +180,7 @@ static bool acquire(struct run_context *h)
 {
 	static const enum locked_run_end ends[] = {
 		[LOCK_ATTEMPT_BUSY] = LOCKED_RUN_BUSY,
+		[LOCK_ATTEMPT_HALTED] = LOCKED_RUN_HALTED,
 		[LOCK_ATTEMPT_BROKEN] = LOCKED_RUN_LOST,
 		[LOCK_ATTEMPT_TTL_TOO_LONG] = LOCKED_RUN_FAILED,
 		[LOCK_ATTEMPT_FAILED] = LOCKED_RUN_FAILED,
@@ -284,11 +286,20 @@ static void start(struct run_context *h)
 	(void)fd_close(null); /* nothing was written */
 }
 
+static void forward_signals(struct run_context *h)
+{
+	bool is_typed;
+	int number;
+
+	while ((number = next_signal(h, &is_typed)) != 0) {
+		h->was_signaled = true;
+		supervisor_signal(h->supervisor, number, is_typed);
+	}
+}
+
 static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
-	bool is_typed;
-	int number;
 
 	while (!supervisor_has_ended(h->supervisor, ended)) {
 		uint64_t left_ms = supervisor_left_ms(h->supervisor);
@@ -300,8 +311,7 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 				    "without waiting",
 				    h->options->lock.name, names);
 
-		while ((number = next_signal(h, &is_typed)) != 0)
-			supervisor_signal(h->supervisor, number, is_typed);
+		forward_signals(h);
 		if (h->is_cut) {
 			(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
 			continue;
@@ -313,6 +323,8 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		else
 			end_command_now(h);
 	}
+	/* A signal to the whole process group can end the command before it is noticed here. */
+	forward_signals(h);
 }
 
 static void run(struct run_context *h)
@@ -334,6 +346,24 @@ static void run(struct run_context *h)
 		err_set(&result->err, 0, "the store is recovering from a failover or restart");
 }
 
+/* Keep the marker if the command has failed, and otherwise remove it. */
+static void record_outcome(struct run_context *h)
+{
+	struct locked_run_result *result = h->result;
+	const char *name = h->options->lock.name;
+	bool has_succeeded = result->end == LOCKED_RUN_RAN && result->code == 0 && !h->was_signaled;
+	struct err err;
+
+	result->has_halted = result->token != 0 && !has_succeeded;
+	if (result->has_halted && lock_restore_marker(&h->lock, &err) != STORE_DONE)
+		log_warning("%s: cannot confirm that the store has recorded the failure: %s", name,
+			    err.text);
+	if (!result->has_halted && lock_remove_marker(&h->lock, &err) != STORE_DONE)
+		log_warning(
+			"%s: cannot record the success, so this call may count as a failure: %s",
+			name, err.text);
+}
+
 static void release_lock(struct run_context *h)
 {
 	uint64_t held_ms = clock_now_ms() - h->lock.held_ms, least_ms = h->options->least_ms;
@@ -343,7 +373,7 @@ static void release_lock(struct run_context *h)
 	/* A killed command's requests may still be in flight, so keep the lock for the delay. */
 	if (result->end == LOCKED_RUN_LOST && result->token != 0 && h->options->lock.delay_s > 0)
 		lock_release(&h->lock);
-	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms)
+	else if (result->end == LOCKED_RUN_RAN && held_ms < least_ms && !result->has_halted)
 		result->is_released = lock_detach(&h->lock, (least_ms - held_ms + 999) / 1000,
 						  &result->kept_err) == STORE_DONE;
 	else
@@ -387,21 +417,20 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 	} else if (acquire(&h)) {
 		run(&h);
 	}
+	if (h.lock.store != NULL && all.lock.stops_on_failure)
+		record_outcome(&h);
 	if (h.lock.store != NULL)
 		release_lock(&h);
 	buf_release(&command);
 	close_all(&h);
 }
 
-enum exit_code locked_run_report(const struct locked_run_options *options,
+static enum exit_code report_end(const struct locked_run_options *options,
 				 const struct locked_run_result *result)
 {
 	const char *name = options->lock.name;
 	struct err err;
 
-	if (!result->is_released)
-		log_warning("cannot release %s, which expires in %" PRIu64 " s: %s", name,
-			    (result->expires_ms + 999) / 1000, result->kept_err.text);
 	switch (result->end) {
 	case LOCKED_RUN_RAN:
 		if (result->left > 0 && result->names[0] != '\0')
@@ -414,6 +443,9 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 		return (enum exit_code)result->code;
 	case LOCKED_RUN_BUSY:
 		return EXIT_RETRY;
+	case LOCKED_RUN_HALTED:
+		log_error("%s: the command was not run: %s", name, result->err.text);
+		return EXIT_MIXED;
 	case LOCKED_RUN_FAILED:
 		log_error("%s: the command was not run: %s", name, result->err.text);
 		if (result->is_ttl_too_long)
@@ -435,4 +467,21 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 		return EXIT_LOST;
 	}
 	return EXIT_INTERNAL;
+}
+
+enum exit_code locked_run_report(const struct locked_run_options *options,
+				 const struct locked_run_result *result)
+{
+	const char *name = options->lock.name;
+	enum exit_code code;
+
+	if (!result->is_released)
+		log_warning("cannot release %s, which expires in %" PRIu64 " s: %s", name,
+			    (result->expires_ms + 999) / 1000, result->kept_err.text);
+	code = report_end(options, result);
+	if (result->has_halted)
+		log_error(
+			"%s: halted, because the command failed or was interrupted" LOCK_HALTED_HINT,
+			name, result->token, name);
+	return code;
 }

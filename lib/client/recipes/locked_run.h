@@ -49,6 +49,7 @@ struct locked_run_options {
 enum locked_run_end {
 	LOCKED_RUN_RAN, /* code is the command's exit status */
 	LOCKED_RUN_BUSY, /* not run: the lock stayed taken */
+	LOCKED_RUN_HALTED, /* not run: a holder with stops_on_failure has failed */
 	LOCKED_RUN_STOPPED, /* not run: a signal arrived; code is 128 plus its number */
 	LOCKED_RUN_FAILED, /* not run: the store was unavailable or failed, or the setup failed */
 	LOCKED_RUN_NOT_RUN, /* the command could not be executed; see error */
@@ -64,11 +65,12 @@ struct locked_run_result {
 	int error; /* negative errno for LOCKED_RUN_NOT_RUN, or if the setup failed */
 	enum store_result store; /* for LOCKED_RUN_FAILED */
 	bool is_ttl_too_long; /* for LOCKED_RUN_FAILED: the TTL exceeds the failover wait */
+	bool has_halted; /* this run has failed under stops_on_failure */
 	/* False if releasing failed: the lock is held until it expires, and kept_err says why. */
 	bool is_released;
 	struct err kept_err;
 	uint64_t expires_ms; /* time until an unreleased lock expires */
-	struct err err; /* the reason for LOCKED_RUN_FAILED; may be set for LOCKED_RUN_LOST */
+	struct err err; /* the reason for FAILED and HALTED; may be set for LOST */
 };
 
 /*
@@ -82,6 +84,9 @@ struct locked_run_result {
  *
  * SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, unless ignored, end the wait for the lock.
  * Once the command runs, they are passed to supervisor_signal.
+ *
+ * With lock.stops_on_failure, a run succeeds only if the command exits with status 0 under the
+ * lock, and none of these signals has arrived.
  */
 void locked_run(const struct locked_run_options *options, struct locked_run_result *out);
 
@@ -90,6 +95,7 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
  *
  *	RAN, STOPPED	result->code
  *	BUSY		75, without a message
+ *	HALTED		123
  *	FAILED		the status for the store or setup error, usually 69; 64 for the TTL
  *	NOT_RUN		126 or 127
  *	LOST		121

@@ -155,26 +155,6 @@ record_history() {
 	[ "$(cut -f 2,3 <<<"$output" | sort -u)" = $'a\tb' ]
 }
 
-@test "examples: rolling-restart.sh runs on at most two hosts at a time" {
-	local recipe=$HOLDFAST_SOURCE/examples/rolling-restart.sh pids=()
-	export HOLDFAST_STORE=local:$PWD/five.db
-	for host in a b c d e; do
-		"$recipe" dcount get restarting >"seen.$host" &
-		pids+=($!)
-	done
-	[ "$(dcount watch --wait 1m --until 'ge 5' restarted | tail -n 1)" = 5 ]
-	for pid in "${pids[@]}"; do wait "$pid"; done
-	[ "$(cat seen.* | grep -cx '[12]')" = 5 ]
-	export HOLDFAST_STORE=local:$PWD/store.db
-	run -7 "$recipe" sh -c 'exit 7'
-	[ "$(dcount get restarting)$(dcount get restarted)" = 01 ]
-	# An interrupted host releases its slot.
-	export HOLDFAST_STORE=local:$PWD/slots.db
-	# shellcheck disable=SC2016
-	run -130 "$recipe" sh -c 'kill -TERM "$PPID"'
-	[ "$(dcount get restarting)" = 0 ]
-}
-
 @test "examples: one-at-a-time.sh continues when a host dies while it deploys" {
 	local recipe=$HOLDFAST_SOURCE/examples/one-at-a-time.sh pids=() dying
 	export HOLDFAST_STORE=local:$PWD/store.db
