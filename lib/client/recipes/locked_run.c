@@ -480,8 +480,7 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 			    (result->expires_ms + 999) / 1000, result->kept_err.text);
 	code = report_end(options, result);
 	if (result->has_halted)
-		log_error(
-			"%s: halted, because the command failed or was interrupted" LOCK_HALTED_HINT,
-			name, result->token, name);
+		log_error("%s: halted, as the command failed or was interrupted" LOCK_HALTED_HINT,
+			  name, result->token, name);
 	return code;
 }

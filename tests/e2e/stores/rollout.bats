@@ -159,6 +159,7 @@ promote_standby()
 	any_store_start postgres
 	postgres_add_standby standby
 	HOLDFAST_STORE=$(postgres_url primary standby)
+	export HOLDFAST_STORE
 	paxosctl failover-wait -t 60s 1h
 	postgres_catch_up standby
 	postgres_shut_down standby
