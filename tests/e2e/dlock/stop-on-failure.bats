@@ -14,14 +14,14 @@ teardown()
 }
 
 # Take one of $1 slots in the background. The command exits with the status that is written to the
-# pipe wake, and with 0 after SIGTERM or SIGHUP.
+# file wake, and with 0 after SIGTERM or SIGHUP.
 hold_slot()
 {
-	rm -f held wake
-	mkfifo wake
+	rm -f held wake idle
+	mkfifo idle
 	dlock -T 60s --slots "$1" --stop-on-failure "$k" -- bash -c 'trap "exit 0" TERM HUP
-		exec 5<>wake; echo "$DLOCK_TOKEN" >held
-		until read -r -t 0.1 code <&5; do :; done; exit "$code"' 2>holder.err 3>&- &
+		exec 5<>idle; echo "$DLOCK_TOKEN" >held
+		until [ -s wake ]; do read -r -t 0.1 <&5; done; exit "$(<wake)"' 2>holder.err 3>&- &
 	holder=$!
 	wait_until 60 test -s held
 }
