@@ -65,9 +65,11 @@ has_exited()
 		server=unix:$tool.socket
 		offer method "$PWD/command" 'timeout = 200ms'
 		sed -i '/^allow/d' offered.conf
+		HELD_CLOCK_AT=$(cut -d ' ' -f 1 /proc/uptime | tr -d .)
+		export HELD_CLOCK_AT
 		STATE_DIRECTORY=$PWD/$tool.state hold_clock_until pid serve
 		hold_clock_until pid run wrap "$tool" 200ms
-		[ "$status" = 124 ] && has_exited pid || fail "$tool" "$(show_run)"
+		[ "$status" = 124 ] && [ -e pid ] && has_exited pid || fail "$tool" "$(show_run)"
 		case $tool in
 		once | keyed-call | job) run -124 wrap "$tool" 200ms ;; # what was recorded
 		esac

@@ -2,6 +2,9 @@
  * LD_PRELOAD library that keeps timeouts from expiring before an event. CLOCK_BOOTTIME stands still
  * from the start of the program until the file $HELD_CLOCK_UNTIL exists, and then jumps to the real
  * time. See hold_clock_until in common.bash.
+ *
+ * Processes that pass deadlines to each other need the same time. If $HELD_CLOCK_AT is set, the
+ * clock stands at that many hundredths of a second.
  */
 #include <errno.h>
 #include <stdatomic.h>
@@ -19,7 +22,13 @@ static atomic_bool is_released;
 
 __attribute__((constructor)) static void hold(void)
 {
+	const char *at = getenv("HELD_CLOCK_AT");
+
 	syscall(SYS_clock_gettime, CLOCK_BOOTTIME, &start);
+	if (at != NULL) {
+		start.tv_sec = strtol(at, NULL, 10) / 100;
+		start.tv_nsec = strtol(at, NULL, 10) % 100 * 10000000;
+	}
 	release_path = getenv("HELD_CLOCK_UNTIL");
 }
 
