@@ -51,6 +51,9 @@ struct protect {
 	struct par2_set *set;
 	char directory[PATH_MAX]; /* absolute path of the base directory */
 	struct subtree tree; /* the base directory */
+	/* The directory of the current operand, or the operand itself if it is a directory. */
+	char real[PATH_MAX]; /* its absolute path, without links */
+	size_t prefix_size; /* the length of its spelling in the paths of its files */
 	struct map names; /* name -> index into stats */
 	struct stat *stats; /* taken before reading */
 	char **paths; /* in the order of set->files */
@@ -65,24 +68,38 @@ static void reject_file(struct protect *p, const char *path, const char *why, en
 	p->code = exit_worse(p->code, code);
 }
 
+/*
+ * Resolve the directory with which the paths of an operand's files begin. This is done only once,
+ * because the directories below it may be renamed during the walk.
+ */
+static bool resolve_prefix(struct protect *p, const char *path, size_t size)
+{
+	char *prefix = size == 0 ? mem_copy(".", 1) : mem_copy(path, size);
+	int error = realpath(prefix, p->real) == NULL ? -errno : 0;
+	struct err err;
+
+	mem_free(prefix);
+	while (size > 1 && path[size - 1] == '/')
+		size--;
+	p->prefix_size = size;
+	if (error < 0) {
+		(void)err_set_errno(&err, error);
+		reject_file(p, path, err.text, EXIT_IO);
+	}
+	return error == 0;
+}
+
 /* Return path relative to the base directory, or NULL if it is outside. The caller frees it. */
 static char *name_of(const struct protect *p, const char *path)
 {
-	char *dir = path_dir(path), *full = NULL;
-	char real[PATH_MAX];
+	const char *rest = path + p->prefix_size;
+	char *full = path_join(span_str(p->real), span_str(rest + strspn(rest, "/"))), *name = NULL;
 	size_t size = strcmp(p->directory, "/") == 0 ? 0 : strlen(p->directory);
 
-	if (realpath(dir, real) != NULL)
-		full = path_join(span_str(real), span_str(path_name(path)));
-	mem_free(dir);
-	if (full != NULL && strncmp(full, p->directory, size) == 0 && full[size] == '/') {
-		char *name = mem_copy(full + size + 1, strlen(full + size + 1));
-
-		mem_free(full);
-		return name;
-	}
+	if (strncmp(full, p->directory, size) == 0 && full[size] == '/')
+		name = mem_copy(full + size + 1, strlen(full + size + 1));
 	mem_free(full);
-	return NULL;
+	return name;
 }
 
 static void add_file(struct protect *p, const char *path, const struct stat *st)
@@ -142,12 +159,13 @@ static void add_operand(struct protect *p, const char *path)
 			"is a symbolic link, and a repair follows none; hint: protect its target",
 			EXIT_USAGE);
 	} else if (S_ISREG(st.st_mode)) {
-		add_file(p, path, &st);
+		if (resolve_prefix(p, path, (size_t)(path_name(path) - path)))
+			add_file(p, path, &st);
 	} else if (!S_ISDIR(st.st_mode)) {
 		reject_file(p, path, "not a regular file", EXIT_IO);
 	} else if (!p->config->is_recursive) {
 		reject_file(p, path, "is a directory; hint: use -r to include its files", EXIT_IO);
-	} else {
+	} else if (resolve_prefix(p, path, strlen(path))) {
 		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports an error */
 		walk(path, &walk_config);
 		if (walk_config.links_skipped > 0)
