@@ -313,11 +313,6 @@ static enum exit_code begin(const struct send_config *c, struct send_context *s,
 	s->sender.token = lock_token();
 	s->final_message = HEARTBEAT_LEAVE;
 	s->pid_fd = -1;
-	/* Otherwise the command's first word could pass for a bad address, and the rest be run. */
-	if (operands.count > 1 && operands.count_before_end != 1) {
-		log_error("expected HOST:PORT,... and then -- before the command");
-		return EXIT_USAGE;
-	}
 	if (c->pid != 0 && operands.count > 1) {
 		log_error("--pid cannot be combined with a command");
 		return EXIT_USAGE;
@@ -366,6 +361,7 @@ const struct opt_verb send_verb = {
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
+	.needs_dashes = true, /* or its first word could pass for a bad address */
 	.options = options,
 	.config = &config,
 	.run = run,

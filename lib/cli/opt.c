@@ -138,8 +138,7 @@ static enum exit_code check_end(const struct opt_verb *verb, size_t count, struc
 static enum exit_code refuse_missing_dashes(const struct opt_verb *verb, char *const *operands,
 					    struct err *err)
 {
-	err_set(err, -EINVAL, "%s is not a verb, and no -- follows it: expected %s", operands[0],
-		verb->operands);
+	err_set(err, -EINVAL, "missing -- after %s: expected %s", operands[0], verb->operands);
 	return EXIT_USAGE;
 }
 
@@ -190,7 +189,7 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	struct cursor c = { .argv = argv, .argc = argc, .at = 0 };
 	enum exit_code code = EXIT_YES;
 	bool is_ended = false;
-	size_t count = 0, count_before_end = 0;
+	size_t count = 0;
 
 	while (c.at < argc && code == EXIT_YES) {
 		char *word = argv[c.at++];
@@ -202,7 +201,6 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {
 			is_ended = true;
-			count_before_end = count;
 			code = check_end(verb, count, err);
 		} else if (word[1] == '-') {
 			code = parse_long(verb, word + 2, &c, err);
@@ -218,9 +216,6 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 		return code;
 	if (count < (size_t)argc)
 		argv[count] = NULL; /* otherwise argv[argc] is already NULL */
-	*operands_out = (struct opt_operands){ .items = argv,
-					       .count = count,
-					       .given = c.given,
-					       .count_before_end = count_before_end };
+	*operands_out = (struct opt_operands){ .items = argv, .count = count, .given = c.given };
 	return EXIT_YES;
 }

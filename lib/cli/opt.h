@@ -83,7 +83,6 @@ struct opt_operands {
 	char *const *items; /* NULL-terminated, so a command can be passed to execvp */
 	size_t count;
 	struct opt_set given; /* the options that the command line specified */
-	size_t count_before_end; /* how many operands precede "--"; 0 if there is no "--" */
 };
 
 /*
