@@ -107,11 +107,9 @@ static bool is_lock_lost(void)
 /* Return the status of a recovery. A command that was asked to stop may exit with 0 halfway. */
 static enum exit_code status_of_recovery(const struct child_result *result)
 {
-	if (result->code != 0)
-		return (enum exit_code)result->code;
-	if (result->end_signal != 0)
-		return (enum exit_code)(128 + result->end_signal);
-	return is_lock_lost() ? EXIT_LOST : EXIT_YES;
+	unsigned code = child_cut_short_code(result->code, result->end_signal);
+
+	return code == 0 && is_lock_lost() ? EXIT_LOST : (enum exit_code)code;
 }
 
 static enum exit_code run_command(struct guard_context *r)

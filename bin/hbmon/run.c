@@ -114,7 +114,7 @@ static void warn_spool(const struct run_context *r, int error)
 }
 
 /* The default directory is not in /var/tmp, where another user could take its name first. */
-static int open_spool(struct run_context *r)
+static int open_spool(struct run_context *r, int flags)
 {
 	char *own = r->config->spool == NULL ? store_options_own_path("hbmon-spool") : NULL;
 	int error;
@@ -123,17 +123,18 @@ static int open_spool(struct run_context *r)
 	r->path = path_join(span_str(own == NULL ? r->config->spool : own), r->sender.name);
 	error = shared_file_make_parents(r->path, NULL);
 	mem_free(own);
-	return error < 0 ? error : file_lock_path(r->path, O_RDWR | O_CREAT, 0600);
+	return error < 0 ? error : file_lock_path(r->path, O_RDWR | O_CREAT | flags, 0600);
 }
 
 /*
  * Lock the spool file, and append its valid reports to out, leaving room for those of this run.
  * Return the descriptor or a negative errno. *ignored_out is the size of the rest of the file.
+ * While the job runs, its output must be forwarded, so the lock is not waited for.
  */
 static int read_spool(struct run_context *r, struct buf *out, size_t *ignored_out)
 {
 	char *bytes = mem_alloc(SPOOL_BYTES);
-	int fd = open_spool(r);
+	int fd = open_spool(r, r->signals.command != NULL ? O_NONBLOCK : 0);
 	int64_t n = fd < 0 ? fd : fd_read_full(fd, bytes, SPOOL_BYTES);
 	struct span rest = span_of(bytes, n < 0 ? 0 : (size_t)n);
 	size_t size = 0;
@@ -425,19 +426,12 @@ static void report_end(void *arg)
 	finish_outbox(r);
 }
 
-/* Return the status of a run. A command that was asked to stop may exit with 0 halfway through. */
-static enum exit_code status_of_run(unsigned code, int received_signal)
-{
-	return (enum exit_code)(code == 0 && received_signal != 0 ? 128U + (unsigned)received_signal
-								  : code);
-}
-
 static void on_command_end(void *arg, const struct child_result *result)
 {
 	struct run_context *r = arg;
 
 	r->signals.command = NULL;
-	r->code = status_of_run(result->code, signal_forward_last_received());
+	r->code = child_cut_short_code(result->code, signal_forward_last_received());
 	r->end_ms = clock_now_ms();
 	r->end_us = clock_wall_us();
 	if (job_output_flush(r->output))
@@ -514,7 +508,7 @@ static enum exit_code run_unmonitored(char *const *argv)
 	int error = child_run(&command, &result);
 
 	if (error == 0)
-		return status_of_run(result.code, result.end_signal);
+		return child_cut_short_code(result.code, result.end_signal);
 	(void)err_set_errno(&err, error);
 	log_error("%s: %s", argv[0], err.text);
 	return exit_not_run(error);

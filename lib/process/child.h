@@ -82,10 +82,13 @@ struct child {
 	struct descendant_tree tree; /* filled once termination has begun */
 };
 
-/* Return the exit status of a command that a signal has cut short, which is never 0. */
+/*
+ * Return the status to record for a command that was asked to stop with signal_number, or was not
+ * if that is 0. Such a command may exit with 0 halfway through, so 0 is replaced.
+ */
 static inline unsigned child_cut_short_code(unsigned code, int signal_number)
 {
-	return code != 0 ? code : 128U + (unsigned)signal_number;
+	return code == 0 && signal_number != 0 ? 128U + (unsigned)signal_number : code;
 }
 
 /* Stop ignoring SIGCHLD, if that was inherited, because the kernel would discard exit statuses. */

@@ -89,3 +89,15 @@ has_exited()
 		[ "$(wc -l <runs)" = 1 ] || fail "$tool ran twice"
 	done
 }
+
+@test "contract: a spool file that stays locked does not stop the job of hbmon run" {
+	printf '#!/bin/sh\nseq 200000; touch ran\n' >./command
+	chmod +x command
+	mkdir spool
+	exec 5>spool/job
+	flock 5
+	wrap run >/dev/null 3>&- 5>&- &
+	wait_until 60 test -e ran
+	exec 5>&-
+	assert_job_status $! 0
+}
