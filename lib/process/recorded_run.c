@@ -7,16 +7,20 @@
 #include "process/recorded_run.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
 #include "base/exit.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/supervisor.h"
 
 #include "base/banned.h"
@@ -29,6 +33,7 @@ enum {
 struct stream_copy {
 	int stream; /* STDOUT_FILENO or STDERR_FILENO */
 	int fd; /* the destination */
+	int terminal_fd; /* owned: the same terminal, opened for non-blocking writes; or negative */
 	struct buf *kept; /* the capture buffer */
 	bool is_cut;
 	int error; /* write error, after which nothing more is forwarded */
@@ -47,6 +52,19 @@ struct run_context {
 };
 
 /* --- Streams. */
+
+/*
+ * A terminal is writable if it has room for one byte, so a longer write may block. O_NONBLOCK would
+ * affect the shell too, unless the terminal is opened again. That fails for another user's terminal.
+ */
+static void set_destination(struct stream_copy *copy, int fd)
+{
+	char path[sizeof("/proc/self/fd/") + NUM_TEXT_BYTES];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* always fits */
+	copy->terminal_fd = isatty(fd) ? fd_open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY, 0) : -1;
+	copy->fd = copy->terminal_fd >= 0 ? copy->terminal_fd : fd;
+}
 
 /* Keep the start of standard output, and the end of standard error, which explains a failure. */
 static void capture(struct stream_copy *copy, struct span piece)
@@ -98,9 +116,12 @@ static void advance_copy(struct child_pipes *pipes, struct stream_copy *copy)
 		(void)read_piece(pipes, copy);
 	while (copy->left.len > 0 && poll(&to, 1, 0) > 0) {
 		size_t size = copy->left.len < PIPE_BUF ? copy->left.len : PIPE_BUF;
+		int64_t n = fd_write_some(copy->fd, span_of(copy->left.data, size));
 
-		copy->error = fd_write(copy->fd, span_of(copy->left.data, size));
-		copy->left = span_from(copy->left, copy->error == 0 ? size : copy->left.len);
+		if (n == 0)
+			break;
+		copy->error = n < 0 ? (int)n : 0;
+		copy->left = span_from(copy->left, n < 0 ? copy->left.len : (size_t)n);
 	}
 }
 
@@ -188,7 +209,7 @@ static int start(struct run_context *r, struct err *err)
 {
 	const struct recorded_run *run = r->run;
 	struct supervisor_config config = { .argv = run->argv,
-					    .leftovers = SUPERVISOR_LEAVE_UNLESS_KILLED,
+					    .leftovers = SUPERVISOR_LEAVE_AFTER_SUCCESS,
 					    .grace_ms = run->grace_ms,
 					    .liveness_fd = run->liveness_fd,
 					    .before_exec = before_exec,
@@ -221,15 +242,18 @@ static int start(struct run_context *r, struct err *err)
 static enum recorded_end end_of(const struct run_context *r, const struct supervisor_result *ended)
 {
 	bool is_cut = ended->end == SUPERVISOR_EXPIRED || r->end_signal != 0;
-	uint64_t ended_ms = ended->ended_ms != 0 ? ended->ended_ms : clock_now_ms();
+	bool is_unknown =
+		ended->was_killed || ended->code == EXIT_UNKNOWN || ended->code == EXIT_LOST;
+	/* A command that has merely failed lasts as long as the processes that it has left. */
+	uint64_t ended_ms = ended->ended_ms != 0 && (is_unknown || r->end_signal != 0)
+				    ? ended->ended_ms
+				    : clock_now_ms();
 
 	if (is_cut && ended_ms >= r->run->deadline_ms)
 		return RECORDED_TIMED_OUT;
 	if (r->end_signal == SIGINT || (!is_cut && ended->code == 128 + SIGINT))
 		return RECORDED_INTERRUPTED;
-	if (is_cut || ended->was_killed || ended->code == EXIT_UNKNOWN || ended->code == EXIT_LOST)
-		return RECORDED_KILLED;
-	return RECORDED_EXITED;
+	return is_cut || is_unknown ? RECORDED_KILLED : RECORDED_EXITED;
 }
 
 /* Wait until the command and the processes that must not outlive it are gone. */
@@ -237,8 +261,15 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 {
 	struct supervisor_result ended;
 
-	while (!supervisor_has_ended(r->supervisor, &ended))
+	while (!supervisor_has_ended(r->supervisor, &ended)) {
+		const char *names = supervisor_awaited_names(r->supervisor);
+
+		if (names != NULL)
+			log_warning(
+				"waiting for processes that the failed command left running: %s",
+				names);
 		handle_events(r, supervisor_left_ms(r->supervisor));
+	}
 	pass_signals(r); /* a signal to the whole process group may have ended the command */
 	out->end = end_of(r, &ended);
 	out->code = ended.code;
@@ -262,7 +293,7 @@ int recorded_run(const struct recorded_run *run, struct recorded_result *out, st
 	r->streams[STDOUT_FILENO] = r->streams[STDERR_FILENO] = CHILD_PIPE;
 	for (int i = 0; i < 2; i++) {
 		r->copies[i].stream = STDOUT_FILENO + i;
-		r->copies[i].fd = i == 0 ? run->out_fd : STDERR_FILENO;
+		set_destination(&r->copies[i], i == 0 ? run->out_fd : STDERR_FILENO);
 		r->copies[i].kept = kept[i];
 	}
 	*out = (struct recorded_result){ .code = 0 };
@@ -281,9 +312,11 @@ int recorded_run(const struct recorded_run *run, struct recorded_result *out, st
 	out->is_out_cut = r->copies[0].is_cut;
 	out->is_err_cut = r->copies[1].is_cut;
 	out->is_output_held = r->pipes.is_held;
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < 2; i++) {
 		if (r->copies[i].error != 0 && r->copies[i].error != -EPIPE) /* as after head(1) */
 			out->output_error = r->copies[i].error;
+		(void)fd_close(r->copies[i].terminal_fd); /* its writes have reported any error */
+	}
 	child_pipes_release(&r->pipes);
 	(void)fd_close(r->signals); /* it holds no data */
 	mem_free(r);

@@ -3,8 +3,9 @@
  * output, and tells a command that ended by itself from one that was cut short.
  *
  * The command runs under process/supervisor, so it and all its descendants are terminated at its
- * deadline, when this process dies, and when the command is killed. Processes that outlive a normal
- * exit are left running. Termination signals are forwarded, as by process/child_run.
+ * deadline, when this process dies, and when the command is killed. Processes that outlive a
+ * success are left running. After a failure, those in this session are waited for, so that they do
+ * not overlap with a retry. Termination signals are forwarded, as by process/child_run.
  */
 #ifndef PROCESS_RECORDED_RUN_H
 #define PROCESS_RECORDED_RUN_H

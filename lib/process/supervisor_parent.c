@@ -35,6 +35,8 @@ enum {
 struct parent {
 	const struct supervisor_channels *ends;
 	struct supervisor_page *page;
+	enum supervisor_leftovers
+		leftovers; /* LEAVE_AFTER_SUCCESS is resolved when the command exits */
 	int children; /* a signalfd */
 	pid_t command; /* 0 before it starts and after it exits */
 	bool is_running, is_alone; /* is_alone: no child is left */
@@ -114,8 +116,7 @@ static void schedule_termination(struct parent *p, uint64_t after_ms)
 
 static bool is_awaited(const struct parent *p, const struct descendant *process)
 {
-	return p->ends->config.leftovers != SUPERVISOR_LEAVE_DAEMONS ||
-	       process->session == (uint64_t)getsid(0);
+	return p->leftovers != SUPERVISOR_LEAVE_DAEMONS || process->session == (uint64_t)getsid(0);
 }
 
 static void terminate_awaited(const struct parent *p)
@@ -156,10 +157,8 @@ static bool may_exit(struct parent *p)
 
 	if (p->ended_ms == 0 || p->is_terminating || !p->is_owned || now_ms >= p->page->term_ms)
 		return false;
-	if (p->ends->config.leftovers == SUPERVISOR_LEAVE_UNLESS_KILLED)
-		return p->term_ms == UINT64_MAX;
-	if (p->ends->config.leftovers == SUPERVISOR_LEAVE || now_ms < p->look_ms)
-		return p->ends->config.leftovers == SUPERVISOR_LEAVE;
+	if (p->leftovers == SUPERVISOR_LEAVE || now_ms < p->look_ms)
+		return p->leftovers == SUPERVISOR_LEAVE;
 	all = descendants_find(&count);
 	for (size_t i = 0; i < count; i++)
 		if (is_awaited(p, &all[i]))
@@ -201,18 +200,20 @@ static void end_command(struct parent *p, int status)
 	p->page->status = status;
 	p->page->was_killed = WIFSIGNALED(status) || reports_kill(WEXITSTATUS(status));
 	p->page->ended_ms = p->ended_ms = clock_now_ms();
-	if (p->ends->config.leftovers == SUPERVISOR_LEAVE_UNLESS_KILLED) {
-		if (was_ended || p->signals[SIGHUP] || p->page->was_killed)
+	if (p->leftovers == SUPERVISOR_LEAVE_AFTER_SUCCESS) {
+		if (was_ended || p->signals[SIGHUP] || p->page->was_killed) {
 			schedule_termination(p, 0);
-		return;
+			return;
+		}
+		p->leftovers = status == 0 ? SUPERVISOR_LEAVE : SUPERVISOR_LEAVE_DAEMONS;
 	}
 	/* The leftovers of a terminated command get no time to finish their work. */
-	if (p->ends->config.leftovers == SUPERVISOR_KILL)
+	if (p->leftovers == SUPERVISOR_KILL)
 		schedule_termination(
 			p, was_ended || WIFSIGNALED(status) ? 0 : p->ends->config.grace_ms);
 	else
 		p->look_ms = p->ended_ms;
-	if (was_ended && p->ends->config.leftovers != SUPERVISOR_LEAVE)
+	if (was_ended && p->leftovers != SUPERVISOR_LEAVE)
 		terminate_awaited(p);
 }
 
@@ -318,6 +319,7 @@ void supervisor_parent(const struct supervisor_channels *e)
 {
 	struct parent p = { .ends = e,
 			    .page = e->page,
+			    .leftovers = e->config.leftovers,
 			    .is_owned = true,
 			    .term_ms = UINT64_MAX,
 			    .kill_ms = UINT64_MAX,

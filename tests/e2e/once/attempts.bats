@@ -154,3 +154,35 @@ has_exited()
 	[ ! -e ran ]
 	run -1 once status k
 }
+
+# bats test_tags=slow
+@test "once: a retry does not overlap with the background processes of the failed attempt" {
+	cat >job <<-'END'
+		echo "start $ONCE_ATTEMPT" >>log
+		[ "$ONCE_ATTEMPT" = 1 ] || exit 0
+		(until [ -e go ]; do sleep 0.02; done; echo 'end 1' >>log) >/dev/null 2>&1 &
+		setsid sh -c 'echo $$ >daemon; exec tail -f /dev/null' >/dev/null 2>&1 3>&- &
+		exit 1
+	END
+	once --retries 1 --retry-delay 0 key -- sh job 2>errors 3>&- &
+	wait_until 60 grep -qs -e 'waiting for' -e 'start 2' errors log
+	touch go
+	assert_job_status $! 0
+	wait_until 60 test -s daemon
+	kill "$(<daemon)" # it was neither awaited nor terminated
+	assert_file_is log $'start 1\nend 1\nstart 2'
+}
+
+@test "once: the time limit ends the wait for the background processes of a failed attempt" {
+	hold_clock_until begun run -124 once --time-limit 300ms key -- \
+		sh -c 'tail -f /dev/null & touch begun; exit 1'
+}
+
+@test "once: the time limit is enforced while nobody reads the terminal" {
+	/usr/bin/python3 - <<-'END'
+		import pty, subprocess, sys
+		_, terminal = pty.openpty()
+		command = 'once --time-limit 1s key -- seq 1000000'
+		sys.exit(subprocess.run(command.split(), stdout=terminal, timeout=20).returncode != 124)
+	END
+}
