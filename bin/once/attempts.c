@@ -261,19 +261,20 @@ static void publish_context(struct attempts *a)
 	step_parent_open(&a->steps, &context);
 }
 
-/* Append the name of a step of the run that has failed or crashed, perhaps in an earlier call. */
-static void find_failed_step(const struct once_target *t, struct buf *out)
+/*
+ * Append the name of a step of the run that has failed or crashed, perhaps in an earlier call.
+ * Return the exit status of the search.
+ */
+static enum exit_code find_failed_step(const struct once_target *t, struct buf *out)
 {
 	struct arena arena = ARENA_INIT;
 	struct runbook_step *steps = NULL;
 	size_t count = 0;
 	struct err err;
+	enum exit_code code =
+		store_report(runbook_list(t->store, t->key, &arena, &steps, &count, &err), &err);
 
-	if (runbook_list(t->store, t->key, &arena, &steps, &count, &err) != STORE_DONE) {
-		log_warning("%s: cannot check its steps: %s", t->name, err.text);
-		count = 0;
-	}
-	for (size_t i = 0; i < count && out->size == 0; i++) {
+	for (size_t i = 0; code == EXIT_YES && i < count && out->size == 0; i++) {
 		enum request_state state = steps[i].record.state;
 
 		/* An operator may have marked the step that contains a failed one. */
@@ -282,6 +283,7 @@ static void find_failed_step(const struct once_target *t, struct buf *out)
 			buf_add_str(out, steps[i].path);
 	}
 	arena_release(&arena);
+	return code;
 }
 
 /*
@@ -296,7 +298,7 @@ static void check_steps(struct attempts *a)
 	if (step_parent_close(&a->steps, &unfinished))
 		a->record->has_steps = true;
 	if (a->result.code == 0 && unfinished.size == 0 && is_resumed)
-		find_failed_step(a->target, &unfinished);
+		a->result.code = find_failed_step(a->target, &unfinished);
 	if (a->result.code == 0 && a->in->step != NULL && step_child_has_bad_input(a->in->step)) {
 		log_error("%s: its input comes from a step that has failed", a->target->name);
 		a->result.code = EXIT_MIXED;

@@ -2,10 +2,12 @@
  * once: run a command once per key, on one host or many, and replay its result.
  */
 #include <stddef.h>
+#include <string.h>
 
 #include "cli/opt.h"
 #include "records.h"
 #include "run.h"
+#include "step_context.h"
 #include "steps.h"
 
 #include "base/banned.h"
@@ -36,5 +38,10 @@ static const struct opt_tool tool = {
 
 int main(int argc, char **argv)
 {
-	return opt_main(&tool, argc, argv);
+	bool is_step = argc > 1 && strcmp(argv[1], step_verb.name) == 0;
+	int code = opt_main(&tool, argc, argv);
+
+	if (is_step && code == EXIT_USAGE)
+		step_child_report_misuse();
+	return code;
 }

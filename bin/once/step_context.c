@@ -38,6 +38,8 @@ enum {
 	PROC_PATH_BYTES = 64
 };
 
+static bool has_tried_to_join;
+
 /* Return the address of a text field. They are stored in the order of their indexes. */
 static const char **text_field(struct step_context *c, size_t index)
 {
@@ -215,6 +217,7 @@ enum exit_code step_child_join(struct step_child *c)
 	uint64_t numbers[3];
 	struct stat st;
 
+	has_tried_to_join = true;
 	*c = (struct step_child){ .fd = -1, .directory_fd = -1, .environment = environ };
 	if (variable == NULL || !parse_variable(span_str(variable), numbers)) {
 		log_error("a step must be part of a run; hint: start its script with: once KEY -- "
@@ -280,6 +283,18 @@ void step_child_report_failure(const struct step_child *c)
 	(void)snprintf(line, sizeof(line), "-%" PRIu64 "\n", pipe_of(STDOUT_FILENO));
 	if (c->fd >= 0 && fd_write(c->fd, span_str(line)) < 0)
 		log_error("cannot report the failure of a step to its run");
+}
+
+void step_child_report_misuse(void)
+{
+	struct step_child c;
+
+	if (has_tried_to_join || getenv(STEP_VARIABLE) == NULL)
+		return;
+	if (step_child_join(&c) == EXIT_YES &&
+	    step_child_report(&c, "with a usage error", 0, false) == EXIT_YES)
+		step_child_report_failure(&c);
+	step_child_release(&c);
 }
 
 bool step_child_has_bad_input(const struct step_child *c)

@@ -79,6 +79,9 @@ enum exit_code step_child_report(const struct step_child *c, const char *name, u
 /* Report that the step has failed. Call this before its standard output is closed. */
 void step_child_report_failure(const struct step_child *c);
 
+/* Report a step that has failed before step_child_join, because its options are invalid. */
+void step_child_report_misuse(void);
+
 /* Return whether standard input is a pipe from a step that has failed, and so may be incomplete. */
 bool step_child_has_bad_input(const struct step_child *c);
 

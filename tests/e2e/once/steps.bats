@@ -149,6 +149,38 @@ life_of_a_runbook()
 	once loop -- sh -c 'until once step a -- sh -c "[ \$ONCE_ATTEMPT = 3 ]"; do :; done'
 }
 
+@test "once: a script that ignores a usage error in a step has not succeeded" {
+	run -123 once r -- sh -c 'once step a --retires 2 -- true; once step b -- true'
+	assert_output_has 'has not succeeded'
+	once loop -- sh -c 'until once step a -- sh -c "exit \$((64 * (2 - ONCE_ATTEMPT)))"; do :; done'
+}
+
+@test "once: a failed runbook keeps its key until its parallel steps have ended" {
+	runbook <<-'END'
+		once step slow -- sh -c 'touch begun; until [ -e go ]; do sleep 0.02; done' &
+		until [ -e begun ]; do sleep 0.02; done
+		once step bad -- false
+	END
+	once r -- ./runbook 2>errors 3>&- &
+	wait_until 60 grep -q -e 'waiting for' -e discard errors
+	run -75 once r -- ./runbook
+	touch go
+	assert_job_status $! 1
+	steps_are slow:done bad:failed
+}
+
+@test "once: a step does not trust the context of another user's run" {
+	needs_root
+	cp "$HOLDFAST_BIN/once" .
+	chmod o+x "$BATS_RUN_TMPDIR"
+	install -d -o 65534 theirs
+	setpriv --reuid=65534 --regid=65534 --clear-groups ./once -s local:theirs/store r -- \
+		sh -c 'cd theirs; echo "$ONCE_RUN" >new; mv new run; exec tail -f /dev/null' 3>&- &
+	wait_until 60 test -e theirs/run
+	ONCE_RUN=$(<theirs/run) run -69 once step a -- touch ran
+	[ ! -e ran ]
+}
+
 @test "once: steps use the run's store, whatever the script changes" {
 	mkdir elsewhere bin
 	printf 'pwd; echo "$HOLDFAST_STORE ${HOLDFAST_USER-hidden}"\n' >bin/show
