@@ -384,8 +384,8 @@ check-quickstart: all
 USER_CHECKS := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
                $(if $(filter release,$(MODE)),check-hardening)
 MORE_CHECKS := check-e2e-slow check-guides check-fuzz check-layers check-pure check-docs check-headers
-LONG_CHECKS := lint check-unit MODE=asan:check-unit MODE=asan:check-e2e MODE=asan:check-fuzz check-threads \
-               MODE=asan:check-sim valgrind sim-ci sim-break scenario-break bench-smoke
+LONG_CHECKS := lint check-unit MODE=asan:check-unit MODE=asan:check-e2e-quick MODE=asan:check-fuzz \
+               check-threads MODE=asan:check-sim valgrind sim-ci sim-break scenario-break bench-smoke
 TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
 .PHONY: check test test-full test-system valgrind
 check:
@@ -401,8 +401,9 @@ test-full:
 	@HOLDFAST_FULL=1 dev/stages --continue $(MORE_CHECKS) $(LONG_CHECKS)
 test-system:
 	@dev/packages --install build test system
-	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
-		runbook-model test-production test-waiters test-mysql test-package test-units \
+	@dev/stages MODE=asan:check-e2e-slow chaos tpc-chaos damage soak hostile \
+		alert-model nightly-model rpc-model runbook-model test-production \
+		test-waiters test-mysql test-package test-units \
 		test-container test-etcdctl-check test-kubernetes test-minimal test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
