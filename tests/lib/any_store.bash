@@ -4,7 +4,8 @@
 #
 #	any_store_start KIND   start a durable store and export HOLDFAST_STORE. KIND is local,
 #	                       paxosd, etcd, postgres, pgbouncer or redis
-#	any_store_crash        kill -9 its server, if it has one, and start it again
+#	any_store_crash        kill -9 its server, if it has one, and start it again. The recovery
+#	                       period of Redis is cut short, because the server has lost nothing
 #	any_store_signal NAME  send a signal, such as STOP, to all processes of its server
 #	any_store_kill         kill -9 its server
 #	any_store_begin_recovery
@@ -31,7 +32,11 @@ any_store_crash()
 	case $any_store_kind in
 	paxosd | etcd) restart_store ;;
 	postgres | pgbouncer) postgres_kill primary && postgres_resume primary ;;
-	redis) redis_restart primary ;;
+	redis)
+		redis_restart primary &&
+			paxosctl failover-wait -t 60s >/dev/null && # this request starts the period
+			redis_cli primary hset '{holdfast}:head' recovery_end_ms 0 >/dev/null
+		;;
 	esac
 }
 

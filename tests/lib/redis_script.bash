@@ -2,12 +2,12 @@
 # Sends requests of the protocol in docs/PROTOCOLS.md straight to the script of Redis stores, on the
 # server "primary". Load it after common and redis: `load ../../lib/redis_script`.
 
-# request VERB ARGUMENT...: print the reply on one line, without its revision. $SEEN, $ACCEPTS,
-# $ADDRESS and $APPENDFSYNC set the fields before the verb.
+# request VERB ARGUMENT...: print the reply on one line, without its revision. $SEEN, $ACCEPTS
+# and $APPENDFSYNC set the fields before the verb.
 request()
 {
 	redis_cli primary --eval "$HOLDFAST_SOURCE/lib/client/redis/store.lua" '{holdfast}:head' , \
-		"${ACCEPTS:-0}" "${APPENDFSYNC-unknown}" "${ADDRESS:-127.0.0.1}" "${SEEN:-0}" "$@" |
+		"${ACCEPTS:-0}" "${APPENDFSYNC-unknown}" "${SEEN:-0}" "$@" |
 		sed 2d | paste -s -d ' '
 }
 

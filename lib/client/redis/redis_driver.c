@@ -9,10 +9,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "base/mem.h"
 #include "base/num.h"
@@ -28,7 +26,6 @@
 enum {
 	MAJOR_VERSION_MIN = 7, /* scripts have flags */
 	SENTINEL_INTERVAL_MS = 2000, /* how long the sentinels' answer is used */
-	ADDRESS_BYTES = 64,
 	SETTING_BYTES = 16
 };
 
@@ -43,7 +40,6 @@ struct redis_driver {
 	struct redis_endpoint server; /* of the connection; its text is empty if none is known */
 	uint64_t asked_sentinels_ms;
 	struct redis_connection *connection; /* NULL, or ready for the script */
-	char address[ADDRESS_BYTES]; /* the IP address of this connection's server, or "local" */
 	char appendfsync[SETTING_BYTES]; /* of this connection's server; empty: not asked yet */
 	struct resp_reply reply;
 };
@@ -126,20 +122,6 @@ static enum database_outcome check_role(const struct redis_driver *d, struct spa
 	return DATABASE_UNREACHABLE;
 }
 
-/* Unlike a host name, the IP address changes when the name is moved to another server. */
-static void note_address(struct redis_driver *d)
-{
-	struct sockaddr_storage peer;
-	socklen_t size = sizeof(peer);
-
-	if (getpeername(redis_connection_socket(d->connection), (struct sockaddr *)&peer, &size) <
-		    0 ||
-	    peer.ss_family == AF_UNIX ||
-	    getnameinfo((struct sockaddr *)&peer, size, d->address, sizeof(d->address), NULL, 0,
-			NI_NUMERICHOST) != 0)
-		(void)snprintf(d->address, sizeof(d->address), "local");
-}
-
 static enum database_outcome connect_server(struct redis_driver *d,
 					    const struct database_call *call, struct err *err)
 {
@@ -166,7 +148,6 @@ static enum database_outcome connect_server(struct redis_driver *d,
 		outcome = await_success(d, call, err);
 	if (outcome == DATABASE_ANSWERED)
 		outcome = check_server(d->reply.text, err);
-	note_address(d);
 	return outcome == DATABASE_ANSWERED ? check_role(d, d->reply.text, err) : outcome;
 }
 
@@ -209,8 +190,7 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     SPAN_LITERAL("1"),
 				     SPAN_LITERAL("{holdfast}:head"),
 				     span_str(d->url.accepts_data_loss ? "1" : "0"),
-				     span_str(d->appendfsync),
-				     span_str(d->address) };
+				     span_str(d->appendfsync) };
 	struct database_fields request = call->request;
 	struct span inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
 				  SPAN_LITERAL("sentinel") };

@@ -4,10 +4,9 @@
 --	KEYS[1]     {holdfast}:head
 --	ARGV[1]     1 if the client accepts a server that may evict or forget keys, otherwise 0
 --	ARGV[2]     the server's appendfsync: empty if the client has not asked, or "unknown"
---	ARGV[3]     the address at which the client has reached the server
---	ARGV[4...]  the request
+--	ARGV[3...]  the request
 --
--- A script cannot call CONFIG. If it needs ARGV[2] and that is empty, it changes nothing and
+-- A script cannot call CONFIG. If ARGV[2] is empty, `inspect` changes nothing and
 -- replies with the single field "need-appendfsync". A client that has found the server through
 -- Sentinel adds the field "sentinel" to `inspect`.
 --
@@ -38,7 +37,6 @@ local SORTED_SETS = { INDEX, CHANGES, DEADLINES, LOCKS, ATTACHED }
 local ALL_KEYS = { HEAD, RECORDS, VALUES, LEASES, unpack(SORTED_SETS) }
 
 local DEFAULT_WAIT_S = 60
-local ADDRESSES_BYTES = 1024
 local TTL_MAX_S = 9000000000
 local RAISE_MAX = 2 ^ 53 - 2 ^ 48 -- Lua's numbers are exact up to 2^53
 
@@ -70,7 +68,6 @@ local NO_LEASE = '0' -- lease IDs have 63 bits, so they stay text
 
 local accepts_data_loss = ARGV[1] == '1'
 local appendfsync = ARGV[2]
-local address = ARGV[3]
 local call = redis.call
 
 local head = { revision = 0 }
@@ -146,7 +143,7 @@ end
 
 --- Reading the request.
 
-local next_field = 4
+local next_field = 3
 
 local function take()
 	next_field = next_field + 1
@@ -251,15 +248,10 @@ local HEAD_NUMBERS = {
 	'history_revisions', 'history_bytes', -- the size of the history
 	'failover_wait_s',
 	'recovery_end_ms',
-	'is_durable', -- 1 if the server synced every write, when that was last checked
 	'had_replicas', -- 1 if the store has ever been seen on a server with replication
 }
 -- The identity of the server that ran the last request.
-local HEAD_TEXTS = {
-	'run_id', 'replid',
-	'location', -- its port and configuration file
-	'addresses', -- where clients have reached it, newest first, each followed by a newline
-}
+local HEAD_TEXTS = { 'run_id', 'replid' }
 
 local saved_head = {}
 
@@ -747,7 +739,7 @@ end
 -- of changes and the results so far.
 
 local instructions = {}
-local PROGRAM_START = 5 -- the index in ARGV of the verb
+local PROGRAM_START = 4 -- the index in ARGV of the verb
 
 local function take_position()
 	local index = PROGRAM_START + take_number()
@@ -935,13 +927,6 @@ local function started_ms()
 	return now_ms - 1000 * math.max(tonumber(info_field('uptime_in_seconds')) - 1, 0)
 end
 
-local function syncs_every_write()
-	if has_aof() and appendfsync == '' then
-		stop({ 'need-appendfsync' })
-	end
-	return has_aof() and appendfsync == 'always'
-end
-
 -- Return the reasons for which the server may lose the whole store.
 local function dangers()
 	local reasons = {}
@@ -1007,7 +992,7 @@ end
 -- Create an empty store, and discard the remains of an earlier one. If those include the head, its
 -- revision and settings are kept.
 local function create_store(seen, has_remains)
-	local is_durable, lost_ms = syncs_every_write(), time_of_loss(seen, has_remains)
+	local lost_ms = time_of_loss(seen, has_remains)
 	leap(seen)
 	call('UNLINK', unpack(ALL_KEYS))
 	for _, key in ipairs(HASHES) do
@@ -1020,55 +1005,29 @@ local function create_store(seen, has_remains)
 	head.format, head.compacted, head.history_revisions, head.history_bytes = FORMAT, 0, 0, 0
 	head.failover_wait_s = head.failover_wait_s or DEFAULT_WAIT_S
 	head.recovery_end_ms = head.recovery_end_ms or 0
-	head.is_durable, head.had_replicas = is_durable and 1 or 0, head.had_replicas or 0
+	head.had_replicas = head.had_replicas or 0
 	if lost_ms then
 		begin_recovery(lost_ms)
 	end
 end
 
-local function location()
-	return info_field('tcp_port') .. ' ' .. (info_field('config_file') or '')
-end
-
-local function is_known_address()
-	return ('\n' .. (head.addresses or '')):find('\n' .. address .. '\n', 1, true)
-end
-
--- A replica that was cut off early has not learned that the store has replicas.
-local function has_moved()
-	return head.location ~= location() or not is_known_address()
-end
-
 -- Handle a server that has restarted, or is another one, or has lost a revision that the client
 -- has seen. The replication ID also changes when the first replica connects, which loses nothing.
 local function handle_new_identity(seen)
-	local is_durable, has_lost = syncs_every_write(), seen > head.revision
-	local is_new_process, is_promoted = head.run_id ~= info_field('run_id'), was_promoted()
-	local may_be_other = is_new_process and
-		(head.had_replicas == 1 or has_replicas() or has_moved())
+	local may_have_lost = seen > head.revision or head.run_id ~= info_field('run_id') or
+		was_promoted()
 	leap(seen)
-	if has_lost or is_promoted or may_be_other then
+	if may_have_lost then
 		begin_recovery(now_ms)
-	elseif is_new_process and not (is_durable and head.is_durable == 1) then
-		begin_recovery(started_ms())
 	end
-	head.is_durable = is_durable and 1 or 0
 end
 
--- Record what the next server needs in order to decide whether writes may have been lost.
+-- Record the server's identity, and whether a failover is possible.
 local function record_server()
 	set_head('run_id', info_field('run_id'))
 	set_head('replid', info_field('master_replid'))
-	set_head('location', location())
-	if not is_known_address() then
-		local addresses = address .. '\n' .. (head.addresses or '')
-		set_head('addresses', addresses:sub(1, ADDRESSES_BYTES))
-	end
 	if has_replicas() then
 		set_head('had_replicas', 1)
-	end
-	if not has_aof() or (appendfsync ~= '' and appendfsync ~= 'unknown') then
-		set_head('is_durable', syncs_every_write() and 1 or 0)
 	end
 end
 
@@ -1305,10 +1264,9 @@ local function loss_warnings()
 		append(warnings, 'the server has had replicas or has sentinels, and a failover ' ..
 			'can lose writes because replication is asynchronous')
 	end
-	if has_aof() and not syncs_every_write() then
+	if has_aof() and appendfsync ~= 'always' then
 		append(warnings, (appendfsync == 'unknown' and 'appendfsync cannot be read' or
-			'appendfsync is ' .. appendfsync) .. ', so a power failure may lose ' ..
-			'writes, and locks wait for recovery after every restart')
+			'appendfsync is ' .. appendfsync) .. ', so a power failure may lose writes')
 	end
 	if #warnings == 0 and accepts_data_loss then
 		append(warnings, 'accept_data_loss allows the server to evict or forget keys')
@@ -1378,8 +1336,8 @@ local function serve()
 	local verb = verbs[take()] or fail(ERR.MALFORMED)
 	if seen >= 2 ^ 53 then
 		fail(ERR.MALFORMED)
-	elseif verb == verbs.inspect then
-		syncs_every_write() -- ask for appendfsync before anything changes
+	elseif verb == verbs.inspect and has_aof() and appendfsync == '' then
+		stop({ 'need-appendfsync' })
 	end
 	local time = call('TIME')
 	now_us = time[1] * 1000000 + time[2]

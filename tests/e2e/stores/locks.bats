@@ -9,6 +9,7 @@ load ../../lib/common
 load ../../lib/lock
 load ../../lib/postgres
 load ../../lib/redis
+load ../../lib/any_store
 
 teardown()
 {
@@ -100,8 +101,8 @@ crash_postgres()
 }
 
 @test "locks: a holder and a waiter survive a crash of Redis" {
-	use redis
-	rides_out redis_restart primary
+	any_store_start redis
+	rides_out any_store_crash
 }
 
 # refused_by_recovery COMMAND...

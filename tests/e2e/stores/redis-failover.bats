@@ -176,32 +176,6 @@ contend_after_failover()
 	assert_recovering
 }
 
-@test "redis failover: a restarted replica waits even if it never learned of replication" {
-	start
-	redis_add_replica replica
-	redis_cli replica replicaof no one
-	wait_until 60 has_rewritten_aof replica
-	redis_restart replica 'replicaof no one'
-	HOLDFAST_STORE=$(redis_url replica)
-	assert_key_is value
-	assert_recovering
-}
-
-has_rewritten_aof()
-{
-	[[ $(redis_cli "$1" info persistence) == *aof_rewrite_in_progress:0*_scheduled:0* ]]
-}
-
-@test "redis failover: a restarted server waits only if it is reached at a new address" {
-	start
-	export APPENDFSYNC=always
-	ADDRESS=192.0.2.1 assert_reply ok grant 1 60 lock
-	redis_restart primary
-	assert_reply ok grant 2 60 lock
-	redis_restart primary
-	ADDRESS=192.0.2.2 assert_reply 'recovering *' grant 3 60 lock
-}
-
 # --- The recovery period.
 
 @test "redis recovery: a client that has seen a later revision starts it" {
@@ -250,13 +224,15 @@ has_rewritten_aof()
 
 # --- Restarts.
 
-@test "redis restart: with appendfsync always, kill -9 loses nothing and needs no wait" {
+@test "redis restart: with appendfsync always, kill -9 loses nothing, but locks wait" {
 	start
 	token=$(dlock acquire -t 60s -T 600s job)
 	redis_restart primary
-	[ "$(next_token)" -gt "$token" ]
+	assert_recovering
 	assert_key_is value
 	dlock check -t 60s job "$token"
+	end_recovery
+	[ "$(next_token)" -gt "$token" ]
 	APPENDFSYNC=always assert_reply 'ok * recovery_ms 0 can_lose 0' inspect
 }
 
@@ -271,22 +247,6 @@ has_rewritten_aof()
 	APPENDFSYNC=everysec assert_reply 'ok * can_lose 1 warning appendfsync is everysec*' inspect
 	end_recovery
 	[ "$(next_token)" -gt "$token" ]
-}
-
-@test "redis restart: the setting before the restart counts too" {
-	start 'appendfsync no'
-	redis_shutdown primary
-	redis_restart primary 'appendfsync always'
-	assert_recovering
-	end_recovery
-	redis_restart primary
-	next_token
-}
-
-@test "redis restart: locks wait if appendfsync cannot be read" {
-	start 'rename-command CONFIG ""'
-	redis_restart primary
-	assert_recovering
 }
 
 @test "redis restart: without AOF, the server is refused unless the URL accepts it" {

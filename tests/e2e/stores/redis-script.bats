@@ -25,7 +25,7 @@ repeat()
 
 	sha=$(redis_cli primary -x script load <"$HOLDFAST_SOURCE/lib/client/redis/store.lua")
 	for template in "${@:2}"; do
-		script+="evalsha $sha 1 {holdfast}:head 0 no 127.0.0.1 0 $template\\n"
+		script+="evalsha $sha 1 {holdfast}:head 0 no 0 $template\\n"
 	done
 	seq "$1" | sed "s/.*/${script%\\n}/" | redis_cli primary >replies
 	[ "$(grep -cx ok replies)" = $(($1 * ($# - 1))) ]
@@ -51,11 +51,9 @@ changes_so_far()
 }
 
 @test "redis script: it changes nothing when it asks for appendfsync" {
-	APPENDFSYNC='' assert_reply need-appendfsync run put a 1 0 ''
-	[ "$(redis_cli primary dbsize)" = 0 ]
-	assert_reply 'ok *' run put a 1 0 ''
-	APPENDFSYNC='' assert_reply 'ok *' run put a 2 0 ''
 	APPENDFSYNC='' assert_reply need-appendfsync inspect
+	[ "$(redis_cli primary dbsize)" = 0 ]
+	APPENDFSYNC='' assert_reply 'ok *' run put a 1 0 ''
 }
 
 @test "redis script: reads, polls and refused programs write nothing" {

@@ -161,6 +161,7 @@ prepare_tls()
 	[ "$(once -t 60s key -- echo first)" = first ]
 	paxosctl put -t 60s a 1
 	paxosctl del -t 60s a
+	paxosctl failover-wait -t 60s
 	[ "$(redis_cli primary acl log | sed -n '/^object$/{n;p}' | sort -u)" = 'config|get' ]
 }
 
