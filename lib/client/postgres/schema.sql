@@ -573,8 +573,9 @@ BEGIN
     RETURN h;
 END $$;
 
--- Remove up to 50 expired leases, those of locks first, and advance next_expiry. Starting the scan
--- there skips the dead index entries of earlier leases.
+-- Remove the expired leases of locks and up to 50 others, and advance next_expiry. Starting the scan
+-- there skips the dead index entries of earlier leases. A lock is never left hidden, because a
+-- restart would bring it back.
 CREATE FUNCTION holdfast.expire_leases(h holdfast.head, clock timestamptz) RETURNS holdfast.head
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -587,7 +588,7 @@ BEGIN
     FOREACH of_locks IN ARRAY '{true,false}'::boolean[] LOOP
         FOR l IN SELECT * FROM holdfast.leases WHERE is_lock = of_locks AND deadline >= earliest
                  ORDER BY deadline LOOP
-            IF l.deadline > clock OR allowed = 0 THEN
+            IF l.deadline > clock OR (allowed <= 0 AND NOT of_locks) THEN
                 h.next_expiry := least(h.next_expiry, l.deadline);
                 EXIT;
             END IF;
@@ -800,11 +801,13 @@ $$;
 
 -- Return whether head was written by this server since it started, and no client has seen a later
 -- revision. A promoted standby has a start time of its own, so the timeline need not be checked.
+-- A server that restarts itself after the crash of a backend keeps its start time, but not the marker.
 CREATE FUNCTION holdfast.is_current(h holdfast.head, seen bytea) RETURNS boolean
 LANGUAGE plpgsql STABLE AS $$
 BEGIN
     RETURN (h.started_at = pg_postmaster_start_time() AND h.location = holdfast.location()
-            AND holdfast.number(seen) <= h.revision) IS TRUE;
+            AND holdfast.number(seen) <= h.revision
+            AND EXISTS (SELECT FROM holdfast.marker)) IS TRUE;
 END $$;
 
 -- Return whether this server was a standby recently, so that it may have missed a whole store. A
@@ -866,6 +869,21 @@ BEGIN
     END IF;
 END $$;
 
+-- Start the TTL of every lock again, because no holder could renew it while the server was down.
+-- The server does not tell when it began to accept connections. That is taken to be now, but at most
+-- one failover wait after its start, so that a much later request does not find a dead holder.
+CREATE FUNCTION holdfast.resume_locks(h holdfast.head, clock timestamptz) RETURNS void
+LANGUAGE plpgsql AS $$
+DECLARE
+    resumed timestamptz := clock;
+BEGIN
+    IF h.started_at <> pg_postmaster_start_time() THEN
+        resumed := least(clock, pg_postmaster_start_time() + make_interval(secs => h.failover_wait_s));
+    END IF;
+    UPDATE holdfast.leases SET deadline = greatest(deadline, resumed + make_interval(secs => ttl_s))
+    WHERE is_lock;
+END $$;
+
 -- Adopt the store on first use, or after a restart, a failover or a restore. The revision leaps to
 -- the time in microseconds, which is above every revision that may have been lost.
 CREATE FUNCTION holdfast.take_over(h holdfast.head, seen bigint, clock timestamptz)
@@ -873,6 +891,7 @@ RETURNS holdfast.head LANGUAGE plpgsql AS $$
 DECLARE
     is_new boolean := h.started_at IS NULL;
     may_have_lost boolean := seen > h.revision
+        OR h.next_expiry <= h.recovery_end -- the restart has interrupted a recovery period
         OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
 BEGIN
     h.revision := greatest((1e6 * date_part('epoch', clock))::bigint, h.revision, seen) + 1;
@@ -885,6 +904,8 @@ BEGIN
     IF may_have_lost THEN
         h.recovery_end := greatest(h.recovery_end,
                                    clock + make_interval(secs => h.failover_wait_s));
+    ELSE
+        PERFORM holdfast.resume_locks(h, clock);
     END IF;
     h.started_at := pg_postmaster_start_time();
     h.location := holdfast.location();

@@ -123,6 +123,13 @@ assert_cheap()
 	postgres_is_true 'count(*) > 500 FROM holdfast.leases'
 }
 
+@test "postgres schema: no expired lock stays hidden, where a restart would revive it" {
+	postgres_sql 'INSERT INTO holdfast.leases SELECT generate_series(1, 200), 60, now(), true;
+		UPDATE holdfast.head SET next_expiry = now()'
+	postgres_expect 'ok 0' renew 200
+	postgres_is_true 'count(*) = 0 FROM holdfast.leases'
+}
+
 @test "postgres schema: the history keeps 10,000 revisions, also across a leap" {
 	postgres_expect ok raise $((FIRST + 1000000))
 	# Count as if each request were the last of a thousand.

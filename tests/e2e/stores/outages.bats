@@ -1,0 +1,101 @@
+#!/usr/bin/env bats
+# Jobs that run during a restart of their database, or that are the first to start after it.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/any_store
+
+setup()
+{
+	setup_directory
+	mkfifo wake
+	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
+}
+
+teardown()
+{
+	end_jobs
+	any_store_stop
+}
+
+# finish_job PID: let the job end, and assert that it has succeeded and has run only once.
+finish_job()
+{
+	echo >wake
+	wait "$1"
+	[ "$(wc -l <runs)" = 1 ]
+	rm runs
+}
+
+# --- Downtime. Moving the deadlines before a restart has the effect of a long outage.
+
+pass_deadlines_postgres()
+{
+	postgres_sql 'UPDATE holdfast.leases SET deadline = now() WHERE is_lock;
+		UPDATE holdfast.head SET next_expiry = now()'
+}
+
+pass_deadlines_redis()
+{
+	local lease
+
+	for lease in $(redis_cli primary zrangebyscore '{holdfast}:locks' 1 +inf); do
+		redis_cli primary zadd '{holdfast}:deadlines' 1 "$lease"
+	done
+}
+
+# After the crash of one of its processes, PostgreSQL restarts without changing its start time.
+crash_checkpointer()
+{
+	local query="pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'" pid
+
+	pid=$(postgres_sql "SELECT $query")
+	kill -KILL "$pid"
+	wait_until 60 postgres_is_true "$pid <> $query"
+}
+
+# survives_downtime COMMAND...: a run is still running after this restart of the server.
+survives_downtime()
+{
+	local key=job$((++count)) runner
+
+	paxosctl failover-wait -t 60s 1h
+	once -t 60s --lost-after 1h "$key" -- "${job[@]}" 3>&- &
+	runner=$!
+	wait_until 60 test -e runs
+	"pass_deadlines_$any_store_kind"
+	"$@"
+	run -0 once list -t 60s "$key"
+	assert_output_has running
+	finish_job "$runner"
+}
+
+@test "outages: the downtime of PostgreSQL does not count against a lease" {
+	any_store_start postgres
+	survives_downtime postgres_restart
+	survives_downtime crash_checkpointer
+
+	# A holder that stays away for its TTL after the restart is gone, even for the first caller.
+	paxosctl failover-wait -t 60s 1s
+	postgres_expect ok grant 1 1 lock
+	postgres_restart
+	wait_until 60 postgres_is_true "now() > pg_postmaster_start_time() + '2 s'"
+	postgres_expect 'ok 0' renew 1
+
+	# A restart must not revive a lease that only a recovery period has kept.
+	paxosctl failover-wait -t 60s 1h
+	token=$(dlock acquire -t 60s -T 1h lapsed)
+	any_store_begin_recovery
+	pass_deadlines_postgres
+	postgres_restart
+	run -69 dlock renew -t 60s lapsed "$token"
+}
+
+@test "outages: the downtime of Redis does not count against a lease" {
+	any_store_start redis
+	survives_downtime redis_restart primary
+}
