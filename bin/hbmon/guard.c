@@ -134,23 +134,11 @@ static enum exit_code run_command(struct guard_context *r)
 	return exit_not_run(error);
 }
 
-/* Grant the record's lease. A failover may have happened since the lock was taken. */
-static enum store_result grant_lease(struct guard_context *r, struct err *err)
-{
-	enum store_result result = lease_grant(&r->lease, r->store, TTL_S, err);
-
-	if (result != STORE_UNAVAILABLE || store_recovery_ms(r->store) == 0)
-		return result;
-	log_warning("waiting for the store: %s", err->text);
-	store_set_wait(r->store, store_recovery_ms(r->store) + STORE_WAIT_MS);
-	return lease_grant(&r->lease, r->store, TTL_S, err);
-}
-
 static enum exit_code recover(struct guard_context *r)
 {
 	bool is_ours = false;
 	struct err err;
-	enum exit_code code = store_report(grant_lease(r, &err), &err);
+	enum exit_code code = store_report(lease_grant(&r->lease, r->store, TTL_S, &err), &err);
 
 	if (code != EXIT_YES)
 		return code;
@@ -198,6 +186,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 		return code;
 	store_options_hide_credentials(&c->store);
 	store_set_wait(r.store, STORE_WAIT_MS);
+	store_wait_for_recovery(r.store); /* a failover may have followed the grant of the lock */
 	(void)snprintf(key, sizeof(key), "%s/%" PRIu64, name, c->epoch);
 	child_block_signals(); /* so that the command's result is always recorded */
 	request_record_init(&r.record, r.store, "hbmon", key);

@@ -108,6 +108,8 @@ static enum exit_code grant_lease(struct attempts *a)
 	struct store_info info;
 	struct err err;
 
+	if (a->in->waits_for_recovery)
+		store_wait_for_recovery(s);
 	result = grant(a, ttl_s, &err);
 	if (result != STORE_REFUSED || !store_has_failover_wait(s) ||
 	    store_inspect(s, &info, &err) != STORE_DONE || ttl_s <= info.failover_wait_s)

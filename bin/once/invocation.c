@@ -209,7 +209,13 @@ static enum exit_code wait_for_change(struct invocation *in, struct waiter *w)
 	uint64_t passed_ms = clock_now_ms() - w->start_ms, left_ms = limit_ms - passed_ms;
 	enum store_result result;
 
-	if (passed_ms >= limit_ms) {
+	/* A recovering store keeps the claims of dead runs too. */
+	if (passed_ms >= limit_ms && !is_manual && store_recovery_ms(t->store) > 0) {
+		if (!in->waits_for_recovery)
+			return store_report(store_check_recovery(t->store, &t->record.why),
+					    &t->record.why);
+		left_ms = store_recovery_ms(t->store);
+	} else if (passed_ms >= limit_ms) {
 		log_obstacle(t, "");
 		in->result_name = "busy";
 		return is_manual ? EXIT_DEADLINE : EXIT_RETRY;

@@ -12,7 +12,7 @@
 /* The options of both verbs. The tables in run.c describe each one. */
 struct run_config {
 	struct once_options common;
-	/* --keep-for (0: forever), --wait, --lost-after, --max-out (bytes) */
+	/* --keep-for (0: forever), --wait (UINT64_MAX: not set), --lost-after, --max-out (bytes) */
 	uint64_t kept_ms, wait_ms, lost_ms, output_max;
 	/* --retries, --retry-delay, --time-limit and --end-at; the last two are 0 if not set */
 	uint64_t retries, retry_delay_ms, limit_ms, end_ms;
@@ -32,6 +32,7 @@ struct invocation {
 	uint64_t print; /* fingerprint of the command; never 0, which stands for any command */
 	uint64_t kept_ms; /* 0: forever */
 	uint64_t wait_ms; /* UINT64_MAX: no limit */
+	bool waits_for_recovery; /* wait out the store's recovery period, whatever wait_ms is */
 	bool is_quiet;
 	/* The outcome, for --status-fd. */
 	const char *result_name; /* NULL until there is one */

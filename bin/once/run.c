@@ -64,12 +64,14 @@ static void write_status(const struct invocation *in)
 static enum exit_code run_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
+	bool has_wait = c->wait_ms != UINT64_MAX;
 	struct invocation in = { .config = c,
 				 .store_options = &c->common.store,
 				 .argv = operands.items + 1,
 				 .print = fingerprint(operands.items + 1, c->match),
 				 .kept_ms = c->kept_ms,
-				 .wait_ms = c->never_waits ? 0 : c->wait_ms,
+				 .wait_ms = has_wait ? c->wait_ms : 0,
+				 .waits_for_recovery = !has_wait && !c->never_waits,
 				 .is_quiet = c->is_quiet };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	const char *key = operands.items[0];
@@ -189,6 +191,7 @@ static const char *validate_statuses(const char *text)
 
 static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
 				    .kept_ms = 86400000,
+				    .wait_ms = UINT64_MAX,
 				    .retry_delay_ms = 1000,
 				    .output_max = 256 << 10 };
 
@@ -228,11 +231,11 @@ static const struct opt run_options[] = {
 	  .help = "how long to keep the result (default: 24h; 0: forever)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
-	  .help = "maximum wait for a concurrent run and for an unavailable store (default: 0)" },
+	  .help = "maximum wait for a concurrent run and for an unavailable store" },
 	{ .name = "no-wait", .letter = 'n', .kind = OPT_FLAG, .value = 1,
 	  .conflicts = "wait",
 	  .offset = offsetof(struct run_config, never_waits),
-	  .help = "exit with status 75 if the command is already running (default)" },
+	  .help = "do not wait even for a store that is recovering from a failover" },
 	{ .name = "slot", .kind = OPT_TEXT, .argument = "PART", .validate = validate_slot,
 	  .offset = offsetof(struct run_config, slot),
 	  .help = "run once per local day, week or month, or per fixed period such as 1h" },

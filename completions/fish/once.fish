@@ -32,8 +32,8 @@ complete -c once -n '__once_types run -eq 0 --keep-for --wait -w --slot --keep -
 complete -c once -n '__once_types run -eq 1 --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --lost-after --max-out --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
 complete -c once -n '__once_types run -ge 2 --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --lost-after --max-out --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l keep-for -x -d 'how long to keep the result (default: 24h; 0: forever)'
-complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -s w -l wait -x -d 'maximum wait for a concurrent run and for an unavailable store (default: 0)'
-complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -s n -l no-wait -d 'exit with status 75 if the command is already running (default)'
+complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -s w -l wait -x -d 'maximum wait for a concurrent run and for an unavailable store'
+complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -s n -l no-wait -d 'do not wait even for a store that is recovering from a failover'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l slot -x -d 'run once per local day, week or month, or per fixed period such as 1h'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l keep -x -a 'ok always' -d 'results to replay: ok (status 0 only, the default) or always'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l match -x -d 'text that must match the first call\'s, in addition to the command'

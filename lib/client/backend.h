@@ -47,6 +47,7 @@ struct store {
 	enum store_owner owner; /* owner of new leases */
 	int wake_fd; /* set by store_wake_on; -1: none */
 	uint64_t wait_end_ms; /* set by store_set_wait; 0: report an outage immediately */
+	bool waits_for_recovery; /* set by store_wait_for_recovery */
 	bool has_reported_wait;
 	bool has_responded; /* a backend sets this if a response gives STORE_UNAVAILABLE */
 	uint64_t recovery_end_ms; /* set by the backend; see store_recovery_ms */

@@ -16,6 +16,7 @@
 #include "base/banned.h"
 
 enum {
+	RECOVERY_MARGIN_MS = 5000, /* for the requests that follow a recovery period */
 	RETRY_PAUSE_MS = 250
 };
 
@@ -79,6 +80,12 @@ void store_wake_on(struct store *s, int fd)
 void store_set_wait(struct store *s, uint64_t wait_ms)
 {
 	s->wait_end_ms = wait_ms == UINT64_MAX ? UINT64_MAX : clock_now_ms() + wait_ms;
+	s->waits_for_recovery = false;
+}
+
+void store_wait_for_recovery(struct store *s)
+{
+	s->waits_for_recovery = true;
 }
 
 bool store_has_responded(const struct store *s)
@@ -125,11 +132,13 @@ static bool wait_for_store(struct store *s, enum store_result result, const stru
 		s->has_responded = true;
 	if (result != STORE_UNAVAILABLE)
 		return false;
+	if (s->waits_for_recovery && s->recovery_end_ms > s->wait_end_ms)
+		s->wait_end_ms = s->recovery_end_ms + RECOVERY_MARGIN_MS;
 	now_ms = clock_now_ms();
 	if (now_ms >= s->wait_end_ms)
 		return false;
 	if (!s->has_reported_wait && err != NULL &&
-	    (s->wait_end_ms == UINT64_MAX || isatty(STDERR_FILENO)))
+	    (s->wait_end_ms == UINT64_MAX || store_recovery_ms(s) > 0 || isatty(STDERR_FILENO)))
 		log_warning("waiting for the store: %s", err->text);
 	s->has_reported_wait = true;
 	left_ms = s->wait_end_ms - now_ms;

@@ -71,9 +71,12 @@ void store_wake_on(struct store *s, int fd);
  * store_watch_open retry instead of returning STORE_UNAVAILABLE, which is safe because the request
  * had no effect. The retries stop early when the descriptor of store_wake_on is readable, or when a
  * blocked SIGTERM, SIGINT or SIGHUP is pending. The wait is reported once if standard error is a
- * terminal, or if wait_ms is UINT64_MAX, which means no limit.
+ * terminal, if the store is recovering, or if wait_ms is UINT64_MAX, which means no limit.
  */
 void store_set_wait(struct store *s, uint64_t wait_ms);
+
+/* Extend that wait to the end of any recovery period, until the next call of store_set_wait. */
+void store_wait_for_recovery(struct store *s);
 
 /* Return whether a server has responded, if only to say that it is busy or recovering. */
 bool store_has_responded(const struct store *s);

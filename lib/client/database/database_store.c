@@ -50,8 +50,8 @@ static enum store_result finish_with_notice(struct database_client *c, enum stor
 	if (result != STORE_DONE)
 		return result;
 	database_reply_recovery(&c->reply);
-	if (c->reply.recovery_ms > 0)
-		c->store.recovery_end_ms = c->answered_ms + c->reply.recovery_ms;
+	c->store.recovery_end_ms =
+		c->reply.recovery_ms == 0 ? 0 : c->answered_ms + c->reply.recovery_ms;
 	return database_client_finish(c, result, err);
 }
 

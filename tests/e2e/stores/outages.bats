@@ -99,3 +99,28 @@ survives_downtime()
 	any_store_start redis
 	survives_downtime redis_restart primary
 }
+
+# --- The first job after a restart or a failover.
+
+@test "outages: once waits out the recovery period, unless it is told not to wait" {
+	any_store_start redis
+	paxosctl failover-wait -t 60s 2s
+	redis_restart primary
+	run -0 --separate-stderr once -t 60s first -- echo ran
+	[ "$output" = ran ]
+
+	# The recovery period keeps the claim of a dead run, which bars the other slots.
+	run -137 once -t 60s --crash-at claimed --lost-after 2s --slot 1h night -- true
+	redis_restart primary
+	run -0 --separate-stderr once -t 60s --slot day night -- echo ran
+	[ "$output" = ran ]
+
+	paxosctl failover-wait -t 60s 1h
+	run -137 once -t 60s --crash-at claimed --lost-after 1h dead -- true
+	redis_restart primary
+	for key in dead new; do
+		run -69 once -t 60s --no-wait "$key" -- true
+		run -69 once -t 60s --wait 0 "$key" -- true
+	done
+	[ "$(once -t 60s --no-wait first -- echo ran)" = ran ]
+}

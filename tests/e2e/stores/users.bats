@@ -95,11 +95,12 @@ basics()
 	postgres_resume standby
 	postgres_promote standby
 
-	run -69 --separate-stderr once fresh -- touch ran
+	run -69 --separate-stderr once -n fresh -- touch ran
 	[[ $stderr = *'not run: '*failover*--wait ]]
 	run -69 once -w 0.1 fresh -- touch ran
-	once -w 2m fresh -- touch ran &
+	once fresh -- touch ran 2>fresh.err &
 	waiters+=($!)
+	wait_until 60 grep -q 'waiting for the store: .*failover' fresh.err
 	[ "$(dcount incr --id first --ttl 2h visits)" = 1 ]
 	paxosctl put --ttl 2h key value
 	echo >known.wake
@@ -147,8 +148,7 @@ check_forgotten_users()
 	run -0 --separate-stderr dcount next -t 60s invoice
 	[[ $output = 1 && $stderr = *'numbers may repeat'* ]]
 	wait_until 60 grep -q 'it has been restored' once.err
-	run -75 --separate-stderr once -t 60s job -- "${job[@]}"
-	[[ $stderr = *running* ]]
+	[[ $(once list -t 60s job) = *running* ]]
 	echo >wake
 	wait "$runner"
 	[ "$(once -t 60s job -- "${job[@]}")" = result ]
