@@ -124,9 +124,8 @@ static enum exit_code grant_lease(struct attempts *a)
 }
 
 /*
- * Repeat a claim that a failover has lost, so that no other call starts the command after the
- * recovery period. Only a lease for keys is granted during that period. Return STORE_REFUSED if the
- * key is no longer ours.
+ * Repeat a claim that has expired or that a failover has lost, so that no other call starts the
+ * command. Return STORE_REFUSED if the key is no longer ours.
  */
 static enum store_result restore_claim(struct attempts *a)
 {
@@ -136,7 +135,8 @@ static enum store_result restore_claim(struct attempts *a)
 	struct lease lease;
 	struct err err;
 
-	store_own_leases(s, STORE_KEYS);
+	/* A recovering store accepts no new key on the lease of a lock. */
+	store_own_leases(s, store_recovery_ms(s) > 0 ? STORE_KEYS : STORE_HOLDER);
 	result = lease_grant(&lease, s, a->lease.ttl_s, &err);
 	store_own_leases(s, STORE_NOBODY);
 	if (result == STORE_DONE)
@@ -146,8 +146,7 @@ static enum store_result restore_claim(struct attempts *a)
 	if (!is_ours)
 		return STORE_REFUSED; /* the new lease has no keys, and expires */
 	a->lease = lease;
-	log_warning("%s: a failover or restart of the store lost the claim on this run; "
-		    "it has been restored",
+	log_warning("%s: the store had dropped the claim on this run; it has been restored",
 		    a->target->name);
 	return STORE_DONE;
 }
@@ -159,12 +158,11 @@ static uint64_t renew_lease(void *arg)
 	struct err err;
 
 	crash_if_requested(a, CRASH_RUNNING);
-	/* The command continues if the lease is lost. Storing the result detects a takeover. */
+	/* The command continues if the claim is lost. Storing the result detects a takeover. */
 	if (a->is_claim_lost || a->lease.id == 0)
 		return UINT64_MAX;
 	result = lease_renew_if_due(&a->lease, &err);
-	if (result == STORE_REFUSED && store_recovery_ms(a->target->store) > 0) {
-		err_set(&err, 0, "the store is recovering from a failover or restart");
+	if (result == STORE_REFUSED) {
 		result = restore_claim(a);
 		if (result != STORE_DONE && result != STORE_REFUSED)
 			return RESTORE_AGAIN_MS;

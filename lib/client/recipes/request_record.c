@@ -406,13 +406,16 @@ enum store_result request_record_restore(struct request_record *r, const struct 
 					 bool *is_ours)
 {
 	struct expected expected = { .lease = lease->id };
+	/* A recovering store may have brought back the guard key of a request that has ended. */
+	bool checks_guard = r->guard_value.len == 0 && store_recovery_ms(r->store) == 0;
 	enum store_result result;
 
+	r->claim_lease = 0; /* the guard key has ended with that lease */
 	request_record_format(r, expected.line);
-	result = commit_claim(r, &expected, false, is_ours);
+	result = commit_claim(r, &expected, checks_guard, is_ours);
 	if (result == STORE_DONE && !*is_ours &&
 	    (adopt_own_claim(r, &expected) || adopt_after_failover(r)))
-		result = commit_claim(r, &expected, false, is_ours);
+		result = commit_claim(r, &expected, checks_guard, is_ours);
 	return result;
 }
 

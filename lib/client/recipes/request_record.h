@@ -127,9 +127,9 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours);
 
 /*
- * Repeat the claim under a new lease, after a failover has lost it. This works only during the
- * recovery period. On STORE_DONE, *is_ours is false if that period is over, or if another process
- * has changed the record since the failover.
+ * Repeat the claim under a new lease, after the old lease has ended. On STORE_DONE, *is_ours is
+ * false if another process has changed the record or created the guard key. A record that a
+ * failover has lost is restored only during the recovery period.
  */
 enum store_result request_record_restore(struct request_record *r, const struct lease *lease,
 					 bool *is_ours);

@@ -124,3 +124,43 @@ survives_downtime()
 	done
 	[ "$(once -t 60s --no-wait first -- echo ran)" = ran ]
 }
+
+# --- Holders that were away for longer than their TTL.
+
+has_crashed()
+{
+	[[ $(once list -t 60s "$1") == *crashed* ]]
+}
+
+# lapse_run OPTION... KEY: start the job, and stop its once until the run counts as crashed.
+lapse_run()
+{
+	once -t 60s --lost-after 1s "$@" -- "${job[@]}" 2>once.err 3>&- &
+	runner=$!
+	wait_until 60 test -e runs
+	kill -STOP "$runner"
+	wait_until 60 has_crashed "${*: -1}"
+}
+
+@test "outages: once reclaims a run, unless another call has taken its key or its slots" {
+	any_store_start redis
+	lapse_run --slot day free
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'has been restored' once.err
+	wait_until 60 sh -c 'once list -t 60s free | grep running'
+	finish_job "$runner"
+
+	lapse_run taken
+	[ "$(once -t 60s --on-crash 'ask:true' taken -- "${job[@]}")" = '' ]
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'claim on this run was lost' once.err
+	echo >wake
+	assert_job_status "$runner" 120
+	rm runs
+
+	lapse_run --slot day barred
+	run -137 once -t 60s --crash-at claimed --lost-after 60s --slot 1h barred -- true
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'claim on this run was lost' once.err
+	finish_job "$runner"
+}
