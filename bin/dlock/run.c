@@ -22,7 +22,7 @@
 struct run_config {
 	struct store_options store;
 	struct opt_texts also;
-	int is_try, mode, is_reentrant, stops_on_failure, leftovers;
+	int is_try, mode, is_reentrant, stops_on_failure, keeps_running, leftovers;
 	uint64_t wait_ms, grace_ms, delay_ms, least_ms, slots, busy_code;
 	uint64_t ttl_ms; /* 0: the default */
 	const char *on_lost, *command;
@@ -77,6 +77,10 @@ static const struct opt options[] = {
 	{ .name = "min-hold", .kind = OPT_DURATION, .argument = "TIME", .max = 86400000,
 	  .offset = offsetof(struct run_config, least_ms),
 	  .help = "minimum time to keep the lock" },
+	{ .name = "keep-running", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct run_config, keeps_running), .conflicts = "slots delay",
+	  .help = "let the command continue while the store is unreachable, even if another "
+	          "host may then take the lock" },
 	{ .name = "on-lost", .kind = OPT_TEXT, .argument = "COMMAND",
 	  .offset = offsetof(struct run_config, on_lost),
 	  .help = "shell command to run if the lock is lost" },
@@ -326,6 +330,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			   .wait_ms = c->is_try ? 0 : c->wait_ms,
 			   .grace_ms = c->grace_ms,
 			   .least_ms = c->least_ms,
+			   .keeps_running = c->keeps_running,
 			   .leftovers = c->leftovers,
 			   .argv = c->command == NULL ? operands.items + 1 : by_shell });
 	return exit_as_command(code);

@@ -45,6 +45,7 @@ complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew releas
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l leftovers -x -a 'wait leave kill' -d 'wait, leave or kill: how to treat processes that outlive the command (default: leave daemons, wait for others)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l delay -x -d 'extra time to keep the lock if this host fails to release it'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l min-hold -x -d 'minimum time to keep the lock'
+complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l keep-running -d 'let the command continue while the store is unreachable, even if another host may then take the lock'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l on-lost -x -d 'shell command to run if the lock is lost'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l reentrant -d 'do not acquire the lock if an enclosing dlock already holds it'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l status-fd -x -d 'write the outcome to this descriptor as JSON'

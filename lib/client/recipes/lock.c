@@ -28,6 +28,7 @@
 enum {
 	UNKNOWN_MAX = 5, /* consecutive lost responses */
 	AGAIN_MS = 100, /* retry delay after a failure */
+	RECLAIM_AGAIN_MS = 500,
 	/* A holder opens its watch only after this long, so short commands skip it. */
 	SETTLED_MS = 1000,
 	/* The intervals at which a client with several locks reads its queues. */
@@ -455,6 +456,46 @@ enum store_result lock_refresh(struct lock *l, struct err *err)
 	l->is_watch_over = true;
 	if (may_have_lapsed(l, l->lease.deadline_ms))
 		l->state = LOCK_ENDED;
+	return result;
+}
+
+/* Replace a lock whose lease has ended with a new one, unless another client is in the way. */
+static enum store_result enter_again(struct lock *l, struct err *err)
+{
+	struct lock_options options = l->options;
+	enum store_result result;
+	struct lock next;
+
+	options.is_try = true;
+	result = lock_enter(&next, l->store, &options, err);
+	if (result != STORE_DONE)
+		return result;
+	if (next.state != LOCK_HELD) {
+		(void)lock_leave(&next, NULL); /* on failure, the lease expires */
+		err_set(err, 0, "another process has taken it");
+		return STORE_DONE;
+	}
+	next.held_ms = l->held_ms;
+	lock_release(l);
+	*l = next;
+	return STORE_DONE;
+}
+
+enum store_result lock_reclaim(struct lock *l, struct err *err)
+{
+	struct lease lease;
+	enum store_result result = lease_adopt(&lease, l->store, l->lease.id, err);
+
+	if (result == STORE_DONE) {
+		l->lease = lease;
+		result = lock_refresh(l, err);
+		if (l->state == LOCK_ENDED && lease_left_ms(&lease) == 0)
+			result = STORE_UNAVAILABLE; /* the lease has lapsed again meanwhile */
+	} else if (result == STORE_REFUSED) {
+		result = enter_again(l, err);
+	}
+	if (result != STORE_DONE)
+		pause_for(l, RECLAIM_AGAIN_MS);
 	return result;
 }
 

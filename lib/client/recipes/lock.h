@@ -115,6 +115,15 @@ void lock_wait(struct lock *l, uint64_t timeout_ms, struct err *err);
 enum store_result lock_refresh(struct lock *l, struct err *err);
 
 /*
+ * Make one attempt to get the lock back for a holder in state LOCK_ENDED. If its lease has ended,
+ * the lock is taken under a new lease and token, provided that it is free. Not for LOCK_SLOTS.
+ *
+ * After STORE_DONE, a state other than LOCK_HELD means that the lock has been taken or broken.
+ * Any other result is returned after a short pause, and the call can be repeated.
+ */
+enum store_result lock_reclaim(struct lock *l, struct err *err);
+
+/*
  * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
  * released with the lock. If a failover loses the slot, the state becomes LOCK_ENDED.
  *

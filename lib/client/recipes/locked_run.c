@@ -53,6 +53,7 @@ struct run_context {
 	uint64_t slot; /* for LOCK_SLOTS */
 	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
 	bool is_cut; /* early termination has been requested */
+	bool is_unprotected; /* the command runs although the lock may have expired */
 	bool was_signaled; /* a signal has arrived since the command started */
 };
 
@@ -232,7 +233,8 @@ static void follow_lease(struct run_context *h)
 	grace_ms = h->options->grace_ms;
 	grace_ms = grace_ms > time_ms / GRACE_PART ? time_ms / GRACE_PART : grace_ms;
 	kill_ms = lease->deadline_ms - margin_ms;
-	supervisor_extend(h->supervisor, kill_ms - grace_ms, kill_ms);
+	if (!h->options->keeps_running)
+		supervisor_extend(h->supervisor, kill_ms - grace_ms, kill_ms);
 	(void)snprintf(line, sizeof(line), "%" PRIu64 "\n", kill_ms);
 	supervisor_write_line(h->supervisor, line);
 	h->kill_ms = kill_ms;
@@ -297,6 +299,21 @@ static void forward_signals(struct run_context *h)
 	}
 }
 
+/* Try to get a lapsed lock back. Return false if the store cannot tell yet whether it is taken. */
+static bool reclaim(struct run_context *h)
+{
+	const char *name = h->options->lock.name;
+
+	if (!h->is_unprotected)
+		log_warning("%s: cannot renew the lock; the command continues, but another process "
+			    "may take the lock",
+			    name);
+	h->is_unprotected = lock_reclaim(&h->lock, &h->result->err) != STORE_DONE;
+	if (h->lock.state == LOCK_HELD)
+		log_warning("%s: the lock is held again", name);
+	return !h->is_unprotected;
+}
+
 static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
@@ -317,7 +334,10 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 			continue;
 		}
 		h->result->err.text[0] = '\0'; /* clear any earlier, recovered error */
-		lock_wait(&h->lock, left_ms, &h->result->err);
+		if (!h->is_unprotected)
+			lock_wait(&h->lock, left_ms, &h->result->err);
+		if (h->lock.state == LOCK_ENDED && h->options->keeps_running && !reclaim(h))
+			continue;
 		if (h->lock.state == LOCK_HELD)
 			follow_lease(h);
 		else

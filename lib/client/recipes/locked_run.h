@@ -42,6 +42,7 @@ struct locked_run_options {
 	uint64_t wait_ms; /* limit on waiting for the lock and the store; see locked_run */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL; at most a quarter of the TTL on expiry */
 	uint64_t least_ms; /* minimum time to keep the lock, even if the command exits sooner */
+	bool keeps_running; /* see locked_run; not with LOCK_SLOTS or lock.delay_s */
 	int leftovers; /* index into locked_run_leftovers, or -1 for the default */
 	char *const *argv; /* the command and its arguments, terminated by NULL */
 };
@@ -84,6 +85,9 @@ struct locked_run_result {
  *
  * SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2, unless ignored, end the wait for the lock.
  * Once the command runs, they are passed to supervisor_signal.
+ *
+ * With keeps_running, the command has no deadline. It continues with a warning while the lock
+ * cannot be renewed, and is terminated only if the store then shows the lock as taken or broken.
  *
  * With lock.stops_on_failure, a run succeeds only if the command exits with status 0 under the
  * lock, and none of these signals has arrived.

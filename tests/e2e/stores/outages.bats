@@ -164,3 +164,61 @@ lapse_run()
 	wait_until 60 grep -q 'claim on this run was lost' once.err
 	finish_job "$runner"
 }
+
+# --- dlock --keep-running
+
+# keep_running NAME: start the job under this lock. The warning can take as long as the timeout.
+keep_running()
+{
+	dlock -t 2s -w 60s -T 1s --keep-running "$1" -- "${job[@]}" 2>dlock.err 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+}
+
+is_free()
+{
+	run dlock who -t 60s "$1"
+	[ "$status" = 1 ]
+}
+
+# lapse_lock NAME: start the job, and stop its dlock until the lock has expired.
+lapse_lock()
+{
+	keep_running "$1"
+	kill -STOP "$holder"
+	wait_until 60 is_free "$1"
+}
+
+@test "outages: with --keep-running, a command outlasts a restart of PostgreSQL" {
+	any_store_start postgres
+	dlock -t 60s first -- true # creating the store may take longer than the holder's timeout
+	keep_running restarted
+	postgres_shut_down
+	wait_until 60 grep -q 'the command continues' dlock.err
+	postgres_resume
+	wait_until 60 grep -q 'held again' dlock.err
+	wait_until 60 dlock who -t 60s restarted
+	finish_job "$holder"
+
+	keep_running down
+	postgres_shut_down
+	wait_until 60 grep -q 'the command continues' dlock.err
+	finish_job "$holder"
+}
+
+@test "outages: with --keep-running, dlock reclaims a free lock, and yields to a new holder" {
+	any_store_start redis
+	lapse_lock free
+	kill -CONT "$holder"
+	wait_until 60 grep -q 'held again' dlock.err
+	wait_until 60 dlock who -t 60s free
+	finish_job "$holder"
+
+	lapse_lock taken
+	dlock acquire -t 60s taken
+	kill -CONT "$holder"
+	assert_job_status "$holder" 121
+	grep -q 'another process has taken' dlock.err
+
+	run -121 dlock -t 60s -T 60s --keep-running broken -- dlock break -t 60s broken
+}
