@@ -1,0 +1,224 @@
+#!/usr/bin/env bats
+# Jobs that run during a restart of their database, or that are the first to start after it.
+# shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/any_store
+
+setup()
+{
+	setup_directory
+	mkfifo wake
+	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
+}
+
+teardown()
+{
+	end_jobs
+	any_store_stop
+}
+
+# finish_job PID: let the job end, and assert that it has succeeded and has run only once.
+finish_job()
+{
+	echo >wake
+	wait "$1"
+	[ "$(wc -l <runs)" = 1 ]
+	rm runs
+}
+
+# --- Downtime. Moving the deadlines before a restart has the effect of a long outage.
+
+pass_deadlines_postgres()
+{
+	postgres_sql 'UPDATE holdfast.leases SET deadline = now() WHERE is_lock;
+		UPDATE holdfast.head SET next_expiry = now()'
+}
+
+pass_deadlines_redis()
+{
+	local lease
+
+	for lease in $(redis_cli primary zrangebyscore '{holdfast}:locks' 1 +inf); do
+		redis_cli primary zadd '{holdfast}:deadlines' 1 "$lease"
+	done
+}
+
+# After the crash of one of its processes, PostgreSQL restarts without changing its start time.
+crash_checkpointer()
+{
+	local query="pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'" pid
+
+	pid=$(postgres_sql "SELECT $query")
+	kill -KILL "$pid"
+	wait_until 60 postgres_is_true "$pid <> $query"
+}
+
+# survives_downtime COMMAND...: a run is still running after this restart of the server.
+survives_downtime()
+{
+	local key=job$((++count)) runner
+
+	paxosctl failover-wait -t 60s 1h
+	once -t 60s --lost-after 1h "$key" -- "${job[@]}" 3>&- &
+	runner=$!
+	wait_until 60 test -e runs
+	"pass_deadlines_$any_store_kind"
+	"$@"
+	run -0 once list -t 60s "$key"
+	assert_output_has running
+	finish_job "$runner"
+}
+
+@test "outages: the downtime of PostgreSQL does not count against a lease" {
+	any_store_start postgres
+	survives_downtime postgres_restart
+	survives_downtime crash_checkpointer
+
+	# A holder that stays away for its TTL after the restart is gone, even for the first caller.
+	paxosctl failover-wait -t 60s 1s
+	postgres_expect ok grant 1 1 lock
+	postgres_restart
+	wait_until 60 postgres_is_true "now() > pg_postmaster_start_time() + '2 s'"
+	postgres_expect 'ok 0' renew 1
+
+	# A restart must not revive a lease that only a recovery period has kept.
+	paxosctl failover-wait -t 60s 1h
+	token=$(dlock acquire -t 60s -T 1h lapsed)
+	any_store_begin_recovery
+	pass_deadlines_postgres
+	postgres_restart
+	run -69 dlock renew -t 60s lapsed "$token"
+}
+
+@test "outages: the downtime of Redis does not count against a lease" {
+	any_store_start redis
+	survives_downtime redis_restart primary
+}
+
+# --- The first job after a restart or a failover.
+
+@test "outages: once waits out the recovery period, unless it is told not to wait" {
+	any_store_start redis
+	paxosctl failover-wait -t 60s 2s
+	redis_restart primary
+	run -0 --separate-stderr once -t 60s first -- echo ran
+	[ "$output" = ran ]
+
+	# The recovery period keeps the claim of a dead run, which bars the other slots.
+	run -137 once -t 60s --crash-at claimed --lost-after 2s --slot 1h night -- true
+	redis_restart primary
+	run -0 --separate-stderr once -t 60s --slot day night -- echo ran
+	[ "$output" = ran ]
+
+	paxosctl failover-wait -t 60s 1h
+	run -137 once -t 60s --crash-at claimed --lost-after 1h dead -- true
+	redis_restart primary
+	for key in dead new; do
+		run -69 once -t 60s --no-wait "$key" -- true
+		run -69 once -t 60s --wait 0 "$key" -- true
+	done
+	[ "$(once -t 60s --no-wait first -- echo ran)" = ran ]
+}
+
+# --- Holders that were away for longer than their TTL.
+
+has_crashed()
+{
+	[[ $(once list -t 60s "$1") == *crashed* ]]
+}
+
+# lapse_run OPTION... KEY: start the job, and stop its once until the run counts as crashed.
+lapse_run()
+{
+	once -t 60s --lost-after 1s "$@" -- "${job[@]}" 2>once.err 3>&- &
+	runner=$!
+	wait_until 60 test -e runs
+	kill -STOP "$runner"
+	wait_until 60 has_crashed "${*: -1}"
+}
+
+@test "outages: once reclaims a run, unless another call has taken its key or its slots" {
+	any_store_start redis
+	lapse_run --slot day free
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'has been restored' once.err
+	wait_until 60 sh -c 'once list -t 60s free | grep running'
+	finish_job "$runner"
+
+	lapse_run taken
+	[ "$(once -t 60s --on-crash 'ask:true' taken -- "${job[@]}")" = '' ]
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'claim on this run was lost' once.err
+	echo >wake
+	assert_job_status "$runner" 120
+	rm runs
+
+	lapse_run --slot day barred
+	run -137 once -t 60s --crash-at claimed --lost-after 60s --slot 1h barred -- true
+	kill -CONT "$runner"
+	wait_until 60 grep -q 'claim on this run was lost' once.err
+	finish_job "$runner"
+}
+
+# --- dlock --keep-running
+
+# keep_running NAME: start the job under this lock. The warning can take as long as the timeout.
+keep_running()
+{
+	dlock -t 2s -w 60s -T 1s --keep-running "$1" -- "${job[@]}" 2>dlock.err 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+}
+
+is_free()
+{
+	run dlock who -t 60s "$1"
+	[ "$status" = 1 ]
+}
+
+# lapse_lock NAME: start the job, and stop its dlock until the lock has expired.
+lapse_lock()
+{
+	keep_running "$1"
+	kill -STOP "$holder"
+	wait_until 60 is_free "$1"
+}
+
+@test "outages: with --keep-running, a command outlasts a restart of PostgreSQL" {
+	any_store_start postgres
+	dlock -t 60s first -- true # creating the store may take longer than the holder's timeout
+	keep_running restarted
+	postgres_shut_down
+	wait_until 60 grep -q 'the command continues' dlock.err
+	postgres_resume
+	wait_until 60 grep -q 'held again' dlock.err
+	wait_until 60 dlock who -t 60s restarted
+	finish_job "$holder"
+
+	keep_running down
+	postgres_shut_down
+	wait_until 60 grep -q 'the command continues' dlock.err
+	finish_job "$holder"
+}
+
+@test "outages: with --keep-running, dlock reclaims a free lock, and yields to a new holder" {
+	any_store_start redis
+	lapse_lock free
+	kill -CONT "$holder"
+	wait_until 60 grep -q 'held again' dlock.err
+	wait_until 60 dlock who -t 60s free
+	finish_job "$holder"
+
+	lapse_lock taken
+	dlock acquire -t 60s taken
+	kill -CONT "$holder"
+	assert_job_status "$holder" 121
+	grep -q 'another process has taken' dlock.err
+
+	run -121 dlock -t 60s -T 60s --keep-running broken -- dlock break -t 60s broken
+}
