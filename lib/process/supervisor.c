@@ -233,6 +233,11 @@ const char *supervisor_awaited_names(struct supervisor *l)
 	return has_news ? l->ends.page->awaited : NULL;
 }
 
+bool supervisor_has_failed(const struct supervisor *l)
+{
+	return l->ends.page->status != 0;
+}
+
 int supervisor_line_fd(const struct supervisor *l)
 {
 	return l->ends.command_line_fd;

@@ -112,6 +112,9 @@ void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal);
  */
 const char *supervisor_awaited_names(struct supervisor *l);
 
+/* After supervisor_awaited_names has returned names, return whether the command has failed. */
+bool supervisor_has_failed(const struct supervisor *l);
+
 /*
  * Return the number of a descriptor, open in the command, from which it can read the lines of
  * supervisor_write_line. It sees end-of-file after supervisor_close_line or supervisor_free.

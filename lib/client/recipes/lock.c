@@ -551,13 +551,13 @@ enum store_result lock_remove_marker(struct lock *l, struct err *err)
 	return STORE_REFUSED;
 }
 
-enum store_result lock_restore_marker(struct lock *l, struct err *err)
+enum store_result lock_confirm_marker(struct lock *l, struct err *err)
 {
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
 	struct kv_program p = { 0 };
 	enum store_result result;
 
-	if (l->marker_key.size == 0 || !store_has_failover_wait(l->store))
+	if (l->marker_key.size == 0)
 		return STORE_DONE;
 	add_marker_put(l, &value, &p);
 	result = run_with_retries(l, &p, l->options.ttl_s * 1000, err);

@@ -140,10 +140,11 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 enum store_result lock_remove_marker(struct lock *l, struct err *err);
 
 /*
- * Write this client's marker again, if it has one and a failover may have lost it. Call this after
- * a failure, in any state. An outage is waited out for one TTL.
+ * Write this client's marker again, if it has one. Other clients then see the failure even while
+ * this one holds its slot, and even if a failover has lost the marker. Call this in any state. An
+ * outage is waited out for one TTL.
  */
-enum store_result lock_restore_marker(struct lock *l, struct err *err);
+enum store_result lock_confirm_marker(struct lock *l, struct err *err);
 
 /*
  * Leave the lock held for time_s seconds without renewal, and free l's resources. Return

@@ -58,6 +58,7 @@ bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out)
 	for (size_t i = 0; i < FIELDS; i++)
 		if (!span_cut(&rest, '\t', &fields[i]))
 			return false;
+	out->is_confirmed = out->has_failed && item->version > 1;
 	out->host = fields[3];
 	out->command = fields[6];
 	if (num_parse(fields[0], LOCK_EXCLUSIVE, LOCK_SLOTS, &mode) < 0 ||
@@ -130,13 +131,13 @@ static void find_holders(struct lock_entry *entries, size_t count)
 	}
 }
 
-/* Remove the markers of holders that are still in the queue, and return the new count. */
+/* Remove the unconfirmed markers of holders that are still queued, and return the new count. */
 static size_t drop_running_markers(struct lock_entry *entries, size_t count)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < count; i++) {
-		bool is_running = entries[i].has_failed && kept > 0 &&
+		bool is_running = entries[i].has_failed && !entries[i].is_confirmed && kept > 0 &&
 				  entries[kept - 1].token == entries[i].token &&
 				  span_equal(entries[kept - 1].name, entries[i].name);
 

@@ -20,6 +20,7 @@
  * after success, so a marker without a queue entry is a failure. The release or expiry that frees
  * the slot thus records the failure in the same step. Markers sort after the queue, so one range
  * read returns both. Two ranges would need a transaction, which paxosd writes to its log.
+ * A holder that has failed but must keep its slot writes the marker again, which confirms it.
  *
  * An election instead uses etcd's keys, NAME/LEASE with the lease ID in hexadecimal, and values
  * chosen by its users. etcd clients and holdfast clients can therefore share one election.
@@ -62,6 +63,7 @@ struct lock_entry {
 	uint64_t pid, since_s; /* since_s: seconds since the epoch, by the clock of host */
 	bool is_holder; /* set only by lock_queue_read */
 	bool has_failed; /* a marker; lock_queue_read omits those of running holders */
+	bool is_confirmed; /* a marker that its holder has written again, after a failure */
 };
 
 /* The number of entries that precede an entry, indexed by enum lock_mode. */

@@ -314,6 +314,15 @@ static bool reclaim(struct run_context *h)
 	return !h->is_unprotected;
 }
 
+static void confirm_failure(struct run_context *h)
+{
+	struct err err;
+
+	if (lock_confirm_marker(&h->lock, &err) != STORE_DONE)
+		log_warning("%s: cannot confirm that the store has recorded the failure: %s",
+			    h->options->lock.name, err.text);
+}
+
 static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
@@ -327,7 +336,8 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 				    "%s; hint: use --leftovers leave to release the lock "
 				    "without waiting",
 				    h->options->lock.name, names);
-
+		if (names != NULL && supervisor_has_failed(h->supervisor))
+			confirm_failure(h);
 		forward_signals(h);
 		if (h->is_cut) {
 			(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
@@ -375,9 +385,8 @@ static void record_outcome(struct run_context *h)
 	struct err err;
 
 	result->has_halted = result->token != 0 && !has_succeeded;
-	if (result->has_halted && lock_restore_marker(&h->lock, &err) != STORE_DONE)
-		log_warning("%s: cannot confirm that the store has recorded the failure: %s", name,
-			    err.text);
+	if (result->has_halted && store_has_failover_wait(h->store)) /* it can lose writes */
+		confirm_failure(h);
 	if (!result->has_halted && lock_remove_marker(&h->lock, &err) != STORE_DONE)
 		log_warning(
 			"%s: cannot record the success, so this call may count as a failure: %s",

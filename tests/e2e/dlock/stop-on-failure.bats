@@ -83,6 +83,24 @@ each_failure()
 	on_each_store each_failure
 }
 
+fails_with_leftover()
+{
+	rm -f go
+	dlock -T 60s --slots 2 --stop-on-failure "$k" -- \
+		sh -c 'until [ -e go ]; do sleep 0.05; done & exit 7' 3>&- &
+	holder=$!
+	wait_until 60 states_are 'holds failed'
+	run -123 dlock --slots 2 --stop-on-failure "$k" -- true
+	touch go
+	assert_job_status "$holder" 7
+	states_are failed
+}
+
+# bats test_tags=slow
+@test "stop-on-failure: the lock halts without waiting for what a failed command has left" {
+	on_each_store fails_with_leftover
+}
+
 halted()
 {
 	local token
