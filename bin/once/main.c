@@ -36,9 +36,18 @@ static const struct opt_tool tool = {
 	.default_verb = "run",
 };
 
+/* Return whether the arguments are meant for a step, even if the verb is not in its place. */
+static bool mentions_step(char **argv)
+{
+	for (size_t i = 1; argv[i] != NULL && strcmp(argv[i], "--") != 0; i++)
+		if (strcmp(argv[i], step_verb.name) == 0)
+			return true;
+	return false;
+}
+
 int main(int argc, char **argv)
 {
-	bool is_step = argc > 1 && strcmp(argv[1], step_verb.name) == 0;
+	bool is_step = argc > 0 && mentions_step(argv);
 	int code = opt_main(&tool, argc, argv);
 
 	if (is_step && code == EXIT_USAGE)

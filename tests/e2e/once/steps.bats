@@ -152,6 +152,8 @@ life_of_a_runbook()
 @test "once: a script that ignores a usage error in a step has not succeeded" {
 	run -123 once r -- sh -c 'once step a --retires 2 -- true; once step b -- true'
 	assert_output_has 'has not succeeded'
+	run -123 once empty -- sh -c 'once step "" -- true; once step b -- true'
+	run -123 once early -- sh -c 'once --retries 2 step a -- true; once step b -- true'
 	once loop -- sh -c 'until once step a -- sh -c "exit \$((64 * (2 - ONCE_ATTEMPT)))"; do :; done'
 }
 
