@@ -27,6 +27,7 @@ enum {
 	LOST_AFTER_S = 15, /* the default of --lost-after */
 	GRANTS_MAX = 5, /* requests for a lease whose responses are lost */
 	RESTORE_AGAIN_MS = 1000,
+	RESULT_WAIT_MS = 300000, /* for the store to accept a result, without --wait or --no-wait */
 	RETRY_MS_MAX = 60000, /* the delay stops doubling here */
 	GRACE_MS_MAX = 5000,
 	GRACE_PART = 3, /* if once dies, its command must be gone before the lease expires */
@@ -108,7 +109,7 @@ static enum exit_code grant_lease(struct attempts *a)
 	struct store_info info;
 	struct err err;
 
-	if (a->in->waits_for_recovery)
+	if (a->in->has_default_wait)
 		store_wait_for_recovery(s);
 	result = grant(a, ttl_s, &err);
 	if (result != STORE_REFUSED || !store_has_failover_wait(s) ||
@@ -193,6 +194,16 @@ static uint64_t deadline_of(const struct run_config *c)
 	return c->limit_ms == 0 ? UINT64_MAX : clock_now_ms() + c->limit_ms;
 }
 
+/* The result gets a full wait of its own. A signal limits one that the user has not chosen. */
+static uint64_t result_wait_ms(const struct attempts *a, uint64_t grace_ms)
+{
+	const struct invocation *in = a->in;
+
+	if (a->result.end_signal != 0 && (in->has_default_wait || in->wait_ms == UINT64_MAX))
+		return grace_ms;
+	return in->has_default_wait ? RESULT_WAIT_MS : in->wait_ms;
+}
+
 /* Run argv, and set a->result and the record's output. Return EXIT_YES if it was started. */
 static enum exit_code run_command(struct attempts *a, char *const *argv, struct input_replay *input,
 				  int out_fd)
@@ -228,10 +239,7 @@ static enum exit_code run_command(struct attempts *a, char *const *argv, struct 
 	buf_init(run.err, in->config->output_max);
 	store_set_wait(t->store, 0);
 	error = recorded_run(&run, &a->result, &err);
-	/* The result gets a full wait of its own, which a signal limits. */
-	store_set_wait(t->store, a->result.end_signal != 0 && in->wait_ms == UINT64_MAX
-					 ? run.grace_ms
-					 : in->wait_ms);
+	store_set_wait(t->store, result_wait_ms(a, run.grace_ms));
 	if (error < 0) {
 		log_error("cannot run %s: %s", argv[0], err.text);
 		return error == -ENOSYS ? EXIT_UNAVAILABLE : exit_not_run(error);

@@ -211,7 +211,7 @@ static enum exit_code wait_for_change(struct invocation *in, struct waiter *w)
 
 	/* A recovering store keeps the claims of dead runs too. */
 	if (passed_ms >= limit_ms && !is_manual && store_recovery_ms(t->store) > 0) {
-		if (!in->waits_for_recovery)
+		if (!in->has_default_wait)
 			return store_report(store_check_recovery(t->store, &t->record.why),
 					    &t->record.why);
 		left_ms = store_recovery_ms(t->store);

@@ -32,7 +32,7 @@ struct invocation {
 	uint64_t print; /* fingerprint of the command; never 0, which stands for any command */
 	uint64_t kept_ms; /* 0: forever */
 	uint64_t wait_ms; /* UINT64_MAX: no limit */
-	bool waits_for_recovery; /* wait out the store's recovery period, whatever wait_ms is */
+	bool has_default_wait; /* no option was given: wait for a recovery, and to store a result */
 	bool is_quiet;
 	/* The outcome, for --status-fd. */
 	const char *result_name; /* NULL until there is one */

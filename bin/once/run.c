@@ -71,7 +71,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 				 .print = fingerprint(operands.items + 1, c->match),
 				 .kept_ms = c->kept_ms,
 				 .wait_ms = has_wait ? c->wait_ms : 0,
-				 .waits_for_recovery = !has_wait && !c->never_waits,
+				 .has_default_wait = !has_wait && !c->never_waits,
 				 .is_quiet = c->is_quiet };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	const char *key = operands.items[0];
@@ -154,7 +154,8 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	enum exit_code code = step_child_join(&step);
 
 	if (code == EXIT_YES)
-		code = step_child_report(&step, name, in.print, false);
+		code = step_child_report(&step, name[0] == '\0' ? "without a name" : name, in.print,
+					 false);
 	if (code == EXIT_YES)
 		code = check_step(given, operands) ? run_in_context(&in, name, out) : EXIT_USAGE;
 	if (code == EXIT_YES)

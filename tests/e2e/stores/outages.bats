@@ -100,6 +100,20 @@ survives_downtime()
 	survives_downtime redis_restart primary
 }
 
+@test "outages: a result is stored even if the command ends while the server is down" {
+	any_store_start postgres
+	once -t 5s --lost-after 60s key -- "${job[@]}" >result 3>&- &
+	runner=$!
+	wait_until 60 test -e runs
+	postgres_shut_down
+	echo >wake
+	wait_until 60 test -s result
+	run -69 once -w 7s other -- true # the outage lasts longer than the timeout
+	postgres_resume
+	wait "$runner"
+	[ "$(once status -t 60s key | cut -f 2)" = done ]
+}
+
 # --- The first job after a restart or a failover.
 
 @test "outages: once waits out the recovery period, unless it is told not to wait" {
