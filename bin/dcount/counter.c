@@ -157,6 +157,6 @@ enum exit_code counter_delete(struct store *s, const char *name)
 	buf_release(&call);
 	buf_release(&call_end);
 	if (result != STORE_DONE)
-		return store_report(result, &err);
+		return store_report(lost > 0 ? STORE_UNKNOWN : result, &err);
 	return is_there ? EXIT_YES : EXIT_NO;
 }

@@ -2,10 +2,15 @@
  * A statement that takes too long is never canceled. Canceling a commit that waits for a
  * synchronous standby makes it succeed without the standby. The driver closes the connection
  * instead, and the outcome is unknown.
+ *
+ * The server does not notice a closed connection while a session waits. Every transaction therefore
+ * limits its waits for locks, so that it ends before its client gives up. A transaction that writes
+ * holds a lock until its commit ends, so only one at a time can be left waiting for a standby.
  */
 #include "client/postgres/postgres_driver.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -38,8 +43,9 @@
 	"pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)) " \
 	"FROM pg_catalog.pg_control_system()" IF_WRITABLE_SQL
 
-/* This lasts only until the end of the transaction. */
+/* These last only until the end of the transaction. */
 #define ISOLATION_SQL "SET transaction_isolation = 'read committed'"
+#define LOCK_TIMEOUT_SQL "SELECT pg_catalog.set_config('lock_timeout', '%" PRIu64 "', true);"
 
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
@@ -47,6 +53,8 @@
 enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
+	STATEMENT_BYTES = 100,
+	LOCK_WAIT_MAX_MS = 2000, /* limits how long a session outlasts a client that is killed */
 	PROBE_MS = 2000, /* the longest wait for a probe, unless the URL has connect_timeout */
 	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
@@ -176,9 +184,7 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 	if (r == -EINTR)
 		err_set(err, 0, "interrupted");
 	else
-		err_set(err, 0,
-			"timed out waiting for the reply; hint: the server may be overloaded, or "
-			"waiting for a synchronous standby that is down");
+		err_set(err, 0, "timed out waiting for the reply; hint: " POSTGRES_HINT_STALLED);
 	return DATABASE_INTERRUPTED;
 }
 
@@ -200,24 +206,40 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 }
 
 /*
+ * Return the lock_timeout for a call, which is never 0. Locking a row can take two waits, and a
+ * third of the time is left for the reply.
+ */
+static uint64_t lock_timeout_ms(const struct database_call *call)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t share_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / 3 : 0;
+
+	return share_ms < LOCK_WAIT_MAX_MS ? share_ms + 1 : LOCK_WAIT_MAX_MS;
+}
+
+/*
  * Queue the statements that precede every call of a function of the store, in the same round trip.
  * Above READ COMMITTED, a write fails whenever it has waited for another, so a busy store would
  * starve it. The level is then lowered.
  */
-static bool start_pipeline(struct postgres_driver *p)
+static bool start_pipeline(struct postgres_driver *p, const struct database_call *call)
 {
 	PGconn *db = p->connection.db;
+	char limit[STATEMENT_BYTES];
 
+	(void)snprintf(limit, sizeof(limit), LOCK_TIMEOUT_SQL, lock_timeout_ms(call));
 	if (!pq->PQenterPipelineMode(db))
 		return false;
 	if (p->sets_isolation &&
 	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
 		return false;
-	return pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
+	return pq->PQsendQueryParams(db, limit, 0, NULL, NULL, NULL, NULL, 0) &&
+	       pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
 }
 
 /* Pass a request to libpq. */
-static bool start_request(struct postgres_driver *p, struct span array)
+static bool start_request(struct postgres_driver *p, const struct database_call *call,
+			  struct span array)
 {
 	static const Oid type = POSTGRES_ARRAY_OID;
 	static const int format = BINARY_FORMAT;
@@ -225,7 +247,7 @@ static bool start_request(struct postgres_driver *p, struct span array)
 	int size = (int)array.len;
 	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
-	if (!start_pipeline(p))
+	if (!start_pipeline(p, call))
 		return false;
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))
@@ -244,7 +266,7 @@ static enum database_outcome send_request(struct postgres_driver *p,
 		return outcome;
 	postgres_array_encode(call->request, &array);
 	assert(buf_error(&array) == 0); /* the backend limits requests to far less */
-	is_sent = start_request(p, buf_span(&array));
+	is_sent = start_request(p, call, buf_span(&array));
 	buf_release(&array);
 	if (!is_sent)
 		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
@@ -276,7 +298,7 @@ static enum database_outcome create_store(struct postgres_driver *p,
 	struct buf script = BUF_INIT(DATABASE_REPLY_BYTES);
 	enum database_outcome outcome;
 
-	buf_add_str(&script, CREATION_LOCK_SQL);
+	buf_addf(&script, LOCK_TIMEOUT_SQL CREATION_LOCK_SQL, lock_timeout_ms(call));
 	buf_add_str(&script, postgres_schema_sql);
 	clear_result(p);
 	if (pq->PQsendQuery(p->connection.db, script.data))
@@ -346,7 +368,7 @@ static bool report_primary(struct postgres_driver *p, const struct probe *found,
 	const char *const values[] = { found->server, found->value };
 
 	clear_result(p);
-	if (start_pipeline(p) &&
+	if (start_pipeline(p, call) &&
 	    pq->PQsendQueryParams(p->connection.db, SUPERSEDE_SQL, 2, NULL, values, NULL, NULL,
 				  0) &&
 	    pq->PQpipelineSync(p->connection.db))

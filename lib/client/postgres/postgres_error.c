@@ -50,7 +50,7 @@ static const struct rule rules[] = {
 	{ "53", NULL, DATABASE_BUSY, NULL }, /* insufficient resources */
 	{ "40003", NULL, DATABASE_INTERRUPTED, NULL }, /* statement completion unknown */
 	{ "40", NULL, DATABASE_BUSY, NULL }, /* serialization failure or deadlock */
-	{ "55P03", NULL, DATABASE_BUSY, NULL }, /* lock_timeout */
+	{ "55P03", NULL, DATABASE_BUSY, POSTGRES_HINT_STALLED }, /* lock_timeout */
 	{ "57", NULL, DATABASE_BUSY, NULL }, /* statement_timeout, start-up or shutdown */
 	{ "54", NULL, DATABASE_REFUSED, NULL }, /* program limit exceeded */
 	{ NULL, "no password supplied", DATABASE_DENIED, HINT_PASSWORD },

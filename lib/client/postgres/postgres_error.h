@@ -9,6 +9,9 @@
 #include "base/err.h"
 #include "client/database/driver.h"
 
+#define POSTGRES_HINT_STALLED \
+	"the server may be overloaded, or waiting for a synchronous standby that is down"
+
 /*
  * Describe a failed connection attempt in err, and return its outcome. message is the verbose error
  * message of libpq, which has a line for each server that was tried.
