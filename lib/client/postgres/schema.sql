@@ -18,10 +18,10 @@
 -- Clients call only holdfast.supersede and holdfast.request_v1. docs/PROTOCOLS.md in the holdfast
 -- source describes the requests and replies. Error numbers are those of enum kv_error.
 --
--- Writes are serialized by locking the single row of holdfast.head. Reads take no lock: they run in
--- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few
--- requests, and PL/pgSQL compiles a function and plans a statement on first use, so rare cases have
--- their own functions.
+-- Writes are serialized by locking the single row of holdfast.head. Reads normally take no lock:
+-- they run in STABLE functions, whose queries all see the same snapshot. Most sessions make only a
+-- few requests, and PL/pgSQL compiles a function and plans a statement on first use, so rare cases
+-- have their own functions.
 
 BEGIN;
 SET LOCAL search_path = pg_catalog, pg_temp;
@@ -1135,11 +1135,16 @@ BEGIN
 END $$;
 
 -- Answer a request from one snapshot. Return null if the request or the upkeep must write.
+--
+-- A commit becomes visible without its synchronous standby if its session is terminated. So on a
+-- server with such a standby, a client learns of a new revision only from a request that writes,
+-- because that commit waits for all earlier ones. A poll without events reveals no revision.
 CREATE FUNCTION holdfast.serve_unlocked(request bytea[]) RETURNS bytea[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
     clock timestamptz := clock_timestamp();
     h holdfast.head;
+    answer bytea[];
 BEGIN
     SELECT * INTO STRICT h FROM holdfast.head;
     IF NOT holdfast.is_current(h, request[1]) THEN
@@ -1156,8 +1161,17 @@ BEGIN
             RETURN NULL;
         END IF;
     END IF;
-    RETURN holdfast.reply(h, request[2], holdfast.read(h, request[2], request[3:], clock, NULL),
-                          clock);
+    IF current_setting('synchronous_standby_names') = ''
+       OR holdfast.number(request[1]) = h.revision THEN
+        RETURN holdfast.reply(h, request[2], holdfast.read(h, request[2], request[3:], clock, NULL),
+                              clock);
+    ELSIF request[2] = 'watch' THEN
+        answer := holdfast.watch(h, request[3:], NULL);
+        IF answer[4] = '0' AND holdfast.number(answer[2]) > h.revision THEN
+            RETURN array_cat(ARRAY[answer[1], request[1]], answer[2:]);
+        END IF;
+    END IF;
+    RETURN NULL;
 END $$;
 
 -- Run any verb while head is locked.

@@ -88,3 +88,53 @@ assert_no_session_is_left()
 	run_tool hold_clock_until waiting dcount del -t 500ms visits
 	assert_status 120
 }
+
+# Stop the standby after a call has read the store, and terminate the session of its commit.
+# The write is then visible on the primary alone.
+lose_write_of()
+{
+	postgres_sql "BEGIN; LOCK holdfast.changes IN SHARE MODE; PREPARE TRANSACTION 'gate'"
+	"$@" >answer 3>&- &
+	caller=$!
+	wait_until 60 postgres_is_true "count(*) > 0 FROM pg_locks
+		WHERE relation = 'holdfast.changes'::regclass AND NOT granted"
+	postgres_shut_down standby
+	postgres_sql "ROLLBACK PREPARED 'gate'"
+	await_commit
+	postgres_sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+		WHERE wait_event = 'SyncRep'"
+	wait_until 60 postgres_is_true "bool_or(value LIKE '2 %') FROM holdfast.keys"
+}
+
+@test "postgres standby: a write that only the primary has is reported to no client" {
+	dcount next -t 60s invoice
+	lose_write_of dcount next -t 600s --id order invoice
+	run_tool dcount next -t 500ms --id order invoice
+	assert_status 69
+	run_tool dcount get -t 500ms invoice
+	assert_status 69
+	run_tool paxosctl health -t 500ms
+	assert_status 69
+	await_commit
+	[ ! -s answer ]
+
+	postgres_resume standby
+	wait "$caller"
+	assert_file_is answer 2
+	[ "$(dcount next -t 60s --id order invoice)" = 2 ]
+}
+
+@test "postgres standby: a poll that finds no event does not wait for the standby" {
+	paxosctl put -t 60s key value
+	first=$(postgres_sql 'SELECT revision FROM holdfast.head')
+	last=$(paxosctl put -t 60s other value)
+	export PGOPTIONS='-c default_transaction_read_only=on'
+	SEEN=$last postgres_expect 'ok * key value *' run range key '' 0 0 0 0 '' 0 0 0 0
+	postgres_expect "ok $((last + 1)) 0 0" watch key '' "$last" '' '' '' 0
+
+	# The client must not take the last revision for a confirmed one.
+	postgres_is_true "(holdfast.request_v1('{$first,watch,key,\"\",$last,\"\",\"\",\"\",0}'))[2]
+		= '$first'"
+	run postgres_request watch key '' "$first" '' '' '' 0
+	assert_output_has 'read-only transaction'
+}
