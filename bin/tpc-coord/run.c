@@ -80,6 +80,7 @@ struct run_context {
 	struct arena arena;
 	uint64_t plan_hash;
 	char gid[BRANCH_GID_BYTES + 1];
+	const char *store; /* --store, or NULL if a dry run would have to create it */
 	const char *name; /* the name to claim: --gid, or NULL if there is none or in a dry run */
 	uint64_t retry_count;
 	bool has_recovered; /* an earlier attempt's retryable abort has been finished */
@@ -372,7 +373,7 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 		return code;
 	if (known != NULL && !known->is_released)
 		return report_known(ctx, known, known_id, out);
-	code = store_query_check_durable(ctx->config->store, ctx->config->tls);
+	code = store_query_check_durable(ctx->store, ctx->config->tls);
 	if (code == EXIT_YES)
 		code = start(ctx);
 	return code == EXIT_YES ? await_outcome(ctx, out) : code;
@@ -433,6 +434,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		code = load_plan(&ctx, operands.items[0]);
 	if (code == EXIT_YES && tls_options_is_specified(session.tls))
 		code = store_query_check(session.store, session.tls);
+	if (code == EXIT_YES && ctx.config->is_dry_run &&
+	    store_query_is_missing(session.store, session.tls)) {
+		log_warning("the store does not exist yet, so the dry run uses only the log");
+		session.store = NULL;
+	}
+	ctx.store = session.store;
 	if (code == EXIT_YES)
 		code = run_attempts(&ctx, &session, out);
 	diagnostics_release(&ctx.diagnostics);

@@ -65,6 +65,19 @@ enum exit_code store_query_check_durable(const char *url, struct tls_options tls
 	return EXIT_UNAVAILABLE;
 }
 
+bool store_query_is_missing(const char *url, struct tls_options tls)
+{
+	struct store_info info;
+	struct err err;
+	struct store *store =
+		url == NULL || store_url_is_cluster(url) ? NULL : open_store(url, tls, &err);
+	bool is_missing = store != NULL && store_inspect(store, &info, &err) == STORE_DONE &&
+			  info.revision == 0;
+
+	store_free(store);
+	return is_missing;
+}
+
 /* --- The outcome of a name. */
 
 /* Wait for the transaction to end, up to timeout_ms. Abort it if its coordinator is overdue. */

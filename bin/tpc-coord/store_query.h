@@ -22,6 +22,9 @@ enum exit_code store_query_check(const char *url, struct tls_options tls);
  */
 enum exit_code store_query_check_durable(const char *url, struct tls_options tls);
 
+/* Return whether the server of a store (NULL: none) reports that the store does not exist yet. */
+bool store_query_is_missing(const char *url, struct tls_options tls);
+
 /* Return false, and log an error, if both --store and --log are given. Either may be NULL. */
 bool store_query_check_source(const char *url, const char *log);
 

@@ -181,7 +181,7 @@ enum {
 
 struct store_info {
 	char product[STORE_PRODUCT_BYTES]; /* name and version, such as "PostgreSQL 15.4" */
-	uint64_t revision;
+	uint64_t revision; /* 0: the first write will create the store; its risks are unknown */
 	bool can_lose_writes; /* a crash or failover can lose an acknowledged write */
 	uint64_t failover_wait_s; /* 0: the store needs no recovery period */
 	uint64_t recovery_ms; /* time left in the current recovery period */

@@ -27,7 +27,7 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 	struct side_size later;
 	enum exit_code code;
 
-	if (c->to.store == NULL || to_revision < c->start.revision)
+	if (to_revision == 0 || to_revision < c->start.revision) /* 0: it does not exist yet */
 		return EXIT_YES;
 	code = side_measure(&c->from, &later);
 	if (code != EXIT_YES || to_revision > later.revision)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/backoff.h"
+#include "client/database/database_empty.h"
 #include "os/clock.h"
 #include "os/random.h"
 
@@ -123,6 +124,23 @@ static void reserve_time_for_retry(const struct database_client *c, struct datab
 		call->deadline_ms = halfway_ms(c);
 }
 
+/* Call the driver. A store that does not exist is created only if the request changes it. */
+static enum database_outcome call_driver(struct database_client *c, struct database_call *call,
+					 struct database_fields *reply_out, struct err *err)
+{
+	enum database_outcome outcome = c->driver->ops->call(c->driver, call, reply_out, err);
+
+	if (outcome != DATABASE_MISSING)
+		return outcome;
+	if (database_empty_answer(call->request.items, call->request.count, &c->empty_reply)) {
+		*reply_out =
+			(struct database_fields){ c->empty_reply.fields, c->empty_reply.count };
+		return DATABASE_ANSWERED;
+	}
+	call->may_create = true;
+	return c->driver->ops->call(c->driver, call, reply_out, err);
+}
+
 static enum database_outcome attempt(struct database_client *c, struct database_fields *reply_out,
 				     struct err *err)
 {
@@ -138,7 +156,7 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 	}
 	if (is_connected(c))
 		reserve_time_for_retry(c, &call);
-	outcome = c->driver->ops->call(c->driver, &call, reply_out, err);
+	outcome = call_driver(c, &call, reply_out, err);
 	if (outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE)
 		database_client_disconnect(c);
 	if (outcome == DATABASE_BUSY ||

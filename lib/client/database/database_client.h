@@ -37,6 +37,7 @@ struct database_client {
 	uint64_t deadline_ms; /* for the request; may be lowered before it is sent */
 	enum database_effect effect;
 	struct database_reply reply; /* zeroed if none arrived */
+	struct database_request empty_reply; /* the fields of a reply from database_empty_answer */
 	bool is_outage; /* the request failed for a reason that may pass */
 	uint64_t refusals; /* consecutive attempts that found the server busy */
 	pid_t pid; /* the process that the connection belongs to */

@@ -40,10 +40,15 @@ static void append(struct database_request *r, struct span field)
 	r->fields[r->count++] = field;
 }
 
-void database_request_begin(struct database_request *r, uint64_t seen, const char *verb)
+void database_request_clear(struct database_request *r)
 {
 	arena_reset(&r->arena);
 	r->count = 0;
+}
+
+void database_request_begin(struct database_request *r, uint64_t seen, const char *verb)
+{
+	database_request_clear(r);
 	database_request_add_number(r, seen);
 	database_request_add(r, span_str(verb));
 }

@@ -23,6 +23,9 @@ struct database_request {
 	struct arena arena; /* private */
 };
 
+/* Remove all fields. */
+void database_request_clear(struct database_request *r);
+
 /* Discard the previous request, and start one with the highest revision seen and a verb. */
 void database_request_begin(struct database_request *r, uint64_t seen, const char *verb);
 

@@ -241,6 +241,7 @@ static void free_store(struct store *s)
 	database_client_disconnect(c);
 	c->driver->ops->end(c->driver);
 	database_request_release(&c->request);
+	database_request_release(&c->empty_reply);
 	mem_free(c);
 }
 

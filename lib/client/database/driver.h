@@ -34,6 +34,7 @@ struct database_call {
 	struct database_fields request;
 	uint64_t deadline_ms; /* by clock_now_ms; it also limits connecting */
 	int wake_fd; /* stop waiting when this is readable; -1: none */
+	bool may_create; /* create the store instead of returning DATABASE_MISSING */
 };
 
 /* Only after DATABASE_ANSWERED and DATABASE_INTERRUPTED may the request have had an effect. */
@@ -42,6 +43,7 @@ enum database_outcome {
 	DATABASE_INTERRUPTED, /* the request was sent, but no valid reply arrived */
 	DATABASE_UNREACHABLE, /* no primary server was reached; worth retrying */
 	DATABASE_BUSY, /* the server responded that it cannot serve now; worth retrying */
+	DATABASE_MISSING, /* the store does not exist yet */
 	DATABASE_UNUSABLE, /* retrying cannot help, as with a missing database or library */
 	DATABASE_DENIED, /* authentication or authorization failed */
 	DATABASE_FULL, /* the server is out of disk space or memory */

@@ -24,6 +24,7 @@
 #include "client/postgres/postgres_error.h"
 #include "client/postgres/postgres_trust.h"
 #include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -276,12 +277,6 @@ static enum database_outcome send_request(struct postgres_driver *p,
 
 /* --- Creating the store. */
 
-/* Return whether the last statement failed because the schema or the function does not exist. */
-static bool is_store_missing(const struct postgres_driver *p)
-{
-	return has_sqlstate(p, "3F000") || has_sqlstate(p, "42883");
-}
-
 /* Return whether the last statement failed because a schema, table or catalog row exists. */
 static bool is_duplicate(const struct postgres_driver *p)
 {
@@ -307,8 +302,13 @@ static enum database_outcome create_store(struct postgres_driver *p,
 		outcome = postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db),
 						      true, err);
 	buf_release(&script);
-	if (outcome == DATABASE_ANSWERED)
+	if (outcome == DATABASE_ANSWERED) {
+		log_warning(
+			"store %s: created the schema holdfast, with the tables and functions of "
+			"a new, empty store",
+			p->name);
 		return outcome;
+	}
 	postgres_connection_close(&p->connection, false); /* ends the failed transaction */
 	if (is_duplicate(p))
 		return DATABASE_ANSWERED;
@@ -472,12 +472,10 @@ static enum database_outcome call_server(struct database_driver *d,
 	struct postgres_driver *p = (struct postgres_driver *)d;
 	enum database_outcome outcome = send_request(p, call, err);
 
-	if (outcome == DATABASE_UNUSABLE && is_store_missing(p)) {
+	if (outcome == DATABASE_MISSING && call->may_create) {
 		outcome = create_store(p, call, err);
 		if (outcome == DATABASE_ANSWERED)
 			outcome = send_request(p, call, err);
-		if (outcome == DATABASE_UNUSABLE && is_store_missing(p))
-			err_wrap(err, 0, "the schema holdfast is not a store of this version");
 	}
 	if (outcome == DATABASE_BUSY && has_sqlstate(p, "40001") && !p->sets_isolation) {
 		p->sets_isolation = true;

@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "client/database/driver.h"
 
-/* The text of schema.sql, which creates a store. The driver runs it if there is no store yet. */
+/* The text of schema.sql, which creates a store. The driver runs it for the first write. */
 extern const char postgres_schema_sql[];
 
 /*

@@ -22,6 +22,8 @@ enum {
 #define HINT_CONNECTIONS "raise the limit on connections, or connect through PgBouncer"
 #define HINT_TLS "check the URL's parameters sslrootcert, sslcert and sslkey"
 #define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
+#define HINT_PUBLICATION \
+	"use another database for the store, or a publication that lists its tables"
 #define HINT_SUPERSEDED \
 	"shut it down; to use it anyway, stop the other server and run " \
 	"'UPDATE holdfast.head SET superseded_by = NULL' here"
@@ -41,6 +43,9 @@ static const struct rule rules[] = {
 	  "an administrator can create the store and grant access to it; see 'paxosctl schema'" },
 	{ "HF101", NULL, DATABASE_DENIED, NULL }, /* the message has a hint */
 	{ "HF102", NULL, DATABASE_DENIED, "drop or rename the schema, or use another database" },
+	{ "HF103", NULL, DATABASE_DENIED, HINT_PUBLICATION },
+	{ "3F000", NULL, DATABASE_MISSING, NULL },
+	{ "42883", NULL, DATABASE_UNUSABLE, "the schema holdfast is not a store of this version" },
 	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
 	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },
 	{ "HF002", NULL, DATABASE_UNREACHABLE, HINT_SUPERSEDED },

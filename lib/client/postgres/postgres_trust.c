@@ -14,11 +14,11 @@
 const char postgres_trust_sql[] =
 	"DO $$ DECLARE n record; other pg_catalog.text; owns pg_catalog.bool; BEGIN "
 	"other := pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true); "
-	"SELECT nspowner, nspacl INTO n FROM pg_namespace WHERE nspname = 'holdfast'; "
+	"SELECT oid, nspowner, nspacl INTO n FROM pg_namespace WHERE nspname = 'holdfast'; "
 	"IF NOT FOUND THEN "
 	"RAISE invalid_schema_name USING MESSAGE = 'the schema holdfast does not exist'; "
 	"END IF; "
-	"IF n.nspacl IS NULL AND pg_get_userbyid(n.nspowner) = current_user THEN RETURN; END IF; "
+	"IF n.nspacl IS NOT NULL OR pg_get_userbyid(n.nspowner) <> current_user THEN "
 	"SELECT CASE id WHEN 0 THEN 'PUBLIC' ELSE id::regrole::text END, id = n.nspowner "
 	"INTO other, owns "
 	"FROM (SELECT n.nspowner UNION ALL "
@@ -37,4 +37,10 @@ const char postgres_trust_sql[] =
 	"CASE WHEN owns THEN format('ALTER SCHEMA holdfast OWNER TO %s', "
 	"(SELECT datdba::regrole FROM pg_database WHERE datname = current_database())) "
 	"ELSE format('REVOKE CREATE ON SCHEMA holdfast FROM %s', other) END); "
-	"END IF; END $$";
+	"END IF; END IF; "
+	"IF to_regclass('holdfast.head') IS NULL THEN "
+	"PERFORM FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = n.oid "
+	"AND deptype = 'n' LIMIT 1; "
+	"IF NOT FOUND THEN "
+	"RAISE invalid_schema_name USING MESSAGE = 'the schema holdfast is empty'; "
+	"END IF; END IF; END $$";

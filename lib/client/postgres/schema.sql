@@ -1,7 +1,7 @@
 -- The tables and functions of a holdfast store, for PostgreSQL 13 or later.
 --
--- The first client runs this script. Its role needs the CREATE privilege on the database, or on an
--- empty schema that an administrator has created:
+-- The first client that writes runs this script. Its role needs the CREATE privilege on the
+-- database, or on an empty schema that an administrator has created:
 --
 --     CREATE SCHEMA holdfast AUTHORIZATION app;
 --
@@ -28,8 +28,14 @@ SET LOCAL search_path = pg_catalog, pg_temp;
 
 -- CREATE SCHEMA IF NOT EXISTS needs the CREATE privilege even if the schema exists.
 DO $$
+DECLARE
+    publication name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
 BEGIN
-    IF to_regnamespace('holdfast') IS NULL THEN
+    IF publication IS NOT NULL THEN
+        RAISE SQLSTATE 'HF103' USING MESSAGE = format(
+            'the publication %I is FOR ALL TABLES, so new tables would stop its subscribers',
+            publication);
+    ELSIF to_regnamespace('holdfast') IS NULL THEN
         CREATE SCHEMA holdfast;
     ELSIF EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass
                   AND refobjid = to_regnamespace('holdfast') AND deptype = 'n')
@@ -114,6 +120,17 @@ ALTER TABLE holdfast.leases SET (autovacuum_vacuum_scale_factor = 0,
 ALTER TABLE holdfast.head REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.keys REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.changes REPLICA IDENTITY FULL;
+
+-- pg_dump fails if it cannot read a table, so let the owner of the database read these.
+DO $$
+DECLARE
+    owner regrole := (SELECT datdba FROM pg_database WHERE datname = current_database());
+BEGIN
+    IF NOT pg_has_role(owner, current_user, 'USAGE') THEN
+        EXECUTE format('GRANT USAGE ON SCHEMA holdfast TO %s', owner);
+        EXECUTE format('GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO %s', owner);
+    END IF;
+END $$;
 
 ---- Fields and key ranges. The planner inlines the SQL functions.
 
@@ -396,7 +413,7 @@ CREATE FUNCTION holdfast.check_revision(h holdfast.head, revision bigint) RETURN
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
     RETURN CASE WHEN revision > h.revision THEN '{error,8}' -- a future revision
-                WHEN revision < h.compacted THEN '{error,7}' END; -- compacted
+                WHEN revision < greatest(h.compacted, h.trimmed) THEN '{error,7}' END; -- compacted
 END $$;
 
 -- Evaluate "if N ELSE CONDITIONS..." at a position.
@@ -876,7 +893,7 @@ DECLARE
         OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
 BEGIN
     h.revision := greatest((1e6 * date_part('epoch', clock))::bigint, h.revision, seen) + 1;
-    IF is_new OR may_have_lost THEN
+    IF may_have_lost THEN
         h.compacted := h.revision;
     END IF;
     IF is_new THEN
@@ -1067,7 +1084,8 @@ DECLARE
     ahead bigint := 0;
     high bytea;
 BEGIN
-    IF next < h.compacted THEN
+    -- A watch from revision 1 may have begun before the store existed, and has missed nothing.
+    IF next < h.compacted OR next BETWEEN 2 AND h.trimmed - 1 THEN
         RETURN '{error,7}'; -- compacted
     ELSIF next <= h.revision THEN
         SELECT * INTO next, events

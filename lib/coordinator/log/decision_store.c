@@ -75,6 +75,11 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 	if (!store_has_failover_wait(store))
 		return STORE_DONE;
 	result = store_inspect(store, &info, err);
+	if (result == STORE_DONE && info.revision == 0) {
+		result = store_raise_revision(store, 1, err); /* creates the store */
+		if (result == STORE_DONE)
+			result = store_inspect(store, &info, err);
+	}
 	if (result != STORE_DONE)
 		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
 	if (!info.can_lose_writes)

@@ -36,6 +36,7 @@ int decision_store_check(const char *url, struct tls_options tls, struct err *er
  * Ask a database whether a crash or failover can lose an acknowledged write. This blocks. Return
  * STORE_REFUSED if it can, STORE_DONE if it cannot or the store is a cluster, and any other result
  * if the store did not answer. DECISION_BEGIN and DECISION_PROBE include this check.
+ * A store that does not exist yet is created, because only then can it tell.
  */
 enum store_result decision_store_check_durable(struct store *store, struct err *err);
 

@@ -47,6 +47,7 @@ sets_failover_wait()
 
 @test "stores: health warns about an asynchronous standby, and reports a recovery" {
 	any_store_start postgres
+	paxosctl put --timeout 60s key value
 	has_health 0 ok
 	assert_stderr_is ''
 	sets_failover_wait

@@ -196,11 +196,17 @@ documented_grants()
 	postgres_sql "CREATE SCHEMA holdfast AUTHORIZATION app;
 		CREATE FUNCTION holdfast.has_flag(bytea, text) RETURNS boolean
 			LANGUAGE sql AS 'SELECT true'"
+	run_tool paxosctl put -t 60s key value
+	assert_fails 69 'is not a store'
 	run_tool paxosctl get -t 60s key
-	assert_fails 77 'is not empty'
+	assert_fails 69 'is not a store'
+	paxosctl schema >schema.sql
+	run_tool postgres_psql "$STORE" -f schema.sql
+	assert_fails 3 'is not empty'
 }
 
-@test "postgres: the store works in a database that publishes all tables" {
+@test "postgres: the store works if its database later publishes all tables" {
+	paxosctl put -t 60s key value
 	postgres_sql 'SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES'
 	dlock -t 60s -T 60s job -- true
 	postgres_sql 'DROP PUBLICATION everything'

@@ -133,8 +133,7 @@ forget_redis()
 check_forgotten_users()
 {
 	use "$1"
-	run -0 dcount next -t 60s invoice
-	[ "$output" = 1 ]
+	[ "$(dcount next -t 60s invoice)" = 1 ]
 	mkfifo wake
 	job=(sh -c 'echo >>runs; read -r x <wake; echo result')
 	dlock -t 60s -T 12s lock -- sh -c 'touch held; exec tail -f /dev/null' 2>dlock.err 3>&- &

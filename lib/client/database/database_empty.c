@@ -1,0 +1,127 @@
+/*
+ * docs/PROTOCOLS.md describes the fields of the requests and replies.
+ */
+#include "client/database/database_empty.h"
+
+#include "base/assert.h"
+#include "base/num.h"
+
+#include "base/banned.h"
+
+/* The failover wait is the default of schema.sql. */
+#define INSPECTION "failover_wait_s 60 can_lose 1 warning"
+#define WARNING \
+	"the store does not exist yet, so the server was not checked for risks; the first write " \
+	"creates the store"
+
+enum {
+	HEADER_FIELDS = 2, /* SEEN and VERB */
+	IF_FIELDS = 3,
+	CONDITION_FIELDS = 5,
+	RANGE_FIELDS = 12,
+	DELETE_FIELDS = 4
+};
+
+static bool is(struct span field, const char *text)
+{
+	return span_equal(field, span_str(text));
+}
+
+static uint64_t number_of(struct span field)
+{
+	uint64_t number = 0;
+	int r = num_parse(field, 0, INT64_MAX, &number);
+
+	assert(r == 0); /* this client has written the field */
+	return number;
+}
+
+/* Append a field for each word. */
+static void add_words(struct database_request *reply, const char *words)
+{
+	struct span rest = span_str(words), word;
+
+	while (span_cut(&rest, ' ', &word))
+		database_request_add(reply, word);
+}
+
+static void refuse(struct database_request *reply, enum kv_error error)
+{
+	database_request_clear(reply);
+	add_words(reply, "error 0");
+	database_request_add_number(reply, error);
+}
+
+/* Evaluate KEY END TARGET RESULT OPERAND. The numbers of a missing key count as 0. */
+static bool holds(const struct span *condition)
+{
+	uint64_t result = number_of(condition[3]);
+	struct span operand = condition[4];
+
+	if (number_of(condition[2]) == KV_COMPARE_VALUE)
+		return false;
+	if (is(operand, "0"))
+		return result == KV_COMPARE_EQUAL;
+	return result == KV_COMPARE_NOT_EQUAL ||
+	       result == (operand.data[0] == '-' ? KV_COMPARE_GREATER : KV_COMPARE_LESS);
+}
+
+/* Run "if N ELSE CONDITIONS..." at an index of the program, and return the next index. */
+static size_t run_if(const struct span *program, size_t at, struct database_request *reply)
+{
+	size_t end = at + IF_FIELDS + CONDITION_FIELDS * number_of(program[at + 1]);
+	bool is_true = true;
+
+	for (size_t i = at + IF_FIELDS; i < end; i += CONDITION_FIELDS)
+		is_true = is_true && holds(program + i);
+	database_request_add_number(reply, is_true);
+	return is_true ? end : number_of(program[at + 2]) - 1;
+}
+
+static bool run(const struct span *program, size_t count, struct database_request *reply)
+{
+	for (size_t at = 0; at < count;) {
+		if (is(program[at], "put"))
+			return false;
+		if (is(program[at], "if")) {
+			at = run_if(program, at, reply);
+		} else if (is(program[at], "goto")) {
+			at = number_of(program[at + 1]) - 1;
+		} else if (is(program[at], "delete")) {
+			add_words(reply, "0 0 0");
+			at += DELETE_FIELDS;
+		} else if (is(program[at + 3], "0")) { /* a range at the current revision */
+			add_words(reply, "0 0 0 0");
+			at += RANGE_FIELDS;
+		} else {
+			refuse(reply, KV_ERR_FUTURE_REVISION);
+			break;
+		}
+	}
+	return true;
+}
+
+bool database_empty_answer(const struct span *request, size_t count, struct database_request *reply)
+{
+	const struct span verb = request[1], *arguments = request + HEADER_FIELDS;
+
+	database_request_clear(reply);
+	add_words(reply, "ok 0");
+	if (is(verb, "run"))
+		return run(arguments, count - HEADER_FIELDS, reply);
+	if (is(verb, "watch") && number_of(arguments[2]) <= 1) {
+		add_words(reply, "1 0 0");
+	} else if (is(verb, "watch")) {
+		refuse(reply, KV_ERR_COMPACTED); /* the revision is from a store that is gone */
+	} else if (is(verb, "renew") || is(verb, "confirm") || is(verb, "extend")) {
+		add_words(reply, "0");
+	} else if (is(verb, "remaining") || is(verb, "revoke")) {
+		refuse(reply, KV_ERR_LEASE_NOT_FOUND);
+	} else if (is(verb, "inspect")) {
+		add_words(reply, INSPECTION);
+		database_request_add(reply, SPAN_LITERAL(WARNING));
+	} else {
+		return false;
+	}
+	return true;
+}
