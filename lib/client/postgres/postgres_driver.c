@@ -51,6 +51,9 @@
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
+/* The only parameter of a URL that is not for libpq. */
+#define MUST_EXIST "must_exist=yes"
+
 enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
@@ -66,10 +69,33 @@ struct postgres_driver {
 	char name[NAME_BYTES];
 	PGresult *result; /* the first error of the last statement, or else its last result */
 	struct span *fields; /* the reply, which points into result */
+	bool must_exist; /* a missing store is an error, instead of being empty */
 	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
 	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
+
+/* Return the URL for libpq, which the caller frees. Its scheme must be in lower case. */
+static char *libpq_url(const char *url, bool *must_exist_out)
+{
+	char *copy = url_normalize(url);
+
+	*must_exist_out = false;
+	for (char *at = strchr(copy, '?'); at != NULL; at = strchr(at + 1, '&')) {
+		size_t size = strcspn(at + 1, "&");
+		const char *rest = at + 1 + size;
+
+		if (!span_equal(span_of(at + 1, size), SPAN_LITERAL(MUST_EXIST)))
+			continue;
+		if (*rest == '&')
+			memmove(at + 1, rest + 1, strlen(rest));
+		else
+			*at = '\0';
+		*must_exist_out = true;
+		break;
+	}
+	return copy;
+}
 
 /* --- Statements. */
 
@@ -419,10 +445,11 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 	uint64_t deadline_ms = clock_now_ms() + timeout_ms;
 	struct postgres_connection c = { .url = NULL };
 	struct probe first = { .value = "" }, found;
+	bool must_exist;
 	size_t count;
 	int r = 0;
 
-	c.url = url_normalize(url);
+	c.url = libpq_url(url, &must_exist);
 	if (pq_library_check_address(c.url, err) < 0) {
 		mem_free(c.url);
 		return 0;
@@ -472,6 +499,12 @@ static enum database_outcome call_server(struct database_driver *d,
 	struct postgres_driver *p = (struct postgres_driver *)d;
 	enum database_outcome outcome = send_request(p, call, err);
 
+	if (outcome == DATABASE_MISSING && p->must_exist) {
+		err_set(err, 0,
+			"the store does not exist, and the URL has " MUST_EXIST "; hint: check the "
+			"name of the database, or restore it");
+		return DATABASE_UNUSABLE;
+	}
 	if (outcome == DATABASE_MISSING && call->may_create) {
 		outcome = create_store(p, call, err);
 		if (outcome == DATABASE_ANSWERED)
@@ -534,7 +567,8 @@ static void set_name(struct postgres_driver *p, const char *url)
 
 int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
 {
-	char *normal = url_normalize(url); /* libpq requires a scheme in lower case */
+	bool must_exist;
+	char *normal = libpq_url(url, &must_exist);
 	int r = pq_library_check_address(normal, err);
 	struct postgres_driver *p;
 
@@ -545,6 +579,7 @@ int postgres_driver_open(struct database_driver **out, const char *url, struct e
 	p = mem_zalloc(1, sizeof(*p));
 	p->driver = (struct database_driver){ .ops = &ops, .name = p->name };
 	p->connection.url = normal;
+	p->must_exist = must_exist;
 	set_name(p, normal);
 	*out = &p->driver;
 	return 0;

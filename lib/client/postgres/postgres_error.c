@@ -24,6 +24,8 @@ enum {
 #define HINT_DATABASE "create the database, or name an existing one: postgres://HOST/DATABASE"
 #define HINT_PUBLICATION \
 	"use another database for the store, or a publication that lists its tables"
+#define HINT_INCOMPLETE \
+	"the schema holdfast is not a store of this version, or a restore has not finished"
 #define HINT_SUPERSEDED \
 	"shut it down; to use it anyway, stop the other server and run " \
 	"'UPDATE holdfast.head SET superseded_by = NULL' here"
@@ -45,7 +47,8 @@ static const struct rule rules[] = {
 	{ "HF102", NULL, DATABASE_DENIED, "drop or rename the schema, or use another database" },
 	{ "HF103", NULL, DATABASE_DENIED, HINT_PUBLICATION },
 	{ "3F000", NULL, DATABASE_MISSING, NULL },
-	{ "42883", NULL, DATABASE_UNUSABLE, "the schema holdfast is not a store of this version" },
+	{ "42883", NULL, DATABASE_UNUSABLE, HINT_INCOMPLETE },
+	{ "P0002", NULL, DATABASE_UNUSABLE, HINT_INCOMPLETE }, /* no_data_found */
 	{ "3D000", NULL, DATABASE_UNUSABLE, HINT_DATABASE },
 	{ "25006", NULL, DATABASE_UNREACHABLE, HINT_PRIMARY },
 	{ "HF002", NULL, DATABASE_UNREACHABLE, HINT_SUPERSEDED },

@@ -65,6 +65,7 @@ CREATE TABLE holdfast.head (
     has_synced      boolean,    -- fsync has been on since started_at
     standby_seen_at timestamptz -- when a standby was last seen, to within an hour
 );
+CREATE UNIQUE INDEX head_is_single ON holdfast.head ((true));
 INSERT INTO holdfast.head DEFAULT VALUES;
 
 -- A copy of head.started_at. An unlogged table survives a clean restart, but it is empty after a
@@ -79,8 +80,8 @@ CREATE TABLE holdfast.keys (
     version         bigint NOT NULL,
     lease           bigint NOT NULL -- 0: none
 );
--- A key can have 64 KiB, but an index entry only 2,700 bytes. The lock on head keeps keys unique.
-CREATE INDEX keys_by_prefix ON holdfast.keys (substr(key, 1, 2000));
+-- A key can have 64 KiB, but an index entry only 2,700 bytes.
+CREATE UNIQUE INDEX keys_by_prefix ON holdfast.keys (substr(key, 1, 2000), sha256(key));
 CREATE INDEX keys_by_lease ON holdfast.keys (lease) WHERE lease <> 0;
 
 -- The recent changes, for watches and for reads of old revisions. The new columns are empty or 0
@@ -99,7 +100,7 @@ CREATE TABLE holdfast.changes (
     old_version bigint,
     old_lease   bigint
 );
-CREATE INDEX changes_by_revision ON holdfast.changes (revision);
+CREATE UNIQUE INDEX changes_by_revision ON holdfast.changes (revision, step, sha256(key));
 
 CREATE TABLE holdfast.leases (
     id       bigint PRIMARY KEY,
@@ -877,6 +878,11 @@ BEGIN
     IF h.superseded_by IS NOT NULL THEN
         RAISE SQLSTATE 'HF002' USING
             MESSAGE = format('this server is a former primary, superseded by %s', h.superseded_by);
+    -- A restore creates the indexes of a table after it has loaded the rows.
+    ELSIF num_nulls(to_regclass('holdfast.head_is_single'), to_regclass('holdfast.keys_by_prefix'),
+                    to_regclass('holdfast.changes_by_revision'),
+                    to_regclass('holdfast.leases_by_deadline')) > 0 THEN
+        RAISE no_data_found USING MESSAGE = 'the store is incomplete';
     ELSIF must_probe THEN
         RAISE SQLSTATE 'HF001' USING
             MESSAGE = 'the store is new on this server or was restarted; checking for another primary';

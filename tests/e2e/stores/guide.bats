@@ -11,10 +11,11 @@ setup()
 {
 	setup_directory
 	postgres_start
-	postgres_sql "ALTER ROLE app PASSWORD 's3cret'"
+	postgres_sql "ALTER ROLE app CREATEDB PASSWORD 's3cret'"
 	printf '%s\n' 'local all all trust' 'host all all 127.0.0.1/32 md5' \
 		>"$POSTGRES_DIR/primary/pg_hba.conf"
 	postgres_restart
+	PATH=$POSTGRES_BIN:$PATH
 	redirect="env PGHOSTADDR=127.0.0.1 PGPORT=$(cat "$POSTGRES_DIR/primary.port")"
 }
 

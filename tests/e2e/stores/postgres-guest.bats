@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# When a PostgreSQL store is created, and what that does to the publications and dumps of the
-# application that owns the database.
+# When a PostgreSQL store is created, and what that does to the publications, dumps and restores of
+# the application that owns the database.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # bats file_tags=slow
 
@@ -108,4 +108,52 @@ has_polled()
 	dcount next -s "${STORE/app@/guest@}" -t 60s invoice
 	"$POSTGRES_BIN/pg_dump" -d "$STORE" >dump
 	run ! postgres_psql "$STORE" -c 'DELETE FROM holdfast.keys'
+}
+
+# --- Restoring a dump.
+
+# Write the parts of a dump of a store whose counter is at 2, and drop the store.
+dump_and_drop()
+{
+	local section
+
+	dcount next -t 60s invoice
+	dcount next -t 60s invoice
+	for section in pre-data data post-data; do
+		"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast --section="$section" >"$section"
+	done
+	postgres_reset
+}
+
+assert_no_number()
+{
+	run_tool dcount next -t 60s invoice
+	assert_status 69
+	assert_stderr_has "$1"
+}
+
+@test "postgres restore: with must_exist, no client gets an answer before the restore is complete" {
+	dump_and_drop
+	HOLDFAST_STORE="$STORE?must_exist=yes"
+	assert_no_number 'does not exist'
+	reads 69 dcount get -s "$STORE?user=app&must_exist=yes&sslmode=disable" -t 60s invoice
+	reads 69 paxosctl health -t 60s
+
+	postgres_psql "$STORE" -f pre-data
+	assert_no_number 'restore'
+	sed '/^COPY holdfast.keys/,$d' data | postgres_psql "$STORE"
+	assert_no_number 'restore'
+	sed '/^COPY holdfast.\(changes\|head\)/,/^\\\.$/d' data | postgres_psql "$STORE"
+	postgres_psql "$STORE" -f post-data
+	[ "$(dcount next -t 60s invoice)" = 3 ]
+}
+
+@test "postgres restore: a dump that is loaded over a new store duplicates nothing" {
+	dump_and_drop
+	dcount next -t 60s invoice
+	cat pre-data data post-data | postgres_psql "$STORE" -v ON_ERROR_STOP=0 2>errors
+	grep 'duplicate key.*head' errors
+	postgres_is_true 'count(*) = count(DISTINCT key) FROM holdfast.keys'
+	run ! postgres_sql 'INSERT INTO holdfast.changes TABLE holdfast.changes'
+	dcount get -t 60s invoice
 }
