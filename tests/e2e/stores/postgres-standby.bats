@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# What the clients of a PostgreSQL store do to its server while the synchronous standby is down.
+# What the clients of a store, and the participants of tpc-coord, do to a PostgreSQL server while
+# its synchronous standby is down.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # bats file_tags=slow
 
@@ -8,7 +9,7 @@ load ../../lib/postgres
 
 setup_file()
 {
-	postgres_start max_prepared_transactions=1
+	postgres_start max_prepared_transactions=4
 	postgres_sql 'ALTER ROLE postgres SET synchronous_commit = local'
 	postgres_add_standby standby
 	postgres_set synchronous_standby_names standby
@@ -137,4 +138,26 @@ lose_write_of()
 		= '$first'"
 	run postgres_request watch key '' "$first" '' '' '' 0
 	assert_output_has 'read-only transaction'
+}
+
+@test "postgres standby: tpc-coord cancels no commit, and does not add to those that it has left" {
+	postgres_psql "$STORE" -c 'CREATE TABLE entry (n int)'
+	printf 'a pg:%s\n\tINSERT INTO entry VALUES (1)\n' "$STORE" >one
+	printf 'b pg:%s\n\tINSERT INTO entry VALUES (2)\n' "$STORE" | cat one - >two
+	postgres_shut_down standby
+	touch_when waiting await_commit
+	run_tool hold_clock_until waiting tpc-coord run --log one.log --timeout 500ms one
+	assert_status 120
+	postgres_is_true 'count(*) = 0 FROM entry'
+
+	wait_until 60 has_sessions '= 1' "wait_event = 'SyncRep' AND now() - query_start > '5 s'"
+	run_tool tpc-coord run --log log --timeout 20s two
+	assert_status 75
+	assert_stderr_has 'synchronous standby'
+	wait_until 30 has_sessions '= 1'
+
+	postgres_resume standby
+	wait_until 60 has_sessions '= 0'
+	tpc-coord run --log log --timeout 60s two
+	postgres_is_true 'count(*) = 3 FROM entry'
 }

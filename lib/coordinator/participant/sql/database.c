@@ -462,6 +462,12 @@ static void end_work(struct database_task *t, const struct sql_answer *a)
 		refuse(t, a->text);
 		return;
 	}
+	if (strcmp(t->work.changes, DIALECT_STALLED) == 0) {
+		set_reason(t, "an earlier transaction is still waiting for a synchronous standby");
+		participant_send_outage(t->call, t->why.text);
+		undo(t, TXN_REFUSED);
+		return;
+	}
 	memcpy(b->changes, t->work.changes, sizeof(b->changes));
 	set_reason(t, b->changes);
 	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
@@ -526,6 +532,9 @@ static void end_fence(struct database_task *t, const struct sql_answer *a)
 
 	if (is_clear) {
 		send_step(t, STEP_LOOKUP);
+	} else if (strcmp(t->value, DIALECT_STALLED) == 0) {
+		set_reason(t, "the commit is waiting for a synchronous standby");
+		finish_task(t, TXN_UNKNOWN);
 	} else if (a->outcome == SQL_DONE) {
 		delay_step(t, FENCE_PAUSE_MS);
 	} else {

@@ -14,6 +14,9 @@
 #include "coordinator/participant/participant.h"
 #include "net/sql/sql.h"
 
+/* The result of `changes` or `fence` if a commit is waiting for a synchronous standby. */
+#define DIALECT_STALLED "stalled"
+
 enum {
 	DIALECT_TAG_HASH_DIGITS = 16,
 	DIALECT_TAG_BYTES = 63 /* longest tag that both servers preserve */

@@ -6,6 +6,10 @@
  * received, including a prepare. A branch therefore counts as rolled back only after its session,
  * which is tagged through application_name, has been terminated.
  *
+ * A session that waits for a synchronous standby outlasts its client. It is not terminated if it is
+ * committing, because the commit would then succeed without the standby. So that such sessions do
+ * not accumulate, branches with changes are refused while one has been waiting for 5 seconds.
+ *
  * Behind a pooler, another client may get the session as soon as the transaction ends. The tag is
  * therefore local to the transaction, and the message that ends it also resets the work's settings.
  *
@@ -47,9 +51,17 @@
  */
 #define TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
 
+/* The first condition saves reading the sessions of a server without a synchronous standby. */
+#define HAS_STALLED_SESSION \
+	"current_setting('synchronous_standby_names') <> '' AND EXISTS (SELECT FROM " \
+	"pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep' " \
+	"AND query_start < clock_timestamp() - interval '5 s' " \
+	"AND (starts_with(application_name, 'tpc.') OR strpos(query, ' PREPARED ''tpc.') > 0))"
+
 #define EVIDENCE(txid) \
-	"SELECT CASE WHEN NOT pg_is_in_recovery() THEN " txid " || ':' || " TIMELINE \
-	" || ':' || pg_current_wal_insert_lsn() END"
+	"SELECT CASE WHEN pg_is_in_recovery() OR " txid " IS NULL THEN NULL " \
+	"WHEN " HAS_STALLED_SESSION " THEN '" DIALECT_STALLED "' ELSE " txid \
+	" || ':' || " TIMELINE " || ':' || pg_current_wal_insert_lsn() END"
 
 #define FROM_EVIDENCE \
 	" FROM (SELECT e[1]::bigint AS txid, e[2] AS timeline, e[3]::pg_lsn AS lsn " \
@@ -121,7 +133,10 @@ static const struct dialect postgres = {
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
-	.fence = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
+	.fence = "SELECT CASE WHEN wait_event = 'SyncRep' "
+		 "AND strpos(query, 'PREPARE TRANSACTION') = 0 "
+		 "THEN '" DIALECT_STALLED "' ELSE pg_terminate_backend(pid)::text END "
+		 "FROM pg_stat_activity "
 		 "WHERE application_name = # AND pid <> pg_backend_pid()",
 	/* The pg_prepared_xacts view joins two more tables and takes twice as long. */
 	.list = SERVER(
