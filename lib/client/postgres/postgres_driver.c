@@ -2,10 +2,15 @@
  * A statement that takes too long is never canceled. Canceling a commit that waits for a
  * synchronous standby makes it succeed without the standby. The driver closes the connection
  * instead, and the outcome is unknown.
+ *
+ * The server does not notice a closed connection while a session waits. Every transaction therefore
+ * limits its waits for locks, so that it ends before its client gives up. A transaction that writes
+ * holds a lock until its commit ends, so only one at a time can be left waiting for a standby.
  */
 #include "client/postgres/postgres_driver.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +24,7 @@
 #include "client/postgres/postgres_error.h"
 #include "client/postgres/postgres_trust.h"
 #include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -38,15 +44,21 @@
 	"pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)) " \
 	"FROM pg_catalog.pg_control_system()" IF_WRITABLE_SQL
 
-/* This lasts only until the end of the transaction. */
+/* These last only until the end of the transaction. */
 #define ISOLATION_SQL "SET transaction_isolation = 'read committed'"
+#define LOCK_TIMEOUT_SQL "SELECT pg_catalog.set_config('lock_timeout', '%" PRIu64 "', true);"
 
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
+/* The only parameter of a URL that is not for libpq. */
+#define MUST_EXIST "must_exist=yes"
+
 enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
+	STATEMENT_BYTES = 100,
+	LOCK_WAIT_MAX_MS = 2000, /* limits how long a session outlasts a client that is killed */
 	PROBE_MS = 2000, /* the longest wait for a probe, unless the URL has connect_timeout */
 	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
@@ -57,10 +69,33 @@ struct postgres_driver {
 	char name[NAME_BYTES];
 	PGresult *result; /* the first error of the last statement, or else its last result */
 	struct span *fields; /* the reply, which points into result */
+	bool must_exist; /* a missing store is an error, instead of being empty */
 	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
 	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
+
+/* Return the URL for libpq, which the caller frees. Its scheme must be in lower case. */
+static char *libpq_url(const char *url, bool *must_exist_out)
+{
+	char *copy = url_normalize(url);
+
+	*must_exist_out = false;
+	for (char *at = strchr(copy, '?'); at != NULL; at = strchr(at + 1, '&')) {
+		size_t size = strcspn(at + 1, "&");
+		const char *rest = at + 1 + size;
+
+		if (!span_equal(span_of(at + 1, size), SPAN_LITERAL(MUST_EXIST)))
+			continue;
+		if (*rest == '&')
+			memmove(at + 1, rest + 1, strlen(rest));
+		else
+			*at = '\0';
+		*must_exist_out = true;
+		break;
+	}
+	return copy;
+}
 
 /* --- Statements. */
 
@@ -176,9 +211,7 @@ static enum database_outcome await_outcome(struct postgres_driver *p,
 	if (r == -EINTR)
 		err_set(err, 0, "interrupted");
 	else
-		err_set(err, 0,
-			"timed out waiting for the reply; hint: the server may be overloaded, or "
-			"waiting for a synchronous standby that is down");
+		err_set(err, 0, "timed out waiting for the reply; hint: " POSTGRES_HINT_STALLED);
 	return DATABASE_INTERRUPTED;
 }
 
@@ -200,24 +233,40 @@ static enum database_outcome prepare(struct postgres_driver *p, const struct dat
 }
 
 /*
+ * Return the lock_timeout for a call, which is never 0. Locking a row can take two waits, and a
+ * third of the time is left for the reply.
+ */
+static uint64_t lock_timeout_ms(const struct database_call *call)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t share_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / 3 : 0;
+
+	return share_ms < LOCK_WAIT_MAX_MS ? share_ms + 1 : LOCK_WAIT_MAX_MS;
+}
+
+/*
  * Queue the statements that precede every call of a function of the store, in the same round trip.
  * Above READ COMMITTED, a write fails whenever it has waited for another, so a busy store would
  * starve it. The level is then lowered.
  */
-static bool start_pipeline(struct postgres_driver *p)
+static bool start_pipeline(struct postgres_driver *p, const struct database_call *call)
 {
 	PGconn *db = p->connection.db;
+	char limit[STATEMENT_BYTES];
 
+	(void)snprintf(limit, sizeof(limit), LOCK_TIMEOUT_SQL, lock_timeout_ms(call));
 	if (!pq->PQenterPipelineMode(db))
 		return false;
 	if (p->sets_isolation &&
 	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
 		return false;
-	return pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
+	return pq->PQsendQueryParams(db, limit, 0, NULL, NULL, NULL, NULL, 0) &&
+	       pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
 }
 
 /* Pass a request to libpq. */
-static bool start_request(struct postgres_driver *p, struct span array)
+static bool start_request(struct postgres_driver *p, const struct database_call *call,
+			  struct span array)
 {
 	static const Oid type = POSTGRES_ARRAY_OID;
 	static const int format = BINARY_FORMAT;
@@ -225,7 +274,7 @@ static bool start_request(struct postgres_driver *p, struct span array)
 	int size = (int)array.len;
 	bool must_probe = p->connection.server_count > 1 && !p->has_probed;
 
-	if (!start_pipeline(p))
+	if (!start_pipeline(p, call))
 		return false;
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))
@@ -244,7 +293,7 @@ static enum database_outcome send_request(struct postgres_driver *p,
 		return outcome;
 	postgres_array_encode(call->request, &array);
 	assert(buf_error(&array) == 0); /* the backend limits requests to far less */
-	is_sent = start_request(p, buf_span(&array));
+	is_sent = start_request(p, call, buf_span(&array));
 	buf_release(&array);
 	if (!is_sent)
 		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
@@ -253,12 +302,6 @@ static enum database_outcome send_request(struct postgres_driver *p,
 }
 
 /* --- Creating the store. */
-
-/* Return whether the last statement failed because the schema or the function does not exist. */
-static bool is_store_missing(const struct postgres_driver *p)
-{
-	return has_sqlstate(p, "3F000") || has_sqlstate(p, "42883");
-}
 
 /* Return whether the last statement failed because a schema, table or catalog row exists. */
 static bool is_duplicate(const struct postgres_driver *p)
@@ -276,7 +319,7 @@ static enum database_outcome create_store(struct postgres_driver *p,
 	struct buf script = BUF_INIT(DATABASE_REPLY_BYTES);
 	enum database_outcome outcome;
 
-	buf_add_str(&script, CREATION_LOCK_SQL);
+	buf_addf(&script, LOCK_TIMEOUT_SQL CREATION_LOCK_SQL, lock_timeout_ms(call));
 	buf_add_str(&script, postgres_schema_sql);
 	clear_result(p);
 	if (pq->PQsendQuery(p->connection.db, script.data))
@@ -285,8 +328,13 @@ static enum database_outcome create_store(struct postgres_driver *p,
 		outcome = postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db),
 						      true, err);
 	buf_release(&script);
-	if (outcome == DATABASE_ANSWERED)
+	if (outcome == DATABASE_ANSWERED) {
+		log_warning(
+			"store %s: created the schema holdfast, with the tables and functions of "
+			"a new, empty store",
+			p->name);
 		return outcome;
+	}
 	postgres_connection_close(&p->connection, false); /* ends the failed transaction */
 	if (is_duplicate(p))
 		return DATABASE_ANSWERED;
@@ -346,7 +394,7 @@ static bool report_primary(struct postgres_driver *p, const struct probe *found,
 	const char *const values[] = { found->server, found->value };
 
 	clear_result(p);
-	if (start_pipeline(p) &&
+	if (start_pipeline(p, call) &&
 	    pq->PQsendQueryParams(p->connection.db, SUPERSEDE_SQL, 2, NULL, values, NULL, NULL,
 				  0) &&
 	    pq->PQpipelineSync(p->connection.db))
@@ -397,10 +445,11 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 	uint64_t deadline_ms = clock_now_ms() + timeout_ms;
 	struct postgres_connection c = { .url = NULL };
 	struct probe first = { .value = "" }, found;
+	bool must_exist;
 	size_t count;
 	int r = 0;
 
-	c.url = url_normalize(url);
+	c.url = libpq_url(url, &must_exist);
 	if (pq_library_check_address(c.url, err) < 0) {
 		mem_free(c.url);
 		return 0;
@@ -450,12 +499,16 @@ static enum database_outcome call_server(struct database_driver *d,
 	struct postgres_driver *p = (struct postgres_driver *)d;
 	enum database_outcome outcome = send_request(p, call, err);
 
-	if (outcome == DATABASE_UNUSABLE && is_store_missing(p)) {
+	if (outcome == DATABASE_MISSING && p->must_exist) {
+		err_set(err, 0,
+			"the store does not exist, and the URL has " MUST_EXIST "; hint: check the "
+			"name of the database, or restore it");
+		return DATABASE_UNUSABLE;
+	}
+	if (outcome == DATABASE_MISSING && call->may_create) {
 		outcome = create_store(p, call, err);
 		if (outcome == DATABASE_ANSWERED)
 			outcome = send_request(p, call, err);
-		if (outcome == DATABASE_UNUSABLE && is_store_missing(p))
-			err_wrap(err, 0, "the schema holdfast is not a store of this version");
 	}
 	if (outcome == DATABASE_BUSY && has_sqlstate(p, "40001") && !p->sets_isolation) {
 		p->sets_isolation = true;
@@ -514,7 +567,8 @@ static void set_name(struct postgres_driver *p, const char *url)
 
 int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
 {
-	char *normal = url_normalize(url); /* libpq requires a scheme in lower case */
+	bool must_exist;
+	char *normal = libpq_url(url, &must_exist);
 	int r = pq_library_check_address(normal, err);
 	struct postgres_driver *p;
 
@@ -525,6 +579,7 @@ int postgres_driver_open(struct database_driver **out, const char *url, struct e
 	p = mem_zalloc(1, sizeof(*p));
 	p->driver = (struct database_driver){ .ops = &ops, .name = p->name };
 	p->connection.url = normal;
+	p->must_exist = must_exist;
 	set_name(p, normal);
 	*out = &p->driver;
 	return 0;

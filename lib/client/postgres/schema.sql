@@ -1,7 +1,7 @@
 -- The tables and functions of a holdfast store, for PostgreSQL 13 or later.
 --
--- The first client runs this script. Its role needs the CREATE privilege on the database, or on an
--- empty schema that an administrator has created:
+-- The first client that writes runs this script. Its role needs the CREATE privilege on the
+-- database, or on an empty schema that an administrator has created:
 --
 --     CREATE SCHEMA holdfast AUTHORIZATION app;
 --
@@ -18,18 +18,24 @@
 -- Clients call only holdfast.supersede and holdfast.request_v1. docs/PROTOCOLS.md in the holdfast
 -- source describes the requests and replies. Error numbers are those of enum kv_error.
 --
--- Writes are serialized by locking the single row of holdfast.head. Reads take no lock: they run in
--- STABLE functions, whose queries all see the same snapshot. Most sessions make only a few
--- requests, and PL/pgSQL compiles a function and plans a statement on first use, so rare cases have
--- their own functions.
+-- Writes are serialized by locking the single row of holdfast.head. Reads normally take no lock:
+-- they run in STABLE functions, whose queries all see the same snapshot. Most sessions make only a
+-- few requests, and PL/pgSQL compiles a function and plans a statement on first use, so rare cases
+-- have their own functions.
 
 BEGIN;
 SET LOCAL search_path = pg_catalog, pg_temp;
 
 -- CREATE SCHEMA IF NOT EXISTS needs the CREATE privilege even if the schema exists.
 DO $$
+DECLARE
+    publication name := (SELECT min(pubname::text) FROM pg_publication WHERE puballtables);
 BEGIN
-    IF to_regnamespace('holdfast') IS NULL THEN
+    IF publication IS NOT NULL THEN
+        RAISE SQLSTATE 'HF103' USING MESSAGE = format(
+            'the publication %I is FOR ALL TABLES, so new tables would stop its subscribers',
+            publication);
+    ELSIF to_regnamespace('holdfast') IS NULL THEN
         CREATE SCHEMA holdfast;
     ELSIF EXISTS (SELECT FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass
                   AND refobjid = to_regnamespace('holdfast') AND deptype = 'n')
@@ -59,6 +65,7 @@ CREATE TABLE holdfast.head (
     has_synced      boolean,    -- fsync has been on since started_at
     standby_seen_at timestamptz -- when a standby was last seen, to within an hour
 );
+CREATE UNIQUE INDEX head_is_single ON holdfast.head ((true));
 INSERT INTO holdfast.head DEFAULT VALUES;
 
 -- A copy of head.started_at. An unlogged table survives a clean restart, but it is empty after a
@@ -73,8 +80,8 @@ CREATE TABLE holdfast.keys (
     version         bigint NOT NULL,
     lease           bigint NOT NULL -- 0: none
 );
--- A key can have 64 KiB, but an index entry only 2,700 bytes. The lock on head keeps keys unique.
-CREATE INDEX keys_by_prefix ON holdfast.keys (substr(key, 1, 2000));
+-- A key can have 64 KiB, but an index entry only 2,700 bytes.
+CREATE UNIQUE INDEX keys_by_prefix ON holdfast.keys (substr(key, 1, 2000), sha256(key));
 CREATE INDEX keys_by_lease ON holdfast.keys (lease) WHERE lease <> 0;
 
 -- The recent changes, for watches and for reads of old revisions. The new columns are empty or 0
@@ -93,7 +100,7 @@ CREATE TABLE holdfast.changes (
     old_version bigint,
     old_lease   bigint
 );
-CREATE INDEX changes_by_revision ON holdfast.changes (revision);
+CREATE UNIQUE INDEX changes_by_revision ON holdfast.changes (revision, step, sha256(key));
 
 CREATE TABLE holdfast.leases (
     id       bigint PRIMARY KEY,
@@ -114,6 +121,17 @@ ALTER TABLE holdfast.leases SET (autovacuum_vacuum_scale_factor = 0,
 ALTER TABLE holdfast.head REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.keys REPLICA IDENTITY FULL;
 ALTER TABLE holdfast.changes REPLICA IDENTITY FULL;
+
+-- pg_dump fails if it cannot read a table, so let the owner of the database read these.
+DO $$
+DECLARE
+    owner regrole := (SELECT datdba FROM pg_database WHERE datname = current_database());
+BEGIN
+    IF NOT pg_has_role(owner, current_user, 'USAGE') THEN
+        EXECUTE format('GRANT USAGE ON SCHEMA holdfast TO %s', owner);
+        EXECUTE format('GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO %s', owner);
+    END IF;
+END $$;
 
 ---- Fields and key ranges. The planner inlines the SQL functions.
 
@@ -396,7 +414,7 @@ CREATE FUNCTION holdfast.check_revision(h holdfast.head, revision bigint) RETURN
 LANGUAGE plpgsql IMMUTABLE AS $$
 BEGIN
     RETURN CASE WHEN revision > h.revision THEN '{error,8}' -- a future revision
-                WHEN revision < h.compacted THEN '{error,7}' END; -- compacted
+                WHEN revision < greatest(h.compacted, h.trimmed) THEN '{error,7}' END; -- compacted
 END $$;
 
 -- Evaluate "if N ELSE CONDITIONS..." at a position.
@@ -863,6 +881,11 @@ BEGIN
     IF h.superseded_by IS NOT NULL THEN
         RAISE SQLSTATE 'HF002' USING
             MESSAGE = format('this server is a former primary, superseded by %s', h.superseded_by);
+    -- A restore creates the indexes of a table after it has loaded the rows.
+    ELSIF num_nulls(to_regclass('holdfast.head_is_single'), to_regclass('holdfast.keys_by_prefix'),
+                    to_regclass('holdfast.changes_by_revision'),
+                    to_regclass('holdfast.leases_by_deadline')) > 0 THEN
+        RAISE no_data_found USING MESSAGE = 'the store is incomplete';
     ELSIF must_probe THEN
         RAISE SQLSTATE 'HF001' USING
             MESSAGE = 'the store is new on this server or was restarted; checking for another primary';
@@ -895,7 +918,7 @@ DECLARE
         OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
 BEGIN
     h.revision := greatest((1e6 * date_part('epoch', clock))::bigint, h.revision, seen) + 1;
-    IF is_new OR may_have_lost THEN
+    IF may_have_lost THEN
         h.compacted := h.revision;
     END IF;
     IF is_new THEN
@@ -1088,7 +1111,8 @@ DECLARE
     ahead bigint := 0;
     high bytea;
 BEGIN
-    IF next < h.compacted THEN
+    -- A watch from revision 1 may have begun before the store existed, and has missed nothing.
+    IF next < h.compacted OR next BETWEEN 2 AND h.trimmed - 1 THEN
         RETURN '{error,7}'; -- compacted
     ELSIF next <= h.revision THEN
         SELECT * INTO next, events
@@ -1156,11 +1180,16 @@ BEGIN
 END $$;
 
 -- Answer a request from one snapshot. Return null if the request or the upkeep must write.
+--
+-- A commit becomes visible without its synchronous standby if its session is terminated. So on a
+-- server with such a standby, a client learns of a new revision only from a request that writes,
+-- because that commit waits for all earlier ones. A poll without events reveals no revision.
 CREATE FUNCTION holdfast.serve_unlocked(request bytea[]) RETURNS bytea[]
 LANGUAGE plpgsql STABLE AS $$
 DECLARE
     clock timestamptz := clock_timestamp();
     h holdfast.head;
+    answer bytea[];
 BEGIN
     SELECT * INTO STRICT h FROM holdfast.head;
     IF NOT holdfast.is_current(h, request[1]) THEN
@@ -1177,8 +1206,17 @@ BEGIN
             RETURN NULL;
         END IF;
     END IF;
-    RETURN holdfast.reply(h, request[2], holdfast.read(h, request[2], request[3:], clock, NULL),
-                          clock);
+    IF current_setting('synchronous_standby_names') = ''
+       OR holdfast.number(request[1]) = h.revision THEN
+        RETURN holdfast.reply(h, request[2], holdfast.read(h, request[2], request[3:], clock, NULL),
+                              clock);
+    ELSIF request[2] = 'watch' THEN
+        answer := holdfast.watch(h, request[3:], NULL);
+        IF answer[4] = '0' AND holdfast.number(answer[2]) > h.revision THEN
+            RETURN array_cat(ARRAY[answer[1], request[1]], answer[2:]);
+        END IF;
+    END IF;
+    RETURN NULL;
 END $$;
 
 -- Run any verb while head is locked.

@@ -1,0 +1,163 @@
+#!/usr/bin/env bats
+# What the clients of a store, and the participants of tpc-coord, do to a PostgreSQL server while
+# its synchronous standby is down.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
+
+load ../../lib/common
+load ../../lib/postgres
+
+setup_file()
+{
+	postgres_start max_prepared_transactions=4
+	postgres_sql 'ALTER ROLE postgres SET synchronous_commit = local'
+	postgres_add_standby standby
+	postgres_set synchronous_standby_names standby
+}
+
+teardown_file()
+{
+	postgres_stop
+}
+
+setup()
+{
+	setup_directory
+	[ -e "$POSTGRES_DIR/standby.pid" ] || postgres_resume standby
+	wait_until 60 has_sessions '= 0'
+	postgres_reset
+	export HOLDFAST_STORE=$STORE
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# has_sessions COMPARISON [CONDITION]: compare the number of the clients' sessions.
+has_sessions()
+{
+	postgres_is_true "count(*) $1 FROM pg_stat_activity WHERE usename = 'app' AND ${2:-true}"
+}
+
+await_commit()
+{
+	wait_until 60 has_sessions '= 1' "wait_event = 'SyncRep'"
+}
+
+# Start a write, and kill its client while the commit waits for the standby.
+abandon_commit()
+{
+	paxosctl put -t 600s key value 3>&- &
+	await_commit
+	end_jobs
+}
+
+# Three clients retry for a second. Only the abandoned commit may outlast them.
+assert_no_session_is_left()
+{
+	local pids=() pid
+
+	for _ in 1 2 3; do
+		dlock -t 500ms -w 1s night -- touch ran 3>&- &
+		pids+=($!)
+	done
+	for pid in "${pids[@]}"; do
+		assert_job_status "$pid" 69
+	done
+	wait_until 30 has_sessions '= 1'
+	await_commit
+}
+
+@test "postgres standby: clients that time out leave no session behind" {
+	paxosctl put -t 60s key value
+	postgres_shut_down standby
+	abandon_commit
+	assert_no_session_is_left
+}
+
+@test "postgres standby: nor do clients that wait for the store to be created" {
+	postgres_shut_down standby
+	abandon_commit
+	assert_no_session_is_left
+}
+
+@test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
+	dcount incr -t 60s visits
+	postgres_shut_down standby
+	touch_when waiting await_commit
+	run_tool hold_clock_until waiting dcount del -t 500ms visits
+	assert_status 120
+}
+
+# Stop the standby after a call has read the store, and terminate the session of its commit.
+# The write is then visible on the primary alone.
+lose_write_of()
+{
+	postgres_sql "BEGIN; LOCK holdfast.changes IN SHARE MODE; PREPARE TRANSACTION 'gate'"
+	"$@" >answer 3>&- &
+	caller=$!
+	wait_until 60 postgres_is_true "count(*) > 0 FROM pg_locks
+		WHERE relation = 'holdfast.changes'::regclass AND NOT granted"
+	postgres_shut_down standby
+	postgres_sql "ROLLBACK PREPARED 'gate'"
+	await_commit
+	postgres_sql "SELECT pg_terminate_backend(pid) FROM pg_stat_activity
+		WHERE wait_event = 'SyncRep'"
+	wait_until 60 postgres_is_true "bool_or(value LIKE '2 %') FROM holdfast.keys"
+}
+
+@test "postgres standby: a write that only the primary has is reported to no client" {
+	dcount next -t 60s invoice
+	lose_write_of dcount next -t 600s --id order invoice
+	run_tool dcount next -t 500ms --id order invoice
+	assert_status 69
+	run_tool dcount get -t 500ms invoice
+	assert_status 69
+	run_tool paxosctl health -t 500ms
+	assert_status 69
+	await_commit
+	[ ! -s answer ]
+
+	postgres_resume standby
+	wait "$caller"
+	assert_file_is answer 2
+	[ "$(dcount next -t 60s --id order invoice)" = 2 ]
+}
+
+@test "postgres standby: a poll that finds no event does not wait for the standby" {
+	paxosctl put -t 60s key value
+	first=$(postgres_sql 'SELECT revision FROM holdfast.head')
+	last=$(paxosctl put -t 60s other value)
+	export PGOPTIONS='-c default_transaction_read_only=on'
+	SEEN=$last postgres_expect 'ok * key value *' run range key '' 0 0 0 0 '' 0 0 0 0
+	postgres_expect "ok $((last + 1)) 0 0" watch key '' "$last" '' '' '' 0
+
+	# The client must not take the last revision for a confirmed one.
+	postgres_is_true "(holdfast.request_v1('{$first,watch,key,\"\",$last,\"\",\"\",\"\",0}'))[2]
+		= '$first'"
+	run postgres_request watch key '' "$first" '' '' '' 0
+	assert_output_has 'read-only transaction'
+}
+
+@test "postgres standby: tpc-coord cancels no commit, and does not add to those that it has left" {
+	postgres_psql "$STORE" -c 'CREATE TABLE entry (n int)'
+	printf 'a pg:%s\n\tINSERT INTO entry VALUES (1)\n' "$STORE" >one
+	printf 'b pg:%s\n\tINSERT INTO entry VALUES (2)\n' "$STORE" | cat one - >two
+	postgres_shut_down standby
+	touch_when waiting await_commit
+	run_tool hold_clock_until waiting tpc-coord run --log one.log --timeout 500ms one
+	assert_status 120
+	postgres_is_true 'count(*) = 0 FROM entry'
+
+	wait_until 60 has_sessions '= 1' "wait_event = 'SyncRep' AND now() - query_start > '5 s'"
+	run_tool tpc-coord run --log log --timeout 20s two
+	assert_status 75
+	assert_stderr_has 'synchronous standby'
+	wait_until 30 has_sessions '= 1'
+
+	postgres_resume standby
+	wait_until 60 has_sessions '= 0'
+	tpc-coord run --log log --timeout 60s two
+	postgres_is_true 'count(*) = 3 FROM entry'
+}
