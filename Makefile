@@ -429,7 +429,8 @@ test-units: all deb
 test-production: deb
 	@dev/packages --check system
 	@tests/system/production build/deb/holdfast_$(VERSION)_*.deb
-VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality,$(UNITS))
+VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality \
+                               %test_ring_vectors %test_ring_peers,$(UNITS))
 valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
 

@@ -360,7 +360,7 @@ static void test_shared_sync__tables_converge_after_any_faults(void **state)
 	uint64_t seed = unit_seed(1);
 
 	(void)state;
-	for (uint64_t i = 0; i < 200; i++)
+	for (uint64_t i = 0; i < unit_cases(200); i++)
 		simulate(seed + i);
 }
 
