@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "base/limit.h"
+#include "client/namespace.h"
 #include "client/open/store_open.h"
 #include "codec/hex.h"
 #include "os/clock.h"
@@ -33,14 +34,16 @@ enum exit_code common_open(const struct paxosctl_options *c, struct store **out)
 	return store_open_or_log(out, &c->store, STORE_DEFAULT_SERVER);
 }
 
-enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out)
+enum exit_code common_open_servers(const struct paxosctl_options *c, struct endpoints **out)
 {
 	struct store_choice choice;
 	struct err err;
 	int r = store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, &err);
 
-	if (r == 0 && store_url_is_cluster(choice.url))
-		r = store_open_servers_with(out, store_options_settings(&c->store, choice.url),
+	if (r == 0 && namespace_validate_url(choice.url) != NULL)
+		r = err_set(&err, -EINVAL, "store URL: %s", namespace_validate_url(choice.url));
+	else if (r == 0 && store_url_is_cluster(choice.url))
+		r = store_open_servers_with(out, store_options_settings(&c->store, choice.location),
 					    &err);
 	else if (r == 0)
 		r = err_set(
@@ -54,6 +57,32 @@ enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endp
 		endpoints_require_cluster(*out, choice.cluster);
 	store_choice_release(&choice);
 	return r < 0 ? store_open_exit(r) : EXIT_YES;
+}
+
+/* An error in the configuration is reported when the store is opened. */
+static bool refuse_namespace(const struct paxosctl_options *c)
+{
+	struct store_choice choice;
+	bool has_namespace =
+		store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, NULL) == 0 &&
+		namespace_of_url(span_str(choice.url)).data != NULL;
+
+	if (has_namespace)
+		log_error("this command applies to the whole store, not to a namespace; hint: if "
+			  "that is intended, pass --store '%s'",
+			  choice.location);
+	store_choice_release(&choice);
+	return has_namespace;
+}
+
+enum exit_code common_open_whole(const struct paxosctl_options *c, struct store **out)
+{
+	return refuse_namespace(c) ? EXIT_USAGE : common_open(c, out);
+}
+
+enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out)
+{
+	return refuse_namespace(c) ? EXIT_USAGE : common_open_servers(c, out);
 }
 
 bool common_read(const struct paxosctl_options *c, const char *text, struct buf *b,

@@ -54,6 +54,10 @@ extern struct paxosctl_options common_config;
 enum exit_code common_open(const struct paxosctl_options *c, struct store **out);
 
 /* Like common_open, but for verbs that need servers. Other kinds of store are refused. */
+enum exit_code common_open_servers(const struct paxosctl_options *c, struct endpoints **out);
+
+/* Like common_open and common_open_servers, but refuse a namespace: the verb concerns them all. */
+enum exit_code common_open_whole(const struct paxosctl_options *c, struct store **out);
 enum exit_code common_open_cluster(const struct paxosctl_options *c, struct endpoints **out);
 
 /*

@@ -5,6 +5,7 @@
 #ifndef CLIENT_BACKEND_H
 #define CLIENT_BACKEND_H
 
+#include "client/namespace.h"
 #include "client/store.h"
 
 /*
@@ -43,6 +44,8 @@ struct store_backend {
 
 struct store {
 	const struct store_backend *backend;
+	char prefix[NAMESPACE_PREFIX_BYTES]; /* set by store_set_key_prefix */
+	struct arena events; /* the latest events of a watch, without the prefix */
 	bool may_be_stale; /* set by store_allow_stale */
 	enum store_owner owner; /* owner of new leases */
 	int wake_fd; /* set by store_wake_on; -1: none */

@@ -7,8 +7,10 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "client/backend.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -41,8 +43,21 @@ enum exit_code store_exit(enum store_result result)
 
 void store_free(struct store *s)
 {
-	if (s != NULL)
-		s->backend->end(s);
+	if (s == NULL)
+		return;
+	arena_release(&s->events);
+	s->backend->end(s);
+}
+
+void store_set_key_prefix(struct store *s, struct span prefix)
+{
+	assert(prefix.len < sizeof(s->prefix));
+	(void)snprintf(s->prefix, sizeof(s->prefix), "%.*s", (int)prefix.len, prefix.data);
+}
+
+struct span store_key_prefix(const struct store *s)
+{
+	return span_str(s->prefix);
 }
 
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
@@ -137,6 +152,24 @@ static bool wait_for_store(struct store *s, enum store_result result, const stru
 	       !is_termination_pending();
 }
 
+static enum store_result run_in_namespace(struct store *s, const struct kv_program *program,
+					  struct kv_reply *reply, struct err *err)
+{
+	struct span prefix = store_key_prefix(s);
+	struct arena arena = ARENA_INIT;
+	struct kv_program stored;
+	enum store_result result;
+
+	if (prefix.len == 0)
+		return s->backend->run(s, program, reply, err);
+	stored = namespace_add_to_program(prefix, program, &arena);
+	result = s->backend->run(s, &stored, reply, err);
+	for (size_t i = 0; result == STORE_DONE && i < reply->item_count; i++)
+		namespace_remove_from_item(prefix, &reply->items[i]);
+	arena_release(&arena);
+	return result;
+}
+
 enum store_result store_run(struct store *s, const struct kv_program *program,
 			    struct kv_reply *reply, struct err *err)
 {
@@ -144,7 +177,7 @@ enum store_result store_run(struct store *s, const struct kv_program *program,
 
 	do {
 		kv_reply_reset(reply);
-		result = s->backend->run(s, program, reply, err);
+		result = run_in_namespace(s, program, reply, err);
 	} while (wait_for_store(s, result, err));
 	return result;
 }
@@ -255,18 +288,42 @@ enum store_result store_set_failover_wait(struct store *s, uint64_t wait_s, stru
 enum store_result store_watch_open(struct store *s, const struct store_watch_options *options,
 				   struct store_watch **out, struct err *err)
 {
+	struct store_watch_options stored = *options;
+	struct span prefix = store_key_prefix(s);
+	struct arena arena = ARENA_INIT;
 	enum store_result result;
 
+	if (prefix.len > 0) {
+		stored.keys = namespace_add_to_keys(prefix, options->keys, &arena);
+		stored.queue = namespace_add_to_keys(prefix, options->queue, &arena);
+	}
 	do
-		result = s->backend->watch_open(s, options, out, err);
+		result = s->backend->watch_open(s, &stored, out, err);
 	while (wait_for_store(s, result, err));
+	arena_release(&arena);
 	return result;
 }
 
 enum store_result store_watch_next(struct store_watch *w, uint64_t timeout_ms,
 				   struct store_events *out, struct err *err)
 {
-	return w->store->backend->watch_next(w, timeout_ms, out, err);
+	struct store *s = w->store;
+	struct span prefix = store_key_prefix(s);
+	enum store_result result = s->backend->watch_next(w, timeout_ms, out, err);
+	struct kv_event *events;
+
+	if (result != STORE_DONE || prefix.len == 0)
+		return result;
+	arena_reset(&s->events);
+	events = arena_alloc(&s->events, out->count, sizeof(events[0]));
+	for (size_t i = 0; i < out->count; i++) {
+		events[i] = out->items[i];
+		namespace_remove_from_item(prefix, &events[i].item);
+		if (events[i].has_prev)
+			namespace_remove_from_item(prefix, &events[i].prev);
+	}
+	out->items = events;
+	return STORE_DONE;
 }
 
 void store_watch_free(struct store_watch *w)

@@ -7,6 +7,8 @@
  *	postgres://HOST/DB	a PostgreSQL database (also postgresql://)
  *	redis://HOST		a Redis or Valkey server (also rediss://)
  *
+ * Each of them may have the parameter namespace=NAME; see client/namespace.h.
+ *
  * Requests and replies use the types of core/kv:
  *
  *	store_open(&s, url, 5000, &err);
@@ -56,6 +58,15 @@ void store_free(struct store *s); /* s may be NULL */
 /* Accept only servers with this cluster ID from now on. Return -EINVAL for other stores. */
 int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
 	__attribute__((warn_unused_result));
+
+/*
+ * Confine later requests to the keys that start with prefix, which is that of a namespace or empty.
+ * The prefix is copied. No watch may be open.
+ */
+void store_set_key_prefix(struct store *s, struct span prefix);
+
+/* Return that prefix, which is empty if the store has no namespace. */
+struct span store_key_prefix(const struct store *s);
 
 /* Allow a single server to answer later standalone range reads from its possibly stale state. */
 void store_allow_stale(struct store *s);

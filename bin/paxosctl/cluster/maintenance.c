@@ -98,7 +98,7 @@ static enum exit_code run_compact(const void *given, struct opt_operands operand
 		log_error("compact %s: not a revision", operands.items[0]);
 		return EXIT_USAGE;
 	}
-	code = common_open(given, &s);
+	code = common_open_whole(given, &s);
 	if (code == EXIT_YES)
 		code = store_report_answer(store_compact(s, revision, &err), &err);
 	store_free(s);

@@ -109,7 +109,7 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 {
 	struct status_output t = { .common = given, .out = out };
 	struct endpoints *cluster;
-	enum exit_code code = common_open_cluster(t.common, &cluster);
+	enum exit_code code = common_open_servers(t.common, &cluster);
 
 	(void)operands;
 	if (code != EXIT_YES)
@@ -162,7 +162,7 @@ static enum exit_code health_of_cluster(const struct paxosctl_options *c, struct
 {
 	struct status_output t = { .common = c, .out = out };
 	struct endpoints *cluster;
-	enum exit_code code = common_open_cluster(c, &cluster);
+	enum exit_code code = common_open_servers(c, &cluster);
 
 	if (code != EXIT_YES)
 		return code;
@@ -191,7 +191,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	    store_url_is_cluster(choice.url))
 		code = health_of_cluster(c, out);
 	else
-		code = health_of_store(c, choice.url, out);
+		code = health_of_store(c, choice.location, out);
 	store_choice_release(&choice);
 	return code;
 }

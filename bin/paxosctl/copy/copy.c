@@ -76,8 +76,8 @@ static bool is_missing_file(const char *url)
 
 	if (store_options_choose(&choice, &(struct store_options){ .url = url }, url, NULL) == 0 &&
 	    span_starts(span_str(choice.url), scheme))
-		is_missing = stat(choice.url + scheme.len, &status) == 0 ? status.st_size == 0
-									 : errno == ENOENT;
+		is_missing = stat(choice.location + scheme.len, &status) == 0 ? status.st_size == 0
+									      : errno == ENOENT;
 	store_choice_release(&choice);
 	return is_missing;
 }

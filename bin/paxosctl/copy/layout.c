@@ -4,6 +4,7 @@
 #include "layout.h"
 
 #include "base/num.h"
+#include "client/namespace.h"
 #include "client/recipes/lock_queue.h"
 #include "codec/hex.h"
 #include "core/kv/limit.h"
@@ -13,6 +14,12 @@
 enum {
 	FIRST_TEMPORARY_SHARD = 1000000
 };
+
+/* Return a key as the tools of its namespace see it. */
+static struct span inner_key(struct span key)
+{
+	return span_from(key, namespace_prefix_of_key(key).len);
+}
 
 /* A candidate in an election, or in a lock of etcd, has the key NAME/LEASE. */
 static bool is_candidate(const struct kv_item *item)
@@ -33,20 +40,21 @@ enum layout_kind layout_kind_of(const struct kv_item *item)
 		"holdfast/once-slot/", "holdfast/once-step-run/", "holdfast/hbmon-run/",
 		"holdfast/tpc/begun/"
 	};
+	struct span key = inner_key(item->key);
 
-	if (span_starts(item->key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
+	if (span_starts(key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
 		return LAYOUT_DATA; /* a marker */
 	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
-		if (span_starts(item->key, span_str(active[i])))
+		if (span_starts(key, span_str(active[i])))
 			return LAYOUT_ACTIVE;
-	if (span_starts(item->key, SPAN_LITERAL("holdfast/tpc/lease/")))
+	if (span_starts(key, SPAN_LITERAL("holdfast/tpc/lease/")))
 		return LAYOUT_CACHE;
 	return is_candidate(item) ? LAYOUT_ACTIVE : LAYOUT_DATA;
 }
 
 struct span layout_counter_of(struct span key)
 {
-	bool is_counter = span_starts(key, SPAN_LITERAL("holdfast/count/"));
+	bool is_counter = span_starts(inner_key(key), SPAN_LITERAL("holdfast/count/"));
 
 	return span_of(key.data, is_counter ? span_find(key, '\0') : 0);
 }
@@ -77,6 +85,7 @@ const char *layout_request_of(struct span key, struct span *name)
 
 	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
 		return NULL; /* no tool writes such a key */
+	key = inner_key(key);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
 		struct span prefix = span_str(parts[i].prefix);
 

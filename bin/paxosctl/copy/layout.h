@@ -2,6 +2,8 @@
  * What a copy needs to know about the keys of the tools. The layouts are described in
  * client/recipes and in bin/dcount/counter.h.
  *
+ * A copy without a namespace includes all namespaces, so a key may start with the prefix of one.
+ *
  * No tool depends on a key's version or revisions between calls, except that the create revision of
  * a lock is its token. Only locks, elections and one key of tpc-coord contain a lease ID.
  *

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "cli/row.h"
+#include "client/namespace.h"
 #include "client/recipes/request_record.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
@@ -129,10 +130,17 @@ static bool is_result_ahead(const struct request_record *from, const struct requ
 	return to->time_s > from->time_s;
 }
 
-static enum exit_code read_record(struct side *side, struct request_record *r)
+/* Read the record to which key belongs. A side without a namespace enters that of the key. */
+static enum exit_code read_record(struct side *side, struct span key, struct request_record *r)
 {
-	enum store_result result = request_record_read(r, false);
+	bool is_whole = store_key_prefix(side->store).len == 0;
+	enum store_result result;
 
+	if (is_whole)
+		store_set_key_prefix(side->store, namespace_prefix_of_key(key));
+	result = request_record_read(r, false);
+	if (is_whole)
+		store_set_key_prefix(side->store, span_str(""));
 	if (result != STORE_DONE)
 		side->err = r->why;
 	return side_report(side, result);
@@ -152,9 +160,9 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	buf_add(&text, name);
 	request_record_init(&from, c->from.store, kind, text.data);
 	request_record_init(&to, c->to.store, kind, text.data);
-	code = read_record(&c->to, &to);
+	code = read_record(&c->to, key, &to);
 	if (code == EXIT_YES && to.state != REQUEST_NONE)
-		code = read_record(&c->from, &from);
+		code = read_record(&c->from, key, &from);
 	*is_ahead = is_result_ahead(&from, &to);
 	request_record_release(&from);
 	request_record_release(&to);

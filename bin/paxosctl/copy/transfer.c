@@ -146,6 +146,7 @@ static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, stru
 /*
  * Check that nothing but expiry has changed the source since the start. An expiry takes one
  * revision and deletes at least one key, so more revisions reveal even a lock that came and went.
+ * That does not hold in a namespace, because the other namespaces take revisions too.
  */
 static enum exit_code refuse_changed_source(struct pass_context *c, const struct side_size *end)
 {
@@ -153,12 +154,13 @@ static enum exit_code refuse_changed_source(struct pass_context *c, const struct
 				  .min_mod = c->start.revision + 1,
 				  .limit = 1,
 				  .is_keys_only = true };
+	bool is_whole = store_key_prefix(c->from.store).len == 0;
 	enum store_result result;
 
 	if (end->revision == c->start.revision)
 		return EXIT_YES;
 	if (end->revision < c->start.revision || end->key_count > c->start.key_count ||
-	    end->revision - c->start.revision > c->start.key_count - end->key_count ||
+	    (is_whole && end->revision - c->start.revision > c->start.key_count - end->key_count) ||
 	    lease_map_has_surplus(&c->leases))
 		return report_changed();
 	/* Find a write behind the last pass, if the store allows a request to scan all keys. */

@@ -9,13 +9,21 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "base/num.h"
+#include "client/namespace.h"
 #include "codec/wire_buf.h"
 #include "core/kv/entry.h"
 #include "core/kv/limit.h"
 
 #include "base/banned.h"
 
-static const struct span first = { "holdfast/count/", 15 }, end = { "holdfast/count0", 15 };
+/* One range has both the keys of all namespaces and the counters that are in none. */
+static const struct span first = { "holdfast-ns/", 12 }, end = { "holdfast/count0", 15 };
+
+static bool is_counter(struct span key)
+{
+	return span_starts(span_from(key, namespace_prefix_of_key(key).len),
+			   SPAN_LITERAL("holdfast/count/"));
+}
 
 /* Split a sequence's value into its number and the rest. Return false for other counters. */
 static bool read_value(struct span value, uint64_t *number_out, struct span *rest_out)
@@ -64,7 +72,7 @@ static int raise_item(struct kv *kv, const struct kv_item *item, uint64_t by, si
 	struct span rest;
 	uint64_t number;
 
-	if (!read_value(item->value, &number, &rest))
+	if (!is_counter(item->key) || !read_value(item->value, &number, &rest))
 		return 0;
 	++*count;
 	if (by == 0)

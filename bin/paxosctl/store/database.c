@@ -95,7 +95,7 @@ static enum exit_code run_failover_wait(const void *given, struct opt_operands o
 		log_error("failover-wait %s: not a duration from 1s to 7d", operands.items[0]);
 		return EXIT_USAGE;
 	}
-	code = common_open(given, &s);
+	code = wait_ms == 0 ? common_open(given, &s) : common_open_whole(given, &s);
 	if (code == EXIT_YES && wait_ms == 0)
 		code = print_wait(given, s, out);
 	else if (code == EXIT_YES)

@@ -36,7 +36,8 @@ static const char *check_value(enum config_name name, struct span value)
 	switch (name) {
 	case CONFIG_STORE:
 		return span_starts(value, local) && value.len > local.len &&
-				       value.data[local.len] != '/'
+				       value.data[local.len] != '/' &&
+				       !span_starts(value, SPAN_LITERAL("local:?namespace="))
 			       ? "must be an absolute path, or each working directory would "
 				 "have its own store"
 			       : NULL;

@@ -13,6 +13,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/redact.h"
+#include "client/namespace.h"
 #include "client/open/config_search.h"
 #include "client/redis/redis_driver.h"
 #include "codec/hex.h"
@@ -76,18 +77,25 @@ char *store_options_own_path(const char *name)
 	return buf_detach(&path, NULL);
 }
 
-/* Return a copy of url, with a bare "local:" expanded to the user's default store. */
-static char *full_url(const char *url)
+/* Return a copy of a "local:" URL that has no path, with that of the user's default store. */
+static char *own_url(const char *url)
 {
-	struct buf b = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	char *path;
+	struct buf b = BUF_INIT(SIZE_MAX / 2);
+	char *path = store_options_own_path("store.db");
 
-	if (strcmp(url, STORE_DEFAULT_LOCAL) != 0)
-		return mem_copy(url, strlen(url));
-	path = store_options_own_path("store.db");
-	buf_addf(&b, "%s%s", url, path);
+	buf_addf(&b, STORE_DEFAULT_LOCAL "%s%s", path, url + strlen(STORE_DEFAULT_LOCAL));
 	mem_free(path);
 	return buf_detach(&b, NULL);
+}
+
+static void set_url(struct store_choice *out, const char *url)
+{
+	char *given = namespace_remove_from_url(url);
+
+	out->is_own = strcmp(given, STORE_DEFAULT_LOCAL) == 0;
+	out->url = out->is_own ? own_url(url) : mem_copy(url, strlen(url));
+	out->location = namespace_remove_from_url(out->url);
+	mem_free(given);
 }
 
 static int choose_by_config(struct store_choice *out, const char *standard, struct err *err)
@@ -102,8 +110,7 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 		out->named_by = NULL;
 	}
 	if (r == 0) {
-		out->is_own = strcmp(store != NULL ? store : standard, STORE_DEFAULT_LOCAL) == 0;
-		out->url = full_url(store != NULL ? store : standard);
+		set_url(out, store != NULL ? store : standard);
 		if (config.values[CONFIG_CLUSTER] != NULL)
 			r = hex_number(span_str(config.values[CONFIG_CLUSTER]), &out->cluster);
 	}
@@ -120,8 +127,7 @@ int store_options_choose(struct store_choice *out, const struct store_options *o
 	*out = (struct store_choice){ .url = NULL };
 	if (url == NULL)
 		return choose_by_config(out, standard, err);
-	out->url = full_url(url);
-	out->is_own = strcmp(url, STORE_DEFAULT_LOCAL) == 0;
+	set_url(out, url);
 	out->named_by = mem_copy(by, strlen(by));
 	return 0;
 }
@@ -129,6 +135,7 @@ int store_options_choose(struct store_choice *out, const struct store_options *o
 void store_choice_release(struct store_choice *c)
 {
 	mem_free(c->url);
+	mem_free(c->location);
 	mem_free(c->named_by);
 	*c = (struct store_choice){ .url = NULL };
 }
@@ -167,7 +174,7 @@ int store_options_liveness(const struct store_options *options, const char *stan
 
 	if (r == 0)
 		r = span_starts(span_str(choice.url), scheme)
-			    ? shared_file_open_marker(choice.url + scheme.len)
+			    ? shared_file_open_marker(choice.location + scheme.len)
 			    : -ENOTSUP;
 	store_choice_release(&choice);
 	return r;
@@ -176,7 +183,7 @@ int store_options_liveness(const struct store_options *options, const char *stan
 /* Create the directory of the user's default store, and warn if no store was specified. */
 static int open_own(const struct store_choice *choice, struct err *err)
 {
-	int r = shared_file_make_parents(choice->url + strlen(STORE_DEFAULT_LOCAL), err);
+	int r = shared_file_make_parents(choice->location + strlen(STORE_DEFAULT_LOCAL), err);
 
 	if (r < 0) /* typically a service user without a home directory */
 		return err_wrap(err, r, "cannot create the default store (see --store)");

@@ -70,6 +70,7 @@ struct store_options {
 
 struct store_choice {
 	char *url; /* a bare "local:" is expanded to the path of the default store */
+	char *location; /* url without its namespace */
 	bool is_own; /* the user's default local store; see store_options_own_path */
 	char *named_by; /* "--store", "HOLDFAST_STORE" or the path of a file; NULL: none */
 	uint64_t cluster; /* required by the file that specified the store; 0: any */

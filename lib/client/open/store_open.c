@@ -4,6 +4,7 @@
 #include "client/open/store_open.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -13,6 +14,7 @@
 #include "client/database/database_store.h"
 #include "client/etcd/http_store.h"
 #include "client/local/local_store.h"
+#include "client/namespace.h"
 #include "client/open/options.h"
 #include "client/postgres/postgres_driver.h"
 #include "client/redis/redis_driver.h"
@@ -62,7 +64,7 @@ const char *store_url_validate(const char *url)
 {
 	if (store_url_is_cluster(url) || url_scheme(url) == URL_POSTGRES || is_redis(url) ||
 	    span_starts(span_str(url), SPAN_LITERAL("local:")))
-		return NULL;
+		return namespace_validate_url(url);
 	if (strchr(url, '=') != NULL && url_scheme(url) == URL_NO_SCHEME)
 		return "not a URL; hint: instead of libpq's keywords, use postgres://USER@HOST/DB";
 	return "not a store such as " URL_EXAMPLES;
@@ -143,7 +145,7 @@ static int open_redis(struct store **out, struct store_settings settings, struct
 	return r;
 }
 
-int store_open_with(struct store **out, struct store_settings settings, struct err *err)
+static int open_backend(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct span text = span_str(settings.url), local = SPAN_LITERAL("local:");
 	int r;
@@ -164,6 +166,25 @@ int store_open_with(struct store **out, struct store_settings settings, struct e
 	if (r == 0)
 		(*out)->wake_fd = -1;
 	return r;
+}
+
+int store_open_with(struct store **out, struct store_settings settings, struct err *err)
+{
+	struct span name = namespace_of_url(span_str(settings.url));
+	const char *wrong = namespace_validate_url(settings.url);
+	char prefix[NAMESPACE_PREFIX_BYTES], *location;
+	int r;
+
+	if (wrong != NULL)
+		return err_set(err, -EINVAL, "store URL: %s", wrong);
+	settings.url = location = namespace_remove_from_url(settings.url);
+	r = open_backend(out, settings, err);
+	mem_free(location);
+	if (r < 0 || name.len == 0)
+		return r;
+	(void)snprintf(prefix, sizeof(prefix), NAMESPACE_ROOT "%.*s/", (int)name.len, name.data);
+	store_set_key_prefix(*out, span_str(prefix));
+	return 0;
 }
 
 int store_open(struct store **out, const char *url, uint64_t timeout_ms, struct err *err)

@@ -19,8 +19,8 @@
 struct endpoints;
 
 /*
- * Return NULL if url has the scheme of a store, and otherwise a static error message. The rest of
- * the URL is not checked. For use in option tables.
+ * Return NULL if url has the scheme of a store, and otherwise a static error message. Of the rest
+ * of the URL, only the namespace is checked. For use in option tables.
  */
 const char *store_url_validate(const char *url);
 

@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "client/namespace.h"
 #include "coordinator/participant/participant.h"
 #include "net/address.h"
 #include "net/sql/pq_library.h"
@@ -138,10 +139,11 @@ static bool is_local_store(const char *url)
 	struct url_host host;
 
 	if (url_scheme(url) == URL_POSTGRES) {
-		char *normal = url_normalize(url);
+		char *location = namespace_remove_from_url(url), *normal = url_normalize(location);
 		bool is_local = is_local_postgres(normal);
 
 		mem_free(normal);
+		mem_free(location);
 		return is_local;
 	}
 	while (span_cut(&rest, ',', &one))

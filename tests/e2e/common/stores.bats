@@ -15,6 +15,7 @@ setup_file()
 	local kind protocol
 	cd "$BATS_FILE_TMPDIR" || return 1
 	ask local "local:$PWD/store.db"
+	ask namespace "local:$PWD/shared.db?namespace=team"
 	postgres_start && postgres_add_pgbouncer || return 1
 	postgres_sql 'CREATE DATABASE pooled OWNER app'
 	ask postgres "$STORE"
@@ -74,6 +75,10 @@ answers_all()
 
 @test "stores: a local store passes all cases" {
 	answers_all local
+}
+
+@test "stores: a namespace passes all cases" {
+	answers_all namespace
 }
 
 @test "stores: PostgreSQL passes all cases" {

@@ -97,11 +97,13 @@ start_with_users()
 	dcount next invoice
 	dcount next --id order orders
 	dcount incr visits
+	dcount next -s "$HOLDFAST_STORE?namespace=team" invoice
+	paxosctl put -s "$HOLDFAST_STORE?namespace=team" plan '1 next'
 	paxosctl snapshot saved
 	finish
 	run -0 --separate-stderr paxosctl restore saved again
 	# shellcheck disable=SC2016 # the text of a message
-	assert_stderr_has "2 sequences of 'dcount next' may issue duplicate numbers"
+	assert_stderr_has "3 sequences of 'dcount next' may issue duplicate numbers"
 	assert_stderr_has 'hint: use --raise N'
 	run -0 --separate-stderr paxosctl restore --raise 1000 saved new
 	[[ $stderr != *'--raise'* ]]
@@ -111,6 +113,7 @@ start_with_users()
 	[ "$(dcount next invoice)" = 1002 ]
 	[ "$(dcount next orders)" = 1002 ]
 	[ "$(dcount get visits)" = 1 ]
+	[ "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" = 1002 ]
 }
 
 # A token that a resource saw after the snapshot must not fence out holders after the restore.

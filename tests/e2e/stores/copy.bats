@@ -329,6 +329,16 @@ finish_copy()
 	grep -q 'the stores differ' errors
 }
 
+@test "copy: a namespace is copied alone, while another is in use" {
+	pad "$a?namespace=one" new
+	begin_copy "$a?namespace=one" "$b?namespace=two"
+	paxosctl put -s "$a?namespace=other" -t 1m color green
+	finish_copy
+	[ "$status" = 0 ]
+	[ "$(contents "$a?namespace=one")" = "$(contents "$b?namespace=two")" ]
+	[ "$(contents "$b" | wc -l)" = 600 ]
+}
+
 @test "copy: a lease that expires during the copy is not a change" {
 	local lease
 
