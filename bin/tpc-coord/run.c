@@ -10,6 +10,7 @@
 
 #include "base/backoff.h"
 #include "base/mem.h"
+#include "client/namespace.h"
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/session.h"
@@ -342,7 +343,14 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 {
 	struct transaction *restored = session_find_restored(ctx->session, ctx->gid);
 	bool is_kept = known->is_ended || !known->description.is_retryable;
+	struct span store = span_str(ctx->config->store == NULL ? "" : ctx->config->store);
 
+	if (!span_equal(namespace_of_url(known->description.store), namespace_of_url(store))) {
+		log_error("%s: in this log, the name belongs to a transaction of another "
+			  "namespace; hint: give each namespace its own --log",
+			  ctx->gid);
+		return EXIT_KEY_REUSED;
+	}
 	if (is_kept && known->description.plan_hash != ctx->plan_hash) {
 		log_error("%s: this name belongs to a transaction with a different "
 			  "plan, parameters or source files; hint: to see its "

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "coordinator/participant/participant.h"
+#include "os/clock.h"
 
 #include "base/banned.h"
 
@@ -75,8 +76,14 @@ enum exit_code store_repair_check_branch(struct store_view *v, const char *id, b
 	code = store_view_read(v, &branch, &t);
 	if (code != EXIT_YES)
 		return code;
+	if (!t->record.is_decided && t->record.is_unfinished)
+		return refuse_undecided(v, t);
+	if (!t->record.is_decided && branch.expires_s >= clock_wall_ms() / 1000)
+		return refuse(v, t,
+			      "the transaction belongs to another store or namespace; hint: check "
+			      "the URL, or omit --store if its decision is lost");
 	if (!t->record.is_decided)
-		return t->record.is_unfinished ? refuse_undecided(v, t) : EXIT_YES;
+		return EXIT_YES; /* the decision has expired */
 	/* The data of a mixed transaction may have been repaired in either direction. */
 	if (!t->record.outcome.is_mixed && t->record.outcome.is_commit != is_commit)
 		return refuse_decided(v, t);

@@ -19,7 +19,10 @@
 enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,
 				   bool is_commit, const char *reason);
 
-/* Check that finishing this one branch by hand would not contradict the store. */
+/*
+ * Check that finishing this one branch by hand would not contradict the store. A branch that the
+ * store would still know if it were its own is refused.
+ */
 enum exit_code store_repair_check_branch(struct store_view *v, const char *id, bool is_commit);
 
 /*

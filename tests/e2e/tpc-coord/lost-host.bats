@@ -183,6 +183,30 @@ check_mixed()
 	expect 66 forget --participant "$my_address"
 }
 
+@test "tpc-coord: one namespace does not resolve the branches of another, or answer for its names" {
+	local staging production branch
+
+	any_store_start paxosd
+	staging="$HOLDFAST_STORE?namespace=staging"
+	production="$HOLDFAST_STORE?namespace=production"
+	# Both namespaces use the same name and the same databases.
+	HOLDFAST_STORE=$staging expect 0 run --log log --gid move plan
+	HOLDFAST_STORE=$production expect 122 run --log log --gid move plan
+	assert_stderr_has 'another namespace'
+	HOLDFAST_STORE=$production lose_host 'COMMIT PREPARED' --gid move
+	branch=$(pg 'select gid from pg_prepared_xacts')
+	for HOLDFAST_STORE in "$HOLDFAST_STORE" "$staging"; do
+		lists ''
+		expect 0 recover --log other
+		expect 1 resolve --reason test --at "$pg_address" "$branch" abort
+		assert_stderr_has 'another store or namespace'
+	done
+	expect 0 orphans -t 60
+	assert_output_has 'foreign=2'
+	HOLDFAST_STORE=$production expect 0 recover --log other
+	has 998 1002
+}
+
 @test "tpc-coord: forget on the original host also clears the store, and metrics count once" {
 	local metrics
 
