@@ -305,6 +305,12 @@ tpc-chaos: test-programs
 test-waiters: test-programs
 	@WAITERS=200 CONNECTIONS=100 WAITER_OPTIONS= dev/run-bats stores/postgres-waiters
 
+# Run 50 clients beside an application on PostgreSQL and Redis under faults: `make test-guest ROUNDS=1`.
+ROUNDS ?= 3
+.PHONY: test-guest
+test-guest: test-programs
+	@GUEST_ROUNDS=$(ROUNDS) dev/run-bats tests/system/guest.bats
+
 # Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
 STEPS ?= 1000
 .PHONY: alert-model
@@ -402,7 +408,7 @@ test-full:
 test-system:
 	@dev/packages --install build test system
 	@dev/stages chaos tpc-chaos damage soak hostile alert-model nightly-model rpc-model \
-		runbook-model test-production test-waiters test-mysql test-package test-units \
+		runbook-model test-production test-waiters test-guest test-mysql test-package test-units \
 		test-container test-etcdctl-check test-kubernetes test-minimal test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
