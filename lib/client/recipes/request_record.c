@@ -394,11 +394,12 @@ static bool adopt_after_failover(struct request_record *r)
 /* After a commit whose condition failed, adopt a claim whose acknowledgment was lost. */
 static bool adopt_own_claim(struct request_record *r, const struct expected *expected)
 {
-	const struct kv_item *key = item_of(r, 1);
+	const struct kv_item *key = item_of(r, 1), *run = item_of(r, 2);
 
 	if (key == NULL || !span_equal(key->value, span_str(expected->line)))
 		return false;
 	r->revision = key->mod_revision;
+	r->claim_lease = run == NULL ? 0 : run->lease;
 	return true;
 }
 

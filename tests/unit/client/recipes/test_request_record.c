@@ -4,6 +4,8 @@
  */
 #include "client/recipes/request_record.h"
 
+#include <limits.h>
+
 #include "client/backend.h"
 #include "client/open/store_open.h"
 #include "unit/unit.h"
@@ -203,5 +205,29 @@ static void test_request_record__listing_detects_a_crashed_runner(void **state)
 	assert_int_equal(request_record_list(&w.lossy.store, "test", "x", see, &seen, &err),
 			 STORE_DONE);
 	assert_int_equal(seen.count, 2);
+	close_world(&w);
+}
+
+static void test_request_record__an_unacknowledged_restore_can_be_repeated(void **state)
+{
+	struct lease second, third;
+	uint64_t revision;
+	bool is_ours = false;
+	struct world w;
+
+	(void)state;
+	open_world(&w, true);
+	buf_add_str(&w.record.guard_key, "guard");
+	start(&w);
+	revision = w.record.revision;
+	assert_int_equal(store_lease_revoke(w.lossy.file, w.lease.id, NULL), STORE_DONE);
+	assert_int_equal(lease_grant(&second, &w.lossy.store, LEASE_S, NULL), STORE_DONE);
+	assert_int_equal(lease_grant(&third, &w.lossy.store, LEASE_S, NULL), STORE_DONE);
+	w.lossy.losses = UINT_MAX;
+	assert_int_equal(request_record_restore(&w.record, &second, &is_ours), STORE_UNKNOWN);
+	assert_int_equal(w.record.revision, revision);
+	w.lossy.losses = 0;
+	assert_int_equal(request_record_restore(&w.record, &third, &is_ours), STORE_DONE);
+	assert_true(is_ours);
 	close_world(&w);
 }
