@@ -124,7 +124,10 @@ static void reserve_time_for_retry(const struct database_client *c, struct datab
 		call->deadline_ms = halfway_ms(c);
 }
 
-/* Call the driver. A store that does not exist is created only if the request changes it. */
+/*
+ * Call the driver. A store that does not exist is created only if the request changes it, or if it
+ * has vanished: this client's revision then starts a recovery period, which protects its lock.
+ */
 static enum database_outcome call_driver(struct database_client *c, struct database_call *call,
 					 struct database_fields *reply_out, struct err *err)
 {
@@ -132,7 +135,8 @@ static enum database_outcome call_driver(struct database_client *c, struct datab
 
 	if (outcome != DATABASE_MISSING)
 		return outcome;
-	if (database_empty_answer(call->request.items, call->request.count, &c->empty_reply)) {
+	if (c->seen == 0 &&
+	    database_empty_answer(call->request.items, call->request.count, &c->empty_reply)) {
 		*reply_out =
 			(struct database_fields){ c->empty_reply.fields, c->empty_reply.count };
 		return DATABASE_ANSWERED;

@@ -157,3 +157,11 @@ assert_no_number()
 	run ! postgres_sql 'INSERT INTO holdfast.changes TABLE holdfast.changes'
 	dcount get -t 60s invoice
 }
+
+@test "postgres guest: a holder does not take a store that has vanished for an empty one" {
+	dlock -t 60s -T 10s job -- sh -c 'touch held; exec tail -f /dev/null' 3>&- &
+	wait_until 60 test -e held
+	postgres_sql 'SET client_min_messages = warning; DROP SCHEMA holdfast CASCADE'
+	assert_job_status $! 121
+	run -69 dlock -t 60s -n job -- true # the holder has started a recovery period
+}
