@@ -4,7 +4,7 @@
  *
  * The request is written to the holder's own key. The holder then terminates its command and
  * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
- * its lease, and has terminated its command by then.
+ * its lease, and has terminated its command by then, unless it has --keep-running.
  */
 #include "base/limit.h"
 #include "base/mem.h"
@@ -131,6 +131,29 @@ static enum store_result wait_for_end(struct break_context *b)
 	return result;
 }
 
+/*
+ * Break the holder in b. The end of a holder that outlasts its lease is certain only if its key is
+ * deleted before that lease can have expired.
+ */
+static enum store_result break_holder(struct break_context *b)
+{
+	uint64_t start_ms = clock_now_ms(), ttl_s, left_s = 0;
+	enum store_result result = STORE_DONE;
+
+	if (b->kind == LOCK_OUTLASTS)
+		result = store_lease_remaining(b->store, b->lease, &ttl_s, &left_s, &b->err);
+	if (result == STORE_DONE)
+		result = notify_holder(b);
+	/* A refusal means that the holder has just released the lock. */
+	if (result == STORE_DONE || result == STORE_REFUSED)
+		result = wait_for_end(b);
+	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS ||
+	    clock_now_ms() - start_ms + 1000 < left_s * 1000) /* a store may round up */
+		return result;
+	err_set(&b->err, 0, "it has --keep-running, and its lock may merely have expired");
+	return STORE_UNKNOWN;
+}
+
 /* Break the holder with this token, or all current holders if it is 0, but never a successor. */
 static enum exit_code break_all(struct break_context *b, const char *name, uint64_t token)
 {
@@ -140,11 +163,8 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	if (code == EXIT_YES && b->token == 0)
 		return EXIT_NO;
 	while (code == EXIT_YES && b->token != 0) {
-		enum store_result result = notify_holder(b);
+		enum store_result result = break_holder(b);
 
-		/* A refusal means that the holder has just released the lock. */
-		if (result == STORE_DONE || result == STORE_REFUSED)
-			result = wait_for_end(b);
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
 			result = STORE_UNKNOWN;
 			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",

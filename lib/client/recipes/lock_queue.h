@@ -49,6 +49,7 @@ enum lock_mode {
 enum lock_kind {
 	LOCK_RUNS, /* a process, which watches for a request to release the lock */
 	LOCK_KEPT, /* nothing: the lease expires or is revoked externally */
+	LOCK_OUTLASTS, /* as LOCK_RUNS, but the process continues if its lease expires */
 	LOCK_BROKEN /* a process that has been asked to release the lock */
 };
 

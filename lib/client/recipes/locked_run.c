@@ -438,6 +438,8 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 	*out = (struct locked_run_result){ .is_released = true };
 	name_command(options->argv, &command);
 	all.lock.command = command.data == NULL ? "" : command.data;
+	if (options->keeps_running)
+		all.lock.kind = LOCK_OUTLASTS;
 	out->error = open_all(&h);
 	all.lock.outlives_process = h.liveness_fd < 0;
 	if (out->error < 0) {

@@ -236,3 +236,14 @@ lapse_lock()
 
 	run -121 dlock -t 60s -T 60s --keep-running broken -- dlock break -t 60s broken
 }
+
+@test "outages: break does not claim to have ended a command that may keep running" {
+	any_store_start redis
+	dlock -t 60s -T 5s --keep-running cut-off -- "${job[@]}" 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+	kill -STOP "$holder"
+	run dlock break -t 60s cut-off
+	kill -CONT "$holder"
+	[ "$status" = 1 ] || assert_status 120 # on a slow host, the lock has expired first
+}
