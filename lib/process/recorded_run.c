@@ -266,7 +266,8 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 
 		if (names != NULL)
 			log_warning(
-				"waiting for processes that the failed command left running: %s; hint: start daemons with setsid",
+				"waiting for processes that the failed command left running: %s; "
+				"hint: start daemons with setsid",
 				names);
 		handle_events(r, supervisor_left_ms(r->supervisor));
 	}
