@@ -92,6 +92,22 @@ char *url_normalize(const char *text)
 	return copy;
 }
 
+bool url_remove_parameter(char *url, const char *start)
+{
+	for (char *at = strchr(url, '?'); at != NULL; at = strpbrk(at + 1, "?&")) {
+		const char *rest = at + 1 + strcspn(at + 1, "&");
+
+		if (strncmp(at + 1, start, strlen(start)) != 0)
+			continue;
+		if (*rest == '&')
+			memmove(at + 1, rest + 1, strlen(rest));
+		else
+			*at = '\0';
+		return true;
+	}
+	return false;
+}
+
 /* --- Parts. */
 
 /* Shorten *text to the part before the first separator, and return the part after it, if any. */

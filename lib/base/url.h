@@ -66,6 +66,12 @@ struct span url_after_scheme(struct span text);
 /* Return a copy of text with its scheme in lower case, which the caller frees. */
 char *url_normalize(const char *text);
 
+/*
+ * Remove, in place, the first query parameter of url that starts with `start`, such as "name=".
+ * Return whether there was one.
+ */
+bool url_remove_parameter(char *url, const char *start);
+
 /* Divide text into its parts without validating them. The scheme is optional. */
 struct url url_split(struct span text);
 

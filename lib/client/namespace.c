@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/url.h"
 
 #include "base/banned.h"
 
@@ -52,18 +53,9 @@ const char *namespace_validate_url(const char *url)
 
 char *namespace_remove_from_url(const char *url)
 {
-	struct span name = namespace_of_url(span_str(url));
-	char *copy = mem_copy(url, strlen(url)), *parameter;
-	const char *rest;
+	char *copy = mem_copy(url, strlen(url));
 
-	if (name.data == NULL)
-		return copy;
-	parameter = copy + (name.data - url) - strlen(PARAMETER);
-	rest = name.data + name.len;
-	if (*rest == '&')
-		memcpy(parameter, rest + 1, strlen(rest + 1) + 1);
-	else
-		parameter[-1] = '\0';
+	(void)url_remove_parameter(copy, PARAMETER);
 	return copy;
 }
 

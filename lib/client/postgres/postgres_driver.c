@@ -80,20 +80,7 @@ static char *libpq_url(const char *url, bool *must_exist_out)
 {
 	char *copy = url_normalize(url);
 
-	*must_exist_out = false;
-	for (char *at = strchr(copy, '?'); at != NULL; at = strchr(at + 1, '&')) {
-		size_t size = strcspn(at + 1, "&");
-		const char *rest = at + 1 + size;
-
-		if (!span_equal(span_of(at + 1, size), SPAN_LITERAL(MUST_EXIST)))
-			continue;
-		if (*rest == '&')
-			memmove(at + 1, rest + 1, strlen(rest));
-		else
-			*at = '\0';
-		*must_exist_out = true;
-		break;
-	}
+	*must_exist_out = url_remove_parameter(copy, MUST_EXIST);
 	return copy;
 }
 

@@ -140,8 +140,10 @@ static bool is_local_store(const char *url)
 
 	if (url_scheme(url) == URL_POSTGRES) {
 		char *location = namespace_remove_from_url(url), *normal = url_normalize(location);
-		bool is_local = is_local_postgres(normal);
+		bool is_local;
 
+		(void)url_remove_parameter(normal, "must_exist="); /* unknown to libpq */
+		is_local = is_local_postgres(normal);
 		mem_free(normal);
 		mem_free(location);
 		return is_local;

@@ -333,7 +333,8 @@ warns()
 		run ! warns "$store" "$address"
 	done
 	PGHOST=db run ! warns "$store" pg:dbname=x
-	for store in "$store_url" 'http://[::1]:1' postgres:///app redis://app@localhost/1; do
+	for store in "$store_url" 'http://[::1]:1' postgres:///app redis://app@localhost/1 \
+		'postgres:///app?namespace=a&must_exist=yes'; do
 		run ! warns "$store" "$pg_address"
 	done
 	warns postgres://db.example.com/app "$pg_address"
