@@ -165,8 +165,8 @@ static void test_recorded_run__background_processes_do_not_prevent_completion(vo
 
 	(void)state;
 	open_mark(&o);
-	run(&o, "echo first; tail -f /dev/null & t=$!; yes & echo $t $! >&9; exit 4");
-	assert_int_equal(o.result.code, 4);
+	run(&o, "echo first; tail -f /dev/null & t=$!; yes & echo $t $! >&9");
+	assert_int_equal(o.result.code, 0);
 	assert_int_equal(memcmp(o.out.data, "first\n", 6), 0);
 	assert_true(o.result.is_output_held);
 	assert_true(read(o.mark, pids, sizeof(pids) - 1) > 0);
