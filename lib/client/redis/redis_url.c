@@ -164,7 +164,7 @@ static int parse_query(struct redis_url *url, struct span query, struct err *err
 
 		if (place == NULL)
 			r = invalid(err, "unknown parameter; hint: the parameters are "
-					 "accept_data_loss, password_file, sentinel, "
+					 "accept_data_loss, namespace, password_file, sentinel, "
 					 "sentinel_password_file and sentinel_user");
 		else if (*place != NULL)
 			r = invalid(err, "a parameter is repeated");

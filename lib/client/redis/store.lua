@@ -54,6 +54,7 @@ local POSITION_MAX, POSITION_VISITS = 200, 2000
 local TRIM_CHANGES = 64 -- per request, in addition to as many as it has made
 local HISTORY = { revisions = 10000, bytes = 2 ^ 26 }
 local HISTORY_WHEN_FULL = { revisions = 100, bytes = 2 ^ 16 }
+local HISTORY_PART = 64 -- of maxmemory, so that the history displaces few keys of other users
 
 -- From core/kv/error.h and core/kv/program.h.
 local ERR = {
@@ -949,6 +950,10 @@ local function check_server()
 	info = call('INFO', 'server', 'memory', 'persistence', 'replication')
 	if info_field('role') ~= 'master' then
 		stop(redis.error_reply('READONLY the server is a replica'))
+	end
+	local share = tonumber(info_field('maxmemory')) / HISTORY_PART
+	if share > 0 and share < HISTORY.bytes then
+		HISTORY.bytes = math.max(share, HISTORY_WHEN_FULL.bytes)
 	end
 	local reason = not accepts_data_loss and dangers()[1]
 	if reason then

@@ -366,3 +366,14 @@ is_empty()
 	redis_cli primary config set maxmemory 0
 	[ "$(next_token)" -gt "$token" ]
 }
+
+@test "redis memory: the history does not make the server evict an application's keys" {
+	start
+	redis_cli primary config set maxmemory 16mb maxmemory-policy volatile-lru
+	redis_cli primary set session 1 ex 3600
+	printf '%500000s' '' >value
+	for _ in $(seq 40); do
+		paxosctl put -t 60s large - <value
+	done
+	[ "$(redis_cli primary exists session)" = 1 ]
+}
