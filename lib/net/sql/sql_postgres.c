@@ -318,6 +318,11 @@ static void on_notice(void *arg, const PGresult *notice)
 	if (!p->s.is_connected)
 		return; /* the thread of the dial must not use the call */
 	warning = diagnostic_of(p, notice);
+	/* If the wait for a synchronous standby is canceled, only this warning reveals it. */
+	if (strcmp(field_of(notice, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN") == 0) {
+		sql_session_fail_with(&p->s, 0, &warning);
+		p->s.outcome = SQL_LOST;
+	}
 	sql_session_pass_warning(&p->s, &warning);
 }
 

@@ -2,6 +2,7 @@
 # What the clients of a store, and the participants of tpc-coord, do to a PostgreSQL server while
 # its synchronous standby is down.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
+# shellcheck disable=SC2030,SC2031 # each test sets its own PGOPTIONS
 # bats file_tags=slow
 
 load ../../lib/common
@@ -160,4 +161,79 @@ lose_write_of()
 	wait_until 60 has_sessions '= 0'
 	tpc-coord run --log log --timeout 60s two
 	postgres_is_true 'count(*) = 3 FROM entry'
+}
+
+# interrupt_commits FUNCTION COUNT: cancel or terminate COUNT commits once they wait for the
+# standby. Their rows are then visible on the primary alone.
+interrupt_commits()
+{
+	has_sessions "= $2" "wait_event = 'SyncRep'" || return 1
+	postgres_sql "SELECT $1(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
+	wait_until 60 postgres_is_true "count(*) = $2 FROM entry"
+}
+
+# run_interrupted FUNCTION COUNT WORK: run WORK in COUNT branches, and interrupt their commits.
+run_interrupted()
+{
+	local i
+
+	postgres_psql "$STORE" -c 'DROP TABLE IF EXISTS entry; CREATE TABLE entry (n int)'
+	for ((i = 0; i < $2; i++)); do
+		printf 'p%s pg:%s\n\tINSERT INTO entry VALUES (1); %s\n' "$i" "$STORE" "$3"
+	done >plan
+	postgres_shut_down standby
+	rm -f interrupted
+	touch_when interrupted interrupt_commits "$1" "$2"
+	run_tool hold_clock_until interrupted tpc-coord run --log log --timeout 300ms plan
+}
+
+# assert_recovery_needs_standby COUNT STATUS: recovery exits with STATUS until the standby is back.
+# Each of the COUNT branches may leave one session behind.
+assert_recovery_needs_standby()
+{
+	run_tool tpc-coord recover --log log --timeout 300ms
+	assert_status "$2"
+	wait_until 30 has_sessions "<= $1"
+
+	postgres_resume standby
+	wait_until 60 has_sessions '= 0'
+	run_tool tpc-coord recover --log log --timeout 60s
+	assert_status 0
+	assert_output_has committed
+	postgres_is_true "count(*) = $1 FROM entry"
+	postgres_is_true 'count(*) = 0 FROM pg_largeobject_metadata'
+}
+
+@test "postgres standby: an interrupted one-phase commit of tpc-coord has an unknown outcome" {
+	export PGOPTIONS='-c client_min_messages=error -c synchronous_commit=local'
+	for function in pg_terminate_backend pg_cancel_backend; do
+		run_interrupted "$function" 1 'SET LOCAL synchronous_commit = on'
+		assert_status 120
+		assert_recovery_needs_standby 1 120
+	done
+}
+
+@test "postgres standby: a canceled COMMIT PREPARED stays pending, even if warnings are hidden" {
+	for level in warning error; do
+		export PGOPTIONS="-c client_min_messages=$level"
+		# The setting lets the prepare pass, and ends with it.
+		run_interrupted pg_cancel_backend 2 'SET LOCAL synchronous_commit = local'
+		assert_status 0
+		assert_output_has pending
+		assert_recovery_needs_standby 2 75
+	done
+}
+
+@test "postgres standby: a canceled PREPARE is not a yes vote" {
+	postgres_psql "$STORE" -c 'DROP TABLE IF EXISTS entry; CREATE TABLE entry (n int)'
+	printf '%s pg:%s\n\tINSERT INTO entry VALUES (1)\n' a "$STORE" b "$STORE" >plan
+	postgres_shut_down standby
+	PGOPTIONS='-c client_min_messages=error' tpc-coord run --log log --timeout 60s plan 3>&- &
+	wait_until 60 has_sessions '= 2' "wait_event = 'SyncRep'"
+	postgres_sql "SELECT pg_cancel_backend(min(pid)) FROM pg_stat_activity
+		WHERE wait_event = 'SyncRep'"
+	wait_until 60 has_sessions '< 2' "wait_event = 'SyncRep' AND query ~ 'PREPARE TRANSACTION'"
+	postgres_resume standby
+	assert_job_status $! 75
+	postgres_is_true 'count(*) = 0 FROM entry'
 }

@@ -350,11 +350,11 @@ has_ended()
 	# The server commits locally, then waits for a standby that does not exist.
 	pg "alter system set synchronous_standby_names = 'nobody'"
 	pg 'select pg_reload_conf()'
-	status=0
-	end_session "wait_event = 'SyncRep'" || status=$?
-	pg 'alter system reset synchronous_standby_names'
+	tpc-coord run --log log plan 3>&- 4>&- &
+	wait_until 20 has_ended "wait_event = 'SyncRep'"
+	pg 'alter system reset synchronous_standby_names' # the inquiry would wait too
 	pg 'select pg_reload_conf()'
-	assert_status 0
+	assert_job_status "$!" 0
 	has 999 1000
 	hold_prepare # this time the session ends before the commit
 	end_session "wait_event = 'advisory'" || status=$?

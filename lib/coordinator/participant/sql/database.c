@@ -5,8 +5,8 @@
  *	work	   work; if refused: undo
  *	prepare	   prepare; if refused: undo
  *	alone	   commit; if refused: undo
- *	inquire	   fence -> lookup -> outcome
- *	commit	   commit; if the branch is missing: fence -> lookup -> commit, or outcome
+ *	inquire	   fence -> lookup -> outcome -> confirm
+ *	commit	   commit; if it is missing: fence -> lookup -> commit, or outcome -> confirm
  *	rollback   undo in its own session; or fence -> lookup -> rollback, or outcome
  *
  * A branch counts as missing only after the session that may still hold or prepare it has been
@@ -24,6 +24,8 @@
 #include "coordinator/participant/sql/sql_pool.h"
 
 #include "base/banned.h"
+
+#define STALLED_REASON "the commit is waiting for a synchronous standby"
 
 enum {
 	TEXT_BYTES = 1 << 20,
@@ -43,6 +45,7 @@ enum database_step {
 	STEP_LOOKUP,
 	STEP_OUTCOME,
 	STEP_OUTCOME_AFTER_PROMOTION,
+	STEP_CONFIRM,
 	STEP_LIST
 };
 
@@ -52,6 +55,7 @@ struct database_branch {
 	struct database_task *task; /* the call in progress, or NULL */
 	char changes[VALUE_BYTES]; /* result of the dialect's `changes` query */
 	bool has_begun, may_have_voted, is_prepared;
+	bool reports_canceled_wait; /* a successful commit needs no confirmation */
 	bool has_ended_itself; /* its work ended the transaction, which cannot be rolled back */
 	bool has_lasting_changes; /* its work wrote to a non-transactional table */
 };
@@ -318,6 +322,8 @@ static const char *template_of(const struct database_task *t)
 		return d->outcome;
 	case STEP_OUTCOME_AFTER_PROMOTION:
 		return d->outcome_after_promotion;
+	case STEP_CONFIRM:
+		return t->call->verb == TXN_INQUIRE ? d->confirm_alone : d->confirm;
 	case STEP_LIST:
 		return d->list;
 	}
@@ -378,6 +384,8 @@ static void on_row(void *arg, const char *const *values, size_t count)
 	if (t->step == STEP_ROLLBACK && d->incomplete_rollback != NULL && count > 1 &&
 	    values[1] != NULL && strcmp(values[1], d->incomplete_rollback) == 0)
 		t->branch->has_lasting_changes = true;
+	if (t->step == STEP_PREPARE && count > 1 && values[1] != NULL)
+		t->branch->reports_canceled_wait = strcmp(values[1], "t") == 0;
 	if (is_list && !t->has_row)
 		(void)snprintf(t->server, sizeof(t->server), "%s", first);
 	(void)snprintf(t->value, sizeof(t->value), "%s", first);
@@ -509,12 +517,33 @@ static void end_commit_alone(struct database_task *t, const struct sql_answer *a
 		refuse(t, a->text);
 }
 
+/* Finish a call whose branch has ended as requested. A commit must also reach the standbys. */
+static void confirm(struct database_task *t)
+{
+	if (t->call->verb != TXN_ROLLBACK && t->db->dialect->confirm != NULL)
+		send_step(t, STEP_CONFIRM);
+	else
+		finish_task(t, TXN_DONE);
+}
+
+static void end_confirm(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome == SQL_DONE && strcmp(t->value, DIALECT_STALLED) != 0) {
+		finish_task(t, TXN_DONE);
+		return;
+	}
+	set_reason(t, a->outcome == SQL_DONE ? STALLED_REASON : a->text);
+	finish_task(t, TXN_UNKNOWN);
+}
+
 /* Handle the result of committing or rolling back a prepared branch. */
 static void end_second_phase(struct database_task *t, const struct sql_answer *a)
 {
 	const struct dialect *d = t->db->dialect;
 
-	if (a->outcome == SQL_DONE || is_state(a, d->empty)) {
+	if (a->outcome == SQL_DONE && !t->branch->reports_canceled_wait) {
+		confirm(t);
+	} else if (a->outcome == SQL_DONE || is_state(a, d->empty)) {
 		finish_task(t, TXN_DONE);
 	} else if (is_state(a, d->missing)) {
 		send_step(t, STEP_FENCE);
@@ -533,7 +562,7 @@ static void end_fence(struct database_task *t, const struct sql_answer *a)
 	if (is_clear) {
 		send_step(t, STEP_LOOKUP);
 	} else if (strcmp(t->value, DIALECT_STALLED) == 0) {
-		set_reason(t, "the commit is waiting for a synchronous standby");
+		set_reason(t, STALLED_REASON);
 		finish_task(t, TXN_UNKNOWN);
 	} else if (a->outcome == SQL_DONE) {
 		delay_step(t, FENCE_PAUSE_MS);
@@ -551,11 +580,12 @@ static void end_fence(struct database_task *t, const struct sql_answer *a)
 static void end_missing(struct database_task *t, const char *outcome)
 {
 	bool is_commit = t->call->verb == TXN_COMMIT;
+	bool is_committed = outcome != NULL && strcmp(outcome, "committed") == 0;
 
-	if (outcome != NULL && strcmp(outcome, "committed") == 0) {
-		finish_task(t, is_commit ? TXN_DONE : TXN_HEURISTIC_COMMIT);
-	} else if (!is_commit || (outcome == NULL && t->call->attempt > 1)) {
-		finish_task(t, TXN_DONE);
+	if (is_committed && !is_commit) {
+		finish_task(t, TXN_HEURISTIC_COMMIT);
+	} else if (is_committed || !is_commit || (outcome == NULL && t->call->attempt > 1)) {
+		confirm(t);
 	} else if (outcome != NULL && strcmp(outcome, "aborted") == 0) {
 		set_reason(t, "the prepared branch was rolled back without the coordinator");
 		finish_task(t, TXN_HEURISTIC_ROLLBACK);
@@ -577,7 +607,7 @@ static void end_inquiry(struct database_task *t, const struct sql_answer *a)
 	bool has_crashed = strcmp(t->call->server, t->server) != 0;
 
 	if (a->outcome == SQL_DONE && strcmp(t->value, "committed") == 0 && !has_crashed) {
-		finish_task(t, TXN_DONE);
+		confirm(t);
 	} else if (a->outcome == SQL_DONE &&
 		   (strcmp(t->value, "aborted") == 0 || strcmp(t->value, "lost") == 0)) {
 		set_reason(t, "the database did not commit");
@@ -673,6 +703,9 @@ static void on_step_answer(void *arg, const struct sql_answer *a)
 			end_inquiry(t, a);
 		else
 			end_missing(t, t->value);
+		break;
+	case STEP_CONFIRM:
+		end_confirm(t, a);
 		break;
 	case STEP_LIST:
 		if (a->outcome == SQL_DONE)

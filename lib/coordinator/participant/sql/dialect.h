@@ -14,7 +14,7 @@
 #include "coordinator/participant/participant.h"
 #include "net/sql/sql.h"
 
-/* The result of `changes` or `fence` if a commit is waiting for a synchronous standby. */
+/* The result of `changes`, `fence` or `confirm` if a commit waits for a synchronous standby. */
 #define DIALECT_STALLED "stalled"
 
 enum {
@@ -71,6 +71,14 @@ struct dialect {
 	 * never reached this server.
 	 */
 	const char *outcome, *outcome_after_promotion;
+
+	/*
+	 * Optional. These wait until the synchronous standbys have all earlier commits: `confirm`
+	 * for a prepared branch, and confirm_alone for a one-phase commit. `confirm` also follows
+	 * `commit`, unless the second column of prepare's list was "t", which means that the server
+	 * reports a canceled wait.
+	 */
+	const char *confirm, *confirm_alone;
 
 	/* SQLSTATEs of commit and rollback: the branch does not exist, or has no changes. */
 	const char *missing, *empty;

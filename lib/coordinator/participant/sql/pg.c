@@ -10,6 +10,10 @@
  * committing, because the commit would then succeed without the standby. So that such sessions do
  * not accumulate, branches with changes are refused while one has been waiting for 5 seconds.
  *
+ * If that wait is canceled or terminated, txid_status reports a commit that a failover would lose.
+ * Such a commit is confirmed by a later one, whose wait covers all earlier WAL. The later commit
+ * has the branch's tag, so the fence keeps a retry from adding another waiting session.
+ *
  * Behind a pooler, another client may get the session as soon as the transaction ends. The tag is
  * therefore local to the transaction, and the message that ends it also resets the work's settings.
  *
@@ -95,6 +99,19 @@
  */
 #define RESET_ROLE "SET CONSTRAINTS ALL IMMEDIATE; SET SESSION AUTHORIZATION DEFAULT; RESET ROLE; "
 
+/* A canceled wait for a standby causes only a warning, which the driver must receive. */
+#define SHOW_WARNINGS "SET LOCAL client_min_messages = warning; "
+
+/*
+ * A commit waits for the standby only if its transaction has written WAL. Creating and removing a
+ * large object does that, needs no privilege by default, and leaves nothing behind.
+ */
+#define CONFIRM \
+	SHOW_WARNINGS "SET LOCAL application_name = #; SET TRANSACTION READ WRITE; " \
+		      "SELECT CASE WHEN " HAS_STALLED_SESSION " THEN '" DIALECT_STALLED "' " \
+		      "WHEN current_setting('synchronous_standby_names') <> '' " \
+		      "THEN lo_unlink(lo_create(0))::text END"
+
 /* These are serialization_failure, deadlock_detected and lock_not_available. */
 static bool is_retryable(const struct sql_answer *a)
 {
@@ -120,16 +137,18 @@ static const struct dialect postgres = {
 	.changes = EVIDENCE("txid_current_if_assigned()"),
 	/* Assign an ID, so that the branch either commits in one phase or fails to prepare. */
 	.changes_if_notified = EVIDENCE("txid_current()"),
-	.prepare = RESET_ROLE
-	"PREPARE TRANSACTION %; RESET ALL; SELECT gid FROM pg_prepared_xact() WHERE gid = %",
-	.prepare_steps = 4,
+	.prepare = RESET_ROLE SHOW_WARNINGS
+	"PREPARE TRANSACTION %; RESET ALL; "
+	"SELECT gid, current_setting('client_min_messages') <> 'error' "
+	"FROM pg_prepared_xact() WHERE gid = %",
+	.prepare_steps = 5,
 	.end_read_only =
 		RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT; RESET ALL",
 	.foreign = "22012", /* division by zero */
 	/* A prepare is always durable, but a plain commit needs synchronous_commit. */
-	.commit_alone =
-		RESET_ROLE "SELECT set_config('synchronous_commit', 'local', true) "
-			   "WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
+	.commit_alone = RESET_ROLE SHOW_WARNINGS
+	"SELECT set_config('synchronous_commit', 'local', true) "
+	"WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
@@ -151,6 +170,9 @@ static const struct dialect postgres = {
 		"SELECT CASE " SWITCH_POINT(HISTORY) " >= lsn "
 						     "WHEN true THEN txid_status(txid) "
 						     "WHEN false THEN 'lost' END" FROM_EVIDENCE,
+	.confirm = CONFIRM,
+	/* The work may have chosen a stronger setting than the session's. */
+	.confirm_alone = "SET LOCAL synchronous_commit = on; " CONFIRM,
 	.missing = "42704",
 	.empty = "",
 	.taken = "", /* a duplicate ID is reported by prepare, which rolls back */
