@@ -55,7 +55,7 @@ struct run_context {
 
 /*
  * A terminal is writable if it has room for one byte, so a longer write may block. O_NONBLOCK would
- * affect the shell too, unless the terminal is opened again. That fails for another user's terminal.
+ * affect the shell too, unless the terminal is opened again. That fails if another user owns it.
  */
 static void set_destination(struct stream_copy *copy, int fd)
 {

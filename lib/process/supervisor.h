@@ -44,7 +44,7 @@ enum supervisor_leftovers {
 	SUPERVISOR_LEAVE_DAEMONS, /* wait only for those in the owner's session */
 	SUPERVISOR_WAIT, /* wait for all */
 	SUPERVISOR_LEAVE, /* wait for none */
-	/* As LEAVE after a success and as LEAVE_DAEMONS after a failure; terminate all after a kill. */
+	/* LEAVE after a success, LEAVE_DAEMONS after a failure; terminate all after a kill. */
 	SUPERVISOR_LEAVE_AFTER_SUCCESS,
 	SUPERVISOR_KILL /* terminate those that remain after the grace period */
 };

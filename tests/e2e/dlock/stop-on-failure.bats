@@ -86,12 +86,13 @@ each_failure()
 fails_with_leftover()
 {
 	rm -f go
+	mkfifo go
 	dlock -T 60s --slots 2 --stop-on-failure "$k" -- \
-		sh -c 'until [ -e go ]; do sleep 0.05; done & exit 7' 3>&- &
+		sh -c 'cat go & exit 7' 3>&- &
 	holder=$!
 	wait_until 60 states_are 'holds failed'
 	run -123 dlock --slots 2 --stop-on-failure "$k" -- true
-	touch go
+	echo >go
 	assert_job_status "$holder" 7
 	states_are failed
 }

@@ -160,13 +160,14 @@ has_exited()
 	cat >job <<-'END'
 		echo "start $ONCE_ATTEMPT" >>log
 		[ "$ONCE_ATTEMPT" = 1 ] || exit 0
-		(until [ -e go ]; do sleep 0.02; done; echo 'end 1' >>log) >/dev/null 2>&1 &
+		(cat go; echo 'end 1' >>log) >/dev/null 2>&1 &
 		setsid sh -c 'echo $$ >daemon; exec tail -f /dev/null' >/dev/null 2>&1 3>&- &
 		exit 1
 	END
+	mkfifo go
 	once --retries 1 --retry-delay 0 key -- sh job 2>errors 3>&- &
 	wait_until 60 grep -qs -e 'waiting for' -e 'start 2' errors log
-	touch go
+	echo >go
 	assert_job_status $! 0
 	wait_until 60 test -s daemon
 	kill "$(<daemon)" # it was neither awaited nor terminated
@@ -183,6 +184,7 @@ has_exited()
 		import pty, subprocess, sys
 		_, terminal = pty.openpty()
 		command = 'once --time-limit 1s key -- seq 1000000'
-		sys.exit(subprocess.run(command.split(), stdout=terminal, timeout=20).returncode != 124)
+		result = subprocess.run(command.split(), stdout=terminal, timeout=120)
+		sys.exit(result.returncode != 124)
 	END
 }

@@ -154,19 +154,21 @@ life_of_a_runbook()
 	assert_output_has 'has not succeeded'
 	run -123 once empty -- sh -c 'once step "" -- true; once step b -- true'
 	run -123 once early -- sh -c 'once --retries 2 step a -- true; once step b -- true'
-	once loop -- sh -c 'until once step a -- sh -c "exit \$((64 * (2 - ONCE_ATTEMPT)))"; do :; done'
+	echo '[ $ONCE_ATTEMPT = 2 ] || exit 64' >job
+	once loop -- sh -c 'until once step a -- sh job; do :; done'
 }
 
 @test "once: a failed runbook keeps its key until its parallel steps have ended" {
 	runbook <<-'END'
-		once step slow -- sh -c 'touch begun; until [ -e go ]; do sleep 0.02; done' &
-		until [ -e begun ]; do sleep 0.02; done
+		once step slow -- sh -c 'echo >begun; cat go' &
+		cat begun
 		once step bad -- false
 	END
+	mkfifo begun go
 	once r -- ./runbook 2>errors 3>&- &
 	wait_until 60 grep -q -e 'waiting for' -e discard errors
 	run -75 once r -- ./runbook
-	touch go
+	echo >go
 	assert_job_status $! 1
 	steps_are slow:done bad:failed
 }

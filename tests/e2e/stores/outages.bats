@@ -111,7 +111,7 @@ survives_downtime()
 	run -69 once -w 7s other -- true # the outage lasts longer than the timeout
 	postgres_resume
 	wait "$runner"
-	[ "$(once status -t 60s key | cut -f 2)" = done ]
+	[ "$(once status -t 60s key | cut -f 2)" = 'done' ]
 }
 
 # --- The first job after a restart or a failover.
