@@ -2,6 +2,10 @@
  * A write whose reply is lost has an unknown outcome, so it must not be sent on a connection that
  * is already dead. A server that has closed the connection makes its socket readable. A firewall
  * that has forgotten it gives no sign, so a connection that was idle is tested with a read first.
+ *
+ * One request can block all others for long, as when its commit waits for a standby that is down.
+ * The holder of a lock then waits on the server, with the connection that it keeps anyway. Any
+ * other client waits there only briefly, and disconnects while it backs off.
  */
 #include "client/database/database_client.h"
 
@@ -25,6 +29,11 @@ enum {
 	RETRY_MAX_MS = 1000,
 	BUSY_FIRST_MS = 100,
 	BUSY_MAX_MS = 1600,
+	BUSY_MEMORY_MS = 4000, /* refusals are forgotten after this long without another */
+	BUSY_LAST_MS = 500, /* a busy server is tried once more this long before the deadline */
+	HOLDER_WAIT_MS = 2000, /* limits how long a session outlasts a client that is killed */
+	FIRST_WAIT_MS = 500, /* far longer than an ordinary commit */
+	REPEATED_WAIT_MS = 100,
 	/* If the only server has never responded, a wrong address is more likely than an outage. */
 	FIRST_CONTACT_ATTEMPTS = 4,
 	RECOVERY_RETRY_MS = 4000
@@ -79,12 +88,25 @@ static uint64_t halfway_ms(const struct database_client *c)
 	return now_ms < c->deadline_ms ? c->deadline_ms - (c->deadline_ms - now_ms) / 2 : now_ms;
 }
 
+static bool is_holder(const struct database_client *c)
+{
+	return c->lock_leases > 0 && !c->is_waiter;
+}
+
+static uint64_t lock_wait_ms(const struct database_client *c)
+{
+	if (is_holder(c))
+		return HOLDER_WAIT_MS;
+	return c->refusals == 0 ? FIRST_WAIT_MS : REPEATED_WAIT_MS;
+}
+
 static bool answers_probe(struct database_client *c)
 {
 	const struct span fields[] = { c->request.fields[0], SPAN_LITERAL("remaining"),
 				       SPAN_LITERAL("1") };
 	struct database_call call = { .request = { fields, sizeof(fields) / sizeof(fields[0]) },
 				      .deadline_ms = halfway_ms(c),
+				      .lock_wait_ms = lock_wait_ms(c),
 				      .wake_fd = c->store.wake_fd };
 	struct database_fields ignored;
 
@@ -145,11 +167,25 @@ static enum database_outcome call_driver(struct database_client *c, struct datab
 	return c->driver->ops->call(c->driver, call, reply_out, err);
 }
 
+/* A blocked store still answers polls, so one answer does not end the backoff of a waiter. */
+static void track_refusals(struct database_client *c, enum database_outcome outcome)
+{
+	if (outcome == DATABASE_BUSY) {
+		c->refusals++;
+		c->refused_ms = clock_now_ms();
+		if (c->driver->ops->has_scarce_connections && !is_holder(c))
+			database_client_disconnect(c);
+	} else if (!c->is_waiter || clock_now_ms() - c->refused_ms > BUSY_MEMORY_MS) {
+		c->refusals = 0;
+	}
+}
+
 static enum database_outcome attempt(struct database_client *c, struct database_fields *reply_out,
 				     struct err *err)
 {
 	struct database_call call = { .request = { c->request.fields, c->request.count },
 				      .deadline_ms = c->deadline_ms,
+				      .lock_wait_ms = lock_wait_ms(c),
 				      .wake_fd = c->store.wake_fd };
 	enum database_outcome outcome;
 
@@ -168,7 +204,7 @@ static enum database_outcome attempt(struct database_client *c, struct database_
 		c->store.has_responded = true;
 	if (outcome == DATABASE_BUSY || outcome == DATABASE_ANSWERED)
 		c->answered_ms = clock_now_ms();
-	c->refusals = outcome == DATABASE_BUSY ? c->refusals + 1 : 0;
+	track_refusals(c, outcome);
 	return outcome;
 }
 
@@ -189,6 +225,23 @@ static uint64_t retry_pause_ms(const struct database_client *c, uint64_t retries
 	if (c->refusals > 0)
 		return jitter(backoff_ms(BUSY_FIRST_MS, BUSY_MAX_MS, c->refusals - 1));
 	return jitter(backoff_ms(RETRY_FIRST_MS, RETRY_MAX_MS, retries));
+}
+
+/*
+ * Pause before a retry, or return false if there is to be none. The last attempt needs some time
+ * too, or its timeout would hide the reason.
+ */
+static bool pause_for_retry(const struct database_client *c, enum database_outcome outcome,
+			    uint64_t retries)
+{
+	uint64_t now_ms = clock_now_ms(), retry_ms = now_ms + retry_pause_ms(c, retries);
+
+	if (outcome == DATABASE_BUSY && now_ms + BUSY_LAST_MS < c->deadline_ms) {
+		uint64_t last_ms = c->deadline_ms - BUSY_LAST_MS;
+
+		return database_client_pause(c, retry_ms < last_ms ? retry_ms : last_ms);
+	}
+	return retry_ms < halfway_ms(c) && database_client_pause(c, retry_ms);
 }
 
 static enum store_result report_malformed(struct database_client *c, struct err *err)
@@ -273,7 +326,6 @@ enum store_result database_client_send(struct database_client *c, enum database_
 	c->is_outage = false;
 	for (uint64_t retries = 0;; retries++) {
 		struct database_fields fields;
-		uint64_t retry_ms;
 
 		outcome = attempt(c, &fields, err);
 		if (outcome == DATABASE_ANSWERED)
@@ -281,9 +333,7 @@ enum store_result database_client_send(struct database_client *c, enum database_
 		was_sent = was_sent || outcome == DATABASE_INTERRUPTED;
 		if (!may_retry(c, outcome, retries + 1))
 			break;
-		/* The last attempt needs some time too, or its timeout would hide the reason. */
-		retry_ms = clock_now_ms() + retry_pause_ms(c, retries);
-		if (retry_ms >= halfway_ms(c) || !database_client_pause(c, retry_ms))
+		if (!pause_for_retry(c, outcome, retries))
 			break;
 	}
 	c->is_outage = outcome == DATABASE_INTERRUPTED || outcome == DATABASE_UNREACHABLE ||

@@ -39,11 +39,13 @@ struct database_client {
 	struct database_reply reply; /* zeroed if none arrived */
 	struct database_request empty_reply; /* the fields of a reply from database_empty_answer */
 	bool is_outage; /* the request failed for a reason that may pass */
-	uint64_t refusals; /* consecutive attempts that found the server busy */
+	uint64_t refusals; /* recent attempts that found the server busy */
+	uint64_t refused_ms; /* when the last of them ended */
 	pid_t pid; /* the process that the connection belongs to */
 	uint64_t answered_ms; /* when the server last responded */
 	uint64_t replies, poll_replies; /* counts of all replies, and of those to watches */
 	uint64_t lock_leases; /* granted and not revoked */
+	bool is_waiter; /* the latest watch was opened in the queue of a lock */
 	uint64_t next_grant_ms; /* during recovery, no grant is sent before this time */
 };
 

@@ -159,6 +159,7 @@ enum store_result database_watch_open(struct store *s, const struct store_watch_
 	w->options.queue = copy_keys(&w->keys, options->queue);
 	w->options.from_revision = clamp(options->from_revision, 0, INT64_MAX);
 	w->active_ms = clock_now_ms();
+	w->client->is_waiter = is_in_queue(w);
 	if (options->from_revision == 0 || !s->has_responded)
 		result = request_changes(w, 0, UINT64_MAX, err);
 	if (result != STORE_DONE) {

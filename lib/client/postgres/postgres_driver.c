@@ -58,7 +58,6 @@ enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
 	STATEMENT_BYTES = 100,
-	LOCK_WAIT_MAX_MS = 2000, /* limits how long a session outlasts a client that is killed */
 	PROBE_MS = 2000, /* the longest wait for a probe, unless the URL has connect_timeout */
 	PROBE_MIN_MS = 100 /* a shorter silence does not show that a server is down */
 };
@@ -228,7 +227,7 @@ static uint64_t lock_timeout_ms(const struct database_call *call)
 	uint64_t now_ms = clock_now_ms();
 	uint64_t share_ms = call->deadline_ms > now_ms ? (call->deadline_ms - now_ms) / 3 : 0;
 
-	return share_ms < LOCK_WAIT_MAX_MS ? share_ms + 1 : LOCK_WAIT_MAX_MS;
+	return share_ms < call->lock_wait_ms ? share_ms + 1 : call->lock_wait_ms;
 }
 
 /*

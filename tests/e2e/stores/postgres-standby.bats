@@ -83,6 +83,50 @@ assert_no_session_is_left()
 	assert_no_session_is_left
 }
 
+# Print the average number of the clients' sessions that are idle or blocked, over five seconds.
+# Sessions that are starting or running do not count, because a slow host has more of them.
+average_sessions()
+{
+	postgres_sql "CREATE TEMP TABLE sample (sessions bigint);
+		DO \$\$ BEGIN FOR i IN 1..100 LOOP
+			INSERT INTO sample SELECT count(*) FROM pg_stat_activity
+			WHERE usename = 'app' AND (state = 'idle' OR wait_event_type = 'Lock');
+			PERFORM pg_stat_clear_snapshot(), pg_sleep(0.05);
+		END LOOP; END \$\$;
+		SELECT round(avg(sessions)) FROM sample"
+}
+
+@test "postgres standby: blocked waiters are mostly disconnected, and keep their places" {
+	mkfifo release
+	PGAPPNAME=holder dlock -t 60s -T 60s job -c 'touch held; read -r _ <release' 3>&- &
+	pids=($!)
+	wait_until 60 test -e held
+	for _ in $(seq 12); do
+		dlock -t 60s -T 60s job -- printenv DLOCK_TOKEN >>served 3>&- &
+		pids+=($!)
+	done
+	wait_until 60 postgres_is_true "count(*) = 13 FROM holdfast.keys"
+	holder=$(postgres_sql "SELECT pid FROM pg_stat_activity WHERE application_name = 'holder'")
+
+	# While a lease is due for removal, every poll must write, as a renewal does.
+	postgres_expect ok grant 1 600 plain
+	postgres_sql "BEGIN; UPDATE holdfast.head SET next_expiry = now();
+		UPDATE holdfast.leases SET deadline = now() WHERE id = 1; PREPARE TRANSACTION 'due'"
+	postgres_shut_down standby
+	postgres_sql "COMMIT PREPARED 'due'"
+	await_commit
+	sessions=$(average_sessions)
+	((sessions <= 6)) || fail "13 clients used $sessions sessions on average"
+
+	postgres_resume standby
+	has_sessions '= 1' "pid = $holder"
+	echo >release
+	for pid in "${pids[@]}"; do
+		assert_job_status "$pid" 0
+	done
+	sort -nc served
+}
+
 @test "postgres standby: a deletion that was retried in vain has an unknown outcome" {
 	dcount incr -t 60s visits
 	postgres_shut_down standby

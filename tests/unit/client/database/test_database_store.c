@@ -32,6 +32,7 @@ static struct {
 	struct database_driver driver;
 	struct step steps[STEPS_MAX];
 	struct buf requests[STEPS_MAX];
+	uint64_t lock_waits_ms[STEPS_MAX];
 	size_t step_count, calls, connections, inherited;
 	struct span fields[FIELDS_MAX];
 	int sockets[2]; /* the client's end and the server's; -1 if not connected */
@@ -72,6 +73,7 @@ static enum database_outcome fake_call(struct database_driver *d, const struct d
 		assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, fake.sockets), 0);
 		fake.connections++;
 	}
+	fake.lock_waits_ms[fake.calls] = call->lock_wait_ms;
 	step = fake.steps[fake.calls++];
 	*reply_out = (struct database_fields){ .items = fake.fields };
 	for (rest = span_str(step.reply); span_word(&rest, &word);)
@@ -437,4 +439,58 @@ static void test_database__a_waiter_polls_with_renewals_and_disconnects_if_far_b
 	assert_int_equal(fake.connections, 2);
 	assert_true(fake.sockets[0] >= 0);
 	store_watch_free(w);
+}
+
+/* Renew a lease on a server that is busy at first. */
+static void renew_after_refusal(void)
+{
+	uint64_t ttl_s;
+
+	will_fail(DATABASE_BUSY);
+	will_reply("ok 9 5");
+	assert_int_equal(store_lease_renew(store, 1, &ttl_s, &err), STORE_DONE);
+}
+
+static void test_database__a_blocked_holder_keeps_its_connection_and_its_long_wait(void **state)
+{
+	struct store_watch *w = open_watch(0);
+
+	(void)state;
+	renew_after_refusal();
+	assert_int_equal(fake.connections, 1);
+	assert_int_equal(fake.lock_waits_ms[2], fake.lock_waits_ms[1]);
+	store_watch_free(w);
+}
+
+static void test_database__a_blocked_waiter_disconnects_and_waits_less_for_a_while(void **state)
+{
+	struct store_watch *w = open_watch(4);
+	struct store_events events;
+
+	(void)state;
+	renew_after_refusal();
+	assert_int_equal(fake.connections, 2);
+	renew_after_refusal();
+	assert_true(fake.lock_waits_ms[3] < fake.lock_waits_ms[1]);
+
+	fake_clock_advance_ms(60000);
+	will_reply("ok 9 10 1 0");
+	assert_int_equal(store_watch_next(w, 0, &events, &err), STORE_DONE);
+	renew_after_refusal();
+	assert_int_equal(fake.lock_waits_ms[6], fake.lock_waits_ms[1]);
+	store_watch_free(w);
+}
+
+static void test_database__a_busy_server_is_tried_until_shortly_before_the_deadline(void **state)
+{
+	struct database_client *c;
+
+	(void)state;
+	open_store();
+	c = (struct database_client *)store;
+	c->timeout_ms = 5000;
+	for (int i = 0; i < STEPS_MAX; i++)
+		will_fail(DATABASE_BUSY);
+	assert_int_equal(run(put), STORE_UNAVAILABLE);
+	assert_in_range(c->answered_ms, c->deadline_ms - 500, c->deadline_ms - 250);
 }
