@@ -6,6 +6,11 @@
  * The server does not notice a closed connection while a session waits. Every transaction therefore
  * limits its waits for locks, so that it ends before its client gives up. A transaction that writes
  * holds a lock until its commit ends, so only one at a time can be left waiting for a standby.
+ *
+ * No timeout ends a session that waits for a frozen client to read, and a SELECT sends its rows
+ * before it commits. A request is therefore a cursor WITH HOLD. The commit runs it and stores the
+ * reply, which is then fetched without a lock or a snapshot. A procedure cannot do the same,
+ * because PostgreSQL 18 does not let it commit in the middle of a pipeline.
  */
 #include "client/postgres/postgres_driver.h"
 
@@ -28,10 +33,11 @@
 
 #include "base/banned.h"
 
-#define REQUEST_SQL "SELECT holdfast.request_v1($1)"
+#define CURSOR_SQL "DECLARE holdfast_reply NO SCROLL CURSOR WITH HOLD FOR "
+#define REQUEST_SQL CURSOR_SQL "SELECT holdfast.request_v1($1)"
 
 /* This fails with HF001 instead of making the server take over the store. */
-#define GUARDED_REQUEST_SQL "SELECT holdfast.request_v1($1, true)"
+#define GUARDED_REQUEST_SQL CURSOR_SQL "SELECT holdfast.request_v1($1, true)"
 
 #define SUPERSEDE_SQL "SELECT holdfast.supersede($1, $2)"
 
@@ -67,9 +73,10 @@ struct postgres_driver {
 	struct database_driver driver; /* must be first: the two are cast to each other */
 	struct postgres_connection connection;
 	char name[NAME_BYTES];
-	PGresult *result; /* the first error of the last statement, or else its last result */
+	PGresult *result; /* the first error of the last statement, or else its last rows */
 	struct span *fields; /* the reply, which points into result */
 	bool must_exist; /* a missing store is an error, instead of being empty */
+	bool has_committed; /* a COMMIT has succeeded, even if a later statement has failed */
 	bool is_unreplicated; /* the commit did not wait for its synchronous standbys */
 	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
@@ -118,10 +125,11 @@ static void clear_result(struct postgres_driver *p)
 	mem_free(p->fields);
 	p->result = NULL;
 	p->fields = NULL;
+	p->has_committed = false;
 	p->is_unreplicated = false;
 }
 
-/* Keep a result unless it follows an error. Return false if no statement here can have it. */
+/* Keep the first error or the last rows. Return false if no statement here has such a result. */
 static bool keep_result(struct postgres_driver *p, PGresult *result)
 {
 	ExecStatusType status = pq->PQresultStatus(result);
@@ -130,7 +138,9 @@ static bool keep_result(struct postgres_driver *p, PGresult *result)
 		pq->PQclear(result);
 		return status == PGRES_PIPELINE_ABORTED || pq->PQexitPipelineMode(p->connection.db);
 	}
-	if (is_error(p->result)) {
+	if (status == PGRES_COMMAND_OK && strcmp(pq->PQcmdStatus(result), "COMMIT") == 0)
+		p->has_committed = true;
+	if (status == PGRES_COMMAND_OK || is_error(p->result)) {
 		pq->PQclear(result);
 	} else {
 		pq->PQclear(p->result);
@@ -251,6 +261,26 @@ static bool start_pipeline(struct postgres_driver *p, const struct database_call
 	       pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
 }
 
+/*
+ * Queue the statements that run the cursor of a request and fetch its reply.
+ *
+ * BEGIN comes this late so that a request that fails leaves no transaction open. In contrast, a
+ * failure to fetch leaves the chained one open. A pooler then discards the session, instead of
+ * passing it to another client with the cursor still in it.
+ */
+static bool finish_pipeline(PGconn *db)
+{
+	static const char *const statements[] = { "BEGIN", "COMMIT AND CHAIN",
+						  "FETCH holdfast_reply", "CLOSE holdfast_reply",
+						  "COMMIT" };
+
+	for (size_t i = 0; i < sizeof(statements) / sizeof(statements[0]); i++)
+		if (!pq->PQsendQueryParams(db, statements[i], 0, NULL, NULL, NULL, NULL,
+					   BINARY_FORMAT))
+			return false;
+	return pq->PQpipelineSync(db);
+}
+
 /* Pass a request to libpq. */
 static bool start_request(struct postgres_driver *p, const struct database_call *call,
 			  struct span array)
@@ -266,7 +296,7 @@ static bool start_request(struct postgres_driver *p, const struct database_call 
 	if (!pq->PQsendQueryParams(db, must_probe ? GUARDED_REQUEST_SQL : REQUEST_SQL, 1, &type,
 				   &array.data, &size, &format, BINARY_FORMAT))
 		return false;
-	return pq->PQpipelineSync(db);
+	return finish_pipeline(db);
 }
 
 static enum database_outcome send_request(struct postgres_driver *p,
@@ -285,7 +315,12 @@ static enum database_outcome send_request(struct postgres_driver *p,
 	if (!is_sent)
 		return postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db), true,
 						   err);
-	return await_outcome(p, call, err);
+	outcome = await_outcome(p, call, err);
+	/* An error, such as a cancellation, does not undo a commit that may have preceded it. */
+	if (outcome != DATABASE_ANSWERED &&
+	    (p->has_committed || pq->PQtransactionStatus(p->connection.db) == PQTRANS_INERROR))
+		return DATABASE_INTERRUPTED;
+	return outcome;
 }
 
 /* --- Creating the store. */
