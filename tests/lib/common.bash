@@ -171,8 +171,11 @@ with_clock()
 {
 	local library=$BATS_FILE_TMPDIR/$1.so
 
-	[ -e "$library" ] || cc -D_GNU_SOURCE -shared -fPIC -o "$library" \
-		"$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
+	if [ ! -e "$library" ]; then # another job may be building it too
+		cc -D_GNU_SOURCE -shared -fPIC -o "$library.$BASHPID" \
+			"$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
+		mv "$library.$BASHPID" "$library"
+	fi
 	# These libraries allocate nothing, so they may be loaded before a sanitizer.
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 \
 		LD_PRELOAD=$library${LD_PRELOAD:+:$LD_PRELOAD} "${@:2}"

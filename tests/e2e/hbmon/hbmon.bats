@@ -253,7 +253,7 @@ load ../../lib/hbmon
 	assert_status 1
 	assert_output_has 'PROBE WARNING - exec:'
 	assert_output_has ': half full | time='
-	run_tool hbmon probe --once --timeout 100ms 'exec:tail -f /dev/null'
+	within_ideal_time 60 run_tool hbmon probe --once --timeout 100ms 'exec:tail -f /dev/null'
 	assert_status 2
 	assert_output_has 'no response within 100ms'
 	run_tool hbmon probe --once tcp://nowhere.invalid:80
