@@ -129,20 +129,12 @@ static void answer_alarms(struct api_call *call)
 }
 
 /* Respond with the alarm that was raised or disarmed. */
-static void on_alarm_set(void *arg, enum replica_result result, const struct kv_reply *reply)
+static void answer_changed_alarm(struct api_call *call)
 {
-	struct api_call *call = arg;
 	struct api *api = call->api;
-	Api__AlarmResponse *response;
-	Api__AlarmMember *alarm;
+	Api__AlarmResponse *response = alarm_response(api);
+	Api__AlarmMember *alarm = arena_alloc(&api->arena, 1, sizeof(*alarm));
 
-	(void)reply;
-	if (result != REPLICA_DONE) {
-		api_fail_result(call, result);
-		return;
-	}
-	response = alarm_response(api);
-	alarm = arena_alloc(&api->arena, 1, sizeof(*alarm));
 	api__alarm_member__init(alarm);
 	alarm->memberid = call->id;
 	alarm->alarm = (Api__AlarmType)call->alarm;
@@ -152,19 +144,47 @@ static void on_alarm_set(void *arg, enum replica_result result, const struct kv_
 	api_answer(call, &response->base);
 }
 
-static bool has_alarm(const struct replica_status *status, Api__AlarmType type, uint64_t member_id)
+/* Return a member whose alarm the call must disarm, or 0. The ID 0 stands for every member. */
+static uint64_t member_to_disarm(const struct api_call *call)
 {
-	const uint64_t *members =
-		type == API__ALARM_TYPE__NOSPACE ? status->no_space : status->corrupt;
+	struct replica_status status;
+	const uint64_t *members;
 
+	if (call->change == API__ALARM_REQUEST__ALARM_ACTION__ACTIVATE ||
+	    call->alarm == API__ALARM_TYPE__NONE)
+		return 0;
+	replica_status(call->api->replica, &status);
+	members = call->alarm == API__ALARM_TYPE__NOSPACE ? status.no_space : status.corrupt;
 	for (size_t i = 0; i < CORE_MEMBERS_MAX && members[i] != 0; i++)
-		if (members[i] == member_id)
-			return true;
-	return false;
+		if (call->id == 0 || members[i] == call->id)
+			return members[i];
+	return 0;
 }
 
 static_assert((int)REPLICA_ALARM_NO_SPACE == (int)API__ALARM_TYPE__NOSPACE, "alarms");
 static_assert((int)REPLICA_ALARM_CORRUPT == (int)API__ALARM_TYPE__CORRUPT, "alarms");
+
+static void on_alarm_set(void *arg, enum replica_result result, const struct kv_reply *reply);
+
+static void set_alarm(struct api_call *call, uint64_t member)
+{
+	replica_set_alarm(call->api->replica, (enum replica_alarm)call->alarm, member,
+			  call->change == API__ALARM_REQUEST__ALARM_ACTION__ACTIVATE,
+			  api_timeout(call), on_alarm_set, call);
+}
+
+static void on_alarm_set(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+
+	(void)reply;
+	if (result != REPLICA_DONE)
+		api_fail_result(call, result);
+	else if (member_to_disarm(call) != 0)
+		set_alarm(call, member_to_disarm(call));
+	else
+		answer_changed_alarm(call);
+}
 
 static void change_alarm(struct api_call *call)
 {
@@ -180,15 +200,16 @@ static void change_alarm(struct api_call *call)
 			       (unsigned long long)call->id);
 	if (error != KV_OK)
 		api_refuse(call, error);
+	else if (is_on && call->id == 0)
+		set_alarm(call, status.self);
 	else if (is_on && cluster_members_find(status.members, call->id) == NULL)
 		api_fail(call, API_NOT_FOUND, "etcdserver: member not found");
-	else if (!is_on && (call->alarm == API__ALARM_TYPE__NONE ||
-			    !has_alarm(&status, (Api__AlarmType)call->alarm, call->id)))
-		/* There is nothing to disarm, so respond with an empty list. */
+	else if (is_on)
+		set_alarm(call, call->id);
+	else if (member_to_disarm(call) != 0)
+		set_alarm(call, member_to_disarm(call));
+	else /* There is nothing to disarm, so respond with an empty list. */
 		api_answer(call, &alarm_response(api)->base);
-	else
-		replica_set_alarm(api->replica, (enum replica_alarm)call->alarm, call->id, is_on,
-				  api_timeout(call), on_alarm_set, call);
 }
 
 /* Alarms are read linearizably, so every member reports the latest. Any client may list them. */

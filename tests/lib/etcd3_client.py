@@ -79,6 +79,10 @@ def check_maintenance(client):
     client.create_alarm(member.id)
     expect([alarm.member_id for alarm in client.list_alarms()], [member.id])
     client.disarm_alarm(member.id)
+    client.create_alarm()
+    expect([alarm.member_id for alarm in client.list_alarms()], [member.id])
+    client.disarm_alarm()
+    expect(list(client.list_alarms()), [])
     client.compact(3)
     expect_error(grpc.StatusCode.OUT_OF_RANGE,
                  "etcdserver: mvcc: required revision has been compacted", client.compact, 3)

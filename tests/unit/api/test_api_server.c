@@ -194,6 +194,8 @@ static void test_api_server__member_list_alarms_and_status_are_reported(void **s
 	ask("/v3/maintenance/alarm", "{\"action\":\"GET\"}", 200,
 	    "{" HEADER("1") ",\"alarms\":[{\"memberID\":\"2\",\"alarm\":\"NOSPACE\"}]}");
 	ask("/v3/maintenance/alarm", "{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}", 200,
+	    "{" HEADER("1") ",\"alarms\":[{\"alarm\":\"NOSPACE\"}]}");
+	ask("/v3/maintenance/alarm", "{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}", 200,
 	    "{" HEADER("1") "}");
 	ask("/v3/maintenance/defragment", "", 200, "{}");
 	host.no_space = 0;
