@@ -410,10 +410,14 @@ test-system:
 	@dev/stages MODE=asan:check-e2e-slow chaos tpc-chaos damage soak hostile \
 		alert-model nightly-model rpc-model runbook-model test-production \
 		test-waiters test-guest test-mysql test-package test-units \
-		test-container test-etcdctl-check test-kubernetes test-minimal test-debian13
+		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
+		test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
+.PHONY: test-patroni
+test-patroni: test-programs
+	@dev/run-bats tests/system/patroni.bats
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 .PHONY: test-mysql
 test-mysql: test-programs

@@ -98,12 +98,12 @@ char *api_token(struct api *api, struct span name)
 }
 
 /*
- * Return whether the call is an admitted stream of renewals. Its token does not expire,
- * because a client that does not reopen the stream would lose its leases and locks.
+ * Return whether the call may use an expired token. etcd extends a token whenever it is used, so
+ * its clients do not log in again when a renewal is refused, and would lose their leases and locks.
  */
 static bool outlives_token(const struct api_call *call)
 {
-	return call->route->handler == api_lease_keepalive && call->caller.user.len > 0;
+	return call->route->handler == api_lease_keepalive;
 }
 
 /* Verify the token and decode its user into name. Return false if it is invalid or expired. */

@@ -121,8 +121,9 @@ static void start_renewals(struct http_request *request, const char *token, cons
 	send(request);
 }
 
-static void test_api_auth__open_renewals_survive_expiry_and_unrelated_changes(void **state)
+static void test_api_auth__renewals_survive_expiry_and_unrelated_changes(void **state)
 {
+	static const char renewed[] = "{\"result\":{" HEADER("1") ",\"ID\":\"7\"}}\n";
 	struct http_request request;
 
 	(void)state;
@@ -141,10 +142,17 @@ static void test_api_auth__open_renewals_survive_expiry_and_unrelated_changes(vo
 		      0, ignore_result, NULL);
 	host_answer();
 	host.is_silent = false;
-	ask_as(user_token, "/v3/lease/keepalive", "{\"ID\":7}", 401, NO_TOKEN);
+	ask_as(user_token, "/v3/kv/range", "{\"key\":\"YQ==\"}", 401, NO_TOKEN);
 	host.queued_bytes = 0;
 	request.on_drained(&request);
-	expect_said("{\"result\":{" HEADER("1") ",\"ID\":\"7\"}}\n");
+	expect_said(renewed);
+	start_renewals(&request, user_token, "{\"ID\":7}");
+	expect_said(renewed);
+	/* A new password revokes the token for renewals too. */
+	log_in("root", root_token);
+	ask_as(root_token, "/v3/auth/user/changepw", "{\"name\":\"u\",\"password\":\"new\"}", 200,
+	       "{" HEADER("1") "}");
+	ask_as(user_token, "/v3/lease/keepalive", "{\"ID\":7}", 401, NO_TOKEN);
 	close_api();
 }
 
