@@ -137,17 +137,11 @@ void loop_timer_free(struct loop_timer *timer)
 static void arm_alarm(struct loop *loop)
 {
 	uint64_t at_ms = timer_heap_first_at(&loop->timers);
-	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(at_ms / 1000),
-						 .tv_nsec = (long)(at_ms % 1000) * 1000000 } };
 
 	if (at_ms >= loop->alarm_ms)
 		return;
 	loop->alarm_ms = at_ms;
-	if (at_ms == 0)
-		spec.it_value.tv_nsec = 1; /* all zero would disarm it */
-	/* CLOCK_BOOTTIME is never set or negative, so no clock step or suspend makes this fail. */
-	if (timerfd_settime(loop->alarm_fd, TFD_TIMER_ABSTIME, &spec, NULL) < 0)
-		assert_done_at(-errno, "timerfd_settime", __LINE__, __func__);
+	ASSERT_DONE(clock_set_alarm(loop->alarm_fd, at_ms));
 }
 
 /* Only wake the loop; the timers run at the end of the iteration. */

@@ -4,7 +4,9 @@
 #define BANNED_HOME_OF_CLOCK
 #include "os/clock.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <sys/timerfd.h>
 
 #include "base/assert.h"
 
@@ -34,6 +36,18 @@ void clock_pause(uint64_t ms)
 				 .tv_nsec = (long)(ms % 1000) * 1000000 };
 
 	(void)clock_nanosleep(CLOCK_BOOTTIME, 0, &time, NULL); /* EINTR ends the sleep */
+}
+
+/* The time is relative, because libfaketime takes every absolute one for wall-clock time. */
+int clock_set_alarm(int timer_fd, uint64_t at_ms)
+{
+	uint64_t now_us = clock_now_us();
+	uint64_t at_us = at_ms < UINT64_MAX / 1000 ? at_ms * 1000 : UINT64_MAX;
+	uint64_t left_us = at_us > now_us ? at_us - now_us : 1; /* 0 would disarm the timer */
+	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(left_us / 1000000),
+						 .tv_nsec = (long)(left_us % 1000000) * 1000 } };
+
+	return timerfd_settime(timer_fd, 0, &spec, NULL) < 0 ? -errno : 0;
 }
 
 uint64_t clock_wall_us(void)

@@ -11,6 +11,7 @@
 #define UNIT_FAKE_CLOCK_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
@@ -67,9 +68,8 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 /* Wake a loop at once if its timer is due, and otherwise in a millisecond to read the clock. */
 int timerfd_settime(int fd, int flags, const struct itimerspec *spec, struct itimerspec *old)
 {
-	uint64_t at_us =
-		(uint64_t)spec->it_value.tv_sec * 1000000 + (uint64_t)spec->it_value.tv_nsec / 1000;
-	struct itimerspec soon = { .it_value.tv_nsec = at_us <= fake_clock.now_us ? 1 : 1000000 };
+	bool is_due = spec->it_value.tv_sec == 0 && spec->it_value.tv_nsec <= 1000;
+	struct itimerspec soon = { .it_value.tv_nsec = is_due ? 1 : 1000000 };
 
 	if (fake_clock.now_us == 0)
 		return (int)syscall(SYS_timerfd_settime, fd, flags, spec, old);

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <sys/timerfd.h>
 
+#include "base/assert.h"
 #include "base/num.h"
 #include "client/recipes/lease.h"
 #include "core/kv/limit.h"
@@ -47,17 +48,6 @@ static enum exit_code grant(const struct paxosctl_options *c, const char *text, 
 	return code;
 }
 
-/* Arm the timer so that fd becomes readable when the lease expires. */
-static void set_alarm(int fd, const struct lease *lease)
-{
-	uint64_t at_ms = lease->deadline_ms;
-	struct itimerspec spec = { .it_value = { .tv_sec = (time_t)(at_ms / 1000),
-						 .tv_nsec = (long)(at_ms % 1000) * 1000000 } };
-
-	/* Cannot fail for a valid time. */
-	(void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &spec, NULL);
-}
-
 /* Renew the lease until it expires or is revoked. */
 static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 {
@@ -79,7 +69,9 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	}
 	store_wake_on(s, fd);
 	while (result != STORE_REFUSED && result != STORE_DENIED && lease_left_ms(&lease) > 0) {
-		set_alarm(fd, &lease);
+		int r = clock_set_alarm(fd, lease.deadline_ms);
+
+		assert(r == 0);
 		clock_pause(lease_due_ms(&lease));
 		result = lease_renew_if_due(&lease, err);
 	}

@@ -156,6 +156,18 @@ cluster_of()
 	[ "$(paxosctl get -s "$first" color)" = red ]
 }
 
+@test "paxosd: timers work under libfaketime, with a clock that is ahead or behind" {
+	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) offset
+
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
+	[ -e "${library[0]}" ] || skip 'libfaketime is not installed'
+	for offset in +2d -2d; do
+		FAKETIME=$offset LD_PRELOAD=${library[0]} start --data "d$offset"
+		paxosctl put -t 1m color red
+		finish
+	done
+}
+
 @test "paxosd: health reports a healthy member to a user without permissions" {
 	start --data d
 	paxosctl put -t 1m color red

@@ -57,12 +57,13 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 	return 0;
 }
 
-/* An event loop would spin on a timer that is due only by the kernel's clock, so make it poll. */
-int timerfd_settime(int fd, int flags, const struct itimerspec *due, struct itimerspec *old)
+/* The clock jumps when it is released, so make an event loop poll until then. */
+int timerfd_settime(int fd, int flags, const struct itimerspec *delay, struct itimerspec *old)
 {
 	static const struct itimerspec soon = { .it_value.tv_nsec = 20000000 };
 
-	if (flags == TFD_TIMER_ABSTIME && is_held() && to_ns(due->it_value) > to_ns(start))
-		return (int)syscall(SYS_timerfd_settime, fd, 0, &soon, old);
-	return (int)syscall(SYS_timerfd_settime, fd, flags, due, old);
+	/* A timer that is already due has a delay of one microsecond. */
+	if (is_held() && to_ns(delay->it_value) > 1000)
+		delay = &soon;
+	return (int)syscall(SYS_timerfd_settime, fd, flags, delay, old);
 }

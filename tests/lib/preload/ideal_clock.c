@@ -79,19 +79,12 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 	return 0;
 }
 
-int timerfd_settime(int fd, int flags, const struct itimerspec *due, struct itimerspec *old)
+int timerfd_settime(int fd, int flags, const struct itimerspec *delay, struct itimerspec *old)
 {
-	struct itimerspec real = *due;
-
 	due_ns = 0;
-	if (flags == TFD_TIMER_ABSTIME && to_ns(due->it_value) != 0) {
-		int64_t left_ns = to_ns(due->it_value) - now_ns;
-
-		real_due_ns = real_ns() + (left_ns > 0 ? left_ns : 0);
-		due_ns = to_ns(due->it_value);
-		real.it_value = from_ns(real_due_ns);
-	}
-	return (int)syscall(SYS_timerfd_settime, fd, flags, &real, old);
+	real_due_ns = real_ns() + to_ns(delay->it_value);
+	due_ns = now_ns + to_ns(delay->it_value);
+	return (int)syscall(SYS_timerfd_settime, fd, flags, delay, old);
 }
 
 int poll(struct pollfd *fds, nfds_t count, int timeout_ms)

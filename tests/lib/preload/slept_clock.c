@@ -23,11 +23,10 @@ int clock_gettime(clockid_t clock, struct timespec *out)
 }
 
 /* The kernel's timers know nothing of the jump, so make an event loop poll. */
-int timerfd_settime(int fd, int flags, const struct itimerspec *due, struct itimerspec *old)
+int timerfd_settime(int fd, int flags, const struct itimerspec *delay, struct itimerspec *old)
 {
 	static const struct itimerspec soon = { .it_value.tv_nsec = 20000000 };
 
-	if (flags == TFD_TIMER_ABSTIME)
-		return (int)syscall(SYS_timerfd_settime, fd, 0, &soon, old);
-	return (int)syscall(SYS_timerfd_settime, fd, flags, due, old);
+	(void)delay;
+	return (int)syscall(SYS_timerfd_settime, fd, flags, &soon, old);
 }
