@@ -351,6 +351,13 @@ void api_read_then(struct api_call *call, void (*then)(struct api_call *call))
 	replica_read(call->api->replica, api_timeout(call), on_readable, call);
 }
 
+void api_read_lease_then(struct api_call *call, uint64_t lease, void (*then)(struct api_call *call))
+{
+	call->then = then;
+	call->is_provisional = false;
+	replica_read_lease(call->api->replica, lease, api_timeout(call), on_readable, call);
+}
+
 struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys)
 {
 	size_t key = keys->key.len, end = keys->end.len;

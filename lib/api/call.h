@@ -293,6 +293,10 @@ void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *
  */
 void api_read_then(struct api_call *call, void (*then)(struct api_call *call));
 
+/* Like api_read_then, with replica_read_lease. */
+void api_read_lease_then(struct api_call *call, uint64_t lease,
+			 void (*then)(struct api_call *call));
+
 /* Copy keys or bytes into call->kept, which must be NULL. The copy is freed with the call. */
 struct kv_keys api_keep_keys(struct api_call *call, const struct kv_keys *keys);
 struct span api_keep(struct api_call *call, struct span bytes);

@@ -428,7 +428,7 @@ void api_lease_timetolive(struct api_call *call, const ProtobufCMessage *message
 
 	call->id = (uint64_t)request->id;
 	call->wants_keys = request->keys;
-	api_read_then(call, answer_timetolive);
+	api_read_lease_then(call, call->id, answer_timetolive);
 }
 
 /* Return whether to list a lease for this user. Only root sees leases without keys. */

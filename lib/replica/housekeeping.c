@@ -4,6 +4,8 @@
  */
 #include "replica/housekeeping.h"
 
+#include "base/mem.h"
+#include "codec/wire.h"
 #include "core/kv/lease.h"
 #include "os/clock.h"
 
@@ -78,6 +80,43 @@ int64_t replica_housekeeping_lease_left_ms(const struct replica_housekeeping *hk
 	if (deadline_ms == UINT64_MAX)
 		return -1;
 	return deadline_ms > now_ms ? (int64_t)(deadline_ms - now_ms) : 0;
+}
+
+struct span replica_housekeeping_encode_timers(const struct replica_housekeeping *hk,
+					       struct span leases)
+{
+	struct wire ids = wire_reader(leases);
+	size_t size = 3 * leases.len;
+	void *room = size == 0 ? NULL : mem_alloc(size);
+	struct wire_writer w = wire_writer(room, size);
+
+	for (size_t i = 0; i < leases.len / sizeof(uint64_t); i++) {
+		const struct kv_lease *lease = kv_lease_find(hk->node->state.kv, wire_u64(&ids));
+
+		if (lease == NULL)
+			continue;
+		wire_put_u64(&w, lease->id);
+		wire_put_u64(&w, lease->renewal);
+		wire_put_u64(&w, (uint64_t)replica_housekeeping_lease_left_ms(hk, lease->id));
+	}
+	return span_of(room, w.used);
+}
+
+void replica_housekeeping_adopt_timers(struct replica_housekeeping *hk, struct span timers)
+{
+	uint64_t now_ms = loop_now_ms(hk->node->config.loop);
+	struct wire w = wire_reader(timers);
+
+	if (hk->node->is_leader) /* it was elected meanwhile, and has restarted all timers */
+		return;
+	for (size_t i = 0; i < timers.len / (3 * sizeof(uint64_t)); i++) {
+		const struct kv_lease *lease = kv_lease_find(hk->node->state.kv, wire_u64(&w));
+		uint64_t renewal = wire_u64(&w), left_ms = wire_u64(&w);
+
+		/* After a later renewal, this member's own timer is the more recent one. */
+		if (lease != NULL && lease->renewal == renewal && left_ms <= lease->ttl_s * 1000)
+			lease_timers_set(hk->leases, lease->id, now_ms + left_ms);
+	}
 }
 
 static void expire_leases(struct replica_housekeeping *hk)

@@ -7,6 +7,7 @@
 
 #include <stdint.h>
 
+#include "base/span.h"
 #include "core/cluster/lease_timers.h"
 #include "replica/hash_check.h"
 #include "replica/node.h"
@@ -50,5 +51,14 @@ void replica_housekeeping_on_replaced(struct replica_housekeeping *hk);
 
 /* See replica_lease_left_ms. */
 int64_t replica_housekeeping_lease_left_ms(const struct replica_housekeeping *hk, uint64_t lease);
+
+/*
+ * Copy timers from the leader to a follower. leases is a sequence of u64 IDs. For each that exists,
+ * the leader encodes u64 ID, u64 renewal and u64 remaining milliseconds. The caller frees the data
+ * of the result with mem_free.
+ */
+struct span replica_housekeeping_encode_timers(const struct replica_housekeeping *hk,
+					       struct span leases);
+void replica_housekeeping_adopt_timers(struct replica_housekeeping *hk, struct span timers);
 
 #endif

@@ -26,7 +26,7 @@ void replica_lag_measure(struct replica_lag *lag)
 	if (!lag->node->is_leader && replica_node_session(lag->node, lag->node->leader) != 0) {
 		lag->id = replica_driver_new_read_id(lag->driver);
 		lag->asked_ms = loop_now_ms(lag->node->config.loop);
-		replica_node_request_read_index(lag->node, lag->id);
+		replica_node_request_read_index(lag->node, lag->id, span_of(NULL, 0));
 	}
 }
 

@@ -81,8 +81,8 @@ void replica_node_send(struct replica_node *node, uint64_t peer, uint64_t sessio
 	node->config.send(node->config.send_arg, peer, session, (uint8_t)type, parts, 2);
 }
 
-void replica_node_request_read_index(struct replica_node *node, uint64_t id)
+void replica_node_request_read_index(struct replica_node *node, uint64_t id, struct span leases)
 {
 	replica_node_send(node, node->leader, replica_node_session(node, node->leader),
-			  REPLICA_FRAME_READ, &id, 1, span_of(NULL, 0));
+			  REPLICA_FRAME_READ, &id, 1, leases);
 }

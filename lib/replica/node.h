@@ -26,8 +26,8 @@ enum {
 enum replica_frame {
 	REPLICA_FRAME_CORE = REPLICA_FRAME_FIRST, /* a consensus message; see driver.c */
 	REPLICA_FRAME_BATCH, /* a batch of writes for the leader to propose */
-	REPLICA_FRAME_READ, /* u64 id: a request for the leader's read index */
-	REPLICA_FRAME_READ_OK, /* u64 id, u64 index: the response */
+	REPLICA_FRAME_READ, /* u64 id, IDs of leases: a request for the leader's read index */
+	REPLICA_FRAME_READ_OK, /* u64 id, u64 index, timers of the leases: the response */
 	REPLICA_FRAME_OFFER, /* this frame and the next two carry a snapshot; see transfer.c */
 	REPLICA_FRAME_WANT,
 	REPLICA_FRAME_CHUNK,
@@ -75,6 +75,6 @@ void replica_node_send(struct replica_node *node, uint64_t peer, uint64_t sessio
 		       struct span bytes);
 
 /* Send REPLICA_FRAME_READ to the leader, to which there must be a link. */
-void replica_node_request_read_index(struct replica_node *node, uint64_t id);
+void replica_node_request_read_index(struct replica_node *node, uint64_t id, struct span leases);
 
 #endif

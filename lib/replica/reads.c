@@ -23,12 +23,24 @@ struct replica_round {
 	struct replica_waiters waiters;
 	bool is_submitted, has_index;
 	uint64_t index, submitted_ms;
+	struct span leases, timers; /* owned; see replica_housekeeping_encode_timers */
 };
 
 /* Another member's read index request. */
 struct replica_remote_read {
 	uint64_t cookie, peer, session, id;
+	struct span timers; /* owned */
 };
+
+static struct span copy_span(struct span bytes)
+{
+	return span_of(bytes.len == 0 ? NULL : mem_copy(bytes.data, bytes.len), bytes.len);
+}
+
+static void free_span(struct span bytes)
+{
+	mem_free((char *)(uintptr_t)bytes.data);
+}
 
 void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
 		       void *arg)
@@ -43,6 +55,22 @@ void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica
 	}
 	replica_waiters_add(&reads->queued, done, arg,
 			    loop_now_ms(reads->node->config.loop) + timeout_ms);
+}
+
+void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64_t timeout_ms,
+			     replica_done_fn *done, void *arg)
+{
+	uint8_t id[sizeof(lease)];
+	struct wire_writer w = wire_writer(id, sizeof(id));
+
+	if (reads->queued.count == 0) /* earlier reads may have failed before they had a round */
+		buf_reset(&reads->queued_leases);
+	wire_put_u64(&w, lease);
+	buf_add(&reads->queued_leases, span_of(id, sizeof(id)));
+	if (buf_error(&reads->queued_leases) < 0)
+		done(arg, REPLICA_BUSY, NULL);
+	else
+		replica_reads_add(reads, timeout_ms, done, arg);
 }
 
 static bool request_index(struct replica_reads *reads, struct replica_round *round)
@@ -60,7 +88,7 @@ static bool request_index(struct replica_reads *reads, struct replica_round *rou
 			(struct core_event){ .type = CORE_READ,
 					     .cookie = round->id << 2 | REPLICA_COOKIE_READ });
 	else
-		replica_node_request_read_index(reads->node, round->id);
+		replica_node_request_read_index(reads->node, round->id, round->leases);
 	return round->is_submitted;
 }
 
@@ -80,6 +108,8 @@ void replica_reads_submit(struct replica_reads *reads)
 		round->id = replica_driver_new_read_id(reads->driver);
 		round->waiters = reads->queued;
 		reads->queued = (struct replica_waiters){ 0 };
+		round->leases = copy_span(buf_span(&reads->queued_leases));
+		buf_reset(&reads->queued_leases);
 		*end = round;
 	}
 	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next) {
@@ -99,8 +129,11 @@ void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64
 	struct wire w = wire_reader(payload);
 	struct replica_remote_read q = { .peer = peer, .session = session, .id = wire_u64(&w) };
 
-	if (wire_done(&w) < 0 || !reads->node->is_leader || reads->remote_count >= REMOTE_READS_MAX)
+	if (wire_error(&w) < 0 || !reads->node->is_leader ||
+	    reads->remote_count >= REMOTE_READS_MAX)
 		return;
+	q.timers = replica_housekeeping_encode_timers(reads->housekeeping,
+						      wire_raw(&w, payload.len - sizeof(q.id)));
 	reads->remote = mem_room(reads->remote, reads->remote_count, &reads->remote_cap,
 				 sizeof(*reads->remote));
 	q.cookie = replica_driver_new_read_id(reads->driver) << 2 | REPLICA_COOKIE_REMOTE_READ;
@@ -109,44 +142,44 @@ void replica_reads_on_request(struct replica_reads *reads, uint64_t peer, uint64
 			    (struct core_event){ .type = CORE_READ, .cookie = q.cookie });
 }
 
-/* Remove the request with this cookie and store it in *out. Return false if it is not found. */
-static bool remove_remote_read(struct replica_reads *reads, uint64_t cookie,
-			       struct replica_remote_read *out)
+/* Remove the request with this cookie, if any. Respond to it if index is not NULL. */
+static void end_remote_read(struct replica_reads *reads, uint64_t cookie, const uint64_t *index)
 {
 	for (size_t i = 0; i < reads->remote_count; i++) {
-		if (reads->remote[i].cookie != cookie)
+		struct replica_remote_read q = reads->remote[i];
+
+		if (q.cookie != cookie)
 			continue;
-		*out = reads->remote[i];
 		reads->remote_count--;
 		memmove(&reads->remote[i], &reads->remote[i + 1],
 			(reads->remote_count - i) * sizeof(*reads->remote));
-		return true;
+		if (index != NULL && replica_node_session(reads->node, q.peer) == q.session)
+			replica_node_send(reads->node, q.peer, q.session, REPLICA_FRAME_READ_OK,
+					  (uint64_t[]){ q.id, *index }, 2, q.timers);
+		free_span(q.timers);
+		return;
 	}
-	return false;
 }
 
 /* --- Responses. */
 
-static void set_index(struct replica_reads *reads, uint64_t id, uint64_t index)
+static void set_index(struct replica_reads *reads, uint64_t id, uint64_t index, struct span timers)
 {
 	for (struct replica_round *round = reads->rounds; round != NULL; round = round->next)
 		if (round->id == id && !round->has_index) {
 			round->has_index = true;
 			round->index = index;
+			round->timers = copy_span(timers);
 		}
 	replica_lag_on_read_index(reads->lag, id, index);
 }
 
 void replica_reads_on_confirmed(struct replica_reads *reads, uint64_t cookie, uint64_t index)
 {
-	struct replica_remote_read q;
-
 	if ((cookie & 3) == REPLICA_COOKIE_READ)
-		set_index(reads, cookie >> 2, index);
-	else if (remove_remote_read(reads, cookie, &q) &&
-		 replica_node_session(reads->node, q.peer) == q.session)
-		replica_node_send(reads->node, q.peer, q.session, REPLICA_FRAME_READ_OK,
-				  (uint64_t[]){ q.id, index }, 2, span_of(NULL, 0));
+		set_index(reads, cookie >> 2, index, span_of(NULL, 0));
+	else
+		end_remote_read(reads, cookie, &index);
 }
 
 void replica_reads_on_response(struct replica_reads *reads, struct span payload)
@@ -154,16 +187,14 @@ void replica_reads_on_response(struct replica_reads *reads, struct span payload)
 	struct wire w = wire_reader(payload);
 	uint64_t id = wire_u64(&w), index = wire_u64(&w);
 
-	if (wire_done(&w) == 0)
-		set_index(reads, id, index);
+	if (wire_error(&w) == 0)
+		set_index(reads, id, index, wire_raw(&w, payload.len - 2 * sizeof(uint64_t)));
 }
 
 void replica_reads_on_refused(struct replica_reads *reads, uint64_t cookie)
 {
-	struct replica_remote_read q;
-
 	if ((cookie & 3) == REPLICA_COOKIE_REMOTE_READ) {
-		(void)remove_remote_read(reads, cookie, &q); /* the sender retries */
+		end_remote_read(reads, cookie, NULL); /* the sender retries */
 		return;
 	}
 	if ((cookie & 3) != REPLICA_COOKIE_READ)
@@ -182,6 +213,8 @@ void replica_reads_resubmit(struct replica_reads *reads)
 static void free_round(struct replica_round *round)
 {
 	mem_free(round->waiters.all);
+	free_span(round->leases);
+	free_span(round->timers);
 	mem_free(round);
 }
 
@@ -206,6 +239,7 @@ void replica_reads_complete(struct replica_reads *reads)
 		}
 		*at = round->next; /* unlink first, because callbacks may start new reads */
 		reads->has_caught_up = true;
+		replica_housekeeping_adopt_timers(reads->housekeeping, round->timers);
 		replica_waiters_complete_all(&round->waiters, REPLICA_DONE);
 		free_round(round);
 	}
@@ -264,5 +298,8 @@ void replica_reads_release(struct replica_reads *reads)
 		free_round(round);
 	}
 	mem_free(reads->queued.all);
+	buf_release(&reads->queued_leases);
+	for (size_t i = 0; i < reads->remote_count; i++)
+		free_span(reads->remote[i].timers);
 	mem_free(reads->remote);
 }

@@ -3,7 +3,7 @@
  *
  * The leader reports its commit index after a quorum has confirmed its leadership, and a read
  * completes when this member has applied that index. The reads of one turn form a round, which
- * needs only one such request.
+ * needs only one such request. The same request fetches the leader's timers of leases.
  */
 #ifndef REPLICA_READS_H
 #define REPLICA_READS_H
@@ -12,7 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/buf.h"
 #include "replica/driver.h"
+#include "replica/housekeeping.h"
 #include "replica/lag.h"
 #include "replica/node.h"
 #include "replica/waiters.h"
@@ -21,7 +23,9 @@ struct replica_reads {
 	struct replica_node *node;
 	struct replica_driver *driver;
 	struct replica_lag *lag;
+	struct replica_housekeeping *housekeeping;
 	struct replica_waiters queued; /* reads that are not part of a round yet */
+	struct buf queued_leases; /* the u64 IDs of the leases that they ask about */
 	struct replica_round *rounds; /* oldest first */
 	struct replica_remote_read *remote; /* requests of other members that wait for a quorum */
 	size_t remote_count, remote_cap;
@@ -31,9 +35,11 @@ struct replica_reads {
 /* Complete all pending reads with REPLICA_UNKNOWN and free them. */
 void replica_reads_release(struct replica_reads *reads);
 
-/* See replica_read and replica_cancel. */
+/* See replica_read, replica_read_lease and replica_cancel. */
 void replica_reads_add(struct replica_reads *reads, uint64_t timeout_ms, replica_done_fn *done,
 		       void *arg);
+void replica_reads_add_lease(struct replica_reads *reads, uint64_t lease, uint64_t timeout_ms,
+			     replica_done_fn *done, void *arg);
 void replica_reads_cancel(struct replica_reads *reads, const void *arg);
 
 /*

@@ -521,7 +521,11 @@ static struct replica *new_replica(const struct replica_config *config)
 	r->lag = (struct replica_lag){ .node = &r->node,
 				       .driver = &r->driver,
 				       .transfer = &r->transfer };
-	r->reads = (struct replica_reads){ .node = &r->node, .driver = &r->driver, .lag = &r->lag };
+	r->reads = (struct replica_reads){ .node = &r->node,
+					   .driver = &r->driver,
+					   .lag = &r->lag,
+					   .housekeeping = &r->housekeeping,
+					   .queued_leases = BUF_INIT(REPLICA_BATCH_BYTES) };
 	replica_writes_init(&r->writes, &r->node, &r->driver, &r->lag, &r->hashes);
 	r->hash_check = (struct replica_hash_check){ .node = &r->node,
 						     .writes = &r->writes,
@@ -706,6 +710,12 @@ void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t mem
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg)
 {
 	replica_reads_add(&r->reads, timeout_ms, done, arg);
+}
+
+void replica_read_lease(struct replica *r, uint64_t lease, uint64_t timeout_ms,
+			replica_done_fn *done, void *arg)
+{
+	replica_reads_add_lease(&r->reads, lease, timeout_ms, done, arg);
 }
 
 enum cluster_refusal replica_may_change(const struct replica *r,

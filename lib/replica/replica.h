@@ -185,6 +185,10 @@ void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t tim
  */
 void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done, void *arg);
 
+/* Like replica_read, but also fetch the leader's timer of a lease for replica_lease_left_ms. */
+void replica_read_lease(struct replica *r, uint64_t lease, uint64_t timeout_ms,
+			replica_done_fn *done, void *arg);
+
 /*
  * Return whether this member cannot serve for the time being: it has had no leader for
  * leader_wait_ms, or it is far behind the others. New reads and writes then get REPLICA_NO_LEADER.
@@ -231,7 +235,10 @@ void replica_on_applied(struct replica *r, loop_fn *hook, void *arg);
  */
 void replica_on_replaced(struct replica *r, loop_fn *hook, void *arg);
 
-/* Return a lease's remaining time in milliseconds by this member's timer, or -1 if not found. */
+/*
+ * Return a lease's remaining time in milliseconds, or -1 if it is not found. Only the leader's
+ * timer ends a lease, so call this when replica_read_lease completes.
+ */
 int64_t replica_lease_left_ms(const struct replica *r, uint64_t lease);
 
 struct replica_status {

@@ -407,6 +407,13 @@ void replica_cancel(struct replica *r, const void *arg)
 	host.cancel_count += arg == host.waiting;
 }
 
+void replica_read_lease(struct replica *r, uint64_t lease, uint64_t timeout_ms,
+			replica_done_fn *done, void *arg)
+{
+	(void)lease;
+	replica_read(r, timeout_ms, done, arg);
+}
+
 void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t member, bool is_on,
 		       uint64_t timeout_ms, replica_done_fn *done, void *arg)
 {

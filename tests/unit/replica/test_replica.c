@@ -521,6 +521,54 @@ static void test_replica__an_expired_lease_deletes_its_keys(void **state)
 	replicas_end(&c);
 }
 
+static bool have_ten_seconds_passed(struct replicas *c)
+{
+	(void)c;
+	return clock_now_ms() >= 11000; /* the fake clock starts at one second */
+}
+
+/* Return the time that a member reports for lease 5, in seconds. */
+static int64_t ask_time_to_live(struct replicas *c, uint32_t at)
+{
+	struct tally *t = c->user;
+
+	t->asked++;
+	replica_read_lease(c->members[at].replica, 5, REPLICAS_PATIENCE_MS, count, t);
+	replicas_until(c, all_answered);
+	assert_int_equal(t->other, 0);
+	return replica_lease_left_ms(c->members[at].replica, 5) / 1000;
+}
+
+static void test_replica__followers_report_the_timer_of_the_leader(void **state)
+{
+	struct replicas c = { 0 };
+	struct tally t = { .asked = 1 };
+	struct kv_entry entry = { .type = KV_ENTRY_LEASE_GRANT, .lease = 5, .ttl_s = 100 };
+	uint32_t follower, leader;
+	struct err err;
+
+	(void)state;
+	replicas_make(&c, "raft", 3);
+	c.user = &t;
+	replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS, count, &t);
+	replicas_until(&c, all_answered);
+	/* A member that restarts starts its own timer again. */
+	leader = replicas_leader(&c);
+	follower = (leader + 1) % 3;
+	replicas_stop(&c, follower);
+	replicas_until(&c, have_ten_seconds_passed);
+	assert_int_equal(replicas_start(&c, follower, &err), 0);
+	replicas_until(&c, replicas_are_level);
+	assert_in_range(ask_time_to_live(&c, follower), 85, 92);
+	/* So does a new leader, and the others must follow it. */
+	replicas_stop(&c, leader);
+	replicas_until(&c, has_leader);
+	for (uint32_t i = 0; i < 3; i++)
+		if (i != leader)
+			assert_in_range(ask_time_to_live(&c, i), 97, 100);
+	replicas_end(&c);
+}
+
 static bool has_snapshots(struct replicas *c)
 {
 	for (uint32_t i = 0; i < c->count; i++) {
