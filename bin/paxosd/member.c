@@ -99,6 +99,7 @@ static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, s
 {
 	struct member_context *m = arg;
 
+	member_metrics_on_received(&m->metrics, peer, payload.len);
 	replica_on_frame(m->replica, peer, session, type, payload);
 }
 
@@ -152,6 +153,7 @@ static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,
 {
 	struct member_context *m = arg;
 
+	member_metrics_on_sent(&m->metrics, peer, parts, count);
 	peer_send(m->peers, peer, session, type, parts, count);
 }
 
@@ -268,6 +270,10 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	api_write_metrics(m->api, w);
 	metrics_gauge(w, "client_connections", "Open connections of clients.",
 		      http_server_connections(m->http));
+	metrics_counter(w, "etcd_network_client_grpc_received_bytes_total",
+			"Bytes received from clients.", http_server_received_bytes(m->http));
+	metrics_counter(w, "etcd_network_client_grpc_sent_bytes_total", "Bytes sent to clients.",
+			http_server_sent_bytes(m->http));
 	metrics_plaintext(w, http_server_plaintext_connections(m->http),
 			  http_server_plaintext_requests(m->http));
 	metrics_tls_issuers(w, tls);

@@ -64,6 +64,23 @@ void member_metrics_on_disconnect(struct member_metrics *m, uint64_t peer)
 		p->disconnects++;
 }
 
+void member_metrics_on_received(struct member_metrics *m, uint64_t peer, size_t size)
+{
+	struct peer_metrics *p = find_peer(m, peer);
+
+	if (p != NULL)
+		p->received_bytes += size;
+}
+
+void member_metrics_on_sent(struct member_metrics *m, uint64_t peer, const struct span *parts,
+			    size_t count)
+{
+	struct peer_metrics *p = find_peer(m, peer);
+
+	for (size_t i = 0; p != NULL && i < count; i++)
+		p->sent_bytes += parts[i].len;
+}
+
 /* Format a member ID in hexadecimal, as etcd does. */
 static const char *id_text(uint64_t id, char text[static NUM_TEXT_BYTES])
 {
@@ -126,6 +143,8 @@ static void write_store(const struct replica *replica, const struct replica_stat
 		      s->quota_bytes);
 	metrics_gauge(w, "etcd_mvcc_db_total_size_in_bytes",
 		      "Size of the store, as it counts toward the quota.", kv.bytes);
+	metrics_gauge(w, "etcd_mvcc_db_total_size_in_use_in_bytes",
+		      "The same size, because the store is never fragmented.", kv.bytes);
 	metrics_gauge(w, "store_history_bytes", "Part of the store that compaction can free.",
 		      kv.history_bytes);
 	metrics_gauge(w, "store_revision", "Revision of the store.", kv.revision);
@@ -166,6 +185,15 @@ static void write_link_sample(const struct metrics_writer *w, const char *self,
 	metrics_sample(w, labels, 3, value);
 }
 
+/* direction is the name of the label that holds the peer's ID. */
+static void write_traffic_sample(const struct metrics_writer *w, const char *direction,
+				 const struct peer_row *row, uint64_t value)
+{
+	const struct metrics_label labels[] = { { direction, row->id }, { "member", row->name } };
+
+	metrics_sample(w, labels, 2, value);
+}
+
 static void write_peers(const struct member_metrics *m, const struct peer_net *peers,
 			const struct replica_status *s, struct metrics_writer *w)
 {
@@ -182,6 +210,14 @@ static void write_peers(const struct member_metrics *m, const struct peer_net *p
 		      "Times that the link to another member was lost.");
 	for (size_t i = 0; i < count; i++)
 		write_link_sample(w, self, &rows[i], rows[i].measured->disconnects);
+	metrics_begin(w, "etcd_network_peer_received_bytes_total", METRICS_COUNTER,
+		      "Bytes received from another member.");
+	for (size_t i = 0; i < count; i++)
+		write_traffic_sample(w, "From", &rows[i], rows[i].measured->received_bytes);
+	metrics_begin(w, "etcd_network_peer_sent_bytes_total", METRICS_COUNTER,
+		      "Bytes sent to another member.");
+	for (size_t i = 0; i < count; i++)
+		write_traffic_sample(w, "To", &rows[i], rows[i].measured->sent_bytes);
 	metrics_begin(w, "etcd_network_peer_round_trip_time_seconds", METRICS_HISTOGRAM,
 		      "Round-trip time to another member.");
 	for (size_t i = 0; i < count; i++) {

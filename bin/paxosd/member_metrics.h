@@ -17,7 +17,7 @@ struct member_metrics {
 	struct metrics_histogram syncs, elections;
 	struct peer_metrics {
 		uint64_t id; /* 0: unused */
-		uint64_t disconnects;
+		uint64_t disconnects, received_bytes, sent_bytes;
 		struct metrics_histogram round_trips;
 	} peers[CORE_MEMBERS_MAX];
 };
@@ -31,6 +31,11 @@ void member_metrics_set_members(struct member_metrics *m, const struct cluster_m
 /* Record a round trip to a peer, or the loss of the link to it. */
 void member_metrics_on_round_trip(struct member_metrics *m, uint64_t peer, uint64_t duration_us);
 void member_metrics_on_disconnect(struct member_metrics *m, uint64_t peer);
+
+/* Record a frame from or to a peer. */
+void member_metrics_on_received(struct member_metrics *m, uint64_t peer, size_t size);
+void member_metrics_on_sent(struct member_metrics *m, uint64_t peer, const struct span *parts,
+			    size_t count);
 
 /* Write the measurements, and the current state of replica and peers. */
 void member_metrics_write(const struct member_metrics *m, const struct replica *replica,

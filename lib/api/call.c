@@ -46,6 +46,8 @@ struct api_call *api_start(struct api *api, struct api_request *request,
 	call->code = API_CANCELED;
 	request->user = call;
 	request->on_gone = on_gone;
+	if (route != NULL)
+		api_count_start(call);
 	return call;
 }
 
@@ -81,7 +83,7 @@ void api_end(struct api_call *call)
 	if (call->slot != NULL)
 		api_slot_release(call);
 	if (call->route != NULL)
-		api_count_call(call);
+		api_count_end(call);
 	mem_free((char *)(uintptr_t)call->caller.user.data);
 	mem_free(call->kept);
 	mem_free(call->denial);

@@ -331,7 +331,8 @@ bool api_info(struct api *api, struct http_request *request);
 /* Allocate api->stats, which api_free releases with mem_free. */
 void api_info_open(struct api *api);
 
-/* Count a call that has a route in the metrics. Called by api_end. */
-void api_count_call(const struct api_call *call);
+/* Count a call that has a route in the metrics. Called by api_start and api_end. */
+void api_count_start(const struct api_call *call);
+void api_count_end(const struct api_call *call);
 
 #endif

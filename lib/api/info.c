@@ -40,7 +40,7 @@ enum {
 };
 
 struct api_method_stats {
-	uint64_t handled[CODE_COUNT];
+	uint64_t started, handled[CODE_COUNT];
 	struct metrics_histogram durations; /* empty for streams */
 };
 
@@ -54,10 +54,22 @@ void api_info_open(struct api *api)
 	api->stats = mem_zalloc(count, sizeof(*api->stats));
 }
 
-void api_count_call(const struct api_call *call)
+static struct api_method_stats *stats_of(const struct api_call *call)
 {
-	size_t count, code = call->code;
-	struct api_method_stats *stats = &call->api->stats[call->route - api_routes(&count)];
+	size_t count;
+
+	return &call->api->stats[call->route - api_routes(&count)];
+}
+
+void api_count_start(const struct api_call *call)
+{
+	stats_of(call)->started++;
+}
+
+void api_count_end(const struct api_call *call)
+{
+	struct api_method_stats *stats = stats_of(call);
+	size_t code = call->code;
 
 	assert(code < CODE_COUNT);
 	stats->handled[code]++;
@@ -70,6 +82,19 @@ static void set_method_labels(const struct api_route *route, struct metrics_labe
 	labels[0] = (struct metrics_label){ "grpc_method", route->method };
 	labels[1] = (struct metrics_label){ "grpc_service", route->service };
 	labels[2] = (struct metrics_label){ "grpc_type", shape_names[route->shape] };
+}
+
+static void write_started(const struct api *api, struct metrics_writer *w)
+{
+	struct metrics_label labels[3];
+	size_t count;
+	const struct api_route *routes = api_routes(&count);
+
+	metrics_begin(w, "grpc_server_started_total", METRICS_COUNTER, "Received requests.");
+	for (size_t i = 0; i < count; i++) {
+		set_method_labels(&routes[i], labels);
+		metrics_sample(w, labels, 3, api->stats[i].started);
+	}
 }
 
 /* Of the more than 700 combinations of method and code, write OK and those that have occurred. */
@@ -111,6 +136,7 @@ void api_write_metrics(const struct api *api, struct metrics_writer *w)
 
 	for (const struct api_waiter *at = api->waiters; at != NULL; at = at->next)
 		waiter_count++;
+	write_started(api, w);
 	write_handled(api, w);
 	write_durations(api, w);
 	metrics_gauge(w, "watches", "Number of open watches.", api->watch_count);

@@ -169,6 +169,8 @@ static size_t write_now(struct http_connection *c, const struct iovec *parts, si
 	if (c->out.size > 0)
 		return 0;
 	n = stream_write(c->stream, parts, count);
+	if (n > 0)
+		c->owner->sent_bytes += (uint64_t)n;
 	if (n >= 0 || n == -EAGAIN)
 		return n < 0 ? 0 : (size_t)n;
 	c->is_broken = true;
@@ -218,6 +220,7 @@ static void flush(struct http_connection *c)
 		http_connection_close(c);
 		return;
 	}
+	c->owner->sent_bytes += (uint64_t)n;
 	c->out_sent += (size_t)n;
 	if (c->out_sent < c->out.size) {
 		mem_discard_pages(next.iov_base, (size_t)n);
@@ -451,6 +454,8 @@ static void read_more(struct http_connection *c)
 	n = stream_read(c->stream, room, is_short ? SHORT_READ_BYTES : HTTP_READ_BYTES);
 	if (n == -EAGAIN)
 		return;
+	if (n > 0)
+		c->owner->received_bytes += (uint64_t)n;
 	/* After a failed handshake, linger so that the client receives the alert. */
 	if (n < 0 && c->state == HTTP_READING && !c->is_used && report_tls_failure(c)) {
 		c->state = HTTP_LINGERING;

@@ -35,6 +35,7 @@ struct http_owner {
 	bool is_draining;
 	struct tls_credentials *tls; /* NULL: only plain text */
 	const struct http_handover *handover; /* NULL: only HTTP/1 */
+	uint64_t received_bytes, sent_bytes; /* by all connections, without the overhead of TLS */
 	struct buf head; /* scratch buffer for response headers */
 	char room[HTTP_READ_BYTES]; /* shared read buffer */
 	/*

@@ -83,6 +83,16 @@ uint64_t http_server_plaintext_requests(const struct http_server *server)
 	return server->plaintext_requests;
 }
 
+uint64_t http_server_received_bytes(const struct http_server *server)
+{
+	return server->owner.received_bytes;
+}
+
+uint64_t http_server_sent_bytes(const struct http_server *server)
+{
+	return server->owner.sent_bytes;
+}
+
 /*
  * Return a copy of the configured entry that allows this origin, or NULL. The configuration may
  * change before the response is sent.

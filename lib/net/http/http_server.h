@@ -175,6 +175,10 @@ size_t http_server_plaintext_connections(const struct http_server *server);
 /* Return the number of requests that have been accepted without TLS. */
 uint64_t http_server_plaintext_requests(const struct http_server *server);
 
+/* Return the bytes that all clients have sent or been sent, without the overhead of TLS. */
+uint64_t http_server_received_bytes(const struct http_server *server);
+uint64_t http_server_sent_bytes(const struct http_server *server);
+
 #define HTTP_TLS_REQUIRED "this port requires TLS; use an https:// URL"
 
 /*

@@ -50,7 +50,7 @@ responds()
 }
 
 @test "paxosd: metrics show requests, syncs, round trips and the loss of the leader" {
-	local url other changes
+	local url other changes direction
 
 	launch_monitored
 	wait_until 120 find_leader
@@ -58,6 +58,11 @@ responds()
 	url=$(url_of "$other")
 	wait_until 120 curl -sf -d '{"key":"aw=="}' "$(url_of "$other" 2379)/v3/kv/put"
 	metric_is "$url" 'grpc_server_handled_total.grpc_code="OK",grpc_method="Put".*' 1
+	metric_exceeds "$url" 'grpc_server_started_total.grpc_method="Put".*' 0
+	for direction in received sent; do
+		metric_exceeds "$url" "etcd_network_client_grpc_${direction}_bytes_total" 0
+		metric_exceeds "$url" "etcd_network_peer_${direction}_bytes_total.*\"$leading\"." 0
+	done
 	wait_until 60 metric_exceeds "$url" etcd_disk_wal_fsync_duration_seconds_count 0
 	[ "$(metric "$url" etcd_disk_wal_fsync_duration_seconds_sum)" != 0 ]
 	wait_until 60 metric_exceeds "$url" ".*round_trip_time_seconds_count.*\"$leading\"." 0

@@ -653,7 +653,7 @@ static void test_api_server__every_route_is_counted(void **state)
 	(void)state;
 	open_api();
 	for (size_t i = 0; i < count; i++)
-		api_count_call(&(struct api_call){ .api = api, .route = &routes[i] });
+		api_count_end(&(struct api_call){ .api = api, .route = &routes[i] });
 	expect_metric("{grpc_code=\"OK\",grpc_method=\"LeaseRevoke\","
 		      "grpc_service=\"etcdserverpb.Lease\",grpc_type=\"unary\"} 1\n");
 	close_api();
