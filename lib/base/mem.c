@@ -8,6 +8,7 @@
 #include "base/mem.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,6 +135,11 @@ void mem_discard_pages(void *bytes, size_t size)
 
 	if (first < end)
 		(void)madvise((char *)bytes + (first - start), end - first, MADV_DONTNEED);
+}
+
+void mem_trim(void)
+{
+	(void)malloc_trim(0); /* reports only whether there were any free pages */
 }
 
 void mem_free(void *memory)

@@ -61,6 +61,12 @@ char *mem_copy(const void *bytes, size_t size)
 /* Return the whole pages in this range to the kernel. The caller must not need their contents. */
 void mem_discard_pages(void *bytes, size_t size);
 
+/*
+ * Return all free pages of the heap to the kernel. This takes time, during which other threads may
+ * have to wait for memory, so call it only after freeing a large structure.
+ */
+void mem_trim(void);
+
 /* Free an allocation. memory may be NULL. */
 void mem_free(void *memory);
 

@@ -172,6 +172,9 @@ static void apply_committed(struct replica *r)
 			replica_membership_reload(&r->membership);
 		blob_unref(blob);
 		record_hash(r);
+		/* After a start or a stall, one turn may apply hundreds of megabytes. */
+		if (r->log.record_count == 0)
+			replica_log_evict_bodies(&r->log, s->applied);
 	}
 	if (s->applied == before)
 		return;
@@ -180,28 +183,18 @@ static void apply_committed(struct replica *r)
 	call_applied_hooks(r);
 }
 
-static void release_old(void *arg)
-{
-	cluster_state_release(arg);
-}
-
-static void free_old(void *arg)
-{
-	mem_free(arg);
-}
-
-/* Adopt a state from another member. The old one may be huge, so the thread pool frees it. */
+/* Adopt a state from another member, and leave the old one in its place. */
 static void replace_state(void *arg, struct cluster_state *state)
 {
 	struct replica *r = arg;
-	struct cluster_state *old = mem_alloc(sizeof(*old));
+	struct cluster_state old;
 
 	replica_snapshots_abandon(&r->snapshots); /* it reads the old store */
-	*old = r->node.state;
-	if (kv_pin_orphan_store(old->kv))
-		old->kv = NULL; /* responses that are being sent still read it */
+	old = r->node.state;
+	if (kv_pin_orphan_store(old.kv))
+		old.kv = NULL; /* responses that are being sent still read it */
 	r->node.state = *state;
-	*state = (struct cluster_state){ 0 };
+	*state = old;
 	replica_membership_reload(&r->membership);
 	record_hash(r);
 	replica_housekeeping_on_replaced(&r->housekeeping);
@@ -212,7 +205,6 @@ static void replace_state(void *arg, struct cluster_state *state)
 	for (size_t i = 0; i < REPLICA_HOOKS_MAX; i++)
 		if (r->on_replaced[i].call != NULL)
 			r->on_replaced[i].call(r->on_replaced[i].arg);
-	loop_work(r->node.config.loop, release_old, free_old, old);
 }
 
 /* --- Effects of the core. */

@@ -56,7 +56,7 @@ struct replica_download {
 		INSTALLING
 	} stage;
 	struct cluster_state state;
-	uint64_t epoch; /* copied from state, which the install empties */
+	uint64_t epoch; /* copied from state, which the install replaces */
 	struct core_membership membership;
 	int error;
 };
@@ -141,14 +141,30 @@ bool replica_transfer_is_peer_catching_up(const struct replica_transfer *transfe
 
 /* --- Receiving. */
 
+/*
+ * Free the state that a snapshot has replaced, or a snapshot that was not needed. Each thread
+ * allocates from its own heap, so the store might never reuse this memory unless it is returned.
+ */
+static void release_state(void *arg)
+{
+	struct replica_download *in = arg;
+
+	cluster_state_release(&in->state);
+	mem_trim();
+}
+
 static void end_download(struct replica_transfer *transfer)
 {
 	struct replica_download *in = transfer->download;
 
 	transfer->download = NULL;
-	cluster_state_release(&in->state);
 	(void)fd_close(in->fd); /* a completed file was already synced */
 	mem_free(in->chunk);
+	if (in->stage >= LOADED && !transfer->node->has_failed) {
+		loop_work(transfer->node->config.loop, release_state, mem_free, in);
+		return;
+	}
+	cluster_state_release(&in->state);
 	mem_free(in);
 }
 

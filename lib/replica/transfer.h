@@ -13,7 +13,7 @@
 #include "replica/node.h"
 #include "replica/snapshots.h"
 
-/* Replace the applied state with *state, taking its contents and leaving it empty. */
+/* Exchange the applied state with *state. The caller releases the old one. */
 typedef void replica_replace_fn(void *arg, struct cluster_state *state);
 
 struct replica_transfer {
