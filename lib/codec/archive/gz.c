@@ -1,6 +1,6 @@
 /*
- * Compression prefers ISA-L, which takes a fraction of zlib's time. This matters because a cluster
- * member repeatedly compresses its whole store while it serves requests. Decompression uses zlib.
+ * Prefers ISA-L, which takes a fraction of zlib's time. This matters because a cluster member
+ * repeatedly compresses its whole store while it serves requests, and decompresses it to start.
  */
 #include "codec/archive/gz.h"
 
@@ -17,6 +17,7 @@ enum {
 	WINDOW_GZIP = 15 + 16, /* the largest window, with a gzip header and trailer */
 	MEMORY_LEVEL = 8, /* zlib's default */
 	BLOCK_BYTES = 1 << 15, /* lower bound on the size of a stored (uncompressed) block */
+	ISAL_FROM_BYTES = 1024, /* less input is not worth loading ISA-L to decompress it */
 	ROOM_BYTES = 1024, /* allowance for headers, checksums and Huffman tables */
 };
 
@@ -88,24 +89,53 @@ int gz_compress(struct span bytes, struct buf *out)
 	return 0;
 }
 
+/* Both decompressors have room for size + 1 bytes. The extra byte detects excess data. */
+static int decompress_with_isal(const struct isal *isal, struct span packed, char *room,
+				size_t size)
+{
+	struct inflate_state *z = mem_alloc(sizeof(*z));
+	bool is_valid;
+
+	isal->isal_inflate_init(z);
+	z->next_in = input(packed);
+	z->avail_in = (uint32_t)packed.len;
+	z->next_out = (uint8_t *)room;
+	z->avail_out = (uint32_t)size + 1;
+	z->crc_flag = ISAL_GZIP;
+	is_valid = isal->isal_inflate(z) == ISAL_DECOMP_OK && z->block_state == ISAL_BLOCK_FINISH &&
+		   z->total_out == size && z->avail_in == 0 && z->read_in_length < 8;
+	mem_free(z);
+	return is_valid ? 0 : -EBADMSG;
+}
+
+static int decompress_with_zlib(struct span packed, char *room, size_t size)
+{
+	z_stream z = { .next_in = input(packed),
+		       .avail_in = (uInt)packed.len,
+		       .next_out = (Bytef *)room,
+		       .avail_out = (uInt)size + 1 };
+	int r;
+
+	if (inflateInit2(&z, WINDOW_GZIP) != Z_OK)
+		return -ENOMEM;
+	r = inflate(&z, Z_FINISH);
+	(void)inflateEnd(&z); /* only frees memory */
+	return r == Z_STREAM_END && z.total_out == size && z.avail_in == 0 ? 0 : -EBADMSG;
+}
+
 int gz_decompress(struct span packed, size_t size, struct buf *out)
 {
-	z_stream z = { .next_in = input(packed), .avail_in = (uInt)packed.len };
+	const struct isal *isal = packed.len < ISAL_FROM_BYTES ? NULL : isal_load();
 	char *room = buf_room(out, size + 1);
 	int r;
 
 	if (room == NULL)
 		return -EMSGSIZE;
-	if (inflateInit2(&z, WINDOW_GZIP) != Z_OK)
-		return -ENOMEM;
-	z.next_out = (Bytef *)room;
-	z.avail_out = (uInt)size + 1; /* one extra byte detects excess data */
-	r = inflate(&z, Z_FINISH);
-	(void)inflateEnd(&z); /* only frees memory */
-	if (r != Z_STREAM_END || z.total_out != size || z.avail_in != 0)
-		return -EBADMSG;
-	buf_commit(out, size);
-	return 0;
+	r = isal == NULL ? decompress_with_zlib(packed, room, size)
+			 : decompress_with_isal(isal, packed, room, size);
+	if (r == 0)
+		buf_commit(out, size);
+	return r;
 }
 
 int gz_decompress_all(struct span packed, struct buf *out)
