@@ -252,6 +252,7 @@ static void remove_watch(struct api_watch *watch)
 /* Start a time slice, which all streams share. */
 static void start_turn(struct api *api)
 {
+	api_shared_response_reset(&api->watches->shared);
 	api->watches->changes_left = CHANGES;
 	api->watches->until_us = clock_now_us() + API_WATCH_TURN_US;
 }
@@ -294,21 +295,40 @@ static bool cancel_too_large(struct api_watch *watch, uint64_t revision)
 	return end_watch(watch, reason, 0);
 }
 
+/* Return a response with api->events, allocated in the arena. */
+static Api__WatchResponse *events_response(struct api *api, uint64_t revision, int64_t id)
+{
+	Api__WatchResponse *response = response_of(api, revision, id);
+
+	response->fragment = api->events.is_fragment;
+	response->n_events = api->events.count;
+	response->events = api_kv_events(&api->events, &api->arena);
+	return response;
+}
+
 /* Send api->events in one message. Return -EMSGSIZE, with nothing sent, if they are too large. */
 static int send_events(struct api *api, struct api_watch *watch)
 {
-	Api__WatchResponse *response;
+	struct api_shared_response *shared = &api->watches->shared;
+	struct api_call *call = watch->stream->call;
+	uint64_t revision = watch->cursor.next_revision - 1;
 
 	if (api->events.bytes > LIMIT_HTTP_QUEUE_BYTES)
 		return -EMSGSIZE;
-	response = response_of(api, watch->cursor.next_revision - 1, watch->id);
-	response->fragment = watch->stream->is_fragmenting = api->events.is_fragment;
-	response->n_events = api->events.count;
-	response->events = api_kv_events(&api->events, &api->arena);
+	watch->stream->is_fragmenting = api->events.is_fragment;
 	watch->announced_revision = api->events.events[api->events.count - 1].item.mod_revision;
 	watch->owes_progress = false;
 	restart_interval(api, watch);
-	return api_try_send(watch->stream->call, &response->base) ? 0 : -EMSGSIZE;
+	if (call->request->transport->send_protobuf == NULL ||
+	    !api_shared_response_can_keep(&api->events))
+		return api_try_send(call, &events_response(api, revision, watch->id)->base)
+			       ? 0
+			       : -EMSGSIZE;
+	if (!api_shared_response_matches(shared, revision, &api->events)) {
+		api_shared_response_keep(shared, &api->events, events_response(api, revision, 0));
+		arena_reset(&api->arena);
+	}
+	return api_shared_response_send(shared, call->request, watch->id);
 }
 
 /* Make a watch that has caught up idle, and send its progress notification if one is due. */
@@ -823,6 +843,7 @@ void api_watch_open(struct api *api)
 	struct api_watches *all = mem_zalloc(1, sizeof(*all));
 
 	api->watches = all;
+	api_shared_response_init(&all->shared);
 	start_turn(api);
 	all->idle_ranges.seed =
 		xxh3(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)), 0);
@@ -840,5 +861,6 @@ void api_watch_close(struct api *api)
 	assert(api->watch_count == 0);
 	loop_timer_free(api->watches->lag_timer);
 	loop_timer_free(api->watches->notify_timer);
+	api_shared_response_release(&api->watches->shared);
 	mem_free(api->watches);
 }

@@ -5,6 +5,7 @@
 #include "api/transport/grpc.h"
 
 #include <errno.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -167,6 +168,18 @@ static int send_message(struct api_request *request, const ProtobufCMessage *mes
 	return 0;
 }
 
+static int send_protobuf(struct api_request *request, struct span head, struct span tail)
+{
+	char *room = grpc_send_room(call_of(request), head.len + tail.len);
+
+	if (room == NULL)
+		return -EMSGSIZE;
+	if (head.len > 0)
+		memcpy(room, head.data, head.len);
+	memcpy(room + head.len, tail.data, tail.len);
+	return 0;
+}
+
 static void finish(struct api_request *request)
 {
 	end_with(grpc_of(request), API_OK, "");
@@ -288,6 +301,7 @@ static const struct api_transport transport = {
 	.fail = fail,
 	.start_stream = start_stream,
 	.send = send_message,
+	.send_protobuf = send_protobuf,
 	.finish = finish,
 	.drop = drop,
 	.queued_bytes = queued_bytes,

@@ -111,6 +111,8 @@ struct api_transport {
 	void (*fail)(struct api_request *request, const struct api_error *error);
 	api_request_fn *start_stream;
 	int (*send)(struct api_request *request, const ProtobufCMessage *message);
+	/* Like send, for a message in protobuf encoding, in two parts. NULL for other encodings. */
+	int (*send_protobuf)(struct api_request *request, struct span head, struct span tail);
 	api_request_fn *finish;
 	/* Break off the response, so that the client sees an error. on_gone is not called. */
 	api_request_fn *drop;

@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "api/watch/shared_response.h"
 #include "collections/fifo.h"
 #include "collections/interval_tree.h"
 #include "collections/tree.h"
@@ -81,6 +82,7 @@ struct api_watches {
 	/* The current time slice. */
 	size_t changes_left; /* changes that watches may still scan without finding an event */
 	uint64_t until_us;
+	struct api_shared_response shared; /* the last response with events */
 	/* Progress notifications. */
 	struct fifo notified; /* watches, ordered by sent_ms */
 	struct loop_timer *notify_timer;

@@ -39,6 +39,7 @@ static bool wants(const struct kv_watch *watch, const struct kv_record *record)
 static struct kv_event event_of(const struct kv_watch *watch, const struct kv_record *record)
 {
 	struct kv_event event = { .is_deletion = kv_record_is_deletion(record),
+				  .sub = record->sub,
 				  .item = kv_item_of(record) };
 	const struct kv_record *before = watch->wants_prev ? kv_history_before(record) : NULL;
 

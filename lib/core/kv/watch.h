@@ -39,6 +39,7 @@ struct kv_watch {
 };
 
 struct kv_event {
+	uint32_t sub; /* its position in its revision, which together identify it */
 	bool is_deletion;
 	bool has_prev;
 	struct kv_item item; /* for a deletion, only the key and mod_revision */
