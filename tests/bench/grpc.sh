@@ -1,20 +1,8 @@
-# Benchmarks of paxosd's gRPC API. Sourced by dev/bench. Three local members are compared with three
-# members of etcd, which is $HOLDFAST_ETCD/etcd or else the one on PATH. The targets assume etcd 3.5
-# or later; see dev/fetch-etcd. Each measurement is a line in $bench_dir/grpc (store, name, value).
+# Benchmarks of paxosd's gRPC API. Sourced by dev/bench.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
-. ./tests/bench/store/cluster.sh
-
-grpc_load=${HOLDFAST_BUILD:-build/release}/tests/lib/grpc_load
-
-grpc_note() {
-	printf '%s\t%s\t%s\n' "$store" "$1" "$2" >>"$bench_dir/grpc"
-}
-
-calculate() {
-	awk "BEGIN { printf \"%.6f\", $1 }"
-}
+. ./tests/bench/store/against-etcd.sh
 
 # Print the CPU time that the three members have used, in microseconds.
 members_cpu_us() {
@@ -51,9 +39,9 @@ measure_calls() {
 		requests=$((2 * rate + $3))
 	fi
 	run_h2load "$2" "$3" "$requests" || return 1
-	grpc_note "$1" "$rate"
-	grpc_note "$1-cpu" "$(calculate "$cpu_us / $requests")"
-	grpc_note "$1-p99" "$(cut -f 3 "$store_dir/latencies" | sort -n |
+	note_figure "$1" "$rate"
+	note_figure "$1-cpu" "$(calculate "$cpu_us / $requests")"
+	note_figure "$1-p99" "$(cut -f 3 "$store_dir/latencies" | sort -n |
 		awk -v at="$((requests * 99 / 100))" 'NR == at { print $1 / 1e6 }')"
 }
 
@@ -71,21 +59,21 @@ measure_connections() {
 		"/proc/$pid1/status" "/proc/$pid2/status" "/proc/$pid3/status"
 	idle_kib=$("$@")
 	held_kib=$("$grpc_load" "${leader_url##*:}" hold "$connections" "$@") || return 1
-	grpc_note memory "$(calculate "($held_kib - $idle_kib) / 1024")"
+	note_figure memory "$(calculate "($held_kib - $idle_kib) / 1024")"
 }
 
 measure_watchers() {
 	run_grpc_load watch "$watchers" "$watched_puts" || return 1
-	grpc_note watch "$(calculate "int($watchers * $watched_puts / $seconds)")"
-	grpc_note watch-cpu "$(calculate "$cpu_us / ($watchers * $watched_puts)")"
+	note_figure watch "$(calculate "int($watchers * $watched_puts / $seconds)")"
+	note_figure watch-cpu "$(calculate "$cpu_us / ($watchers * $watched_puts)")"
 }
 
 measure_pages() {
 	run_grpc_load fill "$page_keys" || return 1
 	sync
 	run_grpc_load pages "$page_keys" || return 1
-	grpc_note pages "$seconds"
-	grpc_note pages-cpu "$(calculate "$cpu_us / 1e6")"
+	note_figure pages "$seconds"
+	note_figure pages-cpu "$(calculate "$cpu_us / 1e6")"
 }
 
 # measure_grpc_store STORE ROUND. Filling the store is slow, so only the last round reads pages.
@@ -96,39 +84,19 @@ measure_grpc_store() {
 		{ [ "$2" -lt "$grpc_rounds" ] || measure_pages; }
 }
 
-# grpc_row NAME UNIT CLAIM TITLE: compare the medians. Only for the unit "per s" is more better.
-grpc_row() {
-	sort -t '	' -k 3,3g "$bench_dir/grpc" | awk -F '\t' -v name="$1" -v unit="$2" \
-		-v claim="$3" -v title="$4" -v peer="$etcd_name" -v table="$table" \
-		-v missed="$missed" '
-		$2 == name && $1 == "etcd" { etcd[++m] = $3 }
-		$2 == name && $1 != "etcd" { ours[++n] = $3 }
-		END {
-			a = ours[int((n + 1) / 2)]
-			b = etcd[int((m + 1) / 2)]
-			ratio = a * b == 0 ? 0 : unit == "per s" ? a / b : b / a
-			spread = a == 0 ? 0 : 100 * (ours[n] - ours[1]) / a
-			printf "%s\t%s\t%s\t%s\t%s\t%s\t%.2f\t%.0f\n", title, peer, unit, claim, a,
-				b, ratio, spread >>table
-			printf "%sok - %s, against %s: %g %s, peer %g, ratio %.2f (claim %s)\n",
-				(claim != "-" && ratio < claim + 0 ? missed : ""), title, peer, a,
-				unit, b, ratio, claim
-		}'
-}
-
 grpc_rows() {
 	for clients in 64 256; do
-		grpc_row "put$clients" 'per s' 3 "gRPC puts, $clients clients"
-		grpc_row "put$clients-p99" wall 3 "gRPC put, $clients clients, 99th percentile"
-		grpc_row "put$clients-cpu" cpu-us - "server CPU per gRPC put, $clients clients"
+		figure_row "put$clients" 'per s' 3 "gRPC puts, $clients clients"
+		figure_row "put$clients-p99" wall 3 "gRPC put, $clients clients, 99th percentile"
+		figure_row "put$clients-cpu" cpu-us - "server CPU per gRPC put, $clients clients"
 	done
-	grpc_row get64 'per s' 3 'gRPC linearizable reads, 64 clients'
-	grpc_row get64-cpu cpu-us - 'server CPU per gRPC read'
-	grpc_row watch 'per s' 2 "gRPC events for $watchers watchers of one key"
-	grpc_row watch-cpu cpu-us - 'server CPU per gRPC event'
-	grpc_row memory MiB 2 "memory for $connections gRPC connections with a watch each"
-	grpc_row pages wall 10 "$page_keys keys of 5 KB in pages of 500"
-	grpc_row pages-cpu cpu - 'server CPU for these pages'
+	figure_row get64 'per s' 3 'gRPC linearizable reads, 64 clients'
+	figure_row get64-cpu cpu-us - 'server CPU per gRPC read'
+	figure_row watch 'per s' 3 "gRPC events for $watchers watchers of one key"
+	figure_row watch-cpu cpu-us - 'server CPU per gRPC event'
+	figure_row memory MiB 2 "memory for $connections gRPC connections with a watch each"
+	figure_row pages wall 10 "$page_keys keys of 5 KB in pages of 500"
+	figure_row pages-cpu cpu - 'server CPU for these pages'
 }
 
 # Alternate between the stores, so that a slowdown of the machine affects both.
@@ -136,7 +104,6 @@ measure_grpc() {
 	grpc_rounds=3 watchers=10000 watched_puts=40 page_keys=150000 connections=1000
 	[ "$mode" = --write ] ||
 		grpc_rounds=1 watchers=200 watched_puts=3 page_keys=600 connections=100
-	etcd_name="etcd $("$etcd_program" --version | sed -n 's/^etcd Version: //p')"
 	# The framed requests. Both name the key "key", and the put has a value of 256 bytes.
 	printf '\0\0\0\1\10\12\3key\22\200\2%0256d' 0 >"$bench_dir/Put"
 	printf '\0\0\0\0\5\12\3key' >"$bench_dir/Range"
@@ -153,7 +120,6 @@ measure_grpc() {
 	grpc_rows
 }
 
-etcd_program=${HOLDFAST_ETCD:+$HOLDFAST_ETCD/}etcd
 if ! command -v "$etcd_program" >/dev/null 2>&1 || ! command -v h2load >/dev/null 2>&1; then
 	echo 'ok - gRPC against etcd # SKIP etcd or h2load is not installed'
 else

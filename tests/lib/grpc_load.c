@@ -1,8 +1,9 @@
 /*
- * The gRPC loads of tests/bench/grpc.sh that h2load cannot generate, for etcd's API on 127.0.0.1.
+ * The gRPC loads of tests/bench that h2load cannot generate, for etcd's API on 127.0.0.1.
  *
  *	grpc_load PORT fill KEYS        write KEYS values of 5,000 bytes
  *	grpc_load PORT pages KEYS       read those keys in pages of 500
+ *	grpc_load PORT scatter KEYS     write KEYS values of 1,000 random letters, in random order
  *	grpc_load PORT watch WATCHERS PUTS
  *	                                write one key PUTS times, each time after all watchers have
  *	                                received the previous value; 100 watchers share a stream
@@ -25,8 +26,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/splitmix.h"
+
 enum {
 	VALUE_BYTES = 5000,
+	TEXT_BYTES = 1000,
 	EVENT_VALUE_BYTES = 256,
 	PAGE_KEYS = 500,
 	WRITERS = 256,
@@ -296,7 +300,23 @@ static void expect(struct connection *c, size_t size_min, const struct bytes *ta
 
 /* --- The loads. Each returns the time at which its measured part began. */
 
-static double fill(size_t keys)
+static void add_page_item(struct bytes *put, size_t number)
+{
+	add_key(put, number);
+	add_field(put, 2, value, VALUE_BYTES);
+}
+
+static void add_random_item(struct bytes *put, size_t number)
+{
+	uint8_t text[TEXT_BYTES];
+
+	for (size_t i = 0; i < sizeof(text); i++)
+		text[i] = (uint8_t)('a' + splitmix_of(number * sizeof(text) + i) % 26);
+	add_key(put, splitmix_of(number));
+	add_field(put, 2, text, sizeof(text));
+}
+
+static double fill(size_t keys, void (*add_item)(struct bytes *put, size_t number))
 {
 	struct connection *all = open_connections(WRITERS);
 	double start_s = now_s();
@@ -308,8 +328,7 @@ static double fill(size_t keys)
 			expect(&all[i % WRITERS], 1, NULL);
 		if (i >= keys)
 			continue;
-		add_key(&put, i);
-		add_field(&put, 2, value, VALUE_BYTES);
+		add_item(&put, i);
 		call(&all[i % WRITERS], "/etcdserverpb.KV/Put", &put, 1);
 	}
 	free(all);
@@ -390,7 +409,9 @@ int main(int argc, char **argv)
 
 	port = argc > 3 ? (uint16_t)strtoul(argv[1], NULL, 10) : 0;
 	if (argc == 4 && strcmp(argv[2], "fill") == 0)
-		start_s = fill(count);
+		start_s = fill(count, add_page_item);
+	else if (argc == 4 && strcmp(argv[2], "scatter") == 0)
+		start_s = fill(count, add_random_item);
 	else if (argc == 4 && strcmp(argv[2], "pages") == 0)
 		start_s = read_pages(count);
 	else if (argc == 5 && strcmp(argv[2], "watch") == 0)
@@ -398,7 +419,7 @@ int main(int argc, char **argv)
 	else if (argc > 4 && strcmp(argv[2], "hold") == 0)
 		hold(count, argv + 4);
 	else
-		die("usage: grpc_load PORT fill|pages|watch|hold NUMBER [ARGUMENT...]");
+		die("usage: grpc_load PORT fill|scatter|pages|watch|hold NUMBER [ARGUMENT...]");
 	printf("%.6f\n", now_s() - start_s);
 	return 0;
 }

@@ -4,7 +4,7 @@
 
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 etcd_program=etcd
-store='' pid1='' pid2='' pid3=''
+store='' pid1='' pid2='' pid3='' pid4=''
 store_options='' store_client='' # the TLS options of the members and of paxosctl
 
 # start_member I [PAXOSD-OPTION]: start member I. For paxosd, wait until it accepts connections.
@@ -24,7 +24,8 @@ start_member() {
 	mkfifo "$store_dir/ready"
 	# shellcheck disable=SC2086 # a list of words
 	paxosd --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
-		--listen-peer "${peer#*://}" --cluster "$paxosd_members" --protocol "$store" \
+		--listen-peer "${peer#*://}" --protocol "$store" \
+		${paxosd_members:+--cluster "$paxosd_members"} \
 		$store_options --ready-fd 9 ${2:+"$2"} 9>"$store_dir/ready" \
 		2>>"$store_dir/log$1" &
 	eval "pid$1=$!"
@@ -32,11 +33,11 @@ start_member() {
 }
 
 stop_store() {
-	for pid in $pid1 $pid2 $pid3; do
+	for pid in $pid1 $pid2 $pid3 $pid4; do
 		kill "$pid" 2>/dev/null || true
 		wait "$pid" 2>/dev/null || true
 	done
-	pid1='' pid2='' pid3=''
+	pid1='' pid2='' pid3='' pid4=''
 	[ -z "$store" ] || rm -rf "$store_dir"
 }
 
