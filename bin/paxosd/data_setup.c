@@ -84,7 +84,7 @@ static int check_identity(struct data_setup *h, const struct settings *settings,
  */
 static int recover_roster(struct data_setup *h, const struct settings *settings, struct err *err)
 {
-	int r = incarnations_load(&h->incarnations, settings->data, err);
+	int r = incarnation_file_load(&h->incarnations, settings->data, err);
 	bool is_list = settings->cluster != 0 && settings->cluster == h->directory.cluster;
 
 	h->first = settings->members;
@@ -96,7 +96,7 @@ static int recover_roster(struct data_setup *h, const struct settings *settings,
 			       settings->data, settings->name);
 	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
 		return 0;
-	if (is_list || h->incarnations.count == 0)
+	if (is_list || h->incarnations.known.count == 0)
 		return roster_save(&h->first, settings->data, err);
 	return err_set(err, -EBADMSG,
 		       "%s has lost its member list; pass the original --cluster, or replace "
@@ -220,15 +220,15 @@ int data_setup_open(struct data_setup *h, const struct settings *settings,
 			   "the data directory already has a store; remove --new, which would "
 			   "create an empty store if the disk were not mounted",
 			   "data", settings->data);
-	return r < 0 ? r : incarnations_load(&h->incarnations, settings->data, err);
+	return r < 0 ? r : incarnation_file_load(&h->incarnations, settings->data, err);
 }
 
 bool data_setup_is_known(struct data_setup *h, uint64_t commit)
 {
 	uint64_t self = h->directory.member;
+	bool is_confirmed = incarnations_find(&h->incarnations.known, self) != NULL;
 
-	h->newcomer = newcomer_begin(&h->first, self,
-				     commit > 0 || incarnations_find(&h->incarnations, self) != 0);
+	h->newcomer = newcomer_begin(&h->first, self, commit > 0 || is_confirmed);
 	return h->newcomer.first == NULL;
 }
 

@@ -8,13 +8,13 @@
 #include "core/cluster/newcomer.h"
 #include "daemon/log.h"
 #include "storage/data_directory.h"
-#include "incarnations.h"
+#include "incarnation_file.h"
 #include "settings.h"
 
 struct data_setup {
 	struct data_directory directory; /* set lock_fd to -1 before opening */
 	struct cluster_members first; /* the members when the directory was created */
-	struct incarnations incarnations;
+	struct incarnation_file incarnations;
 	struct newcomer newcomer; /* the peers that must confirm that this member is new */
 };
 

@@ -65,7 +65,7 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
 			const struct daemon_log *log)
 {
-	bool is_alone = setup->first.count == 1 && setup->incarnations.count == 0;
+	bool is_alone = setup->first.count == 1 && setup->incarnations.known.count == 0;
 
 	if (error == -ENOMEDIUM)
 		hint_new_store(settings, log);

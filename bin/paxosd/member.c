@@ -13,6 +13,7 @@
 #include "base/abort_hook.h"
 #include "base/num.h"
 #include "base/version.h"
+#include "codec/wire.h"
 #include "core/consensus/core.h"
 #include "daemon/audit.h"
 #include "daemon/metrics_server.h"
@@ -37,6 +38,7 @@ enum {
 	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
 	ORIGIN_BYTES = 256, /* a longer origin is truncated in the log */
 	SNAPSHOT_ERROR_MS = 10000, /* minimum interval between logged snapshot failures */
+	FRAME_GENERATION = UINT8_MAX, /* above the frame types of the replica */
 	DRAIN_STEP_MS = 10,
 	DRAIN_MS = 3000,
 	HAND_OVER_MS = 500 /* time before trying the next candidate for leader */
@@ -67,6 +69,9 @@ struct member_context {
 	struct cluster_members members; /* as last passed to peers */
 	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
+	uint64_t log_position; /* commit index plus epoch when the generations last advanced */
+	enum incarnation_verdict verdict; /* on the latest evidence of a peer */
+	bool has_unsaved_generations; /* the last attempt to save them failed */
 	uint64_t snapshot_failures;
 	uint64_t next_snapshot_error_ms; /* failures before this time are only counted */
 	bool is_full; /* whether the store was last logged as full */
@@ -93,13 +98,22 @@ static void on_link(void *arg, uint64_t peer, uint64_t session, bool is_up)
 	if (!is_up)
 		member_metrics_on_disconnect(&m->metrics, peer);
 	replica_on_link(m->replica, peer, session, is_up);
+	if (is_up) {
+		incarnations_advance(&m->data.incarnations.known, peer);
+		m->data.incarnations.is_dirty = true;
+		incarnation_file_flush(&m->data.incarnations);
+	}
 }
 
 static void on_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type, struct span payload)
 {
 	struct member_context *m = arg;
+	struct wire w = wire_reader(payload);
 
-	replica_on_frame(m->replica, peer, session, type, payload);
+	if (type != FRAME_GENERATION)
+		replica_on_frame(m->replica, peer, session, type, payload);
+	else if (incarnations_observe(&m->data.incarnations.known, peer, wire_u64(&w)))
+		m->data.incarnations.is_dirty = true;
 }
 
 static void on_moving(void *arg, uint64_t peer, uint64_t session)
@@ -183,58 +197,112 @@ static void on_snapshot_failure(void *arg, int error)
 		   m->settings->data, "why", err.text);
 }
 
-/* Quarantine the member: its responses and its recent snapshots can no longer be trusted. */
+/* Exit immediately and permanently, because this member must neither vote nor respond. */
+static void quarantine(struct member_context *m, const char *why, const char *reported_by,
+		       enum exit_code code)
+{
+	struct err err;
+
+	DAEMON_LOG(m->log, ERROR, "cluster", why, "reported_by", reported_by);
+	hints_replace_member(&m->members, m->settings, m->log);
+	if (quarantine_mark(m->settings->data, why, &err) < 0)
+		DAEMON_LOG(m->log, ERROR, "disk", "do not restart this member", "why", err.text);
+	log_queue_flush();
+	_exit((int)code);
+}
+
 static void on_differs(void *arg)
 {
-	struct member_context *m = arg;
-	struct err err;
-
-	if (quarantine_mark(m->settings->data, &err) < 0)
-		on_failure(m, err.text);
-	DAEMON_LOG(m->log, ERROR, "cluster",
-		   "exiting because this member's store differs from that of the majority");
-	hints_replace_member(&m->members, m->settings, m->log);
-	log_queue_flush();
-	_exit(EXIT_MALFORMED);
+	quarantine(arg, "exiting because this member's store differs from that of the majority",
+		   "majority", EXIT_MALFORMED);
 }
 
-/*
- * Record a peer's incarnation, and return whether it matches the known one. The record is made
- * durable before the link comes up, so that a crash cannot erase it.
- */
-static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
+/* --- Incarnations and generations (core/cluster/incarnations) */
+
+/* Record an incarnation durably, so that a crash cannot erase it once the link is up. */
+static void record_incarnation(struct member_context *m, uint64_t id, uint64_t incarnation)
+{
+	struct err err;
+
+	if (incarnations_put(&m->data.incarnations.known, &m->members, id, incarnation) &&
+	    incarnation_file_save(&m->data.incarnations, &err) < 0)
+		on_failure(m, err.text);
+}
+
+static struct peer_evidence on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 {
 	struct member_context *m = arg;
-	struct err err;
+	const struct incarnation_record *record;
 
-	if (incarnations_put(&m->data.incarnations, &m->members, peer, incarnation) &&
-	    incarnations_save(&m->data.incarnations, m->settings->data, &err) < 0)
-		on_failure(m, err.text);
-	return incarnations_find(&m->data.incarnations, peer) == incarnation;
+	record_incarnation(m, peer, incarnation);
+	record = incarnations_find(&m->data.incarnations.known, peer);
+	return (struct peer_evidence){ record->incarnation, record->generation };
 }
 
-/* Exit immediately: this member may have forgotten its promises, so it must not vote. */
+/* Check a peer's evidence. A new member participates once enough peers have confirmed it. */
+static bool on_evidence(void *arg, uint64_t peer, struct peer_evidence evidence)
+{
+	struct member_context *m = arg;
+	const struct data_directory *own = &m->data.directory;
+
+	m->verdict = incarnations_check(
+		&m->data.incarnations.known, own->incarnation,
+		(struct incarnation_evidence){ peer, evidence.incarnation, evidence.generation });
+	if (m->verdict == INCARNATION_CURRENT && newcomer_confirm(&m->data.newcomer, peer)) {
+		record_incarnation(m, own->member, own->incarnation);
+		peer_net_begin(m->peers);
+	}
+	return m->verdict == INCARNATION_CURRENT;
+}
+
 static void on_lost(void *arg, uint64_t peer)
 {
 	struct member_context *m = arg;
 
-	DAEMON_LOG(m->log, ERROR, "cluster",
-		   "exiting because this member has lost its data directory", "reported_by",
-		   name_of(m, peer));
-	hints_replace_member(&m->members, m->settings, m->log);
-	log_queue_flush();
-	_exit(EXIT_DENIED);
+	quarantine(m,
+		   m->verdict == INCARNATION_LOST
+			   ? "exiting because this member has lost its data directory"
+			   : "exiting because the data directory was rolled back to an old copy",
+		   name_of(m, peer), EXIT_DENIED);
 }
 
-/* Once enough peers have confirmed this member, record its own incarnation and participate. */
-static void on_recorded(void *arg, uint64_t peer)
+/* If the log has changed, give the peers evidence against the copies that were taken before. */
+static void advance_generations(struct member_context *m, const struct replica_status *status)
+{
+	struct incarnation_file *file = &m->data.incarnations;
+	bool has_changed = m->log_position != status->commit + status->epoch;
+
+	m->log_position = status->commit + status->epoch;
+	for (uint32_t i = 0; i < file->known.count && has_changed; i++)
+		if (peer_is_linked(m->peers, file->known.all[i].peer)) {
+			incarnations_advance(&file->known, file->known.all[i].peer);
+			file->is_dirty = true;
+		}
+	incarnation_file_flush(file);
+}
+
+/* Announce the generations that have become durable. A failed save is retried at the next check. */
+static void on_generations_saved(void *arg, const struct incarnations *saved, const struct err *err)
 {
 	struct member_context *m = arg;
 
-	if (newcomer_confirm(&m->data.newcomer, peer) &&
-	    on_hello(m, m->data.directory.member, m->data.directory.incarnation))
-		peer_net_begin(m->peers);
+	if (err != NULL && !m->has_unsaved_generations)
+		DAEMON_LOG(m->log, WARNING, "disk",
+			   "cannot save the records that detect a rollback; will retry", "why",
+			   err->text);
+	m->has_unsaved_generations = err != NULL;
+	for (uint32_t i = 0; i < saved->count && err == NULL; i++) {
+		uint64_t peer = saved->all[i].peer;
+		uint8_t bytes[sizeof(uint64_t)];
+		struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+		struct span part = span_of(bytes, sizeof(bytes));
+
+		wire_put_u64(&w, saved->all[i].own_generation);
+		peer_send(m->peers, peer, peer_session(m->peers, peer), FRAME_GENERATION, &part, 1);
+	}
 }
+
+/* --- Callbacks of the HTTP server and the loop */
 
 static void on_refused_origin(void *arg, const struct address *address, struct span origin)
 {
@@ -342,6 +410,7 @@ static void start_shutdown(struct member_context *m)
 {
 	m->drain_until_ms = loop_now_ms(m->loop) + DRAIN_MS;
 	replica_abandon_snapshot(m->replica); /* or the loop would wait for it */
+	incarnation_file_flush(&m->data.incarnations);
 	http_server_drain(m->http);
 	loop_timer_set(m->drain, 0);
 }
@@ -406,6 +475,7 @@ static void check_members(void *arg)
 			DAEMON_LOG(m->log, INFO, "cluster", "leader", "member",
 				   name_of(m, status.leader), "epoch", epoch);
 	}
+	advance_generations(m, &status);
 	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
@@ -569,8 +639,8 @@ static void open_peers(struct member_context *m)
 				      .on_moving = on_moving,
 				      .on_warning = on_warning,
 				      .on_hello = on_hello,
+				      .on_evidence = on_evidence,
 				      .on_lost = on_lost,
-				      .on_recorded = on_recorded,
 				      .on_round_trip = on_round_trip,
 				      .begins_later = true,
 				      .arg = m };
@@ -580,6 +650,9 @@ static void open_peers(struct member_context *m)
 	 */
 	loop_before_sleep(m->loop, on_loop_turn, m);
 	m->peers = peer_net_new(&config);
+	m->data.incarnations.loop = m->loop;
+	m->data.incarnations.on_saved = on_generations_saved;
+	m->data.incarnations.arg = m;
 }
 
 /* Listen for peers on --listen-peer, or else on this member's address in the log. */

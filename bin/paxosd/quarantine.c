@@ -1,5 +1,5 @@
 /*
- * The mark is the file DIR/differs. Only its existence matters; its text is for the operator.
+ * The mark is the file DIR/quarantine. Only its existence matters; its text is for the operator.
  */
 #include "quarantine.h"
 
@@ -12,12 +12,10 @@
 
 #include "base/banned.h"
 
-static const char text[] = "The store of this member differed from that of the others.\n";
-
-int quarantine_mark(const char *dir, struct err *err)
+int quarantine_mark(const char *dir, const char *why, struct err *err)
 {
-	char *path = path_join(span_str(dir), SPAN_LITERAL("differs"));
-	int r = file_write(path, span_str(text), err);
+	char *path = path_join(span_str(dir), SPAN_LITERAL("quarantine"));
+	int r = file_write(path, span_str(why), err);
 
 	if (r < 0)
 		r = err_wrap(err, r, "cannot write %s", path);
@@ -27,15 +25,15 @@ int quarantine_mark(const char *dir, struct err *err)
 
 int quarantine_check(const char *dir, struct err *err)
 {
-	char *path = path_join(span_str(dir), SPAN_LITERAL("differs"));
+	char *path = path_join(span_str(dir), SPAN_LITERAL("quarantine"));
 	int r = 0;
 
 	if (access(path, F_OK) == 0)
-		r = err_set(err, -EBADMSG,
-			    "the store in %s differed from that of the other members; delete "
-			    "the directory and replace this member with 'paxosctl member "
-			    "replace'",
-			    dir);
+		r = err_set(
+			err, -EBADMSG,
+			"this member's data cannot be trusted, for the reason in %s; delete the "
+			"directory and replace this member with 'paxosctl member replace'",
+			path);
 	mem_free(path);
 	return r;
 }

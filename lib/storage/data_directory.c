@@ -142,10 +142,12 @@ static int compare(const struct data_directory *f, const struct data_directory_i
 	return 0;
 }
 
-/* Derive the ID of a boot. Boots count from 1, and number 0 gives the directory's incarnation. */
-static uint64_t derive_boot_id(const struct data_directory *f, uint64_t number)
+/* Derive an ID that can be shown to others without revealing the secret. */
+static uint64_t derive_incarnation(const struct data_directory *f)
 {
-	return xxh64(span_of(&number, sizeof(number)), f->secret) | 1;
+	const uint64_t zero = 0;
+
+	return xxh64(span_of(&zero, sizeof(zero)), f->secret) | 1;
 }
 
 int data_directory_open(struct data_directory *f, const char *dir,
@@ -168,10 +170,11 @@ int data_directory_open(struct data_directory *f, const char *dir,
 	if (r == 0)
 		r = compare(f, identity, err);
 	if (r == 0) {
-		f->incarnation = derive_boot_id(f, 0);
+		f->incarnation = derive_incarnation(f);
 		if (f->is_new || f->has_bad_copy || !identity->has_own_count) {
 			f->boots++;
-			f->boot = derive_boot_id(f, f->boots);
+			random_fill(&f->boot, sizeof(f->boot));
+			f->boot |= 1;
 			r = write_meta(f, dir, err);
 		}
 	}
@@ -203,7 +206,7 @@ static int inspect(struct data_directory *f, const char *dir, int r, struct err 
 		data_directory_release(f);
 		return err_wrap(err, r, "cannot read data directory %s", dir);
 	}
-	f->incarnation = derive_boot_id(f, 0);
+	f->incarnation = derive_incarnation(f);
 	return 0;
 }
 

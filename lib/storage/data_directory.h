@@ -28,7 +28,7 @@ struct data_directory {
 	uint64_t secret; /* random, generated when the directory was created */
 	uint64_t incarnation; /* identifies the directory, and changes if it is recreated */
 	uint64_t boots; /* number of times it has been opened, including this one */
-	uint64_t boot; /* identifies this boot; unique even if the directory is recreated */
+	uint64_t boot; /* random and nonzero, so that even a copy of the directory gets another */
 	/* This open created the meta file. */
 	bool is_new;
 	bool has_log; /* a log was created, so a missing log means data loss */

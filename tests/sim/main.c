@@ -26,12 +26,12 @@ static const char *const break_names[] = {
 };
 
 static const char *const stat_names[] = {
-	"steps",     "messages",        "applied",    "operations",      "retries",
-	"repeated",  "unknown",         "leaders",    "crashes",         "cuts",
-	"pauses",    "disk-errors",     "full-disks", "ghosts",          "truncations",
-	"snapshots", "installs",        "repairs",    "loads",           "configs",
-	"expiries",  "locks",           "watched",    "watches-resumed", "watches-cancelled",
-	"too-much",  "restored-leases",
+	"steps",     "messages",        "applied",           "operations",      "retries",
+	"repeated",  "unknown",         "leaders",           "crashes",         "cuts",
+	"pauses",    "disk-errors",     "full-disks",        "ghosts",          "truncations",
+	"snapshots", "installs",        "repairs",           "loads",           "configs",
+	"expiries",  "locks",           "watched",           "watches-resumed", "watches-cancelled",
+	"too-much",  "restored-leases", "refused-rollbacks",
 };
 
 static void add_stats(struct sim_stats *sum, const struct sim_stats *one)

@@ -171,6 +171,7 @@ void member_crash(struct sim *s, uint32_t at)
 			net_snapshot_arrives(s, &m->backlog[i]);
 	forget(m);
 	disk_crash(s, at);
+	rollback_crash(s, at);
 	net_break_all(s, at);
 	if (!s->is_calm)
 		sim_push(s,

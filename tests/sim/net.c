@@ -38,7 +38,7 @@ void net_connect(struct sim *s, uint32_t a, uint32_t b)
 	uint64_t to_a_us, to_b_us;
 
 	if (!s->members[a].is_up || !s->members[b].is_up || there->is_up || there->cuts > 0 ||
-	    back->cuts > 0)
+	    back->cuts > 0 || !rollback_handshake(s, a, b))
 		return;
 	there->session = back->session = ++s->next_session;
 	there->is_up = back->is_up = true;

@@ -9,6 +9,7 @@
  *	net, disk        simulate links, sessions and durable records
  *	member           boots, steps and crashes a member (with effect, request, snapshot, lease)
  *	client           runs the workers (with locker and watcher)
+ *	rollback         restores old copies of disks, which the peers must refuse
  *	backup           checks that each snapshot works as a backup
  *	judge            checks the invariants against the reference model (model)
  *	search           checks linearizability
@@ -28,6 +29,7 @@
 #include "sim/op.h"
 #include "sim/plan.h"
 #include "sim/random.h"
+#include "sim/rollback.h"
 
 enum {
 	SIM_MEMBERS_MAX = 9,
@@ -57,7 +59,7 @@ struct sim_stats {
 	uint64_t leaders, crashes, cuts, pauses, disk_errors, full_disks, ghosts;
 	uint64_t truncations, snapshots, installs, repairs, loads, configs;
 	uint64_t expiries, locks, watched, watches_resumed, watches_cancelled, too_much;
-	uint64_t restored_leases;
+	uint64_t restored_leases, refused_rollbacks;
 	uint64_t undecided; /* inconclusive linearizability checks; this one must stay 0 */
 };
 
@@ -85,6 +87,7 @@ enum sim_event_type {
 	EVENT_TROUBLE,
 	EVENT_TROUBLE_ENDS,
 	EVENT_MEMBERS,
+	EVENT_ROLLBACK,
 };
 
 struct sim_event {
@@ -134,6 +137,7 @@ struct sim {
 	uint64_t damaged_member; /* ID of the only member whose records become corrupt */
 	uint64_t churn_until_us; /* until then, new leaders crash quickly */
 	uint64_t next_session, next_cookie, next_value, next_lease;
+	struct rollback rollback;
 	struct judge judge;
 	struct sim_stats stats;
 	char failure[256];

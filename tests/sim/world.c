@@ -132,6 +132,9 @@ static void world_event(struct sim *s, const struct sim_event *e)
 		if (!s->members[e->to].is_up && s->members[e->to].generation == e->generation)
 			member_boot(s, e->to);
 		break;
+	case EVENT_ROLLBACK:
+		rollback_tick(s);
+		break;
 	case EVENT_RETRY:
 		net_retry(s, e);
 		break;
@@ -291,6 +294,7 @@ static void begin(struct sim *s)
 {
 	make_members(s);
 	draw_habits(s);
+	rollback_begin(s);
 	for (uint32_t i = 0; i < s->member_count; i++)
 		member_boot(s, i);
 	for (uint32_t i = 0; i < CLIENTS; i++)
@@ -312,6 +316,7 @@ static void calm_down(struct sim *s)
 {
 	s->is_calm = true;
 	s->churn_until_us = 0;
+	rollback_end(s);
 	for (uint32_t i = 0; i < s->member_count; i++) {
 		struct sim_member *m = &s->members[i];
 
@@ -344,6 +349,7 @@ static void release(struct sim *s)
 		mem_free(s->chunks);
 		s->chunks = next;
 	}
+	rollback_release(&s->rollback);
 	mem_free(s->heap);
 	mem_free(s->events);
 	mem_free(s->unused);

@@ -22,17 +22,16 @@
 
 enum {
 	FRAME_HELLO = 1,
-	FRAME_READY = 2, /* the sender has accepted the hello */
+	FRAME_READY = 2, /* the hello is accepted; carries the evidence (struct peer_evidence) */
 	FRAME_PING = 3, /* empty, or with a timestamp that FRAME_PONG echoes */
-	FRAME_LOST = 4, /* the recipient's incarnation differs from the recorded one */
-	FRAME_RECORDED = 5, /* the sender has stored the recipient's incarnation */
+	FRAME_LOST = 4, /* the evidence shows that the sender has lost data */
 	FRAME_BEGIN = 6, /* the sender is participating; application frames may follow */
 	FRAME_PONG = 7,
 	FRAME_MOVING = 8, /* part of a large frame has been received */
 	FRAME_KEY_REQUIRED = 9, /* in plain text, instead of a hello: the sender requires TLS */
 	FRAME_SWITCH = 10, /* the last frame: the session continues on the renewal that it names */
 	FRAME_OWN = 16, /* this and higher types belong to the application */
-	FRAME_VERSION = 4,
+	FRAME_VERSION = 5,
 	FRAME_PROTOCOL_BYTES = 16,
 	FRAME_HELLO_BYTES_MAX = 128,
 };

@@ -4,7 +4,9 @@
  * - With a key, TLS proves that both sides know it. TLS does not say which member the peer is, and
  *   a connection could even be reflected to its origin, so the hellos name both members.
  * - Both sides send HELLO, and answer an acceptable HELLO with READY.
- * - RECORDED answers READY, and BEGIN follows when the side starts participating.
+ * - READY carries the sender's evidence about the recipient's data directory. The recipient checks
+ *   it, because only the recipient knows its latest generation, and sends LOST if it disagrees.
+ * - Otherwise, BEGIN follows when the side starts participating.
  *
  * A side has a session once it has both sent and received BEGIN. Each side sends BEGIN before any
  * application frame, so no frame of a session is missed.
@@ -200,6 +202,22 @@ static void on_tls_result(struct link *l)
 		link_fail(l, NULL);
 }
 
+static void send_ready(struct link *l, uint64_t incarnation)
+{
+	const struct peer_config *config = l->owner->config;
+	struct peer_evidence evidence = { .incarnation = 0 };
+	uint8_t bytes[2 * sizeof(uint64_t)];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	struct span part = span_of(bytes, sizeof(bytes));
+
+	if (config->on_hello != NULL)
+		evidence = config->on_hello(config->arg, l->peer, incarnation);
+	wire_put_u64(&w, evidence.incarnation);
+	wire_put_u64(&w, evidence.generation);
+	l->state = LINK_CONFIRMING;
+	link_send(l, FRAME_READY, &part, 1);
+}
+
 static void on_hello(struct link *l, const struct frame *frame)
 {
 	struct frame_hello hello;
@@ -220,8 +238,7 @@ static void on_hello(struct link *l, const struct frame *frame)
 	}
 	if (!l->is_dialer)
 		l->renewal = hello.renewal;
-	l->state = LINK_CONFIRMING;
-	link_send(l, FRAME_READY, NULL, 0);
+	send_ready(l, hello.incarnation);
 }
 
 bool link_is_authenticated(const struct link *l)
@@ -229,17 +246,30 @@ bool link_is_authenticated(const struct link *l)
 	return l->owner->config->keys != NULL || l->is_dialer;
 }
 
-/* Check the incarnation only after authentication, or an attacker could shut down a member. */
-static bool is_same_member(struct link *l)
+static void on_ready(struct link *l, const struct frame *frame)
 {
 	const struct peer_config *config = l->owner->config;
+	struct wire w = wire_reader(frame->payload);
+	struct peer_evidence evidence;
 
-	if (config->on_hello == NULL || config->on_hello(config->arg, l->peer, l->incarnation))
-		return true;
-	l->owner->on_warning(l, "lost its data directory: remove it and add it again");
-	link_send(l, FRAME_LOST, NULL, 0);
+	evidence.incarnation = wire_u64(&w);
+	evidence.generation = wire_u64(&w);
+	if (frame->type != FRAME_READY || wire_done(&w) < 0) {
+		link_fail(l, "sent an unexpected frame during the handshake");
+		return;
+	}
+	if (config->on_evidence == NULL || config->on_evidence(config->arg, l->peer, evidence)) {
+		l->state = LINK_UP;
+		l->owner->on_up(l);
+		return;
+	}
 	l->state = LINK_REFUSED;
-	return false;
+	link_send(l, FRAME_LOST, NULL, 0);
+	link_flush(l);
+	/* Believe only an authenticated peer, or an attacker could shut down a member. */
+	l->is_doubted = !link_is_authenticated(l);
+	if (config->on_lost != NULL && !l->is_doubted)
+		config->on_lost(config->arg, l->peer);
 }
 
 /* --- Sessions */
@@ -354,14 +384,8 @@ static void on_session_frame(struct link *l, const struct frame *frame)
 		report_moving(l);
 	if (frame->type == FRAME_SWITCH)
 		on_switch(l, frame);
-	if (frame->type == FRAME_LOST) {
-		link_fail(l, NULL);
-		l->is_doubted = !link_is_authenticated(l);
-		if (config->on_lost != NULL && !l->is_doubted)
-			config->on_lost(config->arg, l->peer);
-	}
-	if (frame->type == FRAME_RECORDED && config->on_recorded != NULL)
-		config->on_recorded(config->arg, l->peer);
+	if (frame->type == FRAME_LOST)
+		link_fail(l, "has a lost or rolled-back data directory, and must be replaced");
 	if (frame->type == FRAME_BEGIN) {
 		l->is_awaited = true;
 		report_session(l);
@@ -377,15 +401,7 @@ static void dispatch_frame(struct link *l, const struct frame *frame)
 		on_hello(l, frame);
 		break;
 	case LINK_CONFIRMING:
-		if (frame->type != FRAME_READY) {
-			link_fail(l, "sent an unexpected frame during the handshake");
-			break;
-		}
-		if (!is_same_member(l))
-			break;
-		l->state = LINK_UP;
-		link_send(l, FRAME_RECORDED, NULL, 0);
-		l->owner->on_up(l);
+		on_ready(l, frame);
 		break;
 	case LINK_UP:
 		if (l->switched_to == 0)

@@ -49,7 +49,6 @@ struct link {
 	bool is_reported; /* on_link has reported the session as up */
 	uint64_t peer; /* 0 until the peer has identified itself */
 	uint64_t session;
-	uint64_t incarnation; /* the peer's */
 	uint64_t renewal; /* as in the hello of the connecting side */
 	uint64_t switched_to; /* the renewal that the peer's FRAME_SWITCH named; 0: none yet */
 	struct link *predecessor, *successor; /* from link_continue until the peer's FRAME_SWITCH */
@@ -58,7 +57,7 @@ struct link {
 	struct stream *stream;
 	struct address address; /* the remote address */
 	bool is_expected; /* it comes from the host of a known member */
-	bool is_doubted; /* it sent FRAME_LOST without being authenticated */
+	bool is_doubted; /* it accused this member without being authenticated */
 	uint64_t begun_ms, received_ms, last_sent_ms;
 	uint64_t moved_ms; /* when progress on a large frame was last reported */
 	uint64_t ping_sent_us; /* when the latest unanswered FRAME_PING was sent; 0: none */

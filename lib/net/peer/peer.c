@@ -152,7 +152,6 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 	    (find(l->owner->net, hello->from) == NULL && !has_room_for_unlisted(l->owner->net)))
 		return "is not a member of this cluster";
 	l->peer = hello->from;
-	l->incarnation = hello->incarnation;
 	if (strcmp(hello->protocol, config->protocol) != 0)
 		return "runs a different protocol";
 	return NULL;
@@ -284,8 +283,10 @@ static void end_link(struct peer_net *net, struct link *l)
 	link_close(l);
 	if (was_up) {
 		p->link = NULL;
-		p->unlinked_ms = l->is_doubted ? 0 : loop_now_ms(net->config.loop);
+		p->unlinked_ms = loop_now_ms(net->config.loop);
 	}
+	if (p != NULL && l->is_doubted)
+		p->unlinked_ms = 0; /* connect to the member's address now, to hear it firsthand */
 	if (p != NULL && was_up)
 		reconnect(net, p);
 	else if (p != NULL && l->is_dialer && l->renewal == 0 && !l->is_retired) {
@@ -443,11 +444,16 @@ void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t ty
 		link_send(p->link, type, parts, count);
 }
 
-bool peer_is_linked(const struct peer_net *net, uint64_t peer)
+uint64_t peer_session(const struct peer_net *net, uint64_t peer)
 {
 	const struct remote_member *p = find(net, peer);
 
-	return p != NULL && p->link != NULL && p->link->is_reported;
+	return p != NULL && p->link != NULL && p->link->is_reported ? p->link->session : 0;
+}
+
+bool peer_is_linked(const struct peer_net *net, uint64_t peer)
+{
+	return peer_session(net, peer) != 0;
 }
 
 uint64_t peer_answer_ms(const struct peer_net *net, uint64_t peer)

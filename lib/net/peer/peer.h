@@ -58,17 +58,22 @@ typedef void peer_moving_fn(void *arg, uint64_t peer, uint64_t session);
 typedef void peer_warning_fn(void *arg, uint64_t peer, const struct address *address,
 			     const char *what);
 
+/* What one member remembers of another's data directory (core/cluster/incarnations). */
+struct peer_evidence {
+	uint64_t incarnation, generation;
+};
+
+/* Record a peer's incarnation if the peer is new, and return the evidence to present to it. */
+typedef struct peer_evidence peer_hello_fn(void *arg, uint64_t peer, uint64_t incarnation);
+
 /*
- * Before a link comes up, return whether the member still has its original data directory. If not,
- * it may have forgotten its promises, so it is notified and gets no link.
+ * Return whether this member's data directory agrees with a peer's evidence. If not, the member may
+ * have forgotten its promises, and the link does not come up.
  */
-typedef bool peer_hello_fn(void *arg, uint64_t peer, uint64_t incarnation);
+typedef bool peer_evidence_fn(void *arg, uint64_t peer, struct peer_evidence evidence);
 
-/* Report that the peer has recorded a different incarnation for this member. */
+/* Report that peer_evidence_fn has just returned false, and that the peer is authenticated. */
 typedef void peer_lost_fn(void *arg, uint64_t peer);
-
-/* Report that the peer has stored this member's incarnation, and knew no other. */
-typedef void peer_recorded_fn(void *arg, uint64_t peer);
 
 /* Report the round-trip time of a ping, which each link measures twice a second. */
 typedef void peer_round_trip_fn(void *arg, uint64_t peer, uint64_t duration_us);
@@ -84,9 +89,9 @@ struct peer_config {
 	peer_frame_fn *on_frame; /* types from PEER_FRAME_FIRST up */
 	peer_moving_fn *on_moving; /* may be NULL */
 	peer_warning_fn *on_warning; /* may be NULL */
-	peer_hello_fn *on_hello; /* NULL: accept any incarnation */
+	peer_hello_fn *on_hello; /* NULL: present no evidence */
+	peer_evidence_fn *on_evidence; /* NULL: accept any evidence */
 	peer_lost_fn *on_lost; /* may be NULL */
-	peer_recorded_fn *on_recorded; /* may be NULL */
 	peer_round_trip_fn *on_round_trip; /* may be NULL */
 	bool begins_later; /* handshake with members, but start no session before peer_net_begin */
 	void *arg;
@@ -144,6 +149,9 @@ void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t ty
  * because this side connected to the member's address.
  */
 bool peer_is_authenticated(const struct peer_net *net, uint64_t peer);
+
+/* Return the number of the session with the member, or 0 if none is up. */
+uint64_t peer_session(const struct peer_net *net, uint64_t peer);
 
 /* Return whether a session with the member is up. */
 bool peer_is_linked(const struct peer_net *net, uint64_t peer);

@@ -470,7 +470,7 @@ reads()
 	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
 	grep -q 'this member has lost its data directory' c.log
 	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
-	grep -q 'member=c .*lost its data directory: remove it and add it again' a.log b.log
+	wait_until 60 grep -q 'member=c .*lost or rolled-back data directory' a.log b.log
 	wait_until 120 try_put new 2
 
 	wait_until 120 removed c

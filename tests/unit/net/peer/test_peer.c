@@ -31,7 +31,8 @@ struct member {
 	uint64_t round_trips, hellos;
 	uint64_t first; /* the peer's first incarnation, or 0 */
 	bool is_lost; /* on_lost was called */
-	bool was_recorded; /* on_recorded was called */
+	uint64_t incarnation; /* this member's */
+	bool was_recorded; /* on_evidence has accepted the peer's evidence */
 	uint64_t moved; /* number of on_moving calls */
 };
 
@@ -99,15 +100,14 @@ static void on_round_trip(void *arg, uint64_t peer, uint64_t duration_us)
 	m->round_trips++;
 }
 
-static bool on_hello(void *arg, uint64_t peer, uint64_t incarnation)
+static struct peer_evidence on_hello(void *arg, uint64_t peer, uint64_t incarnation)
 {
 	struct member *m = arg;
 
 	(void)peer;
-	m->hellos++;
 	if (m->first == 0)
 		m->first = incarnation;
-	return m->first == incarnation;
+	return (struct peer_evidence){ .incarnation = m->first, .generation = 77 };
 }
 
 static void on_lost(void *arg, uint64_t peer)
@@ -118,12 +118,15 @@ static void on_lost(void *arg, uint64_t peer)
 	m->is_lost = true;
 }
 
-static void on_recorded(void *arg, uint64_t peer)
+static bool on_evidence(void *arg, uint64_t peer, struct peer_evidence evidence)
 {
 	struct member *m = arg;
 
 	(void)peer;
-	m->was_recorded = true;
+	assert_int_equal(evidence.generation, 77);
+	m->hellos++;
+	m->was_recorded = evidence.incarnation == m->incarnation;
+	return m->was_recorded;
 }
 
 /* config->arg is NULL, or the letters of the member's keys (see keys_open). */
@@ -135,6 +138,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 
 	tls_credentials_free(m->keys);
 	*m = (struct member){ .world = w,
+			      .incarnation = config->incarnation,
 			      .keys = config->arg == NULL ? NULL : keys_open(config->arg) };
 	full.keys = m->keys;
 	full.loop = w->loop;
@@ -149,7 +153,7 @@ static void open_member(struct world *w, uint64_t id, const struct peer_config *
 	full.on_round_trip = on_round_trip;
 	full.on_hello = on_hello;
 	full.on_lost = on_lost;
-	full.on_recorded = on_recorded;
+	full.on_evidence = on_evidence;
 	full.arg = m;
 	m->net = peer_net_new(&full);
 	if (any.count == 0)
@@ -505,7 +509,8 @@ static void test_peer__a_session_survives_a_refused_renewal(void **state)
 
 static bool is_lost(struct world *w)
 {
-	return w->members[1].is_lost || w->members[2].is_lost;
+	return (w->members[1].is_lost && w->members[2].trouble[0] != '\0') ||
+	       (w->members[2].is_lost && w->members[1].trouble[0] != '\0');
 }
 
 static void test_peer__a_member_that_lost_its_data_is_notified_and_rejected(void **state)
@@ -526,8 +531,9 @@ static void test_peer__a_member_that_lost_its_data_is_notified_and_rejected(void
 		world_run(&w, is_lost);
 		assert_true(w.members[id].is_lost);
 		assert_int_equal(w.members[other].links, 1);
-		assert_string_equal(w.members[other].trouble,
-				    "lost its data directory: remove it and add it again");
+		assert_string_equal(
+			w.members[other].trouble,
+			"has a lost or rolled-back data directory, and must be replaced");
 		world_close(&w);
 	}
 }
@@ -539,7 +545,9 @@ static bool have_recorded(struct world *w)
 
 static void test_peer__no_session_is_up_before_both_sides_begin(void **state)
 {
-	static const struct peer_config waits = { .boot = 1, .begins_later = true };
+	static const struct peer_config waits = { .boot = 1,
+						  .incarnation = 1,
+						  .begins_later = true };
 	struct world w;
 
 	(void)state;
