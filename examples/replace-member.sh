@@ -5,7 +5,7 @@
 #	replace-member.sh c d db4:2380 ssh db4 systemctl start paxosd
 #
 # HOLDFAST_STORE lists the remaining members. COMMAND starts the new member in the background, with
-# an empty data directory, the cluster's key and `--name NEW --join "$HOLDFAST_STORE"`.
+# an empty data directory, the cluster's key and its member list, and without --new.
 set -eu
 
 PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH

@@ -87,6 +87,21 @@ void advertise_urls(const struct settings *settings, const struct run_config *co
 		append_url(urls, scheme, given, none);
 }
 
+void advertise_guess_url(const struct settings *settings, const struct cluster_member *other,
+			 char url[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	struct span host = cluster_member_address(other->client_urls), port = span_of(NULL, 0);
+	char text[ADDRESS_TEXT_BYTES];
+
+	if (host.len == 0) {
+		host = cluster_member_address(other->peer_urls);
+		host.len -= port_of(host).len;
+		port = port_of(span_str(address_text(&settings->clients.all[0], text)));
+	}
+	url[0] = '\0';
+	append_url(url, advertise_scheme(settings->config), host, port);
+}
+
 static bool matches_url(const struct tls_credentials *tls, struct span url)
 {
 	char text[CORE_ADDRESS_BYTES_MAX + 1];

@@ -27,6 +27,13 @@ void advertise_urls(const struct settings *settings, const struct run_config *co
 		    const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
 
+/*
+ * Write the client URL of another member of --cluster. Unless the list has a client address, the
+ * member is assumed to use this member's scheme and client port, on the host of its peer address.
+ */
+void advertise_guess_url(const struct settings *settings, const struct cluster_member *other,
+			 char url[static CORE_ADDRESS_BYTES_MAX + 1]);
+
 /* Warn if the member has a certificate that matches none of urls, the result of advertise_urls. */
 void advertise_check_certificate(const struct settings *settings, const char *urls,
 				 const struct daemon_log *log);

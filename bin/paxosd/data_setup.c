@@ -7,7 +7,10 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/mem.h"
+#include "base/path.h"
 #include "core/consensus/core.h"
 #include "os/clock.h"
 #include "os/random.h"
@@ -25,8 +28,8 @@ enum {
 
 /*
  * Return whether an empty directory may become a new store. It could be the mount point of a
- * missing disk, so this requires --new or --dev, other members that can confirm that this one is
- * new (core/cluster/newcomer), or the default configuration without any setting from a file.
+ * missing disk, so this requires a start that is marked as new, or the default configuration
+ * without any setting from a file.
  */
 static bool may_create_store(const struct settings *settings)
 {
@@ -35,17 +38,17 @@ static bool may_create_store(const struct settings *settings)
 			strcmp(settings->name, RUN_NAME) == 0 &&
 			memcmp(c, settings->given, sizeof(*c)) == 0;
 
-	return c->is_new || c->dev_members != 0 || settings->members.count > 1 || is_plain;
+	return settings->is_new || is_plain;
 }
 
-/* Choose the identity for a new directory: from --join, from --cluster, or as a new cluster. */
+/* Choose the identity for a new directory: from the running cluster, or as a new cluster. */
 static int choose_identity(struct data_setup *h, const struct settings *settings,
 			   struct data_directory_identity *identity, struct err *err)
 {
 	struct join join = { .cluster = 0 };
 	int r;
 
-	if (settings->config->join != NULL) {
+	if (!settings->is_new && join_has_servers(settings)) {
 		r = join_query(&join, settings, err);
 		h->first = join.members;
 		identity->cluster = join.cluster;
@@ -129,21 +132,19 @@ static bool matches_cluster_option(const struct data_setup *h, const struct sett
 		are_same_members(&first, &settings->members));
 }
 
-/* A file's list may be edited later, so it must match only if it is to replace a lost list. */
+/* The list may be edited later, so it must match only to create a cluster or a lost list. */
 static bool is_cluster_option_binding(const struct settings *settings)
 {
 	struct cluster_members first;
 
-	return settings->given->cluster != NULL || !roster_peek(&first, settings->data);
+	return settings->is_new || !roster_peek(&first, settings->data);
 }
 
-/* The operator probably wants to add a member, or mistyped the original list. */
 static int reject_cluster_option(const struct settings *settings, struct err *err)
 {
 	return err_set(err, -EINVAL,
-		       "--cluster: %s was created with a different member list; omit the "
-		       "option and change members with 'paxosctl member', or delete the "
-		       "directory if that cluster never started",
+		       "--cluster: %s was created with a different member list; pass that list, "
+		       "or delete the directory if that cluster never started",
 		       settings->data);
 }
 
@@ -195,6 +196,15 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 	return r < 0 ? r : data_directory_open(&h->directory, settings->data, &identity, err);
 }
 
+/* Remove the mark of a first start. If that fails, the next start tries again. */
+static void remove_new_file(const char *dir)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL(SETTINGS_NEW_FILE));
+
+	(void)unlink(path);
+	mem_free(path);
+}
+
 int data_setup_open(struct data_setup *h, const struct settings *settings,
 		    const struct daemon_log *log, struct err *err)
 {
@@ -207,15 +217,18 @@ int data_setup_open(struct data_setup *h, const struct settings *settings,
 			   settings->data);
 	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
 		clock_pause(BUSY_STEP_MS);
+	if (r == 0 && settings->is_new)
+		remove_new_file(settings->data);
 	if (r == 0 && h->directory.is_new)
 		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
 			   settings->data);
-	if (r == 0 && !matches_cluster_option(h, settings))
+	if (r == 0 && !h->directory.is_new && !matches_cluster_option(h, settings))
 		DAEMON_LOG(log, INFO, "daemon",
 			   "ignoring the cluster setting, because the data directory was created "
 			   "with a different member list",
 			   "data", settings->data);
-	if (r == 0 && settings->config->is_new && !h->directory.is_new)
+	if (r == 0 && settings->config->is_new && settings->config->dev_members == 0 &&
+	    !h->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",
 			   "the data directory already has a store; remove --new, which would "
 			   "create an empty store if the disk were not mounted",

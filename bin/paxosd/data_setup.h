@@ -19,9 +19,10 @@ struct data_setup {
 };
 
 /*
- * Open and lock the data directory, creating it if necessary. For a new directory with --join, this
- * asks the running cluster for the member's identity. A locked directory is retried for ten
- * seconds, because a killed process keeps its lock while it releases its memory.
+ * Open and lock the data directory, creating it if necessary. Unless the start is marked as new, a
+ * member with an empty directory asks the running cluster for its identity (join_query). A locked
+ * directory is retried for ten seconds, because a killed process keeps its lock while it releases
+ * its memory.
  *
  * Return 0 or a negative errno, including:
  * - -ENOMEDIUM: the directory is empty and no option allows creating a store.

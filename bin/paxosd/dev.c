@@ -163,6 +163,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 		config.trace = trace;
 	}
 	config.cluster = d->cluster.data;
+	config.is_new = true;
 	config.daemon.ready_fd = ready_fd;
 	config.dev_key_file = d->key_file;
 	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */

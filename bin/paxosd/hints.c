@@ -42,7 +42,7 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 	write_replace(command, members, settings);
 	DAEMON_LOG(log, ERROR, "cluster",
 		   "replace this member: delete the data directory, run this command, and start "
-		   "the member with --join while the command waits",
+		   "the member without --new while the command waits",
 		   "data", settings->data, "run", command);
 }
 
@@ -58,7 +58,7 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 	write_replace(command, &settings->members, settings);
 	DAEMON_LOG(log, ERROR, "daemon",
 		   "if the data is lost, replace the member: run this command, and start the "
-		   "member with --join while the command waits",
+		   "member while the command waits",
 		   "run", command);
 }
 
@@ -69,6 +69,11 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 
 	if (error == -ENOMEDIUM)
 		hint_new_store(settings, log);
+	if (error == -EHOSTUNREACH && setup->directory.cluster == 0 && setup->first.count == 0)
+		DAEMON_LOG(log, INFO, "daemon",
+			   "the data directory is empty; to create a cluster instead of joining "
+			   "one, start each member once with --new",
+			   "data", settings->data);
 	if (error == -ENOSPC)
 		DAEMON_LOG(log, ERROR, "disk",
 			   "free some space or move the data directory to a larger disk, then "

@@ -176,9 +176,9 @@ int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 			       found[0]->name, found[1]->name);
 	if (count == 0) {
 		read_host_name(name);
-		return err_set(err, -EINVAL,
+		return err_set(err, -ENOENT,
 			       "--cluster: no member has the name of this host (%s) or one of its "
-			       "addresses; hint: specify --name, or use --join for a new member",
+			       "addresses; hint: specify --name",
 			       name);
 	}
 	memcpy(name, found[0]->name, sizeof(found[0]->name));

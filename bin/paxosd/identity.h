@@ -26,8 +26,8 @@ bool identity_is_local(const struct cluster_member *member, const char *listen_p
 /*
  * Find this member in the list of --cluster and copy its name. It is the member whose name or peer
  * host is the name of this host, or else the one with a local peer address. listen_peer, which may
- * be NULL, selects among several of those. Return 0, -EINVAL if there is no such member or more
- * than one, or -EHOSTUNREACH if there is none and a peer address cannot be resolved.
+ * be NULL, selects among several of those. Return 0, -EINVAL if there is more than one such member,
+ * -ENOENT if there is none, or -EHOSTUNREACH if there is none and an address cannot be resolved.
  */
 int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
 		  const struct cluster_members *members, const char *listen_peer, struct err *err)

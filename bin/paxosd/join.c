@@ -7,10 +7,10 @@
 #include <errno.h>
 #include <string.h>
 
-#include "client/etcd/server_urls.h"
 #include "client/etcd/endpoints.h"
 #include "client/etcd/etcd.h"
 #include "client/open/store_open.h"
+#include "advertise.h"
 #include "identity.h"
 
 #include "base/banned.h"
@@ -60,28 +60,21 @@ static bool listens_at(const struct cluster_member *m, const char *address)
 	       span_equal(cluster_member_address(m->peer_urls), span_str(address));
 }
 
-/*
- * Return this member's entry, or NULL if there is none or it is ambiguous. A join setting in a file
- * also applies when the data directory is lost, and must not take the place of another new member.
- */
+/* Return this member's entry, or NULL. It must not take the place of another new member. */
 static struct cluster_member *find_self(struct cluster_members *members,
 					const struct settings *settings)
 {
 	const char *listen_peer = settings->config->listen_peer;
-	struct cluster_member *found = NULL;
-	uint32_t new_ones = 0;
 
 	for (uint32_t i = 0; i < members->count; i++) {
 		struct cluster_member *m = &members->all[i];
 
-		if (m->role != CORE_LEARNER)
-			continue;
-		if (listens_at(m, listen_peer) || identity_is_local(m, listen_peer))
+		if (m->role == CORE_LEARNER &&
+		    (strcmp(m->name, settings->name) == 0 || listens_at(m, listen_peer) ||
+		     identity_is_local(m, listen_peer)))
 			return m;
-		found = m;
-		new_ones++;
 	}
-	return new_ones == 1 && settings->given->join != NULL ? found : NULL;
+	return NULL;
 }
 
 static bool has_member_named(const struct cluster_members *members, const char *name)
@@ -102,8 +95,8 @@ static int read_protocol(struct join *out, const struct settings *settings, cons
 		if (strcmp(name, core_protocols[i]->name) == 0)
 			out->protocol = core_protocols[i]->name;
 	if (out->protocol == NULL)
-		return err_set(err, -EINVAL, "--join: the cluster uses the unknown protocol \"%s\"",
-			       name);
+		return err_set(err, -EINVAL,
+			       "--cluster: the cluster uses the unknown protocol \"%s\"", name);
 	if (wanted != NULL && strcmp(wanted, out->protocol) != 0)
 		return err_set(err, -EINVAL, "--protocol: the cluster runs %s, not %s",
 			       out->protocol, wanted);
@@ -119,7 +112,7 @@ static int read_response(struct join *out, const struct settings *settings,
 
 	*out = (struct join){ .cluster = list->header == NULL ? 0 : list->header->cluster_id };
 	if (out->cluster == 0 || list->n_members == 0)
-		return err_set(err, -EINVAL, "--join: the response does not describe a cluster");
+		return err_set(err, -EINVAL, "--cluster: the response does not describe a cluster");
 	r = read_protocol(out, settings, list->protocol, err);
 	if (r < 0)
 		return r;
@@ -161,7 +154,7 @@ static int query_members(struct join *out, const struct settings *settings,
 			r = read_response(out, settings,
 					  (const Api__MemberListResponse *)answer.message, err);
 		else
-			err_wrap(err, 0, "--join");
+			err_wrap(err, 0, "cannot join the cluster");
 		arena_release(&arena);
 		if (r != 0)
 			return r < 0 ? r : 0;
@@ -170,12 +163,12 @@ static int query_members(struct join *out, const struct settings *settings,
 	}
 	if (has_member_named(&out->members, settings->name))
 		return err_set(
-			err, -EHOSTUNREACH,
-			"--join: %s is already a member, but its data directory %s is empty; "
-			"if the data is lost, run 'paxosctl member replace %s %s URL'",
+			err, -EPERM,
+			"%s is already a member, but its data directory %s is empty; mount its "
+			"disk, or if the data is lost, run 'paxosctl member replace %s %s URL'",
 			settings->name, settings->data, settings->name, settings->name);
 	return err_set(err, -EHOSTUNREACH,
-		       "--join: this member has not been added to the cluster; run 'paxosctl "
+		       "this member has not been added to the cluster; run 'paxosctl "
 		       "member add %s URL'",
 		       settings->name);
 }
@@ -186,8 +179,8 @@ static int query_members(struct join *out, const struct settings *settings,
  */
 static bool presents_server_certificate(const struct run_config *c)
 {
-	return c->join_cert == NULL && server_urls_has_https(c->join) &&
-	       credentials_has_certificate(c) && tls_options_with_environment(c->tls).ca != NULL &&
+	return c->join_cert == NULL && credentials_has_certificate(c) &&
+	       tls_options_with_environment(c->tls).ca != NULL &&
 	       (c->tls_client_auth == TLS_CLIENT_AUTH_AUTO ||
 		c->tls_client_auth == TLS_CLIENT_AUTH_REQUIRED);
 }
@@ -198,7 +191,7 @@ static int suggest_join_cert(const struct run_config *c, int error, struct err *
 	const struct err cause = *err;
 	const char *hint = strstr(cause.text, "; hint: ");
 
-	if (c->join_cert != NULL || !server_urls_has_https(c->join))
+	if (c->join_cert != NULL || !credentials_has_certificate(c))
 		return error;
 	return err_set(err, error,
 		       "%.*s; hint: specify a client certificate with --join-cert and --join-key",
@@ -206,11 +199,35 @@ static int suggest_join_cert(const struct run_config *c, int error, struct err *
 		       cause.text);
 }
 
-static int open_cluster(struct endpoints **out, const struct run_config *config, struct err *err)
+/* Write the comma-separated client URLs of the other members of --cluster. */
+static void list_servers(const struct settings *settings, struct buf *urls)
 {
-	struct store_settings store = { .url = config->join,
-					.timeout_ms = ANSWER_MS,
+	const char *text = settings->config->cluster;
+	char url[CORE_ADDRESS_BYTES_MAX + 1];
+	struct cluster_members listed;
+
+	if (cluster_members_parse(&listed, span_str(text), NULL) < 0)
+		return;
+	for (uint32_t i = 0; i < listed.count; i++) {
+		if (listed.all[i].id == settings->self && listed.count > 1)
+			continue;
+		advertise_guess_url(settings, &listed.all[i], url);
+		buf_addf(urls, "%s%s", urls->size == 0 ? "" : ",", url);
+	}
+}
+
+bool join_has_servers(const struct settings *settings)
+{
+	return settings->members.count > 1 ||
+	       (settings->config->cluster != NULL && settings->cluster == 0);
+}
+
+static int open_cluster(struct endpoints **out, const struct settings *settings, struct err *err)
+{
+	const struct run_config *config = settings->config;
+	struct store_settings store = { .timeout_ms = ANSWER_MS,
 					.tls = tls_options_with_environment(config->tls) };
+	struct buf urls = BUF_INIT(CORE_MEMBERS_MAX * (CORE_ADDRESS_BYTES_MAX + 2));
 	int r;
 
 	if (config->join_key != NULL && config->join_cert == NULL)
@@ -219,32 +236,30 @@ static int open_cluster(struct endpoints **out, const struct run_config *config,
 		store.tls.cert = config->join_cert;
 		store.tls.key = config->join_key;
 	}
+	list_servers(settings, &urls);
+	store.url = urls.data;
 	r = store_open_servers_with(out, store, err);
+	buf_release(&urls);
 	if (r == -EKEYREJECTED)
 		r = suggest_join_cert(config, r, err);
-	return r < 0 ? err_wrap(err, r, "--join") : 0;
+	return r < 0 ? err_wrap(err, r, "cannot join the cluster") : 0;
 }
 
 int join_check(const struct settings *settings, struct err *err)
 {
 	const struct run_config *c = settings->config;
 	struct endpoints *cluster = NULL;
-	int r = c->join == NULL ? 0 : open_cluster(&cluster, c, err);
+	bool is_set = c->join_cert != NULL || c->join_key != NULL;
+	int r = is_set && join_has_servers(settings) ? open_cluster(&cluster, settings, err) : 0;
 
 	endpoints_free(cluster);
-	if (r == 0 && c->join != NULL && settings->given->join == NULL &&
-	    !server_urls_has_https(c->join) && credentials_has_certificate(c) &&
-	    !c->allows_plaintext)
-		return err_set(err, -EINVAL,
-			       "--join: members with this configuration refuse plain text; hint: "
-			       "use https:// URLs");
 	return r;
 }
 
 int join_query(struct join *out, const struct settings *settings, struct err *err)
 {
 	struct endpoints *cluster = NULL;
-	int r = open_cluster(&cluster, settings->config, err);
+	int r = open_cluster(&cluster, settings, err);
 
 	if (r < 0)
 		return r;

@@ -39,7 +39,7 @@ static const struct opt_tool tool = {
 	.default_verb = "run",
 	.examples = "paxosd --dev 3\n"
 		    "paxosd --new -d /var/lib/paxosd\n"
-		    "paxosd -n a -k paxosd.key -c a=db1:2380,b=db2:2380,c=db3:2380\n",
+		    "paxosd --new -n a -k paxosd.key -c a=db1:2380,b=db2:2380,c=db3:2380\n",
 };
 
 int main(int argc, char **argv)

@@ -28,12 +28,11 @@ static int validate_dev_options(const struct run_config *c, struct err *err)
 	int r;
 
 	if (c->listen_client.count > 0 || c->advertise.count > 0 || c->listen_peer != NULL ||
-	    c->cluster != NULL || c->join != NULL || c->daemon.metrics != NULL ||
-	    c->daemon.ready_fd != 0)
+	    c->cluster != NULL || c->daemon.metrics != NULL || c->daemon.ready_fd != 0)
 		return err_set(err, -EINVAL,
 			       "--dev chooses its own addresses and cannot be combined with "
-			       "--listen-client, --advertise, --listen-peer, --cluster, --join, "
-			       "--metrics or --ready-fd");
+			       "--listen-client, --advertise, --listen-peer, --cluster, --metrics "
+			       "or --ready-fd");
 	r = credentials_open(&credentials, c, err);
 	credentials_release(&credentials);
 	return r < 0 ? r : settings_validate_timeouts(c, err);
@@ -69,13 +68,14 @@ static void check_certificate(const struct settings *settings, struct daemon_log
 	const struct run_config *c = settings->config;
 	const struct cluster_member *self =
 		cluster_members_find(&settings->members, settings->self);
+	bool is_unlisted = c->cluster != NULL && settings->cluster == 0;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
 	if (self == NULL)
 		return;
 	/* Only the cluster knows the host that replaces a joining member's wildcard address. */
-	for (uint32_t i = 0;
-	     c->join != NULL && c->advertise.count == 0 && i < settings->clients.count; i++)
+	for (uint32_t i = 0; is_unlisted && c->advertise.count == 0 && i < settings->clients.count;
+	     i++)
 		if (address_is_any(&settings->clients.all[i]))
 			return;
 	daemon_log_open(log, (enum daemon_log_format)c->daemon.log_format);

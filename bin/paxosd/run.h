@@ -20,8 +20,8 @@ struct run_config {
 	int tls_client_auth; /* an enum tls_client_auth */
 	int allows_plaintext;
 	struct opt_texts listen_client, advertise, allow_origin, key_files;
-	const char *name, *data, *listen_peer, *cluster, *join, *protocol, *trace;
-	const char *join_cert, *join_key; /* the client certificate for join */
+	const char *name, *data, *listen_peer, *cluster, *protocol, *trace;
+	const char *join_cert, *join_key; /* the client certificate for joining a cluster */
 	int is_insecure; /* serve remote clients even while authentication is disabled */
 	int is_new; /* an empty directory may become a new store */
 	uint64_t trace_bytes; /* maximum size of all traces */

@@ -4,8 +4,10 @@
 #include "settings.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 #include "base/mem.h"
+#include "base/path.h"
 #include "base/url.h"
 #include "codec/hash/xxh.h"
 #include "core/consensus/core.h"
@@ -83,6 +85,17 @@ static uint64_t cluster_id(const struct cluster_members *members)
 	return id == 0 ? 1 : id;
 }
 
+/* Find this member in the list. A member that is not listed can still join, under the host name. */
+static int find_name(struct settings *p, struct err *err)
+{
+	int r = identity_find(p->name, &p->members, p->config->listen_peer, err);
+
+	if (r != -ENOENT)
+		return r;
+	identity_host_name(p->name);
+	return p->is_new ? -EINVAL : 0;
+}
+
 /* Set p->name. p->members holds the list of --cluster, if there is one. */
 static int choose_name(struct settings *p, struct err *err)
 {
@@ -94,9 +107,7 @@ static int choose_name(struct settings *p, struct err *err)
 	else if (c->data != NULL && identity_read(&stored, c->data))
 		memcpy(p->name, stored.name, sizeof(p->name));
 	else if (c->cluster != NULL)
-		return identity_find(p->name, &p->members, c->listen_peer, err);
-	else if (c->join != NULL)
-		identity_host_name(p->name);
+		return find_name(p, err);
 	else
 		(void)snprintf(p->name, sizeof(p->name), "%s", RUN_NAME);
 	if (settings_check_name(p->name) != NULL)
@@ -105,22 +116,30 @@ static int choose_name(struct settings *p, struct err *err)
 	return 0;
 }
 
-/* Check that the list has this member. Discard a file's list that misstates an existing member. */
+/* Adopt the list if it describes this member, which a list for a new cluster must. */
 static int adopt_cluster(struct settings *p, struct err *err)
 {
 	const struct cluster_member *listed = cluster_members_find(&p->members, p->self);
 	struct cluster_member stored;
 
-	if (p->given->cluster == NULL && identity_read(&stored, p->data) &&
-	    (listed == NULL || strcmp(listed->peer_urls, stored.peer_urls) != 0)) {
-		p->members = (struct cluster_members){ .count = 0 };
-		return 0;
-	}
-	if (listed == NULL)
+	if (listed == NULL && p->is_new)
 		return err_set(err, -EINVAL, "--cluster: this member (%s) is not in the list",
 			       p->name);
-	p->cluster = cluster_id(&p->members);
+	if (listed == NULL || (!p->is_new && identity_read(&stored, p->data) &&
+			       strcmp(listed->peer_urls, stored.peer_urls) != 0))
+		p->members = (struct cluster_members){ .count = 0 };
+	else
+		p->cluster = cluster_id(&p->members);
 	return 0;
+}
+
+static bool is_marked_new(const char *dir)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL(SETTINGS_NEW_FILE));
+	bool is_marked = access(path, F_OK) == 0;
+
+	mem_free(path);
+	return is_marked;
 }
 
 static int resolve_identity(struct settings *p, struct err *err)
@@ -131,6 +150,7 @@ static int resolve_identity(struct settings *p, struct err *err)
 	int r = c->cluster == NULL ? 0
 				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
 
+	p->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
 	if (r == 0)
 		r = choose_name(p, err);
 	if (r < 0)
@@ -139,7 +159,7 @@ static int resolve_identity(struct settings *p, struct err *err)
 	p->data =
 		c->data == NULL ? mem_copy(path, strlen(path)) : mem_copy(c->data, strlen(c->data));
 	/* A member that joined keeps the name it was added with, even in the default directory. */
-	if (c->join != NULL && c->name == NULL && identity_read(&stored, p->data))
+	if (c->cluster != NULL && c->name == NULL && identity_read(&stored, p->data))
 		memcpy(p->name, stored.name, sizeof(p->name));
 	p->self = cluster_member_id(span_str(p->name));
 	return c->cluster == NULL ? 0 : adopt_cluster(p, err);

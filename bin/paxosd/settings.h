@@ -4,11 +4,11 @@
  *
  * With --cluster, a member's ID is a hash of its name and the cluster's ID is a hash of the member
  * list, so the members of a new cluster agree on them without communicating. An existing data
- * directory or --join overrides these IDs (data_setup.h).
+ * directory or the cluster that is joined overrides these IDs (data_setup.h).
  *
- * A configuration file stays in place while members come and go. Its member list is therefore used
- * only as long as it agrees with the data directory, whereas --cluster on the command line must
- * agree with it.
+ * The list stays in a configuration while members come and go. It therefore creates a cluster only
+ * at a first start that is marked as new. Otherwise it merely tells a member with an empty data
+ * directory where to find the cluster (join.h).
  */
 #ifndef PAXOSD_SETTINGS_H
 #define PAXOSD_SETTINGS_H
@@ -19,11 +19,14 @@
 #include "credentials.h"
 #include "run.h"
 
+#define SETTINGS_NEW_FILE "new" /* in the data directory */
+
 struct settings {
 	const struct run_config *config; /* the settings in effect; a reload replaces them */
 	const struct run_config *given; /* the command line alone */
 	char name[CORE_ADDRESS_BYTES_MAX + 1]; /* of this member */
-	uint64_t cluster, self; /* IDs; cluster is 0 without --cluster */
+	uint64_t cluster, self; /* IDs; cluster is 0 unless --cluster describes this member */
+	bool is_new; /* --new, or the file SETTINGS_NEW_FILE, allows creating a cluster */
 	struct cluster_members members; /* from --cluster, or else only this member */
 	struct address_list clients, peers; /* listening addresses; peers may be empty */
 	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */

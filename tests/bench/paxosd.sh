@@ -112,7 +112,7 @@ measure_replay() {
 	peer1=http://127.0.0.1:$("$free_port")
 	export paxosd_members="n1=${peer1#http://}"
 	mkdir "$store_dir"
-	start_member 1 --new
+	start_member 1
 	empty=$(member_ticks) leader_url=$client1 filled=0
 	while [ "$filled" -lt 40000 ]; do
 		load 256 1 put

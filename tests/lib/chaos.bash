@@ -110,7 +110,7 @@ guest_is_added()
 guest_votes()
 {
 	if [ -z "$guest" ] || ! kill -0 "$guest" 2>/dev/null; then
-		be_member n4 --join "$HOLDFAST_STORE" >>log 2>&1 &
+		be_member n4 --cluster "$(list_of_store)" >>log 2>&1 &
 		guest=$!
 	fi
 	[ "$(guest_row "$1" | cut -f 3)" = voter ]

@@ -261,3 +261,14 @@ every_option_works()
 	done < <("$tool" --dump-options |
 		awk -F '\t' -v v="$verb" '$1 == "option" && $2 == v && $5 != "hidden"')
 }
+
+# Print a --cluster list with which a new member of paxosd finds the servers of HOLDFAST_STORE.
+list_of_store()
+{
+	local url list='' number=0
+
+	for url in ${HOLDFAST_STORE//,/ }; do
+		list+=,server$((++number))=203.0.113.201:2380/${url#*://}
+	done
+	echo "${list#,}"
+}

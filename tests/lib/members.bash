@@ -3,7 +3,8 @@
 # address in 127.0.0.0/8, so ports cannot conflict. Load it after common: `load ../../lib/members`.
 #
 #	choose_net			set net to a random subnet
-#	launch a 1 --cluster "$(list_of a b c)"		start member a on host 1
+#	launch a 1 --cluster "$(list_of a b c)"		start member a of a new cluster on host 1
+#	launch_joining d 4		start member d, which has been added, on host 4
 #	stop_member a			send SIGKILL
 #	end_member a			send SIGTERM and set status to the exit status
 #	stop_members			kill all members; safe to call at any time
@@ -28,7 +29,20 @@ list_of()
 	echo "${list#,}"
 }
 
+# launch NAME HOST [OPTION...]: start a member. With --cluster, it may create a new cluster.
 launch()
+{
+	[[ " $* " != *' --cluster '* ]] || set -- "$@" --new
+	launch_as_is "$@"
+}
+
+# launch_joining NAME HOST [OPTION...]: start a member that joins the cluster at HOLDFAST_STORE.
+launch_joining()
+{
+	launch_as_is "$@" --cluster "$(list_of_store)"
+}
+
+launch_as_is()
 {
 	local name=$1 host=$net.$2
 
@@ -171,7 +185,7 @@ let_work()
 join()
 {
 	paxosctl member add -t 2m "$1" "http://$net.$2:2380"
-	launch "$1" "$2" --join "$HOLDFAST_STORE" --protocol "$3"
+	launch_joining "$1" "$2" --protocol "$3"
 	paxosctl member promote -t 2m "$1"
 	is_voter "$1"
 }

@@ -35,7 +35,7 @@ start_network()
 	"$HOLDFAST_BUILD/tests/lib/network" "${network_members[@]}" >network.port 2>>log 3>&- 4>&- &
 	network_pid=$!
 	wait_until 60 test -s network.port || fail "$(cat log)" || return 1
-	watch_over_members --cluster "${list#,}" >>log 2>&1 3>&- 4>&- &
+	watch_over_members --new --cluster "${list#,}" >>log 2>&1 3>&- 4>&- &
 	cluster_pid=$!
 	wait_until 120 members_are_ready || fail "$(cat log)"
 }

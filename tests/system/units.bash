@@ -105,9 +105,7 @@ unconfigured_units_fail_without_restarting()
 
 paxosd_serves_with_tls()
 {
-	systemd-run --unit=create --service-type=notify --uid=paxosd \
-		paxosd --new --data /var/lib/paxosd
-	systemctl stop create
+	install -D /dev/null /var/lib/paxosd/new
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-addext subjectAltName=DNS:localhost -keyout server.key -out "$ETC/server.pem"
 	install -m 640 -g paxosd server.key "$ETC/server.key"

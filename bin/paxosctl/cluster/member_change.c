@@ -169,7 +169,7 @@ static enum exit_code report_lagging(const struct err *err)
 {
 	log_error("%s", err->text);
 	log_error("member: the new member has not caught up in time; hint: check that it runs "
-		  "with --join and the cluster's key, read its log, then repeat this command");
+		  "with --cluster and the cluster's key, read its log, then repeat this command");
 	return EXIT_NO;
 }
 

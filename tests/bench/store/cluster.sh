@@ -7,7 +7,7 @@ etcd_program=etcd
 store='' pid1='' pid2='' pid3=''
 store_options='' store_client='' # the TLS options of the members and of paxosctl
 
-# start_member I [PAXOSD-OPTION]: start member I. For paxosd, wait until it accepts connections.
+# start_member I: start member I. For paxosd, wait until it accepts connections.
 start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
@@ -23,9 +23,9 @@ start_member() {
 	rm -f "$store_dir/ready"
 	mkfifo "$store_dir/ready"
 	# shellcheck disable=SC2086 # a list of words
-	paxosd --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
+	paxosd --new --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
 		--listen-peer "${peer#*://}" --cluster "$paxosd_members" --protocol "$store" \
-		$store_options --ready-fd 9 ${2:+"$2"} 9>"$store_dir/ready" \
+		$store_options --ready-fd 9 9>"$store_dir/ready" \
 		2>>"$store_dir/log$1" &
 	eval "pid$1=$!"
 	read -r _ <"$store_dir/ready" || true

@@ -230,7 +230,7 @@ choose_byte()
 	rm c.paxosd/members
 	start_third --cluster "$(list_of a c b)"
 	assert_status 64
-	grep -q 'created with a different member list; omit the option' c.log
+	grep -q 'created with a different member list; pass that list' c.log
 	start_third --cluster "$(list_of a b c)"
 	assert_status 0
 	launch a 1
@@ -423,7 +423,7 @@ has_no_jobs_of()
 	$command -t 2m >row 2>replace.log 3>&- 4>&- &
 	echo $! >>pids
 	wait_until 120 test -s row
-	start_third --join "$HOLDFAST_STORE"
+	start_third --cluster "$(list_of_store)"
 	assert_status 0
 	wait_until 120 is_voter c
 	has first second

@@ -22,7 +22,6 @@ assert_hidden()
 			assert_hidden dlock -n --store "$url" name true
 			assert_hidden paxosctl get --store "$url" key
 			assert_hidden env HOLDFAST_STORE="$url" once key -- true
-			assert_hidden paxosd --join "$url" --data data
 			assert_hidden tpc-coord recover --log log --store "$url"
 		done
 	done

@@ -148,7 +148,7 @@ start_with_users()
 	done
 	[ "$(paxosctl member | cut -f 2 | sort | paste -s -d ' ')" = 'a b c' ]
 	finish
-	run -64 --separate-stderr paxosd --name c --data new/c --cluster "$list,d=$host.4:2380"
+	run -64 --separate-stderr paxosd --new -n c --data new/c --cluster "$list,d=$host.4:2380"
 	assert_stderr_has 'created with a different member list'
 }
 

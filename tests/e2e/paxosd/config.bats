@@ -61,8 +61,6 @@ rejects()
 	rejects 64 'paxosd.conf:1: allow-origin' 'allow-origin = localhost'
 	rejects 64 'paxosd.conf:1: cluster = a=h:1,a=h:2: two members are named a' \
 		'cluster = a=h:1,a=h:2'
-	rejects 64 'join cannot be used with cluster' 'cluster = a=h:1' 'join = http://h:1'
-	rejects 64 '--join' 'join = ftp://h'
 	rejects 64 'must be shorter than --election' 'heartbeat = 1s'
 	rejects 64 'members need a shared key' 'listen-peer = *:2380'
 	rejects 64 '--metrics' 'metrics = 9090'
@@ -194,7 +192,9 @@ advertises()
 
 	host=$(uname -n)
 	port=$(free_port)
-	rejects 64 "no member has the name of this host ($host)" "cluster = $others"
+	configure "cluster = $others"
+	run -64 paxosd --new --config paxosd.conf
+	assert_output_has "no member has the name of this host ($host)"
 	rejects 64 'have a peer address on this host' \
 		"cluster = $others,a=127.0.0.1:1,b=127.0.0.1:2"
 	configure "cluster = $others,a=127.0.0.1:$port"
@@ -223,9 +223,9 @@ launch_pair()
 	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
 	list="cluster = a=$net.1:2380,b=$net.2:2380"
 	configure "$list" "$@"
-	launch one 1
+	launch one 1 --new
 	first=$pid
-	launch two 2
+	launch two 2 --new
 	export HOLDFAST_STORE=http://$net.1:2379
 	wait_until 60 paxosctl put k v
 }
@@ -241,16 +241,12 @@ exits_with()
 @test "paxosd.conf: one file serves all members while the membership changes" {
 	launch_pair
 	paxosctl member add -t 1m c "$net.3:2380"
-	launch three 3 -n c --join "$HOLDFAST_STORE"
+	launch three 3 -n c
 	paxosctl member promote -t 1m c
 	finish
 	launch three 3 # is not in the list
 	wait_until 60 paxosctl get -s "http://$net.3:2379" k
-	finish
-	configure "join = $HOLDFAST_STORE"
-	launch three 3
-	wait_until 60 paxosctl get -s "http://$net.3:2379" k
-	[ "$(grep -c ' ready name=c ' three.log)" = 3 ]
+	[ "$(grep -c ' ready name=c ' three.log)" = 2 ]
 	pid=$first
 	finish
 	configure "$list,c=$net.3:2380"
@@ -262,7 +258,7 @@ exits_with()
 # bats test_tags=slow
 @test "paxosd.conf: a new member takes the name that it was added with" {
 	launch_pair
-	configure "join = $HOLDFAST_STORE"
+	configure "cluster = $(list_of_store)"
 	run -64 paxosctl member replace b b/c "$net.2:2380"
 	paxosctl member add -t 1m db3 "$net.3:2380" >added
 	# Resuming a replacement keeps the learner.
@@ -331,18 +327,18 @@ exits_with()
 	launch_pair
 	finish
 	rm -r two
-	launch two 2
+	launch two 2 --new
 	exits_with 77
 	grep 'has lost its data directory' two.log
 }
 
 # bats test_tags=slow
-@test "paxosd.conf: with join, a lost member does not take the place of a new one" {
+@test "paxosd.conf: a lost member exits for good, and does not take the place of a new one" {
 	start --data d --listen-peer 127.0.0.1:0 -n a
 	paxosctl member add -t 1m b 203.0.113.201:2380
-	configure "join = $HOLDFAST_STORE" 'name = a' 'data = lost'
+	configure "cluster = $(list_of_store)" 'name = a' 'data = lost'
 	run_tool paxosd --config paxosd.conf -l 127.0.0.1:0
-	assert_status 69
+	assert_status 77
 	assert_stderr_has "a is already a member, but its data directory lost is empty"
 	[ ! -e lost ]
 }

@@ -62,13 +62,26 @@ assert_no_temporary_files()
 	assert_file_is tried first
 }
 
+@test "examples: make-credentials.sh issues working certificates, and keeps the CA" {
+	choose_net
+	run -0 "$examples/make-credentials.sh" db1.example ::1
+	assert_output_is ''
+	cat ca.pem ca.key paxosd.key >kept
+	"$examples/make-credentials.sh" db1.example "$net.1"
+	cat ca.pem ca.key paxosd.key | cmp - kept
+	run -1 "$examples/make-credentials.sh" 10.0.0
+	[ "$(stat -c %a ca.key paxosd.key member.pem root.pem jobs.pem | uniq)" = 600 ]
+	launch a 1 --new -k paxosd.key --tls-ca ca.pem --tls-cert member.pem
+	paxosctl put -t 1m -s "https://$net.1:2379" --tls-ca ca.pem --tls-cert root.pem color red
+}
+
 @test "examples: replace-member.sh gives the new member the old data" {
 	launch_three --protocol raft
 	wait_until 120 paxosctl put before 1
 	stop_member c
 	HOLDFAST_STORE=${HOLDFAST_STORE%,*}
 	run -0 --separate-stderr timeout 120 "$examples/replace-member.sh" c d "$net.4:2380" \
-		./start d "$net.4" --join "$HOLDFAST_STORE"
+		./start d "$net.4" --cluster "$(list_of_store)"
 	assert_output_is 'replaced c with d'
 	reads "http://$net.4:2379" before 1
 	[ "$(roles)" = $'a\tvoter\nb\tvoter\nd\tvoter' ]

@@ -69,7 +69,7 @@ has_no_alarm()
 		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
-		launch c 3 --data data/c --join "$HOLDFAST_STORE" --protocol "$protocol"
+		launch_joining c 3 --data data/c --protocol "$protocol"
 		wait "$replacing"
 		wait_until 120 reads "http://$net.3:2379" color red
 		has_no_alarm
@@ -118,7 +118,7 @@ has_no_alarm()
 	paxosctl member add -t 1m d "$net.4:2380"
 
 	# A member with the wrong protocol exits without creating a data directory.
-	run_tool paxosd -n d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol zab
+	run_tool paxosd -n d -l "$net.4:2379" --cluster "$(list_of_store)" --protocol zab
 	assert_status 64
 	assert_stderr_has 'the cluster runs raft, not zab'
 	[ ! -e d.paxosd ]
@@ -131,6 +131,35 @@ has_no_alarm()
 	[ "$(roles)" = $'a\tvoter' ]
 }
 
+@test "members: a member list creates a cluster only at a start that is marked as new" {
+	local list member
+
+	choose_net
+	list=$(list_of a b c)
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
+	run -69 paxosd -n a -d a.paxosd -l "$net.1:2379" --cluster "$list"
+	assert_output_has 'start each member once with --new'
+	[ ! -e a.paxosd ]
+	for member in 'a 1' 'b 2' 'c 3'; do
+		install -D /dev/null "${member% *}.paxosd/new"
+		# shellcheck disable=SC2086 # a name and a host
+		launch_as_is $member -d "${member% *}.paxosd" --cluster "$list"
+		[ ! -e "${member% *}.paxosd/new" ]
+	done
+	wait_until 120 paxosctl put -t 5s color red
+
+	# The same command line serves the replacement, and its restarts.
+	stop_member c
+	rm -r c.paxosd
+	paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+	wait_until 120 test -s row
+	for _ in joins restarts; do
+		launch_as_is c 3 -d c.paxosd --cluster "$list"
+		wait_until 120 reads "http://$net.3:2379" color red
+		stop_member c
+	done
+}
+
 # An operator who missed the first response retries. That must not remove the healthy new member.
 @test "members: repeating a completed replacement removes no member" {
 	local before
@@ -141,7 +170,7 @@ has_no_alarm()
 	rm -r c.paxosd
 	paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
 	wait_until 120 test -s row
-	launch c 3 --join "$HOLDFAST_STORE"
+	launch_joining c 3
 	wait_until 120 is_voter c
 	before=$(paxosctl member -t 1m)
 
@@ -329,10 +358,10 @@ is_watched()
 		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
-		launch c 3 --join "$HOLDFAST_STORE"
+		launch_joining c 3
 		wait "$replacing"
 		stop_member c
-		launch c 3 --cluster "$list"
+		launch_as_is c 3 --cluster "$list"
 		wait_until 120 reads "http://$net.3:2379" color red
 		stop_member c
 		rm row

@@ -411,10 +411,10 @@ reads()
 		net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
 		list=a=$net.1:2380,b=$net.2:2380,c=$net.3:2380
 		rm -rf ./*.log ./*.paxosd
-		launch c -l "$net.3:2379" -c "$list" --protocol "$protocol"
+		launch c -l "$net.3:2379" --new -c "$list" --protocol "$protocol"
 		lost=$pid
-		launch b -l "$net.2:2379" -c "$list" --protocol "$protocol"
-		launch a -l "$net.1:2379" -c "$list" --protocol "$protocol"
+		launch b -l "$net.2:2379" --new -c "$list" --protocol "$protocol"
+		launch a -l "$net.1:2379" --new -c "$list" --protocol "$protocol"
 		export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
 		wait_until 120 try_put old "$protocol"
 		kill -KILL "$lost"
@@ -425,7 +425,7 @@ reads()
 		wait_until 120 refused 'is in use' add a "http://$net.4:2380"
 		wait_until 120 added d "http://$net.4:2380"
 		wait_until 120 refused 'too many learner members' add e "http://$net.5:2380"
-		launch d -l "$net.4:2379" --join "$HOLDFAST_STORE" --protocol "$protocol"
+		launch d -l "$net.4:2379" --cluster "$(list_of_store)" --protocol "$protocol"
 		wait_until 120 paxosctl member promote d
 		wait_until 120 is_voter d
 		wait_until 120 reads "http://$net.4:2379" old "$protocol"
@@ -456,9 +456,9 @@ reads()
 
 	net=127.$((RANDOM % 254 + 1)).$((RANDOM % 254 + 1))
 	list=a=$net.1:2380,b=$net.2:2380,c=$net.3:2380
-	launch a -l "$net.1:2379" -c "$list"
-	launch b -l "$net.2:2379" -c "$list"
-	launch c -l "$net.3:2379" -c "$list"
+	launch a -l "$net.1:2379" --new -c "$list"
+	launch b -l "$net.2:2379" --new -c "$list"
+	launch c -l "$net.3:2379" --new -c "$list"
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
 	wait_until 120 try_put old 1
 	wait_until 120 reads "http://$net.3:2379" old 1
@@ -466,7 +466,7 @@ reads()
 	wait "$pid" || true
 
 	rm -r c.paxosd
-	timeout 120 paxosd -n c -l "$net.3:2379" -c "$list" 2>c.log 3>&- 4>&- || status=$?
+	timeout 120 paxosd -n c -l "$net.3:2379" --new -c "$list" 2>c.log 3>&- 4>&- || status=$?
 	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
 	grep -q 'this member has lost its data directory' c.log
 	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
@@ -476,7 +476,7 @@ reads()
 	wait_until 120 removed c
 	wait_until 120 added c "http://$net.3:2380"
 	rm -r c.paxosd c.log
-	launch c -l "$net.3:2379" --join "$HOLDFAST_STORE"
+	launch c -l "$net.3:2379" --cluster "$(list_of_store)"
 	wait_until 120 is_voter c
 	wait_until 120 reads "http://$net.3:2379" old 1
 	wait_until 120 reads "http://$net.3:2379" new 2

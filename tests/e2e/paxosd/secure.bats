@@ -42,7 +42,7 @@ launch_hosts()
 		cp ../old.key .
 		printf '%s\n' "name = $name" "cluster = $(list_of a b c)" 'key-file = old.key' \
 			"protocol = $1" >paxosd.conf
-		launch "$name" "$host" --config paxosd.conf
+		launch "$name" "$host" --new --config paxosd.conf
 		tee pid <pids >>../pids
 		cd ..
 	done

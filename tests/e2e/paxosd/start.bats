@@ -77,8 +77,6 @@ has_begun_or_ended()
 	assert_status 0
 	grep -q 'already has a store; remove --new' log
 	finish
-	run_tool paxosd --new --join http://127.0.0.1:1
-	assert_status 64
 }
 
 @test "paxosd: waits for a data directory that another process releases late" {
@@ -108,7 +106,7 @@ has_begun_or_ended()
 	run_tool paxosd --insecure --listen-peer '*:0'
 	assert_status 64
 	assert_stderr_has 'head -c 32 /dev/urandom'
-	run_tool paxosd -n b --cluster 'a=127.0.0.1:1'
+	run_tool paxosd --new -n b --cluster 'a=127.0.0.1:1'
 	assert_status 64
 	assert_stderr_has 'not in the list'
 }

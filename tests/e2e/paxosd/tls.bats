@@ -417,11 +417,11 @@ start_nginx()
 	enable_auth
 	peer=127.0.0.1:$(free_port)
 	as root paxosctl member add b "$peer"
-	run_tool paxosd -n b -l 127.0.0.1:0 --join "$HOLDFAST_STORE" --tls-ca ca.pem \
+	run_tool paxosd -n b -l 127.0.0.1:0 --cluster "$(list_of_store)" --tls-ca ca.pem \
 		--tls-cert revoked.pem --tls-key revoked.key
 	assert_status 77
 	assert_stderr_has revoked
-	paxosd -n b -l 127.0.0.1:0 --join "$HOLDFAST_STORE" "${tls[@]}" 2>b.log 3>&- 4>&- &
+	paxosd -n b -l 127.0.0.1:0 --cluster "$(list_of_store)" "${tls[@]}" 2>b.log 3>&- 4>&- &
 	as root paxosctl member promote -t 1m b
 	as root paxosctl member >members
 	[ "$(grep -c $'voter.*\thttps://127.0.0.1:' members)" = 2 ] || fail "$(cat members)"
@@ -435,21 +435,15 @@ start_nginx()
 	enable_auth
 	as root paxosctl member add b "127.0.0.1:$(free_port)"
 	printf '%s\n' 'tls-cert = server.pem' 'tls-key = server.key' 'tls-ca = ca.pem' \
-		'data = b' 'listen-client = 127.0.0.1:0' "join = $HOLDFAST_STORE" >paxosd.conf
+		'data = b' 'listen-client = 127.0.0.1:0' "cluster = $(list_of_store)" >paxosd.conf
 	run ! paxosd --config paxosd.conf
 	assert_output_has 'hint: specify a client certificate with --join-cert'
-	run -77 "${check[@]}"
-	assert_output_has 'specify a client certificate with --join-cert'
-	"${check[@]}" --tls-client-auth optional
 	run -77 "${check[@]}" --join-cert expired.pem --join-key expired.key
 	run -64 "${check[@]}" --join-key proxy.key
 	printf '%s\n' 'join-cert = proxy.pem' 'join-key = proxy.key' >>paxosd.conf
 	"${check[@]}"
 	paxosd --config paxosd.conf 2>b.log 3>&- 4>&- &
 	as root paxosctl member promote -t 1m b
-	sed s/https:/http:/ paxosd.conf >plain.conf
-	run -64 paxosd --config plain.conf --check-config
-	assert_output_has 'use https:// URLs'
 }
 
 @test "paxosd tls: a development cluster uses the certificate, and its members can reload" {

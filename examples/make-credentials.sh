@@ -1,0 +1,56 @@
+#!/bin/sh
+# Create the credentials of a paxosd cluster in the current directory.
+#
+#	make-credentials.sh HOST...
+#	make-credentials.sh 10.0.0.1 10.0.0.2 10.0.0.3
+#
+# Each HOST is an address or DNS name at which clients reach a member. The files are:
+#
+#	ca.pem, ca.key		the certificate authority (CA), valid for ten years
+#	paxosd.key		the key that encrypts the traffic between the members
+#	member.pem		the members' certificate and private key, valid for a year
+#	root.pem, jobs.pem	the same for the users root and jobs
+#
+# Run it again to renew the certificates or to change the hosts. It keeps the CA and paxosd.key.
+set -eu
+umask 077
+
+if [ $# -eq 0 ]; then
+	echo "usage: ${0##*/} HOST..." >&2
+	exit 64
+fi
+
+# create NAME KEY-FILE CERTIFICATE-FILE [OPTION...]: print the output of openssl only if it fails.
+create() {
+	name=$1 key=$2 certificate=$3
+	shift 3
+	output=$(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
+		-subj "/CN=$name" -keyout "$key" -out "$certificate" "$@" 2>&1) && return
+	echo "$output" >&2
+	exit 1
+}
+
+# issue NAME USAGE [OPTION...]: replace NAME.pem once the new certificate is complete.
+issue() {
+	name=$1 usage=$2
+	shift 2
+	create "$name" "$name.new" "$name.new" -CA ca.pem -CAkey ca.key -days 365 \
+		-addext basicConstraints=CA:FALSE -addext "extendedKeyUsage=$usage" "$@"
+	mv "$name.new" "$name.pem"
+}
+
+names=
+for host; do
+	case $host in
+	*:*) names=$names,IP:$host ;;
+	*[!0-9.]*) names=$names,DNS:$host ;;
+	*) names=$names,IP:$host ;;
+	esac
+done
+
+[ -e ca.pem ] || create holdfast-ca-1 ca.key ca.pem -days 3650
+[ -e paxosd.key ] || openssl rand -base64 -out paxosd.key 32
+# A new member presents this certificate as a client when it joins.
+issue member serverAuth,clientAuth -addext "subjectAltName=${names#,}"
+issue root clientAuth
+issue jobs clientAuth
