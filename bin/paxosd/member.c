@@ -28,6 +28,7 @@
 #include "hints.h"
 #include "data_setup.h"
 #include "member_metrics.h"
+#include "progress.h"
 #include "quarantine.h"
 #include "tracing.h"
 
@@ -72,6 +73,7 @@ struct member_context {
 	uint64_t log_position; /* commit index plus epoch when the generations last advanced */
 	enum incarnation_verdict verdict; /* on the latest evidence of a peer */
 	bool has_unsaved_generations; /* the last attempt to save them failed */
+	uint64_t next_progress_ms; /* see progress_report_lag */
 	uint64_t snapshot_failures;
 	uint64_t next_snapshot_error_ms; /* failures before this time are only counted */
 	bool is_full; /* whether the store was last logged as full */
@@ -476,6 +478,7 @@ static void check_members(void *arg)
 				   name_of(m, status.leader), "epoch", epoch);
 	}
 	advance_generations(m, &status);
+	progress_report_lag(&m->next_progress_ms, &status, loop_now_ms(m->loop), m->log);
 	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
@@ -619,7 +622,7 @@ static int open_replica(struct member_context *m, struct err *err)
 	};
 
 	choose_client_urls(m, c, urls);
-	r = replica_open(&m->replica, &config, err);
+	r = progress_open_replica(&m->replica, &config, m->log, err);
 	if (r == 0 && !m->data.directory.has_log)
 		r = data_directory_mark_log_created(&m->data.directory, m->settings->data, err);
 	return r;

@@ -643,11 +643,13 @@ void replica_status(const struct replica *r, struct replica_status *status)
 				 ? &r->node.members
 				 : &r->membership.replayed,
 		.log_bytes = wal_bytes(r->log.wal),
+		.catch_up_index = replica_lag_is_suspected(&r->lag) ? r->lag.index : 0,
 		.damaged = r->damaged,
 		.snapshot_index = r->snapshots.latest_index,
 		.quota_bytes = r->node.config.quota_bytes,
 		.waiting = r->writes.waiting,
 	};
+	replica_transfer_progress(&r->transfer, &status->download_offset, &status->download_size);
 	memcpy(status->no_space, r->node.state.alarms[REPLICA_ALARM_NO_SPACE - 1],
 	       sizeof(status->no_space));
 	memcpy(status->corrupt, r->node.state.alarms[REPLICA_ALARM_CORRUPT - 1],

@@ -249,6 +249,8 @@ struct replica_status {
 	 */
 	const struct cluster_members *peers;
 	uint64_t log_bytes, snapshot_index;
+	uint64_t catch_up_index; /* the leader's index if this member is far behind it, or 0 */
+	uint64_t download_offset, download_size; /* of a snapshot that is being received, or 0 */
 	uint64_t damaged; /* log records whose bodies were found lost at startup */
 	uint64_t quota_bytes;
 	uint32_t waiting; /* pending writes in sealed batches */

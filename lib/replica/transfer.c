@@ -351,6 +351,15 @@ void replica_transfer_install(struct replica_transfer *transfer, const struct co
 	loop_work(transfer->node->config.loop, install, installed, in);
 }
 
+void replica_transfer_progress(const struct replica_transfer *transfer, uint64_t *offset_out,
+			       uint64_t *size_out)
+{
+	const struct replica_download *in = transfer->download;
+
+	*offset_out = in == NULL ? 0 : in->offset;
+	*size_out = in == NULL ? 0 : in->offer.size;
+}
+
 void replica_transfer_on_link_lost(struct replica_transfer *transfer, uint64_t peer,
 				   uint64_t session)
 {

@@ -42,6 +42,10 @@ void replica_transfer_on_want(struct replica_transfer *transfer, uint64_t peer,
 void replica_transfer_on_chunk(struct replica_transfer *transfer, uint64_t peer,
 			       struct span payload);
 
+/* Report the received and the total bytes of the snapshot that is being received, or 0 for both. */
+void replica_transfer_progress(const struct replica_transfer *transfer, uint64_t *offset_out,
+			       uint64_t *size_out);
+
 /* Abort the transfers that used this session. */
 void replica_transfer_on_link_lost(struct replica_transfer *transfer, uint64_t peer,
 				   uint64_t session);

@@ -48,6 +48,7 @@ struct remote_member {
 	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
 	uint64_t retry_ms, retries;
 	uint64_t reconnect_ms; /* earliest time for the next immediate reconnection */
+	uint64_t lookup_ms; /* when the pending lookup of its address began; 0: none is pending */
 	uint64_t unlinked_ms; /* when it lost its link, or was added */
 };
 
@@ -343,6 +344,7 @@ static void on_found(void *arg, const struct lookup *found)
 
 	net->resolving--;
 	if (p != NULL) {
+		p->lookup_ms = 0;
 		dial_begin(&p->dial, &found->list);
 		if (found->result < 0)
 			p->dial.why = found->err;
@@ -358,6 +360,7 @@ static void on_found(void *arg, const struct lookup *found)
 static void resolve_peer(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = true;
+	p->lookup_ms = loop_now_ms(net->config.loop);
 	net->resolving++;
 	lookup_begin(net->config.loop, span_str(p->address), p->id, on_found, net);
 }
@@ -368,7 +371,7 @@ static void resolve_peer(struct peer_net *net, struct remote_member *p)
 static void check_name(struct peer_net *net, struct remote_member *p, uint64_t now_ms)
 {
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
-	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
+	    p->dial.why.text[0] != '\0' || p->lookup_ms == 0 || now_ms - p->lookup_ms < MISSED_MS)
 		return;
 	report_warning(net, p->id, NULL, "cannot resolve its address: no name server responds");
 	p->is_missed = true;

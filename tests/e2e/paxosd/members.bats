@@ -486,3 +486,21 @@ ask_as()
 	done
 	grep -q 'too many unauthenticated connections' ./*.log
 }
+
+@test "members: a member that joins logs its progress" {
+	compile_preload slow_disk
+	choose_net
+	export HOLDFAST_STORE=http://$net.1:2379
+	launch old 1 --new
+	for key in {1..8}; do
+		head -c 750000 /dev/urandom | base64 | paxosctl put -t 1m "$key"
+	done
+	paxosctl snapshot -t 1m saved
+	stop_member old
+	paxosctl restore --cluster "$(list_of a)" saved new
+	launch a 1 -d new/a
+	paxosctl member add -t 1m b "$net.2:2380"
+	LD_PRELOAD=$PWD/slow_disk.so SLOW_DISK=b.log SLOW_DISK_UNTIL='catching up' launch_joining b 2
+	wait_until 120 grep -q 'caught up' b.log
+	grep -q 'catching up from a snapshot received_bytes=[0-9]* total_bytes=[1-9]' b.log
+}

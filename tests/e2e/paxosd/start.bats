@@ -176,3 +176,21 @@ auth()
 {
 	curl -sS -m 60 --fail "$HOLDFAST_STORE/v3/auth/$1" -d "$2"
 }
+
+# Opening a named pipe blocks, like the loading of a large snapshot.
+# bats test_tags=slow
+@test "paxosd: a slow start reports its progress, and does not blame the name server" {
+	local options=(-n a -d d --listen-peer 127.0.0.1:0 -c 'a=127.0.0.1:1,b=127.0.0.1:2')
+
+	start "${options[@]}"
+	finish
+	mkfifo d/snapshot.0000000000000009
+	paxosd -l 127.0.0.1:0 "${options[@]}" 2>log 3>&- 4>&- &
+	pid=$!
+	echo "$pid" >>pids
+	wait_until 60 grep -q 'still loading .* seconds=[0-9]* memory_mb=[0-9]' log
+	: >d/snapshot.0000000000000009
+	wait_until 60 grep -q 'no link member=b' log
+	run ! grep 'name server' log
+	finish
+}
