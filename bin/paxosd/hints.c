@@ -42,7 +42,7 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 	write_replace(command, members, settings);
 	DAEMON_LOG(log, ERROR, "cluster",
 		   "replace this member: delete the data directory, run this command, and start "
-		   "the member with --join while the command waits",
+		   "the member without --new while the command waits",
 		   "data", settings->data, "run", command);
 }
 
@@ -58,17 +58,22 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 	write_replace(command, &settings->members, settings);
 	DAEMON_LOG(log, ERROR, "daemon",
 		   "if the data is lost, replace the member: run this command, and start the "
-		   "member with --join while the command waits",
+		   "member while the command waits",
 		   "run", command);
 }
 
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
 			const struct daemon_log *log)
 {
-	bool is_alone = setup->first.count == 1 && setup->incarnations.count == 0;
+	bool is_alone = setup->first.count == 1 && setup->incarnations.known.count == 0;
 
 	if (error == -ENOMEDIUM)
 		hint_new_store(settings, log);
+	if (error == -EHOSTUNREACH && setup->directory.cluster == 0 && setup->first.count == 0)
+		DAEMON_LOG(log, INFO, "daemon",
+			   "the data directory is empty; to create a cluster instead of joining "
+			   "one, start each member once with --new",
+			   "data", settings->data);
 	if (error == -ENOSPC)
 		DAEMON_LOG(log, ERROR, "disk",
 			   "free some space or move the data directory to a larger disk, then "

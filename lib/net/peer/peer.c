@@ -48,6 +48,7 @@ struct remote_member {
 	bool is_troubled, is_missed; /* warned about a rejection; warned that it is unreachable */
 	uint64_t retry_ms, retries;
 	uint64_t reconnect_ms; /* earliest time for the next immediate reconnection */
+	uint64_t lookup_ms; /* when the pending lookup of its address began; 0: none is pending */
 	uint64_t unlinked_ms; /* when it lost its link, or was added */
 };
 
@@ -152,7 +153,6 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 	    (find(l->owner->net, hello->from) == NULL && !has_room_for_unlisted(l->owner->net)))
 		return "is not a member of this cluster";
 	l->peer = hello->from;
-	l->incarnation = hello->incarnation;
 	if (strcmp(hello->protocol, config->protocol) != 0)
 		return "runs a different protocol";
 	return NULL;
@@ -284,8 +284,10 @@ static void end_link(struct peer_net *net, struct link *l)
 	link_close(l);
 	if (was_up) {
 		p->link = NULL;
-		p->unlinked_ms = l->is_doubted ? 0 : loop_now_ms(net->config.loop);
+		p->unlinked_ms = loop_now_ms(net->config.loop);
 	}
+	if (p != NULL && l->is_doubted)
+		p->unlinked_ms = 0; /* connect to the member's address now, to hear it firsthand */
 	if (p != NULL && was_up)
 		reconnect(net, p);
 	else if (p != NULL && l->is_dialer && l->renewal == 0 && !l->is_retired) {
@@ -342,6 +344,7 @@ static void on_found(void *arg, const struct lookup *found)
 
 	net->resolving--;
 	if (p != NULL) {
+		p->lookup_ms = 0;
 		dial_begin(&p->dial, &found->list);
 		if (found->result < 0)
 			p->dial.why = found->err;
@@ -357,6 +360,7 @@ static void on_found(void *arg, const struct lookup *found)
 static void resolve_peer(struct peer_net *net, struct remote_member *p)
 {
 	p->is_dialling = true;
+	p->lookup_ms = loop_now_ms(net->config.loop);
 	net->resolving++;
 	lookup_begin(net->config.loop, span_str(p->address), p->id, on_found, net);
 }
@@ -367,7 +371,7 @@ static void resolve_peer(struct peer_net *net, struct remote_member *p)
 static void check_name(struct peer_net *net, struct remote_member *p, uint64_t now_ms)
 {
 	if (p->address == NULL || p->link != NULL || p->is_missed || p->dial.list.count > 0 ||
-	    p->dial.why.text[0] != '\0' || now_ms - p->unlinked_ms < MISSED_MS)
+	    p->dial.why.text[0] != '\0' || p->lookup_ms == 0 || now_ms - p->lookup_ms < MISSED_MS)
 		return;
 	report_warning(net, p->id, NULL, "cannot resolve its address: no name server responds");
 	p->is_missed = true;
@@ -443,11 +447,16 @@ void peer_send(struct peer_net *net, uint64_t peer, uint64_t session, uint8_t ty
 		link_send(p->link, type, parts, count);
 }
 
-bool peer_is_linked(const struct peer_net *net, uint64_t peer)
+uint64_t peer_session(const struct peer_net *net, uint64_t peer)
 {
 	const struct remote_member *p = find(net, peer);
 
-	return p != NULL && p->link != NULL && p->link->is_reported;
+	return p != NULL && p->link != NULL && p->link->is_reported ? p->link->session : 0;
+}
+
+bool peer_is_linked(const struct peer_net *net, uint64_t peer)
+{
+	return peer_session(net, peer) != 0;
 }
 
 uint64_t peer_answer_ms(const struct peer_net *net, uint64_t peer)

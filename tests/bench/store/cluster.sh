@@ -5,9 +5,10 @@
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 etcd_program=etcd
 store='' pid1='' pid2='' pid3='' pid4=''
+paxosd_new=--new                 # empty for a member that joins
 store_options='' store_client='' # the TLS options of the members and of paxosctl
 
-# start_member I [PAXOSD-OPTION]: start member I. For paxosd, wait until it accepts connections.
+# start_member I: start member I. For paxosd, wait until it accepts connections.
 start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
@@ -23,10 +24,9 @@ start_member() {
 	rm -f "$store_dir/ready"
 	mkfifo "$store_dir/ready"
 	# shellcheck disable=SC2086 # a list of words
-	paxosd --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
-		--listen-peer "${peer#*://}" --protocol "$store" \
-		${paxosd_members:+--cluster "$paxosd_members"} \
-		$store_options --ready-fd 9 ${2:+"$2"} 9>"$store_dir/ready" \
+	paxosd $paxosd_new --name "n$1" --data "$store_dir/n$1" --listen-client "${client#*://}" \
+		--listen-peer "${peer#*://}" --cluster "$paxosd_members" --protocol "$store" \
+		$store_options --ready-fd 9 9>"$store_dir/ready" \
 		2>>"$store_dir/log$1" &
 	eval "pid$1=$!"
 	read -r _ <"$store_dir/ready" || true

@@ -55,7 +55,7 @@ assert_c_is_small()
 	launch b 2 --cluster "$(list_of a b)"
 	put_values first 60
 	paxosctl member add -t 2m c "http://$net.3:2380"
-	launch c 3 --join "$HOLDFAST_STORE"
+	launch_joining c 3
 	assert_c_is_small
 
 	stop_member c
