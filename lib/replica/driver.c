@@ -5,6 +5,7 @@
  */
 #include "replica/driver.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@
 
 enum {
 	PREFIX_BYTES = 4 + 4 * CORE_BATCH_ENTRIES_MAX,
+	HELD_MAX = 1 << 18, /* effects that wait for a sync; about 64 MB */
 	STALL_MS = 100 /* waking up later than this counts as a stall */
 };
 
@@ -179,6 +181,13 @@ static void hold(struct replica_driver *driver, const struct core_effect *e)
 	h->effect.head = head;
 	*driver->held_end = h;
 	driver->held_end = &h->next;
+	if (++driver->held_count > HELD_MAX)
+		replica_node_fail(driver->node, "cannot sync the log", -ETIMEDOUT);
+	/* The next leader is announced after the sync, but the old one is gone already. */
+	if (e->type == CORE_ROLE && driver->node->leader != 0)
+		driver->on_effect(
+			driver->on_effect_arg,
+			&(struct core_effect){ .type = CORE_ROLE, .epoch = driver->node->epoch });
 }
 
 static void free_held(struct replica_held *h)
@@ -257,6 +266,7 @@ void replica_driver_on_synced(void *arg)
 		struct replica_held *h = driver->held;
 
 		driver->held = h->next;
+		driver->held_count--;
 		if (driver->held == NULL)
 			driver->held_end = &driver->held;
 		carry_out(driver, &h->effect);
@@ -301,6 +311,24 @@ void replica_driver_load(struct replica_driver *driver, const struct core_effect
 	replica_driver_step(driver, event);
 	for (uint32_t i = 0; i < event.entry_count; i++)
 		blob_unref(entries[i].blob);
+}
+
+bool replica_driver_hand_over(struct replica_driver *driver)
+{
+	const struct cluster_members *members = &driver->node->members;
+
+	for (uint32_t i = 0; driver->node->is_leader && i < members->count; i++) {
+		const struct cluster_member *other;
+
+		driver->successor = (driver->successor + 1) % members->count;
+		other = &members->all[driver->successor];
+		if (other->role != CORE_VOTER || replica_node_session(driver->node, other->id) == 0)
+			continue;
+		replica_driver_step(
+			driver, (struct core_event){ .type = CORE_TRANSFER, .peer = other->id });
+		return true;
+	}
+	return false;
 }
 
 void replica_driver_release(struct replica_driver *driver)

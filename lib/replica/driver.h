@@ -39,6 +39,8 @@ struct replica_driver {
 	uint64_t last_read_id;
 	bool awaits_install; /* the core has requested the snapshot that was received */
 	struct replica_held *held, **held_end; /* effects that wait for a sync, oldest first */
+	uint32_t held_count;
+	uint32_t successor; /* index in node->members of the last target of a hand-over */
 	struct core_effect *deferred; /* effects whose handlers step the core */
 	size_t deferred_count, deferred_cap;
 	/* The core's clock. */
@@ -71,6 +73,9 @@ bool replica_driver_next_deferred(struct replica_driver *driver, struct core_eff
 
 /* Respond to a CORE_LOAD with the requested entries that are still on disk. */
 void replica_driver_load(struct replica_driver *driver, const struct core_effect *e);
+
+/* See replica_hand_over. */
+bool replica_driver_hand_over(struct replica_driver *driver);
 
 /* Return a new, nonzero ID for a read index request. */
 uint64_t replica_driver_new_read_id(struct replica_driver *driver);

@@ -59,6 +59,8 @@ static bool is_lagging(const struct replica_lag *lag)
 
 bool replica_lag_is_cut_off(const struct replica_lag *lag)
 {
+	if (replica_node_is_held_up(lag->node, REPLICA_DISK_STALLED))
+		return true;
 	if (lag->node->leader_lost_ms == 0)
 		return is_lagging(lag);
 	/* In some protocols, a member that is receiving a snapshot does not know the leader yet. */

@@ -218,6 +218,8 @@ static void synced(void *arg)
 	struct replica_log *log = arg;
 	int error = wal_sync_end(log->wal, &log->sync);
 
+	log->is_syncing = false;
+	log->sync_count++;
 	if (error < 0) {
 		replica_node_fail(log->node, "cannot sync the log", error);
 		return;
@@ -243,13 +245,18 @@ static void maintenance_done(void *arg)
 	wal_maintenance_end(log->wal, &log->maintenance);
 }
 
-static void start_sync(struct replica_log *log)
+static void run_sync(struct replica_log *log)
 {
-	if (!wal_sync_start(log->wal, &log->sync))
-		return;
+	log->is_syncing = true;
 	/* A sync that does not cover all records must not advance persisted_seq. */
 	log->sync_seq = log->sync.number == wal_last(log->wal) ? log->seq : log->persisted_seq;
 	loop_work(log->node->config.loop, sync_run, synced, log);
+}
+
+void replica_log_probe(struct replica_log *log)
+{
+	if (!log->node->has_failed && wal_probe_start(log->wal, &log->sync))
+		run_sync(log);
 }
 
 void replica_log_flush(struct replica_log *log)
@@ -277,7 +284,8 @@ void replica_log_flush(struct replica_log *log)
 		replica_node_fail(log->node, "cannot write the log", error);
 		return;
 	}
-	start_sync(log);
+	if (wal_sync_start(log->wal, &log->sync))
+		run_sync(log);
 	if (wal_maintenance_start(log->wal, &log->maintenance))
 		loop_work(log->node->config.loop, maintenance_run, maintenance_done, log);
 	replica_log_evict_bodies(log, log->node->state.applied);

@@ -41,6 +41,8 @@ struct replica_log {
 	/* Sequence numbers of CORE_PERSIST effects: the latest, durable, and being synced. */
 	uint64_t seq, persisted_seq, sync_seq;
 	struct wal_sync sync;
+	bool is_syncing;
+	uint64_t sync_count; /* syncs that have ended */
 	uint64_t sync_us; /* how long it took; set by the thread that ran it */
 	struct wal_maintenance maintenance;
 };
@@ -58,6 +60,9 @@ void replica_log_add_base(struct replica_log *log, uint64_t index);
 
 /* Write the queued records, and start a sync unless one is running or none is needed. */
 void replica_log_flush(struct replica_log *log);
+
+/* Start a sync to test the disk, unless one is running. No records may be queued. */
+void replica_log_probe(struct replica_log *log);
 
 /*
  * Return the entry at index with its body, or NULL if it cannot be read. The log owns the entry,

@@ -36,6 +36,12 @@ enum replica_frame {
 	REPLICA_FRAME_HASH, /* the hash of the store at an index; see hash_check.c */
 };
 
+enum replica_disk_state {
+	REPLICA_DISK_OK,
+	REPLICA_DISK_LATE, /* the running sync has taken longer than an election timeout */
+	REPLICA_DISK_STALLED /* see replica_status.is_disk_stalled */
+};
+
 struct replica_link {
 	uint64_t peer, session; /* both 0 in an unused slot */
 };
@@ -46,6 +52,7 @@ struct replica_node {
 	uint64_t leader, epoch; /* as reported by the core; leader is 0 if unknown */
 	bool is_leader;
 	uint64_t leader_lost_ms; /* when the leader was lost; 0 while there is a leader */
+	enum replica_disk_state disk;
 	uint64_t next_check_ms; /* of the periodic checks; 0 runs them in the next turn */
 	struct replica_link links[REPLICA_LINKS_MAX];
 	struct cluster_state state;
@@ -58,6 +65,13 @@ void replica_node_fail(struct replica_node *node, const char *what, int error);
 /* Pass a measurement to config.on_duration. */
 void replica_node_report_duration(const struct replica_node *node, enum replica_duration what,
 				  uint64_t duration_us);
+
+/* Return whether this member does not lead and its disk is at least as bad as state. */
+static inline bool replica_node_is_held_up(const struct replica_node *node,
+					   enum replica_disk_state state)
+{
+	return !node->is_leader && node->disk >= state;
+}
 
 /* Return the session of the link to peer, or 0 if there is no link. */
 uint64_t replica_node_session(const struct replica_node *node, uint64_t peer);

@@ -211,6 +211,13 @@ void replica_reads_complete(struct replica_reads *reads)
 	}
 }
 
+/* Return whether a round may be waiting for a disk that hangs. Another member can serve it. */
+static bool is_held_up(const struct replica_reads *reads, const struct replica_round *round)
+{
+	return reads->has_caught_up && replica_node_is_held_up(reads->node, REPLICA_DISK_LATE) &&
+	       (round->has_index || reads->node->leader == 0);
+}
+
 void replica_reads_expire(struct replica_reads *reads)
 {
 	uint64_t now_ms = loop_now_ms(reads->node->config.loop);
@@ -222,7 +229,9 @@ void replica_reads_expire(struct replica_reads *reads)
 	while (*at != NULL) {
 		struct replica_round *round = *at;
 
-		replica_waiters_expire(&round->waiters, now_ms, REPLICA_NO_LEADER);
+		replica_waiters_expire(&round->waiters,
+				       is_held_up(reads, round) ? UINT64_MAX : now_ms,
+				       REPLICA_NO_LEADER);
 		if (round->waiters.pending > 0) {
 			at = &round->next;
 			continue;

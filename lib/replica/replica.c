@@ -18,6 +18,7 @@
 #include "core/kv/pin.h"
 #include "net/limit.h"
 #include "os/clock.h"
+#include "replica/disk.h"
 #include "replica/driver.h"
 #include "replica/hash_check.h"
 #include "replica/hash_history.h"
@@ -73,6 +74,7 @@ struct replica {
 	struct replica_reads reads;
 	struct replica_hash_history hashes;
 	struct replica_writes writes;
+	struct replica_disk disk;
 	struct replica_hash_check hash_check;
 	struct replica_membership membership;
 	struct replica_housekeeping housekeeping;
@@ -355,6 +357,7 @@ void replica_turn(void *arg)
 	if (r->node.has_failed)
 		return;
 	replica_log_flush(&r->log);
+	replica_disk_watch(&r->disk);
 	replica_snapshots_start_if_due(&r->snapshots,
 				       replica_transfer_is_peer_catching_up(&r->transfer));
 	set_timer(r);
@@ -523,6 +526,9 @@ static struct replica *new_replica(const struct replica_config *config)
 				       .transfer = &r->transfer };
 	r->reads = (struct replica_reads){ .node = &r->node, .driver = &r->driver, .lag = &r->lag };
 	replica_writes_init(&r->writes, &r->node, &r->driver, &r->lag, &r->hashes);
+	r->disk = (struct replica_disk){
+		.node = &r->node, .log = &r->log, .driver = &r->driver, .writes = &r->writes
+	};
 	r->hash_check = (struct replica_hash_check){ .node = &r->node,
 						     .writes = &r->writes,
 						     .hashes = &r->hashes };
@@ -637,6 +643,8 @@ void replica_status(const struct replica *r, struct replica_status *status)
 		.applied = r->node.state.applied,
 		.is_leader = r->node.is_leader,
 		.is_removed = r->membership.is_removed,
+		.is_disk_stalled = r->node.disk == REPLICA_DISK_STALLED,
+		.is_disk_nearly_full = r->disk.is_nearly_full,
 		.protocol = r->driver.ops->name,
 		.members = &r->node.members,
 		.peers = r->node.state.applied >= r->membership.replayed_index
@@ -744,6 +752,11 @@ int replica_move_leader(struct replica *r, uint64_t target)
 		replica_driver_step(&r->driver,
 				    (struct core_event){ .type = CORE_TRANSFER, .peer = target });
 	return 0;
+}
+
+bool replica_hand_over(struct replica *r)
+{
+	return replica_driver_hand_over(&r->driver);
 }
 
 /* --- Input from other members. */

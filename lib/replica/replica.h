@@ -187,7 +187,8 @@ void replica_read(struct replica *r, uint64_t timeout_ms, replica_done_fn *done,
 
 /*
  * Return whether this member cannot serve for the time being: it has had no leader for
- * leader_wait_ms, or it is far behind the others. New reads and writes then get REPLICA_NO_LEADER.
+ * leader_wait_ms, it is far behind the others, or its disk is stalled and it does not lead. New
+ * reads and writes then get REPLICA_NO_LEADER.
  */
 bool replica_is_cut_off(const struct replica *r);
 
@@ -240,6 +241,8 @@ struct replica_status {
 	uint64_t epoch, commit, applied; /* current epoch, and log indexes */
 	bool is_leader;
 	bool is_removed; /* this member was permanently removed from the cluster */
+	bool is_disk_stalled; /* a sync has taken seconds, and none has ended in time since */
+	bool is_disk_nearly_full; /* the log may soon be unable to grow */
 	const char *protocol;
 	const struct cluster_members *members; /* valid until the next turn */
 	/*
@@ -276,6 +279,12 @@ const struct replica_writes *replica_pending_writes(const struct replica *r);
  * is not a voter.
  */
 int replica_move_leader(struct replica *r, uint64_t target) __attribute__((warn_unused_result));
+
+/*
+ * Start a leadership transfer to a connected voter. Each call tries the next one. Return false if
+ * this member is not the leader or there is no such voter.
+ */
+bool replica_hand_over(struct replica *r);
 
 /* Return CLUSTER_OK if the membership change is allowed now, or the reason why it is not. */
 enum cluster_refusal replica_may_change(const struct replica *r,

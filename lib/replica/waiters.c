@@ -13,7 +13,8 @@ void replica_waiters_add(struct replica_waiters *w, replica_done_fn *done, void 
 			 uint64_t deadline_ms)
 {
 	w->all = mem_room(w->all, w->count, &w->cap, sizeof(*w->all));
-	w->all[w->count++] = (struct replica_waiter){ done, arg, deadline_ms };
+	w->all[w->count++] =
+		(struct replica_waiter){ .done = done, .arg = arg, .deadline_ms = deadline_ms };
 	w->pending++;
 }
 

@@ -14,6 +14,7 @@ struct replica_waiter {
 	replica_done_fn *done; /* NULL once the call has completed or was canceled */
 	void *arg;
 	uint64_t deadline_ms;
+	bool is_renewal; /* of a lease; set by the list's owner */
 };
 
 /*

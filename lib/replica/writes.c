@@ -132,11 +132,14 @@ void replica_writes_add(struct replica_writes *writes, const struct kv_entry *en
 	if (writes->items.size >= REPLICA_BATCH_BYTES)
 		seal(writes);
 	timed.time_ms = clock_wall_ms();
-	if (add_item(writes, CLUSTER_ITEM_STORE, &timed, span_of(NULL, 0)))
-		replica_waiters_add(&writes->queued, done, arg,
-				    loop_now_ms(writes->node->config.loop) + timeout_ms);
-	else
+	if (!add_item(writes, CLUSTER_ITEM_STORE, &timed, span_of(NULL, 0))) {
 		done(arg, REPLICA_TOO_LARGE, NULL);
+		return;
+	}
+	replica_waiters_add(&writes->queued, done, arg,
+			    loop_now_ms(writes->node->config.loop) + timeout_ms);
+	writes->queued.all[writes->queued.count - 1].is_renewal =
+		entry->type == KV_ENTRY_LEASE_RENEW;
 }
 
 void replica_writes_add_alarm(struct replica_writes *writes, enum replica_alarm alarm,
@@ -361,6 +364,19 @@ static void expire_unsubmitted(const struct replica_writes *writes, struct repli
 		replica_waiters_expire(&b->waiters, now_ms - SLACK_MS, REPLICA_UNKNOWN);
 }
 
+/*
+ * Give up the writes whose results this member may not learn until its disk responds. A renewal is
+ * urgent and safe to repeat on another member, so it does not wait for the disk to count as stalled.
+ */
+static void expire_held_up(const struct replica_writes *writes, struct replica_batch *b)
+{
+	for (uint32_t i = 0; writes->node->disk != REPLICA_DISK_OK && i < b->waiters.count; i++)
+		if (replica_node_is_held_up(writes->node, b->waiters.all[i].is_renewal
+								  ? REPLICA_DISK_LATE
+								  : REPLICA_DISK_STALLED))
+			replica_waiters_complete(&b->waiters, i, REPLICA_UNKNOWN, NULL);
+}
+
 void replica_writes_expire(struct replica_writes *writes)
 {
 	uint64_t now_ms = loop_now_ms(writes->node->config.loop);
@@ -376,6 +392,7 @@ void replica_writes_expire(struct replica_writes *writes)
 			replica_waiters_expire(&b->waiters, now_ms, REPLICA_UNKNOWN);
 		else
 			expire_unsubmitted(writes, b, now_ms);
+		expire_held_up(writes, b);
 		writes->failed_count += pending - b->waiters.pending;
 		next = b->next;
 		if (b->waiters.pending == 0)

@@ -98,7 +98,7 @@ void replica_writes_drop_applied(struct replica_writes *writes);
 /*
  * Seal the open batch, and fail the writes that have timed out: with REPLICA_NO_LEADER if their
  * batch is discarded unsent, and otherwise with REPLICA_UNKNOWN. If this member is cut off, all
- * unsent batches are discarded.
+ * unsent batches are discarded. A disk that hangs also ends the wait for batches that were sent.
  */
 void replica_writes_expire(struct replica_writes *writes);
 bool replica_writes_are_pending(const struct replica_writes *writes);

@@ -229,13 +229,19 @@ void wal_sync_gather(struct wal *w, struct wal_sync *sync)
 	}
 }
 
-bool wal_sync_start(struct wal *w, struct wal_sync *sync)
+bool wal_probe_start(struct wal *w, struct wal_sync *sync)
 {
-	if (w->is_syncing || w->durable == w->next - 1)
+	if (w->is_syncing)
 		return false;
+	wal_segment_last(w)->needs_sync = true;
 	wal_sync_gather(w, sync);
 	w->is_syncing = true;
 	return true;
+}
+
+bool wal_sync_start(struct wal *w, struct wal_sync *sync)
+{
+	return w->durable != w->next - 1 && wal_probe_start(w, sync);
 }
 
 void wal_sync_run(struct wal_sync *sync)

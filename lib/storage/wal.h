@@ -131,6 +131,12 @@ struct wal_sync {
  */
 bool wal_sync_start(struct wal *w, struct wal_sync *sync);
 
+/*
+ * Like wal_sync_start, but start a sync even if all records are durable, to test the disk. Every
+ * sync leaves a mark in the last segment, so the next one has something to write.
+ */
+bool wal_probe_start(struct wal *w, struct wal_sync *sync);
+
 /* Perform the sync. This blocks, and may run on any thread. */
 void wal_sync_run(struct wal_sync *sync);
 
