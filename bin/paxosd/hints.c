@@ -109,6 +109,18 @@ void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log
 		DAEMON_LOG(log, INFO, "store", "the store accepts writes again");
 }
 
+void hints_disk_stalled(bool *was_stalled, bool is_stalled, const struct daemon_log *log)
+{
+	if (is_stalled == *was_stalled)
+		return;
+	*was_stalled = is_stalled;
+	if (is_stalled)
+		DAEMON_LOG(log, WARNING, "disk",
+			   "the disk is stalled; the cluster cannot rely on this member");
+	else
+		DAEMON_LOG(log, INFO, "disk", "the disk responds again");
+}
+
 void hints_accept_failed(void *arg, int error)
 {
 	const struct daemon_log **log = arg;

@@ -31,4 +31,7 @@ void hints_corrupt_records(uint64_t records, const struct daemon_log *log);
 /* Log that the store has become full or writable again. *was_full holds the last logged state. */
 void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log);
 
+/* Log that the disk has stalled or recovered. *was_stalled holds the last logged state. */
+void hints_disk_stalled(bool *was_stalled, bool is_stalled, const struct daemon_log *log);
+
 #endif

@@ -63,13 +63,13 @@ struct member_context {
 	struct loop_timer *watch, *drain;
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
-	uint32_t transfer_index; /* index in members of the last candidate */
 	struct cluster_members members; /* as last passed to peers */
 	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
 	uint64_t snapshot_failures;
 	uint64_t next_snapshot_error_ms; /* failures before this time are only counted */
 	bool is_full; /* whether the store was last logged as full */
+	bool is_stalled; /* whether the disk was last logged as stalled */
 	enum exit_code code; /* exit status */
 };
 
@@ -276,14 +276,22 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_tls_expiry(w, tls_credentials_expiry(tls));
 }
 
+/* This is the check "serving"; lib/api has the others. */
 static const char *why_not_ready(void *arg)
 {
 	const struct member_context *m = arg;
 	const struct tls_credentials *tls = m->settings->credentials.clients;
-	const char *why =
-		tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(tls));
 
-	return why != NULL ? why : member_why_not_ready(m->replica, m->drain_until_ms != 0);
+	if (m->drain_until_ms != 0)
+		return "shutting down";
+	return tls == NULL ? NULL : tls_credentials_why_expired(tls_credentials_expiry(tls));
+}
+
+static bool serve_checks(void *arg, struct http_request *request)
+{
+	const struct member_context *m = arg;
+
+	return api_serve_checks(m->api, request);
 }
 
 /* --- Shutdown */
@@ -291,19 +299,7 @@ static const char *why_not_ready(void *arg)
 /* Ask the next connected voter to take over, so that clients need not wait for an election. */
 static void transfer_leadership(struct member_context *m)
 {
-	uint32_t count = m->members.count;
-
-	m->hand_over_ms = 0;
-	for (uint32_t i = 1; i <= count && m->hand_over_ms == 0; i++) {
-		uint32_t at = (m->transfer_index + i) % count;
-		const struct cluster_member *other = &m->members.all[at];
-
-		if (other->role == CORE_VOTER && peer_is_linked(m->peers, other->id) &&
-		    replica_move_leader(m->replica, other->id) == 0) {
-			m->hand_over_ms = loop_now_ms(m->loop) + HAND_OVER_MS;
-			m->transfer_index = at;
-		}
-	}
+	m->hand_over_ms = replica_hand_over(m->replica) ? loop_now_ms(m->loop) + HAND_OVER_MS : 0;
 }
 
 /* Return whether a leadership transfer is in progress. On a timeout, try the next candidate. */
@@ -407,6 +403,7 @@ static void check_members(void *arg)
 				   name_of(m, status.leader), "epoch", epoch);
 	}
 	hints_store_full(&m->is_full, status.no_space[0] != 0, m->log);
+	hints_disk_stalled(&m->is_stalled, status.is_disk_stalled, m->log);
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
 	tracing_report_end(m->trace, &m->has_logged_trace_end, m->log);
@@ -701,6 +698,7 @@ enum exit_code member_run(struct settings *settings, struct daemon_settings *sou
 	m.metrics_source = (struct metrics_source){ .tool = "paxosd",
 						    .write_metrics = write_metrics,
 						    .why_not_ready = why_not_ready,
+						    .serve_checks = serve_checks,
 						    .arg = &m };
 	m.loop = loop_new();
 	m.audit = audit_new(log, m.loop);

@@ -203,24 +203,3 @@ void member_metrics_write(const struct member_metrics *m, const struct replica *
 	write_store(replica, &status, w);
 	write_peers(m, peers, &status, w);
 }
-
-/*
- * A known leader implies a quorum: a leader that has not heard from one for an election timeout
- * steps down. A full store does not count, because clients must reach it to delete keys.
- */
-const char *member_why_not_ready(const struct replica *replica, bool is_draining)
-{
-	struct replica_status status;
-
-	replica_status(replica, &status);
-	if (is_draining)
-		return "shutting down";
-	if (status.leader == 0)
-		return "no leader";
-	if (replica_is_cut_off(replica))
-		return "catching up with the leader";
-	for (size_t i = 0; i < CORE_MEMBERS_MAX; i++)
-		if (status.corrupt[i] == status.self)
-			return "the store may be corrupt";
-	return NULL;
-}

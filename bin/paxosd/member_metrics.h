@@ -1,11 +1,10 @@
 /*
- * The metrics of a member's replica, store and peer links, and its readiness. paxosd(1) lists the
- * metrics; lib/api adds those of client requests.
+ * The metrics of a member's replica, store and peer links. paxosd(1) lists the metrics; lib/api
+ * adds those of client requests.
  */
 #ifndef PAXOSD_MEMBER_METRICS_H
 #define PAXOSD_MEMBER_METRICS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "daemon/metrics.h"
@@ -35,8 +34,5 @@ void member_metrics_on_disconnect(struct member_metrics *m, uint64_t peer);
 /* Write the measurements, and the current state of replica and peers. */
 void member_metrics_write(const struct member_metrics *m, const struct replica *replica,
 			  const struct peer_net *peers, struct metrics_writer *w);
-
-/* Return why clients should use another member for now, or NULL if this one is ready. */
-const char *member_why_not_ready(const struct replica *replica, bool is_draining);
 
 #endif

@@ -70,6 +70,23 @@ groups:
           description: >-
             Every write waits for a sync. Give the data directory a faster or less busy disk.
 
+      - alert: PaxosdDiskStalled
+        expr: paxosd_check_failed{job=~"paxosd.*", check="disk_sync"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} does not complete its syncs.'
+          description: 'The member is as good as down. Repair its disk before you stop another.'
+
+      - alert: PaxosdDiskNearlyFull
+        expr: paxosd_check_failed{job=~"paxosd.*", check="disk_space"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is nearly full.'
+          description: 'Free some space, or the member will exit when its log has to grow.'
+
       - alert: PaxosdQuotaNearlyReached
         expr: |
           etcd_mvcc_db_total_size_in_bytes{job=~"paxosd.*"}

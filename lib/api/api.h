@@ -29,7 +29,7 @@ struct api_config {
 	struct replica *replica;
 	/* The seed for IDs and secrets. It must be securely random and differ at every start. */
 	uint8_t random_bytes[32];
-	/* Answers /metrics, /livez and /readyz; borrowed. If NULL, these routes do not exist. */
+	/* Answers /metrics, and supplies the check "serving"; borrowed. May be NULL. */
 	const struct metrics_source *metrics;
 	unsigned password_cost; /* of the bcrypt hash of a new password; 0: BCRYPT_COST */
 	/* While authentication is disabled, refuse remote clients without a certificate. */
@@ -53,6 +53,12 @@ void api_set_needs_passwords(struct api *api, bool needs_passwords);
 
 /* Change api_config.watch_progress_ms, also for the existing watches. */
 void api_set_watch_progress_ms(struct api *api, uint64_t interval_ms);
+
+/*
+ * Respond to /health, /livez[/CHECK] or /readyz[/CHECK] and return true. Return false, without
+ * responding, for any other path. The request may come from any HTTP server on the API's loop.
+ */
+bool api_serve_checks(struct api *api, struct http_request *request);
 
 /* Start no more password hashes. Call it with loop_stop, which waits for the running ones. */
 void api_stop(struct api *api);

@@ -319,10 +319,13 @@ api_handler api_campaign, api_proclaim, api_leader, api_observe, api_resign;
 uint64_t api_choose_lease(struct api_call *call);
 
 /*
- * Serve /version, /health, or a route of api_config.metrics. Return false, without responding, for
- * any other path.
+ * Serve /version, the checks, or a route of api_config.metrics. Return false, without responding,
+ * for any other path.
  */
 bool api_info(struct api *api, struct http_request *request);
+
+/* Return the reason for the first check of /health that fails, or "". No quorum is consulted. */
+const char *api_problem(const struct api *api);
 
 /* Allocate api->stats, which api_free releases with mem_free. */
 void api_info_open(struct api *api);

@@ -89,6 +89,7 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 	response->islearner = self != NULL && self->role == CORE_LEARNER;
 	response->name = arena_copy(&api->arena, span_str(self == NULL ? "" : self->name));
 	response->release = arena_copy(&api->arena, SPAN_LITERAL(HOLDFAST_VERSION));
+	response->problem = arena_copy(&api->arena, span_str(api_problem(api)));
 	count = all_alarms(&api->arena, &r, API__ALARM_TYPE__NONE, alarms);
 	response->errors = arena_alloc(&api->arena, count + 1, sizeof(response->errors[0]));
 	if (r.leader == 0)

@@ -50,6 +50,8 @@ bool metrics_respond(const struct metrics_source *source, struct http_request *r
 	bool is_metrics = span_equal(request->path, SPAN_LITERAL("/metrics"));
 	bool is_readiness = span_equal(request->path, SPAN_LITERAL("/readyz"));
 
+	if (source->serve_checks != NULL && source->serve_checks(source->arg, request))
+		return true;
 	if (!is_metrics && !is_readiness && !span_equal(request->path, SPAN_LITERAL("/livez")))
 		return false;
 	if (!span_equal(request->method, SPAN_LITERAL("GET")) &&

@@ -19,6 +19,11 @@ struct metrics_source {
 	void (*write_metrics)(void *arg, struct metrics_writer *w);
 	/* Return a short reason, or NULL if the daemon is ready. A NULL function: always ready. */
 	const char *(*why_not_ready)(void *arg);
+	/*
+	 * Respond to /livez, /readyz or a related path and return true, or return false for any
+	 * other path. It replaces the default responses, and may be NULL.
+	 */
+	bool (*serve_checks)(void *arg, struct http_request *request);
 	void *arg;
 };
 

@@ -101,6 +101,31 @@ tests:
               description: >-
                 Every write waits for a sync. Give the data directory a faster or less busy disk.
 
+  - name: a stalled disk and a full one, but not a brief stall
+    interval: 1m
+    input_series:
+      - series: paxosd_check_failed{job="paxosd", instance="a", check="disk_sync"}
+        values: 0 1 1 1
+      - series: paxosd_check_failed{job="paxosd", instance="b", check="disk_sync"}
+        values: 0 0 0 1
+      - series: paxosd_check_failed{job="paxosd", instance="b", check="disk_space"}
+        values: 0 0 0 1
+    alert_rule_test:
+      - alertname: PaxosdDiskStalled
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: paxosd, instance: a, check: disk_sync}
+            exp_annotations:
+              summary: 'The disk of a does not complete its syncs.'
+              description: 'The member is as good as down. Repair its disk before you stop another.'
+      - alertname: PaxosdDiskNearlyFull
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: paxosd, instance: b, check: disk_space}
+            exp_annotations:
+              summary: 'The disk of b is nearly full.'
+              description: 'Free some space, or the member will exit when its log has to grow.'
+
   - name: a store at 90% of its quota, but not one at 70%
     interval: 1m
     input_series:
