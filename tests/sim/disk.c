@@ -73,6 +73,8 @@ void disk_synced(struct sim *s, uint32_t at, const struct sim_event *event)
 {
 	struct sim_member *m = &s->members[at];
 
+	if (m->is_stalled)
+		return;
 	m->is_syncing = false;
 	if (m->is_sick) {
 		/* After EIO the contents of the disk are unknown, so the process exits. */
@@ -176,7 +178,7 @@ void disk_crash(struct sim *s, uint32_t at)
 	m->durable_count = m->record_count;
 	if (s->broken_rule == BREAK_TORN && m->record_count > 0)
 		m->durable_count = --m->record_count;
-	m->is_syncing = false;
+	m->is_syncing = m->is_stalled = false;
 }
 
 void disk_replay(struct sim *s, uint32_t at)

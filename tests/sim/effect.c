@@ -85,6 +85,11 @@ void effect_hold(struct sim_member *m, const struct core_effect *e)
 		m->held = mem_resize(m->held, m->held_cap, sizeof(struct sim_held *));
 	}
 	m->held[m->held_count++] = h;
+	/* The next leader is announced after the sync, but the old one is gone already. */
+	if (e->type == CORE_ROLE) {
+		m->leader = 0;
+		m->is_leader = false;
+	}
 }
 
 bool effect_is_held(const struct sim_member *m, enum core_effect_type type)

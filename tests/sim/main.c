@@ -31,7 +31,7 @@ static const char *const stat_names[] = {
 	"pauses",    "disk-errors",     "full-disks", "ghosts",          "truncations",
 	"snapshots", "installs",        "repairs",    "loads",           "configs",
 	"expiries",  "locks",           "watched",    "watches-resumed", "watches-cancelled",
-	"too-much",  "restored-leases",
+	"too-much",  "restored-leases", "stalls",     "hand-overs",
 };
 
 static void add_stats(struct sim_stats *sum, const struct sim_stats *one)

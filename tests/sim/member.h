@@ -87,6 +87,7 @@ struct sim_member {
 	uint64_t full_until_us;
 	bool is_sick; /* the next fsync fails */
 	/* Volatile state. */
+	bool is_stalled; /* no fsync finishes */
 	bool is_syncing;
 	uint64_t persisted_seq;
 	struct core_entry *mirror; /* the most recently written entry at each index */

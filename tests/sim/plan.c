@@ -45,6 +45,8 @@ static struct plan_trouble draw_trouble(uint64_t seed, uint32_t number, const st
 	t.lasts_us = 20000 + random_below(&r, random_happens(&r, 0.2) ? 10 * SECOND : 2 * SECOND);
 	t.hits_leader = random_happens(&r, 0.5);
 	t.number = random_next(&r);
+	if (t.type == TROUBLE_FULL && t.number % 2 == 0)
+		t.type = TROUBLE_STALL; /* both delay syncs, so they share their odds */
 	return t;
 }
 

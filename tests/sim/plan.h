@@ -25,6 +25,7 @@ enum trouble_type {
 	TROUBLE_SICK, /* the next fsync fails */
 	TROUBLE_CHURN, /* each new leader crashes soon */
 	TROUBLE_TRANSFER, /* leadership is transferred */
+	TROUBLE_STALL, /* no fsync finishes until the member is rebooted */
 };
 
 struct plan_trouble {

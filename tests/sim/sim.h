@@ -58,6 +58,7 @@ struct sim_stats {
 	uint64_t truncations, snapshots, installs, repairs, loads, configs;
 	uint64_t expiries, locks, watched, watches_resumed, watches_cancelled, too_much;
 	uint64_t restored_leases;
+	uint64_t stalls, hand_overs;
 	uint64_t undecided; /* inconclusive linearizability checks; this one must stay 0 */
 };
 
@@ -71,6 +72,8 @@ enum sim_event_type {
 	EVENT_TICK,
 	EVENT_LINK,
 	EVENT_SNAPSHOT_SENT,
+	EVENT_HAND_OVER, /* a member with a stalled disk gives up leadership */
+	EVENT_REBOOT, /* ends a stall */
 	EVENT_RESUME,
 	/* Events for a member that is up, in any generation. */
 	EVENT_MESSAGE,
@@ -182,6 +185,12 @@ bool sim_run(struct sim *s, const struct sim_run *run);
 
 /* Inject the trouble that has this index in the plan. */
 void trouble_begins(struct sim *s, uint32_t number);
+
+/* Stall a member's disk, and reboot the member after lasts_us. */
+void trouble_stall(struct sim *s, uint32_t at, uint64_t lasts_us);
+
+/* Handle EVENT_HAND_OVER: if the member leads, transfer to the next candidate, as paxosd does. */
+void trouble_hand_over(struct sim *s, const struct sim_event *event);
 
 /* Heal the partition that the trouble caused. */
 void trouble_ends(struct sim *s, uint32_t number);

@@ -75,6 +75,35 @@ static void transfer(struct sim *s, uint64_t number)
 		}
 }
 
+void trouble_stall(struct sim *s, uint32_t at, uint64_t lasts_us)
+{
+	struct sim_member *m = &s->members[at];
+	struct sim_event event = { .type = EVENT_REBOOT, .to = at, .generation = m->generation };
+
+	if (!m->is_up || m->is_stalled)
+		return;
+	sim_note(s, "%llu: disk stalls", (unsigned long long)m->id);
+	s->stats.stalls++;
+	m->is_stalled = true;
+	sim_push(s, event, lasts_us);
+	event.type = EVENT_HAND_OVER;
+	sim_push(s, event, SECOND);
+}
+
+void trouble_hand_over(struct sim *s, const struct sim_event *event)
+{
+	struct sim_event next = *event;
+
+	next.a++;
+	sim_push(s, next, 3 * s->config.election_ms * 1000);
+	if (!s->members[event->to].is_leader)
+		return;
+	s->stats.hand_overs++;
+	member_step(s, event->to,
+		    (struct core_event){ .type = CORE_TRANSFER,
+					 .peer = 1 + (event->to + next.a) % s->member_count });
+}
+
 void trouble_begins(struct sim *s, uint32_t number)
 {
 	const struct plan_trouble *t = &s->plan.troubles[number];
@@ -114,6 +143,9 @@ void trouble_begins(struct sim *s, uint32_t number)
 		break;
 	case TROUBLE_TRANSFER:
 		transfer(s, t->number);
+		break;
+	case TROUBLE_STALL:
+		trouble_stall(s, at, 2 * t->lasts_us);
 		break;
 	}
 }

@@ -13,7 +13,9 @@ enum {
 	SECOND = 1000000,
 	CALM_SECONDS = 10,
 	CALM_SECONDS_MAX = 60,
-	LAST_SECONDS = 7, /* no new operations: members catch up and leases expire */
+	STALL_SECONDS = 8,
+	LAST_SECONDS =
+		7 + STALL_SECONDS, /* no new operations: members catch up and leases expire */
 };
 
 void sim_fail(struct sim *s, const char *format, ...)
@@ -78,6 +80,14 @@ static void member_event(struct sim *s, const struct sim_event *e)
 		break;
 	case EVENT_SNAPSHOT_SENT:
 		net_snapshot_sent(s, e);
+		break;
+	case EVENT_HAND_OVER:
+		trouble_hand_over(s, e);
+		break;
+	case EVENT_REBOOT:
+		member_crash(s, e->to);
+		if (s->is_calm)
+			member_boot(s, e->to);
 		break;
 	case EVENT_MESSAGE:
 		net_deliver(s, e);
@@ -318,6 +328,8 @@ static void calm_down(struct sim *s)
 		m->clock_offset_us += (int64_t)((double)s->now_us * (m->clock_rate - 1));
 		m->clock_rate = m->disk_slow = 1;
 		m->full_until_us = 0;
+		if (m->is_stalled)
+			member_crash(s, i);
 		m->is_sick = false;
 		m->crash_in = m->client_cuts = 0;
 		m->fate = FATE_OPEN;
@@ -357,6 +369,36 @@ static void release(struct sim *s)
 }
 
 /*
+ * Stall one disk of a cluster that can spare a member. The others must take over and make progress,
+ * although the stalled member keeps running. For some seeds, the leader also restarts, so that the
+ * stalled member takes part in an election.
+ */
+static void run_stalled(struct sim *s)
+{
+	uint64_t start_us = s->now_us, before;
+	uint32_t leader = 0, at;
+
+	if (s->first_count < 3 || s->config.quorum_commit != 0 ||
+	    (s->plan.habits & HABIT_MEMBERS) != 0)
+		return;
+	for (uint32_t i = 0; i < s->member_count; i++)
+		leader = s->members[i].is_leader ? i : leader;
+	at = sim_happens(s, 0.5) ? leader : (uint32_t)sim_random(s, s->member_count);
+	trouble_stall(s, at, STALL_SECONDS * SECOND);
+	if (at != leader && sim_happens(s, 0.5)) {
+		member_crash(s, leader);
+		member_boot(s, leader);
+	}
+	run_until(s, start_us + STALL_SECONDS / 2 * SECOND);
+	before = s->judge.highest;
+	run_until(s, start_us + STALL_SECONDS * SECOND - 1);
+	if (s->members[at].is_leader)
+		sim_fail(s, "progress: member %u still leads with a stalled disk", at + 1);
+	if (s->judge.highest == before)
+		sim_fail(s, "progress: no write while the disk of member %u is stalled", at + 1);
+}
+
+/*
  * Run the calm phase and require progress in it. Extend it until the minimum operation count is
  * reached, then let the cluster settle.
  */
@@ -375,6 +417,8 @@ static void run_calm(struct sim *s)
 					s->stats.operations < s->plan.size.operations;
 	     i++)
 		run_until(s, calm_us + (i + 1) * SECOND);
+	if (s->failure[0] == '\0')
+		run_stalled(s);
 	s->is_over = true;
 	run_until(s, s->now_us + LAST_SECONDS * SECOND);
 }
