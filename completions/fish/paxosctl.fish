@@ -181,6 +181,7 @@ complete -c paxosctl -n '__fish_seen_subcommand_from lease' -s j -l json -d 'pri
 complete -c paxosctl -n '__fish_seen_subcommand_from lease' -s x -l hex -d 'read and print keys and values in hexadecimal'
 complete -c paxosctl -n '__fish_seen_subcommand_from lease' -l help -d 'show this help'
 complete -c paxosctl -n '__fish_seen_subcommand_from lease' -l version -d 'show the version'
+complete -c paxosctl -n '__fish_seen_subcommand_from health' -l without -x -d 'succeed only if this member can be stopped now'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c paxosctl -n '__fish_seen_subcommand_from health' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

@@ -2,23 +2,60 @@
  * paxosctl status and health: query each server of the store URL individually.
  */
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 
+#include "base/limit.h"
+#include "client/etcd/server_urls.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/store/health.h"
 #include "bin/paxosctl/verbs.h"
+#include "member_list.h"
 #include "request.h"
 
 #include "base/banned.h"
 
+enum {
+	DIAGNOSIS_MS = 1000 /* the timeout for the status of a server that has just failed a read */
+};
+
+struct health_config {
+	struct paxosctl_options common;
+	const char *without; /* the member that the caller wants to stop, or NULL */
+};
+
+static struct health_config health_config = { .common = COMMON_DEFAULTS };
+
+/* clang-format off */
+static const struct opt health_options[] = {
+	{ .name = "without", .kind = OPT_TEXT, .argument = "MEMBER",
+	  .offset = offsetof(struct health_config, without),
+	  .help = "succeed only if this member can be stopped now" },
+	COMMON_OPTIONS,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* What the requests to one server have shown. */
+struct server_health {
+	bool has_quorum; /* it completed or denied a linearizable request */
+	bool needs_read; /* the member list did not show whether the server has a quorum */
+	bool is_tls_refused;
+	uint64_t cluster, member; /* 0: unknown */
+	uint64_t took_ms;
+	struct err failure; /* of the linearizable request */
+	char problem[LIMIT_ERR_BYTES]; /* the check that fails according to the server, or "" */
+};
+
 struct status_output {
 	const struct paxosctl_options *common;
 	struct out *out;
-	size_t healthy, tls_refusals;
+	size_t tls_refusals;
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
-	bool needs_read; /* the member list did not show whether the server has a quorum */
+	size_t down, healthy;
+	uint64_t healthy_ids[LIMIT_ENDPOINTS];
 };
 
 static const char *role_of(const Api__StatusResponse *status)
@@ -57,44 +94,6 @@ static void print_status(void *arg, const struct server_response *responses)
 	row_close(&row);
 }
 
-/* Extract the cluster ID from a response. */
-static void read_cluster(void *arg, const struct server_response *responses)
-{
-	uint64_t *cluster = arg;
-
-	if (responses->answer != NULL)
-		*cluster = etcd_header(responses->answer)->cluster_id;
-}
-
-/* Print a server's health. A server that denies a request still counts as healthy. */
-static void print_health(void *arg, const struct server_response *responses)
-{
-	struct status_output *t = arg;
-	bool is_denied = responses->result == STORE_DENIED && !responses->is_tls_refused,
-	     is_ok = responses->answer != NULL || is_denied;
-	char cluster[17] = "-";
-	uint64_t id = 0;
-	struct row row;
-
-	read_cluster(&id, responses);
-	if (is_denied)
-		(void)request_one(&t->common->store, responses->url, ask_status, read_cluster, &id);
-	if (id != 0)
-		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, id);
-	common_table_row(&row, t->common, t->out);
-	row_text(&row, "url", span_str(responses->url));
-	row_text(&row, "health", span_str(is_ok ? "ok" : "down"));
-	row_number(&row, "took_ms", responses->took_ms);
-	row_text(&row, "cluster", span_str(cluster));
-	row_close(&row);
-	if (!is_ok)
-		log_error("%s", responses->err->text);
-	t->healthy += is_ok;
-	t->tls_refusals += responses->is_tls_refused;
-	t->is_split = t->is_split || (id != 0 && t->cluster != 0 && id != t->cluster);
-	t->cluster = t->cluster == 0 ? id : t->cluster;
-}
-
 /*
  * Return EXIT_YES if all servers responded, EXIT_NO if some did, or else the status of a failure.
  */
@@ -120,25 +119,57 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* Print a server's health if its member list settles that. Only paxosd reports a protocol. */
-static void print_health_if_known(void *arg, const struct server_response *responses)
+/* Record the result of a linearizable request. A denial shows a quorum too. */
+static void read_quorum(void *arg, const struct server_response *responses)
+{
+	struct server_health *h = arg;
+
+	h->is_tls_refused = responses->is_tls_refused;
+	h->has_quorum = responses->answer != NULL ||
+			(responses->result == STORE_DENIED && !responses->is_tls_refused);
+	h->took_ms = responses->took_ms;
+	if (!h->has_quorum)
+		h->failure = *responses->err;
+	if (responses->answer != NULL)
+		h->cluster = etcd_header(responses->answer)->cluster_id;
+}
+
+/* Like read_quorum, for the member list. Only paxosd reports a protocol. */
+static void read_list(void *arg, const struct server_response *responses)
 {
 	const Api__MemberListResponse *list = (const Api__MemberListResponse *)responses->answer;
-	struct status_output *t = arg;
+	struct server_health *h = arg;
 
-	t->needs_read = list != NULL
-				? list->protocol[0] == '\0'
-				: responses->result == STORE_DENIED && !responses->is_tls_refused;
-	if (!t->needs_read)
-		print_health(t, responses);
+	read_quorum(h, responses);
+	h->needs_read = h->has_quorum && (list == NULL || list->protocol[0] == '\0');
+}
+
+/* Record the server's own verdict. etcd reports only alarms, and may demand a permission. */
+static void read_problem(void *arg, const struct server_response *responses)
+{
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	struct server_health *h = arg;
+
+	if (status == NULL) {
+		if (h->has_quorum && responses->result != STORE_DENIED)
+			read_quorum(h, responses); /* the server has failed in the meantime */
+		return;
+	}
+	h->cluster = status->header->cluster_id;
+	h->member = status->header->member_id;
+	(void)snprintf(h->problem, sizeof(h->problem), "%s",
+		       status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0
+			       ? status->errors[0]
+			       : status->problem);
 }
 
 /*
- * Probe a server with a linearizable request, which needs a leader and a quorum. The member list
- * needs no permission, so it causes no refusal in the audit log. etcd 3.4 lists its members without
- * a quorum, so etcd is also asked for a key.
+ * Probe a server with a linearizable request, which needs a leader and a quorum, and completes only
+ * when the server has caught up. Then ask for its status. The member list needs no permission, so it
+ * causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is also
+ * asked for a key.
  */
-static void probe(struct status_output *t, const char *url)
+static void probe(struct store_options options, const char *url, struct server_health *h)
 {
 	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
 	struct etcd_call list = { .path = "/v3/cluster/member/list",
@@ -151,25 +182,102 @@ static void probe(struct status_output *t, const char *url)
 	struct arena arena = ARENA_INIT;
 
 	request.linearizable = true;
-	(void)request_one(&t->common->store, url, list, print_health_if_known, t);
-	if (t->needs_read)
-		(void)request_one(&t->common->store, url, etcd_call_of(&question, false, &arena),
-				  print_health, t);
+	(void)request_one(&options, url, list, read_list, h);
+	if (h->needs_read)
+		(void)request_one(&options, url, etcd_call_of(&question, false, &arena),
+				  read_quorum, h);
 	arena_release(&arena);
+	if (!h->has_quorum && options.timeout_ms > DIAGNOSIS_MS)
+		options.timeout_ms = DIAGNOSIS_MS;
+	if (!h->is_tls_refused)
+		(void)request_one(&options, url, ask_status, read_problem, h);
 }
 
-static enum exit_code health_of_cluster(const struct paxosctl_options *c, struct out *out)
+/* Probe a server, print its row and the reason for a failure, and count it. */
+static void examine(struct status_output *t, const char *url)
 {
-	struct status_output t = { .common = c, .out = out };
+	struct server_health h = { .has_quorum = false };
+	bool is_healthy, is_down;
+	char cluster[17] = "-";
+	struct row row;
+
+	probe(t->common->store, url, &h);
+	is_healthy = h.has_quorum && h.problem[0] == '\0';
+	is_down = !h.has_quorum && h.problem[0] == '\0';
+	if (h.cluster != 0)
+		(void)snprintf(cluster, sizeof(cluster), "%016" PRIx64, h.cluster);
+	common_table_row(&row, t->common, t->out);
+	row_text(&row, "url", span_str(url));
+	row_text(&row, "health", span_str(is_healthy ? "ok" : is_down ? "down" : "unhealthy"));
+	row_number(&row, "took_ms", h.took_ms);
+	row_text(&row, "cluster", span_str(cluster));
+	row_close(&row);
+	if (is_down)
+		log_error("%s", h.failure.text);
+	else if (!is_healthy)
+		log_error("%s: %s", url, h.problem);
+	else
+		t->healthy_ids[t->healthy++] = h.member;
+	t->down += is_down;
+	t->tls_refusals += h.is_tls_refused;
+	t->is_split = t->is_split || (h.cluster != 0 && t->cluster != 0 && h.cluster != t->cluster);
+	t->cluster = t->cluster == 0 ? h.cluster : t->cluster;
+}
+
+static bool is_member_healthy(const struct status_output *t, uint64_t id)
+{
+	for (size_t i = 0; i < t->healthy; i++)
+		if (t->healthy_ids[i] == id)
+			return true;
+	return false;
+}
+
+/* Return EXIT_YES if the healthy voters other than the named member are a majority of all voters. */
+static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
+				    const char *name)
+{
+	struct member_list list = { .count = 0 };
+	size_t voters = 0, remaining = 0;
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
+	uint64_t id = member_find(&list, name);
+
+	for (size_t i = 0; id != 0 && i < list.count; i++) {
+		if (list.all[i]->islearner)
+			continue;
+		voters++;
+		remaining += list.all[i]->id != id && is_member_healthy(t, list.all[i]->id);
+	}
+	member_list_release(&list);
+	if (code != EXIT_YES || remaining > voters / 2)
+		return code;
+	if (id == 0)
+		log_error("--without %s: no such member, or more than one; hint: specify its ID",
+			  name);
+	else
+		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
+			  "has only %zu besides it",
+			  name, voters / 2 + 1, remaining);
+	return EXIT_NO;
+}
+
+static enum exit_code health_of_cluster(const struct health_config *c, struct out *out)
+{
+	struct status_output t = { .common = &c->common, .out = out };
 	struct endpoints *cluster;
-	enum exit_code code = common_open_servers(c, &cluster);
+	enum exit_code code = common_open_servers(&c->common, &cluster);
 
 	if (code != EXIT_YES)
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);
 	for (size_t i = 0; i < endpoints_count(cluster); i++)
-		probe(&t, endpoints_url(cluster, i));
-	code = exit_of(&t, t.healthy, endpoints_count(cluster));
+		examine(&t, endpoints_url(cluster, i));
+	if (t.down == endpoints_count(cluster))
+		code = exit_of(&t, 0, t.down);
+	else if (c->without != NULL)
+		code = judge_without(&t, cluster, c->without);
+	else
+		code = t.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);
 	if (!t.is_split)
 		return code;
@@ -181,17 +289,17 @@ static enum exit_code health_of_cluster(const struct paxosctl_options *c, struct
 
 static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct paxosctl_options *c = given;
+	const struct health_config *c = given;
 	struct store_choice choice;
 	enum exit_code code;
 
 	(void)operands;
-	/* health_of_cluster reports an error in the configuration. */
-	if (store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, NULL) < 0 ||
-	    store_url_is_cluster(choice.url))
+	/* health_of_cluster reports an error in the configuration, or a store without members. */
+	if (store_options_choose(&choice, &c->common.store, STORE_DEFAULT_SERVER, NULL) < 0 ||
+	    store_url_is_cluster(choice.url) || c->without != NULL)
 		code = health_of_cluster(c, out);
 	else
-		code = health_of_store(c, choice.location, out);
+		code = health_of_store(&c->common, choice.location, out);
 	store_choice_release(&choice);
 	return code;
 }
@@ -211,7 +319,7 @@ const struct opt_verb health_verb = {
 	.summary = "Check that the store works, and warn about risks.",
 	.page = "paxosctl-cluster",
 	.operands = "",
-	.options = common_options,
-	.config = &common_config,
+	.options = health_options,
+	.config = &health_config,
 	.run = run_health,
 };

@@ -50,16 +50,15 @@ assert_no_temporary_files()
 	load=$!
 	wait_until 120 paxosctl get --prefix load/
 	run -0 --separate-stderr timeout 120 "$examples/restart-members.sh" '
-		name=$(echo abc | cut -c "${1##*.}")
-		./stop "$(cat "$name.pid")" && ./start "$name" "$1"' "$net".{3,2,1}
-	assert_output_is "$(printf 'restarted %s\n' "$net".{3,2,1})"
+		./stop "$(cat "$1.pid")" && ./start "$1" "'"$net"'.$(echo "$1" | tr abc 123)"' c b a
+	assert_output_is "$(printf 'restarted %s\n' c b a)"
 	kill -TERM "$load"
 	wait "$load"
 	grep -qx $'failed_twice\t0' result || fail "$(cat result)"
 	[ "$(cat [abc].log | grep -c ' ready ')" = 6 ]
 	# A failed restart stops the procedure.
-	run -7 "$examples/restart-members.sh" 'echo "$1" >>tried; exit 7' first second
-	assert_file_is tried first
+	run -7 "$examples/restart-members.sh" 'echo "$1" >>tried; exit 7' a b
+	assert_file_is tried a
 }
 
 @test "examples: replace-member.sh gives the new member the old data" {

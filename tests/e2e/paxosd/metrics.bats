@@ -123,8 +123,33 @@ loses_quorum()
 	metric_is "$(url_of a)" etcd_server_quota_backend_bytes 1048576
 	metric_exceeds "$(url_of a)" etcd_mvcc_db_total_size_in_bytes 1048576
 	responds "$(url_of a)/readyz" 'ok 200'
+	responds "$(url_of a)/health" '{"health":"false","reason":"ALARM NOSPACE"}503'
+	run_tool paxosctl health -t 1m
+	assert_status 1
+	assert_stderr_has 'ALARM NOSPACE'
 	# The time for starting up is not an election.
 	metric_is "$(url_of a)" paxosd_election_duration_seconds_count 0
+}
+
+@test "paxosd: both ports serve /health, and the checks of /readyz and /livez one by one" {
+	local url
+
+	choose_net
+	launch a 1 --cluster "$(list_of a b)" --metrics "$net.1:2381"
+	for url in "$(url_of a 2379)" "$(url_of a)"; do
+		responds "$url/readyz/linearizable_read" 'not ready: no leader 503'
+		responds "$url/readyz?exclude=linearizable_read" 'ok 200'
+		responds "$url/readyz/data_corruption" 'ok 200'
+		responds "$url/livez/serializable_read?verbose" '[+]serializable_read ok ok 200'
+		curl -sS "$url/readyz?verbose" | grep -Fx '[-]linearizable_read failed: no leader'
+		for path in livez/disk_sync readyz/ readyz-serving; do
+			[ "$(curl -s -o /dev/null -w '%{http_code}' "$url/$path")" = 404 ]
+		done
+		responds "$url/health" '{"health":"false","reason":"RAFT NO LEADER"}503'
+		responds "$url/health?serializable=true" '{"health":"true","reason":""}200'
+	done
+	launch b 2 --cluster "$(list_of a b)"
+	wait_until 120 responds "$(url_of a)/health" '{"health":"true","reason":""}200'
 }
 
 is_waiting()

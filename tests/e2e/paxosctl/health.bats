@@ -1,0 +1,59 @@
+# Tests paxosctl health --without. tests/e2e/cluster/stall.bats has the cases with stalled disks.
+# shellcheck disable=SC2154 # net is set by members.bash
+# bats file_tags=slow
+
+load ../../lib/common
+load ../../lib/members
+
+teardown()
+{
+	stop_members
+	if mountpoint -q small 2>/dev/null; then
+		umount small
+	fi
+}
+
+# refuses NAME: succeed if the member may not be stopped, because only one voter would remain.
+refuses()
+{
+	run_tool paxosctl health -t 1m --without "$1"
+	assert_status 1 &&
+		assert_stderr_has "do not stop $1: the cluster needs 2 healthy voters"
+}
+
+@test "health: --without counts each healthy voter once, and no learner" {
+	launch_three
+	wait_until 120 paxosctl health
+	paxosctl member add -t 1m d "http://$net.4:2380"
+	wait_until 60 paxosctl health --without a
+	HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379 refuses a
+	run_tool paxosctl health -t 1m --without nobody
+	assert_status 1
+	assert_stderr_has 'no such member'
+
+	stop_member c
+	wait_until 120 paxosctl health --without c
+	paxosctl health -t 1m --without d # a learner
+	refuses a
+	HOLDFAST_STORE=http://$net.1:2379,http://$net.1:2379 refuses b
+}
+
+@test "health: --without refuses a store that has no members" {
+	run_tool paxosctl health -s "local:$PWD/store.db" --without a
+	assert_status 64
+}
+
+@test "health: a member with a full disk does not count, although it still runs" {
+	mkdir small
+	mount -t tmpfs -o size=32m none small 2>/dev/null || skip 'nothing can be mounted here'
+	choose_net
+	launch a 1 --cluster "$(list_of a b c)"
+	launch b 2 --cluster "$(list_of a b c)"
+	launch c 3 --cluster "$(list_of a b c)" --data small/c
+	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	wait_until 120 paxosctl health --without c
+	refuses a
+	assert_stderr_has "http://$net.3:2379: the disk is nearly full"
+	mount -o remount,size=200m small
+	wait_until 120 paxosctl health --without a
+}

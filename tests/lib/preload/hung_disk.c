@@ -1,0 +1,27 @@
+/*
+ * LD_PRELOAD library that simulates a disk that hangs. While the file $HUNG_DISK exists,
+ * fdatasync() and fsync() do not return.
+ */
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static void wait_for_disk(void)
+{
+	const char *path = getenv("HUNG_DISK");
+
+	while (path != NULL && access(path, F_OK) == 0)
+		usleep(10000);
+}
+
+int fdatasync(int fd)
+{
+	wait_for_disk();
+	return (int)syscall(SYS_fdatasync, fd);
+}
+
+int fsync(int fd)
+{
+	wait_for_disk();
+	return (int)syscall(SYS_fsync, fd);
+}
