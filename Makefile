@@ -311,6 +311,11 @@ ROUNDS ?= 3
 test-guest: test-programs
 	@GUEST_ROUNDS=$(ROUNDS) dev/run-bats tests/system/guest.bats
 
+# Stop members when paxosctl allows it, while disks hang or fill up: `make test-operator ROUNDS=1`.
+.PHONY: test-operator
+test-operator: test-programs
+	@OPERATOR_ROUNDS=$(ROUNDS) dev/run-bats tests/system/operator.bats
+
 # Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
 STEPS ?= 1000
 .PHONY: alert-model
@@ -409,7 +414,7 @@ test-system:
 	@dev/packages --install build test system
 	@dev/stages MODE=asan:check-e2e-slow chaos tpc-chaos damage soak hostile \
 		alert-model nightly-model rpc-model runbook-model test-production \
-		test-waiters test-guest test-mysql test-package test-units \
+		test-waiters test-guest test-operator test-mysql test-package test-units \
 		test-container test-etcdctl-check test-kubernetes test-minimal test-debian13
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
