@@ -21,7 +21,10 @@ static const char *why_not_ready(void *arg)
 	return not_ready;
 }
 
-static const struct metrics_source source = { "t", write_metrics, why_not_ready, (char[]){ "x" } };
+static const struct metrics_source source = { .tool = "t",
+					      .write_metrics = write_metrics,
+					      .why_not_ready = why_not_ready,
+					      .arg = (char[]){ "x" } };
 
 /* Open a server on a free port, which only its log line reveals. */
 static struct metrics_server *open_server(struct world *w)
