@@ -25,7 +25,7 @@ static void on_request(void *arg, struct http_request *request)
 	request->is_anonymous = true;
 	if (!metrics_respond(&s->source, request))
 		http_reply(request, 404, "text/plain; charset=utf-8",
-			   SPAN_LITERAL("this address serves only metrics and health checks\n"));
+			   SPAN_LITERAL("this address serves only /metrics and health checks\n"));
 }
 
 static int resolve(const char *address, struct address_list *list, struct err *err)
