@@ -311,7 +311,7 @@ ROUNDS ?= 3
 test-guest: test-programs
 	@GUEST_ROUNDS=$(ROUNDS) dev/run-bats tests/system/guest.bats
 
-# Stop members when paxosctl allows it, while disks hang or fill up: `make test-operator ROUNDS=1`.
+# Stop members when paxosctl allows it, while disks fail or roll back: `make test-operator ROUNDS=1`.
 .PHONY: test-operator
 test-operator: test-programs
 	@OPERATOR_ROUNDS=$(ROUNDS) dev/run-bats tests/system/operator.bats

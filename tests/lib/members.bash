@@ -136,6 +136,22 @@ reads()
 	[ "$(paxosctl get -t 1m -s "$1" "$2")" = "$3" ]
 }
 
+has_saved_again()
+{
+	paxosctl put -t 5s -s "$2" color red && ! cmp -s "$1/incarnations" before
+}
+
+# leave_evidence DIRECTORY URL: write until this member has announced a generation that is newer
+# than every existing copy of its directory. One save may be under way already, the next may precede
+# the write, and each is announced before another begins.
+leave_evidence()
+{
+	for _ in 1 2 3 4; do
+		cp "$1/incarnations" before
+		wait_until 120 has_saved_again "$@"
+	done
+}
+
 # Print the name and role of each member, one per line.
 roles()
 {

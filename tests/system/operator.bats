@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Runs clusters whose disks hang or fill up, in real time. `make test-operator` runs this file.
+# Runs clusters whose disks hang, fill up or are rolled back, in real time. `make test-operator`
+# runs this file.
 #
 # An operator stops every member that `paxosctl health --without` allows to be stopped. The test
 # knows which members are faulty, and requires that the operator never causes an outage and is never
@@ -12,12 +13,23 @@ load ../lib/cluster
 load ../lib/members
 
 # The time within which paxosd(1) promises to notice a fault, and a margin.
-DETECTION_SECONDS=$((4 + 1))
+DETECTION_MS=$((4000 + 1000))
+
+has_passed()
+{
+	((${EPOCHREALTIME/./} >= $1))
+}
+
+# let_pass MILLISECONDS: these tests check promises about real time, so they cannot wait for a fact.
+let_pass()
+{
+	wait_until 120 has_passed $((${EPOCHREALTIME/./} + $1 * 1000))
+}
 
 # --- Faults. To add one, list it here and define inject_FAULT NAME and repair_FAULT NAME.
 # A faulty member may keep running or exit. It is stopped before its repair, and started after it.
 
-FAULTS=(stall full_disk)
+FAULTS=(stall full_disk rollback)
 
 inject_stall()
 {
@@ -39,6 +51,41 @@ repair_full_disk()
 	rm "$1.disk/filler"
 }
 
+# Copy the member's directory, and outdate the copy. This needs a cluster without faults.
+prepare_rollback()
+{
+	end_member "$1"
+	cp -a "$1.disk/data" "$1.copy"
+	start_member "$1"
+	leave_evidence "$1.disk/data" "http://$net.$(host_of "$1"):2379"
+	wait_until 120 paxosctl health
+}
+
+# At least one peer is sound in every round, so the member must be refused.
+inject_rollback()
+{
+	stop_member "$1"
+	rm -r "$1.disk/data"
+	mv "$1.copy" "$1.disk/data"
+	start_member "$1"
+	ended "$1"
+	[ "$status" = 77 ] || fail "status $status" "$(cat "$1.log")"
+	grep -q 'rolled back to an old copy' "$1.log"
+}
+
+# Replace the member as docs/guide/replace-member.md describes. This needs a quorum.
+repair_rollback()
+{
+	local replacing
+
+	rm -rf "$1.disk/data" row
+	paxosctl member replace -t 2m "$1" "$1" "http://$net.$(host_of "$1"):2380" >row 3>&- 4>&- &
+	replacing=$!
+	wait_until 120 test -s row
+	start_member "$1" --cluster "$(list_of "${members[@]}")"
+	wait "$replacing"
+}
+
 # --- The cluster
 
 setup()
@@ -55,11 +102,16 @@ teardown()
 	destroy_cluster
 }
 
+host_of()
+{
+	tr a-e 1-5 <<<"$1"
+}
+
 # start_member NAME [OPTION...]: the member keeps its data in NAME.disk/data.
 start_member()
 {
 	LD_PRELOAD=$PWD/hung_disk.so HUNG_DISK=$PWD/$1.hung \
-		launch "$1" "$(tr a-e 1-5 <<<"$1")" --data "$1.disk/data" "${@:2}"
+		launch_as_is "$1" "$(host_of "$1")" --data "$1.disk/data" "${@:2}"
 }
 
 # create_cluster PROTOCOL NAME...: give each member a file system of its own, and set $members.
@@ -74,7 +126,7 @@ create_cluster()
 		mkdir -p "$name.disk"
 		mount -t tmpfs -o size=256m none "$name.disk" || skip 'nothing can be mounted here'
 		start_member "$name" --cluster "$(list_of "${members[@]}")" --protocol "$protocol" \
-			--quota 64M
+			--quota 64M --new
 		HOLDFAST_STORE+=${HOLDFAST_STORE:+,}http://$net.$((++host)):2379
 	done
 	wait_until 120 paxosctl health
@@ -137,23 +189,44 @@ consider()
 }
 
 # Write more than a member with a full disk has preallocated, and require that every write succeeds.
+# Such a member exits, which may leave the outcome of one write unknown.
 assert_available()
 {
+	local exits
+
+	exits=$(printf '%s\n' "${fault[@]}" | grep -c full_disk) || true
 	wait_until 20 paxosctl put -t 2s probe yes
 	for _ in {1..20}; do
-		paxosctl put -t 10s large <large >/dev/null
+		until paxosctl put -t 10s large <large >/dev/null; do
+			(($? == 120 && exits-- > 0))
+		done
 	done
 }
 
-# Give up to half of the members a fault, which may be more than the cluster tolerates.
-inject_faults()
+# Choose faults for up to a majority of the members, which is more than the cluster tolerates. Only
+# a minority is rolled back, because the others must be able to replace it.
+choose_faults()
 {
-	local count name
+	local count name kind spare=$((${#members[@]} / 2))
 
 	for ((count = RANDOM % (${#members[@]} / 2 + 1) + RANDOM % 2; count > 0; count--)); do
 		name=${members[RANDOM % ${#members[@]}]}
+		kind=${FAULTS[RANDOM % ${#FAULTS[@]}]}
 		[ -z "${fault[$name]:-}" ] || continue
-		fault[$name]=${FAULTS[RANDOM % ${#FAULTS[@]}]}
+		[ "$kind" != rollback ] || ((spare-- > 0)) || continue
+		fault[$name]=$kind
+	done
+}
+
+inject_faults()
+{
+	local name
+
+	choose_faults
+	for name in "${!fault[@]}"; do
+		[ "${fault[$name]}" != rollback ] || prepare_rollback "$name"
+	done
+	for name in "${!fault[@]}"; do
 		echo "$name: ${fault[$name]}"
 		"inject_${fault[$name]}" "$name"
 	done
@@ -161,14 +234,20 @@ inject_faults()
 
 repair_cluster()
 {
-	local name
+	local name lost=()
 
 	for name in "${members[@]}"; do
-		if [ -n "${fault[$name]:-}" ]; then
+		if [ "${fault[$name]:-}" = rollback ]; then
+			lost+=("$name")
+			continue
+		elif [ -n "${fault[$name]:-}" ]; then
 			! is_running "$name" || stop_member "$name"
 			"repair_${fault[$name]}" "$name"
 		fi
 		is_running "$name" || start_member "$name"
+	done
+	for name in "${lost[@]}"; do
+		repair_rollback "$name"
 	done
 	wait_until 120 paxosctl health
 }
@@ -179,7 +258,7 @@ play_round()
 	local -A fault=()
 
 	inject_faults
-	sleep "$DETECTION_SECONDS"
+	let_pass "$DETECTION_MS"
 	for i in "${!members[@]}"; do
 		name=${members[(first + i) % ${#members[@]}]}
 		! is_running "$name" || consider "$name"
@@ -226,14 +305,14 @@ jobs_survive()
 	paxosctl bench put --clients 8 --rate 200 --duration 1h --no-progress >/dev/null 2>&1 3>&- &
 	load=$!
 	for job in {1..8}; do
-		dlock --ttl 5s "job$job" -- \
-			sh -c "touch holds.$job; until [ -e finished ]; do sleep 0.1; done" 3>&- &
+		dlock --ttl 5s "job$job" -- bash -c "$(declare -f wait_until)
+			touch holds.$job; wait_until 600 test -e finished" 3>&- &
 		holders+=("$!")
 		wait_until 60 test -e "holds.$job"
-		sleep 0.2
+		let_pass 200
 	done
 	"$@" "$leading"
-	sleep $((DETECTION_SECONDS + 5)) # the stall is handled, and every lease is due again
+	let_pass $((DETECTION_MS + 5000)) # the stall is handled, and every lease is due again
 	touch finished
 	for job in "${holders[@]}"; do
 		assert_job_status "$job" 0

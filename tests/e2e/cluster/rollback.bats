@@ -19,21 +19,6 @@ put_at_c()
 	paxosctl put -t 5s -s "http://$net.3:2379" color red
 }
 
-has_saved_again()
-{
-	put_at_c && ! cmp -s c.paxosd/incarnations before
-}
-
-# Write until c has announced a generation that is newer than every existing copy. One save may be
-# under way already, the next may precede the write, and each is announced before another begins.
-leave_evidence()
-{
-	for _ in 1 2 3 4; do
-		cp c.paxosd/incarnations before
-		wait_until 120 has_saved_again
-	done
-}
-
 # Copy the directory of c at one instant, without stopping the member.
 copy_running()
 {
@@ -69,7 +54,7 @@ assert_refused()
 	end_member c
 	cp -r c.paxosd copy
 	launch c 3
-	leave_evidence
+	leave_evidence c.paxosd "http://$net.3:2379"
 	roll_back
 	launch c 3
 	assert_refused
@@ -83,7 +68,7 @@ assert_refused()
 	launch_three --protocol raft
 	wait_until 120 put_at_c
 	copy_running
-	leave_evidence
+	leave_evidence c.paxosd "http://$net.3:2379"
 	roll_back
 	end_member a
 	end_member b
