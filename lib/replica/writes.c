@@ -366,7 +366,7 @@ static void expire_unsubmitted(const struct replica_writes *writes, struct repli
 
 /*
  * Give up the writes whose results this member may not learn until its disk responds. A renewal is
- * urgent and safe to repeat on another member, so it does not wait for the disk to count as stalled.
+ * urgent and safe to repeat on another member, so it does not wait until a stall is declared.
  */
 static void expire_held_up(const struct replica_writes *writes, struct replica_batch *b)
 {

@@ -15,17 +15,26 @@ stop_member() {
 	wait "$pid" 2>/dev/null || true
 }
 
-# time_start NAME I: start member I, and note the time until it has the key "newest". The read is
-# serializable, because a learner of etcd serves no other.
-time_start() {
-	sync
-	start_s=$(date +%s.%N) last_s=$(($(date +%s) + 300))
-	start_member "$2"
-	until curl -s -m 60 -d '{"key":"bmV3ZXN0","serializable":true}' "$client/v3/kv/range" |
-		grep -q '"kvs"'; do
+wait_until() {
+	last_s=$(($(date +%s) + 300))
+	until "$@"; do
 		[ "$(date +%s)" -lt "$last_s" ] || return 1
 		sleep 0.05
 	done
+}
+
+# The read is serializable, because a learner of etcd serves no other.
+has_newest() {
+	curl -s -m 60 -d '{"key":"bmV3ZXN0","serializable":true}' "$client/v3/kv/range" |
+		grep -q '"kvs"'
+}
+
+# time_start NAME I: start member I, and note the time until it has the key "newest".
+time_start() {
+	sync
+	start_s=$(date +%s.%N)
+	start_member "$2"
+	wait_until has_newest || return 1
 	note_figure "$1" "$(calculate "$(date +%s.%N) - $start_s")"
 }
 
@@ -68,8 +77,8 @@ joined_memory_row() {
 		END {
 			printf "%s\tits peers\tMiB\t0.91\t%s\t%s\t%.2f\t0\n", title, joined, peer,
 				peer / joined >>table
-			printf "%sok - %s: %g MiB, its peers %g\n", (joined > 1.1 * peer ? missed : ""),
-				title, joined, peer
+			printf "%sok - %s: %g MiB, its peers %g\n",
+				(joined > 1.1 * peer ? missed : ""), title, joined, peer
 		}' "$figures"
 }
 

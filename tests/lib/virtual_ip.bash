@@ -38,8 +38,8 @@ start_store()
 	for name in a b c; do
 		exec_on "$name" paxosd -n "$name" -d "$name.data" --key-file key --insecure \
 			-l "${host_address[$name]}:2379" \
-			--listen-peer "${host_address[$name]}:2380" \
-			--new -c a=10.0.0.1:2380,b=10.0.0.2:2380,c=10.0.0.3:2380 2>"$name.paxosd" 3>&- &
+			--listen-peer "${host_address[$name]}:2380" --new \
+			-c a=10.0.0.1:2380,b=10.0.0.2:2380,c=10.0.0.3:2380 2>"$name.paxosd" 3>&- &
 	done
 	wait_until 60 on client paxosctl put ready yes
 }

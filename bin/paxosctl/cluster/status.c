@@ -165,9 +165,9 @@ static void read_problem(void *arg, const struct server_response *responses)
 
 /*
  * Probe a server with a linearizable request, which needs a leader and a quorum, and completes only
- * when the server has caught up. Then ask for its status. The member list needs no permission, so it
- * causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is also
- * asked for a key.
+ * when the server has caught up. Then ask for its status. The member list needs no permission, so
+ * it causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is
+ * also asked for a key.
  */
 static void probe(struct store_options options, const char *url, struct server_health *h)
 {
@@ -232,7 +232,7 @@ static bool is_member_healthy(const struct status_output *t, uint64_t id)
 	return false;
 }
 
-/* Return EXIT_YES if the healthy voters other than the named member are a majority of all voters. */
+/* Return EXIT_YES if the healthy voters other than the named member are a majority of voters. */
 static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
 				    const char *name)
 {

@@ -500,7 +500,8 @@ ask_as()
 	paxosctl restore --cluster "$(list_of a)" saved new
 	launch a 1 -d new/a
 	paxosctl member add -t 1m b "$net.2:2380"
-	LD_PRELOAD=$PWD/slow_disk.so SLOW_DISK=b.log SLOW_DISK_UNTIL='catching up' launch_joining b 2
+	LD_PRELOAD=$PWD/slow_disk.so SLOW_DISK=b.log SLOW_DISK_UNTIL='catching up' \
+		launch_joining b 2
 	wait_until 120 grep -q 'caught up' b.log
 	grep -q 'catching up from a snapshot received_bytes=[0-9]* total_bytes=[1-9]' b.log
 }

@@ -4,14 +4,16 @@
  */
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 static void wait_for_disk(void)
 {
+	const struct timespec pause = { .tv_nsec = 10000000 };
 	const char *path = getenv("HUNG_DISK");
 
 	while (path != NULL && access(path, F_OK) == 0)
-		usleep(10000);
+		(void)nanosleep(&pause, NULL);
 }
 
 int fdatasync(int fd)

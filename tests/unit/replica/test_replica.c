@@ -8,6 +8,7 @@
 
 #include "unit/unit.h"
 
+#include "unit/fake_clock.h"
 #include "unit/replicas.h"
 
 /* Counts of the submitted reads and writes, and of their results. */
