@@ -197,7 +197,7 @@ assert_available()
 	exits=$(printf '%s\n' "${fault[@]}" | grep -c full_disk) || true
 	wait_until 20 paxosctl put -t 2s probe yes
 	for _ in {1..20}; do
-		until paxosctl put -t 10s large <large >/dev/null; do
+		until paxosctl put -t 10s bulk <large >/dev/null; do
 			(($? == 120 && exits-- > 0))
 		done
 	done
