@@ -3,7 +3,7 @@
 # again when most requests fail, but not when the renewal of its lease does.
 #
 #	make test-patroni
-# shellcheck disable=SC2154 # set by the helpers
+# shellcheck disable=SC2153,SC2154 # set by the helpers
 
 bats_require_minimum_version 1.5.0
 load ../lib/common
