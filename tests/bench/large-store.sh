@@ -42,11 +42,13 @@ time_start() {
 measure_join() {
 	client4=http://127.0.0.1:$("$free_port") peer4=http://127.0.0.1:$("$free_port")
 	paxosctl member add -s "$leader_url" -t 1m n4 "$peer4" >"$store_dir/added" || return 1
-	founders=$etcd_members
+	founders=$etcd_members paxosd_founders=$paxosd_members
+	# The ports are random, so the list must name a client address.
+	paxosd_members=n1=${peer1#*://}/${client1#*://}
 	etcd_members=$founders,n4=$peer4 paxosd_new=''
 	[ "$store" != etcd ] || store_options='--initial-cluster-state existing'
 	time_start join 4 || return 1
-	etcd_members=$founders paxosd_new=--new store_options=''
+	etcd_members=$founders paxosd_members=$paxosd_founders paxosd_new=--new store_options=''
 	note_figure joined "$(member_mib "$pid4")"
 	paxosctl member remove -s "$leader_url" -t 1m n4 >/dev/null || return 1
 	stop_member 4
