@@ -687,6 +687,9 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 				     .replica = m->replica,
 				     .metrics = &m->metrics_source,
 				     .needs_passwords = settings_needs_passwords(m->settings),
+				     .txn_ops_max = (uint32_t)m->settings->config->txn_ops_max,
+				     .request_bytes_max =
+					     (uint32_t)m->settings->config->request_bytes_max,
 				     .connections_max = http_default_connections_max(),
 				     .audit = m->audit };
 	char text[ADDRESS_LIST_MAX * ADDRESS_TEXT_BYTES];
@@ -699,6 +702,7 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 		&(struct http_server_config){ .loop = m->loop,
 					      .handler = api_serve,
 					      .on_too_large = node_api_too_large,
+					      .body_bytes_max = api_body_bytes_max(m->api),
 					      .arg = m->api,
 					      .origins = &m->origins,
 					      .on_warning = hints_accept_failed,

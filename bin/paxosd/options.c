@@ -5,6 +5,8 @@
 
 #include <stddef.h>
 
+#include "base/limit.h"
+#include "core/kv/limit.h"
 #include "replica/replica.h"
 #include "run.h"
 #include "settings.h"
@@ -53,6 +55,13 @@ const struct opt run_options[] = {
 	{ .name = "allow-origin", .argument = "ORIGIN", .validate = settings_check_origin,
 	  .help = "allow browsers from this origin, such as http://localhost:3000",
 	  TEXTS(allow_origin), RELOADABLE },
+	{ .name = "max-txn-ops", .argument = "N",
+	  .help = "maximum operations in a transaction, up to 4096 (default: 128)",
+	  NUMBER(txn_ops_max, LIMIT_KV_TXN_OPS, LIMIT_KV_TXN_OPS_CEILING) },
+	{ .name = "max-request-bytes", .kind = OPT_SIZE, .argument = "SIZE",
+	  .help = "maximum size of a request, up to 4M (default: 1536K)",
+	  .min = LIMIT_REQUEST_BYTES, .max = LIMIT_REQUEST_BYTES_CEILING,
+	  .offset = offsetof(struct run_config, request_bytes_max) },
 	TLS_OPTIONS(offsetof(struct run_config, tls)),
 	TLS_CLIENT_AUTH_OPTION(offsetof(struct run_config, tls_client_auth)),
 	{ .name = "allow-plaintext", .help = "also serve clients without TLS, for a migration",

@@ -20,13 +20,14 @@
 #include "api/watch.h"
 #include "base/limit.h"
 #include "base/mem.h"
+#include "core/kv/limit.h"
 #include "net/http/http_server.h"
 #include "net/limit.h"
 
 #include "base/banned.h"
 
 enum {
-	MESSAGE_BYTES_MAX = LIMIT_REQUEST_BYTES + (512 << 10) /* etcd's gRPC limit */
+	GRPC_OVERHEAD_BYTES = 512 << 10 /* by which etcd's gRPC limit exceeds its request limit */
 };
 
 /* The most frequent routes come first, because the search is linear. */
@@ -173,9 +174,19 @@ static void fail_large(struct api_call *call, size_t size)
 {
 	char text[100];
 
-	(void)snprintf(text, sizeof(text), "grpc: received message larger than max (%zu vs. %d)",
-		       size, MESSAGE_BYTES_MAX);
+	(void)snprintf(text, sizeof(text), "grpc: received message larger than max (%zu vs. %u)",
+		       size, api_message_bytes_max(call->api));
 	api_fail(call, API_RESOURCE_EXHAUSTED, text);
+}
+
+uint32_t api_message_bytes_max(const struct api *api)
+{
+	return api->config.request_bytes_max + GRPC_OVERHEAD_BYTES;
+}
+
+uint32_t api_body_bytes_max(const struct api *api)
+{
+	return 2 * api->config.request_bytes_max; /* base64, with room to spare */
 }
 
 void node_api_too_large(void *arg, struct http_request *request)
@@ -183,7 +194,7 @@ void node_api_too_large(void *arg, struct http_request *request)
 	struct api *api = arg;
 
 	fail_large(api_start(api, api_json_request(request, &api->body), NULL),
-		   LIMIT_HTTP_BODY_BYTES);
+		   api_body_bytes_max(api));
 }
 
 /* The client may have withheld its message until it lost its rights, so admit it again. */
@@ -213,11 +224,11 @@ static void serve_message(struct api_call *call)
 	}
 	if (error == -ENODATA)
 		message = message_empty(route->type, &api->arena);
-	if (error == 0 && call->request->message_bytes > LIMIT_REQUEST_BYTES)
+	if (error == 0 && call->request->message_bytes > api->config.request_bytes_max)
 		size = protobuf_c_message_get_packed_size(message);
-	if (size > MESSAGE_BYTES_MAX)
+	if (size > api_message_bytes_max(api))
 		fail_large(call, size);
-	else if (error == -EMSGSIZE || size > LIMIT_REQUEST_BYTES)
+	else if (error == -EMSGSIZE || size > api->config.request_bytes_max)
 		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
 	else if (error == -EBADMSG)
 		api_fail(call, call->request->transport->malformed_code, err.text);
@@ -329,6 +340,10 @@ struct api *api_new(const struct api_config *config)
 	struct api *api = mem_zalloc(1, sizeof(*api));
 
 	api->config = *config;
+	if (config->txn_ops_max == 0)
+		api->config.txn_ops_max = LIMIT_KV_TXN_OPS;
+	if (config->request_bytes_max == 0)
+		api->config.request_bytes_max = LIMIT_REQUEST_BYTES;
 	api->loop = config->loop;
 	api->replica = config->replica;
 	buf_init(&api->body, LIMIT_HTTP_REPLY_BYTES);

@@ -36,6 +36,8 @@ struct api_config {
 	bool needs_passwords;
 	uint64_t timeout_ms; /* default and maximum request timeout; 0: 7 s, as in etcd */
 	uint64_t watch_progress_ms; /* interval of progress notifications; 0: 10 minutes */
+	uint32_t txn_ops_max; /* operations in a list of a transaction; 0: LIMIT_KV_TXN_OPS */
+	uint32_t request_bytes_max; /* of a request in protobuf; 0: LIMIT_REQUEST_BYTES */
 	uint32_t connections_max; /* of the HTTP server; 0: LIMIT_HTTP_CONNECTIONS */
 	/* Receives authentication failures, refusals and administrative actions; may be NULL. */
 	struct audit *audit;
@@ -47,6 +49,10 @@ struct api_config {
  * loop; register the hooks that send to other members first.
  */
 struct api *api_new(const struct api_config *config);
+
+/* Return the size limits of a gRPC message and of a JSON body, for their servers. */
+uint32_t api_message_bytes_max(const struct api *api);
+uint32_t api_body_bytes_max(const struct api *api);
 
 /* Change api_config.needs_passwords for future requests. */
 void api_set_needs_passwords(struct api *api, bool needs_passwords);

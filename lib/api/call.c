@@ -291,9 +291,10 @@ struct kv_entry *api_entry(struct api_call *call, enum kv_entry_type type)
 void api_write(struct api_call *call, replica_done_fn *done, void *arg)
 {
 	struct kv_entry *entry = &call->api->entry;
-	bool has_program = entry->type == KV_ENTRY_WRITE;
-	enum kv_error error = has_program ? kv_program_check(&entry->program) : KV_OK;
+	enum kv_error error = KV_OK;
 
+	if (entry->type == KV_ENTRY_WRITE)
+		error = kv_program_check_within(&entry->program, call->api->config.txn_ops_max);
 	if (error == KV_OK) {
 		error = api_check_entry(call, entry);
 		if (error != KV_OK && api_retry_denied(call, error))

@@ -15,6 +15,7 @@ enum {
 	LIMIT_NAME_BYTES = 255, /* the name of a lock, a user or a ring node */
 	LIMIT_JSON_DEPTH = 32, /* nesting depth of arrays and objects */
 	LIMIT_REQUEST_BYTES = 3 << 19, /* default maximum for a request to the store's API */
+	LIMIT_REQUEST_BYTES_CEILING = 4 << 20, /* how far paxosd can raise that maximum */
 	LIMIT_REPLY_BYTES = 1 << 29, /* a server response that is read into memory */
 	LIMIT_URL_BYTES = 1024 /* the URL of a server */
 };

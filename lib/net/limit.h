@@ -14,7 +14,7 @@ enum {
 	LIMIT_HTTP_ANSWERS_BYTES = 512 << 20, /* all unsent responses together */
 	LIMIT_HTTP_CONNECTIONS = 16384, /* upper bound of the default connection limit */
 	LIMIT_FRAME_BYTES = 8 << 20, /* the payload of a frame between members */
-	LIMIT_PEER_QUEUE_BYTES = 64 << 20 /* unsent frames for one member */
+	LIMIT_PEER_QUEUE_BYTES = 128 << 20 /* unsent frames for one member */
 };
 
 #endif

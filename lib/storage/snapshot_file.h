@@ -25,7 +25,7 @@
 #include "base/span.h"
 
 enum {
-	SNAPSHOT_PIECE_BYTES = 4 << 20 /* maximum size of a piece */
+	SNAPSHOT_PIECE_BYTES = 7 << 20 /* maximum size of a piece */
 };
 
 struct snapshot_writer {

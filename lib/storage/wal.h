@@ -34,7 +34,7 @@
 struct wal;
 
 enum {
-	LIMIT_WAL_BODY_BYTES = 4 << 20, /* maximum size of a record body */
+	LIMIT_WAL_BODY_BYTES = 6 << 20, /* maximum size of a record body */
 	LIMIT_WAL_SEGMENT_BYTES = 64 << 20 /* maximum size of a segment file */
 };
 

@@ -209,11 +209,13 @@ struct api_grpc *api_grpc_new(struct api *api, struct http_server *http)
 
 	grpc->api = api;
 	grpc->transport = api_grpc_transport_new(api->loop);
-	grpc->server = grpc_server_new(&(struct grpc_server_config){ .loop = api->loop,
-								     .http = http,
-								     .handler = on_call,
-								     .on_disconnect = on_disconnect,
-								     .arg = grpc });
+	grpc->server = grpc_server_new(
+		&(struct grpc_server_config){ .loop = api->loop,
+					      .http = http,
+					      .handler = on_call,
+					      .on_disconnect = on_disconnect,
+					      .message_bytes_max = api_message_bytes_max(api),
+					      .arg = grpc });
 	return grpc;
 }
 

@@ -279,7 +279,7 @@ static void get_program(struct wire *w, struct kv_program *p)
 			left += op.txn.success_count + op.txn.failure_count;
 			break;
 		}
-		if (p->op_count == LIMIT_KV_TXN_OPS_ALL)
+		if (p->op_count == LIMIT_KV_TXN_OPS_ALL_CEILING)
 			wire_fail(w);
 		else
 			kv_program_add_op(p, op);

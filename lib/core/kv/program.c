@@ -66,7 +66,7 @@ enum kv_error kv_program_link(struct kv_program *p)
 	struct txn_frame frames[LIMIT_KV_TXN_DEPTH];
 	size_t depth = 0, compares = 0;
 
-	if (p->op_count > LIMIT_KV_TXN_OPS_ALL)
+	if (p->op_count > LIMIT_KV_TXN_OPS_ALL_CEILING)
 		return KV_ERR_TOO_MANY_OPS;
 	for (size_t i = 0; i < p->op_count; i++) {
 		struct kv_op *op = &p->ops[i];

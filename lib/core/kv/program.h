@@ -141,15 +141,20 @@ void kv_program_add_compare(struct kv_program *p, struct kv_compare compare);
 /*
  * Assign each operation to its enclosing transaction. Return KV_OK, KV_ERR_MALFORMED if the counts
  * do not match the arrays, or KV_ERR_TOO_MANY_OPS beyond LIMIT_KV_TXN_DEPTH or
- * LIMIT_KV_TXN_OPS_ALL. The program must not be run after an error.
+ * LIMIT_KV_TXN_OPS_ALL_CEILING. The program must not be run after an error.
  */
 enum kv_error kv_program_link(struct kv_program *p);
 
 /*
  * Link the program and perform the API's static checks, in etcd's order: empty keys, too many
  * operations, a value or lease that must not be given, and a key that is put twice or both put and
- * deleted. Hosts call this before they propose, and the store calls it again.
+ * deleted. A list may have ops_max operations, and all lists together twice as many, or
+ * LIMIT_KV_TXN_OPS_ALL if that is more. Hosts call this with their own limit before they propose,
+ * and the store calls it again with LIMIT_KV_TXN_OPS_CEILING.
  */
+enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max);
+
+/* Like kv_program_check_within, with the default limit, LIMIT_KV_TXN_OPS. */
 enum kv_error kv_program_check(struct kv_program *p);
 
 /*

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/mem.h"
 #include "core/kv/limit.h"
 #include "core/kv/program.h"
 
@@ -109,13 +110,14 @@ static int compare_put_keys(const void *a, const void *b)
 	return x->op < y->op ? -1 : x->op > y->op;
 }
 
+/* The puts of a key are in preorder, so if any two can both run, two neighbors can. */
 static bool has_duplicate_put(const struct kv_program *p, const struct put_key *put_key,
 			      size_t count)
 {
-	for (size_t i = 0; i < count; i++)
-		for (size_t j = i + 1; j < count && span_equal(put_key[i].key, put_key[j].key); j++)
-			if (!are_exclusive(p, put_key[i].op, put_key[j].op))
-				return true;
+	for (size_t i = 1; i < count; i++)
+		if (span_equal(put_key[i - 1].key, put_key[i].key) &&
+		    !are_exclusive(p, put_key[i - 1].op, put_key[i].op))
+			return true;
 	return false;
 }
 
@@ -149,37 +151,44 @@ static bool overlaps_put(const struct kv_program *p, uint32_t op, const struct p
 
 static enum kv_error check_duplicates(const struct kv_program *p)
 {
-	struct put_key put_key[LIMIT_KV_TXN_OPS_ALL];
+	struct put_key *put_key = mem_zalloc(p->op_count, sizeof(*put_key));
 	size_t count = 0;
+	bool is_duplicate;
 
 	for (uint32_t i = 0; i < p->op_count; i++)
 		if (p->ops[i].type == KV_OP_PUT)
 			put_key[count++] = (struct put_key){ .key = p->ops[i].put.key, .op = i };
-	if (count == 0)
-		return KV_OK;
 	qsort(put_key, count, sizeof(put_key[0]), compare_put_keys);
-	if (has_duplicate_put(p, put_key, count))
-		return KV_ERR_DUPLICATE_KEY;
-	for (uint32_t i = 0; i < p->op_count; i++)
-		if (p->ops[i].type == KV_OP_DELETE && overlaps_put(p, i, put_key, count))
-			return KV_ERR_DUPLICATE_KEY;
-	return KV_OK;
+	is_duplicate = has_duplicate_put(p, put_key, count);
+	for (uint32_t i = 0; !is_duplicate && i < p->op_count; i++)
+		is_duplicate = p->ops[i].type == KV_OP_DELETE && overlaps_put(p, i, put_key, count);
+	mem_free(put_key);
+	return is_duplicate ? KV_ERR_DUPLICATE_KEY : KV_OK;
 }
 
-enum kv_error kv_program_check(struct kv_program *p)
+enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max)
 {
-	uint32_t budgets[LIMIT_KV_TXN_OPS_ALL]; /* operations allowed in nested transactions */
-	enum kv_error error = kv_program_link(p);
+	uint16_t budgets[LIMIT_KV_TXN_OPS_ALL_CEILING]; /* operations allowed in nested lists */
+	enum kv_error error;
 
+	assert(ops_max <= LIMIT_KV_TXN_OPS_CEILING);
+	if (p->op_count > LIMIT_KV_TXN_OPS_ALL && p->op_count > 1 + 2 * ops_max)
+		return KV_ERR_TOO_MANY_OPS;
+	error = kv_program_link(p);
 	for (uint32_t i = 0; error == KV_OK && i < p->op_count; i++) {
 		const struct kv_op *op = &p->ops[i];
-		uint32_t budget = i == 0 ? LIMIT_KV_TXN_OPS : budgets[op->parent];
+		uint32_t budget = i == 0 ? ops_max : budgets[op->parent];
 
 		error = check_op(p, op, budget);
 		if (error == KV_OK && op->type == KV_OP_TXN)
-			budgets[i] = budget - longest_list(&op->txn);
+			budgets[i] = (uint16_t)(budget - longest_list(&op->txn));
 	}
 	if (error == KV_OK && p->op_count > 1)
 		error = check_duplicates(p);
 	return error;
+}
+
+enum kv_error kv_program_check(struct kv_program *p)
+{
+	return kv_program_check_within(p, LIMIT_KV_TXN_OPS);
 }

@@ -144,7 +144,7 @@ int kv_reply_decode(struct kv_reply *reply, struct span bytes)
 	reply->lease = wire_u64(&w);
 	reply->ttl_s = wire_u64(&w);
 	results = wire_u32(&w);
-	if (results > LIMIT_KV_TXN_OPS_ALL)
+	if (results > LIMIT_KV_TXN_OPS_ALL_CEILING)
 		return -EBADMSG;
 	for (uint32_t i = 0; i < results && wire_error(&w) == 0; i++)
 		get_result(&w, reply);

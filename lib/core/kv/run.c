@@ -25,8 +25,8 @@
 
 /* The results of pass 1, indexed by operation. */
 struct taken {
-	bool is_taken[LIMIT_KV_TXN_OPS_ALL];
-	bool succeeded[LIMIT_KV_TXN_OPS_ALL];
+	bool is_taken[LIMIT_KV_TXN_OPS_ALL_CEILING];
+	bool succeeded[LIMIT_KV_TXN_OPS_ALL_CEILING];
 	struct kv_work work;
 };
 
@@ -239,7 +239,7 @@ static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *t
 
 enum kv_error kv_run(struct kv *kv, struct kv_program *program, struct kv_reply *reply)
 {
-	enum kv_error error = kv_program_check(program);
+	enum kv_error error = kv_program_check_within(program, LIMIT_KV_TXN_OPS_CEILING);
 	struct taken taken;
 
 	if (error != KV_OK)

@@ -89,7 +89,7 @@ int kv_restore_end(struct kv_restore *r, struct kv **out, struct err *err)
 void kv_restore_free(struct kv_restore *r); /* r may be NULL */
 
 enum {
-	KV_SNAPSHOT_ROOM_BYTES = (2 << 20) + (1 << 18)
+	KV_SNAPSHOT_ROOM_BYTES = (5 << 20) + (1 << 18)
 };
 
 #endif

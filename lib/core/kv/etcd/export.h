@@ -19,7 +19,7 @@
 #include "core/kv/kv.h"
 
 enum {
-	KV_ETCD_EXPORT_ROOM_BYTES = 5 << 20
+	KV_ETCD_EXPORT_ROOM_BYTES = 11 << 20
 };
 
 struct kv_etcd_export;

@@ -152,6 +152,23 @@ static void test_kv_program__a_transaction_has_at_most_1024_operations_in_all(vo
 	}
 }
 
+static void test_kv_program__a_raised_limit_allows_two_full_lists(void **state)
+{
+	(void)state;
+	for (uint32_t count = 4095; count <= 4097; count++) {
+		struct kv_program p = { 0 };
+
+		kv_program_add_op(&p, txn(0, count, count));
+		for (uint32_t i = 0; i < 2 * count; i++)
+			kv_program_add_op(&p, range("a"));
+		assert_int_equal(kv_program_check(&p), KV_ERR_TOO_MANY_OPS);
+		for (uint32_t max = 4095; max <= 4096; max++)
+			assert_int_equal(kv_program_check_within(&p, max),
+					 count <= max ? KV_OK : KV_ERR_TOO_MANY_OPS);
+		kv_program_release(&p);
+	}
+}
+
 static void test_kv_program__transactions_nest_16_deep(void **state)
 {
 	(void)state;
