@@ -137,33 +137,42 @@ static size_t lower_bound(const struct put_key *put_key, size_t count, struct sp
 	return low;
 }
 
-static bool overlaps_put(const struct kv_program *p, uint32_t op, const struct put_key *put_key,
-			 size_t count)
+/* Check that no delete covers a put that can run with it. The number of pairs is limited. */
+static enum kv_error check_deletes(const struct kv_program *p, const struct put_key *put_key,
+				   size_t count)
 {
-	const struct kv_keys *keys = &p->ops[op].del.keys;
+	size_t pairs = 0;
 
-	for (size_t i = lower_bound(put_key, count, keys->key);
-	     i < count && kv_keys_end_after(keys, put_key[i].key); i++)
-		if (!are_exclusive(p, op, put_key[i].op))
-			return true;
-	return false;
+	for (uint32_t op = 0; op < p->op_count; op++) {
+		const struct kv_keys *keys = &p->ops[op].del.keys;
+
+		if (p->ops[op].type != KV_OP_DELETE)
+			continue;
+		for (size_t i = lower_bound(put_key, count, keys->key);
+		     i < count && kv_keys_end_after(keys, put_key[i].key); i++) {
+			if (!are_exclusive(p, op, put_key[i].op))
+				return KV_ERR_DUPLICATE_KEY;
+			if (++pairs > LIMIT_KV_TXN_OPS_ALL * LIMIT_KV_TXN_OPS_ALL)
+				return KV_ERR_WORK_LIMIT;
+		}
+	}
+	return KV_OK;
 }
 
 static enum kv_error check_duplicates(const struct kv_program *p)
 {
 	struct put_key *put_key = mem_zalloc(p->op_count, sizeof(*put_key));
 	size_t count = 0;
-	bool is_duplicate;
+	enum kv_error error;
 
 	for (uint32_t i = 0; i < p->op_count; i++)
 		if (p->ops[i].type == KV_OP_PUT)
 			put_key[count++] = (struct put_key){ .key = p->ops[i].put.key, .op = i };
 	qsort(put_key, count, sizeof(put_key[0]), compare_put_keys);
-	is_duplicate = has_duplicate_put(p, put_key, count);
-	for (uint32_t i = 0; !is_duplicate && i < p->op_count; i++)
-		is_duplicate = p->ops[i].type == KV_OP_DELETE && overlaps_put(p, i, put_key, count);
+	error = has_duplicate_put(p, put_key, count) ? KV_ERR_DUPLICATE_KEY
+						     : check_deletes(p, put_key, count);
 	mem_free(put_key);
-	return is_duplicate ? KV_ERR_DUPLICATE_KEY : KV_OK;
+	return error;
 }
 
 enum kv_error kv_program_check_within(struct kv_program *p, uint32_t ops_max)

@@ -151,7 +151,7 @@ static int add_version(struct import *im, struct kv_record *fields, struct span 
 	if (key.len > LIMIT_KV_KEY_BYTES)
 		return refuse_version(im, key, revision, "is longer than 64 KiB");
 	if (value.len > LIMIT_KV_ENTRY_BYTES)
-		return refuse_version(im, key, revision, "has a value of more than 2 MiB");
+		return refuse_version(im, key, revision, "has a value of more than 5 MiB");
 	fields->node = tree_add(&kv->keys, key);
 	before = kv_history_newest(fields->node);
 	if (before != NULL && before->mod_revision == revision)

@@ -134,7 +134,7 @@ static void test_kv_etcd__what_a_store_cannot_hold_is_refused(void **state)
 		{ { { "auth", BYTES("authEnabled"), BYTES("\1") } }, "cannot enable" },
 	};
 	struct item large[] = { { "key", BYTES(REVISION("\2", "\0")), BYTES("") }, { NULL } };
-	struct buf message = BUF_INIT(1 << 22);
+	struct buf message = BUF_INIT(2 * LIMIT_KV_ENTRY_BYTES);
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
@@ -143,7 +143,7 @@ static void test_kv_etcd__what_a_store_cannot_hold_is_refused(void **state)
 	flat_message_start_bytes(&message, 5, LIMIT_KV_ENTRY_BYTES + 1);
 	buf_addf(&message, "%*s", LIMIT_KV_ENTRY_BYTES + 1, "");
 	large[0].value = buf_span(&message);
-	assert_refused(large, "more than 2 MiB");
+	assert_refused(large, "more than 5 MiB");
 	buf_release(&message);
 }
 

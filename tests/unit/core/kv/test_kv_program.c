@@ -169,6 +169,26 @@ static void test_kv_program__a_raised_limit_allows_two_full_lists(void **state)
 	}
 }
 
+static void test_kv_program__comparing_deletes_with_puts_takes_limited_work(void **state)
+{
+	static char keys[LIMIT_KV_TXN_OPS_CEILING][8];
+	struct kv_op delete_all = { .type = KV_OP_DELETE,
+				    .del.keys = { SPAN_LITERAL("a"), SPAN_LITERAL("z") } };
+	struct kv_program p = { 0 };
+
+	(void)state;
+	kv_program_add_op(&p, txn(0, LIMIT_KV_TXN_OPS_CEILING, LIMIT_KV_TXN_OPS_CEILING));
+	for (int i = 0; i < LIMIT_KV_TXN_OPS_CEILING; i++) {
+		(void)snprintf(keys[i], sizeof(keys[i]), "k%d", i);
+		kv_program_add_op(
+			&p, (struct kv_op){ .type = KV_OP_PUT, .put.key = span_str(keys[i]) });
+	}
+	for (int i = 0; i < LIMIT_KV_TXN_OPS_CEILING; i++)
+		kv_program_add_op(&p, delete_all);
+	assert_int_equal(kv_program_check_within(&p, LIMIT_KV_TXN_OPS_CEILING), KV_ERR_WORK_LIMIT);
+	kv_program_release(&p);
+}
+
 static void test_kv_program__transactions_nest_16_deep(void **state)
 {
 	(void)state;
