@@ -3,7 +3,9 @@
  * to them, and applies committed entries. This is the only file that uses all of them.
  *
  * The turn runs before the event loop sleeps. It applies committed entries and completes their
- * requests, proposes new requests, and writes all new log records together.
+ * requests, proposes new requests, and writes all new log records together. Applying has a time
+ * slice and may pause between any two requests, so that heartbeats and local reads continue however
+ * much work has been committed.
  */
 #include "replica/replica.h"
 
@@ -50,6 +52,8 @@ enum {
 	KEEP_SHARE = 8, /* by default, history may use 1/8 of the quota */
 	YIELD_MS = 30 * 60 * 1000, /* Kubernetes skips up to 15 minutes when it restarts */
 	MESSAGE_BYTES = 1 << 20,
+	APPLY_US = 10000, /* the time slice of a turn */
+	BACKLOG_BYTES = 256 << 20,
 };
 
 #define QUOTA_BYTES ((uint64_t)2 << 30)
@@ -61,6 +65,13 @@ static_assert(INFLIGHT_MAX * (uint64_t)(REPLICA_BATCH_BYTES + LIMIT_KV_ENTRY_BYT
 struct replica_hook {
 	loop_fn *call;
 	void *arg;
+};
+
+/* The batch that is being applied, while cluster_state.is_in_batch is true. */
+struct current_batch {
+	const struct core_blob *blob; /* a reference, because the log may evict the entry */
+	uint64_t own_number; /* 0: another member has proposed it */
+	uint32_t position; /* of the next request */
 };
 
 /* The modules are listed bottom up: each one calls only those before it. */
@@ -83,6 +94,8 @@ struct replica {
 	uint64_t damaged; /* log records whose bodies were found lost at startup */
 	uint64_t leader_changes;
 	uint64_t counted_epoch; /* of the last leader that leader_changes includes */
+	uint64_t apply_until_us; /* the end of this turn's time slice */
+	struct current_batch batch;
 	struct kv_reply reply; /* of the request that is being applied */
 	struct replica_hook on_applied[REPLICA_HOOKS_MAX], on_replaced[REPLICA_HOOKS_MAX];
 };
@@ -139,20 +152,55 @@ static bool apply_next(struct replica *r, const struct replica_batch *own, uint3
 	return cluster_state_next(&r->node.state, &r->reply);
 }
 
-static void apply_batch(struct replica *r, const struct cluster_batch *batch)
+/* Unapplied entries stay in memory, so a member that has too many stops receiving instead. */
+static bool has_time_to_apply(const struct replica *r)
 {
-	struct replica_batch *own = NULL;
+	return clock_now_us() < r->apply_until_us || r->log.body_bytes > BACKLOG_BYTES;
+}
 
-	replica_hash_check_compare(&r->hash_check, batch->check_index, batch->check_hash);
-	if (batch->origin == r->node.config.boot)
-		own = replica_writes_remove_batch(&r->writes, batch->number);
-	for (uint32_t i = 0; apply_next(r, own, i); i++) {
+static void forget_batch(struct replica *r)
+{
+	blob_unref(r->batch.blob);
+	r->batch = (struct current_batch){ .blob = NULL };
+}
+
+/* Continue to apply the current batch. Return false if the time slice ends first. */
+static bool apply_batch(struct replica *r)
+{
+	struct replica_batch *own = replica_writes_find_batch(&r->writes, r->batch.own_number);
+
+	while (apply_next(r, own, r->batch.position)) {
+		uint32_t position = r->batch.position++;
+
 		if (r->reply.lease != 0 && r->reply.error == KV_OK)
 			replica_housekeeping_on_lease_changed(&r->housekeeping, r->reply.lease);
-		if (own != NULL && i < own->waiters.count)
-			replica_waiters_complete(&own->waiters, i, REPLICA_DONE, &r->reply);
+		if (own != NULL && position < own->waiters.count)
+			replica_waiters_complete(&own->waiters, position, REPLICA_DONE, &r->reply);
+		if (!has_time_to_apply(r))
+			return false;
 	}
-	replica_writes_finish_batch(&r->writes, own);
+	if (own != NULL)
+		replica_writes_finish_batch(&r->writes, own);
+	forget_batch(r);
+	return true;
+}
+
+/* Start to apply the next entry. Return false if it cannot be read. */
+static bool begin_entry(struct replica *r)
+{
+	const struct core_entry *entry = replica_log_entry(&r->log, r->node.state.applied + 1);
+	struct cluster_batch batch;
+
+	if (entry == NULL)
+		return false;
+	if (cluster_state_begin(&r->node.state, entry, &batch)) {
+		r->batch.blob = blob_ref(entry->blob);
+		r->batch.own_number = batch.origin == r->node.config.boot ? batch.number : 0;
+		replica_hash_check_compare(&r->hash_check, batch.check_index, batch.check_hash);
+	} else if (entry->kind == CORE_CONFIG) {
+		replica_membership_reload(&r->membership);
+	}
+	return true;
 }
 
 static void apply_committed(struct replica *r)
@@ -160,29 +208,24 @@ static void apply_committed(struct replica *r)
 	struct cluster_state *s = &r->node.state;
 	uint64_t before = s->applied;
 
-	while (s->applied < r->driver.commit && !r->node.has_failed) {
-		const struct core_entry *entry = replica_log_entry(&r->log, s->applied + 1);
-		const struct core_blob *blob;
-		struct cluster_batch batch;
+	while (s->applied < r->driver.commit && !r->node.has_failed && has_time_to_apply(r)) {
+		bool is_resumed = s->is_in_batch;
 
-		if (entry == NULL)
-			return;
-		blob = blob_ref(entry->blob); /* callbacks may evict the entry from the cache */
-		if (cluster_state_begin(s, entry, &batch))
-			apply_batch(r, &batch);
-		else if (entry->kind == CORE_CONFIG)
-			replica_membership_reload(&r->membership);
-		blob_unref(blob);
+		if ((!is_resumed && !begin_entry(r)) || (s->is_in_batch && !apply_batch(r)))
+			break;
 		record_hash(r);
-		/* After a start or a stall, one turn may apply hundreds of megabytes. */
+		/* After a start or a stall, one turn may apply many megabytes. */
 		if (r->log.record_count == 0)
 			replica_log_evict_bodies(&r->log, s->applied);
+		/* End some turns between two entries, because only there can a snapshot start. */
+		if (is_resumed)
+			r->apply_until_us = 0;
 	}
-	if (s->applied == before)
-		return;
-	replica_driver_step(&r->driver,
-			    (struct core_event){ .type = CORE_APPLIED, .index = s->applied });
-	call_applied_hooks(r);
+	if (s->applied > before)
+		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_APPLIED,
+								     .index = s->applied });
+	if (s->applied > before || s->is_in_batch)
+		call_applied_hooks(r);
 }
 
 /* Adopt a state from another member, and leave the old one in its place. */
@@ -191,6 +234,7 @@ static void replace_state(void *arg, struct cluster_state *state)
 	struct replica *r = arg;
 	struct cluster_state old;
 
+	forget_batch(r); /* the new state includes it */
 	replica_snapshots_abandon(&r->snapshots); /* it reads the old store */
 	old = r->node.state;
 	if (kv_pin_orphan_store(old.kv))
@@ -297,6 +341,8 @@ static void set_timer(struct replica *r)
 		next_ms = housekeeping_ms;
 	if (seal_ms < next_ms)
 		next_ms = seal_ms;
+	if (r->driver.commit > r->node.state.applied)
+		next_ms = now_ms; /* the time slice has ended */
 	if (r->node.next_check_ms < next_ms &&
 	    (replica_writes_are_pending(&r->writes) || replica_reads_are_pending(&r->reads) ||
 	     r->hash_check.vote.index != 0 || replica_membership_is_pending(&r->membership)))
@@ -335,6 +381,7 @@ void replica_turn(void *arg)
 		replica_driver_step(&r->driver, (struct core_event){ .type = CORE_TIMEOUT });
 	replica_housekeeping_run(&r->housekeeping, r->driver.wake_ms);
 	run_periodic_checks(r);
+	r->apply_until_us = clock_now_us() + APPLY_US;
 	/* Complete requests before submitting, because their callbacks may add new ones. */
 	do {
 		run_deferred_effects(r);
@@ -344,8 +391,8 @@ void replica_turn(void *arg)
 		replica_writes_submit(&r->writes);
 		replica_reads_submit(&r->reads);
 	} while (!r->node.has_failed &&
-		 (r->driver.commit > r->node.state.applied || r->driver.deferred_count > 0 ||
-		  replica_reads_can_complete(&r->reads)));
+		 ((r->driver.commit > r->node.state.applied && has_time_to_apply(r)) ||
+		  r->driver.deferred_count > 0 || replica_reads_can_complete(&r->reads)));
 	if (r->node.has_failed)
 		return;
 	replica_log_flush(&r->log);
@@ -576,6 +623,7 @@ void replica_close(struct replica *r)
 	replica_log_release(&r->log);
 	loop_timer_free(r->timer);
 	replica_housekeeping_release(&r->housekeeping);
+	forget_batch(r);
 	kv_reply_release(&r->reply);
 	cluster_state_release(&r->node.state);
 	mem_free(r);

@@ -143,7 +143,7 @@ void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is
 	struct wire_writer w;
 	int error;
 
-	if (snapshots->job != NULL ||
+	if (snapshots->job != NULL || snapshots->node->state.is_in_batch ||
 	    snapshots->log->bytes_since_snapshot < log_threshold(snapshots, is_peer_catching_up) ||
 	    snapshots->node->state.applied <= snapshots->latest_index)
 		return;

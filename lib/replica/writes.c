@@ -58,6 +58,9 @@ static void seal(struct replica_writes *writes)
 	batch->waiters = writes->queued;
 	writes->queued = (struct replica_waiters){ 0 };
 	writes->waiting_bytes += batch->blob->size;
+	batch->copied_bytes = writes->queued_copied_bytes;
+	writes->copied_bytes += batch->copied_bytes;
+	writes->queued_copied_bytes = 0;
 	buf_reset(&writes->items);
 	*writes->batches_end = batch;
 	writes->batches_end = &batch->next;
@@ -122,8 +125,15 @@ void replica_writes_add(struct replica_writes *writes, const struct kv_entry *en
 			uint64_t timeout_ms, replica_done_fn *done, void *arg)
 {
 	enum replica_result result = check_admission(writes, entry);
+	uint64_t copied_bytes = entry->type == KV_ENTRY_WRITE
+					? kv_copied_bytes(writes->node->state.kv, &entry->program)
+					: 0;
 	struct kv_entry timed = *entry;
 
+	/* Copies are not part of a request's size, and the no-space alarm would come too late. */
+	if (result == REPLICA_DONE && copied_bytes > 0 &&
+	    writes->copied_bytes + writes->queued_copied_bytes >= writes->node->config.quota_bytes)
+		result = REPLICA_BUSY;
 	if (result != REPLICA_DONE) {
 		writes->failed_count += result != REPLICA_NO_SPACE;
 		done(arg, result, NULL);
@@ -136,6 +146,7 @@ void replica_writes_add(struct replica_writes *writes, const struct kv_entry *en
 		done(arg, REPLICA_TOO_LARGE, NULL);
 		return;
 	}
+	writes->queued_copied_bytes += copied_bytes;
 	replica_waiters_add(&writes->queued, done, arg,
 			    loop_now_ms(writes->node->config.loop) + timeout_ms);
 	writes->queued.all[writes->queued.count - 1].is_renewal =
@@ -311,38 +322,38 @@ void replica_writes_resubmit(struct replica_writes *writes)
 
 /* --- Completion and expiry. */
 
-static void free_batch(struct replica_batch *batch)
+/* Remove a sealed batch from the list, and free it. */
+static void free_batch(struct replica_writes *writes, struct replica_batch *batch)
 {
-	if (batch == NULL)
-		return;
+	struct replica_batch **at = &writes->batches;
+
+	while (*at != batch)
+		at = &(*at)->next;
+	*at = batch->next;
+	if (batch->next == NULL)
+		writes->batches_end = at;
+	writes->waiting_bytes -= batch->blob->size;
+	writes->copied_bytes -= batch->copied_bytes;
 	blob_unref(batch->blob);
 	mem_free(batch->waiters.all);
 	mem_free(batch);
 }
 
-void replica_writes_finish_batch(struct replica_writes *writes, struct replica_batch *batch)
+struct replica_batch *replica_writes_find_batch(const struct replica_writes *writes,
+						uint64_t number)
 {
-	if (batch == NULL)
-		return;
-	writes->recent_writes = batch->waiters.count + writes->queued.count;
-	writes->applied_ms = loop_now_ms(writes->node->config.loop);
-	free_batch(batch);
+	struct replica_batch *batch = writes->batches;
+
+	while (batch != NULL && batch->number != number)
+		batch = batch->next;
+	return batch;
 }
 
-struct replica_batch *replica_writes_remove_batch(struct replica_writes *writes, uint64_t number)
+void replica_writes_finish_batch(struct replica_writes *writes, struct replica_batch *batch)
 {
-	for (struct replica_batch **at = &writes->batches; *at != NULL; at = &(*at)->next) {
-		struct replica_batch *batch = *at;
-
-		if (batch->number != number)
-			continue;
-		*at = batch->next;
-		if (batch->next == NULL)
-			writes->batches_end = at;
-		writes->waiting_bytes -= batch->blob->size;
-		return batch;
-	}
-	return NULL;
+	writes->recent_writes = batch->waiters.count + writes->queued.count;
+	writes->applied_ms = loop_now_ms(writes->node->config.loop);
+	free_batch(writes, batch);
 }
 
 /*
@@ -396,7 +407,7 @@ void replica_writes_expire(struct replica_writes *writes)
 		writes->failed_count += pending - b->waiters.pending;
 		next = b->next;
 		if (b->waiters.pending == 0)
-			free_batch(replica_writes_remove_batch(writes, b->number));
+			free_batch(writes, b);
 	}
 }
 
@@ -410,10 +421,9 @@ void replica_writes_drop_applied(struct replica_writes *writes)
 					  b->number))
 			continue;
 		/* The batch was applied, but its replies are not available. */
-		(void)replica_writes_remove_batch(writes, b->number);
 		writes->failed_count += b->waiters.pending;
 		replica_waiters_complete_all(&b->waiters, REPLICA_UNKNOWN);
-		free_batch(b);
+		free_batch(writes, b);
 	}
 }
 
@@ -434,7 +444,7 @@ void replica_writes_release(struct replica_writes *writes)
 	replica_waiters_complete_all(&writes->queued, REPLICA_UNKNOWN);
 	while (writes->batches != NULL) {
 		replica_waiters_complete_all(&writes->batches->waiters, REPLICA_UNKNOWN);
-		free_batch(replica_writes_remove_batch(writes, writes->batches->number));
+		free_batch(writes, writes->batches);
 	}
 	writes->node->is_leader = false;
 	submit_forwarded(writes); /* frees them, since is_leader is false */

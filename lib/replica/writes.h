@@ -28,6 +28,7 @@ struct replica_batch {
 	uint64_t number;
 	const struct core_blob *blob;
 	struct replica_waiters waiters;
+	uint64_t copied_bytes; /* see kv_copied_bytes */
 	bool is_submitted; /* to the core or the leader, in this epoch */
 	bool was_submitted; /* in any epoch */
 	uint64_t submitted_ms;
@@ -44,6 +45,7 @@ struct replica_writes {
 	struct replica_batch *batches, **batches_end; /* sealed, oldest first */
 	uint64_t next_batch; /* the number of the open batch */
 	uint64_t waiting_bytes; /* in sealed batches */
+	uint64_t copied_bytes, queued_copied_bytes; /* by the sealed batches, and by the open one */
 	uint32_t waiting; /* writes in sealed batches, as of the last turn */
 	uint64_t sealed_ms, applied_ms; /* when a batch was last sealed, and last applied */
 	uint32_t recent_writes; /* in the last applied batch and in the batch then open */
@@ -83,13 +85,11 @@ void replica_writes_resubmit(struct replica_writes *writes);
 /* Record that the core has refused the request with this cookie. */
 void replica_writes_on_refused(struct replica_writes *writes, uint64_t cookie);
 
-/*
- * Remove and return the batch with this number, or return NULL if it is no longer pending. The
- * caller completes its waiters and then passes it to replica_writes_finish_batch.
- */
-struct replica_batch *replica_writes_remove_batch(struct replica_writes *writes, uint64_t number);
+/* Return the batch with this number, or NULL if it is no longer pending. */
+struct replica_batch *replica_writes_find_batch(const struct replica_writes *writes,
+						uint64_t number);
 
-/* Free a batch that has been applied. batch may be NULL. */
+/* Free a pending batch that has been applied, and whose waiters have been completed. */
 void replica_writes_finish_batch(struct replica_writes *writes, struct replica_batch *batch);
 
 /* Complete, with REPLICA_UNKNOWN, the batches that an installed snapshot already contains. */

@@ -84,15 +84,18 @@ bool cluster_state_begin(struct cluster_state *s, const struct core_entry *entry
 			 struct cluster_batch *batch_out)
 {
 	assert(entry->index == s->applied + 1);
-	s->applied = entry->index;
+	assert(!s->is_in_batch);
 	s->epoch = entry->epoch;
 	if (entry->kind == CORE_CONFIG)
 		set_config(s, entry);
-	if (entry->kind != CORE_DATA)
-		return false;
-	return cluster_batch_decode(span_of(entry->blob->data, entry->blob->size), batch_out,
-				    &s->rest) &&
-	       cluster_origins_add(&s->origins, batch_out->origin, batch_out->number, entry->index);
+	s->is_in_batch = entry->kind == CORE_DATA &&
+			 cluster_batch_decode(span_of(entry->blob->data, entry->blob->size),
+					      batch_out, &s->rest) &&
+			 cluster_origins_add(&s->origins, batch_out->origin, batch_out->number,
+					     entry->index);
+	if (!s->is_in_batch)
+		s->applied++;
+	return s->is_in_batch;
 }
 
 bool cluster_state_next(struct cluster_state *s, struct kv_reply *reply)
@@ -101,8 +104,12 @@ bool cluster_state_next(struct cluster_state *s, struct kv_reply *reply)
 	struct span item;
 	uint8_t type;
 
-	if (!cluster_batch_next(&s->rest, &type, &item))
+	assert(s->is_in_batch);
+	if (!cluster_batch_next(&s->rest, &type, &item)) {
+		s->is_in_batch = false;
+		s->applied++;
 		return false;
+	}
 	if (type == CLUSTER_ITEM_STORE) {
 		kv_apply(s->kv, ++s->requests, item, reply);
 		return true;
@@ -146,6 +153,7 @@ static void read_members(struct wire *w, struct core_members *members)
 
 void cluster_state_encode(const struct cluster_state *s, struct wire_writer *w)
 {
+	assert(!s->is_in_batch);
 	wire_put_u8(w, FORMAT);
 	wire_put_u64(w, s->applied);
 	wire_put_u64(w, s->epoch);

@@ -29,7 +29,9 @@ enum {
 
 struct cluster_state {
 	struct kv *kv; /* owned; its indexes count requests, not log entries */
-	uint64_t applied, epoch; /* of the last entry applied */
+	uint64_t applied; /* the last entry that was applied completely */
+	uint64_t epoch; /* of the last entry that was begun */
+	bool is_in_batch; /* the entry after `applied` has been applied in part */
 	uint64_t requests;
 	struct core_membership membership;
 	struct buf config; /* payload of the latest configuration entry, or empty */
@@ -58,7 +60,7 @@ bool cluster_state_next(struct cluster_state *s, struct kv_reply *reply);
  */
 bool cluster_state_compacts_next(const struct cluster_state *s);
 
-/* Encode everything except the store. */
+/* Encode everything except the store. No batch may be in progress. */
 void cluster_state_encode(const struct cluster_state *s, struct wire_writer *w);
 
 /*

@@ -143,4 +143,10 @@ uint64_t kv_hash(const struct kv *kv);
 /* Return a description of a violated invariant, or NULL. This scans the whole store. */
 const char *kv_check_invariants(const struct kv *kv);
 
+/*
+ * Return the size of the values that the program would copy if it ran now, because its puts keep
+ * the current value of their keys. Both branches of a transaction count.
+ */
+uint64_t kv_copied_bytes(const struct kv *kv, const struct kv_program *program);
+
 #endif

@@ -237,6 +237,22 @@ static bool run_taken(struct kv *kv, const struct kv_program *p, struct taken *t
 	return work->left > 0;
 }
 
+uint64_t kv_copied_bytes(const struct kv *kv, const struct kv_program *program)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < program->op_count; i++) {
+		const struct kv_op *op = &program->ops[i];
+		const struct kv_record *record = op->type == KV_OP_PUT && op->put.ignores_value
+							 ? find_live(kv, op->put.key)
+							 : NULL;
+
+		if (record != NULL)
+			bytes += record->value_size;
+	}
+	return bytes < kv_work_budget(kv) ? bytes : kv_work_budget(kv);
+}
+
 enum kv_error kv_run(struct kv *kv, struct kv_program *program, struct kv_reply *reply)
 {
 	enum kv_error error = kv_program_check_within(program, LIMIT_KV_TXN_OPS_CEILING);

@@ -119,3 +119,97 @@ static void test_replica_limit__a_few_large_entries_are_trimmed_from_the_log(voi
 	}
 	free(value);
 }
+
+enum {
+	COSTLY_WRITES = 50,
+	COSTLY_MS = 20
+};
+
+static void count_slowly(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	fake_clock_advance_ms(COSTLY_MS);
+	count(arg, result, reply);
+}
+
+static bool is_one_answered(struct replicas *c)
+{
+	return ((const struct tally *)c->user)->done > 0;
+}
+
+static bool has_snapshot(struct replicas *c)
+{
+	struct replica_status status;
+
+	replica_status(c->members[0].replica, &status);
+	return status.snapshot_index > 0;
+}
+
+static uint64_t revision(struct replicas *c)
+{
+	struct kv_status status;
+
+	kv_status(replica_kv(c->members[0].replica), &status);
+	return status.revision;
+}
+
+/* A snapshot is due all the time, but one with a part of the batch would lose the other part. */
+static void test_replica_limit__a_costly_batch_is_applied_over_many_turns(void **state)
+{
+	struct kv_op op = kvs_put_op("a", "1");
+	struct kv_entry entry = { .type = KV_ENTRY_WRITE,
+				  .program = { .ops = &op, .op_count = 1 } };
+
+	(void)state;
+	for (size_t i = 0; core_protocols[i] != NULL; i++) {
+		struct replicas c = { .config.snapshot_log_bytes = 1 };
+		struct tally t = { .asked = COSTLY_WRITES };
+
+		replicas_make(&c, core_protocols[i]->name, 1);
+		c.user = &t;
+		for (int k = 0; k < COSTLY_WRITES; k++)
+			replica_write(c.members[0].replica, &entry, REPLICAS_PATIENCE_MS,
+				      count_slowly, &t);
+		replicas_until(&c, is_one_answered);
+		assert_int_equal(t.done, 1);
+		replicas_until(&c, all_answered);
+		replicas_until(&c, has_snapshot);
+		replicas_stop(&c, 0);
+		assert_int_equal(replicas_start(&c, 0, NULL), 0);
+		put(&c, "b", "1");
+		replicas_until(&c, all_answered);
+		assert_int_equal(revision(&c), 1 + COSTLY_WRITES + 1);
+		replicas_end(&c);
+	}
+}
+
+static void expect_busy(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	(void)reply;
+	assert_int_equal(result, REPLICA_BUSY);
+	*(bool *)arg = true;
+}
+
+static void test_replica_limit__pending_copies_of_values_are_limited_by_the_quota(void **state)
+{
+	struct replicas c = { .config.quota_bytes = 10 * VALUE_BYTES };
+	struct kv_op op = kvs_put_op("a", "");
+	struct kv_entry copy = { .type = KV_ENTRY_WRITE, .program = { .ops = &op, .op_count = 1 } };
+	char value[VALUE_BYTES + 1] = "";
+	struct tally t = { 0 };
+	bool was_refused = false;
+
+	(void)state;
+	op.put.ignores_value = true;
+	memset(value, 'x', VALUE_BYTES);
+	replicas_make(&c, "raft", 1);
+	c.user = &t;
+	put(&c, "a", value);
+	replicas_until(&c, all_answered);
+	for (int i = 0; i < 10; i++, t.asked++)
+		replica_write(c.members[0].replica, &copy, REPLICAS_PATIENCE_MS, count, &t);
+	replica_write(c.members[0].replica, &copy, REPLICAS_PATIENCE_MS, expect_busy, &was_refused);
+	assert_true(was_refused);
+	put(&c, "b", "1"); /* other writes are not affected */
+	replicas_until(&c, all_answered);
+	replicas_end(&c);
+}
