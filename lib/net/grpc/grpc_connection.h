@@ -15,7 +15,7 @@
 enum {
 	GRPC_STREAMS_MAX = 16384, /* of one connection */
 	GRPC_SERVER_STREAMS_MAX = 65536, /* of all connections */
-	GRPC_WORK_MAX = 4096, /* see grpc_server_is_overloaded */
+	GRPC_WORK_MAX = 1024, /* see grpc_server_is_overloaded */
 	GRPC_PATH_BYTES = 128, /* longer values are cut, so that they match nothing */
 	GRPC_TOKEN_BYTES = 512
 };
