@@ -30,7 +30,8 @@ enum {
 	RETRY_LAST_MS = 1000,
 	SILENCE_MS = 5000,
 	UNLINKED_MS = 2000, /* time without a link before the lower ID connects too */
-	UNLINKED_FIRST_MS = 200, /* the same, before peer_net_begin */
+	UNLINKED_FIRST_MS = 200, /* the same, before sessions begin */
+	FIRST_ATTEMPT_TICKS = 10, /* how long a silent address may delay the first sessions */
 	MISSED_MS = 3000, /* time without a link before a warning */
 	RESOLVING_MAX = 2, /* concurrent lookups; each may hold a thread for many seconds */
 	UNKNOWN_LOG_MS = 1000,
@@ -63,6 +64,8 @@ struct peer_net {
 	uint64_t last_session;
 	uint64_t draws; /* random state for retry jitter */
 	uint64_t unknown_log_ms; /* earliest time for the next warning about an unknown peer */
+	uint64_t ticks;
+	bool may_begin; /* peer_net_begin was called */
 	size_t resolving;
 	bool is_over; /* freed, except for what pending lookups still need */
 };
@@ -158,12 +161,32 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 	return NULL;
 }
 
-void peer_net_begin(struct peer_net *net)
+/* Return whether the first attempt to reach some member has neither succeeded nor failed yet. */
+static bool awaits_first_attempt(const struct peer_net *net)
 {
-	for (struct link *l = net->links; l != NULL && net->config.begins_later; l = l->next)
+	if (net->ticks > FIRST_ATTEMPT_TICKS)
+		return false;
+	for (const struct remote_member *p = net->peers; p != NULL; p = p->next)
+		if (p->link == NULL && p->retries == 0)
+			return true;
+	return false;
+}
+
+/* Without the evidence of every reachable member, a rolled-back one could help to form a quorum. */
+static void begin_if_ready(struct peer_net *net)
+{
+	if (!net->config.begins_later || !net->may_begin || awaits_first_attempt(net))
+		return;
+	net->config.begins_later = false;
+	for (struct link *l = net->links; l != NULL; l = l->next)
 		if (l->state == LINK_UP)
 			link_begin(l);
-	net->config.begins_later = false;
+}
+
+void peer_net_begin(struct peer_net *net)
+{
+	net->may_begin = true;
+	begin_if_ready(net);
 }
 
 static void on_renewal_up(struct remote_member *p, struct link *l)
@@ -205,7 +228,9 @@ static void on_up(struct link *l)
 		link_fail(old, NULL);
 		link_end(old);
 	}
-	if (!net->config.begins_later)
+	if (net->config.begins_later)
+		begin_if_ready(net);
+	else
 		link_begin(l);
 }
 
@@ -418,6 +443,8 @@ static void on_tick(void *arg)
 			resolve_peer(net, p);
 	}
 	loop_timer_set(net->tick, now_ms + TICK_MS);
+	net->ticks++;
+	begin_if_ready(net);
 }
 
 static void flush(void *arg)

@@ -113,7 +113,10 @@ int peer_net_listen(struct peer_net *net, const struct address_list *list,
 		    struct address_list *bound_out, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Allow sessions to start (see begins_later). Further calls have no effect. */
+/*
+ * Allow sessions to start (see begins_later). They do once every member has been tried, or after a
+ * second. Further calls have no effect.
+ */
 void peer_net_begin(struct peer_net *net);
 
 /*

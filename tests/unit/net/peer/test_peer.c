@@ -3,6 +3,8 @@
  */
 #include "net/peer/peer.h"
 
+#include <netinet/in.h>
+#include <poll.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -572,6 +574,34 @@ static void test_peer__no_session_is_up_before_both_sides_begin(void **state)
 		world_run(&w, has_frames);
 		world_close(&w);
 	}
+}
+
+/* Member 3 never responds, and has the highest ID, so it is not dialled at once. */
+static void test_peer__every_member_is_tried_before_the_first_session(void **state)
+{
+	static const struct peer_config waits = { .boot = 1,
+						  .incarnation = 1,
+						  .begins_later = true };
+	struct sockaddr_in address = { .sin_family = AF_INET,
+				       .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+	socklen_t size = sizeof(address);
+	struct pollfd third = { .fd = socket(AF_INET, SOCK_STREAM, 0), .events = POLLIN };
+	char text[32];
+	struct world w;
+
+	(void)state;
+	assert_int_equal(bind(third.fd, (struct sockaddr *)&address, size), 0);
+	assert_int_equal(listen(third.fd, 8), 0);
+	assert_int_equal(getsockname(third.fd, (struct sockaddr *)&address, &size), 0);
+	(void)snprintf(text, sizeof(text), "127.0.0.1:%d", ntohs(address.sin_port));
+	world_open(&w, &waits, &waits);
+	peer_net_put(w.members[1].net, 3, span_str(text));
+	peer_net_begin(w.members[1].net);
+	peer_net_begin(w.members[2].net);
+	world_run(&w, is_linked);
+	assert_int_equal(poll(&third, 1, 0), 1);
+	world_close(&w);
+	assert_int_equal(close(third.fd), 0);
 }
 
 static void test_peer__a_send_queue_overflow_ends_the_session(void **state)
