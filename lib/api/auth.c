@@ -1,7 +1,6 @@
 /*
  * A token has the form NAME.SINCE.EXPIRY.HMAC, with the name and the HMAC in hexadecimal and the
- * numbers in decimal. Expiry uses the log's clock, which all members share and which advances only
- * with writes.
+ * numbers in decimal. Expiry uses the log's clock, which all members share.
  */
 #include "api/auth.h"
 

@@ -11,8 +11,8 @@
  * A token contains the user's name and the version of the password, and is signed with a secret
  * that the cluster creates when authentication is enabled. Any member can therefore verify a token
  * without storing it. A token expires after a day, or when the password changes, the user is
- * deleted, or the secret is replaced. The day is measured on the log's clock, which advances only
- * with writes.
+ * deleted, or the secret is replaced. The day is measured on the log's clock, which the leader
+ * keeps within a few minutes of its own.
  */
 #ifndef API_AUTH_H
 #define API_AUTH_H

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "codec/wire.h"
+#include "core/kv/auth.h"
 #include "core/kv/lease.h"
 #include "os/clock.h"
 
@@ -17,6 +18,7 @@ enum {
 	EXPIRIES_MAX = 256, /* per turn */
 	STALL_MS = 250, /* after a stall this long, renewals may be waiting unread */
 	OWN_TIMEOUT_MS = 5000,
+	CLOCK_LAG_MS = 10 * 60 * 1000, /* of the log's clock, before an empty entry advances it */
 	QUOTA_COMPACTIONS_MAX = 3, /* forced compactions; the last one discards all history */
 	STEP_MAX = 500, /* maximum number of revisions between checks */
 	/* Per compaction, because freeing the versions delays other requests. */
@@ -283,6 +285,13 @@ static void compact(struct replica_housekeeping *hk, const struct kv_status *sta
 	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 }
 
+/* Login tokens expire by the log's clock, so it must also advance while nothing is written. */
+static bool is_clock_behind(const struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	return kv_auth(hk->node->state.kv)->is_enabled &&
+	       clock_wall_ms() > status->time_ms + CLOCK_LAG_MS;
+}
+
 void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 {
 	uint64_t now_ms = loop_now_ms(hk->node->config.loop);
@@ -303,7 +312,7 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 	hk->next_revision = status.revision + STEP_MAX;
 	replica_hash_check_poll(hk->hash_check);
 	compact(hk, &status);
-	if (status.scrub_left > 0)
+	if (status.scrub_left > 0 || is_clock_behind(hk, &status))
 		replica_writes_add(hk->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
 				   OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 	if (is_full(hk, &status) && !has_alarm(hk, REPLICA_ALARM_NO_SPACE)) {

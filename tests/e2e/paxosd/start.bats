@@ -166,6 +166,31 @@ cluster_of()
 	done
 }
 
+refuses_token()
+{
+	curl -sS "$HOLDFAST_STORE/v3/kv/range" -H "Authorization: $1" -d '{"key":"aw=="}' |
+		grep -q 'invalid auth token'
+}
+
+@test "paxosd: a token expires even if nothing is written" {
+	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) token
+
+	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
+	[ -e "${library[0]}" ] || skip 'libfaketime is not installed'
+	FAKETIME=-2d LD_PRELOAD=${library[0]} start --data d
+	paxosctl put -t 1m color red
+	auth user/add '{"name":"root","password":"p"}'
+	auth role/add '{"name":"root"}'
+	auth user/grant '{"user":"root","role":"root"}'
+	auth enable '{}'
+	token=$(curl -sS "$HOLDFAST_STORE/v3/auth/authenticate" \
+		-d '{"name":"root","password":"p"}' | jq -er .token)
+	run -1 refuses_token "$token"
+	finish
+	start --data d
+	wait_until 30 refuses_token "$token"
+}
+
 @test "paxosd: health reports a healthy member to a user without permissions" {
 	start --data d
 	paxosctl put -t 1m color red
