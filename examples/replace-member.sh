@@ -32,4 +32,4 @@ done
 [ ! -s "$row" ] || "$@"
 wait "$replacing"
 replacing=
-echo "replaced $old with $new"
+echo "$new is a voter"

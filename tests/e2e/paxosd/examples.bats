@@ -81,7 +81,7 @@ assert_no_temporary_files()
 	HOLDFAST_STORE=${HOLDFAST_STORE%,*}
 	run -0 --separate-stderr timeout 120 "$examples/replace-member.sh" c d "$net.4:2380" \
 		./start d "$net.4" --cluster "$(list_of_store)"
-	assert_output_is 'replaced c with d'
+	assert_output_is 'd is a voter'
 	reads "http://$net.4:2379" before 1
 	[ "$(roles)" = $'a\tvoter\nb\tvoter\nd\tvoter' ]
 	# A refused replacement reports the reason and starts nothing.
