@@ -61,6 +61,18 @@ static size_t all_alarms(struct arena *arena, const struct replica_status *statu
 	return count;
 }
 
+static void list_unlinked(struct api *api, const struct replica_status *r, Api__StatusResponse *out)
+{
+	out->unlinked = arena_alloc(&api->arena, CORE_MEMBERS_MAX, sizeof(out->unlinked[0]));
+	for (uint32_t i = 0; i < r->members->count; i++) {
+		const struct cluster_member *m = &r->members->all[i];
+
+		if (m->id != r->self && !replica_is_linked(api->replica, m->id))
+			out->unlinked[out->n_unlinked++] =
+				arena_copy(&api->arena, span_str(m->name));
+	}
+}
+
 void api_status(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct api *api = call->api;
@@ -90,6 +102,7 @@ void api_status(struct api_call *call, const ProtobufCMessage *message)
 	response->name = arena_copy(&api->arena, span_str(self == NULL ? "" : self->name));
 	response->release = arena_copy(&api->arena, SPAN_LITERAL(HOLDFAST_VERSION));
 	response->problem = arena_copy(&api->arena, span_str(api_problem(api)));
+	list_unlinked(api, &r, response);
 	count = all_alarms(&api->arena, &r, API__ALARM_TYPE__NONE, alarms);
 	response->errors = arena_alloc(&api->arena, count + 1, sizeof(response->errors[0]));
 	if (r.leader == 0)

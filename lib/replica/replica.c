@@ -641,6 +641,11 @@ bool replica_is_cut_off(const struct replica *r)
 	return replica_lag_is_cut_off(&r->lag);
 }
 
+bool replica_is_linked(const struct replica *r, uint64_t peer)
+{
+	return replica_node_session(&r->node, peer) != 0;
+}
+
 int64_t replica_lease_left_ms(const struct replica *r, uint64_t lease)
 {
 	return replica_housekeeping_lease_left_ms(&r->housekeeping, lease);

@@ -196,6 +196,9 @@ void replica_read_lease(struct replica *r, uint64_t lease, uint64_t timeout_ms,
  */
 bool replica_is_cut_off(const struct replica *r);
 
+/* Return whether the link to another member is up. */
+bool replica_is_linked(const struct replica *r, uint64_t peer);
+
 /*
  * Return whether a linearizable read has completed since replica_open. Until then, replica_kv may
  * be as old as the last snapshot, and so lack changes that this member served before it restarted.

@@ -395,6 +395,12 @@ bool replica_has_caught_up(const struct replica *r)
 	return !host.is_starting;
 }
 
+bool replica_is_linked(const struct replica *r, uint64_t peer)
+{
+	(void)r, (void)peer;
+	return true;
+}
+
 bool replica_is_cut_off(const struct replica *r)
 {
 	(void)r;

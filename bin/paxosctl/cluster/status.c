@@ -1,12 +1,14 @@
 /*
  * paxosctl status and health: query each server of the store URL individually.
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
 
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
+#include "os/clock.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/store/health.h"
@@ -17,19 +19,20 @@
 #include "base/banned.h"
 
 enum {
+	LINK_POLL_MS = 100,
 	DIAGNOSIS_MS = 1000 /* the timeout for the status of a server that has just failed a read */
 };
 
 struct health_config {
 	struct paxosctl_options common;
-	const char *without; /* the member that the caller wants to stop, or NULL */
+	struct opt_texts without; /* the member that the caller wants to stop, if any */
 };
 
 static struct health_config health_config = { .common = COMMON_DEFAULTS };
 
 /* clang-format off */
 static const struct opt health_options[] = {
-	{ .name = "without", .kind = OPT_TEXT, .argument = "MEMBER",
+	{ .name = "without", .kind = OPT_TEXTS, .argument = "MEMBER", .max = 1,
 	  .offset = offsetof(struct health_config, without),
 	  .help = "succeed only if this member can be stopped now" },
 	COMMON_OPTIONS,
@@ -55,7 +58,7 @@ struct status_output {
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
 	size_t down, healthy;
-	uint64_t healthy_ids[LIMIT_ENDPOINTS];
+	uint64_t healthy_ids[LIMIT_ENDPOINTS]; /* by position in the store URL; 0: not healthy */
 };
 
 static const char *role_of(const Api__StatusResponse *status)
@@ -194,7 +197,7 @@ static void probe(struct store_options options, const char *url, struct server_h
 }
 
 /* Probe a server, print its row and the reason for a failure, and count it. */
-static void examine(struct status_output *t, const char *url)
+static void examine(struct status_output *t, size_t position, const char *url)
 {
 	struct server_health h = { .has_quorum = false };
 	bool is_healthy, is_down;
@@ -217,48 +220,107 @@ static void examine(struct status_output *t, const char *url)
 	else if (!is_healthy)
 		log_error("%s: %s", url, h.problem);
 	else
-		t->healthy_ids[t->healthy++] = h.member;
+		t->healthy_ids[position] = h.member;
+	t->healthy += is_healthy;
 	t->down += is_down;
 	t->tls_refusals += h.is_tls_refused;
 	t->is_split = t->is_split || (h.cluster != 0 && t->cluster != 0 && h.cluster != t->cluster);
 	t->cluster = t->cluster == 0 ? h.cluster : t->cluster;
 }
 
-static bool is_member_healthy(const struct status_output *t, uint64_t id)
+/* The cluster as it would be after a member has stopped. */
+struct remainder {
+	const struct status_output *health;
+	struct member_list list;
+	uint64_t stopped;
+	struct err missing_link; /* its text is empty if no link is known to be missing */
+};
+
+/* Return whether a member is a healthy voter, and is not the one to be stopped. */
+static bool remains(const struct remainder *r, uint64_t id)
 {
-	for (size_t i = 0; i < t->healthy; i++)
-		if (t->healthy_ids[i] == id)
+	const Api__Member *member = member_of_id(&r->list, id);
+
+	if (id == 0 || id == r->stopped || member == NULL || member->islearner)
+		return false;
+	for (size_t i = 0; i < LIMIT_ENDPOINTS; i++)
+		if (r->health->healthy_ids[i] == id)
 			return true;
 	return false;
 }
 
-/* Return EXIT_YES if the healthy voters other than the named member are a majority of voters. */
-static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
-				    const char *name)
+/* Record a remaining voter that the server cannot reach. etcd does not report its links. */
+static void read_links(void *arg, const struct server_response *responses)
 {
-	struct member_list list = { .count = 0 };
-	size_t voters = 0, remaining = 0;
-	struct err err;
-	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
-	uint64_t id = member_find(&list, name);
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	struct remainder *r = arg;
 
-	for (size_t i = 0; id != 0 && i < list.count; i++) {
-		if (list.all[i]->islearner)
-			continue;
-		voters++;
-		remaining += list.all[i]->id != id && is_member_healthy(t, list.all[i]->id);
+	if (status == NULL && responses->result != STORE_DENIED)
+		r->missing_link = *responses->err;
+	for (size_t i = 0; status != NULL && i < status->n_unlinked; i++)
+		if (remains(r, member_find(&r->list, status->unlinked[i])))
+			(void)err_set(&r->missing_link, -ENOTCONN, "%s has no link to %s",
+				      status->name, status->unlinked[i]);
+}
+
+/*
+ * Wait until the remaining voters have links to each other, and return false after the timeout.
+ * Followers are healthy without those links, but need them to elect another leader.
+ */
+static bool await_links(struct remainder *r, struct endpoints *cluster)
+{
+	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
+
+	for (;;) {
+		r->missing_link.text[0] = '\0';
+		for (size_t i = 0; i < endpoints_count(cluster); i++)
+			if (remains(r, r->health->healthy_ids[i]))
+				(void)request_one(&r->health->common->store,
+						  endpoints_url(cluster, i), ask_status, read_links,
+						  r);
+		if (r->missing_link.text[0] == '\0' || clock_now_ms() >= end_ms)
+			return r->missing_link.text[0] == '\0';
+		endpoints_wait(cluster, LINK_POLL_MS);
 	}
-	member_list_release(&list);
-	if (code != EXIT_YES || remaining > voters / 2)
-		return code;
-	if (id == 0)
-		log_error("--without %s: no such member, or more than one; hint: specify its ID",
+}
+
+/* Return whether the remaining voters are a connected majority. If not, report the reason. */
+static bool has_quorum_left(struct remainder *r, struct endpoints *cluster, const char *name)
+{
+	size_t voters = 0, remaining = 0;
+
+	for (size_t i = 0; i < r->list.count; i++) {
+		voters += !r->list.all[i]->islearner;
+		remaining += remains(r, r->list.all[i]->id);
+	}
+	if (r->stopped == 0)
+		log_error("--without %s: no such member, or more than one; hint: see 'paxosctl "
+			  "member list'",
 			  name);
-	else
+	else if (remaining <= voters / 2)
 		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
 			  "has only %zu besides it",
 			  name, voters / 2 + 1, remaining);
-	return EXIT_NO;
+	else if (!await_links(r, cluster))
+		log_error("do not stop %s: %s", name, r->missing_link.text);
+	else
+		return true;
+	return false;
+}
+
+/* Return EXIT_YES if the named member can be stopped. */
+static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
+				    const char *name)
+{
+	struct remainder r = { .health = t };
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&r.list, cluster, &err), &err);
+
+	r.stopped = member_find(&r.list, name);
+	if (code == EXIT_YES && !has_quorum_left(&r, cluster, name))
+		code = EXIT_NO;
+	member_list_release(&r.list);
+	return code;
 }
 
 static enum exit_code health_of_cluster(const struct health_config *c, struct out *out)
@@ -271,11 +333,11 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 		return code;
 	t.cluster = endpoints_cluster_id(cluster);
 	for (size_t i = 0; i < endpoints_count(cluster); i++)
-		examine(&t, endpoints_url(cluster, i));
+		examine(&t, i, endpoints_url(cluster, i));
 	if (t.down == endpoints_count(cluster))
 		code = exit_of(&t, 0, t.down);
-	else if (c->without != NULL)
-		code = judge_without(&t, cluster, c->without);
+	else if (c->without.count > 0)
+		code = judge_without(&t, cluster, c->without.items[0]);
 	else
 		code = t.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);
@@ -296,7 +358,7 @@ static enum exit_code run_health(const void *given, struct opt_operands operands
 	(void)operands;
 	/* health_of_cluster reports an error in the configuration, or a store without members. */
 	if (store_options_choose(&choice, &c->common.store, STORE_DEFAULT_SERVER, NULL) < 0 ||
-	    store_url_is_cluster(choice.url) || c->without != NULL)
+	    store_url_is_cluster(choice.url) || c->without.count > 0)
 		code = health_of_cluster(c, out);
 	else
 		code = health_of_store(&c->common, choice.location, out);

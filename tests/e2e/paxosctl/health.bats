@@ -21,6 +21,14 @@ refuses()
 		assert_stderr_has "do not stop $1: the cluster needs 2 healthy voters"
 }
 
+# Only while a leads are all three members healthy.
+is_refused_for_a_link()
+{
+	paxosctl move-leader -t 1s a || :
+	run_tool paxosctl health -t 1s --without a
+	((status == 1)) && [[ $stderr == *'do not stop a: c has no link to b'* ]]
+}
+
 @test "health: --without counts each healthy voter once, and no learner" {
 	launch_three
 	wait_until 120 paxosctl health
@@ -36,6 +44,19 @@ refuses()
 	paxosctl health -t 1m --without d # a learner
 	refuses a
 	HOLDFAST_STORE=http://$net.1:2379,http://$net.1:2379 refuses b
+}
+
+@test "health: --without refuses while the other voters cannot reach each other" {
+	launch_three
+	wait_until 120 paxosctl health
+	end_member b
+	end_member c
+	launch b 2 --listen-peer "$net.2:2399" # not the port that the others connect to
+	launch c 3 --listen-peer "$net.3:2399"
+	wait_until 120 is_refused_for_a_link
+	wait_until 60 paxosctl health --without b
+	run_tool paxosctl health --without a --without b
+	assert_status 64
 }
 
 @test "health: --without refuses a store that has no members" {
