@@ -229,7 +229,7 @@ static void examine(struct status_output *t, size_t position, const char *url)
 }
 
 /* The cluster as it would be after a member has stopped. */
-struct remainder {
+struct stop_plan {
 	const struct status_output *health;
 	struct member_list list;
 	uint64_t stopped;
@@ -237,7 +237,7 @@ struct remainder {
 };
 
 /* Return whether a member is a healthy voter, and is not the one to be stopped. */
-static bool remains(const struct remainder *r, uint64_t id)
+static bool remains(const struct stop_plan *r, uint64_t id)
 {
 	const Api__Member *member = member_of_id(&r->list, id);
 
@@ -253,7 +253,7 @@ static bool remains(const struct remainder *r, uint64_t id)
 static void read_links(void *arg, const struct server_response *responses)
 {
 	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
-	struct remainder *r = arg;
+	struct stop_plan *r = arg;
 
 	if (status == NULL && responses->result != STORE_DENIED)
 		r->missing_link = *responses->err;
@@ -267,7 +267,7 @@ static void read_links(void *arg, const struct server_response *responses)
  * Wait until the remaining voters have links to each other, and return false after the timeout.
  * Followers are healthy without those links, but need them to elect another leader.
  */
-static bool await_links(struct remainder *r, struct endpoints *cluster)
+static bool await_links(struct stop_plan *r, struct endpoints *cluster)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
 
@@ -285,7 +285,7 @@ static bool await_links(struct remainder *r, struct endpoints *cluster)
 }
 
 /* Return whether the remaining voters are a connected majority. If not, report the reason. */
-static bool has_quorum_left(struct remainder *r, struct endpoints *cluster, const char *name)
+static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, const char *name)
 {
 	size_t voters = 0, remaining = 0;
 
@@ -312,7 +312,7 @@ static bool has_quorum_left(struct remainder *r, struct endpoints *cluster, cons
 static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
 				    const char *name)
 {
-	struct remainder r = { .health = t };
+	struct stop_plan r = { .health = t };
 	struct err err;
 	enum exit_code code = store_report_answer(member_list_read(&r.list, cluster, &err), &err);
 
