@@ -148,8 +148,9 @@ static const char *first_failure(const struct check *checks, size_t count)
 const char *api_problem(const struct api *api)
 {
 	struct check checks[CHECK_COUNT];
+	size_t count = run_checks(api, IN_HEALTH, SPAN_LITERAL(""), checks);
 
-	return first_failure(checks, run_checks(api, IN_HEALTH, SPAN_LITERAL(""), checks));
+	return first_failure(checks, count);
 }
 
 /* --- Metrics */
@@ -273,7 +274,8 @@ static const char *health_reason(const struct api *api, struct span query,
 	unsigned route =
 		has_parameter(query, "serializable=", "true") ? IN_LOCAL_HEALTH : IN_HEALTH;
 	struct check checks[CHECK_COUNT];
-	const char *reason = first_failure(checks, run_checks(api, route, query, checks));
+	size_t count = run_checks(api, route, query, checks);
+	const char *reason = first_failure(checks, count);
 	struct replica_status status;
 
 	if (reason[0] != '\0' || result == REPLICA_DONE)
