@@ -35,7 +35,7 @@ write_restart()
 		break) dlock break -t 60s --if-token "$DLOCK_TOKEN" "$DLOCK_NAME" & ;;
 		revoke) paxosctl lease revoke -t 60s "$DLOCK_LEASE" ;;
 		esac
-		timeout 20 tail -f /dev/null &
+		timeout 20 tail -f --pid=$$ /dev/null &
 		wait "$!"
 		exit 1
 	END
