@@ -32,5 +32,5 @@ txn()
 	put 4194296 | jq -e .header.revision
 	put 4194297 | grep 'etcdserver: request is too large'
 	txn 4096 | jq -e '.responses | length == 4096'
-	txn 4097 | grep 'etcdserver: '
+	txn 4097 | grep 'etcdserver: request is too large' # the decoder's limit comes first
 }
