@@ -201,11 +201,12 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 {
 	struct span head;
 	uint64_t size, crc;
+	size_t name;
 
 	if (e->offset > z->start - z->shift)
 		return fail(z->data, err, "invalid local header offset");
 	byte_reader_seek(z->data, e->offset + z->shift);
-	head = byte_reader_peek(z->data, LOCAL_BYTES);
+	head = byte_reader_peek(z->data, LOCAL_BYTES + e->name.len);
 	if (head.len < LOCAL_BYTES || !span_starts(head, SPAN_LITERAL("PK\3\4")))
 		return fail(z->data, err, "the local header is damaged");
 	if (little_endian_read(head.data + 8, 2) != e->method)
@@ -217,8 +218,11 @@ static int find_data(struct zip *z, const struct entry *e, struct err *err)
 		return fail(z->data, err,
 			    "the CRC-32 differs between the local header and the "
 			    "central directory");
-	size = LOCAL_BYTES + little_endian_read(head.data + 26, 2) +
-	       little_endian_read(head.data + 28, 2);
+	name = (size_t)little_endian_read(head.data + 26, 2);
+	if (name != e->name.len || !span_starts(span_from(head, LOCAL_BYTES), e->name))
+		return fail(z->data, err,
+			    "the name differs between the local header and the central directory");
+	size = LOCAL_BYTES + name + little_endian_read(head.data + 28, 2);
 	byte_reader_seek(z->data, byte_reader_offset(z->data) + size);
 	if (byte_reader_offset(z->data) > z->start ||
 	    e->compressed > z->start - byte_reader_offset(z->data))

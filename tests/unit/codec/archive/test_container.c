@@ -261,6 +261,20 @@ static void test_container__zip_corruption_and_truncation_are_detected(void **st
 }
 
 /* Lowering the entry count in the end record must not hide entries from verification. */
+static void test_container__a_local_zip_header_must_repeat_the_name(void **state)
+{
+	enum {
+		NAME_AT = 30
+	};
+	struct zip z;
+
+	(void)state;
+	make_zip(&z, false);
+	z.bytes.data[NAME_AT] = 'm';
+	assert_int_equal(test_buf(CONTAINER_ZIP, &z.bytes, false), -EBADMSG);
+	buf_release(&z.bytes);
+}
+
 static void test_container__a_wrong_zip_entry_count_is_detected(void **state)
 {
 	struct zip z;
