@@ -2,6 +2,7 @@
 complete -c ckcheck -f
 complete -c ckcheck -n __fish_use_subcommand -a sum -d 'Print the checksums of files in sha256sum format.'
 complete -c ckcheck -n __fish_use_subcommand -a check -d 'Verify files against a manifest, a PAR2 set or a parity set.'
+complete -c ckcheck -n __fish_use_subcommand -a diff -d 'Compare two manifests without reading the files.'
 complete -c ckcheck -n __fish_use_subcommand -a test -d 'Verify the embedded checksums of gzip, zlib, zip and PNG files.'
 complete -c ckcheck -n __fish_use_subcommand -a pipe -d 'Copy standard input to standard output only if its checksum matches.'
 complete -c ckcheck -n __fish_use_subcommand -a update -d 'Update a manifest, reading only new and modified files.'
@@ -70,6 +71,13 @@ complete -c ckcheck -n '__fish_seen_subcommand_from check' -l tls-key -r -F -d '
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l help -d 'show this help'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l version -d 'show the version'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -F
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -s s -l status -d 'print no verdicts; only set the exit status'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -s z -l zero -d 'end each record with NUL and do not escape names'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -l hmac -r -F -d 'require both manifests to have a valid HMAC for this key'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -l json -d 'print one JSON object per line'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -l help -d 'show this help'
+complete -c ckcheck -n '__fish_seen_subcommand_from diff' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -s r -l recursive -d 'test the supported files in directories, recursively'
 complete -c ckcheck -n '__fish_seen_subcommand_from test' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'

@@ -40,23 +40,30 @@ void move_detect_add(struct move_detect *a, struct span digest, size_t id)
 		*first = a->count;
 }
 
-int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job)
+int64_t move_detect_pop_digest(struct move_detect *a, struct span digest)
 {
-	for (unsigned id = 0; id < DIGEST_COUNT; id++) {
-		struct span digest = span_of(job->digests[id], digest_alg(id)->size);
-		uint64_t *first = (job->algs >> id & 1) == 0 ? NULL : map_find(&a->digests, digest);
+	uint64_t *first = map_find(&a->digests, digest);
 
-		while (first != NULL && *first != 0) {
-			const struct move_detect_file *file = &a->files[*first - 1];
-			uint64_t *longest =
-				map_find(&a->longest, span_of(&file->id, sizeof(file->id)));
+	while (first != NULL && *first != 0) {
+		const struct move_detect_file *file = &a->files[*first - 1];
+		uint64_t *longest = map_find(&a->longest, span_of(&file->id, sizeof(file->id)));
 
-			*first = file->next;
-			if (*longest != digest.len)
-				continue;
-			*longest = 0;
-			return (int64_t)file->id;
-		}
+		*first = file->next;
+		if (*longest != digest.len)
+			continue;
+		*longest = 0;
+		return (int64_t)file->id;
 	}
 	return MOVE_DETECT_NONE;
+}
+
+int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job)
+{
+	int64_t found = MOVE_DETECT_NONE;
+
+	for (unsigned id = 0; id < DIGEST_COUNT && found == MOVE_DETECT_NONE; id++)
+		if ((job->algs >> id & 1) != 0)
+			found = move_detect_pop_digest(
+				a, span_of(job->digests[id], digest_alg(id)->size));
+	return found;
 }

@@ -38,9 +38,12 @@ void move_detect_release(struct move_detect *a);
 void move_detect_add(struct move_detect *a, struct span digest, size_t id);
 
 /*
- * Return the id of a missing file that has one of the job's digests, and remove it from the index.
- * Return MOVE_DETECT_NONE if there is no such file. The job's verdict must be HASH_DONE.
+ * Return the id of a missing file that has this digest, and remove it from the index. Return
+ * MOVE_DETECT_NONE if there is no such file.
  */
+int64_t move_detect_pop_digest(struct move_detect *a, struct span digest);
+
+/* Like move_detect_pop_digest, for any of the digests of a job whose verdict is HASH_DONE. */
 int64_t move_detect_pop(struct move_detect *a, const struct hash_job *job);
 
 #endif

@@ -81,6 +81,7 @@ load ../../lib/rpc
 		lincheck check
 		ckcheck sum
 		ckcheck check
+		ckcheck diff - /dev/null
 		ckcheck test
 		ckcheck pipe $(sha256sum </dev/null | cut -c 1-64)
 		tpc-coord run --log decisions -

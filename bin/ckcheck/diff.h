@@ -1,0 +1,11 @@
+/*
+ * ckcheck diff: compares two manifests without reading the listed files.
+ */
+#ifndef CKCHECK_DIFF_H
+#define CKCHECK_DIFF_H
+
+#include "cli/opt.h"
+
+extern const struct opt_verb diff_verb;
+
+#endif

@@ -1,0 +1,96 @@
+# ckcheck diff: comparing two manifests.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# make_tree: create the files p/1 to p/5, and their manifest OLD.
+make_tree()
+{
+	mkdir p
+	for i in 1 2 3 4 5; do echo $i >p/$i; done
+	ckcheck sum -r -o OLD p
+}
+
+@test "ckcheck: diff lists changed, moved, missing and new files without reading them" {
+	make_tree
+	echo edit >>p/1
+	mv p/2 p/moved
+	cp p/moved p/second
+	rm p/3
+	ckcheck sum -r -o NEW p
+	rm -r p
+	run_tool ckcheck diff OLD NEW
+	assert_status 1
+	assert_output_is $'CHANGED\tp/1\nMOVED\tp/moved\tp/2\nMISSING\tp/3\nNEW\tp/second'
+	assert_stderr_is 'ckcheck: OLD and NEW differ: 1 CHANGED, 1 MOVED, 1 MISSING, 1 NEW'
+	run_tool ckcheck diff --json - NEW <OLD
+	assert_output_has '{"verdict":"MOVED","path":"p/moved","from":"p/2"}'
+	run -1 ckcheck diff -s OLD NEW
+	[ "$output" = '' ]
+}
+
+@test "ckcheck: diff ignores the format and order of lines, comments, and a leading ./" {
+	make_tree
+	echo 6 >$'p/new\nline'
+	ckcheck sum -r -o OLD p
+	for options in -z --tag --base64 '-a md5,sha256'; do
+		# shellcheck disable=SC2086 # a list of words
+		run -0 ckcheck diff OLD - < <(ckcheck sum -r $options ./p)
+		[ "$output" = '' ]
+	done
+	run -0 ckcheck diff <(gzip <OLD) <(echo '# comment'; tac OLD)
+}
+
+@test "ckcheck: diff pairs identical files that have moved in their order" {
+	mkdir a
+	touch a/1 a/2
+	ckcheck sum -r -o OLD a
+	mv a b
+	run_tool ckcheck diff OLD <(ckcheck sum -r b)
+	assert_output_is $'MOVED\tb/1\ta/1\nMOVED\tb/2\ta/2'
+}
+
+@test "ckcheck: diff does not let one matching line hide another that differs" {
+	make_tree
+	sed -n 's|p/2|p/1|p' OLD >wrong
+	cat OLD wrong >after
+	cat wrong OLD >before
+	for manifests in 'OLD after' 'OLD before' 'after OLD' 'before OLD'; do
+		# shellcheck disable=SC2086 # a list of words
+		run_tool ckcheck diff $manifests
+		assert_status 1
+		assert_output_is $'CHANGED\tp/1'
+	done
+}
+
+@test "ckcheck: diff refuses empty, malformed and missing manifests" {
+	make_tree
+	: >empty
+	{ head -n 2 OLD; echo 'Connection closed'; } >broken
+	for manifests in 'OLD -' '- OLD' 'empty empty' 'OLD broken' 'broken broken'; do
+		# shellcheck disable=SC2086 # a list of words
+		run_tool ckcheck diff $manifests <empty
+		assert_status 65
+		assert_output_is ''
+	done
+	run -66 ckcheck diff OLD absent
+	run -64 ckcheck diff - - <OLD
+}
+
+@test "ckcheck: diff refuses checksums that it cannot compare" {
+	make_tree
+	ckcheck sum -r -a md5 -o other-length p
+	ckcheck sum -r -a blake3 --tag -o other-tag p
+	ckcheck sum -r -a md5 -C p -o other-names .
+	{ sha256sum p/[1-4]; md5sum p/5; } >mixed
+	ckcheck sum -r --tag -o OLD p
+	for new in other-length other-tag other-names mixed; do
+		run_tool ckcheck diff OLD $new
+		assert_status 65
+		assert_output_is ''
+		assert_stderr_has 'they use different algorithms'
+	done
+	cksum p/* >simple
+	run -65 ckcheck diff simple simple
+}
