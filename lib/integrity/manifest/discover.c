@@ -18,7 +18,7 @@
 #include "collections/map.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/manifest_file.h"
-#include "integrity/manifest/state_file.h"
+#include "integrity/state/state_file.h"
 #include "integrity/manifest/verify_count.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/raid/raid_set.h"

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "collections/key_table.h"
-#include "integrity/manifest/state_source.h"
+#include "integrity/state/state_source.h"
 #include "integrity/scan/hash_file.h"
 #include "integrity/scan/subtree.h"
 

@@ -6,7 +6,7 @@
 #define INTEGRITY_MANIFEST_MANIFEST_STATE_H
 
 #include "integrity/manifest/manifest_edit.h"
-#include "integrity/manifest/state_source.h"
+#include "integrity/state/state_source.h"
 
 /*
  * For a manifest that does not exist: return EXIT_NO_INPUT, after logging, if it has a backup copy.

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/protect.h"
-#include "integrity/update/racy.h"
+#include "integrity/state/racy.h"
 #include "integrity/update/report.h"
 
 #include "base/banned.h"

@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "collections/map.h"
-#include "integrity/manifest/stamp.h"
+#include "integrity/state/stamp.h"
 
 /* What reading a listed file has shown. */
 enum copy_mark {

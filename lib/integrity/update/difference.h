@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "integrity/manifest/stamp.h"
+#include "integrity/state/stamp.h"
 #include "integrity/scan/hash_file.h"
 
 #define NO_LINE SIZE_MAX /* line index of an unlisted file */

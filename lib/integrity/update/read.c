@@ -15,7 +15,7 @@
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
 #include "integrity/update/postpone.h"
-#include "integrity/update/racy.h"
+#include "integrity/state/racy.h"
 #include "integrity/update/report.h"
 #include "integrity/update/unreached.h"
 #include "os/clock.h"

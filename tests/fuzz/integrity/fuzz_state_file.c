@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 
 #include "codec/digest/digest.h"
-#include "integrity/manifest/state_file.h"
+#include "integrity/state/state_file.h"
 #include "os/fd.h"
 
 #include "fuzz/fuzz.h"

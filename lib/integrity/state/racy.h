@@ -6,13 +6,13 @@
  * file is read only after that time has passed. All files that were written before the update
  * share a single wait.
  */
-#ifndef INTEGRITY_UPDATE_RACY_H
-#define INTEGRITY_UPDATE_RACY_H
+#ifndef INTEGRITY_STATE_RACY_H
+#define INTEGRITY_STATE_RACY_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "integrity/manifest/stamp.h"
+#include "integrity/state/stamp.h"
 
 /*
  * Wait until `stamp` is no longer racy, and add the time to *waited_ms. Return false if it still

@@ -9,7 +9,7 @@
  *
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
-#include "integrity/manifest/state_file.h"
+#include "integrity/state/state_file.h"
 
 #include <errno.h>
 #include <sys/stat.h>

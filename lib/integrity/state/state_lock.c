@@ -2,7 +2,7 @@
  * The holder removes the file before it releases the lock. A process that then acquires the lock of
  * the removed file notices this, and starts again.
  */
-#include "integrity/manifest/state_lock.h"
+#include "integrity/state/state_lock.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -6,8 +6,8 @@
  * Any process that can open a file can lock it, so this one has mode 0600. Root gives it to the
  * owner of its directory.
  */
-#ifndef INTEGRITY_MANIFEST_STATE_LOCK_H
-#define INTEGRITY_MANIFEST_STATE_LOCK_H
+#ifndef INTEGRITY_STATE_STATE_LOCK_H
+#define INTEGRITY_STATE_STATE_LOCK_H
 
 #include <stdbool.h>
 

@@ -6,14 +6,14 @@
  * records that it touches. A record is keyed by a hash of its whole manifest line, so editing a
  * line invalidates its record.
  */
-#ifndef INTEGRITY_MANIFEST_STATE_FILE_H
-#define INTEGRITY_MANIFEST_STATE_FILE_H
+#ifndef INTEGRITY_STATE_STATE_FILE_H
+#define INTEGRITY_STATE_STATE_FILE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/span.h"
-#include "integrity/manifest/stamp.h"
+#include "integrity/state/stamp.h"
 #include "os/out.h"
 
 /* The first bytes of a state file. */

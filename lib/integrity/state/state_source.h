@@ -10,12 +10,12 @@
  * This module never writes or locks. It keeps the files open, so their contents stay consistent
  * while another process replaces them.
  */
-#ifndef INTEGRITY_MANIFEST_STATE_SOURCE_H
-#define INTEGRITY_MANIFEST_STATE_SOURCE_H
+#ifndef INTEGRITY_STATE_STATE_SOURCE_H
+#define INTEGRITY_STATE_STATE_SOURCE_H
 
 #include <stdbool.h>
 
-#include "integrity/manifest/state_file.h"
+#include "integrity/state/state_file.h"
 
 struct state_paths {
 	const char *state, *recovery;

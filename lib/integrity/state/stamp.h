@@ -3,8 +3,8 @@
  * (size, mtime, ctime and inode) is called a stamp. A file whose stamp is unchanged has not been
  * written since, so `update` need not read it. Stamps are kept in the state file (state_file.h).
  */
-#ifndef INTEGRITY_MANIFEST_STAMP_H
-#define INTEGRITY_MANIFEST_STAMP_H
+#ifndef INTEGRITY_STATE_STAMP_H
+#define INTEGRITY_STATE_STAMP_H
 
 #include <stdbool.h>
 #include <stddef.h>

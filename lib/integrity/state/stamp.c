@@ -2,7 +2,7 @@
  * The stamp of a file that has failed keeps its flags and a hash in ctime_ns, so it never equals a
  * real stamp.
  */
-#include "integrity/manifest/stamp.h"
+#include "integrity/state/stamp.h"
 
 #include "codec/hash/xxh.h"
 #include "os/clock.h"

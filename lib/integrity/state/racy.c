@@ -2,7 +2,7 @@
  * The granularity of a file system's timestamps cannot be queried, so it is inferred from the
  * mtime.
  */
-#include "integrity/update/racy.h"
+#include "integrity/state/racy.h"
 
 #include "os/clock.h"
 

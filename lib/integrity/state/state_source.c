@@ -2,7 +2,7 @@
  * STATE.new is written before the manifest that it describes. It is therefore used only if its
  * header has the checksum of the current manifest, which shows that the manifest was replaced.
  */
-#include "integrity/manifest/state_source.h"
+#include "integrity/state/state_source.h"
 
 #include <errno.h>
 #include <fcntl.h>
