@@ -200,6 +200,7 @@ static const struct opt check_options[] = {
 	  .offset = offsetof(struct verify_config, is_recursive),
 	  .help = "check all manifests and sets below the given directories" },
 	WALKING,
+	ONLY("recursive"),
 	QUIET(verify_config),
 	STATUS(verify_config),
 	FLAG(verify_config, is_lenient, 0, "strict", 0,

@@ -41,6 +41,15 @@
 	  .hint = OPT_HINT_FILE, \
 	  .offset = offsetof(struct config, output), \
 	  .help = (text) }
+/* --only. others is a string literal: the options that it excludes. */
+#define ONLY(others) \
+	{ .name = "only", \
+	  .kind = OPT_TEXTS, \
+	  .argument = "PATH", \
+	  .hint = OPT_HINT_FILE, \
+	  .conflicts = (others), \
+	  .offset = offsetof(struct verify_config, only), \
+	  .help = "verify only the listed files at or below PATH" }
 #define QUIET(config) FLAG(config, is_quiet, 1, "quiet", 'q', "do not list files that are OK")
 #define STATUS(config) \
 	{ .name = "status", \

@@ -24,6 +24,7 @@ static const struct opt scrub_options[] = {
 	  .validate = scrub_validate_budget,
 	  .offset = offsetof(struct scrub_config, budget),
 	  .help = "amount to read in this run, such as 5%, 20G or 2h (default: all files)" },
+	ONLY("restore"),
 	FLAG(scrub_config, is_repairing, 1, "repair", 0,
 	     "repair corrupt files and damaged recovery data"),
 	{ .name = "restore",

@@ -47,6 +47,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from check' -s r -l recursive -d 
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s L -l dereference -d 'follow symbolic links in directories'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s x -l one-file-system -d 'skip directories on other file systems'
+complete -c ckcheck -n '__fish_seen_subcommand_from check' -l only -r -F -d 'verify only the listed files at or below PATH'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s q -l quiet -d 'do not list files that are OK'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -s s -l status -d 'print no verdicts; only set the exit status'
 complete -c ckcheck -n '__fish_seen_subcommand_from check' -l strict -d 'treat malformed lines as an error (default)'
@@ -152,6 +153,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l help -d 'show this
 complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s b -l budget -x -d 'amount to read in this run, such as 5%, 20G or 2h (default: all files)'
+complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l only -r -F -d 'verify only the listed files at or below PATH'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l repair -d 'repair corrupt files and damaged recovery data'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l restore -r -F -d 'only restore the files at or below PATH, even if edited or deleted'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s q -l quiet -d 'list only repairs and failures'

@@ -101,9 +101,9 @@ struct span entry_name_strip_dot(struct span name)
 	return name;
 }
 
-bool entry_name_is_within(const char *name, const char *start)
+static bool is_within(struct span whole, const char *start)
 {
-	struct span whole = path_strip_dot(name), prefix = path_strip_dot(start);
+	struct span prefix = path_strip_dot(start);
 
 	if (start[0] == '\0')
 		return false;
@@ -113,6 +113,36 @@ bool entry_name_is_within(const char *name, const char *start)
 		prefix.len--;
 	return span_starts(whole, prefix) &&
 	       (whole.len == prefix.len || whole.data[prefix.len] == '/');
+}
+
+bool entry_name_is_within(const char *name, const char *start)
+{
+	return is_within(path_strip_dot(name), start);
+}
+
+bool entry_name_select(struct entry_selection *s, struct span name)
+{
+	bool is_selected = s->paths->count == 0;
+
+	for (size_t i = 0; i < s->paths->count; i++)
+		if (is_within(entry_name_strip_dot(name), s->paths->items[i]))
+			is_selected = s->is_listed[i] = true;
+	return is_selected;
+}
+
+bool entry_name_check_selection(const struct entry_selection *s, const char *verb)
+{
+	bool is_complete = true;
+
+	for (size_t i = 0; i < s->paths->count; i++) {
+		if (s->is_listed[i])
+			continue;
+		log_error("cannot %s %s: the manifest does not list it; hint: spell the path as in "
+			  "the manifest",
+			  verb, s->paths->items[i]);
+		is_complete = false;
+	}
+	return is_complete;
 }
 
 struct span entry_name_basename(struct span name)

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "cli/opt.h"
 #include "codec/digest/digest.h"
 #include "integrity/scan/subtree.h"
 
@@ -41,6 +42,21 @@ struct span entry_name_strip_dot(struct span name);
  * every name, and an empty `start` covers none.
  */
 bool entry_name_is_within(const char *name, const char *start);
+
+/* Selects the names at or below some paths, or all names if there are no paths. */
+struct entry_selection {
+	const struct opt_texts *paths;
+	bool is_listed[OPT_TEXTS_CAPACITY]; /* private; initially zero */
+};
+
+/* Return whether `name` is selected, and remember which paths have selected it. */
+bool entry_name_select(struct entry_selection *s, struct span name);
+
+/*
+ * Return whether every path has selected a name. Otherwise log that it is not possible to `verb`
+ * the other paths.
+ */
+bool entry_name_check_selection(const struct entry_selection *s, const char *verb);
 
 /* Remove the directory part. "dir/-" becomes "./-", so that it does not mean standard input. */
 struct span entry_name_basename(struct span name);

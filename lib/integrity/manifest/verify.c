@@ -66,6 +66,8 @@ struct verifier {
 	struct unicode_names spellings;
 	struct deferred_entry *deferred;
 	size_t deferred_count, deferred_cap;
+	struct entry_selection only;
+	bool has_selected; /* `only` has selected an entry of this manifest */
 	struct edit_detect edits;
 	char **undecided; /* files that were edited unless the tree is a copy */
 	size_t undecided_count, undecided_cap;
@@ -293,13 +295,25 @@ static void report_malformed(struct verifier *c, uint64_t number, const char *wh
 		log_error("%s: further malformed lines are counted but not shown", c->manifest);
 }
 
+/* Return whether --only lets an entry be verified, and otherwise count it as ignored. */
+static bool select_entry(struct verifier *c, struct span name)
+{
+	bool is_selected = entry_name_select(&c->only, name);
+
+	c->has_selected |= is_selected;
+	c->tally.ignored += !is_selected;
+	return is_selected;
+}
+
 /* Give the verdict UNKNOWN to the file of a line whose algorithm is not supported. */
 static void report_unsupported(struct verifier *c, uint64_t number, struct span name,
 			       const char *why)
 {
-	struct verify_job job = { .hash.path = mem_copy(name.data, name.len),
-				  .hash.verdict = HASH_UNKNOWN };
+	struct verify_job job = { .hash.verdict = HASH_UNKNOWN };
 
+	if (!select_entry(c, name))
+		return;
+	job.hash.path = mem_copy(name.data, name.len);
 	hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
 	(void)err_set(&job.hash.err, -ENOTSUP, "line %llu: %s", (unsigned long long)number, why);
 	check_done(c, &job);
@@ -480,6 +494,8 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 		c->tally.ignored++;
 		return;
 	}
+	if (!select_entry(c, entry->name))
+		return;
 	key = state_file_key(record);
 	if (!defer_entry(c, entry, key))
 		submit_job(c, entry, key);
@@ -659,6 +675,8 @@ static enum exit_code summarize(const struct verifier *c)
 			"%s: only regular files below the searched directories are read; hint: if "
 			"you trust this manifest, check it by name",
 			c->manifest);
+	if (c->config->only.count > 0 && !c->has_selected)
+		return code; /* the paths may be in another manifest */
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
 		hint_at_directory(c);
 	if (files == 0 && c->listener == NULL) {
@@ -740,7 +758,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	mem_free(c->site);
 	c->site = NULL;
 	c->reader = verify_manifest_reader(c->config, path);
-	c->has_mac = c->has_refused = c->is_misnamed = false;
+	c->has_mac = c->has_refused = c->is_misnamed = c->has_selected = false;
 	c->denied = 0;
 	c->is_bagit = entry_name_is_bagit_manifest(path);
 	mem_free(c->prefix);
@@ -764,13 +782,17 @@ static enum exit_code check_operand(struct verifier *c, const char *path)
 {
 	struct progress *progress = hash_pool_progress(c->hash_pool);
 	const struct subtree *source = tree_of_manifest(c);
+	const char *option = c->config->base != NULL                ? "--base"
+			     : c->config->only.count > 0            ? "--only"
+			     : c->config->reading == HASH_FROM_DISK ? "--from-disk"
+								    : NULL;
 
 	/* With a key, never accept a set: an attacker could substitute one for the manifest. */
 	if (c->key.size > 0 || set_kind_of(source, path) == SET_NONE)
 		return check_manifest(c, path);
-	if (c->config->base != NULL || c->config->reading == HASH_FROM_DISK) {
+	if (option != NULL) {
 		log_error("cannot check %s: %s requires a manifest, not a recovery set", path,
-			  c->config->base != NULL ? "--base" : "--from-disk");
+			  option);
 		return EXIT_USAGE;
 	}
 	if (c->check_set != NULL)
@@ -804,6 +826,7 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 			      .check_set = check_set,
 			      .tree = cc->tree != NULL ? cc->tree : &subtree_anywhere,
 			      .out = out,
+			      .only.paths = &cc->only,
 			      .names = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
 			      .shown = BUF_INIT(LIMIT_RECORD_BYTES),
@@ -842,6 +865,9 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 						? check_found(&c, operands.items[i], cc->roots[i])
 						: check_operand(&c, operands.items[i]));
 	hash_pool_close(c.hash_pool);
+	(void)out_flush(out); /* print rows before the message; errors are reported at exit */
+	if (listener == NULL && code != EXIT_USAGE && !entry_name_check_selection(&c.only, "check"))
+		code = exit_worse(code, EXIT_NO_INPUT);
 	download_tls_release(&c.tls);
 	buf_release(&c.names);
 	buf_release(&c.path);

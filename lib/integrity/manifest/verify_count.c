@@ -21,6 +21,7 @@ struct size_counter {
 	const atomic_bool *is_canceled;
 	struct manifest_reader reader;
 	struct buf names;
+	struct entry_selection only;
 	int directory; /* descriptor of the base directory */
 	uint64_t bytes;
 };
@@ -49,7 +50,8 @@ static bool add_entry(void *context, struct span record, uint64_t number)
 		if (c->config->is_basename)
 			entry.name = entry_name_basename(entry.name);
 		name = mem_copy(entry.name.data, entry.name.len);
-		if (fstatat(c->directory, name, &st, 0) == 0 && S_ISREG(st.st_mode))
+		if (entry_name_select(&c->only, entry.name) &&
+		    fstatat(c->directory, name, &st, 0) == 0 && S_ISREG(st.st_mode))
 			c->bytes += (uint64_t)st.st_size;
 		mem_free(name);
 	}
@@ -79,6 +81,7 @@ uint64_t verify_count_bytes(const void *context, int directory, const atomic_boo
 	const char *dir = sizes->config->directory;
 	struct size_counter c = { .config = sizes->config,
 				  .is_canceled = is_canceled,
+				  .only.paths = &sizes->config->only,
 				  .names = BUF_INIT(LIMIT_RECORD_BYTES) };
 	bool is_known = sizes->config->base == NULL && sizes->manifests.count > 0;
 

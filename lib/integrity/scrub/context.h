@@ -37,6 +37,7 @@ struct scrub_file {
 	uint64_t size;
 	uint32_t ctime_s;
 	uint8_t finding; /* enum finding */
+	bool is_selected; /* this run is concerned with the file */
 	bool is_submitted, is_reported;
 };
 
@@ -57,6 +58,7 @@ struct scrub {
 	struct repair_target *targets; /* the files to repair */
 	size_t target_count, target_cap;
 	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
+	bool is_partial; /* --only or --restore selects the files; the history omits the run */
 	bool has_logged_unknown;
 	bool has_save_failed;
 	enum run_result result;

@@ -142,7 +142,7 @@ void schedule_build(struct scrub *s)
 	if (s->config->budget != NULL)
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
-		if (!scrub_is_file(s, i))
+		if (!s->files[i].is_selected)
 			continue;
 		if (!survey_file(s, &cursor, i)) {
 			mark_missing(s, i);

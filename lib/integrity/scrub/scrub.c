@@ -74,15 +74,25 @@ static void repair_files(struct scrub *s)
 	hash_pool_drain(s->pool);
 	if (s->target_count == 0)
 		return;
-	read_neighbors(s);
+	if (!s->is_partial)
+		read_neighbors(s);
 	reading_save(s); /* remember the corruption even if the repair is killed */
 	repair_targets(s, false);
+}
+
+/* End a run of --only or --restore, which does not verify the recovery sets. */
+static void finish_partial(struct scrub *s)
+{
+	hash_pool_close(s->pool);
+	verdicts_finish(s);
+	recovery_record_store(&s->recovery, false);
+	reading_save(s);
 }
 
 static void scrub_files(struct scrub *s)
 {
 	schedule_build(s);
-	if (s->queue_count == 0) {
+	if (s->queue_count == 0 && !s->is_partial) {
 		verify_log_no_files(s->lines.name, "scrub");
 		s->result = RUN_ALL_MISSING;
 		s->code = exit_worse(s->code, EXIT_NO);
@@ -94,6 +104,10 @@ static void scrub_files(struct scrub *s)
 	reading_run_queue(s);
 	if (s->config->is_repairing)
 		repair_files(s);
+	if (s->is_partial) {
+		finish_partial(s);
+		return;
+	}
 	set_check_verify(s);
 	hash_pool_close(s->pool);
 	set_check_resolve(s);
@@ -106,47 +120,34 @@ static void scrub_files(struct scrub *s)
 			s->result = RUN_UNSAVED_DAMAGE;
 }
 
-/* Mark the files that --restore names. Return false after logging a path that names none. */
-static bool select_restored(struct scrub *s, bool *is_selected)
-{
-	for (size_t p = 0; p < s->config->restored.count; p++) {
-		const char *path = s->config->restored.items[p];
-		bool is_listed = false;
-
-		for (size_t i = 0; i < s->lines.count; i++)
-			if (scrub_is_file(s, i) &&
-			    entry_name_is_within(s->lines.items[i].name, path))
-				is_listed = is_selected[i] = true;
-		if (is_listed)
-			continue;
-		log_error("cannot restore %s: %s does not list it; hint: spell the path as in the "
-			  "manifest; a deletion that update has recorded cannot be undone",
-			  path, s->lines.name);
-		return false;
-	}
-	return true;
-}
-
 static void restore_files(struct scrub *s)
 {
-	bool *is_selected = mem_zalloc(s->lines.count, sizeof(*is_selected));
+	reading_open(s, 0);
+	s->next_save_ms = UINT64_MAX;
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].is_selected)
+			reading_submit(s, i);
+	hash_pool_drain(s->pool);
+	repair_targets(s, true);
+	finish_partial(s);
+}
 
-	if (select_restored(s, is_selected)) {
-		reading_open(s, 0);
-		s->next_save_ms = UINT64_MAX;
-		for (size_t i = 0; i < s->lines.count; i++)
-			if (is_selected[i])
-				reading_submit(s, i);
-		hash_pool_drain(s->pool);
-		repair_targets(s, true);
-		hash_pool_close(s->pool);
-		verdicts_finish(s);
-		recovery_record_store(&s->recovery, false);
-		reading_save(s);
-	} else {
-		s->code = exit_worse(s->code, EXIT_NO_INPUT);
-	}
-	mem_free(is_selected);
+/* Mark the files that --restore or --only names. Return false after logging an unlisted path. */
+static bool select_files(struct scrub *s)
+{
+	const bool is_restoring = s->config->restored.count > 0;
+	struct entry_selection selection = { .paths = is_restoring ? &s->config->restored
+								   : &s->config->check.only };
+
+	for (size_t i = 0; i < s->lines.count; i++)
+		s->files[i].is_selected =
+			scrub_is_file(s, i) &&
+			entry_name_select(&selection, span_str(s->lines.items[i].name));
+	if (entry_name_check_selection(&selection, is_restoring ? "restore" : "scrub"))
+		return true;
+	if (is_restoring)
+		log_error("hint: a deletion that update has recorded cannot be undone");
+	return false;
 }
 
 /* Load the manifest, its state and the inventory of its sets. */
@@ -178,14 +179,15 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 	s->code = exit_worse(s->code, s->lines.read_code);
 	s->unsupported = manifest_edit_unsupported(&s->lines);
 	s->files = mem_zalloc(s->lines.count, sizeof(*s->files));
-	return EXIT_YES;
+	return select_files(s) ? EXIT_YES : EXIT_NO_INPUT;
 }
 
 enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands operands,
 			 struct out *out)
 {
-	struct scrub s = { .config = config, .out = out };
-
+	struct scrub s = { .config = config,
+			   .out = out,
+			   .is_partial = config->restored.count + config->check.only.count > 0 };
 	struct chdir_scope visit;
 	enum exit_code code;
 
@@ -211,7 +213,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 			scrub_files(&s);
 		chdir_leave(&visit);
 	}
-	if (config->restored.count == 0)
+	if (!s.is_partial)
 		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
 	recovery_release(&s.recovery);
 	manifest_edit_release(&s.lines);

@@ -107,7 +107,7 @@ static void count_findings(struct scrub *s, struct totals *t)
 		const struct manifest_edit_line *line = &s->lines.items[i];
 		struct scrub_file *file = &s->files[i];
 
-		if (!scrub_is_file(s, i))
+		if (!file->is_selected)
 			continue;
 		if (file->finding == FINDING_NONE && s->config->restored.count == 0) {
 			enum file_condition before = line_verdict_worst(&s->lines, line)->condition;
@@ -186,7 +186,7 @@ void verdicts_finish(struct scrub *s)
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
 		s->result = RUN_UNMOUNTED;
-	are_changes_failures = is_restoring || overdue != NULL;
+	are_changes_failures = is_restoring || overdue != NULL || s->queue_count == 0;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
 		bool is_ordinary = !are_changes_failures &&
