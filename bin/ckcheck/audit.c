@@ -225,7 +225,7 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 	/*
 	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
 	 */
-	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT) {
+	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT && a.code != EXIT_DENIED) {
 		if (chdir_enter(&visit, a.config->directory, via)) {
 			walk_directories(&a, directories);
 			find_moved(&a);

@@ -25,6 +25,7 @@
 #include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/download_setup.h"
+#include "integrity/scan/path_aliases.h"
 #include "integrity/scan/unicode_names.h"
 #include "net/http/download.h"
 #include "os/log.h"
@@ -64,6 +65,7 @@ struct verifier {
 	bool is_literal; /* ckcheck maintains this manifest, so its names are never respelled */
 	struct buf shown; /* scratch space for shown_path */
 	struct unicode_names spellings;
+	struct path_aliases_cache beneath; /* for -C, which is the same for all manifests */
 	struct deferred_entry *deferred;
 	size_t deferred_count, deferred_cap;
 	struct entry_selection only;
@@ -81,7 +83,7 @@ struct verifier {
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
 	char *site; /* directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
-	enum exit_code code; /* EXIT_NO_INPUT if the base directory cannot be entered */
+	enum exit_code code; /* set if the base directory cannot be entered, or a name leaves it */
 };
 
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
@@ -501,7 +503,7 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 		submit_job(c, entry, key);
 }
 
-/* Handle one record. Return false to stop reading after an output error. */
+/* Handle one record. Return false to stop reading after an output error or a refused name. */
 static bool submit_record(void *context, struct span record, uint64_t number)
 {
 	struct verifier *c = context;
@@ -541,11 +543,15 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (escapes_base(c, entry.name))
 			report_malformed(c, number, "the name points outside the base directory");
+		else if (c->config->directory != NULL &&
+			 !path_aliases_require_beneath(&c->beneath, entry.name,
+						       c->config->directory))
+			c->code = EXIT_DENIED;
 		else
 			submit_entry(c, record, &entry);
 		break;
 	}
-	return c->out->error == 0;
+	return c->out->error == 0 && c->code == EXIT_YES;
 }
 
 static void pause_input(void *context)
@@ -866,7 +872,8 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 						: check_operand(&c, operands.items[i]));
 	hash_pool_close(c.hash_pool);
 	(void)out_flush(out); /* print rows before the message; errors are reported at exit */
-	if (listener == NULL && code != EXIT_USAGE && !entry_name_check_selection(&c.only, "check"))
+	if (listener == NULL && code != EXIT_USAGE && c.code == EXIT_YES &&
+	    !entry_name_check_selection(&c.only, "check"))
 		code = exit_worse(code, EXIT_NO_INPUT);
 	download_tls_release(&c.tls);
 	buf_release(&c.names);

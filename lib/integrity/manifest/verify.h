@@ -64,7 +64,8 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
  * - EXIT_NO: a file differs or is missing, no file was verified, or the HMAC is rejected
  * - EXIT_IO: a file is unreadable or refused, or changed while it was read
  * - EXIT_NO_INPUT: no manifest lists one of the paths in config->only
- * - EXIT_DENIED: a download failed because a certificate was refused
+ * - EXIT_DENIED: a download failed because a certificate was refused, or a name is outside
+ *   config->directory
  * - EXIT_MALFORMED: a line is malformed, the manifest has no entries, or its state file shows that
  *   it is corrupt
  * - EXIT_UNAVAILABLE: an algorithm is not available, or a part size was not found

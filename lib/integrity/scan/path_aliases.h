@@ -7,6 +7,7 @@
 #define INTEGRITY_SCAN_PATH_ALIASES_H
 
 #include <limits.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/span.h"
@@ -35,5 +36,19 @@ void path_aliases_find(struct path_aliases *s, const char *directory);
  * call.
  */
 struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path);
+
+/* Remembers a spelling of a directory beneath the current one. Zero it after a chdir. */
+struct path_aliases_cache {
+	size_t len; /* private, like prefix */
+	char prefix[PATH_MAX];
+};
+
+/*
+ * Return whether `name` lies beneath the current directory, which -C has given as `directory`, and
+ * log an error if not. Only an absolute name or one with ".." can lie elsewhere: the links below
+ * the current directory are not examined. The file need not exist.
+ */
+bool path_aliases_require_beneath(struct path_aliases_cache *cache, struct span name,
+				  const char *directory);
 
 #endif

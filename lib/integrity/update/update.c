@@ -10,6 +10,7 @@
 #include "integrity/manifest/manifest_tree.h"
 #include "integrity/update/mount_points.h"
 #include "integrity/scan/chdir.h"
+#include "integrity/scan/path_aliases.h"
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
@@ -160,6 +161,18 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 	return EXIT_YES;
 }
 
+/* Refuse an operand that would give the manifest names which are not accepted with -C. */
+static bool are_beneath_base(const struct update *u, struct opt_operands directories)
+{
+	const char *base = u->config->check.directory;
+	struct path_aliases_cache cache = { .len = 0 };
+
+	for (size_t i = 0; i < directories.count && base != NULL; i++)
+		if (!path_aliases_require_beneath(&cache, span_str(directories.items[i]), base))
+			return false;
+	return true;
+}
+
 /* Do the update, in the directory to which the names are relative. */
 static void update_tree(struct update *u, struct opt_operands directories)
 {
@@ -167,7 +180,8 @@ static void update_tree(struct update *u, struct opt_operands directories)
 						   .follows_links =
 							   u->config->check.follows_links != 0 };
 
-	u->code = manifest_tree_open(&u->lines, &tree);
+	u->code = are_beneath_base(u, directories) ? manifest_tree_open(&u->lines, &tree)
+						   : EXIT_DENIED;
 	if (u->code == EXIT_YES && !survey_choose_links(u))
 		u->code = EXIT_NO;
 	if (u->code != EXIT_YES)
