@@ -62,6 +62,10 @@ struct update {
 		struct failure_sample names_changed, names_emptied;
 	} edits; /* counted for the guard */
 	struct {
+		uint64_t files, bytes, largest_bytes;
+		struct failure_sample names;
+	} loss; /* the files that vanished or shrank, also for the guard */
+	struct {
 		uint64_t key, since_s; /* the file that the previous update tracked */
 		uint64_t rank; /* of the file that is tracked now */
 	} postponed; /* see postpone.h */

@@ -18,11 +18,13 @@
 enum {
 	SMALL_MIN = 5,
 	SMALL_MAX = 200,
+	LOSS_MIN_BYTES = 1 << 20, /* up to this loss, only the number of files matters */
 	WHOLE = 100000 /* 100 %, in thousandths of a percent */
 };
 
 struct census {
 	uint64_t files, vanished;
+	uint64_t bytes; /* total size of the listed files before the update */
 	struct failure_sample names_vanished;
 	uint64_t emptied;
 	struct failure_sample names_emptied;
@@ -61,10 +63,36 @@ static uint64_t find_limit(const struct update_config *config, uint64_t files)
 	return limit > files / 100 ? limit : files / 100;
 }
 
+static void add_loss(struct update *u, const char *path, uint64_t bytes)
+{
+	u->loss.files++;
+	u->loss.bytes += bytes;
+	if (bytes > u->loss.largest_bytes)
+		u->loss.largest_bytes = bytes;
+	failure_sample_add(&u->loss.names, path);
+}
+
+/* The largest loss is left out of both sides, so that no single file can stop an update. */
+static bool has_lost_too_much(const struct update *u, const struct census *c)
+{
+	const char *text = u->config->changes_max;
+	const uint64_t lost = u->loss.bytes - u->loss.largest_bytes;
+	uint64_t share = WHOLE / 2;
+
+	if (text != NULL && span_ends(span_str(text), SPAN_LITERAL("%")))
+		(void)parse_limit(text, WHOLE, &share); /* it has been validated */
+	return lost > LOSS_MIN_BYTES && share < WHOLE &&
+	       (double)lost * WHOLE > (double)(c->bytes - u->loss.largest_bytes) * (double)share;
+}
+
 void guard_add_edit(struct update *u, const struct difference *d)
 {
+	const uint64_t before = d->line == NO_LINE ? 0 : u->lines.items[d->line].stamp.size;
+
 	if (update_is_accepted(u, d->path))
 		return;
+	if (d->stamp.size > 0 && d->stamp.size < before) /* an empty file has its own rule */
+		add_loss(u, d->path, before - d->stamp.size);
 	u->edits.changed++;
 	failure_sample_add(&u->edits.names_changed, d->path);
 	if (d->stamp.size == 0) {
@@ -98,21 +126,24 @@ static enum file_presence presence_of(const void *context, size_t index)
 	return update_is_accepted(u, l->name) ? PRESENCE_IGNORED : PRESENCE_VANISHED;
 }
 
-static void count_files(struct census *c, const struct update *u, struct opt_operands directories)
+static void count_files(struct census *c, struct update *u, struct opt_operands directories)
 {
 	const struct mount_points_query query = { .lines = &u->lines,
 						  .presence = presence_of,
 						  .context = u,
 						  .directories = directories };
 
+	c->bytes = u->loss.bytes; /* the lines of edited files already have their new sizes */
 	for (size_t i = 0; i < u->lines.loaded_count; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
 
 		if (l->name == NULL || l->first != i)
 			continue;
 		c->files++;
+		c->bytes += l->stamp.size;
 		if (presence_of(u, i) == PRESENCE_VANISHED) {
 			c->vanished++;
+			add_loss(u, l->name, l->stamp.size);
 			failure_sample_add(&c->names_vanished, l->name);
 		}
 	}
@@ -158,6 +189,10 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 	(void)out_flush(u->out); /* print rows first; errors are reported at exit */
 	if (is_too_many)
 		log_too_many(u, c, limit);
+	if (has_lost_too_much(u, c))
+		log_error("%s: %llu files vanished or shrank, and lost %llu of %llu bytes%s", name,
+			  (unsigned long long)u->loss.files, (unsigned long long)u->loss.bytes,
+			  (unsigned long long)c->bytes, failure_sample_text(&u->loss.names));
 	if (c->emptied > 0)
 		log_error("%s: all listed files are missing from %llu director%s (is a disk not "
 			  "mounted?)%s",
@@ -173,7 +208,10 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 		"recovery sets are untouched; mount the missing disk, or restore the files from a "
 		"backup and verify them with scrub");
 	log_error("hint: if they are deliberate, run it once with --force");
-	if (is_too_many)
+	if (has_lost_too_much(u, c))
+		log_error("hint: if such losses are normal, add --max-changes PERCENT to the cron "
+			  "line; --max-changes 100%% allows any");
+	else if (is_too_many)
 		log_error(
 			"hint: if so many changes are normal, add --max-changes N or --max-changes "
 			"PERCENT to the cron line, as in --max-changes %llu",
@@ -194,6 +232,8 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 		u->result = RUN_TOO_MANY_CHANGES;
 	else if (c.emptied > 0)
 		u->result = RUN_UNMOUNTED;
+	else if (has_lost_too_much(u, &c))
+		u->result = RUN_TOO_MANY_CHANGES;
 	else if (u->edits.emptied > 0)
 		u->result = RUN_EMPTIED;
 	/* A file that was also renamed has no line of its own that could keep the old checksum. */

@@ -209,6 +209,7 @@ static void release_update(struct update *u)
 	copy_evidence_release(&u->copies);
 	failure_sample_release(&u->edits.names_changed);
 	failure_sample_release(&u->edits.names_emptied);
+	failure_sample_release(&u->loss.names);
 	failure_sample_release(&u->names_skipped);
 	mem_free(u->differences);
 	manifest_edit_release(&u->lines);

@@ -324,3 +324,38 @@ expect_stop()
 	run -0 --separate-stderr ckcheck update --accept p/1.damaged S p
 	assert_output_is $'NEW\tp/1.damaged'
 }
+
+@test "ckcheck update: the guard stops if a few large files take most of the bytes with them" {
+	fill p 40
+	truncate -s 20M p/large
+	truncate -s 1M p/large2
+	truncate -s 2M p/large3
+	touch -d 2020-01-01 p/large*
+	record
+	rm p/large*
+	expect_stop '3 files vanished or shrank, and lost 24117248 of 24121248 bytes: p/large, '
+	assert_stderr_has '--max-changes 100%'
+	expect_stop 'lost 24117248 of' --max-changes 10
+	run -2 ckcheck status --exit-code S
+	echo cut | tee p/large p/large2 p/large3
+	expect_stop 'lost 24117236 of 24121248 bytes'
+	run -0 ckcheck update --dry-run --accept p/large2 --accept p/large3 S p
+	expect_silence --max-changes 100%
+}
+
+@test "ckcheck update: the guard lets large files be edited and moved, and one be deleted" {
+	fill p 40
+	truncate -s 20M p/database
+	truncate -s 2M p/image
+	truncate -s 3M p/film
+	touch -d 2020-01-01 p/{database,image,film}
+	record
+	edit p/{database,image,film}
+	expect_silence
+	mv p/image p/image2
+	mv p/film p/film2
+	truncate -s 10M p/database
+	expect_silence
+	rm p/database p/1
+	expect_silence
+}
