@@ -69,7 +69,7 @@ static void draw(struct progress *p, uint64_t now_ms)
 	uint64_t bytes = p->bytes, total = p->bytes_total, files = p->files;
 	uint64_t rate = find_rate(p->drawer, bytes, now_ms);
 	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	bool has_total = total > bytes;
+	bool has_total = total > bytes && total <= INT64_MAX; /* progress_skip may wrap it */
 	char text[NUM_TEXT_BYTES];
 
 	if (atomic_load(&p->name_state) == NAME_READY) {
@@ -173,6 +173,11 @@ void progress_expect(struct progress *p, uint64_t bytes)
 {
 	if (p != NULL)
 		atomic_fetch_add_explicit(&p->bytes_total, bytes, memory_order_relaxed);
+}
+
+void progress_skip(struct progress *p, uint64_t bytes)
+{
+	atomic_fetch_sub_explicit(&p->bytes_total, bytes, memory_order_relaxed);
 }
 
 void progress_end(struct progress *p)

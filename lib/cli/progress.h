@@ -55,6 +55,9 @@ void progress_add(struct progress *p, const char *path, uint64_t bytes);
 /* Add bytes to the expected total. Thread-safe; p may be NULL. */
 void progress_expect(struct progress *p, uint64_t bytes);
 
+/* Subtract bytes that need not be read after all from the expected total. Thread-safe. */
+void progress_skip(struct progress *p, uint64_t bytes);
+
 /* Stop the display and erase the line. Do nothing if the display was not started. */
 void progress_end(struct progress *p);
 

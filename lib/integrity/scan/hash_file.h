@@ -19,6 +19,7 @@
 #include "integrity/scan/subtree.h"
 
 struct download_tls;
+struct hash_shared;
 
 enum {
 	HASH_SHORT_PATH_BYTES = 144,
@@ -63,6 +64,8 @@ struct hash_job {
 	dev_t device; /* result, with inode: identifies the file that was read */
 	ino_t inode;
 	struct file_access access; /* result: of the file that was read */
+	struct hash_shared *shared; /* private: the result for all names of a hard-linked file */
+	bool is_repeat; /* private: an earlier job reads the file and fills in `shared` */
 	char short_path[HASH_SHORT_PATH_BYTES]; /* private: inline storage for a short path */
 	uint8_t digests[DIGEST_COUNT][LIMIT_DIGEST_BYTES]; /* results, like the next two fields */
 	uint8_t checksum_value[CHECKSUM_BYTES];

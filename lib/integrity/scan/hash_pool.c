@@ -8,7 +8,9 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/arena.h"
 #include "base/mem.h"
+#include "collections/map.h"
 #include "integrity/scan/hash_source.h"
 #include "os/clock.h"
 #include "os/directory.h"
@@ -24,10 +26,24 @@ enum {
 	OWN_FILES = 11
 };
 
+/* The result of reading a file that has hard links. */
+struct hash_shared {
+	dev_t device;
+	ino_t inode;
+	uint64_t size;
+	struct file_access access;
+	uint32_t algs;
+	bool is_valid; /* this very file was read, with these algorithms */
+	uint8_t digests[][LIMIT_DIGEST_BYTES]; /* one for each bit of algs, lowest first */
+};
+
 struct hash_pool {
 	struct hash_pool_config config;
 	struct thread_pool *pool;
 	struct hasher *hashers[LIMIT_JOBS]; /* one per thread */
+	struct hasher *own_hasher; /* of the submitter, for repeats that must be read after all */
+	struct map inodes; /* status and algorithms -> struct hash_shared *, in the arena */
+	struct arena arena;
 	struct hasher_config hashing;
 	atomic_int idle; /* number of idle processors */
 	struct progress progress;
@@ -59,7 +75,8 @@ static void prefetch(struct hash_pool *c)
 	const struct hash_job *job;
 
 	while ((job = thread_pool_peek_ahead(c->pool, LOOK_AHEAD)) != NULL)
-		hash_source_prefetch(job);
+		if (!job->is_repeat)
+			hash_source_prefetch(job);
 }
 
 static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *job)
@@ -84,7 +101,9 @@ static void work(void *context, void *job, unsigned thread)
 		/* Prefetch only after real disk reads: it slows down cached files. */
 		if (fetched != before && c->config.reading == HASH_CACHED)
 			prefetch(c);
-		if (job == NULL || !hasher_enqueue(h, job)) {
+		if (job != NULL && ((struct hash_job *)job)->is_repeat) {
+			finish(c, job);
+		} else if (job == NULL || !hasher_enqueue(h, job)) {
 			if (job == NULL)
 				hasher_run_queued(h, finish, c);
 			else
@@ -105,11 +124,47 @@ static void flush(void *context)
 	(void)out_flush(c->config.out); /* errors are sticky and reported at exit */
 }
 
+static void store_shared(const struct hash_job *job)
+{
+	struct hash_shared *s = job->shared;
+
+	s->is_valid = job->verdict == HASH_DONE && job->algs == s->algs &&
+		      job->device == s->device && job->inode == s->inode;
+	s->size = job->size;
+	s->access = job->access;
+	for (uint32_t algs = s->algs, n = 0; algs != 0; algs &= algs - 1)
+		memcpy(s->digests[n++], job->digests[__builtin_ctz(algs)], LIMIT_DIGEST_BYTES);
+}
+
+/* Complete a repeat. Results arrive in order, so the first job for its file is done. */
+static void load_shared(struct hash_pool *c, struct hash_job *job)
+{
+	const struct hash_shared *s = job->shared;
+
+	job->verdict = HASH_DONE;
+	job->device = s->device;
+	job->inode = s->inode;
+	job->size = s->size;
+	job->access = s->access;
+	for (uint32_t algs = s->algs, n = 0; algs != 0; algs &= algs - 1)
+		memcpy(job->digests[__builtin_ctz(algs)], s->digests[n++], LIMIT_DIGEST_BYTES);
+	if (s->is_valid &&
+	    ((job->algs_fallback | job->algs_guess) == 0 || hash_match(job) != DIGEST_COUNT))
+		return;
+	if (c->own_hasher == NULL)
+		c->own_hasher = hasher_new(&c->hashing);
+	hasher_run(c->own_hasher, job);
+}
+
 static void done(void *context, void *job)
 {
 	struct hash_pool *c = context;
 	struct hash_job *hash = job;
 
+	if (hash->is_repeat)
+		load_shared(c, hash);
+	else if (hash->shared != NULL)
+		store_shared(hash);
 	c->progress.files++;
 	c->config.done(c->config.context, job);
 	if (hash->path != hash->short_path)
@@ -146,6 +201,7 @@ struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
 	};
 
 	c->config = *config;
+	map_init(&c->inodes, 0);
 	c->idle = (int)thread_pool_threads(config->jobs);
 	c->hashing = (struct hasher_config){
 		.reading = config->reading,
@@ -184,6 +240,40 @@ void hash_pool_submit(struct hash_pool *c)
 	thread_pool_submit(c->pool);
 }
 
+static void find_shared(struct hash_pool *c, struct hash_job *job, const struct stat *st)
+{
+	const uint64_t key[] = { st->st_dev,
+				 st->st_ino,
+				 (uint64_t)st->st_size,
+				 job->algs,
+				 (uint64_t)st->st_mtim.tv_sec,
+				 (uint64_t)st->st_mtim.tv_nsec,
+				 (uint64_t)st->st_ctim.tv_sec,
+				 (uint64_t)st->st_ctim.tv_nsec };
+	const uint64_t *known = map_find(&c->inodes, span_of(key, sizeof(key)));
+	const size_t digests_size = (size_t)__builtin_popcount(job->algs) * LIMIT_DIGEST_BYTES;
+
+	if (known != NULL) {
+		job->shared = (struct hash_shared *)(uintptr_t)*known;
+		job->is_repeat = true;
+		progress_skip(&c->progress, (uint64_t)st->st_size);
+		return;
+	}
+	job->shared = arena_alloc(&c->arena, 1, sizeof(*job->shared) + digests_size);
+	*job->shared = (struct hash_shared){ .device = st->st_dev,
+					     .inode = st->st_ino,
+					     .algs = job->algs };
+	(void)map_add(&c->inodes, span_of(key, sizeof(key)), (uintptr_t)job->shared); /* is new */
+}
+
+void hash_pool_submit_file(struct hash_pool *c, struct hash_job *job, const struct stat *st)
+{
+	if (st != NULL && st->st_nlink > 1 && job->checksum.kind == CHECKSUM_NONE &&
+	    job->part_size == 0 && job->part_count == 0)
+		find_shared(c, job, st);
+	thread_pool_submit(c->pool);
+}
+
 struct progress *hash_pool_progress(struct hash_pool *c)
 {
 	return &c->progress;
@@ -207,6 +297,9 @@ void hash_pool_close(struct hash_pool *c)
 	progress_end(&c->progress);
 	for (unsigned i = 0; i < LIMIT_JOBS; i++)
 		hasher_free(c->hashers[i]);
+	hasher_free(c->own_hasher);
+	map_release(&c->inodes);
+	arena_release(&c->arena);
 	disks_free(c->hashing.disks);
 	mem_free(c);
 }

@@ -50,6 +50,14 @@ void *hash_pool_job(struct hash_pool *c, struct span path);
 /* Queue the job that hash_pool_job returned last. */
 void hash_pool_submit(struct hash_pool *c);
 
+/*
+ * Like hash_pool_submit, but read a file with hard links only once. `st` is the status of the job's
+ * file, or NULL if it is unknown. If an earlier job had the same device, inode, size, timestamps
+ * and algorithms, this job gets its result, unless that read failed or more algorithms must be
+ * tried.
+ */
+void hash_pool_submit_file(struct hash_pool *c, struct hash_job *job, const struct stat *st);
+
 /* Return the pool's progress meter, so that related work can share it. */
 struct progress *hash_pool_progress(struct hash_pool *c);
 

@@ -36,6 +36,7 @@ enum finding {
 struct scrub_file {
 	uint64_t size;
 	uint32_t ctime_s;
+	uint32_t next_name; /* 1 + the first line of another hard link to the file, or 0 */
 	uint8_t finding; /* enum finding */
 	bool is_selected; /* this run is concerned with the file */
 	bool is_submitted, is_reported;
@@ -47,7 +48,7 @@ struct scrub {
 	struct manifest_edit lines;
 	struct recovery recovery;
 	struct scrub_file *files; /* parallel to lines.items */
-	uint32_t *queue; /* first lines of the existing files, in the order of reading */
+	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
 	size_t queue_count;
 	size_t recheck_count; /* files at the start of the queue that were not OK before */
 	uint64_t bytes; /* total size of the files in the queue */

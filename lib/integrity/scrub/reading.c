@@ -142,12 +142,13 @@ void reading_open(struct scrub *s, uint64_t bytes)
 	s->pool = hash_pool_open(&config);
 }
 
-void reading_submit(struct scrub *s, size_t index)
+/* `is_link` says that the previous name was a hard link to the same file. */
+static void submit_name(struct scrub *s, size_t index, bool is_link)
 {
 	const char *name = s->lines.items[index].name;
-
 	struct stamp stamp = { .size = 0 };
 	struct stat st;
+	bool has_status;
 	int fd;
 
 	if (s->files[index].is_submitted)
@@ -155,11 +156,14 @@ void reading_submit(struct scrub *s, size_t index)
 	s->files[index].is_submitted = true;
 	s->files[index].finding = FINDING_NONE;
 	/* A cached copy would hide corruption on the disk. */
-	fd = subtree_open_regular(&s->lines.tree, name, &st);
+	fd = is_link ? -1 : subtree_open_regular(&s->lines.tree, name, &st);
 	if (fd >= 0)
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
-	if (fd >= 0 || subtree_stat_regular(&s->lines.tree, name, &st) == 0)
+	has_status = fd >= 0 || subtree_stat_regular(&s->lines.tree, name, &st) == 0;
+	if (has_status)
 		stamp = stamp_of(&st);
+	if (is_link) /* the pool subtracts what it does not read */
+		progress_expect(hash_pool_progress(s->pool), stamp.size);
 	(void)fd_close(fd); /* read-only descriptor */
 	do {
 		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));
@@ -167,9 +171,16 @@ void reading_submit(struct scrub *s, size_t index)
 		job->line = index;
 		job->stamp = stamp;
 		manifest_edit_prepare_job(&s->lines, &s->lines.items[index], &job->hash);
-		hash_pool_submit(s->pool);
+		hash_pool_submit_file(s->pool, &job->hash, has_status ? &st : NULL);
 		index = s->lines.items[index].next;
 	} while (index != 0);
+}
+
+void reading_submit(struct scrub *s, size_t index)
+{
+	submit_name(s, index, false);
+	for (size_t n = s->files[index].next_name; n != 0; n = s->files[n - 1].next_name)
+		submit_name(s, n - 1, true);
 }
 
 void reading_run_queue(struct scrub *s)

@@ -9,7 +9,10 @@
 /* Create s->pool. `bytes` is the expected amount, for the progress meter. */
 void reading_open(struct scrub *s, uint64_t bytes);
 
-/* Start to read the file whose first line has this index, unless this run has already done so. */
+/*
+ * Start to read the file whose first line has this index, and the names that are chained to it,
+ * unless this run has already done so.
+ */
 void reading_submit(struct scrub *s, size_t index);
 
 /* Read as much of the queue as the budget allows, and wait for the results. */

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/map.h"
 #include "integrity/manifest/line_verdict.h"
 #include "os/clock.h"
 
@@ -56,15 +57,17 @@ static void set_budget(struct scrub *s)
 }
 
 /* Return whether a file exists. Other errors are reported when the file is read. */
-static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index)
+static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index,
+			struct stat *st)
 {
-	struct stat st;
-	int r = subtree_cursor_stat_regular(cursor, s->lines.items[index].name, &st);
+	int r = subtree_cursor_stat_regular(cursor, s->lines.items[index].name, st);
 
-	if (r < 0)
+	if (r < 0) {
+		*st = (struct stat){ .st_nlink = 0 };
 		return !subtree_is_missing(cursor->tree, r);
-	s->files[index].size = (uint64_t)st.st_size;
-	s->files[index].ctime_s = (uint32_t)st.st_ctim.tv_sec;
+	}
+	s->files[index].size = (uint64_t)st->st_size;
+	s->files[index].ctime_s = (uint32_t)st->st_ctim.tv_sec;
 	return true;
 }
 
@@ -133,24 +136,49 @@ static int compare_places(const void *a, const void *b)
 	return x->line < y->line ? -1 : x->line > y->line;
 }
 
+/* Give a file a place. `inodes` maps the files that have hard links to the places they share. */
+static void add_place(struct scrub *s, struct place *places, struct map *inodes, size_t index,
+		      const struct stat *st)
+{
+	const uint64_t key[] = { st->st_dev, st->st_ino };
+	const struct place own = place_of(s, index);
+	struct place *shared;
+
+	if (st->st_nlink < 2 || map_add(inodes, span_of(key, sizeof(key)), s->queue_count)) {
+		s->bytes += s->files[index].size;
+		places[s->queue_count++] = own;
+		return;
+	}
+	shared = &places[*map_find(inodes, span_of(key, sizeof(key)))];
+	if (compare_places(&own, shared) < 0) {
+		s->files[index].next_name = shared->line + 1;
+		*shared = own;
+	} else {
+		s->files[index].next_name = s->files[shared->line].next_name;
+		s->files[shared->line].next_name = own.line + 1;
+	}
+}
+
 void schedule_build(struct scrub *s)
 {
 	struct place *places = mem_zalloc(s->lines.count, sizeof(*places));
 	struct subtree_cursor cursor;
+	struct map inodes;
+	struct stat st;
 
+	map_init(&inodes, 0);
 	subtree_cursor_init(&cursor, &s->lines.tree);
 	if (s->config->budget != NULL)
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
 		if (!s->files[i].is_selected)
 			continue;
-		if (!survey_file(s, &cursor, i)) {
+		if (survey_file(s, &cursor, i, &st))
+			add_place(s, places, &inodes, i, &st);
+		else
 			mark_missing(s, i);
-			continue;
-		}
-		s->bytes += s->files[i].size;
-		places[s->queue_count++] = place_of(s, i);
 	}
+	map_release(&inodes);
 	subtree_cursor_release(&cursor);
 	if (s->queue_count > 0)
 		qsort(places, s->queue_count, sizeof(*places), compare_places);

@@ -8,7 +8,8 @@
 
 /*
  * Examine every listed file with stat(2), mark the missing ones, and fill the queue with the
- * others. Set the budget.
+ * others. Of several hard links to a file, queue the most urgent, and chain the rest to it through
+ * next_name. Set the budget.
  */
 void schedule_build(struct scrub *s);
 

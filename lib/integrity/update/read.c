@@ -197,16 +197,19 @@ static void submit_lines(struct update *u, size_t begin, size_t end)
 		const char *name = u->lines.items[i].name;
 		struct update_job *job;
 		struct stat st;
+		bool has_status;
 
 		if (u->lines.items[i].state != LINE_PENDING)
 			continue;
 		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
-		if (subtree_stat_regular(&u->lines.tree, name, &st) == 0)
+		has_status = subtree_stat_regular(&u->lines.tree, name, &st) == 0;
+		if (has_status)
 			job->stamp = stamp_of(&st);
 		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
 		job->line = i;
 		manifest_edit_prepare_job(&u->lines, &u->lines.items[i], &job->hash);
-		hash_pool_submit(u->pool);
+		hash_pool_submit_file(u->pool, &job->hash,
+				      has_status && !job->is_racy ? &st : NULL);
 	}
 }
 
@@ -273,7 +276,7 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 	job->hash.source = HASH_CONFINED;
 	job->hash.tree = &u->lines.tree;
 	job->hash.algs = u->algs_new;
-	hash_pool_submit(u->pool);
+	hash_pool_submit_file(u->pool, &job->hash, job->is_racy ? NULL : st);
 }
 
 /* Handle a file that the walk has found. `st` may be NULL: the survey has seen listed files. */
