@@ -56,7 +56,7 @@ static void list_files(struct search *s)
 
 	s->files = mem_zalloc(r->line_count, sizeof(struct manifest_edit_line *));
 	for (size_t i = 0; i < r->line_count; i++)
-		if (r->first_links[i] == 0 && set_links_is_file(r, i))
+		if (set_links_first(r, i) == NULL && set_links_is_file(r, i))
 			s->files[s->count++] = &r->lines->items[i];
 	qsort(s->files, s->count, sizeof(struct manifest_edit_line *), compare_files);
 }
@@ -78,7 +78,7 @@ static void try_base(struct search *s, const struct recovery_set *set, struct sp
 	for (size_t i = 0; i < set->member_count; i++) {
 		uint32_t line = find_line(s, base, &set->members[i]);
 
-		count += line != RECOVERY_NO_LINE && s->r->first_links[line] == 0;
+		count += line != RECOVERY_NO_LINE && set_links_first(s->r, line) == NULL;
 	}
 	best->tried++;
 	if (count > best->live_count) {
@@ -116,8 +116,7 @@ static void try_member(struct search *s, const struct recovery_set *set,
 	     i++) {
 		struct span base = path_strip_dot(s->files[i]->name);
 
-		if (s->r->first_links[s->files[i] - s->r->lines->items] != 0 ||
-		    !span_ends(base, name))
+		if (set_links_first(s->r, s->files[i]->first) != NULL || !span_ends(base, name))
 			continue;
 		base.len -= name.len;
 		if (member_packet_is_base(base) &&

@@ -164,7 +164,7 @@ static int load_sets(struct recovery *r, struct err *err)
 	mem_free(l.hints);
 	if (error == 0) {
 		base_search(r);
-		set_links_add_moved(r);
+		set_links_add_stand_ins(r);
 	}
 	return error;
 }
@@ -178,7 +178,9 @@ int recovery_load(struct recovery *r, const char *directory, struct manifest_edi
 	*r = (struct recovery){ .directory = mem_copy(directory, strlen(directory)),
 				.lines = lines,
 				.line_count = lines->count,
+				.leaders = mem_zalloc(lines->count, sizeof(*r->leaders)),
 				.first_links = mem_zalloc(lines->count, sizeof(*r->first_links)) };
+	set_links_find_leaders(r);
 	error = set_files_list(r);
 	r->exists = error == 0;
 	if (error == -ENOENT && subtree_lstat(&subtree_own, directory, &st) < 0)
@@ -212,6 +214,7 @@ void recovery_release(struct recovery *r)
 	for (size_t i = 0; i < r->set_count; i++)
 		mem_free(r->sets[i].members);
 	mem_free(r->sets);
+	mem_free(r->leaders);
 	mem_free(r->first_links);
 	mem_free(r->links);
 	mem_free(r->directory);
@@ -237,18 +240,17 @@ const struct recovery_member *recovery_member_of(const struct recovery *r,
 						 const struct recovery_set *set,
 						 const struct manifest_edit_line *line)
 {
-	struct span digest = r->lines->items[line->first].digest;
-	const struct recovery_member *dead = NULL;
+	const struct recovery_member *other = NULL;
 
 	for (size_t i = 0; i < set->member_count; i++) {
 		const struct recovery_member *m = &set->members[i];
 
-		if (m->line == line->first)
+		if (m->line != RECOVERY_NO_LINE && r->leaders[m->line] == r->leaders[line->first])
 			return m;
-		if (m->line == RECOVERY_NO_LINE && span_equal(recovery_digest_of(m), digest))
-			dead = m;
+		if (set_links_can_stand_in(r, m, line->first))
+			other = m;
 	}
-	return dead;
+	return other;
 }
 
 struct manifest_edit_line *recovery_line_of(const struct recovery *r,

@@ -7,6 +7,9 @@
  * digest, and dead otherwise. The inventory is derived from the sets and the manifest on every run,
  * so no other record can become inconsistent with them.
  *
+ * Hard links, which are lines with the same digest and recorded inode, share their sets. Only one
+ * of the names is a member.
+ *
  *	code = recovery_open(&r, "/srv/SUMS.recovery", &lines);
  *	count = recovery_sets_of(&r, line, sets);
  *	code = recovery_renew(&r, &options);        // recovery_renew.h
@@ -69,7 +72,8 @@ struct recovery {
 	size_t absent_count; /* sets that index.tsv lists, but of which neither file exists */
 	size_t set_cap; /* private, like all fields below */
 	struct arena arena;
-	uint32_t *first_links; /* per line: 1 + an index into links, or 0 */
+	uint32_t *leaders; /* per line: the first line among the hard links to its file */
+	uint32_t *first_links; /* per leader: 1 + an index into links, or 0 */
 	size_t line_count;
 	struct recovery_link *links;
 	size_t link_count, link_cap;
@@ -94,16 +98,17 @@ void recovery_release(struct recovery *r);
 
 /*
  * Store the sets that hold the contents of the line's file, and return their number. These are the
- * sets in which the line is live: usually one, or more after an interrupted or failed renewal. If
- * there are none, they are the sets that have a dead member with the line's digest, because the
- * file may have been moved. The pointers are valid until recovery_renew adds a set.
+ * sets in which the line or a hard link to it is live: usually one, or more after an interrupted or
+ * failed renewal. If there are none, they are the sets that have another member with the line's
+ * digest, because the file may have been moved or unlinked from its other names. The
+ * pointers are valid until recovery_renew adds a set.
  */
 size_t recovery_sets_of(const struct recovery *r, const struct manifest_edit_line *line,
 			struct recovery_set *sets_out[static RECOVERY_SETS_OF_MAX]);
 
 /*
- * Return the member of `set` that is live for this line, or else a dead member with the line's
- * digest, or else NULL.
+ * Return the member of `set` that is live for this line or a hard link to it, or else another
+ * member with the line's contents, or else NULL.
  */
 const struct recovery_member *recovery_member_of(const struct recovery *r,
 						 const struct recovery_set *set,
@@ -128,7 +133,7 @@ static inline struct span recovery_digest_of(const struct recovery_member *membe
 struct recovery_summary {
 	uint64_t sets, damaged_sets;
 	uint64_t stale_sets; /* sets with a dead member */
-	uint64_t protected_files; /* files that are live in a set */
+	uint64_t protected_files; /* files whose contents are live in a set */
 	uint64_t unprotected_files; /* all others, except empty files */
 	uint64_t recovery_bytes; /* total size of the sets */
 	/*

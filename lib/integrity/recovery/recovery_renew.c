@@ -53,7 +53,8 @@ static void count_dependents(struct renewal *n)
 	n->dependents = mem_zalloc(n->old_count, sizeof(*n->dependents));
 	for (size_t line = 0; line < n->r->line_count; line++)
 		for (const struct recovery_link *link = set_links_first(n->r, line);
-		     link != NULL && !n->plan.is_covered[line]; link = set_links_next(n->r, link))
+		     link != NULL && n->r->leaders[line] == line && !n->plan.is_covered[line];
+		     link = set_links_next(n->r, link))
 			n->dependents[link->set]++;
 }
 
@@ -63,7 +64,7 @@ static void release_old_sets(struct renewal *n)
 	const struct recovery_set *set = &n->r->sets[n->r->set_count - 1];
 
 	for (size_t i = 0; i < set->member_count; i++) {
-		uint32_t line = set->members[i].line;
+		uint32_t line = n->r->leaders[set->members[i].line];
 
 		if (n->plan.is_covered[line])
 			continue;
@@ -82,8 +83,7 @@ static void release_old_sets(struct renewal *n)
 static bool is_every_file_covered(const struct renewal *n)
 {
 	for (size_t i = 0; i < n->r->line_count; i++)
-		if (!n->plan.is_covered[i] && set_links_is_file(n->r, i) &&
-		    set_links_first(n->r, i) == NULL &&
+		if (set_links_is_file(n->r, i) && set_links_first(n->r, i) == NULL &&
 		    recovery_size_of(n->r->lines, &n->r->lines->items[i]) > 0)
 			return false;
 	return true;

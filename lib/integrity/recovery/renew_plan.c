@@ -29,12 +29,13 @@ static void keep_set(struct planner *p, size_t index, bool is_kept)
 	p->plan->is_kept[index] = is_kept;
 	for (size_t i = 0; i < set->member_count; i++)
 		if (set->members[i].line != RECOVERY_NO_LINE)
-			p->plan->is_covered[set->members[i].line] = is_kept;
+			p->plan->is_covered[p->r->leaders[set->members[i].line]] = is_kept;
 }
 
 static bool needs_set(const struct planner *p, const struct recovery_member *m)
 {
-	return recovery_is_intact(recovery_line_of(p->r, m)) && !p->plan->is_covered[m->line];
+	return recovery_is_intact(recovery_line_of(p->r, m)) &&
+	       !p->plan->is_covered[p->r->leaders[m->line]];
 }
 
 static bool is_current(const struct planner *p, const struct recovery_set *set, uint32_t redundancy)
@@ -86,19 +87,25 @@ static void add_file(struct planner *p, uint32_t line, uint64_t size)
 					 .id = line });
 }
 
+/* Add each file under its first intact name. */
 static void add_uncovered_files(struct planner *p)
 {
+	bool *is_added = mem_zalloc(p->r->line_count, sizeof(*is_added));
+
 	for (uint32_t i = 0; i < p->r->line_count; i++) {
 		const struct manifest_edit_line *line = &p->r->lines->items[i];
+		const uint32_t leader = p->r->leaders[i];
 		uint64_t size;
 
-		if (p->plan->is_covered[i] || !set_links_is_file(p->r, i) ||
-		    !recovery_is_intact(line))
+		if (p->plan->is_covered[leader] || is_added[leader] ||
+		    !set_links_is_file(p->r, i) || !recovery_is_intact(line))
 			continue;
+		is_added[leader] = true;
 		size = recovery_size_of(p->r->lines, line);
 		if (size > 0)
 			add_file(p, i, size);
 	}
+	mem_free(is_added);
 }
 
 static void add_kept_sets(struct planner *p)

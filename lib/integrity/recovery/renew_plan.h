@@ -17,7 +17,7 @@ struct renew_group {
 
 struct renew_plan {
 	bool *is_kept; /* per set */
-	bool *is_covered; /* per line: it is live in a kept set */
+	bool *is_covered; /* per leader (recovery.h): its file is live in a kept set */
 	uint32_t *lines; /* indexes of the lines to encode, by group and then by name */
 	size_t line_count;
 	struct renew_group *groups;

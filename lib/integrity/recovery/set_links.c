@@ -1,25 +1,60 @@
 /*
- * The links take 12 bytes per file. New links are prepended, so a line's live links come first.
+ * The links take 16 bytes per file. New links are prepended, so a line's live links come first.
  */
 #include "integrity/recovery/set_links.h"
 
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "collections/map.h"
 
 #include "base/banned.h"
 
-struct dead_member {
-	struct span digest;
-	size_t set;
+enum {
+	UNIQUE_DIGEST_BYTES = 16
 };
+
+/* The members that have one digest. */
+struct offer {
+	uint32_t sets[RECOVERY_SETS_OF_MAX];
+	uint16_t members[RECOVERY_SETS_OF_MAX], count;
+};
+
+/* Stamps have no device, but equal inode numbers on two devices do no harm if the digests match. */
+static bool is_same_file(const struct manifest_edit_line *a, const struct manifest_edit_line *b)
+{
+	return a->stamp.inode == b->stamp.inode && span_equal(a->digest, b->digest) &&
+	       !stamp_owners_differ(&a->stamp, &b->stamp);
+}
+
+/* A struct map would take more than ten times the memory of this table of line numbers. */
+void set_links_find_leaders(struct recovery *r)
+{
+	const size_t size = 2 * r->line_count;
+	uint32_t *slots = mem_zalloc(size, sizeof(*slots));
+
+	for (uint32_t i = 0; i < r->line_count; i++) {
+		const struct manifest_edit_line *l = &r->lines->items[i];
+		size_t at;
+
+		r->leaders[i] = i;
+		if (!set_links_is_file(r, i) || stamp_is_none(&l->stamp))
+			continue;
+		at = xxh3(l->digest, l->stamp.inode) % size;
+		while (slots[at] != 0 && !is_same_file(l, &r->lines->items[slots[at] - 1]))
+			at = (at + 1) % size;
+		if (slots[at] == 0)
+			slots[at] = i + 1;
+		r->leaders[i] = slots[at] - 1;
+	}
+	mem_free(slots);
+}
 
 const struct recovery_link *set_links_first(const struct recovery *r, size_t line)
 {
-	if (line >= r->line_count || r->first_links[line] == 0)
+	if (line >= r->line_count || r->first_links[r->leaders[line]] == 0)
 		return NULL;
-	return &r->links[r->first_links[line] - 1];
+	return &r->links[r->first_links[r->leaders[line]] - 1];
 }
 
 const struct recovery_link *set_links_next(const struct recovery *r,
@@ -52,6 +87,7 @@ uint32_t set_links_find_line(const struct recovery *r, struct span path, struct 
 
 static void add_link(struct recovery *r, size_t line, size_t set, bool is_live)
 {
+	line = r->leaders[line];
 	r->links = mem_room(r->links, r->link_count, &r->link_cap, sizeof(*r->links));
 	r->links[r->link_count++] = (struct recovery_link){ .set = set & INT32_MAX,
 							    .is_live = is_live,
@@ -66,62 +102,70 @@ void set_links_add_live(struct recovery *r, const struct recovery_set *set)
 			add_link(r, set->members[i].line, (size_t)(set - r->sets), true);
 }
 
-static int compare_dead(const void *left, const void *right)
+bool set_links_can_stand_in(const struct recovery *r, const struct recovery_member *m, size_t line)
 {
-	const struct dead_member *a = left, *b = right;
-	int order = span_compare(a->digest, b->digest);
+	const struct manifest_edit_line *l = &r->lines->items[line], *own = recovery_line_of(r, m);
 
-	return order != 0 ? order : (a->set > b->set) - (a->set < b->set);
+	return span_equal(recovery_digest_of(m), l->digest) &&
+	       (own == NULL || (l->digest.len >= UNIQUE_DIGEST_BYTES &&
+				!stamp_owners_differ(&own->stamp, &l->stamp)));
 }
 
-/* Return the dead members, sorted by digest, with each digest at most once per set. */
-static struct dead_member *list_dead(const struct recovery *r, size_t *count_out)
+static bool needs_stand_in(const struct recovery *r, size_t line)
 {
-	struct dead_member *dead = NULL;
-	size_t count = 0, cap = 0, kept = 0;
+	return r->leaders[line] == line && r->first_links[line] == 0 && set_links_is_file(r, line);
+}
 
-	for (size_t s = 0; s < r->set_count; s++) {
-		for (size_t i = 0; i < r->sets[s].member_count; i++) {
+/* Offer each dead or each live member to its digest, but only one per set. */
+static void collect_offers(const struct recovery *r, const struct map *digests,
+			   struct offer *offers, bool is_live)
+{
+	for (uint32_t s = 0; s < r->set_count; s++) {
+		for (uint32_t i = 0; i < r->sets[s].member_count; i++) {
 			const struct recovery_member *m = &r->sets[s].members[i];
+			const uint64_t *at = (m->line != RECOVERY_NO_LINE) == is_live
+						     ? map_find(digests, recovery_digest_of(m))
+						     : NULL;
+			struct offer *o = at == NULL ? NULL : &offers[*at];
 
-			if (m->line != RECOVERY_NO_LINE)
+			if (o == NULL || o->count == RECOVERY_SETS_OF_MAX ||
+			    (o->count > 0 && o->sets[o->count - 1] == s))
 				continue;
-			dead = mem_room(dead, count, &cap, sizeof(*dead));
-			dead[count++] = (struct dead_member){ recovery_digest_of(m), s };
+			o->sets[o->count] = s;
+			o->members[o->count++] = (uint16_t)i;
 		}
 	}
-	if (count > 0)
-		qsort(dead, count, sizeof(*dead), compare_dead);
-	for (size_t i = 0; i < count; i++)
-		if (kept == 0 || compare_dead(&dead[kept - 1], &dead[i]) != 0)
-			dead[kept++] = dead[i];
-	*count_out = kept;
-	return dead;
 }
 
-void set_links_add_moved(struct recovery *r)
+void set_links_add_stand_ins(struct recovery *r)
 {
-	size_t count;
-	struct dead_member *dead = list_dead(r, &count);
+	struct offer *offers;
+	struct map digests; /* of the files without a set -> index into offers */
 
-	for (size_t line = 0; line < r->line_count && count > 0; line++) {
-		struct span digest = r->lines->items[line].digest;
-		size_t low = 0, high = count;
+	map_init(&digests, 0);
+	for (size_t i = 0; i < r->line_count && r->set_count > 0; i++)
+		if (needs_stand_in(r, i))
+			(void)map_add(&digests, r->lines->items[i].digest,
+				      digests.count); /* or known */
+	if (digests.count == 0)
+		return;
+	offers = mem_zalloc(digests.count, sizeof(*offers));
+	collect_offers(r, &digests, offers, false);
+	collect_offers(r, &digests, offers, true);
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct offer *o =
+			needs_stand_in(r, i)
+				? &offers[*map_find(&digests, r->lines->items[i].digest)]
+				: NULL;
 
-		if (r->first_links[line] != 0 || !set_links_is_file(r, line))
-			continue;
-		while (low < high) {
-			size_t middle = low + (high - low) / 2;
+		for (size_t n = 0; o != NULL && n < o->count; n++) {
+			const struct recovery_member *m =
+				&r->sets[o->sets[n]].members[o->members[n]];
 
-			if (span_compare(dead[middle].digest, digest) < 0)
-				low = middle + 1;
-			else
-				high = middle;
+			if (set_links_can_stand_in(r, m, i))
+				add_link(r, i, o->sets[n], m->line != RECOVERY_NO_LINE);
 		}
-		for (size_t i = low; i < count && i < low + RECOVERY_SETS_OF_MAX &&
-				     span_equal(dead[i].digest, digest);
-		     i++)
-			add_link(r, line, dead[i].set, false);
 	}
-	mem_free(dead);
+	mem_free(offers);
+	map_release(&digests);
 }

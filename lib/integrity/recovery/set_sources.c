@@ -16,6 +16,14 @@
 
 #define NO_TWIN UINT64_MAX
 
+/* How likely a file is to have the contents that its line describes. */
+enum rank {
+	RANK_MISSING,
+	RANK_CHANGED,
+	RANK_DAMAGED,
+	RANK_GOOD
+};
+
 /* Map the members to the PAR2 files by name. */
 static void match_members(struct set_sources *s, const struct recovery_set *set)
 {
@@ -35,28 +43,32 @@ static void match_members(struct set_sources *s, const struct recovery_set *set)
 	map_release(&names);
 }
 
-static bool is_in_order(const struct recovery *r, const struct recovery_member *member)
+/* The state may be out of date: a snapshot may have been deleted or renamed since the last run. */
+static enum rank rank_of(const struct recovery *r, const struct manifest_edit_line *line)
 {
-	const struct manifest_edit_line *line = recovery_line_of(r, member);
+	struct stat st;
 
-	return line != NULL && line->condition == CONDITION_GOOD;
+	if (line == NULL || subtree_stat_regular(&r->lines->tree, line->name, &st) < 0)
+		return RANK_MISSING;
+	if (stamp_of(&st).mtime_ns != line->stamp.mtime_ns || line->condition == CONDITION_EDITED)
+		return RANK_CHANGED;
+	return line->condition == CONDITION_GOOD ? RANK_GOOD : RANK_DAMAGED;
 }
 
-/* For the digest of each member that is not in order, find another line, preferably a good one. */
+/* For the digest of each member that is not good, find the best line with that digest. */
 static void find_twins(struct map *twins, const struct recovery *r, const struct recovery_set *set)
 {
 	const struct manifest_edit *l = r->lines;
 
 	for (size_t m = 0; m < set->member_count; m++)
-		if (!is_in_order(r, &set->members[m]))
+		if (rank_of(r, recovery_line_of(r, &set->members[m])) != RANK_GOOD)
 			(void)map_add(twins, recovery_digest_of(&set->members[m]), NO_TWIN);
 	for (size_t i = 0; i < l->count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];
 		uint64_t *twin = line->name == NULL ? NULL : map_find(twins, line->digest);
 
-		if (twin != NULL && line->condition != CONDITION_MISSING &&
-		    manifest_edit_is_retained(l, line) &&
-		    (*twin == NO_TWIN || line->condition == CONDITION_GOOD))
+		if (twin != NULL && manifest_edit_is_retained(l, line) &&
+		    rank_of(r, line) > rank_of(r, *twin == NO_TWIN ? NULL : &l->items[*twin]))
 			*twin = i;
 	}
 }
@@ -70,14 +82,15 @@ static char *locate_member(const struct recovery *r, const struct recovery_set *
 	const uint64_t *twin = map_find(twins, recovery_digest_of(member));
 	char *own = line != NULL ? mem_copy(line->name, strlen(line->name))
 				 : path_join(span_str(set->base), span_str(member->name));
+	const enum rank rank = rank_of(r, line);
 	const char *name;
 
 	*other_out = NULL;
-	if (is_in_order(r, member) || twin == NULL || *twin == NO_TWIN ||
+	if (rank == RANK_GOOD || twin == NULL || *twin == NO_TWIN ||
 	    &r->lines->items[*twin] == line)
 		return own;
 	name = r->lines->items[*twin].name;
-	if (line != NULL && line->condition != CONDITION_MISSING) {
+	if (rank != RANK_MISSING) {
 		*other_out = mem_copy(name, strlen(name));
 		return own;
 	}

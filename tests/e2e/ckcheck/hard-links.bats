@@ -83,3 +83,71 @@ count_reads()
 		ckcheck scrub -q --restore p/b S
 		sha256sum -c --quiet S'
 }
+
+@test "ckcheck update --protect: ten snapshots cost as much as one" {
+	make_snapshots
+	ckcheck update -q --protect 20% ONE p/0
+	protect
+	[ "$(recovery_bytes)" = "$(recovery_bytes ONE)" ]
+	before=$(ls S.recovery/*.par2)
+	cp -al p/9 p/new
+	protect
+	rm -r p/0
+	protect
+	[ "$(ls S.recovery/*.par2)" = "$before" ]
+}
+
+@test "ckcheck scrub: hard links are repaired after the protected name was deleted" {
+	make_snapshots
+	protect
+	rm -r p/0
+	protect
+	mv p/1 away # which, unlike rm, keeps the ctimes
+	rot p/5/f07
+	run -0 --separate-stderr ckcheck scrub -q --repair S
+	assert_output_has $'REPAIRED\tp/9/f07'
+	cmp good/f07 p/2/f07
+	[ p/2/f07 -ef p/9/f07 ]
+	protect
+}
+
+@test "ckcheck scrub: any name is restored, also after a rotation that update has not seen" {
+	make_snapshots
+	protect
+	mv p/0 away
+	rm p/*/f07
+	ckcheck scrub -q --restore p/5/f07 S
+	cmp good/f07 p/5/f07
+	mv away p/0
+	ckcheck scrub -q --restore p S
+	sha256sum -c --quiet S
+	assert_protected
+	protect
+}
+
+@test "ckcheck update --protect: a name that is replaced gets its own protection" {
+	make_snapshots
+	protect
+	for name in p/0/f01 p/9/f02; do
+		rm $name
+		echo $name >$name
+	done
+	protect
+	rm p/*/f01 p/*/f02
+	ckcheck scrub -q --restore p S
+	sha256sum -c --quiet S
+}
+
+@test "ckcheck update --protect: files that only share a short checksum are not confused" {
+	mkdir p
+	printf plumless >p/a
+	ckcheck update -q -a crc32 --protect 100% S p
+	printf buckeroo >p/b
+	ckcheck update -q S p
+	run ckcheck status S
+	assert_output_has $'unprotected_files\t1'
+	ckcheck update -q --protect 100% S p
+	rm p/b
+	ckcheck scrub -q --restore p/b S
+	[ "$(cat p/b)" = buckeroo ]
+}

@@ -146,6 +146,7 @@ repair_with_par2()
 	assert_sets 1
 	dd if=/dev/zero of=tree/a bs=4096 count=1 conv=notrunc status=none
 	repair_with_par2
+	ln -f tree/a tree/link # par2 knows only the first name
 	sha256sum -c --quiet SUMS
 	rm -r tree SUMS*
 	mkdir $'t\tr\\ee'
