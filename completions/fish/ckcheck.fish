@@ -156,6 +156,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s b -l budget -x -d 
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l only -r -F -d 'verify only the listed files at or below PATH'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l repair -d 'repair corrupt files and damaged recovery data'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l restore -r -F -d 'only restore the files at or below PATH, even if edited or deleted'
+complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l from -x -a '(__fish_complete_directories)' -d 'take intact files from the copy of the tree in DIR'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s q -l quiet -d 'list only repairs and failures'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s z -l zero -d 'end each record with NUL and do not escape names'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l state -r -F -d 'keep the state in FILE (default: MANIFEST.state)'

@@ -63,3 +63,14 @@ bool path_is_inside(struct span name)
 			return false;
 	return true;
 }
+
+bool path_cut_last(struct span *name)
+{
+	const char *slash;
+
+	if (name->len == 0)
+		return false;
+	slash = memrchr(name->data, '/', name->len);
+	name->len = slash == NULL ? 0 : (size_t)(slash - name->data);
+	return true;
+}

@@ -22,6 +22,12 @@ char *path_dir(const char *path);
 /* Return a pointer to the part of path after the last slash, which is empty for "a/". */
 const char *path_name(const char *path);
 
+/*
+ * Remove the last component from `name`, with the slash before it: "a/b" becomes "a", and "a"
+ * becomes empty. Return false if `name` was already empty.
+ */
+bool path_cut_last(struct span *name);
+
 /* Return a view of path without any leading "./". */
 struct span path_strip_dot(const char *path);
 

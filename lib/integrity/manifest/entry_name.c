@@ -219,17 +219,6 @@ struct span entry_name_relative_to(const char *base, struct span name)
 	return below;
 }
 
-bool entry_name_cut_last(struct span *name)
-{
-	const char *slash;
-
-	if (name->len == 0)
-		return false;
-	slash = memrchr(name->data, '/', name->len);
-	name->len = slash == NULL ? 0 : (size_t)(slash - name->data);
-	return true;
-}
-
 bool entry_name_hides_path(struct span address)
 {
 	for (size_t at = 0; at + 3 <= address.len; at++)

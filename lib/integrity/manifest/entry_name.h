@@ -82,12 +82,6 @@ bool entry_name_warn_misnamed(const char *manifest, uint32_t algs, enum digest_i
  */
 struct span entry_name_relative_to(const char *base, struct span name);
 
-/*
- * Remove the last component from `name`, with the slash before it: "a/b" becomes "a", and "a"
- * becomes empty. Return false if `name` was already empty.
- */
-bool entry_name_cut_last(struct span *name);
-
 /* Return whether a URL contains an encoded dot or slash (%2e, %2f), which a server may decode. */
 bool entry_name_hides_path(struct span address);
 

@@ -8,18 +8,6 @@
 
 #include "base/banned.h"
 
-/* Return the checksum that update would compare with a failed stamp. */
-static struct span digest_of(const struct manifest_edit_line *line, const struct hash_job *job)
-{
-	uint32_t algs = job->algs | job->algs_fallback;
-	enum digest_id id;
-
-	if (algs == 0)
-		return span_of(job->checksum_value, line->digest.len);
-	id = (enum digest_id)__builtin_ctz((algs & line->algs) != 0 ? algs & line->algs : algs);
-	return span_of(job->digests[id], digest_alg(id)->size);
-}
-
 static enum file_condition set_condition(struct manifest_edit *l, struct manifest_edit_line *line,
 					 enum file_condition condition)
 {
@@ -33,16 +21,12 @@ static void record_match(struct manifest_edit *l, struct manifest_edit_line *lin
 			 const struct hash_job *job, const struct stamp *before)
 {
 	enum digest_id alg = hash_match(job);
-	/* A newer mtime on unchanged contents is evidence of a copy, which update must see. */
-	bool is_touched =
-		stamp_age(before, &line->stamp) == STAMP_NEWER && !stamp_has_failed(&line->stamp);
 
 	if (alg != DIGEST_COUNT)
 		l->verified_algs |= (uint32_t)1 << alg;
-	if (is_touched || stamp_equal(before, &line->stamp))
-		manifest_edit_set_verified(l, line, line->stamp);
-	else
-		manifest_edit_set_verified(l, line, stamp_to_record(before));
+	if ((line->marks & MARK_TOUCHED) == 0)
+		line->marks = copy_evidence_marks(before, &line->stamp, false);
+	manifest_edit_set_verified(l, line, *before);
 	line->stamp.access = job->access;
 }
 
@@ -62,12 +46,34 @@ static bool is_replaced_by_move(const struct manifest_edit *l,
 	return false;
 }
 
+static enum change_kind judge(const struct manifest_edit *l, const struct manifest_edit_line *line,
+			      const struct stamp *now, const struct copy_evidence *copies)
+{
+	const enum change_kind kind = change_judge(&l->tree, line->name, now, &line->stamp, copies);
+
+	if (kind == CHANGE_CORRUPTION || kind == CHANGE_EDIT || l->history.updated_s == 0)
+		return kind;
+	return is_replaced_by_move(l, line, now) ? CHANGE_EDIT : kind;
+}
+
+/* Get the current stamp of a line's file, with its access. Return false if there is no file. */
+static bool examine(const struct manifest_edit *l, const struct manifest_edit_line *line,
+		    struct stamp *now)
+{
+	struct stat st;
+
+	if (line->name == NULL || subtree_stat_regular(&l->tree, line->name, &st) < 0)
+		return false;
+	*now = stamp_of(&st);
+	now->access = file_access_of(&st);
+	return true;
+}
+
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
 					const struct hash_job *job, const struct stamp *before)
 {
-	struct stamp now;
 	enum change_kind kind;
-	struct stat st;
+	struct stamp now;
 
 	if (job->verdict == HASH_DONE && hash_match_name(job) != NULL) {
 		record_match(l, line, job, before);
@@ -79,30 +85,63 @@ enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest
 		line_verdict_set_unreadable(l, line, job);
 		return CONDITION_UNREADABLE;
 	}
-	if (subtree_stat_regular(job->tree, line->name, &st) < 0)
+	if (!examine(l, line, &now))
 		return set_condition(l, line, CONDITION_MISSING);
-	now = stamp_of(&st);
-	now.access = file_access_of(&st);
+	kind = judge(l, line, &now, NULL);
+	if (kind == CHANGE_EDIT)
+		return set_condition(l, line, CONDITION_EDITED);
 	if (job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||
 	    now.inode != before->inode || now.size != before->size)
-		return set_condition(l, line,
-				     change_classify(&now, &line->stamp) == CHANGE_EDIT
-					     ? CONDITION_EDITED
-					     : CONDITION_UNREADABLE);
-	line_verdict_suspect_restore(line, &now);
-	kind = change_classify_contents(&now, &line->stamp, digest_of(line, job));
-	if (kind == CHANGE_EDIT || is_replaced_by_move(l, line, &now))
-		return set_condition(l, line, CONDITION_EDITED);
-	line->stamp = stamp_of_failed(&now, &line->stamp, digest_of(line, job));
-	return set_condition(l, line,
-			     kind == CHANGE_DOUBTFUL ? CONDITION_DOUBTFUL : CONDITION_CORRUPT);
+		line_verdict_set_unreadable(l, line, job);
+	else
+		line_verdict_set_failed(l, line, &now, kind);
+	return (enum file_condition)line->condition;
 }
 
-void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now)
+/* A file with a newer mtime counts as changed until it has been seen to match. */
+static void count_files(const struct manifest_edit *l, struct copy_evidence *copies)
 {
-	if (line->condition == CONDITION_UNREADABLE && !line->is_denied &&
-	    change_classify(now, &line->stamp) == CHANGE_EDIT)
-		line->stamp = stamp_of_failed(&line->stamp, &line->stamp, SPAN_LITERAL(""));
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		struct stamp now;
+		uint8_t marks;
+
+		if (line->first != i || !examine(l, line, &now))
+			continue;
+		marks = copy_evidence_marks(&now, &line->stamp, true);
+		copy_evidence_count(copies, line->name, marks != 0 ? marks : line->marks);
+	}
+}
+
+void line_verdict_settle_edits(struct manifest_edit *l)
+{
+	struct copy_evidence copies = { .is_whole_tree = l->history.updated_s == 0 };
+	bool has_edits = false;
+
+	for (size_t i = 0; i < l->count; i++)
+		if (l->items[i].condition == CONDITION_EDITED) {
+			copy_evidence_watch(&copies, l->items[i].name);
+			has_edits = true;
+		}
+	if (has_edits)
+		count_files(l, &copies);
+	for (size_t i = 0; i < l->count && has_edits; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+		struct stamp now;
+
+		if (line->condition == CONDITION_EDITED && examine(l, line, &now) &&
+		    judge(l, line, &now, &copies) == CHANGE_IN_COPY)
+			line_verdict_set_failed(l, line, &now, CHANGE_IN_COPY);
+	}
+	copy_evidence_release(&copies);
+}
+
+void line_verdict_set_failed(struct manifest_edit *l, struct manifest_edit_line *line,
+			     const struct stamp *now, enum change_kind kind)
+{
+	line->stamp = stamp_of_failed(now, &line->stamp);
+	(void)set_condition(l, line,
+			    kind == CHANGE_CORRUPTION ? CONDITION_CORRUPT : CONDITION_DOUBTFUL);
 }
 
 void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,
@@ -112,6 +151,7 @@ void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_l
 
 	(void)set_condition(l, line, CONDITION_UNREADABLE); /* returns its argument */
 	line->is_denied = job->is_denied && !had_error;
+	line->stamp.has_failed |= !line->is_denied; /* a later write may be a bad restore */
 }
 
 void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line)

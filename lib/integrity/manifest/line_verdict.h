@@ -10,22 +10,26 @@
 #include <stdbool.h>
 
 #include "integrity/manifest/manifest_edit.h"
+#include "integrity/state/change.h"
 
 /*
  * Record the result of a job from manifest_edit_prepare_job, whose verdict must not be
- * HASH_UNKNOWN. `before` is the file's stamp from before the read. Return what was found: a file
- * that changed during the read is CONDITION_EDITED if it counts as edited, and otherwise
- * CONDITION_UNREADABLE.
+ * HASH_UNKNOWN. `before` is the file's stamp from before the read, as racy_stamp returns it.
+ * Return what was found: a file that changed during the read is CONDITION_EDITED if it counts as
+ * edited, and otherwise CONDITION_UNREADABLE.
  */
 enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
 					const struct hash_job *job, const struct stamp *before);
 
 /*
- * Call this before classifying a file that differs and has the stamp `now`. If the file was
- * unreadable, other than for lack of permission, and has been written since, give the line a failed
- * stamp: the write may be a bad restore.
+ * Judge the files that are CONDITION_EDITED again, now that the other files show whether they are
+ * part of a copy.
  */
-void line_verdict_suspect_restore(struct manifest_edit_line *line, const struct stamp *now);
+void line_verdict_settle_edits(struct manifest_edit *l);
+
+/* Record that the line's file, whose stamp is `now`, differs and was not edited. */
+void line_verdict_set_failed(struct manifest_edit *l, struct manifest_edit_line *line,
+			     const struct stamp *now, enum change_kind kind);
 
 /* Record that `job` could not read the line's file. */
 void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,

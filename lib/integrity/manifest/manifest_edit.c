@@ -269,6 +269,14 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 	l->is_cache_changed = true;
 }
 
+void manifest_edit_forget_history(struct manifest_edit *l)
+{
+	l->history = (struct archive_history){ .follows_links = l->history.follows_links };
+	for (size_t i = 0; i < l->count; i++)
+		l->items[i].verified_s = 0;
+	l->is_cache_changed = true;
+}
+
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,
 			       struct hash_job *job)
 {

@@ -72,7 +72,7 @@ struct manifest_edit_line {
 	uint8_t encoding; /* enum manifest_encoding */
 	uint8_t condition; /* enum file_condition */
 	uint8_t state; /* enum manifest_edit_state */
-	uint8_t marks; /* evidence of a copy, which update collects (update/copy_evidence.h) */
+	uint8_t marks; /* evidence of a copy, kept until an update has used it (state/change.h) */
 	uint8_t mount_level; /* where its mount point is; 0 if unknown (mount_points.h) */
 	uint8_t root_depth; /* where its root in the tree ends (subtree_root_depth) */
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
@@ -96,6 +96,7 @@ struct manifest_edit {
 	struct archive_history history; /* read from the state file, and saved to it */
 	bool has_recovery_option; /* the caller named the recovery directory */
 	bool has_state; /* a state file or its backup copy was loaded */
+	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_foreign; /* the state was saved for a manifest with other contents */
 	/*
 	 * EXIT_MALFORMED if manifest_edit_read has reported and skipped malformed lines, which it
@@ -172,6 +173,12 @@ void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *l
  */
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
 				struct stamp stamp);
+
+/*
+ * Forget the runs and the verifications that the state records, because they concern other files.
+ * The stamps stay, since they still show the owners and mtimes that the files should have.
+ */
+void manifest_edit_forget_history(struct manifest_edit *l);
 
 /* Set the source, algorithms and expected result of a job that verifies this line. */
 void manifest_edit_prepare_job(const struct manifest_edit *l, const struct manifest_edit_line *line,

@@ -242,7 +242,7 @@ void manifest_edit_save_result(struct manifest_edit *l, enum run_result result, 
 	const bool is_error =
 		code >= EXIT_USAGE && (result == RUN_FINISHED || result == RUN_REFUSED);
 	const uint64_t value = is_error ? (uint64_t)code : (uint64_t)result;
-	int fd = l->is_locked
+	int fd = l->is_locked && !l->is_other_tree
 			 ? subtree_open(&subtree_own, l->state, O_RDONLY | O_NONBLOCK | O_NOCTTY)
 			 : -1;
 	struct state_header header;
@@ -269,6 +269,7 @@ static bool overwrite_history(const struct manifest_edit *l, const char *path)
 
 	(void)fd_close(fd); /* read-only descriptor */
 	header.history = l->history;
+	header.history.tree.home = state_tree_home(l->state);
 	return is_current && overwrite_header(path, &header);
 }
 

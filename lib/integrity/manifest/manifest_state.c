@@ -163,6 +163,8 @@ void manifest_state_load(struct manifest_edit *l, struct state_source *source)
 	l->is_foreign = source->header.manifest.size != 0 &&
 			source->header.manifest.checksum != l->identity.checksum;
 	l->history = source->header.history;
+	if (source->exists && l->history.tree.home != state_tree_home(l->state))
+		manifest_edit_forget_history(l); /* the state was copied, probably with its tree */
 	l->is_cache_changed |= source->exists && !source->is_current;
 	if (source->is_damaged)
 		log_warning("%s is damaged; %s", l->state,
@@ -185,6 +187,7 @@ void manifest_state_write(const struct manifest_edit *l, const struct manifest_i
 
 	for (size_t i = 0; i < l->count; i++)
 		header.record_count += is_recorded(l, &l->items[i]);
+	header.history.tree.home = state_tree_home(l->state);
 	state_file_write_header(out, &header);
 	for (size_t i = 0; i < l->count; i++) {
 		const struct manifest_edit_line *line = &l->items[i];

@@ -108,6 +108,37 @@ static enum exit_code assign_roots(struct manifest_edit *l, bool may_use_working
 	return EXIT_YES;
 }
 
+static bool has_relative_names(const struct manifest_edit *l, struct opt_operands directories)
+{
+	for (size_t i = 0; i < directories.count; i++)
+		if (directories.items[i][0] != '/')
+			return true;
+	for (size_t i = 0; i < l->count; i++)
+		if (l->items[i].name != NULL && l->items[i].name[0] != '/')
+			return true;
+	return false;
+}
+
+/* Make the working directory the tree of the state, or log why not and return false. */
+static bool claim_state(struct manifest_edit *l, bool is_forced)
+{
+	const struct state_tree here = state_tree_here(l->state);
+	const enum tree_relation relation = state_tree_compare(&here, &l->history.tree);
+
+	l->is_other_tree = relation == TREE_OTHER && !is_forced;
+	if (l->is_other_tree) {
+		log_error("cannot use %s in this directory: it is the state of another tree; hint: "
+			  "name that tree with -C DIR; to verify a copy, give it its own state "
+			  "with --state FILE; if the tree has moved, run update once with --force",
+			  l->state);
+		return false;
+	}
+	if (relation != TREE_SAME)
+		manifest_edit_forget_history(l);
+	l->history.tree = here;
+	return true;
+}
+
 enum exit_code manifest_tree_open(struct manifest_edit *l,
 				  const struct manifest_tree_config *config)
 {
@@ -115,6 +146,8 @@ enum exit_code manifest_tree_open(struct manifest_edit *l,
 	const struct opt_operands directories = config->directories;
 	enum exit_code code;
 
+	if (has_relative_names(l, directories) && !claim_state(l, config->is_forced))
+		return EXIT_USAGE;
 	subtree_init(&l->tree, config->follows_links ? SUBTREE_TRUSTED_LINKS : SUBTREE_NO_LINKS);
 	for (size_t i = 0; i < directories.count; i++)
 		add_root(l, span_str(directories.items[i]), false);

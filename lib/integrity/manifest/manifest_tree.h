@@ -24,6 +24,7 @@ struct manifest_edit_line;
 struct manifest_tree_config {
 	struct opt_operands directories;
 	bool follows_links; /* read through trusted links, as -L asks */
+	bool is_forced; /* take over a state that belongs to another tree */
 	bool is_restoring; /* in place of a recorded directory that is gone, use the one above it */
 };
 
@@ -36,7 +37,8 @@ struct span manifest_tree_recorded_root(const struct manifest_edit_line *line);
 /*
  * Open l->tree from the current working directory, and restrict the writes of this thread to it and
  * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
- * return EXIT_DENIED.
+ * return EXIT_DENIED. Also tie the state to this tree (state_tree.h); if it belongs to another one,
+ * log that and return EXIT_USAGE.
  */
 enum exit_code manifest_tree_open(struct manifest_edit *l,
 				  const struct manifest_tree_config *config);

@@ -14,12 +14,12 @@
 #include "base/path.h"
 #include "cli/row.h"
 #include "codec/manifest/manifest.h"
-#include "integrity/manifest/edit_detect.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
 #include "integrity/manifest/tally.h"
 #include "integrity/manifest/verify_count.h"
+#include "integrity/manifest/verify_edits.h"
 #include "integrity/set/set_kind.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/coverage.h"
@@ -70,9 +70,7 @@ struct verifier {
 	size_t deferred_count, deferred_cap;
 	struct entry_selection only;
 	bool has_selected; /* `only` has selected an entry of this manifest */
-	struct edit_detect edits;
-	char **undecided; /* files that were edited unless the tree is a copy */
-	size_t undecided_count, undecided_cap;
+	struct verify_edits edits;
 	struct manifest_reader reader;
 	struct buf names;
 	struct buf path; /* scratch space for entry_name_on_disk */
@@ -141,44 +139,27 @@ static void write_verdict(struct verifier *c, const char *verdict, const struct 
 	mem_free(url);
 }
 
-/* Count a file that differs, and return EDITED or FAILED, or NULL to leave it to decide_edits. */
+/* Count a file that differs, and return FAILED, or return NULL to leave it to report_deferred. */
 static const char *judge_mismatch(struct verifier *c, const struct verify_job *job)
 {
-	switch (edit_detect_judge(&c->edits, job->hash.path, job->key)) {
-	case EDIT_NO:
-		break;
-	case EDIT_YES:
-		c->tally.edited++;
-		return "EDITED";
-	case EDIT_UNLESS_COPIED:
-		c->undecided = mem_room(c->undecided, c->undecided_count, &c->undecided_cap,
-					sizeof(c->undecided[0]));
-		c->undecided[c->undecided_count++] =
-			mem_copy(job->hash.path, strlen(job->hash.path));
+	if (verify_edits_defer(&c->edits, job->hash.path, job->key))
 		return NULL;
-	}
 	c->tally.mismatched++;
 	c->tally.md5 += job->algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
 	c->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
 	return "FAILED";
 }
 
-/* Write the verdicts that had to wait for those of all other files. */
-static void decide_edits(struct verifier *c)
+/* Write a verdict that had to wait for those of all other files. */
+static void report_deferred(void *context, const char *listed, bool is_edit)
 {
-	bool is_copy = c->undecided_count > 0 && edit_detect_is_copy(&c->edits);
+	struct verifier *c = context;
+	const char *path = shown_path(c, listed);
 
-	for (size_t i = 0; i < c->undecided_count; i++) {
-		const char *path = shown_path(c, c->undecided[i]);
-
-		if (!c->config->is_status)
-			verify_write_row(c->config, c->out, is_copy ? "FAILED" : "EDITED", path,
-					 NULL);
-		tally_add_failure(&c->tally, path);
-		mem_free(c->undecided[i]);
-	}
-	*(is_copy ? &c->tally.mismatched : &c->tally.edited) += c->undecided_count;
-	c->undecided_count = 0;
+	if (!c->config->is_status)
+		verify_write_row(c->config, c->out, is_edit ? "EDITED" : "FAILED", path, NULL);
+	tally_add_failure(&c->tally, path);
+	*(is_edit ? &c->tally.edited : &c->tally.mismatched) += 1;
 }
 
 /* Return whether a line that was read as cksum has a 16-bit sum and a size in 512-byte blocks. */
@@ -221,7 +202,7 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 	if (job->is_untagged && !c->is_misnamed)
 		c->is_misnamed = entry_name_warn_misnamed(c->manifest, c->reader.algs_hint, id);
 	c->tally.good++;
-	edit_detect_add_match(&c->edits, job->hash.path, job->key);
+	verify_edits_add_match(&c->edits, job->hash.path, job->key);
 	if (id != DIGEST_COUNT)
 		c->tally.algs |= (uint32_t)1 << id;
 }
@@ -573,7 +554,7 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 
 	submit_deferred(c);
 	hash_pool_drain(c->hash_pool);
-	decide_edits(c);
+	verify_edits_decide(&c->edits, report_deferred, c);
 	return r;
 }
 
@@ -711,7 +692,7 @@ static bool open_state(struct verifier *c)
 {
 	if (c->config->base != NULL || is_loading(c) || strcmp(c->manifest, "-") == 0)
 		return true;
-	return edit_detect_open(&c->edits, c->manifest, c->tree);
+	return verify_edits_open(&c->edits, c->manifest, c->tree);
 }
 
 /* Open the tree of check -r again, because relative names depend on the working directory. */
@@ -756,7 +737,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	}
 	c->manifest = path;
 	if (!open_state(c)) {
-		edit_detect_release(&c->edits);
+		verify_edits_release(&c->edits);
 		manifest_file_close(fd);
 		return EXIT_MALFORMED;
 	}
@@ -771,7 +752,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	c->prefix = c->config->is_recursive && strchr(path, '/') != NULL ? path_dir(path) : NULL;
 	c->is_literal = is_loading(c) || c->edits.has_state;
 	r = read_in_directory(c, fd, &err);
-	edit_detect_release(&c->edits);
+	verify_edits_release(&c->edits);
 	if (!c->config->is_status)
 		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
 	if (!c->config->is_status && c->reader.is_release)
@@ -882,7 +863,6 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	mem_free(c.site);
 	mem_free(c.prefix);
 	mem_free(c.deferred);
-	mem_free(c.undecided);
 	buf_release(&c.shown);
 	buf_release(&c.key);
 	return code;

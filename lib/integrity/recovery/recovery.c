@@ -262,7 +262,7 @@ struct manifest_edit_line *recovery_line_of(const struct recovery *r,
 bool recovery_is_intact(const struct manifest_edit_line *line)
 {
 	return line != NULL && line->condition == CONDITION_GOOD && line->state != LINE_MISSING &&
-	       !stamp_has_failed(&line->stamp);
+	       !line->stamp.has_failed;
 }
 
 uint64_t recovery_size_of(const struct manifest_edit *l, const struct manifest_edit_line *line)

@@ -1,5 +1,6 @@
 /*
- * Repairs files of an archive from its recovery sets, by the rules in ckcheck-archive(7).
+ * Repairs files of an archive from another copy and from its recovery sets, by the rules in
+ * ckcheck-archive(7).
  *
  * Only the requested files are written. The other members of a set only supply blocks, even if they
  * were edited, and so do moved and duplicate files. The result is checked against the manifest, and
@@ -14,12 +15,13 @@
 
 #include "integrity/manifest/manifest_edit.h"
 
+struct other_copy;
 struct progress;
 struct recovery;
 
 enum repair_outcome {
-	OUTCOME_UNPROTECTED, /* no set holds the contents; nothing is logged */
-	OUTCOME_LOST, /* the sets cannot supply the contents */
+	OUTCOME_UNPROTECTED, /* there is no set for the file, and no other copy; nothing is logged */
+	OUTCOME_LOST, /* neither the sets nor the other copy can supply the contents */
 	OUTCOME_REFUSED, /* the file was edited or deleted, or may have been edited */
 	OUTCOME_FAILED, /* an error, which has been logged */
 	OUTCOME_INTACT, /* the file matches its checksum after all */
@@ -29,20 +31,19 @@ enum repair_outcome {
 /* A file to repair. Zero the fields that are not set. */
 struct repair_target {
 	struct manifest_edit_line *line;
-	/* Optional: the line's stamp from before this run marked it as failed. */
-	struct stamp recorded;
 	enum repair_outcome outcome; /* result */
 };
 
 struct recovery_repair_options {
 	bool is_forced; /* also replace files that are doubtful, edited or missing */
+	const struct other_copy *other; /* or NULL */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* or NULL */
 };
 
 /*
- * Repair the targets from the sets that hold them, and store each outcome. The targets need not
- * have been classified: each protected file is read again, and its line gets the resulting
+ * Repair the targets from the other copy or their sets, and store each outcome. The targets need
+ * not have been classified: each protected file is read again, and its line gets the resulting
  * condition and stamp. Repairs are counted in the history, and the reason for a failure is logged.
  * The caller prints the verdicts and saves the state.
  */

@@ -23,6 +23,7 @@
 #include "integrity/recovery/set_links.h"
 #include "integrity/repair/slices.h"
 #include "integrity/scan/hash_pool.h"
+#include "integrity/state/change.h"
 #include "os/log.h"
 #include "os/random.h"
 
@@ -105,10 +106,10 @@ static enum file_condition condition_of(const struct input_job *job)
 		return CONDITION_UNREADABLE;
 	}
 	now = stamp_of(&in->st);
-	kind = change_classify(&now, &in->line->stamp);
-	return kind == CHANGE_EDIT       ? CONDITION_EDITED
-	       : kind == CHANGE_DOUBTFUL ? CONDITION_DOUBTFUL
-					 : CONDITION_CORRUPT;
+	kind = change_judge(job->hash.tree, in->path, &now, &in->line->stamp, NULL);
+	return kind == CHANGE_EDIT         ? CONDITION_EDITED
+	       : kind == CHANGE_CORRUPTION ? CONDITION_CORRUPT
+					   : CONDITION_DOUBTFUL;
 }
 
 static void on_hashed(void *context, void *arg)
@@ -133,8 +134,10 @@ static void on_hashed(void *context, void *arg)
 	in->line->condition = (uint8_t)condition;
 	in->line->is_denied = job->hash.is_denied;
 	w->r->lines->is_cache_changed = true;
-	if (condition != CONDITION_EDITED && condition != CONDITION_MISSING)
-		w->damaged[w->damaged_count++] = in->line;
+	if (condition == CONDITION_EDITED || condition == CONDITION_MISSING)
+		return;
+	in->line->stamp.has_failed |= !job->hash.is_denied;
+	w->damaged[w->damaged_count++] = in->line;
 }
 
 /* Hash the inputs that are believed to be intact and have not been verified yet. */

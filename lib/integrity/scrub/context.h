@@ -5,6 +5,7 @@
 #define INTEGRITY_SCRUB_CONTEXT_H
 
 #include "integrity/manifest/manifest_edit.h"
+#include "integrity/recovery/other_copy.h"
 #include "integrity/recovery/recovery.h"
 #include "integrity/recovery/recovery_repair.h"
 #include "integrity/scan/hash_pool.h"
@@ -47,6 +48,8 @@ struct scrub {
 	struct out *out;
 	struct manifest_edit lines;
 	struct recovery recovery;
+	struct other_copy from;
+	const struct other_copy *other; /* &from if it is open, or NULL */
 	struct scrub_file *files; /* parallel to lines.items */
 	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
 	size_t queue_count;
@@ -55,6 +58,7 @@ struct scrub {
 	enum budget_unit unit; /* never UNIT_SHARE once the queue is built */
 	uint64_t budget;
 	uint64_t start_ms, next_save_ms;
+	uint64_t waited_ms; /* for racy timestamps */
 	struct hash_pool *pool;
 	struct repair_target *targets; /* the files to repair */
 	size_t target_count, target_cap;

@@ -11,6 +11,7 @@
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/scrub/schedule.h"
 #include "integrity/scrub/verdicts.h"
+#include "integrity/state/racy.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -43,11 +44,10 @@ void reading_save(struct scrub *s)
 	s->next_save_ms = start_ms + (interval_ms < SAVE_MAX_MS ? interval_ms : SAVE_MAX_MS);
 }
 
-static void add_target(struct scrub *s, size_t index, struct stamp recorded)
+static void add_target(struct scrub *s, size_t index)
 {
 	s->targets = mem_room(s->targets, s->target_count, &s->target_cap, sizeof(*s->targets));
-	s->targets[s->target_count++] =
-		(struct repair_target){ .line = &s->lines.items[index], .recorded = recorded };
+	s->targets[s->target_count++] = (struct repair_target){ .line = &s->lines.items[index] };
 }
 
 enum finding reading_finding_of(enum file_condition condition)
@@ -111,12 +111,11 @@ static void on_result(void *context, void *arg)
 	struct scrub *s = context;
 	const struct scrub_job *job = arg;
 	const struct manifest_edit_line *line = &s->lines.items[job->line];
-	const struct stamp recorded = line->stamp;
 	struct scrub_file *file = &s->files[line->first];
 	enum finding finding = record_job(s, job);
 
 	if (is_target(s, finding) && !is_target(s, file->finding))
-		add_target(s, line->first, recorded);
+		add_target(s, line->first);
 	if (finding > file->finding)
 		file->finding = (uint8_t)finding;
 	/* The other verdicts depend on the repair, or on the rest of the archive. */
@@ -165,6 +164,7 @@ static void submit_name(struct scrub *s, size_t index, bool is_link)
 	if (is_link) /* the pool subtracts what it does not read */
 		progress_expect(hash_pool_progress(s->pool), stamp.size);
 	(void)fd_close(fd); /* read-only descriptor */
+	stamp = racy_stamp(&stamp, !racy_wait(&stamp, &s->waited_ms));
 	do {
 		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));
 
@@ -205,6 +205,15 @@ void reading_run_queue(struct scrub *s)
 	hash_pool_drain(s->pool);
 }
 
+void reading_settle_edits(struct scrub *s)
+{
+	line_verdict_settle_edits(&s->lines);
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].finding == FINDING_EDITED)
+			s->files[i].finding = (uint8_t)reading_finding_of(
+				line_verdict_worst(&s->lines, &s->lines.items[i])->condition);
+}
+
 void reading_note_outcomes(struct scrub *s, const struct repair_target *targets, size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
@@ -217,10 +226,11 @@ void reading_note_outcomes(struct scrub *s, const struct repair_target *targets,
 			continue;
 		}
 		if (targets[i].outcome == OUTCOME_UNPROTECTED)
-			log_error("cannot repair %s: %s", line->name,
-				  s->recovery.directory == NULL
-					  ? "the recovery directory cannot be read"
-					  : "no recovery set holds it");
+			log_error(
+				"cannot repair %s: %s", line->name,
+				s->recovery.directory == NULL
+					? "the recovery directory cannot be read"
+					: "no recovery set holds it; hint: name another copy with --from DIR");
 		if (targets[i].outcome == OUTCOME_INTACT)
 			log_warning("%s: OK when read again; the disk or the memory may be failing",
 				    line->name);

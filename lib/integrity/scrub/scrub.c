@@ -53,6 +53,7 @@ static void read_neighbors(struct scrub *s)
 static void repair_targets(struct scrub *s, bool is_forced)
 {
 	const struct recovery_repair_options options = { .is_forced = is_forced,
+							 .other = s->other,
 							 .jobs = s->config->check.jobs,
 							 .progress = hash_pool_progress(s->pool) };
 
@@ -68,7 +69,7 @@ static void repair_files(struct scrub *s)
 		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
 
 		if (line_verdict_worst(&s->lines, line)->condition == CONDITION_CORRUPT &&
-		    recovery_sets_of(&s->recovery, line, sets) > 0)
+		    (s->other != NULL || recovery_sets_of(&s->recovery, line, sets) > 0))
 			reading_submit(s, s->queue[i]);
 	}
 	hash_pool_drain(s->pool);
@@ -111,6 +112,7 @@ static void scrub_files(struct scrub *s)
 	set_check_verify(s);
 	hash_pool_close(s->pool);
 	set_check_resolve(s);
+	reading_settle_edits(s);
 	verdicts_finish(s);
 	s->lines.history.scrubbed_s = clock_wall_ms() / 1000;
 	s->lines.history.scrub_result = s->result;
@@ -176,6 +178,10 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 		recovery_release(&s->recovery);
 		s->recovery = (struct recovery){ .lines = &s->lines };
 	}
+	if (c->from != NULL && other_copy_open(&s->from, c->from))
+		s->other = &s->from;
+	else if (c->from != NULL)
+		s->code = exit_worse(s->code, EXIT_NO_INPUT);
 	s->code = exit_worse(s->code, s->lines.read_code);
 	s->unsupported = manifest_edit_unsupported(&s->lines);
 	s->files = mem_zalloc(s->lines.count, sizeof(*s->files));
@@ -194,6 +200,10 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	if (strcmp(operands.items[0], "-") == 0) {
 		log_error("cannot scrub standard input: the manifest must be a file, because its "
 			  "state is kept from run to run");
+		return EXIT_USAGE;
+	}
+	if (config->from != NULL && !config->is_repairing && config->restored.count == 0) {
+		log_error("--from requires --repair or --restore");
 		return EXIT_USAGE;
 	}
 	code = load(&s, operands);
@@ -215,6 +225,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	}
 	if (!s.is_partial)
 		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
+	other_copy_release(&s.from);
 	recovery_release(&s.recovery);
 	manifest_edit_release(&s.lines);
 	mem_free(s.files);

@@ -1,6 +1,6 @@
 /*
  * Rereads the files of a manifest to detect bit rot, the least recently verified first, and
- * optionally repairs them from the recovery sets. See ckcheck-maintain(1).
+ * optionally repairs them from another copy or the recovery sets. See ckcheck-maintain(1).
  */
 #ifndef INTEGRITY_SCRUB_SCRUB_H
 #define INTEGRITY_SCRUB_SCRUB_H
@@ -13,6 +13,7 @@ struct scrub_config {
 	const char *budget; /* accepted by scrub_validate_budget; NULL: all files */
 	const char *state; /* NULL: next to the manifest */
 	const char *recovery; /* likewise */
+	const char *from; /* another copy of the tree, or NULL */
 	int is_repairing;
 	struct opt_texts
 		restored; /* if not empty, only restore the files at or below these paths */

@@ -96,7 +96,8 @@ static void on_damage(void *context, struct recovery *r, struct manifest_edit_li
 		      size_t count)
 {
 	struct scrub *s = context;
-	const struct recovery_repair_options options = { .jobs = s->config->check.jobs };
+	const struct recovery_repair_options options = { .other = s->other,
+							 .jobs = s->config->check.jobs };
 	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
 
 	for (size_t i = 0; i < count; i++)

@@ -21,7 +21,7 @@ enum {
 	OVERDUE_DAYS_AT_RISK = 7, /* if the changes have used up the redundancy of a set */
 };
 
-static const char *verdict_of(const struct scrub *s, enum finding finding)
+static const char *verdict_of(enum finding finding)
 {
 	static const char *const verdicts[FINDING_COUNT] = {
 		[FINDING_OK] = "OK",
@@ -35,7 +35,7 @@ static const char *verdict_of(const struct scrub *s, enum finding finding)
 		[FINDING_DOUBTFUL] = "FAILED",
 	};
 
-	return finding == FINDING_EDITED && !s->lines.has_state ? "FAILED" : verdicts[finding];
+	return verdicts[finding];
 }
 
 void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
@@ -48,7 +48,7 @@ void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
 	if (finding == FINDING_OK && c->is_quiet)
 		return;
 	row_open(&row, s->out, c->is_json ? ROW_JSON : c->is_zero ? ROW_ZERO : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict_of(s, finding)));
+	row_text(&row, "verdict", span_str(verdict_of(finding)));
 	row_text(&row, "path", span_str(s->lines.items[index].name));
 	if (c->is_json && job != NULL && finding == FINDING_OK)
 		row_text(&row, "alg", span_str(hash_match_name(job)));
@@ -81,8 +81,6 @@ static const char *find_overdue(const struct scrub *s)
 	const uint64_t days = now_s > updated_s ? (now_s - updated_s) / DAY_S : 0;
 	struct recovery_summary summary;
 
-	if (updated_s == 0)
-		return "no update is known to have run";
 	if (days >= OVERDUE_DAYS)
 		return "no update has finished for five weeks";
 	if (days < OVERDUE_DAYS_AT_RISK)
@@ -97,7 +95,6 @@ static const char *find_overdue(const struct scrub *s)
 struct totals {
 	uint64_t counts[FINDING_COUNT];
 	struct failure_sample names[FINDING_COUNT];
-	struct failure_sample rewritten; /* doubtful files that were written after they failed */
 };
 
 /* Give each file that was not read the finding of an earlier run, and count the findings. */
@@ -118,8 +115,6 @@ static void count_findings(struct scrub *s, struct totals *t)
 		t->counts[file->finding]++;
 		if (file->finding > FINDING_REPAIRED)
 			failure_sample_add(&t->names[file->finding], line->name);
-		if (file->finding == FINDING_DOUBTFUL && stamp_was_rewritten(&line->stamp))
-			failure_sample_add(&t->rewritten, line->name);
 	}
 }
 
@@ -130,7 +125,7 @@ static bool log_finding(struct scrub *s, const struct totals *t, enum finding fi
 	if (t->counts[finding] == 0)
 		return false;
 	log_error("%s: %llu %s%s%s", s->lines.name, (unsigned long long)t->counts[finding],
-		  verdict_of(s, finding), remark, failure_sample_text(&t->names[finding]));
+		  verdict_of(finding), remark, failure_sample_text(&t->names[finding]));
 	s->code = exit_worse(s->code, code);
 	return true;
 }
@@ -162,18 +157,14 @@ static void log_failures(struct scrub *s, const struct totals *t)
 	if (!log_finding(s, t, FINDING_DOUBTFUL,
 			 " (corrupt or edited; the timestamps do not show which)", EXIT_NO))
 		return;
-	if (failure_sample_text(&t->rewritten)[0] != '\0')
-		log_error("%s: written again after a failure, and still different%s", s->lines.name,
-			  failure_sample_text(&t->rewritten));
-	log_error("hint: %s; otherwise restore it %sfrom a backup", accept,
-		  s->recovery.set_count > 0
-			  ? "by running the scrub with --restore PATH and without -b, or "
-			  : "");
+	log_error("hint: %s; otherwise run the scrub with --restore PATH%s and without -b", accept,
+		  s->recovery.set_count > 0 ? "" : " --from OTHER-COPY");
 }
 
 void verdicts_finish(struct scrub *s)
 {
 	const bool is_restoring = s->config->restored.count > 0;
+	const bool expects_update = !is_restoring && s->lines.history.updated_s != 0;
 	struct totals t = { .counts = { 0 } };
 	struct failure_sample vanished = { .count = 0 };
 	const char *overdue = NULL;
@@ -181,12 +172,12 @@ void verdicts_finish(struct scrub *s)
 	bool has_vanished, are_changes_failures;
 
 	count_findings(s, &t);
-	if (!is_restoring && t.counts[FINDING_EDITED] + t.counts[FINDING_MISSING] > 0)
+	if (expects_update && t.counts[FINDING_EDITED] + t.counts[FINDING_MISSING] > 0)
 		overdue = find_overdue(s);
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
 		s->result = RUN_UNMOUNTED;
-	are_changes_failures = is_restoring || overdue != NULL || s->queue_count == 0;
+	are_changes_failures = !expects_update || overdue != NULL || s->queue_count == 0;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
 		bool is_ordinary = !are_changes_failures &&
@@ -215,7 +206,6 @@ void verdicts_finish(struct scrub *s)
 			  "usual update command",
 			  s->lines.name, overdue);
 	failure_sample_release(&vanished);
-	failure_sample_release(&t.rewritten);
 	for (unsigned finding = 0; finding < FINDING_COUNT; finding++)
 		failure_sample_release(&t.names[finding]);
 }

@@ -1,21 +1,13 @@
 /*
- * The stamp of a file that has failed keeps its flags and a hash in ctime_ns, so it never equals a
- * real stamp.
+ * Times are compared as signed numbers, because an mtime can lie before 1970.
  */
 #include "integrity/state/stamp.h"
 
-#include "codec/hash/xxh.h"
-#include "os/clock.h"
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include "base/banned.h"
 
-/* Flags in ctime_ns. The first is never set in a real ctime, and the others need the first. */
-static const uint64_t failed_bit = (uint64_t)1 << 63;
-static const uint64_t corrupt_bit = (uint64_t)1 << 62; /* the failure looked like corruption */
-static const uint64_t rewritten_bit = (uint64_t)1 << 61; /* see stamp_was_rewritten */
-static const uint64_t guessed_bit = (uint64_t)1 << 60; /* see stamp_is_guessed_move */
-static const uint64_t other_owner_bit = (uint64_t)1 << 59; /* see stamp_had_other_owner */
-static const unsigned flag_count = 5;
 static const uint64_t ns = 1000000000;
 static const uint64_t coarsest_ns = 2000000000; /* the coarsest timestamp resolution (FAT) */
 
@@ -40,71 +32,49 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 	       a->inode == b->inode;
 }
 
-struct stamp stamp_to_record(const struct stamp *before)
+bool stamp_is_dependable(int fd)
 {
-	struct stamp s = *before;
+	static const uint32_t types[] = {
+		EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC,
+		TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC, NFS_SUPER_MAGIC,   0x2fc12fc1, /* ZFS */
+		0xca451a4e /* bcachefs */
+	};
+	struct statfs fs;
 
-	if ((s.mtime_ns + coarsest_ns) / 1000000 > clock_wall_ms())
-		s.ctime_ns = 0;
-	return s;
+	if (fstatfs(fd, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if ((uint32_t)fs.f_type == types[i])
+			return true;
+	return false;
 }
 
-struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then, struct span digest)
+bool stamp_keeps_mtime(const struct stamp *now, const struct stamp *then)
 {
-	enum change_kind kind = change_classify_contents(now, then, digest);
+	if (then->has_failed)
+		return !then->was_written;
+	return !stamp_is_none(then) && stamp_age(now, then) == STAMP_SAME &&
+	       now->size <= then->size;
+}
+
+struct stamp stamp_of_failed(const struct stamp *now, const struct stamp *then)
+{
 	struct stamp s = *now;
 
 	s.access = then->access;
-	s.ctime_ns = failed_bit | xxh3(digest, 0) >> flag_count;
-	if (stamp_has_failed(then))
-		s.ctime_ns |= then->ctime_ns & (guessed_bit | other_owner_bit);
-	if (stamp_owners_differ(now, then))
-		s.ctime_ns |= other_owner_bit;
-	if (stamp_was_rewritten(then) ||
-	    (stamp_has_failed(then) && !stamp_has_failed_with(then, digest) &&
-	     stamp_age(now, then) == STAMP_NEWER))
-		s.ctime_ns |= rewritten_bit;
-	if (kind == CHANGE_CORRUPTION || kind == CHANGE_LIKELY_CORRUPTION)
-		s.ctime_ns |= corrupt_bit;
+	s.has_failed = true;
+	s.was_written = !stamp_keeps_mtime(now, then);
+	s.had_other_owner = then->had_other_owner || stamp_owners_differ(now, then);
+	if (!stamp_equal(now, then))
+		s.ctime_ns = 0;
 	if ((int64_t)then->mtime_ns > (int64_t)now->mtime_ns)
 		s.mtime_ns = then->mtime_ns;
 	return s;
 }
 
-bool stamp_has_failed(const struct stamp *s)
-{
-	return (s->ctime_ns & failed_bit) != 0;
-}
-
-bool stamp_has_failed_with(const struct stamp *s, struct span digest)
-{
-	return stamp_has_failed(s) &&
-	       (s->ctime_ns & UINT64_MAX >> flag_count) == xxh3(digest, 0) >> flag_count;
-}
-
-bool stamp_was_rewritten(const struct stamp *s)
-{
-	return stamp_has_failed(s) && (s->ctime_ns & rewritten_bit) != 0;
-}
-
-void stamp_set_guessed_move(struct stamp *s)
-{
-	s->ctime_ns |= guessed_bit;
-}
-
-bool stamp_is_guessed_move(const struct stamp *s)
-{
-	return stamp_has_failed(s) && (s->ctime_ns & guessed_bit) != 0;
-}
-
 bool stamp_owners_differ(const struct stamp *a, const struct stamp *b)
 {
 	return a->access.mode != 0 && b->access.mode != 0 && a->access.uid != b->access.uid;
-}
-
-bool stamp_had_other_owner(const struct stamp *s)
-{
-	return stamp_has_failed(s) && (s->ctime_ns & other_owner_bit) != 0;
 }
 
 /* Return whether a file system or an archiver may have rounded `exact_ns` to `coarse_ns`. */
@@ -138,27 +108,4 @@ enum stamp_age stamp_age(const struct stamp *now, const struct stamp *then)
 	if ((int64_t)then_ns > (int64_t)now->ctime_ns && now->ctime_ns - now_ns < coarsest_ns)
 		return STAMP_NEWER;
 	return (int64_t)now_ns > (int64_t)then_ns ? STAMP_NEWER : STAMP_OLDER;
-}
-
-enum change_kind change_classify(const struct stamp *now, const struct stamp *then)
-{
-	enum stamp_age age = stamp_age(now, then);
-
-	if (age == STAMP_NEWER)
-		return stamp_has_failed(then) ? CHANGE_DOUBTFUL : CHANGE_EDIT;
-	if (age == STAMP_OLDER || stamp_is_none(then) ||
-	    (stamp_has_failed(then) && (then->ctime_ns & corrupt_bit) == 0))
-		return CHANGE_DOUBTFUL;
-	if (now->mtime_ns == then->mtime_ns && now->ctime_ns == then->ctime_ns &&
-	    now->inode == then->inode)
-		return CHANGE_CORRUPTION;
-	return now->size <= then->size ? CHANGE_LIKELY_CORRUPTION : CHANGE_DOUBTFUL;
-}
-
-enum change_kind change_classify_contents(const struct stamp *now, const struct stamp *then,
-					  struct span digest)
-{
-	if (!stamp_has_failed_with(then, digest))
-		return change_classify(now, then);
-	return (then->ctime_ns & corrupt_bit) != 0 ? CHANGE_LIKELY_CORRUPTION : CHANGE_DOUBTFUL;
 }

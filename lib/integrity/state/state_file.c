@@ -2,7 +2,7 @@
  * All integers are big-endian.
  *
  *	header	the magic, the 64-bit fields in the order of list_fields, the algorithms (32 bits),
- *		zeros, and a checksum
+ *		and a checksum
  *	record	key, size, mtime, ctime and inode (64 bits each), the owner and the group (32 bits
  *		each), the mode (16 bits), the verification time (32 bits), the condition, the
  *		marks and the mount level (8 bits each), and a checksum
@@ -25,8 +25,11 @@
 
 enum {
 	CHECKSUM_SIZE = 4,
-	FIELDS_MAX = 28,
-	DENIED_BIT = 0x80, /* in the byte of the condition */
+	FIELDS_MAX = 30,
+	DENIED_BIT = 0x80, /* this and the next three are in the byte of the condition */
+	FAILED_BIT = 0x40,
+	WRITTEN_BIT = 0x20,
+	OTHER_OWNER_BIT = 0x10,
 	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
 };
 
@@ -59,6 +62,10 @@ static void list_fields(struct state_header *h, uint64_t *fields[static FIELDS_M
 		&h->history.redundancy_left,
 		&h->history.postponed_key,
 		&h->history.postponed_s,
+		&h->history.tree.home,
+		&h->history.tree.path,
+		&h->history.tree.route,
+		&h->history.tree.directory,
 	};
 
 	for (size_t i = 0; i < FIELDS_MAX; i++)
@@ -126,7 +133,10 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->is_denied = (r->condition & DENIED_BIT) != 0;
-	r->condition &= DENIED_BIT - 1;
+	r->stamp.has_failed = (r->condition & FAILED_BIT) != 0;
+	r->stamp.was_written = (r->condition & WRITTEN_BIT) != 0;
+	r->stamp.had_other_owner = (r->condition & OTHER_OWNER_BIT) != 0;
+	r->condition &= OTHER_OWNER_BIT - 1;
 	r->marks = wire_u8(&w);
 	r->mount_level = wire_u8(&w);
 	r->root_depth = wire_u8(&w);
@@ -184,7 +194,10 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u32(&w, record->stamp.access.gid);
 	wire_put_u16(&w, record->stamp.access.mode);
 	wire_put_u32(&w, record->verified_s);
-	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0)));
+	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
+				  (record->stamp.has_failed ? FAILED_BIT : 0) |
+				  (record->stamp.was_written ? WRITTEN_BIT : 0) |
+				  (record->stamp.had_other_owner ? OTHER_OWNER_BIT : 0)));
 	wire_put_u8(&w, record->marks);
 	wire_put_u8(&w, record->mount_level);
 	wire_put_u8(&w, record->root_depth);

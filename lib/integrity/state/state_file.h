@@ -14,6 +14,7 @@
 
 #include "base/span.h"
 #include "integrity/state/stamp.h"
+#include "integrity/state/state_tree.h"
 #include "os/out.h"
 
 /* The first bytes of a state file. */
@@ -30,7 +31,7 @@ enum file_condition {
 	CONDITION_EDITED, /* seen by scrub; the next update records the edit */
 	CONDITION_MISSING,
 	CONDITION_CORRUPT,
-	CONDITION_DOUBTFUL, /* differs, but may have been edited (CHANGE_DOUBTFUL) */
+	CONDITION_DOUBTFUL, /* differs, but may have been edited (change.h) */
 	CONDITION_UNREADABLE,
 	CONDITION_COUNT
 };
@@ -52,6 +53,7 @@ enum run_result {
 
 /* The record of past runs. Times are wall times in seconds, and 0 means never. */
 struct archive_history {
+	struct state_tree tree; /* where they ran */
 	uint64_t created_s; /* when the state was first saved */
 	uint64_t updated_s; /* when update last finished */
 	uint64_t scrubbed_s; /* when scrub last finished */
@@ -88,7 +90,7 @@ struct state_record {
 	uint32_t verified_s;
 	uint8_t condition; /* enum file_condition */
 	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
-	uint8_t marks; /* evidence of a copy; 0 except in a checkpoint of update */
+	uint8_t marks; /* evidence of a copy, which the next update uses (change.h) */
 	uint8_t mount_level; /* see mount_points.h */
 	uint8_t root_depth; /* see manifest_tree.h */
 };

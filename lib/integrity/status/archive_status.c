@@ -44,7 +44,8 @@ static void count_files(struct archive_status *s, uint64_t now_s)
 		s->conditions[condition]++;
 		s->never_verified_files += verified_s == 0;
 		oldest_s = verified_s < oldest_s ? verified_s : oldest_s;
-		if (verified_s != 0 && verified_s + (uint64_t)STATUS_RECENT_DAYS * DAY_S >= now_s) {
+		if (condition == CONDITION_GOOD && verified_s != 0 &&
+		    verified_s + (uint64_t)STATUS_RECENT_DAYS * DAY_S >= now_s) {
 			recent_files++;
 			recent_bytes += size;
 		}
@@ -80,14 +81,15 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 	} checks[] = {
 		{ s->conditions[CONDITION_CORRUPT], NAGIOS_CRITICAL, "corrupt file",
 		  "run the usual scrub command with --repair, and restore what it cannot repair "
-		  "from a backup; if you edited files and kept their modification times, use "
-		  "update --accept-from FILE instead" },
+		  "from a backup" },
 		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
 		  "to keep a file, add --accept PATH to the usual update command once, or "
 		  "--accept-from FILE for many; to restore it, run the scrub with --restore PATH "
 		  "and without -b" },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
+		{ s->lines->history.updated_s == 0 ? missing : 0, NAGIOS_CRITICAL, "missing file",
+		  "copy the files again, or run the scrub with --restore PATH and --from DIR" },
 		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
 		  "restore the files, or add --delete to the usual update command to remove "
 		  "their entries" },
@@ -135,7 +137,13 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 			"status too");
 		return;
 	}
-	if (is_overdue(h, h->updated_s, now_s, max_age_s))
+	if (h->updated_s == 0 && h->scrubbed_s == 0) {
+		add_fixed_problem(s, NAGIOS_WARNING, "no update or scrub has finished in this tree",
+				  "run the usual scrub command");
+		return;
+	}
+	/* A copy is only scrubbed. */
+	if (h->updated_s != 0 && is_overdue(h, h->updated_s, now_s, max_age_s))
 		add_fixed_problem(s, NAGIOS_WARNING, "update is overdue", hint);
 	if (is_overdue(h, h->scrubbed_s, now_s, max_age_s))
 		add_fixed_problem(s, NAGIOS_WARNING, "scrub is overdue", hint);

@@ -1,6 +1,6 @@
 /*
  * Only a newer mtime is evidence of an edit, and only if the file is not part of a copy
- * (copy_evidence.h). That depends on the other files, so differences are collected first and
+ * (state/change.h). That depends on the other files, so differences are collected first and
  * classified later. A renamed file is compared with the entry for its old name (origins.h). If the
  * evidence is inconclusive, the old checksum is kept.
  */
@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "integrity/manifest/line_verdict.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/protect.h"
 #include "integrity/state/racy.h"
@@ -52,72 +53,30 @@ void classify_add_file(struct update *u, const struct difference *d, const char 
 	update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
 }
 
-/* Return the file's digest with which it has failed before, or else its first digest. */
-static struct span failed_digest(const struct difference *d, const struct stamp *then)
+/* Judge a file, and apply --accept. Report a file that only its directory gets accepted. */
+static enum change_kind judge(struct update *u, const struct difference *d,
+			      const struct stamp *then)
 {
-	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1)
-		if (stamp_has_failed_with(then, difference_first_digest(d, algs)))
-			return difference_first_digest(d, algs);
-	return difference_first_digest(d, d->algs);
-}
+	const enum change_kind kind =
+		change_judge(&u->lines.tree, d->path, &d->stamp, then, &u->copies);
 
-static enum update_suspicion weigh_evidence(const struct update *u, const struct difference *d,
-					    const struct stamp *then)
-{
-	enum stamp_age age = stamp_age(&d->stamp, then);
-
-	if (stamp_was_rewritten(then))
-		return SUSPICION_REWRITTEN;
-	if (age == STAMP_NEWER && stamp_has_failed(then))
-		return stamp_has_failed_with(then, failed_digest(d, then)) ? SUSPICION_FAILED_BEFORE
-									   : SUSPICION_REWRITTEN;
-	if (age == STAMP_NEWER)
-		return copy_evidence_explains(&u->copies, d->path, &d->stamp, then)
-			       ? SUSPICION_COPY
-			       : SUSPICION_NONE;
-	return age == STAMP_SAME || stamp_is_none(then) ? SUSPICION_SAME_TIME
-							: SUSPICION_OLDER_TIME;
-}
-
-/* Weigh the evidence and apply --accept. Report a file that only its directory gets accepted. */
-static enum update_suspicion find_suspicion(struct update *u, const struct difference *d,
-					    const struct stamp *then)
-{
-	enum update_suspicion suspicion = weigh_evidence(u, d, then);
-	enum change_kind kind = change_classify_contents(&d->stamp, then, failed_digest(d, then));
-
-	if (suspicion == SUSPICION_NONE || update_is_named(u, d->path))
-		return SUSPICION_NONE;
+	if (kind == CHANGE_EDIT || update_is_named(u, d->path))
+		return CHANGE_EDIT;
 	if (!update_is_accepted(u, d->path))
-		return suspicion;
-	if (kind == CHANGE_CORRUPTION || kind == CHANGE_LIKELY_CORRUPTION) {
+		return kind;
+	if (stamp_keeps_mtime(&d->stamp, then)) {
 		u->has_refused_accept = true;
-		return suspicion;
+		return kind;
 	}
 	if (d->line != NO_LINE) {
 		struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
 
 		if (first->is_change_reported)
-			return SUSPICION_NONE;
+			return CHANGE_EDIT;
 		first->is_change_reported = true;
 	}
 	update_report_row(u, "ACCEPTED", d->path);
-	return SUSPICION_NONE;
-}
-
-/* Record in `l` that the file has failed. `then` is the stamp with which it was compared. */
-static void record_failure(struct manifest_edit_line *l, const struct difference *d,
-			   const struct stamp *then, uint32_t algs)
-{
-	const struct span digest = difference_first_digest(d, algs);
-	/* An attempted repair may have shown that these contents look like an edit. */
-	const bool is_doubtful = l->condition == CONDITION_DOUBTFUL;
-
-	l->stamp = stamp_of_failed(&d->stamp, then, digest);
-	l->condition =
-		!is_doubtful && change_classify(&d->stamp, &l->stamp) == CHANGE_LIKELY_CORRUPTION
-			? CONDITION_CORRUPT
-			: CONDITION_DOUBTFUL;
+	return CHANGE_EDIT;
 }
 
 /*
@@ -127,22 +86,20 @@ static void record_failure(struct manifest_edit_line *l, const struct difference
 static bool classify_listed(struct update *u, const struct difference *d)
 {
 	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
-	enum update_suspicion suspicion = find_suspicion(u, d, &l->stamp);
+	enum change_kind kind = judge(u, d, &l->stamp);
 
-	if (suspicion == SUSPICION_NONE) {
+	if (kind == CHANGE_EDIT) {
 		if (guard_holds_back(u, d)) {
-			record_failure(l, d, &l->stamp, l->algs);
-			u->lines.is_cache_changed = true;
+			line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
 			return false;
 		}
 		report_rewrite(u, d, NULL, true);
 		return true;
 	}
 	/* The next update must fail too, although it will see no evidence of a copy. */
-	record_failure(l, d, &l->stamp, l->algs);
-	u->lines.is_cache_changed = true;
-	if (!first->is_failure_reported && !update_protect_defer(u, d->path, suspicion))
-		update_report_failed(u, d->path, suspicion);
+	line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
+	if (!first->is_failure_reported && !update_protect_defer(u, d->path, kind))
+		update_report_failed(u, d->path, kind);
 	first->is_failure_reported = true;
 	return false;
 }
@@ -166,7 +123,8 @@ static bool matches_entry(const struct update *u, const struct difference *d, si
 }
 
 /* List a renamed file that failed verification under its new name, with its old checksums. */
-static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin)
+static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin,
+			enum change_kind kind)
 {
 	size_t index = origin->line;
 
@@ -178,8 +136,8 @@ static void carry_entry(struct update *u, const struct difference *d, const stru
 			&u->lines, d->path, old.style, manifest_edit_alg_of(&u->lines, &old),
 			(const uint8_t *)old.digest.data);
 
-		record_failure(l, d, &origin->stamp, old.algs);
-		stamp_set_guessed_move(&l->stamp);
+		l->stamp = origin->stamp;
+		line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
 		l->verified_s = old.verified_s;
 		index = old.next;
 	} while (index != 0);
@@ -237,24 +195,24 @@ static void record_file(struct update *u, struct difference *d, const struct ori
 static void classify(struct update *u, struct difference *d)
 {
 	const struct origin *origin = find_origin(u, d);
-	enum update_suspicion suspicion = SUSPICION_NONE;
+	enum change_kind kind = CHANGE_EDIT;
 
 	if (origin == NULL && d->line != NO_LINE) {
 		d->is_accepted = classify_listed(u, d);
 		return;
 	}
 	if (origin != NULL && !matches_entry(u, d, origin->line))
-		suspicion = find_suspicion(u, d, &origin->stamp);
-	if (suspicion == SUSPICION_NONE) {
+		kind = judge(u, d, &origin->stamp);
+	if (kind == CHANGE_EDIT) {
 		record_file(u, d, origin);
 		return;
 	}
 	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
-	carry_entry(u, d, origin);
-	if (!stamp_has_failed(&origin->stamp))
+	carry_entry(u, d, origin, kind);
+	if (!origin->stamp.has_failed)
 		guard_add_edit(u, d);
-	if (!update_protect_defer(u, d->path, suspicion))
-		update_report_failed(u, d->path, suspicion);
+	if (!update_protect_defer(u, d->path, kind))
+		update_report_failed(u, d->path, kind);
 }
 
 static bool has_other_inode(const struct stamp *now, const struct stamp *then)

@@ -8,7 +8,6 @@
 #include <stdint.h>
 
 #include "collections/map.h"
-#include "integrity/update/copy_evidence.h"
 #include "integrity/manifest/manifest_edit.h"
 #include "integrity/manifest/move_detect.h"
 #include "integrity/update/origins.h"
@@ -17,6 +16,7 @@
 #include "integrity/scan/failure_sample.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/sidecars.h"
+#include "integrity/state/change.h"
 #include "integrity/update/difference.h"
 
 struct update_config {
@@ -32,17 +32,6 @@ struct update_config {
 	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
 };
 
-/* Why a difference is not accepted as an edit. */
-enum update_suspicion {
-	SUSPICION_NONE,
-	SUSPICION_SAME_TIME,
-	SUSPICION_OLDER_TIME,
-	SUSPICION_COPY,
-	SUSPICION_FAILED_BEFORE,
-	SUSPICION_REWRITTEN,
-	SUSPICION_COUNT
-};
-
 struct update {
 	const struct update_config *config;
 	struct out *out;
@@ -51,7 +40,7 @@ struct update {
 	struct map named; /* the paths of --accept and --accept-from, without "./" */
 	struct map claims; /* inode and mtime of a missing file -> line of its copy */
 	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
-	struct map deferred; /* failed files that are not reported yet -> enum update_suspicion */
+	struct map deferred; /* failed files that are not reported yet -> enum change_kind */
 	struct move_detect moves; /* digests of missing files -> index of their first line */
 	struct origins origins;
 	struct copy_evidence copies;
@@ -86,8 +75,8 @@ struct update {
 	uint64_t relisted; /* files whose lines were taken from `former` */
 	uint64_t originals_skipped; /* NAME.damaged files */
 	struct failure_sample names_skipped;
-	uint64_t missing, unreadable, unstable, failed[SUSPICION_COUNT];
-	struct failure_sample names_missing, names_failed[SUSPICION_COUNT];
+	uint64_t missing, unreadable, unstable, failed[CHANGE_COUNT];
+	struct failure_sample names_missing, names_failed[CHANGE_COUNT];
 	bool was_renewing; /* the previous update did not finish its recovery sets */
 	uint64_t started_s; /* wall time */
 	enum run_result result;

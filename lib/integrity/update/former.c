@@ -118,7 +118,7 @@ void former_replace_stale(struct update *u, const struct difference *d)
 	struct manifest_edit_line *l = &u->lines.items[d->line];
 	uint32_t alg = manifest_edit_alg_of(&u->lines, l);
 
-	if (change_classify(&d->stamp, &l->stamp) != CHANGE_EDIT)
+	if (change_judge(&u->lines.tree, d->path, &d->stamp, &l->stamp, NULL) != CHANGE_EDIT)
 		return;
 	for (const struct manifest_edit_line *old = find_first(u, span_str(l->name)); old != NULL;
 	     old = find_next(u, old)) {

@@ -106,7 +106,7 @@ static uint8_t find_level(const struct subtree *tree, struct map *cache, const c
 	unsigned level = LEVEL_NONE;
 	bool is_known = true;
 
-	while (++level <= UINT8_MAX && entry_name_cut_last(&name) && name.len > 0) {
+	while (++level <= UINT8_MAX && path_cut_last(&name) && name.len > 0) {
 		enum answer answer = test_once(tree, cache, name, is_mount_point);
 
 		if (answer == ANSWER_YES)
@@ -157,7 +157,7 @@ static void add_directories_above(struct search *s, const struct manifest_edit_l
 	struct span name = path_strip_dot(line->name);
 	bool has_existing = false;
 
-	for (unsigned level = LEVEL_NONE + 1; entry_name_cut_last(&name) && name.len > 0; level++) {
+	for (unsigned level = LEVEL_NONE + 1; path_cut_last(&name) && name.len > 0; level++) {
 		if (level == line->mount_level)
 			add_candidate(s, name)->was_mount_point = true;
 		if (!has_existing &&
@@ -188,7 +188,7 @@ static void count_file(struct search *s, const struct manifest_edit_line *line,
 {
 	struct span name = path_strip_dot(line->name);
 
-	while (entry_name_cut_last(&name)) {
+	while (path_cut_last(&name)) {
 		const uint64_t *index = map_find(&s->names, name);
 
 		if (index == NULL)

@@ -119,7 +119,7 @@ static bool matches_inode(const struct stamp *now, const struct stamp *then)
 	if (stamp_is_none(then) || now->inode != then->inode || age == STAMP_NEWER)
 		return false;
 	/* The stamp of a file that has failed before may hold a later time than the file has. */
-	return age == STAMP_SAME || (stamp_has_failed(then) && now->size == then->size);
+	return age == STAMP_SAME || (then->has_failed && now->size == then->size);
 }
 
 static bool matches_name(const struct origins *o, const struct origin *item, const struct query *s)
@@ -133,8 +133,8 @@ static bool matches_name(const struct origins *o, const struct origin *item, con
 	if (stamp_is_none(then) ? is_claimed(o, item) : s->now->size != then->size)
 		return false;
 	if (age == STAMP_NEWER)
-		return s->copies == NULL || stamp_has_failed(then) ||
-		       copy_evidence_explains(s->copies, s->path, s->now, then);
+		return s->copies == NULL || change_judge(&o->lines->tree, s->path, s->now, then,
+							 s->copies) != CHANGE_EDIT;
 	return age == STAMP_SAME || stamp_is_none(then);
 }
 

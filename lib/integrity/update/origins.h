@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 #include "collections/map.h"
-#include "integrity/update/copy_evidence.h"
+#include "integrity/state/change.h"
 #include "integrity/manifest/manifest_edit.h"
 
 struct origin {

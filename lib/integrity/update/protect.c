@@ -26,27 +26,29 @@
 
 #include "base/banned.h"
 
-bool update_protect_defer(struct update *u, const char *path, enum update_suspicion suspicion)
+bool update_protect_defer(struct update *u, const char *path, enum change_kind kind)
 {
 	if (u->config->redundancy == 0)
 		return false;
-	(void)map_add(&u->deferred, path_strip_dot(path), suspicion); /* keeps the first reason */
+	(void)map_add(&u->deferred, path_strip_dot(path), kind); /* keeps the first reason */
 	return true;
 }
 
 /* Report a file that does not match its line and has not been repaired. */
 static void report_damaged(struct update *u, const struct manifest_edit_line *line)
 {
-	const uint64_t *suspicion = map_find(&u->deferred, path_strip_dot(line->name));
+	const uint64_t *kind = map_find(&u->deferred, path_strip_dot(line->name));
 
-	if (suspicion != NULL) {
-		update_report_failed(u, line->name, (enum update_suspicion)(*suspicion));
+	if (kind != NULL) {
+		update_report_failed(u, line->name, (enum change_kind)(*kind));
 	} else if (line->condition == CONDITION_UNREADABLE) {
 		update_report_row(u, "UNREADABLE", line->name);
 		u->unreadable++;
 		u->code = exit_worse(u->code, EXIT_IO);
 	} else if (line->condition != CONDITION_EDITED && line->condition != CONDITION_MISSING) {
-		update_report_failed(u, line->name, SUSPICION_SAME_TIME);
+		update_report_failed(u, line->name,
+				     line->condition == CONDITION_CORRUPT ? CHANGE_CORRUPTION
+									  : CHANGE_NOT_NEWER);
 	}
 }
 
@@ -278,5 +280,5 @@ void update_protect(struct update *u, bool is_recorded)
 		warn_if_stale(u);
 	for (size_t i = 0; i < u->deferred.count; i++)
 		update_report_failed(u, u->deferred.entries[i].key.data,
-				     (enum update_suspicion)u->deferred.entries[i].value);
+				     (enum change_kind)u->deferred.entries[i].value);
 }

@@ -13,7 +13,7 @@
  * With --protect, queue a file that failed verification, because it may yet be repaired, and return
  * true. Otherwise return false, and the caller reports the file.
  */
-bool update_protect_defer(struct update *u, const char *path, enum update_suspicion suspicion);
+bool update_protect_defer(struct update *u, const char *path, enum change_kind kind);
 
 /*
  * Finish an update; call this once, at its end. `is_recorded` says whether the manifest has been

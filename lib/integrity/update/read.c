@@ -74,7 +74,6 @@ static void on_difference(struct update *u, struct manifest_edit_line *l,
 	}
 	d = difference_of_job(job, l->algs | l->algs_fallback, buffer);
 	former_replace_stale(u, &d);
-	line_verdict_suspect_restore(l, &d.stamp);
 	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, true);
 	classify_later(u, d);
 }

@@ -19,35 +19,25 @@ void update_report_change(const struct update *u, const char *verdict, const cha
 		verify_write_row(&u->config->check, u->out, verdict, path, from);
 }
 
-void update_report_failed(struct update *u, const char *path, enum update_suspicion suspicion)
+void update_report_failed(struct update *u, const char *path, enum change_kind kind)
 {
-	u->failed[suspicion]++;
-	failure_sample_add(&u->names_failed[suspicion], path);
+	u->failed[kind]++;
+	failure_sample_add(&u->names_failed[kind], path);
 	update_report_row(u, "FAILED", path);
 }
 
-static void report_suspicions(struct update *u)
+static void report_failures(struct update *u)
 {
-	static const char *const reasons[SUSPICION_COUNT] = {
-		[SUSPICION_SAME_TIME] = "contents changed without a newer modification time",
-		[SUSPICION_OLDER_TIME] =
-			"contents changed and the modification time went backwards",
-		[SUSPICION_COPY] =
-			"contents changed in what looks like a copy, as other files have "
-			"new modification times but unchanged contents",
-		[SUSPICION_FAILED_BEFORE] =
-			"contents are the same as when an earlier update failed",
-		[SUSPICION_REWRITTEN] = "written again after a failure, and still different",
-	};
 	bool has_failed = false;
 
-	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++) {
-		if (u->failed[suspicion] == 0)
+	for (unsigned kind = 0; kind < CHANGE_COUNT; kind++) {
+		if (u->failed[kind] == 0)
 			continue;
 		has_failed = true;
 		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
-			  (unsigned long long)u->failed[suspicion], reasons[suspicion],
-			  failure_sample_text(&u->names_failed[suspicion]));
+			  (unsigned long long)u->failed[kind],
+			  change_reason((enum change_kind)kind),
+			  failure_sample_text(&u->names_failed[kind]));
 	}
 	if (!has_failed)
 		return;
@@ -58,9 +48,10 @@ static void report_suspicions(struct update *u)
 			  "DIRECTORY -type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the "
 			  "update with --accept-from FILE; otherwise restore them");
 	else
-		log_error("hint: the old checksums are kept; restore each corrupt file, and accept "
-			  "each deliberate change by running the update again with --accept PATH, "
-			  "or many with --accept-from FILE");
+		log_error("hint: the old checksums are kept; restore each corrupt file, with "
+			  "'ckcheck scrub --restore PATH' or from a backup, and accept each "
+			  "deliberate change by running the update again with --accept PATH, or "
+			  "many with --accept-from FILE");
 }
 
 void update_report_summary(struct update *u, bool has_directories)
@@ -74,7 +65,7 @@ void update_report_summary(struct update *u, bool has_directories)
 		log_warning("%s: the lines of %llu file%s had been lost, and were taken from %s",
 			    name, (unsigned long long)u->relisted, u->relisted == 1 ? "" : "s",
 			    u->former.path);
-	report_suspicions(u);
+	report_failures(u);
 	if (u->unreadable > 0)
 		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
 			  (unsigned long long)u->unreadable);

@@ -14,7 +14,7 @@ void update_report_change(const struct update *u, const char *verdict, const cha
 			  const char *from);
 
 /* Print FAILED for a file, and count it for the summary. */
-void update_report_failed(struct update *u, const char *path, enum update_suspicion suspicion);
+void update_report_failed(struct update *u, const char *path, enum change_kind kind);
 
 /* Log the failed and missing files with hints, and worsen u->code if there are any. */
 void update_report_summary(struct update *u, bool has_directories);

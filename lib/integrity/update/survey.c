@@ -30,7 +30,7 @@ struct survey {
 	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
 };
 
-static void examine(struct batch *b, struct manifest_edit_line *l)
+static void examine(const struct update *u, struct batch *b, struct manifest_edit_line *l)
 {
 	struct stat st;
 	int r = subtree_cursor_stat_regular(&b->cursor, l->name, &st);
@@ -38,7 +38,9 @@ static void examine(struct batch *b, struct manifest_edit_line *l)
 	b->files++;
 	if (r == 0) {
 		struct stamp now = stamp_of(&st);
-		bool is_known = l->condition == CONDITION_GOOD && stamp_equal(&now, &l->stamp);
+		bool is_known = l->condition == CONDITION_GOOD && !l->stamp.has_failed &&
+				stamp_equal(&now, &l->stamp) &&
+				(u->named.count == 0 || !update_is_named(u, l->name));
 
 		l->state = is_known ? LINE_KEPT : LINE_PENDING;
 		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
@@ -60,7 +62,7 @@ static void examine_batch(void *context, void *job, unsigned thread)
 	subtree_cursor_init(&b.cursor, &s->update->lines.tree);
 	for (size_t i = b.begin; i < b.end; i++)
 		if (s->update->lines.items[i].name != NULL)
-			examine(&b, &s->update->lines.items[i]);
+			examine(s->update, &b, &s->update->lines.items[i]);
 	subtree_cursor_release(&b.cursor);
 	*(struct batch *)job = b;
 }

@@ -177,6 +177,7 @@ static bool are_beneath_base(const struct update *u, struct opt_operands directo
 static void update_tree(struct update *u, struct opt_operands directories)
 {
 	const struct manifest_tree_config tree = { .directories = directories,
+						   .is_forced = u->config->is_forced != 0,
 						   .follows_links =
 							   u->config->check.follows_links != 0 };
 
@@ -214,8 +215,8 @@ static void release_update(struct update *u)
 	mem_free(u->differences);
 	manifest_edit_release(&u->lines);
 	failure_sample_release(&u->names_missing);
-	for (unsigned suspicion = 0; suspicion < SUSPICION_COUNT; suspicion++)
-		failure_sample_release(&u->names_failed[suspicion]);
+	for (unsigned kind = 0; kind < CHANGE_COUNT; kind++)
+		failure_sample_release(&u->names_failed[kind]);
 }
 
 enum exit_code update_run(const struct update_config *c, struct opt_operands operands,

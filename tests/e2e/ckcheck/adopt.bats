@@ -38,7 +38,7 @@ update()
 			# shellcheck disable=SC2086 # the command has arguments
 			run -1 --separate-stderr $command
 			assert_output_is $'FAILED\tp/3'
-			assert_stderr_has 'written again after a failure, and still different'
+			assert_stderr_has '--restore PATH'
 		done
 		cmp S old
 		run -2 ckcheck status --exit-code S
@@ -54,21 +54,21 @@ update()
 	make_archive --protect 20%
 	echo edited >>p/1
 	keep_mtime p/2 truncate -s +10 p/2
-	rot p/3
+	tamper p/3
 	run -1 --separate-stderr update --accept p
 	assert_output_is $'ACCEPTED\tp/2\nFAILED\tp/3'
 	assert_stderr_has '--accept-from'
 	touch p/3
 	run -1 --separate-stderr update --accept .
 	assert_output_is $'FAILED\tp/3'
-	run -0 --separate-stderr ckcheck scrub -q --repair S
+	run -0 --separate-stderr ckcheck scrub -q --restore p/3 S
 	cmp p/3 good/3
 }
 
 @test "ckcheck update: --accept-from accepts only the files that it lists" {
 	make_archive
 	for i in 1 2 3 4; do
-		rot "p/$i"
+		tamper "p/$i"
 	done
 	run -1 --separate-stderr ckcheck update -q --accept-from <(printf '%s\n' p/1 ./p/2 p '') S p
 	assert_output_is $'FAILED\tp/3\nFAILED\tp/4'

@@ -36,7 +36,7 @@ expect_failed()
 	make_tree
 	ckcheck sum -r -a sha256,md5 -o TWO p
 	ckcheck update TWO p
-	rot p/d/a
+	tamper p/d/a
 	mv p/d p/x
 	mv p/x/a p/x/z
 	expect_failed p/x/z
@@ -48,39 +48,33 @@ expect_failed()
 	[ "$(grep -c p/x/z TWO)" = 2 ]
 }
 
-@test "ckcheck update: a renamed file is repaired only if its contents support the guess" {
-	mkdir p
-	seq 100 >p/byte
-	seq 3000 >p/sector
-	{ head -c 4096 /dev/zero && echo January; } >p/jan
+@test "ckcheck update: a file that differs is repaired after a rename only of its directory" {
+	mkdir -p p/old
+	seq 100 >p/old/a
+	seq 3000 >p/b
 	cp -a p good
 	ckcheck update -q --protect 100% S p
-	rot p/byte
-	rot p/sector 1
-	rot p/sector 2
-	echo Februar | keep_mtime p/jan dd of=p/jan bs=4096 seek=1 conv=notrunc status=none
-	cp p/jan unrelated
-	mv p/jan p/feb
-	mv p/byte p/byte2
-	mv p/sector p/sector2
+	rot p/old/a
+	rot p/b
+	cp p/b differing
+	mv p/old p/new
+	mv p/b p/c # this changes the ctime
 	for command in 'update --delete --protect 100% S p' 'scrub --repair S'; do
 		run -1 --separate-stderr eval "ckcheck $command"
-		assert_output_has $'FAILED\tp/feb'
-		assert_stderr_has 'p/feb: not repaired, because it resembles the former p/jan only'
-		cmp unrelated p/feb
-		cmp good/byte p/byte2
-		cmp good/sector p/sector2
+		assert_output_has $'FAILED\tp/c'
+		cmp differing p/c
+		cmp good/old/a p/new/a
 	done
 	run -2 ckcheck status --exit-code S
 	assert_output_has '1 doubtful file'
-	ckcheck scrub -q --restore p/feb S
-	cmp good/jan p/feb
+	ckcheck scrub -q --restore p/c S
+	cmp good/b p/c
 }
 
 @test "ckcheck update: without a state file, a corrupt file is followed by its base name" {
 	make_tree
 	rm S.state
-	rot p/d/a
+	tamper p/d/a
 	mv p/d p/x
 	expect_failed p/x/a
 }
@@ -91,7 +85,7 @@ expect_failed()
 	swap
 	run -0 ckcheck update S p
 	run -0 ckcheck check S
-	rot p/e
+	tamper p/e
 	swap
 	expect_failed p/i
 }
@@ -100,7 +94,7 @@ expect_failed()
 @test "ckcheck update: a rounded or older mtime is not an edit" {
 	make_tree
 	cp S.state state
-	rot p/d/a
+	tamper p/d/a
 	for time in 10.1234567 10.1234568 10.123457 10.124 10.13 11 12 05; do
 		cp state S.state
 		touch -d "2020-01-01 12:00:$time" p/d/a
@@ -125,7 +119,7 @@ expect_failed()
 		echo "$variant"
 		rm -rf p S*
 		make_tree
-		rot p/d/a
+		tamper p/d/a
 		corrupt=p/d/a
 		case $variant in
 		subdirectory) cp -r p/d q && rm -r p/d && mv q p/d ;;
@@ -148,7 +142,7 @@ expect_failed()
 		[ $variant != pair ] || mv p/d/c p/c
 		[ $variant != shallow ] || { mkdir p/d/sub && mv p/[efg] p/d/sub; }
 		ckcheck update -q S p
-		rot p/d/a
+		tamper p/d/a
 		if [ $variant = among-edits ]; then
 			cp -r p/d q && rm -r p/d && mv q p/d
 			sed -i 's/ /x/' p/[efg]
@@ -173,9 +167,9 @@ expect_failed()
 
 @test "ckcheck update: --accept records the named files and no others" {
 	make_tree
-	rot p/d/a
-	rot p/e
-	rot p/f
+	tamper p/d/a
+	tamper p/e
+	tamper p/f
 	mv p/f p/dd
 	run -1 --separate-stderr ckcheck update --accept ./p/d/a --accept p/e S p
 	assert_output_is $'CHANGED\tp/d/a\nCHANGED\tp/e\nMOVED\tp/dd\tp/f\nFAILED\tp/dd'
@@ -214,7 +208,7 @@ expect_failed()
 	compile_preload die_at
 	make_tree
 	cp S.state state
-	rot p/d/c
+	tamper p/d/c
 	touch -d 2021-01-01 p/d/*
 	for ((step = 1, code = 137; code == 137; step += 2)); do
 		cp state S.state
@@ -229,7 +223,7 @@ expect_failed()
 
 @test "ckcheck update: a file that has failed is not accepted by a later mtime" {
 	make_tree
-	rot p/d/a
+	tamper p/d/a
 	expect_failed p/d/a
 	touch -d 2021-01-01 p/d/*
 	expect_failed p/d/a
@@ -247,7 +241,7 @@ expect_failed()
 	touch -d '+1 year' p/e p/f
 	run -0 ckcheck update S p
 	echo edited >>p/e
-	rot p/f
+	tamper p/f
 	run -1 --separate-stderr ckcheck update S p
 	assert_output_is $'CHANGED\tp/e\nFAILED\tp/f'
 }

@@ -268,7 +268,7 @@ expect_stop()
 	rm p/3
 	echo new >p/new
 	compare 0 --delete
-	rot p/4
+	tamper p/4
 	compare 1
 	edit p/*
 	compare 1

@@ -26,7 +26,7 @@ make_archive()
 # smash FILE: overwrite bytes, too many to correct without a recovery block.
 smash()
 {
-	head -c 100 /dev/urandom | keep_mtime "$1" dd of="$1" conv=notrunc status=none
+	head -c 100 /dev/urandom | keep_times "$1" dd of="$1" conv=notrunc status=none
 }
 
 # substitute FILE OWNER: replace a file with zeros of the same size and mtime.
@@ -44,7 +44,6 @@ substitute()
 	for _ in 1 2; do
 		run -1 --separate-stderr ckcheck scrub -q --repair meta/S
 		assert_output_is $'FAILED\tp/s'
-		assert_stderr_has 'its owner has changed from uid 0 to uid 12345'
 	done
 	run ! ckcheck update -q --protect 100% meta/S p
 	cmp -n 20000 /dev/zero p/s
@@ -70,7 +69,6 @@ substitute()
 		run -1 eval "ckcheck $verb"
 		substitute p/private/b 0
 		run -1 --separate-stderr ckcheck scrub -q --repair meta/S
-		assert_stderr_has 'it has had another owner'
 		[ ! -s p/private/b ]
 		run -0 --separate-stderr ckcheck scrub -q --restore p/private/b meta/S
 		assert_stderr_has 'restored for uid 0 alone'
@@ -84,11 +82,11 @@ substitute()
 	substitute p/s 0
 	chgrp 12347 p/a
 	smash p/a
-	run -0 --separate-stderr ckcheck scrub -q --repair meta/S
+	run -0 --separate-stderr ckcheck scrub -q --restore p meta/S
 	assert_stderr_has 'p/s: the repaired file gets uid 0, gid 0 and mode 600'
 	[ "$(stat -c '%u %a' p/s p/a)" = $'0 600\n12345 600' ]
 
-	# Changes to an intact file are recorded, even if scrub leaves its new mtime to update.
+	# Changes to an intact file are recorded by scrub too.
 	chown 12345 p/s
 	chmod 644 p/s
 	touch p/s
@@ -130,8 +128,8 @@ substitute()
 			assert_stderr_has 'root does not repair'
 			cmp damaged p/s
 		done
-		rm -rf meta real p/sets
-		cp -a trusted meta
+		rm -rf meta/* p/sets
+		cp -a trusted/. meta
 	done
 	ln -s meta link
 	chown -h 12345 link
@@ -266,6 +264,7 @@ suggested()
 	run -0 "${plain[@]}" ckcheck status --exit-code meta/T
 	chown 0 meta meta/T meta/T.state
 	chmod 755 p/private
+	ckcheck update -q meta/T p/private
 	smash p/private/b
 	run ! --separate-stderr "${plain[@]}" ckcheck scrub -q --repair meta/T
 	assert_stderr_has 'p/private/b: the recovery directory cannot be read'
@@ -294,8 +293,8 @@ suggested()
 	smash p/a
 	chown -R 12348:12349 p
 	run -1 --separate-stderr ckcheck scrub -q --repair meta/S
-	assert_stderr_has 'gives the file back to uid 12345'
-	ckcheck scrub -q --restore p/a meta/S
+	run -0 --separate-stderr ckcheck scrub -q --restore p/a meta/S
+	assert_stderr_has 'given back to uid 12345'
 	eval "$(suggested)"
 	[ "$(stat -c %u:%g p/a)" = 12348:12349 ]
 }

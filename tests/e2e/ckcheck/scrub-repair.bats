@@ -21,31 +21,31 @@ make_archive()
 smash()
 {
 	head -c "${3:-100}" /dev/urandom |
-		keep_mtime "$1" dd of="$1" bs=64K seek="${2:-5000}" oflag=seek_bytes conv=notrunc \
+		keep_times "$1" dd of="$1" bs=64K seek="${2:-5000}" oflag=seek_bytes conv=notrunc \
 			status=none
 }
 
 @test "ckcheck scrub: --repair repairs all corrupt files of a set, and nothing else" {
 	make_archive 50%
+	chmod 640 p/[abc] p/sub/d
+	ckcheck update -q --protect 50% S p
 	smash p/a
-	chmod 440 p/a
-	keep_mtime p/sub/d truncate -s 95000 p/sub/d
+	smash p/sub/d
 	cp p/a damaged
 	echo caption >>p/b
 	rm p/c
 	run -0 --separate-stderr ckcheck scrub -q --repair -b 1% S
 	assert_output_is $'REPAIRED\tp/a\nREPAIRED\tp/sub/d'
-	assert_stderr_has 'S.recovery/damaged/p/a, in case it was an edit'
+	assert_stderr_has 'S.recovery/damaged/p/a'
 	cmp damaged S.recovery/damaged/p/a
 	cmp good/a p/a
 	cmp good/sub/d p/sub/d
-	[ "$(stat -c '%a %y' p/a)" = "440 $(stat -c %y good/a)" ]
+	[ "$(stat -c '%a %y' p/a)" = "640 $(stat -c %y good/a)" ]
 	[ "$(tail -c 8 p/b)" = caption ]
 	[ "$(ls -A p)" = $'a\nb\nsub' ]
 	run -0 ckcheck scrub -q --repair S
 	assert_output_is ''
 
-	chmod u+w p/a
 	smash p/a
 	ckcheck scrub -q --repair S
 	cmp damaged S.recovery/damaged/p/a
@@ -58,14 +58,13 @@ smash()
 	smash p/b
 	cp p/b damaged
 	tail -c +11 p/a | head -c 1 | tr '\0-\377' '\1-\377\0' >byte
-	keep_mtime p/a dd if=byte of=p/a bs=1 seek=10 conv=notrunc status=none
+	keep_times p/a dd if=byte of=p/a bs=1 seek=10 conv=notrunc status=none
 	run -1 --separate-stderr ckcheck scrub -q --repair S
 	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/b'
 	assert_stderr_has 'recovery blocks'
 	cmp good/a p/a
 	cmp damaged p/b
 	cp -p good/c p/c
-	touch p/b
 	run -0 --separate-stderr ckcheck scrub -q --repair -b 1% S
 	assert_output_is $'REPAIRED\tp/b'
 	diff -r good p
@@ -159,7 +158,7 @@ smash()
 	[ "$(stat -c %i p/a)" != "$inode" ]
 	diff -r good p
 	[ -s S.recovery/damaged/p/a ]
-	[[ $stderr = *'is saved as'* && $stderr != *'an edit'* ]]
+	assert_stderr_has 'is saved as'
 }
 
 @test "ckcheck scrub: a bad restore of an unreadable file is not an edit" {
@@ -171,7 +170,7 @@ smash()
 	run -1 --separate-stderr ckcheck update -q --dry-run S p
 	assert_output_is $'FAILED\tp/a'
 	run -1 --separate-stderr ckcheck scrub -q S
-	assert_stderr_has 'written again after a failure, and still different: p/a'
+	assert_output_is $'FAILED\tp/a'
 }
 
 @test "ckcheck scrub: listed hard links stay linked, and others are reported" {
@@ -212,11 +211,10 @@ smash()
 @test "ckcheck scrub: a kill at any point of a repair loses nothing" {
 	compile_preload die_at
 	make_archive
-	smash p/a
-	cp -p p/a damaged
 	cp S listed
 	for ((point = 1; ; point++)); do
-		cp -p damaged p/a
+		smash p/a
+		cp p/a damaged
 		rm -rf S.recovery/damaged
 		run env DIE_AT=$point LD_PRELOAD="$PWD/die_at.so" ckcheck scrub -q --repair S
 		[ "$status" = 137 ] || break
@@ -233,7 +231,7 @@ smash()
 @test "ckcheck scrub: a full disk leaves the corrupt file in place" {
 	mkdir p
 	unshare -m mount -t tmpfs none p 2>/dev/null || skip 'nothing can be mounted'
-	export -f make_archive smash keep_mtime
+	export -f make_archive smash keep_mtime keep_times
 	run -0 --separate-stderr unshare -m bash -ec 'mount -t tmpfs -o size=450K,mode=755 none p
 		make_archive; smash p/a; cp p/a damaged
 		ckcheck scrub -q --repair S || echo $?

@@ -108,7 +108,7 @@ in_days()
 	ckcheck scrub -q S
 	echo edit >>p/a
 	run -1 --separate-stderr ckcheck scrub -q S
-	assert_output_is $'EDITED\tp/a'
+	assert_output_is $'FAILED\tp/a'
 }
 
 @test "ckcheck scrub: every failed file is reported, even beyond the budget" {
@@ -136,15 +136,16 @@ in_days()
 	done
 }
 
-@test "ckcheck scrub: leaves the evidence of a copy for update" {
+@test "ckcheck scrub: judges a copy as update and check do" {
 	make_archive
 	rot p/a
 	cp -r p copy
 	rm -r p
 	mv copy p
-	ckcheck scrub -q S
-	run -1 --separate-stderr ckcheck update -q S p
-	assert_output_is $'FAILED\tp/a'
+	for command in 'check -q S' 'scrub -q S' 'update -q S p'; do
+		run -1 --separate-stderr eval "ckcheck $command"
+		assert_output_is $'FAILED\tp/a'
+	done
 }
 
 @test "ckcheck scrub: a file that is being written is EDITED" {

@@ -43,11 +43,11 @@ has_open()
 	make_tree
 	sed -i s/a/A/ p/a
 	echo more >>p/b
-	rot p/c
+	tamper p/c
 	for args in 'check S' 'audit S p'; do
 		# shellcheck disable=SC2086 # a verb with its operands
 		run -1 --separate-stderr ckcheck $args -q
-		assert_output_is $'EDITED\tp/b\nFAILED\tp/c\nEDITED\tp/a'
+		assert_output_is $'FAILED\tp/c\nEDITED\tp/a\nEDITED\tp/b'
 		assert_stderr_has '3 OK, 1 FAILED, 2 EDITED'
 	done
 	run -1 ckcheck update S

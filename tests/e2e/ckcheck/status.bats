@@ -82,10 +82,10 @@ in_days()
 
 @test "ckcheck status: shows what update has found" {
 	make_archive
-	rot p/b
+	tamper p/b
 	mv p/c c
 	run -1 ckcheck update S p
-	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 missing file'
+	expect_nagios 2 'CRITICAL - 1 doubtful file, 1 missing file'
 	printf '%-10000s' b >p/b
 	mv c p
 	ckcheck update -q S p
@@ -186,10 +186,10 @@ in_days()
 	mkdir disk
 	unshare -m mount -t tmpfs none disk 2>/dev/null || skip 'nothing can be mounted'
 	make_archive
-	rot p/b
 	# shellcheck disable=SC2016 # the inner shell expands it
 	run -0 unshare -m sh -c 'mount -t tmpfs -o size=1M,mode=755 none disk; cp -a S* p disk
-		cd disk
+		cd disk; ckcheck update S p
+		touch -r p/b time; printf X | dd of=p/b conv=notrunc; touch -r time p/b
 		try() { ckcheck scrub -q S; echo "scrub $?"; ckcheck status --exit-code S; }
 		mount -o remount,ro "$PWD"; try
 		mount -o remount,rw "$PWD"; cat /dev/zero >fill; try; true'

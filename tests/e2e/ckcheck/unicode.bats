@@ -157,7 +157,7 @@ compose()
 	(cd data && compose)
 	cp -a data good
 	ckcheck update -q -C data --protect 50% SUMS t
-	keep_mtime "data/t/$nfc/b" dd of="data/t/$nfc/b" conv=notrunc <<<'some damage'
+	keep_times "data/t/$nfc/b" dd of="data/t/$nfc/b" conv=notrunc <<<'some damage'
 	run -0 --separate-stderr ckcheck scrub -q -C data --repair -b 100% SUMS
 	[ "$output" = $'REPAIRED\t'"t/$nfc/b" ]
 	diff -r good data

@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "integrity/manifest/manifest_edit.h"
+#include "integrity/state/change.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "unit/unit.h"
@@ -117,35 +118,35 @@ static void test_lines__cached_stamps_apply_only_to_unchanged_lines(void **state
 	unit_dir_remove(&dir);
 }
 
-static void test_stamps__a_mismatch_is_classified_by_its_metadata(void **state)
+static void test_stamps__a_mismatch_is_judged_by_its_metadata(void **state)
 {
 	const uint64_t t = 1600000000123456789, later = t + 5000000000;
 	const struct stamp then = { .size = 10, .mtime_ns = t, .ctime_ns = t, .inode = 4 };
-	const struct stamp rewritten = { .mtime_ns = later + 1, .ctime_ns = later + 1 };
+	const struct copy_evidence copy = { .is_whole_tree = true };
 	const struct {
-		struct stamp now; /* size, mtime, ctime and inode */
-		enum change_kind kind, kind_after_failure;
+		uint64_t size, mtime_ns, ctime_ns, inode;
+		enum change_kind kind, kind_in_copy;
 	} cases[] = {
-		{ { 10, t, t, 4, { 0 } }, CHANGE_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
-		{ { 10, t, later, 4, { 0 } }, CHANGE_LIKELY_CORRUPTION, CHANGE_LIKELY_CORRUPTION },
-		{ { 9, t - 789, later, 5, { 0 } },
-		  CHANGE_LIKELY_CORRUPTION,
-		  CHANGE_LIKELY_CORRUPTION },
-		{ { 11, t, later, 4, { 0 } }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
-		{ { 10, t - 1, later, 4, { 0 } }, CHANGE_DOUBTFUL, CHANGE_DOUBTFUL },
-		{ { 10, later, later, 5, { 0 } }, CHANGE_EDIT, CHANGE_DOUBTFUL },
+		{ 10, t, t, 4, CHANGE_NOT_NEWER, CHANGE_NOT_NEWER }, /* /proc is not dependable */
+		{ 10, t, later, 4, CHANGE_NOT_NEWER, CHANGE_NOT_NEWER },
+		{ 9, t - 789, later, 5, CHANGE_NOT_NEWER, CHANGE_NOT_NEWER },
+		{ 10, t - 1, later, 4, CHANGE_NOT_NEWER, CHANGE_NOT_NEWER },
+		{ 10, later, later, 5, CHANGE_EDIT, CHANGE_IN_COPY },
 	};
+	const struct subtree *tree = &subtree_anywhere;
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		const struct stamp *now = &cases[i].now;
-		const struct stamp failed = stamp_of_failed(now, &then, SPAN_LITERAL("digest"));
+		const struct stamp now = { .size = cases[i].size,
+					   .mtime_ns = cases[i].mtime_ns,
+					   .ctime_ns = cases[i].ctime_ns,
+					   .inode = cases[i].inode };
+		const struct stamp failed = stamp_of_failed(&now, &then);
 
-		assert_int_equal(change_classify(now, &then), cases[i].kind);
-		assert_int_equal(change_classify(now, &failed), cases[i].kind_after_failure);
-		assert_true(stamp_has_failed_with(&failed, SPAN_LITERAL("digest")));
-		assert_int_equal(change_classify(&rewritten, &failed), CHANGE_DOUBTFUL);
+		assert_int_equal(change_judge(tree, "/proc", &now, &then, NULL), cases[i].kind);
+		assert_int_equal(change_judge(tree, "/proc", &now, &then, &copy),
+				 cases[i].kind_in_copy);
+		assert_int_equal(change_judge(tree, "/proc", &now, &failed, NULL),
+				 CHANGE_AFTER_FAILURE);
 	}
-	assert_int_equal(change_classify(&then, &(struct stamp){ .mtime_ns = later }),
-			 CHANGE_DOUBTFUL);
 }

@@ -2,11 +2,13 @@
  * A copy of a directory shows in the mtimes of that directory's files. A copy of scattered files is
  * recognized among the files of the whole tree that also have new inodes.
  */
-#include "integrity/update/copy_evidence.h"
+#include "integrity/state/change.h"
+
+#include <fcntl.h>
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/manifest/entry_name.h"
+#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -41,7 +43,7 @@ void copy_evidence_watch(struct copy_evidence *e, const char *path)
 {
 	struct span name = path_strip_dot(path);
 
-	while (entry_name_cut_last(&name) && map_add(&e->names, name, e->names.count)) {
+	while (path_cut_last(&name) && map_add(&e->names, name, e->names.count)) {
 		size_t index = e->names.count - 1;
 
 		e->directories =
@@ -70,7 +72,7 @@ void copy_evidence_count(struct copy_evidence *e, const char *path, uint8_t mark
 	if ((marks & MARK_NEW) != 0)
 		return;
 	add_file(&e->tree, marks);
-	for (bool is_parent = true; entry_name_cut_last(&name); is_parent = false) {
+	for (bool is_parent = true; path_cut_last(&name); is_parent = false) {
 		const uint64_t *index = map_find(&e->names, name);
 
 		if (index != NULL && is_parent)
@@ -90,7 +92,7 @@ static bool is_in_copied_directory(const struct copy_evidence *e, const char *pa
 {
 	struct span name = path_strip_dot(path);
 
-	for (bool is_parent = true; entry_name_cut_last(&name); is_parent = false) {
+	for (bool is_parent = true; path_cut_last(&name); is_parent = false) {
 		const uint64_t *index = map_find(&e->names, name);
 		const struct copy_directory *d = index == NULL ? NULL : &e->directories[*index];
 
@@ -102,12 +104,13 @@ static bool is_in_copied_directory(const struct copy_evidence *e, const char *pa
 	return false;
 }
 
-bool copy_evidence_explains(const struct copy_evidence *e, const char *path,
-			    const struct stamp *now, const struct stamp *then)
+/* Return whether a copy can explain the newer mtime of a file. */
+static bool is_in_copy(const struct copy_evidence *e, const char *path, const struct stamp *now,
+		       const struct stamp *then)
 {
 	const struct copy_counts *c = &e->tree;
 
-	if (2 * c->touched > c->found || is_in_copied_directory(e, path))
+	if (e->is_whole_tree || 2 * c->touched > c->found || is_in_copied_directory(e, path))
 		return true;
 	if (now->mtime_ns == then->mtime_ns && 2 * (c->touched + c->tied) >= c->found)
 		return true;
@@ -117,4 +120,40 @@ bool copy_evidence_explains(const struct copy_evidence *e, const char *path,
 		return true;
 	/* Editors replace files too, so a single file that was saved unchanged proves nothing. */
 	return c->touched_replaced >= 2 && c->touched_replaced >= c->changed_replaced;
+}
+
+static bool has_dependable_stamp(const struct subtree *tree, const char *path)
+{
+	const int fd = subtree_open(tree, path, O_PATH);
+	const bool is_dependable = fd >= 0 && stamp_is_dependable(fd);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return is_dependable;
+}
+
+enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
+			      const struct stamp *then, const struct copy_evidence *copies)
+{
+	if (stamp_equal(now, then) && has_dependable_stamp(tree, path))
+		return CHANGE_CORRUPTION;
+	if (then->has_failed)
+		return CHANGE_AFTER_FAILURE;
+	if (stamp_age(now, then) != STAMP_NEWER)
+		return CHANGE_NOT_NEWER;
+	if (copies != NULL && is_in_copy(copies, path, now, then))
+		return CHANGE_IN_COPY;
+	return CHANGE_EDIT;
+}
+
+const char *change_reason(enum change_kind kind)
+{
+	static const char *const reasons[CHANGE_COUNT] = {
+		[CHANGE_CORRUPTION] = "corrupt",
+		[CHANGE_NOT_NEWER] = "contents changed without a newer modification time",
+		[CHANGE_AFTER_FAILURE] = "still different after an earlier failure",
+		[CHANGE_IN_COPY] = "contents changed in what looks like a copy, whose modification "
+				   "times prove nothing",
+	};
+
+	return reasons[kind];
 }

@@ -1,0 +1,417 @@
+/*
+ * A repair never relies on an earlier verdict. It reads and classifies each target again, and
+ * restore.h then refuses to replace a file that has changed since that read.
+ *
+ * The steps for one file are ordered so that a kill loses nothing: write the new contents to an
+ * unnamed file, check them, save the old version, and only then rename.
+ */
+#include "integrity/recovery/file_repair.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "integrity/manifest/line_verdict.h"
+#include "integrity/recovery/damaged_copy.h"
+#include "integrity/recovery/relink.h"
+#include "integrity/repair/restore.h"
+#include "integrity/scan/hint_path.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+/* --- Deciding whether a file may be replaced. */
+
+/* Read the line's file. Return an enum file_condition, or a negative errno. */
+static int read_line(struct file_repair *s, struct manifest_edit_line *line,
+		     const struct stamp *before, struct err *err)
+{
+	atomic_int idle = 0;
+	const struct hasher_config config = { .progress = s->options->progress, .idle = &idle };
+	struct hasher *hasher = hasher_new(&config);
+	struct hash_job *job = mem_zalloc(1, sizeof(*job));
+	int r = 0;
+
+	job->path = mem_copy(line->name, strlen(line->name));
+	manifest_edit_prepare_job(s->lines, line, job);
+	hasher_run(hasher, job);
+	if (job->verdict == HASH_UNKNOWN)
+		r = err_set(err, -ELIBACC, "%s", job->err.text);
+	else
+		r = (int)line_verdict_record(s->lines, line, job, before);
+	hasher_free(hasher);
+	mem_free(job->path);
+	mem_free(job);
+	return r;
+}
+
+/* Return whether the file has, or has had since it last matched, another owner than it had then. */
+static bool has_changed_owner(const struct repair_candidate *p)
+{
+	const struct stamp *then = &p->target->line->stamp;
+
+	return then->had_other_owner ||
+	       (p->seen.st_nlink > 0 && p->seen.st_uid != then->access.uid);
+}
+
+/* Return whether the rules allow a repair without --restore. `found` is the file's condition. */
+static bool is_repairable(const struct file_repair *s, const struct repair_candidate *p,
+			  enum file_condition found)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const struct stamp now = stamp_of(&p->seen);
+
+	/* A lack of permission is no sign of damage. */
+	return (found == CONDITION_CORRUPT ||
+		(found == CONDITION_UNREADABLE && !line->is_denied)) &&
+	       change_judge(&s->lines->tree, line->name, &now, &line->stamp, NULL) ==
+		       CHANGE_CORRUPTION;
+}
+
+bool file_repair_examine(struct file_repair *s, struct repair_candidate *p)
+{
+	struct repair_target *t = p->target;
+	struct stamp now;
+	struct err err;
+	int found;
+
+	if (t->outcome == OUTCOME_INTACT || t->outcome == OUTCOME_REPAIRED)
+		return false;
+	if (subtree_stat_regular(&s->lines->tree, t->line->name, &p->seen) < 0)
+		memset(&p->seen, 0, sizeof(p->seen));
+	now = stamp_of(&p->seen);
+	found = read_line(s, t->line, &now, &err);
+	if (found == CONDITION_GOOD) {
+		t->outcome = OUTCOME_INTACT;
+	} else if (found > 0 && !s->options->is_forced &&
+		   !is_repairable(s, p, (enum file_condition)found)) {
+		t->outcome = OUTCOME_REFUSED;
+	} else if (found > 0 && !s->lines->is_trusted) {
+		log_error("cannot repair %s: root does not repair files from this archive, because "
+			  "%s",
+			  t->line->name, s->lines->distrust.text);
+		s->has_distrusted = true;
+		t->outcome = OUTCOME_FAILED;
+	} else if (found < 0 || restore_check(&s->lines->tree, t->line->name, &err) < 0) {
+		log_error("cannot repair %s: %s", t->line->name, err.text);
+		t->outcome = OUTCOME_FAILED;
+	} else {
+		return true;
+	}
+	return false;
+}
+
+/* --- Checking the new contents. */
+
+/* Return 1 if the open file has the line's digest by this algorithm, 0 if not, or an errno. */
+static int has_digest(int fd, const struct manifest_edit_line *line, enum digest_id id)
+{
+	uint8_t result[LIMIT_DIGEST_BYTES] = { 0 };
+	char *piece = mem_alloc(PIECE_BYTES);
+	struct digest *digest = NULL;
+	int64_t n = PIECE_BYTES;
+	int r = digest_open(&digest, id, NULL);
+
+	for (uint64_t at = 0; r == 0 && n == PIECE_BYTES; at += PIECE_BYTES) {
+		n = fd_read_at(fd, piece, PIECE_BYTES, at);
+		if (n < 0)
+			r = (int)n;
+		else
+			digest_add(digest, span_of(piece, (size_t)n));
+	}
+	if (r == 0)
+		r = digest_end(digest, result);
+	digest_free(digest);
+	mem_free(piece);
+	return r < 0 ? r : memcmp(result, line->digest.data, line->digest.len) == 0;
+}
+
+int file_repair_check(const struct manifest_edit *l, const struct manifest_edit_line *line, int fd,
+		      struct err *err)
+{
+	size_t index = line->first;
+	int r;
+
+	do {
+		line = &l->items[index];
+		r = 0;
+		for (uint32_t algs = line->algs; algs != 0 && r <= 0; algs &= algs - 1)
+			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
+		for (uint32_t algs = line->algs_fallback; algs != 0 && r <= 0; algs &= algs - 1)
+			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
+		index = line->next;
+	} while (r > 0 && index != 0);
+	if (r == 0)
+		return err_set(err, -ENODATA, "the recovered contents do not match the manifest");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* --- Replacing a file. */
+
+/* Record that the file of `line` now is the verified open file. */
+static void record_repaired(struct file_repair *s, const struct manifest_edit_line *line,
+			    struct stamp stamp)
+{
+	size_t index = line->first;
+
+	do {
+		manifest_edit_set_verified(s->lines, &s->lines->items[index], stamp);
+		index = s->lines->items[index].next;
+	} while (index != 0);
+	s->lines->history.repaired_files++;
+	s->lines->history.repaired_s = clock_wall_ms() / 1000;
+}
+
+/* A hard link that is not a target gets no verdict, so log its repair. */
+static void report_link(struct file_repair *s, const struct manifest_edit_line *link,
+			const struct manifest_edit_line *repaired)
+{
+	for (size_t i = 0; i < s->target_count; i++) {
+		if (s->targets[i].line->first != link->first)
+			continue;
+		s->targets[i].outcome = OUTCOME_REPAIRED;
+		return;
+	}
+	log_warning("%s: repaired as a hard link to %s", link->name, repaired->name);
+}
+
+/* Move the other listed names of a corrupt file to the repaired one. Return their number. */
+static uint64_t relink_others(struct file_repair *s, const struct repair_candidate *p, int fd,
+			      struct stamp stamp)
+{
+	const struct manifest_edit_line *own = p->target->line;
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < s->lines->count && count + 1 < p->seen.st_nlink; i++) {
+		const struct manifest_edit_line *line = &s->lines->items[i];
+
+		if (line->name == NULL || line->first == own->first ||
+		    !span_equal(line->digest, own->digest) ||
+		    !relink(&s->lines->tree, line->name, &p->seen, fd))
+			continue;
+		record_repaired(s, line, stamp);
+		report_link(s, line, own);
+		count++;
+	}
+	return count;
+}
+
+/* Record a committed repair. `fd` is the new file, and `written` its stamp before the rename. */
+static void finish_file(struct file_repair *s, const struct repair_candidate *p, int fd,
+			struct stamp written)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	uint64_t left = s->options->is_forced ? 0 : p->seen.st_nlink - 1;
+	struct stat st;
+
+	written.ctime_ns = 0; /* each new name changes the ctime */
+	if (left > 0)
+		left -= relink_others(s, p, fd, written);
+	if (left > 0)
+		log_warning("%s: %llu other hard %s the corrupt contents", line->name,
+			    (unsigned long long)left,
+			    left == 1 ? "link still has" : "links still have");
+	if (fd_stat(fd, &st) == 0 && stamp_of(&st).mtime_ns == written.mtime_ns)
+		written.ctime_ns = stamp_of(&st).ctime_ns;
+	record_repaired(s, line, written);
+	p->target->outcome = OUTCOME_REPAIRED;
+}
+
+/*
+ * Save the old version in the recovery directory, or else let restore_commit keep it next to the
+ * file. Even a file with an unchanged stamp may have been edited, through a shared mapping.
+ */
+static int save_old_version(struct file_repair *s, const struct repair_candidate *p,
+			    struct restore *file, struct damaged_copy *copy, struct err *err)
+{
+	const char *name = p->target->line->name;
+	int r;
+
+	if (s->recovery == NULL)
+		return 0;
+	r = damaged_copy_save(copy, s->recovery, &s->lines->tree, name, &p->seen, err);
+	file->discards_original = r == 0;
+	if (r == 0 || r == -EAGAIN)
+		return r;
+	log_warning("%s: %s", name, err->text);
+	return 0;
+}
+
+/* Warn if the replacement has another owner than the record, or than the file that it replaces. */
+static void warn_of_owner(const struct repair_candidate *p, const struct stat *written)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const struct file_access *former = &line->stamp.access;
+	const bool was_owned = p->seen.st_nlink > 0 && p->seen.st_uid == former->uid;
+	char *path;
+
+	if (former->mode == 0 ||
+	    (written->st_uid == former->uid && (was_owned || p->seen.st_nlink == 0)))
+		return;
+	path = hint_path(line->name);
+	if (written->st_uid == former->uid)
+		log_warning(
+			"%s: given back to uid %u; hint: if uid %u was the right owner, as after "
+			"chown -R, run: chown -h %u:%u %s",
+			line->name, (unsigned)former->uid, (unsigned)p->seen.st_uid,
+			(unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
+	else
+		log_warning(
+			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give it "
+			"back, run as root: chown -h %u:%u %s",
+			line->name, (unsigned)written->st_uid, (unsigned)former->uid,
+			(unsigned)former->uid, (unsigned)(was_owned ? p->seen.st_gid : former->gid),
+			path);
+	mem_free(path);
+}
+
+/* restore_commit ignores the ctime, which alone reveals an edit that has preserved the mtime. */
+static int check_unchanged(const struct file_repair *s, const struct repair_candidate *p,
+			   struct err *err)
+{
+	struct stat st;
+
+	if (s->options->is_forced ||
+	    subtree_stat(&s->lines->tree, p->target->line->name, &st) < 0 ||
+	    stamp_of(&st).ctime_ns == stamp_of(&p->seen).ctime_ns)
+		return 0;
+	return err_set(err, -EAGAIN, "it changed during the repair");
+}
+
+/* Save the old version, and move the checked replacement into place. */
+static int commit_file(struct file_repair *s, struct repair_candidate *p, struct restore *file,
+		       struct err *err)
+{
+	const char *name = p->target->line->name, *saved;
+	struct damaged_copy copy = DAMAGED_COPY_INIT;
+	int fd = fcntl(file->file.fd, F_DUPFD_CLOEXEC, 0);
+	int r = fd < 0 ? err_set_errno(err, -errno) : 0;
+	struct stat now;
+
+	if (r == 0 && p->seen.st_nlink > 0)
+		r = save_old_version(s, p, file, &copy, err);
+	if (r == 0)
+		r = check_unchanged(s, p, err);
+	if (r == 0)
+		r = restore_commit(file, err);
+	/* An error may also occur after the rename. */
+	if (r < 0 && subtree_stat(&s->lines->tree, name, &now) == 0 && now.st_ino == p->seen.st_ino)
+		damaged_copy_remove(&copy);
+	saved = copy.path.size > 0 ? copy.path.data : file->copy;
+	if (saved != NULL) {
+		log_warning("%s: the replaced version is saved as %s", name, saved);
+		p->saved = mem_copy(saved, strlen(saved));
+	}
+	if (r == 0) {
+		struct stamp written = { .size = (uint64_t)file->written.st_size,
+					 .mtime_ns = stamp_of(&file->written).mtime_ns,
+					 .inode = file->written.st_ino,
+					 .access = file_access_of(&file->written) };
+
+		warn_of_owner(p, &file->written);
+		finish_file(s, p, fd, written);
+	}
+	(void)fd_close(fd); /* the file has been synced, or is discarded */
+	damaged_copy_release(&copy);
+	return r;
+}
+
+/* A corrupt file keeps its mtime. A file that is restored on request gets the recorded one. */
+static struct timespec choose_mtime(const struct file_repair *s, const struct repair_candidate *p)
+{
+	const int64_t ns = 1000000000, recorded_ns = (int64_t)p->target->line->stamp.mtime_ns;
+	const int64_t fraction_ns = (recorded_ns % ns + ns) % ns;
+
+	if (!s->options->is_forced)
+		return p->seen.st_mtim;
+	return (struct timespec){ .tv_sec = (recorded_ns - fraction_ns) / ns,
+				  .tv_nsec = fraction_ns };
+}
+
+char *file_repair_directory(const struct subtree *tree, const char *path)
+{
+	char *directory = path_dir(path);
+
+	while (!subtree_has(tree, directory) && strcmp(directory, ".") != 0 &&
+	       strcmp(directory, "/") != 0) {
+		char *parent = path_dir(directory);
+
+		mem_free(directory);
+		directory = parent;
+	}
+	return directory;
+}
+
+/*
+ * Return the recorded access of a file, or else one for the caller alone. A user who has replaced
+ * the file may also have replaced a directory that hid it, so only its owner then gets access.
+ */
+static struct file_access choose_access(const struct repair_candidate *p)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	struct file_access access = line->stamp.access;
+
+	if ((access.mode & 077) != 0 && has_changed_owner(p)) {
+		log_warning("%s: its owner had changed, so it is restored for uid %u alone; hint: "
+			    "check who can enter its directory before you restore the mode %03o",
+			    line->name, (unsigned)access.uid, access.mode & 0777u);
+		access.mode = (uint16_t)(access.mode & ~077u);
+	}
+	if (access.mode != 0)
+		return access;
+	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
+		    line->name);
+	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };
+}
+
+int file_repair_replace(struct file_repair *s, struct repair_candidate *p,
+			file_repair_fill_fn *fill, void *context, struct err *err)
+{
+	struct manifest_edit_line *line = p->target->line;
+	const struct file_access allowed = choose_access(p);
+	const struct restore_target place = { .tree = &s->lines->tree,
+					      .path = line->name,
+					      .seen = &p->seen,
+					      .set_time = choose_mtime(s, p),
+					      .evidence.recorded = &allowed };
+	struct restore file;
+	int r = restore_open(&file, &place, err);
+
+	if (r == 0)
+		r = fill(context, file.file.fd, err);
+	if (r == 0)
+		r = file_repair_check(s->lines, line, file.file.fd, err);
+	if (r == 0)
+		r = commit_file(s, p, &file, err);
+	restore_release(&file);
+	return r;
+}
+
+/* Writes are fatal only in the file's directory, so name that as the place. */
+void file_repair_fail(const struct file_repair *s, struct repair_target *target, int error,
+		      const struct err *err)
+{
+	const char *name = target->line->name;
+	const char *hint = error == -EACCES                       ? "make its directory writable"
+			   : error == -EROFS                      ? "remount its disk read-write"
+			   : error == -ENOSPC || error == -EDQUOT ? "free some space there"
+								  : NULL;
+	char *directory = file_repair_directory(&s->lines->tree, name);
+
+	if (hint == NULL || strstr(err->text, "hint:") != NULL)
+		log_error("cannot repair %s: %s", name, err->text);
+	else
+		log_error("cannot repair %s: %s in the directory %s; hint: %s", name, err->text,
+			  directory, hint);
+	target->outcome = error == -ENODATA ? OUTCOME_LOST : OUTCOME_FAILED;
+	mem_free(directory);
+}

@@ -1,0 +1,184 @@
+# Two copies of an archive: each has its own state, and scrub --from heals one from the other.
+# shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rot
+
+# make_archive [OPTION...]: create the tree a/p with the manifest a/S, and enter a.
+make_archive()
+{
+	mkdir -p a/p/d
+	cd a || return
+	for name in 1 2 3 4 d/5; do
+		seq "${name#d/}" 3000 >"p/$name"
+	done
+	touch -d '2020-01-01 00:00:00.5' p/[1-4] p/d/5
+	ckcheck update -q "$@" S p
+}
+
+scrub_backup()
+{
+	ckcheck scrub -q -C ../b --state b.state "$@" S
+}
+
+@test "ckcheck scrub: a corrupt copy fails, although the state was copied with it" {
+	make_archive --protect 5%
+	for flags in -r -a; do
+		rm -rf ../b
+		cp "$flags" . ../b
+		(
+			cd ../b
+			tamper p/3
+			run -1 ckcheck status --exit-code S
+			assert_output_has ' 0.0% verified'
+			run -1 --separate-stderr ckcheck scrub -q --repair S
+			assert_output_is $'FAILED\tp/3'
+			run -2 ckcheck status --exit-code S
+			assert_output_has ' 80.0% verified'
+		)
+	done
+}
+
+@test "ckcheck: an edit that keeps the mtime is reported and never undone" {
+	make_archive --protect 100%
+	compile_preload during_read
+	tamper p/1
+	sed s/17/71/ p/2 >new
+	touch -r p/2 new
+	mv new p/2
+	cp -a p ../edited
+	run ! during_read /p/1 false ckcheck scrub -q --repair S
+	assert_output_has $'UNREADABLE\tp/1'
+	for command in 'update -q --protect 100% S p' 'scrub -q --repair S'; do
+		run -1 --separate-stderr eval "ckcheck $command"
+		[ "$(sort <<<"$output")" = $'FAILED\tp/1\nFAILED\tp/2' ]
+		assert_stderr_has '--accept PATH'
+		assert_stderr_has '--restore PATH'
+		diff -r ../edited p
+	done
+}
+
+@test "ckcheck scrub: a corrupt file that is then edited is no longer repaired" {
+	make_archive --protect 100%
+	rot p/1
+	run -1 ckcheck scrub -q S
+	tamper p/1 20
+	cp p/1 edited
+	run -1 ckcheck scrub -q --repair S
+	cmp edited p/1
+}
+
+@test "ckcheck update: --accept reads a file whose timestamps have not changed" {
+	make_archive
+	rot p/1
+	run -0 ckcheck update --accept p/1 S p
+	assert_output_is $'CHANGED\tp/1'
+}
+
+@test "ckcheck: a state serves only its own tree" {
+	make_archive
+	cp -a . ../b
+	cp S.state before
+	for command in 'scrub -C ../b S' 'update -C ../b S p' 'scrub -C ../b --restore p S'; do
+		run -64 --separate-stderr eval "ckcheck $command"
+		assert_stderr_has 'it is the state of another tree'
+	done
+	cmp before S.state
+	echo edit >>../b/p/1
+	run -1 --separate-stderr ckcheck check -q -C ../b S
+	assert_output_is $'FAILED\tp/1'
+	ckcheck update -q --force -C ../b S p
+	run -64 ckcheck scrub -q S
+}
+
+@test "ckcheck: a state follows its tree when both are moved, and forgets a replaced one" {
+	make_archive
+	cp -a . ../b
+	scrub_backup
+	cd ..
+	mkdir moved
+	mv a b moved
+	cd moved/a
+	ckcheck scrub -q -b 1% S
+	scrub_backup -b 1%
+	for state in S.state b.state; do
+		run -0 ckcheck status --exit-code --state $state S
+		assert_output_has '100.0% verified'
+	done
+	cp -a ../b ../c
+	rm -r ../b
+	mv ../c ../b
+	scrub_backup -b 1%
+	run -0 ckcheck status --exit-code --state b.state S
+	assert_output_has ' 20.0% verified'
+}
+
+@test "ckcheck scrub: in a copy, an edited or missing file is a failure" {
+	make_archive --protect 5%
+	cp -r . ../b
+	scrub_backup
+	rm ../b/p/1
+	run -1 --separate-stderr scrub_backup
+	assert_output_is $'MISSING\tp/1'
+	run -2 ckcheck status --exit-code --state b.state S
+	cp p/1 ../b/p
+	echo edit >>../b/p/2
+	touch -d tomorrow ../b/p/2
+	run -1 --separate-stderr scrub_backup
+	assert_output_is $'FAILED\tp/2'
+	run -0 ckcheck status --exit-code S
+}
+
+@test "ckcheck scrub: --from heals each copy from the other, without recovery data" {
+	make_archive
+	cp -r . ../b
+	cp -r p ../good
+	scrub_backup
+	rot p/1
+	rot ../b/p/2
+	rot p/3
+	rot ../b/p/3 99
+	rm p/4
+	before=$(find ../b -printf '%p %C@\n')
+	run -1 --separate-stderr ckcheck scrub -q --repair --from ../b S
+	assert_output_is $'REPAIRED\tp/1\nFAILED\tp/3'
+	assert_stderr_has 'cannot repair p/3 from ../b/p/3: that file does not match'
+	[ "$(find ../b -printf '%p %C@\n')" = "$before" ]
+	[ ! -e p/4 ] && [ -s p/1.damaged ]
+	run -1 --separate-stderr scrub_backup --repair --from .
+	assert_output_is $'REPAIRED\tp/2\nFAILED\tp/3'
+	cmp ../good/1 p/1
+	cmp ../good/2 ../b/p/2
+	run -64 ckcheck scrub --from ../b S
+	run -66 --separate-stderr ckcheck scrub -q --repair --from ../unmounted S
+	assert_output_has $'FAILED\tp/3'
+}
+
+@test "ckcheck scrub: --restore rebuilds a lost tree from a copy and the recovery data together" {
+	make_archive --protect 30%
+	chmod 640 p/1
+	: >p/empty
+	ckcheck update -q --protect 30% S p
+	cp -r . ../b
+	mv p ../good
+	tamper ../b/p/2
+	run -0 --separate-stderr ckcheck scrub -q --restore . --from ../b S
+	diff -r ../good p
+	[ "$(stat -c '%a %y' p/1)" = "$(stat -c '%a %y' ../good/1)" ]
+	run -0 ckcheck update --protect 30% S p
+	assert_output_is ''
+}
+
+@test "ckcheck scrub: --from follows no link, opens no FIFO, and resolves absolute names inside" {
+	make_archive
+	ckcheck update -q T "$PWD/p"
+	mkdir -p "../b$PWD"
+	cp -r p "../b$PWD"
+	cp -r p ../good
+	rm p/1 p/2 p/3 "../b$PWD"/p/[12]
+	ln -s "$PWD/../good/1" "../b$PWD/p/1"
+	mkfifo "../b$PWD/p/2"
+	run -1 --separate-stderr ckcheck scrub -q --restore "$PWD/p" --from ../b T
+	[ "$(ls p)" = $'3\n4\nd' ]
+}
