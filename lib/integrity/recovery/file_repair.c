@@ -171,20 +171,28 @@ static void record_repaired(struct file_repair *s, const struct manifest_edit_li
 	s->lines->history.repaired_s = clock_wall_ms() / 1000;
 }
 
-/* A hard link that is not a target gets no verdict, so log its repair. */
-static void report_link(struct file_repair *s, const struct manifest_edit_line *link,
-			const struct manifest_edit_line *repaired)
+static struct repair_target *find_target(const struct file_repair *s,
+					 const struct manifest_edit_line *line)
 {
-	for (size_t i = 0; i < s->target_count; i++) {
-		if (s->targets[i].line->first != link->first)
-			continue;
-		s->targets[i].outcome = OUTCOME_REPAIRED;
-		return;
-	}
-	log_warning("%s: repaired as a hard link to %s", link->name, repaired->name);
+	for (size_t i = 0; i < s->target_count; i++)
+		if (s->targets[i].line->first == line->first)
+			return &s->targets[i];
+	return NULL;
 }
 
-/* Move the other listed names of a corrupt file to the repaired one. Return their number. */
+/* Return whether two entries record the same contents with the same access. */
+static bool are_alike(const struct manifest_edit_line *a, const struct manifest_edit_line *b)
+{
+	const struct file_access *x = &a->stamp.access, *y = &b->stamp.access;
+
+	return span_equal(a->digest, b->digest) && x->uid == y->uid && x->gid == y->gid &&
+	       x->mode == y->mode;
+}
+
+/*
+ * Move the other listed names of a replaced file to the new one, and return their number. A forced
+ * repair may undo an edit, so it moves only the names that are targets.
+ */
 static uint64_t relink_others(struct file_repair *s, const struct repair_candidate *p, int fd,
 			      struct stamp stamp)
 {
@@ -193,13 +201,19 @@ static uint64_t relink_others(struct file_repair *s, const struct repair_candida
 
 	for (size_t i = 0; i < s->lines->count && count + 1 < p->seen.st_nlink; i++) {
 		const struct manifest_edit_line *line = &s->lines->items[i];
+		struct repair_target *target;
 
-		if (line->name == NULL || line->first == own->first ||
-		    !span_equal(line->digest, own->digest) ||
+		if (line->name == NULL || line->first == own->first || !are_alike(line, own))
+			continue;
+		target = find_target(s, line);
+		if ((target == NULL && s->options->is_forced) ||
 		    !relink(&s->lines->tree, line->name, &p->seen, fd))
 			continue;
 		record_repaired(s, line, stamp);
-		report_link(s, line, own);
+		if (target != NULL)
+			target->outcome = OUTCOME_REPAIRED;
+		else /* it gets no verdict */
+			log_warning("%s: repaired as a hard link to %s", line->name, own->name);
 		count++;
 	}
 	return count;
@@ -210,14 +224,14 @@ static void finish_file(struct file_repair *s, const struct repair_candidate *p,
 			struct stamp written)
 {
 	const struct manifest_edit_line *line = p->target->line;
-	uint64_t left = s->options->is_forced ? 0 : p->seen.st_nlink - 1;
+	uint64_t left = p->seen.st_nlink == 0 ? 0 : p->seen.st_nlink - 1;
 	struct stat st;
 
 	written.ctime_ns = 0; /* each new name changes the ctime */
 	if (left > 0)
 		left -= relink_others(s, p, fd, written);
 	if (left > 0)
-		log_warning("%s: %llu other hard %s the corrupt contents", line->name,
+		log_warning("%s: %llu other hard %s the replaced contents", line->name,
 			    (unsigned long long)left,
 			    left == 1 ? "link still has" : "links still have");
 	if (fd_stat(fd, &st) == 0 && stamp_of(&st).mtime_ns == written.mtime_ns)

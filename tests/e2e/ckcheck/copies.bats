@@ -182,3 +182,17 @@ scrub_backup()
 	run -1 --separate-stderr ckcheck scrub -q --restore "$PWD/p" --from ../b T
 	[ "$(ls p)" = $'3\n4\nd' ]
 }
+
+@test "ckcheck scrub: --restore keeps the hard links that it covers, and leaves the others" {
+	make_archive
+	cp -a . ../b
+	ln p/1 p/d/one
+	ln p/1 p/d/two
+	ckcheck update -q S p
+	cp -a p/d ../b/p
+	tamper p/1
+	run -0 --separate-stderr ckcheck scrub -q --restore p/d --from ../b S
+	assert_output_is $'REPAIRED\tp/d/one\nREPAIRED\tp/d/two'
+	[ p/d/one -ef p/d/two ]
+	run -1 cmp p/1 p/d/one
+}

@@ -181,7 +181,7 @@ smash()
 	smash p/a
 	run -0 --separate-stderr ckcheck scrub -q --repair S
 	[ "$(sort <<<"$output")" = $'REPAIRED\tp/a\nREPAIRED\tp/sub/link' ]
-	assert_stderr_has '1 other hard link still has the corrupt contents'
+	assert_stderr_has '1 other hard link still has the replaced contents'
 	cmp good/a p/a
 	[ p/a -ef p/sub/link ]
 }
