@@ -98,6 +98,46 @@ if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
 	rm -r "$bench_dir/million"
 fi
 
+# A copy of the tree, verified against the manifest of the original.
+copy=$bench_dir/copy
+manifest=$bench_dir/tree.sums
+ckcheck update -q -C "$tree" "$manifest" .
+cp -a "$tree" "$copy"
+sync -f "$copy" # scrub evicts each file from the page cache, and must not have to write it first
+check_copy="ckcheck check -q -C $copy $manifest"
+copied="a copy of $bench_files files of 16 KiB"
+if command -v rsync >/dev/null 2>&1; then
+	row wall 1 "check of $copied" "$check_copy" 'rsync -rcn' "rsync -rcn $tree/ $copy"
+fi
+if command -v rclone >/dev/null 2>&1; then
+	row wall 1 "check of $copied" "$check_copy" \
+		'rclone check' "rclone check -q --config /dev/null $tree $copy"
+fi
+# scrub always reads from the disk, whereas check does so only on request, which tmpfs refuses.
+scrub_copy="ckcheck scrub -q -C $copy --state $copy.state $manifest"
+budget row wall - "scrub of $copied" "$scrub_copy" 'check from the page cache' "$check_copy"
+if $check_copy --from-disk >/dev/null 2>&1; then
+	budget row wall 1 "scrub of $copied" "$scrub_copy" 'two runs of check --from-disk' \
+		"$check_copy --from-disk && $check_copy --from-disk"
+fi
+rm -r "$copy"
+
+# Two manifests in which one file in a thousand differs.
+listed_files=$((bench_files * 50))
+old=$bench_dir/old.sums new=$bench_dir/new.sums
+head -c $((listed_files * 32)) "$big" | od -An -v -w32 -tx8 | awk -v old="$old" -v new="$new" '{
+	name = sprintf("photos/album-%04d/picture-%07d.jpeg", NR / 200, NR)
+	print $1 $2 $3 $4 "  " name >old
+	print (NR % 1000 ? $1 $2 : $2 $1) $3 $4 "  " name >new
+}'
+compared="diff of two manifests of $listed_files files"
+set -- "ckcheck diff -s $old $new; [ \$? -eq 1 ]"
+budget row wall 1 "$compared" "$1" 'sort of both' "sort $old; sort $new"
+if [ -x /usr/bin/time ]; then
+	budget memory_of "$compared" 286 sh -c "$1" # 300 MB
+fi
+rm "$old" "$new"
+
 # A night without changes, in an archive of 200 small files per directory.
 archive=$bench_dir/archive
 archive_files=$((bench_files * 50))
