@@ -9,7 +9,7 @@ load ../../lib/rot
 make_archive()
 {
 	mkdir -p p/a p/ab
-	for file in p/{a,ab}/{1,2}; do yes "$file" | head -c 20000 >"$file"; done
+	for file in p/{a,ab}/{1,2}; do head -c 20000 /dev/urandom >"$file"; done
 	ckcheck update -q --protect 100% S p
 }
 
