@@ -42,6 +42,7 @@ struct audit {
 	size_t next; /* index into new_files of the next hash result */
 	uint64_t new_bytes;
 	uint64_t moved;
+	bool has_symlinks; /* the manifest records symbolic links, so an unlisted one is new */
 	enum exit_code code;
 };
 
@@ -53,6 +54,7 @@ static bool on_entry(void *context, const struct hash_job *job)
 	uint64_t *number;
 
 	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
+	a->has_symlinks |= job->is_symlink;
 	if (job->verdict != HASH_MISSING)
 		return false;
 	number = map_find(&a->listed, path_strip_dot(job->path));
@@ -64,7 +66,7 @@ static bool on_entry(void *context, const struct hash_job *job)
 		*number = a->missing_count;
 	}
 	if (algs == 0)
-		return true; /* a simple checksum is too weak to identify a file */
+		return true; /* a link has no digest, and a simple checksum is too weak */
 	a->algs |= algs;
 	move_detect_add(
 		&a->moves,
@@ -148,6 +150,7 @@ static void walk_directories(struct audit *a, struct opt_operands directories)
 {
 	struct walk_config config = { .tree = a->config->tree,
 				      .fn = on_file,
+				      .link_fn = a->has_symlinks ? on_file : NULL,
 				      .context = a,
 				      .limits = &a->config->limits,
 				      .sidecars = &a->sidecars,

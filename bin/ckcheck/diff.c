@@ -24,6 +24,10 @@ enum side {
 	SIDE_COUNT
 };
 
+enum {
+	ALG_SYMLINK = 1 << DIGEST_COUNT
+};
+
 enum verdict {
 	VERDICT_CHANGED, /* these four are printed, in this order */
 	VERDICT_MOVED,
@@ -33,10 +37,10 @@ enum verdict {
 	VERDICT_INCOMPARABLE
 };
 
-/* The digest of one line. A manifest may have several lines for a file. */
+/* The digest of one line, or the target of a link. A manifest may have several lines for a file. */
 struct listed_digest {
 	struct listed_digest *next;
-	uint32_t algs; /* bit set of the algorithms that the line may have */
+	uint32_t algs; /* bit set of the algorithms that the line may have, or ALG_SYMLINK */
 	uint32_t size;
 	uint8_t bytes[];
 };
@@ -92,18 +96,23 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	struct diff *d = context;
 	struct listed_digest *digest;
 	struct listed_file *file;
+	struct span bytes;
 
 	(void)record;
 	if (e == NULL)
 		return;
-	d->has_unsupported |= e->algs == 0 || e->part_count > 0;
+	bytes = e->target.len > 0 ? e->target : span_of(e->digest, e->digest_size);
 	file = find_or_add(d, entry_name_strip_dot(e->name));
-	digest = arena_alloc(&d->arena, 1, sizeof(*digest) + e->digest_size);
+	digest = arena_alloc(&d->arena, 1, sizeof(*digest) + bytes.len);
 	digest->next = file->digests[d->side];
-	digest->algs = e->algs | e->algs_fallback | manifest_guess_algs(e->style, e->digest_size);
-	digest->size = (uint32_t)e->digest_size;
-	memcpy(digest->bytes, e->digest, e->digest_size);
+	digest->algs = ALG_SYMLINK;
+	digest->size = (uint32_t)bytes.len;
+	memcpy(digest->bytes, bytes.data, bytes.len);
 	file->digests[d->side] = digest;
+	if (e->target.len > 0)
+		return;
+	digest->algs = e->algs | e->algs_fallback | manifest_guess_algs(e->style, e->digest_size);
+	d->has_unsupported |= e->algs == 0 || e->part_count > 0;
 	d->algs[d->side] |= digest->algs;
 }
 
@@ -121,6 +130,16 @@ static enum exit_code load(struct diff *d, const struct verify_config *config,
 	return EXIT_MALFORMED;
 }
 
+/* Return bit 0 if the lines list a file, and bit 1 if they list a symbolic link. */
+static unsigned types_of(const struct listed_digest *digest)
+{
+	unsigned types = 0;
+
+	for (; digest != NULL; digest = digest->next)
+		types |= digest->algs == ALG_SYMLINK ? 2 : 1;
+	return types;
+}
+
 /* A file is unchanged only if all its digests that can be compared are equal. */
 static enum verdict judge(const struct listed_file *file)
 {
@@ -129,6 +148,8 @@ static enum verdict judge(const struct listed_file *file)
 
 	if (old == NULL || new == NULL)
 		return old == NULL ? VERDICT_NEW : VERDICT_MISSING;
+	if (types_of(old) != types_of(new))
+		return VERDICT_CHANGED;
 	for (; old != NULL; old = old->next)
 		for (new = file->digests[SIDE_NEW]; new != NULL; new = new->next) {
 			if ((old->algs & new->algs) == 0)
@@ -143,12 +164,14 @@ static enum verdict judge(const struct listed_file *file)
 /* Give each file its verdict. Return false, after logging, if the algorithms prevent that. */
 static bool judge_files(struct diff *d, struct opt_operands manifests)
 {
+	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW]; /* 0: only links */
+
 	for (size_t i = 0; i < d->count; i++) {
 		struct listed_file *file = &d->files[i];
 
 		file->verdict = judge(file);
 		if (file->verdict != VERDICT_INCOMPARABLE &&
-		    (d->algs[SIDE_OLD] & d->algs[SIDE_NEW]) != 0)
+		    ((old & new) != 0 || old == 0 || new == 0))
 			continue;
 		log_error("cannot compare %s with %s: they use different algorithms; hint: create "
 			  "both with the same 'ckcheck sum -a ALG'",

@@ -85,6 +85,7 @@ struct sum {
 	/* The output file, which is skipped with a warning. Walks skip its sidecars silently. */
 	struct sidecars outputs;
 	struct walk_config walk;
+	struct buf symlinks; /* their lines, which follow those of the files as with update */
 	uint64_t summed, failures;
 	bool has_bad_operand;
 	struct buf key; /* HMAC key; empty without --hmac */
@@ -204,6 +205,30 @@ static bool submit_walked(void *context, const char *path, const struct stat *st
 	return s->out->error == 0;
 }
 
+static bool add_symlink(void *context, const char *path, const struct stat *st)
+{
+	struct sum *s = context;
+	struct subtree_symlink found;
+	struct out line;
+	struct err err;
+	const int r = subtree_read_symlink(s->walk.tree, path, &found);
+
+	(void)st;
+	if (r < 0) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s", path, err.text);
+		s->failures++;
+		return true;
+	}
+	out_open(&line, -1);
+	manifest_write_symlink(&line, s->config->is_zero != 0, span_str(path),
+			       span_str(found.target));
+	buf_add(&s->symlinks, out_drain(&line));
+	out_release(&line);
+	s->summed++;
+	return true;
+}
+
 static void sum_operand(struct sum *s, const char *path)
 {
 	struct stat st;
@@ -222,6 +247,18 @@ static void sum_operand(struct sum *s, const char *path)
 		s->has_bad_operand = true;
 		s->code = exit_worse(s->code, EXIT_IO);
 	}
+}
+
+static void write_hashdeep_header(struct sum *s)
+{
+	char end = s->config->is_zero ? '\0' : '\n';
+
+	out_add(s->out, SPAN_LITERAL("%%%% HASHDEEP-1.0"));
+	out_char(s->out, end);
+	out_add(s->out, SPAN_LITERAL("%%%% size,"));
+	out_add(s->out, span_str(algorithms_name(&s->algorithms, 0)));
+	out_add(s->out, SPAN_LITERAL(",filename"));
+	out_char(s->out, end);
 }
 
 static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
@@ -251,6 +288,8 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		};
 	s->walk = (struct walk_config){
 		.fn = submit_walked,
+		.link_fn = manifest_allows_symlinks(s->style) && !s->config->is_json ? add_symlink
+										     : NULL,
 		.needs_names_only = true,
 		.sidecars = &s->outputs,
 		.context = s,
@@ -261,16 +300,9 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 		s->has_bad_operand = true;
 		return EXIT_NO_INPUT;
 	}
-	if (s->style == MANIFEST_HASHDEEP && !s->config->is_json) {
-		char end = s->config->is_zero ? '\0' : '\n';
-
-		out_add(s->out, SPAN_LITERAL("%%%% HASHDEEP-1.0"));
-		out_char(s->out, end);
-		out_add(s->out, SPAN_LITERAL("%%%% size,"));
-		out_add(s->out, span_str(algorithms_name(&s->algorithms, 0)));
-		out_add(s->out, SPAN_LITERAL(",filename"));
-		out_char(s->out, end);
-	}
+	if (s->style == MANIFEST_HASHDEEP && !s->config->is_json)
+		write_hashdeep_header(s);
+	buf_init(&s->symlinks, SIZE_MAX);
 	subtree_init(&tree, SUBTREE_NO_LINKS);
 	if (s->config->is_recursive)
 		walk_add_operands(&tree, operands);
@@ -280,6 +312,8 @@ static enum exit_code sum_operands(struct sum *s, struct opt_operands operands)
 	for (size_t i = 0; i < operands.count && s->out->error == 0; i++)
 		sum_operand(s, operands.items[i]);
 	hash_pool_close(s->hash_pool);
+	out_add(s->out, buf_span(&s->symlinks));
+	buf_release(&s->symlinks);
 	subtree_release(&tree);
 	chdir_leave(&visit);
 	walk_log_links(&s->walk);
@@ -484,7 +518,7 @@ static const struct opt sum_options[] = {
 	FLAG(sum_config, is_recursive, 1, "recursive", 'r',
 	     "include the regular files in directories, recursively"),
 	FLAG(sum_config, follows_links, 1, "dereference", 'L',
-	     "with -r, follow symbolic links instead of skipping them"),
+	     "with -r, follow symbolic links instead of recording them"),
 	WALK_LIMITS(sum_config, limits),
 	{ .name = "format",
 	  .conflicts = "json",

@@ -17,7 +17,7 @@ complete -c ckcheck -n __fish_use_subcommand -l version -d 'show the version'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384 sha3-224 sha3-256 sha3-384 sha3-512 crc64nvme' -d 'sha256 (default), sha512, sha384, sha224, sha3-256 (or -224, -384, -512), sha1, md5, blake2b, blake3, crc32, crc32c, crc64nvme, xxh3, xxh32, xxh64, xxh128, or crc:NAME and other checksums (see the manual)'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s r -l recursive -d 'include the regular files in directories, recursively'
-complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s L -l dereference -d 'with -r, follow symbolic links instead of skipping them'
+complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s L -l dereference -d 'with -r, follow symbolic links instead of recording them'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -s x -l one-file-system -d 'skip directories on other file systems'
 complete -c ckcheck -n '__fish_seen_subcommand_from sum' -l format -x -a 'gnu tag openssl reversed sfv bagit hashdeep cksum integrity' -d 'manifest format: gnu (default), tag, openssl, reversed, sfv, bagit, hashdeep, cksum or integrity'

@@ -20,6 +20,7 @@
 #include "codec/manifest/manifest_columns.h"
 #include "codec/manifest/manifest_digest.h"
 #include "codec/manifest/manifest_release.h"
+#include "codec/tsv.h"
 
 #include "base/banned.h"
 
@@ -475,11 +476,34 @@ static const char *read_entry(struct manifest_reader *reader, struct span line, 
 	return why;
 }
 
+/* Parse the line of a symbolic link. `names` receives the name, a NUL and the target. */
+static enum manifest_kind read_symlink(struct manifest_reader *reader, struct span line,
+				       struct buf *names, struct manifest_entry *out,
+				       const char **why)
+{
+	const struct span fields = span_from(line, strlen(MANIFEST_SYMLINK_PREFIX));
+	const size_t tab = span_find(fields, '\t');
+	bool is_valid = tab > 0 && tab + 1 < fields.len && span_find(fields, '\0') == fields.len;
+
+	buf_reset(names);
+	is_valid = is_valid && tsv_parse(names, span_of(fields.data, tab)) == 0;
+	buf_add_char(names, '\0');
+	if (!is_valid || tsv_parse(names, span_from(fields, tab + 1)) < 0 || buf_error(names) < 0) {
+		*why = "not the name and target of a symbolic link";
+		return MANIFEST_MALFORMED;
+	}
+	*out = (struct manifest_entry){ .is_zero = reader->is_zero, .name = span_str(names->data) };
+	out->target = span_from(buf_span(names), out->name.len + 1);
+	reader->has_entry = true;
+	return MANIFEST_SYMLINK;
+}
+
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why)
 {
 	bool is_first = !reader->has_begun;
 	struct span line = is_first ? utf8_skip_bom(record) : record;
+	const bool is_symlink = span_starts(line, SPAN_LITERAL(MANIFEST_SYMLINK_PREFIX));
 
 	reader->has_begun = true;
 	out->is_unsupported = false;
@@ -491,13 +515,16 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	if (reader->is_hashdeep && span_starts(line, SPAN_LITERAL("%%%%")))
 		return read_header(reader, line);
 	if (line.len == 0 || line.data[0] == ';' ||
-	    (line.data[0] == '#' && !is_sfv_line(reader, line)))
+	    (line.data[0] == '#' && !is_symlink && !is_sfv_line(reader, line)))
 		return MANIFEST_NOTHING;
 	*why = find_unsigned(reader, line);
 	reader->has_unsigned |= *why != NULL;
 	if (is_signature_line(reader, line) || *why != NULL)
 		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
+	if (is_symlink)
+		return read_symlink(reader, line, names, out, why);
 	out->is_zero = reader->is_zero;
+	out->target = SPAN_LITERAL("");
 	out->encoding = MANIFEST_HEX;
 	out->algs_fallback = 0;
 	out->part_count = 0;

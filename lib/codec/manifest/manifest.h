@@ -5,9 +5,12 @@
  * MANIFEST_BAGIT is only written: the reader treats such a line as untagged and does not decode its
  * name.
  *
- * The reader skips comments and the signature lines that gpg or signify add, but does not verify
- * signatures. It rejects lines outside the section that gpg signed, because gpg reports a good
- * signature despite them.
+ * A symbolic link is recorded as "# symlink<TAB>NAME<TAB>TARGET", which other tools take for a
+ * comment. Both fields are escaped as in codec/tsv.h, also in a NUL-terminated record.
+ *
+ * The reader skips other comments and the signature lines that gpg or signify add, but does not
+ * verify signatures. It rejects lines outside the section that gpg signed, because gpg reports a
+ * good signature despite them.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_H
 #define CODEC_MANIFEST_MANIFEST_H
@@ -20,6 +23,8 @@
 #include "codec/crc/checksum.h"
 #include "codec/digest/digest.h"
 #include "os/out.h"
+
+#define MANIFEST_SYMLINK_PREFIX "# symlink\t"
 
 /* The column layout declared by the header of a hashdeep manifest. */
 struct manifest_columns {
@@ -82,6 +87,7 @@ struct manifest_entry {
 	bool is_zero; /* the record is NUL-terminated */
 	bool is_unsupported; /* see manifest_read */
 	struct span name; /* a view of the record or, if it was escaped, of the names buffer */
+	struct span target; /* of a symbolic link, in the names buffer; empty for a file */
 	uint32_t algs; /* mask (1 << id) of the algorithms to try first */
 	uint32_t algs_fallback; /* mask of the algorithms to try if none of algs matches */
 	struct checksum checksum; /* the checksum that the line specifies, if algs is 0 */
@@ -94,6 +100,7 @@ struct manifest_entry {
 
 enum manifest_kind {
 	MANIFEST_ENTRY,
+	MANIFEST_SYMLINK,
 	MANIFEST_NOTHING,
 	MANIFEST_MALFORMED
 };
@@ -102,6 +109,7 @@ enum manifest_kind {
  * Parse one record, which excludes its terminator. Return:
  *
  *	MANIFEST_ENTRY      *out describes a file
+ *	MANIFEST_SYMLINK    *out is zero but for is_zero, name and target, which end with a NUL
  *	MANIFEST_NOTHING    an empty line, a header, a signature line or a comment
  *	MANIFEST_MALFORMED  *why describes the problem
  *
@@ -162,6 +170,12 @@ void manifest_write_line(struct out *out, enum manifest_style style, bool is_zer
  * escape the characters that would end a name or a line.
  */
 bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name);
+
+/* Return whether a manifest in this style may record symbolic links. Others forbid comments. */
+bool manifest_allows_symlinks(enum manifest_style style);
+
+/* Write the record of a symbolic link. */
+void manifest_write_symlink(struct out *out, bool is_zero, struct span name, struct span target);
 
 /* Write one record as a JSON object with the members "path", "alg", "digest" and "size". */
 void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *line);

@@ -9,6 +9,7 @@
 #include "codec/json/json_write.h"
 #include "codec/manifest/manifest.h"
 #include "codec/manifest/manifest_digest.h"
+#include "codec/tsv.h"
 
 #include "base/banned.h"
 
@@ -173,6 +174,20 @@ bool manifest_can_name(enum manifest_style style, bool is_zero, struct span name
 	buf_release(&names);
 	out_release(&out);
 	return is_same;
+}
+
+bool manifest_allows_symlinks(enum manifest_style style)
+{
+	return style <= MANIFEST_REVERSED;
+}
+
+void manifest_write_symlink(struct out *out, bool is_zero, struct span name, struct span target)
+{
+	out_add(out, SPAN_LITERAL(MANIFEST_SYMLINK_PREFIX));
+	tsv_field(out, name);
+	out_char(out, '\t');
+	tsv_field(out, target);
+	out_char(out, is_zero ? '\0' : '\n');
 }
 
 void manifest_write_json(struct out *out, const char *alg, const struct manifest_line *l)

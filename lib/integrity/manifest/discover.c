@@ -53,7 +53,7 @@ struct search {
 	struct subtree operand; /* has that operand as its root */
 	const struct subtree *tree; /* for the search: `operand`, unless -L allows any link */
 	bool has_refused;
-	uint64_t links_found; /* links that were not skipped after all */
+	uint64_t links_skipped;
 	char *directory; /* of the previous file, or NULL */
 	bool is_recovery; /* `directory` is in a recovery directory */
 };
@@ -368,9 +368,10 @@ static bool on_link(void *context, const char *path, const struct stat *st)
 	struct stat target;
 
 	(void)st;
-	if (!is_in_recovery_directory(s, path) &&
-	    (subtree_stat(&subtree_anywhere, path, &target) < 0 || !S_ISDIR(target.st_mode)))
-		s->links_found += recognize(s, path);
+	if (is_in_recovery_directory(s, path) ||
+	    (subtree_stat(&subtree_anywhere, path, &target) == 0 && S_ISDIR(target.st_mode)) ||
+	    !recognize(s, path))
+		s->links_skipped++;
 	return true;
 }
 
@@ -399,7 +400,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 	}
 	for (s->root_size = strlen(path); s->root_size > 1 && path[s->root_size - 1] == '/';)
 		s->root_size--;
-	s->matches = s->links_found = 0;
+	s->matches = s->links_skipped = 0;
 	s->has_refused = false;
 	subtree_init(&s->operand, SUBTREE_INNER_LINKS);
 	(void)subtree_add(&s->operand, path, &subtree_anywhere); /* the walk reports an error */
@@ -408,7 +409,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 	subtree_release(&s->operand);
 	mem_free(s->directory);
 	s->directory = NULL;
-	config.links_skipped -= s->links_found;
+	config.links_skipped = s->links_skipped;
 	if (!s->config->is_quiet && !s->config->is_status)
 		walk_log_links(&config);
 	if (config.failures > 0 || s->has_refused)

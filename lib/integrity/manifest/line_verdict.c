@@ -62,7 +62,8 @@ static bool examine(const struct manifest_edit *l, const struct manifest_edit_li
 {
 	struct stat st;
 
-	if (line->name == NULL || subtree_stat_regular(&l->tree, line->name, &st) < 0)
+	if (line->name == NULL || line->is_symlink ||
+	    subtree_stat_regular(&l->tree, line->name, &st) < 0)
 		return false;
 	*now = stamp_of(&st);
 	now->access = file_access_of(&st);

@@ -239,14 +239,21 @@ static void set_entry(struct manifest_edit *l, struct manifest_edit_line *line, 
 	l->is_changed = true;
 }
 
-struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char *name,
-					     enum manifest_style style, uint32_t alg,
-					     const uint8_t *digest)
+static struct manifest_edit_line *append_entry(struct manifest_edit *l, const char *name)
 {
 	struct manifest_edit_line *line = append_line(l);
 	const int depth = subtree_root_depth(&l->tree, name);
 
 	line->root_depth = depth < 0 || depth > UINT8_MAX ? 0 : (uint8_t)depth;
+	return line;
+}
+
+struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char *name,
+					     enum manifest_style style, uint32_t alg,
+					     const uint8_t *digest)
+{
+	struct manifest_edit_line *line = append_entry(l, name);
+
 	line->style = (uint8_t)style;
 	line->encoding = (uint8_t)l->encoding;
 	set_entry(l, line, name, alg, digest);
@@ -258,6 +265,40 @@ void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *l
 			   const uint8_t *digest)
 {
 	set_entry(l, line, line->name, alg, digest);
+}
+
+/* The target follows the name in memory. */
+static void store_symlink(struct manifest_edit *l, struct manifest_edit_line *line,
+			  struct span text, struct span name, struct span target)
+{
+	char *memory = arena_alloc(&l->arena, name.len + target.len + 2, 1);
+
+	memcpy(memory, name.data, name.len);
+	memcpy(memory + name.len + 1, target.data, target.len);
+	memory[name.len] = memory[name.len + 1 + target.len] = '\0';
+	store_text(l, line, text, SPAN_LITERAL(""), NULL);
+	line->name = memory;
+	line->is_symlink = true;
+}
+
+const char *manifest_edit_target(const struct manifest_edit_line *line)
+{
+	assert(line->is_symlink);
+	return line->name + strlen(line->name) + 1;
+}
+
+struct manifest_edit_line *manifest_edit_put_symlink(struct manifest_edit *l,
+						     struct manifest_edit_line *line,
+						     const char *name, const char *target)
+{
+	struct span text;
+
+	line = line == NULL ? append_entry(l, name) : line;
+	manifest_write_symlink(&l->text, l->is_zero, span_str(name), span_str(target));
+	text = out_drain(&l->text);
+	store_symlink(l, line, span_of(text.data, text.len - 1), span_str(name), span_str(target));
+	l->is_changed = true;
+	return line;
 }
 
 void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
@@ -332,6 +373,12 @@ static void on_record(void *context, struct span record, const struct manifest_e
 		}
 		return;
 	}
+	l->is_zero = e->is_zero;
+	if (e->target.len > 0) {
+		store_symlink(l, line, record, e->name, e->target);
+		l->has_dot_prefix = path_strip_dot(line->name).data != line->name;
+		return;
+	}
 	load_entry(l, line, record, e);
 	if (l->mode == EDIT_MANIFEST && (line->has_extra || e->style == MANIFEST_HASHDEEP)) {
 		if (l->code == EXIT_YES)
@@ -345,7 +392,6 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	line->style = (uint8_t)l->style;
 	l->encoding = e->encoding;
 	line->encoding = (uint8_t)e->encoding;
-	l->is_zero = e->is_zero;
 	if (span_equal(e->name, SPAN_LITERAL("-")))
 		return; /* standard input: preserve the line like a comment */
 	name_last_line(l, e->name);

@@ -54,6 +54,9 @@ struct manifest_edit_options {
 /*
  * There may be millions of lines, so they are compact. The text of a line follows its digest in
  * memory, and `name` usually points into it.
+ *
+ * The line of a symbolic link has no digest, no algorithm, and only the access in its stamp. It is
+ * always the first line of its name, even if a file has been listed under the same name.
  */
 struct manifest_edit_line {
 	const char *name; /* NULL for comments */
@@ -77,6 +80,7 @@ struct manifest_edit_line {
 	uint8_t root_depth; /* where its root in the tree ends (subtree_root_depth) */
 	bool omits_digits : 1; /* private: the text lacks its start, the digest in lower case */
 	bool has_extra : 1; /* private: a struct extra precedes the digest in memory */
+	bool is_symlink : 1; /* see manifest_edit_target */
 	bool is_denied : 1; /* CONDITION_UNREADABLE is due only to a lack of permission */
 	bool is_reached : 1; /* in a first line: update's walk has found the file by this name */
 	bool is_change_reported : 1, is_failure_reported : 1; /* set only in a file's first line */
@@ -152,7 +156,7 @@ struct span manifest_edit_text(const struct manifest_edit_line *line, struct buf
 /* Return whether any line, even a removed one, has `name`, which must not start with "./". */
 bool manifest_edit_has_name(const struct manifest_edit *l, struct span name);
 
-/* Return the first retained line with this name, or NULL. A leading "./" is ignored. */
+/* Return the first retained line of the file with this name, or NULL. A leading "./" is ignored. */
 struct manifest_edit_line *manifest_edit_find(const struct manifest_edit *l, struct span name);
 
 /*
@@ -166,6 +170,17 @@ struct manifest_edit_line *manifest_edit_add(struct manifest_edit *l, const char
 /* Replace the digest of an entry, and set is_changed. The caller sets the stamp. */
 void manifest_edit_rewrite(struct manifest_edit *l, struct manifest_edit_line *line, uint32_t alg,
 			   const uint8_t *digest);
+
+/* Return the recorded target of a symbolic link. */
+const char *manifest_edit_target(const struct manifest_edit_line *line);
+
+/*
+ * Rewrite the line of a symbolic link, or append one if `line` is NULL, as manifest_edit_add does.
+ * Set is_changed, and return the line.
+ */
+struct manifest_edit_line *manifest_edit_put_symlink(struct manifest_edit *l,
+						     struct manifest_edit_line *line,
+						     const char *name, const char *target);
 
 /*
  * Record that the file matched the line just now: set its stamp, verified_s and CONDITION_GOOD, and

@@ -48,6 +48,7 @@ struct verify_job {
 	uint64_t key; /* identifies the line in the state file */
 	uint32_t algs; /* all candidates of the line, in whatever order they are tried */
 	bool is_untagged; /* neither the line nor -a names the algorithm */
+	bool has_target; /* a symbolic link has the recorded target */
 };
 
 struct verifier {
@@ -207,6 +208,17 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 		c->tally.algs |= (uint32_t)1 << id;
 }
 
+/* Write the verdict for a symbolic link that exists. */
+static void judge_symlink(struct verifier *c, const struct verify_job *job)
+{
+	coverage_add_verdict(c->config->coverage, "", job->has_target); /* it covers no file */
+	if (!c->config->is_status && !(c->config->is_quiet && job->has_target))
+		write_verdict(c, job->has_target ? "OK" : "FAILED", &job->hash, NULL);
+	if (!job->has_target)
+		tally_add_failure(&c->tally, shown_path(c, job->hash.path));
+	*(job->has_target ? &c->tally.good : &c->tally.mismatched) += 1;
+}
+
 static void check_done(void *context, void *arg)
 {
 	struct verifier *c = context;
@@ -220,6 +232,10 @@ static void check_done(void *context, void *arg)
 	}
 	switch (job->verdict) {
 	case HASH_DONE:
+		if (job->is_symlink) {
+			judge_symlink(c, arg);
+			return;
+		}
 		alg = hash_match_name(job);
 		if (alg != NULL)
 			note_match(c, arg);
@@ -468,6 +484,24 @@ static void submit_deferred(struct verifier *c)
 	unicode_names_release(&c->spellings);
 }
 
+/* Verify a symbolic link. Links are listed together, so waiting for the files costs little. */
+static void check_symlink(struct verifier *c, const struct manifest_entry *entry)
+{
+	struct verify_job job = { .hash.path = mem_copy(entry->name.data, entry->name.len),
+				  .hash.is_symlink = true };
+	struct subtree_symlink found;
+	const int r = subtree_read_symlink(c->tree, job.hash.path, &found);
+
+	hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
+	if (r < 0) {
+		job.hash.verdict = subtree_is_missing(c->tree, r) ? HASH_MISSING : HASH_UNREADABLE;
+		(void)subtree_explain(&job.hash.err, r);
+	}
+	job.has_target = r == 0 && span_equal(span_str(found.target), entry->target);
+	check_done(c, &job);
+	mem_free(job.hash.path);
+}
+
 static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
 {
 	uint64_t key;
@@ -480,7 +514,11 @@ static void submit_entry(struct verifier *c, struct span record, struct manifest
 	if (!select_entry(c, entry->name))
 		return;
 	key = state_file_key(record);
-	if (!defer_entry(c, entry, key))
+	if (entry->target.len > 0 && c->config->base != NULL)
+		c->tally.ignored++; /* a web server does not show links */
+	else if (entry->target.len > 0)
+		check_symlink(c, entry);
+	else if (!defer_entry(c, entry, key))
 		submit_job(c, entry, key);
 }
 
@@ -503,6 +541,7 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 		else
 			report_malformed(c, number, why);
 		break;
+	case MANIFEST_SYMLINK:
 	case MANIFEST_ENTRY:
 		if (c->listener == NULL && manifest_is_directory_marker(&entry)) {
 			c->tally.ignored++;

@@ -78,7 +78,8 @@ struct verify_listener {
 	void *context;
 	/*
 	 * Called for each well-formed record in order. `entry` is NULL for a record that names no
-	 * file, such as a comment. With this callback, no listed file is read.
+	 * file, such as a comment, and has a target for a symbolic link. With this callback, no
+	 * listed file is read.
 	 */
 	void (*record)(void *context, struct span record, const struct manifest_entry *entry);
 	/*

@@ -269,7 +269,7 @@ uint64_t recovery_size_of(const struct manifest_edit *l, const struct manifest_e
 {
 	struct stat st;
 
-	if (!stamp_is_none(&line->stamp))
+	if (!stamp_is_none(&line->stamp) || line->is_symlink)
 		return line->stamp.size;
 	return subtree_stat_regular(&l->tree, line->name, &st) == 0 ? (uint64_t)st.st_size : 0;
 }

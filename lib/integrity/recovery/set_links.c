@@ -67,7 +67,7 @@ bool set_links_is_file(const struct recovery *r, size_t line)
 {
 	const struct manifest_edit_line *l = &r->lines->items[line];
 
-	return l->name != NULL && l->first == line && l->state != LINE_REMOVED;
+	return l->name != NULL && !l->is_symlink && l->first == line && l->state != LINE_REMOVED;
 }
 
 uint32_t set_links_find_line(const struct recovery *r, struct span path, struct span digest,

@@ -113,6 +113,50 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	return restore_access_apply(&r->file, r->path, &r->old, &target->evidence, err);
 }
 
+/* Change the owner through a descriptor, because another user may have replaced the new link. */
+static int give_symlink(int dir_fd, const char *name, const struct file_access *owner)
+{
+	const int fd = fd_open_at(dir_fd, name, O_PATH | O_NOFOLLOW, 0);
+	struct stat st;
+	int r = fd < 0 ? fd : fd_stat(fd, &st);
+
+	if (r == 0 && (!S_ISLNK(st.st_mode) || st.st_nlink != 1))
+		r = -EAGAIN;
+	if (r == 0 && fchownat(fd, "", owner->uid, owner->gid, AT_EMPTY_PATH) < 0)
+		r = -errno;
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return r;
+}
+
+int restore_symlink(const struct subtree *tree, const char *path, const char *target,
+		    const struct file_access *recorded, struct err *err)
+{
+	const struct restore_target place = { .tree = tree,
+					      .path = path,
+					      .evidence.recorded = recorded };
+	const char *name = path_name(path);
+	int r = make_directories(&place);
+	const int dir_fd = r < 0 ? r : subtree_open_parent(tree, path);
+	char old[PATH_MAX];
+	const ssize_t len = dir_fd < 0 ? -1 : readlinkat(dir_fd, name, old, sizeof(old));
+
+	if (dir_fd < 0)
+		return subtree_explain(err, dir_fd);
+	if (len >= 0 && unlinkat(dir_fd, name, 0) == 0)
+		log_warning("%s: the replaced link pointed to %.*s", path, (int)len, old);
+	else if (len >= 0)
+		r = -errno;
+	if (r == 0 && symlinkat(target, dir_fd, name) < 0)
+		r = -errno;
+	if (r == 0 && recorded->mode != 0 && give_symlink(dir_fd, name, recorded) < 0)
+		log_warning("%s: cannot give the link back to uid %u and gid %u", path,
+			    (unsigned)recorded->uid, (unsigned)recorded->gid);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (r == -EEXIST)
+		return err_set(err, r, "it is not a symbolic link; hint: move it out of the way");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
 /*
  * Return the length of the longest prefix of `path` that leaves room for ".damaged-N" within
  * NAME_MAX, without splitting a UTF-8 character.

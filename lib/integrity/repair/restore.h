@@ -4,7 +4,7 @@
  * can be hard-linked; otherwise the name is briefly missing.
  *
  * restore_access.h decides the permissions of the new file, and restore_mtime its mtime. No
- * symbolic link is followed or replaced.
+ * symbolic link is followed, and only restore_symlink replaces one.
  *
  *	restore_open(&r, &place, &err);
  *	...fd_write(r.file.fd, ...)...
@@ -93,6 +93,15 @@ char *restore_detach_copy(struct restore *r, const struct repair_config *config)
 
 /* Free the resources of `r`, and discard the replacement unless it was committed. */
 void restore_release(struct restore *r);
+
+/*
+ * Make `path` a symbolic link to `target`, creating missing parent directories. Only another link
+ * is replaced, and its target is logged. The link gets the owner in `recorded`, if that is known.
+ * Return 0, -EEXIST if a file of another type has the name, or another negative errno.
+ */
+int restore_symlink(const struct subtree *tree, const char *path, const char *target,
+		    const struct file_access *recorded, struct err *err)
+	__attribute__((warn_unused_result));
 
 /*
  * Finish a repair. If `removes` is set, delete the damaged originals in

@@ -73,6 +73,7 @@ struct hash_job {
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
 	const struct download_tls *tls; /* borrowed; required for HASH_FETCHED */
+	bool is_symlink; /* the verifier reports a symbolic link; such a job is never hashed */
 	bool is_refused; /* result: the file is outside its tree, or not regular */
 	bool is_denied; /* result: access, a certificate or an untrusted link was refused */
 	uint8_t expected[LIMIT_DIGEST_BYTES]; /* the digest or checksum to verify */

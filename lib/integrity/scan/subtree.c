@@ -182,6 +182,11 @@ int subtree_add(struct subtree *t, const char *directory, const struct subtree *
 	return fd < 0 ? fd : 0;
 }
 
+bool subtree_is_root(const struct subtree *t, const char *name)
+{
+	return t->count > 0 && map_find(&t->spellings, spelling_of(name)) != NULL;
+}
+
 int subtree_root_depth(const struct subtree *t, const char *name)
 {
 	struct span prefix = spelling_of(name);
@@ -369,6 +374,29 @@ static int require_regular(const struct subtree *t, const char *name, struct sta
 int subtree_stat_regular(const struct subtree *t, const char *name, struct stat *st)
 {
 	return require_regular(t, name, st, subtree_lstat(t, name, st));
+}
+
+/* The directory is opened first, because `name` itself may be the path of a root. */
+int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
+{
+	char *directory = path_dir(name);
+	const int dir_fd = subtree_open(t, directory, O_PATH | O_DIRECTORY);
+	const int fd =
+		dir_fd < 0 ? dir_fd : fd_open_at(dir_fd, path_name(name), O_PATH | O_NOFOLLOW, 0);
+	int r = fd < 0 ? fd : fd_stat(fd, &out->st);
+
+	if (r == 0 && !S_ISLNK(out->st.st_mode))
+		r = -ENOENT;
+	if (r == 0) {
+		const ssize_t len = readlinkat(fd, "", out->target, sizeof(out->target) - 1);
+
+		r = len < 0 ? -errno : 0;
+		out->target[len < 0 ? 0 : len] = '\0';
+	}
+	(void)fd_close(fd); /* O_PATH descriptor */
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	mem_free(directory);
+	return r;
 }
 
 bool subtree_has(const struct subtree *t, const char *name)

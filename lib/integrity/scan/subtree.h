@@ -19,6 +19,7 @@
 #define INTEGRITY_SCAN_SUBTREE_H
 
 #include <errno.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
@@ -76,6 +77,9 @@ void subtree_release(struct subtree *t);
  */
 int subtree_add(struct subtree *t, const char *directory, const struct subtree *via);
 
+/* Return whether `name` is the path of a root. No file is accessed. */
+bool subtree_is_root(const struct subtree *t, const char *name);
+
 /*
  * Return the number of slashes in `name` that end a component of its root's path, not counting a
  * leading "./", or SUBTREE_OUTSIDE. No file is accessed.
@@ -112,6 +116,16 @@ int subtree_lstat(const struct subtree *t, const char *name, struct stat *st);
 
 /* Get the status of the file that subtree_open_regular would open, also for SUBTREE_NOT_REGULAR. */
 int subtree_stat_regular(const struct subtree *t, const char *name, struct stat *st);
+
+/* A symbolic link, as subtree_read_symlink finds it. */
+struct subtree_symlink {
+	struct stat st;
+	char target[PATH_MAX];
+};
+
+/* Read a symbolic link without following it. A file of any other type gives -ENOENT. */
+int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
+	__attribute__((warn_unused_result));
 
 /* Return whether a name exists, if only as a dangling link. */
 bool subtree_has(const struct subtree *t, const char *name);

@@ -204,10 +204,13 @@ static bool visit(struct walker *w, const char *name)
 		return true;
 	} else if (S_ISREG(st.st_mode)) {
 		continues = w->config->fn(w->config->context, path, &st);
+	} else if (S_ISLNK(st.st_mode) && subtree_is_root(w->config->tree, path)) {
+		; /* it was named, so it is followed and stands for its directory */
 	} else if (S_ISLNK(st.st_mode)) {
-		w->config->links_skipped++;
 		if (w->config->link_fn != NULL)
 			continues = w->config->link_fn(w->config->context, path, &st);
+		else
+			w->config->links_skipped++;
 	} else {
 		report_skipped(w, path, "not a regular file");
 	}

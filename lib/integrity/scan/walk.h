@@ -56,7 +56,7 @@ struct walk_config {
 	bool follows_links;
 	bool needs_names_only; /* fn accepts a NULL st, which saves a stat call per file */
 	bool is_silent;
-	uint64_t links_skipped; /* incremented for each link that is not followed */
+	uint64_t links_skipped; /* counts the links that are not followed, if link_fn is NULL */
 	uint64_t failures; /* incremented for each unreadable file or directory */
 };
 

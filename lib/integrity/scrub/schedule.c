@@ -171,7 +171,7 @@ void schedule_build(struct scrub *s)
 	if (s->config->budget != NULL)
 		make_room_in_time(&s->lines);
 	for (size_t i = 0; i < s->lines.count; i++) {
-		if (!s->files[i].is_selected)
+		if (!s->files[i].is_selected || s->lines.items[i].is_symlink)
 			continue;
 		if (survey_file(s, &cursor, i, &st))
 			add_place(s, places, &inodes, i, &st);

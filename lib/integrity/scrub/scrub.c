@@ -15,6 +15,7 @@
 #include "integrity/scrub/reading.h"
 #include "integrity/scrub/schedule.h"
 #include "integrity/scrub/set_check.h"
+#include "integrity/scrub/symlink_check.h"
 #include "integrity/scrub/verdicts.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -93,7 +94,8 @@ static void finish_partial(struct scrub *s)
 static void scrub_files(struct scrub *s)
 {
 	schedule_build(s);
-	if (s->queue_count == 0 && !s->is_partial) {
+	/* Links do not show that a disk is mounted, but a manifest may list nothing else. */
+	if (s->queue_count == 0 && !s->is_partial && s->lines.names.count > 0) {
 		verify_log_no_files(s->lines.name, "scrub");
 		s->result = RUN_ALL_MISSING;
 		s->code = exit_worse(s->code, EXIT_NO);
@@ -105,6 +107,7 @@ static void scrub_files(struct scrub *s)
 	reading_run_queue(s);
 	if (s->config->is_repairing)
 		repair_files(s);
+	symlink_check_selected(s);
 	if (s->is_partial) {
 		finish_partial(s);
 		return;
@@ -127,10 +130,11 @@ static void restore_files(struct scrub *s)
 	reading_open(s, 0);
 	s->next_save_ms = UINT64_MAX;
 	for (size_t i = 0; i < s->lines.count; i++)
-		if (s->files[i].is_selected)
+		if (s->files[i].is_selected && !s->lines.items[i].is_symlink)
 			reading_submit(s, i);
 	hash_pool_drain(s->pool);
 	repair_targets(s, true);
+	symlink_check_selected(s);
 	finish_partial(s);
 }
 

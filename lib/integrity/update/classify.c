@@ -233,7 +233,7 @@ static void count_evidence(struct update *u)
 	for (size_t i = 0; i < u->lines.count && u->difference_count > 0; i++) {
 		const struct manifest_edit_line *l = &u->lines.items[i];
 
-		if (l->name != NULL && l->first == i && l->state == LINE_KEPT)
+		if (l->name != NULL && !l->is_symlink && l->first == i && l->state == LINE_KEPT)
 			copy_evidence_count(&u->copies, l->name, l->marks);
 	}
 }

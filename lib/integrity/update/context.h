@@ -59,6 +59,8 @@ struct update {
 		uint64_t rank; /* of the file that is tracked now */
 	} postponed; /* see postpone.h */
 	struct buf unlisted; /* the paths that the walk has found, each terminated by NUL */
+	struct map symlinks; /* see symlinks.h: name without "./" -> its line, if it is listed */
+	struct buf new_symlinks; /* like `unlisted` */
 	struct sidecars sidecars;
 	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
@@ -82,6 +84,12 @@ struct update {
 	enum run_result result;
 	enum exit_code code;
 };
+
+/* Return the algorithm, as a bit, for a manifest that lists no file yet. */
+static inline uint32_t update_default_alg(const struct update *u)
+{
+	return (uint32_t)1 << (u->config->check.alg < 0 ? DIGEST_SHA256 : u->config->check.alg);
+}
 
 /* Fill u->named. Return EXIT_YES, or log the error and return its exit status. */
 enum exit_code update_load_accepted(struct update *u);

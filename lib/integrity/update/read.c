@@ -17,6 +17,7 @@
 #include "integrity/update/postpone.h"
 #include "integrity/state/racy.h"
 #include "integrity/update/report.h"
+#include "integrity/update/symlinks.h"
 #include "integrity/update/unreached.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -313,6 +314,8 @@ void read_directories(struct update *u, struct opt_operands directories)
 				      .sidecars = &u->sidecars,
 				      .follows_links = u->config->check.follows_links != 0 };
 
+	if (manifest_allows_symlinks(u->lines.style))
+		config.link_fn = symlinks_on_found;
 	for (size_t i = 0; i < directories.count; i++) {
 		u->is_last_directory = i + 1 == directories.count;
 		path_aliases_find(&u->directory, directories.items[i]);
@@ -329,6 +332,8 @@ void read_new_files(struct update *u)
 {
 	for (size_t i = 0; i < u->lines.count; i++)
 		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
+	if (u->algs_new == 0) /* the manifest lists only symbolic links */
+		u->algs_new = update_default_alg(u);
 	for (size_t at = 0; at < u->unlisted.size; at += strlen(u->unlisted.data + at) + 1)
 		submit_unlisted(u, u->unlisted.data + at, NULL);
 	hash_pool_drain(u->pool);

@@ -61,7 +61,7 @@ static void examine_batch(void *context, void *job, unsigned thread)
 	(void)thread;
 	subtree_cursor_init(&b.cursor, &s->update->lines.tree);
 	for (size_t i = b.begin; i < b.end; i++)
-		if (s->update->lines.items[i].name != NULL)
+		if (s->update->lines.items[i].name != NULL && !s->update->lines.items[i].is_symlink)
 			examine(s->update, &b, &s->update->lines.items[i]);
 	subtree_cursor_release(&b.cursor);
 	*(struct batch *)job = b;
@@ -126,7 +126,7 @@ bool survey_choose_links(struct update *u)
 		int r;
 
 		if ((!has_stopped_following && (l->verified_s != 0 || !stamp_is_none(&l->stamp))) ||
-		    l->name == NULL || l->first != i)
+		    l->name == NULL || l->is_symlink || l->first != i)
 			continue;
 		r = subtree_cursor_stat_regular(&cursor, l->name, &st);
 		if (r == SUBTREE_UNTRUSTED_LINK ||

@@ -69,6 +69,7 @@ static void find_moved(struct update *u, struct opt_operands directories)
 	for (size_t d = 0; d < directories.count; d++)
 		for (size_t i = 0; i < u->lines.loaded_count; i++)
 			if (is_unreached(u, i, directories.items[d]) &&
+			    !u->lines.items[i].is_symlink &&
 			    identify(u, u->lines.items[i].name, &id))
 				(void)map_add(&files, span_of(&id, sizeof(id)),
 					      i); /* keeps the first */

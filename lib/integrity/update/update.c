@@ -20,6 +20,7 @@
 #include "integrity/update/read.h"
 #include "integrity/update/report.h"
 #include "integrity/update/survey.h"
+#include "integrity/update/symlinks.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -96,6 +97,7 @@ static bool read_files(struct update *u, struct opt_operands directories)
 
 	u->saved_ms = clock_now_ms();
 	u->pool = hash_pool_open(&config);
+	symlinks_index(u);
 	read_directories(u, directories);
 	read_listed_files(u);
 	if (!is_supported(u)) {
@@ -109,6 +111,7 @@ static bool read_files(struct update *u, struct opt_operands directories)
 	read_new_files(u);
 	hash_pool_close(u->pool);
 	classify_remaining_files(u);
+	symlinks_update(u);
 	return true;
 }
 
@@ -143,8 +146,6 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 /* Set up a new manifest, in the same form that `sum -r` would write. */
 static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
 {
-	int alg = u->config->check.alg;
-
 	if (directories.count == 0) {
 		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
 			  "the manifest",
@@ -152,7 +153,7 @@ static enum exit_code begin_manifest(struct update *u, struct opt_operands direc
 		return EXIT_NO_INPUT;
 	}
 
-	u->algs_new = (uint32_t)1 << (alg < 0 ? DIGEST_SHA256 : alg);
+	u->algs_new = update_default_alg(u);
 	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
 		return EXIT_USAGE;
 	u->lines.verified_algs = u->algs_new;
@@ -201,6 +202,8 @@ static void release_update(struct update *u)
 {
 	former_release(u);
 	buf_release(&u->unlisted);
+	buf_release(&u->new_symlinks);
+	map_release(&u->symlinks);
 	map_release(&u->named);
 	map_release(&u->new_files);
 	map_release(&u->claims);

@@ -48,7 +48,7 @@ before_name()
 	run -1 --separate-stderr ckcheck scrub -q --restore p/b S
 	assert_stderr_has 'it is a symbolic link'
 	run -0 --separate-stderr update --delete
-	assert_output_is $'REMOVED\tp/b\nREMOVED\tp/u/f'
+	assert_output_is $'NEW\tp/b\nNEW\tp/u/f\nREMOVED\tp/b\nREMOVED\tp/u/f'
 	grep -q 'of p/a' p/a
 	[ -L p/b ]
 	assert_no_secret
@@ -113,7 +113,7 @@ before_name()
 	assert_output_is $'FAILED\tp/link'
 	cmp damaged secret/f
 	run -0 --separate-stderr update --force --delete
-	assert_output_is $'REMOVED\tp/link'
+	assert_output_is $'NEW\tp/link\nREMOVED\tp/link'
 }
 
 @test "ckcheck update: a link that appears between the survey and the read is not followed" {

@@ -210,7 +210,7 @@ uploading()
 	run -0 --separate-stderr update
 	assert_output_is $'REPAIRED\tp/c/1'
 	cmp p/c/1 good
-	[ "$(wc -l <S) $(grep -c p/c/ S)" = '61 12' ]
+	[ "$(wc -l <S) $(grep -c p/c/ S)" = '62 12' ] # with the lines of p/hard and the link
 	# Files behind a link that leaves the tree stay listed, until the user names that link.
 	mv p/c outside
 	ln -s ../outside p/c

@@ -15,8 +15,8 @@ load ../../lib/rot
 	mkfifo tree/pipe
 	run -0 --separate-stderr timeout 20 ckcheck sum -r tree/
 	[ "$(cut -c 67- <<<"$output")" = $'tree/Z\ntree/a/y\ntree/b/x' ]
-	[ "$stderr" = "ckcheck: warning: tree/pipe: skipped: not a regular file
-ckcheck: warning: symbolic links skipped: 2 (use -L to follow them)" ]
+	[[ $output == *$'\n# symlink\ttree/a/link\t../Z\n# symlink\ttree/b/loop\t..' ]]
+	[ "$stderr" = "ckcheck: warning: tree/pipe: skipped: not a regular file" ]
 	cd tree
 	rm pipe
 	run -0 --separate-stderr ckcheck sum -r

@@ -104,6 +104,29 @@ static void check_entry(const struct manifest_reader *reader, const struct manif
 	buf_release(&names);
 }
 
+/* A link is written as one line, which is read back as the same link. */
+static void check_symlink(const struct manifest_entry *e)
+{
+	struct manifest_reader fresh = { .is_zero = e->is_zero };
+	struct buf names = BUF_INIT(NAME_BYTES_MAX);
+	struct manifest_entry again;
+	struct span record;
+	const char *why;
+	struct out out;
+
+	fuzz_require(e->name.len > 0 && strlen(e->name.data) == e->name.len);
+	fuzz_require(e->target.len > 0 && strlen(e->target.data) == e->target.len);
+	out_open(&out, -1);
+	manifest_write_symlink(&out, e->is_zero, e->name, e->target);
+	record = out_drain(&out);
+	record.len--;
+	fuzz_require(span_find(record, '\n') == record.len);
+	fuzz_require(manifest_read(&fresh, record, &names, &again, &why) == MANIFEST_SYMLINK);
+	fuzz_require(span_equal(again.name, e->name) && span_equal(again.target, e->target));
+	out_release(&out);
+	buf_release(&names);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf names = BUF_INIT(NAME_BYTES_MAX);
@@ -127,6 +150,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			fuzz_require((entry.algs == 0) != (entry.checksum.kind == CHECKSUM_NONE));
 			fuzz_require(reader.algs_only == 0 || entry.algs == reader.algs_only);
 			check_entry(&reader, &entry);
+			break;
+		case MANIFEST_SYMLINK:
+			check_symlink(&entry);
 			break;
 		case MANIFEST_MALFORMED:
 			fuzz_require(why != NULL);
