@@ -20,7 +20,8 @@ keep_times()
 	ctime=$(stat -L -c %.9Z "$1")
 	keep_mtime "$@"
 	find "${BATS_TEST_TMPDIR:-.}" . -type f -name '*state' \
-		-exec "$HOLDFAST_BUILD/tests/lib/rewind_ctime" "$1" "${ctime/[.,]/}" {} + 2>/dev/null || :
+		-exec "$HOLDFAST_BUILD/tests/lib/rewind_ctime" "$1" "${ctime/[.,]/}" {} + \
+		2>/dev/null || :
 }
 
 # tamper FILE [OFFSET]: overwrite one byte of a text file and keep its mtime. The new ctime makes

@@ -273,11 +273,10 @@ static void warn_of_owner(const struct repair_candidate *p, const struct stat *w
 		return;
 	path = hint_path(line->name);
 	if (written->st_uid == former->uid)
-		log_warning(
-			"%s: given back to uid %u; hint: if uid %u was the right owner, as after "
-			"chown -R, run: chown -h %u:%u %s",
-			line->name, (unsigned)former->uid, (unsigned)p->seen.st_uid,
-			(unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
+		log_warning("%s: given back to uid %u; hint: if uid %u was the right owner, as "
+			    "after chown -R, run: chown -h %u:%u %s",
+			    line->name, (unsigned)former->uid, (unsigned)p->seen.st_uid,
+			    (unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
 	else
 		log_warning(
 			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give it "

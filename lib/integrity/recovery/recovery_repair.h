@@ -20,7 +20,7 @@ struct progress;
 struct recovery;
 
 enum repair_outcome {
-	OUTCOME_UNPROTECTED, /* there is no set for the file, and no other copy; nothing is logged */
+	OUTCOME_UNPROTECTED, /* no set has the file, and there is no other copy; not logged */
 	OUTCOME_LOST, /* neither the sets nor the other copy can supply the contents */
 	OUTCOME_REFUSED, /* the file was edited or deleted, or may have been edited */
 	OUTCOME_FAILED, /* an error, which has been logged */

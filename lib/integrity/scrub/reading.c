@@ -226,11 +226,11 @@ void reading_note_outcomes(struct scrub *s, const struct repair_target *targets,
 			continue;
 		}
 		if (targets[i].outcome == OUTCOME_UNPROTECTED)
-			log_error(
-				"cannot repair %s: %s", line->name,
-				s->recovery.directory == NULL
-					? "the recovery directory cannot be read"
-					: "no recovery set holds it; hint: name another copy with --from DIR");
+			log_error("cannot repair %s: %s", line->name,
+				  s->recovery.directory == NULL
+					  ? "the recovery directory cannot be read"
+					  : "no recovery set holds it; hint: name another "
+					    "copy with --from DIR");
 		if (targets[i].outcome == OUTCOME_INTACT)
 			log_warning("%s: OK when read again; the disk or the memory may be failing",
 				    line->name);

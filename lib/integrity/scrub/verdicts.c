@@ -164,7 +164,7 @@ static void log_failures(struct scrub *s, const struct totals *t)
 void verdicts_finish(struct scrub *s)
 {
 	const bool is_restoring = s->config->restored.count > 0;
-	const bool expects_update = !is_restoring && s->lines.history.updated_s != 0;
+	const bool expects_update = !s->is_partial && s->lines.history.updated_s != 0;
 	struct totals t = { .counts = { 0 } };
 	struct failure_sample vanished = { .count = 0 };
 	const char *overdue = NULL;
@@ -177,7 +177,7 @@ void verdicts_finish(struct scrub *s)
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
 		s->result = RUN_UNMOUNTED;
-	are_changes_failures = !expects_update || overdue != NULL || s->queue_count == 0;
+	are_changes_failures = !expects_update || overdue != NULL;
 	for (size_t i = 0; i < s->lines.count; i++) {
 		enum finding finding = s->files[i].finding;
 		bool is_ordinary = !are_changes_failures &&

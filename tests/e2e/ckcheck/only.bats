@@ -84,3 +84,11 @@ make_archive()
 	run_tool ckcheck check -q S
 	assert_output_is $'FAILED\tp/ab/1'
 }
+
+@test "ckcheck: scrub --only fails if the file was edited" {
+	make_archive
+	echo edit >>p/a/1
+	touch -d tomorrow p/a/1
+	run -1 --separate-stderr ckcheck scrub -q --only p/a/1 S
+	assert_output_is $'EDITED\tp/a/1'
+}
