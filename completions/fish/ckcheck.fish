@@ -154,6 +154,7 @@ complete -c ckcheck -n '__fish_seen_subcommand_from audit' -l version -d 'show t
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -F
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -s b -l budget -x -d 'amount to read in this run, such as 5%, 20G or 2h (default: all files)'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l only -r -F -d 'verify only the listed files at or below PATH'
+complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l limit-rate -x -d 'read at most SIZE bytes per second, such as 20M'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l repair -d 'repair corrupt files and damaged recovery data'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l restore -r -F -d 'only restore the files at or below PATH, even if edited or deleted'
 complete -c ckcheck -n '__fish_seen_subcommand_from scrub' -l from -x -a '(__fish_complete_directories)' -d 'take intact files from the copy of the tree in DIR'

@@ -27,8 +27,14 @@ enum {
 	DRAW_EVERY_MS = 250,
 	DRAW_AFTER_MS = 1000, /* for PROGRESS_AUTO */
 	RATE_LINES = 32, /* approximate window of the rate's moving average */
-	NAME_SHOWN_BYTES = 40 /* longer paths lose their leading directories */
+	NAME_SHOWN_BYTES = 40, /* longer paths lose their leading directories */
+	CATCH_UP_NS = 100000000 /* how much unused time the rate limit lets readers make up for */
 };
+
+static struct {
+	uint64_t bytes_per_s; /* 0: no limit */
+	_Atomic uint64_t due_ns; /* when the bytes that were read so far are within the limit */
+} rate_limit;
 
 enum name_state {
 	NAME_NOT_WANTED,
@@ -155,10 +161,31 @@ static void set_name(struct progress *p, const char *path)
 	p->name[len] = '\0';
 }
 
+void progress_limit_rate(uint64_t bytes_per_s)
+{
+	rate_limit.bytes_per_s = bytes_per_s;
+	rate_limit.due_ns = clock_now_us() * 1000;
+}
+
+/* Reserve the time that `bytes` take at the limit, and sleep until it has passed. */
+static void throttle(uint64_t bytes)
+{
+	const uint64_t cost_ns = (uint64_t)((double)bytes * 1e9 / (double)rate_limit.bytes_per_s);
+	uint64_t now_ns = clock_now_us() * 1000, old_ns = rate_limit.due_ns, due_ns;
+
+	do
+		due_ns = (old_ns + CATCH_UP_NS < now_ns ? now_ns - CATCH_UP_NS : old_ns) + cost_ns;
+	while (!atomic_compare_exchange_weak(&rate_limit.due_ns, &old_ns, due_ns));
+	for (; now_ns + 1000000 <= due_ns; now_ns = clock_now_us() * 1000)
+		clock_pause((due_ns - now_ns) / 1000000);
+}
+
 void progress_add(struct progress *p, const char *path, uint64_t bytes)
 {
 	int wanted = NAME_WANTED;
 
+	if (rate_limit.bytes_per_s != 0)
+		throttle(bytes);
 	if (p == NULL)
 		return;
 	atomic_fetch_add_explicit(&p->bytes, bytes, memory_order_relaxed);

@@ -49,7 +49,16 @@ struct progress {
  */
 void progress_start(struct progress *p, enum progress_mode mode);
 
-/* Record that bytes were read from path. Thread-safe; p may be NULL. */
+/*
+ * Limit the rate at which the threads of this process read, in bytes per second; 0 means no limit.
+ * The limit applies to all reads that are passed to progress_add. Set it before starting threads.
+ */
+void progress_limit_rate(uint64_t bytes_per_s);
+
+/*
+ * Record that bytes were read from path, and sleep as long as the rate limit requires. Thread-safe;
+ * p may be NULL.
+ */
 void progress_add(struct progress *p, const char *path, uint64_t bytes);
 
 /* Add bytes to the expected total. Thread-safe; p may be NULL. */

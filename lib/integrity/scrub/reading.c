@@ -186,6 +186,8 @@ void reading_submit(struct scrub *s, size_t index)
 void reading_run_queue(struct scrub *s)
 {
 	const uint64_t threads = thread_pool_threads(s->config->check.jobs);
+	const uint64_t rate = s->config->rate_max;
+	const uint64_t wait_bytes = rate > 0 && rate < WAIT_BYTES ? rate : WAIT_BYTES;
 	uint64_t spent = 0, waited = 0, waiting_files = 0;
 	bool is_first = true;
 
@@ -196,7 +198,7 @@ void reading_run_queue(struct scrub *s)
 		spent += s->files[s->queue[i]].size;
 		reading_submit(s, s->queue[i]);
 		if (s->unit == UNIT_MS && ++waiting_files >= threads &&
-		    spent - waited >= WAIT_BYTES) {
+		    spent - waited >= wait_bytes) {
 			hash_pool_drain(s->pool);
 			waited = spent;
 			waiting_files = 0;

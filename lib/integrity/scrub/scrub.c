@@ -212,6 +212,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	}
 	code = load(&s, operands);
 	s.start_ms = clock_now_ms(); /* waiting for the lock does not use the budget */
+	progress_limit_rate(config->rate_max);
 	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory, &subtree_named)) {
 		code = EXIT_NO_INPUT;
 	} else if (code == EXIT_YES) {

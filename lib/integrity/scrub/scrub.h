@@ -11,6 +11,7 @@
 struct scrub_config {
 	struct verify_config check; /* must be first: shared option rows use its offsets */
 	const char *budget; /* accepted by scrub_validate_budget; NULL: all files */
+	uint64_t rate_max; /* bytes per second; 0: no limit */
 	const char *state; /* NULL: next to the manifest */
 	const char *recovery; /* likewise */
 	const char *from; /* another copy of the tree, or NULL */
