@@ -128,7 +128,8 @@ class Attacker:
         os.unlink(name if os.path.islink(name) else name + '/f')
 
     def meddle_with_manifest(self):
-        name = 'meta/S' + self.random.choice(['', '.state', '.state.new', '.previous', '.recovery'])
+        name = 'meta/S' + self.random.choice(
+            ['', '.state', '.state.new', '.state.log', '.previous', '.recovery'])
         action = self.random.choice([self.replace_with_link, self.list_secret, os.unlink, os.unlink])
         if self.owns_manifest:
             action(name)

@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "integrity/repair/restore_access.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/subtree.h"
 #include "os/fd.h"
@@ -104,4 +105,31 @@ enum exit_code backup_refresh(const char *source, const char *directory, const c
 enum exit_code backup_keep_previous(const char *path)
 {
 	return copy_and_free(path, sidecars_path(path, SIDECAR_PREVIOUS), 0666);
+}
+
+int backup_limit_access(const struct file_replace *file, const struct stat *old,
+			const char *manifest, struct err *err)
+{
+	const int fd = subtree_open(&subtree_own, manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+	const bool is_beside = span_equal(
+		span_str(file->dir), span_of(manifest, (size_t)(path_name(manifest) - manifest)));
+	struct stat st = { .st_mode = 0 };
+	int r = fd < 0 ? fd : fd_stat(fd, &st);
+
+	if (r < 0) {
+		(void)err_set_errno(err, r);
+	} else if (old == NULL) {
+		/* Elsewhere it stays private: the manifest's directory may be what hides it. */
+		r = permissions_remove_acl(file->fd);
+		r = r < 0 ? err_set_errno(err, r) : 0;
+		copy_permissions(fd, file->fd, &st, is_beside ? 0666 : 0600);
+	} else if (geteuid() == 0 && old->st_uid != 0 && old->st_uid != st.st_uid &&
+		   (st.st_mode & S_IROTH) == 0) {
+		r = err_set(err, -EACCES, "it belongs to another user than the manifest");
+	} else {
+		r = permissions_inherit(file->fd, file->dir_fd, file->name, old, true, err);
+		restore_access_restrict(file->fd, file->name, &st, 1);
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
 }

@@ -324,12 +324,13 @@ static bool has_state_file(const struct subtree *t, struct span manifest)
 /* Return whether a file is one that update keeps next to a manifest. */
 static bool is_sidecar(const struct subtree *t, const char *path)
 {
-	const char *dot = strrchr(path_name(path), '.');
+	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_PREVIOUS };
 
-	return dot != NULL &&
-	       (strcmp(dot, SIDECAR_STATE) == 0 || strcmp(dot, SIDECAR_PREVIOUS) == 0 ||
-		strcmp(dot, SIDECAR_LOCK) == 0) &&
-	       has_state_file(t, span_of(path, (size_t)(dot - path)));
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if (ends_with(path, ends[i]))
+			return has_state_file(t, span_of(path, strlen(path) - strlen(ends[i])));
+	return false;
 }
 
 /* Add a file if it is a manifest or belongs to a set, and return whether it does. */

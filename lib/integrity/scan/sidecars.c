@@ -83,7 +83,7 @@ void sidecars_add_manifest(struct sidecars *o, const char *manifest)
 
 void sidecars_add_state(struct sidecars *o, const char *state)
 {
-	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING };
+	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING, SIDECAR_LOG };
 
 	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
 		char *path = sidecars_path(state, ends[i]);
@@ -121,8 +121,11 @@ static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
 
 bool sidecars_has_name(const struct sidecars *o, const char *path)
 {
-	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
-					    SIDECAR_STATE SIDECAR_PENDING, SIDECAR_PREVIOUS,
+	static const char *const ends[] = { SIDECAR_STATE,
+					    SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_PENDING,
+					    SIDECAR_STATE SIDECAR_LOG,
+					    SIDECAR_PREVIOUS,
 					    SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 

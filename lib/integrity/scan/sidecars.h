@@ -23,7 +23,7 @@ struct sidecars {
 		dev_t device; /* with inode: identifies the directory */
 		ino_t inode;
 		char name[NAME_MAX + 1];
-	} names[4]; /* of the manifest, and of the state with its two suffixes */
+	} names[5]; /* of the manifest, and of the state with its three suffixes */
 	unsigned count, name_count;
 };
 
@@ -32,9 +32,10 @@ struct sidecars {
 #define SIDECAR_PREVIOUS ".previous"
 #define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
 
-/* The suffixes that are appended to the name of the state file while update or scrub runs. */
-#define SIDECAR_LOCK ".lock"
-#define SIDECAR_PENDING ".new"
+/* The suffixes that are appended to the name of the state file. */
+#define SIDECAR_LOCK ".lock" /* only while update or scrub runs */
+#define SIDECAR_PENDING ".new" /* likewise */
+#define SIDECAR_LOG ".log"
 
 /* The names of the backup copies in the recovery directory. */
 #define RECOVERY_MANIFEST_COPY "manifest"

@@ -10,6 +10,7 @@
 #include "integrity/recovery/recovery_repair.h"
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scrub/scrub.h"
+#include "integrity/status/change_log.h"
 
 enum budget_unit {
 	UNIT_NONE,
@@ -47,6 +48,7 @@ struct scrub {
 	const struct scrub_config *config;
 	struct out *out;
 	struct manifest_edit lines;
+	struct change_log *log;
 	struct recovery recovery;
 	struct other_copy from;
 	const struct other_copy *other; /* &from if it is open, or NULL */

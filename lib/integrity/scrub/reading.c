@@ -37,7 +37,7 @@ void reading_save(struct scrub *s)
 	enum exit_code code = s->has_save_failed ? EXIT_YES : manifest_edit_save_state(&s->lines);
 
 	s->has_save_failed |= code != EXIT_YES;
-	s->code = exit_worse(s->code, code);
+	s->code = exit_worse(s->code, s->has_save_failed ? code : change_log_save(s->log));
 	interval_ms = (clock_now_ms() - start_ms) * SAVE_RATIO;
 	if (interval_ms < SAVE_MIN_MS)
 		interval_ms = SAVE_MIN_MS;
@@ -224,6 +224,7 @@ void reading_note_outcomes(struct scrub *s, const struct repair_target *targets,
 
 		if (targets[i].outcome == OUTCOME_REPAIRED) {
 			file->finding = FINDING_REPAIRED;
+			change_log_add(s->log, "REPAIRED", line->name, NULL);
 			verdicts_write(s, line->first, NULL);
 			continue;
 		}

@@ -187,6 +187,7 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 	else if (c->from != NULL)
 		s->code = exit_worse(s->code, EXIT_NO_INPUT);
 	s->code = exit_worse(s->code, s->lines.read_code);
+	s->log = change_log_new(&s->lines);
 	s->unsupported = manifest_edit_unsupported(&s->lines);
 	s->files = mem_zalloc(s->lines.count, sizeof(*s->files));
 	return select_files(s) ? EXIT_YES : EXIT_NO_INPUT;
@@ -231,6 +232,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	if (!s.is_partial)
 		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
 	other_copy_release(&s.from);
+	change_log_free(s.log);
 	recovery_release(&s.recovery);
 	manifest_edit_release(&s.lines);
 	mem_free(s.files);

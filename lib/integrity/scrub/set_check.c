@@ -162,8 +162,10 @@ static void report_set(struct scrub *s, const char *path, bool is_repaired)
 			 NULL);
 	history->damaged_sets += !is_repaired;
 	history->repaired_sets += is_repaired;
-	if (is_repaired)
-		history->repaired_s = clock_wall_ms() / 1000;
+	if (!is_repaired)
+		return;
+	history->repaired_s = clock_wall_ms() / 1000;
+	change_log_add(s->log, "REPAIRED", path, NULL);
 }
 
 void set_check_resolve(struct scrub *s)

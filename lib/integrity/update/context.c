@@ -73,6 +73,6 @@ bool update_save(struct update *u)
 		code = u->lines.is_changed || u->lines.is_cache_changed
 			       ? manifest_edit_save(&u->lines)
 			       : manifest_edit_save_history(&u->lines);
-	u->code = exit_worse(u->code, code);
+	u->code = exit_worse(u->code, code == EXIT_YES ? change_log_save(u->log) : code);
 	return code == EXIT_YES;
 }

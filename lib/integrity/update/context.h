@@ -17,6 +17,7 @@
 #include "integrity/scan/hash_pool.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/state/change.h"
+#include "integrity/status/change_log.h"
 #include "integrity/update/difference.h"
 
 struct update_config {
@@ -36,6 +37,7 @@ struct update {
 	const struct update_config *config;
 	struct out *out;
 	struct manifest_edit lines;
+	struct change_log *log;
 	struct manifest_edit former; /* see former.h; all zeros if it is not needed */
 	struct map named; /* the paths of --accept and --accept-from, without "./" */
 	struct map claims; /* inode and mtime of a missing file -> line of its copy */
@@ -101,9 +103,9 @@ bool update_is_named(const struct update *u, const char *path);
 bool update_is_accepted(const struct update *u, const char *path);
 
 /*
- * Save what has changed in the manifest and the state, or nothing in a dry run. Before the first
- * change to an existing manifest, copy it to MANIFEST.previous. Return false, after logging the
- * error and worsening u->code, on failure.
+ * Save what has changed in the manifest, the state and the log, or nothing in a dry run. Before the
+ * first change to an existing manifest, copy it to MANIFEST.previous. Return false, after logging
+ * the error and worsening u->code, on failure.
  */
 bool update_save(struct update *u);
 

@@ -9,12 +9,14 @@
 
 void update_report_row(const struct update *u, const char *verdict, const char *path)
 {
+	change_log_add(u->log, verdict, path, NULL);
 	verify_write_row(&u->config->check, u->out, verdict, path, NULL);
 }
 
 void update_report_change(const struct update *u, const char *verdict, const char *path,
 			  const char *from)
 {
+	change_log_add(u->log, verdict, path, from);
 	if (!u->config->check.is_quiet)
 		verify_write_row(&u->config->check, u->out, verdict, path, from);
 }

@@ -132,6 +132,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 		u->code = exit_worse(u->code, EXIT_NO_INPUT);
 		return false;
 	}
+	change_log_allow_edits(u->log);
 	mount_points_record(&u->lines);
 	u->lines.history.update_result = u->result;
 	/* The files that the last scrub missed are back, or their entries are gone. */
@@ -192,6 +193,7 @@ static void update_tree(struct update *u, struct opt_operands directories)
 	u->started_s = clock_wall_ms() / 1000;
 	u->was_renewing = u->lines.history.is_renewing != 0;
 	u->lines.history.is_renewing |= u->config->redundancy > 0;
+	u->log = change_log_new(&u->lines);
 	postpone_begin(u);
 	survey_listed_files(u);
 	update_protect(u, read_files(u, directories) && record_changes(u, directories));
@@ -200,6 +202,7 @@ static void update_tree(struct update *u, struct opt_operands directories)
 
 static void release_update(struct update *u)
 {
+	change_log_free(u->log);
 	former_release(u);
 	buf_release(&u->unlisted);
 	buf_release(&u->new_symlinks);

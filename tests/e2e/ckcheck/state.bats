@@ -149,7 +149,7 @@ has_open()
 		echo again >p/a
 		touch -d 2022-01-01 p/a
 		run -0 --separate-stderr ckcheck update -q S p
-		[ "$(echo S*)" = 'S S.previous S.state' ]
+		[ "$(echo S*)" = 'S S.previous S.state S.state.log' ]
 	done
 	((code == 0 && step > 5))
 }
