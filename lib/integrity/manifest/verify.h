@@ -99,6 +99,9 @@ enum exit_code verify_with_listener(const struct verify_config *config,
  */
 void verify_log_no_files(const char *manifest, const char *verb);
 
+/* Follows the remedies for the files that update or scrub reports as FAILED. */
+#define VERIFY_FAILED_HINT "'ckcheck status' shows when each FAILED file was last intact"
+
 /* The remedy for files that update or scrub cannot read. */
 #define VERIFY_UNREADABLE_HINT \
 	"if permission is denied, give the user of the job read access; otherwise check the " \

@@ -191,6 +191,8 @@ void verdicts_finish(struct scrub *s)
 	}
 	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
 	log_failures(s, &t);
+	if (t.counts[FINDING_CORRUPT] + t.counts[FINDING_DOUBTFUL] > 0)
+		log_error("hint: " VERIFY_FAILED_HINT);
 	if (are_changes_failures)
 		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)",
 				  EXIT_NO);

@@ -5,6 +5,7 @@
 
 #include "cli/row.h"
 #include "daemon/metrics.h"
+#include "integrity/manifest/line_verdict.h"
 
 #include "base/banned.h"
 
@@ -108,85 +109,85 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 		row_time(row, name, f->number);
 }
 
-static void write_pair(struct out *out, const char *name, const char *value)
+/* Write a row for the file with this index, if it has failed. Return whether it has. */
+static bool write_failure(const struct manifest_edit *l, size_t index, struct out *out,
+			  unsigned form)
 {
+	const char *failure = failure_names[archive_status_condition(l, index)];
+	struct field verified = { .kind = FIELD_TIME };
 	struct row row;
 
-	row_open(&row, out, ROW_TABLE);
-	row_text(&row, "field", span_str(name));
-	row_text(&row, "value", span_str(value));
+	if (failure == NULL)
+		return false;
+	verified.number = line_verdict_worst(l, &l->items[index])->verified_s;
+	row_open(&row, out, form);
+	row_text(&row, "condition", span_str(failure));
+	row_text(&row, "path", span_str(l->items[index].name));
+	add_field(&row, "last_verified", &verified);
 	row_close(&row);
+	return true;
 }
 
 void status_write_text(const struct archive_status *s, struct out *out)
 {
 	const struct fields fields = fields_of(s);
+	struct row row;
 
-	write_pair(out, "health", health_names[s->level]);
+	row_open(&row, out, ROW_TABLE);
+	row_text(&row, "field", span_str("health"));
+	row_text(&row, "value", span_str(health_names[s->level]));
+	row_close(&row);
 	for (const struct field *f = fields.items; f->name != NULL; f++) {
-		struct row row;
-
 		row_open(&row, out, ROW_TABLE);
 		row_text(&row, "field", span_str(f->name));
 		add_field(&row, "value", f);
 		row_close(&row);
 	}
-	for (size_t i = 0; i < s->lines->count; i++) {
-		const char *failure = failure_names[archive_status_condition(s->lines, i)];
-
-		if (failure != NULL)
-			write_pair(out, failure, s->lines->items[i].name);
-	}
+	for (size_t i = 0; i < s->lines->count; i++)
+		(void)write_failure(s->lines, i, out, ROW_TABLE); /* rows need no separator */
 }
 
-/* Append {"KEY": text, "OTHER_KEY": other} to the elements of an array. */
-static void add_element(struct buf *array, const char *const keys[static 2], const char *text,
-			const char *other)
+/* Move the JSON row in `element` to the end of an array. */
+static void add_element(struct buf *array, struct out *element)
 {
-	struct json_write json;
-	struct out element;
-	struct span line;
+	const struct span line = out_drain(element);
 
-	out_open(&element, -1);
-	json_open(&json, &element);
-	json_text(&json, keys[0], span_str(text));
-	json_text(&json, keys[1], span_str(other));
-	json_close(&json);
-	line = out_drain(&element);
 	if (array->size > 1)
 		buf_add_char(array, ',');
 	buf_add(array, span_of(line.data, line.len - 1)); /* without the newline */
-	out_release(&element);
 }
 
 void status_write_json(const struct archive_status *s, struct out *out)
 {
-	static const char *const problem_keys[] = { "problem", "hint" };
-	static const char *const failure_keys[] = { "condition", "path" };
 	const struct fields fields = fields_of(s);
 	struct buf array = BUF_INIT(SIZE_MAX / 2); /* bounded by the size of the manifest */
-	struct row row;
+	struct row row, problem;
+	struct out element;
 
+	out_open(&element, -1);
 	row_open(&row, out, ROW_JSON);
 	row_text(&row, "health", span_str(health_names[s->level]));
 	for (const struct field *f = fields.items; f->name != NULL; f++)
 		add_field(&row, f->name, f);
 	buf_add_char(&array, '[');
-	for (size_t i = 0; i < s->problem_count; i++)
-		add_element(&array, problem_keys, s->problems[i].text, s->problems[i].hint);
+	for (size_t i = 0; i < s->problem_count; i++) {
+		row_open(&problem, &element, ROW_JSON);
+		row_text(&problem, "problem", span_str(s->problems[i].text));
+		row_text(&problem, "hint", span_str(s->problems[i].hint));
+		row_close(&problem);
+		add_element(&array, &element);
+	}
 	buf_add_char(&array, ']');
 	row_json(&row, "problems", buf_span(&array));
 	buf_reset(&array);
 	buf_add_char(&array, '[');
-	for (size_t i = 0; i < s->lines->count; i++) {
-		const char *failure = failure_names[archive_status_condition(s->lines, i)];
-
-		if (failure != NULL)
-			add_element(&array, failure_keys, failure, s->lines->items[i].name);
-	}
+	for (size_t i = 0; i < s->lines->count; i++)
+		if (write_failure(s->lines, i, &element, ROW_JSON))
+			add_element(&array, &element);
 	buf_add_char(&array, ']');
 	row_json(&row, "failures", buf_span(&array));
 	row_close(&row);
+	out_release(&element);
 	buf_release(&array);
 }
 

@@ -54,6 +54,7 @@ static void report_failures(struct update *u)
 			  "'ckcheck scrub --restore PATH' or from a backup, and accept each "
 			  "deliberate change by running the update again with --accept PATH, or "
 			  "many with --accept-from FILE");
+	log_error("hint: " VERIFY_FAILED_HINT);
 }
 
 void update_report_summary(struct update *u, bool has_directories)

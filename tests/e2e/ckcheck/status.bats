@@ -68,9 +68,9 @@ in_days()
 	keep_mtime p/c truncate -s +1 p/c
 	run -1 ckcheck scrub -q S
 	run -1 --separate-stderr ckcheck status S
-	assert_output_has $'corrupt\tp/b\ndoubtful\tp/c'
+	[[ $output == *$'\ncorrupt\tp/b\t'*$'Z\ndoubtful\tp/c\t'*Z ]]
 	assert_stderr_has $'S: 1 corrupt file\nhint: run the usual scrub command with --repair'
-	[ "$(field 'failures[0]')" = '{"condition":"corrupt","path":"p/b"}' ]
+	[ "$(field 'failures[0] | del(.last_verified)')" = '{"condition":"corrupt","path":"p/b"}' ]
 	expect_nagios 2 'CRITICAL - 1 corrupt file, 1 doubtful file'
 	run -0 ckcheck status --prometheus S
 	assert_output_has $'/S"} 2\n# HELP ckcheck_files'
@@ -250,4 +250,18 @@ in_days()
 	expect_nagios 1 'WARNING - 1 unprotected file, the last update '
 	run flock S.state.lock ckcheck status --exit-code S
 	[[ $output == CKCHECK* && $output != *'1 unprotected file'* ]]
+}
+
+@test "ckcheck status: shows when a failed file last matched" {
+	compile_preload fixed_clock
+	make_archive
+	FIXED_CLOCK=1700000000 LD_PRELOAD=$PWD/fixed_clock.so ckcheck scrub -q S
+	rot p/a
+	for verb in scrub update; do
+		run -1 --separate-stderr ckcheck "$verb" -q S
+		assert_stderr_has "'ckcheck status' shows when each FAILED file was last intact"
+		run -1 --separate-stderr ckcheck status S
+		assert_output_has $'\tp/a\t2023-11-14T22:13:20Z'
+		[ "$(field 'failures[0].last_verified')" = '"2023-11-14T22:13:20Z"' ]
+	done
 }
