@@ -57,7 +57,7 @@ void progress_limit_rate(uint64_t bytes_per_s);
 
 /*
  * Record that bytes were read from path, and sleep as long as the rate limit requires. Thread-safe;
- * p may be NULL.
+ * p may be NULL, and path is then ignored.
  */
 void progress_add(struct progress *p, const char *path, uint64_t bytes);
 

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "cli/progress.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/restore_access.h"
 #include "integrity/scan/subtree.h"
@@ -115,6 +116,7 @@ static int read_piece(int fd, char *piece, size_t size, uint64_t offset)
 {
 	int64_t n = fd_read_at(fd, piece, size, offset);
 
+	progress_add(NULL, NULL, size); /* for the rate limit */
 	if (n != -EIO)
 		return n == (int64_t)size ? 0 : n < 0 ? (int)n : -EAGAIN;
 	for (size_t at = 0; at < size; at += SECTOR_BYTES) {

@@ -14,6 +14,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "cli/progress.h"
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/recovery/damaged_copy.h"
 #include "integrity/recovery/relink.h"
@@ -127,6 +128,7 @@ static int has_digest(int fd, const struct manifest_edit_line *line, enum digest
 			r = (int)n;
 		else
 			digest_add(digest, span_of(piece, (size_t)n));
+		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
 	}
 	if (r == 0)
 		r = digest_end(digest, result);

@@ -10,6 +10,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
+#include "cli/progress.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -51,6 +52,7 @@ static int fill(void *context, int fd, struct err *err)
 	     at += (uint64_t)n) {
 		n = fd_read_at(donor->fd, block, LIMIT_BLOCK_BYTES, at);
 		r = n < 0 ? (int)n : fd_write(fd, span_of(block, (size_t)n));
+		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
 	}
 	mem_free(block);
 	return r < 0 ? err_set_errno(err, r) : 0;

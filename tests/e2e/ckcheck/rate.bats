@@ -34,3 +34,12 @@ takes_at_least()
 	ckcheck update -q --protect 100% S p
 	takes_at_least 950 ckcheck scrub -q --limit-rate 2M S
 }
+
+@test "ckcheck scrub: --limit-rate includes what --from checks and copies" {
+	mkdir p copy
+	head -c 1M /dev/urandom >p/a
+	ckcheck update -q S p
+	mv p copy
+	mkdir p
+	takes_at_least 950 ckcheck scrub -q --limit-rate 2M --restore p/a --from copy S
+}
