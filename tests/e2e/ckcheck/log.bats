@@ -166,3 +166,14 @@ T FAILED p/a T'
 	assert_stderr_has 'belongs to another user'
 	expect_log 'T NEW p/1'
 }
+
+@test "ckcheck update: logs symbolic links like files" {
+	make_archive
+	ln -s a p/link
+	ckcheck update -q S p
+	ln -sf b p/link
+	ckcheck update -q S p
+	rm p/link
+	ckcheck update -q --delete S p
+	expect_log $'T NEW p/link\nT CHANGED p/link\nT REMOVED p/link'
+}
