@@ -29,6 +29,7 @@ static void check_one(struct scrub *s, size_t index)
 		log_error("cannot restore %s: %s", line->name, err.text);
 	} else if (symlinks_examine(l, line, &found) == CONDITION_GOOD) {
 		s->files[index].finding = FINDING_REPAIRED;
+		change_log_add(s->log, "REPAIRED", line->name, NULL);
 		l->history.repaired_files++;
 		l->history.repaired_s = clock_wall_ms() / 1000;
 	}

@@ -177,3 +177,12 @@ T FAILED p/a T'
 	ckcheck update -q --delete S p
 	expect_log $'T NEW p/link\nT CHANGED p/link\nT REMOVED p/link'
 }
+
+@test "ckcheck scrub: logs a restored symbolic link" {
+	make_archive
+	ln -s a p/link
+	ckcheck update -q S p
+	rm p/link
+	ckcheck scrub -q --restore p/link S
+	expect_log $'T NEW p/link\nT REPAIRED p/link'
+}
