@@ -11,7 +11,6 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#include "base/span.h"
 #include "integrity/scan/file_access.h"
 
 /*

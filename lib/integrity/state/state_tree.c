@@ -5,7 +5,6 @@
 #include "integrity/state/state_tree.h"
 
 #include <fcntl.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "base/mem.h"

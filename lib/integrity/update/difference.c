@@ -16,14 +16,6 @@ const uint8_t *difference_digest(const struct difference *d, uint32_t alg)
 	return digest;
 }
 
-struct span difference_first_digest(const struct difference *d, uint32_t algs)
-{
-	int id = __builtin_ctz((d->algs & algs) != 0 ? d->algs & algs : d->algs);
-
-	return span_of(difference_digest(d, (uint32_t)1 << id),
-		       digest_alg((enum digest_id)id)->size);
-}
-
 struct difference difference_of_job(const struct update_job *job, uint32_t algs,
 				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES])
 {

@@ -33,9 +33,6 @@ struct difference {
 /* Return the digest by `alg`, which is one bit of d->algs. */
 const uint8_t *difference_digest(const struct difference *d, uint32_t alg);
 
-/* Return the file's first digest among `algs`, or its first digest if it has none of those. */
-struct span difference_first_digest(const struct difference *d, uint32_t algs);
-
 /* Describe a file that was hashed with `algs`. The result points into `job` and `buffer`. */
 struct difference difference_of_job(const struct update_job *job, uint32_t algs,
 				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES]);

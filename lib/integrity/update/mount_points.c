@@ -13,7 +13,6 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "collections/map.h"
-#include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/manifest_tree.h"
 #include "integrity/scan/path_aliases.h"
 #include "os/directory.h"
