@@ -42,9 +42,7 @@ static void report_damaged(struct update *u, const struct manifest_edit_line *li
 	if (kind != NULL) {
 		update_report_failed(u, line->name, (enum change_kind)(*kind));
 	} else if (line->condition == CONDITION_UNREADABLE) {
-		update_report_row(u, "UNREADABLE", line->name);
-		u->unreadable++;
-		u->code = exit_worse(u->code, EXIT_IO);
+		update_report_unreadable(u, line->name);
 	} else if (line->condition != CONDITION_EDITED && line->condition != CONDITION_MISSING) {
 		update_report_failed(u, line->name,
 				     line->condition == CONDITION_CORRUPT ? CHANGE_CORRUPTION

@@ -89,9 +89,7 @@ static bool check_read(struct update *u, const struct update_job *job)
 		return false;
 	}
 	log_error("%s: %s", job->hash.path, job->hash.err.text);
-	update_report_row(u, "UNREADABLE", job->hash.path);
-	u->unreadable++;
-	u->code = exit_worse(u->code, EXIT_IO);
+	update_report_unreadable(u, job->hash.path);
 	return false;
 }
 

@@ -28,6 +28,13 @@ void update_report_failed(struct update *u, const char *path, enum change_kind k
 	update_report_row(u, "FAILED", path);
 }
 
+void update_report_unreadable(struct update *u, const char *path)
+{
+	update_report_row(u, "UNREADABLE", path);
+	u->unreadable++;
+	u->code = exit_worse(u->code, EXIT_IO);
+}
+
 static void report_failures(struct update *u)
 {
 	bool has_failed = false;

@@ -16,6 +16,9 @@ void update_report_change(const struct update *u, const char *verdict, const cha
 /* Print FAILED for a file, and count it for the summary. */
 void update_report_failed(struct update *u, const char *path, enum change_kind kind);
 
+/* Print UNREADABLE for a file, count it for the summary, and worsen u->code. */
+void update_report_unreadable(struct update *u, const char *path);
+
 /* Log the failed and missing files with hints, and worsen u->code if there are any. */
 void update_report_summary(struct update *u, bool has_directories);
 

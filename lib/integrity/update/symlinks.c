@@ -84,13 +84,6 @@ bool symlinks_on_found(void *context, const char *path, const struct stat *st)
 	return true;
 }
 
-static void report_unreadable(struct update *u, const char *name)
-{
-	update_report_row(u, "UNREADABLE", name);
-	u->unreadable++;
-	u->code = exit_worse(u->code, EXIT_IO);
-}
-
 static void update_listed(struct update *u, struct manifest_edit_line *line)
 {
 	struct subtree_symlink found;
@@ -99,7 +92,7 @@ static void update_listed(struct update *u, struct manifest_edit_line *line)
 	if (condition == CONDITION_MISSING) {
 		line->state = LINE_MISSING;
 	} else if (condition == CONDITION_UNREADABLE) {
-		report_unreadable(u, line->name);
+		update_report_unreadable(u, line->name);
 	} else if (condition == CONDITION_EDITED) {
 		const struct difference d = { .path = line->name,
 					      .line = line->first,
@@ -123,7 +116,7 @@ static void add_new(struct update *u, struct move_detect *missing, const char *p
 
 	if (r < 0 && !subtree_is_missing(&u->lines.tree, r)) {
 		log_unreadable(name, r);
-		report_unreadable(u, name);
+		update_report_unreadable(u, name);
 	}
 	if (r < 0)
 		return;
