@@ -90,7 +90,6 @@ static enum exit_code reject_duplicates(const char *path, const char *other)
 static enum exit_code add_operands(struct parity_context *m, struct opt_operands operands)
 {
 	uint64_t largest = 0;
-	struct err err;
 
 	if (operands.count > PARITY_DATA_MAX) {
 		log_error("cannot create parity for more than %d files", PARITY_DATA_MAX);
@@ -103,8 +102,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 		if (r == SUBTREE_OUTSIDE || r == SUBTREE_LINK)
 			return reject_outside(path);
 		if (r < 0) {
-			(void)subtree_explain(&err, r);
-			log_error("%s: %s", path, err.text);
+			subtree_log_error(path, r);
 			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
 		for (size_t j = 0; j < i; j++)

@@ -145,12 +145,9 @@ static enum exit_code add_directory(struct repair_context *j, const char *direct
 {
 	char *root = repair_base_directory(directory, path);
 	int r = subtree_add(&j->tree, root, &subtree_named);
-	struct err err;
 
-	if (r < 0) {
-		(void)subtree_explain(&err, r);
-		log_error("%s: %s", root, err.text);
-	}
+	if (r < 0)
+		subtree_log_error(root, r);
 	mem_free(root);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }

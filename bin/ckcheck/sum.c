@@ -210,13 +210,11 @@ static bool add_symlink(void *context, const char *path, const struct stat *st)
 	struct sum *s = context;
 	struct subtree_symlink found;
 	struct out line;
-	struct err err;
 	const int r = subtree_read_symlink(s->walk.tree, path, &found);
 
 	(void)st;
 	if (r < 0) {
-		(void)subtree_explain(&err, r);
-		log_error("%s: %s", path, err.text);
+		subtree_log_error(path, r);
 		s->failures++;
 		return true;
 	}

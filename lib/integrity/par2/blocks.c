@@ -108,14 +108,12 @@ static void inspect_file(struct blocks *b, size_t file)
 {
 	struct stat st = { .st_nlink = 0 };
 	int r = subtree_stat_regular(b->volumes->tree, b->sources[file], &st);
-	struct err err;
 
 	b->states[file] = FILE_UNREADABLE;
 	if (subtree_is_missing(b->volumes->tree, r)) {
 		b->states[file] = FILE_MISSING;
 	} else if (r < 0) {
-		(void)subtree_explain(&err, r);
-		log_error("%s: %s", b->sources[file], err.text);
+		subtree_log_error(b->sources[file], r);
 	} else {
 		b->states[file] = (uint64_t)st.st_size == b->volumes->set->files[file].size
 					  ? FILE_INTACT

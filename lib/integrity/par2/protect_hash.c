@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "codec/digest/digest.h"
 #include "integrity/repair/slices.h"
-#include "os/log.h"
 #include "os/thread_pool.h"
 
 #include "base/banned.h"
@@ -79,12 +78,10 @@ static void done(void *context, void *arg)
 {
 	struct protect_hash *h = context;
 	const struct md5_job *job = arg;
-	struct err err;
 
 	if (job->error == 0)
 		return;
-	(void)subtree_explain(&err, job->error);
-	log_error("%s: %s", h->paths[job->file], err.text);
+	subtree_log_error(h->paths[job->file], job->error);
 	h->has_failed = true;
 }
 

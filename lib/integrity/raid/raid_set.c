@@ -235,12 +235,9 @@ static void log_reason(void *context, void *arg)
 {
 	const struct raid_set *m = context;
 	const struct check_job *job = arg;
-	struct err err;
 
-	if (job->error == 0)
-		return;
-	(void)subtree_explain(&err, job->error);
-	log_error("%s: %s", m->set->files[job->file].name, err.text);
+	if (job->error != 0)
+		subtree_log_error(m->set->files[job->file].name, job->error);
 }
 
 int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *path,

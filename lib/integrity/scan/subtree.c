@@ -20,6 +20,7 @@
 #include "integrity/scan/path_aliases.h"
 #include "os/fd.h"
 #include "os/landlock.h"
+#include "os/log.h"
 #include "os/safe_path.h"
 
 #include "base/banned.h"
@@ -453,6 +454,14 @@ int subtree_explain(struct err *err, int error)
 	default:
 		return err_set_errno(err, error);
 	}
+}
+
+void subtree_log_error(const char *name, int error)
+{
+	struct err err;
+
+	(void)subtree_explain(&err, error);
+	log_error("%s: %s", name, err.text);
 }
 
 /* --- Cursors. */

@@ -140,6 +140,9 @@ bool subtree_is_missing(const struct subtree *t, int error);
 /* Describe an error of these functions in `err`, and return it. */
 int subtree_explain(struct err *err, int error);
 
+/* Log an error of these functions as "NAME: description". */
+void subtree_log_error(const char *name, int error);
+
 /* Keeps a directory open, to examine many of its files with one system call each. */
 struct subtree_cursor {
 	const struct subtree *tree;

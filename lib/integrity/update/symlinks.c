@@ -9,7 +9,6 @@
 #include "base/path.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/report.h"
-#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -17,14 +16,6 @@ static void set_verified(struct manifest_edit *l, struct manifest_edit_line *lin
 			 const struct subtree_symlink *found)
 {
 	manifest_edit_set_verified(l, line, (struct stamp){ .access = file_access_of(&found->st) });
-}
-
-static void log_unreadable(const char *name, int error)
-{
-	struct err err;
-
-	(void)subtree_explain(&err, error);
-	log_error("%s: %s", name, err.text);
 }
 
 enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_edit_line *line,
@@ -49,7 +40,7 @@ enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_ed
 	else if (l->mode != EDIT_MANIFEST && l->history.updated_s == 0)
 		condition = CONDITION_DOUBTFUL;
 	if (condition == CONDITION_UNREADABLE)
-		log_unreadable(line->name, r);
+		subtree_log_error(line->name, r);
 	l->is_cache_changed |= line->condition != condition;
 	line->condition = (uint8_t)condition;
 	return condition;
@@ -115,7 +106,7 @@ static void add_new(struct update *u, struct move_detect *missing, const char *p
 	int64_t old;
 
 	if (r < 0 && !subtree_is_missing(&u->lines.tree, r)) {
-		log_unreadable(name, r);
+		subtree_log_error(name, r);
 		update_report_unreadable(u, name);
 	}
 	if (r < 0)
