@@ -217,7 +217,8 @@ static enum exit_code audit_run(const void *config, struct opt_operands operands
 		return EXIT_NO_INPUT;
 	subtree_init(&tree, SUBTREE_NO_LINKS);
 	(void)subtree_add(&tree, ".", via); /* opening a file reports the error */
-	for (size_t i = 0; i < directories.count; i++)
+	/* With -C, an operand must not be a link, which could lead from a copy to its original. */
+	for (size_t i = 0; i < directories.count && confined.directory == NULL; i++)
 		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
 	chdir_leave(&visit);
 	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;

@@ -10,6 +10,7 @@
 
 #include "base/limit.h"
 #include "cli/row.h"
+#include "integrity/manifest/manifest_tree.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/status/status_write.h"
 #include "os/clock.h"
@@ -88,6 +89,11 @@ static enum exit_code load(struct loaded_archive *a, const struct status_config 
 		return code;
 	if (!chdir_enter(&visit, c->check.directory, &subtree_anywhere))
 		return EXIT_NO_INPUT;
+	/* Without -C, the working directory of a monitoring job says nothing about the tree. */
+	if (c->check.directory != NULL && !manifest_tree_claim_state(&a->lines, false)) {
+		chdir_leave(&visit);
+		return EXIT_USAGE;
+	}
 	/* The files that no update has examined are counted with their current sizes. */
 	subtree_init(&a->lines.tree, SUBTREE_NO_LINKS);
 	(void)subtree_add(&a->lines.tree, ".",

@@ -312,9 +312,11 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 
 void manifest_edit_forget_history(struct manifest_edit *l)
 {
-	l->history = (struct archive_history){ .follows_links = l->history.follows_links };
-	for (size_t i = 0; i < l->count; i++)
+	l->history = (struct archive_history){ .created_s = 0 };
+	for (size_t i = 0; i < l->count; i++) {
 		l->items[i].verified_s = 0;
+		l->items[i].root_depth = 0;
+	}
 	l->is_cache_changed = true;
 }
 

@@ -191,7 +191,8 @@ void manifest_edit_set_verified(struct manifest_edit *l, struct manifest_edit_li
 
 /*
  * Forget the runs and the verifications that the state records, because they concern other files.
- * The stamps stay, since they still show the owners and mtimes that the files should have.
+ * Also forget the operands and -L, through which a copy could lead back to its original. The
+ * stamps stay, since they still show the owners and mtimes that the files should have.
  */
 void manifest_edit_forget_history(struct manifest_edit *l);
 

@@ -119,8 +119,7 @@ static bool has_relative_names(const struct manifest_edit *l, struct opt_operand
 	return false;
 }
 
-/* Make the working directory the tree of the state, or log why not and return false. */
-static bool claim_state(struct manifest_edit *l, bool is_forced)
+bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 {
 	const struct state_tree here = state_tree_here(l->state);
 	const enum tree_relation relation = state_tree_compare(&here, &l->history.tree);
@@ -139,6 +138,12 @@ static bool claim_state(struct manifest_edit *l, bool is_forced)
 	return true;
 }
 
+static bool follows_links(const struct manifest_edit *l, const struct manifest_tree_config *config)
+{
+	return l->mode == EDIT_MANIFEST ? config->follows_links
+					: l->is_private && l->history.follows_links != 0;
+}
+
 enum exit_code manifest_tree_open(struct manifest_edit *l,
 				  const struct manifest_tree_config *config)
 {
@@ -146,9 +151,9 @@ enum exit_code manifest_tree_open(struct manifest_edit *l,
 	const struct opt_operands directories = config->directories;
 	enum exit_code code;
 
-	if (has_relative_names(l, directories) && !claim_state(l, config->is_forced))
+	if (has_relative_names(l, directories) && !manifest_tree_claim_state(l, config->is_forced))
 		return EXIT_USAGE;
-	subtree_init(&l->tree, config->follows_links ? SUBTREE_TRUSTED_LINKS : SUBTREE_NO_LINKS);
+	subtree_init(&l->tree, follows_links(l, config) ? SUBTREE_TRUSTED_LINKS : SUBTREE_NO_LINKS);
 	for (size_t i = 0; i < directories.count; i++)
 		add_root(l, span_str(directories.items[i]), false);
 	if (l->is_private)

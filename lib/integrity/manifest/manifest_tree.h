@@ -23,7 +23,7 @@ struct manifest_edit_line;
 
 struct manifest_tree_config {
 	struct opt_operands directories;
-	bool follows_links; /* read through trusted links, as -L asks */
+	bool follows_links; /* read through trusted links, for update -L; scrub obeys the state */
 	bool is_forced; /* take over a state that belongs to another tree */
 	bool is_restoring; /* in place of a recorded directory that is gone, use the one above it */
 };
@@ -35,10 +35,15 @@ struct manifest_tree_config {
 struct span manifest_tree_recorded_root(const struct manifest_edit_line *line);
 
 /*
+ * Make the working directory the tree of the state (state_tree.h). If the state belongs to another
+ * tree and `is_forced` is not set, log that and return false.
+ */
+bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced);
+
+/*
  * Open l->tree from the current working directory, and restrict the writes of this thread to it and
  * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
- * return EXIT_DENIED. Also tie the state to this tree (state_tree.h); if it belongs to another one,
- * log that and return EXIT_USAGE.
+ * return EXIT_DENIED. If any name is relative, first claim the state, or return EXIT_USAGE.
  */
 enum exit_code manifest_tree_open(struct manifest_edit *l,
 				  const struct manifest_tree_config *config);

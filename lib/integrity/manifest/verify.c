@@ -696,7 +696,11 @@ static enum exit_code summarize(const struct verifier *c)
 	if (code != EXIT_YES)
 		/* Print rows before the summary; errors are reported at exit. */
 		(void)out_flush(c->out);
-	if (c->has_refused)
+	if (c->has_refused && c->config->directory != NULL)
+		log_error("%s: only regular files below %s are read; hint: use -L to follow links "
+			  "that lead elsewhere",
+			  c->manifest, c->config->directory);
+	else if (c->has_refused)
 		log_error(
 			"%s: only regular files below the searched directories are read; hint: if "
 			"you trust this manifest, check it by name",
@@ -748,7 +752,9 @@ static void open_searched(struct verifier *c, const char *inner)
 static int read_in_directory(struct verifier *c, int fd, struct err *err)
 {
 	const char *directory = c->prefix != NULL ? c->prefix : c->config->directory;
-
+	/* A link in a copy may lead back to the original. */
+	const bool is_confined = c->config->directory != NULL && c->tree == &subtree_anywhere &&
+				 !c->config->follows_links && !is_loading(c);
 	struct chdir_scope visit;
 	int r;
 
@@ -758,9 +764,18 @@ static int read_in_directory(struct verifier *c, int fd, struct err *err)
 	}
 	if (c->root != NULL && directory != NULL)
 		open_searched(c, ".");
+	if (is_confined) {
+		subtree_init(&c->searched, SUBTREE_INNER_LINKS);
+		(void)subtree_add(&c->searched, ".", &subtree_anywhere); /* an open reports it */
+		c->tree = c->edits.tree = &c->searched;
+	}
 	unicode_names_init(&c->spellings, c->tree, NULL);
 	r = read_records(c, fd, err);
 	chdir_leave(&visit);
+	if (is_confined) {
+		c->tree = &subtree_anywhere;
+		subtree_release(&c->searched);
+	}
 	return r;
 }
 

@@ -18,8 +18,8 @@
 /* A zeroed struct has no state, so it detects no edits. */
 struct verify_edits {
 	bool has_state;
-	const struct subtree *tree; /* private, like the fields below; holds the listed files */
-	char *state;
+	const struct subtree *tree; /* holds the listed files */
+	char *state; /* private, like the fields below */
 	bool is_loaded;
 	struct state_source source;
 	uint64_t manifest_mtime_ns;

@@ -281,8 +281,8 @@ static void warn_of_owner(const struct repair_candidate *p, const struct stat *w
 			    (unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
 	else
 		log_warning(
-			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give it "
-			"back, run as root: chown -h %u:%u %s",
+			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give "
+			"it back, run as root: chown -h %u:%u %s",
 			line->name, (unsigned)written->st_uid, (unsigned)former->uid,
 			(unsigned)former->uid, (unsigned)(was_owned ? p->seen.st_gid : former->gid),
 			path);

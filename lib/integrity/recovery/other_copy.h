@@ -3,11 +3,14 @@
  *
  * The copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
  * if it is absolute, and no symbolic link is followed. Only contents that match the manifest are
- * taken from it, and never an owner or a mode.
+ * taken from it, and never an owner or a mode. A file that was renamed in only one of the trees is
+ * found by its size, together with its mtime or its base name.
  */
 #ifndef INTEGRITY_RECOVERY_OTHER_COPY_H
 #define INTEGRITY_RECOVERY_OTHER_COPY_H
 
+#include "base/buf.h"
+#include "collections/map.h"
 #include "integrity/recovery/file_repair.h"
 #include "integrity/scan/subtree.h"
 
@@ -15,6 +18,9 @@
 struct other_copy {
 	const char *directory;
 	struct subtree tree;
+	bool is_indexed;
+	struct map index; /* a key of each file -> the offset of its path in `paths` */
+	struct buf paths; /* each terminated by NUL */
 };
 
 /*
@@ -25,7 +31,7 @@ bool other_copy_open(struct other_copy *c, const char *directory);
 void other_copy_release(struct other_copy *c);
 
 /* Repair a target if the rules allow it, and set its outcome. A failure is logged. */
-void other_copy_repair(const struct other_copy *c, struct file_repair *repair,
+void other_copy_repair(struct other_copy *c, struct file_repair *repair,
 		       struct repair_target *target);
 
 #endif

@@ -36,7 +36,7 @@ struct repair_target {
 
 struct recovery_repair_options {
 	bool is_forced; /* also replace files that are doubtful, edited or missing */
-	const struct other_copy *other; /* or NULL */
+	struct other_copy *other; /* or NULL */
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* or NULL */
 };

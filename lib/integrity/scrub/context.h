@@ -51,7 +51,7 @@ struct scrub {
 	struct change_log *log;
 	struct recovery recovery;
 	struct other_copy from;
-	const struct other_copy *other; /* &from if it is open, or NULL */
+	struct other_copy *other; /* &from if it is open, or NULL */
 	struct scrub_file *files; /* parallel to lines.items */
 	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
 	size_t queue_count;

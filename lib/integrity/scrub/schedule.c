@@ -56,6 +56,18 @@ static void set_budget(struct scrub *s)
 		s->budget = 1;
 }
 
+/*
+ * In a copy, no update reads the files that have replaced the verified ones, as when another disk
+ * is mounted below the tree.
+ */
+static void forget_if_replaced(struct scrub *s, struct manifest_edit_line *line,
+			       const struct stat *st)
+{
+	if (s->lines.history.updated_s == 0 && line->verified_s != 0 && !line->stamp.has_failed &&
+	    line->stamp.inode != st->st_ino && stamp_is_dependable(&s->lines.tree, line->name))
+		line->verified_s = 0;
+}
+
 /* Return whether a file exists. Other errors are reported when the file is read. */
 static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index,
 			struct stat *st)
@@ -66,6 +78,7 @@ static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t i
 		*st = (struct stat){ .st_nlink = 0 };
 		return !subtree_is_missing(cursor->tree, r);
 	}
+	forget_if_replaced(s, &s->lines.items[index], st);
 	s->files[index].size = (uint64_t)st->st_size;
 	s->files[index].ctime_s = (uint32_t)st->st_ctim.tv_sec;
 	return true;

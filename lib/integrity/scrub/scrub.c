@@ -217,10 +217,8 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory, &subtree_named)) {
 		code = EXIT_NO_INPUT;
 	} else if (code == EXIT_YES) {
-		const struct manifest_tree_config tree = {
-			.follows_links = s.lines.is_private && s.lines.history.follows_links != 0,
-			.is_restoring = config->restored.count > 0
-		};
+		const struct manifest_tree_config tree = { .is_restoring =
+								   config->restored.count > 0 };
 
 		code = manifest_tree_open(&s.lines, &tree);
 		if (code == EXIT_YES && config->restored.count > 0)

@@ -3,6 +3,8 @@
  */
 #include "integrity/scrub/symlink_check.h"
 
+#include <unistd.h>
+
 #include "integrity/repair/restore.h"
 #include "integrity/scrub/reading.h"
 #include "integrity/update/symlinks.h"
@@ -24,6 +26,11 @@ static void check_one(struct scrub *s, size_t index)
 	if (!l->is_private) {
 		log_error("cannot restore %s: another user can change %s or its state", line->name,
 			  l->name);
+	} else if (line->stamp.access.mode == 0 && geteuid() == 0) {
+		/* Programs trust root's links, and a user may have chosen this target. */
+		log_error("cannot restore %s: its owner is not recorded; hint: copy the link with "
+			  "'cp -a'",
+			  line->name);
 	} else if (restore_symlink(&l->tree, line->name, manifest_edit_target(line),
 				   &line->stamp.access, &err) < 0) {
 		log_error("cannot restore %s: %s", line->name, err.text);

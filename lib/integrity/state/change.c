@@ -4,11 +4,8 @@
  */
 #include "integrity/state/change.h"
 
-#include <fcntl.h>
-
 #include "base/mem.h"
 #include "base/path.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -122,19 +119,10 @@ static bool is_in_copy(const struct copy_evidence *e, const char *path, const st
 	return c->touched_replaced >= 2 && c->touched_replaced >= c->changed_replaced;
 }
 
-static bool has_dependable_stamp(const struct subtree *tree, const char *path)
-{
-	const int fd = subtree_open(tree, path, O_PATH);
-	const bool is_dependable = fd >= 0 && stamp_is_dependable(fd);
-
-	(void)fd_close(fd); /* O_PATH descriptor */
-	return is_dependable;
-}
-
 enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
 			      const struct stamp *then, const struct copy_evidence *copies)
 {
-	if (stamp_equal(now, then) && has_dependable_stamp(tree, path))
+	if (stamp_equal(now, then) && stamp_is_dependable(tree, path))
 		return CHANGE_CORRUPTION;
 	if (then->has_failed)
 		return CHANGE_AFTER_FAILURE;

@@ -3,8 +3,11 @@
  */
 #include "integrity/state/stamp.h"
 
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/vfs.h>
+
+#include "os/fd.h"
 
 #include "base/banned.h"
 
@@ -32,18 +35,19 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 	       a->inode == b->inode;
 }
 
-bool stamp_is_dependable(int fd)
+bool stamp_is_dependable(const struct subtree *tree, const char *path)
 {
 	static const uint32_t types[] = {
 		EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,       BTRFS_SUPER_MAGIC, F2FS_SUPER_MAGIC,
 		TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC, NFS_SUPER_MAGIC,   0x2fc12fc1, /* ZFS */
 		0xca451a4e /* bcachefs */
 	};
+	const int fd = subtree_open(tree, path, O_PATH);
 	struct statfs fs;
+	const bool is_known = fd >= 0 && fstatfs(fd, &fs) == 0;
 
-	if (fstatfs(fd, &fs) < 0)
-		return false;
-	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+	(void)fd_close(fd); /* O_PATH descriptor */
+	for (size_t i = 0; i < sizeof(types) / sizeof(types[0]) && is_known; i++)
 		if ((uint32_t)fs.f_type == types[i])
 			return true;
 	return false;

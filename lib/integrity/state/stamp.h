@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #include "integrity/scan/file_access.h"
+#include "integrity/scan/subtree.h"
 
 /*
  * For a file that has never been read, only mtime_ns is set (see stamp_is_none). It then holds
@@ -47,10 +48,10 @@ bool stamp_is_none(const struct stamp *s);
 bool stamp_equal(const struct stamp *a, const struct stamp *b);
 
 /*
- * Return whether the file system of `fd` is known to have a real ctime and stable inode numbers.
+ * Return whether the file system of a file is known to have a real ctime and stable inode numbers.
  * On others, such as FAT, SMB and FUSE, a write may leave a stamp unchanged.
  */
-bool stamp_is_dependable(int fd);
+bool stamp_is_dependable(const struct subtree *tree, const char *path);
 
 /*
  * Return the stamp to record for a file that failed verification. `now` is its current stamp, and

@@ -24,7 +24,7 @@ static uint64_t identify(const char *directory)
 	uint64_t hash = xxh3(span_str(directory), 0);
 	struct statx stx;
 
-	if (fd >= 0 && stamp_is_dependable(fd) &&
+	if (fd >= 0 && stamp_is_dependable(&subtree_own, directory) &&
 	    statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &stx) == 0) {
 		const bool has_birth = (stx.stx_mask & STATX_BTIME) != 0;
 		const uint64_t fields[] = { stx.stx_ino,

@@ -196,3 +196,63 @@ scrub_backup()
 	[ p/d/one -ef p/d/two ]
 	run -1 cmp p/1 p/d/one
 }
+
+@test "ckcheck: a copy that leads back to the original does not pass" {
+	make_archive
+	mv p ../disk
+	ln -s "$PWD/../disk" p
+	ckcheck update -q S p
+	cp -a . ../b
+	run ! ckcheck check -q -C ../b S
+	run ! ckcheck audit -q -C ../b S p
+	ckcheck check -q -L -C ../b S
+	ckcheck update -q T "$PWD/../disk"
+	cp T T.state ../b
+	cd ../b
+	run -1 ckcheck scrub -q S
+	run -77 ckcheck scrub -q T
+}
+
+@test "ckcheck status: -C does not report the original's health for a copy" {
+	make_archive
+	cp -a . ../b
+	run -64 --separate-stderr ckcheck status -C ../b S
+	assert_stderr_has 'another tree'
+	ckcheck status -C . S
+}
+
+@test "ckcheck scrub: files that have taken the place of a copy's files are not verified yet" {
+	make_archive
+	cp -a . ../b
+	scrub_backup
+	mv ../b/p ../first-disk
+	cp -a p ../b
+	scrub_backup -b 1%
+	run -0 ckcheck status --exit-code --state b.state S
+	assert_output_has ' 20.0% verified'
+}
+
+@test "ckcheck scrub: root does not restore a link whose owner is not recorded" {
+	needs_root
+	make_archive
+	cp -a . ../b
+	ln -s /etc/shadow p/link
+	ckcheck update -q S p
+	run -1 --separate-stderr scrub_backup --restore p
+	assert_stderr_has 'its owner is not recorded'
+	[ ! -L ../b/p/link ]
+}
+
+@test "ckcheck scrub: --from finds a renamed file, and reads none of the wrong size" {
+	make_archive
+	cp -a . ../b
+	rot p/1
+	mv p/1 p/d/renamed
+	run -1 ckcheck update -q S p
+	rot p/2
+	truncate -s 1T ../b/p/2
+	run -1 --separate-stderr ckcheck scrub -q --repair --only p/2 --from ../b S
+	assert_stderr_has 'does not match the manifest either'
+	run -0 --separate-stderr ckcheck scrub -q --restore p/d --from ../b S
+	cmp ../b/p/1 p/d/renamed
+}
