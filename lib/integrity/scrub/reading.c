@@ -171,7 +171,7 @@ static void submit_name(struct scrub *s, size_t index, bool is_link)
 		job->line = index;
 		job->stamp = stamp;
 		manifest_edit_prepare_job(&s->lines, &s->lines.items[index], &job->hash);
-		hash_pool_submit_file(s->pool, &job->hash, has_status ? &st : NULL);
+		hash_pool_submit_file(s->pool, &job->hash, stamp.ctime_ns != 0 ? &st : NULL);
 		index = s->lines.items[index].next;
 	} while (index != 0);
 }
