@@ -184,6 +184,8 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 	}
 	if (c->from != NULL && other_copy_open(&s->from, c->from))
 		s->other = &s->from;
+	else if (c->from != NULL && c->restored.count > 0)
+		return EXIT_NO_INPUT;
 	else if (c->from != NULL)
 		s->code = exit_worse(s->code, EXIT_NO_INPUT);
 	s->code = exit_worse(s->code, s->lines.read_code);

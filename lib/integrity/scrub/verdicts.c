@@ -133,10 +133,9 @@ static bool log_finding(struct scrub *s, const struct totals *t, enum finding fi
 /* The hints cannot spell out a command, because it needs the options of the user's own jobs. */
 static void log_failures(struct scrub *s, const struct totals *t)
 {
-	static const char accept[] =
-		"only if you changed a file yourself, add --accept PATH to "
-		"the usual update command once, or --accept-from FILE for many";
-	const bool has_tried = s->config->is_repairing || s->config->restored.count > 0;
+	const bool is_restoring = s->config->restored.count > 0;
+	const bool has_tried = s->config->is_repairing || is_restoring;
+	const char *from = s->recovery.set_count > 0 ? "" : " --from OTHER-COPY";
 
 	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
 	if (log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO))
@@ -144,21 +143,24 @@ static void log_failures(struct scrub *s, const struct totals *t)
 	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
 		log_error("hint: " VERIFY_UNREADABLE_HINT);
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
-		if (!has_tried && s->recovery.set_count > 0)
-			log_error("hint: run the scrub again with --repair");
+		if (!has_tried)
+			log_error("hint: run the scrub again with --repair%s", from);
 		else if (s->recovery.directory == NULL)
 			log_error("hint: run the scrub with --repair when the recovery "
 				  "directory can be read");
 		else
-			log_error(
-				"hint: if a file cannot be repaired, restore it from a backup; %s",
-				accept);
+			log_error("hint: if a file cannot be repaired, restore it from a backup");
 	}
 	if (!log_finding(s, t, FINDING_DOUBTFUL,
 			 " (corrupt or edited; the timestamps do not show which)", EXIT_NO))
 		return;
-	log_error("hint: %s; otherwise run the scrub with --restore PATH%s and without -b", accept,
-		  s->recovery.set_count > 0 ? "" : " --from OTHER-COPY");
+	if (s->lines.history.updated_s != 0)
+		log_error("hint: if you changed a file yourself, add --accept PATH to the usual "
+			  "update command once, or --accept-from FILE for many");
+	if (!is_restoring)
+		log_error("hint: to restore a file, run the scrub with --restore PATH%s and "
+			  "without -b",
+			  from);
 }
 
 void verdicts_finish(struct scrub *s)

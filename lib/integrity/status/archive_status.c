@@ -85,7 +85,7 @@ static void check_counts(struct archive_status *s, bool expects_sets)
 		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
 		  "to keep a file, add --accept PATH to the usual update command once, or "
 		  "--accept-from FILE for many; to restore it, run the scrub with --restore PATH "
-		  "and without -b" },
+		  "and without -b, and with --from DIR if there is another copy" },
 		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
 		  VERIFY_UNREADABLE_HINT },
 		{ s->lines->history.updated_s == 0 ? missing : 0, NAGIOS_CRITICAL, "missing file",

@@ -310,7 +310,6 @@ smash()
 	head -c 40000 /dev/urandom >p/6
 	run -1 --separate-stderr ckcheck scrub -q --repair S
 	assert_stderr_has '5 other files of the set that are missing or edited: p/2, p/3'
-	assert_stderr_has 'only if you changed a file yourself, add --accept'
 	run -0 --separate-stderr ckcheck update -q --delete --protect 15% S p
 	assert_output_is $'REPAIRED\tp/1'
 }
