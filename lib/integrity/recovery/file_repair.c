@@ -340,7 +340,10 @@ static int commit_file(struct file_repair *s, struct repair_candidate *p, struct
 	return r;
 }
 
-/* A corrupt file keeps its mtime. A file that is restored on request gets the recorded one. */
+/*
+ * A corrupt file keeps its mtime. A file that is restored on request gets the recorded one, or that
+ * of its donor if it has never matched in this state.
+ */
 static struct timespec choose_mtime(const struct file_repair *s, const struct repair_candidate *p)
 {
 	const int64_t ns = 1000000000, recorded_ns = (int64_t)p->target->line->stamp.mtime_ns;
@@ -348,6 +351,8 @@ static struct timespec choose_mtime(const struct file_repair *s, const struct re
 
 	if (!s->options->is_forced)
 		return p->seen.st_mtim;
+	if (p->donor != NULL && p->target->line->stamp.access.mode == 0)
+		return p->donor->st_mtim;
 	return (struct timespec){ .tv_sec = (recorded_ns - fraction_ns) / ns,
 				  .tv_nsec = fraction_ns };
 }

@@ -23,6 +23,7 @@ struct file_repair {
 struct repair_candidate {
 	struct repair_target *target;
 	struct stat seen; /* set by file_repair_examine; zeros if the file is missing */
+	const struct stat *donor; /* the file of another copy that has the contents, or NULL */
 	char *saved; /* set by file_repair_replace: the old version, or NULL; the caller frees it */
 };
 

@@ -148,8 +148,8 @@ static bool open_donor(struct other_copy *c, const struct manifest_edit *l,
 void other_copy_repair(struct other_copy *c, struct file_repair *repair,
 		       struct repair_target *target)
 {
-	struct repair_candidate p = { .target = target };
 	struct donor donor = { .fd = -1 };
+	struct repair_candidate p = { .target = target, .donor = &donor.st };
 	struct err err;
 
 	if (!file_repair_examine(repair, &p))

@@ -170,6 +170,14 @@ scrub_backup()
 	assert_output_is ''
 }
 
+@test "ckcheck scrub: --restore takes the mtime from the copy if the state has none" {
+	make_archive
+	cp -a . ../b
+	rm -r p S.state
+	run -0 --separate-stderr ckcheck scrub -q --restore . --from ../b S
+	[ "$(stat -c %y p/1)" = "$(stat -c %y ../b/p/1)" ]
+}
+
 @test "ckcheck scrub: --from follows no link, opens no FIFO, and resolves absolute names inside" {
 	make_archive
 	ckcheck update -q T "$PWD/p"
