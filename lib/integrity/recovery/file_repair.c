@@ -388,6 +388,10 @@ static struct file_access choose_access(const struct repair_candidate *p)
 	}
 	if (access.mode != 0)
 		return access;
+	/* This owner has both the file and its right contents already, and so gains nothing. */
+	if (p->donor != NULL && p->seen.st_nlink > 0 && p->donor->st_uid == p->seen.st_uid &&
+	    p->donor->st_gid == p->seen.st_gid)
+		return file_access_of(p->donor);
 	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
 		    line->name);
 	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };

@@ -3,7 +3,7 @@
  *
  * The copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
  * if it is absolute, and no symbolic link is followed. Only contents that match the manifest are
- * taken from it, with their mtime if none is recorded, but never an owner or a mode. A file that
+ * taken from it, with their mtime and mode if none are recorded, but never an owner. A file that
  * was renamed in only one of the trees is found by its size, together with its mtime or base name.
  */
 #ifndef INTEGRITY_RECOVERY_OTHER_COPY_H

@@ -264,3 +264,16 @@ scrub_backup()
 	run -0 --separate-stderr ckcheck scrub -q --restore p/d --from ../b S
 	cmp ../b/p/1 p/d/renamed
 }
+
+@test "ckcheck scrub: a file without a record keeps an owner and mode on which both copies agree" {
+	needs_root
+	make_archive
+	chown 12345:12346 p/1
+	chmod 640 p/1
+	cp -a . ../b
+	tamper ../b/p/1
+	tamper ../b/p/2
+	chown 12345 ../b/p/2
+	run -0 --separate-stderr scrub_backup --restore p --from .
+	[ "$(stat -c '%u:%g %a' ../b/p/[12])" = $'12345:12346 640\n0:0 600' ]
+}
