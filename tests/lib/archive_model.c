@@ -38,7 +38,7 @@ struct file {
 	struct contents good; /* what its owner wrote */
 	struct contents actual; /* what the disk holds */
 	bool is_recorded; /* ckcheck has recorded `good`, and no edit followed */
-	bool has_failed; /* the last update reported it, so an edit needs --accept */
+	bool needs_accept; /* for an edit: it kept the mtime, or the last update reported it */
 };
 
 static const int64_t second_ns = 1000000000;
@@ -181,16 +181,32 @@ static void create_file(struct file *unused)
 	printf("create %s\n", path_of(f));
 }
 
+static void write_new_contents(struct file *f, int64_t mtime_ns)
+{
+	invent_contents(f);
+	if (pick(2) == 0)
+		store(path_of(f), &f->actual, mtime_ns);
+	else
+		replace(f, mtime_ns);
+}
+
 static void edit_file(struct file *f)
 {
 	printf("edit %s\n", path_of(f));
-	invent_contents(f);
-	if (pick(2) == 0)
-		store(path_of(f), &f->actual, advance_clock());
-	else
-		replace(f, advance_clock());
+	write_new_contents(f, advance_clock());
 }
 
+static void edit_keeping_mtime(struct file *f)
+{
+	printf("edit %s, keeping its mtime\n", path_of(f));
+	write_new_contents(f, mtime_of(path_of(f)));
+	f->needs_accept = true;
+}
+
+/*
+ * This changes the ctime, so update finds the file doubtful, and must keep its checksum.
+ * nightly_model.py covers the corruption that changes no timestamp.
+ */
 static void corrupt_file(struct file *f)
 {
 	bool truncates = !m.is_copied && pick(4) == 0;
@@ -338,13 +354,13 @@ static struct file *check_update(const char *accepted)
 			REQUIRE(is_listed(manifest, f, &f->good), "%s lost its checksum",
 				path_of(f));
 			corrupt += is_corrupt(f);
-			f->has_failed = is_corrupt(f);
+			f->needs_accept = is_corrupt(f);
 		} else if (is_listed(manifest, f, &f->actual)) {
 			f->good = f->actual; /* earlier corruption is undetectable */
 			f->is_recorded = true;
-			f->has_failed = false;
+			f->needs_accept = false;
 		} else {
-			REQUIRE(m.is_reset || f->has_failed, "the edit of %s was not accepted",
+			REQUIRE(m.is_reset || f->needs_accept, "the edit of %s was not accepted",
 				path_of(f));
 			doubted = f;
 		}
@@ -367,10 +383,11 @@ static void update(void)
 
 static void test_update(void)
 {
-	static void (*const steps[])(
-		struct file *) = { corrupt_file, corrupt_file, edit_file,      edit_file,
-				   create_file,  rename_file,  rename_file,    rename_directory,
-				   round_mtimes, copy_tree,    duplicate_file, delete_file };
+	static void (*const steps[])(struct file *) = {
+		corrupt_file, corrupt_file,   edit_file,   edit_file,        edit_keeping_mtime,
+		create_file,  rename_file,    rename_file, rename_directory, round_mtimes,
+		copy_tree,    duplicate_file, delete_file
+	};
 
 	update();
 	for (unsigned round = 0; round < ROUNDS; round++) {
