@@ -1,29 +1,44 @@
 #!/usr/bin/python3
-"""Runs the two nightly jobs of a protected archive through a random history, and checks them.
+"""Runs the nightly jobs of an archive and its backup through a random history, and checks them.
 
     nightly_model.py FIRST_SEED SEEDS NIGHTS DIE_AT_LIBRARY
 
-Each day, people edit, move, copy, link and delete files, and disks damage files and recovery data.
-Each night, `ckcheck update --protect` and `ckcheck scrub --repair` run, and are sometimes killed.
+Each day, people edit, move, copy, link and delete files, and disks damage both copies and the
+recovery data. Sometimes a whole disk is lost. Each night, these jobs run, and are sometimes killed:
+
+1. `ckcheck update --protect` records the changes to the source.
+2. `ckcheck scrub --repair --from` heals the source from its recovery data and the backup.
+3. A sync copies the files whose size or mtime differs, as `rsync -a --delete` does.
+4. `ckcheck scrub -C --state --repair --from` verifies the backup, and heals it from the source.
+
 The model knows the true contents of every file. It reads the PAR2 files with a parser of its own to
 decide which damage is within the redundancy. It requires that:
 
-- no run changes a file, except to restore its true contents;
-- a repair saves the version that it replaces, if that could have been an edit;
+- no run changes a file, except to give it its true contents, so corruption never spreads;
+- without --restore, no run replaces a file whose stamp has changed since it last matched, or brings
+  back a missing file;
+- a repair saves the version that it replaces;
+- no run changes the other copy or its state;
 - the manifest never lists corrupt contents of a file that had been recorded;
 - after an update that exits 0, the manifest lists exactly the true contents;
-- a night with a full scrub repairs all damage that was within the redundancy, except in a
-  renamed file that has nothing left to identify it, and if it succeeds, every file is protected
-  again;
-- both jobs are silent unless something is damaged.
+- a full scrub fails if a file of the source is corrupt, or if the backup differs from the manifest;
+- a file that is intact in the other copy, or within the redundancy, comes back with --repair if its
+  stamp is unchanged, and otherwise with --restore;
+- once the jobs succeed, every file is protected again;
+- all jobs are silent unless something is damaged.
 
 The history is logged to standard output. The exit status is 1 at the first contradiction.
 Modification times come from a simulated clock.
+
+Bit rot changes no timestamp. Neither does a write through a shared mapping on tmpfs, so the working
+directory must be on one. The exit status is 77 if such a write changes a timestamp.
 """
 
 import collections
 import dataclasses
+import functools
 import hashlib
+import mmap
 import os
 import pathlib
 import random
@@ -34,11 +49,14 @@ import sys
 
 TREE, MANIFEST, STATE = pathlib.Path("photos"), "SUMS", pathlib.Path("SUMS.state")
 RECOVERY = pathlib.Path("SUMS.recovery")
+BACKUP, BACKUP_STATE = pathlib.Path("backup"), pathlib.Path("backup.state")
 PERCENT, SECTOR, SECOND = 10, 4096, 10**9
+PATHS_MAX = 16  # the number of times that --restore may be given
 # The files in each directory at the start. The second tree is large enough for several sets.
 TREES = [{"a": 40, "b/c": 30, "b/d": 15, "e": 15}, {"a": 102, "b/c": 98, "b/d": 15, "e": 99}]
 UPDATE = ["update", "-q", "--delete", "--protect", f"{PERCENT}%", MANIFEST, str(TREE)]
-SCRUB = ["scrub", "-q", "--repair", MANIFEST]
+
+Stamp = collections.namedtuple("Stamp", "size mtime ctime inode")
 
 
 class Contradiction(Exception):
@@ -50,33 +68,52 @@ def require(condition, text):
         raise Contradiction(text)
 
 
+def require_none(paths, text):
+    require(not paths, f"{text}: {' '.join(sorted(map(str, paths)))}")
+
+
+@functools.lru_cache(4096)
 def md5(data):
     return hashlib.md5(data).digest()
 
 
+@functools.lru_cache(4096)
 def sha256(data):
     return hashlib.sha256(data).hexdigest()
 
 
+# Each name is parsed once, because every run is followed by a check of all files.
+parse_path = functools.cache(pathlib.Path)
+
+
+def stamp_of(path):
+    st = os.lstat(path)
+    return Stamp(st.st_size, st.st_mtime_ns, st.st_ctime_ns, st.st_ino)
+
+
+def overwrite_silently(path, data):
+    """Replace the contents with as many bytes. Return whether the stamp has stayed the same."""
+    before = stamp_of(path)
+    with open(path, "r+b") as file, mmap.mmap(file.fileno(), 0) as mapping:
+        # On tmpfs, a read maps the page writable, so the kernel does not notice the write.
+        mapping.read()
+        mapping[:] = data
+    return stamp_of(path) == before
+
+
 @dataclasses.dataclass
 class File:
-    good: bytes  # what its owner wrote
+    good: bytes  # what its owner wrote; in the backup, only the manifest counts
     actual: bytes  # what the disk holds
     is_recorded: bool = False  # an update has recorded `good` and the current mtime
-    # It was edited and got an older mtime, or was written while corrupt, so a person must decide.
+    # It was edited without a newer mtime, or was written while corrupt, so a person must decide.
     needs_accept: bool = False
-    is_renamed: bool = False  # since the last update that succeeded
+    matched: tuple = None  # its checksum and stamp when a run may last have seen it match
+    verified: tuple = None  # the same, when a run must have recorded them
 
     @property
     def is_corrupt(self):
         return self.good != self.actual
-
-    @property
-    def is_recognizable(self):
-        """It has an intact sector, or at most one wrong byte."""
-        return sum(a != b for a, b in zip(self.good, self.actual)) <= 1 or any(
-            self.good[at:at + SECTOR] == self.actual[at:at + SECTOR]
-            for at in range(0, len(self.actual) - SECTOR + 1, SECTOR))
 
 
 class Par2Set:
@@ -135,22 +172,116 @@ def read_sets():
 
 def read_manifest():
     lines = pathlib.Path(MANIFEST).read_text().splitlines() if os.path.exists(MANIFEST) else []
-    return {pathlib.Path(line[66:]): line[:64] for line in lines}
+    return {parse_path(line[66:]): line[:64] for line in lines if not line.startswith("#")}
+
+
+class Copy:
+    """The source or the backup. Paths are relative to `root`, as in the manifest."""
+
+    def __init__(self, root, state):
+        self.root = root
+        self.state = state
+        self.files = {}
+        self.links = {}  # the targets of the symbolic links, at the last survey
+        self.is_state_damaged = False
+
+    def survey(self):
+        """Return the stamps of the regular files, and refresh `links`."""
+        stamps, self.links = {}, {}
+        directories = [str(TREE)] if (self.root / TREE).exists() else []
+        for directory in directories:
+            for entry in os.scandir(self.root / directory):
+                name = f"{directory}/{entry.name}"
+                if entry.is_symlink():
+                    self.links[parse_path(name)] = os.readlink(entry)
+                elif entry.is_dir():
+                    directories.append(name)
+                elif not entry.name.startswith(".holdfast-"):  # left by a killed repair
+                    stamps[parse_path(name)] = stamp_of(entry)
+        return stamps
+
+    def mtime(self, path):
+        return stamp_of(self.root / path).mtime
+
+    def store(self, path, mtime, is_replaced=False):
+        """Write a file as a process does, which changes its ctime."""
+        name = self.root / path
+        target = pathlib.Path("temporary") if is_replaced else name
+        before = stamp_of(target) if target.exists() else None
+        name.parent.mkdir(parents=True, exist_ok=True)
+        target.write_bytes(self.files[path].actual)
+        os.utime(target, ns=(mtime, mtime))
+        while stamp_of(target) == before:  # until the next tick of the kernel's clock
+            os.utime(target, ns=(mtime, mtime))
+        if is_replaced:
+            target.rename(name)
+
+    def damage(self, path, how):
+        """Nothing can detect damage to a file that was written since the last update."""
+        file = self.files.get(path)
+        if file is None or not file.is_recorded:
+            return
+        size = len(file.actual)
+        file.actual = how(file.actual)
+        if len(file.actual) != size:
+            self.store(path, self.mtime(path))
+        else:
+            require(overwrite_silently(self.root / path, file.actual), "rot changed a timestamp")
+
+    def delete(self, path):
+        (self.root / path).unlink()
+        del self.files[path]
+
+    def set_links(self, links):
+        """Create and remove symbolic links. The last survey must be current."""
+        for path, _ in self.links.items() - links.items():
+            (self.root / path).unlink()
+        for path, target in links.items() - self.links.items():
+            (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+            (self.root / path).symlink_to(target)
+
+    def find_intact(self, listed):
+        return {path for path, file in self.files.items()
+                if listed.get(path) == sha256(file.actual)}
+
+    def find_rotten(self, listed):
+        """Return the files that differ, although the state has their current stamps."""
+        return {path for path in self.files.keys() - self.find_intact(listed)
+                if self.files[path].verified == (listed.get(path), stamp_of(self.root / path))}
+
+    def note_verified(self):
+        """Call this after a run that must have recorded the stamps of all files that match."""
+        for path in self.find_intact(read_manifest()):
+            self.files[path].verified = self.files[path].matched
+
+
+def take_saved_versions():
+    """Return the contents of the files that repairs have saved, and remove those files."""
+    paths = [pathlib.Path(directory, name) for directory, _, names in os.walk(".")
+             for name in names if "damaged" in directory or "damaged" in name]
+    saved = [path.read_bytes() for path in paths]
+    for path in paths:
+        path.unlink()
+    return saved
 
 
 class History:
     def __init__(self, seed, die_at_library, counts):
+        self.seed = seed
         self.random = random.Random(seed)
         self.die_at_library = die_at_library
         self.counts = counts
         self.now = 1_300_000_000 * SECOND
         self.tick = self.random.choice([1, 1, 100, SECOND, 2 * SECOND])  # of the file system
         self.names = 0
-        self.files = {}
-        self.links = set()  # the last components of the names that have become symbolic links
+        self.source = Copy(pathlib.Path("."), STATE)
+        self.backup = Copy(BACKUP, BACKUP_STATE)
+        self.files = self.source.files
+        BACKUP.mkdir()
+        self.listed_links = {}  # the symbolic links at the last update that succeeded
         self.is_recovery_damaged = False
-        self.is_state_damaged = False
         self.was_killed = False
+        self.loses_state = False  # the next disk that is lost also holds the state
         self.has_renamed_directory = False  # since the last update
         for directory, count in TREES[seed % len(TREES)].items():
             for _ in range(count):
@@ -167,23 +298,20 @@ class History:
         return directory / f"n{self.names}"
 
     def any_path(self):
-        return self.random.choice(sorted(self.files))
+        return self.random.choice(sorted(self.files, key=str))
+
+    def neighbors(self, path):
+        return sorted((p for p in self.files if p.parts[:-1] == path.parts[:-1]), key=str)
 
     def new_contents(self):
         return self.random.randbytes(self.random.choice([40, 3000, 8192, 20000, 20000, 50001]))
 
-    def store(self, path, mtime, is_replaced=False):
-        target = pathlib.Path("temporary") if is_replaced else path
-        path.parent.mkdir(parents=True, exist_ok=True)
-        target.write_bytes(self.files[path].actual)
-        os.utime(target, ns=(mtime, mtime))
-        target.rename(path)
-
-    def write(self, path, data, may_replace=True):
+    def write(self, path, data, may_replace=True, mtime=None):
         old = self.files.get(path)
-        needs_accept = old is not None and (old.needs_accept or old.is_corrupt)
+        needs_accept = old is not None and (old.needs_accept or old.is_corrupt or bool(mtime))
         self.files[path] = File(data, data, needs_accept=needs_accept)
-        self.store(path, self.next_time(), self.random.random() < 0.5 and may_replace)
+        is_replaced = self.random.random() < 0.5 and may_replace
+        self.source.store(path, mtime or self.next_time(), is_replaced)
 
     def flip_bit(self, data):
         at = self.random.randrange(len(data))
@@ -193,12 +321,8 @@ class History:
         at = self.random.randrange(len(data)) // SECTOR * SECTOR
         return (data[:at] + bytes(SECTOR) + data[at + SECTOR:])[:len(data)]
 
-    def damage(self, path, how):
-        """Nothing can detect damage to a file that was written since the last update."""
-        file = self.files[path]
-        if file.is_recorded:
-            file.actual = how(file.actual)
-            self.store(path, path.stat().st_mtime_ns)
+    def any_rot(self, data):
+        return self.random.choice([self.flip_bit, self.zero_sector])(data)
 
     # --- What people do. Each event gets a random file.
 
@@ -208,20 +332,25 @@ class History:
     def rewrite(self, path):
         self.write(path, self.new_contents())
 
-    def edit_one_bit(self, path):
+    def edit_one_bit(self, path, mtime=None):
         if not self.files[path].is_corrupt:
-            self.write(path, self.flip_bit(self.files[path].actual))
+            self.write(path, self.flip_bit(self.files[path].actual), mtime=mtime)
 
-    def append(self, path):
-        self.write(path, self.files[path].actual + self.random.randbytes(100))
+    def edit_keeping_mtime(self, path):
+        """Edit as a tagger does. The sync misses this, because the size stays the same too."""
+        self.edit_one_bit(path, self.source.mtime(path))
+
+    def rewrite_keeping_mtime(self, path):
+        """Put a new version in place, as a build with fixed timestamps does."""
+        self.write(path, self.new_contents(), mtime=self.source.mtime(path))
 
     def backdate(self, path):
         """Put an older version in place, as `cp -p` does."""
-        mtime = path.stat().st_mtime_ns - 86400 * SECOND * self.random.randint(1000, 2000)
-        self.edit_one_bit(path)
-        if not self.files[path].is_corrupt:
-            self.files[path].needs_accept = True
-            self.store(path, mtime)
+        age = 86400 * SECOND * self.random.randint(1000, 2000)
+        self.edit_one_bit(path, self.source.mtime(path) - age)
+
+    def append(self, path):
+        self.write(path, self.files[path].actual + self.random.randbytes(100))
 
     def touch(self, path):
         if self.files[path].is_recorded and not self.files[path].is_corrupt:
@@ -233,27 +362,23 @@ class History:
             self.write(self.new_path(self.any_path().parent), self.files[path].actual)
 
     def delete(self, path):
-        if sum(p.parent == path.parent for p in self.files) > 4:
-            path.unlink()
-            del self.files[path]
+        if len(self.neighbors(path)) > 4:
+            self.source.delete(path)
 
     def replace_with_link(self, path):
         """Replace a file with a link to another file, as people do with duplicates."""
         other = self.any_path()
-        if other == path or sum(p.parent == path.parent for p in self.files) <= 4:
-            return
-        print(f"  to {other}")
-        self.delete(path)
-        path.symlink_to(os.path.relpath(other, path.parent))
-        self.links.add(path.name)
+        if other != path and len(self.neighbors(path)) > 4:
+            print(f"  to {other}")
+            self.source.delete(path)
+            path.symlink_to(os.path.relpath(other, path.parent))
 
     def move(self, path):
-        if sum(p.parent == path.parent for p in self.files) > 4:
+        if len(self.neighbors(path)) > 4:
             target = self.new_path(self.any_path().parent)
             print(f"  to {target}")
             path.rename(target)
             self.files[target] = self.files.pop(path)
-            self.files[target].is_renamed = True
 
     def rename_directory(self, path):
         old = self.random.choice([p for p in path.parents if TREE in p.parents])
@@ -261,10 +386,8 @@ class History:
         print(f"  {old} to {new}")
         old.rename(new)
         self.has_renamed_directory = True
-        for p, file in self.files.items():
-            file.is_renamed |= old in p.parents
-        self.files = {new / p.relative_to(old) if old in p.parents else p: file
-                      for p, file in self.files.items()}
+        for moved in [p for p in self.files if str(p).startswith(f"{old}/")]:
+            self.files[new / moved.relative_to(old)] = self.files.pop(moved)
 
     def change_mode(self, path):
         path.chmod(path.stat().st_mode ^ 0o040)
@@ -273,24 +396,47 @@ class History:
         """Copy the tree as `cp -a` does, to a file system that may round the timestamps."""
         self.tick = self.random.choice([1, 100, SECOND, 2 * SECOND])
         for path in self.files:
-            self.store(path, path.stat().st_mtime_ns // self.tick * self.tick, True)
+            self.source.store(path, self.source.mtime(path) // self.tick * self.tick, True)
+
+    def edit_backup(self, path):
+        """Edit the wrong copy, with or without a new mtime."""
+        if path in self.backup.files:
+            self.backup.files[path].actual = self.flip_bit(self.backup.files[path].actual)
+            mtime = self.random.choice([self.next_time(), self.backup.mtime(path)])
+            self.backup.store(path, mtime, self.random.random() < 0.5)
+
+    def delete_from_backup(self, path):
+        if path in self.backup.files:
+            self.backup.delete(path)
+
+    def copy_backup_badly(self, path):
+        """Copy the backup as `cp -r` does, with new mtimes, and corrupt one file on the way."""
+        self.rot_in_backup(path)
+        mtime = self.next_time()
+        for other in self.backup.files:
+            self.backup.store(other, mtime, True)
 
     # --- What disks do.
 
     def rot(self, path):
-        self.damage(path, self.flip_bit)
+        self.source.damage(path, self.any_rot)
 
-    def lose_sector(self, path):
-        self.damage(path, self.zero_sector)
+    def rot_in_backup(self, path):
+        self.backup.damage(path, self.any_rot)
+
+    def rot_in_both(self, path):
+        self.rot(path)
+        self.rot_in_backup(path)
 
     def lose_tail(self, path):
-        self.damage(path, lambda data: data[:max(len(data) - 1000, len(data) // 2 + 1)])
+        self.source.damage(path, lambda data: data[:max(len(data) - 1000, len(data) // 2 + 1)])
 
     def lose_many_sectors(self, path):
-        """The damage to a directory is often beyond the redundancy."""
-        neighbors = sorted(p for p in self.files if p.parent == path.parent)
-        for other in self.random.sample(neighbors, min(len(neighbors), 15)):
-            self.damage(other, lambda data: bytes(len(data)))
+        """The damage to a directory is often beyond the redundancy, and may hit both copies."""
+        neighbors = self.neighbors(path)
+        for copy, count in (self.source, 15), (self.backup, self.random.choice([0, 8])):
+            for other in self.random.sample(neighbors, min(len(neighbors), count)):
+                copy.damage(other, lambda data: bytes(len(data)))
 
     def damage_recovery_file(self, _):
         paths = sorted(p for p in RECOVERY.glob("*") if p.suffix in (".par2", ".tsv"))
@@ -300,91 +446,186 @@ class History:
         self.is_recovery_damaged = True
         if how is None:
             path.unlink()
-            return
-        before = path.stat()
-        path.write_bytes(how(path.read_bytes()))
-        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+        else:
+            overwrite_silently(path, how(path.read_bytes()))
 
     def lose_state(self, _):
-        self.is_state_damaged = True
+        copy = self.random.choice([self.source, self.backup])
+        print(f"  {copy.state}")
+        copy.is_state_damaged = True
+        for file in copy.files.values():
+            file.verified = None
         if self.random.random() < 0.5:
-            STATE.unlink(missing_ok=True)
-        elif STATE.exists() and STATE.stat().st_size > 0:
-            STATE.write_bytes(self.zero_sector(STATE.read_bytes()))
+            copy.state.unlink(missing_ok=True)
+        elif copy.state.exists() and copy.state.stat().st_size > 0:
+            # --state refuses to overwrite a file that does not begin like a state.
+            data, kept = copy.state.read_bytes(), 16 if copy is self.backup else 0
+            copy.state.write_bytes(data[:kept] + self.zero_sector(data)[kept:])
+
+    def happen(self, event, path):
+        print(event.__name__, path)
+        event(path)
 
     def day(self):
         weights = {
             self.create: 7, self.rewrite: 3, self.edit_one_bit: 3, self.append: 2, self.touch: 2,
-            self.backdate: 1, self.copy: 2, self.delete: 8, self.move: 4, self.rename_directory: 2,
-            self.change_mode: 1, self.rot: 4, self.lose_sector: 3, self.lose_tail: 1,
-            self.lose_many_sectors: 1, self.damage_recovery_file: 2, self.lose_state: 1,
-            self.replace_with_link: 2,
+            self.edit_keeping_mtime: 3, self.rewrite_keeping_mtime: 1, self.backdate: 1,
+            self.copy: 2, self.delete: 8, self.move: 4, self.rename_directory: 2,
+            self.change_mode: 1, self.replace_with_link: 2, self.rot: 7, self.lose_tail: 1,
+            self.lose_many_sectors: 2, self.damage_recovery_file: 2, self.lose_state: 2,
+            self.rot_in_backup: 3, self.rot_in_both: 3, self.edit_backup: 2,
+            self.delete_from_backup: 1,
         }
-        count = self.random.randrange(5)
+        count, path = self.random.randrange(7), None
         for event in self.random.choices(list(weights), list(weights.values()), k=count):
-            path = self.any_path()
-            print(event.__name__, path)
-            event(path)
+            # Often apply several events to one file, since most bugs need a combination.
+            if path not in self.files or self.random.random() < 0.5:
+                path = self.any_path()
+            self.happen(event, path)
 
-    # --- The nightly jobs.
+    # --- Running ckcheck.
 
-    def check_tree(self):
-        for path, file in self.files.items():
-            require(path.exists(), f"{path} has disappeared")
-            found = path.read_bytes()
-            require(found in (file.actual, file.good), f"{path} was overwritten")
-            if found != file.actual:
-                # Simulated damage changes the ctime, so it could have been an edit.
-                self.counts["repairs"] += 1
-                saved = [p.read_bytes() for p in RECOVERY.glob("damaged/**/*") if p.is_file()]
-                require(file.actual in saved, f"the replaced version of {path} was not saved")
-            file.actual = found
-        shutil.rmtree(RECOVERY / "damaged", ignore_errors=True)
-        for path in TREE.rglob("n*"):
-            if path.name in self.links:
-                require(path.is_symlink(), f"the link {path} was replaced")
+    def check_changes(self, copy, before, restored):
+        """Check what a run did to its own copy, which had the stamps `before`."""
+        links, after, listed = copy.links, copy.survey(), read_manifest()
+        require_none(before.keys() - after.keys(), "disappeared")
+        require(links == copy.links, "a symbolic link was changed")
+        changed = [p for p in after if after[p] != before.get(p) and "damaged" not in p.name]
+        saved = take_saved_versions()
+        for path in changed:
+            found, file = (copy.root / path).read_bytes(), copy.files.get(path)
+            require(sha256(found) == listed.get(path), f"{path} was given wrong contents")
+            if path in restored:
+                self.counts["restores"] += 1
             else:
-                require(path.is_dir() or path in self.files, f"{path} has appeared")
-        listed = read_manifest()
-        for path, file in self.files.items():
-            require(not file.is_corrupt or listed.get(path) != sha256(file.actual),
-                    f"the corrupt contents of {path} were adopted")
+                self.counts["repairs"] += 1
+                require(file, f"{path} has appeared")
+                require(file.matched == (listed[path], before[path]),
+                        f"{path} was replaced, although it may have been edited")
+            if file is None:
+                copy.files[path] = File(found, found, is_recorded=True)
+                continue
+            require(found != file.actual, f"{path} was replaced, although it was intact")
+            require(copy is self.backup or found == file.good, f"an edit of {path} was undone")
+            require(file.actual in saved, f"the replaced version of {path} was not saved")
+            file.actual = found
+        for path in copy.find_intact(listed):
+            copy.files[path].matched = listed[path], after[path]
+        require_none([path for path, file in self.files.items()
+                      if file.is_corrupt and listed.get(path) == sha256(file.actual)],
+                     "corrupt contents were adopted")
 
-    def run(self, arguments, may_die=False):
-        """Run ckcheck, and return its exit status, or None if it was killed."""
+    def may_complain(self, copy, verb):
+        if copy.is_state_damaged or self.is_recovery_damaged or self.was_killed:
+            return True
+        if copy is self.backup:
+            listed = read_manifest()
+            return copy.find_intact(listed) != listed.keys() or copy.links != self.listed_links
+        # To scrub, a large directory that was renamed looks like one that is not mounted.
+        return (self.has_renamed_directory and verb == "scrub") or any(
+            file.is_corrupt or file.needs_accept for file in self.files.values())
+
+    def run(self, copy, arguments, may_die=False, restored=()):
+        """Run ckcheck on a copy. Return its exit status, or None if killed, and its output."""
+        other = self.backup if copy is self.source else self.source
+
+        def survey_other():
+            return other.survey(), other.links, other.state.exists() and stamp_of(other.state)
+
         environment = dict(os.environ)
         if may_die and self.random.random() < 0.2:
             environment.update(LD_PRELOAD=self.die_at_library,
                                DIE_AT=str(self.random.randint(1, self.random.choice([8, 40]))))
-        # To scrub, a large directory that was renamed looks like one that is not mounted.
-        may_complain = (self.is_recovery_damaged or self.is_state_damaged or self.was_killed
-                        or (self.has_renamed_directory and arguments[0] == "scrub")
-                        or any(f.is_corrupt or f.needs_accept for f in self.files.values()))
+        before, other_before = copy.survey(), survey_other()
+        may_complain = restored or self.may_complain(copy, arguments[0])
         result = subprocess.run(["ckcheck", *arguments], env=environment, text=True, check=False,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         print("ckcheck", *arguments, "->", result.returncode, environment.get("DIE_AT", ""))
         print(result.stdout, end="")
-        self.check_tree()
+        require(survey_other() == other_before, "the other copy or its state was changed")
+        self.check_changes(copy, before, restored)
         if result.returncode == -9 and "DIE_AT" in environment:
             self.counts["kills"] += 1
             self.was_killed = True
-            return None
+            return None, result.stdout
         require(result.returncode in (0, 1), "unexpected exit status")
         require(may_complain or (result.returncode, result.stdout) == (0, ""), "a false alarm")
-        return result.returncode
+        return result.returncode, result.stdout
 
     def update(self, *options, may_die=False):
-        status = self.run([*UPDATE, *options], may_die)
+        status, _ = self.run(self.source, [*UPDATE, *options], may_die)
         if status == 0:
             truth = {path: sha256(file.good) for path, file in self.files.items()}
-            wrong = set(truth.items()) ^ set(read_manifest().items())
-            require(not wrong, f"the manifest is wrong about {sorted({str(p) for p, _ in wrong})}")
+            require_none({path for path, _ in truth.items() ^ read_manifest().items()},
+                         "the manifest is wrong about")
             for file in self.files.values():
-                file.is_recorded, file.needs_accept, file.is_renamed = True, False, False
+                file.is_recorded, file.needs_accept = True, False
+            self.source.note_verified()
+            self.listed_links = self.source.links
             self.has_renamed_directory = False
         return status
 
-    def find_repairable(self):
+    def scrub_command(self, copy, *options, uses_other=True):
+        place = ["-C", str(BACKUP), "--state", str(BACKUP_STATE)] if copy is self.backup else []
+        other = ["--from", "." if copy is self.backup else str(BACKUP)] if uses_other else []
+        return ["scrub", "-q", *place, *other, *options, MANIFEST]
+
+    def find_bad(self, copy):
+        """Return the files that must fail a scrub."""
+        if copy is self.source:
+            return {path for path, file in self.files.items() if file.is_corrupt}
+        listed = read_manifest()
+        return listed.keys() - copy.find_intact(listed)
+
+    def scrub_share(self, copy):
+        return self.run(copy, self.scrub_command(copy, "--repair", "-b", "20%"), may_die=True)[0]
+
+    def scrub_all(self, copy, repairs=True, uses_other=True):
+        options = ["--repair"] if repairs else []
+        command = self.scrub_command(copy, *options, uses_other=repairs and uses_other)
+        status, output = self.run(copy, command)
+        bad = self.find_bad(copy)
+        require(status == 1 or not bad, "a corrupt copy has passed")
+        reported = {parse_path(line.split("\t")[1]) for line in output.splitlines() if "\t" in line}
+        require_none((bad & copy.files.keys() & read_manifest().keys()) - reported, "not reported")
+        return status
+
+    def restore(self, copy, paths):
+        """Restore files by name."""
+        names = sorted(map(str, paths))
+        for at in range(0, len(names), PATHS_MAX):
+            some = names[at:at + PATHS_MAX]
+            restored = set(map(parse_path, some))
+            command = self.scrub_command(copy, *(f"--restore={name}" for name in some))
+            status, _ = self.run(copy, command, restored=restored)
+            require(status == bool(restored & self.find_bad(copy)), "a wrong exit status")
+
+    def restore_all(self, copy):
+        listed = read_manifest()
+        # ckcheck replaces no file with a link, and root restores no link without a recorded owner.
+        for path in copy.files.keys() & self.listed_links.keys():
+            copy.delete(path)
+        copy.survey()
+        copy.set_links(self.listed_links)
+        status, _ = self.run(copy, self.scrub_command(copy, "--restore=."), restored=listed)
+        require(status == (copy.find_intact(listed) != listed.keys()), "a wrong exit status")
+
+    # --- The nights.
+
+    def sync(self):
+        """Like rsync, copy corrupt files too, and miss changes that keep the size and mtime."""
+        print("sync")
+        stamps, copied = self.source.survey(), self.backup.survey()
+        for path in copied.keys() - stamps.keys():
+            self.backup.delete(path)
+        self.backup.set_links(self.source.links)
+        for path, stamp in stamps.items():
+            if path not in copied or copied[path][:2] != stamp[:2]:
+                file = self.files[path]
+                self.backup.files[path] = File(file.good, file.actual, is_recorded=True)
+                self.backup.store(path, stamp.mtime, True)
+
+    def find_within_redundancy(self):
         by_md5 = {md5(file.good): file
                   for file in sorted(self.files.values(), key=lambda file: file.is_corrupt)}
         covered = set()
@@ -392,71 +633,169 @@ class History:
             if par2.count_lost_blocks(by_md5) <= len(par2.exponents):
                 covered.update(par2.file_md5s.values())
         return {path for path, file in self.files.items()
-                if file.is_corrupt and by_md5[md5(file.good)] is file and md5(file.good) in covered
-                and (file.is_recognizable or not file.is_renamed)}
+                if file.is_corrupt and by_md5[md5(file.good)] is file and md5(file.good) in covered}
+
+    def find_under_old_names(self):
+        """Return the corrupt files that were renamed since the sync, and kept size and mtime."""
+        renamed = self.find_bad(self.source) - self.backup.files.keys()
+        return {path for path in renamed for old, file in self.backup.files.items()
+                if file.actual == self.files[path].good
+                and stamp_of(path)[:2] == stamp_of(BACKUP / old)[:2]}
 
     def check_protection(self):
         sets = [par2 for par2 in read_sets() if par2.redundancy >= PERCENT * 0.95]
         current = {md5(file.good): file for file in self.files.values()}
         covered = {digest for par2 in sets if par2.count_lost_blocks(current) == 0
                    for digest in par2.file_md5s.values()}
-        for path, file in self.files.items():
-            require(md5(file.good) in covered, f"{path} lacks its full redundancy")
+        require_none([path for path, file in self.files.items() if md5(file.good) not in covered],
+                     "without its full redundancy")
         data = sum(len(file.good) for file in self.files.values())
         space = sum(path.stat().st_size for path in RECOVERY.glob("*.par2"))
         require(space <= data * PERCENT * 1.4 / 100 + 1024 * len(self.files),
                 f"{space} bytes of recovery data protect {data} bytes")
 
-    def restore_from_backup(self):
-        for path, file in self.files.items():
-            if file.is_corrupt:
-                print("restore from a backup", path)
-                self.counts["beyond the redundancy"] += 1
-                file.actual = file.good
-                self.store(path, path.stat().st_mtime_ns, True)
+    def restore_from_tape(self, path, data, mtime):
+        print("restore from a tape", path)
+        self.counts["lost in both copies"] += 1
+        self.files[path] = File(data, data, is_recorded=True)
+        self.source.store(path, mtime, True)
+
+    def heal_source(self):
+        source, truth = self.source, {p: sha256(file.good) for p, file in self.files.items()}
+        uses_backup = self.random.random() < 0.7
+        in_backup = self.backup.find_intact(truth) | self.find_under_old_names()
+        in_sets = self.find_within_redundancy() if self.find_bad(source) else set()
+        repairable = {p for p in source.find_rotten(truth) & (in_sets | in_backup)
+                      if uses_backup or p in in_sets}
+        accepted = [f"--accept={path}" for path, file in self.files.items() if file.needs_accept]
+        statuses = self.update(*accepted), self.scrub_all(source, uses_other=uses_backup)
+        require_none(self.find_bad(source) & repairable, "not repaired")
+        if statuses != (0, 0):
+            self.restore(source, self.find_bad(source))
+            require_none(self.find_bad(source) & (in_sets | in_backup), "not restored")
+            for path in sorted(self.find_bad(source)):
+                self.restore_from_tape(path, self.files[path].good, source.mtime(path))
+            require((self.scrub_all(source), self.update(), self.scrub_all(source))[1:] == (0, 0),
+                    "the source is intact, but the jobs still fail")
+        self.check_protection()
+        source.is_state_damaged = self.is_recovery_damaged = False
+
+    def heal_backup(self):
+        """The source must be intact, and match the manifest."""
+        backup, repairs = self.backup, self.random.random() < 0.8
+        if self.random.random() < 0.8 or not backup.files:
+            self.sync()
+        if self.random.random() < 0.5:  # changes that the sync would have undone
+            event = self.random.choices(
+                [self.edit_backup, self.delete_from_backup, self.copy_backup_badly], [3, 2, 1])[0]
+            self.happen(event, self.any_path())
+        rotten = backup.find_rotten(read_manifest())
+        status = self.scrub_all(backup, repairs)
+        require_none(self.find_bad(backup) & rotten if repairs else [], "not repaired")
+        require(status == 1 or self.listed_links.items() <= backup.links.items(),
+                "a copy with wrong links has passed")
+        if status != 0:
+            if len(self.find_bad(backup)) > PATHS_MAX or self.random.random() < 0.5:
+                self.restore_all(backup)
+            else:
+                self.restore(backup, self.find_bad(backup))
+            require_none(self.find_bad(backup), "not restored")
+            self.sync()
+            require(self.scrub_all(backup) == 0, "the backup is intact, but its scrub still fails")
+        backup.note_verified()
+        backup.is_state_damaged = False
 
     def thorough_night(self):
-        repairable = self.find_repairable()
-        accepted = [f"--accept={path}" for path, file in self.files.items() if file.needs_accept]
-        statuses = self.update(*accepted), self.run(SCRUB)
-        corrupt = {path for path, file in self.files.items() if file.is_corrupt}
-        require(not corrupt & repairable, f"not repaired: {[str(p) for p in corrupt & repairable]}")
-        require(statuses[1] == 1 or not corrupt, "scrub has missed a corrupt file")
-        if statuses != (0, 0):
-            self.restore_from_backup()
-            require((self.run(SCRUB), self.update(), self.run(SCRUB))[1:] == (0, 0),
-                    "the archive is intact, but the jobs still fail")
-        self.check_protection()
-        self.is_recovery_damaged = self.is_state_damaged = self.was_killed = False
+        self.heal_source()
+        self.heal_backup()
+        self.was_killed = False
 
     def ordinary_night(self):
-        status = self.update(may_die=True)
+        statuses = [self.update(may_die=True)]
         if self.random.random() < 0.3:
-            self.day()  # people also work between the two jobs
-        if self.run([*SCRUB[:-1], "-b", "20%", MANIFEST], may_die=True) == 1 or status == 1:
+            self.day()  # people also work between the jobs
+        statuses.append(self.scrub_share(self.source))
+        self.sync()
+        statuses.append(self.scrub_share(self.backup))
+        if 1 in statuses:
             self.thorough_night()
 
+    # --- Rare events, which take turns, so that even a short history has all of them.
+
+    def change_disk(self):
+        self.move_to_another_disk()
+        self.rot(self.any_path())
+
+    def rebuild(self, copy, other):
+        """Replace a disk with an empty one, and fill it from the other, which has some damage."""
+        self.counts["lost disks"] += 1
+        for _ in range(self.random.choice([0, 3])):
+            other.damage(self.any_path(), self.any_rot)
+        shutil.rmtree(TREE if copy is self.source else BACKUP)
+        copy.root.mkdir(exist_ok=True)
+        copy.files.clear()
+        if self.loses_state:
+            print("  with its state")
+            copy.state.unlink()
+            if copy is self.source:  # only a copy of the manifest is left
+                shutil.rmtree(RECOVERY)
+                pathlib.Path(f"{MANIFEST}.previous").unlink(missing_ok=True)
+                os.rename(shutil.copy2(MANIFEST, "temporary"), MANIFEST)
+        elif self.random.random() < 0.5:
+            print("  with a copy of its state")
+            os.rename(shutil.copy2(copy.state, "temporary"), copy.state)
+        self.restore_all(copy)
+        require_none(other.find_intact(read_manifest()) - copy.files.keys(), "not restored")
+
+    def lose_backup_disk(self):
+        self.rebuild(self.backup, self.source)
+
+    def lose_source_disk(self):
+        lost = {path: (file.good, self.source.mtime(path)) for path, file in self.files.items()}
+        self.sync()
+        self.rebuild(self.source, self.backup)
+        require_none([path for path in self.files if self.source.mtime(path) != lost[path][1]],
+                     "restored without its mtime")
+        for path in sorted(lost.keys() - self.files.keys()):
+            self.restore_from_tape(path, *lost[path])
+
     def live(self, nights):
+        rare_events = [self.change_disk, self.lose_backup_disk, self.lose_source_disk]
+        self.random.shuffle(rare_events)
         self.thorough_night()
         for night in range(nights):
             print(f"--- day {night}")
             self.counts["nights"] += 1
             self.day()
-            if self.random.random() < 0.7 and night < nights - 1:
-                self.ordinary_night()
-                continue
-            self.thorough_night()
-            if self.random.random() < 0.1:
-                print("move_to_another_disk")
-                self.move_to_another_disk()
-                self.rot(self.any_path())
+            if night % 6 == 3:
                 self.thorough_night()
+                event = rare_events[night // 6 % len(rare_events)]
+                self.loses_state = (self.seed + night // 6 // len(rare_events)) % 2 == 0
+                print(event.__name__)
+                event()
+                self.thorough_night()
+            elif self.random.random() < 0.15 or night == nights - 1:
+                self.thorough_night()
+            else:
+                self.ordinary_night()
+
+
+def can_rot():
+    probe = pathlib.Path("probe")
+    probe.write_bytes(b"a")
+    os.utime(probe, (0, 0))
+    is_silent = overwrite_silently(probe, b"b")
+    probe.unlink()
+    return is_silent
 
 
 def main():
     first, seeds, nights = map(int, sys.argv[1:4])
     library = os.path.abspath(sys.argv[4])
     counts = collections.Counter()
+    if not can_rot():
+        print("a write through a mapping changes the timestamps in this directory")
+        return 77
     for seed in range(first, first + seeds):
         print(f"seed {seed}")
         os.mkdir(f"seed{seed}")

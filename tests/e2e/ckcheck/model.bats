@@ -6,6 +6,11 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
+teardown()
+{
+	[ -z "${tmpfs:-}" ] || rm -rf "$tmpfs"
+}
+
 run_model()
 {
 	"$HOLDFAST_BUILD/tests/lib/archive_model" "$1" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-$2}" \
@@ -24,9 +29,13 @@ run_model()
 	run_model parity 25
 }
 
-@test "ckcheck: the nightly jobs keep a changing archive intact through damage and kills" {
+@test "ckcheck: the nightly jobs keep an archive and its backup intact through damage and kills" {
 	compile_preload die_at
-	"$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-2}" \
-		"${MODEL_NIGHTS:-40}" die_at.so >log 2>&1 || fail "$(tail -n 60 log)"
-	echo "# $(tail -n 1 log)" >&3
+	# The model needs tmpfs to corrupt a file without changing its ctime.
+	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
+	run env -C "$tmpfs" "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${MODEL_SEED:-1}" \
+		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so"
+	[ "$status" -ne 77 ] || skip "$output"
+	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
+	echo "# ${lines[-1]}" >&3
 }
