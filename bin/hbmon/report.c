@@ -10,7 +10,7 @@
 #include "monitor/event/subject_labels.h"
 #include "monitor/journal/event_log.h"
 #include "monitor/journal/uptime.h"
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"

@@ -12,7 +12,7 @@
 #include "cli/row.h"
 #include "monitor/control.h"
 #include "monitor/event/subject_labels.h"
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 #include "monitor/status_line.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -51,8 +51,8 @@ static const enum status_field terminal_fields[] = {
 
 /* The order of the counts in the Nagios summary. The first SUMMARY_ALWAYS are shown even if 0. */
 static const enum health summary_order[HEALTH_COUNT] = {
-	HEALTH_UP,           HEALTH_SUSPECT,     HEALTH_DOWN,    HEALTH_LEFT,    HEALTH_DEGRADED,
-	HEALTH_ACKNOWLEDGED, HEALTH_MAINTENANCE, HEALTH_PENDING, HEALTH_UNKNOWN,
+	HEALTH_UP,       HEALTH_SUSPECT,      HEALTH_DOWN,        HEALTH_LEFT,
+	HEALTH_DEGRADED, HEALTH_ACKNOWLEDGED, HEALTH_MAINTENANCE, HEALTH_UNKNOWN,
 };
 
 /* Totals for the selected subjects. */
@@ -72,9 +72,10 @@ static void count(struct summary *s, const struct status_line *line)
 	enum nagios level = health_level(health, is_warning ? SEVERITY_WARNING : SEVERITY_CRITICAL);
 
 	/* Monitors that have nothing to monitor are not a success. */
-	s->total += s->has_names || level != NAGIOS_OK ||
-		    !span_equal(line->field[STATUS_TYPE],
-				span_str(subject_type_names[SUBJECT_MONITOR]));
+	s->total += health != HEALTH_LEFT &&
+		    (s->has_names || level != NAGIOS_OK ||
+		     !span_equal(line->field[STATUS_TYPE],
+				 span_str(subject_type_names[SUBJECT_MONITOR])));
 	s->counts[health]++;
 	s->level = health_worse_level(s->level, level);
 	if (level == NAGIOS_OK)

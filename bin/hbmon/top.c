@@ -17,7 +17,7 @@
 #include "base/num.h"
 #include "base/printable.h"
 #include "monitor/control.h"
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 #include "monitor/status_line.h"
 #include "net/loop.h"
 #include "os/clock.h"
@@ -50,8 +50,7 @@ static const char *const colours[HEALTH_COUNT] = {
 	[HEALTH_DOWN] = "\x1b[31;1m",       [HEALTH_UNKNOWN] = "\x1b[1m",
 	[HEALTH_ACKNOWLEDGED] = "\x1b[31m", [HEALTH_SUSPECT] = "\x1b[33m",
 	[HEALTH_DEGRADED] = "\x1b[35m",     [HEALTH_MAINTENANCE] = "\x1b[34m",
-	[HEALTH_UP] = "\x1b[32m",           [HEALTH_PENDING] = "\x1b[2m",
-	[HEALTH_LEFT] = "\x1b[2m",
+	[HEALTH_UP] = "\x1b[32m",           [HEALTH_LEFT] = "\x1b[2m",
 };
 
 /* The columns. If the terminal is too narrow, the last ones are cut off. */

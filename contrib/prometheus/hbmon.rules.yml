@@ -156,7 +156,7 @@ groups:
       - alert: HbmonSubjectUnknown
         expr: >-
           max by (type, name, group, zone, severity)
-          (hbmon_health{type=~"sender|job|probe",health="unknown"})
+          (hbmon_health{type=~"sender|job|probe",health="unknown",state="unknown"})
         for: 10m
         labels:
           severity: warning

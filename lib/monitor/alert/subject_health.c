@@ -4,6 +4,7 @@
 #include "monitor/alert/subject_health.h"
 
 #include "monitor/alert/incident_details.h"
+#include "monitor/event/health.h"
 
 #include "base/banned.h"
 
@@ -19,71 +20,30 @@ static bool is_degraded(const struct subject *s, const struct event *e)
 	       (is_hidden && s->suppression.is_degraded);
 }
 
-/* What an event says about its subject, besides the state. */
-enum {
-	IS_DEGRADED = 1 << 0,
-	IS_FLAPPING = 1 << 1,
-	ANNOUNCED_DOWN = 1 << 2,
-	ANNOUNCED_DEGRADED = 1 << 3,
-	HAS_HIDDEN_FAILURE = 1 << 4
-};
-
-/* The first rule that matches an event applies. If none does, the subject is healthy. */
-static const struct health_rule {
-	enum alert_kind kind;
-	enum peer_state state;
-	unsigned flags; /* the event must have all of these */
-	enum alert_health health;
-} health_rules[] = {
-	/* clang-format off */
-	{ ALERT_DOWN,     PEER_DOWN,    HAS_HIDDEN_FAILURE,               ALERT_UNDECIDED },
-	{ ALERT_DOWN,     PEER_DOWN,    ANNOUNCED_DOWN,                   ALERT_FAILING },
-	{ ALERT_DOWN,     PEER_DOWN,    0,                                ALERT_UNDECIDED },
-	{ ALERT_DOWN,     PEER_SUSPECT, 0,                                ALERT_UNDECIDED },
-	{ ALERT_DOWN,     PEER_UP,      IS_FLAPPING | ANNOUNCED_DOWN,     ALERT_UNDECIDED },
-
-	{ ALERT_DEGRADED, PEER_DOWN,    0,                                ALERT_UNDECIDED },
-	{ ALERT_DEGRADED, PEER_SUSPECT, 0,                                ALERT_UNDECIDED },
-	{ ALERT_DEGRADED, PEER_UP,      IS_DEGRADED | ANNOUNCED_DEGRADED, ALERT_FAILING },
-	{ ALERT_DEGRADED, PEER_UP,      IS_DEGRADED,                      ALERT_UNDECIDED },
-	{ ALERT_DEGRADED, PEER_UP,      IS_FLAPPING | ANNOUNCED_DEGRADED, ALERT_UNDECIDED },
-
-	{ ALERT_SUSPECT,  PEER_DOWN,    0,                                ALERT_UNDECIDED },
-	{ ALERT_SUSPECT,  PEER_SUSPECT, 0,                                ALERT_FAILING },
-	/* clang-format on */
-};
-
-static unsigned flags_of(const struct subject *s, const struct event *e)
+/* Return whether flap suppression still hides the start or the end of an incident. */
+static bool is_held_back(const struct event *e, enum alert_kind kind, enum alert_health health)
 {
-	unsigned flags = 0;
+	const bool is_announced =
+		kind == ALERT_DOWN ? e->announced == PEER_DOWN : e->announced_degraded;
 
-	if (e->state == PEER_UP && is_degraded(s, e)) /* s is NULL for a forgotten subject */
-		flags |= IS_DEGRADED;
-	if (e->condition == SUPPRESSION_CONDITION_FLAPPING)
-		flags |= IS_FLAPPING;
-	if (e->announced == PEER_DOWN)
-		flags |= ANNOUNCED_DOWN;
-	if (e->announced_degraded)
-		flags |= ANNOUNCED_DEGRADED;
-	if (e->has_hidden_failure)
-		flags |= HAS_HIDDEN_FAILURE;
-	return flags;
+	if (kind == ALERT_SUSPECT)
+		return false;
+	if (health == ALERT_FAILING)
+		return !is_announced || (kind == ALERT_DOWN && e->has_hidden_failure);
+	return e->state == PEER_UP && e->condition == SUPPRESSION_CONDITION_FLAPPING &&
+	       is_announced;
 }
 
-/* Return the health that the event shows if maintenance is disregarded. */
+/* Return what the event means for an incident if maintenance is disregarded. */
 static enum alert_health judge_event(const struct subject *s, const struct event *e,
 				     enum alert_kind kind)
 {
-	unsigned flags = flags_of(s, e);
+	enum alert_health health;
 
-	for (size_t i = 0; i < sizeof(health_rules) / sizeof(health_rules[0]); i++) {
-		const struct health_rule *rule = &health_rules[i];
-
-		if (rule->kind == kind && rule->state == e->state &&
-		    (flags & rule->flags) == rule->flags)
-			return rule->health;
-	}
-	return ALERT_HEALTHY;
+	if (e->state == PEER_UNKNOWN) /* it was forgotten, and s may be NULL */
+		return ALERT_HEALTHY;
+	health = health_for_alert(health_observed(e, is_degraded(s, e)), kind);
+	return is_held_back(e, kind, health) ? ALERT_UNDECIDED : health;
 }
 
 /* Return why the failure began. The event's own cause may be the end of a suppression. */
@@ -167,6 +127,7 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 	};
 
 	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
+			  e->reason.kind != CAUSE_PENDING &&
 			  (kind == ALERT_DOWN || !is_degraded(s, e));
 	if (o.health == ALERT_FAILING && o.is_paused)
 		o.health = ALERT_UNDECIDED;

@@ -83,6 +83,7 @@ const struct event_field event_fields[] = {
 	HIDDEN(reason, EVENT_FIELD_CAUSE),
 	HIDDEN(incident, EVENT_FIELD_NUMBER),
 	HIDDEN(interval_us, EVENT_FIELD_NUMBER),
+	HIDDEN(is_declared, EVENT_FIELD_FLAG),
 	HIDDEN(is_done, EVENT_FIELD_FLAG),
 	{ .name = NULL },
 };

@@ -69,6 +69,7 @@ struct event {
 	bool announced_degraded;
 	bool has_hidden_failure; /* see struct suppression */
 	bool is_acknowledged; /* an operator has acknowledged the failure */
+	bool is_declared; /* set only for a sender that has left: it is expected back */
 	bool is_done; /* in an action result: the action will not be retried */
 	uint32_t references; /* private */
 };

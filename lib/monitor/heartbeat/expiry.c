@@ -45,12 +45,25 @@ static void forget_if_expired(void *arg, struct subject *subject)
 		subject_retire(subject);
 }
 
+static void fail_if_absent(void *arg, struct subject *subject)
+{
+	const struct expiry_pass *pass = arg;
+	struct span name = span_str(subject_name(subject));
+
+	if (subject->state == PEER_LEFT && inventory_declares(pass->inventory, name) &&
+	    pass->now_ms >= subject_last_event(subject).since_ms +
+				    inventory_expiry_ms(pass->inventory, name, PEER_LEFT))
+		monitor_mark_absent(pass->monitor, name);
+}
+
 void expiry_run(const struct expiry_pass *pass)
 {
 	struct expiry_pass copy = *pass;
 
 	subject_table_remove_forgotten(pass->subjects, SUBJECT_SENDER);
 	subject_table_each(pass->subjects, forget_if_expired, &copy);
+	if (pass->is_informed)
+		subject_table_each(pass->subjects, fail_if_absent, &copy);
 	monitor_remove_forgotten(pass->monitor);
 }
 

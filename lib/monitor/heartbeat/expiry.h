@@ -12,6 +12,7 @@ struct expiry_pass {
 	struct subject_table *subjects;
 	const struct inventory *inventory;
 	uint64_t now_ms; /* Unix time */
+	bool is_informed; /* this monitor would know of a sender that has returned */
 };
 
 /*

@@ -40,6 +40,7 @@ struct input {
 	struct address_list bound;
 	struct loop_timer *missing_timer; /* runs mark_missing_senders */
 	struct loop_timer *expiry_timer; /* runs expire_senders */
+	uint64_t quorate_ms; /* since when each pass has found a quorum; 0 if the last did not */
 };
 
 enum {
@@ -193,11 +194,19 @@ static struct expiry_pass expiry_pass_of(const struct input *r, const struct inv
 static void expire_senders(void *arg)
 {
 	struct input *r = arg;
-	const struct expiry_pass pass = expiry_pass_of(r, r->files.inventory);
+	struct expiry_pass pass = expiry_pass_of(r, r->files.inventory);
+	const struct shared_view view = shared_state_view(r->outputs.shared);
+	const uint64_t now_ms = loop_now_ms(r->loop);
 
+	if (view.live < view.quorum)
+		r->quorate_ms = 0;
+	else if (r->quorate_ms == 0)
+		r->quorate_ms = now_ms;
+	pass.is_informed =
+		r->quorate_ms != 0 && now_ms > r->quorate_ms + 2 * monitor_detect_ms(r->monitor);
 	tcp_listener_pin_senders(r->tcp);
 	expiry_run(&pass);
-	loop_timer_set(r->expiry_timer, loop_now_ms(r->loop) + expiry_interval_ms(pass.inventory));
+	loop_timer_set(r->expiry_timer, now_ms + expiry_interval_ms(pass.inventory));
 }
 
 /* --- Lifecycle. */

@@ -9,15 +9,18 @@
 #include "base/banned.h"
 
 enum {
+	ABSENCE_MS = 600000, /* long enough for a server to reboot */
 	LEFT_EXPIRY_MS = 86400000 /* unless a pattern sets `expire` */
 };
 
 struct sender_settings {
 	struct subject_labels labels;
 	uint64_t expire_ms; /* 0: never; UINT64_MAX: not specified */
+	uint64_t absence_ms;
 };
 
-static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX };
+static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX,
+							.absence_ms = ABSENCE_MS };
 
 struct inventory {
 	const struct config_sections *sections;
@@ -30,6 +33,9 @@ static const struct opt sender_options[] = {
 	{ .name = "expire", .kind = OPT_DURATION, .argument = "TIME", .max = 3650ULL * 86400000,
 	  .offset = offsetof(struct sender_settings, expire_ms),
 	  .help = "forget an undeclared sender that has been down or gone for this long" },
+	{ .name = "absence", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
+	  .max = 3650ULL * 86400000, .offset = offsetof(struct sender_settings, absence_ms),
+	  .help = "a declared sender is down this long after it has left (default: 10m)" },
 	{ .name = NULL },
 };
 
@@ -125,6 +131,8 @@ uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum p
 	struct sender_settings settings;
 
 	config_sections_resolve(p == NULL ? NULL : p->sections, &sender_section, name, &settings);
+	if (inventory_declares(p, name))
+		return state == PEER_LEFT ? settings.absence_ms : UINT64_MAX;
 	if (settings.expire_ms == UINT64_MAX && state == PEER_LEFT)
 		return LEFT_EXPIRY_MS;
 	return settings.expire_ms == 0 ? UINT64_MAX : settings.expire_ms;
@@ -140,6 +148,8 @@ uint64_t inventory_shortest_expiry_ms(const struct inventory *p)
 
 		if (settings->expire_ms > 0 && settings->expire_ms < shortest_ms)
 			shortest_ms = settings->expire_ms;
+		if (settings->absence_ms < shortest_ms)
+			shortest_ms = settings->absence_ms;
 	}
 	return shortest_ms;
 }

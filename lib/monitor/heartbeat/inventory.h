@@ -43,8 +43,8 @@ uint16_t inventory_zone_index(const struct inventory *p, enum subject_type type,
 size_t inventory_zone_count(const struct inventory *p);
 
 /*
- * Return how long an undeclared sender stays in a state other than PEER_UP before it is
- * forgotten. UINT64_MAX means forever.
+ * Return how long a sender stays in a state other than PEER_UP. An undeclared one is then
+ * forgotten, and a declared one that has left is then down. UINT64_MAX means forever.
  */
 uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state);
 

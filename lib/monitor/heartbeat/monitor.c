@@ -255,6 +255,8 @@ static void post_change(const struct sender *s)
 		.incarnation = s->incarnation,
 		.token = s->token,
 		.interval_us = s->peer.detector.interval_us,
+		.is_declared = s->peer.state == PEER_LEFT &&
+			       inventory_declares(s->monitor->config.inventory, span_str(s->name)),
 	};
 
 	subject_table_update(s->monitor->config.subjects, &change);
@@ -689,6 +691,14 @@ void monitor_mark_missing(struct monitor *mon, struct span name)
 		s = add_sender(mon, name);
 	if (s != NULL && s->peer.state == PEER_UNKNOWN)
 		observe(s, peer_miss(&s->peer), clock_now_us());
+}
+
+void monitor_mark_absent(struct monitor *mon, struct span name)
+{
+	struct sender *s = monitor_find(mon, name);
+
+	if (s != NULL && s->peer.state == PEER_LEFT)
+		observe(s, peer_declare_down(&s->peer, PEER_LEAVE), clock_now_us());
 }
 
 void monitor_adopt(struct monitor *mon, struct span name, uint64_t incarnation,

@@ -124,6 +124,9 @@ void monitor_restore(struct monitor *m);
 /* Declare an expected sender down, with the cause PEER_MISSED, if it has never appeared. */
 void monitor_mark_missing(struct monitor *m, struct span name);
 
+/* Declare an expected sender down, with the cause PEER_LEAVE, if it has left. */
+void monitor_mark_absent(struct monitor *m, struct span name);
+
 /* Declare a process down that another monitor has seen fail. The name must not be up or suspect. */
 void monitor_adopt(struct monitor *m, struct span name, uint64_t incarnation,
 		   struct event_cause cause);

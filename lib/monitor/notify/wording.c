@@ -37,6 +37,7 @@ static const struct {
 	{ SUBJECT_SENDER, "silent", "its heartbeats stopped" },
 	{ SUBJECT_SENDER, "gone", "its process died" },
 	{ SUBJECT_SENDER, "missed", "it is expected, but has not appeared" },
+	{ SUBJECT_SENDER, "leave", "it was stopped, and has not returned" },
 	{ SUBJECT_SENDER, "hung", "its host responds, but the process does not" },
 	{ SUBJECT_SENDER, "degraded", "it has been marked as impaired" },
 	{ SUBJECT_SENDER, "duplicate", "two processes send under this name" },

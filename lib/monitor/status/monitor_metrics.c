@@ -72,7 +72,7 @@ static void write_up(const struct metrics_writer *w, const struct status_entry *
 	struct metrics_label labels[LABELS_MAX];
 	size_t count = identify(entry, labels);
 
-	if (state != AVAILABILITY_NONE || entry->health == HEALTH_UNKNOWN)
+	if (state != AVAILABILITY_NONE)
 		metrics_sample(w, labels, count, state == AVAILABILITY_UP);
 }
 

@@ -44,9 +44,7 @@ static void add_optional(struct buf *out, const char *prefix, const char *text)
 
 static const char *label_of(enum health health)
 {
-	return health == HEALTH_UNKNOWN   ? "no data"
-	       : health == HEALTH_PENDING ? "no result yet"
-					  : health_names[health];
+	return health == HEALTH_UNKNOWN ? "no data" : health_names[health];
 }
 
 /* Append the time from one instant to another, rounded down to a readable precision. */
@@ -144,7 +142,7 @@ static void add_history(const struct page *p, const struct status_entry *entries
 			buf_add_str(p->out, "<i></i>");
 			continue;
 		}
-		if (s.cells[i] == HEALTH_UNKNOWN || s.cells[i] == HEALTH_PENDING) {
+		if (s.cells[i] == HEALTH_UNKNOWN) {
 			buf_add_str(p->out, "<i class=unknown></i>");
 			continue;
 		}
@@ -188,14 +186,15 @@ static void add_state(const struct page *p, const struct status_entry *entry, co
 		buf_add_str(out, " ends ");
 		add_time(p, e->maintenance_until_ms);
 	}
-	if (entry->subject == NULL || entry->health == HEALTH_PENDING)
+	if (entry->subject == NULL || e->reason.kind == CAUSE_PENDING)
 		return;
 	if (entry->health == HEALTH_DEGRADED) {
 		if (e->cause.kind != CAUSE_DEGRADED)
 			add_optional(out, DOT, event_cause_text(e->cause, cause));
 		return;
 	}
-	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED)
+	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED ||
+	    entry->health == HEALTH_UNKNOWN)
 		buf_addf(out, DOT "%s", peer_state_names[e->state]);
 	buf_add_str(out, " for ");
 	add_duration(out, e->since_ms, p->view->now_ms);
@@ -559,7 +558,7 @@ static void add_footer(const struct page *p)
 {
 	buf_add_str(p->out, "<footer><ul><li><i></i>up</li>");
 	for (int i = 0; i < HEALTH_COUNT; i++)
-		if (i != HEALTH_UP && i != HEALTH_PENDING)
+		if (i != HEALTH_UP)
 			buf_addf(p->out, "<li><i class=%s></i>%s</li>", health_names[i],
 				 label_of((enum health)i));
 	buf_add_str(p->out, "</ul><p>");

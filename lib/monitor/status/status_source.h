@@ -8,7 +8,7 @@
 #include "monitor/event/incident.h"
 #include "monitor/job/job_tracker.h"
 #include "monitor/probe/probe_table.h"
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 
 struct alerter;
 struct cluster_health;

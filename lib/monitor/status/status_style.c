@@ -20,7 +20,7 @@ static const char *const sheet[] = {
 	"--amber:#f0b232;--violet:#b88cf7;--blue:#62a8ff;--gray:#97a1b1;--none:#3a424f}}"
 	".up,.OK{--c:var(--green)}.down,.acknowledged,.CRITICAL{--c:var(--red)}"
 	".suspect,.WARNING{--c:var(--amber)}.degraded{--c:var(--violet)}"
-	".maintenance{--c:var(--blue)}.unknown,.pending,.left,.UNKNOWN{--c:var(--gray)}"
+	".maintenance{--c:var(--blue)}.unknown,.left,.UNKNOWN{--c:var(--gray)}"
 	"*{box-sizing:border-box}h1,h2,h3,p,ul,pre{margin:0;padding:0}ul{list-style:none}"
 	"body{margin:0;background:var(--page);color:var(--text);overflow-wrap:anywhere;"
 	"font:14px/1.45 system-ui,sans-serif;font-variant-numeric:tabular-nums}"
@@ -116,7 +116,6 @@ static const struct {
 	[HEALTH_DEGRADED] = { "M8 0l8 8-8 8-8-8zM7.1 4h1.8v4H11l-3 3.8L5 8h2.1z", "8347d1" },
 	[HEALTH_MAINTENANCE] = { DISC "M5 4.5h2v7H5zM9 4.5h2v7H9z", "1f6fd0" },
 	[HEALTH_UP] = { DISC CHECK, "14834f" },
-	[HEALTH_PENDING] = { RING "M7.2 4h1.6v3.4h3V9H7.2z", "677183" },
 	[HEALTH_LEFT] = { "M1 7h9L7 4l1.4-1.4L14 8l-5.6 5.4L7 12l3-3H1z", "677183" },
 };
 

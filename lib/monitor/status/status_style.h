@@ -5,7 +5,7 @@
 #define MONITOR_STATUS_STATUS_STYLE_H
 
 #include "base/buf.h"
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 
 /* Append the style sheet. */
 void status_style_add_sheet(struct buf *out);

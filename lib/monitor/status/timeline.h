@@ -8,7 +8,7 @@
 #ifndef MONITOR_STATUS_TIMELINE_H
 #define MONITOR_STATUS_TIMELINE_H
 
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 
 struct timeline;
 

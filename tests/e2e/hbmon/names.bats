@@ -127,3 +127,24 @@ stop_monitor()
 	assert_status 64
 	assert_stderr_has 'conf:3: [sender web]: a declared sender never expires'
 }
+
+@test "hbmon: a declared sender that has left is unknown, and then down until it returns" {
+	printf '%s\n' '[sender web]' 'absence = 1h' '[receiver ops]' 'type = command' \
+		'group-wait = 0' 'command = cat >>alerts' >hbmon.conf
+	watch --config hbmon.conf --detect 1s
+	for name in web guest; do
+		send $name
+		wait_until 60 has $name up heard
+		kill "$sender"
+		wait_until 60 has $name left leave
+		run -3 hbmon status -l "$monitor" --exit-code $name
+	done
+	sed -i s/1h/1s/ hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 60 has web down leave
+	wait_until 60 grep 'it was stopped, and has not returned' alerts
+	run -2 hbmon status -l "$monitor" --exit-code
+	assert_output_has '1 down, 1 left: web'
+	send web
+	wait_until 60 hbmon status -l "$monitor" --exit-code
+}

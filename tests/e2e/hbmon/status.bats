@@ -73,7 +73,7 @@ store()
 @test "hbmon: all outputs honor maintenance and acknowledgements alike" {
 	printf '%s\n' '[sender web]' 'group = shop' 'zone = east' >hbmon.conf
 	serve --config hbmon.conf
-	agree unknown 3 unknown 0
+	agree unknown 3 unknown ''
 	send web
 	agree up 0 ok 1
 	hbmon status -l "$monitor" -j | jq -e '[.type, .group, .zone, .acknowledged, .condition] ==
@@ -153,7 +153,7 @@ store()
 	printf '%s\n' '[job backup]' 'every = 24h' '[sender web]' 'group = shop' '[receiver *]' \
 		'type = command' 'group-wait = 0' '[receiver good]' 'command = true' >hbmon.conf
 	serve --config hbmon.conf --name mon1
-	wait_until 60 has_health backup pending
+	wait_until 60 has_health backup unknown
 	send web
 	wait_until 60 has_health web up
 	kill -KILL "$sender"
@@ -161,9 +161,9 @@ store()
 		[["web", "gone", "process", null]]'
 	send web
 	wait_until 60 view_has '.incidents[0].ended != null' group=shop
-	view_has '.incidents == [] and .level == "ok"' group=
+	view_has '.incidents == [] and .level == "unknown"' group=
 	view_has '.subjects | map([.name, .health, .available_percent]) ==
-		[["backup", "pending", null], ["good", "up", null]]' group=
+		[["backup", "unknown", null], ["good", "up", null]]' group=
 	kill "$watcher"
 	wait "$watcher"
 

@@ -1,12 +1,12 @@
 /*
- * Defines how a subject's state, maintenance, acknowledgement and degraded condition combine into
- * its health. hbmon status, top and report, the metrics and the status page all use this
- * definition, which hbmon-status(1) documents.
+ * The one model of health for senders, jobs and probes, which hbmon-status(1) documents. Alerts,
+ * hbmon status, top and report, the metrics and the status page all derive from its table.
  */
-#ifndef MONITOR_STATUS_HEALTH_H
-#define MONITOR_STATUS_HEALTH_H
+#ifndef MONITOR_EVENT_HEALTH_H
+#define MONITOR_EVENT_HEALTH_H
 
 #include "cli/nagios.h"
+#include "core/alert/alert.h"
 #include "core/detect/availability.h"
 #include "monitor/event/event.h"
 #include "monitor/event/subject_labels.h"
@@ -14,14 +14,13 @@
 /* In descending order of urgency. */
 enum health {
 	HEALTH_DOWN,
-	HEALTH_UNKNOWN, /* there is no data */
+	HEALTH_UNKNOWN, /* there is no evidence either way */
 	HEALTH_ACKNOWLEDGED, /* down, and an operator has acknowledged the failure */
 	HEALTH_SUSPECT,
 	HEALTH_DEGRADED,
 	HEALTH_MAINTENANCE, /* in any state */
 	HEALTH_UP,
-	HEALTH_PENDING, /* a job that is not overdue, and none of whose runs has ended */
-	HEALTH_LEFT
+	HEALTH_LEFT /* an undeclared sender that has stopped, and so is no longer monitored */
 } __attribute__((packed));
 
 enum {
@@ -33,6 +32,12 @@ extern const char *const health_names[HEALTH_COUNT];
 
 /* Return the health of the subject whose latest event is e. */
 enum health health_of(const struct event *e);
+
+/* Like health_of, but disregard maintenance, and take the degraded condition from the caller. */
+enum health health_observed(const struct event *e, bool is_degraded);
+
+/* Return whether this health opens an incident of one kind, resolves it, or does neither. */
+enum alert_health health_for_alert(enum health health, enum alert_kind kind);
 
 /* Return the health with this name, or HEALTH_UNKNOWN if there is none. */
 enum health health_parse(struct span name);

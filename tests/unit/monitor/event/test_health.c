@@ -1,7 +1,7 @@
 /*
  * Tests the definition of health against the table in hbmon-status(1).
  */
-#include "monitor/status/health.h"
+#include "monitor/event/health.h"
 #include "unit/unit.h"
 
 static void check(struct event e, const char *name, enum nagios level, enum availability_state time)
@@ -25,9 +25,7 @@ static void test_health__follows_the_documented_table(void **state)
 	check((struct event){ .state = PEER_SUSPECT }, "suspect", NAGIOS_WARNING, AVAILABILITY_UP);
 	check((struct event){ .state = PEER_UP, .condition = SUPPRESSION_CONDITION_DEGRADED },
 	      "degraded", NAGIOS_WARNING, AVAILABILITY_UP);
-	check((struct event){ .state = PEER_UP,
-			      .condition = SUPPRESSION_CONDITION_FLAPPING,
-			      .announced_degraded = true },
+	check((struct event){ .state = PEER_UP, .condition = SUPPRESSION_CONDITION_FLAPPING },
 	      "degraded", NAGIOS_WARNING, AVAILABILITY_UP);
 	check((struct event){ .state = PEER_DOWN,
 			      .condition = SUPPRESSION_CONDITION_MAINTENANCE,
@@ -35,8 +33,10 @@ static void test_health__follows_the_documented_table(void **state)
 	      "maintenance", NAGIOS_OK, AVAILABILITY_NONE);
 	check((struct event){ .state = PEER_UP }, "up", NAGIOS_OK, AVAILABILITY_UP);
 	check((struct event){ .state = PEER_LEFT }, "left", NAGIOS_OK, AVAILABILITY_NONE);
-	check((struct event){ .state = PEER_UP, .reason = { .kind = CAUSE_PENDING } }, "pending",
-	      NAGIOS_OK, AVAILABILITY_NONE);
+	check((struct event){ .state = PEER_UP, .reason = { .kind = CAUSE_PENDING } }, "unknown",
+	      NAGIOS_UNKNOWN, AVAILABILITY_NONE);
+	check((struct event){ .state = PEER_LEFT, .is_declared = true }, "unknown", NAGIOS_UNKNOWN,
+	      AVAILABILITY_NONE);
 	assert_int_equal(health_level(HEALTH_DOWN, SEVERITY_WARNING), NAGIOS_WARNING);
 }
 
