@@ -32,6 +32,9 @@ static const struct opt options[] = {
 	{ .name = "ping-id", .kind = OPT_TEXT, .argument = "ID",
 	  .offset = offsetof(struct job_settings, ping_id),
 	  .help = "secret part of the URL for reports over HTTP" },
+	{ .name = "ping-post-only", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct job_settings, ping_needs_post),
+	  .help = "refuse reports over HTTP that use GET" },
 	SUBJECT_LABEL_OPTIONS,
 	{ .name = NULL },
 };

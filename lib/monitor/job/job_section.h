@@ -16,6 +16,7 @@ struct job_settings {
 	uint64_t deadline_ms; /* replaces grace_ms; 0 for none */
 	uint64_t max_run_ms; /* 0 for no limit */
 	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
+	bool ping_needs_post;
 };
 
 extern const struct config_section_type job_section;

@@ -19,7 +19,7 @@
 struct ping_ids {
 	struct hmac *hasher;
 	struct map jobs; /* from the hash of an ID to an index in names.entries */
-	struct map names;
+	struct map names; /* from the name of a job to its ping-post-only */
 };
 
 void ping_ids_derive(struct hmac *monitor_key, struct span name,
@@ -51,7 +51,9 @@ static struct span hash_id(struct ping_ids *ids, struct span id, uint8_t sum[sta
 static int add_id(struct ping_ids *ids, const struct config_section *job, struct span id,
 		  struct err *err)
 {
-	const char *owner = ping_ids_find(ids, id);
+	const struct job_settings *settings = job->values;
+	bool needs_post;
+	const char *owner = ping_ids_find(ids, id, &needs_post);
 	uint8_t sum[HMAC_BYTES] = { 0 };
 
 	if (owner != NULL && strcmp(owner, job->name) != 0)
@@ -59,7 +61,7 @@ static int add_id(struct ping_ids *ids, const struct config_section *job, struct
 					    "job %s has the same ping ID; hint: give each job its "
 					    "own ping-id",
 					    owner);
-	map_add(&ids->names, span_str(job->name), 0);
+	map_add(&ids->names, span_str(job->name), settings->ping_needs_post);
 	map_add(&ids->jobs, hash_id(ids, id, sum), ids->names.count - 1);
 	return 0;
 }
@@ -126,10 +128,13 @@ size_t ping_ids_count(const struct ping_ids *ids)
 	return ids->jobs.count;
 }
 
-const char *ping_ids_find(struct ping_ids *ids, struct span id)
+const char *ping_ids_find(struct ping_ids *ids, struct span id, bool *needs_post_out)
 {
 	uint8_t sum[HMAC_BYTES] = { 0 };
 	const uint64_t *index = map_find(&ids->jobs, hash_id(ids, id, sum));
 
-	return index == NULL ? NULL : ids->names.entries[*index].key.data;
+	if (index == NULL)
+		return NULL;
+	*needs_post_out = ids->names.entries[*index].value != 0;
+	return ids->names.entries[*index].key.data;
 }

@@ -37,9 +37,9 @@ void ping_ids_free(struct ping_ids *ids);
 size_t ping_ids_count(const struct ping_ids *ids);
 
 /*
- * Return the name of the job with this ID, or NULL. The time that this takes does not reveal how
- * similar id is to a valid ID.
+ * Return the name of the job with this ID and store its ping-post-only, or return NULL. The time
+ * that this takes does not reveal how similar id is to a valid ID.
  */
-const char *ping_ids_find(struct ping_ids *ids, struct span id);
+const char *ping_ids_find(struct ping_ids *ids, struct span id, bool *needs_post_out);
 
 #endif

@@ -50,13 +50,19 @@ struct ping_server {
 
 static void reply(struct http_request *request, unsigned status, const char *text)
 {
-	if (status == 405)
-		request->headers = "Allow: GET, HEAD, POST\r\n";
-	else if (status == 429)
-		request->headers = "Retry-After: 1\r\n";
-	else
-		request->headers = "Cache-Control: no-store\r\n";
+	request->headers = status == 429 ? "Retry-After: 1\r\n" : "Cache-Control: no-store\r\n";
 	http_reply(request, status, "text/plain; charset=utf-8", span_str(text));
+}
+
+/* Answer with status 405 unless the method is allowed. HEAD never is: link previews send it. */
+static bool admit_method(struct http_request *request, bool needs_post)
+{
+	if (span_equal(request->method, SPAN_LITERAL("POST")) ||
+	    (!needs_post && span_equal(request->method, SPAN_LITERAL("GET"))))
+		return true;
+	request->headers = needs_post ? "Allow: POST\r\n" : "Allow: GET, POST\r\n";
+	http_reply(request, 405, "text/plain; charset=utf-8", SPAN_LITERAL("method not allowed\n"));
+	return false;
 }
 
 static void remove_waiter(struct http_request *request)
@@ -141,7 +147,8 @@ static struct span client_host(const struct http_request *request,
 
 static void record(struct ping_server *s, struct http_request *request, const struct ping_url *url)
 {
-	const char *name = ping_ids_find(s->access.ids, url->id);
+	bool needs_post = false;
+	const char *name = ping_ids_find(s->access.ids, url->id, &needs_post);
 	char host[ADDRESS_TEXT_BYTES] = "";
 	struct job_ping ping = { .kind = url->action == PING_START ? JOB_PING_START : JOB_PING_END,
 				 .status = url->status,
@@ -150,6 +157,8 @@ static void record(struct ping_server *s, struct http_request *request, const st
 				 .output = request->body };
 	uint64_t position = 0;
 
+	if (!admit_method(request, needs_post))
+		return;
 	if (name == NULL) {
 		refuse_unknown(s, request);
 		return;
@@ -175,11 +184,7 @@ static void on_request(void *arg, struct http_request *request)
 	int r = ping_url_parse(request->path, request->query, &url);
 
 	request->is_anonymous = true;
-	if (!span_equal(request->method, SPAN_LITERAL("GET")) &&
-	    !span_equal(request->method, SPAN_LITERAL("HEAD")) &&
-	    !span_equal(request->method, SPAN_LITERAL("POST")))
-		reply(request, 405, "the method must be GET, HEAD or POST\n");
-	else if (s->is_stopped)
+	if (s->is_stopped)
 		reply(request, 503, "the monitor is shutting down\n");
 	else if (r == -ERANGE)
 		reply(request, 400, "the exit status must be 0 to 255\n");

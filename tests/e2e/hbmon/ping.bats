@@ -38,7 +38,7 @@ has_running()
 		jq -e --argjson count "$1" '[.. | .running? | numbers] == [$count]'
 }
 
-@test "hbmon: ping URLs report success, failure and exit statuses with any method" {
+@test "hbmon: ping URLs report success, failure and exit statuses with GET or POST" {
 	start
 	[[ $id =~ ^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$ ]]
 	[ "$(curl -fsS "$url")" = OK ]
@@ -46,7 +46,7 @@ has_running()
 	responds 200 --data 'disk full' "$url/fail"
 	wait_until 60 has backup down exit:1
 	grep -q 'disk full' events
-	responds 200 --head "$url/0"
+	responds 200 "$url/0"
 	wait_until 60 is_back backup
 	responds 200 --data $'half \e done\n' "$url/log"
 	responds 200 --http1.0 "$url/255"
@@ -56,6 +56,20 @@ has_running()
 	responds 400 "$url/256"
 	responds 400 "$url?rid="
 	responds 405 -X DELETE "$url"
+}
+
+@test "hbmon: HEAD is never a ping, and ping-post-only refuses GET" {
+	local strict
+
+	start '[job strict]' 'every = 1d' 'ping-post-only = yes'
+	strict=http://$pings/ping/$(hbmon key --ping -k key strict)
+	responds 200 "$url/3"
+	responds 200 --data '' "$strict/4"
+	responds 405 --head "$url"
+	responds 405 --head "$strict"
+	responds 405 -D headers "$strict"
+	grep -qx $'Allow: POST\r' headers
+	[ "$(hbmon status -l "$monitor" | cut -f 3 | sort | xargs)" = 'exit:3 exit:4' ]
 }
 
 @test "hbmon: rid keeps overlapping runs apart" {
