@@ -336,6 +336,38 @@ static void evaluate_deadline(const struct job_history *h, const struct job_rule
 		s->result.state = PEER_UP;
 }
 
+/* Count the failures since the last success, and the hung runs that outweigh it. */
+static void count_failures(const struct job_history *h, const struct job_rule *rule,
+			   uint64_t now_ms, struct job_state *s)
+{
+	uint64_t after_ms = 0;
+
+	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++)
+		if (r->phase == JOB_ENDED && r->status == 0)
+			after_ms = num_max(after_ms, r->phase_ms);
+	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
+		uint64_t time_ms = outcome_ms(h, rule, r);
+
+		if (result_of(r).state == PEER_DOWN && (is_finished(r) || time_ms <= now_ms) &&
+		    (time_ms >= after_ms || hangs_until_ms(rule, r, time_ms) > now_ms)) {
+			s->failures++;
+			s->exits += r->phase == JOB_ENDED;
+		}
+	}
+	/* So many runs have started without a success that some failures may have been trimmed. */
+	if (h->dropped_ms > after_ms)
+		s->failures += JOB_FALL_MAX;
+	for (; s->failures < rule->fall; s->failures++) {
+		uint64_t due_ms = first_unmet(h, rule, after_ms);
+
+		after_ms = due_ms == 0 ? UINT64_MAX : due_ms + rule->grace_ms;
+		if (after_ms > now_ms) {
+			s->change_ms = num_min(s->change_ms, after_ms);
+			break;
+		}
+	}
+}
+
 struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,
 			      uint64_t now_ms)
 {
@@ -348,5 +380,11 @@ struct job_state job_evaluate(const struct job_history *h, const struct job_rule
 		evaluate_deadline(h, rule, now_ms, &s);
 	else
 		evaluate_due_times(h, rule, latest_ms, now_ms, &s);
+	if (s.missed_ms == 0 && s.result.state != PEER_DOWN)
+		return s;
+	if (rule->fall > 1)
+		count_failures(h, rule, now_ms, &s);
+	s.failures = s.failures == 0 ? 1 : s.failures;
+	s.exits = s.exits == 0 ? s.result.cause == PEER_EXIT : s.exits;
 	return s;
 }

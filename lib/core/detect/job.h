@@ -15,6 +15,9 @@
  * If the rule needs a success, only the start of a run that has succeeded meets a due time, and the
  * end of the grace period is the job's deadline. A failure leaves the job up unless it is missed.
  *
+ * Each failed run and each missed due time since the last success is one failure. The caller treats
+ * a job that is down or missed as merely suspect until there are as many failures as the rule says.
+ *
  * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
  * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.
  */
@@ -29,6 +32,7 @@
 enum {
 	JOB_RUNS_KEPT = 16, /* by job_history_trim */
 	JOB_RUNS_MAX = 16 * JOB_RUNS_KEPT, /* room for the histories of all monitors */
+	JOB_FALL_MAX = 10, /* so many failures fit in a trimmed history */
 	JOB_HANG_MIN_MS = 3600000,
 	JOB_EARLY_MS = 30000 /* how early a run may start, because its host's clock is ahead */
 };
@@ -87,6 +91,7 @@ struct job_rule {
 	uint64_t grace_ms;
 	uint64_t max_run_ms; /* 0: no limit, except grace_ms for a run that is JOB_STARTED */
 	uint64_t since_ms; /* no run is due until after this time */
+	uint64_t fall; /* failures that make the job down; 1 if it needs a success */
 	bool needs_success; /* a run must succeed within grace_ms, rather than start */
 };
 
@@ -119,6 +124,8 @@ struct job_state {
 	uint64_t change_ms; /* when time alone may change the state; UINT64_MAX for never */
 	uint64_t last_start_ms;
 	uint32_t running;
+	/* The consecutive failures, which are exact below fall, and those with an exit status. */
+	uint32_t failures, exits;
 };
 
 /* Return the state of a job at now_ms. */

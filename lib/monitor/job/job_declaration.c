@@ -54,6 +54,7 @@ static int read_section(struct job_declaration *out, const struct config_section
 						   .every_ms = s->every_ms,
 						   .grace_ms = has_deadline ? s->deadline_ms
 									    : s->grace_ms,
+						   .fall = s->fall,
 						   .needs_success = has_deadline,
 						   .max_run_ms = s->max_run_ms },
 					 .text = schedule_text(s),

@@ -3,11 +3,13 @@
  */
 #include "monitor/job/job_section.h"
 
+#include "core/detect/job.h"
+
 #include "base/banned.h"
 
 #define TIME_MAX_MS ((uint64_t)INT32_MAX * 1000)
 
-static const struct job_settings defaults = { .grace_ms = 3600000 };
+static const struct job_settings defaults = { .grace_ms = 3600000, .fall = 1 };
 
 /* clang-format off */
 static const struct opt options[] = {
@@ -29,6 +31,9 @@ static const struct opt options[] = {
 	{ .name = "max-run-time", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = TIME_MAX_MS, .offset = offsetof(struct job_settings, max_run_ms),
 	  .help = "time after which a run counts as hung (default: no limit)" },
+	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .conflicts = "deadline", .min = 1,
+	  .max = JOB_FALL_MAX, .offset = offsetof(struct job_settings, fall),
+	  .help = "report down after N consecutive failures (default: 1)" },
 	{ .name = "ping-id", .kind = OPT_TEXT, .argument = "ID",
 	  .offset = offsetof(struct job_settings, ping_id),
 	  .help = "secret part of the URL for reports over HTTP" },

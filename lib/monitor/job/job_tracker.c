@@ -314,7 +314,8 @@ static bool is_shown(const struct subject *s, const struct job_result *r)
 		return false;
 	last = subject_last_event(s);
 	return last.reason.kind == cause_of(r).kind &&
-	       (r->cause == PEER_HEARD || r->state == PEER_SUSPECT || last.incarnation == r->id);
+	       (r->cause == PEER_HEARD || r->cause == PEER_UNREACHABLE ||
+		last.incarnation == r->id);
 }
 
 static void post(const struct job_entry *e, const struct job_result *r, struct span output)
@@ -360,6 +361,8 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 	const struct subject *s = find_subject(e);
 	struct job_result r = state->result;
 	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success, is_patient;
+	bool is_tolerated = state->failures > 0 && state->failures < v->rule.fall;
+	bool is_proven = r.cause == PEER_EXIT && state->exits >= v->rule.fall; /* needs no quorum */
 
 	/* The last failure is the best explanation of a missed deadline. */
 	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
@@ -372,12 +375,15 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 	if (r.cause == PEER_NO_CAUSE) {
 		if (s == NULL || view->is_settled)
 			show(e, v, &r);
-	} else if (r.state == PEER_UP || (r.cause == PEER_EXIT && !is_missed) ||
-		   (r.state == PEER_DOWN && !is_patient && view->live >= view->quorum)) {
+	} else if (r.state == PEER_UP || (is_proven && !is_missed) ||
+		   (r.state == PEER_DOWN && !is_tolerated && !is_patient &&
+		    view->live >= view->quorum)) {
 		show(e, v, &r);
-	} else if (state->result.cause == PEER_EXIT && !has_deadline && !is_shown(s, &r)) {
+	} else if (is_proven && !has_deadline && !is_shown(s, &r)) {
 		show(e, v, &state->result);
-	} else if (!is_patient && (s == NULL || s->state != PEER_DOWN)) {
+	} else if (s != NULL && s->state == PEER_DOWN
+			   ? is_tolerated && !is_patient
+			   : !is_patient || (r.cause == PEER_EXIT && !is_missed)) {
 		r.state = PEER_SUSPECT;
 		show(e, v, &r);
 	}
@@ -443,7 +449,7 @@ static bool awaits_success(struct job_entry *e, const struct job_view *v)
 	e->is_restored_down = e->is_restored_down && s != NULL && s->state == PEER_DOWN;
 	if (!e->is_restored_down)
 		return false;
-	if (v->state.missed_ms != 0 || v->state.result.state == PEER_DOWN)
+	if (v->state.failures >= v->rule.fall)
 		return false;
 	failure = subject_last_event(s);
 	return !accounts_for(v, &failure);

@@ -446,3 +446,53 @@ start_monitors()
 	wait_until 60 shows down exit:3
 	wait_until 60 shows down exit:3 "$second"
 }
+
+# all_show STATE CAUSE: wait until the three monitors agree.
+all_show()
+{
+	for i in 0 1 2; do
+		wait_until 60 shows "$1" "$2" "${address[i]}"
+	done
+}
+
+@test "jobs: fall counts the failures that any monitor has received, until a success" {
+	declare_job 'every = 1h' 'fall = 3'
+	start_monitors
+	to=${address[0]} run -1 backup false
+	all_show suspect exit:1
+	backup true
+	all_show up heard
+	to=${address[1]} run -2 backup sh -c 'exit 2'
+	all_show suspect exit:2
+	to=${address[2]} run -3 backup sh -c 'exit 3'
+	all_show suspect exit:3
+	run ! grep -P '\tbackup\tdown' events.?
+	to=${address[0]} run -4 backup sh -c 'exit 4'
+	all_show down exit:4
+	backup true
+	all_show up heard
+}
+
+@test "jobs: the count for fall survives a crash, and only its last failure is critical" {
+	declare_job 'every = 1h' 'fall = 3' '[receiver pager]' 'type = command' 'group-wait = 0' \
+		'severities = critical' 'command = echo "$HBMON_SUMMARY" >>pages'
+	mkdir state
+	watch --config hbmon.conf --state state
+	run -1 backup false
+	run -1 backup sh -c 'echo second; exit 1'
+	wait_until 60 grep -P '\tbackup\tsuspect\t.*second' events
+	restart --config hbmon.conf --state state
+	wait_until 60 shows suspect exit:1
+	run -3 backup sh -c 'exit 3'
+	wait_until 60 test -s pages
+	assert_file_is pages 'CRITICAL: job backup has failed: it exited with status 3'
+}
+
+# bats test_tags=slow
+@test "jobs: missed runs count toward fall" {
+	declare_job 'every = 1s' 'grace = 1ms' 'fall = 4'
+	watch --config hbmon.conf
+	wait_until 60 shows down missed
+	declare_job 'every = 1h' 'fall = 2' 'deadline = 1h'
+	run -64 hbmon watch --config hbmon.conf --check-config
+}

@@ -106,6 +106,46 @@ static void add_failure(struct job_history *h, uint64_t start_ms, uint64_t end_m
 	job_history_trim(h);
 }
 
+static void test_job__failed_lost_hung_and_missed_runs_count_until_a_success(void **state)
+{
+	struct job_rule rule = { .every_ms = HOUR, .grace_ms = MINUTE, .fall = 5 };
+	struct job_history h = { .count = 0 };
+	struct job_state s;
+
+	(void)state;
+	add_failure(&h, MONDAY - HOUR, MONDAY - HOUR);
+	add(&h, MONDAY, JOB_ENDED, MONDAY);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY).failures, 0);
+	add_failure(&h, MONDAY + HOUR, MONDAY + HOUR);
+	add(&h, MONDAY + 2 * HOUR, JOB_LOST, MONDAY + 2 * HOUR);
+	add(&h, MONDAY + 3 * HOUR, JOB_STARTED, MONDAY + 3 * HOUR);
+	for (uint64_t count = 2; count < 5; count++) { /* hung, and then missed twice */
+		uint64_t next_ms = MONDAY + (count + 1) * HOUR + MINUTE;
+
+		s = job_evaluate(&h, &rule, next_ms - 1);
+		assert_int_equal(s.failures, count);
+		assert_int_equal(s.exits, 1);
+		assert_int_equal(s.change_ms, next_ms);
+		assert_int_equal(job_evaluate(&h, &rule, next_ms).failures, count + 1);
+	}
+	add(&h, MONDAY + DAY, JOB_ENDED, MONDAY + DAY);
+	add_failure(&h, MONDAY + DAY + 1, MONDAY + DAY + 1);
+	assert_int_equal(job_evaluate(&h, &rule, MONDAY + DAY + 1).failures, 1);
+}
+
+static void test_job__runs_that_pile_up_cannot_keep_failures_from_counting(void **state)
+{
+	struct job_rule rule = { .every_ms = DAY, .grace_ms = HOUR, .fall = JOB_FALL_MAX };
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	for (uint64_t i = 0; i < JOB_RUNS_KEPT; i++)
+		add(&h, MONDAY + i, JOB_ATTACHED, MONDAY + i);
+	for (uint64_t i = 1; i <= JOB_FALL_MAX; i++)
+		add_failure(&h, MONDAY + i * SECOND, MONDAY + i * SECOND);
+	assert_true(job_evaluate(&h, &rule, MONDAY + MINUTE).failures >= JOB_FALL_MAX);
+}
+
 static void test_job__only_a_success_since_the_due_time_meets_a_deadline(void **state)
 {
 	struct schedule *s = open_utc("30 2 * * *");
