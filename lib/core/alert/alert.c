@@ -349,3 +349,12 @@ void alert_each(const struct alert_core *c, size_t ended_max, alert_summary_fn *
 	}
 	mem_free(all);
 }
+
+void alert_each_silenced(const struct alert_core *c, size_t receiver,
+			 void (*each)(void *arg, uint64_t id), void *arg)
+{
+	for (const struct alert_incident *i = c->active; i != NULL; i = i->next)
+		if (i->ended_ms == 0 && (i->selected >> receiver & 1) != 0 &&
+		    (i->is_acknowledged || i->is_paused || i->subject->is_paused))
+			each(arg, i->id);
+}

@@ -219,4 +219,8 @@ typedef void alert_summary_fn(void *arg, const struct alert_summary *i);
  */
 void alert_each(const struct alert_core *c, size_t ended_max, alert_summary_fn *each, void *arg);
 
+/* Call each for a receiver's open incidents that are acknowledged or in maintenance. */
+void alert_each_silenced(const struct alert_core *c, size_t receiver,
+			 void (*each)(void *arg, uint64_t id), void *arg);
+
 #endif

@@ -4,6 +4,7 @@
  */
 #include "monitor/alert/alerter.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "base/assert.h"
@@ -13,6 +14,7 @@
 #include "monitor/alert/subject_health.h"
 #include "monitor/alert/zone_census.h"
 #include "monitor/notify/receiver.h"
+#include "monitor/notify/silence.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -309,13 +311,34 @@ static void update_receiver_subject(const struct alerter *a, const struct destin
 	subject_table_update(a->context.subjects, &e);
 }
 
+static void add_id(void *arg, uint64_t id)
+{
+	struct buf *ids = arg;
+
+	buf_addf(ids, "%s%016" PRIx64, ids->size > 0 ? "|" : "", id);
+}
+
+/* The core ticks after every change, and for each refresh. */
+static void update_silence(const struct alerter *a, const struct destination *d)
+{
+	struct buf ids = BUF_INIT(MESSAGE_BODY_BYTES);
+
+	if (receiver_silence(d->receiver) == NULL)
+		return;
+	alert_each_silenced(a->core, d->index, add_id, &ids);
+	silence_update(receiver_silence(d->receiver), buf_span(&ids));
+	buf_release(&ids);
+}
+
 static void on_timer(void *arg)
 {
 	const struct alerter *a = arg;
 
 	alert_tick(a->core, current_time(a));
-	for (size_t i = 0; i < a->count; i++)
+	for (size_t i = 0; i < a->count; i++) {
 		update_receiver_subject(a, a->destinations[i]);
+		update_silence(a, a->destinations[i]);
+	}
 	schedule_tick(a);
 	if (alerter_is_idle(a))
 		a->context.on_idle(a->context.arg);

@@ -12,6 +12,7 @@
 #include "base/num.h"
 #include "base/url.h"
 #include "collections/list.h"
+#include "monitor/notify/alertmanager.h"
 #include "monitor/notify/receiver_settings.h"
 #include "monitor/notify/secret_mask.h"
 #include "monitor/notify/template.h"
@@ -42,8 +43,7 @@ struct request {
 	struct http_exchange *exchange;
 	const char *url;
 	struct buf response; /* the start of the body */
-	receiver_done_fn *on_done;
-	void *arg;
+	struct http_delivery_request config; /* only the callbacks and arg remain valid */
 };
 
 struct http_delivery {
@@ -263,13 +263,17 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	struct request *r = arg;
 	unsigned status = answer->status;
 	struct err err;
+	const char *error = status / 100 == 2 ? NULL : err.text;
 
 	LIST_UNLINK(r);
 	r->owner->retry_after_s = status == 429 || status == 503 ? answer->retry_after_s : 0;
-	if (status / 100 != 2)
+	if (error != NULL)
 		describe(r, answer, &err);
-	r->on_done(r->arg, status / 100 == 2 ? NULL : err.text,
-		   status == 400 || status == 413 || status == 422);
+	if (r->config.on_response != NULL)
+		r->config.on_response(r->config.arg, error, buf_span(&r->response));
+	else
+		r->config.on_done(r->config.arg, error,
+				  status == 400 || status == 413 || status == 422);
 	free_request(r);
 }
 
@@ -280,8 +284,10 @@ static void add_target(struct buf *out, const char *url, const char *path)
 
 	if (path != NULL && span_ends(base, SPAN_LITERAL("/")))
 		base.len--;
+	if (path != NULL && span_ends(base, SPAN_LITERAL(ALERTMANAGER_PATH)))
+		base.len -= strlen(ALERTMANAGER_PATH);
 	buf_add(out, base);
-	if (path != NULL && !span_ends(base, span_str(path)))
+	if (path != NULL)
 		buf_add_str(out, path);
 	buf_add_str(out, query);
 }
@@ -303,8 +309,7 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 
 	*r = (struct request){ .owner = d,
 			       .url = d->urls.items[request->url_index],
-			       .on_done = request->on_done,
-			       .arg = request->arg };
+			       .config = *request };
 	buf_init(&r->response, RESPONSE_SEARCH_BYTES);
 	add_target(&url, r->url, request->path);
 	buf_add_str(&headers, request->headers);

@@ -15,12 +15,14 @@ struct http_delivery;
 /* Strings are copied, and body is borrowed until on_done. */
 struct http_delivery_request {
 	size_t url_index;
-	const char *path; /* appended to the URL unless that ends with it; or NULL */
+	const char *path; /* appended to the URL, in place of any ALERTMANAGER_PATH; or NULL */
 	const char *method, *content_type; /* NULL for POST and for JSON */
-	const struct message *message; /* for the placeholders in the section's headers */
+	const struct message *message; /* for the placeholders in the section's headers; or NULL */
 	const char *headers; /* further headers, each ending in "\r\n"; at most 1024 bytes */
 	struct span body;
 	receiver_done_fn *on_done; /* any status other than 2xx is an error */
+	/* If set, this is called instead, with the start of the body. It may start a request. */
+	void (*on_response)(void *arg, const char *error, struct span body);
 	void *arg;
 };
 

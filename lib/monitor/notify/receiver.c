@@ -20,6 +20,7 @@
 #include "monitor/notify/command_delivery.h"
 #include "monitor/notify/mail.h"
 #include "monitor/notify/receiver_settings.h"
+#include "monitor/notify/silence.h"
 #include "monitor/notify/webhook.h"
 #include "net/loop.h"
 #include "os/log.h"
@@ -52,6 +53,7 @@ struct receiver {
 	struct mail_settings mail;
 	struct http_delivery *http;
 	struct webhook *webhook;
+	struct silence *silence;
 	bool has_failing_member; /* the last attempt succeeded at only some URLs */
 };
 
@@ -122,6 +124,8 @@ static int configure(struct receiver *r, const struct config_section *section, s
 	result = http_delivery_open(&r->http, section, r->context.loop, err);
 	if (result == 0 && r->type == RECEIVER_WEBHOOK)
 		result = webhook_open(&r->webhook, section, err);
+	if (result == 0 && r->type == RECEIVER_ALERTMANAGER)
+		r->silence = silence_new(r->http, r->name);
 	return result;
 }
 
@@ -157,6 +161,7 @@ void receiver_release(struct receiver *r)
 	if (r == NULL || --r->references > 0)
 		return;
 	(void)abort_attempts(r); /* none holds a reference */
+	silence_free(r->silence);
 	webhook_free(r->webhook);
 	http_delivery_free(r->http);
 	arena_release(&r->arena);
@@ -297,6 +302,11 @@ void receiver_send(struct receiver *r, const struct notification *n, receiver_do
 	message_render(&m, n);
 	start(a, n, &m);
 	message_release(&m);
+}
+
+struct silence *receiver_silence(const struct receiver *r)
+{
+	return r->silence;
 }
 
 uint64_t receiver_retry_after_ms(const struct receiver *r)

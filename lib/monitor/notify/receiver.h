@@ -19,6 +19,7 @@ struct child_loop;
 struct config_section;
 struct config_section_type;
 struct loop;
+struct silence;
 
 /* Reference counted, so that an attempt survives a reload. */
 struct receiver;
@@ -86,6 +87,9 @@ typedef void receiver_done_fn(void *arg, const char *error, bool is_rejected);
  */
 void receiver_send(struct receiver *r, const struct notification *n, receiver_done_fn *on_done,
 		   void *arg);
+
+/* Return the receiver's silence (monitor/notify/silence.h), or NULL unless it is Alertmanager. */
+struct silence *receiver_silence(const struct receiver *r);
 
 /* After a failed attempt, return the pause that the destination has asked for, or 0. */
 uint64_t receiver_retry_after_ms(const struct receiver *r);

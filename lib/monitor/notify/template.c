@@ -232,6 +232,6 @@ void template_expand(struct buf *out, struct span text, enum template_syntax syn
 		assert(r == 0);
 		buf_add(out, p.literal);
 		if (p.field < MESSAGE_FIELDS)
-			add_value(out, &p, syntax, m->fields[p.field]);
+			add_value(out, &p, syntax, m == NULL ? "" : m->fields[p.field]);
 	}
 }

@@ -35,7 +35,7 @@ bool template_syntax_of(const char *content_type, enum template_syntax *out);
 int template_check(struct span text, enum template_syntax syntax, size_t *count_out,
 		   struct err *err) __attribute__((warn_unused_result));
 
-/* Append the expansion of a template that template_check has accepted. */
+/* Append the expansion of a template that template_check has accepted. m may be NULL. */
 void template_expand(struct buf *out, struct span text, enum template_syntax syntax,
 		     const struct message *m);
 

@@ -1,0 +1,29 @@
+/*
+ * Silences a set of incidents in Alertmanager, which would otherwise keep reminding people of them.
+ *
+ * Each URL of the receiver gets one silence, which matches the incidents by ID and therefore never
+ * covers a later incident. It expires soon unless it is renewed, so nothing needs to be stored.
+ */
+#ifndef MONITOR_NOTIFY_SILENCE_H
+#define MONITOR_NOTIFY_SILENCE_H
+
+#include "monitor/notify/http_delivery.h"
+
+struct silence;
+
+/* Create a silence of no incidents. Both arguments are borrowed; receiver is a name for the log. */
+struct silence *silence_new(struct http_delivery *http, const char *receiver);
+
+/* Free s, which may be NULL. Its requests must have been canceled. */
+void silence_free(struct silence *s);
+
+/*
+ * Silence exactly the incidents whose IDs are listed in ids, separated by "|". Call this whenever
+ * they may have changed, and at least every ALERTMANAGER_REFRESH_MS. Failures are logged.
+ */
+void silence_update(struct silence *s, struct span ids);
+
+/* Return the UUID in a response such as {"silenceID":"..."}, or an empty span. */
+struct span silence_read_id(struct span response);
+
+#endif
