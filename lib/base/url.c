@@ -225,6 +225,19 @@ static int escaped_byte(struct span text)
 	return high < digits.len && low < digits.len ? (int)(high * 16 + low) : -1;
 }
 
+void url_encode(struct span text, const char *keep, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		char c = text.data[i], lower = span_lower(c);
+
+		if ((lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
+		    (c != '\0' && strchr(keep, c) != NULL && (c != '.' || i + 1 < text.len)))
+			buf_add_char(out, c);
+		else
+			buf_addf(out, "%%%02X", (unsigned char)c);
+	}
+}
+
 bool url_decode(struct span text, struct buf *out)
 {
 	bool is_valid = true;

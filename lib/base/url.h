@@ -86,6 +86,12 @@ const char *url_parse_host(struct span text, struct url_host *out)
 uint16_t url_port(const struct url *url);
 
 /*
+ * Append text with all bytes percent-encoded, except letters, digits and the characters in keep. A
+ * final dot is always encoded, because programs that find URLs in prose would omit it.
+ */
+void url_encode(struct span text, const char *keep, struct buf *out);
+
+/*
  * Append text to out, percent-decoded. Return false if a '%' is not followed by two hexadecimal
  * digits; such a '%' is copied. The result may contain NUL bytes.
  */

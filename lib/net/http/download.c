@@ -64,15 +64,7 @@ char *download_url(const char *directory, struct span name)
 	buf_add_str(&b, directory);
 	if (b.size > 0 && b.data[b.size - 1] != '/')
 		buf_add_char(&b, '/');
-	for (size_t i = 0; i < name.len; i++) {
-		char c = name.data[i];
-
-		if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-		    (c != '\0' && strchr("-._~/", c) != NULL))
-			buf_add_char(&b, c);
-		else
-			buf_addf(&b, "%%%02X", (unsigned)(uint8_t)c);
-	}
+	url_encode(name, "-._~/", &b);
 	return buf_detach(&b, NULL);
 }
 
