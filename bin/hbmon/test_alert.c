@@ -72,6 +72,7 @@ struct test_run {
 	const struct test_alert_config *config;
 	struct daemon_settings *settings; /* NULL if only the monitor is asked */
 	const struct config_sections *sections;
+	char page_url[NOTIFICATION_URL_BYTES];
 	struct control_target target;
 	struct arena arena;
 	struct candidate *candidates;
@@ -94,18 +95,19 @@ static struct candidate *add_candidate(struct test_run *t, struct span name)
 /* Load the configuration as hbmon watch does, and take the monitor's address from it. */
 static int load_settings(struct test_run *t, struct err *err)
 {
-	const struct watch_config *c;
+	struct watch_config c;
 	int r = watch_settings_load(&t->settings, t->config->config, err);
 
 	if (r < 0)
 		return r;
-	c = daemon_settings_values(t->settings);
-	t->sections = daemon_settings_sections(t->settings, c);
+	c = watch_config_complete(t->settings, daemon_settings_values(t->settings));
+	t->sections = c.sections;
+	watch_config_page_url(&c, t->page_url);
 	if (t->target.path == NULL && t->target.address == NULL) {
-		t->target.path = c->control;
-		t->target.address = c->control == NULL ? c->input.listen : NULL;
+		t->target.path = c.control;
+		t->target.address = c.control == NULL ? c.input.listen : NULL;
 	}
-	return key_files_find_name(c->input.name, t->name, err);
+	return key_files_find_name(c.input.name, t->name, err);
 }
 
 static bool parse_candidate(struct test_run *t, struct span line)
@@ -304,7 +306,7 @@ static void wait_before_recovery(const struct test_run *t)
 
 static enum exit_code send_tests(struct test_run *t, struct out *out)
 {
-	struct test_alert test = { .started_ms = clock_wall_ms() };
+	struct test_alert test = { .started_ms = clock_wall_ms(), .page_url = t->page_url };
 
 	if (t->context.loop != NULL && !t->config->is_direct)
 		log_warning("no monitor is running, so this process sends as user %u; the "

@@ -77,6 +77,7 @@ struct watch_context {
 	struct journal *journal;
 	struct control_server *control; /* NULL if there is no control socket */
 	struct test_alert_server tests;
+	char page_url[NOTIFICATION_URL_BYTES];
 	struct status_server *status_server; /* NULL without --http */
 	struct metrics_server *metrics_server; /* NULL without --metrics */
 	struct monitor_metrics metrics;
@@ -293,6 +294,7 @@ static void warn_if_unprotected(const struct watch_config *c, bool had_tls)
 
 static void adopt_alerter(struct watch_context *w, const struct watch_config *c)
 {
+	watch_config_page_url(c, w->page_url);
 	alerter_adopt(w->alerter, &(struct alerter_config){ .suspect_ms = c->suspect_alert_ms,
 							    .detect_ms = c->input.detect_ms });
 }
@@ -383,6 +385,7 @@ static void on_request(void *arg, struct control_connection *connection, struct 
 	const struct config_sections *sections =
 		daemon_settings_sections(w->settings, daemon_settings_values(w->settings));
 	const struct test_alert_source source = { .monitor = shared_state_name(w->shared),
+						  .page_url = w->page_url,
 						  .sections_hash = config_sections_hash(sections),
 						  .alerter = w->alerter };
 	int fd;
@@ -514,6 +517,7 @@ static int open_alerter(struct watch_context *w, struct err *err)
 							    .events = w->events,
 							    .subjects = w->subjects,
 							    .shared = w->shared,
+							    .page_url = w->page_url,
 							    .on_idle = on_idle,
 							    .arg = w });
 	r = alerter_prepare(w->alerter, w->config->sections, err);

@@ -3,11 +3,15 @@
  */
 #include "watch_options.h"
 
-#include "monitor/job/job_section.h"
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
 
+#include "base/url.h"
 #include "monitor/action/hook_runner.h"
 #include "monitor/control.h"
+#include "monitor/job/job_section.h"
 #include "monitor/notify/receiver.h"
 #include "monitor/probe/probe_spec.h"
 #include "verbs.h"
@@ -28,6 +32,16 @@ static enum exit_code dump_sections(const void *config, struct opt_operands oper
 			out_char(out, '\n');
 		}
 	return EXIT_YES;
+}
+
+static const char *validate_http_url(const char *text)
+{
+	struct url url;
+
+	if (url_parse(span_str(text), &url) != NULL || !url_scheme_is_http(url.scheme) ||
+	    url.user.data != NULL || strpbrk(text, " ?#") != NULL)
+		return "expected http[s]://HOST[:PORT][/PATH]";
+	return strlen(text) + sizeof("/") > NOTIFICATION_URL_BYTES ? "too long" : NULL;
 }
 
 /* clang-format off */
@@ -96,6 +110,10 @@ const struct opt watch_options[] = {
 	{ .name = "http", .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct watch_config, http),
 	  .help = "serve a status page and metrics at this address, over TLS with --tls-cert" },
+	{ .name = "http-url", .kind = OPT_TEXT, .argument = "URL",
+	  .offset = offsetof(struct watch_config, http_url),
+	  .validate = validate_http_url, .is_reloadable = true,
+	  .help = "URL of the status page for links in alerts (default: from --http)" },
 	{ .name = "ping-listen", .kind = OPT_TEXT, .argument = "ADDRESS",
 	  .offset = offsetof(struct watch_config, ping.listen),
 	  .help = "accept job reports from curl at this address, over TLS with --tls-cert" },
@@ -122,6 +140,26 @@ const struct config_section_type *const watch_section_types[] = {
 	NULL,
 };
 /* clang-format on */
+
+void watch_config_page_url(const struct watch_config *c, char url[static NOTIFICATION_URL_BYTES])
+{
+	const char *rest = c->http_url != NULL ? c->http_url : c->http;
+	const char *scheme = c->http_url != NULL   ? ""
+			     : c->tls.cert != NULL ? "https://"
+						   : "http://";
+	char host[HOST_NAME_MAX + 1] = "";
+
+	url[0] = '\0';
+	if (rest == NULL || rest[0] == '\0')
+		return;
+	if (strncmp(rest, "*:", 2) == 0 || strncmp(rest, "0.0.0.0:", 8) == 0 ||
+	    strncmp(rest, "[::]:", 5) == 0) {
+		(void)gethostname(host, sizeof(host)); /* the buffer holds any name */
+		rest = strrchr(rest, ':');
+	}
+	(void)snprintf(url, NOTIFICATION_URL_BYTES, "%s%s%s%s", scheme, host, rest,
+		       rest[strlen(rest) - 1] == '/' ? "" : "/");
+}
 
 struct watch_config watch_config_complete(const struct daemon_settings *settings,
 					  const struct watch_config *c)

@@ -9,6 +9,7 @@
 #include "daemon/options.h"
 #include "monitor/action/hook_runner.h"
 #include "monitor/heartbeat/input.h"
+#include "monitor/notify/notification.h"
 #include "monitor/ping/ping_server.h"
 #include "net/tls/tls_credentials.h"
 
@@ -16,6 +17,7 @@ struct watch_config {
 	struct input_config input;
 	struct ping_server_settings ping; /* except for listen, set by watch_config_complete */
 	const char *state, *http; /* state directory and address of the status page; NULL: none */
+	const char *http_url; /* NULL: derived from http */
 	uint64_t suspect_alert_ms;
 	uint64_t half_life_ms; /* of the flap penalty; 0: off */
 	const char *control; /* path of the control socket; NULL: named after the port */
@@ -40,6 +42,9 @@ extern const struct config_section_type *const watch_section_types[];
  */
 struct watch_config watch_config_complete(const struct daemon_settings *settings,
 					  const struct watch_config *c);
+
+/* Store the URL of the status page of a completed configuration, or "" if it has none. */
+void watch_config_page_url(const struct watch_config *c, char url[static NOTIFICATION_URL_BYTES]);
 
 struct watch_tls {
 	struct tls_credentials *server; /* for --http; NULL: plain text */

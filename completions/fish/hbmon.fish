@@ -51,6 +51,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from watch' -l flap-half-life -x -d
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l suspect-alert -x -d 'alert when a subject has been suspect for this long (default: 1m)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l state -x -a '(__fish_complete_directories)' -d 'directory in which to persist events and state (default: none)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l http -x -d 'serve a status page and metrics at this address, over TLS with --tls-cert'
+complete -c hbmon -n '__fish_seen_subcommand_from watch' -l http-url -x -d 'URL of the status page for links in alerts (default: from --http)'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l ping-listen -x -d 'accept job reports from curl at this address, over TLS with --tls-cert'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
 complete -c hbmon -n '__fish_seen_subcommand_from watch' -l tls-cert -r -F -d 'certificate to present to TLS peers'

@@ -199,6 +199,7 @@ static void send_message(void *arg, size_t receiver, const struct alert_message 
 	struct incident *incidents = mem_zalloc(m->count, sizeof(incidents[0]));
 	char *zone = m->zone.len == 0 ? NULL : mem_copy(m->zone.data, m->zone.len);
 	struct notification n = { .monitor = shared_state_name(a->context.shared),
+				  .page_url = a->context.page_url,
 				  .is_resolved = m->is_resolved,
 				  .reminder = m->round,
 				  .zone = zone,

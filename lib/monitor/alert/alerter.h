@@ -33,6 +33,7 @@ struct alerter_context {
 	struct event_queue *events;
 	struct subject_table *subjects;
 	struct shared_state *shared;
+	const char *page_url; /* as in struct notification; borrowed, and may change */
 	loop_fn *on_idle; /* required; called whenever alerter_is_idle may have become true */
 	void *arg;
 };

@@ -35,6 +35,7 @@ void test_alert_send(struct receiver *r, const char *monitor, const struct test_
 				     .started_ms = test->started_ms,
 				     .ended_ms = test->is_resolved ? clock_wall_ms() : 0 };
 	struct notification n = { .monitor = monitor,
+				  .page_url = test->page_url,
 				  .is_resolved = test->is_resolved,
 				  .is_test = true,
 				  .incidents = &incident,
@@ -104,7 +105,7 @@ bool test_alert_server_handle(struct test_alert_server *s, const struct test_ale
 {
 	const struct span verb = SPAN_LITERAL("test-alert\t");
 	struct test_alert_request *pending;
-	struct test_alert test;
+	struct test_alert test = { .page_url = source->page_url };
 	struct receiver *r;
 
 	if (span_equal(request, SPAN_LITERAL("receivers"))) {

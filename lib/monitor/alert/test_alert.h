@@ -19,6 +19,7 @@
 struct test_alert {
 	uint64_t number; /* random; becomes the incident's ID */
 	uint64_t started_ms; /* Unix time */
+	const char *page_url; /* as in struct notification */
 	bool is_resolved;
 };
 
@@ -28,7 +29,7 @@ void test_alert_send(struct receiver *r, const char *monitor, const struct test_
 
 /* What a request is served from. It is not needed after test_alert_server_handle. */
 struct test_alert_source {
-	const char *monitor;
+	const char *monitor, *page_url;
 	uint64_t sections_hash;
 	struct alerter *alerter; /* has the receivers; must outlive the request */
 };

@@ -9,8 +9,11 @@
  */
 #include "monitor/job/job_tracker.h"
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/printable.h"
 #include "codec/hash/xxh.h"
 #include "collections/list.h"
@@ -58,6 +61,11 @@ struct job_entry {
 	uint64_t quiet_until_ms; /* no warning about the rate until this time */
 	uint64_t ping_ms; /* Unix time that was given to the last ping */
 	uint64_t set_back_ms; /* how far backward clock steps have moved the record */
+	/* The output of recent runs, newest first. A record has only that of its last run. */
+	struct {
+		uint64_t run;
+		char *text;
+	} outputs[JOB_RUNS_KEPT];
 	bool is_restored_down; /* see awaits_success */
 	bool is_written; /* this process has written times to the record */
 	char name[HEARTBEAT_NAME_BYTES + 1];
@@ -69,7 +77,6 @@ struct job_tracker {
 	struct map names; /* job name -> index in entries */
 	struct job_entry **entries;
 	size_t cap;
-	char *details_output; /* ESCAPED_BYTES for job_details.output */
 	struct loop_timer *tick_timer;
 	uint64_t timeout_ms;
 	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
@@ -275,6 +282,30 @@ static struct span escaped_output(const struct job_entry *e, uint64_t run,
 	size_t size = printable_copy(text, ESCAPED_BYTES, &output, true);
 
 	return span_of(text, size);
+}
+
+static struct span kept_output(const struct job_entry *e, uint64_t run)
+{
+	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
+		if (e->outputs[i].run == run && e->outputs[i].text != NULL)
+			return span_str(e->outputs[i].text);
+	return span_str("");
+}
+
+static void keep_output(struct job_entry *e, const struct job_run *run)
+{
+	char text[ESCAPED_BYTES];
+	struct span output;
+
+	if (run == NULL || kept_output(e, run->id).len > 0)
+		return;
+	output = escaped_output(e, run->id, text);
+	if (output.len == 0)
+		return;
+	mem_free(e->outputs[JOB_RUNS_KEPT - 1].text);
+	memmove(e->outputs + 1, e->outputs, sizeof(e->outputs) - sizeof(e->outputs[0]));
+	e->outputs[0].run = run->id;
+	e->outputs[0].text = mem_copy(output.data, output.len);
 }
 
 static struct span escaped_explanation(const struct job_entry *e, const struct job_view *v,
@@ -491,6 +522,7 @@ static void update(void *arg)
 	if (view.is_settled && correct_declaration(e, &own, v.all.declared_ms))
 		(void)write_own(e, &own); /* nothing waits for it */
 	if (e->declaration != NULL) {
+		keep_output(e, job_history_last_ended(&v.all.history));
 		await_backlog(e, &v, now_ms);
 		if (!awaits_success(e, &v) && !holds_failure(e, &v.state, view.is_settled, now_ms))
 			publish(e, &v, &view);
@@ -789,11 +821,19 @@ uint64_t job_tracker_timeout_ms(const struct job_tracker *j)
 	return j->timeout_ms;
 }
 
+static int compare_newest_first(const void *left, const void *right)
+{
+	const struct job_run *a = left, *b = right;
+
+	return (a->start_ms < b->start_ms) - (a->start_ms > b->start_ms);
+}
+
 bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out)
 {
 	const struct job_entry *e = find(j, name);
 	const struct job_run *last;
 	struct job_view v;
+	struct job_run *runs = v.all.history.runs;
 
 	if (e == NULL || e->declaration == NULL)
 		return false;
@@ -810,8 +850,12 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 	if (last != NULL) {
 		out->last_end_ms = last->phase_ms;
 		out->last_status = last->status;
-		out->output = escaped_output(e, last->id, j->details_output);
+		out->output = kept_output(e, last->id);
 	}
+	qsort(runs, v.all.history.count, sizeof(runs[0]), compare_newest_first);
+	out->run_count = num_min(v.all.history.count, JOB_RUNS_KEPT);
+	for (size_t i = 0; i < out->run_count; i++)
+		out->runs[i] = (struct job_run_details){ runs[i], kept_output(e, runs[i].id) };
 	return true;
 }
 
@@ -823,7 +867,6 @@ struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
 
 	j->config = *config;
 	map_init(&j->names, 0); /* no seed: the names are authenticated */
-	j->details_output = mem_alloc(ESCAPED_BYTES);
 	j->tick_timer = loop_timer_new(config->loop, on_tick, j);
 	j->offset_ms = read_offset_ms();
 	shared_state_subscribe(
@@ -882,12 +925,13 @@ void job_tracker_free(struct job_tracker *j)
 	for (size_t i = 0; i < j->names.count; i++) {
 		assert(j->entries[i]->links == NULL);
 		loop_timer_free(j->entries[i]->timer);
+		for (size_t k = 0; k < JOB_RUNS_KEPT; k++)
+			mem_free(j->entries[i]->outputs[k].text);
 		mem_free(j->entries[i]);
 	}
 	job_declarations_release(&j->declared);
 	job_declarations_release(&j->prepared);
 	loop_timer_free(j->tick_timer);
-	mem_free(j->details_output);
 	mem_free(j->entries);
 	map_release(&j->names);
 	mem_free(j);

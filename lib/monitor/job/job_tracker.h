@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "codec/protocol/heartbeat.h"
+#include "core/detect/job.h"
 #include "monitor/cluster/shared_state.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/job/job_section.h"
@@ -99,6 +100,11 @@ bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
 /* Call on_durable whenever more positions are durable. arg must stay valid while the loop runs. */
 void job_tracker_subscribe(struct job_tracker *j, loop_fn *on_durable, void *arg);
 
+struct job_run_details {
+	struct job_run run;
+	struct span output; /* escaped; empty if it was lost in a restart */
+};
+
 /* What the status page and the metrics show about a job. */
 struct job_details {
 	const char *schedule; /* such as "30 2 * * 1-5 Europe/Berlin" or "every 1h" */
@@ -106,9 +112,11 @@ struct job_details {
 	int last_status; /* -1 if no run has ended */
 	uint32_t running;
 	struct span output; /* of the last run that ended, with control characters escaped */
+	struct job_run_details runs[JOB_RUNS_KEPT]; /* the latest ones, newest first */
+	size_t run_count;
 };
 
-/* Describe a job, or return false if it is unknown. The strings are valid until the next call. */
+/* Describe a job, or return false if it is unknown. The strings are borrowed from j. */
 bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out);
 
 /* Return whether this position would survive a crash. Always true without --state. */

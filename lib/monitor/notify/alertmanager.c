@@ -72,6 +72,7 @@ static void add_alert(struct buf *out, const struct notification *n)
 	add_field(out, &m, MESSAGE_CAUSE);
 	add_field(out, &m, MESSAGE_BLAME);
 	buf_add_char(out, '}');
+	add_member(out, "generatorURL", m.fields[MESSAGE_URL]);
 	add_member(out, "startsAt", m.fields[MESSAGE_STARTED]);
 	if (n->is_resolved) /* an end before the start would be refused */
 		add_member(out, "endsAt",

@@ -29,6 +29,7 @@ const char *const message_field_names[MESSAGE_FIELDS] = {
 	[MESSAGE_PRIORITY] = "priority",
 	[MESSAGE_STARTED] = "started",
 	[MESSAGE_ENDED] = "ended",
+	[MESSAGE_URL] = "url",
 	[MESSAGE_TYPE] = "type",
 	[MESSAGE_NAME] = "name",
 	[MESSAGE_STATE] = "state",
@@ -103,6 +104,9 @@ void message_render(struct message *m, const struct notification *n)
 	buf_reset(&text);
 	wording_add_text(&text, n);
 	set_field(m, MESSAGE_TEXT, buf_span(&text));
+	buf_reset(&text);
+	wording_add_link(&text, "", n, n->incident_count == 1 ? n->incidents : NULL);
+	set_field(m, MESSAGE_URL, buf_span(&text));
 	buf_release(&text);
 	set_field(m, MESSAGE_COUNT, span_of(number, number_len));
 	set_field(m, MESSAGE_SEVERITY, span_str(severity_names[totals.severity]));
@@ -135,8 +139,10 @@ static void add_member(struct buf *out, size_t field, struct span value)
 	buf_release(&text);
 }
 
-static void add_incident(struct buf *out, const struct incident *i, bool is_resolved)
+static void add_incident(struct buf *out, const struct notification *n, const struct incident *i)
 {
+	struct buf url = BUF_INIT(MESSAGE_BODY_BYTES);
+	bool is_resolved = n->is_resolved;
 	char time[CLOCK_TEXT_BYTES];
 
 	buf_addf(out, "{\"id\":\"%s\"", i->id);
@@ -147,6 +153,9 @@ static void add_incident(struct buf *out, const struct incident *i, bool is_reso
 	}
 	add_member(out, MESSAGE_STARTED, span_str(clock_text(i->started_ms, time)));
 	add_member(out, MESSAGE_ENDED, span_str(is_resolved ? clock_text(i->ended_ms, time) : ""));
+	wording_add_link(&url, "", n, i);
+	add_member(out, MESSAGE_URL, buf_span(&url));
+	buf_release(&url);
 	buf_addf(out, ",\"retired\":%s}", is_resolved && i->is_retired ? "true" : "false");
 }
 
@@ -162,7 +171,7 @@ void message_write_json(const struct message *m, const struct notification *n, s
 	for (size_t i = 0; i < n->incident_count; i++) {
 		if (i > 0)
 			buf_add_char(out, ',');
-		add_incident(out, &n->incidents[i], n->is_resolved);
+		add_incident(out, n, &n->incidents[i]);
 	}
 	buf_add_str(out, "]}\n");
 }

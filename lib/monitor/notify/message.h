@@ -24,6 +24,7 @@ enum message_field {
 	MESSAGE_PRIORITY,
 	MESSAGE_STARTED,
 	MESSAGE_ENDED,
+	MESSAGE_URL,
 	/* These are empty unless all incidents have the same value. */
 	MESSAGE_TYPE,
 	MESSAGE_NAME,

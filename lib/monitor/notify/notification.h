@@ -11,12 +11,14 @@
 struct incident;
 
 enum {
+	NOTIFICATION_URL_BYTES = 256, /* for page_url and its NUL */
 	NOTIFICATION_ID_BYTES = 17 /* equal to INCIDENT_ID_BYTES */
 };
 
 /* Its incidents are either all firing or all resolved. */
 struct notification {
 	const char *monitor; /* name of the sending monitor */
+	const char *page_url; /* of the status page, with a final slash; NULL or empty if none */
 	bool is_resolved;
 	bool is_test;
 	/*

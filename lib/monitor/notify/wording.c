@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/printable.h"
+#include "base/url.h"
 #include "monitor/event/incident.h"
 #include "os/clock.h"
 
@@ -96,7 +97,7 @@ static void add_limited(struct buf *out, struct span text, size_t bytes_max)
 		buf_add_str(out, "...");
 }
 
-static void add_time(struct buf *out, uint64_t wall_ms)
+void wording_add_time(struct buf *out, uint64_t wall_ms)
 {
 	char text[CLOCK_TEXT_BYTES];
 
@@ -104,8 +105,7 @@ static void add_time(struct buf *out, uint64_t wall_ms)
 	buf_addf(out, "%.10s %.8s UTC", text, text + 11);
 }
 
-/* Append the time between two points in its two largest units, such as "3h 12m". */
-static void add_duration(struct buf *out, uint64_t started_ms, uint64_t ended_ms)
+void wording_add_duration(struct buf *out, uint64_t started_ms, uint64_t ended_ms)
 {
 	uint64_t s = ended_ms > started_ms ? (ended_ms - started_ms + 500) / 1000 : 0;
 
@@ -126,8 +126,7 @@ static bool is_known(const char *value)
 	return value != NULL && value[0] != '\0' && strcmp(value, "-") != 0;
 }
 
-/* Append a clause such as "sender web1 is down" or "job backup was failing for 3m 0s". */
-static void add_clause(struct buf *out, const struct incident *i, bool is_resolved)
+void wording_add_clause(struct buf *out, const struct incident *i, bool is_resolved)
 {
 	const char *verb = is_resolved ? "was" : "is";
 	bool is_down = strcmp(i->state, "down") == 0;
@@ -150,7 +149,7 @@ static void add_clause(struct buf *out, const struct incident *i, bool is_resolv
 		buf_addf(out, " %s %s", verb, i->state);
 	if (is_resolved) {
 		buf_add_str(out, " for ");
-		add_duration(out, i->started_ms, i->ended_ms);
+		wording_add_duration(out, i->started_ms, i->ended_ms);
 	}
 }
 
@@ -163,18 +162,17 @@ static const char *cause_words(const struct incident *i)
 	return NULL;
 }
 
-/* Return whether the output is a reason that the monitor wrote, rather than a program's output. */
-static bool has_reason(const struct incident *i)
+bool wording_has_reason(const struct incident *i)
 {
 	return i->output.len > 0 && i->type != SUBJECT_JOB &&
 	       span_find(i->output, '\n') == i->output.len;
 }
 
-static void add_cause(struct buf *out, const struct incident *i)
+void wording_add_cause(struct buf *out, const struct incident *i)
 {
 	const char *words = cause_words(i), *cause = is_known(i->cause) ? i->cause : "unknown";
 
-	if (has_reason(i))
+	if (wording_has_reason(i))
 		printable_add(out, wording_head(i->output, WORDING_OUTPUT_BYTES / 2), false);
 	else if (words != NULL)
 		buf_add_str(out, words);
@@ -187,14 +185,14 @@ static void add_cause(struct buf *out, const struct incident *i)
 /* Append the clause, and the cause unless the incident has ended. */
 static void add_statement(struct buf *out, const struct incident *i, bool is_resolved)
 {
-	add_clause(out, i, is_resolved);
+	wording_add_clause(out, i, is_resolved);
 	if (!is_resolved) {
 		buf_add_str(out, ": ");
-		add_cause(out, i);
+		wording_add_cause(out, i);
 	}
 }
 
-static void add_blame(struct buf *out, const char *blame)
+void wording_add_blame(struct buf *out, const char *blame)
 {
 	for (size_t k = 0; k < sizeof(blames) / sizeof(blames[0]); k++)
 		if (span_starts(span_str(blame), span_str(blames[k].prefix))) {
@@ -221,6 +219,24 @@ static void add_output(struct buf *out, struct span output, size_t bytes_max)
 	buf_release(&text);
 }
 
+void wording_add_parameter(struct buf *out, enum subject_type type, const char *name)
+{
+	buf_addf(out, "%s=", subject_type_names[type]);
+	url_encode(span_str(name), "-._", out);
+}
+
+void wording_add_link(struct buf *out, const char *prefix, const struct notification *n,
+		      const struct incident *i)
+{
+	if (!is_known(n->page_url))
+		return;
+	buf_addf(out, "%s%s", prefix, n->page_url);
+	if (i == NULL || n->is_test)
+		return;
+	buf_add_char(out, '?');
+	wording_add_parameter(out, i->type, i->name);
+}
+
 static void add_label(struct buf *out, const char *label, const char *value)
 {
 	if (!is_known(value))
@@ -233,29 +249,31 @@ static void add_label(struct buf *out, const char *label, const char *value)
 static void add_period(struct buf *out, uint64_t started_ms, uint64_t ended_ms, bool is_resolved)
 {
 	buf_add_str(out, is_resolved ? "\nStarted: " : "\nSince: ");
-	add_time(out, started_ms);
+	wording_add_time(out, started_ms);
 	if (is_resolved) {
 		buf_add_str(out, "\nEnded: ");
-		add_time(out, ended_ms);
+		wording_add_time(out, ended_ms);
 	}
 }
 
 static void add_details(struct buf *out, const struct notification *n, const struct incident *i)
 {
 	buf_add_str(out, "The ");
-	add_clause(out, i, n->is_resolved);
+	wording_add_clause(out, i, n->is_resolved);
 	buf_add_char(out, '.');
 	add_period(out, i->started_ms, i->ended_ms, n->is_resolved);
 	buf_add_str(out, "\nCause: ");
-	add_cause(out, i);
+	wording_add_cause(out, i);
 	if (is_known(i->blame)) {
 		buf_add_str(out, "\nAt fault: ");
-		add_blame(out, i->blame);
+		wording_add_blame(out, i->blame);
 	}
 	add_label(out, "Group", i->group);
 	add_label(out, "Zone", i->zone);
-	buf_addf(out, "\nIncident: %s\n", i->id);
-	if (i->output.len > 0 && !has_reason(i) && !n->is_resolved)
+	buf_addf(out, "\nIncident: %s", i->id);
+	wording_add_link(out, "\nDetails: ", n, i);
+	buf_add_char(out, '\n');
+	if (i->output.len > 0 && !wording_has_reason(i) && !n->is_resolved)
 		add_output(out, i->output, WORDING_OUTPUT_BYTES / n->incident_count);
 	buf_add_char(out, '\n');
 }
@@ -267,7 +285,9 @@ static void add_line(struct buf *out, const struct notification *n, const struct
 	add_statement(&line, i, n->is_resolved);
 	buf_add_str(out, "- ");
 	add_limited(out, buf_span(&line), WORDING_SUMMARY_BYTES);
-	buf_addf(out, " (incident %s)\n", i->id);
+	buf_addf(out, " (incident %s)", i->id);
+	wording_add_link(out, "\n  ", n, i);
+	buf_add_char(out, '\n');
 	buf_release(&line);
 }
 
@@ -337,7 +357,7 @@ static void add_zone_clause(struct buf *out, const struct notification *n)
 		buf_add_str(out, " is no longer monitored");
 	} else {
 		buf_add_str(out, " was down for ");
-		add_duration(out, t.started_ms, t.ended_ms);
+		wording_add_duration(out, t.started_ms, t.ended_ms);
 	}
 	buf_addf(out, ", with %zu incident%s", n->incident_count,
 		 n->incident_count == 1 ? "" : "s");
@@ -377,7 +397,7 @@ static void summarize_incidents(struct buf *line, const struct notification *n,
 
 		buf_reset(&part);
 		buf_add_str(&part, "; ");
-		add_clause(&part, &sorted[shown], n->is_resolved);
+		wording_add_clause(&part, &sorted[shown], n->is_resolved);
 		if (line->size + part.size + reserved > WORDING_SUMMARY_BYTES)
 			break;
 		buf_add(line, buf_span(&part));

@@ -1,14 +1,17 @@
 /*
- * The page has no scripts, so everything that a reader can select is a link with a query string.
- * Links are relative, so that the page works behind a proxy under any path.
+ * The pages work without their script, so everything that a reader can select is a link with a
+ * query string. Links are relative, so that they work behind a proxy under any path.
  */
 #include "monitor/status/status_page.h"
 
-#include <ctype.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/limit.h"
+#include "base/num.h"
+#include "base/url.h"
 #include "codec/xml.h"
+#include "monitor/notify/wording.h"
 #include "monitor/status/status_style.h"
 
 #include "base/banned.h"
@@ -20,6 +23,11 @@ struct page {
 	struct buf *out;
 	size_t row_count, incident_count;
 };
+
+static bool is_subject_page(const struct page *p)
+{
+	return p->view->query.subject[0] != '\0';
+}
 
 /* --- Text. */
 
@@ -47,27 +55,11 @@ static const char *label_of(enum health health)
 	return health == HEALTH_UNKNOWN ? "no data" : health_names[health];
 }
 
-/* Append the time from one instant to another, rounded down to a readable precision. */
-static void add_duration(struct buf *out, uint64_t from_ms, uint64_t to_ms)
-{
-	uint64_t s = to_ms > from_ms ? (to_ms - from_ms) / 1000 : 0;
-
-	if (s < 60)
-		buf_addf(out, "%" PRIu64 " s", s);
-	else if (s < 3600)
-		buf_addf(out, "%" PRIu64 " min", s / 60);
-	else if (s < 48 * 3600)
-		buf_addf(out, "%" PRIu64 " h %" PRIu64 " min", s / 3600, s / 60 % 60);
-	else
-		buf_addf(out, "%" PRIu64 " days", s / 86400);
-}
-
 static void add_date(struct buf *out, uint64_t time_ms)
 {
-	char text[CLOCK_TEXT_BYTES];
-
-	(void)clock_text(time_ms, text);
-	buf_addf(out, "%.10s %.8s UTC", text, text + 11);
+	buf_add_str(out, "<time>");
+	wording_add_time(out, time_ms);
+	buf_add_str(out, "</time>");
 }
 
 /* Append a time relative to now. Its tooltip has the date. */
@@ -76,20 +68,23 @@ static void add_time(const struct page *p, uint64_t time_ms)
 	uint64_t now_ms = p->view->now_ms;
 
 	buf_add_str(p->out, "<span title='");
-	add_date(p->out, time_ms);
+	wording_add_time(p->out, time_ms);
 	buf_add_str(p->out, time_ms > now_ms ? "'>in " : "'>");
 	if (time_ms > now_ms)
-		add_duration(p->out, now_ms, time_ms);
+		wording_add_duration(p->out, now_ms, time_ms);
 	else
-		add_duration(p->out, time_ms, now_ms);
+		wording_add_duration(p->out, time_ms, now_ms);
 	buf_add_str(p->out, time_ms > now_ms ? "</span>" : " ago</span>");
 }
 
-static void add_output(struct buf *out, struct span text)
+static void add_output(struct buf *out, struct span text, bool is_open)
 {
 	struct span line;
 
-	buf_add_str(out, "<pre>");
+	if (text.len == 0)
+		return;
+	buf_addf(out, "<details class='more meta'%s><summary>output</summary><pre>",
+		 is_open ? " open" : "");
 	while (text.len > 0 && span_cut(&text, '\n', &line)) {
 		struct span field;
 
@@ -98,32 +93,35 @@ static void add_output(struct buf *out, struct span text)
 			buf_add_char(out, line.data == NULL ? '\n' : '\t');
 		}
 	}
-	buf_add_str(out, "</pre>");
+	buf_add_str(out, "</pre></details>");
 }
 
-/* Append the query string for a range and a group, which is NULL for all groups. */
-static void add_query(struct buf *out, const struct status_range *range, const char *group)
+/* Append the query string that selects q. */
+static void add_query(struct buf *out, struct status_query q)
 {
-	buf_addf(out, "?range=%s", range->name);
-	if (group == NULL)
-		return;
-	buf_add_str(out, "&amp;group=");
-	for (const char *c = group; *c != '\0'; c++)
-		if (isalnum((unsigned char)*c) || strchr("-._", *c) != NULL)
-			buf_add_char(out, *c);
-		else
-			buf_addf(out, "%%%02X", (unsigned char)*c);
+	buf_addf(out, "?range=%s", q.range->name);
+	if (q.subject[0] != '\0') {
+		buf_add_str(out, "&amp;");
+		wording_add_parameter(out, q.type, q.subject);
+	} else if (q.has_group) {
+		buf_add_str(out, "&amp;group=");
+		url_encode(span_str(q.group), "-._", out);
+	}
 }
 
-static const char *selected_group(const struct status_view *v)
+/* Return the query for a group, which is NULL for all groups. */
+static struct status_query query_of(const struct page *p, const char *group)
 {
-	return v->query.has_group ? v->query.group : NULL;
+	struct status_query q = { .range = p->view->query.range, .has_group = group != NULL };
+
+	(void)snprintf(q.group, sizeof(q.group), "%s", q.has_group ? group : "");
+	return q;
 }
 
-static void add_json_link(const struct page *p, const char *group)
+static void add_json_link(const struct page *p, struct status_query q)
 {
 	buf_add_str(p->out, "<a href='status.json");
-	add_query(p->out, p->view->query.range, group);
+	add_query(p->out, q);
 	buf_add_str(p->out, "'>JSON</a>");
 }
 
@@ -148,9 +146,9 @@ static void add_history(const struct page *p, const struct status_entry *entries
 		}
 		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[s.cells[i]],
 			 label_of(s.cells[i]));
-		add_duration(p->out, 0, cell_ms);
+		wording_add_duration(p->out, 0, cell_ms);
 		buf_add_str(p->out, " after ");
-		add_date(p->out, v->now_ms - (TIMELINE_CELLS - i) * cell_ms);
+		wording_add_time(p->out, v->now_ms - (TIMELINE_CELLS - i) * cell_ms);
 		buf_add_str(p->out, "'></i>");
 	}
 	buf_add_str(p->out, "</div><span class=percent>");
@@ -163,18 +161,35 @@ static void add_history(const struct page *p, const struct status_entry *entries
 	buf_add_str(p->out, "</span>");
 }
 
-/* Start an item of a list with its icon, name and type. */
-static void add_name(struct buf *out, enum health health, const char *name, enum subject_type type)
+/* Start an item of a list with an icon, and a label that links to a subject's page. */
+static void add_name(const struct page *p, enum health health, const struct incident *about,
+		     const char *label)
 {
-	status_style_add_icon(out, health);
-	buf_add_str(out, "<div><span class=name>");
-	add_text(out, name);
-	buf_addf(out, "</span><small>%s", subject_type_names[type]);
+	status_style_add_icon(p->out, health);
+	buf_addf(p->out, "<div><a href='?range=%s&amp;", p->view->query.range->name);
+	wording_add_parameter(p->out, about->type, about->name);
+	buf_add_str(p->out, "' class=name>");
+	add_text(p->out, label);
+	buf_add_str(p->out, "</a><small>");
 }
 
-static void add_state(const struct page *p, const struct status_entry *entry, const struct event *e)
+/* Append the cause and the blame in the words of an alert. */
+static void add_cause(struct buf *out, const char *prefix, const struct incident *i)
 {
-	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct buf text = BUF_INIT(LIMIT_BLOCK_BYTES);
+
+	wording_add_cause(&text, i);
+	if (is_set(i->blame)) {
+		buf_add_str(&text, DOT "at fault: ");
+		wording_add_blame(&text, i->blame);
+	}
+	add_optional(out, prefix, text.data);
+	buf_release(&text);
+}
+
+static void add_state(const struct page *p, const struct status_entry *entry, const struct event *e,
+		      const struct incident *i)
+{
 	struct buf *out = p->out;
 
 	if (entry->type == SUBJECT_RECEIVER && entry->subject == NULL) {
@@ -189,19 +204,16 @@ static void add_state(const struct page *p, const struct status_entry *entry, co
 	if (entry->subject == NULL || e->reason.kind == CAUSE_PENDING)
 		return;
 	if (entry->health == HEALTH_DEGRADED) {
-		if (e->cause.kind != CAUSE_DEGRADED)
-			add_optional(out, DOT, event_cause_text(e->cause, cause));
+		add_cause(out, DOT, i);
 		return;
 	}
 	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED ||
 	    entry->health == HEALTH_UNKNOWN)
 		buf_addf(out, DOT "%s", peer_state_names[e->state]);
 	buf_add_str(out, " for ");
-	add_duration(out, e->since_ms, p->view->now_ms);
-	if (e->state == PEER_DOWN || e->state == PEER_SUSPECT) {
-		add_optional(out, DOT, event_cause_text(e->reason, cause));
-		add_optional(out, DOT "blame: ", e->blame);
-	}
+	wording_add_duration(out, e->since_ms, p->view->now_ms);
+	if (e->state == PEER_DOWN || e->state == PEER_SUSPECT)
+		add_cause(out, DOT, i);
 	if (e->condition == SUPPRESSION_CONDITION_FLAPPING)
 		buf_add_str(out, DOT "flapping");
 }
@@ -249,48 +261,41 @@ static void add_probe_facts(const struct page *p, const struct probe_details *d)
 		      d->certificate_expires_ms);
 }
 
-/* Append the details of a job or probe, and the output that explains a problem. */
-static void add_details(const struct page *p, const struct status_entry *entry, struct span output)
-{
-	struct status_details d = status_source_details(&p->view->source, entry);
-	bool has_problem = entry->health < HEALTH_MAINTENANCE;
-
-	if (d.job.output.len > 0)
-		output = d.job.output;
-	if (d.is_probe && output.len == 0 && d.probe.result != NULL)
-		output = span_str(d.probe.result);
-	if (!d.is_job && !d.is_probe && (!has_problem || output.len == 0))
-		return;
-	buf_add_str(p->out, "<div class='more meta'><ul class=facts>");
-	if (d.is_job)
-		add_job_facts(p, &d.job);
-	if (d.is_probe)
-		add_probe_facts(p, &d.probe);
-	buf_add_str(p->out, "</ul>");
-	if (output.len > 0 && has_problem) {
-		add_output(p->out, output);
-	} else if (output.len > 0 && d.is_job) {
-		buf_add_str(p->out, "<details><summary>output</summary>");
-		add_output(p->out, output);
-		buf_add_str(p->out, "</details>");
-	}
-	buf_add_str(p->out, "</div>");
-}
-
 static void add_entry(const struct page *p, const struct status_entry *entry, bool is_tile)
 {
+	struct status_details d = status_source_details(&p->view->source, entry);
 	struct event e = status_entry_event(entry);
+	bool has_problem = entry->health < HEALTH_MAINTENANCE;
+	bool is_degraded = entry->health == HEALTH_DEGRADED;
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct incident i = { .type = entry->type,
+			      .name = entry->name,
+			      .cause = event_cause_text(is_degraded ? e.cause : e.reason, cause),
+			      .blame = is_degraded ? NULL : e.blame,
+			      .output = d.job.output.len > 0 ? d.job.output : e.output };
 
+	if (i.output.len == 0 && d.probe.result != NULL)
+		i.output = span_str(d.probe.result);
 	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
 		 is_tile ? " card" : "");
-	add_name(p->out, entry->health, entry->name, entry->type);
+	add_name(p, entry->health, &i, entry->name);
+	buf_add_str(p->out, subject_type_names[entry->type]);
 	add_optional(p->out, DOT, entry->labels.zone);
 	buf_add_str(p->out, "</small><p class=meta>");
-	add_state(p, entry, &e);
+	add_state(p, entry, &e, &i);
 	buf_add_str(p->out, "</p></div>");
 	if (!is_tile)
 		add_history(p, entry, 1);
-	add_details(p, entry, e.output);
+	if (d.is_job || d.is_probe) {
+		buf_add_str(p->out, "<ul class='more meta facts'>");
+		if (d.is_job)
+			add_job_facts(p, &d.job);
+		else
+			add_probe_facts(p, &d.probe);
+		buf_add_str(p->out, "</ul>");
+	}
+	if (d.is_job ? !is_subject_page(p) : has_problem && !wording_has_reason(&i))
+		add_output(p->out, i.output, has_problem);
 	buf_add_str(p->out, "</li>\n");
 }
 
@@ -298,13 +303,12 @@ static void add_entry(const struct page *p, const struct status_entry *entry, bo
 
 static void add_group_head(const struct page *p, const struct status_group *g)
 {
-	const struct status_view *v = p->view;
 	const char *separator = "";
 
 	buf_addf(p->out, "<div class='row %s'>", health_names[g->totals.worst->health]);
 	status_style_add_icon(p->out, g->totals.worst->health);
 	buf_add_str(p->out, "<div><h3><a href='");
-	add_query(p->out, v->query.range, g->name);
+	add_query(p->out, query_of(p, g->name));
 	buf_add_str(p->out, "'>");
 	add_text(p->out, g->name[0] != '\0' ? g->name : "No group");
 	buf_add_str(p->out, "</a></h3><small>");
@@ -354,10 +358,10 @@ static void add_group(struct page *p, const struct status_group *g)
 			buf_addf(p->out, "%zu with a problem. ", problems);
 		if (p->view->query.has_group) {
 			buf_add_str(p->out, "All are in the ");
-			add_json_link(p, g->name);
+			add_json_link(p, p->view->query);
 		} else {
 			buf_add_str(p->out, "<a href='");
-			add_query(p->out, p->view->query.range, g->name);
+			add_query(p->out, query_of(p, g->name));
 			buf_add_str(p->out, "'>Show the group</a>");
 		}
 		buf_add_str(p->out, "</p>");
@@ -365,21 +369,27 @@ static void add_group(struct page *p, const struct status_group *g)
 	buf_add_str(p->out, "</section>\n");
 }
 
-static void add_groups(struct page *p)
+static void add_axis(const struct page *p)
 {
 	const struct status_view *v = p->view;
 
-	if (v->query.has_group) {
-		buf_add_str(p->out, "<p class=back><a href='");
-		add_query(p->out, v->query.range, NULL);
-		buf_add_str(p->out, "'>\xe2\x86\x90 All groups</a></p>");
-	}
-	if (v->group_count > 0)
+	if (v->query.has_group || is_subject_page(p))
+		buf_addf(p->out,
+			 "<p class=back><a href='?range=%s'>\xe2\x86\x90 All groups</a></p>",
+			 v->query.range->name);
+	if (v->group_count > 0 || (is_subject_page(p) && v->entry_count > 0))
 		buf_addf(p->out,
 			 "<p class='row axis'><span><small>%s ago</small><small>now</small></span>"
 			 "<small>available</small></p>\n",
 			 v->query.range->label);
-	else if (v->query.has_group)
+}
+
+static void add_groups(struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	add_axis(p);
+	if (v->group_count == 0 && v->query.has_group)
 		buf_add_str(p->out,
 			    "<div class=card><p class=note>This group has no subjects.</p></div>");
 	for (size_t i = 0; i < v->group_count && i < STATUS_PAGE_GROUPS_MAX; i++)
@@ -388,7 +398,7 @@ static void add_groups(struct page *p)
 		return;
 	buf_addf(p->out, "<div class=card><p class=note>%zu more groups are in the ",
 		 v->group_count - STATUS_PAGE_GROUPS_MAX);
-	add_json_link(p, NULL);
+	add_json_link(p, p->view->query);
 	buf_add_str(p->out, "</p></div>\n");
 }
 
@@ -411,40 +421,41 @@ static void add_incident(void *arg, const struct incident *i)
 	struct page *p = arg;
 	bool is_open = i->ended_ms == 0;
 	enum health health = incident_health(p, i);
+	struct buf clause = BUF_INIT(LIMIT_LOG_LINE_BYTES);
 
 	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
 		return;
 	buf_addf(p->out, "<li class='row %s%s'>", health_names[health], is_open ? "" : " ended");
-	add_name(p->out, health, i->name, i->type);
-	add_optional(p->out, DOT, i->group);
-	add_optional(p->out, DOT, i->zone);
-	buf_add_str(p->out, "</small><p class=meta><span class=health>");
-	add_text(p->out, i->state);
-	buf_add_str(p->out, "</span>");
-	if (i->cause != NULL && strcmp(i->cause, i->state) != 0)
-		add_optional(p->out, DOT, i->cause);
-	add_optional(p->out, DOT "blame: ", i->blame);
+	status_view_add_clause(i, &clause);
+	add_name(p, health, i, clause.data);
+	buf_release(&clause);
+	add_optional(p->out, "", i->group);
+	add_optional(p->out, is_set(i->group) ? DOT : "", i->zone);
+	add_cause(p->out, "</small><p class=meta>", i);
 	if (health == HEALTH_MAINTENANCE)
 		buf_add_str(p->out, DOT "in maintenance");
 	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
-	buf_addf(p->out, "<div class='when meta'><p%s ",
-		 is_open         ? " class=health>open for"
-		 : i->is_retired ? ">no longer monitored after"
-				 : ">resolved after");
-	add_duration(p->out, i->started_ms, is_open ? p->view->now_ms : i->ended_ms);
+	buf_add_str(p->out, "<div class='when meta'><p");
+	buf_add_str(p->out, is_open         ? " class=health>open for "
+			    : i->is_retired ? ">closed"
+					    : ">resolved");
+	if (is_open)
+		wording_add_duration(p->out, i->started_ms, p->view->now_ms);
 	buf_add_str(p->out, "</p><p title='incident ");
 	add_text(p->out, i->id);
 	buf_add_str(p->out, "'>");
 	add_date(p->out, i->started_ms);
-	buf_add_str(p->out, "</p></div></li>\n");
+	buf_add_str(p->out, "</p></div>");
+	if (is_subject_page(p) && !wording_has_reason(i))
+		add_output(p->out, i->output, false);
+	buf_add_str(p->out, "</li>\n");
 }
 
 static void add_incidents(struct page *p)
 {
 	buf_addf(p->out,
-		 "<h2>Incidents<small>last %s</small></h2><section class=card id=incidents>",
-		 p->view->query.range->label);
-	buf_add_str(p->out, "<ul>");
+		 "<h2>Incidents<small>last %s</small></h2><section class=card id=incidents><ul>",
+		 is_subject_page(p) ? "30 days" : p->view->query.range->label);
 	status_view_each_incident(p->view, add_incident, p);
 	buf_add_str(p->out, "</ul>");
 	if (p->incident_count == 0)
@@ -452,7 +463,7 @@ static void add_incidents(struct page *p)
 	if (p->incident_count > STATUS_PAGE_INCIDENTS_MAX) {
 		buf_addf(p->out, "<p class=note>%zu more incidents are in the ",
 			 p->incident_count - STATUS_PAGE_INCIDENTS_MAX);
-		add_json_link(p, selected_group(p->view));
+		add_json_link(p, p->view->query);
 		buf_add_str(p->out, "</p>");
 	}
 	buf_add_str(p->out, "</section>\n");
@@ -487,19 +498,106 @@ static void add_services(const struct page *p)
 	buf_add_str(p->out, "</small></h2><ul class=tiles id=services>");
 	if (!lists_own_monitor(v)) {
 		buf_add_str(p->out, "<li class='row up card'>");
-		add_name(p->out, HEALTH_UP, v->name, SUBJECT_MONITOR);
-		buf_add_str(p->out, "</small><p class=meta>serves this page</p></div></li>\n");
+		status_style_add_icon(p->out, HEALTH_UP);
+		buf_add_str(p->out, "<div><span class=name>");
+		add_text(p->out, v->name);
+		buf_add_str(p->out,
+			    "</span><small>monitor</small><p class=meta>serves this page</p>"
+			    "</div></li>\n");
 	}
 	for (size_t i = 0; i < v->service_count; i++)
 		add_entry(p, &v->services[i], true);
 	buf_add_str(p->out, "</ul>\n");
 }
 
+/* --- The page of one subject. */
+
+static uint64_t run_ms(const struct page *p, const struct job_run *run)
+{
+	uint64_t end_ms = run->phase == JOB_ATTACHED ? p->view->now_ms : run->phase_ms;
+
+	return end_ms - num_min(end_ms, run->start_ms);
+}
+
+static void add_run(const struct page *p, const struct job_run_details *d, uint64_t longest_ms,
+		    bool is_latest)
+{
+	const struct job_run *run = &d->run;
+	bool has_ended = run->phase == JOB_ENDED || run->phase == JOB_LOST;
+	bool is_success = run->phase == JOB_ENDED && run->status == 0;
+	enum health health = is_success ? HEALTH_UP : has_ended ? HEALTH_DOWN : HEALTH_UNKNOWN;
+	struct event_cause cause = { run->phase == JOB_LOST ? CAUSE_GONE : CAUSE_EXIT,
+				     run->status };
+	char text[EVENT_CAUSE_TEXT_BYTES];
+	uint64_t ms = run_ms(p, run);
+
+	buf_addf(p->out, "<li class='row %s'>", health_names[health]);
+	status_style_add_icon(p->out, health);
+	buf_add_str(p->out, "<div>");
+	add_date(p->out, run->start_ms);
+	buf_add_str(p->out, "<p class=meta>");
+	if (health == HEALTH_DOWN)
+		add_cause(p->out, "",
+			  &(struct incident){ .type = SUBJECT_JOB,
+					      .cause = event_cause_text(cause, text) });
+	else
+		buf_add_str(p->out, is_success                   ? "it succeeded"
+				    : run->phase == JOB_ATTACHED ? "it is running"
+								 : "it has not reported its end");
+	buf_addf(p->out,
+		 "</p></div><svg class=bar aria-hidden=true>"
+		 "<rect height=8 width='%.1f%%'/></svg><span class=percent>",
+		 100 * (double)ms / (double)longest_ms);
+	if (ms == 0) /* a ping has reported only the start or only the end */
+		buf_add_str(p->out, "\xe2\x80\x93");
+	else if (ms < 10000)
+		buf_addf(p->out, "%.2fs", (double)ms / 1000);
+	else
+		wording_add_duration(p->out, 0, ms);
+	buf_add_str(p->out, "</span>");
+	add_output(p->out, d->output, is_latest);
+	buf_add_str(p->out, "</li>\n");
+}
+
+static void add_runs(const struct page *p, const struct job_details *d)
+{
+	uint64_t longest_ms = 1;
+
+	for (size_t i = 0; i < d->run_count; i++)
+		longest_ms = num_max(longest_ms, run_ms(p, &d->runs[i].run));
+	buf_add_str(p->out, "<h2>Latest runs<small>start and duration</small></h2>"
+			    "<section class=card id=runs><ul>");
+	for (size_t i = 0; i < d->run_count; i++)
+		add_run(p, &d->runs[i], longest_ms, i == 0);
+	buf_add_str(p->out, "</ul></section>\n");
+}
+
+static void add_subject(struct page *p)
+{
+	const struct status_entry *entry = p->view->entries;
+	struct status_details d = { .is_job = false };
+
+	add_axis(p);
+	if (entry != NULL) {
+		buf_add_str(p->out, "<section class=card><ul>");
+		add_entry(p, entry, false);
+		d = status_source_details(&p->view->source, entry);
+		buf_add_str(p->out, "</ul></section>\n");
+	}
+	add_incidents(p);
+	if (d.job.run_count > 0)
+		add_runs(p, &d.job);
+}
+
 /* --- The page. */
 
 /* Return the health whose icon represents the whole page. */
-static enum health overall_health(const struct status_totals *t)
+static enum health overall_health(const struct page *p)
 {
+	const struct status_totals *t = &p->view->totals;
+
+	if (is_subject_page(p) && p->view->entry_count > 0)
+		return p->view->entries->health;
 	if (t->worst == NULL)
 		return HEALTH_UNKNOWN;
 	return t->level == NAGIOS_OK ? HEALTH_UP : t->worst->health;
@@ -508,14 +606,17 @@ static enum health overall_health(const struct status_totals *t)
 static void add_head(const struct page *p, struct span verdict)
 {
 	const struct status_view *v = p->view;
+	struct status_query q = v->query;
 
-	buf_add_str(p->out, "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
-			    "content='width=device-width,initial-scale=1'><meta http-equiv=refresh "
-			    "content=30><title>");
+	/* A reload would close the output that the reader of a subject's page has opened. */
+	buf_addf(p->out,
+		 "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
+		 "content='width=device-width,initial-scale=1'>%s<title>",
+		 is_subject_page(p) ? "" : "<meta http-equiv=refresh content=30>");
 	xml_add_text(p->out, verdict);
 	add_optional(p->out, " - ", v->name);
 	buf_add_str(p->out, "</title>");
-	status_style_add_favicon(p->out, overall_health(&v->totals));
+	status_style_add_favicon(p->out, overall_health(p));
 	buf_add_str(p->out, "<style>");
 	status_style_add_sheet(p->out);
 	buf_add_str(p->out, "</style>\n<main><header><p><b>");
@@ -525,7 +626,8 @@ static void add_head(const struct page *p, struct span verdict)
 	buf_add_str(p->out, "</small></p><nav aria-label=range>");
 	for (size_t i = 0; i < STATUS_RANGES; i++) {
 		buf_add_str(p->out, "<a href='");
-		add_query(p->out, &status_ranges[i], selected_group(v));
+		q.range = &status_ranges[i];
+		add_query(p->out, q);
 		buf_addf(p->out, "'%s>%s</a>",
 			 &status_ranges[i] == v->query.range ? " aria-current=page" : "",
 			 status_ranges[i].label);
@@ -538,13 +640,14 @@ static void add_verdict(const struct page *p, struct span verdict)
 	const struct status_totals *t = &p->view->totals;
 
 	buf_addf(p->out, "<section id=verdict class='card %s'>",
-		 nagios_name(status_totals_level(t)));
-	status_style_add_icon(p->out, overall_health(t));
+		 is_subject_page(p) ? health_names[overall_health(p)]
+				    : nagios_name(status_totals_level(t)));
+	status_style_add_icon(p->out, overall_health(p));
 	buf_add_str(p->out, "<div><h1>");
 	xml_add_text(p->out, verdict);
 	buf_add_str(p->out, "</h1><ul>");
 	for (int i = 0; i < HEALTH_COUNT; i++) {
-		if (t->counts[i] == 0)
+		if (t->counts[i] == 0 || is_subject_page(p))
 			continue;
 		buf_addf(p->out, "<li class=%s>", health_names[i]);
 		status_style_add_icon(p->out, (enum health)i);
@@ -562,8 +665,20 @@ static void add_footer(const struct page *p)
 			buf_addf(p->out, "<li><i class=%s></i>%s</li>", health_names[i],
 				 label_of((enum health)i));
 	buf_add_str(p->out, "</ul><p>");
-	add_json_link(p, selected_group(p->view));
-	buf_add_str(p->out, DOT "<a href=metrics>Metrics</a></p></footer></main></html>\n");
+	add_json_link(p, p->view->query);
+	buf_add_str(p->out, DOT "<a href=metrics>Metrics</a></p></footer></main>");
+	status_style_add_script(p->out);
+	buf_add_str(p->out, "</html>\n");
+}
+
+static void add_overview(struct page *p)
+{
+	if (has_service_problem(p->view))
+		add_services(p); /* first, because it puts the rest of the page in doubt */
+	add_groups(p);
+	add_incidents(p);
+	if (!has_service_problem(p->view))
+		add_services(p);
 }
 
 void status_page_write(const struct status_view *v, struct buf *out)
@@ -574,12 +689,10 @@ void status_page_write(const struct status_view *v, struct buf *out)
 	status_view_add_verdict(v, &verdict);
 	add_head(&p, buf_span(&verdict));
 	add_verdict(&p, buf_span(&verdict));
-	if (has_service_problem(v))
-		add_services(&p); /* first, because it puts the rest of the page in doubt */
-	add_groups(&p);
-	add_incidents(&p);
-	if (!has_service_problem(v))
-		add_services(&p);
+	if (is_subject_page(&p))
+		add_subject(&p);
+	else
+		add_overview(&p);
 	add_footer(&p);
 	buf_release(&verdict);
 }

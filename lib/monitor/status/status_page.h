@@ -1,5 +1,5 @@
 /*
- * Renders the status page: self-contained HTML without scripts, in which all strings are escaped.
+ * Renders the overview or the page of a subject: self-contained HTML with all strings escaped.
  */
 #ifndef MONITOR_STATUS_STATUS_PAGE_H
 #define MONITOR_STATUS_STATUS_PAGE_H

@@ -24,12 +24,12 @@ struct status_server {
 	struct timeline *timeline;
 };
 
-/* Append headers that forbid scripts, external resources, and any style but the page's own. */
+/* Append headers that forbid external resources, and any style or script but the page's own. */
 static void add_headers(struct buf *out)
 {
-	buf_add_str(out, "Content-Security-Policy: default-src 'none'; style-src '");
-	status_style_add_hash(out);
-	buf_add_str(out, "'; img-src data:; base-uri 'none'; form-action 'none'; "
+	buf_add_str(out, "Content-Security-Policy: default-src 'none'; ");
+	status_style_add_policy(out);
+	buf_add_str(out, "; img-src data:; base-uri 'none'; form-action 'none'; "
 			 "frame-ancestors 'none'\r\nX-Content-Type-Options: nosniff\r\n"
 			 "Cache-Control: no-store\r\nReferrer-Policy: no-referrer\r\n");
 }
@@ -40,11 +40,12 @@ static void reply_view(const struct status_server *w, struct http_request *reque
 				    .source = w->config.get_source(w->config.arg),
 				    .timeline = w->timeline };
 	struct buf body = BUF_INIT(LIMIT_HTTP_REPLY_BYTES);
+	unsigned status;
 
 	if (!status_query_parse(request->query, &view.query)) {
-		http_reply(
-			request, 400, "text/plain",
-			SPAN_LITERAL("invalid query; use range=1h, 24h or 30d, and group=NAME\n"));
+		http_reply(request, 400, "text/plain",
+			   SPAN_LITERAL("invalid query; use range=1h, 24h or 30d, "
+					"and group=NAME or TYPE=NAME\n"));
 		return;
 	}
 	event_queue_flush(w->config.events); /* so that the history agrees with the states */
@@ -54,13 +55,14 @@ static void reply_view(const struct status_server *w, struct http_request *reque
 		status_json_write(&view, &body);
 	else
 		status_page_write(&view, &body);
+	status = view.query.subject[0] != '\0' && view.entry_count == 0 ? 404 : 200;
 	status_view_release(&view);
 	request->headers = w->headers.data;
 	if (buf_error(&body) < 0) /* a partial page would look complete */
 		http_reply(request, 500, "text/plain",
 			   SPAN_LITERAL("response too large: too many subjects\n"));
 	else
-		http_reply_buf(request, 200,
+		http_reply_buf(request, status,
 			       is_json ? "application/json" : "text/html; charset=utf-8", &body);
 	buf_release(&body);
 }

@@ -76,7 +76,9 @@ static const char *const sheet[] = {
 	"i.unknown{height:4px;background:var(--none)}"
 	"i.left{height:10px;background:none;box-shadow:inset 0 0 0 1px var(--c)}",
 
-	/* Incidents, monitors and receivers. */
+	/* Runs, incidents, monitors and receivers. */
+	"svg.bar{width:100%;height:8px;border-radius:2px;fill:var(--c);background:var(--page)}"
+	"#runs .percent{font-weight:600}"
 	"#incidents .row{grid-template-columns:1.1rem minmax(0,1fr) auto}"
 	"#incidents .when{text-align:right}#incidents .ended{--c:var(--gray)}"
 	".tiles{display:grid;grid-template-columns:repeat(auto-fill,minmax(15rem,1fr));gap:.6rem;"
@@ -94,6 +96,15 @@ static const char *const sheet[] = {
 	".axis>small{display:none}#incidents .row{grid-template-columns:1.1rem minmax(0,1fr)}"
 	"#incidents .when{grid-column:2;text-align:left;display:flex;flex-wrap:wrap;gap:0 .6rem}}",
 };
+
+/* The script only assigns text, so it cannot turn a name into markup. Without it, dates are UTC. */
+static const char *const script =
+	"const f=new Intl.DateTimeFormat('en-CA',{timeZoneName:'short'}),"
+	"local=s=>s.replace(/(\\S+) (\\S+) UTC$/,(_,day,time)=>{const d=new Date(day+'T'+time+'Z');"
+	"return new Date(d-d.getTimezoneOffset()*6e4).toISOString().slice(0,19).replace('T',' ')"
+	"+' '+f.formatToParts(d).pop().value});"
+	"for(const e of document.querySelectorAll('time'))e.textContent=local(e.textContent);"
+	"for(const e of document.querySelectorAll('[title]'))e.title=local(e.title)";
 
 /* Each icon is one path in a square of 16 units, filled by the even-odd rule. */
 #define DISC "M8 0a8 8 0 100 16A8 8 0 008 0z"
@@ -125,18 +136,28 @@ void status_style_add_sheet(struct buf *out)
 		buf_add_str(out, sheet[i]);
 }
 
-void status_style_add_hash(struct buf *out)
+void status_style_add_script(struct buf *out)
+{
+	buf_addf(out, "<script>%s</script>", script);
+}
+
+static void add_hash(struct buf *out, const char *prefix, const char *const *parts, size_t count)
 {
 	struct sha256 hash = sha256_start(sha256_kernel());
 	uint8_t sum[SHA256_BYTES];
 	char text[2 * SHA256_BYTES];
 
-	for (size_t i = 0; i < sizeof(sheet) / sizeof(sheet[0]); i++)
-		sha256_add(&hash, span_str(sheet[i]));
+	for (size_t i = 0; i < count; i++)
+		sha256_add(&hash, span_str(parts[i]));
 	sha256_end(&hash, sum);
 	base64_encode(span_of((const char *)sum, sizeof(sum)), text);
-	buf_add_str(out, "sha256-");
-	buf_add(out, span_of(text, base64_size(sizeof(sum))));
+	buf_addf(out, "%s 'sha256-%.*s'", prefix, (int)base64_size(sizeof(sum)), text);
+}
+
+void status_style_add_policy(struct buf *out)
+{
+	add_hash(out, "style-src", sheet, sizeof(sheet) / sizeof(sheet[0]));
+	add_hash(out, "; script-src", &script, 1);
 }
 
 void status_style_add_icon(struct buf *out, enum health health)

@@ -3,12 +3,14 @@
  */
 #include "monitor/status/status_view.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "base/url.h"
 #include "monitor/alert/alerter.h"
+#include "monitor/notify/wording.h"
 
 #include "base/banned.h"
 
@@ -20,14 +22,14 @@ const struct status_range status_ranges[STATUS_RANGES] = {
 
 /* --- The query. */
 
-/* Decode a percent-encoded group name (RFC 3986, section 2.1). */
-static bool parse_group(struct span text, char group[static HEARTBEAT_NAME_BYTES + 1])
+/* Decode a percent-encoded name (RFC 3986, section 2.1). */
+static bool parse_name(struct span text, char out[static HEARTBEAT_NAME_BYTES + 1])
 {
 	struct buf name = BUF_INIT(HEARTBEAT_NAME_BYTES);
 	bool is_valid = url_decode(text, &name) && buf_error(&name) == 0 &&
 			(name.size == 0 || heartbeat_name_is_valid(buf_span(&name)));
 
-	(void)snprintf(group, HEARTBEAT_NAME_BYTES + 1, "%s", name.size == 0 ? "" : name.data);
+	(void)snprintf(out, HEARTBEAT_NAME_BYTES + 1, "%s", name.size == 0 ? "" : name.data);
 	buf_release(&name);
 	return is_valid;
 }
@@ -52,7 +54,14 @@ bool status_query_parse(struct span text, struct status_query *out)
 			query.range = find_range(value);
 		if (span_equal(key, SPAN_LITERAL("group"))) {
 			query.has_group = true;
-			if (!parse_group(value, query.group))
+			if (!parse_name(value, query.group))
+				return false;
+		}
+		for (int type = 0; type < SUBJECT_TYPES; type++) {
+			if (!span_equal(key, span_str(subject_type_names[type])))
+				continue;
+			query.type = (enum subject_type)type;
+			if (value.len == 0 || !parse_name(value, query.subject))
 				return false;
 		}
 	}
@@ -64,6 +73,12 @@ bool status_query_parse(struct span text, struct status_query *out)
 static bool is_selected(const struct status_view *v, const char *group)
 {
 	return !v->query.has_group || strcmp(v->query.group, group == NULL ? "" : group) == 0;
+}
+
+static bool is_in_view(const struct status_view *v, enum subject_type type, const char *name)
+{
+	return v->query.subject[0] == '\0' ||
+	       (type == v->query.type && strcmp(name, v->query.subject) == 0);
 }
 
 /* --- Subjects. */
@@ -83,6 +98,8 @@ static void add_entry(void *arg, const struct status_entry *entry)
 {
 	struct status_view *v = arg;
 
+	if (!is_in_view(v, entry->type, entry->name))
+		return;
 	v->entries = mem_room(v->entries, v->entry_count, &v->entry_cap, sizeof(v->entries[0]));
 	v->entries[v->entry_count++] = *entry;
 }
@@ -196,10 +213,11 @@ static void filter_incident(void *arg, const struct incident *i)
 {
 	const struct incident_filter *f = arg;
 	const struct status_view *v = f->view;
+	bool is_recent =
+		v->query.subject[0] != '\0' || i->ended_ms + v->query.range->ms > v->now_ms;
 
-	if (is_selected(v, i->group) &&
-	    (f->wants_open ? i->ended_ms == 0
-			   : i->ended_ms != 0 && i->ended_ms + v->query.range->ms > v->now_ms))
+	if (is_selected(v, i->group) && is_in_view(v, i->type, i->name) &&
+	    (f->wants_open ? i->ended_ms == 0 : i->ended_ms != 0 && is_recent))
 		f->each(f->arg, i);
 }
 
@@ -214,32 +232,49 @@ void status_view_each_incident(const struct status_view *v, incident_fn *each, v
 	alerter_each_incident(v->source.alerter, filter_incident, &f);
 }
 
+void status_view_add_clause(const struct incident *i, struct buf *out)
+{
+	size_t start = out->size;
+
+	wording_add_clause(out, i, i->ended_ms != 0);
+	if (out->size > start)
+		out->data[start] = (char)toupper((unsigned char)out->data[start]);
+}
+
+static const char *words_of(enum health health)
+{
+	return health == HEALTH_ACKNOWLEDGED  ? "down"
+	       : health == HEALTH_UNKNOWN     ? "in an unknown state"
+	       : health == HEALTH_MAINTENANCE ? "in maintenance"
+	       : health == HEALTH_LEFT        ? "stopped"
+					      : health_names[health];
+}
+
 void status_view_add_verdict(const struct status_view *v, struct buf *out)
 {
-	static const char *const subjects[SUBJECT_TYPES] = {
-		[SUBJECT_SENDER] = "Sender",  [SUBJECT_JOB] = "Job",
-		[SUBJECT_PROBE] = "Probe",    [SUBJECT_MONITOR] = "Monitor",
-		[SUBJECT_QUORUM] = "Monitor", [SUBJECT_RECEIVER] = "Receiver",
-	};
-	const struct status_entry *worst = v->totals.worst;
-	const char *health;
+	bool is_subject = v->query.subject[0] != '\0';
+	const struct status_entry *worst = is_subject ? v->entries : v->totals.worst;
+	struct incident i = { .type = v->query.type,
+			      .name = v->query.subject,
+			      .state = "not monitored" };
 
-	if (worst == NULL) {
+	if (worst != NULL)
+		i = (struct incident){ .type = worst->type,
+				       .name = worst->name,
+				       .state = words_of(worst->health) };
+	if (i.type == SUBJECT_QUORUM && (worst == NULL || worst->state != PEER_DOWN))
+		i.type = SUBJECT_MONITOR; /* the clause would say that it has no quorum */
+	if (!is_subject && worst == NULL) {
 		buf_add_str(out, "Nothing is monitored yet");
-		return;
-	}
-	health = worst->health == HEALTH_ACKNOWLEDGED ? "down (acknowledged)"
-		 : worst->health == HEALTH_UNKNOWN    ? "in an unknown state"
-						      : health_names[worst->health];
-	if (v->totals.level == NAGIOS_OK)
+	} else if (!is_subject && v->totals.level == NAGIOS_OK) {
 		buf_add_str(out, v->totals.counts[HEALTH_UP] == v->totals.count ? "Everything is up"
 										: "No problems");
-	else if (worst->type == SUBJECT_QUORUM && worst->state == PEER_DOWN &&
-		 v->totals.counts[worst->health] == 1)
-		buf_addf(out, "Monitor %s has no quorum%s", worst->name,
-			 worst->health == HEALTH_ACKNOWLEDGED ? " (acknowledged)" : "");
-	else if (v->totals.counts[worst->health] == 1)
-		buf_addf(out, "%s %s is %s", subjects[worst->type], worst->name, health);
-	else
-		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health], health);
+		return;
+	} else if (!is_subject && v->totals.counts[worst->health] > 1) {
+		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health], i.state);
+	} else {
+		status_view_add_clause(&i, out);
+	}
+	if (worst != NULL && worst->health == HEALTH_ACKNOWLEDGED)
+		buf_add_str(out, " (acknowledged)");
 }

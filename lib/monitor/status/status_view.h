@@ -27,6 +27,8 @@ struct status_query {
 	const struct status_range *range;
 	bool has_group;
 	char group[HEARTBEAT_NAME_BYTES + 1]; /* "" selects the subjects without a group */
+	char subject[HEARTBEAT_NAME_BYTES + 1]; /* if not "", the view has only this subject */
+	enum subject_type type; /* of that subject */
 };
 
 struct status_totals {
@@ -49,14 +51,15 @@ struct status_view {
 	struct status_query query;
 	uint64_t now_ms; /* Unix time */
 	/* status_view_fill sets these. */
-	struct status_totals totals; /* of all subjects, whatever the query selects */
+	struct status_totals totals; /* of all subjects, whatever the selected group */
 	struct status_group *groups; /* the selected groups, most urgent first */
 	size_t group_count;
 	const struct status_entry *services; /* monitors, the quorum and receivers */
 	size_t service_count;
 	struct shared_view monitors;
-	struct status_entry *entries; /* private */
-	size_t entry_count, entry_cap; /* private */
+	struct status_entry *entries;
+	size_t entry_count;
+	size_t entry_cap; /* private */
 };
 
 /* Parse the query string of a URL. Unknown parameters are ignored. Return false if invalid. */
@@ -78,8 +81,11 @@ void status_view_release(struct status_view *v);
 struct timeline_summary status_view_history(const struct status_view *v,
 					    const struct status_entry *entries, size_t count);
 
-/* Call each for the incidents of the selected range and group: open ones, then the newest. */
+/* Call each for the selected incidents: open ones, then the newest. A subject has all its own. */
 void status_view_each_incident(const struct status_view *v, incident_fn *each, void *arg);
+
+/* Append the clause of an alert about i, with a capital letter. It is not escaped. */
+void status_view_add_clause(const struct incident *i, struct buf *out);
 
 /* Append a sentence that states the overall health. It is not escaped. */
 void status_view_add_verdict(const struct status_view *v, struct buf *out);

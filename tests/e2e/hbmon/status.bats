@@ -218,6 +218,7 @@ store()
 	[ "$(curl -s -o /dev/null -w '%{http_code}' "http://$page/?range=1y")" = 400 ]
 	curl -sf -o /dev/null -D headers "http://$page/"
 	grep -q "^Content-Security-Policy: default-src 'none'; style-src 'sha256-[^ ]*';" headers
+	grep -q "; script-src 'sha256-[^ ]*';" headers
 
 	# shellcheck disable=SC2046 # the option is empty unless the user is root
 	timeout 100 chromium --headless=new $([ "$EUID" != 0 ] || echo --no-sandbox) --disable-gpu \
@@ -227,11 +228,12 @@ store()
 		false
 	}
 	run -1 grep -i 'Content.Security.Policy' browser.log
-	[ "$(grep -o '<h1>[^<]*' dom)" = '<h1>Job backup is down' ]
-	grep -qF "\"name\">&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</span>" dom
+	[ "$(grep -o '<h1>[^<]*' dom)" = '<h1>Job backup has failed' ]
+	grep -qF "\"name\">&lt;script&gt;alert('1')&lt;/script&gt;&amp;amp;</a>" dom
 	grep -qF "group=%27%22%3E%3Ch1%3E\">'\"&gt;&lt;h1&gt;</a>" dom
 	grep -qF '<pre>&lt;/pre&gt;&lt;img src=x onerror=alert(1)&gt;' dom
 	grep -q 'last run .*exit status 3.*next due' dom
-	grep -q 'id="incidents".*backup.*exit:3 .* blame: process.*open for' dom
-	run -1 grep -iE '<script|<img|url\(|@import|href="(https?:)?//' dom
+	grep -q 'id="incidents".*backup.*with status 3 .* at fault: the process.*open for' dom
+	[ "$(grep -oi '<script' dom | wc -l)" = 1 ] # the page's own
+	run -1 grep -iE '<img|url\(|@import|href="(https?:)?//' dom
 }

@@ -23,6 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!span_cut(&rest, '\n', &line) || !status_query_parse(line, &query))
 		return 0;
 	fuzz_require(query.group[0] == '\0' || heartbeat_name_is_valid(span_str(query.group)));
+	fuzz_require(query.subject[0] == '\0' || heartbeat_name_is_valid(span_str(query.subject)));
 	t = timeline_new();
 	copy = timeline_new();
 	while (span_cut(&rest, '\n', &line))

@@ -54,6 +54,22 @@ static void test_message__a_failure_is_described_in_words(void **state)
 	message_release(&m);
 }
 
+static void test_message__each_listed_incident_links_to_its_subject(void **state)
+{
+	struct incident all[4] = { backup, backup, backup, backup };
+	struct notification n = about(all, 4);
+	struct message m;
+
+	(void)state;
+	all[3].name = "a&b";
+	n.page_url = "https://mon1/";
+	message_render(&m, &n);
+	assert_string_equal(m.fields[MESSAGE_URL], "https://mon1/");
+	assert_non_null(strstr(m.fields[MESSAGE_TEXT], ")\n  https://mon1/?job=backup\n"));
+	assert_non_null(strstr(m.fields[MESSAGE_TEXT], ")\n  https://mon1/?job=a%26b\n"));
+	message_release(&m);
+}
+
 static void test_message__the_json_object_has_the_documented_members(void **state)
 {
 	struct notification n = about(&backup, 1);
@@ -72,7 +88,7 @@ static void test_message__the_json_object_has_the_documented_members(void **stat
 			    "\"severity\":\"critical\",\"cause\":\"exit:2\",\"blame\":\"process\","
 			    "\"output\":\"a\\u000a\\\"<b>&\\\" \\\\xff\\u000a\","
 			    "\"started\":\"1970-01-02T00:00:00.000Z\",\"ended\":null,"
-			    "\"retired\":false}]}\n");
+			    "\"url\":null,\"retired\":false}]}\n");
 	buf_release(&out);
 	message_release(&m);
 }

@@ -111,8 +111,10 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	change(&w, "a", PEER_UP);
 	change(&w, "<script>'", PEER_DOWN);
 	render(&w, "");
-	assert_int_equal(count(&w.page, "<script") + count(&w.page, "<img"), 0);
-	assert_int_equal(count(&w.page, "blame: &quot;&amp;"), 1);
+	assert_int_equal(count(&w.page, "<script"), 1); /* the page's own */
+	assert_int_equal(count(&w.page, "</main><script>const "), 1);
+	assert_int_equal(count(&w.page, "<img"), 0);
+	assert_int_equal(count(&w.page, "at fault: &quot;&amp;"), 1);
 	assert_int_equal(count(&w.page, "<pre>&lt;/pre&gt;\n?\tx\n</pre>"), 1);
 	assert_int_equal(count(&w.page, "group=z%27%3E%3Cimg%3E'>"), 1);
 	assert_int_equal(count(&w.page, "Sender &lt;script&gt;&#39; is down</h1>"), 1);
@@ -123,6 +125,34 @@ static void test_status_page__texts_are_escaped_and_failures_come_first(void **s
 	render(&w, "range=1h&group=z%27%3E%3Cimg%3E");
 	assert_int_equal(count(&w.page, "name>&lt;script"), 1);
 	assert_int_equal(count(&w.page, "name>a<"), 0);
+	end(&w);
+}
+
+static void test_status_page__a_link_selects_one_subject_whatever_its_name(void **state)
+{
+	static const char *const names[][2] = { { "..", ".%2E" },
+						{ "a&job=b#c", "a%26job%3Db%23c" },
+						{ "%41+/'", "%2541%2B%2F%27" },
+						{ "-", "-" } };
+	struct world w;
+	char text[64];
+
+	(void)state;
+	begin(&w, "");
+	for (size_t i = 0; i < 4; i++)
+		change(&w, names[i][0], PEER_DOWN);
+	for (size_t i = 0; i < 4; i++) {
+		(void)snprintf(text, sizeof(text), "sender=%s' class=name>", names[i][1]);
+		render(&w, "");
+		assert_int_equal(count(&w.page, text), 1);
+		(void)snprintf(text, sizeof(text), "sender=%s", names[i][1]);
+		render(&w, text);
+		assert_int_equal(count(&w.page, " is down</h1>"), 1);
+		assert_int_equal(count(&w.page, "<li class='row down'>"), 1);
+		assert_int_equal(count(&w.json, "\"type\":\"sender\""), 1);
+	}
+	render(&w, "job=..");
+	assert_int_equal(count(&w.page, "<h1>Job .. is not monitored</h1>"), 1);
 	end(&w);
 }
 
@@ -188,6 +218,9 @@ static void test_status_page__invalid_queries_are_refused(void **state)
 		"range=2h",
 		"range",
 		"group=%",
+		"job=",
+		"probe=a%20b",
+		"sender=%zz",
 		"group=%4",
 		"group=%zz",
 		"group=a%00",

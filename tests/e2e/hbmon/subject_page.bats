@@ -1,0 +1,134 @@
+#!/usr/bin/env bats
+# The page of one subject, and the links to it.
+# shellcheck disable=SC2030,SC2031 # each test has its own page
+# shellcheck disable=SC2154,SC2016 # set by run and the library; expanded by another shell
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+# serve [OPTION...]: start a monitor with hbmon.conf and a page at $page.
+serve()
+{
+	page=http://127.0.0.1:$(free_port)
+	watch --config hbmon.conf --http "${page#*//}" --detect 10m --flap-half-life 0 "$@"
+}
+
+# run_job NAME OUTPUT STATUS
+run_job()
+{
+	run "-$3" hbmon run -n "$1" --to "$monitor" --spool . -- \
+		sh -c 'echo "$1"; exit "$2"' - "$2" "$3"
+}
+
+# shows QUERY PATTERN: save a page as page.html, and succeed if it matches.
+shows()
+{
+	curl -sf -o page.html "$page/?$1" && grep -q "$2" page.html
+}
+
+@test "hbmon: the page of a job has its latest runs, and its own incidents with their output" {
+	add_job backup
+	add_job other
+	serve
+	run_job other unrelated 1
+	run_job backup 'disk <full>' 2
+	wait_until 60 shows job=backup 'id=incidents.*Job backup has failed.*<pre>disk &lt;full&gt;'
+	for i in {1..17}; do
+		run_job backup "run $i" 0
+	done
+	wait_until 60 shows job=backup 'id=incidents.*Job backup was failing.*<pre>disk &lt;full'
+	grep -q '<h1>Job backup is up</h1>' page.html
+	[ "$(grep -o '<pre>run [0-9]*' page.html)" = "$(printf '<pre>run %s\n' {17..2})" ]
+	run -1 grep -E 'unrelated|job=other' page.html
+	shows '' "href='?range=24h&amp;job=backup' class=name>backup<"
+	[ "$(curl -s -o /dev/null -w '%{http_code}' "$page/?sender=backup")" = 404 ]
+}
+
+@test "hbmon: every type of receiver gets a link that leads to a subject with an odd name" {
+	local name="a&b#c?%41+/<'>." port link
+	local query='?sender=a%26b%23c%3F%2541%2B%2F%3C%27%3E%2E'
+
+	port=$(free_port)
+	python3 "$HOLDFAST_SOURCE/tests/lib/record_requests.py" "$port" >>requests 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -e "$port.ready"
+	printf '%s\n' '#!/bin/sh' 'python3 -m quopri -d >mail' >sendmail
+	chmod +x sendmail
+	cat >hbmon.conf <<-END
+		[receiver command]
+		type = command
+		command = echo "\$HBMON_URL" >link
+		[receiver mail]
+		type = mail
+		to = ops@example.org
+		sendmail = $PWD/sendmail
+		[receiver am]
+		type = alertmanager
+		url = http://127.0.0.1:$port
+		[receiver json]
+		type = webhook
+		url = http://127.0.0.1:$port/json
+	END
+	for template in slack ntfy; do
+		printf '%s\n' "[receiver $template]" 'type = webhook' "template = $template" \
+			"url = http://127.0.0.1:$port/$template" >>hbmon.conf
+	done
+	serve
+	link=$page/$query
+	shows '' 'Nothing is monitored'
+	run -3 hbmon send --name "$name" "$monitor" -- sh -c 'exit 3'
+	wait_until 60 grep -qsxF "$link" link
+	wait_until 60 grep -qsF "Details: $link" mail
+	for path in /slack /ntfy /json /api/v2/alerts; do
+		wait_until 60 sh -c 'grep -F "$1\"" requests | grep -qF "Details: $2"' \
+			- "$path" "$link"
+	done
+	grep -qF "generatorURL\\\":\\\"$link" requests
+	grep -qF "url\\\":\\\"$link" requests
+	curl -sf "$link" | grep -qF '<h1>Sender a&amp;b#c?%41+/&lt;&#39;&gt;. is down</h1>'
+}
+
+@test "hbmon: links use --http-url, or the address of --http" {
+	local setting link
+
+	while IFS='|' read -r setting link; do
+		printf '%s\n' "listen = $monitor" "$setting" '[receiver r]' 'type = command' \
+			'command = echo "[$HBMON_URL]" >link' >hbmon.conf
+		hbmon test-alert --config hbmon.conf
+		assert_file_is link "[$link]"
+	done <<-END
+		|
+		http = [::1]:9788|http://[::1]:9788/
+		http = *:9788|http://$(uname -n):9788/
+		http = 0.0.0.0:9788|http://$(uname -n):9788/
+		http-url = https://example.org/hbmon|https://example.org/hbmon/
+	END
+	for link in example.org ftp://example.org 'https://me:secret@example.org' 'http://a/?b'; do
+		run_tool hbmon watch --check-config --http-url "$link"
+		assert_status 64
+	done
+}
+
+@test "hbmon: a browser shows dates in the time zone of the reader" {
+	local utc
+
+	needs_program chromium
+	add_job backup
+	serve
+	run_job backup '</pre><script>document.title="x"</script>' 0
+	wait_until 60 shows job=backup 'id=runs'
+	utc=$(sed -n 's/.*id=runs.*<time>\([^<]*\).*/\1/p' page.html)
+	# shellcheck disable=SC2046 # the option is empty unless the user is root
+	TZ=Asia/Kolkata timeout 100 chromium $([ "$EUID" != 0 ] || echo --no-sandbox) \
+		--headless=new --disable-gpu --enable-logging=stderr \
+		--user-data-dir="$PWD/profile" --dump-dom "$page/?job=backup" \
+		>dom 2>browser.log || {
+		! grep -qi 'sandbox' browser.log || skip 'the sandbox of chromium is not available'
+		false
+	}
+	run -1 grep -i 'Content.Security.Policy' browser.log
+	grep -q "id=\"runs\".*<time>$(TZ=IST-5:30 date -d "$utc" '+%F %T') GMT+5:30<" dom
+	grep -qF '<pre>&lt;/pre&gt;&lt;script&gt;' dom
+}
