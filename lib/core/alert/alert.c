@@ -4,7 +4,7 @@
  * Most inputs only note what has changed. alert_tick then does the work, in this order:
  *
  * 1. Merge the monitors' records of each incident that has changed (alert_state.c).
- * 2. Open and resolve the incidents of subjects (alert_lifecycle.c) and of zones (alert_zone.c).
+ * 2. Open and resolve the incidents of subjects (alert_lifecycle.c).
  * 3. Start the next message to each receiver (alert_queue.c).
  * 4. Deactivate the incidents that need no more work, and remove the oldest (alert_history.c).
  * 5. Tell the other monitors which receivers this monitor claims (alert_claim.c).
@@ -25,7 +25,6 @@
 #include "core/alert/alert_history.h"
 #include "core/alert/alert_queue.h"
 #include "core/alert/alert_lifecycle.h"
-#include "core/alert/alert_zone.h"
 
 #include "base/banned.h"
 
@@ -43,7 +42,6 @@ struct alert_core *alert_new(const struct alert_host *host)
 	struct alert_core *c = mem_zalloc(1, sizeof(*c));
 
 	c->host = *host;
-	c->next_suspect_at = ALERT_NEVER;
 	c->have_claims_changed = true;
 	return c;
 }
@@ -278,12 +276,10 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 	}
 	c->due_at = c->sweep_at;
 	alert_claim_read(c);
-	if (c->view.is_settled) {
+	if (c->view.is_settled)
 		alert_lifecycle_tick(c);
-		alert_zone_tick(c);
-	} else {
+	else
 		c->due_at = c->now_at + UNSETTLED_MS;
-	}
 	for (size_t i = 0; i < c->queue_count; i++)
 		alert_queue_tick(c, i);
 	visits = deactivate_finished(c);
@@ -335,8 +331,7 @@ void alert_each(const struct alert_core *c, size_t ended_max, alert_summary_fn *
 	for (const struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
 		const struct alert_incident *incident = n->value;
 
-		if (incident->subject->kind != ALERT_ZONE && incident->seen_at != 0 &&
-		    (incident->ended_ms == 0 || ended_max > 0))
+		if (incident->seen_at != 0 && (incident->ended_ms == 0 || ended_max > 0))
 			all[count++] = incident;
 	}
 	qsort(all, count, sizeof(all[0]), compare_newest_first);

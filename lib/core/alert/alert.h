@@ -27,9 +27,8 @@ enum {
 	ALERT_SKEW_MS = 5000, /* tolerated difference between the monitors' clocks and views */
 	ALERT_RETRY_MS = 200, /* the first backoff */
 	ALERT_RETRY_MS_MAX = 30000,
-	ALERT_BATCH_MAX = 1000, /* incidents in one message, unless it is about a zone */
-	ALERT_QUIET_MS = 3000, /* related failures are collected until none comes for this long */
-	ALERT_HOLD_MS_MAX = 10000 /* but no failure is held back for longer than this */
+	ALERT_BATCH_MAX = 1000, /* incidents in one message */
+	ALERT_GROUP_DELAY_MS_MAX = 15000 /* by which later incidents can extend a group wait */
 };
 
 struct alert_time {
@@ -56,9 +55,10 @@ struct alert_view {
 	bool is_settled; /* the entries of all reachable monitors have arrived */
 };
 
-/* The number of subjects in a zone, as this monitor sees them. */
-struct alert_census {
-	uint32_t size, down, suspect;
+/* What the configuration says about an incident. */
+struct alert_routing {
+	uint32_t receivers; /* a bit for each receiver that selects it */
+	uint64_t group; /* only incidents with the same value share a message */
 };
 
 /* What a message or a status report says about one incident. */
@@ -75,7 +75,6 @@ struct alert_message {
 	bool is_resolved;
 	/* Equal for repeated attempts, but different for a reminder and for a later recovery. */
 	uint64_t round;
-	struct span zone; /* empty unless the message is about a whole zone */
 	const struct alert_summary *incidents;
 	size_t count; /* at least 1 */
 };
@@ -96,9 +95,7 @@ struct alert_host {
 	bool (*is_durable)(void *arg);
 	bool (*is_replicated)(void *arg);
 	struct alert_view (*view)(void *arg);
-	struct alert_census (*census)(void *arg, struct span zone);
-	/* Return a bit for each receiver that selects an incident with these details. */
-	uint32_t (*route)(void *arg, struct span details);
+	struct alert_routing (*route)(void *arg, struct span details);
 	/* This monitor has opened an incident that no receiver selects. */
 	void (*on_unrouted)(void *arg, struct span details);
 	/* Start an attempt, and call alert_sent later. m is valid during the call. */

@@ -7,24 +7,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "core/alert/alert_zone.h"
 
 #include "base/banned.h"
-
-/* A member that a zone's messages stood for would be sent if it outlived the zone's incident. */
-static bool is_needed_by_zone(const struct alert_incident *incident)
-{
-	for (const struct alert_incident *m = incident->subject->members; m != NULL;
-	     m = m->next_in_zone)
-		if (alert_zone_contains(incident, m))
-			return true;
-	for (const struct alert_incident *z = incident->zone == NULL ? NULL
-								     : incident->zone->incidents;
-	     z != NULL; z = z->next_in_subject)
-		if (z->is_active && alert_zone_overlaps(z, incident))
-			return true;
-	return false;
-}
 
 /* Return whether a current or late observation of a failure may belong to the incident. */
 static bool may_be_observed(const struct alert_core *c, const struct alert_incident *incident)
@@ -39,7 +23,7 @@ static bool may_be_observed(const struct alert_core *c, const struct alert_incid
 static bool is_removable(const struct alert_core *c, const struct alert_incident *incident)
 {
 	return !incident->is_active && !may_be_observed(c, incident) &&
-	       !is_needed_by_zone(incident) && alert_state_are_writers_live(c, incident);
+	       alert_state_are_writers_live(c, incident);
 }
 
 static int compare_latest_end_first(const void *a, const void *b)

@@ -33,7 +33,8 @@ static uint32_t owed_receivers(const struct alert_core *c, const struct alert_in
 	return owed & incident->selected;
 }
 
-void alert_lifecycle_end(struct alert_core *c, struct alert_incident *incident, uint64_t ended_ms)
+/* End an open incident at ended_ms, and record which receivers must learn about it. */
+static void end_incident(struct alert_core *c, struct alert_incident *incident, uint64_t ended_ms)
 {
 	uint32_t owed = owed_receivers(c, incident, ended_ms);
 	struct alert_record r;
@@ -90,14 +91,12 @@ static struct alert_observed_failure *new_observed_failure(const struct alert_fa
 							   uint64_t since_ms)
 {
 	struct alert_observed_failure *observed =
-		mem_zalloc(1, sizeof(*observed) + f->subject.len + f->zone.len + f->details.len);
+		mem_zalloc(1, sizeof(*observed) + f->subject.len + f->details.len);
 	char *room = observed->text;
 
-	assert(f->zone.len <= ALERT_NAME_BYTES);
 	assert(f->details.len <= ALERT_DETAILS_BYTES);
 	observed->failure = *f;
 	observed->failure.subject = copy_to(&room, f->subject);
-	observed->failure.zone = copy_to(&room, f->zone);
 	observed->failure.details = copy_to(&room, f->details);
 	observed->since_ms = since_ms;
 	return observed;
@@ -126,7 +125,7 @@ static void open_incident(struct alert_core *c, const struct alert_subject *subj
 	if (incident->selected == 0 && c->queue_count > 0)
 		c->host.on_unrouted(c->host.arg, observed->failure.details);
 	if (observed->recovered_ms != 0)
-		alert_lifecycle_end(c, incident, observed->recovered_ms);
+		end_incident(c, incident, observed->recovered_ms);
 }
 
 static void join_incident(struct alert_core *c, struct alert_incident *incident,
@@ -137,7 +136,6 @@ static void join_incident(struct alert_core *c, struct alert_incident *incident,
 	if (!alert_state_load(c, incident, &r))
 		return;
 	r.role = ALERT_ROLE_FAILING;
-	r.failure.is_zone_blamed |= observed->failure.is_zone_blamed;
 	/* A later start keeps the details of the monitor that opened the incident. */
 	r.started_ms = num_max(observed->since_ms, incident->started_ms + 1);
 	r.recovered_ms = 0;
@@ -246,13 +244,8 @@ static bool assign_to_incident(struct alert_core *c, struct alert_subject *subje
 
 	if (observed == NULL)
 		return true;
-	if (!c->view.is_settled)
+	if (!c->view.is_settled || !alert_state_is_time(c, observed->counts_at))
 		return false;
-	if (!alert_state_is_time(c, observed->counts_at)) {
-		if (subject->kind == ALERT_SUSPECT)
-			c->next_suspect_at = num_min(c->next_suspect_at, observed->counts_at);
-		return false;
-	}
 	incident = find_open(subject, observed);
 	open_at = incident == NULL ? earliest_open_at(c, subject, observed) : 0;
 	if (observed->recovered_ms != 0) {
@@ -336,7 +329,6 @@ void alert_lifecycle_observe(struct alert_core *c, const struct alert_observatio
 	struct alert_subject *subject =
 		alert_state_find_subject(c, o->failure.kind, o->failure.subject);
 
-	assert(o->failure.kind != ALERT_ZONE);
 	if (subject == NULL && o->health == ALERT_HEALTHY)
 		return;
 	if (subject == NULL)
@@ -459,7 +451,7 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 		set_role(c, incident, ALERT_ROLE_NONE);
 	publish_muting(c, incident);
 	if (incident->ended_ms == 0 && is_over(c, incident))
-		alert_lifecycle_end(c, incident, c->wall_ms);
+		end_incident(c, incident, c->wall_ms);
 	if (has_collided(incident))
 		split_incident(c, incident);
 	/* Partitioned monitors may each have opened an incident for the same failure. */
@@ -475,9 +467,7 @@ void alert_lifecycle_tick(struct alert_core *c)
 	assert(c->view.is_settled);
 	for (struct alert_incident *incident = c->active; incident != NULL;
 	     incident = incident->next)
-		if (incident->subject->kind != ALERT_ZONE)
-			review(c, incident);
-	c->next_suspect_at = ALERT_NEVER;
+		review(c, incident);
 	for (struct alert_subject *subject = c->waiting; subject != NULL; subject = next) {
 		next = subject->next;
 		if (assign_to_incident(c, subject))

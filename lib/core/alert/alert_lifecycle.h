@@ -18,9 +18,6 @@ void alert_lifecycle_observe(struct alert_core *c, const struct alert_observatio
 /* Review the active incidents and the waiting subjects. The view must be settled. */
 void alert_lifecycle_tick(struct alert_core *c);
 
-/* End an open incident at ended_ms, and record which receivers must learn about it. */
-void alert_lifecycle_end(struct alert_core *c, struct alert_incident *incident, uint64_t ended_ms);
-
 /* See alert_acknowledge_warnings. */
 bool alert_lifecycle_acknowledge(struct alert_core *c, struct span name);
 

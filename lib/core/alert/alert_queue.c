@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/splitmix.h"
+#include "collections/map.h"
 #include "core/alert/alert_claim.h"
-#include "core/alert/alert_zone.h"
 
 #include "base/banned.h"
 
@@ -36,30 +36,21 @@ static const struct next_message nothing = { ALERT_NOTHING, ALERT_NEVER, ALERT_N
 
 /* --- What is due. */
 
-/* Return until when the first message about the incident waits for related failures. */
-static uint64_t held_until(const struct alert_core *c, const struct alert_incident *incident)
+static struct next_message after_group_wait(enum alert_action action, uint64_t ready_at,
+					    const struct alert_route *route)
 {
-	const struct alert_subject *zone =
-		incident->subject->kind == ALERT_ZONE ? incident->subject : incident->zone;
-	uint64_t at = zone == NULL ? 0 : zone->hold_at;
-
-	if (incident->subject->kind == ALERT_SUSPECT &&
-	    c->next_suspect_at <= c->now_at + ALERT_QUIET_MS)
-		at = c->next_suspect_at + 1;
-	return num_min(at, incident->seen_at + ALERT_HOLD_MS_MAX);
+	return (struct next_message){ action, ready_at, ready_at + route->group_wait_ms };
 }
 
 static struct next_message first_message(const struct alert_core *c,
 					 const struct alert_incident *incident, size_t index)
 {
 	const struct alert_route *route = &c->queues[index].route;
-	uint64_t at = incident->seen_at, ready_at;
+	uint64_t at = incident->seen_at;
 
 	if (incident->ended_ms == 0)
 		at = num_max(at, incident->started_at + route->after_ms);
-	ready_at = num_max(at, held_until(c, incident));
-	return (struct next_message){ ALERT_FIRE, ready_at,
-				      num_max(ready_at, at + route->group_wait_ms) };
+	return after_group_wait(ALERT_FIRE, at, route);
 }
 
 /* Retry a rejected message after as long as it has been rejected, which doubles the interval. */
@@ -89,39 +80,20 @@ static bool is_obsolete(const struct alert_core *c, const struct alert_incident 
 	return false;
 }
 
-/* The records of a zone's incident can arrive before those of its members. */
-static bool lacks_members(const struct alert_incident *incident, uint32_t receiver)
-{
-	return incident->subject->kind == ALERT_ZONE && !alert_zone_has_member(incident, receiver);
-}
-
-static struct next_message new_cause_message(const struct alert_incident *incident,
-					     const struct alert_route *route)
-{
-	return (struct next_message){ ALERT_FIRE, incident->cause_at,
-				      incident->cause_at + route->group_wait_ms };
-}
-
 static struct next_message next_for_ended(const struct alert_core *c,
 					  const struct alert_incident *incident, size_t index)
 {
 	uint32_t bit = (uint32_t)1 << index;
 
-	if (alert_incident_is_expiring(c, incident) || lacks_members(incident, bit))
+	if (alert_incident_is_expiring(c, incident))
 		return nothing;
-	if ((incident->rejected & ~incident->given_up & incident->unresolved & bit) != 0 &&
-	    incident->subject->kind != ALERT_ZONE)
+	if ((incident->rejected & ~incident->given_up & incident->unresolved & bit) != 0)
 		return first_message(c, incident, index);
 	if ((incident->delivered & incident->unresolved & bit) != 0)
-		return (struct next_message){ ALERT_RESOLVE, incident->ended_at,
-					      incident->ended_at +
-						      c->queues[index].route.group_wait_ms };
+		return after_group_wait(ALERT_RESOLVE, incident->ended_at, &c->queues[index].route);
 	if ((incident->refused & ~incident->rejected & bit) != 0 && !is_obsolete(c, incident))
 		return retry_rejected(c, incident, index, ALERT_RESOLVE);
-	if ((incident->delivered & bit) != 0)
-		return nothing;
-	if ((incident->attempted & bit) != 0 ||
-	    ((incident->owed & bit) != 0 && !alert_zone_covers(c, incident, index)))
+	if (((incident->attempted | incident->owed) & ~incident->delivered & bit) != 0)
 		return first_message(c, incident, index);
 	return nothing;
 }
@@ -136,25 +108,19 @@ static struct next_message next_for(const struct alert_core *c,
 
 	if (incident->ended_ms != 0)
 		return next_for_ended(c, incident, index);
-	if (lacks_members(incident, bit))
-		return nothing;
 	if ((incident->delivered & bit) == 0 || (incident->rejected & bit) != 0) {
-		if ((incident->selected & bit) == 0 || (route->after_ms > 0 && is_muted) ||
-		    ((incident->attempted & bit) == 0 && alert_zone_covers(c, incident, index)))
+		if ((incident->selected & bit) == 0 || (route->after_ms > 0 && is_muted))
 			return nothing;
 		if ((incident->rejected & incident->given_up & bit) == 0)
 			return first_message(c, incident, index);
-		/* The members of a rejected zone are sent individually. */
-		return incident->subject->kind == ALERT_ZONE
-			       ? nothing
-			       : retry_rejected(c, incident, index, ALERT_FIRE);
+		return retry_rejected(c, incident, index, ALERT_FIRE);
 	}
 	if (route->repeat_ms > 0 && !is_muted && (incident->selected & bit) != 0)
 		repeat_at = incident->sent_at[index] + route->repeat_ms;
 	if ((incident->outdated & incident->selected & bit) != 0 && !is_muted)
 		return (incident->refused & incident->given_up & bit) != 0
 			       ? retry_rejected(c, incident, index, ALERT_FIRE)
-			       : new_cause_message(incident, route);
+			       : after_group_wait(ALERT_FIRE, incident->cause_at, route);
 	if ((incident->stale & bit) != 0 && repeat_at > c->now_at)
 		return (struct next_message){ ALERT_REFRESH, c->now_at, c->now_at };
 	if (repeat_at == ALERT_NEVER)
@@ -190,18 +156,42 @@ static void mark_oldest(struct alert_core *c, size_t index)
 	}
 }
 
-/* Like next_for, but a failure follows the previous recovery of its subject and its zone. */
+/* Like next_for, but a failure follows the previous recovery of its subject. */
 static struct next_message next_in_order(const struct alert_core *c,
 					 const struct alert_incident *incident, size_t index)
 {
 	struct next_message m = next_for(c, incident, index);
 	bool must_wait =
-		(incident->subject->survey == c->survey && incident->subject->oldest != incident) ||
-		(incident->zone != NULL && incident->zone->survey == c->survey);
+		incident->subject->survey == c->survey && incident->subject->oldest != incident;
 
 	m.ready_at = num_max(m.ready_at, incident->complete_at);
 	m.due_at = num_max(m.due_at, incident->complete_at);
 	return m.action == ALERT_FIRE && must_wait ? nothing : m;
+}
+
+/* Return the end of the group wait for messages of this action about the incident's group. */
+static uint64_t *group_wait_end(struct map *ends, const struct alert_incident *incident,
+				enum alert_action action)
+{
+	const uint64_t key[] = { incident->group, action };
+
+	(void)map_add(ends, span_of(key, sizeof(key)), 0);
+	return map_find(ends, span_of(key, sizeof(key)));
+}
+
+/* Each incident that becomes ready restarts the wait of its group. */
+static void find_group_waits(const struct alert_core *c, size_t index, struct map *ends)
+{
+	for (const struct alert_incident *incident = c->active; incident != NULL;
+	     incident = incident->next) {
+		struct next_message m = next_in_order(c, incident, index);
+
+		if (m.ready_at <= c->now_at && m.due_at > c->now_at) {
+			uint64_t *end_at = group_wait_end(ends, incident, m.action);
+
+			*end_at = num_max(*end_at, m.due_at);
+		}
+	}
 }
 
 /* Count the pending incidents, and return the one that has been due the longest, or NULL. */
@@ -210,8 +200,11 @@ static struct alert_incident *survey(struct alert_core *c, size_t index)
 	struct alert_queue *q = &c->queues[index];
 	struct next_message best = nothing;
 	struct alert_incident *first = NULL;
+	struct map ends;
 
 	mark_oldest(c, index);
+	map_init(&ends, 0);
+	find_group_waits(c, index, &ends);
 	q->pending = 0;
 	q->has_rejections = false;
 	for (struct alert_incident *incident = c->active; incident != NULL;
@@ -223,6 +216,10 @@ static struct alert_incident *survey(struct alert_core *c, size_t index)
 		q->pending += m.ready_at <= c->now_at;
 		q->has_rejections |=
 			incident->ended_ms == 0 && (incident->rejected >> index & 1) != 0;
+		if (m.ready_at < m.due_at && m.due_at <= c->now_at)
+			m.due_at = num_min(
+				num_max(m.due_at, *group_wait_end(&ends, incident, m.action)),
+				m.due_at + ALERT_GROUP_DELAY_MS_MAX);
 		if (!alert_state_is_time(c, num_max(m.ready_at, m.due_at)))
 			continue;
 		if (m.due_at < best.due_at || (m.due_at == best.due_at && m.action < best.action)) {
@@ -230,6 +227,7 @@ static struct alert_incident *survey(struct alert_core *c, size_t index)
 			first = incident;
 		}
 	}
+	map_release(&ends);
 	return first;
 }
 
@@ -265,7 +263,7 @@ static void add_to_batch(const struct alert_core *c, struct alert_queue *q,
 		q->round += total.sent_ms;
 }
 
-/* Collect the incidents that are ready for the same action as first. A zone goes alone. */
+/* Collect the incidents of first's group that are ready for the same action. */
 static void fill_batch(struct alert_core *c, size_t index, const struct alert_incident *first)
 {
 	struct alert_queue *q = &c->queues[index];
@@ -275,14 +273,12 @@ static void fill_batch(struct alert_core *c, size_t index, const struct alert_in
 	q->round = 0;
 	q->attempt_accepted_ms = q->accepted_ms;
 	add_to_batch(c, q, first);
-	if (first->subject->kind == ALERT_ZONE)
-		return;
 	for (const struct alert_incident *incident = c->active;
 	     incident != NULL && q->batch_count < q->batch_max; incident = incident->next) {
 		struct next_message m = next_in_order(c, incident, index);
 
-		if (incident != first && incident->subject->kind != ALERT_ZONE &&
-		    m.action == q->action && m.ready_at <= c->now_at)
+		if (incident != first && m.action == q->action && m.ready_at <= c->now_at &&
+		    (incident->group == first->group || m.action == ALERT_REFRESH))
 			add_to_batch(c, q, incident);
 	}
 }
@@ -323,66 +319,30 @@ static void record_batch(struct alert_core *c, size_t index, enum alert_result r
 
 /* --- Messages. */
 
-struct incident_list {
-	struct alert_summary *items;
-	size_t count, cap;
-};
-
-static void list_incident(const struct alert_core *c, const struct alert_incident *incident,
-			  struct incident_list *list)
-{
-	list->items = mem_room(list->items, list->count, &list->cap, sizeof(list->items[0]));
-	list->count += alert_state_describe(c, incident, &list->items[list->count]);
-}
-
-/* List a zone's members. If the receiver's have all outlasted the zone's incident, list those. */
-static void list_members(const struct alert_core *c, const struct alert_incident *z, size_t index,
-			 struct incident_list *list)
-{
-	bool is_reminder = z->ended_ms == 0 && (z->delivered >> index & 1) != 0;
-
-	for (int is_strict = 1; is_strict >= 0 && list->count == 0; is_strict--) {
-		for (const struct alert_incident *incident = z->subject->members; incident != NULL;
-		     incident = incident->next_in_zone) {
-			if (is_strict && is_reminder && incident->ended_ms != 0)
-				continue;
-			if ((incident->selected >> index & 1) != 0 &&
-			    (is_strict ? alert_zone_contains(z, incident)
-				       : alert_zone_overlaps(z, incident)))
-				list_incident(c, incident, list);
-		}
-	}
-}
-
 static void send_batch(struct alert_core *c, size_t index)
 {
 	struct alert_queue *q = &c->queues[index];
 	struct alert_message m = { .is_resolved = q->action == ALERT_RESOLVE, .round = q->round };
-	struct incident_list list = { .count = 0 };
+	struct alert_summary *list = mem_zalloc(q->batch_count, sizeof(list[0]));
 
 	for (size_t i = 0; i < q->batch_count; i++) {
 		const struct alert_incident *incident = alert_state_find(c, q->batch[i].id);
 
 		m.id += q->batch_count == 1 ? q->batch[i].id : splitmix_of(q->batch[i].id);
-		if (incident != NULL && incident->subject->kind == ALERT_ZONE) {
-			m.zone = alert_subject_name(incident->subject);
-			list_members(c, incident, index, &list);
-		} else if (incident != NULL) {
-			list_incident(c, incident, &list);
-		}
+		if (incident != NULL && alert_state_describe(c, incident, &list[m.count]))
+			m.count++;
 	}
-	for (size_t i = 0; i < list.count; i++)
-		if (!m.is_resolved || list.items[i].ended_ms == 0)
-			list.items[i].ended_ms = m.is_resolved ? c->wall_ms : 0;
-	m.incidents = list.items;
-	m.count = list.count;
+	for (size_t i = 0; i < m.count; i++)
+		if (!m.is_resolved || list[i].ended_ms == 0)
+			list[i].ended_ms = m.is_resolved ? c->wall_ms : 0;
+	m.incidents = list;
 	q->phase = ALERT_SENDING;
 	q->phase_at = c->now_at;
 	if (m.count > 0)
 		c->host.send(c->host.arg, index, &m);
 	else /* the records have expired or changed since the batch was filled */
-		alert_queue_finish(c, index, m.zone.len > 0 ? ALERT_FAILED : ALERT_DELIVERED);
-	mem_free(list.items);
+		alert_queue_finish(c, index, ALERT_DELIVERED);
+	mem_free(list);
 }
 
 /* --- The phases. */

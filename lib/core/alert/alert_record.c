@@ -49,13 +49,11 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 
 	wire_put_u8(&w, (uint8_t)r->failure.kind);
 	wire_put_bytes(&w, r->failure.subject);
-	wire_put_bytes(&w, r->failure.zone);
 	wire_put_bytes(&w, r->failure.details);
 	wire_put_u64(&w, r->failure.fact);
 	wire_put_u16(&w, r->failure.causes);
 	wire_put_bool(&w, r->failure.is_fact_unique);
 	wire_put_bool(&w, r->failure.is_local);
-	wire_put_bool(&w, r->failure.is_zone_blamed);
 	wire_put_u32(&w, r->generation);
 	wire_put_u8(&w, r->role == ALERT_ROLE_RECOVERED && r->is_retired ? ROLE_RETIRED
 									 : (uint8_t)r->role);
@@ -89,15 +87,13 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 	struct wire w = wire_reader(bytes);
 	uint8_t role, flags;
 
-	out->failure.kind = (enum alert_kind)read_small(&w, ALERT_ZONE);
+	out->failure.kind = (enum alert_kind)read_small(&w, ALERT_SUSPECT);
 	out->failure.subject = wire_bytes(&w, ALERT_NAME_BYTES);
-	out->failure.zone = wire_bytes(&w, ALERT_NAME_BYTES);
 	out->failure.details = wire_bytes(&w, ALERT_DETAILS_BYTES);
 	out->failure.fact = wire_u64(&w);
 	out->failure.causes = wire_u16(&w);
 	out->failure.is_fact_unique = wire_bool(&w);
 	out->failure.is_local = wire_bool(&w);
-	out->failure.is_zone_blamed = wire_bool(&w);
 	out->generation = wire_u32(&w);
 	role = read_small(&w, ROLE_RETIRED);
 	out->is_retired = role == ROLE_RETIRED;

@@ -16,7 +16,7 @@
 enum {
 	ALERT_RECEIVERS_MAX = 32,
 	ALERT_DELIVERIES_MAX = 48, /* in a record, which may name receivers that were removed */
-	ALERT_NAME_BYTES = 256, /* of a subject or a zone */
+	ALERT_NAME_BYTES = 256, /* of a subject */
 	ALERT_DETAILS_BYTES = 1600,
 	ALERT_RECORD_BYTES = 4096,
 	ALERT_CAUSE_ANY = 1 /* the cause that every incident has */
@@ -26,20 +26,17 @@ enum {
 enum alert_kind {
 	ALERT_DOWN,
 	ALERT_DEGRADED,
-	ALERT_SUSPECT,
-	ALERT_ZONE /* the core derives these from the incidents of the zone's members */
+	ALERT_SUSPECT
 };
 
 struct alert_failure {
 	enum alert_kind kind;
 	struct span subject;
-	struct span zone; /* empty if none */
 	struct span details; /* opaque to the core */
 	uint64_t fact; /* a number that all monitors observe for this failure, or 0 */
 	uint16_t causes; /* a set of bits other than ALERT_CAUSE_ANY; each new one is announced */
 	bool is_fact_unique; /* no other failure of the subject can have this fact */
 	bool is_local; /* it concerns one monitor's view, which the others cannot overrule */
-	bool is_zone_blamed;
 };
 
 /* What the writer of a record has observed. */

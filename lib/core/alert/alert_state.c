@@ -15,6 +15,7 @@
 #include "base/banned.h"
 
 enum {
+	COMPLETE_MS = 10000, /* see alert_incident.complete_at */
 	ID_BYTES = 8,
 	SUBJECT_KEY_BYTES = 1 + ALERT_NAME_BYTES
 };
@@ -89,17 +90,15 @@ struct span alert_subject_name(const struct alert_subject *subject)
 
 void alert_state_schedule_review(struct alert_core *c, struct alert_subject *subject)
 {
-	struct alert_subject **list = subject->kind == ALERT_ZONE ? &c->zones : &c->waiting;
-
 	if (!subject->needs_review)
-		LIST_PUSH(list, subject);
+		LIST_PUSH(&c->waiting, subject);
 	subject->needs_review = true;
 }
 
 static void free_if_unused(struct alert_core *c, struct alert_subject *subject)
 {
 	if (subject->needs_review || subject->health != ALERT_HEALTHY ||
-	    subject->observed != NULL || subject->incidents != NULL || subject->members != NULL)
+	    subject->observed != NULL || subject->incidents != NULL)
 		return;
 	tree_remove(&c->subjects, subject->node);
 	mem_free(subject);
@@ -161,18 +160,10 @@ struct alert_incident *alert_state_add(struct alert_core *c, uint64_t id,
 		incident->next_in_subject->prev_in_subject = &incident->next_in_subject;
 	incident->prev_in_subject = &incident->subject->incidents;
 	incident->subject->incidents = incident;
-	if (f->kind == ALERT_DOWN && f->zone.len > 0) {
-		incident->zone = alert_state_add_subject(c, ALERT_ZONE, f->zone);
-		incident->next_in_zone = incident->zone->members;
-		if (incident->next_in_zone != NULL)
-			incident->next_in_zone->prev_in_zone = &incident->next_in_zone;
-		incident->prev_in_zone = &incident->zone->members;
-		incident->zone->members = incident;
-	}
 	return incident;
 }
 
-void alert_state_activate(struct alert_core *c, struct alert_incident *incident)
+static void activate(struct alert_core *c, struct alert_incident *incident)
 {
 	if (!incident->is_active)
 		LIST_PUSH(&c->active, incident);
@@ -181,7 +172,7 @@ void alert_state_activate(struct alert_core *c, struct alert_incident *incident)
 
 void alert_state_mark_dirty(struct alert_core *c, struct alert_incident *incident)
 {
-	alert_state_activate(c, incident);
+	activate(c, incident);
 	incident->is_dirty = true;
 	c->due_at = 0;
 }
@@ -196,12 +187,6 @@ void alert_state_remove(struct alert_core *c, struct alert_incident *incident)
 	if (incident->subject->observed != NULL)
 		alert_state_schedule_review(c, incident->subject);
 	free_if_unused(c, incident->subject);
-	if (incident->zone != NULL) {
-		*incident->prev_in_zone = incident->next_in_zone;
-		if (incident->next_in_zone != NULL)
-			incident->next_in_zone->prev_in_zone = incident->prev_in_zone;
-		free_if_unused(c, incident->zone);
-	}
 	if (incident->is_active)
 		LIST_UNLINK(incident);
 	tree_remove(&c->incidents, tree_find(&c->incidents, id_key(incident->id, room)));
@@ -308,7 +293,6 @@ static void merge_view(struct alert_incident *incident, const struct alert_entry
 		incident->is_own_acknowledged = r->is_acknowledged;
 		incident->is_own_paused = r->is_paused;
 		incident->is_own_recovering = r->is_recovering;
-		incident->has_own_acknowledgement = r->acknowledged_causes != 0;
 		if (r->ended_ms == 0) {
 			incident->own_record = mem_copy(e->value.data, e->value.len);
 			incident->own_record_size = (uint32_t)e->value.len;
@@ -322,7 +306,6 @@ static void merge_view(struct alert_incident *incident, const struct alert_entry
 		incident->ended_ms = r->ended_ms;
 	incident->causes |= r->failure.causes;
 	incident->acknowledged_causes |= r->acknowledged_causes;
-	incident->is_zone_blamed |= r->failure.is_zone_blamed;
 	incident->is_acknowledged |=
 		(is_witness || r->role == ALERT_ROLE_RECOVERED) && r->is_acknowledged;
 	incident->is_paused |= is_witness && r->is_paused;
@@ -382,16 +365,13 @@ static bool is_recovering(const struct alert_entry *entries, size_t count)
 	return is_found;
 }
 
-/* Schedule everything that depends on an incident. */
-static void propagate(struct alert_core *c, struct alert_incident *incident)
+static void route_incident(const struct alert_core *c, struct alert_incident *incident,
+			   struct span details)
 {
-	alert_state_activate(c, incident);
-	if (incident->zone != NULL)
-		alert_state_schedule_review(c, incident->zone);
-	if (incident->subject->kind == ALERT_ZONE)
-		incident->subject->has_changed = true;
-	if (incident->subject->kind == ALERT_ZONE || incident->subject->observed != NULL)
-		alert_state_schedule_review(c, incident->subject);
+	struct alert_routing routing = c->host.route(c->host.arg, details);
+
+	incident->selected = routing.receivers;
+	incident->group = routing.group;
 }
 
 bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
@@ -409,12 +389,11 @@ bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
 	/* Only alert_notice makes a new incident dirty, so this does not delay one opened here. */
 	if (incident->seen_at == 0 && incident->is_dirty && c->view.count > 1 &&
 	    incident->started_at + ALERT_HISTORY_MS < c->now_at)
-		incident->complete_at = c->now_at + ALERT_HOLD_MS_MAX;
+		incident->complete_at = c->now_at + COMPLETE_MS;
 	if (incident->seen_at == 0)
 		incident->seen_at = c->now_at;
 	incident->started_ms = r.started_ms;
-	if (incident->subject->kind != ALERT_ZONE)
-		incident->selected = c->host.route(c->host.arg, r.failure.details);
+	route_incident(c, incident, r.failure.details);
 	incident->role = ALERT_ROLE_NONE;
 	incident->owed = incident->attempted = incident->delivered = incident->unresolved = 0;
 	incident->failing_count = incident->recovered_count = 0;
@@ -440,7 +419,9 @@ bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
 	incident->is_id_reused = is_id_reused(incident, entries, count);
 	incident->is_recovering = is_recovering(entries, count);
 	apply_totals(c, incident, &totals);
-	propagate(c, incident);
+	activate(c, incident);
+	if (incident->subject->observed != NULL)
+		alert_state_schedule_review(c, incident->subject);
 	return true;
 }
 
@@ -506,42 +487,6 @@ struct alert_delivery alert_state_total(const struct alert_core *c,
 		total.sent_ms = num_max(total.sent_ms, d->sent_ms);
 	}
 	return total;
-}
-
-static bool has_witnessed(const struct alert_core *c, const struct alert_incident *incident,
-			  const char *monitor)
-{
-	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, incident->id, entries);
-	struct alert_record r;
-
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(entries[i].monitor, monitor) == 0)
-			return alert_record_decode(entries[i].value, &r) &&
-			       r.role != ALERT_ROLE_NONE;
-	return false;
-}
-
-bool alert_state_has_reported(const struct alert_core *c, const struct alert_incident *zone,
-			      const struct alert_incident *member, const struct alert_route *route)
-{
-	struct alert_entry entries[ALERT_MONITORS_MAX];
-	size_t count = get_entries(c, zone->id, entries);
-
-	for (size_t i = 0; i < count; i++) {
-		const struct alert_delivery *d;
-		struct alert_record r;
-
-		/* A monitor that opened the zone's incident later has omitted the member. */
-		if (!alert_record_decode(entries[i].value, &r) ||
-		    r.started_ms > member->ended_ms + ALERT_SKEW_MS)
-			continue;
-		d = alert_record_delivery(&r, route->key);
-		if (d->is_accepted &&
-		    (d->stamp <= member->ended_ms || has_witnessed(c, member, entries[i].monitor)))
-			return true;
-	}
-	return false;
 }
 
 /* --- Writing. */
@@ -633,7 +578,7 @@ void alert_state_revive(struct alert_core *c, struct alert_incident *incident)
 			    span_of(incident->own_record, incident->own_record_size),
 			    c->wall_ms + ALERT_RETENTION_MS);
 	}
-	incident->complete_at = c->view.count > 1 ? c->now_at + ALERT_HOLD_MS_MAX : 0;
+	incident->complete_at = c->view.count > 1 ? c->now_at + COMPLETE_MS : 0;
 	alert_state_mark_dirty(c, incident);
 }
 

@@ -37,36 +37,30 @@ struct alert_observed_failure {
 };
 
 /*
- * A subject or zone, with its incidents of one kind. A subject that is both degraded and down has
+ * A subject, with its incidents of one kind. A subject that is both degraded and down has
  * two of these.
  */
 struct alert_subject {
-	struct alert_subject *next, **prev_next; /* in core.waiting or .zones, if needs_review */
+	struct alert_subject *next, **prev_next; /* in core.waiting, if needs_review */
 	struct tree_node *node; /* in core.subjects; the key is the kind and the name */
 	struct alert_incident *incidents;
 	struct alert_observed_failure *observed; /* may be NULL */
 	enum alert_kind kind;
 	enum alert_health health;
-	bool needs_review, is_paused, is_recovering;
-	bool is_acknowledged; /* for a zone: its open incident is, which covers the members */
+	bool needs_review, is_acknowledged, is_paused, is_recovering;
+	bool is_retired; /* in the last observation */
 	/* For a queue: the incident that must be finished first, during one survey. */
 	uint64_t survey;
 	const struct alert_incident *oldest;
-	/* For a zone. */
-	struct alert_incident *members;
-	uint64_t hold_at; /* messages wait for further members until then */
-	bool has_changed; /* one of its own incidents has changed */
-	bool is_retired; /* in the last observation */
 };
 
 /* The merged records of one incident. Each set has one bit per receiver. */
 struct alert_incident {
 	struct alert_incident *next, **prev_next; /* in core.active, if is_active */
 	struct alert_incident *next_in_subject, **prev_in_subject;
-	struct alert_incident *next_in_zone, **prev_in_zone;
 	struct alert_subject *subject;
-	struct alert_subject *zone; /* NULL unless it is a failure of a zone's member */
 	uint64_t id, fact;
+	uint64_t group; /* see struct alert_routing */
 	uint64_t started_ms, ended_ms;
 	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
@@ -90,11 +84,9 @@ struct alert_incident {
 	enum alert_role role; /* of this monitor */
 	uint8_t failing_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
-	bool is_local, is_fact_unique, is_zone_blamed, is_acknowledged, is_paused;
+	bool is_local, is_fact_unique, is_acknowledged, is_paused;
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
-	bool has_own_acknowledgement; /* this monitor's record has acknowledged_causes */
-	bool is_relapse; /* it began after its acknowledged zone had begun to recover */
 	bool is_id_reused; /* a later failure was sent with the same ID */
 	bool is_active; /* it is open, or may need a message */
 	bool is_removable; /* at the last review of the history, and unchanged since */
@@ -160,8 +152,6 @@ struct alert_core {
 	struct tree incidents; /* by their key in the store */
 	struct alert_incident *active;
 	struct alert_subject *waiting; /* subjects whose observed failure needs an incident */
-	struct alert_subject *zones; /* the zones with recent or unfinished incidents */
-	uint64_t next_suspect_at; /* when the next persistent suspicion begins to count */
 	uint64_t survey;
 	struct alert_queue queues[ALERT_RECEIVERS_MAX];
 	size_t queue_count;
@@ -174,8 +164,7 @@ struct alert_core {
 static inline bool alert_incident_is_muted(const struct alert_incident *incident)
 {
 	return incident->is_acknowledged || incident->is_paused || incident->is_recovering ||
-	       incident->subject->is_acknowledged || incident->subject->is_paused ||
-	       (incident->zone != NULL && incident->zone->is_acknowledged && !incident->is_relapse);
+	       incident->subject->is_acknowledged || incident->subject->is_paused;
 }
 
 /* Return whether an incident ended so long ago that the records of its deliveries may expire. */
@@ -197,10 +186,10 @@ struct alert_subject *alert_state_find_subject(const struct alert_core *c, enum 
 struct alert_subject *alert_state_add_subject(struct alert_core *c, enum alert_kind kind,
 					      struct span name);
 
-/* Return the name of a subject or zone. */
+/* Return the name of a subject. */
 struct span alert_subject_name(const struct alert_subject *subject);
 
-/* Have the next tick look at a zone, or at a subject that has an observed failure. */
+/* Have the next tick look at a subject that has an observed failure. */
 void alert_state_schedule_review(struct alert_core *c, struct alert_subject *subject);
 
 /* Undo alert_state_schedule_review, and free the subject if it holds no information. */
@@ -212,9 +201,6 @@ struct alert_incident *alert_state_find(const struct alert_core *c, uint64_t id)
 /* Return the incident that a record describes, which is created if necessary. */
 struct alert_incident *alert_state_add(struct alert_core *c, uint64_t id,
 				       const struct alert_record *r);
-
-/* Put an incident in the active list. */
-void alert_state_activate(struct alert_core *c, struct alert_incident *incident);
 
 /* Have the next tick merge the records of an incident again. */
 void alert_state_mark_dirty(struct alert_core *c, struct alert_incident *incident);
@@ -245,13 +231,6 @@ struct alert_delivery alert_state_total(const struct alert_core *c,
 					const struct alert_route *route);
 
 /*
- * Return whether the delivered alert about a zone certainly stands for a member that has ended:
- * either the alert was firing by then, or a witness of the member has sent it.
- */
-bool alert_state_has_reported(const struct alert_core *c, const struct alert_incident *zone,
-			      const struct alert_incident *member, const struct alert_route *route);
-
-/*
  * Read this monitor's record of an incident, or derive an empty one from another monitor's. Its
  * strings are valid until the next put. Return false if the incident has no records.
  */
@@ -262,7 +241,7 @@ bool alert_state_load(const struct alert_core *c, const struct alert_incident *i
 void alert_state_store(struct alert_core *c, struct alert_incident *incident,
 		       const struct alert_record *r);
 
-/* Write the causes that this monitor acknowledges for an incident, or 0 for none. */
+/* Write the causes that this monitor acknowledges for an incident. */
 void alert_state_acknowledge(struct alert_core *c, struct alert_incident *incident,
 			     uint16_t causes);
 

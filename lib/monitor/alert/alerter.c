@@ -12,7 +12,6 @@
 #include "codec/hash/xxh.h"
 #include "monitor/alert/incident_details.h"
 #include "monitor/alert/subject_health.h"
-#include "monitor/alert/zone_census.h"
 #include "monitor/notify/receiver.h"
 #include "monitor/notify/silence.h"
 #include "os/log.h"
@@ -50,7 +49,6 @@ struct alerter {
 	struct destination *destinations[ALERT_RECEIVERS_MAX];
 	size_t count;
 	struct receiver_list prepared;
-	struct zone_census census;
 	uint64_t suspect_ms;
 	uint64_t started_ms; /* Unix time */
 	uint64_t position, change; /* of the last record, on the disk and in the shared table */
@@ -133,27 +131,21 @@ static struct alert_view get_view(void *arg)
 	return (struct alert_view){ .count = v.count, .live = v.live, .is_settled = v.is_settled };
 }
 
-static struct alert_census count_zone(void *arg, struct span zone)
-{
-	struct alerter *a = arg;
-
-	return zone_census_get(&a->census, a->context.subjects, zone, loop_now_ms(a->context.loop));
-}
-
-static uint32_t route_incident(void *arg, struct span details)
+static struct alert_routing route_incident(void *arg, struct span details)
 {
 	const struct alerter *a = arg;
 	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
-	uint32_t selected = 0;
+	struct alert_routing routing = { .group =
+						 i.group == NULL ? 0 : xxh3(span_str(i.group), 0) };
 
 	for (size_t j = 0; j < a->count; j++) {
 		const struct receiver *r = a->destinations[j]->receiver;
 		bool is_itself =
 			i.type == SUBJECT_RECEIVER && strcmp(i.name, receiver_name(r)) == 0;
 
-		selected |= (uint32_t)(!is_itself && receiver_matches(r, &i)) << j;
+		routing.receivers |= (uint32_t)(!is_itself && receiver_matches(r, &i)) << j;
 	}
-	return selected;
+	return routing;
 }
 
 static void warn_unrouted(void *arg, struct span details)
@@ -197,12 +189,10 @@ static void send_message(void *arg, size_t receiver, const struct alert_message 
 	const struct alerter *a = arg;
 	struct destination *d = a->destinations[receiver];
 	struct incident *incidents = mem_zalloc(m->count, sizeof(incidents[0]));
-	char *zone = m->zone.len == 0 ? NULL : mem_copy(m->zone.data, m->zone.len);
 	struct notification n = { .monitor = shared_state_name(a->context.shared),
 				  .page_url = a->context.page_url,
 				  .is_resolved = m->is_resolved,
 				  .reminder = m->round,
-				  .zone = zone,
 				  .incidents = incidents,
 				  .incident_count = m->count };
 
@@ -211,7 +201,6 @@ static void send_message(void *arg, size_t receiver, const struct alert_message 
 		incidents[i] = incident_details_decode(&m->incidents[i]);
 	d->sending = receiver_retain(d->receiver);
 	receiver_send(d->receiver, &n, on_sent, d);
-	mem_free(zone);
 	mem_free(incidents);
 }
 
@@ -225,7 +214,7 @@ static void observe(const struct alerter *a, const struct subject *s, const stru
 	uint64_t since_ms = e->since_ms > a->started_ms ? e->since_ms : a->started_ms;
 	uint64_t age_ms = t.wall_ms > since_ms ? t.wall_ms - since_ms : 0;
 
-	for (enum alert_kind kind = ALERT_DOWN; kind < ALERT_ZONE; kind++) {
+	for (enum alert_kind kind = ALERT_DOWN; kind <= ALERT_SUSPECT; kind++) {
 		struct subject_health_room room;
 		struct alert_observation o = subject_health_observe(s, e, kind, &room);
 
@@ -404,7 +393,6 @@ struct alerter *alerter_new(const struct alerter_context *context)
 						  .is_durable = is_durable,
 						  .is_replicated = is_replicated,
 						  .view = get_view,
-						  .census = count_zone,
 						  .route = route_incident,
 						  .on_unrouted = warn_unrouted,
 						  .send = send_message });
@@ -560,7 +548,6 @@ void alerter_free(struct alerter *a)
 	for (size_t i = 0; i < a->count; i++)
 		free_destination(a->destinations[i]);
 	release_receivers(&a->prepared);
-	zone_census_release(&a->census);
 	alert_free(a->core);
 	loop_timer_free(a->timer);
 	mem_free(a);

@@ -84,8 +84,6 @@ static void describe_failure(const struct subject *s, const struct event *e,
 	static const char *const states[] = {
 		[ALERT_DOWN] = "down", [ALERT_DEGRADED] = "degraded", [ALERT_SUSPECT] = "suspect"
 	};
-	const struct span zone_prefix = SPAN_LITERAL("zone:");
-	struct span blame = span_str(e->blame == NULL ? "-" : e->blame);
 	struct subject_labels labels = subject_labels(s);
 	char cause[EVENT_CAUSE_TEXT_BYTES];
 	struct incident i = { .type = e->type,
@@ -96,7 +94,7 @@ static void describe_failure(const struct subject *s, const struct event *e,
 			      .severity = f->kind == ALERT_DOWN ? (enum severity)labels.severity
 								: SEVERITY_WARNING,
 			      .cause = event_cause_text(cause_of(e, f->kind), cause),
-			      .blame = blame.data,
+			      .blame = e->blame == NULL ? "-" : e->blame,
 			      .output = e->output };
 
 	f->details = incident_details_encode(&i, room);
@@ -104,11 +102,6 @@ static void describe_failure(const struct subject *s, const struct event *e,
 	f->causes = f->kind == ALERT_DEGRADED ? warning_bit(cause_of(e, f->kind).kind) : 0;
 	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
 	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
-	if (labels.zone == NULL)
-		return;
-	f->zone = span_str(labels.zone);
-	f->is_zone_blamed = span_starts(blame, zone_prefix) &&
-			    span_equal(span_from(blame, zone_prefix.len), f->zone);
 }
 
 struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,

@@ -40,18 +40,14 @@ static void add_field(struct buf *out, const struct message *m, enum message_fie
 
 static void add_labels(struct buf *out, const struct notification *n, const struct message *m)
 {
-	const char *name = n->zone != NULL ? "HbmonZone" : alert_names[n->incidents->type];
+	const char *name = alert_names[n->incidents->type];
 
 	buf_addf(out, "\"labels\":{\"alertname\":\"%s\"", n->is_test ? "HbmonTest" : name);
 	add_member(out, "incident", n->id);
-	/* The members of a zone, and with them their highest severity, change during its alert. */
-	add_member(out, "severity",
-		   severity_names[n->zone != NULL ? SEVERITY_CRITICAL : n->incidents->severity]);
+	add_member(out, "severity", severity_names[n->incidents->severity]);
 	add_field(out, m, MESSAGE_ZONE);
-	if (n->zone == NULL) {
-		add_field(out, m, MESSAGE_NAME);
-		add_field(out, m, MESSAGE_GROUP);
-	}
+	add_field(out, m, MESSAGE_NAME);
+	add_field(out, m, MESSAGE_GROUP);
 	buf_add_char(out, '}');
 }
 
@@ -87,9 +83,7 @@ void alertmanager_write(const struct notification *n, struct buf *out)
 
 	one.reminder = 0; /* Alertmanager has its own reminders */
 	buf_add_char(out, '[');
-	if (n->zone != NULL)
-		add_alert(out, &one);
-	for (size_t i = 0; n->zone == NULL && i < n->incident_count; i++) {
+	for (size_t i = 0; i < n->incident_count; i++) {
 		one.incidents = &n->incidents[i];
 		one.incident_count = 1;
 		memcpy(one.id, one.incidents->id, sizeof(one.id));

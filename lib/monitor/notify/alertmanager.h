@@ -13,7 +13,7 @@ enum {
 	ALERTMANAGER_REFRESH_MS = 30000 /* well below the default resolve_timeout of 5 minutes */
 };
 
-/* Append a JSON array with one alert for a failed zone, and otherwise one for each incident. */
+/* Append a JSON array with one alert for each incident. */
 void alertmanager_write(const struct notification *n, struct buf *out);
 
 #endif

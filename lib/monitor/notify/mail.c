@@ -85,8 +85,6 @@ static void add_thread(struct buf *out, const struct notification *n, const char
 	buf_add_str(out, "Message-ID:");
 	add_message_id(out, n, receiver);
 	buf_add_str(out, "References:");
-	if (n->zone != NULL)
-		buf_addf(out, " <%s@hbmon.invalid>\n", n->id);
 	for (size_t i = 0; i < n->incident_count && i < REFERENCES_MAX; i++)
 		buf_addf(out, " <%s@hbmon.invalid>\n", n->incidents[i].id);
 	if (!n->is_resolved && n->reminder == 0)

@@ -64,8 +64,6 @@ static struct span common_field(const struct notification *n, size_t field)
 {
 	struct span first = incident_field(&n->incidents[0], field);
 
-	if (field == MESSAGE_ZONE && n->zone != NULL)
-		return span_str(n->zone);
 	for (size_t i = 1; i < n->incident_count; i++)
 		if (!span_equal(first, incident_field(&n->incidents[i], field)))
 			return span_str("");
@@ -164,7 +162,6 @@ void message_write_json(const struct message *m, const struct notification *n, s
 	buf_addf(out, "{\"id\":\"%s\"", n->id);
 	add_member(out, MESSAGE_STATUS, span_str(m->fields[MESSAGE_STATUS]));
 	add_member(out, MESSAGE_MONITOR, span_str(n->monitor));
-	add_member(out, MESSAGE_ZONE, span_or_empty(n->zone));
 	add_member(out, MESSAGE_SUMMARY, span_str(m->fields[MESSAGE_SUMMARY]));
 	add_member(out, MESSAGE_TEXT, span_str(m->fields[MESSAGE_TEXT]));
 	buf_add_str(out, ",\"incidents\":[");

@@ -26,9 +26,7 @@ struct notification {
 	 * that is sent again after a late reminder has a different number too.
 	 */
 	uint64_t reminder;
-	/* If not NULL, this zone has failed as a whole, and the message is one alert about it. */
-	const char *zone;
-	/* The incident's ID, or an ID that stands for the zone's failure or for the batch. */
+	/* The incident's ID, or an ID that stands for the batch. */
 	char id[NOTIFICATION_ID_BYTES];
 	const struct incident *incidents;
 	size_t incident_count; /* at least 1 */

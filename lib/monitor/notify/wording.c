@@ -344,42 +344,11 @@ static struct incident *sort_incidents(const struct notification *n)
 	return sorted;
 }
 
-/* Append a clause such as "zone a is down, with 50 incidents". */
-static void add_zone_clause(struct buf *out, const struct notification *n)
-{
-	struct wording_totals t = wording_totals(n);
-
-	buf_add_str(out, "zone ");
-	add_name(out, n->zone);
-	if (!n->is_resolved) {
-		buf_add_str(out, " is down");
-	} else if (t.is_retired) {
-		buf_add_str(out, " is no longer monitored");
-	} else {
-		buf_add_str(out, " was down for ");
-		wording_add_duration(out, t.started_ms, t.ended_ms);
-	}
-	buf_addf(out, ", with %zu incident%s", n->incident_count,
-		 n->incident_count == 1 ? "" : "s");
-}
-
 static const char *heading_of(const struct notification *n)
 {
 	if (n->is_resolved)
 		return wording_totals(n).is_retired ? "CLOSED" : "RESOLVED";
 	return wording_totals(n).severity == SEVERITY_CRITICAL ? "CRITICAL" : "WARNING";
-}
-
-static void summarize_zone(struct buf *line, const struct notification *n,
-			   const struct incident *sorted)
-{
-	add_zone_clause(line, n);
-	for (size_t i = 0; i < n->incident_count && i < NAMED_MAX; i++) {
-		buf_add_str(line, i == 0 ? ": " : ", ");
-		add_name(line, sorted[i].name);
-	}
-	if (n->incident_count > NAMED_MAX)
-		buf_addf(line, " and %zu more", n->incident_count - NAMED_MAX);
 }
 
 /* State the first incident with its cause, then as many others as fit, and count the rest. */
@@ -414,7 +383,7 @@ void wording_add_summary(struct buf *out, const struct notification *n)
 
 	buf_addf(&line, "%s%s%s: ", n->is_test ? "TEST " : "",
 		 n->reminder > 0 && !n->is_resolved ? "STILL " : "", heading_of(n));
-	(n->zone != NULL ? summarize_zone : summarize_incidents)(&line, n, sorted);
+	summarize_incidents(&line, n, sorted);
 	add_limited(out, buf_span(&line), WORDING_SUMMARY_BYTES);
 	mem_free(sorted);
 	buf_release(&line);
@@ -424,17 +393,9 @@ static void add_introduction(struct buf *out, const struct notification *n)
 {
 	struct wording_totals t = wording_totals(n);
 
-	if (n->zone != NULL) {
-		buf_add_str(out, "The ");
-		add_zone_clause(out, n);
-	} else {
-		buf_addf(out, "This message is about %zu incidents%s", n->incident_count,
-			 n->is_resolved ? " that have ended" : "");
-	}
-	buf_add_char(out, '.');
+	buf_addf(out, "This message is about %zu incidents%s.", n->incident_count,
+		 n->is_resolved ? " that have ended" : "");
 	add_period(out, t.started_ms, t.ended_ms, n->is_resolved);
-	if (n->zone != NULL)
-		buf_addf(out, "\nIncident: %s", n->id);
 	buf_add_str(out, "\n\n");
 }
 
@@ -445,7 +406,7 @@ void wording_add_text(struct buf *out, const struct notification *n)
 	struct incident *sorted = sort_incidents(n);
 	size_t shown = 0;
 
-	if (n->zone != NULL || n->incident_count > 1)
+	if (n->incident_count > 1)
 		add_introduction(&text, n);
 	for (; shown < n->incident_count && shown < LISTED_MAX; shown++) {
 		buf_reset(&entry);

@@ -26,7 +26,7 @@ setup()
 		#!/bin/sh
 		[ "$1" != "$BROKEN" ] || { echo 'out of order'; exit 1; }
 		[ ! -p "$1.gate" ] || { : >"$1.waiting"; cat "$1.gate"; }
-		echo "$HBMON_STATUS ${HBMON_NAME:-zone:$HBMON_ZONE} $HBMON_STATE $HBMON_ID" >>"$1"
+		echo "$HBMON_STATUS ${HBMON_NAME:-group:$HBMON_GROUP} $HBMON_STATE $HBMON_ID" >>"$1"
 	END
 	chmod +x deliver
 }
@@ -189,10 +189,11 @@ count_ids()
 	run -1 grep -v '^firing web2 ' new
 }
 
-@test "hbmon: a zone whose senders all die is one alert and one recovery" {
-	printf '%s\n' '[sender web*]' 'zone = east' >>hbmon.conf
+@test "hbmon: senders of a group that die together are one message" {
+	printf '%s\n' '[sender web*]' 'group = shop' >>hbmon.conf
 	receiver ops
 	start mon1
+	send db
 	send web1
 	send web2
 	send web3
@@ -201,14 +202,11 @@ count_ids()
 	stop web1
 	stop web2
 	stop web3
+	stop db
 	kill -CONT "${pid[mon1]}"
-	wait_until 60 got ops 'firing zone:east'
-	send web1
-	send web2
-	send web3
-	wait_until 60 got ops 'resolved zone:east'
+	wait_until 60 got ops 'firing group:shop'
+	wait_until 60 got ops 'firing db'
 	[ "$(wc -l <ops)" = 2 ]
-	[ "$(count_ids ops zone:east)" = 1 ]
 }
 
 @test "hbmon: shutdown waits for a hanging delivery, which delays no other receiver" {

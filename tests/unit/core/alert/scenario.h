@@ -21,17 +21,7 @@ static inline void observe_all(struct world *w, struct tag tag, struct alert_obs
 static const struct alert_observation failing = { .health = ALERT_FAILING };
 static const struct alert_observation healthy = { .health = ALERT_HEALTHY };
 
-static inline void fail_in_zone(struct world *w, uint32_t subject, bool is_blamed)
-{
-	struct alert_observation o = failing;
-
-	o.failure.zone = SPAN_LITERAL("east");
-	o.failure.is_zone_blamed = is_blamed;
-	w->census.down++;
-	observe_all(w, down(subject), o);
-}
-
-/* Compare the messages so far with text such as "F2 R1 ZF3": zone, status, number of incidents. */
+/* Compare the messages so far with text such as "F2 R1": the status and the number of incidents. */
 static inline void assert_messages(const struct world *w, size_t receiver, const char *expected)
 {
 	char text[1024] = "";
@@ -43,9 +33,8 @@ static inline void assert_messages(const struct world *w, size_t receiver, const
 		count++;
 		if (n + 1 < w->notices + w->notice_count && n[1].message == n->message)
 			continue;
-		size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%s%c%zu",
-					 size > 0 ? " " : "", n->is_zone ? "Z" : "",
-					 n->is_resolved ? 'R' : 'F', count);
+		size += (size_t)snprintf(text + size, sizeof(text) - size, "%s%c%zu",
+					 size > 0 ? " " : "", n->is_resolved ? 'R' : 'F', count);
 		assert_true(size < sizeof(text));
 		count = 0;
 	}

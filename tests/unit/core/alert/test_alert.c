@@ -1,5 +1,5 @@
 /*
- * Tests for the rules of core/alert that random schedules do not cover: grouping, zones, reminders,
+ * Tests for the rules of core/alert that random schedules do not cover: grouping, reminders,
  * failing receivers, reloads, IDs and cost.
  */
 #include "core/alert/alert.h"
@@ -29,128 +29,53 @@ static void test_alert__incidents_within_the_group_wait_share_a_message(void **s
 	world_release(&w);
 }
 
-static void test_alert__a_zone_that_fails_over_seconds_is_one_alert(void **state)
+static void test_alert__fifty_failures_over_ten_seconds_are_one_message(void **state)
 {
-	struct world w = { .count = 3, .receiver_count = 1, .census.size = 5 };
+	struct world w = { .count = 3, .receiver_count = 1, .routes[0].group_wait_ms = 2 * SECOND };
 
 	(void)state;
 	world_start(&w);
-	for (uint32_t i = 1; i <= 5; i++) {
-		fail_in_zone(&w, i, false);
-		world_run(&w, 1500);
+	for (uint32_t i = 0; i < 100; i++) {
+		observe_all(&w, down(1 + i % 50), i < 50 ? failing : healthy);
+		world_run(&w, i % 50 == 49 ? 4 * SECOND : 200);
 	}
-	world_run(&w, 20 * SECOND);
-	assert_messages(&w, 0, "ZF5");
-	for (uint32_t i = 1; i <= 5; i++) {
-		w.census.down--;
-		observe_all(&w, down(i), healthy);
-		world_run(&w, GRACE_MS / 2);
+	assert_messages(&w, 0, "F50 R50");
+	world_release(&w);
+}
+
+static void test_alert__a_busy_group_waits_for_a_limited_time_and_delays_no_other(void **state)
+{
+	struct world w = { .count = 1, .receiver_count = 1, .routes[0].group_wait_ms = 2 * SECOND };
+	struct tag other = down(100);
+
+	(void)state;
+	other.group = 1;
+	world_start(&w);
+	for (uint32_t i = 1; i <= 20; i++) {
+		observe_all(&w, down(i), failing);
+		if (i == 3)
+			observe_all(&w, other, failing);
+		world_run(&w, 1100);
+		if (i == 5)
+			assert_messages(&w, 0, "F1");
 	}
-	assert_messages(&w, 0, "ZF5 ZR5");
-	assert_int_equal(w.notices[0].message_id, w.notices[5].message_id);
-	world_release(&w);
-}
-
-static void test_alert__a_member_that_outlasts_its_zone_gets_its_own_alert(void **state)
-{
-	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
-
-	(void)state;
-	world_start(&w);
-	fail_in_zone(&w, 1, false);
-	fail_in_zone(&w, 2, true);
-	world_run(&w, 20 * SECOND);
-	fail_in_zone(&w, 3, true);
-	world_run(&w, 20 * SECOND);
-	assert_messages(&w, 0, "ZF2");
-	observe_all(&w, down(1), healthy);
-	observe_all(&w, down(2), healthy);
-	world_run(&w, 2 * GRACE_MS);
-	assert_messages(&w, 0, "ZF2 ZR2 F1");
-	observe_all(&w, down(3), healthy);
-	world_run(&w, 5 * SECOND);
-	assert_messages(&w, 0, "ZF2 ZR2 F1 R1");
-	world_release(&w);
-}
-
-static void test_alert__a_zone_outage_is_delivered_late_and_after_a_restart(void **state)
-{
-	struct world w = { .count = 1, .receiver_count = 1, .census.size = 2 };
-
-	(void)state;
-	world_start(&w);
-	w.nodes[0].faults[0] = REFUSES;
-	fail_in_zone(&w, 1, false);
-	fail_in_zone(&w, 2, false);
-	world_run(&w, 5 * SECOND);
-	observe_all(&w, down(1), healthy);
-	observe_all(&w, down(2), healthy);
-	world_run(&w, 5 * SECOND);
-	node_crash(&w.nodes[0], false);
-	w.nodes[0].faults[0] = WORKS;
-	node_start(&w.nodes[0]);
-	world_run(&w, 20 * SECOND);
-	assert_messages(&w, 0, "ZF2 ZR2");
-	world_release(&w);
-}
-
-static void test_alert__a_late_zone_alert_does_not_cover_an_outage_that_it_omits(void **state)
-{
-	struct world w = { .count = 3, .receiver_count = 1, .census.size = 9 };
-	struct alert_observation o = { .health = ALERT_FAILING,
-				       .failure.zone = SPAN_LITERAL("east") };
-
-	(void)state;
-	world_start(&w);
-	w.nodes[0].faults[0] = w.nodes[1].faults[0] = w.nodes[2].faults[0] = REFUSES;
-	w.nodes[2].is_isolated = true;
-	node_observe(&w.nodes[2], down(3), failing); /* its retries hold up the zone's alert */
-	world_run(&w, 2 * DETECT_MS);
-	fail_in_zone(&w, 1, true);
-	world_run(&w, 10 * SECOND);
-	node_observe(&w.nodes[2], down(2), o); /* an outage that the others miss */
-	world_run(&w, 10 * SECOND);
-	node_observe(&w.nodes[2], down(2), healthy);
-	world_run(&w, SECOND);
-	observe_all(&w, down(1), healthy);
-	world_run(&w, 10 * SECOND);
-	w.nodes[0].faults[0] = WORKS;
-	world_run(&w, 60 * SECOND);
-	assert_messages(&w, 0, "ZF1 ZR1");
-	w.nodes[2].is_isolated = false;
-	w.nodes[2].faults[0] = WORKS;
-	world_run(&w, 60 * SECOND);
-	assert_messages(&w, 0, "ZF1 ZR1 F2 R1");
-	assert_int_equal(w.notices[w.notice_count - 1].tag.subject, 2);
-	world_release(&w);
-}
-
-static void test_alert__a_suspect_zone_holds_an_alert_back_for_a_limited_time(void **state)
-{
-	struct world w = { .count = 1, .receiver_count = 1, .census = { .size = 3, .suspect = 1 } };
-
-	(void)state;
-	world_start(&w);
-	fail_in_zone(&w, 1, false);
-	world_run(&w, ALERT_HOLD_MS_MAX - SECOND);
-	assert_messages(&w, 0, "");
 	world_run(&w, 2 * SECOND);
-	assert_messages(&w, 0, "F1");
+	assert_messages(&w, 0, "F1 F16 F4");
 	world_release(&w);
 }
 
 static void test_alert__suspicions_that_persist_together_are_one_message(void **state)
 {
-	struct world w = { .count = 1, .receiver_count = 1 };
+	struct world w = { .count = 1, .receiver_count = 1, .routes[0].group_wait_ms = 3 * SECOND };
 	struct alert_observation o = { .health = ALERT_FAILING, .delay_ms = 20 * SECOND };
 
 	(void)state;
 	world_start(&w);
 	for (uint32_t i = 1; i <= 4; i++) {
-		observe_all(&w, (struct tag){ i, 0, ALERT_SUSPECT, 1 }, o);
+		observe_all(&w, (struct tag){ i, 0, ALERT_SUSPECT, 1, 0 }, o);
 		world_run(&w, 2 * SECOND);
 	}
-	observe_all(&w, (struct tag){ 4, 0, ALERT_SUSPECT, 1 }, healthy);
+	observe_all(&w, (struct tag){ 4, 0, ALERT_SUSPECT, 1, 0 }, healthy);
 	world_run(&w, 30 * SECOND);
 	assert_messages(&w, 0, "F3");
 	world_release(&w);
@@ -249,7 +174,7 @@ static void test_alert__a_new_receiver_gets_open_incidents_but_no_history(void *
 	(void)state;
 	world_start(&w);
 	observe_all(&w, down(1), failing);
-	observe_all(&w, (struct tag){ 2, 0, ALERT_DOWN, 2 }, failing);
+	observe_all(&w, (struct tag){ 2, 0, ALERT_DOWN, 2, 0 }, failing);
 	world_run(&w, SECOND);
 	assert_int_equal(w.unrouted_count, 1);
 	observe_all(&w, down(1), healthy);
@@ -315,7 +240,7 @@ static void test_alert__a_failure_whose_id_was_used_for_a_later_one_is_delivered
 	w.nodes[0].is_isolated = true;
 	w.nodes[0].faults[0] = REFUSES;
 	for (uint32_t i = 0; i < 2; i++) {
-		node_observe(&w.nodes[i], (struct tag){ 1, i, ALERT_DOWN, 1 }, failing);
+		node_observe(&w.nodes[i], (struct tag){ 1, i, ALERT_DOWN, 1, 0 }, failing);
 		world_run(&w, 10 * SECOND);
 		node_observe(&w.nodes[i], down(1), healthy);
 		world_run(&w, 10 * SECOND);
@@ -797,7 +722,7 @@ static void test_alert__a_reminder_has_the_latest_details(void **state)
 	(void)state;
 	world_start(&w);
 	for (uint32_t run = 1; run <= 3; run++) {
-		node_observe(&w.nodes[run % 2], (struct tag){ 1, run, ALERT_DOWN, 1 }, o);
+		node_observe(&w.nodes[run % 2], (struct tag){ 1, run, ALERT_DOWN, 1, 0 }, o);
 		world_run(&w, run == 1 ? 5 * SECOND : 20 * SECOND);
 	}
 	assert_messages(&w, 0, "F1 F1 F1");
@@ -808,7 +733,7 @@ static void test_alert__a_reminder_has_the_latest_details(void **state)
 
 static void degrade(struct world *w, uint16_t cause)
 {
-	observe_all(w, (struct tag){ 1, cause, ALERT_DEGRADED, 3 },
+	observe_all(w, (struct tag){ 1, cause, ALERT_DEGRADED, 3, 0 },
 		    (struct alert_observation){
 			    .health = ALERT_FAILING, .failure.causes = cause, .is_update = true });
 	world_run(w, 5 * SECOND);

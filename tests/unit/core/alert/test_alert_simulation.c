@@ -9,7 +9,6 @@
 enum {
 	SUBJECTS =
 		4, /* an even one gets a new incarnation with each recovery, an odd one has none */
-	ZONE_SIZE = 3, /* in a run with a zone, the first subjects are its members */
 	OUTAGES_MAX = 128,
 	LAG_MS = 1500, /* a monitor notices a change within this time */
 	SLACK_MS = LAG_MS + SECOND, /* and the clocks differ too */
@@ -29,7 +28,6 @@ struct outage {
 	uint64_t started_ms, ended_ms; /* ended_ms is 0 while it lasts */
 	bool is_witnessed; /* a monitor has observed it for long enough that it must be delivered */
 	bool is_announced; /* a monitor has observed it outside maintenance */
-	bool is_zone_blamed;
 };
 
 struct truth {
@@ -50,7 +48,6 @@ struct run {
 	struct world world;
 	uint64_t seed;
 	enum level level;
-	bool has_zone;
 	struct truth truths[SUBJECTS];
 	struct belief beliefs[MONITORS][SUBJECTS];
 	struct outage outages[OUTAGES_MAX];
@@ -68,45 +65,24 @@ static void require(const struct run *r, bool holds, const char *rule)
 	for (const struct notice *n = r->world.notices;
 	     n < r->world.notices + r->world.notice_count; n++)
 		print_message(
-			"# %6llu ms: monitor %zu to %zu: %s subject %u outage %u kind %u %llx%s\n",
+			"# %6llu ms: monitor %zu to %zu: %s subject %u outage %u kind %u %llx\n",
 			(unsigned long long)n->at_ms, n->monitor, n->receiver,
 			n->is_resolved ? "resolved" : "firing", n->tag.subject, n->tag.outage,
-			n->tag.kind, (unsigned long long)n->id, n->is_zone ? " in a zone" : "");
+			n->tag.kind, (unsigned long long)n->id);
 	fail_msg("HOLDFAST_SEED=%llu, level %d: %s", (unsigned long long)r->seed, r->level, rule);
 }
 
 /* --- The subjects, and the monitors' beliefs. */
 
-static bool is_member(const struct run *r, uint32_t subject)
-{
-	return r->has_zone && subject < ZONE_SIZE;
-}
-
-static void count_members(const struct run *r, struct node *n)
-{
-	n->census = (struct alert_census){ .size = ZONE_SIZE };
-	for (size_t i = 0; i < ZONE_SIZE; i++) {
-		const struct belief *b = &r->beliefs[n->index][i];
-
-		n->census.down += b->outage != 0 && !b->is_suspect;
-		n->census.suspect += b->is_suspect;
-	}
-}
-
 static void report(struct run *r, struct node *n, uint32_t subject, bool is_restored)
 {
 	const struct belief *b = &r->beliefs[n->index][subject];
-	struct tag tag = { subject, b->outage, ALERT_DOWN, 3 };
+	struct tag tag = { subject, b->outage, ALERT_DOWN, 3, subject / 3 };
 	struct alert_observation o = { .failure.fact = b->incarnation,
 				       .since_ms = b->since_ms,
 				       .is_restored = is_restored,
 				       .is_paused = b->is_maintained };
 
-	if (is_member(r, subject)) {
-		o.failure.zone = SPAN_LITERAL("east");
-		o.failure.is_zone_blamed = r->outages[b->outage].is_zone_blamed;
-		count_members(r, n);
-	}
 	if (b->outage != 0)
 		o.health = b->is_maintained || b->is_suspect ? ALERT_UNDECIDED : ALERT_FAILING;
 	r->outages[b->outage].is_announced |= o.health == ALERT_FAILING;
@@ -168,21 +144,6 @@ static void flip_subject(struct run *r, uint32_t subject)
 	}
 }
 
-/* Let all members fail or recover together, except those that have only just changed. */
-static void flip_zone(struct run *r)
-{
-	bool fails = one_in(&r->world, 2), is_blamed = one_in(&r->world, 2);
-
-	for (uint32_t i = 0; i < ZONE_SIZE; i++) {
-		const struct truth *t = &r->truths[i];
-
-		if (fails == (t->outage != 0) || r->world.now_ms <= t->changed_ms + 2 * LAG_MS)
-			continue;
-		flip_subject(r, i);
-		r->outages[t->outage].is_zone_blamed = fails && is_blamed;
-	}
-}
-
 /* --- Faults. */
 
 static void restart(struct run *r, struct node *n)
@@ -224,8 +185,6 @@ static void inject_faults(struct run *r)
 
 	if (one_in(w, 60) && w->now_ms > r->truths[subject].changed_ms + 2 * LAG_MS)
 		flip_subject(r, subject);
-	if (r->has_zone && one_in(w, 250))
-		flip_zone(r);
 	if (one_in(w, r->truths[subject].is_maintained ? 80 : 600))
 		r->truths[subject].is_maintained ^= true;
 	if (one_in(w, 150))
@@ -274,19 +233,13 @@ static void repair(struct run *r)
 
 /* --- The rules. */
 
-/* Return the ID under which a receiver files a notice. */
-static uint64_t alert_of(const struct notice *n)
-{
-	return n->is_zone ? n->message_id : n->id;
-}
-
 /* Return the neighboring notice about the same alert at the same receiver, or NULL. */
 static const struct notice *neighbor(const struct world *w, const struct notice *n, int direction)
 {
 	for (size_t i = (size_t)(n - w->notices + direction); i < w->notice_count;
 	     i += (size_t)direction)
-		if (alert_of(&w->notices[i]) == alert_of(n) &&
-		    w->notices[i].receiver == n->receiver && w->notices[i].message != n->message)
+		if (w->notices[i].id == n->id && w->notices[i].receiver == n->receiver &&
+		    w->notices[i].message != n->message)
 			return &w->notices[i];
 	return NULL;
 }
@@ -297,27 +250,17 @@ static void check_receivers_know_the_truth(const struct run *r)
 	bool is_firing[RECEIVERS][SUBJECTS] = { { false } };
 
 	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
-		bool is_justified = false;
-
 		if (n->is_resolved || neighbor(w, n, 1) != NULL)
 			continue;
-		for (uint32_t i = 0; i < SUBJECTS; i++) {
-			if (n->is_zone ? !is_member(r, i) : i != n->tag.subject)
-				continue;
-			is_justified |= r->truths[i].outage != 0;
-			is_firing[n->receiver][i] |= n->tag.kind == ALERT_DOWN;
-		}
-		require(r, is_justified, "an alert has no recovery");
+		require(r, r->truths[n->tag.subject].outage != 0, "an alert has no recovery");
+		is_firing[n->receiver][n->tag.subject] |= n->tag.kind == ALERT_DOWN;
 	}
 	for (size_t i = 0; i < SUBJECTS; i++)
 		require(r, r->truths[i].outage == 0 || (is_firing[0][i] && is_firing[1][i]),
 			"a failure is not firing");
 }
 
-/*
- * Outages may share an incident if they are close together, or if a recovery was missed. A zone's
- * alert also stands for the simultaneous outages of members that it does not name.
- */
+/* Outages may share an incident if they are close together, or if a recovery was missed. */
 static bool was_delivered(const struct run *r, const struct outage *o)
 {
 	const struct world *w = &r->world;
@@ -326,8 +269,7 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 	for (const struct notice *n = w->notices; n < w->notices + w->notice_count; n++) {
 		const struct notice *next = neighbor(w, n, 1);
 
-		if (n->receiver != 0 || n->tag.kind != ALERT_DOWN ||
-		    (n->is_zone ? !is_member(r, o->subject) : n->tag.subject != o->subject))
+		if (n->receiver != 0 || n->tag.kind != ALERT_DOWN || n->tag.subject != o->subject)
 			continue;
 		if (&r->outages[n->tag.outage] == o)
 			return true;
@@ -337,9 +279,6 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 		if (n->is_resolved || n->at_ms > o->ended_ms || next == NULL)
 			continue;
 		if (r->level == PARTITIONS && next->at_ms >= o->started_ms)
-			return true;
-		/* The zone's alert was firing when the outage ended, apart from the clock skew. */
-		if (n->is_zone && next->at_ms + SECOND >= o->ended_ms)
 			return true;
 	}
 	return false;
@@ -354,9 +293,7 @@ static void check_notice(const struct run *r, const struct notice *n)
 	require(r, o->is_announced || n->tag.kind != ALERT_DOWN, "an alert during maintenance");
 	if (r->level == PARTITIONS)
 		return;
-	/* A zone's alert may end before that of a member. */
-	require(r, !n->is_resolved || n->is_zone || n->ended_ms >= o->ended_ms,
-		"a recovery is premature");
+	require(r, !n->is_resolved || n->ended_ms >= o->ended_ms, "a recovery is premature");
 	/* Monitors may open an incident just as the generation floor rises. */
 	for (const struct notice *m = r->world.notices; m < n && r->world.history_max == 0; m++)
 		require(r, m->id == n->id || m->tag.outage != n->tag.outage,
@@ -364,8 +301,6 @@ static void check_notice(const struct run *r, const struct notice *n)
 	if (r->level == CRASHES)
 		return;
 	require(r, before == NULL || (n->is_resolved && !before->is_resolved), "a duplicate");
-	if (is_member(r, n->tag.subject)) /* the zone's times decide on escalation and order */
-		return;
 	require(r, n->receiver == 0 || o->ended_ms + SLACK_MS >= o->started_ms + AFTER_MS,
 		"a short outage was escalated");
 	for (const struct notice *m = r->world.notices; m < n; m++) {
@@ -376,13 +311,12 @@ static void check_notice(const struct run *r, const struct notice *n)
 	}
 }
 
-static void simulate(uint64_t seed, enum level level, bool has_zone)
+static void simulate(uint64_t seed, enum level level)
 {
 	struct run r = {
 		.world = { .random = seed, .count = MONITORS, .receiver_count = RECEIVERS },
 		.seed = seed,
-		.level = level,
-		.has_zone = has_zone
+		.level = level
 	};
 	struct world *w = &r.world;
 
@@ -418,76 +352,30 @@ static void simulate(uint64_t seed, enum level level, bool has_zone)
 	world_release(w);
 }
 
-static void simulate_many(enum level level, bool has_zone)
+static void simulate_many(enum level level)
 {
 	const char *runs = getenv("HOLDFAST_RUNS");
 	size_t count = runs == NULL ? unit_cases(150) : strtoul(runs, NULL, 10);
 	uint64_t seed = unit_seed(1);
 
 	for (size_t i = 0; i < count; i++)
-		simulate(seed + i, level, has_zone);
+		simulate(seed + i, level);
 }
 
 static void test_alert__each_message_is_sent_once_if_only_receivers_fail(void **state)
 {
 	(void)state;
-	simulate_many(RECEIVER_FAULTS, false);
+	simulate_many(RECEIVER_FAULTS);
 }
 
 static void test_alert__crashes_lose_no_alert_and_cause_no_false_recovery(void **state)
 {
 	(void)state;
-	simulate_many(CRASHES, false);
+	simulate_many(CRASHES);
 }
 
 static void test_alert__partitions_lose_no_alert_and_no_recovery(void **state)
 {
 	(void)state;
-	simulate_many(PARTITIONS, false);
-}
-
-static void test_alert__a_zone_covers_its_members_and_is_resolved_if_receivers_fail(void **state)
-{
-	(void)state;
-	simulate_many(RECEIVER_FAULTS, true);
-}
-
-static void test_alert__a_zone_covers_its_members_and_is_resolved_despite_crashes(void **state)
-{
-	(void)state;
-	simulate_many(CRASHES, true);
-}
-
-static void test_alert__a_zone_covers_its_members_and_is_resolved_despite_partitions(void **state)
-{
-	(void)state;
-	simulate_many(PARTITIONS, true);
-}
-
-/* In this run, a zone's message was due at a monitor that had no member to put in it. */
-static void test_alert__a_zone_without_known_members_does_not_count_as_delivered(void **state)
-{
-	(void)state;
-	simulate(812, CRASHES, true);
-}
-
-/* In this run, the sides of a partition gave two failures of the zone the same ID. */
-static void test_alert__a_zone_whose_id_was_reused_does_not_cover_its_members(void **state)
-{
-	(void)state;
-	simulate(1187, PARTITIONS, true);
-}
-
-/* In this run, a member recovered just as the zone's alert ended, so no message named it. */
-static void test_alert__a_firing_zone_covers_an_outage_that_it_does_not_name(void **state)
-{
-	(void)state;
-	simulate(4420, RECEIVER_FAULTS, true);
-}
-
-/* In this run, a late zone message came from a monitor that had not heard of a member's outage. */
-static void test_alert__a_late_zone_message_does_not_cover_an_unknown_outage(void **state)
-{
-	(void)state;
-	simulate(5950, PARTITIONS, true);
+	simulate_many(PARTITIONS);
 }

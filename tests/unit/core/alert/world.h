@@ -25,7 +25,7 @@ static const uint64_t epoch_ms = 1700000000000;
 /* The details of an observation. Only the tests interpret them. */
 struct tag {
 	uint32_t subject, outage, kind;
-	uint32_t receivers; /* the result of routing */
+	uint32_t receivers, group; /* the result of routing */
 };
 
 struct value {
@@ -51,7 +51,7 @@ struct notice {
 	uint64_t at_ms, id, message_id, round, started_ms, ended_ms;
 	size_t message, receiver, monitor;
 	struct tag tag;
-	bool is_resolved, is_zone;
+	bool is_resolved;
 };
 
 enum fault {
@@ -79,7 +79,6 @@ struct node {
 	bool is_live[MONITORS], is_settled, is_isolated;
 	struct attempt attempts[RECEIVERS];
 	enum fault faults[RECEIVERS];
-	struct alert_census census; /* replaces that of the world, unless its size is 0 */
 };
 
 struct world {
@@ -88,7 +87,6 @@ struct world {
 	size_t history_max; /* 0 means no limit */
 	struct node nodes[MONITORS];
 	struct alert_route routes[RECEIVERS];
-	struct alert_census census;
 	uint32_t poison; /* a message about this subject is rejected, unless it is 0 */
 	struct notice *notices;
 	size_t notice_count, notice_cap, message_count, attempt_count, unrouted_count, get_count;
@@ -308,11 +306,14 @@ static inline struct tag tag_of(struct span details)
 	return tag;
 }
 
-static inline uint32_t host_route(void *arg, struct span details)
+static inline struct alert_routing host_route(void *arg, struct span details)
 {
 	const struct node *n = arg;
+	struct tag tag = tag_of(details);
 
-	return tag_of(details).receivers & ((1U << n->world->receiver_count) - 1);
+	return (struct alert_routing){ .receivers = tag.receivers &
+						    ((1U << n->world->receiver_count) - 1),
+				       .group = tag.group };
 }
 
 static inline void host_on_unrouted(void *arg, struct span details)
@@ -321,14 +322,6 @@ static inline void host_on_unrouted(void *arg, struct span details)
 
 	(void)details;
 	n->world->unrouted_count++;
-}
-
-static inline struct alert_census host_census(void *arg, struct span zone)
-{
-	const struct node *n = arg;
-
-	(void)zone;
-	return n->census.size > 0 ? n->census : n->world->census;
 }
 
 static inline void host_send(void *arg, size_t receiver, const struct alert_message *m)
@@ -348,6 +341,9 @@ static inline void host_send(void *arg, size_t receiver, const struct alert_mess
 		const struct alert_summary *from = &m->incidents[i];
 
 		assert_int_equal(from->ended_ms != 0, m->is_resolved);
+		if (w->routes[receiver].refresh_ms == 0)
+			assert_int_equal(tag_of(from->details).group,
+					 tag_of(m->incidents->details).group);
 		a->notices[i] = (struct notice){ .id = from->id,
 						 .message_id = m->id,
 						 .round = m->round,
@@ -356,8 +352,7 @@ static inline void host_send(void *arg, size_t receiver, const struct alert_mess
 						 .receiver = receiver,
 						 .monitor = n->index,
 						 .tag = tag_of(from->details),
-						 .is_resolved = m->is_resolved,
-						 .is_zone = m->zone.len > 0 };
+						 .is_resolved = m->is_resolved };
 	}
 }
 
@@ -400,7 +395,6 @@ static inline void node_start(struct node *n)
 						  .is_durable = host_is_durable,
 						  .is_replicated = host_is_replicated,
 						  .view = host_view,
-						  .census = host_census,
 						  .route = host_route,
 						  .on_unrouted = host_on_unrouted,
 						  .send = host_send });

@@ -47,7 +47,7 @@ static void assert_health(const struct fixture *f, const char *expected)
 	struct subject_health_room room;
 	char text[] = "???";
 
-	for (enum alert_kind kind = ALERT_DOWN; kind < ALERT_ZONE; kind++) {
+	for (enum alert_kind kind = ALERT_DOWN; kind <= ALERT_SUSPECT; kind++) {
 		struct alert_observation o = subject_health_observe(f->subject, &e, kind, &room);
 
 		text[kind] = (o.is_recovering ? "?R?" : "HUF")[o.health];

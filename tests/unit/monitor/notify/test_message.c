@@ -81,7 +81,7 @@ static void test_message__the_json_object_has_the_documented_members(void **stat
 	message_write_json(&m, &n, &out);
 	assert_true(span_starts(buf_span(&out),
 				SPAN_LITERAL("{\"id\":\"00000000000000b1\",\"status\":\"firing\","
-					     "\"monitor\":\"mon1\",\"zone\":null,\"summary\":")));
+					     "\"monitor\":\"mon1\",\"summary\":")));
 	assert_string_equal(strstr(out.data, "\"incidents\""),
 			    "\"incidents\":[{\"id\":\"00000000000000b1\",\"type\":\"job\","
 			    "\"name\":\"backup\",\"state\":\"down\",\"group\":\"db\",\"zone\":null,"
@@ -110,7 +110,7 @@ static size_t alertmanager_count(const struct notification *n)
 	return count;
 }
 
-static void test_message__a_zone_is_one_alert_and_its_list_is_cut_with_a_count(void **state)
+static void test_message__a_long_list_is_cut_with_a_count(void **state)
 {
 	struct incident incidents[50];
 	struct notification n = about(incidents, 50);
@@ -121,13 +121,8 @@ static void test_message__a_zone_is_one_alert_and_its_list_is_cut_with_a_count(v
 		incidents[i] = backup;
 	incidents[1].name = "other";
 	assert_int_equal(alertmanager_count(&n), 50);
-	n.zone = "east";
-	assert_int_equal(alertmanager_count(&n), 1);
 	message_render(&m, &n);
-	assert_string_equal(
-		m.fields[MESSAGE_SUMMARY],
-		"CRITICAL: zone east is down, with 50 incidents: backup, backup, backup "
-		"and 47 more");
+	assert_non_null(strstr(m.fields[MESSAGE_SUMMARY], "; and 47 more"));
 	assert_non_null(strstr(m.fields[MESSAGE_TEXT], "\n- and 30 more"));
 	assert_string_equal(m.fields[MESSAGE_NAME], "");
 	assert_string_equal(m.fields[MESSAGE_GROUP], "db");
@@ -217,23 +212,4 @@ static void test_message__a_template_that_could_break_is_refused(void **state)
 	for (size_t i = 0; i < sizeof(templates) / sizeof(templates[0]); i++)
 		if (template_check(span_str(templates[i]), TEMPLATE_JSON, NULL, NULL) != -EINVAL)
 			fail_msg("accepted: %s", templates[i]);
-}
-
-static void test_message__the_labels_of_a_zone_do_not_depend_on_its_members(void **state)
-{
-	struct incident member = backup;
-	struct notification n = about(&member, 1);
-
-	(void)state;
-	n.zone = "east";
-	for (int i = 0; i < 2; i++) {
-		struct buf out = BUF_INIT(65536);
-
-		member.severity = i == 0 ? SEVERITY_CRITICAL : SEVERITY_WARNING;
-		alertmanager_write(&n, &out);
-		buf_add_char(&out, '\0');
-		assert_non_null(strstr(buf_span(&out).data,
-				       "\"severity\":\"critical\",\"zone\":\"east\"},"));
-		buf_release(&out);
-	}
 }
