@@ -5,9 +5,10 @@
  *
  * 1. Merge the monitors' records of each incident that has changed (alert_state.c).
  * 2. Open and resolve the incidents of subjects (alert_lifecycle.c).
- * 3. Start the next message to each receiver (alert_queue.c).
- * 4. Deactivate the incidents that need no more work, and remove the oldest (alert_history.c).
- * 5. Tell the other monitors which receivers this monitor claims (alert_claim.c).
+ * 3. Decide which incidents their dependencies suppress (alert_dependency.c).
+ * 4. Start the next message to each receiver (alert_queue.c).
+ * 5. Deactivate the incidents that need no more work, and remove the oldest (alert_history.c).
+ * 6. Tell the other monitors which receivers this monitor claims (alert_claim.c).
  *
  * A tick visits every active incident. Ticks are spaced in proportion to that work, so that a burst
  * of inputs costs linear time.
@@ -22,6 +23,7 @@
 #include "codec/wire.h"
 #include "collections/list.h"
 #include "core/alert/alert_claim.h"
+#include "core/alert/alert_dependency.h"
 #include "core/alert/alert_history.h"
 #include "core/alert/alert_queue.h"
 #include "core/alert/alert_lifecycle.h"
@@ -53,6 +55,7 @@ void alert_free(struct alert_core *c)
 	for (struct tree_node *n = tree_first(&c->incidents); n != NULL; n = tree_next(n)) {
 		struct alert_incident *incident = n->value;
 
+		mem_free(incident->dependencies);
 		mem_free(incident->own_record);
 		mem_free(incident->sent_at);
 		mem_free(incident);
@@ -117,6 +120,7 @@ void alert_set_receivers(struct alert_core *c, const struct alert_route *routes,
 		struct alert_incident *incident = n->value;
 
 		incident->given_up = incident->ever_attempted = 0;
+		incident->suppressed = incident->held = 0;
 		alert_state_note_attempts(c, incident);
 		alert_state_mark_dirty(c, incident);
 	}
@@ -280,6 +284,7 @@ void alert_tick(struct alert_core *c, struct alert_time t)
 		alert_lifecycle_tick(c);
 	else
 		c->due_at = c->now_at + UNSETTLED_MS;
+	alert_dependency_tick(c);
 	for (size_t i = 0; i < c->queue_count; i++)
 		alert_queue_tick(c, i);
 	visits = deactivate_finished(c);

@@ -59,6 +59,12 @@ struct alert_view {
 struct alert_routing {
 	uint32_t receivers; /* a bit for each receiver that selects it */
 	uint64_t group; /* only incidents with the same value share a message */
+	/*
+	 * The subjects that its subject depends on, each as one byte of length and the name. They
+	 * must not form a cycle. The core copies them.
+	 */
+	struct span dependencies;
+	uint64_t dependency_wait_ms; /* the time needed to detect a failure of any of them, or 0 */
 };
 
 /* What a message or a status report says about one incident. */

@@ -46,8 +46,10 @@ static struct next_message first_message(const struct alert_core *c,
 					 const struct alert_incident *incident, size_t index)
 {
 	const struct alert_route *route = &c->queues[index].route;
-	uint64_t at = incident->seen_at;
+	uint64_t at = incident->seen_at + incident->dependency_wait_ms;
 
+	if ((incident->held >> index & 1) != 0)
+		return (struct next_message){ ALERT_FIRE, ALERT_NEVER, ALERT_NEVER };
 	if (incident->ended_ms == 0)
 		at = num_max(at, incident->started_at + route->after_ms);
 	return after_group_wait(ALERT_FIRE, at, route);
@@ -115,6 +117,7 @@ static struct next_message next_for(const struct alert_core *c,
 			return first_message(c, incident, index);
 		return retry_rejected(c, incident, index, ALERT_FIRE);
 	}
+	is_muted |= (incident->suppressed & bit) != 0;
 	if (route->repeat_ms > 0 && !is_muted && (incident->selected & bit) != 0)
 		repeat_at = incident->sent_at[index] + route->repeat_ms;
 	if ((incident->outdated & incident->selected & bit) != 0 && !is_muted)

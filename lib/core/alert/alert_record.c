@@ -78,6 +78,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 		wire_put_bool(&w, d->is_owed);
 		wire_put_bool(&w, d->is_rejected);
 		wire_put_bool(&w, d->is_accepted);
+		wire_put_bool(&w, d->is_waived);
 	}
 	return finish(&w, room);
 }
@@ -120,6 +121,7 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 		d->is_owed = wire_bool(&w);
 		d->is_rejected = wire_bool(&w);
 		d->is_accepted = wire_bool(&w);
+		d->is_waived = wire_bool(&w);
 	}
 	return wire_done(&w) == 0 && out->failure.subject.len > 0;
 }

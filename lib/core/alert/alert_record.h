@@ -57,6 +57,7 @@ struct alert_delivery {
 	uint16_t causes; /* those that the receiver has accepted */
 	bool is_sending; /* the stamp is from before an attempt whose result is not recorded */
 	bool is_owed; /* the incident has ended, and the receiver must learn about it */
+	bool is_waived; /* a dependency's alert stands for it, which overrides any is_owed */
 	bool is_rejected; /* the last delivery was a rejection */
 	bool is_accepted; /* a firing message was delivered and not rejected */
 };

@@ -190,6 +190,7 @@ void alert_state_remove(struct alert_core *c, struct alert_incident *incident)
 	if (incident->is_active)
 		LIST_UNLINK(incident);
 	tree_remove(&c->incidents, tree_find(&c->incidents, id_key(incident->id, room)));
+	mem_free(incident->dependencies);
 	mem_free(incident->own_record);
 	mem_free(incident->sent_at);
 	mem_free(incident);
@@ -262,6 +263,7 @@ static void merge_deliveries(struct alert_core *c, struct alert_incident *incide
 		if (i == c->queue_count)
 			continue;
 		incident->owed |= (uint32_t)d->is_owed << i;
+		incident->waived |= (uint32_t)d->is_waived << i;
 		incident->attempted |= (uint32_t)(d->stamp != 0) << i;
 		incident->delivered |= (uint32_t)(d->sent_ms != 0) << i;
 		totals->accepted |= (uint32_t)d->is_accepted << i;
@@ -316,6 +318,7 @@ static void apply_totals(const struct alert_core *c, struct alert_incident *inci
 {
 	incident->rejected = incident->delivered & ~totals->accepted;
 	incident->refused = totals->refused;
+	incident->owed &= ~incident->waived;
 	incident->merge_at = totals->in_flight_ms == 0 ? 0 : c->now_at + totals->in_flight_ms;
 	mem_free(incident->sent_at);
 	incident->sent_at = NULL;
@@ -372,6 +375,12 @@ static void route_incident(const struct alert_core *c, struct alert_incident *in
 
 	incident->selected = routing.receivers;
 	incident->group = routing.group;
+	incident->dependency_wait_ms = num_min(routing.dependency_wait_ms, c->grace_ms);
+	mem_free(incident->dependencies);
+	incident->dependencies = routing.dependencies.len == 0 ? NULL
+							       : mem_copy(routing.dependencies.data,
+									  routing.dependencies.len);
+	incident->dependencies_size = routing.dependencies.len;
 }
 
 bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
@@ -397,7 +406,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
 	incident->role = ALERT_ROLE_NONE;
 	incident->owed = incident->attempted = incident->delivered = incident->unresolved = 0;
 	incident->failing_count = incident->recovered_count = 0;
-	incident->outdated = incident->acknowledged_causes = 0;
+	incident->waived = incident->outdated = incident->acknowledged_causes = 0;
 	mem_free(incident->own_record);
 	incident->own_record = NULL;
 	incident->is_acknowledged = incident->is_paused = incident->is_dirty =

@@ -60,7 +60,9 @@ struct alert_incident {
 	struct alert_incident *next_in_subject, **prev_in_subject;
 	struct alert_subject *subject;
 	uint64_t id, fact;
-	uint64_t group; /* see struct alert_routing */
+	uint64_t group, dependency_wait_ms; /* see struct alert_routing */
+	char *dependencies; /* may be NULL */
+	size_t dependencies_size;
 	uint64_t started_ms, ended_ms;
 	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
@@ -80,6 +82,7 @@ struct alert_incident {
 	uint32_t given_up; /* this monitor has had a rejection since the end or the last reload */
 	uint32_t unresolved; /* the last message may have been a firing one */
 	uint32_t outdated; /* it has a cause that the receiver has not accepted */
+	uint32_t suppressed, held, waived; /* see alert_dependency.h */
 	uint32_t stale; /* a refresh is due */
 	enum alert_role role; /* of this monitor */
 	uint8_t failing_count; /* other live monitors that observe the failure */

@@ -10,6 +10,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/hash/xxh.h"
+#include "monitor/alert/dependencies.h"
 #include "monitor/alert/incident_details.h"
 #include "monitor/alert/subject_health.h"
 #include "monitor/notify/receiver.h"
@@ -24,6 +25,8 @@ static_assert((int)ALERT_RECORD_BYTES <= (int)SHARED_VALUE_BYTES, "a record is o
 enum {
 	ERROR_BYTES = 512,
 	RESULTS = ALERT_REJECTED + 1,
+	DEPENDENCIES_BYTES = 1 << 20,
+	DEPENDENCY_DETECTIONS = 2, /* the least wait for the failure of a dependency */
 	GRACE_DETECTIONS = 3 /* the least grace period, in detection times */
 };
 
@@ -49,7 +52,8 @@ struct alerter {
 	struct destination *destinations[ALERT_RECEIVERS_MAX];
 	size_t count;
 	struct receiver_list prepared;
-	uint64_t suspect_ms;
+	struct buf dependencies; /* of the last route_incident */
+	uint64_t suspect_ms, detect_ms;
 	uint64_t started_ms; /* Unix time */
 	uint64_t position, change; /* of the last record, on the disk and in the shared table */
 };
@@ -133,11 +137,18 @@ static struct alert_view get_view(void *arg)
 
 static struct alert_routing route_incident(void *arg, struct span details)
 {
-	const struct alerter *a = arg;
+	struct alerter *a = arg;
 	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
 	struct alert_routing routing = { .group =
 						 i.group == NULL ? 0 : xxh3(span_str(i.group), 0) };
+	uint64_t checks_ms;
 
+	buf_reset(&a->dependencies);
+	checks_ms = dependencies_list(subject_table_sections(a->context.subjects), &i,
+				      &a->dependencies);
+	routing.dependencies = buf_span(&a->dependencies);
+	if (routing.dependencies.len > 0)
+		routing.dependency_wait_ms = DEPENDENCY_DETECTIONS * a->detect_ms + checks_ms;
 	for (size_t j = 0; j < a->count; j++) {
 		const struct receiver *r = a->destinations[j]->receiver;
 		bool is_itself =
@@ -342,13 +353,13 @@ static void release_receivers(struct receiver_list *list)
 		receiver_release(list->items[--list->count]);
 }
 
-/* Open the receivers for an alerter, or only to validate them if a is NULL. */
+/* Validate the sections, and open the receivers for an alerter unless a is NULL. */
 static int open_receivers(struct receiver_list *list, const struct config_sections *sections,
 			  struct alerter *a, struct err *err)
 {
 	const struct config_section *s = NULL;
 	struct receiver_context context = { .loop = NULL };
-	int r = 0;
+	int r = dependencies_check(sections, err);
 
 	while (r == 0 && (s = config_sections_next(sections, &receiver_section, s)) != NULL) {
 		if (s->is_pattern)
@@ -382,6 +393,7 @@ struct alerter *alerter_new(const struct alerter_context *context)
 	struct alerter *a = mem_zalloc(1, sizeof(*a));
 
 	a->context = *context;
+	a->dependencies = (struct buf)BUF_INIT(DEPENDENCIES_BYTES);
 	a->started_ms = clock_wall_ms();
 	a->timer = loop_timer_new(context->loop, on_timer, a);
 	a->core = alert_new(&(struct alert_host){ .name = shared_state_name(context->shared),
@@ -488,6 +500,7 @@ void alerter_adopt(struct alerter *a, const struct alerter_config *config)
 
 	adopt_receivers(a);
 	a->suspect_ms = config->suspect_ms;
+	a->detect_ms = config->detect_ms;
 	alert_set_grace_period(a->core,
 			       config->suspect_ms > least_ms ? config->suspect_ms : least_ms);
 	event_queue_flush(a->context.events); /* older events must not follow the latest ones */
@@ -548,6 +561,7 @@ void alerter_free(struct alerter *a)
 	for (size_t i = 0; i < a->count; i++)
 		free_destination(a->destinations[i]);
 	release_receivers(&a->prepared);
+	buf_release(&a->dependencies);
 	alert_free(a->core);
 	loop_timer_free(a->timer);
 	mem_free(a);

@@ -38,7 +38,7 @@ struct alerter_context {
 	void *arg;
 };
 
-/* Validate the [receiver] sections. Return 0, or -EINVAL with the file and line in err. */
+/* Validate receivers and dependencies. Return 0, or -EINVAL with the file and line in err. */
 int alerter_check(const struct config_sections *sections, struct err *err)
 	__attribute__((warn_unused_result));
 

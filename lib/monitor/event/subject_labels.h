@@ -18,6 +18,7 @@ extern const char *const severity_names[];
 /* The first member of the values of [sender], [job], [probe] and [monitor] sections. */
 struct subject_labels {
 	const char *group, *zone; /* NULL if not specified */
+	const char *depends_on; /* see monitor/alert/dependencies.h; NULL if not specified */
 	int severity; /* of a failure; an enum severity */
 };
 
@@ -36,6 +37,10 @@ const char *subject_labels_validate(const char *text);
 	{ .name = "severity", .kind = OPT_CHOICE, .argument = "SEVERITY", \
 	  .offset = offsetof(struct subject_labels, severity), .choices = severity_names, \
 	  .help = "severity of a failure (default: critical)" }
+#define SUBJECT_DEPENDS_ON_OPTION \
+	{ .name = "depends-on", .kind = OPT_TEXT, .argument = "NAME,...", \
+	  .offset = offsetof(struct subject_labels, depends_on), \
+	  .help = "send no alert while one of these senders, jobs or probes is down" }
 /* clang-format on */
 
 /*

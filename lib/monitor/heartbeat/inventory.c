@@ -30,6 +30,7 @@ struct inventory {
 /* clang-format off */
 static const struct opt sender_options[] = {
 	SUBJECT_LABEL_OPTIONS,
+	SUBJECT_DEPENDS_ON_OPTION,
 	{ .name = "expire", .kind = OPT_DURATION, .argument = "TIME", .max = 3650ULL * 86400000,
 	  .offset = offsetof(struct sender_settings, expire_ms),
 	  .help = "forget an undeclared sender that has been down or gone for this long" },

@@ -41,6 +41,7 @@ static const struct opt options[] = {
 	  .offset = offsetof(struct job_settings, ping_needs_post),
 	  .help = "refuse reports over HTTP that use GET" },
 	SUBJECT_LABEL_OPTIONS,
+	SUBJECT_DEPENDS_ON_OPTION,
 	{ .name = NULL },
 };
 /* clang-format on */

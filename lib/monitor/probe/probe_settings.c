@@ -16,6 +16,7 @@ static const struct opt options[] = {
 	  .help = "read a secret target from FILE" },
 	PROBE_OPTIONS,
 	SUBJECT_LABEL_OPTIONS,
+	SUBJECT_DEPENDS_ON_OPTION,
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -209,6 +209,33 @@ count_ids()
 	[ "$(wc -l <ops)" = 2 ]
 }
 
+@test "hbmon: a dependent is alerted only to receivers without its dependency's alert" {
+	sed -i 's/^detect = .*/detect = 1s/' hbmon.conf
+	printf '%s\n' 'suspect-alert = 3s' '[probe router]' 'target = exec:test -e link' \
+		'interval = 100ms' 'group = net' '[probe *]' 'depends-on = router' \
+		'[probe shop]' 'target = exec:test -e link -a -e shop' 'interval = 100ms' \
+		'group = web' >>hbmon.conf
+	receiver ops
+	receiver web 'groups = web'
+	start mon1
+	wait_until 60 got web 'firing shop'
+	wait_until 60 got ops 'firing router'
+	touch link
+	wait_until 60 got ops 'firing shop'
+	[ "$(cut -d ' ' -f 1,2 ops | xargs)" = 'firing router resolved router firing shop' ]
+}
+
+@test "hbmon: depends-on refuses unknown names and cycles" {
+	printf '%s\n' '[sender a]' 'depends-on = b' >>hbmon.conf
+	run -64 hbmon watch --config hbmon.conf --check-config
+	[[ $output == *'hbmon.conf:4: [sender a]: depends-on: no other sender, job or probe'* ]]
+	printf '%s\n' '[job b]' 'every = 1h' >>hbmon.conf
+	hbmon watch --config hbmon.conf --check-config
+	echo 'depends-on = a' >>hbmon.conf
+	run -64 hbmon watch --config hbmon.conf --check-config
+	[[ $output == *'hbmon.conf:7: [job b]: depends-on: forms a cycle with [sender a]'* ]]
+}
+
 @test "hbmon: shutdown waits for a hanging delivery, which delays no other receiver" {
 	receiver slow
 	receiver ops

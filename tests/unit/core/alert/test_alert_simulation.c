@@ -9,6 +9,7 @@
 enum {
 	SUBJECTS =
 		4, /* an even one gets a new incarnation with each recovery, an odd one has none */
+	CHAIN = 3, /* in a run with dependencies, subject 2 depends on 1, and 1 on 0 */
 	OUTAGES_MAX = 128,
 	LAG_MS = 1500, /* a monitor notices a change within this time */
 	SLACK_MS = LAG_MS + SECOND, /* and the clocks differ too */
@@ -26,6 +27,7 @@ enum level {
 struct outage {
 	uint32_t subject;
 	uint64_t started_ms, ended_ms; /* ended_ms is 0 while it lasts */
+	uint64_t announced_ms; /* when is_announced became true */
 	bool is_witnessed; /* a monitor has observed it for long enough that it must be delivered */
 	bool is_announced; /* a monitor has observed it outside maintenance */
 };
@@ -48,6 +50,8 @@ struct run {
 	struct world world;
 	uint64_t seed;
 	enum level level;
+	bool has_chain;
+	uint32_t root_receivers; /* those that select subject 0 */
 	struct truth truths[SUBJECTS];
 	struct belief beliefs[MONITORS][SUBJECTS];
 	struct outage outages[OUTAGES_MAX];
@@ -74,10 +78,20 @@ static void require(const struct run *r, bool holds, const char *rule)
 
 /* --- The subjects, and the monitors' beliefs. */
 
+static uint32_t receivers_of(const struct run *r, uint32_t subject)
+{
+	return subject == 0 ? r->root_receivers : 3;
+}
+
+static bool is_dependent(const struct run *r, uint32_t subject)
+{
+	return r->world.dependencies[subject] != 0;
+}
+
 static void report(struct run *r, struct node *n, uint32_t subject, bool is_restored)
 {
 	const struct belief *b = &r->beliefs[n->index][subject];
-	struct tag tag = { subject, b->outage, ALERT_DOWN, 3, subject / 3 };
+	struct tag tag = { subject, b->outage, ALERT_DOWN, receivers_of(r, subject), subject / 3 };
 	struct alert_observation o = { .failure.fact = b->incarnation,
 				       .since_ms = b->since_ms,
 				       .is_restored = is_restored,
@@ -85,6 +99,8 @@ static void report(struct run *r, struct node *n, uint32_t subject, bool is_rest
 
 	if (b->outage != 0)
 		o.health = b->is_maintained || b->is_suspect ? ALERT_UNDECIDED : ALERT_FAILING;
+	if (!r->outages[b->outage].is_announced)
+		r->outages[b->outage].announced_ms = r->world.now_ms;
 	r->outages[b->outage].is_announced |= o.health == ALERT_FAILING;
 	node_observe(n, tag, o);
 	tag.kind = ALERT_SUSPECT;
@@ -144,6 +160,17 @@ static void flip_subject(struct run *r, uint32_t subject)
 	}
 }
 
+/* Let the chain fail or recover together. The monitors notice its subjects in any order. */
+static void flip_chain(struct run *r)
+{
+	bool fails = one_in(&r->world, 2);
+
+	for (uint32_t i = 0; i < CHAIN; i++)
+		if (fails != (r->truths[i].outage != 0) &&
+		    r->world.now_ms > r->truths[i].changed_ms + 2 * LAG_MS)
+			flip_subject(r, i);
+}
+
 /* --- Faults. */
 
 static void restart(struct run *r, struct node *n)
@@ -185,6 +212,8 @@ static void inject_faults(struct run *r)
 
 	if (one_in(w, 60) && w->now_ms > r->truths[subject].changed_ms + 2 * LAG_MS)
 		flip_subject(r, subject);
+	if (r->has_chain && one_in(w, 250))
+		flip_chain(r);
 	if (one_in(w, r->truths[subject].is_maintained ? 80 : 600))
 		r->truths[subject].is_maintained ^= true;
 	if (one_in(w, 150))
@@ -255,9 +284,17 @@ static void check_receivers_know_the_truth(const struct run *r)
 		require(r, r->truths[n->tag.subject].outage != 0, "an alert has no recovery");
 		is_firing[n->receiver][n->tag.subject] |= n->tag.kind == ALERT_DOWN;
 	}
-	for (size_t i = 0; i < SUBJECTS; i++)
-		require(r, r->truths[i].outage == 0 || (is_firing[0][i] && is_firing[1][i]),
-			"a failure is not firing");
+	for (uint32_t i = 0; i < SUBJECTS * RECEIVERS; i++) {
+		uint32_t subject = i / RECEIVERS, receiver = i % RECEIVERS;
+
+		if (r->truths[subject].outage == 0 ||
+		    (receivers_of(r, subject) >> receiver & 1) == 0)
+			continue;
+		/* The alert of a dependency stands for it. */
+		is_firing[receiver][subject] |=
+			is_dependent(r, subject) && is_firing[receiver][subject - 1];
+		require(r, is_firing[receiver][subject], "a failure is not firing");
+	}
 }
 
 /* Outages may share an incident if they are close together, or if a recovery was missed. */
@@ -284,6 +321,53 @@ static bool was_delivered(const struct run *r, const struct outage *o)
 	return false;
 }
 
+/* Return whether the first receiver has got, or was spared, an alert that stands for an outage. */
+static bool is_excused(const struct run *r, const struct outage *o)
+{
+	uint64_t margin_ms =
+		SLACK_MS + (r->level == RECEIVER_FAULTS ? 0 : GRACE_MS + ALERT_SKEW_MS);
+
+	if (!is_dependent(r, o->subject) || (receivers_of(r, o->subject - 1) & 1) == 0)
+		return false;
+	/* The dependency's own outages are checked too, so the chain ends in a delivered alert. */
+	for (const struct outage *d = r->outages + 1; d <= r->outages + r->outage_count; d++)
+		if (d->subject == o->subject - 1 && d->is_announced &&
+		    d->started_ms <= o->ended_ms + DEPENDENCY_WAIT_MS + margin_ms &&
+		    o->ended_ms <= d->ended_ms + GRACE_MS + margin_ms)
+			return true;
+	/* An isolated monitor misses a recovery, so the alert that it sends lasts longer. */
+	for (const struct notice *n = r->world.notices;
+	     n < r->world.notices + r->world.notice_count && r->level == PARTITIONS; n++)
+		if (n->receiver == 0 && n->is_resolved && n->tag.kind == ALERT_DOWN &&
+		    n->tag.subject == o->subject - 1 && n->started_ms <= o->ended_ms &&
+		    o->ended_ms <= n->ended_ms + GRACE_MS)
+			return true;
+	return false;
+}
+
+/*
+ * No alert is sent about a failure that has come and gone with its dependency's, whichever the
+ * monitors have noticed first. That requires the receiver to get the dependency's alert.
+ */
+static void check_suppression(const struct run *r, const struct notice *n)
+{
+	const struct outage *o = &r->outages[n->tag.outage];
+
+	if (!is_dependent(r, o->subject))
+		return;
+	for (const struct notice *m = r->world.notices;
+	     m < r->world.notices + r->world.notice_count; m++) {
+		const struct outage *d = &r->outages[m->tag.outage];
+
+		require(r,
+			m->receiver != 0 || n->receiver != 0 || d->subject != o->subject - 1 ||
+				d->announced_ms + SECOND > o->announced_ms + DEPENDENCY_WAIT_MS ||
+				o->ended_ms + SLACK_MS > d->ended_ms + GRACE_MS ||
+				d->started_ms > o->ended_ms,
+			"an alert was not suppressed");
+	}
+}
+
 static void check_notice(const struct run *r, const struct notice *n)
 {
 	const struct notice *before = neighbor(&r->world, n, -1);
@@ -301,6 +385,7 @@ static void check_notice(const struct run *r, const struct notice *n)
 	if (r->level == CRASHES)
 		return;
 	require(r, before == NULL || (n->is_resolved && !before->is_resolved), "a duplicate");
+	check_suppression(r, n);
 	require(r, n->receiver == 0 || o->ended_ms + SLACK_MS >= o->started_ms + AFTER_MS,
 		"a short outage was escalated");
 	for (const struct notice *m = r->world.notices; m < n; m++) {
@@ -311,12 +396,14 @@ static void check_notice(const struct run *r, const struct notice *n)
 	}
 }
 
-static void simulate(uint64_t seed, enum level level)
+static void simulate(uint64_t seed, enum level level, bool has_chain)
 {
 	struct run r = {
 		.world = { .random = seed, .count = MONITORS, .receiver_count = RECEIVERS },
 		.seed = seed,
-		.level = level
+		.level = level,
+		.has_chain = has_chain,
+		.root_receivers = has_chain ? 1 + (uint32_t)(seed % 3) : 3
 	};
 	struct world *w = &r.world;
 
@@ -324,6 +411,8 @@ static void simulate(uint64_t seed, enum level level)
 	w->routes[0].repeat_ms = level != RECEIVER_FAULTS && one_in(w, 2) ? 9 * SECOND : 0;
 	w->history_max = seed % 2;
 	w->routes[1].after_ms = AFTER_MS;
+	for (uint32_t i = 1; i < CHAIN && has_chain; i++)
+		w->dependencies[i] = 1U << (i - 1);
 	world_start(w);
 	advance(&r, FAULTS_MS, true);
 	repair(&r);
@@ -345,37 +434,65 @@ static void simulate(uint64_t seed, enum level level)
 		char rule[32];
 
 		(void)snprintf(rule, sizeof(rule), "outage %u was lost", i);
-		require(&r, !is_due || was_delivered(&r, o), rule);
+		require(&r,
+			!is_due || (receivers_of(&r, o->subject) & 1) == 0 ||
+				was_delivered(&r, o) || is_excused(&r, o),
+			rule);
 	}
 	for (size_t i = 0; i < w->notice_count; i++)
 		check_notice(&r, &w->notices[i]);
 	world_release(w);
 }
 
-static void simulate_many(enum level level)
+static void simulate_many(enum level level, bool has_chain)
 {
 	const char *runs = getenv("HOLDFAST_RUNS");
 	size_t count = runs == NULL ? unit_cases(150) : strtoul(runs, NULL, 10);
 	uint64_t seed = unit_seed(1);
 
 	for (size_t i = 0; i < count; i++)
-		simulate(seed + i, level);
+		simulate(seed + i, level, has_chain);
 }
 
 static void test_alert__each_message_is_sent_once_if_only_receivers_fail(void **state)
 {
 	(void)state;
-	simulate_many(RECEIVER_FAULTS);
+	simulate_many(RECEIVER_FAULTS, false);
 }
 
 static void test_alert__crashes_lose_no_alert_and_cause_no_false_recovery(void **state)
 {
 	(void)state;
-	simulate_many(CRASHES);
+	simulate_many(CRASHES, false);
 }
 
 static void test_alert__partitions_lose_no_alert_and_no_recovery(void **state)
 {
 	(void)state;
-	simulate_many(PARTITIONS);
+	simulate_many(PARTITIONS, false);
+}
+
+static void test_alert__dependencies_suppress_what_they_explain_and_nothing_else(void **state)
+{
+	(void)state;
+	simulate_many(RECEIVER_FAULTS, true);
+}
+
+static void test_alert__dependencies_hide_no_failure_despite_crashes(void **state)
+{
+	(void)state;
+	simulate_many(CRASHES, true);
+}
+
+static void test_alert__dependencies_hide_no_failure_despite_partitions(void **state)
+{
+	(void)state;
+	simulate_many(PARTITIONS, true);
+}
+
+/* In this run, a dependency's alert was firing long after its outage, and covered a later one. */
+static void test_alert__a_stale_alert_of_a_dependency_stands_for_its_dependent(void **state)
+{
+	(void)state;
+	simulate(658, PARTITIONS, true);
 }

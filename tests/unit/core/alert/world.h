@@ -17,6 +17,8 @@ enum {
 	DETECT_MS = 3000,
 	GRACE_MS = 10000,
 	TIMEOUT_MS = 4000,
+	DEPENDENCY_WAIT_MS = 4000,
+	DEPENDENTS = 8, /* only the first subjects can have or be dependencies */
 	SECOND = 1000
 };
 
@@ -87,6 +89,8 @@ struct world {
 	size_t history_max; /* 0 means no limit */
 	struct node nodes[MONITORS];
 	struct alert_route routes[RECEIVERS];
+	uint32_t dependencies[DEPENDENTS]; /* a bit for each subject that it depends on */
+	char routed[DEPENDENTS * (1 + sizeof(uint32_t))]; /* those of the last host_route */
 	uint32_t poison; /* a message about this subject is rejected, unless it is 0 */
 	struct notice *notices;
 	size_t notice_count, notice_cap, message_count, attempt_count, unrouted_count, get_count;
@@ -308,12 +312,21 @@ static inline struct tag tag_of(struct span details)
 
 static inline struct alert_routing host_route(void *arg, struct span details)
 {
-	const struct node *n = arg;
+	struct world *w = ((const struct node *)arg)->world;
 	struct tag tag = tag_of(details);
+	size_t size = 0;
 
-	return (struct alert_routing){ .receivers = tag.receivers &
-						    ((1U << n->world->receiver_count) - 1),
-				       .group = tag.group };
+	for (uint32_t i = 0; i < DEPENDENTS && tag.subject < DEPENDENTS; i++) {
+		if ((w->dependencies[tag.subject] >> i & 1) == 0)
+			continue;
+		w->routed[size] = sizeof(i);
+		memcpy(w->routed + size + 1, &i, sizeof(i));
+		size += 1 + sizeof(i);
+	}
+	return (struct alert_routing){ .receivers = tag.receivers & ((1U << w->receiver_count) - 1),
+				       .group = tag.group,
+				       .dependencies = span_of(w->routed, size),
+				       .dependency_wait_ms = size == 0 ? 0 : DEPENDENCY_WAIT_MS };
 }
 
 static inline void host_on_unrouted(void *arg, struct span details)
