@@ -22,7 +22,8 @@ static bool depends_on_sender(const struct config_sections *sections, const char
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static const struct config_section_type *const types[] = { &sender_section, &probe_section, NULL };
+	static const struct config_section_type *const types[] = { &sender_section, &probe_section,
+								   NULL };
 	const struct config_section *s = NULL;
 	struct config_sections *sections = NULL;
 	size_t count = 0, dependents = 0;

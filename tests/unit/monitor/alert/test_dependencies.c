@@ -24,7 +24,9 @@ static void assert_list(const struct config_sections *sections, enum subject_typ
 {
 	struct buf out = BUF_INIT(1024);
 
-	assert_int_equal(dependencies_list(sections, &(struct incident){ .type = type, .name = name }, &out), checks_ms);
+	assert_int_equal(
+		dependencies_list(sections, &(struct incident){ .type = type, .name = name }, &out),
+		checks_ms);
 	assert_true(span_equal(buf_span(&out), span_str(expected)));
 	buf_release(&out);
 }
