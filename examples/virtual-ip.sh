@@ -153,8 +153,8 @@ hold()
 compete()
 {
 	# The default store is local, so every host would get the lock.
-	if [[ $(dlock --show-store) != http* ]]; then
-		log '/etc/holdfast.conf or HOLDFAST_STORE must list the members of a cluster'
+	if [[ $(dlock --show-store) != @(http|postgres|redis)* ]]; then
+		log '/etc/holdfast.conf or HOLDFAST_STORE must name a database or a cluster'
 		exit 64
 	fi
 	# This script never sets a lifetime above 10 seconds.

@@ -10,6 +10,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hosts
+load ../../lib/postgres
 load ../../lib/virtual_ip
 
 setup()
@@ -28,6 +29,7 @@ setup()
 teardown()
 {
 	stop_network
+	postgres_stop
 	tail -n 20 ./?.log 2>/dev/null || :
 }
 
@@ -223,6 +225,17 @@ follow()
 		'echo >>runs; echo "user=$HOLDFAST_USER." >&2; pgrep -s 0 -f no-such-service'
 	wait_until 60 awk 'END { exit NR < 3 }' runs
 	[ "$(cat a.log)" = "virtual-ip: $VIP: the health check failed: status 1: user=." ]
+}
+
+@test "virtual-ip: a database can be the store, but a local file cannot" {
+	HOLDFAST_STORE=local:$PWD/store CHECK=true run -64 on a timeout 60 "$VIP_RECIPE" "$VIP" eth0
+	postgres_start
+	# The server's Unix socket is accessible from every network namespace.
+	port=$(<"$POSTGRES_DIR/primary.port")
+	HOLDFAST_STORE="postgres://app@/app?host=$POSTGRES_DIR&port=$port"
+	start_both
+	kill -KILL "${service_pid[a]}"
+	moves_to b
 }
 
 @test "virtual-ip: the guide works" {
