@@ -162,22 +162,23 @@ static void on_signal(void *arg)
 	loop_stop(p->loop);
 }
 
-/* An https target also takes its TLS files from the environment and holdfast.conf. */
+/* A target with TLS also takes its TLS files from the environment and holdfast.conf. */
 static int open_spec(struct probe_context *p, const char *target, struct err *err)
 {
 	struct probe_settings settings = p->config->settings;
 	struct tls_options files = { .ca = NULL };
 	struct url url;
 	const char *key;
-	bool is_https;
+	bool has_tls;
 	int r;
 
 	settings.target = target;
-	is_https = probe_url_parse(span_str(target), &url) == NULL && url.scheme == URL_HTTPS;
+	has_tls = probe_url_parse(span_str(target), &url) == NULL &&
+		  (url.scheme == URL_HTTPS || probe_url_is_handshake(url.scheme));
 	/* As in the other tools, a TLS option on the command line never results in plain text. */
-	if (!is_https && tls_options_is_specified(settings.tls))
-		return err_set(err, -EINVAL, "TLS options require an https:// URL");
-	if (is_https) {
+	if (!has_tls && tls_options_is_specified(settings.tls))
+		return err_set(err, -EINVAL, "TLS options require an https:// URL or a TLS port");
+	if (has_tls) {
 		r = config_search_tls(&files, settings.tls, err);
 		if (r < 0)
 			return r;
@@ -248,7 +249,7 @@ const struct opt_verb probe_verb = {
 	.name = "probe",
 	.summary = "Run health checks against a service that sends no heartbeats.",
 	.page = "hbmon-probe",
-	.operands = "http[s]://HOST/PATH | tcp://HOST:PORT | icmp://HOST | exec:COMMAND",
+	.operands = "URL | exec:COMMAND",
 	.operands_min = 1,
 	.operands_max = 1,
 	.options = options,

@@ -12,20 +12,21 @@
 
 #include "base/banned.h"
 
-enum {
-	HTTP_PORT = 80,
-	HTTPS_PORT = 443
-};
-
+/* clang-format off */
 static const struct {
 	char prefix[sizeof("postgresql://")];
 	enum url_scheme scheme;
+	uint16_t port;
 } schemes[] = {
-	{ "http://", URL_HTTP },           { "https://", URL_HTTPS },
-	{ "icmp://", URL_ICMP },           { "postgres://", URL_POSTGRES },
-	{ "postgresql://", URL_POSTGRES }, { "redis://", URL_REDIS },
-	{ "rediss://", URL_REDISS },       { "tcp://", URL_TCP },
+	{ "http://", URL_HTTP, 80 },           { "https://", URL_HTTPS, 443 },
+	{ "icmp://", URL_ICMP, 0 },            { "postgres://", URL_POSTGRES, 0 },
+	{ "postgresql://", URL_POSTGRES, 0 },  { "redis://", URL_REDIS, 0 },
+	{ "rediss://", URL_REDISS, 0 },        { "tcp://", URL_TCP, 0 },
+	{ "tls://", URL_TLS, 0 },              { "ftp://", URL_FTP, 21 },
+	{ "imap://", URL_IMAP, 143 },          { "ldap://", URL_LDAP, 389 },
+	{ "pop3://", URL_POP3, 110 },          { "smtp://", URL_SMTP, 25 },
 };
+/* clang-format on */
 
 /* Return whether c is an ASCII letter, a digit, or one of the characters of punctuation. */
 static bool is_name_character(char c, const char *punctuation)
@@ -205,9 +206,10 @@ const char *url_parse(struct span text, struct url *out)
 
 uint16_t url_port(const struct url *url)
 {
-	if (url->host.port != 0 || !url_scheme_is_http(url->scheme))
-		return url->host.port;
-	return url->scheme == URL_HTTPS ? HTTPS_PORT : HTTP_PORT;
+	for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++)
+		if (url->host.port == 0 && schemes[i].scheme == url->scheme)
+			return schemes[i].port;
+	return url->host.port;
 }
 
 /* --- Percent-encoding. */

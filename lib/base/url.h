@@ -31,7 +31,13 @@ enum url_scheme {
 	URL_POSTGRES, /* also postgresql:// */
 	URL_REDIS,
 	URL_REDISS,
-	URL_TCP
+	URL_TCP,
+	URL_TLS,
+	URL_FTP,
+	URL_IMAP,
+	URL_LDAP,
+	URL_POP3,
+	URL_SMTP
 };
 
 struct url_host {
@@ -82,7 +88,7 @@ const char *url_parse(struct span text, struct url *out) __attribute__((warn_unu
 const char *url_parse_host(struct span text, struct url_host *out)
 	__attribute__((warn_unused_result));
 
-/* Return the port of a parsed URL. The default is 80 for http, 443 for https, and otherwise 0. */
+/* Return the port of a parsed URL. The default is the usual one, but 0 for databases. */
 uint16_t url_port(const struct url *url);
 
 /*

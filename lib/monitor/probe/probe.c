@@ -272,7 +272,7 @@ static void start_try(struct probe *p)
 		start_command(p);
 		return;
 	}
-	if (r->http == NULL && url_scheme_is_http(p->spec->url.scheme) &&
+	if (r->http == NULL && p->spec->url.scheme != URL_TCP && p->spec->url.scheme != URL_ICMP &&
 	    http_loop_open(&r->http, r->loop, NULL) < 0)
 		r->http = NULL; /* the chain reports the shortage */
 	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,

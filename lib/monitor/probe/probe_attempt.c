@@ -1,8 +1,8 @@
 /*
  * The process is blamed whenever its host has answered, even if only to refuse the connection.
  *
- * An HTTP check connects as a TCP check does, and then passes the socket to libcurl, which could
- * not tell a missing route on this host from an error that came back from the network.
+ * An HTTP or TLS check connects as a TCP check does, and then passes the socket to libcurl, which
+ * could not tell a missing route on this host from an error that came back from the network.
  */
 #include "monitor/probe/probe_attempt.h"
 
@@ -17,6 +17,7 @@
 #include "monitor/probe/probe_http.h"
 #include "codec/regex.h"
 #include "net/socket.h"
+#include "os/clock.h"
 #include "os/fd.h"
 #include "os/random.h"
 
@@ -158,16 +159,17 @@ static void judge_body(struct probe_attempt *a, unsigned status)
 static void on_answer(void *arg, const struct http_answer *answer)
 {
 	struct probe_attempt *a = arg;
-	bool is_https = a->step->url.scheme == URL_HTTPS;
+	bool is_handshake = probe_url_is_handshake(a->step->url.scheme);
+	bool has_tls = a->step->url.scheme != URL_HTTP;
 	bool is_complete = answer->outcome == HTTP_ANSWERED ||
 			   (answer->status != 0 && a->received == PROBE_HTTP_READ_BYTES);
 	bool is_expired = a->exchange == NULL;
+	uint64_t expiry_s = answer->certificate_expiry_s, now_s = clock_wall_ms() / 1000;
 
 	a->exchange = NULL;
-	a->result.certificate_expires_ms =
-		answer->is_denied ? 0 : answer->certificate_expiry_s * 1000;
+	a->result.certificate_expires_ms = answer->is_denied ? 0 : expiry_s * 1000;
 	buf_add(&a->location, answer->location);
-	if (is_expired && is_https && answer->outcome == HTTP_NOT_SENT)
+	if (is_expired && has_tls && answer->outcome == HTTP_NOT_SENT)
 		time_out(a, "TLS handshake");
 	else if (is_expired)
 		time_out(a, answer->status != 0 ? "complete body" : "response");
@@ -176,10 +178,14 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	else if (!is_complete)
 		end(a, PROBE_FAILED, answer->is_tls_failure ? CAUSE_TLS : CAUSE_PROTOCOL,
 		    answer->reason);
+	else if (a->step->spec->tls_pin != NULL && expiry_s != 0 && expiry_s < now_s)
+		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
+	else if (is_handshake)
+		end(a, PROBE_PASSED, CAUSE_NONE, "the certificate is valid");
 	else
 		judge_body(a, answer->status);
-	if (a->result.outcome == PROBE_PASSED && is_https && answer->certificate_expiry_s == 0 &&
-	    a->step->spec->certificate_warning_ms != 0)
+	if (a->result.outcome == PROBE_PASSED && has_tls && expiry_s == 0 &&
+	    (is_handshake || a->step->spec->certificate_warning_ms != 0))
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED,
 		    "this libcurl does not report when certificates expire");
 	if (!is_expired)
@@ -197,7 +203,7 @@ static void write_proxy(const struct probe_attempt *a, struct buf *out)
 }
 
 /* Headers, the URL's password and the client certificate are all treated as credentials. */
-static void send_request(struct probe_attempt *a, int fd)
+static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd)
 {
 	const struct probe_step *step = a->step;
 	const struct probe_spec *spec = step->spec;
@@ -206,28 +212,33 @@ static void send_request(struct probe_attempt *a, int fd)
 					.content_type = "",
 					.headers = step->is_trusted ? spec->headers.data : NULL,
 					.tls = probe_spec_tls(spec, step->is_trusted),
+					.pin = step->is_trusted ? spec->tls_pin : NULL,
+					.is_handshake = probe_url_is_handshake(scheme),
 					.needs_expiry = true,
 					.socket = &fd,
 					.on_status = is_expected };
 	struct http_call call = {
 		.service = &service, .on_body = on_body, .on_done = on_answer, .arg = a
 	};
+	struct url peer = step->url;
 	struct tls_credentials *credentials;
 	struct err err;
 
-	if (step->url.scheme == URL_HTTPS &&
-	    tls_client_credentials(service.tls, &credentials, &err) < 0) {
+	if (scheme != URL_HTTP && tls_client_credentials(service.tls, &credentials, &err) < 0) {
 		end(a, PROBE_UNCHECKED, CAUSE_START_FAILED, err.text);
 		return;
 	}
 	if (spec->proxy != NULL)
 		write_proxy(a, &proxy);
 	service.proxy = spec->proxy != NULL ? proxy.data : "";
-	probe_http_write_url(&step->url, step->is_trusted ? &spec->url : NULL, &url);
+	peer.scheme = scheme == URL_TLS ? URL_HTTPS : scheme;
+	if (step->is_trusted && spec->tls_authority != NULL)
+		peer.authority = span_str(spec->tls_authority);
+	probe_http_write_url(&peer, step->is_trusted ? &spec->url : NULL, &url);
 	call.url = url.data;
 	if (step->body.len > 0)
 		call.body = step->body;
-	else if (strcmp(step->method, "GET") != 0)
+	else if (step->method != NULL && strcmp(step->method, "GET") != 0)
 		call.body = SPAN_LITERAL("");
 	a->phase = PROBE_PHASE_EXCHANGE;
 	a->exchange = http_loop_start(step->http, &call);
@@ -236,7 +247,7 @@ static void send_request(struct probe_attempt *a, int fd)
 }
 
 /* The stream is freed first, so that the request's copy of the socket stays within fd_max. */
-static void start_exchange(struct probe_attempt *a)
+static void start_exchange(struct probe_attempt *a, enum url_scheme scheme)
 {
 	int fd = fcntl(stream_fd(a->stream), F_DUPFD_CLOEXEC, 0);
 
@@ -246,8 +257,31 @@ static void start_exchange(struct probe_attempt *a)
 	}
 	stream_free(a->stream);
 	a->stream = NULL;
-	send_request(a, fd);
+	send_request(a, scheme, fd);
 	(void)fd_close(fd); /* nothing was written */
+}
+
+/*
+ * Advance STARTTLS for FTP or LDAP. libcurl 7.88 cannot: for FTP it blocks the thread during the
+ * handshake, and for LDAP it omits the handshake and closes the socket twice.
+ */
+static void start_tls(struct probe_attempt *a)
+{
+	char packet[PACKET_BYTES];
+	int64_t n = stream_read(a->stream, packet, sizeof(packet));
+	struct span request = { 0 };
+	int fd = stream_fd(a->stream), r;
+
+	a->phase = PROBE_PHASE_EXCHANGE;
+	stream_watch(a->stream, LOOP_READABLE);
+	buf_add(&a->body, span_of(packet, n > 0 ? (size_t)n : 0));
+	r = probe_http_starttls(a->step->url.scheme, buf_span(&a->body), &request);
+	if (r < 0 || (n <= 0 && n != -EAGAIN) || buf_error(&a->body) < 0)
+		end(a, PROBE_FAILED, CAUSE_TLS, HTTP_NO_STARTTLS_REASON);
+	else if (r == 1)
+		start_exchange(a, URL_TLS);
+	else if (request.len > 0 && !a->has_asked)
+		a->has_asked = send(fd, request.data, request.len, MSG_NOSIGNAL) > 0;
 }
 
 /* --- Connections and pings. */
@@ -315,8 +349,10 @@ static void end_connect(struct probe_attempt *a)
 		fail_to_connect(a, r);
 	else if (a->step->http == NULL)
 		fail_to_start(a, -EMFILE);
+	else if (a->step->url.scheme == URL_FTP || a->step->url.scheme == URL_LDAP)
+		start_tls(a);
 	else
-		start_exchange(a);
+		start_exchange(a, a->step->url.scheme);
 }
 
 static void on_event(void *arg, unsigned events)
@@ -359,12 +395,13 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 void probe_attempt_expire(struct probe_attempt *a)
 {
 	struct http_exchange *exchange = a->exchange;
+	bool is_connecting = a->phase == PROBE_PHASE_CONNECT && a->step->url.scheme != URL_ICMP;
 
 	a->exchange = NULL;
 	if (exchange != NULL)
 		http_loop_expire(a->step->http, exchange);
 	if (a->phase != PROBE_PHASE_DONE)
-		time_out(a, a->step->url.scheme == URL_ICMP ? "response" : "connection");
+		time_out(a, is_connecting ? "connection" : "response");
 }
 
 void probe_attempt_release(struct probe_attempt *a)

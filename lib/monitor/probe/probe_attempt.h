@@ -1,6 +1,6 @@
 /*
- * The part of a check that concerns one address: a TCP connection, a ping, or one HTTP request on a
- * new connection. Private to probe.c, which enforces the timeout.
+ * The part of a check that concerns one address: a TCP connection, a ping, a TLS handshake, or one
+ * HTTP request on a new connection. Private to probe.c, which enforces the timeout.
  */
 #ifndef MONITOR_PROBE_PROBE_ATTEMPT_H
 #define MONITOR_PROBE_PROBE_ATTEMPT_H
@@ -33,7 +33,7 @@ struct probe_step {
 enum probe_phase {
 	PROBE_PHASE_DONE,
 	PROBE_PHASE_CONNECT, /* or wait for the reply to a ping */
-	PROBE_PHASE_EXCHANGE /* libcurl has the connection */
+	PROBE_PHASE_EXCHANGE /* the host has accepted the connection */
 };
 
 struct probe_attempt {
@@ -47,6 +47,7 @@ struct probe_attempt {
 	const struct probe_step *step;
 	struct stream *stream;
 	uint64_t nonce;
+	bool has_asked; /* for STARTTLS */
 	struct http_exchange *exchange;
 	size_t received; /* bytes of the response body */
 	struct buf body;

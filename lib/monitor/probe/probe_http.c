@@ -93,3 +93,23 @@ int probe_http_status_is_listed(const char *list, unsigned status)
 	}
 	return is_listed;
 }
+
+/* RFC 4511, section 4.14, and RFC 4217. A wrong guess can only make the handshake fail. */
+int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request)
+{
+	struct span line = { 0 }, next;
+
+	if (scheme == URL_LDAP) {
+		*request = SPAN_LITERAL("0\35\2\1\1w\30\200\0261.3.6.1.4.1.1466.20037");
+		/* The response has the result code, as an ENUMERATED, and two strings. */
+		while (input.len >= 7 && !span_starts(input, SPAN_LITERAL("\12\1")))
+			input = span_from(input, 1);
+		return input.len < 7 ? 0 : input.data[2] == 0 ? 1 : -EPROTO;
+	}
+	while (span_cut(&input, '\n', &next) && input.data != NULL)
+		line = next;
+	if (line.len < 4 || !isdigit((unsigned char)line.data[0]) || line.data[3] != ' ')
+		return 0;
+	*request = SPAN_LITERAL("AUTH TLS\r\n");
+	return span_starts(line, SPAN_LITERAL("234")) ? 1 : line.data[0] >= '4' ? -EPROTO : 0;
+}

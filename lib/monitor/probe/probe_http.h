@@ -1,6 +1,6 @@
 /*
- * The text of an HTTP check: its request, and the statuses that it expects. This module does no
- * I/O.
+ * The text of an HTTP check: its request, and the statuses that it expects. Also that of
+ * STARTTLS where libcurl cannot be used. This module does no I/O.
  */
 #ifndef MONITOR_PROBE_PROBE_HTTP_H
 #define MONITOR_PROBE_PROBE_HTTP_H
@@ -30,5 +30,11 @@ void probe_http_write_url(const struct url *url, const struct url *login, struct
  * list is malformed.
  */
 int probe_http_status_is_listed(const char *list, unsigned status);
+
+/*
+ * Judge all that an FTP or LDAP server has sent. Return 1 if it awaits the handshake, -EPROTO if it
+ * refuses, and otherwise 0. Set *request if the server is ready for the request to start TLS.
+ */
+int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request);
 
 #endif

@@ -24,6 +24,7 @@ struct probe_settings {
 	uint64_t redirects;
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	struct tls_options tls;
+	const char *tls_name, *tls_pin;
 	struct opt_few_texts headers;
 };
 
@@ -79,6 +80,12 @@ struct probe_settings {
 	{ .name = "certificate-warning", .kind = OPT_DURATION, .argument = "TIME", \
 	  .max = 36500 * (uint64_t)PROBE_DAY_MS, .offset = PROBE_OFFSET(certificate_warning_ms), \
 	  .help = "warn this long before a certificate expires (default: 14d)" }, \
+	{ .name = "tls-name", .kind = OPT_TEXT, .argument = "NAME", \
+	  .offset = PROBE_OFFSET(tls_name), \
+	  .help = "expect a certificate for NAME instead of the target's host" }, \
+	{ .name = "tls-pin", .kind = OPT_TEXT, .argument = "PIN", \
+	  .offset = PROBE_OFFSET(tls_pin), \
+	  .help = "accept only the public key with this hash, as sha256//BASE64" }, \
 	TLS_OPTIONS(PROBE_OFFSET(tls))
 /* clang-format on */
 

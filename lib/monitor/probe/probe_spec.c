@@ -103,23 +103,53 @@ static const char *first_tls_key(const struct tls_options *o)
 				 : "target";
 }
 
+static int set_identity(struct builder *b)
+{
+	const char *name = b->settings->tls_name, *pin = b->settings->tls_pin;
+	struct probe_spec *s = b->spec;
+	struct buf text = BUF_INIT(PROBE_URL_BYTES);
+	struct url_host host;
+
+	/* libcurl would take anything else for the name of a file. */
+	if (pin != NULL && !span_starts(span_str(pin), SPAN_LITERAL("sha256//")))
+		return refuse(b, "tls-pin", "a pin must have the form sha256//BASE64");
+	s->tls_pin = copy_text(pin);
+	if (name == NULL)
+		return 0;
+	if (url_parse_host(span_str(name), &host) != NULL || host.port != 0)
+		return refuse(b, "tls-name", "the expected name must be a host name");
+	if (s->proxy != NULL)
+		return refuse(b, "proxy", "cannot be combined with tls-name");
+	buf_addf(&text, "%s:%u", name, url_port(&s->url));
+	s->tls_authority = buf_detach(&text, NULL);
+	return 0;
+}
+
 /* An http target gets a client too, for redirects. It loads the system's CAs on first use. */
 static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 {
+	static const char needs_tls[] = "TLS options require a target with TLS";
 	const struct tls_options *o = &b->settings->tls;
 	struct probe_spec *s = b->spec;
+	bool has_tls = s->url.scheme == URL_HTTPS || probe_url_is_handshake(s->url.scheme);
 	struct tls_credentials *credentials;
+	int r;
 
+	if (!has_tls && (b->settings->tls_name != NULL || b->settings->tls_pin != NULL))
+		return refuse(b, "target", needs_tls);
 	b->key = first_tls_key(o);
-	if (!url_scheme_is_http(s->url.scheme) && tls_options_is_specified(*o))
-		return refuse(b, b->key, "TLS options require an http:// or https:// URL");
-	if (!url_scheme_is_http(s->url.scheme))
-		return 0;
+	if (!has_tls && s->url.scheme != URL_HTTP)
+		return tls_options_is_specified(*o) ? refuse(b, b->key, needs_tls) : 0;
+	r = http_loop_load(b->err);
+	if (r == 0)
+		r = set_identity(b);
+	if (r < 0)
+		return r;
 	s->tls = find_tls(pool, o);
 	if (s->tls == NULL)
 		s->tls = new_tls(pool, o);
 	s->tls->references++;
-	if (s->url.scheme != URL_HTTPS && !tls_options_is_specified(*o))
+	if (!has_tls && !tls_options_is_specified(*o))
 		return 0;
 	return tls_client_credentials(s->tls->client, &credentials, b->err);
 }
@@ -280,10 +310,8 @@ static int set_http(struct builder *b)
 	const struct probe_settings *c = b->settings;
 	struct probe_spec *s = b->spec;
 	bool has_body = c->body != NULL || c->body_file != NULL;
-	int r = http_loop_load(b->err);
+	int r;
 
-	if (r < 0)
-		return r;
 	s->method = copy_text(c->method != NULL ? c->method : has_body ? "POST" : "GET");
 	s->status = copy_text(c->status != NULL ? c->status : "200-299");
 	s->body_match = copy_text(c->body_match);
@@ -308,8 +336,9 @@ static int set_http(struct builder *b)
 
 static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *tls)
 {
-	const char *const texts[] = { s->target, s->method, s->status, s->body_match, tls->ca,
-				      tls->cert, tls->key,  tls->crl,  s->proxy };
+	const char *const texts[] = { s->target, s->method,        s->status, s->body_match,
+				      tls->ca,   tls->cert,        tls->key,  tls->crl,
+				      s->proxy,  s->tls_authority, s->tls_pin };
 	const uint64_t numbers[] = { s->interval_ms,
 				     s->timeout_ms,
 				     s->rise,
@@ -378,6 +407,8 @@ void probe_spec_release(struct probe_spec *spec)
 	buf_release(&spec->body);
 	mem_free(spec->body_match);
 	mem_free(spec->proxy);
+	mem_free(spec->tls_authority);
+	mem_free(spec->tls_pin);
 	mem_free(spec->status);
 	mem_free(spec->method);
 	mem_free(spec->shown);

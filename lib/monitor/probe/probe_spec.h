@@ -32,6 +32,9 @@ struct probe_spec {
 	struct url proxy_url; /* views of proxy */
 	struct buf headers, body;
 	uint64_t redirects, certificate_warning_ms;
+	/* The certificate of the target itself. Both may be NULL. */
+	char *tls_authority; /* NAME:PORT, which replaces the authority of url in a request */
+	char *tls_pin;
 	/* private */
 	struct probe_tls *tls;
 	size_t references;
@@ -55,7 +58,7 @@ struct probe_spec *probe_spec_retain(struct probe_spec *spec);
 /* Drop a reference, and free the spec if it was the last. spec may be NULL. */
 void probe_spec_release(struct probe_spec *spec);
 
-/* Return the TLS client of an HTTP spec. It presents the client certificate only if is_trusted. */
+/* Return the TLS client of a spec. It presents the client certificate only if is_trusted. */
 struct tls_client *probe_spec_tls(const struct probe_spec *spec, bool is_trusted);
 
 /* Empty the pool. The specs keep the sets that they use. */

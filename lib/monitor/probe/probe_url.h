@@ -13,10 +13,10 @@ enum {
 	PROBE_URL_BYTES = 8192
 };
 
-/*
- * Parse a tcp, icmp, http or https URL. Return NULL, or the reason why text is invalid, which
- * never quotes it.
- */
+/* Return whether a check of this scheme is only a TLS handshake, possibly after STARTTLS. */
+bool probe_url_is_handshake(enum url_scheme scheme);
+
+/* Parse a target. Return NULL, or the reason why text is invalid, which never quotes it. */
 const char *probe_url_parse(struct span text, struct url *out);
 
 /* Append SCHEME://HOST[:PORT], which contains no secret. */

@@ -58,7 +58,13 @@ void curl_tls_apply(struct curl_tls *t, struct curl_transfer *transfer,
 	CURL_REQUIRE(transfer, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	/* A resumed session would skip the verification of both certificates. */
 	CURL_REQUIRE(transfer, CURLOPT_SSL_SESSIONID_CACHE, 0L);
-	if ((t->client == NULL && t->credentials == NULL) || !shares_libssl(transfer->curl) ||
+	if (t->pin != NULL) {
+		CURL_REQUIRE(transfer, CURLOPT_PINNEDPUBLICKEY, t->pin);
+		CURL_REQUIRE(transfer, CURLOPT_SSL_VERIFYPEER, 0L);
+		CURL_REQUIRE(transfer, CURLOPT_SSL_VERIFYHOST, 0L);
+	}
+	if ((t->client == NULL && t->credentials == NULL) || t->pin != NULL ||
+	    !shares_libssl(transfer->curl) ||
 	    !CURL_TRY(transfer, CURLOPT_SSL_CTX_FUNCTION, on_context)) {
 		set_files(transfer, files);
 		if (t->needs_expiry)
@@ -80,7 +86,7 @@ static int find_failure(const struct curl_tls *t, CURLcode code, const char **re
 		*reason = t->err.text;
 		return t->error;
 	}
-	if (code != CURLE_PEER_FAILED_VERIFICATION)
+	if (code != CURLE_PEER_FAILED_VERIFICATION && code != CURLE_SSL_PINNEDPUBKEYNOTMATCH)
 		return 0;
 	if (t->connection != NULL)
 		*reason = TLS_EXTERNAL_WRONG_NAME;
@@ -119,7 +125,7 @@ uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer 
 	for (int i = 0; chain != NULL && i < chain->num_of_certs; i++) {
 		uint64_t expiry_s = find_expiry_s(chain->certinfo[i]);
 
-		if (i == 0 || expiry_s < earliest_s)
+		if (i == 0 || (t->pin == NULL && expiry_s < earliest_s))
 			earliest_s = expiry_s;
 	}
 	return earliest_s;

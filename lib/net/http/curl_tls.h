@@ -15,6 +15,7 @@ struct curl_tls {
 	/* The source of the credentials, which is borrowed. Set at most one. */
 	struct tls_client *client;
 	struct tls_credentials *credentials;
+	const char *pin; /* see struct http_service; only curl_tls_apply reads the text */
 	bool needs_expiry; /* set it in order to use curl_tls_expiry_s */
 	unsigned connection_count; /* TLS connections that this transfer has opened */
 	/* private */

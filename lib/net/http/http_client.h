@@ -37,6 +37,8 @@ enum http_outcome {
 	HTTP_UNKNOWN /* at least part was sent, but no complete response arrived */
 };
 
+#define HTTP_NO_STARTTLS_REASON "the server does not offer STARTTLS"
+
 struct http_answer {
 	enum http_outcome outcome;
 	unsigned status; /* HTTP status; 0 if none arrived */
@@ -68,6 +70,9 @@ struct http_service {
 	const char *headers; /* each ends in "\r\n" */
 	const char *proxy; /* a URL; default: as the environment specifies; "": none */
 	struct tls_client *tls; /* borrowed until on_done; default: the client's */
+	const char *pin; /* the server's key, as sha256//BASE64; replaces all other verification */
+	/* Only make the TLS handshake. The URL may also be smtp, imap or pop3, for STARTTLS. */
+	bool is_handshake;
 	bool needs_expiry; /* report certificate_expiry_s with any TLS library */
 	/* A socket, which is duplicated, that is connected to the server or to a numeric proxy. */
 	const int *socket;

@@ -48,7 +48,7 @@ struct request {
 	struct curl_transfer t;
 	struct curl_slist *headers, *route;
 	struct curl_tls tls;
-	bool is_https;
+	bool is_https, is_handshake;
 	bool reports_sends; /* libcurl calls on_send */
 	unsigned send_count;
 	unsigned sent_on; /* tls.connection_count when the request was last sent */
@@ -164,7 +164,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	r->has_bad_status_line = is_bad_status_line(line, status);
 	if (r->has_bad_status_line)
 		return 0;
-	if (line.len == 0 && status >= 200) {
+	if (line.len == 0 && status >= 200 && !r->is_handshake) {
 		r->status = (unsigned)status;
 		if (r->on_status != NULL && !r->on_status(r->x.call.arg, r->status))
 			return 0;
@@ -284,6 +284,16 @@ static void set_socket(struct request *r, const struct http_service *s)
 	CURL_REQUIRE(&r->t, CURLOPT_CONNECT_TO, r->route);
 }
 
+static void set_handshake(struct request *r)
+{
+	r->is_handshake = true;
+	CURL_REQUIRE(&r->t, CURLOPT_PROTOCOLS,
+		     (long)(CURLPROTO_HTTPS | CURLPROTO_SMTP | CURLPROTO_IMAP | CURLPROTO_POP3));
+	CURL_REQUIRE(&r->t, CURLOPT_CONNECT_ONLY, 1L);
+	CURL_REQUIRE(&r->t, CURLOPT_USE_SSL, (long)CURLUSESSL_ALL);
+	CURL_REQUIRE(&r->t, CURLOPT_SSL_ENABLE_ALPN, 0L);
+}
+
 static void set_deadlines(struct request *r, const struct http_call *call)
 {
 	uint64_t now_ms = clock_now_ms();
@@ -356,10 +366,13 @@ struct http_exchange *http_curl_start(struct http_curl *c, const struct http_cal
 	set_deadlines(r, call);
 	if (s->socket != NULL)
 		set_socket(r, s);
+	if (s->is_handshake)
+		set_handshake(r);
 	LIST_PUSH(&c->active, &r->x);
 	r->tls.client = s->tls != NULL ? s->tls : c->tls;
 	r->tls.needs_expiry = s->needs_expiry;
-	r->is_https = url_scheme(call->url) == URL_HTTPS;
+	r->tls.pin = s->pin;
+	r->is_https = s->is_handshake || url_scheme(call->url) == URL_HTTPS;
 	if (r->is_https)
 		curl_tls_apply(&r->tls, &r->t, tls_client_options(r->tls.client));
 	if (r->t.refusal != NULL) {
@@ -432,8 +445,10 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 		return HTTP_CLOSED_PLAIN_REASON;
 	if (result == CURLE_ABORTED_BY_CALLBACK || result == CURLE_GOT_NOTHING)
 		return HTTP_CLOSED_REASON;
-	if (result == CURLE_UNSUPPORTED_PROTOCOL || result == CURLE_WEIRD_SERVER_REPLY ||
-	    r->has_bad_status_line)
+	if (result == CURLE_USE_SSL_FAILED)
+		return HTTP_NO_STARTTLS_REASON;
+	if (!r->is_handshake && (result == CURLE_UNSUPPORTED_PROTOCOL ||
+				 result == CURLE_WEIRD_SERVER_REPLY || r->has_bad_status_line))
 		return "the response is not valid HTTP";
 	return curl_transfer_reason(&r->t, result);
 }
@@ -446,7 +461,7 @@ static void finish(struct request *r, CURLcode result)
 	int error;
 
 	/* libcurl accepts a response that ends within its headers. */
-	if (result == CURLE_OK && r->status == 0)
+	if (result == CURLE_OK && r->status == 0 && !r->is_handshake)
 		result = CURLE_PARTIAL_FILE;
 	answer.status = r->status;
 	answer.location = buf_span(&r->location);
@@ -460,8 +475,9 @@ static void finish(struct request *r, CURLcode result)
 		answer.reason = reason_of(r, result, &detail);
 		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
 		answer.reason = error < 0 ? err.text : answer.reason;
-		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR;
-		answer.is_denied = error == -EKEYREJECTED && r->head_size == 0;
+		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
+					result == CURLE_USE_SSL_FAILED;
+		answer.is_denied = error == -EKEYREJECTED && (r->head_size == 0 || r->is_handshake);
 		/* In TLS 1.3 a refusal arrives after the request, which the server never read. */
 		if (answer.is_denied && r->send_count > 0 && r->sent_on == r->tls.connection_count)
 			r->send_count--;

@@ -154,7 +154,7 @@ await_checks()
 		66|conf:3: [probe a]: body-file: missing|target = http://a\nbody-file = missing
 		66|conf:3: [probe a]: tls-ca: |target = https://a\ntls-ca = missing
 		66|conf:3: [probe a]: tls-ca: |target = http://a\ntls-ca = missing
-		64|require an http:// or https:// URL|target = tcp://a:1\ntls-ca = missing
+		64|require a target with TLS|target = tcp://a:1\ntls-ca = missing
 		64|conf:3: [probe a]: http-status: expected|target = http://a\nhttp-status = 2xx
 		64|conf:3: [probe a]: body-match: |target = http://a\nbody-match = (
 		64|http-status: requires an http|target = tcp://a:1\nhttp-status = 200

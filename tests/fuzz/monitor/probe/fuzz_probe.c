@@ -1,6 +1,7 @@
 /*
  * Fuzzes the parsers of probes. The input serves as a Location header, as a configured header and
- * list of statuses, and as another monitor's vote. No redirect may add a line to the next request.
+ * list of statuses, as a response to STARTTLS, and as another monitor's vote. No redirect may add a
+ * line to the next request.
  */
 #include <string.h>
 
@@ -41,13 +42,15 @@ static void follow(struct span location)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf headers = BUF_INIT(PROBE_HTTP_HEADERS_BYTES);
-	struct span input = span_of(data, size);
+	struct span input = span_of(data, size), request;
 	struct probe_result failure;
 	char *text;
 
 	if (size == 0)
 		return 0;
 	follow(input);
+	(void)probe_http_starttls(URL_FTP, input, &request);
+	(void)probe_http_starttls(URL_LDAP, input, &request);
 	if (probe_http_add_header(&headers, input) == NULL)
 		fuzz_require(strchr(headers.data, '\n') == headers.data + headers.size - 1);
 	buf_release(&headers);

@@ -18,7 +18,7 @@ static struct url url_of(const char *text)
 
 static void test_probe_url__malformed_urls_are_refused(void **state)
 {
-	static const char *const urls[] = { "ftp://a",    "http://",        "http://a:0",
+	static const char *const urls[] = { "ssh://a",    "http://",        "http://a:0",
 					    "http://a:",  "http://a:65536", "http://::1/",
 					    "http://[]/", "http://a b/",    "http://a/\r\nX: 1",
 					    "tcp://a",    "tcp://a:1/",     "tcp://me@a:1",
@@ -29,6 +29,8 @@ static void test_probe_url__malformed_urls_are_refused(void **state)
 	for (size_t i = 0; i < sizeof(urls) / sizeof(urls[0]); i++)
 		assert_non_null(probe_url_parse(span_str(urls[i]), &url));
 	assert_int_equal(url_of("tcp://[::1]:22").host.port, 22);
+	url = url_of("smtp://a");
+	assert_int_equal(url_port(&url), 25);
 }
 
 static void test_probe_url__a_location_is_resolved_against_its_base(void **state)
