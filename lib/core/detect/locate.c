@@ -23,19 +23,6 @@ static struct locate_verdict down(enum peer_cause cause, enum locate_blame blame
 	return (struct locate_verdict){ .is_down = true, .cause = cause, .blame = blame };
 }
 
-/* The evidence would suffice, but too few observers confirm it. */
-static struct locate_verdict unconfirmed(const struct locate_facts *f, enum peer_cause cause,
-					 enum locate_blame blame)
-{
-	uint32_t strangers = count(f, LOCATE_NEVER_SEEN);
-	bool is_unwitnessed =
-		strangers > 0 && strangers + count(f, LOCATE_NO_ANSWER) == f->other_count;
-
-	return (struct locate_verdict){ .is_unwitnessed = is_unwitnessed,
-					.cause = cause,
-					.blame = blame };
-}
-
 static struct locate_verdict suspect(enum peer_cause cause, enum locate_blame blame)
 {
 	return (struct locate_verdict){ .cause = cause, .blame = blame };
@@ -51,7 +38,7 @@ static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint
 		return suspect(PEER_ISOLATED,
 			       f->is_own_zone_heard ? LOCATE_OWN_ZONE : LOCATE_OBSERVER);
 	if (missing < f->quorum)
-		return unconfirmed(f, PEER_SILENT, LOCATE_UNKNOWN);
+		return suspect(PEER_SILENT, LOCATE_UNKNOWN);
 	if (missing < 2)
 		return down(PEER_SILENT, LOCATE_UNKNOWN);
 	if (f->is_zone_silent)
@@ -93,7 +80,7 @@ struct locate_verdict locate(const struct locate_facts *f)
 			       f->is_outbound_path_open ? LOCATE_LINK_FROM : LOCATE_LINK);
 	if (hung == 0)
 		return diagnose_silence(f, missing);
-	return missing < f->quorum ? unconfirmed(f, PEER_HUNG, LOCATE_PROCESS)
+	return missing < f->quorum ? suspect(PEER_HUNG, LOCATE_PROCESS)
 				   : down(PEER_HUNG, LOCATE_PROCESS);
 }
 

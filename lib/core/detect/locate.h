@@ -27,7 +27,7 @@ enum {
 /* One observer's view of the sender. */
 enum locate_view {
 	LOCATE_NO_ANSWER, /* the observer did not respond */
-	LOCATE_NEVER_SEEN, /* the observer does not know the sender */
+	LOCATE_NEVER_SEEN, /* the observer has just started, and does not know the sender yet */
 	LOCATE_HEARS, /* the observer still receives its heartbeats */
 	LOCATE_SILENT, /* the observer receives nothing */
 	LOCATE_HUNG, /* the host responds, but the process does not */
@@ -69,7 +69,6 @@ enum locate_blame {
 } __attribute__((packed));
 
 struct locate_verdict {
-	bool is_unwitnessed; /* it stays suspect, and no observer that has answered knows it */
 	bool is_down; /* otherwise the sender stays suspect */
 	enum peer_cause cause;
 	enum locate_blame blame;

@@ -99,11 +99,7 @@ enum peer_step peer_start(struct peer *p, uint32_t interval_us, uint64_t now_us)
 {
 	bool is_alive = p->state == PEER_UP || p->state == PEER_SUSPECT;
 
-	detector_reset(&p->detector);
-	p->detector.interval_us = interval_us;
-	p->detector.last_at_us = now_us;
-	p->alive_us = now_us;
-	return change(p, PEER_UP, is_alive ? PEER_RESTARTED : PEER_HEARD);
+	return peer_adopt(p, PEER_UP, is_alive ? PEER_RESTARTED : PEER_HEARD, interval_us, now_us);
 }
 
 enum peer_step peer_start_failed(struct peer *p, enum peer_cause cause)
@@ -146,6 +142,15 @@ enum peer_step peer_declare_down(struct peer *p, enum peer_cause cause)
 {
 	detector_reset(&p->detector);
 	return change(p, PEER_DOWN, cause);
+}
+
+enum peer_step peer_adopt(struct peer *p, enum peer_state state, enum peer_cause cause,
+			  uint32_t interval_us, uint64_t now_us)
+{
+	detector_reset(&p->detector);
+	p->detector.interval_us = interval_us;
+	p->detector.last_at_us = p->alive_us = now_us;
+	return change(p, state, cause);
 }
 
 enum peer_step peer_miss(struct peer *p)

@@ -101,6 +101,10 @@ enum peer_step peer_refused(struct peer *p);
 /* Declare the sender down in any state, on the word of another monitor or of an operator. */
 enum peer_step peer_declare_down(struct peer *p, enum peer_cause cause);
 
+/* Track another process, in this state. If it is alive, it gets the full detection time. */
+enum peer_step peer_adopt(struct peer *p, enum peer_state state, enum peer_cause cause,
+			  uint32_t interval_us, uint64_t now_us);
+
 /* Declare an expected sender down if it has never appeared. */
 enum peer_step peer_miss(struct peer *p);
 

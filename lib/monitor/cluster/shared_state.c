@@ -41,11 +41,14 @@ const char *const shared_topic_names[SHARED_TOPICS] = {
 	[SHARED_SENDER] = "sender"
 };
 
-/* The sum keeps a checkpoint, which is in base64, below the size that the log can load. */
+/*
+ * The sum keeps a checkpoint, which is in base64, below the size that the log can load. Less than
+ * half of the memory of a sender's entry goes into the checkpoint.
+ */
 static const size_t topic_bytes_max[SHARED_TOPICS_MAX] = {
 	[SHARED_OPERATOR] = 5 << 20,  [SHARED_JOB] = 8 << 20,        [SHARED_PROBE] = 6 << 20,
 	[SHARED_INCIDENT] = 28 << 20, [SHARED_DELIVERY] = 256 << 10, [SHARED_MONITOR] = 256 << 10,
-	[SHARED_SENDER] = 1 << 20
+	[SHARED_SENDER] = 6 << 20
 };
 
 struct subscription {

@@ -33,7 +33,7 @@ enum shared_topic {
 	SHARED_INCIDENT,
 	SHARED_DELIVERY,
 	SHARED_MONITOR, /* the name of the monitor at each address */
-	SHARED_SENDER, /* senders that have been forgotten */
+	SHARED_SENDER, /* the newest evidence about senders that have failed or ended */
 	SHARED_TOPICS
 };
 

@@ -202,7 +202,6 @@ static void carry_over(struct subject *s, struct event *e)
 	if (state != PEER_UP && state != PEER_LEFT && s->state != PEER_UNKNOWN)
 		e->is_acknowledged = last.is_acknowledged;
 	s->state = state;
-	s->is_unwitnessed = false;
 }
 
 void subject_table_update(struct subject_table *s, const struct event *change)
@@ -351,14 +350,13 @@ void subject_retire(struct subject *s)
 	e.number = 0;
 	e.output = span_of(NULL, 0);
 	s->state = PEER_UNKNOWN;
-	s->is_unwitnessed = false;
 	s->suppression = (struct suppression){ .half_life_ms = s->suppression.half_life_ms };
 	post_event(s, &e, SUPPRESSION_QUIET);
 }
 
 bool subject_forget(struct subject *s)
 {
-	if (s->state != PEER_DOWN && s->state != PEER_LEFT && !s->is_unwitnessed)
+	if (s->state != PEER_DOWN && s->state != PEER_LEFT)
 		return false;
 	subject_retire(s);
 	return true;

@@ -24,7 +24,6 @@ struct subject {
 	struct loop_timer *timer; /* created on first use */
 	/* public */
 	enum peer_state state; /* the state in the last event */
-	bool is_unwitnessed; /* a suspect that no other live monitor knows, so it cannot go down */
 	char key[]; /* see subject_key */
 };
 
@@ -134,10 +133,7 @@ bool subject_acknowledge(struct subject *s);
 /* Withdraw the acknowledgment of the current failure. Return false if there is none. */
 bool subject_unacknowledge(struct subject *s);
 
-/*
- * Hide the subject until its next state change. Return false unless it is down, has left, or is an
- * unwitnessed suspect.
- */
+/* Hide the subject until its next state change. Return false unless it is down or has left. */
 bool subject_forget(struct subject *s);
 
 /* Forget a subject in any state, because it is no longer monitored. */

@@ -119,7 +119,8 @@ static void investigate(void *arg, struct sender *s)
 	uint64_t now_ms = loop_now_ms(d->config.loop);
 
 	observers_ask(d->config.observers, s);
-	if (d->canary == NULL || d->is_checking || now_ms - d->checked_ms < CHECK_MS)
+	if (d->canary == NULL || s->peer.state != PEER_SUSPECT || d->is_checking ||
+	    now_ms - d->checked_ms < CHECK_MS)
 		return;
 	d->is_checking = true;
 	d->checked_ms = now_ms;
@@ -140,21 +141,16 @@ static void warn_isolated(struct diagnosis *d)
 static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
 			   const struct locate_facts *f)
 {
-	uint32_t silent = 0, strangers = 0;
+	uint32_t silent = 0;
 
-	for (uint32_t i = 0; i < f->other_count; i++) {
+	for (uint32_t i = 0; i < f->other_count; i++)
 		silent += f->others[i] == LOCATE_NO_ANSWER;
-		strangers += f->others[i] == LOCATE_NEVER_SEEN;
-	}
-	if (d->is_quorum_reported || silent + strangers == 0)
+	if (d->is_quorum_reported || silent == 0)
 		return;
 	d->is_quorum_reported = true;
 	log_warning("%s is silent but stays suspect: the quorum is %u, and of the %u other "
-		    "observers, %u %s",
-		    s->name, f->quorum, f->other_count, strangers > 0 ? strangers : silent,
-		    strangers > 0 ? "never received its heartbeats; hint: give hbmon send the "
-				    "addresses of all monitors"
-				  : "did not respond");
+		    "observers, %u did not respond",
+		    s->name, f->quorum, f->other_count, silent);
 }
 
 static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)

@@ -25,8 +25,7 @@ static void forget_if_expired(void *arg, struct subject *subject)
 	bool is_hung;
 
 	if (subject_type(subject) != SUBJECT_SENDER ||
-	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT &&
-	     !subject->is_unwitnessed) ||
+	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT) ||
 	    inventory_declares(pass->inventory, name))
 		return;
 	last = subject_last_event(subject);
@@ -36,8 +35,7 @@ static void forget_if_expired(void *arg, struct subject *subject)
 		return;
 	}
 	/* A connected sender that is down is hung, so its process still exists. */
-	is_hung = s != NULL && sender_is_connected(s) &&
-		  (!subject->is_unwitnessed || last.reason.kind == CAUSE_HUNG);
+	is_hung = s != NULL && sender_is_connected(s);
 	if (subject->suppression.maintenance_until_ms != 0 || is_hung ||
 	    pass->now_ms < last.since_ms)
 		return;

@@ -175,8 +175,8 @@ static void send_ping(struct sender *s, uint64_t incarnation, const struct addre
 	if (s->port_probe != NULL)
 		port_probe_send(s->port_probe, span_of(frame, size));
 	link_send_ping(s, span_of(frame, size));
-	if (s->peer.state == PEER_SUSPECT && s->monitor->diagnosis.investigate != NULL &&
-	    s->port_probe == NULL)
+	if ((s->peer.state == PEER_SUSPECT || s->heard_us == 0) &&
+	    s->monitor->diagnosis.investigate != NULL && s->port_probe == NULL)
 		s->monitor->diagnosis.investigate(s->monitor->diagnosis.arg, s);
 }
 
@@ -407,6 +407,7 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struc
 	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
 		s->status = pong->status;
 	s->heard_us = now_us;
+	s->token = pong->token; /* an adopted process has none yet */
 	s->is_unconfirmed = false;
 	if (cause == PEER_HEARD)
 		observe(s, peer_answer(&s->peer, now_us), now_us);
@@ -537,8 +538,6 @@ static void diagnose(struct sender *s, uint64_t now_us)
 	s->blame = v.blame; /* even if the state does not change */
 	s->learned_us = now_us;
 	apply_step(s, peer_apply_verdict(&s->peer, v.cause, v.is_down ? 0 : now_us + wait_us));
-	if (has_subject(s))
-		subject_of(s)->is_unwitnessed = v.is_unwitnessed;
 }
 
 void monitor_report_drops(struct monitor *m)
@@ -553,8 +552,6 @@ void monitor_tick(struct sender *s)
 
 	timer_heap_set(&mon->timers, &s->due, UINT64_MAX);
 	detect_stall(mon, due_us, now_us);
-	if (s->peer.state == PEER_SUSPECT && !has_subject(s))
-		monitor_forget(s);
 	if (mon->diagnosis.decide != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
 		diagnose(s, now_us);
 	observe(s, peer_tick(&s->peer, &mon->rules, now_us), now_us);
@@ -701,26 +698,34 @@ void monitor_mark_absent(struct monitor *mon, struct span name)
 		observe(s, peer_declare_down(&s->peer, PEER_LEAVE), clock_now_us());
 }
 
-void monitor_adopt(struct monitor *mon, struct span name, uint64_t incarnation,
-		   struct event_cause cause)
+void monitor_adopt(struct monitor *mon, struct span name, enum peer_state state,
+		   const struct sender_evidence *evidence)
 {
+	enum peer_cause cause = state == PEER_SUSPECT ? PEER_SILENT : evidence->cause;
 	struct sender *s = monitor_find(mon, name);
 
 	if (s == NULL)
 		s = add_sender(mon, name);
-	if (s == NULL || s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT)
+	if (s == NULL)
 		return;
 	sender_disconnect(s);
 	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
-	s->incarnation = incarnation;
+	s->incarnation = evidence->incarnation;
 	s->token = s->heard_us = 0;
 	s->address.size = 0;
-	s->window = (struct heartbeat_window){ .highest = 0 };
+	s->window = (struct heartbeat_window){ .highest = evidence->sequence, .seen = UINT64_MAX };
 	s->is_unconfirmed = true;
-	s->status = (uint8_t)cause.status;
-	s->blame = locate_by_cause(PEER_DOWN, event_cause_to_peer(cause));
-	s->peer = (struct peer){ .changes = s->peer.changes };
-	apply_step(s, peer_declare_down(&s->peer, event_cause_to_peer(cause)));
+	s->status = evidence->status;
+	if (!has_subject(s))
+		s->peer.state = PEER_UNKNOWN;
+	observe(s, peer_adopt(&s->peer, state, cause, evidence->interval_us, clock_now_us()),
+		clock_now_us());
+}
+
+void monitor_vouch(struct sender *s)
+{
+	if (s->heard_us == 0 && (s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT))
+		observe(s, peer_answer(&s->peer, clock_now_us()), clock_now_us());
 }
 
 bool monitor_host_answers(const struct sender *s)

@@ -31,7 +31,7 @@ struct sender {
 	struct deadline due; /* private: next check, in ms; must be the first member */
 	struct peer peer;
 	struct address address; /* source address of its datagrams */
-	uint64_t heard_us; /* time of its last heartbeat or pong */
+	uint64_t heard_us; /* time of its last heartbeat or pong; 0 if it was only adopted */
 	uint64_t learned_us; /* time of the last input to the state machine */
 	uint64_t incarnation; /* identifies its current process; a later one has a higher number */
 	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
@@ -58,11 +58,19 @@ struct sender {
 	char name[];
 };
 
+/* What a monitor tells the others about the last process of a sender; see sender_sync.h. */
+struct sender_evidence {
+	uint64_t incarnation, sequence; /* of the last heartbeat */
+	uint32_t interval_us;
+	enum peer_cause cause;
+	uint8_t status;
+};
+
 typedef void monitor_fn(void *arg, const struct sender *s);
 
 /* Consults other observers about a suspect sender; see diagnosis.h. */
 struct monitor_diagnosis {
-	/* Called repeatedly while the sender is suspect. */
+	/* Called repeatedly while the sender is suspect, or up but not heard here. */
 	void (*investigate)(void *arg, struct sender *s);
 	/* Called when the sender has timed out. */
 	struct locate_verdict (*decide)(void *arg, const struct sender *s, uint64_t now_us);
@@ -127,9 +135,12 @@ void monitor_mark_missing(struct monitor *m, struct span name);
 /* Declare an expected sender down, with the cause PEER_LEAVE, if it has left. */
 void monitor_mark_absent(struct monitor *m, struct span name);
 
-/* Declare a process down that another monitor has seen fail. The name must not be up or suspect. */
-void monitor_adopt(struct monitor *m, struct span name, uint64_t incarnation,
-		   struct event_cause cause);
+/* Track a process that another monitor has reported, in this state, which is not PEER_UP. */
+void monitor_adopt(struct monitor *m, struct span name, enum peer_state state,
+		   const struct sender_evidence *evidence);
+
+/* Report that another monitor hears s. This keeps an adopted sender up until it is heard here. */
+void monitor_vouch(struct sender *s);
 
 /* Return the detection time. */
 uint64_t monitor_detect_ms(const struct monitor *m);

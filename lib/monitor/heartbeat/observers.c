@@ -77,6 +77,7 @@ struct observers {
 	struct observer all[LOCATE_OBSERVERS_MAX];
 	uint32_t count;
 	uint64_t incarnation, number; /* this process; its last question */
+	uint64_t started_us;
 	uint64_t asked_us[NUMBERS]; /* send times, indexed by number % NUMBERS */
 	struct buf question;
 	struct asker askers[ASKERS_MAX];
@@ -199,21 +200,31 @@ static void derive_keys(struct observers *o)
 
 /* --- Answers. */
 
-/* Fill in this monitor's view of a sender. Knowledge of an earlier incarnation is not reported. */
+/*
+ * Fill in this monitor's view of a sender. A process that it does not know is silent, once it has
+ * had the time to hear it. How an earlier incarnation ended is not reported.
+ */
 static void fill_view(const struct observers *o, struct heartbeat_view *v)
 {
 	const struct sender *s = monitor_find(o->config.monitor, v->name);
 	const struct duplicate *other =
 		s == NULL ? NULL : monitor_find_duplicate(s, v->incarnation);
-	uint64_t silent_ms;
+	uint64_t now_us = clock_now_us(), heard_us = s == NULL ? 0 : s->heard_us, silent_ms;
 
-	v->view = LOCATE_NEVER_SEEN;
-	if (s == NULL || s->peer.state == PEER_UNKNOWN ||
-	    (other == NULL && s->incarnation < v->incarnation))
-		return;
-	silent_ms = (clock_now_us() - (other != NULL ? other->heard_us : s->heard_us)) / 1000;
+	silent_ms = (now_us - (other != NULL ? other->heard_us : heard_us)) / 1000;
+	/* A sender with a long interval is still heard while its next heartbeat is not overdue. */
+	if (other == NULL && s != NULL && s->peer.state == PEER_UP && !s->is_unconfirmed &&
+	    silent_ms < s->peer.detector.interval_us / 1000)
+		silent_ms = 0;
 	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;
-	v->view = (uint8_t)(other != NULL ? other->view : monitor_view(s));
+	if (other != NULL)
+		v->view = (uint8_t)other->view;
+	else if (s != NULL && s->peer.state != PEER_UNKNOWN && s->incarnation >= v->incarnation)
+		v->view = (uint8_t)monitor_view(s);
+	else if (now_us - o->started_us < o->config.detect_us)
+		v->view = LOCATE_NEVER_SEEN;
+	else
+		v->view = LOCATE_SILENT;
 }
 
 static void answer(struct observers *o, const struct heartbeat *question,
@@ -352,6 +363,8 @@ static void read_views(struct observer *from, const struct heartbeat *h)
 		s->suspicion->views[from - o->all].view = v.view == LOCATE_SILENT && is_heard
 								  ? LOCATE_HEARS
 								  : (enum locate_view)v.view;
+		if (v.view == LOCATE_SILENT && is_heard)
+			monitor_vouch(s);
 	}
 }
 
@@ -492,6 +505,7 @@ struct observers *observers_new(const struct observers_config *config, const cha
 	o->config = *config;
 	derive_keys(o);
 	o->incarnation = clock_wall_ms();
+	o->started_us = clock_now_us();
 	buf_init(&o->question, HEARTBEAT_VIEWS_BYTES);
 	o->timer = loop_timer_new(config->loop, greet, o);
 	loop_before_sleep(config->loop, flush, o);

@@ -1,61 +1,51 @@
 /*
- * A note is an entry of the topic SHARED_SENDER. Of a sender's notes, the latest counts.
+ * A note is an entry of the topic SHARED_SENDER.
  *
  *	key	the sender's name
- *	value	u8 enum note_kind, u64 Unix time in milliseconds, u64 the incarnation
+ *	value	u8 state, u8 cause, u8 exit status, u32 interval in microseconds,
+ *		u64 epoch, u64 incarnation, u64 sequence number, u64 Unix time of its expiry in ms
  *
  * Inputs only list a name. The listed names are reviewed from a timer, once the view has settled,
- * and stay listed for as long as the outcome can change without a further input.
+ * and stay listed until this monitor agrees with the newest note.
  */
 #include "monitor/heartbeat/sender_sync.h"
 
 #include "base/mem.h"
-#include "core/alert/alert.h"
-#include "monitor/alert/incident_details.h"
+#include "base/num.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
 
 enum {
-	NOTE_BYTES = 17,
+	NOTE_BYTES = 39,
 	SOON_MS = 100, /* collects a burst of inputs */
+	TURN_MS = 200, /* monitors take turns, so that usually only one writes a note */
 	REVIEW_MS = 1000,
-	RETURN_MS = 2000, /* for an adopted sender that has recovered to contact this monitor */
+	ADOPT_US = 1000000, /* for the sender to tell this monitor itself */
 	NOTE_MS = 3600000, /* the lifetime of a note while all monitors are live */
 	NOTE_ABSENT_MS = 7 * 24 * 3600000
 };
 
-/* The numbers are stored and sent. */
-enum note_kind {
+/* In the order in which they follow one heartbeat. The numbers are stored and sent. */
+enum note_state {
 	NOTE_NONE,
-	NOTE_FORGOTTEN,
-	NOTE_HEARD
+	NOTE_ALIVE, /* up or suspect */
+	NOTE_DOWN,
+	NOTE_LEFT, /* including a declared sender that is down because it has not returned */
+	NOTE_FORGOTTEN
 };
 
 struct sender_note {
-	enum note_kind kind;
-	uint64_t time_ms, incarnation;
-};
-
-struct listed_sender {
-	uint64_t incident_key, started_ms; /* of its latest incident; started_ms is 0 if none */
-	uint64_t release_ms; /* loop time at which a recovered sender is forgotten, or 0 */
-};
-
-/* What the records of an incident say together. */
-struct shared_failure {
-	bool is_witnessed; /* a live monitor observes the failure */
-	bool is_over; /* it has ended, or a monitor has observed a recovery */
-	bool has_ended;
-	uint64_t recovered_ms; /* when a monitor last observed a recovery, or 0 */
-	uint64_t started_ms, incarnation;
-	struct event_cause cause;
+	enum note_state state;
+	uint64_t epoch; /* the incarnation, unless the note had to supersede a higher one */
+	uint64_t expires_ms;
+	struct sender_evidence evidence;
 };
 
 struct sender_sync {
 	struct sender_sync_config config; /* monitor is NULL after sender_sync_stop */
-	struct tree listed; /* name -> struct listed_sender */
-	struct tree released; /* names that release has forgotten, until their events arrive */
+	/* name -> when its last note arrived (clock_now_us), or 0 if it has only changed here */
+	struct tree listed;
 	struct loop_timer *timer; /* runs review */
 	uint64_t due_ms;
 };
@@ -70,191 +60,173 @@ static void schedule(struct sender_sync *y, uint64_t delay_ms)
 	loop_timer_set(y->timer, at_ms);
 }
 
-static struct listed_sender *list_sender(struct sender_sync *y, struct span name)
+static uint64_t *list_sender(struct sender_sync *y, struct span name)
 {
 	struct tree_node *n = tree_add(&y->listed, name);
 
 	if (n->value == NULL)
-		n->value = mem_zalloc(1, sizeof(struct listed_sender));
-	schedule(y, SOON_MS);
+		n->value = mem_zalloc(1, sizeof(uint64_t));
+	schedule(y, SOON_MS + (uint64_t)TURN_MS * shared_state_view(y->config.shared).rank);
 	return n->value;
-}
-
-static bool is_declared(const struct sender_sync *y, struct span name)
-{
-	const struct config_sections *sections = subject_table_sections(y->config.subjects);
-
-	return config_sections_find(sections, &sender_section, name) != NULL;
-}
-
-/* Return whether the event is about a process that this monitor knows only from an incident. */
-static bool is_adopted(const struct event *e)
-{
-	return e->incarnation != 0 && e->interval_us == 0 &&
-	       (e->address == NULL || strcmp(e->address, "-") == 0);
 }
 
 /* --- Notes. */
 
-static struct sender_note latest_note(const struct sender_sync *y, struct span name)
+static bool is_newer(const struct sender_note *a, const struct sender_note *b)
+{
+	if (a->epoch != b->epoch)
+		return a->epoch > b->epoch;
+	if (a->evidence.incarnation != b->evidence.incarnation)
+		return a->evidence.incarnation > b->evidence.incarnation;
+	if (a->state >= NOTE_LEFT || b->state >= NOTE_LEFT ||
+	    a->evidence.sequence == b->evidence.sequence)
+		return a->state > b->state;
+	return a->evidence.sequence > b->evidence.sequence;
+}
+
+/* Return the newest note, with the latest expiry of all notes. */
+static struct sender_note newest_note(const struct sender_sync *y, struct span name)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
 	size_t count = shared_state_get(y->config.shared, SHARED_SENDER, name, entries);
-	struct sender_note latest = { .kind = NOTE_NONE };
+	struct sender_note newest = { .state = NOTE_NONE };
+	uint64_t expires_ms = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		struct wire w = wire_reader(entries[i].value);
-		uint8_t kind = wire_u8(&w);
-		struct sender_note n = { .kind = (enum note_kind)kind, .time_ms = wire_u64(&w) };
+		uint8_t state = wire_u8(&w), cause = wire_u8(&w);
+		struct sender_note n = { .state = (enum note_state)state,
+					 .evidence.cause = (enum peer_cause)cause };
 
-		n.incarnation = wire_u64(&w);
-		if (wire_done(&w) == 0 && kind <= NOTE_HEARD && n.time_ms <= INT64_MAX &&
-		    (n.time_ms > latest.time_ms ||
-		     (n.time_ms == latest.time_ms && n.kind > latest.kind)))
-			latest = n;
+		n.evidence.status = wire_u8(&w);
+		n.evidence.interval_us = wire_u32(&w);
+		n.epoch = wire_u64(&w);
+		n.evidence.incarnation = wire_u64(&w);
+		n.evidence.sequence = wire_u64(&w);
+		n.expires_ms = wire_u64(&w);
+		if (wire_done(&w) < 0 || state == NOTE_NONE || state > NOTE_FORGOTTEN ||
+		    cause > PEER_ISOLATED || n.expires_ms > INT64_MAX)
+			continue;
+		expires_ms = num_max(expires_ms, n.expires_ms);
+		if (is_newer(&n, &newest))
+			newest = n;
 	}
-	return latest;
+	newest.expires_ms = expires_ms;
+	return newest;
 }
 
-static void write_note(const struct sender_sync *y, struct span name, enum note_kind kind,
-		       uint64_t incarnation)
+/* Write a note that outlives the notes that it supersedes. */
+static void write_note(const struct sender_sync *y, struct span name, const struct sender_note *n,
+		       const struct sender_note *newest)
 {
 	struct shared_view v = shared_state_view(y->config.shared);
-	uint64_t now_ms = clock_wall_ms(), latest_ms = latest_note(y, name).time_ms;
-	uint64_t time_ms = now_ms > latest_ms ? now_ms : latest_ms + 1;
-	/* NOTE_HEARD must outlive the note that it overrules. */
-	bool is_brief = kind == NOTE_FORGOTTEN && v.is_settled && v.live == v.count;
+	uint64_t lifetime_ms = v.is_settled && v.live == v.count ? NOTE_MS : NOTE_ABSENT_MS;
+	uint64_t expires_ms = num_max(clock_wall_ms() + lifetime_ms, newest->expires_ms);
 	char value[NOTE_BYTES];
 	struct wire_writer w = wire_writer(value, sizeof(value));
 
-	wire_put_u8(&w, (uint8_t)kind);
-	wire_put_u64(&w, time_ms);
-	wire_put_u64(&w, incarnation);
+	wire_put_u8(&w, (uint8_t)n->state);
+	wire_put_u8(&w, (uint8_t)n->evidence.cause);
+	wire_put_u8(&w, n->evidence.status);
+	wire_put_u32(&w, n->evidence.interval_us);
+	wire_put_u64(&w, n->epoch);
+	wire_put_u64(&w, n->evidence.incarnation);
+	wire_put_u64(&w, n->evidence.sequence);
+	wire_put_u64(&w, expires_ms);
 	(void)shared_state_put(y->config.shared, SHARED_SENDER, name, span_of(value, w.used),
-			       time_ms + (is_brief ? NOTE_MS : NOTE_ABSENT_MS));
+			       expires_ms);
 }
 
-static bool is_forgotten_by(struct sender_note note, uint64_t incarnation)
-{
-	return note.kind == NOTE_FORGOTTEN && incarnation != 0 && incarnation <= note.incarnation;
-}
-
-/* Forget the sender if another monitor has. Return whether that is still undecided. */
-static bool follow_note(const struct sender_sync *y, struct span name)
+/* Return what this monitor knows, as a note. s may be NULL. */
+static struct sender_note own_note(const struct sender_sync *y, const struct sender *s)
 {
 	const struct subject *subject =
-		subject_table_find(y->config.subjects, name, SUBJECT_SENDER);
-	struct sender *s = monitor_find(y->config.monitor, name);
-	struct sender_note note = latest_note(y, name);
+		s == NULL
+			? NULL
+			: subject_table_find(y->config.subjects, span_str(s->name), SUBJECT_SENDER);
+	struct sender_note n = { .state = NOTE_ALIVE };
+	struct event last;
 
-	if (s == NULL || subject == NULL || subject->state == PEER_UNKNOWN ||
-	    !is_forgotten_by(note, s->incarnation))
-		return false;
-	if (!s->is_unconfirmed &&
-	    note.time_ms + (clock_now_us() - s->heard_us) / 1000 < clock_wall_ms())
-		write_note(y, name, NOTE_HEARD, s->incarnation);
-	else if (!s->is_unconfirmed && subject->state == PEER_UP)
-		return true;
-	else if (subject->state == PEER_UP || subject->state == PEER_SUSPECT ||
-		 !is_declared(y, name)) /* the other monitor may only have lost its section */
-		monitor_forget(s);
-	return false;
-}
-
-/* --- Incidents. */
-
-static struct incident details_of(const struct alert_record *r)
-{
-	const struct alert_summary incident = { .details = r->failure.details };
-
-	return incident_details_decode(&incident);
-}
-
-static struct shared_failure read_failure(const struct sender_sync *y,
-					  const struct listed_sender *l)
-{
-	struct shared_entry entries[SHARED_MONITORS_MAX];
-	size_t count =
-		shared_state_get(y->config.shared, SHARED_INCIDENT,
-				 span_of(&l->incident_key, sizeof(l->incident_key)), entries);
-	struct shared_failure f = { .started_ms = UINT64_MAX, .is_over = count == 0 };
-	struct alert_record r;
-
-	for (size_t i = 0; i < count; i++) {
-		if (!alert_record_decode(entries[i].value, &r))
-			continue;
-		f.is_witnessed |= r.role == ALERT_ROLE_FAILING && entries[i].is_live;
-		f.is_over |= r.role == ALERT_ROLE_RECOVERED || r.ended_ms != 0;
-		f.has_ended |= r.ended_ms != 0;
-		if (r.role == ALERT_ROLE_RECOVERED && !r.is_retired &&
-		    r.recovered_ms > f.recovered_ms)
-			f.recovered_ms = r.recovered_ms;
-		if (r.started_ms >= f.started_ms)
-			continue;
-		f.started_ms = r.started_ms;
-		f.incarnation = r.failure.fact;
-		f.cause = event_cause_parse(span_str(details_of(&r).cause));
-	}
-	return f;
-}
-
-/* Return whether a recovery that this monitor has missed has ended the failure of the event. */
-static bool is_resolved(const struct shared_failure *f, const struct event *down)
-{
-	return f->has_ended && f->recovered_ms > down->since_ms &&
-	       f->incarnation >= down->incarnation;
+	if (subject == NULL || subject->state == PEER_UNKNOWN)
+		return (struct sender_note){ .state = NOTE_NONE };
+	last = subject_last_event(subject);
+	n.epoch = s->incarnation;
+	n.evidence = (struct sender_evidence){ .incarnation = s->incarnation,
+					       .sequence = s->window.highest,
+					       .interval_us = s->peer.detector.interval_us,
+					       .cause = event_cause_to_peer(last.reason),
+					       .status = (uint8_t)last.reason.status };
+	if (last.state == PEER_LEFT || n.evidence.cause == PEER_LEAVE)
+		n.state = NOTE_LEFT;
+	else if (last.state == PEER_DOWN)
+		n.state = NOTE_DOWN;
+	return n;
 }
 
 /*
- * Forget a sender, on this monitor only, once its failure has been over for wait_ms. Return whether
- * it is still down.
+ * Order own after a note that it is known to follow. The numbers alone may not show that, as when
+ * a host's clock was set back, and its new process has a lower incarnation.
  */
-static bool release(struct sender_sync *y, struct sender *s, struct listed_sender *l, bool is_over,
-		    uint64_t wait_ms)
+static void supersede(struct sender_note *own, const struct sender_note *note)
 {
-	uint64_t now_ms = loop_now_ms(y->config.loop);
-
-	if (!is_over)
-		l->release_ms = 0;
-	else if (l->release_ms == 0)
-		l->release_ms = now_ms + wait_ms;
-	if (!is_over || now_ms < l->release_ms)
-		return true;
-	(void)tree_add(&y->released, span_str(s->name));
-	monitor_forget(s);
-	return false;
+	if (own->evidence.incarnation == note->evidence.incarnation) {
+		own->epoch = note->epoch;
+		own->evidence.sequence =
+			num_max(own->evidence.sequence, note->evidence.sequence + 1);
+	}
+	if (!is_newer(own, note))
+		own->epoch = note->epoch + 1;
 }
 
-/* Bring a sender in line with its latest incident. Return whether to review it again. */
-static bool follow_incident(struct sender_sync *y, struct span name, struct listed_sender *l)
-{
-	const struct subject *subject =
-		subject_table_find(y->config.subjects, name, SUBJECT_SENDER);
-	struct sender *s = monitor_find(y->config.monitor, name);
-	struct shared_failure f = read_failure(y, l);
-	struct sender_note note = latest_note(y, name);
-	struct event last = { .state = PEER_UNKNOWN };
+/* --- The rule. */
 
-	if (subject != NULL)
-		last = subject_last_event(subject);
-	f.is_over |= note.kind == NOTE_HEARD && note.time_ms > f.started_ms &&
-		     note.incarnation >= f.incarnation;
-	if (last.state == PEER_DOWN && is_adopted(&last))
-		return s != NULL && release(y, s, l, f.is_over, RETURN_MS);
-	if (last.state == PEER_DOWN)
-		return s != NULL && is_resolved(&f, &last) &&
-		       release(y, s, l, true, monitor_detect_ms(y->config.monitor));
-	l->release_ms = 0;
-	if (f.is_over || is_forgotten_by(note, f.incarnation) ||
-	    (f.incarnation == 0 && !is_declared(y, name)))
+static void adopt(const struct sender_sync *y, struct span name, const struct sender_note *note)
+{
+	/* That a sender was alive does not prove that it is. A suspect is investigated at once. */
+	static const enum peer_state states[] = {
+		[NOTE_ALIVE] = PEER_SUSPECT, [NOTE_DOWN] = PEER_DOWN, [NOTE_LEFT] = PEER_LEFT
+	};
+	const struct config_sections *sections = subject_table_sections(y->config.subjects);
+	bool is_declared = config_sections_find(sections, &sender_section, name) != NULL;
+
+	/* The writer's configuration may declare other senders. */
+	if (note->state == NOTE_FORGOTTEN && !is_declared)
+		monitor_forget(monitor_find(y->config.monitor, name));
+	else if (note->state != NOTE_FORGOTTEN && (is_declared || note->evidence.incarnation != 0))
+		monitor_adopt(y->config.monitor, name, states[note->state], &note->evidence);
+}
+
+/* Write a note, or adopt the newest one. Return false if the sender must be reviewed again. */
+static bool reconcile(const struct sender_sync *y, struct span name, uint64_t noted_us)
+{
+	const struct sender *s = monitor_find(y->config.monitor, name);
+	struct sender_note own = own_note(y, s), note = newest_note(y, name);
+	bool is_alive = own.state == NOTE_ALIVE, is_watched = is_alive && !s->is_unconfirmed;
+	bool is_up = is_watched && s->peer.state == PEER_UP;
+	/* The sender has changed here, or has been heard, since the last note arrived. */
+	bool is_later = own.state != NOTE_NONE &&
+			(noted_us == 0 || (!s->is_unconfirmed && s->heard_us > noted_us));
+
+	if (note.state == NOTE_NONE && (is_alive || own.state == NOTE_NONE))
+		return true;
+	if (note.state == NOTE_FORGOTTEN && own.state == NOTE_NONE)
+		return true;
+	if (own.state == note.state &&
+	    (!is_alive || is_later || own.evidence.incarnation >= note.evidence.incarnation))
+		return true;
+	if (is_later)
+		supersede(&own, &note);
+	if (is_newer(&own, &note)) {
+		if (is_alive && !(is_up && is_later))
+			return false;
+		write_note(y, name, &own, &note);
+		return true;
+	}
+	/* The failure detector of a process that has answered here reaches its own verdict. */
+	if (is_up || (is_watched && note.state != NOTE_FORGOTTEN) ||
+	    clock_now_us() < noted_us + ADOPT_US)
 		return false;
-	/* Monitors that have adopted the sender may have no other way to learn of its recovery. */
-	if (last.state == PEER_UP && s != NULL && !s->is_unconfirmed &&
-	    last.since_ms > f.started_ms && last.incarnation >= f.incarnation)
-		write_note(y, name, NOTE_HEARD, last.incarnation);
-	if (f.is_witnessed && last.state != PEER_UP && last.state != PEER_SUSPECT &&
-	    (subject == NULL || last.incarnation < f.incarnation))
-		monitor_adopt(y->config.monitor, name, f.incarnation, f.cause);
+	adopt(y, name, &note);
 	return true;
 }
 
@@ -270,14 +242,11 @@ static void review(void *arg)
 	if (!shared_state_view(y->config.shared).is_settled)
 		return;
 	for (struct tree_node *n = tree_first(&y->listed); n != NULL; n = next) {
-		struct listed_sender *l = n->value;
-		bool is_undecided = follow_note(y, tree_key(n));
+		bool is_done = reconcile(y, tree_key(n), *(uint64_t *)n->value);
 
-		if (l->started_ms != 0 && follow_incident(y, tree_key(n), l))
-			is_undecided = true;
 		next = tree_next(n);
-		if (!is_undecided) {
-			mem_free(l);
+		if (is_done) {
+			mem_free(n->value);
 			tree_remove(&y->listed, n);
 		}
 	}
@@ -285,50 +254,49 @@ static void review(void *arg)
 
 /* --- Inputs. */
 
+/* A forgotten sender may be freed before the next review, so its note is written at once. */
+static void note_forgotten(const struct sender_sync *y, const struct event *e)
+{
+	struct sender_note note = newest_note(y, span_str(e->name));
+	struct sender_note own = { .state = NOTE_FORGOTTEN,
+				   .epoch = e->incarnation,
+				   .evidence.incarnation = e->incarnation };
+
+	if (note.state != NOTE_ALIVE)
+		supersede(&own, &note);
+	if (note.state != NOTE_FORGOTTEN && is_newer(&own, &note))
+		write_note(y, span_str(e->name), &own, &note);
+}
+
 static void on_event(void *arg, struct event *e)
 {
-	struct sender_sync *y = arg;
-	struct span name = span_str(e->name);
-	struct tree_node *released;
-
 	if (e->kind != EVENT_STATE_CHANGE || e->type != SUBJECT_SENDER)
 		return;
-	released = e->state == PEER_UNKNOWN ? tree_find(&y->released, name) : NULL;
-	if (released != NULL)
-		tree_remove(&y->released, released);
-	if (released != NULL || e->incarnation == 0)
-		return;
-	if (e->state == PEER_UNKNOWN && !is_adopted(e) &&
-	    !is_forgotten_by(latest_note(y, name), e->incarnation))
-		write_note(y, name, NOTE_FORGOTTEN, e->incarnation);
-	else if (e->state == PEER_UP && e->previous != PEER_UP &&
-		 is_forgotten_by(latest_note(y, name), e->incarnation))
-		write_note(y, name, NOTE_HEARD, e->incarnation);
+	if (e->state == PEER_UNKNOWN)
+		note_forgotten(arg, e);
+	else if (e->state != PEER_SUSPECT)
+		(void)list_sender(arg, span_str(e->name));
 }
 
 static void on_note(void *arg, const struct shared_entry *e)
 {
 	if (heartbeat_name_is_valid(e->key))
-		(void)list_sender(arg, e->key);
+		*list_sender(arg, e->key) = clock_now_us();
 }
 
-static void on_record(void *arg, const struct shared_entry *e)
+static void list_if_ended(void *arg, const struct sender *s)
 {
-	struct alert_record r;
-	struct listed_sender *l;
-	struct incident i;
+	if (s->peer.state == PEER_DOWN || s->peer.state == PEER_LEFT)
+		*list_sender(arg, span_str(s->name)) = clock_now_us();
+}
 
-	if (e->key.len != sizeof(l->incident_key) || !alert_record_decode(e->value, &r) ||
-	    r.failure.kind != ALERT_DOWN)
-		return;
-	i = details_of(&r);
-	if (i.type != SUBJECT_SENDER || !heartbeat_name_is_valid(span_str(i.name)))
-		return;
-	l = list_sender(arg, span_str(i.name));
-	if (r.started_ms < l->started_ms)
-		return;
-	l->started_ms = r.started_ms;
-	memcpy(&l->incident_key, e->key.data, e->key.len);
+/* A monitor that has joined may need notes that have expired. */
+static void on_view(void *arg)
+{
+	struct sender_sync *y = arg;
+
+	if (y->config.monitor != NULL)
+		monitor_each(y->config.monitor, list_if_ended, y);
 }
 
 /* --- Lifecycle. */
@@ -341,12 +309,9 @@ struct sender_sync *sender_sync_new(const struct sender_sync_config *config)
 	y->timer = loop_timer_new(config->loop, review, y);
 	y->due_ms = UINT64_MAX;
 	shared_state_each(config->shared, SHARED_SENDER, on_note, y);
-	shared_state_each(config->shared, SHARED_INCIDENT, on_record, y);
 	shared_state_subscribe(
 		config->shared, SHARED_SENDER,
-		&(struct shared_subscriber){ .on_entry = on_note, .on_view = review, .arg = y });
-	shared_state_subscribe(config->shared, SHARED_INCIDENT,
-			       &(struct shared_subscriber){ .on_entry = on_record, .arg = y });
+		&(struct shared_subscriber){ .on_entry = on_note, .on_view = on_view, .arg = y });
 	event_queue_subscribe(config->events, on_event, y);
 	return y;
 }
@@ -364,7 +329,6 @@ void sender_sync_free(struct sender_sync *y)
 	for (struct tree_node *n = tree_first(&y->listed); n != NULL; n = tree_next(n))
 		mem_free(n->value);
 	tree_release(&y->listed);
-	tree_release(&y->released);
 	loop_timer_free(y->timer);
 	mem_free(y);
 }

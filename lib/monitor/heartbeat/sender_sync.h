@@ -1,10 +1,8 @@
 /*
- * Brings a monitor up to date about senders whose failure or end it has missed.
+ * Makes monitors that can talk agree on the state of each sender.
  *
- * - A monitor that forgets a sender records that in the shared state. A monitor that has not heard
- *   from the process since then forgets it too.
- * - A monitor that does not know a sender adopts it as down if an open incident says so.
- * - A monitor forgets a sender that is down here, but has recovered without contacting it.
+ * When a monitor and the newest shared note about a sender disagree, the newer evidence wins: the
+ * monitor either writes a note or adopts the state. docs/PROTOCOLS.md has the design.
  */
 #ifndef MONITOR_HEARTBEAT_SENDER_SYNC_H
 #define MONITOR_HEARTBEAT_SENDER_SYNC_H

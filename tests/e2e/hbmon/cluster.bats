@@ -277,7 +277,7 @@ stores()
 	done
 }
 
-@test "hbmon: a suspect that no other monitor knows expires, and can be forgotten" {
+@test "hbmon: a sender that no other monitor knows goes down, and can be forgotten" {
 	printf '%s\n' '[sender worker*]' 'expire = 1s' >>hbmon.conf
 	start mon1
 	for name in worker1 web1; do
@@ -290,6 +290,7 @@ stores()
 	detect=500ms
 	start_all
 	wait_until 30 has mon1 worker1 unknown forgotten
+	wait_until 30 all shows web1 down
 	wait_until 30 hbmon forget -l "${address[mon1]}" web1
 	observers=${address[mon1]} send web1
 	wait_until 60 shows mon1 web1 up
@@ -316,16 +317,15 @@ stores()
 	wait_until 60 all has_incidents 0
 }
 
-@test "hbmon: an adopted sender is forgotten when it recovers at another monitor only" {
+@test "hbmon: an adopted sender is up when it recovers at another monitor only" {
 	start_all
 	observers=${address[mon1]} send web1
 	wait_until 60 shows mon1 web1 up
 	stop web1
 	wait_until 90 all shows web1 down
 	observers=${address[mon1]} send web1
-	wait_until 60 has mon2 web1 unknown forgotten
+	wait_until 60 all shows web1 up
 	wait_until 60 all has_incidents 0
-	shows mon1 web1 up
 }
 
 @test "hbmon: a monitor follows the others when a sender recovers or leaves without it" {
@@ -345,11 +345,23 @@ stores()
 	done
 	stop web1 TERM
 	detect=1s start mon3
-	wait_until 30 has mon3 web1 unknown forgotten
-	wait_until 30 has mon3 web2 unknown forgotten
-	shows mon1 web1 left
-	shows mon1 web2 up
+	wait_until 30 all shows web1 left
+	wait_until 30 all shows web2 up
 	all shows web3 down
+}
+
+@test "hbmon: a declared sender that has left goes down on a monitor that has missed it" {
+	printf '%s\n' '[sender web1]' 'absence = 3s' >>hbmon.conf
+	detect=1s
+	start_all
+	observers=${address[mon1]} send web1
+	wait_until 60 shows mon1 web1 up
+	stop web1 TERM
+	wait_until 60 all has web1 down leave
+	wait_until 60 all has_incidents 1
+	observers=${address[mon1]} send web1
+	wait_until 60 all shows web1 up
+	wait_until 60 all has_incidents 0
 }
 
 @test "hbmon: a declared sender cannot be forgotten" {

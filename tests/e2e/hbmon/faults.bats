@@ -120,7 +120,7 @@ all_see()
 	wait_until 30 all_see killed down gone process
 	wait_until 30 all_see stopped down hung process
 	wait_until 30 all_see mute down hung process
-	wait_until 30 grep -q 'lone is silent but stays suspect: .* never received its' mon1.log
+	wait_until 30 all_see lone down hung process
 	# The sender reported the hang itself; it was not inferred from silence.
 	cut -f 2-5 mon1 mon2 mon3 | grep -qx $'mute\tdown\tup\thung'
 	wait_until 30 all_see cut down silent host

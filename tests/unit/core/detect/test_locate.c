@@ -72,7 +72,7 @@ static const struct row rows[] = {
 	{ "the other observers are away",
 	  { SEE(SILENT, NO_ANSWER, NO_ANSWER) },
 	  SUSPECT(SILENT, UNKNOWN) },
-	{ "it does not send to the others",
+	{ "the others have just started",
 	  { SEE(SILENT, NEVER_SEEN, NEVER_SEEN) },
 	  SUSPECT(SILENT, UNKNOWN) },
 	{ "a monitor alone", { .own = LOCATE_SILENT, .quorum = 1 }, DOWN(SILENT, UNKNOWN) },
