@@ -45,6 +45,7 @@ struct entry {
 	enum probe_blame blame;
 	char *detail; /* NULL before the first check */
 	uint64_t checked_ms, latency_us, certificate_expires_ms;
+	struct probe_history history;
 	char name[];
 };
 
@@ -515,6 +516,7 @@ bool probe_table_details(const struct probe_table *t, struct span name, struct p
 	if (e == NULL)
 		return false;
 	*out = (struct probe_details){ .target = e->spec->shown,
+				       .history = &e->history,
 				       .checked_ms = e->checked_ms,
 				       .latency_us = e->latency_us,
 				       .certificate_expires_ms = e->certificate_expires_ms,

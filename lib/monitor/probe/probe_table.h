@@ -13,6 +13,7 @@
 #include "daemon/config_sections.h"
 #include "monitor/cluster/shared_state.h"
 #include "monitor/event/subject_table.h"
+#include "monitor/probe/probe_history.h"
 
 struct probe_table;
 
@@ -51,6 +52,7 @@ struct probe_details {
 	uint64_t latency_us;
 	uint64_t certificate_expires_ms; /* Unix time; 0 if none */
 	const char *result; /* one line */
+	const struct probe_history *history;
 };
 
 /* Describe a probe. Return false if t is NULL or has no probe of that name. */
