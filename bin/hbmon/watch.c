@@ -66,6 +66,7 @@ struct watch_context {
 	/* Inputs. */
 	struct input *input; /* NULL until open_inputs */
 	struct job_tracker *jobs;
+	struct probe_runner *runner; /* for the probes and the canary */
 	struct probe_table *probes;
 	struct ping_server *pings;
 	/* Outputs. */
@@ -250,10 +251,12 @@ static void update_faults(void *arg)
 	const struct watch_context *w = arg;
 	bool is_disk_full =
 		journal_is_disk_full(w->journal) || shared_state_is_disk_full(w->shared);
-	const struct cluster_health_faults faults = { .has_disk_failed = has_disk_failed(w),
-						      .is_disk_full = is_disk_full,
-						      .reload_error = daemon_settings_reload_error(
-							      w->settings) };
+	const struct cluster_health_faults faults = {
+		.has_disk_failed = has_disk_failed(w),
+		.is_disk_full = is_disk_full,
+		.reload_error = daemon_settings_reload_error(w->settings),
+		.canary_error = probe_runner_canary(w->runner)->failure.text
+	};
 
 	cluster_health_set_faults(w->health, faults);
 }
@@ -442,7 +445,10 @@ static void open_outputs(struct watch_context *w, int fd)
 
 								.subjects = w->subjects,
 								.shared = w->shared });
-	w->probes = probe_table_new(w->loop, w->subjects, w->shared);
+	w->runner = probe_runner_new(w->loop);
+	*probe_runner_canary(w->runner) =
+		(struct probe_canary){ .on_checked = update_faults, .arg = w };
+	w->probes = probe_table_new(w->loop, w->subjects, w->shared, w->runner);
 	w->pings = ping_server_new(&(struct ping_server_config){
 		.loop = w->loop, .jobs = w->jobs, .audit = w->audit, .log = &w->log });
 	w->journal = journal_new(&(struct journal_config){
@@ -554,6 +560,7 @@ static int open_inputs(struct watch_context *w, struct err *err)
 					 .subjects = w->subjects,
 					 .jobs = w->jobs,
 					 .shared = w->shared,
+					 .runner = w->runner,
 					 .audit = w->audit };
 	const struct metrics_source source = metrics_source_of(w);
 	int r;
@@ -620,6 +627,7 @@ static void close_monitor(struct watch_context *w)
 	job_tracker_stop(w->jobs);
 	input_stop(w->input);
 	probe_table_free(w->probes);
+	probe_runner_free(w->runner);
 	event_queue_free(w->events);
 	job_tracker_free(w->jobs);
 	status_server_free(w->status_server);

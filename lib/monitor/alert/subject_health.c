@@ -42,6 +42,9 @@ static enum alert_health judge_event(const struct subject *s, const struct event
 
 	if (e->state == PEER_UNKNOWN) /* it was forgotten, and s may be NULL */
 		return ALERT_HEALTHY;
+	/* The monitor's own incident covers its isolation, but not a check that it cannot start. */
+	if (event_lacks_evidence(e) && e->reason.kind != CAUSE_ISOLATED && kind == ALERT_SUSPECT)
+		return ALERT_FAILING;
 	health = health_for_alert(health_observed(e, is_degraded(s, e)), kind);
 	return is_held_back(e, kind, health) ? ALERT_UNDECIDED : health;
 }

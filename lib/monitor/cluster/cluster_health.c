@@ -272,6 +272,7 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 {
 	const char *disk = describe_disk(faults);
 	bool has_error = faults.reload_error != NULL;
+	bool is_cut_off = faults.canary_error != NULL && faults.canary_error[0] != '\0';
 	char text[FAULT_BYTES];
 
 	(void)snprintf(
@@ -279,10 +280,16 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 		has_error ? "it still uses its previous configuration, because the reload failed: "
 			  : "",
 		has_error ? faults.reload_error : "");
+	if (is_cut_off)
+		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+			       "%sit may be cut off from the network, because its canary fails: %s",
+			       text[0] != '\0' ? "; " : "", faults.canary_error);
 	if (strcmp(text, h->fault) == 0)
 		return;
 	memcpy(h->fault, text, strlen(text) + 1);
-	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED : CAUSE_MISCONFIGURED;
+	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED
+			 : is_cut_off    ? CAUSE_NO_RESPONSE
+					 : CAUSE_MISCONFIGURED;
 	h->is_fault_reported = false;
 	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
 }

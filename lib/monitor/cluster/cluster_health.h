@@ -33,6 +33,7 @@ struct cluster_health_faults {
 	bool has_disk_failed;
 	bool is_disk_full; /* the monitor is using up its reserved space */
 	const char *reload_error; /* NULL if there is none */
+	const char *canary_error; /* NULL or empty if there is none */
 };
 
 /* Replace this monitor's faults. They are reported later, so this may be called at any time. */

@@ -113,6 +113,14 @@ uint64_t event_field_number(const struct event *e, const struct event_field *f);
 struct span event_field_text(const struct event *e, const struct event_field *f,
 			     char buffer[static EVENT_TEXT_BYTES]);
 
+/* Return whether the subject is suspect only because this monitor is unable to observe it. */
+static inline bool event_lacks_evidence(const struct event *e)
+{
+	return e->state == PEER_SUSPECT &&
+	       (e->reason.kind == CAUSE_ISOLATED ||
+		(e->blame != NULL && span_starts(span_str(e->blame), SPAN_LITERAL("observer:"))));
+}
+
 /* Return a deep copy with a reference count of 1. */
 struct event *event_copy(const struct event *e);
 

@@ -45,7 +45,7 @@ enum health health_observed(const struct event *e, bool is_degraded)
 			return HEALTH_DEGRADED;
 		return e->reason.kind == CAUSE_PENDING ? HEALTH_UNKNOWN : HEALTH_UP;
 	case PEER_SUSPECT:
-		return HEALTH_SUSPECT;
+		return event_lacks_evidence(e) ? HEALTH_UNKNOWN : HEALTH_SUSPECT;
 	case PEER_DOWN:
 		return e->is_acknowledged ? HEALTH_ACKNOWLEDGED : HEALTH_DOWN;
 	case PEER_LEFT:

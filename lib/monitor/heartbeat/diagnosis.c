@@ -8,7 +8,6 @@
 
 #include "base/mem.h"
 #include "base/splitmix.h"
-#include "monitor/probe/probe.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -17,7 +16,6 @@
 enum {
 	WORDS = 64, /* size of a bitmap in 64-bit words */
 	COUNT_MS = 10,
-	CHECK_MS = 250, /* minimum time between canary checks */
 	WAITS = 10 /* detection times to wait when there is no observer or canary */
 };
 
@@ -30,10 +28,7 @@ struct diagnosis {
 	struct diagnosis_config config;
 	struct host_set *zones; /* indexed by zone_index; entry 0 covers all hosts */
 	uint64_t counted_ms;
-	struct probe_spec *canary; /* may be NULL */
-	struct probe_runner *runner; /* NULL without a canary */
-	bool is_checking;
-	uint64_t checked_ms, answered_us; /* start of the last canary check; last success */
+	struct probe_canary *canary;
 	bool is_reported; /* warn_isolated has logged */
 	bool is_quorum_reported; /* warn_no_quorum has logged */
 };
@@ -104,27 +99,23 @@ static uint32_t count_silent(const struct host_set *t)
 
 /* --- The canary. */
 
-static void on_canary_result(void *arg, const struct probe_result *result)
-{
-	struct diagnosis *d = arg;
-
-	d->is_checking = false;
-	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
-		d->answered_us = clock_now_us();
-}
-
 static void investigate(void *arg, struct sender *s)
 {
 	struct diagnosis *d = arg;
-	uint64_t now_ms = loop_now_ms(d->config.loop);
 
 	observers_ask(d->config.observers, s);
-	if (d->canary == NULL || s->peer.state != PEER_SUSPECT || d->is_checking ||
-	    now_ms - d->checked_ms < CHECK_MS)
-		return;
-	d->is_checking = true;
-	d->checked_ms = now_ms;
-	(void)probe_start(d->runner, d->canary, on_canary_result, d); /* it is never cancelled */
+	if (s->peer.state == PEER_SUSPECT)
+		probe_runner_ask_canary(d->config.runner);
+}
+
+/* The canary must have outlived the sender, and the sender needs time to return after an outage. */
+static bool is_network_proven(const struct diagnosis *d, const struct sender *s)
+{
+	const struct probe_canary *c = d->canary;
+
+	return c->answered_us > s->heard_us + d->config.detect_us / 2 &&
+	       c->answered_us > c->cut_off_us &&
+	       c->answered_us - c->cut_off_us > d->config.detect_us;
 }
 
 /* --- The verdict. */
@@ -163,7 +154,8 @@ static void count_hosts(const struct diagnosis *d, const struct sender *s, struc
 
 	for (uint32_t i = 0; i < f->other_count; i++)
 		*(f->others[i] == LOCATE_NO_ANSWER ? &silent : &heard) += 1;
-	f->are_most_silent = locate_is_majority(silent, heard);
+	f->are_most_silent = locate_is_majority(silent, heard) ||
+			     (heard == 0 && f->canary == LOCATE_CANARY_SILENT);
 	f->is_zone_silent =
 		zone > 0 && count_heard(&d->zones[zone]) == 0 && count_silent(&d->zones[zone]) >= 2;
 	f->is_own_zone_heard = own > 0 && hosts > 0 && count_heard(&d->zones[own]) == hosts;
@@ -183,11 +175,10 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	f.quorum = d->config.quorum > 0 ? d->config.quorum : (1 + f.other_count) / 2 + 1;
 	if (f.other_count == 0)
 		f.quorum = 1;
-	if (d->canary != NULL)
-		f.canary =
-			d->answered_us > s->heard_us ? LOCATE_CANARY_ANSWERS : LOCATE_CANARY_SILENT;
+	if (d->canary->spec != NULL)
+		f.canary = is_network_proven(d, s) ? LOCATE_CANARY_ANSWERS : LOCATE_CANARY_SILENT;
 	count_hosts(d, s, &f);
-	if (d->canary == NULL && f.other_count == 0) {
+	if (d->canary->spec == NULL && f.other_count == 0) {
 		f.has_waited = now_us - s->heard_us > WAITS * d->config.detect_us;
 		if (f.are_most_silent)
 			warn_isolated(d);
@@ -238,16 +229,16 @@ int diagnosis_check(const struct diagnosis_config *config, struct err *err)
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 {
 	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
-	int r = set_canary(&d->canary, config->canary, config, err);
+	int r;
 
+	d->canary = probe_runner_canary(config->runner);
+	r = set_canary(&d->canary->spec, config->canary, config, err);
 	d->config = *config;
 	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
 	if (r < 0) {
 		diagnosis_free(d);
 		return r;
 	}
-	if (d->canary != NULL)
-		d->runner = probe_runner_new(config->loop);
 	monitor_set_diagnosis(config->monitor,
 			      &(struct monitor_diagnosis){
 				      .investigate = investigate, .decide = decide, .arg = d });
@@ -260,7 +251,7 @@ void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config
 	struct err err;
 
 	/* This fails only if a file has changed since it was validated. */
-	if (set_canary(&d->canary, d->config.canary, config, &err) < 0)
+	if (set_canary(&d->canary->spec, d->config.canary, config, &err) < 0)
 		log_error("%s", err.text);
 	d->config.inventory = config->inventory;
 	d->config.quorum = config->quorum;
@@ -274,8 +265,6 @@ void diagnosis_free(struct diagnosis *d)
 {
 	if (d == NULL)
 		return;
-	probe_runner_free(d->runner);
-	probe_spec_release(d->canary);
 	mem_free(d->zones);
 	mem_free(d);
 }

@@ -7,6 +7,7 @@
 
 #include "monitor/heartbeat/inventory.h"
 #include "monitor/heartbeat/observers.h"
+#include "monitor/probe/probe.h"
 #include "net/tls/tls_options.h"
 
 struct diagnosis;
@@ -14,6 +15,7 @@ struct diagnosis;
 struct diagnosis_config {
 	struct loop *loop;
 	struct monitor *monitor;
+	struct probe_runner *runner; /* is given the canary */
 	struct observers *observers; /* may be NULL */
 	const struct inventory *inventory; /* may be NULL */
 	/* A monitor/probe/probe.h target that tests this monitor's own connectivity, or NULL. */
@@ -41,9 +43,7 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 /* Adopt the inventory, canary_tls, quorum and detect_us of config, and ignore the rest. */
 void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config);
 
-/*
- * Free j, which may be NULL. Call this after the loop has stopped: a canary check may be running.
- */
+/* Free j, which may be NULL. */
 void diagnosis_free(struct diagnosis *j);
 
 #endif

@@ -249,6 +249,7 @@ static int open_diagnosis(struct input *r, const struct input_config *c, struct 
 					   .detect_us = c->detect_ms * 1000 };
 	struct diagnosis_config config = { .loop = loop,
 					   .monitor = r->monitor,
+					   .runner = r->outputs.runner,
 					   .inventory = r->files.inventory,
 					   .canary = c->canary,
 					   .canary_tls = c->canary_tls,

@@ -28,6 +28,7 @@ struct input_outputs {
 	struct job_tracker *jobs; /* receives job reports */
 	struct shared_state *shared; /* is replicated to the observers */
 	struct audit *audit; /* records rejected heartbeats */
+	struct probe_runner *runner; /* checks the canary */
 };
 
 struct input;

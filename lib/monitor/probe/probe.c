@@ -26,6 +26,8 @@ enum {
 	TICK_MS = 50,
 	LATENESS_MS = 10, /* a tick that is later than this indicates a stall */
 	TRIES_MAX = 3, /* of a check that stalls keep spoiling */
+	CANARY_MS = 250, /* minimum time between the starts of canary checks */
+	CANARY_FALL = 3, /* consecutive failures of the canary that are reported */
 	RESERVED_FDS = 32 /* for the journal, hooks and name lookups */
 };
 
@@ -38,6 +40,11 @@ struct probe_runner {
 	struct loop_timer *tick;
 	uint64_t tick_ms; /* when the tick is due; UINT64_MAX while no check runs */
 	uint64_t stalled_ms; /* the total of all stalls before tick_ms */
+	struct probe_canary canary;
+	struct loop_timer *canary_timer;
+	struct probe *canary_check; /* or NULL */
+	uint64_t asked_us; /* when the last check of the canary started */
+	uint64_t canary_failures;
 };
 
 struct probe {
@@ -53,6 +60,8 @@ struct probe {
 	struct child_task *task; /* or NULL */
 	int error; /* why the command could not be started */
 	struct buf output;
+	struct probe_result held; /* a failure that waits for the canary */
+	uint64_t held_us; /* when it began to wait, or 0 */
 };
 
 /* --- Stalls. */
@@ -82,6 +91,61 @@ static bool may_be_due_to_stall(const struct probe_result *result)
 	return cause == CAUSE_NO_RESPONSE || cause == CAUSE_DNS || cause == CAUSE_PROTOCOL ||
 	       cause == CAUSE_TLS || cause == CAUSE_PARTIAL ||
 	       (cause == CAUSE_HTTP_STATUS && result->cause.status == 408);
+}
+
+/* --- The canary. */
+
+/* Return whether a failure of this host's own network can explain the result. */
+static bool may_be_due_to_network(const struct probe_result *result)
+{
+	enum event_cause_kind cause = result->cause.kind;
+
+	return cause == CAUSE_NO_RESPONSE || cause == CAUSE_UNREACHABLE || cause == CAUSE_DNS ||
+	       cause == CAUSE_EXIT;
+}
+
+static void on_canary_result(void *arg, const struct probe_result *result)
+{
+	struct probe_runner *r = arg;
+	bool has_failed = result->outcome != PROBE_PASSED && result->outcome != PROBE_DEGRADED;
+
+	r->canary_check = NULL;
+	r->canary_failures = has_failed ? r->canary_failures + 1 : 0;
+	if (has_failed) {
+		r->canary.cut_off_us = UINT64_MAX;
+		probe_runner_ask_canary(r);
+	} else {
+		r->canary.answered_us = clock_now_us();
+		r->canary.cut_off_us = num_min(r->canary.cut_off_us, r->canary.answered_us);
+		r->canary.failure.text[0] = '\0';
+	}
+	if (r->canary_failures == CANARY_FALL)
+		r->canary.failure = result->detail;
+	for (struct probe *p = r->checks; p != NULL; p = p->next)
+		if (p->held_us > r->asked_us && !has_failed)
+			probe_runner_ask_canary(r);
+		else if (p->held_us != 0)
+			loop_timer_set(p->timer, loop_now_ms(r->loop));
+	r->canary.on_checked(r->canary.arg);
+}
+
+static void on_canary_due(void *arg)
+{
+	struct probe_runner *r = arg;
+
+	r->asked_us = clock_now_us();
+	r->canary_check = probe_start(r, r->canary.spec, on_canary_result, r);
+}
+
+void probe_runner_ask_canary(struct probe_runner *r)
+{
+	if (r->canary.spec != NULL && r->canary_check == NULL)
+		loop_timer_set(r->canary_timer, r->asked_us / 1000 + CANARY_MS);
+}
+
+struct probe_canary *probe_runner_canary(struct probe_runner *r)
+{
+	return &r->canary;
 }
 
 /* --- Results. */
@@ -140,12 +204,25 @@ static void free_check(struct probe *p)
 
 static void start_try(struct probe *p);
 
+static void deliver(struct probe *p, struct probe_result result)
+{
+	probe_fn *on_done = p->on_done;
+	void *arg = p->arg;
+
+	if (p->held_us != 0 && p->start_us < p->runner->canary.cut_off_us) {
+		result.outcome = PROBE_UNCHECKED;
+		result.cause = (struct event_cause){ .kind = CAUSE_ISOLATED };
+		(void)err_wrap(&result.detail, 0, "the canary fails too");
+	}
+	free_check(p);
+	on_done(arg, &result);
+}
+
 static void finish(struct probe *p, struct probe_result *result)
 {
 	uint64_t stall_ms = stalled_ms(p->runner) - p->start_stalled_ms;
 	uint64_t took_us = clock_now_us() - p->start_us;
-	probe_fn *on_done = p->on_done;
-	void *arg = p->arg;
+	struct probe_runner *r = p->runner;
 
 	if (stall_ms > p->spec->timeout_ms / 4 && may_be_due_to_stall(result)) {
 		if (p->tries < TRIES_MAX) {
@@ -158,16 +235,26 @@ static void finish(struct probe *p, struct probe_result *result)
 	result->took_us = took_us > stall_ms * 1000 ? took_us - stall_ms * 1000 : 0;
 	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
 		add_warnings(p->spec, result);
-	free_check(p);
-	on_done(arg, result);
+	if (r->canary.spec == NULL || p == r->canary_check || !may_be_due_to_network(result)) {
+		deliver(p, *result);
+		return;
+	}
+	p->held = *result;
+	p->held_us = clock_now_us();
+	loop_timer_set(p->timer, UINT64_MAX);
+	probe_runner_ask_canary(r);
 }
 
-/* End a network check that is done or has timed out, or report a command that did not start. */
+/* End a network check, a command that did not start, or the wait for the canary. */
 static void on_end(void *arg)
 {
 	struct probe *p = arg;
 	struct probe_result result = { .took_us = 0 };
 
+	if (p->held_us != 0) {
+		deliver(p, p->held);
+		return;
+	}
 	if (p->chain != NULL) {
 		probe_chain_finish(p->chain, &result);
 		p->chain = NULL;
@@ -297,6 +384,7 @@ struct probe_runner *probe_runner_new(struct loop *loop)
 	r->resolver = resolver_new(loop);
 	r->tick = loop_timer_new(loop, on_tick, r);
 	r->tick_ms = UINT64_MAX;
+	r->canary_timer = loop_timer_new(loop, on_canary_due, r);
 	return r;
 }
 
@@ -310,6 +398,8 @@ void probe_runner_free(struct probe_runner *r)
 	resolver_free(r->resolver);
 	http_loop_free(r->http);
 	loop_timer_free(r->tick);
+	loop_timer_free(r->canary_timer);
+	probe_spec_release(r->canary.spec);
 	mem_free(r);
 }
 

@@ -40,6 +40,25 @@ void probe_runner_free(struct probe_runner *r);
 struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe_fn *on_done,
 			  void *arg);
 
+/*
+ * A target that responds whenever this host's network works. A failure that the network can explain
+ * waits for a check of the canary, and becomes PROBE_UNCHECKED with CAUSE_ISOLATED if that fails.
+ */
+struct probe_canary {
+	struct probe_spec *spec; /* NULL if there is none; the runner releases it */
+	loop_fn *on_checked; /* required with spec */
+	void *arg;
+	uint64_t answered_us; /* its last success */
+	uint64_t cut_off_us; /* when it last recovered; UINT64_MAX while it fails */
+	struct err failure; /* why it keeps failing; otherwise empty */
+};
+
+/* Return the runner's canary, for the caller to set up and read. */
+struct probe_canary *probe_runner_canary(struct probe_runner *r);
+
+/* Check the canary soon, if there is one, and then until it responds. */
+void probe_runner_ask_canary(struct probe_runner *r);
+
 /* End a check without calling on_done. p may be NULL. */
 void probe_cancel(struct probe *p);
 

@@ -101,8 +101,9 @@ enum probe_vote probe_health_vote(const struct probe_health *h)
 bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally)
 {
 	enum peer_state before = h->state;
+	bool was_blind = h->is_blind, is_blind = h->is_doubtful && h->unchecked > 0;
 	bool stays_down =
-		before == PEER_DOWN &&
+		before == PEER_DOWN && !(is_blind && tally->failing == 0) &&
 		(!tally->is_settled || tally->failing + tally->unconfirmed >= tally->quorum);
 
 	if (stays_down || tally->failing >= tally->quorum) {
@@ -117,7 +118,8 @@ bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally
 	} else if (h->failures.state == PEER_UP) {
 		h->state = PEER_UP;
 	}
-	return h->state != before;
+	h->is_blind = h->state == PEER_SUSPECT && (h->is_doubtful ? is_blind : was_blind);
+	return h->state != before || h->is_blind != was_blind;
 }
 
 bool probe_health_is_degraded(const struct probe_health *h)

@@ -26,6 +26,7 @@ enum {
 /* A zeroed struct describes a probe that has never been checked. */
 struct probe_health {
 	enum peer_state state; /* the result of probe_health_decide */
+	bool is_blind; /* likewise: it is suspect because this monitor is unable to check */
 	/* private */
 	struct streak failures, warnings;
 	struct streak reasons[PROBE_WARNINGS];
@@ -58,7 +59,7 @@ void probe_health_expire(struct probe_health *h);
 /* Return this monitor's vote. */
 enum probe_vote probe_health_vote(const struct probe_health *h);
 
-/* Update h->state, and return whether it has changed. */
+/* Update h->state and h->is_blind, and return whether either has changed. */
 bool probe_health_decide(struct probe_health *h, const struct probe_tally *tally);
 
 /* Return whether the warnings have lasted long enough to be reported. */

@@ -12,7 +12,6 @@
 
 #include "base/mem.h"
 #include "collections/map.h"
-#include "monitor/probe/probe.h"
 #include "monitor/probe/probe_health.h"
 #include "os/clock.h"
 
@@ -409,12 +408,14 @@ static void start_entry(struct probe_table *t, struct entry *e, const struct ent
 	assign_phase(e);
 	subject = subject_of(e);
 	if (subject != NULL) {
+		struct event last = subject_last_event(subject);
+
 		e->is_degraded = subject->suppression.is_degraded;
 		probe_health_restore(&e->health, subject->state,
 				     subject->suppression.state == PEER_DOWN, e->is_degraded);
+		e->health.is_blind = event_lacks_evidence(&last);
 		if (e->is_degraded)
-			probe_health_restore_warnings(&e->health,
-						      subject_last_event(subject).output);
+			probe_health_restore_warnings(&e->health, last.output);
 	}
 	e->vote = old == NULL ? PROBE_VOTE_PASSING : old->vote;
 	share_vote(e);
@@ -433,14 +434,13 @@ static void retire_if_undeclared(void *arg, struct subject *subject)
 /* --- Public functions. */
 
 struct probe_table *probe_table_new(struct loop *loop, struct subject_table *subjects,
-				    struct shared_state *shared)
+				    struct shared_state *shared, struct probe_runner *runner)
 {
 	struct probe_table *t = mem_zalloc(1, sizeof(*t));
 
-	*t = (struct probe_table){ .loop = loop,
-				   .subjects = subjects,
-				   .shared = shared,
-				   .runner = probe_runner_new(loop) };
+	*t = (struct probe_table){
+		.loop = loop, .subjects = subjects, .shared = shared, .runner = runner
+	};
 	shared_state_subscribe(shared, SHARED_PROBE,
 			       &(struct shared_subscriber){ .on_entry = on_shared_entry,
 							    .on_view = on_shared_view,
@@ -454,7 +454,6 @@ void probe_table_free(struct probe_table *t)
 		return;
 	release_set(&t->prepared);
 	release_set(&t->current);
-	probe_runner_free(t->runner);
 	mem_free(t);
 }
 

@@ -13,13 +13,14 @@
 #include "daemon/config_sections.h"
 #include "monitor/cluster/shared_state.h"
 #include "monitor/event/subject_table.h"
+#include "monitor/probe/probe.h"
 #include "monitor/probe/probe_history.h"
 
 struct probe_table;
 
 /* Create an empty table. The arguments are borrowed. */
 struct probe_table *probe_table_new(struct loop *loop, struct subject_table *subjects,
-				    struct shared_state *shared);
+				    struct shared_state *shared, struct probe_runner *runner);
 
 /* Free the table, which may be NULL. The loop must have stopped. */
 void probe_table_free(struct probe_table *t);

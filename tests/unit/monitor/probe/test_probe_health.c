@@ -72,7 +72,7 @@ static void test_probe_health__a_check_that_was_not_made_neither_fails_nor_recov
 {
 	(void)state;
 	expect("+????????+", "uuussssssu");
-	expect("---??????++", "ssddddddddu");
+	expect("---??????++", "ssdddsssssu");
 }
 
 static void test_probe_health__only_a_quorum_of_current_failures_starts_an_outage(void **state)

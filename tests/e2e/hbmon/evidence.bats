@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# What hbmon concludes from checks that fail only sometimes, or because its own network has failed.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+# shellcheck disable=SC2317 # watch calls hbmon()
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+load ../../lib/hosts
+
+teardown()
+{
+	end_jobs "${pids[@]}"
+	stop_hosts
+}
+
+# is_health NAME HEALTH: succeed if the metrics of the monitor on the host mon say so.
+is_health()
+{
+	on mon curl -s 127.0.0.1:9000/metrics | grep -q "^hbmon_health.*name=\"$1\".*health=\"$2\""
+}
+
+# lose_uplink COMMAND...: break the network of a monitor with the command, and then repair it.
+lose_uplink()
+{
+	local name
+
+	needs_program curl
+	start_hosts mon router web
+	on mon sysctl -qw net.ipv4.ping_group_range='0 0' net.ipv4.neigh.eth0.retrans_time_ms=50
+	printf '%s\n' 'name = mon' 'canary = icmp://10.0.0.2' 'detect = 1s' 'http = 127.0.0.1:9000' \
+		'suspect-alert = 3s' 'flap-half-life = 0' 'insecure = yes' \
+		'[receiver log]' 'type = command' 'group-wait = 0' 'command = echo "$HBMON_SUMMARY" >>alerts' \
+		'[probe *]' 'interval = 50ms' 'timeout = 1s' \
+		'[probe ping]' 'target = icmp://10.0.0.3' \
+		'[probe closed]' 'target = tcp://10.0.0.3:1' >conf
+	hbmon() { exec_on mon hbmon "$@"; }
+	monitor=0.0.0.0:7788 watch --config conf
+	unset -f hbmon
+	exec_on web hbmon send -n agent --insecure 10.0.0.1:7788 2>agent.log 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 is_health ping up
+	wait_until 60 is_health agent up
+	wait_until 60 grep -q 'probe closed is down' alerts
+	"$@"
+	for name in ping closed agent; do
+		wait_until 60 is_health "$name" unknown
+	done
+	wait_until 60 grep -q 'monitor mon is degraded: .*canary' alerts
+	pass 3 # longer than suspect-alert
+	heal mon
+	on mon ip link set eth0 up
+	on switch ip link set bridge up
+	wait_until 60 grep -q 'RESOLVED: monitor mon' alerts
+	wait_until 60 is_health ping up
+	wait_until 60 is_health closed down
+	run -1 grep -P '\t(ping|agent)\tdown\t' events
+	has_lines 3 alerts || fail "$(cat alerts)"
+}
+
+silence()
+{
+	on mon nft add rule inet t in iif eth0 drop
+}
+
+break_switch()
+{
+	on switch ip link set bridge down
+	on mon ip neighbour flush all
+}
+
+@test "hbmon: if the monitor's network falls silent, only the monitor is alerted" {
+	lose_uplink silence
+}
+
+@test "hbmon: if all hosts become unreachable, only the monitor is alerted" {
+	lose_uplink break_switch
+}
+
+@test "hbmon: if the monitor loses its routes, only the monitor is alerted" {
+	lose_uplink on mon ip link set eth0 down
+}
+
+@test "hbmon: a silent target is down if the canary responds" {
+	printf '%s\n' 'canary = exec:true' '[probe hung]' 'target = exec:sleep 600' \
+		'interval = 50ms' 'timeout = 200ms' 'fall = 1' >conf
+	watch --config conf
+	wait_until 60 has hung down timeout
+}
