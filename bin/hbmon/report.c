@@ -11,6 +11,7 @@
 #include "monitor/journal/event_log.h"
 #include "monitor/journal/uptime.h"
 #include "monitor/event/health.h"
+#include "monitor/probe/probe_history.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"
@@ -54,6 +55,7 @@ struct report_totals {
 	enum health health;
 	struct availability all;
 	struct availability acknowledged; /* down only while the failure is acknowledged */
+	int64_t lost_ms; /* see probe_history.h */
 };
 
 /* The subjects of one type that match an --aggregate pattern. */
@@ -187,12 +189,26 @@ static void add_gap(struct report *r, struct uptime_gap gap)
 			exclude(&r->groups[i][type].totals, gap);
 }
 
+static void add_checks(struct report *r, const struct probe_record *c)
+{
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	const uint64_t *index = map_find(&r->keys, subject_key(c->name, SUBJECT_PROBE, key));
+
+	if (index != NULL && c->range == PROBE_HISTORY_RANGES &&
+	    c->bucket.start_ms >= r->empty.all.from_ms && c->bucket.start_ms <= r->empty.all.to_ms)
+		r->entries[*index].totals.lost_ms += c->bucket.lost_ms;
+}
+
 static void read_line(void *arg, struct span line)
 {
 	struct report *r = arg;
 	struct event *e = NULL;
 	struct uptime_gap gap;
+	struct probe_record checks;
 
+	if (span_starts(line, SPAN_LITERAL("H")) &&
+	    probe_history_parse(span_from(line, 1), &checks))
+		add_checks(r, &checks);
 	if (uptime_parse(line, &gap))
 		add_gap(r, gap);
 	if (span_starts(line, SPAN_LITERAL("F")))
@@ -210,21 +226,24 @@ static void write_line(const struct report *r, const char *name, enum subject_ty
 		       struct report_totals *t, struct out *out)
 {
 	const struct availability *a = &t->all;
+	struct availability counted;
 	struct row row;
 
 	availability_end(&t->all);
 	availability_end(&t->acknowledged);
+	counted = t->all;
+	availability_correct(&counted.up_ms, &counted.down_ms, t->lost_ms);
 	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", span_str(name));
 	if (a->up_ms + a->down_ms == 0)
 		row_nothing(&row, "available_percent");
 	else
-		row_decimal(&row, "available_percent", availability_percent(a));
+		row_decimal(&row, "available_percent", availability_percent(&counted));
 	row_number(&row, "failures", a->failures);
 	row_number(&row, "mtbf_s", availability_mtbf_ms(a) / 1000);
 	row_number(&row, "mttr_s", availability_mttr_ms(a) / 1000);
 	row_number(&row, "longest_s", a->longest_ms / 1000);
-	row_number(&row, "down_s", a->down_ms / 1000);
+	row_number(&row, "down_s", counted.down_ms / 1000);
 	row_number(&row, "acknowledged_s", t->acknowledged.down_ms / 1000);
 	row_text(&row, "type", span_str(subject_type_names[type]));
 	row_close(&row);

@@ -448,13 +448,13 @@ static void open_outputs(struct watch_context *w, int fd)
 	w->runner = probe_runner_new(w->loop);
 	*probe_runner_canary(w->runner) =
 		(struct probe_canary){ .on_checked = update_faults, .arg = w };
-	w->probes = probe_table_new(w->loop, w->subjects, w->shared, w->runner);
 	w->pings = ping_server_new(&(struct ping_server_config){
 		.loop = w->loop, .jobs = w->jobs, .audit = w->audit, .log = &w->log });
 	w->journal = journal_new(&(struct journal_config){
 		.loop = w->loop, .events = w->events, .subjects = w->subjects });
 	journal_subscribe(w->journal,
 			  &(struct journal_subscriber){ .on_progress = on_idle, .arg = w });
+	w->probes = probe_table_new(w->loop, w->subjects, w->shared, w->runner, w->journal);
 	w->timer = loop_timer_new(w->loop, check_shutdown, w);
 }
 
@@ -497,6 +497,8 @@ static int open_journal(struct watch_context *w, struct err *err)
 					       .arg = w };
 	int r = hook_runner_check(&c->hooks, err);
 
+	if (r == 0)
+		r = probe_table_prepare(w->probes, c->sections, err);
 	if (r < 0)
 		return r;
 	w->hooks = hook_runner_new(&c->hooks, &context);
@@ -567,8 +569,6 @@ static int open_inputs(struct watch_context *w, struct err *err)
 
 	fd_raise_limit();
 	r = job_tracker_prepare(w->jobs, c->sections, err);
-	if (r == 0)
-		r = probe_table_prepare(w->probes, c->sections, err);
 	if (r == 0)
 		r = input_open(&w->input, &c->input, &outputs, w->loop, err);
 	if (r < 0)

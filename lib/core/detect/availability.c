@@ -43,6 +43,14 @@ void availability_end(struct availability *a)
 	availability_set(a, AVAILABILITY_NONE, a->to_ms);
 }
 
+void availability_correct(uint64_t *up_ms, uint64_t *down_ms, int64_t lost_ms)
+{
+	int64_t all_ms = (int64_t)(*up_ms + *down_ms), ms = (int64_t)*down_ms + lost_ms;
+
+	*down_ms = (uint64_t)(ms < 0 ? 0 : ms > all_ms ? all_ms : ms);
+	*up_ms = (uint64_t)all_ms - *down_ms;
+}
+
 double availability_percent(const struct availability *a)
 {
 	uint64_t all_ms = a->up_ms + a->down_ms;

@@ -39,6 +39,9 @@ void availability_set(struct availability *a, enum availability_state state, uin
 /* Extend the last state to to_ms. Call this before reading the results. */
 void availability_end(struct availability *a);
 
+/* Turn lost_ms of uptime into downtime, or the reverse if it is negative, as far as possible. */
+void availability_correct(uint64_t *up_ms, uint64_t *down_ms, int64_t lost_ms);
+
 /* Return uptime as a percentage of uptime plus downtime, or 100 if both are zero. */
 double availability_percent(const struct availability *a);
 

@@ -29,6 +29,7 @@ static const char *const names[] = {
 	[CAUSE_SLOW] = "slow",
 	[CAUSE_CERTIFICATE] = "certificate",
 	[CAUSE_PARTIAL] = "partial",
+	[CAUSE_INTERMITTENT] = "intermittent",
 	[CAUSE_HTTP_STATUS] = "status",
 	[CAUSE_TIMEOUT] = "late",
 	[CAUSE_START_FAILED] = "failed",

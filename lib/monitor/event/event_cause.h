@@ -44,6 +44,7 @@ enum event_cause_kind {
 	CAUSE_SLOW,
 	CAUSE_CERTIFICATE,
 	CAUSE_PARTIAL,
+	CAUSE_INTERMITTENT,
 	/* Results of actions. */
 	CAUSE_HTTP_STATUS,
 	CAUSE_TIMEOUT,

@@ -3,7 +3,7 @@
  *
  * - E: an event
  * - F: the column names for the events that follow
- * - H: a subscriber's summary of earlier events
+ * - H: a subscriber's summary of earlier events or checks
  * - N: the highest event number, whose event a checkpoint omits if its subject is forgotten
  * - U: the monitor's own uptime (uptime.h)
  *
@@ -73,10 +73,12 @@ static void append_last_number(struct journal *j)
 	(void)event_log_append(j->log, span_of(line, size)); /* the position is not needed */
 }
 
-static void save_history(void *arg, struct span line)
+void journal_store_history(void *arg, struct span line)
 {
 	struct journal *j = arg;
 
+	if (j->log == NULL)
+		return;
 	out_char(&j->line, 'H');
 	out_add(&j->line, line);
 	(void)event_log_append(j->log, out_drain(&j->line)); /* nothing waits for it */
@@ -249,7 +251,8 @@ static void write_checkpoint(void *arg)
 			j->subscribers[i].list_completed(j->subscribers[i].arg, save_completed, j);
 	for (size_t i = 0; i < j->subscriber_count; i++)
 		if (j->subscribers[i].list_history != NULL)
-			j->subscribers[i].list_history(j->subscribers[i].arg, save_history, j);
+			j->subscribers[i].list_history(j->subscribers[i].arg, journal_store_history,
+						       j);
 	save_uptime(j, (struct uptime_gap){ .from_ms = j->running_ms, .to_ms = j->running_ms });
 }
 

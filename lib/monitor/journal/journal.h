@@ -81,6 +81,9 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 /* Store an event for the next start's on_replay, without delivering it to any subscriber now. */
 void journal_store(struct journal *j, const struct event *e);
 
+/* Store a line for the next start's on_history. arg is the journal. */
+void journal_store_history(void *arg, struct span line);
+
 /* Record that the monitor is still running. Call this at shutdown; it is otherwise periodic. */
 void journal_mark_uptime(struct journal *j);
 

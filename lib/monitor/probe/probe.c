@@ -150,8 +150,8 @@ struct probe_canary *probe_runner_canary(struct probe_runner *r)
 
 /* --- Results. */
 
-static void warn(struct probe_result *result, enum probe_warning warning,
-		 enum event_cause_kind cause, const char *text)
+void probe_warn(struct probe_result *result, enum probe_warning warning,
+		enum event_cause_kind cause, const char *text)
 {
 	struct err before = result->detail;
 
@@ -173,13 +173,13 @@ static void add_warnings(const struct probe_spec *spec, struct probe_result *res
 	if (expires_ms != 0 && spec->certificate_warning_ms != 0 &&
 	    expires_ms < clock_wall_ms() + spec->certificate_warning_ms) {
 		(void)err_set(&err, 0, PROBE_CERTIFICATE_TEXT "%s", clock_text(expires_ms, time));
-		warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
+		probe_warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
 	}
 	if (spec->max_latency_ms != 0 && result->took_us / 1000 > spec->max_latency_ms) {
 		(void)err_set(&err, 0, "took %" PRIu64 "ms" PROBE_SLOW_TEXT "%s",
 			      result->took_us / 1000,
 			      num_duration_text(spec->max_latency_ms, time));
-		warn(result, PROBE_WARNING_SLOW, CAUSE_SLOW, err.text);
+		probe_warn(result, PROBE_WARNING_SLOW, CAUSE_SLOW, err.text);
 	}
 }
 

@@ -59,6 +59,10 @@ struct probe_canary *probe_runner_canary(struct probe_runner *r);
 /* Check the canary soon, if there is one, and then until it responds. */
 void probe_runner_ask_canary(struct probe_runner *r);
 
+/* Add a warning to the result of a check that has passed. */
+void probe_warn(struct probe_result *result, enum probe_warning warning,
+		enum event_cause_kind cause, const char *text);
+
 /* End a check without calling on_done. p may be NULL. */
 void probe_cancel(struct probe *p);
 

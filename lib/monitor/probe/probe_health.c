@@ -7,8 +7,16 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "monitor/probe/probe.h"
 
 #include "base/banned.h"
+
+/* A probe is intermittent from MANY failures among the RECENT checks, until there are only FEW. */
+enum {
+	RECENT = 50,
+	MANY = 10,
+	FEW = 2
+};
 
 static const char *const vote_names[] = { [PROBE_VOTE_PASSING] = "passing",
 					  [PROBE_VOTE_UNCONFIRMED] = "unconfirmed",
@@ -21,6 +29,7 @@ static const struct {
 	[PROBE_WARNING_PARTIAL] = { CAUSE_PARTIAL, PROBE_PARTIAL_TEXT },
 	[PROBE_WARNING_CERTIFICATE] = { CAUSE_CERTIFICATE, PROBE_CERTIFICATE_TEXT },
 	[PROBE_WARNING_SLOW] = { CAUSE_SLOW, PROBE_SLOW_TEXT },
+	[PROBE_WARNING_INTERMITTENT] = { CAUSE_INTERMITTENT, PROBE_INTERMITTENT_TEXT },
 };
 
 void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
@@ -45,25 +54,44 @@ void probe_health_restore_warnings(struct probe_health *h, struct span output)
 		}
 }
 
-/* An expiry date is not a transient condition, so it needs no confirmation. */
+/* An outage counts as one failure, so that a probe is not degraded after each recovery. */
+static void add_recent(struct probe_health *h, struct probe_result *result, bool is_good)
+{
+	bool was_intermittent = h->reasons[PROBE_WARNING_INTERMITTENT].state == PEER_DOWN;
+	struct err text;
+	int failed;
+
+	h->recent = h->recent << 1 | !is_good;
+	h->recent_count += h->recent_count < RECENT;
+	while (h->failures.state == PEER_DOWN && (h->recent & 3) == 3)
+		h->recent >>= 1;
+	failed = __builtin_popcountll(h->recent & ((UINT64_C(1) << RECENT) - 1));
+	(void)err_set(&text, 0, "%d of %u" PROBE_INTERMITTENT_TEXT, failed, h->recent_count);
+	if (is_good &&
+	    (was_intermittent ? failed > FEW || h->recent_count < RECENT : failed >= MANY))
+		probe_warn(result, PROBE_WARNING_INTERMITTENT, CAUSE_INTERMITTENT, text.text);
+}
+
+/* An expiry date and a failure rate are not transient conditions, so they need no confirmation. */
 static void add_warnings(struct probe_health *h, const struct probe_result *result, uint64_t rise,
 			 uint64_t fall)
 {
+	const unsigned lasting = 1U << PROBE_WARNING_CERTIFICATE | 1U << PROBE_WARNING_INTERMITTENT;
+
 	h->present = result->warnings;
 	(void)streak_add(&h->warnings, result->outcome == PROBE_PASSED ? STREAK_GOOD : STREAK_BAD,
-			 rise, h->present & 1U << PROBE_WARNING_CERTIFICATE ? 1 : fall);
+			 rise, h->present & lasting ? 1 : fall);
 	for (unsigned i = 0; i < PROBE_WARNINGS; i++) {
 		bool is_present = h->present & 1U << i;
 
-		(void)streak_add(
-			&h->reasons[i], is_present ? STREAK_BAD : STREAK_GOOD, rise,
-			i == PROBE_WARNING_CERTIFICATE ? 1 : fall); /* the state is read below */
+		(void)streak_add(&h->reasons[i], is_present ? STREAK_BAD : STREAK_GOOD, rise,
+				 lasting & 1U << i ? 1 : fall); /* the state is read below */
 		if (h->reasons[i].state == PEER_UP)
 			h->reported &= ~(1U << i);
 	}
 }
 
-void probe_health_add(struct probe_health *h, const struct probe_result *result, uint64_t rise,
+void probe_health_add(struct probe_health *h, struct probe_result *result, uint64_t rise,
 		      uint64_t fall)
 {
 	bool is_good = result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED;
@@ -82,6 +110,7 @@ void probe_health_add(struct probe_health *h, const struct probe_result *result,
 			 is_new ? 1 : rise, fall); /* probe_health_decide finds the change */
 	h->is_confirmed = !is_good;
 	h->is_doubtful = !is_good && h->failures.state != PEER_UP;
+	add_recent(h, result, is_good);
 	if (is_good)
 		add_warnings(h, result, rise, fall);
 }

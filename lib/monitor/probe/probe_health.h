@@ -31,6 +31,8 @@ struct probe_health {
 	struct streak failures, warnings;
 	struct streak reasons[PROBE_WARNINGS];
 	unsigned present, reported; /* sets of warnings: of the last result, and of the events */
+	uint64_t recent; /* a bit for each of the last checks, set if it failed */
+	unsigned recent_count;
 	uint64_t unchecked; /* consecutive results of PROBE_UNCHECKED */
 	bool is_doubtful; /* the last result gives grounds for suspicion */
 	bool is_confirmed; /* the last result was a failure, and is current */
@@ -49,8 +51,11 @@ struct probe_tally {
 void probe_health_restore(struct probe_health *h, enum peer_state state, bool was_failing,
 			  bool was_degraded);
 
-/* Add the result of a check. rise and fall are the thresholds of core/detect/streak. */
-void probe_health_add(struct probe_health *h, const struct probe_result *result, uint64_t rise,
+/*
+ * Add the result of a check. rise and fall are the thresholds of core/detect/streak. If it has
+ * passed, but many recent checks have failed, add a warning to it.
+ */
+void probe_health_add(struct probe_health *h, struct probe_result *result, uint64_t rise,
 		      uint64_t fall);
 
 /* Mark the last result as outdated, because this monitor was stalled. */

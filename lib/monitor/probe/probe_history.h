@@ -7,7 +7,7 @@
 #ifndef MONITOR_PROBE_PROBE_HISTORY_H
 #define MONITOR_PROBE_PROBE_HISTORY_H
 
-#include "base/buf.h"
+#include "monitor/journal/journal.h"
 
 enum {
 	PROBE_HISTORY_RANGES = 3,
@@ -34,5 +34,25 @@ struct probe_history {
  */
 void probe_history_read(const struct probe_history *h, uint64_t range_ms, uint64_t now_ms,
 			struct probe_bucket out[static PROBE_HISTORY_BUCKETS]);
+
+/* Add checks that ended at checks->start_ms. */
+void probe_history_add(struct probe_history *h, const struct probe_bucket *checks);
+
+/* Pass h->unsaved to each as a line, and empty it. For a checkpoint, also pass all buckets. */
+void probe_history_save(struct probe_history *h, const char *name, bool is_checkpoint,
+			journal_line_fn *each, void *arg);
+
+/* A line from probe_history_save. */
+struct probe_record {
+	struct span name;
+	size_t range; /* PROBE_HISTORY_RANGES for new checks; otherwise the bucket repeats some */
+	struct probe_bucket bucket;
+};
+
+/* Parse a line. Return false if it is not from probe_history_save. */
+bool probe_history_parse(struct span line, struct probe_record *out);
+
+/* Apply a saved line. */
+void probe_history_restore(struct probe_history *h, const struct probe_record *record);
 
 #endif

@@ -9,7 +9,7 @@
 
 enum probe_outcome {
 	PROBE_PASSED,
-	PROBE_DEGRADED, /* passed with a warning: CAUSE_PARTIAL, CAUSE_CERTIFICATE or CAUSE_SLOW */
+	PROBE_DEGRADED, /* passed with a warning */
 	PROBE_FAILED,
 	PROBE_UNRESOLVED, /* the name did not resolve, which may be the fault of the name server */
 	/* This host has no route, lacks a resource or a permission, or was stalled. */
@@ -20,17 +20,19 @@ enum probe_outcome {
 enum probe_warning {
 	PROBE_WARNING_PARTIAL,
 	PROBE_WARNING_CERTIFICATE,
-	PROBE_WARNING_SLOW
+	PROBE_WARNING_SLOW,
+	PROBE_WARNING_INTERMITTENT
 };
 
 enum {
-	PROBE_WARNINGS = PROBE_WARNING_SLOW + 1
+	PROBE_WARNINGS = PROBE_WARNING_INTERMITTENT + 1
 };
 
 /* The words that identify each warning in a detail, and thus in the output of a stored event. */
 #define PROBE_PARTIAL_TEXT " addresses failed: "
 #define PROBE_CERTIFICATE_TEXT "a certificate expires at "
 #define PROBE_SLOW_TEXT ", but the limit is "
+#define PROBE_INTERMITTENT_TEXT " recent checks failed"
 
 /* The component that has failed. The numbers are shared between monitors. */
 enum probe_blame {

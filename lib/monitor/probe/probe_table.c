@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "collections/map.h"
 #include "monitor/probe/probe_health.h"
 #include "os/clock.h"
@@ -24,6 +25,9 @@ enum {
 	BATCHES = 200, /* phases per interval; checks that share one also share their wakeups */
 	VOTE_LIFETIME_MS = 7 * PROBE_DAY_MS,
 	VOTE_REFRESH_MS = PROBE_DAY_MS,
+	SAVE_MS = 60000, /* between journal lines of a probe, if they affect its availability */
+	SAVE_IDLE_MS = 24 * SAVE_MS, /* otherwise */
+	CHECKPOINT_PROBES = 2000, /* whose history is certain to fit in a checkpoint */
 	TARGET_TEXT_BYTES = 200 /* of the target in an event's output */
 };
 
@@ -44,6 +48,7 @@ struct entry {
 	enum probe_blame blame;
 	char *detail; /* NULL before the first check */
 	uint64_t checked_ms, latency_us, certificate_expires_ms;
+	uint64_t checks, failed, saved_ms;
 	struct probe_history history;
 	char name[];
 };
@@ -60,6 +65,7 @@ struct probe_table {
 	struct subject_table *subjects;
 	struct shared_state *shared;
 	struct probe_runner *runner;
+	struct journal *journal;
 	struct probe_set current, prepared;
 	uint32_t next_phase;
 	bool is_stopped;
@@ -223,6 +229,57 @@ static void decide(struct entry *e)
 	report_degraded(e);
 }
 
+/* --- The history. */
+
+static void save_checks(struct entry *e)
+{
+	probe_history_save(&e->history, e->name, false, journal_store_history, e->owner->journal);
+	e->saved_ms = clock_wall_ms();
+}
+
+/* Count a check, which stands for the time since the previous one. */
+static void count_check(struct entry *e, const struct probe_result *r)
+{
+	const struct subject *s = subject_of(e);
+	const struct probe_bucket *unsaved = &e->history.unsaved;
+	struct probe_bucket b = { .start_ms = clock_wall_ms(), .checks = 1 };
+	uint64_t ms = num_min(b.start_ms - num_min(e->checked_ms, b.start_ms),
+			      e->spec->interval_ms + r->took_us / 1000);
+	bool is_down = e->health.state == PEER_DOWN;
+
+	b.failed = r->outcome == PROBE_FAILED || r->outcome == PROBE_UNRESOLVED;
+	b.total_us = b.max_us = b.failed ? 0 : (uint32_t)num_min(r->took_us, UINT32_MAX);
+	/* If the other monitors have overruled this one's vote, its checks correct nothing. */
+	if (e->checked_ms != 0 && s != NULL && subject_maintenance_ms(s) == 0 &&
+	    !e->health.is_blind && is_down == (e->vote != PROBE_VOTE_PASSING))
+		b.lost_ms = ((int32_t)b.failed - is_down) * (int32_t)ms;
+	e->checks++;
+	e->failed += b.failed;
+	probe_history_add(&e->history, &b);
+	if (b.start_ms - e->saved_ms >= (unsaved->lost_ms != 0 ? SAVE_MS : SAVE_IDLE_MS))
+		save_checks(e);
+}
+
+static void list_history(void *arg, journal_line_fn *each, void *each_arg)
+{
+	const struct probe_set *set = &((struct probe_table *)arg)->current;
+
+	for (size_t i = 0; i < set->names.count && i < CHECKPOINT_PROBES; i++)
+		probe_history_save(&set->entries[i]->history, set->entries[i]->name, true, each,
+				   each_arg);
+}
+
+static void restore_history(void *arg, struct span line)
+{
+	const struct probe_table *t = arg;
+	struct probe_record record;
+	struct entry *e =
+		probe_history_parse(line, &record) ? find(&t->prepared, record.name) : NULL;
+
+	if (e != NULL)
+		probe_history_restore(&e->history, &record);
+}
+
 /* --- Checks. */
 
 static void schedule(struct entry *e, uint64_t at_ms)
@@ -246,26 +303,29 @@ static void schedule_in_phase(struct entry *e)
 	schedule(e, now_ms + interval_ms - (now_ms + offset_ms) % interval_ms);
 }
 
-static void on_result(void *arg, const struct probe_result *result)
+static void on_result(void *arg, const struct probe_result *checked)
 {
 	struct entry *e = arg;
+	struct probe_result result = *checked;
 
+	if (result.outcome != PROBE_UNCHECKED)
+		count_check(e, &result);
+	probe_health_add(&e->health, &result, e->spec->rise, e->spec->fall);
 	e->check = NULL;
-	e->outcome = result->outcome;
-	e->cause = result->cause;
-	e->blame = result->blame;
+	e->outcome = result.outcome;
+	e->cause = result.cause;
+	e->blame = result.blame;
 	mem_free(e->detail);
-	e->detail = mem_copy(result->detail.text, strlen(result->detail.text));
+	e->detail = mem_copy(result.detail.text, strlen(result.detail.text));
 	e->checked_ms = clock_wall_ms();
-	e->latency_us = result->took_us;
+	e->latency_us = result.took_us;
 	/* An outage does not make the certificate's expiry unknown. */
-	if (result->certificate_expires_ms != 0 || result->outcome == PROBE_PASSED)
-		e->certificate_expires_ms = result->certificate_expires_ms;
+	if (result.certificate_expires_ms != 0 || result.outcome == PROBE_PASSED)
+		e->certificate_expires_ms = result.certificate_expires_ms;
 	/* Hung checks may use up the descriptors at the same point of every interval. */
-	if (result->cause.kind == CAUSE_START_FAILED)
+	if (result.cause.kind == CAUSE_START_FAILED)
 		assign_phase(e);
 	schedule_in_phase(e);
-	probe_health_add(&e->health, result, e->spec->rise, e->spec->fall);
 	decide(e);
 }
 
@@ -285,6 +345,7 @@ static void cancel_check(struct entry *e)
 	probe_cancel(e->check);
 	e->check = NULL;
 	loop_timer_set(e->timer, UINT64_MAX);
+	save_checks(e);
 }
 
 /* --- The shared state. */
@@ -417,6 +478,8 @@ static void start_entry(struct probe_table *t, struct entry *e, const struct ent
 		if (e->is_degraded)
 			probe_health_restore_warnings(&e->health, last.output);
 	}
+	if (old != NULL)
+		e->history = old->history;
 	e->vote = old == NULL ? PROBE_VOTE_PASSING : old->vote;
 	share_vote(e);
 	schedule(e, clock_now_ms() + delay_ms % e->spec->interval_ms);
@@ -434,17 +497,23 @@ static void retire_if_undeclared(void *arg, struct subject *subject)
 /* --- Public functions. */
 
 struct probe_table *probe_table_new(struct loop *loop, struct subject_table *subjects,
-				    struct shared_state *shared, struct probe_runner *runner)
+				    struct shared_state *shared, struct probe_runner *runner,
+				    struct journal *journal)
 {
 	struct probe_table *t = mem_zalloc(1, sizeof(*t));
 
-	*t = (struct probe_table){
-		.loop = loop, .subjects = subjects, .shared = shared, .runner = runner
-	};
+	*t = (struct probe_table){ .loop = loop,
+				   .subjects = subjects,
+				   .shared = shared,
+				   .journal = journal,
+				   .runner = runner };
 	shared_state_subscribe(shared, SHARED_PROBE,
 			       &(struct shared_subscriber){ .on_entry = on_shared_entry,
 							    .on_view = on_shared_view,
 							    .arg = t });
+	journal_subscribe(journal, &(struct journal_subscriber){ .list_history = list_history,
+								 .on_history = restore_history,
+								 .arg = t });
 	return t;
 }
 
@@ -516,6 +585,8 @@ bool probe_table_details(const struct probe_table *t, struct span name, struct p
 		return false;
 	*out = (struct probe_details){ .target = e->spec->shown,
 				       .history = &e->history,
+				       .checks = e->checks,
+				       .failed = e->failed,
 				       .checked_ms = e->checked_ms,
 				       .latency_us = e->latency_us,
 				       .certificate_expires_ms = e->certificate_expires_ms,

@@ -20,7 +20,8 @@ struct probe_table;
 
 /* Create an empty table. The arguments are borrowed. */
 struct probe_table *probe_table_new(struct loop *loop, struct subject_table *subjects,
-				    struct shared_state *shared, struct probe_runner *runner);
+				    struct shared_state *shared, struct probe_runner *runner,
+				    struct journal *journal);
 
 /* Free the table, which may be NULL. The loop must have stopped. */
 void probe_table_free(struct probe_table *t);
@@ -32,7 +33,10 @@ void probe_table_free(struct probe_table *t);
 int probe_table_check(const struct config_sections *sections, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Like probe_table_check, but keep the result for probe_table_adopt. No probe is affected yet. */
+/*
+ * Like probe_table_check, but keep the result for probe_table_adopt. No probe is affected yet.
+ * The first call must precede journal_open, which restores the histories.
+ */
 int probe_table_prepare(struct probe_table *t, const struct config_sections *sections,
 			struct err *err) __attribute__((warn_unused_result));
 
@@ -51,6 +55,7 @@ struct probe_details {
 	const char *target; /* without user, password or other secrets */
 	uint64_t checked_ms; /* Unix time of the last check; 0 if none */
 	uint64_t latency_us;
+	uint64_t checks, failed; /* since the probe was started or changed */
 	uint64_t certificate_expires_ms; /* Unix time; 0 if none */
 	const char *result; /* one line */
 	const struct probe_history *history;

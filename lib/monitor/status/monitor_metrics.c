@@ -88,7 +88,7 @@ static void write_health(const struct metrics_writer *w, const struct status_ent
 	metrics_sample(w, labels, count, 1);
 }
 
-/* Store a value of a job or probe, in microseconds. Return false if the subject has none. */
+/* Store a value of a job or probe, a count or microseconds. Return false if it has none. */
 typedef bool detail_fn(const struct status_details *d, uint64_t *us_out);
 
 static bool last_success(const struct status_details *d, uint64_t *us_out)
@@ -115,6 +115,18 @@ static bool certificate_expiry(const struct status_details *d, uint64_t *us_out)
 	return *us_out != 0;
 }
 
+static bool checks(const struct status_details *d, uint64_t *count_out)
+{
+	*count_out = d->probe.checks;
+	return d->is_probe;
+}
+
+static bool failed_checks(const struct status_details *d, uint64_t *count_out)
+{
+	*count_out = d->probe.failed;
+	return d->is_probe;
+}
+
 static const struct {
 	const char *name, *help;
 	detail_fn *get;
@@ -125,9 +137,11 @@ static const struct {
 	{ "probe_latency_seconds", "Duration of a probe's last check.", latency },
 	{ "probe_certificate_expiry_timestamp_seconds",
 	  "Time at which the certificate of a probe's target expires.", certificate_expiry },
+	{ "probe_checks_total", "Checks of a probe that passed or failed.", checks },
+	{ "probe_failed_checks_total", "Checks of a probe that failed.", failed_checks },
 };
 
-static void write_detail(const struct subject_writer *s, detail_fn *get)
+static void write_detail(const struct subject_writer *s, detail_fn *get, bool is_count)
 {
 	for (size_t i = 0; i < s->count; i++) {
 		struct status_details d = status_source_details(s->source, &s->all[i]);
@@ -138,7 +152,7 @@ static void write_detail(const struct subject_writer *s, detail_fn *get)
 		if (!get(&d, &us))
 			continue;
 		count = identify(&s->all[i], labels);
-		metrics_sample_seconds(s->writer, labels, count, us);
+		(is_count ? metrics_sample : metrics_sample_seconds)(s->writer, labels, count, us);
 	}
 }
 
@@ -165,8 +179,11 @@ void monitor_metrics_write(const struct monitor_metrics *m, const struct status_
 		states[s.all[i].state]++;
 	}
 	for (size_t i = 0; i < sizeof(details) / sizeof(details[0]); i++) {
-		metrics_begin(w, details[i].name, METRICS_GAUGE, details[i].help);
-		write_detail(&s, details[i].get);
+		bool is_count = strstr(details[i].name, "_total") != NULL;
+
+		metrics_begin(w, details[i].name, is_count ? METRICS_COUNTER : METRICS_GAUGE,
+			      details[i].help);
+		write_detail(&s, details[i].get, is_count);
 	}
 	mem_free(s.all);
 	metrics_begin(w, "states", METRICS_GAUGE, "Subjects in each state.");

@@ -194,7 +194,17 @@ struct timeline_summary status_view_history(const struct status_view *v,
 	for (size_t i = 0; i < count; i++) {
 		struct timeline_summary one =
 			timeline_summarize(v->timeline, entries[i].name, entries[i].type, period);
+		struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+		struct probe_details probe;
+		int64_t lost_ms = 0;
 
+		if (entries[i].type == SUBJECT_PROBE &&
+		    probe_table_details(v->source.probes, span_str(entries[i].name), &probe)) {
+			probe_history_read(probe.history, v->query.range->ms, v->now_ms, all);
+			for (size_t k = 0; k < PROBE_HISTORY_BUCKETS; k++)
+				lost_ms += all[k].lost_ms;
+		}
+		availability_correct(&one.up_ms, &one.down_ms, lost_ms);
 		timeline_summary_add(&sum, &one);
 	}
 	return sum;

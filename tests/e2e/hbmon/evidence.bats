@@ -30,9 +30,10 @@ lose_uplink()
 	needs_program curl
 	start_hosts mon router web
 	on mon sysctl -qw net.ipv4.ping_group_range='0 0' net.ipv4.neigh.eth0.retrans_time_ms=50
-	printf '%s\n' 'name = mon' 'canary = icmp://10.0.0.2' 'detect = 1s' 'http = 127.0.0.1:9000' \
-		'suspect-alert = 3s' 'flap-half-life = 0' 'insecure = yes' \
-		'[receiver log]' 'type = command' 'group-wait = 0' 'command = echo "$HBMON_SUMMARY" >>alerts' \
+	printf '%s\n' 'name = mon' 'canary = icmp://10.0.0.2' 'detect = 1s' \
+		'http = 127.0.0.1:9000' 'suspect-alert = 3s' 'flap-half-life = 0' 'insecure = yes' \
+		'[receiver log]' 'type = command' 'group-wait = 0' \
+		'command = echo "$HBMON_SUMMARY" >>alerts' \
 		'[probe *]' 'interval = 50ms' 'timeout = 1s' \
 		'[probe ping]' 'target = icmp://10.0.0.3' \
 		'[probe closed]' 'target = tcp://10.0.0.3:1' >conf
@@ -84,8 +85,49 @@ break_switch()
 }
 
 @test "hbmon: a silent target is down if the canary responds" {
-	printf '%s\n' 'canary = exec:true' '[probe hung]' 'target = exec:sleep 600' \
+	printf '%s\n' 'canary = exec:true' '[probe hung]' 'target = exec:tail -f /dev/null' \
 		'interval = 50ms' 'timeout = 200ms' 'fall = 1' >conf
 	watch --config conf
 	wait_until 60 has hung down timeout
+}
+
+# metric NAME: print the value for the probe.
+metric()
+{
+	curl -s "$http/metrics" |
+		awk -v name="hbmon_probe_$1" 'index($0, name) == 1 { print int($2) }'
+}
+
+# is_third: succeed if the JSON on standard input gives an availability of about a third.
+is_third()
+{
+	grep -o '"available_percent": *[0-9.]*' | tail -n 1 |
+		awk -F : '{ print; ok = $2 > 20 && $2 < 50 } END { exit !ok }'
+}
+
+@test "hbmon: a probe that fails two of three checks is degraded, and a third available" {
+	needs_program curl
+	http=127.0.0.1:$(free_port)
+	printf '%s\n' 'flap-half-life = 0' "http = $http" 'state = state' '[probe web]' \
+		'target = exec:echo >>checks; [ -e fixed ] || [ $(($(wc -l <checks) % 3)) = 1 ]' \
+		'interval = 20ms' 'timeout = 10m' >conf
+	mkdir state
+	watch --config conf
+	wait_until 60 has web up intermittent
+	wait_until 60 eval '(($(metric failed_checks_total) >= 100))'
+	(($(metric checks_total) >= 150))
+	curl -s "$http/status.json" | is_third
+	kill "$watcher"
+	wait "$watcher"
+	[ "$(cut -f 3,5 events | xargs)" = 'up heard up intermittent' ]
+	hbmon report --state state --json | is_third
+	(($(wc -l <state/events) < 30))
+
+	rm ready
+	watch --config conf
+	curl -s "$http/status.json" | is_third
+	wait_until 60 eval '(($(metric checks_total) >= 10))'
+	[ ! -s events ]
+	touch fixed
+	wait_until 60 has web up recovered
 }

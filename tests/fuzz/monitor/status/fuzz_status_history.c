@@ -3,6 +3,7 @@
  * The input is a query followed by lines of history.
  */
 #include "monitor/journal/uptime.h"
+#include "monitor/probe/probe_history.h"
 #include "monitor/status/status_view.h"
 
 #include "fuzz/fuzz.h"
@@ -19,6 +20,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct timeline *t, *copy;
 	struct status_query query;
 	struct uptime_gap gap;
+	struct probe_history checks = { .unsaved.checks = 0 };
+	struct probe_record record;
 
 	if (!span_cut(&rest, '\n', &line) || !status_query_parse(line, &query))
 		return 0;
@@ -29,6 +32,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	while (span_cut(&rest, '\n', &line))
 		if (uptime_parse(line, &gap))
 			timeline_add_gap(t, gap.from_ms, gap.to_ms);
+		else if (probe_history_parse(line, &record))
+			probe_history_restore(&checks, &record);
 		else
 			(void)timeline_restore(t, line);
 	timeline_save(t, restore, copy);

@@ -107,3 +107,24 @@ static void test_probe_health__a_restored_outage_lasts_until_there_is_evidence(v
 	assert_int_equal(decide(&h, (struct probe_tally){ .quorum = 2 }), PEER_DOWN);
 	assert_int_equal(decide(&h, of_three(0, 0)), PEER_UP);
 }
+
+/* Add the results `times` times, and return whether the probe is then degraded. */
+static bool is_degraded_after(struct probe_health *h, const char *results, int times)
+{
+	for (int i = 0; i < times; i++)
+		add(h, results);
+	return probe_health_is_degraded(h);
+}
+
+static void test_probe_health__a_high_failure_rate_degrades_with_hysteresis(void **state)
+{
+	struct probe_health h = { .state = PEER_UNKNOWN };
+
+	(void)state;
+	assert_false(is_degraded_after(&h, "+++++++++-", 20));
+	assert_true(is_degraded_after(&h, "+--", 6));
+	assert_true(is_degraded_after(&h, "+++++++++-", 20));
+	assert_false(is_degraded_after(&h, "+", 50));
+	assert_false(is_degraded_after(&h, "-", 100));
+	assert_false(is_degraded_after(&h, "+", 5)); /* an outage is not a failure rate */
+}
