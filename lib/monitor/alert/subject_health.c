@@ -81,6 +81,13 @@ static bool is_report(const struct event *e, enum alert_kind kind)
 	return e->cause.kind == e->reason.kind && (e->is_announced || e->output.len > 0);
 }
 
+/* A monitor whose canary fails reports no other failures, which is as serious as being down. */
+static bool is_outage(const struct event *e, enum alert_kind kind)
+{
+	return kind == ALERT_DOWN ||
+	       (e->type == SUBJECT_MONITOR && cause_of(e, kind).kind == CAUSE_NO_RESPONSE);
+}
+
 static void describe_failure(const struct subject *s, const struct event *e,
 			     struct alert_failure *f, char room[static ALERT_DETAILS_BYTES])
 {
@@ -94,7 +101,7 @@ static void describe_failure(const struct subject *s, const struct event *e,
 			      .state = states[f->kind],
 			      .group = labels.group,
 			      .zone = labels.zone,
-			      .severity = f->kind == ALERT_DOWN ? (enum severity)labels.severity
+			      .severity = is_outage(e, f->kind) ? (enum severity)labels.severity
 								: SEVERITY_WARNING,
 			      .cause = event_cause_text(cause_of(e, f->kind), cause),
 			      .blame = e->blame == NULL ? "-" : e->blame,

@@ -33,7 +33,7 @@ lose_uplink()
 	printf '%s\n' 'name = mon' 'canary = icmp://10.0.0.2' 'detect = 1s' \
 		'http = 127.0.0.1:9000' 'suspect-alert = 3s' 'flap-half-life = 0' 'insecure = yes' \
 		'[receiver log]' 'type = command' 'group-wait = 0' \
-		'command = echo "$HBMON_SUMMARY" >>alerts' \
+		'command = echo "$HBMON_SEVERITY $HBMON_SUMMARY" >>alerts' \
 		'[probe *]' 'interval = 50ms' 'timeout = 1s' \
 		'[probe ping]' 'target = icmp://10.0.0.3' \
 		'[probe closed]' 'target = tcp://10.0.0.3:1' >conf
@@ -49,7 +49,7 @@ lose_uplink()
 	for name in ping closed agent; do
 		wait_until 60 is_health "$name" unknown
 	done
-	wait_until 60 grep -q 'monitor mon is degraded: .*canary' alerts
+	wait_until 60 grep -q '^critical .*monitor mon is degraded: .*canary' alerts
 	pass 3 # longer than suspect-alert
 	heal mon
 	on mon ip link set eth0 up
