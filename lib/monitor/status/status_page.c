@@ -572,6 +572,49 @@ static void add_runs(const struct page *p, const struct job_details *d)
 	buf_add_str(p->out, "</ul></section>\n");
 }
 
+static double mean_ms(const struct probe_bucket *b)
+{
+	return (double)b->total_us / 1000 / (double)num_max(b->checks - b->failed, 1);
+}
+
+/* Append a graph with the mean latency above its axis, and the share of failed checks below. */
+static void add_graph(const struct page *p, const struct probe_history *history)
+{
+	const struct status_range *range = p->view->query.range;
+	struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+	uint64_t checks = 0, failed = 0;
+	double top_ms = 0.001;
+
+	probe_history_read(history, range->ms, p->view->now_ms, all);
+	for (size_t i = 0; i < PROBE_HISTORY_BUCKETS; i++) {
+		top_ms = mean_ms(&all[i]) > top_ms ? mean_ms(&all[i]) : top_ms;
+		checks += all[i].checks;
+		failed += all[i].failed;
+	}
+	buf_addf(p->out,
+		 "<h2>Latency and failures</h2><section class='card meta' id=graph>"
+		 "<p>Mean latency, from 0 to %.1f ms</p><svg role=img aria-label=graph "
+		 "viewBox='0 0 %d 100' preserveAspectRatio=none>",
+		 top_ms, PROBE_HISTORY_BUCKETS);
+	for (const struct probe_bucket *b = all; b < all + PROBE_HISTORY_BUCKETS; b++) {
+		if (b->checks == 0)
+			continue;
+		buf_addf(p->out,
+			 "\n<g><path class=latency d='M%td.1 70h.8v-%.1fh-.8z'/>"
+			 "<path class=down d='M%td.1 72h.8v%.1fh-.8z'/><title>mean %.1f ms, "
+			 "maximum %.1f ms, %" PRIu32 " of %" PRIu32 " checks failed after ",
+			 b - all, 70 * mean_ms(b) / top_ms, b - all,
+			 b->failed == 0 ? 0 : 2 + 26.0 * b->failed / b->checks, mean_ms(b),
+			 b->max_us / 1000.0, b->failed, b->checks);
+		wording_add_time(p->out, b->start_ms);
+		buf_add_str(p->out, "</title></g>");
+	}
+	buf_addf(p->out,
+		 "</svg><p><span>%s ago</span><span>%" PRIu64 " of %" PRIu64
+		 " checks failed</span><span>now</span></p></section>\n",
+		 range->label, failed, checks);
+}
+
 static void add_subject(struct page *p)
 {
 	const struct status_entry *entry = p->view->entries;
@@ -584,6 +627,8 @@ static void add_subject(struct page *p)
 		d = status_source_details(&p->view->source, entry);
 		buf_add_str(p->out, "</ul></section>\n");
 	}
+	if (d.is_probe)
+		add_graph(p, d.probe.history);
 	add_incidents(p);
 	if (d.job.run_count > 0)
 		add_runs(p, &d.job);

@@ -78,7 +78,10 @@ static const char *const sheet[] = {
 
 	/* Runs, incidents, monitors and receivers. */
 	"svg.bar{width:100%;height:8px;border-radius:2px;fill:var(--c);background:var(--page)}"
-	"#runs .percent{font-weight:600}"
+	"#runs .percent{font-weight:600}#graph{padding:.6rem 1rem}.latency{--c:var(--blue)}"
+	"#graph svg{width:100%;height:11rem;background:linear-gradient(var(--page) 70%,"
+	"var(--line) 0 72%,var(--page) 0)}#graph path{fill:var(--c)}"
+	"#graph p{display:flex;justify-content:space-between;margin:.2rem 0}"
 	"#incidents .row{grid-template-columns:1.1rem minmax(0,1fr) auto}"
 	"#incidents .when{text-align:right}#incidents .ended{--c:var(--gray)}"
 	".tiles{display:grid;grid-template-columns:repeat(auto-fill,minmax(15rem,1fr));gap:.6rem;"
@@ -103,7 +106,8 @@ static const char *const script =
 	"local=s=>s.replace(/(\\S+) (\\S+) UTC$/,(_,day,time)=>{const d=new Date(day+'T'+time+'Z');"
 	"return new Date(d-d.getTimezoneOffset()*6e4).toISOString().slice(0,19).replace('T',' ')"
 	"+' '+f.formatToParts(d).pop().value});"
-	"for(const e of document.querySelectorAll('time'))e.textContent=local(e.textContent);"
+	"for(const e of document.querySelectorAll('time,g>title'))"
+	"e.textContent=local(e.textContent);"
 	"for(const e of document.querySelectorAll('[title]'))e.title=local(e.title)";
 
 /* Each icon is one path in a square of 16 units, filled by the even-odd rule. */

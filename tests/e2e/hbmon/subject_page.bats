@@ -46,6 +46,18 @@ shows()
 	[ "$(curl -s -o /dev/null -w '%{http_code}' "$page/?sender=backup")" = 404 ]
 }
 
+@test "hbmon: the page of a probe has a graph of its latency and failures" {
+	printf '%s\n' '[probe p]' "target = exec:test ! -e $PWD/broken" 'interval = 100ms' \
+		'timeout = 30s' >hbmon.conf
+	serve
+	wait_until 60 shows 'probe=p&range=1h' '<span>0 of [1-9][0-9]* checks failed'
+	grep -q "class=latency d='M[0-9]*.1 70h.8v-70.0h" page.html
+	run -1 grep "class=down d='[^']*v[1-9]" page.html
+	touch broken
+	wait_until 60 shows probe=p "class=down d='[^']*v[1-9]"
+	grep -q '<span>[1-9][0-9]* of [0-9]* checks failed' page.html
+}
+
 @test "hbmon: every type of receiver gets a link that leads to a subject with an odd name" {
 	local name="a&b#c?%41+/<'>." port link
 	local query='?sender=a%26b%23c%3F%2541%2B%2F%3C%27%3E%2E'
