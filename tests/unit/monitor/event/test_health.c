@@ -22,7 +22,8 @@ static void test_health__follows_the_documented_table(void **state)
 	      AVAILABILITY_NONE);
 	check((struct event){ .state = PEER_DOWN, .is_acknowledged = true }, "acknowledged",
 	      NAGIOS_WARNING, AVAILABILITY_DOWN);
-	check((struct event){ .state = PEER_SUSPECT }, "suspect", NAGIOS_WARNING, AVAILABILITY_UP);
+	check((struct event){ .state = PEER_SUSPECT }, "suspect", NAGIOS_WARNING,
+	      AVAILABILITY_NONE);
 	check((struct event){ .state = PEER_UP, .condition = SUPPRESSION_CONDITION_DEGRADED },
 	      "degraded", NAGIOS_WARNING, AVAILABILITY_UP);
 	check((struct event){ .state = PEER_UP, .condition = SUPPRESSION_CONDITION_FLAPPING },
