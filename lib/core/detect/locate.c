@@ -34,7 +34,7 @@ static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint
 	bool is_alone =
 		count(f, LOCATE_NO_ANSWER) == f->other_count && f->canary != LOCATE_CANARY_ANSWERS;
 
-	if (f->are_most_silent && is_alone && !f->has_waited)
+	if (f->is_cut_off || (f->are_most_silent && is_alone && !f->has_waited))
 		return suspect(PEER_ISOLATED,
 			       f->is_own_zone_heard ? LOCATE_OWN_ZONE : LOCATE_OBSERVER);
 	if (missing < f->quorum)

@@ -51,6 +51,7 @@ struct locate_facts {
 	bool is_outbound_path_open; /* another observer relayed a reply to our ping */
 	bool is_zone_silent; /* the sender's zone has two or more hosts, and all are silent */
 	bool are_most_silent; /* see locate_is_majority */
+	bool is_cut_off; /* the canary suggests that the monitor's network explains the silence */
 	bool is_own_zone_heard; /* only hosts in the monitor's own zone are responsive */
 	bool is_overdue; /* the sender has been silent for the whole detection time */
 	bool has_waited; /* stop waiting for proof that the monitor is not isolated */
