@@ -441,11 +441,11 @@ static void open_outputs(struct watch_context *w, int fd)
 	subject_table_set_sections(w->subjects, c->sections);
 	w->output = event_output_new(&output);
 	event_queue_subscribe(w->events, count_event, &w->metrics);
-	w->jobs = job_tracker_new(&(struct job_tracker_config){ .loop = w->loop,
-
-								.subjects = w->subjects,
-								.shared = w->shared });
 	w->runner = probe_runner_new(w->loop);
+	w->jobs = job_tracker_new(&(struct job_tracker_config){ .loop = w->loop,
+								.subjects = w->subjects,
+								.shared = w->shared,
+								.runner = w->runner });
 	*probe_runner_canary(w->runner) =
 		(struct probe_canary){ .on_checked = update_faults, .arg = w };
 	w->pings = ping_server_new(&(struct ping_server_config){

@@ -54,6 +54,7 @@ struct job_entry {
 	uint64_t reconnect_until_ms; /* a detached run is lost after this time */
 	uint64_t catch_up_until_ms; /* more spooled reports may follow until this time */
 	uint64_t held_until_ms; /* see holds_failure */
+	uint64_t recheck_ms; /* see awaits_canary */
 	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
 	uint64_t missed_ms; /* as in struct job_state, at the last update */
 	/* When each rate limit is fully restored. A leaked ping ID cannot block hbmon run. */
@@ -384,9 +385,30 @@ static uint64_t catch_up_until_ms(const struct job_entry *e)
 								  : e->owner->catch_up_until_ms;
 }
 
+/*
+ * Return whether a failure of this monitor's network may explain a missing report. If the canary
+ * confirms that, show it. After its recovery, the job has the detection time to report.
+ */
+static bool awaits_canary(struct job_entry *e, const struct job_view *v, struct job_result r)
+{
+	const struct probe_canary *c = probe_runner_canary(e->owner->config.runner);
+	uint64_t now_ms = clock_now_ms(), answered_ms = c->answered_us / 1000;
+	bool is_failing = c->cut_off_us == UINT64_MAX;
+
+	if (c->spec == NULL || (answered_ms + TICK_MS > now_ms &&
+				answered_ms > c->cut_off_us / 1000 + e->owner->timeout_ms))
+		return false;
+	probe_runner_ask_canary(e->owner->config.runner);
+	e->recheck_ms = now_ms + (is_failing ? TICK_MS : TICK_MS / 4);
+	r.state = PEER_SUSPECT;
+	r.cause = PEER_ISOLATED;
+	if (is_failing)
+		show(e, v, &r);
+	return true;
+}
+
 /* Show as much of the state as this monitor can be sure of. */
-static void publish(const struct job_entry *e, const struct job_view *v,
-		    const struct shared_view *view)
+static void publish(struct job_entry *e, const struct job_view *v, const struct shared_view *view)
 {
 	const struct job_state *state = &v->state;
 	const struct subject *s = find_subject(e);
@@ -402,6 +424,9 @@ static void publish(const struct job_entry *e, const struct job_view *v,
 		     ((is_missed || r.cause != PEER_GONE) && clock_now_ms() < catch_up_until_ms(e));
 	/* A monitor that has lost its disk must not take a partial history for a recovery. */
 	if (s == NULL && !view->is_settled && (r.id == 0 || r.id != e->reported_run))
+		return;
+	if (r.state == PEER_DOWN && (is_missed || r.cause != PEER_EXIT) &&
+	    (s == NULL || s->state != PEER_DOWN) && awaits_canary(e, v, r))
 		return;
 	if (r.cause == PEER_NO_CAUSE) {
 		if (s == NULL || view->is_settled)
@@ -488,7 +513,8 @@ static bool awaits_success(struct job_entry *e, const struct job_view *v)
 
 static void schedule_update(const struct job_entry *e, uint64_t change_ms)
 {
-	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e), e->held_until_ms };
+	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e), e->held_until_ms,
+				   e->recheck_ms };
 	uint64_t at_ms = change_ms == UINT64_MAX ? UINT64_MAX : change_ms - e->owner->offset_ms;
 
 	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)

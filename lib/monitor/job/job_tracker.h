@@ -15,6 +15,7 @@
 #include "monitor/cluster/shared_state.h"
 #include "monitor/event/subject_table.h"
 #include "monitor/job/job_section.h"
+#include "monitor/probe/probe.h"
 #include "net/loop.h"
 
 struct job_tracker;
@@ -24,6 +25,7 @@ struct job_tracker_config {
 	struct loop *loop;
 	struct subject_table *subjects;
 	struct shared_state *shared;
+	struct probe_runner *runner; /* for its canary */
 };
 
 /* Create a tracker, which is idle until job_tracker_adopt. config is copied. */

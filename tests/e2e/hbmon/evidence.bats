@@ -131,3 +131,13 @@ is_third()
 	touch fixed
 	wait_until 60 has web up recovered
 }
+
+@test "hbmon: a job is not missed while the canary fails, but once it responds" {
+	printf '%s\n' 'canary = exec:test -e network' 'detect = 1s' \
+		'[job backup]' 'every = 1s' 'grace = 1s' >conf
+	watch --config conf
+	wait_until 60 eval 'has backup suspect isolated || has backup down missed'
+	run ! has backup down missed
+	touch network
+	wait_until 60 has backup down missed
+}
