@@ -75,6 +75,8 @@ struct locate_verdict locate(const struct locate_facts *f)
 	/* The first answers may predate the death, so they do not yet blame the link. */
 	if (f->own == LOCATE_CLOSED && !(f->is_overdue && count(f, LOCATE_HEARS) > 0))
 		return diagnose_closed(f);
+	if (f->is_cut_off && count(f, LOCATE_HEARS) > 0)
+		return suspect(PEER_ISOLATED, LOCATE_OBSERVER);
 	if (count(f, LOCATE_HEARS) > 0)
 		return suspect(PEER_UNREACHABLE,
 			       f->is_outbound_path_open ? LOCATE_LINK_FROM : LOCATE_LINK);
