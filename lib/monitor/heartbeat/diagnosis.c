@@ -35,9 +35,10 @@ struct diagnosis {
 
 /* --- Hosts. */
 
+/* An adopted sender is up because another monitor hears it, which proves nothing here. */
 static bool is_heard(const struct sender *s)
 {
-	return s->peer.state == PEER_UP || monitor_host_answers(s);
+	return (s->peer.state == PEER_UP && s->heard_us != 0) || monitor_host_answers(s);
 }
 
 /* Return whether the sender fell silent recently. An old failure is no evidence of a new outage. */
