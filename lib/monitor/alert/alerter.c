@@ -224,6 +224,7 @@ static void observe(const struct alerter *a, const struct subject *s, const stru
 	/* A restored suspicion counts from the start, because nothing could be heard before. */
 	uint64_t since_ms = e->since_ms > a->started_ms ? e->since_ms : a->started_ms;
 	uint64_t age_ms = t.wall_ms > since_ms ? t.wall_ms - since_ms : 0;
+	struct shared_view view = shared_state_view(a->context.shared);
 
 	for (enum alert_kind kind = ALERT_DOWN; kind <= ALERT_SUSPECT; kind++) {
 		struct subject_health_room room;
@@ -233,6 +234,10 @@ static void observe(const struct alerter *a, const struct subject *s, const stru
 		o.is_update &= !is_restored;
 		if (kind == ALERT_SUSPECT && age_ms < a->suspect_ms)
 			o.delay_ms = a->suspect_ms - age_ms;
+		/* A partition has just healed: the others' votes are here, but not their incidents. */
+		if (kind == ALERT_DOWN && e->type == SUBJECT_SENDER && !is_restored &&
+		    e->reason.kind == CAUSE_SILENT && view.live < view.quorum)
+			o.delay_ms = a->detect_ms;
 		alert_observe(a->core, &o, t);
 	}
 }
