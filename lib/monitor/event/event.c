@@ -93,6 +93,11 @@ static const void *member_of(const struct event *e, const struct event_field *f)
 	return (const char *)e + f->offset;
 }
 
+bool event_has_value(const char *text)
+{
+	return text != NULL && text[0] != '\0' && strcmp(text, "-") != 0;
+}
+
 uint64_t event_field_number(const struct event *e, const struct event_field *f)
 {
 	const void *member = member_of(e, f);

@@ -113,6 +113,9 @@ uint64_t event_field_number(const struct event *e, const struct event_field *f);
 struct span event_field_text(const struct event *e, const struct event_field *f,
 			     char buffer[static EVENT_TEXT_BYTES]);
 
+/* Return whether a text field has a value. NULL, "" and "-" stand for none. */
+bool event_has_value(const char *text);
+
 /* Return whether the subject is suspect only because this monitor is unable to observe it. */
 static inline bool event_lacks_evidence(const struct event *e)
 {

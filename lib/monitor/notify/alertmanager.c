@@ -27,7 +27,7 @@ static const char *const alert_names[SUBJECT_TYPES] = {
 /* Append a member that is not the first of its object, unless the value is empty. */
 static void add_member(struct buf *out, const char *key, const char *value)
 {
-	if (value[0] == '\0' || strcmp(value, "-") == 0)
+	if (!event_has_value(value))
 		return;
 	buf_addf(out, ",\"%s\":", key);
 	json_string_write_bytes(out, span_str(value));

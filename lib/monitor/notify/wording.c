@@ -121,11 +121,6 @@ void wording_add_duration(struct buf *out, uint64_t started_ms, uint64_t ended_m
 
 /* --- One incident. */
 
-static bool is_known(const char *value)
-{
-	return value != NULL && value[0] != '\0' && strcmp(value, "-") != 0;
-}
-
 void wording_add_clause(struct buf *out, const struct incident *i, bool is_resolved)
 {
 	const char *verb = is_resolved ? "was" : "is";
@@ -170,7 +165,8 @@ bool wording_has_reason(const struct incident *i)
 
 void wording_add_cause(struct buf *out, const struct incident *i)
 {
-	const char *words = cause_words(i), *cause = is_known(i->cause) ? i->cause : "unknown";
+	const char *words = cause_words(i),
+		   *cause = event_has_value(i->cause) ? i->cause : "unknown";
 
 	if (wording_has_reason(i))
 		printable_add(out, wording_head(i->output, WORDING_OUTPUT_BYTES / 2), false);
@@ -228,7 +224,7 @@ void wording_add_parameter(struct buf *out, enum subject_type type, const char *
 void wording_add_link(struct buf *out, const char *prefix, const struct notification *n,
 		      const struct incident *i)
 {
-	if (!is_known(n->page_url))
+	if (!event_has_value(n->page_url))
 		return;
 	buf_addf(out, "%s%s", prefix, n->page_url);
 	if (i == NULL || n->is_test)
@@ -239,7 +235,7 @@ void wording_add_link(struct buf *out, const char *prefix, const struct notifica
 
 static void add_label(struct buf *out, const char *label, const char *value)
 {
-	if (!is_known(value))
+	if (!event_has_value(value))
 		return;
 	buf_addf(out, "\n%s: ", label);
 	add_name(out, value);
@@ -264,7 +260,7 @@ static void add_details(struct buf *out, const struct notification *n, const str
 	add_period(out, i->started_ms, i->ended_ms, n->is_resolved);
 	buf_add_str(out, "\nCause: ");
 	wording_add_cause(out, i);
-	if (is_known(i->blame)) {
+	if (event_has_value(i->blame)) {
 		buf_add_str(out, "\nAt fault: ");
 		wording_add_blame(out, i->blame);
 	}

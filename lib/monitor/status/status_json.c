@@ -48,7 +48,7 @@ static void add_text(struct buf *out, const char *key, const char *text)
 /* Add a field of an event, where "-" stands for no value. */
 static void add_field(struct buf *out, const char *key, const char *text)
 {
-	add_text(out, key, text != NULL && strcmp(text, "-") == 0 ? NULL : text);
+	add_text(out, key, event_has_value(text) ? text : NULL);
 }
 
 static void add_number(struct buf *out, const char *key, uint64_t number)

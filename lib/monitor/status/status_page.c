@@ -36,15 +36,10 @@ static void add_text(struct buf *out, const char *text)
 	xml_add_text(out, span_str(text));
 }
 
-static bool is_set(const char *text)
-{
-	return text != NULL && text[0] != '\0' && strcmp(text, "-") != 0;
-}
-
 /* Append the prefix and the text, unless the text stands for no value. */
 static void add_optional(struct buf *out, const char *prefix, const char *text)
 {
-	if (!is_set(text))
+	if (!event_has_value(text))
 		return;
 	buf_add_str(out, prefix);
 	add_text(out, text);
@@ -179,7 +174,7 @@ static void add_cause(struct buf *out, const char *prefix, const struct incident
 	struct buf text = BUF_INIT(LIMIT_BLOCK_BYTES);
 
 	wording_add_cause(&text, i);
-	if (is_set(i->blame)) {
+	if (event_has_value(i->blame)) {
 		buf_add_str(&text, DOT "at fault: ");
 		wording_add_blame(&text, i->blame);
 	}
@@ -241,7 +236,7 @@ static void add_job_facts(const struct page *p, const struct job_details *d)
 	if (d->last_success_ms != d->last_end_ms)
 		add_time_fact(p, "last success", d->last_success_ms);
 	add_time_fact(p, d->next_due_ms > p->view->now_ms ? "next due" : "was due", d->next_due_ms);
-	if (is_set(d->schedule)) {
+	if (event_has_value(d->schedule)) {
 		add_optional(p->out, "<li>schedule <b>", d->schedule);
 		buf_add_str(p->out, "</b></li>");
 	}
@@ -430,7 +425,7 @@ static void add_incident(void *arg, const struct incident *i)
 	add_name(p, health, i, clause.data);
 	buf_release(&clause);
 	add_optional(p->out, "", i->group);
-	add_optional(p->out, is_set(i->group) ? DOT : "", i->zone);
+	add_optional(p->out, event_has_value(i->group) ? DOT : "", i->zone);
 	add_cause(p->out, "</small><p class=meta>", i);
 	if (health == HEALTH_MAINTENANCE)
 		buf_add_str(p->out, DOT "in maintenance");

@@ -29,7 +29,7 @@ static uint64_t silent_ms(const struct table_output *w, const struct event *e)
 /* Return text, or "" if it stands for no value. */
 static const char *or_empty(const char *text)
 {
-	return text == NULL || strcmp(text, "-") == 0 ? "" : text;
+	return event_has_value(text) ? text : "";
 }
 
 /* Write one subject's line. The fields are not escaped; the client does that for its output. */
