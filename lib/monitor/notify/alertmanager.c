@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "codec/json/json_string.h"
-#include "monitor/event/incident.h"
 #include "monitor/notify/message.h"
 #include "monitor/notify/wording.h"
 #include "os/clock.h"

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "codec/base64.h"
-#include "monitor/event/incident.h"
 #include "monitor/notify/wording.h"
 #include "os/clock.h"
 

@@ -5,18 +5,14 @@
 
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/num.h"
 #include "base/printable.h"
 #include "codec/hash/xxh.h"
 #include "codec/json/json_string.h"
-#include "monitor/event/incident.h"
 #include "monitor/notify/wording.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
-
-static_assert((int)NOTIFICATION_ID_BYTES == (int)INCIDENT_ID_BYTES, "IDs are copied");
 
 const char *const message_field_names[MESSAGE_FIELDS] = {
 	[MESSAGE_ID] = "id",

@@ -8,11 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct incident;
+#include "monitor/event/incident.h"
 
 enum {
-	NOTIFICATION_URL_BYTES = 256, /* for page_url and its NUL */
-	NOTIFICATION_ID_BYTES = 17 /* equal to INCIDENT_ID_BYTES */
+	NOTIFICATION_URL_BYTES = 256 /* for page_url and its NUL */
 };
 
 /* Its incidents are either all firing or all resolved. */
@@ -27,7 +26,7 @@ struct notification {
 	 */
 	uint64_t reminder;
 	/* The incident's ID, or an ID that stands for the batch. */
-	char id[NOTIFICATION_ID_BYTES];
+	char id[INCIDENT_ID_BYTES];
 	const struct incident *incidents;
 	size_t incident_count; /* at least 1 */
 };

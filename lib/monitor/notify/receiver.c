@@ -15,7 +15,6 @@
 #include "base/mem.h"
 #include "collections/list.h"
 #include "monitor/action/command_check.h"
-#include "monitor/event/incident.h"
 #include "monitor/notify/alertmanager.h"
 #include "monitor/notify/command_delivery.h"
 #include "monitor/notify/mail.h"

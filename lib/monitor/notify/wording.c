@@ -11,7 +11,6 @@
 #include "base/mem.h"
 #include "base/printable.h"
 #include "base/url.h"
-#include "monitor/event/incident.h"
 #include "os/clock.h"
 
 #include "base/banned.h"

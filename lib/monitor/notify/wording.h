@@ -5,7 +5,6 @@
 #define MONITOR_NOTIFY_WORDING_H
 
 #include "base/buf.h"
-#include "monitor/event/incident.h"
 #include "monitor/notify/notification.h"
 
 enum {
