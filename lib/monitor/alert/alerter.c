@@ -234,7 +234,7 @@ static void observe(const struct alerter *a, const struct subject *s, const stru
 		o.is_update &= !is_restored;
 		if (kind == ALERT_SUSPECT && age_ms < a->suspect_ms)
 			o.delay_ms = a->suspect_ms - age_ms;
-		/* A partition has just healed: the others' votes are here, but not their incidents. */
+		/* After a partition, the others' votes may precede their incidents. */
 		if (kind == ALERT_DOWN && e->type == SUBJECT_SENDER && !is_restored &&
 		    e->reason.kind == CAUSE_SILENT && view.live < view.quorum)
 			o.delay_ms = a->detect_ms;

@@ -156,7 +156,7 @@ static void count_hosts(const struct diagnosis *d, const struct sender *s, struc
 	for (uint32_t i = 0; i < f->other_count; i++)
 		*(f->others[i] == LOCATE_NO_ANSWER ? &silent : &heard) += 1;
 	f->are_most_silent = locate_is_majority(silent, heard);
-	/* Other observers may be behind the same router. After its repair, hosts return one by one. */
+	/* Other observers may share the router. After its repair, hosts return one by one. */
 	f->is_cut_off = f->canary == LOCATE_CANARY_SILENT &&
 			(hosts == 0 || (d->canary->cut_off_us != UINT64_MAX &&
 					d->canary->cut_off_us > s->heard_us));
