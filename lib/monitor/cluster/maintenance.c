@@ -37,10 +37,12 @@ struct maintenance {
 	struct rule highest; /* the maximum of each field over all rules */
 };
 
-/* The search for the rule that decides about a subject. */
+/* The search among the rules that select a subject. */
 struct search {
+	const struct maintenance *maintenance;
 	const struct subject *subject;
-	struct rule latest;
+	uint64_t ended_ms; /* the time of the latest request that ends the maintenance */
+	uint64_t until_ms; /* the latest end among the requests that follow it */
 };
 
 bool maintenance_selects(const char *selector, const struct subject *s)
@@ -72,41 +74,65 @@ static bool read_rule(const struct shared_entry *e, struct rule *out)
 	       (e->key.data[0] == 'n' || e->key.data[0] == 'p');
 }
 
-static void consider(void *arg, const struct shared_entry *e)
+/* Return the latest of the monitors' rules for a key, or zeros. Of a tie, the shorter one wins. */
+static struct rule latest_rule(const struct maintenance *m, struct span key)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(m->shared, SHARED_OPERATOR, key, entries);
+	struct rule latest = { .requested_ms = 0 }, r;
+
+	for (size_t i = 0; i < count; i++)
+		if (read_rule(&entries[i], &r) &&
+		    (r.requested_ms > latest.requested_ms ||
+		     (r.requested_ms == latest.requested_ms && r.until_ms < latest.until_ms)))
+			latest = r;
+	return latest;
+}
+
+static void consider(struct search *s, struct rule r)
+{
+	if (r.requested_ms <= s->ended_ms)
+		return;
+	if (r.until_ms == 0)
+		s->ended_ms = r.requested_ms;
+	else if (r.until_ms > s->until_ms)
+		s->until_ms = r.until_ms;
+}
+
+static void consider_pattern(void *arg, const struct shared_entry *e)
 {
 	struct search *s = arg;
 	char selector[SHARED_KEY_BYTES] = "";
-	struct rule r;
 
-	if (!read_rule(e, &r) || r.requested_ms < s->latest.requested_ms ||
-	    (r.requested_ms == s->latest.requested_ms && r.until_ms >= s->latest.until_ms))
-		return;
 	memcpy(selector, e->key.data + 1, e->key.len - 1);
 	if (maintenance_selects(selector, s->subject))
-		s->latest = r;
+		consider(s, latest_rule(s->maintenance, e->key));
+}
+
+static void consider_all(struct search *s)
+{
+	char room[SHARED_KEY_BYTES];
+
+	s->until_ms = 0;
+	consider(s, latest_rule(s->maintenance, key_of(subject_name(s->subject), room)));
+	shared_state_each_prefix(s->maintenance->shared, SHARED_OPERATOR, SPAN_LITERAL("p"),
+				 consider_pattern, s);
 }
 
 uint64_t maintenance_remaining_ms(const struct maintenance *m, const struct subject *s)
 {
-	struct shared_entry entries[SHARED_MONITORS_MAX];
-	struct search search = { .subject = s };
-	char room[SHARED_KEY_BYTES];
-	uint64_t now_ms;
-	size_t count;
+	struct search search = { .maintenance = m, .subject = s };
+	const uint64_t now_ms = clock_wall_ms();
 
 	if (m->highest.until_ms == 0)
 		return 0;
-	count = shared_state_get(m->shared, SHARED_OPERATOR, key_of(subject_name(s), room),
-				 entries);
-	for (size_t i = 0; i < count; i++)
-		consider(&search, &entries[i]);
-	shared_state_each_prefix(m->shared, SHARED_OPERATOR, SPAN_LITERAL("p"), consider, &search);
-	now_ms = clock_wall_ms();
-	if (search.latest.until_ms <= now_ms)
+	consider_all(&search);
+	if (search.ended_ms != 0) /* the first pass may have counted requests that it ends */
+		consider_all(&search);
+	if (search.until_ms <= now_ms)
 		return 0;
-	return search.latest.until_ms - now_ms < MAINTENANCE_MS_MAX
-		       ? search.latest.until_ms - now_ms
-		       : MAINTENANCE_MS_MAX;
+	return search.until_ms - now_ms < MAINTENANCE_MS_MAX ? search.until_ms - now_ms
+							     : MAINTENANCE_MS_MAX;
 }
 
 static void apply(void *arg, struct subject *s)

@@ -2,8 +2,8 @@
  * Maintenance that applies on all monitors.
  *
  * A request is stored in the shared state as a rule with its selector, so it also covers subjects
- * that appear later. Of all the rules that select a subject, the latest request decides, even if it
- * has ended or turns maintenance off.
+ * that appear later. Each selector has one rule. Those that select a subject overlap, except that
+ * one that turns maintenance off ends all earlier ones.
  */
 #ifndef MONITOR_CLUSTER_MAINTENANCE_H
 #define MONITOR_CLUSTER_MAINTENANCE_H
