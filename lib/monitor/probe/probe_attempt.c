@@ -180,6 +180,8 @@ static void on_answer(void *arg, const struct http_answer *answer)
 		    answer->reason);
 	else if (a->step->spec->tls_pin != NULL && expiry_s != 0 && expiry_s < now_s)
 		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate has expired");
+	else if (answer->certificate_start_s > now_s)
+		end(a, PROBE_FAILED, CAUSE_TLS, "the server's certificate is not yet valid");
 	else if (is_handshake)
 		end(a, PROBE_PASSED, CAUSE_NONE, "the certificate is valid");
 	else

@@ -113,6 +113,8 @@ static int set_identity(struct builder *b)
 	/* libcurl would take anything else for the name of a file. */
 	if (pin != NULL && !span_starts(span_str(pin), SPAN_LITERAL("sha256//")))
 		return refuse(b, "tls-pin", "a pin must have the form sha256//BASE64");
+	if (pin != NULL && b->settings->tls.crl != NULL)
+		return refuse(b, "tls-pin", "a pin cannot be combined with tls-crl");
 	s->tls_pin = copy_text(pin);
 	if (name == NULL)
 		return 0;

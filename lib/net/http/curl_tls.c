@@ -6,6 +6,7 @@
 #include "net/http/curl_tls.h"
 
 #include <errno.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/span.h"
@@ -104,16 +105,28 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 	return r;
 }
 
-/* Return a certificate's expiry, or 0. OpenSSL has the first form, and the others the second. */
-static uint64_t find_expiry_s(const struct curl_slist *field)
+/* Return a date of a certificate, or 0. OpenSSL has the first form, and the others the second. */
+static uint64_t find_date_s(const struct curl_slist *field, const char *label)
 {
+	const size_t len = strlen(label);
 	struct tm time = { 0 };
 
 	for (; field != NULL; field = field->next)
-		if (strptime(field->data, "Expire date:%b %d %T %Y", &time) != NULL ||
-		    strptime(field->data, "Expire Date:%Y-%m-%d %T", &time) != NULL)
+		if (strncasecmp(field->data, label, len) == 0 &&
+		    (strptime(field->data + len, "%b %d %T %Y", &time) != NULL ||
+		     strptime(field->data + len, "%Y-%m-%d %T", &time) != NULL))
 			return (uint64_t)timegm(&time);
 	return 0;
+}
+
+uint64_t curl_tls_start_s(const struct curl_transfer *transfer)
+{
+	struct curl_certinfo *chain = NULL;
+
+	transfer->curl->curl_easy_getinfo(transfer->easy, CURLINFO_CERTINFO, &chain);
+	return chain == NULL || chain->num_of_certs == 0
+		       ? 0
+		       : find_date_s(chain->certinfo[0], "Start date:");
 }
 
 uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer)
@@ -123,7 +136,7 @@ uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer 
 
 	transfer->curl->curl_easy_getinfo(transfer->easy, CURLINFO_CERTINFO, &chain);
 	for (int i = 0; chain != NULL && i < chain->num_of_certs; i++) {
-		uint64_t expiry_s = find_expiry_s(chain->certinfo[i]);
+		uint64_t expiry_s = find_date_s(chain->certinfo[i], "Expire date:");
 
 		if (i == 0 || (t->pin == NULL && expiry_s < earliest_s))
 			earliest_s = expiry_s;

@@ -52,6 +52,7 @@ struct http_answer {
 	struct span location; /* the last Location header; valid during the callback */
 	bool is_tls_failure;
 	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
+	uint64_t certificate_start_s; /* with a pin, which checks no dates; 0 if unknown */
 };
 
 /* Receive the result, once per request that was not cancelled. It may start new requests. */

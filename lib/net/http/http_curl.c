@@ -466,6 +466,7 @@ static void finish(struct request *r, CURLcode result)
 	answer.status = r->status;
 	answer.location = buf_span(&r->location);
 	answer.certificate_expiry_s = curl_tls_expiry_s(&r->tls, &r->t);
+	answer.certificate_start_s = curl_tls_start_s(&r->t);
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
 	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
 	answer.is_late = result == CURLE_OPERATION_TIMEDOUT;

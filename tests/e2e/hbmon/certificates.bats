@@ -93,6 +93,10 @@ pin()
 	check 0 valid --tls-pin "$(pin own)" "$url"
 	listen tls tls old
 	check 2 'has expired' --tls-pin "$(pin old)" "$url"
+	check 3 'cannot be combined with tls-crl' --tls-crl ca.pem --tls-pin "$(pin old)" "$url"
+	make_certificate ca new new '' -startdate 20900101000000Z -enddate 20900201000000Z
+	listen tls tls new
+	check 2 'not yet valid' --tls-pin "$(pin new)" "$url"
 }
 
 @test "certificates: with https, the name and the pin do not apply to another server" {
