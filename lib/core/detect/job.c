@@ -336,11 +336,30 @@ static void evaluate_deadline(const struct job_history *h, const struct job_rule
 		s->result.state = PEER_UP;
 }
 
+/* Count a hung run and the due times since it hung at time_ms, whether or not runs met them. */
+static uint32_t count_hang(const struct job_rule *rule, const struct job_run *run, uint64_t time_ms,
+			   uint64_t now_ms, struct job_state *s)
+{
+	uint32_t count = 1;
+
+	for (; count < rule->fall; count++) {
+		if (rule->schedule != NULL)
+			time_ms = schedule_next(rule->schedule, time_ms);
+		else
+			time_ms += rule->every_ms - (time_ms - run->start_ms) % rule->every_ms;
+		if (time_ms > now_ms) {
+			s->change_ms = num_min(s->change_ms, time_ms);
+			break;
+		}
+	}
+	return count;
+}
+
 /* Count the failures since the last success, and the hung runs that outweigh it. */
 static void count_failures(const struct job_history *h, const struct job_rule *rule,
 			   uint64_t now_ms, struct job_state *s)
 {
-	uint64_t after_ms = 0;
+	uint64_t after_ms = 0, hung = 0;
 
 	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++)
 		if (r->phase == JOB_ENDED && r->status == 0)
@@ -352,6 +371,8 @@ static void count_failures(const struct job_history *h, const struct job_rule *r
 		    (time_ms >= after_ms || hangs_until_ms(rule, r, time_ms) > now_ms)) {
 			s->failures++;
 			s->exits += r->phase == JOB_ENDED;
+			if (hangs_until_ms(rule, r, time_ms) > now_ms)
+				hung = num_max(hung, count_hang(rule, r, time_ms, now_ms, s));
 		}
 	}
 	/* So many runs have started without a success that some failures may have been trimmed. */
@@ -366,6 +387,7 @@ static void count_failures(const struct job_history *h, const struct job_rule *r
 			break;
 		}
 	}
+	s->failures = (uint32_t)num_max(s->failures, hung); /* no due time counts twice */
 }
 
 struct job_state job_evaluate(const struct job_history *h, const struct job_rule *rule,

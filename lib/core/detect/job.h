@@ -15,8 +15,9 @@
  * If the rule needs a success, only the start of a run that has succeeded meets a due time, and the
  * end of the grace period is the job's deadline. A failure leaves the job up unless it is missed.
  *
- * Each failed run and each missed due time since the last success is one failure. The caller treats
- * a job that is down or missed as merely suspect until there are as many failures as the rule says.
+ * Each failed run and each missed due time since the last success is one failure, and so is each
+ * due time while a run is hung. The caller treats a job that is down or missed as merely suspect
+ * until there are as many failures as the rule says.
  *
  * Nothing depends on the order in which runs are added, so monitors that have the same runs reach
  * the same conclusion. All times are Unix times in milliseconds, and 0 stands for none.

@@ -133,6 +133,27 @@ static void test_job__failed_lost_hung_and_missed_runs_count_until_a_success(voi
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + DAY + 1).failures, 1);
 }
 
+static void test_job__due_times_count_while_a_run_hangs_and_later_runs_succeed(void **state)
+{
+	struct schedule *hourly = open_utc("0 * * * *");
+	struct job_rule rule = { .every_ms = HOUR, .max_run_ms = 90 * MINUTE, .fall = 3 };
+
+	(void)state;
+	for (int i = 0; i < 2; i++, rule.schedule = hourly) {
+		struct job_history h = { .count = 0 };
+
+		add(&h, MONDAY, JOB_ATTACHED, MONDAY);
+		for (uint64_t hours = 1; hours < 2 * JOB_RUNS_KEPT; hours++) {
+			uint64_t now_ms = MONDAY + hours * HOUR;
+
+			add(&h, now_ms, JOB_ENDED, now_ms);
+			assert_int_equal(job_evaluate(&h, &rule, now_ms).failures,
+					 hours == 1 ? 0 : (hours == 2 ? 2 : 3));
+		}
+	}
+	schedule_free(hourly);
+}
+
 static void test_job__runs_that_pile_up_cannot_keep_failures_from_counting(void **state)
 {
 	struct job_rule rule = { .every_ms = DAY, .grace_ms = HOUR, .fall = JOB_FALL_MAX };
