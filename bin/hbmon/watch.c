@@ -41,7 +41,7 @@
 enum {
 	CONTROL_CONNECTIONS_MAX = 16,
 	CONTROL_REQUEST_BYTES = 512,
-	POLL_MS = 20, /* at shutdown, interval between checks for pending disk writes */
+	POLL_MS = 20, /* at shutdown, interval between checks for pending work */
 	GRACE_MS = 1000 /* at shutdown, wait for the output's reader, and before a warning */
 };
 
@@ -129,7 +129,7 @@ static void check_shutdown(void *arg)
 	if (!is_busy && (now_ms >= w->grace_end_ms || event_output_is_idle(w->output)))
 		loop_stop(w->loop);
 	else
-		loop_timer_set(w->timer, is_disk_idle(w) ? w->grace_end_ms : now_ms + POLL_MS);
+		loop_timer_set(w->timer, is_busy ? now_ms + POLL_MS : w->grace_end_ms);
 }
 
 static void begin_shutdown(struct watch_context *w)

@@ -56,6 +56,7 @@ struct alerter {
 	uint64_t suspect_ms, detect_ms;
 	uint64_t started_ms; /* Unix time */
 	uint64_t position, change; /* of the last record, on the disk and in the shared table */
+	bool is_stopping;
 };
 
 static struct alert_time current_time(const struct alerter *a)
@@ -331,7 +332,8 @@ static void update_silence(const struct alerter *a, const struct destination *d)
 
 	if (receiver_silence(d->receiver) == NULL)
 		return;
-	alert_each_silenced(a->core, d->index, add_id, &ids);
+	if (!a->is_stopping)
+		alert_each_silenced(a->core, d->index, add_id, &ids);
 	silence_update(receiver_silence(d->receiver), buf_span(&ids));
 	buf_release(&ids);
 }
@@ -464,8 +466,10 @@ static void adopt_receivers(struct alerter *a)
 		struct destination **old = find_destination(a, receiver_name(r));
 
 		kept[i] = old == NULL ? mem_zalloc(1, sizeof(*kept[i])) : *old;
-		if (old != NULL)
+		if (old != NULL) {
+			silence_inherit(receiver_silence(r), receiver_silence((*old)->receiver));
 			*old = NULL;
+		}
 		receiver_release(kept[i]->receiver);
 		kept[i]->owner = a;
 		kept[i]->index = i;
@@ -539,13 +543,17 @@ bool alerter_acknowledge(struct alerter *a, const struct subject *s, uint64_t *p
 void alerter_stop(struct alerter *a)
 {
 	alert_stop(a->core);
+	a->is_stopping = true;
+	for (size_t i = 0; i < a->count; i++)
+		update_silence(a, a->destinations[i]);
 	schedule_tick(a);
 }
 
 bool alerter_is_idle(const struct alerter *a)
 {
 	for (size_t i = 0; i < a->count; i++)
-		if (alert_receiver_status(a->core, i).is_busy)
+		if (alert_receiver_status(a->core, i).is_busy ||
+		    silence_is_busy(receiver_silence(a->destinations[i]->receiver)))
 			return false;
 	return true;
 }

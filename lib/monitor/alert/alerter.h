@@ -34,7 +34,7 @@ struct alerter_context {
 	struct subject_table *subjects;
 	struct shared_state *shared;
 	const char *page_url; /* as in struct notification; borrowed, and may change */
-	loop_fn *on_idle; /* required; called whenever alerter_is_idle may have become true */
+	loop_fn *on_idle; /* required; called whenever the last attempt may have ended */
 	void *arg;
 };
 
@@ -73,10 +73,10 @@ void alerter_confirm(struct alerter *a, const struct receiver *r);
  */
 bool alerter_acknowledge(struct alerter *a, const struct subject *s, uint64_t *position_out);
 
-/* Start no further attempts, at shutdown. */
+/* Start no further attempts and delete the silences, at shutdown. */
 void alerter_stop(struct alerter *a);
 
-/* Return whether no attempt is running or about to start. */
+/* Return whether no attempt is running or about to start, and no silence is being changed. */
 bool alerter_is_idle(const struct alerter *a);
 
 /* Return the number of incidents that receivers have yet to be told about, summed by receiver. */

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -33,6 +34,7 @@ struct silence {
 	struct http_delivery *http;
 	const char *receiver;
 	struct buf ids;
+	size_t count;
 	struct member members[];
 };
 
@@ -116,6 +118,7 @@ struct silence *silence_new(struct http_delivery *http, const char *receiver)
 	struct silence *s = mem_zalloc(1, sizeof(*s) + count * sizeof(s->members[0]));
 
 	s->http = http;
+	s->count = count;
 	s->receiver = receiver;
 	buf_init(&s->ids, MESSAGE_BODY_BYTES);
 	for (size_t i = 0; i < count; i++)
@@ -123,11 +126,29 @@ struct silence *silence_new(struct http_delivery *http, const char *receiver)
 	return s;
 }
 
+void silence_inherit(struct silence *s, const struct silence *old)
+{
+	if (s == NULL || old == NULL)
+		return;
+	for (size_t i = 0; i < num_min(s->count, old->count); i++) {
+		memcpy(s->members[i].id, old->members[i].id, sizeof(s->members[i].id));
+		s->members[i].start_ms = old->members[i].start_ms;
+	}
+}
+
+bool silence_is_busy(const struct silence *s)
+{
+	for (size_t i = 0; s != NULL && i < s->count; i++)
+		if (s->members[i].is_busy)
+			return true;
+	return false;
+}
+
 void silence_free(struct silence *s)
 {
 	if (s == NULL)
 		return;
-	for (size_t i = 0; i < http_delivery_url_count(s->http); i++)
+	for (size_t i = 0; i < s->count; i++)
 		buf_release(&s->members[i].body);
 	buf_release(&s->ids);
 	mem_free(s);
@@ -139,7 +160,7 @@ void silence_update(struct silence *s, struct span ids)
 
 	buf_reset(&s->ids);
 	buf_add(&s->ids, ids);
-	for (size_t i = 0; i < http_delivery_url_count(s->http); i++) {
+	for (size_t i = 0; i < s->count; i++) {
 		s->members[i].is_outdated |= is_changed;
 		update_member(&s->members[i]);
 	}

@@ -14,6 +14,12 @@ struct silence;
 /* Create a silence of no incidents. Both arguments are borrowed; receiver is a name for the log. */
 struct silence *silence_new(struct http_delivery *http, const char *receiver);
 
+/* Let the new s continue the silences of old, pairing their URLs in order. Either may be NULL. */
+void silence_inherit(struct silence *s, const struct silence *old);
+
+/* Return whether a request is running. s may be NULL. */
+bool silence_is_busy(const struct silence *s);
+
 /* Free s, which may be NULL. Its requests must have been canceled. */
 void silence_free(struct silence *s);
 

@@ -122,3 +122,22 @@ has_notices()
 	hbmon ack -l "$monitor" b
 	wait_until 60 silences '.[0].matchers[0].value | split("|") | length == 2'
 }
+
+@test "silences: a reload keeps the silence, and a clean stop deletes it" {
+	local id end
+
+	start
+	hbmon ack -l "$monitor" a
+	wait_until 60 has_alerts 'a:suppressed b:active'
+	id=$(silences '.[0].id') end=$(silences '.[0].endsAt')
+	kill -HUP "$watcher"
+	wait_until 60 silences "any(.endsAt > \"$end\")"
+	silences "map(.id) == [\"$id\"]"
+	report a true
+	wait_until 60 has_notices a resolved 1
+	hbmon ack -l "$monitor" b
+	wait_until 60 has_alerts 'b:suppressed'
+	kill "$watcher"
+	wait "$watcher"
+	silences 'length == 0'
+}
