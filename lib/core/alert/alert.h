@@ -65,6 +65,7 @@ struct alert_routing {
 	 */
 	struct span dependencies;
 	uint64_t dependency_wait_ms; /* the time needed to detect a failure of any of them, or 0 */
+	bool is_warning; /* its severity is less than critical */
 };
 
 /* What a message or a status report says about one incident. */
@@ -159,6 +160,7 @@ struct alert_observation {
 	bool is_update; /* its details replace those of an incident that is already open */
 	bool is_acknowledged;
 	bool is_paused; /* in maintenance, which suspends reminders and escalation */
+	bool is_masked; /* it is undecided only because maintenance masks its failure */
 	bool is_recovering; /* it is undecided only because flap suppression delays its recovery */
 };
 

@@ -9,21 +9,32 @@
 
 #include "base/banned.h"
 
-/* Return whether an incident is, or has ended, within an outage of its dependency. */
-static bool is_within(struct alert_core *c, const struct alert_incident *incident,
-		      const struct alert_incident *outage)
+/* Return whether an outage of a dependency explains an incident, and start the grace period. */
+static bool is_explained(struct alert_core *c, struct alert_incident *incident,
+			 const struct alert_incident *outage)
 {
-	uint64_t until_ms = outage->ended_ms + c->grace_ms;
+	const struct alert_subject *subject = outage->subject;
+	bool is_down = outage->ended_ms == 0 && subject->is_failing;
+	uint64_t known_ms = num_max(subject->failing_until_ms, outage->started_ms);
+	uint64_t until_ms = (outage->ended_ms != 0 ? outage->ended_ms : known_ms) + c->grace_ms;
 
+	if (outage->is_warning && !incident->is_warning)
+		return false;
 	if (incident->ended_ms != 0)
 		return incident->ended_ms + incident->dependency_wait_ms >= outage->started_ms &&
-		       (outage->ended_ms == 0 || incident->ended_ms < until_ms);
-	if (outage->ended_ms == 0)
-		return true;
+		       (is_down || incident->ended_ms < until_ms);
+	if (is_down || c->wall_ms >= until_ms)
+		return is_down;
+	/* Only the first recovery during this failure counts, or flapping would hide it forever. */
+	if (incident->grace_at == 0 && !subject->is_failing &&
+	    subject->failing_until_ms > incident->started_ms)
+		incident->grace_at = c->now_at + c->grace_ms;
 	/* The core's clock limits the wait if the wall clock is set back. */
-	return c->wall_ms < until_ms &&
-	       !alert_state_is_time(c, num_min(c->now_at + (until_ms - c->wall_ms),
-					       outage->ended_at + c->grace_ms));
+	return !alert_state_is_time(
+		c, num_min(c->now_at + (until_ms - c->wall_ms),
+			   incident->grace_at != 0
+				   ? incident->grace_at
+				   : num_max(outage->seen_at, outage->ended_at) + c->grace_ms));
 }
 
 /* Return the receivers that are about to get the first message about a dependency's outage. */
@@ -69,7 +80,7 @@ static void review(struct alert_core *c, struct alert_incident *incident)
 		for (const struct alert_incident *outage = subject == NULL ? NULL
 									   : subject->incidents;
 		     outage != NULL; outage = outage->next_in_subject) {
-			if (!is_within(c, incident, outage))
+			if (!is_explained(c, incident, outage))
 				continue;
 			suppressed |= (outage->delivered & ~outage->rejected) | outage->waived |
 				      (outage->suppressed & ~outage->attempted & outage->selected);

@@ -3,8 +3,8 @@
  * private to the directory. The rules apply to each receiver separately:
  *
  * - An incident is suppressed if the receiver has accepted the alert that a dependency is down, or
- *   if that alert is itself suppressed. This lasts until the grace period after the dependency's
- *   recovery, so that the dependent has time to recover too.
+ *   if that alert is itself suppressed. The dependency must have at least the incident's severity,
+ *   and this monitor must observe its failure. After that, the incident gets one grace period.
  * - An incident is held while it is suppressed, and while the dependency's alert has yet to be
  *   sent. Its first message also waits for dependency_wait_ms, in case that failure comes later.
  * - An incident that ends while it is suppressed is waived: the receiver never learns about it.

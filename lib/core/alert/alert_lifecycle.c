@@ -339,6 +339,9 @@ void alert_lifecycle_observe(struct alert_core *c, const struct alert_observatio
 			(void)alert_state_merge(c, incident);
 	/* The previously observed failure may have become due since the last tick. */
 	(void)assign_to_incident(c, subject);
+	if (subject->is_failing)
+		subject->failing_until_ms = c->wall_ms;
+	subject->is_failing = o->health == ALERT_FAILING || o->is_masked;
 	subject->health = o->health;
 	subject->is_retired = o->is_retired;
 	/* A recovery clears the subject's acknowledgement, but the incident still needs it. */

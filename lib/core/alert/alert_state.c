@@ -375,6 +375,7 @@ static void route_incident(const struct alert_core *c, struct alert_incident *in
 
 	incident->selected = routing.receivers;
 	incident->group = routing.group;
+	incident->is_warning = routing.is_warning;
 	incident->dependency_wait_ms = num_min(routing.dependency_wait_ms, c->grace_ms);
 	mem_free(incident->dependencies);
 	incident->dependencies = routing.dependencies.len == 0 ? NULL

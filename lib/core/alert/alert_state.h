@@ -45,9 +45,11 @@ struct alert_subject {
 	struct tree_node *node; /* in core.subjects; the key is the kind and the name */
 	struct alert_incident *incidents;
 	struct alert_observed_failure *observed; /* may be NULL */
+	uint64_t failing_until_ms; /* when is_failing was last true, if it is false now */
 	enum alert_kind kind;
 	enum alert_health health;
 	bool needs_review, is_acknowledged, is_paused, is_recovering;
+	bool is_failing; /* in the last observation, even if maintenance masks that */
 	bool is_retired; /* in the last observation */
 	/* For a queue: the incident that must be finished first, during one survey. */
 	uint64_t survey;
@@ -67,6 +69,7 @@ struct alert_incident {
 	uint64_t own_started_ms, own_recovered_ms; /* in this monitor's record */
 	uint64_t started_at, seen_at, ended_at; /* ended_at is when the end became known here */
 	uint64_t orphaned_at; /* since when no live monitor observes the failure; 0 if one does */
+	uint64_t grace_at; /* the end of its grace period after a dependency's failure, or 0 */
 	uint64_t merge_at; /* when an attempt without a result is certainly over; 0 if none */
 	uint64_t complete_at; /* until then, entries that others have long had may be missing */
 	uint64_t *sent_at; /* the last delivery to each receiver; NULL unless another may follow */
@@ -87,7 +90,7 @@ struct alert_incident {
 	enum alert_role role; /* of this monitor */
 	uint8_t failing_count; /* other live monitors that observe the failure */
 	uint8_t recovered_count; /* monitors that have observed the recovery */
-	bool is_local, is_fact_unique, is_acknowledged, is_paused;
+	bool is_local, is_fact_unique, is_acknowledged, is_paused, is_warning;
 	bool is_recovering; /* flap suppression delays, or has delayed, its end */
 	bool is_own_acknowledged, is_own_paused, is_own_recovering; /* in this monitor's record */
 	bool is_id_reused; /* a later failure was sent with the same ID */

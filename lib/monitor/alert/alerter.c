@@ -140,8 +140,8 @@ static struct alert_routing route_incident(void *arg, struct span details)
 {
 	struct alerter *a = arg;
 	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
-	struct alert_routing routing = { .group =
-						 i.group == NULL ? 0 : xxh3(span_str(i.group), 0) };
+	struct alert_routing routing = { .group = i.group == NULL ? 0 : xxh3(span_str(i.group), 0),
+					 .is_warning = i.severity == SEVERITY_WARNING };
 	uint64_t checks_ms;
 
 	buf_reset(&a->dependencies);

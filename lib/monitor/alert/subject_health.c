@@ -132,7 +132,8 @@ struct alert_observation subject_health_observe(const struct subject *s, const s
 	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
 			  e->reason.kind != CAUSE_PENDING &&
 			  (kind == ALERT_DOWN || !is_degraded(s, e));
-	if (o.health == ALERT_FAILING && o.is_paused)
+	o.is_masked = o.health == ALERT_FAILING && o.is_paused;
+	if (o.is_masked)
 		o.health = ALERT_UNDECIDED;
 	if (o.health == ALERT_FAILING)
 		describe_failure(s, e, &o.failure, room->details);

@@ -69,6 +69,65 @@ static void test_alert__a_failure_that_outlasts_its_dependency_is_sent(void **st
 	world_release(&w);
 }
 
+static size_t count_notices(const struct world *w, uint32_t subject)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < w->notice_count; i++)
+		count += w->notices[i].receiver == 0 && w->notices[i].tag.subject == subject;
+	return count;
+}
+
+static void test_alert__a_flapping_dependency_grants_one_grace_period(void **state)
+{
+	const struct alert_observation ups[] = {
+		healthy, { .health = ALERT_UNDECIDED, .is_recovering = true }
+	};
+
+	(void)state;
+	for (size_t i = 0; i < 2; i++) {
+		struct world w = { .random = 1 };
+
+		start(&w);
+		change(&w, down(2), failing, 0);
+		for (size_t blip = 0; blip < 2; blip++) {
+			change(&w, down(1), failing, 2 * SECOND);
+			change(&w, down(1), ups[i], GRACE_MS - 3 * SECOND);
+			assert_int_equal(count_notices(&w, 2), blip);
+		}
+		world_release(&w);
+	}
+}
+
+static void test_alert__a_warning_suppresses_only_warnings(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 4; i++) {
+		struct world w = { .is_warning = { [1] = i / 2 != 0, [2] = i % 2 != 0 } };
+
+		start(&w);
+		change(&w, down(1), failing, 0);
+		change(&w, down(2), failing, 30 * SECOND);
+		assert_int_equal(count_notices(&w, 2), w.is_warning[1] && !w.is_warning[2]);
+		world_release(&w);
+	}
+}
+
+static void test_alert__a_dependency_that_has_become_unknown_suppresses_nothing(void **state)
+{
+	struct world w = { .random = 1 };
+
+	(void)state;
+	start(&w);
+	change(&w, down(1), failing, 5 * SECOND);
+	change(&w, down(1), (struct alert_observation){ .health = ALERT_UNDECIDED }, GRACE_MS);
+	change(&w, down(2), failing, SECOND);
+	change(&w, down(2), healthy, 10 * SECOND);
+	change(&w, down(2), failing, 10 * SECOND);
+	assert_messages(&w, 0, "F1 F1 R1 F1");
+	world_release(&w);
+}
+
 static void test_alert__a_receiver_without_the_alert_of_the_dependency_is_alerted(void **state)
 {
 	enum {

@@ -95,7 +95,9 @@ static void report(struct run *r, struct node *n, uint32_t subject, bool is_rest
 	struct alert_observation o = { .failure.fact = b->incarnation,
 				       .since_ms = b->since_ms,
 				       .is_restored = is_restored,
-				       .is_paused = b->is_maintained };
+				       .is_paused = b->is_maintained,
+				       .is_masked = b->is_maintained && b->outage != 0 &&
+						    !b->is_suspect };
 
 	if (b->outage != 0)
 		o.health = b->is_maintained || b->is_suspect ? ALERT_UNDECIDED : ALERT_FAILING;
@@ -104,6 +106,7 @@ static void report(struct run *r, struct node *n, uint32_t subject, bool is_rest
 	r->outages[b->outage].is_announced |= o.health == ALERT_FAILING;
 	node_observe(n, tag, o);
 	tag.kind = ALERT_SUSPECT;
+	o.is_masked = false;
 	o.delay_ms = 5 * SECOND;
 	if (b->outage != 0)
 		o.health = b->is_suspect && !b->is_maintained ? ALERT_FAILING : ALERT_UNDECIDED;
@@ -345,6 +348,15 @@ static bool is_excused(const struct run *r, const struct outage *o)
 	return false;
 }
 
+/* Return the time that o has to end after d. Only the first recovery during o grants any. */
+static uint64_t grace_after(const struct run *r, const struct outage *o, const struct outage *d)
+{
+	for (const struct outage *e = r->outages + 1; e < d; e++)
+		if (e->subject == d->subject && e->ended_ms + SLACK_MS > o->started_ms)
+			return 0;
+	return GRACE_MS;
+}
+
 /*
  * No alert is sent about a failure that has come and gone with its dependency's, whichever the
  * monitors have noticed first. That requires the receiver to get the dependency's alert.
@@ -362,7 +374,7 @@ static void check_suppression(const struct run *r, const struct notice *n)
 		require(r,
 			m->receiver != 0 || n->receiver != 0 || d->subject != o->subject - 1 ||
 				d->announced_ms + SECOND > o->announced_ms + DEPENDENCY_WAIT_MS ||
-				o->ended_ms + SLACK_MS > d->ended_ms + GRACE_MS ||
+				o->ended_ms + SLACK_MS > d->ended_ms + grace_after(r, o, d) ||
 				d->started_ms > o->ended_ms,
 			"an alert was not suppressed");
 	}

@@ -90,6 +90,7 @@ struct world {
 	struct node nodes[MONITORS];
 	struct alert_route routes[RECEIVERS];
 	uint32_t dependencies[DEPENDENTS]; /* a bit for each subject that it depends on */
+	bool is_warning[DEPENDENTS];
 	char routed[DEPENDENTS * (1 + sizeof(uint32_t))]; /* those of the last host_route */
 	uint32_t poison; /* a message about this subject is rejected, unless it is 0 */
 	struct notice *notices;
@@ -325,6 +326,8 @@ static inline struct alert_routing host_route(void *arg, struct span details)
 	}
 	return (struct alert_routing){ .receivers = tag.receivers & ((1U << w->receiver_count) - 1),
 				       .group = tag.group,
+				       .is_warning = tag.subject < DEPENDENTS &&
+						     w->is_warning[tag.subject],
 				       .dependencies = span_of(w->routed, size),
 				       .dependency_wait_ms = size == 0 ? 0 : DEPENDENCY_WAIT_MS };
 }
