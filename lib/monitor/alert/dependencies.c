@@ -78,8 +78,8 @@ static int check_names(const struct config_sections *all, const struct config_se
 static int check_cycles(const struct config_sections *all, const struct config_section *s,
 			struct map *visits, struct err *err)
 {
-	struct cursor *path = NULL;
 	size_t depth = 0, cap = 0;
+	struct cursor *path = mem_room(NULL, depth, &cap, sizeof(path[0]));
 	int r = 0;
 
 	do {

@@ -859,7 +859,7 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 	const struct job_entry *e = find(j, name);
 	const struct job_run *last;
 	struct job_view v;
-	struct job_run *runs = v.all.history.runs;
+	struct job_run *runs;
 
 	if (e == NULL || e->declaration == NULL)
 		return false;
@@ -873,6 +873,7 @@ bool job_tracker_details(const struct job_tracker *j, struct span name, struct j
 		.running = v.state.running,
 	};
 	last = job_history_last_ended(&v.all.history);
+	runs = v.all.history.runs;
 	if (last != NULL) {
 		out->last_end_ms = last->phase_ms;
 		out->last_status = last->status;

@@ -8,11 +8,11 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/hbmon
 
-# serve [OPTION...]: start a monitor with hbmon.conf and a page at $page.
+# serve: start a monitor with hbmon.conf and a page at $page.
 serve()
 {
 	page=http://127.0.0.1:$(free_port)
-	watch --config hbmon.conf --http "${page#*//}" --detect 10m --flap-half-life 0 "$@"
+	watch --config hbmon.conf --http "${page#*//}" --detect 10m --flap-half-life 0
 }
 
 # run_job NAME OUTPUT STATUS
