@@ -5,6 +5,7 @@
 #include <stddef.h>
 
 #include "base/mem.h"
+#include "base/num.h"
 #include "collections/map.h"
 #include "core/detect/availability.h"
 #include "monitor/event/subject_labels.h"
@@ -69,6 +70,7 @@ struct report_entry {
 	char *name;
 	enum subject_type type;
 	struct subject_labels labels;
+	int64_t failed_ms; /* the positive terms of totals.lost_ms */
 	struct report_totals totals;
 };
 
@@ -194,9 +196,11 @@ static void add_checks(struct report *r, const struct probe_record *c)
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	const uint64_t *index = map_find(&r->keys, subject_key(c->name, SUBJECT_PROBE, key));
 
-	if (index != NULL && c->range == PROBE_HISTORY_RANGES &&
-	    c->bucket.start_ms >= r->empty.all.from_ms && c->bucket.start_ms <= r->empty.all.to_ms)
-		r->entries[*index].totals.lost_ms += c->bucket.lost_ms;
+	if (index == NULL || c->range != PROBE_HISTORY_RANGES ||
+	    c->bucket.start_ms < r->empty.all.from_ms || c->bucket.start_ms > r->empty.all.to_ms)
+		return;
+	r->entries[*index].totals.lost_ms += c->bucket.lost_ms;
+	r->entries[*index].failed_ms += c->bucket.lost_ms > 0 ? c->bucket.lost_ms : 0;
 }
 
 static void read_line(void *arg, struct span line)
@@ -222,17 +226,25 @@ static void read_line(void *arg, struct span line)
 	event_release(e);
 }
 
-static void write_line(const struct report *r, const char *name, enum subject_type type,
-		       struct report_totals *t, struct out *out)
+/* End the period, and return the availability as corrected by the checks. */
+static struct availability finish(struct report_totals *t)
 {
-	const struct availability *a = &t->all;
 	struct availability counted;
-	struct row row;
 
 	availability_end(&t->all);
 	availability_end(&t->acknowledged);
 	counted = t->all;
 	availability_correct(&counted.up_ms, &counted.down_ms, t->lost_ms);
+	return counted;
+}
+
+static void write_line(const struct report *r, const char *name, enum subject_type type,
+		       struct report_totals *t, struct out *out)
+{
+	const struct availability *a = &t->all;
+	const struct availability counted = finish(t);
+	struct row row;
+
 	row_open(&row, out, r->config->is_json ? ROW_JSON : ROW_TABLE);
 	row_text(&row, "name", span_str(name));
 	if (a->up_ms + a->down_ms == 0)
@@ -249,6 +261,25 @@ static void write_line(const struct report *r, const char *name, enum subject_ty
 	row_close(&row);
 }
 
+/*
+ * Apply the members' checks to a group. Their exact times are not stored, so each failure counts
+ * against the group, except that it was up for at least as long as its best member.
+ */
+static struct report_totals *correct_group(struct report *r, size_t index, enum subject_type type)
+{
+	struct report_totals *t = &r->groups[index][type].totals;
+	int64_t up_ms = (int64_t)finish(t).up_ms, best_ms = 0;
+
+	for (struct report_entry *m = r->entries; m < r->entries + r->keys.count; m++)
+		if (m->type == type && selects(r->config->groups.items[index], m)) {
+			best_ms = (int64_t)num_max((uint64_t)best_ms, finish(&m->totals).up_ms);
+			t->lost_ms += m->failed_ms;
+		}
+	if (t->lost_ms > up_ms - best_ms)
+		t->lost_ms = up_ms - best_ms;
+	return t;
+}
+
 /* Write a line for each type of subject that matches an --aggregate pattern. Return the count. */
 static size_t write_group(struct report *r, size_t index, struct out *out)
 {
@@ -257,7 +288,7 @@ static size_t write_group(struct report *r, size_t index, struct out *out)
 	for (int type = 0; type < SUBJECT_TYPES; type++)
 		if (r->groups[index][type].members > 0) {
 			write_line(r, r->config->groups.items[index], (enum subject_type)type,
-				   &r->groups[index][type].totals, out);
+				   correct_group(r, index, (enum subject_type)type), out);
 			count++;
 		}
 	return count;

@@ -84,7 +84,7 @@ void journal_store(struct journal *j, const struct event *e);
 /* Store a line for the next start's on_history. arg is the journal. */
 void journal_store_history(void *arg, struct span line);
 
-/* Record that the monitor is still running. Call this at shutdown; it is otherwise periodic. */
+/* Record that the monitor is still running. This also happens periodically. */
 void journal_mark_uptime(struct journal *j);
 
 /* Free the journal, which may be NULL. The loop must have no background work. */

@@ -25,6 +25,7 @@ enum {
 	BATCHES = 200, /* phases per interval; checks that share one also share their wakeups */
 	VOTE_LIFETIME_MS = 7 * PROBE_DAY_MS,
 	VOTE_REFRESH_MS = PROBE_DAY_MS,
+	UNSAVED_MIN_MS = 1000, /* limits the journal lines of a probe with a short interval */
 	SAVE_MS = 60000, /* between journal lines of a probe, if they affect its availability */
 	SAVE_IDLE_MS = 24 * SAVE_MS, /* otherwise */
 	CHECKPOINT_PROBES = 2000, /* whose history is certain to fit in a checkpoint */
@@ -237,7 +238,10 @@ static void save_checks(struct entry *e)
 	e->saved_ms = clock_wall_ms();
 }
 
-/* Count a check, which stands for the time since the previous one. */
+/*
+ * Count a check, which stands for the time since the previous one. Unsaved failures look like
+ * uptime, so they are saved once they amount to the detection time.
+ */
 static void count_check(struct entry *e, const struct probe_result *r)
 {
 	const struct subject *s = subject_of(e);
@@ -256,8 +260,13 @@ static void count_check(struct entry *e, const struct probe_result *r)
 	e->checks++;
 	e->failed += b.failed;
 	probe_history_add(&e->history, &b);
-	if (b.start_ms - e->saved_ms >= (unsaved->lost_ms != 0 ? SAVE_MS : SAVE_IDLE_MS))
-		save_checks(e);
+	if (unsaved->lost_ms <
+		    (int64_t)num_max(e->spec->fall * e->spec->interval_ms, UNSAVED_MIN_MS) &&
+	    b.start_ms - e->saved_ms < (unsaved->lost_ms != 0 ? SAVE_MS : SAVE_IDLE_MS))
+		return;
+	if (unsaved->lost_ms != 0)
+		journal_mark_uptime(e->owner->journal); /* a crash must not exclude their time */
+	save_checks(e);
 }
 
 static void list_history(void *arg, journal_line_fn *each, void *each_arg)

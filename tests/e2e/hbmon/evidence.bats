@@ -132,6 +132,26 @@ is_third()
 	wait_until 60 has web up recovered
 }
 
+@test "hbmon: failed checks count after a crash, and in an aggregate" {
+	printf '%s\n' 'state = state' '[probe *]' 'interval = 20ms' 'timeout = 10m' \
+		'[probe good]' 'target = exec:true' \
+		'[probe web]' 'target = exec:echo >>checks; [ $(($(wc -l <checks) % 3)) = 1 ]' >conf
+	mkdir state
+	touch checks
+	watch --config conf
+	wait_until 60 eval '(($(wc -l <checks) >= 300))'
+	wait_until 30 eval 'hbmon report --state state --json web | is_third'
+	kill -KILL "$watcher"
+	wait "$watcher" || true
+	rm ready
+	watch --config conf
+	kill "$watcher"
+	wait "$watcher"
+	hbmon report --state state --json web | is_third
+	hbmon report --state state --json --aggregate 'w*' | is_third
+	hbmon report --state state --aggregate '*' | awk '{ ok = $2 > 90 } END { exit !ok }'
+}
+
 @test "hbmon: a job is not missed while the canary fails, but once it responds" {
 	printf '%s\n' 'canary = exec:test -e network' 'detect = 1s' \
 		'[job backup]' 'every = 1s' 'grace = 1s' >conf
