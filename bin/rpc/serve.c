@@ -263,7 +263,7 @@ static int adopt(struct serve_context *s, const struct serve_config *c, struct m
 	if (s->server.jobs != NULL) {
 		const struct job_limits limits = job_limits_of(c);
 
-		job_table_set_limits(s->server.jobs, &limits);
+		job_table_reload(s->server.jobs, &limits);
 	}
 	s->origins = c->origins;
 	return 0;
@@ -389,18 +389,20 @@ static int find_key_scope(struct serve_context *s, const char *store, const char
 	return 0;
 }
 
-static bool accepts_caller(void *arg, const struct caller *caller)
+static bool accepts_caller(void *arg, const struct caller *caller, const char *method)
 {
 	const struct serve_context *s = arg;
 	const struct serve_config *c = daemon_settings_values(s->settings);
 
 	if (caller->kind == CALLER_ANONYMOUS)
 		return c->is_insecure;
-	if (caller->kind == CALLER_KEY)
+	if (caller->kind == CALLER_KEY || caller->kind == CALLER_CERTIFICATE)
 		return s->tls != NULL &&
-		       tls_credentials_have_key(s->tls, caller->name + strlen("key:"));
-	if (caller->kind == CALLER_CERTIFICATE)
-		return s->tls != NULL && !tls_credentials_are_keys(s->tls);
+		       tls_credentials_accept_peer(s->tls, caller->credential,
+						   caller->name + strcspn(caller->name, ":") + 1);
+	if (caller->kind == CALLER_WEBHOOK)
+		return s->hooks != NULL &&
+		       hook_listener_has_secret(s->hooks, method, caller->credential);
 	return true;
 }
 

@@ -6,8 +6,11 @@
 #include "net/tls/tls_certificates.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "base/buf.h"
+#include "base/num.h"
+#include "codec/hash/xxh.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/trust.h"
@@ -224,6 +227,76 @@ bool tls_certificates_are_revoked(const SSL_CTX *context, const STACK_OF(X509) *
 			    lib->OPENSSL_sk_value(certificates, i)))
 			return true;
 	return false;
+}
+
+static uint64_t hash_public_key(const struct tls_library *lib, const X509 *certificate)
+{
+	const ASN1_STRING *key = lib->X509_get0_pubkey_bitstr(certificate);
+
+	return xxh3(span_of(lib->ASN1_STRING_get0_data(key), (size_t)lib->ASN1_STRING_length(key)),
+		    0);
+}
+
+/* An ID is the hash of the anchor's key, and " ISSUER-HASH:SERIAL" for each other certificate. */
+void tls_certificates_write_id(const STACK_OF(X509) * chain, char id[static TLS_PEER_ID_BYTES])
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	const OPENSSL_STACK *certificates = (const void *)chain;
+	int last = lib->OPENSSL_sk_num(certificates) - 1;
+
+	(void)snprintf(id, TLS_PEER_ID_BYTES, "%" PRIu64,
+		       hash_public_key(lib, lib->OPENSSL_sk_value(certificates, last)));
+	for (int i = 0; i < last; i++) {
+		const X509 *certificate = lib->OPENSSL_sk_value(certificates, i);
+		char *serial =
+			lib->i2s_ASN1_INTEGER(NULL, lib->X509_get0_serialNumber(certificate));
+
+		(void)snprintf(id + strlen(id), TLS_PEER_ID_BYTES - strlen(id), " %lu:%s",
+			       lib->X509_NAME_hash_ex(lib->X509_get_issuer_name(certificate), NULL,
+						      NULL, NULL),
+			       serial);
+		lib->CRYPTO_free(serial, "", 0);
+	}
+}
+
+static bool crl_lists_id(const struct tls_library *lib, X509_CRL *crl, const char *id)
+{
+	char issuer[NAME_BYTES], text[TLS_PEER_ID_BYTES];
+	bool is_listed = false;
+
+	(void)snprintf(issuer, sizeof(issuer), " %lu:",
+		       lib->X509_NAME_hash_ex(lib->X509_CRL_get_issuer(crl), NULL, NULL, NULL));
+	while (!is_listed && (id = strstr(id, issuer)) != NULL) {
+		ASN1_INTEGER *serial;
+
+		id += strlen(issuer);
+		(void)snprintf(text, sizeof(text), "%.*s", (int)strcspn(id, " "), id);
+		serial = lib->s2i_ASN1_INTEGER(NULL, text);
+		is_listed = serial == NULL || lib->X509_CRL_get0_by_serial(crl, NULL, serial) == 1;
+		lib->ASN1_INTEGER_free(serial);
+	}
+	return is_listed;
+}
+
+bool tls_certificates_accept_id(const SSL_CTX *context, const char *id)
+{
+	const struct tls_library *lib = tls_library_load(NULL);
+	const OPENSSL_STACK *objects =
+		(const void *)lib->X509_STORE_get0_objects(lib->SSL_CTX_get_cert_store(context));
+	bool is_trusted = false;
+	uint64_t anchor;
+
+	if (num_parse(span_of(id, strcspn(id, " ")), 0, UINT64_MAX, &anchor) < 0)
+		return false;
+	for (int i = 0; i < lib->OPENSSL_sk_num(objects); i++) {
+		const X509 *ca = lib->X509_OBJECT_get0_X509(lib->OPENSSL_sk_value(objects, i));
+		X509_CRL *crl = lib->X509_OBJECT_get0_X509_CRL(lib->OPENSSL_sk_value(objects, i));
+
+		if (crl != NULL && crl_lists_id(lib, crl, id))
+			return false;
+		is_trusted = is_trusted || (ca != NULL && hash_public_key(lib, ca) == anchor);
+	}
+	return is_trusted;
 }
 
 /* To check revocation, libssl needs the chain up to the root, and a list of each CA. */

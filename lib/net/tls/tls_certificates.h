@@ -21,6 +21,12 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
  */
 bool tls_certificates_are_revoked(const SSL_CTX *context, const STACK_OF(X509) * chain);
 
+/* Write the peer ID (see tls_session_peer_id) of a verified chain. */
+void tls_certificates_write_id(const STACK_OF(X509) * chain, char id[static TLS_PEER_ID_BYTES]);
+
+/* Return whether context has the trust anchor of a peer ID, and revokes none of its chain. */
+bool tls_certificates_accept_id(const SSL_CTX *context, const char *id);
+
 /* Return the earliest expiry in chain, in seconds since the epoch, or 0 if chain is empty. */
 uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain);
 

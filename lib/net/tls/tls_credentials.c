@@ -376,12 +376,13 @@ bool tls_credentials_are_keys(const struct tls_credentials *c)
 	return c->material.key_count > 0;
 }
 
-bool tls_credentials_have_key(const struct tls_credentials *c, const char *name)
+bool tls_credentials_accept_peer(const struct tls_credentials *c, const char *id, const char *name)
 {
-	for (size_t i = 0; i < c->material.key_count; i++)
-		if (strcmp(c->material.keys[i].name, name) == 0)
-			return true;
-	return false;
+	const struct shared_key *key = find_key(&c->material, span_str(id));
+
+	if (key != NULL)
+		return strcmp(key->name, name) == 0;
+	return tls_certificates_accept_id(c->material.context, id);
 }
 
 bool tls_credentials_match_host(const struct tls_credentials *c, const char *host)

@@ -23,7 +23,8 @@
 #include "net/tls/tls_options.h"
 
 enum {
-	TLS_KEY_NAME_BYTES_MAX = 64
+	TLS_KEY_NAME_BYTES_MAX = 64,
+	TLS_PEER_ID_BYTES = 320 /* for a chain of five certificates and their trust anchor */
 };
 
 struct tls_credentials;
@@ -83,8 +84,11 @@ void tls_credentials_free(struct tls_credentials *c);
 /* Return whether the credentials are pre-shared keys. */
 bool tls_credentials_are_keys(const struct tls_credentials *c);
 
-/* Return whether the credentials include a pre-shared key with this name. */
-bool tls_credentials_have_key(const struct tls_credentials *c, const char *name);
+/*
+ * Return whether an earlier peer (see tls_session_peer_id) is still accepted: its key exists under
+ * this name, or its CA is trusted and its certificate is not revoked. Expiry is not checked.
+ */
+bool tls_credentials_accept_peer(const struct tls_credentials *c, const char *id, const char *name);
 
 /*
  * Return whether a client would accept our certificate for host: a name, or an IP address without

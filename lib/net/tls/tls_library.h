@@ -15,6 +15,9 @@
 
 /* One list generates both the function pointers and the symbol names. */
 #define TLS_FUNCTIONS(X) \
+	X(ASN1_INTEGER_free) \
+	X(ASN1_STRING_get0_data) \
+	X(ASN1_STRING_length) \
 	X(ASN1_STRING_to_UTF8) \
 	X(ASN1_TIME_to_tm) \
 	X(BIO_clear_flags) \
@@ -104,6 +107,7 @@
 	X(TLS_method) \
 	X(X509_CRL_free) \
 	X(X509_CRL_get0_by_cert) \
+	X(X509_CRL_get0_by_serial) \
 	X(X509_CRL_get0_lastUpdate) \
 	X(X509_CRL_get0_nextUpdate) \
 	X(X509_CRL_get_issuer) \
@@ -112,7 +116,9 @@
 	X(X509_NAME_cmp) \
 	X(X509_NAME_get_entry) \
 	X(X509_NAME_get_index_by_NID) \
+	X(X509_NAME_hash_ex) \
 	X(X509_NAME_oneline) \
+	X(X509_OBJECT_get0_X509) \
 	X(X509_OBJECT_get0_X509_CRL) \
 	X(X509_OBJECT_retrieve_by_subject) \
 	X(X509_STORE_CTX_get0_cert) \
@@ -130,12 +136,16 @@
 	X(X509_get0_notAfter) \
 	X(X509_get0_notBefore) \
 	X(X509_get0_pubkey) \
+	X(X509_get0_pubkey_bitstr) \
+	X(X509_get0_serialNumber) \
 	X(X509_get_extended_key_usage) \
 	X(X509_get_issuer_name) \
 	X(X509_get_subject_name) \
 	X(X509_self_signed) \
 	X(X509_up_ref) \
-	X(X509_verify_cert_error_string)
+	X(X509_verify_cert_error_string) \
+	X(i2s_ASN1_INTEGER) \
+	X(s2i_ASN1_INTEGER)
 
 struct tls_library {
 	TLS_FUNCTIONS(DYNLIB_MEMBER)

@@ -543,6 +543,17 @@ const char *tls_session_peer_name(const struct tls_session *s)
 	return tls_session_is_authenticated(s) ? tls_session_claimed_name(s) : "";
 }
 
+void tls_session_peer_id(const struct tls_session *s, char id[static TLS_PEER_ID_BYTES])
+{
+	const struct tls_binding *b = &s->binding;
+
+	if (b->uses_key)
+		(void)snprintf(id, TLS_PEER_ID_BYTES, "%.*s", TLS_KEY_IDENTITY_BYTES,
+			       b->key_identity);
+	else
+		tls_certificates_write_id(b->lib->SSL_get0_verified_chain(b->ssl), id);
+}
+
 const char *tls_session_key_file(const struct tls_session *s)
 {
 	return s->binding.key_file;

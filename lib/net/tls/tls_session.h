@@ -112,6 +112,12 @@ bool tls_session_is_authenticated(const struct tls_session *s);
  */
 const char *tls_session_peer_name(const struct tls_session *s);
 
+/*
+ * Write a text that identifies the key or certificate of an authenticated peer. It is not secret,
+ * and can be stored for tls_credentials_accept_peer.
+ */
+void tls_session_peer_id(const struct tls_session *s, char id[static TLS_PEER_ID_BYTES]);
+
 /* Return the last 95 bytes of the path of the shared key in use, or "" if there is none. */
 const char *tls_session_key_file(const struct tls_session *s);
 

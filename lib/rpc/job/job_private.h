@@ -49,6 +49,7 @@ struct live_job {
 	struct buf arguments, input; /* released as soon as the disk or the command has them */
 	bool is_new; /* submitted to this process, and not accepted yet */
 	bool is_dirty; /* record differs from the journal */
+	bool is_checked, is_revoked; /* about the credential of its caller, since the last reload */
 	bool is_settled; /* its final state may be reported */
 	uint64_t mark; /* the number of its latest append */
 	uint64_t retry_at_ms;

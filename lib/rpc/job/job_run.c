@@ -27,6 +27,8 @@ enum {
 	DAY_MS = 86400000
 };
 
+static const char withdrawn[] = "the caller's credential has been withdrawn";
+
 static struct call_start start_of(const struct stored_job *r)
 {
 	return (struct call_start){ .method = span_str(r->info.method),
@@ -146,6 +148,8 @@ static void on_direct_refused(void *arg, const struct call_refused *why)
 
 	if (why->why == CALL_LEAVING) { /* the executor is being freed */
 		abandon_direct(j, "the server was stopped");
+	} else if (why->why == CALL_LATE && j->is_revoked) {
+		refuse(j, CALL_DENIED, span_str(withdrawn));
 	} else if (why->why == CALL_LATE && j->record.is_canceled) {
 		j->record.info.state = CALL_JOB_CANCELED;
 		j->record.info.started_ms = 0;
@@ -389,15 +393,10 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 /* Authorize the job again, because the configuration may have changed while it was queued. */
 static bool is_admitted(struct live_job *j, const struct method *m, const struct stored_job *r)
 {
-	const struct job_table_config *config = &j->table->config;
 	const struct call_start start = start_of(r);
 	struct call_refused why;
 	struct err reason;
 
-	if (!config->accepts_caller(config->arg, &j->caller)) {
-		refuse(j, CALL_DENIED, SPAN_LITERAL("the caller's credential has been withdrawn"));
-		return false;
-	}
 	if (!admit_call(m, &start, &j->caller, &why, &reason))
 		refuse(j, why.why, why.text);
 	else if (j->record.info.started_ms != 0 && !m->is_idempotent)
@@ -531,12 +530,30 @@ static void advance_waiting(struct live_job *j)
 		start_runner(j, method_of(j));
 }
 
+static void check_credential(struct live_job *j)
+{
+	const struct job_table_config *config = &j->table->config;
+	const struct job_info *info = &j->record.info;
+
+	j->is_checked = true;
+	j->is_revoked = !config->accepts_caller(config->arg, &j->caller, info->method);
+	if (!j->is_revoked || j->phase != JOB_PHASE_RUNNING)
+		return;
+	if (j->command != NULL && (info->state == CALL_JOB_QUEUED || j->is_starting))
+		command_stop(j->command); /* it is waiting in the executor */
+	else
+		DAEMON_LOG(config->log, WARNING, "job", "still running with a withdrawn credential",
+			   "id", info->id, "caller", info->caller, "method", info->method);
+}
+
 void job_run_advance(struct live_job *j)
 {
 	struct job_table *t = j->table;
 
 	if (j->phase == JOB_PHASE_RECOVERING)
 		job_run_recover(j);
+	if (!j->is_checked && j->phase != JOB_PHASE_RECOVERING)
+		check_credential(j);
 	if (j->phase == JOB_PHASE_RUNNING && !j->record.is_direct && j->poll == NULL) {
 		job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
 		check_runner(j); /* the loop could not watch it, or its result could not be read */
@@ -552,6 +569,8 @@ void job_run_advance(struct live_job *j)
 		if (j->record.is_direct)
 			j->record.info.started_ms = 0;
 		job_finish(j, false);
+	} else if (j->is_revoked) {
+		refuse(j, CALL_DENIED, span_str(withdrawn));
 	} else if (j->record.is_direct) {
 		start_direct(j);
 	} else {

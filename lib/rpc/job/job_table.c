@@ -51,6 +51,7 @@ struct live_job *job_new(struct job_table *t, const struct stored_job *record)
 			      .uid = record->uid,
 			      .key_scope = record->key_scope };
 	memcpy(c->name, record->info.caller, sizeof(c->name));
+	memcpy(c->credential, record->credential, sizeof(c->credential));
 	c->is_admin = c->kind == CALLER_USER && (c->uid == 0 || c->uid == geteuid());
 	c->is_trusted = c->kind == CALLER_USER ? c->is_admin : record->is_trusted;
 	*t->jobs_end = j;
@@ -469,6 +470,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	} else {
 		r->input_bytes = request->input.len;
 	}
+	memcpy(r->credential, request->caller->credential, sizeof(r->credential));
 	sha256_add(&hash, start->arguments);
 	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
 	sha256_end(&hash, sum);
@@ -751,8 +753,10 @@ void job_table_free(struct job_table *t)
 	mem_free(t);
 }
 
-void job_table_set_limits(struct job_table *t, const struct job_limits *limits)
+void job_table_reload(struct job_table *t, const struct job_limits *limits)
 {
+	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
+		j->is_checked = false;
 	t->config.limits = *limits;
 	t->sweep_at_ms = 0;
 	job_table_wake(t, 0);

@@ -185,8 +185,8 @@ struct job_table_config {
 	bool is_required; /* create dir at once, and fail if it cannot be used */
 	bool waits_for_lock; /* if another server has dir, open it later instead of failing */
 	struct job_limits limits;
-	/* Return whether the credential with which a queued job was submitted is still valid. */
-	bool (*accepts_caller)(void *arg, const struct caller *caller);
+	/* Return whether the credential with which a job was submitted is still valid. */
+	bool (*accepts_caller)(void *arg, const struct caller *caller, const char *method);
 	void *arg;
 };
 
@@ -212,8 +212,11 @@ void job_table_warn_of_siblings(const struct job_table *t);
 /* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted journal. */
 const char *job_table_why_not_ready(struct job_table *t);
 
-/* Change the limits. A running job keeps its output_max. */
-void job_table_set_limits(struct job_table *t, const struct job_limits *limits);
+/*
+ * Change the limits; a running job keeps its output_max. Then, from the loop, ask accepts_caller
+ * about every job again: a queued job that it rejects is refused, and a running one is logged.
+ */
+void job_table_reload(struct job_table *t, const struct job_limits *limits);
 
 /*
  * Refuse new jobs and start no queued ones, which stay in the journal for the next server. Call

@@ -114,6 +114,7 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 		wire_put_u8(&w, (uint8_t)record->caller_kind);
 		wire_put_u32(&w, record->uid);
 		wire_put_bool(&w, record->is_trusted);
+		wire_put_bytes(&w, span_str(record->credential));
 		wire_put_u64(&w, record->input_hash);
 		wire_put_bytes(&w, span_str(record->key_scope.text));
 		wire_put_bytes(&w, span_str(record->event));
@@ -133,6 +134,7 @@ static void get_command(struct wire *w, struct stored_job *r)
 	r->caller_kind = (enum caller_kind)wire_u8(w);
 	r->uid = wire_u32(w);
 	r->is_trusted = wire_bool(w);
+	get_text(w, r->credential, sizeof(r->credential));
 	r->input_hash = wire_u64(w);
 	get_text(w, r->key_scope.text, sizeof(r->key_scope.text));
 	get_text(w, r->event, sizeof(r->event));

@@ -25,6 +25,7 @@ struct stored_job {
 	enum caller_kind caller_kind;
 	uint32_t uid;
 	bool is_trusted;
+	char credential[TLS_PEER_ID_BYTES];
 	struct key_scope key_scope;
 	char event[JOB_EVENT_BYTES_MAX + 1];
 	uint64_t timeout_ms, input_bytes, input_hash;

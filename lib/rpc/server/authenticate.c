@@ -80,6 +80,7 @@ bool authenticate_tls_peer(const struct authenticator *a, const struct tls_sessi
 	if (!tls_session_is_authenticated(tls))
 		return authenticate_anonymous(a, caller);
 	(void)snprintf(caller->key_file, sizeof(caller->key_file), "%s", tls_session_key_file(tls));
+	tls_session_peer_id(tls, caller->credential);
 	if (a->has_key)
 		set_identity(a, caller, CALLER_KEY, "key:", name);
 	else if (name[0] != '\0')

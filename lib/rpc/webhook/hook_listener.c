@@ -35,6 +35,7 @@ struct hook_listener {
 /* What authenticate has established. */
 struct hook_sender {
 	enum signature_scheme scheme;
+	const char *secret_id;
 	struct signature_delivery delivery;
 };
 
@@ -91,6 +92,7 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 			verdict = signature_check_headers(secret, &seen, &err);
 		} else {
 			sender_out->scheme = secret->scheme;
+			sender_out->secret_id = secret->id;
 			verdict = signature_verify(secret, &seen, &sender_out->delivery, &err);
 		}
 		if (verdict == SIGNATURE_VALID)
@@ -125,6 +127,7 @@ static void describe_delivery(const struct hook_listener *l, const struct http_r
 	};
 	(void)snprintf(d->caller.name, sizeof(d->caller.name), "webhook:%s",
 		       signature_scheme_name(sender->scheme));
+	(void)snprintf(d->caller.credential, sizeof(d->caller.credential), "%s", sender->secret_id);
 	d->caller.key_scope = key_scope_of_caller(l->config.key_scope, d->caller.name);
 	if (sender->delivery.is_id_shared)
 		(void)snprintf(d->id, sizeof(d->id), "%016" PRIx64 "-%.*s",
@@ -268,6 +271,16 @@ void hook_listener_adopt(struct hook_listener *l, struct hook_routes *routes,
 			log_warning("method %s: the token of its webhook is sent in plain text; "
 				    "hint: set hook-tls-cert",
 				    route->method);
+}
+
+bool hook_listener_has_secret(const struct hook_listener *l, const char *method, const char *id)
+{
+	const struct hook_route *route = hook_routes_find(&l->routes, span_str(method));
+
+	for (size_t i = 0; route != NULL && i < route->secret_count; i++)
+		if (strcmp(route->secrets[i].id, id) == 0)
+			return true;
+	return false;
 }
 
 void hook_listener_drain(struct hook_listener *l)

@@ -53,6 +53,9 @@ void hook_listener_free(struct hook_listener *l);
 void hook_listener_adopt(struct hook_listener *l, struct hook_routes *routes,
 			 struct tls_credentials **tls);
 
+/* Return whether a method still has the secret with this ID, which is a caller's credential. */
+bool hook_listener_has_secret(const struct hook_listener *l, const char *method, const char *id);
+
 /* Stop accepting, and close each connection after its current response. */
 void hook_listener_drain(struct hook_listener *l);
 

@@ -105,7 +105,9 @@ static int prepare_base64_key(struct span text, struct hmac_key *out, struct err
 int signature_secret_init(struct signature_secret *secret, enum signature_scheme scheme,
 			  struct span text, struct err *err)
 {
-	const struct span prefix = SPAN_LITERAL("whsec_");
+	const struct span prefix = SPAN_LITERAL("whsec_"),
+			  label = SPAN_LITERAL("holdfast secret ID");
+	uint8_t sum[HMAC_BYTES];
 
 	while (span_ends(text, SPAN_LITERAL("\n")) || span_ends(text, SPAN_LITERAL("\r")))
 		text.len--;
@@ -115,11 +117,13 @@ int signature_secret_init(struct signature_secret *secret, enum signature_scheme
 		return err_set(err, -EINVAL, "the secret is longer than %d bytes",
 			       SIGNATURE_SECRET_BYTES_MAX);
 	*secret = (struct signature_secret){ .scheme = scheme };
+	hmac_prepare(text, &secret->key);
+	compute_sum(secret, &label, 1, sum);
+	hex_encode(span_of(sum, sizeof(secret->id) / 2), secret->id);
 	secret->is_standard = scheme == SIGNATURE_STANDARD ||
 			      (scheme == SIGNATURE_GITLAB && span_starts(text, prefix));
 	if (secret->is_standard && span_starts(text, prefix))
 		return prepare_base64_key(span_from(text, prefix.len), &secret->key, err);
-	hmac_prepare(text, &secret->key);
 	if (secret->is_standard || scheme == SIGNATURE_GITHUB)
 		return 0;
 	if (!is_printable(text) || span_trim(text).len != text.len)

@@ -51,6 +51,7 @@ enum signature_scheme {
 /* A prepared secret. It owns no memory and may be copied. */
 struct signature_secret {
 	enum signature_scheme scheme;
+	char id[17]; /* identifies the secret, without revealing it */
 	bool is_standard; /* private: requests carry webhook-signature */
 	struct hmac_key key; /* private */
 	uint8_t token_sum[HMAC_BYTES]; /* private: the MAC of the secret itself */
