@@ -119,17 +119,17 @@ int condition_check(const struct condition *c, struct span value, struct err *er
 	return check_values(c, &value, 1, &index, err);
 }
 
-bool condition_admits_option(const struct condition *c)
+/* Refuse values that a command could take for options, unless the condition spells out the dash. */
+static int check_dashes(const struct condition *c, const struct span *values, size_t count,
+			size_t *index_out, struct err *err)
 {
-	static const char *const options[] = { "-f", "-F", "--force", "--file=x" };
-
-	/* A pattern that begins with a dash admits options on purpose. */
-	if (c->kind != CONDITION_MATCHES || c->operand[strspn(c->operand, "^(?:")] == '-')
-		return false;
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-		if (condition_check(c, span_str(options[i]), NULL) == 0)
-			return true;
-	return false;
+	if (c->kind == CONDITION_IS || c->kind == CONDITION_IN ||
+	    c->operand[c->operand[0] == '^'] == '-')
+		return 0;
+	for (*index_out = 0; *index_out < count; ++*index_out)
+		if (span_starts(values[*index_out], SPAN_LITERAL("-")))
+			return err_set(err, -EACCES, "%s must not start with \"-\"", c->name);
+	return 0;
 }
 
 int conditions_check_order(struct conditions list, struct err *err)
@@ -181,9 +181,11 @@ int conditions_check_arguments(struct conditions list, struct span arguments, si
 		(void)span_cut(&arguments, '\0', &values[i]); /* there are count strings */
 	for (size_t i = 0; r == 0 && i < list.count && i < count; i++) {
 		const struct condition *c = &list.items[i];
-		size_t index = 0;
+		size_t index = 0, covered = c->is_rest ? count - i : 1;
 
-		r = check_values(c, values + i, c->is_rest ? count - i : 1, &index, err);
+		r = check_values(c, values + i, covered, &index, err);
+		if (r == 0)
+			r = check_dashes(c, values + i, covered, &index, err);
 		if (r < 0)
 			(void)err_wrap(err, r, "argument %zu", i + index + 1);
 	}

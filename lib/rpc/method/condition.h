@@ -62,9 +62,6 @@ int condition_parse(struct condition *out, const char *text, struct arena *a, st
 int condition_check(const struct condition *c, struct span value, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Return whether a regular expression admits a typical option, such as -f or --force. */
-bool condition_admits_option(const struct condition *c);
-
 /*
  * Check that a list can describe arguments: required ones come first, then optional ones, and then
  * at most one NAME.... Return 0 or -EINVAL.
@@ -74,7 +71,10 @@ int conditions_check_order(struct conditions list, struct err *err)
 
 /*
  * Check the number and the values of arguments, which are `count` NUL-terminated strings. The list
- * must have passed conditions_check_order. Return 0, or -EACCES with a message for the caller.
+ * must have passed conditions_check_order. An argument may start with "-" only if its condition is
+ * `is`, `in`, or a pattern that begins with "-" or "^-".
+ *
+ * Return 0, or -EACCES with a message for the caller.
  */
 int conditions_check_arguments(struct conditions list, struct span arguments, size_t count,
 			       struct err *err) __attribute__((warn_unused_result));

@@ -255,18 +255,6 @@ static void warn_about_shell_syntax(const struct method *m, const char *command)
 	}
 }
 
-static void warn_about_options(const struct method *m)
-{
-	if (strcmp(m->words[m->count - 1], "--") == 0)
-		return;
-	for (size_t i = 0; i < m->arguments.count; i++)
-		if (condition_admits_option(&m->arguments.items[i]))
-			log_warning(
-				"method %s: the argument %s may begin with \"-\", so a caller can "
-				"pass options; hint: begin the pattern with (?!-)",
-				m->name, m->arguments.items[i].name);
-}
-
 static int add_method(struct methods *all, const struct config_section *s, struct err *err)
 {
 	const struct values *v = s->values;
@@ -283,7 +271,6 @@ static int add_method(struct methods *all, const struct config_section *s, struc
 	if (methods_add(all, &m, err) < 0)
 		return fail_at(s, NULL, -EINVAL, err);
 	warn_about_shell_syntax(&m, v->command);
-	warn_about_options(&m);
 	return 0;
 }
 

@@ -19,7 +19,8 @@ start_hosts()
 	END
 	for host in $1; do
 		offer fail false 'idempotent = yes'
-		offer work "sh work $host" 'argument = first? any' 'argument = second? any'
+		offer work "sh work $host" 'argument = first? matches -?.*' \
+			'argument = second? any'
 		server=unix:$host serve "${@:2}"
 		echo "unix:$host" >>hosts
 	done

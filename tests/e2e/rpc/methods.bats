@@ -184,7 +184,6 @@ check_config()
 		64|balanced quotes|[method b]|command = echo 'a
 		66|rpc.conf:6: [method b]: cannot find the program|[method b]|command = absent
 		64|must not begin with|[method rpc.b]|command = true
-		0|the argument v may begin with "-"|argument = v matches [a-z-]+
 		0|$HOME is passed to|[method b]|command = echo $HOME
 	END
 }

@@ -16,7 +16,7 @@ load ../../lib/tls
 		echo errors >&2
 		exit 7
 	END
-	offer all 'sh all' 'argument = word... any'
+	offer all 'sh all' 'argument = word... matches -?.*'
 	offer hello 'echo hello' 'argument = word? any'
 	serve -l "unix:$PWD/socket"
 	odd=$'a  b\n"$(x)"\xff'
@@ -269,7 +269,7 @@ load ../../lib/tls
 
 @test "rpc: a call fails over to the next server if one is down" {
 	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
-	offer who 'echo first' 'argument = word? any'
+	offer who 'echo first' 'argument = word? matches -?.*'
 	serve -m large='sh large' --group g
 	echo "$served" >first
 	gone=127.0.0.1:$(free_port)

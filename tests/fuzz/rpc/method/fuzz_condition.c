@@ -27,6 +27,10 @@ static int check_each(struct conditions list, struct span arguments, size_t coun
 			fuzz_require(span_cut(&arguments, '\0', &value));
 			if (condition_check(c, value, &err) < 0)
 				return strstr(err.text, " exceeded ") != NULL ? -ETIME : -EACCES;
+			if (span_starts(value, SPAN_LITERAL("-")) && c->kind != CONDITION_IS &&
+			    c->kind != CONDITION_IN && strncmp(c->operand, "-", 1) != 0 &&
+			    strncmp(c->operand, "^-", 2) != 0)
+				return -EACCES;
 			fuzz_require(c->kind != CONDITION_IS ||
 				     span_equal(value, span_str(c->operand)));
 		}
