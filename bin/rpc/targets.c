@@ -262,21 +262,25 @@ uint64_t targets_due_ms(const struct targets *t)
 	return latest_ms;
 }
 
+/* Return an exit status. */
+static int add_name(void *arg, struct span name, struct err *err)
+{
+	struct call_client *client;
+
+	return (int)targets_find(arg, name, &client, err);
+}
+
 enum exit_code targets_add(struct targets *t, const char *addresses)
 {
 	struct span rest = span_str(addresses), part;
-	struct call_client *client;
 	struct err err;
+	int r = 0;
 
-	while (span_cut(&rest, ',', &part)) {
-		enum exit_code code = targets_find(t, part, &client, &err);
-
-		if (code == EXIT_YES)
-			continue;
+	while (r == 0 && span_cut(&rest, ',', &part))
+		r = hosts_config_expand(part, add_name, t, &err);
+	if (r != 0)
 		log_error("%s", err.text);
-		return code;
-	}
-	return EXIT_YES;
+	return r < 0 ? EXIT_USAGE : (enum exit_code)r;
 }
 
 enum exit_code targets_sort(struct targets *t, const char *key)

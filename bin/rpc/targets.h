@@ -63,8 +63,8 @@ struct targets {
 enum exit_code targets_open(struct targets *t, const struct target_options *options);
 
 /*
- * Add a comma-separated list of names, ignoring duplicates. On error, log the reason and return the
- * exit status.
+ * Add a comma-separated list of names and ranges, ignoring duplicates. On error, log the reason and
+ * return the exit status.
  */
 enum exit_code targets_add(struct targets *t, const char *addresses);
 

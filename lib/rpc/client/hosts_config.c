@@ -6,6 +6,7 @@
 #include "rpc/client/hosts_config.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,6 +110,33 @@ bool hosts_config_is_name(struct span text)
 	struct host_name name;
 
 	return is_unix(text) ? text.len > strlen("unix:") : parse_name(text, &name);
+}
+
+int hosts_config_expand(struct span text, hosts_config_name_fn *visit, void *arg, struct err *err)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		struct span rest = span_from(text, i + 1), high, low;
+		char name[2 * HOST_PORT_BYTES];
+		uint64_t number, last;
+		int r;
+
+		if (text.data[i] != '[' || span_find(rest, ']') == rest.len ||
+		    !span_cut(&rest, ']', &high) || !span_cut(&high, '-', &low) ||
+		    num_parse(low, 0, UINT64_MAX, &number) < 0 ||
+		    num_parse(high, 0, UINT64_MAX, &last) < 0)
+			continue;
+		if (number > last || text.len >= sizeof(name))
+			return err_set(err, -EBADMSG, "%.*s: %s", (int)text.len, text.data,
+				       number > last ? "the range must be ascending" : "too long");
+		do { /* the name is shorter than text, so it fits and the recursion ends */
+			(void)snprintf(name, sizeof(name), "%.*s%0*" PRIu64 "%.*s", (int)i,
+				       text.data, (int)low.len, number, (int)rest.len,
+				       text.data + text.len - rest.len);
+			r = hosts_config_expand(span_str(name), visit, arg, err);
+		} while (r == 0 && number++ < last);
+		return r;
+	}
+	return visit(arg, text, err);
 }
 
 /* --- Sections. */

@@ -66,6 +66,16 @@ struct hosts_config {
 /* Return whether text names a server in one of the forms above. */
 bool hosts_config_is_name(struct span text);
 
+typedef int hosts_config_name_fn(void *arg, struct span name, struct err *err);
+
+/*
+ * Call visit for each name that text stands for: web[08-10] is web08, web09 and web10. The first
+ * number sets the minimum width. Text may have any number of ranges, so visit must limit the count.
+ * Return 0, -EBADMSG for a descending or overlong range, or the first nonzero result of visit.
+ */
+int hosts_config_expand(struct span text, hosts_config_name_fn *visit, void *arg, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Add the text of a file and its fragments. It takes precedence over the files that were added
  * before, and its relative paths start in the directory of path. Return 0, or -EINVAL with a

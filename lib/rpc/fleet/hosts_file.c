@@ -8,6 +8,7 @@
 
 #include "base/printable.h"
 #include "base/utf8.h"
+#include "rpc/client/hosts_config.h"
 
 #include "base/banned.h"
 
@@ -20,10 +21,30 @@ static bool is_printable(struct span name)
 	return span_equal(span_of(copy, size), name);
 }
 
-static int parse_line(struct map *names, struct span line, uint64_t number, struct err *err)
+struct hosts_line {
+	struct map *names, *marks;
+	uint64_t number, mark; /* mark is an enum hosts_file_mark, or 0 */
+};
+
+static int add_name(void *arg, struct span name, struct err *err)
+{
+	const struct hosts_line *l = arg;
+	const uint64_t *first = map_find(l->names, name);
+
+	if (first != NULL)
+		return err_set(err, -EBADMSG, "%.*s is already listed on line %" PRIu64,
+			       (int)name.len, name.data, *first);
+	if (l->names->count == HOSTS_FILE_HOSTS_MAX)
+		return err_set(err, -EBADMSG, "more than %d hosts", HOSTS_FILE_HOSTS_MAX);
+	(void)map_add(l->names, name, l->number); /* the name is not present */
+	if (l->mark != 0)
+		(void)map_add(l->marks, name, l->mark);
+	return 0;
+}
+
+static int parse_line(struct hosts_line *l, struct span line, struct err *err)
 {
 	struct span name, next;
-	const uint64_t *first;
 
 	if (!span_word(&line, &name) || name.data[0] == '#')
 		return 0;
@@ -34,41 +55,18 @@ static int parse_line(struct map *names, struct span line, uint64_t number, stru
 			       HOSTS_FILE_NAME_BYTES_MAX);
 	if (!is_printable(name) || utf8_skip_bom(name).len < name.len)
 		return err_set(err, -EBADMSG, "the name contains an unprintable character");
-	first = map_find(names, name);
-	if (first != NULL)
-		return err_set(err, -EBADMSG, "%.*s is already listed on line %" PRIu64,
-			       (int)name.len, name.data, *first);
-	if (names->count == HOSTS_FILE_HOSTS_MAX)
-		return err_set(err, -EBADMSG, "more than %d hosts", HOSTS_FILE_HOSTS_MAX);
-	(void)map_add(names, name, number); /* the name is not present */
-	return 0;
+	return hosts_config_expand(name, add_name, l, err);
 }
 
-/* If line has the form "NAME # unknown", set *name and return true. */
-static bool is_marked(struct span line, struct span *name)
+/* Return whether line has the form "NAME # unknown". */
+static bool is_marked(struct span line)
 {
-	struct span hash, state;
+	struct span name, hash, state;
 
-	return span_word(&line, name) && name->data[0] != '#' && span_word(&line, &hash) &&
+	return span_word(&line, &name) && name.data[0] != '#' && span_word(&line, &hash) &&
 	       span_equal(hash, SPAN_LITERAL("#")) && span_word(&line, &state) &&
 	       (span_equal(state, SPAN_LITERAL("unknown:")) ||
 		(span_equal(state, SPAN_LITERAL("unknown")) && !span_word(&line, &state)));
-}
-
-static int parse_marked_line(struct map *names, struct map *marks, struct span line,
-			     uint64_t number, struct err *err)
-{
-	bool is_comment = span_starts(line, SPAN_LITERAL("# "));
-	struct span name, entry = span_from(line, is_comment ? 2 : 0);
-	int r;
-
-	if (!is_marked(entry, &name))
-		return parse_line(names, line, number, err);
-	r = parse_line(names, entry, number, err);
-	if (r == 0) /* so the name is new */
-		(void)map_add(marks, name,
-			      is_comment ? HOSTS_FILE_UNKNOWN_DISABLED : HOSTS_FILE_UNKNOWN);
-	return r;
 }
 
 int hosts_file_parse(struct map *names, struct map *marks, struct span text, const char *path,
@@ -77,8 +75,14 @@ int hosts_file_parse(struct map *names, struct map *marks, struct span text, con
 	struct span rest = utf8_skip_bom(text), line;
 
 	for (uint64_t number = 1; span_cut(&rest, '\n', &line); number++) {
-		int r = parse_marked_line(names, marks, line, number, err);
+		struct hosts_line l = { .names = names, .marks = marks, .number = number };
+		bool is_comment = span_starts(line, SPAN_LITERAL("# "));
+		struct span entry = span_from(line, is_comment ? 2 : 0);
+		int r;
 
+		if (is_marked(entry))
+			l.mark = is_comment ? HOSTS_FILE_UNKNOWN_DISABLED : HOSTS_FILE_UNKNOWN;
+		r = parse_line(&l, l.mark != 0 ? entry : line, err);
 		if (r < 0)
 			return err_wrap(err, r, "%s:%" PRIu64, path, number);
 	}

@@ -1,8 +1,8 @@
 /*
  * Parses the list of hosts for rpc fleet.
  *
- * Each line has one name. Empty lines are ignored, and a word that starts with '#' begins a
- * comment. A byte order mark and CRLF line ends are accepted.
+ * Each line has one name or range. Empty lines are ignored, and a word that starts with '#' begins
+ * a comment. A byte order mark and CRLF line ends are accepted.
  *
  * A retry file marks a host whose outcome is unknown as "NAME # unknown" or "# NAME # unknown",
  * optionally followed by a colon and a reason.
