@@ -246,6 +246,8 @@ static enum exit_code run_command(struct attempts *a, char *const *argv, struct 
 	}
 	if (a->result.is_output_held)
 		log_warning(CHILD_HELD_WARNING);
+	if (a->result.is_output_held && a->in->config->logs_to_status) /* the caller loses output */
+		(void)dprintf(STDERR_FILENO, "rpc: warning: %s\n", CHILD_HELD_WARNING);
 	if (a->result.input_error != 0)
 		log_errno(a, "cannot read input", a->result.input_error);
 	return EXIT_YES;

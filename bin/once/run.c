@@ -3,6 +3,7 @@
  */
 #include "run.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "codec/hash/xxh.h"
@@ -61,6 +62,17 @@ static void write_status(const struct invocation *in)
 		log_warning("cannot write to --status-fd");
 }
 
+/* Write a message to --status-fd as one line. The total is limited, so that the report fits too. */
+static void log_to_status(const void *arg, const struct log_message *m)
+{
+	static _Atomic unsigned count;
+	const struct run_config *c = arg;
+
+	if (count++ < 8)
+		(void)dprintf(c->status_fd, "once: %.500s%s%.400s\n", m->text,
+			      m->hint == NULL ? "" : "; hint: ", m->hint == NULL ? "" : m->hint);
+}
+
 static enum exit_code run_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
@@ -78,6 +90,8 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	struct slot slot;
 	enum exit_code code;
 
+	if (c->logs_to_status && c->status_fd != 0)
+		log_redirect(log_to_status, c);
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
@@ -258,6 +272,9 @@ static const struct opt run_options[] = {
 	{ .name = "no-store-wait", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, skips_store_wait),
 	  .help = "for rpc: fail immediately if the store is down before the command has run" },
+	{ .name = "log-to-status", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
+	  .offset = offsetof(struct run_config, logs_to_status),
+	  .help = "for rpc: write messages to --status-fd, before the outcome" },
 	{ .name = "replay-only", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, only_replays),
 	  .help = "for rpc: replay a stored result, but never run the command" },

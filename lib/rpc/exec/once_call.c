@@ -12,11 +12,12 @@
 #include "base/limit.h"
 #include "codec/json/json_pull.h"
 #include "os/fd.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	STATUS_BYTES = 1024,
+	STATUS_BYTES = 16 << 10,
 	WORDS = 23
 };
 
@@ -61,6 +62,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		words[used++] = (char *)(uintptr_t)all[i];
 	if (c->job_keep_ms == 0) { /* so that the client can try another server */
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--no-store-wait"));
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--log-to-status"));
 	} else {
 		char keep[sizeof("--keep-for=ms") + NUM_TEXT_BYTES];
 
@@ -157,17 +159,29 @@ static bool has_lost_result(struct span report, const struct child_result *resul
 	return has_code && result->code == EXIT_UNKNOWN && command_code != EXIT_UNKNOWN;
 }
 
+/* Log the messages that precede once's report, and return the report, which is the last line. */
+static struct span log_messages(struct span text)
+{
+	struct span line;
+
+	while (span_cut(&text, '\n', &line)) {
+		if (text.len == 0 && json_pull_is_valid(line))
+			return line;
+		if (line.len > 0)
+			log_warning("%.*s", (int)line.len, line.data);
+	}
+	return SPAN_LITERAL("");
+}
+
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why)
 {
 	char text[STATUS_BYTES];
 	int64_t n = fd_read(status_fd, text, sizeof(text));
-	struct span report = span_of(text, n > 0 ? (size_t)n : 0), status;
+	struct span report = log_messages(span_of(text, n > 0 ? (size_t)n : 0)), status;
 	bool has_result;
 	uint64_t code;
 
-	if (!json_pull_is_valid(report))
-		report.len = 0;
 	status = report_member(report, "result");
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	if (report.len > 0) /* otherwise once itself was terminated */
