@@ -33,8 +33,8 @@ write_hook_configurations() {
 	END
 }
 
-# Write a push of a typical size, and the script `send PORT COUNT`. The script sends deliveries with
-# new IDs over eight connections, and fails unless the command has run for each.
+# Write a push of a typical size, and the script `send PORT COUNT`. The script sends distinct
+# deliveries over eight connections, and fails unless the command has run for each.
 write_hook_sender() {
 	awk 'BEGIN {
 		printf "{\"ref\":\"refs/heads/main\",\"after\":\"%040d\",\"repository\":{", 7
@@ -42,21 +42,24 @@ write_hook_sender() {
 			printf "\"url_%d\":\"https://example.org/repos/%040d\",", i, i
 		print "\"name\":\"application\"}}"
 	}' >"$hooks_dir/body"
-	openssl dgst -sha256 -hmac "$(cat "$hooks_dir/secret")" -r <"$hooks_dir/body" |
-		cut -c 1-64 >"$hooks_dir/sum"
+	cat >"$hooks_dir/requests.py" <<-'END'
+		import hmac, sys, time
+		secret, push = open("secret").read().strip(), open("body").read()
+		run = time.time_ns()
+		def request(name):
+		    body = f'{{"delivery":"{name}",{push[1:].strip()}'
+		    signature = hmac.digest(secret.encode(), body.encode(), "sha256").hex()
+		    return (f"url = http://127.0.0.1:{sys.argv[1]}/hooks/deploy\n"
+		            f"data-binary = {body}\nheader = Content-Type:application/json\n"
+		            f"header = X-GitHub-Event:push\nheader = X-GitHub-Delivery:{name}\n"
+		            f"header = X-Hub-Signature-256:sha256={signature}\n")
+		print("next\n".join(request(f"{run}-{i}") for i in range(int(sys.argv[2]))))
+	END
 	cat >"$hooks_dir/send" <<-'END'
 		cd "$(dirname "$0")"
-		awk -v port="$1" -v count="$2" -v run="$(date +%s%N)" -v sum="$(cat sum)" 'BEGIN {
-			for (i = 0; i < count; i++) {
-				if (i > 0)
-					print "next"
-				print "url = http://127.0.0.1:" port "/hooks/deploy"
-				print "data-binary = @body\nheader = Content-Type:application/json"
-				print "header = X-GitHub-Event:push"
-				print "header = X-GitHub-Delivery:" run "-" i
-				print "header = X-Hub-Signature-256:sha256=" sum
-			}
-		}' | curl --no-progress-meter -Z --parallel-immediate --parallel-max 8 -K - >replies
+		python3 requests.py "$1" "$2" |
+			curl --no-progress-meter -Z --parallel-immediate --parallel-max 8 \
+				-K - >replies
 		[ "$(grep -c '^0*7$' replies)" = "$2" ]
 	END
 }

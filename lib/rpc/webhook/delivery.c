@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "codec/digest/hmac.h"
 #include "codec/hash/xxh.h"
+#include "codec/hex.h"
 #include "rpc/webhook/payload.h"
 
 #include "base/banned.h"
@@ -87,7 +89,29 @@ static int read_arguments(struct conditions list, struct payload *payload, struc
 static uint64_t hash_body(const struct hook_delivery *d, enum signature_scheme scheme,
 			  struct span body)
 {
+	if (scheme == SIGNATURE_GITHUB) /* the key itself depends on the body */
+		return 0;
 	return d->id[0] == '\0' || scheme == SIGNATURE_GITLAB ? 0 : xxh3(body, 0) | 1;
+}
+
+/*
+ * Return the idempotency key. The github scheme signs only the body, and Gitea replays a delivery
+ * under a new ID, so there the key is a collision-resistant hash of the body, written to text.
+ */
+static struct span choose_key(const struct hook_delivery *d, enum signature_scheme scheme,
+			      struct span body, char text[static 2 * HMAC_BYTES + 1])
+{
+	uint8_t sum[HMAC_BYTES];
+	struct hmac *h;
+
+	if (scheme != SIGNATURE_GITHUB)
+		return span_str(d->id);
+	h = hmac_new(SPAN_LITERAL(""));
+	hmac_add(h, body);
+	hmac_end(h, sum);
+	hmac_free(h);
+	hex_encode(span_of(sum, sizeof(sum)), text);
+	return span_of(text, 2 * sizeof(sum));
 }
 
 static void serve_payload(struct delivery_context *context, struct http_request *request,
@@ -95,8 +119,9 @@ static void serve_payload(struct delivery_context *context, struct http_request 
 			  struct payload *payload, enum signature_scheme scheme)
 {
 	struct buf arguments = BUF_INIT(CONDITIONS_MAX * (PAYLOAD_FIELD_BYTES_MAX + 1));
+	char key[2 * HMAC_BYTES + 1] = "";
 	struct call_start start = { .method = span_str(d->method),
-				    .key = span_str(d->id),
+				    .key = choose_key(d, scheme, payload->json, key),
 				    .input_hash = hash_body(d, scheme, payload->json) };
 	const struct job_request job = { .method = m,
 					 .start = &start,

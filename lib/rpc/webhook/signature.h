@@ -69,7 +69,7 @@ struct signature_request {
 
 /*
  * Views of header values, in printable ASCII. Either is empty if the sender did not provide it. The
- * ID is the same in every redelivery.
+ * ID is the same in every redelivery, except in Gitea's.
  */
 struct signature_delivery {
 	struct span id, event;

@@ -10,6 +10,7 @@ load ../../lib/tls
 load ../../lib/webhook
 
 commit=6113728f27ae82c7b1a177c8d03f9e96e0adf246
+other=${commit//6/7}
 
 # push_body REF [COMMIT [DELETED]]
 push_body()
@@ -27,7 +28,7 @@ guide_configuration()
 @test "webhooks: the guide's seven lines deploy pushes to main, and nothing else" {
 	[ "$(guide_configuration | wc -l)" -le 7 ]
 	guide_configuration | sed 's/\*:9000/127.0.0.1:0/; s/github\.secret/secret/' >rpc.conf
-	printf '%s\n' '#!/bin/sh' 'echo "$RPC_CALLER $RPC_EVENT $RPC_KEY $* $(cat)" >>runs' >deploy
+	printf '%s\n' '#!/bin/sh' 'echo "$RPC_CALLER $RPC_EVENT $* $(cat)" >>runs' >deploy
 	chmod 755 deploy
 	make_key secret
 	start_hooks
@@ -39,9 +40,9 @@ guide_configuration()
 	github push c "$(push_body tags/main)"
 	assert_reply 422 'ref must be'
 	github push d "$(push_body heads/main "${commit//?/0}" true)"
-	assert_reply 422 'deleted must be false'
+	assert_reply 422 'not run: after must match'
 	github workflow_dispatch e '{"ref":"refs/heads/main"}'
-	assert_reply 422 'deleted is missing'
+	assert_reply 422 'after is missing'
 	github push f "$(push_body heads/main "$commit\\n--force")"
 	assert_reply 422 'after must match'
 	github push g 'not JSON'
@@ -51,11 +52,12 @@ guide_configuration()
 
 	github push json "$(push_body heads/main)"
 	assert_reply 202 'accepted: job '
-	github push form "payload=$(push_body heads/main | sed 's/"/%22/g; s/{/%7B/; s,/,%2F,g')"
+	github push form "payload=$(push_body heads/main "$other" |
+		sed 's/"/%22/g; s/{/%7B/; s,/,%2F,g')"
 	assert_reply 202 'accepted: job '
 	finish_job
-	assert_file_is runs "$(for id in json form; do
-		echo "webhook:github push $id $commit $(push_body heads/main)"
+	assert_file_is runs "$(for id in "$commit" "$other"; do
+		echo "webhook:github push $id $(push_body heads/main "$id")"
 	done)"
 
 	log_has 'webhook: delivery caller=webhook:.* event=push id=b outcome=mismatch reason='
@@ -78,9 +80,9 @@ guide_configuration()
 		[ "$RPC_KEY" != b ]
 	END
 	mkfifo proceed
-	serve_hooks 'command = sh deploy' 'webhook = github secret' 'argument = n? any'
+	serve_hooks 'command = sh deploy' 'webhook = bearer secret' 'argument = n? any'
 	for id in a b c; do
-		github push "$id" '{}'
+		bearer "$id" -d '{}'
 		assert_reply 202 'accepted: '
 	done
 	last=$job
@@ -88,22 +90,44 @@ guide_configuration()
 	kill -9 "$served"
 	wait "$served" || :
 	start_hooks
-	github push c '{}'
+	bearer c -d '{}'
 	assert_reply 202 "duplicate: job $last is queued"
 	echo >proceed
 	finish_job
-	github push a '{}'
+	bearer a -d '{}'
 	assert_reply 200 'duplicate: '
 	grep -qi '^Idempotent-Replayed: true' headers
-	github push b '{}'
+	bearer b -d '{}'
 	assert_reply 500 'exited with status 1'
-	github push a '{"n":1}'
+	bearer a -d '{"n":1}'
 	assert_reply 409 'different body'
 	# A delivery without an ID runs each time.
-	github push '' '{}'
-	github push '' '{}'
+	bearer '' -d '{}'
+	bearer '' -d '{}'
 	finish_job
 	[ "$(xargs <runs)" = 'start a end a start b end b start c end c start end start end' ]
+}
+
+@test "webhooks: a signed body runs once, whatever its delivery ID, event and encoding" {
+	serve_hooks 'command = sh -c "cat >>runs"' 'webhook = github secret'
+	github push a '{"n":1}'
+	assert_reply 202 accepted
+	finish_job
+	first=$job
+	kill -9 "$served"
+	wait "$served" || :
+	start_hooks
+	for id in a b ''; do
+		github "push$id" "$id" '{"n":1}'
+		assert_reply 200 "duplicate: job $first "
+	done
+	github push c 'payload=%7B%22n%22:1%7D'
+	assert_reply 200 "duplicate: job $first "
+	log_has "id=b outcome=duplicate job=$first"
+	github push a '{"n":2}'
+	assert_reply 202 accepted
+	finish_job
+	[ "$(cat runs)" = '{"n":1}{"n":2}' ]
 }
 
 @test "webhooks: a reply with output is complete and successful only if the command was" {
