@@ -416,7 +416,7 @@ test-system:
 		alert-model nightly-model rpc-model runbook-model test-production \
 		test-waiters test-guest test-operator test-mysql test-package test-units \
 		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
-		test-debian13
+		test-debian13 test-senders
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
@@ -427,6 +427,10 @@ test-patroni: test-programs
 .PHONY: test-mysql
 test-mysql: test-programs
 	@tests/system/mysql
+# Send webhooks to rpc from a real Gitea (TEST_GITEA) and Alertmanager.
+.PHONY: test-senders
+test-senders: test-programs
+	@dev/run-bats tests/system/senders.bats
 # Run a Kubernetes control plane on paxosd for ten minutes, or for KUBERNETES_SECONDS.
 .PHONY: test-kubernetes
 test-kubernetes: test-programs
