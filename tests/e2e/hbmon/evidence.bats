@@ -22,6 +22,11 @@ is_health()
 	on mon curl -s 127.0.0.1:9000/metrics | grep -q "^hbmon_health.*name=\"$1\".*health=\"$2\""
 }
 
+is_forwarding()
+{
+	[ "$(on switch bridge link | grep -c 'state forwarding')" = 3 ]
+}
+
 # lose_uplink COMMAND...: break the network of a monitor with the command, and then repair it.
 lose_uplink()
 {
@@ -51,9 +56,11 @@ lose_uplink()
 	done
 	wait_until 60 grep -q '^critical .*monitor mon is degraded: .*canary' alerts
 	pass 3 # longer than suspect-alert
-	heal mon
+	silence # until all ports forward, or the canary may answer before the target can
 	on mon ip link set eth0 up
 	on switch ip link set bridge up
+	wait_until 60 is_forwarding
+	heal mon
 	wait_until 60 grep -q 'RESOLVED: monitor mon' alerts
 	wait_until 60 is_health ping up
 	wait_until 60 is_health closed down
