@@ -54,6 +54,7 @@ static const struct opt options[] = {
 /* The totals of one line of the report. */
 struct report_totals {
 	enum health health;
+	bool is_unobserved; /* the health is not counted, because the monitor has no quorum */
 	struct availability all;
 	struct availability acknowledged; /* down only while the failure is acknowledged */
 	int64_t lost_ms; /* see probe_history.h */
@@ -119,6 +120,8 @@ static struct report_entry *find_or_add_entry(struct report *r, const struct eve
 static void set_health(struct report_totals *t, enum health health, uint64_t now_ms)
 {
 	t->health = health;
+	if (t->is_unobserved)
+		health = HEALTH_UNKNOWN;
 	availability_set(&t->all, health_availability(health), now_ms);
 	availability_set(&t->acknowledged,
 			 health == HEALTH_ACKNOWLEDGED ? AVAILABILITY_DOWN : AVAILABILITY_NONE,
@@ -152,6 +155,22 @@ static void change_group(struct report_group *g, enum health before, enum health
 		   now_ms);
 }
 
+static void set_unobserved(struct report_totals *t, enum subject_type type, const struct event *e)
+{
+	t->is_unobserved = e->state == PEER_DOWN && type < SUBJECT_MONITOR;
+	set_health(t, t->health, e->time_ms);
+}
+
+/* A monitor without a quorum may miss recoveries as well as failures. */
+static void change_quorum(struct report *r, const struct event *e)
+{
+	for (size_t i = 0; i < r->keys.count; i++)
+		set_unobserved(&r->entries[i].totals, r->entries[i].type, e);
+	for (size_t i = 0; i < r->config->groups.count; i++)
+		for (int type = 0; type < SUBJECT_TYPES; type++)
+			set_unobserved(&r->groups[i][type].totals, (enum subject_type)type, e);
+}
+
 /* Account for a state change. Events that a checkpoint repeats are skipped by their number. */
 static void add_event(struct report *r, const struct event *e)
 {
@@ -163,6 +182,8 @@ static void add_event(struct report *r, const struct event *e)
 	r->last_number = e->number;
 	r->running_ms = e->time_ms;
 	m = find_or_add_entry(r, e);
+	if (e->type == SUBJECT_QUORUM)
+		change_quorum(r, e);
 	before = m->totals.health;
 	set_health(&m->totals, after, e->time_ms);
 	for (size_t i = 0; i < r->config->groups.count; i++)

@@ -45,7 +45,8 @@ struct timeline {
 	struct timeline_row **rows;
 	size_t cap;
 	size_t total_cap; /* of the segments of all rows */
-	struct history monitor; /* up while the monitor was running, otherwise unknown */
+	struct history monitor; /* up while the monitor was running with a quorum, or unknown */
+	bool is_isolated; /* it has no quorum */
 };
 
 /* --- Rows. */
@@ -196,6 +197,11 @@ void timeline_add(struct timeline *t, const struct event *e)
 {
 	struct span name = span_str(e->name);
 
+	if (e->type == SUBJECT_QUORUM) {
+		t->is_isolated = e->state == PEER_DOWN;
+		append(t, &t->monitor,
+		       segment_of(e->time_ms, t->is_isolated ? HEALTH_UNKNOWN : HEALTH_UP));
+	}
 	if (e->reason.kind == CAUSE_FORGOTTEN)
 		forget(t, name, e->type);
 	else
@@ -205,7 +211,7 @@ void timeline_add(struct timeline *t, const struct event *e)
 void timeline_add_gap(struct timeline *t, uint64_t from_ms, uint64_t to_ms)
 {
 	append(t, &t->monitor, segment_of(from_ms, HEALTH_UNKNOWN));
-	append(t, &t->monitor, segment_of(to_ms, HEALTH_UP));
+	append(t, &t->monitor, segment_of(to_ms, t->is_isolated ? HEALTH_UNKNOWN : HEALTH_UP));
 }
 
 /* --- Summaries. */
