@@ -11,10 +11,8 @@
 #include <sys/stat.h>
 
 #include "codec/hash/xxh.h"
-#include "codec/sql_scan.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/file_changes.h"
-#include "core/txn/plan_work.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -185,84 +183,4 @@ uint64_t plan_file_hash_sources(const struct txn_plan *plan)
 	}
 	arena_release(&arena);
 	return sum;
-}
-
-/* --- Unused parameters. */
-
-static bool is_parameter(const void *arg, struct span name)
-{
-	return txn_parameters_find(*(const struct txn_parameters *)arg, name) != NULL;
-}
-
-/* Set is_used[i] for each parameter that the participant can use. */
-static void mark_used(const struct txn_plan_participant *part, struct txn_parameters parameters,
-		      bool *is_used)
-{
-	struct sql_scan scan = { .work = part->work,
-				 .is_verbatim = part->work_file != NULL,
-				 .is_parameter = is_parameter,
-				 .arg = &parameters };
-	struct sql_statement statement;
-	const char *rest;
-	int r = -1; /* a program may use any parameter, and malformed SQL is reported later */
-
-	if (participant_type_find(part->address, &rest) == &participant_file)
-		return;
-	if (txn_plan_work_is_sql(part->address, &scan.kind))
-		while ((r = sql_scan_next(&scan, &statement, NULL)) > 0)
-			for (struct sql_reference ref = { 0 };
-			     sql_scan_next_reference(&scan, &statement, &ref);)
-				is_used[txn_parameters_find(parameters, ref.name) -
-					parameters.items] = true;
-	for (size_t i = 0; r < 0 && i < parameters.count; i++)
-		is_used[i] = true;
-}
-
-static bool is_undefined(const void *arg, struct span name)
-{
-	return !is_parameter(arg, name) && txn_parameter_name_is_valid(name);
-}
-
-/* Log an error and return false if inline SQL has a :NAME that is not a parameter. */
-static bool check_defined(const char *path, const struct txn_plan_participant *part,
-			  struct txn_parameters parameters)
-{
-	struct sql_scan scan = { .work = part->work,
-				 .is_verbatim = part->work_file != NULL,
-				 .is_parameter = is_undefined,
-				 .arg = &parameters };
-	struct sql_statement statement;
-
-	if (!txn_plan_work_is_sql(part->address, &scan.kind))
-		return true;
-	while (sql_scan_next(&scan, &statement, NULL) > 0) {
-		struct sql_reference ref = { 0 };
-
-		if (sql_scan_next_reference(&scan, &statement, &ref)) {
-			log_error("%s: %s: no value for :%.*s; hint: check the names given with -v",
-				  path, part->name, (int)ref.name.len, ref.name.data);
-			return false;
-		}
-	}
-	return true;
-}
-
-bool plan_file_check_parameters(const struct txn_plan *plan, struct txn_parameters parameters)
-{
-	bool is_used[TXN_PARAMETERS_MAX] = { false }, has_unused = false;
-
-	for (uint32_t i = 0; parameters.count > 0 && i < plan->count; i++)
-		mark_used(&plan->parts[i], parameters, is_used);
-	for (size_t i = 0; i < parameters.count; i++) {
-		has_unused = has_unused || !is_used[i];
-		if (!is_used[i])
-			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "
-				    "recognized only in inline SQL, outside quotes and comments",
-				    plan->path, (int)parameters.items[i].name.len,
-				    parameters.items[i].name.data);
-	}
-	for (uint32_t i = 0; has_unused && i < plan->count; i++)
-		if (!check_defined(plan->path, &plan->parts[i], parameters))
-			return false;
-	return true;
 }

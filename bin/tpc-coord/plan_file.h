@@ -5,7 +5,6 @@
 #define TPC_COORD_PLAN_FILE_H
 
 #include "base/exit.h"
-#include "core/txn/parameter.h"
 #include "core/txn/plan.h"
 
 /*
@@ -14,12 +13,6 @@
  * `path` and into the arena. Return EXIT_YES, or log the reason and return the exit status.
  */
 enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_plan *plan_out);
-
-/*
- * Warn about each parameter that no participant of the plan can use. If there is one, and inline
- * SQL refers to a name that has no value, a name is misspelled: log an error and return false.
- */
-bool plan_file_check_parameters(const struct txn_plan *plan, struct txn_parameters parameters);
 
 /*
  * Append a file ("-" is standard input) to `contents` like file_read, but without following another

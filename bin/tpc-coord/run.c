@@ -13,6 +13,7 @@
 #include "client/namespace.h"
 #include "codec/hash/xxh.h"
 #include "coordinator/transaction/gid.h"
+#include "coordinator/transaction/plan_check.h"
 #include "coordinator/transaction/session.h"
 #include "coordinator/transaction/store_plan.h"
 #include "diagnostics.h"
@@ -148,6 +149,8 @@ static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parame
 	for (size_t i = 0; i < parameters.count; i++) {
 		hash_field(x, parameters.items[i].name);
 		hash_field(x, parameters.items[i].value);
+		if (parameters.items[i].type != TXN_PARAMETER_UNDECLARED)
+			hash_number(x, parameters.items[i].type);
 	}
 	sum = xxh_value(x);
 	xxh_free(x);
@@ -162,12 +165,11 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	if (code != EXIT_YES)
 		return code;
 	ctx->plan.jobs = (uint32_t)ctx->config->jobs;
-	if (store_plan_check(&ctx->plan, ctx->config->store, &err) < 0) {
+	if (store_plan_check(&ctx->plan, ctx->config->store, &err) < 0 ||
+	    plan_check(&ctx->plan, false, &ctx->parameters, &ctx->arena, &err) < 0) {
 		log_error("%s", err.text);
 		return EXIT_MALFORMED;
 	}
-	if (!plan_file_check_parameters(&ctx->plan, ctx->parameters))
-		return EXIT_MALFORMED;
 	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
 				   ctx->config->store != NULL && ctx->name != NULL);

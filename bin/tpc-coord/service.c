@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "collections/list.h"
+#include "coordinator/transaction/plan_check.h"
 #include "coordinator/transaction/store_plan.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
@@ -38,7 +39,8 @@ struct served_transaction {
 	struct service *owner;
 	char *gid;
 	struct transaction *transaction;
-	struct arena arena; /* holds the parameters of the transaction */
+	struct txn_parameters declarations; /* of the plan; they also apply to later work */
+	struct arena arena; /* holds those, and the parameters of the transaction */
 	size_t waiters;
 	uint64_t started_us;
 	char begun_by[CONTROL_IDENTITY_BYTES];
@@ -212,12 +214,19 @@ static void limit_wait(struct request *req, const struct transaction *t)
 /* Try to send the work of an exec. Return false if it must wait, or was refused and is freed. */
 static bool submit_work(struct request *req, struct transaction *t)
 {
-	const struct branch_work work = { .text = req->message.text,
-					  .is_verbatim = req->message.is_verbatim,
-					  .parameters = req->message.parameters };
+	struct branch_work work = { .text = req->message.text,
+				    .is_verbatim = req->message.is_verbatim,
+				    .parameters = req->message.parameters };
 	struct err err;
-	int r = transaction_work(t, req->message.name, &work, &err);
+	struct arena arena = ARENA_INIT;
+	int r = req->served == NULL
+			? 0
+			: txn_parameters_set_types(&work.parameters, req->served->declarations,
+						   &arena, &err);
 
+	if (r == 0)
+		r = transaction_work(t, req->message.name, &work, &err);
+	arena_release(&arena);
 	if (r < 0 && r != -EBUSY)
 		refuse(req, r == -ENOENT ? EXIT_NO_INPUT : EXIT_MALFORMED, err.text);
 	if (r < 0)
@@ -355,6 +364,7 @@ static void begin(struct request *req)
 					       .is_awaited = is_awaited,
 					       .on_change = on_change,
 					       .arg = t };
+	struct txn_parameters parameters = req->message.parameters;
 	struct txn_plan plan;
 	struct err err;
 	int r = txn_plan_wire_read(&plan, req->message.text, &arena, &err);
@@ -364,11 +374,16 @@ static void begin(struct request *req)
 					      &plan.parts[i].work, &arena, &err);
 	if (r == 0)
 		r = store_plan_check(&plan, session_coordinator(s->session)->store, &err);
+	if (r == 0)
+		r = plan_check(&plan, true, &parameters, &arena, &err);
 	if (r == 0 && !s->has_warned_local)
 		s->has_warned_local =
 			store_plan_warn_local(&plan, session_coordinator(s->session)->store);
-	if (r == 0) /* this only copies them, so it cannot fail */
-		r = txn_parameters_merge(options.parameters, req->message.parameters, &t->arena,
+	if (r == 0) /* these merges only copy, so they cannot fail */
+		r = txn_parameters_merge(t->declarations, plan.declarations, &t->arena,
+					 &t->declarations);
+	if (r == 0)
+		r = txn_parameters_merge(options.parameters, parameters, &t->arena,
 					 &options.parameters);
 	t->owner = s;
 	t->started_us = clock_now_us();

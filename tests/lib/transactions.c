@@ -99,7 +99,7 @@ static void write_plan(struct span plan, struct span gid, struct buf *out)
 
 static void *run_client(void *arg)
 {
-	static const struct txn_parameter one = { { "one", 3 }, { "1", 1 } };
+	static const struct txn_parameter one = { .name = { "one", 3 }, .value = { "1", 1 } };
 	const struct client *c = arg;
 	struct buf plan = BUF_INIT(TXN_PLAN_BYTES);
 	char gid[64];

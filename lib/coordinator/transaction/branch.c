@@ -10,6 +10,7 @@
 #include "base/backoff.h"
 #include "base/mem.h"
 #include "collections/list.h"
+#include "coordinator/transaction/plan_check.h"
 #include "core/txn/plan_work.h"
 
 #include "base/banned.h"
@@ -109,6 +110,17 @@ int branch_check_work(const struct branch *b, const struct branch_work *work,
 	if (r < 0)
 		return err_set(err, r, "the parameters are too many or too large");
 	return is_database(b) || b->work.size == 0 ? 0 : check_consistent(b, work, err);
+}
+
+int branch_check_steps(const struct branch *branches, uint32_t count, struct err *err)
+{
+	struct plan_check_steps steps = { .count = 0 };
+
+	for (const struct branch *b = branches; b < branches + count; b++)
+		if (plan_check_step(&steps, b->name, pooled_participant_address(b->participant),
+				    buf_span(&b->work), b->parameters, err) < 0)
+			return err_wrap(err, -EBADMSG, "%s", b->name);
+	return 0;
 }
 
 void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base)

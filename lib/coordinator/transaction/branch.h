@@ -90,6 +90,10 @@ int branch_check_work(const struct branch *b, const struct branch_work *work,
 /* Copy work that has passed branch_check_work, for the next TXN_WORK. b must not be busy. */
 void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base);
 
+/* Check the complete work of all saga steps (plan_check.h). Return 0, or set err and -EBADMSG. */
+int branch_check_steps(const struct branch *branches, uint32_t count, struct err *err)
+	__attribute__((warn_unused_result));
+
 /*
  * Call the participant. deadline_ms is on the clock of loop_now_ms. TXN_WORK passes the work that
  * has not been sent yet; other verbs pass all of it. Only TXN_ROLLBACK may overlap another call.

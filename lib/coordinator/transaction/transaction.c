@@ -788,6 +788,12 @@ void transaction_free(struct transaction *t)
 
 void transaction_commit(struct transaction *t)
 {
+	struct err err;
+
+	/* The work of an interactive transaction is complete only now. */
+	if (t->options.is_interactive && !t->wants_commit &&
+	    branch_check_steps(t->branches, t->count, &err) < 0 && transaction_abort(t, err.text))
+		return;
 	t->wants_commit = true;
 	if (t->has_begun)
 		txn_commit(&t->txn);

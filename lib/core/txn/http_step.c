@@ -1,6 +1,6 @@
 /*
- * Checking and building a request share one walk over its path and fields. A check has no outputs,
- * and accepts any reference to a step.
+ * Checking and building a request share one walk over its path and fields. A check does not read
+ * outputs, and accepts a reference to any step unless it is given their names.
  */
 #include "core/txn/http_step.h"
 
@@ -97,11 +97,12 @@ static int resolve(struct builder *b, struct span name, struct value *out)
 			       ":STEP.FIELD for the output of a step",
 			       SHOWN(name));
 	*out = (struct value){ .bytes = SPAN_LITERAL("0"), .is_json = true };
-	if (b->is_check)
-		return 0;
 	found = txn_parameters_find(b->values->outputs, step);
+	if (b->is_check && (found != NULL || b->values->outputs.items == NULL))
+		return 0;
 	if (found == NULL)
-		return err_set(b->err, -ENOENT, ":%.*s: there is no output of a step named %.*s",
+		return err_set(b->err, -ENOENT,
+			       ":%.*s: there is no output of an earlier step named %.*s",
 			       SHOWN(name), SHOWN(step));
 	if (!json_pull_is_valid(found->value))
 		return err_set(b->err, -EBADMSG, ":%.*s: the output of %.*s is not JSON",
@@ -328,15 +329,23 @@ static int read_header(struct http_step *step, struct span rest, struct err *err
 	return 0;
 }
 
+static int check_request(const struct http_step_request *request, struct http_step_values values,
+			 struct err *err)
+{
+	struct builder b = { .values = &values, .is_check = true, .err = err };
+	struct buf path = BUF_INIT(HTTP_STEP_PATH_BYTES), body = BUF_INIT(HTTP_STEP_BODY_BYTES);
+	int r = request->method == NULL ? 0 : build(&b, request, &path, &body);
+
+	buf_release(&path);
+	buf_release(&body);
+	return r < 0 ? -EBADMSG : 0;
+}
+
 static int read_request(struct http_step_request *request, struct span rest,
 			struct txn_parameters parameters, struct err *err)
 {
 	static const char *const methods[] = { "POST", "PUT", "PATCH", "DELETE" };
-	const struct http_step_values values = { .parameters = parameters };
-	struct builder b = { .values = &values, .is_check = true, .err = err };
-	struct buf path = BUF_INIT(HTTP_STEP_PATH_BYTES), body = BUF_INIT(HTTP_STEP_BODY_BYTES);
 	struct span method = { .data = "" };
-	int r;
 
 	(void)span_word(&rest, &method);
 	for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++)
@@ -345,10 +354,7 @@ static int read_request(struct http_step_request *request, struct span rest,
 	if (request->method == NULL || !span_word(&rest, &request->path))
 		return err_set(err, -EBADMSG, "expected POST, PUT, PATCH or DELETE, and a path");
 	request->fields = span_trim(rest);
-	r = build(&b, request, &path, &body);
-	buf_release(&path);
-	buf_release(&body);
-	return r;
+	return check_request(request, (struct http_step_values){ .parameters = parameters }, err);
 }
 
 static int read_line(struct http_step *step, struct span rest, uint64_t line,
@@ -390,4 +396,19 @@ int http_step_read(struct http_step *step, struct span work, struct txn_paramete
 			       "the step needs an undo line; hint: if it cannot be undone, make "
 			       "it the last step and write: undo none");
 	return 0;
+}
+
+int http_step_check(struct span work, struct http_step_values values, uint64_t *line_out,
+		    struct err *err)
+{
+	struct http_step step;
+
+	if (http_step_read(&step, work, values.parameters, line_out, err) < 0)
+		return -EBADMSG;
+	*line_out = step.undo.line;
+	if (check_request(&step.undo, values, err) < 0)
+		return -EBADMSG;
+	*line_out = step.run.line;
+	values.outputs.count--;
+	return check_request(&step.run, values, err);
 }

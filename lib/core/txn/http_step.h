@@ -57,6 +57,13 @@ struct http_step_values {
 };
 
 /*
+ * Check work like http_step_read, and also that each STEP.FIELD names one of values.outputs. Only
+ * their names are used. The last is that of the step itself, which only `undo` can refer to.
+ */
+int http_step_check(struct span work, struct http_step_values values, uint64_t *line_out,
+		    struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Append the request's path to `path`, and its fields as a JSON object to `body`, which stays empty
  * if there are none. Return 0, -ENOENT if a reference needs a step that has no output, or -EBADMSG
  * if a value is missing, unsuitable for its place, or too large.

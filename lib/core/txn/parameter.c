@@ -5,7 +5,16 @@
 
 #include <errno.h>
 
+#include "base/num.h"
+#include "base/utf8.h"
+
 #include "base/banned.h"
+
+/* The limits of MariaDB's DECIMAL. */
+enum {
+	PRECISION_MAX = 65,
+	SCALE_MAX = 30
+};
 
 bool txn_parameter_name_is_valid(struct span name)
 {
@@ -57,6 +66,70 @@ int txn_parameters_merge(struct txn_parameters base, struct txn_parameters added
 	return 0;
 }
 
+static bool parse_decimal_type(struct span text, uint64_t *precision, uint64_t *scale)
+{
+	const struct span prefix = SPAN_LITERAL("decimal(");
+	struct span first;
+
+	if (!span_starts(text, prefix) || !span_ends(text, SPAN_LITERAL(")")))
+		return false;
+	text = span_of(text.data + prefix.len, text.len - prefix.len - 1);
+	return span_cut(&text, ',', &first) && num_parse(first, 1, PRECISION_MAX, precision) == 0 &&
+	       num_parse(span_trim(text), 0, SCALE_MAX, scale) == 0 && *scale <= *precision;
+}
+
+bool txn_parameter_type_is_valid(struct span text)
+{
+	uint64_t precision, scale;
+
+	return span_equal(text, SPAN_LITERAL("text")) ||
+	       span_equal(text, SPAN_LITERAL("integer")) ||
+	       parse_decimal_type(text, &precision, &scale);
+}
+
+static bool is_number_of_type(struct span value, struct span type)
+{
+	bool is_negative = span_starts(value, SPAN_LITERAL("-"));
+	struct span digits = span_from(value, is_negative || span_starts(value, SPAN_LITERAL("+")));
+	size_t point = span_find(digits, '.'), zeros = 0;
+	uint64_t precision, scale, magnitude;
+
+	if (point == 0 || point + 1 == digits.len || digits.len > PRECISION_MAX + 1)
+		return false;
+	if (span_equal(type, SPAN_LITERAL("integer")))
+		return num_parse(digits, 0, (uint64_t)INT64_MAX + is_negative, &magnitude) == 0;
+	for (size_t i = 0; i < digits.len; i++)
+		if (i != point && (digits.data[i] < '0' || digits.data[i] > '9'))
+			return false;
+	while (zeros < point && digits.data[zeros] == '0')
+		zeros++;
+	return parse_decimal_type(type, &precision, &scale) && point - zeros <= precision - scale &&
+	       digits.len - point <= scale + 1;
+}
+
+int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_parameters declarations,
+			     struct arena *arena, struct err *err)
+{
+	struct txn_parameter *items = arena_alloc(arena, parameters->count + 1, sizeof(*items));
+
+	for (size_t i = 0; i < parameters->count; i++) {
+		struct txn_parameter p = parameters->items[i];
+		const struct txn_parameter *d = txn_parameters_find(declarations, p.name);
+		bool is_text = d != NULL && span_equal(d->value, SPAN_LITERAL("text"));
+
+		if (d != NULL)
+			p.type = is_text ? TXN_PARAMETER_TEXT : TXN_PARAMETER_NUMBER;
+		if (is_text ? !utf8_is_valid(p.value) || span_find(p.value, '\0') < p.value.len
+			    : d != NULL && !is_number_of_type(p.value, d->value))
+			return err_set(
+				err, -EBADMSG, "the value of :%.*s does not fit its type, %.*s",
+				(int)p.name.len, p.name.data, (int)d->value.len, d->value.data);
+		items[i] = p;
+	}
+	parameters->items = items;
+	return 0;
+}
+
 void txn_parameters_write(struct wire_writer *w, struct txn_parameters parameters)
 {
 	wire_put_u16(w, (uint16_t)parameters.count);
@@ -80,7 +153,7 @@ struct txn_parameters txn_parameters_read(struct wire *w, struct arena *arena)
 	for (; parameters.count < count; parameters.count++) {
 		struct txn_parameter *p = &items[parameters.count];
 
-		p->name = wire_bytes(w, TXN_PARAMETER_NAME_BYTES);
+		*p = (struct txn_parameter){ .name = wire_bytes(w, TXN_PARAMETER_NAME_BYTES) };
 		p->value = wire_bytes(w, TXN_PARAMETERS_BYTES);
 		if (!txn_parameter_name_is_valid(p->name) ||
 		    txn_parameters_find(parameters, p->name) != NULL)

@@ -8,6 +8,7 @@
 #include <stddef.h>
 
 #include "base/arena.h"
+#include "base/err.h"
 #include "base/span.h"
 #include "codec/wire.h"
 
@@ -18,9 +19,16 @@ enum {
 	TXN_OUTPUT_BYTES = 1 << 20 /* the output of one saga step */
 };
 
+enum txn_parameter_type {
+	TXN_PARAMETER_UNDECLARED,
+	TXN_PARAMETER_TEXT, /* UTF-8 without NUL */
+	TXN_PARAMETER_NUMBER /* an optional sign, digits, and an optional fraction */
+};
+
 struct txn_parameter {
 	struct span name; /* letters, digits and '_'; does not begin with a digit */
 	struct span value; /* any bytes */
+	enum txn_parameter_type type; /* is not encoded; see txn_parameters_set_types */
 };
 
 /* A view of parameters with distinct names. A zeroed struct is an empty list. */
@@ -41,6 +49,17 @@ const struct txn_parameter *txn_parameters_find(struct txn_parameters parameters
  */
 int txn_parameters_merge(struct txn_parameters base, struct txn_parameters added,
 			 struct arena *arena, struct txn_parameters *out)
+	__attribute__((warn_unused_result));
+
+/* Return whether the text is "text", "integer" or "decimal(P,S)". */
+bool txn_parameter_type_is_valid(struct span text);
+
+/*
+ * Replace *parameters with a list in the arena that has the types of `declarations`, whose values
+ * are the names of types. Return 0, or set err and return -EBADMSG if a value does not fit.
+ */
+int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_parameters declarations,
+			     struct arena *arena, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Encode parameters. Errors are recorded in the writer. */

@@ -25,6 +25,7 @@ struct plan_parser {
 	char *filled_end; /* end of the last non-empty line */
 	struct txn_plan_line *lines; /* of that work, in an array with room for the whole plan */
 	size_t line_count;
+	struct txn_parameter *declarations; /* has room for TXN_PARAMETERS_MAX */
 };
 
 static int syntax_error(const struct plan_parser *r, const char *what)
@@ -148,6 +149,26 @@ static int add_entry(struct plan_parser *r, struct span line)
 	return 0;
 }
 
+static int add_declaration(struct plan_parser *r, struct span rest)
+{
+	struct txn_parameters *all = &r->plan->declarations;
+	struct span name = { 0 }, type;
+
+	(void)span_word(&rest, &name); /* the line starts with a colon */
+	name = span_from(name, 1);
+	type = span_trim(rest);
+	if (!txn_parameter_name_is_valid(name) || !txn_parameter_type_is_valid(type))
+		return syntax_error(r, "expected :NAME and integer, decimal(P,S) or text");
+	if (r->plan->count > 0)
+		return syntax_error(r, "declarations must precede the first participant");
+	if (txn_parameters_find(*all, name) != NULL || all->count == TXN_PARAMETERS_MAX)
+		return syntax_error(r, "duplicate declaration, or too many");
+	r->declarations[all->count++] =
+		(struct txn_parameter){ .name = span_str(arena_copy(r->arena, name)),
+					.value = span_str(arena_copy(r->arena, type)) };
+	return 0;
+}
+
 static size_t indent_of(struct span line)
 {
 	size_t i = 0;
@@ -213,6 +234,8 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 	p->count = 0;
 	p->jobs = TXN_PLAN_JOBS;
 	p->path = "-";
+	r.declarations = arena_alloc(arena, TXN_PARAMETERS_MAX, sizeof(r.declarations[0]));
+	p->declarations = (struct txn_parameters){ .items = r.declarations };
 	r.work = r.end = r.filled_end = arena_alloc(arena, text.len + 1, 1);
 	r.lines = arena_alloc(arena, count_lines(text), sizeof(r.lines[0]));
 	while (error == 0 && rest.len > 0 && span_cut(&rest, '\n', &line)) {
@@ -222,6 +245,8 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 		line.len -= has_carriage_return;
 		if (line.len == 0 || line.data[0] == ' ' || line.data[0] == '\t')
 			error = add_work(&r, line, has_carriage_return);
+		else if (line.data[0] == ':')
+			error = add_declaration(&r, line);
 		else if (line.data[0] != '#')
 			error = add_entry(&r, line);
 	}

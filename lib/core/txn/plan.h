@@ -1,7 +1,8 @@
 /*
  * Parses the plan of a transaction; see tpc-coord-plan(5).
  *
- *	# A line that starts in the first column is an entry: NAME[@LIST] ADDRESS [< FILE]
+ *	:amount integer
+ *	# Any other line that starts in the first column is an entry: NAME[@LIST] ADDRESS [< FILE]
  *	ledger  pg:host=/run/postgresql dbname=books
  *		update account set balance = balance - 10 where id = 1;
  *	shard@shards.txt  pg:{} < migration.sql
@@ -21,6 +22,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/span.h"
+#include "core/txn/parameter.h"
 #include "core/txn/txn.h"
 
 enum {
@@ -52,6 +54,7 @@ struct txn_plan {
 	struct txn_plan_participant parts[TXN_BRANCHES_MAX];
 	uint32_t count; /* at least 1 */
 	uint32_t jobs; /* how many members of one list may work at a time; at least 1 */
+	struct txn_parameters declarations; /* the value of each is the name of its type */
 	const char *path; /* the plan's file, for messages; txn_plan_read sets it to "-" */
 };
 

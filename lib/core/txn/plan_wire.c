@@ -1,7 +1,7 @@
 /*
- * The encoding is the plan's path, jobs and the participant count. Each participant then has
- * joins_previous, its name and its address. The first member of an entry also has what all members
- * share: the line, the work file, the work and the line map.
+ * The encoding is the plan's path, declarations, jobs and participant count. Each participant then
+ * has joins_previous, its name and its address. The first member of an entry also has what all
+ * members share: the line, the work file, the work and the line map.
  */
 #include "core/txn/plan_wire.h"
 
@@ -25,6 +25,7 @@ static void write_entry(struct wire_writer *w, const struct txn_plan_participant
 void txn_plan_wire_write(struct wire_writer *w, const struct txn_plan *p)
 {
 	wire_put_bytes(w, span_str(p->path));
+	txn_parameters_write(w, p->declarations);
 	wire_put_u32(w, p->jobs);
 	wire_put_u32(w, p->count);
 	for (uint32_t i = 0; i < p->count; i++) {
@@ -93,6 +94,7 @@ int txn_plan_wire_read(struct txn_plan *p, struct span bytes, struct arena *aren
 	struct wire w = wire_reader(bytes);
 
 	p->path = read_string(&w, arena);
+	p->declarations = txn_parameters_read(&w, arena);
 	p->jobs = wire_u32(&w);
 	p->count = wire_u32(&w);
 	if (p->jobs == 0 || p->count == 0 || p->count > TXN_BRANCHES_MAX)

@@ -3,8 +3,7 @@
  *
  * - Text is a string, even if it consists of digits. The server compares a string with an integer
  *   or decimal column exactly, whereas the number 7 would match both the texts '7' and '007'.
- * - A number that is an operand is an integer or a decimal, because arithmetic with a string uses
- *   floating point.
+ * - A number is an integer or a decimal, because arithmetic with a string uses floating point.
  * - Bytes that are not UTF-8 are a BLOB.
  *
  * The server converts '1 OR x' to 1 and 'abc' to 0 with only a warning, unless the statement
@@ -21,34 +20,10 @@
 #include "base/banned.h"
 
 enum {
-	DECIMAL_DIGITS = 65,
-	DECIMAL_SCALE = 30,
 	CELL_BYTES = 384 /* holds any number or time as text */
 };
 
 /* --- Parameters. */
-
-static size_t count_digits(struct span s)
-{
-	size_t count = 0;
-
-	while (count < s.len && s.data[count] >= '0' && s.data[count] <= '9')
-		count++;
-	return count;
-}
-
-/* Return whether the text, which has no sign, is a number that DECIMAL can hold. */
-static bool is_decimal(struct span text)
-{
-	size_t whole = count_digits(text), scale = 0, size = whole;
-
-	if (whole < text.len && text.data[whole] == '.') {
-		scale = count_digits(span_from(text, whole + 1));
-		size += 1 + scale;
-	}
-	return size == text.len && whole + scale > 0 && whole + scale <= DECIMAL_DIGITS &&
-	       scale <= DECIMAL_SCALE;
-}
 
 static void bind_value(MYSQL_BIND *bind, const struct sql_value *value, struct arena *arena)
 {
@@ -59,7 +34,7 @@ static void bind_value(MYSQL_BIND *bind, const struct sql_value *value, struct a
 
 	bind->buffer = (void *)(uintptr_t)bytes.data;
 	bind->buffer_length = bytes.len;
-	if (!value->is_operand || !is_decimal(digits)) {
+	if (!value->is_number) {
 		bind->buffer_type = utf8_is_valid(bytes) ? MYSQL_TYPE_STRING : MYSQL_TYPE_BLOB;
 	} else if (num_parse(digits, 0, INT64_MAX, &magnitude) == 0) {
 		int64_t *integer = arena_alloc(arena, 1, sizeof(*integer));

@@ -69,11 +69,7 @@ typedef void sql_row_fn(void *arg, const char *const *values, size_t count);
 
 struct sql_value {
 	struct span bytes;
-	/*
-	 * The statement computes with the value. MariaDB does not infer types, and would compute
-	 * with a string in floating point, so the driver sends such a value as an exact number.
-	 */
-	bool is_operand;
+	bool is_number; /* a plain decimal number, which MariaDB must not receive as a string */
 };
 
 /*

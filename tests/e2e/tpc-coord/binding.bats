@@ -40,7 +40,7 @@ work()
 {
 	local address=${1}_address
 
-	printf 'db %s\n\t%s\n' "${!address}" "${2//$'\n'/$'\n\t'}" >plan
+	printf '%sdb %s\n\t%s\n' "${declarations:-}" "${!address}" "${2//$'\n'/$'\n\t'}" >plan
 	run_tool tpc-coord run --log log "${@:3}" plan
 }
 
@@ -171,14 +171,16 @@ gives()
 }
 
 @test "tpc-coord: numbers are exact, and digits in a text column are text" {
+	local declarations=$':n integer\n:limit integer\n'
+
 	for db in pg my; do
 		$db "insert into item(note) values ('7'), ('007')"
 		work $db 'update account set balance = (:n) - balance + 100 where id = :n;
 			\expect 1
-			select 1 from account where balance + 0 = :n limit :seven;
+			select 1 from account where balance + 0 = :n limit :limit;
 			\expect 1
 			delete from item where note = :seven;
-			\expect 1' -v n=9007199254740993 -v seven=7
+			\expect 1' -v n=9007199254740993 -v seven=7 -v limit=7
 		assert_status 0
 		gives $db 'select id from account where balance = id' 9007199254740993
 		gives $db 'select note from item' 007

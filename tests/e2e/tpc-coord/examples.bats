@@ -75,7 +75,7 @@ is_settled()
 	run -1 "$move" overdraft 1 1 5000
 	run -1 "$move" negative 1 1 -5
 	run -1 "$move" no-payee 1 2 10
-	run -1 "$move" injection 1 1 '10 WHERE false; --'
+	run -65 "$move" injection 1 1 '10 WHERE false; --'
 	[ "$(pg 'select balance from account')" = 920 ]
 	[ "$(my 'select balance from books.account')" = 1080 ]
 	[ "$(pg 'select gid from pg_prepared_xacts')$(my 'xa recover')" = '' ]

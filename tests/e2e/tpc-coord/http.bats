@@ -76,13 +76,14 @@ effects_are()
 @test "tpc-coord: no HTTP step runs if a later one is malformed" {
 	start_service http://127.0.0.1
 	cp plan good
-	for change in 's/:reserve.id$/:missing/' '/cancel/d' 's/PUT/GET/' \
-		's|undo POST /cancel|&\n  header Authorization @/nowhere|'; do
+	for change in 's/:reserve.id$/:missing/' '/cancel/d' 's/PUT/GET/'; do
 		sed "$change" good >plan
-		rm -rf log
 		order
-		assert_status 1
+		assert_status 65
 	done
+	sed 's|undo POST /cancel|&\n  header Authorization @/nowhere|' good >plan
+	order
+	assert_status 1
 	cp good plan
 	rm -rf log
 	amount='1,"admin":true' order

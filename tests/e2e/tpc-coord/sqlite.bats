@@ -17,10 +17,10 @@ teardown()
 	end_jobs
 }
 
-# plan LINE...: write a plan with this work, which starts on line 2.
+# plan LINE...: write a plan with this work, which starts on line 2. $type declares :v above it.
 plan()
 {
-	echo 'lite sqlite:db' >plan
+	echo "${type:+:v $type$'\n'}lite sqlite:db" >plan
 	printf '\t%s\n' "$@" >>plan
 }
 
@@ -42,9 +42,11 @@ run_plan()
 }
 
 @test "tpc-coord: SQLite compares a numeric parameter with an expression as a number" {
+	local type='decimal(5,2)'
+
 	plan 'select 1 from account where id = 1 and :v > 0 and balance + 0 >= :v' \
 		'and 50 between :v and 1000 and 1 between 0 and :v' '\expect 1'
-	for value in 5 10.5 10.50 007 1e1; do
+	for value in 5 10.5 10.50 007 +10; do
 		run_plan -v "v=$value"
 		assert_status 0
 	done
@@ -56,8 +58,12 @@ run_plan()
 }
 
 @test "tpc-coord: an SQLite parameter without a value is an error" {
+	plan 'update account set balance = :v, note = :other'
+	run_plan -v v=0
+	assert_status 65
+	assert_stderr_has 'plan:2: lite: no value for :other'
 	# shellcheck disable=SC2016 # an SQL parameter
-	for name in :other '?' '?1' '$v' @v; do
+	for name in '?' '?1' '$v' @v; do
 		plan "update account set balance = :v, note = $name"
 		run_plan -v v=0
 		assert_status 1
@@ -114,32 +120,32 @@ run_plan()
 	assert_status 0
 }
 
-@test "tpc-coord: SQLite rejects a value that is used as a number and is not one" {
+@test "tpc-coord: SQLite rejects a value that is declared as a number and is not one" {
+	local type='decimal(20,2)'
+
 	plan 'update account set balance = balance - :v where id = 1 and :v > 0 and balance >= :v'
 	for value in '-5000 ' ' 5' 1_000 5abc 0x10 1e999 nan '' - .; do
 		run_plan --literal "v=$value"
-		assert_status 1
-		assert_stderr_has 'plan:2: parameter :v is not a decimal number'
+		assert_status 65
+		assert_stderr_has 'the value of :v does not fit its type, decimal(20,2)'
 	done
-	for use in ':v between 1 and balance' ':v not between balance and 500' '((:v)) > (0)' \
-		'balance+:v' '-(:v)' '0.5 <= :v' ':v > .5' ':v != -1' ':v in (1, 2)' \
-		'account.id * account.id < :v'; do
-		plan 'update account set note = :v;' "select 1 from account where $use"
-		run_plan --literal 'v=-5 '
-		assert_status 1
-		assert_stderr_has 'plan:2: parameter :v is not a decimal number'
-	done
+	plan 'update account set note = :v'
+	run_plan -v v=12345678901234.56
+	assert_status 1
+	assert_stderr_has 'SQLite would round :v'
 	[[ $(sqlite3 db 'select sum(balance), count(note) from account') == '200|0' ]]
 	plan 'select 1 where (:v) > 0' '\expect 0' 'select 1 where :v > abs(1)' '\expect 0'
 	run_plan -v v=-50.00
 	assert_status 0
 }
 
-@test "tpc-coord: SQLite does not take a text for a number because of a nearby operator" {
-	plan "select length(:v) + 1, 0 < length(:v), :v || 1, :v ->> 0, '[]' -> length(:v)," \
-		"substr('a', 1, 2) = :v, :v /* + */, 1, :v '+'"
-	run_plan -v 'v=[1]'
-	assert_status 0
+@test "tpc-coord: SQLite receives a parameter with its declared type" {
+	for pair in text:5:text integer:007:integer 'decimal(4,2):10.50:real'; do
+		IFS=: read -r type value expected <<<"$pair"
+		plan "select 1 where typeof(:v) = '$expected'" '\expect 1'
+		run_plan -v "v=$value"
+		assert_status 0
+	done
 }
 
 @test "tpc-coord: SQLite compares a parameter with a column by the type of the column" {
@@ -150,15 +156,6 @@ run_plan()
 	run_plan -v c=01000
 	assert_status 0
 	[[ $(sqlite3 db 'select min(c) from z') == 01000 ]]
-	# An expression has no type that could decide.
-	for use in 'max(balance) < :c' ':c >= max(balance)'; do
-		plan "select $use from account"
-		run_plan -v c=10.50
-		assert_status 1
-		assert_stderr_has 'parameter :c could be compared as a number or as text'
-		run_plan -v c=10.5
-		assert_status 0
-	done
 }
 
 @test "tpc-coord: SQLite enforces foreign keys" {

@@ -123,7 +123,8 @@ static int build_request(struct step_call *c, const struct http_step_request *re
 		outputs[i] = earlier.items[i];
 	if (c->has_output && request == &c->step.undo)
 		outputs[values.outputs.count++] =
-			(struct txn_parameter){ span_str(c->call->name), buf_span(&c->output) };
+			(struct txn_parameter){ .name = span_str(c->call->name),
+						.value = buf_span(&c->output) };
 	c->request = request;
 	buf_reset(&c->url);
 	buf_reset(&c->body);

@@ -141,34 +141,6 @@ static void add_internal(struct database_work *w, struct span text)
 		add_command(w, statement)->is_internal = true;
 }
 
-static bool is_arithmetic(struct span token)
-{
-	return is_symbol(token, "+-*/%") || sql_text_is_keyword(token, "div") ||
-	       sql_text_is_keyword(token, "mod");
-}
-
-/* Return whether a reference between these texts is an operand, ignoring parentheses around it. */
-static bool is_operand(struct span before, struct span after, enum sql_text_kind kind)
-{
-	struct span previous = { "", 0 };
-	struct sql_token token;
-	size_t depth = 0;
-
-	while (sql_text_next_token(&before, kind, &token)) {
-		depth = is_symbol(token.text, "(") ? depth + 1 : 0;
-		previous = depth > 0 ? previous : token.text;
-	}
-	if (is_arithmetic(previous) || sql_text_is_keyword(previous, "limit") ||
-	    sql_text_is_keyword(previous, "offset"))
-		return true;
-	if (previous.len > 0 && !is_symbol(previous, "=<>,"))
-		depth = 0; /* the parentheses may belong to a function or to IN */
-	for (; sql_text_next_token(&after, kind, &token); depth--)
-		if (depth == 0 || !is_symbol(token.text, ")"))
-			return is_arithmetic(token.text);
-	return false;
-}
-
 static size_t count_references(const struct sql_scan *scan, const struct sql_statement *s)
 {
 	size_t count = 0;
@@ -192,12 +164,11 @@ static int add_statement(struct database_work *w, const struct sql_scan *scan,
 	if (count > 0)
 		values = arena_alloc(&w->arena, count, sizeof(*values));
 	for (size_t i = 0; i < count && sql_scan_next_reference(scan, s, &r); i++, at = r.end) {
-		struct span before = span_of(s->text.data + at, r.start - at);
+		const struct txn_parameter *p = txn_parameters_find(w->call->parameters, r.name);
 
-		values[i].bytes = txn_parameters_find(w->call->parameters, r.name)->value;
-		values[i].is_operand = is_operand(before, span_from(s->text, r.end), scan->kind);
+		values[i] = (struct sql_value){ p->value, p->type == TXN_PARAMETER_NUMBER };
 		size += values[i].bytes.len;
-		buf_add(&text, before);
+		buf_add(&text, span_of(s->text.data + at, r.start - at));
 		if (scan->kind == SQL_TEXT_MARIADB)
 			buf_add_char(&text, '?');
 		else

@@ -2,13 +2,14 @@
  * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
  * parameter of a prepared statement is therefore looked up, and an unknown one is an error.
  *
- * A parameter that the work uses as a number (see sqlite_usage.h) must be one. Any other value is
- * bound as a number only if SQLite converts that number back to the same text, so that 007 reaches
- * a TEXT column unchanged. A numeric column converts such a text by its affinity.
+ * A parameter without a declared type is bound as a number only if SQLite converts that number back
+ * to the same text, so that 007 reaches a TEXT column unchanged. A numeric column converts such a
+ * text by its affinity.
  */
 #include "coordinator/participant/sql/sqlite_work.h"
 
 #include <errno.h>
+#include <float.h>
 #include <inttypes.h>
 #include <math.h>
 #include <sqlite3.h>
@@ -22,7 +23,6 @@
 #include "base/utf8.h"
 #include "codec/sql_scan.h"
 #include "coordinator/participant/report_queue.h"
-#include "coordinator/participant/sql/sqlite_usage.h"
 
 #include "base/banned.h"
 
@@ -36,7 +36,6 @@ struct sqlite_work {
 	sqlite3 *db;
 	const struct participant_call *call;
 	struct sql_scan scan;
-	struct sqlite_usage usage;
 	struct sql_statement statement;
 	sqlite3_stmt *prepared; /* NULL between statements */
 	uint64_t row_count; /* rows that the statement has returned */
@@ -205,28 +204,25 @@ static int bind_bytes(sqlite3_stmt *prepared, int index, struct span value)
 	return sqlite3_bind_text(prepared, index, value.data, (int)value.len, SQLITE_STATIC);
 }
 
-static int bind_value(struct sqlite_work *w, int index, const char *name, struct span value)
+static int bind_value(struct sqlite_work *w, int index, const struct txn_parameter *p)
 {
 	struct number number = { 0 };
-	bool is_number = parse_number(value, &number);
+	bool is_number = p->type != TXN_PARAMETER_TEXT && parse_number(p->value, &number);
+	size_t digits = 0;
 	int code;
 
-	if (number.is_canonical || tree_find(&w->usage.numeric, span_str(name)) != NULL) {
-		if (!is_number) {
-			w->failure.hint =
-				"the work uses it in arithmetic or compares it with a number";
-			return err_set(&w->why, -EINVAL, "parameter :%s is not a decimal number",
-				       name);
-		}
-		code = number.is_integer ? sqlite3_bind_int64(w->prepared, index, number.integer)
-					 : sqlite3_bind_double(w->prepared, index, number.real);
-	} else if (is_number && tree_find(&w->usage.ambiguous, span_str(name)) != NULL) {
-		w->failure.hint = "write :NAME + 0 for a number, or CAST(:NAME AS TEXT)";
-		return err_set(&w->why, -EINVAL,
-			       "parameter :%s could be compared as a number or as text", name);
-	} else {
-		code = bind_bytes(w->prepared, index, value);
-	}
+	for (size_t i = 0; p->type == TXN_PARAMETER_NUMBER && i < p->value.len; i++)
+		digits += p->value.data[i] >= (digits == 0 ? '1' : '0');
+	if (p->type == TXN_PARAMETER_NUMBER && !number.is_integer &&
+	    (!is_number || digits > DBL_DIG))
+		return err_set(&w->why, -EINVAL, "SQLite would round :%.*s to %d digits",
+			       (int)p->name.len, p->name.data, DBL_DIG);
+	if (p->type != TXN_PARAMETER_NUMBER && !number.is_canonical)
+		code = bind_bytes(w->prepared, index, p->value);
+	else if (number.is_integer)
+		code = sqlite3_bind_int64(w->prepared, index, number.integer);
+	else
+		code = sqlite3_bind_double(w->prepared, index, number.real);
 	return code == SQLITE_OK ? 0 : database_error(w);
 }
 
@@ -239,7 +235,7 @@ static int bind_parameter(struct sqlite_work *w, int index)
 		parameter = txn_parameters_find(w->call->parameters, span_str(name + 1));
 	if (parameter == NULL)
 		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
-	return bind_value(w, index, name + 1, parameter->value);
+	return bind_value(w, index, parameter);
 }
 
 /* --- Statements. */
@@ -380,7 +376,6 @@ struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant
 				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
 				   .dropped = BUF_INIT(TXN_PLAN_BYTES),
 				   .failure.kind = PARTICIPANT_FAILURE };
-	sqlite_usage_init(&w->usage, &w->scan);
 	(void)sqlite3_set_authorizer(db, authorize, w); /* it cannot fail */
 	return w;
 }
@@ -420,7 +415,6 @@ void sqlite_work_free(struct sqlite_work *w)
 		return;
 	(void)sqlite3_finalize(w->prepared); /* any error has been reported */
 	(void)sqlite3_set_authorizer(w->db, NULL, NULL);
-	sqlite_usage_release(&w->usage);
 	buf_release(&w->rows);
 	buf_release(&w->dropped);
 	mem_free(w);

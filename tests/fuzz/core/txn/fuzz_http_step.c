@@ -30,12 +30,15 @@ static void check(const struct http_step_request *request, const struct http_ste
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct span input = span_of(data, size), work = span_of(data, span_find(input, '\0'));
-	const struct txn_parameter v = { SPAN_LITERAL("v"), span_from(input, work.len + 1) };
-	const struct txn_parameter s = { SPAN_LITERAL("s"), v.value };
+	const struct txn_parameter v = { .name = SPAN_LITERAL("v"),
+					 .value = span_from(input, work.len + 1) };
+	const struct txn_parameter s = { .name = SPAN_LITERAL("s"), .value = v.value };
 	const struct http_step_values values = { .parameters = { &v, 1 }, .outputs = { &s, 1 } };
 	struct http_step step;
 	uint64_t line;
 
+	if (http_step_check(work, values, &line, NULL) == 0)
+		fuzz_require(http_step_read(&step, work, values.parameters, &line, NULL) == 0);
 	if (http_step_read(&step, work, values.parameters, &line, NULL) == 0) {
 		check(&step.run, &values);
 		check(&step.undo, &values);

@@ -54,7 +54,8 @@ static void check_encoding(const struct txn_plan *plan, struct arena *arena)
 	txn_plan_wire_write(&w, plan);
 	fuzz_require(wire_end(&w) == 0);
 	fuzz_require(txn_plan_wire_read(&copy, buf_span(&bytes), arena, NULL) == 0);
-	fuzz_require(copy.count == plan->count);
+	fuzz_require(copy.count == plan->count &&
+		     copy.declarations.count == plan->declarations.count);
 	for (uint32_t i = 0; i < copy.count; i++) {
 		fuzz_require(strcmp(copy.parts[i].address, plan->parts[i].address) == 0);
 		fuzz_require(span_equal(copy.parts[i].work, plan->parts[i].work));
@@ -62,6 +63,21 @@ static void check_encoding(const struct txn_plan *plan, struct arena *arena)
 		fuzz_require(txn_plan_locate(&copy, i, 2).line == txn_plan_locate(plan, i, 2).line);
 	}
 	buf_release(&bytes);
+}
+
+/* A value that is accepted as a number is safe to send as one. */
+static void check_types(const struct txn_plan *plan, struct span value, struct arena *arena)
+{
+	for (size_t i = 0; i < plan->declarations.count; i++) {
+		const struct txn_parameter p = { .name = plan->declarations.items[i].name,
+						 .value = value };
+		struct txn_parameters list = { &p, 1 };
+
+		if (txn_parameters_set_types(&list, plan->declarations, arena, NULL) == 0 &&
+		    list.items[0].type == TXN_PARAMETER_NUMBER)
+			fuzz_require(strspn(arena_copy(arena, value), "+-.0123456789") ==
+				     value.len);
+	}
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -88,6 +104,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		r = txn_plan_wire_read(&plan, input, &arena, NULL);
 	for (uint32_t i = 0; r == 0 && i < plan.count; i++)
 		check_participant(&plan, i, &arena);
+	if (r == 0)
+		check_types(&plan, contents, &arena);
 	arena_release(&arena);
 	return 0;
 }

@@ -10,15 +10,18 @@
 #define TEXT(literal) { .data = (literal), .len = sizeof(literal) - 1 }
 
 static const struct txn_parameter parameters[] = {
-	{ TEXT("text"), TEXT("a\"\0/") }, { TEXT("number"), TEXT("1.10") },
-	{ TEXT("empty"), TEXT("") },      { TEXT("dots"), TEXT("..") },
-	{ TEXT("binary"), TEXT("\xff") },
+	{ .name = TEXT("text"), .value = TEXT("a\"\0/") },
+	{ .name = TEXT("number"), .value = TEXT("1.10") },
+	{ .name = TEXT("empty"), .value = TEXT("") },
+	{ .name = TEXT("dots"), .value = TEXT("..") },
+	{ .name = TEXT("binary"), .value = TEXT("\xff") },
 };
 
 static const struct txn_parameter outputs[] = {
-	{ TEXT("a"), TEXT("{\"x\": {\"id\": 0}, \"id\": 12345678901234567890123, \"none\": null,"
-			  "\"list\": [1, {\"n\\u0061me\": \"\\u0041/\"}]}") },
-	{ TEXT("plain"), TEXT("OK") },
+	{ .name = TEXT("a"),
+	  .value = TEXT("{\"x\": {\"id\": 0}, \"id\": 12345678901234567890123, \"none\": null,"
+			"\"list\": [1, {\"n\\u0061me\": \"\\u0041/\"}]}") },
+	{ .name = TEXT("plain"), .value = TEXT("OK") },
 };
 
 static const struct http_step_values values = {

@@ -28,9 +28,11 @@ static int read_back(const struct txn_parameter *items, size_t count)
 
 static void test_txn_parameter__invalid_and_repeated_names_are_not_decoded(void **state)
 {
-	const struct txn_parameter items[] = { { SPAN_LITERAL("a"), SPAN_LITERAL("\0") },
-					       { SPAN_LITERAL("a"), SPAN_LITERAL("") },
-					       { SPAN_LITERAL("b=c"), SPAN_LITERAL("") } };
+	const struct txn_parameter items[] = {
+		{ .name = SPAN_LITERAL("a"), .value = SPAN_LITERAL("\0") },
+		{ .name = SPAN_LITERAL("a"), .value = SPAN_LITERAL("") },
+		{ .name = SPAN_LITERAL("b=c"), .value = SPAN_LITERAL("") }
+	};
 
 	(void)state;
 	assert_int_equal(read_back(items, 1), 0);
@@ -43,9 +45,11 @@ static void test_txn_parameter__a_merge_overrides_and_respects_the_size_limit(vo
 	struct arena arena = ARENA_INIT;
 	const struct span large =
 		span_of(arena_zalloc(&arena, TXN_PARAMETERS_BYTES, 1), TXN_PARAMETERS_BYTES);
-	const struct txn_parameter items[] = { { SPAN_LITERAL("a"), large },
-					       { SPAN_LITERAL("b"), SPAN_LITERAL("1") },
-					       { SPAN_LITERAL("a"), SPAN_LITERAL("2") } };
+	const struct txn_parameter items[] = {
+		{ .name = SPAN_LITERAL("a"), .value = large },
+		{ .name = SPAN_LITERAL("b"), .value = SPAN_LITERAL("1") },
+		{ .name = SPAN_LITERAL("a"), .value = SPAN_LITERAL("2") }
+	};
 	const struct txn_parameters base = { items, 1 }, b = { items + 1, 1 },
 				    both = { items + 1, 2 };
 	struct txn_parameters merged;

@@ -112,7 +112,8 @@ static void test_txn_table__a_copy_preserves_every_entry(void **state)
 
 static void test_txn_table__saga_data_survives_a_copy_until_the_end(void **state)
 {
-	const struct txn_parameter secret = { SPAN_LITERAL("card"), SPAN_LITERAL("a\0b") };
+	const struct txn_parameter secret = { .name = SPAN_LITERAL("card"),
+					      .value = SPAN_LITERAL("a\0b") };
 	const struct saga_input input = { .work = SPAN_LITERAL("work"),
 					  .parameters = { &secret, 1 } };
 	struct buf in = BUF_INIT(SAGA_RECORD_BYTES), out = BUF_INIT(SAGA_RECORD_BYTES);

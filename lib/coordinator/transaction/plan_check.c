@@ -1,0 +1,109 @@
+/*
+ * Databases, directories and hooks find their other errors as they work or prepare. That precedes
+ * the first saga step, can be rolled back, and is part of a dry run.
+ */
+#include "coordinator/transaction/plan_check.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "codec/sql_scan.h"
+#include "coordinator/participant/participant.h"
+#include "core/txn/http_step.h"
+#include "core/txn/plan_work.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+int plan_check_step(struct plan_check_steps *steps, const char *name, const char *address,
+		    struct span work, struct txn_parameters parameters, struct err *err)
+{
+	const struct participant_type *type = participant_type_find(address, &address);
+	struct http_step_values values = { parameters, { steps->items, steps->count + 1 } };
+
+	if (type == NULL || (type->capabilities & TXN_CAN_COMPENSATE) == 0)
+		return 0;
+	steps->items[steps->count++] = (struct txn_parameter){ .name = span_str(name) };
+	return type == &participant_saga ? 0 : http_step_check(work, values, &steps->line, err);
+}
+
+static int add_location(const struct txn_plan *plan, uint32_t index, uint64_t line, struct err *err)
+{
+	struct txn_plan_location at = txn_plan_locate(plan, index, line);
+
+	return err_wrap(err, -EBADMSG, "%s:%" PRIu64 ": %s", at.file, at.line,
+			plan->parts[index].name);
+}
+
+static int no_value(struct span name, struct err *err)
+{
+	return err_set(err, -EBADMSG, "no value for :%.*s; hint: check the names given with -v",
+		       (int)name.len, name.data);
+}
+
+static bool is_name(const void *arg, struct span name)
+{
+	(void)arg; /* names without a value count too */
+	return txn_parameter_name_is_valid(name);
+}
+
+/* Set is_used[i] for each parameter that the participant can use. Fail if its SQL lacks one. */
+static int check_references(const struct txn_plan *plan, uint32_t index,
+			    struct txn_parameters parameters, bool *is_used, struct err *err)
+{
+	const struct txn_plan_participant *part = &plan->parts[index];
+	struct sql_scan scan = { .work = part->work, .is_parameter = is_name };
+	bool is_sql = txn_plan_work_is_sql(part->address, &scan.kind);
+	struct sql_statement s;
+	const char *rest;
+	int r = -1,
+	    result = 0; /* a program may use any parameter; malformed SQL is reported later */
+
+	if (is_sql ? part->work_file != NULL
+		   : participant_type_find(part->address, &rest) == &participant_file)
+		return 0;
+	while (is_sql && (r = sql_scan_next(&scan, &s, NULL)) > 0) {
+		for (struct sql_reference ref = { 0 }; sql_scan_next_reference(&scan, &s, &ref);) {
+			const struct txn_parameter *p = txn_parameters_find(parameters, ref.name);
+
+			if (p != NULL)
+				is_used[p - parameters.items] = true;
+			else if (result == 0 && no_value(ref.name, err) < 0)
+				result = add_location(plan, index,
+						      sql_statement_line_at(&s, ref.start), err);
+		}
+	}
+	for (size_t i = 0; r < 0 && i < parameters.count; i++)
+		is_used[i] = true;
+	return result;
+}
+
+int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
+	       struct arena *arena, struct err *err)
+{
+	struct plan_check_steps steps = { .count = 0 };
+	bool is_used[TXN_PARAMETERS_MAX] = { false };
+	int r = 0;
+
+	for (uint32_t i = 0; i < plan->count; i++) {
+		const struct txn_plan_participant *part = &plan->parts[i];
+		struct err *first = r == 0 ? err : NULL;
+
+		if (check_references(plan, i, *parameters, is_used, first) < 0)
+			r = -EBADMSG;
+		if (plan_check_step(&steps, part->name, part->address, part->work, *parameters,
+				    first) < 0 &&
+		    (!is_interactive || part->work.len > 0))
+			r = add_location(plan, i, steps.line, first);
+	}
+	for (size_t i = 0; !is_interactive && i < parameters->count; i++)
+		if (!is_used[i])
+			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "
+				    "recognized only in inline SQL, outside quotes and comments",
+				    plan->path, (int)parameters->items[i].name.len,
+				    parameters->items[i].name.data);
+	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
+		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
+			r = no_value(plan->declarations.items[i].name, err);
+	return r < 0 ? r : txn_parameters_set_types(parameters, plan->declarations, arena, err);
+}
