@@ -151,3 +151,13 @@ start_service()
 	done
 	assert_status 0
 }
+
+@test "tpc-coord: a step whose program is not in PATH is found before the first step" {
+	printf 'first saga:touch ran\nsecond saga:no-such-program\n' >plan
+	for option in --dry-run --json; do
+		call run $option plan
+		assert_status 69
+		assert_stderr_has 'second: cannot run no-such-program'
+	done
+	[ ! -e ran ]
+}

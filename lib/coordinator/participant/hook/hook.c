@@ -100,6 +100,14 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 		r = err_set_errno(err, -errno);
 		err_wrap(err, r, "cannot run %s", h->command.items[0]);
 	}
+	/* A step that fails to start would do so only after the earlier steps have run. */
+	if (r == 0 && config->compensates) {
+		char *path = trust_find_program(h->command.items[0]);
+
+		if (path == NULL)
+			r = err_set(err, -ENOENT, "cannot run %s: not found", h->command.items[0]);
+		mem_free(path);
+	}
 	if (r == 0)
 		r = trust_check_program(h->command.items[0], err);
 	if (r == 0)
