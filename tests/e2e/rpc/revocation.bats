@@ -8,12 +8,13 @@ load ../../lib/rpc
 load ../../lib/tls
 load ../../lib/webhook
 
-# configure SETTINGS LINE...: offer `deploy`, which records its key in `runs`.
+# configure SETTINGS LINE...: offer `deploy`, which records its input, or else its key, in `runs`.
 # Its first run waits for the FIFO `go`.
 configure()
 {
 	mkfifo go
-	echo 'echo "$RPC_KEY" >>runs; [ "$(wc -l <runs)" != 1 ] || timeout 300 cat go' >step
+	printf '%s\n' 'input=$(cat); echo "${input:-$RPC_KEY}" >>runs' \
+		'[ "$(wc -l <runs)" != 1 ] || timeout 300 cat go' >step
 	printf '%s\n' 'listen = unix:socket' "$1" '[method deploy]' 'command = sh step' \
 		'concurrency = 1' 'allow = any' "${@:2}" >rpc.conf
 }
@@ -96,7 +97,7 @@ serve_secrets()
 	send() {
 		cp "$1.key" secret
 		case $scheme in
-		github) github push "$2" "\"$2\"" ;;
+		github) github push "$2" "$2" ;;
 		*) bearer "$2" -d '' ;;
 		esac
 		echo "$job"
