@@ -15,9 +15,9 @@
 # To use certificates instead, omit KEY_FILE and set HOLDFAST_TLS_CA, HOLDFAST_TLS_CERT and
 # HOLDFAST_TLS_KEY. The host then needs tls-ca, tls-cert and tls-key in place of key-file.
 #
-# "Once" holds for one release, one server and one caller, for 24 hours. Each host runs its own
+# "Once" holds for one release, one server and one caller, for 7 days. Each host runs its own
 # deploy, even if the hosts share a store. Do not start these servers with a common --group: only
-# one of them would deploy. Within the 24 hours, a repeated request reports the first result, even
+# one of them would deploy. Within the 7 days, a repeated request reports the first result, even
 # a failure, and does not deploy again, so it cannot roll back to an earlier release.
 set -eu
 

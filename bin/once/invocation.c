@@ -242,7 +242,7 @@ static enum exit_code advance(struct invocation *in, struct waiter *w, struct ou
 
 	if (is_reused(in))
 		return refuse_reused(in);
-	if (r->state == REQUEST_DONE)
+	if (r->state == REQUEST_DONE && (r->code == 0 || !in->config->reruns_failed))
 		return replay(in, out);
 	if (r->is_barred && t->path != NULL) {
 		log_error("%s: not run: its run has ended, or was taken over or deleted", t->name);

@@ -19,6 +19,7 @@ struct run_config {
 	const char *slot, *on_crash, *match, *retry_on; /* NULL: none */
 	/* --keep always, --no-wait, --no-store-wait, --replay-only, --quiet and --manual */
 	int keeps_all, never_waits, skips_store_wait, only_replays, is_quiet, is_manual;
+	int reruns_failed; /* --replay-ok */
 	int status_fd; /* 0: none */
 	int logs_to_status; /* --log-to-status */
 	int crash_at; /* for tests: an enum crash_point in attempts.c */

@@ -208,6 +208,7 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 		.due_ms = targets_due_ms(&c->targets),
 		.is_detached = is_detached,
 		.is_key_generated = is_key_generated,
+		.hashes_input = !is_detached && has_own_key(c->config),
 		.method = span_str(words.items[0]),
 		.key = span_str(
 			targets_choose_key(is_key_generated ? "auto" : c->config->key, key)),
@@ -222,7 +223,8 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 
 	c->method = words.items[0];
 	c->retry = retry_start(&retry, &events);
-	if (c->config->has_no_input || (is_detached && isatty(STDIN_FILENO))) {
+	if (c->config->has_no_input ||
+	    ((is_detached || retry.hashes_input) && isatty(STDIN_FILENO))) {
 		retry_end_input(c->retry);
 	} else {
 		c->input = stdin_reader_new(loop, on_input, c);

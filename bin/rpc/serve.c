@@ -33,11 +33,11 @@ enum {
 };
 
 static struct serve_config config = {
-	.limits = { .running_max = 8, .waiting_max = 32, .source_max = 32 },
-	.jobs = { .output_max = 16 << 20,
-		  .retention_ms = 7 * 86400000,
-		  .queued_max = 1000,
-		  .total_max = 1 << 30 },
+	.limits = { .running_max = 8,
+		    .waiting_max = 32,
+		    .source_max = 32,
+		    .retention_ms = 7 * 86400000 },
+	.jobs = { .output_max = 16 << 20, .queued_max = 1000, .total_max = 1 << 30 },
 };
 
 struct serve_context {
@@ -242,6 +242,7 @@ static struct job_limits job_limits_of(const struct serve_config *c)
 
 	limits.running_max = c->limits.running_max;
 	limits.input_max = c->limits.input_max;
+	limits.retention_ms = c->limits.retention_ms;
 	return limits;
 }
 

@@ -98,8 +98,8 @@ const struct opt serve_options[] = {
 	  .help = "delete the oldest output when all jobs exceed SIZE (default: 1G)" },
 	{ .name = "job-retention", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = UINT64_C(365) * 86400000, .is_reloadable = true,
-	  .offset = offsetof(struct serve_config, jobs.retention_ms),
-	  .help = "how long to remember a job and its key after it ends (default: 7d)" },
+	  .offset = offsetof(struct serve_config, limits.retention_ms),
+	  .help = "how long to remember finished jobs and idempotency keys (default: 7d)" },
 	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
 	{ .name = NULL },
 };

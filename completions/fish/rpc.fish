@@ -120,7 +120,7 @@ complete -c rpc -n '__fish_seen_subcommand_from serve' -l state-dir -x -a '(__fi
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-queue -x -d 'maximum number of queued jobs (default: 1000)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-output-max -x -d 'maximum output that is kept for one job (default: 16M)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-disk-max -x -d 'delete the oldest output when all jobs exceed SIZE (default: 1G)'
-complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-retention -x -d 'how long to remember a job and its key after it ends (default: 7d)'
+complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-retention -x -d 'how long to remember finished jobs and idempotency keys (default: 7d)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l config -r -F -d 'read settings from FILE instead of the file in /etc/holdfast'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l check-config -d 'validate the configuration and exit'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l log-format -x -a 'text json' -d 'log format: text (default) or json'

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 
 #include "base/banned.h"
@@ -105,11 +106,17 @@ const char *call_start_validate(const struct call_start *start, const char *cons
 	return NULL;
 }
 
+uint64_t call_input_hash(struct span input)
+{
+	return input.len == 0 ? 0 : xxh3(input, 0) | 1;
+}
+
 /* The first byte of START. */
 enum {
 	START_FIRST,
 	START_REPEATED,
-	START_LOOKUP
+	START_LOOKUP,
+	START_RERUN
 };
 
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
@@ -128,8 +135,10 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	}
 	if (start->is_lookup)
 		wire_put_u8(&w, START_LOOKUP);
+	else if (start->is_repeated) /* a retry must not rerun the failure of its own attempt */
+		wire_put_u8(&w, START_REPEATED);
 	else
-		wire_put_u8(&w, start->is_repeated ? START_REPEATED : START_FIRST);
+		wire_put_u8(&w, start->is_rerun ? START_RERUN : START_FIRST);
 	wire_put_u64(&w, start->timeout_ms);
 	wire_put_bytes(&w, start->method);
 	wire_put_bytes(&w, start->key);
@@ -157,11 +166,12 @@ int call_read_start(struct span payload, struct call_start *out)
 	uint32_t count = 0;
 
 	*out = (struct call_start){ .is_repeated = mode == START_REPEATED,
-				    .is_lookup = mode == START_LOOKUP };
+				    .is_lookup = mode == START_LOOKUP,
+				    .is_rerun = mode == START_RERUN };
 	out->timeout_ms = wire_u64(&w);
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
-	if (mode > START_LOOKUP || (out->is_lookup && out->key.len == 0))
+	if (mode > START_RERUN || (mode >= START_LOOKUP && out->key.len == 0))
 		wire_fail(&w);
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
@@ -184,7 +194,8 @@ int call_read_submit(struct span payload, struct call_start *out)
 	struct wire w = wire_reader(payload);
 	bool is_key_generated = wire_bool(&w);
 
-	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0 || out->is_lookup)
+	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0 ||
+	    out->is_lookup || out->is_rerun)
 		return -EBADMSG;
 	out->is_detached = true;
 	out->is_key_generated = is_key_generated;

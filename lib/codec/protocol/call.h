@@ -91,18 +91,22 @@ void call_write(struct buf *out, enum call_type type, uint32_t call, struct span
 struct call_start {
 	struct span method;
 	struct span key; /* idempotency key under which the result is stored; may be empty */
-	/* If not 0, all calls with this key must have the same value, like their arguments. */
+	/* See call_input_hash. All calls with this key must have the same value. */
 	uint64_t input_hash;
 	uint64_t timeout_ms; /* time remaining for the call; 0 means no deadline */
 	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;
 	bool is_lookup; /* START with a key only: return the key's result, but start nothing */
+	bool is_rerun; /* START with a key only: run again if the stored result is a failure */
 	bool is_detached; /* the frame is SUBMIT */
 	/* SUBMIT only: the key is random, and serves only to recognize a repeated submission. */
 	bool is_key_generated;
 	uint32_t count; /* number of arguments */
 	struct span arguments; /* `count` NUL-terminated strings; see call_argument */
 };
+
+/* Return the input_hash of a call with this complete input. It is 0 only for empty input. */
+uint64_t call_input_hash(struct span input);
 
 /*
  * Check the method and arguments against the protocol's limits. Return NULL or a static error
@@ -157,7 +161,8 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_LATE, 5, "the deadline expired before the call could start") \
 	X(CALL_NOT_RUNNABLE, 6, "cannot run the command of the method") \
 	X(CALL_NOT_REPEATABLE, 7, "it may have run, and must not run twice") \
-	X(CALL_KEY_REUSED, 8, "the idempotency key belongs to a call with different arguments") \
+	X(CALL_KEY_REUSED, 8, \
+	  "the idempotency key belongs to a call with different arguments or input") \
 	X(CALL_KEY_CRASHED, 9, "a call with this key was cut short; its outcome is unknown") \
 	X(CALL_KEY_RUNS, 10, "the earlier call with this key is still running") \
 	X(CALL_BAD, 11, "malformed") \

@@ -20,6 +20,7 @@
 
 enum {
 	INPUT_RETAINED = 1 << 20,
+	INPUT_HASHED_MAX = 1 << 30,
 	BACKOFF_MS = 50, /* before the first retry; doubles with each further one */
 	BACKOFF_MS_MAX = 5000,
 	FAILOVER_MS_MIN = 250, /* bounds of the wait for one server while others are untried */
@@ -163,16 +164,25 @@ size_t retry_room(const struct retry *a)
 {
 	if (a->is_input_complete)
 		return 0;
+	if (a->config.hashes_input)
+		return INPUT_RETAINED;
 	if (!a->is_input_discarded && a->input.size < INPUT_RETAINED)
 		return INPUT_RETAINED - a->input.size;
 	return can_write_directly(a) ? call_client_room(a->current.client) : 0;
 }
+
+static void start_attempt(struct retry *a);
+static void stop(struct retry *a);
 
 void retry_write(struct retry *a, struct span bytes)
 {
 	/* A retry may have begun since retry_room offered the room. */
 	if (!a->is_input_discarded && (a->input.size < INPUT_RETAINED || !can_write_directly(a))) {
 		buf_add(&a->input, bytes);
+		if (buf_error(&a->input) < 0 && !a->is_stopping) {
+			fail(a, EXIT_MALFORMED, "the input of a call with a key exceeds 1 GiB");
+			stop(a);
+		}
 		send_input(a);
 		return;
 	}
@@ -186,10 +196,14 @@ void retry_write(struct retry *a, struct span bytes)
 void retry_end_input(struct retry *a)
 {
 	a->is_input_complete = true;
-	if (a->is_input_discarded && call_client_has_request(a->current.client))
+	if (a->config.hashes_input && !a->is_stopping) {
+		a->config.input_hash = call_input_hash(buf_span(&a->input));
+		start_attempt(a);
+	} else if (a->is_input_discarded && call_client_has_request(a->current.client)) {
 		call_client_end_input(a->current.client);
-	else
+	} else {
 		send_input(a);
+	}
 }
 
 /* --- Ending an attempt. */
@@ -309,6 +323,7 @@ static struct call_start make_call_start(const struct retry *a)
 					    has_deadline ? c->due_ms - loop_now_ms(c->loop) : 0,
 				    .is_repeated = a->lost > 0,
 				    .is_lookup = c->is_lookup,
+				    .is_rerun = c->is_rerun,
 				    .is_detached = c->is_detached,
 				    .is_key_generated = c->is_key_generated,
 				    .count = c->argument_count };
@@ -455,7 +470,9 @@ static void on_deadline(void *arg)
 			     : "the server has not confirmed that the command terminated");
 		finish(a);
 	} else {
-		if (call_client_has_request(a->current.client) && !is_sent) {
+		if (a->used == 0 && !a->is_stopping) {
+			fail(a, EXIT_DEADLINE, "the deadline passed before the end of the input");
+		} else if (call_client_has_request(a->current.client) && !is_sent) {
 			(void)err_set(&why, 0, "cannot reach %s before the deadline",
 				      call_client_address(a->current.client));
 			fail(a, EXIT_UNAVAILABLE, why.text);
@@ -477,7 +494,7 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	a->events = *events;
 	a->delay_ms = BACKOFF_MS;
 	random_fill(&a->seed, sizeof(a->seed));
-	buf_init(&a->input, 2 * INPUT_RETAINED);
+	buf_init(&a->input, config->hashes_input ? INPUT_HASHED_MAX : 2 * INPUT_RETAINED);
 	a->retry_timer = loop_timer_new(config->loop, on_retry_timer, a);
 	a->deadline_timer = loop_timer_new(config->loop, on_deadline, a);
 	a->current.client = config->targets[0];
@@ -494,7 +511,8 @@ struct retry *retry_start(const struct retry_config *config, const struct retry_
 	}
 	if (config->due_ms > 0)
 		loop_timer_set(a->deadline_timer, config->due_ms);
-	start_attempt(a); /* directly, because a timer could add a millisecond */
+	if (!config->hashes_input)
+		start_attempt(a); /* directly, because a timer could add a millisecond */
 	return a;
 }
 

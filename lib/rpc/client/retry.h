@@ -25,10 +25,11 @@ struct retry_config {
 	uint64_t retries; /* after the first attempt; an unsent call still tries every target */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
-	bool is_lookup, is_detached, is_key_generated; /* as in struct call_start */
+	bool is_lookup, is_rerun, is_detached, is_key_generated; /* as in struct call_start */
 	/* key is the idempotency key; empty: none. */
 	struct span method, key;
 	uint64_t input_hash; /* see struct call_start */
+	bool hashes_input; /* retain all input, and send the call with its hash at the end */
 	const char *const *arguments;
 	uint32_t argument_count;
 };
@@ -47,8 +48,7 @@ struct retry_result {
 struct retry_events {
 	/*
 	 * Optional: approve the server just before each attempt is sent, which may be inside
-	 * retry_start. The callback may change the bytes of config.key. If it returns false, the
-	 * call ends as after retry_cancel.
+	 * retry_start. If it returns false, the call ends as after retry_cancel.
 	 */
 	bool (*approve)(void *arg, struct span server_id);
 	void (*on_output)(void *arg, int stream, struct span piece);

@@ -53,7 +53,7 @@ struct command {
 	struct buf input; /* queued for the command */
 	size_t written; /* bytes of `input` already written */
 	uint64_t taken; /* total input bytes written */
-	bool is_lookup; /* see struct call_start */
+	bool is_lookup, is_rerun; /* see struct call_start */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
 	bool is_held; /* queued, but may_start keeps a slot for it */
 };
@@ -297,6 +297,8 @@ static int start_process(struct command *c, uint64_t now_ms)
 					     .key = c->key,
 					     .input_hash = c->input_hash,
 					     .is_lookup = c->is_lookup,
+					     .is_rerun = c->is_rerun,
+					     .keep_ms = c->owner->config.limits.retention_ms,
 					     .due_ms = call.due_ms,
 					     .scope = c->caller.key_scope.text,
 					     .argv = config.argv,
@@ -522,6 +524,7 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	c->turn = turn_new(all->turns, method, on_turn, all);
 	c->input_hash = start->input_hash;
 	c->is_lookup = start->is_lookup;
+	c->is_rerun = start->is_rerun;
 	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
 	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
 	if (start->key.len > 0 && !calls->skips_once)

@@ -32,6 +32,7 @@ struct executor_limits {
 	 */
 	uint64_t running_max, waiting_max, source_max;
 	uint64_t input_max; /* a command that is sent more input bytes is terminated; 0: no limit */
+	uint64_t retention_ms; /* how long the store keeps a key and its result */
 };
 
 struct executor_config {

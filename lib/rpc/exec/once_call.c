@@ -37,6 +37,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 {
 	char **words, *fd = number_word((uint64_t)c->status_fd, texts);
 	char *wait = arena_alloc(texts, NUM_TEXT_BYTES, 1), *key;
+	char *keep = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 	size_t count = 0, used = 0, size = LIMIT_NAME_BYTES + 1;
 	bool is_idempotent = c->method->is_idempotent;
 	const char *const all[] = {
@@ -50,9 +51,14 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		fd,
 		"--wait",
 		wait,
+		"--keep-for",
+		keep,
+		/* A call does not wait for the store, so that its client can try another server. */
+		c->is_job ? "--max-out=0" : "--no-store-wait",
 	};
 
 	(void)snprintf(wait, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->wait_ms);
+	(void)snprintf(keep, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->keep_ms);
 	key = arena_alloc(texts, size, 1);
 	(void)snprintf(key, size, "rpc/%s/%s@%s", c->method->name, c->key, c->scope);
 	while (c->argv[count] != NULL)
@@ -60,19 +66,11 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		words[used++] = (char *)(uintptr_t)all[i];
-	if (c->job_keep_ms == 0) { /* so that the client can try another server */
-		words[used++] = arena_copy(texts, SPAN_LITERAL("--no-store-wait"));
+	if (!c->is_job)
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--log-to-status"));
-	} else {
-		char keep[sizeof("--keep-for=ms") + NUM_TEXT_BYTES];
-
-		(void)snprintf(keep, sizeof(keep), "--keep-for=%llums",
-			       (unsigned long long)c->job_keep_ms);
-		words[used++] = arena_copy(texts, span_str(keep));
-		words[used++] = arena_copy(texts, SPAN_LITERAL("--max-out=0"));
-	}
-	if (c->is_lookup)
-		words[used++] = arena_copy(texts, SPAN_LITERAL("--replay-only"));
+	if (c->is_lookup || c->is_rerun)
+		words[used++] =
+			arena_copy(texts, span_str(c->is_lookup ? "--replay-only" : "--replay-ok"));
 	if (c->input_hash != 0) {
 		words[used++] = arena_copy(texts, SPAN_LITERAL("--match"));
 		words[used++] = number_word(c->input_hash, texts);

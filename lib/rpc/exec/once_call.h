@@ -22,9 +22,9 @@ struct once_call {
 	uint64_t input_hash; /* must equal that of the first call with this key; 0: none */
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
 	uint64_t due_ms; /* the deadline of the call, on CLOCK_BOOTTIME; 0: none */
-	/* For a job: keep the result this long, without output, and wait for the store. Or 0. */
-	uint64_t job_keep_ms;
-	bool is_lookup; /* see struct call_start */
+	uint64_t keep_ms; /* how long to keep the result */
+	bool is_job; /* store no output, and wait for the store */
+	bool is_lookup, is_rerun; /* see struct call_start */
 	int status_fd; /* where once writes its status report */
 };
 

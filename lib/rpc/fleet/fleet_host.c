@@ -40,8 +40,7 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 	h->reason.text[0] = '\0';
 	if (!h->has_exited) {
 		h->state = state_of_error(result);
-		(void)err_set(&h->reason, 0, "%s%s", result->why,
-			      h->is_key_reused ? " or input" : "");
+		(void)err_set(&h->reason, 0, "%s", result->why);
 	} else if (h->code != EXIT_YES) {
 		h->state = FLEET_FAILED;
 		(void)err_set(&h->reason, 0, "exit status %u%s", h->code,

@@ -1,27 +1,20 @@
 /*
  * Servers are told apart by the ID in their greeting, not by their names. A second name of a server
- * is refused before its call is sent. The idempotency key is derived from that ID as well, so it is
- * the same under every name of a server, and differs between the servers of a group.
- *
- * The key ends in a generation number. To run a failed command again, the client proceeds to the
- * next generation until it finds one that has succeeded or has not been used.
+ * is refused before its call is sent.
  */
 #include "rpc/fleet/fleet_run.h"
 
-#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/mem.h"
-#include "codec/hash/xxh.h"
 #include "collections/map.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	GENERATIONS_MAX = 99, /* two digits */
 	PROGRESS_DELAY_MS = 1000,
 	PROGRESS_MS = 250
 };
@@ -42,8 +35,6 @@ struct task {
 	struct retry *retry; /* NULL unless the host is running */
 	uint64_t due_ms;
 	size_t input_sent;
-	unsigned generation;
-	char key[CALL_KEY_BYTES_MAX + 1];
 	bool has_server; /* the host has an entry in run->servers */
 	bool has_other_server; /* a retry has reached a different server than the first attempt */
 	bool has_sent_input;
@@ -78,17 +69,6 @@ static void stop_starting(struct run *r, enum fleet_stop why)
 
 /* --- The call to one host. */
 
-/* Write the key for a server. Its length does not depend on the server. */
-static struct span make_key(struct task *t, struct span server_id)
-{
-	const char *key = t->run->config->key;
-
-	if (key[0] != '\0')
-		(void)snprintf(t->key, sizeof(t->key), "%.100s/%016" PRIx64 "/%02u", key,
-			       xxh3(server_id, xxh3(span_str(key), 0)), t->generation % 100);
-	return span_str(t->key);
-}
-
 static bool approve(void *arg, struct span server_id)
 {
 	struct task *t = arg;
@@ -109,7 +89,6 @@ static bool approve(void *arg, struct span server_id)
 	}
 	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
 	t->has_server = true;
-	(void)make_key(t, server_id);
 	return true;
 }
 
@@ -170,18 +149,22 @@ static void end_host(struct task *t)
 static bool defer_host(struct task *t, const struct retry_result *result)
 {
 	const struct fleet_run_config *c = t->run->config;
-	bool has_failed = result->refusal == CALL_KEY_FAILED;
+	struct fleet_host *h = &c->hosts[t->index];
+	bool is_unused = result->refusal == CALL_KEY_UNUSED;
 
-	if (t->phase != PHASE_LOOKUP || (result->refusal != CALL_KEY_UNUSED && !has_failed))
+	if (t->phase != PHASE_LOOKUP)
 		return false;
-	if (has_failed)
-		fleet_host_set_result(&c->hosts[t->index], result);
+	if (!is_unused)
+		fleet_host_set_result(h, result);
+	if (c->reruns_failed && h->is_replayed && h->state == FLEET_FAILED &&
+	    t->run->result.signal_number == 0)
+		fleet_output_restart(c->output, t->index);
+	else if (!is_unused && result->refusal != CALL_KEY_FAILED)
+		return false;
 	fleet_output_pause(c->output, t->index);
-	release_host(t, has_failed || t->generation > 1 ? PHASE_RERUN : PHASE_FIRST_RUN);
+	release_host(t, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
 	return true;
 }
-
-static void start_call(struct task *t);
 
 static void on_end(void *arg, const struct retry_result *result)
 {
@@ -207,12 +190,6 @@ static void on_end(void *arg, const struct retry_result *result)
 	} else if (t->has_other_server) {
 		(void)err_set(&h->reason, 0,
 			      "not retried, because the name now leads to another server");
-	} else if (c->reruns_failed && h->is_replayed && h->state == FLEET_FAILED &&
-		   t->generation < GENERATIONS_MAX && t->run->result.signal_number == 0) {
-		fleet_output_restart(c->output, t->index);
-		t->generation++;
-		start_call(t);
-		return;
 	}
 	end_host(t);
 }
@@ -227,7 +204,8 @@ static void start_call(struct task *t)
 					   .due_ms = t->due_ms,
 					   .is_lookup = t->phase == PHASE_LOOKUP,
 					   .method = span_str(c->method),
-					   .key = make_key(t, SPAN_LITERAL("")), /* see approve */
+					   .is_rerun = t->phase == PHASE_RERUN && c->reruns_failed,
+					   .key = span_str(c->key),
 					   .input_hash = t->run->input_hash,
 					   .arguments = c->arguments,
 					   .argument_count = c->argument_count };
@@ -388,14 +366,14 @@ static void init_task(struct run *r, size_t index)
 	struct fleet_host *h = &r->config->hosts[index];
 	struct task *t = &r->tasks[index];
 
-	*t = (struct task){ .run = r, .index = index, .generation = 1, .phase = PHASE_DONE };
+	*t = (struct task){ .run = r, .index = index, .phase = PHASE_DONE };
 	if (h->is_held) {
 		r->done++;
 		fleet_output_end(r->config->output, index);
 		return;
 	}
 	h->state = FLEET_NOT_STARTED;
-	t->phase = r->config->is_resumable ? PHASE_LOOKUP : PHASE_FIRST_RUN;
+	t->phase = r->config->key[0] != '\0' ? PHASE_LOOKUP : PHASE_FIRST_RUN;
 }
 
 struct fleet_run_result fleet_run(const struct fleet_run_config *config)
@@ -405,7 +383,7 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	for (size_t i = 0; i < config->count; i++)
 		init_task(&r, i);
 	if (config->key[0] != '\0')
-		r.input_hash = xxh3(config->input, 0) | 1; /* 0 would mean no hash */
+		r.input_hash = call_input_hash(config->input);
 	map_init(&r.servers, 0); /* no seed: there is only one key per host */
 	r.advance_timer = loop_timer_new(config->loop, advance, &r);
 	r.progress_timer = loop_timer_new(config->loop, show_progress, &r);

@@ -20,7 +20,7 @@ struct fleet_run_config {
 	const char *const *arguments;
 	uint32_t argument_count;
 	struct span input; /* the same for every host */
-	const char *key; /* from which each host's idempotency key is derived; "": none */
+	const char *key; /* the idempotency key; "": none */
 	bool is_resumable; /* the user chose the key, so an earlier run may have used it */
 	bool reruns_failed; /* run the command again where the stored result is a failure */
 	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */

@@ -349,7 +349,6 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 		 struct arena *a)
 {
 	const struct job_table *t = j->table;
-	uint64_t retention_ms = t->config.limits.retention_ms;
 	char **argv = method_argv(m, r->arguments, r->count, a);
 	struct job_runner_config config = { .rpc = t->rpc,
 					    .spool_fd = t->spool_fd,
@@ -371,18 +370,19 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 	if (r->uses_once) {
 		if (pipe2(config.status_fds, O_CLOEXEC | O_NONBLOCK) < 0)
 			return -errno;
-		config.argv =
-			once_call_argv(&(struct once_call){ .tool = t->once,
-							    .method = m,
-							    .key = r->info.key,
-							    .scope = r->key_scope.text,
-							    .input_hash = r->input_hash,
-							    .argv = config.argv,
-							    .wait_ms = DAY_MS,
-							    .due_ms = due_ms,
-							    .job_keep_ms = retention_ms + DAY_MS,
-							    .status_fd = config.status_fds[1] },
-				       a);
+		config.argv = once_call_argv(
+			&(struct once_call){ .tool = t->once,
+					     .method = m,
+					     .key = r->info.key,
+					     .scope = r->key_scope.text,
+					     .input_hash = r->input_hash,
+					     .argv = config.argv,
+					     .wait_ms = DAY_MS,
+					     .due_ms = due_ms,
+					     .keep_ms = t->config.limits.retention_ms,
+					     .is_job = true,
+					     .status_fd = config.status_fds[1] },
+			a);
 	}
 	fd = job_runner_start(&config, &j->pid);
 	(void)fd_close(config.status_fds[0]); /* the runner has its own copies */

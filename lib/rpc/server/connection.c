@@ -14,6 +14,7 @@
 #include "os/clock.h"
 #include "rpc/call_link.h"
 #include "rpc/server/job_calls.h"
+#include "rpc/refusal.h"
 
 #include "base/banned.h"
 
@@ -191,6 +192,12 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 			refuse(c, frame->call, &(struct call_refused){ .why = CALL_KEY_UNUSED });
 		else
 			call_builtin(c, frame->call, start.method);
+		return 0;
+	}
+	/* Only a fleet looks up keys. It would mistake another member's result for this host's. */
+	if (start.is_lookup && strcmp(c->server->key_scope.text, c->server->id.text) != 0) {
+		(void)refusal_set(&why, CALL_BAD, "a fleet cannot use --id on a server of a group");
+		refuse(c, frame->call, &why);
 		return 0;
 	}
 	if (c->call_count == CALLS_MAX) {

@@ -161,7 +161,7 @@ static bool answer_from_ended_job(struct job_call *call, const struct call_start
 static void submit(struct job_call *call)
 {
 	struct rpc_server *s = call->owner->server;
-	const struct call_start start = start_of(call);
+	struct call_start start = start_of(call);
 	const struct job_request request = { .method = methods_find(&s->methods, start.method),
 					     .start = &start,
 					     .caller = call->owner->caller,
@@ -172,6 +172,7 @@ static void submit(struct job_call *call)
 					     .arg = call };
 	struct call_refused why;
 
+	start.input_hash = call_input_hash(request.input);
 	if (answer_from_ended_job(call, &start))
 		return;
 	if (job_table_submit(s->jobs, &request, &calls, &call->watch, &why))

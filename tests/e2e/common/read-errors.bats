@@ -23,7 +23,7 @@ load ../../lib/rpc
 	echo 'cat >partial && mv partial target' >save
 	serve -m save='sh save'
 	head -c 3M /dev/zero >data
-	for key in '' key; do
+	for key in '' auto; do
 		run_tool during_read /data '[ "$2" -lt 2500000 ]' \
 			rpc call ${key:+-i "$key"} "$server" save <data
 		assert_status 74
@@ -33,13 +33,17 @@ load ../../lib/rpc
 		[ ! -e target ]
 		rm partial
 	done
+	run_tool during_read /data '[ "$2" -lt 2500000 ]' rpc call -i key "$server" save <data
+	assert_status 74
+	has_count started 2
 }
 
 # bats test_tags=slow
 @test "rpc: a command whose server is killed does not treat partial input as complete" {
-	echo 'trap "" TERM; echo $$ >pid; cat >partial && mv partial target' >save
+	echo 'trap "" TERM; echo $$ >pid; echo "$RPC_KEY" >key' >save
+	echo 'cat >partial && mv partial target' >>save
 	mkfifo input
-	for key in '' key; do
+	for key in '' auto; do
 		serve -m save='sh save'
 		rpc call -r 0 ${key:+-i "$key"} "$server" save <input &
 		exec 5>input
@@ -54,7 +58,7 @@ load ../../lib/rpc
 		sed -i 's/trap "" TERM; //' save # the wait for SIGKILL is needed only once
 	done
 	serve -m save='sh save'
-	run_tool rpc call -i key "$server" save <<<whole
+	run_tool rpc call --no-input -i "$(<key)" "$server" save
 	assert_status 120
 }
 

@@ -119,8 +119,19 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_stderr_has 'cannot reach unix:a before the deadline'
 }
 
-@test "rpc fleet: each server of a group runs the command, and a second name does not" {
+@test "rpc fleet: the servers of a group each run the command, and refuse a key" {
 	start_hosts 'a b' --group web
+	for key in k auto; do
+		run -1 rpc fleet --id "$key" hosts work
+		assert_output_has 'cannot use --id on a server of a group'
+	done
+	[ ! -e runs ]
+	run -0 rpc fleet hosts work
+	assert_runs 'a b'
+}
+
+@test "rpc fleet: a second name of a server does not run the command" {
+	start_hosts 'a b'
 	ln -s a alias
 	run -0 rpc fleet --id k hosts work
 	assert_runs 'a b'

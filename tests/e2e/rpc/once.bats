@@ -204,7 +204,7 @@ command_has_exited()
 	echo "echo \$\$ >pid; kill -9 $ONCE_PID; cat >input; touch completed" >pay
 	serve -m 'pay=sh pay'
 	mkfifo endless
-	run_tool rpc call -i k "$server" pay <>endless
+	run_tool rpc call -i auto "$server" pay <>endless
 	assert_status 120
 	wait_until 30 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"'
 	[ ! -e completed ]

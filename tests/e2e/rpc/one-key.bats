@@ -1,0 +1,87 @@
+#!/usr/bin/env bats
+# An idempotency key means the same for calls, jobs and fleets.
+# shellcheck disable=SC2154 # set by run and setup
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+start()
+{
+	echo 'echo run >>runs; cksum; test ! -e broken' >work
+	offer work 'sh work' 'argument = word any'
+	serve "$@"
+	echo "$server" >hosts
+}
+
+# use call|job|fleet KEY ARGUMENT INPUT_FILE: run the method, and wait for its result.
+use()
+{
+	local id
+
+	case $1 in
+	call) rpc call --id "$2" "$server" work "$3" <"$4" ;;
+	job) id=$(rpc call --detach --id "$2" "$server" work "$3" <"$4") &&
+		rpc attach "$server" "$id" ;;
+	fleet) rpc fleet --id "$2" --input "$4" hosts work "$3" ;;
+	esac
+}
+
+assert_run_count()
+{
+	[ "$(wc -l <runs)" = "$1" ] || fail "$(wc -l <runs) runs instead of $1" "$(show_run)"
+}
+
+@test "rpc: calls, jobs and fleets share a key, and refuse other arguments or input" {
+	local count=0 key
+
+	start
+	seq 300000 >input
+	{ cat input && echo more; } >longer
+	for first in call job fleet; do
+		for second in call job fleet; do
+			key=$first-$second
+			run -0 use "$first" "$key" a input
+			run -122 use "$second" "$key" b input
+			run -122 use "$second" "$key" a longer
+			run -122 use "$second" "$key" a /dev/null
+			run_tool use "$second" "$key" a input
+			# The output of a job is not in the store.
+			if [ "$key" = job-call ]; then assert_status 74; else assert_status 0; fi
+			assert_run_count $((++count))
+		done
+	done
+}
+
+@test "rpc: a call gets the result of a fleet's rerun" {
+	start
+	touch broken
+	run -1 use call k a /dev/null
+	run -1 use fleet k a /dev/null
+	assert_run_count 1
+	rm broken
+	run -122 rpc fleet --id k --rerun-failed hosts work b
+	run -0 rpc fleet --id k --rerun-failed hosts work a
+	run_tool use call k a /dev/null
+	assert_status 0
+	assert_output_is "$(cksum </dev/null)"
+	assert_run_count 2
+}
+
+@test "rpc: job-retention limits the keys of calls, jobs and fleets" {
+	start --job-retention 100d
+	for verb in call job fleet; do
+		run -0 use "$verb" "$verb" a /dev/null
+	done
+	run -0 once list --json
+	days=$(jq '((.until | fromdate) - (.time | fromdate)) / 86400 | round' <<<"$output")
+	[ "$(xargs <<<"$days")" = '100 100 100' ] || fail "$output"
+}
+
+@test "rpc: a call with a key is not sent before the end of its input" {
+	start
+	mkfifo endless
+	run_tool rpc call -t 0.2 --id k "$server" work a <>endless
+	assert_status 124
+	has_count started 0
+}
