@@ -26,7 +26,7 @@ import time
 import clients
 import hosts
 import invariants
-from history import History, Request
+from history import Claim, History, Request
 
 HOST_NAMES = "abcd"
 CLIENT_COUNT = 4
@@ -62,10 +62,12 @@ class Actor:
         self.client = clients.Client(world.history)
         self.request_count = 0
 
-    def new_request(self, *methods):
+    def new_request(self, *methods, key=None):
         rng = self.rng
         self.request_count += 1
-        return Request(f"{self.name}{self.request_count}", rng.choice(methods),
+        name = f"{self.name}{self.request_count}"
+        return Request(name, rng.choice(methods), key=key or name,
+                       on_sigterm=rng.choice(["die", "die", "ignore", "linger"]),
                        seconds=rng.choice([0, 0, 0.02, 0.05, 0.2]),
                        lines=rng.choice([0, 1, 10, 100, 20000]),
                        padding=rng.choice([0, 0, 0, 100, 100000]),
@@ -132,19 +134,32 @@ class Actor:
         request, host = self.new_request("work", "serial"), self.any_host()
         self.follow(self.client.detach(request, host, False, self.disturbance(request, host)))
 
-    def keyed_calls(self):
-        """Use one key several times: attached and detached, at once, and on another host."""
+    def shared_key(self):
+        """Use one key for calls, jobs, fleets and webhooks: in turn, at once, and on other hosts."""
+        rng, client, history = self.rng, self.client, self.world.history
         request, usual_host = self.new_request("work", "serial"), self.any_host()
-        verbs = self.rng.choice([[self.client.call], [self.client.detach],
-                                 [self.client.call, self.client.detach]])
-        for _ in range(self.rng.randint(2, 3)):
-            host = usual_host if self.rng.random() < 0.85 else self.any_host()
-            calls = [(self.rng.choice(verbs), request, host, True, self.disturbance(request, host))
-                     for _ in range(self.rng.choice([1, 1, 2]))]
-            self.follow(self.concurrently(*calls)[0])
+        number = next(history.numbers)
 
-    def webhook_deliveries(self):
-        request, host = self.new_request("work", "serial", "stream", "stream"), self.any_host()
+        def fleet(request, host, is_keyed, disturbance, number):
+            return client.fleet(request, [host], is_keyed, number, disturbance, is_resumed=True)
+
+        verbs = rng.sample([client.call, client.detach, fleet], rng.randint(1, 3))
+        for _ in range(rng.randint(2, 3)):
+            host = usual_host if rng.random() < 0.85 else self.any_host()
+            calls = [(rng.choice(verbs), request, host, True, self.disturbance(request, host),
+                      number) for _ in range(rng.choice([1, 1, 2]))]
+            self.follow(self.concurrently(*calls)[0])
+        if rng.random() < 0.3:
+            # The sender of webhooks is another caller, so the key must not suppress its request.
+            self.webhook_deliveries(self.new_request(request.method, key=request.key), usual_host)
+        if any(a.request is request and a.host == usual_host.name and a.claim == Claim.COMPLETED
+               for a in history.attempts):
+            client.misuse_key(rng.choice(["call", "detach", "fleet"]), request, usual_host, number,
+                              changes_input=rng.random() < 0.5)
+
+    def webhook_deliveries(self, request=None, host=None):
+        request = request or self.new_request("work", "serial", "stream", "stream")
+        host = host or self.any_host()
         number = next(self.world.history.numbers)
         for _ in range(self.rng.randint(1, 3)):
             self.concurrently(*[
@@ -156,19 +171,20 @@ class Actor:
         rng, request = self.rng, self.new_request("work")
         targets = rng.sample(list(self.world.hosts.values()), rng.randint(2, len(HOST_NAMES)))
         is_keyed, number = rng.random() < 0.6, next(self.world.history.numbers)
-        for _ in range(rng.randint(2, 3) if is_keyed else 1):
+        for i in range(rng.randint(2, 3) if is_keyed else 1):
             limits = {rng.choice(["window", "batch"]): rng.randint(1, 3),
                       "max_failures": rng.randrange(3)}
             self.client.fleet(request, targets, is_keyed, number,
-                              self.disturbance(request, rng.choice(targets)), **limits)
+                              self.disturbance(request, rng.choice(targets)), is_resumed=i > 0,
+                              **limits)
 
     def scenarios(self):
-        return [self.plain_call, self.detached_call, self.keyed_calls, self.webhook_deliveries,
+        return [self.plain_call, self.detached_call, self.shared_key, self.webhook_deliveries,
                 self.fleet_runs]
 
     def play(self, step_count):
         for _ in range(step_count):
-            self.rng.choices(self.scenarios(), weights=[2, 2, 3, 3, 2])[0]()
+            self.rng.choices(self.scenarios(), weights=[2, 2, 4, 3, 2])[0]()
 
 
 def audit_jobs(world):

@@ -16,6 +16,7 @@ from hosts import WEBHOOK_SECRET
 # Only a hang takes this long.
 PATIENCE_SECONDS = 120
 
+KEY_REUSED_STATUS = 122
 TRUNCATED_STATUS = 74  # the command succeeded, but its output was not kept
 CLAIM_OF_STATUS = {
     0: Claim.COMPLETED, FAILURE_STATUS: Claim.COMPLETED, TRUNCATED_STATUS: Claim.COMPLETED,
@@ -85,7 +86,6 @@ def without_warnings(errors):
 class Client:
     def __init__(self, history):
         self.history = history
-        self.fleet_keys = set()
 
     def begin(self, verb, request, host, disturbance, number=None):
         attempt = self.history.begin(verb, request, host.name, number)
@@ -103,17 +103,17 @@ class Client:
 
     def submit(self, attempt, options, host, is_keyed, disturbance):
         request = attempt.request
-        options += ["--id", request.name] if is_keyed else []
+        options += ["--id", request.key] if is_keyed else []
         return run_rpc("call", options + [host.address, request.method, request.argument],
                        disturbance, request.input(attempt.number))
 
-    def call(self, request, host, is_keyed, disturbance):
-        attempt = self.begin("call", request, host, disturbance)
+    def call(self, request, host, is_keyed, disturbance, number=None):
+        attempt = self.begin("call", request, host, disturbance, number)
         result = self.submit(attempt, [], host, is_keyed, disturbance)
         return self.end_with_streams(attempt, claim_of(result.status), result)
 
-    def detach(self, request, host, is_keyed, disturbance):
-        attempt = self.begin("detach", request, host, disturbance)
+    def detach(self, request, host, is_keyed, disturbance, number=None):
+        attempt = self.begin("detach", request, host, disturbance, number)
         result = self.submit(attempt, ["--detach"], host, is_keyed, disturbance)
         claim = claim_of(result.status)
         if re.fullmatch(rb"\w+\n", result.output):
@@ -122,6 +122,26 @@ class Client:
             claim = Claim.INVALID
         self.history.end(attempt, claim, result)
         return attempt
+
+    def misuse_key(self, verb, request, host, number, changes_input):
+        """Use the key of a completed request with other input or another argument."""
+        attempt = self.history.begin("misuse", request, host.name)
+        stdin = request.input(attempt.number if changes_input else number)
+        words = [request.method, request.argument + ("" if changes_input else "z")]
+        options = ["--id", request.key]
+        if verb == "fleet":
+            path = f"fleet-{attempt.number}.hosts"
+            with open(path, "w") as file:
+                print(host.address, file=file)
+            result = run_rpc(verb, options + ["--input", "-", path] + words, stdin=stdin)
+        else:
+            options += ["--detach"] if verb == "detach" else []
+            result = run_rpc("call", options + [host.address] + words, stdin=stdin)
+        if verb == "detach" and result.status == 0:
+            result = run_rpc("attach", [host.address, result.output.decode().strip()])
+        attempt.needs_cause = result.status != KEY_REUSED_STATUS
+        is_accepted = claim_of(result.status) == Claim.COMPLETED
+        self.history.end(attempt, Claim.INVALID if is_accepted else Claim.NOTHING, (verb, result))
 
     def attach(self, submission, host, disturbance, address=None):
         attempt = self.begin("attach", submission.request, host, disturbance)
@@ -151,17 +171,15 @@ class Client:
                                           job.get("reason") or result.errors))
 
     def fleet(self, request, hosts, is_keyed, number, disturbance, window=0, batch=0,
-              max_failures=0):
+              max_failures=0, is_resumed=False):
         attempts = [self.begin("fleet", request, host, disturbance, number) for host in hosts]
         names = {host.address: host.name for host in hosts}
-        path = f"fleet-{request.name}"
+        path = f"fleet-{next(self.history.numbers)}"
         with open(f"{path}.hosts", "w") as file:
             file.writelines(f"{address} # {name}\n" for address, name in names.items())
-        is_resumed = is_keyed and path in self.fleet_keys
-        self.fleet_keys.add(path)
         options = ["--json", "--input", "-", "--retry-file", f"{path}.retry"]
-        for option, value in (("--jobs", window), ("--batch", batch), ("--id", is_keyed and path),
-                              ("--max-failures", max_failures)):
+        for option, value in (("--jobs", window), ("--batch", batch),
+                              ("--id", is_keyed and request.key), ("--max-failures", max_failures)):
             options += [option, str(value)] if value else []
         result = run_rpc("fleet", options + [f"{path}.hosts", request.method, request.argument],
                          disturbance, request.input(number), "--host-timeout")
@@ -173,12 +191,13 @@ class Client:
         if result.status is not None and len(rows) == len(hosts):
             with open(f"{path}.retry") as file:
                 retry = [names[line.split()[0]] for line in file if not line.startswith("#")]
-            totals = re.search(r"(?m)^rpc: \d+ hosts: ([^(\n]*)", result.errors.decode())[1]
+            totals = re.search(r"(?m)^rpc: \d+ hosts?: ([^(\n]*)", result.errors.decode())[1]
             summary = collections.Counter(
                 {state: int(count) for count, state in map(str.split, totals.split(","))})
             self.history.fleets.append(FleetRun(attempts, window, batch, max_failures,
                                                 result.status, rows, summary, retry, is_keyed,
                                                 is_resumed))
+        return attempts[0]
 
     def end_fleet_attempt(self, attempt, row, result):
         if not row:
@@ -190,6 +209,7 @@ class Client:
             claim = claim_of(row["code"]) if row["code"] != 0 else Claim.INVALID
         attempt.needs_cause = row["state"] != "not-started"
         attempt.status = 0 if row["state"] == "succeeded" else row["code"]
+        attempt.is_truncated = row["truncated"]
         attempt.output = row["output"].encode()
         attempt.errors = without_warnings(row["errors"].encode())
         self.history.end(attempt, claim, (row["state"], row["code"], row["reason"]))
@@ -202,7 +222,9 @@ class Client:
         body = request.input(number)
         signature = hmac.new(WEBHOOK_SECRET.encode(), body, hashlib.sha256).hexdigest()
         headers = {"Content-Type": "application/json", "X-GitHub-Event": "push",
-                   "X-GitHub-Delivery": request.name, "X-Hub-Signature-256": f"sha256={signature}"}
+                   "X-GitHub-Delivery": request.key, "X-Hub-Signature-256": f"sha256={signature}"}
+        if request.key != request.name:  # the github scheme derives its key from the body
+            headers = {"Authorization": f"Bearer {WEBHOOK_SECRET}", "Idempotency-Key": request.key}
         with concurrent.futures.ThreadPoolExecutor() as pool:
             exchange = pool.submit(post, host, f"/hooks/{request.method}", body, headers)
             disturbance.strike()

@@ -33,11 +33,13 @@ class Request:
     seconds: float
     lines: int
     padding: int
+    on_sigterm: str  # die, ignore, or linger: clean up for a moment, and then fail
     failing_hosts: str
+    key: str
 
     @property
     def argument(self):
-        return f"{self.name}:{self.seconds}:{self.lines}:{self.failing_hosts}"
+        return f"{self.name}:{self.seconds}:{self.lines}:{self.on_sigterm}:{self.failing_hosts}"
 
     def input(self, attempt):
         """Return a JSON document whose first line tells the command which attempt started it."""
@@ -59,7 +61,7 @@ class Request:
 @dataclasses.dataclass(eq=False)
 class Attempt:
     """One exchange with one host about a request. Fields that a response lacks are None."""
-    number: int  # identifies the input, so redeliveries and resumed fleet runs repeat it
+    number: int  # identifies the input, so all attempts with one key repeat it
     verb: str
     request: Request
     host: str

@@ -11,7 +11,7 @@ import subprocess
 import threading
 
 RECORD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "record")
-WEBHOOK_SECRET = "a secret that only the model and the servers know"
+WEBHOOK_SECRET = "a-secret-that-only-the-model-and-the-servers-know"
 PR_SET_CHILD_SUBREAPER = 36
 
 CONFIG = """\
@@ -32,6 +32,7 @@ directory = {directory}
 allow = any
 argument = request matches [a-z0-9:.]+
 webhook = github {directory}/webhook.secret
+webhook = bearer {directory}/webhook.secret
 {setting}
 """
 METHODS = {"work": "", "serial": "concurrency = 1", "stream": "webhook-reply = output"}
@@ -74,7 +75,7 @@ def descendants():
 def request_of(pid):
     """Return the name of the request in the command line of a process, or None."""
     with contextlib.suppress(OSError), open(f"/proc/{pid}/cmdline") as file:
-        if found := re.search(r"\0([\w.]+):[\d.]+:\d+:\w*\0$", file.read()):
+        if found := re.search(r"\0([\w.]+):[\d.]+:\d+:\w+:\w*\0$", file.read()):
             return found[1]
     return None
 

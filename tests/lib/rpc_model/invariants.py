@@ -82,7 +82,8 @@ class Case:
     def keeps_output_for(self, attempt):
         """A job's output is only in its spool, and that of a waiting webhook is not kept at all."""
         return self.request.method != "stream" and not (
-            attempt.verb == "call" and any(other.verb == "detach" for other in self.attempts))
+            attempt.verb in ("call", "fleet") and
+            any(other.verb == "detach" for other in self.attempts))
 
     def completion_violations(self, attempt):
         run = next((run for run in self.runs if run.finished and run.finished < attempt.end), None)
