@@ -148,11 +148,48 @@ static int read_statement(struct sql_scan *scan, struct span text, struct sql_st
 	return 1;
 }
 
-int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, struct err *err)
+/* If the next token is one of these space-separated keywords, remove it from *text. */
+static bool accept_one_of(struct span *text, enum sql_text_kind kind, const char *keywords)
+{
+	struct span rest = *text, list = span_str(keywords), keyword;
+	struct sql_token token;
+
+	if (!sql_text_next_token(&rest, kind, &token))
+		return false;
+	while (span_word(&list, &keyword))
+		if (span_case_equal(token.text, keyword)) {
+			*text = rest;
+			return true;
+		}
+	return false;
+}
+
+/* Skip a \restrict or \unrestrict line of pg_dump, which only forbids other meta-commands. */
+static bool skip_restrict(struct sql_scan *scan)
+{
+	struct span rest = span_from(scan->work, scan->at);
+	struct sql_token key;
+
+	(void)accept_one_of(&rest, scan->kind, ";"); /* it ends the previous statement, if any */
+	if (!accept_one_of(&rest, scan->kind, "\\") ||
+	    !accept_one_of(&rest, scan->kind, "restrict unrestrict"))
+		return false;
+	rest.len = span_find(rest, '\n');
+	if (!sql_text_next_token(&rest, scan->kind, &key) || key.type != SQL_TOKEN_WORD ||
+	    span_trim(rest).len > 0)
+		return false;
+	advance(scan, end_of(rest));
+	return true;
+}
+
+static int next_statement(struct sql_scan *scan, struct sql_statement *statement_out,
+			  struct err *err)
 {
 	struct span section, text;
 	int r;
 
+	while (scan->is_verbatim && scan->kind == SQL_TEXT_POSTGRES && skip_restrict(scan))
+		continue;
 	if (scan->at == scan->work.len)
 		return 0;
 	if (scan->end <= scan->at)
@@ -164,6 +201,51 @@ int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, st
 	if (r < 0 || scan->end == scan->work.len || has_statement(section, scan->kind))
 		return r;
 	return read_directive(scan, statement_out, err);
+}
+
+/* Return whether a statement has one of these verbs, and no option that would be lost with it. */
+static bool is_plain(struct span text, enum sql_text_kind kind, const char *verbs)
+{
+	if (!accept_one_of(&text, kind, verbs))
+		return false;
+	if (kind == SQL_TEXT_SQLITE) /* the coordinator takes the write lock in any case */
+		(void)accept_one_of(&text, kind, "deferred immediate exclusive");
+	(void)accept_one_of(&text, kind, "transaction work"); /* both are optional */
+	return !has_statement(text, kind);
+}
+
+/* Set scan->begin and scan->commit if they enclose all statements other than pragmas. */
+static void find_wrapper(struct sql_scan *scan)
+{
+	struct sql_scan ahead = *scan;
+	struct sql_statement s;
+	struct span first = { 0 }, last = { "", 0 };
+
+	while (next_statement(&ahead, &s, NULL) > 0) {
+		if (scan->kind == SQL_TEXT_SQLITE && accept_one_of(&s.text, scan->kind, "pragma"))
+			continue;
+		if (first.len == 0 && !is_plain(s.text, scan->kind, "begin start"))
+			return;
+		first = first.len == 0 ? s.text : first;
+		last = s.text;
+	}
+	if (is_plain(last, scan->kind, "commit end")) {
+		scan->begin = first.data;
+		scan->commit = last.data;
+	}
+}
+
+int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, struct err *err)
+{
+	int r;
+
+	if (scan->is_verbatim && scan->at == 0)
+		find_wrapper(scan);
+	do
+		r = next_statement(scan, statement_out, err);
+	while (r > 0 && (statement_out->text.data == scan->begin ||
+			 statement_out->text.data == scan->commit));
+	return r;
 }
 
 /* Return whether a colon directly after this token is SQL syntax, and not part of a reference. */

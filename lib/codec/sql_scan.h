@@ -24,11 +24,16 @@
 struct sql_scan {
 	struct span work;
 	enum sql_text_kind kind;
-	bool is_verbatim; /* recognize neither directives nor references */
+	/*
+	 * The work is a file, which has neither directives nor references. A BEGIN and a COMMIT
+	 * around all of its statements are skipped, and so are the \restrict lines of pg_dump.
+	 */
+	bool is_verbatim;
 	/* Return whether a parameter has this name. NULL if there are no parameters. */
 	bool (*is_parameter)(const void *arg, struct span name);
 	const void *arg;
 	uint64_t error_line; /* set when sql_scan_next fails */
+	const char *begin, *commit; /* set to the texts of those two statements, or left NULL */
 	size_t at; /* private: offset of the text that has not been returned */
 	size_t end; /* private: offset of the next directive or the end, unless it is <= at */
 	uint64_t newline_count; /* private: in the text before `at` */

@@ -51,8 +51,10 @@ static struct rejection check_postgres(struct span text, bool has_references)
 		const char *at = token.text.data;
 
 		if (is_symbol(token.text, "\\"))
-			return (struct rejection){ at, "psql meta-commands are not supported",
-						   "remove the lines that start with a backslash" };
+			return (struct rejection){
+				at, "psql meta-commands are not supported",
+				"replace the command with SQL, or use pg_dump without --create"
+			};
 		if (is_copy && sql_text_is_keyword(previous, "from") &&
 		    sql_text_is_keyword(token.text, "stdin"))
 			return (struct rejection){ at, "COPY FROM STDIN is not supported",
@@ -113,7 +115,9 @@ static int check_statement(const struct database_work *w, const struct sql_state
 
 		(void)err_set(err, -EINVAL, "transaction control statements are not allowed: %.*s",
 			      (int)(s->text.data + s->text.len - start), start);
-		return reject(w, s->line, "the coordinator begins and ends the transaction", err);
+		return reject(w, s->line,
+			      "only a file can have them: a plain BEGIN first, and COMMIT last",
+			      err);
 	}
 	r = is_postgres ? check_postgres(s->text, has_references)
 			: check_mariadb(s->text, has_references);
@@ -199,9 +203,9 @@ static bool has_escaped_quote(struct span text)
  * Whether a backslash escapes a quote depends on MariaDB's sql_mode. From the first statement where
  * that matters, let the server split the work, unless parameters or row counts need our own split.
  */
-static void join_ambiguous(struct database_work *w)
+static void join_ambiguous(struct database_work *w, const struct sql_scan *scan)
 {
-	const char *end = w->call->work.data + w->call->work.len;
+	const char *end = scan->commit != NULL ? scan->commit : scan->work.data + scan->work.len;
 	size_t from = w->statement_count;
 
 	for (size_t i = w->statement_count; i-- > 0;) {
@@ -266,7 +270,7 @@ int database_work_build(struct database_work *w, struct sql_call *call, struct e
 	if (r < 0)
 		return reject(w, scan.error_line, NULL, err);
 	if (scan.kind == SQL_TEXT_MARIADB)
-		join_ambiguous(w);
+		join_ambiguous(w, &scan);
 	w->end = w->command_count;
 	add_closing(w);
 	call->text = NULL;

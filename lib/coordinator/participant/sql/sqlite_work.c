@@ -125,7 +125,8 @@ static int database_error(struct sqlite_work *w)
 	else if (code == SQLITE_AUTH)
 		w->failure.hint =
 			"work cannot begin or end a transaction, attach a database, "
-			"turn off foreign keys, or change a setting on which commit depends";
+			"change a setting on which commit depends, or turn off foreign keys "
+			"(use PRAGMA defer_foreign_keys=ON)";
 	return err_set(&w->why, -EIO, "%s", sqlite3_errmsg(w->db));
 }
 

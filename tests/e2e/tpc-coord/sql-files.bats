@@ -1,0 +1,114 @@
+#!/usr/bin/env bats
+# SQL files as other programs write them, and the choice of an isolation level.
+# shellcheck disable=SC2154 # set by run and by databases.bash
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/databases
+
+setup_file()
+{
+	start_databases
+	pg 'create table note(a text)'
+	my 'create database books; create table books.note(a text)'
+	echo database=books >>"$db_dir/my.cnf"
+}
+
+teardown_file()
+{
+	stop_databases
+}
+
+setup()
+{
+	setup_directory
+	lite_address=sqlite:lite.db
+	pg 'delete from note'
+	my 'delete from note'
+	lite 'create table note(a text)'
+}
+
+lite()
+{
+	sqlite3 lite.db "$1"
+}
+
+# apply pg|my|lite [OPTION]...: run standard input as a work file.
+apply()
+{
+	local address=${1}_address
+
+	cat >work.sql
+	echo "db ${!address} < work.sql" >plan
+	run_tool tpc-coord run --log log "${@:2}" plan
+}
+
+@test "tpc-coord: a file can be wrapped in one BEGIN and COMMIT" {
+	local db file=$'-- Notes.\nBEGIN;\ninsert into note values (\'a\');\nCOMMIT; -- done'
+
+	for db in pg my lite; do
+		apply "$db" --dry-run <<<"$file"
+		assert_status 0
+		[ "$("$db" 'select count(*) from note')" = 0 ]
+		apply "$db" <<<"$file"
+		assert_status 0
+		[ "$("$db" 'select a from note')" = a ]
+		apply "$db" <<<$'begin;\n\nselect nothing from note;\ncommit'
+		assert_stderr_has 'work.sql:3'
+	done
+	apply lite <<<'pragma foreign_keys = on; begin immediate transaction; delete from note; end;
+		pragma user_version = 3'
+	assert_status 0
+	[ "$(lite 'select count(*) from note; pragma user_version')" = $'0\n3' ]
+	apply my <<<"start transaction; update note set a = 'it\\'s'; commit work;"
+	assert_status 0
+	[ "$(my 'select a from note')" = "it's" ]
+}
+
+@test "tpc-coord: any other transaction control in a file is refused" {
+	local db file add="insert into note values ('a')"
+
+	for db in pg my lite; do
+		for file in "begin; $add" "$add; commit" "begin; $add; rollback" \
+			"begin; $add; commit; $add" "$add; begin; $add; commit" \
+			"begin; $add; commit; begin; $add; commit" "begin; $add; rollback; commit" \
+			"begin; $add; commit and chain" "start transaction read only; $add; commit"; do
+			apply "$db" <<<"$file"
+			assert_status 1
+			[ "$("$db" 'select count(*) from note')" = 0 ]
+		done
+	done
+}
+
+@test "tpc-coord: the output of pg_dump is accepted, after following the hint" {
+	local dump=("$pg_bin/pg_dump" "${pg_address#pg:}" --clean -t note)
+
+	pg "insert into note values (E'a\\n\\\\restrict b\\n')"
+	"${dump[@]}" >copy.sql
+	"${dump[@]}" --inserts >inserts.sql
+	"${dump[@]}" --inserts -Fc | "$pg_bin/pg_restore" --clean -1 -f restore.sql
+	apply pg <copy.sql
+	assert_status 1
+	assert_stderr_has 'pg_dump --inserts'
+	for file in inserts.sql restore.sql; do
+		pg 'delete from note'
+		apply pg <"$file"
+		assert_status 0
+		[ "$(pg 'select a from note')" = $'a\n\\restrict b' ]
+	done
+	for file in '\restrict a \\ delete from note' '\restricted a' $'select\n\\restrict a\n1'; do
+		apply pg <<<"$file"
+		assert_stderr_has 'psql meta-commands are not supported'
+	done
+}
+
+@test "tpc-coord: the output of sqlite3 .dump is accepted, after following the hint" {
+	sqlite3 other.db 'create table t(id integer primary key, next references t);
+		insert into t values (1, 2), (2, 1)' .dump >dump.sql
+	apply lite <dump.sql
+	assert_status 1
+	assert_stderr_has 'PRAGMA defer_foreign_keys=ON'
+	apply lite < <(sed 's/foreign_keys=OFF/defer_foreign_keys=ON/' dump.sql)
+	assert_status 0
+	[ "$(lite 'select count(*) from t')" = 2 ]
+}
