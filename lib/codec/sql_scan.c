@@ -148,31 +148,15 @@ static int read_statement(struct sql_scan *scan, struct span text, struct sql_st
 	return 1;
 }
 
-/* If the next token is one of these space-separated keywords, remove it from *text. */
-static bool accept_one_of(struct span *text, enum sql_text_kind kind, const char *keywords)
-{
-	struct span rest = *text, list = span_str(keywords), keyword;
-	struct sql_token token;
-
-	if (!sql_text_next_token(&rest, kind, &token))
-		return false;
-	while (span_word(&list, &keyword))
-		if (span_case_equal(token.text, keyword)) {
-			*text = rest;
-			return true;
-		}
-	return false;
-}
-
 /* Skip a \restrict or \unrestrict line of pg_dump, which only forbids other meta-commands. */
 static bool skip_restrict(struct sql_scan *scan)
 {
 	struct span rest = span_from(scan->work, scan->at);
 	struct sql_token key;
 
-	(void)accept_one_of(&rest, scan->kind, ";"); /* it ends the previous statement, if any */
-	if (!accept_one_of(&rest, scan->kind, "\\") ||
-	    !accept_one_of(&rest, scan->kind, "restrict unrestrict"))
+	(void)sql_text_accept(&rest, scan->kind, ";"); /* it ends the previous statement, if any */
+	if (!sql_text_accept(&rest, scan->kind, "\\") ||
+	    !sql_text_accept(&rest, scan->kind, "restrict unrestrict"))
 		return false;
 	rest.len = span_find(rest, '\n');
 	if (!sql_text_next_token(&rest, scan->kind, &key) || key.type != SQL_TOKEN_WORD ||
@@ -206,11 +190,11 @@ static int next_statement(struct sql_scan *scan, struct sql_statement *statement
 /* Return whether a statement has one of these verbs, and no option that would be lost with it. */
 static bool is_plain(struct span text, enum sql_text_kind kind, const char *verbs)
 {
-	if (!accept_one_of(&text, kind, verbs))
+	if (!sql_text_accept(&text, kind, verbs))
 		return false;
 	if (kind == SQL_TEXT_SQLITE) /* the coordinator takes the write lock in any case */
-		(void)accept_one_of(&text, kind, "deferred immediate exclusive");
-	(void)accept_one_of(&text, kind, "transaction work"); /* both are optional */
+		(void)sql_text_accept(&text, kind, "deferred immediate exclusive");
+	(void)sql_text_accept(&text, kind, "transaction work"); /* both are optional */
 	return !has_statement(text, kind);
 }
 
@@ -222,7 +206,7 @@ static void find_wrapper(struct sql_scan *scan)
 	struct span first = { 0 }, last = { "", 0 };
 
 	while (next_statement(&ahead, &s, NULL) > 0) {
-		if (scan->kind == SQL_TEXT_SQLITE && accept_one_of(&s.text, scan->kind, "pragma"))
+		if (scan->kind == SQL_TEXT_SQLITE && sql_text_accept(&s.text, scan->kind, "pragma"))
 			continue;
 		if (first.len == 0 && !is_plain(s.text, scan->kind, "begin start"))
 			return;

@@ -225,6 +225,21 @@ bool sql_text_is_keyword(struct span word, const char *text)
 	return span_case_equal(word, span_str(text));
 }
 
+bool sql_text_accept(struct span *text, enum sql_text_kind kind, const char *keywords)
+{
+	struct span rest = *text, list = span_str(keywords), keyword;
+	struct sql_token token;
+
+	if (!sql_text_next_token(&rest, kind, &token))
+		return false;
+	while (span_word(&list, &keyword))
+		if (span_case_equal(token.text, keyword)) {
+			*text = rest;
+			return true;
+		}
+	return false;
+}
+
 /* If the next token is this keyword, advance *at past it and return true. */
 static bool accept_keyword(struct span s, size_t *at, enum sql_text_kind kind, const char *text)
 {

@@ -46,6 +46,9 @@ bool sql_text_next_token(struct span *rest, enum sql_text_kind kind, struct sql_
 /* Return whether a token is this keyword, ignoring case. */
 bool sql_text_is_keyword(struct span word, const char *text);
 
+/* If the next token is one of these space-separated keywords, remove it from *text. */
+bool sql_text_accept(struct span *text, enum sql_text_kind kind, const char *keywords);
+
 /*
  * Move the next statement from *rest to *statement_out, or return false if there is none. The
  * statement includes its leading and embedded comments, but not its ';', and is a view of the text.

@@ -112,3 +112,26 @@ apply()
 	assert_status 0
 	[ "$(lite 'select count(*) from t')" = 2 ]
 }
+
+# Only READ UNCOMMITTED sees the row of the first participant.
+@test "tpc-coord: the first statement chooses MariaDB's isolation level" {
+	local scope
+
+	cp "$db_dir/my.cnf" second.cnf
+	for scope in '' session; do
+		my 'delete from note'
+		printf '%s\n' "first $my_address" "	insert into note values ('a')" \
+			'second mysql:second.cnf' \
+			"	set $scope transaction isolation level read uncommitted;" \
+			'	select * from note;' '	\expect 1' >plan
+		run_tool tpc-coord run --log log plan
+		assert_status 0
+	done
+	for file in 'set transaction isolation level wrong; delete from note' \
+		'delete from note; set transaction isolation level serializable' \
+		'set transaction read only; delete from note'; do
+		apply my <<<"$file"
+		assert_status 1
+		[ "$(my 'select count(*) from note')" = 1 ]
+	done
+}

@@ -242,6 +242,32 @@ static void add_closing(struct database_work *w)
 		add_internal(w, span_str(d->changes));
 }
 
+/*
+ * MariaDB accepts SET TRANSACTION only before XA START, so send it first if the work starts with
+ * it. It runs outside the branch, and so may have no quotes that could hide another statement.
+ */
+static void add_characteristics(struct database_work *w, struct sql_scan *scan)
+{
+	struct sql_scan ahead = *scan;
+	struct sql_statement s;
+	struct sql_token token;
+	struct span rest;
+
+	if (sql_scan_next(&ahead, &s, NULL) <= 0 || s.has_expectation)
+		return;
+	rest = s.text;
+	if (!sql_text_accept(&rest, scan->kind, "set"))
+		return;
+	(void)sql_text_accept(&rest, scan->kind, "session"); /* it is reset afterwards */
+	if (!sql_text_accept(&rest, scan->kind, "transaction"))
+		return;
+	while (sql_text_next_token(&rest, scan->kind, &token))
+		if (token.type != SQL_TOKEN_WORD && !is_symbol(token.text, ","))
+			return;
+	add_internal(w, s.text);
+	*scan = ahead;
+}
+
 int database_work_build(struct database_work *w, struct sql_call *call, struct err *err)
 {
 	struct sql_scan scan = { .work = utf8_skip_bom(w->call->work),
@@ -257,6 +283,8 @@ int database_work_build(struct database_work *w, struct sql_call *call, struct e
 		(void)err_set(err, -EINVAL, "the work contains a NUL byte");
 		return reject(w, 0, NULL, err);
 	}
+	if (call->text != NULL && scan.kind == SQL_TEXT_MARIADB)
+		add_characteristics(w, &scan);
 	if (call->text != NULL)
 		add_internal(w, span_str(call->text));
 	w->first = w->command_count;
