@@ -146,3 +146,40 @@ int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat 
 			       "the file's owner or mode changed while it was being replaced");
 	return r < 0 ? err_wrap(err, err_set_errno(err, r), "cannot preserve permissions") : 0;
 }
+
+/* Copy one attribute from `path`, unless fd has it already. Return whether fd has it afterwards. */
+static bool copy_attribute(int fd, const char *path, const char *name)
+{
+	char *old = mem_alloc(XATTR_SIZE_MAX), *now = mem_alloc(XATTR_SIZE_MAX);
+	ssize_t size = getxattr(path, name, old, XATTR_SIZE_MAX);
+	bool is_kept = size >= 0 && ((fgetxattr(fd, name, now, XATTR_SIZE_MAX) == size &&
+				      memcmp(old, now, (size_t)size) == 0) ||
+				     fsetxattr(fd, name, old, (size_t)size, 0) == 0);
+
+	mem_free(old);
+	mem_free(now);
+	return is_kept;
+}
+
+int permissions_copy_attributes(int fd, int dir_fd, const char *name, const struct stat *old,
+				struct err *err)
+{
+	int from = open_unchanged(dir_fd, name, O_PATH, old), r = 0;
+	char path[32], *names = mem_alloc(XATTR_LIST_MAX);
+	ssize_t size;
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", from); /* as in read_acl */
+	size = from < 0 ? 0 : listxattr(path, names, XATTR_LIST_MAX);
+	if (from < 0 || (size < 0 && errno != ENOTSUP))
+		r = err_set(err, -EIO, "cannot list extended attributes, so none is kept");
+	for (const char *a = names; size > 0 && a < names + size; a += strlen(a) + 1) {
+		bool is_wanted = strncmp(a, "user.", 5) == 0 || strcmp(a, "security.selinux") == 0;
+
+		if (is_wanted ? !copy_attribute(fd, path, a) : strncmp(a, "system.", 7) != 0)
+			r = err_set(err, -EPERM, "extended attribute %s is not kept%s", a,
+				    r < 0 ? ", among others" : "");
+	}
+	mem_free(names);
+	(void)fd_close(from);
+	return r;
+}

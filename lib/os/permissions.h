@@ -1,8 +1,7 @@
 /*
  * Carries the owner, group, mode and POSIX access ACL of a file over to its replacement.
  *
- * Set-user-ID, set-group-ID and sticky bits are never carried over. Neither are capabilities or
- * other extended attributes.
+ * Set-user-ID, set-group-ID and sticky bits are never carried over. Neither are capabilities.
  */
 #ifndef OS_PERMISSIONS_H
 #define OS_PERMISSIONS_H
@@ -38,5 +37,13 @@ mode_t permissions_limit_group(mode_t mode);
  */
 int permissions_inherit(int fd, int dir_fd, const char *name, const struct stat *old,
 			bool allow_acl, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Copy the user.* attributes and the SELinux label of the same file to `fd`, whose mode must still
+ * allow writing. Copy as many as possible. Return 0, or set err and return a negative errno if any
+ * attribute other than an ACL (system.*) is left behind.
+ */
+int permissions_copy_attributes(int fd, int dir_fd, const char *name, const struct stat *old,
+				struct err *err) __attribute__((warn_unused_result));
 
 #endif

@@ -224,3 +224,37 @@ needs_second_user()
 		assert_stderr_has 'symbolic link'
 	done
 }
+
+@test "tpc-coord: put keeps user attributes, also of a read-only file" {
+	setfattr -n user.origin -v here app/conf || skip 'no extended attributes'
+	setfattr -n user.empty app/conf
+	chmod 444 app/conf
+	for options in '' mode=400; do
+		change "put conf source $options"
+		assert_status 0
+		assert_stderr_is ''
+		[ "$(getfattr -d app/conf | sed 1d | xargs)" = 'user.empty= user.origin=here' ]
+	done
+}
+
+@test "tpc-coord: put keeps the SELinux label, and warns that it drops capabilities" {
+	local label=system_u:object_r:etc_t:s0
+
+	setfattr -n security.selinux -v "$label" app/conf || skip 'cannot set a label'
+	setfattr -n security.capability -v 0sAQAAAgAgAAAAAAAAAAAAAAAAAAA= app/conf ||
+		skip 'cannot set capabilities'
+	change 'put conf source'
+	assert_status 0
+	assert_stderr_has 'conf: extended attribute security.capability is not kept'
+	[ "$(getfattr --only-values -n security.selinux app/conf | tr -d '\0')" = "$label" ]
+	run -1 getfattr -n security.capability app/conf
+}
+
+@test "tpc-coord: put warns that it replaces a symbolic link, and does not follow it" {
+	ln -s conf app/link
+	change 'put link source'
+	assert_status 0
+	assert_stderr_has 'link: replacing a symbolic link with a regular file'
+	[ ! -L app/link ]
+	[ "$(cat app/link app/conf)" = $'new\nold' ]
+}

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "coordinator/participant/file/file_owner.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "os/permissions.h"
 #include "os/safe_path.h"
 #include "os/trust.h"
@@ -144,11 +145,17 @@ static int set_permissions(const struct file_copy *c, int to, struct stat *sourc
 {
 	bool is_shared = trust_check_fd(c->dir_fd, ".", NULL) < 0, allow_acl;
 	struct stat old, wanted;
+	struct err lost;
 
 	apply_options(c->change, source); /* the readers that the options name are intended */
-	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    !S_ISREG(old.st_mode))
+	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0)
+		old.st_mode = 0;
+	if (S_ISLNK(old.st_mode))
+		log_warning("%s: replacing a symbolic link with a regular file", c->change->name);
+	if (!S_ISREG(old.st_mode))
 		return set_new(c->change, to, source, err);
+	if (permissions_copy_attributes(to, c->dir_fd, c->target, &old, &lost) < 0)
+		log_warning("%s: %s", c->change->name, lost.text);
 	wanted = old;
 	apply_options(c->change, &wanted);
 	/* Any user who can write to the directory could have put this target there. */

@@ -47,6 +47,9 @@ struct file_copy {
  * different groups, or if either has an ACL. The options of the change override the mode and the
  * owner, and fail if they cannot be applied.
  *
+ * Extended attributes are kept as by permissions_copy_attributes. A warning is logged if one is
+ * lost, or if the target is a symbolic link.
+ *
  * Return 0 or a negative errno, including:
  *
  * -EEXIST     `staged` already exists
