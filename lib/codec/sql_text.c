@@ -209,17 +209,6 @@ bool sql_text_next_token(struct span *rest, enum sql_text_kind kind, struct sql_
 	return true;
 }
 
-/* Return the next word and advance *at past it. The result is empty if no word follows. */
-static struct span next_word(struct span s, size_t *at)
-{
-	size_t start = skip_spaces(s, *at, SQL_TEXT_POSTGRES), end = start;
-
-	while (end < s.len && is_word(s.data[end]))
-		end++;
-	*at = end;
-	return span_of(s.data + start, end - start);
-}
-
 bool sql_text_is_keyword(struct span word, const char *text)
 {
 	return span_case_equal(word, span_str(text));
@@ -240,16 +229,14 @@ bool sql_text_accept(struct span *text, enum sql_text_kind kind, const char *key
 	return false;
 }
 
-/* If the next token is this keyword, advance *at past it and return true. */
+/* If the next token is one of these keywords, advance *at past it and return true. */
 static bool accept_keyword(struct span s, size_t *at, enum sql_text_kind kind, const char *text)
 {
-	size_t start = skip_spaces(s, *at, kind);
-	size_t end = start < s.len ? skip_token(s, start, kind) : start;
+	struct span rest = span_from(s, *at);
+	bool is_found = sql_text_accept(&rest, kind, text);
 
-	if (!sql_text_is_keyword(span_of(s.data + start, end - start), text))
-		return false;
-	*at = end;
-	return true;
+	*at = s.len - rest.len;
+	return is_found;
 }
 
 /* In PostgreSQL, a ';' in parentheses separates the actions of a rule. */
@@ -268,16 +255,11 @@ static size_t skip_to_semicolon(struct span s, size_t at, enum sql_text_kind kin
 }
 
 /* Return whether the statement starts with CREATE [OR REPLACE] FUNCTION or PROCEDURE. */
-static bool is_routine(struct span s, size_t at)
+static bool is_routine(struct span s, enum sql_text_kind kind)
 {
-	struct span word;
-
-	if (!sql_text_is_keyword(next_word(s, &at), "create"))
-		return false;
-	word = next_word(s, &at);
-	if (sql_text_is_keyword(word, "or") && sql_text_is_keyword(next_word(s, &at), "replace"))
-		word = next_word(s, &at);
-	return sql_text_is_keyword(word, "function") || sql_text_is_keyword(word, "procedure");
+	return sql_text_accept(&s, kind, "create") &&
+	       (!sql_text_accept(&s, kind, "or") || sql_text_accept(&s, kind, "replace")) &&
+	       sql_text_accept(&s, kind, "function procedure");
 }
 
 /* Skip a routine body. Its END is at the start of a statement, unlike the END of a CASE. */
@@ -324,8 +306,7 @@ static size_t skip_trigger(struct span s, size_t start)
 
 	if (!accept_keyword(s, &at, kind, "create"))
 		return start;
-	if (!accept_keyword(s, &at, kind, "temp"))
-		(void)accept_keyword(s, &at, kind, "temporary"); /* both are optional */
+	(void)accept_keyword(s, &at, kind, "temp temporary"); /* both are optional */
 	return accept_keyword(s, &at, kind, "trigger") ? skip_body(s, at, kind) : start;
 }
 
@@ -343,13 +324,8 @@ static const char *accept_control_word(struct span s, size_t *at)
 /* Return whether a statement can follow this token in a MariaDB compound statement. */
 static bool precedes_statement(struct span token)
 {
-	static const char *const words[] = { ";",    ":",      "then",  "else",  "do",
-					     "loop", "repeat", "begin", "atomic" };
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (sql_text_is_keyword(token, words[i]))
-			return true;
-	return false;
+	return sql_text_accept(&token, SQL_TEXT_MARIADB,
+			       "; : then else do loop repeat begin atomic");
 }
 
 /*
@@ -416,7 +392,7 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct 
 		at = skip_trigger(*rest, at);
 	else if (kind == SQL_TEXT_MARIADB)
 		at = skip_block(*rest, skip_control_statement(*rest, at));
-	else if (is_routine(*rest, at))
+	else if (is_routine(span_from(*rest, at), kind))
 		at = skip_routine(*rest, at, kind);
 	at = skip_to_semicolon(*rest, skip_spaces(*rest, at, kind), kind);
 	*statement_out = span_of(rest->data + start, at - start);
@@ -426,22 +402,14 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind, struct 
 
 bool sql_text_ends_transaction(struct span statement)
 {
-	static const char *const always[] = { "begin", "start", "commit", "end", "abort" };
-	size_t at = 0;
-	struct span first = next_word(statement, &at), next;
+	const enum sql_text_kind kind = SQL_TEXT_POSTGRES;
 
-	for (size_t i = 0; i < sizeof(always) / sizeof(always[0]); i++)
-		if (sql_text_is_keyword(first, always[i]))
-			return true;
-	next = next_word(statement, &at);
-	if (sql_text_is_keyword(first, "prepare"))
-		return sql_text_is_keyword(next, "transaction");
-	if (!sql_text_is_keyword(first, "rollback"))
-		return false;
-	/* ROLLBACK [WORK | TRANSACTION] TO [SAVEPOINT] x */
-	if (sql_text_is_keyword(next, "work") || sql_text_is_keyword(next, "transaction"))
-		next = next_word(statement, &at);
-	return !sql_text_is_keyword(next, "to");
+	if (sql_text_accept(&statement, kind, "prepare"))
+		return sql_text_accept(&statement, kind, "transaction");
+	if (!sql_text_accept(&statement, kind, "rollback"))
+		return sql_text_accept(&statement, kind, "begin start commit end abort");
+	(void)sql_text_accept(&statement, kind, "work transaction"); /* both are optional */
+	return !sql_text_accept(&statement, kind, "to");
 }
 
 /* The word may follow a digit, which is the version number in a MariaDB executable comment. */

@@ -66,23 +66,13 @@ static struct rejection check_postgres(struct span text, bool has_references)
 	return (struct rejection){ NULL, NULL, NULL };
 }
 
-static bool starts_compound_statement(struct span token)
-{
-	static const char *const words[] = { "begin", "declare", "if",     "case",
-					     "loop",  "while",   "repeat", "for" };
-
-	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-		if (sql_text_is_keyword(token, words[i]))
-			return true;
-	return false;
-}
-
 static struct rejection check_mariadb(struct span text, bool has_references)
 {
 	struct span first = first_token(text, SQL_TEXT_MARIADB);
 
 	/* Each inner statement discards the warnings that would reveal an altered value. */
-	if (has_references && starts_compound_statement(first))
+	if (has_references &&
+	    sql_text_accept(&text, SQL_TEXT_MARIADB, "begin declare if case loop while repeat for"))
 		return (struct rejection){
 			first.data, "parameters are not supported in a compound statement",
 			"use separate statements, with \\expect for conditions"
