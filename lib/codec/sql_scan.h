@@ -24,10 +24,7 @@
 struct sql_scan {
 	struct span work;
 	enum sql_text_kind kind;
-	/*
-	 * The work is a file, which has neither directives nor references. A BEGIN and a COMMIT
-	 * around all of its statements are skipped, and so are the \restrict lines of pg_dump.
-	 */
+	/* A file: no directives or references; skip \restrict and an enclosing BEGIN and COMMIT. */
 	bool is_verbatim;
 	/* Return whether a parameter has this name. NULL if there are no parameters. */
 	bool (*is_parameter)(const void *arg, struct span name);

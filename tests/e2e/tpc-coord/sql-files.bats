@@ -113,6 +113,18 @@ apply()
 	[ "$(lite 'select count(*) from t')" = 2 ]
 }
 
+@test "tpc-coord: the output of mariadb-dump is accepted, after following the hint" {
+	local dump=(mariadb-dump -S "$db_dir/my.sock" -u root books)
+	local options=(-t --skip-add-locks --skip-disable-keys --skip-triggers)
+
+	my "insert into note values ('it''s')"
+	apply my < <("${dump[@]}")
+	assert_stderr_has "${options[*]}"
+	apply my < <("${dump[@]}" "${options[@]}")
+	assert_status 0
+	[ "$(my 'select a from note')" = $'it\'s\nit\'s' ]
+}
+
 # Only READ UNCOMMITTED sees the row of the first participant.
 @test "tpc-coord: the first statement chooses MariaDB's isolation level" {
 	local scope
