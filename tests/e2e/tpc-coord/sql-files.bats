@@ -22,7 +22,7 @@ teardown_file()
 setup()
 {
 	setup_directory
-	lite_address=sqlite:lite.db
+	export lite_address=sqlite:lite.db
 	pg 'delete from note'
 	my 'delete from note'
 	lite 'create table note(a text)'
@@ -72,7 +72,8 @@ apply()
 		for file in "begin; $add" "$add; commit" "begin; $add; rollback" \
 			"begin; $add; commit; $add" "$add; begin; $add; commit" \
 			"begin; $add; commit; begin; $add; commit" "begin; $add; rollback; commit" \
-			"begin; $add; commit and chain" "start transaction read only; $add; commit"; do
+			"begin; $add; commit and chain" \
+			"start transaction read only; $add; commit"; do
 			apply "$db" <<<"$file"
 			assert_status 1
 			[ "$("$db" 'select count(*) from note')" = 0 ]
