@@ -1,5 +1,5 @@
 /*
- * rpc jobs, attach and cancel: list, follow and stop the jobs of a server.
+ * rpc jobs, attach, cancel and rerun: list, follow, stop and repeat the jobs of a server.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -10,6 +10,7 @@
 
 #include "cli/row.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "os/terminal.h"
 #include "rpc/client/job_query.h"
 #include "rpc/job/stored_job.h"
@@ -53,7 +54,7 @@ static const struct opt cancel_options[] = {
 
 struct jobs_context;
 
-/* What distinguishes the three verbs. */
+/* What distinguishes the verbs. */
 struct query_kind {
 	enum call_job_action action;
 	void (*on_job)(void *arg, const struct call_job *job);
@@ -65,6 +66,7 @@ struct jobs_context {
 	const struct jobs_config *config;
 	const struct query_kind *kind;
 	const char *host, *id; /* id is "" for a list */
+	char copy_id[CALL_JOB_ID_BYTES_MAX + 1]; /* of the job that rerun has started */
 	struct out *out;
 	struct targets targets;
 	struct call_job job; /* the latest description, without texts; its state is 0 before that */
@@ -135,6 +137,7 @@ static void remember_job(void *arg, const struct call_job *job)
 	struct jobs_context *c = arg;
 
 	c->job = *job;
+	c->job.delivery = c->job.event = c->job.arguments = SPAN_LITERAL("");
 	c->job.id = c->job.method = c->job.caller = c->job.reason = SPAN_LITERAL("");
 	explain_job(job, &c->problem);
 }
@@ -182,8 +185,8 @@ static void on_interrupt(void *arg)
 static void run_query(struct jobs_context *c)
 {
 	struct loop *loop = c->targets.loop;
-	bool is_attach = c->kind->action == CALL_JOB_ATTACH || c->kind->action == CALL_JOB_TAIL;
-	const struct job_query_config config = {
+	bool is_attach = c->kind->action >= CALL_JOB_ATTACH && c->kind->action != CALL_JOB_CANCEL;
+	struct job_query_config config = {
 		.loop = loop,
 		.client = c->targets.all[0],
 		.request = { .action = c->kind->action,
@@ -198,8 +201,11 @@ static void run_query(struct jobs_context *c)
 						 .on_lost = on_lost,
 						 .on_end = on_end,
 						 .arg = c };
-	struct job_query *query = job_query_start(&config, &events);
+	struct job_query *query;
 
+	if (c->kind->action == CALL_JOB_RERUN)
+		random_fill(&config.request.bytes, sizeof(config.request.bytes));
+	query = job_query_start(&config, &events);
 	if (is_attach)
 		loop_signal(loop, SIGINT, on_interrupt, c);
 	(void)loop_run(loop);
@@ -269,6 +275,35 @@ static void write_time(struct row *row, const char *name, uint64_t time_ms)
 		row_time(row, name, time_ms / 1000);
 }
 
+static void write_text(struct row *row, const char *name, struct span text)
+{
+	if (text.len == 0)
+		row_nothing(row, name);
+	else
+		row_text(row, name, text);
+}
+
+static void write_arguments(struct row *row, struct span rest)
+{
+	struct buf text = BUF_INIT(5 * CALL_JOB_BYTES_MAX);
+	struct span word;
+
+	while (rest.len > 0 && span_cut(&rest, '\0', &word)) {
+		const char *quote = word.len == 0 || span_find(word, ' ') < word.len ||
+						    span_find(word, '\'') < word.len
+					    ? "'"
+					    : "";
+
+		buf_addf(&text, "%s%s", text.size > 0 ? " " : "", quote);
+		for (size_t i = 0; i < word.len; i++)
+			buf_add(&text, word.data[i] == '\'' ? SPAN_LITERAL("'\\''")
+							    : span_of(word.data + i, 1));
+		buf_add_str(&text, quote);
+	}
+	write_text(row, "arguments", buf_span(&text));
+	buf_release(&text);
+}
+
 static void write_details(struct row *row, const struct call_job *job)
 {
 	struct err problem;
@@ -278,10 +313,8 @@ static void write_details(struct row *row, const struct call_job *job)
 	row_number(row, "output_bytes", job->output_bytes);
 	row_number(row, "dropped_bytes", job->dropped_bytes);
 	row_boolean(row, "truncated", job->end.is_cut);
-	if (problem.text[0] == '\0')
-		row_nothing(row, "reason");
-	else
-		row_text(row, "reason", span_str(problem.text));
+	write_text(row, "reason", span_str(problem.text));
+	write_text(row, "event", job->event);
 }
 
 static void print_job(void *arg, const struct call_job *job)
@@ -300,6 +333,8 @@ static void print_job(void *arg, const struct call_job *job)
 	row_text(&row, "caller", job->caller);
 	write_time(&row, "submitted", job->submitted_ms);
 	write_time(&row, "ended", job->ended_ms);
+	write_text(&row, "delivery", job->delivery);
+	write_arguments(&row, job->arguments);
 	if (c->config->is_json)
 		write_details(&row, job);
 	row_close(&row);
@@ -383,6 +418,38 @@ static enum exit_code attach_run(const void *given, struct opt_operands operands
 	return run_verb(&kind, config, operands, out);
 }
 
+/* --- rpc rerun. */
+
+static void on_copied_job(void *arg, const struct call_job *job)
+{
+	struct jobs_context *c = arg;
+
+	if (c->id != c->copy_id) {
+		(void)snprintf(c->copy_id, sizeof(c->copy_id), "%.*s", (int)job->id.len,
+			       job->id.data);
+		log_warning("running job %s again as job %s", c->id, c->copy_id);
+		c->id = c->copy_id;
+	}
+	on_attached_job(arg, job);
+}
+
+static enum exit_code conclude_rerun(struct jobs_context *c, const struct job_query_result *result)
+{
+	if (c->id == c->copy_id || !result->was_sent ||
+	    (result->code != EXIT_DEADLINE && !result->was_lost))
+		return conclude_attach(c, result);
+	log_error("cannot tell whether job %s runs again: %s; hint: rpc jobs %s", c->id,
+		  failure_text(result), c->host);
+	return EXIT_UNKNOWN;
+}
+
+static enum exit_code rerun_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct query_kind kind = { CALL_JOB_RERUN, on_copied_job, conclude_rerun };
+
+	return run_verb(&kind, given, operands, out);
+}
+
 /* --- rpc cancel. */
 
 static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_query_result *result)
@@ -436,6 +503,18 @@ const struct opt_verb attach_verb = {
 	.options = attach_options,
 	.config = &attach_config,
 	.run = attach_run,
+};
+
+const struct opt_verb rerun_verb = {
+	.name = "rerun",
+	.summary = "Run a job again with the same arguments and input, and follow it.",
+	.page = "rpc-jobs",
+	.operands = "HOST ID",
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = cancel_options,
+	.config = &attach_config,
+	.run = rerun_run,
 };
 
 const struct opt_verb cancel_verb = {

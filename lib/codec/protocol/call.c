@@ -327,7 +327,7 @@ int call_read_job_request(struct span payload, struct call_job_request *out)
 	out->action = wire_u8(&w);
 	out->id = wire_bytes(&w, CALL_JOB_ID_BYTES_MAX);
 	out->bytes = wire_u64(&w);
-	if (out->action < CALL_JOB_LIST || out->action > CALL_JOB_CANCEL)
+	if (out->action < CALL_JOB_LIST || out->action > CALL_JOB_RERUN)
 		wire_fail(&w);
 	return wire_done(&w);
 }
@@ -335,13 +335,17 @@ int call_read_job_request(struct span payload, struct call_job_request *out)
 void call_write_job(struct buf *out, uint32_t call, const struct call_job *job)
 {
 	struct wire_writer w = wire_buf(out);
-	size_t texts = job->id.len + job->method.len + job->caller.len + job->reason.len;
+	size_t texts = job->id.len + job->method.len + job->caller.len + job->reason.len +
+		       job->delivery.len + job->event.len + job->arguments.len;
 
-	put_head(&w, CALL_JOB, call, 4 * 4 + texts + 2 + 5 + 6 * 8);
+	put_head(&w, CALL_JOB, call, 7 * 4 + texts + 2 + 5 + 6 * 8);
 	wire_put_bytes(&w, job->id);
 	wire_put_bytes(&w, job->method);
 	wire_put_bytes(&w, job->caller);
 	wire_put_bytes(&w, job->reason);
+	wire_put_bytes(&w, job->delivery);
+	wire_put_bytes(&w, job->event);
+	wire_put_bytes(&w, job->arguments);
 	wire_put_u8(&w, (uint8_t)job->state);
 	wire_put_u8(&w, (uint8_t)job->refusal);
 	put_end(&w, &job->end);
@@ -362,6 +366,9 @@ int call_read_job(struct span payload, struct call_job *out)
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->caller = wire_bytes(&w, CALL_REASON_BYTES_MAX);
 	out->reason = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	out->delivery = wire_bytes(&w, CALL_KEY_BYTES_MAX);
+	out->event = wire_bytes(&w, CALL_REASON_BYTES_MAX);
+	out->arguments = wire_bytes(&w, CALL_JOB_BYTES_MAX);
 	out->state = wire_u8(&w);
 	out->refusal = wire_u8(&w);
 	get_end(&w, &out->end);

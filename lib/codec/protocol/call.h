@@ -17,7 +17,7 @@
  *
  *	SUBMIT, INPUT... INPUT_END ->		<- OUTPUT the job's ID, END
  *	JOB_REQUEST list or show ->		<- JOB..., END
- *	JOB_REQUEST attach, tail or cancel ->	<- JOB, OUTPUT..., ERRORS..., JOB, END
+ *	JOB_REQUEST of another action ->	<- JOB, OUTPUT..., ERRORS..., JOB, END
  *
  * The client sends START only after HELLO, so it knows that a server which never greeted it has not
  * received the call. A server that rejects the connection sends REFUSED instead of HELLO.
@@ -202,7 +202,8 @@ enum call_job_action {
 	CALL_JOB_SHOW,
 	CALL_JOB_ATTACH, /* follow the job, skipping the first `bytes` of its output */
 	CALL_JOB_TAIL, /* follow the job, skipping all but the last `bytes` of its output so far */
-	CALL_JOB_CANCEL /* stop the job, and follow it without its output */
+	CALL_JOB_CANCEL, /* stop the job, and follow it without its output */
+	CALL_JOB_RERUN /* follow a new copy of the job; equal `bytes` select the same copy */
 };
 
 struct call_job_request {
@@ -228,6 +229,8 @@ enum call_job_state {
 
 struct call_job {
 	struct span id, method, caller;
+	struct span delivery, event; /* of a webhook; otherwise empty */
+	struct span arguments; /* NUL-terminated strings; a last one without NUL is truncated */
 	enum call_job_state state;
 	uint64_t submitted_ms, started_ms, ended_ms; /* since the Unix epoch; 0: not yet */
 	struct call_end end; /* of a command that has run */

@@ -28,7 +28,7 @@ struct job_query {
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
 	uint64_t described; /* JOB frames in the current response */
-	bool was_sent, has_job;
+	bool was_sent, was_lost, has_job;
 	struct err why; /* the last failure */
 };
 
@@ -45,6 +45,7 @@ static void finish(struct job_query *q, enum exit_code code)
 	q->events.on_end(q->events.arg,
 			 &(struct job_query_result){ .code = code,
 						     .was_sent = q->was_sent,
+						     .was_lost = q->was_lost,
 						     .why = q->failures > 0 ? q->why.text : "" });
 }
 
@@ -63,9 +64,9 @@ static void on_job(void *arg, const struct call_job *job)
 	q->has_job = true;
 	q->described++;
 	q->failures = 0;
-	if (q->request.action == CALL_JOB_LIST)
+	if (q->request.action == CALL_JOB_LIST || q->request.action == CALL_JOB_RERUN)
 		set_id(q, job->id);
-	if (q->request.action == CALL_JOB_TAIL) {
+	if (q->request.action == CALL_JOB_TAIL || q->request.action == CALL_JOB_RERUN) {
 		q->request.action = CALL_JOB_ATTACH;
 		q->request.bytes = job->offset;
 	}
@@ -88,6 +89,7 @@ static struct refusal_meaning record_failure(struct job_query *q, const struct c
 		call_explain_refusal(&result->refused, &q->why);
 		return refusal_meaning_of(result->refused.why);
 	}
+	q->was_lost = q->was_sent;
 	(void)err_set(&q->why, 0, "%s", result->why);
 	if (result->error == -EACCES)
 		return (struct refusal_meaning){ .code = EXIT_DENIED };

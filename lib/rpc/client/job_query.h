@@ -1,5 +1,5 @@
 /*
- * Sends one job request (list, show, attach, tail or cancel) to a server, and sees it through.
+ * Sends one job request (list, show, attach, tail, cancel or rerun) to a server, and completes it.
  *
  * Once the server has described a job, the query reconnects after every lost connection, until its
  * deadline. It resumes where it stopped, so no output and no listed job is lost or repeated.
@@ -23,6 +23,7 @@ struct job_query_result {
 	/* EXIT_YES if the response is complete, EXIT_DEADLINE, or the status for a failure. */
 	enum exit_code code;
 	bool was_sent; /* the server may have received the request */
+	bool was_lost; /* a connection failed after that, so a later refusal proves nothing */
 	const char *why; /* the failure; for a deadline, why there is no connection, or "" */
 };
 

@@ -159,8 +159,8 @@ int job_store_read(struct job_table *t, const struct job_index_entry *e, struct 
 /* Append the job's record, and clear is_dirty. Return 0, -EAGAIN to try later, or an error. */
 int job_store_save(struct live_job *j) __attribute__((warn_unused_result));
 
-/* Remove the files that only an unfinished job needs, and account for its output. */
-void job_store_retire(const struct live_job *j);
+/* Remove the files that only an unfinished job needs. Input that is kept counts as output. */
+void job_store_retire(const struct live_job *j, bool keeps_input);
 
 /*
  * Delete old output, that of the named caller first, until `size` more bytes fit into total_max and

@@ -170,7 +170,7 @@ static void start_direct(struct live_job *j)
 						 .arg = j,
 						 .waits_for_key = true,
 						 .skips_once = !j->record.uses_once,
-						 .event = j->record.event };
+						 .event = j->record.info.event };
 	struct call_refused why;
 
 	if (!executor_add(j->table->config.executor, method_of(j), &start, &j->caller, &calls,
@@ -336,7 +336,7 @@ static struct child_variable *build_variables(const struct live_job *j, const st
 		.method = m->name,
 		.caller = j->caller.name,
 		.key = j->record.info.key,
-		.event = j->record.event,
+		.event = j->record.info.event,
 		.due_ms = due_ms,
 		.store = j->record.uses_once ? j->table->config.store : NULL,
 	};

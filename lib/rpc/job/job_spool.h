@@ -6,8 +6,8 @@
  *	ID.events	a FIFO: the runner writes a byte after new output, and closes it by exiting
  *	ID.control	a FIFO: a byte tells the runner to terminate the command
  *
- * Only ID.out remains after the job has ended. A piece of output consists of the stream (u8), the
- * size less 1 (u16) and the bytes.
+ * ID.out remains after the job has ended, and so does ID.in unless the job has succeeded. A piece
+ * of output consists of the stream (u8), the size less 1 (u16) and the bytes.
  *
  * Functions that return int return 0 or a descriptor, or a negative errno.
  */

@@ -150,6 +150,7 @@ static void remove_output(struct job_table *t, struct job_index_entry *e)
 	if (!e->has_output)
 		return;
 	size = in_blocks(job_spool_remove(t->spool_fd, job_entry_id(e, id), JOB_FILE_OUTPUT));
+	size += in_blocks(job_spool_remove(t->spool_fd, id, JOB_FILE_INPUT));
 	t->spool_bytes -= size < t->spool_bytes ? size : t->spool_bytes;
 	t->output_bytes -= size < t->output_bytes ? size : t->output_bytes;
 	e->has_output = false;
@@ -157,7 +158,8 @@ static void remove_output(struct job_table *t, struct job_index_entry *e)
 
 static uint64_t add_output(struct job_table *t, struct job_index_entry *e, const char *id)
 {
-	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT));
+	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT)) +
+			in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_INPUT));
 
 	e->has_output = true;
 	t->spool_bytes += size;
@@ -217,7 +219,7 @@ static void plan_sweep(struct job_table *t, uint32_t ended_s)
 		t->sweep_at_ms = loop_now_ms(t->config.loop) + delay_ms;
 }
 
-void job_store_retire(const struct live_job *j)
+void job_store_retire(const struct live_job *j, bool keeps_input)
 {
 	struct job_table *t = j->table;
 	struct job_index_entry *e = job_entry_of(j);
@@ -233,9 +235,11 @@ void job_store_retire(const struct live_job *j)
 	t->spool_bytes -=
 		j->record.input_bytes < t->spool_bytes ? j->record.input_bytes : t->spool_bytes;
 	for (int file = 0; file < JOB_FILES; file++)
-		if (file != JOB_FILE_OUTPUT || j->record.info.output_bytes == 0)
+		if (file == JOB_FILE_INPUT
+			    ? !keeps_input
+			    : file != JOB_FILE_OUTPUT || j->record.info.output_bytes == 0)
 			(void)job_spool_remove(t->spool_fd, id, (enum job_file)file);
-	if (j->record.info.output_bytes == 0)
+	if (j->record.info.output_bytes == 0 && !keeps_input)
 		return;
 	size = add_output(t, e, id);
 	t->evicted = index < t->evicted ? index : t->evicted;
@@ -476,11 +480,10 @@ static int scan_spool(struct job_table *t)
 		e = job_index_find(&t->index, span_str(id));
 		if (e != NULL && e->ended_s == 0)
 			continue;
-		if (e != NULL && kind == JOB_FILE_OUTPUT) {
-			(void)add_output(t, e, id);
-		} else {
+		if (e == NULL || kind > JOB_FILE_OUTPUT)
 			(void)job_spool_remove(t->spool_fd, id, kind);
-		}
+		else if (!e->has_output)
+			(void)add_output(t, e, id);
 	}
 	(void)closedir(dir);
 	return 0;

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "collections/list.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/file.h"
 #include "os/random.h"
 #include "process/tool_path.h"
 #include "rpc/job/job_private.h"
@@ -49,6 +51,7 @@ struct live_job *job_new(struct job_table *t, const struct stored_job *record)
 	j->record.arguments = SPAN_LITERAL("");
 	*c = (struct caller){ .kind = record->caller_kind,
 			      .uid = record->uid,
+			      .is_rerun = record->is_rerun,
 			      .key_scope = record->key_scope };
 	memcpy(c->name, record->info.caller, sizeof(c->name));
 	memcpy(c->credential, record->credential, sizeof(c->credential));
@@ -238,7 +241,8 @@ static void advance_job(struct live_job *j)
 	/* The result of a direct job is not worth a sync of its own: losing it makes it unknown. */
 	if ((j->record.is_direct && j->is_settled && !j->is_new) || job_await_sync(j)) {
 		settle(j);
-		job_store_retire(j);
+		job_store_retire(j, j->record.input_bytes > 0 && !j->is_new &&
+					    outcome_of(&j->record.info) != JOB_OUTCOME_OK);
 		job_free(j);
 	}
 }
@@ -332,7 +336,9 @@ static bool is_visible(struct job_table *t, const struct job_index_entry *e,
 	struct stored_job record;
 
 	if (e == NULL || e->is_removed || e->place.size == 0 || read_entry(t, e, &record) < 0 ||
-	    (!caller->is_admin && strcmp(record.info.caller, caller->name) != 0))
+	    (strcmp(record.info.caller, caller->name) != 0 &&
+	     !method_has_operator(methods_find(t->config.methods, span_str(record.info.method)),
+				  caller)))
 		return false;
 	*out = record.info;
 	return true;
@@ -371,8 +377,11 @@ bool job_table_list(struct job_table *t, const struct caller *caller, struct spa
 {
 	uint32_t hash = job_store_caller_hash(caller->name);
 	size_t i = t->index.count;
+	bool is_operator = caller->is_admin;
 	struct job_info info;
 
+	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
+		is_operator = is_operator || method_has_operator(m, caller);
 	if (after.len > 0) {
 		const struct job_index_entry *e = job_index_find(&t->index, after);
 
@@ -383,7 +392,7 @@ bool job_table_list(struct job_table *t, const struct caller *caller, struct spa
 	while (i-- > 0) {
 		const struct job_index_entry *e = &t->index.entries[i];
 
-		if (!caller->is_admin && e->caller_hash != hash)
+		if (!is_operator && e->caller_hash != hash)
 			continue; /* without reading the record */
 		if (is_visible(t, e, caller, &info) && !visit(arg, &info))
 			break;
@@ -443,6 +452,16 @@ static bool copy_text(char *out, size_t size, struct span text)
 	return true;
 }
 
+static void retain_arguments(struct job_info *info, struct span arguments)
+{
+	info->arguments_bytes =
+		arguments.len < JOB_ARGUMENTS_BYTES ? arguments.len : JOB_ARGUMENTS_BYTES;
+	if (arguments.len > 0)
+		memcpy(info->arguments, arguments.data, info->arguments_bytes);
+	if (arguments.len > JOB_ARGUMENTS_BYTES)
+		memset(info->arguments + JOB_ARGUMENTS_BYTES - 3, '.', 3);
+}
+
 /* Fill in a record except for its ID. Return false if the request exceeds a limit of the format. */
 static bool build_record(const struct job_table *t, const struct job_request *request,
 			 struct stored_job *r)
@@ -459,6 +478,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 		.caller_kind = request->caller->kind,
 		.uid = request->caller->uid,
 		.is_trusted = request->caller->is_trusted,
+		.is_rerun = request->caller->is_rerun,
 		.input_hash = start->input_hash,
 		.key_scope = request->caller->key_scope,
 		.timeout_ms = start->timeout_ms,
@@ -470,6 +490,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	} else {
 		r->input_bytes = request->input.len;
 	}
+	retain_arguments(&r->info, start->arguments);
 	memcpy(r->credential, request->caller->credential, sizeof(r->credential));
 	sha256_add(&hash, start->arguments);
 	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
@@ -478,7 +499,8 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	return copy_text(r->info.method, sizeof(r->info.method), span_str(request->method->name)) &&
 	       copy_text(r->info.caller, sizeof(r->info.caller), span_str(request->caller->name)) &&
 	       copy_text(r->info.key, sizeof(r->info.key), start->key) &&
-	       copy_text(r->event, sizeof(r->event), request->event) &&
+	       copy_text(r->info.delivery, sizeof(r->info.delivery), request->delivery) &&
+	       copy_text(r->info.event, sizeof(r->info.event), request->event) &&
 	       start->arguments.len <= CALL_START_BYTES_MAX &&
 	       request->input.len <= JOB_INPUT_BYTES_MAX;
 }
@@ -509,21 +531,6 @@ static int find_key(struct job_table *t, const struct job_info *wanted, struct s
 			return 0;
 	}
 	return -ENOENT;
-}
-
-bool job_table_find_key(struct job_table *t, const struct caller *caller,
-			const struct call_start *start, struct job_info *out)
-{
-	struct job_info wanted = { .id = "" };
-	struct stored_job found;
-
-	if (!copy_text(wanted.method, sizeof(wanted.method), start->method) ||
-	    !copy_text(wanted.caller, sizeof(wanted.caller), span_str(caller->name)) ||
-	    !copy_text(wanted.key, sizeof(wanted.key), start->key) ||
-	    find_key(t, &wanted, &found) < 0)
-		return false;
-	*out = found.info;
-	return true;
 }
 
 static uint64_t count_queued(const struct job_table *t)
@@ -671,7 +678,8 @@ static bool submit(struct job_table *t, const struct job_request *request,
 	r = find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its journal");
-	if (r == 0 && !is_key_free(&earlier.info, request->method)) {
+	if (r == 0 &&
+	    (request->start->is_key_generated || !is_key_free(&earlier.info, request->method))) {
 		if (memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
 			return refusal_set(why, CALL_KEY_REUSED, "");
 		j = job_of(t, job_index_find(&t->index, span_str(earlier.info.id)));
@@ -702,6 +710,61 @@ bool job_table_submit(struct job_table *t, const struct job_request *request,
 		return true;
 	call_log_refusal(t->config.call_log, &call, why);
 	return false;
+}
+
+/* Read the input of a job that is to run again. Return false and set *why if it cannot run. */
+static bool read_input(struct job_table *t, const struct stored_job *r, struct buf *input,
+		       struct call_refused *why)
+{
+	const struct job_info *info = &r->info;
+	int fd, error;
+
+	if (!job_state_is_final(info->state))
+		return refusal_set(why, CALL_DENIED, "the job has not ended");
+	if (info->arguments_bytes > 0 && info->arguments[info->arguments_bytes - 1] != '\0')
+		return refusal_set(why, CALL_DENIED,
+				   "the arguments of the job were too long to keep");
+	fd = job_spool_open(t->spool_fd, info->id, JOB_FILE_INPUT, O_RDONLY);
+	error = fd < 0 ? fd : file_read_fd(fd, input, NULL);
+	(void)fd_close(fd); /* it was only read */
+	if (error < 0 && error != -ENOENT)
+		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
+	if (r->is_direct || input->size != r->input_bytes)
+		return refusal_set(why, CALL_DENIED,
+				   "the server has not kept the input of the job");
+	return true;
+}
+
+bool job_table_rerun(struct job_table *t, const struct caller *caller,
+		     const struct call_job_request *request, const struct job_callbacks *calls,
+		     struct job_watch **out, struct call_refused *why)
+{
+	const struct job_index_entry *e = job_index_find(&t->index, request->id);
+	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
+	struct call_start start = { .is_key_generated = true };
+	struct caller repeater = *caller;
+	struct job_request copy = { .start = &start, .caller = &repeater, .is_webhook = true };
+	char key[CALL_KEY_BYTES_MAX + 1];
+	struct stored_job r;
+	bool is_ok;
+
+	if (!is_visible(t, e, caller, &r.info) || read_entry(t, e, &r) < 0)
+		return refusal_set(why, CALL_NO_JOB, "");
+	(void)snprintf(key, sizeof(key), "rerun-%s-%" PRIx64, r.info.id, request->bytes);
+	start.key = span_str(key);
+	start.method = span_str(r.info.method);
+	start.arguments = span_of(r.info.arguments, r.info.arguments_bytes);
+	for (size_t i = 0; i < start.arguments.len; i++)
+		start.count += start.arguments.data[i] == '\0';
+	repeater.is_rerun = true;
+	is_ok = read_input(t, &r, &input, why);
+	copy.method = methods_find(t->config.methods, start.method);
+	copy.delivery = span_str(r.info.delivery);
+	copy.event = span_str(r.info.event);
+	copy.input = buf_span(&input);
+	is_ok = is_ok && job_table_submit(t, &copy, calls, out, why);
+	buf_release(&input);
+	return is_ok;
 }
 
 /* --- The life of the table. */

@@ -37,6 +37,7 @@ enum {
 	JOB_ID_BYTES = 12, /* random hexadecimal digits */
 	JOB_REASON_BYTES = 200,
 	JOB_EVENT_BYTES_MAX = 100,
+	JOB_ARGUMENTS_BYTES = 1024, /* that are retained after the end of a job */
 	JOB_INPUT_BYTES_MAX = 32 << 20,
 	JOB_OUTPUT_PIECE_BYTES = CALL_DATA_BYTES_MAX /* the most that on_output receives at once */
 };
@@ -47,6 +48,9 @@ struct job_info {
 	char method[CALL_METHOD_BYTES_MAX + 1];
 	char caller[CALLER_NAME_BYTES];
 	char key[CALL_KEY_BYTES_MAX + 1]; /* empty if the job has none */
+	char delivery[CALL_KEY_BYTES_MAX + 1], event[JOB_EVENT_BYTES_MAX + 1]; /* of a webhook */
+	char arguments[JOB_ARGUMENTS_BYTES]; /* as in struct call_job */
+	size_t arguments_bytes;
 	uint64_t submitted_ms, started_ms,
 		ended_ms; /* since the Unix epoch; 0: not yet, or never */
 	struct call_end end; /* is_cut: output is missing from the spool, see dropped_bytes */
@@ -74,6 +78,7 @@ struct job_request {
 	bool is_webhook;
 	struct span
 		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
+	struct span delivery; /* the ID that the sender of a webhook shows */
 	bool is_direct; /* see above; requires on_end */
 };
 
@@ -101,7 +106,8 @@ struct job_callbacks {
  * output of a direct job is not available to duplicates, whose end.is_cut is then set.
  *
  * The key of a job that was refused, or canceled before it started, may be used again. So may the
- * key of an idempotent method's job that has failed or is unknown.
+ * key of an idempotent method's job that has failed or is unknown. A generated key is never used
+ * again, because it recurs only when a reply was lost.
  *
  * Return false and set *why if the call is not authorized (as for executor_add), the key is known
  * with other arguments (CALL_KEY_REUSED), a limit is reached or the disk is full (CALL_BUSY), or
@@ -111,6 +117,15 @@ struct job_callbacks {
 bool job_table_submit(struct job_table *t, const struct job_request *request,
 		      const struct job_callbacks *calls, struct job_watch **out,
 		      struct call_refused *why) __attribute__((warn_unused_result));
+
+/*
+ * Submit a job with the method, arguments, event and input of one that has ended, like
+ * job_table_submit. It belongs to this caller. Requests with equal `bytes` get the same new job.
+ */
+bool job_table_rerun(struct job_table *t, const struct caller *caller,
+		     const struct call_job_request *request, const struct job_callbacks *calls,
+		     struct job_watch **out, struct call_refused *why)
+	__attribute__((warn_unused_result));
 
 /*
  * Follow a job through on_output and on_end, skipping the first `offset` bytes of its output. The
@@ -125,7 +140,7 @@ void job_watch_resume(struct job_watch *w);
 /* End a subscription before its last callback. The job is not affected. Accepts NULL. */
 void job_watch_release(struct job_watch *w);
 
-/* --- Inspecting and canceling. A caller sees only its own jobs, and an administrator sees all. */
+/* --- Inspecting and canceling. A caller has its own jobs, and those of methods it operates. */
 
 /*
  * Return false and set *why if the jobs cannot be read now, for example because another server has
@@ -149,10 +164,6 @@ typedef bool job_visit_fn(void *arg, const struct job_info *job);
  */
 bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
 		    job_visit_fn *visit, void *arg);
-
-/* Describe the caller's latest job with the method and key of `start`. Return false if none. */
-bool job_table_find_key(struct job_table *t, const struct caller *caller,
-			const struct call_start *start, struct job_info *out);
 
 /*
  * Cancel a job: remove it from the queue, or terminate its command and all descendants. Follow the

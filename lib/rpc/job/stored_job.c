@@ -104,6 +104,10 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 	wire_put_bytes(&w, span_str(record->info.method));
 	wire_put_bytes(&w, span_str(record->info.caller));
 	wire_put_bytes(&w, span_str(record->info.key));
+	wire_put_bytes(&w, span_str(record->info.delivery));
+	wire_put_bytes(&w, span_str(record->info.event));
+	wire_put_bytes(&w, span_of(record->info.arguments, record->info.arguments_bytes));
+	wire_put_u64(&w, record->input_bytes);
 	wire_put_u64(&w, record->info.submitted_ms);
 	wire_put_raw(&w, span_of(record->digest, sizeof(record->digest)));
 	wire_put_bool(&w, record->is_direct);
@@ -114,12 +118,11 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 		wire_put_u8(&w, (uint8_t)record->caller_kind);
 		wire_put_u32(&w, record->uid);
 		wire_put_bool(&w, record->is_trusted);
+		wire_put_bool(&w, record->is_rerun);
 		wire_put_bytes(&w, span_str(record->credential));
 		wire_put_u64(&w, record->input_hash);
 		wire_put_bytes(&w, span_str(record->key_scope.text));
-		wire_put_bytes(&w, span_str(record->event));
 		wire_put_u64(&w, record->timeout_ms);
-		wire_put_u64(&w, record->input_bytes);
 		wire_put_bytes(&w, record->arguments);
 	}
 	if (wire_end(&w) < 0)
@@ -134,12 +137,11 @@ static void get_command(struct wire *w, struct stored_job *r)
 	r->caller_kind = (enum caller_kind)wire_u8(w);
 	r->uid = wire_u32(w);
 	r->is_trusted = wire_bool(w);
+	r->is_rerun = wire_bool(w);
 	get_text(w, r->credential, sizeof(r->credential));
 	r->input_hash = wire_u64(w);
 	get_text(w, r->key_scope.text, sizeof(r->key_scope.text));
-	get_text(w, r->event, sizeof(r->event));
 	r->timeout_ms = wire_u64(w);
-	r->input_bytes = wire_u64(w);
 	r->arguments = wire_bytes(w, CALL_START_BYTES_MAX);
 	for (size_t i = 0; i < r->arguments.len; i++)
 		r->count += r->arguments.data[i] == '\0';
@@ -151,13 +153,17 @@ int stored_job_decode(struct span bytes, struct stored_job *out)
 {
 	struct wire w = wire_reader(bytes);
 	struct stored_job r = { .count = 0 };
-	struct span digest;
+	struct span digest, arguments;
 
 	get_result(&w, &r.info);
 	get_text(&w, r.info.id, sizeof(r.info.id));
 	get_text(&w, r.info.method, sizeof(r.info.method));
 	get_text(&w, r.info.caller, sizeof(r.info.caller));
 	get_text(&w, r.info.key, sizeof(r.info.key));
+	get_text(&w, r.info.delivery, sizeof(r.info.delivery));
+	get_text(&w, r.info.event, sizeof(r.info.event));
+	arguments = wire_bytes(&w, sizeof(r.info.arguments));
+	r.input_bytes = wire_u64(&w);
 	r.info.submitted_ms = wire_u64(&w);
 	digest = wire_raw(&w, sizeof(r.digest));
 	r.is_direct = wire_bool(&w);
@@ -166,6 +172,8 @@ int stored_job_decode(struct span bytes, struct stored_job *out)
 	if (wire_done(&w) < 0 || !job_id_is_valid(span_str(r.info.id)))
 		return -EBADMSG;
 	memcpy(r.digest, digest.data, sizeof(r.digest));
+	memcpy(r.info.arguments, arguments.data, arguments.len);
+	r.info.arguments_bytes = arguments.len;
 	*out = r;
 	return 0;
 }

@@ -34,6 +34,7 @@ struct caller {
 	uint32_t uid; /* only for CALLER_USER */
 	bool is_admin; /* root or the server's user: may call every method, and drain the server */
 	bool is_trusted; /* may call the methods of --method, and read statistics */
+	bool is_rerun; /* it repeats an earlier job, which an operator of the method may do */
 	uint64_t source; /* for --per-peer: a remote network or a local user; 0 for loopback TCP */
 	struct address address; /* its size is 0 on a Unix socket */
 	bool uses_http; /* rather than the native protocol */

@@ -20,7 +20,7 @@ enum {
 
 struct values {
 	const char *command, *user, *directory;
-	struct opt_few_texts env, allow, arguments, webhooks, matches, events;
+	struct opt_few_texts env, allow, operators, arguments, webhooks, matches, events;
 	uint64_t timeout_ms, concurrency;
 	int is_idempotent, has_json_result, webhook_reply, ignores_mismatch;
 };
@@ -52,6 +52,7 @@ static const struct opt method_keys[] = {
 	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"),
 	  .choices = result_types },
 	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") },
+	{ KEY("operator", OPT_TEXTS, operators, "CALLER", "let a caller manage all its jobs") },
 	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") },
 	{ KEY("webhook", OPT_TEXTS, webhooks, "SCHEME FILE", "accept webhooks with a secret") },
 	{ KEY("match", OPT_TEXTS, matches, "CONDITION", "require a field in a webhook's body") },
@@ -141,7 +142,7 @@ static int read_grants(struct method *m, const struct opt_few_texts *allow, stru
 		if (strcmp(allow->items[i], "any") == 0)
 			m->allows_any = true;
 		else
-			r = method_add_grant(m, copy(a, allow->items[i]), err);
+			r = method_add_grant(m, copy(a, allow->items[i]), false, err);
 	return r;
 }
 
@@ -179,6 +180,9 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 		return fail_at(s, "env", -EINVAL, err);
 	if (read_grants(m, &v->allow, a, err) < 0)
 		return fail_at(s, "allow", -EINVAL, err);
+	for (size_t i = 0; i < v->operators.count; i++)
+		if (method_add_grant(m, copy(a, v->operators.items[i]), true, err) < 0)
+			return fail_at(s, "operator", -EINVAL, err);
 	r = read_conditions(&m->arguments, &v->arguments, a, err);
 	if (r == 0)
 		r = conditions_check_order(m->arguments, err);

@@ -52,15 +52,16 @@ int method_add_variable(struct method *m, const char *name, struct err *err)
 	return 0;
 }
 
-/* Parse the value of allow: NAME, user:NAME, uid:N or cert:NAME. */
-int method_add_grant(struct method *m, const char *who, struct err *err)
+/* Parse the value of allow or operator: NAME, user:NAME, uid:N or cert:NAME. */
+int method_add_grant(struct method *m, const char *who, bool is_operator, struct err *err)
 {
 	struct method_grant grant = { .kind = CALLER_USER };
 	struct span s = span_str(who);
 	uint64_t uid;
 
 	if (m->grant_count == METHOD_ALLOWED_MAX)
-		return err_set(err, -EINVAL, "more than %d allow keys", METHOD_ALLOWED_MAX);
+		return err_set(err, -EINVAL, "more than %d allow and operator keys",
+			       METHOD_ALLOWED_MAX);
 	if (span_starts(s, SPAN_LITERAL("cert:")) && s.len > 5) {
 		grant = (struct method_grant){ .kind = CALLER_CERTIFICATE, .name = who };
 	} else if (span_starts(s, SPAN_LITERAL("key:")) && s.len > 4) {
@@ -79,6 +80,7 @@ int method_add_grant(struct method *m, const char *who, struct err *err)
 				name);
 		grant.uid = entry->pw_uid;
 	}
+	grant.is_operator = is_operator;
 	m->grants[m->grant_count++] = grant;
 	return 0;
 }
@@ -186,12 +188,12 @@ bool methods_have_grant(const struct methods *m, enum caller_kind kind)
 	return false;
 }
 
-static bool is_granted(const struct method *m, const struct caller *caller)
+static bool is_granted(const struct method *m, const struct caller *caller, bool as_operator)
 {
 	for (size_t i = 0; i < m->grant_count; i++) {
 		const struct method_grant *grant = &m->grants[i];
 
-		if (grant->kind == caller->kind &&
+		if (grant->kind == caller->kind && grant->is_operator == as_operator &&
 		    (grant->kind == CALLER_USER ? grant->uid == caller->uid
 						: strcmp(grant->name, caller->name) == 0))
 			return true;
@@ -204,9 +206,14 @@ bool methods_allow_user(const struct methods *m, uint32_t uid)
 	const struct caller user = { .kind = CALLER_USER, .uid = uid };
 
 	for (const struct method *method = m->first; method != NULL; method = method->next)
-		if (is_granted(method, &user))
+		if (is_granted(method, &user, false) || is_granted(method, &user, true))
 			return true;
 	return false;
+}
+
+bool method_has_operator(const struct method *m, const struct caller *caller)
+{
+	return caller->is_admin || (m != NULL && is_granted(m, caller, true));
 }
 
 bool method_allows(const struct method *m, const struct caller *caller)
@@ -217,7 +224,8 @@ bool method_allows(const struct method *m, const struct caller *caller)
 
 	if (caller->kind == CALLER_WEBHOOK)
 		return m->webhook_count > 0; /* its route has selected the method */
-	if (caller->is_admin || is_granted(m, caller))
+	if (caller->is_admin || is_granted(m, caller, false) ||
+	    (caller->is_rerun && method_has_operator(m, caller)))
 		return true;
 	return (m->allows_any && is_remote) || (m->allows_trusted && caller->is_trusted);
 }

@@ -29,9 +29,10 @@ enum method_reply {
 	METHOD_REPLY_OUTPUT
 };
 
-/* One value of the key allow. */
+/* One value of the key allow or operator. */
 struct method_grant {
 	enum caller_kind kind; /* CALLER_USER, CALLER_KEY or CALLER_CERTIFICATE */
+	bool is_operator;
 	uint32_t uid; /* of a user */
 	const char *name; /* of a key or a certificate, as in struct caller */
 };
@@ -100,6 +101,9 @@ bool method_has_program(const struct method *m);
  */
 bool method_allows(const struct method *m, const struct caller *caller);
 
+/* Return whether the caller may see, cancel and rerun all jobs of the method, which may be NULL. */
+bool method_has_operator(const struct method *m, const struct caller *caller);
+
 /* Return whether any method has a grant for a caller of this kind. */
 bool methods_have_grant(const struct methods *m, enum caller_kind kind);
 
@@ -115,7 +119,7 @@ int method_set_user(struct method *m, const char *user, struct err *err);
 int method_add_variable(struct method *m, const char *name, struct err *err);
 
 /* Authorize a caller. The text is borrowed. */
-int method_add_grant(struct method *m, const char *who, struct err *err);
+int method_add_grant(struct method *m, const char *who, bool is_operator, struct err *err);
 
 /* Replace the first word with the path of the program, and check it (os/trust.h). */
 int method_resolve_program(struct method *m, struct arena *a, struct err *err);

@@ -115,20 +115,15 @@ static void refuse_submission(struct job_call *call, enum call_refusal why, stru
 	refuse(call, &refused);
 }
 
-static void answer_submission(struct job_call *call, const char *id, bool is_duplicate)
-{
-	call_write(queue_of(call), CALL_OUTPUT, call->number, span_str(id));
-	call_write_end(queue_of(call), call->number,
-		       &(struct call_end){ .is_replayed = is_duplicate });
-	free_call(call);
-}
-
 static void on_accepted(void *arg, const struct job_info *job, bool is_duplicate)
 {
 	struct job_call *call = arg;
 
 	call->watch = NULL;
-	answer_submission(call, job->id, is_duplicate);
+	call_write(queue_of(call), CALL_OUTPUT, call->number, span_str(job->id));
+	call_write_end(queue_of(call), call->number,
+		       &(struct call_end){ .is_replayed = is_duplicate });
+	free_call(call);
 }
 
 static void on_refused(void *arg, const struct call_refused *why)
@@ -137,25 +132,6 @@ static void on_refused(void *arg, const struct call_refused *why)
 
 	call->watch = NULL;
 	refuse(call, why);
-}
-
-/*
- * The job table lets a key be used again after its job was canceled or has failed harmlessly. A
- * submission that is repeated after a lost reply must get that job instead of a second one.
- */
-static bool answer_from_ended_job(struct job_call *call, const struct call_start *start)
-{
-	struct job_info found;
-	struct call_refused why;
-
-	if (!start->is_repeated || !start->is_key_generated ||
-	    !job_table_is_available(call->owner->server->jobs, &why))
-		return false;
-	if (!job_table_find_key(call->owner->server->jobs, call->owner->caller, start, &found) ||
-	    found.state <= CALL_JOB_RUNNING)
-		return false;
-	answer_submission(call, found.id, true);
-	return true;
 }
 
 static void submit(struct job_call *call)
@@ -173,8 +149,6 @@ static void submit(struct job_call *call)
 	struct call_refused why;
 
 	start.input_hash = call_input_hash(request.input);
-	if (answer_from_ended_job(call, &start))
-		return;
 	if (job_table_submit(s->jobs, &request, &calls, &call->watch, &why))
 		discard_submission(call);
 	else
@@ -269,20 +243,24 @@ static void begin_submission(struct job_call *call, struct span payload)
 
 static void describe(const struct job_call *call, const struct job_info *job, uint64_t offset)
 {
-	call_write_job(queue_of(call), call->number,
-		       &(struct call_job){ .id = span_str(job->id),
-					   .method = span_str(job->method),
-					   .caller = span_str(job->caller),
-					   .state = job->state,
-					   .submitted_ms = job->submitted_ms,
-					   .started_ms = job->started_ms,
-					   .ended_ms = job->ended_ms,
-					   .end = job->end,
-					   .refusal = job->refusal,
-					   .reason = span_str(job->reason),
-					   .output_bytes = job->output_bytes,
-					   .dropped_bytes = job->dropped_bytes,
-					   .offset = offset });
+	call_write_job(
+		queue_of(call), call->number,
+		&(struct call_job){ .id = span_str(job->id),
+				    .method = span_str(job->method),
+				    .caller = span_str(job->caller),
+				    .delivery = span_str(job->delivery),
+				    .event = span_str(job->event),
+				    .arguments = span_of(job->arguments, job->arguments_bytes),
+				    .state = job->state,
+				    .submitted_ms = job->submitted_ms,
+				    .started_ms = job->started_ms,
+				    .ended_ms = job->ended_ms,
+				    .end = job->end,
+				    .refusal = job->refusal,
+				    .reason = span_str(job->reason),
+				    .output_bytes = job->output_bytes,
+				    .dropped_bytes = job->dropped_bytes,
+				    .offset = offset });
 }
 
 struct page {
@@ -363,6 +341,24 @@ static void cancel(struct job_call *call, const struct job_info *job)
 	refuse_with(call, CALL_BUSY, err.text);
 }
 
+static void on_rerun_accepted(void *arg, const struct job_info *job, bool is_duplicate)
+{
+	(void)is_duplicate; /* the client has lost the first response */
+	follow(arg, job, 0, true);
+}
+
+static void rerun(struct job_call *call, const struct call_job_request *request)
+{
+	const struct job_callbacks calls = { .on_accepted = on_rerun_accepted,
+					     .on_refused = on_refused,
+					     .arg = call };
+	struct call_refused why;
+
+	if (!job_table_rerun(call->owner->server->jobs, call->owner->caller, request, &calls,
+			     &call->watch, &why))
+		refuse(call, &why);
+}
+
 static void serve_request(struct job_call *call, const struct call_job_request *request)
 {
 	const struct job_calls *all = call->owner;
@@ -376,6 +372,8 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 		refuse(call, &why);
 	} else if (request->action == CALL_JOB_LIST) {
 		list(call, request->id);
+	} else if (request->action == CALL_JOB_RERUN) {
+		rerun(call, request);
 	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job)) {
 		refuse_with(call, CALL_NO_JOB, "");
 	} else if (request->action == CALL_JOB_ATTACH) {

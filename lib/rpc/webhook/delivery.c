@@ -129,6 +129,7 @@ static void serve_payload(struct delivery_context *context, struct http_request 
 					 .input = payload->json,
 					 .is_webhook = true,
 					 .event = span_str(d->event),
+					 .delivery = span_str(d->id),
 					 .is_direct = m->webhook_reply == METHOD_REPLY_OUTPUT };
 	struct err err;
 	int r = check_matches(m->matches, payload, &err);

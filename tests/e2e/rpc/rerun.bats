@@ -1,0 +1,93 @@
+#!/usr/bin/env bats
+# The arguments of jobs, rpc rerun, and the operators of a method.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts expand later
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+load ../../lib/webhook
+
+# configure LINE...: offer `deploy`, which fails until the file `fixed` exists, and `other`.
+configure()
+{
+	echo 'echo "$RPC_CALLER $RPC_EVENT $1 $(cat)" | tee -a runs; [ -e fixed ] || exit 3' >step
+	printf '%s\n' "listen = $server" 'listen = unix:socket' "hook-listen = ${hooks#http://}" \
+		'[key ops]' 'file = ops.key' '[key ci]' 'file = ci.key' \
+		'[method other]' 'command = true' 'argument = words... any' \
+		'[method deploy]' 'command = sh step' 'webhook = github secret' "$@" >rpc.conf
+}
+
+# Start a server, and let the delivery d1 fail. Its ID is $job.
+fail_deploy()
+{
+	hooks=http://127.0.0.1:$(free_port)
+	make_key secret
+	make_key ops.key
+	make_key ci.key
+	configure 'argument = v matches v[0-9]' 'operator = key:ops' 'allow = key:ci'
+	serve_from_file
+	github push d1 '{"v":"v1"}'
+	run -3 rpc attach unix:socket "$job"
+}
+
+@test "rerun: an operator sees a failed delivery after a restart, and repeats it with its body" {
+	fail_deploy
+	stop_server
+	serve_from_file
+	[ "$(rpc jobs -k ops.key "$server" | cut -f 1,3,8,9)" = "$job	3	d1	v1" ]
+	rpc jobs -j -k ops.key "$server" "$job" | grep -F '"event":"push"'
+	run -3 rpc rerun -k ops.key "$server" "$job"
+	touch fixed
+	run -0 --separate-stderr rpc rerun -k ops.key "$server" "$job"
+	[ "$output" = 'key:ops push v1 {"v":"v1"}' ]
+	[ "$(wc -l <runs)" = 3 ]
+	[ "$(rpc jobs unix:socket "${stderr##* }" | cut -f 3,5,8)" = "0	key:ops	d1" ]
+}
+
+@test "rerun: an operator has no other rights, and other callers are not operators" {
+	fail_deploy
+	other=$(rpc call --detach --no-input unix:socket other x)
+	run -77 rpc call --no-input -k ops.key "$server" deploy v2
+	run -77 rpc call --detach --no-input -k ops.key "$server" deploy v2
+	[ "$(rpc jobs -k ops.key "$server" | cut -f 1)" = "$job" ]
+	[ -z "$(rpc jobs -k ci.key "$server")" ]
+	for verb in jobs attach cancel rerun; do
+		run -66 rpc "$verb" -k ops.key "$server" "$other"
+		run -66 rpc "$verb" -k ci.key "$server" "$job"
+	done
+	[ "$(wc -l <runs)" = 1 ]
+}
+
+@test "rerun: the current permissions and conditions apply" {
+	fail_deploy
+	own=$(rpc call --detach --no-input -k ci.key "$server" deploy v2)
+	run -3 rpc attach -k ci.key "$server" "$own"
+	run -3 rpc rerun -k ci.key "$server" "$own"
+	configure 'argument = v is v2' 'operator = key:ops'
+	reload
+	run -77 rpc rerun -k ci.key "$server" "$own"
+	run -77 rpc rerun -k ops.key "$server" "$job"
+	[ "$(wc -l <runs)" = 3 ]
+}
+
+@test "rerun: a job never runs again with less input or shorter arguments" {
+	fail_deploy
+	: >"state/spool/$job.in"
+	run -77 rpc rerun unix:socket "$job"
+	[[ $output == *'has not kept the input'* ]]
+	long=$(rpc call --detach --no-input unix:socket other "a b" "$(printf %01019d 0)" more)
+	rpc attach unix:socket "$long"
+	[[ $(rpc jobs unix:socket "$long" | cut -f 9) == "'a b' 000"*... ]]
+	run -77 rpc rerun unix:socket "$long"
+	[[ $output == *'too long'* ]]
+	[ "$(wc -l <runs)" = 1 ]
+}
+
+@test "rerun: a job that has not ended is refused" {
+	mkfifo hold
+	serve -m 'nap=timeout 300 cat hold'
+	job=$(rpc call --detach --no-input "$server" nap)
+	run -77 rpc rerun "$server" "$job"
+	rpc cancel "$server" "$job"
+	[[ $output == *'has not ended'* ]]
+}
