@@ -437,12 +437,15 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 		const struct participant_report plain = {
 			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
 		};
+		/* A step retries an outage until the deadline, which is then not the cause. */
+		bool is_unreached = t->is_failure_retryable && txn_is_repeatable(&t->txn) &&
+				    t->txn.branches[b->number].step == TXN_WRITTEN;
 
 		keep_failure(t, b, &plain);
 		set_abort_reason(t, b->name, plain.message);
 		/* The participant may notice the deadline a moment before this process. */
-		t->is_late = t->is_late || (!t->is_restored &&
-					    loop_now_ms(t->coordinator.loop) >= t->deadline_ms);
+		t->is_late |= !t->is_restored && !is_unreached &&
+			      loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
 	}
 	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
 		log_warning("%s: %s: %s", t->gid, b->name, b->failure);

@@ -166,7 +166,7 @@ bool transaction_timed_out(const struct transaction *t);
 
 /*
  * Return whether it was aborted for a reason that another attempt may not meet, such as a deadlock,
- * and before any saga step ran. Its name becomes free when it has ended.
+ * and no saga step had an effect. Its name becomes free when it has ended.
  */
 bool transaction_is_retryable(const struct transaction *t);
 

@@ -591,7 +591,7 @@ struct txn_progress txn_count_progress(const struct txn *t)
 bool txn_is_repeatable(const struct txn *t)
 {
 	for (uint32_t i = 0; i < t->count; i++)
-		if (t->branches[i].step != TXN_NOT_WRITTEN)
+		if (t->branches[i].step != TXN_NOT_WRITTEN && t->branches[i].answer != TXN_REFUSED)
 			return false;
 	return !t->is_resolved;
 }

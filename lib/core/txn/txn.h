@@ -234,7 +234,7 @@ struct txn_progress txn_count_progress(const struct txn *t);
 
 /*
  * Return whether an aborted transaction may run again under its name: no compensating branch has
- * started, and no operator has intervened.
+ * started without answering TXN_REFUSED, and no operator has intervened.
  */
 bool txn_is_repeatable(const struct txn *t);
 

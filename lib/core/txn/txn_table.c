@@ -311,6 +311,9 @@ bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 	    r->kind == TXN_RECORD_ABORT) {
 		t = add(j, r->number);
 		is_good = describe(j, t, r->body);
+		/* A retryable abort proves that no step ran, so recovery must not repeat one. */
+		if (t->description.is_retryable)
+			memset(t->has_stepped, 0, sizeof(t->has_stepped));
 		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
 			       is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0) &&
 		       is_good;

@@ -102,7 +102,7 @@ with()
 }
 
 @test "proxy: a response that is lost behind the proxy leaves the request in doubt" {
-	local certificate
+	local certificate seconds
 
 	start_proxy
 	for certificate in '' server; do
@@ -120,7 +120,11 @@ with()
 	done
 	# Without a tunnel, nothing was sent, so there is nothing to undo.
 	rm effects
-	run -1 with "all_proxy=${proxy/me/other}" saga
+	for seconds in 1 4 16; do # until the host reaches the step in time
+		run with "all_proxy=${proxy/me/other} limit=${seconds}s" saga
+		((status == 124)) || break
+	done
+	assert_status 75
 	tpc-coord recover --log log
 	[ ! -e effects ]
 }

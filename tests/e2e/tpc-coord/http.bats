@@ -119,7 +119,7 @@ effects_are()
 
 @test "tpc-coord: a failing HTTP service is compensated if undo needs no output" {
 	start_service http://127.0.0.1
-	yes 500 | head -n 20 >ship.faults
+	yes '500 later' | head -n 20 >ship.faults
 	order
 	assert_status 1
 	effects_are 'POST /charge' 'POST /reserve' 'POST /cancel' \
@@ -137,18 +137,10 @@ effects_are()
 
 	rm -r log effects
 	sed -i 's|undo POST /cancel|undo none|' plan
-	yes lose | head -n 20 >ship.faults
+	printf 'lose\n503 later\n' >ship.faults
 	order
 	assert_status 123
 	assert_stderr_has 'may have run'
-}
-
-@test "tpc-coord: an unreachable HTTP service needs no compensation" {
-	start_service http://127.0.0.1
-	sed -i 's|^ship .*|ship http://127.0.0.1:1|' plan
-	order
-	assert_status 1
-	assert_output_is $'order\taborted\t-'
 }
 
 @test "tpc-coord: an HTTPS step verifies its server, and keeps its token out of the log" {
@@ -157,9 +149,8 @@ effects_are()
 	(umask 077 && echo 'Bearer s3cret' >token)
 	sed -i "1a\\  header Authorization @$PWD/token" plan
 	order
-	assert_status 1
+	assert_status 75
 	[ ! -s requests ]
-	rm -r log
 	SSL_CERT_FILE=$PWD/server.pem order
 	assert_status 0
 	[ "$(jq -r .token effects | xargs)" = 'Bearer s3cret null null' ]

@@ -42,6 +42,7 @@ struct step_call {
 	struct buf url, headers, body;
 	struct buf output;
 	bool has_output; /* the step is known to have run */
+	bool is_unreached; /* no attempt of the run request was sent */
 	struct http_sending *sending; /* NULL if no request is in progress */
 	struct step_call *next, **prev_next;
 };
@@ -64,7 +65,8 @@ static void answer(struct step_call *c, enum txn_answer result, const char *why)
 	const struct participant_report failure = { .kind = PARTICIPANT_FAILURE,
 						    .line = c->request == NULL ? 0
 									       : c->request->line,
-						    .message = why };
+						    .message = why,
+						    .is_retryable = c->is_unreached };
 
 	free_call(c);
 	if (result != TXN_DONE && call->verb != TXN_ROLLBACK)
@@ -159,6 +161,7 @@ static void send_request(struct step_call *c,
 						.url = c->url.data,
 						.body = buf_span(&c->body),
 						.deadline_ms = c->call->deadline_ms,
+						.is_brief = c->call->verb == TXN_ROLLBACK,
 						.on_done = on_done,
 						.arg = c };
 	struct err err;
@@ -208,7 +211,7 @@ static struct err end_sending(struct step_call *c, const struct http_sending_res
 	while (excerpt.len > EXCERPT_BYTES || span_ends(excerpt, SPAN_LITERAL("\n")))
 		excerpt.len = excerpt.len > EXCERPT_BYTES ? EXCERPT_BYTES : excerpt.len - 1;
 	if (result->status == 0)
-		(void)err_set(&why, 0, "%s", result->reason);
+		(void)err_set(&why, 0, "%s", result->reason.text);
 	else
 		(void)err_set(&why, 0, "status %u%s%.*s", result->status,
 			      excerpt.len > 0 ? ": " : "", (int)excerpt.len,
@@ -308,6 +311,7 @@ static void on_ran(void *arg, const struct http_sending_result *result)
 		(!result->is_in_doubt && (result->status == 0 || result->status / 100 == 4));
 
 	if (!is_success(result)) {
+		c->is_unreached = !result->was_sent;
 		answer(c, had_no_effect ? TXN_REFUSED : TXN_UNKNOWN, why.text);
 		return;
 	}
@@ -346,14 +350,13 @@ static void check(struct step_call *c)
 		answer(c, TXN_DONE, "");
 }
 
-static void interrupt(struct service *s, const char *id)
+/* Stop the step's run request, if it is in progress. Return false if it was never sent. */
+static bool interrupt(struct service *s, const char *id)
 {
-	for (struct step_call *c = s->calls; c != NULL; c = c->next) {
-		if (strcmp(c->call->id, id) == 0) {
-			answer(c, TXN_UNKNOWN, "no response yet");
-			return;
-		}
-	}
+	for (struct step_call *c = s->calls; c != NULL; c = c->next)
+		if (strcmp(c->call->id, id) == 0)
+			return http_sending_stop(c->sending);
+	return true;
 }
 
 static struct step_call *new_call(struct service *s, const struct participant_call *call)
@@ -375,11 +378,12 @@ static void call_service(void *participant, const struct participant_call *call)
 	struct step_call *c;
 	struct err err;
 
-	if (call->verb != TXN_WORK && call->verb != TXN_PREPARE && call->verb != TXN_ROLLBACK) {
-		call->on_answer(call->arg, TXN_DONE, ""); /* a step has nothing to commit */
+	/* A step has nothing to commit, and nothing to undo if it was never sent. */
+	if (call->verb == TXN_ROLLBACK ? !interrupt(participant, call->id)
+				       : call->verb != TXN_WORK && call->verb != TXN_PREPARE) {
+		call->on_answer(call->arg, TXN_DONE, "");
 		return;
 	}
-	interrupt(participant, call->id);
 	c = new_call(participant, call);
 	if (http_step_read(&c->step, call->work, call->parameters, &malformed.line, &err) < 0) {
 		c->request = &malformed;

@@ -17,11 +17,11 @@ struct http_sending;
 
 struct http_sending_result {
 	unsigned status; /* of the last attempt; 0 if it got no complete response */
-	/* The request may have had an effect, not counting the response with `status`. */
-	bool is_in_doubt;
-	struct span body; /* of that response */
+	bool was_sent; /* an attempt may have reached the service */
+	bool is_in_doubt; /* an attempt may have had an effect that no response has confirmed */
+	struct span body; /* of the last response */
 	bool is_too_large; /* the body exceeded TXN_OUTPUT_BYTES, and is empty */
-	const char *reason; /* why there is no response, if status is 0 */
+	struct err reason; /* why there is no response, if status is 0 */
 };
 
 struct http_sending_request {
@@ -30,7 +30,8 @@ struct http_sending_request {
 	const char *headers; /* each ends in "\r\n" */
 	struct span body;
 	uint64_t deadline_ms; /* on the clock of loop_now_ms */
-	/* Called once, from the loop. The result is valid only during the call. */
+	bool is_brief; /* give up after a few attempts, because the caller retries */
+	/* Called once, by the deadline. The result is valid only during the call. */
 	void (*on_done)(void *arg, const struct http_sending_result *result);
 	void *arg;
 };
@@ -44,6 +45,9 @@ void http_sender_free(struct http_sender *s);
 /* Start sending. The result is valid until on_done is called or the sending is cancelled. */
 struct http_sending *http_sender_start(struct http_sender *s,
 				       const struct http_sending_request *request);
+
+/* Stop, and call on_done now. Return the result's was_sent. */
+bool http_sending_stop(struct http_sending *sending);
 
 /* Stop without calling on_done. The service may still carry out the request. */
 void http_sending_cancel(struct http_sending *sending);

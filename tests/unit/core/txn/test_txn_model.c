@@ -46,6 +46,7 @@ struct world {
 	 * The log: records known to be durable, and written records that a crash may keep or lose.
 	 */
 	uint8_t durable, written, durable_steps, written_steps;
+	uint8_t refused_steps; /* one bit for each step that answered prepare with TXN_REFUSED */
 	uint32_t agent;
 	uint8_t durable_outputs, written_outputs; /* one bit for each saga step, like the steps */
 	bool has_no_vote; /* a participant did not vote yes */
@@ -194,7 +195,7 @@ static void turn(struct world *w)
 	} else {
 		assert_true(w->is_disturbed || outcome == (w->has_no_vote ? 2 : 1));
 	}
-	assert_true(w->written_steps == 0 || !txn_is_repeatable(&w->t));
+	assert_true((w->written_steps & ~w->refused_steps) == 0 || !txn_is_repeatable(&w->t));
 }
 
 /* --- Possible events */
@@ -209,6 +210,8 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 		w.has_no_vote = true;
 	if (w.verb[i] == TXN_PREPARE && a == TXN_DONE && w.t.branches[i].capabilities == SAGA)
 		w.written_outputs |= (uint8_t)(1 << i); /* not forced */
+	if (w.verb[i] == TXN_PREPARE && a == TXN_REFUSED)
+		w.refused_steps |= (uint8_t)(1 << i) & w.written_steps;
 	w.has_call[i] = false;
 	w.truth[i] = (uint8_t)truth;
 	txn_answer(&w.t, i, (enum txn_verb)w.verb[i], a);
