@@ -1,34 +1,24 @@
 /*
  * Carries out the effects that core/txn requests for one transaction: calls to participants, which
- * branch.c makes, and records in the decision log or the store.
+ * branch.c makes, and records, which recorder.c writes.
  */
 #include "coordinator/transaction/transaction.h"
 
 #include <errno.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "base/mem.h"
-#include "codec/wire_buf.h"
-#include "collections/list.h"
 #include "coordinator/log/pending_note.h"
 #include "coordinator/transaction/branch.h"
 #include "coordinator/transaction/branch_summary.h"
+#include "coordinator/transaction/recorder.h"
 #include "os/clock.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	STORE_RETRY_MS = 200,
 	CLOCK_SKEW_MS = 10000 /* other hosts wait this long after the timeout before taking over */
-};
-
-struct record_wait {
-	struct transaction *owner;
-	struct txn_effect effect;
-	struct buf body; /* body of the record */
-	struct record_wait *next, **prev_next;
 };
 
 struct transaction {
@@ -37,25 +27,18 @@ struct transaction {
 	struct txn txn; /* valid once has_begun is set */
 	uint32_t count, jobs, probed_count;
 	char *gid;
-	uint64_t number, epoch, begun_ms, retain_ms, takeover_ms; /* see struct txn_description */
 	uint64_t deadline_ms;
 	struct branch *branches;
 	struct saga_data saga;
 	size_t call_count; /* unanswered calls of all branches */
-	struct record_wait *records; /* writes that are not durable yet */
-	struct decision_store *store; /* the store that decides, or NULL */
-	struct loop_timer *store_retry;
+	struct recorder recorder;
 	struct loop_timer *deadline, *change;
-	unsigned probing_count; /* outstanding participant probes or store lookups */
-	bool has_begun, wants_commit, wants_abort, is_restored;
-	/* The store gave the name to this transaction, or to another. */
-	bool has_name, is_name_taken;
-	bool is_abandoned, is_advancing, is_late, is_unknown;
+	unsigned probing_count; /* outstanding participant probes */
+	bool has_begun, wants_commit, wants_abort, is_advancing;
 	bool has_note; /* this process has written a pending_note */
 	char *why;
 	struct txn_failure failure; /* the first that a participant reported */
 	bool is_failure_retryable, has_lasting_changes;
-	bool is_retryable; /* as the abort record says */
 	struct arena failure_texts;
 };
 
@@ -63,9 +46,6 @@ const char *const transaction_outcome_names[] = { "open",  "committed", "aborted
 						  "mixed", "unknown",   NULL };
 
 static void advance(struct transaction *t);
-static void record_in_store(struct record_wait *wait);
-static void end_in_store(struct record_wait *wait);
-static void recover_decision(struct transaction *t);
 static void probe_more(struct transaction *t);
 
 /* Set the abort reason unless there already is one. `who` may be NULL. */
@@ -91,322 +71,26 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 		t->failure.line = 0; /* the check is not in the plan */
 }
 
-/* --- Log records. */
-
-static void describe(const struct transaction *t, struct wire_writer *w)
+/* Return whether the abort that is about to be recorded releases the name. */
+static bool is_abort_retryable(const struct transaction *t)
 {
-	struct txn_description d = { .gid = span_str(t->gid),
-				     .is_named = t->options.is_named,
-				     .is_retryable = t->is_retryable,
-				     .is_dry_run = t->options.is_dry_run,
-				     .epoch = t->epoch,
-				     .begun_ms = t->begun_ms,
-				     .retain_ms = t->retain_ms,
-				     .store = span_str(
-					     t->store == NULL ? "" : decision_store_url(t->store)),
-				     .takeover_ms = t->takeover_ms,
-				     .plan_hash = t->options.plan_hash,
-				     .count = t->count };
-
-	for (uint32_t i = 0; i < t->count; i++)
-		d.parts[i] = branch_describe(&t->branches[i]);
-	txn_description_write(w, &d);
-}
-
-static void describe_to_buf(const struct transaction *t, struct buf *out)
-{
-	struct wire_writer w = wire_buf(out);
-	int r;
-
-	describe(t, &w);
-	r = wire_end(&w);
-	assert(r == 0); /* the limits on plans guarantee that it fits */
-}
-
-static void free_wait(struct record_wait *wait)
-{
-	LIST_UNLINK(wait);
-	buf_release(&wait->body);
-	mem_free(wait);
-}
-
-static void finish_wait(struct record_wait *wait, bool is_refused)
-{
-	struct transaction *t = wait->owner;
-	struct txn_effect effect = wait->effect;
-
-	free_wait(wait);
-	txn_recorded(&t->txn, &effect, is_refused);
-	advance(t);
-}
-
-static void on_durable(void *arg, enum decision_log_result result)
-{
-	struct record_wait *wait = arg;
-	struct transaction *t = wait->owner;
-	struct err err;
-
-	if (result != DECISION_LOG_DURABLE) {
-		err_set_errno(&err, decision_log_error(t->coordinator.log));
-		set_abort_reason(t, "cannot write the log", err.text);
-	}
-	if (result == DECISION_LOG_UNKNOWN && wait->effect.record == TXN_RECORD_COMMIT) {
-		t->is_unknown = true; /* it may be on disk */
-		free_wait(wait);
-		advance(t);
-	} else if (result == DECISION_LOG_DURABLE && t->store != NULL &&
-		   wait->effect.record == TXN_RECORD_BEGIN) {
-		record_in_store(wait);
-	} else {
-		finish_wait(wait, result != DECISION_LOG_DURABLE);
-	}
-}
-
-static uint16_t kind_of(const struct txn_effect *e)
-{
-	if (e->record == TXN_RECORD_STEP)
-		return (uint16_t)(TXN_LOG_STEP + e->branch);
-	if (e->record == TXN_RECORD_AGENT)
-		return (uint16_t)(TXN_LOG_AGENT + e->branch);
-	return (uint16_t)e->record;
-}
-
-static struct record_wait *add_wait(struct transaction *t, const struct txn_effect *e)
-{
-	struct record_wait *wait = mem_zalloc(1, sizeof(*wait));
-
-	*wait = (struct record_wait){ .owner = t,
-				      .effect = *e,
-				      .body = BUF_INIT(TXN_DESCRIPTION_BYTES) };
-	LIST_PUSH(&t->records, wait);
-	return wait;
-}
-
-static void on_end_durable(void *arg, enum decision_log_result result)
-{
-	struct transaction *t = ((struct record_wait *)arg)->owner;
-
-	if (result == DECISION_LOG_DURABLE) {
-		end_in_store(arg);
-		return;
-	}
-	free_wait(arg);
-	advance(t);
-}
-
-/* Until the log has a commit for certain, the store must keep it without an expiry. */
-static void leave_store(struct transaction *t)
-{
-	const struct txn_effect end = { .is_record = true, .record = TXN_RECORD_END };
-	struct record_wait *wait = add_wait(t, &end);
-
-	if (t->coordinator.log != NULL && t->txn.is_committed)
-		decision_log_sync(t->coordinator.log, on_end_durable, wait);
-	else
-		end_in_store(wait);
-}
-
-/* Write a record, and notify core/txn when a forced record is durable. */
-static void write_record(struct transaction *t, const struct txn_effect *e)
-{
-	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
-	struct txn_log_record record = { .kind = kind_of(e), .number = t->number };
-	struct record_wait *wait = NULL;
-	struct wire_writer w = wire_buf(&body);
-	int r;
-
+	if (t->recorder.is_late || t->has_lasting_changes || !txn_is_repeatable(&t->txn))
+		return false;
 	/* If the name was taken, the store answers for it, and its owner may still release it. */
-	if (e->record == TXN_RECORD_ABORT)
-		t->is_retryable = (t->is_failure_retryable || t->is_name_taken) && !t->is_late &&
-				  !t->has_lasting_changes && txn_is_repeatable(&t->txn) &&
-				  (t->is_name_taken || t->options.is_awaited == NULL ||
-				   t->options.is_awaited(t->options.arg));
-	if (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED)
-		txn_log_write_end(&w, clock_wall_ms(), &t->txn,
-				  (t->is_late ? TXN_END_LATE : 0U) |
-					  (t->is_retryable ? TXN_END_RELEASED : 0U));
-	else if (e->record == TXN_RECORD_STEP)
-		branch_log_input(&t->branches[e->branch]);
-	else
-		describe(t, &w);
-	r = wire_end(&w);
-	assert(r == 0); /* the limits on plans guarantee that it fits */
-	record.body = buf_span(&body);
-	if (e->is_forced) {
-		wait = add_wait(t, e);
-		buf_move(&wait->body, &body);
-	}
-	if (t->store != NULL && e->is_forced && e->record == TXN_RECORD_COMMIT)
-		record_in_store(wait); /* on_decided copies the decision to the log */
-	else if (t->coordinator.log != NULL)
-		decision_log_write(t->coordinator.log, &record, wait != NULL ? on_durable : NULL,
-				   wait);
-	else if (wait != NULL)
-		finish_wait(wait, false);
-	if (t->store != NULL && (e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED))
-		leave_store(t);
-	buf_release(&body);
+	return t->recorder.is_name_taken ||
+	       (t->is_failure_retryable &&
+		(t->options.is_awaited == NULL || t->options.is_awaited(t->options.arg)));
 }
 
-/*
- * --- Decisions in a store.
- *
- * The store learns the participants before any of them prepares, and it makes the decision; the log
- * only keeps a copy. Any host can therefore finish the transaction, and no host commits what
- * another has rolled back. An unanswered request may have been decided, so it is retried.
- */
-
-/* Whether a participant has not followed the decision, or an operator has abandoned a commit. */
-static bool needs_operator(const struct transaction *t)
-{
-	for (uint32_t i = 0; t->txn.is_committed && i < t->txn.count; i++)
-		if (t->txn.branches[i].state == TXN_PREPARED)
-			return true;
-	return txn_is_mixed(&t->txn);
-}
-
-static void submit_to_store(struct transaction *t, enum decision_verb verb,
-			    decision_store_fn *on_answer, void *arg)
-{
-	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
-	struct buf reason = BUF_INIT(DECISION_REASON_BYTES);
-	struct decision_request request = {
-		.verb = verb,
-		.txn.coordinator = t->coordinator.id,
-		.expires_s = (t->begun_ms + t->retain_ms) / 1000,
-		.outcome = { .is_commit = t->txn.is_committed,
-			     .is_late = t->is_late,
-			     .releases_name = transaction_is_retryable(t) && !t->is_abandoned,
-			     .is_forgotten = t->is_abandoned,
-			     .is_mixed = needs_operator(t) },
-		.on_answer = on_answer,
-		.arg = arg
-	};
-
-	describe_to_buf(t, &description);
-	request.txn.description = buf_span(&description);
-	if (request.outcome.is_mixed)
-		transaction_list_failures(t, &reason);
-	request.txn.reason = buf_span(&reason);
-	decision_store_submit(t->store, &request);
-	buf_release(&reason);
-	buf_release(&description);
-}
-
-static void on_store_retry(void *arg)
+static void on_recorder_answer(void *arg, const char *why)
 {
 	struct transaction *t = arg;
 
-	if (t->records != NULL)
-		record_in_store(t->records);
-	else
-		recover_decision(t);
-}
-
-static void retry_store(struct transaction *t, const char *why)
-{
-	set_abort_reason(t, "the store", why);
-	if (t->store_retry == NULL)
-		t->store_retry = loop_timer_new(t->coordinator.loop, on_store_retry, t);
-	loop_timer_set(t->store_retry, loop_now_ms(t->coordinator.loop) + STORE_RETRY_MS);
-}
-
-static void on_begun(void *arg, const struct decision_reply *reply)
-{
-	struct record_wait *wait = arg;
-	struct transaction *t = wait->owner;
-
-	/* No branch is prepared yet, so an abort cannot fail. */
-	t->has_name = reply->answer == DECISION_DONE;
-	t->is_name_taken = reply->answer == DECISION_IS_ABORT && t->txn.state < TXN_ABORTING;
-	if (t->is_name_taken)
-		(void)transaction_abort(t, "another transaction in the store has this name");
-	else if (reply->answer == DECISION_IS_UNKNOWN)
-		(void)transaction_abort(t, reply->why);
-	finish_wait(wait, false);
-}
-
-static void on_decided(void *arg, const struct decision_reply *reply)
-{
-	struct record_wait *wait = arg;
-	struct transaction *t = wait->owner;
-	const struct txn_log_record record = { .kind = TXN_RECORD_COMMIT,
-					       .number = t->number,
-					       .body = buf_span(&wait->body) };
-
-	if (reply->answer == DECISION_IS_UNKNOWN) {
-		retry_store(t, reply->why);
-		return;
-	}
-	if (reply->answer == DECISION_IS_COMMIT)
-		decision_log_write(t->coordinator.log, &record, NULL, NULL);
-	else
-		set_abort_reason(t, NULL, "another process rolled it back");
-	finish_wait(wait, reply->answer != DECISION_IS_COMMIT);
-}
-
-static void record_in_store(struct record_wait *wait)
-{
-	bool is_begin = wait->effect.record == TXN_RECORD_BEGIN;
-
-	submit_to_store(wait->owner, is_begin ? DECISION_BEGIN : DECISION_COMMIT,
-			is_begin ? on_begun : on_decided, wait);
-}
-
-static void on_ended(void *arg, const struct decision_reply *reply)
-{
-	struct transaction *t = ((struct record_wait *)arg)->owner;
-
-	if (reply->answer != DECISION_DONE && (t->has_name || t->is_restored))
-		log_warning("%s: cannot record its completion in the store: %s; hint: run "
-			    "tpc-coord recover --store",
-			    t->gid, reply->why);
-	free_wait(arg);
+	if (why != NULL)
+		set_abort_reason(t, NULL, why);
+	t->has_begun |= t->recorder.is_recovered;
+	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 	advance(t);
-}
-
-/* Record the end in the store, and free the wait when the store has answered. */
-static void end_in_store(struct record_wait *wait)
-{
-	submit_to_store(wait->owner, DECISION_END, on_ended, wait);
-}
-
-/* The description from the beginning lacks the evidence that came with the votes. */
-static void adopt_evidence(struct transaction *t, struct span description)
-{
-	struct txn_description d;
-
-	if (txn_description_read(description, &d) < 0 || d.count != t->count)
-		return;
-	for (uint32_t i = 0; i < t->count; i++)
-		branch_set_evidence(&t->branches[i], &d.parts[i]);
-}
-
-static void on_decision_recovered(void *arg, const struct decision_reply *reply)
-{
-	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
-	struct transaction *t = arg;
-
-	t->probing_count = 0;
-	if (reply->answer == DECISION_IS_UNKNOWN) {
-		retry_store(t, reply->why);
-		loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
-		return;
-	}
-	if (reply->answer == DECISION_IS_COMMIT) {
-		adopt_evidence(t, reply->description);
-		txn_restore(&t->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
-		write_record(t, &commit); /* without this record, the log would show an abort */
-	}
-	t->has_begun = true;
-	advance(t);
-}
-
-/* After a crash, adopt the decision in the store, or decide to abort if there is none. */
-static void recover_decision(struct transaction *t)
-{
-	t->probing_count = 1;
-	submit_to_store(t, DECISION_ABORT, on_decision_recovered, t);
 }
 
 /* --- Calls to participants. */
@@ -415,7 +99,7 @@ static void write_note(struct transaction *t)
 {
 	const struct pending_note note = { .dir = t->coordinator.log_dir,
 					   .coordinator = t->coordinator.id,
-					   .number = t->number };
+					   .number = t->recorder.number };
 	struct buf text = BUF_INIT(PENDING_NOTE_BYTES);
 
 	if (t->txn.state != TXN_ENDED)
@@ -444,8 +128,8 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 		keep_failure(t, b, &plain);
 		set_abort_reason(t, b->name, plain.message);
 		/* The participant may notice the deadline a moment before this process. */
-		t->is_late |= !t->is_restored && !is_unreached &&
-			      loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
+		t->recorder.is_late |= !t->recorder.is_restored && !is_unreached &&
+				       loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
 	}
 	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
 		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
@@ -486,14 +170,16 @@ static void advance(struct transaction *t)
 	if (t->is_advancing || !t->has_begun)
 		return;
 	t->is_advancing = true;
-	while (!t->is_unknown && txn_next(&t->txn, &e)) {
+	while (!t->recorder.is_unknown && txn_next(&t->txn, &e)) {
+		if (e.is_record && e.record == TXN_RECORD_ABORT)
+			t->recorder.description.is_retryable = is_abort_retryable(t);
 		if (e.is_record)
-			write_record(t, &e);
+			recorder_write(&t->recorder, &e);
 		else
 			call_participant(t, &e);
 	}
 	t->is_advancing = false;
-	if (t->txn.state == TXN_ENDED && (t->has_note || t->is_restored))
+	if (t->txn.state == TXN_ENDED && (t->has_note || t->recorder.is_restored))
 		write_note(t); /* removes it, including one from an earlier process */
 	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
 }
@@ -506,7 +192,7 @@ static void on_deadline(void *arg)
 
 	if (t->has_begun && t->txn.state >= TXN_DECIDING)
 		return;
-	t->is_late = true; /* set first, because the abort may write the end record */
+	t->recorder.is_late = true; /* set first, because the abort may write the end record */
 	(void)transaction_abort(t, "the deadline has passed"); /* succeeds while undecided */
 }
 
@@ -531,17 +217,14 @@ static void on_branch_report(void *arg, struct branch *b, const struct participa
 static struct branch *add_branch(struct transaction *t, const char *name,
 				 struct pooled_participant *participant)
 {
-	const struct txn_description d = { .gid = span_str(t->gid),
-					   .epoch = t->epoch,
-					   .begun_ms = t->begun_ms,
-					   .retain_ms = t->retain_ms };
-	const struct branch_id id = txn_description_branch(&d, t->coordinator.id, t->count);
+	const struct branch_id id =
+		txn_description_branch(&t->recorder.description, t->coordinator.id, t->count);
 	const struct branch_config config = { .loop = t->coordinator.loop,
 					      .gid = t->gid,
 					      .saga = &t->saga,
 					      .log = t->coordinator.log,
-					      .transaction_number = t->number,
-					      .is_restored = t->is_restored,
+					      .transaction_number = t->recorder.number,
+					      .is_restored = t->recorder.is_restored,
 					      .lock_timeout_ms = t->options.lock_timeout_ms,
 					      .on_report = on_branch_report,
 					      .on_answer = on_branch_answer,
@@ -555,19 +238,37 @@ static struct branch *add_branch(struct transaction *t, const char *name,
 
 static struct transaction *new_transaction(const struct coordinator *c,
 					   const struct transaction_options *options,
-					   uint32_t count)
+					   const struct txn_description *d)
 {
 	struct transaction *t = mem_zalloc(1, sizeof(*t));
 
 	t->coordinator = *c;
 	t->options = *options;
-	t->gid = mem_copy(options->gid, strlen(options->gid));
-	t->options.gid = t->gid;
-	t->branches = mem_zalloc(count, sizeof(t->branches[0]));
+	t->options.gid = t->gid = mem_copy(d->gid.data, d->gid.len);
+	t->branches = mem_zalloc(d->count, sizeof(t->branches[0]));
+	t->recorder = (struct recorder){ .coordinator = &t->coordinator,
+					 .txn = &t->txn,
+					 .branches = t->branches,
+					 .on_answer = on_recorder_answer,
+					 .arg = t };
+	txn_description_copy(&t->recorder.description, d);
+	t->recorder.description.gid = span_str(t->gid);
+	t->recorder.description.store = span_str(""); /* until open_store */
 	t->deadline = loop_timer_new(c->loop, on_deadline, t);
 	t->change = loop_timer_new(c->loop, on_change, t);
 	t->deadline_ms = loop_now_ms(c->loop) + options->timeout_ms;
 	return t;
+}
+
+static bool open_store(struct transaction *t, struct span url, struct err *err)
+{
+	char *text = mem_copy(url.data, url.len);
+
+	t->recorder.store = decision_stores_open(t->coordinator.stores, text, err);
+	mem_free(text);
+	if (t->recorder.store != NULL)
+		t->recorder.description.store = span_str(decision_store_url(t->recorder.store));
+	return t->recorder.store != NULL;
 }
 
 /* Start the state machine, once the capabilities of all participants are known. */
@@ -583,9 +284,9 @@ static void begin(struct transaction *t)
 		if (b->is_new)
 			pooled_participant_log(b->participant, t->coordinator.log);
 		/* Force the begin record, by treating the participant as unable to list. */
-		if (b->is_new || t->store != NULL)
+		if (b->is_new || t->recorder.store != NULL)
 			capabilities[i] &= ~(unsigned)TXN_CAN_LIST;
-		if (t->store != NULL)
+		if (t->recorder.store != NULL)
 			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
 	}
 	/* cppcheck-suppress uninitvar */
@@ -637,7 +338,7 @@ static void probe_more(struct transaction *t)
 		struct branch *b = &t->branches[t->probed_count++];
 
 		b->is_new = !pooled_participant_is_logged(b->participant, t->coordinator.log);
-		if (t->store != NULL || !pooled_participant_is_checked(b->participant)) {
+		if (t->recorder.store != NULL || !pooled_participant_is_checked(b->participant)) {
 			t->probing_count++;
 			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
 						  b);
@@ -652,7 +353,17 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 {
 	struct pooled_participant *participants[TXN_BRANCHES_MAX];
 	unsigned capabilities[TXN_BRANCHES_MAX];
-	struct decision_store *store = NULL;
+	uint64_t now_ms = clock_wall_ms();
+	const struct txn_description d = { .gid = span_str(options->gid),
+					   .is_named = options->is_named,
+					   .is_dry_run = options->is_dry_run,
+					   .epoch = decision_log_epoch(c->log),
+					   .begun_ms = now_ms,
+					   .retain_ms = c->retain_ms,
+					   .takeover_ms =
+						   now_ms + options->timeout_ms + CLOCK_SKEW_MS,
+					   .plan_hash = options->plan_hash,
+					   .count = plan->count };
 	struct transaction *t;
 
 	if (decision_log_is_stale(c->log)) {
@@ -675,18 +386,13 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		err_set(err, 0, "at most one participant may lack support for prepare");
 		return NULL;
 	}
-	if (c->store != NULL)
-		store = decision_stores_open(c->stores, c->store, err);
-	if (c->store != NULL && store == NULL)
+	t = new_transaction(c, options, &d);
+	if (c->store != NULL && !open_store(t, span_str(c->store), err)) {
+		transaction_free(t);
 		return NULL;
-	t = new_transaction(c, options, plan->count);
-	t->store = store;
+	}
 	t->jobs = plan->jobs;
-	t->epoch = decision_log_epoch(c->log);
-	t->number = decision_log_number(c->log);
-	t->begun_ms = clock_wall_ms();
-	t->retain_ms = c->retain_ms;
-	t->takeover_ms = t->begun_ms + options->timeout_ms + CLOCK_SKEW_MS;
+	t->recorder.number = decision_log_number(c->log);
 	loop_timer_set(t->deadline, t->deadline_ms);
 	for (uint32_t i = 0; i < plan->count; i++) {
 		(void)add_branch(t, plan->parts[i].name, participants[i]);
@@ -697,15 +403,6 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	}
 	probe_more(t);
 	return t;
-}
-
-static bool restore_store(struct transaction *t, struct span url, struct err *err)
-{
-	char *text = mem_copy(url.data, url.len);
-
-	t->store = decision_stores_open(t->coordinator.stores, text, err);
-	mem_free(text);
-	return t->store != NULL;
 }
 
 static void restore_branch(struct transaction *t, const struct txn_participant *part)
@@ -724,25 +421,12 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 					const struct transaction_options *options, struct err *err)
 {
 	const struct txn_description *d = &known->description;
-	struct transaction_options restored = *options;
-	char gid[BRANCH_GID_BYTES + 1] = "";
-	struct transaction *t;
+	struct transaction *t = new_transaction(c, options, d);
 
-	memcpy(gid, d->gid.data, d->gid.len);
-	restored.gid = gid;
-	restored.is_named = d->is_named;
-	restored.is_dry_run = d->is_dry_run;
-	restored.plan_hash = d->plan_hash;
-	t = new_transaction(c, &restored, d->count);
-	t->epoch = d->epoch;
-	t->number = known->number;
-	t->begun_ms = d->begun_ms;
-	t->retain_ms = d->retain_ms;
-	t->takeover_ms = d->takeover_ms;
-	t->is_restored = true;
+	t->recorder.number = known->number;
+	t->recorder.is_restored = true;
 	saga_data_copy(&t->saga, &known->saga);
-	t->is_retryable = d->is_retryable;
-	if (d->store.len > 0 && !restore_store(t, d->store, err)) {
+	if (d->store.len > 0 && !open_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;
 	}
@@ -753,9 +437,9 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 		transaction_free(t);
 		return NULL;
 	}
-	if (t->store != NULL && known->last != TXN_RECORD_COMMIT &&
+	if (t->recorder.store != NULL && known->last != TXN_RECORD_COMMIT &&
 	    known->last != TXN_RECORD_ABORT) {
-		recover_decision(t);
+		recorder_recover(&t->recorder);
 		return t;
 	}
 	t->has_begun = true;
@@ -769,14 +453,7 @@ void transaction_free(struct transaction *t)
 {
 	if (t == NULL)
 		return;
-	while (t->records != NULL) {
-		if (t->store != NULL)
-			decision_store_cancel_callbacks(t->store, t->records);
-		free_wait(t->records);
-	}
-	if (t->store != NULL)
-		decision_store_cancel_callbacks(t->store, t);
-	loop_timer_free(t->store_retry);
+	recorder_release(&t->recorder);
 	for (uint32_t i = 0; i < t->count; i++)
 		branch_release(&t->branches[i]);
 	loop_timer_free(t->deadline);
@@ -840,10 +517,10 @@ bool transaction_abort(struct transaction *t, const char *why)
 bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason)
 {
 	const struct txn_log_record record = { .kind = TXN_LOG_RESOLVED,
-					       .number = t->number,
+					       .number = t->recorder.number,
 					       .body = reason };
 
-	if (t->store != NULL || !t->has_begun || !txn_resolve(&t->txn, is_commit))
+	if (t->recorder.store != NULL || !t->has_begun || !txn_resolve(&t->txn, is_commit))
 		return false;
 	decision_log_write(t->coordinator.log, &record, NULL, NULL); /* the decision follows */
 	advance(t);
@@ -852,12 +529,12 @@ bool transaction_resolve(struct transaction *t, bool is_commit, struct span reas
 
 void transaction_abandon(struct transaction *t)
 {
-	bool is_in_store = t->store != NULL && t->txn.state != TXN_ENDED;
+	bool is_in_store = t->recorder.store != NULL && t->txn.state != TXN_ENDED;
 
-	t->has_begun = t->is_abandoned = true;
+	t->has_begun = t->recorder.is_abandoned = true;
 	txn_abandon(&t->txn);
 	if (is_in_store)
-		leave_store(t);
+		recorder_leave_store(&t->recorder);
 	advance(t);
 }
 
@@ -886,7 +563,7 @@ const char *transaction_address(const struct transaction *t, struct span name)
 
 enum transaction_outcome transaction_outcome(const struct transaction *t)
 {
-	if (t->is_unknown)
+	if (t->recorder.is_unknown)
 		return TRANSACTION_UNKNOWN;
 	if (!t->has_begun || !txn_is_decided(&t->txn))
 		return TRANSACTION_OPEN;
@@ -897,36 +574,37 @@ enum transaction_outcome transaction_outcome(const struct transaction *t)
 
 bool transaction_is_ended(const struct transaction *t)
 {
-	return t->is_unknown || (t->has_begun && t->txn.state == TXN_ENDED && t->call_count == 0 &&
-				 (t->store == NULL || t->records == NULL));
+	return t->recorder.is_unknown ||
+	       (t->has_begun && t->txn.state == TXN_ENDED && t->call_count == 0 &&
+		(t->recorder.store == NULL || !recorder_is_busy(&t->recorder)));
 }
 
 bool transaction_work_is_done(const struct transaction *t)
 {
 	return t->has_begun && t->call_count == 0 && !transaction_is_aborting(t) &&
-	       (t->store == NULL || t->records == NULL);
+	       (t->recorder.store == NULL || !recorder_is_busy(&t->recorder));
 }
 
 bool transaction_is_in_doubt(const struct transaction *t)
 {
-	return t->is_unknown ||
+	return t->recorder.is_unknown ||
 	       (!transaction_is_ended(t) &&
-		(t->is_restored || (t->has_begun && t->txn.state >= TXN_DECIDING)));
+		(t->recorder.is_restored || (t->has_begun && t->txn.state >= TXN_DECIDING)));
 }
 
 uint64_t transaction_begun_ms(const struct transaction *t)
 {
-	return t->begun_ms;
+	return t->recorder.description.begun_ms;
 }
 
 bool transaction_owns_name(const struct transaction *t)
 {
-	return t->has_name;
+	return t->recorder.has_name;
 }
 
 bool transaction_is_name_taken(const struct transaction *t)
 {
-	return t->is_name_taken;
+	return t->recorder.is_name_taken;
 }
 
 bool transaction_is_aborting(const struct transaction *t)
@@ -936,7 +614,7 @@ bool transaction_is_aborting(const struct transaction *t)
 
 bool transaction_is_waiting(const struct transaction *t)
 {
-	return t->call_count == 0 && t->records == NULL && t->probing_count == 0;
+	return t->call_count == 0 && !recorder_is_busy(&t->recorder) && t->probing_count == 0;
 }
 
 uint64_t transaction_deadline_ms(const struct transaction *t)
@@ -946,12 +624,13 @@ uint64_t transaction_deadline_ms(const struct transaction *t)
 
 bool transaction_timed_out(const struct transaction *t)
 {
-	return t->is_late;
+	return t->recorder.is_late;
 }
 
 bool transaction_is_retryable(const struct transaction *t)
 {
-	return t->is_retryable && transaction_outcome(t) == TRANSACTION_ABORTED;
+	return t->recorder.description.is_retryable &&
+	       transaction_outcome(t) == TRANSACTION_ABORTED;
 }
 
 bool transaction_has_passed(const struct transaction *t)
@@ -968,7 +647,7 @@ struct txn_failure transaction_failure(const struct transaction *t)
 {
 	const struct txn_failure none = { .line = 0 };
 
-	return t->txn.is_committed || t->is_late ? none : t->failure;
+	return t->txn.is_committed || t->recorder.is_late ? none : t->failure;
 }
 
 const struct txn *transaction_protocol(const struct transaction *t)
