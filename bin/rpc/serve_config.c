@@ -85,7 +85,7 @@ const struct opt serve_options[] = {
 	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "state-dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, state_dir), .validate = state_dir_validate,
-	  .help = "keep the journal and the output of jobs in DIR (default: see rpc-serve(1))" },
+	  .help = "keep the database and the output of jobs in DIR (default: see rpc-serve(1))" },
 	{ .name = "job-queue", .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = EXECUTOR_RUNNING_MAX, .offset = offsetof(struct serve_config, jobs.queued_max),
 	  .is_reloadable = true, .help = "maximum number of queued jobs (default: 1000)" },

@@ -127,7 +127,7 @@ complete -c rpc -n '__fish_seen_subcommand_from serve' -l per-peer -x -d 'maximu
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l max-in -x -d 'terminate a command whose input exceeds SIZE (default: no limit)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -s s -l store -x -d 'store for keyed results: postgres://..., redis://... (see once(1))'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l group -x -d 'share idempotency keys with the servers of this group in the same store'
-complete -c rpc -n '__fish_seen_subcommand_from serve' -l state-dir -x -a '(__fish_complete_directories)' -d 'keep the journal and the output of jobs in DIR (default: see rpc-serve(1))'
+complete -c rpc -n '__fish_seen_subcommand_from serve' -l state-dir -x -a '(__fish_complete_directories)' -d 'keep the database and the output of jobs in DIR (default: see rpc-serve(1))'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-queue -x -d 'maximum number of queued jobs (default: 1000)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-output-max -x -d 'maximum output that is kept for one job (default: 16M)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-disk-max -x -d 'delete the oldest output when all jobs exceed SIZE (default: 1G)'

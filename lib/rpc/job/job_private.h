@@ -2,7 +2,7 @@
  * The state that the parts of the job table share:
  *
  *	job_table.c	the public interface, and the pass that advances all jobs
- *	job_store.c	the state directory: recovery, syncs, compaction and retention
+ *	job_store.c	the state directory: recovery, syncs and retention
  *	job_run.c	starting commands and collecting their results
  *	job_watch.c	subscriptions
  *
@@ -13,7 +13,7 @@
 
 #include <sys/types.h>
 
-#include "rpc/job/job_index.h"
+#include "rpc/job/job_db.h"
 #include "rpc/job/stored_job.h"
 
 enum {
@@ -39,7 +39,7 @@ enum job_outcome {
 	JOB_OUTCOMES
 };
 
-/* A job that has not ended, or whose end is not in the journal yet. */
+/* A job that has not ended, or whose end is not in the database yet. */
 struct live_job {
 	struct live_job *next, **prev_next;
 	struct job_table *table;
@@ -48,10 +48,11 @@ struct live_job {
 	struct caller caller;
 	struct buf arguments, input; /* released as soon as the disk or the command has them */
 	bool is_new; /* submitted to this process, and not accepted yet */
-	bool is_dirty; /* record differs from the journal */
+	bool is_dirty; /* record differs from the database */
 	bool is_checked, is_revoked; /* about the credential of its caller, since the last reload */
 	bool is_settled; /* its final state may be reported */
-	uint64_t mark; /* the number of its latest append */
+	uint64_t mark; /* the number of its latest write */
+	uint64_t stored_bytes; /* of its record in the database; 0 until the first write */
 	uint64_t retry_at_ms;
 	int start_error; /* why its runner could not be started, until retry_at_ms */
 	uint64_t give_up_at_ms; /* while its program is missing; otherwise 0 */
@@ -87,18 +88,17 @@ struct job_table {
 	/* The state directory. dir_fd is -1 until it has been opened and locked. */
 	int dir_fd, lock_fd, spool_fd;
 	bool is_locked_out; /* another server has the lock */
-	struct job_journal journal;
-	struct job_index index;
-	uint64_t live_bytes; /* of the records that the index points to */
+	struct job_db *db;
+	uint64_t record_count, record_bytes; /* in the database */
 	uint64_t spool_bytes; /* inputs, and outputs of the jobs that have ended */
 	uint64_t output_bytes; /* the part of spool_bytes that may be deleted */
-	uint64_t appended, synced, urgent; /* numbers of appends: latest, durable, awaited */
-	uint64_t sync_at_ms; /* for appends that no job awaits */
+	uint64_t written, synced, urgent; /* numbers of writes: latest, durable, awaited */
+	uint64_t sync_at_ms; /* for writes that no job awaits */
 	uint64_t sweep_at_ms, repair_at_ms;
-	size_t evicted; /* earlier entries of the index have no output */
-	struct job_disk_work *work; /* the sync or compaction in progress, or NULL */
-	bool is_compacting, is_path_durable;
-	bool needs_rewrite; /* a sync has failed, so further syncs of this file prove nothing */
+	uint64_t sync_mark, sync_began_us; /* of the sync in progress */
+	int sync_error, checkpoint_error; /* set by the thread that syncs */
+	bool is_syncing, is_checkpointing, is_path_durable;
+	bool needs_repair; /* a sync has failed, so further syncs of this log prove nothing */
 	struct metrics_histogram sync_time;
 };
 
@@ -110,14 +110,14 @@ void job_table_advance(void *table);
 /* Make the loop call job_table_advance no later than at_ms; 0 means at once. */
 void job_table_wake(struct job_table *t, uint64_t at_ms);
 
-/* Append a job with a copy of the record, without its arguments. It must have an index entry. */
+/* Append a job with a copy of the record, without its arguments. */
 struct live_job *job_new(struct job_table *t, const struct stored_job *record);
 
 /* Free a job, without any effect on its runner or its turn. */
 void job_free(struct live_job *j);
 
-/* Return the index entry of a job. */
-struct job_index_entry *job_entry_of(const struct live_job *j);
+/* Return the job in memory that has this ID, or NULL. */
+struct live_job *job_find_live(const struct job_table *t, const char *id);
 
 /* Describe a job as callers may see it. */
 void job_describe(const struct live_job *j, struct job_info *out);
@@ -146,17 +146,15 @@ void job_store_close(struct job_table *t);
 /* Return whether the open state directory, or its spool, has been deleted. */
 bool job_store_is_deleted(const struct job_table *t);
 
-/* Return the hash under which the index knows a job's key, or 0 if it has none. */
-uint32_t job_store_key_hash(const struct job_info *info);
+/* Decode the row that job_db_run has returned with status r, and log any failure. */
+int job_store_decode(struct job_table *t, int r, const struct job_row *row, struct stored_job *out)
+	__attribute__((warn_unused_result));
 
-/* Return the hash under which the index knows the caller of a job. */
-uint32_t job_store_caller_hash(const char *name);
+/* Read the record of a job, or return -ENOENT. Its arguments point into the row. */
+int job_store_read(struct job_table *t, const char *id, struct job_row *row, struct stored_job *out)
+	__attribute__((warn_unused_result));
 
-/* Read the latest record of an entry. Its arguments point into room, which the caller releases. */
-int job_store_read(struct job_table *t, const struct job_index_entry *e, struct buf *room,
-		   struct stored_job *out) __attribute__((warn_unused_result));
-
-/* Append the job's record, and clear is_dirty. Return 0, -EAGAIN to try later, or an error. */
+/* Write the job's record, and clear is_dirty. Return 0, -EAGAIN to try later, or an error. */
 int job_store_save(struct live_job *j) __attribute__((warn_unused_result));
 
 /* Remove the files that only an unfinished job needs. Input that is kept counts as output. */
@@ -171,12 +169,12 @@ bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
 /* Log a failure of the state directory, unless the previous one persists. */
 void job_store_warn(struct job_table *t, const char *text, int error);
 
-/* Start the sync, compaction or expiry that is due. */
+/* Start the sync, checkpoint or expiry that is due. */
 void job_store_advance(struct job_table *t);
 
 /* --- job_run.c */
 
-/* Continue a job from the journal: adopt its runner, collect its result, or queue it again. */
+/* Continue a job from the database: adopt its runner, collect its result, or queue it again. */
 void job_run_recover(struct live_job *j);
 
 /* Start a waiting job if it has a turn and a slot. */

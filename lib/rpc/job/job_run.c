@@ -1,5 +1,5 @@
 /*
- * The output file, and not the journal, decides whether the command of a job has started; see
+ * The output file, and not the database, decides whether the command of a job has started; see
  * job_runner.h. Starting a runner therefore needs no sync in the server.
  */
 #include <errno.h>
@@ -417,11 +417,11 @@ static bool is_temporary(int error)
 static void start_runner(struct live_job *j, const struct method *m)
 {
 	struct job_table *t = j->table;
-	struct buf room = BUF_INIT(0);
+	struct job_row row = { 0 };
 	struct arena a = ARENA_INIT;
 	struct stored_job record;
 	struct err err;
-	int r = job_store_read(t, job_entry_of(j), &room, &record);
+	int r = job_store_read(t, j->record.info.id, &row, &record);
 
 	if (r == 0 && is_admitted(j, m, &record)) {
 		r = spawn(j, m, &record, &a);
@@ -440,7 +440,7 @@ static void start_runner(struct live_job *j, const struct method *m)
 		refuse(j, CALL_NOT_RUNNABLE, span_str(err.text));
 	}
 	arena_release(&a);
-	buf_release(&room);
+	buf_release(&row.bytes);
 }
 
 static void on_turn(void *arg)
@@ -511,7 +511,7 @@ static void advance_waiting(struct live_job *j)
 	struct job_table *t = j->table;
 	const struct method *m;
 
-	if (t->is_draining) { /* the job stays in the journal, and must not hold up calls */
+	if (t->is_draining) { /* the job stays in the database, and must not hold up calls */
 		turn_free(j->turn);
 		j->turn = NULL;
 		return;

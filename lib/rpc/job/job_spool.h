@@ -58,7 +58,7 @@ int job_spool_write_dropped(int fd, uint64_t bytes) __attribute__((warn_unused_r
 
 struct job_space {
 	uint64_t available; /* UINT64_MAX / 2 if it is unknown */
-	uint64_t reserve; /* the part that output must leave for the journal and for input */
+	uint64_t reserve; /* the part that output must leave for the database and for input */
 };
 
 /* Return the free space, in bytes, of the file system that contains the spool. */

@@ -1,17 +1,19 @@
 /*
  * The loop writes records to the page cache, and another thread syncs them. All records that arrive
- * during one sync share the next. Compaction runs on such a thread too, and holds back appends.
+ * during one sync share the next. A checkpoint runs on that thread too, and holds back writes.
  */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/mem.h"
 #include "codec/crc/crc.h"
-#include "codec/hash/sha256.h"
+#include "codec/wire.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
@@ -24,21 +26,10 @@
 enum {
 	BLOCK_BYTES = 4096, /* files are accounted in these units */
 	LAZY_SYNC_MS = 1000,
-	GARBAGE_BYTES_MIN = 64 << 10, /* less is not worth a compaction */
-	SWEEP_FILES_MAX = 256, /* deleted in one pass */
+	RESERVE_BYTES = 32 << 10, /* of free space, which new jobs leave for accepted ones */
+	SWEEP_JOBS_MAX = 256, /* deleted in one pass */
 	SWEEP_MS_MAX = 600000,
-	REPAIR_MS = 10000, /* after a failed compaction */
 	DEPTH_MAX = 64
-};
-
-struct job_disk_work {
-	struct job_table *table;
-	struct job_journal journal; /* a copy; a compaction replaces it */
-	uint64_t mark, began_us;
-	bool syncs_path, is_replaced;
-	struct job_place *places; /* NULL for a sync */
-	size_t count;
-	int error;
 };
 
 static const char over_limit[] = "output deleted to stay within job-disk-max";
@@ -61,143 +52,133 @@ void job_store_warn(struct job_table *t, const char *text, int error)
 
 /* --- Records. */
 
-uint32_t job_store_key_hash(const struct job_info *info)
+/* SQLite does not notice damage within a value, so a record begins with its CRC-32C. */
+int job_store_decode(struct job_table *t, int r, const struct job_row *row, struct stored_job *out)
 {
-	const char *const parts[] = { info->method, info->caller, info->key };
-	struct sha256 hash = sha256_start(sha256_kernel());
-	uint8_t sum[SHA256_BYTES];
-	uint32_t value;
+	struct span bytes = buf_span(&row->bytes);
+	struct wire w = wire_reader(bytes);
 
-	if (info->key[0] == '\0')
-		return 0;
-	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		sha256_add(&hash, span_of(parts[i], strlen(parts[i]) + 1));
-	sha256_end(&hash, sum);
-	memcpy(&value, sum, sizeof(value));
-	return value == 0 ? 1 : value;
-}
-
-uint32_t job_store_caller_hash(const char *name)
-{
-	return crc32c(0, span_str(name));
-}
-
-static void move_entry(struct job_table *t, struct job_index_entry *e, struct job_place place)
-{
-	t->live_bytes = t->live_bytes - e->place.size + place.size;
-	e->place = place;
-}
-
-static uint32_t ended_s_of(const struct job_info *info)
-{
-	uint64_t seconds = info->ended_ms / 1000 + 1;
-
-	return seconds > UINT32_MAX ? UINT32_MAX : (uint32_t)seconds;
-}
-
-int job_store_read(struct job_table *t, const struct job_index_entry *e, struct buf *room,
-		   struct stored_job *out)
-{
-	struct span body;
-	int r = job_journal_read(&t->journal, e->place, room, &body);
-
+	if (r == 0 && (bytes.len < 4 || wire_u32(&w) != crc32c(0, span_from(bytes, 4))))
+		r = -EBADMSG;
 	if (r == 0)
-		r = stored_job_decode(body, out);
-	if (r < 0)
-		job_store_warn(t, "cannot read the journal", r);
+		r = stored_job_decode(span_from(bytes, 4), out);
+	if (r < 0 && r != -ENOENT)
+		job_store_warn(t, "cannot read the database", r);
 	return r;
+}
+
+int job_store_read(struct job_table *t, const char *id, struct job_row *row, struct stored_job *out)
+{
+	int r = job_db_run(t->db, row, "SELECT seq, record FROM jobs WHERE id = ?", "t", id);
+
+	return job_store_decode(t, r, row, out);
+}
+
+static int write_record(struct live_job *j, struct buf *body)
+{
+	const struct job_info *info = &j->record.info;
+	struct wire_writer sum = wire_writer(body->data, 4);
+	/* Rounded up, so that it is 0 only for an unfinished job. */
+	int64_t ended_ms = job_state_is_final(info->state) ? (int64_t)info->ended_ms + 1 : 0;
+
+	wire_put_u32(&sum, crc32c(0, span_from(buf_span(body), 4)));
+	if (j->stored_bytes > 0)
+		return job_db_run(j->table->db, NULL,
+				  "UPDATE jobs SET ended_ms = ?, record = ? WHERE id = ?", "nbt",
+				  ended_ms, buf_span(body), info->id);
+	if (job_spool_space(j->table->spool_fd).available < RESERVE_BYTES)
+		return -ENOSPC;
+	return job_db_run(j->table->db, NULL, "INSERT INTO jobs VALUES (NULL, ?, ?, ?, ?, ?, ?)",
+			  "ttttnb", info->id, info->method, info->caller, info->key, ended_ms,
+			  buf_span(body));
 }
 
 int job_store_save(struct live_job *j)
 {
 	struct job_table *t = j->table;
-	struct job_index_entry *e = job_entry_of(j);
-	struct buf room = BUF_INIT(0), body = BUF_INIT(JOB_RECORD_BYTES_MAX);
+	struct buf body = BUF_INIT(JOB_RECORD_BYTES_MAX);
 	struct stored_job record = j->record, earlier;
-	struct job_place place;
-	int r = t->is_compacting ? -EAGAIN : 0;
+	struct job_row row = { 0 };
+	int r = t->is_checkpointing ? -EAGAIN : 0;
 
-	if (r == 0 && e->place.size > 0 && !job_state_is_final(record.info.state)) {
-		r = job_store_read(t, e, &room, &earlier);
+	if (r == 0 && j->stored_bytes > 0 && !job_state_is_final(record.info.state)) {
+		r = job_store_read(t, record.info.id, &row, &earlier);
 		if (r == 0)
 			record.arguments = earlier.arguments;
 	}
 	if (r == 0) {
+		buf_add(&body, SPAN_LITERAL("\0\0\0\0"));
 		stored_job_encode(&record, &body);
 		r = buf_error(&body);
 	}
 	if (r == 0)
-		r = job_journal_append(&t->journal, buf_span(&body), e->place.size > 0, &place);
+		r = write_record(j, &body);
 	if (r == 0) {
-		move_entry(t, e, place);
+		t->record_count += j->stored_bytes == 0;
+		t->record_bytes += body.size - j->stored_bytes;
+		j->stored_bytes = body.size;
 		j->is_dirty = false;
-		j->mark = ++t->appended;
+		j->mark = ++t->written;
 		if (t->sync_at_ms == UINT64_MAX)
 			t->sync_at_ms = loop_now_ms(t->config.loop) + LAZY_SYNC_MS;
 	}
 	buf_release(&body);
-	buf_release(&room);
+	buf_release(&row.bytes);
 	return r;
 }
 
-/* --- Retention. */
+/* --- Retention. The temporary table "outputs" lists the ended jobs that still have output. */
 
-static void remove_output(struct job_table *t, struct job_index_entry *e)
+/* Delete the output of a job, and log `text` unless it is NULL. */
+static int evict(struct job_table *t, const char *id, const char *text)
 {
-	char id[JOB_ID_BYTES + 1];
-	uint64_t size;
+	uint64_t size = in_blocks(job_spool_remove(t->spool_fd, id, JOB_FILE_OUTPUT));
 
-	if (!e->has_output)
-		return;
-	size = in_blocks(job_spool_remove(t->spool_fd, job_entry_id(e, id), JOB_FILE_OUTPUT));
 	size += in_blocks(job_spool_remove(t->spool_fd, id, JOB_FILE_INPUT));
+	if (size > 0 && text != NULL)
+		DAEMON_LOG(t->config.log, WARNING, "job", text, "id", id);
 	t->spool_bytes -= size < t->spool_bytes ? size : t->spool_bytes;
 	t->output_bytes -= size < t->output_bytes ? size : t->output_bytes;
-	e->has_output = false;
+	return job_db_run(t->db, NULL, "DELETE FROM outputs WHERE id = ?", "t", id);
 }
 
-static uint64_t add_output(struct job_table *t, struct job_index_entry *e, const char *id)
+static uint64_t add_output(struct job_table *t, const char *id)
 {
 	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT)) +
 			in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_INPUT));
 
-	e->has_output = true;
+	if (job_db_run(t->db, NULL,
+		       "INSERT INTO outputs SELECT seq, id, caller FROM jobs WHERE id = ?", "t",
+		       id) < 0)
+		return 0; /* the job is listed already */
 	t->spool_bytes += size;
 	t->output_bytes += size;
 	return size;
 }
 
-static void evict(struct job_table *t, struct job_index_entry *e, const char *text)
-{
-	char id[JOB_ID_BYTES + 1];
-
-	if (e->has_output)
-		DAEMON_LOG(t->config.log, WARNING, "job", text, "id", job_entry_id(e, id));
-	remove_output(t, e);
-}
-
 /* Delete output until at most `goal` bytes remain. The caller's goes first, except for `newest`. */
-static void evict_until(struct job_table *t, uint64_t goal, const char *caller,
-			const struct job_index_entry *newest, const char *text)
+static void evict_until(struct job_table *t, uint64_t goal, const char *caller, const char *newest,
+			const char *text)
 {
-	uint32_t hash = job_store_caller_hash(caller);
+	const char *own = "SELECT seq, id FROM outputs WHERE caller = ? AND id != ? ORDER BY seq";
+	struct job_row row = { 0 };
 
-	for (size_t i = t->evicted; i < t->index.count && t->output_bytes > goal; i++)
-		if (t->index.entries[i].caller_hash == hash && &t->index.entries[i] != newest)
-			evict(t, &t->index.entries[i], text);
-	for (; t->evicted < t->index.count && t->output_bytes > goal; t->evicted++)
-		evict(t, &t->index.entries[t->evicted], text);
+	while (t->output_bytes > goal &&
+	       (job_db_run(t->db, &row, own, "tt", caller, newest) == 0 ||
+		job_db_run(t->db, &row, "SELECT seq, id FROM outputs ORDER BY seq", "") == 0))
+		if (evict(t, row.bytes.data, text) < 0)
+			break;
+	buf_release(&row.bytes);
 }
 
 /* Return the size of what counts toward total_max and cannot be deleted. */
 static uint64_t fixed_bytes(const struct job_table *t)
 {
-	return t->live_bytes +
+	return t->record_bytes +
 	       (t->spool_bytes > t->output_bytes ? t->spool_bytes - t->output_bytes : 0);
 }
 
-static bool fit_limit(struct job_table *t, uint64_t size, const char *caller,
-		      const struct job_index_entry *newest)
+static bool fit_limit(struct job_table *t, uint64_t size, const char *caller, const char *newest)
 {
 	uint64_t max = t->config.limits.total_max, needed = fixed_bytes(t) + size;
 
@@ -208,10 +189,10 @@ static bool fit_limit(struct job_table *t, uint64_t size, const char *caller,
 }
 
 /* Sweep when the job expires, but not more often than a tenth of the retention time. */
-static void plan_sweep(struct job_table *t, uint32_t ended_s)
+static void plan_sweep(struct job_table *t, uint64_t ended_ms)
 {
 	uint64_t retention_ms = t->config.limits.retention_ms, wall_ms = clock_wall_ms();
-	uint64_t at_ms = ended_s * UINT64_C(1000) + retention_ms;
+	uint64_t at_ms = ended_ms + 1 + retention_ms;
 	uint64_t delay_ms = at_ms > wall_ms ? at_ms - wall_ms : 0;
 
 	delay_ms += retention_ms / 10 < SWEEP_MS_MAX ? retention_ms / 10 : SWEEP_MS_MAX;
@@ -222,14 +203,10 @@ static void plan_sweep(struct job_table *t, uint32_t ended_s)
 void job_store_retire(const struct live_job *j, bool keeps_input)
 {
 	struct job_table *t = j->table;
-	struct job_index_entry *e = job_entry_of(j);
 	const char *id = j->record.info.id;
-	size_t index = (size_t)(e - t->index.entries);
 	uint64_t size;
 
-	e->ended_s = ended_s_of(&j->record.info);
-	e->is_removed = e->place.size == 0;
-	plan_sweep(t, e->ended_s);
+	plan_sweep(t, j->record.info.ended_ms);
 	if (j->record.is_direct)
 		return;
 	t->spool_bytes -=
@@ -241,12 +218,11 @@ void job_store_retire(const struct live_job *j, bool keeps_input)
 			(void)job_spool_remove(t->spool_fd, id, (enum job_file)file);
 	if (j->record.info.output_bytes == 0 && !keeps_input)
 		return;
-	size = add_output(t, e, id);
-	t->evicted = index < t->evicted ? index : t->evicted;
+	size = add_output(t, id);
 	if (fixed_bytes(t) + size > t->config.limits.total_max)
-		evict(t, e, over_limit); /* deleting other output would not help */
+		(void)evict(t, id, over_limit); /* deleting other output would not help */
 	else
-		(void)fit_limit(t, 0, j->record.info.caller, e);
+		(void)fit_limit(t, 0, j->record.info.caller, id);
 }
 
 bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
@@ -254,7 +230,7 @@ bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
 	struct job_space space;
 	uint64_t wanted, possible;
 
-	if (!fit_limit(t, size, caller, NULL))
+	if (!fit_limit(t, size, caller, ""))
 		return false;
 	if (t->output_bytes == 0)
 		return true;
@@ -262,41 +238,84 @@ bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
 	wanted = size + 2 * space.reserve; /* the second half is for the next job's output */
 	possible = space.available + t->output_bytes;
 	if (space.available < wanted && possible >= size)
-		evict_until(t, possible > wanted ? possible - wanted : 0, caller, NULL,
+		evict_until(t, possible > wanted ? possible - wanted : 0, caller, "",
 			    "output deleted because the file system is almost full");
 	return true;
+}
+
+static int forget(struct job_table *t, const char *id)
+{
+	struct job_row row = { 0 };
+	int r = job_db_run(t->db, &row, "SELECT length(record), 0 FROM jobs WHERE id = ?", "t", id);
+
+	(void)evict(t, id, NULL); /* first, because it may free the space for the next write */
+	if (r == 0)
+		r = job_db_run(t->db, NULL, "DELETE FROM jobs WHERE id = ?", "t", id);
+	if (r == 0) {
+		t->record_count--;
+		t->record_bytes -= (uint64_t)row.number;
+	}
+	buf_release(&row.bytes);
+	return r == -ENOENT ? -EBADMSG : r;
 }
 
 /* Forget the jobs whose retention time has passed. */
 static void sweep(struct job_table *t)
 {
-	uint64_t wall_ms = clock_wall_ms(), files = 0;
-	uint32_t oldest_s = UINT32_MAX;
+	const char *oldest = "SELECT ended_ms, id FROM jobs WHERE ended_ms > 0 ORDER BY ended_ms";
+	struct job_row row = { 0 };
+	int r = 0;
 
-	t->sweep_at_ms = UINT64_MAX;
-	for (size_t i = 0; i < t->index.count; i++) {
-		struct job_index_entry *e = &t->index.entries[i];
-
-		if (e->ended_s == 0)
-			continue;
-		if (e->ended_s * UINT64_C(1000) + t->config.limits.retention_ms > wall_ms) {
-			oldest_s = e->ended_s < oldest_s ? e->ended_s : oldest_s;
-		} else if (e->has_output && ++files > SWEEP_FILES_MAX) {
-			t->sweep_at_ms = 0;
+	t->sweep_at_ms = 0;
+	for (int i = 0; r == 0 && i < SWEEP_JOBS_MAX; i++) {
+		r = job_db_run(t->db, &row, oldest, "");
+		if (r < 0 ||
+		    (uint64_t)row.number + t->config.limits.retention_ms > clock_wall_ms()) {
+			t->sweep_at_ms = UINT64_MAX;
+			if (r == 0)
+				plan_sweep(t, (uint64_t)row.number);
 			break;
-		} else {
-			remove_output(t, e);
-			move_entry(t, e, (struct job_place){ 0, 0 });
-			e->is_removed = true;
 		}
+		r = job_find_live(t, row.bytes.data) != NULL ? -EAGAIN : forget(t, row.bytes.data);
 	}
-	job_index_squeeze(&t->index);
-	t->evicted = 0;
-	if (oldest_s != UINT32_MAX)
-		plan_sweep(t, oldest_s);
+	if (r < 0 && r != -ENOENT)
+		t->sweep_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
+	buf_release(&row.bytes);
 }
 
-/* --- Syncs and compaction. */
+/* Account for the output of the jobs that have ended, and delete what a crash has left behind. */
+static int scan_spool(struct job_table *t)
+{
+	int fd = fd_open_at(t->spool_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *file;
+	struct job_row row = { 0 };
+	int r = 0;
+
+	if (dir == NULL) {
+		(void)fd_close(fd); /* it was only read */
+		return fd < 0 ? fd : -ENOMEM;
+	}
+	t->spool_bytes -= t->output_bytes < t->spool_bytes ? t->output_bytes : t->spool_bytes;
+	t->output_bytes = 0;
+	while ((r == 0 || r == -ENOENT) && (file = readdir(dir)) != NULL) {
+		char id[JOB_ID_BYTES + 1];
+		enum job_file kind;
+
+		if (!job_spool_parse_name(file->d_name, id, &kind) || job_find_live(t, id) != NULL)
+			continue;
+		r = job_db_run(t->db, &row, "SELECT seq, id FROM jobs WHERE id = ?", "t", id);
+		if (r == 0 && kind <= JOB_FILE_OUTPUT)
+			(void)add_output(t, id);
+		else if (r == 0 || r == -ENOENT)
+			(void)job_spool_remove(t->spool_fd, id, kind);
+	}
+	(void)closedir(dir);
+	buf_release(&row.bytes);
+	return r == -ENOENT ? 0 : r;
+}
+
+/* --- Syncs. */
 
 /* Sync the state directory and its ancestors, any of which may just have been created. */
 static int sync_path(int dir_fd)
@@ -322,188 +341,99 @@ static int sync_path(int dir_fd)
 	return r;
 }
 
-static bool is_unlinked(int fd)
+bool job_store_is_deleted(const struct job_table *t)
 {
 	struct stat st;
 
-	return fd_stat(fd, &st) == 0 && st.st_nlink == 0;
+	return fd_stat(t->spool_fd, &st) == 0 && st.st_nlink == 0;
 }
 
-bool job_store_is_deleted(const struct job_table *t)
+static void run_sync(void *arg)
 {
-	return is_unlinked(t->spool_fd);
+	struct job_table *t = arg;
+
+	t->sync_error = job_db_sync(t->db);
+	if (t->sync_error == 0 && !t->is_path_durable)
+		t->sync_error = sync_path(t->dir_fd);
+	t->checkpoint_error =
+		t->sync_error == 0 && t->is_checkpointing ? job_db_checkpoint(t->db) : 0;
 }
 
-static void run_work(void *arg)
+static void on_synced(void *arg)
 {
-	struct job_disk_work *w = arg;
-	struct job_journal fresh = { .fd = -1 };
+	struct job_table *t = arg;
+	int r = t->sync_error == 0 && t->needs_repair ? t->checkpoint_error : t->sync_error;
 
-	if (w->places == NULL) {
-		w->error = fd_sync_data(w->journal.fd);
-		if (w->error == 0 && is_unlinked(w->journal.fd))
-			w->error = -ENOENT; /* the rewrite that follows restores the file */
-	} else {
-		w->error = job_journal_rewrite(&w->journal, w->places, w->count, &fresh);
-		w->is_replaced = w->error == 0;
-	}
-	if (w->is_replaced)
-		w->journal = fresh;
-	if (w->error == 0 && (w->syncs_path || w->is_replaced))
-		w->error = sync_path(w->journal.dir_fd);
-}
-
-static void install_compaction(struct job_table *t, const struct job_disk_work *w)
-{
-	size_t used = 0;
-
-	(void)fd_close(t->journal.fd); /* it has been replaced */
-	t->journal = w->journal;
-	for (size_t i = 0; used < w->count; i++)
-		if (t->index.entries[i].place.size > 0)
-			t->index.entries[i].place = w->places[used++];
-}
-
-static void on_work_done(void *arg)
-{
-	struct job_disk_work *w = arg;
-	struct job_table *t = w->table;
-
-	if (w->is_replaced)
-		install_compaction(t, w);
-	if (w->error == 0) {
-		metrics_observe(&t->sync_time, clock_now_us() - w->began_us);
-		t->synced = w->mark;
-		t->journal.synced = w->journal.size;
+	if (r == 0) {
+		metrics_observe(&t->sync_time, clock_now_us() - t->sync_began_us);
+		t->synced = t->sync_mark;
 		t->is_path_durable = true;
-		t->needs_rewrite = false;
-	} else if (t->is_compacting && !w->is_replaced) {
-		job_store_warn(t, "cannot compact the journal", w->error);
-		t->repair_at_ms = loop_now_ms(t->config.loop) + REPAIR_MS;
-	} else {
-		job_store_warn(t, "cannot sync the journal", w->error);
-		t->needs_rewrite = true;
+	}
+	if (r < 0 || t->checkpoint_error < 0) {
+		job_store_warn(t, "cannot sync the database", r < 0 ? r : t->checkpoint_error);
 		t->repair_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
 	}
-	t->is_compacting = false;
-	t->work = NULL;
-	for (struct live_job *j = t->jobs; j != NULL && t->needs_rewrite; j = j->next)
+	t->needs_repair = r < 0;
+	t->is_syncing = t->is_checkpointing = false;
+	for (struct live_job *j = t->jobs; j != NULL && r < 0; j = j->next)
 		if (j->is_new && j->phase == JOB_PHASE_ACCEPTING)
-			job_reject(j, w->error);
-	mem_free(w->places);
-	mem_free(w);
+			job_reject(j, r);
 	job_table_advance(t); /* at once, because a timer that this sets must not be delayed */
-}
-
-static void start_work(struct job_table *t, bool compacts)
-{
-	struct job_disk_work *w = mem_alloc(sizeof(*w));
-
-	*w = (struct job_disk_work){ .table = t,
-				     .journal = t->journal,
-				     .mark = t->appended,
-				     .began_us = clock_now_us(),
-				     .syncs_path = !t->is_path_durable };
-	if (compacts)
-		w->places = mem_zalloc(t->index.count + 1, sizeof(w->places[0]));
-	for (size_t i = 0; compacts && i < t->index.count; i++)
-		if (t->index.entries[i].place.size > 0)
-			w->places[w->count++] = t->index.entries[i].place;
-	t->work = w;
-	t->is_compacting = compacts;
-	t->sync_at_ms = UINT64_MAX;
-	loop_work(t->config.loop, run_work, on_work_done, w);
 }
 
 void job_store_advance(struct job_table *t)
 {
-	uint64_t now_ms = loop_now_ms(t->config.loop), garbage;
-	bool wants_compaction;
+	uint64_t now_ms = loop_now_ms(t->config.loop);
 
-	if (t->dir_fd < 0 || t->work != NULL)
+	if (t->dir_fd < 0 || t->is_syncing)
 		return;
 	if (t->sweep_at_ms <= now_ms)
 		sweep(t);
-	(void)fit_limit(t, 0, "", NULL); /* if that fails, submissions are refused */
-	garbage = t->journal.size - t->live_bytes;
-	wants_compaction = t->needs_rewrite || (garbage > 0 && t->live_bytes == 0) ||
-			   garbage > t->live_bytes + GARBAGE_BYTES_MIN;
-	if (wants_compaction && t->repair_at_ms <= now_ms)
-		start_work(t, true);
-	else if (!t->needs_rewrite && (t->urgent > t->synced || t->sync_at_ms <= now_ms))
-		start_work(t, false);
-	else if (wants_compaction)
-		job_table_wake(t, t->repair_at_ms);
-	if (!t->needs_rewrite)
-		job_table_wake(t, t->sync_at_ms);
+	(void)fit_limit(t, 0, "", ""); /* if that fails, submissions are refused */
+	t->is_checkpointing =
+		(t->needs_repair || job_db_wants_checkpoint(t->db)) && t->repair_at_ms <= now_ms;
+	if (t->is_checkpointing && job_db_is_deleted(t->db) && !job_store_is_deleted(t)) {
+		t->is_path_durable = false;
+		if (job_db_restore(t->db) == 0) /* otherwise the sync fails */
+			(void)scan_spool(t);
+	}
+	if (t->is_checkpointing ||
+	    (!t->needs_repair && (t->urgent > t->synced || t->sync_at_ms <= now_ms))) {
+		t->is_syncing = true;
+		t->sync_mark = t->written;
+		t->sync_began_us = clock_now_us();
+		t->sync_at_ms = UINT64_MAX;
+		loop_work(t->config.loop, run_sync, on_synced, t);
+		return;
+	}
+	job_table_wake(t, t->needs_repair ? t->repair_at_ms : t->sync_at_ms);
 	job_table_wake(t, t->sweep_at_ms);
 }
 
 /* --- Opening and recovery. */
 
-static int replay(void *arg, struct span body, struct job_place place)
-{
-	struct job_table *t = arg;
-	struct stored_job record;
-	struct job_index_entry *e;
-	int r = stored_job_decode(body, &record);
-
-	if (r < 0)
-		return r;
-	e = job_index_find(&t->index, span_str(record.info.id));
-	if (e == NULL)
-		e = job_index_add(&t->index, record.info.id, job_store_key_hash(&record.info));
-	move_entry(t, e, place);
-	e->caller_hash = job_store_caller_hash(record.info.caller);
-	e->ended_s = job_state_is_final(record.info.state) ? ended_s_of(&record.info) : 0;
-	return 0;
-}
-
-/* Account for the output of the jobs that have ended, and delete what a crash has left behind. */
-static int scan_spool(struct job_table *t)
-{
-	int fd = fd_open_at(t->spool_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-	const struct dirent *file;
-
-	if (dir == NULL) {
-		(void)fd_close(fd); /* it was only read */
-		return fd < 0 ? fd : -ENOMEM;
-	}
-	while ((file = readdir(dir)) != NULL) {
-		char id[JOB_ID_BYTES + 1];
-		enum job_file kind;
-		struct job_index_entry *e;
-
-		if (!job_spool_parse_name(file->d_name, id, &kind))
-			continue;
-		e = job_index_find(&t->index, span_str(id));
-		if (e != NULL && e->ended_s == 0)
-			continue;
-		if (e == NULL || kind > JOB_FILE_OUTPUT)
-			(void)job_spool_remove(t->spool_fd, id, kind);
-		else if (!e->has_output)
-			(void)add_output(t, e, id);
-	}
-	(void)closedir(dir);
-	return 0;
-}
-
 static int load_jobs(struct job_table *t)
 {
-	struct buf room = BUF_INIT(0);
+	const char *next =
+		"SELECT seq, record FROM jobs WHERE ended_ms = 0 AND seq > ? ORDER BY seq";
+	struct job_row row = { 0 };
 	struct stored_job record;
-	int r = scan_spool(t);
+	int r = job_db_run(t->db, &row, "SELECT count(*), 0 FROM jobs", "");
 
-	for (size_t i = 0; r == 0 && i < t->index.count; i++) {
-		if (t->index.entries[i].ended_s != 0)
-			continue;
-		r = job_store_read(t, &t->index.entries[i], &room, &record);
-		if (r == 0)
-			job_new(t, &record)->mark = t->appended;
+	t->record_count = (uint64_t)row.number;
+	if (r == 0)
+		r = job_db_run(t->db, &row, "SELECT sum(length(record)), 0 FROM jobs", "");
+	t->record_bytes = (uint64_t)row.number;
+	row.number = 0;
+	while (r == 0 && (r = job_db_run(t->db, &row, next, "n", row.number)) == 0 &&
+	       (r = job_store_decode(t, 0, &row, &record)) == 0) {
+		struct live_job *j = job_new(t, &record);
+
+		j->mark = t->written;
+		j->stored_bytes = row.bytes.size;
 	}
-	buf_release(&room);
-	return r;
+	buf_release(&row.bytes);
+	return r == -ENOENT ? scan_spool(t) : r;
 }
 
 static int make_directories(char *path)
@@ -542,30 +472,25 @@ static int lock_directory(struct job_table *t, bool may_create, struct err *err)
 	return t->spool_fd < 0 ? err_set_errno(err, t->spool_fd) : 0;
 }
 
-static void warn_of_tail(const struct job_table *t)
-{
-	char bytes[NUM_TEXT_BYTES] = "";
-
-	(void)num_put(t->journal.discarded, bytes);
-	DAEMON_LOG(t->config.log, WARNING, "job", "discarded the damaged end of the journal",
-		   "directory", t->dir, "bytes", bytes);
-}
-
 int job_store_open(struct job_table *t, bool may_create, struct err *err)
 {
 	int r;
 
 	if (t->dir_fd >= 0)
 		return 0;
-	t->appended = 1; /* stands for the records of earlier servers */
+	t->written = 1; /* stands for the records of earlier servers */
 	r = lock_directory(t, may_create, err);
 	t->is_locked_out = r == -EBUSY;
-	if (r == 0)
-		r = job_journal_open(&t->journal, t->dir_fd, replay, t, err);
-	if (r == 0 && t->journal.discarded > 0)
-		warn_of_tail(t);
-	if (r == 0 && (r = load_jobs(t)) < 0)
+	if (r == 0 && faccessat(t->dir_fd, "journal", F_OK, 0) == 0)
+		r = err_set(err, -EBADMSG,
+			    "it has the journal of an earlier version; hint: let that version "
+			    "finish its jobs, and then move the directory away");
+	if (r == 0 && ((r = job_db_open(&t->db, t->dir)) < 0 || (r = load_jobs(t)) < 0))
 		(void)err_set_errno(err, r);
+	if (r == -EBADMSG && t->db != NULL)
+		(void)err_set(err, r,
+			      "the database is corrupt; hint: move the directory away to start "
+			      "without the earlier jobs");
 	if (r < 0) {
 		job_store_close(t);
 		return err_wrap(err, r, "cannot use the state directory %s", t->dir);
@@ -579,20 +504,19 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 
 void job_store_close(struct job_table *t)
 {
-	int r = t->appended > 1 && t->synced < t->appended ? fd_sync_data(t->journal.fd) : 0;
+	int r = t->written > 1 && t->synced < t->written ? job_db_sync(t->db) : 0;
 
 	if (r < 0)
-		job_store_warn(t, "cannot sync the journal", r);
+		job_store_warn(t, "cannot sync the database", r);
 	while (t->jobs != NULL)
 		job_free(t->jobs);
-	(void)fd_close(t->journal.fd);
+	job_db_close(t->db);
 	(void)fd_close(t->spool_fd);
 	(void)fd_close(t->dir_fd);
 	(void)fd_close(t->lock_fd);
-	t->journal = (struct job_journal){ .fd = -1 };
+	t->db = NULL;
 	t->spool_fd = t->dir_fd = t->lock_fd = -1;
-	t->live_bytes = t->spool_bytes = t->output_bytes = 0;
-	job_index_release(&t->index);
+	t->record_count = t->record_bytes = t->spool_bytes = t->output_bytes = 0;
 }
 
 /* --- Checks. */
@@ -605,13 +529,13 @@ const char *job_table_why_not_ready(struct job_table *t)
 		return t->config.is_required ? "the state directory is not available" : NULL;
 	if (job_store_is_deleted(t))
 		return "the state directory has been deleted";
-	if (t->work == NULL && is_unlinked(t->journal.fd)) {
-		job_store_warn(t, "the journal has been deleted", -ENOENT);
-		t->needs_rewrite = true;
+	if (!t->is_syncing && job_db_is_deleted(t->db)) {
+		job_store_warn(t, "the database has been deleted", -ENOENT);
+		t->needs_repair = true;
 		job_table_wake(t, 0);
 	}
-	if (t->needs_rewrite)
-		return "the journal of jobs cannot be synced";
+	if (t->needs_repair)
+		return "the database of jobs cannot be synced";
 	if (fstatvfs(t->dir_fd, &disk) == 0 && disk.f_blocks > 0 &&
 	    (geteuid() == 0 ? disk.f_bfree : disk.f_bavail) == 0)
 		return "the disk of the state directory is full";
@@ -652,20 +576,18 @@ int job_table_check_dir(const char *dir, struct err *err)
 	return 0;
 }
 
-static bool has_abandoned_jobs(int parent_fd, const char *name)
+static bool has_abandoned_jobs(const char *parent, const char *name)
 {
-	int fd = fd_open_at(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
-	int lock_fd = fd < 0 ? fd : file_lock_at(fd, FILE_LOCK_NAME, O_RDWR | O_NONBLOCK);
-	struct job_table other = { .dir_fd = fd };
-	bool is_found = false;
+	char path[PATH_MAX];
+	struct err err;
+	int lock_fd;
 
+	if (snprintf(path, sizeof(path), "%s/%s", parent, name) >= PATH_MAX)
+		return false;
+	lock_fd = file_lock_directory(path, O_RDWR | O_NONBLOCK);
 	(void)fd_close(lock_fd); /* at once, so that a server can start there */
-	if (lock_fd >= 0 && job_journal_inspect(fd, replay, &other) == 0)
-		for (size_t i = 0; i < other.index.count; i++)
-			is_found = is_found || other.index.entries[i].ended_s == 0;
-	job_index_release(&other.index);
-	(void)fd_close(fd); /* it was only read */
-	return is_found;
+	return lock_fd >= 0 && trust_check_state(path, TRUST_REFUSE_LINKS, &err) == 0 &&
+	       job_db_has_unfinished(path);
 }
 
 void job_table_warn_of_siblings(const struct job_table *t)
@@ -676,7 +598,7 @@ void job_table_warn_of_siblings(const struct job_table *t)
 
 	while (dir != NULL && (file = readdir(dir)) != NULL)
 		if (span_starts(span_str(file->d_name), SPAN_LITERAL("rpc-")) &&
-		    has_abandoned_jobs(dirfd(dir), file->d_name))
+		    has_abandoned_jobs(parent, file->d_name))
 			DAEMON_LOG(t->config.log, WARNING, "job",
 				   "another state directory has unfinished jobs and no server",
 				   "parent", parent, "name", file->d_name, "hint",

@@ -28,7 +28,7 @@
 #include "base/banned.h"
 
 enum {
-	JOBS_MAX = 1000000, /* bounds the memory of the index */
+	JOBS_MAX = 1000000, /* bounds the time to open the database */
 	QUEUE_SHARES = 16, /* see has_queue_room */
 	LOCK_RETRY_MS = 200
 };
@@ -75,9 +75,13 @@ void job_free(struct live_job *j)
 	mem_free(j);
 }
 
-struct job_index_entry *job_entry_of(const struct live_job *j)
+struct live_job *job_find_live(const struct job_table *t, const char *id)
 {
-	return job_index_find(&j->table->index, span_str(j->record.info.id));
+	struct live_job *j = t->jobs;
+
+	while (j != NULL && strcmp(j->record.info.id, id) != 0)
+		j = j->next;
+	return j;
 }
 
 void job_describe(const struct live_job *j, struct job_info *out)
@@ -155,7 +159,7 @@ void job_finish(struct live_job *j, bool is_settled)
 	turn_free(j->turn);
 	j->turn = NULL;
 	j->phase = JOB_PHASE_ENDING;
-	j->is_dirty = job_entry_of(j)->place.size > 0;
+	j->is_dirty = j->stored_bytes > 0;
 	if (is_settled)
 		settle(j);
 	job_table_wake(t, 0);
@@ -191,12 +195,12 @@ static void save(struct live_job *j)
 	int r = j->is_dirty ? job_store_save(j) : 0;
 
 	if (r == 0 || r == -EAGAIN)
-		return; /* the end of the compaction starts another pass */
+		return; /* the end of the checkpoint starts another pass */
 	if (j->is_new && j->phase == JOB_PHASE_ACCEPTING) {
 		job_reject(j, r);
 		return;
 	}
-	job_store_warn(t, "cannot write to the journal", r);
+	job_store_warn(t, "cannot write to the database", r);
 	job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
 }
 
@@ -290,24 +294,21 @@ void job_table_advance(void *table)
 
 /* --- Finding jobs. */
 
-static struct live_job *job_of(const struct job_table *t, const struct job_index_entry *e)
+static bool copy_text(char *out, size_t size, struct span text)
 {
-	char id[JOB_ID_BYTES + 1];
-	struct live_job *j = e->ended_s == 0 ? t->jobs : NULL;
-
-	(void)job_entry_id(e, id);
-	while (j != NULL && strcmp(j->record.info.id, id) != 0)
-		j = j->next;
-	return j;
+	if (text.len == 0)
+		return true;
+	if (text.len >= size || memchr(text.data, '\0', text.len) != NULL)
+		return false;
+	memcpy(out, text.data, text.len);
+	return true;
 }
 
-/* Read what callers may know about an entry. The arguments of *out are not valid. */
-static int read_entry(struct job_table *t, const struct job_index_entry *e, struct stored_job *out)
+/* Turn a record into what callers may know about its job. Its arguments become invalid. */
+static void update_record(struct job_table *t, struct stored_job *out)
 {
-	const struct live_job *j = job_of(t, e);
+	const struct live_job *j = job_find_live(t, out->info.id);
 	struct job_info *info = &out->info;
-	struct buf room = BUF_INIT(0);
-	int r = 0;
 
 	if (j != NULL) {
 		*out = j->record;
@@ -316,32 +317,34 @@ static int read_entry(struct job_table *t, const struct job_index_entry *e, stru
 			job_spool_read_progress(t->spool_fd, info);
 		if (info->state == CALL_JOB_QUEUED)
 			job_run_explain_wait(j, info);
-	} else {
-		r = job_store_read(t, e, &room, out);
-		buf_release(&room);
-	}
-	if (r < 0)
-		return r;
-	if (j == NULL && !e->has_output) {
+	} else if (info->output_bytes > 0 &&
+		   job_spool_size(t->spool_fd, info->id, JOB_FILE_OUTPUT) == 0) {
 		info->dropped_bytes += info->output_bytes;
 		info->output_bytes = 0;
 	}
 	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
-	return 0;
 }
 
-static bool is_visible(struct job_table *t, const struct job_index_entry *e,
-		       const struct caller *caller, struct job_info *out)
+static bool is_visible(const struct job_table *t, const struct job_info *info,
+		       const struct caller *caller)
 {
-	struct stored_job record;
+	return strcmp(info->caller, caller->name) == 0 ||
+	       method_has_operator(methods_find(t->config.methods, span_str(info->method)), caller);
+}
 
-	if (e == NULL || e->is_removed || e->place.size == 0 || read_entry(t, e, &record) < 0 ||
-	    (strcmp(record.info.caller, caller->name) != 0 &&
-	     !method_has_operator(methods_find(t->config.methods, span_str(record.info.method)),
-				  caller)))
-		return false;
-	*out = record.info;
-	return true;
+/* Read a job, and return its position in the database, or 0 if the caller has no such job. */
+static int64_t find_job(struct job_table *t, const struct caller *caller, struct span id,
+			struct stored_job *out)
+{
+	char text[JOB_ID_BYTES + 1] = "";
+	struct job_row row = { 0 };
+	int r = copy_text(text, sizeof(text), id) ? job_store_read(t, text, &row, out) : -ENOENT;
+
+	buf_release(&row.bytes);
+	if (r < 0 || !is_visible(t, &out->info, caller))
+		return 0;
+	update_record(t, out);
+	return row.number;
 }
 
 bool job_table_is_available(struct job_table *t, struct call_refused *why)
@@ -356,7 +359,12 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why)
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
 		    struct job_info *out)
 {
-	return is_visible(t, job_index_find(&t->index, id), caller, out);
+	struct stored_job record;
+
+	if (find_job(t, caller, id, &record) == 0)
+		return false;
+	*out = record.info;
+	return true;
 }
 
 uint64_t job_table_output_size(const struct job_table *t, const struct job_info *job)
@@ -375,55 +383,52 @@ uint64_t job_table_output_size(const struct job_table *t, const struct job_info 
 bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
 		    job_visit_fn *visit, void *arg)
 {
-	uint32_t hash = job_store_caller_hash(caller->name);
-	size_t i = t->index.count;
+	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
+			   "ORDER BY seq DESC";
+	struct stored_job record;
+	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
+						       : INT64_MAX };
 	bool is_operator = caller->is_admin;
-	struct job_info info;
 
+	if (row.number == 0)
+		return false;
 	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
 		is_operator = is_operator || method_has_operator(m, caller);
-	if (after.len > 0) {
-		const struct job_index_entry *e = job_index_find(&t->index, after);
-
-		if (!is_visible(t, e, caller, &info))
-			return false;
-		i = (size_t)(e - t->index.entries);
-	}
-	while (i-- > 0) {
-		const struct job_index_entry *e = &t->index.entries[i];
-
-		if (!is_operator && e->caller_hash != hash)
-			continue; /* without reading the record */
-		if (is_visible(t, e, caller, &info) && !visit(arg, &info))
+	while (job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
+			  caller->name) == 0) {
+		if (job_store_decode(t, 0, &row, &record) < 0 ||
+		    !is_visible(t, &record.info, caller))
+			continue;
+		update_record(t, &record);
+		if (!visit(arg, &record.info))
 			break;
 	}
+	buf_release(&row.bytes);
 	return true;
 }
 
 struct job_watch *job_table_follow(struct job_table *t, const struct caller *caller, struct span id,
 				   uint64_t offset, const struct job_callbacks *calls)
 {
-	const struct job_index_entry *e = job_index_find(&t->index, id);
 	struct job_watch *w;
 	struct job_info info;
 
-	if (!is_visible(t, e, caller, &info))
+	if (!job_table_find(t, caller, id, &info))
 		return NULL;
-	w = job_watch_new(t, job_of(t, e), &info, calls);
+	w = job_watch_new(t, job_find_live(t, info.id), &info, calls);
 	job_watch_skip(w, offset);
 	return w;
 }
 
 int job_table_cancel(struct job_table *t, const struct caller *caller, struct span id)
 {
-	const struct job_index_entry *e = job_index_find(&t->index, id);
 	struct job_info info;
 	struct live_job *j;
 	int r = 0;
 
-	if (!is_visible(t, e, caller, &info))
+	if (!job_table_find(t, caller, id, &info))
 		return -ENOENT;
-	j = job_of(t, e);
+	j = job_find_live(t, info.id);
 	if (j == NULL || j->is_settled)
 		return -EALREADY;
 	if (j->command != NULL)
@@ -441,16 +446,6 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 }
 
 /* --- Submitting. */
-
-static bool copy_text(char *out, size_t size, struct span text)
-{
-	if (text.len == 0)
-		return true;
-	if (text.len >= size || memchr(text.data, '\0', text.len) != NULL)
-		return false;
-	memcpy(out, text.data, text.len);
-	return true;
-}
 
 static void retain_arguments(struct job_info *info, struct span arguments)
 {
@@ -514,23 +509,33 @@ static bool is_key_free(const struct job_info *earlier, const struct method *m)
 	return m->is_idempotent && outcome_of(earlier) != JOB_OUTCOME_OK;
 }
 
-/* Find the latest job with the key of `wanted`. Return 0, -ENOENT or an error of the journal. */
+/* Find the latest job with the key of `wanted`. Return 0, -ENOENT or an error of the database. */
 static int find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out)
 {
-	uint32_t hash = job_store_key_hash(wanted);
-	const struct job_index_entry *e = NULL;
+	const char *latest = "SELECT seq, record FROM jobs WHERE key = ? AND method = ? AND "
+			     "caller = ? ORDER BY seq DESC";
+	const struct live_job *unstored = NULL;
+	struct job_row row = { 0 };
+	int r = 0;
 
-	while (hash != 0 && (e = job_index_find_key(&t->index, hash, e)) != NULL) {
-		int r = read_entry(t, e, out);
-
-		if (r < 0)
-			return r;
-		if (strcmp(out->info.key, wanted->key) == 0 &&
-		    strcmp(out->info.method, wanted->method) == 0 &&
-		    strcmp(out->info.caller, wanted->caller) == 0)
-			return 0;
+	if (wanted->key[0] == '\0')
+		return -ENOENT;
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
+		if (j->stored_bytes == 0 && strcmp(j->record.info.key, wanted->key) == 0 &&
+		    strcmp(j->record.info.method, wanted->method) == 0 &&
+		    strcmp(j->record.info.caller, wanted->caller) == 0)
+			unstored = j;
+	if (unstored != NULL) {
+		*out = unstored->record;
+	} else {
+		r = job_db_run(t->db, &row, latest, "ttt", wanted->key, wanted->method,
+			       wanted->caller);
+		r = job_store_decode(t, r, &row, out);
 	}
-	return -ENOENT;
+	if (r == 0)
+		update_record(t, out);
+	buf_release(&row.bytes);
+	return r;
 }
 
 static uint64_t count_queued(const struct job_table *t)
@@ -580,11 +585,11 @@ static bool has_room(struct job_table *t, const struct job_request *request,
 {
 	if (job_store_is_deleted(t))
 		return refusal_set(why, CALL_NO_STORE, "the state directory has been deleted");
-	if (t->needs_rewrite)
-		return refusal_set(why, CALL_BUSY, "the server cannot sync its journal");
+	if (t->needs_repair)
+		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
 	if (!has_queue_room(t, r, why))
 		return false;
-	if (t->index.count >= JOBS_MAX)
+	if (t->record_count >= JOBS_MAX)
 		return refusal_set(why, CALL_BUSY,
 				   "too many jobs are retained (see job-retention)");
 	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len, r->info.caller))
@@ -615,16 +620,17 @@ static void on_input_written(void *arg)
 static struct live_job *add_job(struct job_table *t, const struct job_request *request,
 				struct stored_job *r)
 {
+	const struct caller admin = { .is_admin = true };
 	uint8_t id[JOB_ID_BYTES / 2];
+	struct job_info other;
 	struct live_job *j;
 
 	do {
 		random_fill(id, sizeof(id));
 		hex_encode(span_of(id, sizeof(id)), r->info.id);
-	} while (job_index_find(&t->index, span_str(r->info.id)) != NULL);
-	(void)job_index_add(&t->index, r->info.id, job_store_key_hash(&r->info));
+	} while (job_find_live(t, r->info.id) != NULL ||
+		 job_table_find(t, &admin, span_str(r->info.id), &other));
 	j = job_new(t, r);
-	job_entry_of(j)->caller_hash = job_store_caller_hash(r->info.caller);
 	j->caller = *request->caller;
 	j->is_new = j->is_dirty = true;
 	buf_init(&j->arguments, CALL_START_BYTES_MAX);
@@ -677,12 +683,12 @@ static bool submit(struct job_table *t, const struct job_request *request,
 		return false;
 	r = find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
-		return refusal_set(why, CALL_NO_STORE, "the server cannot read its journal");
+		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
 	if (r == 0 &&
 	    (request->start->is_key_generated || !is_key_free(&earlier.info, request->method))) {
 		if (memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
 			return refusal_set(why, CALL_KEY_REUSED, "");
-		j = job_of(t, job_index_find(&t->index, span_str(earlier.info.id)));
+		j = job_find_live(t, earlier.info.id);
 		*out = job_watch_new(t, j, &earlier.info, calls);
 		job_watch_expect_acceptance(*out, true);
 		return true;
@@ -739,7 +745,6 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 		     const struct call_job_request *request, const struct job_callbacks *calls,
 		     struct job_watch **out, struct call_refused *why)
 {
-	const struct job_index_entry *e = job_index_find(&t->index, request->id);
 	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
 	struct call_start start = { .is_key_generated = true };
 	struct caller repeater = *caller;
@@ -748,7 +753,7 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 	struct stored_job r;
 	bool is_ok;
 
-	if (!is_visible(t, e, caller, &r.info) || read_entry(t, e, &r) < 0)
+	if (find_job(t, caller, request->id, &r) == 0)
 		return refusal_set(why, CALL_NO_JOB, "");
 	(void)snprintf(key, sizeof(key), "rerun-%s-%" PRIx64, r.info.id, request->bytes);
 	start.key = span_str(key);
@@ -784,7 +789,6 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 				 .dir_fd = -1,
 				 .lock_fd = -1,
 				 .spool_fd = -1,
-				 .journal = { .fd = -1 },
 				 .sync_at_ms = UINT64_MAX };
 	r = job_store_open(t, config->is_required, &t->refusal);
 	if (r == -EBUSY && config->waits_for_lock) {
@@ -843,11 +847,11 @@ void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w
 	metrics_gauge(w, "queued_jobs", "Jobs that have not started.", count_queued(t));
 	metrics_gauge(w, "queued_jobs_limit", "The value of --job-queue.",
 		      t->config.limits.queued_max);
-	metrics_gauge(w, "retained_jobs", "Jobs in the journal.", t->index.count);
+	metrics_gauge(w, "retained_jobs", "Jobs in the database.", t->record_count);
 	metrics_gauge(w, "job_disk_bytes", "Size of the records, input and output of jobs.",
-		      t->live_bytes + t->spool_bytes);
+		      t->record_bytes + t->spool_bytes);
 	metrics_gauge(w, "job_disk_limit_bytes", "The value of --job-disk-max.",
 		      t->config.limits.total_max);
-	metrics_histogram(w, "job_sync_seconds", "Time taken to sync the journal of jobs.",
+	metrics_histogram(w, "job_sync_seconds", "Time taken to sync the database of jobs.",
 			  &t->sync_time);
 }

@@ -10,7 +10,7 @@
  * A queued job survives a crash of the server and then starts in its original order. A running job
  * belongs to a runner process, which spools its output and records its status, so it also survives.
  *
- * A direct job (job_request.is_direct) is cheaper. It has a journal record, which prevents a second
+ * A direct job (job_request.is_direct) is cheaper. It has a stored record, which prevents a second
  * run with the same key, but no runner and no spool. It ends with the server, and its output goes
  * only to the submitter.
  *
@@ -74,7 +74,7 @@ struct job_request {
 	const struct call_start *start;
 	const struct caller *caller;
 	struct span input; /* complete; at most JOB_INPUT_BYTES_MAX */
-	/* Deduplicate by the journal alone, without once(1), unless the server has a group. */
+	/* Deduplicate by the database alone, without once(1), unless the server has a group. */
 	bool is_webhook;
 	struct span
 		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
@@ -202,7 +202,7 @@ struct job_table_config {
 };
 
 /*
- * Open the table. If the directory exists, lock it, read the journal, adopt the running jobs and
+ * Open the table. If the directory exists, lock it, read the database, adopt the running jobs and
  * queue the others. Return 0 or a negative errno.
  */
 int job_table_open(struct job_table **out, const struct job_table_config *config, struct err *err)
@@ -220,7 +220,7 @@ int job_table_check_dir(const char *dir, struct err *err) __attribute__((warn_un
 /* Warn about each directory rpc-* beside the table's own that has unfinished jobs and no server. */
 void job_table_warn_of_siblings(const struct job_table *t);
 
-/* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted journal. */
+/* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted database. */
 const char *job_table_why_not_ready(struct job_table *t);
 
 /*
@@ -230,7 +230,7 @@ const char *job_table_why_not_ready(struct job_table *t);
 void job_table_reload(struct job_table *t, const struct job_limits *limits);
 
 /*
- * Refuse new jobs and start no queued ones, which stay in the journal for the next server. Call
+ * Refuse new jobs and start no queued ones, which stay in the database for the next server. Call
  * on_idle once every submission has been answered and every direct job has ended. Runners are not
  * waited for.
  */

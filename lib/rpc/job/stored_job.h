@@ -1,5 +1,5 @@
 /*
- * The disk formats of a job: its record in the journal, and the result that its runner stores.
+ * The disk formats of a job: its record in the database, and the result that its runner stores.
  *
  * A record describes the whole job, so only the latest record of a job is needed.
  */

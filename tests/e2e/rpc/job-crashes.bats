@@ -134,10 +134,10 @@ start_dying()
 	compile_preload die_at
 	ln -s "$(command -v rpc)" server
 	configure
-	# The first point is in start-up, which opens the journal.
-	for n in {2..40}; do
-		rm -rf state
-		start_dying server "$n"
+	for n in {1..80}; do
+		rm -rf state armed
+		DIE_ARMED=$PWD/armed start_dying server "$n"
+		touch armed
 		bearer "k$n" -d .
 		first=$job
 		wait_until 30 eval "has_exited $served || grep -q 'job: finished' log"
@@ -150,7 +150,7 @@ start_dying()
 		[ "$(grep -cx "k$n." runs)" = 1 ]
 		crash
 	done
-	((n > 5 && n < 40))
+	((n > 5 && n < 80))
 }
 
 @test "jobs: whichever write a runner dies before, the job's state is true" {
@@ -260,7 +260,7 @@ start_dying()
 	exec 7>&- # the sync fails
 	wait_until 30 test -s code
 	assert_file_is code 503
-	log_has 'cannot sync the journal'
+	log_has 'cannot sync the database'
 	wait_until 30 eval "bearer b -d '' && [ \$code = 202 ]"
 	crash
 	start_hooks
@@ -323,7 +323,7 @@ start_dying()
 	assert_reply 422 max-in
 }
 
-@test "jobs: compaction keeps the jobs that remain, and expiry leaves nothing" {
+@test "jobs: long arguments of ended jobs are dropped, and expiry leaves nothing" {
 	settings='job-retention = 1s' configure 'argument = text any' 'concurrency = 1'
 	start_hooks
 	for _ in 1 2 3; do
@@ -331,7 +331,7 @@ start_dying()
 	done
 	wait_until 30 has_metric 'rpc_jobs_total{outcome="ok"} 3'
 	wait_until 30 has_metric 'rpc_job_disk_bytes 0'
-	wait_until 30 test ! -s state/journal
+	[ "$(sqlite3 state/jobs.db 'SELECT count(*) FROM jobs')" = 0 ]
 	[ -z "$(ls state/spool)" ]
 
 	stop_server
@@ -339,7 +339,7 @@ start_dying()
 	start_hooks
 	first=$(rpc call --detach --no-input --id a "$server" deploy "$(printf %100000s '')")
 	assert_job "$first" 0
-	wait_until 30 eval '(($(stat -c %s state/journal) < 100000))'
+	wait_until 30 eval '(($(sqlite3 state/jobs.db "SELECT length(record) FROM jobs") < 10000))'
 	assert_job "$first" 0 $'start a\nend a'
 	crash
 	start_hooks
@@ -366,10 +366,13 @@ start_dying()
 	run_tool rpc serve -l unix:other -m x=true --state-dir state
 	assert_status 77
 	chmod 700 state
-	printf x | dd of=state/journal bs=1 seek=20 conv=notrunc status=none
+	printf x | dd of=state/jobs.db bs=1 seek=1024 conv=notrunc status=none
 	run_tool rpc serve -l unix:other -m x=true --state-dir state
 	assert_status 65
-	assert_stderr_has 'journal is corrupt'
+	assert_stderr_has 'database is corrupt'
+	touch state/journal
+	run_tool rpc serve -l unix:other -m x=true --state-dir state
+	assert_stderr_has 'earlier version'
 }
 
 @test "jobs: the default state directory outlasts a new address, and abandoned ones are reported" {
@@ -443,24 +446,25 @@ start_dying()
 	rm a.hold
 	truncate -s 0 "state/spool/$first.out"
 	truncate -s 2 "state/spool/$job.in"
-	printf torn >>state/journal
+	printf torn >>state/jobs.db-wal
 	start_hooks
-	log_has 'discarded the damaged end of the journal'
 	assert_job "$first" 120
 	assert_job "$job" 126
 	assert_runs a
 }
 
-@test "jobs: a deleted journal is restored, and a deleted directory accepts nothing" {
+@test "jobs: a deleted database is restored, and a deleted directory accepts nothing" {
 	configure
 	start_hooks
 	submit a
 	assert_job "$job" 0
-	rm state/journal
-	wait_until 30 eval "bearer b -d '' && [ -n \"\$job\" ]"
-	assert_job "$job" 0
-	crash
-	start_hooks
+	for file in jobs.db jobs.db-wal; do
+		rm "state/$file"
+		wait_until 30 eval "bearer $file -d '' && [ -n \"\$job\" ]"
+		crash
+		start_hooks
+		assert_job "$job" 0
+	done
 	bearer a -d ''
 	assert_reply 200 duplicate
 	wait_until 30 rm -r state

@@ -6,6 +6,7 @@
  * It is also killed before it sends the text $DIE_BEFORE, and stopped before it sends $STOP_BEFORE.
  *
  * If $DIE_OF is set, only the program with that name is killed, not the programs that it starts.
+ * If $DIE_ARMED is set, calls count only while that file exists.
  */
 #include <dlfcn.h>
 #include <errno.h>
@@ -22,8 +23,10 @@
 static void count_call(void)
 {
 	static atomic_int calls;
-	const char *last = getenv("DIE_AT"), *name = getenv("DIE_OF");
+	const char *last = getenv("DIE_AT"), *name = getenv("DIE_OF"), *armed = getenv("DIE_ARMED");
 
+	if (armed != NULL && access(armed, F_OK) < 0)
+		return;
 	if (name != NULL && strcmp(name, program_invocation_short_name) != 0)
 		return;
 	if (last != NULL && atomic_fetch_add(&calls, 1) + 1 == atoi(last))
