@@ -96,6 +96,10 @@ static int resolve(struct builder *b, struct span name, struct value *out)
 			       ":%.*s is not a parameter; hint: give it with -v, or write "
 			       ":STEP.FIELD for the output of a step",
 			       SHOWN(name));
+	for (size_t i = step.len; i < name.len; i++)
+		if (name.data[i] == '.' && (i + 1 == name.len || name.data[i + 1] == '.'))
+			return err_set(b->err, -EBADMSG, ":%.*s: the name of a field is empty",
+				       SHOWN(name));
 	*out = (struct value){ .bytes = SPAN_LITERAL("0"), .is_json = true };
 	found = txn_parameters_find(b->values->outputs, step);
 	if (b->is_check && (found != NULL || b->values->outputs.items == NULL))
@@ -110,6 +114,27 @@ static int resolve(struct builder *b, struct span name, struct value *out)
 	if (!find_field(b, found->value, span_from(name, step.len + 1), &out->bytes))
 		return err_set(b->err, -EBADMSG, ":%.*s: the output of %.*s has no such field",
 			       SHOWN(name), SHOWN(step));
+	return 0;
+}
+
+/* Refuse a literal word that contains a reference, which would be sent as it is written. */
+static int check_literal(const struct builder *b, struct span word)
+{
+	for (size_t i = 1; i < word.len; i++) {
+		struct span name = span_from(word, i + 1);
+
+		if (word.data[i] != ':')
+			continue;
+		name.len = count_while(name, ALPHANUMERIC "_", true);
+		if (txn_parameters_find(b->values->parameters, name) != NULL ||
+		    (span_starts(span_from(word, i + 1 + name.len), SPAN_LITERAL(".")) &&
+		     txn_parameters_find(b->values->outputs, name) != NULL))
+			return err_set(
+				b->err, -EBADMSG,
+				"%.*s: a reference must be a whole segment or value; hint: "
+				"for a literal colon, write %%3A in a URL, or quote the value",
+				SHOWN(word));
+	}
 	return 0;
 }
 
@@ -171,7 +196,7 @@ static int build_path(struct builder *b, struct span rest, struct buf *path)
 
 		if (word.data[0] == ':')
 			r = add_component(b, word, path);
-		else
+		else if ((r = check_literal(b, word)) == 0)
 			buf_add(path, word);
 		rest = span_from(rest, word.len);
 	}
@@ -202,8 +227,12 @@ static int add_value(struct builder *b, struct span word, bool wants_json, struc
 {
 	struct value v = { .bytes = word, .is_json = span_starts(word, SPAN_LITERAL("\"")) };
 	struct span text;
-	int r = span_starts(word, SPAN_LITERAL(":")) ? resolve(b, span_from(word, 1), &v) : 0;
+	int r = 0;
 
+	if (span_starts(word, SPAN_LITERAL(":")))
+		r = resolve(b, span_from(word, 1), &v);
+	else if (!v.is_json && !wants_json)
+		r = check_literal(b, word);
 	if (r < 0)
 		return r;
 	if ((wants_json || v.is_json) && !json_pull_is_valid(v.bytes))

@@ -161,3 +161,14 @@ start_service()
 	done
 	[ ! -e ran ]
 }
+
+@test "tpc-coord: a reference inside a longer word, or with an empty field, is a static error" {
+	for request in '/ship/order-:n' '/ship order=for-:charge.id' '/ship a=:charge..id' \
+		'/ship a=:charge.'; do
+		printf '%s\n' 'charge http://127.0.0.1:1' ' run POST /charge n=:n' ' undo none' \
+			'ship http://127.0.0.1:1' " run POST $request" ' undo none' >plan
+		run -65 tpc-coord run --log log --dry-run -v n=1 plan
+	done
+	sed -i 's,/ship.*,/ships:new at=12:30 text="order-:n",' plan
+	run -0 tpc-coord run --log log --dry-run -v n=1 plan
+}
