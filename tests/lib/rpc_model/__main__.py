@@ -3,8 +3,8 @@
     python3 -B tests/lib/rpc_model SEED STEPS
 
 Concurrent clients make random requests to real servers, while clients, servers and job runners are
-killed and connections are cut. The seed fixes the choices of each client, but not their timing, so
-a failure is reported with the lines of the history that led to it.
+killed, connections are cut and credentials are revoked. The seed fixes the choices of each client,
+but not their timing, so a failure is reported with the lines of the history that led to it.
 
     record          the command of every method, which records what really ran
     history.py      requests, responses, faults and runs
@@ -16,6 +16,7 @@ a failure is reported with the lines of the history that led to it.
 import collections
 import concurrent.futures
 import contextlib
+import itertools
 import os
 import random
 import signal
@@ -26,7 +27,7 @@ import time
 import clients
 import hosts
 import invariants
-from history import Claim, History, Request
+from history import Claim, History, Request, Revocation
 
 HOST_NAMES = "abcd"
 CLIENT_COUNT = 4
@@ -38,6 +39,7 @@ class World:
         hosts.write_private("webhook.secret", hosts.WEBHOOK_SECRET)
         self.history = History()
         self.hosts = {name: hosts.Host(name, self.history) for name in HOST_NAMES}
+        self.revocation_kinds = itertools.cycle(["reload", "restart"])
         self.is_over = threading.Event()
 
     def release_blocked_commands(self):
@@ -178,13 +180,60 @@ class Actor:
                               self.disturbance(request, rng.choice(targets)), is_resumed=i > 0,
                               **limits)
 
+    def submit_job(self, request, host, is_webhook):
+        """Submit a job, again if a cut meant for another client strikes the exchange."""
+        history, calm = self.world.history, clients.Disturbance()
+        number = next(history.numbers)
+        for _ in range(20):
+            if is_webhook:
+                self.client.deliver(request, host, number, calm)
+            else:
+                self.client.detach(request, host, True, calm, number)
+            if any(a.request is request and a.claim == Claim.ACCEPTED for a in history.attempts):
+                return
+        raise RuntimeError(f"server {host.name} does not accept the job {request.name}")
+
+    def revocation(self):
+        """Revoke a credential with one running job, behind which its jobs and others are queued."""
+        rng, history, host = self.rng, self.world.history, self.any_host()
+
+        def new_job(secret_file):
+            # As a webhook, a request with a key of its own uses a token instead of a signature.
+            request = self.new_request("gated")
+            request.key += rng.choice(["", "k"])
+            request.secret_file = secret_file
+            return request
+
+        running = new_job(host.secret_file)
+        queue = [(new_job(secret_file), is_webhook) for secret_file in (host.secret_file, None)
+                 for is_webhook in (False, True)]
+        rng.shuffle(queue)
+        server_signal = rng.choice([signal.SIGKILL, signal.SIGTERM])
+        ends_while_down = rng.random() < 0.5
+        # With the lock, no fault can end the running job, so the others are certainly queued.
+        with host.lock, hosts.close_gate(running) as gate:
+            self.submit_job(running, host, rng.random() < 0.5)
+            hosts.wait_until(lambda: any(run.name == running.name and run.attempt
+                                         for run in history.runs()), f"{running.name} runs")
+            for request, is_webhook in queue:
+                self.submit_job(request, host, is_webhook)
+            kind = next(self.world.revocation_kinds)
+            history.revocations.append(Revocation(kind, [r for r, _ in queue if r.secret_file]))
+            history.note(f"revoke {kind} {host.name} -")
+            host.replace_secret()
+            if kind == "reload":
+                host.reload()
+            else:
+                host.restart(server_signal, lambda: ends_while_down and (
+                    host.server.wait(), gate.close(), self.pause()))
+
     def scenarios(self):
         return [self.plain_call, self.detached_call, self.shared_key, self.webhook_deliveries,
-                self.fleet_runs]
+                self.fleet_runs, self.revocation]
 
     def play(self, step_count):
         for _ in range(step_count):
-            self.rng.choices(self.scenarios(), weights=[2, 2, 4, 3, 2])[0]()
+            self.rng.choices(self.scenarios(), weights=[2, 2, 4, 3, 2, 1])[0]()
 
 
 def audit_jobs(world):
@@ -211,19 +260,19 @@ def play(world, seed, step_count):
         host.check_alive()
         host.server.terminate()
     for host in world.hosts.values():
-        if (status := host.server.wait(clients.PATIENCE_SECONDS)) != 0:
+        if (status := host.server.wait(hosts.PATIENCE_SECONDS)) != 0:
             raise RuntimeError(f"server {host.name} drained with status {status}")
 
 
 def print_evidence(name):
-    """Print the lines of the history about a request, and the faults between them."""
+    """Print the lines of the history about a request, and the faults and revocations between."""
     with open("history") as file:
         lines = file.read().splitlines()
     indexes = [i for i, line in enumerate(lines) if line.split()[3:4] == [name]]
     involved = {lines[i].split()[2] for i in indexes}
     for i in range(indexes[0], indexes[-1] + 1):
         words = lines[i].split()
-        if i in indexes or (words[0] == "fault" and words[2] in involved and words[3] == "-"):
+        if i in indexes or (words[2] in involved and words[3] == "-"):
             print("   ", lines[i])
 
 
@@ -236,8 +285,9 @@ def report(history, seed):
         print_evidence(name)
     claims = collections.Counter(attempt.claim.name.lower() for attempt in history.attempts)
     faults = collections.Counter(fault.kind for fault in history.faults)
+    revocations = collections.Counter(revocation.kind for revocation in history.revocations)
     print(f"seed {seed}: {len(failures)} requests with violations, {len(history.runs())} runs; "
-          f"responses: {dict(claims)}; faults: {dict(faults)}")
+          f"responses: {dict(claims)}; faults: {dict(faults)}; revocations: {dict(revocations)}")
     return 1 if failures else 0
 
 

@@ -6,21 +6,20 @@ import hashlib
 import hmac
 import http.client
 import json
+import pathlib
 import re
 import subprocess
 import threading
 
 from history import FAILURE_STATUS, Claim, FleetRun
-from hosts import WEBHOOK_SECRET
-
-# Only a hang takes this long.
-PATIENCE_SECONDS = 120
+from hosts import PATIENCE_SECONDS, WEBHOOK_SECRET
 
 KEY_REUSED_STATUS = 122
 TRUNCATED_STATUS = 74  # the command succeeded, but its output was not kept
 CLAIM_OF_STATUS = {
     0: Claim.COMPLETED, FAILURE_STATUS: Claim.COMPLETED, TRUNCATED_STATUS: Claim.COMPLETED,
     69: Claim.NOT_RUN, 75: Claim.NOT_RUN,
+    77: Claim.WITHDRAWN,
     120: Claim.UNKNOWN,
     124: Claim.STOPPED,
     # The command failed to read its input, or died of SIGKILL, SIGPIPE or SIGTERM.
@@ -38,9 +37,10 @@ Disturbance = collections.namedtuple("Disturbance", "strike signal timeout",
 Result = collections.namedtuple("Result", "status output errors")
 
 
-def run_rpc(verb, operands, disturbance=Disturbance(), stdin=b"", timeout_option="--timeout"):
+def run_rpc(verb, operands, disturbance=Disturbance(), stdin=b"", timeout_option="--timeout",
+            key_file=None):
     """Run a client. The status is None if the disturbance interrupted it."""
-    command = ["rpc", verb, "--key-file", "key"]
+    command = ["rpc", verb, "--key-file", key_file or "key"]
     if disturbance.timeout:
         command += [timeout_option, disturbance.timeout]
     process = subprocess.Popen(command + operands, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
@@ -105,7 +105,7 @@ class Client:
         request = attempt.request
         options += ["--id", request.key] if is_keyed else []
         return run_rpc("call", options + [host.address, request.method, request.argument],
-                       disturbance, request.input(attempt.number))
+                       disturbance, request.input(attempt.number), key_file=request.secret_file)
 
     def call(self, request, host, is_keyed, disturbance, number=None):
         attempt = self.begin("call", request, host, disturbance, number)
@@ -167,6 +167,8 @@ class Client:
         claim = {"exited": claim_of(attempt.status), "unknown": Claim.UNKNOWN,
                  "canceled": Claim.STOPPED if job.get("started") else Claim.NOT_RUN,
                  "refused": Claim.NOT_RUN}.get(job["state"], Claim.INVALID)
+        if job["state"] == "refused" and "withdrawn" in job["reason"]:
+            claim = Claim.WITHDRAWN
         self.history.end(attempt, claim, (attempt.job, job["state"], attempt.status,
                                           job.get("reason") or result.errors))
 
@@ -220,11 +222,14 @@ class Client:
         attempt = self.begin("webhook-output" if waits else "webhook", request, host, disturbance,
                              number)
         body = request.input(number)
-        signature = hmac.new(WEBHOOK_SECRET.encode(), body, hashlib.sha256).hexdigest()
+        secret = WEBHOOK_SECRET
+        if request.secret_file:
+            secret = pathlib.Path(request.secret_file).read_text()
+        signature = hmac.new(secret.encode(), body, hashlib.sha256).hexdigest()
         headers = {"Content-Type": "application/json", "X-GitHub-Event": "push",
                    "X-GitHub-Delivery": request.key, "X-Hub-Signature-256": f"sha256={signature}"}
         if request.key != request.name:  # the github scheme derives its key from the body
-            headers = {"Authorization": f"Bearer {WEBHOOK_SECRET}", "Idempotency-Key": request.key}
+            headers = {"Authorization": f"Bearer {secret}", "Idempotency-Key": request.key}
         with concurrent.futures.ThreadPoolExecutor() as pool:
             exchange = pool.submit(post, host, f"/hooks/{request.method}", body, headers)
             disturbance.strike()

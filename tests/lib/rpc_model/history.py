@@ -21,6 +21,7 @@ class Claim(enum.Enum):
     STOPPED = "the command was terminated or never started"
     UNKNOWN = "the command may have run"
     ACCEPTED = "the job is durable, and will run unless it has already"
+    WITHDRAWN = "the job was refused because its credential was revoked"
     NOTHING = "the client was interrupted, or could not ask"
     INVALID = "the manuals do not allow this response"
 
@@ -36,6 +37,7 @@ class Request:
     on_sigterm: str  # die, ignore, or linger: clean up for a moment, and then fail
     failing_hosts: str
     key: str
+    secret_file: str = None  # a credential that will be revoked, instead of the permanent ones
 
     @property
     def argument(self):
@@ -102,6 +104,12 @@ class Fault:
 
 
 @dataclasses.dataclass
+class Revocation:
+    kind: str  # reload or restart
+    queued: list  # the requests whose jobs were waiting with the revoked credential
+
+
+@dataclasses.dataclass
 class Run:
     """One execution of the command, as the command itself recorded it."""
     pid: int
@@ -119,6 +127,7 @@ class History:
         self.lock = threading.Lock()
         self.numbers = itertools.count(1)
         self.attempts, self.faults, self.fleets = [], [], []
+        self.revocations = []
         self.known_runs, self.latest_runs, self.read_size = [], {}, 0
 
     def note(self, text):

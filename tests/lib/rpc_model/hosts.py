@@ -2,6 +2,7 @@
 
 import contextlib
 import ctypes
+import fcntl
 import os
 import re
 import select
@@ -9,10 +10,14 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 
 RECORD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "record")
 WEBHOOK_SECRET = "a-secret-that-only-the-model-and-the-servers-know"
 PR_SET_CHILD_SUBREAPER = 36
+
+# Only a hang takes this long.
+PATIENCE_SECONDS = 120
 
 CONFIG = """\
 listen = 127.0.0.1:{port}
@@ -21,6 +26,7 @@ hook-listen = 127.0.0.1:{hook_port}
 state-dir = {directory}/{name}.state
 store = local:{directory}/{name}.store
 key-file = {directory}/key
+key-file = {directory}/{name}.secret
 slots = 32
 queue = 1000
 per-peer = 1000
@@ -33,9 +39,12 @@ allow = any
 argument = request matches [a-z0-9:.]+
 webhook = github {directory}/webhook.secret
 webhook = bearer {directory}/webhook.secret
+webhook = github {directory}/{name}.secret
+webhook = bearer {directory}/{name}.secret
 {setting}
 """
-METHODS = {"work": "", "serial": "concurrency = 1", "stream": "webhook-reply = output"}
+METHODS = {"work": "", "serial": "concurrency = 1", "stream": "webhook-reply = output",
+           "gated": "concurrency = 1"}
 
 
 def free_port():
@@ -45,6 +54,21 @@ def free_port():
 def write_private(path, text):
     with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as file:
         file.write(text)
+
+
+def wait_until(condition, description):
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            raise RuntimeError(f"timed out waiting until {description}")
+        time.sleep(0.005)
+
+
+def close_gate(request):
+    """Keep the command of a request from finishing until the returned file is closed."""
+    gate = open(f"{request.name}.gate", "w")
+    fcntl.flock(gate, fcntl.LOCK_EX)
+    return gate
 
 
 def adopt_orphans():
@@ -136,8 +160,10 @@ class Proxy:
 class Host:
     def __init__(self, name, history):
         self.name, self.history = name, history
-        self.lock = threading.Lock()
+        self.lock = threading.RLock()  # excludes faults that kill the server or a runner
         self.server = None
+        self.secret_file = f"{name}.secret"
+        self.replace_secret()
         values = {"name": name, "directory": os.getcwd(), "record": RECORD,
                   "port": free_port(), "hook_port": free_port()}
         write_private(f"{name}.conf", CONFIG.format(**values) + "".join(
@@ -159,7 +185,7 @@ class Host:
                 ["rpc", "serve", "--config", f"{self.name}.conf", "--ready-fd", str(writer)],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[writer])
             os.close(writer)
-            if not select.select([ready], [], [], 120)[0] or not ready.readline():
+            if not select.select([ready], [], [], PATIENCE_SECONDS)[0] or not ready.readline():
                 raise RuntimeError(f"server {self.name} did not start: see {self.name}.log")
 
     @contextlib.contextmanager
@@ -179,6 +205,20 @@ class Host:
             while_down()
             self.server.wait()
             self.start()
+
+    def replace_secret(self):
+        """Replace the revocable secret, which is a key, a token and a webhook secret at once."""
+        write_private(self.secret_file, os.urandom(32).hex())
+
+    def reload_count(self):
+        with open(f"{self.name}.log", "rb") as log:
+            return log.read().count(b"config: reloaded")
+
+    def reload(self):
+        """Reload the configuration. This is not a fault, so it excuses no failure."""
+        count = self.reload_count()
+        self.server.send_signal(signal.SIGHUP)
+        wait_until(lambda: self.reload_count() > count, f"server {self.name} has reloaded")
 
     def kill_runner(self, run, rng):
         """Kill the runner or the once(1) of a run. Without a run, kill any child of the server."""

@@ -12,8 +12,9 @@ STARTING_VERBS = ATTACHED_VERBS | {"detach", "webhook"}
 class Case:
     """The attempts and runs of one request on one host."""
 
-    def __init__(self, attempts, runs, faults):
+    def __init__(self, attempts, runs, faults, revocation):
         self.attempts, self.runs, self.faults = attempts, runs, faults
+        self.revocation = revocation  # the one that found the job in the queue, or None
         self.request, self.host = attempts[0].request, attempts[0].host
         self.begin = min(attempt.begin for attempt in attempts)
 
@@ -40,6 +41,8 @@ class Case:
     def violations(self):
         if len(self.runs) > 1:
             yield f"the command ran {len(self.runs)} times"
+        if self.revocation and self.runs:
+            yield f"the job started, although a {self.revocation.kind} revoked it in the queue"
         if any(run.is_truncated for run in self.runs):
             yield "the command mistook a part of its input for all of it"
         for run in self.runs:
@@ -54,7 +57,12 @@ class Case:
                 yield f"attempt {attempt.number} ({attempt.verb}, {attempt.claim.name}): {text}"
 
     def attempt_violations(self, attempt):
-        if attempt.claim == Claim.COMPLETED:
+        if self.revocation and attempt.verb in ("attach", "state"):
+            if attempt.claim != Claim.WITHDRAWN:
+                yield "the job was not refused for its revoked credential"
+        elif attempt.claim == Claim.WITHDRAWN:
+            yield "only a queued job with a revoked credential may be refused"
+        elif attempt.claim == Claim.COMPLETED:
             yield from self.completion_violations(attempt)
         elif attempt.claim == Claim.INVALID:
             yield Claim.INVALID.value
@@ -173,6 +181,8 @@ def violations(history):
     """Yield the name of a request and a sentence for each broken promise."""
     attempts, runs = collections.defaultdict(list), collections.defaultdict(list)
     cases = collections.defaultdict(list)
+    revocations = {request.name: revocation for revocation in history.revocations
+                   for request in revocation.queued}
     for attempt in history.attempts:
         attempts[attempt.request.name, attempt.host].append(attempt)
     for run in history.runs():
@@ -181,7 +191,7 @@ def violations(history):
             yield run.name, f"the command ran on {run.host}, which was never asked"
     for (name, host), group in attempts.items():
         faults = [f for f in history.faults if f.host == host and f.victim in (None, name)]
-        case = Case(group, runs[name, host], faults)
+        case = Case(group, runs[name, host], faults, revocations.get(name))
         cases[host].append(case)
         yield from ((name, f"on {host}: {text}") for text in case.violations())
     for group in cases.values():
