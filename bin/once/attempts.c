@@ -436,6 +436,13 @@ static enum exit_code finish(struct attempts *a)
 
 /* --- Attempts. */
 
+static bool is_withdrawn(void)
+{
+	sigset_t pending;
+
+	return sigpending(&pending) == 0 && sigismember(&pending, RECORDED_WITHDRAW_SIGNAL) == 1;
+}
+
 /* Claim the record and run the command. Return EXIT_YES if it was started. */
 static enum exit_code attempt(struct attempts *a)
 {
@@ -454,6 +461,11 @@ static enum exit_code attempt(struct attempts *a)
 	if (code != EXIT_YES || !is_ours)
 		return code == EXIT_YES ? EXIT_RETRY : code;
 	crash_if_requested(a, CRASH_CLAIMED);
+	if (a->retry == 0 && is_withdrawn()) { /* attempts_run unblocks the signal */
+		a->result.code = EXIT_NOT_RUNNABLE;
+		(void)store_failure(a);
+		return EXIT_RETRY;
+	}
 	start_ms = clock_now_ms();
 	publish_context(a);
 	code = run_command(a, a->in->argv, c->retries > 0 ? &a->input : NULL,
@@ -579,7 +591,9 @@ static void block_signals(sigset_t *before)
 	sigset_t set = child_termination_signals();
 
 	sigaddset(&set, SIGXFSZ);
+	sigaddset(&set, RECORDED_WITHDRAW_SIGNAL);
 	(void)sigprocmask(SIG_BLOCK, &set, before); /* cannot fail with these arguments */
+	sigdelset(before, RECORDED_WITHDRAW_SIGNAL);
 }
 
 enum exit_code attempts_run(struct invocation *in)

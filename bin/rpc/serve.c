@@ -491,7 +491,9 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 								   .watchdog = s->watchdog,
 								   .log = server->call_log,
 								   .limits = c->limits,
-								   .store = store });
+								   .store = store,
+								   .accepts_caller = accepts_caller,
+								   .arg = s });
 	s->http = http_server_new(&(struct http_server_config){
 		.loop = server->loop,
 		.connections_max = http_default_connections_max() / 2 + 1,

@@ -195,6 +195,12 @@ void call_log_add_method(struct call_log *l, const char *name)
 	(void)find_counts(l, span_str(name)); /* the lookup creates the counts */
 }
 
+void call_log_withdrawn(const struct call_log *l, const char *caller, const char *method)
+{
+	DAEMON_LOG(l->log, WARNING, "call", "still running with a withdrawn credential", "caller",
+		   caller, "method", method);
+}
+
 void call_log_end(struct call_log *l, const struct call_record *call, const struct call_end *end)
 {
 	struct method_counts *counts = counts_of(l, call);

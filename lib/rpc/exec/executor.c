@@ -20,6 +20,7 @@
 #include "os/log.h"
 #include "process/child_loop.h"
 #include "process/descendants.h"
+#include "process/recorded_run.h"
 #include "process/tool_path.h"
 #include "rpc/exec/launch.h"
 #include "rpc/exec/once_call.h"
@@ -71,6 +72,7 @@ struct executor {
 	loop_fn *on_idle;
 	void *arg;
 	bool is_draining;
+	bool is_reloaded; /* the credentials of the calls must be checked again */
 	bool lacks_resources; /* a resource shortage has been logged and persists */
 };
 
@@ -163,7 +165,7 @@ static void on_end(void *arg, const struct child_result *result)
 	if (c->key != NULL && result->killed_by != 0)
 		kill_orphan(c);
 	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
-		refuse(c, why, "");
+		refuse(c, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
 		return;
 	}
 	call_log_end(c->owner->config.log, &record, &outcome);
@@ -408,6 +410,19 @@ static void start_newcomers(struct executor *all, uint64_t now_ms)
 	}
 }
 
+/* A call with a key outlives its connection, and once(1) may still be waiting to start it. */
+static void check_credentials(struct executor *all)
+{
+	all->is_reloaded = false;
+	for (const struct command *c = all->first; c != NULL; c = c->next) {
+		if (c->key == NULL || c->task == NULL ||
+		    all->config.accepts_caller(all->config.arg, &c->caller, c->method->name))
+			continue;
+		child_task_signal(c->task, RECORDED_WITHDRAW_SIGNAL);
+		call_log_withdrawn(all->config.log, c->caller.name, c->method->name);
+	}
+}
+
 /* Start queued commands while slots are free, and refuse those whose deadline has passed. */
 static void start_next(void *arg)
 {
@@ -419,6 +434,8 @@ static void start_next(void *arg)
 		if (c->task == NULL && c->due_ms < due_ms)
 			due_ms = c->due_ms;
 	loop_timer_set(all->timer, due_ms); /* first, because the loop below may advance it */
+	if (all->is_reloaded)
+		check_credentials(all);
 	start_newcomers(all, now_ms);
 	for (struct command *c = all->first; c != NULL; c = next) {
 		next = c->next;
@@ -490,6 +507,7 @@ void executor_set_limits(struct executor *all, const struct executor_limits *lim
 {
 	assert(limits->running_max <= EXECUTOR_RUNNING_MAX);
 	all->config.limits = *limits;
+	all->is_reloaded = all->config.accepts_caller != NULL;
 	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* there may be new slots */
 }
 

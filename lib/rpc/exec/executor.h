@@ -41,6 +41,9 @@ struct executor_config {
 	struct call_log *log; /* borrowed; receives every call that is passed to executor_add */
 	struct executor_limits limits;
 	const char *store; /* URL for once(1); NULL: its configured store */
+	/* Return whether the credential of a call is still valid. May be NULL. */
+	bool (*accepts_caller)(void *arg, const struct caller *caller, const char *method);
+	void *arg;
 };
 
 struct command_callbacks {
@@ -72,7 +75,8 @@ void executor_free(struct executor *c);
 
 /*
  * Change the limits. Calls that were already accepted are not affected, except that queued calls
- * start as running_max allows.
+ * start as running_max allows. Then, from the loop, ask accepts_caller about each started call with
+ * a key: one that it rejects is logged, and is refused if its command has not started yet.
  */
 void executor_set_limits(struct executor *c, const struct executor_limits *limits);
 

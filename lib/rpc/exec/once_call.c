@@ -13,6 +13,7 @@
 #include "codec/json/json_pull.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/recorded_run.h"
 
 #include "base/banned.h"
 
@@ -180,6 +181,9 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	bool has_result;
 	uint64_t code;
 
+	*why = CALL_DENIED;
+	if (report.len == 0 && result->killed_by == RECORDED_WITHDRAW_SIGNAL)
+		return false;
 	status = report_member(report, "result");
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	if (report.len > 0) /* otherwise once itself was terminated */

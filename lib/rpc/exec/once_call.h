@@ -36,7 +36,8 @@ char **once_call_argv(const struct once_call *c, struct arena *texts);
 
 /*
  * Read once's status report after it has exited, and complete *end with it. Return false
- * and set *why if the command did not run or its outcome is unknown.
+ * and set *why if the command did not run or its outcome is unknown. CALL_DENIED means that once
+ * died of RECORDED_WITHDRAW_SIGNAL.
  */
 bool once_call_read_result(int status_fd, const struct child_result *result, struct call_end *end,
 			   enum call_refusal *why);

@@ -27,8 +27,6 @@ enum {
 	DAY_MS = 86400000
 };
 
-static const char withdrawn[] = "the caller's credential has been withdrawn";
-
 static struct call_start start_of(const struct stored_job *r)
 {
 	return (struct call_start){ .method = span_str(r->info.method),
@@ -149,7 +147,7 @@ static void on_direct_refused(void *arg, const struct call_refused *why)
 	if (why->why == CALL_LEAVING) { /* the executor is being freed */
 		abandon_direct(j, "the server was stopped");
 	} else if (why->why == CALL_LATE && j->is_revoked) {
-		refuse(j, CALL_DENIED, span_str(withdrawn));
+		refuse(j, CALL_DENIED, SPAN_LITERAL(CALLER_WITHDRAWN));
 	} else if (why->why == CALL_LATE && j->record.is_canceled) {
 		j->record.info.state = CALL_JOB_CANCELED;
 		j->record.info.started_ms = 0;
@@ -318,7 +316,8 @@ void job_run_recover(struct live_job *j)
 		j->turn = turn_adopt(executor_turns(t->config.executor), j->record.info.method);
 	if (r >= 0) {
 		watch_runner(j, r, "adopted");
-		if (j->record.is_canceled && job_runner_cancel(t->spool_fd, j->record.info.id) < 0)
+		if (j->record.is_canceled &&
+		    job_runner_ask(t->spool_fd, j->record.info.id, JOB_RUNNER_CANCEL) < 0)
 			j->record.is_canceled = false;
 		return;
 	}
@@ -539,6 +538,11 @@ static void check_credential(struct live_job *j)
 	j->is_revoked = !config->accepts_caller(config->arg, &j->caller, info->method);
 	if (!j->is_revoked || j->phase != JOB_PHASE_RUNNING)
 		return;
+	if (j->events_fd >= 0 &&
+	    job_runner_ask(j->table->spool_fd, info->id, JOB_RUNNER_WITHDRAW) < 0) {
+		j->is_checked = false;
+		job_table_wake(j->table, loop_now_ms(config->loop) + JOB_RETRY_MS);
+	}
 	if (j->command != NULL && (info->state == CALL_JOB_QUEUED || j->is_starting))
 		command_stop(j->command); /* it is waiting in the executor */
 	else
@@ -570,7 +574,7 @@ void job_run_advance(struct live_job *j)
 			j->record.info.started_ms = 0;
 		job_finish(j, false);
 	} else if (j->is_revoked) {
-		refuse(j, CALL_DENIED, span_str(withdrawn));
+		refuse(j, CALL_DENIED, SPAN_LITERAL(CALLER_WITHDRAWN));
 	} else if (j->record.is_direct) {
 		start_direct(j);
 	} else {

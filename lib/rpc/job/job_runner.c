@@ -25,6 +25,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "process/recorded_run.h"
 #include "process/watchdog.h"
 #include "rpc/exec/once_call.h"
 #include "rpc/job/job_spool.h"
@@ -144,10 +145,11 @@ int job_runner_adopt(int spool_fd, const char *id)
 	return fd;
 }
 
-int job_runner_cancel(int spool_fd, const char *id)
+int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request)
 {
+	const char byte = (char)request;
 	int fd = job_spool_open(spool_fd, id, JOB_FILE_CONTROL, O_RDWR);
-	int64_t n = fd < 0 ? fd : fd_write_some(fd, SPAN_LITERAL("c"));
+	int64_t n = fd < 0 ? fd : fd_write_some(fd, span_of(&byte, 1));
 
 	(void)fd_close(fd); /* the byte stays in the FIFO while the runner has it open */
 	return n < 0 ? (int)n : 0;
@@ -192,7 +194,7 @@ struct runner {
 	struct output_tail tail;
 	struct child child;
 	pid_t pid;
-	bool is_canceled;
+	bool is_canceled, is_withdrawn;
 	char piece[JOB_OUTPUT_PIECE_BYTES];
 };
 
@@ -284,8 +286,10 @@ static void read_requests(struct runner *r)
 	struct signalfd_siginfo info;
 	char byte;
 
-	while (fd_read(r->fds[CONTROL_FD], &byte, 1) > 0)
-		r->is_canceled = true;
+	while (fd_read(r->fds[CONTROL_FD], &byte, 1) > 0) {
+		r->is_canceled |= byte == JOB_RUNNER_CANCEL;
+		r->is_withdrawn |= byte == JOB_RUNNER_WITHDRAW;
+	}
 	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
 		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ || r->is_canceled)
 			continue;
@@ -327,6 +331,8 @@ static void await_command(struct runner *r)
 		if (fds[0].revents != 0 || fds[3].revents != 0) {
 			read_requests(r);
 			reap_orphans(r);
+			if (r->is_withdrawn && r->fds[STATUS_READ_FD] > 0)
+				child_signal(&r->child, RECORDED_WITHDRAW_SIGNAL);
 		}
 		if (r->is_canceled)
 			child_stop(&r->child);
@@ -372,7 +378,7 @@ static void judge(struct runner *r)
 	r->info.reason[0] = '\0';
 	if (r->fds[STATUS_READ_FD] > 0 &&
 	    !once_call_read_result(r->fds[STATUS_READ_FD], result, &r->info.end, &why))
-		job_info_set_refusal(&r->info, why, "");
+		job_info_set_refusal(&r->info, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
 }
 
 static void run_command(struct runner *r, char **argv, struct watchdog_entry *watched)
@@ -386,6 +392,10 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 	if (r->is_canceled) {
 		r->info.state = CALL_JOB_CANCELED;
 		r->info.started_ms = 0;
+		return;
+	}
+	if (r->is_withdrawn) {
+		job_info_set_refusal(&r->info, CALL_DENIED, CALLER_WITHDRAWN);
 		return;
 	}
 	error = child_start(&r->child, &(struct child_config){

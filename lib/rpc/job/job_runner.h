@@ -44,8 +44,14 @@ int job_runner_adopt(int spool_fd, const char *id) __attribute__((warn_unused_re
 /* Consume the pending events, and return whether the runner has exited. */
 bool job_runner_has_exited(int events_fd);
 
-/* Ask the runner to terminate its command. Return 0, also if it has exited, or a negative errno. */
-int job_runner_cancel(int spool_fd, const char *id) __attribute__((warn_unused_result));
+enum job_runner_request {
+	JOB_RUNNER_CANCEL = 'c', /* terminate the command */
+	JOB_RUNNER_WITHDRAW = 'w' /* refuse the job, unless its command has started */
+};
+
+/* Send a request to the runner. Return 0, also if it has exited, or a negative errno. */
+int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request)
+	__attribute__((warn_unused_result));
 
 /* Set the state of a job for which once(1) or the executor reports a refusal. */
 void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text);

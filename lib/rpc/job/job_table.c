@@ -434,7 +434,7 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, struct sp
 	if (j->command != NULL)
 		command_stop(j->command);
 	else if (j->events_fd >= 0)
-		r = job_runner_cancel(t->spool_fd, info.id);
+		r = job_runner_ask(t->spool_fd, info.id, JOB_RUNNER_CANCEL);
 	if (r < 0)
 		return r;
 	j->record.is_canceled = j->is_dirty = true;

@@ -12,6 +12,8 @@
 #include "net/tls/tls_credentials.h"
 #include "rpc/method/key_scope.h"
 
+#define CALLER_WITHDRAWN "the caller's credential has been withdrawn"
+
 enum {
 	CALLER_NAME_BYTES = 272 /* the longest common name, with its prefix */
 };
