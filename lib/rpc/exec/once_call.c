@@ -48,6 +48,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		"--pass-credentials", /* to rpc --launch, which applies the env keys */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
+		"--log-to-status",
 		"--status-fd",
 		fd,
 		"--wait",
@@ -67,8 +68,6 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		words[used++] = (char *)(uintptr_t)all[i];
-	if (!c->is_job)
-		words[used++] = arena_copy(texts, SPAN_LITERAL("--log-to-status"));
 	if (c->is_lookup || c->is_rerun)
 		words[used++] =
 			arena_copy(texts, span_str(c->is_lookup ? "--replay-only" : "--replay-ok"));

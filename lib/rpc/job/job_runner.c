@@ -121,11 +121,16 @@ int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
 bool job_runner_has_exited(int events_fd)
 {
 	char bytes[4096];
+	struct span rest, line;
 	int64_t n;
 
-	do
+	do {
 		n = fd_read(events_fd, bytes, sizeof(bytes));
-	while (n == sizeof(bytes));
+		rest = span_of(bytes, n > 0 ? (size_t)n : 0);
+		while (span_cut(&rest, '\n', &line))
+			if (line.len > 0)
+				log_warning("%.*s", (int)line.len, line.data);
+	} while (n == sizeof(bytes));
 	return n == 0;
 }
 
@@ -267,7 +272,7 @@ static bool spool_output(struct runner *r, int stream, struct span output)
 	r->info.dropped_bytes += piece.len;
 	if (piece.len > 0 && job_spool_write_dropped(r->fds[OUTPUT_FD], r->info.dropped_bytes) < 0)
 		r->output_max = 0;
-	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("o")) >= 0;
+	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("\n")) >= 0;
 }
 
 /* Spool one piece of a stream. Return false if none is available. */
@@ -468,6 +473,14 @@ static int run(struct runner *r, char **argv)
 	return store_result(r);
 }
 
+/* The server logs each line of the events FIFO that is not empty. Without a server, it is lost. */
+static void log_to_server(const void *arg, const struct log_message *m)
+{
+	const struct runner *r = arg;
+
+	(void)dprintf(r->fds[EVENTS_FD], "job %s: %s\n", r->info.id, m->text);
+}
+
 int job_runner_main(int count, char **args)
 {
 	uint64_t numbers[NUMBERS];
@@ -490,6 +503,8 @@ int job_runner_main(int count, char **args)
 	r->timeout_ms = numbers[TIMEOUT_MS];
 	r->output_max = numbers[OUTPUT_MAX];
 	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
+	(void)snprintf(r->info.id, sizeof(r->info.id), "%s", args[0]);
+	log_redirect(log_to_server, r);
 	error = run(r, args + 1 + NUMBERS);
 	mem_free(r);
 	return error < 0 ? EXIT_IO : EXIT_YES;

@@ -41,7 +41,7 @@ int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
  */
 int job_runner_adopt(int spool_fd, const char *id) __attribute__((warn_unused_result));
 
-/* Consume the pending events, and return whether the runner has exited. */
+/* Consume the pending events, log their messages, and return whether the runner has exited. */
 bool job_runner_has_exited(int events_fd);
 
 enum job_runner_request {

@@ -84,3 +84,16 @@ load ../../lib/rpc
 	run_tool rpc call --no-input -i k "$server" warn b
 	[[ $status != 0 && $stderr == rpc:* && $stderr != *once:* ]] || fail "$stderr"
 }
+
+@test "rpc: the messages of once about a job go to the server's log, and not to its output" {
+	echo 'echo "from the command" >&2; touch started; exec timeout 300 cat go' >slow
+	mkfifo go
+	offer slow 'sh slow'
+	serve
+	job=$(rpc call --detach --no-input -i k "$server" slow)
+	wait_until 30 test -e started
+	rpc cancel "$server" "$job"
+	run_tool rpc attach "$server" "$job"
+	[[ $stderr == 'from the command'* && $stderr != *once:* ]] || fail "$stderr"
+	log_has "job $job: once: rpc/slow/k@.*cut short"
+}
