@@ -471,7 +471,8 @@ static void on_deadline(void *arg)
 		finish(a);
 	} else {
 		if (a->used == 0 && !a->is_stopping) {
-			fail(a, EXIT_DEADLINE, "the deadline passed before the end of the input");
+			/* The call has a key, which may have run before. */
+			fail(a, EXIT_UNKNOWN, "the deadline passed before the end of the input");
 		} else if (call_client_has_request(a->current.client) && !is_sent) {
 			(void)err_set(&why, 0, "cannot reach %s before the deadline",
 				      call_client_address(a->current.client));

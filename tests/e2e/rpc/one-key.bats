@@ -82,6 +82,6 @@ assert_run_count()
 	start
 	mkfifo endless
 	run_tool rpc call -t 0.2 --id k "$server" work a <>endless
-	assert_status 124
+	assert_status 120 # the key may have run before
 	has_count started 0
 }
