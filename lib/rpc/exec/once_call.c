@@ -55,8 +55,6 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		wait,
 		"--keep-for",
 		keep,
-		/* A call does not wait for the store, so that its client can try another server. */
-		c->is_job ? "--max-out=0" : "--no-store-wait",
 	};
 
 	(void)snprintf(wait, NUM_TEXT_BYTES, "%llums", (unsigned long long)c->wait_ms);
@@ -68,6 +66,9 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	words = arena_alloc(texts, WORDS + count, sizeof(words[0]));
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
 		words[used++] = (char *)(uintptr_t)all[i];
+	/* A call does not wait for the store, so that its client can try another server. */
+	if (!c->is_job)
+		words[used++] = arena_copy(texts, SPAN_LITERAL("--no-store-wait"));
 	if (c->is_lookup || c->is_rerun)
 		words[used++] =
 			arena_copy(texts, span_str(c->is_lookup ? "--replay-only" : "--replay-ok"));

@@ -23,7 +23,7 @@ struct once_call {
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
 	uint64_t due_ms; /* the deadline of the call, on CLOCK_BOOTTIME; 0: none */
 	uint64_t keep_ms; /* how long to keep the result */
-	bool is_job; /* store no output, and wait for the store */
+	bool is_job; /* wait for the store */
 	bool is_lookup, is_rerun; /* see struct call_start */
 	int status_fd; /* where once writes its status report */
 };

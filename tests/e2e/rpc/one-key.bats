@@ -46,8 +46,8 @@ assert_run_count()
 			run -122 use "$second" "$key" a longer
 			run -122 use "$second" "$key" a /dev/null
 			run_tool use "$second" "$key" a input
-			# The output of a job is not in the store.
-			if [ "$key" = job-call ]; then assert_status 74; else assert_status 0; fi
+			assert_status 0
+			assert_output_has "$(cksum <input)"
 			assert_run_count $((++count))
 		done
 	done
