@@ -380,6 +380,7 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 					     .due_ms = due_ms,
 					     .keep_ms = t->config.limits.retention_ms,
 					     .is_job = true,
+					     .is_rerun = r->rerun_id != 0,
 					     .status_fd = config.status_fds[1] },
 			a);
 	}

@@ -89,7 +89,7 @@ static int write_record(struct live_job *j, struct buf *body)
 	if (job_spool_space(j->table->spool_fd).available < RESERVE_BYTES)
 		return -ENOSPC;
 	return job_db_run(j->table->db, NULL, "INSERT INTO jobs VALUES (NULL, ?, ?, ?, ?, ?, ?)",
-			  "ttttnb", info->id, info->method, info->caller, info->key, ended_ms,
+			  "ttttnb", info->id, info->method, info->owner, info->key, ended_ms,
 			  buf_span(body));
 }
 

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -51,7 +50,7 @@ struct live_job *job_new(struct job_table *t, const struct stored_job *record)
 	j->record.arguments = SPAN_LITERAL("");
 	*c = (struct caller){ .kind = record->caller_kind,
 			      .uid = record->uid,
-			      .is_rerun = record->is_rerun,
+			      .is_rerun = record->rerun_id != 0,
 			      .key_scope = record->key_scope };
 	memcpy(c->name, record->info.caller, sizeof(c->name));
 	memcpy(c->credential, record->credential, sizeof(c->credential));
@@ -328,7 +327,7 @@ static void update_record(struct job_table *t, struct stored_job *out)
 static bool is_visible(const struct job_table *t, const struct job_info *info,
 		       const struct caller *caller)
 {
-	return strcmp(info->caller, caller->name) == 0 ||
+	return strcmp(info->owner, caller->name) == 0 ||
 	       method_has_operator(methods_find(t->config.methods, span_str(info->method)), caller);
 }
 
@@ -464,6 +463,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	const struct call_start *start = request->start;
 	struct sha256 hash = sha256_start(sha256_kernel());
 	uint8_t sum[SHA256_BYTES];
+	const char *owner = request->owner != NULL ? request->owner : request->caller->name;
 	char number[NUM_TEXT_BYTES];
 
 	*r = (struct stored_job){
@@ -473,7 +473,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 		.caller_kind = request->caller->kind,
 		.uid = request->caller->uid,
 		.is_trusted = request->caller->is_trusted,
-		.is_rerun = request->caller->is_rerun,
+		.rerun_id = request->rerun_id,
 		.input_hash = start->input_hash,
 		.key_scope = request->caller->key_scope,
 		.timeout_ms = start->timeout_ms,
@@ -493,6 +493,7 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	memcpy(r->digest, sum, sizeof(r->digest));
 	return copy_text(r->info.method, sizeof(r->info.method), span_str(request->method->name)) &&
 	       copy_text(r->info.caller, sizeof(r->info.caller), span_str(request->caller->name)) &&
+	       copy_text(r->info.owner, sizeof(r->info.owner), span_str(owner)) &&
 	       copy_text(r->info.key, sizeof(r->info.key), start->key) &&
 	       copy_text(r->info.delivery, sizeof(r->info.delivery), request->delivery) &&
 	       copy_text(r->info.event, sizeof(r->info.event), request->event) &&
@@ -500,12 +501,14 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	       request->input.len <= JOB_INPUT_BYTES_MAX;
 }
 
-static bool is_key_free(const struct job_info *earlier, const struct method *m)
+static bool is_key_free(const struct stored_job *r, const struct method *m)
 {
-	if (!job_state_is_final(earlier->state))
+	const struct job_info *earlier = &r->info;
+
+	if (!job_state_is_final(earlier->state) || earlier->state == CALL_JOB_CANCELED)
 		return false;
 	if (earlier->state != CALL_JOB_UNKNOWN && earlier->started_ms == 0)
-		return true;
+		return r->rerun_id == 0; /* the job that a rerun repeats may have started */
 	return m->is_idempotent && outcome_of(earlier) != JOB_OUTCOME_OK;
 }
 
@@ -523,19 +526,37 @@ static int find_key(struct job_table *t, const struct job_info *wanted, struct s
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
 		if (j->stored_bytes == 0 && strcmp(j->record.info.key, wanted->key) == 0 &&
 		    strcmp(j->record.info.method, wanted->method) == 0 &&
-		    strcmp(j->record.info.caller, wanted->caller) == 0)
+		    strcmp(j->record.info.owner, wanted->owner) == 0)
 			unstored = j;
 	if (unstored != NULL) {
 		*out = unstored->record;
 	} else {
 		r = job_db_run(t->db, &row, latest, "ttt", wanted->key, wanted->method,
-			       wanted->caller);
+			       wanted->owner);
 		r = job_store_decode(t, r, &row, out);
 	}
 	if (r == 0)
 		update_record(t, out);
 	buf_release(&row.bytes);
 	return r;
+}
+
+bool job_table_release_key(struct job_table *t, const struct caller *caller,
+			   const struct call_start *start)
+{
+	const char *release =
+		"UPDATE jobs SET key = '' WHERE key = ? AND method = ? AND caller = ?";
+	struct job_info wanted = { .id = "" };
+	struct stored_job r;
+
+	if (!copy_text(wanted.key, sizeof(wanted.key), start->key) ||
+	    !copy_text(wanted.method, sizeof(wanted.method), start->method) ||
+	    !copy_text(wanted.owner, sizeof(wanted.owner), span_str(caller->name)) ||
+	    find_key(t, &wanted, &r) < 0 || !r.uses_once || outcome_of(&r.info) == JOB_OUTCOME_OK ||
+	    r.info.state != CALL_JOB_EXITED)
+		return true;
+	return !t->is_checkpointing && job_db_run(t->db, NULL, release, "ttt", wanted.key,
+						  wanted.method, wanted.owner) == 0;
 }
 
 static uint64_t count_queued(const struct job_table *t)
@@ -671,12 +692,21 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 			   t->refusal.text);
 }
 
+static bool may_rerun(const struct job_info *info, struct call_refused *why)
+{
+	if (!job_state_is_final(info->state))
+		return refusal_set(why, CALL_DENIED, "the job or its rerun has not ended");
+	return outcome_of(info) != JOB_OUTCOME_OK ||
+	       refusal_set(why, CALL_DENIED, "the job or its rerun has succeeded");
+}
+
 static bool submit(struct job_table *t, const struct job_request *request,
 		   const struct job_callbacks *calls, struct job_watch **out,
 		   struct call_refused *why)
 {
 	struct stored_job record, earlier;
 	struct live_job *j;
+	bool is_taken;
 	int r;
 
 	if (!is_admitted(t, request, &record, why))
@@ -684,10 +714,16 @@ static bool submit(struct job_table *t, const struct job_request *request,
 	r = find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
-	if (r == 0 &&
-	    (request->start->is_key_generated || !is_key_free(&earlier.info, request->method))) {
-		if (memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
-			return refusal_set(why, CALL_KEY_REUSED, "");
+	is_taken = r == 0 &&
+		   (request->start->is_key_generated || !is_key_free(&earlier, request->method));
+	if (is_taken && memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
+		return refusal_set(why, CALL_KEY_REUSED, "");
+	if (r == 0 && request->rerun_id != 0) {
+		is_taken = earlier.rerun_id == request->rerun_id; /* the reply was lost */
+		if (!is_taken && !may_rerun(&earlier.info, why))
+			return false;
+	}
+	if (is_taken) {
 		j = job_find_live(t, earlier.info.id);
 		*out = job_watch_new(t, j, &earlier.info, calls);
 		job_watch_expect_acceptance(*out, true);
@@ -725,11 +761,11 @@ static bool read_input(struct job_table *t, const struct stored_job *r, struct b
 	const struct job_info *info = &r->info;
 	int fd, error;
 
-	if (!job_state_is_final(info->state))
-		return refusal_set(why, CALL_DENIED, "the job has not ended");
 	if (info->arguments_bytes > 0 && info->arguments[info->arguments_bytes - 1] != '\0')
 		return refusal_set(why, CALL_DENIED,
 				   "the arguments of the job were too long to keep");
+	if (!may_rerun(info, why))
+		return false;
 	fd = job_spool_open(t->spool_fd, info->id, JOB_FILE_INPUT, O_RDONLY);
 	error = fd < 0 ? fd : file_read_fd(fd, input, NULL);
 	(void)fd_close(fd); /* it was only read */
@@ -746,22 +782,28 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 		     struct job_watch **out, struct call_refused *why)
 {
 	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
-	struct call_start start = { .is_key_generated = true };
+	struct call_start start = { .count = 0 };
 	struct caller repeater = *caller;
-	struct job_request copy = { .start = &start, .caller = &repeater, .is_webhook = true };
+	struct job_request copy = { .start = &start,
+				    .caller = &repeater,
+				    .rerun_id = request->bytes | 1 };
 	char key[CALL_KEY_BYTES_MAX + 1];
 	struct stored_job r;
 	bool is_ok;
 
 	if (find_job(t, caller, request->id, &r) == 0)
 		return refusal_set(why, CALL_NO_JOB, "");
-	(void)snprintf(key, sizeof(key), "rerun-%s-%" PRIx64, r.info.id, request->bytes);
-	start.key = span_str(key);
+	(void)snprintf(key, sizeof(key), "rerun-%s", r.info.id);
+	start.key = span_str(r.info.key[0] != '\0' ? r.info.key : key);
+	start.input_hash = r.input_hash;
 	start.method = span_str(r.info.method);
 	start.arguments = span_of(r.info.arguments, r.info.arguments_bytes);
 	for (size_t i = 0; i < start.arguments.len; i++)
 		start.count += start.arguments.data[i] == '\0';
 	repeater.is_rerun = true;
+	repeater.key_scope = r.key_scope;
+	copy.owner = r.info.owner;
+	copy.is_webhook = !r.uses_once;
 	is_ok = read_input(t, &r, &input, why);
 	copy.method = methods_find(t->config.methods, start.method);
 	copy.delivery = span_str(r.info.delivery);

@@ -47,6 +47,7 @@ struct job_info {
 	enum call_job_state state;
 	char method[CALL_METHOD_BYTES_MAX + 1];
 	char caller[CALLER_NAME_BYTES];
+	char owner[CALLER_NAME_BYTES]; /* of the key: the caller, or that of the job it reruns */
 	char key[CALL_KEY_BYTES_MAX + 1]; /* empty if the job has none */
 	char delivery[CALL_KEY_BYTES_MAX + 1], event[JOB_EVENT_BYTES_MAX + 1]; /* of a webhook */
 	char arguments[JOB_ARGUMENTS_BYTES]; /* as in struct call_job */
@@ -80,6 +81,8 @@ struct job_request {
 		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
 	struct span delivery; /* the ID that the sender of a webhook shows */
 	bool is_direct; /* see above; requires on_end */
+	const char *owner; /* as in struct job_info; NULL: the caller */
+	uint64_t rerun_id; /* identifies a request for a rerun; otherwise 0 */
 };
 
 struct job_callbacks {
@@ -105,8 +108,8 @@ struct job_callbacks {
  * subscription goes on to follow the job from the start of its output, also for a duplicate. The
  * output of a direct job is not available to duplicates, whose end.is_cut is then set.
  *
- * The key of a job that was refused, or canceled before it started, may be used again. So may the
- * key of an idempotent method's job that has failed or is unknown. A generated key is never used
+ * The key of a job that was refused may be used again. So may the key of an idempotent method's job
+ * that has failed or is unknown, but never that of a canceled job. A generated key is never used
  * again, because it recurs only when a reply was lost.
  *
  * Return false and set *why if the call is not authorized (as for executor_add), the key is known
@@ -119,13 +122,20 @@ bool job_table_submit(struct job_table *t, const struct job_request *request,
 		      struct call_refused *why) __attribute__((warn_unused_result));
 
 /*
- * Submit a job with the method, arguments, event and input of one that has ended, like
- * job_table_submit. It belongs to this caller. Requests with equal `bytes` get the same new job.
+ * Submit a job with the method, arguments, event, input and key of one that has ended without
+ * success, like job_table_submit. Consecutive requests with equal `bytes` get the same new job.
  */
 bool job_table_rerun(struct job_table *t, const struct caller *caller,
 		     const struct call_job_request *request, const struct job_callbacks *calls,
 		     struct job_watch **out, struct call_refused *why)
 	__attribute__((warn_unused_result));
+
+/*
+ * Before a call replaces a stored failure, take its key from the job that has failed, so that the
+ * next job with the key gets the result in the store. Return false if that is not possible now.
+ */
+bool job_table_release_key(struct job_table *t, const struct caller *caller,
+			   const struct call_start *start) __attribute__((warn_unused_result));
 
 /*
  * Follow a job through on_output and on_end, skipping the first `offset` bytes of its output. The

@@ -110,18 +110,19 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 	wire_put_u64(&w, record->input_bytes);
 	wire_put_u64(&w, record->info.submitted_ms);
 	wire_put_raw(&w, span_of(record->digest, sizeof(record->digest)));
+	wire_put_bytes(&w, span_str(record->info.owner));
+	wire_put_bytes(&w, span_str(record->key_scope.text));
+	wire_put_u64(&w, record->input_hash);
+	wire_put_u64(&w, record->rerun_id);
+	wire_put_bool(&w, record->uses_once);
 	wire_put_bool(&w, record->is_direct);
 	if (!job_state_is_final(record->info.state) && !record->is_direct) {
-		wire_put_bool(&w, record->uses_once);
 		wire_put_bool(&w, record->is_canceled);
 		wire_put_u8(&w, record->attempts);
 		wire_put_u8(&w, (uint8_t)record->caller_kind);
 		wire_put_u32(&w, record->uid);
 		wire_put_bool(&w, record->is_trusted);
-		wire_put_bool(&w, record->is_rerun);
 		wire_put_bytes(&w, span_str(record->credential));
-		wire_put_u64(&w, record->input_hash);
-		wire_put_bytes(&w, span_str(record->key_scope.text));
 		wire_put_u64(&w, record->timeout_ms);
 		wire_put_bytes(&w, record->arguments);
 	}
@@ -131,16 +132,12 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 
 static void get_command(struct wire *w, struct stored_job *r)
 {
-	r->uses_once = wire_bool(w);
 	r->is_canceled = wire_bool(w);
 	r->attempts = wire_u8(w);
 	r->caller_kind = (enum caller_kind)wire_u8(w);
 	r->uid = wire_u32(w);
 	r->is_trusted = wire_bool(w);
-	r->is_rerun = wire_bool(w);
 	get_text(w, r->credential, sizeof(r->credential));
-	r->input_hash = wire_u64(w);
-	get_text(w, r->key_scope.text, sizeof(r->key_scope.text));
 	r->timeout_ms = wire_u64(w);
 	r->arguments = wire_bytes(w, CALL_START_BYTES_MAX);
 	for (size_t i = 0; i < r->arguments.len; i++)
@@ -166,6 +163,11 @@ int stored_job_decode(struct span bytes, struct stored_job *out)
 	r.input_bytes = wire_u64(&w);
 	r.info.submitted_ms = wire_u64(&w);
 	digest = wire_raw(&w, sizeof(r.digest));
+	get_text(&w, r.info.owner, sizeof(r.info.owner));
+	get_text(&w, r.key_scope.text, sizeof(r.key_scope.text));
+	r.input_hash = wire_u64(&w);
+	r.rerun_id = wire_u64(&w);
+	r.uses_once = wire_bool(&w);
 	r.is_direct = wire_bool(&w);
 	if (!job_state_is_final(r.info.state) && !r.is_direct)
 		get_command(&w, &r);

@@ -19,16 +19,17 @@ struct stored_job {
 	struct job_info info;
 	uint8_t digest[JOB_DIGEST_BYTES]; /* of the arguments and input_hash */
 	uint64_t input_bytes;
+	uint64_t input_hash, rerun_id; /* see struct call_start and struct job_request */
+	struct key_scope key_scope;
 	bool is_direct, uses_once;
 	bool is_canceled; /* a cancellation has been requested */
 	uint8_t attempts; /* runners that have ended without a result */
 	/* The remaining fields start the command. They are not stored in a final state. */
 	enum caller_kind caller_kind;
 	uint32_t uid;
-	bool is_trusted, is_rerun;
+	bool is_trusted;
 	char credential[TLS_PEER_ID_BYTES];
-	struct key_scope key_scope;
-	uint64_t timeout_ms, input_hash;
+	uint64_t timeout_ms;
 	uint32_t count;
 	struct span arguments; /* as in struct call_start; a view of the encoded record */
 };

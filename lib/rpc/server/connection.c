@@ -13,6 +13,7 @@
 #include "collections/list.h"
 #include "os/clock.h"
 #include "rpc/call_link.h"
+#include "rpc/job/job_table.h"
 #include "rpc/server/job_calls.h"
 #include "rpc/refusal.h"
 
@@ -200,7 +201,8 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 		refuse(c, frame->call, &why);
 		return 0;
 	}
-	if (c->call_count == CALLS_MAX) {
+	if (c->call_count == CALLS_MAX ||
+	    (start.is_rerun && !job_table_release_key(c->server->jobs, &c->caller, &start))) {
 		refuse_excess(c, frame->call, start.method);
 		return 0;
 	}

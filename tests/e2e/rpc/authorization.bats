@@ -24,6 +24,7 @@ start()
 {
 	cat >script <<-END
 		#!/bin/sh
+		[ ! -e "$PWD/broken" ] || exit 1
 		echo "\$RPC_METHOD \$RPC_CALLER" >>"$PWD/runs"
 		echo classified
 	END
@@ -105,6 +106,18 @@ with_new_job()
 	peer='admin' verb jobs "$id"
 	peer='admin' verb cancel "$id" >/dev/null 2>&1 || : # it may already be canceled
 	return "$code"
+}
+
+# with_failed_job COMMAND...: run the command on the ID of a job that has failed.
+with_failed_job()
+{
+	local id
+
+	touch broken
+	id=$(peer=$submitter verb call --detach deploy)
+	peer=$submitter verb attach "$id" >/dev/null || :
+	rm broken
+	"$@" "$id"
 }
 
 # http LISTENER HTTP-METHOD PATH [METHOD [TOKEN]]: make a request as $peer, with a JSON-RPC call of

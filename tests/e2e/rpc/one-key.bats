@@ -68,6 +68,19 @@ assert_run_count()
 	assert_run_count 2
 }
 
+@test "rpc: a job gets the result of a fleet's rerun" {
+	start
+	touch broken
+	run -1 use job k a /dev/null
+	rm broken
+	run -1 use job k a /dev/null
+	run -122 rpc call --detach --no-input --id k "$server" work b
+	assert_run_count 1
+	run -0 rpc fleet --id k --rerun-failed hosts work a
+	run -0 use job k a /dev/null
+	assert_run_count 2
+}
+
 @test "rpc: job-retention limits the keys of calls, jobs and fleets" {
 	start --job-retention 100d
 	for verb in call job fleet; do

@@ -91,3 +91,54 @@ fail_deploy()
 	rpc cancel "$server" "$job"
 	[[ $output == *'has not ended'* ]]
 }
+
+@test "rerun: the result replaces the failure under the key, and a success is final" {
+	fail_deploy
+	ci=(-k ci.key --id k "$server" deploy v2)
+	own=$(echo in | rpc call --detach "${ci[@]}")
+	run -3 rpc attach -k ci.key "$server" "$own"
+	touch fixed
+	for id in "$job" "$own"; do
+		run -0 --separate-stderr rpc rerun -k ops.key "$server" "$id"
+		copy=${stderr##*as job }
+		copy=${copy:0:12}
+		run -77 rpc rerun -k ops.key "$server" "$id"
+		run -77 rpc rerun -k ops.key "$server" "$copy"
+		[[ $output == *'has succeeded'* ]]
+	done
+	stop_server
+	serve_from_file
+	run -0 --separate-stderr rpc call "${ci[@]}" <<<in
+	[ "$output" = 'key:ops  v2 in' ]
+	[ "$(rpc call --detach "${ci[@]}" <<<in)" = "$copy" ]
+	run -0 rpc attach -k ci.key "$server" "$copy"
+	github push d1 '{"v":"v1"}'
+	assert_reply 200 duplicate
+	[ "$(wc -l <runs)" = 4 ]
+}
+
+# Let the delivery $old wait behind the job $first, and cancel it.
+cancel_queued()
+{
+	mkfifo hold
+	echo 'echo "$1" >>runs; [ "$1" != slow ] || timeout 300 cat hold' >step
+	serve_hooks 'command = sh step' 'webhook = github secret' 'argument = v any' \
+		'concurrency = 1' "$@"
+	github push d1 '{"v":"slow"}'
+	first=$job
+	github push d2 '{"v":"old"}'
+	old=$job
+	rpc cancel "$server" "$old"
+}
+
+@test "rerun: a canceled delivery runs only by a rerun, and not when it is replayed" {
+	cancel_queued 'idempotent = yes'
+	rpc cancel "$server" "$first"
+	for v in old slow; do
+		github push d3 "{\"v\":\"$v\"}"
+		assert_reply 409 'was canceled'
+	done
+	run -1 grep old runs
+	run -0 rpc rerun "$server" "$old"
+	[ "$(grep -c old runs)" = 1 ]
+}
