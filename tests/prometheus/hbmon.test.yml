@@ -343,11 +343,11 @@ tests:
   - name: HbmonSubjectUnknown
     interval: 1m
     input_series:
-      - series: 'hbmon_health{instance="a",type="job",name="bad",group="db",health="unknown",severity="critical"}'
+      - series: 'hbmon_health{instance="a",type="job",name="bad",group="db",state="unknown",health="unknown",severity="critical"}'
         values: '1x20'
-      - series: 'hbmon_health{instance="b",type="job",name="bad",group="db",health="unknown",severity="critical"}'
+      - series: 'hbmon_health{instance="b",type="job",name="bad",group="db",state="unknown",health="unknown",severity="critical"}'
         values: '1x20'
-      - series: 'hbmon_health{instance="a",type="job",name="good",group="db",health="up",severity="critical"}'
+      - series: 'hbmon_health{instance="a",type="job",name="new",group="db",state="up",health="unknown",severity="critical"}'
         values: '1x20'
       - series: 'hbmon_health{instance="a",type="job",name="planned",group="db",health="maintenance",severity="critical"}'
         values: '1x20'
