@@ -211,7 +211,7 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 	if (w.verb[i] == TXN_PREPARE && a == TXN_DONE && w.t.branches[i].capabilities == SAGA)
 		w.written_outputs |= (uint8_t)(1 << i); /* not forced */
 	if (w.verb[i] == TXN_PREPARE && a == TXN_REFUSED)
-		w.refused_steps |= (uint8_t)(1 << i) & w.written_steps;
+		w.refused_steps |= (uint8_t)((1U << i) & w.written_steps);
 	w.has_call[i] = false;
 	w.truth[i] = (uint8_t)truth;
 	txn_answer(&w.t, i, (enum txn_verb)w.verb[i], a);
