@@ -18,7 +18,7 @@
 
 struct call_config {
 	struct target_options target;
-	const char *via, *hash, *key;
+	const char *via, *key;
 	uint64_t retries;
 	int has_no_input, is_quiet, is_detached;
 };
@@ -31,9 +31,6 @@ static const struct opt options[] = {
 	{ .name = "via", .kind = OPT_TEXT, .is_operand = true, .argument = "HOST,...",
 	  .offset = offsetof(struct call_config, via),
 	  .help = "fail over to the next of these servers if one is unreachable or busy" },
-	{ .name = "hash", .kind = OPT_TEXT, .argument = "KEY",
-	  .offset = offsetof(struct call_config, hash),
-	  .help = "choose the first --via server by consistent hashing of KEY" },
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_validate,
 	  .offset = offsetof(struct call_config, key),
@@ -258,8 +255,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	code = targets_open(&c.targets, &c.config->target);
 	if (code == EXIT_YES)
 		code = targets_add(&c.targets, addresses);
-	if (code == EXIT_YES && c.config->hash != NULL)
-		code = targets_sort(&c.targets, c.config->hash);
 	if (code == EXIT_YES)
 		code = call(&c, operands);
 	buf_release(&c.job_id);

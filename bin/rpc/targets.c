@@ -13,7 +13,6 @@
 #include "base/num.h"
 #include "client/open/config_search.h"
 #include "codec/hex.h"
-#include "core/ring/ring.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "rpc/call_link.h"
@@ -283,56 +282,9 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 	return r < 0 ? EXIT_USAGE : (enum exit_code)r;
 }
 
-enum exit_code targets_sort(struct targets *t, const char *key)
-{
-	uint32_t count = (uint32_t)t->count, *order = mem_zalloc(count, sizeof(order[0]));
-	uint32_t ranked = count < LIMIT_RING_REPLICAS ? count : LIMIT_RING_REPLICAS;
-	struct call_client **sorted = mem_zalloc(count, sizeof(sorted[0]));
-	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
-	struct ring_spec spec = { .nodes = NULL };
-	struct ring *ring = NULL;
-	struct span all = span_str(key);
-	struct err err;
-	int r;
-
-	buf_add_str(&text, "hashring 1\n");
-	for (uint32_t i = 0; i < count; i++)
-		buf_addf(&text, "node %s\n", t->addresses.entries[i].key.data);
-	r = ring_spec_parse(&spec, buf_span(&text), -1, &err);
-	if (r == 0)
-		r = ring_new(&ring, &spec, ranked, &err);
-	if (r == 0) {
-		ring_map(ring, &all, 1, order);
-		for (uint32_t i = 0; i < ranked; i++) {
-			t->addresses.entries[order[i]].value = i;
-			sorted[i] = t->all[order[i]];
-			t->all[order[i]] = NULL;
-		}
-		for (uint32_t i = 0; i < count; i++) {
-			if (t->all[i] == NULL)
-				continue;
-			t->addresses.entries[i].value = ranked;
-			sorted[ranked++] = t->all[i];
-		}
-		memcpy(t->all, sorted, count * sizeof(sorted[0]));
-	} else {
-		log_error("--hash: %s", err.text);
-	}
-	ring_free(ring);
-	ring_spec_release(&spec);
-	buf_release(&text);
-	mem_free(sorted);
-	mem_free(order);
-	return r < 0 ? EXIT_USAGE : EXIT_YES;
-}
-
 const char *targets_name(const struct targets *t, size_t index)
 {
-	const struct map_entry *entry = t->addresses.entries;
-
-	while (entry->value != index)
-		entry++;
-	return entry->key.data;
+	return t->addresses.entries[index].key.data;
 }
 
 void targets_close(struct targets *t, enum exit_code code, struct out *out)

@@ -86,14 +86,6 @@ uint64_t targets_timeout_ms(const struct targets *t, struct span name);
  */
 uint64_t targets_due_ms(const struct targets *t);
 
-/*
- * Sort the servers into the key's preference order under consistent hashing, as printed by
- * `hashring map --replicas`. After the first LIMIT_RING_REPLICAS, the servers keep their given
- * order. There must be at least one, and none may be added or looked up afterwards. Errors are
- * logged.
- */
-enum exit_code targets_sort(struct targets *t, const char *key);
-
 /* Return the name under which the server t->all[index] was added. t owns it. */
 const char *targets_name(const struct targets *t, size_t index);
 

@@ -22,7 +22,6 @@ complete -c rpc -n '__fish_seen_subcommand_from call' -l tls-cert -r -F -d 'cert
 complete -c rpc -n '__fish_seen_subcommand_from call' -l tls-key -r -F -d 'private key for --tls-cert'
 complete -c rpc -n '__fish_seen_subcommand_from call' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c rpc -n '__fish_seen_subcommand_from call' -l via -x -d 'fail over to the next of these servers if one is unreachable or busy'
-complete -c rpc -n '__fish_seen_subcommand_from call' -l hash -x -d 'choose the first --via server by consistent hashing of KEY'
 complete -c rpc -n '__fish_seen_subcommand_from call' -s i -l id -x -d 'idempotency key: run once per caller and server, or group of servers'
 complete -c rpc -n '__fish_seen_subcommand_from call' -l detach -d 'run the command as a job, and print its ID without waiting'
 complete -c rpc -n '__fish_seen_subcommand_from call' -s r -l retries -x -d 'maximum number of retries, made only when safe (default: 2)'

@@ -202,12 +202,12 @@ lossy_proxy()
 	[ -z "$(rpc jobs unix:other)" ]
 }
 
-@test "rpc: --detach names the server that --hash chose, and does not read a terminal" {
+@test "rpc: --detach names the server that has the job, and does not read a terminal" {
 	server=unix:b serve --state-dir b-state -m cat=cat
 	server=unix:a
 	start
-	for key in 1 2 3 4; do
-		read -r host id < <(detach --via unix:a,unix:b --hash "$key" cat)
+	for servers in unix:a,unix:b unix:gone,unix:b,unix:a; do
+		read -r host id < <(detach --via "$servers" cat)
 		rpc attach "$host" "$id"
 	done
 	mkfifo keyboard

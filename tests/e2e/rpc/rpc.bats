@@ -390,27 +390,12 @@ load ../../lib/tls
 	[ ! -s heard ]
 }
 
-@test "rpc: --hash selects the same server as hashring" {
-	serve -m who="echo $server"
-	one=$server
-	server=127.0.0.1:$(free_port)
-	serve -m who="echo $server"
-	printf 'hashring 1\nnode %s\nnode %s\n' "$one" "$server" >ring
-	for key in a b c d e f; do
-		rpc call --no-input --via "$one,$server" --hash "$key" who
-		rpc call --no-input --via "$server,$one" --hash "$key" who
-	done >answers
-	printf '%s\n' a a b b c c d d e e f f | hashring map --ring ring | cut -f 2 | cmp - answers
-}
-
 # bats test_tags=slow
-@test "rpc: --hash accepts hundreds of servers, and fails over to any of them" {
+@test "rpc: --via accepts hundreds of servers, and fails over to the last of them" {
 	serve -m who='echo here'
-	for key in a b c; do
-		run -0 --separate-stderr rpc call --no-input --hash "$key" \
-			--via "$(seq -s , -f 'unix:gone%g' 200),$server" who
-		assert_output_is here
-	done
+	run -0 --separate-stderr rpc call --no-input \
+		--via "$(seq -s , -f 'unix:gone%g' 200),$server" who
+	assert_output_is here
 }
 
 @test "rpc: a method can be a participant in a tpc-coord transaction" {
