@@ -458,8 +458,6 @@ static int open_jobs(struct serve_context *s, const char *store, const char *bou
 					       .arg = s };
 	int r = job_table_open(&s->server.jobs, &jobs, err);
 
-	if (r == 0 && c->state_dir == NULL)
-		job_table_warn_of_siblings(s->server.jobs);
 	mem_free(dir);
 	return r;
 }

@@ -66,10 +66,10 @@ static const char *path_of(char path[static PATH_MAX], const char *dir, const ch
 	return size < PATH_MAX ? path : "/";
 }
 
-static int open_connection(sqlite3 **out, const char *dir, int flags)
+static int open_connection(sqlite3 **out, const char *dir)
 {
 	char path[PATH_MAX];
-	int code = sqlite3_open_v2(path_of(path, dir, ""), out, flags, NULL);
+	int code = sqlite3_open_v2(path_of(path, dir, ""), out, SQLITE_OPEN_READWRITE, NULL);
 
 	return error_of(code == SQLITE_OK ? sqlite3_busy_timeout(*out, BUSY_MS) : code);
 }
@@ -91,9 +91,8 @@ static int open_files(struct job_db *db)
 	if (r < 0)
 		return r;
 	(void)fd_close(r); /* nothing was written */
-	if ((r = open_connection(&db->main, db->dir, SQLITE_OPEN_READWRITE)) < 0 ||
-	    (r = execute(db->main, setup)) < 0 ||
-	    (r = open_connection(&db->checkpointer, db->dir, SQLITE_OPEN_READWRITE)) < 0 ||
+	if ((r = open_connection(&db->main, db->dir)) < 0 || (r = execute(db->main, setup)) < 0 ||
+	    (r = open_connection(&db->checkpointer, db->dir)) < 0 ||
 	    (r = execute(db->checkpointer, "PRAGMA synchronous = NORMAL")) < 0)
 		return r;
 	/* Keeping the log and its index lets the next server start on a full disk. */
@@ -227,16 +226,4 @@ int job_db_restore(struct job_db *db)
 	close_files(db);
 	(void)unlink(path_of(path, db->dir, "-wal")); /* it must not be applied to the copy */
 	return rename(copy, path_of(path, db->dir, "")) < 0 ? -errno : open_files(db);
-}
-
-bool job_db_has_unfinished(const char *dir)
-{
-	struct job_db db = { .dir = dir, .log_fd = -1 };
-	struct job_row row = { 0 };
-	bool is_found = open_connection(&db.main, dir, SQLITE_OPEN_READONLY) == 0 &&
-			job_db_run(&db, &row, "SELECT 1, id FROM jobs WHERE ended_ms = 0", "") == 0;
-
-	buf_release(&row.bytes);
-	close_files(&db);
-	return is_found;
 }

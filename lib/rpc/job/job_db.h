@@ -50,7 +50,4 @@ bool job_db_is_deleted(const struct job_db *db);
 /* Write deleted files again from the open ones. This blocks. The caller syncs the directory. */
 int job_db_restore(struct job_db *db) __attribute__((warn_unused_result));
 
-/* Return whether the database in a trusted directory has a job that has not ended. */
-bool job_db_has_unfinished(const char *dir);
-
 #endif

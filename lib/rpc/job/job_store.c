@@ -5,8 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
+#include <libgen.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -542,68 +541,23 @@ const char *job_table_why_not_ready(struct job_table *t)
 	return NULL;
 }
 
-/* Return the directory that contains path. The caller frees it. */
-static char *parent_of(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	if (slash == NULL)
-		return mem_copy(".", 1);
-	return mem_copy(path, slash == path ? 1 : (size_t)(slash - path));
-}
-
 int job_table_check_dir(const char *dir, struct err *err)
 {
-	char *path = mem_copy(dir, strlen(dir));
+	char *copy = mem_copy(dir, strlen(dir)), *path = copy;
 	struct stat st;
 	int r = stat(path, &st) < 0 ? -errno : 0;
 
 	for (int depth = 0; r == -ENOENT && depth < DEPTH_MAX; depth++) {
-		char *parent = parent_of(path);
-
-		mem_free(path);
-		path = parent;
+		path = dirname(path);
 		r = stat(path, &st) < 0 ? -errno : 0;
 	}
 	if (r == 0 && !S_ISDIR(st.st_mode))
 		r = -ENOTDIR;
 	if (r == 0 && access(path, W_OK | X_OK) < 0)
 		r = -errno;
-	mem_free(path);
+	mem_free(copy);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "cannot use the state directory %s",
 				dir);
 	return 0;
-}
-
-static bool has_abandoned_jobs(const char *parent, const char *name)
-{
-	char path[PATH_MAX];
-	struct err err;
-	int lock_fd;
-
-	if (snprintf(path, sizeof(path), "%s/%s", parent, name) >= PATH_MAX)
-		return false;
-	lock_fd = file_lock_directory(path, O_RDWR | O_NONBLOCK);
-	(void)fd_close(lock_fd); /* at once, so that a server can start there */
-	return lock_fd >= 0 && trust_check_state(path, TRUST_REFUSE_LINKS, &err) == 0 &&
-	       job_db_has_unfinished(path);
-}
-
-void job_table_warn_of_siblings(const struct job_table *t)
-{
-	char *parent = parent_of(t->dir);
-	DIR *dir = opendir(parent);
-	const struct dirent *file;
-
-	while (dir != NULL && (file = readdir(dir)) != NULL)
-		if (span_starts(span_str(file->d_name), SPAN_LITERAL("rpc-")) &&
-		    has_abandoned_jobs(parent, file->d_name))
-			DAEMON_LOG(t->config.log, WARNING, "job",
-				   "another state directory has unfinished jobs and no server",
-				   "parent", parent, "name", file->d_name, "hint",
-				   "give its path to --state-dir to run them");
-	if (dir != NULL)
-		(void)closedir(dir);
-	mem_free(parent);
 }

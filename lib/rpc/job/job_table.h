@@ -227,9 +227,6 @@ void job_table_free(struct job_table *t);
 /* Check that a server could create the state directory or write to it. This changes nothing. */
 int job_table_check_dir(const char *dir, struct err *err) __attribute__((warn_unused_result));
 
-/* Warn about each directory rpc-* beside the table's own that has unfinished jobs and no server. */
-void job_table_warn_of_siblings(const struct job_table *t);
-
 /* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted database. */
 const char *job_table_why_not_ready(struct job_table *t);
 

@@ -375,19 +375,10 @@ start_dying()
 	assert_stderr_has 'earlier version'
 }
 
-@test "jobs: the default state directory outlasts a new address, and abandoned ones are reported" {
+@test "jobs: the default state directory outlasts a new address" {
+	[ "$(id -u)" != 0 ] || skip "the default of root is outside the test's directory"
 	configure
 	mkdir -m 700 home
-	start_hooks
-	hold a
-	crash
-	mv state home/rpc-old
-	STATE_DIRECTORY=$PWD/home/rpc-new serve_from_file -l unix:socket
-	log_has 'unfinished jobs and no server.* name=rpc-old'
-	: >a.hold
-	stop_server
-
-	[ "$(id -u)" != 0 ] || return 0 # the default of root is outside the test's directory
 	for address in unix:one unix:two; do
 		STATE_DIRECTORY='' XDG_STATE_HOME=$PWD/home serve_from_file -l "$address"
 		rpc call --detach --no-input --id b "$address" deploy >>ids
