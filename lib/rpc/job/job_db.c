@@ -106,16 +106,6 @@ static int open_files(struct job_db *db)
 	return r == -ENOSPC ? 0 : r; /* jobs can still be read and adopted */
 }
 
-static void close_files(struct job_db *db)
-{
-	for (int i = 0; i < STATEMENTS_MAX; i++)
-		(void)sqlite3_finalize(db->statements[i]);
-	(void)sqlite3_close(db->checkpointer);
-	(void)sqlite3_close(db->main);
-	(void)fd_close(db->log_fd); /* it was only synced */
-	*db = (struct job_db){ .dir = db->dir, .log_fd = -1 };
-}
-
 int job_db_open(struct job_db **out, const char *dir)
 {
 	*out = mem_alloc(sizeof(**out));
@@ -125,10 +115,15 @@ int job_db_open(struct job_db **out, const char *dir)
 
 void job_db_close(struct job_db *db)
 {
-	if (db != NULL && db->log_fd >= 0)
+	if (db == NULL)
+		return;
+	if (db->log_fd >= 0)
 		(void)!job_db_checkpoint(db); /* if it fails, the next server reads the log */
-	if (db != NULL)
-		close_files(db);
+	for (int i = 0; i < STATEMENTS_MAX; i++)
+		(void)sqlite3_finalize(db->statements[i]);
+	(void)sqlite3_close(db->checkpointer);
+	(void)sqlite3_close(db->main);
+	(void)fd_close(db->log_fd); /* it was only synced */
 	mem_free(db);
 }
 
@@ -210,20 +205,4 @@ int job_db_checkpoint(struct job_db *db)
 						       SQLITE_CHECKPOINT_RESTART, NULL, NULL));
 	db->log_pages = 0;
 	return r < 0 ? r : execute(db->checkpointer, "PRAGMA user_version = 1");
-}
-
-int job_db_restore(struct job_db *db)
-{
-	char copy[PATH_MAX], path[PATH_MAX];
-	int fd = fd_open(path_of(copy, db->dir, ".new"), O_RDWR | O_CREAT | O_TRUNC, 0600);
-	int r = fd < 0 ? fd : job_db_run(db, NULL, "VACUUM INTO ?", "t", copy);
-
-	if (r == 0)
-		r = fd_sync(fd);
-	(void)fd_close(fd); /* the sync has reported any error */
-	if (r < 0)
-		return r;
-	close_files(db);
-	(void)unlink(path_of(path, db->dir, "-wal")); /* it must not be applied to the copy */
-	return rename(copy, path_of(path, db->dir, "")) < 0 ? -errno : open_files(db);
 }

@@ -47,7 +47,4 @@ int job_db_checkpoint(struct job_db *db) __attribute__((warn_unused_result));
 /* Return whether the database or its log has been deleted. */
 bool job_db_is_deleted(const struct job_db *db);
 
-/* Write deleted files again from the open ones. This blocks. The caller syncs the directory. */
-int job_db_restore(struct job_db *db) __attribute__((warn_unused_result));
-
 #endif

@@ -143,7 +143,7 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 /* Sync and close the state directory. This blocks. */
 void job_store_close(struct job_table *t);
 
-/* Return whether the open state directory, or its spool, has been deleted. */
+/* Return whether the open state directory, its spool or its database has been deleted. */
 bool job_store_is_deleted(const struct job_table *t);
 
 /* Decode the row that job_db_run has returned with status r, and log any failure. */

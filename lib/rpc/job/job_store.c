@@ -295,8 +295,6 @@ static int scan_spool(struct job_table *t)
 		(void)fd_close(fd); /* it was only read */
 		return fd < 0 ? fd : -ENOMEM;
 	}
-	t->spool_bytes -= t->output_bytes < t->spool_bytes ? t->output_bytes : t->spool_bytes;
-	t->output_bytes = 0;
 	while ((r == 0 || r == -ENOENT) && (file = readdir(dir)) != NULL) {
 		char id[JOB_ID_BYTES + 1];
 		enum job_file kind;
@@ -344,7 +342,7 @@ bool job_store_is_deleted(const struct job_table *t)
 {
 	struct stat st;
 
-	return fd_stat(t->spool_fd, &st) == 0 && st.st_nlink == 0;
+	return (fd_stat(t->spool_fd, &st) == 0 && st.st_nlink == 0) || job_db_is_deleted(t->db);
 }
 
 static void run_sync(void *arg)
@@ -391,11 +389,6 @@ void job_store_advance(struct job_table *t)
 	(void)fit_limit(t, 0, "", ""); /* if that fails, submissions are refused */
 	t->is_checkpointing =
 		(t->needs_repair || job_db_wants_checkpoint(t->db)) && t->repair_at_ms <= now_ms;
-	if (t->is_checkpointing && job_db_is_deleted(t->db) && !job_store_is_deleted(t)) {
-		t->is_path_durable = false;
-		if (job_db_restore(t->db) == 0) /* otherwise the sync fails */
-			(void)scan_spool(t);
-	}
 	if (t->is_checkpointing ||
 	    (!t->needs_repair && (t->urgent > t->synced || t->sync_at_ms <= now_ms))) {
 		t->is_syncing = true;
@@ -520,19 +513,14 @@ void job_store_close(struct job_table *t)
 
 /* --- Checks. */
 
-const char *job_table_why_not_ready(struct job_table *t)
+const char *job_table_why_not_ready(const struct job_table *t)
 {
 	struct statvfs disk;
 
 	if (t->dir_fd < 0)
 		return t->config.is_required ? "the state directory is not available" : NULL;
 	if (job_store_is_deleted(t))
-		return "the state directory has been deleted";
-	if (!t->is_syncing && job_db_is_deleted(t->db)) {
-		job_store_warn(t, "the database has been deleted", -ENOENT);
-		t->needs_repair = true;
-		job_table_wake(t, 0);
-	}
+		return "the state directory or its database has been deleted";
 	if (t->needs_repair)
 		return "the database of jobs cannot be synced";
 	if (fstatvfs(t->dir_fd, &disk) == 0 && disk.f_blocks > 0 &&

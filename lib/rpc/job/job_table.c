@@ -605,7 +605,8 @@ static bool has_room(struct job_table *t, const struct job_request *request,
 		     const struct stored_job *r, struct call_refused *why)
 {
 	if (job_store_is_deleted(t))
-		return refusal_set(why, CALL_NO_STORE, "the state directory has been deleted");
+		return refusal_set(why, CALL_NO_STORE,
+				   "the state directory or its database has been deleted");
 	if (t->needs_repair)
 		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
 	if (!has_queue_room(t, r, why))

@@ -227,8 +227,8 @@ void job_table_free(struct job_table *t);
 /* Check that a server could create the state directory or write to it. This changes nothing. */
 int job_table_check_dir(const char *dir, struct err *err) __attribute__((warn_unused_result));
 
-/* Return why jobs cannot be stored now, or NULL. This also starts to restore a deleted database. */
-const char *job_table_why_not_ready(struct job_table *t);
+/* Return why jobs cannot be stored now, or NULL. */
+const char *job_table_why_not_ready(const struct job_table *t);
 
 /*
  * Change the limits; a running job keeps its output_max. Then, from the loop, ask accepts_caller

@@ -444,25 +444,18 @@ start_dying()
 	assert_runs a
 }
 
-@test "jobs: a deleted database is restored, and a deleted directory accepts nothing" {
+@test "jobs: a server whose database or state directory is deleted accepts nothing" {
 	configure
-	start_hooks
-	submit a
-	assert_job "$job" 0
-	for file in jobs.db jobs.db-wal; do
-		rm "state/$file"
-		wait_until 30 eval "bearer $file -d '' && [ -n \"\$job\" ]"
-		crash
+	for file in state/jobs.db state/jobs.db-wal state; do
+		rm -rf state log
 		start_hooks
-		assert_job "$job" 0
+		wait_until 30 rm -r "$file"
+		bearer a -d ''
+		assert_reply 503 deleted
+		hooks=http://$(sed -n 's/.*metrics: listening address=//p' log) path=/readyz post
+		assert_reply 503 deleted
+		stop_server
 	done
-	bearer a -d ''
-	assert_reply 200 duplicate
-	wait_until 30 rm -r state
-	bearer c -d ''
-	assert_reply 503 deleted
-	hooks=http://$(sed -n 's/.*metrics: listening address=//p' log) path=/readyz post
-	assert_reply 503 deleted
 }
 
 @test "jobs: a server with webhooks requires a usable state directory" {
