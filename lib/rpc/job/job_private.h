@@ -185,15 +185,13 @@ void job_run_explain_wait(const struct live_job *j, struct job_info *info);
 
 /* --- job_watch.c */
 
-/* Subscribe to a job, or to one that has ended if j is NULL and `ended` describes it. */
-struct job_watch *job_watch_new(struct job_table *t, struct live_job *j,
-				const struct job_info *ended, const struct job_callbacks *calls);
-
-/* Make a new subscription begin with on_accepted. */
-void job_watch_expect_acceptance(struct job_watch *w, bool is_duplicate);
-
-/* Make a new subscription skip the first bytes of the output. */
-void job_watch_skip(struct job_watch *w, uint64_t offset);
+/*
+ * Subscribe to a job, or to one that has ended if j is NULL and `ended` describes it. The
+ * subscription begins with on_accepted.
+ */
+struct job_watch *job_watch_submission(struct job_table *t, struct live_job *j,
+				       const struct job_info *ended, bool is_duplicate,
+				       const struct job_callbacks *calls);
 
 /* Pass output of a direct job to its submitter. Return false to pause the command. */
 bool job_watch_pass(struct job_watch *w, int stream, struct span piece);

@@ -312,7 +312,7 @@ static void update_record(struct job_table *t, struct stored_job *out)
 	if (j != NULL) {
 		*out = j->record;
 		job_describe(j, info);
-		if (info->state == CALL_JOB_RUNNING && !out->is_direct)
+		if (!job_state_is_final(info->state) && !out->is_direct)
 			job_spool_read_progress(t->spool_fd, info);
 		if (info->state == CALL_JOB_QUEUED)
 			job_run_explain_wait(j, info);
@@ -366,19 +366,6 @@ bool job_table_find(struct job_table *t, const struct caller *caller, struct spa
 	return true;
 }
 
-uint64_t job_table_output_size(const struct job_table *t, const struct job_info *job)
-{
-	uint64_t size;
-	int fd;
-
-	if (job_state_is_final(job->state))
-		return job->output_bytes;
-	fd = job_spool_open(t->spool_fd, job->id, JOB_FILE_OUTPUT, O_RDONLY);
-	size = fd < 0 ? 0 : job_spool_find_end(fd).bytes;
-	(void)fd_close(fd); /* it was only read */
-	return size;
-}
-
 bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
 		    job_visit_fn *visit, void *arg)
 {
@@ -406,39 +393,22 @@ bool job_table_list(struct job_table *t, const struct caller *caller, struct spa
 	return true;
 }
 
-struct job_watch *job_table_follow(struct job_table *t, const struct caller *caller, struct span id,
-				   uint64_t offset, const struct job_callbacks *calls)
+int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)
 {
-	struct job_watch *w;
-	struct job_info info;
-
-	if (!job_table_find(t, caller, id, &info))
-		return NULL;
-	w = job_watch_new(t, job_find_live(t, info.id), &info, calls);
-	job_watch_skip(w, offset);
-	return w;
-}
-
-int job_table_cancel(struct job_table *t, const struct caller *caller, struct span id)
-{
-	struct job_info info;
-	struct live_job *j;
+	struct live_job *j = job_find_live(t, id);
 	int r = 0;
 
-	if (!job_table_find(t, caller, id, &info))
-		return -ENOENT;
-	j = job_find_live(t, info.id);
 	if (j == NULL || j->is_settled)
-		return -EALREADY;
+		return 0;
 	if (j->command != NULL)
 		command_stop(j->command);
 	else if (j->events_fd >= 0)
-		r = job_runner_ask(t->spool_fd, info.id, JOB_RUNNER_CANCEL);
+		r = job_runner_ask(t->spool_fd, id, JOB_RUNNER_CANCEL);
 	if (r < 0)
 		return r;
 	j->record.is_canceled = j->is_dirty = true;
 	save(j);
-	DAEMON_LOG(t->config.log, INFO, "job", "cancel requested", "id", info.id, "caller",
+	DAEMON_LOG(t->config.log, INFO, "job", "cancel requested", "id", id, "caller",
 		   caller->name);
 	job_table_wake(t, 0);
 	return 0;
@@ -725,16 +695,14 @@ static bool submit(struct job_table *t, const struct job_request *request,
 			return false;
 	}
 	if (is_taken) {
-		j = job_find_live(t, earlier.info.id);
-		*out = job_watch_new(t, j, &earlier.info, calls);
-		job_watch_expect_acceptance(*out, true);
+		*out = job_watch_submission(t, job_find_live(t, earlier.info.id), &earlier.info,
+					    true, calls);
 		return true;
 	}
 	if (!has_room(t, request, &record, why))
 		return false;
 	j = add_job(t, request, &record);
-	*out = job_watch_new(t, j, NULL, calls);
-	job_watch_expect_acceptance(*out, false);
+	*out = job_watch_submission(t, j, NULL, false, calls);
 	if (request->is_direct)
 		j->submitter = *out;
 	return true;

@@ -138,11 +138,11 @@ bool job_table_release_key(struct job_table *t, const struct caller *caller,
 			   const struct call_start *start) __attribute__((warn_unused_result));
 
 /*
- * Follow a job through on_output and on_end, skipping the first `offset` bytes of its output. The
- * offset counts the bytes of both streams. Return NULL if the caller has no such job.
+ * Follow a job that job_table_find or on_accepted has just described, through on_output and on_end.
+ * Skip the first `offset` bytes of its output, counting both streams.
  */
-struct job_watch *job_table_follow(struct job_table *t, const struct caller *caller, struct span id,
-				   uint64_t offset, const struct job_callbacks *calls);
+struct job_watch *job_table_follow(struct job_table *t, const struct job_info *job, uint64_t offset,
+				   const struct job_callbacks *calls);
 
 /* Resume the output that on_output paused. */
 void job_watch_resume(struct job_watch *w);
@@ -162,9 +162,6 @@ bool job_table_is_available(struct job_table *t, struct call_refused *why);
 bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
 		    struct job_info *out);
 
-/* Return how much output of a job has been spooled so far. For a running job, this reads it all. */
-uint64_t job_table_output_size(const struct job_table *t, const struct job_info *job);
-
 /* Receive a job. Return false to stop the listing. */
 typedef bool job_visit_fn(void *arg, const struct job_info *job);
 
@@ -176,11 +173,11 @@ bool job_table_list(struct job_table *t, const struct caller *caller, struct spa
 		    job_visit_fn *visit, void *arg);
 
 /*
- * Cancel a job: remove it from the queue, or terminate its command and all descendants. Follow the
- * job to learn when that is complete and durable; it may still end in another state. Return 0,
- * -ENOENT if the caller has no such job, -EALREADY if it has ended, or another negative errno.
+ * Cancel a job that job_table_find has found for the caller, unless it has ended: remove it from
+ * the queue, or terminate its command and all descendants. Follow the job to learn when that is
+ * complete and durable; it may still end in another state. Return 0 or a negative errno.
  */
-int job_table_cancel(struct job_table *t, const struct caller *caller, struct span id)
+int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)
 	__attribute__((warn_unused_result));
 
 /* --- The life of the table. */

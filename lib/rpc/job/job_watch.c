@@ -30,8 +30,8 @@ struct job_watch {
 	bool is_direct; /* it has received the output of a direct job */
 };
 
-struct job_watch *job_watch_new(struct job_table *t, struct live_job *j,
-				const struct job_info *ended, const struct job_callbacks *calls)
+static struct job_watch *new_watch(struct job_table *t, struct live_job *j,
+				   const struct job_info *ended, const struct job_callbacks *calls)
 {
 	struct job_watch *w = mem_alloc(sizeof(*w));
 
@@ -47,15 +47,24 @@ struct job_watch *job_watch_new(struct job_table *t, struct live_job *j,
 	return w;
 }
 
-void job_watch_expect_acceptance(struct job_watch *w, bool is_duplicate)
+struct job_watch *job_watch_submission(struct job_table *t, struct live_job *j,
+				       const struct job_info *ended, bool is_duplicate,
+				       const struct job_callbacks *calls)
 {
+	struct job_watch *w = new_watch(t, j, ended, calls);
+
 	w->awaits_acceptance = true;
 	w->is_duplicate = is_duplicate;
+	return w;
 }
 
-void job_watch_skip(struct job_watch *w, uint64_t offset)
+struct job_watch *job_table_follow(struct job_table *t, const struct job_info *job, uint64_t offset,
+				   const struct job_callbacks *calls)
 {
+	struct job_watch *w = new_watch(t, job_find_live(t, job->id), job, calls);
+
 	w->skipped = offset;
+	return w;
 }
 
 bool job_watch_pass(struct job_watch *w, int stream, struct span piece)

@@ -322,18 +322,15 @@ static void follow(struct job_call *call, const struct job_info *job, uint64_t o
 					     .arg = call };
 
 	describe(call, job, offset);
-	call->watch = job_table_follow(call->owner->server->jobs, call->owner->caller,
-				       span_str(job->id), offset, &calls);
-	if (call->watch == NULL)
-		refuse_with(call, CALL_NO_JOB, "");
+	call->watch = job_table_follow(call->owner->server->jobs, job, offset, &calls);
 }
 
 static void cancel(struct job_call *call, const struct job_info *job)
 {
-	int r = job_table_cancel(call->owner->server->jobs, call->owner->caller, span_str(job->id));
+	int r = job_table_cancel(call->owner->server->jobs, call->owner->caller, job->id);
 	struct err err;
 
-	if (r == 0 || r == -EALREADY) {
+	if (r == 0) {
 		follow(call, job, 0, false);
 		return;
 	}
@@ -379,9 +376,7 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 	} else if (request->action == CALL_JOB_ATTACH) {
 		follow(call, &job, bytes, true);
 	} else if (request->action == CALL_JOB_TAIL) {
-		uint64_t size = job_table_output_size(all->server->jobs, &job);
-
-		follow(call, &job, size > bytes ? size - bytes : 0, true);
+		follow(call, &job, job.output_bytes > bytes ? job.output_bytes - bytes : 0, true);
 	} else if (request->action == CALL_JOB_CANCEL) {
 		cancel(call, &job);
 	} else {
