@@ -134,9 +134,7 @@ static void stop_if_idle(struct serve_context *s)
 {
 	if (!s->are_calls_idle || !s->are_jobs_idle)
 		return;
-	for (struct rpc_connection *c = s->server.connections; c != NULL;
-	     c = rpc_connection_next(c))
-		rpc_connection_finish(c);
+	rpc_connection_finish_all(&s->server);
 	loop_timer_set(s->timer, loop_now_ms(s->server.loop) + FLUSH_MS);
 }
 

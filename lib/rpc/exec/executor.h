@@ -56,7 +56,7 @@ struct command_callbacks {
 	bool (*may_start)(void *arg, bool has_slot);
 	/* Receive output. Return false to pause this stream until command_resume. */
 	bool (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_input_consumed)(void *arg, size_t bytes); /* the command's pipe accepted input */
+	void (*on_input_consumed)(void *arg, size_t bytes); /* may be NULL if there is no input */
 	void (*on_end)(void *arg, const struct call_end *end);
 	void (*on_refused)(void *arg, const struct call_refused *why); /* replaces on_end */
 	void *arg;

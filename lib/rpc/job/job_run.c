@@ -328,21 +328,6 @@ void job_run_recover(struct live_job *j)
 
 /* --- Starting a runner. */
 
-static struct child_variable *build_variables(const struct live_job *j, const struct method *m,
-					      uint64_t due_ms, struct arena *a)
-{
-	const struct launch_call call = {
-		.method = m->name,
-		.caller = j->caller.name,
-		.key = j->record.info.key,
-		.event = j->record.info.event,
-		.due_ms = due_ms,
-		.store = j->record.uses_once ? j->table->config.store : NULL,
-	};
-
-	return launch_variables(m, launch_call_variables(&call, a), a);
-}
-
 /* Return the read end of the runner's events, or a negative errno. */
 static int spawn(struct live_job *j, const struct method *m, const struct stored_job *r,
 		 struct arena *a)
@@ -357,15 +342,19 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 					    .output_max = t->config.limits.output_max,
 					    .argv = launch_argv(t->rpc, m, argv, a),
 					    .status_fds = { -1, -1 } };
-	uint64_t due_ms;
+	struct launch_call call = { .method = m->name,
+				    .caller = j->caller.name,
+				    .key = j->record.info.key,
+				    .event = j->record.info.event,
+				    .store = r->uses_once ? t->config.store : NULL };
 	int fd;
 
 	if (!method_has_program(m))
 		return -ENOENT;
 	if (m->timeout_ms > 0 && (r->timeout_ms == 0 || m->timeout_ms < r->timeout_ms))
 		config.timeout_ms = m->timeout_ms;
-	due_ms = config.timeout_ms == 0 ? 0 : clock_now_ms() + config.timeout_ms;
-	config.variables = build_variables(j, m, due_ms, a);
+	call.due_ms = config.timeout_ms == 0 ? 0 : clock_now_ms() + config.timeout_ms;
+	config.variables = launch_variables(m, launch_call_variables(&call, a), a);
 	if (r->uses_once) {
 		if (pipe2(config.status_fds, O_CLOEXEC | O_NONBLOCK) < 0)
 			return -errno;
@@ -377,7 +366,7 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 					     .input_hash = r->input_hash,
 					     .argv = config.argv,
 					     .wait_ms = DAY_MS,
-					     .due_ms = due_ms,
+					     .due_ms = call.due_ms,
 					     .keep_ms = t->config.limits.retention_ms,
 					     .is_job = true,
 					     .is_rerun = r->rerun_id != 0,

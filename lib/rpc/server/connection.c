@@ -362,14 +362,10 @@ size_t rpc_connection_count_of(const struct rpc_server *s, const struct caller *
 	return count;
 }
 
-struct rpc_connection *rpc_connection_next(const struct rpc_connection *c)
+void rpc_connection_finish_all(struct rpc_server *s)
 {
-	return c->next;
-}
-
-void rpc_connection_finish(struct rpc_connection *c)
-{
-	call_link_finish(c->link);
+	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
+		call_link_finish(c->link);
 }
 
 void rpc_connection_check_all(struct rpc_server *s)

@@ -52,11 +52,8 @@ void rpc_connection_free(struct rpc_connection *c);
 /* Return the number of the caller's native connections. */
 size_t rpc_connection_count_of(const struct rpc_server *s, const struct caller *caller);
 
-/* Return the next connection in the server's list, or NULL. */
-struct rpc_connection *rpc_connection_next(const struct rpc_connection *c);
-
-/* Close the connection after its queued frames have been sent. */
-void rpc_connection_finish(struct rpc_connection *c);
+/* Close each connection after its queued frames have been sent. */
+void rpc_connection_finish_all(struct rpc_server *s);
 
 /*
  * Close the connections with active calls whose host no longer responds, or whose credential has

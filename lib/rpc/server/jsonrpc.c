@@ -240,12 +240,6 @@ static bool on_output(void *arg, int stream, struct span piece)
 	return true;
 }
 
-static void on_input_consumed(void *arg, size_t bytes)
-{
-	(void)arg;
-	(void)bytes; /* there was no input */
-}
-
 static void finish(struct jsonrpc_call *c)
 {
 	struct jsonrpc_request *r = c->owner;
@@ -385,7 +379,6 @@ static void submit(struct jsonrpc_call *c, struct call_start *start, struct span
 	const struct method *method = methods_find(&server->methods, start->method);
 	const struct command_callbacks calls = { .on_start = on_start,
 						 .on_output = on_output,
-						 .on_input_consumed = on_input_consumed,
 						 .on_end = on_end,
 						 .on_refused = on_refused,
 						 .arg = c };
