@@ -195,6 +195,7 @@ static void run_query(struct jobs_context *c)
 				     c->kind->action == CALL_JOB_TAIL ? c->config->tail_bytes : 0 },
 		/* The timeout of a host is meant for calls, which are shorter than jobs. */
 		.due_ms = is_attach ? c->targets.due_ms : targets_due_ms(&c->targets),
+		.waits_for_server = c->config->target.timeout_ms > 0,
 	};
 	const struct job_query_events events = { .on_job = c->kind->on_job,
 						 .on_output = on_output,

@@ -17,7 +17,7 @@
 enum {
 	BACKOFF_MS = 50, /* before the first reconnection; doubles with each further one */
 	BACKOFF_MS_MAX = 2000,
-	FIRST_RETRIES = 2 /* until the server has described a job */
+	FIRST_RETRIES = 2 /* until the server has described a job, unless waits_for_server */
 };
 
 struct job_query {
@@ -28,7 +28,8 @@ struct job_query {
 	struct loop_timer *retry_timer, *deadline_timer;
 	uint64_t failures; /* since the server last described a job */
 	uint64_t described; /* JOB frames in the current response */
-	bool was_sent, was_lost, has_job;
+	bool was_sent, was_lost;
+	bool is_persistent; /* it reconnects until the deadline */
 	struct err why; /* the last failure */
 };
 
@@ -61,7 +62,7 @@ static void on_job(void *arg, const struct call_job *job)
 {
 	struct job_query *q = arg;
 
-	q->has_job = true;
+	q->is_persistent = true;
 	q->described++;
 	q->failures = 0;
 	if (q->request.action == CALL_JOB_LIST || q->request.action == CALL_JOB_RERUN)
@@ -94,7 +95,8 @@ static struct refusal_meaning record_failure(struct job_query *q, const struct c
 	if (result->error == -EACCES)
 		return (struct refusal_meaning){ .code = EXIT_DENIED };
 	return (struct refusal_meaning){ .code = EXIT_UNAVAILABLE,
-					 .may_retry = q->has_job || result->error != -ETIMEDOUT };
+					 .may_retry =
+						 q->is_persistent || result->error != -ETIMEDOUT };
 }
 
 static void on_end(void *arg, const struct call_result *result)
@@ -112,11 +114,11 @@ static void on_end(void *arg, const struct call_result *result)
 		return;
 	}
 	failure = record_failure(q, result);
-	if (!failure.may_retry || (!q->has_job && q->failures > FIRST_RETRIES)) {
+	if (!failure.may_retry || (!q->is_persistent && q->failures > FIRST_RETRIES)) {
 		finish(q, failure.code);
 		return;
 	}
-	if (q->has_job && q->failures == 1)
+	if (q->is_persistent && q->failures == 1)
 		q->events.on_lost(q->events.arg, q->why.text);
 	loop_timer_set(q->retry_timer,
 		       now_ms + backoff_ms(BACKOFF_MS, BACKOFF_MS_MAX, q->failures - 1));
@@ -157,6 +159,7 @@ struct job_query *job_query_start(const struct job_query_config *config,
 
 	q->config = *config;
 	q->events = *events;
+	q->is_persistent = config->waits_for_server;
 	q->request = config->request;
 	set_id(q, config->request.id);
 	q->retry_timer = loop_timer_new(config->loop, start_attempt, q);

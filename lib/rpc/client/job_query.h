@@ -17,6 +17,7 @@ struct job_query_config {
 	struct call_client *client; /* borrowed */
 	struct call_job_request request; /* copied */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
+	bool waits_for_server; /* reconnect until then even before a job has been described */
 };
 
 struct job_query_result {

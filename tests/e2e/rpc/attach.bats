@@ -101,6 +101,20 @@ lossy_proxy()
 	[ "$(cat runs)" = run ]
 }
 
+@test "rpc: with --timeout, a job request waits for a server that is not reachable yet" {
+	server=unix:socket
+	run_tool rpc jobs "$server"
+	assert_status 69
+	rpc jobs -t 5m "$server" 2>err 3>&- &
+	follower=$!
+	pids+=("$follower")
+	wait_until 60 grep -q . err
+	start
+	assert_follower_exits 0
+	run_tool rpc cancel -t 0.3 unix:gone 0123456789ab
+	assert_status 69
+}
+
 @test "rpc: input and output larger than a window pass through a job, and --tail skips output" {
 	start
 	seq 500000 >input
