@@ -181,6 +181,10 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	bool has_result;
 	uint64_t code;
 
+	/* once reports a replay before it has written all of the output. */
+	if (result->killed_by != 0 &&
+	    span_equal(report_member(report, "result"), SPAN_LITERAL("replayed")))
+		report = SPAN_LITERAL("");
 	*why = CALL_DENIED;
 	if (report.len == 0 && result->killed_by == RECORDED_WITHDRAW_SIGNAL)
 		return false;

@@ -210,6 +210,28 @@ command_has_exited()
 	[ ! -e completed ]
 }
 
+@test "rpc: a replay that is interrupted is not reported as complete" {
+	mkdir bin
+	cp "$HOLDFAST_BIN/rpc" bin
+	cat >bin/once <<-'END'
+		#!/bin/sh
+		[ -e interrupt ] || exec "$HOLDFAST_BIN/once" "$@"
+		"$HOLDFAST_BIN/once" "$@" | cut -c 1-2
+		kill $$
+	END
+	chmod 755 bin/once
+	PATH=$PWD/bin:$PATH serve -m 'pay=echo paid'
+	run -0 rpc call --no-input -i k "$server" pay
+	touch interrupt
+	run_tool rpc call --no-input -i k "$server" pay
+	assert_output_is pa
+	assert_status 120
+	rm interrupt
+	run_tool rpc call --no-input -i k "$server" pay
+	assert_status 0
+	assert_output_is paid
+}
+
 @test "rpc: a replayed failure keeps its exit status if the stored output is truncated" {
 	echo 'seq 100000; exit 3' >pay
 	serve -m 'pay=sh pay'
