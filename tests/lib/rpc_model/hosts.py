@@ -233,6 +233,6 @@ class Host:
                     kill(pid)
 
     def kill_command(self, run):
-        if lineage(run.pid):
+        if lineage(run.pid) and request_of(run.pid) == run.name:  # PIDs are reused in long runs
             with self.fault("command", run.name):
                 kill(run.pid)
