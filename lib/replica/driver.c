@@ -254,6 +254,7 @@ void replica_driver_step(struct replica_driver *driver, struct core_event event)
 				carry_out(driver, e);
 		}
 		more = driver->out.more;
+		driver->wants_snapshot |= driver->out.wants_snapshot;
 		event = again;
 	}
 }

@@ -38,6 +38,7 @@ struct replica_driver {
 	uint64_t commit; /* the highest committed index */
 	uint64_t last_read_id;
 	bool awaits_install; /* the core has requested the snapshot that was received */
+	bool wants_snapshot; /* the core has asked for a new snapshot, and none has started since */
 	struct replica_held *held, **held_end; /* effects that wait for a sync, oldest first */
 	uint32_t held_count;
 	uint32_t successor; /* index in node->members of the last target of a hand-over */

@@ -129,6 +129,8 @@ static uint64_t log_threshold(const struct replica_snapshots *snapshots, bool is
 	uint64_t most = snapshots->node->config.quota_bytes / LOG_SHARE,
 		 wanted = snapshots->node->config.snapshot_log_bytes;
 
+	if (snapshots->driver->wants_snapshot)
+		return 1;
 	if (wanted == 0)
 		wanted = snapshots->latest_bytes < most ? snapshots->latest_bytes : most;
 	if (snapshots->node->config.snapshot_log_bytes == 0 && wanted < SNAPSHOT_LOG_BYTES)
@@ -151,6 +153,7 @@ void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is
 	if (snapshot == NULL)
 		return; /* another snapshot is open; retry later */
 	snapshots->log->bytes_since_snapshot = 0;
+	snapshots->driver->wants_snapshot = false;
 	job = mem_zalloc(1, sizeof(*job));
 	*job = (struct replica_snapshot_job){ .snapshots = snapshots,
 					      .snapshot = snapshot,

@@ -24,9 +24,10 @@ struct replica_snapshots {
 void replica_snapshots_release(struct replica_snapshots *snapshots);
 
 /*
- * Start a snapshot if enough log has been written since the last one. The threshold is higher while
- * is_peer_catching_up, because a new snapshot discards log that the peer still needs. A snapshot
- * that fails is reported to on_snapshot_failure, and is tried again after more log is written.
+ * Start a snapshot if the core has asked for one, or enough log has been written since the last
+ * one. The threshold is higher while is_peer_catching_up, because a new snapshot discards log that
+ * the peer still needs. A snapshot that fails is reported to on_snapshot_failure, and is tried
+ * again after more log is written.
  */
 void replica_snapshots_start_if_due(struct replica_snapshots *snapshots, bool is_peer_catching_up);
 

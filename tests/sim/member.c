@@ -114,6 +114,7 @@ void member_step(struct sim *s, uint32_t at, struct core_event event)
 		step_once(s, at, &event);
 		if (s->failure[0] != '\0' || m->generation != generation)
 			return;
+		m->needs_snapshot |= m->out.wants_snapshot;
 		event = (struct core_event){ .type = CORE_TIMEOUT };
 	} while (m->out.more);
 	if (m->commit > m->applied) {

@@ -178,10 +178,7 @@ void net_deliver(struct sim *s, const struct sim_event *event)
 					 .blob_count = p->entry_count });
 }
 
-/*
- * Snapshots travel separately from messages; the event's b is whether the transfer completes. The
- * sender also takes a new snapshot soon, in case the current one is too old for the peer.
- */
+/* Snapshots travel separately from messages; the event's b is whether the transfer completes. */
 void net_send_snapshot(struct sim *s, uint32_t from, const struct core_effect *e)
 {
 	uint32_t to = (uint32_t)e->peer - 1;
@@ -189,7 +186,6 @@ void net_send_snapshot(struct sim *s, uint32_t from, const struct core_effect *e
 	bool arrives = link->is_up && link->session == e->session && link->cuts == 0 &&
 		       s->members[from].snapshot != NULL;
 
-	s->members[from].needs_snapshot = true;
 	sim_push(s,
 		 (struct sim_event){ .type = EVENT_SNAPSHOT_ARRIVES,
 				     .to = to,

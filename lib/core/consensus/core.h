@@ -241,6 +241,7 @@ struct core_effect {
 /* The output of a step. The host owns it and passes the same object to every step. */
 struct core_out {
 	bool more; /* the output was full: step CORE_TIMEOUT immediately to get the rest */
+	bool wants_snapshot; /* a peer waits for a snapshot newer than the latest: take one soon */
 	uint32_t count;
 	struct core_effect effects[CORE_EFFECTS_MAX];
 	/* Private storage that the effects point into. */

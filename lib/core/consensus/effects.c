@@ -12,7 +12,7 @@ void effects_reset(struct core_out *out)
 {
 	assert(out != NULL);
 	out->count = out->bytes_used = out->entries_used = 0;
-	out->more = false;
+	out->more = out->wants_snapshot = false;
 }
 
 struct core_effect *effects_add(struct core_out *out, enum core_effect_type type)

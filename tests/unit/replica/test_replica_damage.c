@@ -7,6 +7,7 @@
 #include <fcntl.h>
 
 #include "os/fd.h"
+#include "replica/log.h"
 #include "replica/replica.h"
 #include "storage/wal.h"
 
@@ -17,6 +18,7 @@
 enum {
 	ROUNDS_OF_ONE = 24,
 	ROUNDS_OF_TWO = 5,
+	ROUND_WRITES = 12,
 	FILES_MAX = 64
 };
 
@@ -46,12 +48,12 @@ static void write_some(struct replicas *c, uint32_t at)
 	char key[16], value[32];
 
 	w->number++;
-	for (int i = 0; i < 12; i++) {
+	for (int i = 0; i < ROUND_WRITES; i++) {
 		struct kv_op op;
 		struct kv_entry entry = { .type = KV_ENTRY_WRITE,
 					  .program = { .ops = &op, .op_count = 1 } };
 
-		(void)snprintf(key, sizeof(key), i == 11 ? "last" : "k%d", i);
+		(void)snprintf(key, sizeof(key), i == ROUND_WRITES - 1 ? "last" : "k%d", i);
 		(void)snprintf(value, sizeof(value), "%llu", (unsigned long long)w->number);
 		op = kvs_put_op(key, value);
 		w->left = 1;
@@ -256,6 +258,51 @@ static void test_replica_damage__the_same_corruption_on_two_members_loses_nothin
 	(void)state;
 	for (size_t i = 0; core_protocols[i] != NULL; i++)
 		damage_two(core_protocols[i]->name);
+}
+
+/* Find the first occurrence of text in the member's first log file. */
+static struct place locate(const struct unit_dir *dir, const char *text)
+{
+	struct place files[FILES_MAX];
+	char bytes[8192];
+	const char *found;
+	int fd;
+
+	assert_int_equal(list_files(dir, "log/", files, 0), 1);
+	fd = open_file(dir, &files[0]);
+	assert_int_equal(fd_read_at(fd, bytes, sizeof(bytes), 0), sizeof(bytes));
+	fd_close(fd);
+	found = memmem(bytes, sizeof(bytes), text, strlen(text));
+	assert_non_null(found);
+	files[0].offset = (uint64_t)(found - bytes);
+	return files[0];
+}
+
+/* The leader has no snapshot that covers the entry, and no further writes make one due. */
+static void test_replica_damage__an_old_entry_is_repaired_in_an_idle_cluster(void **state)
+{
+	(void)state;
+	for (size_t i = 0; core_protocols[i] != NULL; i++) {
+		struct replicas c = { .config.snapshot_log_bytes = 1 << 30,
+				      .config.log_file_bytes = 64 << 20 };
+		struct writer w = { 0 };
+		struct place place;
+		uint32_t at;
+
+		replicas_make(&c, core_protocols[i]->name, 3);
+		c.user = &w;
+		while (w.number * ROUND_WRITES < REPLICA_WINDOW + 2 * ROUND_WRITES)
+			write_some(&c, 0);
+		replicas_until(&c, replicas_are_level);
+		at = (replicas_leader(&c) + 1) % 3;
+		replicas_stop(&c, at);
+		place = locate(&c.members[at].dir, "last");
+		assert_true(flip(&c.members[at].dir, &place));
+		assert_true(start(&c, at, &place));
+		replicas_until(&c, replicas_are_level);
+		check_last(&c);
+		replicas_end(&c);
+	}
 }
 
 /* Rename a file or directory within the data directory. */

@@ -48,8 +48,10 @@ void paxos_emit_far(struct paxos *r, struct core_out *out, struct paxos_peer *p)
 
 	assert(!p->is_snapshot_out);
 	assert(p->is_up);
-	if (!is_on_disk && r->snapshot_index < p->old.next)
-		return; /* wait for a newer snapshot */
+	if (!is_on_disk && r->snapshot_index < p->old.next) {
+		out->wants_snapshot = true;
+		return;
+	}
 	if (!(is_on_disk ? effects_load(out, p->id, p->old.next)
 			 : effects_send_snapshot(out, p->id, p->session)))
 		return;

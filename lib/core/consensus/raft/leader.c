@@ -227,7 +227,8 @@ void raft_on_append_reply(struct raft *r, struct raft_peer *from, const struct r
 	    (p->state == CORE_PROGRESS_REPLICATE && m->commit >= p->next))
 		return;
 	if (m->needs_snapshot && m->index > r->snapshot_index) {
-		core_progress_wait(p); /* wait for a snapshot that covers the follower's loss */
+		from->needs_newer_snapshot = true;
+		core_progress_wait(p);
 		return;
 	}
 	if (m->needs_snapshot) {

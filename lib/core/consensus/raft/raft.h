@@ -73,6 +73,7 @@ struct raft_peer {
 	uint64_t heartbeat_round;
 	/* Pending work for the repair of lost bodies (repair.c). */
 	bool owes_want, owes_snapshot, is_snapshot_out;
+	bool needs_newer_snapshot; /* the latest snapshot does not cover its loss; tell the host */
 	uint64_t bodies_from; /* first index to send in RAFT_BODIES; 0: none */
 };
 

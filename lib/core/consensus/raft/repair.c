@@ -34,8 +34,10 @@ void raft_on_want(struct raft *r, struct raft_peer *from, const struct raft_mess
 			from->bodies_from = m->index;
 		return;
 	}
-	/* The entry is not in memory. Send a snapshot instead, if it covers the loss. */
-	if (r->snapshot_index >= m->index && !from->is_snapshot_out)
+	/* The entry is not in memory. Send a snapshot instead, once one covers the loss. */
+	if (r->snapshot_index < m->index)
+		from->needs_newer_snapshot = r->commit >= m->index;
+	else if (!from->is_snapshot_out)
 		from->owes_snapshot = true;
 }
 

@@ -161,7 +161,8 @@ static void emit_entries(struct raft *r, struct core_out *out, struct raft_peer 
 		uint32_t count;
 
 		if (g->wants_snapshot && g->next > r->snapshot_index) {
-			core_progress_wait(g); /* wait for a newer snapshot */
+			out->wants_snapshot = true;
+			core_progress_wait(g);
 			return;
 		}
 		if (g->wants_snapshot || g->next <= r->log.base_index) {
@@ -233,6 +234,8 @@ static void emit_repair(struct raft *r, struct core_out *out, struct raft_peer *
 	assert(!r->owes_state);
 	if (p->bodies_from != 0)
 		emit_bodies(r, out, p);
+	out->wants_snapshot |= p->needs_newer_snapshot;
+	p->needs_newer_snapshot = false;
 	if (p->owes_snapshot && effects_send_snapshot(out, p->id, p->session)) {
 		p->owes_snapshot = false;
 		p->is_snapshot_out = true;
