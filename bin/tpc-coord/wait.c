@@ -19,18 +19,29 @@ enum {
 	COUNTED_MIN = 5 /* with this many participants, their names no longer fit in a line */
 };
 
+static void start_finishing(struct wait_context *w)
+{
+	w->is_finishing = true;
+	loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
+}
+
 /* An undecided transaction is being aborted at this point, so allow time for its rollbacks. */
 static void on_end(void *arg)
 {
 	struct wait_context *w = arg;
 	enum transaction_outcome outcome = transaction_outcome(w->transaction);
 
-	if (w->is_finishing || (outcome != TRANSACTION_OPEN && outcome != TRANSACTION_ABORTED)) {
+	if (w->is_finishing || (outcome != TRANSACTION_OPEN && outcome != TRANSACTION_ABORTED))
 		loop_stop(w->loop);
-		return;
-	}
-	w->is_finishing = true;
-	loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
+	else
+		start_finishing(w);
+}
+
+/* Without a saga step, an abort has no visible effect, so a prompt answer matters more. */
+static bool needs_no_compensation(const struct transaction *t)
+{
+	return transaction_outcome(t) == TRANSACTION_ABORTED &&
+	       txn_is_repeatable(transaction_protocol(t));
 }
 
 void wait_notify(struct wait_context *w)
@@ -39,13 +50,10 @@ void wait_notify(struct wait_context *w)
 
 	if (w->end == NULL)
 		return;
-	if (transaction_is_ended(t) && !session_is_busy(w->session)) {
+	if (transaction_is_ended(t) && !session_is_busy(w->session))
 		loop_stop(w->loop);
-	} else if (!w->is_finishing &&
-		   (transaction_is_ended(t) || transaction_outcome(t) == TRANSACTION_ABORTED)) {
-		w->is_finishing = true;
-		loop_timer_set(w->end, loop_now_ms(w->loop) + FINISH_MS);
-	}
+	else if (!w->is_finishing && (transaction_is_ended(t) || needs_no_compensation(t)))
+		start_finishing(w);
 }
 
 static void on_signal(void *arg)
@@ -53,8 +61,9 @@ static void on_signal(void *arg)
 	struct wait_context *w = arg;
 
 	w->is_interrupted = true;
-	if (!w->may_abort || !transaction_abort(w->transaction, "interrupted"))
-		loop_timer_set(w->end, loop_now_ms(w->loop)); /* leave the rest to recovery */
+	if (w->may_abort)
+		(void)transaction_abort(w->transaction, "interrupted"); /* unless it is decided */
+	loop_timer_set(w->end, loop_now_ms(w->loop));
 }
 
 static void add_counts(const struct txn *txn, struct buf *text)

@@ -31,12 +31,12 @@ void wait_notify(struct wait_context *w);
  * until timeout_ms has passed. The result is not printed. Unfinished work is left to recovery.
  *
  * The first of these events replaces the timeout with a grace period of 2 seconds:
- * - the transaction is aborted, and its rollbacks need time;
+ * - the transaction is aborted, and no saga step has had an effect;
  * - the transaction ends while restored transactions are busy;
- * - the timeout expires while the transaction is undecided.
+ * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished.
  *
- * SIGINT, SIGTERM and SIGHUP abort an undecided transaction if may_abort is set. Otherwise they
- * make the timeout, or the grace period if it has begun, expire at once.
+ * SIGINT, SIGTERM and SIGHUP make the timeout, or the grace period if it has begun, expire at once.
+ * They also abort an undecided transaction if may_abort is set.
  */
 void wait_for_transaction(struct wait_context *w);
 

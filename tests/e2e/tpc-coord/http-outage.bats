@@ -91,6 +91,19 @@ effects_are()
 	assert_stderr_has 'already ran'
 }
 
+# The backoff between these attempts adds up to more than the grace period of 2 seconds.
+@test "tpc-coord: a compensation is retried until the deadline" {
+	start_service
+	echo 'ship saga:./refuse' >>plan
+	printf '%s\n' '#!/bin/sh' 'echo "tpc-answer: refused"' >refuse
+	chmod +x refuse
+	printf '%s\n' 503 503 503 503 503 503 503 >refund.faults
+	run_tool tpc-coord run --log log --gid order -t 100s plan
+	assert_status 1
+	assert_output_is $'order\taborted\t-'
+	effects_are 'POST /charge POST /refund/charge-1'
+}
+
 @test "tpc-coord: a step that is interrupted during an outage is not sent in order to undo it" {
 	local code=143
 
