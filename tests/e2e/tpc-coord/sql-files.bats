@@ -103,15 +103,34 @@ apply()
 	done
 }
 
-@test "tpc-coord: the output of sqlite3 .dump is accepted, after following the hint" {
+@test "tpc-coord: the output of sqlite3 .dump is accepted" {
 	sqlite3 other.db 'create table t(id integer primary key, next references t);
 		insert into t values (1, 2), (2, 1)' .dump >dump.sql
 	apply lite <dump.sql
-	assert_status 1
-	assert_stderr_has 'PRAGMA defer_foreign_keys=ON'
-	apply lite < <(sed 's/foreign_keys=OFF/defer_foreign_keys=ON/' dump.sql)
 	assert_status 0
 	[ "$(lite 'select count(*) from t')" = 2 ]
+}
+
+@test "tpc-coord: an SQLite table that others refer to can be rebuilt, after following the hint" {
+	local action rebuild='begin; create table new(id integer primary key, a);
+		insert into new select id, 7 from parent; drop table parent;
+		alter table new rename to parent; pragma foreign_key_check; commit;'
+
+	for action in cascade 'no action'; do
+		rm lite.db
+		lite "create table parent(id integer primary key); insert into parent values (1);
+			create table child(id references parent on delete $action);
+			insert into child values (1)"
+		apply lite <<<"$rebuild"
+		assert_status 1
+		assert_stderr_has 'PRAGMA foreign_keys=OFF'
+		apply lite <<<"PRAGMA foreign_keys=OFF; ${rebuild/select id/select 2}"
+		assert_status 1
+		assert_stderr_has 'a row of child violates a foreign key'
+		apply lite <<<"PRAGMA foreign_keys=OFF; $rebuild PRAGMA foreign_keys=ON;"
+		assert_status 0
+		[ "$(lite 'select a from parent join child using (id)')" = 7 ]
+	done
 }
 
 @test "tpc-coord: the output of mariadb-dump is accepted, after following the hint" {

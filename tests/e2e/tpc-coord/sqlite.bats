@@ -171,11 +171,16 @@ run_plan()
 		[[ $(sqlite3 db "select count(*) from $table") == 0 && ! -e files/copy ]]
 	done
 	# Turning defer_foreign_keys off would discard the violations so far.
-	for pragma in foreign_keys defer_foreign_keys; do
-		plan "pragma $pragma = off"
+	plan 'pragma defer_foreign_keys = off'
+	run_plan
+	assert_status 1
+	assert_stderr_has 'not authorized'
+	for table in now late; do
+		plan 'pragma foreign_keys = off;' "insert into $table values (3);" \
+			'pragma foreign_keys = on'
 		run_plan
 		assert_status 1
-		assert_stderr_has 'not authorized'
+		assert_stderr_has "a row of $table violates a foreign key"
 	done
 	plan 'pragma defer_foreign_keys = 1;' 'insert into now values (3);' \
 		'insert into account (id) values (3)'

@@ -45,6 +45,7 @@ struct sqlite_work {
 	struct err why;
 	struct buf dropped; /* the table that the current statement drops, if any */
 	bool would_cascade; /* dropping it would change another table */
+	bool suspends_keys; /* after PRAGMA foreign_keys=OFF, they are checked when the work ends */
 };
 
 /* --- Restrictions. */
@@ -66,16 +67,10 @@ static bool is_fixed_pragma(const char *name)
 	return false;
 }
 
-/*
- * Return whether a pragma tries to stop the enforcement of foreign keys. Within a transaction,
- * SQLite ignores foreign_keys, and turning defer_foreign_keys off discards pending violations.
- */
-static bool disables_foreign_keys(const char *name, const char *value)
+static bool is_on(const char *value)
 {
-	return (sqlite3_stricmp(name, "foreign_keys") == 0 ||
-		sqlite3_stricmp(name, "defer_foreign_keys") == 0) &&
-	       sqlite3_stricmp(value, "on") != 0 && sqlite3_stricmp(value, "true") != 0 &&
-	       sqlite3_stricmp(value, "yes") != 0 && strcmp(value, "1") != 0;
+	return sqlite3_stricmp(value, "on") == 0 || sqlite3_stricmp(value, "true") == 0 ||
+	       sqlite3_stricmp(value, "yes") == 0 || strcmp(value, "1") == 0;
 }
 
 /*
@@ -104,9 +99,13 @@ static int authorize(void *arg, int action, const char *name, const char *value,
 	(void)schema, (void)trigger; /* the rules do not depend on these */
 	if (would_cascade(w, action, name))
 		return SQLITE_DENY;
-	if (action == SQLITE_PRAGMA && value != NULL &&
-	    (is_fixed_pragma(name) || disables_foreign_keys(name, value)))
-		return SQLITE_DENY;
+	if (action == SQLITE_PRAGMA && value != NULL) {
+		/* Turning defer_foreign_keys off would discard the pending violations. */
+		if (is_fixed_pragma(name) ||
+		    (sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value)))
+			return SQLITE_DENY;
+		w->suspends_keys |= sqlite3_stricmp(name, "foreign_keys") == 0 && !is_on(value);
+	}
 	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
 }
 
@@ -119,14 +118,12 @@ static int database_error(struct sqlite_work *w)
 	if (offset >= 0 && w->prepared == NULL)
 		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
 	w->failure.is_retryable = code == SQLITE_BUSY;
-	if (w->would_cascade)
-		w->failure.hint = "DROP TABLE would change the rows that refer to this table; "
-				  "drop or rebuild their tables first";
+	if (w->would_cascade || (w->dropped.size > 0 && code == SQLITE_CONSTRAINT))
+		w->failure.hint = "DROP TABLE would change or orphan the rows that refer to this "
+				  "table; to rebuild it, start with PRAGMA foreign_keys=OFF";
 	else if (code == SQLITE_AUTH)
-		w->failure.hint =
-			"work cannot begin or end a transaction, attach a database, "
-			"change a setting on which commit depends, or turn off foreign keys "
-			"(use PRAGMA defer_foreign_keys=ON)";
+		w->failure.hint = "work cannot begin or end a transaction, attach a database, or "
+				  "change a setting on which commit depends";
 	return err_set(&w->why, -EIO, "%s", sqlite3_errmsg(w->db));
 }
 
@@ -337,6 +334,30 @@ static bool count_rows(struct sqlite_work *w, uint64_t *count_out)
 	return *count_out > 0 || sqlite3_total_changes64(w->db) == w->earlier_changes;
 }
 
+/* SQLite ignores PRAGMA foreign_keys within a transaction, but obeys this setting. */
+static void enforce_keys(struct sqlite_work *w, int is_enforced)
+{
+	(void)sqlite3_db_config(w->db, SQLITE_DBCONFIG_ENABLE_FKEY, is_enforced, (int *)NULL);
+}
+
+/* Check the foreign keys if the work has suspended them. Return 1, or a negative errno. */
+static int finish_work(struct sqlite_work *w)
+{
+	int code;
+
+	if (!w->suspends_keys)
+		return 1;
+	enforce_keys(w, true);
+	w->failure.line = 0;
+	code = sqlite3_prepare_v2(w->db, "PRAGMA foreign_key_check", -1, &w->prepared, NULL);
+	if (code == SQLITE_OK)
+		code = sqlite3_step(w->prepared);
+	if (code == SQLITE_ROW)
+		return err_set(&w->why, -EINVAL, "a row of %s violates a foreign key",
+			       (const char *)sqlite3_column_text(w->prepared, 0));
+	return code == SQLITE_DONE ? 1 : database_error(w);
+}
+
 static int finish_statement(struct sqlite_work *w)
 {
 	uint64_t count;
@@ -344,6 +365,8 @@ static int finish_statement(struct sqlite_work *w)
 
 	(void)sqlite3_finalize(w->prepared); /* it has succeeded */
 	w->prepared = NULL;
+	if (w->suspends_keys)
+		enforce_keys(w, false);
 	if (!has_count && w->statement.has_expectation)
 		return err_set(&w->why, -ERANGE, "the statement has no row count for \\expect");
 	return sql_statement_check_rows(&w->statement, count, &w->why);
@@ -362,7 +385,7 @@ static int step(struct sqlite_work *w)
 	}
 	r = sql_scan_next(&w->scan, &w->statement, &w->why);
 	w->failure.line = r < 0 ? w->scan.error_line : w->statement.line;
-	return r < 0 ? r : r == 0 ? 1 : prepare(w);
+	return r < 0 ? r : r == 0 ? finish_work(w) : prepare(w);
 }
 
 struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant_call *call)
