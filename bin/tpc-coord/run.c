@@ -15,7 +15,6 @@
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/plan_check.h"
 #include "coordinator/transaction/session.h"
-#include "coordinator/transaction/store_plan.h"
 #include "diagnostics.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -165,12 +164,11 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	if (code != EXIT_YES)
 		return code;
 	ctx->plan.jobs = (uint32_t)ctx->config->jobs;
-	if (store_plan_check(&ctx->plan, ctx->config->store, &err) < 0 ||
+	if (plan_check_store(&ctx->plan, ctx->config->store, &err) < 0 ||
 	    plan_check(&ctx->plan, false, &ctx->parameters, &ctx->arena, &err) < 0) {
 		log_error("%s", err.text);
 		return EXIT_MALFORMED;
 	}
-	(void)store_plan_warn_local(&ctx->plan, ctx->config->store); /* it logs the result */
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
 				   ctx->config->store != NULL && ctx->name != NULL);
 	if (ctx->name != NULL)

@@ -12,7 +12,6 @@
 #include "base/num.h"
 #include "collections/list.h"
 #include "coordinator/transaction/plan_check.h"
-#include "coordinator/transaction/store_plan.h"
 #include "codec/hash/xxh.h"
 #include "codec/wire_buf.h"
 #include "collections/tree.h"
@@ -72,7 +71,6 @@ struct service {
 	struct tree transactions; /* by gid: struct served_transaction */
 	struct loop_timer *end;
 	bool is_stopping;
-	bool has_warned_local; /* see store_plan_warn_local */
 	const struct daemon_log *log;
 	struct audit *audit;
 	uint64_t outcomes[TRANSACTION_UNKNOWN + 1]; /* of finished transactions */
@@ -373,12 +371,9 @@ static void begin(struct request *req)
 		r = participant_make_absolute(plan.parts[i].address, req->message.directory,
 					      &plan.parts[i].work, &arena, &err);
 	if (r == 0)
-		r = store_plan_check(&plan, session_coordinator(s->session)->store, &err);
+		r = plan_check_store(&plan, session_coordinator(s->session)->store, &err);
 	if (r == 0)
 		r = plan_check(&plan, true, &parameters, &arena, &err);
-	if (r == 0 && !s->has_warned_local)
-		s->has_warned_local =
-			store_plan_warn_local(&plan, session_coordinator(s->session)->store);
 	if (r == 0) /* these merges only copy, so they cannot fail */
 		r = txn_parameters_merge(t->declarations, plan.declarations, &t->arena,
 					 &t->declarations);

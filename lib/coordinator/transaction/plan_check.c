@@ -78,6 +78,18 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 	return result;
 }
 
+int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
+{
+	for (uint32_t i = 0; store != NULL && i < plan->count; i++)
+		if (!participant_is_shared(span_str(plan->parts[i].address)))
+			return err_set(err, -EBADMSG,
+				       "%s: cannot use this participant with --store: another "
+				       "host could not finish its branch; hint: use only pg: and "
+				       "mysql: participants, or omit --store",
+				       plan->parts[i].name);
+	return 0;
+}
+
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
 	       struct arena *arena, struct err *err)
 {

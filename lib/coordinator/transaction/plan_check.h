@@ -27,4 +27,11 @@ int plan_check_step(struct plan_check_steps *steps, const char *name, const char
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
 	       struct arena *arena, struct err *err) __attribute__((warn_unused_result));
 
+/*
+ * Return 0 if `store` is NULL or all participants are database servers, whose branches other hosts
+ * can finish. Otherwise set err and return -EBADMSG.
+ */
+int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
+	__attribute__((warn_unused_result));
+
 #endif

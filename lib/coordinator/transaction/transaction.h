@@ -57,7 +57,7 @@ struct transaction_options {
 /*
  * Begin a transaction, and send each participant its work from the plan. Set err and return NULL if
  * the log is stale, a participant or the store cannot be opened, or the participants cannot be
- * combined. With a store, the plan must have passed store_plan_check.
+ * combined. With a store, the plan must have passed plan_check_store.
  */
 struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
 				    const struct transaction_options *options, struct err *err);

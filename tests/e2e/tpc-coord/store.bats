@@ -311,31 +311,3 @@ is_stopped()
 	run -65 tpc-coord begin --log log --gid x refused
 	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/
 }
-
-# warns STORE ADDRESS: the log cannot be created, so nothing is contacted.
-warns()
-{
-	echo "db $2" | tpc-coord run --store "$1" --log /dev/null/log - 2>&1 | grep 'db: .*loopback'
-}
-
-@test "tpc-coord --store: a local address causes a warning, unless the store is local too" {
-	local address store=http://db.example.com:2379
-
-	printf '[client]\nhost = "127.0.0.1" # here\n[other]\nhost=db\n' >loopback.cnf
-	printf '[client]\nhost=localhost\n[tpc-coord]\nhost=db\n' >remote.cnf
-	printf '!include /etc/other.cnf\n' >include.cnf
-	for address in "$pg_address" "$my_address" pg:dbname=x pg:host=::1 \
-		pg:postgres://localhost/x mysql:loopback.cnf; do
-		warns "$store" "$address"
-	done
-	for address in pg:host=db pg:host=localhost,db pg:service=books mysql:remote.cnf \
-		mysql:include.cnf; do
-		run ! warns "$store" "$address"
-	done
-	PGHOST=db run ! warns "$store" pg:dbname=x
-	for store in "$store_url" 'http://[::1]:1' postgres:///app redis://app@localhost/1 \
-		'postgres:///app?namespace=a&must_exist=yes'; do
-		run ! warns "$store" "$pg_address"
-	done
-	warns postgres://db.example.com/app "$pg_address"
-}
