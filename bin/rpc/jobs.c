@@ -276,14 +276,6 @@ static void write_time(struct row *row, const char *name, uint64_t time_ms)
 		row_time(row, name, time_ms / 1000);
 }
 
-static void write_text(struct row *row, const char *name, struct span text)
-{
-	if (text.len == 0)
-		row_nothing(row, name);
-	else
-		row_text(row, name, text);
-}
-
 static void write_arguments(struct row *row, struct span rest)
 {
 	struct buf text = BUF_INIT(5 * CALL_JOB_BYTES_MAX);
@@ -301,7 +293,7 @@ static void write_arguments(struct row *row, struct span rest)
 							    : span_of(word.data + i, 1));
 		buf_add_str(&text, quote);
 	}
-	write_text(row, "arguments", buf_span(&text));
+	row_optional(row, "arguments", buf_span(&text));
 	buf_release(&text);
 }
 
@@ -314,8 +306,8 @@ static void write_details(struct row *row, const struct call_job *job)
 	row_number(row, "output_bytes", job->output_bytes);
 	row_number(row, "dropped_bytes", job->dropped_bytes);
 	row_boolean(row, "truncated", job->end.is_cut);
-	write_text(row, "reason", span_str(problem.text));
-	write_text(row, "event", job->event);
+	row_optional(row, "reason", span_str(problem.text));
+	row_optional(row, "event", job->event);
 }
 
 static void print_job(void *arg, const struct call_job *job)
@@ -334,7 +326,7 @@ static void print_job(void *arg, const struct call_job *job)
 	row_text(&row, "caller", job->caller);
 	write_time(&row, "submitted", job->submitted_ms);
 	write_time(&row, "ended", job->ended_ms);
-	write_text(&row, "delivery", job->delivery);
+	row_optional(&row, "delivery", job->delivery);
 	write_arguments(&row, job->arguments);
 	if (c->config->is_json)
 		write_details(&row, job);

@@ -63,29 +63,21 @@ void report_reason(struct span gid, const struct txn_reply *r)
 	buf_release(&text);
 }
 
-static void add_optional(struct row *row, const char *name, struct span text)
-{
-	if (text.len > 0)
-		row_text(row, name, text);
-	else
-		row_nothing(row, name);
-}
-
 static void add_failure(struct row *row, const struct txn_reply *r)
 {
 	const struct txn_failure *f = &r->failure;
 
 	row_boolean(row, "retryable", r->is_retryable);
-	add_optional(row, "participant", f->participant);
-	add_optional(row, "file", f->file);
+	row_optional(row, "participant", f->participant);
+	row_optional(row, "file", f->file);
 	if (f->line > 0)
 		row_number(row, "line", f->line);
 	else
 		row_nothing(row, "line");
-	add_optional(row, "message", f->participant.len > 0 ? f->message : r->why);
-	add_optional(row, "sqlstate", f->sqlstate);
-	add_optional(row, "detail", f->detail);
-	add_optional(row, "hint", f->hint);
+	row_optional(row, "message", f->participant.len > 0 ? f->message : r->why);
+	row_optional(row, "sqlstate", f->sqlstate);
+	row_optional(row, "detail", f->detail);
+	row_optional(row, "hint", f->hint);
 }
 
 static void explain(struct span gid, const struct txn_reply *r)

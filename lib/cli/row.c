@@ -152,6 +152,14 @@ void row_nothing(struct row *r, const char *name)
 	add_plain(r, name, SPAN_LITERAL("-"));
 }
 
+void row_optional(struct row *r, const char *name, struct span text)
+{
+	if (text.len > 0)
+		row_text(r, name, text);
+	else
+		row_nothing(r, name);
+}
+
 void row_id(struct row *r, const char *name, uint64_t id)
 {
 	char digits[NUM_TEXT_BYTES];

@@ -52,6 +52,9 @@ void row_time(struct row *r, const char *name, uint64_t seconds);
 /* Add a missing value: "-", or null in JSON. */
 void row_nothing(struct row *r, const char *name);
 
+/* Add a text like row_text, or a missing value if it is empty. */
+void row_optional(struct row *r, const char *name, struct span text);
+
 /*
  * Add a lease or member ID. It is a string in JSON, because jq and other parsers round numbers of
  * 16 or more digits.

@@ -72,10 +72,7 @@ static void add_detail(const struct txn_log_record *r, struct row *row)
 			buf_add_str(&detail, i == 0 ? "" : ",");
 			buf_add(&detail, d.parts[i].name);
 		}
-	if (detail.size > 0)
-		row_text(row, "detail", buf_span(&detail));
-	else
-		row_nothing(row, "detail");
+	row_optional(row, "detail", buf_span(&detail));
 	buf_release(&detail);
 }
 

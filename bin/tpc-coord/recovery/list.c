@@ -75,10 +75,7 @@ static void add_locks(const struct inspection *s, uint64_t coordinator,
 		if (is_silent)
 			buf_add_char(&names, '?');
 	}
-	if (names.size > 0)
-		row_text(row, "locks", buf_span(&names));
-	else
-		row_nothing(row, "locks");
+	row_optional(row, "locks", buf_span(&names));
 	buf_release(&names);
 }
 
@@ -105,10 +102,7 @@ static void write_txn(const struct inspection *s, const struct inspected_log *lo
 	else
 		row_number(&row, "next_s", s->next_ms > now_ms ? (s->next_ms - now_ms) / 1000 : 0);
 	inspection_reason(s, log, t, &reason);
-	if (reason.size > 0)
-		row_text(&row, "reason", buf_span(&reason));
-	else
-		row_nothing(&row, "reason");
+	row_optional(&row, "reason", buf_span(&reason));
 	row_close(&row);
 	buf_release(&reason);
 }
@@ -197,10 +191,7 @@ static void write_stored(const struct list_context *l, const struct stored_trans
 		row_number(&row, "age_s", now_ms > begun_ms ? (now_ms - begun_ms) / 1000 : 0);
 	add_locks(l->inspection, t->branch.coordinator, &t->description, &row);
 	row_nothing(&row, "next_s");
-	if (t->record.reason.size > 0)
-		row_text(&row, "reason", buf_span(&t->record.reason));
-	else
-		row_nothing(&row, "reason");
+	row_optional(&row, "reason", buf_span(&t->record.reason));
 	row_close(&row);
 }
 
