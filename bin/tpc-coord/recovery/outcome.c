@@ -66,29 +66,23 @@ static enum exit_code report_entry(const struct outcome_config *c, const struct 
 static enum exit_code report_from_log(const struct outcome_config *c, const char *gid,
 				      struct out *out)
 {
-	unsigned number = LOG_DIRECTORY_ANY;
-	const struct txn_entry *t = NULL;
-	struct decision_log *log = NULL;
+	struct log_match match = { .log = NULL };
 	struct log_directory directory;
 	enum exit_code code = EXIT_NO_INPUT;
 	struct err err;
 	int r = log_directory_init_existing(&directory, c->log, &err);
 
 	if (r == 0)
-		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, &err);
-	if (r == 0 && number != LOG_DIRECTORY_ANY)
-		r = log_directory_peek(&directory, number, &log, &err);
-	if (r == 0 && log != NULL)
-		r = decision_log_find(log, span_str(gid), &t, &err);
+		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &match, &err);
 	if (r < 0) {
 		log_error("%s", err.text);
 		code = log_directory_exit_code(r);
-	} else if (t == NULL) {
+	} else if (match.entry == NULL) {
 		log_error("%s: no such transaction in %s", gid, directory.dir);
 	} else {
-		code = report_entry(c, t, gid, out);
+		code = report_entry(c, match.entry, gid, out);
 	}
-	decision_log_close(log);
+	decision_log_close(match.log);
 	log_directory_release(&directory);
 	return code;
 }

@@ -153,7 +153,11 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 	int r = log_directory_init_existing(&directory, c->log, &err);
 
 	if (r == 0) {
-		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &choice.number, &err);
+		struct log_match match;
+
+		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &match, &err);
+		choice.number = match.number;
+		decision_log_close(match.log);
 		if (r == 0 && choice.number == LOG_DIRECTORY_ANY)
 			r = err_set(&err, -ENOENT, "%s: no such transaction in %s", gid,
 				    directory.dir);
@@ -490,13 +494,10 @@ static enum exit_code write_forgotten(void *arg, const struct log_change *change
 
 /* Check that the transaction may be forgotten, and if so, notify its participants. */
 static enum exit_code prepare_to_forget(const struct resolve_config *c, struct decision_log *log,
-					const char *gid)
+					const struct txn_entry *t, const char *gid)
 {
-	const struct txn_entry *t;
 	struct txn restored;
 
-	if (decision_log_find(log, span_str(gid), &t, NULL) < 0 || t == NULL)
-		return EXIT_YES; /* change_log reports it */
 	if (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING) {
 		log_error("%s: the transaction is undecided; hint: run tpc-coord recover or "
 			  "tpc-coord resolve",
@@ -545,10 +546,9 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 	const char *gid = operands.items[0];
 	const struct txn_request request = { .kind = TXN_REQUEST_FORGET, .gid = span_str(gid) };
 	struct tls_options tls = c->tls;
-	struct decision_log *log = NULL;
+	struct log_match match = { .log = NULL };
 	enum exit_code code = EXIT_YES;
 	struct log_directory directory;
-	unsigned number;
 
 	if (!store_query_check_source(c->store, c->log) ||
 	    (!c->is_participant && !gid_validate(gid)))
@@ -559,10 +559,10 @@ static enum exit_code forget(const void *given, struct opt_operands operands, st
 		return retire_participant(c->log, gid, c->timeout_ms);
 	/* Ignore read errors here; change_log reports them. */
 	if (log_directory_init_existing(&directory, c->log, NULL) == 0 &&
-	    log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &number, NULL) == 0 &&
-	    log_directory_peek(&directory, number, &log, NULL) == 0)
-		code = prepare_to_forget(c, log, gid);
-	decision_log_close(log);
+	    log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &match, NULL) == 0 &&
+	    match.entry != NULL)
+		code = prepare_to_forget(c, match.log, match.entry, gid);
+	decision_log_close(match.log);
 	log_directory_release(&directory);
 	if (code == EXIT_YES && !forward_to_server(c, &request, out, &code))
 		code = change_log(c, gid, write_forgotten, &tls);

@@ -217,13 +217,13 @@ uint64_t log_directory_next_recovery(const struct log_directory *d)
 }
 
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
-		       unsigned *number_out, struct err *err)
+		       struct log_match *out, struct err *err)
 {
 	uint64_t best_rank = 0;
 	bool is_held = false, has_damage = false;
 	int failure = 0;
 
-	*number_out = LOG_DIRECTORY_ANY;
+	*out = (struct log_match){ .number = LOG_DIRECTORY_ANY };
 	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX && best_rank != TXN_RANK_FINAL; i++) {
 		struct decision_log *l = NULL;
 		int r = i == excluded ? -ENOENT
@@ -239,7 +239,9 @@ int log_directory_find(const struct log_directory *d, const char *gid, unsigned 
 		if (t != NULL && txn_entry_rank(t) > best_rank) {
 			best_rank = txn_entry_rank(t);
 			is_held = !t->is_released;
-			*number_out = i;
+			decision_log_close(out->log);
+			*out = (struct log_match){ .number = i, .log = l, .entry = t };
+			l = NULL;
 		}
 		if (r < 0 && r != -ENOENT && failure == 0)
 			failure = err_wrap(err, r, "%s: cannot search log %u", gid, i);

@@ -106,13 +106,20 @@ uint64_t log_directory_next_recovery(const struct log_directory *d);
 	"a log has corrupt records, which may hide an earlier use of this name; hint: see " \
 	"DAMAGED LOGS in tpc-coord-recover(1)"
 
+/* The transaction that answers for a name; see txn_entry_rank. */
+struct log_match {
+	unsigned number; /* of its log; LOG_DIRECTORY_ANY if no log has the name */
+	struct decision_log *log; /* a snapshot that the caller closes, or NULL */
+	const struct txn_entry *entry; /* in that snapshot, or NULL */
+};
+
 /*
- * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name. Set
- * *number_out to the log that answers for it (see txn_entry_rank), or to LOG_DIRECTORY_ANY if none
- * has it. Return 0, or a negative errno if the name seems free but some log could not be read.
+ * Search all logs except `excluded` (LOG_DIRECTORY_ANY excludes none) for a transaction name.
+ * Return 0, or a negative errno if the name seems free but some log could not be read. *out is set
+ * in either case.
  */
 int log_directory_find(const struct log_directory *d, const char *gid, unsigned excluded,
-		       unsigned *number_out, struct err *err) __attribute__((warn_unused_result));
+		       struct log_match *out, struct err *err) __attribute__((warn_unused_result));
 
 struct log_choice {
 	unsigned number; /* LOG_DIRECTORY_ANY is replaced by the number of the opened log */

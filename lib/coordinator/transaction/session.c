@@ -70,16 +70,12 @@ static void restore_unfinished(struct session *s)
 /* Choose the log for a name: the log in which it is unfinished, or else LOG_DIRECTORY_ANY. */
 static int find_log(struct session *s, const char *gid, unsigned *number_out, struct err *err)
 {
-	int r = log_directory_find(&s->directory, gid, LOG_DIRECTORY_ANY, number_out, err);
-	const struct txn_entry *t;
+	struct log_match match;
+	int r = log_directory_find(&s->directory, gid, LOG_DIRECTORY_ANY, &match, err);
 
-	if (r == 0 && *number_out != LOG_DIRECTORY_ANY)
-		r = log_directory_peek(&s->directory, *number_out, &s->previous_log, err);
-	if (r < 0 || s->previous_log == NULL)
-		return r;
-	r = decision_log_find(s->previous_log, span_str(gid), &t, err);
-	if (t != NULL && t->is_ended)
-		*number_out = LOG_DIRECTORY_ANY;
+	s->previous_log = match.log;
+	*number_out =
+		match.entry != NULL && !match.entry->is_ended ? match.number : LOG_DIRECTORY_ANY;
 	return r;
 }
 
@@ -202,29 +198,17 @@ void session_close(struct session *s)
 	mem_free(s);
 }
 
-/* Return 0 if the latest transaction with this name in a log has released it, or else -EEXIST. */
-static int check_released(const struct session *s, unsigned number, const char *gid)
-{
-	const struct txn_entry *t = NULL;
-	struct decision_log *log = NULL;
-	bool is_released = log_directory_peek(&s->directory, number, &log, NULL) == 0 &&
-			   decision_log_find(log, span_str(gid), &t, NULL) == 0 && t != NULL &&
-			   t->is_released;
-
-	decision_log_close(log);
-	return is_released ? 0 : -EEXIST;
-}
-
 int session_lock_gid(const struct session *s, const char *gid, struct err *err)
 {
-	unsigned number;
+	struct log_match match;
 	int r = log_directory_lock_gid(&s->directory, gid, 0);
 
 	if (r < 0)
 		return -EEXIST;
-	r = log_directory_find(&s->directory, gid, s->number, &number, err);
-	if (r == 0 && number != LOG_DIRECTORY_ANY)
-		r = check_released(s, number, gid);
+	r = log_directory_find(&s->directory, gid, s->number, &match, err);
+	if (r == 0 && match.entry != NULL && !match.entry->is_released)
+		r = -EEXIST;
+	decision_log_close(match.log);
 	if (r < 0)
 		log_directory_unlock_gid(&s->directory, gid);
 	return r;
@@ -238,18 +222,19 @@ void session_unlock_gid(const struct session *s, const char *gid)
 int session_peek_other(const struct session *s, const char *gid, struct decision_log **out,
 		       struct err *err)
 {
-	unsigned number;
+	struct log_match match;
 	int r = log_directory_lock_gid(&s->directory, gid, 0);
 
 	if (r < 0)
 		return err_set(err, -EBUSY, "another process is running this transaction");
-	r = log_directory_find(&s->directory, gid, s->number, &number, err);
-	if (r == 0)
-		r = number == LOG_DIRECTORY_ANY
-			    ? -ENOENT
-			    : log_directory_peek(&s->directory, number, out, err);
+	r = log_directory_find(&s->directory, gid, s->number, &match, err);
 	log_directory_unlock_gid(&s->directory, gid);
-	return r;
+	if (r < 0) {
+		decision_log_close(match.log);
+		return r;
+	}
+	*out = match.log;
+	return match.log == NULL ? -ENOENT : 0;
 }
 
 const struct coordinator *session_coordinator(const struct session *s)
