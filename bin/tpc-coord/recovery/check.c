@@ -125,9 +125,8 @@ static enum exit_code read_logs(struct check_context *r)
 	int error = log_directory_init_untrusted(&directory, r->config->log, &err);
 
 	if (error < 0) {
-		log_error("%s", err.text);
 		log_directory_release(&directory);
-		return log_directory_exit_code(error);
+		return log_directory_fail(error, &err);
 	}
 	for (r->number = 0; r->number < LOG_DIRECTORY_LOGS_MAX; r->number++) {
 		char *path = log_directory_path(&directory, r->number);
@@ -135,9 +134,7 @@ static enum exit_code read_logs(struct check_context *r)
 
 		if (log_directory_has_log(&directory, r->number)) {
 			error = decision_log_peek(&log, path, r->on_record, r, &err);
-			if (error < 0)
-				log_error("%s", err.text);
-			code = exit_worse(code, error < 0 ? log_directory_exit_code(error)
+			code = exit_worse(code, error < 0 ? log_directory_fail(error, &err)
 						: r->on_record == NULL ? summarize(r, log)
 								       : EXIT_YES);
 			if (error == 0)

@@ -131,10 +131,8 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 	int r = inspect_logs(&s, c->log, NULL, c->timeout_ms, &err);
 	enum exit_code code;
 
-	if (r < 0) {
-		log_error("%s", err.text);
-		return log_directory_exit_code(r);
-	}
+	if (r < 0)
+		return log_directory_fail(r, &err);
 	for (size_t i = 0; i < s.count; i++) {
 		const struct inspected_log *log = &s.logs[i];
 		const struct txn_entry *t = txn_table_first(decision_log_table(log->log));

@@ -74,14 +74,12 @@ static enum exit_code report_from_log(const struct outcome_config *c, const char
 
 	if (r == 0)
 		r = log_directory_find(&directory, gid, LOG_DIRECTORY_ANY, &match, &err);
-	if (r < 0) {
-		log_error("%s", err.text);
-		code = log_directory_exit_code(r);
-	} else if (match.entry == NULL) {
+	if (r < 0)
+		code = log_directory_fail(r, &err);
+	else if (match.entry == NULL)
 		log_error("%s: no such transaction in %s", gid, directory.dir);
-	} else {
+	else
 		code = report_entry(c, match.entry, gid, out);
-	}
 	decision_log_close(match.log);
 	log_directory_release(&directory);
 	return code;

@@ -104,8 +104,7 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 	else
 		r = log_directory_init(&directory, c->log, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
-		code = log_directory_exit_code(r);
+		code = log_directory_fail(r, &err);
 	} else if (c->every_ms == 0) {
 		struct recover_pass pass = {
 			.config = c, .directory = &directory, .stop_fd = -1, .out = out

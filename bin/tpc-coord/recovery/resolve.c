@@ -107,46 +107,16 @@ static bool forward_to_server(const struct resolve_config *c, const struct txn_r
 	return code != EXIT_UNAVAILABLE && code != EXIT_NO_INPUT;
 }
 
-/* An open log and the transaction in it that a change_fn may modify. */
-struct log_change {
-	struct decision_log *log;
-	uint64_t coordinator;
-	const struct txn_entry *txn;
-	struct loop *loop;
-};
-typedef enum exit_code change_fn(void *arg, const struct log_change *change);
-
-/* State of a blocking write to a log that has no other users. */
-struct write_context {
-	struct loop *loop;
-	enum decision_log_result result;
-};
-
-static void on_written(void *arg, enum decision_log_result result)
-{
-	struct write_context *w = arg;
-
-	w->result = result;
-	loop_stop(w->loop);
-}
-
-static int write_records(const struct log_change *change, const struct txn_log_record *records,
-			 size_t count)
-{
-	struct write_context w = { .loop = change->loop };
-
-	for (size_t i = 0; i < count; i++)
-		decision_log_write(change->log, &records[i], i + 1 < count ? NULL : on_written, &w);
-	loop_run(change->loop);
-	return w.result == DECISION_LOG_DURABLE ? 0 : decision_log_error(change->log);
-}
+/* Modifies a transaction in an open log. */
+typedef enum exit_code change_fn(void *arg, struct decision_log *log, const struct txn_entry *t);
 
 /* Open the log that contains the transaction and call fn, without starting recovery. */
 static enum exit_code change_log(const struct resolve_config *c, const char *gid, change_fn *fn,
 				 void *arg)
 {
 	struct log_choice choice = { .timeout_ms = c->timeout_ms, .loop = loop_new() };
-	struct log_change change = { .loop = choice.loop };
+	const struct txn_entry *t = NULL;
+	struct decision_log *log = NULL;
 	struct log_directory directory;
 	enum exit_code code;
 	struct err err;
@@ -163,23 +133,18 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 				    directory.dir);
 	}
 	if (r == 0)
-		r = log_directory_open(&directory, &choice, &change.log, &change.coordinator, &err);
+		r = log_directory_open(&directory, &choice, &log, &err);
 	if (r == -EBUSY)
 		err_set(&err, r,
 			"%s: cannot open its log: in use by another process; hint: try again "
 			"later",
 			gid);
 	if (r == 0)
-		r = decision_log_find(change.log, span_str(gid), &change.txn, &err);
-	if (r == 0 && change.txn == NULL)
+		r = decision_log_find(log, span_str(gid), &t, &err);
+	if (r == 0 && t == NULL)
 		r = err_set(&err, -ENOENT, "%s: the transaction has already finished", gid);
-	if (r == 0) {
-		code = fn(arg, &change);
-	} else {
-		log_error("%s", err.text);
-		code = log_directory_exit_code(r);
-	}
-	decision_log_close(change.log);
+	code = r == 0 ? fn(arg, log, t) : log_directory_fail(r, &err);
+	decision_log_close(log);
 	log_directory_release(&directory);
 	loop_free(choice.loop);
 	return code;
@@ -199,10 +164,9 @@ static enum exit_code refuse_decided(struct span gid, bool is_committed)
 	return EXIT_NO;
 }
 
-static enum exit_code decide(void *arg, const struct log_change *change)
+static enum exit_code decide(void *arg, struct decision_log *log, const struct txn_entry *t)
 {
 	const struct manual_decision *d = arg;
-	const struct txn_entry *t = change->txn;
 	enum txn_record wanted = d->is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
 	const char *gid = t->description.gid.data;
 	int length = (int)t->description.gid.len;
@@ -228,7 +192,8 @@ static enum exit_code decide(void *arg, const struct log_change *change)
 	}
 	if (txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)
 		return EXIT_YES; /* see query_last_agent */
-	r = write_records(change, records, 2);
+	decision_log_write(log, &records[0], NULL, NULL);
+	r = decision_log_write_blocking(log, &records[1]);
 	if (r < 0) {
 		err_set_errno(&err, r);
 		log_error("%.*s: cannot write the log: %s", length, gid, err.text);
@@ -469,27 +434,26 @@ static void send_forget(const struct resolve_config *c, uint64_t coordinator,
 }
 
 /* The store may have a commit that the log lacks, and other hosts must stop retrying. */
-static enum exit_code write_forgotten(void *arg, const struct log_change *change)
+static enum exit_code write_forgotten(void *arg, struct decision_log *log,
+				      const struct txn_entry *t)
 {
 	const struct tls_options *tls = arg;
-	const struct txn_entry *t = change->txn;
 	enum txn_record decision = t->last;
 	uint8_t room[TXN_LOG_TIME_BYTES];
-	struct txn_log_record records[2];
-	size_t count = 0;
+	struct txn_log_record record = { .number = t->number, .body = t->bytes };
 
 	if (!t->is_ended && t->description.store.len > 0) {
-		enum exit_code code = store_query_abandon(t, change->coordinator, *tls, &decision);
+		enum exit_code code =
+			store_query_abandon(t, decision_log_coordinator(log), *tls, &decision);
 
 		if (code != EXIT_YES)
 			return code;
 	}
+	record.kind = (uint8_t)decision;
 	if (t->last < TXN_RECORD_COMMIT && decision != t->last)
-		records[count++] = (struct txn_log_record){ .kind = (uint8_t)decision,
-							    .number = t->number,
-							    .body = t->bytes };
-	records[count++] = txn_log_forgotten(t->number, clock_wall_ms(), room);
-	return write_records(change, records, count) == 0 ? EXIT_YES : EXIT_IO;
+		decision_log_write(log, &record, NULL, NULL);
+	record = txn_log_forgotten(record.number, clock_wall_ms(), room);
+	return decision_log_write_blocking(log, &record) == 0 ? EXIT_YES : EXIT_IO;
 }
 
 /* Check that the transaction may be forgotten, and if so, notify its participants. */

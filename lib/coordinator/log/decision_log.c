@@ -355,6 +355,19 @@ void decision_log_write(struct decision_log *l, const struct txn_log_record *rec
 		loop_work(l->loop, run_maintenance, end_maintenance, l);
 }
 
+static void on_blocking_write(void *arg, enum decision_log_result result)
+{
+	(void)result; /* any failure has set the log's error */
+	loop_stop(arg);
+}
+
+int decision_log_write_blocking(struct decision_log *l, const struct txn_log_record *record)
+{
+	decision_log_write(l, record, on_blocking_write, l->loop);
+	loop_run(l->loop);
+	return l->error;
+}
+
 void decision_log_sync(struct decision_log *l, decision_log_fn *on_durable, void *arg)
 {
 	add_waiter(l, l->error == 0, on_durable, arg);

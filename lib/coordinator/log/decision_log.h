@@ -162,6 +162,13 @@ void decision_log_leave_epoch(struct decision_log *l, uint64_t epoch);
 void decision_log_write(struct decision_log *l, const struct txn_log_record *record,
 			decision_log_fn *on_durable, void *arg);
 
+/*
+ * Append a record, and run the loop until it is durable. Nothing else may be using the loop. Return
+ * 0 or a negative errno.
+ */
+int decision_log_write_blocking(struct decision_log *l, const struct txn_log_record *record)
+	__attribute__((warn_unused_result));
+
 /* Write a TXN_LOG_FORGOTTEN record with the current time; see decision_log_write. */
 void decision_log_forget(struct decision_log *l, uint64_t number, decision_log_fn *on_durable,
 			 void *arg);

@@ -131,6 +131,12 @@ enum exit_code log_directory_exit_code(int error)
 	return error == -EBUSY ? EXIT_RETRY : exit_from_errno(error);
 }
 
+enum exit_code log_directory_fail(int error, const struct err *err)
+{
+	log_error("%s", err->text);
+	return log_directory_exit_code(error);
+}
+
 void log_directory_release(struct log_directory *d)
 {
 	if (d->dir == NULL)
@@ -283,20 +289,18 @@ bool log_directory_is_used(const struct log_directory *d, unsigned number)
 }
 
 static int open_one(const struct log_directory *d, unsigned number, const struct log_choice *choice,
-		    struct decision_log **out, uint64_t *id_out, struct err *err)
+		    struct decision_log **out, struct err *err)
 {
 	char *path = log_directory_path(d, number);
 	int r = decision_log_open(out, choice->loop, path, log_directory_location_id(d, number),
 				  err);
 
 	mem_free(path);
-	if (r == 0)
-		*id_out = decision_log_coordinator(*out);
 	return r;
 }
 
 int log_directory_open(const struct log_directory *d, struct log_choice *choice,
-		       struct decision_log **out, uint64_t *id_out, struct err *err)
+		       struct decision_log **out, struct err *err)
 {
 	bool is_any = choice->number == LOG_DIRECTORY_ANY;
 	unsigned from = is_any ? 0 : choice->number,
@@ -305,7 +309,7 @@ int log_directory_open(const struct log_directory *d, struct log_choice *choice,
 
 	while (true) {
 		for (unsigned i = from; i < to; i++) {
-			int r = open_one(d, i, choice, out, id_out, err);
+			int r = open_one(d, i, choice, out, err);
 
 			if (r == 0)
 				choice->number = i;

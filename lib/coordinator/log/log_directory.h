@@ -62,6 +62,9 @@ char *log_directory_socket_path(const char *dir);
 /* Map a negative errno from a log operation to an exit status; -EBUSY gives EXIT_RETRY. */
 enum exit_code log_directory_exit_code(int error);
 
+/* Log the failure of a log operation, and return its exit status. */
+enum exit_code log_directory_fail(int error, const struct err *err);
+
 /* Free d and unlock its names. A zeroed structure is accepted. */
 void log_directory_release(struct log_directory *d);
 
@@ -128,12 +131,11 @@ struct log_choice {
 };
 
 /*
- * Open the chosen log, or the first free one, for writing, and create it if necessary. *id_out
- * receives the coordinator ID. Return 0, -EBUSY if no log became free within choice->timeout_ms, or
- * an error of decision_log_open.
+ * Open the chosen log, or the first free one, for writing, and create it if necessary. Return 0,
+ * -EBUSY if no log became free within choice->timeout_ms, or an error of decision_log_open.
  */
 int log_directory_open(const struct log_directory *d, struct log_choice *choice,
-		       struct decision_log **out, uint64_t *id_out, struct err *err)
+		       struct decision_log **out, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

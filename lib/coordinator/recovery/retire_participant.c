@@ -40,25 +40,11 @@ static bool has_prepared(const struct inspection *s, struct span address)
 	return false;
 }
 
-struct removal {
-	struct loop *loop;
-	enum decision_log_result result;
-};
-
-static void on_written(void *arg, enum decision_log_result result)
-{
-	struct removal *r = arg;
-
-	r->result = result;
-	loop_stop(r->loop);
-}
-
-static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
-				    struct span address)
+static enum exit_code write_removal(struct decision_log *log, struct span address)
 {
 	struct buf body = BUF_INIT(TXN_PLAN_ADDRESS_BYTES + 1);
 	struct txn_log_record record = { .kind = TXN_LOG_PARTICIPANT };
-	struct removal removal = { .loop = loop };
+	int r;
 
 	if (is_needed(log, address)) {
 		log_error("cannot retire the participant: an unfinished transaction may need "
@@ -68,10 +54,9 @@ static enum exit_code write_removal(struct decision_log *log, struct loop *loop,
 	buf_add_char(&body, 0); /* zero capabilities mark a retired participant */
 	buf_add(&body, address);
 	record.body = buf_span(&body);
-	decision_log_write(log, &record, on_written, &removal);
-	loop_run(loop);
+	r = decision_log_write_blocking(log, &record);
 	buf_release(&body);
-	if (removal.result == DECISION_LOG_DURABLE)
+	if (r == 0)
 		return EXIT_YES;
 	log_error("cannot write the log");
 	return EXIT_IO;
@@ -83,18 +68,12 @@ static enum exit_code remove_from(const char *dir, unsigned number, struct span 
 	struct decision_log *log = NULL;
 	struct log_directory directory;
 	enum exit_code code;
-	uint64_t coordinator;
 	struct err err;
 	int r = log_directory_init_existing(&directory, dir, &err);
 
 	if (r == 0)
-		r = log_directory_open(&directory, &choice, &log, &coordinator, &err);
-	if (r == 0) {
-		code = write_removal(log, choice.loop, address);
-	} else {
-		log_error("%s", err.text);
-		code = log_directory_exit_code(r);
-	}
+		r = log_directory_open(&directory, &choice, &log, &err);
+	code = r == 0 ? write_removal(log, address) : log_directory_fail(r, &err);
 	decision_log_close(log);
 	log_directory_release(&directory);
 	loop_free(choice.loop);
@@ -145,8 +124,7 @@ enum exit_code retire_participant(const char *dir, const char *address, uint64_t
 		code = remove_from_all(&s, dir, span_str(whole));
 		inspection_release(&s);
 	} else {
-		log_error("%s", err.text);
-		code = log_directory_exit_code(r);
+		code = log_directory_fail(r, &err);
 	}
 	mem_free(whole);
 	return code;

@@ -25,12 +25,6 @@ struct session {
 	size_t restored_count, busy; /* busy is where session_is_busy resumes its search */
 };
 
-static enum exit_code report_error(int error, const struct err *err)
-{
-	log_error("%s", err->text);
-	return log_directory_exit_code(error);
-}
-
 static void on_change(void *arg, struct transaction *t)
 {
 	struct session *s = arg;
@@ -96,19 +90,20 @@ static enum exit_code open_log(struct session *s)
 			r = find_log(s, o->gid, &choice.number, &err);
 	}
 	if (r == 0)
-		r = log_directory_open(&s->directory, &choice, &s->coordinator.log,
-				       &s->coordinator.id, &err);
+		r = log_directory_open(&s->directory, &choice, &s->coordinator.log, &err);
 	s->number = choice.number;
 	s->coordinator.log_dir = s->directory.dir;
-	return r < 0 ? report_error(r, &err) : EXIT_YES;
+	return r < 0 ? log_directory_fail(r, &err) : EXIT_YES;
 }
 
 static void start(struct session *s)
 {
+	uint64_t id = decision_log_coordinator(s->coordinator.log);
 	const struct participant_pool_config participants = { .host = s->host,
 							      .log = s->coordinator.log,
-							      .coordinator = s->coordinator.id };
+							      .coordinator = id };
 
+	s->coordinator.id = id;
 	s->coordinator.participants = participant_pool_new(&participants);
 	s->coordinator.store = s->options.store;
 	s->coordinator.logs_failures = s->options.logs_failures;
@@ -153,10 +148,10 @@ enum exit_code session_open_log(struct session **out, const struct session_optio
 	s->host.log_dir = directory->dir;
 	s->coordinator.loop = host->loop;
 	s->coordinator.log_dir = directory->dir;
-	r = log_directory_open(directory, &choice, &s->coordinator.log, &s->coordinator.id, &err);
+	r = log_directory_open(directory, &choice, &s->coordinator.log, &err);
 	if (r < 0) {
 		session_close(s);
-		return r == -EBUSY ? EXIT_RETRY : report_error(r, &err);
+		return r == -EBUSY ? EXIT_RETRY : log_directory_fail(r, &err);
 	}
 	start(s);
 	*out = s;
