@@ -14,17 +14,15 @@
 struct manual_resolution {
 	struct loop *loop;
 	enum txn_answer answer;
-	char why[LIMIT_ERR_BYTES];
+	struct err why;
 };
 
 static void on_answer(void *arg, enum txn_answer answer, const char *why)
 {
 	struct manual_resolution *e = arg;
-	size_t size = strnlen(why, sizeof(e->why) - 1);
 
 	e->answer = answer;
-	memcpy(e->why, why, size);
-	e->why[size] = '\0';
+	(void)err_set(&e->why, 0, "%s", why);
 	loop_stop(e->loop);
 }
 
@@ -79,7 +77,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 		return EXIT_YES;
 	txn_plan_redact_address(span_str(address), &shown);
 	log_error("%s: %s %s: %s %s", shown.size > 0 ? shown.data : "", txn_verb_names[verb], id,
-		  txn_answer_names[end.answer], end.why);
+		  txn_answer_names[end.answer], end.why.text);
 	buf_release(&shown);
 	return EXIT_UNKNOWN;
 }

@@ -28,11 +28,7 @@ struct pass {
 	struct orphan_sweep *sweeps[LOG_DIRECTORY_LOGS_MAX];
 	struct host_takeover *takeover; /* transactions of other hosts, or NULL */
 	size_t count, sweeping;
-	bool is_swept; /* all participants of all logs answered in an earlier pass */
-	bool is_interrupted;
-	struct backlog taken_over;
-	size_t not_due;
-	uint64_t last_due_ms;
+	struct resolve_in_doubt_state *state;
 	enum exit_code code;
 };
 
@@ -73,7 +69,7 @@ static void on_signal(void *arg)
 {
 	struct pass *p = arg;
 
-	p->is_interrupted = true;
+	p->state->is_interrupted = true;
 	loop_stop(p->host.loop);
 }
 
@@ -213,7 +209,7 @@ static void report_taken_over(void *arg, const struct transaction *t)
 {
 	struct pass *p = arg;
 
-	backlog_add_transaction(&p->taken_over, t);
+	backlog_add_transaction(&p->state->taken_over, t);
 	report(p, t);
 }
 
@@ -224,12 +220,13 @@ static void close_logs(struct pass *p)
 	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
 
 	host_takeover_each(p->takeover, report_taken_over, p);
-	p->taken_over.mixed = host_takeover_mixed_count(p->takeover);
-	p->not_due = host_takeover_not_due_count(p->takeover, &p->last_due_ms);
-	p->is_swept = true;
+	p->state->taken_over.mixed = host_takeover_mixed_count(p->takeover);
+	p->state->not_due = host_takeover_not_due_count(p->takeover, &p->state->last_due_ms);
+	p->state->is_swept = true;
 	for (size_t i = 0; i < p->count; i++) {
 		orphan_sweep_report(p->sweeps[i]);
-		p->is_swept = p->is_swept && orphan_sweep_failure_count(p->sweeps[i]) == 0;
+		p->state->is_swept =
+			p->state->is_swept && orphan_sweep_failure_count(p->sweeps[i]) == 0;
 		if (orphan_sweep_undecided_count(p->sweeps[i]) > 0 ||
 		    participant_pool_log_is_stale(
 			    session_coordinator(p->sessions[i])->participants))
@@ -261,10 +258,10 @@ static enum exit_code run_pass(struct pass *p)
 	if (p->config->store != NULL && p->config->only_id == NULL)
 		p->code =
 			store_orphan_sweep(p->config->store, p->config->tls, inspect_timeout_ms(p));
-	else if (p->is_swept)
+	else if (p->state->is_swept)
 		find_idle_logs(p, is_idle);
-	p->is_interrupted = is_stop_requested(p);
-	if (p->is_interrupted)
+	p->state->is_interrupted = is_stop_requested(p);
+	if (p->state->is_interrupted)
 		return EXIT_RETRY;
 	p->host.loop = loop_new();
 	p->host.children = child_loop_new(p->host.loop);
@@ -290,13 +287,8 @@ static enum exit_code run_pass(struct pass *p)
 enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
 				struct resolve_in_doubt_state *state)
 {
-	struct pass p = { .config = options, .is_swept = state->is_swept };
-	enum exit_code code = run_pass(&p);
+	struct pass p = { .config = options, .state = state };
 
-	state->is_swept = p.is_swept;
-	state->is_interrupted = p.is_interrupted;
-	state->taken_over = p.taken_over;
-	state->not_due = p.not_due;
-	state->last_due_ms = p.last_due_ms;
-	return code;
+	*state = (struct resolve_in_doubt_state){ .is_swept = state->is_swept };
+	return run_pass(&p);
 }

@@ -4,41 +4,32 @@
 #include "coordinator/recovery/store_orphan_sweep.h"
 
 #include "base/mem.h"
-#include "coordinator/log/decision_store.h"
-#include "coordinator/participant/participant.h"
 #include "coordinator/recovery/inspect.h"
 #include "coordinator/recovery/manual_resolve.h"
+#include "coordinator/recovery/store_view.h"
 #include "os/log.h"
 
 #include "base/banned.h"
 
-static void add_address(void *arg, struct span address, struct span value)
-{
-	(void)value; /* it is empty */
-	if (participant_is_shared(address))
-		(void)tree_add(arg, address);
-}
-
 /* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
-static enum store_result find_ended(struct store *store, const struct inspection *s,
-				    struct tree *ended, struct err *err)
+static enum exit_code find_ended(struct store_view *v, const struct inspection *s,
+				 struct tree *ended)
 {
-	struct decision_record record = DECISION_RECORD_INIT;
-	enum store_result result = STORE_DONE;
+	enum exit_code code = EXIT_YES;
 
-	for (struct tree_node *n = tree_first(&s->branches); n != NULL && result == STORE_DONE;
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL && code == EXIT_YES;
 	     n = tree_next(n)) {
+		struct stored_transaction *t;
 		struct branch_id id;
 
 		if (!branch_id_read(tree_key(n), &id))
 			continue;
-		result = decision_read(store, &id, &record, err);
-		if (result == STORE_DONE && record.is_decided && !record.is_unfinished)
+		code = store_view_read(v, &id, &t);
+		if (code == EXIT_YES && t->record.is_decided && !t->record.is_unfinished)
 			tree_add(ended, tree_key(n))->value =
-				mem_copy(&record.outcome, sizeof(record.outcome));
+				mem_copy(&t->record.outcome, sizeof(t->record.outcome));
 	}
-	decision_record_release(&record);
-	return result;
+	return code;
 }
 
 static enum exit_code resolve_branch(struct span id, const char *address,
@@ -87,32 +78,30 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;
-	enum store_result result = STORE_UNAVAILABLE;
-	enum exit_code code = EXIT_YES;
-	struct err err;
-	struct store *store = NULL;
+	struct store_view view;
+	enum exit_code status = store_view_open(&view, url, tls), code = EXIT_YES;
 
-	if (decision_store_connect(&store, url, tls, &err) == 0)
-		result = decision_list_participants(store, add_address, &addresses, &err);
-	if (result == STORE_DONE) {
+	if (status == EXIT_YES)
+		status = store_view_add_retained_addresses(&view, &addresses);
+	if (status == EXIT_YES) {
 		struct inspection s;
 
 		inspect_participants(&s, &addresses, timeout_ms);
-		result = find_ended(store, &s, &ended, &err);
+		status = find_ended(&view, &s, &ended);
 		if (ended.count == 0)
 			inspection_warn_unreachable(&s);
 		inspection_release(&s);
 	}
 	if (ended.count > 0)
 		code = resolve_ended(&addresses, &ended, timeout_ms);
-	if (result != STORE_DONE) {
-		log_error("cannot look for reappeared branches: %s", err.text);
+	if (status != EXIT_YES) {
+		log_error("cannot look for reappeared branches: %s", view.err.text);
 		code = exit_worse(code, EXIT_RETRY);
 	}
 	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))
 		mem_free(n->value);
 	tree_release(&ended);
 	tree_release(&addresses);
-	store_free(store);
+	store_view_release(&view);
 	return code;
 }
