@@ -321,7 +321,6 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	ctx->wait.loop = session_coordinator(ctx->session)->loop;
 	ctx->wait.session = ctx->session;
 	ctx->wait.timeout_ms = ctx->config->timeout_ms;
-	ctx->wait.is_json = ctx->config->is_json;
 	ctx->wait.may_abort = ctx->own != NULL;
 	wait_for_transaction(&ctx->wait);
 	diagnostics_flush(&ctx->diagnostics);

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "os/log.h"
-#include "report.h"
 
 #include "base/banned.h"
 
@@ -115,10 +114,4 @@ void wait_for_transaction(struct wait_context *w)
 	loop_timer_free(w->end);
 	loop_timer_free(w->progress);
 	w->end = NULL;
-}
-
-enum exit_code wait_and_report(struct wait_context *w, struct out *out)
-{
-	wait_for_transaction(w);
-	return report_transaction(w->transaction, w->is_json, out);
 }

@@ -5,7 +5,6 @@
 #define TPC_COORD_WAIT_H
 
 #include "coordinator/transaction/session.h"
-#include "os/out.h"
 
 struct wait_context {
 	struct loop *loop;
@@ -13,7 +12,6 @@ struct wait_context {
 	struct transaction *transaction;
 	bool may_abort; /* a signal aborts the transaction if it is undecided */
 	uint64_t timeout_ms; /* excludes the grace period; see wait_for_transaction */
-	bool is_json;
 	bool is_interrupted; /* set when a signal arrives */
 	/* private */
 	bool is_finishing;
@@ -39,8 +37,5 @@ void wait_notify(struct wait_context *w);
  * They also abort an undecided transaction if may_abort is set.
  */
 void wait_for_transaction(struct wait_context *w);
-
-/* Wait for the transaction, print its result, and return the exit status (report.h). */
-enum exit_code wait_and_report(struct wait_context *w, struct out *out);
 
 #endif

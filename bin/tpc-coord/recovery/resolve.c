@@ -240,15 +240,16 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 		return code;
 	known = session_logged_entry(f->session);
 	f->timeout_ms = c->timeout_ms;
-	f->is_json = c->is_json;
 	f->loop = session_coordinator(f->session)->loop;
 	f->transaction = session_find_restored(f->session, gid);
 	if (f->transaction != NULL && transaction_outcome(f->transaction) == TRANSACTION_OPEN)
 		query_last_agent(d);
-	if (f->transaction != NULL)
-		code = wait_and_report(f, out);
-	else if (known != NULL)
+	if (f->transaction != NULL) {
+		wait_for_transaction(f);
+		code = report_transaction(f->transaction, c->is_json, out);
+	} else if (known != NULL) {
 		code = report_logged(known, c->is_json, out);
+	}
 	session_close(f->session);
 	if (d->is_commit ? report_is_abort(code) : code == EXIT_YES)
 		return refuse_decided(span_str(gid), code == EXIT_YES);

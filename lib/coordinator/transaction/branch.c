@@ -376,6 +376,21 @@ void branch_list_calls(const struct branch *b, struct buf *text)
 			 txn_verb_names[c->call.verb]);
 }
 
+void branch_list_failures(const struct txn *t, const struct branch *branches, struct buf *text)
+{
+	for (uint32_t i = 0; i < t->count; i++) {
+		const struct txn_branch *state = &t->branches[i];
+		const struct branch *b = &branches[i];
+		const char *separator = text->size == 0 ? "" : "; ";
+
+		if (b->failure != NULL && state->state != TXN_OUT)
+			buf_addf(text, "%s%s: %s", separator, b->name, b->failure);
+		else if (state->is_busy && state->verb != TXN_WORK && state->verb != TXN_PREPARE)
+			buf_addf(text, "%s%s: no answer to %s yet", separator, b->name,
+				 txn_verb_names[state->verb]);
+	}
+}
+
 static struct span truncated(const char *text)
 {
 	struct span s = span_str(text != NULL ? text : "");

@@ -124,6 +124,9 @@ bool branch_is_busy(const struct branch *b);
 /* Append "NAME VERB" for each unanswered call to a comma-separated list. */
 void branch_list_calls(const struct branch *b, struct buf *text);
 
+/* Append the latest failure of each of t's branches that is pending or has a heuristic outcome. */
+void branch_list_failures(const struct txn *t, const struct branch *branches, struct buf *text);
+
 /* Return the branch's entry in a description. Its spans are valid until the next answer. */
 struct txn_participant branch_describe(const struct branch *b);
 

@@ -9,7 +9,6 @@
 #include "base/mem.h"
 #include "codec/wire_buf.h"
 #include "collections/list.h"
-#include "coordinator/transaction/branch_summary.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -226,7 +225,7 @@ static void submit(void *arg)
 
 	encode(r, false, &description);
 	if (is_mixed)
-		branch_summary_failures(r->txn, r->branches, &reason);
+		branch_list_failures(r->txn, r->branches, &reason);
 	request.txn = (struct decision_txn){ .coordinator = r->coordinator->id,
 					     .description = buf_span(&description),
 					     .reason = buf_span(&reason) };

@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "coordinator/log/pending_note.h"
 #include "coordinator/transaction/branch.h"
-#include "coordinator/transaction/branch_summary.h"
 #include "coordinator/transaction/recorder.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -663,15 +662,22 @@ void transaction_list_busy(const struct transaction *t, struct buf *text)
 
 void transaction_list_failures(const struct transaction *t, struct buf *text)
 {
-	branch_summary_failures(&t->txn, t->branches, text);
+	branch_list_failures(&t->txn, t->branches, text);
 }
 
 void transaction_list_pending(const struct transaction *t, struct buf *names)
 {
-	branch_summary_pending(&t->txn, t->branches, names);
+	for (uint32_t i = 0; i < t->txn.count; i++) {
+		enum txn_branch_state state = t->txn.branches[i].state;
+
+		if (state == TXN_ACTIVE || state == TXN_PREPARED || state == TXN_MAYBE)
+			buf_addf(names, "%s%s", names->size == 0 ? "" : ",", t->branches[i].name);
+	}
 }
 
 void transaction_list_mixed(const struct transaction *t, struct buf *names)
 {
-	branch_summary_mixed(&t->txn, t->branches, names);
+	for (uint32_t i = 0; i < t->txn.count; i++)
+		if (t->txn.branches[i].state == TXN_HEURISTIC)
+			buf_addf(names, "%s%s", names->size == 0 ? "" : ",", t->branches[i].name);
 }
