@@ -60,17 +60,6 @@ bool cpu_has(enum cpu_extension extension)
 	return (known & extension) != 0;
 }
 
-bool cpu_is_zen4(void)
-{
-#ifdef __x86_64__
-	/* Only AMD has SSE4A; VP2INTERSECT came with Zen 5. */
-	return CPU_FEATURE_PRESENT(SSE4A) && CPU_FEATURE_PRESENT(AVX512F) &&
-	       !CPU_FEATURE_PRESENT(AVX512_VP2INTERSECT);
-#else
-	return false;
-#endif
-}
-
 int cpu_restrict(struct span names, struct err *err)
 {
 	unsigned there = detect_extensions(), used = 0;

@@ -23,12 +23,6 @@ enum cpu_extension {
 bool cpu_has(enum cpu_extension extension);
 
 /*
- * Return whether the processor is an AMD Zen 4, which executes AVX-512 in two 256-bit halves. Use
- * this only to choose the faster of two correct kernels.
- */
-bool cpu_is_zen4(void);
-
-/*
  * Allow only the extensions in a comma-separated list such as "avx2,sha"; the names are sha, avx2,
  * avx512, vpclmul and gfni, and "generic" allows none. Call this before starting threads. Return 0,
  * -EINVAL for an unknown name, or -ENOTSUP for an extension that the processor lacks.

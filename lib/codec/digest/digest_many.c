@@ -88,8 +88,7 @@ static struct digest_kind kind_of(enum digest_id id)
 		if (!has_sha)
 			*step++ = (struct step){ k->lanes, WORTH_LANES, k->sha256 };
 		else if (k->lanes >= WORTH_WIDE_LANES)
-			*step++ = (struct step){ k->lanes, WORTH_WIDE_LANES,
-						 cpu_is_zen4() ? k->sha256_mixed : k->sha256 };
+			*step++ = (struct step){ k->lanes, WORTH_WIDE_LANES, k->sha256 };
 		if (has_sha)
 			*step++ = (struct step){ 2, 2, add_two_sha256 };
 		*step = (struct step){ 1, 1, add_one_sha256 };

@@ -175,10 +175,6 @@ static void hash_blake3(const struct blake3_texts *t, struct blake3_value *resul
 #define BIG_ENDIAN_WORDS true
 #include "codec/hash/lanes_rows.h"
 
-#if LANES == 16
-#include "codec/hash/sha256_mixed.h"
-#endif
-
 #include "codec/hash/sha1_lanes.h"
 
 #define ROWS add_sha1
@@ -287,9 +283,6 @@ const struct lanes_kernel KERNEL = {
 	.lanes = LANES,
 	.md5_lanes = MD5_LANES,
 	.sha256 = add_sha256,
-#if LANES == 16
-	.sha256_mixed = add_sha256_mixed,
-#endif
 	.sha1 = add_sha1,
 	.md5 = add_md5,
 	.md5_short = hash_md5_short,

@@ -45,11 +45,6 @@ struct lanes_kernel {
 	/* Twice `lanes`, because MD5 has little instruction-level parallelism. */
 	unsigned md5_lanes;
 	lanes_add *sha256, *sha1, *md5;
-	/*
-	 * Like sha256, but uses AVX-512 and the SHA extensions together. It is NULL unless `lanes`
-	 * is 16. Call it only if cpu_has(CPU_SHA).
-	 */
-	lanes_add *sha256_mixed;
 	/* Hash md5_lanes keys of at most MD5_SHORT_BYTES each. */
 	void (*md5_short)(const struct span *keys, struct md5 *results);
 	/* Compute the chaining values of `lanes` inputs, none of which may be the root. */

@@ -113,32 +113,28 @@ static void try_counts(struct texts *t, const char *set, uint64_t *seed)
 	}
 }
 
-/* Each CPU uses only one of the two kernels, so test both explicitly. */
-static void test_digest_many__both_wide_kernels_of_sha256_agree_with_the_portable_one(void **state)
+/* With the SHA extensions, digest_many may not use this kernel, so test it explicitly. */
+static void test_digest_many__the_wide_kernel_of_sha256_agrees_with_the_portable_one(void **state)
 {
 	const struct lanes_kernel *k = lanes_kernel(0);
 	uint64_t seed = unit_seed(21);
 	struct texts *t;
 
 	(void)state;
-	if (k->sha256_mixed == NULL || !cpu_has(CPU_SHA))
-		skip();
 	t = make_texts(seed);
 	for (size_t count = 0; count <= LENGTH_MAX / LANES_BLOCK_BYTES; count++) {
-		struct lanes_state wanted[LANES_MAX], plain[LANES_MAX], mixed[LANES_MAX];
+		struct lanes_state wanted[LANES_MAX], plain[LANES_MAX];
 		const char *texts[LANES_MAX];
 
 		for (unsigned lane = 0; lane < k->lanes; lane++) {
 			texts[lane] = t->bytes[lane] + lane;
 			for (unsigned i = 0; i < LANES_STATE_WORDS; i++)
 				wanted[lane].words[i] = (uint32_t)unit_random(&seed);
-			plain[lane] = mixed[lane] = wanted[lane];
+			plain[lane] = wanted[lane];
 			sha256_portable(wanted[lane].words, (const uint8_t *)texts[lane], count);
 		}
 		k->sha256(plain, texts, count);
-		k->sha256_mixed(mixed, texts, count);
 		assert_memory_equal(plain, wanted, k->lanes * sizeof(wanted[0]));
-		assert_memory_equal(mixed, wanted, k->lanes * sizeof(wanted[0]));
 	}
 	free(t);
 }
