@@ -144,7 +144,6 @@ $(B)/flags: FORCE
 FORCE:
 
 $(B)/%_avx2.o: ALL_CFLAGS += $(if $(X86),-mavx2)
-$(B)/%_vpclmul.o: ALL_CFLAGS += $(if $(X86),-mavx2 -mvpclmulqdq)
 $(B)/%_avx512.o: ALL_CFLAGS += $(if $(X86),-mavx512f -mavx512bw)
 $(B)/%_gfni.o: ALL_CFLAGS += $(if $(X86),-mavx512f -mavx512bw -mgfni)
 $(B)/%.o: %.c $(B)/flags | $(PROTO:%=%.h)

@@ -26,8 +26,8 @@ static const struct {
 	const char *name;
 	unsigned extension;
 } names_known[] = {
-	{ "generic", 0 },         { "sha", CPU_SHA },         { "avx2", CPU_AVX2 },
-	{ "avx512", CPU_AVX512 }, { "vpclmul", CPU_VPCLMUL }, { "gfni", CPU_GFNI },
+	{ "generic", 0 },         { "sha", CPU_SHA },   { "avx2", CPU_AVX2 },
+	{ "avx512", CPU_AVX512 }, { "gfni", CPU_GFNI },
 };
 
 /* Return the mask of extensions that the processor supports. */
@@ -43,8 +43,6 @@ static unsigned detect_extensions(void)
 		there |= CPU_AVX512;
 	if ((there & CPU_AVX512) != 0 && CPU_FEATURE_ACTIVE(GFNI))
 		there |= CPU_GFNI;
-	if (CPU_FEATURE_ACTIVE(AVX2) && CPU_FEATURE_ACTIVE(VPCLMULQDQ))
-		there |= CPU_VPCLMUL;
 #endif
 	return there;
 }
@@ -74,7 +72,7 @@ int cpu_restrict(struct span names, struct err *err)
 			return err_set(
 				err, -EINVAL,
 				"unknown extension %.*s: expected generic, or a list of sha, "
-				"avx2, avx512, vpclmul, gfni",
+				"avx2, avx512, gfni",
 				(int)(name.len > 40 ? 40 : name.len), name.data);
 		if ((names_known[i].extension & ~there) != 0)
 			return err_set(err, -ENOTSUP, "this processor has no %s",

@@ -1,27 +1,20 @@
 /*
- * There are three implementations:
- *
- * - crc_fold, on processors with VPCLMULQDQ but without AVX-512.
- * - ISA-L, which uses the same technique and is equally fast with AVX-512.
- * - A portable loop that processes four bits at a time. It handles the tail after crc_fold, hosts
- *   without ISA-L, and the first bytes of each process, because loading ISA-L takes longer than
- *   most processes spend on CRCs.
+ * ISA-L does the work if it is installed. A portable loop, which processes four bits at a time,
+ * serves hosts without it. That loop also handles the first bytes of each process, because loading
+ * ISA-L takes longer than most processes spend on CRCs.
  */
 #include "codec/crc/crc.h"
 
 #include <stdatomic.h>
 #include <stddef.h>
 
-#include "codec/accel/cpu.h"
 #include "codec/accel/isal.h"
-#include "codec/crc/crc_fold.h"
 
 #include "base/banned.h"
 
 enum {
 	ALONE_BYTES = 1 << 16, /* bytes that a process sums before it loads ISA-L */
-	CALL_BYTES = 64, /* overhead of one call, expressed in bytes */
-	FOLDED_BYTES = 2 * CRC_FOLD_BYTES /* minimum input size for crc_fold */
+	CALL_BYTES = 64 /* overhead of one call, expressed in bytes */
 };
 
 static const uint32_t X_TO_0 = 0x80000000;
@@ -38,15 +31,6 @@ static const uint32_t crc32c_table[16] = {
 	0x00000000, 0x105ec76f, 0x20bd8ede, 0x30e349b1, 0x417b1dbc, 0x5125dad3,
 	0x61c69362, 0x7198540d, 0x82f63b78, 0x92a8fc17, 0xa24bb5a6, 0xb21572c9,
 	0xc38d26c4, 0xd3d3e1ab, 0xe330a81a, 0xf36e6f75,
-};
-
-static const struct crc_factors crc32_factors = {
-	.far = { 0x1e88ef372, 0x14a7fe880 },
-	.near = { 0x1751997d0, 0x0ccaa009e },
-};
-static const struct crc_factors crc32c_factors = {
-	.far = { 0x06992cea2, 0x00d3b6092 },
-	.near = { 0x0f20c0dfe, 0x14cd00bd6 },
 };
 
 /* Return ISA-L, or NULL if it is not installed or not yet worth loading. */
@@ -71,34 +55,10 @@ static uint32_t sum_portable(const uint32_t table[static 16], uint32_t sum, stru
 	return ~sum;
 }
 
-static bool is_folded(size_t size)
-{
-	return size >= FOLDED_BYTES && cpu_has(CPU_VPCLMUL) && !cpu_has(CPU_AVX512);
-}
-
-static uint32_t sum_folded(const struct crc_factors *factors, const uint32_t table[static 16],
-			   uint32_t sum, struct span bytes)
-{
-#ifdef __x86_64__
-	size_t whole = bytes.len - bytes.len % CRC_FOLD_BYTES;
-	char folded[16];
-
-	crc_fold(factors, sum, bytes.data, whole, folded);
-	sum = sum_portable(table, ~(uint32_t)0, span_of(folded, sizeof(folded)));
-	bytes = span_from(bytes, whole);
-#else
-	(void)factors;
-#endif
-	return sum_portable(table, sum, bytes);
-}
-
 uint32_t crc32(uint32_t sum, struct span bytes)
 {
-	const struct isal *isal;
+	const struct isal *isal = library_for(bytes.len);
 
-	if (is_folded(bytes.len))
-		return sum_folded(&crc32_factors, crc32_table, sum, bytes);
-	isal = library_for(bytes.len);
 	if (isal == NULL)
 		return sum_portable(crc32_table, sum, bytes);
 	return bytes.len == 0 ? sum
@@ -108,11 +68,8 @@ uint32_t crc32(uint32_t sum, struct span bytes)
 uint32_t crc32c(uint32_t sum, struct span bytes)
 {
 	unsigned char *data = (unsigned char *)(uintptr_t)bytes.data; /* not modified */
-	const struct isal *isal;
+	const struct isal *isal = library_for(bytes.len);
 
-	if (is_folded(bytes.len))
-		return sum_folded(&crc32c_factors, crc32c_table, sum, bytes);
-	isal = library_for(bytes.len);
 	if (isal == NULL)
 		return sum_portable(crc32c_table, sum, bytes);
 	while (bytes.len > 0) {
@@ -127,19 +84,11 @@ uint32_t crc32c(uint32_t sum, struct span bytes)
 
 void crc32_batch(const struct span *texts, size_t count, uint32_t *sums)
 {
-	const struct isal *isal = NULL;
-	bool is_asked = false;
+	const struct isal *isal = library_for(CALL_BYTES * count);
 
 	for (size_t i = 0; i < count; i++) {
 		struct span text = texts[i];
 
-		if (is_folded(text.len)) {
-			sums[i] = sum_folded(&crc32_factors, crc32_table, 0, text);
-			continue;
-		}
-		if (!is_asked)
-			isal = library_for(CALL_BYTES * count);
-		is_asked = true;
 		sums[i] = isal == NULL || text.len == 0
 				  ? sum_portable(crc32_table, 0, text)
 				  : isal->crc32_gzip_refl(0, (const uint8_t *)text.data, text.len);

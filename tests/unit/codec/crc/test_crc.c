@@ -3,8 +3,6 @@
  */
 #include "codec/crc/crc.h"
 
-#include "codec/accel/cpu.h"
-
 #include "unit/unit.h"
 
 static void test_crc__known_values_of_crc32(void **state)
@@ -47,15 +45,13 @@ static void fill(char *bytes, size_t size, uint64_t seed)
 
 static void test_crc__every_length_agrees_with_the_definition(void **state)
 {
-	static const char *const kernels[] = { "generic", "vpclmul" };
 	uint64_t seed = unit_seed(21);
 	char bytes[700];
 
 	(void)state;
 	fill(bytes, sizeof(bytes), seed);
-	for (size_t k = 0; k < 2; k++) {
-		if (cpu_restrict(span_str(kernels[k]), NULL) < 0)
-			continue; /* not supported by this CPU */
+	/* The first round starts with the portable loop, and ends with ISA-L if it is installed. */
+	for (unsigned round = 0; round < 2; round++) {
 		for (size_t len = 0; len <= sizeof(bytes); len++) {
 			struct span s = span_of(bytes, len), text = s;
 			uint32_t sum;
