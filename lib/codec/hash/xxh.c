@@ -87,8 +87,6 @@ static xxh_kernel *choose_kernel(enum xxh_kind kind)
 	if (kind != XXH_3)
 		return kind == XXH_64 ? add_64 : add_32;
 #ifdef __x86_64__
-	if (cpu_has(CPU_AVX512))
-		return xxh_add_avx512;
 	if (cpu_has(CPU_AVX2))
 		return xxh_add_avx2;
 #endif

@@ -10,7 +10,7 @@
 /* Add bytes to state, an XXH3_state_t, whose layout is the same for all kernels. */
 typedef void xxh_kernel(void *state, struct span bytes);
 
-/* These exist only on x86-64, and require cpu_has(CPU_AVX2) and cpu_has(CPU_AVX512). */
-xxh_kernel xxh_add_avx2, xxh_add_avx512;
+/* This exists only on x86-64, and requires cpu_has(CPU_AVX2). */
+xxh_kernel xxh_add_avx2;
 
 #endif

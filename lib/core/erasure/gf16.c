@@ -82,15 +82,15 @@ const struct gf16_kernel *gf16_kernels(void)
 {
 	static const struct gf16_kernel all[] = {
 #ifdef __x86_64__
-		{ "gfni", gf16_add_gfni },           { "toom-avx512", gf16_add_toom_avx512 },
-		{ "toom-avx2", gf16_add_toom_avx2 }, { "avx2", gf16_add_avx2 },
+		{ "gfni", gf16_add_gfni },  { "toom-avx2", gf16_add_toom_avx2 },
+		{ "avx2", gf16_add_avx2 },
 #endif
-		{ "generic", add_generic },          { NULL, NULL },
+		{ "generic", add_generic }, { NULL, NULL },
 	};
 #ifdef __x86_64__
 	if (cpu_has(CPU_GFNI))
 		return all;
-	return cpu_has(CPU_AVX512) ? all + 1 : cpu_has(CPU_AVX2) ? all + 2 : all + 4;
+	return cpu_has(CPU_AVX2) ? all + 1 : all + 3;
 #else
 	return all;
 #endif

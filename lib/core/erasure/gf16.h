@@ -63,7 +63,6 @@ void gf16_add_one(char *to, const char *from, size_t size, uint16_t factor);
 
 /* Kernels for specific instruction sets. Call them only through gf16_kernels. */
 void gf16_add_gfni(const struct gf16_sums *sums, size_t first, size_t end);
-void gf16_add_toom_avx512(const struct gf16_sums *sums, size_t first, size_t end);
 void gf16_add_toom_avx2(const struct gf16_sums *sums, size_t first, size_t end);
 void gf16_add_avx2(const struct gf16_sums *sums, size_t first, size_t end);
 

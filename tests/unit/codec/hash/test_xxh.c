@@ -87,7 +87,7 @@ static void test_xxh__an_empty_batch_writes_nothing(void **state)
 
 static void test_xxh__streaming_matches_one_shot_for_each_kernel(void **state)
 {
-	static const char *const kernels[] = { "generic", "avx2", "avx512" };
+	static const char *const kernels[] = { "generic", "avx2" };
 	char bytes[2000];
 	uint64_t seed = unit_seed(32);
 	struct span all = span_of(bytes, sizeof(bytes));
