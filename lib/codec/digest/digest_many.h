@@ -15,12 +15,16 @@
 #include "base/span.h"
 #include "codec/digest/digest.h"
 
+enum {
+	DIGEST_MANY_BATCH = 32 /* enough messages to fill the widest kernel */
+};
+
 /* Return whether digest_many supports the algorithm. */
 bool digest_many_has(enum digest_id id);
 
 /* The state of one message between pieces. Zero it before the first piece. */
 struct digest_stream {
-	uint32_t words[8]; /* private */
+	uint32_t words[8]; /* the chaining value; MD5 uses the first four words */
 	uint64_t size; /* bytes added so far */
 };
 

@@ -17,9 +17,6 @@
 
 #include "base/banned.h"
 
-/* The initial state (RFC 1321, section 3.3). C cannot initialize an array from another array. */
-#define MD5_START { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 }
-
 enum {
 	WORTH_A_KERNEL = 4
 };
@@ -38,7 +35,8 @@ void md5_add_blocks(uint32_t state[static 4], const uint8_t *blocks, size_t coun
 
 struct md5 md5(struct span bytes)
 {
-	struct md5 result = { .words = MD5_START };
+	/* The initial state is that of RFC 1321, section 3.3. */
+	struct md5 result = { .words = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476 } };
 	size_t whole = bytes.len / HASH_BLOCK_BYTES;
 	struct span rest = span_from(bytes, whole * HASH_BLOCK_BYTES);
 	uint8_t last[2 * HASH_BLOCK_BYTES];
@@ -105,42 +103,6 @@ void md5_batch_with(const struct lanes_kernel *kernel, const struct span *keys, 
 			hash_gathered(kernel, &g, results);
 	}
 	hash_gathered(kernel, &g, results);
-}
-
-void md5_rows_begin(struct md5 states[static MD5_ROWS])
-{
-	for (unsigned i = 0; i < MD5_ROWS; i++)
-		states[i] = (struct md5){ .words = MD5_START };
-}
-
-void md5_rows_add(struct md5 states[static MD5_ROWS], const char *const *rows, size_t size)
-{
-	const struct lanes_kernel *kernel = lanes_kernel(0);
-	struct lanes_state lanes[MD5_ROWS];
-
-	assert(size % HASH_BLOCK_BYTES == 0);
-	for (unsigned i = 0; i < MD5_ROWS; i++)
-		memcpy(lanes[i].words, states[i].words, sizeof(states[i].words));
-	for (unsigned i = 0; i < MD5_ROWS; i += kernel->md5_lanes)
-		kernel->md5(lanes + i, rows + i, size / HASH_BLOCK_BYTES);
-	for (unsigned i = 0; i < MD5_ROWS; i++)
-		memcpy(states[i].words, lanes[i].words, sizeof(states[i].words));
-}
-
-void md5_rows_end(struct md5 states[static MD5_ROWS], const char *const *rows, size_t size,
-		  uint64_t size_all)
-{
-	uint8_t last[MD5_ROWS][2 * HASH_BLOCK_BYTES];
-	const char *last_rows[MD5_ROWS];
-	size_t left = size % HASH_BLOCK_BYTES, count = 0;
-
-	md5_rows_add(states, rows, size - left);
-	for (unsigned i = 0; i < MD5_ROWS; i++) {
-		count = hash_block_last(span_of(rows[i] + size - left, left), size_all, false,
-					last[i]);
-		last_rows[i] = (const char *)last[i];
-	}
-	md5_rows_add(states, last_rows, count * HASH_BLOCK_BYTES);
 }
 
 void md5_batch(const struct span *keys, size_t count, struct md5 *results)

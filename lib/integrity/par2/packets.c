@@ -17,7 +17,7 @@ enum {
 	MAGIC_BYTES = 8,
 	SECTOR_BYTES = 4096,
 	CHAIN_MAX = 128,
-	AT_ONCE = MD5_ROWS,
+	AT_ONCE = DIGEST_MANY_BATCH,
 	PIECE_BYTES = 16 << 10,
 	ROW_BYTES = PIECE_BYTES + 64, /* padded so that rows map to different cache sets */
 	ROOM_BYTES = AT_ONCE * ROW_BYTES

@@ -41,25 +41,24 @@ void slice_reader_release(struct slice_reader *r)
 	r->path = NULL;
 }
 
+/* The final chaining value of MD5 is its digest, so `results` holds either. */
 void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
 		 size_t size, uint64_t slice_size)
 {
-	struct md5 states[MD5_ROWS];
-	const char *all[MD5_ROWS];
+	struct digest_stream streams[SLICES_BATCH];
+	struct digest_piece pieces[SLICES_BATCH] = { 0 };
 
-	if (at == 0)
-		md5_rows_begin(states);
-	for (size_t i = 0; i < SLICES_BATCH; i++) {
-		all[i] = rows[i < count ? i : 0]; /* unused lanes repeat row 0 and are discarded */
-		if (at > 0)
-			states[i] = results[i < count ? i : 0].md5;
+	for (size_t i = 0; i < count; i++) {
+		streams[i] = (struct digest_stream){ .size = at };
+		memcpy(streams[i].words, &results[i].md5, sizeof(struct md5));
+		pieces[i] = (struct digest_piece){ .bytes = span_of(rows[i], size),
+						   .stream = &streams[i] };
+		if (at + size == slice_size)
+			pieces[i].result = (uint8_t *)&results[i].md5;
 	}
-	if (at + size == slice_size)
-		md5_rows_end(states, all, size, slice_size);
-	else
-		md5_rows_add(states, all, size);
+	digest_many(DIGEST_MD5, pieces, count);
 	for (size_t i = 0; i < count; i++)
-		results[i].md5 = states[i];
+		memcpy(&results[i].md5, streams[i].words, sizeof(struct md5));
 }
 
 void slice_run_hash(struct slice_run *run, char *buffer)

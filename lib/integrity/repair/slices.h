@@ -9,11 +9,12 @@
 #include <stdint.h>
 
 #include "cli/progress.h"
+#include "codec/digest/digest_many.h"
 #include "codec/manifest/par2.h"
 #include "integrity/scan/subtree.h"
 
 enum {
-	SLICES_BATCH = MD5_ROWS,
+	SLICES_BATCH = DIGEST_MANY_BATCH,
 	SLICES_STRIP_BYTES = 32 << 10,
 	SLICES_ROW_BYTES =
 		SLICES_STRIP_BYTES + 64, /* padded so that rows map to different cache sets */

@@ -166,24 +166,3 @@ static void test_md5__there_is_a_kernel_for_any_processor(void **state)
 	assert_true(count > 0);
 	assert_string_equal(lanes_kernel(count - 1)->name, "generic");
 }
-
-static void test_md5__rows_can_be_hashed_incrementally(void **state)
-{
-	struct text *t = make_text(5);
-	const char *rows[MD5_ROWS], *ends[MD5_ROWS];
-	struct md5 states[MD5_ROWS];
-
-	(void)state;
-	for (size_t length = 64; length <= LENGTH_MAX; length++) {
-		for (size_t i = 0; i < MD5_ROWS; i++) {
-			rows[i] = t->bytes[i];
-			ends[i] = t->bytes[i] + 64;
-		}
-		md5_rows_begin(states);
-		md5_rows_add(states, rows, 64);
-		md5_rows_end(states, ends, length - 64, length);
-		for (size_t i = 0; i < MD5_ROWS; i++)
-			expect_same(states[i], span_of(rows[i], length));
-	}
-	free(t);
-}
