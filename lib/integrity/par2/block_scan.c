@@ -38,21 +38,6 @@ struct block_scan {
 	char entering[PIECE_BYTES], leaving[PIECE_BYTES], piece[PIECE_BYTES];
 };
 
-/* Return the CRC register after feeding `size` zero bytes into a register that holds `value`. */
-static uint32_t crc_extend_zeros(struct block_scan *s, uint32_t value, uint64_t size)
-{
-	uint32_t sum = ~value;
-
-	memset(s->piece, 0, sizeof(s->piece));
-	while (size > 0) {
-		size_t part = size < sizeof(s->piece) ? (size_t)size : sizeof(s->piece);
-
-		sum = crc32(sum, span_of(s->piece, part));
-		size -= part;
-	}
-	return ~sum;
-}
-
 struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tree,
 				  struct progress *progress)
 {
@@ -65,12 +50,13 @@ struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tre
 
 		s->step[i] = ~crc32(~(uint32_t)0, span_of(&byte, 1));
 	}
+	/* Joining a register with 0 has the effect of feeding it zero bytes. */
 	for (unsigned bit = 1; bit < 256; bit <<= 1) {
-		s->leave[bit] = crc_extend_zeros(s, s->step[bit], slice_size);
+		s->leave[bit] = crc32_join(s->step[bit], 0, slice_size);
 		for (unsigned i = 1; i < bit; i++)
 			s->leave[bit + i] = s->leave[bit] ^ s->leave[i];
 	}
-	s->start = crc_extend_zeros(s, ~(uint32_t)0, slice_size);
+	s->start = crc32_join(~(uint32_t)0, 0, slice_size);
 	return s;
 }
 

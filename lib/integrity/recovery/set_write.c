@@ -236,13 +236,10 @@ static const struct input *input_of(const struct draft *d, const struct par2_fil
 	return &d->w->inputs[*map_find(&d->places, span_str(file->name))];
 }
 
+/* Return the CRC after `count` more zero bytes. The CRC register holds its complement. */
 static uint32_t crc_with_zeros(uint32_t crc, uint64_t count)
 {
-	static const char zeros[4096];
-
-	for (; count > sizeof(zeros); count -= sizeof(zeros))
-		crc = crc32(crc, span_of(zeros, sizeof(zeros)));
-	return crc32(crc, span_of(zeros, (size_t)count));
+	return ~crc32_join(~crc, 0, count);
 }
 
 /* Check that the blocks that were encoded are the contents that were verified. */
