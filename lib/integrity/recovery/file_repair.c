@@ -14,7 +14,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "cli/progress.h"
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/recovery/damaged_copy.h"
 #include "integrity/recovery/relink.h"
@@ -26,32 +25,22 @@
 
 #include "base/banned.h"
 
-enum {
-	PIECE_BYTES = 256 << 10
-};
-
 /* --- Deciding whether a file may be replaced. */
 
 /* Read the line's file. Return an enum file_condition, or a negative errno. */
 static int read_line(struct file_repair *s, struct manifest_edit_line *line,
 		     const struct stamp *before, struct err *err)
 {
-	atomic_int idle = 0;
-	const struct hasher_config config = { .progress = s->options->progress, .idle = &idle };
-	struct hasher *hasher = hasher_new(&config);
-	struct hash_job *job = mem_zalloc(1, sizeof(*job));
-	int r = 0;
+	struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
+	int r;
 
-	job->path = mem_copy(line->name, strlen(line->name));
-	manifest_edit_prepare_job(s->lines, line, job);
-	hasher_run(hasher, job);
-	if (job->verdict == HASH_UNKNOWN)
-		r = err_set(err, -ELIBACC, "%s", job->err.text);
+	manifest_edit_prepare_job(s->lines, line, &job);
+	hash_one(&job, s->options->progress);
+	if (job.verdict == HASH_UNKNOWN)
+		r = err_set(err, -ELIBACC, "%s", job.err.text);
 	else
-		r = (int)line_verdict_record(s->lines, line, job, before);
-	hasher_free(hasher);
-	mem_free(job->path);
-	mem_free(job);
+		r = (int)line_verdict_record(s->lines, line, &job, before);
+	mem_free(job.path);
 	return r;
 }
 
@@ -113,48 +102,26 @@ bool file_repair_examine(struct file_repair *s, struct repair_candidate *p)
 
 /* --- Checking the new contents. */
 
-/* Return 1 if the open file has the line's digest by this algorithm, 0 if not, or an errno. */
-static int has_digest(int fd, const struct manifest_edit_line *line, enum digest_id id)
-{
-	uint8_t result[LIMIT_DIGEST_BYTES] = { 0 };
-	char *piece = mem_alloc(PIECE_BYTES);
-	struct digest *digest = NULL;
-	int64_t n = PIECE_BYTES;
-	int r = digest_open(&digest, id, NULL);
-
-	for (uint64_t at = 0; r == 0 && n == PIECE_BYTES; at += PIECE_BYTES) {
-		n = fd_read_at(fd, piece, PIECE_BYTES, at);
-		if (n < 0)
-			r = (int)n;
-		else
-			digest_add(digest, span_of(piece, (size_t)n));
-		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
-	}
-	if (r == 0)
-		r = digest_end(digest, result);
-	digest_free(digest);
-	mem_free(piece);
-	return r < 0 ? r : memcmp(result, line->digest.data, line->digest.len) == 0;
-}
-
+/* A simple checksum is too weak to identify the contents, so only a digest counts. */
 int file_repair_check(const struct manifest_edit *l, const struct manifest_edit_line *line, int fd,
 		      struct err *err)
 {
 	size_t index = line->first;
-	int r;
 
 	do {
-		line = &l->items[index];
-		r = 0;
-		for (uint32_t algs = line->algs; algs != 0 && r <= 0; algs &= algs - 1)
-			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
-		for (uint32_t algs = line->algs_fallback; algs != 0 && r <= 0; algs &= algs - 1)
-			r = has_digest(fd, line, (enum digest_id)__builtin_ctz(algs));
-		index = line->next;
-	} while (r > 0 && index != 0);
-	if (r == 0)
-		return err_set(err, -ENODATA, "the recovered contents do not match the manifest");
-	return r < 0 ? err_set_errno(err, r) : 0;
+		struct hash_job job = { .path = (char[]){ "" }, .fd = fd };
+
+		manifest_edit_prepare_job(l, &l->items[index], &job);
+		job.source = HASH_OPEN;
+		hash_one(&job, NULL);
+		if (job.verdict != HASH_DONE)
+			return err_set(err, -EIO, "%s", job.err.text);
+		if (hash_match(&job) == DIGEST_COUNT)
+			return err_set(err, -ENODATA,
+				       "the recovered contents do not match the manifest");
+		index = l->items[index].next;
+	} while (index != 0);
+	return 0;
 }
 
 /* --- Replacing a file. */

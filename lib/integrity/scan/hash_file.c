@@ -236,6 +236,9 @@ static int open_and_read(struct hasher *h, struct hash_job *job)
 
 	if (job->source == HASH_FETCHED)
 		return fetch_and_read(h, job);
+	if (job->source == HASH_OPEN)
+		return lseek(job->fd, 0, SEEK_SET) < 0 ? err_set_errno(&job->err, -errno)
+						       : read_once(h, job, job->fd);
 	fd = hash_source_open(job);
 	if (fd < 0)
 		return fd;
@@ -319,6 +322,16 @@ void hasher_run(struct hasher *h, struct hash_job *job)
 		run_guess(h, job);
 	if (job->verdict == HASH_DONE && hash_multipart_is_undecided(job, &job->err))
 		job->verdict = HASH_UNKNOWN;
+}
+
+void hash_one(struct hash_job *job, struct progress *progress)
+{
+	atomic_int idle = 0;
+	const struct hasher_config config = { .progress = progress, .idle = &idle };
+	struct hasher *h = hasher_new(&config);
+
+	hasher_run(h, job);
+	hasher_free(h);
 }
 
 bool hasher_enqueue(struct hasher *h, struct hash_job *job)

@@ -34,7 +34,8 @@ enum hash_source {
 	 * Listed in a manifest, or reached through a link: must be a regular file or block device.
 	 */
 	HASH_LISTED,
-	HASH_FETCHED /* the path is a URL */
+	HASH_FETCHED, /* the path is a URL */
+	HASH_OPEN /* the regular file job->fd, whose position changes; the path is only a label */
 };
 
 enum hash_verdict {
@@ -71,6 +72,7 @@ struct hash_job {
 	uint8_t checksum_value[CHECKSUM_BYTES];
 	struct err err; /* the reason for any verdict but HASH_DONE */
 	struct checksum checksum; /* also computed, unless its kind is CHECKSUM_NONE */
+	int fd; /* borrowed; required for HASH_OPEN */
 	uint64_t size_max; /* download limit in bytes, for HASH_FETCHED */
 	const struct download_tls *tls; /* borrowed; required for HASH_FETCHED */
 	bool is_symlink; /* the verifier reports a symbolic link; such a job is never hashed */
@@ -102,6 +104,9 @@ void hasher_free(struct hasher *h); /* accepts NULL; the queue must be empty */
  * unnoticed, because kernel timestamps advance in ticks of a few milliseconds.
  */
 void hasher_run(struct hasher *h, struct hash_job *job);
+
+/* Like hasher_run, for a single job on the calling thread. `progress` may be NULL. */
+void hash_one(struct hash_job *job, struct progress *progress);
 
 /*
  * Queue a job to be hashed together with others, which is faster. Return false if the job is not
