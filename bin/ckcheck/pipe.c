@@ -20,8 +20,9 @@
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
+#include "integrity/manifest/verify.h"
+#include "integrity/manifest/verify_count.h"
 #include "integrity/scan/download_setup.h"
-#include "integrity/scan/hash_multipart.h"
 #include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -40,7 +41,7 @@ struct pipe_config {
 };
 
 enum {
-	PIECE_BYTES = DIGEST_PART_BYTES, /* as hash_multipart_run requires */
+	PIECE_BYTES = 256 << 10,
 	LINES_MAX = 32 /* manifest entries for one file */
 };
 
@@ -287,10 +288,8 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 				  struct expected_digests *out)
 {
-	struct manifest_search s = { .reader = { .subject = entry_name_from_manifest(c->manifest),
-						 .algs_only = c->alg < 0 ? 0 : 1u << c->alg,
-						 .algs_hint = manifest_algs_of_name(
-							 span_str(path_name(c->manifest))) },
+	const struct verify_config options = { .alg = c->alg };
+	struct manifest_search s = { .reader = verify_manifest_reader(&options, c->manifest),
 				     .manifest = c->manifest,
 				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
 				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
@@ -351,115 +350,57 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 
 struct pipe_input {
 	const struct expected_digests *expected;
-	struct digest *digests[DIGEST_COUNT]; /* indexed by algorithm; NULL if not needed */
-	struct checksum_run sums[LINES_MAX]; /* for entries that use a simple checksum */
-	uint64_t size;
 	uint64_t part_size;
 	uint32_t matched; /* mask of the algorithms that have matched */
 	struct progress progress;
 	char piece[PIECE_BYTES];
 };
 
-static int open_digests(struct pipe_input *r, struct err *err)
+/* Check that the algorithms are available, before any input is consumed. */
+static int probe_algorithms(const struct expected_digests *e, struct err *err)
 {
 	uint32_t algs = 0;
 
-	for (size_t i = 0; i < r->expected->count; i++) {
-		const struct manifest_entry *line = &r->expected->lines[i];
-
-		algs |= line->algs | line->algs_fallback;
-		if (line->algs == 0)
-			checksum_begin(&r->sums[i], &line->checksum);
-	}
-	for (int id = 0; id < DIGEST_COUNT; id++)
-		if (algs >> id & 1 && digest_open(&r->digests[id], (enum digest_id)id, err) < 0)
-			return -ELIBACC;
-	return 0;
+	for (size_t i = 0; i < e->count; i++)
+		algs |= e->lines[i].algs | e->lines[i].algs_fallback;
+	return hash_probe(algs, err);
 }
 
-/* Verify a multipart digest, which takes the size of the input, from the temporary file. */
-static enum exit_code verify_multipart(struct pipe_input *r, const struct manifest_entry *line,
-				       int file, struct err *err)
+/* Compare the temporary file with one entry. Set err for a status other than yes or no. */
+static enum exit_code verify_line(struct pipe_input *r, const struct manifest_entry *line, int file,
+				  struct err *err)
 {
-	const struct hasher_config config = { .reading = HASH_CACHED };
-	struct hash_job job = { .algs = line->algs,
-				.part_size = r->part_size,
-				.part_count = line->part_count };
-	struct stat st;
-	int result = fd_stat(file, &st);
+	struct hash_job job = { .path = (char[]){ "" }, .source = HASH_OPEN, .fd = file };
 
-	memcpy(job.expected, line->digest, line->digest_size);
-	if (result == 0)
-		result = hash_multipart_run(&config, &job, file, &st, r->piece);
-	if (result < 0) {
-		(void)err_wrap(err, err_set_errno(err, result), "cannot read the buffered input");
+	verify_expect(&job, line, r->part_size);
+	if (line->part_count == 0 && line->encoding != MANIFEST_INTEGRITY)
+		job.algs_guess = r->expected->algs_guess;
+	hash_one(&job, NULL);
+	if (job.verdict == HASH_UNKNOWN) {
+		*err = job.err;
+		return EXIT_UNAVAILABLE;
+	}
+	if (job.verdict != HASH_DONE) {
+		(void)err_set(err, -EIO, "cannot read the buffered input: %s", job.err.text);
 		return EXIT_IO;
 	}
-	if (hash_multipart_is_undecided(&job, err))
-		return EXIT_UNAVAILABLE;
-	if (hash_match(&job) == DIGEST_COUNT)
-		return EXIT_NO;
-	r->matched |= 1u << hash_match(&job);
-	return EXIT_YES;
+	if (hash_match(&job) != DIGEST_COUNT)
+		r->matched |= 1u << hash_match(&job);
+	return hash_match_name(&job) != NULL ? EXIT_YES : EXIT_NO;
 }
 
-/* Return whether the temporary file matches the only entry by a guessed algorithm. */
-static bool guess_matches(struct pipe_input *r, int file)
-{
-	const struct manifest_entry *line = r->expected->lines;
-	uint8_t result[LIMIT_DIGEST_BYTES];
-	struct digest *d = NULL;
-	uint64_t at = 0;
-	bool is_match;
-	int64_t n;
-
-	if (r->expected->algs_guess == 0 || line->part_count > 0 ||
-	    line->encoding == MANIFEST_INTEGRITY ||
-	    digest_open(&d, (enum digest_id)__builtin_ctz(r->expected->algs_guess), NULL) < 0)
-		return false;
-	for (; (n = fd_read_at(file, r->piece, PIECE_BYTES, at)) > 0; at += (uint64_t)n)
-		digest_add(d, span_of(r->piece, (size_t)n));
-	is_match = n == 0 && digest_end(d, result) == 0 &&
-		   memcmp(result, line->digest, line->digest_size) == 0;
-	digest_free(d);
-	r->matched |= is_match ? r->expected->algs_guess : 0;
-	return is_match && (!line->has_size || line->size == r->size);
-}
-
-/* Compare the input with the expected digests. Set err for a status other than yes or no. */
+/* Like verify_line, for all expected digests. */
 static enum exit_code verify_input(struct pipe_input *r, int file, struct err *err)
 {
-	uint8_t results[DIGEST_COUNT][LIMIT_DIGEST_BYTES], sum[CHECKSUM_BYTES];
 	enum exit_code code = EXIT_YES;
 
-	for (int id = 0; id < DIGEST_COUNT; id++)
-		if (r->digests[id] != NULL && digest_end(r->digests[id], results[id]) < 0)
-			return EXIT_NO;
 	for (size_t i = 0; i < r->expected->count; i++) {
-		const struct manifest_entry *line = &r->expected->lines[i];
-		uint32_t matched = 0;
-		bool does_fit;
+		const enum exit_code own = verify_line(r, &r->expected->lines[i], file, err);
 
-		if (line->part_count > 0) {
-			code = exit_worse(code, verify_multipart(r, line, file, err));
-			continue;
-		}
-		if (line->algs == 0)
-			checksum_end(&r->sums[i], sum);
-		for (int id = 0; id < DIGEST_COUNT; id++)
-			if (((line->algs | line->algs_fallback) >> id & 1) != 0 &&
-			    memcmp(results[id], line->digest, line->digest_size) == 0)
-				matched |= 1u << id;
-		r->matched |= matched;
-		does_fit = line->algs == 0 ? memcmp(sum, line->digest, line->digest_size) == 0
-					   : matched != 0;
-		if (does_fit && r->expected->is_choice)
+		if (own == EXIT_YES && r->expected->is_choice)
 			return EXIT_YES;
-		if (!does_fit || (line->has_size && line->size != r->size))
-			code = exit_worse(code, EXIT_NO);
+		code = exit_worse(code, own);
 	}
-	if (code == EXIT_NO && guess_matches(r, file))
-		return EXIT_YES;
 	if (code != EXIT_NO || r->expected->unsupported == NULL)
 		return code;
 	(void)err_set(err, -ENOTSUP,
@@ -487,13 +428,6 @@ static int spool_input(struct pipe_input *r, int file, struct err *err)
 	while (written == 0 && (n = fd_read(STDIN_FILENO, r->piece, PIECE_BYTES)) > 0) {
 		struct span piece = span_of(r->piece, (size_t)n);
 
-		for (int id = 0; id < DIGEST_COUNT; id++)
-			if (r->digests[id] != NULL)
-				digest_add(r->digests[id], piece);
-		for (size_t i = 0; i < r->expected->count; i++)
-			if (r->expected->lines[i].algs == 0)
-				checksum_add(&r->sums[i], piece);
-		r->size += piece.len;
 		written = fd_write(file, piece);
 		progress_add(&r->progress, "standard input", piece.len);
 	}
@@ -529,7 +463,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	progress_start(&r->progress, (enum progress_mode)c->progress);
 	if (file < 0)
 		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
-	else if (open_digests(r, &err) < 0)
+	else if (probe_algorithms(expected, &err) < 0)
 		code = EXIT_UNAVAILABLE;
 	else if (spool_input(r, file, &err) == 0)
 		code = verify_input(r, file, &err);
@@ -541,10 +475,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 	if (code != EXIT_YES)
 		log_error("%s", code == EXIT_NO ? "checksum mismatch: the input was discarded"
 						: err.text);
-	for (int id = 0; id < DIGEST_COUNT; id++)
-		digest_free(r->digests[id]);
-	if (file >= 0)
-		(void)fd_close(file); /* the temporary file is discarded */
+	(void)fd_close(file); /* the temporary file is discarded */
 	mem_free(r);
 	return code;
 }

@@ -381,6 +381,18 @@ static void prefer_matched_algs(const struct verifier *c, struct hash_job *job)
 	job->algs_guess &= ~likely;
 }
 
+void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size)
+{
+	job->algs = entry->algs;
+	job->algs_fallback = entry->algs_fallback;
+	job->part_count = entry->part_count;
+	job->part_size = entry->part_count > 0 ? part_size : 0;
+	job->checksum = entry->checksum;
+	job->expects_size = entry->has_size;
+	job->expected_size = entry->has_size ? entry->size : 0;
+	memcpy(job->expected, entry->digest, sizeof(job->expected));
+}
+
 static void submit_job(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
 {
 	const char *base = c->config->base;
@@ -404,15 +416,8 @@ static void submit_job(struct verifier *c, const struct manifest_entry *entry, u
 	job->size_max = c->config->size_max;
 	job->tls = &c->tls;
 	mem_free(url);
-	job->algs = entry->algs;
-	job->algs_fallback = entry->algs_fallback;
+	verify_expect(job, entry, c->config->part_size);
 	job->algs_guess = guess_algs(c, entry);
-	job->part_count = entry->part_count;
-	job->part_size = entry->part_count > 0 ? c->config->part_size : 0;
-	job->checksum = entry->checksum;
-	job->expects_size = entry->has_size;
-	job->expected_size = entry->has_size ? entry->size : 0;
-	memcpy(job->expected, entry->digest, sizeof(job->expected));
 	prefer_matched_algs(c, job);
 	hash_pool_submit(c->hash_pool);
 }

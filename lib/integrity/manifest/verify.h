@@ -73,6 +73,9 @@ typedef enum exit_code verify_set_fn(const struct verify_config *config, const c
 enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
 			  struct out *out, verify_set_fn *check_set);
 
+/* Make a job verify an entry. `part_size` is as in struct verify_config. */
+void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size);
+
 /* Callbacks that observe and steer a verification. Any of them may be NULL. */
 struct verify_listener {
 	void *context;
