@@ -102,7 +102,6 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 		log_repair_advice(&b, path, &bad, bad_files);
 		repair_log_newer(path, newer);
 	}
-	failure_sample_release(&bad);
 	blocks_release(&b);
 	volumes_release(&v);
 	return code;
@@ -151,7 +150,6 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 			path, bad, m.count, lost, m.set->parity_count, failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
-	failure_sample_release(&names);
 	raid_set_release(&m);
 	return code;
 }

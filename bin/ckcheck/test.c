@@ -356,7 +356,6 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	flush(&t); /* print rows before the summary */
 	if (!t.config->is_status)
 		log_summary(&t);
-	failure_sample_release(&t.bad);
 	if (t.code == EXIT_YES && t.counts[OK] == 0)
 		return EXIT_NO_INPUT;
 	return t.code;

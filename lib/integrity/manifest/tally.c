@@ -4,26 +4,11 @@
  */
 #include "integrity/manifest/tally.h"
 
+#include "base/buf.h"
 #include "base/limit.h"
 #include "os/log.h"
 
 #include "base/banned.h"
-
-void tally_reset(struct verify_tally *t)
-{
-	tally_release(t);
-	*t = (struct verify_tally){ .good = 0 };
-}
-
-void tally_release(struct verify_tally *t)
-{
-	failure_sample_release(&t->bad);
-}
-
-void tally_add_failure(struct verify_tally *t, const char *path)
-{
-	failure_sample_add(&t->bad, path);
-}
 
 uint64_t tally_file_count(const struct verify_tally *t)
 {

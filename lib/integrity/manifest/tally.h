@@ -20,15 +20,8 @@ struct verify_tally {
 	uint64_t untagged; /* mismatches of lines whose algorithm was guessed */
 	uint64_t absent; /* ignored entries of a Release file whose files do not exist */
 	uint32_t algs; /* bits (1 << id) of the algorithms by which files have matched */
-	struct failure_sample bad; /* private */
+	struct failure_sample bad; /* the files that are not OK */
 };
-
-/* Clear the tally for another manifest. It must be zero-initialized before the first call. */
-void tally_reset(struct verify_tally *t);
-void tally_release(struct verify_tally *t);
-
-/* Record the name of a file that is not OK, for the summary. */
-void tally_add_failure(struct verify_tally *t, const char *path);
 
 /* Return the number of files that have a verdict. */
 uint64_t tally_file_count(const struct verify_tally *t);

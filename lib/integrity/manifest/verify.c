@@ -159,7 +159,7 @@ static void report_deferred(void *context, const char *listed, bool is_edit)
 
 	if (!c->config->is_status)
 		verify_write_row(c->config, c->out, is_edit ? "EDITED" : "FAILED", path, NULL);
-	tally_add_failure(&c->tally, path);
+	failure_sample_add(&c->tally.bad, path);
 	*(is_edit ? &c->tally.edited : &c->tally.mismatched) += 1;
 }
 
@@ -215,7 +215,7 @@ static void judge_symlink(struct verifier *c, const struct verify_job *job)
 	if (!c->config->is_status && !(c->config->is_quiet && job->has_target))
 		write_verdict(c, job->has_target ? "OK" : "FAILED", &job->hash, NULL);
 	if (!job->has_target)
-		tally_add_failure(&c->tally, shown_path(c, job->hash.path));
+		failure_sample_add(&c->tally.bad, shown_path(c, job->hash.path));
 	*(job->has_target ? &c->tally.good : &c->tally.mismatched) += 1;
 }
 
@@ -282,7 +282,7 @@ static void check_done(void *context, void *arg)
 	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
 		write_verdict(c, verdict, job, alg);
 	if (alg == NULL)
-		tally_add_failure(&c->tally, shown_path(c, job->path));
+		failure_sample_add(&c->tally.bad, shown_path(c, job->path));
 }
 
 static void report_malformed(struct verifier *c, uint64_t number, const char *why)
@@ -800,7 +800,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 		manifest_file_close(fd);
 		return EXIT_MALFORMED;
 	}
-	tally_reset(&c->tally);
+	c->tally = (struct verify_tally){ .good = 0 };
 	mem_free(c->site);
 	c->site = NULL;
 	c->reader = verify_manifest_reader(c->config, path);
@@ -918,7 +918,6 @@ static enum exit_code check_operands(const struct verify_config *cc, struct opt_
 	download_tls_release(&c.tls);
 	buf_release(&c.names);
 	buf_release(&c.path);
-	tally_release(&c.tally);
 	mem_free(c.site);
 	mem_free(c.prefix);
 	mem_free(c.deferred);

@@ -139,7 +139,6 @@ static void log_changed_neighbors(const struct set_repair *s)
 			"archive, run the usual update command; otherwise put them back as they "
 			"were; then repeat the repair");
 	}
-	failure_sample_release(&names);
 }
 
 /* Repair s->candidates, whose targets are set, from s->set. */

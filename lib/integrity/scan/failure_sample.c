@@ -3,9 +3,8 @@
  */
 #include "integrity/scan/failure_sample.h"
 
+#include <stdio.h>
 #include <string.h>
-
-#include "base/limit.h"
 
 #include "base/banned.h"
 
@@ -16,27 +15,20 @@ enum {
 void failure_sample_add(struct failure_sample *n, const char *path)
 {
 	static const char more[] = " and more";
+	const size_t used = strlen(n->text), left = sizeof(n->text) - used;
+	const bool is_first = n->count++ == 0;
 
 	if (n->is_full)
 		return;
-	if (n->count == 0)
-		buf_init(&n->text, LIMIT_LOG_LINE_BYTES / 2);
-	n->is_full = n->count == NAMES_MAX || strlen(path) + 2 + sizeof(more) > buf_left(&n->text);
-	if (n->is_full)
-		buf_add_str(&n->text, n->count == 0 ? "" : more);
-	else
-		buf_addf(&n->text, "%s%s", n->count == 0 ? ": " : ", ", path);
-	n->count++;
+	n->is_full = n->count > NAMES_MAX || strlen(path) + 2 + sizeof(more) > left;
+	if (!n->is_full)
+		(void)snprintf(n->text + used, left, "%s%s", is_first ? ": " : ", ",
+			       path); /* fits */
+	else if (!is_first)
+		memcpy(n->text + used, more, sizeof(more));
 }
 
 const char *failure_sample_text(const struct failure_sample *n)
 {
-	return n->text.size == 0 ? "" : n->text.data;
-}
-
-void failure_sample_release(struct failure_sample *n)
-{
-	buf_release(&n->text);
-	n->count = 0;
-	n->is_full = false;
+	return n->text;
 }

@@ -1,17 +1,18 @@
 /*
- * Collects the names of the first few failed files for a summary line, because their own rows may
- * have scrolled off the screen. Zero-initialize the struct before use.
+ * Counts failed files, and collects the first few names for a summary line, because their own rows
+ * may have scrolled off the screen. Zero-initialize the struct before use.
  */
 #ifndef INTEGRITY_SCAN_FAILURE_SAMPLE_H
 #define INTEGRITY_SCAN_FAILURE_SAMPLE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
-#include "base/buf.h"
+#include "base/limit.h"
 
 struct failure_sample {
-	struct buf text; /* private, like the other fields */
-	unsigned count;
+	uint64_t count; /* of all names that were added */
+	char text[LIMIT_LOG_LINE_BYTES / 2]; /* private, like is_full */
 	bool is_full;
 };
 
@@ -23,7 +24,5 @@ void failure_sample_add(struct failure_sample *n, const char *path);
  * string belongs to `n`.
  */
 const char *failure_sample_text(const struct failure_sample *n);
-
-void failure_sample_release(struct failure_sample *n);
 
 #endif

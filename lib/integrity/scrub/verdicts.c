@@ -71,7 +71,8 @@ static bool find_vanished(const struct scrub *s, struct failure_sample *names)
 						  .presence = presence_of,
 						  .context = s };
 
-	return mount_points_find_unmounted(&query, names) > 0;
+	mount_points_find_unmounted(&query, names);
+	return names->count > 0;
 }
 
 /* Return why no update can be expected to record the changes in time, or NULL. */
@@ -93,8 +94,7 @@ static const char *find_overdue(const struct scrub *s)
 }
 
 struct totals {
-	uint64_t counts[FINDING_COUNT];
-	struct failure_sample names[FINDING_COUNT];
+	struct failure_sample files[FINDING_COUNT];
 };
 
 /* Give each file that was not read the finding of an earlier run, and count the findings. */
@@ -112,9 +112,8 @@ static void count_findings(struct scrub *s, struct totals *t)
 			if (before != CONDITION_GOOD && before != CONDITION_MISSING)
 				file->finding = (uint8_t)reading_finding_of(before);
 		}
-		t->counts[file->finding]++;
 		if (file->finding > FINDING_REPAIRED)
-			failure_sample_add(&t->names[file->finding], line->name);
+			failure_sample_add(&t->files[file->finding], line->name);
 	}
 }
 
@@ -122,10 +121,10 @@ static void count_findings(struct scrub *s, struct totals *t)
 static bool log_finding(struct scrub *s, const struct totals *t, enum finding finding,
 			const char *remark, enum exit_code code)
 {
-	if (t->counts[finding] == 0)
+	if (t->files[finding].count == 0)
 		return false;
-	log_error("%s: %llu %s%s%s", s->lines.name, (unsigned long long)t->counts[finding],
-		  verdict_of(finding), remark, failure_sample_text(&t->names[finding]));
+	log_error("%s: %llu %s%s%s", s->lines.name, (unsigned long long)t->files[finding].count,
+		  verdict_of(finding), remark, failure_sample_text(&t->files[finding]));
 	s->code = exit_worse(s->code, code);
 	return true;
 }
@@ -167,14 +166,14 @@ void verdicts_finish(struct scrub *s)
 {
 	const bool is_restoring = s->config->restored.count > 0;
 	const bool expects_update = !s->is_partial && s->lines.history.updated_s != 0;
-	struct totals t = { .counts = { 0 } };
+	struct totals t = { 0 };
 	struct failure_sample vanished = { .count = 0 };
 	const char *overdue = NULL;
 	uint64_t missing = 0;
 	bool has_vanished, are_changes_failures;
 
 	count_findings(s, &t);
-	if (expects_update && t.counts[FINDING_EDITED] + t.counts[FINDING_MISSING] > 0)
+	if (expects_update && t.files[FINDING_EDITED].count + t.files[FINDING_MISSING].count > 0)
 		overdue = find_overdue(s);
 	has_vanished = !is_restoring && find_vanished(s, &vanished);
 	if (has_vanished)
@@ -193,7 +192,7 @@ void verdicts_finish(struct scrub *s)
 	}
 	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
 	log_failures(s, &t);
-	if (t.counts[FINDING_CORRUPT] + t.counts[FINDING_DOUBTFUL] > 0)
+	if (t.files[FINDING_CORRUPT].count + t.files[FINDING_DOUBTFUL].count > 0)
 		log_error("hint: " VERIFY_FAILED_HINT);
 	if (are_changes_failures)
 		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)",
@@ -209,7 +208,4 @@ void verdicts_finish(struct scrub *s)
 		log_error("%s: %s; hint: if the changes are deliberate, record them with the "
 			  "usual update command",
 			  s->lines.name, overdue);
-	failure_sample_release(&vanished);
-	for (unsigned finding = 0; finding < FINDING_COUNT; finding++)
-		failure_sample_release(&t.names[finding]);
 }

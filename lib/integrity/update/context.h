@@ -49,12 +49,12 @@ struct update {
 	struct difference *differences; /* not classified yet */
 	size_t difference_count, difference_cap;
 	struct {
-		uint64_t changed, emptied, held_back;
-		struct failure_sample names_changed, names_emptied;
+		struct failure_sample changed, emptied;
+		uint64_t held_back;
 	} edits; /* counted for the guard */
 	struct {
-		uint64_t files, bytes, largest_bytes;
-		struct failure_sample names;
+		struct failure_sample files;
+		uint64_t bytes, largest_bytes;
 	} loss; /* the files that vanished or shrank, also for the guard */
 	struct {
 		uint64_t key, since_s; /* the file that the previous update tracked */
@@ -77,10 +77,9 @@ struct update {
 	uint64_t saved_ms;
 	uint64_t waited_ms; /* for racy timestamps */
 	uint64_t relisted; /* files whose lines were taken from `former` */
-	uint64_t originals_skipped; /* NAME.damaged files */
-	struct failure_sample names_skipped;
-	uint64_t missing, unreadable, unstable, failed[CHANGE_COUNT];
-	struct failure_sample names_missing, names_failed[CHANGE_COUNT];
+	struct failure_sample originals_skipped; /* NAME.damaged files */
+	struct failure_sample missing, failed[CHANGE_COUNT];
+	uint64_t unreadable, unstable;
 	bool was_renewing; /* the previous update did not finish its recovery sets */
 	uint64_t started_s; /* wall time */
 	enum run_result result;

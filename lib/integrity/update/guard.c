@@ -23,11 +23,9 @@ enum {
 };
 
 struct census {
-	uint64_t files, vanished;
+	uint64_t files;
 	uint64_t bytes; /* total size of the listed files before the update */
-	struct failure_sample names_vanished;
-	uint64_t emptied;
-	struct failure_sample names_emptied;
+	struct failure_sample vanished, emptied;
 };
 
 /* Convert the argument of --max-changes to a number of files. Return false if it is invalid. */
@@ -65,11 +63,10 @@ static uint64_t find_limit(const struct update_config *config, uint64_t files)
 
 static void add_loss(struct update *u, const char *path, uint64_t bytes)
 {
-	u->loss.files++;
 	u->loss.bytes += bytes;
 	if (bytes > u->loss.largest_bytes)
 		u->loss.largest_bytes = bytes;
-	failure_sample_add(&u->loss.names, path);
+	failure_sample_add(&u->loss.files, path);
 }
 
 /* The largest loss is left out of both sides, so that no single file can stop an update. */
@@ -93,12 +90,9 @@ void guard_add_edit(struct update *u, const struct difference *d)
 		return;
 	if (d->stamp.size > 0 && d->stamp.size < before) /* an empty file has its own rule */
 		add_loss(u, d->path, before - d->stamp.size);
-	u->edits.changed++;
-	failure_sample_add(&u->edits.names_changed, d->path);
-	if (d->stamp.size == 0) {
-		u->edits.emptied++;
-		failure_sample_add(&u->edits.names_emptied, d->path);
-	}
+	failure_sample_add(&u->edits.changed, d->path);
+	if (d->stamp.size == 0)
+		failure_sample_add(&u->edits.emptied, d->path);
 }
 
 bool guard_holds_back(struct update *u, const struct difference *d)
@@ -142,25 +136,23 @@ static void count_files(struct census *c, struct update *u, struct opt_operands 
 		c->files++;
 		c->bytes += l->stamp.size;
 		if (presence_of(u, i) == PRESENCE_VANISHED) {
-			c->vanished++;
 			add_loss(u, l->name, l->stamp.size);
-			failure_sample_add(&c->names_vanished, l->name);
+			failure_sample_add(&c->vanished, l->name);
 		}
 	}
-	if (c->vanished == 0)
+	if (c->vanished.count == 0)
 		return;
-	c->emptied = mount_points_find_unmounted(&query, &c->names_emptied);
-	if (u->is_lost && u->config->is_deleting && c->emptied == 0) {
-		c->emptied = 1;
-		failure_sample_add(&c->names_emptied, ".");
-	}
+	mount_points_find_unmounted(&query, &c->emptied);
+	if (u->is_lost && u->config->is_deleting && c->emptied.count == 0)
+		failure_sample_add(&c->emptied, ".");
 }
 
 static void log_emptied_files(const struct update *u, const char *ending)
 {
 	log_error("%s: %llu file%s became empty%s%s", u->lines.name,
-		  (unsigned long long)u->edits.emptied, u->edits.emptied == 1 ? "" : "s",
-		  failure_sample_text(&u->edits.names_emptied), ending);
+		  (unsigned long long)u->edits.emptied.count,
+		  u->edits.emptied.count == 1 ? "" : "s", failure_sample_text(&u->edits.emptied),
+		  ending);
 }
 
 static void log_too_many(const struct update *u, const struct census *c, uint64_t limit)
@@ -168,20 +160,20 @@ static void log_too_many(const struct update *u, const struct census *c, uint64_
 	const char *name = u->lines.name;
 
 	log_error("%s: %llu of %llu files changed or vanished, and the limit is %llu", name,
-		  (unsigned long long)(u->edits.changed + c->vanished),
+		  (unsigned long long)(u->edits.changed.count + c->vanished.count),
 		  (unsigned long long)c->files, (unsigned long long)limit);
-	if (u->edits.changed > 0)
-		log_error("%s: %llu changed%s", name, (unsigned long long)u->edits.changed,
-			  failure_sample_text(&u->edits.names_changed));
-	if (c->vanished > 0)
-		log_error("%s: %llu vanished%s", name, (unsigned long long)c->vanished,
-			  failure_sample_text(&c->names_vanished));
+	if (u->edits.changed.count > 0)
+		log_error("%s: %llu changed%s", name, (unsigned long long)u->edits.changed.count,
+			  failure_sample_text(&u->edits.changed));
+	if (c->vanished.count > 0)
+		log_error("%s: %llu vanished%s", name, (unsigned long long)c->vanished.count,
+			  failure_sample_text(&c->vanished));
 }
 
 static void log_stop(const struct update *u, const struct census *c, uint64_t limit)
 {
 	const char *name = u->lines.name;
-	bool is_too_many = u->edits.changed + c->vanished > limit;
+	bool is_too_many = u->edits.changed.count + c->vanished.count > limit;
 
 	for (size_t i = 0; i < u->lines.loaded_count; i++)
 		if (u->lines.items[i].state == LINE_MISSING && u->lines.items[i].first == i)
@@ -191,14 +183,15 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 		log_too_many(u, c, limit);
 	if (has_lost_too_much(u, c))
 		log_error("%s: %llu files vanished or shrank, and lost %llu of %llu bytes%s", name,
-			  (unsigned long long)u->loss.files, (unsigned long long)u->loss.bytes,
-			  (unsigned long long)c->bytes, failure_sample_text(&u->loss.names));
-	if (c->emptied > 0)
+			  (unsigned long long)u->loss.files.count,
+			  (unsigned long long)u->loss.bytes, (unsigned long long)c->bytes,
+			  failure_sample_text(&u->loss.files));
+	if (c->emptied.count > 0)
 		log_error("%s: all listed files are missing from %llu director%s (is a disk not "
 			  "mounted?)%s",
-			  name, (unsigned long long)c->emptied, c->emptied == 1 ? "y" : "ies",
-			  failure_sample_text(&c->names_emptied));
-	if (u->edits.emptied > 0)
+			  name, (unsigned long long)c->emptied.count,
+			  c->emptied.count == 1 ? "y" : "ies", failure_sample_text(&c->emptied));
+	if (u->edits.emptied.count > 0)
 		log_emptied_files(u, "");
 	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
 		  "changes, run the update with --dry-run and without -q",
@@ -215,7 +208,7 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 		log_error(
 			"hint: if so many changes are normal, add --max-changes N or --max-changes "
 			"PERCENT to the cron line, as in --max-changes %llu",
-			(unsigned long long)(u->edits.changed + c->vanished));
+			(unsigned long long)(u->edits.changed.count + c->vanished.count));
 }
 
 bool guard_allows(struct update *u, struct opt_operands directories)
@@ -228,17 +221,17 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 		return true;
 	count_files(&c, u, directories);
 	limit = find_limit(u->config, c.files);
-	if (u->edits.changed + c.vanished > limit)
+	if (u->edits.changed.count + c.vanished.count > limit)
 		u->result = RUN_TOO_MANY_CHANGES;
-	else if (c.emptied > 0)
+	else if (c.emptied.count > 0)
 		u->result = RUN_UNMOUNTED;
 	else if (has_lost_too_much(u, &c))
 		u->result = RUN_TOO_MANY_CHANGES;
-	else if (u->edits.emptied > 0)
+	else if (u->edits.emptied.count > 0)
 		u->result = RUN_EMPTIED;
 	/* A file that was also renamed has no line of its own that could keep the old checksum. */
 	is_allowed = u->result == RUN_FINISHED ||
-		     (u->result == RUN_EMPTIED && u->edits.emptied == u->edits.held_back);
+		     (u->result == RUN_EMPTIED && u->edits.emptied.count == u->edits.held_back);
 	if (!is_allowed) {
 		log_stop(u, &c, limit);
 	} else if (u->result == RUN_EMPTIED) {
@@ -252,7 +245,5 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 	}
 	if (u->result != RUN_FINISHED)
 		u->code = exit_worse(u->code, EXIT_NO);
-	failure_sample_release(&c.names_vanished);
-	failure_sample_release(&c.names_emptied);
 	return is_allowed;
 }

@@ -231,12 +231,10 @@ static enum file_presence presence_of(const struct mount_points_query *q, size_t
 							  : q->presence(q->context, index);
 }
 
-uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
-				     struct failure_sample *names)
+void mount_points_find_unmounted(const struct mount_points_query *q, struct failure_sample *names)
 {
 	const struct manifest_edit *l = q->lines;
 	struct search s = { .tree = &l->tree };
-	uint64_t count = 0;
 	bool has_vanished = false;
 
 	for (size_t i = 0; i < l->loaded_count; i++)
@@ -254,12 +252,9 @@ uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
 		if (l->items[i].name != NULL)
 			count_file(&s, &l->items[i], presence_of(q, i));
 	for (size_t i = 0; i < s.names.count; i++)
-		if (is_suspect(s.tree, &s.candidates[i], s.names.entries[i].key.data)) {
+		if (is_suspect(s.tree, &s.candidates[i], s.names.entries[i].key.data))
 			failure_sample_add(names, s.names.entries[i].key.data);
-			count++;
-		}
 	map_release(&s.exists);
 	map_release(&s.names);
 	mem_free(s.candidates);
-	return count;
 }

@@ -43,8 +43,7 @@ struct mount_points_query {
 /* Set mount_level in the lines of existing files, and is_cache_changed if any line changes. */
 void mount_points_record(struct manifest_edit *l);
 
-/* Add the suspect directories to `names`, and return their number. */
-uint64_t mount_points_find_unmounted(const struct mount_points_query *q,
-				     struct failure_sample *names);
+/* Add the suspect directories to `names`. */
+void mount_points_find_unmounted(const struct mount_points_query *q, struct failure_sample *names);
 
 #endif

@@ -254,8 +254,7 @@ static void submit_unlisted(struct update *u, const char *path, const struct sta
 	if (sidecars_has(&u->sidecars, st))
 		return;
 	if (is_damaged_original(u, path)) {
-		u->originals_skipped++;
-		failure_sample_add(&u->names_skipped, path);
+		failure_sample_add(&u->originals_skipped, path);
 		return;
 	}
 	if (u->lines.exists) /* otherwise walk_count has counted the file */
@@ -335,10 +334,10 @@ void read_new_files(struct update *u)
 	for (size_t at = 0; at < u->unlisted.size; at += strlen(u->unlisted.data + at) + 1)
 		submit_unlisted(u, u->unlisted.data + at, NULL);
 	hash_pool_drain(u->pool);
-	if (!u->config->check.is_quiet && u->originals_skipped > 0)
+	if (!u->config->check.is_quiet && u->originals_skipped.count > 0)
 		log_warning("%llu damaged original%s of a repair skipped%s; hint: to list such a "
 			    "file anyway, use --accept PATH",
-			    (unsigned long long)u->originals_skipped,
-			    u->originals_skipped == 1 ? "" : "s",
-			    failure_sample_text(&u->names_skipped));
+			    (unsigned long long)u->originals_skipped.count,
+			    u->originals_skipped.count == 1 ? "" : "s",
+			    failure_sample_text(&u->originals_skipped));
 }

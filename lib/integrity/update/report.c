@@ -23,8 +23,7 @@ void update_report_change(const struct update *u, const char *verdict, const cha
 
 void update_report_failed(struct update *u, const char *path, enum change_kind kind)
 {
-	u->failed[kind]++;
-	failure_sample_add(&u->names_failed[kind], path);
+	failure_sample_add(&u->failed[kind], path);
 	update_report_row(u, "FAILED", path);
 }
 
@@ -40,13 +39,13 @@ static void report_failures(struct update *u)
 	bool has_failed = false;
 
 	for (unsigned kind = 0; kind < CHANGE_COUNT; kind++) {
-		if (u->failed[kind] == 0)
+		if (u->failed[kind].count == 0)
 			continue;
 		has_failed = true;
 		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
-			  (unsigned long long)u->failed[kind],
+			  (unsigned long long)u->failed[kind].count,
 			  change_reason((enum change_kind)kind),
-			  failure_sample_text(&u->names_failed[kind]));
+			  failure_sample_text(&u->failed[kind]));
 	}
 	if (!has_failed)
 		return;
@@ -68,7 +67,7 @@ void update_report_summary(struct update *u, bool has_directories)
 {
 	const char *name = u->lines.name;
 
-	if (u->missing > 0)
+	if (u->missing.count > 0)
 		u->code = exit_worse(u->code, EXIT_NO);
 	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
 	if (u->relisted > 0)
@@ -84,11 +83,11 @@ void update_report_summary(struct update *u, bool has_directories)
 			  "writing these files; if one always is, add --exclude PATTERN and "
 			  "--delete to the usual update command",
 			  name, (unsigned long long)u->unstable);
-	if (u->missing > 0)
+	if (u->missing.count > 0)
 		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
 			  "remove them%s",
-			  name, (unsigned long long)u->missing,
-			  failure_sample_text(&u->names_missing),
+			  name, (unsigned long long)u->missing.count,
+			  failure_sample_text(&u->missing),
 			  has_directories ? ""
 					  : ", or specify a DIRECTORY to search for moved files");
 }

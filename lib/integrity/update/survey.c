@@ -116,7 +116,6 @@ bool survey_choose_links(struct update *u)
 	const bool has_stopped_following = !follows && u->lines.history.follows_links != 0;
 	struct subtree_cursor cursor;
 	struct failure_sample names = { 0 };
-	uint64_t count = 0;
 
 	u->lines.history.follows_links = follows;
 	subtree_cursor_init(&cursor, &u->lines.tree);
@@ -130,21 +129,19 @@ bool survey_choose_links(struct update *u)
 			continue;
 		r = subtree_cursor_stat_regular(&cursor, l->name, &st);
 		if (r == SUBTREE_UNTRUSTED_LINK ||
-		    (r == SUBTREE_NOT_REGULAR && !S_ISDIR(st.st_mode))) {
+		    (r == SUBTREE_NOT_REGULAR && !S_ISDIR(st.st_mode)))
 			failure_sample_add(&names, l->name);
-			count++;
-		}
 	}
-	if (count > 0)
+	if (names.count > 0)
 		log_error("cannot update %s: it lists %llu symbolic link%s or special file%s%s; "
 			  "hint: %s, or remove the entries with --force --delete",
-			  u->lines.name, (unsigned long long)count, count == 1 ? "" : "s",
-			  count == 1 ? "" : "s", failure_sample_text(&names),
+			  u->lines.name, (unsigned long long)names.count,
+			  names.count == 1 ? "" : "s", names.count == 1 ? "" : "s",
+			  failure_sample_text(&names),
 			  follows ? "take over other users' links with 'chown -h'"
 				  : "follow your own and root's links with -L");
 	subtree_cursor_release(&cursor);
-	failure_sample_release(&names);
-	return count == 0;
+	return names.count == 0;
 }
 
 void survey_listed_files(struct update *u)

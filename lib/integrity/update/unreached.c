@@ -98,7 +98,6 @@ static bool has_failed(const struct update *u, const struct manifest_edit_line *
 static void drop_excluded(struct update *u, struct opt_operands directories)
 {
 	struct failure_sample names = { .count = 0 };
-	size_t count = 0;
 
 	for (size_t d = 0; d < directories.count; d++) {
 		for (size_t i = 0; i < u->lines.loaded_count; i++) {
@@ -111,13 +110,12 @@ static void drop_excluded(struct update *u, struct opt_operands directories)
 				continue;
 			set_missing(u, i, false);
 			failure_sample_add(&names, l->name);
-			count++;
 		}
 	}
-	if (count > 0)
-		log_warning("%s: --exclude and --delete drop %zu listed file%s%s", u->lines.name,
-			    count, count == 1 ? "" : "s", failure_sample_text(&names));
-	failure_sample_release(&names);
+	if (names.count > 0)
+		log_warning("%s: --exclude and --delete drop %llu listed file%s%s", u->lines.name,
+			    (unsigned long long)names.count, names.count == 1 ? "" : "s",
+			    failure_sample_text(&names));
 }
 
 void unreached_resolve(struct update *u, struct opt_operands directories)

@@ -41,8 +41,7 @@ static void resolve_missing(struct update *u)
 		} else {
 			u->lines.is_cache_changed |= l->condition != CONDITION_MISSING;
 			l->condition = CONDITION_MISSING;
-			u->missing++;
-			failure_sample_add(&u->names_missing, l->name);
+			failure_sample_add(&u->missing, l->name);
 			update_report_row(u, "MISSING", l->name);
 		}
 	}
@@ -136,10 +135,10 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 	mount_points_record(&u->lines);
 	u->lines.history.update_result = u->result;
 	/* The files that the last scrub missed are back, or their entries are gone. */
-	if (u->missing == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
-				u->lines.history.scrub_result == RUN_ALL_MISSING))
+	if (u->missing.count == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
+				      u->lines.history.scrub_result == RUN_ALL_MISSING))
 		u->lines.history.scrub_result = RUN_FINISHED;
-	u->lines.history.missing_files = u->missing;
+	u->lines.history.missing_files = u->missing.count;
 	u->lines.history.updated_s = clock_wall_ms() / 1000;
 	return update_save(u);
 }
@@ -214,15 +213,8 @@ static void release_update(struct update *u)
 	move_detect_release(&u->moves);
 	origins_release(&u->origins);
 	copy_evidence_release(&u->copies);
-	failure_sample_release(&u->edits.names_changed);
-	failure_sample_release(&u->edits.names_emptied);
-	failure_sample_release(&u->loss.names);
-	failure_sample_release(&u->names_skipped);
 	mem_free(u->differences);
 	manifest_edit_release(&u->lines);
-	failure_sample_release(&u->names_missing);
-	for (unsigned kind = 0; kind < CHANGE_COUNT; kind++)
-		failure_sample_release(&u->names_failed[kind]);
 }
 
 enum exit_code update_run(const struct update_config *c, struct opt_operands operands,
