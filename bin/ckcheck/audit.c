@@ -107,8 +107,7 @@ static void on_digest(void *context, void *arg)
 		return;
 	a->missing[id].has_moved = true;
 	a->moved++;
-	if (!a->config->is_status)
-		verify_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
+	verify_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
 	mem_free(*path);
 	*path = NULL;
 }
@@ -173,10 +172,10 @@ static void report_remaining(struct audit *a, const char *manifest)
 {
 	uint64_t missing = a->missing_count - a->moved, new_files = a->new_count - a->moved;
 
-	for (size_t i = 0; i < a->missing_count && !a->config->is_status; i++)
+	for (size_t i = 0; i < a->missing_count; i++)
 		if (!a->missing[i].has_moved)
 			verify_write_row(a->config, a->out, "MISSING", a->missing[i].path, NULL);
-	for (size_t i = 0; i < a->new_count && !a->config->is_status; i++)
+	for (size_t i = 0; i < a->new_count; i++)
 		if (a->new_files[i] != NULL)
 			verify_write_row(a->config, a->out, "NEW", a->new_files[i], NULL);
 	if (missing + new_files + a->moved == 0)

@@ -33,20 +33,25 @@ static const char *verdict_of(enum file_state state)
 	return "UNREADABLE";
 }
 
-static void write_verdict(const struct verify_config *config, struct out *out,
-			  enum file_state state, const char *path)
+/* Write the verdict for a file of a set, add it to `bad` unless it is OK, and return its status. */
+static enum exit_code report_file(const struct verify_config *config, struct out *out,
+				  enum file_state state, const char *path,
+				  struct failure_sample *bad)
 {
 	coverage_add_verdict(config->coverage, path, state == FILE_INTACT);
-	if (!config->is_status && !(config->is_quiet && state == FILE_INTACT))
-		verify_write_row(config, out, verdict_of(state), path, NULL);
+	verify_write_result(config, out, verdict_of(state), path, NULL, NULL);
+	if (state == FILE_INTACT)
+		return EXIT_YES;
+	failure_sample_add(bad, path);
+	return state >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO;
 }
 
 /* Log whether the recovery blocks suffice to repair the set. */
 static void log_repair_advice(const struct blocks *b, const char *path,
-			      const struct failure_sample *bad, size_t bad_files)
+			      const struct failure_sample *bad)
 {
 	const struct volumes *v = b->volumes;
-	size_t there = v->recovery_count;
+	const size_t there = v->recovery_count, bad_files = (size_t)bad->count;
 
 	if (bad_files == 0 && there == 0)
 		volumes_log_no_recovery(path);
@@ -76,7 +81,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 	struct blocks b;
 	struct err err;
 	struct failure_sample bad = { .count = 0 };
-	size_t bad_files = 0, newer = 0;
+	size_t newer = 0;
 	enum exit_code code = volumes_open(&v, path, &opening);
 
 	if (code != EXIT_YES)
@@ -87,19 +92,14 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 		code = EXIT_IO;
 	}
 	for (size_t f = 0; f < v.set->file_count; f++) {
-		write_verdict(config, out, b.states[f], b.sources[f]);
-		if (b.states[f] == FILE_INTACT)
-			continue;
-		bad_files++;
+		code = exit_worse(code, report_file(config, out, b.states[f], b.sources[f], &bad));
 		newer += blocks_file_is_newer(&b, f);
-		failure_sample_add(&bad, b.sources[f]);
-		code = exit_worse(code, b.states[f] >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (v.recovery_count == 0)
 		code = exit_worse(code, EXIT_NO);
 	if (!config->is_status) {
-		log_repair_advice(&b, path, &bad, bad_files);
+		log_repair_advice(&b, path, &bad);
 		repair_log_newer(path, newer);
 	}
 	blocks_release(&b);
@@ -114,7 +114,7 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	struct raid_set m;
 	enum exit_code code = raid_set_open(&m, tree, path, progress);
 	struct failure_sample names = { .count = 0 };
-	size_t bad = 0, lost = 0, newer = 0;
+	size_t lost = 0, newer = 0;
 
 	if (code == EXIT_YES && config->is_recursive)
 		raid_set_locate(&m, path);
@@ -126,28 +126,25 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	}
 	raid_set_check(&m, tree, config->jobs);
 	for (size_t f = 0; f < m.count; f++) {
-		write_verdict(config, out, m.all[f].state, m.set->files[f].name);
-		if (m.all[f].state == FILE_INTACT)
-			continue;
-		bad++;
+		code = exit_worse(code, report_file(config, out, m.all[f].state,
+						    m.set->files[f].name, &names));
 		newer += raid_set_file_is_newer(&m, f);
-		failure_sample_add(&names, m.set->files[f].name);
-		code = exit_worse(code, m.all[f].state >= FILE_READ_ERROR ? EXIT_IO : EXIT_NO);
 	}
 	for (size_t b = 0; b < m.set->files[m.count - 1].block_count; b++)
 		lost += raid_set_is_block_lost(&m, b);
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
-	if (bad == 0 || config->is_status || raid_set_report_mismatch(&m, path))
+	if (names.count == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)
 		log_error("%s: %zu of %zu files are not OK%s; hint: run 'ckcheck repair' to "
 			  "restore them",
-			  path, bad, m.count, failure_sample_text(&names));
+			  path, (size_t)names.count, m.count, failure_sample_text(&names));
 	else
 		log_error(
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
 			"of them and cannot be restored%s",
-			path, bad, m.count, lost, m.set->parity_count, failure_sample_text(&names));
+			path, (size_t)names.count, m.count, lost, m.set->parity_count,
+			failure_sample_text(&names));
 	if (!config->is_status)
 		repair_log_newer(path, newer);
 	raid_set_release(&m);

@@ -223,10 +223,8 @@ static enum exit_code report(const struct diff *d, const struct verify_config *c
 				continue;
 			counts[v]++;
 			code = EXIT_NO;
-			if (!config->is_status)
-				verify_write_row(config, out, names[v], f->name,
-						 v == VERDICT_MOVED ? d->files[f->from].name
-								    : NULL);
+			verify_write_row(config, out, names[v], f->name,
+					 v == VERDICT_MOVED ? d->files[f->from].name : NULL);
 		}
 	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
 	if (code != EXIT_YES && !config->is_status)

@@ -14,8 +14,8 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "cli/progress.h"
-#include "cli/row.h"
 #include "codec/archive/container.h"
+#include "integrity/manifest/verify.h"
 #include "integrity/scan/failure_sample.h"
 #include "integrity/scan/hash_source.h"
 #include "integrity/scan/walk.h"
@@ -26,17 +26,6 @@
 #include "common_options.h"
 
 #include "base/banned.h"
-
-struct test_config {
-	int is_recursive;
-	struct walk_limits limits;
-	int is_quiet; /* omit OK rows */
-	int is_status; /* omit all rows */
-	int is_zero;
-	int is_json;
-	uint64_t jobs; /* 0: one per processor */
-	int progress; /* enum progress_mode */
-};
 
 enum {
 	WINDOW = 1024
@@ -71,7 +60,7 @@ struct worker {
 
 struct test {
 	struct subtree tree; /* holds the files that the walks find */
-	const struct test_config *config;
+	const struct verify_config *config;
 	struct out *out;
 	struct thread_pool *pool;
 	struct progress progress;
@@ -205,21 +194,6 @@ static enum exit_code exit_code_of(enum verdict verdict)
 	return EXIT_INTERNAL;
 }
 
-static void write_verdict(const struct test *t, const struct test_job *job)
-{
-	const struct test_config *c = t->config;
-	struct row row;
-
-	if (c->is_status || (c->is_quiet && job->verdict == OK))
-		return;
-	row_open(&row, t->out, c->is_json ? ROW_JSON : c->is_zero ? ROW_ZERO : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict_names[job->verdict]));
-	row_text(&row, "path", span_str(job->path));
-	if (c->is_json && job->verdict != OK)
-		row_text(&row, "error", span_str(job->err.text));
-	row_close(&row);
-}
-
 static void done(void *context, void *arg)
 {
 	struct test *t = context;
@@ -229,7 +203,8 @@ static void done(void *context, void *arg)
 	t->counts[job->verdict]++;
 	t->code = exit_worse(t->code, exit_code_of(job->verdict));
 	if (job->verdict != SKIPPED) {
-		write_verdict(t, job);
+		verify_write_result(t->config, t->out, verdict_names[job->verdict], job->path, NULL,
+				    job->verdict == OK ? NULL : job->err.text);
 		if (job->verdict != OK)
 			failure_sample_add(&t->bad, job->path);
 		if (job->verdict != OK && !t->config->is_status)
@@ -361,18 +336,18 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 	return t.code;
 }
 
-static struct test_config test_config;
+static struct verify_config test_config;
 
 static const struct opt test_options[] = {
-	FLAG(test_config, is_recursive, 1, "recursive", 'r',
+	FLAG(verify_config, is_recursive, 1, "recursive", 'r',
 	     "test the supported files in directories, recursively"),
-	WALK_LIMITS(test_config, limits),
-	QUIET(test_config),
-	STATUS(test_config),
-	ZERO(test_config, "end each record with NUL and do not escape names"),
-	JOBS(test_config),
-	JSON(test_config),
-	PROGRESS(test_config),
+	WALK_LIMITS(verify_config, limits),
+	QUIET(verify_config),
+	STATUS(verify_config),
+	ZERO(verify_config, "end each record with NUL and do not escape names"),
+	JOBS(verify_config),
+	JSON(verify_config),
+	PROGRESS(verify_config),
 	{ .name = NULL },
 };
 

@@ -85,16 +85,39 @@ struct verifier {
 	enum exit_code code; /* set if the base directory cannot be entered, or a name leaves it */
 };
 
+static void open_row(struct row *row, const struct verify_config *config, struct out *out,
+		     const char *verdict, const char *path)
+{
+	row_open(row, out, config->is_json ? ROW_JSON : config->is_zero ? ROW_ZERO : ROW_TSV);
+	row_text(row, "verdict", span_str(verdict));
+	row_text(row, "path", span_str(path));
+}
+
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
 		      const char *path, const char *from)
 {
 	struct row row;
 
-	row_open(&row, out, config->is_json ? ROW_JSON : config->is_zero ? ROW_ZERO : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(path));
+	if (config->is_status)
+		return;
+	open_row(&row, config, out, verdict, path);
 	if (from != NULL)
 		row_text(&row, "from", span_str(from));
+	row_close(&row);
+}
+
+void verify_write_result(const struct verify_config *config, struct out *out, const char *verdict,
+			 const char *path, const char *alg, const char *error)
+{
+	struct row row;
+
+	if (config->is_status || (config->is_quiet && strcmp(verdict, "OK") == 0))
+		return;
+	open_row(&row, config, out, verdict, path);
+	if (config->is_json && alg != NULL)
+		row_text(&row, "alg", span_str(alg));
+	if (config->is_json && error != NULL)
+		row_text(&row, "error", span_str(error));
 	row_close(&row);
 }
 
@@ -125,18 +148,11 @@ static void note_missing(struct verifier *c, const char *path)
 static void write_verdict(struct verifier *c, const char *verdict, const struct hash_job *job,
 			  const char *alg)
 {
-	bool is_json = c->config->is_json != 0;
 	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
-	struct row row;
 
-	row_open(&row, c->out, is_json ? ROW_JSON : c->config->is_zero ? ROW_ZERO : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict));
-	row_text(&row, "path", span_str(url != NULL ? url : shown_path(c, job->path)));
-	if (is_json && alg != NULL)
-		row_text(&row, "alg", span_str(alg));
-	if (is_json && job->verdict != HASH_DONE)
-		row_text(&row, "error", span_str(job->err.text));
-	row_close(&row);
+	verify_write_result(c->config, c->out, verdict,
+			    url != NULL ? url : shown_path(c, job->path), alg,
+			    job->verdict == HASH_DONE ? NULL : job->err.text);
 	mem_free(url);
 }
 
@@ -157,8 +173,7 @@ static void report_deferred(void *context, const char *listed, bool is_edit)
 	struct verifier *c = context;
 	const char *path = shown_path(c, listed);
 
-	if (!c->config->is_status)
-		verify_write_row(c->config, c->out, is_edit ? "EDITED" : "FAILED", path, NULL);
+	verify_write_row(c->config, c->out, is_edit ? "EDITED" : "FAILED", path, NULL);
 	failure_sample_add(&c->tally.bad, path);
 	*(is_edit ? &c->tally.edited : &c->tally.mismatched) += 1;
 }
@@ -212,8 +227,7 @@ static void note_match(struct verifier *c, const struct verify_job *job)
 static void judge_symlink(struct verifier *c, const struct verify_job *job)
 {
 	coverage_add_verdict(c->config->coverage, "", job->has_target); /* it covers no file */
-	if (!c->config->is_status && !(c->config->is_quiet && job->has_target))
-		write_verdict(c, job->has_target ? "OK" : "FAILED", &job->hash, NULL);
+	write_verdict(c, job->has_target ? "OK" : "FAILED", &job->hash, NULL);
 	if (!job->has_target)
 		failure_sample_add(&c->tally.bad, shown_path(c, job->hash.path));
 	*(job->has_target ? &c->tally.good : &c->tally.mismatched) += 1;
@@ -279,8 +293,7 @@ static void check_done(void *context, void *arg)
 	coverage_add_verdict(c->config->coverage, job->path, alg != NULL);
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
 		log_error("%s: %s", shown_path(c, job->path), job->err.text);
-	if (!c->config->is_status && !(c->config->is_quiet && alg != NULL))
-		write_verdict(c, verdict, job, alg);
+	write_verdict(c, verdict, job, alg);
 	if (alg == NULL)
 		failure_sample_add(&c->tally.bad, shown_path(c, job->path));
 }

@@ -110,8 +110,15 @@ void verify_log_no_files(const char *manifest, const char *verb);
 	"if permission is denied, give the user of the job read access; otherwise check the " \
 	"disk, and restore from a backup what scrub --repair cannot repair"
 
-/* Write one verdict row in the configured format. `from` is a moved file's old name, or NULL. */
+/* Write one verdict row, unless is_status is set. `from` is a moved file's old name, or NULL. */
 void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
 		      const char *path, const char *from);
+
+/*
+ * Like verify_write_row, for a file that was read. is_quiet suppresses the verdict "OK". `alg` and
+ * `error` appear only in JSON, and may be NULL.
+ */
+void verify_write_result(const struct verify_config *config, struct out *out, const char *verdict,
+			 const char *path, const char *alg, const char *error);
 
 #endif

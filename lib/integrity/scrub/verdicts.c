@@ -5,7 +5,6 @@
  */
 #include "integrity/scrub/verdicts.h"
 
-#include "cli/row.h"
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/update/mount_points.h"
 #include "integrity/scrub/reading.h"
@@ -40,21 +39,13 @@ static const char *verdict_of(enum finding finding)
 
 void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
 {
-	const struct verify_config *c = &s->config->check;
-	enum finding finding = s->files[index].finding;
-	struct row row;
+	const enum finding finding = s->files[index].finding;
 
 	s->files[index].is_reported = true;
-	if (finding == FINDING_OK && c->is_quiet)
-		return;
-	row_open(&row, s->out, c->is_json ? ROW_JSON : c->is_zero ? ROW_ZERO : ROW_TSV);
-	row_text(&row, "verdict", span_str(verdict_of(finding)));
-	row_text(&row, "path", span_str(s->lines.items[index].name));
-	if (c->is_json && job != NULL && finding == FINDING_OK)
-		row_text(&row, "alg", span_str(hash_match_name(job)));
-	if (c->is_json && job != NULL && job->verdict != HASH_DONE)
-		row_text(&row, "error", span_str(job->err.text));
-	row_close(&row);
+	verify_write_result(&s->config->check, s->out, verdict_of(finding),
+			    s->lines.items[index].name,
+			    job != NULL && finding == FINDING_OK ? hash_match_name(job) : NULL,
+			    job != NULL && job->verdict != HASH_DONE ? job->err.text : NULL);
 }
 
 static enum file_presence presence_of(const void *context, size_t index)
