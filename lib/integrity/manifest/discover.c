@@ -84,11 +84,8 @@ static bool exists(const struct subtree *t, struct span start, const char *end)
 static bool file_starts_with(const struct subtree *t, const char *path, const char *text)
 {
 	char start[64];
-	int fd = subtree_open_regular(t, path, NULL);
-	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
 
-	(void)fd_close(fd); /* read-only descriptor */
-	return n > 0 && span_starts(span_of(start, (size_t)n), span_str(text));
+	return span_starts(subtree_read_head(t, path, start, sizeof(start)), span_str(text));
 }
 
 /* Return whether a name is conventional for a manifest. "md5sum" is not: it is a program. */
@@ -231,16 +228,14 @@ static bool add_name_key(struct search *s, const char *path)
 /* Volumes belong together if they share a stem or, when they are numbered otherwise, a set ID. */
 static bool add_par2_keys(struct search *s, const char *path)
 {
-	int fd = subtree_open_regular(s->tree, path, NULL);
 	char *stem = volumes_stem(path_name(path));
 	bool is_new = add_key(s, path, 's', span_str(stem));
 	char bytes[PAR2_HEADER_BYTES];
 	struct par2_header header;
 
-	if (fd >= 0 && fd_read_at(fd, bytes, sizeof(bytes), 0) == sizeof(bytes) &&
+	if (subtree_read_head(s->tree, path, bytes, sizeof(bytes)).len == sizeof(bytes) &&
 	    par2_header_read(bytes, &header))
 		is_new &= add_key(s, path, 'i', span_of(&header.set, sizeof(header.set)));
-	(void)fd_close(fd); /* read-only descriptor */
 	mem_free(stem);
 	return is_new;
 }

@@ -141,31 +141,14 @@ static bool is_compressed(struct span begin)
 const char *manifest_file_conversion_hint(const char *path)
 {
 	char begin[2];
-	int fd = subtree_open_regular(&subtree_own, path, NULL);
-	int64_t n = fd < 0 ? 0 : fd_read_at(fd, begin, sizeof(begin), 0);
-	struct span text = span_of(begin, n < 0 ? 0 : (size_t)n);
+	const struct span text = subtree_read_head(&subtree_own, path, begin, sizeof(begin));
 
-	manifest_file_close(fd);
 	if (is_compressed(text))
 		return "the manifest is compressed; hint: decompress it with gunzip";
 	if (utf8_is_utf16(text))
 		return "the manifest is in UTF-16; hint: convert it with iconv -f UTF-16 -t "
 		       "UTF-8";
 	return NULL;
-}
-
-static int read_rest(int fd, struct buf *all)
-{
-	int64_t n;
-
-	do {
-		char *buffer = buf_room(all, LIMIT_BLOCK_BYTES);
-
-		n = buffer == NULL ? -EMSGSIZE : fd_read(fd, buffer, LIMIT_BLOCK_BYTES);
-		if (n > 0)
-			buf_commit(all, (size_t)n);
-	} while (n > 0);
-	return (int)n;
 }
 
 /* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
@@ -177,7 +160,7 @@ static int copy_plain(int fd, struct span begin, bool is_found, struct err *err)
 	int memory = -1, r;
 
 	buf_add(&all, begin);
-	r = read_rest(fd, &all);
+	r = file_read_fd(fd, &all, NULL);
 	if (r == 0 && is_compressed(begin)) {
 		r = gz_decompress_all(buf_span(&all), &plain);
 		buf_release(&all);

@@ -5,7 +5,6 @@
 #include "integrity/manifest/manifest_state.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -14,7 +13,6 @@
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/subtree.h"
 #include "os/clock.h"
-#include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -49,14 +47,10 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source *source)
 {
 	const struct state_paths paths = { .state = l->state, .recovery = l->recovery };
-	int fd = S_ISREG(l->before.st_mode)
-			 ? subtree_open(&subtree_own, l->path, O_RDONLY | O_NONBLOCK | O_NOCTTY)
-			 : -1,
-	    r;
+	/* Opening a named pipe would take its writer away from the parser. */
+	int r = S_ISREG(l->before.st_mode) ? manifest_identity_at(l->path, &l->identity) : 0;
 	struct err err;
 
-	r = fd < 0 ? fd : manifest_identity_of(fd, &l->identity);
-	(void)fd_close(fd); /* read-only descriptor */
 	if (r == -EIO) { /* parsing the manifest will report any other error */
 		log_error(
 			"cannot read %s: input/output error; hint: restore it from a backup, such "

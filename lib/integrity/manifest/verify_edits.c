@@ -3,7 +3,6 @@
  */
 #include "integrity/manifest/verify_edits.h"
 
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -12,18 +11,8 @@
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/subtree.h"
 #include "integrity/state/change.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
-
-static bool describe(const char *manifest, struct manifest_identity *identity)
-{
-	int fd = subtree_open(&subtree_own, manifest, O_RDONLY | O_NONBLOCK | O_NOCTTY);
-	bool is_read = fd >= 0 && manifest_identity_of(fd, identity) == 0;
-
-	(void)fd_close(fd); /* read-only descriptor */
-	return is_read;
-}
 
 bool verify_edits_open(struct verify_edits *d, const char *manifest, const struct subtree *tree)
 {
@@ -38,7 +27,7 @@ bool verify_edits_open(struct verify_edits *d, const char *manifest, const struc
 				    .matched = BUF_INIT(SIZE_MAX),
 				    .undecided = BUF_INIT(SIZE_MAX) };
 	if ((subtree_has(&subtree_own, state) || subtree_has(&subtree_own, recovery)) &&
-	    describe(manifest, &identity)) {
+	    manifest_identity_at(manifest, &identity) == 0) {
 		d->has_state =
 			state_source_open(&d->source, &paths, &identity) == 0 && d->source.exists;
 		d->manifest_mtime_ns = identity.mtime_ns;

@@ -5,7 +5,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -42,17 +41,12 @@ bool is_par2_file(const struct subtree *tree, const char *path)
 	char bytes[PAR2_HEADER_BYTES] = { 0 };
 	struct span name = span_str(path);
 	struct stat st;
-	int fd;
 
 	if (span_ends(name, SPAN_LITERAL(".par2")) || span_ends(name, SPAN_LITERAL(".PAR2")))
 		return true;
-	if (subtree_stat_regular(tree, path, &st) < 0)
-		return false;
-	fd = subtree_open_regular(tree, path, NULL);
-	if (fd < 0 || fd_read_at(fd, bytes, sizeof(bytes), 0) < MAGIC_BYTES)
-		bytes[0] = '\0';
-	(void)fd_close(fd); /* read-only descriptor */
-	return par2_find(span_of(bytes, sizeof(bytes))) == 0;
+	return subtree_stat_regular(tree, path, &st) == 0 &&
+	       subtree_read_head(tree, path, bytes, sizeof(bytes)).len >= MAGIC_BYTES &&
+	       par2_find(span_of(bytes, sizeof(bytes))) == 0;
 }
 
 char *volumes_path(const struct volumes *v, const char *name)

@@ -5,7 +5,6 @@
 #include "integrity/recovery/set_files.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -116,21 +115,15 @@ static int read_packet(int fd, struct buf *body)
 
 int set_files_read_members(const char *path, struct buf *body, uint64_t *size_out)
 {
-	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
 	struct stat st;
+	const int fd = subtree_open_regular(&subtree_own, path, &st);
 	int r;
 
-	*size_out = 0;
+	*size_out = fd < 0 ? 0 : (uint64_t)st.st_size;
 	buf_reset(body);
 	if (fd < 0)
-		return fd;
-	r = fd_stat(fd, &st);
-	if (r == 0 && !S_ISREG(st.st_mode))
-		r = -EBADMSG;
-	if (r == 0) {
-		*size_out = (uint64_t)st.st_size;
-		r = read_packet(fd, body);
-	}
+		return fd == SUBTREE_NOT_REGULAR ? -EBADMSG : fd;
+	r = read_packet(fd, body);
 	(void)fd_close(fd); /* read-only descriptor */
 	return r;
 }

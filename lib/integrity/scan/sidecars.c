@@ -154,11 +154,9 @@ bool sidecars_has(const struct sidecars *o, const struct stat *st)
 bool sidecars_may_hold_state(const char *path, const char *head)
 {
 	char start[HEAD_BYTES];
-	int fd = subtree_open_regular(&subtree_own, path, NULL);
-	int64_t n = fd < 0 ? 0 : fd_read_at(fd, start, sizeof(start), 0);
-	bool is_state = n <= 0 || span_starts(span_of(start, (size_t)n), span_str(head));
+	const struct span found = subtree_read_head(&subtree_own, path, start, sizeof(start));
+	const bool is_state = found.len == 0 || span_starts(found, span_str(head));
 
-	(void)fd_close(fd); /* read-only descriptor */
 	if (!is_state)
 		log_error("cannot use %s for --state: it exists and is not a state file", path);
 	return is_state;

@@ -324,6 +324,15 @@ int subtree_open_regular(const struct subtree *t, const char *name, struct stat 
 	return r < 0 ? r : SUBTREE_NOT_REGULAR;
 }
 
+struct span subtree_read_head(const struct subtree *t, const char *name, char *buffer, size_t size)
+{
+	const int fd = subtree_open_regular(t, name, NULL);
+	const int64_t n = fd < 0 ? 0 : fd_read_at(fd, buffer, size, 0);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return span_of(buffer, n < 0 ? 0 : (size_t)n);
+}
+
 int subtree_open_parent(const struct subtree *t, const char *name)
 {
 	char *directory = path_dir(name);

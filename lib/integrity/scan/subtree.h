@@ -100,6 +100,9 @@ int subtree_open(const struct subtree *t, const char *name, int flags)
 int subtree_open_regular(const struct subtree *t, const char *name, struct stat *st)
 	__attribute__((warn_unused_result));
 
+/* Read the first `size` bytes of a regular file into `buffer`. Return none after any error. */
+struct span subtree_read_head(const struct subtree *t, const char *name, char *buffer, size_t size);
+
 /*
  * Open the directory that holds `name`, with O_PATH, in order to change its entry path_name(name)
  * with a call such as renameat(2).

@@ -54,14 +54,13 @@ static int count_packet(void *context, uint64_t offset, const struct par2_header
 /* Return whether the file consists of intact packets, and add its recovery blocks to the count. */
 static bool is_intact(const char *path, struct progress *progress, uint64_t *recovery_blocks)
 {
-	struct packet_reader reader = { .fd = subtree_open(&subtree_own, path,
-							   O_RDONLY | O_NONBLOCK | O_NOCTTY),
+	struct stat st;
+	struct packet_reader reader = { .fd = subtree_open_regular(&subtree_own, path, &st),
 					.path = path,
 					.progress = progress,
 					.fn = count_packet,
 					.context = recovery_blocks };
-	struct stat st;
-	bool is_read = reader.fd >= 0 && fd_stat(reader.fd, &st) == 0 && S_ISREG(st.st_mode);
+	bool is_read = reader.fd >= 0;
 
 	if (is_read) {
 		reader.size = (uint64_t)st.st_size;

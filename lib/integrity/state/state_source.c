@@ -55,6 +55,15 @@ int manifest_identity_of(int fd, struct manifest_identity *out)
 	return (int)n;
 }
 
+int manifest_identity_at(const char *path, struct manifest_identity *out)
+{
+	const int fd = subtree_open_regular(&subtree_own, path, NULL);
+	const int r = fd < 0 ? fd : manifest_identity_of(fd, out);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
+}
+
 /* Switch to STATE.new if it describes the manifest. */
 static void try_pending(struct state_source *s, const char *state,
 			const struct manifest_identity *manifest)
@@ -118,22 +127,11 @@ void state_source_read(struct state_source *s, state_record_fn *fn, void *contex
 		(void)state_file_read_records(s->backup_fd, fn, context); /* use what is intact */
 }
 
-/* Return whether the file at `path` has the contents that `wanted` describes. */
-static bool is_copy(const char *path, const struct manifest_identity *wanted)
-{
-	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
-	struct manifest_identity copy;
-	bool is_same =
-		fd >= 0 && manifest_identity_of(fd, &copy) == 0 && has_same_contents(&copy, wanted);
-
-	(void)fd_close(fd); /* read-only descriptor */
-	return is_same;
-}
-
 bool state_source_check_manifest(const struct state_source *s, const struct state_paths *paths,
 				 const struct manifest_identity *manifest, const char *name)
 {
 	const struct manifest_identity *recorded = &s->header.manifest;
+	struct manifest_identity copy;
 	char *backup;
 
 	if (recorded->size == 0 || recorded->mtime_ns != manifest->mtime_ns ||
@@ -143,7 +141,7 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 	log_error("%s: the manifest is corrupt: its contents changed without a newer modification "
 		  "time",
 		  name);
-	if (is_copy(backup, recorded))
+	if (manifest_identity_at(backup, &copy) == 0 && has_same_contents(&copy, recorded))
 		log_error("hint: restore its backup copy with: cp --preserve=timestamps %s %s",
 			  backup, name);
 	else if (subtree_has(&subtree_own, backup))

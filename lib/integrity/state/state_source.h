@@ -34,6 +34,10 @@ struct state_source {
 /* Describe the regular file `fd` from its start. Return 0 or a negative errno. */
 int manifest_identity_of(int fd, struct manifest_identity *out) __attribute__((warn_unused_result));
 
+/* Like manifest_identity_of, for a file of subtree_own. */
+int manifest_identity_at(const char *path, struct manifest_identity *out)
+	__attribute__((warn_unused_result));
+
 /*
  * Open the state of the manifest with this identity. Return 0, also if there is no state, or a
  * negative errno if the state file cannot be accessed. Call state_source_close in either case.
