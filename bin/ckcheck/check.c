@@ -87,7 +87,8 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 	if (code != EXIT_YES)
 		return code;
 	volumes_match_names(&v);
-	if (blocks_find(&b, &v, (struct opt_operands){ .count = 0 }, config->jobs, &err) < 0) {
+	if (blocks_find(&b, &v, NULL, (struct opt_operands){ .count = 0 }, config->jobs, &err) <
+	    0) {
 		log_error("%s: %s", path, err.text);
 		code = EXIT_IO;
 	}

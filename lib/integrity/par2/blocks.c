@@ -68,13 +68,11 @@ static void hash_run(void *context, void *arg, unsigned thread)
 static void note_error(struct blocks *b, size_t file, int error)
 {
 	enum file_state state = error == -EIO ? FILE_READ_ERROR : FILE_UNREADABLE;
-	struct err err;
 
 	if (b->states[file] == state)
 		return;
 	b->states[file] = state;
-	(void)err_set_errno(&err, error);
-	log_error("%s: %s", b->sources[file], err.text);
+	subtree_log_error(b->sources[file], error);
 }
 
 static void compare_run(void *context, void *arg)
@@ -319,14 +317,8 @@ static void correct_file(struct blocks *b, size_t f)
 	}
 }
 
-int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
-		uint64_t jobs, struct err *err)
-{
-	return blocks_find_at(b, volumes, NULL, others, jobs, err);
-}
-
-int blocks_find_at(struct blocks *b, const struct volumes *volumes, char *const *paths,
-		   struct opt_operands others, uint64_t jobs, struct err *err)
+int blocks_find(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		struct opt_operands others, uint64_t jobs, struct err *err)
 {
 	const struct par2_set *set = volumes->set;
 	int r = 0;
@@ -363,8 +355,7 @@ void blocks_release(struct blocks *b)
 	*b = (struct blocks){ .volumes = NULL };
 }
 
-/* Return the file that contains a slice, by binary search. */
-static const struct par2_file *file_of(const struct par2_set *set, size_t slice)
+const struct par2_file *blocks_file_of(const struct par2_set *set, size_t slice)
 {
 	size_t low = 0, high = set->file_count;
 
@@ -383,7 +374,7 @@ int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slic
 		char *to, size_t size)
 {
 	const struct par2_set *set = b->volumes->set;
-	const struct par2_file *file = file_of(set, slice);
+	const struct par2_file *file = blocks_file_of(set, slice);
 	uint64_t length = slice_length(set, file, slice - file->slice_first);
 	const struct block_location *p = &b->locations[slice];
 	int r;

@@ -42,13 +42,11 @@ struct blocks {
  *
  * Return 0 or a negative errno; release `b` in either case. An unreadable file is not an error: it
  * is logged and recorded in b->states. `volumes` must outlive `b`.
+ *
+ * Unless `paths` is NULL, the set's file i is expected at paths[i] instead of under its own name.
  */
-int blocks_find(struct blocks *b, const struct volumes *volumes, struct opt_operands others,
-		uint64_t jobs, struct err *err) __attribute__((warn_unused_result));
-
-/* Like blocks_find, but expect the set's file i at paths[i] instead of under its own name. */
-int blocks_find_at(struct blocks *b, const struct volumes *volumes, char *const *paths,
-		   struct opt_operands others, uint64_t jobs, struct err *err)
+int blocks_find(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		struct opt_operands others, uint64_t jobs, struct err *err)
 	__attribute__((warn_unused_result));
 void blocks_release(struct blocks *b);
 
@@ -73,5 +71,8 @@ size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file);
 
 /* Return whether a file differs from the set and may have been edited since the set was written. */
 bool blocks_file_is_newer(const struct blocks *b, size_t file);
+
+/* Return the file that contains a slice. */
+const struct par2_file *blocks_file_of(const struct par2_set *set, size_t slice);
 
 #endif

@@ -384,7 +384,7 @@ enum exit_code par2_repair(const struct volumes *volumes, const char *path,
 	enum exit_code code = EXIT_IO;
 	struct err err;
 
-	if (blocks_find(&r.blocks, volumes, request->searched, r.config->jobs, &err) < 0) {
+	if (blocks_find(&r.blocks, volumes, NULL, request->searched, r.config->jobs, &err) < 0) {
 		log_error("%s: %s", path, err.text);
 	} else {
 		size_t newer = make_plans(&r, request);

@@ -13,6 +13,7 @@
 #include "cli/row.h"
 #include "codec/crc/crc.h"
 #include "codec/digest/digest.h"
+#include "integrity/par2/blocks.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/repair/encode.h"
 #include "integrity/repair/restore_access.h"
@@ -42,8 +43,7 @@ struct write_context {
 	size_t volume_count;
 	struct digest **hashes; /* one per recovery packet */
 	struct slice_reader reader;
-	size_t file; /* index of the file that was read last */
-	bool is_unreadable; /* reading that file failed */
+	const char *unreadable; /* the path of a file that could not be read, or NULL */
 };
 
 static unsigned digits(size_t number)
@@ -131,26 +131,15 @@ static int open_volumes(struct write_context *w, struct err *err)
 	return r;
 }
 
-/* Return the file that contains a slice. Slices are requested in order, once for each column. */
-static const struct par2_file *file_of(struct write_context *w, size_t slice)
-{
-	const struct par2_set *set = w->config->set;
-
-	if (slice < set->files[w->file].slice_first)
-		w->file = 0;
-	while (slice >= set->files[w->file].slice_first + set->files[w->file].slice_count)
-		w->file++;
-	return &set->files[w->file];
-}
-
 static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
 {
 	struct write_context *w = context;
-	const struct par2_file *file = file_of(w, slice);
+	const struct par2_file *file = blocks_file_of(w->config->set, slice);
 	uint64_t offset = (slice - file->slice_first) * w->config->set->slice_size + at;
-	int r = slice_read(&w->reader, w->config->paths[w->file], offset, file->size, to, size);
+	const char *path = w->config->paths[file - w->config->set->files];
+	int r = slice_read(&w->reader, path, offset, file->size, to, size);
 
-	w->is_unreadable = r < 0;
+	w->unreadable = r < 0 ? path : NULL;
 	return r < 0 ? r : 1;
 }
 
@@ -274,7 +263,7 @@ static int make_volumes(struct write_context *w, struct err *err)
 	mem_free(exponents);
 	if (r < 0) {
 		r = err_set_errno(err, r);
-		return w->is_unreadable ? err_wrap(err, r, "%s", w->config->paths[w->file]) : r;
+		return w->unreadable != NULL ? err_wrap(err, r, "%s", w->unreadable) : r;
 	}
 	r = build_packets(w, err);
 	if (r < 0)

@@ -120,7 +120,7 @@ static int find_blocks(struct set_sources *s, const struct recovery *r,
 	for (size_t f = 0; f < par2->file_count; f++)
 		if (paths[f] == NULL)
 			paths[f] = volumes_path(&s->volumes, par2->files[f].name);
-	error = blocks_find_at(&s->blocks, &s->volumes, paths, searched, jobs, err);
+	error = blocks_find(&s->blocks, &s->volumes, paths, searched, jobs, err);
 	for (size_t f = 0; f < par2->file_count; f++)
 		mem_free(paths[f]);
 	for (size_t i = 0; i < searched.count; i++)
