@@ -15,6 +15,7 @@
 #include "codec/crc/crc.h"
 #include "codec/hex.h"
 #include "collections/map.h"
+#include "integrity/manifest/line_verdict.h"
 #include "integrity/par2/protect_write.h"
 #include "integrity/recovery/grouping.h"
 #include "integrity/recovery/member_packet.h"
@@ -90,26 +91,27 @@ static bool matches(const struct set_writer *w, const struct input_job *job)
 	return false;
 }
 
-/* Return the condition of a file that could not be verified. */
-static enum file_condition condition_of(const struct input_job *job)
+/* Record why a file could not be verified. */
+static void record_failure(struct manifest_edit *lines, const struct input_job *job)
 {
-	const struct input *in = job->input;
-	enum change_kind kind;
-	struct stamp now;
+	struct manifest_edit_line *line = job->input->line;
+	struct stamp now = stamp_of(&job->input->st);
+	enum change_kind kind = CHANGE_EDIT;
 
-	if (job->hash.verdict == HASH_MISSING)
-		return CONDITION_MISSING;
-	if (job->hash.verdict == HASH_UNSTABLE)
-		return CONDITION_EDITED;
-	if (job->hash.verdict != HASH_DONE) {
-		log_error("%s: %s", in->line->name, job->hash.err.text);
-		return CONDITION_UNREADABLE;
+	now.access = job->hash.access;
+	if (job->hash.verdict == HASH_DONE)
+		kind = change_judge(&lines->tree, job->input->path, &now, &line->stamp, NULL);
+	if (job->hash.verdict == HASH_MISSING) {
+		line_verdict_set_missing(lines, line);
+	} else if (job->hash.verdict != HASH_DONE && job->hash.verdict != HASH_UNSTABLE) {
+		log_error("%s: %s", line->name, job->hash.err.text);
+		line_verdict_set_unreadable(lines, line, &job->hash);
+	} else if (kind != CHANGE_EDIT) {
+		line_verdict_set_failed(lines, line, &now, kind);
+	} else {
+		line->condition = CONDITION_EDITED;
+		lines->is_cache_changed = true;
 	}
-	now = stamp_of(&in->st);
-	kind = change_judge(job->hash.tree, in->path, &now, &in->line->stamp, NULL);
-	return kind == CHANGE_EDIT         ? CONDITION_EDITED
-	       : kind == CHANGE_CORRUPTION ? CONDITION_CORRUPT
-					   : CONDITION_DOUBTFUL;
 }
 
 static void on_hashed(void *context, void *arg)
@@ -118,7 +120,6 @@ static void on_hashed(void *context, void *arg)
 	struct input_job *job = arg;
 	struct input *in = job->input;
 	struct wire crc = wire_reader(span_of(job->hash.digests[DIGEST_CRC32], sizeof(in->crc)));
-	enum file_condition condition;
 
 	if (subtree_stat_regular(job->hash.tree, in->path, &in->st) < 0 &&
 	    job->hash.verdict == HASH_DONE)
@@ -130,14 +131,9 @@ static void on_hashed(void *context, void *arg)
 		in->is_verified = true;
 		return;
 	}
-	condition = condition_of(job);
-	in->line->condition = (uint8_t)condition;
-	in->line->is_denied = job->hash.is_denied;
-	w->r->lines->is_cache_changed = true;
-	if (condition == CONDITION_EDITED || condition == CONDITION_MISSING)
-		return;
-	in->line->stamp.has_failed |= !job->hash.is_denied;
-	w->damaged[w->damaged_count++] = in->line;
+	record_failure(w->r->lines, job);
+	if (line_verdict_is_failure(in->line->condition))
+		w->damaged[w->damaged_count++] = in->line;
 }
 
 /* Hash the inputs that are believed to be intact and have not been verified yet. */
