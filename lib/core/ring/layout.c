@@ -128,102 +128,57 @@ static const struct hash_name haproxy_map_hashes[] = { { "sdbm", RING_HASH_SDBM,
 						       { "sdbm+avalanche", RING_HASH_SDBM, true },
 						       HAPROXY_HASHES };
 
-struct traits {
-	const struct hash_name *hashes;
-	bool has_vnodes, has_seed, has_weights, has_names, has_ids, has_slots, has_tokens,
-		has_states;
+/* What several layouts have. A setting of only one layout is checked against that layout. */
+enum {
+	POINTS = 1 << 0,
+	SEED = 1 << 1,
+	WEIGHTS = 1 << 2,
+	NAMES = 1 << 3
 };
 
-static const struct traits layouts[] = {
-	[RING_LAYOUT_RING] = { .hashes = ring_hashes,
-			       .has_vnodes = true,
-			       .has_seed = true,
-			       .has_weights = true,
-			       .has_names = true,
-			       .has_states = true },
-	[RING_LAYOUT_BALANCED] = { .hashes = ring_hashes,
-				   .has_seed = true,
-				   .has_weights = true,
-				   .has_names = true,
-				   .has_states = true },
-	[RING_LAYOUT_RENDEZVOUS] = { .hashes = ring_hashes,
-				     .has_seed = true,
-				     .has_weights = true,
-				     .has_names = true,
-				     .has_states = true },
-	[RING_LAYOUT_TREE] = { .hashes = ring_hashes,
-			       .has_seed = true,
-			       .has_weights = true,
-			       .has_names = true,
-			       .has_states = true },
-	[RING_LAYOUT_MULTI_PROBE] = { .hashes = ring_hashes,
-				      .has_seed = true,
-				      .has_weights = true,
-				      .has_names = true,
-				      .has_states = true },
-	[RING_LAYOUT_JUMP] = { .hashes = jump_hashes, .has_seed = true, .has_states = true },
-	[RING_LAYOUT_MAGLEV] = { .hashes = jump_hashes,
-				 .has_seed = true,
-				 .has_weights = true,
-				 .has_names = true,
-				 .has_states = true },
-	[RING_LAYOUT_KETAMA] = { .hashes = md5_hash, .has_weights = true, .has_states = true },
-	[RING_LAYOUT_LIBMEMCACHED] = { .hashes = md5_hash,
-				       .has_weights = true,
-				       .has_states = true },
-	[RING_LAYOUT_LIBMEMCACHED_EQUAL] = { .hashes = one_at_a_time_hash, .has_states = true },
-	[RING_LAYOUT_LIBMEMCACHED_SPY] = { .hashes = md5_hash, .has_states = true },
-	[RING_LAYOUT_TWEMPROXY] = { .hashes = twemproxy_hashes,
-				    .has_weights = true,
-				    .has_names = true,
-				    .has_states = true },
-	[RING_LAYOUT_NGINX] = { .hashes = crc32_hash, .has_weights = true, .has_states = true },
-	[RING_LAYOUT_NGINX_CONSISTENT] = { .hashes = crc32_hash,
-					   .has_weights = true,
-					   .has_states = true },
-	[RING_LAYOUT_HAPROXY] = { .hashes = haproxy_hashes,
-				  .has_weights = true,
-				  .has_ids = true,
-				  .has_states = true },
-	[RING_LAYOUT_ENVOY] = { .hashes = xxh64_hash, .has_weights = true, .has_states = true },
-	[RING_LAYOUT_ENVOY_MAGLEV] = { .hashes = xxh64_hash,
-				       .has_weights = true,
-				       .has_states = true },
-	[RING_LAYOUT_REDIS] = { .hashes = slot_hash, .has_slots = true },
-	[RING_LAYOUT_CASSANDRA] = { .hashes = token_hash, .has_tokens = true, .has_states = true },
-	[RING_LAYOUT_HASH_RING] = { .hashes = md5_hash, .has_weights = true, .has_states = true },
-	[RING_LAYOUT_DALLI] = { .hashes = crc32_hash, .has_weights = true, .has_states = true },
-	[RING_LAYOUT_CARBON_RELAY] = { .hashes = carbon_hash,
-				       .has_names = true,
-				       .has_states = true },
-	[RING_LAYOUT_CARBON_RELAY_FNV1A] = { .hashes = carbon_fnv1a_hash,
-					     .has_names = true,
-					     .has_states = true },
-	[RING_LAYOUT_CARBON] = { .hashes = carbon_hash, .has_names = true, .has_states = true },
-	[RING_LAYOUT_CARBON_FNV1A] = { .hashes = carbon_fnv1a_hash,
-				       .has_names = true,
-				       .has_states = true },
-	[RING_LAYOUT_CARBON_JUMP] = { .hashes = carbon_jump_hash,
-				      .has_names = true,
-				      .has_states = true },
-	[RING_LAYOUT_NGINX_IP_HASH] = { .hashes = ip_hash,
-					.has_weights = true,
-					.has_states = true },
-	[RING_LAYOUT_HAPROXY_MAP] = { .hashes = haproxy_map_hashes,
-				      .has_weights = true,
-				      .has_states = true },
-	[RING_LAYOUT_TWEMPROXY_MODULA] = { .hashes = twemproxy_hashes,
-					   .has_weights = true,
-					   .has_names = true,
-					   .has_states = true },
-	[RING_LAYOUT_PYMEMCACHE] = { .hashes = pymemcache_hash, .has_states = true },
-	[RING_LAYOUT_KAFKA] = { .hashes = kafka_hash },
-	[RING_LAYOUT_LIBRDKAFKA] = { .hashes = crc32_hash },
-	[RING_LAYOUT_MODULO] = { .hashes = jump_hashes,
-				 .has_seed = true,
-				 .has_weights = true,
-				 .has_states = true },
+static const struct {
+	const struct hash_name *hashes;
+	unsigned traits;
+} layouts[] = {
+	[RING_LAYOUT_RING] = { ring_hashes, POINTS | SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_BALANCED] = { ring_hashes, SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_RENDEZVOUS] = { ring_hashes, SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_TREE] = { ring_hashes, SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_MULTI_PROBE] = { ring_hashes, POINTS | SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_JUMP] = { jump_hashes, SEED },
+	[RING_LAYOUT_MAGLEV] = { jump_hashes, SEED | WEIGHTS | NAMES },
+	[RING_LAYOUT_KETAMA] = { md5_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_LIBMEMCACHED] = { md5_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_LIBMEMCACHED_EQUAL] = { one_at_a_time_hash, POINTS },
+	[RING_LAYOUT_LIBMEMCACHED_SPY] = { md5_hash, POINTS },
+	[RING_LAYOUT_TWEMPROXY] = { twemproxy_hashes, POINTS | WEIGHTS | NAMES },
+	[RING_LAYOUT_NGINX] = { crc32_hash, WEIGHTS },
+	[RING_LAYOUT_NGINX_CONSISTENT] = { crc32_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_HAPROXY] = { haproxy_hashes, POINTS | WEIGHTS },
+	[RING_LAYOUT_ENVOY] = { xxh64_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_ENVOY_MAGLEV] = { xxh64_hash, WEIGHTS },
+	[RING_LAYOUT_REDIS] = { slot_hash, POINTS },
+	[RING_LAYOUT_CASSANDRA] = { token_hash, POINTS },
+	[RING_LAYOUT_HASH_RING] = { md5_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_DALLI] = { crc32_hash, POINTS | WEIGHTS },
+	[RING_LAYOUT_CARBON_RELAY] = { carbon_hash, POINTS | NAMES },
+	[RING_LAYOUT_CARBON_RELAY_FNV1A] = { carbon_fnv1a_hash, POINTS | NAMES },
+	[RING_LAYOUT_CARBON] = { carbon_hash, POINTS | NAMES },
+	[RING_LAYOUT_CARBON_FNV1A] = { carbon_fnv1a_hash, POINTS | NAMES },
+	[RING_LAYOUT_CARBON_JUMP] = { carbon_jump_hash, NAMES },
+	[RING_LAYOUT_NGINX_IP_HASH] = { ip_hash, WEIGHTS },
+	[RING_LAYOUT_HAPROXY_MAP] = { haproxy_map_hashes, WEIGHTS },
+	[RING_LAYOUT_TWEMPROXY_MODULA] = { twemproxy_hashes, WEIGHTS | NAMES },
+	[RING_LAYOUT_PYMEMCACHE] = { pymemcache_hash, 0 },
+	[RING_LAYOUT_KAFKA] = { kafka_hash, 0 },
+	[RING_LAYOUT_LIBRDKAFKA] = { crc32_hash, 0 },
+	[RING_LAYOUT_MODULO] = { jump_hashes, SEED | WEIGHTS },
 };
+
+bool layout_has_points(enum ring_layout layout)
+{
+	return (layouts[layout].traits & POINTS) != 0;
+}
 
 static const struct hash_name *find_hash(const struct hash_name *hashes, struct span name)
 {
@@ -273,24 +228,24 @@ static int check_partition(const struct ring_spec *spec, const struct ring_node 
 
 static int check_node(const struct ring_spec *spec, const struct ring_node *n, struct err *err)
 {
-	const struct traits *t = &layouts[spec->layout];
+	unsigned traits = layouts[spec->layout].traits;
 	const char *layout = ring_layout_names[spec->layout];
 
 	if (ring_is_kafka(spec->layout) && check_partition(spec, n, err) < 0)
 		return -EBADMSG;
-	if (!t->has_weights && n->weight != 1)
+	if ((traits & WEIGHTS) == 0 && n->weight != 1)
 		return err_set(err, -EBADMSG, "layout %s has no weights: node %s%s", layout,
 			       n->address,
 			       spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL
 				       ? " (with weights, use layout libmemcached)"
 				       : "");
-	if (!t->has_names && n->has_name)
+	if ((traits & NAMES) == 0 && n->has_name)
 		return err_set(err, -EBADMSG, "layout %s does not use name=: node %s", layout,
 			       n->address);
-	if (!t->has_ids && n->id != 0)
+	if (spec->layout != RING_LAYOUT_HAPROXY && n->id != 0)
 		return err_set(err, -EBADMSG, "layout %s does not use id=: node %s", layout,
 			       n->address);
-	if (!t->has_states && n->state != RING_STATE_UP)
+	if (spec->layout == RING_LAYOUT_REDIS && n->state != RING_STATE_UP)
 		return err_set(err, -EBADMSG,
 			       "layout %s does not use state=: move the slots of node %s", layout,
 			       n->address);
@@ -347,20 +302,20 @@ static int number_servers(struct ring_spec *spec, struct err *err)
 static int check_given(const struct ring_spec *spec, const struct layout_given *given,
 		       struct err *err)
 {
-	const struct traits *t = &layouts[spec->layout];
+	unsigned traits = layouts[spec->layout].traits;
 	const char *layout = ring_layout_names[spec->layout];
 
-	if (given->vnodes_line > 0 && !t->has_vnodes)
+	if (given->vnodes_line > 0 && spec->layout != RING_LAYOUT_RING)
 		return in_line(given->vnodes_line, err,
 			       err_set(err, -EBADMSG, "layout %s has no vnodes", layout));
-	if (given->seed_line > 0 && !t->has_seed)
+	if (given->seed_line > 0 && (traits & SEED) == 0)
 		return in_line(given->seed_line, err,
 			       err_set(err, -EBADMSG, "layout %s has no seed", layout));
 	if (given->seed_line > 0 && !key_hash_has_seed(spec->hash))
 		return in_line(
 			given->seed_line, err,
 			err_set(err, -EBADMSG, "hash %s has no seed", layout_hash_name(spec)));
-	if (given->tag_line > 0 && t->has_slots &&
+	if (given->tag_line > 0 && spec->layout == RING_LAYOUT_REDIS &&
 	    (spec->tag_open != '{' || spec->tag_close != '}'))
 		return in_line(given->tag_line, err,
 			       err_set(err, -EBADMSG, "layout %s always has the tag {}", layout));
@@ -370,10 +325,10 @@ static int check_given(const struct ring_spec *spec, const struct layout_given *
 	if (given->version_line > 0 && spec->layout != RING_LAYOUT_HAPROXY)
 		return in_line(given->version_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use version", layout));
-	if (given->slots_line > 0 && !t->has_slots)
+	if (given->slots_line > 0 && spec->layout != RING_LAYOUT_REDIS)
 		return in_line(given->slots_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use slots=", layout));
-	if (given->tokens_line > 0 && !t->has_tokens)
+	if (given->tokens_line > 0 && spec->layout != RING_LAYOUT_CASSANDRA)
 		return in_line(given->tokens_line, err,
 			       err_set(err, -EBADMSG, "layout %s does not use tokens=", layout));
 	return 0;

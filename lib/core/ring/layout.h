@@ -36,4 +36,7 @@ const char *layout_hash_name(const struct ring_spec *spec);
 int layout_settle(struct ring_spec *spec, const struct layout_given *given, struct err *err)
 	__attribute__((warn_unused_result));
 
+/* Return true if the layout places points on the circle. */
+bool layout_has_points(enum ring_layout layout);
+
 #endif

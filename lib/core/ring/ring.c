@@ -13,6 +13,7 @@
 #include "codec/crc/crc.h"
 #include "core/ring/circle.h"
 #include "core/ring/graphite.h"
+#include "core/ring/layout.h"
 #include "core/ring/maglev.h"
 #include "core/ring/partitions.h"
 #include "core/ring/points.h"
@@ -82,27 +83,6 @@ static void find_by_jump(const struct ring *ring, uint64_t hash, uint32_t *nodes
 	}
 }
 
-static void find_by_remainder(const struct ring *ring, uint64_t hash, uint32_t *nodes)
-{
-	remainder_nodes(&ring->remainder, hash >> ring->hash_shift, ring->replicas, nodes);
-}
-
-static void find_by_maglev(const struct ring *ring, uint64_t hash, uint32_t *nodes)
-{
-	maglev_nodes(ring->places, ring->takes_keys, hash, ring->replicas, nodes);
-}
-
-static void find_by_straws(const struct ring *ring, uint64_t hash, uint32_t *nodes)
-{
-	straws_nodes(ring->straws, hash, ring->replicas, nodes);
-}
-
-static void find_by_probes(const struct ring *ring, uint64_t hash, uint32_t *nodes)
-{
-	for (uint32_t found = 0; found < ring->replicas; found++)
-		nodes[found] = circle_probe(&ring->circle, hash, nodes, found);
-}
-
 /*
  * Find the nodes of a key as Dalli does when a server is down: by rehashing the key with the
  * attempt number as a prefix, instead of moving along the circle. After Dalli would give up, take
@@ -127,58 +107,39 @@ static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *n
 	}
 }
 
-static void find_by_nginx_hash(const struct ring *ring, struct span key, uint32_t *nodes)
+/* Return true if the layout may hash a key more than once. */
+static bool needs_key(const struct ring *ring)
 {
-	remainder_nginx_nodes(&ring->remainder, key, ring->replicas, nodes);
+	return ring->layout == RING_LAYOUT_NGINX || ring->layout == RING_LAYOUT_NGINX_IP_HASH ||
+	       ring->layout == RING_LAYOUT_PYMEMCACHE || ring->is_rehashing;
 }
 
-static void find_by_ip_hash(const struct ring *ring, struct span key, uint32_t *nodes)
-{
-	remainder_ip_hash_nodes(&ring->remainder, key, ring->replicas, nodes);
-}
-
-static void find_by_scores(const struct ring *ring, struct span key, uint32_t *nodes)
-{
-	(void)pymemcache_nodes(ring->pymemcache, key, ring->replicas, nodes);
-}
-
-/* A function that computes the nodes of a key, for layouts that may hash it more than once. */
-typedef void find_key_fn(const struct ring *ring, struct span key, uint32_t *nodes);
-
-static find_key_fn *key_finder_of(const struct ring *ring)
+static void find_by_key(const struct ring *ring, struct span key, uint32_t *nodes)
 {
 	if (ring->layout == RING_LAYOUT_NGINX)
-		return find_by_nginx_hash;
-	if (ring->layout == RING_LAYOUT_NGINX_IP_HASH)
-		return find_by_ip_hash;
-	if (ring->layout == RING_LAYOUT_PYMEMCACHE)
-		return find_by_scores;
-	return ring->is_rehashing ? find_by_rehash : NULL;
+		remainder_nginx_nodes(&ring->remainder, key, ring->replicas, nodes);
+	else if (ring->layout == RING_LAYOUT_NGINX_IP_HASH)
+		remainder_ip_hash_nodes(&ring->remainder, key, ring->replicas, nodes);
+	else if (ring->layout == RING_LAYOUT_PYMEMCACHE)
+		(void)pymemcache_nodes(ring->pymemcache, key, ring->replicas, nodes);
+	else
+		find_by_rehash(ring, key, nodes);
 }
 
-/* A function that computes the nodes of a hash, for layouts that do not use arcs. */
-typedef void find_fn(const struct ring *ring, uint64_t hash, uint32_t *nodes);
-
-static find_fn *finder_of(enum ring_layout layout)
+/* Compute the nodes of a hash, for layouts that do not use arcs. */
+static void find_by_hash(const struct ring *ring, uint64_t hash, uint32_t *nodes)
 {
-	static find_fn *const finders[] = {
-		[RING_LAYOUT_MULTI_PROBE] = find_by_probes,
-		[RING_LAYOUT_RENDEZVOUS] = find_by_straws,
-		[RING_LAYOUT_TREE] = find_by_straws,
-		[RING_LAYOUT_JUMP] = find_by_jump,
-		[RING_LAYOUT_CARBON_JUMP] = find_by_jump,
-		[RING_LAYOUT_MAGLEV] = find_by_maglev,
-		[RING_LAYOUT_ENVOY_MAGLEV] = find_by_maglev,
-		[RING_LAYOUT_HAPROXY_MAP] = find_by_remainder,
-		[RING_LAYOUT_TWEMPROXY_MODULA] = find_by_remainder,
-		[RING_LAYOUT_KAFKA] = find_by_remainder,
-		[RING_LAYOUT_LIBRDKAFKA] = find_by_remainder,
-		[RING_LAYOUT_MODULO] = find_by_remainder,
-	};
-
-	static_assert(sizeof(finders) / sizeof(finders[0]) == RING_LAYOUT_MODULO + 1,
-		      "modulo is the last layout");
-	return finders[layout];
+	if (ring->layout == RING_LAYOUT_MULTI_PROBE)
+		for (uint32_t found = 0; found < ring->replicas; found++)
+			nodes[found] = circle_probe(&ring->circle, hash, nodes, found);
+	else if (ring->straws != NULL)
+		straws_nodes(ring->straws, hash, ring->replicas, nodes);
+	else if (ring->remainder.ranges != NULL)
+		remainder_nodes(&ring->remainder, hash >> ring->hash_shift, ring->replicas, nodes);
+	else if (ring->layout == RING_LAYOUT_MAGLEV || ring->layout == RING_LAYOUT_ENVOY_MAGLEV)
+		maglev_nodes(ring->places, ring->takes_keys, hash, ring->replicas, nodes);
+	else
+		find_by_jump(ring, hash, nodes);
 }
 
 /* Remove the points of inactive nodes, and return how many points remain. */
@@ -286,13 +247,6 @@ static void finish(struct ring *ring, const struct ring_spec *spec)
 		ring->places = points_node_order(spec);
 }
 
-static bool has_points(enum ring_layout layout)
-{
-	return layout == RING_LAYOUT_MULTI_PROBE ||
-	       (finder_of(layout) == NULL && !remainder_has_layout(layout) &&
-		layout != RING_LAYOUT_PYMEMCACHE && layout != RING_LAYOUT_BALANCED);
-}
-
 int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replicas, struct err *err)
 {
 	struct ring *ring = mem_zalloc(1, sizeof(*ring));
@@ -312,7 +266,7 @@ int ring_begin(struct ring **out, const struct ring_spec *spec, uint32_t replica
 	ring->replicas = replicas;
 	ring->takes_keys = mem_zalloc(spec->node_count, sizeof(ring->takes_keys[0]));
 	ring->point_counts = mem_zalloc(spec->node_count, sizeof(ring->point_counts[0]));
-	if (has_points(spec->layout))
+	if (layout_has_points(spec->layout))
 		r = points_count(spec, ring->point_counts, &ring->points, err);
 	else
 		for (uint32_t i = 0; i < spec->node_count; i++)
@@ -593,20 +547,18 @@ static void map_batch(const struct ring *ring, const struct span *keys, size_t c
 	struct span room[BATCH];
 	const struct span *parts = hashed_parts(ring, keys, count, room);
 	const struct circle *c = &ring->circle;
-	find_key_fn *find_key = key_finder_of(ring);
-	find_fn *find = finder_of(ring->layout);
 	uint32_t replicas = ring->replicas;
 	uint64_t hashes[BATCH];
 
-	if (find_key != NULL) {
+	if (needs_key(ring)) {
 		for (size_t i = 0; i < count; i++)
-			find_key(ring, parts[i], &nodes[i * replicas]);
+			find_by_key(ring, parts[i], &nodes[i * replicas]);
 		return;
 	}
 	hash_parts(ring, parts, count, hashes);
-	if (find != NULL)
+	if (!ring_has_points(ring))
 		for (size_t i = 0; i < count; i++)
-			find(ring, hashes[i], &nodes[i * replicas]);
+			find_by_hash(ring, hashes[i], &nodes[i * replicas]);
 	else if (replicas == 1 && c->ends != NULL)
 		circle_owners(c, hashes, count, nodes);
 	else if (replicas == 1)
