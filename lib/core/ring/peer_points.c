@@ -14,7 +14,6 @@
 #include "codec/crc/crc.h"
 #include "codec/hash/md5.h"
 #include "codec/hash/sha1.h"
-#include "codec/hash/xxh.h"
 #include "core/ring/graphite.h"
 #include "core/ring/slots.h"
 
@@ -119,57 +118,30 @@ static uint64_t slot_count(const struct ring_spec *spec, uint32_t node)
 uint64_t peer_points_count(const struct ring_spec *spec, uint32_t node, struct peer_sums *sums)
 {
 	uint32_t weight = spec->nodes[node].weight;
+	enum ring_layout layout = spec->layout;
 
 	if (weight == 0 || !is_counted(spec, node))
 		return 0;
-	switch (spec->layout) {
-	case RING_LAYOUT_KETAMA:
+	if (layout == RING_LAYOUT_KETAMA)
 		return ketama_count(weight, sums);
-	case RING_LAYOUT_LIBMEMCACHED:
-	case RING_LAYOUT_LIBMEMCACHED_SPY:
-	case RING_LAYOUT_TWEMPROXY:
+	if (layout == RING_LAYOUT_LIBMEMCACHED || layout == RING_LAYOUT_LIBMEMCACHED_SPY ||
+	    layout == RING_LAYOUT_TWEMPROXY)
 		return memcached_count(weight, sums);
-	case RING_LAYOUT_LIBMEMCACHED_EQUAL:
-		return EQUAL_POINTS;
-	case RING_LAYOUT_NGINX_CONSISTENT:
+	if (layout == RING_LAYOUT_NGINX_CONSISTENT)
 		return (uint64_t)weight * KETAMA_POINTS;
-	case RING_LAYOUT_HAPROXY:
+	if (layout == RING_LAYOUT_HAPROXY)
 		return (uint64_t)weight * HAPROXY_POINTS;
-	case RING_LAYOUT_ENVOY:
+	if (layout == RING_LAYOUT_ENVOY)
 		return envoy_count(weight, sums);
-	case RING_LAYOUT_REDIS:
+	if (layout == RING_LAYOUT_REDIS)
 		return slot_count(spec, node);
-	case RING_LAYOUT_HASH_RING:
+	if (layout == RING_LAYOUT_HASH_RING)
 		return share_of(weight, sums, KETAMA_POINTS / POINTS_A_HASH) * HASH_RING_POINTS;
-	case RING_LAYOUT_DALLI:
+	if (layout == RING_LAYOUT_DALLI)
 		return share_of(weight, sums, KETAMA_POINTS);
-	case RING_LAYOUT_CARBON_RELAY:
-	case RING_LAYOUT_CARBON_RELAY_FNV1A:
-	case RING_LAYOUT_CARBON:
-	case RING_LAYOUT_CARBON_FNV1A:
-		return EQUAL_POINTS;
-	case RING_LAYOUT_CARBON_JUMP:
-	case RING_LAYOUT_CASSANDRA:
-	case RING_LAYOUT_RING:
-	case RING_LAYOUT_BALANCED:
-	case RING_LAYOUT_RENDEZVOUS:
-	case RING_LAYOUT_TREE:
-	case RING_LAYOUT_MULTI_PROBE:
-	case RING_LAYOUT_JUMP:
-	case RING_LAYOUT_MAGLEV:
-	case RING_LAYOUT_NGINX:
-	case RING_LAYOUT_ENVOY_MAGLEV:
-	case RING_LAYOUT_NGINX_IP_HASH:
-	case RING_LAYOUT_HAPROXY_MAP:
-	case RING_LAYOUT_TWEMPROXY_MODULA:
-	case RING_LAYOUT_PYMEMCACHE:
-	case RING_LAYOUT_KAFKA:
-	case RING_LAYOUT_LIBRDKAFKA:
-	case RING_LAYOUT_MODULO:
-		break;
-	}
-	assert(!"a layout of a peer, with points");
-	return 0;
+	assert(layout == RING_LAYOUT_LIBMEMCACHED_EQUAL || graphite_is_carbon_relay(layout) ||
+	       graphite_is_c_relay(layout));
+	return EQUAL_POINTS;
 }
 
 size_t peer_memcached_name(char *text, const struct ring_spec *spec, uint32_t node)
@@ -194,28 +166,50 @@ size_t peer_memcached_name(char *text, const struct ring_spec *spec, uint32_t no
 	return size;
 }
 
-/*
- * Generate four points from each MD5("NAME-k"). Unweighted libmemcached instead generates one point
- * from each name, with the key hash.
- */
-static struct point *add_memcached(struct point *p, const struct ring_spec *spec, uint32_t node,
-				   uint32_t count)
+/* Store the points that the hash of one text yields, and return their number. */
+static unsigned hash_text(const struct ring_spec *spec, struct span text,
+			  uint64_t points[static POINTS_A_HASH])
 {
-	unsigned step = spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL ? 1 : POINTS_A_HASH;
+	uint32_t words[5];
+	struct md5 hash;
+
+	if (spec->layout == RING_LAYOUT_ENVOY || spec->layout == RING_LAYOUT_LIBMEMCACHED_EQUAL) {
+		key_hash_batch(spec->hash, 0, &text, 1, points);
+		return 1;
+	}
+	if (spec->layout == RING_LAYOUT_DALLI) {
+		sha1(text, words);
+		points[0] = (uint64_t)words[0] << 32;
+		return 1;
+	}
+	hash = md5(text);
+	for (unsigned i = 0; i < POINTS_A_HASH; i++)
+		points[i] = (uint64_t)hash.words[i] << 32;
+	return spec->layout == RING_LAYOUT_HASH_RING ? HASH_RING_POINTS : POINTS_A_HASH;
+}
+
+/* Generate points from the texts "NAME-0", "NAME-1" and so on. The separator varies. */
+static struct point *add_numbered(struct point *p, const struct ring_spec *spec, uint32_t node,
+				  uint32_t count)
+{
+	enum ring_layout layout = spec->layout;
+	const struct point *end = p + count;
+	size_t stem = strlen(spec->nodes[node].address);
 	char text[TEXT_ROOM];
-	size_t stem = peer_memcached_name(text, spec, node);
 
-	text[stem++] = '-';
-	for (uint32_t k = 0; k < count / step; k++) {
-		struct span all = span_of(text, stem + num_put(k, text + stem));
-		struct md5 hash = { .words = { 0 } };
+	if (layout == RING_LAYOUT_ENVOY || layout == RING_LAYOUT_HASH_RING ||
+	    layout == RING_LAYOUT_DALLI)
+		memcpy(text, spec->nodes[node].address, stem);
+	else
+		stem = peer_memcached_name(text, spec, node);
+	text[stem++] = layout == RING_LAYOUT_ENVOY ? '_' : layout == RING_LAYOUT_DALLI ? ':' : '-';
+	for (uint32_t k = 0; p < end; k++) {
+		uint64_t points[POINTS_A_HASH];
+		unsigned made =
+			hash_text(spec, span_of(text, stem + num_put(k, text + stem)), points);
 
-		if (step == 1)
-			hash.words[0] = key_hash32(spec->hash, all);
-		else
-			hash = md5(all);
-		for (unsigned h = 0; h < step; h++)
-			*p++ = (struct point){ .at = (uint64_t)hash.words[h] << 32, .node = node };
+		for (unsigned i = 0; i < made; i++)
+			*p++ = (struct point){ .at = points[i], .node = node };
 	}
 	return p;
 }
@@ -263,60 +257,11 @@ static struct point *add_haproxy(struct point *p, const struct ring_spec *spec, 
 	return p;
 }
 
-static struct point *add_envoy(struct point *p, const struct ring_spec *spec, uint32_t node,
-			       uint32_t count)
-{
-	size_t stem = strlen(spec->nodes[node].address) + 1;
-	char text[TEXT_ROOM];
-
-	memcpy(text, spec->nodes[node].address, stem - 1);
-	text[stem - 1] = '_';
-	for (uint32_t i = 0; i < count; i++)
-		*p++ = (struct point){
-			.at = xxh64(span_of(text, stem + num_put(i, text + stem)), 0), .node = node
-		};
-	return p;
-}
-
 static struct point *add_redis(struct point *p, const struct ring_spec *spec, uint32_t node)
 {
 	for (uint32_t i = 0; i < RING_SLOTS; i++)
 		if (spec->slots[i] == (int32_t)node)
 			*p++ = (struct point){ .at = (uint64_t)i << 50, .node = node };
-	return p;
-}
-
-static struct point *add_hash_ring(struct point *p, const struct ring_spec *spec, uint32_t node,
-				   uint32_t count)
-{
-	size_t stem = strlen(spec->nodes[node].address) + 1;
-	char text[TEXT_ROOM];
-
-	memcpy(text, spec->nodes[node].address, stem - 1);
-	text[stem - 1] = '-';
-	for (uint32_t i = 0; i < count / HASH_RING_POINTS; i++) {
-		struct md5 hash = md5(span_of(text, stem + num_put(i, text + stem)));
-
-		for (unsigned h = 0; h < HASH_RING_POINTS; h++)
-			*p++ = (struct point){ .at = (uint64_t)hash.words[h] << 32, .node = node };
-	}
-	return p;
-}
-
-static struct point *add_dalli(struct point *p, const struct ring_spec *spec, uint32_t node,
-			       uint32_t count)
-{
-	size_t stem = strlen(spec->nodes[node].address) + 1;
-	char text[TEXT_ROOM];
-
-	memcpy(text, spec->nodes[node].address, stem - 1);
-	text[stem - 1] = ':';
-	for (uint32_t i = 0; i < count; i++) {
-		uint32_t words[5];
-
-		sha1(span_of(text, stem + num_put(i, text + stem)), words);
-		*p++ = (struct point){ .at = (uint64_t)words[0] << 32, .node = node };
-	}
 	return p;
 }
 
@@ -327,17 +272,11 @@ struct point *peer_points_add(struct point *p, const struct ring_spec *spec, uin
 		return add_nginx(p, spec, node, count);
 	if (spec->layout == RING_LAYOUT_HAPROXY)
 		return add_haproxy(p, spec, node, count);
-	if (spec->layout == RING_LAYOUT_ENVOY)
-		return add_envoy(p, spec, node, count);
 	if (spec->layout == RING_LAYOUT_REDIS)
 		return add_redis(p, spec, node);
-	if (spec->layout == RING_LAYOUT_HASH_RING)
-		return add_hash_ring(p, spec, node, count);
-	if (spec->layout == RING_LAYOUT_DALLI)
-		return add_dalli(p, spec, node, count);
 	if (graphite_is_carbon_relay(spec->layout) || graphite_is_c_relay(spec->layout))
 		return graphite_add_points(p, spec, node, count);
-	return add_memcached(p, spec, node, count);
+	return add_numbered(p, spec, node, count);
 }
 
 /*
