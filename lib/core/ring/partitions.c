@@ -154,7 +154,7 @@ static struct allocation allocation_start(const struct ring_spec *spec, const bo
 					  size_t rows, uint32_t replicas)
 {
 	struct allocation a = { .replicas = replicas };
-	uint32_t *by_label = points_by_label(spec);
+	uint32_t *by_label = points_node_order(spec);
 	double sum = 0;
 
 	a.claimants = mem_zalloc(spec->node_count, sizeof(a.claimants[0]));

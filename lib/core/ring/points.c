@@ -219,50 +219,39 @@ static struct point *sort_points(struct point *points, size_t count)
 	return at;
 }
 
-/* The context of qsort_r for the two orders below. */
-struct node_order {
-	const struct ring_spec *spec;
-};
-
-static int compare_labels(const void *a, const void *b, void *arg)
+/* Order twemproxy's servers as it does: by the length of their names, and then by the bytes. */
+static int compare_server_names(const struct ring_spec *spec, uint32_t a, uint32_t b)
 {
-	const struct ring_node *nodes = ((const struct node_order *)arg)->spec->nodes;
+	char name_a[PEER_NAME_BYTES], name_b[PEER_NAME_BYTES];
+	size_t size_a = peer_memcached_name(name_a, spec, a);
+	size_t size_b = peer_memcached_name(name_b, spec, b);
 
-	return strcmp(nodes[*(const uint32_t *)a].label, nodes[*(const uint32_t *)b].label);
+	return size_a == size_b ? memcmp(name_a, name_b, size_a) : size_a < size_b ? -1 : 1;
 }
 
-static int compare_relay_nodes(const void *a, const void *b, void *arg)
+static int compare_nodes(const void *left, const void *right, void *arg)
 {
-	return graphite_compare_nodes(((const struct node_order *)arg)->spec, *(const uint32_t *)a,
-				      *(const uint32_t *)b);
+	const struct ring_spec *spec = arg;
+	uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
+	int order = 0;
+
+	if (has_own_points(spec) || spec->layout == RING_LAYOUT_BALANCED)
+		order = strcmp(spec->nodes[a].label, spec->nodes[b].label);
+	else if (graphite_is_c_relay(spec->layout) || spec->layout == RING_LAYOUT_CARBON_JUMP)
+		order = graphite_compare_nodes(spec, a, b);
+	else if (spec->layout == RING_LAYOUT_TWEMPROXY_MODULA)
+		order = compare_server_names(spec, a, b);
+	return order != 0 ? order : (a > b) - (a < b);
 }
 
-/* Return the node indexes sorted by compare, or in file order if compare is NULL. */
-static uint32_t *sorted_nodes(const struct ring_spec *spec,
-			      int (*compare)(const void *, const void *, void *))
+uint32_t *points_node_order(const struct ring_spec *spec)
 {
 	uint32_t *order = mem_resize(NULL, spec->node_count, sizeof(*order));
 
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		order[i] = i;
-	if (compare != NULL)
-		qsort_r(order, spec->node_count, sizeof(*order), compare,
-			&(struct node_order){ spec });
+	qsort_r(order, spec->node_count, sizeof(*order), compare_nodes, (void *)(uintptr_t)spec);
 	return order;
-}
-
-uint32_t *points_by_label(const struct ring_spec *spec)
-{
-	return sorted_nodes(spec, compare_labels);
-}
-
-uint32_t *points_node_order(const struct ring_spec *spec)
-{
-	if (has_own_points(spec))
-		return points_by_label(spec);
-	if (graphite_is_c_relay(spec->layout) || spec->layout == RING_LAYOUT_CARBON_JUMP)
-		return sorted_nodes(spec, compare_relay_nodes);
-	return sorted_nodes(spec, NULL);
 }
 
 static struct point *add_points(struct point *p, const struct ring_spec *spec,

@@ -40,9 +40,6 @@ struct point *points_build(const struct ring_spec *spec, const uint32_t *counts,
 void points_search(const struct ring_spec *spec, const uint32_t *counts, const bool *takes_keys,
 		   uint64_t hash, uint32_t replicas, uint32_t *nodes);
 
-/* Return the node indexes sorted by label. The caller frees the array with mem_free. */
-uint32_t *points_by_label(const struct ring_spec *spec);
-
 /*
  * Return the node indexes in the order in which the layout breaks ties, or for jump_fnv1a_ch
  * numbers its buckets. The caller frees the array with mem_free.

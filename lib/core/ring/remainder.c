@@ -4,8 +4,6 @@
 #include "core/ring/remainder.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/assert.h"
 #include "base/limit.h"
@@ -13,7 +11,7 @@
 #include "base/num.h"
 #include "codec/crc/crc.h"
 #include "core/ring/key_hash.h"
-#include "core/ring/peer_points.h"
+#include "core/ring/points.h"
 #include "core/ring/repeats.h"
 
 #include "base/banned.h"
@@ -106,34 +104,11 @@ static void interleave(struct remainder *r, const struct ring_spec *spec)
 	mem_free(credits);
 }
 
-/* The context of qsort_r for compare_server_names. */
-struct server_order {
-	const struct ring_spec *spec;
-};
-
-/* Order twemproxy's servers as it does: by the length of their names, and then by the bytes. */
-static int compare_server_names(const void *left, const void *right, void *arg)
-{
-	const struct ring_spec *spec = ((const struct server_order *)arg)->spec;
-	uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
-	char name_a[PEER_NAME_BYTES], name_b[PEER_NAME_BYTES];
-	size_t size_a = peer_memcached_name(name_a, spec, a);
-	size_t size_b = peer_memcached_name(name_b, spec, b);
-	int order = size_a == size_b ? memcmp(name_a, name_b, size_a) : size_a < size_b ? -1 : 1;
-
-	return order != 0 ? order : (a > b) - (a < b);
-}
-
 /* Give each node one range. */
 static void concatenate(struct remainder *r, const struct ring_spec *spec)
 {
-	uint32_t *order = mem_resize(NULL, spec->node_count, sizeof(*order));
+	uint32_t *order = points_node_order(spec);
 
-	for (uint32_t i = 0; i < spec->node_count; i++)
-		order[i] = i;
-	if (spec->layout == RING_LAYOUT_TWEMPROXY_MODULA)
-		qsort_r(order, spec->node_count, sizeof(*order), compare_server_names,
-			&(struct server_order){ spec });
 	r->ranges = mem_resize(NULL, spec->node_count, sizeof(r->ranges[0]));
 	for (uint32_t i = 0; i < spec->node_count; i++)
 		add_range(r, spec, order[i], length_of(spec, order[i]));

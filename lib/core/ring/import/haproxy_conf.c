@@ -202,16 +202,6 @@ static bool is_duplicate(const struct haproxy_server *s, const struct haproxy_se
 	       s->id.len == 0 && first->id.len == 0;
 }
 
-static bool has_item(struct span list, const char *wanted)
-{
-	struct span item;
-
-	while (span_cut(&list, ',', &item))
-		if (keywords_have(wanted, item))
-			return true;
-	return false;
-}
-
 /*
  * Parse "server NAME ADDRESS [KEYWORD...]" in a backend. The server is written when its section
  * ends, because hash-type may follow it.
@@ -232,7 +222,8 @@ static void add_server(struct haproxy_parser *r, struct span keyword, struct spa
 	if (is_duplicate(&s, first) && r->now.unread.data == NULL) /* .if may exclude either */
 		sections_reject(m, s.name, "duplicate server name");
 	s.is_disabled = starts_disabled(r, &s);
-	if (!s.is_disabled && has_item(s.init_addr, "none") && ring_is_host_name(s.address))
+	if (!s.is_disabled && keywords_have_any("none", s.init_addr) &&
+	    ring_is_host_name(s.address))
 		sections_warn(m, s.address,
 			      "with init-addr none, this server gets no keys if its name does not "
 			      "resolve; hint: in that case, give its node state=down");

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "collections/map.h"
 #include "core/ring/import/haproxy_conf.h"
+#include "core/ring/import/keywords.h"
 #include "core/ring/import/nginx_upstream.h"
 #include "core/ring/import/nodetool.h"
 #include "core/ring/import/sections.h"
@@ -22,28 +23,12 @@
 const char *const ring_import_names[] = { "nginx",     "haproxy", "twemproxy", "redis",
 					  "cassandra", "ketama",  NULL };
 
-/* Return true if a Redis flag list, such as "myself,master,fail?", contains wanted. */
-static bool has_flag(struct span flags, struct span wanted)
-{
-	struct span flag;
-
-	while (span_cut(&flags, ',', &flag))
-		if (span_equal(flag, wanted))
-			return true;
-	return false;
-}
-
-/* Return true for a Redis node that has failed, or whose address another node has taken over. */
-static bool is_gone(struct span flags)
-{
-	return has_flag(flags, SPAN_LITERAL("fail")) || has_flag(flags, SPAN_LITERAL("noaddr"));
-}
-
 /*
  * Parse lines of the form ID ADDRESS@PORT FLAGS MASTER PING PONG EPOCH LINK SLOTS...
  *
  * A migrating slot, [SLOT->-ID], is skipped because it is also listed under its owner. A failed
- * master keeps its slots until a replica takes over, and is skipped once it has none.
+ * master keeps its slots until a replica takes over, and is skipped once it has none, like a
+ * master whose address another node has taken over.
  */
 static void read_redis(struct sections *m, struct span text)
 {
@@ -57,8 +42,8 @@ static void read_redis(struct sections *m, struct span text)
 		line = span_trim(line);
 		while (count < 8 && span_word(&line, &words[count]))
 			count++;
-		if (count < 8 || !has_flag(words[2], SPAN_LITERAL("master")) ||
-		    (span_trim(line).len == 0 && is_gone(words[2])))
+		if (count < 8 || !keywords_have_any("master", words[2]) ||
+		    (span_trim(line).len == 0 && keywords_have_any("fail noaddr", words[2])))
 			continue;
 		m->layout = SPAN_LITERAL("redis");
 		sections_begin_node(m, span_of(words[1].data, span_find(words[1], '@')));

@@ -15,6 +15,16 @@ bool keywords_have(const char *list, struct span word)
 	return false;
 }
 
+bool keywords_have_any(const char *list, struct span items)
+{
+	struct span item;
+
+	while (span_cut(&items, ',', &item))
+		if (keywords_have(list, item))
+			return true;
+	return false;
+}
+
 static int fold(char c)
 {
 	if (c >= 'A' && c <= 'Z')

@@ -18,4 +18,7 @@ bool keywords_have(const char *list, struct span word);
  */
 bool keywords_resemble(const char *list, struct span word);
 
+/* Return true if one of the comma-separated items is in the list. */
+bool keywords_have_any(const char *list, struct span items);
+
 #endif

@@ -8,15 +8,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/banned.h"
+#include "core/ring/import/keywords.h"
 
-static bool is_state(struct span word)
-{
-	return span_equal(word, SPAN_LITERAL("Normal")) ||
-	       span_equal(word, SPAN_LITERAL("Joining")) ||
-	       span_equal(word, SPAN_LITERAL("Leaving")) ||
-	       span_equal(word, SPAN_LITERAL("Moving"));
-}
+#include "base/banned.h"
 
 /* Split text into the rack and the trailing status. Return false if there is no status. */
 static bool cut_status(struct span text, struct span *rack_out)
@@ -48,7 +42,8 @@ int nodetool_read_line(struct span line, struct nodetool_line *out)
 	while (span_word(&rest, &out->state)) {
 		size_t before = (size_t)(out->state.data - line.data);
 
-		if (!is_state(out->state) || !cut_status(span_of(line.data, before), &out->rack))
+		if (!keywords_have("Normal Joining Leaving Moving", out->state) ||
+		    !cut_status(span_of(line.data, before), &out->rack))
 			continue;
 		out->token = out->state;
 		while (span_word(&rest, &out->token))
