@@ -130,7 +130,8 @@ void loop_timer_set(struct loop_timer *timer, uint64_t at_ms)
 
 void loop_timer_free(struct loop_timer *timer)
 {
-	*timer = (struct loop_timer){ .at_ms = UINT64_MAX };
+	if (timer != NULL)
+		*timer = (struct loop_timer){ .at_ms = UINT64_MAX };
 }
 
 /* Run background work inline. Its completion is deferred if is_work_held is set. */

@@ -17,7 +17,6 @@ enum {
 
 struct api_grpc {
 	struct api *api;
-	struct api_grpc_transport *transport;
 	struct grpc_server *server;
 };
 
@@ -154,14 +153,9 @@ static void refuse(struct grpc_call *call, struct span service, struct span meth
 
 static void split_path(struct span path, struct span *service_out, struct span *method_out)
 {
-	size_t slash = 0;
-
-	if (span_starts(path, SPAN_LITERAL("/")))
-		path = span_from(path, 1);
-	while (slash < path.len && path.data[slash] != '/')
-		slash++;
-	*service_out = span_of(path.data, slash);
-	*method_out = span_from(path, slash < path.len ? slash + 1 : slash);
+	path = span_from(path, span_starts(path, SPAN_LITERAL("/")));
+	*service_out = span_of(path.data, span_find(path, '/'));
+	*method_out = span_from(path, service_out->len + 1);
 }
 
 static void on_call(void *arg, struct grpc_call *call)
@@ -189,7 +183,7 @@ static void on_call(void *arg, struct grpc_call *call)
 	if (how.start == NULL)
 		refuse(call, service, method);
 	else
-		api_grpc_transport_accept(grpc->transport, call, &how);
+		api_grpc_accept(grpc->api->loop, call, &how);
 }
 
 static void on_disconnect(void *arg, const struct address *address, const char *reason)
@@ -208,7 +202,6 @@ struct api_grpc *api_grpc_new(struct api *api, struct http_server *http)
 	struct api_grpc *grpc = mem_zalloc(1, sizeof(*grpc));
 
 	grpc->api = api;
-	grpc->transport = api_grpc_transport_new(api->loop);
 	grpc->server = grpc_server_new(
 		&(struct grpc_server_config){ .loop = api->loop,
 					      .http = http,
@@ -224,6 +217,5 @@ void api_grpc_free(struct api_grpc *grpc)
 	if (grpc == NULL)
 		return;
 	grpc_server_free(grpc->server);
-	api_grpc_transport_free(grpc->transport);
 	mem_free(grpc);
 }

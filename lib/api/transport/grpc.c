@@ -10,15 +10,13 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "codec/protocol/protobuf.h"
-#include "collections/list.h"
 #include "net/grpc/grpc_server.h"
 #include "net/loop.h"
 
 #include "base/banned.h"
 
 enum {
-	/* Lets a handler report its own timeout first, and spaces the scans of the deadlines. */
-	DEADLINE_SLACK_MS = 20
+	DEADLINE_SLACK_MS = 20 /* lets a handler report its own timeout first */
 };
 
 struct grpc_request {
@@ -31,15 +29,7 @@ struct grpc_request {
 	bool is_started; /* the API has the request */
 	bool is_waiting; /* receive has returned -EAGAIN, so on_input is due */
 	bool *is_released; /* tells on_message that the request has ended; or NULL */
-	uint64_t deadline_ms;
-	struct grpc_request *next, **prev_next; /* among the requests with a deadline, or NULL */
-};
-
-struct api_grpc_transport {
-	struct loop *loop;
-	struct grpc_request *timed; /* the requests with a deadline, in no order */
-	struct loop_timer *timer;
-	uint64_t timer_ms; /* when the timer fires, or UINT64_MAX */
+	struct loop_timer *deadline; /* NULL if the client has set none */
 };
 
 static struct grpc_request *grpc_of(struct api_request *request)
@@ -56,8 +46,7 @@ static void release(struct grpc_request *r)
 {
 	if (r->is_released != NULL)
 		*r->is_released = true;
-	if (r->prev_next != NULL)
-		LIST_UNLINK(r);
+	loop_timer_free(r->deadline);
 	mem_free(r->held);
 	mem_free(r);
 }
@@ -391,60 +380,17 @@ static void on_gone(struct grpc_call *call)
 	release(r);
 }
 
-/* --- Deadlines. Most requests end long before theirs, so they share one timer. */
-
-static void wake_by(struct api_grpc_transport *t, uint64_t deadline_ms)
-{
-	if (deadline_ms + DEADLINE_SLACK_MS >= t->timer_ms)
-		return;
-	t->timer_ms = deadline_ms + DEADLINE_SLACK_MS;
-	loop_timer_set(t->timer, t->timer_ms);
-}
-
 static void on_deadline(void *arg)
 {
-	struct api_grpc_transport *t = arg;
-	uint64_t now_ms = loop_now_ms(t->loop);
-	struct grpc_request *expired = NULL, *next;
+	struct grpc_request *r = arg;
 
-	t->timer_ms = UINT64_MAX;
-	for (struct grpc_request *r = t->timed; r != NULL; r = next) {
-		next = r->next;
-		if (r->deadline_ms > now_ms) {
-			wake_by(t, r->deadline_ms);
-			continue;
-		}
-		LIST_UNLINK(r);
-		LIST_PUSH(&expired, r);
-	}
-	while (expired != NULL) { /* ending one request may end others */
-		struct grpc_request *r = expired;
-
-		if (r->is_started)
-			r->request.on_gone(&r->request);
-		end_with(r, API_DEADLINE_EXCEEDED, "context deadline exceeded");
-	}
+	if (r->is_started)
+		r->request.on_gone(&r->request);
+	end_with(r, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 }
 
-struct api_grpc_transport *api_grpc_transport_new(struct loop *loop)
-{
-	struct api_grpc_transport *t = mem_zalloc(1, sizeof(*t));
-
-	t->loop = loop;
-	t->timer = loop_timer_new(loop, on_deadline, t);
-	t->timer_ms = UINT64_MAX;
-	return t;
-}
-
-void api_grpc_transport_free(struct api_grpc_transport *t)
-{
-	assert(t->timed == NULL);
-	loop_timer_free(t->timer);
-	mem_free(t);
-}
-
-void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *call,
-			       const struct api_grpc_method *method)
+void api_grpc_accept(struct loop *loop, struct grpc_call *call,
+		     const struct api_grpc_method *method)
 {
 	struct grpc_request *r = mem_alloc(sizeof(*r));
 
@@ -464,9 +410,9 @@ void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *c
 	call->on_drained = on_drained;
 	call->on_gone = on_gone;
 	if (call->timeout_ms != 0) {
-		r->deadline_ms = loop_now_ms(t->loop) + call->timeout_ms;
-		LIST_PUSH(&t->timed, r);
-		wake_by(t, r->deadline_ms);
+		r->deadline = loop_timer_new(loop, on_deadline, r);
+		loop_timer_set(r->deadline,
+			       loop_now_ms(loop) + call->timeout_ms + DEADLINE_SLACK_MS);
 	}
 	if (method->has_input_stream || (method->needs_admission && call->is_compressed))
 		start(r);

@@ -9,7 +9,6 @@
 
 #include "api/transport/transport.h"
 
-struct api_grpc_transport;
 struct grpc_call;
 struct loop;
 
@@ -25,17 +24,11 @@ struct api_grpc_method {
 	const void *method; /* passed to start */
 };
 
-/* Create the state that the requests of one server share. */
-struct api_grpc_transport *api_grpc_transport_new(struct loop *loop);
-
-/* Free the transport. No request may be open. */
-void api_grpc_transport_free(struct api_grpc_transport *t);
-
 /*
  * Wrap a new call, and pass it to method->start: at once if its input is a stream, or is compressed
  * and needs admission, and otherwise when its message has arrived. method is copied.
  */
-void api_grpc_transport_accept(struct api_grpc_transport *t, struct grpc_call *call,
-			       const struct api_grpc_method *method);
+void api_grpc_accept(struct loop *loop, struct grpc_call *call,
+		     const struct api_grpc_method *method);
 
 #endif
