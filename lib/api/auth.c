@@ -240,9 +240,6 @@ static void refuse_certificate(struct api_call *call)
 
 void api_refuse(struct api_call *call, enum kv_error error)
 {
-	/* v3lockpb and v3electionpb, for which etcd reports missing credentials as unknown */
-	bool is_queue = span_starts(span_str(call->route->service), SPAN_LITERAL("v3"));
-
 	api_log_refused(call, error);
 	if (error == KV_ERR_AUTH_DISABLED)
 		api_fail(call, API_PERMISSION_DENIED,
@@ -250,7 +247,7 @@ void api_refuse(struct api_call *call, enum kv_error error)
 			 "enabled or the server runs with --insecure; see paxosd(1)");
 	else if (error == KV_ERR_USER_NOT_FOUND)
 		refuse_certificate(call);
-	else if (error == KV_ERR_USER_EMPTY && is_queue)
+	else if (error == KV_ERR_USER_EMPTY && api_is_queue(call))
 		api_fail(call, API_UNKNOWN, kv_error_text(error));
 	else
 		api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));

@@ -224,6 +224,11 @@ void api_fail_kv(struct api_call *call, enum kv_error error)
 	api_fail(call, (enum api_code)kv_error_code(error), kv_error_text(error));
 }
 
+bool api_is_queue(const struct api_call *call)
+{
+	return span_starts(span_str(call->route->service), SPAN_LITERAL("v3"));
+}
+
 void api_fail_service(struct api_call *call, enum kv_error error)
 {
 	api_log_denial(call, error);
@@ -273,6 +278,8 @@ bool api_has_failed(struct api_call *call, enum replica_result result, const str
 {
 	if (result != REPLICA_DONE)
 		api_fail_result(call, result);
+	else if (reply->error != KV_OK && api_is_queue(call))
+		api_fail_service(call, reply->error);
 	else if (reply->error != KV_OK)
 		api_fail_kv(call, reply->error);
 	return result != REPLICA_DONE || reply->error != KV_OK;
@@ -321,6 +328,20 @@ void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *
 		       uint64_t revision)
 {
 	api_answer(call, api_response(call->api, type, revision));
+}
+
+static void on_written(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+
+	if (!api_has_failed(call, result, reply))
+		api_answer_header(call, call->answer, reply->revision);
+}
+
+void api_write_and_answer(struct api_call *call, const ProtobufCMessageDescriptor *type)
+{
+	call->answer = type;
+	api_write(call, on_written, call);
 }
 
 /* etcd's clients retry a snapshot forever after API_UNAVAILABLE, and would never show the hint. */

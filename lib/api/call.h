@@ -227,6 +227,9 @@ void api_fail_with_reason(struct api_call *call, enum api_code code, const char 
 /* Fail a call of the lock or election service, for which etcd reports every error as unknown. */
 void api_fail_service(struct api_call *call, enum kv_error error);
 
+/* Return true for the lock and election routes, whose store errors etcd reports as unknown. */
+bool api_is_queue(const struct api_call *call);
+
 /* If a write failed or was refused, fail the call and return true. */
 bool api_has_failed(struct api_call *call, enum replica_result result,
 		    const struct kv_reply *reply);
@@ -286,6 +289,9 @@ void *api_response(struct api *api, const ProtobufCMessageDescriptor *type, uint
 /* Respond with a header-only message of the given type, and end the call. */
 void api_answer_header(struct api_call *call, const ProtobufCMessageDescriptor *type,
 		       uint64_t revision);
+
+/* Like api_write, for a route whose response, of this type, has only a header. */
+void api_write_and_answer(struct api_call *call, const ProtobufCMessageDescriptor *type);
 
 /*
  * Call the function `then` once this member has applied every write acknowledged so far (a

@@ -66,35 +66,18 @@ void api_campaign(struct api_call *call, const ProtobufCMessage *message)
 
 /* --- Proclaiming and releasing */
 
-/* Like api_has_failed, but report store errors with code 2. */
-static bool has_failed(struct api_call *call, enum replica_result result,
-		       const struct kv_reply *reply)
-{
-	if (result != REPLICA_DONE)
-		api_fail_result(call, result);
-	else if (reply->error != KV_OK)
-		api_fail_service(call, reply->error);
-	return result != REPLICA_DONE || reply->error != KV_OK;
-}
-
-static void on_unlocked(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	if (!has_failed(call, result, reply))
-		api_answer_header(call, &api__unlock_response__descriptor, reply->revision);
-}
-
 void api_unlock(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct span key = message_span(((const Api__UnlockRequest *)message)->key);
 
 	kv_program_add_op(&api_entry(call, KV_ENTRY_WRITE)->program,
 			  (struct kv_op){ .type = KV_OP_DELETE, .del = { .keys.key = key } });
-	api_write(call, on_unlocked, call);
+	api_write_and_answer(call, &api__unlock_response__descriptor);
 }
 
 static void on_proclaimed(void *call, enum replica_result result, const struct kv_reply *reply)
 {
-	if (has_failed(call, result, reply))
+	if (api_has_failed(call, result, reply))
 		return;
 	if (reply->results[0].succeeded)
 		api_answer_header(call, &api__proclaim_response__descriptor, reply->revision);
@@ -122,12 +105,6 @@ void api_proclaim(struct api_call *call, const ProtobufCMessage *message)
 }
 
 /* Resigning succeeds even if leadership was already lost. */
-static void on_resigned(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	if (!has_failed(call, result, reply))
-		api_answer_header(call, &api__resign_response__descriptor, reply->revision);
-}
-
 void api_resign(struct api_call *call, const ProtobufCMessage *message)
 {
 	const Api__LeaderKey *leader = ((const Api__ResignRequest *)message)->leader;
@@ -142,43 +119,33 @@ void api_resign(struct api_call *call, const ProtobufCMessage *message)
 	kv_program_add_op(program,
 			  (struct kv_op){ .type = KV_OP_DELETE,
 					  .del = { .keys.key = message_span(leader->key) } });
-	api_write(call, on_resigned, call);
+	api_write_and_answer(call, &api__resign_response__descriptor);
 }
 
 /* --- Querying the leader */
-
-static Api__LeaderResponse *leader_response(struct api *api, uint64_t revision)
-{
-	Api__LeaderResponse *response =
-		api_response(api, &api__leader_response__descriptor, revision);
-
-	response->kv = api_kv_item(&api->reply.items[0], &api->arena);
-	return response;
-}
 
 static void answer_leader(struct api_call *call)
 {
 	struct api *api = call->api;
 	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &call->range.keys);
+	Api__LeaderResponse *response;
 
-	if (error != KV_OK)
+	if (error != KV_OK) {
 		api_fail_service(call, error);
-	else if (api_queue_first(api, call->range.keys, 0) == NULL)
+	} else if (api_queue_first(api, call->range.keys, 0) == NULL) {
 		api_fail(call, API_UNKNOWN, "election: no leader");
-	else
-		api_answer(call, &leader_response(api, api_revision(api))->base);
+	} else {
+		response = api_response(api, &api__leader_response__descriptor, api_revision(api));
+		response->kv = api_kv_item(&api->reply.items[0], &api->arena);
+		api_answer(call, &response->base);
+	}
 }
 
-static void keep_keys(struct api_call *call, const ProtobufCMessage *message)
+void api_leader(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct span name = message_span(((const Api__LeaderRequest *)message)->name);
 
 	call->kept = mem_alloc(API_QUEUE_KEYS_BYTES(name.len));
 	call->range.keys = api_queue_keys(call->kept, name);
-}
-
-void api_leader(struct api_call *call, const ProtobufCMessage *message)
-{
-	keep_keys(call, message);
 	api_read_then(call, answer_leader);
 }

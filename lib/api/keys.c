@@ -101,12 +101,6 @@ void api_txn(struct api_call *call, const ProtobufCMessage *message)
 	api_write(call, on_txn, call);
 }
 
-static void on_compacted(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	if (!api_has_failed(call, result, reply))
-		api_answer_header(call, &api__compaction_response__descriptor, reply->revision);
-}
-
 void api_compact(struct api_call *call, const ProtobufCMessage *message)
 {
 	int64_t revision = ((const Api__CompactionRequest *)message)->revision;
@@ -125,13 +119,7 @@ void api_compact(struct api_call *call, const ProtobufCMessage *message)
 	}
 	api_log_action(call, "compact", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
-	api_write(call, on_compacted, call);
-}
-
-static void on_raised(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	if (!api_has_failed(call, result, reply))
-		api_answer_header(call, &api__raise_revision_response__descriptor, reply->revision);
+	api_write_and_answer(call, &api__compaction_response__descriptor);
 }
 
 void api_raise_revision(struct api_call *call, const ProtobufCMessage *message)
@@ -146,5 +134,5 @@ void api_raise_revision(struct api_call *call, const ProtobufCMessage *message)
 	}
 	api_log_action(call, "raise-revision", "revision %lld", (long long)revision);
 	entry->revision = (uint64_t)revision;
-	api_write(call, on_raised, call);
+	api_write_and_answer(call, &api__raise_revision_response__descriptor);
 }

@@ -114,14 +114,6 @@ void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
 	grant(call);
 }
 
-static void on_revoked(void *arg, enum replica_result result, const struct kv_reply *reply)
-{
-	struct api_call *call = arg;
-
-	if (!api_has_failed(call, result, reply))
-		api_answer_header(call, &api__lease_revoke_response__descriptor, reply->revision);
-}
-
 void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 {
 	struct kv_entry *entry;
@@ -131,7 +123,7 @@ void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
 	if (entry->lease == 0)
 		api_fail_kv(call, KV_ERR_LEASE_NOT_FOUND);
 	else
-		api_write(call, on_revoked, call);
+		api_write_and_answer(call, &api__lease_revoke_response__descriptor);
 }
 
 /*

@@ -228,13 +228,7 @@ static bool can_continue(struct api_waiter *waiter, enum replica_result result,
 		api_end(call);
 		return false;
 	}
-	if (result == REPLICA_DONE && reply->error == KV_OK)
-		return true;
-	if (result == REPLICA_DONE)
-		api_fail_service(call, reply->error);
-	else
-		api_fail_result(call, result);
-	return false;
+	return !api_has_failed(call, result, reply);
 }
 
 static void start_waiting(struct api_waiter *waiter, uint64_t revision)

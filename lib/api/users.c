@@ -12,14 +12,6 @@ enum {
 	KEY_TEXT_BYTES = 200
 };
 
-static void on_changed(void *arg, enum replica_result result, const struct kv_reply *reply)
-{
-	struct api_call *call = arg;
-
-	if (!api_has_failed(call, result, reply))
-		api_answer_header(call, call->answer, reply->revision);
-}
-
 /* Write bytes for the audit log, where a NUL would end the text. Long keys are truncated. */
 static const char *key_text(struct span key, char text[static KEY_TEXT_BYTES])
 {
@@ -76,9 +68,8 @@ void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *a
 		return;
 	}
 	log_change(call, &change);
-	call->answer = answer;
 	entry->auth = change;
-	api_write(call, on_changed, call);
+	api_write_and_answer(call, answer);
 }
 
 /* Propose a change that carries a new key for signing tokens. */
