@@ -13,22 +13,14 @@
 
 #include "base/banned.h"
 
-/* Builds the response message from the store's reply. */
-typedef ProtobufCMessage *response_fn(const struct kv_reply *reply, Api__ResponseHeader *header,
-				      struct arena *arena);
-
-static void answer_write(struct api_call *call, enum replica_result result,
-			 const struct kv_reply *reply, response_fn *response)
+static void on_written(void *arg, enum replica_result result, const struct kv_reply *reply)
 {
+	struct api_call *call = arg;
 	struct api *api = call->api;
 
 	if (!api_has_failed(call, result, reply))
-		api_answer(call, response(reply, api_header(api, reply->revision), &api->arena));
-}
-
-static void on_put(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	answer_write(call, result, reply, api_kv_put_response);
+		api_answer(call,
+			   api_kv_response(reply, api_header(api, reply->revision), &api->arena));
 }
 
 static void delete_keys(struct api_call *call, struct kv_delete del);
@@ -50,22 +42,17 @@ static void on_delete(void *arg, enum replica_result result, const struct kv_rep
 		delete_keys(call, (struct kv_delete){ .keys = call->range.keys });
 		return;
 	}
-	response = api_kv_delete_response(reply, api_header(call->api, reply->revision),
-					  &call->api->arena);
+	response =
+		api_kv_response(reply, api_header(call->api, reply->revision), &call->api->arena);
 	((Api__DeleteRangeResponse *)response)->deleted = (int64_t)call->deleted;
 	api_answer(call, response);
 }
 
-static void on_txn(void *call, enum replica_result result, const struct kv_reply *reply)
-{
-	answer_write(call, result, reply, api_kv_txn_response);
-}
-
 void api_put(struct api_call *call, const ProtobufCMessage *message)
 {
-	api_kv_put_program((const Api__PutRequest *)message,
-			   &api_entry(call, KV_ENTRY_WRITE)->program);
-	api_write(call, on_put, call);
+	kv_program_add_op(&api_entry(call, KV_ENTRY_WRITE)->program,
+			  api_kv_put((const Api__PutRequest *)message));
+	api_write(call, on_written, call);
 }
 
 /* Delete as many keys as one entry may, and keep the remaining range in the call. */
@@ -96,9 +83,8 @@ void api_delete_range(struct api_call *call, const ProtobufCMessage *message)
 
 void api_txn(struct api_call *call, const ProtobufCMessage *message)
 {
-	api_kv_txn_program((const Api__TxnRequest *)message,
-			   &api_entry(call, KV_ENTRY_WRITE)->program);
-	api_write(call, on_txn, call);
+	api_kv_add_txn((const Api__TxnRequest *)message, &api_entry(call, KV_ENTRY_WRITE)->program);
+	api_write(call, on_written, call);
 }
 
 void api_compact(struct api_call *call, const ProtobufCMessage *message)

@@ -18,6 +18,11 @@ static_assert((int)KV_SORT_DESCEND == (int)API__RANGE_REQUEST__SORT_ORDER__DESCE
 static_assert((int)KV_SORT_VALUE == (int)API__RANGE_REQUEST__SORT_TARGET__VALUE, "sort target");
 static_assert((int)KV_COMPARE_LEASE == (int)API__COMPARE__COMPARE_TARGET__LEASE, "target");
 static_assert((int)KV_COMPARE_NOT_EQUAL == (int)API__COMPARE__COMPARE_RESULT__NOT_EQUAL, "result");
+static_assert((int)KV_OP_RANGE == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_RANGE &&
+		      (int)KV_OP_PUT == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_PUT &&
+		      (int)KV_OP_DELETE == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE &&
+		      (int)KV_OP_TXN == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_TXN,
+	      "operations");
 
 struct kv_range api_kv_range(const Api__RangeRequest *range)
 {
@@ -36,7 +41,7 @@ struct kv_range api_kv_range(const Api__RangeRequest *range)
 	};
 }
 
-static struct kv_op put_op(const Api__PutRequest *put)
+struct kv_op api_kv_put(const Api__PutRequest *put)
 {
 	return (struct kv_op){
 		.type = KV_OP_PUT,
@@ -94,8 +99,6 @@ static void add_compare(const Api__Compare *compare, struct kv_program *program)
 		});
 }
 
-static void add_txn(const Api__TxnRequest *txn, struct kv_program *program);
-
 static void add_op(const Api__RequestOp *op, struct kv_program *program)
 {
 	switch (op->request_case) {
@@ -105,7 +108,7 @@ static void add_op(const Api__RequestOp *op, struct kv_program *program)
 						  .range = api_kv_range(op->request_range) });
 		return;
 	case API__REQUEST_OP__REQUEST_REQUEST_PUT:
-		kv_program_add_op(program, put_op(op->request_put));
+		kv_program_add_op(program, api_kv_put(op->request_put));
 		return;
 	case API__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE:
 		kv_program_add_op(program,
@@ -113,7 +116,7 @@ static void add_op(const Api__RequestOp *op, struct kv_program *program)
 						  .del = api_kv_delete(op->request_delete_range) });
 		return;
 	case API__REQUEST_OP__REQUEST_REQUEST_TXN:
-		add_txn(op->request_txn, program);
+		api_kv_add_txn(op->request_txn, program);
 		return;
 	case API__REQUEST_OP__REQUEST__NOT_SET:
 	case _API__REQUEST_OP__REQUEST__CASE_IS_INT_SIZE:
@@ -122,7 +125,7 @@ static void add_op(const Api__RequestOp *op, struct kv_program *program)
 	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_NONE });
 }
 
-static void add_txn(const Api__TxnRequest *txn, struct kv_program *program)
+void api_kv_add_txn(const Api__TxnRequest *txn, struct kv_program *program)
 {
 	kv_program_add_op(program, (struct kv_op){
 					   .type = KV_OP_TXN,
@@ -136,18 +139,6 @@ static void add_txn(const Api__TxnRequest *txn, struct kv_program *program)
 		add_op(txn->success[i], program);
 	for (size_t i = 0; i < txn->n_failure; i++)
 		add_op(txn->failure[i], program);
-}
-
-void api_kv_put_program(const Api__PutRequest *put, struct kv_program *program)
-{
-	kv_program_reset(program);
-	kv_program_add_op(program, put_op(put));
-}
-
-void api_kv_txn_program(const Api__TxnRequest *txn, struct kv_program *program)
-{
-	kv_program_reset(program);
-	add_txn(txn, program);
 }
 
 void api_kv_fill_item(Api__KeyValue *kv, const struct kv_item *item)
@@ -184,41 +175,45 @@ static Api__KeyValue **key_values(const struct kv_reply *reply, const struct kv_
 	return list;
 }
 
-static Api__RangeResponse *range_response(const struct kv_reply *reply,
-					  const struct kv_result *result, struct arena *arena)
+static ProtobufCMessage *range_response(const struct kv_reply *reply,
+					const struct kv_result *result, Api__ResponseHeader *header,
+					struct arena *arena)
 {
 	Api__RangeResponse *range = arena_alloc(arena, 1, sizeof(*range));
 
 	api__range_response__init(range);
+	range->header = header;
 	range->n_kvs = result->item_count;
 	range->kvs = key_values(reply, result, arena);
 	range->more = result->has_more;
 	range->count = (int64_t)result->count;
-	return range;
+	return &range->base;
 }
 
-static Api__PutResponse *put_response(const struct kv_reply *reply, const struct kv_result *result,
-				      struct arena *arena)
+static ProtobufCMessage *put_response(const struct kv_reply *reply, const struct kv_result *result,
+				      Api__ResponseHeader *header, struct arena *arena)
 {
 	Api__PutResponse *put = arena_alloc(arena, 1, sizeof(*put));
 
 	api__put_response__init(put);
+	put->header = header;
 	if (result->item_count > 0)
 		put->prev_kv = api_kv_item(&reply->items[result->first_item], arena);
-	return put;
+	return &put->base;
 }
 
-static Api__DeleteRangeResponse *delete_response(const struct kv_reply *reply,
-						 const struct kv_result *result,
-						 struct arena *arena)
+static ProtobufCMessage *delete_response(const struct kv_reply *reply,
+					 const struct kv_result *result,
+					 Api__ResponseHeader *header, struct arena *arena)
 {
 	Api__DeleteRangeResponse *del = arena_alloc(arena, 1, sizeof(*del));
 
 	api__delete_range_response__init(del);
+	del->header = header;
 	del->deleted = (int64_t)result->count;
 	del->n_prev_kvs = result->item_count;
 	del->prev_kvs = key_values(reply, result, arena);
-	return del;
+	return &del->base;
 }
 
 /* Return the header of a nested response, which contains only the revision. */
@@ -231,97 +226,47 @@ static Api__ResponseHeader *inner_header(uint64_t revision, struct arena *arena)
 	return header;
 }
 
-static Api__TxnResponse *txn_response(const struct kv_reply *reply, size_t *next,
-				      struct arena *arena);
-
 /* Convert results[*next], and advance *next past it and its nested results. */
-static Api__ResponseOp *response_op(const struct kv_reply *reply, size_t *next, struct arena *arena)
+static ProtobufCMessage *next_response(const struct kv_reply *reply, size_t *next,
+				       Api__ResponseHeader *header, struct arena *arena)
 {
-	Api__ResponseOp *op = arena_alloc(arena, 1, sizeof(*op));
-	const struct kv_result *result = &reply->results[*next];
-
-	assert(*next < reply->result_count);
-	api__response_op__init(op);
-	switch (result->type) {
-	case KV_OP_RANGE:
-		op->response_case = API__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
-		op->response_range = range_response(reply, result, arena);
-		op->response_range->header = inner_header(result->revision, arena);
-		break;
-	case KV_OP_PUT:
-		op->response_case = API__RESPONSE_OP__RESPONSE_RESPONSE_PUT;
-		op->response_put = put_response(reply, result, arena);
-		op->response_put->header = inner_header(result->revision, arena);
-		break;
-	case KV_OP_DELETE:
-		op->response_case = API__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE;
-		op->response_delete_range = delete_response(reply, result, arena);
-		op->response_delete_range->header = inner_header(result->revision, arena);
-		break;
-	case KV_OP_TXN:
-		op->response_case = API__RESPONSE_OP__RESPONSE_RESPONSE_TXN;
-		op->response_txn = txn_response(reply, next, arena);
-		op->response_txn->header = inner_header(0, arena);
-		return op;
-	case KV_OP_NONE:
-		assert(!"an empty operation has no result");
-	}
-	(*next)++;
-	return op;
-}
-
-static Api__TxnResponse *txn_response(const struct kv_reply *reply, size_t *next,
-				      struct arena *arena)
-{
-	Api__TxnResponse *txn = arena_alloc(arena, 1, sizeof(*txn));
 	const struct kv_result *result = &reply->results[(*next)++];
+	Api__TxnResponse *txn;
 
+	assert(*next <= reply->result_count);
+	if (result->type == KV_OP_RANGE)
+		return range_response(reply, result, header, arena);
+	if (result->type == KV_OP_PUT)
+		return put_response(reply, result, header, arena);
+	if (result->type == KV_OP_DELETE)
+		return delete_response(reply, result, header, arena);
 	assert(result->type == KV_OP_TXN);
-	api__txn_response__init(txn);
+	txn = (Api__TxnResponse *)message_empty(&api__txn_response__descriptor, arena);
+	txn->header = header;
 	txn->succeeded = result->succeeded;
 	txn->n_responses = result->count;
 	txn->responses = arena_alloc(arena, result->count, sizeof(txn->responses[0]));
-	for (size_t i = 0; i < txn->n_responses; i++)
-		txn->responses[i] = response_op(reply, next, arena);
-	return txn;
+	for (size_t i = 0; i < txn->n_responses; i++) {
+		Api__ResponseOp *op = txn->responses[i] = arena_alloc(arena, 1, sizeof(*op));
+		const struct kv_result *inner = &reply->results[*next];
+
+		header = inner_header(inner->type == KV_OP_TXN ? 0 : inner->revision, arena);
+		api__response_op__init(op);
+		op->response_case = (Api__ResponseOp__ResponseCase)inner->type;
+		/* The pointers to the four kinds of response are in a union. */
+		op->response_txn = (Api__TxnResponse *)next_response(reply, next, header, arena);
+	}
+	return &txn->base;
 }
 
-ProtobufCMessage *api_kv_range_response(const struct kv_reply *reply, Api__ResponseHeader *header,
-					struct arena *arena)
-{
-	Api__RangeResponse *range = range_response(reply, &reply->results[0], arena);
-
-	range->header = header;
-	return &range->base;
-}
-
-ProtobufCMessage *api_kv_put_response(const struct kv_reply *reply, Api__ResponseHeader *header,
-				      struct arena *arena)
-{
-	Api__PutResponse *put = put_response(reply, &reply->results[0], arena);
-
-	put->header = header;
-	return &put->base;
-}
-
-ProtobufCMessage *api_kv_delete_response(const struct kv_reply *reply, Api__ResponseHeader *header,
-					 struct arena *arena)
-{
-	Api__DeleteRangeResponse *del = delete_response(reply, &reply->results[0], arena);
-
-	del->header = header;
-	return &del->base;
-}
-
-ProtobufCMessage *api_kv_txn_response(const struct kv_reply *reply, Api__ResponseHeader *header,
-				      struct arena *arena)
+ProtobufCMessage *api_kv_response(const struct kv_reply *reply, Api__ResponseHeader *header,
+				  struct arena *arena)
 {
 	size_t next = 0;
-	Api__TxnResponse *txn = txn_response(reply, &next, arena);
+	ProtobufCMessage *response = next_response(reply, &next, header, arena);
 
 	assert(next == reply->result_count);
-	txn->header = header;
-	return &txn->base;
+	return response;
 }
 
 Api__Event **api_kv_events(const struct kv_events *events, struct arena *arena)

@@ -205,7 +205,7 @@ static void send_measured_items(struct api_range_cursor *r)
 {
 	struct api *api = r->call->api;
 	const Api__RangeResponse *part =
-		(Api__RangeResponse *)api_kv_range_response(&api->reply, NULL, &api->arena);
+		(Api__RangeResponse *)api_kv_response(&api->reply, NULL, &api->arena);
 	int error = 0;
 
 	if (part->n_kvs > 0)
@@ -398,8 +398,7 @@ static void begin(struct api_call *call)
 	if (error != KV_OK)
 		api_fail_kv(call, error);
 	else
-		api_answer(call,
-			   api_kv_range_response(&api->reply, api_header(api, api->reply.revision),
+		api_answer(call, api_kv_response(&api->reply, api_header(api, api->reply.revision),
 						 &api->arena));
 }
 
