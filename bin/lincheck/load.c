@@ -27,26 +27,6 @@ struct load_context {
 	struct err err;
 };
 
-static int load_line(struct load_context *l, struct span line)
-{
-	struct history_event event;
-	int r = 0;
-
-	while (r == 0) {
-		switch (history_event_next(&l->reader, &line, &event, &l->err)) {
-		case HISTORY_EVENT_NOTHING:
-			return 0;
-		case HISTORY_EVENT_READ:
-			r = history_add(l->history, &event, l->line, &l->err);
-			break;
-		case HISTORY_EVENT_MALFORMED:
-			r = -EBADMSG;
-			break;
-		}
-	}
-	return r;
-}
-
 /* Load a batch of lines. Return 0, or a negative errno with l->err and l->line set. */
 static int load_lines(struct load_context *l, const struct span *lines, size_t count,
 		      uint64_t number)
@@ -55,7 +35,7 @@ static int load_lines(struct load_context *l, const struct span *lines, size_t c
 
 	for (size_t i = 0; i < count && r == 0; i++) {
 		l->line = number + i;
-		r = load_line(l, lines[i]);
+		r = history_add_line(l->history, &l->reader, lines[i], l->line, &l->err);
 	}
 	return r;
 }

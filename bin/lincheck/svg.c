@@ -5,7 +5,6 @@
  */
 #include "svg.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -14,7 +13,6 @@
 #include "base/mem.h"
 #include "codec/svg.h"
 #include "codec/xml.h"
-#include "collections/compare.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
@@ -45,7 +43,7 @@ struct drawing {
 	const struct history *history;
 	const struct history_op **ops;
 	size_t count;
-	uint32_t *positions; /* sorted positions of the drawn events */
+	uint32_t *positions; /* positions of the drawn events */
 	size_t position_count;
 	uint32_t *rows; /* the process of each row */
 	size_t row_count;
@@ -125,17 +123,11 @@ static void add_label(struct buf *b, const struct history *h, const struct histo
 /* Return the number of drawn events before a position. */
 static size_t rank(const struct drawing *d, uint32_t position)
 {
-	size_t low = 0, high = d->position_count;
+	size_t count = 0;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (d->positions[middle] < position)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	for (size_t i = 0; i < d->position_count; i++)
+		count += d->positions[i] < position;
+	return count;
 }
 
 static unsigned x_of(const struct drawing *d, uint32_t position)
@@ -174,8 +166,6 @@ static void lay_out(struct drawing *d)
 		if (row == d->row_count)
 			d->rows[d->row_count++] = op->process;
 	}
-	if (d->position_count > 0)
-		qsort(d->positions, d->position_count, sizeof(d->positions[0]), compare_u32);
 }
 
 /* --- Drawing */

@@ -18,20 +18,12 @@
 static int load(struct history *h, struct span text, uint64_t *line_out, struct err *err)
 {
 	struct history_event_reader reader = HISTORY_EVENT_READER_INIT;
-	enum history_event_outcome outcome = HISTORY_EVENT_NOTHING;
-	struct history_event event;
 	struct span line;
 	int r = 0;
 
 	*line_out = 0;
-	while (r == 0 && span_cut(&text, '\n', &line)) {
-		++*line_out;
-		while (r == 0 && (outcome = history_event_next(&reader, &line, &event, err)) ==
-					 HISTORY_EVENT_READ)
-			r = history_add(h, &event, *line_out, err);
-		if (outcome == HISTORY_EVENT_MALFORMED)
-			r = -EBADMSG;
-	}
+	while (r == 0 && span_cut(&text, '\n', &line))
+		r = history_add_line(h, &reader, line, ++*line_out, err);
 	if (r == 0)
 		r = history_event_end(&reader, err);
 	history_event_reader_release(&reader);

@@ -24,11 +24,6 @@ enum {
 	NIL = 0 /* interned number of nil */
 };
 
-/* A string interning table. Numbers start at 1, after NIL. */
-struct words {
-	struct map map;
-};
-
 struct record {
 	uint64_t time, line;
 	const struct history_verb *verb;
@@ -43,7 +38,7 @@ struct record {
 struct history {
 	enum history_model model;
 	struct history_state initial;
-	struct words processes, keys, values;
+	struct map processes, keys, values; /* interned words, numbered from 1, after NIL */
 	struct record *records;
 	size_t record_count, record_cap, record_max;
 	bool has_times; /* every record has a time */
@@ -53,26 +48,26 @@ struct history {
 	uint64_t called;
 };
 
-static uint32_t word_number(struct words *w, struct history_event_word word)
+static uint32_t word_number(struct map *w, struct history_event_word word)
 {
 	uint64_t *found;
 
 	if (word.is_nil)
 		return NIL;
-	found = map_find(&w->map, word.text);
+	found = map_find(w, word.text);
 	if (found != NULL)
 		return (uint32_t)*found;
-	assert(w->map.count < UINT32_MAX - 1);
-	(void)map_add(&w->map, word.text, w->map.count + 1); /* the key is new */
-	return (uint32_t)w->map.count;
+	assert(w->count < UINT32_MAX - 1);
+	(void)map_add(w, word.text, w->count + 1); /* the key is new */
+	return (uint32_t)w->count;
 }
 
-static struct history_event_word word_of(const struct words *w, uint64_t number)
+static struct history_event_word word_of(const struct map *w, uint64_t number)
 {
 	if (number == NIL)
 		return (struct history_event_word){ .is_nil = true, .text = SPAN_LITERAL("nil") };
-	assert(number <= w->map.count);
-	return (struct history_event_word){ .text = w->map.entries[number - 1].key };
+	assert(number <= w->count);
+	return (struct history_event_word){ .text = w->entries[number - 1].key };
 }
 
 struct history *history_new(enum history_model model, size_t events_max)
@@ -83,9 +78,9 @@ struct history *history_new(enum history_model model, size_t events_max)
 	h->model = model;
 	h->record_max = events_max;
 	h->has_times = true;
-	map_init(&h->processes.map, 1);
-	map_init(&h->keys.map, 2);
-	map_init(&h->values.map, 3);
+	map_init(&h->processes, 1);
+	map_init(&h->keys, 2);
+	map_init(&h->values, 3);
 	return h;
 }
 
@@ -93,9 +88,9 @@ void history_free(struct history *h)
 {
 	if (h == NULL)
 		return;
-	map_release(&h->processes.map);
-	map_release(&h->keys.map);
-	map_release(&h->values.map);
+	map_release(&h->processes);
+	map_release(&h->keys);
+	map_release(&h->values);
 	mem_free(h->records);
 	mem_free(h->ops);
 	mem_free(h->parts);
@@ -234,6 +229,21 @@ int history_add(struct history *h, const struct history_event *event, uint64_t l
 	return 0;
 }
 
+int history_add_line(struct history *h, struct history_event_reader *reader, struct span text,
+		     uint64_t line, struct err *err)
+{
+	enum history_event_outcome outcome;
+	struct history_event event;
+
+	while ((outcome = history_event_next(reader, &text, &event, err)) == HISTORY_EVENT_READ) {
+		int r = history_add(h, &event, line, err);
+
+		if (r < 0)
+			return r;
+	}
+	return outcome == HISTORY_EVENT_MALFORMED ? -EBADMSG : 0;
+}
+
 static int compare_times(const void *a, const void *b)
 {
 	const struct record *one = a, *two = b;
@@ -284,7 +294,7 @@ static int complete(const struct history *h, struct history_op *op, const struct
 static int pair(struct history *h, struct history_op *ops, size_t *count_out,
 		const struct record **wrong, struct err *err)
 {
-	uint32_t *running = mem_zalloc(h->processes.map.count + 1, sizeof(running[0]));
+	uint32_t *running = mem_zalloc(h->processes.count + 1, sizeof(running[0]));
 	size_t count = 0;
 	int code = 0;
 
@@ -340,14 +350,14 @@ static bool counts(const struct history_op *op)
 /* Partition the operations by key, preserving call order. */
 static void part(struct history *h, const struct history_op *ops, size_t count)
 {
-	size_t key_count = h->keys.map.count + 1, at = 0;
+	size_t key_count = h->keys.count + 1, at = 0;
 	size_t *places = mem_zalloc(key_count, sizeof(places[0]));
 	size_t *part_of = mem_zalloc(key_count, sizeof(part_of[0]));
 
 	h->ops = mem_zalloc(count, sizeof(h->ops[0]));
 	h->parts = mem_zalloc(key_count, sizeof(h->parts[0]));
 	for (size_t i = 0; i < count; i++) {
-		uint32_t key = h->keys.map.count == 0 ? NIL : ops[i].key;
+		uint32_t key = h->keys.count == 0 ? NIL : ops[i].key;
 
 		if (part_of[key] == 0) {
 			part_of[key] = ++h->part_count;

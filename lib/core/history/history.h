@@ -62,6 +62,10 @@ int history_set_initial(struct history *h, struct history_event_word value, stru
 int history_add(struct history *h, const struct history_event *event, uint64_t line,
 		struct err *err) __attribute__((warn_unused_result));
 
+/* Add all events in one line of input. Return like history_add. */
+int history_add_line(struct history *h, struct history_event_reader *reader, struct span text,
+		     uint64_t line, struct err *err) __attribute__((warn_unused_result));
+
 /*
  * Finish the history: sort the events by time if all have one, and pair calls with returns. Call
  * this once, after the last history_add. Return 0, or -EBADMSG with the offending line in *line_out
