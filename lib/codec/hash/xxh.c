@@ -62,18 +62,6 @@ __attribute__((flatten)) void xxh3_batch(const struct span *keys, size_t count, 
 		hashes[i] = XXH3_64bits_withSeed(keys[i].data, keys[i].len, seed);
 }
 
-/* The first loop lets the compiler specialize the hash for keys of 9 to 16 bytes. */
-__attribute__((flatten)) void xxh3_rows(const char *first, size_t step, size_t len, size_t count,
-					uint64_t *hashes)
-{
-	bool is_short = len > 8 && len <= 16;
-
-	for (size_t i = 0; is_short && i < count; i++)
-		hashes[i] = XXH3_64bits(first + i * step, len);
-	for (size_t i = 0; !is_short && i < count; i++)
-		hashes[i] = XXH3_64bits(first + i * step, len);
-}
-
 __attribute__((flatten)) void xxh64_batch(const struct span *keys, size_t count, uint64_t seed,
 					  uint64_t *hashes)
 {

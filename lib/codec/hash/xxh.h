@@ -18,12 +18,6 @@ uint64_t xxh64(struct span bytes, uint64_t seed);
 void xxh3_batch(const struct span *keys, size_t count, uint64_t seed, uint64_t *hashes);
 void xxh64_batch(const struct span *keys, size_t count, uint64_t seed, uint64_t *hashes);
 
-/*
- * Compute XXH3 with seed 0 for `count` keys of len bytes that start `step` bytes apart. This is
- * faster than xxh3_batch.
- */
-void xxh3_rows(const char *first, size_t step, size_t len, size_t count, uint64_t *hashes);
-
 enum xxh_kind {
 	XXH_3,
 	XXH_64,

@@ -13,7 +13,6 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "codec/hash/xxh.h"
 #include "core/ring/graphite.h"
 #include "core/ring/peer_points.h"
 #include "core/ring/repeats.h"
@@ -135,10 +134,6 @@ static uint32_t hash_points(struct point_texts *t, uint32_t first, uint32_t coun
 		number = number << 8 | ('0' + tens % 10);
 	for (uint32_t i = 0; i < POINTS_BATCH; i++, number += (uint64_t)1 << 8 * (digits - 1))
 		memcpy(t->texts[i] + t->stem, &number, sizeof(number));
-	if (t->spec->hash == RING_HASH_XXH3 && t->spec->seed == 0) {
-		xxh3_rows(t->texts[0], LABEL_ROOM, t->stem + digits, size, points);
-		return size;
-	}
 	for (uint32_t i = 0; i < size; i++)
 		keys[i] = span_of(t->texts[i], t->stem + digits);
 	key_hash_batch(t->spec->hash, t->spec->seed, keys, size, points);

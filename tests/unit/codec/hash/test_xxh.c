@@ -60,21 +60,6 @@ static void test_xxh__a_batch_gives_what_single_calls_give(void **state)
 		assert_true(hashes[i] == xxh64(keys[i], seed));
 }
 
-static void test_xxh__rows_give_what_single_calls_give(void **state)
-{
-	uint64_t hashes[10], seed = unit_seed(33);
-	char rows[10][KEYS];
-
-	(void)state;
-	for (size_t i = 0; i < sizeof(rows); i++)
-		rows[i / KEYS][i % KEYS] = (char)unit_random(&seed);
-	for (size_t len = 0; len < KEYS; len++) {
-		xxh3_rows(rows[0], KEYS, len, 10, hashes);
-		for (size_t i = 0; i < 10; i++)
-			assert_true(hashes[i] == xxh3(span_of(rows[i], len), 0));
-	}
-}
-
 static void test_xxh__an_empty_batch_writes_nothing(void **state)
 {
 	uint64_t hash = 42;
