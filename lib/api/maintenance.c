@@ -25,27 +25,24 @@ static const char *alarm_name(Api__AlarmType type)
 	return type == API__ALARM_TYPE__NOSPACE ? "NOSPACE" : "CORRUPT";
 }
 
-static size_t count_alarms(const uint64_t members[static CORE_MEMBERS_MAX])
+static Api__AlarmMember *new_alarm(struct arena *arena, uint64_t member, Api__AlarmType type)
 {
-	size_t count = 0;
+	Api__AlarmMember *alarm = arena_alloc(arena, 1, sizeof(*alarm));
 
-	while (count < CORE_MEMBERS_MAX && members[count] != 0)
-		count++;
-	return count;
+	api__alarm_member__init(alarm);
+	alarm->memberid = member;
+	alarm->alarm = type;
+	return alarm;
 }
 
 /* Append the alarms of one type to list, which must have room. Return their number. */
 static size_t add_alarms(struct arena *arena, const uint64_t members[static CORE_MEMBERS_MAX],
 			 Api__AlarmType type, Api__AlarmMember **list)
 {
-	size_t count = count_alarms(members);
+	size_t count = 0;
 
-	for (size_t i = 0; i < count; i++) {
-		list[i] = arena_alloc(arena, 1, sizeof(*list[i]));
-		api__alarm_member__init(list[i]);
-		list[i]->memberid = members[i];
-		list[i]->alarm = type;
-	}
+	for (; count < CORE_MEMBERS_MAX && members[count] != 0; count++)
+		list[count] = new_alarm(arena, members[count], type);
 	return count;
 }
 
@@ -147,14 +144,10 @@ static void answer_changed_alarm(struct api_call *call)
 {
 	struct api *api = call->api;
 	Api__AlarmResponse *response = alarm_response(api);
-	Api__AlarmMember *alarm = arena_alloc(&api->arena, 1, sizeof(*alarm));
 
-	api__alarm_member__init(alarm);
-	alarm->memberid = call->id;
-	alarm->alarm = (Api__AlarmType)call->alarm;
 	response->n_alarms = 1;
 	response->alarms = arena_alloc(&api->arena, 1, sizeof(response->alarms[0]));
-	response->alarms[0] = alarm;
+	response->alarms[0] = new_alarm(&api->arena, call->id, (Api__AlarmType)call->alarm);
 	api_answer(call, &response->base);
 }
 

@@ -104,44 +104,29 @@ static void unread(struct api_request *request)
 
 /* --- Output */
 
-/* Return the status text that Go's net/http uses. */
-static const char *http_status_text(unsigned status)
-{
-	switch (status) {
-	case 400:
-		return "Bad Request";
-	case 401:
-		return "Unauthorized";
-	case 403:
-		return "Forbidden";
-	case 404:
-		return "Not Found";
-	case 408:
-		return "Request Timeout";
-	case 409:
-		return "Conflict";
-	case 429:
-		return "Too Many Requests";
-	case 501:
-		return "Not Implemented";
-	case 503:
-		return "Service Unavailable";
-	case 504:
-		return "Gateway Timeout";
-	default:
-		return "Internal Server Error";
-	}
-}
-
-/* Map a gRPC code to an HTTP status, as grpc-gateway does. */
-static unsigned http_status(uint32_t code)
-{
-	static const unsigned statuses[] = { 200, 408, 500, 400, 504, 404, 409, 403, 429,
-					     400, 409, 400, 501, 500, 503, 500, 401 };
-
-	assert(code < sizeof(statuses) / sizeof(statuses[0]));
-	return statuses[code];
-}
+/* The HTTP status of each gRPC code, as grpc-gateway maps it and as Go's net/http spells it. */
+static const struct {
+	unsigned number;
+	const char *text;
+} statuses[] = {
+	{ 200, "OK" },
+	{ 408, "Request Timeout" },
+	{ 500, "Internal Server Error" },
+	{ 400, "Bad Request" },
+	{ 504, "Gateway Timeout" },
+	{ 404, "Not Found" },
+	{ 409, "Conflict" },
+	{ 403, "Forbidden" },
+	{ 429, "Too Many Requests" },
+	{ 400, "Bad Request" },
+	{ 409, "Conflict" },
+	{ 400, "Bad Request" },
+	{ 501, "Not Implemented" },
+	{ 500, "Internal Server Error" },
+	{ 503, "Service Unavailable" },
+	{ 500, "Internal Server Error" },
+	{ 401, "Unauthorized" },
+};
 
 static void answer_encoded(struct api_request *request, struct buf *body)
 {
@@ -201,9 +186,9 @@ static void fail_stream(struct api_request *request, const struct api_error *err
 	struct buf *body = json_of(request)->scratch;
 
 	reason.grpc_code = (uint32_t)error->code;
-	reason.http_code = http_status(reason.grpc_code);
+	reason.http_code = statuses[error->code].number;
 	reason.message = message_text(error->text);
-	reason.http_status = message_text(http_status_text(reason.http_code));
+	reason.http_status = message_text(statuses[error->code].text);
 	failure.error = &reason;
 	buf_reset(body);
 	message_write(body, &failure.base);
@@ -217,6 +202,7 @@ static void fail(struct api_request *request, const struct api_error *error)
 	struct buf *body = json_of(request)->scratch;
 	Api__Failure failure = API__FAILURE__INIT;
 
+	assert((size_t)error->code < sizeof(statuses) / sizeof(statuses[0]));
 	if (json_of(request)->is_streaming) {
 		fail_stream(request, error);
 		return;
@@ -226,7 +212,7 @@ static void fail(struct api_request *request, const struct api_error *error)
 	failure.reason = message_text(error->reason);
 	buf_reset(body);
 	message_write(body, &failure.base);
-	http_reply(http_of(request), http_status(failure.code), content_type, buf_span(body));
+	http_reply(http_of(request), statuses[error->code].number, content_type, buf_span(body));
 	release(request);
 }
 
