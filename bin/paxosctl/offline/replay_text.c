@@ -13,10 +13,12 @@ enum {
 	MESSAGE_BYTES = 512
 };
 
-static void put_member(struct buf *b, const struct replay_words *words, uint64_t id)
+static void put_member(struct buf *b, const struct replay_words *words, const char *before,
+		       uint64_t id)
 {
 	const struct cluster_member *m = cluster_members_find(words->members, id);
 
+	buf_add_str(b, before);
 	if (m != NULL && m->name[0] != '\0')
 		buf_add_str(b, m->name);
 	else
@@ -59,8 +61,7 @@ static void put_payload(struct buf *b, const struct replay_words *words, enum co
 	else if (kind == CORE_CONFIG)
 		(void)core_members_decode(blob->data, blob->size, &members);
 	for (uint32_t i = 0; i < members.count; i++) {
-		buf_add_char(b, ' ');
-		put_member(b, words, members.all[i].id);
+		put_member(b, words, " ", members.all[i].id);
 		if (members.all[i].role == CORE_LEARNER)
 			buf_add_str(b, " (learner)");
 	}
@@ -89,11 +90,10 @@ void replay_put_boot(struct buf *b, const struct trace_boot *boot)
 	char text[CLOCK_TEXT_BYTES];
 
 	buf_addf(b, "%s %s, member ", clock_text(boot->wall_ms, text), boot->protocol);
-	put_member(b, &words, boot->config.self);
+	put_member(b, &words, "", boot->config.self);
 	buf_add_str(b, " of");
 	for (uint32_t i = 0; i < boot->members.count; i++) {
-		buf_add_char(b, ' ');
-		put_member(b, &words, boot->members.all[i].id);
+		put_member(b, &words, " ", boot->members.all[i].id);
 	}
 }
 
@@ -122,8 +122,7 @@ static void put_received(struct buf *b, const struct replay_words *words,
 {
 	uint64_t bytes = 0;
 
-	buf_add_str(b, "from ");
-	put_member(b, words, e->peer);
+	put_member(b, words, "from ", e->peer);
 	buf_add_str(b, ": ");
 	put_message(b, words, e->head, e->head_size);
 	for (uint32_t i = 0; i < e->blob_count; i++)
@@ -139,7 +138,7 @@ static void put_snapshot(struct buf *b, const struct replay_words *words,
 
 	buf_addf(b, "snapshot %s", what[e->snapshot]);
 	if (e->snapshot == CORE_SNAPSHOT_SENT || e->snapshot == CORE_SNAPSHOT_RECEIVED)
-		put_member(b, words, e->peer);
+		put_member(b, words, "", e->peer);
 	buf_add_str(b, ": ");
 	put_log_position(b, e->index, e->epoch);
 	if (e->snapshot == CORE_SNAPSHOT_SENT && !e->is_ok)
@@ -162,8 +161,7 @@ void replay_put_event(struct buf *b, const struct replay_words *words, const str
 		buf_add_str(b, "time");
 		break;
 	case CORE_LINK:
-		buf_add_str(b, e->is_up ? "link up: " : "link down: ");
-		put_member(b, words, e->peer);
+		put_member(b, words, e->is_up ? "link up: " : "link down: ", e->peer);
 		break;
 	case CORE_PROPOSE:
 		buf_addf(b, "propose %" PRIu64 ": ", e->cookie);
@@ -173,15 +171,13 @@ void replay_put_event(struct buf *b, const struct replay_words *words, const str
 		buf_addf(b, "read %" PRIu64, e->cookie);
 		break;
 	case CORE_TRANSFER:
-		buf_add_str(b, "hand over to ");
-		put_member(b, words, e->peer);
+		put_member(b, words, "hand over to ", e->peer);
 		break;
 	case CORE_PERSISTED:
 		buf_addf(b, "on disk: records up to %" PRIu64, e->seq);
 		break;
 	case CORE_LOADED:
-		buf_add_str(b, "loaded for ");
-		put_member(b, words, e->peer);
+		put_member(b, words, "loaded for ", e->peer);
 		buf_add_char(b, ':');
 		put_entries(b, words, e->entries, e->entry_count);
 		break;
@@ -192,8 +188,7 @@ void replay_put_event(struct buf *b, const struct replay_words *words, const str
 		put_snapshot(b, words, e);
 		break;
 	case CORE_HEARD:
-		buf_add_str(b, "part of a large message, to or from ");
-		put_member(b, words, e->peer);
+		put_member(b, words, "part of a large message, to or from ", e->peer);
 		break;
 	case CORE_SET_ELECTION_TIMEOUT:
 		buf_addf(b, "elections after %" PRIu64 "ms", e->election_ms);
@@ -213,8 +208,7 @@ static void put_outcome(struct buf *b, const struct replay_words *words,
 	if (e->outcome == CORE_ACCEPTED)
 		put_log_position(b, e->index, e->epoch);
 	if (e->outcome == CORE_NOT_LEADER && e->peer != 0) {
-		buf_add_str(b, ": ask ");
-		put_member(b, words, e->peer);
+		put_member(b, words, ": ask ", e->peer);
 	}
 }
 
@@ -232,15 +226,8 @@ static void put_role(struct buf *b, const struct replay_words *words, const stru
 	if (e->peer == 0)
 		buf_add_str(b, "nobody");
 	else
-		put_member(b, words, e->peer);
+		put_member(b, words, "", e->peer);
 	buf_addf(b, " leads in epoch %" PRIu64, e->epoch);
-}
-
-static void put_to(struct buf *b, const struct replay_words *words, const char *what,
-		   uint64_t member)
-{
-	buf_add_str(b, what);
-	put_member(b, words, member);
 }
 
 void replay_put_effect(struct buf *b, const struct replay_words *words, const struct core_effect *e)
@@ -250,7 +237,7 @@ void replay_put_effect(struct buf *b, const struct replay_words *words, const st
 		put_persist(b, words, e);
 		return;
 	case CORE_SEND:
-		put_to(b, words, "to ", e->peer);
+		put_member(b, words, "to ", e->peer);
 		buf_add_str(b, ": ");
 		put_message(b, words, e->head, e->head_size);
 		if (e->entry_count > 0)
@@ -271,14 +258,14 @@ void replay_put_effect(struct buf *b, const struct replay_words *words, const st
 		break;
 	case CORE_LOAD:
 		buf_addf(b, "load %" PRIu64 " entries from %" PRIu64, e->count, e->first);
-		put_to(b, words, " for ", e->peer);
+		put_member(b, words, " for ", e->peer);
 		break;
 	case CORE_SEND_SNAPSHOT:
-		put_to(b, words, "send a snapshot to ", e->peer);
+		put_member(b, words, "send a snapshot to ", e->peer);
 		break;
 	case CORE_INSTALL:
 		buf_addf(b, "install the snapshot at %" PRIu64, e->index);
-		put_to(b, words, " of ", e->peer);
+		put_member(b, words, " of ", e->peer);
 		break;
 	case CORE_TRIM:
 		buf_addf(b, "forget the log up to %" PRIu64, e->index);
