@@ -78,29 +78,12 @@ void row_text(struct row *r, const char *name, struct span text)
 {
 	if (r->form & ROW_JSON) {
 		json_text(&r->json, name, text);
-		return;
-	}
-	if (r->form & ROW_TABLE) {
-		table_add_cell(&table, name, text);
-		return;
-	}
-	start_field(r);
-	if (r->form & ROW_ZERO)
-		out_add(r->out, text);
-	else
+	} else if (r->form & (ROW_TABLE | ROW_ZERO)) {
+		add_plain(r, name, text);
+	} else {
+		start_field(r);
 		tsv_field(r->out, text);
-}
-
-void row_number(struct row *r, const char *name, uint64_t number)
-{
-	char digits[NUM_TEXT_BYTES];
-
-	if (r->form & ROW_JSON) {
-		json_number(&r->json, name, number);
-		return;
 	}
-	/* cppcheck-suppress uninitvar */
-	add_plain(r, name, span_of(digits, num_put(number, digits)));
 }
 
 /* Add a number that has the same text in every format. */
@@ -111,6 +94,14 @@ static void add_digits(struct row *r, const char *name, struct span digits)
 		return;
 	}
 	add_plain(r, name, digits);
+}
+
+void row_number(struct row *r, const char *name, uint64_t number)
+{
+	char digits[NUM_TEXT_BYTES];
+
+	/* cppcheck-suppress uninitvar */
+	add_digits(r, name, span_of(digits, num_put(number, digits)));
 }
 
 void row_integer(struct row *r, const char *name, int64_t number)
