@@ -3,7 +3,6 @@
  * is the inverse of import.
  */
 #include <stddef.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -17,6 +16,7 @@
 #include "os/log.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
+#include "core/ring/points.h"
 
 #include "base/banned.h"
 
@@ -236,22 +236,13 @@ static void write_redis(const struct export_config *c, const struct ring_spec *s
 	buf_release(&line);
 }
 
-static int compare_tokens(const void *left, const void *right)
-{
-	const struct point *a = left, *b = right;
-
-	return a->at < b->at ? -1 : a->at > b->at;
-}
-
 /* Write one datacenter in the format of nodetool ring: the highest token, then a line per token. */
 static void write_cassandra(const struct export_config *c, const struct ring_spec *s,
 			    struct out *out)
 {
-	struct point *tokens = mem_resize(NULL, s->token_count, sizeof(*tokens));
+	struct point *tokens = points_sorted(s, NULL, s->token_count);
 	struct buf line = BUF_INIT(LIMIT_CONFIG_BYTES);
 
-	memcpy(tokens, s->tokens, s->token_count * sizeof(*tokens));
-	qsort(tokens, s->token_count, sizeof(*tokens), compare_tokens);
 	ADD(out, "Datacenter: ", c->name, "\n==========\n",
 	    "Address          Rack         Status State   Load  Owns  Token\n");
 	buf_addf(&line, "%57s%lld\n", "", (long long)ring_token_at(tokens[s->token_count - 1].at));
