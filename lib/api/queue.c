@@ -14,6 +14,7 @@
 #include "collections/list.h"
 #include "core/kv/kv.h"
 #include "core/kv/limit.h"
+#include "replica/waiters.h"
 
 #include "base/banned.h"
 
@@ -74,13 +75,6 @@ void api_add_guard(struct kv_program *program, struct span key, uint64_t revisio
 
 /* --- Leaving. */
 
-static void on_left(void *arg, enum replica_result result, const struct kv_reply *reply)
-{
-	(void)arg;
-	(void)result; /* on failure, the key expires with its lease */
-	(void)reply;
-}
-
 /* Delete the key, provided that it is still the one created at revision. */
 static void leave(struct api_call *call, struct span key, uint64_t revision)
 {
@@ -89,9 +83,13 @@ static void leave(struct api_call *call, struct span key, uint64_t revision)
 	api_add_guard(&entry->program, key, revision);
 	kv_program_add_op(&entry->program,
 			  (struct kv_op){ .type = KV_OP_DELETE, .del = { .keys.key = key } });
-	/* The write outlives the call, so it cannot use api_write. */
+	/*
+	 * The write outlives the call, so it cannot use api_write. If it fails, the key expires
+	 * with its lease.
+	 */
 	if (kv_program_check(&entry->program) == KV_OK && api_check_entry(call, entry) == KV_OK)
-		replica_write(call->api->replica, entry, LEASE_TTL_S * 1000, on_left, NULL);
+		replica_write(call->api->replica, entry, LEASE_TTL_S * 1000, replica_ignore_result,
+			      NULL);
 }
 
 static void on_gone(struct api_request *request)
