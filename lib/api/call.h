@@ -158,7 +158,6 @@ struct api {
 	bool are_observers_lagging; /* observer_timer is set */
 	struct loop_timer *observer_timer;
 	struct api_task *backup; /* the backup in progress, or NULL */
-	struct loop_timer *queue_timer;
 };
 
 /*

@@ -53,6 +53,7 @@ const struct kv_item *api_queue_first(struct api *api, struct kv_keys keys, uint
 static void free_waiter(struct api_waiter *waiter)
 {
 	LIST_UNLINK(waiter);
+	loop_timer_free(waiter->timer);
 	buf_release(&waiter->predecessor);
 	mem_free(waiter->bytes);
 	mem_free(waiter);
@@ -185,30 +186,14 @@ static void check_all_turns(void *arg)
 	}
 }
 
-static void set_timer(struct api *api)
+static void on_deadline(void *arg)
 {
-	uint64_t next_ms = UINT64_MAX;
+	struct api_waiter *waiter = arg;
 
-	for (const struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = waiter->next)
-		if (waiter->deadline_ms < next_ms && waiter->revision != 0)
-			next_ms = waiter->deadline_ms;
-	loop_timer_set(api->queue_timer, next_ms);
-}
-
-static void on_time(void *arg)
-{
-	struct api *api = arg;
-	uint64_t now_ms = loop_now_ms(api->loop);
-	struct api_waiter *next;
-
-	for (struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = next) {
-		next = waiter->next;
-		if (waiter->deadline_ms > now_ms || waiter->revision == 0)
-			continue;
-		leave(waiter->call, waiter->key, waiter->revision);
-		api_fail(waiter->call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
-	}
-	set_timer(api);
+	if (waiter->revision == 0)
+		return; /* start_waiting sets the timer again after the write */
+	leave(waiter->call, waiter->key, waiter->revision);
+	api_fail(waiter->call, API_DEADLINE_EXCEEDED, "context deadline exceeded");
 }
 
 /* --- Entering. */
@@ -231,12 +216,11 @@ static bool can_continue(struct api_waiter *waiter, enum replica_result result,
 
 static void start_waiting(struct api_waiter *waiter, uint64_t revision)
 {
-	struct api *api = waiter->call->api;
-
 	waiter->revision = revision;
 	waiter->predecessor_revision = 0;
 	waiter->watch.next_revision = revision + 1;
-	set_timer(api);
+	if (waiter->timer != NULL)
+		loop_timer_set(waiter->timer, waiter->deadline_ms);
 	check_turn(waiter);
 }
 
@@ -350,9 +334,9 @@ static struct api_waiter *new_waiter(struct api_call *call, const struct api_que
 	buf_init(&waiter->predecessor, LIMIT_KV_KEY_BYTES);
 	waiter->keeps_value = options->keeps_value;
 	waiter->on_turn = options->on_turn;
-	waiter->deadline_ms = call->request->timeout_ms == 0
-				      ? UINT64_MAX
-				      : loop_now_ms(api->loop) + call->request->timeout_ms;
+	waiter->deadline_ms = loop_now_ms(api->loop) + call->request->timeout_ms;
+	if (call->request->timeout_ms != 0)
+		waiter->timer = loop_timer_new(api->loop, on_deadline, waiter);
 	waiter->watch =
 		(struct kv_watch){ .keys = waiter->keys, .no_puts = true, .next_revision = 1 };
 	waiter->call = call;
@@ -391,7 +375,6 @@ void api_queue_join(struct api_call *call, const struct api_queue_options *optio
 
 void api_queue_open(struct api *api)
 {
-	api->queue_timer = loop_timer_new(api->loop, on_time, api);
 	replica_on_applied(api->replica, check_all_turns, api);
 	replica_on_replaced(api->replica, check_all_turns, api);
 }
@@ -404,5 +387,4 @@ void api_queue_close(struct api *api)
 		replica_cancel(api->replica, api->waiters);
 		api_end(api->waiters->call);
 	}
-	loop_timer_free(api->queue_timer);
 }

@@ -24,7 +24,8 @@ struct api_waiter {
 	struct buf predecessor; /* the key just ahead in the queue, when last looked up */
 	uint64_t predecessor_revision; /* its create revision; 0: unknown */
 	struct kv_watch watch; /* for deletions under the name */
-	uint64_t deadline_ms; /* UINT64_MAX: none */
+	struct loop_timer *timer; /* NULL if the call has no deadline */
+	uint64_t deadline_ms;
 	void (*on_turn)(struct api_waiter *waiter); /* responds to the call */
 	char *bytes; /* private: storage for the spans */
 };
