@@ -78,7 +78,7 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-/* Apply the rule and print the new value. */
+/* Apply the rule and print the new value, or for reset the previous one. */
 static enum exit_code change(const struct change_config *c, const char *name, struct rule rule,
 			     struct out *out)
 {
@@ -97,7 +97,8 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
 	if (code == EXIT_YES)
-		common_print(&c->common, out, span_str(name), change.after, false);
+		common_print(&c->common, out, span_str(name),
+			     c == &reset_config ? change.before : change.after, false);
 	store_free(s);
 	return code;
 }
@@ -145,21 +146,9 @@ static enum exit_code run_limit(const void *given, struct opt_operands operands,
 	return change(given, operands.items[0], rule, out);
 }
 
-/* Unlike the other verbs, reset prints the previous value. */
 static enum exit_code run_reset(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct change_config *c = given;
-	struct rule rule = { 0 };
-	struct change change = { 0 };
-	struct store *s = NULL;
-	enum exit_code code = common_open(&c->common, operands.items[0], &s);
-
-	if (code == EXIT_YES)
-		code = rule_apply(s, operands.items[0], &rule, &change);
-	if (code == EXIT_YES)
-		common_print(&c->common, out, span_str(operands.items[0]), change.before, false);
-	store_free(s);
-	return code;
+	return change(given, operands.items[0], (struct rule){ 0 }, out);
 }
 
 /*
