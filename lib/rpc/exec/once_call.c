@@ -41,13 +41,14 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 	char *keep = arena_alloc(texts, NUM_TEXT_BYTES, 1);
 	size_t count = 0, used = 0, size = LIMIT_NAME_BYTES + 1;
 	bool is_idempotent = c->method->is_idempotent;
+	bool repeats_crash = is_idempotent || (c->is_job && c->is_rerun);
 	const char *const all[] = {
 		c->tool,
 		"run",
 		"--quiet",
 		"--pass-credentials", /* to rpc --launch, which applies the env keys */
 		is_idempotent ? "--keep=ok" : "--keep=always",
-		is_idempotent ? "--on-crash=rerun" : "--on-crash=refuse",
+		repeats_crash ? "--on-crash=rerun" : "--on-crash=refuse",
 		"--log-to-status",
 		"--status-fd",
 		fd,

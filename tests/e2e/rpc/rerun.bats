@@ -142,3 +142,18 @@ cancel_queued()
 	run -0 rpc rerun "$server" "$old"
 	[ "$(grep -c old runs)" = 1 ]
 }
+
+@test "rerun: a delivery that was canceled while running runs again on a server of a group" {
+	mkfifo hold
+	echo 'echo run >>runs; [ -e fixed ] || timeout 300 cat hold' >step
+	make_key secret
+	printf '%s\n' 'hook-listen = 127.0.0.1:0' 'group = g' '[method deploy]' \
+		'command = sh step' 'webhook = github secret' >rpc.conf
+	start_hooks
+	github push d1 '{}'
+	wait_until 60 test -s runs
+	rpc cancel "$server" "$job"
+	touch fixed
+	run -0 rpc rerun "$server" "$job"
+	[ "$(wc -l <runs)" = 2 ]
+}
