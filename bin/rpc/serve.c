@@ -405,6 +405,13 @@ static bool accepts_caller(void *arg, const struct caller *caller, const char *m
 	return true;
 }
 
+static enum call_refusal check_key(void *arg, const struct method *method,
+				   const struct call_start *start, const struct caller *caller)
+{
+	return job_table_check_key(((struct serve_context *)arg)->server.jobs, method, start,
+				   caller);
+}
+
 /*
  * Return the state directory, which the caller frees. The default is named after the configuration
  * file, so that it outlasts changes to the settings, and a server does not take over the jobs of
@@ -489,6 +496,7 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 								   .limits = c->limits,
 								   .store = store,
 								   .accepts_caller = accepts_caller,
+								   .check_key = check_key,
 								   .arg = s });
 	s->http = http_server_new(&(struct http_server_config){
 		.loop = server->loop,

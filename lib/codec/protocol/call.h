@@ -172,7 +172,7 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored") \
 	X(CALL_NO_JOB, 15, "no such job") \
 	X(CALL_KEY_UNUSED, 16, "the key has no result") /* only for a lookup */ \
-	X(CALL_KEY_FAILED, 17, "the earlier call with this key did not succeed") /* likewise */
+	X(CALL_KEY_FAILED, 17, "the earlier call with this key did not succeed")
 
 #define CALL_REFUSAL_ENUM(name, number, text) name = number,
 enum call_refusal {

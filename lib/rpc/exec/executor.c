@@ -55,6 +55,7 @@ struct command {
 	size_t written; /* bytes of `input` already written */
 	uint64_t taken; /* total input bytes written */
 	bool is_lookup, is_rerun; /* see struct call_start */
+	enum call_refusal objection; /* see check_key in struct executor_config */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
 	bool is_held; /* queued, but may_start keeps a slot for it */
 };
@@ -165,7 +166,11 @@ static void on_end(void *arg, const struct child_result *result)
 	if (c->key != NULL && result->killed_by != 0)
 		kill_orphan(c);
 	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
-		refuse(c, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
+		if (c->objection != 0 && (why == CALL_KEY_UNUSED || why == CALL_KEY_FAILED))
+			refuse(c, c->objection,
+			       c->objection == CALL_KEY_FAILED ? "its job was canceled" : "");
+		else
+			refuse(c, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
 		return;
 	}
 	call_log_end(c->owner->config.log, &record, &outcome);
@@ -541,12 +546,14 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 	c->argv = method_argv(c->method, start->arguments, start->count, &c->texts);
 	c->turn = turn_new(all->turns, method, on_turn, all);
 	c->input_hash = start->input_hash;
-	c->is_lookup = start->is_lookup;
 	c->is_rerun = start->is_rerun;
 	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
 	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
 	if (start->key.len > 0 && !calls->skips_once)
 		c->key = c->key_text;
+	if (c->key != NULL && all->config.check_key != NULL)
+		c->objection = all->config.check_key(all->config.arg, method, start, caller);
+	c->is_lookup = start->is_lookup || c->objection != 0;
 	c->at = all->last;
 	*all->last = c;
 	all->last = &c->next;

@@ -43,6 +43,9 @@ struct executor_config {
 	const char *store; /* URL for once(1); NULL: its configured store */
 	/* Return whether the credential of a call is still valid. May be NULL. */
 	bool (*accepts_caller)(void *arg, const struct caller *caller, const char *method);
+	/* Return 0, or the refusal for a call whose key may only replay a result. May be NULL. */
+	enum call_refusal (*check_key)(void *arg, const struct method *method,
+				       const struct call_start *start, const struct caller *caller);
 	void *arg;
 };
 

@@ -511,6 +511,20 @@ static int find_key(struct job_table *t, const struct job_info *wanted, struct s
 	return r;
 }
 
+enum call_refusal job_table_check_key(struct job_table *t, const struct method *method,
+				      const struct call_start *start, const struct caller *caller)
+{
+	const struct job_request request = { .method = method, .start = start, .caller = caller };
+	struct stored_job call, job;
+	int r = build_record(t, &request, &call) ? find_key(t, &call.info, &job) : -ENOENT;
+
+	if (r < 0)
+		return r == -ENOENT ? 0 : CALL_NO_STORE;
+	if (!is_key_free(&job, method) && memcmp(job.digest, call.digest, sizeof(job.digest)) != 0)
+		return CALL_KEY_REUSED;
+	return job.info.state == CALL_JOB_CANCELED ? CALL_KEY_FAILED : 0;
+}
+
 bool job_table_release_key(struct job_table *t, const struct caller *caller,
 			   const struct call_start *start)
 {

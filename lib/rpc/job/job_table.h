@@ -131,6 +131,13 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 	__attribute__((warn_unused_result));
 
 /*
+ * Return the refusal for a call whose key a job holds, although the store may not know the key:
+ * CALL_KEY_REUSED, CALL_KEY_FAILED if the job was canceled, or CALL_NO_STORE. Otherwise return 0.
+ */
+enum call_refusal job_table_check_key(struct job_table *t, const struct method *method,
+				      const struct call_start *start, const struct caller *caller);
+
+/*
  * Before a call replaces a stored failure, take its key from the job that has failed, so that the
  * next job with the key gets the result in the store. Return false if that is not possible now.
  */

@@ -98,3 +98,72 @@ assert_run_count()
 	assert_status 120 # the key may have run before
 	has_count started 0
 }
+
+# Start a server whose only slot for jobs is taken by the job $blocker.
+start_blocked()
+{
+	mkfifo hold
+	start -N 1
+	# shellcheck disable=SC2016 # the script expands $1
+	echo '[ "$1" != slow ] || exec timeout 300 cat hold; echo run >>runs' >work
+	blocker=$(rpc call --detach --no-input "$server" work slow)
+	: >runs
+}
+
+@test "rpc: a queued job holds its key against other arguments or input" {
+	start_blocked
+	echo other >input
+	id=$(rpc call --detach --no-input --id k "$server" work a)
+	for verb in call job fleet; do
+		run -122 use "$verb" k b /dev/null
+		run -122 use "$verb" k a input
+	done
+	assert_run_count 0
+	rpc cancel "$server" "$blocker"
+	run -0 rpc attach "$server" "$id"
+	assert_run_count 1
+}
+
+@test "rpc: a queued job does not hide an earlier result of its key" {
+	start_blocked
+	run -0 use call k a /dev/null
+	id=$(rpc call --detach --no-input --id k "$server" work b)
+	run -0 use call k a /dev/null
+	rpc cancel "$server" "$id"
+	run -0 use call k a /dev/null
+	rpc cancel "$server" "$blocker"
+	assert_run_count 1
+}
+
+@test "rpc: the key of a job that was canceled in the queue runs only by a rerun" {
+	start_blocked
+	id=$(rpc call --detach --no-input --id k "$server" work a)
+	rpc cancel "$server" "$id"
+	rpc cancel "$server" "$blocker"
+	run -143 use job k a /dev/null
+	for verb in call fleet; do
+		run -1 use "$verb" k a /dev/null
+		[[ $output == *'was canceled'* ]]
+		run -122 use "$verb" k b /dev/null
+	done
+	run -1 rpc fleet --id k --rerun-failed hosts work a
+	assert_run_count 0
+	run -0 rpc rerun "$server" "$id"
+	run -0 use call k a /dev/null
+	assert_run_count 1
+}
+
+@test "rpc: the key of a job that was canceled while running runs only by a rerun" {
+	start_blocked
+	rpc cancel "$server" "$blocker"
+	echo 'echo run >>runs; [ -e fixed ] || exec timeout 300 cat hold' >work
+	id=$(rpc call --detach --no-input --id k "$server" work a)
+	wait_until 60 test -s runs
+	rpc cancel "$server" "$id"
+	touch fixed
+	run -120 use call k a /dev/null
+	run -122 use call k b /dev/null
+	run -0 rpc rerun "$server" "$id"
+	run -0 use call k a /dev/null
+	assert_run_count 2
+}
