@@ -35,14 +35,11 @@ static struct locate_verdict diagnose_silence(const struct locate_facts *f, uint
 		count(f, LOCATE_NO_ANSWER) == f->other_count && f->canary != LOCATE_CANARY_ANSWERS;
 
 	if (f->is_cut_off || (f->are_most_silent && is_alone && !f->has_waited))
-		return suspect(PEER_ISOLATED,
-			       f->is_own_zone_heard ? LOCATE_OWN_ZONE : LOCATE_OBSERVER);
+		return suspect(PEER_ISOLATED, LOCATE_OBSERVER);
 	if (missing < f->quorum)
 		return suspect(PEER_SILENT, LOCATE_UNKNOWN);
 	if (missing < 2)
 		return down(PEER_SILENT, LOCATE_UNKNOWN);
-	if (f->is_zone_silent)
-		return down(PEER_SILENT, LOCATE_ZONE);
 	return down(PEER_SILENT, f->are_most_silent ? LOCATE_UNKNOWN : LOCATE_HOST);
 }
 

@@ -1,5 +1,5 @@
 /*
- * Decides what has failed when a sender is silent: its process, its host, a link, a zone, or the
+ * Decides what has failed when a sender is silent: its process, its host, a link, or the
  * monitor itself. This usually requires the views of several observers. The caller collects the
  * facts and acts on the verdict.
  *
@@ -49,10 +49,8 @@ struct locate_facts {
 	uint32_t quorum; /* observers, including this monitor, that must miss the sender */
 	enum locate_canary canary; /* result of probing a known-good target */
 	bool is_outbound_path_open; /* another observer relayed a reply to our ping */
-	bool is_zone_silent; /* the sender's zone has two or more hosts, and all are silent */
 	bool are_most_silent; /* see locate_is_majority */
 	bool is_cut_off; /* the canary suggests that the monitor's network explains the silence */
-	bool is_own_zone_heard; /* only hosts in the monitor's own zone are responsive */
 	bool is_overdue; /* the sender has been silent for the whole detection time */
 	bool has_waited; /* stop waiting for proof that the monitor is not isolated */
 };
@@ -64,8 +62,6 @@ enum locate_blame {
 	LOCATE_HOST,
 	LOCATE_LINK, /* between the sender and the monitor */
 	LOCATE_LINK_FROM, /* only in the direction from the sender */
-	LOCATE_ZONE, /* the sender's zone */
-	LOCATE_OWN_ZONE, /* the monitor's zone is cut off from all others */
 	LOCATE_OBSERVER /* the monitor itself is cut off */
 } __attribute__((packed));
 

@@ -19,14 +19,14 @@ enum {
 	WAITS = 10 /* detection times to wait when there is no observer or canary */
 };
 
-/* Bitmaps of the responsive and the silent hosts, in one zone or overall. */
+/* Bitmaps of the responsive and the silent hosts. */
 struct host_set {
 	uint64_t heard[WORDS], silent[WORDS];
 };
 
 struct diagnosis {
 	struct diagnosis_config config;
-	struct host_set *zones; /* indexed by zone_index; entry 0 covers all hosts */
+	struct host_set hosts;
 	uint64_t counted_ms;
 	struct probe_canary *canary;
 	bool is_reported; /* warn_isolated has logged */
@@ -56,26 +56,20 @@ static void count_sender(void *arg, const struct sender *s)
 {
 	struct diagnosis *d = arg;
 	uint64_t host = splitmix_of(address_network(&s->address)) >> 52;
-	size_t zone = s->zone_index;
 	bool is_up = is_heard(s);
 
-	if (!is_up && !is_silent(d, s, clock_now_us()))
-		return;
-	for (size_t i = 0; i < 2; i++) {
-		struct host_set *t = &d->zones[i == 0 ? 0 : zone];
-
-		(is_up ? t->heard : t->silent)[host / 64] |= (uint64_t)1 << host % 64;
-	}
+	if (is_up || is_silent(d, s, clock_now_us()))
+		(is_up ? d->hosts.heard : d->hosts.silent)[host / 64] |= (uint64_t)1 << host % 64;
 }
 
-static void refresh_host_sets(struct diagnosis *d)
+static void refresh_hosts(struct diagnosis *d)
 {
 	uint64_t now_ms = loop_now_ms(d->config.loop);
 
 	if (now_ms - d->counted_ms < COUNT_MS)
 		return;
 	d->counted_ms = now_ms;
-	memset(d->zones, 0, (inventory_zone_count(d->config.inventory) + 1) * sizeof(d->zones[0]));
+	memset(&d->hosts, 0, sizeof(d->hosts));
 	monitor_each(d->config.monitor, count_sender, d);
 }
 
@@ -147,11 +141,7 @@ static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
 
 static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)
 {
-	size_t own = inventory_zone_index(d->config.inventory, SUBJECT_MONITOR,
-					  span_str(monitor_name(d->config.monitor)));
-	size_t zone = s->zone_index;
-	uint32_t hosts = count_heard(&d->zones[0]), heard = hosts,
-		 silent = count_silent(&d->zones[0]);
+	uint32_t hosts = count_heard(&d->hosts), heard = hosts, silent = count_silent(&d->hosts);
 
 	for (uint32_t i = 0; i < f->other_count; i++)
 		*(f->others[i] == LOCATE_NO_ANSWER ? &silent : &heard) += 1;
@@ -160,9 +150,6 @@ static void count_hosts(const struct diagnosis *d, const struct sender *s, struc
 	f->is_cut_off = f->canary == LOCATE_CANARY_SILENT &&
 			(hosts == 0 || (d->canary->cut_off_us != UINT64_MAX &&
 					d->canary->cut_off_us > s->heard_us));
-	f->is_zone_silent =
-		zone > 0 && count_heard(&d->zones[zone]) == 0 && count_silent(&d->zones[zone]) >= 2;
-	f->is_own_zone_heard = own > 0 && hosts > 0 && count_heard(&d->zones[own]) == hosts;
 }
 
 static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t now_us)
@@ -174,7 +161,7 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	if (s->peer.is_link_closed)
 		f.own = LOCATE_CLOSED;
 	f.is_overdue = now_us - s->heard_us >= d->config.detect_us;
-	refresh_host_sets(d);
+	refresh_hosts(d);
 	observers_facts(d->config.observers, s, now_us, &f);
 	f.quorum = d->config.quorum > 0 ? d->config.quorum : (1 + f.other_count) / 2 + 1;
 	if (f.other_count == 0)
@@ -238,7 +225,6 @@ int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config
 	d->canary = probe_runner_canary(config->runner);
 	r = set_canary(&d->canary->spec, config->canary, config, err);
 	d->config = *config;
-	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
 	if (r < 0) {
 		diagnosis_free(d);
 		return r;
@@ -257,18 +243,12 @@ void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config
 	/* This fails only if a file has changed since it was validated. */
 	if (set_canary(&d->canary->spec, d->config.canary, config, &err) < 0)
 		log_error("%s", err.text);
-	d->config.inventory = config->inventory;
 	d->config.quorum = config->quorum;
 	d->config.detect_us = config->detect_us;
-	mem_free(d->zones);
-	d->zones = mem_zalloc(inventory_zone_count(config->inventory) + 1, sizeof(d->zones[0]));
 	d->counted_ms = 0;
 }
 
 void diagnosis_free(struct diagnosis *d)
 {
-	if (d == NULL)
-		return;
-	mem_free(d->zones);
 	mem_free(d);
 }

@@ -5,7 +5,6 @@
 #ifndef MONITOR_HEARTBEAT_DIAGNOSIS_H
 #define MONITOR_HEARTBEAT_DIAGNOSIS_H
 
-#include "monitor/heartbeat/inventory.h"
 #include "monitor/heartbeat/observers.h"
 #include "monitor/probe/probe.h"
 #include "net/tls/tls_options.h"
@@ -17,7 +16,6 @@ struct diagnosis_config {
 	struct monitor *monitor;
 	struct probe_runner *runner; /* is given the canary */
 	struct observers *observers; /* may be NULL */
-	const struct inventory *inventory; /* may be NULL */
 	/* A monitor/probe/probe.h target that tests this monitor's own connectivity, or NULL. */
 	const char *canary;
 	struct tls_options canary_tls; /* the caller has validated these files */
@@ -40,7 +38,7 @@ int diagnosis_check(const struct diagnosis_config *config, struct err *err)
 int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Adopt the inventory, canary_tls, quorum and detect_us of config, and ignore the rest. */
+/* Adopt the canary_tls, quorum and detect_us of config, and ignore the rest. */
 void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config);
 
 /* Free j, which may be NULL. */

@@ -250,7 +250,6 @@ static int open_diagnosis(struct input *r, const struct input_config *c, struct 
 	struct diagnosis_config config = { .loop = loop,
 					   .monitor = r->monitor,
 					   .runner = r->outputs.runner,
-					   .inventory = r->files.inventory,
 					   .canary = c->canary,
 					   .canary_tls = c->canary_tls,
 					   .quorum = (uint32_t)c->quorum,
@@ -331,8 +330,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 	r->files = files;
 	observers_reload(r->observers, config->detect_ms * 1000);
 	diagnosis_reload(r->diagnosis,
-			 &(struct diagnosis_config){ .inventory = files.inventory,
-						     .canary_tls = config->canary_tls,
+			 &(struct diagnosis_config){ .canary_tls = config->canary_tls,
 						     .quorum = (uint32_t)config->quorum,
 						     .detect_us = config->detect_ms * 1000 });
 	monitor_reload(r->monitor, files.inventory, config->detect_ms);

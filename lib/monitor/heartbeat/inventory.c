@@ -1,10 +1,9 @@
 /*
- * Zones are numbered so that the diagnosis can count the hosts of each zone in an array.
+ * A sender is declared by a section with its exact name. A pattern only supplies settings.
  */
 #include "monitor/heartbeat/inventory.h"
 
 #include "base/mem.h"
-#include "collections/map.h"
 
 #include "base/banned.h"
 
@@ -24,7 +23,6 @@ static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX,
 
 struct inventory {
 	const struct config_sections *sections;
-	struct map zones; /* name -> number */
 };
 
 /* clang-format off */
@@ -72,59 +70,22 @@ int inventory_check(const struct config_sections *sections, struct err *err)
 	return 0;
 }
 
-static void add_zones(struct inventory *p, const struct config_section_type *type)
-{
-	const struct config_section *s = NULL;
-
-	while ((s = config_sections_next(p->sections, type, s)) != NULL) {
-		const struct subject_labels *labels = s->values;
-
-		if (labels->zone != NULL) /* a known zone keeps its number */
-			(void)map_add(&p->zones, span_str(labels->zone), p->zones.count + 1);
-	}
-}
-
 struct inventory *inventory_new(const struct config_sections *sections)
 {
 	struct inventory *p = mem_zalloc(1, sizeof(*p));
 
 	p->sections = sections;
-	map_init(&p->zones, 1);
-	add_zones(p, &sender_section);
-	add_zones(p, &monitor_section);
 	return p;
 }
 
 void inventory_free(struct inventory *p)
 {
-	if (p == NULL)
-		return;
-	map_release(&p->zones);
 	mem_free(p);
 }
 
 bool inventory_declares(const struct inventory *p, struct span name)
 {
 	return p != NULL && config_sections_find(p->sections, &sender_section, name) != NULL;
-}
-
-const char *inventory_zone(const struct inventory *p, enum subject_type type, struct span name)
-{
-	return inventory_zone_count(p) == 0 ? NULL
-					    : subject_labels_find(p->sections, type, name).zone;
-}
-
-uint16_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name)
-{
-	const char *zone = inventory_zone(p, type, name);
-	uint64_t index = zone == NULL ? 0 : *map_find(&p->zones, span_str(zone));
-
-	return index > UINT16_MAX ? 0 : (uint16_t)index;
-}
-
-size_t inventory_zone_count(const struct inventory *p)
-{
-	return p == NULL ? 0 : p->zones.count;
 }
 
 uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state)

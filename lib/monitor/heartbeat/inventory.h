@@ -19,7 +19,7 @@ struct inventory;
 int inventory_check(const struct config_sections *sections, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Index the zones. sections may be NULL, and must outlive the result. */
+/* Create an inventory. sections may be NULL, and must outlive the result. */
 struct inventory *inventory_new(const struct config_sections *sections);
 
 /* Free the inventory, which may be NULL. */
@@ -29,18 +29,6 @@ void inventory_free(struct inventory *p);
 
 /* Return whether a section declares this sender, which is therefore expected to appear. */
 bool inventory_declares(const struct inventory *p, struct span name);
-
-/* Return the zone of a sender or monitor, or NULL if it has none. */
-const char *inventory_zone(const struct inventory *p, enum subject_type type, struct span name);
-
-/*
- * Return the number, starting at 1, of the zone of a sender or monitor. Return 0 if it has no zone,
- * or if its zone is not among the first 65,535.
- */
-uint16_t inventory_zone_index(const struct inventory *p, enum subject_type type, struct span name);
-
-/* Return the highest number of a zone. */
-size_t inventory_zone_count(const struct inventory *p);
 
 /*
  * Return how long a sender stays in a state other than PEER_UP. An undeclared one is then

@@ -207,11 +207,10 @@ static void schedule(struct sender *s)
 	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
 }
 
-/* Return the blame field of an event, formatted in text if it names a link, zone or observer. */
+/* Return the blame field of an event, formatted in text if it names a link or an observer. */
 static const char *blame_text(const struct sender *s, char text[static BLAME_TEXT_BYTES])
 {
-	const struct inventory *inventory = s->monitor->config.inventory;
-	const char *own = monitor_name(s->monitor), *zone;
+	const char *own = monitor_name(s->monitor);
 
 	switch (s->blame) {
 	case LOCATE_NOBODY:
@@ -226,13 +225,6 @@ static const char *blame_text(const struct sender *s, char text[static BLAME_TEX
 	case LOCATE_LINK_FROM:
 		(void)snprintf(text, BLAME_TEXT_BYTES, "link:%s%c%s", s->name,
 			       s->blame == LOCATE_LINK ? '-' : '>', own);
-		break;
-	case LOCATE_ZONE:
-	case LOCATE_OWN_ZONE:
-		zone = s->blame == LOCATE_ZONE
-			       ? inventory_zone(inventory, SUBJECT_SENDER, span_str(s->name))
-			       : inventory_zone(inventory, SUBJECT_MONITOR, span_str(own));
-		(void)snprintf(text, BLAME_TEXT_BYTES, "zone:%s", zone == NULL ? "-" : zone);
 		break;
 	case LOCATE_OBSERVER:
 		(void)snprintf(text, BLAME_TEXT_BYTES, "observer:%s", own);
@@ -590,7 +582,6 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 	memcpy(s->name, name.data, name.len);
 	s->monitor = mon;
 	s->peer.changes = mon->first_changes; /* old pongs of this name stay invalid */
-	s->zone_index = inventory_zone_index(mon->config.inventory, SUBJECT_SENDER, name);
 	s->is_unconfirmed = true;
 	s->fd = s->link.fd = -1;
 	mon->senders[count] = s;
@@ -915,7 +906,6 @@ void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64
 	for (size_t i = 0; i < m->names.count; i++) {
 		struct sender *s = m->senders[i];
 
-		s->zone_index = inventory_zone_index(inventory, SUBJECT_SENDER, span_str(s->name));
 		check_key(s);
 		if (m->rules.detect_us < old_detect_us)
 			shorten_detection(s, old_detect_us - m->rules.detect_us);

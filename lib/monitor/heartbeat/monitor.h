@@ -45,7 +45,6 @@ struct sender {
 	/* shared with tcp_listener.c */
 	struct heartbeat_stream link; /* its TCP connection; fd is -1 if there is none */
 	uint32_t round_trip_us;
-	uint16_t zone_index; /* public; see inventory_zone_index */
 	uint8_t ping_generation; /* low byte of peer.changes at the last TCP ping */
 	bool is_ping_acked : 1; /* the host acknowledged a ping of that generation */
 	bool is_pinned : 1; /* see monitor_pin */

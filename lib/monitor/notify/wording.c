@@ -52,7 +52,6 @@ static const struct {
 } blames[] = {
 	{ "process", "the process" },
 	{ "host", "the host" },
-	{ "zone:", "the whole zone " },
 	{ "link:", "the network link " },
 	{ "observer:", "the network of monitor " },
 	{ "unknown", "unknown; the evidence is inconclusive" },

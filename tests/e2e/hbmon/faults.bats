@@ -33,7 +33,7 @@ observe()
 	for name in mon1 mon2 mon3; do
 		mkfifo "ready.$name"
 		exec_on "$name" hbmon watch -n "$name" -l '*:7788' -k master --detect 1s \
-			--observers "$monitors" --ready-fd 9 "$@" \
+			--observers "$monitors" --ready-fd 9 \
 			9>"ready.$name" >"$name" 2>"$name.log" 3>&- 4>&- &
 		pids+=("$!")
 		read -r _ <"ready.$name"
@@ -132,19 +132,17 @@ all_see()
 	wait_until 30 grep -q 'walled: responds over TCP, but its heartbeats do not' mon1.log
 }
 
-@test "hbmon: a partitioned zone or monitor is identified as the cause" {
-	printf '[%s]\nzone = %s\n' 'monitor mon[12]' west 'monitor mon3' east 'sender w?' west \
-		'sender e1' east 'sender e2' east >conf
+@test "hbmon: in a partition, only the side with a quorum declares senders down" {
 	start_hosts mon1 mon2 mon3 w1 w2 e1 e2
-	observe --config conf
+	observe
 	send_from w1 w2 e1 e2
 	part 'mon3 e1 e2' 'mon1 mon2 w1 w2'
 	for name in e1 e2; do
-		wait_until 30 sees mon1 "$name" down silent zone:east
-		wait_until 30 sees mon2 "$name" down silent zone:east
+		wait_until 30 sees mon1 "$name" down silent host
+		wait_until 30 sees mon2 "$name" down silent host
 	done
 	for name in w1 w2; do
-		wait_until 30 sees mon3 "$name" suspect isolated zone:east
+		wait_until 30 sees mon3 "$name" suspect isolated observer:mon3
 	done
 	run -1 grep -E $'\tw[12]\tdown\t' mon1 mon2
 	run -1 grep -E $'\t[ew][12]\tdown\t' mon3

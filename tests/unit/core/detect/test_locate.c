@@ -60,21 +60,12 @@ static const struct row rows[] = {
 	{ "a link is cut beside many",
 	  { SEE(SILENT, HEARS, NO_ANSWER), .are_most_silent = true },
 	  SUSPECT(UNREACHABLE, LINK) },
-	{ "its whole zone is silent",
-	  { SEE(SILENT, SILENT, NO_ANSWER), .is_zone_silent = true },
-	  DOWN(SILENT, ZONE) },
-	{ "a large zone is silent",
-	  { SEE(SILENT, SILENT, NO_ANSWER), .is_zone_silent = true, .are_most_silent = true },
-	  DOWN(SILENT, ZONE) },
 	{ "most are silent, for others too",
 	  { SEE(SILENT, SILENT, SILENT), .are_most_silent = true },
 	  DOWN(SILENT, UNKNOWN) },
 	{ "nobody answers",
 	  { SEE(SILENT, NO_ANSWER, NO_ANSWER), .are_most_silent = true },
 	  SUSPECT(ISOLATED, OBSERVER) },
-	{ "nobody outside of our zone answers",
-	  { SEE(SILENT, NO_ANSWER, NO_ANSWER), .are_most_silent = true, .is_own_zone_heard = true },
-	  SUSPECT(ISOLATED, OWN_ZONE) },
 	{ "the other observers are away",
 	  { SEE(SILENT, NO_ANSWER, NO_ANSWER) },
 	  SUSPECT(SILENT, UNKNOWN) },
@@ -131,16 +122,15 @@ static void test_locate__silence_needs_a_quorum(void **state)
 
 	(void)state;
 	for (uint32_t quorum = 1; quorum <= 3; quorum++)
-		for (int i = 0; i < VIEWS * VIEWS * 8; i++) {
+		for (int i = 0; i < VIEWS * VIEWS * 4; i++) {
 			struct locate_facts f = { .own = LOCATE_SILENT,
 						  .others = { (enum locate_view)(i % VIEWS),
 							      (enum locate_view)(i / VIEWS %
 										 VIEWS) },
 						  .other_count = 2,
 						  .quorum = quorum,
-						  .is_zone_silent = (i / VIEWS / VIEWS & 1) != 0,
-						  .are_most_silent = (i / VIEWS / VIEWS & 2) != 0,
-						  .has_waited = (i / VIEWS / VIEWS & 4) != 0 };
+						  .are_most_silent = (i / VIEWS / VIEWS & 1) != 0,
+						  .has_waited = (i / VIEWS / VIEWS & 2) != 0 };
 			struct locate_verdict v = locate(&f);
 			uint32_t missing = 1;
 

@@ -16,12 +16,7 @@ static struct config_sections *parse(const char *text)
 	return sections;
 }
 
-static uint32_t zone_of_sender(const struct inventory *p, const char *name)
-{
-	return inventory_zone_index(p, SUBJECT_SENDER, span_str(name));
-}
-
-static void test_inventory__senders_and_monitors_share_zones_but_not_names(void **state)
+static void test_inventory__only_an_exact_sender_section_declares(void **state)
 {
 	struct config_sections *sections = parse("[sender web1]\nzone = east\n"
 						 "[sender db1]\n"
@@ -31,16 +26,11 @@ static void test_inventory__senders_and_monitors_share_zones_but_not_names(void 
 	struct inventory *p = inventory_new(sections);
 
 	(void)state;
-	assert_int_equal(inventory_zone_count(p), 2);
-	assert_int_equal(zone_of_sender(p, "web1"), 1);
-	assert_int_equal(zone_of_sender(p, "worker-7"), 2);
-	assert_int_equal(zone_of_sender(p, "db1"), 0);
-	assert_int_equal(inventory_zone_index(p, SUBJECT_MONITOR, span_str("web1")), 2);
 	assert_true(inventory_declares(p, span_str("db1")));
 	assert_false(inventory_declares(p, span_str("mon1")));
 	assert_false(inventory_declares(p, span_str("worker-7")));
 	assert_false(inventory_declares(p, span_str("worker-*")));
-	assert_int_equal(zone_of_sender(NULL, "web1"), 0);
+	assert_false(inventory_declares(NULL, span_str("web1")));
 	inventory_free(p);
 	config_sections_free(sections);
 }
