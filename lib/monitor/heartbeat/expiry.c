@@ -13,7 +13,7 @@ enum {
 };
 
 struct comparison {
-	const struct inventory *old, *current;
+	const struct config_sections *old, *current;
 };
 
 static void forget_if_expired(void *arg, struct subject *subject)
@@ -26,7 +26,7 @@ static void forget_if_expired(void *arg, struct subject *subject)
 
 	if (subject_type(subject) != SUBJECT_SENDER ||
 	    (subject->state != PEER_DOWN && subject->state != PEER_LEFT) ||
-	    inventory_declares(pass->inventory, name))
+	    inventory_declares(pass->sections, name))
 		return;
 	last = subject_last_event(subject);
 	s = monitor_find(pass->monitor, name);
@@ -39,7 +39,7 @@ static void forget_if_expired(void *arg, struct subject *subject)
 	if (subject->suppression.maintenance_until_ms != 0 || is_hung ||
 	    pass->now_ms < last.since_ms)
 		return;
-	if (pass->now_ms - last.since_ms >= inventory_expiry_ms(pass->inventory, name, last.state))
+	if (pass->now_ms - last.since_ms >= inventory_expiry_ms(pass->sections, name, last.state))
 		subject_retire(subject);
 }
 
@@ -48,9 +48,9 @@ static void fail_if_absent(void *arg, struct subject *subject)
 	const struct expiry_pass *pass = arg;
 	struct span name = span_str(subject_name(subject));
 
-	if (subject->state == PEER_LEFT && inventory_declares(pass->inventory, name) &&
+	if (subject->state == PEER_LEFT && inventory_declares(pass->sections, name) &&
 	    pass->now_ms >= subject_last_event(subject).since_ms +
-				    inventory_expiry_ms(pass->inventory, name, PEER_LEFT))
+				    inventory_expiry_ms(pass->sections, name, PEER_LEFT))
 		monitor_mark_absent(pass->monitor, name);
 }
 
@@ -65,9 +65,9 @@ void expiry_run(const struct expiry_pass *pass)
 	monitor_remove_forgotten(pass->monitor);
 }
 
-uint64_t expiry_interval_ms(const struct inventory *inventory)
+uint64_t expiry_interval_ms(const struct config_sections *sections)
 {
-	uint64_t interval_ms = inventory_shortest_expiry_ms(inventory) / PASSES_PER_EXPIRY;
+	uint64_t interval_ms = inventory_shortest_expiry_ms(sections) / PASSES_PER_EXPIRY;
 
 	if (interval_ms < INTERVAL_MIN_MS)
 		return INTERVAL_MIN_MS;
@@ -84,8 +84,8 @@ static void forget_if_removed(void *arg, struct subject *subject)
 		(void)subject_forget(subject); /* a running sender stays, as an undeclared one */
 }
 
-void expiry_forget_removed(const struct expiry_pass *pass, const struct inventory *old)
+void expiry_forget_removed(const struct expiry_pass *pass, const struct config_sections *old)
 {
 	subject_table_each(pass->subjects, forget_if_removed,
-			   &(struct comparison){ .old = old, .current = pass->inventory });
+			   &(struct comparison){ .old = old, .current = pass->sections });
 }

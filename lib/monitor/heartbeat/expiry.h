@@ -10,7 +10,7 @@
 struct expiry_pass {
 	struct monitor *monitor;
 	struct subject_table *subjects;
-	const struct inventory *inventory;
+	const struct config_sections *sections;
 	uint64_t now_ms; /* Unix time */
 	bool is_informed; /* this monitor would know of a sender that has returned */
 };
@@ -23,9 +23,9 @@ struct expiry_pass {
 void expiry_run(const struct expiry_pass *pass);
 
 /* Return the time between passes. */
-uint64_t expiry_interval_ms(const struct inventory *inventory);
+uint64_t expiry_interval_ms(const struct config_sections *sections);
 
-/* Forget the senders that are down or have left, and that only the old inventory declares. */
-void expiry_forget_removed(const struct expiry_pass *pass, const struct inventory *old);
+/* Forget the senders that are down or have left, and that only the old sections declare. */
+void expiry_forget_removed(const struct expiry_pass *pass, const struct config_sections *old);
 
 #endif

@@ -20,7 +20,7 @@
 /* The contents of the files that a configuration names. */
 struct input_files {
 	struct keyring keys;
-	struct inventory *inventory;
+	const struct config_sections *sections; /* borrowed */
 	struct map awaited; /* declared sender -> when it must have appeared, or UINT64_MAX */
 };
 
@@ -93,7 +93,6 @@ static int check_quorum(const struct input_config *c, struct err *err)
 static void release_files(struct input_files *files)
 {
 	keyring_release(&files->keys);
-	inventory_free(files->inventory);
 	map_release(&files->awaited);
 }
 
@@ -103,7 +102,7 @@ static int read_files(struct input_files *out, const struct input_config *c, str
 	struct hmac *master_key = NULL, *old_master_key = NULL;
 	int error = check_quorum(c, err);
 
-	*out = (struct input_files){ .inventory = inventory_new(c->sections) };
+	*out = (struct input_files){ .sections = c->sections };
 	map_init(&out->awaited, 1);
 	if (error == 0)
 		error = inventory_check(c->sections, err);
@@ -161,13 +160,13 @@ static void mark_missing_senders(void *arg)
 
 /* Fill in files->awaited. A sender that `old` declares too keeps its deadline. */
 static void set_deadlines(struct input_files *files, const struct input_files *old,
-			  const struct config_sections *sections, uint64_t new_due_ms)
+			  uint64_t new_due_ms)
 {
 	const struct config_section *s = NULL;
 
-	while ((s = config_sections_next(sections, &sender_section, s)) != NULL) {
+	while ((s = config_sections_next(files->sections, &sender_section, s)) != NULL) {
 		struct span name = span_str(s->name);
-		const uint64_t *due_ms = inventory_declares(old->inventory, name)
+		const uint64_t *due_ms = inventory_declares(old->sections, name)
 						 ? map_find(&old->awaited, name)
 						 : &new_due_ms;
 
@@ -183,18 +182,19 @@ static uint64_t first_due_ms(const struct input *r, const struct input_config *c
 
 /* --- Expiry. */
 
-static struct expiry_pass expiry_pass_of(const struct input *r, const struct inventory *inventory)
+static struct expiry_pass expiry_pass_of(const struct input *r,
+					 const struct config_sections *sections)
 {
 	return (struct expiry_pass){ .monitor = r->monitor,
 				     .subjects = r->outputs.subjects,
-				     .inventory = inventory,
+				     .sections = sections,
 				     .now_ms = clock_wall_ms() };
 }
 
 static void expire_senders(void *arg)
 {
 	struct input *r = arg;
-	struct expiry_pass pass = expiry_pass_of(r, r->files.inventory);
+	struct expiry_pass pass = expiry_pass_of(r, r->files.sections);
 	const struct shared_view view = shared_state_view(r->outputs.shared);
 	const uint64_t now_ms = loop_now_ms(r->loop);
 
@@ -206,7 +206,7 @@ static void expire_senders(void *arg)
 		r->quorate_ms != 0 && now_ms > r->quorate_ms + 2 * monitor_detect_ms(r->monitor);
 	tcp_listener_pin_senders(r->tcp);
 	expiry_run(&pass);
-	loop_timer_set(r->expiry_timer, now_ms + expiry_interval_ms(pass.inventory));
+	loop_timer_set(r->expiry_timer, now_ms + expiry_interval_ms(pass.sections));
 }
 
 /* --- Lifecycle. */
@@ -230,7 +230,6 @@ static void open_monitor(struct input *r, const struct input_config *c, struct l
 					 .name = r->name,
 					 .detect_ms = c->detect_ms,
 					 .keys = &r->files.keys,
-					 .inventory = r->files.inventory,
 					 .has_observers = c->observers != NULL,
 					 .subjects = r->outputs.subjects,
 					 .audit = r->outputs.audit };
@@ -290,8 +289,8 @@ int input_open(struct input **out, const struct input_config *config,
 		r->udp = udp_listener_new(loop, r->monitor, r->observers);
 		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
 		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
-		set_deadlines(&r->files, &(struct input_files){ .inventory = NULL },
-			      config->sections, first_due_ms(r, config));
+		set_deadlines(&r->files, &(struct input_files){ .sections = NULL },
+			      first_due_ms(r, config));
 		mark_missing_senders(r); /* only sets the timer */
 		r->expiry_timer = loop_timer_new(loop, expire_senders, r);
 		expire_senders(r); /* first, so that expired senders occupy no slots */
@@ -316,7 +315,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 {
 	struct input_files files;
 	int error = read_files(&files, config, err);
-	const struct expiry_pass pass = expiry_pass_of(r, files.inventory);
+	const struct expiry_pass pass = expiry_pass_of(r, files.sections);
 
 	if (error == 0 && !may_face_network(config) && check_loopback(&r->bound, err) < 0)
 		error = err_wrap(err, -EINVAL, "--listen %s", r->listen);
@@ -324,8 +323,8 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 		release_files(&files);
 		return error;
 	}
-	set_deadlines(&files, &r->files, config->sections, first_due_ms(r, config));
-	expiry_forget_removed(&pass, r->files.inventory);
+	set_deadlines(&files, &r->files, first_due_ms(r, config));
+	expiry_forget_removed(&pass, r->files.sections);
 	release_files(&r->files);
 	r->files = files;
 	observers_reload(r->observers, config->detect_ms * 1000);
@@ -333,7 +332,7 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 			 &(struct diagnosis_config){ .canary_tls = config->canary_tls,
 						     .quorum = (uint32_t)config->quorum,
 						     .detect_us = config->detect_ms * 1000 });
-	monitor_reload(r->monitor, files.inventory, config->detect_ms);
+	monitor_reload(r->monitor, config->detect_ms);
 	mark_missing_senders(r);
 	expire_senders(r);
 	return 0;

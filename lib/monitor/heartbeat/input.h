@@ -1,5 +1,5 @@
 /*
- * The input side of a monitor. Creates, connects and frees the keyring, inventory, sender table,
+ * The input side of a monitor. Creates, connects and frees the keyring, sender table,
  * observers, diagnosis, and UDP and TCP listeners.
  *
  *	r = input_open(&input, &config, &outputs, loop, &err);

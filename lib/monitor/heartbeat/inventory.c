@@ -3,8 +3,6 @@
  */
 #include "monitor/heartbeat/inventory.h"
 
-#include "base/mem.h"
-
 #include "base/banned.h"
 
 enum {
@@ -20,10 +18,6 @@ struct sender_settings {
 
 static const struct sender_settings sender_defaults = { .expire_ms = UINT64_MAX,
 							.absence_ms = ABSENCE_MS };
-
-struct inventory {
-	const struct config_sections *sections;
-};
 
 /* clang-format off */
 static const struct opt sender_options[] = {
@@ -70,42 +64,30 @@ int inventory_check(const struct config_sections *sections, struct err *err)
 	return 0;
 }
 
-struct inventory *inventory_new(const struct config_sections *sections)
+bool inventory_declares(const struct config_sections *sections, struct span name)
 {
-	struct inventory *p = mem_zalloc(1, sizeof(*p));
-
-	p->sections = sections;
-	return p;
+	return config_sections_find(sections, &sender_section, name) != NULL;
 }
 
-void inventory_free(struct inventory *p)
-{
-	mem_free(p);
-}
-
-bool inventory_declares(const struct inventory *p, struct span name)
-{
-	return p != NULL && config_sections_find(p->sections, &sender_section, name) != NULL;
-}
-
-uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state)
+uint64_t inventory_expiry_ms(const struct config_sections *sections, struct span name,
+			     enum peer_state state)
 {
 	struct sender_settings settings;
 
-	config_sections_resolve(p == NULL ? NULL : p->sections, &sender_section, name, &settings);
-	if (inventory_declares(p, name))
+	config_sections_resolve(sections, &sender_section, name, &settings);
+	if (inventory_declares(sections, name))
 		return state == PEER_LEFT ? settings.absence_ms : UINT64_MAX;
 	if (settings.expire_ms == UINT64_MAX && state == PEER_LEFT)
 		return LEFT_EXPIRY_MS;
 	return settings.expire_ms == 0 ? UINT64_MAX : settings.expire_ms;
 }
 
-uint64_t inventory_shortest_expiry_ms(const struct inventory *p)
+uint64_t inventory_shortest_expiry_ms(const struct config_sections *sections)
 {
 	const struct config_section *s = NULL;
 	uint64_t shortest_ms = LEFT_EXPIRY_MS;
 
-	while (p != NULL && (s = config_sections_next(p->sections, &sender_section, s)) != NULL) {
+	while ((s = config_sections_next(sections, &sender_section, s)) != NULL) {
 		const struct sender_settings *settings = s->values;
 
 		if (settings->expire_ms > 0 && settings->expire_ms < shortest_ms)

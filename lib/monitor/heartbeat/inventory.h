@@ -1,6 +1,8 @@
 /*
  * The [sender] and [monitor] sections of hbmon.conf: which senders are expected, where senders and
  * monitors are located, and when the name of a sender expires. See hbmon.conf(5).
+ *
+ * In all functions, sections may be NULL.
  */
 #ifndef MONITOR_HEARTBEAT_INVENTORY_H
 #define MONITOR_HEARTBEAT_INVENTORY_H
@@ -13,30 +15,21 @@
 
 extern const struct config_section_type sender_section, monitor_section;
 
-struct inventory;
-
-/* Validate the sections, which may be NULL. Return 0 or -EINVAL. */
+/* Validate the sections. Return 0 or -EINVAL. */
 int inventory_check(const struct config_sections *sections, struct err *err)
 	__attribute__((warn_unused_result));
 
-/* Create an inventory. sections may be NULL, and must outlive the result. */
-struct inventory *inventory_new(const struct config_sections *sections);
-
-/* Free the inventory, which may be NULL. */
-void inventory_free(struct inventory *p);
-
-/* --- Queries. A NULL inventory is empty. */
-
 /* Return whether a section declares this sender, which is therefore expected to appear. */
-bool inventory_declares(const struct inventory *p, struct span name);
+bool inventory_declares(const struct config_sections *sections, struct span name);
 
 /*
  * Return how long a sender stays in a state other than PEER_UP. An undeclared one is then
  * forgotten, and a declared one that has left is then down. UINT64_MAX means forever.
  */
-uint64_t inventory_expiry_ms(const struct inventory *p, struct span name, enum peer_state state);
+uint64_t inventory_expiry_ms(const struct config_sections *sections, struct span name,
+			     enum peer_state state);
 
 /* Return a lower bound of inventory_expiry_ms for all names. */
-uint64_t inventory_shortest_expiry_ms(const struct inventory *p);
+uint64_t inventory_shortest_expiry_ms(const struct config_sections *sections);
 
 #endif

@@ -247,8 +247,10 @@ static void post_change(const struct sender *s)
 		.incarnation = s->incarnation,
 		.token = s->token,
 		.interval_us = s->peer.detector.interval_us,
-		.is_declared = s->peer.state == PEER_LEFT &&
-			       inventory_declares(s->monitor->config.inventory, span_str(s->name)),
+		.is_declared =
+			s->peer.state == PEER_LEFT &&
+			inventory_declares(subject_table_sections(s->monitor->config.subjects),
+					   span_str(s->name)),
 	};
 
 	subject_table_update(s->monitor->config.subjects, &change);
@@ -896,11 +898,10 @@ static void shorten_detection(struct sender *s, uint64_t by_us)
 	observe(s, PEER_QUIET, now_us);
 }
 
-void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64_t detect_ms)
+void monitor_reload(struct monitor *m, uint64_t detect_ms)
 {
 	uint64_t old_detect_us = m->rules.detect_us;
 
-	m->config.inventory = inventory;
 	m->config.detect_ms = detect_ms;
 	m->rules.detect_us = detect_ms * 1000;
 	for (size_t i = 0; i < m->names.count; i++) {

@@ -99,24 +99,23 @@ struct monitor_config {
 	 */
 	uint64_t detect_ms;
 	struct keyring *keys;
-	const struct inventory *inventory; /* may be NULL */
 	bool has_observers; /* the diagnosis must confirm that a closed connection is a crash */
 	struct subject_table *subjects; /* receives every state change */
 	struct audit *audit; /* records rejected frames; may be NULL */
 };
 
-/* Create a monitor. The caller keeps ownership of the loop, the keys and the inventory. */
+/* Create a monitor. The caller keeps ownership of the loop and the keys. */
 struct monitor *monitor_new(const struct monitor_config *config);
 
 /* Close all connections and free m, which may be NULL. Free the listeners first. */
 void monitor_free(struct monitor *m);
 
 /*
- * Adopt a new inventory and detection time, and any change to the contents of config->keys. Every
+ * Adopt a new detection time, and any change to the contents of config->keys. Every
  * sender keeps its state. A sender whose key is no longer valid is disconnected, and then times out
  * unless it returns with a valid key.
  */
-void monitor_reload(struct monitor *m, const struct inventory *inventory, uint64_t detect_ms);
+void monitor_reload(struct monitor *m, uint64_t detect_ms);
 
 const struct monitor_stats *monitor_stats(const struct monitor *m);
 

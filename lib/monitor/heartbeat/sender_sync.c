@@ -187,7 +187,7 @@ static void adopt(const struct sender_sync *y, struct span name, const struct se
 		[NOTE_ALIVE] = PEER_SUSPECT, [NOTE_DOWN] = PEER_DOWN, [NOTE_LEFT] = PEER_LEFT
 	};
 	const struct config_sections *sections = subject_table_sections(y->config.subjects);
-	bool is_declared = config_sections_find(sections, &sender_section, name) != NULL;
+	bool is_declared = inventory_declares(sections, name);
 
 	/* The writer's configuration may declare other senders. */
 	if (note->state == NOTE_FORGOTTEN && !is_declared)

@@ -23,15 +23,13 @@ static void test_inventory__only_an_exact_sender_section_declares(void **state)
 						 "[sender worker-*]\nzone = west\n"
 						 "[monitor web1]\nzone = west\n"
 						 "[monitor mon1]\n");
-	struct inventory *p = inventory_new(sections);
 
 	(void)state;
-	assert_true(inventory_declares(p, span_str("db1")));
-	assert_false(inventory_declares(p, span_str("mon1")));
-	assert_false(inventory_declares(p, span_str("worker-7")));
-	assert_false(inventory_declares(p, span_str("worker-*")));
+	assert_true(inventory_declares(sections, span_str("db1")));
+	assert_false(inventory_declares(sections, span_str("mon1")));
+	assert_false(inventory_declares(sections, span_str("worker-7")));
+	assert_false(inventory_declares(sections, span_str("worker-*")));
 	assert_false(inventory_declares(NULL, span_str("web1")));
-	inventory_free(p);
 	config_sections_free(sections);
 }
 

@@ -189,7 +189,7 @@ static void replace_key(struct world *w, const char *master_key)
 {
 	keyring_release(&w->keys);
 	keyring_init(&w->keys, hmac_new(span_str(master_key)), NULL);
-	monitor_reload(w->monitor, NULL, 3000);
+	monitor_reload(w->monitor, 3000);
 }
 
 static void test_monitor__a_live_sender_is_rejected_while_its_key_is_removed(void **state)
