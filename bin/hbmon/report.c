@@ -83,7 +83,6 @@ struct report {
 	struct report_totals empty; /* the initial totals, which hold the period */
 	uint64_t last_number;
 	uint64_t running_ms; /* the last time at which the monitor is known to have run */
-	struct event_columns columns;
 	struct map keys; /* subject key -> index in entries */
 	struct report_entry *entries;
 	size_t cap;
@@ -236,11 +235,8 @@ static void read_line(void *arg, struct span line)
 		add_checks(r, &checks);
 	if (uptime_parse(line, &gap))
 		add_gap(r, gap);
-	if (span_starts(line, SPAN_LITERAL("F")))
-		/* If the columns are invalid, the events that follow are skipped. */
-		(void)event_load_columns(span_from(line, 1), &r->columns);
 	if (span_starts(line, SPAN_LITERAL("E")))
-		e = event_load(span_from(line, 1), &r->columns);
+		e = event_load(span_from(line, 1));
 	if (e == NULL)
 		return;
 	add_event(r, e);

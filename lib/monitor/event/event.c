@@ -379,30 +379,6 @@ void event_write(const struct event *e, struct out *out, enum row_form form)
 
 /* --- The journal format. Times are written as numbers, and separators in strings are escaped. */
 
-void event_save_columns(struct out *out)
-{
-	for (const struct event_field *f = event_fields; f->name != NULL; f++) {
-		if (f != event_fields)
-			out_char(out, '\t');
-		out_add(out, span_str(f->name));
-	}
-}
-
-bool event_load_columns(struct span line, struct event_columns *out)
-{
-	struct span name;
-
-	*out = (struct event_columns){ .count = 0 };
-	while (out->count < EVENT_FIELDS_MAX && span_cut(&line, '\t', &name)) {
-		const struct event_field *f = event_fields;
-
-		while (f->name != NULL && !span_equal(name, span_str(f->name)))
-			f++;
-		out->fields[out->count++] = f->name == NULL ? NULL : f;
-	}
-	return line.data == NULL;
-}
-
 void event_save(const struct event *e, struct out *out)
 {
 	char buffer[EVENT_TEXT_BYTES];
@@ -467,14 +443,6 @@ static bool parse_scalar(struct event *e, const struct event_field *f, struct sp
 	return true;
 }
 
-static bool has_state_column(const struct event_columns *columns)
-{
-	for (size_t i = 0; i < columns->count; i++)
-		if (columns->fields[i] != NULL && columns->fields[i]->type == EVENT_FIELD_STATE)
-			return true;
-	return false;
-}
-
 /* Parse one field into e. A string is appended to texts, and e points there. */
 static bool load_field(struct event *e, const struct event_field *f, struct span field,
 		       struct buf *texts)
@@ -497,19 +465,18 @@ static bool load_field(struct event *e, const struct event_field *f, struct span
 	return true;
 }
 
-struct event *event_load(struct span line, const struct event_columns *columns)
+struct event *event_load(struct span line)
 {
 	/* Unescaping never lengthens a field, so this buffer is never reallocated. */
 	struct buf texts = BUF_INIT(line.len + EVENT_FIELDS_MAX);
 	struct event e = { .name = NULL }, *copy = NULL;
 	struct span field;
-	size_t i = 0;
+	const struct event_field *f = event_fields;
 
 	(void)buf_room(&texts, line.len + EVENT_FIELDS_MAX);
-	while (i < columns->count && span_cut(&line, '\t', &field) &&
-	       (columns->fields[i] == NULL || load_field(&e, columns->fields[i], field, &texts)))
-		i++;
-	if (i == columns->count && line.data == NULL && e.name != NULL && has_state_column(columns))
+	while (f->name != NULL && span_cut(&line, '\t', &field) && load_field(&e, f, field, &texts))
+		f++;
+	if (f->name == NULL && line.data == NULL)
 		copy = event_copy(&e);
 	buf_release(&texts);
 	return copy;

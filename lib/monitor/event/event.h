@@ -149,28 +149,13 @@ void event_write(const struct event *e, struct out *out, enum row_form form);
 
 /* --- The journal format: all fields on one tab-separated line, without the newline. */
 
-/*
- * Maps the columns of a file to fields. Another version of hbmon may have written other columns;
- * unknown columns are skipped, and missing fields are left empty.
- */
-struct event_columns {
-	size_t count;
-	const struct event_field *fields[EVENT_FIELDS_MAX]; /* NULL for an unknown column */
-};
-
-/* Write the names of this version's columns. */
-void event_save_columns(struct out *out);
-
-/* Parse a line from event_save_columns. Return false if it has too many columns. */
-bool event_load_columns(struct span line, struct event_columns *out);
-
 /* Write all fields of the event, including the hidden ones. */
 void event_save(const struct event *e, struct out *out);
 
 /*
  * Parse a line from event_save into a new event, which the caller frees with event_release. Return
- * NULL if it is malformed or has no name or valid state.
+ * NULL if it is malformed.
  */
-struct event *event_load(struct span line, const struct event_columns *columns);
+struct event *event_load(struct span line);
 
 #endif

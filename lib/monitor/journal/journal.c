@@ -2,7 +2,6 @@
  * The first character of a log line gives its type:
  *
  * - E: an event
- * - F: the column names for the events that follow
  * - H: a subscriber's summary of earlier events or checks
  * - N: the highest event number, whose event a checkpoint omits if its subject is forgotten
  * - U: the monitor's own uptime (uptime.h)
@@ -41,7 +40,6 @@ struct journal {
 	size_t subscriber_count;
 	struct held_event *first, **last; /* events that are not durable yet */
 	uint64_t last_number;
-	struct event_columns columns; /* layout of the events being loaded */
 	size_t malformed_count;
 	struct out line;
 	struct metrics_histogram syncs;
@@ -56,13 +54,6 @@ static uint64_t append_event(struct journal *j, const struct event *e)
 	out_char(&j->line, 'E');
 	event_save(e, &j->line);
 	return event_log_append(j->log, out_drain(&j->line));
-}
-
-static void append_columns(struct journal *j)
-{
-	out_char(&j->line, 'F');
-	event_save_columns(&j->line);
-	(void)event_log_append(j->log, out_drain(&j->line)); /* the position is not needed */
 }
 
 static void append_last_number(struct journal *j)
@@ -231,7 +222,6 @@ static void write_checkpoint(void *arg)
 	struct journal *j = arg;
 	struct event_selection selection = { .count = 0 };
 
-	append_columns(j);
 	append_last_number(j);
 	subject_table_each(j->config.subjects, select_last, &selection);
 	for (size_t i = 0; i < j->subscriber_count; i++)
@@ -298,11 +288,8 @@ static void load(void *arg, struct span line)
 		return;
 	if (load_history(j, line))
 		return;
-	if (span_starts(line, SPAN_LITERAL("F")) &&
-	    event_load_columns(span_from(line, 1), &j->columns))
-		return;
 	if (span_starts(line, SPAN_LITERAL("E")))
-		e = event_load(span_from(line, 1), &j->columns);
+		e = event_load(span_from(line, 1));
 	if (e != NULL) {
 		load_event(j, e);
 		event_release(e);
@@ -342,7 +329,6 @@ int journal_open(struct journal *j, const char *directory, struct err *err)
 
 	if (r < 0)
 		return r;
-	append_columns(j); /* the existing lines may have been written by another version */
 	mark_uptime(j, true);
 	if (j->malformed_count > 0)
 		log_warning("--state %s: skipped %zu unrecognized lines", directory,

@@ -110,12 +110,11 @@ all()
 	"$1" mon1 "${@:2}" && "$1" mon2 "${@:2}" && "$1" mon3 "${@:2}"
 }
 
-# is_acknowledged MONITOR NAME 0|1: compare the flag in the subject's last stored event.
+# is_acknowledged MONITOR NAME 0|1: compare that flag, field 20 of the last stored event of NAME.
 is_acknowledged()
 {
 	awk -F '\t' -v name="$2" -v wanted="$3" '
-		{ for (i = 1; i <= NF; i++) if ($i == "is_acknowledged") flag = i }
-		{ for (i = 1; i <= 3; i++) if ($i == name) last = $flag }
+		{ for (i = 1; i <= 3; i++) if ($i == name) last = $20 }
 		END { exit last != wanted }' "$1.state/events"
 }
 

@@ -55,6 +55,12 @@ report_has()
 	hbmon report --state state -j | jq -se "$1" >/dev/null
 }
 
+# event TIME STATE NUMBER [TYPE [ACKNOWLEDGED [CONDITION]]]: print an event of db for store.
+event()
+{
+	echo "E$1|db|$2|-|-|0|$3|-||-|${6:--}|0|0|${4:-sender}|0|-|0|0|0|${5:-0}|0|0|-|0|0|0|0"
+}
+
 # store LINE...: append lines, in which | stands for a tab, to the journal with their checksums.
 store()
 {
@@ -100,13 +106,12 @@ store()
 
 	now=$(date +%s)000
 	mkdir state
-	store 'Ftime|name|state|number|type|is_acknowledged|condition' \
-		"E$((now - 20 * hour))|db|up|1|sender|0|-" \
-		"E$((now - 20 * hour))|db|up|2|probe|0|-" \
-		"E$((now - 14 * hour))|db|down|3|sender|0|-" \
-		"E$((now - 13 * hour))|db|down|4|sender|1|-" \
-		"E$((now - 12 * hour))|db|down|5|sender|1|maintenance" \
-		"E$((now - 10 * hour))|db|up|6|sender|0|-" \
+	store "$(event $((now - 20 * hour)) up 1)" \
+		"$(event $((now - 20 * hour)) up 2 probe)" \
+		"$(event $((now - 14 * hour)) down 3)" \
+		"$(event $((now - 13 * hour)) down 4 sender 1)" \
+		"$(event $((now - 12 * hour)) down 5 sender 1 maintenance)" \
+		"$(event $((now - 10 * hour)) up 6)" \
 		"U$((now - 8 * hour))|$((now - 8 * hour))"
 	run_tool hbmon report --state state --aggregate 'd*'
 	[ "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" = "$(printf '%s,' \
@@ -132,8 +137,8 @@ store()
 
 	now=$(date +%s)000
 	mkdir state
-	store 'Ftime|name|state|number' "E$((now - 9000000))|db|down|1" \
-		"E$((now - 6000000))|db|left|2" "U$((now - 3000000))|$((now - 3000000))"
+	store "$(event $((now - 9000000)) down 1)" \
+		"$(event $((now - 6000000)) left 2)" "U$((now - 3000000))|$((now - 3000000))"
 	filler=$(tail -n 1 state/events)
 	awk -v line="$filler" 'BEGIN { for (i = 0; i < 500000; i++) print line }' >>state/events
 	echo '[sender db]' >hbmon.conf

@@ -1,6 +1,8 @@
 /*
  * Tests of event serialization, as a journal line and in packed form.
  */
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "monitor/event/event.h"
 #include "unit/unit.h"
@@ -19,19 +21,16 @@ static void test_monitor_event__save_and_load_round_trip(void **state)
 			   .condition = SUPPRESSION_CONDITION_FLAPPING,
 			   .incarnation = UINT64_MAX,
 			   .is_announced = 1 };
-	struct event_columns columns, older;
 	struct event *again;
 	struct out out;
 	struct span line;
 
 	(void)state;
 	out_open(&out, -1);
-	event_save_columns(&out);
-	assert_true(event_load_columns(out_drain(&out), &columns));
 	event_save(&e, &out);
 	line = out_drain(&out);
 	assert_int_equal(span_find(line, '\n'), line.len);
-	again = event_load(line, &columns);
+	again = event_load(line);
 	assert_non_null(again);
 	assert_string_equal(again->name, e.name);
 	assert_true(span_equal(again->output, e.output));
@@ -45,19 +44,15 @@ static void test_monitor_event__save_and_load_round_trip(void **state)
 	assert_int_equal(again->is_announced, 1);
 	event_release(again);
 	for (size_t size = 0; size < line.len; size++) {
-		again = event_load(span_of(line.data, size), &columns);
+		again = event_load(span_of(line.data, size));
 		assert_true(again == NULL || size + 1 == line.len || line.data[size] != '\t');
 		if (again != NULL)
 			event_release(again);
 	}
-	assert_null(event_load(SPAN_LITERAL(""), &columns));
-	assert_true(event_load_columns(SPAN_LITERAL("state\tcolour\tname"), &older));
-	assert_null(event_load(SPAN_LITERAL("up\ta\\b"), &older));
-	again = event_load(SPAN_LITERAL("up\tred\tweb1"), &older);
-	assert_non_null(again);
-	assert_string_equal(again->name, "web1");
-	assert_string_equal(again->address, "-");
-	event_release(again);
+	assert_null(event_load(SPAN_LITERAL("")));
+	event_save(&e, &out);
+	out_add(&out, SPAN_LITERAL("\t0"));
+	assert_null(event_load(out_drain(&out)));
 	out_release(&out);
 }
 
@@ -91,14 +86,17 @@ static void test_monitor_event__pack_and_unpack_round_trip(void **state)
 }
 
 /* Load and pack a line, then compare its state and cause. A NULL state expects a rejection. */
-static void check_columns(const char *line, const char *state, const char *cause)
+static void check_columns(const char *saved_state, const char *saved_cause, const char *state,
+			  const char *cause)
 {
-	struct event_columns columns;
-	char buffer[EVENT_TEXT_BYTES], *packed;
+	char line[200], buffer[EVENT_TEXT_BYTES], *packed;
 	struct event *loaded, e;
 
-	assert_true(event_load_columns(SPAN_LITERAL("name\tstate\tcause"), &columns));
-	loaded = event_load(span_str(line), &columns);
+	(void)snprintf(line, sizeof(line),
+		       "0\ta\t%s\t-\t%s\t0\t0\t-\t\t-\t-\t0\t0\tsender\t"
+		       "0\t-\t0\t0\t0\t0\t0\t0\t-\t0\t0\t0\t0",
+		       saved_state, saved_cause);
+	loaded = event_load(span_str(line));
 	if (state == NULL) {
 		assert_null(loaded);
 		return;
@@ -106,8 +104,8 @@ static void check_columns(const char *line, const char *state, const char *cause
 	assert_non_null(loaded);
 	packed = event_pack(loaded);
 	e = event_unpack(packed, loaded->name);
-	assert_span(event_field_text(&e, columns.fields[1], buffer), state);
-	assert_span(event_field_text(&e, columns.fields[2], buffer), cause);
+	assert_span(event_field_text(&e, &event_fields[2], buffer), state);
+	assert_span(event_field_text(&e, &event_fields[4], buffer), cause);
 	mem_free(packed);
 	event_release(loaded);
 }
@@ -115,21 +113,21 @@ static void check_columns(const char *line, const char *state, const char *cause
 static void test_monitor_event__states_and_causes_keep_their_journal_names(void **state)
 {
 	(void)state;
-	check_columns("a\tleft\texit:0", "left", "exit:0");
-	check_columns("a\tunknown\tforgotten", "unknown", "forgotten");
-	check_columns("a\thook\tlate", "hook", "late");
-	check_columns("a\tdown\tstatus:503", "down", "status:503");
-	check_columns("a\thook\texit:255", "hook", "exit:255");
-	check_columns("a\tdropped\t-", "dropped", "-");
+	check_columns("left", "exit:0", "left", "exit:0");
+	check_columns("unknown", "forgotten", "unknown", "forgotten");
+	check_columns("hook", "late", "hook", "late");
+	check_columns("down", "status:503", "down", "status:503");
+	check_columns("hook", "exit:255", "hook", "exit:255");
+	check_columns("dropped", "-", "dropped", "-");
 }
 
 static void test_monitor_event__only_an_unknown_state_rejects_a_line(void **state)
 {
 	(void)state;
-	check_columns("a\tdown\tmeteor", "down", "-");
-	check_columns("a\tdown\texit", "down", "-");
-	check_columns("a\tdown\tgone:1", "down", "-");
-	check_columns("a\tsideways\tgone", NULL, NULL);
-	check_columns("a\t-\tgone", NULL, NULL);
-	check_columns("a\thook:1\tlate", NULL, NULL);
+	check_columns("down", "meteor", "down", "-");
+	check_columns("down", "exit", "down", "-");
+	check_columns("down", "gone:1", "down", "-");
+	check_columns("sideways", "gone", NULL, NULL);
+	check_columns("-", "gone", NULL, NULL);
+	check_columns("hook:1", "late", NULL, NULL);
 }
