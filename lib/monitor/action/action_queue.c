@@ -425,7 +425,7 @@ static void list_pending(void *arg, event_fn *each, void *each_arg)
 			each(each_arg, w->event);
 }
 
-static void list_completed(void *arg, event_fn *each, void *each_arg)
+static void save_completed(void *arg)
 {
 	const struct action_queue *s = arg;
 
@@ -433,7 +433,7 @@ static void list_completed(void *arg, event_fn *each, void *each_arg)
 		struct event end = completion_of(s->all[i]);
 
 		if (end.number > 0)
-			each(each_arg, &end);
+			journal_store(s->config.journal, &end);
 	}
 }
 
@@ -452,7 +452,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 							.on_replay = on_replay,
 							.on_start = on_start,
 							.list_pending = list_pending,
-							.list_completed = list_completed,
+							.on_checkpoint = save_completed,
 							.arg = s });
 	return s;
 }

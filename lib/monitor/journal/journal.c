@@ -212,11 +212,6 @@ static void save_selected(struct journal *j, const struct selected_event *select
 	(void)append_event(j, selected->event == NULL ? &last : selected->event);
 }
 
-static void save_completed(void *arg, struct event *e)
-{
-	(void)append_event(arg, e);
-}
-
 static void write_checkpoint(void *arg)
 {
 	struct journal *j = arg;
@@ -237,12 +232,8 @@ static void write_checkpoint(void *arg)
 			save_selected(j, &selection.all[i]);
 	mem_free(selection.all);
 	for (size_t i = 0; i < j->subscriber_count; i++)
-		if (j->subscribers[i].list_completed != NULL)
-			j->subscribers[i].list_completed(j->subscribers[i].arg, save_completed, j);
-	for (size_t i = 0; i < j->subscriber_count; i++)
-		if (j->subscribers[i].list_history != NULL)
-			j->subscribers[i].list_history(j->subscribers[i].arg, journal_store_history,
-						       j);
+		if (j->subscribers[i].on_checkpoint != NULL)
+			j->subscribers[i].on_checkpoint(j->subscribers[i].arg);
 	save_uptime(j, (struct uptime_gap){ .from_ms = j->running_ms, .to_ms = j->running_ms });
 }
 

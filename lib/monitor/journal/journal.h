@@ -35,9 +35,6 @@ typedef void journal_list_fn(void *arg, event_fn *each, void *each_arg);
 typedef void journal_line_fn(void *arg, struct span line);
 typedef void journal_gap_fn(void *arg, struct uptime_gap gap);
 
-/* Call each(each_arg, line) for the lines of history that a subscriber needs in a checkpoint. */
-typedef void journal_history_fn(void *arg, journal_line_fn *each, void *each_arg);
-
 /* Every callback is optional. */
 struct journal_subscriber {
 	/* Receives each new event in order, once it is durable or the disk stalls or fails. */
@@ -50,13 +47,11 @@ struct journal_subscriber {
 	loop_fn *on_start;
 	/* Lists the unfinished events, which must stay valid until the checkpoint is complete. */
 	journal_list_fn *list_pending;
-	/* Lists events that record finished work. They are stored after the pending events. */
-	journal_list_fn *list_completed;
 	/* Receives each gap in the monitor's uptime; the stored ones during journal_open. */
 	journal_gap_fn *on_gap;
-	/* Lists lines that summarize the events which a checkpoint supersedes. */
-	journal_history_fn *list_history;
-	/* Receives those lines during journal_open, after the events of the checkpoint. */
+	/* Stores what else a checkpoint needs, with journal_store and journal_store_history. */
+	loop_fn *on_checkpoint;
+	/* Receives each stored line of history during journal_open. */
 	journal_line_fn *on_history;
 	void *arg;
 };

@@ -269,13 +269,14 @@ static void count_check(struct entry *e, const struct probe_result *r)
 	save_checks(e);
 }
 
-static void list_history(void *arg, journal_line_fn *each, void *each_arg)
+static void save_history(void *arg)
 {
-	const struct probe_set *set = &((struct probe_table *)arg)->current;
+	const struct probe_table *t = arg;
+	const struct probe_set *set = &t->current;
 
 	for (size_t i = 0; i < set->names.count && i < CHECKPOINT_PROBES; i++)
-		probe_history_save(&set->entries[i]->history, set->entries[i]->name, true, each,
-				   each_arg);
+		probe_history_save(&set->entries[i]->history, set->entries[i]->name, true,
+				   journal_store_history, t->journal);
 }
 
 static void restore_history(void *arg, struct span line)
@@ -520,7 +521,7 @@ struct probe_table *probe_table_new(struct loop *loop, struct subject_table *sub
 			       &(struct shared_subscriber){ .on_entry = on_shared_entry,
 							    .on_view = on_shared_view,
 							    .arg = t });
-	journal_subscribe(journal, &(struct journal_subscriber){ .list_history = list_history,
+	journal_subscribe(journal, &(struct journal_subscriber){ .on_checkpoint = save_history,
 								 .on_history = restore_history,
 								 .arg = t });
 	return t;

@@ -99,11 +99,11 @@ static void add_gap(void *arg, struct uptime_gap gap)
 	timeline_add_gap(w->timeline, gap.from_ms, gap.to_ms);
 }
 
-static void list_history(void *arg, journal_line_fn *each, void *each_arg)
+static void save_history(void *arg)
 {
 	const struct status_server *w = arg;
 
-	timeline_save(w->timeline, each, each_arg);
+	timeline_save(w->timeline, journal_store_history, w->config.journal);
 }
 
 static void restore_history(void *arg, struct span line)
@@ -150,7 +150,7 @@ struct status_server *status_server_new(const struct status_server_config *confi
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_replay = add_to_timeline,
 							.on_gap = add_gap,
-							.list_history = list_history,
+							.on_checkpoint = save_history,
 							.on_history = restore_history,
 							.arg = w });
 	return w;
