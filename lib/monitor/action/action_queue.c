@@ -6,7 +6,7 @@
 #include "base/backoff.h"
 #include "base/err.h"
 #include "base/mem.h"
-#include "collections/map.h"
+#include "collections/tree.h"
 #include "monitor/event/subject_table.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -27,9 +27,7 @@ struct action_entry {
 struct action_queue {
 	struct action_queue_config config;
 	struct loop_timer *timer; /* runs start_next */
-	struct map names; /* subject key -> index in all */
-	struct action_slot **all;
-	size_t cap;
+	struct tree slots; /* subject key -> struct action_slot */
 	struct fifo ready;
 	size_t count, running, completing;
 	bool is_full; /* the overflow has been logged */
@@ -165,17 +163,12 @@ static void free_slot(struct action_slot *a)
 /* Free a slot that has no work if its subject has been forgotten. */
 static void remove_if_unused(struct action_slot *a)
 {
-	struct action_queue *s = a->owner;
-	char text[HEARTBEAT_NAME_BYTES + 1];
-	struct span key = subject_key(span_str(a->name), a->type, text);
-	size_t index = *map_find(&s->names, key);
+	struct tree *slots = &a->owner->slots;
+	char key[HEARTBEAT_NAME_BYTES + 1];
 
 	if (!a->is_forgotten || a->first != NULL)
 		return;
-	map_remove(&s->names, key);
-	s->all[index] = s->all[s->names.count];
-	if (index < s->names.count)
-		s->names.entries[index].value = index;
+	tree_remove(slots, tree_find(slots, subject_key(span_str(a->name), a->type, key)));
 	free_slot(a);
 }
 
@@ -236,29 +229,27 @@ static void start_next(void *arg)
 static struct action_slot *find(const struct action_queue *s, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	const uint64_t *index = map_find(&s->names, subject_key(span_str(e->name), e->type, key));
+	const struct tree_node *n =
+		tree_find(&s->slots, subject_key(span_str(e->name), e->type, key));
 
-	return index == NULL ? NULL : s->all[*index];
+	return n == NULL ? NULL : n->value;
 }
 
 static struct action_slot *find_or_add_slot(struct action_queue *s, const struct event *e)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
 	struct span name = span_str(e->name);
-	size_t count = s->names.count;
-	struct action_slot *a = find(s, e);
+	struct tree_node *n = tree_add(&s->slots, subject_key(name, e->type, key));
+	struct action_slot *a = n->value;
 
 	if (a != NULL)
 		return a;
-	s->all = mem_room(s->all, count, &s->cap, sizeof(struct action_slot *));
-	a = mem_zalloc(1, sizeof(*a));
+	a = n->value = mem_zalloc(1, sizeof(*a));
 	a->owner = s;
 	a->attempt = 1;
 	a->name = mem_copy(name.data, name.len);
 	a->type = e->type;
 	a->last = &a->first;
-	s->all[count] = a;
-	(void)map_add(&s->names, subject_key(name, e->type, key), count); /* the key is new */
 	return a;
 }
 
@@ -409,19 +400,23 @@ static void on_start(void *arg)
 {
 	struct action_queue *s = arg;
 
-	for (size_t i = 0; i < s->names.count; i++)
-		if (s->all[i]->first != NULL) {
-			s->all[i]->attempt = 2; /* it may have run before the restart */
-			push_ready(s->all[i]);
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n)) {
+		struct action_slot *a = n->value;
+
+		if (a->first != NULL) {
+			a->attempt = 2; /* it may have run before the restart */
+			push_ready(a);
 		}
+	}
 }
 
 static void list_pending(void *arg, event_fn *each, void *each_arg)
 {
 	const struct action_queue *s = arg;
 
-	for (size_t i = 0; i < s->names.count; i++)
-		for (struct action_entry *w = s->all[i]->first; w != NULL; w = w->next)
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		for (struct action_entry *w = ((struct action_slot *)n->value)->first; w != NULL;
+		     w = w->next)
 			each(each_arg, w->event);
 }
 
@@ -429,8 +424,8 @@ static void save_completed(void *arg)
 {
 	const struct action_queue *s = arg;
 
-	for (size_t i = 0; i < s->names.count; i++) {
-		struct event end = completion_of(s->all[i]);
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n)) {
+		struct event end = completion_of(n->value);
 
 		if (end.number > 0)
 			journal_store(s->config.journal, &end);
@@ -446,7 +441,6 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 	s->config = *config;
 	fifo_init(&s->ready);
 	s->timer = loop_timer_new(config->loop, start_next, s);
-	map_init(&s->names, 0); /* no seed: the names are authenticated */
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_event = on_event,
 							.on_replay = on_replay,
@@ -460,19 +454,18 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy)
 {
 	s->config.policy = *policy;
-	for (size_t i = 0; i < s->names.count; i++)
-		if (s->all[i]->retry_timer != NULL)
-			retry_now(s->all[i]);
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		if (((struct action_slot *)n->value)->retry_timer != NULL)
+			retry_now(n->value);
 }
 
 void action_queue_free(struct action_queue *s)
 {
 	if (s == NULL)
 		return;
-	for (size_t i = 0; i < s->names.count; i++)
-		free_slot(s->all[i]);
-	mem_free(s->all);
-	map_release(&s->names);
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		free_slot(n->value);
+	tree_release(&s->slots);
 	loop_timer_free(s->timer);
 	mem_free(s);
 }

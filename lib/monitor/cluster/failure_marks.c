@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "collections/map.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
@@ -34,54 +35,38 @@ struct mark_record {
 	uint64_t time_ms, incarnation;
 };
 
-/* The values of both trees are allocated times, and their keys are those of the marks. */
+/* Both maps have the keys of the marks. */
 struct failure_marks {
 	struct loop *loop;
 	struct shared_state *shared;
 	struct subject_table *subjects;
-	struct tree
-		waiting; /* marks without a failure here, and until when (loop time) they wait */
-	struct tree recoveries; /* the Unix time of each subject's last recovery */
+	struct map waiting; /* marks without a failure here, and until when (loop time) they wait */
+	struct map recoveries; /* the Unix time of each subject's last recovery */
 	struct loop_timer *forget_timer, *review_timer;
 	uint64_t review_ms; /* the Unix time of the next review, while one is running */
 };
 
 /* --- Times by key. */
 
-static void set_time(struct tree *t, struct span key, uint64_t time_ms)
+static void set_time(struct map *times, struct span key, uint64_t time_ms)
 {
-	struct tree_node *n = tree_add(t, key);
-
-	if (n->value == NULL)
-		n->value = mem_alloc(sizeof(time_ms));
-	*(uint64_t *)n->value = time_ms;
+	if (!map_add(times, key, time_ms))
+		*map_find(times, key) = time_ms;
 }
 
 /* Return the key's time, or 0. */
-static uint64_t time_of(const struct tree *t, struct span key)
+static uint64_t time_of(const struct map *times, struct span key)
 {
-	const struct tree_node *n = tree_find(t, key);
+	const uint64_t *time_ms = map_find(times, key);
 
-	return n == NULL ? 0 : *(const uint64_t *)n->value;
+	return time_ms == NULL ? 0 : *time_ms;
 }
 
-static void remove_node(struct tree *t, struct tree_node *n)
+static void remove_up_to(struct map *times, uint64_t time_ms)
 {
-	if (n == NULL)
-		return;
-	mem_free(n->value);
-	tree_remove(t, n);
-}
-
-static void remove_up_to(struct tree *t, uint64_t time_ms)
-{
-	struct tree_node *next;
-
-	for (struct tree_node *n = tree_first(t); n != NULL; n = next) {
-		next = tree_next(n);
-		if (*(const uint64_t *)n->value <= time_ms)
-			remove_node(t, n);
-	}
+	for (size_t i = times->count; i > 0; i--)
+		if (times->entries[i - 1].value <= time_ms)
+			map_remove(times, times->entries[i - 1].key);
 }
 
 /* --- Records. */
@@ -141,7 +126,7 @@ static uint64_t write_record(struct failure_marks *f, struct span key, enum fail
 	char value[RECORD_BYTES];
 	struct wire_writer w = wire_writer(value, sizeof(value));
 
-	remove_node(&f->waiting, tree_find(&f->waiting, key));
+	map_remove(&f->waiting, key);
 	wire_put_u8(&w, (uint8_t)mark);
 	wire_put_u64(&w, time_ms);
 	wire_put_u64(&w, incarnation);
@@ -198,7 +183,7 @@ static void follow(struct failure_marks *f, struct span key)
 	struct subject *s = subject_of(f, key);
 	struct event last = { .is_acknowledged = false };
 
-	remove_node(&f->waiting, tree_find(&f->waiting, key));
+	map_remove(&f->waiting, key);
 	if (s != NULL)
 		last = subject_last_event(s);
 	if (r.mark == FAILURE_MARK_NONE) {
@@ -231,14 +216,12 @@ static void on_entry(void *arg, const struct shared_entry *e)
 static void forget_failed(void *arg)
 {
 	struct failure_marks *f = arg;
-	struct tree_node *next;
 
 	remove_up_to(&f->waiting, loop_now_ms(f->loop));
-	for (struct tree_node *n = tree_first(&f->waiting); n != NULL; n = next) {
-		struct subject *s = subject_of(f, tree_key(n));
+	for (size_t i = f->waiting.count; i > 0; i--) {
+		struct subject *s = subject_of(f, f->waiting.entries[i - 1].key);
 		char room[KEY_BYTES];
 
-		next = tree_next(n);
 		if (s != NULL && (s->state == PEER_DOWN || s->state == PEER_LEFT))
 			follow(f, key_of(s, room));
 	}
@@ -257,7 +240,7 @@ static void resolve_waiting(struct failure_marks *f, struct span key, struct eve
 		loop_timer_set(f->forget_timer, loop_now_ms(f->loop));
 	} else if (e->state != PEER_UP || was_suspect) {
 		e->is_acknowledged = e->state == PEER_DOWN && r.mark == FAILURE_MARK_ACKNOWLEDGED;
-		remove_node(&f->waiting, tree_find(&f->waiting, key));
+		map_remove(&f->waiting, key);
 	}
 }
 
@@ -319,6 +302,8 @@ struct failure_marks *failure_marks_new(struct loop *loop, struct shared_state *
 	struct failure_marks *f = mem_zalloc(1, sizeof(*f));
 
 	*f = (struct failure_marks){ .loop = loop, .shared = shared, .subjects = subjects };
+	map_init(&f->waiting, 0); /* no seed: the names are authenticated */
+	map_init(&f->recoveries, 0);
 	f->forget_timer = loop_timer_new(loop, forget_failed, f);
 	f->review_timer = loop_timer_new(loop, review, f);
 	review(f);
@@ -332,8 +317,8 @@ void failure_marks_free(struct failure_marks *f)
 {
 	if (f == NULL)
 		return;
-	remove_up_to(&f->waiting, UINT64_MAX);
-	remove_up_to(&f->recoveries, UINT64_MAX);
+	map_release(&f->waiting);
+	map_release(&f->recoveries);
 	loop_timer_free(f->forget_timer);
 	loop_timer_free(f->review_timer);
 	mem_free(f);

@@ -6,7 +6,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
-#include "collections/map.h"
+#include "collections/tree.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -30,19 +30,14 @@ struct shared_name {
 
 struct duplicates {
 	struct duplicates_config config;
-	struct map names; /* sender name -> struct shared_name */
+	struct tree names; /* sender name -> struct shared_name */
 };
-
-static struct shared_name *from_value(uint64_t value)
-{
-	return (struct shared_name *)(uintptr_t)value; /* NOLINT(performance-no-int-to-ptr) */
-}
 
 static struct shared_name *find_name(const struct duplicates *d, const struct sender *s)
 {
-	const uint64_t *value = map_find(&d->names, span_str(s->name));
+	const struct tree_node *node = tree_find(&d->names, span_str(s->name));
 
-	return value == NULL ? NULL : from_value(*value);
+	return node == NULL ? NULL : node->value;
 }
 
 static struct duplicate *find_process(const struct shared_name *n, uint64_t incarnation)
@@ -203,7 +198,7 @@ static void check(void *arg)
 		schedule(n);
 		return;
 	}
-	map_remove(&n->owner->names, span_str(n->sender->name));
+	tree_remove(&n->owner->names, tree_find(&n->owner->names, span_str(n->sender->name)));
 	free_name(n);
 }
 
@@ -219,7 +214,7 @@ static struct shared_name *find_or_add_name(struct duplicates *d, struct sender 
 	n->owner = d;
 	n->sender = s;
 	n->timer = loop_timer_new(d->config.loop, check, n);
-	(void)map_add(&d->names, span_str(s->name), (uintptr_t)n); /* the name is new */
+	tree_add(&d->names, span_str(s->name))->value = n;
 	schedule(n);
 	return n;
 }
@@ -229,7 +224,6 @@ struct duplicates *duplicates_new(const struct duplicates_config *config)
 	struct duplicates *d = mem_zalloc(1, sizeof(*d));
 
 	d->config = *config;
-	map_init(&d->names, 0); /* no seed: the names are authenticated */
 	return d;
 }
 
@@ -237,9 +231,9 @@ void duplicates_free(struct duplicates *d)
 {
 	if (d == NULL)
 		return;
-	for (size_t i = 0; i < d->names.count; i++)
-		free_name(from_value(d->names.entries[i].value));
-	map_release(&d->names);
+	for (struct tree_node *n = tree_first(&d->names); n != NULL; n = tree_next(n))
+		free_name(n->value);
+	tree_release(&d->names);
 	mem_free(d);
 }
 

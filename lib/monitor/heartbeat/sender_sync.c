@@ -12,6 +12,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "collections/map.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
@@ -45,7 +46,7 @@ struct sender_note {
 struct sender_sync {
 	struct sender_sync_config config; /* monitor is NULL after sender_sync_stop */
 	/* name -> when its last note arrived (clock_now_us), or 0 if it has only changed here */
-	struct tree listed;
+	struct map listed;
 	struct loop_timer *timer; /* runs review */
 	uint64_t due_ms;
 };
@@ -62,12 +63,9 @@ static void schedule(struct sender_sync *y, uint64_t delay_ms)
 
 static uint64_t *list_sender(struct sender_sync *y, struct span name)
 {
-	struct tree_node *n = tree_add(&y->listed, name);
-
-	if (n->value == NULL)
-		n->value = mem_zalloc(1, sizeof(uint64_t));
+	(void)map_add(&y->listed, name, 0); /* a listed name keeps its time */
 	schedule(y, SOON_MS + (uint64_t)TURN_MS * shared_state_view(y->config.shared).rank);
-	return n->value;
+	return map_find(&y->listed, name);
 }
 
 /* --- Notes. */
@@ -233,7 +231,6 @@ static bool reconcile(const struct sender_sync *y, struct span name, uint64_t no
 static void review(void *arg)
 {
 	struct sender_sync *y = arg;
-	struct tree_node *next;
 
 	y->due_ms = UINT64_MAX;
 	if (y->config.monitor == NULL || y->listed.count == 0)
@@ -241,14 +238,11 @@ static void review(void *arg)
 	schedule(y, REVIEW_MS);
 	if (!shared_state_view(y->config.shared).is_settled)
 		return;
-	for (struct tree_node *n = tree_first(&y->listed); n != NULL; n = next) {
-		bool is_done = reconcile(y, tree_key(n), *(uint64_t *)n->value);
+	for (size_t i = y->listed.count; i > 0; i--) {
+		const struct map_entry e = y->listed.entries[i - 1];
 
-		next = tree_next(n);
-		if (is_done) {
-			mem_free(n->value);
-			tree_remove(&y->listed, n);
-		}
+		if (reconcile(y, e.key, e.value))
+			map_remove(&y->listed, e.key);
 	}
 }
 
@@ -306,6 +300,7 @@ struct sender_sync *sender_sync_new(const struct sender_sync_config *config)
 	struct sender_sync *y = mem_zalloc(1, sizeof(*y));
 
 	y->config = *config;
+	map_init(&y->listed, 0); /* no seed: the names are authenticated */
 	y->timer = loop_timer_new(config->loop, review, y);
 	y->due_ms = UINT64_MAX;
 	shared_state_each(config->shared, SHARED_SENDER, on_note, y);
@@ -326,9 +321,7 @@ void sender_sync_free(struct sender_sync *y)
 {
 	if (y == NULL)
 		return;
-	for (struct tree_node *n = tree_first(&y->listed); n != NULL; n = tree_next(n))
-		mem_free(n->value);
-	tree_release(&y->listed);
+	map_release(&y->listed);
 	loop_timer_free(y->timer);
 	mem_free(y);
 }

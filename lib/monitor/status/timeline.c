@@ -13,7 +13,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "collections/key_table.h"
+#include "collections/tree.h"
 #include "monitor/event/subject_table.h"
 
 #include "base/banned.h"
@@ -35,15 +35,8 @@ struct history {
 	uint8_t count, cap;
 };
 
-struct timeline_row {
-	struct history history;
-	char key[]; /* see subject_key */
-};
-
 struct timeline {
-	struct key_table keys;
-	struct timeline_row **rows;
-	size_t cap;
+	struct tree rows; /* subject_key -> struct history */
 	size_t total_cap; /* of the segments of all rows */
 	struct history monitor; /* up while the monitor was running with a quorum, or unknown */
 	bool is_isolated; /* it has no quorum */
@@ -51,51 +44,41 @@ struct timeline {
 
 /* --- Rows. */
 
-static struct span key_of(const void *rows, size_t index)
-{
-	return span_str(((struct timeline_row *const *)rows)[index]->key);
-}
-
 static struct history *find(const struct timeline *t, struct span name, enum subject_type type)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	size_t index = key_table_find(&t->keys, key_of, t->rows, subject_key(name, type, key));
+	const struct tree_node *n = tree_find(&t->rows, subject_key(name, type, key));
 
-	return index == KEY_TABLE_NONE ? NULL : &t->rows[index]->history;
+	return n == NULL ? NULL : n->value;
 }
 
 static struct history *find_or_add(struct timeline *t, struct span name, enum subject_type type)
 {
-	struct history *h = find(t, name, type);
-	char text[HEARTBEAT_NAME_BYTES + 1];
-	struct timeline_row *row;
-	struct span key;
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	struct tree_node *n = tree_add(&t->rows, subject_key(name, type, key));
 
-	if (h != NULL)
-		return h;
-	key = subject_key(name, type, text);
-	row = mem_zalloc(1, sizeof(*row) + key.len + 1);
-	memcpy(row->key, key.data, key.len);
-	(void)key_table_add(&t->keys, key_of, t->rows, key); /* the key is new */
-	t->rows = mem_room(t->rows, t->keys.count - 1, &t->cap, sizeof(t->rows[0]));
-	t->rows[t->keys.count - 1] = row;
-	return &row->history;
+	if (n->value == NULL)
+		n->value = mem_zalloc(1, sizeof(struct history));
+	return n->value;
+}
+
+static void remove_row(struct timeline *t, struct tree_node *n)
+{
+	struct history *h = n->value;
+
+	t->total_cap -= h->cap;
+	mem_free(h->all);
+	mem_free(h);
+	tree_remove(&t->rows, n);
 }
 
 static void forget(struct timeline *t, struct span name, enum subject_type type)
 {
 	char key[HEARTBEAT_NAME_BYTES + 1];
-	size_t index = key_table_find(&t->keys, key_of, t->rows, subject_key(name, type, key));
-	struct timeline_row *row;
+	struct tree_node *n = tree_find(&t->rows, subject_key(name, type, key));
 
-	if (index == KEY_TABLE_NONE)
-		return;
-	row = t->rows[index];
-	key_table_remove(&t->keys, key_of, t->rows, index);
-	t->rows[index] = t->rows[t->keys.count];
-	t->total_cap -= row->history.cap;
-	mem_free(row->history.all);
-	mem_free(row);
+	if (n != NULL)
+		remove_row(t, n);
 }
 
 /* --- Segments. */
@@ -296,11 +279,11 @@ struct timeline_summary timeline_summarize(const struct timeline *t, const char 
 
 /* --- Saving and restoring. */
 
-static struct span encode(struct buf *line, const char *type, const char *name,
+static struct span encode(struct buf *line, const char *type, struct span name,
 			  const struct history *h)
 {
 	buf_reset(line);
-	buf_addf(line, "%s\t%s", type, name);
+	buf_addf(line, "%s\t%.*s", type, (int)name.len, name.data);
 	for (size_t i = 0; i < h->count; i++)
 		buf_addf(line, "\t%" PRIu64 " %s %" PRIu32 " %" PRIu32, start_of(h, i),
 			 health_names[h->all[i].health], h->all[i].up_share, h->all[i].down_share);
@@ -312,13 +295,10 @@ void timeline_save(const struct timeline *t, timeline_line_fn *each, void *arg)
 	struct buf line = BUF_INIT(LIMIT_BLOCK_BYTES);
 
 	if (t->monitor.count > 0)
-		each(arg, encode(&line, "-", "-", &t->monitor));
-	for (size_t i = 0; i < t->keys.count; i++) {
-		const struct timeline_row *row = t->rows[i];
-
-		each(arg, encode(&line, subject_type_names[row->key[0] - 'a'], row->key + 1,
-				 &row->history));
-	}
+		each(arg, encode(&line, "-", SPAN_LITERAL("-"), &t->monitor));
+	for (const struct tree_node *n = tree_first(&t->rows); n != NULL; n = tree_next(n))
+		each(arg, encode(&line, subject_type_names[tree_key(n).data[0] - 'a'],
+				 span_from(tree_key(n), 1), n->value));
 	buf_release(&line);
 }
 
@@ -381,12 +361,8 @@ void timeline_free(struct timeline *t)
 {
 	if (t == NULL)
 		return;
-	for (size_t i = 0; i < t->keys.count; i++) {
-		mem_free(t->rows[i]->history.all);
-		mem_free(t->rows[i]);
-	}
-	mem_free(t->rows);
+	while (t->rows.count > 0)
+		remove_row(t, tree_first(&t->rows));
 	mem_free(t->monitor.all);
-	key_table_release(&t->keys);
 	mem_free(t);
 }
