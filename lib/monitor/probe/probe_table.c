@@ -43,12 +43,8 @@ struct entry {
 	bool is_degraded; /* as last reported */
 	enum probe_vote vote; /* as last shared */
 	uint64_t voted_ms; /* Unix time */
-	/* The last result, without the fixed size of struct probe_result. */
-	enum probe_outcome outcome;
-	struct event_cause cause;
-	enum probe_blame blame;
-	char *detail; /* NULL before the first check */
-	uint64_t checked_ms, latency_us, certificate_expires_ms;
+	struct probe_result last; /* zeroed before the first check */
+	uint64_t checked_ms, certificate_expires_ms;
 	uint64_t checks, failed, saved_ms;
 	struct probe_history history;
 	char name[];
@@ -84,13 +80,6 @@ static struct subject *subject_of(const struct entry *e)
 	return subject_table_find(e->owner->subjects, span_str(e->name), SUBJECT_PROBE);
 }
 
-static void last_result(const struct entry *e, struct probe_result *out)
-{
-	*out = (struct probe_result){ .outcome = e->outcome, .cause = e->cause, .blame = e->blame };
-	(void)snprintf(out->detail.text, sizeof(out->detail.text), "%s",
-		       e->detail == NULL ? "" : e->detail);
-}
-
 /* --- Votes. */
 
 static void put_vote(struct probe_table *t, const char *name, enum probe_vote vote,
@@ -107,15 +96,13 @@ static void put_vote(struct probe_table *t, const char *name, enum probe_vote vo
 static void share_vote(struct entry *e)
 {
 	enum probe_vote vote = probe_health_vote(&e->health);
-	struct probe_result failure;
 
 	if (vote == e->vote &&
 	    (vote == PROBE_VOTE_PASSING || clock_wall_ms() - e->voted_ms < VOTE_REFRESH_MS))
 		return;
 	e->vote = vote;
 	e->voted_ms = clock_wall_ms();
-	last_result(e, &failure);
-	put_vote(e->owner, e->name, vote, &failure);
+	put_vote(e->owner, e->name, vote, &e->last);
 }
 
 /* Count the votes. If only other monitors fail the probe, store one's result in *failure_out. */
@@ -205,28 +192,24 @@ static void report_degraded(struct entry *e)
 		e->is_degraded = false;
 		(void)subject_set_degraded(subject_of(e), false); /* the subject is up */
 	}
-	if (!is_degraded || e->outcome != PROBE_DEGRADED ||
+	if (!is_degraded || e->last.outcome != PROBE_DEGRADED ||
 	    (e->is_degraded && cause.kind == CAUSE_NONE))
 		return;
 	e->is_degraded = true;
 	probe_health_mark_reported(&e->health);
-	(void)subject_degrade(subject_of(e), cause.kind == CAUSE_NONE ? e->cause : cause,
-			      describe(e, e->detail, &output)); /* the subject is up */
+	(void)subject_degrade(subject_of(e), cause.kind == CAUSE_NONE ? e->last.cause : cause,
+			      describe(e, e->last.detail.text, &output)); /* the subject is up */
 }
 
 static void decide(struct entry *e)
 {
-	struct probe_result failure;
+	struct probe_result failure = e->last;
 	struct probe_tally tally;
 
 	share_vote(e);
-	last_result(e, &failure);
 	tally = count_votes(e, &failure);
-	if (probe_health_decide(&e->health, &tally)) {
-		if (e->health.state != PEER_DOWN)
-			last_result(e, &failure);
-		report_state(e, &failure, tally.failing);
-	}
+	if (probe_health_decide(&e->health, &tally))
+		report_state(e, e->health.state == PEER_DOWN ? &failure : &e->last, tally.failing);
 	report_degraded(e);
 }
 
@@ -322,13 +305,8 @@ static void on_result(void *arg, const struct probe_result *checked)
 		count_check(e, &result);
 	probe_health_add(&e->health, &result, e->spec->rise, e->spec->fall);
 	e->check = NULL;
-	e->outcome = result.outcome;
-	e->cause = result.cause;
-	e->blame = result.blame;
-	mem_free(e->detail);
-	e->detail = mem_copy(result.detail.text, strlen(result.detail.text));
+	e->last = result;
 	e->checked_ms = clock_wall_ms();
-	e->latency_us = result.took_us;
 	/* An outage does not make the certificate's expiry unknown. */
 	if (result.certificate_expires_ms != 0 || result.outcome == PROBE_PASSED)
 		e->certificate_expires_ms = result.certificate_expires_ms;
@@ -414,7 +392,6 @@ static void free_entry(struct entry *e)
 	probe_cancel(e->check);
 	loop_timer_free(e->timer);
 	probe_spec_release(e->spec);
-	mem_free(e->detail);
 	mem_free(e);
 }
 
@@ -598,8 +575,8 @@ bool probe_table_details(const struct probe_table *t, struct span name, struct p
 				       .checks = e->checks,
 				       .failed = e->failed,
 				       .checked_ms = e->checked_ms,
-				       .latency_us = e->latency_us,
+				       .latency_us = e->last.took_us,
 				       .certificate_expires_ms = e->certificate_expires_ms,
-				       .result = e->detail == NULL ? "" : e->detail };
+				       .result = e->last.detail.text };
 	return true;
 }
