@@ -33,7 +33,7 @@ struct maintenance {
 	struct loop *loop;
 	struct shared_state *shared;
 	struct subject_table *subjects;
-	struct loop_timer *timer; /* applies a burst of patterns in one pass */
+	struct loop_timer *timer; /* applies a burst of rules in one pass */
 	struct rule highest; /* the maximum of each field over all rules */
 };
 
@@ -145,26 +145,14 @@ static void apply(void *arg, struct subject *s)
 		subject_set_maintenance(s, wanted_ms);
 }
 
-static void apply_to_name(struct maintenance *m, struct span name)
+void maintenance_refresh(struct maintenance *m)
 {
-	for (int type = 0; type < SUBJECT_TYPES; type++) {
-		struct subject *s = subject_table_find(m->subjects, name, (enum subject_type)type);
-
-		if (s != NULL && s->state != PEER_UNKNOWN)
-			apply(m, s);
-	}
-}
-
-static void apply_to_all(void *arg)
-{
-	struct maintenance *m = arg;
-
 	subject_table_each(m->subjects, apply, m);
 }
 
-void maintenance_refresh(struct maintenance *m)
+static void on_timer(void *arg)
 {
-	apply_to_all(m);
+	maintenance_refresh(arg);
 }
 
 static void raise_highest(struct maintenance *m, struct rule r)
@@ -192,10 +180,7 @@ uint64_t maintenance_set(struct maintenance *m, const char *selector, uint64_t f
 	position = shared_state_put(m->shared, SHARED_OPERATOR, key, span_of(value, w.used),
 				    m->highest.until_ms > now_ms + keep_ms ? m->highest.until_ms
 									   : now_ms + keep_ms);
-	if (key.data[0] == 'n')
-		apply_to_name(m, span_from(key, 1));
-	else
-		apply_to_all(m);
+	maintenance_refresh(m);
 	return position;
 }
 
@@ -215,10 +200,7 @@ static void on_entry(void *arg, const struct shared_entry *e)
 	if (!read_rule(e, &r))
 		return;
 	raise_highest(m, r);
-	if (e->key.data[0] == 'n')
-		apply_to_name(m, span_from(e->key, 1));
-	else
-		loop_timer_set(m->timer, loop_now_ms(m->loop));
+	loop_timer_set(m->timer, loop_now_ms(m->loop));
 }
 
 struct maintenance *maintenance_new(struct loop *loop, struct shared_state *shared,
@@ -227,11 +209,11 @@ struct maintenance *maintenance_new(struct loop *loop, struct shared_state *shar
 	struct maintenance *m = mem_zalloc(1, sizeof(*m));
 
 	*m = (struct maintenance){ .loop = loop, .shared = shared, .subjects = subjects };
-	m->timer = loop_timer_new(loop, apply_to_all, m);
+	m->timer = loop_timer_new(loop, on_timer, m);
 	shared_state_each(shared, SHARED_OPERATOR, on_restored, m);
 	shared_state_subscribe(shared, SHARED_OPERATOR,
 			       &(struct shared_subscriber){ .on_entry = on_entry, .arg = m });
-	apply_to_all(m);
+	maintenance_refresh(m);
 	return m;
 }
 
