@@ -34,7 +34,7 @@ void monitor_metrics_count(struct monitor_metrics *m, const struct event *e)
 
 struct subject_writer {
 	const struct status_source *source;
-	const struct metrics_writer *writer;
+	struct metrics_writer *writer;
 	struct status_entry *all;
 	size_t count, cap;
 };
@@ -88,71 +88,54 @@ static void write_health(const struct metrics_writer *w, const struct status_ent
 	metrics_sample(w, labels, count, 1);
 }
 
-/* Store a value of a job or probe, a count or microseconds. Return false if it has none. */
-typedef bool detail_fn(const struct status_details *d, uint64_t *us_out);
-
-static bool last_success(const struct status_details *d, uint64_t *us_out)
-{
-	*us_out = d->job.last_success_ms * 1000;
-	return d->is_job;
-}
-
-static bool next_due(const struct status_details *d, uint64_t *us_out)
-{
-	*us_out = d->job.next_due_ms * 1000;
-	return *us_out != 0;
-}
-
-static bool latency(const struct status_details *d, uint64_t *us_out)
-{
-	*us_out = d->probe.latency_us;
-	return d->probe.checked_ms != 0;
-}
-
-static bool certificate_expiry(const struct status_details *d, uint64_t *us_out)
-{
-	*us_out = d->probe.certificate_expires_ms * 1000;
-	return *us_out != 0;
-}
-
-static bool checks(const struct status_details *d, uint64_t *count_out)
-{
-	*count_out = d->probe.checks;
-	return d->is_probe;
-}
-
-static bool failed_checks(const struct status_details *d, uint64_t *count_out)
-{
-	*count_out = d->probe.failed;
-	return d->is_probe;
-}
-
-static const struct {
+/* A metric of a job or probe. */
+struct detail {
 	const char *name, *help;
-	detail_fn *get;
-} details[] = {
-	{ "job_last_success_timestamp_seconds", "End of a job's last successful run, or 0.",
-	  last_success },
-	{ "job_next_due_timestamp_seconds", "Time at which a job's next run is due.", next_due },
-	{ "probe_latency_seconds", "Duration of a probe's last check.", latency },
-	{ "probe_certificate_expiry_timestamp_seconds",
-	  "Time at which the certificate of a probe's target expires.", certificate_expiry },
-	{ "probe_checks_total", "Checks of a probe that passed or failed.", checks },
-	{ "probe_failed_checks_total", "Checks of a probe that failed.", failed_checks },
+	enum metrics_type type; /* a gauge is a time in microseconds */
+	bool is_present;
+	uint64_t value;
 };
 
-static void write_detail(const struct subject_writer *s, detail_fn *get, bool is_count)
+enum {
+	DETAILS = 6
+};
+
+static struct detail detail_of(const struct status_details *d, size_t index)
 {
+	const struct detail all[DETAILS] = {
+		{ "job_last_success_timestamp_seconds", "End of a job's last successful run, or 0.",
+		  METRICS_GAUGE, d->is_job, d->job.last_success_ms * 1000 },
+		{ "job_next_due_timestamp_seconds", "Time at which a job's next run is due.",
+		  METRICS_GAUGE, d->job.next_due_ms != 0, d->job.next_due_ms * 1000 },
+		{ "probe_latency_seconds", "Duration of a probe's last check.", METRICS_GAUGE,
+		  d->probe.checked_ms != 0, d->probe.latency_us },
+		{ "probe_certificate_expiry_timestamp_seconds",
+		  "Time at which the certificate of a probe's target expires.", METRICS_GAUGE,
+		  d->probe.certificate_expires_ms != 0, d->probe.certificate_expires_ms * 1000 },
+		{ "probe_checks_total", "Checks of a probe that passed or failed.", METRICS_COUNTER,
+		  d->is_probe, d->probe.checks },
+		{ "probe_failed_checks_total", "Checks of a probe that failed.", METRICS_COUNTER,
+		  d->is_probe, d->probe.failed },
+	};
+
+	return all[index];
+}
+
+static void write_detail(const struct subject_writer *s, size_t index)
+{
+	struct detail m = detail_of(&(struct status_details){ .is_job = false }, index);
+
+	metrics_begin(s->writer, m.name, m.type, m.help);
 	for (size_t i = 0; i < s->count; i++) {
 		struct status_details d = status_source_details(s->source, &s->all[i]);
 		struct metrics_label labels[LABELS_MAX];
-		size_t count;
-		uint64_t us;
+		size_t count = identify(&s->all[i], labels);
 
-		if (!get(&d, &us))
-			continue;
-		count = identify(&s->all[i], labels);
-		(is_count ? metrics_sample : metrics_sample_seconds)(s->writer, labels, count, us);
+		m = detail_of(&d, index);
+		if (m.is_present && m.type == METRICS_COUNTER)
+			metrics_sample(s->writer, labels, count, m.value);
+		else if (m.is_present)
+			metrics_sample_seconds(s->writer, labels, count, m.value);
 	}
 }
 
@@ -178,13 +161,8 @@ void monitor_metrics_write(const struct monitor_metrics *m, const struct status_
 		write_health(w, &s.all[i]);
 		states[s.all[i].state]++;
 	}
-	for (size_t i = 0; i < sizeof(details) / sizeof(details[0]); i++) {
-		bool is_count = strstr(details[i].name, "_total") != NULL;
-
-		metrics_begin(w, details[i].name, is_count ? METRICS_COUNTER : METRICS_GAUGE,
-			      details[i].help);
-		write_detail(&s, details[i].get, is_count);
-	}
+	for (size_t i = 0; i < DETAILS; i++)
+		write_detail(&s, i);
 	mem_free(s.all);
 	metrics_begin(w, "states", METRICS_GAUGE, "Subjects in each state.");
 	for (int i = PEER_UNKNOWN; i <= PEER_LEFT; i++)
