@@ -4,8 +4,6 @@
  */
 #include "monitor/heartbeat/diagnosis.h"
 
-#include <errno.h>
-
 #include "base/mem.h"
 #include "base/splitmix.h"
 #include "os/clock.h"
@@ -28,7 +26,7 @@ struct diagnosis {
 	struct diagnosis_config config;
 	struct host_set hosts;
 	uint64_t counted_ms;
-	struct probe_canary *canary;
+	const struct probe_canary *canary;
 	bool is_reported; /* warn_isolated has logged */
 	bool is_quorum_reported; /* warn_no_quorum has logged */
 };
@@ -183,69 +181,22 @@ static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t 
 	return v;
 }
 
-/* Replace *spec, which may be NULL, with that of a canary. After an error, *spec is unchanged. */
-static int set_canary(struct probe_spec **spec, const char *canary,
-		      const struct diagnosis_config *config, struct err *err)
-{
-	struct probe_settings settings = { .target = canary,
-					   .timeout_ms = config->detect_us / 1000 };
-	struct probe_spec *previous = *spec;
-	struct url url;
-	const char *key;
-	int r;
-
-	if (canary == NULL)
-		return 0;
-	if (probe_url_parse(span_str(canary), &url) == NULL && url_scheme_is_http(url.scheme)) {
-		settings.status = "200-399";
-		if (url.scheme == URL_HTTPS)
-			settings.tls = config->canary_tls;
-	}
-	r = probe_spec_open(spec, &settings, NULL, &key, err);
-	if (r < 0)
-		return err_wrap(err, r, "--canary");
-	probe_spec_release(previous);
-	return 0;
-}
-
-int diagnosis_check(const struct diagnosis_config *config, struct err *err)
-{
-	struct probe_spec *spec = NULL;
-	int r = set_canary(&spec, config->canary, config, err);
-
-	probe_spec_release(spec);
-	return r;
-}
-
-int diagnosis_open(struct diagnosis **out, const struct diagnosis_config *config, struct err *err)
+struct diagnosis *diagnosis_new(const struct diagnosis_config *config)
 {
 	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
-	int r;
 
-	d->canary = probe_runner_canary(config->runner);
-	r = set_canary(&d->canary->spec, config->canary, config, err);
 	d->config = *config;
-	if (r < 0) {
-		diagnosis_free(d);
-		return r;
-	}
+	d->canary = probe_runner_canary(config->runner);
 	monitor_set_diagnosis(config->monitor,
 			      &(struct monitor_diagnosis){
 				      .investigate = investigate, .decide = decide, .arg = d });
-	*out = d;
-	return 0;
+	return d;
 }
 
-void diagnosis_reload(struct diagnosis *d, const struct diagnosis_config *config)
+void diagnosis_reload(struct diagnosis *d, uint32_t quorum, uint64_t detect_us)
 {
-	struct err err;
-
-	/* This fails only if a file has changed since it was validated. */
-	if (set_canary(&d->canary->spec, d->config.canary, config, &err) < 0)
-		log_error("%s", err.text);
-	d->config.quorum = config->quorum;
-	d->config.detect_us = config->detect_us;
-	d->counted_ms = 0;
+	d->config.quorum = quorum;
+	d->config.detect_us = detect_us;
 }
 
 void diagnosis_free(struct diagnosis *d)

@@ -20,6 +20,7 @@
 /* The contents of the files that a configuration names. */
 struct input_files {
 	struct keyring keys;
+	struct probe_spec *canary; /* NULL if there is none, or once the runner has it */
 	const struct config_sections *sections; /* borrowed */
 	struct map awaited; /* declared sender -> when it must have appeared, or UINT64_MAX */
 };
@@ -90,8 +91,34 @@ static int check_quorum(const struct input_config *c, struct err *err)
 	return 0;
 }
 
+static int open_canary(struct probe_spec **out, const struct input_config *c, struct err *err)
+{
+	struct probe_settings settings = { .target = c->canary, .timeout_ms = c->detect_ms };
+	struct url url;
+	const char *key;
+	int error;
+
+	if (probe_url_parse(span_str(c->canary), &url) == NULL && url_scheme_is_http(url.scheme)) {
+		settings.status = "200-399";
+		if (url.scheme == URL_HTTPS)
+			settings.tls = c->canary_tls;
+	}
+	error = probe_spec_open(out, &settings, NULL, &key, err);
+	return error < 0 ? err_wrap(err, error, "--canary") : 0;
+}
+
+static void adopt_canary(struct input *r)
+{
+	struct probe_canary *canary = probe_runner_canary(r->outputs.runner);
+
+	probe_spec_release(canary->spec);
+	canary->spec = r->files.canary;
+	r->files.canary = NULL;
+}
+
 static void release_files(struct input_files *files)
 {
+	probe_spec_release(files->canary);
 	keyring_release(&files->keys);
 	map_release(&files->awaited);
 }
@@ -112,6 +139,8 @@ static int read_files(struct input_files *out, const struct input_config *c, str
 		error = key_files_open_monitor(c->key_file, &master_key, err);
 	if (error == 0 && c->old_key_file != NULL)
 		error = key_files_open_monitor(c->old_key_file, &old_master_key, err);
+	if (error == 0 && c->canary != NULL)
+		error = open_canary(&out->canary, c, err);
 	keyring_init(&out->keys, master_key, old_master_key);
 	return error;
 }
@@ -120,14 +149,10 @@ int input_check(const struct input_config *config, struct err *err)
 {
 	char name[HEARTBEAT_NAME_BYTES + 1];
 	struct address_list list = { .count = 0 };
-	struct diagnosis_config diagnosis = { .canary = config->canary,
-					      .canary_tls = config->canary_tls };
 	struct input_files files;
 	int error = read_files(&files, config, err);
 
 	release_files(&files);
-	if (error == 0)
-		error = diagnosis_check(&diagnosis, err);
 	if (error == 0)
 		error = key_files_find_name(config->name, name, err);
 	if (error == 0)
@@ -237,8 +262,7 @@ static void open_monitor(struct input *r, const struct input_config *c, struct l
 	r->monitor = monitor_new(&config);
 }
 
-static int open_diagnosis(struct input *r, const struct input_config *c, struct loop *loop,
-			  struct err *err)
+static void open_diagnosis(struct input *r, const struct input_config *c, struct loop *loop)
 {
 	struct observers_config others = { .loop = loop,
 					   .monitor = r->monitor,
@@ -249,15 +273,13 @@ static int open_diagnosis(struct input *r, const struct input_config *c, struct 
 	struct diagnosis_config config = { .loop = loop,
 					   .monitor = r->monitor,
 					   .runner = r->outputs.runner,
-					   .canary = c->canary,
-					   .canary_tls = c->canary_tls,
 					   .quorum = (uint32_t)c->quorum,
 					   .detect_us = c->detect_ms * 1000 };
 
 	if (c->observers != NULL)
 		r->observers = observers_new(&others, c->observers);
 	config.observers = r->observers;
-	return diagnosis_open(&r->diagnosis, &config, err);
+	r->diagnosis = diagnosis_new(&config);
 }
 
 static void acknowledge_reports(void *arg)
@@ -281,34 +303,32 @@ int input_open(struct input **out, const struct input_config *config,
 	error = key_files_find_name(config->name, r->name, err);
 	if (error == 0)
 		error = read_files(&r->files, config, err);
-	if (error == 0)
-		open_monitor(r, config, loop);
-	if (error == 0)
-		error = open_diagnosis(r, config, loop, err);
-	if (error == 0) {
-		r->udp = udp_listener_new(loop, r->monitor, r->observers);
-		r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
-		r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
-		set_deadlines(&r->files, &(struct input_files){ .sections = NULL },
-			      first_due_ms(r, config));
-		mark_missing_senders(r); /* only sets the timer */
-		r->expiry_timer = loop_timer_new(loop, expire_senders, r);
-		expire_senders(r); /* first, so that expired senders occupy no slots */
-		monitor_restore(r->monitor);
-		job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
+	if (error < 0) {
+		input_free(r);
+		return error;
 	}
-	if (error == 0 && r->observers != NULL)
+	adopt_canary(r);
+	open_monitor(r, config, loop);
+	open_diagnosis(r, config, loop);
+	r->udp = udp_listener_new(loop, r->monitor, r->observers);
+	r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
+	r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
+	set_deadlines(&r->files, &(struct input_files){ .sections = NULL },
+		      first_due_ms(r, config));
+	mark_missing_senders(r); /* only sets the timer */
+	r->expiry_timer = loop_timer_new(loop, expire_senders, r);
+	expire_senders(r); /* first, so that expired senders occupy no slots */
+	monitor_restore(r->monitor);
+	job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
+	if (r->observers != NULL)
 		r->sync =
 			sender_sync_new(&(struct sender_sync_config){ .loop = loop,
 								      .shared = outputs->shared,
 								      .events = outputs->events,
 								      .subjects = outputs->subjects,
 								      .monitor = r->monitor });
-	if (error < 0)
-		input_free(r);
-	else
-		*out = r;
-	return error;
+	*out = r;
+	return 0;
 }
 
 int input_reload(struct input *r, const struct input_config *config, struct err *err)
@@ -328,10 +348,8 @@ int input_reload(struct input *r, const struct input_config *config, struct err 
 	release_files(&r->files);
 	r->files = files;
 	observers_reload(r->observers, config->detect_ms * 1000);
-	diagnosis_reload(r->diagnosis,
-			 &(struct diagnosis_config){ .canary_tls = config->canary_tls,
-						     .quorum = (uint32_t)config->quorum,
-						     .detect_us = config->detect_ms * 1000 });
+	adopt_canary(r);
+	diagnosis_reload(r->diagnosis, (uint32_t)config->quorum, config->detect_ms * 1000);
 	monitor_reload(r->monitor, config->detect_ms);
 	mark_missing_senders(r);
 	expire_senders(r);
