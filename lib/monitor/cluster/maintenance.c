@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "monitor/event/subject_labels.h"
 #include "os/clock.h"
 
@@ -131,8 +132,7 @@ uint64_t maintenance_remaining_ms(const struct maintenance *m, const struct subj
 		consider_all(&search);
 	if (search.until_ms <= now_ms)
 		return 0;
-	return search.until_ms - now_ms < MAINTENANCE_MS_MAX ? search.until_ms - now_ms
-							     : MAINTENANCE_MS_MAX;
+	return num_min(search.until_ms - now_ms, MAINTENANCE_MS_MAX);
 }
 
 static void apply(void *arg, struct subject *s)
@@ -157,10 +157,8 @@ static void on_timer(void *arg)
 
 static void raise_highest(struct maintenance *m, struct rule r)
 {
-	if (r.requested_ms > m->highest.requested_ms)
-		m->highest.requested_ms = r.requested_ms;
-	if (r.until_ms > m->highest.until_ms)
-		m->highest.until_ms = r.until_ms;
+	m->highest.requested_ms = num_max(m->highest.requested_ms, r.requested_ms);
+	m->highest.until_ms = num_max(m->highest.until_ms, r.until_ms);
 }
 
 uint64_t maintenance_set(struct maintenance *m, const char *selector, uint64_t for_ms)
@@ -172,14 +170,12 @@ uint64_t maintenance_set(struct maintenance *m, const char *selector, uint64_t f
 	struct span key = key_of(selector, room);
 
 	/* A request follows all known ones, whatever the clocks of their monitors said. */
-	if (r.requested_ms <= m->highest.requested_ms)
-		r.requested_ms = m->highest.requested_ms + 1;
+	r.requested_ms = num_max(r.requested_ms, m->highest.requested_ms + 1);
 	raise_highest(m, r);
 	wire_put_u64(&w, r.requested_ms);
 	wire_put_u64(&w, r.until_ms);
 	position = shared_state_put(m->shared, SHARED_OPERATOR, key, span_of(value, w.used),
-				    m->highest.until_ms > now_ms + keep_ms ? m->highest.until_ms
-									   : now_ms + keep_ms);
+				    num_max(m->highest.until_ms, now_ms + keep_ms));
 	maintenance_refresh(m);
 	return position;
 }

@@ -508,9 +508,8 @@ static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_
 static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
 {
 	uint64_t since_us = due_us > mon->awake_us ? due_us : mon->awake_us;
-	uint64_t least_us = mon->rules.detect_us / 20;
+	uint64_t least_us = num_max(mon->rules.detect_us / 20, STALL_US_MIN);
 
-	least_us = least_us > STALL_US_MIN ? least_us : STALL_US_MIN;
 	if (now_us < since_us + least_us)
 		return;
 	mon->awake_us = now_us;
@@ -525,10 +524,8 @@ static void diagnose(struct sender *s, uint64_t now_us)
 {
 	const struct monitor *mon = s->monitor;
 	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
-	uint64_t wait_us = (now_us - s->heard_us) / WAITS + 1;
+	uint64_t wait_us = num_min((now_us - s->heard_us) / WAITS + 1, mon->rules.detect_us);
 
-	if (wait_us > mon->rules.detect_us)
-		wait_us = mon->rules.detect_us;
 	s->blame = v.blame; /* even if the state does not change */
 	s->learned_us = now_us;
 	apply_step(s, peer_apply_verdict(&s->peer, v.cause, v.is_down ? 0 : now_us + wait_us));

@@ -185,9 +185,8 @@ static bool is_linked(const struct job_entry *e, uint64_t id)
 
 static void await_reconnection(struct job_entry *e)
 {
-	e->reconnect_until_ms = clock_now_ms() + e->owner->timeout_ms;
-	if (e->reconnect_until_ms < e->owner->catch_up_until_ms)
-		e->reconnect_until_ms = e->owner->catch_up_until_ms;
+	e->reconnect_until_ms =
+		num_max(clock_now_ms() + e->owner->timeout_ms, e->owner->catch_up_until_ms);
 }
 
 /* Detach the runs that an earlier process left attached, and give up on those that stay away. */
@@ -381,8 +380,7 @@ static void show(const struct job_entry *e, const struct job_view *v, const stru
 
 static uint64_t catch_up_until_ms(const struct job_entry *e)
 {
-	return e->catch_up_until_ms > e->owner->catch_up_until_ms ? e->catch_up_until_ms
-								  : e->owner->catch_up_until_ms;
+	return num_max(e->catch_up_until_ms, e->owner->catch_up_until_ms);
 }
 
 /*

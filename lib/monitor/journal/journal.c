@@ -49,8 +49,7 @@ struct journal {
 
 static uint64_t append_event(struct journal *j, const struct event *e)
 {
-	if (e->number > j->last_number)
-		j->last_number = e->number;
+	j->last_number = num_max(j->last_number, e->number);
 	out_char(&j->line, 'E');
 	event_save(e, &j->line);
 	return event_log_append(j->log, out_drain(&j->line));
@@ -241,10 +240,8 @@ static void write_checkpoint(void *arg)
 
 static void load_event(struct journal *j, struct event *e)
 {
-	if (e->time_ms > j->running_ms)
-		j->running_ms = e->time_ms;
-	if (e->number > j->last_number)
-		j->last_number = e->number;
+	j->running_ms = num_max(j->running_ms, e->time_ms);
+	j->last_number = num_max(j->last_number, e->number);
 	if (e->kind == EVENT_STATE_CHANGE)
 		subject_table_restore(j->config.subjects, e);
 	for (size_t i = 0; i < j->subscriber_count; i++)

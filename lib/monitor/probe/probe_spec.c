@@ -175,16 +175,13 @@ static const char *parse_target(const char *target, struct url *url)
 static char *shown_target(const struct url *url, bool is_secret)
 {
 	struct buf text = BUF_INIT(2 * PROBE_URL_BYTES);
-	char *shown;
 
 	if (url->scheme == URL_NO_SCHEME)
 		return copy_text("exec");
 	probe_url_write_origin(url, &text);
 	if (!is_secret)
 		buf_add(&text, url->path);
-	shown = copy_text(text.data);
-	buf_release(&text);
-	return shown;
+	return buf_detach(&text, NULL);
 }
 
 static int read_secret(struct builder *b, const char *key, const char *path, struct buf *out)
