@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -20,6 +19,7 @@
 #include "monitor/sender/signal_forward.h"
 #include "monitor/sender/target.h"
 #include "os/clock.h"
+#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "verbs.h"

@@ -19,6 +19,7 @@
 #include "client/open/options.h"
 #include "net/address.h"
 #include "net/unix_socket.h"
+#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "storage/shared_file.h"

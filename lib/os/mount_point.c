@@ -10,6 +10,7 @@
 
 #include "base/limit.h"
 #include "base/num.h"
+#include "os/compat/linux.h"
 #include "os/fd.h"
 #include "os/file.h"
 

@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "os/clock.h"
+#include "os/compat/linux.h"
 
 #include "base/banned.h"
 

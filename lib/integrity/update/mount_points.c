@@ -15,6 +15,7 @@
 #include "collections/map.h"
 #include "integrity/manifest/manifest_tree.h"
 #include "integrity/scan/path_aliases.h"
+#include "os/compat/linux.h"
 #include "os/directory.h"
 #include "os/fd.h"
 
@@ -73,7 +74,7 @@ static enum answer is_mount_point(const struct subtree *tree, const char *path)
 		return ANSWER_YES;
 	if ((own.stx_mask & above.stx_mask & STATX_MNT_ID) == 0)
 		return ANSWER_UNKNOWN;
-	return own.stx_mnt_id != above.stx_mnt_id ? ANSWER_YES : ANSWER_NO;
+	return statx_mount_id(&own) != statx_mount_id(&above) ? ANSWER_YES : ANSWER_NO;
 }
 
 /* A symbolic link counts too, because it dangles while its target's disk is not mounted. */
