@@ -91,7 +91,7 @@ static bool skip_bytes(struct byte_reader *r, size_t size, uint32_t *crc)
 
 	if (bytes.len < size)
 		return false;
-	*crc = crc32(*crc, span_of(bytes.data, size));
+	*crc = crc32_gzip(*crc, span_of(bytes.data, size));
 	byte_reader_skip(r, size);
 	return true;
 }

@@ -39,7 +39,7 @@ static bool consume_bytes(struct image *m, uint32_t size, bool is_data, uint32_t
 		if (bytes.len == 0)
 			return false;
 		bytes.len = bytes.len < size ? bytes.len : size;
-		*crc = crc32(*crc, bytes);
+		*crc = crc32_gzip(*crc, bytes);
 		rest = bytes;
 		if (is_data && m->data == INFLATE_MORE)
 			m->data = inflater_add(m->inflater, &rest);

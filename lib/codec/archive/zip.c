@@ -238,7 +238,7 @@ static int sum_stored(struct zip *z, uint64_t size, uint32_t *crc, struct err *e
 		if (bytes.len == 0)
 			return fail(z->data, err, "the entry is truncated");
 		bytes.len = bytes.len < size ? bytes.len : (size_t)size;
-		*crc = crc32(*crc, bytes);
+		*crc = crc32_gzip(*crc, bytes);
 		byte_reader_skip(z->data, bytes.len);
 		size -= bytes.len;
 	}

@@ -55,7 +55,7 @@ static uint32_t sum_portable(const uint32_t table[static 16], uint32_t sum, stru
 	return ~sum;
 }
 
-uint32_t crc32(uint32_t sum, struct span bytes)
+uint32_t crc32_gzip(uint32_t sum, struct span bytes)
 {
 	const struct isal *isal = library_for(bytes.len);
 

@@ -1,6 +1,6 @@
 /*
  * Fast CRC-32 and CRC-32C. Start with a sum of 0 and pass each result to the next call:
- * crc32(crc32(0, a), b) is the CRC of a followed by b.
+ * crc32_gzip(crc32_gzip(0, a), b) is the CRC of a followed by b.
  */
 #ifndef CODEC_CRC_CRC_H
 #define CODEC_CRC_CRC_H
@@ -14,7 +14,7 @@
  * Update the CRC-32 of gzip, zip and PNG (reflected, polynomial 0x04c11db7). The check value for
  * "123456789" is cbf43926.
  */
-uint32_t crc32(uint32_t sum, struct span bytes);
+uint32_t crc32_gzip(uint32_t sum, struct span bytes);
 
 /*
  * Update the CRC-32C of iSCSI and ext4 (Castagnoli; reflected, polynomial 0x1edc6f41). The check

@@ -134,7 +134,7 @@ void digest_add(struct digest *d, struct span bytes)
 	else if (d->crc64 != NULL)
 		checksum_add(&d->crc64->run, bytes);
 	else if (d->id == DIGEST_CRC32)
-		d->crc = crc32(d->crc, bytes);
+		d->crc = crc32_gzip(d->crc, bytes);
 	else
 		d->crc = crc32c(d->crc, bytes);
 }
@@ -147,7 +147,7 @@ bool digest_is_serial(enum digest_id id)
 void digest_prepare(enum digest_id id, struct digest_part *part)
 {
 	if (id == DIGEST_CRC32)
-		part->crc = crc32(0, part->bytes);
+		part->crc = crc32_gzip(0, part->bytes);
 	else if (id == DIGEST_CRC32C)
 		part->crc = crc32c(0, part->bytes);
 	else if (id == DIGEST_BLAKE3 && !part->is_last)

@@ -386,9 +386,9 @@ uint32_t key_hash32(enum ring_hash hash, struct span key)
 	case RING_HASH_SLOT:
 		return crc16(key) & 0x3fff;
 	case RING_HASH_CRC32:
-		return crc32(0, key);
+		return crc32_gzip(0, key);
 	case RING_HASH_CRC32_MIDDLE:
-		return crc32(0, key) >> 16 & 0x7fff;
+		return crc32_gzip(0, key) >> 16 & 0x7fff;
 	case RING_HASH_CRC16:
 		return crc16(key);
 	case RING_HASH_ONE_AT_A_TIME:
@@ -480,7 +480,7 @@ static uint64_t hash64(enum ring_hash hash, uint64_t seed, struct span key)
 	if (hash == RING_HASH_SHA1_64)
 		return sha1_hash(key);
 	if (hash == RING_HASH_CRC32_MIXED)
-		return splitmix_of(crc32(0, key));
+		return splitmix_of(crc32_gzip(0, key));
 	return hash == RING_HASH_FNV1A ? fnv1a(key, start, prime)
 				       : splitmix_of(fnv1a(key, start, prime));
 }

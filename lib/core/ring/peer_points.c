@@ -233,13 +233,13 @@ static struct point *add_nginx(struct point *p, const struct ring_spec *spec, ui
 		port = span_from(host, digits);
 		host.len = digits - 1;
 	}
-	base = crc32(crc32(crc32(0, host), SPAN_LITERAL("\0")), port);
+	base = crc32_gzip(crc32_gzip(crc32_gzip(0, host), SPAN_LITERAL("\0")), port);
 	for (uint32_t i = 0; i < count; i++) {
 		unsigned char bytes[4] = { (unsigned char)last, (unsigned char)(last >> 8),
 					   (unsigned char)(last >> 16),
 					   (unsigned char)(last >> 24) };
 
-		last = crc32(base, span_of(bytes, sizeof(bytes)));
+		last = crc32_gzip(base, span_of(bytes, sizeof(bytes)));
 		*p++ = (struct point){ .at = (uint64_t)last << 32, .node = node };
 	}
 	return p;

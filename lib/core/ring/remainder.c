@@ -191,9 +191,9 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 		char digits[NUM_TEXT_BYTES];
 		uint32_t start =
 			/* cppcheck-suppress uninitvar */
-			attempt == 0 ? 0 : crc32(0, span_of(digits, num_put(attempt, digits)));
+			attempt == 0 ? 0 : crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 
-		sum += crc32(start, key) >> 16 & 0x7fff;
+		sum += crc32_gzip(start, key) >> 16 & 0x7fff;
 		range = range_of(r, sum);
 		found = add_node(&r->ranges[range], nodes, found);
 	}

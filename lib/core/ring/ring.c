@@ -95,15 +95,15 @@ static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *n
 
 	for (uint32_t attempt = 0; found < ring->replicas; attempt++) {
 		char digits[NUM_TEXT_BYTES];
-		uint32_t node =
-			attempt >= DALLI_ATTEMPTS
-				? attempt - DALLI_ATTEMPTS
-				: c->owners[circle_find(c, (uint64_t)crc32(prefix, key) << 32)];
+		uint32_t node = attempt >= DALLI_ATTEMPTS
+					? attempt - DALLI_ATTEMPTS
+					: c->owners[circle_find(c, (uint64_t)crc32_gzip(prefix, key)
+									   << 32)];
 
 		if (ring->takes_keys[node] && !ring_is_among(nodes, found, node))
 			nodes[found++] = node;
 		/* cppcheck-suppress uninitvar */
-		prefix = crc32(0, span_of(digits, num_put(attempt, digits)));
+		prefix = crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 	}
 }
 

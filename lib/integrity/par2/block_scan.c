@@ -48,7 +48,7 @@ struct block_scan *block_scan_new(uint64_t slice_size, const struct subtree *tre
 	for (unsigned i = 0; i < 256; i++) {
 		char byte = (char)i;
 
-		s->step[i] = ~crc32(~(uint32_t)0, span_of(&byte, 1));
+		s->step[i] = ~crc32_gzip(~(uint32_t)0, span_of(&byte, 1));
 	}
 	/* Joining a register with 0 has the effect of feeding it zero bytes. */
 	for (unsigned bit = 1; bit < 256; bit <<= 1) {
@@ -99,7 +99,7 @@ static int hash_window(struct block_scan *s, uint64_t offset, struct digest *dig
 			return r;
 		if (digest != NULL)
 			digest_add(digest, span_of(s->piece, size));
-		sum = crc32(sum, span_of(s->piece, size));
+		sum = crc32_gzip(sum, span_of(s->piece, size));
 	}
 	*register_out = ~sum;
 	return 0;

@@ -61,7 +61,7 @@ static uint32_t read_syndrome(struct search *s)
 
 		if (size == 0)
 			return 0;
-		crc = crc32(crc, span_of(s->piece, size));
+		crc = crc32_gzip(crc, span_of(s->piece, size));
 	}
 	return crc ^ s->slice->expected->crc;
 }

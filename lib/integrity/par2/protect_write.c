@@ -155,7 +155,7 @@ static void hash(void *context, size_t first, const char *const *rows, size_t co
 	for (size_t i = 0; i < count; i++) {
 		struct par2_slice *slice = &w->slices[first + i];
 
-		slice->crc = crc32(at == 0 ? 0 : slice->crc, span_of(rows[i], size));
+		slice->crc = crc32_gzip(at == 0 ? 0 : slice->crc, span_of(rows[i], size));
 	}
 }
 

@@ -91,7 +91,7 @@ static int write_slice(struct rebuild *r, struct slice_reader *reader, const str
 		size_t in_file = left < size ? (size_t)left : size;
 
 		error = read_slice(r, reader, file->slice_first + number, at, size);
-		crc = crc32(crc, span_of(r->piece, size));
+		crc = crc32_gzip(crc, span_of(r->piece, size));
 		if (error == 0)
 			error = fd_write(fd, span_of(r->piece, in_file));
 		left -= in_file;

@@ -89,7 +89,7 @@ static void test_container__gzip_headers_may_span_reads(void **state)
 {
 	const struct span head = SPAN_LITERAL("\x1f\x8b\x08\x1e\0\0\0\0\0\3\3\0abcname\0comment\0");
 	struct buf b = BUF_INIT(2 * FILE_BYTES_MAX), member = BUF_INIT(FILE_BYTES_MAX);
-	uint32_t crc = crc32(0, head);
+	uint32_t crc = crc32_gzip(0, head);
 
 	(void)state;
 	add_gzip(&member, 100);
@@ -212,12 +212,12 @@ static void make_zip(struct zip *z, bool is_zip64)
 
 	zip_open(z, is_zip64);
 	add_text(&text, 3000);
-	add_entry(z, buf_span(&text), text.size, crc32(0, buf_span(&text)));
+	add_entry(z, buf_span(&text), text.size, crc32_gzip(0, buf_span(&text)));
 	assert_int_equal(gz_compress(buf_span(&text), &gzip), 0);
 	add_entry(
 		z,
 		span_of(gzip.data + GZIP_HEAD_BYTES, gzip.size - GZIP_HEAD_BYTES - GZIP_TAIL_BYTES),
-		text.size, crc32(0, buf_span(&text)));
+		text.size, crc32_gzip(0, buf_span(&text)));
 	zip_close(z);
 	buf_release(&text);
 	buf_release(&gzip);
@@ -297,9 +297,9 @@ static void test_container__overlapping_zip_entries_are_rejected(void **state)
 	(void)state;
 	zip_open(&z, false);
 	add_text(&text, 100000);
-	add_entry(&z, buf_span(&text), text.size, crc32(0, buf_span(&text)));
+	add_entry(&z, buf_span(&text), text.size, crc32_gzip(0, buf_span(&text)));
 	for (unsigned i = 0; i < 20; i++)
-		add_record(&z, 0, buf_span(&text), text.size, crc32(0, buf_span(&text)));
+		add_record(&z, 0, buf_span(&text), text.size, crc32_gzip(0, buf_span(&text)));
 	zip_close(&z);
 	assert_int_equal(test_buf(CONTAINER_ZIP, &z.bytes, false), -EBADMSG);
 	buf_release(&z.bytes);

@@ -8,9 +8,9 @@
 static void test_crc__known_values_of_crc32(void **state)
 {
 	(void)state;
-	assert_int_equal(crc32(0, SPAN_LITERAL("")), 0);
-	assert_int_equal(crc32(0, SPAN_LITERAL("123456789")), 0xcbf43926);
-	assert_int_equal(crc32(0, SPAN_LITERAL("abc")), 0x352441c2);
+	assert_int_equal(crc32_gzip(0, SPAN_LITERAL("")), 0);
+	assert_int_equal(crc32_gzip(0, SPAN_LITERAL("123456789")), 0xcbf43926);
+	assert_int_equal(crc32_gzip(0, SPAN_LITERAL("abc")), 0x352441c2);
 }
 
 static void test_crc__known_values_of_crc32c(void **state)
@@ -56,7 +56,7 @@ static void test_crc__every_length_agrees_with_the_definition(void **state)
 			struct span s = span_of(bytes, len), text = s;
 			uint32_t sum;
 
-			assert_int_equal(crc32(0, s), slow(0xedb88320, s));
+			assert_int_equal(crc32_gzip(0, s), slow(0xedb88320, s));
 			assert_int_equal(crc32c(0, s), slow(0x82f63b78, s));
 			crc32_batch(&text, 1, &sum);
 			assert_int_equal(sum, slow(0xedb88320, s));
@@ -75,7 +75,7 @@ static void test_crc__an_incremental_crc_equals_the_one_shot_crc(void **state)
 	for (size_t cut = 0; cut <= all.len; cut++) {
 		struct span head = span_of(bytes, cut), tail = span_from(all, cut);
 
-		assert_int_equal(crc32(crc32(0, head), tail), crc32(0, all));
+		assert_int_equal(crc32_gzip(crc32_gzip(0, head), tail), crc32_gzip(0, all));
 		assert_int_equal(crc32c(crc32c(0, head), tail), crc32c(0, all));
 	}
 }
@@ -111,8 +111,9 @@ static void test_crc__the_crcs_of_two_inputs_can_be_combined(void **state)
 	for (size_t cut = 0; cut <= all.len; cut += 1 + cut / 7) {
 		struct span first = span_of(bytes, cut), second = span_from(all, cut);
 
-		assert_int_equal(crc32_join(crc32(0, first), crc32(0, second), second.len),
-				 crc32(0, all));
+		assert_int_equal(
+			crc32_join(crc32_gzip(0, first), crc32_gzip(0, second), second.len),
+			crc32_gzip(0, all));
 		assert_int_equal(crc32c_join(crc32c(0, first), crc32c(0, second), second.len),
 				 crc32c(0, all));
 	}
