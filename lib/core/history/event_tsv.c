@@ -150,6 +150,8 @@ enum history_event_outcome history_event_read_tsv(struct history_event_reader *r
 	else if (!history_event_type_of(fields[TYPE], &out->type))
 		(void)err_set(why, -EBADMSG, "type %.*s is not invoke, ok, fail or info",
 			      (int)fields[TYPE].len, fields[TYPE].data);
+	else if (span_equal(fields[PROCESS], SPAN_LITERAL("nemesis")))
+		return HISTORY_EVENT_NOTHING;
 	else if (fields[TIME].len > 0 && num_parse(fields[TIME], 0, UINT64_MAX, &out->time) < 0)
 		(void)err_set(why, -EBADMSG, "time %.*s is not a whole number",
 			      (int)fields[TIME].len, fields[TIME].data);

@@ -186,9 +186,10 @@ static void test_event__malformed_json_is_reported(void **state)
 	refuse(HISTORY_EVENT_JSON, "[1]", "\"process\" is missing or not a number or string");
 }
 
-static void test_event__json_nemesis_events_and_error_details_are_ignored(void **state)
+static void test_event__nemesis_events_and_error_details_are_ignored(void **state)
 {
 	(void)state;
+	pass_over(HISTORY_EVENT_TSV, "nemesis\tinfo\tkill\t\t[n1 n2 n3]");
 	pass_over(HISTORY_EVENT_JSON,
 		  "{\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"kill\",\"value\":{}}");
 	(void)accept(HISTORY_EVENT_JSON,
