@@ -10,9 +10,9 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "cli/row.h"
 #include "client/recipes/lock_queue.h"
 #include "client/recipes/locked_run.h"
-#include "codec/json/json_write.h"
 #include "os/log.h"
 #include "process/child_run.h"
 #include "common.h"
@@ -107,18 +107,18 @@ static const char *const end_names[] = {
 static void write_status(const struct run_config *c, const char *name, const char *what,
 			 const struct locked_run_result *result, enum exit_code code)
 {
-	struct json_write j;
+	struct row row;
 	struct out out;
 
 	if (c->status_fd == 0)
 		return;
 	out_open(&out, c->status_fd);
-	json_open(&j, &out);
-	json_text(&j, "name", span_str(name));
-	json_text(&j, "result", span_str(what));
-	json_number(&j, "code", (uint64_t)code);
-	json_number(&j, "token", result->token);
-	json_close(&j);
+	row_open(&row, &out, ROW_JSON);
+	row_text(&row, "name", span_str(name));
+	row_text(&row, "result", span_str(what));
+	row_number(&row, "code", (uint64_t)code);
+	row_nonzero(&row, "token", result->token);
+	row_close(&row);
 	if (out_finish(&out) < 0)
 		log_warning("cannot write to --status-fd");
 }

@@ -269,11 +269,11 @@ static void write_line(const struct report *r, const char *name, enum subject_ty
 	else
 		row_decimal(&row, "available_percent", availability_percent(&counted));
 	row_number(&row, "failures", a->failures);
-	row_number(&row, "mtbf_s", availability_mtbf_ms(a) / 1000);
-	row_number(&row, "mttr_s", availability_mttr_ms(a) / 1000);
-	row_number(&row, "longest_s", a->longest_ms / 1000);
-	row_number(&row, "down_s", counted.down_ms / 1000);
-	row_number(&row, "acknowledged_s", t->acknowledged.down_ms / 1000);
+	row_number(&row, "mtbf_ms", availability_mtbf_ms(a));
+	row_number(&row, "mttr_ms", availability_mttr_ms(a));
+	row_number(&row, "longest_ms", a->longest_ms);
+	row_number(&row, "down_ms", counted.down_ms);
+	row_number(&row, "acknowledged_ms", t->acknowledged.down_ms);
 	row_text(&row, "type", span_str(subject_type_names[type]));
 	row_close(&row);
 }

@@ -93,7 +93,7 @@ static void print_field(struct row *row, const struct status_line *line, enum st
 	struct span text = line->field[field];
 	uint64_t number;
 
-	if (text.len == 0)
+	if (text.len == 0 || (field != STATUS_NAME && span_equal(text, SPAN_LITERAL("-"))))
 		row_nothing(row, name);
 	else if (field == STATUS_ACKNOWLEDGED)
 		row_boolean(row, name, span_equal(text, SPAN_LITERAL("true")));

@@ -254,10 +254,7 @@ static void test_receiver(struct test_run *t, struct candidate *c, const struct 
 	row_text(&row, "status", span_str(test->is_resolved ? "resolved" : "firing"));
 	row_text(&row, "via", span_str(c->receiver == NULL ? "monitor" : "direct"));
 	row_text(&row, "result", span_str(c->has_failed ? "failed" : "ok"));
-	if (c->has_failed)
-		row_text(&row, "error", span_str(t->error.text));
-	else
-		row_nothing(&row, "error");
+	row_optional(&row, "error", span_str(t->error.text));
 	row_close(&row);
 	(void)row_flush(out); /* opt_main reports a write error */
 }

@@ -142,14 +142,6 @@ static void write_values(const struct report *r, struct row *row, const struct h
 	buf_release(&text);
 }
 
-static void write_line(struct row *row, const char *name, uint64_t line)
-{
-	if (line == 0)
-		row_nothing(row, name);
-	else
-		row_number(row, name, line);
-}
-
 static void write_op(const struct report *r, struct history_part part, const struct history_op *op)
 {
 	struct row row;
@@ -162,8 +154,8 @@ static void write_op(const struct report *r, struct history_part part, const str
 	if (!r->is_json)
 		write_word(&row, "key", &part.key);
 	write_values(r, &row, op);
-	write_line(&row, "invoke", op->invoke_line);
-	write_line(&row, "return", op->returned == HISTORY_NEVER ? 0 : op->return_line);
+	row_nonzero(&row, "invoke", op->invoke_line);
+	row_nonzero(&row, "return", op->returned == HISTORY_NEVER ? 0 : op->return_line);
 	row_close(&row);
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/num.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -81,4 +82,15 @@ enum exit_code once_target_report(struct once_target *t, enum store_result resul
 		return store_report(result, &t->record.why);
 	log_error("%s: another process has changed the record; hint: try again", t->name);
 	return EXIT_RETRY;
+}
+
+void once_add_process(struct row *row, const struct request_record *r)
+{
+	const char *colon = strrchr(r->where, ':');
+	uint64_t pid;
+	bool has_pid = colon != NULL && num_parse(span_str(colon + 1), 0, UINT64_MAX, &pid) == 0;
+
+	row_optional(row, "host",
+		     span_of(r->where, colon == NULL ? 0 : (size_t)(colon - r->where)));
+	row_nonzero(row, "pid", has_pid ? pid : 0);
 }

@@ -5,6 +5,7 @@
 #define ONCE_COMMON_H
 
 #include "base/limit.h"
+#include "cli/row.h"
 #include "client/open/options.h"
 #include "client/recipes/runbook.h"
 
@@ -47,5 +48,8 @@ enum exit_code once_target_find(struct once_target *t, bool wants_output);
 /* Log the failure of a change to the record, and return its status: EXIT_RETRY unless *is_ours. */
 enum exit_code once_target_report(struct once_target *t, enum store_result result,
 				  const bool *is_ours);
+
+/* Add the fields host and pid, of the process that ran the command. */
+void once_add_process(struct row *row, const struct request_record *r);
 
 #endif

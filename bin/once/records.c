@@ -66,14 +66,14 @@ static void print(const struct once_options *c, const char *key,
 	row_text(&row, "state", span_str(request_state_names[record->state]));
 	if (request_record_has_result(record))
 		row_number(&row, "code", record->code);
-	else if (!c->is_json)
+	else
 		row_nothing(&row, "code");
 	row_time(&row, "time", record->time_s);
-	if (c->is_json && record->until_s != 0)
+	once_add_process(&row, record);
+	if (c->is_json) {
 		row_time(&row, "until", record->until_s);
-	row_text(&row, "where", span_str(record->where));
-	if (c->is_json)
-		row_number(&row, "attempt", record->attempt);
+		row_number(&row, "attempts", record->attempt);
+	}
 	row_close(&row);
 }
 
@@ -265,7 +265,7 @@ static const struct opt show_options[] = {
 };
 
 static const struct opt forget_options[] = {
-	{ .name = "if-where", .kind = OPT_TEXT, .argument = "HOST:PID",
+	{ .name = "if-process", .kind = OPT_TEXT, .argument = "HOST:PID",
 	  .offset = offsetof(struct records_config, where),
 	  .help = "forget the key only if this process made its latest run" },
 	STORE_OPTIONS,

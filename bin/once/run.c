@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "codec/hash/xxh.h"
-#include "codec/json/json_write.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -40,24 +39,26 @@ static enum exit_code exit_after(const struct invocation *in, enum exit_code cod
 
 /* --- once run */
 
-/* Write the --status-fd object: {"key":"backup","result":"ran","code":0} */
+/* Write the --status-fd object: {"key":"backup","result":"ran","code":0,...} */
 static void write_status(const struct invocation *in)
 {
-	struct json_write j;
+	const char *result = in->result_name == NULL ? "failed" : in->result_name;
+	struct row row;
 	struct out out;
 
 	if (in->config->status_fd == 0)
 		return;
 	out_open(&out, in->config->status_fd);
-	json_open(&j, &out);
-	json_text(&j, "key", span_str(in->target.key));
-	json_text(&j, "result", span_str(in->result_name == NULL ? "failed" : in->result_name));
-	json_number(&j, "code", in->code);
-	if (in->is_part)
-		json_raw(&j, "cut", SPAN_LITERAL("true"));
-	if (in->is_late)
-		json_raw(&j, "timed_out", SPAN_LITERAL("true"));
-	json_close(&j);
+	row_open(&row, &out, ROW_JSON);
+	row_text(&row, "key", span_str(in->target.key));
+	row_text(&row, "result", span_str(result));
+	if (in->code != 0 || strcmp(result, "ran") == 0 || strcmp(result, "replayed") == 0)
+		row_number(&row, "code", in->code);
+	else
+		row_nothing(&row, "code");
+	row_boolean(&row, "truncated", in->is_part);
+	row_boolean(&row, "timed_out", in->is_late);
+	row_close(&row);
 	if (out_finish(&out) < 0)
 		log_warning("cannot write to --status-fd");
 }

@@ -44,7 +44,6 @@ static void print_step(const struct once_options *c, const struct runbook_step *
 	const struct request_record *r = &step->record;
 	bool is_open = r->state == REQUEST_RUNNING || r->state == REQUEST_WAITING;
 	uint64_t now_s = clock_wall_ms() / 1000;
-	const char *colon = strrchr(r->where, ':');
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
@@ -56,17 +55,14 @@ static void print_step(const struct once_options *c, const struct runbook_step *
 		row_nothing(&row, "code");
 	row_number(&row, "attempts", r->attempt);
 	if (is_open)
-		row_decimal(&row, "seconds", now_s > r->time_s ? (double)(now_s - r->time_s) : 0);
+		row_number(&row, "duration_ms", now_s > r->time_s ? (now_s - r->time_s) * 1000 : 0);
 	else if (r->state == REQUEST_CRASHED && r->code == 0) /* nothing saw it end */
-		row_nothing(&row, "seconds");
+		row_nothing(&row, "duration_ms");
 	else
-		row_decimal(&row, "seconds", (double)r->duration_ms / 1000);
+		row_number(&row, "duration_ms", r->duration_ms);
 	row_time(&row, "time", r->time_s);
-	row_text(&row, "host", span_of(r->where, colon == NULL ? 0 : (size_t)(colon - r->where)));
-	if (r->note[0] != '\0')
-		row_text(&row, "note", span_str(r->note));
-	else
-		row_nothing(&row, "note");
+	once_add_process(&row, r);
+	row_optional(&row, "note", span_str(r->note));
 	row_close(&row);
 }
 

@@ -110,7 +110,7 @@ static void write_field(struct row *row, const char *name, struct span text)
 	if (num_parse(text, 0, UINT64_MAX, &number) == 0)
 		row_number(row, name, number);
 	else
-		row_text(row, name, text);
+		row_optional(row, name, text);
 }
 
 static enum exit_code print_records(const struct admin_config *c, const char *address,
@@ -162,7 +162,7 @@ static enum exit_code ping_run(const void *given, struct opt_operands operands, 
 	if (c->is_json) {
 		row_open(&row, out, ROW_JSON);
 		row_text(&row, "host", span_str(operands.items[0]));
-		row_number(&row, "time_us", time_us);
+		row_decimal(&row, "took_ms", (double)time_us / 1000);
 		row_close(&row);
 		return EXIT_YES;
 	}

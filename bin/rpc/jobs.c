@@ -268,14 +268,6 @@ static enum exit_code report_failure(const struct jobs_context *c,
 
 /* --- rpc jobs. */
 
-static void write_time(struct row *row, const char *name, uint64_t time_ms)
-{
-	if (time_ms == 0)
-		row_nothing(row, name);
-	else
-		row_time(row, name, time_ms / 1000);
-}
-
 static void write_arguments(struct row *row, struct span rest)
 {
 	struct buf text = BUF_INIT(5 * CALL_JOB_BYTES_MAX);
@@ -302,7 +294,7 @@ static void write_details(struct row *row, const struct call_job *job)
 	struct err problem;
 
 	explain_job(job, &problem);
-	write_time(row, "started", job->started_ms);
+	row_time(row, "started", job->started_ms / 1000);
 	row_number(row, "output_bytes", job->output_bytes);
 	row_number(row, "dropped_bytes", job->dropped_bytes);
 	row_boolean(row, "truncated", job->end.is_cut);
@@ -324,8 +316,8 @@ static void print_job(void *arg, const struct call_job *job)
 		row_nothing(&row, "code");
 	row_text(&row, "method", job->method);
 	row_text(&row, "caller", job->caller);
-	write_time(&row, "submitted", job->submitted_ms);
-	write_time(&row, "ended", job->ended_ms);
+	row_time(&row, "submitted", job->submitted_ms / 1000);
+	row_time(&row, "ended", job->ended_ms / 1000);
 	row_optional(&row, "delivery", job->delivery);
 	write_arguments(&row, job->arguments);
 	if (c->config->is_json)

@@ -70,10 +70,7 @@ static void add_failure(struct row *row, const struct txn_reply *r)
 	row_boolean(row, "retryable", r->is_retryable);
 	row_optional(row, "participant", f->participant);
 	row_optional(row, "file", f->file);
-	if (f->line > 0)
-		row_number(row, "line", f->line);
-	else
-		row_nothing(row, "line");
+	row_nonzero(row, "line", f->line);
 	row_optional(row, "message", f->participant.len > 0 ? f->message : r->why);
 	row_optional(row, "sqlstate", f->sqlstate);
 	row_optional(row, "detail", f->detail);

@@ -131,7 +131,7 @@ void row_time(struct row *r, const char *name, uint64_t seconds)
 	size_t length = strcspn(clock_text(seconds * 1000, text), ".");
 
 	text[length] = 'Z'; /* replaces the milliseconds */
-	row_text(r, name, span_of(text, length + 1));
+	row_optional(r, name, span_of(text, seconds == 0 ? 0 : length + 1));
 }
 
 void row_nothing(struct row *r, const char *name)
@@ -147,6 +147,14 @@ void row_optional(struct row *r, const char *name, struct span text)
 {
 	if (text.len > 0)
 		row_text(r, name, text);
+	else
+		row_nothing(r, name);
+}
+
+void row_nonzero(struct row *r, const char *name, uint64_t number)
+{
+	if (number > 0)
+		row_number(r, name, number);
 	else
 		row_nothing(r, name);
 }

@@ -46,14 +46,15 @@ void row_decimal(struct row *r, const char *name, double number); /* with three 
 /* Add true or false, which is not quoted in JSON. */
 void row_boolean(struct row *r, const char *name, bool value);
 
-/* Write seconds since the epoch as an RFC 3339 timestamp in UTC: 2026-12-24T03:12:45Z. */
+/* Add seconds since the epoch as 2026-12-24T03:12:45Z (RFC 3339), or a missing value for 0. */
 void row_time(struct row *r, const char *name, uint64_t seconds);
 
 /* Add a missing value: "-", or null in JSON. */
 void row_nothing(struct row *r, const char *name);
 
-/* Add a text like row_text, or a missing value if it is empty. */
+/* Add a text or a number, or a missing value if it is empty or 0. */
 void row_optional(struct row *r, const char *name, struct span text);
+void row_nonzero(struct row *r, const char *name, uint64_t number);
 
 /*
  * Add a lease or member ID. It is a string in JSON, because jq and other parsers round numbers of

@@ -201,7 +201,7 @@ static void examine(struct status_output *t, size_t position, const char *url)
 {
 	struct server_health h = { .has_quorum = false };
 	bool is_healthy, is_down;
-	char cluster[17] = "-";
+	char cluster[17] = "";
 	struct row row;
 
 	probe(t->common->store, url, &h);
@@ -213,7 +213,7 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	row_text(&row, "url", span_str(url));
 	row_text(&row, "health", span_str(is_healthy ? "ok" : is_down ? "down" : "unhealthy"));
 	row_number(&row, "took_ms", h.took_ms);
-	row_text(&row, "cluster", span_str(cluster));
+	row_optional(&row, "cluster", span_str(cluster));
 	row_close(&row);
 	if (is_down)
 		log_error("%s", h.failure.text);

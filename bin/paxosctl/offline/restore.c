@@ -231,10 +231,7 @@ static void print(const struct paxosctl_options *c, const struct seed *seed, con
 		row_text(&row, "name", span_str(m->name));
 		row_text(&row, "path", span_str(path));
 		row_number(&row, "revision", status.revision);
-		if (status.time_ms == 0)
-			row_nothing(&row, "time");
-		else
-			row_time(&row, "time", status.time_ms / 1000);
+		row_time(&row, "time", status.time_ms / 1000);
 		row_close(&row);
 		mem_free(path);
 	}

@@ -26,7 +26,7 @@ static void print_health(const struct paxosctl_options *c, const char *url, cons
 	row_text(&row, "url", span_str(shown));
 	row_text(&row, "health", span_str(health));
 	row_number(&row, "took_ms", took_ms);
-	row_text(&row, "cluster", SPAN_LITERAL("-"));
+	row_nothing(&row, "cluster");
 	row_close(&row);
 	mem_free(shown);
 }

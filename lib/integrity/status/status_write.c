@@ -103,8 +103,6 @@ static void add_field(struct row *row, const char *name, const struct field *f)
 		row_decimal(row, name, 100 * f->ratio);
 	else if (f->kind != FIELD_TIME)
 		row_number(row, name, f->number);
-	else if (f->number == 0)
-		row_nothing(row, name);
 	else
 		row_time(row, name, f->number);
 }

@@ -361,6 +361,14 @@ struct event event_unpack(const char *packed, const char *name)
 	return e;
 }
 
+/* A subject may be named "-", and a command may print it. Elsewhere it stands for no value. */
+static bool is_absent(const struct event *e, const struct event_field *f, struct span text)
+{
+	if (f->offset == offsetof(struct event, name))
+		return e->kind == EVENT_DROPPED;
+	return f->type == EVENT_FIELD_BYTES ? text.len == 0 : !event_has_value(text.data);
+}
+
 void event_write(const struct event *e, struct out *out, enum row_form form)
 {
 	char buffer[EVENT_TEXT_BYTES];
@@ -370,7 +378,7 @@ void event_write(const struct event *e, struct out *out, enum row_form form)
 	for (const struct event_field *f = event_fields; f->name != NULL && !f->is_hidden; f++)
 		if (f->type == EVENT_FIELD_NUMBER)
 			row_number(&row, f->name, event_field_number(e, f));
-		else if (f->type == EVENT_FIELD_BYTES && field_bytes(e, f).len == 0)
+		else if (is_absent(e, f, event_field_text(e, f, buffer)))
 			row_nothing(&row, f->name);
 		else
 			row_text(&row, f->name, event_field_text(e, f, buffer));

@@ -124,6 +124,8 @@ static void add_member(struct buf *out, size_t field, struct span value)
 {
 	struct buf text = BUF_INIT(MESSAGE_BODY_BYTES);
 
+	if ((field == MESSAGE_CAUSE || field == MESSAGE_BLAME) && span_equal(value, span_str("-")))
+		value.len = 0;
 	buf_addf(out, ",\"%s\":", message_field_names[field]);
 	printable_add(&text, value, field == MESSAGE_TEXT || field == MESSAGE_OUTPUT);
 	if (value.len == 0 && field != MESSAGE_OUTPUT)

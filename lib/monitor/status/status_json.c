@@ -83,7 +83,7 @@ static void add_history(struct buf *out, const struct status_view *v,
 			continue;
 		add_raw(out, NULL, "{");
 		add_text(out, "health", health_names[s->cells[i]]);
-		add_number(out, "duration_s", count * v->query.range->ms / TIMELINE_CELLS / 1000);
+		add_number(out, "duration_ms", count * v->query.range->ms / TIMELINE_CELLS);
 		buf_add_char(out, '}');
 		count = 0;
 	}
@@ -99,9 +99,9 @@ static void add_job(struct buf *out, const struct job_details *d)
 	add_time(out, "last_success", d->last_success_ms);
 	add_time(out, "next_due", d->next_due_ms);
 	if (d->last_status < 0)
-		add_raw(out, "last_status", "null");
+		add_raw(out, "last_code", "null");
 	else
-		add_number(out, "last_status", (uint64_t)d->last_status);
+		add_number(out, "last_code", (uint64_t)d->last_status);
 	add_number(out, "running", d->running);
 	add_bytes(out, "output", d->output);
 	buf_add_char(out, '}');
@@ -112,10 +112,11 @@ static void add_probe(struct buf *out, const struct probe_details *d)
 	add_raw(out, "probe", "{");
 	add_text(out, "target", d->target);
 	add_time(out, "checked", d->checked_ms);
+	add_key(out, "took_ms");
 	if (d->checked_ms == 0)
-		add_raw(out, "latency_us", "null");
+		buf_add_str(out, "null");
 	else
-		add_number(out, "latency_us", d->latency_us);
+		buf_addf(out, "%.3f", (double)d->latency_us / 1000);
 	add_time(out, "certificate_expires", d->certificate_expires_ms);
 	add_text(out, "result", d->result);
 	buf_add_char(out, '}');

@@ -207,7 +207,7 @@ static void write_json(struct fleet_output *o, size_t index)
 		row_nothing(&row, "code");
 	row_text(&row, "output", buf_span(&c->text[0]));
 	row_text(&row, "errors", buf_span(&c->text[1]));
-	row_text(&row, "reason", span_str(h->reason.text));
+	row_optional(&row, "reason", span_str(h->reason.text));
 	row_boolean(&row, "replayed", h->is_replayed);
 	row_boolean(&row, "truncated", c->is_truncated || h->is_truncated);
 	row_close(&row);

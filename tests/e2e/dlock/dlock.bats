@@ -178,7 +178,7 @@ busy()
 	run -75 dlock -w 0.1 "$k" -- touch ran # as in flock(1)
 	run -9 dlock -E 9 -n "$k" -- touch ran
 	run -75 --separate-stderr dlock -w 0 --status-fd 3 "$k" -- touch ran 3>status
-	[ "$(jq -r '.result, .token' status | paste -s -d ' ')" = 'busy 0' ]
+	[ "$(jq -r '.result, .token' status | paste -s -d ' ')" = 'busy null' ]
 	places_are 1
 	[ ! -e ran ]
 	dlock -w 60s "$k" -- cp held before &

@@ -150,6 +150,7 @@ load ../../lib/hbmon
 	send web1
 	wait_until 60 test -s events
 	[ "$(jq -r '[.name, .state, .cause] | join(" ")' events)" = 'web1 up heard' ]
+	jq -e '[.output, .blame, .condition] == [null, null, null]' events
 }
 
 @test "hbmon: status shows the state of all senders, also as a Nagios check" {

@@ -94,7 +94,7 @@ store()
 		$'sender\tshop\teast\ttrue\tacknowledged\tcritical' ]
 	script -qec "hbmon status -l $monitor" /dev/null </dev/null >screen
 	grep -qE '^NAME +TYPE +GROUP +ZONE +STATE +HEALTH' screen
-	wait_until 60 report_has '.[0] | .acknowledged_s > 0 and .down_s >= .acknowledged_s'
+	wait_until 60 report_has '.[0] | .acknowledged_ms > 0 and .down_ms >= .acknowledged_ms'
 	hbmon set -l "$monitor" web maintenance=on
 	agree maintenance 0 ok ''
 	grep -q "<li class='row maintenance'>.*in maintenance.*open for" page.html
@@ -115,8 +115,8 @@ store()
 		"U$((now - 8 * hour))|$((now - 8 * hour))"
 	run_tool hbmon report --state state --aggregate 'd*'
 	[ "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" = "$(printf '%s,' \
-		'db 80.000 1 7200 3600 sender' 'db 100.000 0 0 0 probe' \
-		'd* 80.000 1 7200 3600 sender' 'd* 100.000 0 0 0 probe')" ]
+		'db 80.000 1 7200000 3600000 sender' 'db 100.000 0 0 0 probe' \
+		'd* 80.000 1 7200000 3600000 sender' 'd* 100.000 0 0 0 probe')" ]
 	run -66 hbmon report --state state --aggregate 'web*'
 	[ "$(hbmon report --state state --since 1h -j | jq -s '.[0].available_percent')" = null ]
 
@@ -148,7 +148,7 @@ store()
 	wait "$watcher"
 	serve --config hbmon.conf
 	[ "$(view '[.subjects[0].history[].health][:3] | join(" ")')" = 'unknown down left' ]
-	[ "$(view '.subjects[0].history[2].duration_s')" -le 4320 ]
+	[ "$(view '.subjects[0].history[2].duration_ms')" -le 4320000 ]
 }
 
 @test "hbmon: the page lists incidents, monitors and receivers, and jobs without a result" {
@@ -191,7 +191,7 @@ store()
 	watch --config hbmon.conf --state state --http "$page" --tls-cert mon.pem \
 		--tls-key mon.key --allow-plaintext
 	wait_until 60 has_health self up
-	view_has ".subjects[0].probe | .latency_us > 0 and
+	view_has ".subjects[0].probe | .took_ms > 0 and
 		(.certificate_expires | .[:19] + \"Z\" | fromdate) == $expiry"
 	curl -sf "http://$page/" "http://$page/status.json" "http://$page/metrics" >all
 	grep -q 'latency <b>[0-9.]* ms.*certificate expires' all

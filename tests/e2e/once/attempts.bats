@@ -55,7 +55,7 @@ has_exited()
 			wait"
 		assert_status "$expected"
 		state_is "$state" "$code"
-		[ "$(once status -j k | jq .attempt)" = 1 ]
+		[ "$(once status -j k | jq .attempts)" = 1 ]
 	done
 }
 

@@ -63,7 +63,7 @@ failures()
 	runs_are 3
 	[ "$(once status "$k" | cut -f 1,2,3)" = "$k"$'\tdone\t7' ]
 	run -7 once "$k-other" -- sh -c "$(command_of 7)"
-	[[ $(once list "$k-other") == "$k-other"$'\tfailed\t7\t'*$'\t'"$(hostname):"* ]]
+	[[ $(once list "$k-other") == "$k-other"$'\tfailed\t7\t'*$'\t'"$(hostname)"$'\t'[1-9]* ]]
 	once show "$k-other" 2>err | cmp - <(printf 'out\0')
 	once "$k-other" -- true # a failed run does not reserve the key
 	[ "$(once list "$k-other" | cut -f 2,3)" = $'done\t0' ]
@@ -153,15 +153,15 @@ old_ones()
 	assert_output_is ''
 }
 
-@test "once: forget --if-where spares the result of a later run" {
+@test "once: forget --if-process spares the result of a later run" {
 	export HOLDFAST_STORE=local:$PWD/store.db
 	run -137 once --crash-at claimed --lost-after 1s "$k" -- true
 	wait_until 60 is_crashed "$k"
-	crashed=$(once status "$k" | cut -f 5)
+	crashed=$(once status "$k" | cut -f 5,6 | tr '\t' :)
 	once --on-crash rerun "$k" -- true
-	run -1 --separate-stderr once forget --if-where "$crashed" "$k"
+	run -1 --separate-stderr once forget --if-process "$crashed" "$k"
 	assert_stderr_has "not $crashed"
-	once forget --if-where "$(once status "$k" | cut -f 5)" "$k"
+	once forget --if-process "$(once status "$k" | cut -f 5,6 | tr '\t' :)" "$k"
 	run -1 once status "$k"
 }
 
@@ -208,7 +208,7 @@ busy()
 	paxosctl compact "$(paxosctl put other 2)" # the run predates the compaction
 	run -75 once -w 100ms "$k" -- sh -c "$work"
 	run -75 --separate-stderr once --status-fd 3 "$k" -- sh -c "$work" 3>status
-	[ "$(jq -r .result status)" = busy ]
+	jq -e '[.result, .code, .truncated, .timed_out] == ["busy", null, false, false]' status
 	[ "$(once status "$k" | cut -f 2,3)" = $'running\t-' ]
 	[ "$(once status -j "$k" | jq -c '[.state, .code]')" = '["running",null]' ]
 	run -75 once forget "$k" # otherwise the next call would start a second run

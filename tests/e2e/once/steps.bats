@@ -126,7 +126,7 @@ life_of_a_runbook()
 	run -0 once r -- ./runbook
 	assert_output_has ': checked by hand'
 	assert_file_is log $'safe\nsafe\nrisky\nlast'
-	[[ $(once steps r | grep risky | cut -f 8) == ?*': checked by hand' ]]
+	[[ $(once steps r | grep risky | cut -f 9) == ?*': checked by hand' ]]
 }
 
 @test "once: a manual step waits for its mark, and replays its result" {

@@ -34,7 +34,7 @@ hosts()
 	printf '%s\n' web1 db | rpc fleet - who >callers
 	grep -q 'web1.*key:default' callers
 	grep -q 'db.*cert:alice' callers
-	rpc ping --json -t 60 db | grep -Eqx '\{"host":"db","time_us":[0-9]+\}'
+	rpc ping --json -t 60 db | grep -Eqx '\{"host":"db","took_ms":[0-9]+\.[0-9]{3}\}'
 	# Options and RPC_KEY_FILE win over the section, which wins over the shared defaults.
 	run -77 rpc call --no-input -k wrong web1 who
 	RPC_KEY_FILE=wrong run -77 rpc call --no-input web1 who

@@ -71,7 +71,7 @@ load ../../lib/tls
 	serve
 	[ "$(rpc call --no-input "$server" one)" = $'one\nanonymous' ]
 	run -127 rpc call --no-input "$server" two
-	[ "$(rpc list "$server")" = $'one\tonce\t0\t' ]
+	[ "$(rpc list "$server")" = $'one\tonce\t0\t-' ]
 	needs_root
 	stop_server
 	offer id 'id -un' 'user = nobody'
