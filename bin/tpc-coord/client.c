@@ -73,7 +73,7 @@ static const struct opt end_options[] = {
 
 /* Send the request and read the reply, whose strings point into `bytes`. */
 static int exchange(int fd, const struct txn_request *request, struct buf *bytes,
-		    struct txn_reply *reply)
+		    struct txn_reply *reply, struct err *err)
 {
 	struct buf out = BUF_INIT(TXN_REQUEST_BYTES);
 	struct wire_writer w = wire_buf(&out);
@@ -82,7 +82,7 @@ static int exchange(int fd, const struct txn_request *request, struct buf *bytes
 	txn_request_write(&w, request);
 	r = wire_end(&w);
 	if (r == 0)
-		r = control_exchange(fd, buf_span(&out), bytes);
+		r = control_exchange(fd, buf_span(&out), bytes, err);
 	buf_release(&out);
 	return r == 0 ? txn_reply_read(buf_span(bytes), reply) : r;
 }
@@ -102,8 +102,13 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 		*reply = (struct txn_reply){ .why = buf_span(bytes) };
 		return is_denied ? EXIT_DENIED : EXIT_UNAVAILABLE;
 	}
-	r = exchange(fd, request, bytes, reply);
+	r = exchange(fd, request, bytes, reply, &err);
 	(void)fd_close(fd); /* the exchange is already complete */
+	if (r == -EPROTONOSUPPORT) {
+		buf_addf(bytes, "tpc-coord serve %s", err.text);
+		*reply = (struct txn_reply){ .why = buf_span(bytes) };
+		return EXIT_UNAVAILABLE;
+	}
 	if (r < 0) {
 		log_error("%.*s: outcome unknown: the coordinator exited before it replied; "
 			  "hint: run tpc-coord list",

@@ -97,7 +97,7 @@ static void send_reply(struct request *req, const struct txn_reply *reply)
 	struct wire_writer w = wire_buf(&bytes);
 
 	txn_reply_write(&w, reply);
-	control_reply_long(req->connection, wire_end(&w) == 0 ? buf_span(&bytes) : span_str(""));
+	control_reply(req->connection, wire_end(&w) == 0 ? buf_span(&bytes) : span_str(""));
 	buf_release(&bytes);
 	free_request(req);
 }
@@ -695,9 +695,7 @@ static void on_request(void *arg, struct control_connection *c, struct span byte
 	LIST_PUSH(&s->requests, req);
 	req->timer = loop_timer_new(s->loop, on_timeout, req);
 	if (txn_request_read(bytes, &req->arena, &req->message) < 0)
-		refuse(req, EXIT_MALFORMED,
-		       "malformed request; hint: check that client and "
-		       "server have the same version");
+		refuse(req, EXIT_MALFORMED, "malformed request");
 	else
 		start(req);
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/version.h"
 #include "collections/list.h"
 #include "net/listener.h"
 #include "net/socket.h"
@@ -25,6 +26,8 @@ enum {
 	REQUEST_TIMEOUT_MS = 20000,
 	READ_BYTES = 16384
 };
+
+static const char version = 1; /* also covers the requests and replies of each daemon */
 
 struct control_connection {
 	struct control_server *server;
@@ -43,7 +46,7 @@ struct control_server {
 	size_t count;
 };
 
-/* A message of one byte, which may carry a descriptor. */
+/* The first byte of a reply, which is the version and may carry a descriptor. */
 struct fd_message {
 	struct msghdr header;
 	struct iovec part;
@@ -57,7 +60,8 @@ static void init_fd_message(struct fd_message *m)
 					      .msg_iovlen = 1,
 					      .msg_control = m->ancillary,
 					      .msg_controllen = sizeof(m->ancillary) },
-				  .part = { .iov_base = &m->byte, .iov_len = 1 } };
+				  .part = { .iov_base = &m->byte, .iov_len = 1 },
+				  .byte = version };
 }
 
 typedef int64_t read_fn(int fd, void *bytes, size_t size);
@@ -93,12 +97,36 @@ static void on_timeout(void *arg)
 	close_connection(arg);
 }
 
+/* The ID is not translated to a name, because the user database may be on an unreachable host. */
+static void client_identity(int fd, char text[static CONTROL_IDENTITY_BYTES])
+{
+	uint32_t user;
+
+	text[0] = '\0';
+	if (socket_user(fd, &user) == 0)
+		(void)snprintf(text, CONTROL_IDENTITY_BYTES, "uid:%" PRIu32, user);
+}
+
+static void audit_client(const struct control_server *s, int fd,
+			 void (*record)(struct audit *, const struct audit_event *),
+			 const char *what, const char *detail)
+{
+	char identity[CONTROL_IDENTITY_BYTES];
+
+	client_identity(fd, identity);
+	if (s->config.audit != NULL)
+		record(s->config.audit, &(struct audit_event){ .what = what,
+							       .identity = span_str(identity),
+							       .detail = detail });
+}
+
 /* The request is usually complete when the connection is accepted, so poll only if it is not. */
 static void on_readable(void *arg, unsigned events)
 {
 	struct control_connection *c = arg;
 	const struct control_server_config *config = &c->server->config;
 	int r = read_to_end(socket_read, c->fd, &c->request);
+	struct err why;
 
 	(void)events; /* read reports any error */
 	if (r == -EAGAIN && c->poll == NULL)
@@ -110,10 +138,14 @@ static void on_readable(void *arg, unsigned events)
 	loop_poll_free(c->poll);
 	c->poll = NULL;
 	loop_timer_set(c->timer, UINT64_MAX);
-	if (r < 0)
+	if (r < 0 || c->request.size == 0) {
 		close_connection(c);
-	else
-		config->on_request(config->arg, c, buf_span(&c->request));
+	} else if (version_check("control", (uint8_t)c->request.data[0], version, &why) < 0) {
+		audit_client(c->server, c->fd, audit_refusal, "incompatible client", why.text);
+		control_reply(c, SPAN_LITERAL("\n")); /* the client reads only the version */
+	} else {
+		config->on_request(config->arg, c, span_from(buf_span(&c->request), 1));
+	}
 }
 
 static bool is_trusted_client(int fd)
@@ -123,25 +155,9 @@ static bool is_trusted_client(int fd)
 	return socket_user(fd, &user) == 0 && (user == 0 || user == geteuid());
 }
 
-/* The ID is not translated to a name, because the user database may be on an unreachable host. */
-static struct span client_identity(int fd, char text[static CONTROL_IDENTITY_BYTES])
-{
-	uint32_t user;
-
-	if (socket_user(fd, &user) < 0)
-		return SPAN_LITERAL("");
-	(void)snprintf(text, CONTROL_IDENTITY_BYTES, "uid:%" PRIu32, user);
-	return span_str(text);
-}
-
 static void refuse(const struct control_server *s, int fd, const char *why)
 {
-	char identity[CONTROL_IDENTITY_BYTES];
-
-	if (s->config.audit != NULL)
-		audit_refusal(s->config.audit,
-			      &(struct audit_event){ .what = why,
-						     .identity = client_identity(fd, identity) });
+	audit_client(s, fd, audit_refusal, why, NULL);
 	(void)fd_close(fd); /* nothing was written */
 }
 
@@ -179,7 +195,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 	}
 	c = mem_alloc(sizeof(*c));
 	*c = (struct control_connection){
-		.server = s, .fd = fd, .request = BUF_INIT(s->config.request_bytes + READ_BYTES)
+		.server = s, .fd = fd, .request = BUF_INIT(s->config.request_bytes + 1 + READ_BYTES)
 	};
 	LIST_PUSH(&s->connections, c);
 	s->count++;
@@ -245,26 +261,12 @@ bool control_has_hung_up(const struct control_connection *c)
 
 void control_identity(const struct control_connection *c, char text[static CONTROL_IDENTITY_BYTES])
 {
-	if (client_identity(c->fd, text).len == 0)
-		text[0] = '\0';
+	client_identity(c->fd, text);
 }
 
 void control_audit_admin(const struct control_connection *c, const char *what, const char *detail)
 {
-	char identity[CONTROL_IDENTITY_BYTES];
-
-	if (c->server->config.audit != NULL)
-		audit_admin(c->server->config.audit,
-			    &(struct audit_event){ .what = what,
-						   .identity = client_identity(c->fd, identity),
-						   .detail = detail });
-}
-
-void control_reply(struct control_connection *c, struct span reply)
-{
-	if (reply.len > 0) /* the client may have gone */
-		(void)send(c->fd, reply.data, reply.len, MSG_NOSIGNAL | MSG_DONTWAIT);
-	close_connection(c);
+	audit_client(c->server, c->fd, audit_admin, what, detail);
 }
 
 void control_reply_file(struct control_connection *c, int fd)
@@ -281,12 +283,15 @@ void control_reply_file(struct control_connection *c, int fd)
 	close_connection(c);
 }
 
-void control_reply_long(struct control_connection *c, struct span reply)
+void control_reply(struct control_connection *c, struct span reply)
 {
 	int fd;
 
 	if (reply.len <= READ_BYTES) {
-		control_reply(c, reply);
+		/* A failure means that the client has gone. */
+		if (reply.len > 0 && send(c->fd, &version, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
+			(void)send(c->fd, reply.data, reply.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+		close_connection(c);
 		return;
 	}
 	fd = memfd_create("reply", MFD_CLOEXEC);
@@ -299,21 +304,20 @@ void control_reply_long(struct control_connection *c, struct span reply)
 
 /* --- The client. */
 
-static int send_request(int fd, struct span request)
+static int send_all(int fd, struct span bytes)
 {
-	while (request.len > 0) {
-		ssize_t n = send(fd, request.data, request.len, MSG_NOSIGNAL);
+	while (bytes.len > 0) {
+		ssize_t n = send(fd, bytes.data, bytes.len, MSG_NOSIGNAL);
 
 		if (n >= 0)
-			request = span_from(request, (size_t)n);
+			bytes = span_from(bytes, (size_t)n);
 		else if (errno != EINTR)
 			return -errno;
 	}
-	socket_end(fd);
 	return 0;
 }
 
-static int receive_reply(int fd, struct buf *reply)
+static int receive_reply(int fd, struct buf *reply, struct err *err)
 {
 	const struct cmsghdr *head;
 	struct fd_message m;
@@ -329,21 +333,24 @@ static int receive_reply(int fd, struct buf *reply)
 	if ((m.header.msg_flags & MSG_CTRUNC) != 0)
 		return -EMFILE; /* the descriptor could not be received */
 	head = CMSG_FIRSTHDR(&m.header);
-	if (head == NULL || head->cmsg_type != SCM_RIGHTS) {
-		buf_add_char(reply, m.byte);
-		return read_to_end(fd_read, fd, reply);
-	}
+	r = version_check("control", (uint8_t)m.byte, version, err);
+	if (head == NULL || head->cmsg_type != SCM_RIGHTS)
+		return r < 0 ? r : read_to_end(fd_read, fd, reply);
 	memcpy(&file, CMSG_DATA(head), sizeof(file));
-	r = lseek(file, 0, SEEK_SET) < 0 ? -errno : read_to_end(fd_read, file, reply);
+	if (r == 0)
+		r = lseek(file, 0, SEEK_SET) < 0 ? -errno : read_to_end(fd_read, file, reply);
 	(void)fd_close(file); /* it was only read */
 	return r;
 }
 
-int control_exchange(int fd, struct span request, struct buf *reply)
+int control_exchange(int fd, struct span request, struct buf *reply, struct err *err)
 {
-	int r = send_request(fd, request);
+	int r = send_all(fd, span_of(&version, 1));
 
 	if (r == 0)
-		r = receive_reply(fd, reply);
+		r = send_all(fd, request);
+	socket_end(fd);
+	if (r == 0)
+		r = receive_reply(fd, reply, err);
 	return r == -EAGAIN ? -ETIMEDOUT : r == -EPIPE ? -ECONNRESET : r;
 }

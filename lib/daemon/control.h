@@ -2,8 +2,8 @@
  * A request/reply protocol on a Unix socket, through which local commands reach a daemon.
  *
  * Each connection carries one request and one reply. The client ends its request by shutting down
- * its side of the connection. The server never blocks on a client: it sends a short reply with
- * control_reply, and a long one as a file descriptor with control_reply_file.
+ * its side of the connection. The server never blocks on a client: it passes a long reply as a file
+ * descriptor. Each request and reply starts with one byte, the version, which callers do not see.
  */
 #ifndef DAEMON_CONTROL_H
 #define DAEMON_CONTROL_H
@@ -65,12 +65,6 @@ void control_identity(const struct control_connection *c, char text[static CONTR
 void control_audit_admin(const struct control_connection *c, const char *what, const char *detail);
 
 /*
- * Send a reply and free the connection. A reply that does not fit into the socket's send buffer is
- * silently truncated. If the reply is empty, the connection is closed without a reply.
- */
-void control_reply(struct control_connection *c, struct span reply);
-
-/*
  * Reply with the contents of a seekable file and free the connection. The client reads the file
  * from its start, and moves the offset that it shares with fd. The caller closes fd.
  */
@@ -78,9 +72,9 @@ void control_reply_file(struct control_connection *c, int fd);
 
 /*
  * Send a reply of any size and free the connection. A long reply travels in a memory file; if that
- * cannot be created, the connection is closed without a reply.
+ * cannot be created, or if the reply is empty, the connection is closed without a reply.
  */
-void control_reply_long(struct control_connection *c, struct span reply);
+void control_reply(struct control_connection *c, struct span reply);
 
 /*
  * Send a request on a connected, blocking socket and append the reply to `reply`, which needs
@@ -89,8 +83,9 @@ void control_reply_long(struct control_connection *c, struct span reply);
  *	-ECONNRESET	the server closed the connection without a reply
  *	-ETIMEDOUT	a timeout that the caller set on the socket has expired
  *	-EMSGSIZE	the reply exceeds the limit of the buffer
+ *	-EPROTONOSUPPORT  the server has another version and did nothing; only this sets err
  */
-int control_exchange(int fd, struct span request, struct buf *reply)
+int control_exchange(int fd, struct span request, struct buf *reply, struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

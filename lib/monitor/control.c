@@ -145,10 +145,10 @@ static int ask_at(const struct control_target *target, const char *request, stru
 		    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0)
 			r = -errno;
 		else
-			r = control_exchange(fd, span_str(request), text);
+			r = control_exchange(fd, span_str(request), text, err);
 		if (r == -ECONNRESET)
 			r = -EACCES; /* the monitor disconnects other users */
-		if (r < 0)
+		if (r < 0 && r != -EPROTONOSUPPORT)
 			(void)err_set_errno(err, r);
 	}
 	(void)fd_close(fd); /* the exchange is over */
@@ -195,9 +195,10 @@ int control_ask(const struct control_target *target, const char *request, struct
 
 enum exit_code control_exit(int error)
 {
-	return error == -EINVAL         ? EXIT_USAGE
-	       : error == -EACCES       ? EXIT_DENIED
-	       : error == -ECONNREFUSED ? EXIT_UNAVAILABLE
-	       : error == -ENOENT       ? EXIT_NO_INPUT
-					: EXIT_IO;
+	return error == -EINVAL            ? EXIT_USAGE
+	       : error == -EACCES          ? EXIT_DENIED
+	       : error == -ECONNREFUSED    ? EXIT_UNAVAILABLE
+	       : error == -EPROTONOSUPPORT ? EXIT_UNAVAILABLE
+	       : error == -ENOENT          ? EXIT_NO_INPUT
+					   : EXIT_IO;
 }

@@ -8,11 +8,13 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/version.h"
 #include "net/socket.h"
 
 #include "base/banned.h"
 
 enum {
+	VERSION_AT = 4, /* offset of the version in CALL_PREAMBLE */
 	READ_BYTES = 256 << 10,
 	SHORT_BYTES = 4 << 10, /* most reads are shorter than this */
 	INPUT_BYTES_MAX = CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES,
@@ -72,7 +74,11 @@ static bool use_frames(struct call_link *l)
 	if (!l->has_preamble && l->in.size >= CALL_PREAMBLE.len) {
 		l->has_preamble = span_starts(buf_span(&l->in), CALL_PREAMBLE);
 		used = CALL_PREAMBLE.len;
-		size = l->has_preamble ? 0 : -EBADMSG;
+		if (memcmp(l->in.data, CALL_PREAMBLE.data, VERSION_AT) == 0)
+			size = version_check("rpc", (uint8_t)l->in.data[VERSION_AT],
+					     CALL_PREAMBLE.data[VERSION_AT], l->config.mismatch);
+		if (size == 0 && !l->has_preamble)
+			size = -EBADMSG;
 	}
 	while (l->has_preamble && !l->is_freed && !l->has_ended) {
 		struct call_frame frame;

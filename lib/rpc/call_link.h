@@ -38,6 +38,7 @@ struct call_link_config {
 	 * owner must still call call_link_free.
 	 */
 	void (*on_end)(void *arg, int error);
+	struct err *mismatch; /* is set if the link ends with -EPROTONOSUPPORT; may be NULL */
 	void *arg;
 };
 

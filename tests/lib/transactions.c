@@ -22,6 +22,7 @@
 #include "codec/wire_buf.h"
 #include "core/txn/plan_wire.h"
 #include "core/txn/request.h"
+#include "daemon/control.h"
 #include "net/socket.h"
 #include "net/sql/sql.h"
 #include "net/unix_socket.h"
@@ -54,16 +55,12 @@ static void ask(const char *path, const struct txn_request *request)
 	struct txn_reply reply;
 	struct err err;
 	int fd = unix_socket_connect(path, &err);
-	int64_t n;
 
 	if (fd < 0)
 		fail(err.text);
 	txn_request_write(&w, request);
-	if (wire_end(&w) < 0 || fd_write(fd, buf_span(&out)) < 0)
-		fail("cannot send");
-	socket_end(fd);
-	while ((n = fd_read(fd, buf_room(&in, 1000), 1000)) > 0)
-		buf_commit(&in, (size_t)n);
+	if (wire_end(&w) < 0 || control_exchange(fd, buf_span(&out), &in, NULL) < 0)
+		fail("no reply");
 	(void)fd_close(fd);
 	if (txn_reply_read(buf_span(&in), &reply) < 0 || reply.status != 0)
 		fail("no good reply");

@@ -270,7 +270,7 @@ local function load_head()
 	end
 	if head.format and head.format ~= FORMAT then
 		stop(redis.error_reply('ERR the store has format ' .. text(head.format) ..
-			', which this version of holdfast does not support'))
+			', but this program uses format ' .. FORMAT))
 	end
 end
 

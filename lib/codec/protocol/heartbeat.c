@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "base/assert.h"
+#include "base/version.h"
 #include "codec/hash/xxh.h"
 #include "codec/hex.h"
 #include "codec/wire.h"
@@ -15,6 +16,7 @@
 
 enum {
 	VERSION = 1,
+	VERSION_AT = 2,
 	SIZE_AT = 46,
 	FIELD_NAME = 1,
 	FIELD_STATUS = 2,
@@ -166,11 +168,18 @@ size_t heartbeat_size(struct span head)
 	struct wire w = wire_reader(head);
 	size_t fields;
 
-	if (head.len < HEARTBEAT_HEAD_BYTES || !span_starts(head, SPAN_LITERAL("HB\1")))
+	if (head.len < HEARTBEAT_HEAD_BYTES || !span_starts(head, SPAN_LITERAL("HB")))
 		return 0;
 	(void)wire_raw(&w, SIZE_AT);
 	fields = wire_u16(&w);
 	return fields > FIELDS_BYTES_MAX ? 0 : HEARTBEAT_HEAD_BYTES + fields + HEARTBEAT_MAC_BYTES;
+}
+
+int heartbeat_check_version(struct span frame, struct err *err)
+{
+	if (frame.len <= VERSION_AT || !span_starts(frame, SPAN_LITERAL("HB")))
+		return 0;
+	return version_check("heartbeat", (uint8_t)frame.data[VERSION_AT], VERSION, err);
 }
 
 static uint64_t read_token(struct span bytes)
@@ -211,7 +220,8 @@ int heartbeat_read(struct heartbeat *out, struct span frame)
 	uint64_t hash;
 	uint8_t type;
 
-	if (heartbeat_size(frame) != frame.len || frame.len == 0)
+	if (heartbeat_size(frame) != frame.len || frame.len == 0 ||
+	    frame.data[VERSION_AT] != VERSION)
 		return -EBADMSG;
 	(void)wire_raw(&w, 3);
 	type = wire_u8(&w);

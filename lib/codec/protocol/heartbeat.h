@@ -34,6 +34,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/span.h"
 #include "codec/digest/hmac.h"
 
@@ -133,7 +134,10 @@ size_t heartbeat_sign(const struct heartbeat *h, struct hmac *hmac,
  */
 int heartbeat_read(struct heartbeat *out, struct span frame) __attribute__((warn_unused_result));
 
-/* Return the size of a frame from its first HEARTBEAT_HEAD_BYTES, or 0 if they are invalid. */
+/* Return -EPROTONOSUPPORT if the bytes start like a frame of another version, or else 0. */
+int heartbeat_check_version(struct span frame, struct err *err);
+
+/* Return the size of a frame of any version from its header, or 0 if the header is invalid. */
 size_t heartbeat_size(struct span head);
 
 /*

@@ -55,7 +55,7 @@ static void list_receivers(const struct test_alert_source *source, struct contro
 	for (size_t i = 0; (r = alerter_receiver(source->alerter, i)) != NULL; i++)
 		buf_addf(&text, "%s\t%" PRIu64 "\t%" PRIu64 "\n", receiver_name(r),
 			 receiver_route(r)->timeout_ms, receiver_route(r)->refresh_ms);
-	control_reply_long(c, buf_span(&text));
+	control_reply(c, buf_span(&text));
 	buf_release(&text);
 }
 

@@ -787,13 +787,15 @@ void monitor_reject(struct monitor *mon, struct span frame, const struct address
 {
 	struct audit_event e = { .address = from };
 	struct heartbeat h = { .type = HEARTBEAT_BEAT };
+	struct err why;
 
 	mon->stats.rejected[mon->rejection]++;
 	if (mon->config.audit == NULL)
 		return;
 	if (heartbeat_read(&h, frame) == 0)
 		e.identity = h.name;
-	e.what = rejection_text(mon, &h);
+	e.detail = heartbeat_check_version(frame, &why) < 0 ? why.text : NULL;
+	e.what = e.detail != NULL ? "incompatible sender or monitor" : rejection_text(mon, &h);
 	if (mon->rejection == MONITOR_UNAUTHENTICATED)
 		audit_auth_failure(mon->config.audit, &e);
 	else

@@ -304,6 +304,8 @@ static bool read_frame(struct connection *c, struct span frame)
 
 	if (s == NULL)
 		monitor_reject(c->owner->monitor, frame, &c->from);
+	if (heartbeat_check_version(frame, NULL) < 0)
+		send_filler(c); /* tells the sender our version */
 	if (s == NULL || (c->sender != NULL && c->sender != s))
 		return false;
 	if (c->is_authenticated)

@@ -149,7 +149,7 @@ static bool read_frame(struct job_reporter *d, struct span frame)
 {
 	struct heartbeat h;
 
-	if (heartbeat_read(&h, frame) < 0)
+	if (heartbeat_check_version(frame, &d->delivery.why) < 0 || heartbeat_read(&h, frame) < 0)
 		return false;
 	if (h.type == HEARTBEAT_BEAT)
 		return true; /* the monitor only checks that this host is alive */

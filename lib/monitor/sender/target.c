@@ -203,6 +203,12 @@ static void on_link(void *arg, unsigned events)
 	}
 	t->is_linked = true;
 	while ((r = heartbeat_stream_read(&t->link, &frame)) == 1) {
+		struct err why;
+
+		if (heartbeat_check_version(frame, &why) < 0) {
+			log_failure(t, why.text);
+			break;
+		}
 		t->is_reported = false;
 		answer_ping(t, frame, false);
 		t->is_asked = true;

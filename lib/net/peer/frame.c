@@ -11,7 +11,6 @@
 #include "base/banned.h"
 
 enum {
-	HEAD_BYTES = 5,
 	CRC_BYTES = 4,
 	MAGIC = 0x68667078 /* "hfpx" */
 };
@@ -34,7 +33,7 @@ static uint32_t next_crc(struct frame_sequence *sequence, struct span head,
 void frame_write(struct frame_sequence *sequence, struct buf *out, uint8_t type,
 		 const struct span *parts, size_t count)
 {
-	uint8_t head[HEAD_BYTES], crc[CRC_BYTES];
+	uint8_t head[FRAME_HEAD_BYTES], crc[CRC_BYTES];
 	struct wire_writer w = wire_writer(head, sizeof(head));
 	size_t size = 0;
 
@@ -67,11 +66,11 @@ enum frame_result frame_read(struct frame_sequence *sequence, struct span bytes,
 	crc = wire_u32(&w);
 	if (wire_error(&w) < 0)
 		return FRAME_MORE;
-	if (crc != next_crc(sequence, span_of(bytes.data, HEAD_BYTES), &payload, 1))
+	if (crc != next_crc(sequence, span_of(bytes.data, FRAME_HEAD_BYTES), &payload, 1))
 		return FRAME_BAD;
 	*out = (struct frame){ .type = type,
 			       .payload = payload,
-			       .size = HEAD_BYTES + size + CRC_BYTES };
+			       .size = FRAME_HEAD_BYTES + size + CRC_BYTES };
 	return FRAME_COMPLETE;
 }
 

@@ -21,6 +21,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/version.h"
 #include "codec/wire.h"
 #include "net/limit.h"
 #include "net/socket.h"
@@ -167,6 +168,22 @@ static void on_connected(struct link *l)
 	}
 }
 
+/* Reject a hello in plain text. If its version differs, the peer may well have the key. */
+static void reject_plain_hello(struct link *l)
+{
+	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
+	int64_t n = stream_read(l->stream, bytes, sizeof(bytes));
+	struct err why = { "has no key, but this member has one" };
+	struct frame_hello hello;
+
+	if (n > FRAME_HEAD_BYTES &&
+	    frame_hello_decode(&hello, span_from(span_of(bytes, (size_t)n), FRAME_HEAD_BYTES)) == 0)
+		(void)version_check("member", hello.version, FRAME_VERSION, &why);
+	link_send(l, FRAME_KEY_REQUIRED, NULL, 0);
+	link_flush(l);
+	reject(l, why.text);
+}
+
 static void on_first_byte(struct link *l)
 {
 	int byte = stream_peek(l->stream);
@@ -176,9 +193,7 @@ static void on_first_byte(struct link *l)
 		stream_accept_tls(l->stream, l->owner->config->keys);
 		watch(l);
 	} else if (byte == 0) { /* the start of the length of a hello */
-		link_send(l, FRAME_KEY_REQUIRED, NULL, 0);
-		link_flush(l);
-		reject(l, "has no key, but this member has one");
+		reject_plain_hello(l);
 	} else if (byte != -EAGAIN) {
 		link_fail(l, byte < 0 ? NULL : "does not use TLS");
 	}
@@ -191,7 +206,7 @@ static void on_tls_result(struct link *l)
 
 	if (r == -EPROTO)
 		(void)err_set(&why, r, "%s%s", tls_session_error(stream_tls(l->stream)),
-			      l->is_dialer ? "; it may have no key" : "");
+			      l->is_dialer ? "; it may have no key, or be older than 1.0" : "");
 	if (r == 0)
 		send_hello(l);
 	else if (r == -EKEYREJECTED)
@@ -221,7 +236,8 @@ static void send_ready(struct link *l, uint64_t incarnation)
 static void on_hello(struct link *l, const struct frame *frame)
 {
 	struct frame_hello hello;
-	const char *why;
+	struct err mismatch;
+	const char *why = mismatch.text;
 
 	if (frame->type == FRAME_KEY_REQUIRED) {
 		link_fail(l, has_key);
@@ -231,7 +247,8 @@ static void on_hello(struct link *l, const struct frame *frame)
 		link_fail(l, "sent an invalid hello");
 		return;
 	}
-	why = l->owner->validate_hello(l, &hello);
+	if (version_check("member", hello.version, FRAME_VERSION, &mismatch) == 0)
+		why = l->owner->validate_hello(l, &hello);
 	if (why != NULL) {
 		link_fail(l, why);
 		return;

@@ -146,8 +146,6 @@ static const char *validate_hello(struct link *l, const struct frame_hello *hell
 {
 	const struct peer_config *config = &l->owner->net->config;
 
-	if (hello->version != FRAME_VERSION)
-		return "uses a different protocol version";
 	if (hello->cluster != config->cluster)
 		return "belongs to a different cluster";
 	if (l->peer == 0 ? hello->to != config->self : hello->from != l->peer)

@@ -230,7 +230,9 @@ static void on_link_end(void *arg, int error)
 	struct call_client *c = arg;
 	const char *tls_error = call_link_tls_error(c->link);
 
-	if (tls_error[0] != '\0' && c->state == AWAITING_HELLO)
+	if (error == -EPROTONOSUPPORT)
+		(void)err_wrap(&c->why, error, "%s", c->address);
+	else if (tls_error[0] != '\0' && c->state == AWAITING_HELLO)
 		(void)err_set(&c->why, error, "cannot establish a secure connection to %s: %s",
 			      c->address, tls_error);
 	else if (tls_error[0] != '\0')
@@ -271,6 +273,7 @@ static void open_link(struct call_client *c, int fd, bool uses_tls)
 							    .on_frame = on_frame,
 							    .on_room = on_room,
 							    .on_end = on_link_end,
+							    .mismatch = &c->why,
 							    .arg = c });
 	call_link_send(c->link); /* the preamble */
 }

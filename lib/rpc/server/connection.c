@@ -39,6 +39,7 @@ struct rpc_connection {
 	struct rpc_connection *next, **prev_next;
 	struct rpc_server *server;
 	struct call_link *link;
+	struct err mismatch; /* see call_link_config */
 	struct caller caller;
 	struct server_call *calls;
 	size_t call_count;
@@ -278,6 +279,14 @@ static int on_frame(void *arg, const struct call_frame *frame)
 	return 0;
 }
 
+static void audit_closing(const struct rpc_connection *c, const char *why)
+{
+	audit_refusal(c->server->audit, &(struct audit_event){ .what = "connection closed",
+							       .address = &c->caller.address,
+							       .identity = span_str(c->caller.name),
+							       .detail = why });
+}
+
 /* A caller may hold as much memory as remains free, so it cannot take it all from the others. */
 static int on_partial(void *arg, size_t bytes)
 {
@@ -296,12 +305,7 @@ static int on_partial(void *arg, size_t bytes)
 			own += other->partial_bytes;
 	if (own + s->partial_bytes <= PARTIAL_BYTES_MAX)
 		return 0;
-	audit_refusal(s->audit,
-		      &(struct audit_event){
-			      .what = "connection closed",
-			      .address = c->caller.address.size == 0 ? NULL : &c->caller.address,
-			      .identity = span_str(c->caller.name),
-			      .detail = "the caller's incomplete requests use too much memory" });
+	audit_closing(c, "the caller's incomplete requests use too much memory");
 	return -ENOBUFS;
 }
 
@@ -309,6 +313,8 @@ static void on_end(void *arg, int error)
 {
 	struct rpc_connection *c = arg;
 
+	if (error == -EPROTONOSUPPORT)
+		audit_closing(c, c->mismatch.text);
 	if (error == -EKEYREVOKED)
 		audit_tls_failure(c->server->audit, &c->caller.address, c->caller.name,
 				  call_link_tls_error(c->link));
@@ -329,6 +335,7 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 							    .on_partial = on_partial,
 							    .on_room = on_room,
 							    .on_end = on_end,
+							    .mismatch = &c->mismatch,
 							    .arg = c });
 	c->job_calls = (struct job_calls){ .server = s, .caller = &c->caller, .link = c->link };
 	LIST_PUSH(&s->connections, c);

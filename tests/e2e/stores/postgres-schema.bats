@@ -147,3 +147,14 @@ assert_cheap()
 	postgres_expect 'ok 0' renew 1
 	postgres_is_true 'count(*) = 1 FROM holdfast.changes'
 }
+
+@test "postgres schema: a client reports the error of a schema that has dropped its version" {
+	local why='the store uses version 2, but this program uses version 1'
+
+	postgres_sql "CREATE OR REPLACE FUNCTION holdfast.request_v1(request bytea[],
+		must_probe boolean DEFAULT false) RETURNS bytea[] LANGUAGE plpgsql
+		AS 'BEGIN RAISE ''$why''; END'"
+	run_tool paxosctl put -s "$STORE" color red
+	assert_status 69
+	assert_stderr_has "$why"
+}

@@ -89,7 +89,7 @@ changes_so_far()
 
 @test "redis script: a store of another format is left alone" {
 	redis_cli primary hset '{holdfast}:head' format 2
-	ACCEPTS=1 assert_reply 'ERR the store has format 2,*' inspect
+	ACCEPTS=1 assert_reply 'ERR the store has format 2, but this program uses format 1*' inspect
 	[ "$(head_field format)" = 2 ]
 }
 

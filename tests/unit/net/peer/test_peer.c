@@ -336,7 +336,7 @@ static void test_peer__a_key_cluster_or_protocol_mismatch_prevents_a_link(void *
 	other_protocol.protocol = "raft";
 	expect_trouble(&sealed, &other_key, "has a different key", NULL);
 	expect_trouble(&plain, &sealed, "has a key, but this member has none",
-		       "the server does not use TLS; it may have no key");
+		       "the server does not use TLS; it may have no key, or be older than 1.0");
 	expect_trouble(&sealed, &plain, "has no key, but this member has one",
 		       "has a key, but this member has none");
 	expect_trouble(&sealed, &other_cluster, "belongs to a different cluster", NULL);
