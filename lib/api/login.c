@@ -190,7 +190,7 @@ static void answer(struct api_call *call, const struct account *account, enum ou
 		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
 		break;
 	case OUTCOME_NO_LIBRARY:
-		api_fail(call, API_UNKNOWN, "holdfast: libcrypt is not installed");
+		api_fail(call, API_UNKNOWN, "holdfast: " BCRYPT_NO_LIBRARY);
 		break;
 	}
 }

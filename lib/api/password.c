@@ -156,7 +156,7 @@ static void store_password(const struct api_work *work)
 
 	call->on_end = NULL;
 	if (work->result < 0)
-		api_fail(call, API_UNKNOWN, "holdfast: libcrypt is not installed");
+		api_fail(call, API_UNKNOWN, "holdfast: " BCRYPT_NO_LIBRARY);
 	else
 		store_hash(call, work->op, work->name, span_of(work->stored, sizeof(work->stored)));
 }

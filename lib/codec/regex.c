@@ -42,7 +42,8 @@ static struct {
 	PCRE_FUNCTIONS(DYNLIB_MEMBER)
 } pcre;
 static const char *const functions[] = { PCRE_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(functions, &pcre, "libpcre2-8-0", "libpcre2-8.so.0");
+static struct dynlib library =
+	DYNLIB_INIT(functions, &pcre, "libpcre2-8-0", "pcre2", "libpcre2-8.so.0");
 
 struct budget {
 	uint64_t until_ms; /* CPU time */

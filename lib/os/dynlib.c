@@ -10,18 +10,20 @@
 
 #include "base/banned.h"
 
-static bool load(struct dynlib *l)
+/* Return whether the file exists and has all functions. */
+static bool load(struct dynlib *l, const char *file)
 {
 	char *place = l->functions;
-	void *handle = NULL;
+	void *handle = dlopen(file, RTLD_LAZY | RTLD_LOCAL);
 
-	for (size_t i = 0; handle == NULL && l->files[i] != NULL; i++)
-		handle = dlopen(l->files[i], RTLD_LAZY | RTLD_LOCAL);
 	for (size_t i = 0; handle != NULL && l->names[i] != NULL; i++) {
 		void *function = dlsym(handle, l->names[i]);
 
-		if (function == NULL)
+		if (function == NULL) {
+			l->old_file = file;
+			l->missing_name = l->names[i];
 			return false;
+		}
 		memcpy(place + i * sizeof(function), &function, sizeof(function));
 	}
 	return handle != NULL;
@@ -30,10 +32,13 @@ static bool load(struct dynlib *l)
 int dynlib_load_once(struct dynlib *l, struct err *err)
 {
 	(void)pthread_mutex_lock(&l->mutex); /* fails only if this thread already holds it */
-	if (l->state == 0)
-		l->state = load(l) ? 1 : -1;
+	for (size_t i = 0; l->state == 0; i++)
+		l->state = l->files[i] == NULL ? -1 : load(l, l->files[i]);
 	(void)pthread_mutex_unlock(&l->mutex);
 	if (l->state > 0)
 		return 0;
-	return err_set(err, -ELIBACC, "%s is not installed (Debian: %s)", l->files[0], l->package);
+	if (l->old_file != NULL)
+		return err_set(err, -ELIBACC, "%s is too old: it lacks %s; hint: upgrade it (%s)",
+			       l->old_file, l->missing_name, l->packages);
+	return err_set(err, -ELIBACC, "%s is not installed (%s)", l->files[0], l->packages);
 }

@@ -6,7 +6,7 @@
  *	#define Z_FUNCTIONS(X) X(deflate) X(inflate)            // keeps both lists in sync
  *	static struct { Z_FUNCTIONS(DYNLIB_MEMBER) } z;
  *	static const char *const z_names[] = { Z_FUNCTIONS(DYNLIB_NAME) NULL };
- *	static struct dynlib library = DYNLIB_INIT(z_names, &z, "zlib1g", "libz.so.1");
+ *	static struct dynlib library = DYNLIB_INIT(z_names, &z, "zlib1g", "zlib", "libz.so.1");
  *
  *	if (dynlib_load(&library, &err) == 0)
  *		z.inflate(...);
@@ -22,18 +22,19 @@
 struct dynlib {
 	const char *const *names; /* NULL-terminated list of function names */
 	void *functions; /* a struct of function pointers in the same order */
-	const char *package; /* the Debian package, for error messages */
+	const char *packages; /* for error messages */
 	const char *const *files; /* NULL-terminated list of sonames, tried in order */
+	const char *old_file, *missing_name; /* private: a file that lacks a function, or NULL */
 	pthread_mutex_t mutex; /* private */
 	atomic_int state; /* private; 0: not tried yet, 1: loaded, -1: unavailable */
 };
 
 #define DYNLIB_MEMBER(name) __typeof__(&(name)) name;
 #define DYNLIB_NAME(name) #name,
-#define DYNLIB_INIT(function_names, table, debian, ...) \
+#define DYNLIB_INIT(function_names, table, debian, fedora, ...) \
 	{ .names = (function_names), \
 	  .functions = (table), \
-	  .package = (debian), \
+	  .packages = "Debian: " debian ", Fedora: " fedora, \
 	  .files = (const char *const[]){ __VA_ARGS__, NULL }, \
 	  .mutex = PTHREAD_MUTEX_INITIALIZER }
 

@@ -8,7 +8,8 @@
 
 static const char *const functions[] = { CRYPTO_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct crypto crypto;
-static struct dynlib library = DYNLIB_INIT(functions, &crypto, "libssl3", "libcrypto.so.3");
+static struct dynlib library =
+	DYNLIB_INIT(functions, &crypto, "libssl3", "openssl-libs", "libcrypto.so.3");
 
 const struct crypto *crypto_load(struct err *err)
 {

@@ -8,7 +8,7 @@
 
 static const char *const functions[] = { ISAL_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct isal isal;
-static struct dynlib library = DYNLIB_INIT(functions, &isal, "libisal2", "libisal.so.2");
+static struct dynlib library = DYNLIB_INIT(functions, &isal, "libisal2", "isa-l", "libisal.so.2");
 
 const struct isal *isal_load(void)
 {

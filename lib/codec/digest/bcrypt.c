@@ -27,7 +27,8 @@ static struct {
 	CRYPT_FUNCTIONS(DYNLIB_MEMBER)
 } libcrypt;
 static const char *const functions[] = { CRYPT_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(functions, &libcrypt, "libcrypt1", "libcrypt.so.1");
+static struct dynlib library = DYNLIB_INIT(functions, &libcrypt, "libcrypt1", "libxcrypt",
+					   "libcrypt.so.1", "libcrypt.so.2");
 
 unsigned bcrypt_cost(struct span hash)
 {

@@ -11,6 +11,8 @@
 
 #include "base/span.h"
 
+#define BCRYPT_NO_LIBRARY "libcrypt is not installed (Debian: libcrypt1, Fedora: libxcrypt)"
+
 enum {
 	BCRYPT_HASH_BYTES = 60,
 	BCRYPT_SALT_BYTES = 16,

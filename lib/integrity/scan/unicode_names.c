@@ -38,8 +38,9 @@ static struct {
 	UNISTRING_SYMBOLS(DYNLIB_MEMBER)
 } unistring;
 static const char *const symbols[] = { UNISTRING_SYMBOLS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(symbols, &unistring, "libunistring5 or libunistring2",
-					   "libunistring.so.5", "libunistring.so.2");
+static struct dynlib library =
+	DYNLIB_INIT(symbols, &unistring, "libunistring5 or libunistring2", "libunistring",
+		    "libunistring.so.5", "libunistring.so.2");
 static atomic_bool has_warned;
 
 /* The result of following a listed name through the file system. */

@@ -14,7 +14,7 @@
 
 static const char *const functions[] = { CURL_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct curl_library curl;
-static struct dynlib library = DYNLIB_INIT(functions, &curl, "libcurl4", "libcurl.so.4",
+static struct dynlib library = DYNLIB_INIT(functions, &curl, "libcurl4", "libcurl", "libcurl.so.4",
 					   "libcurl-gnutls.so.4", "libcurl-nss.so.4");
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static CURLcode started;

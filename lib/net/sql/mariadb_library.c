@@ -9,7 +9,8 @@
 
 static struct mariadb_library functions;
 static const char *const names[] = { MYSQL_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(names, &functions, "libmariadb3", "libmariadb.so.3");
+static struct dynlib library =
+	DYNLIB_INIT(names, &functions, "libmariadb3", "mariadb-connector-c", "libmariadb.so.3");
 
 const struct mariadb_library *const my = &functions;
 

@@ -13,7 +13,7 @@
 
 static struct pq_library functions;
 static const char *const names[] = { PQ_FUNCTIONS(DYNLIB_NAME) NULL };
-static struct dynlib library = DYNLIB_INIT(names, &functions, "libpq5", "libpq.so.5");
+static struct dynlib library = DYNLIB_INIT(names, &functions, "libpq5", "libpq", "libpq.so.5");
 
 const struct pq_library *const pq = &functions;
 

@@ -7,7 +7,8 @@
 
 static const char *const functions[] = { TLS_FUNCTIONS(DYNLIB_NAME) NULL };
 static struct tls_library tls;
-static struct dynlib library = DYNLIB_INIT(functions, &tls, "libssl3", "libssl.so.3");
+static struct dynlib library =
+	DYNLIB_INIT(functions, &tls, "libssl3", "openssl-libs", "libssl.so.3");
 
 const struct tls_library *tls_library_load(struct err *err)
 {

@@ -44,7 +44,8 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	{ sha512sum a; sha256sum a b; } >SUMS
 	LD_LIBRARY_PATH=$PWD/none run -69 --separate-stderr ckcheck check SUMS
 	assert_output_is $'UNKNOWN\ta\nOK\ta\nOK\tb'
-	assert_stderr_has 'SUMS: libcrypto.so.3 is not installed (Debian: libssl3)'
+	assert_stderr_has \
+		'SUMS: libcrypto.so.3 is not installed (Debian: libssl3, Fedora: openssl-libs)'
 	echo damage >b
 	for verb in check audit scrub; do
 		LD_LIBRARY_PATH=$PWD/none run -1 ckcheck "$verb" -q SUMS

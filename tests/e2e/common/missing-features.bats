@@ -120,3 +120,12 @@ hides_descriptors()
 	run -0 without fgetxattr:error=EPERM tpc-coord run --log log plan
 	[ "$(stat -c %a site/copy)" = 600 ]
 }
+
+@test "a library that lacks a function is reported as too old" {
+	mkdir old
+	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -
+	LD_LIBRARY_PATH=$PWD/old run_tool dcount incr -s postgres://127.0.0.1:1/db x
+	assert_status 69
+	assert_stderr_has 'libpq.so.5 is too old: it lacks PQconndefaults'
+	assert_stderr_has '(Debian: libpq5, Fedora: libpq)'
+}
