@@ -14,6 +14,9 @@
 #include "codec/crc/crc.h"
 #include "codec/digest/digest_crypto.h"
 #include "codec/hash/blake3.h"
+#include "codec/hash/hash_block.h"
+#include "codec/hash/md5.h"
+#include "codec/hash/sha1.h"
 #include "codec/hash/sha256.h"
 #include "codec/hash/xxh.h"
 
@@ -61,7 +64,7 @@ struct digest {
 	struct crc64 *crc64;
 	struct xxh *xxh;
 	struct blake3 *blake3;
-	struct sha256 *sha256;
+	struct sha256 *blocks; /* also for MD5 and SHA-1, which have the same block structure */
 	struct digest_crypto *crypto;
 };
 
@@ -71,16 +74,28 @@ const struct digest_alg *digest_alg(enum digest_id id)
 	return &algs[id];
 }
 
-/*
- * Prefer the built-in SHA-256 if the processor has the SHA extensions, where it is as fast as
- * libcrypto. It is also the fallback if libcrypto is missing.
- */
-static void open_sha256(struct digest *d)
+static struct sha256 start_blocks(enum digest_id id)
 {
-	if (!cpu_has(CPU_SHA) && digest_crypto_open(&d->crypto, DIGEST_SHA256, NULL) == 0)
+	if (id == DIGEST_SHA256)
+		return sha256_start(sha256_kernel());
+	/* MD5 uses the first four words of the initial state of SHA-1. */
+	return (struct sha256){ .kernel = id == DIGEST_MD5 ? md5_add_blocks : sha1_add_blocks,
+				.state = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476,
+					   0xc3d2e1f0 } };
+}
+
+/*
+ * Prefer libcrypto, and fall back to the built-in code. With the SHA extensions of the processor,
+ * the built-in SHA-256 is as fast.
+ */
+static void open_blocks(struct digest *d)
+{
+	bool is_fast = d->id == DIGEST_SHA256 && cpu_has(CPU_SHA);
+
+	if (!is_fast && digest_crypto_open(&d->crypto, d->id, NULL) == 0)
 		return;
-	d->sha256 = mem_zalloc(1, sizeof(*d->sha256));
-	*d->sha256 = sha256_start(sha256_kernel());
+	d->blocks = mem_zalloc(1, sizeof(*d->blocks));
+	*d->blocks = start_blocks(d->id);
 }
 
 static void open_crc64(struct digest *d)
@@ -107,8 +122,8 @@ int digest_open(struct digest **out, enum digest_id id, struct err *err)
 		d->xxh = xxh_new(id == DIGEST_XXH64 ? XXH_64 : XXH_32);
 	else if (id == DIGEST_BLAKE3)
 		d->blake3 = blake3_new();
-	else if (id == DIGEST_SHA256)
-		open_sha256(d);
+	else if (id == DIGEST_SHA256 || id == DIGEST_SHA1 || id == DIGEST_MD5)
+		open_blocks(d);
 	else if (id == DIGEST_CRC64NVME)
 		open_crc64(d);
 	else if (id != DIGEST_CRC32 && id != DIGEST_CRC32C)
@@ -129,8 +144,8 @@ void digest_add(struct digest *d, struct span bytes)
 		xxh_add(d->xxh, bytes);
 	else if (d->blake3 != NULL)
 		blake3_add(d->blake3, bytes);
-	else if (d->sha256 != NULL)
-		sha256_add(d->sha256, bytes);
+	else if (d->blocks != NULL)
+		sha256_add(d->blocks, bytes);
 	else if (d->crc64 != NULL)
 		checksum_add(&d->crc64->run, bytes);
 	else if (d->id == DIGEST_CRC32)
@@ -185,6 +200,16 @@ static void put_number(const struct digest *d, uint8_t *result)
 	}
 }
 
+/* Unlike the SHA family, MD5 encodes its length and its result as little-endian. */
+static void end_md5(struct sha256 *s, uint8_t *result)
+{
+	struct span rest = span_of(s->block, s->size % HASH_BLOCK_BYTES);
+	uint8_t last[2 * HASH_BLOCK_BYTES];
+
+	md5_add_blocks(s->state, last, hash_block_last(rest, s->size, false, last));
+	memcpy(result, s->state, algs[DIGEST_MD5].size);
+}
+
 int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 {
 	int r = 0;
@@ -193,8 +218,10 @@ int digest_end(struct digest *d, uint8_t result[static LIMIT_DIGEST_BYTES])
 		r = digest_crypto_end(d->crypto, result);
 	else if (d->blake3 != NULL)
 		blake3_end(d->blake3, result);
-	else if (d->sha256 != NULL)
-		sha256_end(d->sha256, result);
+	else if (d->id == DIGEST_MD5)
+		end_md5(d->blocks, result);
+	else if (d->blocks != NULL)
+		sha256_end(d->blocks, result);
 	else if (d->crc64 != NULL)
 		checksum_end(&d->crc64->run, result);
 	else
@@ -212,8 +239,8 @@ void digest_reset(struct digest *d)
 		xxh_reset(d->xxh);
 	if (d->blake3 != NULL)
 		blake3_reset(d->blake3);
-	if (d->sha256 != NULL)
-		*d->sha256 = sha256_start(d->sha256->kernel);
+	if (d->blocks != NULL)
+		*d->blocks = start_blocks(d->id);
 	if (d->crypto != NULL)
 		digest_crypto_reset(d->crypto);
 }
@@ -224,7 +251,7 @@ void digest_free(struct digest *d)
 		return;
 	xxh_free(d->xxh);
 	blake3_free(d->blake3);
-	mem_free(d->sha256);
+	mem_free(d->blocks);
 	mem_free(d->crc64);
 	digest_crypto_free(d->crypto);
 	mem_free(d);

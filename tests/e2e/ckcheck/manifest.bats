@@ -36,6 +36,28 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	assert_stderr_has "ckcheck: SUMS: line 1: SM3 is not supported"
 }
 
+@test "ckcheck: MD5, SHA-1 and PAR2 need no libcrypto" {
+	local size algorithm
+
+	mkdir none data
+	: >none/libcrypto.so.3
+	for size in 0 55 56 64 119 3000001; do
+		head -c "$size" /dev/urandom >"data/$size"
+	done
+	for algorithm in md5 sha1; do
+		"${algorithm}sum" data/* >SUMS
+		LD_LIBRARY_PATH=$PWD/none ckcheck check SUMS
+		LD_LIBRARY_PATH=$PWD/none run -0 ckcheck sum -a "$algorithm" <data/3000001
+		assert_output_has "$("${algorithm}sum" <data/3000001 | cut -d ' ' -f 1)"
+	done
+	cp data/3000001 file
+	LD_LIBRARY_PATH=$PWD/none ckcheck protect file
+	ckcheck check file.par2
+	printf damage | dd of=file conv=notrunc status=none
+	LD_LIBRARY_PATH=$PWD/none ckcheck repair --overwrite-newer file.par2 file
+	cmp file data/3000001
+}
+
 @test "ckcheck: files that need a missing library are UNKNOWN, and hide no damage" {
 	mkdir none
 	: >none/libcrypto.so.3
