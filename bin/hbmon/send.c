@@ -223,6 +223,11 @@ static enum exit_code open_process(struct send_context *s, uint64_t pid)
 	if (pid == 0 || s->pid_fd >= 0)
 		return EXIT_YES;
 	code = errno;
+	if (code == ENOSYS || code == EPERM) {
+		log_error("--pid needs the system call pidfd_open (Linux 5.3), "
+			  "which is missing or forbidden");
+		return EXIT_UNAVAILABLE;
+	}
 	err_set_errno(&err, -code);
 	log_error("--pid %llu: %s", (unsigned long long)pid, err.text);
 	return code == ESRCH ? EXIT_NO_INPUT : EXIT_IO;

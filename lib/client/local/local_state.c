@@ -252,17 +252,15 @@ const struct liveness_lock *local_state_liveness(struct local_state *l)
 
 static int read_boot_id(char out[LOCAL_BOOT_ID_BYTES], struct err *err)
 {
+	static const char path[] = "/proc/sys/kernel/random/boot_id";
 	struct buf boot = BUF_INIT(LIMIT_NAME_BYTES);
-	int r = file_read("/proc/sys/kernel/random/boot_id", &boot, err);
+	int r = file_read(path, &boot, err);
 
 	if (r == 0 && boot.size > 0)
 		memcpy(out, boot.data,
 		       boot.size < LOCAL_BOOT_ID_BYTES ? boot.size : LOCAL_BOOT_ID_BYTES);
 	buf_release(&boot);
-	return r != -ENOENT ? r
-			    : err_set(err, r,
-				      "cannot detect reboots: /proc is not mounted; hint: "
-				      "mount /proc");
+	return r < 0 ? err_wrap(err, r, "cannot detect reboots: %s", path) : 0;
 }
 
 static bool is_same_boot(const struct local_state *l, const char *boot_id)

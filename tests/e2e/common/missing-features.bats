@@ -121,6 +121,43 @@ hides_descriptors()
 	[ "$(stat -c %a site/copy)" = 600 ]
 }
 
+@test "with statx forbidden, tpc-coord says so and changes no file" {
+	mkdir site
+	printf '%s\n' "files file:$PWD/site" '	put plan plan' >plan
+	run_tool without statx:error=EPERM tpc-coord run --log log plan
+	assert_status 1
+	assert_stderr_has 'a sandbox forbids the system call statx'
+	[ ! -e site/plan ]
+}
+
+@test "without close_range and pidfd_open, tpc-coord commits files" {
+	local error
+
+	mkdir site
+	for error in ENOSYS EPERM; do
+		printf '%s\n' "files file:$PWD/site" "	put $error plan" '	validate true' >plan
+		run -0 without "close_range,pidfd_open:error=$error" tpc-coord run --log log plan
+		cmp plan "site/$error"
+	done
+}
+
+@test "without pidfd_open, hbmon send --pid names the system call" {
+	local error
+
+	for error in ENOSYS EPERM; do
+		run_tool without "pidfd_open:error=$error" hbmon send -n me --pid $$ 127.0.0.1:1
+		assert_status 69
+		assert_stderr_has 'needs the system call pidfd_open'
+	done
+}
+
+@test "without a boot ID, a local store names the missing file" {
+	run_tool strace -o trace -P /proc/sys/kernel/random/boot_id -e inject=openat:error=ENOENT \
+		dcount incr x
+	assert_status 69
+	assert_stderr_has 'cannot detect reboots: /proc/sys/kernel/random/boot_id'
+}
+
 @test "a library that lacks a function is reported as too old" {
 	mkdir old
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -

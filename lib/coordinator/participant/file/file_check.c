@@ -33,7 +33,9 @@ int file_check_directory(int dir_fd, struct err *err)
 	struct statx st;
 
 	if (statx(dir_fd, "", AT_EMPTY_PATH, STATX_TYPE, &st) < 0)
-		return err_set_errno(err, -errno);
+		return errno == EPERM
+			       ? err_set(err, -EPERM, "a sandbox forbids the system call statx")
+			       : err_set_errno(err, -errno);
 	if (fstatvfs(dir_fd, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0)
 		return err_set_errno(err, -EROFS);
 	return check_attributes(&st, "directory", err);
