@@ -681,6 +681,11 @@ static int listen_to_peers(struct member_context *m, struct err *err)
 	return r < 0 ? err_wrap(err, r, "members") : 0;
 }
 
+static void do_nothing(void *arg)
+{
+	(void)arg;
+}
+
 static int listen_to_clients(struct member_context *m, struct err *err)
 {
 	struct api_config config = { .loop = m->loop,
@@ -721,6 +726,8 @@ static int listen_to_clients(struct member_context *m, struct err *err)
 		return err_wrap(err, r, "clients");
 	if (config.needs_passwords)
 		DAEMON_LOG(m->log, INFO, "daemon", "remote clients must authenticate");
+	/* The first job creates the threads that write the log, or ends the process. */
+	loop_background(m->loop, do_nothing, do_nothing, NULL);
 	DAEMON_LOG(m->log, INFO, "daemon", "ready", "name", m->settings->name, "clients",
 		   address_list_text(&bound, text), "tls",
 		   m->settings->credentials.clients == NULL ? "no" : "yes", "tls_client_auth",

@@ -14,6 +14,7 @@ struct lookup_job {
 	struct resolver_request request;
 	uint64_t id;
 	int start_error;
+	struct loop_timer *timer; /* reports start_error */
 	lookup_fn *on_found;
 	void *arg;
 };
@@ -30,17 +31,14 @@ static void on_resolved(void *arg, const struct lookup *result)
 	mem_free(q);
 }
 
-static void do_nothing(void *arg)
-{
-	(void)arg;
-}
-
 static void report_start_error(void *arg)
 {
 	struct lookup_job *q = arg;
 	struct lookup found = { .id = 0 };
 
 	found.result = err_set_errno(&found.err, q->start_error);
+	(void)err_wrap(&found.err, 0, "cannot start a name lookup");
+	loop_timer_free(q->timer);
 	on_resolved(q, &found);
 }
 
@@ -56,6 +54,8 @@ void lookup_begin(struct loop *loop, struct span urls, uint64_t id, lookup_fn *o
 	q->arg = arg;
 	loop_hold(loop);
 	q->start_error = resolver_start(q->resolver, urls, &q->request);
-	if (q->start_error < 0) /* on_found must not run before this function returns */
-		loop_background(loop, do_nothing, report_start_error, q);
+	if (q->start_error < 0) { /* on_found must not run before this function returns */
+		q->timer = loop_timer_new(loop, report_start_error, q);
+		loop_timer_set(q->timer, 0);
+	}
 }

@@ -9,12 +9,17 @@
 #include "net/loop.h"
 
 #include <errno.h>
+#include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/timerfd.h>
+#include <unistd.h>
 #include <uv.h>
 
+#include "base/abort_hook.h"
 #include "base/assert.h"
+#include "base/exit.h"
 #include "base/mem.h"
 #include "collections/timer_heap.h"
 #include "net/loop_hold.h"
@@ -315,6 +320,30 @@ static void end_work(uv_work_t *request, int status)
 	mem_free(work);
 }
 
+static void on_no_threads(int number)
+{
+	(void)number;
+	abort_report("%s: cannot create threads; hint: check the limit on processes, "
+		     "and that no sandbox forbids clone3\n",
+		     program_invocation_short_name);
+	_exit(EXIT_IO);
+}
+
+/* libuv creates its threads for the first job of the process, and aborts silently if it cannot. */
+static void queue_work(struct work *job)
+{
+	static atomic_bool has_threads;
+	bool is_first = !atomic_exchange(&has_threads, true);
+	struct sigaction usual;
+
+	if (is_first)
+		(void)sigaction(SIGABRT, &(struct sigaction){ .sa_handler = on_no_threads },
+				&usual);
+	ASSERT_DONE(uv_queue_work(&job->loop->uv, &job->request, do_work, end_work));
+	if (is_first)
+		(void)sigaction(SIGABRT, &usual, NULL); /* cannot fail with valid arguments */
+}
+
 static void start_work(struct loop *loop, size_t *count, loop_fn *work, loop_fn *done, void *arg)
 {
 	struct work *job = mem_zalloc(1, sizeof(*job));
@@ -324,7 +353,7 @@ static void start_work(struct loop *loop, size_t *count, loop_fn *work, loop_fn 
 	};
 	job->request.data = job;
 	(*count)++;
-	ASSERT_DONE(uv_queue_work(&loop->uv, &job->request, do_work, end_work));
+	queue_work(job);
 }
 
 void loop_work(struct loop *loop, loop_fn *work, loop_fn *done, void *arg)

@@ -158,6 +158,21 @@ hides_descriptors()
 	assert_stderr_has 'cannot detect reboots: /proc/sys/kernel/random/boot_id'
 }
 
+@test "without threads, paxosd says so and is never ready" {
+	run_tool without clone,clone3:error=EAGAIN paxosd --name a --config /dev/null \
+		--new --data data -l 127.0.0.1:0
+	assert_status 74
+	assert_stderr_has 'cannot create threads'
+	[[ $stderr != *ready* ]]
+}
+
+@test "without threads, hbmon run still runs its command" {
+	run_tool without clone3:error=EPERM hbmon run --to localhost:1 -n job \
+		--spool spool --retry-for 0 -- touch ran
+	assert_status 0
+	[ -e ran ]
+}
+
 @test "a library that lacks a function is reported as too old" {
 	mkdir old
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -
