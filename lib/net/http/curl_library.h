@@ -1,5 +1,5 @@
 /*
- * The libcurl functions used by net/http/http_curl and net/http/download. The library is loaded on
+ * The libcurl functions used by net/http/http_loop and net/http/download. The library is loaded on
  * first use, because most invocations do not need it.
  *
  * It may be older than its header, or built without a feature, and then rejects an option. Options
@@ -14,6 +14,17 @@
 #include <stdbool.h>
 
 #include "os/dynlib.h"
+
+/* The optional features of later versions, so that a build with older headers can use them. */
+#if LIBCURL_VERSION_NUM < 0x075000
+#define CURLOPT_PREREQFUNCTION ((CURLoption)(CURLOPTTYPE_FUNCTIONPOINT + 312))
+#define CURLOPT_PREREQDATA ((CURLoption)(CURLOPTTYPE_OBJECTPOINT + 313))
+#define CURL_PREREQFUNC_OK 0
+#define CURL_PREREQFUNC_ABORT 1
+#endif
+#if LIBCURL_VERSION_NUM < 0x075700
+#define CURLOPT_QUICK_EXIT ((CURLoption)(CURLOPTTYPE_LONG + 322))
+#endif
 
 /* One list generates both the function pointers and the symbol names. */
 #define CURL_FUNCTIONS(X) \
@@ -69,6 +80,6 @@ const char *curl_transfer_reason(const struct curl_transfer *t, CURLcode code);
 #define CURL_REQUIRE(t, option, value) \
 	((t)->refusal = CURL_TRY(t, option, value) ? (t)->refusal \
 						   : "libcurl rejects " #option \
-						     "; hint: install libcurl4")
+						     "; hint: install libcurl4 (Fedora: libcurl)")
 
 #endif

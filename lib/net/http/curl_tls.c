@@ -19,7 +19,6 @@ static CURLcode on_context(CURL *easy, void *context, void *arg)
 
 	(void)easy;
 	curl_tls_release(t);
-	t->connection_count++;
 	t->error = 0;
 	if (t->client != NULL)
 		t->error = tls_client_credentials(t->client, &t->credentials, &t->err);

@@ -1,6 +1,6 @@
 /*
  * Applies the project's TLS credentials to a libcurl transfer, and translates its TLS errors into
- * those of net/tls/tls_session. Private to net/http/http_curl and net/http/download.
+ * those of net/tls/tls_session. Private to net/http/http_loop and net/http/download.
  */
 #ifndef NET_HTTP_CURL_TLS_H
 #define NET_HTTP_CURL_TLS_H
@@ -17,7 +17,6 @@ struct curl_tls {
 	struct tls_credentials *credentials;
 	const char *pin; /* see struct http_service; only curl_tls_apply reads the text */
 	bool needs_expiry; /* set it in order to use curl_tls_expiry_s */
-	unsigned connection_count; /* TLS connections that this transfer has opened */
 	/* private */
 	struct tls_external *connection; /* the latest one that this transfer opened */
 	int error; /* from preparing that connection */

@@ -1,80 +1,249 @@
 /*
- * Each request goes through http_direct or http_curl. Both share one epoll descriptor, so the cost
- * of an iteration depends on the ready sockets, not on the open ones.
+ * Each connection is in one of three lists: busy, finished (`over`) or idle (`kept`). A finished
+ * request is reported only after the whole batch of events, because its on_done may cancel any
+ * other.
  */
 #include "net/http/http_client.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/epoll.h>
 
 #include "base/assert.h"
+#include "base/limit.h"
 #include "base/mem.h"
-#include "net/http/http_curl.h"
-#include "net/http/http_direct.h"
-#include "net/tls/tls_client.h"
+#include "collections/list.h"
+#include "net/http/http_target.h"
+#include "net/http/http_wire.h"
+#include "net/limit.h"
 #include "os/clock.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
 
 enum {
+	KEPT_MAX = 1024,
 	READY_MAX = 64 /* events handled per iteration */
 };
 
 struct http_client {
-	struct http_direct *direct;
-	struct http_curl *curl; /* NULL until it is needed */
+	int epoll_fd; /* the event data is the exchange, or NULL for wake_fd */
+	int wake_fd; /* borrowed; -1: none */
 	struct tls_client *tls;
-	int epoll_fd;
-	int wake_fd; /* borrowed; in epoll_fd with event data 0; -1: none */
+	struct http_exchange *busy, *over, *kept;
+	size_t kept_count;
+	uint64_t due_ms; /* no request times out before this */
 };
 
-int http_client_set_tls(struct http_client *client, const struct tls_options *options,
-			struct err *err)
+static struct http_wire *wire_of(struct http_exchange *x)
 {
-	return tls_client_set(client->tls, options, err);
+	return (struct http_wire *)x;
+}
+
+static void move(struct http_wire *w, struct http_exchange **list)
+{
+	LIST_UNLINK(&w->x);
+	LIST_PUSH(list, &w->x);
+}
+
+/* --- Connections. */
+
+static struct http_wire *new_wire(struct http_client *client)
+{
+	struct http_wire *w = mem_zalloc(1, sizeof(*w));
+
+	w->epoll_fd = client->epoll_fd;
+	w->fd = -1;
+	buf_init(&w->head, LIMIT_HTTP_HEAD_BYTES);
+	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
+	LIST_PUSH(&client->busy, &w->x);
+	return w;
+}
+
+static void free_wire(struct http_client *client, struct http_wire *w)
+{
+	client->kept_count -= w->is_kept;
+	LIST_UNLINK(&w->x);
+	http_wire_close(w);
+	buf_release(&w->head);
+	mem_free(w->server);
+	mem_free(w->owned_reason);
+	buf_release(&w->x.body);
+	mem_free(w);
+}
+
+static void keep_alive(struct http_client *client, struct http_wire *w)
+{
+	move(w, &client->kept);
+	client->kept_count++;
+	w->is_kept = w->is_used = true;
+}
+
+static struct http_wire *reuse_kept(struct http_client *client, const struct http_target *to)
+{
+	struct http_exchange *next;
+
+	for (struct http_exchange *x = client->kept; x != NULL; x = next) {
+		struct http_wire *w = wire_of(x);
+
+		next = x->next;
+		if (strcmp(w->server, to->server) != 0 || (w->tls != NULL) != to->is_tls)
+			continue;
+		if (http_wire_is_alive(w)) {
+			move(w, &client->busy);
+			client->kept_count--;
+			w->is_kept = false;
+			return w;
+		}
+		free_wire(client, w);
+	}
+	return NULL;
+}
+
+/* --- Starting a request. */
+
+static uint64_t limit_of(const struct http_wire *w)
+{
+	return w->sent == 0 && w->connect_late_ms < w->late_ms ? w->connect_late_ms : w->late_ms;
+}
+
+/* Queue a finished request for its report, or else record when it next needs attention. */
+static void schedule(struct http_client *client, struct http_wire *w)
+{
+	uint64_t due_ms = limit_of(w);
+
+	if (w->phase == HTTP_WIRE_CONNECTING && w->address_late_ms < due_ms)
+		due_ms = w->address_late_ms;
+	if (w->is_over)
+		move(w, &client->over);
+	else if (due_ms < client->due_ms)
+		client->due_ms = due_ms;
+}
+
+static void set_call(struct http_wire *w, const struct http_call *call)
+{
+	uint64_t now_ms = clock_now_ms(), connect_ms = call->connect_timeout_ms;
+
+	assert(call->on_done != NULL && call->service == NULL);
+	w->x.call = *call;
+	w->x.call.url = w->x.call.authorization = NULL;
+	w->sent = 0;
+	w->has_received = w->is_over = w->is_late = w->is_resent = false;
+	w->outcome = HTTP_NOT_SENT;
+	http_response_start(&w->response);
+	w->error = 0;
+	w->reason = NULL;
+	w->late_ms = call->timeout_ms == 0 ? UINT64_MAX : now_ms + call->timeout_ms;
+	/* A reused connection has no connect timeout, even if it has to be reopened. */
+	w->connect_late_ms = connect_ms == 0 || w->fd >= 0 ? UINT64_MAX : now_ms + connect_ms;
 }
 
 struct http_exchange *http_client_start(struct http_client *client, const struct http_call *call)
 {
-	struct http_exchange *x =
-		call->service == NULL ? http_direct_start(client->direct, call) : NULL;
-	const char *refusal = "libcurl is not installed";
+	struct http_target to = { .is_tls = false };
+	bool is_valid = http_target_of(call->url, &to);
+	/* A stream occupies its connection to the end, so leave the idle ones to other requests. */
+	struct http_wire *w = is_valid && call->on_body == NULL ? reuse_kept(client, &to) : NULL;
 
-	if (x != NULL)
-		return x;
-	if (client->curl == NULL)
-		client->curl = http_curl_new(client->epoll_fd, client->tls);
-	if (client->curl != NULL)
-		x = http_curl_start(client->curl, call, &refusal);
-	return x != NULL ? x : http_direct_refuse(client->direct, call, refusal);
+	if (w == NULL) {
+		w = new_wire(client);
+		w->server = mem_copy(to.server, strlen(to.server));
+	}
+	w->tls = to.is_tls ? client->tls : NULL;
+	set_call(w, call);
+	if (is_valid) {
+		http_target_write(&to, call, &w->head);
+		assert(buf_error(&w->head) == 0); /* callers keep headers within the limit */
+		http_wire_start(w);
+	} else {
+		http_wire_fail(w, -EINVAL, "the URL is malformed");
+	}
+	schedule(client, w);
+	return &w->x;
 }
 
 void http_client_cancel(struct http_client *client, struct http_exchange *exchange)
 {
-	if (exchange->is_direct)
-		http_direct_cancel(client->direct, exchange);
+	free_wire(client, wire_of(exchange));
+}
+
+/* --- Finishing a request. */
+
+static void on_event(struct http_client *client, struct http_wire *w, uint32_t events)
+{
+	if (w->is_kept) {
+		if (!http_wire_is_alive(w))
+			free_wire(client, w);
+		return;
+	}
+	http_wire_event(w, events);
+	schedule(client, w);
+}
+
+static void expire_overdue(struct http_client *client, uint64_t now_ms)
+{
+	struct http_exchange *next;
+
+	client->due_ms = UINT64_MAX;
+	for (struct http_exchange *x = client->busy; x != NULL; x = next) {
+		struct http_wire *w = wire_of(x);
+		bool is_overdue = limit_of(w) <= now_ms;
+
+		next = x->next;
+		/* Look once more, because the delay may have been in this process. */
+		if (is_overdue || w->phase == HTTP_WIRE_CONNECTING)
+			http_wire_event(w, EPOLLIN);
+		if (is_overdue && !w->is_over) {
+			w->is_over = w->is_late = true;
+			w->error = -ETIMEDOUT;
+		}
+		schedule(client, w);
+	}
+}
+
+/* Return the connection to the pool before calling on_done, which may start the next request. */
+static void report_done(struct http_client *client, struct http_wire *w)
+{
+	bool is_answered = w->outcome == HTTP_ANSWERED;
+	struct http_answer answer = { .outcome = w->outcome,
+				      .status = w->response.status,
+				      .is_late = w->is_late,
+				      .is_denied = w->error == -EKEYREJECTED };
+	struct http_call call = w->x.call;
+	struct buf body = w->x.body;
+	struct err err;
+
+	answer.body = buf_span(&body);
+	answer.reason = is_answered ? NULL : http_wire_reason(w, &err);
+	buf_init(&w->x.body, LIMIT_REPLY_BYTES);
+	if (is_answered && w->response.is_kept && client->kept_count < KEPT_MAX)
+		keep_alive(client, w);
 	else
-		http_curl_cancel(exchange);
+		free_wire(client, w);
+	call.on_done(call.arg, &answer);
+	buf_release(&body);
 }
 
-uint64_t http_client_due_ms(const struct http_client *client)
+static void report(struct http_client *client)
 {
-	uint64_t due_ms = http_direct_due_ms(client->direct);
+	struct http_exchange *over;
 
-	if (client->curl != NULL && http_curl_due_ms(client->curl) < due_ms)
-		due_ms = http_curl_due_ms(client->curl);
-	return due_ms;
-}
-
-int http_client_fd(const struct http_client *client)
-{
-	return client->epoll_fd;
+	if (client->due_ms != UINT64_MAX && client->due_ms <= clock_now_ms())
+		expire_overdue(client, clock_now_ms());
+	/*
+	 * Requests that finish from here on wait for the next call, so that this loop terminates.
+	 */
+	over = client->over;
+	client->over = NULL;
+	if (over != NULL)
+		over->prev_next = &over;
+	while (over != NULL)
+		report_done(client, wire_of(over));
 }
 
 static int wait_ms(const struct http_client *client, uint64_t timeout_ms)
 {
-	uint64_t due_ms = http_client_due_ms(client), now_ms;
+	uint64_t due_ms = client->over != NULL ? 0 : client->due_ms, now_ms;
 
 	if (due_ms != UINT64_MAX) {
 		now_ms = clock_now_ms();
@@ -95,18 +264,12 @@ int http_client_run(struct http_client *client, uint64_t timeout_ms)
 	if (count < 0 && errno != EINTR)
 		return -errno;
 	for (int i = 0; i < count; i++) {
-		uint64_t who = ready[i].data.u64;
-
-		if (who == 0)
+		if (ready[i].data.ptr == NULL)
 			r = HTTP_CLIENT_WOKEN;
-		else if (who % 2 == 1)
-			http_curl_event(client->curl, (int)(who >> 1), ready[i].events);
 		else
-			http_direct_event(client->direct, ready[i].data.ptr, ready[i].events);
+			on_event(client, ready[i].data.ptr, ready[i].events);
 	}
-	http_direct_report(client->direct);
-	if (client->curl != NULL)
-		http_curl_report(client->curl);
+	report(client);
 	return r;
 }
 
@@ -123,6 +286,8 @@ void http_client_wake_on(struct http_client *client, int fd)
 	client->wake_fd = fd;
 }
 
+/* --- Setup and cleanup. */
+
 int http_client_open(struct http_client **out, struct err *err)
 {
 	struct http_client *client;
@@ -133,18 +298,31 @@ int http_client_open(struct http_client **out, struct err *err)
 	client = mem_zalloc(1, sizeof(*client));
 	client->epoll_fd = fd;
 	client->wake_fd = -1;
+	client->due_ms = UINT64_MAX;
 	client->tls = tls_client_new(NULL, "http/1.1");
-	client->direct = http_direct_new(fd, client->tls);
 	*out = client;
 	return 0;
+}
+
+int http_client_set_tls(struct http_client *client, const struct tls_options *options,
+			struct err *err)
+{
+	return tls_client_set(client->tls, options, err);
+}
+
+static void free_wires(struct http_client *client, struct http_exchange **list)
+{
+	while (*list != NULL)
+		free_wire(client, wire_of(*list));
 }
 
 void http_client_free(struct http_client *client)
 {
 	if (client == NULL)
 		return;
-	http_curl_free(client->curl);
-	http_direct_free(client->direct);
+	free_wires(client, &client->busy);
+	free_wires(client, &client->over);
+	free_wires(client, &client->kept);
 	tls_client_free(client->tls);
 	(void)fd_close(client->epoll_fd); /* it holds no data */
 	mem_free(client);

@@ -2,9 +2,8 @@
  * The single-threaded HTTP client of stores, with concurrent requests and persistent connections.
  * Requests to other services go through net/http/http_loop.
  *
- * Requests to a host name need libcurl (any flavor), and https needs libssl. Each is loaded on
- * first use, because loading takes longer than most tools run. If it is not installed, such
- * requests end with HTTP_NOT_SENT.
+ * https needs libssl, which is loaded on first use, because loading takes longer than most tools
+ * run. If it is not installed, such requests end with HTTP_NOT_SENT.
  *
  *	http_client_open(&client, &err);
  *	http_client_start(client, &(struct http_call){ .url = url, .body = body, .timeout_ms = 5000,
@@ -62,7 +61,7 @@ typedef void http_done_fn(void *arg, const struct http_answer *answer);
 typedef bool http_body_fn(void *arg, struct span piece);
 
 /*
- * The additional settings of a request to a service other than a store. Such a request always uses
+ * The additional settings of a request through net/http/http_loop. Such a request always uses
  * libcurl and a new connection. Every member is optional.
  */
 struct http_service {
@@ -70,7 +69,7 @@ struct http_service {
 	const char *content_type; /* default: application/json; "": none */
 	const char *headers; /* each ends in "\r\n" */
 	const char *proxy; /* a URL; default: as the environment specifies; "": none */
-	struct tls_client *tls; /* borrowed until on_done; default: the client's */
+	struct tls_client *tls; /* borrowed until on_done; default: the system's CAs */
 	const char *pin; /* the server's key, as sha256//BASE64; replaces all other verification */
 	/* Only make the TLS handshake. The URL may also be smtp, imap or pop3, for STARTTLS. */
 	bool is_handshake;
@@ -137,12 +136,5 @@ int http_client_run(struct http_client *client, uint64_t timeout_ms);
  * support epoll, so it cannot be a regular file.
  */
 void http_client_wake_on(struct http_client *client, int fd);
-
-/*
- * Integrate with another event loop, as net/http/http_loop does: call http_client_run when this
- * descriptor is readable, or when clock_now_ms reaches the due time.
- */
-int http_client_fd(const struct http_client *client);
-uint64_t http_client_due_ms(const struct http_client *client);
 
 #endif

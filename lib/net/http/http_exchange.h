@@ -1,6 +1,6 @@
 /*
- * The state of a request that is common to both backends. Private to net/http/http_client,
- * net/http/http_direct and net/http/http_curl.
+ * The state of a request that is common to net/http/http_client and net/http/http_loop, and
+ * private to them.
  */
 #ifndef NET_HTTP_HTTP_EXCHANGE_H
 #define NET_HTTP_HTTP_EXCHANGE_H
@@ -17,7 +17,6 @@ struct http_exchange {
 	struct http_exchange *next, **prev_next;
 	struct http_call call; /* url, authorization and service are set to NULL */
 	struct buf body; /* the response body, unless on_body is set */
-	bool is_direct;
 };
 
 /* Deliver or collect a piece of the response body. Return false to abort the request. */

@@ -1,31 +1,557 @@
 /*
- * The loop polls the client's epoll descriptor.
+ * Drives libcurl's multi interface. Its sockets are in one epoll descriptor, which the loop polls.
+ *
+ * Each request gets a new connection, on which libcurl never resends it. libcurl's pre-request
+ * callback marks the moment from which the request may have reached the server. Before 7.80 there
+ * is no such callback, and a request counts as sent as soon as its connection is established.
+ *
+ * libcurl before 7.87 blocks if a request is removed or times out during its name lookup. Timeouts
+ * are therefore enforced here, and such a request is abandoned instead of removed: it stays in
+ * libcurl until the lookup ends, and is then denied a connection.
+ *
+ * Older versions also let libssl write to the socket itself, which raises SIGPIPE after a reset.
+ * That signal is blocked during every call that can use or close a connection.
  */
 #include "net/http/http_loop.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <string.h>
+#include <sys/epoll.h>
 
 #include "base/assert.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/url.h"
+#include "collections/list.h"
+#include "net/address.h"
 #include "net/http/curl_library.h"
-#include "net/http/http_curl.h"
+#include "net/http/curl_tls.h"
+#include "net/http/http_exchange.h"
+#include "net/limit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/thread.h"
 
 #include "base/banned.h"
 
+enum {
+	READY_MAX = 64, /* events handled per iteration */
+	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
+};
+
+struct request {
+	struct http_exchange x; /* must be first: the two are cast to each other */
+	struct http_loop *owner;
+	struct curl_transfer t;
+	struct curl_slist *headers, *route;
+	struct curl_tls tls;
+	bool is_https, is_handshake;
+	bool reports_sends; /* libcurl calls on_send */
+	bool is_sent;
+	uint64_t late_ms, connect_late_ms; /* the deadlines; UINT64_MAX: none */
+	bool may_block; /* removing the request may wait for a name lookup */
+	bool is_abandoned;
+	bool is_preconnected; /* the caller has supplied the socket */
+	int socket; /* that socket, until libcurl takes it; otherwise -1 */
+	struct address peer; /* of the latest attempt to connect */
+	size_t head_size; /* bytes of response headers so far */
+	unsigned status; /* 0 until the headers of the final response are complete */
+	bool has_bad_status_line;
+	struct buf location;
+	bool (*on_status)(void *arg, unsigned status);
+};
+
 struct http_loop {
-	struct http_client *client;
+	const struct curl_library *curl;
+	CURLM *multi;
+	struct http_exchange *active, *abandoned;
+	struct tls_client *tls;
+	int epoll_fd;
 	struct loop_poll *poll;
 	struct loop_timer *timer;
+	uint64_t timer_ms; /* when libcurl must be called next; UINT64_MAX: no timeout */
+	uint64_t late_ms; /* no request times out before this */
 };
+
+/* --- SIGPIPE. */
+
+static sigset_t only_sigpipe(void)
+{
+	sigset_t set;
+
+	sigemptyset(&set);
+	sigaddset(&set, SIGPIPE);
+	return set;
+}
+
+/* Block SIGPIPE in this thread, and return the previous signal mask. */
+static sigset_t block_sigpipe(void)
+{
+	sigset_t set = only_sigpipe(), old;
+
+	(void)pthread_sigmask(SIG_BLOCK, &set, &old); /* it cannot fail */
+	return old;
+}
+
+/* Discard a pending SIGPIPE, and restore the signal mask. */
+static void discard_sigpipe(const sigset_t *old)
+{
+	sigset_t set = only_sigpipe();
+
+	(void)sigtimedwait(&set, NULL, &(struct timespec){ 0 }); /* usually none is pending */
+	(void)pthread_sigmask(SIG_SETMASK, old, NULL);
+}
+
+/* --- Callbacks from libcurl. */
+
+static int on_socket(CURL *easy, curl_socket_t fd, int what, void *arg, void *known)
+{
+	struct http_loop *c = arg;
+	struct epoll_event event = { .data = { .fd = fd } };
+	int r;
+
+	(void)easy;
+	if (what == CURL_POLL_REMOVE) {
+		/* If the descriptor is already closed, epoll has removed it. */
+		(void)epoll_ctl(c->epoll_fd, EPOLL_CTL_DEL, fd, NULL);
+		return 0;
+	}
+	event.events =
+		(what & CURL_POLL_IN ? EPOLLIN : 0U) | (what & CURL_POLL_OUT ? EPOLLOUT : 0U);
+	r = epoll_ctl(c->epoll_fd, known != NULL ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd, &event);
+	if (known == NULL)
+		c->curl->curl_multi_assign(c->multi, fd, c);
+	return r;
+}
+
+static int on_timer(CURLM *multi, long after_ms, void *arg)
+{
+	struct http_loop *c = arg;
+
+	(void)multi;
+	c->timer_ms = after_ms < 0 ? UINT64_MAX : clock_now_ms() + (uint64_t)after_ms;
+	return 0;
+}
+
+/* libcurl assumes status 200 if it cannot parse a line that starts like a status line. */
+static bool is_bad_status_line(struct span line, long status)
+{
+	struct span prefix = SPAN_LITERAL("HTTP/");
+	struct span code = span_trim(span_from(line, span_find(line, ' ')));
+
+	return status == 200 && span_case_starts(line, prefix) &&
+	       !span_starts(code, SPAN_LITERAL("200"));
+}
+
+static size_t on_header(char *data, size_t size, size_t count, void *arg)
+{
+	struct request *r = arg;
+	struct span line = span_of(data, size * count), name = SPAN_LITERAL("Location:");
+	long status = 0;
+
+	r->head_size += line.len;
+	if (r->head_size > LIMIT_HTTP_HEAD_BYTES)
+		return 0;
+	line.len = span_find(line, '\n');
+	line.len = span_find(line, '\r');
+	if (span_case_starts(line, name)) {
+		buf_reset(&r->location);
+		buf_add(&r->location, span_trim(span_from(line, name.len)));
+	}
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RESPONSE_CODE, &status);
+	r->has_bad_status_line = is_bad_status_line(line, status);
+	if (r->has_bad_status_line)
+		return 0;
+	if (line.len == 0 && status >= 200 && !r->is_handshake) {
+		r->status = (unsigned)status;
+		if (r->on_status != NULL && !r->on_status(r->x.call.arg, r->status))
+			return 0;
+	}
+	return size * count;
+}
+
+static size_t on_piece(char *data, size_t size, size_t count, void *arg)
+{
+	struct request *r = arg;
+
+	return http_exchange_add(&r->x, span_of(data, size * count)) ? size * count : 0;
+}
+
+static int on_send(void *arg, char *to, char *from, int to_port, int from_port)
+{
+	struct request *r = arg;
+
+	(void)to, (void)from, (void)to_port, (void)from_port; /* the addresses are not needed */
+	if (r->is_abandoned || r->is_sent)
+		return CURL_PREREQFUNC_ABORT;
+	r->may_block = false;
+	r->is_sent = true;
+	return CURL_PREREQFUNC_OK;
+}
+
+static curl_socket_t on_open(void *arg, curlsocktype purpose, struct curl_sockaddr *to)
+{
+	struct request *r = arg;
+	int fd = r->socket;
+
+	(void)purpose;
+	if (r->is_abandoned || to->addrlen > sizeof(r->peer.bytes))
+		return CURL_SOCKET_BAD;
+	r->may_block = false;
+	r->socket = -1;
+	if (r->is_preconnected)
+		return fd;
+	memcpy(r->peer.bytes, &to->addr, to->addrlen);
+	r->peer.size = (uint16_t)to->addrlen;
+	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
+}
+
+static int on_preconnected(void *arg, curl_socket_t fd, curlsocktype purpose)
+{
+	(void)arg, (void)fd, (void)purpose;
+	return CURL_SOCKOPT_ALREADY_CONNECTED;
+}
+
+/* --- Requests. */
+
+static void add_header(struct request *r, struct buf *line)
+{
+	assert(buf_error(line) == 0); /* callers keep headers within the limit */
+	r->headers = r->t.curl->curl_slist_append(r->headers, line->data);
+	buf_reset(line);
+}
+
+static void set_headers(struct request *r, const struct http_call *call,
+			const struct http_service *s)
+{
+	struct buf line = BUF_INIT(LIMIT_HTTP_HEAD_BYTES);
+	struct span rest = span_str(s->headers == NULL ? "" : s->headers), header;
+
+	buf_addf(&line, "Content-Type: %s",
+		 s->content_type != NULL ? s->content_type : "application/json");
+	add_header(r, &line);
+	/* Otherwise libcurl would wait for "100 Continue" before sending a large body. */
+	r->headers = r->t.curl->curl_slist_append(r->headers, "Expect:");
+	if (call->authorization != NULL) {
+		buf_addf(&line, "Authorization: %s", call->authorization);
+		add_header(r, &line);
+	}
+	while (rest.len > 0 && span_cut(&rest, '\r', &header)) {
+		buf_add(&line, span_trim(header));
+		if (span_find(header, ':') + 1 == line.size)
+			line.data[line.size - 1] = ';'; /* libcurl's notation for an empty value */
+		add_header(r, &line);
+		rest = span_from(rest, 1); /* the newline */
+	}
+	buf_release(&line);
+	CURL_REQUIRE(&r->t, CURLOPT_HTTPHEADER, r->headers);
+}
+
+static void set_call(struct request *r, const struct http_call *call, const struct http_service *s)
+{
+	struct curl_transfer *t = &r->t;
+
+	CURL_REQUIRE(t, CURLOPT_FRESH_CONNECT, 1L);
+	CURL_REQUIRE(t, CURLOPT_FORBID_REUSE, 1L);
+	CURL_REQUIRE(t, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+	set_headers(r, call, s);
+	CURL_REQUIRE(t, CURLOPT_CUSTOMREQUEST, s->method);
+	if (s->method != NULL && strcmp(s->method, "HEAD") == 0) {
+		CURL_REQUIRE(t, CURLOPT_NOBODY, 1L);
+	} else if (call->body.data != NULL) {
+		CURL_REQUIRE(t, CURLOPT_POSTFIELDS, call->body.data);
+		CURL_REQUIRE(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body.len);
+	}
+}
+
+static void set_socket(struct request *r, const struct http_service *s)
+{
+	assert(s->proxy != NULL); /* the caller has chosen the peer */
+	r->is_preconnected = true;
+	r->may_block = false;
+	r->socket = fcntl(*s->socket, F_DUPFD_CLOEXEC, 0); /* on_open reports a failure */
+	CURL_REQUIRE(&r->t, CURLOPT_SOCKOPTFUNCTION, on_preconnected);
+	if (s->proxy[0] != '\0')
+		return;
+	/* Any numeric address keeps libcurl from looking up the name. */
+	r->route = r->t.curl->curl_slist_append(NULL, "::127.0.0.1:");
+	CURL_REQUIRE(&r->t, CURLOPT_CONNECT_TO, r->route);
+}
+
+static void set_handshake(struct request *r)
+{
+	r->is_handshake = true;
+	CURL_REQUIRE(&r->t, CURLOPT_PROTOCOLS,
+		     (long)(CURLPROTO_HTTPS | CURLPROTO_SMTP | CURLPROTO_IMAP | CURLPROTO_POP3));
+	CURL_REQUIRE(&r->t, CURLOPT_CONNECT_ONLY, 1L);
+	CURL_REQUIRE(&r->t, CURLOPT_USE_SSL, (long)CURLUSESSL_ALL);
+	CURL_REQUIRE(&r->t, CURLOPT_SSL_ENABLE_ALPN, 0L);
+}
+
+static void set_deadlines(struct request *r, const struct http_call *call)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	r->late_ms = call->timeout_ms == 0 ? UINT64_MAX : now_ms + call->timeout_ms;
+	r->connect_late_ms = r->late_ms;
+	if (call->connect_timeout_ms != 0 && now_ms + call->connect_timeout_ms < r->late_ms)
+		r->connect_late_ms = now_ms + call->connect_timeout_ms;
+	if (r->connect_late_ms < r->owner->late_ms)
+		r->owner->late_ms = r->connect_late_ms;
+}
+
+static void set_options(struct request *r)
+{
+	struct curl_transfer *t = &r->t;
+
+	CURL_REQUIRE(t, CURLOPT_PRIVATE, r);
+	CURL_REQUIRE(t, CURLOPT_HEADERFUNCTION, on_header);
+	CURL_REQUIRE(t, CURLOPT_HEADERDATA, r);
+	CURL_REQUIRE(t, CURLOPT_WRITEFUNCTION, on_piece);
+	CURL_REQUIRE(t, CURLOPT_WRITEDATA, r);
+	r->reports_sends =
+		CURL_TRY(t, CURLOPT_PREREQDATA, r) && CURL_TRY(t, CURLOPT_PREREQFUNCTION, on_send);
+	CURL_REQUIRE(t, CURLOPT_OPENSOCKETFUNCTION, on_open);
+	CURL_REQUIRE(t, CURLOPT_OPENSOCKETDATA, r);
+	r->may_block = !CURL_TRY(t, CURLOPT_QUICK_EXIT, 1L);
+	CURL_REQUIRE(t, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
+	CURL_REQUIRE(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+	CURL_REQUIRE(t, CURLOPT_PATH_AS_IS, 1L);
+}
+
+static void free_request(struct request *r)
+{
+	sigset_t signals = block_sigpipe();
+
+	LIST_UNLINK(&r->x);
+	r->t.curl->curl_multi_remove_handle(r->owner->multi, r->t.easy);
+	r->t.curl->curl_easy_cleanup(r->t.easy);
+	discard_sigpipe(&signals);
+	r->t.curl->curl_slist_free_all(r->headers);
+	r->t.curl->curl_slist_free_all(r->route);
+	if (r->socket >= 0)
+		(void)fd_close(r->socket); /* nothing was written */
+	curl_tls_release(&r->tls);
+	buf_release(&r->location);
+	buf_release(&r->x.body);
+	mem_free(r);
+}
+
+static void set_timer(const struct http_loop *c)
+{
+	loop_timer_set(c->timer, c->timer_ms < c->late_ms ? c->timer_ms : c->late_ms);
+}
+
+struct http_exchange *http_loop_start(struct http_loop *c, const struct http_call *call)
+{
+	const struct http_service *s = call->service;
+	struct request *r = mem_zalloc(1, sizeof(*r));
+
+	assert(call->on_done != NULL && s != NULL);
+	r->owner = c;
+	r->x.call = *call;
+	r->x.call.url = r->x.call.authorization = NULL;
+	r->x.call.service = NULL;
+	r->on_status = s->on_status;
+	r->socket = -1;
+	buf_init(&r->location, LIMIT_HTTP_HEAD_BYTES);
+	buf_init(&r->x.body, LIMIT_REPLY_BYTES);
+	curl_transfer_open(&r->t, c->curl, call->url, s->proxy);
+	set_options(r);
+	set_call(r, call, s);
+	set_deadlines(r, call);
+	if (s->socket != NULL)
+		set_socket(r, s);
+	if (s->is_handshake)
+		set_handshake(r);
+	LIST_PUSH(&c->active, &r->x);
+	r->tls.client = s->tls != NULL ? s->tls : c->tls;
+	r->tls.needs_expiry = s->needs_expiry;
+	r->tls.pin = s->pin;
+	r->is_https = s->is_handshake || url_scheme(call->url) == URL_HTTPS;
+	if (r->is_https)
+		curl_tls_apply(&r->tls, &r->t, tls_client_options(r->tls.client));
+	if (r->t.refusal == NULL) {
+		CURLMcode code = c->curl->curl_multi_add_handle(c->multi, r->t.easy);
+
+		assert(code == CURLM_OK);
+	} else { /* report the refusal as soon as the caller has returned */
+		r->may_block = false;
+		r->late_ms = r->connect_late_ms = c->late_ms = 0;
+	}
+	set_timer(c);
+	return &r->x;
+}
+
+void http_loop_cancel(struct http_loop *c, struct http_exchange *x)
+{
+	struct request *r = (struct request *)x;
+
+	if (!r->may_block) {
+		free_request(r);
+		return;
+	}
+	r->is_abandoned = true;
+	LIST_UNLINK(x);
+	LIST_PUSH(&c->abandoned, x);
+}
+
+/* --- Events and completion. */
+
+/* Return whether the connection, including any TLS handshake, may have been established. */
+static bool may_have_connected(const struct request *r)
+{
+	CURLINFO stage = r->is_https ? CURLINFO_APPCONNECT_TIME_T : CURLINFO_CONNECT_TIME_T;
+	curl_off_t after_us = 0;
+
+	return r->t.curl->curl_easy_getinfo(r->t.easy, stage, &after_us) != CURLE_OK ||
+	       after_us > 0;
+}
+
+/* Return why a request has failed. The message may be stored in err. */
+static const char *reason_of(const struct request *r, CURLcode result, struct err *err)
+{
+	char peer[ADDRESS_TEXT_BYTES];
+	long error = 0;
+
+	if (r->t.refusal != NULL)
+		return r->t.refusal;
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_OS_ERRNO, &error);
+	if (result == CURLE_COULDNT_CONNECT && error != 0) {
+		(void)err_set_errno(err, (int)-error);
+		if (r->peer.size > 0)
+			(void)err_wrap(err, 0, "cannot connect to %s",
+				       address_text(&r->peer, peer));
+		return err->text;
+	}
+	if (result == CURLE_OPERATION_TIMEDOUT)
+		return r->peer.size == 0 && !r->is_sent ? "the name lookup timed out"
+							: "connection timed out";
+	if (result == CURLE_PARTIAL_FILE)
+		return "the server closed the connection without a complete response";
+	if (buf_error(&r->x.body) < 0 || r->head_size > LIMIT_HTTP_HEAD_BYTES)
+		return "the response is too large";
+	if (!r->is_https && r->head_size == 0 &&
+	    (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR))
+		return HTTP_CLOSED_PLAIN_REASON;
+	if (result == CURLE_ABORTED_BY_CALLBACK || result == CURLE_GOT_NOTHING)
+		return HTTP_CLOSED_REASON;
+	if (result == CURLE_USE_SSL_FAILED)
+		return HTTP_NO_STARTTLS_REASON;
+	if (!r->is_handshake && (result == CURLE_UNSUPPORTED_PROTOCOL ||
+				 result == CURLE_WEIRD_SERVER_REPLY || r->has_bad_status_line))
+		return "the response is not valid HTTP";
+	return curl_transfer_reason(&r->t, result);
+}
+
+static void finish(struct request *r, CURLcode result)
+{
+	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
+	curl_off_t retry_after_s = 0;
+	struct err err, detail;
+	int error;
+
+	/* libcurl accepts a response that ends within its headers. */
+	if (result == CURLE_OK && r->status == 0 && !r->is_handshake)
+		result = CURLE_PARTIAL_FILE;
+	answer.status = r->status;
+	answer.location = buf_span(&r->location);
+	answer.certificate_expiry_s = curl_tls_expiry_s(&r->tls, &r->t);
+	answer.certificate_start_s = curl_tls_start_s(&r->t);
+	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
+	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;
+	answer.is_late = result == CURLE_OPERATION_TIMEDOUT && r->t.refusal == NULL;
+	if (result != CURLE_OK) {
+		if (!r->reports_sends && may_have_connected(r))
+			(void)on_send(r, NULL, NULL, 0, 0); /* the first call cannot refuse */
+		answer.reason = reason_of(r, result, &detail);
+		error = curl_tls_failure(&r->tls, result, answer.reason, &err);
+		answer.reason = error < 0 ? err.text : answer.reason;
+		answer.is_tls_failure = error < 0 || result == CURLE_SSL_CONNECT_ERROR ||
+					result == CURLE_USE_SSL_FAILED;
+		answer.is_denied = error == -EKEYREJECTED && (r->head_size == 0 || r->is_handshake);
+		/* In TLS 1.3 a refusal arrives after the request, which the server never read. */
+		answer.outcome = r->is_sent && !answer.is_denied ? HTTP_UNKNOWN : HTTP_NOT_SENT;
+	}
+	r->x.call.on_done(r->x.call.arg, &answer);
+	http_loop_cancel(r->owner, &r->x);
+}
+
+void http_loop_expire(struct http_loop *c, struct http_exchange *x)
+{
+	finish((struct request *)x, CURLE_OPERATION_TIMEDOUT);
+	set_timer(c);
+}
+
+/* Expire one overdue request, whose on_done may cancel any other, or else advance c->late_ms. */
+static void expire_next(struct http_loop *c, uint64_t now_ms)
+{
+	uint64_t next_ms = UINT64_MAX;
+
+	for (struct http_exchange *x = c->active; x != NULL; x = x->next) {
+		const struct request *r = (struct request *)x;
+		bool is_connected = r->is_sent || may_have_connected(r);
+		uint64_t late_ms = is_connected ? r->late_ms : r->connect_late_ms;
+
+		if (late_ms <= now_ms) {
+			http_loop_expire(c, x);
+			return;
+		}
+		next_ms = late_ms < next_ms ? late_ms : next_ms;
+	}
+	c->late_ms = next_ms;
+}
+
+static void act(struct http_loop *c, int fd, uint32_t events)
+{
+	int mask = (events & EPOLLIN ? CURL_CSELECT_IN : 0) |
+		   (events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
+		   (events & (EPOLLERR | EPOLLHUP) ? CURL_CSELECT_ERR : 0);
+	sigset_t signals = block_sigpipe();
+	int running;
+
+	c->curl->curl_multi_socket_action(c->multi, fd, mask, &running);
+	discard_sigpipe(&signals);
+}
+
+static void report(struct http_loop *c)
+{
+	uint64_t now_ms = clock_now_ms();
+	const CURLMsg *message;
+	int left;
+
+	if (c->timer_ms <= now_ms) {
+		c->timer_ms = UINT64_MAX;
+		act(c, CURL_SOCKET_TIMEOUT, 0);
+	}
+	while ((message = c->curl->curl_multi_info_read(c->multi, &left)) != NULL) {
+		struct request *r;
+
+		if (message->msg != CURLMSG_DONE)
+			continue;
+		c->curl->curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &r);
+		r->may_block = false;
+		if (r->is_abandoned)
+			free_request(r);
+		else
+			finish(r, message->data.result);
+	}
+	while (c->late_ms <= now_ms)
+		expire_next(c, now_ms);
+}
 
 static void run(void *arg)
 {
-	const struct http_loop *l = arg;
+	struct http_loop *c = arg;
+	struct epoll_event ready[READY_MAX];
+	int count = epoll_wait(c->epoll_fd, ready, READY_MAX, 0);
 
-	(void)http_client_run(l->client, 0); /* cannot fail without a wait */
-	loop_timer_set(l->timer, http_client_due_ms(l->client));
+	for (int i = 0; i < count; i++)
+		act(c, ready[i].data.fd, ready[i].events);
+	report(c);
+	set_timer(c);
 }
 
 static void on_event(void *arg, unsigned events)
@@ -33,6 +559,8 @@ static void on_event(void *arg, unsigned events)
 	(void)events;
 	run(arg);
 }
+
+/* --- Setup and cleanup. */
 
 const char *http_loop_validate_url(const char *text)
 {
@@ -66,54 +594,85 @@ int http_loop_load(struct err *err)
 	return curl_library_load(err) == NULL ? -ELIBACC : 0;
 }
 
+/*
+ * libcurl creates a wakeup socket pair without close-on-exec. It gets the two lowest free
+ * descriptors, so find those first and set the flag afterwards.
+ */
+static CURLM *open_multi(const struct curl_library *curl, int any_fd)
+{
+	int pair[] = { fcntl(any_fd, F_DUPFD_CLOEXEC, 0), fcntl(any_fd, F_DUPFD_CLOEXEC, 0) };
+	CURLM *multi;
+
+	(void)fd_close(pair[0]); /* they were never used */
+	(void)fd_close(pair[1]);
+	multi = curl->curl_multi_init();
+	for (size_t i = 0; i < 2; i++)
+		(void)fcntl(pair[i], F_SETFD, FD_CLOEXEC); /* fails if libcurl created no pair */
+	return multi;
+}
+
 int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 {
-	struct http_loop *l = mem_zalloc(1, sizeof(*l));
-	int r = http_client_open(&l->client, err);
+	const struct curl_library *curl = curl_library_load(err);
+	struct http_loop *c;
+	int epoll_fd;
 
-	if (r == 0) {
-		l->poll = loop_poll_new(loop, http_client_fd(l->client), on_event, l);
-		r = l->poll == NULL ? err_set_errno(err, -ENOSPC) : 0;
+	if (curl == NULL)
+		return -ELIBACC;
+	epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	if (epoll_fd < 0)
+		return err_set_errno(err, -errno);
+	c = mem_zalloc(1, sizeof(*c));
+	c->curl = curl;
+	c->epoll_fd = epoll_fd;
+	c->tls = tls_client_new(NULL, "http/1.1");
+	c->poll = loop_poll_new(loop, epoll_fd, on_event, c);
+	c->timer = loop_timer_new(loop, run, c);
+	c->timer_ms = c->late_ms = UINT64_MAX;
+	c->multi = open_multi(curl, epoll_fd);
+	assert(c->multi != NULL); /* fails only if out of memory */
+	if (c->poll == NULL ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer) != CURLM_OK ||
+	    curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c) != CURLM_OK) {
+		http_loop_free(c);
+		return err_set(err, -ENOSPC, "cannot watch the sockets of libcurl");
 	}
-	if (r < 0) {
-		http_client_free(l->client);
-		mem_free(l);
-		return r;
-	}
-	l->timer = loop_timer_new(loop, run, l);
-	loop_poll_set(l->poll, LOOP_READABLE);
-	*out = l;
+	loop_poll_set(c->poll, LOOP_READABLE);
+	*out = c;
 	return 0;
 }
 
-void http_loop_free(struct http_loop *l)
+/* Wait for the lookups of abandoned requests, and free the client. */
+static void *destroy(void *arg)
 {
-	if (l == NULL)
+	struct http_loop *c = arg;
+	sigset_t signals = block_sigpipe();
+
+	while (c->abandoned != NULL)
+		free_request((struct request *)c->abandoned);
+	c->curl->curl_multi_cleanup(c->multi);
+	discard_sigpipe(&signals);
+	mem_free(c);
+	return NULL;
+}
+
+void http_loop_free(struct http_loop *c)
+{
+	pthread_t thread;
+
+	if (c == NULL)
 		return;
-	loop_timer_free(l->timer);
-	loop_poll_free(l->poll);
-	http_client_free(l->client);
-	mem_free(l);
-}
-
-struct http_exchange *http_loop_start(struct http_loop *l, const struct http_call *call)
-{
-	struct http_exchange *exchange = http_client_start(l->client, call);
-
-	assert(call->service != NULL);
-	loop_timer_set(l->timer, http_client_due_ms(l->client));
-	return exchange;
-}
-
-void http_loop_cancel(struct http_loop *l, struct http_exchange *exchange)
-{
-	http_client_cancel(l->client, exchange);
-}
-
-void http_loop_expire(struct http_loop *l, struct http_exchange *exchange)
-{
-	if (exchange->is_direct)
-		http_loop_cancel(l, exchange);
+	while (c->active != NULL)
+		http_loop_cancel(c, c->active);
+	loop_timer_free(c->timer);
+	loop_poll_free(c->poll);
+	tls_client_free(c->tls);
+	(void)fd_close(c->epoll_fd); /* it holds no data */
+	c->epoll_fd = -1;
+	if (c->abandoned != NULL && thread_start(&thread, NULL, destroy, c) == 0)
+		(void)pthread_detach(thread); /* cannot fail for a new thread */
 	else
-		http_curl_expire(exchange);
+		(void)destroy(c);
 }

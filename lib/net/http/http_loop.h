@@ -23,7 +23,7 @@ const char *http_loop_validate_proxy(const char *text);
 /* Load libcurl, in order to validate a configuration that needs it. Return 0 or -ELIBACC. */
 int http_loop_load(struct err *err) __attribute__((warn_unused_result));
 
-/* Create a client. A loop may have any number. Return 0 or a negative errno. */
+/* Create a client. A loop may have any number. Return 0, -ELIBACC or a negative errno. */
 int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
 	__attribute__((warn_unused_result));
 
@@ -31,15 +31,15 @@ int http_loop_open(struct http_loop **out, struct loop *loop, struct err *err)
  * Free the client, and cancel its requests without callbacks. Do not call it from on_done or
  * on_body. Accepts NULL.
  */
-void http_loop_free(struct http_loop *l);
+void http_loop_free(struct http_loop *c);
 
 /* Start a request, as http_client_start does. call->service is required. */
-struct http_exchange *http_loop_start(struct http_loop *l, const struct http_call *call);
+struct http_exchange *http_loop_start(struct http_loop *c, const struct http_call *call);
 
 /* Cancel a request without calling on_done. Do not call it from on_body. */
-void http_loop_cancel(struct http_loop *l, struct http_exchange *exchange);
+void http_loop_cancel(struct http_loop *c, struct http_exchange *x);
 
-/* End a request now as timed out. This calls on_done, unless libcurl has refused the request. */
-void http_loop_expire(struct http_loop *l, struct http_exchange *exchange);
+/* End a request now as timed out. This calls on_done. */
+void http_loop_expire(struct http_loop *c, struct http_exchange *x);
 
 #endif

@@ -1,33 +1,37 @@
 /*
- * Any URL that is not understood here is left to libcurl, which handles it or reports the error.
+ * The URLs of stores have neither user information nor a fragment.
  */
 #include "net/http/http_target.h"
 
+#include <string.h>
+
 #include "base/num.h"
-#include "base/url.h"
 
 #include "base/banned.h"
 
 bool http_target_of(const char *url, struct http_target *out)
 {
 	struct span text = span_str(url);
-	char with_port[ADDRESS_TEXT_BYTES];
 	struct url parts;
+	char *zone;
 
 	if (url_parse(text, &parts) != NULL || !url_scheme_is_http(parts.scheme) ||
 	    parts.user.data != NULL || parts.fragment.data != NULL ||
-	    (parts.path.len == 0 && parts.query.data != NULL) || span_find(text, ' ') < text.len)
+	    (parts.path.len == 0 && parts.query.data != NULL) || span_find(text, ' ') < text.len ||
+	    parts.authority.len >= sizeof(out->server) - sizeof(":443"))
 		return false;
 	out->is_tls = parts.scheme == URL_HTTPS;
 	out->host = parts.authority;
 	out->path = span_str(parts.path.data); /* including the query */
-	if (parts.host.port != 0)
-		return address_parse(out->host, &out->address);
-	if (out->host.len > sizeof(with_port) - sizeof(":443"))
-		return false;
-	(void)snprintf(with_port, sizeof(with_port), "%.*s:%hu", (int)out->host.len, out->host.data,
-		       url_port(&parts));
-	return address_parse(span_str(with_port), &out->address);
+	(void)snprintf(out->server, sizeof(out->server), "%.*s%s", (int)out->host.len,
+		       out->host.data,
+		       parts.host.port != 0 ? ""
+		       : out->is_tls        ? ":443"
+					    : ":80");
+	zone = strstr(out->server, "%25"); /* RFC 6874 encodes the % in an IPv6 address */
+	if (zone != NULL)
+		memmove(zone + 1, zone + 3, strlen(zone + 3) + 1);
+	return true;
 }
 
 void http_target_write(const struct http_target *to, const struct http_call *call, struct buf *head)

@@ -1,24 +1,21 @@
 /*
- * Parses the URLs that need no libcurl, and formats their request headers. Private to
- * net/http/http_direct.
+ * Parses the URLs of stores, and formats their request headers. Private to
+ * net/http/http_client.
  */
 #ifndef NET_HTTP_HTTP_TARGET_H
 #define NET_HTTP_HTTP_TARGET_H
 
 #include "base/buf.h"
-#include "net/address.h"
+#include "base/url.h"
 #include "net/http/http_client.h"
 
 struct http_target {
-	struct address address;
+	char server[URL_HOST_BYTES_MAX + sizeof("[]:65535:443")]; /* HOST:PORT */
 	struct span host, path; /* views of the URL */
 	bool is_tls;
 };
 
-/*
- * Parse a URL such as "http://127.0.0.1:2379/path" or "https://[::1]". Return false for a host
- * name, another scheme, or anything unusual.
- */
+/* Parse a URL such as "http://db1:2379/path" or "https://[::1]". Return false if it is unusual. */
 bool http_target_of(const char *url, struct http_target *out);
 
 /* Replace the contents of head with the request line and the headers. */

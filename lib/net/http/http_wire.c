@@ -2,6 +2,9 @@
  * The request is written directly after connect(2): on the same host that succeeds immediately, and
  * otherwise epoll reports when to continue.
  *
+ * A host name is resolved for each connection. Its addresses are tried in turn, and each gets an
+ * equal share of the time that remains for connecting.
+ *
  * A reused connection may close during a request. If nothing was sent or the request is repeatable,
  * it is sent once more on a new connection.
  *
@@ -16,6 +19,7 @@
 
 #include "base/mem.h"
 #include "net/socket.h"
+#include "os/clock.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -36,6 +40,14 @@ static void fail(struct http_wire *w, int error)
 	w->is_over = true;
 }
 
+void http_wire_fail(struct http_wire *w, int error, const char *reason)
+{
+	mem_free(w->owned_reason);
+	w->reason = w->owned_reason = mem_copy(reason, strlen(reason));
+	w->error = error;
+	w->is_over = true;
+}
+
 /* --- TLS. */
 
 static bool is_tls_error(const struct http_wire *w, int64_t result)
@@ -49,10 +61,7 @@ static void fail_tls(struct http_wire *w, int error, const char *reason)
 	struct err err;
 
 	tls_client_explain(w->tls, reason, &err);
-	mem_free(w->tls_failure);
-	w->reason = w->tls_failure = mem_copy(err.text, strlen(err.text));
-	w->error = error;
-	w->is_over = true;
+	http_wire_fail(w, error, err.text);
 	if (error == -EKEYREJECTED && !w->is_resent)
 		w->outcome = HTTP_NOT_SENT;
 }
@@ -60,7 +69,7 @@ static void fail_tls(struct http_wire *w, int error, const char *reason)
 static void start_session(struct http_wire *w)
 {
 	struct tls_credentials *credentials;
-	char host[ADDRESS_TEXT_BYTES];
+	char *host;
 	struct err err;
 	int r = tls_client_credentials(w->tls, &credentials, &err);
 
@@ -68,24 +77,67 @@ static void start_session(struct http_wire *w)
 		fail_tls(w, r, err.text);
 		return;
 	}
-	(void)address_text(&w->address, host); /* returns host */
-	*strrchr(host, ':') = '\0';
+	host = mem_copy(w->server, (size_t)(strrchr(w->server, ':') - w->server));
 	w->session = tls_session_connect(credentials, w->fd, host);
+	mem_free(host);
 	w->phase = HTTP_WIRE_HANDSHAKE;
 }
 
-/* Continue connecting, and then the handshake. */
+/* --- Connecting. */
+
+static void connect_next(struct http_wire *w)
+{
+	uint64_t late_ms = w->connect_late_ms < w->late_ms ? w->connect_late_ms : w->late_ms;
+	uint64_t now_ms = clock_now_ms();
+
+	http_wire_close(w);
+	w->fd = dial_next(&w->dial);
+	w->phase = w->tls != NULL || w->dial.left > 1 ? HTTP_WIRE_CONNECTING : HTTP_WIRE_OPEN;
+	w->address_late_ms = UINT64_MAX;
+	if (w->fd < 0)
+		fail(w, -EHOSTUNREACH);
+	else if (w->dial.left > 1 && late_ms > now_ms)
+		w->address_late_ms = now_ms + (late_ms - now_ms) / w->dial.left;
+}
+
+static void check_query(struct http_wire *w)
+{
+	struct address_list list;
+	struct err err, reason;
+	int r = name_query_result(w->query, &list, &err);
+
+	if (r == 0) {
+		dial_begin(&w->dial, &list);
+		connect_next(w);
+	} else if (r != -EINPROGRESS) {
+		(void)err_set(&reason, r, "cannot resolve %s", err.text);
+		http_wire_fail(w, r, reason.text);
+	}
+}
+
+static void check_connection(struct http_wire *w)
+{
+	int r = socket_error(w->fd);
+
+	if (r == 0 && socket_is_connected(w->fd)) {
+		w->phase = HTTP_WIRE_OPEN;
+		if (w->tls != NULL)
+			start_session(w);
+	} else if (r < 0 || w->address_late_ms <= clock_now_ms()) {
+		dial_failed(&w->dial, r < 0 ? r : -ETIMEDOUT);
+		connect_next(w);
+	}
+}
+
+/* Continue resolving, connecting, and then the handshake. */
 static void establish(struct http_wire *w)
 {
 	int r;
 
-	if (w->phase == HTTP_WIRE_CONNECTING) {
-		r = socket_error(w->fd);
-		if (r < 0)
-			fail(w, r);
-		else if (socket_is_connected(w->fd))
-			start_session(w);
-	}
+	if (w->phase == HTTP_WIRE_RESOLVING)
+		check_query(w);
+	if (w->phase == HTTP_WIRE_CONNECTING && !w->is_over)
+		check_connection(w);
 	if (w->phase != HTTP_WIRE_HANDSHAKE)
 		return;
 	r = tls_session_handshake(w->session);
@@ -158,14 +210,21 @@ static void send_request(struct http_wire *w)
 
 void http_wire_start(struct http_wire *w)
 {
-	if (w->fd < 0) {
-		w->is_used = false;
-		w->phase = w->tls != NULL ? HTTP_WIRE_CONNECTING : HTTP_WIRE_OPEN;
-		w->fd = socket_connect(&w->address);
+	struct address_list list = { .count = 1 };
+
+	w->is_used = w->is_used && w->fd >= 0;
+	if (w->fd < 0 && address_parse(span_str(w->server), &list.all[0])) {
+		dial_begin(&w->dial, &list);
+		connect_next(w);
+	} else if (w->fd < 0) {
+		w->phase = HTTP_WIRE_RESOLVING;
+		w->fd = name_query_start(&w->query, span_str(w->server));
+		if (w->fd < 0)
+			http_wire_fail(
+				w, w->fd,
+				"cannot start a name lookup: no thread or descriptor is available");
 	}
-	if (w->fd < 0)
-		fail(w, w->fd);
-	else
+	if (!w->is_over)
 		send_request(w);
 }
 
@@ -270,20 +329,23 @@ void http_wire_close(struct http_wire *w)
 	w->session = NULL;
 	if (w->events != 0)
 		(void)epoll_ctl(w->epoll_fd, EPOLL_CTL_DEL, w->fd, NULL); /* cannot fail */
-	if (w->fd >= 0)
+	if (w->query != NULL)
+		name_query_free(w->query);
+	else if (w->fd >= 0)
 		(void)fd_close(w->fd); /* unread data is discarded */
+	w->query = NULL;
 	w->fd = -1;
 	w->events = 0;
 }
 
-const char *http_wire_reason(const struct http_wire *w, struct err *err)
+const char *http_wire_reason(struct http_wire *w, struct err *err)
 {
-	char address[ADDRESS_TEXT_BYTES];
-
 	if (w->reason != NULL) {
 		err_set(err, 0, "%s", w->reason); /* the wire may be freed first */
 		return err->text;
 	}
+	if (w->phase == HTTP_WIRE_RESOLVING && w->is_late)
+		return "the name lookup timed out";
 	if (w->phase == HTTP_WIRE_HANDSHAKE && w->is_late)
 		return "timed out during the TLS handshake";
 	if (w->sent > 0 && w->is_late)
@@ -292,7 +354,7 @@ const char *http_wire_reason(const struct http_wire *w, struct err *err)
 		return HTTP_CLOSED_PLAIN_REASON;
 	if (w->sent > 0)
 		return HTTP_CLOSED_REASON;
-	err_set_errno(err, w->error);
-	err_wrap(err, 0, "cannot connect to %s", address_text(&w->address, address));
+	dial_failed(&w->dial, w->error);
+	err_set(err, 0, "cannot connect to %s", w->dial.why.text);
 	return err->text;
 }

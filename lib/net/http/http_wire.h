@@ -1,25 +1,30 @@
 /*
  * One connection to an HTTP server, which carries one request at a time. Private to
- * net/http/http_direct, which manages the connection pool and the timeouts.
+ * net/http/http_client, which manages the connection pool and the timeouts.
  */
 #ifndef NET_HTTP_HTTP_WIRE_H
 #define NET_HTTP_HTTP_WIRE_H
 
-#include "net/address.h"
+#include "net/dial.h"
 #include "net/http/http_exchange.h"
 #include "net/http/http_response.h"
+#include "net/name_query.h"
 #include "net/tls/tls_client.h"
 #include "net/tls/tls_session.h"
 
 enum http_wire_phase {
 	HTTP_WIRE_OPEN, /* requests can be written; a plain socket may still be connecting */
-	HTTP_WIRE_CONNECTING, /* TLS only */
+	HTTP_WIRE_RESOLVING, /* fd belongs to the query */
+	HTTP_WIRE_CONNECTING, /* with TLS, or if another address remains to be tried */
 	HTTP_WIRE_HANDSHAKE
 };
 
 struct http_wire {
 	struct http_exchange x; /* must be first: the two are cast to each other */
-	struct address address;
+	char *server; /* owned; HOST:PORT */
+	struct name_query *query; /* NULL unless the name is being resolved */
+	struct dial dial;
+	uint64_t address_late_ms; /* while connecting: when to try the next address */
 	struct tls_client *tls; /* borrowed; NULL: plain text */
 	struct tls_session *session; /* NULL unless a TLS connection is open */
 	enum http_wire_phase phase;
@@ -37,8 +42,8 @@ struct http_wire {
 	struct http_response response;
 	int error; /* the first error of the socket or of TLS, as a negative errno */
 	const char *reason; /* message for any other failure, or NULL */
-	char *tls_failure; /* owned storage for a reason from TLS, or NULL */
-	/* used by net/http/http_direct */
+	char *owned_reason; /* storage for reason, or NULL */
+	/* set by net/http/http_client */
 	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
 	uint64_t late_ms, connect_late_ms;
 	/* The request timed out; the connection is idle in the pool. */
@@ -58,11 +63,14 @@ void http_wire_start(struct http_wire *w);
  */
 void http_wire_event(struct http_wire *w, uint32_t events);
 
+/* End the request with a negative errno and a message, which is copied. */
+void http_wire_fail(struct http_wire *w, int error, const char *reason);
+
 /* Return whether an idle connection can be reused; the server may have closed it. */
 bool http_wire_is_alive(const struct http_wire *w);
 void http_wire_close(struct http_wire *w);
 
 /* Return the error message of a failed request. err provides storage for the text. */
-const char *http_wire_reason(const struct http_wire *w, struct err *err);
+const char *http_wire_reason(struct http_wire *w, struct err *err);
 
 #endif

@@ -173,6 +173,12 @@ hides_descriptors()
 	[ -e ran ]
 }
 
+@test "without threads, a store given by name is reported as unavailable" {
+	run_tool without clone,clone3:error=EAGAIN dcount incr --timeout 1s -s http://localhost:1 x
+	assert_status 69
+	assert_stderr_has 'cannot start a name lookup'
+}
+
 @test "a library that lacks a function is reported as too old" {
 	mkdir old
 	echo 'void PQconninfoParse(void) {}' | cc -shared -fPIC -o old/libpq.so.5 -x c -

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# The HTTP clients over TLS, against openssl s_server, nginx and etcd. An address goes through the
-# built-in client and a name through libcurl, so most tests try both.
+# The HTTP clients over TLS, against openssl s_server, nginx and etcd. Certificates are checked
+# differently for an address and for a name, so most tests try both.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 # bats file_tags=slow
 

@@ -127,7 +127,7 @@ post()
 	done
 }
 
-@test "paxosctl: libcurl is required only for host names" {
+@test "paxosctl: a store needs no libcurl, even if it is given by name" {
 	local flavour url
 
 	start_store paxosd
@@ -139,8 +139,7 @@ post()
 	assert_status 0
 	url=${store_url/127.0.0.1/localhost}
 	LD_LIBRARY_PATH=$PWD/none run_tool paxosctl put -s "$url" a 1
-	assert_status 69
-	assert_stderr_is "paxosctl: $url: libcurl is not installed"
+	assert_status 0
 	stop_store "$store_pid"
 }
 

@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #include "net/http/download.h"
-#include "net/http/http_client.h"
+#include "net/http/http_loop.h"
 #include "os/fd.h"
 #include "unit/http_servers.h"
 #include "unit/unit.h"
@@ -27,6 +27,8 @@ static __typeof__(&curl_easy_setopt) real_setopt;
 static CURLoption seen[OPTIONS_MAX], rejected;
 static size_t seen_count;
 static bool is_version_7_74;
+static struct loop *loop;
+static const struct http_service service = { .proxy = "" };
 
 static CURLcode rejecting_setopt(CURL *easy, CURLoption option, ...)
 {
@@ -78,19 +80,36 @@ static void on_done(void *arg, const struct http_answer *answer)
 				 .blames_libcurl = answer->reason != NULL &&
 						   strstr(answer->reason, "libcurl rejects"),
 				 .outcome = answer->outcome };
+	loop_stop(loop);
 }
 
-static struct result post(struct http_client *client, const char *url)
+static struct http_loop *open_client(void)
+{
+	struct http_loop *client;
+
+	loop = loop_new();
+	assert_int_equal(http_loop_open(&client, loop, NULL), 0);
+	return client;
+}
+
+static void free_client(struct http_loop *client)
+{
+	http_loop_free(client);
+	loop_free(loop);
+}
+
+static struct result post(struct http_loop *client, const char *url)
 {
 	struct result r = { .is_done = false };
 
-	http_client_start(client, &(struct http_call){ .url = url,
-						       .body = SPAN_LITERAL("{}"),
-						       .timeout_ms = 60000,
-						       .on_done = on_done,
-						       .arg = &r });
+	http_loop_start(client, &(struct http_call){ .url = url,
+						     .body = SPAN_LITERAL("{}"),
+						     .timeout_ms = 60000,
+						     .service = &service,
+						     .on_done = on_done,
+						     .arg = &r });
 	while (!r.is_done)
-		assert_int_equal(http_client_run(client, UINT64_MAX), 0);
+		loop_run(loop);
 	return r;
 }
 
@@ -101,10 +120,10 @@ static struct result post(struct http_client *client, const char *url)
 static bool reports_lost_response(void)
 {
 	struct http_server_child server = server_start("aca");
-	struct http_client *client;
+	struct http_loop *client;
 	struct result first;
 
-	assert_int_equal(http_client_open(&client, NULL), 0);
+	client = open_client();
 	first = post(client, server.url);
 	if (first.blames_libcurl) {
 		assert_int_equal(first.outcome, HTTP_NOT_SENT);
@@ -117,7 +136,7 @@ static bool reports_lost_response(void)
 		assert_int_equal(server_end(&server), 3);
 		assert_int_equal(post(client, server.url).outcome, HTTP_NOT_SENT);
 	}
-	http_client_free(client);
+	free_client(client);
 	return !first.blames_libcurl;
 }
 
@@ -237,7 +256,7 @@ static nlink_t thread_links(void)
 static void test_curl_library__no_version_waits_for_a_silent_name_server(void **state)
 {
 	nlink_t before = thread_links();
-	struct http_client *client;
+	struct http_loop *client;
 
 	(void)state;
 	for (int is_old = 0; is_old < 2; is_old++) {
@@ -245,15 +264,16 @@ static void test_curl_library__no_version_waits_for_a_silent_name_server(void **
 
 		intercept_options(is_old);
 		assert_int_equal(sem_init(&name_server, 0, 0), 0);
-		assert_int_equal(http_client_open(&client, NULL), 0);
-		http_client_start(client, &(struct http_call){ .url = "http://silent.test/",
-							       .timeout_ms = 50,
-							       .on_done = on_done,
-							       .arg = &r });
+		client = open_client();
+		http_loop_start(client, &(struct http_call){ .url = "http://silent.test/",
+							     .timeout_ms = 50,
+							     .service = &service,
+							     .on_done = on_done,
+							     .arg = &r });
 		while (!r.is_done)
-			assert_int_equal(http_client_run(client, UINT64_MAX), 0);
+			loop_run(loop);
 		assert_int_equal(r.outcome, HTTP_NOT_SENT);
-		http_client_free(client);
+		free_client(client);
 		assert_int_equal(sem_post(&name_server), 0);
 		while (thread_links() > before)
 			sched_yield();

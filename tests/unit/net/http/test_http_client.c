@@ -1,11 +1,16 @@
 /*
  * Tests of the HTTP client against a scripted server. They check the outcome reported for a request
  * without a response, and that only repeatable requests are resent. Most also run with a host name
- * in the URL, which makes the client use libcurl.
+ * in the URL.
  */
 #include "net/http/http_client.h"
 
+#include <dlfcn.h>
 #include <errno.h>
+#include <netdb.h>
+#include <sched.h>
+#include <semaphore.h>
+#include <sys/stat.h>
 
 #include "os/clock.h"
 #include "unit/fake_clock.h"
@@ -108,7 +113,7 @@ static void test_http_client__a_refused_connection_gives_not_sent(void **state)
 
 static void test_http_client__a_missing_response_gives_an_unknown_outcome(void **state)
 {
-	/* The two-letter scripts reuse a connection, on which libcurl would resend by default. */
+	/* The two-letter scripts reuse a connection. */
 	static const char *const scripts[] = { "c", "ac", "h", "ah" };
 
 	(void)state;
@@ -342,13 +347,13 @@ struct full_port {
 	char url[64];
 };
 
-static struct full_port fill_port(void)
+static struct full_port fill_port_at(const char *where)
 {
 	struct address address;
 	struct full_port port;
 	char text[ADDRESS_TEXT_BYTES];
 
-	assert_true(address_parse(SPAN_LITERAL("127.0.0.1:0"), &address));
+	assert_true(address_parse(span_str(where), &address));
 	port.fds[0] = socket_listen(&address, &address);
 	assert_int_equal(listen(port.fds[0], 0), 0);
 	for (int i = 1; i < 5; i++)
@@ -356,6 +361,11 @@ static struct full_port fill_port(void)
 	(void)snprintf(port.url, sizeof(port.url), "http://%s%s", server_host,
 		       strrchr(address_text(&address, text), ':'));
 	return port;
+}
+
+static struct full_port fill_port(void)
+{
+	return fill_port_at("127.0.0.1:0");
 }
 
 static void close_port(const struct full_port *port)
@@ -481,6 +491,124 @@ static void test_http_client__a_host_name_behaves_like_a_numeric_address(void **
 	server_host = "127.0.0.1";
 }
 
+static sem_t name_server;
+
+/*
+ * Replace libc's function. two.test has the addresses 127.0.0.2 and server_host, in that order. A
+ * lookup of silent.test waits until name_server is posted, and one of unknown.test fails.
+ */
+__attribute__((visibility("default"))) int getaddrinfo(const char *host, const char *port,
+						       const struct addrinfo *hints,
+						       struct addrinfo **out)
+{
+	const char *second = server_host[0] == '[' ? "::1" : "127.0.0.1";
+	__typeof__(&getaddrinfo) resolve;
+	int r;
+
+	*(void **)&resolve = dlsym(RTLD_NEXT, "getaddrinfo");
+	if (strcmp(host, "silent.test") == 0)
+		return sem_wait(&name_server) == 0 ? EAI_AGAIN : EAI_SYSTEM;
+	if (strcmp(host, "unknown.test") == 0)
+		return EAI_NONAME;
+	if (strcmp(host, "two.test") != 0)
+		return resolve(host, port, hints, out);
+	r = resolve("127.0.0.2", port, hints, out);
+	return r != 0 ? r : resolve(second, port, hints, &(*out)->ai_next);
+}
+
+static void test_http_client__the_next_address_is_tried_after_a_refusal(void **state)
+{
+	struct http_server_child server = server_start("aa");
+	struct http_client *client = open_client();
+	struct result r;
+	char url[64];
+
+	(void)state;
+	(void)snprintf(url, sizeof(url), "http://two.test%s", strrchr(server.url, ':'));
+	assert_string_equal(post(client, url, false).body, "{\"n\":1}");
+	assert_string_equal(post(client, url, false).body, "{\"n\":2}");
+	assert_int_equal(server_end(&server), 2);
+	r = post(client, url, false);
+	assert_int_equal(r.outcome, HTTP_NOT_SENT);
+	assert_non_null(strstr(r.reason, "127.0.0.2"));
+	assert_non_null(strstr(r.reason, server_host));
+	http_client_free(client);
+}
+
+static void test_http_client__a_silent_address_leaves_time_for_the_next(void **state)
+{
+	struct http_server_child server = server_start("a");
+	const char *port = strrchr(server.url, ':');
+	struct http_client *client = open_client();
+	struct full_port silent;
+	struct result r = { 0 };
+	char text[64];
+
+	(void)state;
+	(void)snprintf(text, sizeof(text), "127.0.0.2:%ld", strtol(port + 1, NULL, 10));
+	silent = fill_port_at(text);
+	(void)snprintf(text, sizeof(text), "http://two.test%s", port);
+	fake_clock_start();
+	http_client_start(
+		client, &(struct http_call){
+				.url = text, .timeout_ms = 60000, .on_done = on_done, .arg = &r });
+	assert_int_equal(http_client_run(client, UINT64_MAX), 0); /* the lookup */
+	assert_int_equal(http_client_run(client, 0), 0);
+	assert_false(r.is_done);
+	fake_clock_advance_ms(30000);
+	finish(client, &r);
+	fake_clock_end();
+	assert_int_equal(r.outcome, HTTP_ANSWERED);
+	http_client_free(client);
+	close_port(&silent);
+	assert_int_equal(server_end(&server), 1);
+}
+
+/* Return a number that grows by one with each thread. */
+static nlink_t thread_links(void)
+{
+	struct stat tasks;
+
+	assert_int_equal(stat("/proc/self/task", &tasks), 0);
+	return tasks.st_nlink;
+}
+
+static void test_http_client__a_silent_name_server_causes_a_timeout(void **state)
+{
+	nlink_t before = thread_links();
+	struct http_client *client = open_client();
+	struct result r = { 0 };
+
+	(void)state;
+	assert_int_equal(sem_init(&name_server, 0, 0), 0);
+	http_client_start(client, &(struct http_call){ .url = "http://silent.test/",
+						       .timeout_ms = SHORT_MS,
+						       .on_done = on_done,
+						       .arg = &r });
+	finish(client, &r);
+	assert_int_equal(r.outcome, HTTP_NOT_SENT);
+	assert_true(r.is_late);
+	assert_string_equal(r.reason, "the name lookup timed out");
+	http_client_free(client);
+	assert_int_equal(sem_post(&name_server), 0);
+	while (thread_links() > before)
+		sched_yield();
+}
+
+static void test_http_client__an_unknown_name_or_a_malformed_url_gives_not_sent(void **state)
+{
+	struct http_client *client = open_client();
+	struct result r = post(client, "http://unknown.test/", false);
+
+	(void)state;
+	assert_int_equal(r.outcome, HTTP_NOT_SENT);
+	assert_non_null(strstr(r.reason, "cannot resolve unknown.test"));
+	r = post(client, "http://127.0.0.1/a b", false);
+	assert_int_equal(r.outcome, HTTP_NOT_SENT);
+	assert_string_equal(r.reason, "the URL is malformed");
+	http_client_free(client);
+}
+
 static void test_http_client__an_ipv6_address_is_supported(void **state)
 {
 	struct address any;
@@ -492,5 +620,6 @@ static void test_http_client__an_ipv6_address_is_supported(void **state)
 	server_host = "[::1]";
 	test_http_client__a_connection_is_reused_for_sequential_requests(state);
 	test_http_client__a_refused_connection_gives_not_sent(state);
+	test_http_client__the_next_address_is_tried_after_a_refusal(state);
 	server_host = "127.0.0.1";
 }
