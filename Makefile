@@ -415,10 +415,15 @@ test-system:
 		alert-model nightly-model rpc-model runbook-model test-production \
 		test-waiters test-guest test-operator test-mysql test-package test-units \
 		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
-		test-debian13 test-senders
+		test-debian13 test-senders test-upgrade
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
+# Roll a cluster from the commit in tests/system/baseline to the current code and back.
+.PHONY: test-upgrade
+test-upgrade: test-programs
+	+@tests/system/build-baseline
+	@dev/run-bats tests/system/upgrade.bats
 .PHONY: test-patroni
 test-patroni: test-programs
 	@dev/run-bats tests/system/patroni.bats

@@ -1,0 +1,260 @@
+#!/usr/bin/env bats
+# Mixes the current build ("new") with that of the commit in tests/system/baseline ("old").
+#
+#	make test-upgrade
+# shellcheck disable=SC2154 # set by run and by the helpers
+
+bats_require_minimum_version 1.5.0
+load ../lib/common
+load ../lib/coordinator
+load ../lib/members
+
+setup()
+{
+	setup_directory
+	declare -gA bin=([old]=$HOLDFAST_SOURCE/build/baseline/build/bin [new]=$HOLDFAST_BIN)
+	declare -gA host=([a]=1 [b]=2 [c]=3 [d]=4)
+	[ -x "${bin[old]}/paxosd" ] || fail 'the baseline is not built; run make test-upgrade'
+	make_key key
+	choose_net
+}
+
+teardown()
+{
+	[ -n "${BATS_TEST_COMPLETED:-}" ] || tail -n 8 ./*.log
+	stop_members
+}
+
+# with BUILD COMMAND...: run COMMAND, which may be a function, with the tools of that build.
+with()
+{
+	PATH=${bin[$1]}:$PATH "${@:2}"
+}
+
+# spawn BUILD LOG TOOL ARG...: start a tool of that build in the background.
+spawn()
+{
+	"${bin[$1]}/$3" "${@:4}" >>"$2" 2>&1 3>&- 4>&- &
+	echo "$!" >>pids
+}
+
+# --- paxosd
+
+# write_keys BUILD: put new keys until the file `stop` exists, and record the acknowledged ones. The
+# cluster must stay available, so only a write whose outcome is unknown (120) may fail.
+write_keys()
+{
+	local n=0 code
+
+	until [ -e stop ]; do
+		code=0
+		with "$1" paxosctl put -t 1m "record/$1/$((++n))" "$n" >/dev/null || code=$?
+		case $code in
+		0) printf 'record/%s/%s\t%s\n' "$1" "$n" "$n" >>"$1.acknowledged" ;;
+		120) ;;
+		*) echo "put $n exited with $code" >>failures ;;
+		esac
+	done
+}
+
+# Start a writer and a mixed load from each build. Each load has its own keys and history.
+start_clients()
+{
+	local build
+
+	wait_until 120 paxosctl put -t 5s ready yes
+	for build in old new; do
+		touch "$build.acknowledged" "$build.history"
+		write_keys "$build" 2>"$build-writer.log" 3>&- 4>&- &
+		writers+=("$!")
+		spawn "$build" "$build-load.log" paxosctl bench mix --clients 5 --rate 100 \
+			--key-prefix "mix/$build/" --duration 1h \
+			--history "$build.history" --no-progress
+		loads+=("$!")
+	done
+}
+
+# Print the number of successful operations of each client.
+progress()
+{
+	grep -c -h -e '^record/' -e '"type":"ok"' {old,new}.acknowledged {old,new}.history
+}
+
+# has_advanced COUNT...: succeed if every client is five operations past this output of progress.
+has_advanced()
+{
+	local now
+
+	for now in $(progress); do
+		((now >= $1 + 5)) || return 1
+		shift
+	done
+}
+
+let_clients_work()
+{
+	# shellcheck disable=SC2046 # one word for each client
+	wait_until 120 has_advanced $(progress)
+}
+
+# holds_record NAME: assert that this member has every write that has been acknowledged so far.
+holds_record()
+{
+	sort ./*.acknowledged >expected
+	paxosctl get -t 1m -s "http://$net.${host[$1]}:2379" --prefix record/ >stored
+	sort stored | comm -23 expected - >lost
+	[ -s expected ]
+	[ ! -s lost ] || fail "member $1 has lost:" "$(head lost)"
+}
+
+# check_clients NAME...: stop the clients, and check their records against these members.
+check_clients()
+{
+	local build name pid
+
+	touch stop
+	kill -TERM "${loads[@]}"
+	for pid in "${writers[@]}" "${loads[@]}"; do
+		wait "$pid"
+	done
+	[ ! -e failures ] || fail "$(cat failures)"
+	for name; do
+		holds_record "$name"
+	done
+	for build in old new; do
+		lincheck --model kv --timeout 5m "$build.history"
+	done
+}
+
+# runs NAME BUILD: assert that the member's process is of that build.
+runs()
+{
+	local pid=pid_$1
+
+	[ "/proc/${!pid}/exe" -ef "${bin[$2]}/paxosd" ]
+}
+
+# replace NAME BUILD: restart a member with another build, as paxosd(1) describes.
+replace()
+{
+	wait_until 120 paxosctl health --without "$1"
+	end_member "$1"
+	assert_status 0
+	let_clients_work # on the two other members, whose builds may differ
+	with "$2" launch "$1" "${host[$1]}" --key-file key
+	runs "$1" "$2"
+	holds_record "$1"
+	let_clients_work
+}
+
+# roll PROTOCOL
+roll()
+{
+	local build name
+
+	with old launch_three --key-file key --protocol "$1"
+	runs a old
+	start_clients
+	let_clients_work
+	for build in new old; do
+		for name in a b c; do
+			replace "$name" "$build"
+		done
+	done
+	check_clients a b c
+}
+
+@test "upgrade: a Raft cluster rolls to the current build and back under load" {
+	roll raft
+}
+
+@test "upgrade: a Paxos cluster rolls to the current build and back under load" {
+	roll paxos
+}
+
+@test "upgrade: a Zab cluster rolls to the current build and back under load" {
+	roll zab
+}
+
+# joins BUILD_OF_CLUSTER BUILD_OF_MEMBER
+joins()
+{
+	with "$1" launch_three --key-file key
+	start_clients
+	let_clients_work
+	paxosctl member add -t 2m d "http://$net.4:2380"
+	with "$2" launch_joining d 4 --key-file key
+	runs d "$2"
+	paxosctl member promote -t 2m d
+	let_clients_work
+	check_clients d
+}
+
+@test "upgrade: a new member joins an old cluster" {
+	joins old new
+}
+
+@test "upgrade: an old member joins a new cluster" {
+	joins new old
+}
+
+# --- The other tools
+
+# lists BUILD MONITOR PATTERN: succeed if that build's hbmon status prints a matching line.
+lists()
+{
+	with "$1" hbmon status --control "$PWD/$2.socket" | grep -q "$3"
+}
+
+has_both_monitors()
+{
+	curl -s "http://$1/metrics" | grep -qx 'hbmon_monitors_live 2'
+}
+
+@test "upgrade: monitors, senders and hbmon status of both builds work together" {
+	local monitors=$net.1:7788,$net.2:7788 build n=0
+
+	for build in old new; do
+		mkdir -m 700 "$build.state"
+		spawn "$build" "$build.log" hbmon watch -n "monitor-$build" -k key --detect 1m \
+			-l "$net.$((++n)):7788" --observers "$monitors" --state "$build.state" \
+			--control "$PWD/$build.socket" --metrics "$net.$n:7789"
+		with "$build" hbmon key -k key "sender-$build" >"$build.key"
+		chmod 600 "$build.key"
+		spawn "$build" "$build-sender.log" hbmon send -k "$build.key" "$monitors"
+	done
+	wait_until 60 has_both_monitors "$net.1:7789"
+	wait_until 60 has_both_monitors "$net.2:7789"
+	wait_until 60 lists old new $'sender-old\tup'
+	wait_until 60 lists new old $'sender-new\tup'
+}
+
+@test "upgrade: an rpc client calls a server of the other build" {
+	local -A other=([old]=new [new]=old)
+	local build n=0
+
+	printf '%s\n' '[method copy]' 'command = cat' 'allow = any' >rpc.conf
+	for build in old new; do
+		HOLDFAST_STORE=local:$PWD/store STATE_DIRECTORY=$PWD/$build.state \
+			spawn "$build" "$build.log" rpc serve --config rpc.conf -k key \
+			--listen "$net.$((++n)):7000"
+		wait_until 60 with "$build" rpc call --no-input -k key "$net.$n:7000" copy
+		run_tool with "${other[$build]}" rpc call -k key "$net.$n:7000" copy <<<hello
+		assert_status 0
+		assert_output_is hello
+	done
+}
+
+@test "upgrade: tpc-coord serve accepts a client of the other build" {
+	local -A other=([old]=new [new]=old)
+	local build
+
+	printf '%s\n' 'lite sqlite:lite.db' >plan
+	: >lite.db
+	for build in old new; do
+		with "$build" start_serve --log "$PWD/decisions" 2>"$build.log"
+		with "${other[$build]}" tpc-coord begin --log decisions --gid "order-$build" plan
+		with "${other[$build]}" tpc-coord commit --log decisions "order-$build"
+		stop_serve
+	done
+}
