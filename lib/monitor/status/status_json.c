@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "base/limit.h"
-#include "base/num.h"
 #include "codec/json/json_string.h"
 
 #include "base/banned.h"
@@ -18,11 +17,8 @@ static void add_key(struct buf *out, const char *key)
 {
 	if (out->size > 0 && out->data[out->size - 1] != '{' && out->data[out->size - 1] != '[')
 		buf_add_char(out, ',');
-	if (key == NULL)
-		return;
-	buf_add_char(out, '"');
-	buf_add_str(out, key);
-	buf_add_str(out, "\":");
+	if (key != NULL)
+		buf_addf(out, "\"%s\":", key);
 }
 
 static void add_raw(struct buf *out, const char *key, const char *json)
@@ -53,10 +49,8 @@ static void add_field(struct buf *out, const char *key, const char *text)
 
 static void add_number(struct buf *out, const char *key, uint64_t number)
 {
-	char digits[NUM_TEXT_BYTES];
-
-	digits[num_put(number, digits)] = '\0';
-	add_raw(out, key, digits);
+	add_key(out, key);
+	buf_addf(out, "%" PRIu64, number);
 }
 
 static void add_time(struct buf *out, const char *key, uint64_t time_ms)
