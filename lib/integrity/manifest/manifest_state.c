@@ -59,6 +59,10 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 		return EXIT_IO;
 	}
 	r = state_source_open(source, &paths, &l->identity);
+	if (r == -EPROTO) {
+		log_error("cannot read %s: written by a newer version of ckcheck", l->state);
+		return EXIT_MALFORMED;
+	}
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
 		log_error("cannot read %s: %s; hint: %s", l->state, err.text,

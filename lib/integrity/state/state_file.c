@@ -108,9 +108,10 @@ int state_file_read_header(int fd, struct state_header *out)
 
 	if (n < 0)
 		return (int)n;
-	if (n < STATE_HEADER_BYTES || !is_intact(bytes, sizeof(bytes)) ||
-	    !span_equal(wire_raw(&w, magic.len), magic))
+	if (n < STATE_HEADER_BYTES || !is_intact(bytes, sizeof(bytes)))
 		return -EBADMSG;
+	if (!span_equal(wire_raw(&w, magic.len), magic))
+		return -EPROTO;
 	list_fields(out, fields);
 	for (size_t i = 0; fields[i] != NULL; i++)
 		*fields[i] = wire_u64(&w);

@@ -111,10 +111,12 @@ static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t 
 		char digits[CRC_DIGITS + 1];
 
 		(void)snprintf(digits, sizeof(digits), "%08x", crc);
-		if (end > CRC_DIGITS && span_starts(line, span_str(digits)))
+		if (end <= CRC_DIGITS || !span_starts(line, span_str(digits)))
+			bad += end > 0;
+		else if (span_starts(span_from(line, CRC_DIGITS), SPAN_LITERAL("format ")))
+			r = err_set(err, -EBADMSG, "written by a newer version of hbmon");
+		else
 			each(arg, span_from(line, CRC_DIGITS));
-		else if (end > 0)
-			bad++;
 		rest = span_from(rest, end + 1);
 		*size_out += end + 1;
 	}
@@ -434,7 +436,7 @@ int event_log_open(struct event_log **out, const struct event_log_config *config
 	}
 	if (r == -EBUSY)
 		(void)err_set(err, r, "the directory is in use by another monitor");
-	else
+	else if (r != -EBADMSG)
 		(void)err_set_errno(err, r);
 	event_log_free(l);
 	return err_wrap(err, r, "--state %s", config->directory);

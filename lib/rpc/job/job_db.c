@@ -84,6 +84,7 @@ static int on_commit(void *arg, sqlite3 *connection, const char *name, int pages
 
 static int open_files(struct job_db *db)
 {
+	struct job_row format = { .number = 0 };
 	char path[PATH_MAX];
 	/* SQLite gives its other files the mode of this one. */
 	int r = fd_open(path_of(path, db->dir, ""), O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
@@ -91,7 +92,13 @@ static int open_files(struct job_db *db)
 	if (r < 0)
 		return r;
 	(void)fd_close(r); /* nothing was written */
-	if ((r = open_connection(&db->main, db->dir)) < 0 || (r = execute(db->main, setup)) < 0 ||
+	r = open_connection(&db->main, db->dir);
+	if (r == 0)
+		r = job_db_run(db, &format, "PRAGMA user_version", ""); /* 0 until a checkpoint */
+	buf_release(&format.bytes);
+	if (format.number > 1)
+		return -EPROTO;
+	if (r < 0 || (r = execute(db->main, setup)) < 0 ||
 	    (r = open_connection(&db->checkpointer, db->dir)) < 0 ||
 	    (r = execute(db->checkpointer, "PRAGMA synchronous = NORMAL")) < 0)
 		return r;

@@ -479,7 +479,9 @@ int job_store_open(struct job_table *t, bool may_create, struct err *err)
 			    "finish its jobs, and then move the directory away");
 	if (r == 0 && ((r = job_db_open(&t->db, t->dir)) < 0 || (r = load_jobs(t)) < 0))
 		(void)err_set_errno(err, r);
-	if (r == -EBADMSG && t->db != NULL)
+	if (r == -EPROTO)
+		r = err_set(err, -EBADMSG, "it was written by a newer version of rpc");
+	else if (r == -EBADMSG && t->db != NULL)
 		(void)err_set(err, r,
 			      "the database is corrupt; hint: move the directory away to start "
 			      "without the earlier jobs");
