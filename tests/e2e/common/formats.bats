@@ -1,0 +1,265 @@
+#!/usr/bin/env bats
+# The tools read what earlier releases have stored; see docs/COMPATIBILITY.md. If a test here fails,
+# fix the code, and not the fixture. tests/fixtures/write shows what each fixture contains.
+# shellcheck disable=SC2153,SC2154 # set by run and the libraries
+
+load ../../lib/common
+load ../../lib/member
+load ../../lib/postgres
+load ../../lib/redis
+
+teardown()
+{
+	kill_all
+	end_jobs
+	[ -z "${POSTGRES_DIR:-}" ] || postgres_stop
+	[ -z "${redis_dir:-}" ] || redis_stop
+}
+
+unpack()
+{
+	tar -xzf "$HOLDFAST_SOURCE/tests/fixtures/1.0/$1.tar.gz" --no-same-owner
+}
+
+# soon_after COMMAND...: run COMMAND ten seconds after the fixtures were written, so that nothing
+# has expired.
+soon_after()
+{
+	FIXED_CLOCK=1767225610 with_clock fixed_clock "$@"
+}
+
+# Check the records that fill_store has written to $HOLDFAST_STORE.
+check_store()
+{
+	[ "$(paxosctl get -t 60s color)" = blue ]
+	[ "$(paxosctl get -t 60s -j color | jq .version)" = 2 ]
+	[ "$(paxosctl decide -t 60s winner)" = alice ]
+	[ "$(dcount get -t 60s visits)" = "${1:-41}" ]
+	[ "$(dcount next -t 60s --id order-1 invoice)" = 1 ]
+	[ "$(dcount next -t 60s invoice)" = 3 ]
+
+	once status -t 60s -j greet | jq -e '[.state, .code, .time, .host, .until, .attempts] ==
+		["done", 0, "2026-01-01T00:00:00Z", "fixture", null, 1] and .pid > 0'
+	run_tool once -q -t 60s --status-fd 9 greet -- sh -c 'echo hello; echo warning >&2' \
+		9>result
+	assert_output_is hello
+	assert_stderr_is warning
+	jq -e '.result == "replayed"' result
+	[ "$(once steps -t 60s release | cut -f 1-3 | xargs)" = 'build done 0 ship failed 1' ]
+	[ "$(once show -t 60s release build)" = built ]
+
+	[ "$(dlock list -t 60s restart | cut -f 2,4,7 | xargs)" = 'failed fixture false' ]
+	(($(dlock -t 60s other -- printenv DLOCK_TOKEN) > $(cat token)))
+}
+
+@test "formats: a local store and a guard file" {
+	unpack local
+	HOLDFAST_STORE=local:store.db soon_after check_store
+	run ! dlock guard guard 16 -- true
+	dlock guard guard 17 -- true
+}
+
+check_member()
+{
+	start_joined --data "$1" -l 127.0.0.1:0
+	check_store "$2"
+	[ "$(paxosctl user list -t 60s) $(paxosctl role list -t 60s)" = 'alice reader' ]
+	[ "$(paxosctl get -t 60s protocol)" = "$3" ]
+	finish
+}
+
+@test "formats: the data directory of paxosd with each protocol, and a backup" {
+	unpack paxosd
+	for protocol in paxos raft zab; do
+		paxosctl verify $protocol
+		paxosctl dump $protocol | grep holdfast/count/visits
+		soon_after check_member $protocol 42 $protocol
+	done
+	paxosctl restore backup restored
+	soon_after check_member restored 41 ''
+}
+
+@test "formats: a PostgreSQL store, with the decision of a transaction" {
+	needs_program "$POSTGRES_BIN/postgres"
+	unpack postgres
+	postgres_start
+	postgres_psql "$STORE" -f dump.sql
+	# The server has the real time, so the lease of the decision would have expired.
+	postgres_sql "UPDATE holdfast.leases SET deadline = now() + '1 day' WHERE NOT is_lock"
+	# The first request notices the restore, after which locks wait as they do after a failover.
+	paxosctl get -s "$STORE" -t 60s color
+	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
+	HOLDFAST_STORE=$STORE check_store
+	soon_after tpc-coord outcome --store "$STORE" stored | grep -w committed
+}
+
+@test "formats: a Redis store" {
+	needs_program redis-server
+	unpack redis
+	redis_start
+	redis_cli primary --pipe <dump.resp
+	paxosctl get -s "$STORE" -t 60s color
+	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
+	HOLDFAST_STORE=$STORE check_store
+}
+
+@test "formats: the log of tpc-coord, with an archive, a transaction in doubt and staged files" {
+	unpack tpc-coord
+	soon_after tpc-coord check --log log
+	[ "$(soon_after tpc-coord list --log log -t 0 | cut -f 1,2)" = $'papers\tcommitting' ]
+	assert_file_is papers/invoice old
+	soon_after tpc-coord recover --log log
+	assert_file_is papers/invoice new
+
+	# Only the archive knows that this name has been used.
+	echo later >finished/invoice
+	run -0 soon_after tpc-coord run --log log --gid finished finished.plan
+	assert_file_is finished/invoice later
+}
+
+check_jobs()
+{
+	rpc serve --config rpc.conf --state-dir state -l unix:socket -s local:store.db 3>&- &
+	wait_until 60 rpc ping unix:socket
+	[ "$(rpc attach unix:socket "$(cat finished)")" = $'hello\nfirst' ]
+	[ "$(rpc attach unix:socket "$(cat queued)")" = $'hello\nsecond' ]
+	run -120 rpc attach unix:socket "$(cat interrupted)"
+}
+
+@test "formats: the finished, interrupted and queued jobs of rpc" {
+	unpack rpc
+	soon_after check_jobs
+}
+
+job_is()
+{
+	hbmon status --control control -j "$1" | jq -e "$2"
+}
+
+check_monitor()
+{
+	local monitor
+
+	monitor=127.0.0.1:$(free_port)
+	hbmon report --state state -j backup | jq -e '.failures == 1'
+	hbmon watch --config hbmon.conf -l "$monitor" --control control --state state \
+		>events 2>log 3>&- &
+	wait_until 60 hbmon status --control control
+	job_is backup '[.state, .cause, .acknowledged] == ["down", "exit:3", true]'
+	job_is report '.condition == "maintenance"'
+	hbmon run --name report --to "$monitor" --spool spool -- true
+	wait_until 60 grep -q 'report.*exit:4' events
+	run ! grep -E 'skipped|corrupt' log
+}
+
+@test "formats: the state of hbmon, a spooled report, and derived keys" {
+	unpack hbmon
+	soon_after check_monitor
+	hbmon key -k monitor.key backup | cmp - backup.key
+	hbmon key --ping -k monitor.key backup | cmp - backup.ping
+}
+
+@test "formats: the manifests, state, change log, PAR2 sets and parity sets of ckcheck" {
+	unpack ckcheck
+	ckcheck check SHA256SUMS
+	ckcheck check --hmac hmac.key SIGNED
+	# Only the state has the sizes. Its times of verification do not apply to this copy.
+	run_tool soon_after ckcheck status --json SHA256SUMS
+	jq -e '[.files, .bytes, .sets, .redundancy_left_percent] == [2, 8898, 1, 100]' <<<"$output"
+
+	overwrite files/a 0 00
+	ckcheck scrub --restore files/a SHA256SUMS
+	ckcheck check SHA256SUMS
+	for set in set.par2 p.parity; do
+		rm files/a files/b
+		ckcheck repair $set
+		ckcheck check SHA256SUMS
+	done
+}
+
+@test "formats: a ring file places keys as before" {
+	unpack hashring
+	seq 200 | hashring map --ring ring | cmp - placement
+}
+
+@test "formats: configuration files" {
+	unpack configuration
+	paxosd --config paxosd.conf --check-config
+	rpc serve --config rpc.conf --check-config
+	hbmon watch --config hbmon.conf --check-config
+	tpc-coord serve --config tpc-coord.conf --check-config
+	tpc-coord recover --config tpc-coord.conf --check-config
+	XDG_CONFIG_HOME=$PWD dlock --show-store | grep -F local:/var/lib/example/store.db
+	rpc serve -l unix:socket -m nothing=true 3>&- &
+	RPC_HOSTS_FILE=rpc-hosts.conf wait_until 60 rpc ping app
+}
+
+# --- A format of a later release is refused, and left as it is.
+
+# checksum ALGORITHM: print the low 32 bits of the input's checksum in hexadecimal.
+checksum()
+{
+	ckcheck sum -a "$1" --json | jq -r '.digest[-8:]'
+}
+
+# overwrite FILE OFFSET HEX
+overwrite()
+{
+	perl -e 'print pack "H*", shift' "$3" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+# refuses FILE MESSAGE COMMAND...
+refuses()
+{
+	cp "$1" before
+	run_tool timeout 60 "${@:3}"
+	((status != 0 && status != 124)) || fail 'it was not refused' "$(show_run)"
+	assert_stderr_has "$2"
+	cmp "$1" before
+}
+
+# raise_format DIR: set the format in both copies within DIR/meta to 2.
+raise_format()
+{
+	local at sum
+
+	for at in 0 4096; do
+		overwrite "$1/meta" $((at + 8)) 00000002
+		sum=$(tail -c +$((at + 5)) "$1/meta" | head -c 4092 | checksum crc32c)
+		overwrite "$1/meta" $at "$sum"
+	done
+}
+
+@test "formats: a newer data directory or decision log is refused" {
+	unpack paxosd
+	unpack tpc-coord
+	raise_format raft
+	refuses raft/meta 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+	raise_format log/0
+	refuses log/0/meta 'unsupported format 2' tpc-coord recover --log log
+}
+
+@test "formats: a newer job database is refused" {
+	unpack rpc
+	sqlite3 state/jobs.db 'PRAGMA user_version = 2'
+	refuses state/jobs.db 'newer version' rpc serve --config rpc.conf --state-dir state \
+		-l unix:socket
+}
+
+@test "formats: a newer state of hbmon is refused" {
+	for file in state/events state/shared/events; do
+		unpack hbmon
+		echo "$(printf 'format 2' | checksum crc32c)format 2" >$file
+		refuses $file 'newer version' hbmon watch -l "127.0.0.1:$(free_port)" \
+			--state state --control control
+	done
+}
+
+@test "formats: a newer state of ckcheck or ring file is refused" {
+	unpack ckcheck
+	overwrite SHA256SUMS.state 14 32 # "ckcheck state 2"
+	overwrite SHA256SUMS.state 252 "$(head -c 252 SHA256SUMS.state | checksum xxh3)"
+	refuses SHA256SUMS.state 'newer version' ckcheck update SHA256SUMS files
+	printf '%s\n' 'hashring 2' 'node a' >ring
+	refuses ring 'version' hashring node --ring ring add b
+}
