@@ -192,10 +192,10 @@ bool once_call_read_result(int status_fd, const struct child_result *result, str
 	status = report_member(report, "result");
 	end->is_replayed = span_equal(status, SPAN_LITERAL("replayed"));
 	if (report.len > 0) /* otherwise once itself was terminated */
-		end->is_late = report_member(report, "timed_out").len > 0;
+		end->is_late = span_equal(report_member(report, "timed_out"), SPAN_LITERAL("true"));
 	if (end->is_replayed && num_parse(report_member(report, "code"), 0, UINT8_MAX, &code) == 0)
 		end->code = (uint8_t)code; /* the client decides what truncated output means */
-	end->is_cut = report_member(report, "cut").len > 0;
+	end->is_cut = span_equal(report_member(report, "truncated"), SPAN_LITERAL("true"));
 	has_result = result->is_late ? was_terminated(status, result, why)
 				     : has_run(status, result, why);
 	if (has_result && (result->is_late || end->is_late) && has_lost_result(report, result)) {
