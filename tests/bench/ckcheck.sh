@@ -1,6 +1,36 @@
 # Benchmarks of ckcheck. Sourced by dev/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
+# find_par2 VERSION: print the first par2 on PATH whose version line starts with VERSION.
+# par2cmdline and par2cmdline-turbo install programs of the same name.
+find_par2() (
+	IFS=:
+	for directory in $PATH; do
+		case $("$directory/par2" -V 2>/dev/null) in
+		"$1"*)
+			echo "$directory/par2"
+			return 0
+			;;
+		esac
+	done
+	return 1
+)
+
+# The suite takes long, so look for the peers first.
+par2=$(find_par2 'par2cmdline version') || par2=par2cmdline
+par2_turbo=$(find_par2 par2cmdline-turbo) || par2_turbo=par2cmdline-turbo
+uses sha256sum openssl xxhsum gzip || return 0
+if [ "$mode" = --write ]; then
+	uses rhash b3sum rsync rclone /usr/bin/time "$par2" "$par2_turbo" || return 0
+	[ -w /proc/sys/vm/drop_caches ] || unavailable 'cannot drop the page cache' || return 0
+fi
+
+# in_parallel DIRECTORY BATCH COMMAND: print a script that runs COMMAND for all files in DIRECTORY,
+# BATCH files at a time. It uses all processors, as ckcheck does.
+in_parallel() {
+	echo "find $1 -type f -print0 | xargs -0 -P $(nproc) -n $2 $3"
+}
+
 big=$bench_dir/big
 head -c "$bench_bytes" /dev/zero | openssl enc -aes-128-ctr -k holdfast -nosalt -pbkdf2 >"$big"
 cp "$big" "$big.2"
@@ -14,45 +44,40 @@ row wall 1 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "openssl dgst -sha256" "openssl dgst -sha256 $big"
 budget row wall 1.7 "sum -a sha256, two files of $bench_size" \
 	"ckcheck sum $big $big.2" "ckcheck sum -j 1" "ckcheck sum -j 1 $big $big.2"
-# The targets depend on the processor's vector extensions.
-if grep -qw avx512f /proc/cpuinfo; then
-	small_sha256sum=10 small_openssl=3 small_b3sum=1.5 par2_verify=35
-else
-	small_sha256sum=7 small_openssl=2 small_b3sum=1 par2_verify=15
-fi
 small="sum -r, tree of $bench_files files of 16 KiB"
-close_row wall "$small_sha256sum" "$small" \
-	"ckcheck sum -r $tree" \
-	"find, xargs, sha256sum" "find $tree -type f -print0 | xargs -0 sha256sum"
-row wall "$small_openssl" "$small" \
-	"ckcheck sum -r $tree" \
-	"openssl dgst -sha256" "find $tree -type f -print0 | xargs -0 openssl dgst -sha256"
+
+# small_row COMMAND: compare with COMMAND on the tree of small files.
+small_row() {
+	row wall 1 "$small" "ckcheck sum -r $tree" \
+		"$1 with xargs -P" "$(in_parallel "$tree" 2000 "$1")"
+}
+
+small_row sha256sum
+small_row 'openssl dgst -sha256'
 mkdir "$bench_dir/long"
 head -c $((bench_bytes / 2)) "$big" | split -b 3000000 - "$bench_dir/long/f"
 for alg in sha256 md5; do
 	row wall - "sum -r -a $alg, tree of files of 3 MB" \
 		"ckcheck sum -a $alg -r $bench_dir/long" \
-		"openssl dgst -$alg" "openssl dgst -$alg $bench_dir/long/*"
+		"openssl dgst -$alg with xargs -P" \
+		"$(in_parallel "$bench_dir/long" 30 "openssl dgst -$alg")"
 done
 rm -r "$bench_dir/long"
 # Dropping the page cache requires root and slows down everything else on the host.
-if [ "$mode" = --write ] && [ -w /proc/sys/vm/drop_caches ]; then
+if [ "$mode" = --write ]; then
 	empty_cache='echo 3 >/proc/sys/vm/drop_caches'
 	sync
-	row wall 4 "$small, cold page cache" \
-		"$empty_cache; ckcheck sum -r $tree" "find, xargs, sha256sum" \
-		"$empty_cache; find $tree -type f -print0 | xargs -0 sha256sum"
+	row wall 1 "$small, cold page cache" \
+		"$empty_cache; ckcheck sum -r $tree" 'sha256sum with xargs -P' \
+		"$empty_cache; $(in_parallel "$tree" 2000 sha256sum)"
 fi
-if command -v rhash >/dev/null 2>&1; then
-	row wall "$small_openssl" "$small" \
-		"ckcheck sum -r $tree" "rhash --sha256 -r" "rhash --sha256 -r $tree"
+if uses rhash; then
+	small_row 'rhash --sha256'
 	row wall 10 "sum -a crc32, one file of $bench_size" \
 		"ckcheck sum -a crc32 $big" "rhash --crc32" "rhash --crc32 $big"
 fi
-if command -v b3sum >/dev/null 2>&1; then
-	row wall "$small_b3sum" "$small" \
-		"ckcheck sum -r $tree" \
-		"b3sum --no-mmap" "find $tree -type f -print0 | xargs -0 b3sum --no-mmap"
+if uses b3sum; then
+	small_row 'b3sum --no-mmap --num-threads 1'
 	row wall 1 "sum -a blake3, one file of $bench_size" \
 		"ckcheck sum -a blake3 $big" "b3sum" "b3sum $big"
 fi
@@ -89,7 +114,7 @@ memory_of() {
 		($1 > limit * 1024 ? "not " : ""), title, $1 / 1024, limit) }' "$bench_dir/memory"
 }
 
-if [ "$mode" = --write ] && [ -x /usr/bin/time ]; then
+if [ "$mode" = --write ]; then
 	mkdir "$bench_dir/million"
 	seq -f "$bench_dir/million/a-picture-of-a-holiday-%07.0f.jpeg" 1000000 | xargs touch
 	budget memory_of 'sum -r of a million files' 64 ckcheck sum -r "$bench_dir/million"
@@ -106,10 +131,10 @@ cp -a "$tree" "$copy"
 sync -f "$copy" # scrub evicts each file from the page cache, and must not have to write it first
 check_copy="ckcheck check -q -C $copy $manifest"
 copied="a copy of $bench_files files of 16 KiB"
-if command -v rsync >/dev/null 2>&1; then
+if uses rsync; then
 	row wall 1 "check of $copied" "$check_copy" 'rsync -rcn' "rsync -rcn $tree/ $copy"
 fi
-if command -v rclone >/dev/null 2>&1; then
+if uses rclone; then
 	row wall 1 "check of $copied" "$check_copy" \
 		'rclone check' "rclone check -q --config /dev/null $tree $copy"
 fi
@@ -233,25 +258,11 @@ par2_rows() {
 	rm -r "$set" "$bench_dir/peer"
 }
 
-# find_par2 VERSION: print the first par2 on PATH whose version line starts with VERSION.
-# par2cmdline and par2cmdline-turbo install programs of the same name.
-find_par2() (
-	IFS=:
-	for directory in $PATH; do
-		case $("$directory/par2" -V 2>/dev/null) in
-		"$1"*)
-			echo "$directory/par2"
-			return 0
-			;;
-		esac
-	done
-	return 1
-)
-
-# par2 takes minutes.
-if [ "$mode" = --write ] && program=$(find_par2 'par2cmdline version'); then
-	par2_rows "$program" par2 13 "$par2_verify" 10
+# par2 takes minutes. The target for verifying depends on the processor's vector extensions.
+if [ "$mode" = --write ]; then
+	if grep -qw avx512f /proc/cpuinfo; then par2_verify=35; else par2_verify=15; fi
+	par2_rows "$par2" par2 13 "$par2_verify" 10
 fi
-if program=$(find_par2 par2cmdline-turbo); then
-	par2_rows "$program" par2cmdline-turbo 1.2 7 1.2
+if uses "$par2_turbo"; then
+	par2_rows "$par2_turbo" par2cmdline-turbo 1.2 7 1.2
 fi

@@ -1,9 +1,15 @@
 # Benchmarks of dcount. Sourced by dev/bench, which defines row. Many processes increment one
-# counter concurrently on a single paxosd member. The baseline is the usual compare-and-swap loop
-# with etcdctl on a single etcd member.
+# counter concurrently on a single paxosd member. The peer is etcdctl on a single etcd member. It
+# needs a compare-and-swap loop in general, but a counter that only ever grows by one can be the
+# version of a key, which takes a single put.
 # shellcheck shell=sh disable=SC2154
 
-if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
+# together COMMAND: print a script that runs $crowd copies of COMMAND, and fails if any copy fails.
+together() {
+	echo "seq $crowd | xargs -P $crowd -I {} $1"
+}
+
+if uses_etcd; then
 	free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
 	count_port=$("$free_port")
 	paxosd --new -d "$bench_dir/count" -l "127.0.0.1:$count_port" >"$bench_dir/count.log" 2>&1 &
@@ -32,15 +38,17 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 	END
 	# The baseline takes quadratic time: minutes for 64 processes, where dcount takes seconds.
 	crowd=16
-	[ "$mode" = --write ] || crowd=4
+	[ "$mode" = --write ] || crowd=3
 	if paxosctl put -s "$count_url" -t 60s count 0 >/dev/null 2>&1 &&
 		paxosctl put -s "$etcd_url" -t 60s count 0 >/dev/null 2>&1; then
-		row wall 2.5 "$crowd processes increment one counter concurrently" \
-			"for i in \$(seq $crowd); do dcount incr -s $count_url -t 60s c & done
-			wait" 'etcdctl, compare and swap' \
-			"for i in \$(seq $crowd); do sh $bench_dir/count.sh $etcd_url & done; wait"
+		count_title="$crowd processes increment one counter concurrently"
+		count_ours=$(together "dcount incr -s $count_url -t 60s c")
+		row wall 2.5 "$count_title" "$count_ours" 'etcdctl, compare and swap' \
+			"$(together "sh $bench_dir/count.sh $etcd_url")"
+		row wall - "$count_title" "$count_ours" "etcdctl put, counting a key's versions" \
+			"$(together "etcdctl --endpoints $etcd_url put --prev-kv -w json c x")"
 	else
-		echo 'ok - dcount against etcdctl # SKIP a store does not respond'
+		unavailable 'a store does not respond' || :
 	fi
 	# shellcheck disable=SC2086 # a list of words
 	kill $count_pids 2>/dev/null || true

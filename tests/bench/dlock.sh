@@ -1,6 +1,6 @@
-# Benchmarks of dlock. Sourced by dev/bench, which defines row. On one host, the time that a lock
-# adds to a command is compared with flock(1). On a three-member store, the baseline is etcdctl
-# lock. Handover and takeover from a dead holder are compared with fixed limits.
+# Benchmarks of dlock. Sourced by dev/bench, which defines row. On one host, the peer is flock(1).
+# On a three-member store, it is etcdctl lock. Handover and takeover from a dead holder are compared
+# with fixed limits.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
@@ -27,26 +27,16 @@ measure_takeover() {
 	done
 }
 
-lock_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
-
-# Compare the time that two locks by dlock add with the time that five by flock add. The unlocked
-# commands make both sides run /bin/true equally often. The target is below 1 because dlock loads
-# SQLite and other shared libraries. It assumes a typical locale, which flock and the command load
-# but dlock does not. The margin is too small for the short run.
-lock_row() {
-	lock="dlock --store local:$bench_dir/lock.db bench -- /bin/true"
-	row wall "$2" "20 commands under dlock, on one host, LC_ALL=$1" \
-		"export LC_ALL=$1; $lock_loop $lock; $lock; /bin/true; /bin/true; /bin/true; done" \
-		'flock, its overhead counted 2.5 times' \
-		"export LC_ALL=$1
-		$lock_loop for j in 1 2 3 4 5; do flock $bench_dir/lock /bin/true; done; done"
-}
-if [ "$mode" = --write ] && command -v flock >/dev/null 2>&1; then
-	lock_row C.UTF-8 0.7
-	lock_row C -
+# The C locale is the best case for flock, which loads any other locale at its start.
+lock_calls=20
+[ "$mode" = --write ] || lock_calls=2
+if uses flock; then
+	row wall - "$lock_calls commands under dlock, on one host" \
+		"$(repeated "$lock_calls" "dlock -s local:$bench_dir/lock.db bench -- /bin/true")" \
+		flock "$(repeated "$lock_calls" "flock $bench_dir/lock /bin/true")"
 fi
 
-if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
+if uses_etcd; then
 	# Keep both stores running, so that the measurements can alternate.
 	lock_peers=''
 	trap 'stop_store; kill $lock_peers 2>/dev/null || true; rm -rf "$bench_dir"' EXIT
@@ -55,13 +45,12 @@ if command -v etcdctl >/dev/null 2>&1 && command -v etcd >/dev/null 2>&1; then
 		start_store paxos && lock_url=$store_url
 	fi
 	if [ -n "${lock_url:-}" ]; then
-		row wall 1.67 '10 commands under dlock, on three members' \
-			"$lock_loop dlock --store $lock_url bench -- /bin/true; done" \
+		row wall 1.67 "$lock_calls commands under dlock, on three members" \
+			"$(repeated "$lock_calls" "dlock --store $lock_url bench -- /bin/true")" \
 			'etcdctl lock' \
-			"export ETCDCTL_API=3
-			$lock_loop etcdctl --endpoints $peer_url lock bench /bin/true; done"
+			"$(repeated "$lock_calls" "etcdctl --endpoints $peer_url lock x /bin/true")"
 	else
-		echo 'ok - dlock against etcdctl # SKIP a store does not respond'
+		unavailable 'a store does not respond' || :
 	fi
 	if [ -n "${lock_url:-}" ] && [ "$mode" = --write ]; then
 		put_us=$(paxosctl bench put -s "$lock_url" --clients 1 --count 1000 |

@@ -120,9 +120,7 @@ measure_grpc() {
 	grpc_rows
 }
 
-if ! command -v "$etcd_program" >/dev/null 2>&1 || ! command -v h2load >/dev/null 2>&1; then
-	echo 'ok - gRPC against etcd # SKIP etcd or h2load is not installed'
-else
+if uses_etcd && uses h2load; then
 	trap 'stop_store; rm -rf "$bench_dir"' EXIT
 	measure_grpc
 	stop_store

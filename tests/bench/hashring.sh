@@ -1,6 +1,7 @@
 # Benchmarks of hashring. Sourced by dev/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
+uses mawk || return 0
 keys=$bench_dir/keys
 mawk -v n="$bench_keys" 'BEGIN { for (i = 0; i < n; i++) printf "user:%d:session\n", i }' >"$keys"
 nodes=$(seq -s, -f 'node%g' 1 100)
@@ -25,12 +26,14 @@ budget row cpu 0.6 "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes
 	"hashring map --vnodes 1000 -N $many_nodes <$keys" \
 	'100 nodes of 160 points' "hashring map -N $nodes <$keys"
 
+# nginx_loop is our own copy of nginx's algorithm, so it is not a peer.
 cc -O2 -o "$bench_dir/nginx_loop" tests/bench/nginx_loop.c -lz
-row cpu 9 "map, layout nginx-consistent, 100 nodes, $bench_keys keys of 20 bytes" \
+budget row cpu 9 "map, layout nginx-consistent, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -l nginx-consistent --ring $bench_dir/servers <$keys" \
 	"a C loop with zlib's crc32" "$bench_dir/nginx_loop $servers <$keys"
 
-if pkg-config --exists libmemcached 2>/dev/null; then
+if pkg-config --exists libmemcached 2>/dev/null || unavailable 'libmemcached is not installed'; then
+	echo "libmemcached $(pkg-config --modversion libmemcached)" >>"$bench_dir/versions"
 	cc -O2 -o "$bench_dir/ketama_loop" tests/bench/ketama_loop.c -lmemcached
 	if grep -qw avx512bw /proc/cpuinfo; then ketama_claim=13; else ketama_claim=8; fi
 	row cpu "$ketama_claim" "map, layout ketama, 100 nodes, $bench_keys keys of 20 bytes" \

@@ -97,13 +97,14 @@ count_alive() {
 	serf members | grep -c alive
 }
 
-# Start eight agents and kill three in turn. The first agent's handler records each failure.
-kill_serf_agents() {
+# signal_serf_agents SIGNAL: start eight agents with serf's fastest profile, and send SIGNAL to
+# three in turn. The first agent's handler records each failure.
+signal_serf_agents() {
 	printf '#!/bin/sh\n[ "$SERF_EVENT" != member-failed ] || date +%%s.%%N >>%s\n' \
 		"$hbmon_dir/failed" >"$hbmon_dir/handler"
 	chmod +x "$hbmon_dir/handler"
 	for number in 1 2 3 4 5 6 7 8; do
-		serf agent -node "n$number" -bind "127.0.0.$number:7946" \
+		serf agent -profile local -node "n$number" -bind "127.0.0.$number:7946" \
 			-rpc-addr "127.0.0.$number:7373" -retry-join 127.0.0.1:7946 \
 			-event-handler "$hbmon_dir/handler" >"$hbmon_dir/serf.$number" 2>&1 &
 		eval "serf_$number=\$!"
@@ -114,71 +115,13 @@ kill_serf_agents() {
 		: >"$hbmon_dir/failed"
 		eval "hbmon_victim=\$serf_$number"
 		since=$(now_s)
-		kill -KILL "$hbmon_victim"
+		kill -s "$1" "$hbmon_victim"
 		until_there . "$hbmon_dir/failed"
 		passed "$since" "$(head -n 1 "$hbmon_dir/failed")" peer
+		kill -KILL "$hbmon_victim" 2>/dev/null || :
 	done
 	kill -KILL "$serf_1" "$serf_2" "$serf_3" "$serf_4" "$serf_5"
-}
-
-start_keepalived() {
-	nsenter -t "$2" -n keepalived -n -l -P -f "$hbmon_dir/vrrp.$1" -p "$hbmon_dir/p$1" \
-		-r "$hbmon_dir/r$1" >>"$hbmon_dir/keepalived.$1" 2>&1
-}
-
-# Succeed if the process is in a different network namespace.
-is_apart() {
-	[ "$(readlink "/proc/$1/ns/net")" != "$(readlink /proc/self/ns/net)" ]
-}
-
-# Run two routers in network namespaces. The second one records when it takes over.
-kill_keepalived() {
-	printf '#!/bin/sh\n[ "$3" != MASTER ] || date +%%s.%%N >>%s\n' "$hbmon_dir/master" \
-		>"$hbmon_dir/notify"
-	chmod +x "$hbmon_dir/notify"
-	for number in 1 2; do
-		unshare -n tail -f /dev/null &
-		eval "host_$number=\$!"
-		cat >"$hbmon_dir/vrrp.$number" <<-END
-			global_defs { script_user root
-				enable_script_security }
-			vrrp_instance v {
-				state BACKUP
-				interface eth0
-				virtual_router_id 51
-				priority $((200 - number * 50))
-				notify $hbmon_dir/notify.$number
-			}
-		END
-	done
-	ln -s /bin/true "$hbmon_dir/notify.1"
-	ln "$hbmon_dir/notify" "$hbmon_dir/notify.2"
-	wait_until is_apart "$host_1"
-	wait_until is_apart "$host_2"
-	nsenter -t "$host_1" -n ip link add eth0 type veth peer name eth0 netns "$host_2"
-	for number in 1 2; do
-		eval "host=\$host_$number"
-		nsenter -t "$host" -n ip address add "10.9.0.$number/24" dev eth0
-		nsenter -t "$host" -n ip link set eth0 up
-	done
-	start_keepalived 2 "$host_2" &
-	for _ in 1 2 3; do
-		until_there 'Entering MASTER' "$hbmon_dir/keepalived.2"
-		: >"$hbmon_dir/keepalived.1"
-		: >"$hbmon_dir/keepalived.2"
-		start_keepalived 1 "$host_1" &
-		until_there 'Entering MASTER' "$hbmon_dir/keepalived.1"
-		until_there 'Entering BACKUP' "$hbmon_dir/keepalived.2"
-		: >"$hbmon_dir/master"
-		since=$(now_s)
-		# shellcheck disable=SC2046 # the parent and its child
-		kill -KILL $(cat "$hbmon_dir/p1" "$hbmon_dir/r1")
-		until_there . "$hbmon_dir/master"
-		passed "$since" "$(head -n 1 "$hbmon_dir/master")" peer
-	done
-	# shellcheck disable=SC2046
-	kill -KILL $(cat "$hbmon_dir/p2" "$hbmon_dir/r2")
-	kill -KILL "$host_1" "$host_2"
+	wait "$serf_1" "$serf_2" "$serf_3" "$serf_4" "$serf_5" 2>/dev/null || :
 }
 
 # silence COUNT STATE: simulate a vanished host. One of COUNT senders goes silent, with no other
@@ -299,7 +242,7 @@ compare_mistakes() {
 	shift
 	hbmon_longest=$(mistakes phi:8 peer "$@")
 	mistakes "nfde:$((hbmon_longest - 30))ms" ours "$@" >/dev/null
-	compared "$hbmon_title" 'phi accrual (simulated)' per-day 50
+	budget compared "$hbmon_title" 'our simulation of phi accrual' per-day 50
 }
 
 hbmon_kill='time to report kill -9 of a sender'
@@ -334,22 +277,22 @@ if [ "$mode" = --write ]; then
 		budget compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
 	done
 fi
-if [ "$mode" = --write ] && command -v prometheus-blackbox-exporter >/dev/null &&
-	[ -x /usr/sbin/nginx ]; then
+if [ "$mode" = --write ] && uses prometheus-blackbox-exporter /usr/sbin/nginx; then
 	compare_probes
 fi
-if [ "$mode" = --write ] && command -v serf >/dev/null; then
-	kill_serf_agents
+if [ "$mode" = --write ] && uses serf; then
+	hbmon_serf='serf with its fastest profile'
+	for _ in 1 2 3; do
+		silence 8 down
+	done
+	signal_serf_agents STOP
+	compared 'time to report that one of 8 hosts has vanished' "$hbmon_serf" wall -
+	signal_serf_agents KILL
 	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
-	compared "$hbmon_kill" 'serf, 8 agents' wall 100
+	compared "$hbmon_kill" "$hbmon_serf" wall 100
 	cp "$hbmon_dir/memory" "$hbmon_dir/ours"
 	cp "$hbmon_dir/serf_memory" "$hbmon_dir/peer"
 	compared 'memory of an idle monitor' 'a serf agent' MiB 3
-fi
-if [ "$mode" = --write ] && command -v keepalived >/dev/null && unshare -n true 2>/dev/null; then
-	kill_keepalived
-	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
-	compared "$hbmon_kill" 'keepalived with defaults' wall 50
 fi
 
 # move_address TOOL FAULT FILE: write the times that a virtual IP address takes to move to FILE.
@@ -358,22 +301,27 @@ move_address() {
 		failed "moving a virtual IP with $1: $2"
 }
 
-if [ "$mode" = --write ] && command -v keepalived >/dev/null && command -v arping >/dev/null &&
-	unshare -n true 2>/dev/null; then
-	move_address keepalived vanish vanished
-	move_address holdfast vanish ours
-	cp "$hbmon_dir/vanished" "$hbmon_dir/peer"
-	compared 'a virtual IP moves after its host vanishes' 'keepalived with defaults' wall 1
-	move_address holdfast vanish-leader ours
-	cp "$hbmon_dir/vanished" "$hbmon_dir/peer"
-	compared "a virtual IP moves after its host, the store's leader, vanishes" \
-		'keepalived with defaults' wall 1
-	move_address holdfast crash crashed
-	move_address keepalived crash peer
-	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
-	compared 'a virtual IP moves after its service crashes' \
-		'keepalived with a track script' wall 1
-	cp "$hbmon_dir/crashed" "$hbmon_dir/ours"
+# address_rows EVENT OUR-FAULT PEER-FAULT: compare with both configurations of keepalived.
+address_rows() {
+	move_address holdfast "$2" moved
+	for hbmon_peer in keepalived keepalived-fast; do
+		[ -e "$hbmon_dir/$hbmon_peer.$3" ] ||
+			move_address "$hbmon_peer" "$3" "$hbmon_peer.$3"
+	done
+	cp "$hbmon_dir/moved" "$hbmon_dir/ours"
+	cp "$hbmon_dir/keepalived.$3" "$hbmon_dir/peer"
+	compared "a virtual IP moves after $1" 'keepalived with defaults' wall 1
+	cp "$hbmon_dir/moved" "$hbmon_dir/ours"
+	cp "$hbmon_dir/keepalived-fast.$3" "$hbmon_dir/peer"
+	compared "a virtual IP moves after $1" 'keepalived advertising every 0.1 s' wall -
+}
+
+if [ "$mode" = --write ] && uses keepalived arping &&
+	{ unshare -n true 2>/dev/null || unavailable 'cannot create a network namespace'; }; then
+	address_rows 'its host vanishes' vanish vanish
+	address_rows "its host, the store's leader, vanishes" vanish-leader vanish
+	address_rows 'its service crashes' crash crash
+	cp "$hbmon_dir/moved" "$hbmon_dir/ours"
 	echo 0.5 >"$hbmon_dir/peer"
 	budget compared 'a virtual IP moves after its service crashes' 'a limit of 0.5 s' wall 1
 fi

@@ -6,7 +6,7 @@
 # results, against etcd's worst value or against a limit in seconds.
 kubernetes_row() {
 	awk -v title="$1" -v column="$2" -v target="$3" -v limit="${4:-}" -v table="$table" \
-		-v peer="$kubernetes_peer" '
+		-v peer="$etcd_name" '
 		$column > worst[$1] { worst[$1] = $column }
 		$1 == "paxosd" && (!count++ || $column < best) { best = $column }
 		END {
@@ -25,16 +25,14 @@ for_tool paxosd
 if [ "$mode" != --write ]; then
 	echo 'ok - the pause in Kubernetes writes # SKIP it needs downloads and has no small size'
 elif [ -z "${KUBERNETES_BIN:-}" ] && ! command -v micromamba >/dev/null; then
-	echo 'ok - the pause in Kubernetes writes # SKIP set KUBERNETES_BIN or install micromamba'
-elif tests/system/kubernetes pause >"$bench_dir/kubernetes"; then
-	kubernetes_peer=$("${HOLDFAST_ETCD:-$(dev/fetch-etcd)}/etcd" --version |
-		sed -n 's/^etcd Version:/etcd/p')
+	failed 'the pause in Kubernetes writes: set KUBERNETES_BIN or install micromamba'
+elif uses_etcd && tests/system/kubernetes pause >"$bench_dir/kubernetes"; then
 	kubernetes_kills="worst of $(grep -c '^paxosd' "$bench_dir/kubernetes") kills of the leader"
 	kubernetes_kills="$kubernetes_kills, with a write every 25 ms"
 	kubernetes_row "longest pause in Kubernetes writes, $kubernetes_kills" 2 3
 	kubernetes_row "slowest Kubernetes write with its retries, $kubernetes_kills" 3 -
 	budget kubernetes_row "longest pause in Kubernetes writes, $kubernetes_kills" 2 1 1
 else
-	cat "$bench_dir/kubernetes"
+	[ ! -e "$bench_dir/kubernetes" ] || cat "$bench_dir/kubernetes"
 	failed 'the pause in Kubernetes writes'
 fi

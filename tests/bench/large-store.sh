@@ -101,9 +101,7 @@ measure_large() {
 	budget joined_memory_row
 }
 
-if ! command -v "$etcd_program" >/dev/null 2>&1; then
-	echo 'ok - a large store against etcd # SKIP etcd is not installed'
-else
+if uses_etcd; then
 	trap 'stop_store; rm -rf "$bench_dir"' EXIT
 	export ETCD_STRICT_RECONFIG_CHECK=false # or etcd adds no member in its first 5 seconds
 	measure_large

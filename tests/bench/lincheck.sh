@@ -2,6 +2,7 @@
 # the baseline is either a time limit or the time that it takes to read the same lines.
 # shellcheck shell=sh disable=SC2154
 
+uses mawk || return 0
 make_history=${HOLDFAST_BUILD:-build/release}/tests/lib/make_history
 "$make_history" clients=20 keys=50 ops=100000 values=0 info=2 >"$bench_dir/keys50"
 "$make_history" clients=20 keys=1 ops=100000 values=0 info=2 >"$bench_dir/keys1"

@@ -10,34 +10,27 @@ else
 	once_calls=2 once_steps=2 once_finished=2 once_items=2
 fi
 
-# The baseline is flock(1), which, unlike once, stores nothing on disk. A first run may therefore
-# cost three times the overhead of flock plus three syncs. A replay may cost two calls of flock.
-if command -v flock >/dev/null 2>&1; then
-	syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
-	once_store=local:$bench_dir/once.db
-	once -q -s "$once_store" known -- true
-	loop="for i in $(seq -s ' ' "$once_calls"); do"
-
-	budget row wall 1 "$once_calls runs of once with a stored result" \
-		"$loop once -q -s $once_store known -- true; done" \
-		"$((2 * once_calls)) calls of flock" \
-		"$loop flock $bench_dir/lock /bin/true; flock $bench_dir/lock /bin/true; done"
-	# The margin is too small for the short run.
-	if [ "$mode" = --write ]; then
-		# The extra /bin/true calls make both sides run the same number of commands.
-		# shellcheck disable=SC2016
-		budget row wall 1 "$once_calls first runs of once" \
-			"$loop once -q -s $once_store \$\$.\$i -- /bin/true
-				/bin/true; /bin/true; /bin/true; done" \
-			'3 x flock and 3 syncs each' \
-			"$loop flock $bench_dir/lock /bin/true; flock $bench_dir/lock /bin/true; \
-				flock $bench_dir/lock /bin/true; $syncs $bench_dir/syncs 3; done"
-	fi
-fi
-
 # Each round needs keys of its own, or it would only replay results. Process IDs can repeat.
 # shellcheck disable=SC2016 # expanded in each round
 new_key='key=$(date +%s%N)'
+
+# The peer is the usual shell idiom: under flock(1), run the command unless a marker file exists.
+# Unlike once, it syncs nothing and does not keep the output.
+# marker_row TITLE KEY
+marker_row() {
+	marker=$bench_dir/done.$2
+	guarded="flock $bench_dir/lock sh -c '[ -e \$0 ] || { /bin/true && : >\$0; }' $marker"
+	row wall - "$once_calls $1" \
+		"$new_key; $(repeated "$once_calls" "once -q -s $once_store $2 -- /bin/true")" \
+		'flock and a marker file' "$new_key; $(repeated "$once_calls" "$guarded")"
+}
+
+if uses flock; then
+	once_store=local:$bench_dir/once.db
+	# shellcheck disable=SC2016 # expanded in each round
+	marker_row 'first runs of once' '$key.$i'
+	marker_row 'runs of once with a stored result' known # the warm-up stores it
+fi
 
 # step_row NAME URL: a step may cost 20 % more than a plain call, including its share of the run.
 step_row() {
@@ -77,7 +70,7 @@ if [ "$mode" = --write ]; then
 fi
 
 # The worker of docs/guide/howto/process-items.md, on one host.
-if command -v parallel >/dev/null 2>&1; then
+if uses parallel; then
 	row wall 0.83 "$once_items items with xargs, four at a time, on a local store" \
 		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q --wait 1h \
 			-s local:$bench_dir/items.db --keep always --keep-for 0 \
@@ -85,6 +78,4 @@ if command -v parallel >/dev/null 2>&1; then
 		'parallel --joblog --resume' \
 		"$new_key; seq $once_items | PARALLEL_HOME=$bench_dir PARALLEL_SHELL=/bin/sh \
 			parallel -j 4 --joblog $bench_dir/joblog.\$key --resume /bin/true"
-else
-	echo 'ok - once against GNU parallel # SKIP it is not installed'
 fi

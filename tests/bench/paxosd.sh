@@ -1,7 +1,6 @@
 # Benchmarks of paxosd. Sourced by dev/bench. Three local members with each protocol are compared
-# with three members of Debian's etcd, under the same load from wrk. Each measurement is a line in
-# $bench_dir/stores (store, metric, value), and figure turns them into rows. The benchmark is
-# skipped if etcd or wrk is not installed.
+# with three members of etcd, under the same load from wrk on the JSON API. Each measurement is a
+# line in $bench_dir/stores (store, metric, value), and figure turns them into rows.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null
@@ -150,16 +149,15 @@ measure_stores() {
 	for round in $(seq "$store_rounds"); do
 		for one in etcd $protocols; do
 			if ! measure_store "$one" "$round"; then
-				echo "ok - paxosd against etcd # SKIP $one does not respond"
-				return
+				unavailable "$one does not respond" || return 0
 			fi
 		done
 	done
 	if [ "$mode" = --write ]; then
 		figures
 	else
-		figure 'puts per second, 64 clients' put64 median '>1'
-		figure 'linearizable reads per second, 64 clients' get64 median '>1'
+		figure 'JSON puts per second, 64 clients' put64 median '>1'
+		figure 'JSON linearizable reads per second, 64 clients' get64 median '>1'
 	fi
 }
 
@@ -197,12 +195,12 @@ figure() {
 }
 
 figures() {
-	figure 'puts per second, 64 clients' put64 median '>6'
-	figure 'put latency, 64 clients, 99th percentile, ms' put64-p99 median '<0.33'
-	figure 'puts per second, 256 clients' put256 median '>6'
-	figure 'put latency, 256 clients, 99th percentile, ms' put256-p99 median '<0.33'
-	figure 'linearizable reads per second, 64 clients' get64 median '>6'
-	figure 'put latency, one client, median, ms' put1 median '<0.7'
+	figure 'JSON puts per second, 64 clients' put64 median '>6'
+	figure 'JSON put latency, 64 clients, 99th percentile, ms' put64-p99 median '<0.33'
+	figure 'JSON puts per second, 256 clients' put256 median '>6'
+	figure 'JSON put latency, 256 clients, 99th percentile, ms' put256-p99 median '<0.33'
+	figure 'JSON linearizable reads per second, 64 clients' get64 median '>6'
+	figure 'JSON put latency, one client, median, ms' put1 median '<0.7'
 	budget figure 'failed requests' errors worst '=0'
 	budget figure 'elections under load' elections worst '=0'
 	figure 'memory of a member, 100,000 keys, 256 clients, kB' memory median '<0.33'
@@ -213,9 +211,7 @@ figures() {
 	budget figure 'slowest restart of a member after these runs, ms' start worst '=1000'
 }
 
-if ! command -v etcd >/dev/null 2>&1 || ! command -v wrk >/dev/null 2>&1; then
-	echo 'ok - paxosd against etcd # SKIP etcd or wrk is not installed'
-else
+if uses_etcd && uses wrk; then
 	trap 'stop_store; rm -rf "$bench_dir"' EXIT
 	measure_stores
 	stop_store

@@ -1,7 +1,10 @@
 # Benchmark of rpc fleet against parallel-ssh. Sourced by dev/bench, which defines row. Each host is
 # a network namespace with an rpc server and an sshd, joined by a bridge to the namespace of the
-# client. Both clients call 32 hosts at a time.
+# client. Both clients call 32 hosts at a time, over encrypted connections.
 # shellcheck shell=sh disable=SC2154,SC2034
+
+# shellcheck source=/dev/null
+. ./tests/bench/rpc/ssh.sh
 
 has_own_network()
 {
@@ -30,24 +33,27 @@ add_fleet_host()
 	nsenter -t "$fleet_pid" -n rpc serve -l "$fleet_address:7070" -k "$fleet_dir/rpc.key" \
 		-m 'system=uname -s' 2>/dev/null &
 	fleet_pids="$fleet_pids $!"
-	nsenter -t "$fleet_pid" -n /usr/sbin/sshd -D -f /dev/null -h "$fleet_dir/host_key" \
-		-o "ListenAddress=$fleet_address" -o PidFile=none -o StrictModes=no -o UsePAM=no \
-		-o "AuthorizedKeysFile=$fleet_dir/user_key.pub" 2>/dev/null &
+	nsenter -t "$fleet_pid" -n /usr/sbin/sshd -D -f "$ssh_dir/sshd.conf" &
 	fleet_pids="$fleet_pids $!"
 	echo "$fleet_address" >>"$fleet_dir/hosts"
 }
 
-# compare_with_pssh COUNT: add the row for COUNT hosts, which is at most 253.
+# fleet_row CLAIM PEER-NAME SSH-CONFIGURATION
+fleet_row()
+{
+	row wall "$1" "one command on $fleet_size hosts by rpc fleet" \
+		"$fleet_client rpc fleet -k $fleet_dir/rpc.key $fleet_dir/hosts system 2>&1" "$2" \
+		"$fleet_client parallel-ssh -i -x '-F $ssh_dir/$3' -h $fleet_dir/hosts uname -s \
+			2>&1 </dev/null"
+}
+
+# compare_with_pssh COUNT: add the rows for COUNT hosts, which is at most 253.
 compare_with_pssh()
 {
-	fleet_dir=$bench_dir/fleet fleet_pids=
-	mkdir -p "$fleet_dir" /run/sshd
+	fleet_dir=$bench_dir/fleet fleet_pids='' fleet_size=$1
+	mkdir "$fleet_dir"
 	(umask 077 && openssl rand -hex 32 >"$fleet_dir/rpc.key")
-	ssh-keygen -q -t ed25519 -N '' -f "$fleet_dir/host_key"
-	ssh-keygen -q -t ed25519 -N '' -f "$fleet_dir/user_key"
-	echo "* $(cat "$fleet_dir/host_key.pub")" >"$fleet_dir/known_hosts"
-	printf '%s\n' "IdentityFile $fleet_dir/user_key" 'BatchMode yes' \
-		"UserKnownHostsFile $fleet_dir/known_hosts" >"$fleet_dir/ssh.conf"
+	configure_ssh 22
 	add_namespace
 	fleet_client="nsenter -t $fleet_pid -n"
 	$fleet_client ip link add hub up type bridge
@@ -55,24 +61,24 @@ compare_with_pssh()
 	for fleet_number in $(seq "$1"); do
 		add_fleet_host "$fleet_number"
 	done
-	fleet_ours="$fleet_client rpc fleet -k $fleet_dir/rpc.key $fleet_dir/hosts system"
-	fleet_peer="$fleet_client parallel-ssh -i -x '-F $fleet_dir/ssh.conf' -h $fleet_dir/hosts"
-	fleet_ours="$fleet_ours >/dev/null 2>&1"
-	fleet_peer="$fleet_peer uname -s >/dev/null 2>&1 </dev/null"
-	for _ in 1 2 3 4 5; do # until all servers listen
-		! sh -c "$fleet_ours && $fleet_peer" || break
-	done
-	row wall 10 "one command on $1 hosts by rpc fleet" "$fleet_ours" parallel-ssh "$fleet_peer"
+	while read -r fleet_address; do
+		# shellcheck disable=SC2086 # a list of words
+		open_master "$fleet_address" $fleet_client || failed "ssh to $fleet_address"
+	done <"$fleet_dir/hosts"
+	fleet_row 10 'parallel-ssh with defaults' default.conf
+	fleet_row - 'parallel-ssh with ControlMaster' shared.conf
+	while read -r fleet_address; do
+		close_master "$fleet_address"
+	done <"$fleet_dir/hosts"
 	# shellcheck disable=SC2086 # a list of words
 	kill $fleet_pids
 	# shellcheck disable=SC2086
 	wait $fleet_pids 2>/dev/null || :
 }
 
-if [ "$mode" = --write ] && command -v parallel-ssh >/dev/null && [ -x /usr/sbin/sshd ] &&
-	command -v ip >/dev/null && unshare -n true 2>/dev/null; then
+if [ "$mode" != --write ] || ! unshare -n ip link set lo up 2>/dev/null; then
+	unavailable 'it needs --write, root and ip' || :
+elif uses parallel-ssh ssh /usr/sbin/sshd; then
 	for_tool rpc
 	compare_with_pssh 200
-else
-	echo 'ok - rpc fleet against parallel-ssh # SKIP it needs --write, root, pssh and sshd'
 fi

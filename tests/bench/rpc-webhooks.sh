@@ -81,7 +81,7 @@ compare_hook_memory() {
 		}' "/proc/$hooks_peer/smaps_rollup" $hooks_files
 }
 
-if command -v webhook >/dev/null 2>&1; then
+if uses webhook; then
 	for_tool rpc
 	mkdir "$hooks_dir"
 	hooks_our_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")

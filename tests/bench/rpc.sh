@@ -1,93 +1,74 @@
-# Benchmarks of rpc. Sourced by dev/bench, which defines row. tcpserver(1) and socat(1) also start a
-# command per connection, but lose its exit status and standard error; sshd keeps them. A call may
-# take as long as three starts of its command.
+# Benchmarks of rpc. Sourced by dev/bench, which defines row. Calls are compared with ssh(1), and
+# streams with socat(1). All TCP connections are encrypted.
 # shellcheck shell=sh disable=SC2154,SC2034
 
-# Start a private sshd with its own keys that accepts the current user. Set rpc_ssh to a command
-# that runs /bin/true through it, or to the empty string if sshd is missing or refuses the login.
-start_sshd()
+# shellcheck source=/dev/null
+. ./tests/bench/rpc/ssh.sh
+
+free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
+
+# ssh_calls CONFIGURATION: print the script that calls /bin/true with ssh.
+ssh_calls()
 {
-	rpc_ssh=
-	[ -x /usr/sbin/sshd ] && command -v ssh >/dev/null 2>&1 || return 0
-	rpc_ssh_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
-	ssh-keygen -q -t ed25519 -N '' -f "$bench_dir/host_key"
-	ssh-keygen -q -t ed25519 -N '' -f "$bench_dir/user_key"
-	[ "$(id -u)" != 0 ] || mkdir -p /run/sshd # sshd requires this directory
-	/usr/sbin/sshd -D -f /dev/null -p "$rpc_ssh_port" -h "$bench_dir/host_key" \
-		-o ListenAddress=127.0.0.1 -o PidFile=none -o StrictModes=no -o UsePAM=no \
-		-o "AuthorizedKeysFile=$bench_dir/user_key.pub" 2>"$bench_dir/sshd.log" &
-	rpc_pids="$rpc_pids $!"
-	rpc_ssh="ssh -n -F none -i $bench_dir/user_key -p $rpc_ssh_port -o BatchMode=yes"
-	rpc_ssh="$rpc_ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null"
-	rpc_ssh="$rpc_ssh -o LogLevel=ERROR $(id -un)@127.0.0.1 /bin/true"
-	rpc_tries=0
-	until $rpc_ssh 2>"$bench_dir/ssh.log"; do
-		rpc_tries=$((rpc_tries + 1))
-		if [ "$rpc_tries" = 100 ]; then
-			echo "# no row for ssh: $(tail -n 1 "$bench_dir/ssh.log")"
-			rpc_ssh=
-			return 0
-		fi
-	done
+	repeated "$rpc_calls" "ssh -n -F $ssh_dir/$1 127.0.0.1 /bin/true"
 }
 
-if command -v socat >/dev/null 2>&1; then
-	rpc_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
-	socat_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
-	tls_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
-	(umask 077 && openssl rand -hex 32 >"$bench_dir/rpc.key")
+# compare_with_ssh TITLE COMMAND
+compare_with_ssh()
+{
+	configure_ssh "$("$free_port")"
+	/usr/sbin/sshd -D -f "$ssh_dir/sshd.conf" -o ListenAddress=127.0.0.1 &
+	rpc_pids="$rpc_pids $!"
+	if open_master 127.0.0.1; then
+		row wall 10 "$1" "$2" 'ssh with defaults' "$(ssh_calls default.conf)"
+		row wall - "$1" "$2" 'ssh with ControlMaster' "$(ssh_calls shared.conf)"
+	else
+		unavailable "cannot log in with ssh: $(tail -n 1 "$ssh_dir/log")" || :
+	fi
+	close_master 127.0.0.1
+}
+
+# socat is much faster with large blocks than with its default of 8 KiB.
+compare_with_socat()
+{
+	socat='socat -b 65536' socat_port=$("$free_port")
+	rpc_zeros="head -c $bench_bytes /dev/zero"
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-days 2 -keyout "$bench_dir/tls.key" -out "$bench_dir/tls.pem" 2>/dev/null
 	cat "$bench_dir/tls.key" >>"$bench_dir/tls.pem"
-	rpc serve -l "127.0.0.1:$rpc_port" -l "unix:$bench_dir/rpc" --insecure -m cat=cat \
-		-m true=/bin/true 2>/dev/null &
-	rpc_pids=$!
-	rpc serve -l "127.0.0.1:$tls_port" -k "$bench_dir/rpc.key" -m cat=cat 2>/dev/null &
+	$socat "UNIX-LISTEN:$bench_dir/socat,fork" EXEC:cat,nofork &
 	rpc_pids="$rpc_pids $!"
-	if command -v tcpserver >/dev/null 2>&1; then
-		rpc_peer=tcpserver
-		tcpserver -H -R -l 0 127.0.0.1 "$socat_port" /bin/true &
-	else
-		rpc_peer=socat
-		socat "TCP-LISTEN:$socat_port,fork,reuseaddr,bind=127.0.0.1" EXEC:/bin/true &
-	fi
+	rpc_tls=fork,reuseaddr,bind=127.0.0.1,verify=0,cert=$bench_dir/tls.pem
+	$socat "OPENSSL-LISTEN:$socat_port,$rpc_tls" EXEC:cat &
 	rpc_pids="$rpc_pids $!"
-	socat "UNIX-LISTEN:$bench_dir/socat,fork" EXEC:cat &
-	rpc_pids="$rpc_pids $!"
-	rpc_tls=fork,reuseaddr,bind=127.0.0.2,verify=0,cert=$bench_dir/tls.pem
-	socat "OPENSSL-LISTEN:$socat_port,$rpc_tls" EXEC:cat &
-	rpc_pids="$rpc_pids $!"
-	until rpc ping "127.0.0.1:$rpc_port" >/dev/null 2>&1 &&
-		rpc ping -k "$bench_dir/rpc.key" "127.0.0.1:$tls_port" >/dev/null 2>&1 &&
-		[ -e "$bench_dir/socat" ]; do
-		:
-	done
-
-	rpc_loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
-	rpc_call="rpc call --no-input 127.0.0.1:$rpc_port true"
-	rpc_socat="socat - TCP:127.0.0.1:$socat_port </dev/null"
-	row wall 2 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
-		"socat to $rpc_peer" "$rpc_loop $rpc_socat; done"
-	if [ "$mode" = --write ]; then
-		start_sshd
-		[ -z "$rpc_ssh" ] || row wall 10 '20 calls of /bin/true' \
-			"$rpc_loop $rpc_call; done" 'ssh' "$rpc_loop $rpc_ssh; done"
-		budget row wall 1 '20 calls of /bin/true' "$rpc_loop $rpc_call; done" \
-			'60 runs of /bin/true' \
-			"$rpc_loop /bin/true; /bin/true; /bin/true; done"
-	fi
+	# The warm-up round retries until the server listens.
 	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
-		"head -c $bench_bytes /dev/zero | rpc call unix:$bench_dir/rpc cat >/dev/null" \
-		socat \
-		"head -c $bench_bytes /dev/zero | socat - UNIX:$bench_dir/socat >/dev/null"
+		"$rpc_zeros | rpc call unix:$bench_dir/rpc cat" \
+		socat "$rpc_zeros | $socat - UNIX:$bench_dir/socat,retry=30"
 	row wall 0.7 "a stream of $bench_size through cat and back, TLS" \
-		"head -c $bench_bytes /dev/zero |
-			rpc call -k $bench_dir/rpc.key 127.0.0.1:$tls_port cat >/dev/null" \
-		'socat with OpenSSL' \
-		"head -c $bench_bytes /dev/zero |
-			socat - OPENSSL:127.0.0.2:$socat_port,verify=0 >/dev/null"
-	# shellcheck disable=SC2086 # a list of words
-	kill $rpc_pids
-	# shellcheck disable=SC2086
-	wait $rpc_pids 2>/dev/null || :
+		"$rpc_zeros | rpc call $rpc_server cat" 'socat with OpenSSL' \
+		"$rpc_zeros | $socat - OPENSSL:127.0.0.1:$socat_port,verify=0,retry=30"
+}
+
+rpc_address=127.0.0.1:$("$free_port")
+rpc_server="-k $bench_dir/rpc.key $rpc_address"
+(umask 077 && openssl rand -hex 32 >"$bench_dir/rpc.key")
+mkfifo "$bench_dir/rpc.ready"
+rpc serve -l "$rpc_address" -l "unix:$bench_dir/rpc" -k "$bench_dir/rpc.key" -m cat=cat \
+	-m true=/bin/true --ready-fd 3 3>"$bench_dir/rpc.ready" 2>/dev/null &
+rpc_pids=$!
+read -r _ <"$bench_dir/rpc.ready"
+
+rpc_calls=20
+[ "$mode" = --write ] || rpc_calls=1
+if uses ssh /usr/sbin/sshd; then
+	compare_with_ssh "$rpc_calls encrypted calls of /bin/true" \
+		"$(repeated "$rpc_calls" "rpc call --no-input $rpc_server true")"
 fi
+if uses socat; then
+	compare_with_socat
+fi
+# shellcheck disable=SC2086 # a list of words
+kill $rpc_pids
+# shellcheck disable=SC2086
+wait $rpc_pids 2>/dev/null || :

@@ -39,16 +39,12 @@ database_rows() {
 empty_url=local:$bench_dir/empty.db large_url=local:$bench_dir/large.db
 size_rows 'local:'
 
-if [ ! -x "$stores_psql" ]; then
-	echo 'ok - PostgreSQL as a store # SKIP it is not installed'
-elif start_servers postgres; then
+if uses "$stores_psql" && start_servers postgres; then
 	database_rows PostgreSQL "psql -c 'select 1'" "$stores_psql -X -d $empty_url -c 'select 1'"
 	stop_servers
 fi
 
-if ! command -v redis-server >/dev/null 2>&1; then
-	echo 'ok - Redis as a store # SKIP it is not installed'
-elif start_servers redis; then
+if uses redis-server && start_servers redis; then
 	database_rows Redis 'redis-cli ping' "redis-cli -u $empty_url ping"
 	stop_servers
 fi

@@ -99,7 +99,7 @@ tls_store_rows() {
 		fi
 		echo 40 >>"$tls_dir/limit.memory"
 	done
-	title='100,000 puts by 64 clients, TLS on both ports'
+	title='100,000 JSON puts by 64 clients, TLS on both ports'
 	budget tls_row wall 0.7 "$title" ours.puts 'paxosd in plain text' plain.puts
 	tls_row wall 4 "$title" ours.puts 'etcd with TLS' etcd.puts
 	title='memory per idle TLS connection with a watch'
@@ -135,7 +135,7 @@ stop_tls_stores() {
 	rm -rf "$bench_dir/etcd"
 }
 
-if command -v etcd >/dev/null && command -v etcdctl >/dev/null && command -v wrk >/dev/null; then
+if uses_etcd && uses wrk; then
 	tls_etcd=''
 	trap 'stop_tls_stores; rm -rf "$bench_dir"' EXIT
 	make_credentials
@@ -145,6 +145,4 @@ if command -v etcd >/dev/null && command -v etcdctl >/dev/null && command -v wrk
 	tls_lock_row
 	stop_tls_stores
 	trap 'rm -rf "$bench_dir"' EXIT
-else
-	echo 'ok - TLS against etcd # SKIP etcd, etcdctl or wrk is not installed'
 fi

@@ -1,11 +1,11 @@
 # Benchmarks of tpc-coord. Sourced by dev/bench, which defines row. The baselines run the same
 # statements without a coordinator, either through the database clients in a script or on persistent
-# sessions. The databases sync their commits.
+# sessions. The databases sync their commits, and every two-phase commit syncs its decision.
 # shellcheck shell=sh disable=SC2154
 
 for_tool tpc-coord
-if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
-	ls /usr/lib/postgresql/*/bin/postgres >/dev/null 2>&1; then
+tpc_postgres=$(printf '%s\n' /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)
+if uses /usr/sbin/mariadbd "$tpc_postgres"; then
 	mkfifo "$bench_dir/tpc.ready" "$bench_dir/tpc.stop"
 	db_sync=on bash tests/bench/databases.bash "$bench_dir/tpc.ready" "$bench_dir/tpc.stop" &
 	tpc_databases=$!
@@ -48,7 +48,8 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 
 	if [ "$mode" = --write ]; then
 		mkfifo "$bench_dir/tpc.serving"
-		tpc-coord serve --log "$bench_dir/tpc" --ready-fd 3 3>"$bench_dir/tpc.serving" &
+		tpc-coord serve --log "$bench_dir/tpc" --ready-fd 3 3>"$bench_dir/tpc.serving" \
+			2>"$bench_dir/tpc.serve.log" &
 		tpc_serve=$!
 		read -r _ <"$bench_dir/tpc.serving"
 		tpc="${HOLDFAST_BUILD:-build/release}/tests/lib/transactions"
@@ -56,10 +57,11 @@ if command -v bash >/dev/null 2>&1 && [ -x /usr/sbin/mariadbd ] &&
 		tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf 500"
 		# The limits are 15% more time than the first baseline, and twice the second.
 		row wall 0.87 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
-			'two-phase commit by hand on open sessions' "$tpc bare $tpc_by_hand"
+			'two-phase commit by hand on open sessions, with a log' \
+			"$tpc bare $tpc_by_hand $bench_dir/decision"
 		row wall 0.5 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
 			'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
-		row wall 0.91 '500 transactions with parameters and row checks' \
+		budget row wall 0.91 '500 transactions with parameters and row checks' \
 			"$tpc_served/bound.plan 500 1" 'without them' "$tpc_served/tpc.plan 500 1"
 
 		# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.

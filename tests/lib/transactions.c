@@ -2,17 +2,19 @@
  * Runs many transactions from one process, for benchmarks.
  *
  *	transactions serve SOCKET PLAN COUNT CLIENTS
- *	transactions bare PG MY COUNT
+ *	transactions bare PG MY COUNT LOG
  *	transactions plain PG MY COUNT
  *
  * - serve sends them to tpc-coord serve from CLIENTS concurrent clients. Each % in the plan is
  *   replaced by the transaction's name. The parameter :one has the value 1.
- * - bare issues the same two-phase commit statements directly, in sequence, on open sessions.
+ * - bare issues the same two-phase commit statements directly, in sequence, on open sessions. It
+ *   syncs each commit decision to the file LOG.
  * - plain does an ordinary commit in each database, in sequence.
  *
  * PG and MY are PostgreSQL and MariaDB addresses as in tpc-coord(1), without the scheme. Both
  * databases need a table account(id, balance). The exit status is 1 on any failure.
  */
+#include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,6 +151,7 @@ static void serve(const char *socket, const char *path, unsigned count, unsigned
 struct step {
 	bool is_postgres;
 	const char *text;
+	bool needs_decision; /* log the commit decision before this step */
 };
 
 struct by_hand {
@@ -157,9 +160,23 @@ struct by_hand {
 	const struct step *steps;
 	size_t step_count, next;
 	unsigned count;
+	int log_fd;
 };
 
 static void next_step(struct by_hand *h);
+
+/*
+ * Make the commit decision durable. Only one transaction is open at a time, so each record
+ * overwrites the previous one, which is cheaper to sync than an append.
+ */
+static void log_decision(const struct by_hand *h)
+{
+	char record[32];
+	int len = snprintf(record, sizeof(record), "commit %20zu\n", h->next / h->step_count);
+
+	if (pwrite(h->log_fd, record, (size_t)len, 0) != len || fd_sync_data(h->log_fd) < 0)
+		fail("cannot log the decision");
+}
 
 static void on_answer(void *arg, const struct sql_answer *a)
 {
@@ -173,6 +190,8 @@ static void next_step(struct by_hand *h)
 	const struct step *step = &h->steps[h->next++ % h->step_count];
 	struct sql_call call = { .text = step->text, .on_answer = on_answer, .arg = h };
 
+	if (step->needs_decision)
+		log_decision(h);
 	if (h->next > h->count * h->step_count)
 		loop_stop(h->loop);
 	else if (step->is_postgres)
@@ -181,11 +200,14 @@ static void next_step(struct by_hand *h)
 		sql_mariadb.run(h->mariadb, &call);
 }
 
-static void by_hand(char **addresses, const struct step *steps, size_t step_count, unsigned count)
+static void by_hand(char **addresses, const struct step *steps, size_t step_count, unsigned count,
+		    int log_fd)
 {
-	struct by_hand h = {
-		.loop = loop_new(), .steps = steps, .step_count = step_count, .count = count
-	};
+	struct by_hand h = { .loop = loop_new(),
+			     .steps = steps,
+			     .step_count = step_count,
+			     .count = count,
+			     .log_fd = log_fd };
 	struct err err;
 
 	if (sql_postgres.check(addresses[0], &err) < 0 || sql_mariadb.check(addresses[1], &err) < 0)
@@ -205,28 +227,30 @@ static void by_hand(char **addresses, const struct step *steps, size_t step_coun
 int main(int argc, char **argv)
 {
 	static const struct step bare[] = {
-		{ true, "BEGIN" },
-		{ true, PG_UPDATE },
-		{ true, "PREPARE TRANSACTION 'bare'" },
-		{ false, "XA START 'bare'" },
-		{ false, MY_UPDATE },
-		{ false, "XA END 'bare'" },
-		{ false, "XA PREPARE 'bare'" },
-		{ true, "COMMIT PREPARED 'bare'" },
-		{ false, "XA COMMIT 'bare'" },
+		{ true, "BEGIN", false },
+		{ true, PG_UPDATE, false },
+		{ true, "PREPARE TRANSACTION 'bare'", false },
+		{ false, "XA START 'bare'", false },
+		{ false, MY_UPDATE, false },
+		{ false, "XA END 'bare'", false },
+		{ false, "XA PREPARE 'bare'", false },
+		{ true, "COMMIT PREPARED 'bare'", true },
+		{ false, "XA COMMIT 'bare'", false },
 	};
 	static const struct step plain[] = {
-		{ true, "BEGIN" },  { true, PG_UPDATE },  { true, "COMMIT" },
-		{ false, "BEGIN" }, { false, MY_UPDATE }, { false, "COMMIT" },
+		{ true, "BEGIN", false },  { true, PG_UPDATE, false },  { true, "COMMIT", false },
+		{ false, "BEGIN", false }, { false, MY_UPDATE, false }, { false, "COMMIT", false },
 	};
 
 	if (argc == 6 && strcmp(argv[1], "serve") == 0)
 		serve(argv[2], argv[3], (unsigned)atoi(argv[4]), (unsigned)atoi(argv[5]));
-	else if (argc == 5 && strcmp(argv[1], "bare") == 0)
-		by_hand(argv + 2, bare, sizeof(bare) / sizeof(bare[0]), (unsigned)atoi(argv[4]));
+	else if (argc == 6 && strcmp(argv[1], "bare") == 0)
+		by_hand(argv + 2, bare, sizeof(bare) / sizeof(bare[0]), (unsigned)atoi(argv[4]),
+			fd_open(argv[5], O_WRONLY | O_CREAT, 0600));
 	else if (argc == 5 && strcmp(argv[1], "plain") == 0)
-		by_hand(argv + 2, plain, sizeof(plain) / sizeof(plain[0]), (unsigned)atoi(argv[4]));
+		by_hand(argv + 2, plain, sizeof(plain) / sizeof(plain[0]), (unsigned)atoi(argv[4]),
+			-1);
 	else
-		fail("serve SOCKET PLAN COUNT CLIENTS | bare PG MY COUNT | plain PG MY COUNT");
+		fail("serve SOCKET PLAN COUNT CLIENTS | bare PG MY COUNT LOG | plain PG MY COUNT");
 	return 0;
 }

@@ -1,12 +1,10 @@
-# Compares three local members of paxosd with three of etcd, which is $HOLDFAST_ETCD/etcd or else
-# the one on PATH. The targets assume etcd 3.5 or later; see dev/fetch-etcd. Each measurement is a
-# line in the file $figures (store, name, value).
+# Compares three local members of paxosd with three of etcd. Each measurement is a line in the file
+# $figures (store, name, value).
 # shellcheck shell=sh disable=SC2034,SC2154
 
 # shellcheck source=/dev/null
 . ./tests/bench/store/cluster.sh
 
-etcd_program=${HOLDFAST_ETCD:+$HOLDFAST_ETCD/}etcd
 grpc_load=${HOLDFAST_BUILD:-build/release}/tests/lib/grpc_load
 figures=$bench_dir/$bench_suite.figures
 
@@ -20,7 +18,6 @@ calculate() {
 
 # figure_row NAME UNIT CLAIM TITLE: compare the medians. Only for the unit "per s" is more better.
 figure_row() {
-	etcd_name="etcd $("$etcd_program" --version | sed -n 's/^etcd Version: //p')"
 	sort -t '	' -k 3,3g "$figures" | awk -F '\t' -v name="$1" -v unit="$2" \
 		-v claim="$3" -v title="$4" -v peer="$etcd_name" -v table="$table" \
 		-v missed="$missed" '

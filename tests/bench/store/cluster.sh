@@ -1,9 +1,9 @@
 # Runs a three-member store on this host for the benchmarks: etcd, or paxosd with one of its
-# protocols. All settings are the defaults, fsync is on, and the data is in $bench_dir.
+# protocols. The data is in $bench_dir, and fsync is on. All settings are the defaults, except that
+# etcd takes snapshots as often as version 3.6 does, which saves memory.
 # shellcheck shell=sh disable=SC2034,SC2154
 
 free_port=${HOLDFAST_BUILD:-build/release}/tests/lib/free_port
-etcd_program=etcd
 store='' pid1='' pid2='' pid3='' pid4=''
 paxosd_new=--new                 # empty for a member that joins
 store_options='' store_client='' # the TLS options of the members and of paxosctl
@@ -13,7 +13,7 @@ start_member() {
 	eval "client=\$client$1 peer=\$peer$1"
 	if [ "$store" = etcd ]; then
 		# shellcheck disable=SC2086 # a list of words
-		"$etcd_program" --name "n$1" --data-dir "$store_dir/n$1" \
+		etcd --name "n$1" --data-dir "$store_dir/n$1" --snapshot-count 10000 \
 			--listen-client-urls "$client" \
 			--advertise-client-urls "$client" --listen-peer-urls "$peer" \
 			--initial-advertise-peer-urls "$peer" --initial-cluster "$etcd_members" \

@@ -11,13 +11,30 @@ setup()
 	dev=$HOLDFAST_SOURCE/dev
 	mkdir -p root/tests/bench root/docs/pictures
 	cp -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs
+	export GIT_CONFIG_GLOBAL=/dev/null GIT_CONFIG_NOSYSTEM=1
+	git init -q root
 }
 
-# measure SUITE LINE...: record the results of a suite that consists of these lines.
+record()
+{
+	HOLDFAST_ROOT=$PWD/root "$dev/bench" --write "$1"
+}
+
+# measure SUITE LINE...: commit a suite that consists of these lines, and record its results.
 measure()
 {
 	printf '%s\n' "${@:2}" >"root/tests/bench/$1.sh"
-	HOLDFAST_ROOT=$PWD/root "$dev/bench" --write "$1"
+	git -C root add .
+	git -C root -c user.name=test -c user.email=test@example.org commit -q -m "$1"
+	record "$1"
+}
+
+# fake_program NAME VERSION-LINE
+fake_program()
+{
+	mkdir -p fake
+	printf '#!/bin/sh\necho "%s"\n' "$2" >"fake/$1"
+	chmod +x "fake/$1"
 }
 
 @test "bench: the committed page and chart show the recorded results" {
@@ -40,4 +57,51 @@ measure()
 	measure dcount 'echo "ok - dcount # SKIP"'
 	run -1 measure dcount 'row wall - works true peer true' 'row wall - broken false peer true'
 	diff -r "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
+}
+
+@test "bench: a row that misses its target is not measured again" {
+	measure dcount "row wall 1000000 race 'echo >>$PWD/runs' rival true"
+	[ "$(wc -l <runs)" = 6 ] # a warm-up and five rounds
+}
+
+@test "bench: only the results may be uncommitted" {
+	measure dcount 'row wall - race true rival true'
+	record dcount
+	commit=$(git -C root rev-parse --short HEAD)
+	grep -qx "commit	$commit" root/docs/benchmarks/dcount.tsv
+	touch root/untracked.c
+	run -1 record dcount
+	[[ $output == *'uncommitted changes'*untracked.c ]]
+	rm root/untracked.c
+	echo : >>root/tests/bench/dcount.sh
+	run -1 record dcount
+	[[ $output == *'uncommitted changes'*dcount.sh ]]
+}
+
+@test "bench: a suite records its peers, and fails for a missing or old one" {
+	fake_program rival 'rival 1.2'
+	fake_program etcd 'etcd Version: 3.6.1'
+	fake_program etcdctl ''
+	export HOLDFAST_ETCD=$PWD/fake
+	race='row wall - race true rival true'
+	measure dcount "uses $PWD/fake/rival" uses_etcd "$race"
+	grep -qx 'peers	etcd 3.6.1, rival 1.2' root/docs/benchmarks/dcount.tsv
+	cp root/docs/benchmarks/dcount.tsv recorded
+
+	run -1 measure dcount "$race" "if uses $PWD/absent; then $race; fi"
+	[[ $output == *'absent is not installed'* ]]
+	fake_program etcd 'etcd Version: 3.4.23'
+	run -1 measure dcount "$race" "if uses_etcd; then $race; fi"
+	[[ $output == *'etcd 3.4.23 is too old'* ]]
+	cmp recorded root/docs/benchmarks/dcount.tsv
+}
+
+@test "bench: the chart shows the chosen row of a tool even if it is a loss" {
+	rm root/docs/benchmarks/*
+	printf 'rpc\tpeer\t20 encrypted calls\tssh with %s\twall\t-\t1\t1\t%s\t0\n' \
+		defaults 20 ControlMaster 0.5 >root/docs/benchmarks/rpc.tsv
+	HOLDFAST_ROOT=$PWD/root "$dev/bench-report" chart >chart.svg
+	[ "$(grep -o '>against [^<]*' chart.svg)" = '>against ssh with ControlMaster' ]
+	grep -q '>0.50× (worse)<' chart.svg
+	grep -q '>not measured<' chart.svg
 }
