@@ -26,6 +26,7 @@ small_site()
 	"$dev/site" site
 	"$dev/check-site" site
 	grep -q 'href="holdfast.7.html"' site/man/dlock.1.html
+	sed -n '/<nav/,/<\/nav>/p' site/index.html | grep -q 'href="docs/reference/dlock.html"'
 	[ -s site/examples/quickstart.sh.html ]
 }
 
