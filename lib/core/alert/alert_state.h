@@ -2,7 +2,7 @@
  * The state that the modules of core/alert share, and the merging of the monitors' records into it.
  * This header is private to the directory.
  *
- * The terms are those of hbmon-alerts(7):
+ * These terms are used; hbmon-alerts(7) describes the behavior:
  *
  * - A subject is something that is monitored, such as a sender, a job or a probe.
  * - An incident is one failure of a subject, from its start until it is resolved.

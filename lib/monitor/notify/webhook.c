@@ -1,5 +1,5 @@
 /*
- * The built-in templates use only what a section can specify too. hbmon-receivers(5) shows them.
+ * The built-in templates use only what a section can specify too; see docs/reference/hbmon.md.
  */
 #include "monitor/notify/webhook.h"
 
