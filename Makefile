@@ -39,13 +39,27 @@ VERSION := $(shell sed -n 's/^\#define HOLDFAST_VERSION "\(.*\)"/\1/p' lib/base/
 # --- Sources are found by wildcard, so that a new tool, module or test needs no change here.
 # $(call find,DIRECTORIES,PATTERNS): the matching files at any depth.
 find       = $(foreach d,$(wildcard $(1:=/*)),$(filter $(2),$(d)) $(call find,$(d),$(2)))
-TOOLS     := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
-LIB_SRC   := $(call find,lib,%.c)
+ALL_TOOLS := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
+# TOOLS='ckcheck hashring' builds and installs only these, and needs only their libraries.
+ifeq ($(filter file command,$(origin TOOLS)),)
+TOOLS     := $(ALL_TOOLS)
+endif
+ifneq ($(if $(TOOLS),$(filter-out $(ALL_TOOLS),$(TOOLS)),none),)
+$(error TOOLS must be some of: $(ALL_TOOLS))
+endif
+OMITTED   := $(filter-out $(TOOLS),$(ALL_TOOLS))
+PACKAGES  := TOOLS='$(TOOLS)' CC='$(CC)' CPPFLAGS='$(CPPFLAGS)' PKG_CONFIG='$(PKG_CONFIG)' dev/packages
+NEEDED    := $(shell $(PACKAGES) --list build)
+# $(call needed,LIBRARY,TEXT): TEXT if one of the tools needs the library.
+needed     = $(if $(filter $(1),$(NEEDED)),$(2))
+# $(call of_tools,FILES): the files, except those that are named after an omitted tool.
+of_tools   = $(foreach f,$(1),$(if $(filter $(OMITTED:=.%) $(OMITTED:=-%),$(notdir $(f))),,$(f)))
+LIB_SRC   := $(if $(OMITTED),$(shell dev/sources '$(TOOLS)' '$(NEEDED)'),$(call find,lib,%.c))
 # The programs that database servers run, which the library contains as strings.
 EMBEDDED  := $(call find,lib,%.sql %.lua)
 HEADERS   := $(call find,lib bin,%.h)
 HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
-MAN_PAGES := $(wildcard man/*.[1-8])
+MAN_PAGES := $(call of_tools,$(wildcard man/*.[1-8]))
 C_FILES    = $(call find,lib bin tests,%.c %.h)
 
 # tests/unit and tests/fuzz mirror lib/ and bin/. TOOL=NAME selects the tests of one tool: those in
@@ -70,10 +84,10 @@ FUZZERS   := $(filter-out replay,$(call tests_in,tests/fuzz))
 E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)
 LIB       := $(B)/libholdfast.a
 # The C code that protoc-c generates from proto/.
-PROTO     := $(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto))
+PROTO     := $(call needed,protoc-c,$(patsubst proto/%.proto,$(B)/proto/%.pb-c,$(wildcard proto/*.proto)))
 
 # --- Flags. CFLAGS, CPPFLAGS and LDFLAGS belong to the user; the project adds its own to them.
-PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags libcrypto libisal libxxhash libprotobuf-c libuv libnghttp2 zlib libpcre2-8 libpq libmariadb 2>/dev/null)
+PKG_CFLAGS    := $(shell $(PKG_CONFIG) --cflags $(filter lib% zlib sqlite3,$(NEEDED)) 2>/dev/null)
 # Use llhttp if it is installed, and otherwise its predecessor http-parser.
 LLHTTP        := $(shell $(PKG_CONFIG) --exists libllhttp 2>/dev/null && echo llhttp)
 PKG_CFLAGS    += $(if $(LLHTTP),-DHAVE_LLHTTP $(shell $(PKG_CONFIG) --cflags libllhttp))
@@ -84,13 +98,22 @@ library        = $(if $(findstring /,$(shell $(CC) -print-file-name=lib$(or $(2)
 else
 library        = -l$(1)
 endif
-PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L libuv $(if $(LLHTTP),libllhttp) 2>/dev/null) \
-                 $(call library,uv,uv_a) $(call library,$(or $(LLHTTP),http_parser)) $(call library,protobuf-c) \
-                 $(call library,z) $(call library,sqlite3) \
-                 $(call library,nghttp2) -lm -ldl
+PKG_LIBS      := $(shell $(PKG_CONFIG) --libs-only-L $(filter libuv libprotobuf-c libnghttp2 zlib sqlite3,$(NEEDED)) \
+                         $(if $(LLHTTP),libllhttp) 2>/dev/null) \
+                 $(call needed,libuv,$(call library,uv,uv_a)) \
+                 $(call needed,llhttp.h,$(call library,$(or $(LLHTTP),http_parser))) \
+                 $(call needed,libprotobuf-c,$(call library,protobuf-c)) \
+                 $(call needed,zlib,$(call library,z)) \
+                 $(call needed,sqlite3,$(call library,sqlite3)) \
+                 $(call needed,libnghttp2,$(call library,nghttp2)) -lm -ldl
 WARNINGS      := -Wall -Wextra -Wpedantic -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith \
                  -Wwrite-strings -Wundef -Wvla -Wcast-qual -Wconversion -Wformat=2 -Wswitch-enum \
                  -Wimplicit-fallthrough -Wnull-dereference -Wdouble-promotion $(if $(CI),-Werror)
+# clang gives these names a wider meaning than gcc does, and would warn about correct code.
+ifneq ($(findstring clang,$(shell $(CC) --version 2>/dev/null)),)
+WARNINGS      += -Wno-pedantic -Wno-cast-qual -Wno-conversion -Wno-missing-field-initializers \
+                 -Wno-string-concatenation
+endif
 MACHINE       := $(shell $(CC) -dumpmachine 2>/dev/null)
 X86           := $(findstring x86_64,$(MACHINE))
 # Hardening does not rely on the defaults of the compiler; dev/check-hardening verifies the result.
@@ -128,16 +151,16 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 
 # --- Build
 .PHONY: all
-all: need-libraries $(TOOLS:%=$(BIN)/%)
+all: $(TOOLS:%=$(BIN)/%)
 
-# Report a missing library with its package name, before the compiler fails on its header.
+# Report a missing or outdated library with its package name, before the compiler fails on its header.
 .PHONY: need-libraries
 need-libraries:
-	@dev/packages --check build
+	@$(PACKAGES) --check build
 
 # Rebuilds everything when the flags change, and only then.
-FLAGS := $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) $(PKG_LIBS)
-$(B)/flags: FORCE
+FLAGS := $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) $(PKG_LIBS) $(OMITTED)
+$(B)/flags: FORCE need-libraries
 	@mkdir -p $(@D)
 	@echo '$(FLAGS)' | cmp -s - $@ || echo '$(FLAGS)' >$@
 .PHONY: FORCE
@@ -151,7 +174,7 @@ $(B)/%.o: %.c $(B)/flags | $(PROTO:%=%.h)
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) -MMD -MP -c -o $@ $<
 
-$(B)/proto/%.pb-c.c $(B)/proto/%.pb-c.h &: proto/%.proto
+$(B)/proto/%.pb-c.c $(B)/proto/%.pb-c.h &: proto/%.proto | need-libraries
 	@mkdir -p $(@D)
 	$(say) PROTO $<
 	$(Q)protoc-c -Iproto --c_out=$(B)/proto $<
@@ -415,7 +438,7 @@ test-system:
 		alert-model nightly-model rpc-model runbook-model test-production \
 		test-waiters test-guest test-operator test-mysql test-package test-units \
 		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
-		test-debian13 test-senders test-upgrade
+		test-debian13 test-senders test-upgrade test-partial-build
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
@@ -424,6 +447,10 @@ test-etcdctl-check: test-programs
 test-upgrade: test-programs
 	+@tests/system/build-baseline
 	@dev/run-bats tests/system/upgrade.bats
+# Build each tool with only its own libraries, or the one in TOOL, and all of them with clang.
+.PHONY: test-partial-build
+test-partial-build:
+	+@tests/system/partial-build $(TOOL)
 .PHONY: test-patroni
 test-patroni: test-programs
 	@dev/run-bats tests/system/patroni.bats
@@ -522,8 +549,8 @@ pictures: all
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
 DOCS := README.md INSTALL CONTRIBUTING.md CHANGELOG.md $(MAN_PAGES) \
         $(call find,docs,%.md %.svg %.png %.gif) $(wildcard examples/*.sh examples/*.service contrib/prometheus/*.yml)
-SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(wildcard contrib/systemd/*.in))
-CONFIGS       := $(notdir $(wildcard contrib/etc/*))
+SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(call of_tools,$(wildcard contrib/systemd/*.in)))
+CONFIGS       := $(notdir $(call of_tools,$(wildcard contrib/etc/*)))
 # BINDIR for a unit file, in which a space must be escaped.
 UNIT_BINDIR    = $(subst $() ,\\x20,$(BINDIR))
 .PHONY: install uninstall dist deb clean help

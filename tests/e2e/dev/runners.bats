@@ -339,6 +339,19 @@ packages()
 	assert_output_has 'rare'
 }
 
+@test "packages: a library that is too old is reported with the packages of both systems" {
+	packages_tree
+	echo 'build pkg libwidget>=2.5 libwidget-dev fedora=widget-devel tools=rpc' \
+		>dev/packages.txt
+	stub pkg-config 'case $* in *">= 2.5") exit 1 ;; --modversion*) echo 2.4 ;; esac'
+	packages 1000 --check build
+	assert_status 69
+	assert_output_has 'holdfast: too old (2.4): libwidget>=2.5'
+	assert_output_has '(Debian: libwidget-dev; Fedora: widget-devel)'
+	TOOLS='ckcheck hashring' packages 1000 --check build
+	assert_status 0
+}
+
 @test "packages: root installs without sudo, prints each command first and removes nothing" {
 	packages_tree
 	packages 0 --install build test
@@ -400,8 +413,9 @@ packages()
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
 		$1 !~ /^(build|test|full|bench|system|site|pictures)$/ ||
-			$2 !~ /^(cmd|pkg|file)$/ || NF < 4 || NF > 5 ||
-			(NF == 5 && $5 != "optional") { print FILENAME ":" FNR ": " $0; bad++ }
+			$2 !~ /^(cmd|pkg|header|file)$/ || NF < 4 || NF > 6 ||
+			($1 == "build" ? $5 !~ /^fedora=/ : $5 !~ /^(optional)?$/) ||
+			$6 !~ /^(tools=.+)?$/ { print FILENAME ":" FNR ": " $0; bad++ }
 		END { exit bad > 0 }' "$dev/packages.txt"
 }
 
