@@ -158,7 +158,7 @@ all_see()
 	for name in w1 w2 e1 e2; do
 		wait_until 30 sees mon1 "$name" suspect isolated observer:mon1
 	done
-	run -1 grep -aw down mon2 mon3
+	run -1 grep -aE $'\t[ew][12]\tdown\t' mon2 mon3
 	run -1 grep -E $'\tw[12]\tdown\t' mon1
 }
 
