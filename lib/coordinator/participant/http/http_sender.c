@@ -39,7 +39,7 @@ struct http_sender *http_sender_new(struct loop *loop, struct err *err)
 {
 	struct http_sender *s = mem_zalloc(1, sizeof(*s));
 
-	if (http_loop_load(err) < 0 || http_loop_open(&s->client, loop, err) < 0) {
+	if (http_loop_open(&s->client, loop, err) < 0) {
 		mem_free(s);
 		return NULL;
 	}
@@ -150,8 +150,6 @@ static void attempt(void *arg)
 		.service = &service,
 		.body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
 		.timeout_ms = request->deadline_ms > now_ms ? request->deadline_ms - now_ms : 1,
-		/* A silent repetition on a new connection would hide that an attempt was sent. */
-		.is_repeatable = false,
 		.on_body = on_body,
 		.on_done = on_answer,
 		.arg = sending
