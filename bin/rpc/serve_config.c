@@ -79,7 +79,7 @@ const struct opt serve_options[] = {
 	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
 	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
 	  .offset = offsetof(struct serve_config, store), .validate = store_url_validate,
-	  .help = "store for keyed results: postgres://..., redis://... (see once(1))" },
+	  .help = "store for keyed results: postgres://..., redis://..., etc." },
 	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
 	  .offset = offsetof(struct serve_config, group),
 	  .help = "share idempotency keys with the servers of this group in the same store" },

@@ -124,7 +124,7 @@ complete -c rpc -n '__fish_seen_subcommand_from serve' -s N -l slots -x -d 'maxi
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l queue -x -d 'maximum number of queued calls (default: 32)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l per-peer -x -d 'maximum running and queued calls per host or local user (default: 32)'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l max-in -x -d 'terminate a command whose input exceeds SIZE (default: no limit)'
-complete -c rpc -n '__fish_seen_subcommand_from serve' -s s -l store -x -d 'store for keyed results: postgres://..., redis://... (see once(1))'
+complete -c rpc -n '__fish_seen_subcommand_from serve' -s s -l store -x -d 'store for keyed results: postgres://..., redis://..., etc.'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l group -x -d 'share idempotency keys with the servers of this group in the same store'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l state-dir -x -a '(__fish_complete_directories)' -d 'keep the database and the output of jobs in DIR (default: see rpc-serve(1))'
 complete -c rpc -n '__fish_seen_subcommand_from serve' -l job-queue -x -d 'maximum number of queued jobs (default: 1000)'
