@@ -438,7 +438,12 @@ test-system:
 		alert-model nightly-model rpc-model runbook-model test-production \
 		test-waiters test-guest test-operator test-mysql test-package test-units \
 		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
-		test-debian13 test-senders test-upgrade test-partial-build
+		test-debian13 test-senders test-upgrade test-partial-build test-release
+.PHONY: test-release
+test-release: test-programs
+	@dev/packages --install test release
+	@dev/make-release
+	@dev/run-bats tests/system/release.bats
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@tests/system/etcdctl-check
@@ -553,7 +558,7 @@ SYSTEMD_UNITS := $(patsubst contrib/systemd/%.in,%,$(call of_tools,$(wildcard co
 CONFIGS       := $(notdir $(call of_tools,$(wildcard contrib/etc/*)))
 # BINDIR for a unit file, in which a space must be escaped.
 UNIT_BINDIR    = $(subst $() ,\\x20,$(BINDIR))
-.PHONY: install uninstall dist deb clean help
+.PHONY: install uninstall dist deb release clean help
 # An existing configuration file is never replaced, and uninstall leaves CONFDIR alone, because
 # the Debian package may be using it.
 install: all
@@ -591,6 +596,8 @@ deb: need-libraries
 	@dev/make-deb
 dist:
 	@dev/make-dist $(VERSION)
+release:
+	@dev/make-release $(ARCHS)
 clean:
 	rm -rf build
 
