@@ -412,7 +412,7 @@ packages()
 
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
-		$1 !~ /^(build|test|full|bench|system|site|pictures)$/ ||
+		$1 !~ /^(build|test|full|bench|system|release|site|pictures)$/ ||
 			$2 !~ /^(cmd|pkg|header|file)$/ || NF < 4 || NF > 6 ||
 			($1 == "build" ? $5 !~ /^fedora=/ : $5 !~ /^(optional)?$/) ||
 			$6 !~ /^(tools=.+)?$/ { print FILENAME ":" FNR ": " $0; bad++ }
