@@ -71,7 +71,10 @@ static void print_item(const struct get_config *c, const struct kv_item *item, s
 		row_number(&row, "mod_revision", item->mod_revision);
 		row_number(&row, "create_revision", item->create_revision);
 		row_number(&row, "version", item->version);
-		row_id(&row, "lease", item->lease);
+		if (item->lease == 0 && c->common.is_json)
+			row_nothing(&row, "lease");
+		else
+			row_id(&row, "lease", item->lease);
 	}
 	row_close(&row);
 }

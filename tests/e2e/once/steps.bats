@@ -69,7 +69,7 @@ life_of_a_runbook()
 
 	once forget r deploy/web
 	steps_are migrate:done build:done deploy:pending deploy/web:pending deploy/db:done
-	[ "$(paxosctl get -j --prefix holdfast/once | jq -s 'map(select((.lease // "0") != "0")) |
+	[ "$(paxosctl get -j --prefix holdfast/once | jq -s 'map(.lease | values) |
 		length')" = 0 ]
 	run -0 --separate-stderr once --keep-for 1s r -- ./runbook
 	assert_output_is 'image r/build'

@@ -298,6 +298,9 @@ compacted()
 
 leases()
 {
+	paxosctl put "$k" 1
+	paxosctl get --json "$k" | jq -e 'has("lease") and .lease == null'
+	[ "$(paxosctl get --long "$k" | cut -f 6)" = 0 ]
 	lease=$(paxosctl lease grant --json 10m | jq -r .lease)
 	paxosctl put --lease "$lease" "$k" 1
 	ctl lease renew "$lease"

@@ -212,7 +212,7 @@ finish_copy()
 	[ "$(jq -r .status <<<"$output" | uniq -c | xargs)" = '4 conflict' ]
 	contents "$b" | cmp - before
 	paxosctl copy --overwrite "$a" "$b"
-	[ "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" = 'red 0' ]
+	[ "$(paxosctl get -s "$b" color) $(lease_of "$b" kept)" = 'red null' ]
 	[ "$(dcount get -s "$b" visits)" = 6 ]
 }
 
