@@ -5,18 +5,30 @@
 
 #include <string.h>
 
-#include "base/limit.h"
 #include "base/num.h"
+#include "codec/json/json_string.h"
 
 #include "base/banned.h"
 
-static void add_urls(struct row *row, const char *name, char *const *urls, size_t count)
+/* Add the URLs as a JSON array, or else as one field in which commas separate them. */
+static void add_urls(struct row *row, bool is_json, const char *name, char *const *urls,
+		     size_t count)
 {
-	struct buf all = BUF_INIT(LIMIT_REPLY_BYTES); /* they come from one response */
+	struct buf all = BUF_INIT(SIZE_MAX / 2); /* bounded by the size of one response */
 
-	for (size_t i = 0; i < count; i++)
-		buf_addf(&all, "%s%s", i == 0 ? "" : ",", urls[i]);
-	row_text(row, name, buf_span(&all));
+	if (is_json) {
+		buf_add_char(&all, '[');
+		for (size_t i = 0; i < count; i++) {
+			buf_add(&all, span_str(i == 0 ? "" : ","));
+			json_string_write(&all, span_str(urls[i]));
+		}
+		buf_add_char(&all, ']');
+		row_json(row, name, buf_span(&all));
+	} else {
+		for (size_t i = 0; i < count; i++)
+			buf_addf(&all, "%s%s", i == 0 ? "" : ",", urls[i]);
+		row_text(row, name, buf_span(&all));
+	}
 	buf_release(&all);
 }
 
@@ -27,10 +39,13 @@ void member_print(const struct paxosctl_options *c, const Api__Member *member, c
 
 	common_table_row(&row, c, out);
 	row_id(&row, "member", member->id);
-	row_text(&row, "name", span_str(member->name[0] != '\0' ? member->name : name));
+	if (member->name[0] == '\0' && name[0] == '\0' && c->is_json)
+		row_nothing(&row, "name");
+	else
+		row_text(&row, "name", span_str(member->name[0] != '\0' ? member->name : name));
 	row_text(&row, "role", span_str(member->islearner ? "learner" : "voter"));
-	add_urls(&row, "client_urls", member->clienturls, member->n_clienturls);
-	add_urls(&row, "peer_urls", member->peerurls, member->n_peerurls);
+	add_urls(&row, c->is_json, "client_urls", member->clienturls, member->n_clienturls);
+	add_urls(&row, c->is_json, "peer_urls", member->peerurls, member->n_peerurls);
 	row_close(&row);
 }
 

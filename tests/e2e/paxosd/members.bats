@@ -131,6 +131,20 @@ has_no_alarm()
 	[ "$(roles)" = $'a\tvoter' ]
 }
 
+@test "members: JSON has arrays of URLs, and null for a missing name" {
+	local filter='select(.role == "learner") | [.name, .client_urls, .peer_urls]' url
+
+	choose_net
+	launch a 1 --cluster "$(list_of a)" --protocol raft --new
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 paxosctl put -t 5s color red
+	url=http://$net.4:2380
+	curl -fsS "$HOLDFAST_STORE/v3/cluster/member/add" \
+		-d "{\"peerURLs\":[\"$url\"],\"isLearner\":true}"
+	[ "$(paxosctl member -t 1m --json | jq -c "$filter")" = "[null,[],[\"$url\"]]" ]
+	[ "$(paxosctl member -t 1m | grep learner | cut -f 2-)" = $'\tlearner\t\t'"$url" ]
+}
+
 @test "members: a member list creates a cluster only at a start that is marked as new" {
 	local list member
 

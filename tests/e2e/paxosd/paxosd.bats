@@ -232,6 +232,7 @@ member_has()
 	start --data e -l '*:0' --insecure -c default=127.0.0.1:1/db1:2379 --listen-peer 127.0.0.1:0
 	HOLDFAST_STORE=http://127.0.0.1:${HOLDFAST_STORE##*:}
 	wait_until 60 member_has 4 "http://127.0.0.1:[1-9][0-9]*,$HOLDFAST_STORE"
+	paxosctl member -t 1m --json | jq -e '.client_urls[1:] == [env.HOLDFAST_STORE]'
 	finish
 	start --data f --listen-peer 127.0.0.1:0
 	wait_until 60 member_has 5 'http://127.0.0.1:[1-9][0-9]*'
