@@ -103,14 +103,16 @@ static enum exit_code call_builtin(const struct admin_config *c, const char *add
 /* --- list and stat, whose responses are tab-separated records. */
 
 /* Write the field as a number if it parses as one, otherwise as text. */
-static void write_field(struct row *row, const char *name, struct span text)
+static void write_field(struct row *row, bool is_json, const char *name, struct span text)
 {
 	uint64_t number;
 
-	if (num_parse(text, 0, UINT64_MAX, &number) == 0)
-		row_number(row, name, number);
-	else
+	if (num_parse(text, 0, UINT64_MAX, &number) < 0)
 		row_optional(row, name, text);
+	else if (is_json && strcmp(name, "timeout_ms") == 0)
+		row_nonzero(row, name, number);
+	else
+		row_number(row, name, number);
 }
 
 static enum exit_code print_records(const struct admin_config *c, const char *address,
@@ -125,7 +127,7 @@ static enum exit_code print_records(const struct admin_config *c, const char *ad
 
 		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
 		for (size_t i = 0; names[i] != NULL && span_cut(&line, '\t', &field); i++)
-			write_field(&row, names[i], field);
+			write_field(&row, c->is_json, names[i], field);
 		row_close(&row);
 	}
 	buf_release(&answer);

@@ -72,6 +72,9 @@ load ../../lib/tls
 	[ "$(rpc call --no-input "$server" one)" = $'one\nanonymous' ]
 	run -127 rpc call --no-input "$server" two
 	[ "$(rpc list "$server")" = $'one\tonce\t0\t-' ]
+	[ "$(rpc list --json "$server")" = \
+		'{"method":"one","repeat":"once","timeout_ms":null,"arguments":null}' ]
+	rpc stat --json "$server" | jq -se 'any(.value == 0)'
 	needs_root
 	stop_server
 	offer id 'id -un' 'user = nobody'
