@@ -362,10 +362,14 @@ struct event event_unpack(const char *packed, const char *name)
 }
 
 /* A subject may be named "-", and a command may print it. Elsewhere it stands for no value. */
-static bool is_absent(const struct event *e, const struct event_field *f, struct span text)
+static bool is_absent(const struct event *e, const struct event_field *f, struct span text,
+		      enum row_form form)
 {
 	if (f->offset == offsetof(struct event, name))
 		return e->kind == EVENT_DROPPED;
+	if (f->offset == offsetof(struct event, incarnation) ||
+	    f->offset == offsetof(struct event, token))
+		return form == ROW_JSON && event_field_number(e, f) == 0; /* TSV shows the 0 */
 	return f->type == EVENT_FIELD_BYTES ? text.len == 0 : !event_has_value(text.data);
 }
 
@@ -376,10 +380,10 @@ void event_write(const struct event *e, struct out *out, enum row_form form)
 
 	row_open(&row, out, form);
 	for (const struct event_field *f = event_fields; f->name != NULL && !f->is_hidden; f++)
-		if (f->type == EVENT_FIELD_NUMBER)
-			row_number(&row, f->name, event_field_number(e, f));
-		else if (is_absent(e, f, event_field_text(e, f, buffer)))
+		if (is_absent(e, f, event_field_text(e, f, buffer), form))
 			row_nothing(&row, f->name);
+		else if (f->type == EVENT_FIELD_NUMBER)
+			row_number(&row, f->name, event_field_number(e, f));
 		else
 			row_text(&row, f->name, event_field_text(e, f, buffer));
 	row_close(&row);

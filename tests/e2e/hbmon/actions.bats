@@ -39,6 +39,7 @@ has_no_zombie()
 	watch --config hbmon.conf \
 		--hook 'echo "$(jq -r .state) $HBMON_ATTEMPT"; [ "$HBMON_ATTEMPT" != 1 ] || exit 75'
 	wait_until 60 has_lines 3 events
+	[ "$(cut -f 13 events | sort -u)" = 0 ]
 	[ "$(grep -w hook events | cut -f 2,4,5,9 | paste -s -d ' ')" = \
 		$'job\tup\texit:75\tup 1\\n job\tup\texit:0\tup 2\\n' ]
 }

@@ -150,6 +150,7 @@ load ../../lib/hbmon
 	send web1
 	wait_until 60 test -s events
 	[ "$(jq -r '[.name, .state, .cause] | join(" ")' events)" = 'web1 up heard' ]
+	jq -e 'has("token") and .token == null and .incarnation > 0' events
 	jq -e '[.output, .blame, .condition] == [null, null, null]' events
 }
 
