@@ -255,6 +255,16 @@ static struct availability finish(struct report_totals *t)
 	return counted;
 }
 
+/* Add the mean time per failure. Without failures, it is null in JSON and otherwise 0. */
+static void add_mean(struct row *row, bool is_json, const char *name, uint64_t total_ms,
+		     uint64_t failures)
+{
+	if (failures == 0 && is_json)
+		row_nothing(row, name);
+	else
+		row_number(row, name, failures == 0 ? 0 : total_ms / failures);
+}
+
 static void write_line(const struct report *r, const char *name, enum subject_type type,
 		       struct report_totals *t, struct out *out)
 {
@@ -269,8 +279,8 @@ static void write_line(const struct report *r, const char *name, enum subject_ty
 	else
 		row_decimal(&row, "available_percent", availability_percent(&counted));
 	row_number(&row, "failures", a->failures);
-	row_number(&row, "mtbf_ms", availability_mtbf_ms(a));
-	row_number(&row, "mttr_ms", availability_mttr_ms(a));
+	add_mean(&row, r->config->is_json, "mtbf_ms", a->up_ms, a->failures);
+	add_mean(&row, r->config->is_json, "mttr_ms", a->down_ms, a->failures);
 	row_number(&row, "longest_ms", a->longest_ms);
 	row_number(&row, "down_ms", counted.down_ms);
 	row_number(&row, "acknowledged_ms", t->acknowledged.down_ms);

@@ -57,13 +57,3 @@ double availability_percent(const struct availability *a)
 
 	return all_ms == 0 ? 100 : 100 * (double)a->up_ms / (double)all_ms;
 }
-
-uint64_t availability_mtbf_ms(const struct availability *a)
-{
-	return a->failures == 0 ? 0 : a->up_ms / a->failures;
-}
-
-uint64_t availability_mttr_ms(const struct availability *a)
-{
-	return a->failures == 0 ? 0 : a->down_ms / a->failures;
-}

@@ -45,13 +45,4 @@ void availability_correct(uint64_t *up_ms, uint64_t *down_ms, int64_t lost_ms);
 /* Return uptime as a percentage of uptime plus downtime, or 100 if both are zero. */
 double availability_percent(const struct availability *a);
 
-/* Return the mean uptime between failures, or 0 if there were no failures. */
-uint64_t availability_mtbf_ms(const struct availability *a);
-
-/*
- * Return down_ms divided by failures, or 0 if there were no failures. An outage that began before
- * the period adds to the downtime but is not counted as a failure.
- */
-uint64_t availability_mttr_ms(const struct availability *a);
-
 #endif

@@ -117,6 +117,8 @@ store()
 	[ "$(cut -f 1-3,7- <<<"$output" | tr '\t\n' ' ,')" = "$(printf '%s,' \
 		'db 80.000 1 7200000 3600000 sender' 'db 100.000 0 0 0 probe' \
 		'd* 80.000 1 7200000 3600000 sender' 'd* 100.000 0 0 0 probe')" ]
+	[ "$(head -n 2 <<<"$output" | cut -f 4,5 | xargs)" = '28800000 7200000 0 0' ]
+	report_has 'map([.mtbf_ms, .mttr_ms]) == [[28800000, 7200000], [null, null]]'
 	run -66 hbmon report --state state --aggregate 'web*'
 	[ "$(hbmon report --state state --since 1h -j | jq -s '.[0].available_percent')" = null ]
 

@@ -22,8 +22,6 @@ static void test_availability__counts_each_outage_once_within_the_window(void **
 	assert_int_equal(a.failures, 1);
 	assert_int_equal(a.longest_ms, 300);
 	assert_true(availability_percent(&a) > 55.5 && availability_percent(&a) < 55.6);
-	assert_int_equal(availability_mtbf_ms(&a), 500);
-	assert_int_equal(availability_mttr_ms(&a), 400);
 }
 
 static void test_availability__maintenance_does_not_end_an_outage(void **state)
@@ -40,7 +38,7 @@ static void test_availability__maintenance_does_not_end_an_outage(void **state)
 	availability_end(&a);
 	assert_int_equal(a.failures, 2);
 	assert_int_equal(a.longest_ms, 300);
-	assert_int_equal(availability_mttr_ms(&a), 200);
+	assert_int_equal(a.down_ms, 400);
 }
 
 static void test_availability__a_backward_clock_step_adds_no_time(void **state)
@@ -56,5 +54,5 @@ static void test_availability__a_backward_clock_step_adds_no_time(void **state)
 	a = (struct availability){ .from_ms = 0, .to_ms = 10 };
 	availability_end(&a);
 	assert_true(availability_percent(&a) > 99.9);
-	assert_int_equal(availability_mtbf_ms(&a), 0);
+	assert_int_equal(a.failures, 0);
 }
