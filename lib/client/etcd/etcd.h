@@ -75,7 +75,7 @@ const Api__ResponseHeader *etcd_header(const ProtobufCMessage *answer);
 struct etcd_refusal {
 	enum store_result result; /* the result for a write that was sent once */
 	bool is_retryable; /* no effect; another server or a later attempt may succeed */
-	bool is_reply_lost; /* the request was accepted, but its response is unobtainable */
+	bool is_reply_lost; /* it may have been applied, and a retry would get no result */
 	bool is_tls_refused; /* a proxy refused the client's certificate */
 	enum kv_error error; /* KV_OK if core/kv has no corresponding error */
 	char text[LIMIT_ERR_BYTES];

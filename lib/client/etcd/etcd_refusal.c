@@ -99,8 +99,8 @@ static enum store_result result_of(uint32_t code, unsigned status)
 	case GRPC_PERMISSION_DENIED:
 	case GRPC_UNAUTHENTICATED:
 		return STORE_DENIED;
-	case 0: /* not an API error: a proxy or an unrelated server */
-		return status >= 400 && status < 500 ? STORE_UNAVAILABLE : STORE_UNKNOWN;
+	case 0: /* not an API error; a proxy may send 408 and above after forwarding the request */
+		return status >= 400 && status < 408 ? STORE_UNAVAILABLE : STORE_UNKNOWN;
 	default:
 		return STORE_UNKNOWN;
 	}
@@ -195,7 +195,8 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 		text = span_str(kv_error_text(KV_ERR_REQUEST_TOO_LARGE));
 	out->is_tls_refused = false;
 	out->is_retryable = is_retryable(text);
-	out->is_reply_lost = is_reply_lost(text);
+	/* nginx sends 404 for a forwarded request if its page for status 502 is missing. */
+	out->is_reply_lost = is_reply_lost(text) || (code == 0 && status == 404);
 	out->result = out->is_retryable    ? STORE_UNAVAILABLE
 		      : out->is_reply_lost ? STORE_UNKNOWN
 					   : result_of(code, status);

@@ -177,6 +177,21 @@ post()
 	[ -e asked ]
 }
 
+@test "paxosctl: a write that gets status 404 may have been applied, and is not repeated" {
+	local port
+
+	port=$(free_port)
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" '404 absent' '404 absent' '200 {}' \
+		>requests 3>&- 4>&- &
+	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
+	run -69 paxosctl get -s "http://127.0.0.1:$port" a
+	assert_output_has 'not a store'
+	run paxosctl put -s "http://127.0.0.1:$port" a b
+	kill "$!"
+	assert_status 120
+	assert_output_has 'not a store'
+}
+
 # Any change to its users makes etcd invalidate all tokens, even one that it has just issued.
 @test "paxosctl: logs in again if a new token is already invalid" {
 	local old='401 {"code":16,"message":"etcdserver: revision of auth store is old"}' port

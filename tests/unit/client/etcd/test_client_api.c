@@ -162,8 +162,14 @@ static void test_client_api__errors_are_classified_by_whether_the_write_may_appl
 		  KV_OK },
 		{ "{\"error\":\"etcdserver: revision of auth store is old\",\"code\":3}", 400,
 		  STORE_DENIED, false, KV_ERR_AUTH_TOKEN },
+		/* A proxy may send these after it has forwarded the request. */
+		{ "Not Found", 404, STORE_UNKNOWN, false, KV_OK },
+		{ "Request Timeout", 408, STORE_UNKNOWN, false, KV_OK },
+		{ "Too Many Requests", 429, STORE_UNKNOWN, false, KV_OK },
+		{ "", 499, STORE_UNKNOWN, false, KV_OK },
 		/* STORE_REFUSED would suggest that the key does not exist. */
-		{ "Not Found", 404, STORE_UNAVAILABLE, false, KV_OK },
+		{ "Forbidden", 403, STORE_UNAVAILABLE, false, KV_OK },
+		{ "Not Allowed", 405, STORE_UNAVAILABLE, false, KV_OK },
 		{ "Payload Too Large", 413, STORE_REFUSED, false, KV_ERR_REQUEST_TOO_LARGE },
 		{ "<html>", 502, STORE_UNKNOWN, false, KV_OK },
 		/* The request was executed, but its response could not be sent. */
