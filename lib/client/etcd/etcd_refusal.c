@@ -188,6 +188,7 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 {
 	struct arena arena = ARENA_INIT;
 	struct span text = { .data = "", .len = 0 };
+	struct span line = span_trim(span_of(body.data, span_find(body, '\n')));
 	const char *reason = "";
 	uint32_t code = read_failure(body, &arena, &text, &reason);
 
@@ -214,6 +215,9 @@ void etcd_refusal_of(struct etcd_refusal *out, unsigned status, struct span body
 		(void)snprintf(out->text, sizeof(out->text), "permission denied: %s", reason);
 	else if (text.len > 0)
 		etcd_refusal_text(out->text, text);
+	else if (status == 403 && line.len > 0 && span_find(line, '<') == line.len) /* not HTML */
+		(void)snprintf(out->text, sizeof(out->text), "HTTP status 403: %.*s", (int)line.len,
+			       line.data);
 	else
 		(void)snprintf(out->text, sizeof(out->text), "%sHTTP status %u",
 			       status == 404 ? "not a store, or the request is unsupported: " : "",

@@ -61,6 +61,14 @@ checks_host()
 	checks_host "$metrics" /metrics
 }
 
+@test "rebinding: a client shows why paxosd refuses its Host" {
+	launch paxosd --new --data data --listen-client "127.0.0.1:$port"
+	compile_preload listed_names
+	run -69 env LD_PRELOAD="$PWD/listed_names.so" ADDRESSES=127.0.0.1 \
+		paxosctl put -s "http://a.test:$port" a b
+	assert_output_has 'HTTP status 403: on loopback, Host must be an IP address'
+}
+
 @test "rebinding: rpc refuses a foreign Host, except on a Unix socket and for webhooks" {
 	local hooks
 
