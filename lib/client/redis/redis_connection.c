@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "net/dial.h"
+#include "net/name_query.h"
 #include "net/socket.h"
 #include "net/tls/tls_session.h"
 #include "net/unix_socket.h"
@@ -25,6 +26,7 @@ enum {
 };
 
 enum phase {
+	RESOLVING, /* fd belongs to the query */
 	CONNECTING,
 	HANDSHAKING,
 	OPEN
@@ -34,6 +36,7 @@ struct redis_connection {
 	enum phase phase;
 	int fd;
 	struct redis_endpoint endpoint;
+	struct name_query *query; /* NULL unless the name is being resolved */
 	struct dial dial;
 	uint64_t deadline_ms; /* for connecting */
 	uint64_t next_address_ms; /* when to give up the current address */
@@ -51,6 +54,7 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 {
 	uint64_t now_ms = clock_now_ms();
 
+	c->phase = CONNECTING;
 	c->fd = dial_next(&c->dial);
 	if (c->fd < 0) {
 		const char *why = c->dial.why.text;
@@ -69,8 +73,7 @@ static int dial_next_address(struct redis_connection *c, struct err *err)
 
 static int start_connecting(struct redis_connection *c, struct err *err)
 {
-	struct address_list list = { .count = 0 };
-	int r;
+	struct address_list list = { .count = 1 };
 
 	if (c->endpoint.is_unix) {
 		c->phase = OPEN;
@@ -80,9 +83,26 @@ static int start_connecting(struct redis_connection *c, struct err *err)
 		(void)err_set_errno(err, c->fd);
 		return err_wrap(err, c->fd == -EAGAIN ? -EBUSY : c->fd, "cannot connect");
 	}
-	r = address_resolve(span_str(c->endpoint.text), &list, err);
+	if (address_parse(span_str(c->endpoint.text), &list.all[0])) {
+		dial_begin(&c->dial, &list);
+		return dial_next_address(c, err);
+	}
+	c->phase = RESOLVING;
+	c->fd = name_query_start(&c->query, span_str(c->endpoint.text));
+	return c->fd < 0 ? err_set_errno(err, c->fd) : 0;
+}
+
+static int finish_resolving(struct redis_connection *c, struct err *err)
+{
+	struct address_list list;
+	int r = name_query_result(c->query, &list, err);
+
+	if (r == -EINPROGRESS)
+		return -EAGAIN;
 	if (r < 0)
 		return err_wrap(err, r, "cannot resolve the host name");
+	name_query_free(c->query);
+	c->query = NULL;
 	dial_begin(&c->dial, &list);
 	return dial_next_address(c, err);
 }
@@ -137,7 +157,10 @@ void redis_connection_free(struct redis_connection *c)
 	if (c == NULL)
 		return;
 	tls_session_free(c->session);
-	(void)fd_close(c->fd); /* a socket reports no late errors */
+	if (c->query != NULL)
+		name_query_free(c->query);
+	else
+		(void)fd_close(c->fd); /* a socket reports no late errors */
 	resp_reader_free(c->reader);
 	buf_release(&c->output);
 	mem_free(c);
@@ -245,8 +268,10 @@ static int next_reply(struct redis_connection *c, struct resp_reply *reply, stru
 
 int redis_connection_read(struct redis_connection *c, struct resp_reply *reply, struct err *err)
 {
-	int r = c->phase == CONNECTING ? finish_connecting(c, err) : 0;
+	int r = c->phase == RESOLVING ? finish_resolving(c, err) : 0;
 
+	if (c->phase == CONNECTING && r == 0)
+		r = finish_connecting(c, err);
 	if (r < 0)
 		return r;
 	if (c->phase == HANDSHAKING) {
@@ -288,6 +313,8 @@ int redis_poll(struct pollfd *fds, size_t count, uint64_t until_ms)
 static const char *describe_timeout(const struct redis_connection *c)
 {
 	switch (c->phase) {
+	case RESOLVING:
+		return "the name lookup timed out";
 	case CONNECTING:
 		return "cannot connect: timed out";
 	case HANDSHAKING:

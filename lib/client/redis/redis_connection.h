@@ -31,7 +31,7 @@
 struct redis_connection;
 
 /*
- * Resolve the host's name, which may block, and start connecting. Its addresses share the time
+ * Start resolving the host's name and connecting, without blocking. Its addresses share the time
  * until deadline_ms. tls is NULL for plain text, and must outlive the connection.
  */
 int redis_connection_open(struct redis_connection **out, const struct redis_endpoint *endpoint,

@@ -30,6 +30,15 @@ has_asked_twice()
 	[ -e asked ] && [ "$(wc -l <asked)" -ge 2 ]
 }
 
+@test "a client of Redis exits with status 69, and its timeout includes the name lookup" {
+	is_unavailable dcount get -s redis://a.test x
+	compile_preload silent_names
+	run_tool timeout -s KILL 30 env LD_PRELOAD="$PWD/silent_names.so" \
+		dcount get -t 100ms -s redis://a.test x
+	assert_status 69
+	assert_stderr_has 'the name lookup timed out'
+}
+
 @test "paxosd exits with status 69" {
 	local cluster=a=a.test:1,b=b.test:1,c=c.test:1
 
