@@ -15,7 +15,7 @@
 
 struct dial {
 	struct address_list list;
-	uint32_t at; /* private: index of the current address */
+	uint32_t at; /* index of the current address; may be set before dial_begin */
 	uint32_t left; /* addresses that have not failed yet, including the current one */
 	struct err why; /* empty until an address fails */
 };

@@ -33,6 +33,7 @@ struct http_client {
 	struct http_exchange *busy, *over, *kept;
 	size_t kept_count;
 	uint64_t due_ms; /* no request times out before this */
+	struct address timed_out; /* of the last request to time out on a name with several */
 };
 
 static struct http_wire *wire_of(struct http_exchange *x)
@@ -150,6 +151,7 @@ struct http_exchange *http_client_start(struct http_client *client, const struct
 		w->server = mem_copy(to.server, strlen(to.server));
 	}
 	w->tls = to.is_tls ? client->tls : NULL;
+	w->timed_out = client->timed_out;
 	set_call(w, call);
 	if (is_valid) {
 		http_target_write(&to, call, &w->head);
@@ -196,6 +198,8 @@ static void expire_overdue(struct http_client *client, uint64_t now_ms)
 		if (is_overdue && !w->is_over) {
 			w->is_over = w->is_late = true;
 			w->error = -ETIMEDOUT;
+			if (w->dial.list.count > 1)
+				client->timed_out = *dial_address(&w->dial);
 		}
 		schedule(client, w);
 	}

@@ -107,6 +107,9 @@ static void check_query(struct http_wire *w)
 	int r = name_query_result(w->query, &list, &err);
 
 	if (r == 0) {
+		for (uint32_t i = 0; i < list.count; i++)
+			if (address_equal(&list.all[i], &w->timed_out))
+				w->dial.at = i + 1;
 		dial_begin(&w->dial, &list);
 		connect_next(w);
 	} else if (r != -EINPROGRESS) {

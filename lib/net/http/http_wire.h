@@ -44,6 +44,7 @@ struct http_wire {
 	const char *reason; /* message for any other failure, or NULL */
 	char *owned_reason; /* storage for reason, or NULL */
 	/* set by net/http/http_client */
+	struct address timed_out; /* tried last among the addresses of a name */
 	/* Absolute deadlines of the whole request and of connecting; UINT64_MAX: none. */
 	uint64_t late_ms, connect_late_ms;
 	/* The request timed out; the connection is idle in the pool. */

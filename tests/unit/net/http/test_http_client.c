@@ -564,6 +564,37 @@ static void test_http_client__a_silent_address_leaves_time_for_the_next(void **s
 	assert_int_equal(server_end(&server), 1);
 }
 
+static void test_http_client__the_next_address_is_tried_first_after_a_timeout(void **state)
+{
+	struct http_server_child server = server_start("a");
+	const char *port = strrchr(server.url, ':');
+	struct http_client *client = open_client();
+	struct address address;
+	struct result r = { 0 };
+	char text[64];
+	int hung;
+
+	(void)state;
+	(void)snprintf(text, sizeof(text), "127.0.0.2:%ld", strtol(port + 1, NULL, 10));
+	assert_true(address_parse(span_str(text), &address));
+	hung = socket_listen(&address, &address);
+	assert_true(hung >= 0);
+	(void)snprintf(text, sizeof(text), "http://two.test%s", port);
+	fake_clock_start();
+	http_client_start(
+		client, &(struct http_call){
+				.url = text, .timeout_ms = 60000, .on_done = on_done, .arg = &r });
+	assert_int_equal(http_client_run(client, UINT64_MAX), 0); /* the lookup */
+	fake_clock_advance_ms(60000);
+	assert_int_equal(http_client_run(client, 0), 0);
+	fake_clock_end();
+	assert_true(r.is_late);
+	assert_int_equal(post(client, text, false).outcome, HTTP_ANSWERED);
+	http_client_free(client);
+	close(hung);
+	assert_int_equal(server_end(&server), 1);
+}
+
 /* Return a number that grows by one with each thread. */
 static nlink_t thread_links(void)
 {
