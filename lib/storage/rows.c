@@ -710,22 +710,14 @@ static int fail_alone(struct err *err)
 		       "its -wal and -made files are missing, so it may lack the latest changes");
 }
 
-/*
- * Validate the file, or initialize it if it is empty. In the common case, compiling the read
- * statement proves that the table exists.
- */
+/* Validate the file, or initialize it if it is empty. */
 static int check_file(struct rows *rows, const struct rows_config *config, struct err *err)
 {
 	bool had_rows = config->is_salvage || (has_commits(rows) && !config->may_replace);
 	bool is_alone = rows->turn.fd < 0 && shared_file_is_alone(config->path);
-	int format = 0, code = rows_compile(rows, ROWS_SQL_FORWARD), r;
+	int format = 0, r = read_format(rows, &format, err);
 
-	if (code == SQLITE_OK)
-		return is_alone ? fail_alone(err) : 0;
-	if (code != SQLITE_ERROR)
-		return rows_fail(rows, code, err);
-	r = read_format(rows, &format, err);
-	if (r == 0 && format == 0 && is_alone)
+	if (r == 0 && (format == 0 || format == FORMAT) && is_alone)
 		r = fail_alone(err);
 	else if (r == 0 && format == 0 && had_rows)
 		r = err_set(err, -EBADMSG, "the database has lost all its contents");
