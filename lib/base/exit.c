@@ -55,6 +55,7 @@ enum exit_code exit_from_errno(int error)
 		return EXIT_NO_INPUT;
 	case -EBADMSG:
 	case -EMSGSIZE:
+	case -ENOEXEC: /* the data is intact, but has a newer format */
 		return EXIT_MALFORMED;
 	default:
 		return exit_not_written(error);

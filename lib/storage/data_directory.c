@@ -48,8 +48,9 @@ static int decode(struct data_directory *f, struct span bytes, struct err *err)
 	struct span protocol;
 
 	if (format != FORMAT)
-		return err_set(err, -EINVAL, "unsupported format %u (this program reads format %u)",
-			       format, FORMAT);
+		return err_set(err, -ENOEXEC,
+			       "unsupported format %u (this program reads format %u)", format,
+			       FORMAT);
 	f->cluster = wire_u64(&w);
 	f->member = wire_u64(&w);
 	f->secret = wire_u64(&w);

@@ -50,7 +50,8 @@ struct data_directory_identity {
  * Create the directory (but not its parents) if necessary, lock it, and count the boot. Return 0,
  * or:
  * - -EBUSY if another process is using it;
- * - -EINVAL if it has a different cluster, member, protocol or format;
+ * - -EINVAL if it has a different cluster, member or protocol;
+ * - -ENOEXEC if it has a newer format;
  * - -EBADMSG if its meta file is corrupt or lost;
  * - another negative errno.
  */
