@@ -121,11 +121,12 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 		raid_set_locate(&m, path);
 	else if (code == EXIT_YES)
 		code = raid_set_place(&m, path, config->directory);
+	if (code == EXIT_YES)
+		code = raid_set_check(&m, tree, config->jobs);
 	if (code != EXIT_YES) {
 		raid_set_release(&m);
 		return code;
 	}
-	raid_set_check(&m, tree, config->jobs);
 	for (size_t f = 0; f < m.count; f++) {
 		code = exit_worse(code, report_file(config, out, m.all[f].state,
 						    m.set->files[f].name, &names));

@@ -159,6 +159,8 @@ static enum exit_code add_outputs(struct parity_context *m)
 		enum exit_code code = check_name(m, outputs->items[i]);
 		struct stat st;
 
+		if (code == EXIT_YES)
+			code = raid_file_check_version(&m->tree, outputs->items[i]);
 		if (code != EXIT_YES)
 			return code;
 		if (set_kind_of(&m->tree, outputs->items[i]) == SET_PAR2) {

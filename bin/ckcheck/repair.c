@@ -328,7 +328,8 @@ static enum exit_code repair_set(struct repair_context *j, struct open_set *s, s
 		return EXIT_YES;
 	if (s->raid == NULL)
 		return par2_repair(&s->volumes, s->path, &request, out);
-	raid_set_check(s->raid, &j->tree, j->config->jobs);
+	if (raid_set_check(s->raid, &j->tree, j->config->jobs) != EXIT_YES)
+		return EXIT_MALFORMED;
 	return raid_repair(s->raid, s->path, j->config, s->is_named, out);
 }
 

@@ -21,7 +21,7 @@ enum {
 	ALIGNMENT = 4096 /* of the parity within its file */
 };
 
-static const char magic[] = { 'H', 'F', 'P', 'A', 'R', 'I', 'T', 'Y', 0, 0, 0, 1 };
+static const char magic[] = { 'H', 'F', 'P', 'A', 'R', 'I', 'T', 'Y' };
 
 struct parity_set *parity_new(void)
 {
@@ -96,11 +96,23 @@ void parity_write_head(struct span table, char head[static PARITY_HEAD_BYTES])
 	int r;
 
 	wire_put_raw(&w, span_of(magic, sizeof(magic)));
+	wire_put_u32(&w, PARITY_VERSION);
 	wire_put_u64(&w, table.len);
 	wire_put_u32(&w, crc32c(0, table));
 	wire_put_u32(&w, crc32c(0, span_of(head, PARITY_HEAD_BYTES - sizeof(uint32_t))));
 	r = wire_end(&w);
 	assert(r == 0);
+}
+
+uint32_t parity_read_version(const char head[static PARITY_HEAD_BYTES])
+{
+	const struct span checked = span_of(head, PARITY_HEAD_BYTES - sizeof(uint32_t));
+	struct wire version = wire_reader(span_from(checked, sizeof(magic)));
+	struct wire crc = wire_reader(span_of(head + checked.len, sizeof(uint32_t)));
+
+	if (memcmp(head, magic, sizeof(magic)) != 0 || wire_u32(&crc) != crc32c(0, checked))
+		return 0;
+	return wire_u32(&version);
 }
 
 /*
@@ -109,12 +121,12 @@ void parity_write_head(struct span table, char head[static PARITY_HEAD_BYTES])
 static size_t read_head(const char head[static PARITY_HEAD_BYTES], uint32_t *table_crc)
 {
 	struct wire w = wire_reader(span_of(head, PARITY_HEAD_BYTES));
-	struct span start = wire_raw(&w, sizeof(magic));
-	uint64_t size = wire_u64(&w);
+	uint64_t size;
 
+	(void)wire_raw(&w, sizeof(magic) + sizeof(uint32_t)); /* up to the end of the version */
+	size = wire_u64(&w);
 	*table_crc = wire_u32(&w);
-	if (!span_equal(start, span_of(magic, sizeof(magic))) || size > LIMIT_PARITY_TABLE_BYTES ||
-	    wire_u32(&w) != crc32c(0, span_of(head, PARITY_HEAD_BYTES - sizeof(uint32_t))))
+	if (parity_read_version(head) != PARITY_VERSION || size > LIMIT_PARITY_TABLE_BYTES)
 		return 0;
 	return (size_t)size;
 }

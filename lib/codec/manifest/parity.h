@@ -20,6 +20,7 @@
 enum {
 	PARITY_DATA_MAX = 255, /* maximum number of data files in a set */
 	PARITY_SUMS_MAX = 2, /* maximum number of parity files in a set */
+	PARITY_VERSION = 1,
 	PARITY_HEAD_BYTES = 28,
 	PARITY_BLOCK_BYTES = 64 << 10, /* minimum block size */
 	PARITY_BLOCKS_MAX = 1 << 18, /* blocks per file; larger files use larger blocks */
@@ -62,6 +63,9 @@ int parity_write(const struct parity_set *set, struct buf *table)
 
 /* Build the header for an encoded table. */
 void parity_write_head(struct span table, char head[static PARITY_HEAD_BYTES]);
+
+/* Return the format version in a header, or 0 if the header is not intact. */
+uint32_t parity_read_version(const char head[static PARITY_HEAD_BYTES]);
 
 /* Return the table size recorded in a header, or 0 if the header is invalid. */
 size_t parity_read_head(const char head[static PARITY_HEAD_BYTES]);

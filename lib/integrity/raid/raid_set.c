@@ -79,24 +79,40 @@ static bool read_last_table(int fd, struct buf *table)
 	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
 }
 
-bool is_raid_file(const struct subtree *tree, const char *path)
+/* Return the highest version in the two headers of a file, or 0 if neither is intact. */
+static uint32_t read_version(const struct subtree *tree, const char *path)
 {
 	char head[PARITY_HEAD_BYTES];
 	struct stat st;
-	bool is_it = false;
+	uint32_t version = 0;
 	int fd = -1;
 
 	if (subtree_stat_regular(tree, path, &st) == 0 && st.st_size > PARITY_HEAD_BYTES)
 		fd = subtree_open_regular(tree, path, NULL);
 	if (fd < 0)
-		return false;
-	for (int i = 0; i < 2 && !is_it; i++)
-		is_it = fd_read_at(fd, head, sizeof(head),
-				   i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head)) ==
-				sizeof(head) &&
-			parity_read_head(head) > 0;
+		return 0;
+	for (int i = 0; i < 2; i++) {
+		uint64_t at = i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head);
+
+		if (fd_read_at(fd, head, sizeof(head), at) == sizeof(head) &&
+		    parity_read_version(head) > version)
+			version = parity_read_version(head);
+	}
 	(void)fd_close(fd); /* read-only descriptor */
-	return is_it;
+	return version;
+}
+
+bool is_raid_file(const struct subtree *tree, const char *path)
+{
+	return read_version(tree, path) > 0;
+}
+
+enum exit_code raid_file_check_version(const struct subtree *tree, const char *path)
+{
+	if (read_version(tree, path) <= PARITY_VERSION)
+		return EXIT_YES;
+	log_error("cannot use %s: written by a newer version of ckcheck", path);
+	return EXIT_MALFORMED;
 }
 
 static const char *find_other_table(const struct raid_set *m)
@@ -317,6 +333,8 @@ enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, con
 	struct err err;
 	int r = raid_set_load(m, tree, path, progress, &err);
 
+	if (raid_file_check_version(tree, path) != EXIT_YES)
+		return EXIT_MALFORMED;
 	if (r == 0)
 		return EXIT_YES;
 	log_error("%s: %s", path, err.text);
@@ -400,11 +418,15 @@ void raid_set_locate(struct raid_set *m, const char *path)
 	match_names(m);
 }
 
-void raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs)
+enum exit_code raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs)
 {
 	m->tree = tree;
 	match_names(m);
+	for (size_t f = m->set->data_count; f < m->count; f++)
+		if (raid_file_check_version(tree, m->set->files[f].name) != EXIT_YES)
+			return EXIT_MALFORMED;
 	check_files(m, jobs);
+	return EXIT_YES;
 }
 
 bool raid_set_report_mismatch(const struct raid_set *m, const char *path)

@@ -36,6 +36,9 @@ struct raid_set {
 /* Return whether the file has a parity header at its start or its end. */
 bool is_raid_file(const struct subtree *tree, const char *path);
 
+/* Return EXIT_YES, or log an error and return EXIT_MALFORMED if the file has a newer format. */
+enum exit_code raid_file_check_version(const struct subtree *tree, const char *path);
+
 /* Read the table of the parity file at `path`, and log any error. Release `m` in either case. */
 enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, const char *path,
 			     struct progress *progress) __attribute__((warn_unused_result));
@@ -58,8 +61,11 @@ enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *
  */
 void raid_set_locate(struct raid_set *m, const char *path);
 
-/* Verify all files, which are in `tree` from now on, with `jobs` threads (0: one per processor). */
-void raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs);
+/*
+ * Verify all files, which are in `tree` from now on, with `jobs` threads (0: one per processor).
+ * Fail like raid_file_check_version if a parity file has a newer format.
+ */
+enum exit_code raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs);
 
 void raid_set_release(struct raid_set *m);
 
