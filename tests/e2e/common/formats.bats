@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # The tools read what earlier releases have stored; see docs/COMPATIBILITY.md. If a test here fails,
 # fix the code, and not the fixture. tests/fixtures/write shows what each fixture contains.
-# shellcheck disable=SC2153,SC2154 # set by run and the libraries
+# shellcheck disable=SC2153,SC2154,SC2030,SC2031 # set by run and the libraries
 
 load ../../lib/common
 load ../../lib/member
@@ -213,7 +213,7 @@ refuses()
 {
 	cp "$1" before
 	run_tool timeout 60 "${@:3}"
-	((status != 0 && status != 124)) || fail 'it was not refused' "$(show_run)"
+	((status == 65)) || fail 'it was not refused with status 65' "$(show_run)"
 	assert_stderr_has "$2"
 	cmp "$1" before
 }
@@ -235,8 +235,22 @@ raise_format()
 	unpack tpc-coord
 	raise_format raft
 	refuses raft/meta 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+	[[ $stderr != *replace* && $stderr != *restore* ]] # the hints for a corrupt directory
+	refuses raft/meta 'unsupported format 2' paxosctl verify raft
 	raise_format log/0
-	refuses log/0/meta 'unsupported format 2' tpc-coord recover --log log
+	for verb in recover check list; do
+		refuses log/0/meta 'unsupported format 2' tpc-coord $verb --log log
+	done
+	refuses log/0/meta 'unsupported format 2' tpc-coord outcome --log log finished
+}
+
+@test "formats: a newer Redis store is refused" {
+	needs_program redis-server
+	redis_start
+	dcount incr -s "$STORE" -t 60s visits
+	redis_cli primary hset '{holdfast}:head' format 2
+	run -69 dcount incr -s "$STORE" -t 60s visits
+	[[ $output == *'another version'* ]]
 }
 
 @test "formats: a newer job database is refused" {
@@ -255,11 +269,75 @@ raise_format()
 	done
 }
 
-@test "formats: a newer state of ckcheck or ring file is refused" {
-	unpack ckcheck
-	overwrite SHA256SUMS.state 14 32 # "ckcheck state 2"
-	overwrite SHA256SUMS.state 252 "$(head -c 252 SHA256SUMS.state | checksum xxh3)"
-	refuses SHA256SUMS.state 'newer version' ckcheck update SHA256SUMS files
+@test "formats: a newer ring file is refused" {
 	printf '%s\n' 'hashring 2' 'node a' >ring
 	refuses ring 'version' hashring node --ring ring add b
+}
+
+@test "formats: a newer state of ckcheck is refused, but one with a wrong checksum is damaged" {
+	unpack ckcheck
+	overwrite SHA256SUMS.state 14 32 # "ckcheck state 2"
+	cp SHA256SUMS.state damaged
+	overwrite SHA256SUMS.state 252 "$(head -c 252 SHA256SUMS.state | checksum xxh3)"
+	refuses SHA256SUMS.state 'newer version' ckcheck scrub SHA256SUMS
+	refuses SHA256SUMS.state 'newer version' ckcheck update SHA256SUMS files
+
+	cp damaged SHA256SUMS.state
+	run_tool ckcheck scrub SHA256SUMS
+	assert_stderr_has 'damaged; replacing it'
+	[ "$(head -n 1 SHA256SUMS.state)" = 'ckcheck state 1' ]
+}
+
+@test "formats: a newer parity file is refused, but one with a wrong checksum is damaged" {
+	unpack ckcheck
+	cp q.parity intact
+	overwrite q.parity 11 02
+	ckcheck repair p.parity
+	cmp q.parity intact
+
+	for at in 0 $(($(stat -c %s intact) - 28)); do
+		cp intact q.parity
+		overwrite q.parity $((at + 11)) 02
+		overwrite q.parity $((at + 24)) \
+			"$(tail -c +$((at + 1)) q.parity | head -c 24 | checksum crc32c)"
+		for set in p.parity q.parity; do
+			refuses q.parity 'newer version' ckcheck check $set
+			refuses q.parity 'newer version' ckcheck repair $set
+		done
+		refuses q.parity 'newer version' ckcheck check -r .
+		refuses q.parity 'newer version' ckcheck parity --replace -o q.parity files/[ab]
+	done
+}
+
+@test "formats: a newer local store is refused" {
+	# Each application_id comes with the checksum that it gives the first page of the fixture.
+	for change in 68667302:b5f1f4bc5ba2806c 11223344:876696e62a3dc97d; do
+		unpack local
+		sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
+		: >store.db-wal
+		overwrite store.db 68 "${change%:*}"
+		overwrite store.db 1008 "${change#*:}"
+		refuses store.db 'another version' dcount incr -s local:store.db visits
+		refuses store.db-wal 'another version' dlock -s local:store.db job -- true
+	done
+}
+
+@test "formats: an unknown version of a log segment is damage unless meta is newer" {
+	local segment=raft/log/0000000000000001.wal stored old new
+
+	unpack paxosd
+	cp $segment intact
+	# A CRC is linear, so the new one can be computed without its secret seed.
+	stored=$(od -An -N4 -tx1 $segment | tr -d ' ')
+	old=$(head -c 64 $segment | tail -c 60 | checksum crc32c)
+	overwrite $segment 7 32 # "HFW2"
+	new=$(head -c 64 $segment | tail -c 60 | checksum crc32c)
+	overwrite $segment 0 "$(printf %08x $((0x$stored ^ 0x$old ^ 0x$new)))"
+
+	cp raft/meta meta
+	raise_format raft
+	refuses $segment 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+	cp meta raft/meta
+	soon_after check_member raft 42 raft
+	cmp -n 64 $segment intact
 }
