@@ -5,8 +5,8 @@
 #	hosts_init                    # also installs an EXIT trap that removes everything
 #	host_create db1 10.0.0.1
 #	host_boot db1
-#	host_copy db1 build/deb/holdfast_0.2.0_amd64.deb /root/
-#	host_run db1 apt-get install -y /root/holdfast_0.2.0_amd64.deb
+#	host_copy db1 build/deb/holdfast_1.0.0_amd64.deb /root/
+#	host_run db1 apt-get install -y /root/holdfast_1.0.0_amd64.deb
 #
 # Each host has an overlay over a cached root file system, and a network namespace on a private
 # bridge. Nothing has a global name, so several runs can coexist. The hosts have no route to the
