@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/timerfd.h>
@@ -56,6 +55,7 @@ struct loop {
 	int alarm_fd; /* timerfd */
 	uint64_t alarm_ms; /* expiry of the timerfd; UINT64_MAX: disarmed */
 	struct loop_poll *alarm;
+	bool has_queued_work; /* libuv has therefore created its threads */
 };
 
 struct loop_timer {
@@ -332,10 +332,10 @@ static void on_no_threads(int number)
 /* libuv creates its threads for the first job of the process, and aborts silently if it cannot. */
 static void queue_work(struct work *job)
 {
-	static atomic_bool has_threads;
-	bool is_first = !atomic_exchange(&has_threads, true);
+	bool is_first = !job->loop->has_queued_work;
 	struct sigaction usual;
 
+	job->loop->has_queued_work = true;
 	if (is_first)
 		(void)sigaction(SIGABRT, &(struct sigaction){ .sa_handler = on_no_threads },
 				&usual);
