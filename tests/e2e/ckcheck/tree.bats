@@ -128,8 +128,8 @@ ckcheck: SUMS is incomplete: files omitted because of the errors above: 1"
 		shown=' of .*B/s'
 		[[ $call != audit* ]] || shown='B/s' # audit computes no total
 		# shellcheck disable=SC2086,SC2094 # split into words; slow_disk only reads err
-		SLOW_DISK=err SLOW_DISK_UNTIL=$shown LD_PRELOAD=$PWD/slow_disk.so \
-			ckcheck $call --progress 2>err
+		SLOW_DISK=err SLOW_DISK_UNTIL=$shown SLOW_DISK_BYTES=4096 \
+			LD_PRELOAD=$PWD/slow_disk.so ckcheck $call --progress 2>err
 		grep -q "$shown" err || fail "$call: no '$shown' in: $(tail -c 200 err)"
 	done <<-'END'
 		sum -r tree

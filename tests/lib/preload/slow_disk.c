@@ -2,6 +2,7 @@
  * LD_PRELOAD library that simulates a stalled disk. From the seventh call on, pread() blocks until
  * the file $SLOW_DISK matches the basic regular expression $SLOW_DISK_UNTIL. Once a call has waited
  * for a minute in vain, no call blocks any more, so that the test fails instead of hanging.
+ * A read of fewer than $SLOW_DISK_BYTES bytes, such as that of a header, never blocks.
  */
 #include <fcntl.h>
 #include <regex.h>
@@ -33,8 +34,10 @@ ssize_t pread64(int fd, void *to, size_t size, off_t offset)
 	static const struct timespec pause = { .tv_nsec = 10000000 };
 	static atomic_int reads;
 	static atomic_bool has_stalled;
+	const char *least = getenv("SLOW_DISK_BYTES");
+	bool is_small = least != NULL && size < strtoul(least, NULL, 10);
 
-	if (atomic_fetch_add(&reads, 1) >= 6 && !has_stalled) {
+	if (atomic_fetch_add(&reads, 1) >= 6 && !is_small && !has_stalled) {
 		for (int i = 0; i < 6000 && !has_match(); i++)
 			(void)nanosleep(&pause, NULL);
 		has_stalled = true;
