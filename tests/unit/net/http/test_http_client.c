@@ -501,7 +501,7 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *host, const c
 						       const struct addrinfo *hints,
 						       struct addrinfo **out)
 {
-	const char *second = server_host[0] == '[' ? "::1" : "127.0.0.1";
+	const char *second;
 	__typeof__(&getaddrinfo) resolve;
 	int r;
 
@@ -512,6 +512,8 @@ __attribute__((visibility("default"))) int getaddrinfo(const char *host, const c
 		return EAI_NONAME;
 	if (strcmp(host, "two.test") != 0)
 		return resolve(host, port, hints, out);
+	/* Read server_host only here: the lookup of a cancelled request may outlive its test. */
+	second = server_host[0] == '[' ? "::1" : "127.0.0.1";
 	r = resolve("127.0.0.2", port, hints, out);
 	return r != 0 ? r : resolve(second, port, hints, &(*out)->ai_next);
 }
