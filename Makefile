@@ -476,7 +476,7 @@ DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
 test-package: deb
 	@tests/system/package $(DEB)
 # Debian 12 has systemd 252, and Debian 13 has 257. A package built on 13 cannot be installed on 12.
-test-units: all deb
+test-units: test-programs deb
 	@tests/system/units $(DEB)
 	@grep -q trixie /etc/os-release || HOSTS_SUITE=trixie tests/system/units $(DEB)
 # Follow the production guides on hosts with systemd. This needs root.

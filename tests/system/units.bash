@@ -239,7 +239,7 @@ recovery_commits_a_transaction_of_another_user()
 
 scrub_repairs_a_private_directory()
 {
-	local directory='/home/app/my photos'
+	local directory='/home/app/my photos' ctime
 
 	runuser -l app -c "umask 077 && mkdir '$directory' && cd '$directory' &&
 		seq 100000 >1 && touch -d 2020-01-01 1 &&
@@ -248,8 +248,10 @@ scrub_repairs_a_private_directory()
 	systemctl start ckcheck-scrub@photos
 	[ "$(stat -c '%U %a' "$directory/SUMS.state")" = 'app 600' ]
 
+	ctime=$(stat -c %.9Z "$directory/1")
 	printf damage | dd of="$directory/1" bs=1 seek=5000 conv=notrunc status=none
 	touch -d 2020-01-01 "$directory/1"
+	runuser -u app -- /opt/rewind_ctime "$directory/1" "${ctime/./}" "$directory/SUMS.state"
 	fails systemctl start ckcheck-scrub@photos
 	eventually has_logged ckcheck-scrub@photos 'root does not repair'
 	mkdir -p /etc/systemd/system/ckcheck-scrub@photos.service.d
