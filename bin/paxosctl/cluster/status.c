@@ -93,7 +93,7 @@ static void print_status(void *arg, const struct server_response *responses)
 	row_number(&row, "index", status->raftindex);
 	row_number(&row, "applied", status->raftappliedindex);
 	row_number(&row, "size", message_number(status->dbsize));
-	row_text(&row, "name", span_str(status->name));
+	row_optional(&row, "name", span_str(status->name));
 	row_close(&row);
 }
 

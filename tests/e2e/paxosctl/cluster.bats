@@ -192,6 +192,19 @@ post()
 	assert_output_has 'not a store'
 }
 
+@test "paxosctl: status reports a missing name for etcd, whose response has none" {
+	local port
+
+	port=$(free_port)
+	"$HOLDFAST_BUILD/tests/lib/receiver" "$port" \
+		'200 {"header":{"member_id":"1","revision":"1"},"version":"3.5.30","leader":"1"}' \
+		>requests 3>&- 4>&- &
+	wait_until 60 grep -q ":$(printf %04X "$port") 00000000:0000 0A" /proc/net/tcp
+	run -0 paxosctl status -j -t 60s -s "http://127.0.0.1:$port"
+	kill "$!"
+	jq -e '.role == "leader" and has("name") and .name == null' <<<"$output"
+}
+
 # Any change to its users makes etcd invalidate all tokens, even one that it has just issued.
 @test "paxosctl: logs in again if a new token is already invalid" {
 	local old='401 {"code":16,"message":"etcdserver: revision of auth store is old"}' port
