@@ -19,35 +19,32 @@ make_credentials() {
 		openssl rand -base64 32 >peer.key' bash "$tls_dir"
 }
 
-# tls_load CLIENTS SECONDS put|watch: run wrk against the leader.
-tls_load() {
-	wrk -t 1 -c "$1" -d "$2" --timeout 20s -s tests/bench/store/load.lua "$leader_url" -- \
-		"$3" 1 10000 2>&1 | tail -n 1 >"$store_dir/load"
-}
-
 # time_puts NAME: append the seconds per 100,000 puts to $tls_dir/NAME.puts. Fail if a put fails.
 time_puts() {
-	tls_load 64 "$tls_seconds" put
+	wrk -t 1 -c 64 -d "$tls_seconds" --timeout 20s -s tests/bench/store/load.lua \
+		"$leader_url" -- put 1 10000 2>&1 | tail -n 1 >"$store_dir/load"
 	awk '$4 == 0 || $5 > 0 { exit 1 } { print 100000 / $1 }' "$store_dir/load" \
 		>>"$tls_dir/$1.puts"
 }
 
 # weigh_connections NAME: append the leader's kB per idle connection to $tls_dir/NAME.memory.
-# Each connection has a watch, whose memory is included. The first line of samples is the baseline.
+# Each connection has a watch, whose memory is included.
 weigh_connections() {
 	eval "pid=\$pid$leader"
-	weigh_leader >"$store_dir/samples"
-	tls_load "$tls_connections" "$tls_seconds" watch &
+	before=$(weigh_leader)
+	wrk -t 1 -c "$tls_connections" -d 120 --timeout 120s -s tests/bench/store/load.lua \
+		"$leader_url" -- watch 1 10000 >/dev/null 2>&1 &
 	tls_wrk=$!
-	while kill -0 "$tls_wrk" 2>/dev/null; do
-		weigh_leader >>"$store_dir/samples"
+	until [ "$(weigh_leader | cut -d ' ' -f 1)" -ge \
+		$((${before% *} + tls_connections * 9 / 10)) ]; do
+		kill -0 "$tls_wrk" 2>/dev/null || return 1
 	done
-	wait "$tls_wrk"
-	awk -v wanted="$tls_connections" '
-		NR == 1 { fds = $1; kb = $2 }
-		$1 - fds >= wanted * 0.9 { each = ($2 - kb) / ($1 - fds); is_found = 1 }
-		END { if (!is_found) exit 1; print (each > 0.001 ? each : 0.001) }' \
-		"$store_dir/samples" >>"$tls_dir/$1.memory"
+	sleep "$tls_seconds" # the last handshakes end, and the memory settles
+	echo "$before $(weigh_leader)" | awk '
+		{ each = ($4 - $2) / ($3 - $1); print (each > 0.001 ? each : 0.001) }' \
+		>>"$tls_dir/$1.memory"
+	kill "$tls_wrk"
+	wait "$tls_wrk" 2>/dev/null || true
 }
 
 # Print the number of descriptors and the resident kB of the process $pid.
