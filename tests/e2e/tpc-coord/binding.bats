@@ -158,6 +158,7 @@ gives()
 		assert_stderr_has 'not supported in a compound statement'
 	done
 	for sql in 'set max_error_count = 0;' 'set statement max_error_count = 0 for'; do
+		[[ -z ${TEST_MYSQLD:-} || $sql != 'set statement'* ]] || continue # not in MySQL
 		work my "$sql $find; $clear" -v 'id=1 OR x'
 		assert_status 1
 		assert_stderr_has 'raise max_error_count'
