@@ -80,15 +80,29 @@ now_ms() {
 	date +%s%3N
 }
 
+# Restart etcd with the election timeout of paxosd. The other measurements keep etcd's default of
+# one second, with which a heavy load starts no election.
+shorten_etcd_timeouts() {
+	store_options='--election-timeout 300 --heartbeat-interval 60'
+	for member in 1 2 3; do
+		eval "pid=\$pid$member"
+		kill "$pid"
+		wait "$pid" 2>/dev/null || true
+		start_member "$member"
+		find_leader
+	done
+}
+
 # Kill the leader, retry a write on another member until it succeeds, and restart the old leader.
 measure_failover() {
+	[ "$store" != etcd ] || shorten_etcd_timeouts
 	for _ in $(seq "$kills"); do
 		answers
 		find_leader
 		eval "pid=\$pid$leader"
 		start_ms=$(now_ms)
 		kill -9 "$pid"
-		until curl -s -m 0.5 -d '{"key":"YQ==","value":"YQ=="}' "$survivor_url/v3/kv/put" |
+		until curl -s -m 0.1 -d '{"key":"YQ==","value":"YQ=="}' "$survivor_url/v3/kv/put" |
 			grep -q revision; do
 			:
 		done
