@@ -153,3 +153,20 @@ accepts_nghttp2()
 	HOLDFAST_ROOT=first/unpacked run "$HOLDFAST_SOURCE/dev/make-dist" 1.0
 	assert_status 66
 }
+
+@test "release and deb: no untracked file is copied, and a file that cannot be read is an error" {
+	git init -q tree
+	cd tree
+	mkdir docs
+	touch Makefile 'docs/a guide.md' docs/private.md config.mk
+	git add Makefile 'docs/a guide.md'
+	"$HOLDFAST_SOURCE/dev/copy-source" build/copy
+	[ "$(find build -type f | sort)" = $'build/copy/Makefile\nbuild/copy/docs/a guide.md' ]
+
+	rm Makefile
+	run ! "$HOLDFAST_SOURCE/dev/copy-source" build/copy
+
+	rm -rf .git docs/private.md
+	"$HOLDFAST_SOURCE/dev/copy-source" build/copy
+	[ "$(find build -type f)" = 'build/copy/docs/a guide.md' ]
+}
