@@ -180,20 +180,15 @@ smoke_with_error()
 	STATX_IS_FORBIDDEN=1 smoke_with_error EPERM "$NEWER_CALLS"
 	assert_output_has 'a sandbox forbids the system call statx'
 }
-
-# The copy has other times, permissions and settings, but the same packages and sysroots.
+# The copy has other times, permissions and settings, but the same sysroots.
 @test "release: a build in another directory gives the same archives" {
-	local arch epoch
+	local epoch
 
 	epoch=$(stat -c %Y "$native/bin/dlock")
 	umask 077
 	tar -c -C "$HOLDFAST_SOURCE" --exclude=./build --exclude=./.git . |
 		tar -x --touch --no-same-permissions
 	echo 'CFLAGS := -O0' >config.mk
-	for arch in "${ARCHS[@]}"; do
-		mkdir -p "build/archives/work/$arch"
-		cp -a "$ARCHIVES/work/$arch/debian" "build/archives/work/$arch"
-	done
 	SYSROOT_X86_64=$ARCHIVES/work/x86_64/sysroot \
 		SYSROOT_AARCH64=$ARCHIVES/work/aarch64/sysroot SOURCE_DATE_EPOCH=$epoch \
 		TZ=Asia/Tokyo CPPFLAGS=-DNDEBUG CC_WRAPPER='' dev/make-release
