@@ -16,6 +16,9 @@ SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
 TMPFILESDIR ?= $(PREFIX)/lib/tmpfiles.d
 # The daemons always read /etc/holdfast. An installation in a private prefix leaves it alone.
 CONFDIR     ?= $(if $(filter /usr /usr/local,$(PREFIX:/=)),,$(PREFIX))/etc/holdfast
+ifneq ($(filter-out /%,$(firstword $(PREFIX))),)
+$(error PREFIX must be an absolute path; for your home directory, write $$(HOME) instead of ~)
+endif
 INSTALL     ?= install
 PKG_CONFIG  ?= pkg-config
 ifeq ($(origin CC),default)
@@ -130,6 +133,9 @@ MODE_asan     := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -
 MODE_tsan     := -O1 -g -fsanitize=thread -DSANITIZED $(UNKNOWN)
 MODE_cover    := --coverage -O0
 MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSANITIZED
+ifeq ($(MODE_$(MODE)),)
+$(error MODE is '$(MODE)', but must be release, asan, tsan, cover or fuzz)
+endif
 LINK_cover    := --coverage
 ALL_CFLAGS     = -std=c11 -D_GNU_SOURCE -Ilib -iquote . -isystem $(B)/proto -pthread -fno-common -ffp-contract=off $(WARNINGS) $(CPPFLAGS) $(CFLAGS) \
                  $(MODE_$(MODE)) $(PKG_CFLAGS)

@@ -107,6 +107,15 @@ into_root()
 	[ "$(ls "$root")" = opt ]
 }
 
+@test "install: refuses a relative prefix and an unknown mode" {
+	# shellcheck disable=SC2088 # as in config.mk, where nothing expands it
+	run -2 into_root install 'PREFIX=~/.local'
+	assert_output_has 'must be an absolute path'
+	run -2 into_root install MODE=production
+	assert_output_has 'must be release'
+	[ ! -e "$root" ]
+}
+
 @test "version: the changelogs start with the version of the tools" {
 	version=$(paxosd --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+')
 	head -n 1 "$HOLDFAST_SOURCE/debian/changelog" | grep -F "($version)"
