@@ -134,6 +134,22 @@ smoke_with_error()
 	assert_output_is ''
 }
 
+@test "release: the commands in INSTALL keep a linked directory, and stop at a wrong checksum" {
+	local commands
+
+	commands=$(grep -A 1 -F 'sha256sum --check' "$HOLDFAST_SOURCE/INSTALL")
+	cp "$ARCHIVES"/SHA256SUMS "$ARCHIVES"/holdfast-*.tar.gz .
+	mkdir prefix programs
+	ln -s ../programs prefix/bin
+	eval "${commands/\/usr\/local/prefix}"
+	[[ -L prefix/bin && -x programs/dlock ]]
+
+	rm programs/dlock
+	sed -i 's/^0/1/; t; s/^./0/' SHA256SUMS
+	run ! eval "${commands/\/usr\/local/prefix}"
+	[ ! -e programs/dlock ]
+}
+
 @test "release: the command in INSTALL adapts the units to another directory" {
 	local command
 
