@@ -28,19 +28,19 @@ time_puts() {
 }
 
 # weigh_connections NAME: append the leader's kB per idle connection to $tls_dir/NAME.memory.
-# Each connection has a watch, whose memory is included.
+# Each connection has a watch, whose memory is included. A slow host gets more time to open them.
 weigh_connections() {
 	eval "pid=\$pid$leader"
 	before=$(weigh_leader)
 	wrk -t 1 -c "$tls_connections" -d 120 --timeout 120s -s tests/bench/store/load.lua \
 		"$leader_url" -- watch 1 10000 >/dev/null 2>&1 &
 	tls_wrk=$!
-	until [ "$(weigh_leader | cut -d ' ' -f 1)" -ge \
-		$((${before% *} + tls_connections * 9 / 10)) ]; do
+	wanted=$((${before% *} + tls_connections * 9 / 10)) end_s=$(($(date +%s) + tls_seconds))
+	until after=$(weigh_leader) && [ "${after% *}" -ge "$wanted" ] &&
+		[ "$(date +%s)" -ge "$end_s" ]; do
 		kill -0 "$tls_wrk" 2>/dev/null || return 1
 	done
-	sleep "$tls_seconds" # the last handshakes end, and the memory settles
-	echo "$before $(weigh_leader)" | awk '
+	echo "$before $after" | awk '
 		{ each = ($4 - $2) / ($3 - $1); print (each > 0.001 ? each : 0.001) }' \
 		>>"$tls_dir/$1.memory"
 	kill "$tls_wrk"
