@@ -57,6 +57,8 @@ enum exit_code exit_from_errno(int error)
 	case -EMSGSIZE:
 	case -ENOEXEC: /* the data is intact, but has a newer format */
 		return EXIT_MALFORMED;
+	case -ELIBACC: /* an optional shared library is missing or too old */
+		return EXIT_UNAVAILABLE;
 	default:
 		return exit_not_written(error);
 	}

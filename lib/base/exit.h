@@ -45,9 +45,9 @@ enum exit_code exit_as_command(enum exit_code code);
 
 /*
  * Map a negative errno to an exit status:
- *
  *	ENOENT, ENOTDIR		66
  *	EBADMSG, EMSGSIZE	65 (also ENOEXEC, which stands for a newer format)
+ *	ELIBACC			69
  *	EACCES, EPERM, EROFS	77
  *	all others		74
  */

@@ -81,7 +81,6 @@ enum exit_code daemon_exit_status(int error)
 	case -ENOMEDIUM: /* the data directory is unexpectedly empty */
 		return EXIT_NO_INPUT;
 	case -EHOSTUNREACH:
-	case -ELIBACC: /* an optional shared library is not installed */
 		return EXIT_UNAVAILABLE;
 	case -EKEYEXPIRED: /* the certificate of the daemon has expired */
 	case -EKEYREJECTED: /* or is not meant for its role */

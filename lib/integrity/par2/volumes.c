@@ -340,7 +340,7 @@ enum exit_code volumes_open(struct volumes *v, const char *path,
 		return EXIT_YES;
 	log_error("%s: %s", path, err.text);
 	volumes_release(v);
-	return r == -ELIBACC ? EXIT_UNAVAILABLE : exit_from_errno(r);
+	return exit_from_errno(r);
 }
 
 void volumes_match_names(struct volumes *v)

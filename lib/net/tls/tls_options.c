@@ -59,8 +59,6 @@ enum exit_code tls_options_exit(int error)
 {
 	if (error == -EINVAL)
 		return EXIT_USAGE;
-	if (error == -ELIBACC)
-		return EXIT_UNAVAILABLE;
 	return error == -EKEYEXPIRED || error == -EKEYREJECTED ? EXIT_DENIED
 							       : exit_from_errno(error);
 }
