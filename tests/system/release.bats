@@ -137,16 +137,17 @@ smoke_with_error()
 @test "release: the commands in INSTALL keep a linked directory, and stop at a wrong checksum" {
 	local commands
 
-	commands=$(grep -A 1 -F 'sha256sum --check' "$HOLDFAST_SOURCE/INSTALL")
+	commands=$(grep -A 1 -F 'sha256sum --check' "$HOLDFAST_SOURCE/INSTALL" |
+		sed 's/VERSION/*/; s|/usr/local|prefix|')
 	cp "$ARCHIVES"/SHA256SUMS "$ARCHIVES"/holdfast-*.tar.gz .
 	mkdir prefix programs
 	ln -s ../programs prefix/bin
-	eval "${commands/\/usr\/local/prefix}"
+	eval "$commands"
 	[[ -L prefix/bin && -x programs/dlock ]]
 
 	rm programs/dlock
 	sed -i 's/^0/1/; t; s/^./0/' SHA256SUMS
-	run ! eval "${commands/\/usr\/local/prefix}"
+	run ! eval "$commands"
 	[ ! -e programs/dlock ]
 }
 
