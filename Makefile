@@ -43,9 +43,12 @@ VERSION := $(shell sed -n 's/^\#define HOLDFAST_VERSION "\(.*\)"/\1/p' lib/base/
 # $(call find,DIRECTORIES,PATTERNS): the matching files at any depth.
 find       = $(foreach d,$(wildcard $(1:=/*)),$(filter $(2),$(d)) $(call find,$(d),$(2)))
 ALL_TOOLS := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
-# TOOLS='ckcheck hashring' builds and installs only these, and needs only their libraries.
+# TOOLS='ckcheck hashring' builds and installs only these, and needs only their libraries. uninstall
+# removes all tools, because they share files.
 ifeq ($(filter file command,$(origin TOOLS)),)
 TOOLS     := $(ALL_TOOLS)
+else ifeq ($(MAKECMDGOALS),uninstall)
+override TOOLS := $(ALL_TOOLS)
 endif
 ifneq ($(if $(TOOLS),$(filter-out $(ALL_TOOLS),$(TOOLS)),none),)
 $(error TOOLS must be some of: $(ALL_TOOLS))

@@ -102,6 +102,12 @@ into_root()
 	find "$etc" | sort | diff before -
 }
 
+@test "uninstall: leaves no tool without its shared files" {
+	into_root install
+	into_root uninstall TOOLS=hashring
+	[ -z "$(find "$root/usr" -type f)" ]
+}
+
 @test "install: writes nothing outside a private prefix" {
 	into_root install PREFIX=/opt/holdfast
 	[ "$(ls "$root")" = opt ]
