@@ -90,7 +90,7 @@ application()
 	if text=$("${@:2}" 2>&1); then
 		echo "$1 0" >>statuses
 	elif ((before % 2 == 0)) && [ "$(<outages)" = "$before" ]; then
-		violation "$1 failed: $(grep -m 1 -i error <<<"$text")"
+		violation "$1 failed: $(grep -iE -m 3 'error|failed' <<<"$text" | paste -s)"
 	fi
 	pause 1
 }
