@@ -54,6 +54,16 @@
 #define ISOLATION_SQL "SET transaction_isolation = 'read committed'"
 #define LOCK_TIMEOUT_SQL "SELECT pg_catalog.set_config('lock_timeout', '%" PRIu64 "', true);"
 
+/*
+ * End the session if its client has gone. Otherwise, on a slow server, the sessions of clients that
+ * have timed out stay in the queue and use up the connections. The setting needs version 14, and
+ * some other operating systems refuse it.
+ */
+#define CLIENT_CHECK_SQL \
+	"SELECT pg_catalog.set_config('client_connection_check_interval', '250', true) " \
+	"WHERE pg_catalog.current_setting('client_connection_check_interval', true) IS NOT NULL " \
+	"AND pg_catalog.textlike(pg_catalog.version(), '%linux%')"
+
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
@@ -257,6 +267,7 @@ static bool start_pipeline(struct postgres_driver *p, const struct database_call
 	    !pq->PQsendQueryParams(db, ISOLATION_SQL, 0, NULL, NULL, NULL, NULL, 0))
 		return false;
 	return pq->PQsendQueryParams(db, limit, 0, NULL, NULL, NULL, NULL, 0) &&
+	       pq->PQsendQueryParams(db, CLIENT_CHECK_SQL, 0, NULL, NULL, NULL, NULL, 0) &&
 	       pq->PQsendQueryParams(db, postgres_trust_sql, 0, NULL, NULL, NULL, NULL, 0);
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# A client that stops reading a large reply must hold nothing on a PostgreSQL server.
+# A client that stops reading a large reply, or exits, must hold nothing on a PostgreSQL server.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # bats file_tags=slow
 
@@ -95,4 +95,23 @@ assert_harmless()
 	for _ in 1 2 3; do # once for each session of the pool
 		[ "$(paxosctl get -s "$PGBOUNCER_STORE" -t 60s key)" = committed ]
 	done
+}
+
+# has_sessions COUNT CONDITION
+has_sessions()
+{
+	postgres_is_true "count(*) = $1 FROM pg_stat_activity WHERE usename = 'app' AND $2"
+}
+
+# The trigger stands for a queue that moves too slowly, but never stalls for a whole lock_timeout.
+@test "postgres frozen: a session does not go on waiting for a client that has gone" {
+	postgres_sql "CREATE FUNCTION public.delay() RETURNS trigger LANGUAGE plpgsql
+		AS 'BEGIN PERFORM pg_sleep(600); RETURN NEW; END';
+		CREATE TRIGGER delay BEFORE INSERT ON holdfast.keys FOR EACH ROW
+		WHEN (NEW.key = 'delayed') EXECUTE FUNCTION public.delay()"
+	paxosctl put -t 300s delayed value 3>&- &
+	wait_until 120 has_sessions 1 "wait_event = 'PgSleep'"
+	kill -KILL $!
+	wait_until 60 has_sessions 0 "wait_event = 'PgSleep'"
+	run -1 paxosctl get -t 60s delayed
 }
