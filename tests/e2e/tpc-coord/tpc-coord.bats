@@ -337,7 +337,7 @@ plan()
 		#!/bin/sh
 		case $1:$TPC_BRANCH in
 		prepare:loud) head -c 3000000 /dev/zero; head -c 3000000 /dev/zero >&2 ;;
-		prepare:parent) tail -f /dev/null & echo $! >left ;;
+		prepare:parent) tail -f /dev/null 9>&1 >/dev/null & echo $! >left ;;
 		prepare:hung) echo $$ >"$HOOK_DIR/pid"; trap '' TERM; : >hung; tail -f /dev/null ;;
 		esac
 		exec ./hook "$@"
