@@ -183,10 +183,12 @@ with_clock()
 
 # hold_clock_until FILE COMMAND...: run COMMAND, which may be a function, so that no timer of the
 # tools that it starts expires before FILE exists. Use it when a short timeout must pass only after
-# an event, however slow the host is. Retry delays do not end before that either.
+# an event, however slow the host is. Retry delays do not end before that either. All these tools
+# have the same time, so that they can pass deadlines to each other.
 hold_clock_until()
 {
-	HELD_CLOCK_UNTIL=$PWD/$1 with_clock held_clock "${@:2}"
+	HELD_CLOCK_AT=${HELD_CLOCK_AT:-$(cut -d ' ' -f 1 /proc/uptime | tr -d .)} \
+		HELD_CLOCK_UNTIL=$PWD/$1 with_clock held_clock "${@:2}"
 }
 
 # within_ideal_time SECONDS COMMAND...: run COMMAND, which may be a function, on a clock that counts

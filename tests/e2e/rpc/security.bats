@@ -291,9 +291,7 @@ has_exited()
 	echo 'trap "" TERM; echo $$ >stubborn; exec tail -f /dev/null' >ignore
 	offer job 'sh job' 'argument = word? any'
 	offer limited 'sh job limited' 'timeout = 1s'
-	# The server passes the deadline to once, so both need the same time.
-	HELD_CLOCK_AT=$(cut -d ' ' -f 1 /proc/uptime | tr -d .) \
-		hold_clock_until killed serve -m ignore='sh ignore'
+	hold_clock_until killed serve -m ignore='sh ignore'
 	rpc call --no-input -r 0 "$server" job plain &
 	rpc call --no-input -r 0 "$server" ignore &
 	rpc call --no-input -r 0 -i key "$server" job keyed &
