@@ -135,7 +135,7 @@ apply()
 
 @test "tpc-coord: the output of mariadb-dump is accepted, after following the hint" {
 	local dump=(mariadb-dump -S "$db_dir/my.sock" -u root books)
-	local options=(-t --skip-add-locks --skip-disable-keys --skip-triggers)
+	local options=(-t --skip-add-locks --skip-disable-keys --skip-triggers --skip-no-autocommit)
 
 	my "insert into note values ('it''s')"
 	apply my < <("${dump[@]}")

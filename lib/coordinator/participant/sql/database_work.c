@@ -414,7 +414,8 @@ static bool explain_implicit_commit(const struct sql_answer *a, struct participa
 	report->detail = "Statements such as CREATE, ALTER, DROP, TRUNCATE, GRANT and LOCK TABLES "
 			 "commit implicitly, so they could not be rolled back.";
 	report->hint = "change the schema separately, or in a saga step that can be undone; "
-		       "give mariadb-dump -t --skip-add-locks --skip-disable-keys --skip-triggers";
+		       "give mariadb-dump -t --skip-add-locks --skip-disable-keys --skip-triggers "
+		       "--skip-no-autocommit";
 	return true;
 }
 
