@@ -125,6 +125,7 @@ enum peer_step peer_link_end(struct peer *p, uint64_t now_us, uint64_t wait_us)
 		return PEER_QUIET;
 	(void)change(p, PEER_SUSPECT, PEER_GONE);
 	p->is_link_closed = true;
+	p->link_end_us = now_us;
 	p->wait_until_us = now_us + wait_us;
 	p->next_ping_us = now_us + LINK_PING_US;
 	return PEER_CHANGED;
@@ -255,6 +256,7 @@ void peer_discount_stall(struct peer *p, uint64_t now_us, uint64_t stall_us)
 	uint64_t heard_us = num_max(p->alive_us, p->detector.last_at_us) + stall_us;
 
 	p->alive_us = heard_us < now_us ? heard_us : now_us;
-	if (p->is_link_closed)
-		p->wait_until_us += stall_us;
+	/* The closing may have been noticed only after the stall. */
+	if (p->is_link_closed && now_us > p->link_end_us)
+		p->wait_until_us += num_min(stall_us, now_us - p->link_end_us);
 }

@@ -239,6 +239,26 @@ static void test_detect_peer__a_monitor_stall_does_not_count_as_silence(void **s
 	assert_int_equal(w.downs, 1);
 }
 
+/* The monitor may read a closed connection before it notices that it was stalled. */
+static void test_detect_peer__a_stall_prolongs_only_a_wait_that_it_has_interrupted(void **state)
+{
+	struct world before = start(), after = start();
+
+	(void)state;
+	see(&before, peer_link_end(&before.peer, before.now_us, 20 * MS));
+	before.now_us = after.now_us += 30ULL * SECOND;
+	see(&after, peer_link_end(&after.peer, after.now_us, 20 * MS));
+	for (size_t i = 0; i < 2; i++) {
+		struct world *w = i == 0 ? &before : &after;
+		uint64_t awake_us = w->now_us;
+
+		peer_discount_stall(&w->peer, awake_us, 30ULL * SECOND);
+		pass(w, awake_us + SECOND);
+		assert_int_equal(w->downs, 1);
+		assert_int_equal(w->down_us, awake_us + 20 * MS);
+	}
+}
+
 static void test_detect_peer__a_verdict_decides_what_silence_means(void **state)
 {
 	struct world w = start();
