@@ -441,7 +441,7 @@ test-full:
 	@dev/packages --install build test full
 	-+@$(MAKE) test
 	@HOLDFAST_FULL=1 dev/stages --continue $(MORE_CHECKS) $(LONG_CHECKS)
-# The alert model alone takes about 30 minutes, which is the usual limit of a stage.
+# The alert model alone takes over 20 minutes, which is close to the usual limit of a stage.
 test-system: export STAGE_SECONDS ?= 3600
 test-system:
 	@dev/packages --install build test system
