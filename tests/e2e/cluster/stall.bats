@@ -108,6 +108,9 @@ assert_refuses()
 	paxosctl put -t 1m -s "$(url_of "$leading")" k v 3>&- &
 	put=$!
 	wait_until 60 metric_exceeds "$(url_of "$leading")" etcd_server_proposals_failed_total 0
+	# If the other disks recovered first, the leader would be right to hand over.
+	rm "$leading.hung"
+	wait_until 60 grep -q 'the disk responds again' "$leading.log"
 	rm ./*.hung
 	assert_job_status "$put" 0
 	run ! has_other_leader "$leading"
