@@ -161,6 +161,15 @@ class Run:
             return self.connection.recv(1) == b"\n"
         return False
 
+    def ends_by_itself(self):
+        # If a signal arrives just before `read` blocks, bash delays its trap until the next line.
+        deadline = time.monotonic() + PATIENCE
+        while self.obeys(":"):
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(0.01)
+        return True
+
     def work(self, outcome):
         result = f"echo {self.step.path} {self.pid}" if outcome == "completed" else "echo junk >&2"
         if self.obeys(result):
@@ -417,8 +426,7 @@ class Round:
             send(descendants(), signal.SIGKILL)
         elif fault in ("killed step", "terminated step") and run.owner in chain:
             send([run.owner], signal.SIGKILL if fault == "killed step" else signal.SIGTERM)
-            require(select.select([run.connection], [], [], PATIENCE)[0],
-                    f"the command of {run.step.path} outlives its once")
+            require(run.ends_by_itself(), f"the command of {run.step.path} outlives its once")
         elif fault == "frozen host":
             self.expire(lambda pid: pid in chain)
             self.frozen = [pid for pid in chain if pid in self.book.lost]

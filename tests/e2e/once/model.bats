@@ -41,7 +41,7 @@ agrees_with_model()
 		esac 5<&- 6>&-
 		echo >&6
 	done 5<requests 6>replies
-	wait "$model" || fail "$(tail -n 200 log)"
+	wait "$model" || fail "$(tail -n 200 log | tac)" # a summary shows only the first lines
 	echo "# $(tail -n 1 log)" >&3
 }
 
