@@ -334,7 +334,7 @@ tpc-chaos: test-programs
 # Queue more waiters for a lock than PostgreSQL has connections.
 .PHONY: test-waiters
 test-waiters: test-programs
-	@WAITERS=200 CONNECTIONS=100 WAITER_OPTIONS= dev/run-bats stores/postgres-waiters
+	@WAITERS=200 CONNECTIONS=100 dev/run-bats stores/postgres-waiters
 
 # Run 50 clients beside an application on PostgreSQL and Redis under faults: `make test-guest ROUNDS=1`.
 ROUNDS ?= 3
