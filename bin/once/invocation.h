@@ -22,6 +22,7 @@ struct run_config {
 	int reruns_failed; /* --replay-ok */
 	int status_fd; /* 0: none */
 	int logs_to_status; /* --log-to-status */
+	int ignores_program; /* --ignore-program */
 	int crash_at; /* for tests: an enum crash_point in attempts.c */
 };
 

@@ -78,10 +78,11 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 {
 	const struct run_config *c = given;
 	bool has_wait = c->wait_ms != UINT64_MAX;
+	char *const *compared = operands.items + (c->ignores_program ? 2 : 1);
 	struct invocation in = { .config = c,
 				 .store_options = &c->common.store,
 				 .argv = operands.items + 1,
-				 .print = fingerprint(operands.items + 1, c->match),
+				 .print = fingerprint(compared, c->match),
 				 .kept_ms = c->kept_ms,
 				 .wait_ms = has_wait ? c->wait_ms : 0,
 				 .has_default_wait = !has_wait && !c->never_waits,
@@ -276,6 +277,9 @@ static const struct opt run_options[] = {
 	{ .name = "log-to-status", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, logs_to_status),
 	  .help = "for rpc: write messages to --status-fd, before the outcome" },
+	{ .name = "ignore-program", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
+	  .offset = offsetof(struct run_config, ignores_program),
+	  .help = "for rpc: compare only the arguments with those of the first call" },
 	{ .name = "replay-only", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
 	  .offset = offsetof(struct run_config, only_replays),
 	  .help = "for rpc: replay a stored result, but never run the command" },

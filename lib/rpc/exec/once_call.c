@@ -47,6 +47,7 @@ char **once_call_argv(const struct once_call *c, struct arena *texts)
 		"run",
 		"--quiet",
 		"--pass-credentials", /* to rpc --launch, which applies the env keys */
+		"--ignore-program", /* the path of rpc, which may differ between servers */
 		is_idempotent ? "--keep=ok" : "--keep=always",
 		repeats_crash ? "--on-crash=rerun" : "--on-crash=refuse",
 		"--log-to-status",

@@ -18,7 +18,7 @@ struct once_call {
 	const char *tool; /* the path of once(1) */
 	const struct method *method;
 	const char *key, *scope; /* scope: see key_scope.h */
-	char *const *argv; /* of the command */
+	char *const *argv; /* from launch_argv */
 	uint64_t input_hash; /* must equal that of the first call with this key; 0: none */
 	uint64_t wait_ms; /* how long to wait for a running call with the same key */
 	uint64_t due_ms; /* the deadline of the call, on CLOCK_BOOTTIME; 0: none */

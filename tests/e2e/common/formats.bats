@@ -142,6 +142,22 @@ check_jobs()
 	soon_after check_jobs
 }
 
+check_keys()
+{
+	local server
+
+	server=127.0.0.1:$(free_port)
+	rpc serve -l "$server" -k key --group shop -s local:store.db -m 'pay=tee paid' 3>&- &
+	wait_until 60 rpc ping -k key "$server"
+	[ "$(echo first | rpc call -k key --id order-1 "$server" pay)" = first ]
+	[ ! -e paid ]
+}
+
+@test "formats: the result of an rpc call with an idempotency key" {
+	unpack rpc-keys
+	soon_after check_keys
+}
+
 job_is()
 {
 	hbmon status --control control -j "$1" | jq -e "$2"

@@ -89,6 +89,17 @@ assert_runs()
 	assert_runs A
 }
 
+@test "rpc: a key is replayed by a server that is installed in another directory" {
+	mkdir elsewhere
+	cp "$HOLDFAST_BIN"/{rpc,once,paxosctl} elsewhere
+	start A --group payments
+	server=unix:B PATH=$PWD/elsewhere:$PATH serve --group payments -m 'pay=sh pay A'
+	rpc call --no-input -i k unix:A pay
+	[ "$(rpc call --no-input -i k unix:B pay)" = 'paid on A' ]
+	[ "$(rpc attach unix:B "$(rpc call --no-input --detach -i k unix:B pay)")" = 'paid on A' ]
+	assert_runs A
+}
+
 @test "rpc: a call with a key that was never sent moves to any server" {
 	start B
 	[ "$(rpc call --no-input -i k --via unix:A,unix:B pay)" = 'paid on B' ]
