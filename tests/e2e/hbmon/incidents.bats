@@ -192,12 +192,13 @@ count_ids()
 @test "hbmon: senders of a group that die together are one message" {
 	printf '%s\n' '[sender web*]' 'group = shop' >>hbmon.conf
 	receiver ops
+	sed -i 's/^group-wait = .*/group-wait = 5s/' hbmon.conf
 	start mon1
 	send db
 	send web1
 	send web2
 	send web3
-	# The monitor finds all three dead at once, however slow this test is.
+	# The monitor finds all three dead within the group wait, however slow this test is.
 	kill -STOP "${pid[mon1]}"
 	stop web1
 	stop web2
@@ -206,7 +207,7 @@ count_ids()
 	kill -CONT "${pid[mon1]}"
 	wait_until 60 got ops 'firing group:shop'
 	wait_until 60 got ops 'firing db'
-	[ "$(wc -l <ops)" = 2 ]
+	[ "$(wc -l <ops)" = 2 ] || fail "$(cat ops)"
 }
 
 @test "hbmon: a dependent is alerted only to receivers without its dependency's alert" {
