@@ -148,7 +148,8 @@ class Client:
         attempt.job = submission.job
         result = run_rpc("attach", [address or host.address, attempt.job], disturbance)
         claim = claim_of(result.status)
-        if result.status == TRUNCATED_STATUS and b": canceled\n" in result.errors:
+        if result.status in (FAILURE_STATUS, TRUNCATED_STATUS) and (
+                b": canceled\n" in result.errors):
             claim = Claim.STOPPED  # the cancellation interrupted the delivery of the output
         self.end_with_streams(attempt, Claim.NOTHING if claim == Claim.NOT_RUN else claim, result)
 
