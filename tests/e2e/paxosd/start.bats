@@ -37,6 +37,7 @@ has_ended()
 # exit status.
 begins()
 {
+	: >log # the background process may not have emptied it when it is first read
 	paxosd -l 127.0.0.1:0 "$@" 2>log 3>&- 4>&- &
 	pid=$!
 	echo "$pid" >>pids
