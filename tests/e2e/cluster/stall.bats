@@ -15,6 +15,11 @@ teardown()
 	stop_members
 }
 
+have_announced_urls()
+{
+	[ "$(paxosctl member -t 5s | grep -c ":2379")" = 3 ]
+}
+
 # launch_stallable OPTION...: start a, b and c, and set $leading. While the file NAME.hung exists,
 # the syncs of that member do not return.
 launch_stallable()
@@ -29,6 +34,8 @@ launch_stallable()
 			launch "$name" $((++host)) --cluster "$(list_of a b c)" "$@"
 	done
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
+	# Each announcement is a membership change, during which a hang can end the leader's office.
+	wait_until 120 have_announced_urls
 	wait_until 120 paxosctl health
 	wait_until 120 find_leader
 }
