@@ -24,17 +24,28 @@ keep_times()
 		2>/dev/null || :
 }
 
-# tamper FILE [OFFSET]: overwrite one byte of a text file and keep its mtime. The new ctime makes
-# update read the file, as after corruption and a chmod.
-tamper()
+# change_byte FILE OFFSET: add one to a byte, so that it changes whatever its value was, and a
+# second call does not undo the first.
+change_byte()
 {
-	printf '\377' | keep_mtime "$1" dd of="$1" bs=1 seek="${2:-10}" conv=notrunc status=none
+	local byte
+
+	byte=$(od -An -tu1 -j "$2" -N 1 "$1")
+	printf %b "\\x$(printf %x $(((byte + 1) % 256)))" |
+		dd of="$1" bs=1 seek="$2" conv=notrunc status=none
 }
 
-# rot FILE [OFFSET]: overwrite one byte of a text file, as a failing disk does.
+# tamper FILE [OFFSET]: change one byte of a file and keep its mtime. The new ctime makes update
+# read the file, as after corruption and a chmod.
+tamper()
+{
+	keep_mtime "$1" change_byte "$1" "${2:-10}"
+}
+
+# rot FILE [OFFSET]: change one byte of a file, as a failing disk does.
 rot()
 {
-	printf '\377' | keep_times "$1" dd of="$1" bs=1 seek="${2:-10}" conv=notrunc status=none
+	keep_times "$1" change_byte "$1" "${2:-10}"
 }
 
 # postdate SETFILE...: make a set newer than the ctimes of its files. Real corruption leaves the

@@ -29,15 +29,10 @@ all_are_good()
 	done
 }
 
-# damage FILE BLOCK: flip one bit in that 64 KiB block.
+# damage FILE BLOCK: change one byte in that 64 KiB block.
 damage()
 {
-	local byte
-
-	byte=$(od -An -tu1 -j $(($2 * 65536)) -N1 "$1")
-	# shellcheck disable=SC2059 # the format is the byte to print
-	printf "\\$(printf %03o $((byte ^ 1)))" |
-		keep_mtime "$1" dd of="$1" bs=64K seek="$2" conv=notrunc status=none
+	tamper "$1" $(($2 * 65536))
 }
 
 @test "ckcheck: parity restores every pair of lost files" {

@@ -57,8 +57,7 @@ smash()
 	rm p/c
 	smash p/b
 	cp p/b damaged
-	tail -c +11 p/a | head -c 1 | tr '\0-\377' '\1-\377\0' >byte
-	keep_times p/a dd if=byte of=p/a bs=1 seek=10 conv=notrunc status=none
+	rot p/a
 	run -1 --separate-stderr ckcheck scrub -q --repair S
 	assert_output_is $'REPAIRED\tp/a\nFAILED\tp/b'
 	assert_stderr_has 'recovery blocks'
