@@ -123,9 +123,9 @@ into_root()
 }
 
 @test "version: the changelogs start with the version of the tools" {
-	version=$(paxosd --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+')
-	head -n 1 "$HOLDFAST_SOURCE/debian/changelog" | grep -F "($version)"
-	grep -m 1 '^## ' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -F "## $version"
+	version=$(paxosd --version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+.*')
+	head -n 1 "$HOLDFAST_SOURCE/debian/changelog" | grep -F "(${version/-/\~})"
+	grep -m 1 '^## ' "$HOLDFAST_SOURCE/CHANGELOG.md" | grep -Fx "## $version"
 }
 
 # accepts_nghttp2 VERSION: succeed if that version satisfies the package's dependencies on it.
