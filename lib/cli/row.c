@@ -100,7 +100,6 @@ void row_number(struct row *r, const char *name, uint64_t number)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	add_digits(r, name, span_of(digits, num_put(number, digits)));
 }
 
@@ -163,7 +162,6 @@ void row_id(struct row *r, const char *name, uint64_t id)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	row_text(r, name, span_of(digits, num_put(id, digits)));
 }
 

@@ -164,7 +164,6 @@ int snapshot_read_open(struct snapshot_reader *s, const char *path)
 int snapshot_read(struct snapshot_reader *s, struct buf *out)
 {
 	char head[HEAD_BYTES], *room;
-	/* cppcheck-suppress uninitvar */
 	struct wire w = wire_reader(span_of(head, sizeof(head)));
 	uint32_t sum, size, packed, number;
 	uint64_t index;

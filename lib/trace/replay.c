@@ -46,7 +46,6 @@ static int damaged(struct replay *r, struct err *err)
 static int read_block(struct replay *r, struct err *err)
 {
 	uint8_t head[TRACE_HEAD_BYTES];
-	/* cppcheck-suppress uninitvar */
 	struct wire w = wire_reader(span_of(head, sizeof(head)));
 	uint32_t size, sum;
 	int64_t got;

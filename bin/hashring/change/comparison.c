@@ -84,7 +84,6 @@ static void list_key(struct comparison_context *p, const struct moved_key *k, co
 	}
 	if (p->has_bytes) {
 		out_char(p->out, '\t');
-		/* cppcheck-suppress uninitvar */
 		out_add(p->out, span_of(digits, num_put(k->bytes, digits)));
 	}
 	out_char(p->out, p->config->records.is_zero ? '\0' : '\n');

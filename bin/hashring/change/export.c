@@ -80,7 +80,6 @@ static void add_number(struct out *out, const char *before, uint64_t number)
 	char digits[NUM_TEXT_BYTES];
 
 	out_add(out, span_str(before));
-	/* cppcheck-suppress uninitvar */
 	out_add(out, span_of(digits, num_put(number, digits)));
 }
 

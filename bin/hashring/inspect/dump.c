@@ -47,7 +47,6 @@ static enum exit_code dump_run(const void *config, struct opt_operands operands,
 		else
 			p.at = ring_arc_end(loaded.ring, i, &p.node);
 		row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-		/* cppcheck-suppress uninitvar */
 		row_text(&row, "point", span_of(digits, ring_put_hash(loaded.ring, p.at, digits)));
 		row_text(&row, "node", span_str(loaded.spec.nodes[p.node].address));
 		row_close(&row);

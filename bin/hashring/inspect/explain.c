@@ -65,7 +65,6 @@ static void write_hash(struct row *row, struct out *out, bool is_json, const cha
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	write_fact(row, out, is_json, name, span_of(digits, ring_put_hash(ring, hash, digits)));
 }
 

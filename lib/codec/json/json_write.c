@@ -76,7 +76,6 @@ void json_number(struct json_write *j, const char *key, uint64_t number)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	json_raw(j, key, span_of(digits, num_put(number, digits)));
 }
 

@@ -71,7 +71,6 @@ static void add_number(struct out *out, uint64_t number)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	out_add(out, span_of(digits, num_put(number, digits)));
 }
 

@@ -316,7 +316,6 @@ static const ProtobufCFieldDescriptor *find_field(const ProtobufCMessageDescript
 			plain[size++] = '_';
 		plain[size++] = (char)(is_capital ? c - 'A' + 'a' : c);
 	}
-	/* cppcheck-suppress uninitvar */
 	return find_exact(type, span_of(plain, size));
 }
 

@@ -288,7 +288,6 @@ static void begin(struct transaction *t)
 		if (t->recorder.store != NULL)
 			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
 	}
-	/* cppcheck-suppress uninitvar */
 	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
 	t->txn.is_dry_run = t->options.is_dry_run;
 	t->has_begun = true;
@@ -380,7 +379,6 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		}
 		capabilities[i] = pooled_participant_capabilities(participants[i]);
 	}
-	/* cppcheck-suppress uninitvar */
 	if (!txn_can_combine(capabilities, plan->count)) {
 		err_set(err, 0, "at most one participant may lack support for prepare");
 		return NULL;

@@ -139,7 +139,6 @@ static void put_members(struct wire_writer *w, const struct core_members *member
 {
 	uint8_t bytes[CORE_HEAD_BYTES_MAX];
 
-	/* cppcheck-suppress uninitvar */
 	wire_put_bytes(w, span_of(bytes, core_members_encode(members, bytes)));
 }
 

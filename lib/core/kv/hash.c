@@ -31,7 +31,6 @@ static uint64_t hash_numbers(uint64_t seed, const uint64_t *numbers, size_t coun
 	assert(count <= NUMBERS_MAX);
 	for (size_t i = 0; i < count; i++)
 		bytes[i] = kv_number_key(numbers[i]);
-	/* cppcheck-suppress uninitvar */
 	return xxh3(span_of(bytes, count * sizeof(bytes[0])), seed);
 }
 

@@ -210,7 +210,6 @@ static int check_partition(const struct ring_spec *spec, const struct ring_node 
 {
 	const char *layout = ring_layout_names[spec->layout];
 	char digits[NUM_TEXT_BYTES];
-	/* cppcheck-suppress uninitvar */
 	struct span number = span_of(digits, num_put((uint64_t)(n - spec->nodes), digits));
 
 	if (!span_equal(span_str(n->address), number))

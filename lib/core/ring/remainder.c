@@ -190,7 +190,6 @@ void remainder_nginx_nodes(const struct remainder *r, struct span key, uint32_t 
 	for (uint32_t attempt = 0; attempt <= NGINX_ATTEMPTS && found < count; attempt++) {
 		char digits[NUM_TEXT_BYTES];
 		uint32_t start =
-			/* cppcheck-suppress uninitvar */
 			attempt == 0 ? 0 : crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 
 		sum += crc32_gzip(start, key) >> 16 & 0x7fff;

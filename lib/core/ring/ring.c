@@ -102,7 +102,6 @@ static void find_by_rehash(const struct ring *ring, struct span key, uint32_t *n
 
 		if (ring->takes_keys[node] && !ring_is_among(nodes, found, node))
 			nodes[found++] = node;
-		/* cppcheck-suppress uninitvar */
 		prefix = crc32_gzip(0, span_of(digits, num_put(attempt, digits)));
 	}
 }

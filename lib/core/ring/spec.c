@@ -528,7 +528,6 @@ int ring_spec_partitions(struct ring_spec *spec, struct span count, enum ring_la
 	for (uint64_t i = 0; result == 0 && i < partitions; i++) {
 		char digits[NUM_TEXT_BYTES];
 
-		/* cppcheck-suppress uninitvar */
 		result = read_list_item(&r, span_of(digits, num_put(i, digits)));
 	}
 	return reader_finish(&r, result);

@@ -102,7 +102,6 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 			return -EBADMSG;
 	}
 	if (wire_done(&w) < 0 || !branch_gid_is_valid(d.gid) ||
-	    /* cppcheck-suppress uninitvar */
 	    !txn_can_combine(capabilities, d.count))
 		return -EBADMSG;
 	txn_description_copy(out, &d);

@@ -330,7 +330,6 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 		return false;
 	for (uint32_t i = 0; i < t->description.count; i++)
 		capabilities[i] = t->description.parts[i].capabilities;
-	/* cppcheck-suppress uninitvar */
 	txn_init(out, capabilities, t->description.count, t->description.is_named);
 	out->is_dry_run = t->description.is_dry_run;
 	for (uint32_t i = 0; i < t->description.count; i++)

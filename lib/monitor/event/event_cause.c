@@ -38,7 +38,6 @@ static const char *const names[] = {
 
 static const char *kind_name(enum event_cause_kind kind)
 {
-	/* cppcheck-suppress arrayIndexOutOfBoundsCond */
 	return kind <= CAUSE_ISOLATED ? peer_cause_names[kind] : names[kind];
 }
 

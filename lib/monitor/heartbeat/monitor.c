@@ -121,7 +121,6 @@ static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t contex
 {
 	uint8_t bytes[16], sum[HMAC_BYTES];
 	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
-	/* cppcheck-suppress uninitvar */
 	struct wire r = wire_reader(span_of(sum, sizeof(sum)));
 
 	wire_put_u64(&w, incarnation);

@@ -121,7 +121,6 @@ static void on_message(void *arg, unsigned events)
 				  .msg_controllen = sizeof(control.bytes) };
 	ssize_t size = recvmsg(n->fd, &message, MSG_CMSG_CLOEXEC);
 	const struct cmsghdr *head = size < 0 ? NULL : CMSG_FIRSTHDR(&message);
-	/* cppcheck-suppress uninitvar */
 	struct span rest = span_of(bytes, size < 0 ? 0 : (size_t)size), line;
 	struct ucred from;
 

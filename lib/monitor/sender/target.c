@@ -63,7 +63,6 @@ static void log_failure(struct target *t, const char *why)
 static bool send_frame(struct target *t, const struct heartbeat *h, bool is_udp)
 {
 	uint8_t frame[HEARTBEAT_BYTES_MAX];
-	/* cppcheck-suppress uninitvar */
 	struct span bytes = span_of(frame, heartbeat_sign(h, t->sender->hmac, frame));
 
 	return is_udp ? udp_send(t->udp, &t->to, bytes) == 0

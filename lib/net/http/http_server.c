@@ -723,7 +723,6 @@ static void add_number(struct buf *b, uint64_t value)
 {
 	char digits[NUM_TEXT_BYTES];
 
-	/* cppcheck-suppress uninitvar */
 	buf_add(b, span_of(digits, num_put(value, digits)));
 }
 

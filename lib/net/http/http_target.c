@@ -50,7 +50,6 @@ void http_target_write(const struct http_target *to, const struct http_call *cal
 	if (call->body.data != NULL) {
 		buf_add_str(head, "\r\nContent-Type: application/json");
 		buf_add_str(head, "\r\nContent-Length: ");
-		/* cppcheck-suppress uninitvar */
 		buf_add(head, span_of(digits, num_put(call->body.len, digits)));
 	}
 	buf_add_str(head, "\r\n\r\n");

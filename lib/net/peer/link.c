@@ -144,7 +144,6 @@ static void send_hello(struct link *l)
 	struct span part;
 
 	memcpy(hello.protocol, config->protocol, strlen(config->protocol));
-	/* cppcheck-suppress uninitvar */
 	part = span_of(bytes, frame_hello_encode(&hello, bytes));
 	l->state = LINK_GREETING;
 	watch(l);

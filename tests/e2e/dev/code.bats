@@ -421,7 +421,6 @@ lines()
 	printf '#!/bin/sh\n# x\necho $1\n' >dev/bad
 	refuses 'clang-format' dev/lint
 	grep -F 'lib/base/a.c:2' <<<"$output"
-	grep -F 'not ok - cppcheck' <<<"$output"
 	grep -F 'not ok - shellcheck' <<<"$output"
 	grep -F 'dev/bad line 3' <<<"$output"
 }
