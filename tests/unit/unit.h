@@ -41,13 +41,12 @@ static inline uint64_t unit_random(uint64_t *state)
 }
 
 /*
- * Return whether to run only a sample of the exhaustive and random cases. make test-full asks for
- * all of them with HOLDFAST_FULL, except under valgrind (HOLDFAST_FEW), which is thirty times
- * slower and finds uninitialized values as well in the first few cases as in a million.
+ * Return whether to run only a sample of the exhaustive and random cases. make test-long asks for
+ * all of them with HOLDFAST_FULL.
  */
 static inline bool unit_is_few(void)
 {
-	return getenv("HOLDFAST_FULL") == NULL || getenv("HOLDFAST_FEW") != NULL;
+	return getenv("HOLDFAST_FULL") == NULL;
 }
 
 /* Return how many of `count` similar cases to run. */
@@ -55,16 +54,6 @@ static inline size_t unit_cases(size_t count)
 {
 	return unit_is_few() ? count / 50 + 1 : count;
 }
-
-/*
- * Skip a test that only fills something to its limit or takes measurements, if HOLDFAST_FEW is set.
- * This is a macro because it leaves the calling test.
- */
-#define UNIT_SKIP_IF_FEW() \
-	do { \
-		if (getenv("HOLDFAST_FEW") != NULL) \
-			skip(); \
-	} while (0)
 
 /* Return a pseudorandom number from 0 to bound - 1. */
 static inline size_t unit_below(uint64_t *state, size_t bound)

@@ -546,23 +546,17 @@ static void check_clients(size_t row, bool by_grpc, const char *may)
 	check_row(row, (struct client){ "stranger", true, by_grpc }, may[0] == 'y');
 }
 
-/* Each row hashes dozens of passwords, so valgrind gets only every tenth. */
-static size_t row_step(void)
-{
-	return getenv("HOLDFAST_FEW") != NULL ? 10 : 1;
-}
-
 static void test_api_auth__each_route_enforces_its_access_rule(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i += row_step())
+	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
 		check_clients(i, false, rights[i].may);
 }
 
 static void test_api_auth__each_grpc_method_enforces_its_access_rule(void **state)
 {
 	(void)state;
-	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i += row_step())
+	for (size_t i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
 		if (route_of(i) != NULL)
 			check_clients(i, true, is_json_only(route_of(i)) ? "nnn" : rights[i].may);
 }
@@ -583,7 +577,7 @@ static void for_each_refusal(void (*check)(size_t row, struct client client, con
 	};
 	char token[1024];
 
-	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row += row_step()) {
+	for (size_t row = 0; row < sizeof(rights) / sizeof(rights[0]); row++) {
 		for (size_t i = 0; i < 2 * sizeof(kinds) / sizeof(kinds[0]); i++) {
 			struct client client = kinds[i / 2].client;
 

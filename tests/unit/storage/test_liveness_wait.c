@@ -1,7 +1,4 @@
-/*
- * Tests of waiting for a liveness lock to be released. They do not run under valgrind, which blocks
- * all threads while one waits for a file lock.
- */
+/* Tests of waiting for a liveness lock to be released. */
 #include "storage/liveness_lock.h"
 
 #include <errno.h>

@@ -190,7 +190,6 @@ static void test_local_rows__a_call_reads_little_of_a_large_store(void **state)
 	struct fixture f;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	(void)bytes_read();
 	start(&f);
 	fill(&f, 20000, STORE_KEYS);
@@ -216,7 +215,6 @@ static void test_local_rows__repeated_use_does_not_grow_the_file(void **state)
 	uint64_t size;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	start(&f);
 	for (unsigned i = 0; i < KEPT_REVISIONS / 2 + 500; i++)
 		lock_and_unlock(&f);
@@ -241,7 +239,6 @@ static void test_local_rows__the_history_of_large_values_is_limited_in_size(void
 	struct fixture f;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	start_in(&f, unit_dir_make()); /* a container may have only 64 MiB of shared memory */
 	for (unsigned i = 0; i < 80; i++)
 		put(&f, "a", span_of(value, sizeof(value)), 0);

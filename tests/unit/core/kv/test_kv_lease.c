@@ -195,7 +195,6 @@ static void test_kv_lease__a_user_can_take_only_half_of_the_remaining_leases(voi
 	struct kv_status status;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	s = kvs_new();
 	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
 		assert_int_equal(kvs_apply(&s, (struct kv_entry){ .type = KV_ENTRY_AUTH,

@@ -137,7 +137,6 @@ static void test_kv_session__the_least_recently_used_session_is_evicted(void **s
 	struct kv_status status;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	s = kvs_new();
 	for (uint64_t client = 1; client <= LIMIT_KV_SESSIONS; client++)
 		assert_int_equal(put_as(&s, client, 1), KV_OK);
@@ -156,7 +155,6 @@ static void test_kv_session__an_evicted_client_cannot_start_over(void **state)
 	struct kvs s;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	s = kvs_new();
 	for (uint64_t client = 10; client <= LIMIT_KV_SESSIONS + 10; client++)
 		assert_int_equal(put_as(&s, client, 1), KV_OK);

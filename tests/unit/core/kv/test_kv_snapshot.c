@@ -99,7 +99,6 @@ static void test_kv_snapshot__evicted_clients_stay_evicted_after_a_restore(void 
 	struct kv *kv;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	s = kvs_new();
 	s.sequence = 1;
 	for (s.client = 1; s.client <= LIMIT_KV_SESSIONS + 1; s.client++)

@@ -54,7 +54,7 @@ static char *ring_file(const char *head, unsigned skipped, const char *state_of_
 	return buf_detach(&text, NULL);
 }
 
-/* Skip the balanced layout under valgrind: each such ring assigns about 250,000 partitions. */
+/* Skip the balanced layout in a short run: each such ring assigns about 250,000 partitions. */
 static bool is_left_out(size_t layout)
 {
 	return layout == BALANCED && unit_is_few();

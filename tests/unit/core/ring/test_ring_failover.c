@@ -90,7 +90,6 @@ static void test_ring_failover__the_order_is_promised_exactly_where_it_holds(voi
 	struct rings_keys keys;
 
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	keys = rings_keys_make(KEYS);
 	for (size_t layout = 0; ring_layout_names[layout] != NULL; layout++)
 		check_layout(layout, &keys);

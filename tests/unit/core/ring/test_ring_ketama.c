@@ -65,7 +65,6 @@ static void map_a_million(void)
 static void test_ring_ketama__a_million_keys_match_libketama(void **state)
 {
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	map_a_million();
 }
 

@@ -238,7 +238,6 @@ static void test_ring_rules__more_replicas_than_active_nodes_are_refused(void **
 static void test_ring_rules__more_points_than_the_cap_are_refused(void **state)
 {
 	(void)state;
-	UNIT_SKIP_IF_FEW();
 	expect_refused("hashring 1\nvnodes 1\nnode a weight=1000000\nnode b weight=1000000\n"
 		       "node c weight=1000000\nnode d weight=1000000\nnode e weight=1000000\n"
 		       "node f weight=1000000\nnode g weight=1000000\nnode h weight=1000000\n"
