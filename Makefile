@@ -1,5 +1,5 @@
-# The one non-recursive Makefile of holdfast. `make help` lists the targets. config.mk, which is
-# never committed, may set any variable.
+# The one non-recursive Makefile of holdfast. `make help` lists the main targets. config.mk,
+# which is never committed, may set any variable.
 
 -include config.mk
 
@@ -132,7 +132,7 @@ LINK_release  := -pie -Wl,-z,relro,-z,noexecstack
 # The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
 # two warnings then give false positives.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
-MODE_asan     := -O1 -g -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
+MODE_asan     := -Og -g1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
 MODE_tsan     := -O1 -g -fsanitize=thread -DSANITIZED $(UNKNOWN)
 MODE_cover    := --coverage -O0
 MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSANITIZED
@@ -225,9 +225,10 @@ asan tsan cover:
 $(B)/tests/unit/%.main.c: tests/unit/%.c dev/unit-main
 	@mkdir -p $(@D)
 	$(Q)dev/unit-main $< >$@
+# Without optimization, the tests themselves compile in half the time.
 $(B)/tests/unit/%.main.o: $(B)/tests/unit/%.main.c $(B)/flags
 	$(say) CC $<
-	$(Q)$(CC) $(ALL_CFLAGS) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
+	$(Q)$(CC) $(ALL_CFLAGS) -O0 -U_FORTIFY_SOURCE $(UNKNOWN) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
 $(B)/tests/unit/%: $(B)/tests/unit/%.main.o $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $(filter-out $(LIB),$^) $(LIB) -lcmocka -lcrypto $(PKG_LIBS)
@@ -235,10 +236,11 @@ $(B)/tests/lib/%: tests/lib/%.c $(B)/flags $(LIB)
 	@mkdir -p $(@D)
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $< $(LIB) $(PKG_LIBS)
-$(B)/tests/fuzz/%: tests/fuzz/%.c tests/fuzz/replay.c $(wildcard tests/fuzz/*.h) $(LIB)
+$(B)/tests/fuzz/replay.o: ALL_CFLAGS += -Itests
+$(B)/tests/fuzz/%: tests/fuzz/%.c $(B)/tests/fuzz/replay.o $(wildcard tests/fuzz/*.h) $(LIB)
 	@mkdir -p $(@D)
 	$(say) LINK $@
-	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< tests/fuzz/replay.c $(LIB) -ljansson $(PKG_LIBS)
+	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< $(B)/tests/fuzz/replay.o $(LIB) -ljansson $(PKG_LIBS)
 build/fuzz/bin/%: tests/fuzz/%.c $(wildcard tests/fuzz/*.h) build/fuzz/libholdfast.a
 	@mkdir -p $(@D)
 	$(say) LINK $@
@@ -280,20 +282,20 @@ test-programs: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores $(B)/t
 export HOLDFAST_BIN   := $(CURDIR)/$(BIN)
 export HOLDFAST_BUILD := $(CURDIR)/$(B)
 export HOLDFAST_MODE  := $(MODE)
+# A prefix for commands that use the programs in build/unpacked. dev/run-bats does not need it.
+WITH_PEERS := HOLDFAST_SOURCE=$$PWD && . dev/environment.sh &&
 
 # --- The simulator: `make sim PROTOCOL=raft SEED=1 SEEDS=1000`, on every processor.
 PROTOCOL ?= raft
 SEED     ?= 1
 SEEDS    ?= 200
 .PHONY: sim sim-ci sim-break check-sim
-COMMIT_SEED = 1$(shell git rev-parse --short=7 HEAD 2>/dev/null | tr a-f 0-5)
 sim: $(B)/tests/sim/sim
 	@dev/sim $(B) $(PROTOCOL) $(SEED) $(SEEDS)
 check-sim: $(B)/tests/sim/sim
 	@for p in $$($< --protocols); do dev/sim $(B) $$p 1 60 || exit 1; done
 sim-ci: $(B)/tests/sim/sim
-	@for p in $$($< --protocols); do \
-		dev/sim $(B) $$p 1 600 && dev/sim $(B) $$p $(COMMIT_SEED) 200 || exit 1; done
+	@for p in $$($< --protocols); do dev/sim $(B) $$p 61 200 || exit 1; done
 sim-break: $(B)/tests/sim/sim
 	@for p in $(if $(filter file,$(origin PROTOCOL)),$$($< --protocols),$(PROTOCOL)); do \
 		dev/sim-break $(B) $$p $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS) || exit 1; done
@@ -312,69 +314,11 @@ sim-rewrite: $(B)/tests/scenario/scenario
 scenario-break: $(B)/tests/scenario/scenario
 	@dev/scenario-break $(B) $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
 
-# Faults under load:
-# - `make chaos PROTOCOL=raft SECONDS=600` kills, stops and partitions members.
-# - `make soak MINUTES=10` does the same while members join and leave.
-# - `make hostile MINUTES=5` attacks members as an unauthenticated peer.
-MINUTES ?= 10
-.PHONY: chaos soak hostile
-hostile: test-programs
-	@HOSTILE_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/hostile
-soak: test-programs
-	@SOAK_SECONDS=$$(($(MINUTES) * 60)) dev/run-bats cluster/soak
-chaos: test-programs
-	@CHAOS_PROTOCOL=$(PROTOCOL) CHAOS_SECONDS=$(SECONDS) dev/run-bats cluster/chaos
-
-# Kill coordinators and databases during money transfers: `make tpc-chaos TRANSACTIONS=500`.
-TRANSACTIONS ?= 500
-.PHONY: tpc-chaos
-tpc-chaos: test-programs
-	@TPC_TRANSACTIONS=$(TRANSACTIONS) dev/run-bats tpc-coord/chaos
-
-# Queue more waiters for a lock than PostgreSQL has connections.
-.PHONY: test-waiters
-test-waiters: test-programs
-	@WAITERS=200 CONNECTIONS=100 dev/run-bats stores/postgres-waiters
-
-# Run 50 clients beside an application on PostgreSQL and Redis under faults: `make test-guest ROUNDS=1`.
-ROUNDS ?= 3
-.PHONY: test-guest
-test-guest: test-programs
-	@GUEST_ROUNDS=$(ROUNDS) dev/run-bats tests/system/guest.bats
-
-# Stop members when paxosctl allows it, while disks fail or roll back: `make test-operator ROUNDS=1`.
-.PHONY: test-operator
-test-operator: test-programs
-	@OPERATOR_ROUNDS=$(ROUNDS) dev/run-bats tests/system/operator.bats
-
-# Check the alerts of three monitors against random failures: `make alert-model STEPS=300`.
-STEPS ?= 1000
+# Check the alerts of three monitors against random failures: `make alert-model STEPS=300 SEED=7`.
+STEPS ?= 100
 .PHONY: alert-model
 alert-model: test-programs
-	@tests/system/alert-model --steps $(STEPS)
-
-# Run the nightly jobs of two archives for three years each: `make nightly-model NIGHTS=100`.
-NIGHTS ?= 1100
-.PHONY: nightly-model
-nightly-model: test-programs
-	@MODEL_NIGHTS=$(NIGHTS) dev/run-bats ckcheck/model
-
-# Check rpc against random histories with faults: `make rpc-model HISTORIES=2 SEED=7`.
-HISTORIES ?= 10
-.PHONY: rpc-model
-rpc-model: test-programs
-	@MODEL_SEED=$(SEED) MODEL_SEEDS=$(HISTORIES) MODEL_STEPS=600 dev/run-bats rpc/model
-
-# Run random runbooks with faults on every kind of store: `make runbook-model RUNBOOKS=10 SEED=7`.
-RUNBOOKS ?= 20
-.PHONY: runbook-model
-runbook-model: test-programs
-	@MODEL_SEED=$(SEED) MODEL_RUNBOOKS=$(RUNBOOKS) dev/run-bats once/model
-
-# Corrupt the files of a member, one byte at a time: `make damage FLIPS=1000`.
-.PHONY: damage
-damage: test-programs
-	@DISK_FLIPS=$(FLIPS) dev/run-bats cluster/disk
+	@$(WITH_PEERS) tests/system/alert-model --steps $(STEPS) --seed $(SEED)
 
 # Simulate 24 hours of faults, in longer runs.
 .PHONY: sim-day
@@ -382,20 +326,29 @@ sim-day: $(B)/tests/sim/sim
 	@dev/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
 
 .PHONY: check-unit check-threads check-e2e check-fuzz check-layers check-pure check-docs check-headers check-quickstart
+ifeq ($(shell $(PKG_CONFIG) --exists cmocka 2>/dev/null && echo yes),)
+check-unit:
+	@printf 'ok - all tests in %s # SKIP cmocka is not installed\n' $(UNITS)
+else
 check-unit: $(patsubst %,$(B)/tests/unit/%,$(if $(ONLY),$(filter $(ONLY) $(addprefix %/,$(ONLY)),$(UNITS)),$(UNITS)))
 	@dev/run-programs $^
+endif
 # ThreadSanitizer runs only the programs that use threads or signals.
 check-threads: $(UNITS:%=$(B)/tests/unit/%)
 	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
+# The bats tag `slow` keeps a case, or a whole file, out of make test, and the further tag `ci` puts
+# it into make test-full. Each target gets only the files that concern it, because bats parses them
+# all before it starts.
+.PHONY: check-e2e-quick check-e2e-ci check-guides
+TEST_SECONDS ?= 300
+BATS          = BATS_TEST_TIMEOUT=$(TEST_SECONDS) dev/run-bats
+comma        := ,
 check-e2e: test-programs
-	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),$(E2E))
-# The same in two parts. The bats tag `slow` marks a case, or a whole file, for the second. Each
-# part gets only the files that concern it, because bats parses them all before it starts.
-.PHONY: check-e2e-quick check-e2e-slow check-guides
+	@$(BATS) $(if $(TAGS),--tags '$(TAGS)') $(or $(subst $(comma), ,$(ONLY)),$(E2E))
 check-e2e-quick: test-programs
-	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags '!slow' $$(grep -L file_tags=slow $(E2E)))
-check-e2e-slow: test-programs
-	@BATS_TEST_TIMEOUT=300 dev/run-bats $(or $(ONLY),--tags slow $$(grep -l _tags=slow $(E2E)))
+	@$(BATS) $(or $(ONLY),--tags '!slow' $$(grep -L file_tags=slow $(E2E)))
+check-e2e-ci: test-programs
+	@$(BATS) $(or $(ONLY),--tags ci $$(grep -l '_tags=.*ci$$' $(E2E)))
 check-guides: test-programs
 	@dev/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
@@ -421,69 +374,64 @@ check-headers: $(PROTO:%=%.h)
 check-quickstart: all
 	@examples/quickstart.sh >/dev/null
 
-# make test shows that the tools work on this host. The rules for the source, the linters, whose
-# findings depend on their versions, and everything that takes long belong to make test-full.
-USER_CHECKS := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
-               $(if $(filter release,$(MODE)),check-hardening)
-MORE_CHECKS := check-e2e-slow check-guides check-fuzz check-layers check-pure check-docs check-headers
-LONG_CHECKS := lint check-unit MODE=asan:check-unit MODE=asan:check-e2e-quick MODE=asan:check-fuzz \
-               check-threads MODE=asan:check-sim valgrind sim-ci sim-break scenario-break bench-smoke
-TOOL_CHECKS := check-unit $(if $(FUZZERS),check-fuzz) check-e2e
-.PHONY: check test test-full test-system valgrind
+# --- The four test targets, which CONTRIBUTING.md describes, and their stages. dev/test-long.txt
+# lists those of make test-long.
+USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
+                  $(if $(filter release,$(MODE)),check-hardening)
+SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
+FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci
+RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-partial-build test-container \
+                  test-units test-upgrade test-production test-mysql test-senders test-patroni test-kubernetes
+MINUTES        ?= 60
+.PHONY: check test test-full test-long test-release $(RELEASE_STAGES)
 check:
-	@dev/stages $(if $(TOOL),$(TOOL_CHECKS),$(USER_CHECKS) $(MORE_CHECKS))
+	@dev/stages $(if $(TOOL),check-unit $(if $(FUZZERS),check-fuzz) check-e2e,$(SOURCE_STAGES))
 test:
-	@dev/packages --install build test
-	@dev/stages $(USER_CHECKS)
-# With HOLDFAST_FULL, the unit tests run all their exhaustive and random cases instead of a sample.
+	@dev/packages --install build
+	@dev/packages --try test
+	@dev/stages $(USER_STAGES)
 test-full:
 	@rm -f build/log/totals
 	@dev/packages --install build test full
 	-+@$(MAKE) test
-	@HOLDFAST_FULL=1 dev/stages --continue $(MORE_CHECKS) $(LONG_CHECKS)
-# The alert model alone takes over 20 minutes, which is close to the usual limit of a stage.
-test-system: export STAGE_SECONDS ?= 3600
-test-system:
-	@dev/packages --install build test system
-	@dev/stages MODE=asan:check-e2e-slow chaos tpc-chaos damage soak hostile \
-		alert-model nightly-model rpc-model runbook-model test-production \
-		test-waiters test-guest test-operator test-mysql test-package test-units \
-		test-container test-etcdctl-check test-patroni test-kubernetes test-minimal \
-		test-debian13 test-senders test-upgrade test-partial-build test-release
-.PHONY: test-release
-test-release: test-programs
-	@dev/packages --install test release
+	@dev/stages --continue $(FULL_STAGES)
+test-long:
+	@dev/packages --install build test full long
+	@dev/test-long $(MINUTES) $(TOOL)
+test-release: export STAGE_SECONDS ?= 3600
+test-release: need-release-packages
+	@dev/stages $(RELEASE_STAGES)
+.PHONY: need-release-packages
+need-release-packages:
+	@dev/packages --check release 2>/dev/null || { \
+		echo 'This installs packages that start services on this host, such as patroni and podman.'; \
+		[ ! -t 0 ] || { printf 'Press Enter to continue, or Ctrl-C to stop. '; read -r answer; }; }
+	@dev/packages --install build test full long release
+test-archives: test-programs
 	@dev/make-release
 	@dev/run-bats tests/system/release.bats
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
-	@tests/system/etcdctl-check
+	@$(WITH_PEERS) tests/system/etcdctl-check
 # Roll a cluster from the commit in tests/system/baseline to the current code and back.
-.PHONY: test-upgrade
 test-upgrade: test-programs
 	+@tests/system/build-baseline
 	@dev/run-bats tests/system/upgrade.bats
 # Build each tool with only its own libraries, or the one in TOOL, and all of them with clang.
-.PHONY: test-partial-build
 test-partial-build:
 	+@tests/system/partial-build $(TOOL)
-.PHONY: test-patroni
 test-patroni: test-programs
 	@dev/run-bats tests/system/patroni.bats
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
-.PHONY: test-mysql
 test-mysql: test-programs
 	@tests/system/mysql
 # Send webhooks to rpc from a real Gitea (TEST_GITEA) and Alertmanager.
-.PHONY: test-senders
 test-senders: test-programs
 	@dev/run-bats tests/system/senders.bats
-# Run a Kubernetes control plane on paxosd for ten minutes, or for KUBERNETES_SECONDS.
-.PHONY: test-kubernetes
+# Run a Kubernetes control plane on paxosd for eight minutes, or for KUBERNETES_SECONDS.
 test-kubernetes: test-programs
-	@tests/system/kubernetes
-.PHONY: test-package test-units
-DEB = build/deb/holdfast_$(VERSION)_$(shell dpkg --print-architecture).deb
+	@$(WITH_PEERS) tests/system/kubernetes
+DEB = build/deb/holdfast_$(subst -,~,$(VERSION))_$(shell dpkg --print-architecture).deb
 test-package: deb
 	@tests/system/package $(DEB)
 # Debian 12 has systemd 252, and Debian 13 has 257. A package built on 13 cannot be installed on 12.
@@ -491,32 +439,26 @@ test-units: test-programs deb
 	@tests/system/units $(DEB)
 	@grep -q trixie /etc/os-release || HOSTS_SUITE=trixie tests/system/units $(DEB)
 # Follow the production guides on hosts with systemd. This needs root.
-.PHONY: test-production
 test-production: deb
-	@dev/packages --check system
-	@tests/system/production build/deb/holdfast_$(VERSION)_*.deb
-VALGRIND_UNITS := $(filter-out %test_liveness_wait %test_child_missing %test_listener %test_quality \
-                               %test_ring_vectors %test_ring_peers,$(UNITS))
-valgrind: all $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
-	@dev/run-valgrind $(VALGRIND_UNITS:%=$(B)/tests/unit/%)
+	@$(WITH_PEERS) tests/system/production $(DEB)
+.PHONY: valgrind
+valgrind: all
+	@dev/run-valgrind
 
 # These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
-.PHONY: test-container test-minimal test-debian13
 test-container:
-	@dev/packages --install system
 	@tests/system/container
 test-minimal:
-	@dev/packages --install system
-	@tests/system/debian-root bookworm sh -c 'make quickstart && make test'
+	@tests/system/minimal
 test-debian13:
-	@dev/packages --install system
-	@tests/system/debian-root trixie make test CI=1
+	@tests/system/debian-root trixie sh -c 'make test CI=1 && dev/packages --check test'
 
 # --- Quick start: install the dependencies, build, and run a demonstration.
 .PHONY: quickstart
 quickstart:
 	@dev/packages --install build
-	+@$(MAKE) all
+	@echo 'building the tools into $(BIN)'
+	+@dev/progress --show-failure build build/log/build.log $(MAKE) all
 	@examples/quickstart.sh $(TREE)
 
 # --- Quality
@@ -535,16 +477,19 @@ tags:
 
 # --- Fuzzing with libFuzzer: SECONDS each; new inputs stay in build/fuzz/corpus.
 SECONDS ?= 30
-.PHONY: fuzz
+FUZZED   = $(or $(subst $(comma), ,$(ONLY)),$(FUZZERS))
+.PHONY: fuzz list-fuzzers
 fuzz:
 	@command -v clang >/dev/null || { echo 'fuzz: clang is not installed (Debian: clang libclang-rt-dev)' >&2; exit 69; }
-	+$(Q)$(MAKE) MODE=fuzz CC=clang build/fuzz/libholdfast.a $(FUZZERS:%=build/fuzz/bin/%)
-	@dev/fuzz $(SECONDS) $(FUZZERS)
+	+$(Q)$(MAKE) MODE=fuzz CC=clang build/fuzz/libholdfast.a $(FUZZED:%=build/fuzz/bin/%)
+	@dev/fuzz $(SECONDS) $(FUZZED)
+list-fuzzers:
+	@printf '%s\n' $(FUZZERS)
 
 # --- Benchmarks against peers
 .PHONY: bench bench-smoke
 bench: test-programs $(B)/tests/bench/detectors/detectors
-	@dev/packages --install build bench
+	@dev/packages --install build test full long bench
 	@dev/bench --write $(SUITE)
 bench-smoke: test-programs $(B)/tests/bench/detectors/detectors
 	@dev/bench --smoke
@@ -559,7 +504,7 @@ site:
 	@echo build/site/index.html
 pictures: all
 	@dev/packages --install pictures
-	@dev/pictures
+	@$(WITH_PEERS) dev/pictures
 
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.

@@ -173,4 +173,4 @@ paste -z five four | tr '\n\0' ' \n' | awk -F '\t' '
 		exit moved != share || wrong > 0
 	}' || fail "a key moved unnecessarily"
 
-say "Next: man $here/man/holdfast.7, man $here/man/paxosd.1, $here/examples"
+say "Next, follow the tutorial, which takes ten minutes: $here/docs/guide/tutorial.md"

@@ -4,8 +4,8 @@
 #
 #	databases.bash READY STOP
 #
-# READY and STOP are FIFOs. The script writes the directories of the PostgreSQL programs and of the
-# sockets to READY, and exits when it reads a line from STOP.
+# READY and STOP are FIFOs. The script writes the directory of the sockets to READY, and exits when
+# it reads a line from STOP.
 # shellcheck disable=SC2154 # set by start_databases
 set -eu
 
@@ -26,5 +26,5 @@ pg 'create table account(id int primary key, balance int); insert into account v
 my 'create database books; create table books.account(id int primary key, balance int);
 	insert into books.account values (1, 0); create table books.moved(gid varchar(80))'
 echo database=books >>"$db_dir/my.cnf"
-echo "$pg_bin $db_dir" >"$1"
+echo "$db_dir" >"$1"
 read -r _ <"$2"

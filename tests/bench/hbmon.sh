@@ -175,7 +175,7 @@ start_web_server() {
 			server { listen $hbmon_web; return 200 ok; }
 		}
 	END
-	/usr/sbin/nginx -p "$hbmon_dir" -c nginx.conf -e nginx.log &
+	nginx -p "$hbmon_dir" -c nginx.conf -e nginx.log &
 	hbmon_nginx=$!
 	wait_until curl -sf -o /dev/null "http://$hbmon_web/"
 }
@@ -277,7 +277,7 @@ if [ "$mode" = --write ]; then
 		budget compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
 	done
 fi
-if [ "$mode" = --write ] && uses prometheus-blackbox-exporter /usr/sbin/nginx; then
+if [ "$mode" = --write ] && uses prometheus-blackbox-exporter nginx; then
 	compare_probes
 fi
 if [ "$mode" = --write ] && uses serf; then

@@ -33,7 +33,7 @@ add_fleet_host()
 	nsenter -t "$fleet_pid" -n rpc serve -l "$fleet_address:7070" -k "$fleet_dir/rpc.key" \
 		-m 'system=uname -s' 2>/dev/null &
 	fleet_pids="$fleet_pids $!"
-	nsenter -t "$fleet_pid" -n /usr/sbin/sshd -D -f "$ssh_dir/sshd.conf" &
+	nsenter -t "$fleet_pid" -n tests/lib/sshd.sh -D -f "$ssh_dir/sshd.conf" &
 	fleet_pids="$fleet_pids $!"
 	echo "$fleet_address" >>"$fleet_dir/hosts"
 }
@@ -78,7 +78,7 @@ compare_with_pssh()
 
 if [ "$mode" != --write ] || ! unshare -n ip link set lo up 2>/dev/null; then
 	unavailable 'it needs --write, root and ip' || :
-elif uses parallel-ssh ssh /usr/sbin/sshd; then
+elif uses parallel-ssh ssh sshd; then
 	for_tool rpc
 	compare_with_pssh 200
 fi

@@ -17,7 +17,7 @@ ssh_calls()
 compare_with_ssh()
 {
 	configure_ssh "$("$free_port")"
-	/usr/sbin/sshd -D -f "$ssh_dir/sshd.conf" -o ListenAddress=127.0.0.1 &
+	tests/lib/sshd.sh -D -f "$ssh_dir/sshd.conf" -o ListenAddress=127.0.0.1 &
 	rpc_pids="$rpc_pids $!"
 	if open_master 127.0.0.1; then
 		row wall 10 "$1" "$2" 'ssh with defaults' "$(ssh_calls default.conf)"
@@ -61,7 +61,7 @@ read -r _ <"$bench_dir/rpc.ready"
 
 rpc_calls=20
 [ "$mode" = --write ] || rpc_calls=1
-if uses ssh /usr/sbin/sshd; then
+if uses ssh sshd; then
 	compare_with_ssh "$rpc_calls encrypted calls of /bin/true" \
 		"$(repeated "$rpc_calls" "rpc call --no-input $rpc_server true")"
 fi

@@ -10,7 +10,6 @@
 
 stores_keys=$((bench_keys / 10))
 stores_loop='for i in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20; do'
-stores_psql=$(printf '%s\n' /usr/lib/postgresql/*/bin/psql | sort -V | tail -n 1)
 
 # size_rows NAME: fill the large store, and compare calls on it with calls on the empty one.
 size_rows() {
@@ -39,8 +38,8 @@ database_rows() {
 empty_url=local:$bench_dir/empty.db large_url=local:$bench_dir/large.db
 size_rows 'local:'
 
-if uses "$stores_psql" && start_servers postgres; then
-	database_rows PostgreSQL "psql -c 'select 1'" "$stores_psql -X -d $empty_url -c 'select 1'"
+if uses psql && start_servers postgres; then
+	database_rows PostgreSQL "psql -c 'select 1'" "psql -X -d $empty_url -c 'select 1'"
 	stop_servers
 fi
 

@@ -4,12 +4,11 @@
 # shellcheck shell=sh disable=SC2154
 
 for_tool tpc-coord
-tpc_postgres=$(printf '%s\n' /usr/lib/postgresql/*/bin/postgres | sort -V | tail -n 1)
-if uses /usr/sbin/mariadbd "$tpc_postgres"; then
+if uses mariadbd postgres; then
 	mkfifo "$bench_dir/tpc.ready" "$bench_dir/tpc.stop"
 	db_sync=on bash tests/bench/databases.bash "$bench_dir/tpc.ready" "$bench_dir/tpc.stop" &
 	tpc_databases=$!
-	read -r tpc_pg tpc_dir <"$bench_dir/tpc.ready"
+	read -r tpc_dir <"$bench_dir/tpc.ready"
 	tpc_address="host=$tpc_dir port=5439 user=test dbname=postgres"
 	printf '%s\n\tUPDATE account SET balance = balance %s 1 WHERE id = 1;\n' \
 		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/tpc.plan"
@@ -21,7 +20,7 @@ if uses /usr/sbin/mariadbd "$tpc_postgres"; then
 	# The equivalent script: prepare, verify that the branch is listed, log the decision,
 	# commit.
 	cat >"$bench_dir/tpc.script" <<-END
-		psql="$tpc_pg/psql -XqAt -v ON_ERROR_STOP=1"
+		psql="psql -XqAt -v ON_ERROR_STOP=1"
 		mariadb="mariadb --defaults-file=$tpc_dir/my.cnf -N -B"
 		\$psql "$tpc_address" -c "BEGIN" -c \
 			"UPDATE account SET balance = balance - 1 WHERE id = 1" \
@@ -39,7 +38,7 @@ if uses /usr/sbin/mariadbd "$tpc_postgres"; then
 	# Each shard is a schema. The work changes a table, so that every shard has to prepare.
 	seq 64 >"$bench_dir/shards"
 	sed 's/.*/CREATE SCHEMA shard&; CREATE TABLE shard&.orders (id int);/' "$bench_dir/shards" |
-		"$tpc_pg/psql" -Xq1 "$tpc_address" -f -
+		psql -Xq1 "$tpc_address" -f -
 	echo 'ALTER TABLE orders ADD COLUMN note text; SELECT pg_sleep(1);' >"$bench_dir/shards.sql"
 	echo "shard@$bench_dir/shards pg:$tpc_address options=-csearch_path=shard{}" \
 		"< $bench_dir/shards.sql" >"$bench_dir/shards.plan"

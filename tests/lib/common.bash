@@ -19,6 +19,8 @@ bats_require_minimum_version 1.5.0
 : "${HOLDFAST_BUILD:=$HOLDFAST_SOURCE/build/release}"
 : "${HOLDFAST_MODE:=release}"
 export HOLDFAST_SOURCE HOLDFAST_BIN HOLDFAST_BUILD HOLDFAST_MODE
+# shellcheck source=/dev/null
+[ -v HOLDFAST_MISSING ] || . "${BASH_SOURCE[0]%/*}/../../dev/environment.sh"
 export PATH="$HOLDFAST_BIN:$PATH"
 
 # Change to the test's directory. Disown the timeout process of bats, so that `wait` ignores it.
@@ -26,6 +28,56 @@ setup_directory()
 {
 	[ -z "${BATS_TEST_TIMEOUT:-}" ] || disown -a
 	cd "$BATS_TEST_TMPDIR" || return 1
+	can_run setup_file setup "$BATS_TEST_NAME" || skip "$missing_program is not installed"
+}
+
+# can_run FUNCTION...: fail, and set missing_program, if these functions or their helpers name
+# a program in HOLDFAST_MISSING. Those are the programs that `make test` requires but could not
+# provide. bats cannot skip in setup_file, which must start with `can_run setup_file || return 0`.
+can_run()
+{
+	local words=$* previous=
+
+	[ -n "${HOLDFAST_MISSING:-}" ] || return 0
+	while [ "$words" != "$previous" ]; do
+		previous=$words
+		# shellcheck disable=SC2086 # a list of words
+		words=$(declare -f -- $words | sed 's/\.py\b/ python3/g; s/\.pl\b/ perl/g' |
+			grep -oE '[[:alpha:]_][[:alnum:]_-]*' | grep -vx 'can_run\|bats_.*' |
+			sort -u)
+	done
+	! missing_program=$(grep -m 1 -xF -e "$HOLDFAST_MISSING" <<<"$words")
+}
+
+# as_server_user COMMAND...: replace the shell with COMMAND, as nobody if the test runs as root.
+as_server_user()
+{
+	[ "$EUID" -eq 0 ] || exec "$@"
+	exec setpriv --reuid=nobody --regid="$(id -g nobody)" --clear-groups --inh-caps=-all "$@"
+}
+
+# server_program DIRECTORY PROGRAM: print the path of PROGRAM. An unpacked package is first copied
+# to DIRECTORY if the user nobody cannot reach it, or if its path has a space, which MariaDB splits.
+server_program()
+{
+	local path package copy
+
+	path=$(command -v "$2") || return 1
+	if [[ $path == */build/unpacked/* ]] &&
+		{ [[ $path == *' '* ]] || ! (as_server_user test -x "$path"); }; then
+		package=${path%/bin/*}
+		copy=$1/${package##*/}.programs
+		[ -d "$copy" ] || cp -alT "$package" "$copy" 2>/dev/null ||
+			cp -aT "$package" "$copy"
+		path=$copy/bin/${path##*/}
+	fi
+	echo "$path"
+}
+
+# exec_as_server DIRECTORY COMMAND...: replace the shell with a server that refuses to run as root.
+exec_as_server()
+{
+	HOME=$1 LC_ALL=C as_server_user "$(server_program "$1" "$2")" "${@:3}"
 }
 
 # A file that defines its own setup must call setup_directory first.

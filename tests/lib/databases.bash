@@ -18,19 +18,17 @@
 
 start_databases()
 {
-	local bin my_server=(mariadbd --no-defaults --performance-schema=off)
+	local my_server=(mariadbd --no-defaults --performance-schema=off)
 
 	# The path must be short enough for a socket and accessible to the servers' user.
 	db_dir=$(mktemp -d /tmp/holdfast-db.XXXXXX)
-	bin=$(echo /usr/lib/postgresql/*/bin/postgres)
-	pg_bin=${bin##* }
-	pg_bin=${pg_bin%/postgres}
+	pg_bin=$(dirname "$(command -v initdb)")
 	pg_address="pg:host=$db_dir port=5439 user=test dbname=postgres"
 	my_address=mysql:$db_dir/my.cnf
 	export db_dir pg_bin pg_address my_address
 	printf '[client]\nsocket=%s\nuser=root\n' "$db_dir/my.sock" >"$db_dir/my.cnf"
 	chmod 755 "$db_dir"
-	[ "$(id -u)" -ne 0 ] || chown nobody:nogroup "$db_dir"
+	[ "$(id -u)" -ne 0 ] || chown nobody: "$db_dir"
 	make_pg &
 	make_my
 	wait "$!"
@@ -38,7 +36,7 @@ start_databases()
 	# the page cache.
 	keep_running pg "$pg_bin/postgres" -D "$db_dir/pg" -c listen_addresses= \
 		-c unix_socket_directories="$db_dir" -c port=5439 -c fsync="${db_sync:-off}" \
-		-c shared_buffers=32MB
+		-c shared_buffers=32MB -c jit=off
 	[ -z "${TEST_MYSQLD:-}" ] || my_server=("$TEST_MYSQLD" --no-defaults --mysqlx=off)
 	keep_running my "${my_server[@]}" --datadir="$db_dir/my" --socket="$db_dir/my.sock" \
 		--skip-networking --innodb-buffer-pool-size=32M \
@@ -72,11 +70,8 @@ make_pg()
 
 as_server()
 {
-	if [ "$(id -u)" -eq 0 ]; then
-		set -- setpriv --reuid=nobody --regid=nogroup --clear-groups --inh-caps=-all "$@"
-	fi
 	# When MariaDB starts, it deletes the temporary tables of any server with the same TMPDIR.
-	HOME=$db_dir TMPDIR=$db_dir LC_ALL=C PATH=$PATH:/usr/sbin exec "$@"
+	TMPDIR=$db_dir exec_as_server "$db_dir" "$@"
 }
 
 # keep_running NAME COMMAND...: restart COMMAND whenever it exits, until stop_databases is called.

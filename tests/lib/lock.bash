@@ -60,7 +60,7 @@ take_random_sets()
 # holder, and conflicting holders run in the order of their tokens.
 contend_for_random_sets()
 {
-	local seed=${SEED:-$RANDOM} workers=() worker
+	local seed=${SEED:-1} workers=() worker
 
 	echo "SEED=$seed"
 	for worker in 1 2 3 4 5 6; do

@@ -24,9 +24,7 @@
 # owns the database "app". The data directory of a server is $POSTGRES_DIR/NAME, and its log is
 # $POSTGRES_DIR/NAME.log. Set POSTGRES_BIN to test a version other than the newest one installed.
 
-if [ -z "${POSTGRES_BIN:-}" ]; then
-	POSTGRES_BIN=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
-fi
+POSTGRES_BIN=${POSTGRES_BIN:-$(dirname "$(command -v initdb)")}
 
 postgres_start()
 {
@@ -34,11 +32,11 @@ postgres_start()
 	POSTGRES_DIR=$(mktemp -d /tmp/holdfast-pg.XXXXXX)
 	export POSTGRES_DIR POSTGRES_BIN
 	chmod 755 "$POSTGRES_DIR"
-	[ "$(id -u)" -ne 0 ] || chown nobody:nogroup "$POSTGRES_DIR"
+	[ "$(id -u)" -ne 0 ] || chown nobody: "$POSTGRES_DIR"
 	postgres_create_primary || return 1
 	printf '%s\n' "listen_addresses='127.0.0.1'" "unix_socket_directories='$POSTGRES_DIR'" \
-		shared_buffers=32MB dynamic_shared_memory_type=mmap wal_keep_size=64MB "$@" \
-		>>"$POSTGRES_DIR/primary/postgresql.conf"
+		shared_buffers=32MB dynamic_shared_memory_type=mmap wal_keep_size=64MB jit=off \
+		"$@" >>"$POSTGRES_DIR/primary/postgresql.conf"
 	postgres_start_on_free_port primary || return 1
 	STORE=$(postgres_url primary)
 	export STORE
@@ -67,10 +65,7 @@ postgres_create_primary()
 # postgres_exec COMMAND...: replace the shell with COMMAND, run as the servers' user.
 postgres_exec()
 {
-	if [ "$(id -u)" -eq 0 ]; then
-		set -- setpriv --reuid=nobody --regid=nogroup --clear-groups --inh-caps=-all "$@"
-	fi
-	cd / && HOME=$POSTGRES_DIR LC_ALL=C PATH=$PATH:/usr/sbin exec "$@" 3>&- 4>&-
+	cd / && exec 3>&- 4>&- && exec_as_server "$POSTGRES_DIR" "$@"
 }
 
 # Start a server or PgBouncer for the first time. Retry if another process takes the port first.

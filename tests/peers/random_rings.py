@@ -245,7 +245,8 @@ def twemproxy(layout, count, __):
               FRONT, function, 'ketama' if layout == 'twemproxy' else 'modula') +
           ''.join('   - %s:%d%s\n' % (n.address, n.weight, ' ' + n.name if n.name else '')
                   for n in nodes if n.is_up))
-    with backends(nodes, reply), daemon(22121, 'nutcracker', '-c', 'peer.conf', '-a', FRONT):
+    with backends(nodes, reply), daemon(22121, 'nutcracker', '-c', 'peer.conf', '-a', FRONT,
+                                        '-o', '/dev/stderr'):
         return (ring_file(layout + '\nhash ' + function, nodes), keys,
                 ask(22121, ('get %s\r\n' % key for key in keys)))
 

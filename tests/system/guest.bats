@@ -9,7 +9,7 @@
 # - no acknowledged number, token or result is repeated or lost, and no lock has two holders;
 # - a running job survives a restart, and a new one waits out a failover.
 #
-#	make test-guest ROUNDS=1     go through the faults once on each server
+#	GUEST_ROUNDS=3     go through the faults three times on each server
 # shellcheck disable=SC2154 # set by the helpers
 
 bats_require_minimum_version 1.5.0

@@ -112,6 +112,14 @@ host_create()
 	ip -n "$namespace" link set lo up
 }
 
+# host_share_network NAME: before a host boots, give it the network of this machine instead.
+host_share_network()
+{
+	ip netns delete "$HOSTS_ID-$1"
+	ip netns attach "$HOSTS_ID-$1" $$
+	cp -L /etc/resolv.conf "$(host_path "$1")/etc"
+}
+
 # host_cgroups NAME: print the host's directory in each cgroup hierarchy that systemd uses.
 host_cgroups()
 {
@@ -261,7 +269,7 @@ host_reconnect()
 host_remove()
 {
 	host_kill "$1" || :
-	ip -n "$HOSTS_ID" link delete "to-$1" || :
+	ip -n "$HOSTS_ID" link delete "to-$1" 2>/dev/null || :
 	ip netns delete "$HOSTS_ID-$1" || :
 	umount "$(host_path "$1")" && rm -rf --one-file-system "${HOSTS_DIR:?}/hosts/$1"
 }

@@ -1,10 +1,10 @@
 #!/usr/bin/env bats
-# Runs clusters whose disks hang, fill up or are rolled back, in real time. `make test-operator`
+# Runs clusters whose disks hang, fill up or are rolled back, in real time. `make test-long`
 # runs this file.
 #
 # An operator stops every member that `paxosctl health --without` allows to be stopped. The test
 # knows which members are faulty, and requires that the operator never causes an outage and is never
-# refused a stop that is safe. OPERATOR_SEED repeats a run.
+# refused a stop that is safe. SEED repeats a run.
 # shellcheck disable=SC2154 # status, net, leading and the pids are set elsewhere
 
 bats_require_minimum_version 1.5.0
@@ -92,8 +92,8 @@ setup()
 {
 	setup_directory
 	compile_preload hung_disk
-	RANDOM=${OPERATOR_SEED:=$$}
-	echo "OPERATOR_SEED=$OPERATOR_SEED"
+	RANDOM=${SEED:=1}
+	echo "SEED=$SEED"
 }
 
 teardown()

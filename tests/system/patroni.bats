@@ -50,7 +50,7 @@ start_patroni()
 		postgresql:
 		  listen: 127.0.0.1:$port
 		  connect_address: 127.0.0.1:$port
-		  bin_dir: $POSTGRES_BIN
+		  bin_dir: $(dirname "$(server_program "$POSTGRES_DIR" "$POSTGRES_BIN/postgres")")
 		  data_dir: $POSTGRES_DIR/data
 		  parameters: {unix_socket_directories: $POSTGRES_DIR}
 		  authentication:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Tests the archives that make release has left in build/archives (make test-release).
+# Tests the archives that make release has left in build/archives (make test-archives).
 # shellcheck disable=SC2154 # stderr is set by run
 
 load ../lib/common

@@ -12,7 +12,6 @@ ssh_dir=$bench_dir/ssh.$bench_suite
 configure_ssh()
 {
 	mkdir -p "$ssh_dir/home"
-	[ "$(id -u)" != 0 ] || mkdir -p /run/sshd # sshd requires this directory
 	ssh-keygen -q -t ed25519 -N '' -f "$ssh_dir/host_key"
 	ssh-keygen -q -t ed25519 -N '' -f "$ssh_dir/user_key"
 	echo "server $(cat "$ssh_dir/host_key.pub")" >"$ssh_dir/known_hosts"

@@ -1,6 +1,6 @@
 # Root runs ckcheck in a tree that another user can write, and nothing outside it is used.
 # shellcheck disable=SC2154,SC2016 # status, output and stderr are set by run; sh expands
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -13,11 +13,11 @@ old_file()
 	touch -d 2020-01-01 "$1"
 }
 
-# attack ARGUMENT...: run tests/lib/tree_attack.py. ATTACK_SEED and ATTACK_ROUNDS extend the search.
+# attack ARGUMENT...: run tests/lib/tree_attack.py. SEED and ATTACK_ROUNDS extend the search.
 attack()
 {
 	needs_root
-	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/tree_attack.py" "${ATTACK_SEED:-1}" \
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/tree_attack.py" "${SEED:-1}" \
 		"${ATTACK_ROUNDS:-6}" "$@"
 }
 

@@ -1,7 +1,7 @@
 # Random histories of an archive, checked against tests/lib/archive_model.c and
-# tests/lib/nightly_model.py. For a longer search, set MODEL_SEED (the first seed), MODEL_SEEDS (how
+# tests/lib/nightly_model.py. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
 # many) and MODEL_NIGHTS.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -13,7 +13,7 @@ teardown()
 
 run_model()
 {
-	"$HOLDFAST_BUILD/tests/lib/archive_model" "$1" "${MODEL_SEED:-1}" "${MODEL_SEEDS:-$2}" \
+	"$HOLDFAST_BUILD/tests/lib/archive_model" "$1" "${SEED:-1}" "${MODEL_SEEDS:-$2}" \
 		>log 2>&1 || fail "$(tac log | sed '/^seed /q' | tac)"
 }
 
@@ -33,7 +33,7 @@ run_model()
 	compile_preload die_at
 	# The model needs tmpfs to corrupt a file without changing its ctime.
 	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
-	run env -C "$tmpfs" "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${MODEL_SEED:-1}" \
+	run env -C "$tmpfs" "$HOLDFAST_SOURCE/tests/lib/nightly_model.py" "${SEED:-1}" \
 		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-18}" "$PWD/die_at.so"
 	[ "$status" -ne 77 ] || skip "$output"
 	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"

@@ -1,6 +1,6 @@
 # ckcheck parity: creating parity over files on different disks, checking it and repairing from it.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

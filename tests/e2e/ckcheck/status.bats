@@ -40,6 +40,7 @@ in_days()
 	FIXED_CLOCK=$((EPOCHSECONDS + $1 * 86400)) LD_PRELOAD=$PWD/fixed_clock.so "${@:2}"
 }
 
+# bats test_tags=slow,ci
 @test "ckcheck status: a healthy archive, in every format" {
 	make_archive
 	cp S.state before
@@ -133,6 +134,7 @@ in_days()
 	expect_nagios 1 'WARNING - update is overdue, scrub is overdue;'
 }
 
+# bats test_tags=slow,ci
 @test "ckcheck status: an archive that cannot be loaded is never healthy" {
 	expect_nagios 3 'UNKNOWN - S: no such file'
 	make_archive

@@ -3,7 +3,7 @@
 # compare-and-swap. The history must be linearizable. As a control, the same run with stale reads
 # must not be.
 #
-#	make chaos PROTOCOL=raft SECONDS=600     run one protocol for longer
+#	CHAOS_PROTOCOL=raft CHAOS_SECONDS=600     run one protocol for longer
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # bats file_tags=slow

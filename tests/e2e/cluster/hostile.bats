@@ -2,7 +2,7 @@
 # Unauthenticated clients attack a cluster while legitimate clients use it. The effect on their
 # latency is measured by `make bench SUITE=hostile`.
 #
-#	make hostile MINUTES=5     run longer, with attacks in random order
+#	HOSTILE_SECONDS=300     run longer, with attacks in random order
 # Takes long: starts first.
 # shellcheck disable=SC2154 # set by the files that are loaded
 # bats file_tags=slow

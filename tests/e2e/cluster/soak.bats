@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Adds and removes members under load while the other members are killed, paused and partitioned.
 #
-#	make soak MINUTES=10     run longer
+#	SOAK_SECONDS=600     run longer
 # Takes long: starts first.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 # bats file_tags=slow

@@ -1,6 +1,6 @@
 # Runs the recipes in examples/ that have no test elsewhere, and checks that every recipe has a
 # test.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

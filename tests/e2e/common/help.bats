@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Rules that the --help of every verb of every tool follows.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Checks that the examples in every man page produce the documented output, and that the committed
 # completions are valid for their shells. dev/check-docs checks options and exit statuses.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/common
 load ../../lib/store

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Rules that the options of all tools follow.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

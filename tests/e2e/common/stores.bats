@@ -2,7 +2,7 @@
 # Every store backend must pass all conformance cases in tests/stores/cases. The backends run
 # concurrently, because most of the time is spent waiting for leases.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

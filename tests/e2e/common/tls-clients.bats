@@ -85,7 +85,7 @@ all_accept()
 # start_nginx: put nginx with mutual TLS in front of store_url; sets port.
 start_nginx()
 {
-	[ -x /usr/sbin/nginx ] || skip 'nginx is not installed'
+	needs_program nginx
 	port=${nginx_port:-$(free_port)}
 	cat >nginx.conf <<-END
 		daemon off; master_process off; pid nginx.pid; error_log nginx.log;
@@ -105,7 +105,7 @@ start_nginx()
 			}
 		}
 	END
-	/usr/sbin/nginx -p "$PWD" -e nginx.log -c nginx.conf 3>&- 4>&- &
+	nginx -p "$PWD" -e nginx.log -c nginx.conf 3>&- 4>&- &
 	nginx_pid=$!
 	wait_until 60 is_listening
 }

@@ -154,7 +154,7 @@ crowd()
 	rm seen?
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dcount: concurrent increments return distinct values" {
 	on_each_store crowd
 }
@@ -330,7 +330,7 @@ count_in_a_crowd()
 	done
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dcount: 64 processes increment across leader crashes, and the sum is consistent" {
 	local crowd=64 sum sure unknown
 

@@ -9,7 +9,7 @@ setup()
 {
 	setup_directory
 	only_in_release
-	copy_tree dev/run-guide dev/check-guides dev/check-links
+	copy_tree dev/environment.sh dev/run-guide dev/check-guides dev/check-links
 }
 
 teardown()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Tests the systemd units and default configuration files without running systemd, and make dist.
 # tests/system/units runs the units.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 load ../../lib/dev
 

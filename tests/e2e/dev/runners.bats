@@ -40,6 +40,7 @@ stages_make()
 	printf '%s\n' 'all:' '	@echo compiled' "$@" >Makefile
 }
 
+# bats test_tags=ci
 @test "stages: passed, failed and skipped tests are counted at any indentation" {
 	printf '%s\n' 'ok 1 - a' '  ok 2 - b' 'not ok 3 - c' '# why' 'ok 4 # skip d' >tap
 	stages_make 'check-unit:' '	@cat tap; exit 1' 'lint:' '	@echo ok - clean'
@@ -55,12 +56,13 @@ stages_make()
 	grep -q 'not ok 3' build/log/check-unit.log
 }
 
+# bats test_tags=ci
 @test "stages: the summary of a failure has its cause and the command that reruns it" {
 	printf '%s\n' 'not ok 1 a' '# (in test file tests/e2e/x.bats, line 7)' '# ok - noise' \
 		'# the cause' >e2e
 	printf '%s\n' '# test_a' 'ok 1 - a' '# test_b' 'not ok 1 - b' '# test_c' >unit
 	stages_make 'e2e unit: FORCE' '	@cat $@; exit 1' 'FORCE:' 'silent:' '	@echo why; exit 1'
-	HOLDFAST_FULL='' run -1 "$dev/stages" MODE=asan:e2e unit silent
+	run -1 "$dev/stages" MODE=asan:e2e unit silent
 	output=${output#*failed in asan e2e:}
 	assert_output_has $'# the cause\n    rerun: make e2e MODE=asan ONLY=tests/e2e/x.bats:7\n'
 	assert_output_has $'not ok 1 - b\n    rerun: make unit ONLY=test_b\n'
@@ -68,6 +70,7 @@ stages_make()
 	[[ $output != *noise* ]]
 }
 
+# bats test_tags=ci
 @test "stages: a running stage shows its progress" {
 	mkfifo gate
 	stages_make 'slow:' '	@echo 1..2; echo "not ok 1 # SKIP"; cat gate'
@@ -87,6 +90,7 @@ stages_make()
 	assert_output_is $'1..1\nok 1 a (1) b'
 }
 
+# bats test_tags=ci
 @test "stages: exits 0 if all tests pass" {
 	stages_make 'check-pure:' '	@echo ok - a'
 	run "$dev/stages" check-pure
@@ -94,6 +98,7 @@ stages_make()
 	[ "${lines[-1]}" = '2 passed, 0 failed' ]
 }
 
+# bats test_tags=ci
 @test "stages: --continue adds to the totals of the previous run, which must exist" {
 	stages_make 'good:' '	@echo ok - a' 'bad:' '	@echo not ok - b'
 	run -1 "$dev/stages" --continue good
@@ -105,6 +110,7 @@ stages_make()
 	[[ $output != *'failed in'* ]]
 }
 
+# bats test_tags=ci
 @test "stages: a suite that runs nothing fails" {
 	stages_make 'check-unit check-e2e check-fuzz:' '	@echo 1..0' 'lint:' '	@:'
 	run "$dev/stages" check-unit check-e2e check-fuzz lint
@@ -113,6 +119,7 @@ stages_make()
 	[ "${lines[-1]}" = '2 passed, 3 failed' ]
 }
 
+# bats test_tags=ci
 @test "stages: a stage that fails silently counts as failed, and the next one runs" {
 	stages_make 'check-e2e:' '	@echo ok 1; exit 3' 'lint:' '	@echo ok 1'
 	run "$dev/stages" check-e2e lint
@@ -121,6 +128,7 @@ stages_make()
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }
 
+# bats test_tags=ci
 @test "stages: a stage that hangs is terminated, and its remaining processes are listed" {
 	# SIGALRM makes timeout(1), the parent of make, act as if its limit had passed.
 	cat >hang <<-'END'
@@ -142,6 +150,7 @@ stages_make()
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 }
 
+# bats test_tags=ci
 @test "stages: a compile error fails the build stage" {
 	printf '%s\n' 'all:' '	@echo "a.c:1: error: x" >&2; exit 1' >Makefile
 	run "$dev/stages" all
@@ -149,6 +158,7 @@ stages_make()
 	assert_output_has 'a.c:1: error: x'
 }
 
+# bats test_tags=ci
 @test "stages: make inherits the mode and the user's variables, but not the jobserver" {
 	stages_make 'show:' '	@echo "ok - $(MODE) $(CC) $(MAKELEVEL)"' \
 		'check:' '	@"$(DEV)/stages" MODE=asan:show'
@@ -157,6 +167,27 @@ stages_make()
 	[[ $output == *'asan show: 1 passed, 0 failed'* ]]
 	grep -qx 'ok - asan my cc 0' build/log/asan-show.log
 	run ! grep -r jobserver build/log
+}
+
+# --- dev/test-long, with a clock that only the stages advance
+
+@test "test-long: divides its time, prints seeds, and lists what it did not reach" {
+	mkdir dev path
+	echo 0 >clock
+	stub date "cat '$PWD/clock'"
+	stages_make 'test-programs:' \
+		'short long other:' '	@echo $$(($$(cat clock) + $(COST))) >clock; echo $(NOT) ok'
+	printf '%s\n' 'a 1 rpc short COST=10 SEED=%s' 'b 1 - long COST=40 NOT=not' \
+		'c 1 hbmon other COST=1' >dev/test-long.txt
+	PATH=$PWD/path:$PATH run -1 "$dev/test-long" 2
+	[ "$(grep '^make short COST=10 SEED=[0-9]' <<<"$output" | sort -u | wc -l)" = 8 ]
+	assert_output_has 'rerun: make long COST=40 NOT=not'
+	[[ $output != *'not reached'* ]]
+	PATH=$PWD/path:$PATH run -0 "$dev/test-long" 1 rpc
+	[[ $output != *'make other'* ]]
+	printf '%s\n' 'a 1 - long COST=60' 'a 1 - long COST=61' >dev/test-long.txt
+	PATH=$PWD/path:$PATH run -0 "$dev/test-long" 1
+	assert_output_has $'not reached:\n    make long COST=6'
 }
 
 # --- dev/unit-main and dev/run-programs
@@ -296,13 +327,15 @@ packages_tree()
 	printf '%s\n' '# a comment' 'build cmd gizmo gizmo-tool,gizmo-dev' \
 		'build pkg libwidget libwidget-dev' 'test cmd rare rare optional' \
 		'test cmd gizmo gizmo-tool' >dev/packages.txt
-	ln -s "$(command -v env)" path/env
+	for program in env awk cat date dirname mkdir rm sed tr sleep; do
+		ln -s "$(command -v "$program")" path
+	done
 	stub id 'echo "$FAKE_USER"'
 	stub sudo 'echo "sudo $1" >>log; exec "$@"'
 	stub apt-get 'echo "APT $* [$DEBIAN_FRONTEND]"' 'echo "apt-get $*" >>log' \
 		'[ "$1" != install ] || for i in gizmo rare pkg-config; do' \
 		"	$(command -v ln) -sf $(type -P true) \"path/\$i\"; done"
-	stub apt-cache '[ "$2" != rare ]'
+	stub apt-cache 'echo gizmo-new; echo gizmo-old'
 }
 
 # stub NAME LINE...: create a script in path/ with these lines.
@@ -317,6 +350,7 @@ packages()
 	run env -u DEBIAN_FRONTEND PATH="$PWD/path" FAKE_USER="$1" "$dev/packages" "${@:2}"
 }
 
+# bats test_tags=ci
 @test "packages: --check lists each missing dependency with its package" {
 	packages_tree
 	packages 1000 --check build test
@@ -327,6 +361,7 @@ packages()
 	[ ! -e log ]
 }
 
+# bats test_tags=ci
 @test "packages: --check is silent if nothing is missing; optional packages only warn" {
 	packages_tree
 	ln -s env path/gizmo
@@ -339,6 +374,7 @@ packages()
 	assert_output_has 'rare'
 }
 
+# bats test_tags=ci
 @test "packages: a library that is too old is reported with the packages of both systems" {
 	packages_tree
 	echo 'build pkg libwidget>=2.5 libwidget-dev fedora=widget-devel tools=rpc' \
@@ -352,6 +388,7 @@ packages()
 	assert_status 0
 }
 
+# bats test_tags=ci
 @test "packages: root installs without sudo, prints each command first and removes nothing" {
 	packages_tree
 	packages 0 --install build test
@@ -359,29 +396,32 @@ packages()
 	local line='install -y --no-install-recommends --no-remove'
 	line="$line gizmo-tool gizmo-dev libwidget-dev"
 	[ "${lines[0]}" = 'apt-get update' ]
-	[ "${lines[1]}" = 'APT update []' ]
-	[ "${lines[3]}" = "env DEBIAN_FRONTEND=noninteractive apt-get $line" ]
-	[ "${lines[4]}" = "APT $line [noninteractive]" ]
+	assert_output_has "env DEBIAN_FRONTEND=noninteractive apt-get $line"
+	[[ $output != *APT* ]]
+	assert_file_is build/log/packages.log "APT $line [noninteractive]"
 	assert_file_is log "apt-get update"$'\n'"apt-get $line"
-	assert_output_has 'this distribution has no package rare'
+	assert_output_has 'apt knows no package rare'
 }
 
+# bats test_tags=ci
 @test "packages: the first alternative that the distribution has is installed" {
 	packages_tree
 	echo 'build cmd gizmo rare|gizmo-new|gizmo-old,rare|last' >dev/packages.txt
 	packages 0 --install build
 	assert_status 0
-	assert_output_has '--no-remove gizmo-new last ['
+	assert_output_has '--no-remove gizmo-new last'
 }
 
+# bats test_tags=ci
 @test "packages: a user installs through sudo" {
 	packages_tree
 	packages 1000 --install build
 	assert_status 0
 	assert_output_has 'sudo env DEBIAN_FRONTEND=noninteractive apt-get install -y'
-	[ "$(grep -c '^sudo' log)" = 2 ]
+	[ "$(grep -c '^sudo' log)" = 3 ]
 }
 
+# bats test_tags=ci
 @test "packages: without sudo, the commands for root are printed" {
 	packages_tree
 	rm path/sudo
@@ -392,15 +432,17 @@ packages()
 	[ ! -e log ]
 }
 
+# bats test_tags=ci
 @test "packages: a dependency still missing after installation is fatal; a failed update is not" {
 	packages_tree
-	stub apt-get '[ "$1" != update ]'
+	stub apt-get 'echo "cause: $1"; [ "$1" != update ]'
 	packages 0 --install build
 	assert_status 69
-	assert_output_has 'apt-get update failed'
+	assert_output_has $'cause: update\nholdfast: apt-get update failed'
 	assert_output_has 'holdfast: missing: gizmo'
 }
 
+# bats test_tags=ci
 @test "packages: apt-get is not run if nothing is missing" {
 	packages_tree
 	ln -s env path/gizmo
@@ -410,12 +452,79 @@ packages()
 	[ ! -e log ]
 }
 
+# bats test_tags=ci
+@test "packages: --try continues without apt or root, and says what is missing" {
+	packages_tree
+	stub sudo 'exit 1'
+	for removed in none sudo apt-get; do
+		rm -f "path/$removed"
+		packages 1000 --try test
+		assert_status 0
+		assert_output_has 'missing, its tests are skipped: gizmo'
+	done
+	packages 1000 --missing test
+	assert_output_is gizmo
+}
+
+# make_package NAME [CONTROL-LINE]: build the directory NAME into a package in ./repository.
+make_package()
+{
+	mkdir -p "$1/DEBIAN" repository
+	printf '%s\n' "Package: $1" 'Version: 1' 'Architecture: all' 'Maintainer: none' \
+		'Description: test' "${@:2}" >"$1/DEBIAN/control"
+	dpkg-deb --build "$1" repository
+}
+
+# bats test_tags=ci
+@test "packages: a server is unpacked from the host's sources with its libraries, not installed" {
+	needs_program apt-get apt-ftparchive
+	mkdir -p dev gizmod/usr/sbin libgizmo/usr/lib apt/etc/apt apt/var/{lib,cache}/apt
+	echo 'int answer(void) { return 42; }' | cc -shared -x c -o libgizmo/usr/lib/libgizmo.so -
+	echo 'int answer(void); int main(void) { return answer(); }' |
+		cc -x c -o gizmod/usr/sbin/gizmod - -Llibgizmo/usr/lib -lgizmo
+	make_package libgizmo
+	make_package gizmod 'Depends: libgizmo'
+	(cd repository && apt-ftparchive packages . >Packages)
+	echo "deb [trusted=yes] copy:$PWD/repository ./" >apt/etc/apt/sources.list
+	echo "Dir \"$PWD/apt\"; Dir::State::Status \"/dev/null\";" >apt.conf
+	echo 'test cmd gizmod gizmod unpack' >dev/packages.txt
+	mkdir path
+	stub sudo 'exec "$@"'
+	APT_CONFIG=$PWD/apt.conf PATH=$PWD/path:$PATH run -0 "$dev/packages" --install test
+	[[ $output != *'apt-get install'* ]]
+	mv build/unpacked/gizmod 'moved away'
+	run -42 'moved away/bin/gizmod'
+}
+
+# make test-minimal finds any other server, including one that comes as a dependency.
+# bats test_tags=ci
+@test "packages: the known servers are only unpacked" {
+	local servers='postgres|pgbouncer|mariadb-|redis|etcd-|prometheus|nginx|haproxy|rsync'
+
+	servers+='|openssh-server|memcached|nutcracker|carbon|graphite|nftables|parallel|chromium'
+	servers+='|systemd'
+	run -0 awk -v pattern="(^|[,|])($servers)" \
+		'$1 ~ /^(build|test|full|long)$/ && $4 ~ pattern && $NF != "unpack"' \
+		"$dev/packages.txt"
+	assert_output_is ''
+}
+
+@test "e2e: a test is skipped if one of its helpers needs a missing program" {
+	mkdir dev
+	echo 'test cmd gizmo gizmo' >dev/packages.txt
+	printf '%s\n' "load '$HOLDFAST_SOURCE/tests/lib/common'" 'helper() { gizmo; }' \
+		'@test "a: b" {' helper '}' '@test "c" {' : '}' >x.bats
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin HOLDFAST_ROOT="$PWD" "$dev/run-bats" x.bats
+	assert_output_is $'1..2\nok 1 a: b # skip gizmo is not installed\nok 2 c'
+}
+
+# bats test_tags=ci
 @test "packages: every line of the table has a known group and the right columns" {
 	awk '/^#/ || NF == 0 { next }
-		$1 !~ /^(build|test|full|bench|system|release|site|pictures)$/ ||
+		$1 !~ /^(build|test|full|long|bench|release|site|pictures)$/ ||
 			$2 !~ /^(cmd|pkg|header|file)$/ || NF < 4 || NF > 6 ||
-			($1 == "build" ? $5 !~ /^fedora=/ : $5 !~ /^(optional)?$/) ||
-			$6 !~ /^(tools=.+)?$/ { print FILENAME ":" FNR ": " $0; bad++ }
+			($1 == "build" ? $5 !~ /^fedora=/ : $5 !~ /^(optional|unpack)?$/) ||
+			$6 !~ /^(tools=.+|unpack)?$/ { print FILENAME ":" FNR ": " $0; bad++ }
 		END { exit bad > 0 }' "$dev/packages.txt"
 }
 
@@ -429,6 +538,7 @@ into_root()
 	make -s -C "$HOLDFAST_SOURCE" -o all "$1" DESTDIR="$root" PREFIX=/usr
 }
 
+# bats test_tags=ci
 @test "install: the installed documents have no broken links" {
 	into_root install
 	(cd "$docs" && grep -roE --include='*.md' '\]\([^)]+\)' .) |
@@ -439,6 +549,7 @@ into_root()
 	done <links
 }
 
+# bats test_tags=ci
 @test "install: an installed example runs with the installed tools" {
 	into_root install
 	run env -u HOLDFAST_BIN PATH="$root/usr/bin:/usr/bin:/bin" \
@@ -446,6 +557,7 @@ into_root()
 	assert_status 0
 }
 
+# bats test_tags=ci
 @test "uninstall: removes exactly the installed files" {
 	into_root install
 	echo mine >"$docs/examples/mine"
@@ -477,12 +589,13 @@ into_root()
 apt-get install -y --no-install-recommends --no-remove make'
 }
 
-@test "help: lists exactly the targets of the Makefile" {
+@test "help: fits on one screen, and lists only targets of the Makefile" {
 	unset HOLDFAST_ROOT
 	"$dev/help" | sed -n 's/^make \([a-z0-9-]*\) .*/\1/p' | sort -u | grep . >named
 	sed -n 's/^\.PHONY: //p' "$HOLDFAST_SOURCE/Makefile" | tr ' ' '\n' |
 		grep -v '^FORCE$\|^need-\|^all$' | sort -u >targets
-	diff named targets
+	[ -z "$(comm -23 named targets)" ]
+	"$dev/help" | awk 'NR > 23 || length > 80 { exit 1 }'
 }
 
 @test "bench: the smoke run fails for a broken command, but not for a slow one" {

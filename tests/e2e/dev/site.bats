@@ -22,6 +22,7 @@ small_site()
 	HOLDFAST_ROOT=$PWD/root "$dev/site" site
 }
 
+# bats test_tags=ci
 @test "site: every link and anchor exists, and nothing is loaded from elsewhere" {
 	"$dev/site" site
 	"$dev/check-site" site

@@ -25,7 +25,7 @@ statuses()
 	places_are 0
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: exits with the command's status, or 128 plus its signal" {
 	on_each_store statuses
 }
@@ -122,7 +122,7 @@ signals()
 	places_are 0
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "dlock: signals are forwarded to the command" {
 	on_each_store signals
 }

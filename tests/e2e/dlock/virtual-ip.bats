@@ -238,6 +238,7 @@ follow()
 	moves_to b
 }
 
+# bats test_tags=ci
 @test "virtual-ip: the guide works" {
 	follow move-virtual-ip
 	never_two_holders

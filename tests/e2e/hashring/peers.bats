@@ -9,7 +9,6 @@ load ../../lib/common
 
 setup() {
 	setup_directory
-	PATH=$PATH:/usr/sbin
 	net=127.$((RANDOM % 200 + 20)).$((RANDOM % 250 + 1))
 	started=()
 	{
@@ -119,6 +118,7 @@ memcached_keys() {
 	done | sort | cmp - <(hashring map --ring ring <keys | sort)
 }
 
+# bats test_tags=ci
 @test "hashring agrees with nginx and with haproxy on 3,000 requests" {
 	needs_program nginx
 	seq -f 'user:%g' 3000 >keys
@@ -189,6 +189,7 @@ memcached_keys() {
 	END
 }
 
+# bats test_tags=ci
 @test "hashring export: nginx, haproxy and twemproxy accept what it writes" {
 	needs_program nginx nutcracker
 	ring_of() {
@@ -211,14 +212,14 @@ memcached_keys() {
 	nutcracker -t -c conf
 }
 
-# random_rings ROUNDS LAYOUT...: set RING_SEED and RING_ROUNDS to try other and more rings.
+# random_rings ROUNDS LAYOUT...: set SEED and RING_ROUNDS to try other and more rings.
 random_rings() {
 	local layout
 
 	[ "$HOLDFAST_MODE" = release ] || set -- 1 "${@:2}"
 	for layout in "${@:2}"; do
 		"$HOLDFAST_SOURCE/tests/peers/random_rings.py" "$layout" "${RING_ROUNDS:-$1}" \
-			"${RING_SEED:-1}" 3>&-
+			"${SEED:-1}" 3>&-
 	done
 }
 
@@ -226,11 +227,13 @@ needs_python_module() {
 	/usr/bin/python3 -c "import $1" 2>/dev/null || skip "the Python module $1 is not installed"
 }
 
+# bats test_tags=ci
 @test "hashring and nginx agree on random rings" {
 	needs_program nginx
 	random_rings 2 nginx nginx-consistent nginx-ip-hash
 }
 
+# bats test_tags=ci
 @test "hashring and haproxy agree on random rings, with balance source, uri and url_param" {
 	random_rings 4 haproxy haproxy-map-based
 }
@@ -300,6 +303,8 @@ needs_python_module() {
 }
 
 @test "hashring and carbon-relay agree on random rings" {
+	export PYTHONPATH=$HOLDFAST_SOURCE/build/unpacked/graphite-carbon
+	PYTHONPATH+=/root/usr/lib/python3/dist-packages
 	needs_python_module carbon
 	random_rings 2 carbon-relay carbon-relay-fnv1a
 }

@@ -189,6 +189,7 @@ count_ids()
 	run -1 grep -v '^firing web2 ' new
 }
 
+# bats test_tags=slow
 @test "hbmon: senders of a group that die together are one message" {
 	printf '%s\n' '[sender web*]' 'group = shop' >>hbmon.conf
 	receiver ops

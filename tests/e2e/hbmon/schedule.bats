@@ -10,7 +10,7 @@ load ../../lib/common
 compare()
 {
 	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/schedule_oracle.py" "$1" \
-		"$HOLDFAST_BUILD/tests/lib/schedule_times" "${HOLDFAST_SEED:-1}"
+		"$HOLDFAST_BUILD/tests/lib/schedule_times" "${SEED:-1}"
 }
 
 # first_noon ZONE: print the first noon of 1970 in this zone as a Unix time, or an error.
@@ -24,7 +24,7 @@ first_noon()
 }
 
 @test "hbmon: schedules work with slim zone files" {
-	/usr/sbin/zic -b slim -d slim /usr/share/zoneinfo/tzdata.zi
+	zic -b slim -d slim /usr/share/zoneinfo/tzdata.zi
 	TZDIR=$PWD/slim compare model
 }
 

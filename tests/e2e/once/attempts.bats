@@ -134,7 +134,7 @@ has_exited()
 	assert_file_is out $'2\n3'
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a command that has read more input than is kept is not retried" {
 	run_tool sh -c 'head -c 70M /dev/zero | once --retries 1 k -- sh -c "wc -c; false"'
 	assert_status 1
@@ -155,7 +155,7 @@ has_exited()
 	run -1 once status k
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a retry does not overlap with the background processes of the failed attempt" {
 	cat >job <<-'END'
 		echo "start $ONCE_ATTEMPT" >>log

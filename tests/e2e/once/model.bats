@@ -2,9 +2,9 @@
 # Random runbooks inside random wrappers, while commands, wrappers and servers are killed and
 # stopped. The effects are recorded outside the tools; see tests/lib/runbook_model.py.
 #
-# For a longer search, set MODEL_SEED and MODEL_RUNBOOKS (how many for each store), or use
-# `make runbook-model`.
-# bats file_tags=slow
+# For a longer search, set SEED and MODEL_RUNBOOKS (how many for each store), or use
+# `make test-long TOOL=once`.
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -22,7 +22,7 @@ teardown()
 # agrees_with_model KIND: run the model, and fail the server whenever it asks.
 agrees_with_model()
 {
-	local seed=$((${MODEL_SEED:-1} * 10000 + BATS_TEST_NUMBER * 1000)) model request
+	local seed=$((${SEED:-1} * 10000 + BATS_TEST_NUMBER * 1000)) model request
 	local -a size=(1 7) # by default, one runbook with about half of the kinds of fault
 
 	[ -z "${MODEL_RUNBOOKS:-}" ] || size=("$MODEL_RUNBOOKS")

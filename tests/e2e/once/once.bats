@@ -112,7 +112,7 @@ crashes()
 	[ ! -e runs ]
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: after a crash at any step, the state is accurate and --on-crash decides" {
 	[ "$HOLDFAST_MODE" = release ] || STORE= # too slow with sanitizers
 	on_each_store crashes

@@ -82,7 +82,7 @@ life_of_a_runbook()
 	no_keys_are_left
 }
 
-# bats test_tags=slow
+# bats test_tags=slow,ci
 @test "once: a runbook resumes, repeats a step and expires, on a local store" {
 	life_of_a_runbook local
 }

@@ -2,7 +2,7 @@
 # etcd's own clients against paxosd, over gRPC. etcdctl must print the same as it does against the
 # installed etcd, for the commands in etcdctl.bash.
 # shellcheck disable=SC2154,SC2030,SC2031,SC2034 # shared with run and etcdctl.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

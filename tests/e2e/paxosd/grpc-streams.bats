@@ -55,9 +55,9 @@ check_streams()
 }
 
 @test "paxosd: every watch gets exactly its events, and progress is never ahead or behind" {
-	local seed=${WATCH_SEED:-$RANDOM}
+	local seed=${SEED:-1}
 
-	echo "WATCH_SEED=$seed"
+	echo "SEED=$seed"
 	launch_one --watch-progress-notify-interval 100ms --keep-size 1G
 	run_python watch_model.py "${WATCH_WRITES:-450}" "$seed" "http://$net.1:2379"
 }

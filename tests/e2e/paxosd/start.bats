@@ -156,12 +156,13 @@ cluster_of()
 }
 
 @test "paxosd: timers work under libfaketime, with a clock that is ahead or behind" {
-	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) offset
+	local library offset
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
-	[ -e "${library[0]}" ] || skip 'libfaketime is not installed'
+	needs_program faketime
+	library=$(faketime -m now printenv LD_PRELOAD)
 	for offset in +2d -2d; do
-		FAKETIME=$offset LD_PRELOAD=${library[0]} start --data "d$offset"
+		FAKETIME=$offset LD_PRELOAD=$library start --data "d$offset"
 		paxosctl put -t 1m color red
 		finish
 	done
@@ -174,11 +175,12 @@ refuses_token()
 }
 
 @test "paxosd: a token expires even if nothing is written" {
-	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1) token
+	local library token
 
 	[ "$HOLDFAST_MODE" = release ] || skip 'sanitizers do not work under libfaketime'
-	[ -e "${library[0]}" ] || skip 'libfaketime is not installed'
-	FAKETIME=-2d LD_PRELOAD=${library[0]} start --data d
+	needs_program faketime
+	library=$(faketime -m now printenv LD_PRELOAD)
+	FAKETIME=-2d LD_PRELOAD=$library start --data d
 	paxosctl put -t 1m color red
 	auth user/add '{"name":"root","password":"p"}'
 	auth role/add '{"name":"root"}'

@@ -11,6 +11,7 @@ setup_file()
 {
 	local name
 
+	can_run setup_file || return 0
 	cd "$BATS_FILE_TMPDIR" || return 1
 	make_ca ca
 	make_ca other-ca
@@ -318,7 +319,6 @@ start_nginx()
 @test "paxosd tls: behind nginx, callers authenticate with their own tokens" {
 	local token path proxy=(curl -sS -m 60 --unix-socket proxy.sock)
 
-	PATH+=:/usr/sbin
 	needs_program nginx
 	start_tls
 	enable_auth

@@ -3,15 +3,15 @@
 # are cut and credentials are revoked. The commands record where they really ran; see
 # tests/lib/rpc_model/__main__.py.
 #
-# For a longer search, set MODEL_SEED (the first seed), MODEL_SEEDS (how many) and MODEL_STEPS (the
-# requests for each seed), or use `make rpc-model`.
+# For a longer search, set SEED (the first seed), MODEL_SEEDS (how many) and MODEL_STEPS (the
+# requests for each seed), or use `make test-long TOOL=rpc`.
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
 @test "rpc: every response is true, and no key runs twice, through kills and lost replies" {
-	local first=${MODEL_SEED:-1} seed
+	local first=${SEED:-1} seed
 
 	for ((seed = first; seed < first + ${MODEL_SEEDS:-1}; seed++)); do
 		mkdir "$seed"

@@ -85,6 +85,7 @@ logged_calls()
 	[ "$(grep -c method=block log)" = 3 ]
 }
 
+# bats test_tags=slow,ci
 @test "metrics: the manual lists them, and promtool accepts them" {
 	make_ca ca
 	make_certificate ca server server

@@ -2,7 +2,7 @@
 # Authentication and authorization in rpc serve, and what its commands inherit.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run; each test has its own pids
 # shellcheck disable=SC2016 # expanded by eval or by the method's shell
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -9,6 +9,7 @@ load ../../lib/tls
 
 setup_file()
 {
+	can_run setup_file || return 0
 	cd "$BATS_FILE_TMPDIR" || return 1
 	make_ca ca
 	make_certificate ca server server

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # The webhook listener of rpc serve. See rpc-webhooks(7).
 # shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts expand later
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

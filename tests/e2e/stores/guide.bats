@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Runs the documentation's examples for db.example.com against a real PostgreSQL server that
 # requires a password. PGHOSTADDR and PGPORT make libpq connect to it under that name.
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -2,7 +2,7 @@
 # Every store must answer random programs, watches, revocations and compactions as core/kv does.
 #
 #	SEED=7 STEPS=100000 dev/run-bats stores/model      run longer
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

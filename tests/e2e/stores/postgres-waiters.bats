@@ -1,8 +1,8 @@
 #!/usr/bin/env bats
 # More clients wait on a PostgreSQL store than the server has connections.
 #
-#	make test-waiters                    200 waiters and 100 connections
-#	make test-waiters WAITER_OPTIONS=    with the default TTL and timeout; needs an idle host
+#	WAITERS=200 CONNECTIONS=100    the sizes of make test-long
+#	WAITER_OPTIONS=                with the default TTL and timeout; needs an idle host
 # shellcheck disable=SC2154,SC2016 # status is set by run; commands expand their own variables
 # bats file_tags=slow
 

@@ -10,6 +10,7 @@ PASSWORD=correct-horse
 
 setup_file()
 {
+	can_run setup_file || return 0
 	postgres_start
 	postgres_sql "SET password_encryption = 'scram-sha-256';
 		CREATE ROLE guest LOGIN PASSWORD '$PASSWORD'"

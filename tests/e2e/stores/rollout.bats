@@ -105,7 +105,7 @@ rollout()
 
 random_rollouts()
 {
-	local seed=${SEED:-$RANDOM}
+	local seed=${SEED:-1}
 
 	any_store_start "$1"
 	dlock -t 60s -T 60s "$k" -- true

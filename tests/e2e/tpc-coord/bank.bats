@@ -4,7 +4,7 @@
 #
 #	COMMITS=200 dev/run-bats tpc-coord/bank      more transfers between two faults
 # shellcheck disable=SC2154 # set by run and by databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Kills coordinators and databases at random while they run transfers, four at a time. For a longer
-# run, use `make tpc-chaos TRANSACTIONS=500`. Set TPC_SEED to repeat the random choices.
+# run, set TPC_TRANSACTIONS=500. Set SEED to repeat the random choices.
 # shellcheck disable=SC2154 # set by run and by databases.bash
 # bats file_tags=slow
 
@@ -66,8 +66,8 @@ is_recovered()
 @test "tpc-coord: every transfer is applied once or not at all under random kills" {
 	local i code count=${TPC_TRANSACTIONS:-50}
 
-	RANDOM=${TPC_SEED:-$$}
-	echo "seed: ${TPC_SEED:-$$}"
+	RANDOM=${SEED:-1}
+	echo "seed: ${SEED:-1}"
 	for ((i = 1; i <= count; i++)); do
 		write_plan "$i"
 		transact "$i" 3>&- 4>&- &

@@ -2,7 +2,7 @@
 # Transactions over a directory and two hooks while a process crashes or hangs. Each transaction
 # must be atomic, and the exit status must report its outcome.
 # shellcheck disable=SC2154 # set by run
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -149,7 +149,7 @@ start_one()
 @test "tpc-coord: coordinators killed at random times leave no mixed outcome" {
 	local count=${COUNT:-30} i there
 
-	RANDOM=${SEED:-$$}
+	RANDOM=${SEED:-1}
 	for ((i = 0; i < count; i++)); do
 		start_one "$i"
 		((i % 4 < 3)) || wait
@@ -162,7 +162,7 @@ start_one()
 		there=$(find state papers -name "*.$i" | wc -l)
 		case "$(cat "status.$i")/$there" in
 		0/3 | 1/0 | 137/0 | 137/3) ;;
-		*) fail "SEED=${SEED:-$$}, $i: $there of 3" "$(cat "out.$i" "status.$i")" ;;
+		*) fail "SEED=${SEED:-1}, $i: $there of 3" "$(cat "out.$i" "status.$i")" ;;
 		esac
 	done
 	run_tool tpc-coord orphans --log log

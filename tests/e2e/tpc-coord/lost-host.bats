@@ -324,9 +324,10 @@ follow()
 	"$HOLDFAST_SOURCE/dev/run-guide" "${hosts[@]}" "$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
 
+# bats test_tags=ci
 @test "tpc-coord: the guide to recovering a lost coordinator works" {
 	postgres_start max_prepared_transactions=10
 	postgres_sql 'CREATE DATABASE books OWNER app'
 	postgres_sql 'CREATE DATABASE shop OWNER app'
-	PATH=$POSTGRES_BIN:$PATH follow recover-lost-coordinator
+	follow recover-lost-coordinator
 }

@@ -102,14 +102,14 @@ roll_out()
 
 # bats test_tags=slow
 @test "tpc-coord: files are rolled out through ssh, and recovered after a kill" {
-	[ -x /usr/sbin/sshd ] || skip 'sshd is not installed'
+	needs_program sshd
 	port=$(free_port)
 	ssh-keygen -q -t ed25519 -N '' -f host_key
 	ssh-keygen -q -t ed25519 -N '' -f key
 	hook="$(command -v tpc-coord) file-hook --validate '! grep bad conf' $PWD"
 	echo "restrict,command=\"set -f; $hook/b \$SSH_ORIGINAL_COMMAND\" $(cat key.pub)" >keys
-	[ "$(id -u)" != 0 ] || mkdir -p /run/sshd
-	/usr/sbin/sshd -D -e -f /dev/null -p "$port" -h "$PWD/host_key" -o ListenAddress=127.0.0.1 \
+	"$HOLDFAST_SOURCE/tests/lib/sshd.sh" -D -e -f /dev/null -p "$port" -h "$PWD/host_key" \
+		-o ListenAddress=127.0.0.1 \
 		-o PidFile=none -o StrictModes=no -o UsePAM=no -o "AuthorizedKeysFile=$PWD/keys" \
 		2>sshd.log 3>&- &
 	printf '%s\n' 'HostName 127.0.0.1' "Port $port" "IdentityFile $PWD/key" 'BatchMode yes' \

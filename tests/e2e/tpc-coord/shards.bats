@@ -107,6 +107,7 @@ follow()
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
 
+# bats test_tags=ci
 @test "tpc-coord shards: the guide to migrating shards works" {
 	local n
 

@@ -8,6 +8,7 @@ load ../../lib/databases
 
 setup_file()
 {
+	can_run setup_file || return 0
 	start_databases
 	pg 'create table note(a text)'
 	my 'create database books; create table books.note(a text)'

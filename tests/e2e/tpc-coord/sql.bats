@@ -10,6 +10,7 @@ load ../../lib/coordinator
 
 setup_file()
 {
+	can_run setup_file || return 0
 	start_databases
 	pg 'create table account(balance int)'
 	my 'create database books; create table books.note(a text, b text);

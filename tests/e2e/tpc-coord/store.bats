@@ -3,7 +3,7 @@
 # coordinator dies. A second log stands in for the other host. Coordinators run with a clock that is
 # an hour slow, so the other host sees their deadlines as expired.
 # shellcheck disable=SC2154 # set by run, store.bash and databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common

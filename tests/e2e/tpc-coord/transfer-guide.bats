@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Runs the guides to transfers and retries against real PostgreSQL and MariaDB servers.
 # shellcheck disable=SC2154 # set by databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
