@@ -372,7 +372,7 @@ check-docs: all $(B)/tests/figures/figures
 check-headers: $(PROTO:%=%.h)
 	@dev/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
 check-quickstart: all
-	@examples/quickstart.sh >/dev/null
+	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
 
 # --- The four test targets, which CONTRIBUTING.md describes, and their stages. dev/test-long.txt
 # lists those of make test-long.
@@ -459,7 +459,7 @@ quickstart:
 	@dev/packages --install build
 	@echo 'building the tools into $(BIN)'
 	+@dev/progress --show-failure build build/log/build.log $(MAKE) all
-	@examples/quickstart.sh $(TREE)
+	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh $(TREE)
 
 # --- Quality
 .PHONY: lint format completions config-keys tags

@@ -6,8 +6,6 @@
 # Every host prints the same answer: the first proposal that reached the store.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 2 ]; then
 	echo "usage: ${0##*/} QUESTION PROPOSAL" >&2
 	exit 64

@@ -10,8 +10,6 @@
 # `--cluster NAME=ADDRESS,...` and copy DIR/NAME to each host.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 3 ]; then
 	echo "usage: ${0##*/} PROTOCOL DIR COMMAND [OPTION...]" >&2
 	exit 64

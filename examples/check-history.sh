@@ -12,8 +12,6 @@
 #	printf '%s\tok\twrite\t%s\n' "$client" "$key" >>history
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 1 ] || [ $# -gt 3 ]; then
 	echo "usage: ${0##*/} HISTORY [MODEL [DRAWING]]" >&2
 	exit 64

@@ -9,8 +9,6 @@
 # example with Restart=always in systemd, and publish with `paxosctl put KEY - <nginx.conf`.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 3 ]; then
 	echo "usage: ${0##*/} KEY FILE COMMAND" >&2
 	exit 64

@@ -21,8 +21,6 @@
 # a failure, and does not deploy again, so it cannot roll back to an earlier release.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 2 ]; then
 	echo "usage: ${0##*/} HOST:PORT RELEASE" >&2
 	exit 64

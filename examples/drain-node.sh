@@ -7,8 +7,6 @@
 # Prints KEY, FROM and TO, separated by tabs, for each key that moves.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 2 ]; then
 	echo "usage: ${0##*/} RING NODE <keys" >&2
 	exit 64

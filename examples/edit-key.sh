@@ -4,8 +4,6 @@
 #	edit-key.sh KEY		with the store in HOLDFAST_STORE
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 1 ]; then
 	echo "usage: ${0##*/} KEY" >&2
 	exit 64

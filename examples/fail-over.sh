@@ -22,8 +22,6 @@
 # a former holder that wakes up.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 # Break the lock of the holder that failed, and of no other: its successor may be running already.
 # Status 1 means that the failed holder is gone, so every monitor can safely run this hook. After
 # any other failure, status 75 makes the monitor try again.

@@ -10,8 +10,6 @@
 #	BUDGET	how much each scrub reads (default: 5%, or everything in 20 runs)
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 usage()
 {
 	echo "usage: ${0##*/} write|scrub|repair DIRECTORY" >&2

@@ -19,8 +19,6 @@
 # Keep `tpc-coord recover --every 10s` running as a service, to release locks after a crash.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 4 ]; then
 	echo "usage: ${0##*/} NAME FROM TO AMOUNT" >&2
 	exit 64

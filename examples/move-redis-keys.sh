@@ -10,8 +10,6 @@
 # both and exits with a nonzero status.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 fail() {
 	printf '%s\n' "$1" >&2
 	exit 1

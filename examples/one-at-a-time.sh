@@ -9,6 +9,4 @@
 #	WAIT		maximum time to wait for this host's turn (default: 1h)
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 exec dlock --wait "${WAIT:-1h}" deploy -- "$@"

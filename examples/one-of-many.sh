@@ -9,8 +9,6 @@
 #	ON_CRASH	what to do if a host crashed during the job; see once(1) (default: refuse)
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 2 ]; then
 	echo "usage: ${0##*/} NAME COMMAND [ARG...]" >&2
 	exit 64

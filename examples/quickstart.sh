@@ -12,7 +12,6 @@ set -eu
 
 tree=${1:-/usr/share/doc}
 here=$(cd "$(dirname "$0")/.." && pwd)
-PATH=${HOLDFAST_BIN:-$here/build/bin}:$PATH
 work=$(mktemp -d "$(realpath "${TMPDIR:-/tmp}")/holdfast-quickstart.XXXXXX")
 started= # IDs of the background processes
 finish() {

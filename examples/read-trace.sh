@@ -4,8 +4,6 @@
 #	read-trace.sh TRACE...
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -eq 0 ]; then
 	echo "usage: ${0##*/} TRACE..." >&2
 	exit 64

@@ -8,8 +8,6 @@
 # an empty data directory, the cluster's key and its member list, and without --new.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 4 ]; then
 	echo "usage: ${0##*/} OLD NEW PEER-ADDRESS COMMAND [ARG...]" >&2
 	exit 64

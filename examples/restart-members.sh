@@ -9,8 +9,6 @@
 # clients fail over to the next URL, which is then not the next member to restart.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 2 ]; then
 	echo "usage: ${0##*/} COMMAND MEMBER..." >&2
 	exit 64

@@ -10,8 +10,6 @@
 # Options such as --raise are passed to `paxosctl restore`; see paxosctl-cluster(1).
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -lt 3 ]; then
 	echo "usage: ${0##*/} SOURCE NAME=ADDRESS,... COMMAND [OPTION...]" >&2
 	exit 64

@@ -31,7 +31,6 @@
 # the files.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 dir=${CONFIG_DIR:-/etc/holdfast}
 
 # put FILE: replace a file on $host with standard input.

@@ -7,8 +7,6 @@
 # copied. Any other status means that the comparison failed.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
-
 if [ $# -ne 2 ]; then
 	echo "usage: ${0##*/} ORIGIN MIRROR" >&2
 	exit 64

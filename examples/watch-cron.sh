@@ -17,7 +17,6 @@
 #	MAILTO		the recipient of the monitor's mail (default: root)
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 monitor=${MONITOR:-127.0.0.1:7788}
 
 # The body is the end of the job's output. Status 75 makes the monitor retry the hook.

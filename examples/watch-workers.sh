@@ -11,7 +11,6 @@
 # and restart them remotely, for example with systemctl --host.
 set -eu
 
-PATH=${HOLDFAST_BIN:-$(cd "$(dirname "$0")/.." && pwd)/build/bin}:$PATH
 monitor=${MONITOR:-127.0.0.1:7788}
 
 # Status 75 makes the monitor retry with backoff, as when systemd's start limit refuses a restart.

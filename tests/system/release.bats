@@ -164,7 +164,7 @@ smoke_with_error()
 
 @test "release: the tools work with the libraries of the host" {
 	smoke
-	HOLDFAST_BIN=$native/bin timeout -k 10 600 "$HOLDFAST_SOURCE/examples/quickstart.sh" \
+	PATH=$native/bin:$PATH timeout -k 10 600 "$HOLDFAST_SOURCE/examples/quickstart.sh" \
 		"$native/share/man" 3>&- 4>&-
 }
 

@@ -13,6 +13,16 @@ load ../../lib/store
 	done
 }
 
+@test "examples: a copy runs no program from a neighboring directory" {
+	mkdir -p copy build/bin
+	printf '#!/bin/sh\n: >planted\n' >build/bin/dlock
+	chmod +x build/bin/dlock
+	cp "$HOLDFAST_SOURCE/examples/one-at-a-time.sh" copy
+	env -u HOLDFAST_BIN HOLDFAST_STORE="local:$PWD/store" copy/one-at-a-time.sh true
+	[ ! -e planted ]
+	run -1 grep -rw PATH= "$HOLDFAST_SOURCE/examples"
+}
+
 @test "examples: quickstart.sh resumes a script, runs a job once, finds damage, moves few keys" {
 	mkdir -p tree/sub
 	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
