@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/digest/hmac.h"
+#include "codec/hash/xxh.h"
 #include "codec/hex.h"
 #include "core/kv/kv.h"
 #include "daemon/audit.h"
@@ -140,6 +141,7 @@ static bool check_token(const struct api_call *call, char *name, size_t *size_ou
 /* Set call->caller.user from the request's token. Return false if the token is invalid. */
 static bool identify_by_token(struct api_call *call)
 {
+	const struct kv *kv = replica_kv(call->api->replica);
 	char name[LIMIT_NAME_BYTES + 1];
 	size_t size;
 
@@ -147,7 +149,22 @@ static bool identify_by_token(struct api_call *call)
 		return false;
 	if (call->caller.user.len == 0)
 		call->caller.user = span_of(mem_copy(name, size), size);
+	call->has_verified_token = true;
+	call->token_since = kv_auth_user(kv, span_of(name, size))->since;
+	call->token_key = xxh3(kv_auth(kv)->secret, 0);
 	return true;
+}
+
+bool api_is_revoked(const struct api_call *call)
+{
+	const struct kv *kv = replica_kv(call->api->replica);
+	const struct kv_user *user;
+
+	if (!call->has_verified_token)
+		return false;
+	user = kv_auth_user(kv, call->caller.user);
+	return user == NULL || user->since != call->token_since ||
+	       xxh3(kv_auth(kv)->secret, 0) != call->token_key;
 }
 
 /*
@@ -352,7 +369,7 @@ enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
 			     const struct kv_keys *keys)
 {
 	if (kv_auth_may(replica_kv(call->api->replica), &call->caller, access, keys))
-		return KV_OK;
+		return api_is_revoked(call) ? KV_ERR_AUTH_TOKEN : KV_OK;
 	return deny(call,
 		    &(struct kv_denial){ .need = KV_NEEDS_KEYS, .access = access, .keys = *keys });
 }

@@ -40,8 +40,15 @@ void api_log_refused(const struct api_call *call, enum kv_error error);
 void api_refuse(struct api_call *call, enum kv_error error);
 
 /*
+ * Return whether the call was admitted with a token that a new signing key, a new password or the
+ * deletion of its user has revoked since. A token that has only expired is not revoked.
+ */
+bool api_is_revoked(const struct api_call *call);
+
+/*
  * Check one of the caller's permissions. Return KV_OK, or else note the missing permission for the
- * audit log and return a denial: KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY.
+ * audit log and return a denial: KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY. For a revoked
+ * token, api_check_keys returns KV_ERR_AUTH_TOKEN instead of KV_OK.
  */
 enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
 			     const struct kv_keys *keys);

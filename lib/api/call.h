@@ -103,6 +103,8 @@ struct api_call {
 	void (*on_end)(struct api_call *call);
 	/* Admission; see api/auth.h. */
 	struct kv_caller caller; /* its user is freed with the call */
+	bool has_verified_token;
+	uint64_t token_since, token_key; /* that token's kv_user.since, and a hash of its key */
 	bool is_provisional; /* admitted from local state that no read or write has confirmed */
 	enum kv_error refusal; /* what the local state says while the member catches up */
 	char *denial; /* the permission that the caller lacks, for the audit log; or NULL */
@@ -135,7 +137,9 @@ struct api {
 	struct hmac *login_hmac;
 	/* Long-running calls. */
 	struct tree slot_counts;
-	struct api_slot *leader_slots; /* of streams that require a leader */
+	struct api_slot *stream_slots; /* of the calls with a streamed response */
+	size_t leader_slot_count; /* those of them that require a leader */
+	uint64_t checked_auth_revision; /* at which their tokens were last checked */
 	struct loop_timer *leader_timer;
 	/* Lease renewals. */
 	struct tree renewal_shares; /* by user */

@@ -352,7 +352,7 @@ static void on_stream_ready(struct api_request *request)
 void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
 {
 	(void)message;
-	if (call->request->requires_leader && !api_slot_acquire(call, API_SLOT_KEEPALIVE))
+	if (!api_slot_acquire(call, API_SLOT_KEEPALIVE))
 		return;
 	call->renewals = mem_zalloc(1, sizeof(*call->renewals));
 	call->renewals->call = call;

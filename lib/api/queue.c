@@ -150,6 +150,10 @@ static void check_turn(struct api_waiter *waiter)
 	struct api *api = waiter->call->api;
 	enum kv_error error;
 
+	if (api_is_revoked(waiter->call)) {
+		api_refuse(waiter->call, KV_ERR_AUTH_TOKEN); /* the key expires with its lease */
+		return;
+	}
 	if (!key_exists(api, waiter->key, waiter->revision)) {
 		enter(waiter); /* rejoin at the tail, if the lease is still alive */
 		return;
@@ -181,7 +185,8 @@ static void check_all_turns(void *arg)
 
 	for (struct api_waiter *waiter = api->waiters; waiter != NULL; waiter = next) {
 		next = waiter->next;
-		if (waiter->revision != 0 && has_deletions(waiter))
+		if (waiter->revision != 0 &&
+		    (has_deletions(waiter) || api_is_revoked(waiter->call)))
 			check_turn(waiter);
 	}
 }

@@ -1,6 +1,6 @@
 /*
- * Counts long-running calls by kind, user and address, and ends the streams that require a leader.
- * A counter exists only while it is above zero.
+ * Counts long-running calls by kind, user and address, and ends the streams that require a leader
+ * or whose token is revoked. A counter exists only while it is above zero.
  */
 #include "api/slots.h"
 
@@ -11,6 +11,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "collections/list.h"
+#include "core/kv/kv.h"
 #include "net/limit.h"
 
 #include "base/banned.h"
@@ -40,7 +41,8 @@ static const struct {
 struct api_slot {
 	struct api_call *call;
 	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
-	struct api_slot *next, **prev_next; /* in api->leader_slots, or both NULL */
+	struct api_slot *next, **prev_next; /* in api->stream_slots, or both NULL */
+	bool requires_leader;
 };
 
 /* Return the counter that applies to the call in a scope, creating it if needed, or NULL. */
@@ -73,9 +75,9 @@ static struct tree_node *counter_of(const struct api_call *call, enum api_slot_k
 
 static void require_leader(struct api *api, struct api_slot *slot)
 {
-	if (api->leader_slots == NULL)
+	if (api->leader_slot_count++ == 0)
 		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
-	LIST_PUSH(&api->leader_slots, slot);
+	slot->requires_leader = true;
 }
 
 bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
@@ -101,7 +103,10 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 			return false;
 		}
 	}
-	if (kind != API_SLOT_LOGIN && call->request->requires_leader)
+	if (call->route->shape == API_UNARY)
+		return true;
+	LIST_PUSH(&call->api->stream_slots, slot);
+	if (call->request->requires_leader)
 		require_leader(call->api, slot);
 	return true;
 }
@@ -121,6 +126,8 @@ void api_slot_release(struct api_call *call)
 	}
 	if (slot->prev_next != NULL)
 		LIST_UNLINK(slot);
+	if (slot->requires_leader)
+		call->api->leader_slot_count--;
 	mem_free(slot);
 	call->slot = NULL;
 }
@@ -132,14 +139,31 @@ static void check_leader(void *arg)
 	struct api_slot *next;
 
 	if (replica_is_cut_off(api->replica)) {
-		for (struct api_slot *slot = api->leader_slots; slot != NULL; slot = next) {
+		for (struct api_slot *slot = api->stream_slots; slot != NULL; slot = next) {
 			next = slot->next;
-			if (slot->call->route->shape != API_UNARY)
+			if (slot->requires_leader)
 				api_fail_result(slot->call, REPLICA_NO_LEADER);
 		}
 	}
-	if (api->leader_slots != NULL)
+	if (api->leader_slot_count > 0)
 		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
+}
+
+/* End even the idle streams of revoked tokens, because they count against their user's limit. */
+static void check_tokens(void *arg)
+{
+	struct api *api = arg;
+	uint64_t revision = kv_auth(replica_kv(api->replica))->revision;
+	struct api_slot *next;
+
+	if (revision == api->checked_auth_revision)
+		return;
+	api->checked_auth_revision = revision;
+	for (struct api_slot *slot = api->stream_slots; slot != NULL; slot = next) {
+		next = slot->next;
+		if (api_is_revoked(slot->call))
+			api_refuse(slot->call, KV_ERR_AUTH_TOKEN);
+	}
 }
 
 void api_slots_open(struct api *api)
@@ -147,6 +171,7 @@ void api_slots_open(struct api *api)
 	if (api->config.connections_max == 0)
 		api->config.connections_max = LIMIT_HTTP_CONNECTIONS;
 	api->leader_timer = loop_timer_new(api->loop, check_leader, api);
+	replica_on_applied(api->replica, check_tokens, api);
 }
 
 void api_slots_close(struct api *api)

@@ -22,7 +22,8 @@
  * "too many requests" and return false.
  *
  * If the request has the header hasleader, a streamed response is ended with "no leader" when this
- * member is cut off from the cluster. A call that waits for a lock is not ended.
+ * member is cut off from the cluster. A call that waits for a lock is not ended. A streamed
+ * response is also ended when its token is revoked.
  */
 bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 	__attribute__((warn_unused_result));

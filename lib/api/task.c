@@ -106,6 +106,10 @@ static void send_piece(void *arg)
 	Api__SnapshotResponse *response;
 	bool has_more;
 
+	if (api_is_revoked(call)) {
+		api_refuse(call, KV_ERR_AUTH_TOKEN);
+		return;
+	}
 	api_start_stream(call);
 	if (!api_may_send(call)) {
 		wait_for_client(task);

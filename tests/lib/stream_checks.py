@@ -287,17 +287,18 @@ def open_streams_follow_changes_of_permissions_and_tokens(root):
         assert response.canceled and response.watch_id == 0 and not response.events
     renewals.send(ID=1)
     assert renewals.receive().ID == 1
-    auth(root, "UserChangePassword", name="user", password="other")
-    assert refusal(stream, key=b"b") == (
-        "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token")
-    root.put(b"b")
-    assert stream.receive().events  # the user still has the permission
-    renewals.send(ID=1)
-    assert_failure(renewals.receive, 16, "etcdserver: invalid auth token")
     auth(root, "UserRevokeRole", name="user", role="user")
     root.put(b"b")
     response = stream.receive()
     assert response.canceled and response.watch_id == 1 and not response.events, response
+    auth(root, "UserGrantRole", user="user", role="user")
+    watching = user.watch()
+    assert not create(watching, key=b"b").canceled
+    auth(root, "UserChangePassword", name="user", password="other")
+    assert refusal(stream, key=b"b") == (
+        "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token")
+    for ended in (watching, renewals):
+        assert_failure(ended.receive, 16, "etcdserver: invalid auth token")
 
 
 # --- The loss of the leader. PEER_PIDS names the other members.

@@ -165,6 +165,48 @@ is_signed_by()
 	run -1 paxosctl auth rotate-key
 }
 
+# has_waiter: succeed once a second key is in the queue of the lock ann/l.
+has_waiter()
+{
+	post "$token" kv/range '{"key":"YW5uL2wv","range_end":"YW5uL2ww"}' | grep '"count":"2"'
+}
+
+# ends_streams COMMAND...: the command ends ann's idle streams, and paxosctl watch logs in again.
+ends_streams()
+{
+	local token name
+
+	start_with_users
+	token=$(log_in ann)
+	paxosctl put ann/l/1 before
+	HOLDFAST_USER=ann:secret paxosctl watch --from-rev 1 ann/l/1 >own 3>&- &
+	post "$token" watch '{"create_request":{"key":"YW5uL2wvMQ=="}}' -N >watcher 3>&- &
+	post "$token" election/observe '{"name":"YW5uL2w="}' -N >observer 3>&- &
+	post "$token" lock/lock '{"name":"YW5uL2w="}' >waiter 3>&- &
+	wait_until 60 test -s watcher -a -s observer -a -s own
+	wait_until 60 has_waiter
+	"$@"
+	for name in watcher observer waiter; do
+		wait_until 30 grep -q 'invalid auth token' "$name"
+	done
+	paxosctl put ann/l/1 after
+	wait_until 60 grep -q after own
+	run -1 grep YWZ0ZXI watcher observer
+}
+
+change_password()
+{
+	post "$(log_in root)" auth/user/changepw '{"name":"ann","password":"secret"}' -f
+}
+
+@test "paxosd: a new signing key ends the streams of the old tokens" {
+	ends_streams paxosctl auth rotate-key
+}
+
+@test "paxosd: a new password ends the streams of the user's tokens" {
+	ends_streams change_password
+}
+
 # SplitMix64 is a bijection, so an ID that it produces reveals all later ones.
 @test "paxosd leases: an ID does not reveal the next one" {
 	start --data d

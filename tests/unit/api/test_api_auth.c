@@ -284,6 +284,26 @@ static void expect_stream_denied(const char *path, const char *body, const char 
 	close_api();
 }
 
+/* Open a stream as u, and expect that a request of root ends it at once. */
+static void expect_stream_revoked(const char *path, const char *body, const char *root_path,
+				  const char *root_body)
+{
+	struct http_request stream = request_of("POST", path, body);
+	struct http_request revocation = request_of("POST", root_path, root_body);
+
+	open_with_users();
+	ask_as(root_token, "/v3/auth/role/grant",
+	       "{\"name\":\"r\",\"perm\":{\"key\":\"ZQ==\",\"range_end\":\"Zg==\"}}", 200,
+	       "{" HEADER("1") "}");
+	stream.authorization = span_str(user_token);
+	send(&stream);
+	assert_false(host.is_ended);
+	revocation.authorization = span_str(root_token);
+	send(&revocation);
+	assert_non_null(strstr(host.said.data, "invalid auth token"));
+	close_api();
+}
+
 static void test_api_auth__a_stream_ends_when_its_user_loses_the_right_to_read(void **state)
 {
 	static const char *const streams[][2] = {
@@ -295,8 +315,9 @@ static void test_api_auth__a_stream_ends_when_its_user_loses_the_right_to_read(v
 	for (size_t i = 0; i < 2; i++) {
 		expect_stream_denied(streams[i][0], streams[i][1], "/v3/auth/user/revoke",
 				     "{\"name\":\"u\",\"role\":\"r\"}");
-		expect_stream_denied(streams[i][0], streams[i][1], "/v3/auth/user/delete",
-				     "{\"name\":\"u\"}");
+		expect_stream_revoked(streams[i][0], streams[i][1], "/v3/auth/user/delete",
+				      "{\"name\":\"u\"}");
+		expect_stream_revoked(streams[i][0], streams[i][1], "/v3/auth/rotate-key", "");
 	}
 }
 
