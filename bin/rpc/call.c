@@ -10,6 +10,7 @@
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/retry.h"
+#include "rpc/job/stored_job.h"
 #include "stdin_reader.h"
 #include "targets.h"
 #include "verbs.h"
@@ -130,7 +131,7 @@ static void report_job(struct call_context *c, const struct retry_result *result
 {
 	struct row row;
 
-	if (c->job_id.size == 0 || buf_error(&c->job_id) < 0) {
+	if (buf_error(&c->job_id) < 0 || !job_id_is_valid(buf_span(&c->job_id))) {
 		log_error("%s: the server has not sent a valid job ID", c->method);
 		c->code = EXIT_UNKNOWN;
 		return;

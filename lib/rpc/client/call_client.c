@@ -19,6 +19,7 @@
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "rpc/call_link.h"
+#include "rpc/job/stored_job.h"
 
 #include "base/banned.h"
 
@@ -175,7 +176,8 @@ static int deliver_job(const struct call_client *c, struct span payload)
 {
 	struct call_job job;
 
-	if (c->request.events.on_job == NULL || call_read_job(payload, &job) < 0)
+	if (c->request.events.on_job == NULL || call_read_job(payload, &job) < 0 ||
+	    !job_id_is_valid(job.id))
 		return -EBADMSG;
 	c->request.events.on_job(c->request.events.arg, &job);
 	return 0;

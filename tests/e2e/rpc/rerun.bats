@@ -157,3 +157,37 @@ cancel_queued()
 	run -0 rpc rerun "$server" "$job"
 	[ "$(wc -l <runs)" = 2 ]
 }
+
+@test "rerun: a server cannot pass off shell syntax as a job ID" {
+	server=unix:socket
+	serve --state-dir state -m work=false
+	job=$(rpc call --detach --no-input "$server" work)
+	run -1 rpc attach "$server" "$job"
+	python3 - 3>&- 4>&- <<-'END' &
+		import re, select, socket
+		def readable(*sockets):
+		    return select.select(sockets, [], [])[0][0]
+		job_id = re.compile(b"\x0c[0-9a-f]{12}")  # after its length
+		listener = socket.create_server("proxy", family=socket.AF_UNIX)
+		open("listening", "w").close()
+		while True:
+		    with listener.accept()[0] as client, socket.socket(socket.AF_UNIX) as server:
+		        server.connect("socket")
+		        try:
+		            while data := (ready := readable(client, server)).recv(65536):
+		                if ready is client:
+		                    server.sendall(data)
+		                else:
+		                    client.sendall(job_id.sub(b"\x0c;touch owned", data))
+		        except ConnectionError:
+		            pass
+	END
+	proxy=$!
+	wait_until 60 test -e listening
+	run rpc rerun unix:proxy "$job"
+	rerun="$status $output"
+	run rpc call --detach --no-input unix:proxy work
+	kill "$proxy"
+	[[ $rerun != '0 '* && $rerun$output != *owned* ]] || fail "$rerun, $output"
+	assert_output_has 'not sent a valid job ID'
+}
