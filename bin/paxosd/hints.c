@@ -16,6 +16,15 @@ enum {
 	COMMAND_BYTES = 5 * CORE_ADDRESS_BYTES_MAX
 };
 
+/* Return text, which another member may have chosen, or a placeholder if it is unsafe to paste. */
+static const char *plain_or(const char *text, const char *placeholder)
+{
+	static const char plain[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789%+,-./:@[]_";
+
+	return text[0] != '-' && text[strspn(text, plain)] == '\0' ? text : placeholder;
+}
+
 /* Format the command that replaces this member, addressed to another member. */
 static void write_replace(char command[static COMMAND_BYTES], const struct cluster_members *members,
 			  const struct settings *settings)
@@ -26,10 +35,11 @@ static void write_replace(char command[static COMMAND_BYTES], const struct clust
 		const struct cluster_member *m = &members->all[i];
 
 		if (strcmp(m->name, name) != 0 && m->client_urls[0] != '\0')
-			store = m->client_urls;
+			store = plain_or(m->client_urls, "STORE");
 		else if (strcmp(m->name, name) == 0 && m->peer_urls[0] != '\0')
-			url = m->peer_urls;
+			url = plain_or(m->peer_urls, "URL");
 	}
+	name = plain_or(name, "NAME");
 	(void)snprintf(command, COMMAND_BYTES, "paxosctl member replace %s %s %s -t 1h%s%s", name,
 		       name, url, store[0] == '\0' ? "" : " -s ", store);
 }

@@ -94,3 +94,18 @@ assert_refused()
 	wait_until 120 put_at_c
 	run ! grep 'rolled.back' ./*.log
 }
+
+@test "rollback: the URL of another member cannot add a command to the hint" {
+	local members
+
+	choose_net
+	members="a=$net.1:2380/x;id;:1,c=$net.3:2380"
+	launch a 1 --new -c "$members"
+	launch c 3 --new -c "$members"
+	wait_until 120 put_at_c
+	stop_member c
+	rm -r c.paxosd
+	launch c 3 --new -c "$members"
+	ended c
+	grep -q 'run="paxosctl member replace c c .* -s STORE"' c.log || fail "$(cat c.log)"
+}
