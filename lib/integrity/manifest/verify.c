@@ -21,6 +21,7 @@
 #include "integrity/manifest/verify_count.h"
 #include "integrity/manifest/verify_edits.h"
 #include "integrity/set/set_kind.h"
+#include "integrity/scan/hint_path.h"
 #include "integrity/scan/chdir.h"
 #include "integrity/scan/coverage.h"
 #include "integrity/scan/hash_pool.h"
@@ -80,7 +81,7 @@ struct verifier {
 	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
 	bool has_mac, is_bagit;
 	bool is_misnamed; /* the warning about the manifest's name has been logged */
-	char *site; /* directory of the first missing file whose name is a URL, or NULL */
+	char *site; /* quoted directory of the first missing file whose name is a URL, or NULL */
 	struct verify_tally tally;
 	enum exit_code code; /* set if the base directory cannot be entered, or a name leaves it */
 };
@@ -139,9 +140,8 @@ static void note_missing(struct verifier *c, const char *path)
 
 	c->tally.missing++;
 	if (directory != NULL && download_is_url(directory))
-		c->site = directory;
-	else
-		mem_free(directory);
+		c->site = hint_path(directory);
+	mem_free(directory);
 }
 
 /* Write a file's verdict. `alg` is the name of the algorithm that matched, or NULL. */

@@ -15,7 +15,7 @@
 char *hint_path(const char *path)
 {
 	static const char plain[] =
-		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-./_";
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-./:_";
 	const char *quote = path[0] != '\0' && path[strspn(path, plain)] == '\0' ? "" : "'";
 	struct buf word = BUF_INIT(SIZE_MAX);
 	char *result;

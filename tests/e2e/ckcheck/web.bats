@@ -46,6 +46,12 @@ hint: use --base $url/ to download them"
 	run -0 ckcheck check -C ../served --ignore-missing "$url/SHA256SUMS"
 }
 
+@test "ckcheck: a URL in a manifest cannot add a command to a hint" {
+	printf '%064d  http://host/;id;/file\n' 0 >SUMS
+	run_tool ckcheck check SUMS
+	assert_stderr_has "hint: use --base 'http://host/;id;'/ to"
+}
+
 @test "ckcheck: a manifest of URLs written by sum is checked with --base" {
 	ckcheck sum "$url/large" "$url/sub/a%20name%2B%25" >SUMS
 	run_tool ckcheck check SUMS
