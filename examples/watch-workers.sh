@@ -2,7 +2,7 @@
 # Detect a crashed worker within milliseconds, and restart it.
 #
 #	watch-workers.sh monitor [OPTION...]		once
-#	watch-workers.sh worker NAME COMMAND [ARG...]	as the ExecStart of the systemd unit NAME
+#	watch-workers.sh worker NAME COMMAND [ARG...]	as the ExecStart of the unit worker@NAME
 #
 # Environment:
 #	MONITOR		the monitor's address (default: 127.0.0.1:7788)
@@ -13,10 +13,11 @@ set -eu
 
 monitor=${MONITOR:-127.0.0.1:7788}
 
+# Without keys, any local user can send under any name, so a name selects only among the workers.
 # Status 75 makes the monitor retry with backoff, as when systemd's start limit refuses a restart.
 # With --hook-newest, the retries end when the worker is up again.
 # shellcheck disable=SC2016 # expanded by the hook's shell
-hook='[ "$HBMON_STATE" != down ] || systemctl restart "$HBMON_NAME" || exit 75'
+hook='[ "$HBMON_STATE" != down ] || systemctl restart "worker@$HBMON_NAME.service" || exit 75'
 
 if [ $# -ge 1 ] && [ "$1" = monitor ]; then
 	shift

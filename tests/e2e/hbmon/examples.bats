@@ -30,7 +30,7 @@ start_monitor()
 	recipe=$HOLDFAST_SOURCE/examples/watch-workers.sh
 	stub systemctl 'echo "$*"'
 	start_monitor "$recipe"
-	for name in worker-1 worker-2; do
+	for name in one reboot.target; do
 		# shellcheck disable=SC2016 # expanded by the worker
 		"$recipe" worker "$name" sh -c 'echo $$ >"$0.pid"; exec tail -f /dev/null' "$name" \
 			3>&- 4>&- &
@@ -39,12 +39,13 @@ start_monitor()
 		wait_until 60 has "$name" up heard
 		wait_until 60 test -s "$name.pid"
 	done
-	kill -KILL "$sender" "$(cat worker-2.pid)"
+	kill -KILL "$sender" "$(cat reboot.target.pid)"
 	wait_until 60 test -s systemctl.log
 	# A monitor that was stalled detects only the silence.
-	wait_until 60 grep -qE $'\tworker-2\tdown\t[a-z]+\t(gone|silent)\t' events
+	wait_until 60 grep -qE $'\treboot.target\tdown\t[a-z]+\t(gone|silent)\t' events
 	run -0 sort -u systemctl.log
-	assert_output_is 'restart worker-2'
+	# The sender chooses its name, which must not select any other unit.
+	assert_output_is 'restart worker@reboot.target.service'
 }
 
 @test "examples: watch-cron.sh reports a job that failed, and one that did not run" {
