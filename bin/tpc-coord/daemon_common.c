@@ -11,6 +11,7 @@
 #include "base/url.h"
 #include "client/open/config_search.h"
 #include "coordinator/log/log_directory.h"
+#include "coordinator/participant/allow_list.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
 #include "os/clock.h"
@@ -28,6 +29,17 @@ int common_load_settings(struct daemon_settings **out, struct daemon_settings_sp
 	return daemon_settings_load(out, &spec, err);
 }
 
+static int check_allow_list(struct err *err)
+{
+	struct allow_list allowed;
+	int r;
+
+	allow_list_load(&allowed);
+	r = allowed.error < 0 ? err_set(err, allowed.error, "%s", allowed.err.text) : 0;
+	allow_list_release(&allowed);
+	return r;
+}
+
 int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,
 		       struct err *err)
 {
@@ -37,6 +49,8 @@ int common_check_store(const char *url, struct tls_options tls, struct tls_expir
 	struct tls_credentials *credentials = NULL;
 	int r = decision_store_check(url, tls, err);
 
+	if (r == 0 && url != NULL)
+		r = check_allow_list(err);
 	/* Without --store, the files are for the stores that the log names. */
 	if (r == 0 && (is_tls || tls_options_is_specified(tls)))
 		r = config_search_tls(&config.files, tls, err);

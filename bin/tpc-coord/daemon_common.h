@@ -17,7 +17,7 @@ int common_load_settings(struct daemon_settings **out, struct daemon_settings_sp
 			 struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Validate --store (NULL: none) and the TLS files, and store the expiry times of the files.
+ * Validate --store (NULL: none), its allow list and the TLS files, and store their expiry times.
  * Return 0 or a negative errno for store_open_exit.
  */
 int common_check_store(const char *url, struct tls_options tls, struct tls_expiry *expiry_out,

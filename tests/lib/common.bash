@@ -193,6 +193,14 @@ compile_preload()
 	cc -D_GNU_SOURCE -shared -fPIC -o "$1.so" "$HOLDFAST_SOURCE/tests/lib/preload/$1.c"
 }
 
+# allow_participants ADDRESS...: let tpc-coord use these addresses with --store in this test.
+allow_participants()
+{
+	export XDG_CONFIG_HOME=$PWD/user-config
+	mkdir -p "$XDG_CONFIG_HOME/holdfast"
+	printf 'participant = %s\n' "$@" >>"$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
+}
+
 # during_read PATH SCRIPT COMMAND...: run COMMAND with preload/during_read.c, which describes the
 # arguments. Call `compile_preload during_read` first.
 during_read()

@@ -12,6 +12,7 @@ write_database_plan()
 {
 	postgres_psql "$STORE" -c 'CREATE TABLE entry (n int)'
 	printf 'ledger pg:%s\n\tINSERT INTO entry VALUES (1)\n' "$STORE" >plan
+	allow_participants "pg:$STORE"
 }
 
 has_rows()

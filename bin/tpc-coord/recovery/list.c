@@ -231,7 +231,7 @@ static enum exit_code write_view(const struct list_config *c, struct store_view 
 	struct tree addresses = TREE_INIT;
 
 	store_view_add_addresses(v, &addresses);
-	inspect_participants(&s, &addresses, c->timeout_ms);
+	inspect_participants(&s, &addresses, &v->allowed, c->timeout_ms);
 	inspection_warn_unreachable(&s);
 	tree_init(&listing.released);
 	if (c->has_all)

@@ -270,7 +270,7 @@ static enum exit_code count_stored_branches(const struct orphans_config *c, stru
 	enum exit_code code = EXIT_YES;
 	struct inspection before;
 
-	inspect_participants(&before, addresses, c->timeout_ms);
+	inspect_participants(&before, addresses, &v->allowed, c->timeout_ms);
 	for (struct tree_node *n = tree_first(&before.branches); n != NULL && code == EXIT_YES;
 	     n = tree_next(n)) {
 		struct stored_transaction *t;
@@ -284,7 +284,7 @@ static enum exit_code count_stored_branches(const struct orphans_config *c, stru
 	if (code == EXIT_YES && before.branches.count > 0) {
 		struct inspection after;
 
-		inspect_participants(&after, addresses, c->timeout_ms);
+		inspect_participants(&after, addresses, &v->allowed, c->timeout_ms);
 		for (struct tree_node *n = tree_first(&after.branches); n != NULL; n = tree_next(n))
 			if (tree_find(&before.branches, tree_key(n)) != NULL)
 				count_branch(n, stored_owner_of(v, tree_key(n)), counts, list);
@@ -313,6 +313,7 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 		char *address = participant_normalize_address(operands.items[i]);
 
 		(void)tree_add(&addresses, span_str(address));
+		allow_list_add(&view.allowed, span_str(address));
 		mem_free(address);
 	}
 	if (code == EXIT_YES) {

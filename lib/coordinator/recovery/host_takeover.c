@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/redact.h"
+#include "coordinator/participant/allow_list.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -23,6 +24,7 @@ struct adopted_transaction {
 struct host_takeover {
 	struct host_takeover_options options;
 	struct decision_stores *stores;
+	struct allow_list allowed;
 	struct adopted_transaction *first;
 	struct tree ids;
 	size_t failures, mixed, not_due;
@@ -44,7 +46,9 @@ static bool can_finish(const struct txn_description *d)
 	for (uint32_t i = 0; i < d->count; i++) {
 		const struct txn_participant *part = &d->parts[i];
 
-		if (participant_is_shared(part->address))
+		if (participant_is_shared(part->address) &&
+		    (part->capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) ==
+			    TXN_CAN_PREPARE)
 			continue;
 		log_warning("cannot recover %.*s: %.*s is not a database server", (int)d->gid.len,
 			    d->gid.data, (int)part->name.len, part->name.data);
@@ -86,6 +90,7 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	struct decision_log *own = find_own_log(t, one->coordinator);
 	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
 	const struct participant_pool_config participants = { .host = t->options.host,
+							      .allowed = &t->allowed,
 							      .coordinator = one->coordinator };
 	struct coordinator c = { .loop = t->options.host.loop,
 				 .stores = t->stores,
@@ -110,6 +115,8 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	}
 	if (!can_finish(&known.description))
 		return false;
+	/* The URL in the record could load code, or send the credentials to another server. */
+	known.description.store = span_str(t->options.store);
 	one->participants = c.participants = participant_pool_new(&participants);
 	one->transaction = transaction_restore(&c, &known, &options, &err);
 	if (one->transaction == NULL)
@@ -126,6 +133,7 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 
 	t->options = *options;
 	tree_init(&t->ids);
+	allow_list_load(&t->allowed);
 	t->stores = decision_stores_new(options->host.loop, options->tls);
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0 ||
@@ -154,6 +162,7 @@ void host_takeover_free(struct host_takeover *t)
 	}
 	decision_stores_free(t->stores);
 	tree_release(&t->ids);
+	allow_list_release(&t->allowed);
 	mem_free(t);
 }
 

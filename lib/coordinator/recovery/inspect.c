@@ -189,16 +189,26 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 	return 0;
 }
 
-void inspect_participants(struct inspection *s, const struct tree *addresses, uint64_t timeout_ms)
+void inspect_participants(struct inspection *s, const struct tree *addresses,
+			  const struct allow_list *allowed, uint64_t timeout_ms)
 {
 	*s = (struct inspection){ .branches = TREE_INIT,
 				  .unreachable = TREE_INIT,
 				  .addresses = TREE_INIT,
 				  .timelines = TREE_INIT };
-	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n))
-		add_address(s, tree_key(n));
-	if (timeout_ms > 0)
-		query_all(s, timeout_ms);
+	if (timeout_ms == 0)
+		return;
+	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
+		struct err err;
+
+		if (allow_list_check(allowed, tree_key(n), &err) == 0) {
+			add_address(s, tree_key(n));
+		} else {
+			mark_unreachable(s, tree_key(n), err.text);
+			s->unlisted++;
+		}
+	}
+	query_all(s, timeout_ms);
 }
 
 static void release_texts(struct tree *t)

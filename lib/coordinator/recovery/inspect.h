@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "collections/tree.h"
 #include "coordinator/log/log_directory.h"
+#include "coordinator/participant/allow_list.h"
 #include "core/txn/branch_id.h"
 
 struct inspected_log {
@@ -21,6 +22,7 @@ struct inspection {
 	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
 	size_t count; /* number of entries in logs, which has only the readable ones */
 	size_t unreadable; /* number of unreadable logs; the errors were logged */
+	size_t unlisted; /* number of addresses that are unreachable because they are not allowed */
 	uint64_t next_ms; /* see log_directory_next_recovery */
 	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
 	struct tree branches; /* maps the ID of each prepared branch to its address */
@@ -43,8 +45,10 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 
 /*
  * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree.
+ * They come from a store, so those that are not allowed count as unreachable.
  */
-void inspect_participants(struct inspection *s, const struct tree *addresses, uint64_t timeout_ms);
+void inspect_participants(struct inspection *s, const struct tree *addresses,
+			  const struct allow_list *allowed, uint64_t timeout_ms);
 
 void inspection_release(struct inspection *s);
 

@@ -55,13 +55,13 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 }
 
 /* Most candidates have just been finished since the first list, so ask the servers again. */
-static enum exit_code resolve_ended(const struct tree *addresses, const struct tree *ended,
-				    uint64_t timeout_ms)
+static enum exit_code resolve_ended(const struct store_view *v, const struct tree *addresses,
+				    const struct tree *ended, uint64_t timeout_ms)
 {
 	enum exit_code code = EXIT_YES;
 	struct inspection s;
 
-	inspect_participants(&s, addresses, timeout_ms);
+	inspect_participants(&s, addresses, &v->allowed, timeout_ms);
 	inspection_warn_unreachable(&s);
 	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
 		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
@@ -74,7 +74,10 @@ static enum exit_code resolve_ended(const struct tree *addresses, const struct t
 	return code;
 }
 
-/* An unreachable server causes only a warning: it has no known pending work, and may be retired. */
+/*
+ * An unreachable server causes only a warning: it has no known pending work, and may be retired.
+ * An unlisted one is a failure, because no later pass would reach it either.
+ */
 enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms)
 {
 	struct tree addresses = TREE_INIT, ended = TREE_INIT;
@@ -86,14 +89,16 @@ enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint6
 	if (status == EXIT_YES) {
 		struct inspection s;
 
-		inspect_participants(&s, &addresses, timeout_ms);
+		inspect_participants(&s, &addresses, &view.allowed, timeout_ms);
+		if (s.unlisted > 0)
+			code = EXIT_RETRY;
 		status = find_ended(&view, &s, &ended);
 		if (ended.count == 0)
 			inspection_warn_unreachable(&s);
 		inspection_release(&s);
 	}
 	if (ended.count > 0)
-		code = resolve_ended(&addresses, &ended, timeout_ms);
+		code = exit_worse(code, resolve_ended(&view, &addresses, &ended, timeout_ms));
 	if (status != EXIT_YES) {
 		log_error("cannot look for reappeared branches: %s", view.err.text);
 		code = exit_worse(code, EXIT_RETRY);

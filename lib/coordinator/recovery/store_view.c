@@ -16,6 +16,7 @@ enum exit_code store_view_open(struct store_view *v, const char *url, struct tls
 	int r;
 
 	*v = (struct store_view){ .transactions = TREE_INIT };
+	allow_list_load(&v->allowed);
 	r = tls_options_is_specified(tls) ? decision_store_check(url, tls, &v->err) : 0;
 	if (r == 0)
 		r = decision_store_connect(&v->store, url, tls, &v->err);
@@ -31,6 +32,7 @@ void store_view_release(struct store_view *v)
 		mem_free(t);
 	}
 	tree_release(&v->transactions);
+	allow_list_release(&v->allowed);
 	store_free(v->store);
 }
 

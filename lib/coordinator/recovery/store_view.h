@@ -9,6 +9,7 @@
 
 #include "base/exit.h"
 #include "client/recipes/decision.h"
+#include "coordinator/participant/allow_list.h"
 #include "coordinator/recovery/inspect.h"
 #include "net/tls/tls_options.h"
 
@@ -23,6 +24,7 @@ struct stored_transaction {
 struct store_view {
 	struct store *store;
 	struct tree transactions; /* by ID: the struct stored_transaction that were read */
+	struct allow_list allowed; /* the addresses in the store that may be contacted */
 	struct err err;
 };
 

@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "collections/tree.h"
+#include "coordinator/participant/allow_list.h"
 #include "core/txn/plan.h"
 #include "os/log.h"
 
@@ -116,6 +117,10 @@ static void *create_instance(struct participant_pool *p, const char *address,
 			address);
 		return NULL;
 	}
+	/* Without a log, the address has come from a store. */
+	if (p->config.log == NULL &&
+	    allow_list_check(p->config.allowed, span_str(address), err) < 0)
+		return NULL;
 	return (*type_out)->create(&p->config.host, rest, err);
 }
 

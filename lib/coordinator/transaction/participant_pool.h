@@ -22,6 +22,7 @@ enum {
 	PARTICIPANT_POOL_PREFIX_BYTES = 12
 };
 
+struct allow_list;
 struct participant_pool;
 struct pooled_participant;
 
@@ -29,6 +30,7 @@ struct participant_pool_config {
 	struct participant_host host;
 	struct decision_log *log; /* NULL if the log is on another host */
 	uint64_t coordinator; /* as in branch IDs */
+	const struct allow_list *allowed; /* required without a log; borrowed */
 };
 
 /* Create an empty pool. config is copied. */

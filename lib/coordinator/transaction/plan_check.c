@@ -7,7 +7,9 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/mem.h"
 #include "codec/sql_scan.h"
+#include "coordinator/participant/allow_list.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/http_step.h"
 #include "core/txn/plan_work.h"
@@ -78,6 +80,23 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 	return result;
 }
 
+static int check_listed(const struct txn_plan *plan, struct err *err)
+{
+	struct allow_list allowed;
+	int r = 0;
+
+	allow_list_load(&allowed);
+	for (uint32_t i = 0; r == 0 && i < plan->count; i++) {
+		char *address = participant_normalize_address(plan->parts[i].address);
+
+		if (allow_list_check(&allowed, span_str(address), err) < 0)
+			r = err_wrap(err, -EBADMSG, "%s", plan->parts[i].name);
+		mem_free(address);
+	}
+	allow_list_release(&allowed);
+	return r;
+}
+
 int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
 {
 	for (uint32_t i = 0; store != NULL && i < plan->count; i++)
@@ -87,7 +106,7 @@ int plan_check_store(const struct txn_plan *plan, const char *store, struct err 
 				       "host could not finish its branch; hint: use only pg: and "
 				       "mysql: participants, or omit --store",
 				       plan->parts[i].name);
-	return 0;
+	return store == NULL ? 0 : check_listed(plan, err);
 }
 
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,

@@ -29,7 +29,7 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 
 /*
  * Return 0 if `store` is NULL or all participants are database servers, whose branches other hosts
- * can finish. Otherwise set err and return -EBADMSG.
+ * can finish, and are listed (allow_list.h). Otherwise set err and return -EBADMSG.
  */
 int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
 	__attribute__((warn_unused_result));

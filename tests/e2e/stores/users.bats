@@ -209,6 +209,7 @@ replicate()
 @test "users: tpc-coord refuses a Redis that syncs once a second, and a password in the URL" {
 	use redis 'appendfsync everysec'
 	echo 'ledger pg:port=1' >plan
+	allow_participants pg:port=1
 	run -69 --separate-stderr transact
 	[[ $stderr = *'can lose an acknowledged decision: '*appendfsync* ]]
 	HOLDFAST_STORE=redis://:sesame@${STORE#redis://} run -64 transact

@@ -28,6 +28,7 @@ setup()
 	local branch
 
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	for branch in $(pg 'select gid from pg_prepared_xacts'); do # left by a failed test
 		pg "rollback prepared '$branch'"
 	done

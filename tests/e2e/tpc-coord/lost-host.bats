@@ -27,6 +27,7 @@ teardown_file()
 setup()
 {
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	compile_preload die_at
 	compile_preload old_clock
 	touch old

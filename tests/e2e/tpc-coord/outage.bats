@@ -23,6 +23,7 @@ teardown_file()
 setup()
 {
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	resume pg my
 	wait_for pg my
 	pg 'delete from entry'

@@ -26,6 +26,7 @@ teardown_file()
 setup()
 {
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	pg 'delete from journal; revoke execute on function pg_read_file(text) from clerk'
 	address=$pg_address
 	mkdir papers

@@ -34,6 +34,7 @@ teardown_file()
 setup()
 {
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	pg 'delete from account; insert into account values (1, 1000)'
 	my 'delete from books.account; insert into books.account values (1, 1000)'
 	debit='update account set balance = balance - 1;'
@@ -280,6 +281,7 @@ is_asleep()
 	# Another host, which has its own log, may run the same plan in any directory.
 	start_store paxosd
 	tee eu/my.cnf <"$db_dir/my.cnf" >us/my.cnf
+	allow_participants "mysql:$PWD/"{eu,us}/my.cnf
 	plan plan shop mysql:my.cnf "$credit" ledger "$pg_address" "$debit"
 	for host in eu us; do
 		run_tool env -C "$host" tpc-coord run --log log --store "$store_url" --gid t ../plan

@@ -73,6 +73,7 @@ teardown()
 	my 'SET GLOBAL max_connections = 600; CREATE DATABASE wide; CREATE TABLE wide.t (n int)'
 	seq 256 >list
 	xargs -I{} ln -s "$db_dir/my.cnf" {}.cnf <list
+	allow_participants "mysql:$PWD/"{1..256}.cnf
 	printf 'shard@list mysql:%s/{}.cnf\n\tINSERT INTO wide.t VALUES (1);\n' "$PWD" >plan
 	start_store paxosd
 	run_tool tpc-coord run --log log --gid wide --store "$store_url" --timeout 100 plan

@@ -26,6 +26,7 @@ teardown_file()
 setup()
 {
 	setup_directory
+	allow_participants "$pg_address" "$my_address"
 	compile_preload die_at
 	compile_preload old_clock
 	pg 'delete from account; insert into account values (1, 1000)'
@@ -194,6 +195,7 @@ has_no_unfinished()
 }
 
 @test "tpc-coord --store: a database that is down leaves no unfinished transaction in the store" {
+	allow_participants "${pg_address/port=5439/port=1}"
 	sed -i 's/port=5439/port=1/' plan
 	coordinator
 	assert_status 75
