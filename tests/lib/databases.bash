@@ -27,8 +27,8 @@ start_databases()
 	my_address=mysql:$db_dir/my.cnf
 	export db_dir pg_bin pg_address my_address
 	printf '[client]\nsocket=%s\nuser=root\n' "$db_dir/my.sock" >"$db_dir/my.cnf"
-	chmod 755 "$db_dir"
-	[ "$(id -u)" -ne 0 ] || chown nobody: "$db_dir"
+	chmod 1775 "$db_dir" # root trusts my.cnf only if the servers' user cannot replace it
+	[ "$(id -u)" -ne 0 ] || chgrp "$(id -g nobody)" "$db_dir"
 	make_pg &
 	make_my
 	wait "$!"

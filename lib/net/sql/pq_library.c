@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/url.h"
+#include "net/sql/client_files.h"
 
 #include "base/banned.h"
 
@@ -35,6 +36,14 @@ static bool has_ambiguous_password(const char *address)
 	return *rest != '\0' && rest[1 + strcspn(rest + 1, "@?")] == '@';
 }
 
+static const char *find_value(const PQconninfoOption *options, const char *keyword)
+{
+	for (; options->keyword != NULL; options++)
+		if (strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return NULL;
+}
+
 int pq_library_check_address(const char *address, struct err *err)
 {
 	PQconninfoOption *options;
@@ -50,8 +59,10 @@ int pq_library_check_address(const char *address, struct err *err)
 			"or password");
 	options = pq->PQconninfoParse(address, &why);
 	if (options != NULL) {
+		r = client_files_check_service(find_value(options, "service"),
+					       find_value(options, "servicefile"), err);
 		pq->PQconninfoFree(options);
-		return 0;
+		return r;
 	}
 	/* The message of libpq quotes parts of the address. */
 	if (why == NULL || strchr(address, '@') != NULL || strcasestr(address, "password") != NULL)

@@ -68,7 +68,8 @@ extern const struct pq_library *const pq;
 
 /*
  * Load the library, and check the syntax of a connection string or URI. Return 0, -ELIBACC if the
- * library is not installed, or -EINVAL. The message never contains a password.
+ * library is not installed, -EINVAL, or an error of client_files_check_service. The message never
+ * contains a password.
  */
 int pq_library_check_address(const char *address, struct err *err)
 	__attribute__((warn_unused_result));

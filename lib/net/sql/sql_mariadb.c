@@ -21,6 +21,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/sql_text.h"
+#include "net/sql/client_files.h"
 #include "net/sql/mariadb_values.h"
 #include "os/fd.h"
 
@@ -82,6 +83,9 @@ static int check(const char *address, struct err *err)
 
 	if (mariadb_library_load(err) < 0)
 		return -ELIBACC;
+	r = client_files_check_options(address, err);
+	if (r < 0)
+		return (int)r;
 	fd = fd_open(address, O_RDONLY, 0);
 	r = fd < 0 ? fd : fd_read(fd, &first, sizeof(first)); /* also rejects a directory */
 	(void)fd_close(fd);

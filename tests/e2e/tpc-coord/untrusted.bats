@@ -120,3 +120,46 @@ forge()
 	assert_stderr_has 'other users can write'
 	expect 77 recover --log log
 }
+
+# refuses ADDRESS TEXT
+refuses()
+{
+	run_tool tpc-coord run --log log - <<<"a $1"$'\n\tselect 1'
+	[ ! -e loaded ]
+	assert_status 69
+	assert_stderr_has "$2"
+}
+
+@test "tpc-coord: root refuses an option file that another user controls, even an included one" {
+	needs_root
+	chown nobody evil.cnf
+	refuses mysql:evil.cnf 'evil.cnf belongs to another user'
+	mkdir fragments
+	mkdir -m 1777 shared
+	echo "!include $PWD/evil.cnf" >fragments/my.cnf
+	for line in '!include evil.cnf' $' !include evil.cnf\r' '!includedir fragments' \
+		'!includedir shared' '!include shared/missing.cnf'; do
+		echo "$line" >app.cnf
+		refuses mysql:app.cnf 'cannot trust the connection settings'
+	done
+	echo '!include app.cnf' >app.cnf
+	refuses mysql:app.cnf 'nested too deeply'
+	chown root evil.cnf
+	run tpc-coord run --log log - <<<$'a mysql:fragments/my.cnf\n\tselect 1'
+	[ -e loaded ]
+}
+
+@test "tpc-coord: root refuses a service file that another user controls, also for a store" {
+	local why='pg_service.conf belongs to another user'
+
+	needs_root
+	tr ' ' '\n' <<<"[books] ${pg_address#pg:}" | tee pg_service.conf >.pg_service.conf
+	HOME=$PWD tpc-coord run --log log - <<<$'a pg:service=books\n\tselect 1'
+	chown nobody pg_service.conf .pg_service.conf
+	HOME=$PWD refuses pg:service=books "$why"
+	PGSYSCONFDIR=$PWD refuses pg:service=books "$why"
+	export PGSERVICEFILE=pg_service.conf
+	PGSERVICE=books refuses pg:user=test "$why"
+	run -77 paxosctl get -s 'postgres://?service=books' key
+	tpc-coord run --log log plan # it uses no service
+}

@@ -1,0 +1,166 @@
+/*
+ * The libraries open these files by name, on every connection. The check covers the whole path, so
+ * no other user can change its result afterwards.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "net/sql/client_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/directory.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	DEPTH_MAX = 10, /* of included files */
+	OPTION_FILE_BYTES = 1 << 20,
+	PASSWD_ENTRY_BYTES = 4096
+};
+
+/* Return 1 if path is trusted, 0 if there is nothing to read there, or a negative errno. */
+static int check_path(const char *path, struct err *err)
+{
+	int r = strcmp(path, "/dev/null") == 0 ? -ENOENT : trust_check_program_path(path, 0, err);
+
+	if (r == -ENOENT)
+		return 0;
+	return r < 0 ? err_wrap(err, r, "cannot trust the connection settings in %s", path) : 1;
+}
+
+/* --- MariaDB. */
+
+static int check_option_file(const char *path, unsigned depth, struct err *err);
+
+static int check_option_directory(const char *path, unsigned depth, struct err *err)
+{
+	struct directory d;
+	int r = check_path(path, err);
+
+	if (r <= 0)
+		return r;
+	d = directory_open(AT_FDCWD, path);
+	for (r = 0; r == 0 && directory_next(&d);) {
+		char *file = path_join(span_str(path), span_str(d.name));
+
+		if (span_ends(span_str(file), SPAN_LITERAL(".cnf")))
+			r = check_option_file(file, depth, err);
+		mem_free(file);
+	}
+	if (directory_close(&d) < 0)
+		return err_wrap(err, err_set_errno(err, d.error), "cannot read %s", path);
+	return r;
+}
+
+/* The library takes a second space for a part of the path, so accept only the unambiguous form. */
+static int check_directive(const char *file, struct span line, unsigned depth, struct err *err)
+{
+	const bool is_directory = span_starts(line, SPAN_LITERAL("!includedir "));
+	const struct span name = span_trim(span_from(line, span_find(line, ' ')));
+	char *path;
+	int r;
+
+	if (!(is_directory || span_starts(line, SPAN_LITERAL("!include "))) ||
+	    span_find(line, ' ') + 1 + name.len != line.len)
+		return err_set(err, -EINVAL,
+			       "%s: expected !include or !includedir, one space and a path", file);
+	if (depth == DEPTH_MAX)
+		return err_set(err, -ELOOP, "%s: includes are nested too deeply", file);
+	path = mem_copy(name.data, name.len);
+	r = is_directory ? check_option_directory(path, depth + 1, err)
+			 : check_option_file(path, depth + 1, err);
+	mem_free(path);
+	return r;
+}
+
+static int check_option_file(const char *path, unsigned depth, struct err *err)
+{
+	struct buf text = BUF_INIT(OPTION_FILE_BYTES);
+	struct span rest, line;
+	int r = check_path(path, err);
+
+	if (r <= 0)
+		return r;
+	r = trust_read(path, TRUST_INPUT, &text, NULL, err);
+	if (r < 0)
+		(void)err_wrap(err, r, "%s", path);
+	for (size_t i = 0; i < text.size; i++)
+		if (text.data[i] == '\r' || text.data[i] == '\v' || text.data[i] == '\f')
+			text.data[i] = ' '; /* the library trims these too */
+	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
+		if (span_starts(span_trim(line), SPAN_LITERAL("!")))
+			r = check_directive(path, span_trim(line), depth, err);
+	buf_release(&text);
+	return r;
+}
+
+int client_files_check_options(const char *path, struct err *err)
+{
+	return geteuid() == 0 ? check_option_file(path, 0, err) : 0;
+}
+
+/* --- PostgreSQL. */
+
+static int check_in_directory(const char *directory, const char *name, struct err *err)
+{
+	char *path = path_join(span_str(directory[0] == '\0' ? "/" : directory), span_str(name));
+	int r = check_path(path, err);
+
+	mem_free(path);
+	return r;
+}
+
+/* Depending on its version, libpq takes the home directory from HOME or from the user database. */
+static int check_user_services(struct err *err)
+{
+	const char *file = getenv("PGSERVICEFILE"), *home = getenv("HOME");
+	char room[PASSWD_ENTRY_BYTES];
+	struct passwd entry, *found;
+	int r = 0;
+
+	if (file != NULL)
+		return check_path(file, err);
+	if (home != NULL)
+		r = check_in_directory(home, ".pg_service.conf", err);
+	if (r >= 0 && getpwuid_r(0, &entry, room, sizeof(room), &found) == 0 && found != NULL)
+		r = check_in_directory(entry.pw_dir, ".pg_service.conf", err);
+	return r;
+}
+
+/* libpq does not reveal its built-in directory, so try those of the common builds. */
+static int check_system_services(struct err *err)
+{
+	static const char *const files[] = { "/etc/pg_service.conf",
+					     "/etc/postgresql/pg_service.conf",
+					     "/etc/postgresql-common/pg_service.conf",
+					     "/etc/sysconfig/pgsql/pg_service.conf",
+					     "/usr/local/pgsql/etc/pg_service.conf" };
+	const char *directory = getenv("PGSYSCONFDIR");
+	int r = 0;
+
+	if (directory != NULL)
+		return check_in_directory(directory, "pg_service.conf", err);
+	for (size_t i = 0; r >= 0 && i < sizeof(files) / sizeof(files[0]); i++)
+		if (access(files[i], F_OK) == 0)
+			r = check_path(files[i], err);
+	return r;
+}
+
+int client_files_check_service(const char *service, const char *file, struct err *err)
+{
+	int r;
+
+	if (geteuid() != 0 || (service == NULL && getenv("PGSERVICE") == NULL))
+		return 0;
+	r = file != NULL ? check_path(file, err) : check_user_services(err);
+	if (r >= 0)
+		r = check_system_services(err);
+	return r < 0 ? r : 0;
+}

@@ -1,0 +1,24 @@
+/*
+ * Checks the files from which the client libraries read connection settings. Such a file can name
+ * a plugin or an OpenSSL engine, so it counts as a program (os/trust.h), which only root checks.
+ *
+ * A missing file passes unless another user could create it. Both functions return 0, -EACCES if a
+ * file is not trusted, or another negative errno if it cannot be checked.
+ */
+#ifndef NET_SQL_CLIENT_FILES_H
+#define NET_SQL_CLIENT_FILES_H
+
+#include "base/err.h"
+
+/* Check a MariaDB option file, and everything that it names with !include and !includedir. */
+int client_files_check_options(const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Check the files in which libpq may look up a service, if the connection uses one. `service` and
+ * `file` are the keywords "service" and "servicefile" of the connection string, or NULL.
+ */
+int client_files_check_service(const char *service, const char *file, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
