@@ -259,7 +259,8 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 {
 	const struct manifest_file_handler reading = { .record = on_record,
 						       .context = s,
-						       .is_zero = &s->reader.is_zero };
+						       .is_zero = &s->reader.is_zero,
+						       .refuses_signed = true };
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	enum exit_code code = mac_read_key(c->hmac, &key);
 	struct download_tls tls = { .credentials = NULL };
@@ -309,15 +310,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	buf_release(&s.normal_entry);
 	if (code != EXIT_YES)
 		return code;
-	mac_log_unchecked(c->manifest, s.reader.is_signed, s.has_mac && c->hmac == NULL);
-	if (s.reader.is_release && !s.reader.is_signed)
-		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
-	if (s.reader.has_unsigned || manifest_is_unterminated(&s.reader)) {
-		log_error("cannot use %s: %s", c->manifest,
-			  s.reader.has_unsigned ? "it has lines outside its signed text"
-						: "the signed message is truncated");
-		return EXIT_MALFORMED;
-	}
+	if (s.has_mac && c->hmac == NULL)
+		mac_log_unchecked(c->manifest);
 	if (!is_found && s.unsupported.text[0] != '\0') {
 		log_error("cannot verify %s: %s", name, s.unsupported.text);
 		return EXIT_UNAVAILABLE;

@@ -24,7 +24,7 @@
 
 #include "base/banned.h"
 
-#define SIGNED_MESSAGE "-----BEGIN PGP SIGNED MESSAGE-----"
+#define ARMOR "-----BEGIN PGP "
 
 /* Alternative tags that other tools use for the supported algorithms. */
 static const struct {
@@ -288,45 +288,25 @@ static bool unescape(struct span name, struct buf *names, struct span *out)
 	return buf_error(names) == 0;
 }
 
-/*
- * Return whether the line is part of a signature: the armor of gpg --clear-sign, or the two lines
- * that signify writes before the digests.
- */
-static bool is_signature_line(struct manifest_reader *r, struct span line)
-{
-	bool is_end = span_starts(line, SPAN_LITERAL("-----END PGP SIGNATURE-----"));
-	bool is_inside = r->is_in_signature || r->is_before_signature;
+static const char signed_by_gpg[] =
+	"cannot use a signed file, only the text that gpgv has verified; hint: "
+	"sums=$(gpgv --keyring ./KEYRING --output - FILE) && "
+	"printf '%s\\n' \"$sums\" | ckcheck check -";
 
-	r->is_before_signature = span_starts(line, SPAN_LITERAL("untrusted comment: "));
-	if (span_starts(line, SPAN_LITERAL("-----BEGIN PGP SIGNATURE-----")) || is_end) {
-		r->is_in_signature = !is_end;
-		r->is_after_signature = true;
-	} else if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE))) {
-		r->has_message = true;
-	} else if (!is_inside && !r->is_before_signature &&
-		   !(r->is_signed && span_starts(line, SPAN_LITERAL("Hash: ")))) {
-		return false;
-	}
-	r->is_signed = true;
-	return true;
+/* Return an error message if the line starts a signature or a signed message, or else NULL. */
+static const char *refuse_signature_line(struct span line)
+{
+	if (span_starts(line, SPAN_LITERAL("untrusted comment: ")))
+		return "cannot use a signed file; hint: signify -C -p KEY -x FILE";
+	return span_starts(line, SPAN_LITERAL(ARMOR)) ? signed_by_gpg : NULL;
 }
 
-/*
- * Return an error message if this line shows that the signature does not cover the whole manifest,
- * and NULL otherwise. Inside the signature, only single words and headers count as armor.
- */
-static const char *find_unsigned(const struct manifest_reader *r, struct span line)
+const char *manifest_refuse_signed(struct span text)
 {
-	size_t blank = find_space(line);
-	bool is_armor = blank == line.len || (blank > 0 && line.data[blank - 1] == ':') ||
-			span_starts(line, SPAN_LITERAL("-----"));
-
-	if (span_starts(line, SPAN_LITERAL(SIGNED_MESSAGE)))
-		return r->has_entry || r->has_message ? "the lines before this one are not signed"
-						      : NULL;
-	if (r->is_after_signature && !(r->is_in_signature && is_armor))
-		return "not signed: the line follows the signed section";
-	return NULL;
+	if (span_find(text, '\n') < text.len &&
+	    memmem(text.data, text.len, "\n" ARMOR, strlen("\n" ARMOR)) != NULL)
+		return signed_by_gpg;
+	return refuse_signature_line(utf8_skip_bom(text));
 }
 
 static enum manifest_kind read_header(struct manifest_reader *reader, struct span line)
@@ -453,7 +433,7 @@ static const char *read_line(struct manifest_reader *reader, struct span line, s
 	return read_untagged(reader, line, e);
 }
 
-/* Parse a line that is not a comment, a header or a part of a signature. */
+/* Parse a line that is not a comment or a header. */
 static const char *read_entry(struct manifest_reader *reader, struct span line, struct buf *names,
 			      struct manifest_entry *out)
 {
@@ -517,10 +497,9 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 	if (line.len == 0 || line.data[0] == ';' ||
 	    (line.data[0] == '#' && !is_symlink && !is_sfv_line(reader, line)))
 		return MANIFEST_NOTHING;
-	*why = find_unsigned(reader, line);
-	reader->has_unsigned |= *why != NULL;
-	if (is_signature_line(reader, line) || *why != NULL)
-		return *why == NULL ? MANIFEST_NOTHING : MANIFEST_MALFORMED;
+	*why = refuse_signature_line(line);
+	if (*why != NULL)
+		return MANIFEST_MALFORMED;
 	if (is_symlink)
 		return read_symlink(reader, line, names, out, why);
 	out->is_zero = reader->is_zero;
@@ -541,11 +520,6 @@ enum manifest_kind manifest_read(struct manifest_reader *reader, struct span rec
 		       "-z)";
 	reader->has_entry |= *why == NULL;
 	return *why == NULL ? MANIFEST_ENTRY : MANIFEST_MALFORMED;
-}
-
-bool manifest_is_unterminated(const struct manifest_reader *reader)
-{
-	return reader->has_message && (!reader->is_after_signature || reader->is_in_signature);
 }
 
 bool manifest_is_directory_marker(const struct manifest_entry *e)

@@ -8,9 +8,8 @@
  * A symbolic link is recorded as "# symlink<TAB>NAME<TAB>TARGET", which other tools take for a
  * comment. Both fields are escaped as in codec/tsv.h, also in a NUL-terminated record.
  *
- * The reader skips other comments and the signature lines that gpg or signify add, but does not
- * verify signatures. It rejects lines outside the section that gpg signed, because gpg reports a
- * good signature despite them.
+ * The reader skips other comments. It does not parse signed files, because it could disagree with
+ * the program that verifies the signature about which text is signed.
  */
 #ifndef CODEC_MANIFEST_MANIFEST_H
 #define CODEC_MANIFEST_MANIFEST_H
@@ -40,16 +39,13 @@ struct manifest_reader {
 	uint32_t algs_only; /* mask (1 << id) of the allowed algorithms; 0 allows all */
 	uint32_t algs_hint; /* mask of the algorithms to try first for an ambiguous length */
 	struct span subject; /* the file that a bare digest refers to; may be empty */
-	bool is_signed; /* output: a signature was skipped, but not verified */
-	bool has_unsigned; /* output: a line was rejected because it is outside the signature */
 	bool is_release; /* output: the manifest is a Debian Release file */
 	bool has_fields; /* private: the manifest starts with a field of a Release file */
 	char field[24]; /* private: the name of the current field, truncated */
 	bool has_begun; /* private: the first record has been read */
-	bool has_entry, has_message; /* private: an entry, or a PGP message header, was seen */
+	bool has_entry; /* private: an entry was seen */
 	bool is_hashdeep, is_sfv, is_print_md; /* private */
 	struct manifest_columns columns; /* private */
-	bool is_in_signature, is_before_signature, is_after_signature; /* private */
 	bool has_standard; /* private: a line with two separator characters was seen */
 	bool has_reversed; /* private: a line with a single space was seen */
 };
@@ -110,7 +106,7 @@ enum manifest_kind {
  *
  *	MANIFEST_ENTRY      *out describes a file
  *	MANIFEST_SYMLINK    *out is zero but for is_zero, name and target, which end with a NUL
- *	MANIFEST_NOTHING    an empty line, a header, a signature line or a comment
+ *	MANIFEST_NOTHING    an empty line, a header or a comment
  *	MANIFEST_MALFORMED  *why describes the problem
  *
  * If the only problem of a malformed line is its algorithm, out->is_unsupported and out->name are
@@ -122,8 +118,11 @@ enum manifest_kind {
 enum manifest_kind manifest_read(struct manifest_reader *reader, struct span record,
 				 struct buf *names, struct manifest_entry *out, const char **why);
 
-/* After the last record, return whether a gpg signed message lacks the end of its signature. */
-bool manifest_is_unterminated(const struct manifest_reader *reader);
+/*
+ * Return a static error message with a hint if `text` starts with the header of signify, or if any
+ * of its lines starts with OpenPGP armor. Otherwise return NULL.
+ */
+const char *manifest_refuse_signed(struct span text);
 
 /* Return whether the entry is the ETag of an empty S3 object that stands for a directory. */
 bool manifest_is_directory_marker(const struct manifest_entry *e);

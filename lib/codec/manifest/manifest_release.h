@@ -1,5 +1,5 @@
 /*
- * Parses the Release and InRelease files of Debian repositories
+ * Parses the Release files of Debian repositories
  * (https://wiki.debian.org/DebianRepository/Format). Only codec/manifest/manifest uses this module.
  *
  * The file consists of "Name: value" fields, and a line that starts with a space continues a field.
@@ -15,8 +15,8 @@
 /*
  * Track the fields, and return whether the line is a part of a Release file that needs no
  * verification: metadata, an entry for the Release file itself, or one for an algorithm other than
- * the requested one. Call this for every line that is not empty, a comment or a part of a
- * signature. It sets reader->is_release at the first list of files.
+ * the requested one. Call this for every line that is not empty or a comment. It sets
+ * reader->is_release at the first list of files.
  */
 bool manifest_release_skip(struct manifest_reader *reader, struct span line);
 

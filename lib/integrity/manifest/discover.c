@@ -98,7 +98,7 @@ static bool has_manifest_name(const char *name)
 	     strcmp(dot + 1, "DIGESTS") == 0))
 		return true;
 	if (strcasestr(name, "sum") == NULL)
-		return strcmp(name, "InRelease") == 0; /* the patterns below are slow */
+		return false; /* the patterns below are slow */
 	return matches(name, "?(*[-_.])@(" ALGORITHM "|check)sum@(s|.txt|s.txt)?(.gz)") ||
 	       matches(name, "?(*[-_.])shasums*([0-9])?(.txt)") ||
 	       matches(name, "checksum." ALGORITHM "-!(*.@(asc|gpg|sig|sign))") ||
@@ -149,30 +149,46 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
 }
 
-/* Return whether a file is a clear-signed manifest, as opposed to a detached signature. */
-static bool is_signed_manifest(const struct subtree *t, const char *path)
+static bool is_clear_signed(const struct subtree *t, const char *path)
+{
+	return file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+}
+
+/* Return whether the directory of `path` has a file with this name that lists checksums. */
+static bool has_sibling_manifest(const struct subtree *t, const char *path, const char *name)
+{
+	char *directory = path_dir(path), *sibling = path_join(span_str(directory), span_str(name));
+	const bool has_it = has_checksum_lines(t, sibling);
+
+	mem_free(sibling);
+	mem_free(directory);
+	return has_it;
+}
+
+/* Return whether NAME.asc is a clear-signed manifest that has no unsigned version NAME. */
+static bool is_signed_only(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
 	char *stem = mem_copy(name, strlen(name) - strlen(".asc"));
 	bool is_it = (has_manifest_name(stem) || has_ambiguous_name(stem)) &&
-		     file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+		     is_clear_signed(t, path) && !has_sibling_manifest(t, path, stem);
 
 	mem_free(stem);
 	return is_it;
 }
 
-/* Return whether a file is a manifest. */
+/* Return whether a file is a manifest. A signed one counts, so that its refusal is reported. */
 static bool is_manifest(const struct subtree *t, const char *path)
 {
 	const char *name = path_name(path);
 
 	if (ends_with(name, ".asc"))
-		return is_signed_manifest(t, path);
-	if (strcmp(name, "Release") == 0 &&
-	    exists(t, span_of(path, (size_t)(name - path)), "InRelease"))
-		return false; /* it has the same entries */
+		return is_signed_only(t, path);
+	if (strcmp(name, "InRelease") == 0)
+		return !has_sibling_manifest(t, path, "Release");
 	return has_manifest_name(name) ||
-	       (has_ambiguous_name(name) && has_checksum_lines(t, path)) ||
+	       (has_ambiguous_name(name) &&
+		(has_checksum_lines(t, path) || is_clear_signed(t, path))) ||
 	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
 }
 

@@ -44,12 +44,9 @@ bool mac_accepts(uint32_t algs)
 	return (algs & strong) != 0;
 }
 
-void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac)
+void mac_log_unchecked(const char *manifest)
 {
-	if (is_signed)
-		log_warning("%s: signature not verified (use gpg or signify)", manifest);
-	if (has_mac)
-		log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
+	log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
 }
 
 /* Compute the HMAC of the first `size` bytes of fd. */

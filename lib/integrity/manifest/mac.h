@@ -41,8 +41,8 @@ enum exit_code mac_read_key(const char *path, struct buf *key);
  */
 bool mac_accepts(uint32_t algs);
 
-/* Warn that the manifest's signature (if is_signed) or HMAC (if has_mac) was not verified. */
-void mac_log_unchecked(const char *manifest, bool is_signed, bool has_mac);
+/* Warn that the manifest's HMAC was not verified. */
+void mac_log_unchecked(const char *manifest);
 
 /*
  * Append the HMAC line to the manifest in fd, which must be open for reading and writing. The line

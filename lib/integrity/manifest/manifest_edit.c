@@ -367,8 +367,6 @@ static void on_record(void *context, struct span record, const struct manifest_e
 
 	if (e == NULL) {
 		store_text(l, line, record, SPAN_LITERAL(""), NULL);
-		l->is_signed |= span_starts(record, SPAN_LITERAL("-----BEGIN PGP SIGN")) ||
-				span_starts(record, SPAN_LITERAL("untrusted comment: "));
 		if (span_starts(record, SPAN_LITERAL(MAC_LINE))) {
 			l->has_mac = true;
 			line->state = LINE_REMOVED; /* saving appends a new HMAC */
@@ -432,12 +430,7 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 			l->read_code = code;
 		return l->read_code == EXIT_YES ? code : EXIT_YES;
 	}
-	if (code == EXIT_YES && l->is_signed) {
-		log_error("cannot update %s: a change would invalidate its signature; hint: "
-			  "recreate the manifest with 'ckcheck sum' and sign it again",
-			  l->name);
-		code = EXIT_NO;
-	} else if (code == EXIT_YES && l->has_mac && l->key.size == 0) {
+	if (code == EXIT_YES && l->has_mac && l->key.size == 0) {
 		log_error("cannot update %s: a change would invalidate its HMAC; hint: use "
 			  "--hmac KEYFILE",
 			  l->name);

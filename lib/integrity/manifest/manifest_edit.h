@@ -123,7 +123,7 @@ struct manifest_edit {
 	enum manifest_edit_mode mode;
 	struct out text; /* scratch space for formatting a line */
 	enum exit_code code;
-	bool is_signed, has_mac, is_bagit, is_alg_given, is_writing, is_locked;
+	bool has_mac, is_bagit, is_alg_given, is_writing, is_locked;
 	struct buf key; /* HMAC key; empty without --hmac */
 };
 

@@ -17,6 +17,7 @@
 #include "base/utf8.h"
 #include "codec/archive/gz.h"
 #include "codec/line.h"
+#include "codec/manifest/manifest.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/scan/subtree.h"
 #include "net/http/download.h"
@@ -131,6 +132,14 @@ void manifest_file_close(int fd)
 		(void)fd_close(fd); /* read-only descriptor */
 }
 
+static int check_unsigned(const struct manifest_file_handler *handler, struct span text,
+			  struct err *err)
+{
+	const char *why = handler->refuses_signed ? manifest_refuse_signed(text) : NULL;
+
+	return why == NULL ? 0 : err_set(err, -EBADMSG, "%s", why);
+}
+
 /* --- Compressed and UTF-16 manifests. */
 
 static bool is_compressed(struct span begin)
@@ -152,8 +161,10 @@ const char *manifest_file_conversion_hint(const char *path)
 }
 
 /* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
-static int copy_plain(int fd, struct span begin, bool is_found, struct err *err)
+static int copy_plain(int fd, struct span begin, const struct manifest_file_handler *handler,
+		      struct err *err)
 {
+	const bool is_found = handler->is_found;
 	size_t packed_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PACKED_BYTES_MAX;
 	size_t plain_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PLAIN_BYTES_MAX;
 	struct buf all = BUF_INIT(packed_max), plain = BUF_INIT(plain_max);
@@ -161,6 +172,11 @@ static int copy_plain(int fd, struct span begin, bool is_found, struct err *err)
 
 	buf_add(&all, begin);
 	r = file_read_fd(fd, &all, NULL);
+	/* The conversion would hide a signature that gpgv finds in the original bytes. */
+	if (r == 0 && check_unsigned(handler, buf_span(&all), err) < 0) {
+		buf_release(&all);
+		return -EBADMSG;
+	}
 	if (r == 0 && is_compressed(begin)) {
 		r = gz_decompress_all(buf_span(&all), &plain);
 		buf_release(&all);
@@ -233,6 +249,9 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 	size_t count;
 
 	while ((count = line_batch(line, records, BATCH)) > 0) {
+		for (size_t i = 0; i < count; i++)
+			if (check_unsigned(handler, records[i], err) < 0)
+				return -EBADMSG;
 		if (is_end && *handler->is_zero && span_find(records[0], '\n') < records[0].len)
 			return err_set(err, -EBADMSG,
 				       "corrupt manifest: newline-terminated lines follow a "
@@ -269,7 +288,7 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 			break;
 		block = span_of(buffer, (size_t)n);
 		if (is_first && copy != NULL && (is_compressed(block) || utf8_is_utf16(block))) {
-			*copy = copy_plain(fd, block, handler->is_found, err);
+			*copy = copy_plain(fd, block, handler, err);
 			r = 1;
 			break;
 		}

@@ -41,6 +41,8 @@ struct manifest_file_handler {
 	 * limited to MANIFEST_FOUND_BYTES_MAX.
 	 */
 	bool is_found;
+	/* Fail with -EBADMSG at a signature, even one inside a comment or a file name. */
+	bool refuses_signed;
 };
 
 /*

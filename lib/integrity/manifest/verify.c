@@ -602,11 +602,13 @@ static void pause_input(void *context)
 /* Read the manifest, and wait for all its results. Return 0 or a negative errno. */
 static int read_records(struct verifier *c, int fd, struct err *err)
 {
+	/* No file name may stop the jobs of an archive, for which armor is a malformed line. */
 	const struct manifest_file_handler reading = { .context = c,
 						       .record = submit_record,
 						       .pause = pause_input,
 						       .is_zero = &c->reader.is_zero,
-						       .is_found = c->root != NULL };
+						       .is_found = c->root != NULL,
+						       .refuses_signed = !is_loading(c) };
 	int r = manifest_file_read(fd, &reading, err);
 
 	submit_deferred(c);
@@ -675,8 +677,6 @@ static void hint_at_algorithm(const struct verifier *c, uint64_t files)
 /* Report what a successful check of a Release file does not establish. */
 static void warn_about_release(const struct verifier *c)
 {
-	if (!c->reader.is_signed)
-		log_warning("%s: signature not verified (use gpgv with Release.gpg)", c->manifest);
 	log_warning("%s: only the indexes are verified, not the packages or the by-hash copies",
 		    c->manifest);
 	if (c->tally.absent > 0 && !c->config->is_quiet && !c->config->ignores_missing)
@@ -694,11 +694,6 @@ static enum exit_code summarize(const struct verifier *c)
 
 	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
 		code = EXIT_MALFORMED;
-	if (manifest_is_unterminated(&c->reader) && c->out->error == 0) {
-		log_error("%s: the signed message is truncated; hint: download it again",
-			  c->manifest);
-		code = EXIT_MALFORMED;
-	}
 	if (files + t->ignored == 0) {
 		log_error("%s: no checksum lines found", c->manifest);
 		return EXIT_MALFORMED;
@@ -825,8 +820,8 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	c->is_literal = is_loading(c) || c->edits.has_state;
 	r = read_in_directory(c, fd, &err);
 	verify_edits_release(&c->edits);
-	if (!c->config->is_status)
-		mac_log_unchecked(path, c->reader.is_signed, c->has_mac && c->config->hmac == NULL);
+	if (!c->config->is_status && c->has_mac && c->config->hmac == NULL)
+		mac_log_unchecked(path);
 	if (!c->config->is_status && c->reader.is_release)
 		warn_about_release(c);
 	manifest_file_close(fd);

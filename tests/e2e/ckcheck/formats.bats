@@ -238,7 +238,7 @@ corrupt()
 	rm stable/main/Packages
 	run -0 --separate-stderr ckcheck check -a sha256 stable/Release
 	assert_output_is $'OK\tstable/main/Packages.gz'
-	assert_stderr_has 'signature not verified'
+	assert_stderr_has 'only the indexes are verified, not the packages or the by-hash copies'
 	assert_stderr_has 'entries skipped because their files do not exist: 1'
 	run -0 ckcheck check -C stable - <stable/Release
 	ckcheck pipe --manifest stable/Release Packages.gz <stable/main/Packages.gz >copy
@@ -253,30 +253,14 @@ corrupt()
 	assert_stderr_has 'no file was verified'
 }
 
-@test "ckcheck: only the signed text of an InRelease file is used" {
+@test "ckcheck: a Release file may have continued fields and unknown algorithms" {
 	echo a >a
-	entry=" $(sha256sum <a | cut -c-64)      2 a"
-	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' 'Origin: Test' \
-		'Description: one' ' and two' SHA256: "$entry" '-----BEGIN PGP SIGNATURE-----' '' \
-		"$(b64 sha384 a)" =h2sb '-----END PGP SIGNATURE-----' >InRelease
-	run -0 --separate-stderr ckcheck check InRelease
+	printf '%s\n' 'Origin: Test' 'Description: one' ' and two' SHA256: \
+		" $(sha256sum <a | cut -c-64)      2 a" >Release
+	run -0 --separate-stderr ckcheck check Release
 	assert_output_is $'OK\ta'
-	assert_stderr_has 'InRelease: signature not verified (use gpg or signify)'
-	assert_stderr_has 'only the indexes are verified, not the packages or the by-hash copies'
-	for lines in 1 5; do
-		head -n -$lines InRelease >truncated
-		run -65 --separate-stderr ckcheck check --lenient truncated
-		assert_stderr_has 'the signed message is truncated'
-		run -65 ckcheck pipe --manifest truncated a <a
-	done
-	run -69 --separate-stderr ckcheck check - < <(sed s/^SHA256:/SM3:/ InRelease)
+	run -69 --separate-stderr ckcheck check - < <(sed s/^SHA256:/SM3:/ Release)
 	assert_output_is $'UNKNOWN\ta'
-	mkdir -p mirror/stable
-	cp a InRelease mirror/stable
-	run -0 --separate-stderr ckcheck check -r mirror
-	assert_output_is $'OK\tmirror/stable/a'
-	echo "$entry" >>InRelease
-	run -65 ckcheck check InRelease
 }
 
 @test "ckcheck: the algorithms of earlier lines do not affect a verdict" {

@@ -1,4 +1,4 @@
-# ckcheck check with manifests in other tools' formats, signatures, file names and encodings.
+# ckcheck check with manifests in other tools' formats, file names and encodings.
 # shellcheck disable=SC2154,SC2094 # run sets status, output and stderr; files are only read
 
 bats_require_minimum_version 1.5.0
@@ -279,22 +279,6 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	run -65 ckcheck sum --hmac other -o x a
 }
 
-@test "ckcheck: a signed manifest is checked, with a warning that the signature is not" {
-	echo a >a
-	{
-		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
-		sha256sum a
-		printf '%s\n' '-----BEGIN PGP SIGNATURE-----' '' iQGzBAEB \
-			'-----END PGP SIGNATURE-----'
-	} >SUMS
-	run -0 --separate-stderr ckcheck check SUMS
-	assert_output_is $'OK\ta'
-	warning="ckcheck: warning: SUMS: signature not verified (use gpg or signify)"
-	assert_stderr_is "$warning"
-	run -0 --separate-stderr ckcheck pipe --manifest SUMS a <a
-	assert_stderr_is "$warning"
-}
-
 @test "ckcheck: irregular published manifests, taken from bug reports, are read" {
 	echo a >a.iso
 	echo b >'b (1).mp3'
@@ -380,29 +364,6 @@ ckcheck: SM3SUMS: 1 files: 1 UNKNOWN"
 	run -0 ckcheck pipe "crc32:$crc" <a
 	run -64 ckcheck pipe -a sha256 "crc32:$crc" <a
 	run -69 ckcheck pipe "sm3:$crc" <a
-}
-
-@test "ckcheck: lines that a signature does not cover are not trusted" {
-	echo good >a
-	echo evil >evil
-	{
-		printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA512' ''
-		sha256sum a
-		printf '%s\n' '-----BEGIN PGP SIGNATURE-----' 'Version: GnuPG v2' '' iQGzBAEB \
-			'-----END PGP SIGNATURE-----'
-	} >signed
-	sha256sum evil >line
-	ckcheck check -s signed
-	cat line signed >before
-	cat signed line >behind
-	head -n -1 signed | cat - line >within
-	printf 'untrusted comment: \nx\n' | cat - before >comment
-	echo '-----BEGIN PGP SIGNED MESSAGE-----x' | cat - before >twice
-	for manifest in before behind within comment twice; do
-		run -65 ckcheck check $manifest
-		run -65 --separate-stderr ckcheck pipe --manifest $manifest evil <evil
-		assert_output_is ''
-	done
 }
 
 @test "ckcheck: a name in an SFV file may start like a comment or a checksum" {

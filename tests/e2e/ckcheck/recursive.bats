@@ -112,11 +112,7 @@ listed()
 	run -66 ckcheck check -r t/elsewhere
 }
 
-@test "check -r: clear-signed manifests, Release files and links to manifests are found" {
-	listed t/signed list
-	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' \
-		"$(cat t/signed/list)" '-----BEGIN PGP SIGNATURE-----' '' AAAA \
-		'-----END PGP SIGNATURE-----' >t/signed/SHA256SUMS.asc
+@test "check -r: Release files and links to manifests are found" {
 	listed t/debian list
 	printf 'Origin: Debian\nSHA256:\n %s 9 f\n' "$(head -c 64 t/debian/list)" >t/debian/Release
 	listed t/link list
@@ -124,7 +120,7 @@ listed()
 	ckcheck check -r t
 	echo corrupt | tee t/*/f
 	run -1 --separate-stderr ckcheck check -r -q t
-	[ "$output" = "$(printf 'FAILED\tt/%s/f\n' debian link signed)" ]
+	[ "$output" = "$(printf 'FAILED\tt/%s/f\n' debian link)" ]
 	cp t/debian/Release t/debian/InRelease
 	run -1 --separate-stderr ckcheck check -r -q t/debian
 	[ "$output" = $'FAILED\tt/debian/f' ]

@@ -82,11 +82,6 @@ make_tree()
 	sed $'s|p/file\t|p/file |' forged >damaged
 	run -65 --separate-stderr ckcheck check damaged
 	assert_stderr_has 'not the name and target of a symbolic link'
-	printf '%s\n' '-----BEGIN PGP SIGNED MESSAGE-----' 'Hash: SHA256' '' "$(sha256sum p/a)" \
-		'-----BEGIN PGP SIGNATURE-----' '-----END PGP SIGNATURE-----' \
-		$'# symlink\tp/file\td/b' >signed
-	run -65 --separate-stderr ckcheck check signed
-	assert_stderr_has 'not signed'
 }
 
 @test "ckcheck diff: links are compared by their targets" {

@@ -160,8 +160,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			break;
 		case MANIFEST_NOTHING:
 			record = utf8_skip_bom(record);
-			fuzz_require(reader.is_signed || reader.is_hashdeep || reader.has_fields ||
-				     record.len == 0 || memchr("#;\r", record.data[0], 3) != NULL);
+			fuzz_require(reader.is_hashdeep || reader.has_fields || record.len == 0 ||
+				     memchr("#;\r", record.data[0], 3) != NULL);
 			break;
 		}
 	}

@@ -349,40 +349,22 @@ static unsigned count_entries(struct manifest_reader *reader, const char *const 
 	return count;
 }
 
-static void test_manifest__signatures_comments_and_a_bom_are_skipped(void **state)
+static void test_manifest__comments_and_a_bom_are_skipped(void **state)
 {
-	static const char *const clearsigned[] = {
-		"\xef\xbb\xbf-----BEGIN PGP SIGNED MESSAGE-----",
-		"Hash: SHA512",
-		"",
-		"; made by hand",
-		MD5_ABC "  x",
-		MD5_ABC "  y",
-		MD5_ABC "  z",
-		"-----BEGIN PGP SIGNATURE-----",
-		"iQGzBAEBCgAdFiEESZy5CCTl1KrEkw93",
-		"=hh8y",
-		"-----END PGP SIGNATURE-----",
-		NULL,
-	};
-	static const char *const signify[] = {
-		"untrusted comment: verify with openbsd-74-base.pub",
-		"RWRoyQmAD08ajTqgzK3UcWaVlwaJMckH9/CshU8Md5pN1GoIrcBdTF+c",
-		"MD5 (x) = " MD5_ABC,
-		NULL,
-	};
-	static const char *const marked[] = { "\xef\xbb\xbf" MD5_ABC "  x", NULL };
+	static const char *const lines[] = { "\xef\xbb\xbf" MD5_ABC "  x", "; made by hand", NULL };
 	struct manifest_reader reader = plain;
 
 	(void)state;
-	assert_int_equal(count_entries(&reader, clearsigned), 3);
-	assert_true(reader.is_signed);
-	reader = plain;
-	assert_int_equal(count_entries(&reader, signify), 1);
-	assert_true(reader.is_signed);
-	reader = plain;
-	assert_int_equal(count_entries(&reader, marked), 1);
-	assert_false(reader.is_signed);
+	assert_int_equal(count_entries(&reader, lines), 1);
+}
+
+static void test_manifest__a_signature_is_found_only_at_the_start_of_a_line(void **state)
+{
+	(void)state;
+	assert_non_null(manifest_refuse_signed(SPAN_LITERAL("-----BEGIN PGP MESSAGE-----")));
+	assert_non_null(manifest_refuse_signed(SPAN_LITERAL("#\n-----BEGIN PGP MESSAGE-----")));
+	assert_non_null(manifest_refuse_signed(SPAN_LITERAL("untrusted comment: signify")));
+	assert_null(manifest_refuse_signed(SPAN_LITERAL(MD5_ABC "  -----BEGIN PGP MESSAGE-----")));
 }
 
 static void test_manifest__a_tab_after_the_digest_counts_as_a_space(void **state)
