@@ -3,14 +3,14 @@
  *
  * The copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
  * if it is absolute, and no symbolic link is followed. Only contents that match the manifest are
- * taken from it, with their mtime and mode if none are recorded, but never an owner. A file that
- * was renamed in only one of the trees is found by its size, together with its mtime or base name.
+ * taken from it, with their mtime and mode if none are recorded, but never an owner.
+ *
+ * The file must have the same name in both trees, and a cryptographic hash in the manifest.
+ * Otherwise a user could obtain another user's file by forging one with the same checksum.
  */
 #ifndef INTEGRITY_RECOVERY_OTHER_COPY_H
 #define INTEGRITY_RECOVERY_OTHER_COPY_H
 
-#include "base/buf.h"
-#include "collections/map.h"
 #include "integrity/recovery/file_repair.h"
 #include "integrity/scan/subtree.h"
 
@@ -18,9 +18,6 @@
 struct other_copy {
 	const char *directory;
 	struct subtree tree;
-	bool is_indexed;
-	struct map index; /* a key of each file -> the offset of its path in `paths` */
-	struct buf paths; /* each terminated by NUL */
 };
 
 /*

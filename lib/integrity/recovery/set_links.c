@@ -7,12 +7,9 @@
 #include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "collections/map.h"
+#include "integrity/recovery/identity.h"
 
 #include "base/banned.h"
-
-enum {
-	UNIQUE_DIGEST_BYTES = 16
-};
 
 /* The members that have one digest. */
 struct offer {
@@ -107,8 +104,8 @@ bool set_links_can_stand_in(const struct recovery *r, const struct recovery_memb
 	const struct manifest_edit_line *l = &r->lines->items[line], *own = recovery_line_of(r, m);
 
 	return span_equal(recovery_digest_of(m), l->digest) &&
-	       (own == NULL || (l->digest.len >= UNIQUE_DIGEST_BYTES &&
-				!stamp_owners_differ(&own->stamp, &l->stamp)));
+	       identity_is_cryptographic(r->lines, l) &&
+	       (own == NULL || !stamp_owners_differ(&own->stamp, &l->stamp));
 }
 
 static bool needs_stand_in(const struct recovery *r, size_t line)

@@ -40,8 +40,7 @@ void set_links_add_live(struct recovery *r, const struct recovery_set *set);
 
 /*
  * Return whether a member of another name may supply the contents of a line. It must have the
- * line's digest. If it is live, it must also have the same owner, and the digest must be too long
- * to match by accident.
+ * line's digest, which must be cryptographic. If it is live, it must also have the same owner.
  */
 bool set_links_can_stand_in(const struct recovery *r, const struct recovery_member *m, size_t line);
 

@@ -251,18 +251,33 @@ scrub_backup()
 	[ ! -L ../b/p/link ]
 }
 
-@test "ckcheck scrub: --from finds a renamed file, and reads none of the wrong size" {
+@test "ckcheck scrub: --from reads no file of another name or of the wrong size" {
 	make_archive
 	cp -a . ../b
 	rot p/1
-	mv p/1 p/d/renamed
-	run -1 ckcheck update -q S p
+	mv ../b/p/1 ../b/p/d
+	run -1 --separate-stderr ckcheck scrub -q --repair --from ../b S
+	assert_stderr_has 'no such file'
 	rot p/2
 	truncate -s 1T ../b/p/2
 	run -1 --separate-stderr ckcheck scrub -q --repair --only p/2 --from ../b S
 	assert_stderr_has 'does not match the manifest either'
-	run -0 --separate-stderr ckcheck scrub -q --restore p/d --from ../b S
-	cmp ../b/p/1 p/d/renamed
+}
+
+@test "ckcheck scrub: --from takes no file on the evidence of a checksum that can be forged" {
+	mkdir -p p copy/p
+	printf plumless >copy/p/f # has the CRC-32 of "buckeroo"
+	for alg in crc32 xxh64 xxh128; do
+		printf buckeroo >p/f
+		touch -d 2020-01-01 p/f
+		ckcheck update -q -a $alg S-$alg p
+		rot p/f 0
+		for action in --repair --restore=p; do
+			run -1 --separate-stderr ckcheck scrub -q $action --from copy S-$alg
+			assert_stderr_has 'no cryptographic hash'
+			[ "$(cat p/f)" = cuckeroo ]
+		done
+	done
 }
 
 @test "ckcheck scrub: a file without a record keeps an owner and mode on which both copies agree" {
@@ -276,4 +291,27 @@ scrub_backup()
 	chown 12345 ../b/p/2
 	run -0 --separate-stderr scrub_backup --restore p --from .
 	[ "$(stat -c '%u:%g %a' ../b/p/[12])" = $'12345:12346 640\n0:0 600' ]
+}
+
+@test "ckcheck scrub: a forged checksum does not claim the recovery data of a deleted file" {
+	for deleted in private/f private; do
+		rm -rf p S S.*
+		mkdir -p p/private p/public
+		printf plumless >p/private/f
+		echo other >p/private/other
+		touch -d 2020-01-01 p/private/*
+		ckcheck update -q -a crc32 --protect 100% S p
+		rm -r p/$deleted
+		printf buckeroo >p/public/f
+		touch -d 2020-01-02 p/public/f
+		# Keep the sets as they are before the update replaces them.
+		cp -a S.recovery before
+		ckcheck update -q --delete --force S p
+		rm -r S.recovery
+		mv before S.recovery
+		rm p/public/f
+		run --separate-stderr ckcheck scrub -q --restore p/public/f S
+		[ ! -e p/public/f ]
+		assert_output_has p/public/f
+	done
 }
