@@ -7,7 +7,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
+#include <linux/capability.h>
 #include <string.h>
+#include <sys/fsuid.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -113,19 +116,40 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	return restore_access_apply(&r->file, r->path, &r->old, &target->evidence, err);
 }
 
-/* Change the owner through a descriptor, because another user may have replaced the new link. */
-static int give_symlink(int dir_fd, const char *name, const struct file_access *owner)
+static int replace_symlink(int dir_fd, const char *path, const char *target, struct err *err)
 {
-	const int fd = fd_open_at(dir_fd, name, O_PATH | O_NOFOLLOW, 0);
-	struct stat st;
-	int r = fd < 0 ? fd : fd_stat(fd, &st);
+	const char *name = path_name(path);
+	char old[PATH_MAX];
+	const ssize_t len = readlinkat(dir_fd, name, old, sizeof(old));
 
-	if (r == 0 && (!S_ISLNK(st.st_mode) || st.st_nlink != 1))
-		r = -EAGAIN;
-	if (r == 0 && fchownat(fd, "", owner->uid, owner->gid, AT_EMPTY_PATH) < 0)
-		r = -errno;
-	(void)fd_close(fd); /* O_PATH descriptor */
-	return r;
+	if (len >= 0 && unlinkat(dir_fd, name, 0) < 0)
+		return err_set_errno(err, -errno);
+	if (len >= 0)
+		log_warning("%s: the replaced link pointed to %.*s", path, (int)len, old);
+	if (symlinkat(target, dir_fd, name) == 0)
+		return 0;
+	if (errno == EEXIST)
+		return err_set(err, -EEXIST,
+			       "it is not a symbolic link; hint: move it out of the way");
+	return err_set_errno(err, -errno);
+}
+
+/*
+ * Set the owner and, if permitted, the group of the files that this thread creates. Return whether
+ * the owner was set. The thread keeps the capabilities that setfsuid(2) drops, because the owner
+ * of a link may be unable to write to its directory.
+ */
+static bool create_files_as(uid_t uid, gid_t gid)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct held[_LINUX_CAPABILITY_U32S_3] = { { 0 } };
+	const bool is_known = syscall(SYS_capget, &header, held) == 0;
+
+	(void)setfsgid(gid); /* both return the previous ID, even after a failure */
+	(void)setfsuid(uid);
+	if (is_known)
+		(void)syscall(SYS_capset, &header, held); /* the creation reports missing rights */
+	return (uid_t)setfsuid((uid_t)-1) == uid;
 }
 
 int restore_symlink(const struct subtree *tree, const char *path, const char *target,
@@ -134,27 +158,20 @@ int restore_symlink(const struct subtree *tree, const char *path, const char *ta
 	const struct restore_target place = { .tree = tree,
 					      .path = path,
 					      .evidence.recorded = recorded };
-	const char *name = path_name(path);
 	int r = make_directories(&place);
 	const int dir_fd = r < 0 ? r : subtree_open_parent(tree, path);
-	char old[PATH_MAX];
-	const ssize_t len = dir_fd < 0 ? -1 : readlinkat(dir_fd, name, old, sizeof(old));
 
 	if (dir_fd < 0)
 		return subtree_explain(err, dir_fd);
-	if (len >= 0 && unlinkat(dir_fd, name, 0) == 0)
-		log_warning("%s: the replaced link pointed to %.*s", path, (int)len, old);
-	else if (len >= 0)
-		r = -errno;
-	if (r == 0 && symlinkat(target, dir_fd, name) < 0)
-		r = -errno;
-	if (r == 0 && recorded->mode != 0 && give_symlink(dir_fd, name, recorded) < 0)
-		log_warning("%s: cannot give the link back to uid %u and gid %u", path,
-			    (unsigned)recorded->uid, (unsigned)recorded->gid);
+	/* Programs trust root's links, and a user could rename this one before a chown. */
+	if (recorded->mode == 0 || create_files_as(recorded->uid, recorded->gid))
+		r = replace_symlink(dir_fd, path, target, err);
+	else
+		r = err_set(err, -EPERM, "cannot create a link as uid %u; hint: restore it as root",
+			    (unsigned)recorded->uid);
+	(void)create_files_as(geteuid(), getegid()); /* always permitted */
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
-	if (r == -EEXIST)
-		return err_set(err, r, "it is not a symbolic link; hint: move it out of the way");
-	return r < 0 ? err_set_errno(err, r) : 0;
+	return r;
 }
 
 /*

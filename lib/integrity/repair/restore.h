@@ -96,8 +96,9 @@ void restore_release(struct restore *r);
 
 /*
  * Make `path` a symbolic link to `target`, creating missing parent directories. Only another link
- * is replaced, and its target is logged. The link gets the owner in `recorded`, if that is known.
- * Return 0, -EEXIST if a file of another type has the name, or another negative errno.
+ * is replaced, and its target is logged. If `recorded` has an owner, the link is created with that
+ * identity. Return 0, -EPERM if the caller cannot assume it, -EEXIST if a file of another type has
+ * the name, or another negative errno.
  */
 int restore_symlink(const struct subtree *tree, const char *path, const char *target,
 		    const struct file_access *recorded, struct err *err)

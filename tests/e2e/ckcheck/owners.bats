@@ -319,3 +319,32 @@ suggested()
 	[ -z "$(ckcheck update -q --protect 100% safe/S p 2>&1)" ]
 	ckcheck status --exit-code safe/S
 }
+
+@test "ckcheck scrub --restore: a user's link never belongs to root, even briefly" {
+	needs_strace
+	make_archive
+	ln -s /etc/shadow p/link
+	chown -h 12345:12346 p/link
+	ckcheck update -q meta/S p
+	rm p/link
+	strace -f -o trace -e inject=symlinkat:signal=STOP:when=1 \
+		ckcheck scrub -q --restore p/link meta/S 3>&- 4>&- &
+	tracer=$!
+	wait_until 60 grep -q 'stopped by SIGSTOP' trace
+	mv p/link p/taken
+	kill -CONT "$(pgrep -P "$tracer")"
+	wait "$tracer" || :
+	[ "$(stat -c %u:%g p/taken)" = 12345:12346 ]
+}
+
+@test "ckcheck scrub --restore: a link that cannot have its owner is not restored" {
+	make_archive
+	ln -s /etc/shadow p/link
+	chown -h 12345 p/link
+	ckcheck update -q meta/S p
+	ln -sf a p/link
+	run -1 --separate-stderr setpriv --bounding-set -setuid,-chown \
+		ckcheck scrub -q --restore p/link meta/S
+	assert_stderr_has 'cannot create a link as uid 12345'
+	[ "$(readlink p/link)" = a ]
+}
