@@ -155,6 +155,14 @@ needs_second_user()
 	refused '99999 | 100000' 'validate seq 100000; false'
 }
 
+@test "tpc-coord: a user's link does not become root's in the validator's copy" {
+	needs_root
+	ln -s /etc/shadow app/link
+	chown -h 12345:12346 app/link
+	change 'put conf source' 'validate [ "$(stat -c %u:%g link)" = 12345:12346 ]'
+	assert_status 0
+}
+
 @test "tpc-coord: a privileged validator sees the result at the directory's own path" {
 	unshare -m mount --bind app app 2>/dev/null || skip 'needs mount namespaces'
 	change 'put conf source' "validate grep new $PWD/app/conf && touch $PWD/app/litter"

@@ -74,14 +74,15 @@ static void add_resolved(const struct destination *to, const char *target, struc
 }
 
 /* Copy a link so that it leads to the same place, or to the view's copy of that place. */
-static int copy_link(const struct destination *to, int from_fd, const char *from, const char *name)
+static int copy_link(const struct destination *to, int from, const char *name,
+		     const struct stat *st)
 {
 	struct buf resolved = BUF_INIT(3 * PATH_MAX), target = BUF_INIT(4 * PATH_MAX);
 	size_t size = strlen(to->view->dir);
 	char text[PATH_MAX] = "";
 	int r;
 
-	if (readlinkat(from_fd, from, text, sizeof(text) - 1) < 0)
+	if (readlinkat(from, "", text, sizeof(text) - 1) < 0)
 		return -errno;
 	add_resolved(to, text, &resolved);
 	if (span_starts(buf_span(&resolved), span_str(to->view->dir)) &&
@@ -93,6 +94,11 @@ static int copy_link(const struct destination *to, int from_fd, const char *from
 		buf_move(&target, &resolved);
 	}
 	r = symlinkat(target.data, to->fd, name) < 0 ? -errno : 0;
+	/* Programs trust root's links. No other user can reach this one before it has its owner. */
+	if (r == 0 && geteuid() == 0 &&
+	    fchownat(to->fd, name, st->st_uid, st->st_gid, AT_SYMLINK_NOFOLLOW) < 0 &&
+	    st->st_uid != 0)
+		r = -errno;
 	buf_release(&resolved);
 	buf_release(&target);
 	return r;
@@ -153,17 +159,19 @@ static int copy_entry(const struct destination *to, int from_fd, const char *fro
 		return -ECANCELED;
 	if (fstatat(from_fd, from, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return -errno;
-	if (S_ISLNK(st.st_mode))
-		return copy_link(to, from_fd, from, name);
-	if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
+	if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode) && !S_ISLNK(st.st_mode))
 		return 0;
 	/* Use the status of the opened file, because another user may have replaced the entry. */
-	fd = fd_open_at(from_fd, from, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	fd = fd_open_at(
+		from_fd, from,
+		O_NOFOLLOW | (S_ISLNK(st.st_mode) ? O_PATH : O_RDONLY | O_NONBLOCK | O_NOCTTY), 0);
 	r = fd >= 0 ? fd_stat(fd, &st) : fd == -EACCES ? 0 : fd;
 	if (r == 0 && S_ISREG(st.st_mode))
 		r = copy_file(to, fd, name, &st);
 	else if (r == 0 && S_ISDIR(st.st_mode))
 		r = copy_directory(to, fd, name, &st);
+	else if (r == 0 && S_ISLNK(st.st_mode))
+		r = copy_link(to, fd, name, &st);
 	(void)fd_close(fd); /* it was only read */
 	return r;
 }
