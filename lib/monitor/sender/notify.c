@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "daemon/readiness.h"
@@ -77,11 +78,14 @@ static void restart_watchdog(struct notify *n, uint64_t least_us)
 					 : loop_now_ms(n->config.loop) + limit_us / 1000 + 1);
 }
 
-static void read_line(struct notify *n, struct span line)
+/* Act on one line of a message, and return whether it was understood. */
+static bool read_line(struct notify *n, struct span line)
 {
 	uint64_t period_us;
 
-	if (span_equal(line, SPAN_LITERAL("READY=1")) && !n->is_ready) {
+	if (span_equal(line, SPAN_LITERAL("READY=1"))) {
+		if (n->is_ready)
+			return true; /* the end of a reload */
 		n->is_ready = true;
 		restart_watchdog(n, 0);
 		set_hung(n, false);
@@ -103,7 +107,41 @@ static void read_line(struct notify *n, struct span line)
 	} else if (span_starts(line, SPAN_LITERAL("EXTEND_TIMEOUT_USEC=")) &&
 		   num_parse(span_from(line, 20), 0, watchdog_max_us, &period_us) == 0) {
 		restart_watchdog(n, period_us);
+	} else {
+		return false;
 	}
+	return true;
+}
+
+static bool is_informational(struct span line)
+{
+	/* systemd also ends a line at a carriage return. */
+	if (span_find(line, '\r') < line.len || span_find(line, '\0') < line.len)
+		return false;
+	return span_starts(line, SPAN_LITERAL("STATUS=")) ||
+	       span_starts(line, SPAN_LITERAL("RELOADING=")) ||
+	       span_starts(line, SPAN_LITERAL("MONOTONIC_USEC="));
+}
+
+/*
+ * Act on a message, and forward its known lines. systemd sees the credentials of this process, so
+ * it would obey a line such as MAINPID= that it refuses from an unprivileged command.
+ */
+static void read_message(struct notify *n, struct span message)
+{
+	struct buf known = BUF_INIT(2 * MESSAGE_BYTES);
+	struct span line;
+
+	while (span_cut(&message, '\n', &line)) {
+		if (!read_line(n, line) && !is_informational(line))
+			continue;
+		if (known.size > 0)
+			buf_add_char(&known, '\n');
+		buf_add(&known, line);
+	}
+	if (known.size > 0)
+		readiness_notify(n->config.socket, known.data);
+	buf_release(&known);
 }
 
 static void on_message(void *arg, unsigned events)
@@ -121,7 +159,6 @@ static void on_message(void *arg, unsigned events)
 				  .msg_controllen = sizeof(control.bytes) };
 	ssize_t size = recvmsg(n->fd, &message, MSG_CMSG_CLOEXEC);
 	const struct cmsghdr *head = size < 0 ? NULL : CMSG_FIRSTHDR(&message);
-	struct span rest = span_of(bytes, size < 0 ? 0 : (size_t)size), line;
 	struct ucred from;
 
 	(void)events;
@@ -130,10 +167,7 @@ static void on_message(void *arg, unsigned events)
 	memcpy(&from, CMSG_DATA(head), sizeof(from));
 	if (from.uid != 0 && from.uid != geteuid() && !is_descendant(from.pid))
 		return;
-	bytes[size] = '\0';
-	readiness_notify(n->config.socket, bytes);
-	while (span_cut(&rest, '\n', &line))
-		read_line(n, line);
+	read_message(n, span_of(bytes, (size_t)size));
 }
 
 static int open_socket(struct notify *n)

@@ -299,6 +299,35 @@ load ../../lib/hbmon
 	assert_status 64
 }
 
+@test "hbmon: --sd-notify forwards only the lines that describe the command's state" {
+	watch
+	cat >manager.py <<-'END'
+		import os, socket, subprocess, sys
+		s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+		s.bind("")
+		s.settimeout(60)
+		os.environ["NOTIFY_SOCKET"] = "@" + s.getsockname()[1:].decode()
+		with subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE):
+		    while (lines := s.recv(4096).decode().split()) != ["STATUS=end"]:
+		        print(*lines)
+	END
+	cat >service.py <<-'END'
+		import os, socket, sys
+		s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+		s.connect("\0" + os.environ["NOTIFY_SOCKET"][1:])
+		for message in sys.argv[1:]:
+		    s.send(message.replace(" ", "\n").encode())
+		sys.stdin.read()
+	END
+	allowed=('RELOADING=1 MONOTONIC_USEC=5' 'READY=1 STATUS=ok' 'WATCHDOG=1 WATCHDOG=trigger'
+		'WATCHDOG_USEC=90000000 EXTEND_TIMEOUT_USEC=1 STOPPING=1')
+	run -0 --separate-stderr /usr/bin/python3 manager.py \
+		hbmon send -n web --sd-notify "$monitor" -- /usr/bin/python3 service.py \
+		'MAINPID=1 READY=1 NOTIFYACCESS=all' MAINPID=1 $'STATUS=x\rMAINPID=1' \
+		"${allowed[@]}" STATUS=end
+	assert_output_is "$(printf '%s\n' READY=1 "${allowed[@]}")"
+}
+
 @test "hbmon: a monitor notifies systemd when senders can connect" {
 	watch
 	hbmon send -n inner --interval 50ms --sd-notify "$monitor" -- \
