@@ -4,8 +4,11 @@
  *
  * The request is written to the holder's own key. The holder then terminates its command and
  * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
- * its lease, and has terminated its command by then, unless it has --keep-running.
+ * its lease, and has terminated its command by then, unless it has --keep-running. A holder
+ * that may not signal its command keeps the lock, and says so in its key.
  */
+#include <inttypes.h>
+
 #include "base/limit.h"
 #include "base/mem.h"
 #include "client/recipes/lock_queue.h"
@@ -44,6 +47,16 @@ struct break_context {
 	struct err err;
 };
 
+static void note_if_stuck(struct break_context *b, const struct lock_entry *entry)
+{
+	if (entry->kind != LOCK_STUCK)
+		return;
+	b->kind = LOCK_STUCK;
+	err_set(&b->err, 0, "process %" PRIu64 " on %.*s is not permitted to terminate %.*s",
+		entry->pid, (int)entry->host.len, entry->host.data, (int)entry->command.len,
+		entry->command.data);
+}
+
 /*
  * Copy the oldest holder whose token is in [first, *last] into b, and lower *last to the newest
  * such token. b->token is 0 if there is no such holder.
@@ -68,6 +81,7 @@ static enum exit_code find_holder(struct break_context *b, const char *name, uin
 		b->token = entries[i].token;
 		b->lease = entries[i].lease;
 		b->kind = entries[i].kind;
+		note_if_stuck(b, &entries[i]);
 		entries[i].kind = LOCK_BROKEN;
 		buf_reset(&b->key);
 		buf_reset(&b->value);
@@ -90,7 +104,11 @@ static enum store_result notify_holder(struct break_context *b)
 
 	if (b->kind == LOCK_KEPT)
 		return store_lease_revoke(b->store, b->lease, &b->err);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 1, 1, 0 } });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 2, 1, 0 } });
+	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
+							.target = KV_COMPARE_MOD,
+							.result = KV_COMPARE_LESS,
+							.number = (int64_t)b->revision + 1 });
 	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
 							.target = KV_COMPARE_CREATE,
 							.number = (int64_t)b->token });
@@ -106,7 +124,7 @@ static enum store_result notify_holder(struct break_context *b)
 }
 
 /*
- * Wait until the holder's key is deleted, which happens at the latest when its lease expires. A
+ * Wait until the holder's key is deleted or says that the holder is stuck. A
  * watch waits for its server indefinitely, so when it is idle, a read checks that the store is
  * still reachable.
  */
@@ -120,10 +138,15 @@ static enum store_result wait_for_end(struct break_context *b)
 	bool is_gone = false;
 	enum store_result result = store_watch_open(b->store, &watched, &w, &b->err);
 
-	while (result == STORE_DONE && !is_gone) {
+	while (result == STORE_DONE && !is_gone && b->kind != LOCK_STUCK) {
 		result = store_watch_next(w, b->timeout_ms, &events, &b->err);
-		for (size_t i = 0; result == STORE_DONE && i < events.count; i++)
+		for (size_t i = 0; result == STORE_DONE && i < events.count; i++) {
+			struct lock_entry entry;
+
 			is_gone = is_gone || events.items[i].is_deletion;
+			if (!is_gone && lock_entry_parse(&events.items[i].item, &entry))
+				note_if_stuck(b, &entry);
+		}
 		if (result == STORE_DONE && events.count == 0)
 			result = store_run_op(b->store, look, &b->reply, &b->err);
 	}
@@ -163,8 +186,13 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 	if (code == EXIT_YES && b->token == 0)
 		return EXIT_NO;
 	while (code == EXIT_YES && b->token != 0) {
-		enum store_result result = break_holder(b);
+		enum store_result result = b->kind == LOCK_STUCK ? STORE_DONE : break_holder(b);
 
+		if (b->kind == LOCK_STUCK) {
+			log_error("cannot break %s: %s; hint: kill those processes as root", name,
+				  b->err.text);
+			return EXIT_DENIED;
+		}
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
 			result = STORE_UNKNOWN;
 			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",

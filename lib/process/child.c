@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/mem.h"
 #include "os/clock.h"
+#include "os/log.h"
 #include "os/compat/linux.h"
 
 #include "base/banned.h"
@@ -182,6 +183,7 @@ int child_start(struct child *c, const struct child_config *config)
 						      ? UINT64_MAX
 						      : clock_now_ms() + config->timeout_ms,
 			     .grace_ms = config->grace_ms,
+			     .awaits_survivors = config->awaits_survivors,
 			     .awaits_output = config->awaits_output,
 			     .pause_ms = LOOK_MS };
 	child_restore_sigchld();
@@ -230,6 +232,22 @@ static void check_exit(struct child *c)
 		c->timeout_at_ms = linger_until_ms;
 }
 
+/* Return whether a remaining process may not be signaled, and warn about that once. */
+static bool report_survivors(struct child *c)
+{
+	char names[DESCENDANTS_TEXT_BYTES];
+	bool is_protected = false;
+
+	for (size_t i = 0; i < c->tree.count; i++)
+		is_protected |= c->tree.items[i].is_protected;
+	if (is_protected && !c->result.has_survivors) {
+		descendants_describe(c->tree.items, c->tree.count, names);
+		log_warning("cannot terminate %s: Operation not permitted", names);
+		c->result.has_survivors = true;
+	}
+	return is_protected;
+}
+
 /* Send SIGTERM or SIGKILL when due. Return true while there are processes to wait for. */
 static bool terminate_remaining(struct child *c, uint64_t now_ms)
 {
@@ -248,7 +266,7 @@ static bool terminate_remaining(struct child *c, uint64_t now_ms)
 		c->result.killed_count = alive;
 	if (alive == 0 && c->has_ended)
 		return false;
-	return now_ms < c->kill_at_ms + STUCK_MS;
+	return now_ms < c->kill_at_ms + STUCK_MS || (report_survivors(c) && c->awaits_survivors);
 }
 
 /* Reap the command. One that is stuck in the kernel is abandoned, and later becomes a zombie. */
@@ -287,6 +305,7 @@ uint64_t child_poll(struct child *c)
 void child_release(struct child *c)
 {
 	if (!c->is_over) {
+		c->awaits_survivors = false;
 		c->is_terminating = true;
 		c->kill_at_ms = clock_now_ms();
 	}

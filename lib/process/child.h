@@ -6,6 +6,7 @@
  * When a command exits by itself, it is finished: the output written until then can be read, and
  * its remaining descendants are not waited for, even if they hold its pipes open. On timeout or
  * child_stop, the command and its descendants get SIGTERM, and SIGKILL after the grace period.
+ * Those that may not be signaled are named in a warning.
  *
  * A command with a timeout is made a subreaper (PR_SET_CHILD_SUBREAPER), so that its orphaned
  * descendants can be found. For other commands, an orphan is found only if it is in a process group
@@ -48,6 +49,7 @@ struct child_config {
 	bool has_group;
 	bool has_session; /* run it in a new session and group, without a controlling terminal */
 	bool awaits_output; /* also read what descendants write shortly after the exit */
+	bool awaits_survivors; /* do not finish while a process lives that may not be signaled */
 	int parent_death_signal; /* sent to the command when this thread exits; 0: none */
 	volatile pid_t *pid_out; /* the child stores its process ID here before exec; or NULL */
 	/* Called with the write end of an input pipe before the command starts; or NULL. */
@@ -67,6 +69,7 @@ struct child_result {
 	int killed_by; /* the signal that terminated it, or 0 */
 	size_t killed_count; /* processes, including the command, that outlived the grace period */
 	bool is_late; /* it was terminated by the timeout or child_stop; code is then not 0 */
+	bool has_survivors; /* some of its processes could not be terminated */
 	bool is_output_held; /* awaits_output only: a descendant has kept an output pipe open */
 	int end_signal; /* child_run only: the last termination signal received, or 0 */
 };
@@ -77,7 +80,7 @@ struct child {
 	struct child_result result; /* valid once is_over is set */
 	/* private */
 	pid_t pid;
-	bool has_ended, is_terminating, awaits_output;
+	bool has_ended, is_terminating, awaits_output, awaits_survivors;
 	uint64_t timeout_at_ms, kill_at_ms, grace_ms, pause_ms;
 	struct descendant_tree tree; /* filled once termination has begun */
 };

@@ -14,6 +14,8 @@
 #include "process/descendants.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdbool.h>
@@ -33,10 +35,11 @@ enum {
 	PATH_BYTES = 64,
 	STAT_BYTES = 512, /* only the first 22 fields are needed */
 	AGAIN_MS = 2,
-	LOOK_AT_ALL_MS = 16, /* scan all of /proc once the pause has grown to this */
+	LOOK_AT_ALL_MS = 16, /* scan all of /proc once the pause exceeds this */
 	AGAIN_MAX_MS = 128, /* longest pause while processes are slow to die */
 	LOOKS_MAX = 20, /* scans of a tree that grows faster than it can be stopped */
 	REAPED_AT_ONCE = 1000, /* per round, because new processes keep appearing */
+	NAMES_MAX = 5,
 	LIST_BYTES = 4096
 };
 
@@ -161,11 +164,14 @@ static void raise_priority(pid_t pid)
 	(void)sched_setscheduler(pid, SCHED_FIFO | SCHED_RESET_ON_FORK, &first);
 }
 
-/* Send a signal, ignoring errors. A killed process must be scheduled once more in order to exit. */
-static void send_signal(pid_t pid, int number)
+/* Send a signal. Return false if that is not permitted. */
+static bool send_signal(pid_t pid, int number)
 {
-	if (kill(pid, number) == 0 && number == SIGKILL)
-		raise_priority(pid);
+	if (kill(pid, number) < 0)
+		return errno != EPERM;
+	if (number == SIGKILL)
+		raise_priority(pid); /* it must be scheduled once more in order to exit */
+	return true;
 }
 
 /*
@@ -185,10 +191,10 @@ static struct descendant *find(const struct process_filter *search, int number, 
 
 			if (!is_wanted(&process, search) && !is_child(&process, p.items, found))
 				continue;
+			process.is_protected =
+				number != 0 && !send_signal((pid_t)process.pid, number);
 			p.items[i] = p.items[found];
 			p.items[found++] = process;
-			if (number != 0)
-				send_signal((pid_t)process.pid, number);
 		}
 	} while (found > before);
 	*count_out = found;
@@ -207,6 +213,21 @@ uint64_t descendants_start_time(pid_t pid)
 struct descendant *descendants_find(size_t *count_out)
 {
 	return find(&(struct process_filter){ .parent = (uint64_t)getpid() }, 0, count_out);
+}
+
+void descendants_describe(const struct descendant *all, size_t count,
+			  char out[DESCENDANTS_TEXT_BYTES])
+{
+	size_t used = 0;
+
+	if (count == 0)
+		(void)snprintf(out, DESCENDANTS_TEXT_BYTES, "processes that /proc hides");
+	for (size_t i = 0; i < count && i < NAMES_MAX; i++)
+		used += (size_t)snprintf(out + used, DESCENDANTS_TEXT_BYTES - used,
+					 "%s%s (%" PRIu64 ")", i == 0 ? "" : ", ", all[i].name,
+					 all[i].pid);
+	if (count > NAMES_MAX)
+		(void)snprintf(out + used, DESCENDANTS_TEXT_BYTES - used, ", ...");
 }
 
 size_t descendants_signal(int number)
@@ -267,10 +288,10 @@ size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int numb
 		for (unsigned i = 0; i < LOOKS_MAX && rescan_tree(tree, pid, SIGSTOP); i++)
 			;
 		for (size_t i = 0; i < tree->count; i++)
-			send_signal((pid_t)tree->items[i].pid, SIGKILL);
+			(void)send_signal((pid_t)tree->items[i].pid, SIGKILL);
 	}
 	if (tree->items == NULL && number != 0 && kill(-pid, number) < 0)
-		send_signal(pid, number); /* no /proc, and pid leads no process group */
+		(void)send_signal(pid, number); /* no /proc, and pid leads no process group */
 	return tree->count;
 }
 
@@ -287,22 +308,25 @@ static int reap(void)
 
 /*
  * Kill the processes in a space-separated list. An unterminated last ID may be truncated: skip it.
+ * Return whether all signals were permitted.
  */
-static void kill_listed(struct span list)
+static bool kill_listed(struct span list)
 {
+	bool is_permitted = true;
 	struct span word;
 	uint64_t pid;
 
 	while (span_word(&list, &word) && list.len > 0)
 		if (num_parse(word, 1, INT32_MAX, &pid) == 0)
-			send_signal((pid_t)pid, SIGKILL);
+			is_permitted &= send_signal((pid_t)pid, SIGKILL);
+	return is_permitted;
 }
 
 /*
  * Kill our children repeatedly, until the kernel's list of them stops changing. The children of a
  * killed process are reparented to us, and appear in the next round. Return -1 if no child is left.
  */
-static int kill_children(void)
+static int kill_children(bool *is_permitted)
 {
 	int fd = fd_open("/proc/thread-self/children", O_RDONLY, 0), reaped;
 	char lists[2][LIST_BYTES];
@@ -313,25 +337,44 @@ static int kill_children(void)
 		if (sizes[i] <= 0 || (reaped == 0 && sizes[0] == sizes[1] &&
 				      memcmp(lists[0], lists[1], (size_t)sizes[i]) == 0))
 			break;
-		kill_listed(span_of(lists[i], (size_t)sizes[i]));
+		*is_permitted = kill_listed(span_of(lists[i], (size_t)sizes[i]));
 	}
 	(void)fd_close(fd); /* it was only read */
 	return reaped;
 }
 
-void descendants_kill_all(void)
+/* Kill the descendants that /proc shows. Return whether all signals were permitted. */
+static bool kill_found(void)
+{
+	bool is_permitted = true;
+	size_t count;
+	struct descendant *all =
+		find(&(struct process_filter){ .parent = (uint64_t)getpid() }, SIGKILL, &count);
+
+	for (size_t i = 0; i < count; i++)
+		is_permitted &= !all[i].is_protected;
+	mem_free(all);
+	return is_permitted;
+}
+
+bool descendants_kill_permitted(void)
 {
 	uint64_t pause_ms = AGAIN_MS;
+	bool is_permitted = true;
 
 	raise_priority(0);
-	while (kill_children() >= 0) {
+	while (kill_children(&is_permitted) >= 0) {
+		/* A dying process hides its children, or the kernel has no child list. */
+		if (pause_ms > LOOK_AT_ALL_MS && (!kill_found() || !is_permitted))
+			return reap() < 0;
 		clock_pause(pause_ms);
-		/*
-		 * A process that is slow to die hides its children, or the kernel has no child
-		 * list.
-		 */
-		if (pause_ms >= LOOK_AT_ALL_MS)
-			(void)descendants_signal(SIGKILL);
 		pause_ms = pause_ms < AGAIN_MAX_MS ? 2 * pause_ms : AGAIN_MAX_MS;
 	}
+	return true;
+}
+
+void descendants_kill_all(void)
+{
+	while (!descendants_kill_permitted())
+		clock_pause(AGAIN_MAX_MS);
 }

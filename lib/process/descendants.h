@@ -12,13 +12,15 @@
 #include <sys/types.h>
 
 enum {
-	DESCENDANT_NAME_BYTES = 16 /* the kernel's TASK_COMM_LEN */
+	DESCENDANT_NAME_BYTES = 16, /* the kernel's TASK_COMM_LEN */
+	DESCENDANTS_TEXT_BYTES = 200
 };
 
 struct descendant {
 	uint64_t pid, parent, group, session;
 	uint64_t started; /* start time in clock ticks since boot; detects a reused process ID */
 	bool can_run; /* it is not stopped */
+	bool is_protected; /* the last signal to it was not permitted, as after sudo */
 	char name[DESCENDANT_NAME_BYTES]; /* spaces and unprintable bytes become '?' */
 };
 
@@ -30,6 +32,10 @@ uint64_t descendants_start_time(pid_t pid);
 
 /* Return the live descendants and store their count. The caller frees the array with mem_free. */
 struct descendant *descendants_find(size_t *count_out);
+
+/* Name the first few of these processes for a message, as in "nginx (4711), ...". */
+void descendants_describe(const struct descendant *all, size_t count,
+			  char out[DESCENDANTS_TEXT_BYTES]);
 
 /*
  * Send a signal to all live descendants, and return their count. This also raises the caller to
@@ -55,5 +61,8 @@ size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int numb
  * real-time priority, if permitted.
  */
 void descendants_kill_all(void);
+
+/* Do the same, but return false instead of waiting for a process that may not be signaled. */
+bool descendants_kill_permitted(void);
 
 #endif

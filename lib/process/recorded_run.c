@@ -249,6 +249,8 @@ static enum recorded_end end_of(const struct run_context *r, const struct superv
 				    ? ended->ended_ms
 				    : clock_now_ms();
 
+	if (ended->had_survivors) /* they may have finished the work */
+		return RECORDED_KILLED;
 	if (is_cut && ended_ms >= r->run->deadline_ms)
 		return RECORDED_TIMED_OUT;
 	if (r->end_signal == SIGINT || (!is_cut && ended->code == 128 + SIGINT))
@@ -276,6 +278,8 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 	out->code = ended.code;
 	if (out->end == RECORDED_TIMED_OUT)
 		out->code = EXIT_DEADLINE;
+	else if (ended.had_survivors)
+		out->code = EXIT_UNKNOWN;
 	else if (out->end != RECORDED_EXITED)
 		out->code = child_cut_short_code(ended.code,
 						 r->end_signal != 0 ? r->end_signal : SIGTERM);

@@ -21,6 +21,7 @@
 #include "base/num.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/child.h"
 #include "process/descendants.h"
 #include "process/supervisor_shared.h"
@@ -31,13 +32,15 @@ enum {
 	LINE_FD_MIN = 7, /* scripts use the lowest descriptors */
 	LINE_FD_MAX = 9, /* dash accepts only one digit */
 	CLOSE_MS = 1000,
-	AGAIN_MS = 1
+	AGAIN_MS = 1,
+	SURVIVORS_AGAIN_MS = 200
 };
 
 struct supervisor {
 	struct supervisor_channels ends;
 	pid_t guard; /* 0 if it was never started, or all descendants are gone */
-	bool is_over, waits;
+	bool is_over, has_named_awaited, has_named_survivors;
+	bool is_ending; /* the parent has died or is overdue, and the status pipe is closed */
 	struct supervisor_result result;
 };
 
@@ -198,7 +201,8 @@ void supervisor_extend(struct supervisor *l, uint64_t term_ms, uint64_t kill_ms)
 	assert(term_ms <= kill_ms);
 	page->kill_ms = kill_ms;
 	page->term_ms = term_ms;
-	(void)kill(l->guard, SIGCONT); /* in case it was stopped; the guard resumes the parent */
+	if (l->guard > 0)
+		(void)kill(l->guard, SIGCONT); /* it may be stopped; it resumes the parent */
 	/* A parent that has not started the command reads the deadline when it does. */
 	if (is_sooner && page->state == SUPERVISOR_STATE_RUNNING)
 		write_control(l, SUPERVISOR_WAKE);
@@ -227,10 +231,15 @@ void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal)
 
 const char *supervisor_awaited_names(struct supervisor *l)
 {
-	bool has_news = l->waits;
+	bool has_news = l->ends.page->is_awaiting && !l->has_named_awaited;
 
-	l->waits = false;
+	l->has_named_awaited |= has_news;
 	return has_news ? l->ends.page->awaited : NULL;
+}
+
+const char *supervisor_survivors(const struct supervisor *l)
+{
+	return l->has_named_survivors ? l->ends.page->names : NULL;
 }
 
 bool supervisor_has_failed(const struct supervisor *l)
@@ -276,6 +285,8 @@ uint64_t supervisor_left_ms(const struct supervisor *l)
 {
 	uint64_t now_ms = clock_now_ms(), end_ms = final_deadline_ms(l);
 
+	if (l->is_ending)
+		return SURVIVORS_AGAIN_MS;
 	return end_ms == UINT64_MAX ? end_ms : end_ms > now_ms ? end_ms - now_ms : 0;
 }
 
@@ -291,7 +302,7 @@ static void set_result(struct supervisor *l)
 		.error = -page->error,
 		.ended_ms = page->ended_ms,
 		.was_killed = page->was_killed,
-		.left = page->left,
+		.left = page->has_survivors ? 0 : page->left,
 		.code = WIFSIGNALED(status) ? 128U + (unsigned)WTERMSIG(status)
 					    : (unsigned)WEXITSTATUS(status),
 	};
@@ -301,47 +312,66 @@ static void set_result(struct supervisor *l)
 /*
  * Let the guard clean up first. If the owner killed the guard and was then killed itself, no
  * process would be left to kill the rest. The guard sees the same conditions, and exits last.
+ * Return false while it waits for survivors.
  */
-static void wait_for_guard(struct supervisor *l)
+static bool wait_for_guard(struct supervisor *l)
 {
 	uint64_t end_ms = clock_now_ms() + CLOSE_MS;
 	siginfo_t info = { .si_pid = 0 };
 
 	(void)kill(l->guard, SIGCONT); /* not reaped yet, so the process ID is still valid */
 	while (waitid(P_PID, (id_t)l->guard, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-	       info.si_pid == 0 && clock_now_ms() < end_ms && supervisor_left_ms(l) > 0)
+	       info.si_pid == 0) {
+		if (l->ends.page->has_survivors)
+			return false;
+		if (clock_now_ms() >= end_ms || clock_now_ms() >= final_deadline_ms(l))
+			break;
 		clock_pause(AGAIN_MS);
+	}
+	return true;
 }
 
 /* Drain the status pipe. Return whether the parent has closed it. */
-static bool has_ended(struct supervisor *l)
+static bool is_parent_gone(struct supervisor *l)
 {
 	struct pollfd status_pipe = { .fd = l->ends.status_pipe[0], .events = POLLIN };
 	char byte;
 
-	while (poll(&status_pipe, 1, 0) > 0) {
+	while (poll(&status_pipe, 1, 0) > 0)
 		if (fd_read(status_pipe.fd, &byte, 1) <= 0)
 			return true;
-		l->waits = true;
-	}
 	return false;
+}
+
+/* Return whether the command has ended, and if so set the result. */
+static bool check_end(struct supervisor *l)
+{
+	if (!l->is_ending && !is_parent_gone(l) && supervisor_left_ms(l) > 0)
+		return false;
+	if (!l->is_ending && l->ends.page->state == SUPERVISOR_STATE_ENDED) {
+		set_result(l);
+		return true;
+	}
+	/* The parent was killed, or it and the guard are stopped, so clean up here. */
+	l->is_ending = true;
+	close_fd(&l->ends.status_pipe[0]);
+	if (l->guard > 0 && !wait_for_guard(l))
+		return false;
+	l->guard = 0; /* its process ID may be reused from here on */
+	l->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED, .code = 128 + SIGKILL };
+	return supervisor_kill(l->ends.page);
 }
 
 bool supervisor_has_ended(struct supervisor *l, struct supervisor_result *out)
 {
-	if (!l->is_over && !has_ended(l) && supervisor_left_ms(l) > 0)
-		return false;
-	if (!l->is_over && l->ends.page->state == SUPERVISOR_STATE_ENDED) {
-		set_result(l);
-	} else if (!l->is_over) {
-		/* The parent was killed, or it and the guard are stopped, so clean up here. */
-		wait_for_guard(l);
-		descendants_kill_all();
-		l->guard = 0; /* its process ID may be reused now */
-		l->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED,
-							.code = 128 + SIGKILL };
+	l->is_over = l->is_over || check_end(l);
+	if (l->ends.page->has_survivors && !l->has_named_survivors) {
+		log_warning("cannot terminate %s: Operation not permitted; waiting",
+			    l->ends.page->names);
+		l->has_named_survivors = true;
 	}
-	l->is_over = true;
-	*out = l->result;
-	return true;
+	l->result.had_survivors = l->has_named_survivors;
+	if (l->is_over)
+		*out = l->result;
+	return l->is_over;
 }

@@ -12,6 +12,9 @@
  * any two of them may be killed or stopped simultaneously. If all three are killed together, the
  * command dies with them, but its descendants do not.
  *
+ * A process that may not be signaled, as after sudo, is a survivor. It is named in a warning, and
+ * the command has not ended until it is gone.
+ *
  *	supervisor_open(&l, &config, &err);			early: nothing runs yet
  *	supervisor_extend(l, term_ms, kill_ms);
  *	supervisor_run(l, variables);
@@ -30,6 +33,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "process/descendants.h"
 
 struct supervisor;
 
@@ -49,17 +53,14 @@ enum supervisor_leftovers {
 	SUPERVISOR_KILL /* terminate those that remain after the grace period */
 };
 
-enum {
-	SUPERVISOR_NAMES_BYTES = 200
-};
-
 struct supervisor_result {
 	enum supervisor_end end;
 	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
 	uint64_t ended_ms; /* when it exited, on clock_now_ms; 0 if that was not observed */
 	bool was_killed; /* it died of a signal, or says so of its child, as a shell does */
+	bool had_survivors; /* some processes could not be terminated, and have ended otherwise */
 	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
-	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons: "nginx (4711), ..." */
+	char names[DESCENDANTS_TEXT_BYTES]; /* of those daemons: "nginx (4711), ..." */
 	int error; /* for SUPERVISOR_NOT_RUN: a negative errno */
 };
 
@@ -112,6 +113,9 @@ void supervisor_signal(struct supervisor *l, int number, bool is_from_terminal);
  */
 const char *supervisor_awaited_names(struct supervisor *l);
 
+/* Return the names of the survivors that supervisor_has_ended has found, or NULL. */
+const char *supervisor_survivors(const struct supervisor *l);
+
 /* After supervisor_awaited_names has returned names, return whether the command has failed. */
 bool supervisor_has_failed(const struct supervisor *l);
 
@@ -130,7 +134,7 @@ void supervisor_write_line(struct supervisor *l, const char *line);
  */
 void supervisor_close_line(struct supervisor *l);
 
-/* Return a descriptor that becomes readable when the command may have exited. */
+/* Return a descriptor that becomes readable when the command may have exited, or -1. */
 int supervisor_fd(const struct supervisor *l);
 
 /*

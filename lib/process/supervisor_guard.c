@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "process/descendants.h"
@@ -26,6 +27,21 @@ void supervisor_hide_argv(void)
 
 	if ((uintptr_t)end > (uintptr_t)words)
 		memset(words, 0, (size_t)(end - words));
+}
+
+bool supervisor_kill(struct supervisor_page *page)
+{
+	struct descendant *all;
+	size_t count;
+
+	if (descendants_kill_permitted())
+		return true;
+	all = descendants_find(&count);
+	if (!page->has_survivors)
+		descendants_describe(all, count, page->names);
+	page->has_survivors = true;
+	mem_free(all);
+	return false;
 }
 
 static int wait_ms(uint64_t point_ms)
@@ -112,7 +128,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	fd_close_others((int[]){ e->control[0], children, e->config.liveness_fd }, 3);
 	watch(e, children);
-	if (e->page->state != SUPERVISOR_STATE_ENDED)
+	if (e->page->state != SUPERVISOR_STATE_ENDED && !supervisor_kill(e->page))
 		descendants_kill_all();
 	_exit(0);
 }

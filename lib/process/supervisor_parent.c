@@ -6,10 +6,8 @@
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -28,7 +26,6 @@ enum {
 	LOOK_MIN_MS = 2, /* a daemon may need a moment to leave its session */
 	LOOK_AGAIN_MS = 20, /* delay before a rescan after a leftover has exited */
 	LOOK_MAX_MS = 500,
-	NAMES_MAX = 5,
 	NOTICE_MS = 1000 /* delay before the awaited processes are reported to the owner */
 };
 
@@ -46,7 +43,6 @@ struct parent {
 	uint64_t term_ms, kill_ms; /* local deadlines, in addition to those in the page */
 	uint64_t ended_ms; /* when the command exited, or 0 */
 	uint64_t look_ms, pause_ms; /* next scan for leftovers; UINT64_MAX: never */
-	bool has_reported_wait; /* the awaited processes have been reported */
 };
 
 static uint64_t earlier(uint64_t a, uint64_t b)
@@ -101,6 +97,12 @@ static void start(struct parent *p)
 		(int[]){ e->control[0], e->status_pipe[1], p->children, e->config.liveness_fd }, 4);
 }
 
+static void wake_owner(const struct parent *p)
+{
+	if (fd_write(p->ends->status_pipe[1], SPAN_LITERAL("w")) < 0)
+		return; /* the control pipe reports that the owner has died */
+}
+
 /* Schedule SIGTERM in after_ms, and SIGKILL a grace period later, unless already scheduled. */
 static void schedule_termination(struct parent *p, uint64_t after_ms)
 {
@@ -130,21 +132,6 @@ static void terminate_awaited(const struct parent *p)
 	mem_free(all);
 }
 
-static void write_names(const struct descendant *all, size_t count,
-			char out[SUPERVISOR_NAMES_BYTES])
-{
-	size_t used = 0;
-
-	if (count == 0)
-		(void)snprintf(out, SUPERVISOR_NAMES_BYTES, "/proc shows none of them");
-	for (size_t i = 0; i < count && i < NAMES_MAX; i++)
-		used += (size_t)snprintf(out + used, SUPERVISOR_NAMES_BYTES - used,
-					 "%s%s (%" PRIu64 ")", i == 0 ? "" : ", ", all[i].name,
-					 all[i].pid);
-	if (count > NAMES_MAX)
-		(void)snprintf(out + used, SUPERVISOR_NAMES_BYTES - used, ", ...");
-}
-
 /*
  * Return whether all remaining processes may be left running. Processes that /proc hides are
  * waited for, because they may be doing the work that the lock protects.
@@ -165,10 +152,11 @@ static bool may_exit(struct parent *p)
 			all[awaited++] = all[i];
 	if (count > 0 && awaited == 0) {
 		p->page->left = (unsigned)count;
-		write_names(all, count, p->page->names);
-	} else if (now_ms >= p->ended_ms + NOTICE_MS && !p->has_reported_wait) {
-		write_names(all, awaited, p->page->awaited);
-		p->has_reported_wait = fd_write(p->ends->status_pipe[1], SPAN_LITERAL("w")) == 0;
+		descendants_describe(all, count, p->page->names);
+	} else if (now_ms >= p->ended_ms + NOTICE_MS && !p->page->is_awaiting) {
+		descendants_describe(all, awaited, p->page->awaited);
+		p->page->is_awaiting = true;
+		wake_owner(p);
 	}
 	mem_free(all);
 	p->pause_ms = earlier(2 * p->pause_ms, LOOK_MAX_MS);
@@ -287,7 +275,10 @@ static uint64_t enforce(struct parent *p)
 		else if (p->page->left == 0 &&
 			 !p->is_terminating) /* there was no time for SIGTERM */
 			p->page->left = (unsigned)descendants_signal(SIGKILL);
-		descendants_kill_all();
+		if (!supervisor_kill(p->page)) {
+			wake_owner(p);
+			descendants_kill_all();
+		}
 		return now_ms;
 	}
 	if (now_ms >= term_ms && !p->is_terminating) {

@@ -31,8 +31,10 @@ struct supervisor_page {
 	uint64_t ended_ms;
 	int error; /* errno of fork or exec, or 0 */
 	unsigned left;
-	char awaited[SUPERVISOR_NAMES_BYTES]; /* valid once a byte arrives on status_pipe */
-	char names[SUPERVISOR_NAMES_BYTES];
+	char awaited[DESCENDANTS_TEXT_BYTES];
+	char names[DESCENDANTS_TEXT_BYTES];
+	_Atomic bool has_survivors; /* `names` has the processes that could not be killed */
+	_Atomic bool is_awaiting; /* `awaited` is valid */
 	int has_expired, was_killed;
 	char variables[SUPERVISOR_VARIABLES_BYTES]; /* "A=1\0B=2\0\0" */
 };
@@ -41,7 +43,7 @@ struct supervisor_channels {
 	struct supervisor_page *page;
 	struct supervisor_config config;
 	int control[2]; /* owner to parent; closes when the owner exits */
-	int status_pipe[2]; /* parent to owner; see `awaited` */
+	int status_pipe[2]; /* parent to owner; a byte announces news in the page */
 	int line[2]; /* owner to command; -1 without has_line */
 	int command_line_fd; /* the number of line[0] in the command */
 };
@@ -51,6 +53,9 @@ struct supervisor_channels {
  * does not kill the guard and the parent.
  */
 void supervisor_hide_argv(void);
+
+/* Kill all descendants. If some may not be signaled, name them in the page and return false. */
+bool supervisor_kill(struct supervisor_page *page);
 
 /* Run the guard or the parent process. */
 _Noreturn void supervisor_guard(const struct supervisor_channels *ends);

@@ -499,6 +499,31 @@ enum store_result lock_reclaim(struct lock *l, struct err *err)
 	return result;
 }
 
+enum store_result lock_report_stuck(struct lock *l, const char *names, struct err *err)
+{
+	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
+	uint32_t count = (uint32_t)l->part_count;
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	if (l->options.is_election || l->state == LOCK_ENDED)
+		return STORE_DONE;
+	l->options.kind = LOCK_STUCK;
+	l->options.command = names;
+	write_value(l, &value);
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });
+	for (size_t i = 0; i < count; i++)
+		kv_program_add_compare(&p,
+				       (struct kv_compare){ .keys.key = buf_span(&l->parts[i].key),
+							    .target = KV_COMPARE_CREATE,
+							    .number = (int64_t)l->token });
+	add_puts(l, buf_span(&value), l->lease.id, &p);
+	result = store_run(l->store, &p, &l->reply, err);
+	kv_program_release(&p);
+	buf_release(&value);
+	return result;
+}
+
 /* --- Markers. */
 
 /* Add a write of this client's marker. Its value is kept in `value`. */

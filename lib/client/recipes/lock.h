@@ -124,6 +124,12 @@ enum store_result lock_refresh(struct lock *l, struct err *err);
 enum store_result lock_reclaim(struct lock *l, struct err *err);
 
 /*
+ * Tell other clients that this holder cannot release the lock while the named processes live.
+ * names must outlive l. This does nothing in an election, or if the lock has been lost.
+ */
+enum store_result lock_report_stuck(struct lock *l, const char *names, struct err *err);
+
+/*
  * For a holder of a LOCK_SLOTS lock, claim the lowest free slot number, starting at 0. The slot is
  * released with the lock. If a failover loses the slot, the state becomes LOCK_ENDED.
  *

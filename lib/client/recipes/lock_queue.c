@@ -63,7 +63,7 @@ bool lock_entry_parse(const struct kv_item *item, struct lock_entry *out)
 	out->command = fields[6];
 	if (num_parse(fields[0], LOCK_EXCLUSIVE, LOCK_SLOTS, &mode) < 0 ||
 	    num_parse(fields[1], 0, UINT64_MAX, &out->slots) < 0 ||
-	    num_parse(fields[2], LOCK_RUNS, LOCK_BROKEN, &kind) < 0 ||
+	    num_parse(fields[2], LOCK_RUNS, LOCK_STUCK, &kind) < 0 ||
 	    num_parse(fields[4], 0, UINT64_MAX, &out->pid) < 0 ||
 	    num_parse(fields[5], 0, UINT64_MAX, &out->since_s) < 0)
 		return false;

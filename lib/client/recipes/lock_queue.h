@@ -50,7 +50,8 @@ enum lock_kind {
 	LOCK_RUNS, /* a process, which watches for a request to release the lock */
 	LOCK_KEPT, /* nothing: the lease expires or is revoked externally */
 	LOCK_OUTLASTS, /* as LOCK_RUNS, but the process continues if its lease expires */
-	LOCK_BROKEN /* a process that has been asked to release the lock */
+	LOCK_BROKEN, /* a process that has been asked to release the lock */
+	LOCK_STUCK /* a process that cannot terminate the processes named in `command` */
 };
 
 /* A parsed queue entry. Its spans point into the item from which it was parsed. */

@@ -54,6 +54,7 @@ struct run_context {
 	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
 	bool is_cut; /* early termination has been requested */
 	bool is_unprotected; /* the command runs although the lock may have expired */
+	bool is_stuck, has_warned_of_overlap; /* see follow_survivors */
 	bool was_signaled; /* a signal has arrived since the command started */
 };
 
@@ -323,6 +324,19 @@ static void confirm_failure(struct run_context *h)
 			    h->options->lock.name, err.text);
 }
 
+/* Tell other clients about processes that cannot be terminated, and warn if they lose the lock. */
+static void follow_survivors(struct run_context *h, const char *names)
+{
+	struct err err;
+
+	h->is_cut = true;
+	h->is_stuck = h->is_stuck || lock_report_stuck(&h->lock, names, &err) == STORE_DONE;
+	if (h->lock.state == LOCK_ENDED && !h->has_warned_of_overlap)
+		log_error("%s: the lock is lost, so another holder may run beside %s",
+			  h->options->lock.name, names);
+	h->has_warned_of_overlap = h->lock.state == LOCK_ENDED;
+}
+
 static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
 	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
@@ -339,8 +353,14 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		if (names != NULL && supervisor_has_failed(h->supervisor))
 			confirm_failure(h);
 		forward_signals(h);
-		if (h->is_cut) {
-			(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
+		if (supervisor_survivors(h->supervisor) != NULL)
+			follow_survivors(h, supervisor_survivors(h->supervisor));
+		if (h->is_cut) { /* keep the lock until the last process has ended */
+			if (h->lock.state != LOCK_ENDED)
+				lock_wait(&h->lock, left_ms, NULL);
+			else
+				(void)poll(&wake, 1,
+					   left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
 			continue;
 		}
 		h->result->err.text[0] = '\0'; /* clear any earlier, recovered error */
@@ -366,6 +386,7 @@ static void run(struct run_context *h)
 	start(h);
 	follow_command(h, &ended);
 	result->code = ended.code;
+	result->had_survivors = ended.had_survivors;
 	result->left = ended.left;
 	memcpy(result->names, ended.names, sizeof(result->names));
 	result->error = ended.error;
@@ -492,7 +513,9 @@ static enum exit_code report_end(const struct locked_run_options *options,
 	case LOCKED_RUN_LOST:
 		log_error("%s: the %s was lost, and the command %s%s%s", name,
 			  options->lock.is_election ? "leadership" : "lock",
-			  result->token == 0 ? "was not run" : "was terminated",
+			  result->token == 0      ? "was not run"
+			  : result->had_survivors ? "could not be terminated, but has ended now"
+						  : "was terminated",
 			  result->token == 0 || result->err.text[0] == '\0' ? "" : ": ",
 			  result->token == 0 ? "" : result->err.text);
 		return EXIT_LOST;

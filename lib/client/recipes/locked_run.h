@@ -61,8 +61,9 @@ struct locked_run_result {
 	enum locked_run_end end;
 	unsigned code; /* see enum locked_run_end */
 	uint64_t token; /* 0: never held */
+	bool had_survivors; /* see struct supervisor_result */
 	unsigned left; /* number of daemons left running, or of leftovers that were terminated */
-	char names[SUPERVISOR_NAMES_BYTES]; /* of those daemons */
+	char names[DESCENDANTS_TEXT_BYTES]; /* of those daemons */
 	int error; /* negative errno for LOCKED_RUN_NOT_RUN, or if the setup failed */
 	enum store_result store; /* for LOCKED_RUN_FAILED */
 	bool is_ttl_too_long; /* for LOCKED_RUN_FAILED: the TTL exceeds the failover wait */

@@ -276,6 +276,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 				       .variables = launch_call_variables(&call, &c->texts),
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
 				       .has_session = true,
+				       .awaits_survivors = true,
 				       .awaits_output = true,
 				       .timeout_ms = left_ms,
 				       .grace_ms = EXECUTOR_GRACE_MS };

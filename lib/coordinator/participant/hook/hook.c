@@ -171,7 +171,8 @@ static int evaluate_exit(struct invocation *c, const struct child_result *result
 		return err_set(err, -EMSGSIZE, "output exceeds %d bytes",
 			       is_step(c) ? TXN_OUTPUT_BYTES : HOOK_LIST_BYTES);
 	if (result->is_late)
-		return err_set(err, -ETIMEDOUT, "timed out and was terminated");
+		return err_set(err, -ETIMEDOUT, "timed out and %s terminated",
+			       result->has_survivors ? "could not be" : "was");
 	if (result->killed_by != 0)
 		return err_set(err, -EIO, "killed by signal %d", result->killed_by);
 	if (result->code != 0)
