@@ -196,7 +196,7 @@ compile_preload()
 # allow_participants ADDRESS...: let tpc-coord use these addresses with --store in this test.
 allow_participants()
 {
-	export XDG_CONFIG_HOME=$PWD/user-config
+	export XDG_CONFIG_HOME=${BATS_TEST_TMPDIR:-${BATS_FILE_TMPDIR:-$PWD}}/user-config
 	mkdir -p "$XDG_CONFIG_HOME/holdfast"
 	printf 'participant = %s\n' "$@" >>"$XDG_CONFIG_HOME/holdfast/tpc-coord-participants.conf"
 }
