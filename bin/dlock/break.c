@@ -182,6 +182,7 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 {
 	uint64_t last = token == 0 ? UINT64_MAX : token;
 	enum exit_code code = find_holder(b, name, token, &last);
+	bool is_any_stuck = false;
 
 	if (code == EXIT_YES && b->token == 0)
 		return EXIT_NO;
@@ -191,7 +192,8 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 		if (b->kind == LOCK_STUCK) {
 			log_error("cannot break %s: %s; hint: kill those processes as root", name,
 				  b->err.text);
-			return EXIT_DENIED;
+			is_any_stuck = true;
+			token = b->token + 1;
 		}
 		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
 			result = STORE_UNKNOWN;
@@ -202,7 +204,7 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 		if (code == EXIT_YES)
 			code = find_holder(b, name, token, &last);
 	}
-	return code;
+	return is_any_stuck ? EXIT_DENIED : code;
 }
 
 static enum exit_code clear_failure(struct break_context *b, const char *name, uint64_t token)

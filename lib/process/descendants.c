@@ -254,6 +254,11 @@ static size_t count_living(const struct descendant_tree *tree)
 	return count;
 }
 
+static bool awaits_stop(const struct descendant *process)
+{
+	return process->can_run && !process->is_protected;
+}
+
 /*
  * Rescan the tree and signal each process. Return false if the tree cannot have grown: every
  * process was known, and was already stopped in the previous scan. One scan is not enough, because
@@ -267,9 +272,9 @@ static bool rescan_tree(struct descendant_tree *tree, pid_t pid, int number)
 
 	now.items = find(&search, number, &now.count);
 	for (size_t i = 0; i < tree->count; i++)
-		may_grow = may_grow || tree->items[i].can_run;
+		may_grow = may_grow || awaits_stop(&tree->items[i]);
 	for (size_t i = 0; i < now.count && !may_grow; i++)
-		may_grow = now.items[i].can_run || !is_known(&now.items[i], tree);
+		may_grow = awaits_stop(&now.items[i]) || !is_known(&now.items[i], tree);
 	mem_free(tree->items);
 	*tree = now;
 	return may_grow;

@@ -506,7 +506,7 @@ enum store_result lock_report_stuck(struct lock *l, const char *names, struct er
 	struct kv_program p = { 0 };
 	enum store_result result;
 
-	if (l->options.is_election || l->state == LOCK_ENDED)
+	if (l->options.is_election)
 		return STORE_DONE;
 	l->options.kind = LOCK_STUCK;
 	l->options.command = names;

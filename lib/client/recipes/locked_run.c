@@ -54,7 +54,8 @@ struct run_context {
 	uint64_t supervisor_deadline_ms, kill_ms; /* last lease deadline passed on; its kill time */
 	bool is_cut; /* early termination has been requested */
 	bool is_unprotected; /* the command runs although the lock may have expired */
-	bool is_stuck, has_warned_of_overlap; /* see follow_survivors */
+	bool is_stuck; /* the store has been told of processes that cannot be terminated */
+	bool is_overtaken; /* the lock is lost for good while such processes live */
 	bool was_signaled; /* a signal has arrived since the command started */
 };
 
@@ -324,23 +325,33 @@ static void confirm_failure(struct run_context *h)
 			    h->options->lock.name, err.text);
 }
 
-/* Tell other clients about processes that cannot be terminated, and warn if they lose the lock. */
-static void follow_survivors(struct run_context *h, const char *names)
+/*
+ * Keep the lock while a command that was told to stop has not ended. Tell other clients about
+ * processes that cannot be terminated, and for their sake try to get a lapsed lock back.
+ */
+static void follow_ending(struct run_context *h, uint64_t left_ms)
 {
+	const struct lock_options *o = &h->options->lock;
+	const char *names = supervisor_survivors(h->supervisor);
+	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
 	struct err err;
 
-	h->is_cut = true;
-	h->is_stuck = h->is_stuck || lock_report_stuck(&h->lock, names, &err) == STORE_DONE;
-	if (h->lock.state == LOCK_ENDED && !h->has_warned_of_overlap)
-		log_error("%s: the lock is lost, so another holder may run beside %s",
-			  h->options->lock.name, names);
-	h->has_warned_of_overlap = h->lock.state == LOCK_ENDED;
+	if (h->lock.state != LOCK_ENDED) {
+		lock_wait(&h->lock, left_ms, NULL);
+		if (names != NULL && !h->is_stuck && h->lock.state != LOCK_ENDED)
+			h->is_stuck = lock_report_stuck(&h->lock, names, &err) == STORE_DONE;
+	} else if (names == NULL || h->is_overtaken) {
+		(void)poll(&wake, 1, left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
+	} else if (o->mode == LOCK_SLOTS || o->delay_s > 0 || reclaim(h)) {
+		h->is_overtaken = h->lock.state == LOCK_ENDED;
+		if (h->is_overtaken)
+			log_error("%s: the lock is lost, so another holder may run beside %s",
+				  o->name, names);
+	}
 }
 
 static void follow_command(struct run_context *h, struct supervisor_result *ended)
 {
-	struct pollfd wake = { .fd = h->wake, .events = POLLIN };
-
 	while (!supervisor_has_ended(h->supervisor, ended)) {
 		uint64_t left_ms = supervisor_left_ms(h->supervisor);
 		const char *names = supervisor_awaited_names(h->supervisor);
@@ -353,14 +364,8 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		if (names != NULL && supervisor_has_failed(h->supervisor))
 			confirm_failure(h);
 		forward_signals(h);
-		if (supervisor_survivors(h->supervisor) != NULL)
-			follow_survivors(h, supervisor_survivors(h->supervisor));
-		if (h->is_cut) { /* keep the lock until the last process has ended */
-			if (h->lock.state != LOCK_ENDED)
-				lock_wait(&h->lock, left_ms, NULL);
-			else
-				(void)poll(&wake, 1,
-					   left_ms > INT32_MAX ? INT32_MAX : (int)left_ms);
+		if (h->is_cut || supervisor_survivors(h->supervisor) != NULL) {
+			follow_ending(h, left_ms);
 			continue;
 		}
 		h->result->err.text[0] = '\0'; /* clear any earlier, recovered error */

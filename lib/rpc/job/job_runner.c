@@ -408,6 +408,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 					       .streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE },
 					       .has_session = true,
 					       .awaits_output = true,
+					       .awaits_survivors = true,
 					       .parent_death_signal = SIGTERM,
 					       .pid_out = &watched->pid,
 					       .timeout_ms = r->timeout_ms,

@@ -58,6 +58,19 @@ is_renewed()
 	dlock -n L -- true
 }
 
+# bats test_tags=slow
+@test "dlock: a stuck holder takes a lost lock again, and does not shield other holders" {
+	# shellcheck disable=SC2016 # the command expands it
+	"${AS_USER[@]}" dlock --shared --ttl 60 L -c 'echo $DLOCK_LEASE >lease; ./job' 2>log 3>&- &
+	wait_until 60 test -s pid
+	curl -fsS "$HOLDFAST_STORE/v3/lease/revoke" -d "{\"ID\":\"$(cat lease)\"}"
+	wait_until 60 grep 'held again' log
+	dlock --shared --ttl 60 L -c 'touch second; exec tail -f /dev/null' 3>&- &
+	wait_until 60 test -e second
+	run -77 dlock break L
+	[ "$(dlock who L | wc -l)" = 1 ]
+}
+
 # bats test_tags=slow,ci
 @test "once: a process that cannot be terminated is named, and keeps its key" {
 	touch_when late test -s pid
