@@ -10,7 +10,6 @@
 
 #include "base/mem.h"
 #include "base/path.h"
-#include "integrity/recovery/identity.h"
 #include "integrity/recovery/member_packet.h"
 #include "integrity/recovery/set_links.h"
 
@@ -64,17 +63,11 @@ static void list_files(struct search *s)
 
 static uint32_t find_line(struct search *s, struct span base, const struct recovery_member *m)
 {
-	const struct manifest_edit *l = s->r->lines;
-	uint32_t line;
-
 	buf_reset(&s->path);
 	buf_add(&s->path, base);
 	buf_add_str(&s->path, m->name);
-	line = set_links_find_line(s->r, buf_span(&s->path), recovery_digest_of(m),
+	return set_links_find_line(s->r, buf_span(&s->path), recovery_digest_of(m),
 				   RECOVERY_NO_LINE);
-	if (line != RECOVERY_NO_LINE && !identity_is_cryptographic(l, &l->items[line]))
-		return RECOVERY_NO_LINE;
-	return line;
 }
 
 static void try_base(struct search *s, const struct recovery_set *set, struct span base,

@@ -1,7 +1,7 @@
 /*
  * Decides whether a file's checksums identify its contents. A user can forge a file with the CRC or
- * xxHash of another user's file, so such a checksum never justifies taking data from another name
- * or another tree.
+ * xxHash of another user's file, so such a checksum never justifies taking data from recovery
+ * data or from another tree.
  */
 #ifndef INTEGRITY_RECOVERY_IDENTITY_H
 #define INTEGRITY_RECOVERY_IDENTITY_H

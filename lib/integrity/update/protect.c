@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "integrity/manifest/authority.h"
+#include "integrity/recovery/identity.h"
 #include "integrity/recovery/recovery_owner.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/recovery/recovery_renew.h"
@@ -214,11 +215,29 @@ static enum exit_code renew_and_record(struct update *u, struct recovery *r)
 	return code;
 }
 
+/* Recovery data is found by its checksum, so a forged file must not be able to match it. */
+static enum exit_code require_cryptographic(const struct recovery *r)
+{
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct manifest_edit_line *line = &r->lines->items[i];
+
+		if (!set_links_is_file(r, i) || identity_is_cryptographic(r->lines, line))
+			continue;
+		log_error("cannot write recovery data: %s has no cryptographic hash of %s; "
+			  "hint: check the files, and then create a new manifest with -a sha256",
+			  r->lines->name, line->name);
+		return EXIT_USAGE;
+	}
+	return EXIT_YES;
+}
+
 static void protect(struct update *u)
 {
 	struct recovery r;
 	enum exit_code code = recovery_open(&r, u->lines.recovery, &u->lines);
 
+	if (code == EXIT_YES)
+		code = require_cryptographic(&r);
 	if (code == EXIT_YES)
 		code = prepare_directory(u, &r);
 	/* The archive may have changed since the check that preceded the lock. */

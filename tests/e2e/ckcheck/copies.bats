@@ -293,25 +293,13 @@ scrub_backup()
 	[ "$(stat -c '%u:%g %a' ../b/p/[12])" = $'12345:12346 640\n0:0 600' ]
 }
 
-@test "ckcheck scrub: a forged checksum does not claim the recovery data of a deleted file" {
-	for deleted in private/f private; do
-		rm -rf p S S.*
-		mkdir -p p/private p/public
-		printf plumless >p/private/f
-		echo other >p/private/other
-		touch -d 2020-01-01 p/private/*
-		ckcheck update -q -a crc32 --protect 100% S p
-		rm -r p/$deleted
-		printf buckeroo >p/public/f
-		touch -d 2020-01-02 p/public/f
-		# Keep the sets as they are before the update replaces them.
-		cp -a S.recovery before
-		ckcheck update -q --delete --force S p
-		rm -r S.recovery
-		mv before S.recovery
-		rm p/public/f
-		run --separate-stderr ckcheck scrub -q --restore p/public/f S
-		[ ! -e p/public/f ]
-		assert_output_has p/public/f
+@test "ckcheck update: no recovery data is written that a forged checksum could claim" {
+	mkdir p
+	echo secret >p/f
+	for alg in crc32 xxh64 xxh128; do
+		run -64 --separate-stderr ckcheck update -q -a $alg --protect 100% S-$alg p
+		assert_stderr_has 'no cryptographic hash'
+		run -64 ckcheck update -q --protect 100% S-$alg p
+		[ ! -e S-$alg.recovery ]
 	done
 }

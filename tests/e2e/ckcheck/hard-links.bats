@@ -137,17 +137,3 @@ count_reads()
 	ckcheck scrub -q --restore p S
 	sha256sum -c --quiet S
 }
-
-@test "ckcheck update --protect: files that only share a short checksum are not confused" {
-	mkdir p
-	printf plumless >p/a
-	ckcheck update -q -a crc32 --protect 100% S p
-	printf buckeroo >p/b
-	ckcheck update -q S p
-	run ckcheck status S
-	assert_output_has $'unprotected_files\t1'
-	ckcheck update -q --protect 100% S p
-	rm p/b
-	ckcheck scrub -q --restore p/b S
-	[ "$(cat p/b)" = buckeroo ]
-}
