@@ -22,6 +22,7 @@
 enum {
 	DEPTH_MAX = 10, /* of included files */
 	OPTION_FILE_BYTES = 1 << 20,
+	OPTION_LINE_BYTES = 4000, /* the library splits a line of about 4096 bytes into two */
 	PASSWD_ENTRY_BYTES = 4096
 };
 
@@ -95,7 +96,10 @@ static int check_option_file(const char *path, unsigned depth, struct err *err)
 		if (text.data[i] == '\r' || text.data[i] == '\v' || text.data[i] == '\f')
 			text.data[i] = ' '; /* the library trims these too */
 	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
-		if (span_starts(span_trim(line), SPAN_LITERAL("!")))
+		if (line.len > OPTION_LINE_BYTES)
+			r = err_set(err, -EINVAL, "%s: a line exceeds %d bytes", path,
+				    OPTION_LINE_BYTES);
+		else if (span_starts(span_trim(line), SPAN_LITERAL("!")))
 			r = check_directive(path, span_trim(line), depth, err);
 	buf_release(&text);
 	return r;

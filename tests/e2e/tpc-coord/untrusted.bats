@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Connection settings can load code, so neither a store nor another user's file may supply them.
 # shellcheck disable=SC2154 # set by run and databases.bash
-# bats file_tags=slow
+# bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
@@ -144,6 +144,8 @@ refuses()
 	done
 	echo '!include app.cnf' >app.cnf
 	refuses mysql:app.cnf 'nested too deeply'
+	printf '#%4093s!include evil.cnf\n' x >app.cnf
+	refuses mysql:app.cnf 'a line exceeds'
 	chown root evil.cnf
 	run tpc-coord run --log log - <<<$'a mysql:fragments/my.cnf\n\tselect 1'
 	[ -e loaded ]
