@@ -181,6 +181,7 @@ documented_grants()
 	postgres_psql "$admin" -f schema.sql
 	run_tool paxosctl get -s "$GUEST" -t 60s key
 	assert_fails 77 'not trusted: admin owns it'
+	assert_stderr_has 'may have left code in it that would run with your rights'
 	assert_stderr_has 'run "ALTER SCHEMA holdfast OWNER TO app"'
 
 	sed -n 's/^-- *\(ALTER .* TO\) db_owner;$/\1 app;/p' schema.sql >owner.sql
