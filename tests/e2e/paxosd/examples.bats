@@ -62,6 +62,7 @@ assert_no_temporary_files()
 }
 
 @test "examples: make-credentials.sh issues working certificates, and keeps the CA" {
+	needs_program openssl
 	choose_net
 	run -0 "$examples/make-credentials.sh" db1.example ::1
 	assert_output_is ''
