@@ -32,8 +32,7 @@ enum {
 	LINE_FD_MIN = 7, /* scripts use the lowest descriptors */
 	LINE_FD_MAX = 9, /* dash accepts only one digit */
 	CLOSE_MS = 1000,
-	AGAIN_MS = 1,
-	SURVIVORS_AGAIN_MS = 200
+	AGAIN_MS = 1
 };
 
 struct supervisor {
@@ -286,7 +285,7 @@ uint64_t supervisor_left_ms(const struct supervisor *l)
 	uint64_t now_ms = clock_now_ms(), end_ms = final_deadline_ms(l);
 
 	if (l->is_ending)
-		return SURVIVORS_AGAIN_MS;
+		return SUPERVISOR_SURVIVORS_MS;
 	return end_ms == UINT64_MAX ? end_ms : end_ms > now_ms ? end_ms - now_ms : 0;
 }
 

@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/log.h"
 #include "process/descendants.h"
 #include "process/supervisor_shared.h"
 
@@ -100,6 +101,21 @@ static void watch(const struct supervisor_channels *e, int children)
 	}
 }
 
+/* Kill all descendants, and wait for survivors. If the owner dies, only this process can warn. */
+static void kill_command(const struct supervisor_channels *e)
+{
+	struct pollfd owner = { .fd = e->control[0] };
+
+	while (!supervisor_kill(e->page))
+		if (poll(&owner, 1, SUPERVISOR_SURVIVORS_MS) > 0) {
+			log_error(
+				"cannot terminate %s: Operation not permitted; nothing renews the "
+				"lease, so another call may run at the same time",
+				e->page->names);
+			owner.fd = -1;
+		}
+}
+
 void supervisor_guard(const struct supervisor_channels *e)
 {
 	int null = fd_open("/dev/null", O_RDWR, 0), children;
@@ -122,13 +138,13 @@ void supervisor_guard(const struct supervisor_channels *e)
 	(void)prctl(PR_SET_NAME, "lease-guard");
 	supervisor_hide_argv();
 	(void)setsid(); /* cannot fail: this process is not a group leader */
-	/* Do not hold the standard streams open, or their readers would see no end of input. */
-	for (int fd = 0; fd <= 2; fd++)
+	/* Let the command alone close its input and output. kill_command needs standard error. */
+	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)
 		(void)dup2(null, fd);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	fd_close_others((int[]){ e->control[0], children, e->config.liveness_fd }, 3);
 	watch(e, children);
-	if (e->page->state != SUPERVISOR_STATE_ENDED && !supervisor_kill(e->page))
-		descendants_kill_all();
+	if (e->page->state != SUPERVISOR_STATE_ENDED)
+		kill_command(e);
 	_exit(0);
 }

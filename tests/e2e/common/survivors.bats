@@ -71,6 +71,13 @@ is_renewed()
 	[ "$(dlock who L | wc -l)" = 1 ]
 }
 
+@test "dlock: a process that outlives a killed dlock is named" {
+	"${AS_USER[@]}" dlock --grace 0 --ttl 60 L -- ./job 2>log 3>&- &
+	wait_until 60 test -s pid
+	kill -KILL $!
+	wait_until 60 grep "sh ($(cat pid)).*another call may run" log
+}
+
 # bats test_tags=slow,ci
 @test "once: a process that cannot be terminated is named, and keeps its key" {
 	touch_when late test -s pid
