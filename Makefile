@@ -132,7 +132,7 @@ LINK_release  := -pie -Wl,-z,relro,-z,noexecstack
 # The sanitizer builds optimize less, which halves their build time and hides fewer faults. These
 # two warnings then give false positives.
 UNKNOWN       := -Wno-maybe-uninitialized -Wno-format-truncation
-MODE_asan     := -Og -g1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
+MODE_asan     := -O1 -g1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -DSANITIZED $(UNKNOWN)
 MODE_tsan     := -O1 -g -fsanitize=thread -DSANITIZED $(UNKNOWN)
 MODE_cover    := --coverage -O0
 MODE_fuzz     := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSANITIZED
