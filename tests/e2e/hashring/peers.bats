@@ -189,7 +189,6 @@ memcached_keys() {
 	END
 }
 
-# bats test_tags=ci
 @test "hashring export: nginx, haproxy and twemproxy accept what it writes" {
 	needs_program nginx nutcracker
 	ring_of() {
