@@ -91,8 +91,7 @@ static int check_work_file(const struct txn_plan_participant *part, struct err *
 	const char *rest, *problem = NULL;
 	const struct participant_type *type = participant_type_find(part->address, &rest);
 
-	if (part->work_file == NULL || type == &participant_exec || type == &participant_rpc ||
-	    type == &participant_saga)
+	if (part->work_file == NULL || type == &participant_exec || type == &participant_rpc)
 		return 0;
 	if (part->work.len == 0)
 		problem = "the file is empty";

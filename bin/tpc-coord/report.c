@@ -176,9 +176,7 @@ static enum transaction_outcome outcome_of(const struct txn_entry *t)
  */
 static bool may_be_pending(const struct txn_entry *t, uint32_t branch)
 {
-	return !t->is_ended &&
-	       ((t->description.parts[branch].capabilities & TXN_CAN_PREPARE) != 0 ||
-		(t->last != TXN_RECORD_COMMIT && t->has_stepped[branch]));
+	return !t->is_ended && (t->description.parts[branch].capabilities & TXN_CAN_PREPARE) != 0;
 }
 
 void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, struct buf *names)

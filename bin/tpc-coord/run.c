@@ -59,7 +59,7 @@ static const struct opt options[] = {
 	  .help = "retry up to N times after a lock conflict or an outage (default: 0)" },
 	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_dry_run),
-	  .help = "do the work and roll it back; skip saga steps" },
+	  .help = "do the work and roll it back" },
 	{ .name = "gid", .kind = OPT_TEXT, .argument = "GID",
 	  .offset = offsetof(struct run_config, gid),
 	  .help = "transaction name; makes the call idempotent (default: random)" },
@@ -251,19 +251,6 @@ static bool report_other_host(const struct run_context *ctx, const char *own_id,
 	       store_query_report_name(&query, out, code_out);
 }
 
-static void report_skipped_steps(const struct run_context *ctx)
-{
-	for (uint32_t i = 0; i < ctx->plan.count; i++) {
-		const char *address;
-		const struct participant_type *type =
-			participant_type_find(ctx->plan.parts[i].address, &address);
-
-		if ((type->capabilities & TXN_CAN_COMPENSATE) != 0)
-			log_warning("%s: the dry run skipped this saga step",
-				    ctx->plan.parts[i].name);
-	}
-}
-
 /* Decide whether another attempt follows. It first finishes any rollback that is pending. */
 static bool plan_next_attempt(struct run_context *ctx, const struct txn_reply *reply)
 {
@@ -302,8 +289,6 @@ static enum exit_code report_result(struct run_context *ctx, struct out *out)
 
 	report_collect(ctx->wait.transaction, &reply, &texts);
 	diagnostics_locate(&ctx->diagnostics, &reply.failure);
-	if (reply.has_passed)
-		report_skipped_steps(ctx);
 	if (ctx->own == NULL && !reply.is_retryable)
 		warn_already_ran(ctx);
 	ctx->should_repeat = plan_next_attempt(ctx, &reply);

@@ -36,11 +36,11 @@ static void on_end(void *arg)
 		start_finishing(w);
 }
 
-/* Without a saga step, an abort has no visible effect, so a prompt answer matters more. */
-static bool needs_no_compensation(const struct transaction *t)
+/* An abort has no visible effect, so a prompt answer matters more, except to a repair. */
+static bool is_ordinary_abort(const struct transaction *t)
 {
 	return transaction_outcome(t) == TRANSACTION_ABORTED &&
-	       txn_is_repeatable(transaction_protocol(t));
+	       !transaction_protocol(t)->is_resolved;
 }
 
 void wait_notify(struct wait_context *w)
@@ -51,7 +51,7 @@ void wait_notify(struct wait_context *w)
 		return;
 	if (transaction_is_ended(t) && !session_is_busy(w->session))
 		loop_stop(w->loop);
-	else if (!w->is_finishing && (transaction_is_ended(t) || needs_no_compensation(t)))
+	else if (!w->is_finishing && (transaction_is_ended(t) || is_ordinary_abort(t)))
 		start_finishing(w);
 }
 

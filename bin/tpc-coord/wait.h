@@ -29,7 +29,7 @@ void wait_notify(struct wait_context *w);
  * until timeout_ms has passed. The result is not printed. Unfinished work is left to recovery.
  *
  * The first of these events replaces the timeout with a grace period of 2 seconds:
- * - the transaction is aborted, and no saga step has had an effect;
+ * - the transaction is aborted, other than by an operator's resolve;
  * - the transaction ends while restored transactions are busy;
  * - the timeout expires while the transaction is undecided, or its rollbacks are unfinished.
  *

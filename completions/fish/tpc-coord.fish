@@ -40,7 +40,7 @@ complete -c tpc-coord -n '__tpc_coord_types run -ge 0 --timeout -t --lock-timeou
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s t -l timeout -x -d 'abort if the transaction is still undecided after this time (default: 30s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l lock-timeout -x -d 'abort after waiting this long for a database lock; 0: no limit (default: 5s)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l retries -x -d 'retry up to N times after a lock conflict or an outage (default: 0)'
-complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l dry-run -d 'do the work and roll it back; skip saga steps'
+complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l dry-run -d 'do the work and roll it back'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l gid -x -d 'transaction name; makes the call idempotent (default: random)'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -s v -l variable -x -d 'set the parameter :NAME; NAME=@FILE reads the value from a file'
 complete -c tpc-coord -n '__fish_seen_subcommand_from run' -l literal -x -d 'like -v, but never read a file; use this for untrusted values'

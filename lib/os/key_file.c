@@ -29,31 +29,17 @@ static int read_contents(int fd, struct buf *out, struct err *err)
 	return r;
 }
 
-static int read_path(const char *path, enum trust_use use, struct buf *out, struct err *err)
+int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
 {
-	int fd = trust_open(path, use, NULL, err);
+	int fd = trust_open(path, TRUST_SECRET, NULL, err);
 	int r = fd < 0 ? fd : read_contents(fd, out, err);
 
 	(void)fd_close(fd); /* read-only, so no data can be lost */
-	return r;
-}
-
-int key_file_read(const char *path, size_t size_min, struct buf *out, struct err *err)
-{
-	int r = read_path(path, TRUST_SECRET, out, err);
-
 	if (r == 0 && out->size < size_min)
 		r = err_set(err, -EBADMSG,
 			    "the key is shorter than %zu bytes; hint: create one with (umask "
 			    "077; openssl rand -hex 32 >FILE)",
 			    size_min);
-	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
-}
-
-int key_file_read_owned(const char *path, struct buf *out, struct err *err)
-{
-	int r = read_path(path, TRUST_OWNED_SECRET, out, err);
-
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 

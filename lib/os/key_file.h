@@ -29,13 +29,6 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 	__attribute__((warn_unused_result));
 
 /*
- * Like key_file_read, but return -EPERM unless path is a regular file that belongs to the caller or
- * to root. "-" has no special meaning, and the file may be empty.
- */
-int key_file_read_owned(const char *path, struct buf *out, struct err *err)
-	__attribute__((warn_unused_result));
-
-/*
  * Check that path exists, for a setting in which a user may mistakenly write the secret itself.
  * Return 0 or a negative errno. The text in err does not contain path.
  */

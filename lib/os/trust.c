@@ -158,11 +158,6 @@ static int check_use(const struct open_file *f, enum trust_use use, struct err *
 		if (!is_standard_input(f->path, use))
 			r = prepare_input(f, err);
 		break;
-	case TRUST_OWNED_SECRET:
-		if (!S_ISREG(f->st.st_mode) || !trust_has_owner(&f->st))
-			r = err_set(err, -EPERM,
-				    "not a regular file that belongs to this user or to root");
-		break;
 	}
 	return r < 0 || use == TRUST_INPUT ? r : trust_check_secret(f->st.st_mode, f->path, err);
 }

@@ -24,8 +24,7 @@ enum trust_use {
 	TRUST_CLIENT_CONFIG, /* likewise, but only root requires it to be trusted */
 	TRUST_CONFIG_DIRECTORY, /* a trusted directory */
 	TRUST_INPUT, /* anything but a named pipe; "-" is standard input */
-	TRUST_SECRET, /* an input that passes trust_check_secret */
-	TRUST_OWNED_SECRET /* a regular file that passes trust_check_secret and trust_has_owner */
+	TRUST_SECRET /* an input that passes trust_check_secret */
 };
 
 enum trust_links {

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Starts and stops `tpc-coord serve`. Load it after common.
+# Starts and stops `tpc-coord serve`, and writes plans. Load it after common.
 
 # start_serve OPTION...: start a server, and wait until it is ready. Set server to its process ID.
 start_serve()
@@ -17,4 +17,22 @@ stop_serve()
 {
 	kill "$server"
 	wait "$server"
+}
+
+# after_prepare COMMAND NAME ADDRESS WORK...: print a plan entry for a participant, and for
+# a hook whose vote is the status of COMMAND. They form a list, so with --jobs 1 the command runs
+# after the participant has prepared and before the decision.
+after_prepare()
+{
+	cat >last-voter <<-END
+		#!/bin/sh
+		case \$1 in
+		prepare) $1 ;;
+		list | status) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x last-voter
+	printf '%s\n' "$3" exec:./last-voter >voters
+	echo "$2@voters {}"
+	printf '\t%s\n' "${@:4}"
 }

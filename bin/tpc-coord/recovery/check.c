@@ -36,21 +36,17 @@ struct check_context {
 
 static const char *kind_name(uint16_t kind)
 {
-	static const char *const records[TXN_RECORDS] = { "begin", "step",  "agent", "commit",
+	static const char *const records[TXN_RECORDS] = { "begin", "agent", "commit",
 							  "abort", "mixed", "end" };
 
 	if (kind >= TXN_LOG_AGENT)
 		return "agent";
-	if (kind >= TXN_LOG_STEP)
-		return "step";
 	if (kind < TXN_RECORDS)
 		return records[kind];
 	if (kind == TXN_LOG_LOST || kind == TXN_LOG_TIMELINE)
 		return kind == TXN_LOG_LOST ? "lost" : "timeline";
 	return kind == TXN_LOG_PARTICIPANT ? "participant"
 	       : kind == TXN_LOG_FORGOTTEN ? "forgotten"
-	       : kind == TXN_LOG_INPUT     ? "input"
-	       : kind == TXN_LOG_OUTPUT    ? "output"
 	       : kind == TXN_LOG_RESOLVED  ? "resolved"
 					   : "?";
 }
@@ -63,8 +59,6 @@ static void add_detail(const struct txn_log_record *r, struct row *row)
 
 	if (r->kind == TXN_LOG_RESOLVED)
 		buf_add(&detail, r->body);
-	else if (r->kind == TXN_LOG_INPUT || r->kind == TXN_LOG_OUTPUT)
-		buf_add(&detail, saga_record_name(r->body)); /* the data may be secret */
 	else if (r->kind == TXN_LOG_PARTICIPANT)
 		txn_plan_redact_address(span_from(r->body, 1), &detail);
 	else if (txn_description_read(r->body, &d) == 0)

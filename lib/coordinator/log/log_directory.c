@@ -52,15 +52,7 @@ static int choose_path(struct log_directory *d, const char *dir, bool should_cre
 
 int log_directory_check(const char *dir, struct err *err)
 {
-	int r = trust_check_state(dir, TRUST_REFUSE_LINKS, err);
-	char here[PATH_MAX];
-
-	if (r < 0 || geteuid() != 0 || dir[0] == '/')
-		return r;
-	/* The outputs of saga steps are written and removed under the absolute path. */
-	if (getcwd(here, sizeof(here)) == NULL)
-		return err_set_errno(err, -errno);
-	return trust_check_path(here, err);
+	return trust_check_state(dir, TRUST_REFUSE_LINKS, err);
 }
 
 static int check_or_create(const char *dir, struct err *err)

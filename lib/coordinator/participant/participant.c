@@ -9,10 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/assert.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "base/url.h"
 #include "core/txn/command_words.h"
 #include "core/txn/file_changes.h"
 #include "core/txn/plan.h"
@@ -20,28 +18,17 @@
 #include "base/banned.h"
 
 /* All participant types, terminated by NULL. */
-static const struct participant_type *const participant_types[] = { &participant_exec,
-								    &participant_rpc,
-								    &participant_saga,
-								    &participant_file,
-								    &participant_remote_file,
-								    &participant_pg,
-								    &participant_mysql,
-								    &participant_sqlite,
-								    &participant_http,
-								    &participant_https,
-								    NULL };
+static const struct participant_type *const participant_types[] = {
+	&participant_exec, &participant_rpc,   &participant_file,   &participant_remote_file,
+	&participant_pg,   &participant_mysql, &participant_sqlite, NULL
+};
 
 const struct participant_type *participant_type_find(const char *text, const char **address_out)
 {
-	enum url_scheme scheme = url_scheme(text);
-	const char *prefix = url_scheme_is_http(scheme) ? url_scheme_prefix(scheme) : text;
-
 	for (size_t i = 0; participant_types[i] != NULL; i++) {
 		size_t size = strlen(participant_types[i]->scheme);
 
-		if (strncmp(prefix, participant_types[i]->scheme, size) == 0 &&
-		    prefix[size] == ':') {
+		if (strncmp(text, participant_types[i]->scheme, size) == 0 && text[size] == ':') {
 			*address_out = text + size + 1;
 			return participant_types[i];
 		}
@@ -138,13 +125,6 @@ void participant_send_outage(const struct participant_call *call, const char *wh
 						   .is_retryable = true };
 
 	participant_send_report(call, &report);
-}
-
-void participant_send_output(const struct participant_call *call, struct span output)
-{
-	assert(output.len <= TXN_OUTPUT_BYTES);
-	if (call->on_output != NULL)
-		call->on_output(call->arg, output);
 }
 
 static void call_missing(void *participant, const struct participant_call *call)

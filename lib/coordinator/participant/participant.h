@@ -66,17 +66,6 @@ struct participant_call {
 	 */
 	const char *server, *evidence;
 	/*
-	 * For a saga step (TXN_CAN_COMPENSATE), where TXN_PREPARE runs the step and TXN_ROLLBACK
-	 * undoes it. Both get the same work, parameters and earlier outputs, even after a crash.
-	 * - earlier_outputs: the outputs of the steps that ran before, named as in the plan.
-	 * - output: for TXN_ROLLBACK, the step's own output. It is NULL if the step reported none,
-	 *   or if the coordinator crashed before the output was durable. The step may then have
-	 *   taken effect or not.
-	 */
-	struct txn_parameters earlier_outputs;
-	const struct span *output;
-	void (*on_output)(void *arg, struct span output); /* use participant_send_output */
-	/*
 	 * Receives the answer. For TXN_DONE in response to TXN_WORK or TXN_PREPARE, `why` is the
 	 * evidence with which the participant can later determine the outcome of the branch. For
 	 * answers other than TXN_DONE and TXN_READ_ONLY, it is a human-readable reason, or "".
@@ -93,12 +82,6 @@ void participant_send_report(const struct participant_call *call,
 
 /* Report that the call is about to fail because of an outage, which makes an abort retryable. */
 void participant_send_outage(const struct participant_call *call, const char *why);
-
-/*
- * Report the output of a saga step, which is copied. Call this at most once, just before answering
- * TXN_PREPARE with TXN_DONE or TXN_READ_ONLY. The output is any bytes, at most TXN_OUTPUT_BYTES.
- */
-void participant_send_output(const struct participant_call *call, struct span output);
 
 /* The state of a replicated server. It is zero for a participant that reports none. */
 struct participant_replication {
@@ -155,9 +138,8 @@ struct participant_type {
 	void (*release)(void *participant);
 };
 
-extern const struct participant_type participant_exec, participant_rpc, participant_saga,
-	participant_file, participant_remote_file, participant_pg, participant_mysql,
-	participant_sqlite, participant_http, participant_https;
+extern const struct participant_type participant_exec, participant_rpc, participant_file,
+	participant_remote_file, participant_pg, participant_mysql, participant_sqlite;
 
 /*
  * A placeholder for a participant that can no longer be created, such as a deleted file. It answers

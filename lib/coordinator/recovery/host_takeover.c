@@ -47,8 +47,7 @@ static bool can_finish(const struct txn_description *d)
 		const struct txn_participant *part = &d->parts[i];
 
 		if (participant_is_shared(part->address) &&
-		    (part->capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) ==
-			    TXN_CAN_PREPARE)
+		    (part->capabilities & TXN_CAN_PREPARE) != 0)
 			continue;
 		log_warning("cannot recover %.*s: %.*s is not a database server", (int)d->gid.len,
 			    d->gid.data, (int)part->name.len, part->name.data);

@@ -10,7 +10,6 @@
 #include "base/backoff.h"
 #include "base/mem.h"
 #include "collections/list.h"
-#include "coordinator/transaction/plan_check.h"
 #include "core/txn/plan_work.h"
 
 #include "base/banned.h"
@@ -23,7 +22,6 @@ enum {
 struct branch_pending_call {
 	struct participant_call call;
 	struct branch *branch;
-	struct arena arena; /* owns the list of earlier outputs */
 	struct branch_pending_call *next, **prev_next;
 };
 
@@ -49,7 +47,6 @@ void branch_init(struct branch *b, const struct branch_config *config, const str
 static void free_call(struct branch_pending_call *c)
 {
 	LIST_UNLINK(c);
-	arena_release(&c->arena);
 	mem_free(c);
 }
 
@@ -110,17 +107,6 @@ int branch_check_work(const struct branch *b, const struct branch_work *work,
 	if (r < 0)
 		return err_set(err, r, "the parameters are too many or too large");
 	return is_database(b) || b->work.size == 0 ? 0 : check_consistent(b, work, err);
-}
-
-int branch_check_steps(const struct branch *branches, uint32_t count, struct err *err)
-{
-	struct plan_check_steps steps = { .count = 0 };
-
-	for (const struct branch *b = branches; b < branches + count; b++)
-		if (plan_check_step(&steps, b->name, pooled_participant_address(b->participant),
-				    buf_span(&b->work), b->parameters, err) < 0)
-			return err_wrap(err, -EBADMSG, "%s", b->name);
-	return 0;
 }
 
 void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base)
@@ -206,91 +192,6 @@ static void on_report(void *arg, const struct participant_report *report)
 	b->config.on_report(b->config.arg, b, report);
 }
 
-/* --- Saga steps. */
-
-static bool is_saga_step(const struct branch *b)
-{
-	return (pooled_participant_capabilities(b->participant) & TXN_CAN_COMPENSATE) != 0;
-}
-
-static struct saga_input input_of(const struct branch *b)
-{
-	return (struct saga_input){ .work = buf_span(&b->work),
-				    .is_verbatim = b->is_verbatim,
-				    .parameters = b->parameters };
-}
-
-static void log_saga_record(const struct branch *b, uint8_t kind, struct span body)
-{
-	const struct txn_log_record record = { .kind = kind,
-					       .number = b->config.transaction_number,
-					       .body = body };
-
-	decision_log_write(b->config.log, &record, NULL, NULL);
-}
-
-void branch_log_input(struct branch *b)
-{
-	const struct saga_input input = input_of(b);
-	struct buf body = BUF_INIT(SAGA_RECORD_BYTES);
-
-	saga_write_input(b->number, span_str(b->name), &input, &body);
-	if (saga_data_add_input(b->config.saga, buf_span(&body)))
-		log_saga_record(b, TXN_LOG_INPUT, buf_span(&body));
-	buf_release(&body);
-}
-
-static void on_output(void *arg, struct span output)
-{
-	struct branch *b = ((struct branch_pending_call *)arg)->branch;
-	struct buf body = BUF_INIT(SAGA_RECORD_BYTES);
-
-	saga_write_output(b->number, span_str(b->name), output, &body);
-	if (saga_data_add_output(b->config.saga, buf_span(&body))) {
-		log_saga_record(b, TXN_LOG_OUTPUT, buf_span(&body));
-		/* A rollback may have overtaken the step, and be waiting for it to stop. */
-		for (struct branch_pending_call *c = b->calls; c != NULL; c = c->next)
-			if (c->call.verb == TXN_ROLLBACK)
-				c->call.output = &saga_data_find(b->config.saga, b->number)->output;
-	}
-	buf_release(&body);
-}
-
-/* Complete the call of a saga step from the logged data, and start it if its input is available. */
-static void call_saga_step(struct branch_pending_call *c)
-{
-	struct branch *b = c->branch;
-	const struct saga_step *step = saga_data_find(b->config.saga, b->number);
-	const struct saga_input input = input_of(b);
-	bool has_input = step != NULL && step->input_record.len > 0;
-	enum txn_verb verb = c->call.verb;
-	struct err why;
-
-	if (verb == TXN_WORK ? !saga_input_fits(&input) : verb == TXN_PREPARE && !has_input) {
-		(void)err_set(&why, 0, "the work and the parameters of a saga step exceed %d bytes",
-			      SAGA_INPUT_BYTES);
-		finish_call(c, TXN_REFUSED, why.text);
-		return;
-	}
-	if (verb == TXN_ROLLBACK && !has_input && b->config.is_restored) {
-		finish_call(c, TXN_HEURISTIC_HAZARD,
-			    "cannot undo the step: its input in the log is damaged");
-		return;
-	}
-	if (has_input) {
-		c->call.work = step->input.work;
-		c->call.is_verbatim = step->input.is_verbatim;
-		c->call.parameters = step->input.parameters;
-		c->call.earlier_outputs =
-			saga_data_earlier_outputs(b->config.saga, b->number, &c->arena);
-		c->call.output = step->output_record.len > 0 ? &step->output : NULL;
-		c->call.on_output = on_output;
-	}
-	pooled_participant_call(b->participant, &c->call);
-}
-
-/* --- Calls. */
-
 void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 {
 	struct branch_pending_call *c = mem_alloc(sizeof(*c));
@@ -320,10 +221,7 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 						     .arg = c },
 					   .branch = b };
 	LIST_PUSH(&b->calls, c);
-	if (is_saga_step(b))
-		call_saga_step(c);
-	else
-		pooled_participant_call(b->participant, &c->call);
+	pooled_participant_call(b->participant, &c->call);
 }
 
 void branch_warn_if_asynchronous(struct branch *b)

@@ -30,10 +30,6 @@ struct branch_work {
 struct branch_config {
 	struct loop *loop;
 	const char *gid; /* must outlive the branch */
-	/* The data of the transaction's saga steps, and where it is logged. */
-	struct saga_data *saga;
-	struct decision_log *log;
-	uint64_t transaction_number;
 	bool is_restored; /* an earlier process may already have made calls for this branch */
 	uint64_t lock_timeout_ms; /* see struct participant_call */
 	/* Called for each report of the participant, before the answer. */
@@ -90,21 +86,11 @@ int branch_check_work(const struct branch *b, const struct branch_work *work,
 /* Copy work that has passed branch_check_work, for the next TXN_WORK. b must not be busy. */
 void branch_add_work(struct branch *b, const struct branch_work *work, struct txn_parameters base);
 
-/* Check the complete work of all saga steps (plan_check.h). Return 0, or set err and -EBADMSG. */
-int branch_check_steps(const struct branch *branches, uint32_t count, struct err *err)
-	__attribute__((warn_unused_result));
-
 /*
  * Call the participant. deadline_ms is on the clock of loop_now_ms. TXN_WORK passes the work that
  * has not been sent yet; other verbs pass all of it. Only TXN_ROLLBACK may overlap another call.
  */
 void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms);
-
-/*
- * Write the work and the parameters of a saga step to the log, without a sync. TXN_PREPARE and
- * TXN_ROLLBACK pass this input to the participant, so it must be logged first.
- */
-void branch_log_input(struct branch *b);
 
 /* Report a warning if a failover of the participant could lose the branch after its commit. */
 void branch_warn_if_asynchronous(struct branch *b);

@@ -1,6 +1,6 @@
 /*
- * Databases, directories and hooks find their other errors as they work or prepare. That precedes
- * the first saga step, can be rolled back, and is part of a dry run.
+ * Databases, directories and hooks find their other errors as they work or prepare. That can be
+ * rolled back, and is part of a dry run.
  */
 #include "coordinator/transaction/plan_check.h"
 
@@ -11,23 +11,10 @@
 #include "codec/sql_scan.h"
 #include "coordinator/participant/allow_list.h"
 #include "coordinator/participant/participant.h"
-#include "core/txn/http_step.h"
 #include "core/txn/plan_work.h"
 #include "os/log.h"
 
 #include "base/banned.h"
-
-int plan_check_step(struct plan_check_steps *steps, const char *name, const char *address,
-		    struct span work, struct txn_parameters parameters, struct err *err)
-{
-	const struct participant_type *type = participant_type_find(address, &address);
-	struct http_step_values values = { parameters, { steps->items, steps->count + 1 } };
-
-	if (type == NULL || (type->capabilities & TXN_CAN_COMPENSATE) == 0)
-		return 0;
-	steps->items[steps->count++] = (struct txn_parameter){ .name = span_str(name) };
-	return type == &participant_saga ? 0 : http_step_check(work, values, &steps->line, err);
-}
 
 static int add_location(const struct txn_plan *plan, uint32_t index, uint64_t line, struct err *err)
 {
@@ -112,21 +99,12 @@ int plan_check_store(const struct txn_plan *plan, const char *store, struct err 
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
 	       struct arena *arena, struct err *err)
 {
-	struct plan_check_steps steps = { .count = 0 };
 	bool is_used[TXN_PARAMETERS_MAX] = { false };
 	int r = 0;
 
-	for (uint32_t i = 0; i < plan->count; i++) {
-		const struct txn_plan_participant *part = &plan->parts[i];
-		struct err *first = r == 0 ? err : NULL;
-
-		if (check_references(plan, i, *parameters, is_used, first) < 0)
+	for (uint32_t i = 0; i < plan->count; i++)
+		if (check_references(plan, i, *parameters, is_used, r == 0 ? err : NULL) < 0)
 			r = -EBADMSG;
-		if (plan_check_step(&steps, part->name, part->address, part->work, *parameters,
-				    first) < 0 &&
-		    (!is_interactive || part->work.len > 0))
-			r = add_location(plan, i, steps.line, first);
-	}
 	for (size_t i = 0; !is_interactive && i < parameters->count; i++)
 		if (!is_used[i])
 			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "

@@ -1,27 +1,14 @@
 /*
- * Finds the errors in a plan that depend only on its text and its parameters. A saga step cannot be
- * rolled back, so these errors must be found before the first step runs.
+ * Finds the errors in a plan that depend only on its text and its parameters.
  */
 #ifndef COORDINATOR_TRANSACTION_PLAN_CHECK_H
 #define COORDINATOR_TRANSACTION_PLAN_CHECK_H
 
 #include "core/txn/plan.h"
 
-/* The saga steps that have been checked so far. Zero it before use. */
-struct plan_check_steps {
-	struct txn_parameter items[TXN_BRANCHES_MAX];
-	size_t count;
-	uint64_t line; /* of the latest error, in the work; or 0 */
-};
-
-/* Check the work of the next participant, if it is a saga step. Return 0 or -EBADMSG. */
-int plan_check_step(struct plan_check_steps *steps, const char *name, const char *address,
-		    struct span work, struct txn_parameters parameters, struct err *err)
-	__attribute__((warn_unused_result));
-
 /*
  * Check a plan, and replace *parameters with a list in the arena that has the declared types. An
- * interactive transaction may still lack the work of a step, and the value of a declared parameter.
+ * interactive transaction may still lack the value of a declared parameter.
  * Otherwise, warn about unused parameters. Return 0, or set err and return -EBADMSG.
  */
 int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,

@@ -110,12 +110,7 @@ void recorder_write(struct recorder *r, const struct txn_effect *e)
 	}
 	if (e->record == TXN_RECORD_AGENT)
 		record.kind = (uint16_t)(TXN_LOG_AGENT + e->branch);
-	if (e->record == TXN_RECORD_STEP) {
-		record.kind = (uint16_t)(TXN_LOG_STEP + e->branch);
-		branch_log_input(&r->branches[e->branch]);
-	} else {
-		encode(r, is_last, &body);
-	}
+	encode(r, is_last, &body);
 	record.body = buf_span(&body);
 	if (r->coordinator->log != NULL) {
 		decision_log_write(r->coordinator->log, &record, wait != NULL ? on_durable : NULL,

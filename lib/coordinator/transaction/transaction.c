@@ -28,7 +28,6 @@ struct transaction {
 	char *gid;
 	uint64_t deadline_ms;
 	struct branch *branches;
-	struct saga_data saga;
 	size_t call_count; /* unanswered calls of all branches */
 	struct recorder recorder;
 	struct loop_timer *deadline, *change;
@@ -73,7 +72,7 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 /* Return whether the abort that is about to be recorded releases the name. */
 static bool is_abort_retryable(const struct transaction *t)
 {
-	if (t->recorder.is_late || t->has_lasting_changes || !txn_is_repeatable(&t->txn))
+	if (t->recorder.is_late || t->has_lasting_changes || t->txn.is_resolved)
 		return false;
 	/* If the name was taken, the store answers for it, and its owner may still release it. */
 	return t->recorder.is_name_taken ||
@@ -120,14 +119,11 @@ static void on_branch_answer(void *arg, struct branch *b, const struct branch_an
 		const struct participant_report plain = {
 			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
 		};
-		/* A step retries an outage until the deadline, which is then not the cause. */
-		bool is_unreached = t->is_failure_retryable && txn_is_repeatable(&t->txn) &&
-				    t->txn.branches[b->number].step == TXN_WRITTEN;
 
 		keep_failure(t, b, &plain);
 		set_abort_reason(t, b->name, plain.message);
 		/* The participant may notice the deadline a moment before this process. */
-		t->recorder.is_late |= !t->recorder.is_restored && !is_unreached &&
+		t->recorder.is_late |= !t->recorder.is_restored &&
 				       loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
 	}
 	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
@@ -220,9 +216,6 @@ static struct branch *add_branch(struct transaction *t, const char *name,
 		txn_description_branch(&t->recorder.description, t->coordinator.id, t->count);
 	const struct branch_config config = { .loop = t->coordinator.loop,
 					      .gid = t->gid,
-					      .saga = &t->saga,
-					      .log = t->coordinator.log,
-					      .transaction_number = t->recorder.number,
 					      .is_restored = t->recorder.is_restored,
 					      .lock_timeout_ms = t->options.lock_timeout_ms,
 					      .on_report = on_branch_report,
@@ -422,7 +415,6 @@ struct transaction *transaction_restore(const struct coordinator *c, const struc
 
 	t->recorder.number = known->number;
 	t->recorder.is_restored = true;
-	saga_data_copy(&t->saga, &known->saga);
 	if (d->store.len > 0 && !open_store(t, d->store, err)) {
 		transaction_free(t);
 		return NULL;
@@ -455,7 +447,6 @@ void transaction_free(struct transaction *t)
 		branch_release(&t->branches[i]);
 	loop_timer_free(t->deadline);
 	loop_timer_free(t->change);
-	saga_data_release(&t->saga);
 	mem_free(t->branches);
 	mem_free(t->gid);
 	mem_free(t->why);
@@ -465,12 +456,6 @@ void transaction_free(struct transaction *t)
 
 void transaction_commit(struct transaction *t)
 {
-	struct err err;
-
-	/* The work of an interactive transaction is complete only now. */
-	if (t->options.is_interactive && !t->wants_commit &&
-	    branch_check_steps(t->branches, t->count, &err) < 0 && transaction_abort(t, err.text))
-		return;
 	t->wants_commit = true;
 	if (t->has_begun)
 		txn_commit(&t->txn);

@@ -165,8 +165,8 @@ uint64_t transaction_deadline_ms(const struct transaction *t);
 bool transaction_timed_out(const struct transaction *t);
 
 /*
- * Return whether it was aborted for a reason that another attempt may not meet, such as a deadlock,
- * and no saga step had an effect. Its name becomes free when it has ended.
+ * Return whether it was aborted for a reason that another attempt may not meet, such as a deadlock.
+ * Its name becomes free when it has ended.
  */
 bool transaction_is_retryable(const struct transaction *t);
 

@@ -18,7 +18,7 @@ enum {
 	FLAG_RETRYABLE = 2,
 	FLAG_DRY_RUN = 4,
 	FLAGS_ALL = FLAG_NAMED | FLAG_RETRYABLE | FLAG_DRY_RUN,
-	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_COMPENSATE | TXN_CAN_LIST
+	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST
 };
 
 struct branch_id txn_description_branch(const struct txn_description *d, uint64_t coordinator,

@@ -15,8 +15,7 @@
 enum {
 	TXN_PARAMETERS_MAX = 256,
 	TXN_PARAMETER_NAME_BYTES = 64,
-	TXN_PARAMETERS_BYTES = 16 << 20, /* all values together */
-	TXN_OUTPUT_BYTES = 1 << 20 /* the output of one saga step */
+	TXN_PARAMETERS_BYTES = 16 << 20 /* all values together */
 };
 
 enum txn_parameter_type {

@@ -27,14 +27,9 @@ const char *const txn_answer_names[] = { "done",
 					 "heuristic-hazard",
 					 NULL };
 
-static bool compensates(const struct txn_branch *b)
-{
-	return (b->capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == TXN_CAN_COMPENSATE;
-}
-
 static bool is_agent_alone(unsigned capabilities)
 {
-	return (capabilities & (TXN_CAN_PREPARE | TXN_CAN_COMPENSATE)) == 0;
+	return (capabilities & TXN_CAN_PREPARE) == 0;
 }
 
 bool txn_can_combine(const unsigned *capabilities, uint32_t count)
@@ -61,12 +56,6 @@ void txn_join(struct txn *t, uint32_t branch, uint32_t jobs)
 	assert(jobs > 0);
 	t->branches[branch].joins_previous = true;
 	t->jobs = jobs;
-}
-
-void txn_restore_step(struct txn *t, uint32_t branch)
-{
-	assert(branch < t->count);
-	t->branches[branch].step = TXN_WRITTEN;
 }
 
 /* Return the branch that can only commit in one phase, or TXN_NO_BRANCH. */
@@ -101,9 +90,7 @@ void txn_restore(struct txn *t, enum txn_record last, uint32_t agent)
 		bool was_agent =
 			is_agent_alone(b->capabilities) || (i == agent && last > TXN_RECORD_AGENT);
 
-		if (compensates(b) && b->step != TXN_WRITTEN)
-			b->state = TXN_OUT;
-		else if (was_agent && i != t->agent)
+		if (was_agent && i != t->agent)
 			b->state = TXN_OUT; /* it committed, or its session has ended */
 		else if (t->state == TXN_ABORTING || i == t->agent)
 			b->state = TXN_MAYBE;
@@ -257,10 +244,7 @@ void txn_answer(struct txn *t, uint32_t branch, enum txn_verb verb, enum txn_ans
 void txn_recorded(struct txn *t, const struct txn_effect *effect, bool is_refused)
 {
 	assert(effect->is_record);
-	if (effect->record == TXN_RECORD_STEP)
-		t->branches[effect->branch].step = is_refused ? TXN_NOT_WRITTEN : TXN_WRITTEN;
-	else
-		t->records[effect->record] = TXN_WRITTEN;
+	t->records[effect->record] = TXN_WRITTEN;
 	if (is_refused && t->state <= TXN_DECIDING)
 		t->state = TXN_ABORTING;
 	if (is_refused || effect->record != TXN_RECORD_COMMIT)
@@ -391,26 +375,6 @@ static bool next_decision(struct txn *t, struct txn_effect *out)
 	return call(t, t->agent, b->state == TXN_MAYBE ? TXN_INQUIRE : TXN_COMMIT_ALONE, out);
 }
 
-/* Run a compensating branch once its step record is durable. */
-static bool next_step(struct txn *t, uint32_t branch, struct txn_effect *out)
-{
-	struct txn_branch *b = &t->branches[branch];
-
-	if (b->step == TXN_NOT_WRITTEN) {
-		b->step = TXN_WRITING;
-		*out = (struct txn_effect){ .is_record = true,
-					    .record = TXN_RECORD_STEP,
-					    .is_forced = true,
-					    .branch = branch };
-		return true;
-	}
-	if (b->step != TXN_WRITTEN || b->is_busy)
-		return false;
-	/* From now on the step must be undone, even if a rollback overtakes its answer. */
-	b->state = TXN_MAYBE;
-	return call(t, branch, TXN_PREPARE, out);
-}
-
 /* Return whether this is the only branch with changes, and can commit in one phase. */
 static bool has_changed_alone(const struct txn *t, uint32_t branch)
 {
@@ -453,7 +417,7 @@ static bool next_vote(struct txn *t, struct txn_effect *out)
 			continue;
 		if (t->agent == TXN_NO_BRANCH && has_changed_alone(t, i))
 			t->agent = i;
-		if (i == t->agent || compensates(b))
+		if (i == t->agent)
 			continue;
 		is_complete = false;
 		if (t->records[TXN_RECORD_BEGIN] == TXN_WRITTEN && has_room(t, i))
@@ -463,9 +427,6 @@ static bool next_vote(struct txn *t, struct txn_effect *out)
 		return false;
 	if (t->is_dry_run)
 		return end_dry_run(t, out);
-	for (uint32_t i = 0; i < t->count; i++)
-		if (t->branches[i].state == TXN_ACTIVE && i != t->agent)
-			return next_step(t, i, out);
 	t->state = TXN_DECIDING;
 	return next_decision(t, out);
 }
@@ -500,8 +461,6 @@ static bool next_commit(struct txn *t, struct txn_effect *out)
 	for (uint32_t i = 0; i < t->count; i++) {
 		struct txn_branch *b = &t->branches[i];
 
-		if (compensates(b) && (b->state == TXN_PREPARED || b->state == TXN_MAYBE))
-			b->state = TXN_COMMITTED;
 		if (is_forgettable(t, b))
 			return call(t, i, TXN_FORGET, out);
 		if (b->state == TXN_PREPARED && !b->is_busy && !b->is_paused)
@@ -516,10 +475,10 @@ static bool is_to_undo(const struct txn_branch *b)
 	return b->state == TXN_ACTIVE || b->state == TXN_PREPARED || b->state == TXN_MAYBE;
 }
 
-/* Rollbacks may overtake calls in progress. Compensations run one at a time, in reverse order. */
+/* Rollbacks may overtake calls in progress. */
 static bool next_rollback(struct txn *t, struct txn_effect *out)
 {
-	bool is_complete = true, has_compensation = false;
+	bool is_complete = true;
 
 	if (write_record(t, TXN_RECORD_ABORT, t->is_named, out))
 		return true;
@@ -528,8 +487,6 @@ static bool next_rollback(struct txn *t, struct txn_effect *out)
 	for (uint32_t i = t->count; i-- > 0;) {
 		struct txn_branch *b = &t->branches[i];
 
-		if (compensates(b) && b->state == TXN_ACTIVE && !b->is_busy)
-			b->state = TXN_OUT; /* its step has not run */
 		if (is_forgettable(t, b))
 			return call(t, i, TXN_FORGET, out);
 		if (!is_to_undo(b)) {
@@ -537,9 +494,6 @@ static bool next_rollback(struct txn *t, struct txn_effect *out)
 			continue;
 		}
 		is_complete = false;
-		if (compensates(b) && has_compensation)
-			continue;
-		has_compensation = has_compensation || compensates(b);
 		if (!b->is_paused && !(b->is_busy && b->verb == TXN_ROLLBACK))
 			return call(t, i, TXN_ROLLBACK, out);
 	}
@@ -586,14 +540,6 @@ struct txn_progress txn_count_progress(const struct txn *t)
 		p.finished += b->state >= TXN_OUT;
 	}
 	return p;
-}
-
-bool txn_is_repeatable(const struct txn *t)
-{
-	for (uint32_t i = 0; i < t->count; i++)
-		if (t->branches[i].step != TXN_NOT_WRITTEN && t->branches[i].answer != TXN_REFUSED)
-			return false;
-	return !t->is_resolved;
 }
 
 bool txn_is_mixed(const struct txn *t)

@@ -18,9 +18,7 @@
  *   prepared, its commit is the decision, and its participant can report the outcome later.
  * - If only one branch has changes, it becomes the last agent, provided that it has
  *   TXN_CAN_COMMIT_ALONE.
- * - Compensating branches (a saga) run in order after all others are prepared, and are undone in
- *   reverse order.
- * - A dry run does the work, collects the votes and aborts. It runs no compensating branch.
+ * - A dry run does the work, collects the votes and aborts.
  */
 #ifndef CORE_TXN_TXN_H
 #define CORE_TXN_TXN_H
@@ -33,12 +31,11 @@ enum {
 	TXN_NO_BRANCH = TXN_BRANCHES_MAX
 };
 
-/* Capabilities of a participant, as a bitmask. At least one of the first three is required. */
+/* Capabilities of a participant, as a bitmask. At least one of the first two is required. */
 enum txn_capability {
 	TXN_CAN_PREPARE = 1,
 	TXN_CAN_COMMIT_ALONE = 2, /* commits in one phase, and can report the outcome later */
-	TXN_CAN_COMPENSATE = 4, /* prepare does all of the work, and rollback undoes it */
-	TXN_CAN_LIST = 8 /* can list its prepared branches */
+	TXN_CAN_LIST = 4 /* can list its prepared branches */
 };
 
 /* The operations that a participant can be asked to perform on a branch. */
@@ -104,13 +101,11 @@ struct txn_branch {
 	bool has_work; /* has work that has not been sent yet */
 	bool is_busy; /* a call with `verb` is in progress */
 	enum txn_verb verb;
-	enum txn_record_state step;
 };
 
 /* Types of log record. */
 enum txn_record {
 	TXN_RECORD_BEGIN, /* lists the participants */
-	TXN_RECORD_STEP, /* a compensating branch is about to run */
 	TXN_RECORD_AGENT, /* the last agent's branch determines the outcome */
 	TXN_RECORD_COMMIT,
 	TXN_RECORD_ABORT,
@@ -126,12 +121,13 @@ struct txn {
 	bool is_checking; /* in a dry run: the last agent's TXN_WORK stands in for its commit */
 	bool has_failed; /* a branch has failed its work or its prepare */
 	bool has_passed; /* a dry run has aborted only because it is a dry run */
+	bool is_resolved; /* an operator has made the decision; see txn_resolve */
 	uint32_t count;
 	uint32_t jobs; /* see txn_join */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
 	struct txn_branch branches[TXN_BRANCHES_MAX];
 	/* private */
-	bool is_named, is_resolved;
+	bool is_named;
 	enum txn_record_state records[TXN_RECORDS];
 };
 
@@ -140,14 +136,14 @@ struct txn_effect {
 	/* Fields for a record. */
 	enum txn_record record;
 	bool is_forced; /* sync the record, then call txn_recorded; if false, only write it */
-	/* Fields for a call. TXN_RECORD_STEP and TXN_RECORD_AGENT also set `branch`. */
+	/* Fields for a call. TXN_RECORD_AGENT also sets `branch`. */
 	uint32_t branch;
 	enum txn_verb verb;
 };
 
 /*
  * Return whether these branches can form a transaction: there must be 1 to TXN_BRANCHES_MAX, and at
- * most one may be unable to either prepare or compensate.
+ * most one may be unable to prepare.
  */
 bool txn_can_combine(const unsigned *capabilities, uint32_t count);
 
@@ -164,9 +160,6 @@ void txn_init(struct txn *t, const unsigned *capabilities, uint32_t count, bool 
  * txn_work.
  */
 void txn_join(struct txn *t, uint32_t branch, uint32_t jobs);
-
-/* Replay a TXN_RECORD_STEP after a crash. Call this between txn_init and txn_restore. */
-void txn_restore_step(struct txn *t, uint32_t branch);
 
 /*
  * Restore the state after a crash. `last` is the transaction's latest record, from TXN_RECORD_BEGIN
@@ -231,12 +224,6 @@ struct txn_progress {
 
 /* Count the branches that have done their work, have voted, and need no further call. */
 struct txn_progress txn_count_progress(const struct txn *t);
-
-/*
- * Return whether an aborted transaction may run again under its name: no compensating branch has
- * started without answering TXN_REFUSED, and no operator has intervened.
- */
-bool txn_is_repeatable(const struct txn *t);
 
 /* Return whether a branch has, or may have, ended contrary to the decision. */
 bool txn_is_mixed(const struct txn *t);

@@ -13,8 +13,6 @@
 
 #include "base/banned.h"
 
-static_assert(TXN_LOG_STEP + TXN_BRANCHES_MAX <= TXN_LOG_AGENT, "kinds are distinct");
-
 enum {
 	KEY_BYTES = 8
 };
@@ -34,7 +32,6 @@ void txn_table_init(struct txn_table *j)
 
 static void free_txn(struct txn_entry *t)
 {
-	saga_data_release(&t->saga);
 	mem_free(t->reason);
 	mem_free((void *)(uintptr_t)t->bytes.data);
 	mem_free(t);
@@ -206,25 +203,16 @@ static bool update(struct txn_entry *t, const struct txn_log_record *r)
 	switch (r->kind) {
 	case TXN_RECORD_MIXED:
 	case TXN_RECORD_END:
-		saga_data_release(&t->saga);
 		return end(t, r);
 	case TXN_LOG_FORGOTTEN:
-		saga_data_release(&t->saga);
 		forget(t, r);
 		return true;
-	case TXN_LOG_INPUT:
-		return t->is_ended || saga_data_add_input(&t->saga, r->body);
-	case TXN_LOG_OUTPUT:
-		return t->is_ended || saga_data_add_output(&t->saga, r->body);
 	case TXN_LOG_RESOLVED:
 		mem_free(t->reason);
 		t->reason = mem_copy(r->body.len == 0 ? "" : r->body.data, r->body.len);
 		return !r->is_lost;
-	default: /* the kind comes from disk, so validate it */
-		if (r->kind < TXN_LOG_STEP || r->kind >= TXN_LOG_STEP + TXN_BRANCHES_MAX)
-			return false;
-		t->has_stepped[r->kind - TXN_LOG_STEP] = true;
-		return true;
+	default: /* the kind comes from disk, so it may be invalid */
+		return false;
 	}
 }
 
@@ -311,9 +299,6 @@ bool txn_table_apply(struct txn_table *j, const struct txn_log_record *r)
 	    r->kind == TXN_RECORD_ABORT) {
 		t = add(j, r->number);
 		is_good = describe(j, t, r->body);
-		/* A retryable abort proves that no step ran, so recovery must not repeat one. */
-		if (t->description.is_retryable)
-			memset(t->has_stepped, 0, sizeof(t->has_stepped));
 		return advance(t, is_agent ? TXN_RECORD_AGENT : (enum txn_record)r->kind,
 			       is_agent ? (uint32_t)(r->kind - TXN_LOG_AGENT) : 0) &&
 		       is_good;
@@ -332,9 +317,6 @@ bool txn_entry_restore(const struct txn_entry *t, struct txn *out)
 		capabilities[i] = t->description.parts[i].capabilities;
 	txn_init(out, capabilities, t->description.count, t->description.is_named);
 	out->is_dry_run = t->description.is_dry_run;
-	for (uint32_t i = 0; i < t->description.count; i++)
-		if (t->has_stepped[i])
-			txn_restore_step(out, i);
 	txn_restore(out, t->last, t->agent);
 	return true;
 }
@@ -361,22 +343,6 @@ void txn_entry_copy_end(const struct txn_entry *t, struct wire_writer *w)
 				 (t->is_released ? TXN_END_RELEASED : 0)));
 }
 
-static void copy_saga_data(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
-{
-	for (const struct saga_step *step = t->saga.first; step != NULL; step = step->next) {
-		struct txn_log_record r = { .kind = TXN_LOG_INPUT,
-					    .number = t->number,
-					    .body = step->input_record };
-
-		if (r.body.len > 0)
-			copy(arg, &r);
-		r.kind = TXN_LOG_OUTPUT;
-		r.body = step->output_record;
-		if (r.body.len > 0)
-			copy(arg, &r);
-	}
-}
-
 void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *arg)
 {
 	struct txn_log_record r = { .kind = (uint16_t)(TXN_LOG_AGENT + t->agent),
@@ -391,13 +357,6 @@ void txn_entry_copy(const struct txn_entry *t, txn_table_copy_fn *copy, void *ar
 	r.kind = (uint8_t)t->last;
 	if (t->last != TXN_RECORD_AGENT)
 		copy(arg, &r);
-	copy_saga_data(t, copy, arg);
-	for (uint32_t i = 0; i < t->description.count; i++) {
-		r = (struct txn_log_record){ .kind = (uint16_t)(TXN_LOG_STEP + i),
-					     .number = t->number };
-		if (t->has_stepped[i])
-			copy(arg, &r);
-	}
 	r = (struct txn_log_record){ .kind = TXN_LOG_RESOLVED, .number = t->number };
 	r.body = span_str(t->reason == NULL ? "" : t->reason);
 	if (t->reason != NULL)

@@ -15,7 +15,6 @@
 
 #include "collections/tree.h"
 #include "core/txn/description.h"
-#include "core/txn/saga_data.h"
 
 /* Record kinds in addition to those of enum txn_record. */
 enum {
@@ -28,10 +27,7 @@ enum {
 	TXN_LOG_RESOLVED = 34, /* the body is the reason for an operator's decision */
 	TXN_LOG_LOST = 40, /* a participant has lost a finished commit; see txn_log_write_lost */
 	TXN_LOG_TIMELINE = 41, /* ignored by the table; see coordinator/log/timelines.h */
-	TXN_LOG_INPUT = 42, /* the input of a saga step; see saga_data.h */
-	TXN_LOG_OUTPUT = 43, /* the output of a saga step */
-	TXN_LOG_STEP = 256, /* plus the branch number; encodes TXN_RECORD_STEP */
-	TXN_LOG_AGENT = 512 /* plus the branch number; encodes TXN_RECORD_AGENT */
+	TXN_LOG_AGENT = 256 /* plus the branch number; encodes TXN_RECORD_AGENT */
 };
 
 struct txn_log_record {
@@ -70,8 +66,6 @@ struct txn_entry {
 	struct span bytes; /* the encoded description */
 	enum txn_record last; /* the most advanced record, up to TXN_RECORD_ABORT */
 	uint32_t agent; /* index of the last agent, or TXN_NO_BRANCH */
-	bool has_stepped[TXN_BRANCHES_MAX]; /* the compensating branches that have started */
-	struct saga_data saga; /* empty once the transaction has ended */
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
 	bool is_late; /* aborted because the deadline passed */
@@ -94,8 +88,7 @@ void txn_table_release(struct txn_table *j);
 /*
  * Apply a record, copying what is needed from it. Return false if it is damaged or invalid, in
  * which case information about a transaction may be missing. A damaged description is not an error
- * if an earlier record has supplied one. A step or closing record of an unknown transaction is
- * ignored.
+ * if an earlier record has supplied one. A closing record of an unknown transaction is ignored.
  */
 bool txn_table_apply(struct txn_table *j, const struct txn_log_record *record);
 

@@ -1,5 +1,5 @@
 /*
- * Sends the HTTP requests of receivers, sagas and probes, with libcurl on net/loop. It is separate
+ * Sends the HTTP requests of receivers and probes, with libcurl on net/loop. It is separate
  * from net/http/http_client, which defines requests and outcomes, so that short-lived tools need
  * not load libuv.
  *

@@ -20,7 +20,7 @@ wrap()
 	keyed-call) rpc call --no-input --id key "$server" method ;;
 	job) rpc attach "$server" "$(rpc call --no-input --detach --id job "$server" method)" ;;
 	hook)
-		printf 'step saga:./command\n input\n' >plan
+		printf 'hook exec:./command\n input\n' >plan
 		tpc-coord run --log tpc-log ${2:+-t "$2"} plan
 		;;
 	esac
@@ -34,7 +34,10 @@ has_exited()
 @test "contract: a script without #! runs under every tool" {
 	local tool
 
-	echo "touch '$PWD/ran'" >./command
+	cat >./command <<-END
+		[ "\$1" != list ] || exec echo tpc-answer: unsupported
+		touch '$PWD/ran'
+	END
 	chmod +x command
 	serve -m "method=$PWD/command"
 	for tool in dlock elect once step run send call keyed-call job hook; do
@@ -51,7 +54,7 @@ has_exited()
 	# The descendant has left both its parent and its session.
 	cat >./command <<-END
 		#!/bin/sh
-		[ "\${1:-run}" = run ] || exit 0
+		[ "\${1:-prepare}" = prepare ] || exit 0
 		cd '$PWD'
 		trap 'exit 0' TERM
 		(setsid sh -c 'echo \$\$ >pid.new; exec tail -f /dev/null' &)

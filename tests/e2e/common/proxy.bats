@@ -30,7 +30,7 @@ start_proxy()
 	umask 077
 }
 
-# Each of these four makes one request to $url, with $setting as its proxy setting, if any.
+# Each of these three makes one request to $url, with $setting as its proxy setting, if any.
 receiver()
 {
 	printf '%s\n' '[receiver r]' 'type = webhook' "url = $url" "timeout = ${limit:-60s}" \
@@ -42,13 +42,6 @@ probe()
 {
 	hbmon probe --once -t "${limit:-60s}" --certificate-warning 0 \
 		${setting:+--proxy "$setting"} "$url"
-}
-
-saga()
-{
-	rm -rf log
-	printf '%s\n' "step $url" '  run POST /charge' '  undo POST /refund' >plan
-	tpc-coord run --log log -t "${limit:-60s}" plan
 }
 
 download()
@@ -82,11 +75,9 @@ with()
 			esac || fail "$output"
 		done <<-END
 			receiver proxy  $name=$proxy
-			saga     proxy  $name=$proxy
 			download proxy  $name=$proxy
 			probe    direct $name=$proxy
 			receiver direct $name=$proxy no_proxy=127.0.0.1
-			saga     direct $name=$proxy no_proxy=127.0.0.1
 			download direct $name=$proxy no_proxy=127.0.0.1
 			receiver proxy  setting=$proxy no_proxy=127.0.0.1
 			probe    proxy  setting=$proxy no_proxy=127.0.0.1
@@ -99,34 +90,6 @@ with()
 		END
 		run -1 grep -i authorization "requests$certificate"
 	done
-}
-
-@test "proxy: a response that is lost behind the proxy leaves the request in doubt" {
-	local certificate seconds
-
-	start_proxy
-	for certificate in '' server; do
-		rm -f port effects
-		"$HOLDFAST_SOURCE/tests/lib/saga_service.py" \
-			${certificate:+server.pem server.key} 2>service.log 3>&- &
-		wait_until 60 test -s port
-		url=http${certificate:+s}://127.0.0.1:$(cat port)
-		printf 'lose\n404\n404\n' >charge.faults
-		run ! with "all_proxy=$proxy" saga
-		wait_until 60 tpc-coord recover --log log
-		[ "$(jq -r .request effects | xargs)" = 'POST /charge POST /refund' ]
-		echo lose >alert.faults
-		run ! with "all_proxy=$proxy url=$url/alert" receiver
-	done
-	# Without a tunnel, nothing was sent, so there is nothing to undo.
-	rm effects
-	for seconds in 1 4 16; do # until the host reaches the step in time
-		run with "all_proxy=${proxy/me/other} limit=${seconds}s" saga
-		((status == 124)) || break
-	done
-	assert_status 75
-	tpc-coord recover --log log
-	[ ! -e effects ]
 }
 
 @test "proxy: a failure names the configured proxy, without its password" {

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/member
 load ../../lib/tls
 
@@ -142,15 +143,15 @@ assert_private_is_unchanged()
 @test "tpc-coord: a subdirectory replaced by a link after prepare is not followed" {
 	mkdir shared/sub
 	echo old >shared/sub/victim
-	# A saga step runs between prepare and commit. The copy of the lock is part of the attack.
+	# The copy of the lock is part of the attack.
 	cat >swap <<-'END'
 		#!/bin/sh
 		cp -P shared/sub/.tpc-* private && mv shared/sub moved &&
 			ln -s ../private shared/sub
 	END
 	chmod +x swap
-	printf 'files file:shared\n\tdelete sub/victim\nswap saga:./swap\n\tx\n' >plan
-	hold_clock_until moved run_tool tpc-coord run --log log -t 2s --gid swap plan
+	after_prepare ./swap files file:shared 'delete sub/victim' >plan
+	hold_clock_until moved run_tool tpc-coord run --log log --jobs 1 -t 2s --gid swap plan
 	assert_file_is private/victim original
 	[ "$output" != $'swap\tcommitted\t-' ]
 }
@@ -166,8 +167,8 @@ assert_private_is_unchanged()
 			echo planted >"\$staged" && chown 65534 "\$staged"
 	END
 	chmod +x step
-	printf 'files file:shared\n\tput page source\nstep saga:./step\n\tx\n' >plan
-	run_tool tpc-coord run --log log plan
+	after_prepare ./step files file:shared 'put page source' >plan
+	run_tool tpc-coord run --log log --jobs 1 plan
 	assert_file_is shared/page public
 }
 

@@ -64,7 +64,6 @@ uses()
 		program 77 $serve -m a=top/program
 		program 77 $serve --config method.conf
 		program 69 $run - <<<'a exec:top/program'
-		program 69 $run - <<<'a saga:top/program'
 		program 1 $run validate.plan
 	END
 }
@@ -187,15 +186,6 @@ all_refuse()
 	needs_root
 	chown 65534 log/0/meta
 	refuses 'log/0/meta belongs to another user' tpc-coord recover --log log
-}
-
-@test "tpc-coord: root checks the directories above a relative log" {
-	needs_root
-	mkdir -p top/work
-	cd top/work
-	tpc-coord run --log log - <<<'a saga:true'
-	chown 65534 ..
-	refuses 'top belongs to another user' tpc-coord run --log log - <<<'a saga:true'
 }
 
 @test "a symbolic link in the directory is not written through" {

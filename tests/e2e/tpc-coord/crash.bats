@@ -6,6 +6,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/dies
 
 setup()
@@ -123,10 +124,8 @@ has_all()
 }
 
 @test "tpc-coord: a participant that loses its branch after voting causes a mixed outcome" {
-	printf '#!/bin/sh\nrm papers/.tpc/tpc.*\n' >thief
-	chmod +x thief
-	printf 'thief saga:./thief\n x\n' >>plan
-	run_tool tpc-coord run --log log --gid x plan
+	after_prepare 'rm papers/.tpc/tpc.*' papers file:papers 'put page source' >plan
+	run_tool tpc-coord run --log log --jobs 1 --gid x plan
 	assert_status 123
 	assert_stderr_has 'did not follow the decision: papers'
 }
@@ -206,10 +205,9 @@ with_old_clock()
 	assert_output_is $'x\tcommitted\t-'
 	# Set the clock back in the middle of a transaction.
 	rm old
-	printf '#!/bin/sh\ntouch old\n' >set_back
-	chmod +x set_back
-	printf 'clock saga:./set_back\n x\n' >>plan
-	with_old_clock tpc-coord run --log log --gid y -t 20s plan
+	printf '%s\n' 'one exec:./hook' ' hello' 'two exec:./hook' ' world' >plan
+	after_prepare 'touch old' papers file:papers 'put page source' >>plan
+	with_old_clock tpc-coord run --log log --jobs 1 --gid y -t 20s plan
 	assert_status 0
 	[ -e old ]
 	[ "$(outcome y)" = committed ]

@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/databases
 
 setup_file()
@@ -17,15 +18,15 @@ teardown_file()
 	stop_databases
 }
 
-# set_both ALICE BOB LAST: give each participant one line of work, and run LAST as a saga step.
+# set_both ALICE BOB LAST: give each participant one line of work, and let the command LAST vote.
 set_both()
 {
 	local hook=$PWD/participant.sh
 
 	install "$HOLDFAST_SOURCE/examples/participant.sh" "$hook"
-	printf '%s\n' "alice exec:'$hook' '$PWD/alice'" "	$1" \
-		"bob exec:'$hook' '$PWD/bob'" "	$2" \
-		"last saga:sh -c '[ \$0 = undo ] || $3'" | tpc-coord run --log log -
+	printf '%s\n' "alice exec:'$hook' '$PWD/alice'" "	$1" >plan
+	after_prepare "$3" bob "exec:'$hook' '$PWD/bob'" "$2" >>plan
+	tpc-coord run --log log --jobs 1 plan
 }
 
 @test "examples: participant.sh commits in both directories or in neither" {

@@ -4,6 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 
 setup()
 {
@@ -252,15 +253,13 @@ shown()
 }
 
 @test "tpc-coord: recovery reports staged files that were deleted instead of installed" {
-	printf '#!/bin/sh\n[ "$1" != run ] || { rm papers/invoice; mkdir papers/invoice; }\n' >block
-	chmod +x block
 	for address in file:papers 'remote-file:tpc-coord file-hook papers'; do
 		rm -rf log papers/.tpc
 		echo old | tee papers/invoice >papers/draft
-		printf '%s\n' "papers $address" ' put draft source' ' put invoice source' \
-			'block saga:./block' ' x' >plan
+		after_prepare 'rm papers/invoice; mkdir papers/invoice' papers "$address" \
+			'put draft source' 'put invoice source' >plan
 		# Stop the coordinator in its commit, which cannot finish.
-		tpc-coord run --log log --gid x -t 10m plan 3>&- &
+		tpc-coord run --log log --jobs 1 --gid x -t 10m plan 3>&- &
 		wait_until 60 grep -q new papers/draft
 		kill -KILL $!
 		wait $! || :

@@ -33,12 +33,12 @@ teardown()
 	end_jobs
 }
 
-# run_with exec|saga [OPTION...]
-run_with()
+# run_plan [OPTION...]
+run_plan()
 {
 	rm -f calls
-	printf 'files file:files\n\tput data source\nsubject %s:./hook\n\twork\n' "$1" >plan
-	run_tool tpc-coord run --log log "${@:2}" plan
+	printf 'files file:files\n\tput data source\nsubject exec:./hook\n\twork\n' >plan
+	run_tool tpc-coord run --log log "$@" plan
 }
 
 assert_calls()
@@ -46,56 +46,54 @@ assert_calls()
 	[ "$(grep -vx -e list -e status calls | xargs)" = "$1" ] || fail "calls: $(xargs <calls)"
 }
 
-@test "tpc-coord: any non-zero status of prepare or run aborts and is undone" {
+@test "tpc-coord: any non-zero status of prepare aborts and is rolled back" {
 	for code in 2 3 4 7 64; do
-		echo "exit $code" | tee on-prepare >on-run
-		run_with exec
+		echo "exit $code" >on-prepare
+		run_plan
 		assert_status 1
 		assert_stderr_has "subject: exit status $code"
 		assert_calls 'prepare rollback'
-		run_with saga
-		assert_status 1
-		assert_calls 'run undo'
 		assert_file_is files/data old
 	done
 }
 
-@test "tpc-coord: commit and undo are retried after any non-zero status" {
-	echo 'exit 1' >on-run
+@test "tpc-coord: commit and rollback are retried after any non-zero status" {
 	for code in 4 5 6 7; do
-		echo "rm \"\$0\"; exit $code" | tee on-commit >on-undo
-		run_with exec
+		echo "rm \"\$0\"; exit $code" | tee on-commit >on-rollback
+		run_plan
 		assert_status 0
 		assert_calls 'prepare commit commit'
-		run_with saga
+		echo 'exit 1' >on-prepare
+		run_plan
 		assert_status 1
-		assert_calls 'run undo undo'
+		assert_calls 'prepare rollback rollback'
+		rm on-prepare
 	done
 }
 
 @test "tpc-coord: a failed list is treated as an outage, not as an unsupported verb" {
-	run_with exec
+	run_plan
 	for code in 1 2 64; do
 		echo "exit $code" >on-list
 		run_tool tpc-coord recover --log log
 		assert_status 75
-		run_with exec
+		run_plan
 		assert_status 1
 		assert_stderr_has "subject: list failed: exit status $code"
 	done
 	echo 'echo tpc-answer: unsupported' >on-list
-	run_with exec
+	run_plan
 	assert_status 0
 }
 
 @test "tpc-coord: the last line of a hook's output gives a special answer" {
 	echo 'echo checked; echo tpc-answer: refused' >on-prepare
-	run_with exec
+	run_plan
 	assert_status 1
 	assert_calls prepare
 	assert_file_is files/data old
 	printf '%s\n' 'echo checked; printf "tpc-answer: read-only\r\n\n"' >on-prepare
-	run_with exec --gid reader
+	run_plan --gid reader
 	assert_status 0
 	assert_output_is $'reader\tcommitted\t-'
 	assert_stderr_is checked
@@ -103,17 +101,17 @@ assert_calls()
 	rm on-prepare
 	for word in rollback mixed hazard; do
 		echo "echo tpc-answer: heuristic-$word" >on-commit
-		run_with exec
+		run_plan
 		assert_status 123
 	done
 }
 
 @test "tpc-coord: an invalid answer counts as a failure" {
 	while read -r script; do
-		echo "$script" >on-run
-		run_with saga </dev/null
+		echo "$script" >on-prepare
+		run_plan </dev/null
 		assert_status 1
-		assert_calls 'run undo'
+		assert_calls 'prepare rollback'
 	done <<-'END'
 		echo tpc-answer: read-only; exit 3
 		echo tpc-answer: readonly
@@ -128,7 +126,7 @@ assert_calls()
 @test "tpc-coord: run, recover and list report why a participant is pending" {
 	echo 'exit 7' >on-commit
 	touch_when failed eval 'grep -r failed log/pending && [ -z "$(find files -name ".tpc?*")" ]'
-	hold_clock_until failed run_with exec --gid stuck -t 1s
+	hold_clock_until failed run_plan --gid stuck -t 1s
 	assert_output_is $'stuck\tcommitted\tpending:subject'
 	assert_stderr_has 'stuck: subject: commit failed: exit status 7'
 	echo 'exit 6' >on-commit

@@ -190,7 +190,7 @@ assert_blocked()
 		"$(grep -m1 '^rollback' calls | cut -d' ' -f2)" ]
 }
 
-@test "tpc-coord: a lock timeout is not retryable after a saga step has run" {
+@test "tpc-coord: a lock timeout in the last agent's commit is retryable" {
 	sqlite3 lite.db 'create table note(a)'
 	mkfifo statements
 	sqlite3 lite.db <statements 3>&- &
@@ -198,12 +198,12 @@ assert_blocked()
 	printf '%s\n' 'begin; select count(*) from note;' '.shell touch reading' >&7
 	wait_until 60 test -e reading # a reader blocks only the commit
 	plan alone lite sqlite:lite.db 'insert into note values (1);'
-	plan plan step saga:./hook '' lite sqlite:lite.db 'insert into note values (1);'
+	plan plan hook exec:./hook '' lite sqlite:lite.db 'insert into note values (1);'
 	coordinator --lock-timeout 0.1 alone
 	assert_status 75
-	coordinator --lock-timeout 0.1 --retries 2 plan
-	assert_status 1
-	[ "$(cut -d' ' -f1 calls | xargs)" = 'run undo' ]
+	coordinator --lock-timeout 0.1 --retries 1 plan
+	assert_status 75
+	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback prepare rollback' ]
 	exec 7>&-
 }
 
@@ -326,15 +326,15 @@ survives_kills()
 	survives_kills 9 --store "$store_url"
 }
 
-@test "tpc-coord --dry-run: checks the work, skips saga steps, and leaves nothing behind" {
+@test "tpc-coord --dry-run: checks the work, and leaves nothing behind" {
 	mkdir papers
 	plan plan shop "$my_address" "$credit" ledger "$pg_address" "$debit" \
-		papers file:papers 'put page hook' step saga:./hook ''
+		papers file:papers 'put page hook' hook exec:./hook ''
 	coordinator --dry-run --gid t plan
 	assert_status 0
 	assert_output_is $'t\tdry-run\t-'
-	assert_stderr_is 'tpc-coord: warning: step: the dry run skipped this saga step'
-	[ ! -e calls ]
+	assert_stderr_is ''
+	[ "$(cut -d' ' -f1 calls | xargs)" = 'prepare rollback' ]
 	[ ! -e papers/page ]
 	moved 0
 	coordinator --gid t plan
@@ -420,11 +420,14 @@ has_prepared()
 @test "tpc-coord --lock-timeout: names a prepared transaction that blocks" {
 	plan debit ledger "$pg_address" "$debit"
 	plan credit shop "$my_address" "$credit"
-	plan plan ledger "$pg_address" "$debit" shop "$my_address" "$credit" step saga:./hook ''
+	plan plan ledger "$pg_address" "$debit" shop "$my_address" "$credit" hook exec:./hook ''
 	# shellcheck disable=SC2016 # expanded by the hook
-	echo 'kill -9 "$(cat pid)"' >on-run
-	run sh -c 'echo $$ >pid; exec tpc-coord run --log dead --gid stuck plan'
-	assert_status 137
+	echo 'tail -s 0.02 --pid $PPID -f /dev/null' >on-prepare
+	tpc-coord run --log dead --gid stuck -t 10m plan 3>&- 4>&- &
+	wait_until 60 eval "pg 'select gid from pg_prepared_xacts' | grep stuck"
+	wait_until 60 eval "my 'xa recover' | grep stuck"
+	kill -KILL "$!"
+	wait "$!" || :
 	assert_blocked 75 '1 of the prepared tpc-coord transaction stuck' debit
 	assert_blocked 75 '2 of the prepared tpc-coord transaction stuck' credit
 	tpc-coord recover --log dead

@@ -6,6 +6,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/databases
 
 setup_file()
@@ -42,14 +43,13 @@ plan()
 }
 
 @test "tpc-coord: work that sets a role can be committed and rolled back" {
-	printf '#!/bin/sh\n[ "$1" = undo ]\n' >fail
-	chmod +x fail
 	for scope in local session; do
-		plan "set $scope role boss; update account set balance = balance + 1"
+		work="set $scope role boss; update account set balance = balance + 1"
+		plan "$work"
 		run_tool tpc-coord run --log log -t 10s --gid "$scope" plan
 		assert_output_is "$scope"$'\tcommitted\t-'
-		printf 'fail saga:./fail\n\tx\n' >>plan
-		run_tool tpc-coord run --log log -t 10s --gid "no-$scope" plan
+		after_prepare false ledger "$pg_address user=clerk" "$work" >plan
+		run_tool tpc-coord run --log log --jobs 1 -t 10s --gid "no-$scope" plan
 		assert_output_is "no-$scope"$'\taborted\t-'
 	done
 	[ "$(pg 'select balance from account; select gid from pg_prepared_xacts')" = 102 ]
@@ -58,15 +58,10 @@ plan()
 
 @test "tpc-coord: the error of the server explains a pending participant" {
 	# Replace the prepared branch with one of a superuser, and kill the coordinator.
-	cat >handover <<-END
-		#!/bin/sh
-		[ "\$1" != run ] || { touch prepared; timeout 60 head -n 1 go >/dev/null; }
-	END
-	chmod +x handover
 	mkfifo go
-	plan 'set role boss; update account set balance = 0'
-	printf 'pause saga:./handover\n\tx\n' >>plan
-	tpc-coord run --log log --gid owner plan 3>&- 4>&- &
+	after_prepare 'touch prepared; timeout 60 head -n 1 go >/dev/null' ledger \
+		"$pg_address user=clerk" 'set role boss; update account set balance = 0' >plan
+	tpc-coord run --log log --jobs 1 --gid owner plan 3>&- 4>&- &
 	wait_until 60 test -e prepared
 	id=$(pg 'select gid from pg_prepared_xacts')
 	pg "rollback prepared '$id'"
@@ -75,9 +70,9 @@ plan()
 	echo >go
 	run_tool tpc-coord recover --log log
 	assert_status 75
-	assert_stderr_has 'owner: ledger: rollback failed: permission denied'
+	assert_stderr_has 'owner: ledger.1: rollback failed: permission denied'
 	run_tool tpc-coord list --log log
-	assert_output_has 'ledger: rollback failed: permission denied'
+	assert_output_has 'ledger.1: rollback failed: permission denied'
 	pg "rollback prepared '$id'"
 	tpc-coord recover --log log
 }

@@ -52,15 +52,15 @@ teardown()
 	tpc-coord run --log log --timeout 100 plan
 }
 
-@test "tpc-coord shards: a step with the highest number is undone after a crash" {
+@test "tpc-coord shards: the branch with the highest number is rolled back after a crash" {
 	seq 255 >list
-	printf 'h@list exec:./hook {}\nlast saga:./hook last\n' >plan
-	touch kill.run.last
+	printf 'h@list exec:./hook {}\nlast exec:./hook last\n' >plan
+	touch kill.prepare.last
 	ulimit -Sn 256
 	run -137 tpc-coord run --log log --gid wide --jobs 256 --timeout 100 plan
 	wait_until 60 tpc-coord recover --log log
-	grep -qx 'undo last' calls
-	[ "$(grep '^rollback' calls | sort -u | wc -l)" = 255 ]
+	grep -qx 'rollback last' calls
+	[ "$(grep '^rollback' calls | sort -u | wc -l)" = 256 ]
 	run -1 tpc-coord run --log log --gid wide plan
 
 	echo 256 >>list

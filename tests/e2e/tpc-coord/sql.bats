@@ -115,16 +115,16 @@ has_open()
 @test "tpc-coord: work that arrives after the commit has started is refused" {
 	cat >slow <<-'END'
 		#!/bin/sh
-		case $1 in
-		prepare) touch preparing; timeout 60 head -n 1 go >/dev/null ;;
-		run) cat >work ;;
-		list) echo 'tpc-answer: unsupported' ;;
+		case $1:$TPC_BRANCH in
+		prepare:first) touch preparing; timeout 60 head -n 1 go >/dev/null ;;
+		prepare:last) cat >work ;;
+		list:) echo 'tpc-answer: unsupported' ;;
 		esac
 	END
 	chmod +x slow
 	mkfifo go
 	start_serve --log log
-	plan first exec:./slow x last saga:./slow early
+	plan first exec:./slow x last exec:./slow early
 	tpc-coord begin --log log --gid late plan
 	tpc-coord commit --log log late 3>&- 4>&- &
 	wait_until 20 test -e preparing

@@ -302,7 +302,7 @@ is_stopped()
 @test "tpc-coord --store: participants that only this host can finish are refused" {
 	local address
 
-	for address in file:. sqlite:lite.db exec:./hook saga:./hook; do
+	for address in file:. sqlite:lite.db exec:./hook; do
 		printf 'other %s\n' "$address" | cat plan - >refused
 		on log run --gid x refused
 		assert_status 65

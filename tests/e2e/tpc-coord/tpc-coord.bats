@@ -232,20 +232,17 @@ plan()
 	cat >other <<-'END'
 		#!/bin/sh
 		[ ! -e down ] || exit 1
-		[ "$1" != run ] || kill -KILL $PPID
 		exec ./hook "$@"
 	END
 	chmod +x other
-	for kind in exec saga; do
-		plan one exec:./hook hello two $kind:./other world
-		HOOK_KILL=prepare:two run -137 tpc-coord run --log log --gid $kind plan
-		touch down
-		run -1 --separate-stderr tpc-coord resolve $kind commit --reason hope --log log
-		assert_stderr_has 'two did not confirm that it is prepared'
-		rm down
-		run tpc-coord recover --log log
-		[ ! -e state/one ]
-	done
+	plan one exec:./hook hello two exec:./other world
+	HOOK_KILL=prepare:two run -137 tpc-coord run --log log --gid x plan
+	touch down
+	run -1 --separate-stderr tpc-coord resolve x commit --reason hope --log log
+	assert_stderr_has 'two did not confirm that it is prepared'
+	rm down
+	run tpc-coord recover --log log
+	[ ! -e state/one ]
 }
 
 @test "tpc-coord: resolve refuses to reverse a decision or to commit an unprepared branch" {
@@ -275,29 +272,6 @@ plan()
 		assert_status 66
 		[ ! -e typo ]
 	done
-}
-
-@test "tpc-coord: saga steps are undone in reverse order" {
-	cat >step <<-'END'
-		#!/bin/sh
-		echo "$1 $TPC_BRANCH" >>"$HOOK_DIR/calls"
-		[ "$1 $TPC_BRANCH" != "$HOOK_KILL" ] || kill -KILL $PPID
-		[ "$1 $TPC_BRANCH" != "$HOOK_FAIL" ]
-	END
-	chmod +x step
-	plan one saga:./step x two exec:./hook x three saga:./step x
-	run_tool tpc-coord run --log log plan
-	assert_status 0
-	[ "$(cat state/calls)" = $'run one\nrun three' ]
-	rm state/calls
-	HOOK_FAIL='run three' run_tool tpc-coord run --log log plan
-	assert_status 1
-	[ "$(cat state/calls)" = $'run one\nrun three\nundo three\nundo one' ]
-	rm state/calls
-	HOOK_KILL='run one' run_tool tpc-coord run --log log plan
-	run_tool tpc-coord recover --log log
-	assert_status 0
-	[ "$(cat state/calls)" = $'run one\nundo one' ]
 }
 
 @test "tpc-coord: an interactive transaction commits, or aborts at its deadline" {

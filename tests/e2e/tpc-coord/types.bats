@@ -52,14 +52,6 @@ refused()
 	done
 }
 
-start_service()
-{
-	"$HOLDFAST_SOURCE/tests/lib/saga_service.py" 2>service.log 3>&- &
-	wait_until 60 test -e port
-	url=http://127.0.0.1:$(cat port)
-	start_serve --log log
-}
-
 @test "tpc-coord: a fraction cannot create money in integer columns" {
 	cat >plan <<-END
 		:amount integer
@@ -112,63 +104,4 @@ start_service()
 	call run -v amount=1 plan
 	assert_status 65
 	assert_stderr_has 'no value for :amuont'
-}
-
-@test "tpc-coord: a reference to a step that has not run is found before the first step" {
-	start_service
-	for pair in chrage.id,ship.id ship.id,ship.id last.id,ship.id charge.id,shpi.id \
-		charge.id,last.id db.id,ship.id charge.id,missing charge.id,ship.id; do
-		cat >plan <<-END
-			db $pg_address
-			charge $url
-			  run  POST /charge
-			  undo POST /refund/:charge.id
-			ship $url
-			  run  POST /ship payment=:${pair%,*}
-			  undo POST /cancel/:${pair#*,}
-			last $url
-			  run  POST /last
-			  undo none
-		END
-		[ "$pair" = charge.id,ship.id ] || refused ': ship: :'
-	done
-	[ ! -s requests ]
-	call run --gid t plan
-	assert_status 0
-}
-
-@test "tpc-coord: steps that exec has added are checked before the first of them runs" {
-	start_service
-	printf 'charge %s\n\trun POST /charge\n\tundo POST /refund\nship %s\n' "$url" "$url" >plan
-	for step in chrage '' charge; do
-		[ ! -s requests ]
-		call begin --gid "t$step" --timeout 10m plan
-		assert_status 0
-		[ -z "$step" ] ||
-			call exec "t$step" ship "run POST /ship/:$step.id"$'\nundo none'
-		call commit "t$step"
-		[ "$step" = charge ] || assert_stderr_has 'aborted: ship: '
-	done
-	assert_status 0
-}
-
-@test "tpc-coord: a step whose program is not in PATH is found before the first step" {
-	printf 'first saga:touch ran\nsecond saga:no-such-program\n' >plan
-	for option in --dry-run --json; do
-		call run $option plan
-		assert_status 69
-		assert_stderr_has 'second: cannot run no-such-program'
-	done
-	[ ! -e ran ]
-}
-
-@test "tpc-coord: a reference inside a longer word, or with an empty field, is a static error" {
-	for request in '/ship/order-:n' '/ship order=for-:charge.id' '/ship a=:charge..id' \
-		'/ship a=:charge.'; do
-		printf '%s\n' 'charge http://127.0.0.1:1' ' run POST /charge n=:n' ' undo none' \
-			'ship http://127.0.0.1:1' " run POST $request" ' undo none' >plan
-		run -65 tpc-coord run --log log --dry-run -v n=1 plan
-	done
-	sed -i 's,/ship.*,/ships:new at=12:30 text="order-:n",' plan
-	run -0 tpc-coord run --log log --dry-run -v n=1 plan
 }

@@ -67,13 +67,6 @@ static void start_waiting(struct hook *h);
 /* The answer of a hook that does not implement an optional verb. */
 #define UNSUPPORTED SPAN_LITERAL("unsupported")
 
-static const char *verb_name(const struct hook *h, enum txn_verb verb)
-{
-	if (h->config.compensates)
-		return verb == TXN_PREPARE ? "run" : "undo";
-	return txn_verb_names[verb];
-}
-
 static const char *batch_verb_name(enum txn_verb verb)
 {
 	return verb == TXN_COMMIT ? "commit-many" : "rollback-many";
@@ -99,14 +92,6 @@ void *hook_create(const struct participant_host *host, const struct hook_config 
 	    access(h->command.items[0], X_OK) < 0) {
 		r = err_set_errno(err, -errno);
 		err_wrap(err, r, "cannot run %s", h->command.items[0]);
-	}
-	/* A step that fails to start would do so only after the earlier steps have run. */
-	if (r == 0 && config->compensates) {
-		char *path = trust_find_program(h->command.items[0]);
-
-		if (path == NULL)
-			r = err_set(err, -ENOENT, "cannot run %s: not found", h->command.items[0]);
-		mem_free(path);
 	}
 	if (r == 0)
 		r = trust_check_program(h->command.items[0], err);
@@ -136,16 +121,10 @@ static void free_call(struct invocation *c)
 	mem_free(c);
 }
 
-/* Return whether the standard output is the output of a saga step. */
-static bool is_step(const struct invocation *c)
-{
-	return c->call != NULL && c->call->verb == TXN_PREPARE && c->owner->config.compensates;
-}
-
-/* Only run, list, status and the batch verbs return data, unless the output is a reason. */
+/* Only list, status and the batch verbs return data, unless the output is a reason. */
 static bool returns_data(const struct invocation *c)
 {
-	return c->call == NULL || c->asks_status || is_step(c) || c->owner->config.prints_reasons;
+	return c->call == NULL || c->asks_status || c->owner->config.prints_reasons;
 }
 
 /* Copy output that is not data to standard error. */
@@ -168,8 +147,7 @@ static int evaluate_exit(struct invocation *c, const struct child_result *result
 	if (!returns_data(c))
 		forward_output(c);
 	if (buf_error(&c->output) < 0)
-		return err_set(err, -EMSGSIZE, "output exceeds %d bytes",
-			       is_step(c) ? TXN_OUTPUT_BYTES : HOOK_LIST_BYTES);
+		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
 	if (result->is_late)
 		return err_set(err, -ETIMEDOUT, "timed out and %s terminated",
 			       result->has_survivors ? "could not be" : "was");
@@ -198,7 +176,7 @@ static enum txn_answer answer_of(const struct invocation *c, struct span word, s
 	for (int answer = first; answer <= last; answer++)
 		if (span_equal(word, span_str(txn_answer_names[answer])))
 			return (enum txn_answer)answer;
-	return reject_answer(word, verb_name(c->owner, verb), why);
+	return reject_answer(word, txn_verb_names[verb], why);
 }
 
 static void on_end(void *arg, const struct child_result *result)
@@ -212,9 +190,7 @@ static void on_end(void *arg, const struct child_result *result)
 
 	if (evaluate_exit(c, result, &word, &why) == 0)
 		answer = answer_of(c, word, &why);
-	if (is_step(c) && (answer == TXN_DONE || answer == TXN_READ_ONLY))
-		participant_send_output(call, buf_span(&c->output));
-	else if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
+	if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
 		err_set(&why, 0, "%.*s", (int)c->output.size - 1, c->output.data); /* no newline */
 	else if (buf_error(&c->output) == 0)
 		forward_output(c); /* it may explain the failure */
@@ -315,7 +291,7 @@ static void start_call(struct hook *h, const struct participant_call *call, uint
 {
 	launch(h, call, deadline_ms,
 	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
-		       !h->config.compensates && !h->has_no_status);
+		       !h->has_no_status);
 }
 
 static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
@@ -323,13 +299,11 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 {
 	struct invocation *c = add_call(h);
 	uint64_t now_ms = loop_now_ms(h->host->loop);
-	bool has_data =
-		call->verb == TXN_PREPARE || (h->config.compensates && call->verb == TXN_ROLLBACK);
+	bool has_data = call->verb == TXN_PREPARE;
 	struct hook_process_config config = {
-		.verb = asks_status ? "status" : verb_name(h, call->verb),
+		.verb = asks_status ? "status" : txn_verb_names[call->verb],
 		.call = call,
 		.has_parameters = has_data && h->config.takes_parameters,
-		.has_outputs = has_data && h->config.compensates,
 		.deadline_ms = deadline_ms,
 		.callbacks.on_end = asks_status ? on_status : on_end
 	};
@@ -339,8 +313,6 @@ static void launch(struct hook *h, const struct participant_call *call, uint64_t
 	c->asks_status = asks_status;
 	c->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
 	h->count++;
-	if (is_step(c))
-		buf_init(&c->output, TXN_OUTPUT_BYTES);
 	if (has_data)
 		config.input = call->work;
 	if (!spawn(c, &config, &err))
@@ -516,10 +488,8 @@ static void start_one(struct hook *h)
 static void start_waiting(struct hook *h)
 {
 	while (h->waiting != NULL && h->count < HOOK_RUNNING_MAX) {
-		size_t count = is_second_phase(h->waiting->call) && !h->has_no_batch &&
-					       !h->config.compensates
-				       ? count_alike(h)
-				       : 0;
+		size_t count =
+			is_second_phase(h->waiting->call) && !h->has_no_batch ? count_alike(h) : 0;
 
 		if (count < BATCH_MIN)
 			start_one(h);

@@ -9,7 +9,6 @@
 
 struct hook_config {
 	const char *command; /* the program and its arguments; see core/txn/command_words.h */
-	bool compensates; /* the verbs are run and undo */
 	bool takes_parameters; /* the program receives the parameters of the transaction */
 	bool prints_reasons; /* standard output is the reason for an answer other than yes */
 };

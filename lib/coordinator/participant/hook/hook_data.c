@@ -1,18 +1,13 @@
 /*
- * The output files are copies of data in the log, so they need no sync.
+ * Inherited TPC_VAR_ variables are removed, so that a hook cannot mistake them for parameters.
  */
 #include "coordinator/participant/hook/hook_data.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/path.h"
-#include "os/directory.h"
 #include "os/fd.h"
 
 #include "base/banned.h"
@@ -68,51 +63,6 @@ struct child_variable *hook_data_variables(const struct child_variable *given, s
 		all[count++].value = arena_copy(arena, p->value);
 	}
 	return all;
-}
-
-static int write_output(const char *directory, struct span name, struct span output)
-{
-	char *path;
-	int fd, r, closed;
-
-	if (!path_is_inside(name))
-		return 0; /* "." and ".." are valid names of participants, but not of files */
-	path = path_join(span_str(directory), name);
-	fd = fd_open(path, O_WRONLY | O_CREAT | O_EXCL, 0600);
-	mem_free(path);
-	if (fd < 0)
-		return fd;
-	r = fd_write(fd, output);
-	closed = fd_close(fd);
-	return r < 0 ? r : closed;
-}
-
-int hook_data_write_outputs(const char *path, const struct participant_call *call, struct err *err)
-{
-	const struct txn_parameters earlier = call->earlier_outputs;
-	int r = 0;
-
-	hook_data_remove_outputs(path);
-	if (mkdir(path, 0700) < 0 && errno != EEXIST)
-		r = -errno;
-	for (size_t i = 0; i < earlier.count && r == 0; i++)
-		r = write_output(path, earlier.items[i].name, earlier.items[i].value);
-	if (r == 0 && call->output != NULL)
-		r = write_output(path, span_str(call->name), *call->output);
-	if (r == 0)
-		return 0;
-	err_set_errno(err, r);
-	return err_wrap(err, r, "cannot write the outputs of saga steps to %s", path);
-}
-
-void hook_data_remove_outputs(const char *path)
-{
-	struct directory d = directory_open(AT_FDCWD, path);
-
-	while (directory_next(&d))
-		(void)unlinkat(d.fd, d.name, 0); /* fails for a subdirectory */
-	if (directory_close(&d) == 0)
-		(void)rmdir(path); /* the hook may have created a subdirectory */
 }
 
 int hook_data_open_input(struct span input)

@@ -1,6 +1,6 @@
 /*
- * Passes the data of a call to a hook: parameters in the environment, the outputs of saga steps in
- * a directory, and the standard input in an anonymous file.
+ * Passes the data of a call to a hook: parameters in the environment, and the standard input in an
+ * anonymous file.
  */
 #ifndef COORDINATOR_PARTICIPANT_HOOK_HOOK_DATA_H
 #define COORDINATOR_PARTICIPANT_HOOK_HOOK_DATA_H
@@ -23,16 +23,6 @@ int hook_data_check_parameters(struct txn_parameters parameters, struct err *err
  */
 struct child_variable *hook_data_variables(const struct child_variable *given, size_t count,
 					   struct txn_parameters parameters, struct arena *arena);
-
-/*
- * Create a private directory with a file for each output of the call, replacing one that a crash
- * has left. Return 0, or set err and return a negative errno.
- */
-int hook_data_write_outputs(const char *path, const struct participant_call *call, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Remove such a directory and its files, as far as possible. */
-void hook_data_remove_outputs(const char *path);
 
 /*
  * Return a descriptor from which `input` can be read, or a negative errno. Unlike a pipe, it

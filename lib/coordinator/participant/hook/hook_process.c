@@ -5,8 +5,6 @@
 #include "coordinator/participant/hook/hook_process.h"
 
 #include <errno.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -29,8 +27,7 @@ enum {
 struct hook_process {
 	struct hook_process_config config;
 	uint64_t timeout_ms; /* 0: none */
-	char *directory; /* of locks and outputs; NULL if the host has no log directory */
-	char *outputs; /* the directory of this call's outputs, or NULL */
+	char *directory; /* of locks; NULL if the host has no log directory */
 	struct hook_lock lock; /* valid if there is a directory */
 	struct loop_timer *poll;
 	struct child_task *task;
@@ -84,7 +81,6 @@ static struct child_variable *make_variables(const struct hook_process *p, struc
 		{ "TPC_GID", call == NULL ? NULL : call->gid },
 		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
 		{ "TPC_ATTEMPT", call == NULL ? NULL : number_text(call->attempt, arena) },
-		{ "TPC_OUTPUTS", p->outputs },
 		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
 	};
 	size_t count = sizeof(given) / sizeof(given[0]) - !p->config.host->hides_credentials;
@@ -106,19 +102,6 @@ static char **make_arguments(const struct hook_process *p, struct arena *arena)
 	return argv;
 }
 
-/* The path is absolute, because the hook may change its directory. */
-static int write_outputs(struct hook_process *p, struct err *err)
-{
-	struct buf path = BUF_INIT(2 * PATH_MAX);
-	char absolute[PATH_MAX];
-
-	if (realpath(p->directory, absolute) == NULL)
-		return err_wrap(err, err_set_errno(err, -errno), "cannot open %s", p->directory);
-	buf_addf(&path, "%s/outputs.%s", absolute, p->config.call->id);
-	p->outputs = buf_detach(&path, NULL);
-	return hook_data_write_outputs(p->outputs, p->config.call, err);
-}
-
 static int spawn(struct hook_process *p, struct err *err)
 {
 	const struct child_callbacks calls = { .on_output = on_output, .on_end = on_end, .arg = p };
@@ -132,8 +115,6 @@ static int spawn(struct hook_process *p, struct err *err)
 	struct arena arena = ARENA_INIT;
 	int r = trust_check_program(p->config.command->items[0], err);
 
-	if (r == 0 && p->config.has_outputs && p->directory != NULL)
-		r = write_outputs(p, err);
 	if (r < 0)
 		return r;
 	if (p->config.input.len > 0) {
@@ -226,12 +207,9 @@ void hook_process_free(struct hook_process *p)
 {
 	if (p == NULL)
 		return;
-	if (p->outputs != NULL)
-		hook_data_remove_outputs(p->outputs);
 	if (p->directory != NULL)
 		hook_lock_release(&p->lock, p->has_ended);
 	loop_timer_free(p->poll);
-	mem_free(p->outputs);
 	mem_free(p->directory);
 	mem_free(p);
 }

@@ -17,7 +17,7 @@ struct hook_process_config {
 	const char *const *batch_ids; /* needed only during hook_process_start */
 	size_t batch_count;
 	struct span input;
-	bool has_parameters, has_outputs; /* pass these parts of the call */
+	bool has_parameters; /* pass the parameters of the call */
 	/* On the clock of loop_now_ms. Time spent waiting for an earlier call is added to it. */
 	uint64_t deadline_ms;
 	struct child_callbacks callbacks; /* on_room is not used */

@@ -3,8 +3,6 @@
  *
  * - exec:HOOK is run as HOOK VERB ID, with the verbs prepare, commit, rollback, list, status and
  *   forget. prepare receives the work on standard input.
- * - saga:HOOK cannot prepare. HOOK run ID does the work immediately, and HOOK undo ID compensates
- *   for it.
  * - rpc:HOST:PORT/METHOD is a hook on another host, which is called through rpc(1).
  */
 #include <errno.h>
@@ -21,15 +19,6 @@
 static void *create_exec(const struct participant_host *host, const char *address, struct err *err)
 {
 	const struct hook_config config = { .command = address, .takes_parameters = true };
-
-	return hook_create(host, &config, err);
-}
-
-static void *create_saga(const struct participant_host *host, const char *address, struct err *err)
-{
-	const struct hook_config config = { .command = address,
-					    .compensates = true,
-					    .takes_parameters = true };
 
 	return hook_create(host, &config, err);
 }
@@ -75,14 +64,5 @@ const struct participant_type participant_rpc = {
 	.create = create_rpc,
 	.call = hook_call,
 	.list = hook_list,
-	.release = hook_release,
-};
-
-const struct participant_type participant_saga = {
-	.scheme = "saga",
-	.has_command = true,
-	.capabilities = TXN_CAN_COMPENSATE,
-	.create = create_saga,
-	.call = hook_call,
 	.release = hook_release,
 };

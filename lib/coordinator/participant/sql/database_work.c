@@ -413,7 +413,7 @@ static bool explain_implicit_commit(const struct sql_answer *a, struct participa
 			  "a distributed transaction";
 	report->detail = "Statements such as CREATE, ALTER, DROP, TRUNCATE, GRANT and LOCK TABLES "
 			 "commit implicitly, so they could not be rolled back.";
-	report->hint = "change the schema separately, or in a saga step that can be undone; "
+	report->hint = "change the schema separately; "
 		       "give mariadb-dump -t --skip-add-locks --skip-disable-keys --skip-triggers "
 		       "--skip-no-autocommit";
 	return true;

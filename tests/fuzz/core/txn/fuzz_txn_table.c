@@ -7,33 +7,12 @@
 
 #include "fuzz/fuzz.h"
 
-/* The data of a saga step must encode to the records from which it was read. */
-static void check_saga_step(const struct saga_step *step)
-{
-	struct buf body = BUF_INIT(SAGA_RECORD_BYTES);
-
-	if (step->input_record.len > 0) {
-		saga_write_input(step->branch, saga_record_name(step->input_record), &step->input,
-				 &body);
-		fuzz_require(span_equal(buf_span(&body), step->input_record));
-	}
-	buf_reset(&body);
-	if (step->output_record.len > 0) {
-		saga_write_output(step->branch, saga_record_name(step->output_record), step->output,
-				  &body);
-		fuzz_require(span_equal(buf_span(&body), step->output_record));
-	}
-	buf_release(&body);
-}
-
 static void recover(const struct txn_entry *t)
 {
 	struct txn txn;
 	struct txn_effect e;
 	size_t steps = 0;
 
-	for (const struct saga_step *step = t->saga.first; step != NULL; step = step->next)
-		check_saga_step(step);
 	if (!txn_entry_restore(t, &txn))
 		return;
 	while (txn_next(&txn, &e)) {
@@ -47,14 +26,12 @@ static void recover(const struct txn_entry *t)
 	}
 }
 
-/* Spread the upper three quarters of a byte over the steps and agents at both ends of the range. */
+/* Spread the upper half of a byte over the agents at both ends of the range, and beyond it. */
 static uint16_t kind_of(uint8_t byte)
 {
-	if (byte < 64)
+	if (byte < 128)
 		return byte;
-	if (byte < 192)
-		return (uint16_t)((byte < 128 ? TXN_LOG_STEP : TXN_LOG_AGENT) + byte % 64);
-	return (uint16_t)((byte < 224 ? TXN_LOG_STEP : TXN_LOG_AGENT) + byte + 16);
+	return (uint16_t)(TXN_LOG_AGENT + (byte < 192 ? byte - 128 : byte + 16));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

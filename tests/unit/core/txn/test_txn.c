@@ -8,15 +8,15 @@
 
 enum {
 	DATABASE = TXN_CAN_PREPARE | TXN_CAN_LIST,
-	AGENT = TXN_CAN_COMMIT_ALONE,
-	SAGA = TXN_CAN_COMPENSATE
+	AGENT = TXN_CAN_COMMIT_ALONE
 };
 
 /* Drain the pending effects and format them as "begin 0:work". A forced record ends with "!". */
 static const char *wants(struct txn *t)
 {
-	static const char *const records[] = { "begin", "step",  "agent", "commit",
-					       "abort", "mixed", "end" };
+	static const char *const records[] = {
+		"begin", "agent", "commit", "abort", "mixed", "end"
+	};
 	static char text[1024];
 	struct txn_effect e;
 	size_t size = 0;
@@ -217,56 +217,29 @@ static void test_txn__an_operator_can_decide_for_an_unreachable_agent(void **sta
 	}
 }
 
-static void test_txn__saga_steps_are_logged_and_compensated_in_reverse_order(void **state)
-{
-	const unsigned capabilities[] = { SAGA, DATABASE, SAGA, SAGA };
-	struct txn t;
-
-	(void)state;
-	start(&t, capabilities, 4, false);
-	(void)wants(&t);
-	for (uint32_t i = 0; i < 4; i++) {
-		txn_answer(&t, i, TXN_WORK, TXN_DONE);
-		(void)wants(&t);
-	}
-	txn_answer(&t, 1, TXN_PREPARE, TXN_DONE);
-	assert_string_equal(wants(&t), "step!");
-	recorded(&t, TXN_RECORD_STEP, 0);
-	assert_string_equal(wants(&t), "0:prepare");
-	txn_answer(&t, 0, TXN_PREPARE, TXN_DONE);
-	assert_string_equal(wants(&t), "step!");
-	recorded(&t, TXN_RECORD_STEP, 2);
-	assert_string_equal(wants(&t), "2:prepare");
-	txn_answer(&t, 2, TXN_PREPARE, TXN_UNKNOWN);
-	assert_string_equal(wants(&t), "abort 2:rollback 1:rollback");
-	txn_answer(&t, 2, TXN_ROLLBACK, TXN_DONE);
-	assert_string_equal(wants(&t), "0:rollback");
-}
-
 static void test_txn__recovery_resumes_from_the_last_record(void **state)
 {
-	const unsigned capabilities[] = { DATABASE, SAGA, AGENT };
+	const unsigned capabilities[] = { DATABASE, DATABASE, AGENT };
 	struct txn t;
 
 	(void)state;
 	txn_init(&t, capabilities, 2, false);
 	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
-	assert_string_equal(wants(&t), "abort 0:rollback");
+	assert_string_equal(wants(&t), "abort 1:rollback 0:rollback");
 	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_BEGIN, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "2:inquire");
 	txn_init(&t, capabilities, 3, false);
-	txn_restore_step(&t, 1);
 	txn_restore(&t, TXN_RECORD_ABORT, TXN_NO_BRANCH);
 	assert_string_equal(wants(&t), "1:rollback 0:rollback");
 	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
-	assert_string_equal(wants(&t), "0:commit");
+	assert_string_equal(wants(&t), "0:commit 1:commit");
 	txn_init(&t, capabilities, 3, false);
 	txn_restore(&t, TXN_RECORD_AGENT, 2);
 	assert_string_equal(wants(&t), "2:inquire");
 	txn_answer(&t, 2, TXN_INQUIRE, TXN_REFUSED);
-	assert_string_equal(wants(&t), "abort 0:rollback");
+	assert_string_equal(wants(&t), "abort 1:rollback 0:rollback");
 }
 
 static void test_txn__only_a_conflicting_heuristic_outcome_is_retained(void **state)

@@ -9,10 +9,8 @@
  *   then always commits.
  * - Groups work in order, and no group has more calls for work or votes than allowed.
  * - Every participant eventually carries out the decision.
- * - A dry run commits nothing and runs no compensating branch, even through recovery.
+ * - A dry run commits nothing, even through recovery.
  * - An outcome that was reported to the user never changes.
- * - A saga step runs only when its input and all earlier outputs are durable. All outputs are
- *   durable when the transaction commits.
  */
 #include "collections/map.h"
 #include "core/txn/txn.h"
@@ -24,8 +22,7 @@ enum {
 	PREPARES = TXN_CAN_PREPARE | TXN_CAN_LIST,
 	HIDES = TXN_CAN_PREPARE, /* cannot list its prepared transactions */
 	AGENT = TXN_CAN_COMMIT_ALONE,
-	BOTH = PREPARES | AGENT,
-	SAGA = TXN_CAN_COMPENSATE
+	BOTH = PREPARES | AGENT
 };
 
 /* The actual state of a participant. */
@@ -41,14 +38,12 @@ struct world {
 	uint8_t count, truth[BRANCHES];
 	bool has_call[BRANCHES];
 	uint8_t verb[BRANCHES];
-	bool is_writing[TXN_RECORDS], is_stepping[BRANCHES]; /* forced writes in progress */
+	bool is_writing[TXN_RECORDS]; /* forced writes in progress */
 	/*
 	 * The log: records known to be durable, and written records that a crash may keep or lose.
 	 */
-	uint8_t durable, written, durable_steps, written_steps;
-	uint8_t refused_steps; /* one bit for each step that answered prepare with TXN_REFUSED */
+	uint8_t durable, written;
 	uint32_t agent;
-	uint8_t durable_outputs, written_outputs; /* one bit for each saga step, like the steps */
 	bool has_no_vote; /* a participant did not vote yes */
 	bool is_disturbed; /* by an abort, a crash or another host's recovery */
 	uint8_t told; /* outcome reported to the user: 1 committed, 2 aborted */
@@ -120,30 +115,18 @@ static void begin_call(struct world *w, const struct txn_effect *e)
 			    w->truth[w->t.agent % BRANCHES] == DONE);
 	if (w->is_dry_run)
 		assert_true(e->verb == TXN_WORK || e->verb == TXN_ROLLBACK ||
-			    (e->verb == TXN_PREPARE && w->t.branches[i].capabilities != SAGA));
+			    e->verb == TXN_PREPARE);
 	if (e->verb == TXN_ROLLBACK)
 		assert_true(w->durable != TXN_RECORD_COMMIT);
-	if (e->verb == TXN_PREPARE && w->t.branches[i].capabilities == SAGA) {
-		assert_true((w->durable_steps >> i & 1) != 0); /* its input precedes this record */
-		assert_int_equal(w->durable_outputs, w->written_outputs);
-	}
 	/* A call can take effect even if an abort or a crash keeps its answer from arriving. */
 	if (e->verb == TXN_PREPARE)
-		w->truth[i] = w->t.branches[i].capabilities == SAGA ? DONE : PREPARED;
-	if (e->verb == TXN_COMMIT_ALONE)
-		assert_int_equal(w->durable_outputs, w->written_outputs);
+		w->truth[i] = PREPARED;
 	w->has_call[i] = true;
 	w->verb[i] = (uint8_t)e->verb;
 }
 
 static void begin_record(struct world *w, const struct txn_effect *e)
 {
-	if (e->record == TXN_RECORD_STEP) {
-		assert_true(e->is_forced);
-		w->written_steps |= (uint8_t)(1 << e->branch);
-		w->is_stepping[e->branch] = true;
-		return;
-	}
 	if (e->record == TXN_RECORD_AGENT)
 		w->agent = e->branch;
 	if (e->record <= TXN_RECORD_ABORT)
@@ -177,10 +160,8 @@ static void turn(struct world *w)
 	/* An unnamed transaction that changed nothing may be forgotten. */
 	assert_true(w->told == 0 || w->told == outcome || (!w->is_named && has_nothing(w)));
 	w->told = outcome;
-	if (outcome == 1) {
+	if (outcome == 1)
 		assert_false(w->has_no_vote);
-		assert_int_equal(w->durable_outputs, w->written_outputs);
-	}
 	if (w->t.state != TXN_ENDED)
 		return;
 	for (uint32_t i = 0; i < w->count; i++) {
@@ -195,7 +176,6 @@ static void turn(struct world *w)
 	} else {
 		assert_true(w->is_disturbed || outcome == (w->has_no_vote ? 2 : 1));
 	}
-	assert_true((w->written_steps & ~w->refused_steps) == 0 || !txn_is_repeatable(&w->t));
 }
 
 /* --- Possible events */
@@ -208,10 +188,6 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 		w.has_no_vote = true;
 	if ((w.verb[i] == TXN_COMMIT_ALONE || w.verb[i] == TXN_INQUIRE) && a == TXN_REFUSED)
 		w.has_no_vote = true;
-	if (w.verb[i] == TXN_PREPARE && a == TXN_DONE && w.t.branches[i].capabilities == SAGA)
-		w.written_outputs |= (uint8_t)(1 << i); /* not forced */
-	if (w.verb[i] == TXN_PREPARE && a == TXN_REFUSED)
-		w.refused_steps |= (uint8_t)((1U << i) & w.written_steps);
 	w.has_call[i] = false;
 	w.truth[i] = (uint8_t)truth;
 	txn_answer(&w.t, i, (enum txn_verb)w.verb[i], a);
@@ -221,14 +197,10 @@ static void answer(const struct world *from, uint32_t i, enum txn_answer a, enum
 
 static void answer_prepare(const struct world *w, uint32_t i)
 {
-	bool is_saga = w->t.branches[i].capabilities == SAGA;
-	enum truth yes = is_saga ? DONE : PREPARED;
-
-	answer(w, i, TXN_DONE, yes);
-	if (!is_saga)
-		answer(w, i, TXN_READ_ONLY, NOTHING);
+	answer(w, i, TXN_DONE, PREPARED);
+	answer(w, i, TXN_READ_ONLY, NOTHING);
 	answer(w, i, TXN_REFUSED, NOTHING);
-	answer(w, i, TXN_UNKNOWN, yes);
+	answer(w, i, TXN_UNKNOWN, PREPARED);
 	answer(w, i, TXN_UNKNOWN, NOTHING);
 }
 
@@ -238,7 +210,7 @@ static void answer_all(const struct world *w, uint32_t i)
 
 	switch ((enum txn_verb)w->verb[i]) {
 	case TXN_WORK:
-		answer(w, i, TXN_DONE, w->t.branches[i].capabilities == SAGA ? NOTHING : WORK);
+		answer(w, i, TXN_DONE, WORK);
 		answer(w, i, TXN_REFUSED, NOTHING);
 		if (w->t.branches[i].capabilities == BOTH)
 			answer(w, i, TXN_READ_ONLY, WORK);
@@ -271,18 +243,13 @@ static void answer_all(const struct world *w, uint32_t i)
 }
 
 /* Complete a forced write, which also makes all earlier records durable. */
-static void make_durable(const struct world *from, enum txn_record record, uint32_t step)
+static void make_durable(const struct world *from, enum txn_record record)
 {
-	struct txn_effect e = { .is_record = true, .record = record, .branch = step };
+	struct txn_effect e = { .is_record = true, .record = record, .branch = from->agent };
 	struct world w = *from;
 
-	if (record == TXN_RECORD_STEP)
-		w.is_stepping[step] = false;
-	else
-		w.is_writing[record] = false;
+	w.is_writing[record] = false;
 	w.durable = w.written;
-	w.durable_steps = w.written_steps;
-	w.durable_outputs = w.written_outputs;
 	if (record == TXN_RECORD_COMMIT && w.key == NO_RECORD)
 		w.key = TXN_RECORD_COMMIT;
 	if (record == TXN_RECORD_COMMIT && w.key != TXN_RECORD_COMMIT)
@@ -300,16 +267,10 @@ static void crash(const struct world *from, bool keeps_all)
 
 	w.crashes++;
 	w.is_disturbed = true;
-	if (keeps_all) {
+	if (keeps_all)
 		w.durable = w.written;
-		w.durable_steps = w.written_steps;
-		w.durable_outputs = w.written_outputs;
-	}
-	w.written_outputs = w.durable_outputs;
 	w.written = w.durable;
-	w.written_steps = w.durable_steps;
 	memset(w.is_writing, 0, sizeof(w.is_writing));
-	memset(w.is_stepping, 0, sizeof(w.is_stepping));
 	for (uint32_t i = 0; i < w.count; i++) {
 		capabilities[i] = w.t.branches[i].capabilities;
 		w.has_call[i] = false;
@@ -339,9 +300,6 @@ static void crash(const struct world *from, bool keeps_all)
 		w.agent = TXN_NO_BRANCH;
 	txn_init(&w.t, capabilities, w.count, w.is_named);
 	w.t.is_dry_run = w.is_dry_run;
-	for (uint32_t i = 0; i < w.count; i++)
-		if ((w.durable_steps >> i & 1) != 0)
-			txn_restore_step(&w.t, i);
 	txn_restore(&w.t, (enum txn_record)w.durable, w.agent);
 	turn(&w);
 	visit(&w);
@@ -386,8 +344,6 @@ static void visit_all(const struct world *w)
 	for (uint32_t i = 0; i < w->count; i++) {
 		if (w->has_call[i])
 			answer_all(w, i);
-		if (w->is_stepping[i])
-			make_durable(w, TXN_RECORD_STEP, i);
 		if (w->t.branches[i].is_paused) {
 			other = *w;
 			txn_retry(&other.t, i);
@@ -397,7 +353,7 @@ static void visit_all(const struct world *w)
 	}
 	for (enum txn_record r = TXN_RECORD_BEGIN; r < TXN_RECORDS; r++)
 		if (w->is_writing[r])
-			make_durable(w, r, w->agent);
+			make_durable(w, r);
 	if (w->has_key)
 		recover_elsewhere(w);
 	if (w->has_key && w->is_writing[TXN_RECORD_COMMIT] && w->key == NO_RECORD) {
@@ -492,15 +448,6 @@ static void test_txn_model__invariants_hold_when_one_phase_commit_is_optional(vo
 	check_all(capabilities + 3, 2, false);
 }
 
-static void test_txn_model__invariants_hold_for_sagas(void **state)
-{
-	const unsigned capabilities[] = { SAGA, SAGA, PREPARES };
-
-	(void)state;
-	check_all(capabilities, 2, false);
-	check_all(capabilities + 1, 2, false);
-}
-
 static void test_txn_model__invariants_hold_for_parallel_work(void **state)
 {
 	const unsigned capabilities[] = { BOTH, BOTH, HIDES };
@@ -517,7 +464,7 @@ static void test_txn_model__invariants_hold_for_parallel_work(void **state)
 /* Random walks cover transactions with too many participants for an exhaustive search. */
 static void test_txn_model__invariants_hold_on_random_walks(void **state)
 {
-	static const unsigned kinds[] = { PREPARES, HIDES, SAGA, BOTH };
+	static const unsigned kinds[] = { PREPARES, HIDES, BOTH };
 	uint64_t random = unit_seed(17);
 
 	(void)state;
@@ -532,7 +479,7 @@ static void test_txn_model__invariants_hold_on_random_walks(void **state)
 		 * HIDES.
 		 */
 		for (uint8_t i = 0; i < count; i++)
-			capabilities[i] = has_key ? HIDES : kinds[unit_below(&random, 4)];
+			capabilities[i] = has_key ? HIDES : kinds[unit_below(&random, 3)];
 		if (!has_key && unit_below(&random, 4) == 0)
 			capabilities[unit_below(&random, count)] = AGENT;
 		joins = (uint32_t)unit_below(&random, 1 << BRANCHES);

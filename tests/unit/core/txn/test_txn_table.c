@@ -61,7 +61,6 @@ static void expect_same(const struct txn_entry *a, const struct txn_entry *b)
 	assert_memory_equal(a->bytes.data, b->bytes.data, a->bytes.len);
 	assert_int_equal(a->last, b->last);
 	assert_int_equal(a->agent, b->agent);
-	assert_memory_equal(a->has_stepped, b->has_stepped, sizeof(a->has_stepped));
 	assert_int_equal(a->is_ended, b->is_ended);
 	assert_int_equal(a->is_mixed, b->is_mixed);
 	assert_int_equal(a->is_abandoned, b->is_abandoned);
@@ -82,10 +81,9 @@ static void test_txn_table__a_copy_preserves_every_entry(void **state)
 	txn_table_init(&j);
 	txn_table_init(&again);
 	apply(&j, TXN_LOG_PARTICIPANT, 0,
-	      span_str("\x09"
+	      span_str("\x05"
 		       "exec:/a"));
 	begin(&j, TXN_RECORD_BEGIN, 1, "open");
-	apply(&j, TXN_LOG_STEP + 1, 1, span_str(""));
 	begin(&j, TXN_LOG_AGENT + 1, 2, "agent");
 	apply(&j, TXN_LOG_RESOLVED, 2, span_str("the disk is gone"));
 	begin(&j, TXN_RECORD_COMMIT, 3, "mixed");
@@ -101,53 +99,11 @@ static void test_txn_table__a_copy_preserves_every_entry(void **state)
 	seen = txn_log_forgotten(6, 2000, room);
 	assert_true(txn_table_apply(&j, &seen));
 	txn_table_copy_participants(&j, copy, &again);
-	assert_int_equal(txn_table_capabilities(&again, span_str("exec:/a")), 9);
+	assert_int_equal(txn_table_capabilities(&again, span_str("exec:/a")), 5);
 	for (struct txn_entry *t = txn_table_first(&j); t != NULL; t = txn_table_next(t)) {
 		txn_entry_copy(t, copy, &again);
 		expect_same(t, txn_table_find(&again, t->number));
 	}
-	txn_table_release(&again);
-	txn_table_release(&j);
-}
-
-static void test_txn_table__saga_data_survives_a_copy_until_the_end(void **state)
-{
-	const struct txn_parameter secret = { .name = SPAN_LITERAL("card"),
-					      .value = SPAN_LITERAL("a\0b") };
-	const struct saga_input input = { .work = SPAN_LITERAL("work"),
-					  .parameters = { &secret, 1 } };
-	struct buf in = BUF_INIT(SAGA_RECORD_BYTES), out = BUF_INIT(SAGA_RECORD_BYTES);
-	const struct txn_log_record lost = { .kind = TXN_LOG_INPUT, .number = 1, .is_lost = true };
-	const struct saga_data *saga;
-	struct arena arena = ARENA_INIT;
-	struct txn_parameters earlier;
-	struct txn_table j, again;
-
-	(void)state;
-	txn_table_init(&j);
-	txn_table_init(&again);
-	saga_write_input(1, span_str("b"), &input, &in);
-	saga_write_output(0, span_str("a"), span_str(""), &out);
-	begin(&j, TXN_RECORD_BEGIN, 1, "open");
-	assert_false(txn_table_apply(&j, &lost));
-	apply(&j, TXN_LOG_INPUT, 1, buf_span(&in));
-	apply(&j, TXN_LOG_OUTPUT, 1, buf_span(&out));
-	for (int i = 0; i < 2; i++) /* a replay may see both the originals and the copies */
-		txn_entry_copy(txn_table_find(&j, 1), copy, &again);
-	saga = &txn_table_find(&again, 1)->saga;
-	assert_true(span_equal(saga_data_find(saga, 1)->input.work, input.work));
-	assert_true(
-		span_equal(saga_data_find(saga, 1)->input.parameters.items[0].value, secret.value));
-	assert_int_equal(saga_data_find(saga, 1)->output_record.len, 0);
-	earlier = saga_data_earlier_outputs(saga, 1, &arena);
-	assert_int_equal(earlier.count, 1);
-	assert_non_null(txn_parameters_find(earlier, span_str("a")));
-	assert_int_equal(saga_data_earlier_outputs(saga, 0, &arena).count, 0);
-	end(&again, TXN_RECORD_MIXED, 1, TXN_HEURISTIC_COMMIT);
-	assert_null(saga->first);
-	arena_release(&arena);
-	buf_release(&in);
-	buf_release(&out);
 	txn_table_release(&again);
 	txn_table_release(&j);
 }

@@ -12,18 +12,16 @@ setup()
 	mkdir seen
 	cat >hook <<-'END'
 		#!/bin/bash
-		[ "$1" != list ] || exec echo tpc-answer: unsupported
+		case $1 in list | status) exec echo tpc-answer: unsupported ;; esac
 		saved=seen/$TPC_BRANCH.$1
 		rm -rf "$saved"
 		mkdir "$saved"
 		cat >"$saved/input"
 		env | grep ^TPC_VAR_ >"$saved/variables"
-		[ -z "$TPC_OUTPUTS" ] || cp -r "$TPC_OUTPUTS" "$saved/outputs"
 		[ ! -e "on-$TPC_BRANCH-$1" ] || . "./on-$TPC_BRANCH-$1"
 	END
 	chmod +x hook
-	printf '%s\n' 'charge saga:./hook' ' pay' 'ship saga:./hook' ' send' >plan
-	printf '%s\n' "printf 'id\\0\\377'" >on-charge-run
+	printf '%s\n' 'ship exec:./hook' ' send' >plan
 }
 
 teardown()
@@ -44,59 +42,16 @@ crash()
 # A line of a hook that waits until the test releases it or ends.
 WAIT='until [ -e release ] || [ ! -e hook ]; do timeout 0.02 tail -f /dev/null; done'
 
-assert_undone_with_data()
-{
-	assert_file_is seen/charge.undo/input pay
-	assert_file_is seen/charge.undo/variables "TPC_VAR_who=it's \$me"
-	cmp seen/charge.undo/outputs/charge <(printf 'id\0\377')
-	assert_file_is seen/ship.undo/input send
-	[ "$(ls seen/ship.undo/outputs)" = charge ]
-	[ -z "$(ls log/calls)" ]
-}
-
-@test "tpc-coord: a step gets earlier outputs, and undo gets the step's input and output" {
-	echo 'echo out of stock; exit 1' >on-ship-run
+@test "tpc-coord: only prepare gets the work and the parameters, and none is inherited" {
+	echo 'echo out of stock; exit 1' >on-ship-prepare
 	TPC_VAR_leak=1 run_tool tpc-coord run --log log -v "who=it's \$me" plan
 	assert_status 1
 	assert_stderr_has 'out of stock'
-	[ -z "$(ls seen/charge.run/outputs)" ]
-	cmp seen/ship.run/outputs/charge <(printf 'id\0\377')
-	assert_undone_with_data
-}
-
-@test "tpc-coord: undo gets its data after a crash and a compaction, and dump hides the data" {
-	echo 'kill -KILL $PPID' >on-ship-run
-	echo 'exit 1' >on-ship-undo
-	crash -v "who=it's \$me"
-	[ "$(tpc-coord dump --log log | cut -f 3,5 | grep put | xargs)" = \
-		'input charge output charge input ship' ]
-	tpc-coord check --log log
-	# These outputs exceed the amount after which the log is compacted.
-	printf '#!/bin/sh\nhead -c 1048576 /dev/zero\n' >large
-	chmod +x large
-	printf 'step%s saga:./large\n work\n' 1 2 3 4 5 >large.plan
-	tpc-coord run --log log large.plan
-	(($(tpc-coord dump --log log | grep -c 'output.*charge') > 0))
-	rm -r on-ship-undo seen/*
-	TPC_VAR_who=other tpc-coord recover --log log
-	assert_undone_with_data
-}
-
-@test "tpc-coord: a step whose input is damaged is reported, and is not undone without it" {
-	printf '%s\n' 'charge saga:./hook' ' pay' 'ship saga:./hook' ' UNIQUE' >plan
-	echo 'kill -KILL $PPID' >on-ship-run
-	echo 'exit 1' >on-ship-undo
-	crash
-	run_tool tpc-coord recover --log log # later records show that the damage is no torn write
-	assert_status 75
-	rm -r seen/*
-	at=$(grep -obUa UNIQUE log/0/log/*.wal | cut -d : -f 1)
-	printf X | dd of="$(echo log/0/log/*.wal)" bs=1 seek="$at" conv=notrunc status=none
-	run_tool tpc-coord check --log log
-	assert_status 65
-	run_tool tpc-coord recover --log log
-	assert_stderr_has 'did not follow the decision: ship'
-	[ "$(ls seen)" = charge.undo ]
+	assert_file_is seen/ship.prepare/input send
+	assert_file_is seen/ship.prepare/variables "TPC_VAR_who=it's \$me"
+	cmp /dev/null seen/ship.rollback/input
+	cmp /dev/null seen/ship.rollback/variables
+	[ -z "$(ls log/calls)" ]
 }
 
 @test "tpc-coord: data that exceeds a limit is an error" {
@@ -107,14 +62,7 @@ assert_undone_with_data()
 	assert_stderr_has 'cannot set TPC_VAR_key: the value contains a NUL byte'
 	run_tool tpc-coord run --log log -v key=@long plan
 	assert_stderr_has 'cannot set TPC_VAR_key: the value exceeds 65536 bytes'
-	{ cat plan; yes " $(head -c 1023 long)" | head -n 2048; } >long.plan
-	run_tool tpc-coord run --log log long.plan
-	assert_stderr_has 'ship: the work and the parameters of a saga step exceed 2097152 bytes'
 	[ -z "$(ls seen)" ]
-	echo 'head -c 1048577 /dev/zero' >on-charge-run
-	run_tool tpc-coord run --log log plan
-	assert_stderr_has 'charge: output exceeds 1048576 bytes'
-	[ -z "$(ls seen/charge.undo/outputs)" ]
 }
 
 @test "tpc-coord: recovery waits for a call that outlives its coordinator, even without the lock" {
@@ -122,20 +70,20 @@ assert_undone_with_data()
 
 	for close in : 'for fd in {10..30}; do eval "exec $fd>&-"; done'; do
 		rm -rf release seen/*
-		printf '%s\n' "$close" 'kill -KILL $PPID' "$WAIT" >on-ship-run
+		printf '%s\n' "$close" 'kill -KILL $PPID' "$WAIT" >on-ship-prepare
 		crash -t 1h
 		run_tool tpc-coord recover --log log -t 0.2
 		assert_status 75
 		assert_stderr_has 'an earlier call is still running'
-		[ ! -e seen/ship.undo ]
+		[ ! -e seen/ship.rollback ]
 		touch release
 		tpc-coord recover --log log
-		[ -e seen/charge.undo ]
+		[ -e seen/ship.rollback ]
 	done
 }
 
 @test "tpc-coord: recovery waits for the children of a call that has died" {
-	printf '%s\n' 'kill -KILL $PPID' "($WAIT) &" >on-ship-run
+	printf '%s\n' 'kill -KILL $PPID' "($WAIT) &" >on-ship-prepare
 	crash -t 1h
 	run_tool tpc-coord recover --log log -t 0.2
 	assert_status 75
@@ -144,18 +92,18 @@ assert_undone_with_data()
 }
 
 @test "tpc-coord: recovery waits for a call that is locked but has not started yet" {
-	echo 'echo "$2" >id; rm "log/calls/$2"; kill -KILL $PPID' >on-ship-run
+	echo 'echo "$2" >id; rm "log/calls/$2"; kill -KILL $PPID' >on-ship-prepare
 	crash
 	exec 9>"log/calls/$(cat id)"
 	flock 9
 	run_tool tpc-coord recover --log log -t 0.2
 	assert_status 75
-	[ ! -e seen/ship.undo ]
+	[ ! -e seen/ship.rollback ]
 	exec 9>&-
 	tpc-coord recover --log log
 }
 
-# crash_soon: crash with the shortest timeout within which the host reaches the step.
+# crash_soon: crash with the shortest timeout within which the host reaches the hook.
 crash_soon()
 {
 	local seconds
@@ -169,21 +117,21 @@ crash_soon()
 
 @test "tpc-coord: recovery terminates an overdue call before it starts the next" {
 	printf '%s\n' 'trap "" TERM' 'exec 9>held; flock 9' 'kill -KILL $PPID' "($WAIT) & wait" \
-		>on-ship-run
-	echo 'flock -n held true || touch overlap' >on-ship-undo
+		>on-ship-prepare
+	echo 'flock -n held true || touch overlap' >on-ship-rollback
 	crash_soon
 	tpc-coord recover --log log -t 1m
-	[ -e seen/ship.undo ]
+	[ -e seen/ship.rollback ]
 	[ ! -e overlap ]
 }
 
 @test "tpc-coord: a daemon that a hook leaves behind neither blocks recovery nor is killed" {
-	printf '%s\n' "setsid -f bash -c '$WAIT' >/dev/null" >on-charge-run
+	printf '%s\n' "setsid -f bash -c '$WAIT' >/dev/null" >on-ship-rollback
 	printf '%s\n' "setsid -f bash -c 'touch started; $WAIT; touch survived' >/dev/null" \
-		'until [ -e started ]; do :; done' 'kill -KILL $PPID' >on-ship-run
+		'until [ -e started ]; do :; done' 'kill -KILL $PPID' >on-ship-prepare
 	crash_soon
 	tpc-coord recover --log log -t 1m
-	[ -e seen/charge.undo ]
+	[ -e seen/ship.rollback ]
 	touch release
 	wait_until 60 test -e survived
 }
@@ -197,32 +145,30 @@ crash_soon()
 		case $1 in list | status) exec echo tpc-answer: unsupported ;; esac
 		echo "$1" >>"seen/$2"
 		[ "$1" = rollback ] || [ "$(cat)$TPC_VAR_x" = work1 ] || echo lost >>"seen/$2"
-		[ "$1$TPC_BRANCH" != undoa ] || [ ! -e "seen/${2/.2./.3.}" ] ||
-			[ "$(cat "$TPC_OUTPUTS/a")" = result ] || echo lost >>"seen/$2"
 		# Linger as an orphan, so that a recovery that did not wait would overlap this call.
 		if [ "$1:$TPC_BRANCH" = "${KILL_IN-}" ]; then
 			kill -KILL "$PPID"
 			timeout 0.3 tail -f /dev/null
 		fi
 		echo end >>"seen/$2"
-		[ "$1" != run ] || echo result
-		[ "$1$TPC_BRANCH" != runb ]
+		[ "$1$TPC_BRANCH" != prepareh.b ]
 	END
-	printf '%s:./hook\n work\n' 'p exec' 'q exec' 'a saga' 'b saga' >plan
+	printf '%s\n' a b >list
+	printf '%s\n' 'h@list exec:env MEMBER={} ./hook' ' work' >plan
 	compile_preload die_at
 	for ((at = 1, code = 137; code == 137; at += ${EVERY:-1})); do
 		code=0
 		DIE_AT=$at DIE_OF=tpc-coord LD_PRELOAD=$PWD/die_at.so \
-			tpc-coord run --log log -v x=1 plan >out 2>&1 3>&- 4>&- || code=$?
+			tpc-coord run --log log --jobs 1 -v x=1 plan >out 2>&1 3>&- 4>&- || code=$?
 		[ ! -e log/names ] || tpc-coord recover --log log >out
 	done
 	((code == 1 && at > 15)) || fail "status $code at step $at: $(cat out)"
-	for at in prepare:p prepare:q run:a run:b undo:b undo:a rollback:p; do
-		KILL_IN=$at crash -v x=1
+	for at in {prepare,rollback}:h.{a,b}; do
+		KILL_IN=$at crash --jobs 1 -v x=1
 		tpc-coord recover --log log >out
 	done
 	for file in seen/*; do
-		[[ "$(xargs <"$file") " =~ ^((prepare|run)\ end\ )?((rollback|undo)\ end\ )+$ ]] ||
+		[[ "$(xargs <"$file") " =~ ^(prepare\ end\ )?(rollback\ end\ )+$ ]] ||
 			fail "$file: $(xargs <"$file")"
 	done
 	[ -z "$(ls log/calls)" ]
