@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "os/log.h"
 #include "os/random.h"
@@ -274,16 +275,8 @@ static void write_arguments(struct row *row, struct span rest)
 	struct span word;
 
 	while (rest.len > 0 && span_cut(&rest, '\0', &word)) {
-		const char *quote = word.len == 0 || span_find(word, ' ') < word.len ||
-						    span_find(word, '\'') < word.len
-					    ? "'"
-					    : "";
-
-		buf_addf(&text, "%s%s", text.size > 0 ? " " : "", quote);
-		for (size_t i = 0; i < word.len; i++)
-			buf_add(&text, word.data[i] == '\'' ? SPAN_LITERAL("'\\''")
-							    : span_of(word.data + i, 1));
-		buf_add_str(&text, quote);
+		buf_add_str(&text, text.size > 0 ? " " : "");
+		shell_quote(&text, word);
 	}
 	row_optional(row, "arguments", buf_span(&text));
 	buf_release(&text);
