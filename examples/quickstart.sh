@@ -70,8 +70,8 @@ for step in migrate build deploy; do
 done
 export HOLDFAST_STORE="local:$work/store.db"
 run cat release | indent
-echo '  $ once release-1.4 -- sh -e release &'
-once release-1.4 -- sh -e release 2>log &
+echo '  $ once release-812 -- sh -e release &'
+once release-812 -- sh -e release 2>log &
 started=$!
 until grep -qs build ran; do
 	kill -0 "$started" 2>/dev/null || fail "the release ended early: $(tail -n 1 log)"
@@ -79,7 +79,8 @@ until grep -qs build ran; do
 done
 run kill -KILL "$started"
 started=
-run once -q --wait 2m release-1.4 -- sh -e release 2>log || fail "cannot resume: $(cat log)"
+run once --wait 2m release-812 -- sh -e release 2>log || fail "cannot resume: $(cat log)"
+indent <log
 echo "  the commands ran in this order: $(paste -s -d ' ' ran)"
 [ "$(paste -s -d ' ' ran)" = 'migrate build build deploy' ] || fail "a step was lost or repeated"
 

@@ -4,10 +4,12 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "cli/opt.h"
+#include "bin/once/step/step.h"
 #include "records.h"
+#include "repair.h"
 #include "run.h"
-#include "step_context.h"
 #include "steps.h"
 
 #include "base/banned.h"
@@ -36,21 +38,14 @@ static const struct opt_tool tool = {
 	.default_verb = "run",
 };
 
-/* Return whether the arguments are meant for a step, even if the verb is not in its place. */
-static bool mentions_step(char **argv)
-{
-	for (size_t i = 1; argv[i] != NULL && strcmp(argv[i], "--") != 0; i++)
-		if (strcmp(argv[i], step_verb.name) == 0)
-			return true;
-	return false;
-}
-
 int main(int argc, char **argv)
 {
-	bool is_step = argc > 0 && mentions_step(argv);
-	int code = opt_main(&tool, argc, argv);
+	bool is_step = argc > 1 && strcmp(argv[1], step_verb.name) == 0;
+	int code;
 
-	if (is_step && code == EXIT_USAGE)
-		step_child_report_misuse();
+	once_command_line = mem_zalloc((size_t)argc + 1, sizeof(argv[0]));
+	memcpy(once_command_line, argv, (size_t)argc * sizeof(argv[0]));
+	code = is_step ? step_main(&tool, argc, argv) : opt_main(&tool, argc, argv);
+	mem_free(once_command_line);
 	return code;
 }

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
+#include "repair.h"
 #include "steps.h"
 
 #include "base/banned.h"
@@ -22,23 +23,25 @@ struct records_config {
 	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
 };
 
-/* An operation on an existing record. */
+/* An operation on an existing run, or on its step unless that is NULL. */
 typedef enum exit_code record_fn(const struct records_config *c, struct once_target *t,
-				 struct out *out);
+				 struct runbook_step *step, struct out *out);
 
-/* Apply the operation to the record that the operands KEY [STEP] name. */
+/* Apply the operation to what the operands KEY [STEP] name. */
 static enum exit_code with_record(const struct records_config *c, struct opt_operands operands,
 				  record_fn *call, struct out *out)
 {
+	struct runbook_step *step = NULL;
 	struct once_target t;
-	enum exit_code code =
-		once_target_open(&t, &c->common.store, operands.items[0], operands.items[1]);
+	enum exit_code code = once_target_open(&t, &c->common.store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
 	code = once_target_find(&t, true);
+	if (code == EXIT_YES && operands.count > 1)
+		code = once_target_find_step(&t, operands.items[1], &step);
 	if (code == EXIT_YES)
-		code = call(c, &t, out);
+		code = call(c, &t, step, out);
 	once_target_close(&t);
 	return code;
 }
@@ -56,20 +59,37 @@ static enum exit_code each_record(struct store *s, struct opt_operands operands,
 
 /* --- Inspecting. */
 
-static void print(const struct once_options *c, const char *key,
+/* Return the step at which a run stands, preferring one that needs an approval; or NULL. */
+static const struct runbook_step *position_of(const struct runbook *b)
+{
+	for (size_t i = 0; i < b->count; i++)
+		if (b->steps[i]->record.state == STEP_WAITING && b->run.state == REQUEST_RUNNING &&
+		    !runbook_is_covered(b->steps[i]))
+			return b->steps[i];
+	return runbook_current(b);
+}
+
+static void print(const struct once_options *c, const struct runbook *b,
 		  const struct request_record *record, struct out *out)
 {
+	const struct runbook_step *step = position_of(b);
+	bool is_waiting = step != NULL && step->record.state == STEP_WAITING &&
+			  record->state == REQUEST_RUNNING;
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "key", span_str(key));
-	row_text(&row, "state", span_str(request_state_names[record->state]));
+	row_text(&row, "key", span_str(b->key));
+	row_text(&row, "state",
+		 span_str(is_waiting ? "waiting" : request_state_names[record->state]));
 	if (request_record_has_result(record))
 		row_number(&row, "code", record->code);
 	else
 		row_nothing(&row, "code");
 	row_time(&row, "time", record->time_s);
-	once_add_process(&row, record);
+	once_add_process(&row, record->where);
+	row_optional(&row, "step", span_str(step == NULL ? "" : step->path));
+	row_optional(&row, "step_state",
+		     span_str(step == NULL ? "" : step_state_names[step->record.state]));
 	if (c->is_json) {
 		row_time(&row, "until", record->until_s);
 		row_number(&row, "attempts", record->attempt);
@@ -78,10 +98,14 @@ static void print(const struct once_options *c, const char *key,
 }
 
 static enum exit_code print_status(const struct records_config *c, struct once_target *t,
-				   struct out *out)
+				   struct runbook_step *step, struct out *out)
 {
-	print(&c->common, t->key, &t->record, out);
-	return EXIT_YES;
+	enum exit_code code = t->book.run.state == REQUEST_DONE ? EXIT_YES : once_target_load(t);
+
+	(void)step; /* the verb has one operand */
+	if (code == EXIT_YES)
+		print(&c->common, &t->book, &t->book.run, out);
+	return code;
 }
 
 static enum exit_code run_status(const void *given, struct opt_operands operands, struct out *out)
@@ -89,15 +113,30 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return with_record(given, operands, print_status, out);
 }
 
+/* A runbook has no output of its own. */
+static enum exit_code refer_to_steps(struct once_target *t)
+{
+	enum exit_code code = once_target_load(t);
+	const struct runbook_step *step = runbook_current(&t->book);
+
+	if (code != EXIT_YES)
+		return code;
+	log_error("%s: only the steps of a runbook have output; hint: %s", t->key,
+		  once_target_hint(t, step == NULL ? "steps" : "show", step));
+	return EXIT_NO;
+}
+
 /* A crashed attempt has a status and output if its command was killed, and not its once. */
 static enum exit_code print_output(const struct records_config *c, struct once_target *t,
-				   struct out *out)
+				   struct runbook_step *step, struct out *out)
 {
-	const struct request_record *r = &t->record;
+	const struct request_record *r = &t->book.run;
 
 	(void)c; /* the output is replayed unformatted */
+	if (r->has_steps)
+		return step == NULL ? refer_to_steps(t) : steps_show(t, step, out);
 	if (!request_record_has_result(r) && r->code == 0) {
-		log_error("%s: no result is stored (state: %s)", t->name,
+		log_error("%s: no result is stored (state: %s)", t->key,
 			  request_state_names[r->state]);
 		return EXIT_NO;
 	}
@@ -105,7 +144,7 @@ static enum exit_code print_output(const struct records_config *c, struct once_t
 	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
 		return EXIT_IO;
 	if (r->cut != 0)
-		log_warning("%s: the stored output is truncated", t->name);
+		log_warning("%s: the stored output is truncated", t->key);
 	return (r->cut & REQUEST_OUT_CUT) != 0 ? EXIT_IO : EXIT_YES;
 }
 
@@ -116,27 +155,35 @@ static enum exit_code run_show(const void *given, struct opt_operands operands, 
 
 struct list_context {
 	const struct once_options *common;
+	struct store *store;
 	struct out *out;
+	enum exit_code code;
 };
 
 static void print_listed(void *arg, const char *key, const struct request_record *r)
 {
-	const struct list_context *l = arg;
+	struct list_context *l = arg;
+	struct runbook b;
 
-	print(l->common, key, r, l->out);
+	runbook_init(&b, l->store, key);
+	b.run.state = r->state;
+	b.run.attempt = r->attempt;
+	if (l->code == EXIT_YES && r->state != REQUEST_DONE && r->until_s == 0)
+		l->code = store_report(runbook_load(&b), &b.run.why);
+	print(l->common, &b, r, l->out);
+	runbook_release(&b);
 }
 
 static enum exit_code run_list(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct list_context l = { .common = given, .out = out };
-	struct store *s;
-	enum exit_code code = store_open_or_log(&s, &l.common->store, STORE_DEFAULT_LOCAL);
+	enum exit_code code = store_open_or_log(&l.store, &l.common->store, STORE_DEFAULT_LOCAL);
 
 	if (code != EXIT_YES)
 		return code;
-	code = each_record(s, operands, print_listed, &l);
-	store_free(s);
-	return code;
+	code = each_record(l.store, operands, print_listed, &l);
+	store_free(l.store);
+	return exit_worse(code, l.code);
 }
 
 /* --- Deleting. */
@@ -144,37 +191,36 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 /* Delete a run and its steps, unless the record has changed since it was read. */
 static enum exit_code delete_run(struct once_target *t, bool *is_ours)
 {
-	struct request_record *r = &t->record;
-	enum exit_code code = r->has_steps ? steps_check_idle(t) : EXIT_YES;
+	struct request_record *r = &t->book.run;
+	enum exit_code code = store_report(request_record_forget(r, is_ours), &r->why);
 	bool is_absent;
 
-	*is_ours = false;
-	if (code == EXIT_YES)
-		code = store_report(request_record_forget(r, is_ours), &r->why);
 	if (code != EXIT_YES || !*is_ours || !r->has_steps)
 		return code;
-	return store_report(runbook_delete_steps(r, t->store, t->key, &is_absent), &r->why);
+	return store_report(runbook_delete_steps(&t->book, &is_absent), &r->why);
 }
 
 /* A running command is never forgotten, because the next call would start a second instance. */
-static enum exit_code forget(const struct records_config *c, struct once_target *t, struct out *out)
+static enum exit_code forget(const struct records_config *c, struct once_target *t,
+			     struct runbook_step *step, struct out *out)
 {
-	const struct request_record *r = &t->record;
+	const struct request_record *r = &t->book.run;
+	const char *where = step == NULL ? r->where : step->record.history[0].where;
 	enum exit_code code;
-	bool is_ours;
+	bool is_ours = false;
 
 	(void)out; /* the exit status is the only result */
-	if (c->where != NULL && strcmp(c->where, r->where) != 0) {
-		log_error("cannot forget %s: its latest run is that of %s, not %s", t->name,
-			  r->where, c->where);
+	if (c->where != NULL && strcmp(c->where, where) != 0) {
+		log_error("cannot forget %s: its latest run is that of %s, not %s", t->key, where,
+			  c->where);
 		return EXIT_NO;
 	}
 	if (r->state == REQUEST_RUNNING) {
-		log_error("cannot forget %s: still running (%s)", t->name, r->where);
+		log_error("cannot forget %s: still running (%s)", t->key, r->where);
 		return EXIT_RETRY;
 	}
-	if (t->path != NULL)
-		return steps_repeat(t);
+	if (step != NULL)
+		return repair_forget(t, step);
 	code = delete_run(t, &is_ours);
 	return code == EXIT_YES ? once_target_report(t, STORE_DONE, &is_ours) : code;
 }
@@ -189,22 +235,23 @@ struct gc_context {
 	struct buf keys; /* each terminated by a NUL */
 };
 
-/* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
-static bool is_garbage(const struct records_config *c, const struct request_record *r)
+static bool is_old(const struct records_config *c, const struct request_record *r)
 {
-	bool is_harmless =
-		r->state == REQUEST_DONE || (r->state == REQUEST_FAILED && !r->has_steps);
-
 	return r->state != REQUEST_NONE && r->state != REQUEST_RUNNING &&
-	       (is_harmless || c->takes_crashed) &&
 	       r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+}
+
+/* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
+static bool is_finished(const struct request_record *r)
+{
+	return request_record_has_result(r) && !(r->state == REQUEST_FAILED && r->has_steps);
 }
 
 static void add_garbage(void *arg, const char *key, const struct request_record *r)
 {
 	struct gc_context *search = arg;
 
-	if (is_garbage(search->config, r))
+	if (is_old(search->config, r))
 		buf_add(&search->keys, span_of(key, strlen(key) + 1));
 }
 
@@ -216,15 +263,22 @@ static enum exit_code collect(const struct records_config *c, struct store *s, c
 	bool is_ours = false;
 	enum exit_code code;
 
-	once_target_init(&t, s, key, NULL);
+	once_target_init(&t, &c->common.store, s, key);
 	code = once_target_read(&t, false);
-	if (code == EXIT_YES && is_garbage(c, &t.record))
-		code = delete_run(&t, &is_ours);
+	if (code == EXIT_YES && is_old(c, &t.book.run)) {
+		if (is_finished(&t.book.run) || c->takes_crashed)
+			code = delete_run(&t, &is_ours);
+		else if (t.book.run.has_steps)
+			log_warning(
+				"%s: kept, because it is unfinished; hint: resume it, or give it "
+				"up with: %s",
+				key, once_target_hint(&t, "forget", NULL));
+	}
 	if (is_ours) {
 		tsv_field(out, span_str(key));
 		out_char(out, '\n');
 	}
-	request_record_release(&t.record);
+	once_target_release(&t);
 	return code;
 }
 

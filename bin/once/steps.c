@@ -1,294 +1,246 @@
 /*
- * Implements once steps, once mark, and once forget for a step.
+ * Implements once steps, and once show for a step.
  */
 #include "steps.h"
 
-#include <pwd.h>
-#include <stdio.h>
-#include <string.h>
+#include <inttypes.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#include "cli/row.h"
+#include "base/mem.h"
+#include "base/printable.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "os/terminal.h"
+#include "bin/once/shared/calendar.h"
 
 #include "base/banned.h"
 
 enum {
-	USER_BYTES = 64,
-	RESULT_BYTES = 64 << 10
+	BAR_WIDTH = 20
 };
 
-struct step_table {
-	struct arena arena;
-	struct runbook_step *items;
-	size_t count;
-};
-
-/* The caller releases table->arena in any case. */
-static enum exit_code read_steps(const struct once_target *t, struct step_table *table)
+static bool is_open(const struct step_event *e)
 {
-	struct err err;
+	return e->state == STEP_RUNNING || e->state == STEP_WAITING;
+}
 
-	*table = (struct step_table){ .arena = ARENA_INIT };
-	return store_report(
-		runbook_list(t->store, t->key, &table->arena, &table->items, &table->count, &err),
-		&err);
+static bool has_duration(const struct step_event *e)
+{
+	return e->state != STEP_CRASHED || e->duration_ms > 0; /* otherwise nothing saw it end */
+}
+
+static uint64_t duration_of(const struct step_event *e, uint64_t now_ms)
+{
+	return is_open(e) ? num_max(now_ms, e->start_ms) - e->start_ms : e->duration_ms;
+}
+
+/* --- The timeline. It omits the time in which no step ran, as before a resumption. */
+
+struct timeline {
+	uint64_t *offsets_ms; /* of each step's start */
+	uint64_t length_ms;
+};
+
+struct step_interval {
+	uint64_t start_ms, end_ms;
+	size_t index;
+};
+
+static int by_start(const void *a, const void *b)
+{
+	const struct step_interval *p = a, *q = b;
+
+	return (p->start_ms > q->start_ms) - (p->start_ms < q->start_ms);
+}
+
+static struct timeline timeline_of(const struct runbook *b, uint64_t now_ms)
+{
+	struct timeline t = { .offsets_ms = mem_zalloc(b->count + 1, sizeof(uint64_t)) };
+	struct step_interval *all = mem_zalloc(b->count + 1, sizeof(all[0]));
+	uint64_t end_ms = 0, idle_ms = 0;
+
+	for (size_t i = 0; i < b->count; i++) {
+		const struct step_event *e = b->steps[i]->record.history;
+
+		all[i] = (struct step_interval){ e->start_ms, e->start_ms + duration_of(e, now_ms),
+						 i };
+	}
+	qsort(all, b->count, sizeof(all[0]), by_start);
+	for (size_t i = 0; i < b->count; i++) {
+		idle_ms += num_max(all[i].start_ms, end_ms) - end_ms;
+		t.offsets_ms[all[i].index] = all[i].start_ms - idle_ms;
+		end_ms = num_max(end_ms, all[i].end_ms);
+	}
+	t.length_ms = num_max(end_ms - idle_ms, 1);
+	mem_free(all);
+	return t;
+}
+
+static void add_bar(struct row *row, const struct timeline *t, size_t index, uint64_t duration_ms)
+{
+	uint64_t first = num_min(t->offsets_ms[index] * BAR_WIDTH / t->length_ms, BAR_WIDTH - 1);
+	uint64_t end = (t->offsets_ms[index] + duration_ms) * BAR_WIDTH / t->length_ms;
+	char bar[BAR_WIDTH];
+
+	for (uint64_t i = 0; i < BAR_WIDTH; i++)
+		bar[i] = i == first || (i > first && i < end) ? '#' : '.';
+	row_text(row, "timeline", span_of(bar, BAR_WIDTH));
 }
 
 /* --- once steps */
 
-static void print_step(const struct once_options *c, const struct runbook_step *step,
-		       struct out *out)
+static void add_state(struct row *row, const struct runbook_step *step)
 {
-	const struct request_record *r = &step->record;
-	bool is_open = r->state == REQUEST_RUNNING || r->state == REQUEST_WAITING;
-	uint64_t now_s = clock_wall_ms() / 1000;
+	const struct step_record *r = &step->record;
+
+	row_text(row, "step", span_str(step->path));
+	row_text(row, "state", span_str(step_state_names[r->state]));
+	if (r->state == STEP_DONE || r->state == STEP_FAILED)
+		row_number(row, "code", r->code);
+	else
+		row_nothing(row, "code");
+	row_number(row, "attempts", r->attempts);
+}
+
+static void add_exact_details(struct row *row, const struct step_record *r, uint64_t now_ms)
+{
+	const struct step_event *e = r->history;
+
+	if (has_duration(e))
+		row_number(row, "duration_ms", duration_of(e, now_ms));
+	else
+		row_nothing(row, "duration_ms");
+	row_time(row, "time", (e->start_ms + e->duration_ms) / 1000);
+	once_add_process(row, e->where);
+	row_optional(row, "note", span_str(e->remark));
+	row_optional(row, "program", span_str(r->program));
+}
+
+static void print_steps(struct once_target *t, bool is_json, struct out *out)
+{
+	bool is_for_people = !is_json && isatty(STDOUT_FILENO);
+	uint64_t now_ms = clock_wall_ms();
+	struct timeline timeline = timeline_of(&t->book, now_ms);
+	char text[NUM_TEXT_BYTES];
 	struct row row;
 
-	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "step", span_str(step->path));
-	row_text(&row, "state", span_str(request_state_names[r->state]));
-	if (request_record_has_result(r))
-		row_number(&row, "code", r->code);
-	else
-		row_nothing(&row, "code");
-	row_number(&row, "attempts", r->attempt);
-	if (is_open)
-		row_number(&row, "duration_ms", now_s > r->time_s ? (now_s - r->time_s) * 1000 : 0);
-	else if (r->state == REQUEST_CRASHED && r->code == 0) /* nothing saw it end */
-		row_nothing(&row, "duration_ms");
-	else
-		row_number(&row, "duration_ms", r->duration_ms);
-	row_time(&row, "time", r->time_s);
-	once_add_process(&row, r);
-	row_optional(&row, "note", span_str(r->note));
-	row_close(&row);
+	for (size_t i = 0; i < t->book.count; i++) {
+		const struct step_event *e = t->book.steps[i]->record.history;
+		uint64_t duration_ms = duration_of(e, now_ms);
+
+		row_open(&row, out, is_json ? ROW_JSON : ROW_TABLE);
+		add_state(&row, t->book.steps[i]);
+		if (is_for_people) {
+			calendar_age(e->start_ms, text);
+			row_text(&row, "started",
+				 span_str(arena_join(&t->texts, text, " ago", "")));
+			calendar_duration(duration_ms, text);
+			row_optional(&row, "took", span_str(has_duration(e) ? text : ""));
+			add_bar(&row, &timeline, i, duration_ms);
+			row_optional(&row, "host",
+				     span_of(e->where, (size_t)once_host_length(e->where)));
+			row_optional(&row, "note", span_str(e->remark));
+		} else {
+			add_exact_details(&row, &t->book.steps[i]->record, now_ms);
+		}
+		row_close(&row);
+	}
+	mem_free(timeline.offsets_ms);
 }
 
 static enum exit_code run_steps(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct once_options *c = given;
-	struct step_table table = { .count = 0 };
 	struct once_target t;
-	enum exit_code code = once_target_open(&t, &c->store, operands.items[0], NULL);
+	enum exit_code code = once_target_open(&t, &c->store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
 	code = once_target_find(&t, false);
 	if (code == EXIT_YES)
-		code = read_steps(&t, &table);
-	for (size_t i = 0; code == EXIT_YES && i < table.count; i++)
-		print_step(c, &table.items[i], out);
-	arena_release(&table.arena);
+		code = once_target_load(&t);
+	if (code == EXIT_YES)
+		print_steps(&t, c->is_json, out);
 	once_target_close(&t);
 	return code;
 }
 
-/* --- once mark */
+/* --- once show */
 
-struct mark_config {
-	struct once_options common;
-	const char *note, *result;
-};
-
-/* The login name survives sudo, so it says more than the current user. */
-static void sign_note(struct request_record *r, const char *note)
+/* "attempt 2: failed with status 1 after 41s, 2026-12-24 13:30 on web1:4711: No space left" */
+static void add_event(struct buf *out, const struct step_event *e, uint64_t attempt)
 {
-	char user[USER_BYTES];
+	static const char *const kinds[] = { [STEP_EVENT_ATTEMPT] = "attempt",
+					     [STEP_EVENT_WAIT] = "approval",
+					     [STEP_EVENT_MARK] = "mark",
+					     [STEP_EVENT_UNDO] = "undo" };
+	char text[NUM_TEXT_BYTES];
 
-	if (getlogin_r(user, sizeof(user)) != 0) {
-		const struct passwd *entry = getpwuid(getuid());
-
-		if (entry != NULL)
-			(void)snprintf(user, sizeof(user), "%s", entry->pw_name);
-		else
-			(void)snprintf(user, sizeof(user), "uid:%u", (unsigned)getuid());
-	}
-	(void)snprintf(r->note, sizeof(r->note), "%s: %.*s", user, LIMIT_NAME_BYTES - 1, note);
+	buf_add_str(out, kinds[e->kind]);
+	if (e->kind == STEP_EVENT_ATTEMPT)
+		buf_addf(out, " %" PRIu64, attempt);
+	buf_addf(out, ": %s", step_state_names[e->state]);
+	if (e->code != 0)
+		buf_addf(out, " with status %u", e->code);
+	if (has_duration(e) && e->kind != STEP_EVENT_MARK)
+		buf_addf(out, " %s %s", is_open(e) ? "for" : "after",
+			 calendar_duration(duration_of(e, clock_wall_ms()), text));
+	buf_add_str(out, ", ");
+	calendar_add_time(e->start_ms / 1000, out);
+	buf_add_str(out, " on ");
+	printable_add(out, span_str(e->where), false);
+	buf_add_str(out, e->remark[0] == '\0' ? "" : ": ");
+	printable_add(out, span_str(e->remark), false);
+	buf_add_char(out, '\n');
 }
 
-static enum exit_code mark(const struct mark_config *c, struct once_target *t)
+static void add_history(struct buf *out, const struct step_record *r)
 {
-	struct request_record *r = &t->record;
-	uint64_t now_s = clock_wall_ms() / 1000;
-	bool is_ours = false;
+	uint64_t attempt = r->attempts;
 
-	if (r->state == REQUEST_RUNNING) {
-		log_error("%s: still running (%s)", t->name, r->where);
-		return EXIT_RETRY;
+	for (size_t i = 0; i < r->history_count; i++)
+		attempt -= r->history[i].kind == STEP_EVENT_ATTEMPT;
+	for (size_t i = r->history_count; i-- > 0;) {
+		attempt += r->history[i].kind == STEP_EVENT_ATTEMPT;
+		add_event(out, &r->history[i], attempt);
 	}
-	if (r->state == REQUEST_DONE && (c->result == NULL || (r->cut & REQUEST_OUT_CUT) == 0)) {
-		log_error("%s: already done", t->name);
-		return EXIT_NO;
-	}
-	if (r->state == REQUEST_WAITING && now_s > r->time_s)
-		r->duration_ms = (now_s - r->time_s) * 1000;
-	r->print = r->code = 0;
-	r->cut = c->result == NULL && r->state != REQUEST_WAITING ? REQUEST_OUT_CUT : 0U;
-	sign_note(r, c->note);
-	request_record_set_where(r);
-	buf_init(&r->out, RESULT_BYTES + 1);
-	if (c->result != NULL)
-		buf_addf(&r->out, "%s\n", c->result);
-	return once_target_report(t, request_record_finish(r, REQUEST_DONE, 0, &is_ours), &is_ours);
 }
 
-static enum exit_code run_mark(const void *given, struct opt_operands operands, struct out *out)
+enum exit_code steps_show(struct once_target *t, struct runbook_step *step, struct out *out)
 {
-	const struct mark_config *c = given;
-	struct once_target t;
-	enum exit_code code;
+	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES), log = BUF_INIT(LIMIT_REPLY_BYTES);
+	struct buf errors = BUF_INIT(LIMIT_REPLY_BYTES);
+	enum exit_code code =
+		store_report(runbook_read(&t->book, step, &value, &log), &t->book.run.why);
+	const struct step_record *r = &step->record;
+	bool is_usable = r->state == STEP_DONE && r->has_value;
 
-	(void)out; /* the exit status is the only result */
-	if (c->note == NULL) {
-		log_error("--note is required: say why the step counts as done");
-		return EXIT_USAGE;
+	add_history(&errors, r);
+	if (r->wants_value)
+		buf_add(&errors, buf_span(&log));
+	if (r->wants_value && !is_usable)
+		buf_add(&errors, buf_span(&value));
+	else
+		out_add(out, buf_span(r->wants_value ? &value : &log));
+	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&errors)) < 0)
+		code = EXIT_IO;
+	if (code == EXIT_YES && r->wants_value && !is_usable) {
+		log_error("%s: step %s: it has no value (state: %s)", t->key, step->path,
+			  step_state_names[r->state]);
+		code = EXIT_NO;
 	}
-	code = once_target_open(&t, &c->common.store, operands.items[0], operands.items[1]);
-	if (code != EXIT_YES)
-		return code;
-	code = once_target_find(&t, false);
-	if (code == EXIT_YES)
-		code = mark(c, &t);
-	once_target_close(&t);
+	buf_release(&value);
+	buf_release(&log);
+	buf_release(&errors);
 	return code;
 }
 
-/* --- Repeating a step. */
-
-static enum exit_code check_idle(const struct once_target *run, const struct step_table *table)
-{
-	for (size_t i = 0; i < table->count; i++)
-		if (table->items[i].record.state == REQUEST_RUNNING) {
-			log_error("%s: step %s: still running (%s)", run->key, table->items[i].path,
-				  table->items[i].record.where);
-			return EXIT_RETRY;
-		}
-	return EXIT_YES;
-}
-
-enum exit_code steps_check_idle(const struct once_target *run)
-{
-	struct step_table table;
-	enum exit_code code = read_steps(run, &table);
-
-	if (code == EXIT_YES)
-		code = check_idle(run, &table);
-	arena_release(&table.arena);
-	return code;
-}
-
-/* Return whether path is that of outer, or of a step inside it. */
-static bool is_within(const char *path, const char *outer)
-{
-	size_t size = strlen(outer);
-
-	return strncmp(path, outer, size) == 0 && (path[size] == '\0' || path[size] == '/');
-}
-
-/* The record must have been read without its output, which is thus deleted. */
-static enum exit_code make_pending(struct once_target *t)
-{
-	bool is_ours = false;
-
-	t->record.code = t->record.cut = 0;
-	t->record.note[0] = '\0';
-	return once_target_report(
-		t, request_record_finish(&t->record, REQUEST_PENDING, 0, &is_ours), &is_ours);
-}
-
-/* A step that is repeated accepts a new command. One that only resumes does not. */
-static enum exit_code reopen(const struct once_target *repeated, const struct runbook_step *listed)
-{
-	bool is_repeated = is_within(listed->path, repeated->path), is_ours = false;
-	struct once_target t;
-	enum exit_code code;
-
-	if (!is_repeated && !is_within(repeated->path, listed->path))
-		return EXIT_YES;
-	once_target_init(&t, repeated->store, repeated->key, listed->path);
-	code = once_target_read(&t, false);
-	if (is_repeated)
-		t.record.print = 0;
-	if (code == EXIT_YES && t.record.created == listed->record.created &&
-	    t.record.attempt == listed->record.attempt)
-		code = make_pending(&t);
-	else if (code == EXIT_YES)
-		code = once_target_report(&t, STORE_DONE, &is_ours);
-	request_record_release(&t.record);
-	return code;
-}
-
-/*
- * The run is changed last, and only if nothing else has changed it. If it has started meanwhile,
- * the operator is therefore told to try again.
- */
-static enum exit_code repeat_in(struct once_target *run, const struct once_target *step)
-{
-	struct step_table table;
-	enum exit_code code = read_steps(run, &table);
-	bool is_ours = false;
-
-	if (code == EXIT_YES)
-		code = check_idle(run, &table);
-	if (code == EXIT_YES && request_record_lease(&run->record) != 0)
-		code = once_target_report(
-			run, runbook_set_lease(&run->record, run->store, run->key, 0, &is_ours),
-			&is_ours);
-	for (size_t i = 0; code == EXIT_YES && i < table.count; i++)
-		code = reopen(step, &table.items[i]);
-	arena_release(&table.arena);
-	return code == EXIT_YES ? make_pending(run) : code;
-}
-
-enum exit_code steps_repeat(const struct once_target *step)
-{
-	struct once_target run;
-	enum exit_code code;
-
-	once_target_init(&run, step->store, step->key, NULL);
-	code = once_target_find(&run, false);
-	if (code == EXIT_YES && run.record.state == REQUEST_RUNNING) {
-		log_error("%s: cannot be repeated while its run is in progress (%s)", step->name,
-			  run.record.where);
-		code = EXIT_RETRY;
-	}
-	if (code == EXIT_YES)
-		code = repeat_in(&run, step);
-	request_record_release(&run.record);
-	return code;
-}
-
-/* --- Options. */
-
-static const char *validate_note(const char *text)
-{
-	return text[0] == '\0' || strlen(text) >= LIMIT_NAME_BYTES ? "must be 1 to 254 bytes"
-								   : NULL;
-}
-
-static const char *validate_result(const char *text)
-{
-	return strlen(text) > RESULT_BYTES ? "must be at most 64K" : NULL;
-}
-
-static struct mark_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS } };
+static struct once_options config = { .store = STORE_OPTIONS_DEFAULTS };
 
 /* clang-format off */
-static const struct opt steps_options[] = {
+static const struct opt options[] = {
 	OPT_JSON(once_options),
-	STORE_OPTIONS,
-	{ .name = NULL },
-};
-
-static const struct opt mark_options[] = {
-	{ .name = "note", .kind = OPT_TEXT, .argument = "TEXT", .validate = validate_note,
-	  .offset = offsetof(struct mark_config, note),
-	  .help = "the reason, which is stored with your user name (required)" },
-	{ .name = "result", .kind = OPT_TEXT, .argument = "TEXT", .validate = validate_result,
-	  .offset = offsetof(struct mark_config, result),
-	  .help = "a line that the step replays as its standard output" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };
@@ -296,12 +248,7 @@ static const struct opt mark_options[] = {
 const struct opt_verb steps_verb = {
 	.name = "steps", .summary = "Show the steps of a run.",
 	.hint = OPT_HINT_NAME, .operands = "KEY", .operands_min = 1, .operands_max = 1,
-	.options = steps_options, .config = &config, .run = run_steps,
-};
-
-const struct opt_verb mark_verb = {
-	.name = "mark", .summary = "Mark a manual, failed or crashed step as done.",
-	.hint = OPT_HINT_NAME, .operands = "KEY STEP", .operands_min = 2, .operands_max = 2,
-	.options = mark_options, .config = &config, .run = run_mark,
+	.options = options, .config = &config, .run = run_steps,
+	.page = "once-step",
 };
 /* clang-format on */

@@ -42,6 +42,7 @@ struct cursor {
 	int argc;
 	int at;
 	size_t replaced; /* number of operands that options have replaced */
+	bool has_command; /* an option such as -c has given the command */
 	struct opt_set given;
 };
 
@@ -63,6 +64,7 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 	}
 	opt_set_add(&c->given, verb, o);
 	c->replaced += o->is_operand;
+	c->has_command = c->has_command || o->is_command;
 	r = opt_store(o, verb->config, text, err);
 	if (r == 0)
 		return EXIT_YES;
@@ -196,7 +198,8 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 
 		if (is_ended || word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1)) {
 			argv[count++] = word;
-			if (!is_ended && verb->needs_dashes && count == verb->command_at)
+			if (!is_ended && verb->needs_dashes && !c.has_command &&
+			    count == verb->command_at)
 				code = refuse_missing_dashes(verb, argv, err);
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {

@@ -112,6 +112,7 @@ struct opt {
 	enum opt_hint hint;
 	enum opt_topic topic;
 	bool is_operand; /* replaces the first operand, so a command starts one position earlier */
+	bool is_command; /* gives the command, so that its arguments need not follow "--" */
 	bool is_reloadable; /* a daemon adopts a new value on SIGHUP; otherwise it must restart */
 	bool is_command_line_only; /* not a key in the configuration file of a daemon */
 	bool is_hidden; /* omitted from help and completions; for test hooks and aliases */

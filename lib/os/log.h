@@ -35,7 +35,8 @@ typedef void log_sink(const void *arg, const struct log_message *message);
 
 /*
  * Pass errors and warnings to sink instead of writing them, and discard progress lines. sink runs
- * in the thread that reports the message. arg must remain valid until the process exits.
+ * in the thread that reports the message. arg must remain valid until the next call, which
+ * restores the default if sink is NULL.
  */
 void log_redirect(log_sink *sink, const void *arg);
 

@@ -33,8 +33,8 @@ enum {
 struct child_pipes {
 	int fds[3]; /* this process's non-blocking ends; -1: none, or closed */
 	bool is_held; /* a descendant still had an output pipe open when the lingering ended */
-	/* private */
 	int child_fds[3]; /* the command's ends */
+	/* private */
 	bool has_ended, is_lingering;
 	size_t unread[3]; /* bytes that are left to read once has_ended is set */
 };

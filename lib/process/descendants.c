@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -123,7 +124,13 @@ struct process_filter {
 	uint64_t parent; /* match the children of this process; 0: none */
 	uint64_t pid; /* match this process, group or session; 0: none */
 	const struct descendant_tree *known;
+	enum descendants_scope scope;
 };
+
+static bool is_shelter(const struct descendant *process)
+{
+	return strcmp(process->name, DESCENDANTS_SHELTER_NAME) == 0;
+}
 
 static bool is_known(const struct descendant *process, const struct descendant_tree *tree)
 {
@@ -191,6 +198,8 @@ static struct descendant *find(const struct process_filter *search, int number, 
 
 			if (!is_wanted(&process, search) && !is_child(&process, p.items, found))
 				continue;
+			if (search->scope == DESCENDANTS_UNSHELTERED && is_shelter(&process))
+				continue;
 			process.is_protected =
 				number != 0 && !send_signal((pid_t)process.pid, number);
 			p.items[i] = p.items[found];
@@ -201,18 +210,64 @@ static struct descendant *find(const struct process_filter *search, int number, 
 	return p.items;
 }
 
-uint64_t descendants_start_time(pid_t pid)
+static struct descendant *find_own(enum descendants_scope scope, int number, size_t *count_out)
 {
-	char text[NUM_TEXT_BYTES + 1];
-	struct descendant process;
+	const struct process_filter search = { .parent = (uint64_t)getpid(), .scope = scope };
 
-	text[num_put((uint64_t)pid, text)] = '\0';
-	return read_process(text, &process) ? process.started : 0;
+	return find(&search, number, count_out);
 }
 
-struct descendant *descendants_find(size_t *count_out)
+static bool read_pid(uint64_t pid, struct descendant *out)
 {
-	return find(&(struct process_filter){ .parent = (uint64_t)getpid() }, 0, count_out);
+	char text[NUM_TEXT_BYTES + 1];
+
+	text[num_put(pid, text)] = '\0';
+	return read_process(text, out);
+}
+
+uint64_t descendants_start_time(pid_t pid)
+{
+	struct descendant process;
+
+	return read_pid((uint64_t)pid, &process) ? process.started : 0;
+}
+
+struct descendant *descendants_find(enum descendants_scope scope, size_t *count_out)
+{
+	return find_own(scope, 0, count_out);
+}
+
+static bool has_shelter(void)
+{
+	bool is_found = false;
+	size_t count;
+	struct descendant *all = find_own(DESCENDANTS_ALL, 0, &count);
+
+	for (size_t i = 0; i < count; i++)
+		is_found = is_found || is_shelter(&all[i]);
+	mem_free(all);
+	return is_found;
+}
+
+/* A single scan can miss a process whose parent exits meanwhile. */
+bool descendants_are_sheltered(void)
+{
+	size_t count = 0;
+
+	for (int i = 0; i < 2 && count == 0; i++)
+		mem_free(find_own(DESCENDANTS_UNSHELTERED, 0, &count));
+	return count == 0 && has_shelter();
+}
+
+bool descendants_may_have_ancestor(const char *name)
+{
+	uint64_t child = (uint64_t)getpid(), pid = (uint64_t)getppid();
+	struct descendant process;
+
+	for (; read_pid(pid, &process); child = pid, pid = process.parent)
+		if (strcmp(process.name, name) == 0)
+			return true;
+	return !read_pid(child, &process) || process.parent != pid;
 }
 
 void descendants_describe(const struct descendant *all, size_t count,
@@ -230,12 +285,12 @@ void descendants_describe(const struct descendant *all, size_t count,
 		(void)snprintf(out + used, DESCENDANTS_TEXT_BYTES - used, ", ...");
 }
 
-size_t descendants_signal(int number)
+size_t descendants_signal(enum descendants_scope scope, int number)
 {
 	size_t count;
 
 	raise_priority(0);
-	mem_free(find(&(struct process_filter){ .parent = (uint64_t)getpid() }, number, &count));
+	mem_free(find_own(scope, number, &count));
 	return count;
 }
 
@@ -245,12 +300,9 @@ static size_t count_living(const struct descendant_tree *tree)
 	struct descendant now;
 	size_t count = 0;
 
-	for (size_t i = 0; i < tree->count; i++) {
-		char pid[NUM_TEXT_BYTES + 1];
-
-		pid[num_put(tree->items[i].pid, pid)] = '\0';
-		count += read_process(pid, &now) && now.started == tree->items[i].started;
-	}
+	for (size_t i = 0; i < tree->count; i++)
+		count +=
+			read_pid(tree->items[i].pid, &now) && now.started == tree->items[i].started;
 	return count;
 }
 
@@ -349,12 +401,11 @@ static int kill_children(bool *is_permitted)
 }
 
 /* Kill the descendants that /proc shows. Return whether all signals were permitted. */
-static bool kill_found(void)
+static bool kill_found(enum descendants_scope scope)
 {
 	bool is_permitted = true;
 	size_t count;
-	struct descendant *all =
-		find(&(struct process_filter){ .parent = (uint64_t)getpid() }, SIGKILL, &count);
+	struct descendant *all = find_own(scope, SIGKILL, &count);
 
 	for (size_t i = 0; i < count; i++)
 		is_permitted &= !all[i].is_protected;
@@ -362,15 +413,24 @@ static bool kill_found(void)
 	return is_permitted;
 }
 
-bool descendants_kill_permitted(void)
+bool descendants_kill_permitted(enum descendants_scope scope)
 {
 	uint64_t pause_ms = AGAIN_MS;
 	bool is_permitted = true;
 
 	raise_priority(0);
+	/* The list of children does not show which are shelters, so scan while there is one. */
+	while (scope == DESCENDANTS_UNSHELTERED && has_shelter()) {
+		is_permitted = kill_found(scope);
+		clock_pause(LOOK_AT_ALL_MS);
+		if (reap() < 0 || descendants_are_sheltered())
+			return true;
+		if (!is_permitted)
+			return false;
+	}
 	while (kill_children(&is_permitted) >= 0) {
 		/* A dying process hides its children, or the kernel has no child list. */
-		if (pause_ms > LOOK_AT_ALL_MS && (!kill_found() || !is_permitted))
+		if (pause_ms > LOOK_AT_ALL_MS && (!kill_found(scope) || !is_permitted))
 			return reap() < 0;
 		clock_pause(pause_ms);
 		pause_ms = pause_ms < AGAIN_MAX_MS ? 2 * pause_ms : AGAIN_MAX_MS;
@@ -378,8 +438,8 @@ bool descendants_kill_permitted(void)
 	return true;
 }
 
-void descendants_kill_all(void)
+void descendants_kill_all(enum descendants_scope scope)
 {
-	while (!descendants_kill_permitted())
+	while (!descendants_kill_permitted(scope))
 		clock_pause(AGAIN_MAX_MS);
 }

@@ -16,6 +16,13 @@ enum {
 	DESCENDANTS_TEXT_BYTES = 200
 };
 
+#define DESCENDANTS_SHELTER_NAME "lease-shelter"
+
+enum descendants_scope {
+	DESCENDANTS_ALL,
+	DESCENDANTS_UNSHELTERED /* not a shelter, or below one; see process/shelter.h */
+};
+
 struct descendant {
 	uint64_t pid, parent, group, session;
 	uint64_t started; /* start time in clock ticks since boot; detects a reused process ID */
@@ -31,7 +38,13 @@ struct descendant {
 uint64_t descendants_start_time(pid_t pid);
 
 /* Return the live descendants and store their count. The caller frees the array with mem_free. */
-struct descendant *descendants_find(size_t *count_out);
+struct descendant *descendants_find(enum descendants_scope scope, size_t *count_out);
+
+/* Return whether there are descendants, and all of them are sheltered. */
+bool descendants_are_sheltered(void);
+
+/* Return whether an ancestor has this name, or one has exited during the search. */
+bool descendants_may_have_ancestor(const char *name);
 
 /* Name the first few of these processes for a message, as in "nginx (4711), ...". */
 void descendants_describe(const struct descendant *all, size_t count,
@@ -41,7 +54,7 @@ void descendants_describe(const struct descendant *all, size_t count,
  * Send a signal to all live descendants, and return their count. This also raises the caller to
  * real-time priority, if permitted.
  */
-size_t descendants_signal(int number);
+size_t descendants_signal(enum descendants_scope scope, int number);
 
 /* The processes of one command that have been found so far. Initialize it to zero. */
 struct descendant_tree {
@@ -60,9 +73,9 @@ size_t descendants_signal_tree(struct descendant_tree *tree, pid_t pid, int numb
  * Kill all descendants and reap them. Block until none is left. This also raises the caller to
  * real-time priority, if permitted.
  */
-void descendants_kill_all(void);
+void descendants_kill_all(enum descendants_scope scope);
 
 /* Do the same, but return false instead of waiting for a process that may not be signaled. */
-bool descendants_kill_permitted(void);
+bool descendants_kill_permitted(enum descendants_scope scope);
 
 #endif

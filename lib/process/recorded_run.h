@@ -5,15 +5,15 @@
  * The command runs under process/supervisor, so it and all its descendants are terminated at its
  * deadline, when this process dies, and when the command is killed. Processes that outlive a
  * success are left running. After a failure, those in this session are waited for, so that they do
- * not overlap with a retry. Termination signals are forwarded, as by process/child_run.
+ * not overlap with a retry. Sheltered processes (process/shelter.h) are exempt from all of this.
+ * Termination signals are forwarded, as by process/child_run.
  */
 #ifndef PROCESS_RECORDED_RUN_H
 #define PROCESS_RECORDED_RUN_H
 
-#include "base/buf.h"
 #include "base/err.h"
 #include "process/child_run.h"
-#include "process/input_replay.h"
+#include "process/output_relay.h"
 
 /* once(1) dies of this signal if it has not started its command yet, and otherwise ignores it. */
 #define RECORDED_WITHDRAW_SIGNAL SIGRTMIN
@@ -24,12 +24,16 @@ struct recorded_run {
 	uint64_t deadline_ms; /* time of SIGTERM, on clock_now_ms; UINT64_MAX: none */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL */
 	int liveness_fd; /* held open until the command is gone, even if this process dies; or -1 */
-	struct input_replay *input; /* NULL: the command inherits standard input */
-	int out_fd; /* receives the command's standard output */
-	/* Receive the start of standard output and the end of standard error. */
-	struct buf *out, *err;
+	bool shelters; /* put the processes that are left running in a shelter */
+	struct output_relay *relay; /* open */
 	int (*before_exec)(void *arg); /* as in struct child_config; may be NULL */
 	child_wait_fn *on_wait;
+	int event_fd; /* on_wait is also called when this is readable; 0: none */
+	/*
+	 * Called repeatedly after the command has exited; may be NULL. The run continues while this
+	 * returns true. After a signal or the deadline, must_stop is set, and the wait is limited.
+	 */
+	bool (*is_busy)(void *arg, bool must_stop);
 	void *arg;
 };
 
@@ -44,14 +48,11 @@ struct recorded_result {
 	enum recorded_end end;
 	unsigned code; /* exit status; 0 only for RECORDED_EXITED, and 124 for a timeout */
 	int end_signal; /* the first termination signal that this process received, or 0 */
-	bool is_out_cut, is_err_cut; /* the captured output is truncated */
-	bool is_output_held; /* see struct child_pipes */
-	int input_error, output_error; /* negative errno from relaying input or output, or 0 */
 };
 
 /*
- * Run the command to completion. The caller must have called child_block_signals, and must have no
- * other children. This process ignores SIGPIPE afterwards.
+ * Run the command to completion. The caller must have blocked the termination signals, and must
+ * have no other children. This process ignores SIGPIPE afterwards.
  *
  * Return 0, or a negative errno if the command could not be started, which is -ENOSYS if this
  * system cannot supervise it.

@@ -160,7 +160,7 @@ static void end_processes(struct supervisor *l)
 	pid_t pid;
 
 	if (poll(&status_pipe, 1, CLOSE_MS) <= 0) {
-		descendants_kill_all();
+		descendants_kill_all(l->ends.config.scope);
 		return;
 	}
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 0UL);
@@ -358,7 +358,7 @@ static bool check_end(struct supervisor *l)
 		return false;
 	l->guard = 0; /* its process ID may be reused from here on */
 	l->result = (struct supervisor_result){ .end = SUPERVISOR_EXPIRED, .code = 128 + SIGKILL };
-	return supervisor_kill(l->ends.page);
+	return supervisor_kill(&l->ends);
 }
 
 bool supervisor_has_ended(struct supervisor *l, struct supervisor_result *out)

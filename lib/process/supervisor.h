@@ -68,6 +68,8 @@ struct supervisor_config {
 	char *const *argv; /* borrowed */
 	sigset_t mask; /* the command's signal mask */
 	enum supervisor_leftovers leftovers;
+	enum descendants_scope scope; /* the processes that are awaited and terminated */
+	bool shelters; /* put those that are left running in a shelter (process/shelter.h) */
 	/* Time from SIGTERM to SIGKILL. With SUPERVISOR_KILL, also the wait before SIGTERM. */
 	uint64_t grace_ms;
 	int liveness_fd; /* held open until all three supervising processes have exited; or -1 */

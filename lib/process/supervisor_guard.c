@@ -30,14 +30,15 @@ void supervisor_hide_argv(void)
 		memset(words, 0, (size_t)(end - words));
 }
 
-bool supervisor_kill(struct supervisor_page *page)
+bool supervisor_kill(const struct supervisor_channels *e)
 {
+	struct supervisor_page *page = e->page;
 	struct descendant *all;
 	size_t count;
 
-	if (descendants_kill_permitted())
+	if (descendants_kill_permitted(e->config.scope))
 		return true;
-	all = descendants_find(&count);
+	all = descendants_find(e->config.scope, &count);
 	if (!page->has_survivors)
 		descendants_describe(all, count, page->names);
 	page->has_survivors = true;
@@ -106,7 +107,7 @@ static void kill_command(const struct supervisor_channels *e)
 {
 	struct pollfd owner = { .fd = e->control[0] };
 
-	while (!supervisor_kill(e->page))
+	while (!supervisor_kill(e))
 		if (poll(&owner, 1, SUPERVISOR_SURVIVORS_MS) > 0) {
 			log_error(
 				"cannot terminate %s: Operation not permitted; nothing renews the "
@@ -135,7 +136,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 		e->page->error = errno;
 		e->page->state = SUPERVISOR_STATE_ENDED;
 	}
-	(void)prctl(PR_SET_NAME, "lease-guard");
+	(void)prctl(PR_SET_NAME, SUPERVISOR_GUARD_NAME);
 	supervisor_hide_argv();
 	(void)setsid(); /* cannot fail: this process is not a group leader */
 	/* Let the command alone close its input and output. kill_command needs standard error. */
@@ -143,6 +144,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 		(void)dup2(null, fd);
 	children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	fd_close_others((int[]){ e->control[0], children, e->config.liveness_fd }, 3);
+	log_redirect(NULL, NULL); /* the owner's sink may use the closed descriptors */
 	watch(e, children);
 	if (e->page->state != SUPERVISOR_STATE_ENDED)
 		kill_command(e);

@@ -18,6 +18,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "process/descendants.h"
+#include "process/shelter.h"
 #include "process/supervisor_shared.h"
 
 #include "base/banned.h"
@@ -34,6 +35,7 @@ struct parent {
 	struct supervisor_page *page;
 	enum supervisor_leftovers
 		leftovers; /* LEAVE_AFTER_SUCCESS is resolved when the command exits */
+	enum descendants_scope scope;
 	int children; /* a signalfd */
 	pid_t command; /* 0 before it starts and after it exits */
 	bool is_running, is_alone; /* is_alone: no child is left */
@@ -76,6 +78,7 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 static void start(struct parent *p)
 {
 	const struct supervisor_channels *e = p->ends;
+	char **environment = environ;
 	pid_t self = getpid();
 	int null;
 
@@ -88,6 +91,7 @@ static void start(struct parent *p)
 		p->page->error = errno;
 		p->command = 0;
 	}
+	environ = environment; /* the child may have replaced it */
 	supervisor_hide_argv();
 	/* Do not hold the standard streams open after the command has closed them. */
 	null = fd_open("/dev/null", O_RDWR, 0);
@@ -124,7 +128,7 @@ static bool is_awaited(const struct parent *p, const struct descendant *process)
 static void terminate_awaited(const struct parent *p)
 {
 	size_t count;
-	struct descendant *all = descendants_find(&count);
+	struct descendant *all = descendants_find(p->scope, &count);
 
 	for (size_t i = 0; i < count; i++)
 		if (is_awaited(p, &all[i]))
@@ -146,7 +150,7 @@ static bool may_exit(struct parent *p)
 		return false;
 	if (p->leftovers == SUPERVISOR_LEAVE || now_ms < p->look_ms)
 		return p->leftovers == SUPERVISOR_LEAVE;
-	all = descendants_find(&count);
+	all = descendants_find(p->scope, &count);
 	for (size_t i = 0; i < count; i++)
 		if (is_awaited(p, &all[i]))
 			all[awaited++] = all[i];
@@ -274,19 +278,21 @@ static uint64_t enforce(struct parent *p)
 			p->page->status = SIGKILL;
 		else if (p->page->left == 0 &&
 			 !p->is_terminating) /* there was no time for SIGTERM */
-			p->page->left = (unsigned)descendants_signal(SIGKILL);
-		if (!supervisor_kill(p->page)) {
+			p->page->left = (unsigned)descendants_signal(p->scope, SIGKILL);
+		if (!supervisor_kill(p->ends)) {
 			wake_owner(p);
-			descendants_kill_all();
+			descendants_kill_all(p->scope);
 		}
+		p->command = 0;
 		return now_ms;
 	}
 	if (now_ms >= term_ms && !p->is_terminating) {
-		size_t count = descendants_signal(SIGTERM);
+		size_t count = descendants_signal(p->scope, SIGTERM);
 
 		p->is_terminating = true;
 		p->page->left = p->command == 0 ? (unsigned)count : 0;
-		(void)descendants_signal(SIGCONT); /* so that stopped processes get SIGTERM */
+		(void)descendants_signal(p->scope,
+					 SIGCONT); /* so that stopped processes get SIGTERM */
 	}
 	if (p->is_terminating)
 		return kill_ms;
@@ -306,11 +312,31 @@ static void wait_until(struct parent *p, uint64_t point_ms)
 		read_control(p);
 }
 
+static bool has_only_shelters(const struct parent *p)
+{
+	return p->command == 0 && p->scope == DESCENDANTS_UNSHELTERED &&
+	       descendants_are_sheltered();
+}
+
+static _Noreturn void finish(const struct parent *p)
+{
+	bool shelters = p->ends->config.shelters && !p->is_alone;
+
+	if (shelters)
+		shelter_enter();
+	p->page->state = SUPERVISOR_STATE_ENDED;
+	(void)fd_close(p->ends->status_pipe[1]); /* wakes the owner sooner than our exit */
+	if (shelters)
+		shelter_stay();
+	_exit(0);
+}
+
 void supervisor_parent(const struct supervisor_channels *e)
 {
 	struct parent p = { .ends = e,
 			    .page = e->page,
 			    .leftovers = e->config.leftovers,
+			    .scope = e->config.scope,
 			    .is_owned = true,
 			    .term_ms = UINT64_MAX,
 			    .kill_ms = UINT64_MAX,
@@ -318,7 +344,7 @@ void supervisor_parent(const struct supervisor_channels *e)
 			    .pause_ms = LOOK_MIN_MS };
 	sigset_t child;
 
-	(void)prctl(PR_SET_NAME, "lease-parent");
+	(void)prctl(PR_SET_NAME, SUPERVISOR_PARENT_NAME);
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	(void)fd_close(e->line[1]); /* these two ends belong to the owner */
 	(void)fd_close(e->status_pipe[0]);
@@ -327,12 +353,8 @@ void supervisor_parent(const struct supervisor_channels *e)
 	p.children = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	while (p.is_owned || p.is_running) {
 		reap_children(&p);
-		if (p.is_running && (p.is_alone || may_exit(&p))) {
-			p.page->state = SUPERVISOR_STATE_ENDED;
-			/* Wakes the owner sooner than our exit. */
-			(void)fd_close(e->status_pipe[1]);
-			break;
-		}
+		if (p.is_running && (p.is_alone || may_exit(&p) || has_only_shelters(&p)))
+			finish(&p);
 		wait_until(&p, enforce(&p));
 	}
 	_exit(0);

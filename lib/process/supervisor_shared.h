@@ -10,6 +10,9 @@
 
 #include "process/supervisor.h"
 
+#define SUPERVISOR_GUARD_NAME "lease-guard"
+#define SUPERVISOR_PARENT_NAME "lease-parent"
+
 enum {
 	SUPERVISOR_VARIABLES_BYTES = 2048,
 	SUPERVISOR_LATE_MS = 50, /* delay before the guard acts, and again before the owner does */
@@ -56,7 +59,7 @@ struct supervisor_channels {
 void supervisor_hide_argv(void);
 
 /* Kill all descendants. If some may not be signaled, name them in the page and return false. */
-bool supervisor_kill(struct supervisor_page *page);
+bool supervisor_kill(const struct supervisor_channels *ends);
 
 /* Run the guard or the parent process. */
 _Noreturn void supervisor_guard(const struct supervisor_channels *ends);

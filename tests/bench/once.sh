@@ -36,32 +36,55 @@ fi
 step_row() {
 	loop="for i in $(seq -s ' ' "$once_steps"); do"
 	budget row wall 0.83 "$1: a run of $once_steps steps" \
-		"$new_key; once -s $2 \$key -- sh -ec '$loop once step \$i -- /bin/true; done'" \
+		"$new_key; once -q -s $2 \$key -- sh -ec '$loop once step \$i -- /bin/true; done'" \
 		"$once_steps plain calls" \
-		"set -e; $new_key; $loop once -s $2 \$key.\$i -- /bin/true; done"
+		"set -e; $new_key; $loop once -q -s $2 \$key.\$i -- /bin/true; done"
 }
 
-# resume_row NAME URL: passing a finished step may cost five runs of /bin/true. The runbook fails
-# after its last step, so that every call resumes it.
+# resume_row NAME URL COUNT: passing a finished step may cost five runs of /bin/true. The runbook
+# fails after its last step, so that every call resumes it.
 resume_row() {
-	loop="for i in $(seq -s ' ' "$once_finished"); do"
+	loop="for i in $(seq -s ' ' "$3"); do"
 	echo "$loop once step \$i -- /bin/true; done; exit 3" >"$bench_dir/runbook"
-	resume="once -q -s $2 resumed -- sh -e $bench_dir/runbook; [ \$? = 3 ]"
+	resume="once -q -s $2 resumed -- sh -e $bench_dir/runbook 2>/dev/null; [ \$? = 3 ]"
 	sh -c "$resume" || failed "$1: the first run of the runbook"
-	budget row wall 0.2 "$1: resuming past $once_finished finished steps" "$resume" \
-		"$once_finished runs of /bin/true" "$loop /bin/true; done"
+	budget row wall 0.2 "$1: resuming past $3 finished steps" "$resume" \
+		"$3 runs of /bin/true" "$loop /bin/true; done"
+}
+
+# connections_row NAME URL: a run may open two connections, however many steps run in parallel.
+connections_row() {
+	uses strace || return 0
+	title="$1: a run of $once_steps parallel steps"
+	if ! strace -f -e trace=connect -o "$bench_dir/trace" once -q -s "$2" parallel -- \
+		sh -c "seq $once_steps | xargs -P 0 -I {} once step {} -- /bin/true" ||
+		! count=$(grep -c AF_INET "$bench_dir/trace"); then
+		failed "$title"
+		return
+	fi
+	awk -v title="$title" -v count="$count" 'BEGIN {
+		printf "%s\tthe limit\tconnections\t1\t%d\t2\t%.2f\t0\n", title, count, 2 / count
+	}' >>"$table"
+	[ "$count" -le 2 ] || printf '%s' "$missed"
+	echo "ok - $title: $count of 2 connections"
 }
 
 # server_rows KIND NAME: add the rows of a store that needs a server.
 server_rows() {
 	start_servers "$1" || return 0
 	step_row "$2" "$empty_url"
-	[ "$1" != paxosd ] || resume_row "$2" "$empty_url"
+	case $1 in
+	paxosd) resume_row "$2" "$empty_url" "$once_finished" ;;
+	postgres)
+		resume_row "$2" "$empty_url" "$((once_steps - 1))"
+		budget connections_row "$2" "$empty_url"
+		;;
+	esac
 	stop_servers
 }
 
 step_row 'local:' "local:$bench_dir/steps.db"
-resume_row 'local:' "local:$bench_dir/resume.db"
+resume_row 'local:' "local:$bench_dir/resume.db" "$once_finished"
 # Starting the servers would make the short run several times longer.
 if [ "$mode" = --write ]; then
 	server_rows paxosd paxosd

@@ -9,7 +9,8 @@ record of effects is kept outside the tools. Each runbook is called in rounds un
 FAULTS kinds of fault (default: all) and succeeded. Between rounds, the model acts as the operator.
 It requires that:
 
-- status 0 means that every step has completed, and the output has the result of each;
+- status 0 means that every step has completed, and has stored its result;
+- the script receives only the value that a completed command has printed;
 - a step that has been shown as done never runs again, unless the operator repeats it;
 - a step whose outcome is unknown runs again only with --on-crash rerun, or after once forget;
 - two runs of a step overlap only if the first has lost its claim;
@@ -56,7 +57,7 @@ WRAPPERS = {
 }
 COMMAND = """exec 3<>"/dev/tcp/127.0.0.1/$MODEL_PORT"
 [ "$2" = honest ] || trap 'exit 0' TERM
-echo "$1 $STEP_ATTEMPT ${STEP_RUN%%:*} $$" >&3
+echo "$1 $STEP_ATTEMPT $RUN_PID $STEP_PID $$" >&3
 while read -r order <&3; do eval "$order"; echo >&3; done
 exit 1
 """
@@ -73,11 +74,11 @@ def require(condition, text):
 
 
 def tool(*argv, statuses=(0,)):
-    """Run a client of the store, and return the JSON objects that it prints."""
+    """Run a client of the store, and return the lines or JSON objects that it prints."""
     done = subprocess.run([*argv, "-t", f"{PATIENCE}s"], stdin=subprocess.DEVNULL, text=True,
                           capture_output=True, timeout=PATIENCE, check=False)
     require(done.returncode in statuses, f"{argv} exits with {done.returncode}: {done.stderr}")
-    return [json.loads(line) for line in done.stdout.splitlines() if "-j" in argv]
+    return [json.loads(line) if "-j" in argv else line for line in done.stdout.splitlines()]
 
 
 def server(request):
@@ -121,7 +122,25 @@ def has_children():
 
 
 def descendants():
-    return [int(name) for name in os.listdir("/proc") if name.isdigit() and lineage(int(name))]
+    """Return the live descendants of the model, each after its parent."""
+    children = collections.defaultdict(list)
+    for pid in map(int, filter(str.isdigit, os.listdir("/proc"))):
+        children[parent_of(pid)].append(pid)
+    found = children[os.getpid()]
+    for pid in found:
+        found += children[pid]
+    return found
+
+
+def supervise(function):
+    """Call a function, kill the processes that it leaves, and log the counts."""
+    require(ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0, "prctl has failed")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    try:
+        function()
+    finally:
+        send(descendants(), signal.SIGKILL)
+    log(", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
 
 
 def claims():
@@ -145,7 +164,8 @@ class Run:
     """One execution of the command of a step."""
     step: "Step"
     attempt: int
-    owner: int  # the process ID of its `once step`
+    owner: int  # the process ID of the `once` that has the run's lease
+    client: int  # that of its `once step`
     pid: int
     round: "Round"
     connection: socket.socket
@@ -188,6 +208,7 @@ class Step:
     path: str
     may_rerun: bool
     is_nesting: bool  # it contains steps, instead of a command
+    has_value: bool = False
     wrappers: list = ()  # between `once step` and the command
     runs: list = dataclasses.field(default_factory=list)  # since the last `once forget`
     done_at: int = None  # the number of attempts with which it was shown as done
@@ -199,6 +220,7 @@ class Step:
 class Runbook:
     def __init__(self, rng, key):
         self.rng, self.key, self.steps = rng, key, {}
+        self.shell = rng.choice(["dash", "bash"])
         self.lost = set()  # the processes whose leases the model has revoked
         self.write("main", self.script(""))
 
@@ -208,7 +230,7 @@ class Runbook:
 
     def wrap(self, kinds, name):
         """Return a random nesting of wrappers, as a list and as the start of a command line."""
-        chosen = self.rng.sample(kinds, self.rng.choice([0, 0, 0, 1, 1, 2, 3]))
+        chosen = self.rng.sample(kinds, min(len(kinds), self.rng.choice([0, 0, 0, 1, 1, 2, 3])))
         return chosen, "".join(WRAPPERS[k].format(name=f"{self.key}.{name}") + " " for k in chosen)
 
     def script(self, prefix):
@@ -233,13 +255,17 @@ class Runbook:
             step.wrappers, inner = self.wrap(list(WRAPPERS), file + ".inner")
             # Unlike once, dlock and timeout pass on the status 0 of a command that they cut short.
             manner = "honest" if step.wrappers or rng.random() < 0.5 else "lying"
-            self.write(file, "export STEP_RUN=$ONCE_RUN STEP_ATTEMPT=$ONCE_ATTEMPT\n"
+            self.write(file, "export STEP_ATTEMPT=$ONCE_ATTEMPT\n"
                              f"exec {inner}bash command.sh {path} {manner}")
-        options = ["--lost-after 10m"] + ["--on-crash rerun"] * step.may_rerun
+        step.has_value = not step.is_nesting and rng.random() < 0.6
+        options = ["--value"] * step.has_value + ["--on-crash rerun"] * step.may_rerun
         options += rng.choice([[], [f"--retries {rng.randint(1, 2)} --retry-delay 10ms"]])
         options += rng.choice([[], [], ["--time-limit ${LIMIT_MS}ms"]])
-        _, outer = self.wrap(["timeout", "dlock", "hbmon"], file + ".outer")
-        line = f"{outer}once step {name} {' '.join(options)} -- sh {file}.sh"
+        # hbmon run would send the output of the step to a pipe, which once refuses.
+        _, outer = self.wrap(["timeout", "dlock"], file + ".outer")
+        line = f"{outer}sh pid.sh STEP_PID once step {name} {' '.join(options)} -- sh {file}.sh"
+        if step.has_value:
+            line = f'(value=$({line}) && echo "{path}=$value" >>"$VALUES")'
         # A careless script ignores a failure, which once can detect if the step was reached.
         return f"{{ {line} || :; }}" if not outer and rng.random() < 0.4 else line
 
@@ -266,6 +292,9 @@ class Runbook:
         rows = self.look()
         for path, step in self.steps.items():
             require(step.done_at or not has_succeeded, f"{path} is shown as {rows.get(path)}")
+            if has_succeeded and step.has_value:
+                value = tool("once", "show", self.key, path)
+                require(len(value) == 1 and value[0] in step.results(), f"{path} stores {value}")
             if not step.runs:
                 continue
             run, row = max(step.runs, key=lambda run: run.attempt), rows.get(path)
@@ -298,8 +327,8 @@ class Runbook:
             if step.results():
                 log(f"operator: mark {step.path}")
                 # A request of a killed once can still arrive, and complete the step first.
-                tool("once", "mark", self.key, step.path, "--note", "checked", "--result",
-                     step.results()[-1], statuses=(0, 1))
+                tool("once", "mark", self.key, step.path, "--note", "checked",
+                     *["--result", step.results()[-1]] * step.has_value, statuses=(0, 1))
             else:
                 self.forget(step.path)
             counts["unknown outcomes"] += 1
@@ -332,25 +361,24 @@ class Round:
         name = f"call{counts['calls']}"
         counts["calls"] += 1
         _, outer = self.book.wrap(list(WRAPPERS), name)
-        line = (f"exec {outer}{ONCE} --on-crash rerun --retries {self.rng.randint(0, 1)} "
-                f"--retry-delay 10ms {self.book.key} -- sh main.sh")
+        line = (f"exec {outer}sh pid.sh RUN_PID {ONCE} --on-crash rerun --retry-delay 10ms "
+                f"--retries {self.rng.randint(0, 1)} {self.book.key} -- {self.book.shell} main.sh")
         limit = self.rng.randint(50, 250) if self.is_hurried else 3600000
         log(f"{name}: LIMIT_MS={limit} {line}")
-        with open(name, "w") as output:
-            process = subprocess.Popen(["sh", "-c", line], stdin=subprocess.DEVNULL, stdout=output,
-                                       env={**os.environ, "LIMIT_MS": str(limit)},
-                                       start_new_session=True)
-        self.calls[name] = process
+        pathlib.Path(name).touch()
+        self.calls[name] = subprocess.Popen(
+            ["sh", "-c", line], stdin=subprocess.DEVNULL, stdout=sys.stderr, start_new_session=True,
+            env={**os.environ, "LIMIT_MS": str(limit), "VALUES": name})
 
     def collect(self, name):
         self.statuses.append(self.calls.pop(name).returncode)
         log(f"{name}: status {self.statuses[-1]}")
         if self.statuses[-1] == 0:
             self.book.require_completed()
-            lines = pathlib.Path(name).read_text().splitlines()
-            for step in self.book.steps.values():
-                require(step.is_nesting or sum(line in step.results() for line in lines) == 1,
-                        f"{name} has printed {lines}, but the results are {step.results()}")
+        for line in pathlib.Path(name).read_text().splitlines():
+            path, _, value = line.partition("=")
+            require(path in self.book.steps and value in self.book.steps[path].results(),
+                    f"{name} has received {line}")
 
     def later(self, seconds, function):
         self.timers.append((time.monotonic() + seconds, function))
@@ -424,8 +452,8 @@ class Round:
             send(chain[:1], signal.SIGKILL)
         elif fault == "killed host":
             send(descendants(), signal.SIGKILL)
-        elif fault in ("killed step", "terminated step") and run.owner in chain:
-            send([run.owner], signal.SIGKILL if fault == "killed step" else signal.SIGTERM)
+        elif fault in ("killed step", "terminated step") and run.client in chain:
+            send([run.client], signal.SIGKILL if fault == "killed step" else signal.SIGTERM)
             require(run.ends_by_itself(), f"the command of {run.step.path} outlives its once")
         elif fault == "frozen host":
             self.expire(lambda pid: pid in chain)
@@ -490,19 +518,14 @@ def finish(book, listener, fault_count):
 def main():
     seed, runbooks = map(int, sys.argv[1:3])
     fault_count = int(sys.argv[3]) if sys.argv[3:] else len(FAULTS)
-    require(ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0, "prctl has failed")
     listener = socket.create_server(("127.0.0.1", 0))
     os.environ["MODEL_PORT"] = str(listener.getsockname()[1])
     pathlib.Path("command.sh").write_text(COMMAND)
+    pathlib.Path("pid.sh").write_text('export "$1=$$"; shift; exec "$@"\n')
     pathlib.Path("timeout.sh").write_text('exec timeout "${LIMIT_MS}e-3" "$@"\n')
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that no process is left
-    try:
-        for number in range(seed, seed + runbooks):
-            finish(Runbook(random.Random(number), f"book{number}"), listener, fault_count)
-    finally:
-        send(descendants(), signal.SIGKILL)
-    log(", ".join(f"{count} {name}" for name, count in sorted(counts.items())))
+    for number in range(seed, seed + runbooks):
+        finish(Runbook(random.Random(number), f"book{number}"), listener, fault_count)
 
 
 if __name__ == "__main__":
-    main()
+    supervise(main)

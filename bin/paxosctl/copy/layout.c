@@ -35,11 +35,9 @@ static bool is_candidate(const struct kv_item *item)
 
 enum layout_kind layout_kind_of(const struct kv_item *item)
 {
-	static const char *const active[] = {
-		LOCK_PREFIX,           "holdfast/lock-slot/",     "holdfast/once-run/",
-		"holdfast/once-slot/", "holdfast/once-step-run/", "holdfast/hbmon-run/",
-		"holdfast/tpc/begun/"
-	};
+	static const char *const active[] = { LOCK_PREFIX,           "holdfast/lock-slot/",
+					      "holdfast/once-run/",  "holdfast/once-slot/",
+					      "holdfast/hbmon-run/", "holdfast/tpc/begun/" };
 	struct span key = inner_key(item->key);
 
 	if (span_starts(key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
@@ -76,9 +74,9 @@ const char *layout_request_of(struct span key, struct span *name)
 	} parts[] = { { "holdfast/once/", "once" },
 		      { "holdfast/once-out/", "once" },
 		      { "holdfast/once-err/", "once" },
-		      { "holdfast/once-step/", "once-step" },
-		      { "holdfast/once-step-out/", "once-step" },
-		      { "holdfast/once-step-err/", "once-step" },
+		      { "holdfast/once-step/", "once" },
+		      { "holdfast/once-step-value/", "once" },
+		      { "holdfast/once-step-log/", "once" },
 		      { "holdfast/hbmon/", "hbmon" },
 		      { "holdfast/hbmon-out/", "hbmon" },
 		      { "holdfast/hbmon-err/", "hbmon" } };
@@ -91,6 +89,8 @@ const char *layout_request_of(struct span key, struct span *name)
 
 		if (span_starts(key, prefix)) {
 			*name = span_from(key, prefix.len);
+			if (span_starts(key, SPAN_LITERAL("holdfast/once-step")))
+				name->len = span_find(*name, '\t');
 			return parts[i].kind;
 		}
 	}

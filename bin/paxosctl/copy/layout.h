@@ -34,7 +34,7 @@ struct span layout_counter_of(struct span key);
 bool layout_is_temporary_shard(struct span key);
 
 /*
- * If key is the record or the output of a request, return the request's kind, as for
+ * If key is the record, the output or a step of a request, return the request's kind, as for
  * request_record_init, and set *name to its idempotency key. Otherwise, return NULL.
  */
 const char *layout_request_of(struct span key, struct span *name);

@@ -164,6 +164,9 @@ static enum exit_code judge_result(struct pass_context *c, struct span key, bool
 	if (code == EXIT_YES && to.state != REQUEST_NONE)
 		code = read_record(&c->from, key, &from);
 	*is_ahead = is_result_ahead(&from, &to);
+	/* A step follows its run, whose later attempts may have done more steps. */
+	if (name.data + name.len < key.data + key.len && from.state != REQUEST_DONE)
+		*is_ahead = *is_ahead || to.attempt > from.attempt;
 	request_record_release(&from);
 	request_record_release(&to);
 	buf_release(&text);

@@ -12,20 +12,22 @@
 #include "base/limit.h"
 #include "base/num.h"
 #include "client/pages.h"
+#include "codec/hex.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
 enum {
-	NUMBERS = 7, /* numeric fields before HOST:PID */
+	NUMBERS = 6, /* numeric fields before the ID */
 	UNKNOWN_MAX = 5 /* consecutive lost responses */
 };
 
 const char *const request_state_names[] = {
 	[REQUEST_NONE] = "none",       [REQUEST_RUNNING] = "running",
 	[REQUEST_CRASHED] = "crashed", [REQUEST_FAILED] = "failed",
-	[REQUEST_DONE] = "done",       [REQUEST_WAITING] = "waiting",
+	[REQUEST_DONE] = "done",       [REQUEST_UNDONE] = "undone",
 	[REQUEST_PENDING] = "pending", [REQUEST_RETRYING] = "retrying",
 	[REQUEST_FOREIGN] = "foreign",
 };
@@ -58,15 +60,14 @@ void request_record_release(struct request_record *r)
 
 /* --- The record's text format. */
 
-/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT UNTIL DURATION HOST:PID NOTE" */
-void request_record_format(const struct request_record *r, char line[static REQUEST_LINE_BYTES])
+/* "done FINGERPRINT CODE SECONDS CUT ATTEMPT UNTIL ID HOST:PID" */
+static void format_line(const struct request_record *r, char line[static REQUEST_LINE_BYTES])
 {
 	(void)snprintf(line, REQUEST_LINE_BYTES,
 		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
-		       " %" PRIu64 " %s%s%s",
+		       " %s %s",
 		       request_state_names[r->state], r->print, r->code, r->time_s, r->cut,
-		       r->attempt, r->until_s, r->duration_ms, r->where,
-		       r->note[0] == '\0' ? "" : " ", r->note);
+		       r->attempt, r->until_s, r->id, r->where);
 }
 
 static enum request_state state_of(struct span word)
@@ -81,22 +82,22 @@ static enum request_state state_of(struct span word)
 /* Parse a record. The line alone cannot show whether a claim on it is still alive. */
 static void read_line(struct span line, struct request_record *r)
 {
-	uint64_t *const numbers[NUMBERS] = { &r->print,   &r->code,    &r->time_s,     &r->cut,
-					     &r->attempt, &r->until_s, &r->duration_ms };
+	uint64_t *const numbers[NUMBERS] = { &r->print, &r->code,    &r->time_s,
+					     &r->cut,   &r->attempt, &r->until_s };
 	struct span word = { 0 };
 	enum request_state state;
 
 	r->state = REQUEST_FOREIGN;
+	(void)snprintf(r->line, sizeof(r->line), "%.*s", (int)line.len, line.data);
 	(void)span_cut(&line, ' ', &word); /* a missing word matches no state */
 	state = state_of(word);
 	for (size_t i = 0; i < NUMBERS; i++)
 		if (!span_cut(&line, ' ', &word) || num_parse(word, 0, UINT64_MAX, numbers[i]) < 0)
 			return;
-	if (!span_cut(&line, ' ', &word))
+	if (!span_cut(&line, ' ', &word) || !request_id_is_valid(word) || line.len == 0)
 		return;
-	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)word.len, word.data);
-	(void)snprintf(r->note, sizeof(r->note), "%.*s", (int)line.len,
-		       line.len == 0 ? "" : line.data);
+	(void)snprintf(r->id, sizeof(r->id), "%.*s", (int)word.len, word.data);
+	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)line.len, line.data);
 	r->state = state;
 }
 
@@ -130,7 +131,6 @@ static void copy_output(const struct kv_item *item, struct buf *out)
 static void read_record(const struct kv_item *item, bool has_runner, struct request_record *r)
 {
 	r->revision = item == NULL ? 0 : item->mod_revision;
-	r->created = item == NULL ? 0 : item->create_revision;
 	r->lease = item == NULL ? 0 : item->lease;
 	r->state = REQUEST_NONE;
 	r->attempt = 0;
@@ -144,10 +144,7 @@ static void read_record(const struct kv_item *item, bool has_runner, struct requ
 
 static void read_guard(const struct kv_item *item, struct request_record *r)
 {
-	if (r->guard_value.len > 0)
-		r->is_barred = item == NULL || !span_equal(item->value, r->guard_value);
-	else
-		r->is_barred = item != NULL;
+	r->is_barred = item != NULL;
 	if (item != NULL)
 		(void)snprintf(r->guard_owner, sizeof(r->guard_owner), "%.*s", (int)item->value.len,
 			       item->value.data);
@@ -204,12 +201,10 @@ uint64_t request_record_lease(const struct request_record *r)
 /* The run key is deleted both when the run finishes and when its lease expires. */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms)
 {
-	const struct buf *awaited = r->state == REQUEST_RUNNING   ? &r->run_key
-				    : r->state == REQUEST_WAITING ? &r->key
-								  : &r->guard_key;
+	const struct buf *awaited = r->state == REQUEST_RUNNING ? &r->run_key : &r->guard_key;
 	struct store_watch_options options = { .keys.key = buf_span(awaited),
 					       .from_revision = r->read_revision + 1,
-					       .is_delete_only = r->state != REQUEST_WAITING };
+					       .is_delete_only = true };
 	struct store_watch *w = NULL;
 	struct store_events events;
 	enum store_result result = store_watch_open(r->store, &options, &w, &r->why);
@@ -285,6 +280,7 @@ static enum store_result commit(struct request_record *r, struct kv_program *p,
 		return STORE_DONE;
 	key = r->reply.results[0].succeeded ? NULL : item_of(r, 1);
 	r->revision = key == NULL ? r->reply.revision : key->mod_revision;
+	memcpy(r->line, expected->line, sizeof(r->line));
 	return STORE_DONE;
 }
 
@@ -297,22 +293,36 @@ static void end_lease(struct request_record *r, uint64_t lease)
 		(void)store_lease_revoke(r->store, lease, &err);
 }
 
-void request_record_set_where(struct request_record *r)
+void request_format_where(char where[static REQUEST_WHERE_BYTES], pid_t pid)
 {
 	char host[REQUEST_WHERE_BYTES - 16] = "";
 
 	(void)gethostname(host, sizeof(host) - 1); /* a longer name is truncated */
 	host[strcspn(host, " ")] = '\0';
-	(void)snprintf(r->where, sizeof(r->where), "%s:%ld", host, (long)getpid());
+	(void)snprintf(where, REQUEST_WHERE_BYTES, "%s:%d", host, (int)pid);
+}
+
+void request_generate_id(char id[static REQUEST_ID_BYTES])
+{
+	char bytes[REQUEST_ID_BYTES / 2];
+
+	random_fill(bytes, sizeof(bytes));
+	hex_encode(span_of(bytes, sizeof(bytes)), id);
+	id[REQUEST_ID_BYTES - 1] = '\0';
+}
+
+bool request_id_is_valid(struct span text)
+{
+	char bytes[REQUEST_ID_BYTES / 2];
+
+	return text.len == REQUEST_ID_BYTES - 1 && hex_decode(text, bytes) == 0;
 }
 
 /* A guard key that this process has created is compared by its lease; an absent key has lease 0. */
 static struct kv_compare guard_condition(const struct request_record *r)
 {
 	return (struct kv_compare){ .keys.key = buf_span(&r->guard_key),
-				    .target = r->guard_value.len > 0 ? KV_COMPARE_VALUE
-								     : KV_COMPARE_LEASE,
-				    .value = r->guard_value,
+				    .target = KV_COMPARE_LEASE,
 				    .number = (int64_t)r->claim_lease };
 }
 
@@ -329,7 +339,7 @@ static enum store_result commit_claim(struct request_record *r, const struct exp
 	add_delete(&p, &r->err_key);
 	if (r->guard_key.size > 0 && checks_guard)
 		kv_program_add_compare(&p, guard_condition(r));
-	if (r->guard_key.size > 0 && r->guard_value.len == 0)
+	if (r->guard_key.size > 0)
 		add_put(&p, &r->guard_key, span_str(r->where), expected->lease);
 	result = commit(r, &p, expected, is_ours);
 	if (result == STORE_DONE && *is_ours)
@@ -344,14 +354,15 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	uint64_t old_lease = r->lease;
 	enum store_result result;
 
+	if (r->state == REQUEST_NONE || r->state == REQUEST_UNDONE || r->id[0] == '\0')
+		request_generate_id(r->id);
 	r->state = REQUEST_RUNNING;
 	r->print = print;
 	r->attempt++;
-	r->code = r->until_s = r->duration_ms = r->cut = r->lease = 0;
-	r->note[0] = '\0';
-	request_record_set_where(r);
+	r->code = r->until_s = r->cut = r->lease = 0;
+	request_format_where(r->where, getpid());
 	r->time_s = clock_wall_ms() / 1000;
-	request_record_format(r, expected.line);
+	format_line(r, expected.line);
 	result = commit_claim(r, &expected, true, is_ours);
 	if (result == STORE_DONE && *is_ours)
 		end_lease(r, old_lease);
@@ -408,11 +419,11 @@ enum store_result request_record_restore(struct request_record *r, const struct 
 {
 	struct expected expected = { .lease = lease->id };
 	/* A recovering store may have brought back the guard key of a request that has ended. */
-	bool checks_guard = r->guard_value.len == 0 && store_recovery_ms(r->store) == 0;
+	bool checks_guard = store_recovery_ms(r->store) == 0;
 	enum store_result result;
 
 	r->claim_lease = 0; /* the guard key has ended with that lease */
-	request_record_format(r, expected.line);
+	format_line(r, expected.line);
 	result = commit_claim(r, &expected, checks_guard, is_ours);
 	if (result == STORE_DONE && !*is_ours &&
 	    (adopt_own_claim(r, &expected) || adopt_after_failover(r)))
@@ -436,7 +447,7 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	r->state = state;
 	r->time_s = clock_wall_ms() / 1000;
 	r->until_s = kept_s == 0 ? 0 : r->time_s + kept_s;
-	request_record_format(r, expected.line);
+	format_line(r, expected.line);
 	result = commit_result(r, &expected, is_ours);
 	if (result == STORE_DONE && !*is_ours && adopt_after_failover(r))
 		result = commit_result(r, &expected, is_ours);

@@ -23,6 +23,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "base/buf.h"
 #include "client/recipes/lease.h"
@@ -30,8 +31,8 @@
 
 enum {
 	REQUEST_WHERE_BYTES = 96,
-	REQUEST_NOTE_BYTES = 320,
-	REQUEST_LINE_BYTES = 640
+	REQUEST_ID_BYTES = 33, /* 32 hexadecimal digits and a NUL */
+	REQUEST_LINE_BYTES = 320
 };
 
 enum request_state {
@@ -40,7 +41,7 @@ enum request_state {
 	REQUEST_CRASHED, /* its outcome is unknown: it was killed, or its process lost the lease */
 	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
-	REQUEST_WAITING, /* for an operator to mark it as done */
+	REQUEST_UNDONE, /* like FAILED, and all its steps have been rolled back */
 	REQUEST_PENDING, /* an operator has asked for it to run again */
 	REQUEST_RETRYING, /* reads as RUNNING while the lease lasts, and then as FAILED */
 	REQUEST_FOREIGN /* the key's value is not a record */
@@ -58,26 +59,23 @@ struct request_record {
 	uint64_t code; /* exit status, for REQUEST_DONE and REQUEST_FAILED */
 	uint64_t time_s; /* start or finish time, in seconds since the epoch */
 	uint64_t until_s; /* expiry time, in seconds since the epoch; 0: never */
-	uint64_t duration_ms; /* of the last attempt, once it has ended */
 	uint64_t cut; /* REQUEST_OUT_CUT and REQUEST_ERR_CUT */
 	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
-	char note[REQUEST_NOTE_BYTES]; /* an operator's note, or empty */
+	char id[REQUEST_ID_BYTES]; /* random; the same for all attempts, until they are undone */
 	struct buf out, err; /* stored output, if wants_output was set */
 	struct err why; /* the reason for any result other than STORE_DONE */
 	uint64_t revision; /* last modification of the record; 0: it does not exist */
-	uint64_t created; /* the revision at which it was created */
+	char line[REQUEST_LINE_BYTES]; /* its value, as last read or written */
 	struct buf key; /* the key of the record's line in the store */
 
 	/*
-	 * A condition on claims, which the caller may set before reading. With a value, the guard
-	 * key must have that value. Without one, the key must be absent, and the claim creates it
+	 * A key that the caller may set before reading. It must be absent, and a claim creates it
 	 * under its lease, so that requests with the same guard exclude each other.
 	 */
 	struct buf guard_key;
-	struct span guard_value; /* borrowed */
-	bool is_barred; /* the condition did not hold at the last read */
-	char guard_owner[REQUEST_WHERE_BYTES]; /* if is_barred without a value: HOST:PID */
+	bool is_barred; /* it existed at the last read */
+	char guard_owner[REQUEST_WHERE_BYTES]; /* if is_barred: HOST:PID */
 
 	/* The prefix of the records of this request's steps, which the caller may set likewise. */
 	struct buf steps_prefix;
@@ -95,7 +93,7 @@ struct request_record {
 /* Return whether the record has an exit status. */
 static inline bool request_record_has_result(const struct request_record *r)
 {
-	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED;
+	return r->state == REQUEST_DONE || r->state == REQUEST_FAILED || r->state == REQUEST_UNDONE;
 }
 
 /* Lower-case names, indexed by enum request_state and not terminated by NULL. */
@@ -134,9 +132,6 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 enum store_result request_record_restore(struct request_record *r, const struct lease *lease,
 					 bool *is_ours);
 
-/* Format the record's line, which a claim keeps unchanged until its run ends or is taken over. */
-void request_record_format(const struct request_record *r, char line[static REQUEST_LINE_BYTES]);
-
 /*
  * Store a state other than REQUEST_RUNNING, with the other fields of r, r->out and r->err. This
  * ends a claim, unless the state is REQUEST_RETRYING. The record expires after kept_s seconds (0:
@@ -149,13 +144,18 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 /* Return the lease with which the record expires, or 0. */
 uint64_t request_record_lease(const struct request_record *r);
 
-/* Record this process as the one that ran the request. request_record_start does this itself. */
-void request_record_set_where(struct request_record *r);
+/* Format HOST:PID for a process of this host. */
+void request_format_where(char where[static REQUEST_WHERE_BYTES], pid_t pid);
+
+/* Generate a random ID. */
+void request_generate_id(char id[static REQUEST_ID_BYTES]);
+
+/* Return whether text has the form of an ID. Commands receive it, and must be able to trust it. */
+bool request_id_is_valid(struct span text);
 
 /*
- * Wait up to timeout_ms for a change of what was last read: for a run to end, for a waiting request
- * to be marked, or for the guard to be released. A timeout also returns STORE_DONE, so read the
- * record again afterwards.
+ * Wait up to timeout_ms for a change of what was last read: for a run to end, or for the guard to
+ * be released. A timeout also returns STORE_DONE, so read the record again afterwards.
  */
 enum store_result request_record_wait(struct request_record *r, uint64_t timeout_ms);
 

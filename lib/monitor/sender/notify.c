@@ -45,7 +45,7 @@ struct notify {
 static bool is_descendant(pid_t pid)
 {
 	size_t count;
-	struct descendant *all = descendants_find(&count);
+	struct descendant *all = descendants_find(DESCENDANTS_ALL, &count);
 	bool is_found = false;
 
 	for (size_t i = 0; i < count; i++)

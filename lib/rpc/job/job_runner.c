@@ -343,7 +343,7 @@ static void await_command(struct runner *r)
 			child_stop(&r->child);
 	}
 	if (r->child.result.is_late)
-		descendants_kill_all(); /* those that had left the session and lost their parent */
+		descendants_kill_all(DESCENDANTS_ALL); /* orphans that had left the session */
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
 		while (spool_piece(r, i))
 			continue;

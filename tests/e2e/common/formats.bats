@@ -337,8 +337,9 @@ raise_format()
 }
 
 @test "formats: a newer local store is refused" {
-	# Each application_id comes with the checksum that it gives the first page of the fixture.
-	for change in 68667302:b5f1f4bc5ba2806c 11223344:876696e62a3dc97d; do
+	# Each application_id comes with the checksum that it gives the first page of the fixture:
+	# the XXH64 of its first 1008 bytes, with the seed 1.
+	for change in 68667302:95e336b96ffedb5e 11223344:3ded9eb7b7415e77; do
 		unpack local
 		sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
 		: >store.db-wal

@@ -111,35 +111,42 @@ has_exited()
 	wait_until 60 state_is failed 1
 }
 
-@test "once: each attempt gets the same input from a file, a pipe or a socket" {
+@test "once: each attempt gets the same input from a file, or with --stdin" {
 	local script='if [ $ONCE_ATTEMPT = 1 ]; then head -c 300000 >/dev/null; exit 1; fi; cat >f'
 
 	seq 100000 >input
 	{ read -r _ && retry "$script"; } <input
 	tail -n +2 input | cmp - f
 	once forget k
-	seq 100000 | retry "$script"
+	seq 100000 | retry --stdin "$script"
 	cmp input f
 	once forget k
 	perl -MSocket -e 'socketpair(A, B, AF_UNIX, SOCK_STREAM, 0);
 		if (fork) { close B; open(STDIN, "<&A"); exec @ARGV }
-		print B <STDIN>' once --retries 1 --retry-delay 0 k -- sh -c "$script" <input
+		print B <STDIN>' once --stdin --retries 1 --retry-delay 0 k -- \
+		sh -c "$script" <input
 	cmp input f
 }
 
-@test "once: input that the command does not read is left to the next reader" {
-	seq 3 | while read -r n; do once --retries 1 "k$n" -- echo "$n"; done >out
-	assert_file_is out $'1\n2\n3'
-	seq 3 | { retry 'read -r _; false' || cat; } >out
-	assert_file_is out $'2\n3'
+@test "once: retries refuse a pipe without --stdin, unless it is empty and closed" {
+	seq 3 | { retry 'touch ran' 2>errors || echo "$?"; cat; } >out
+	assert_file_is out $'64\n1\n2\n3'
+	grep -e --stdin errors
+	[ ! -e ran ]
+	true | { cat && retry true; }
 }
 
-# bats test_tags=slow,ci
-@test "once: a command that has read more input than is kept is not retried" {
-	run_tool sh -c 'head -c 70M /dev/zero | once --retries 1 k -- sh -c "wc -c; false"'
-	assert_status 1
-	assert_output_is 73400320
-	assert_stderr_has 'cannot be repeated'
+@test "once: --stdin compares the input like an argument" {
+	run -0 once --stdin k -- cat <<<one
+	run -0 once -q --stdin k -- cat <<<one
+	assert_output_is one
+	run -122 once --stdin k -- cat <<<two
+}
+
+@test "once: nothing runs if --stdin gets too much input" {
+	run -65 once --stdin k -- touch ran </dev/zero
+	assert_output_has 64M
+	[ ! -e ran ]
 }
 
 @test "once: a terminal is passed to each attempt" {

@@ -1,9 +1,10 @@
 #!/usr/bin/env bats
 # Random runbooks inside random wrappers, while commands, wrappers and servers are killed and
 # stopped. The effects are recorded outside the tools; see tests/lib/runbook_model.py.
+# tests/lib/runbook_resume.py interrupts ordinary scripts, and compares them with a plain run.
 #
-# For a longer search, set SEED and MODEL_RUNBOOKS (how many for each store), or use
-# `make test-long TOOL=once`.
+# For a longer search, set SEED, MODEL_RUNBOOKS (how many for each store) and
+# MODEL_SEARCH=complete, or use `make test-long TOOL=once`.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
@@ -45,6 +46,14 @@ agrees_with_model()
 	echo "# $(tail -n 1 log)" >&3
 }
 
+# resumes_like_plain_script SHELL
+resumes_like_plain_script()
+{
+	/usr/bin/python3 -B "$HOLDFAST_SOURCE/tests/lib/runbook_resume.py" "${SEED:-1}" \
+		"${MODEL_SEARCH:-sample}" "$1" 2>log 3>&- 4>&- || fail "$(tail -n 200 log | tac)"
+	echo "# $(tail -n 1 log)" >&3
+}
+
 @test "once: random runbooks survive faults, on a local store" {
 	agrees_with_model local
 }
@@ -64,4 +73,12 @@ agrees_with_model()
 
 @test "once: random runbooks survive faults, on Redis" {
 	agrees_with_model redis
+}
+
+@test "once: a resumed runbook has the effects of the plain script, in dash" {
+	resumes_like_plain_script dash
+}
+
+@test "once: a resumed runbook has the effects of the plain script, in bash" {
+	resumes_like_plain_script bash
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Runbooks and their steps.
+# The life of a runbook: resuming, marking, repeating and expiring steps.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
 # shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
 
@@ -9,35 +9,7 @@ load ../../lib/store
 load ../../lib/postgres
 load ../../lib/redis
 load ../../lib/any_store
-
-setup()
-{
-	setup_directory
-	export HOLDFAST_STORE=local:$PWD/store.db
-	once gc 2>/dev/null # creates the store, which may cause a warning
-}
-
-teardown()
-{
-	end_jobs
-	any_store_stop
-}
-
-# Write the runbook from standard input.
-runbook()
-{
-	{ echo '#!/bin/sh -e' && cat; } >runbook
-	chmod +x runbook
-}
-
-# steps_are STEP:STATE...: succeed if these are the steps of the run r, in this order.
-steps_are()
-{
-	local found
-
-	found=$(once steps r | cut -f 1,2 | tr '\t\n' ': ')
-	[ "$found" = "$* " ] || fail "steps: $found"
-}
+load ../../lib/runbook
 
 no_keys_are_left()
 {
@@ -49,7 +21,7 @@ life_of_a_runbook()
 	any_store_start "$1"
 	runbook <<-'END'
 		once step migrate -- sh -c 'echo migrate >>log'
-		image=$(once step build -- sh -c 'echo build >>log; echo "image $ONCE_KEY"')
+		image=$(once step build --value -- sh -c 'echo build >>log; echo "image $ONCE_KEY"')
 		once step deploy -- sh -ec '
 			once step web -- sh -c "echo web >>log"
 			once step db -- sh -c "echo missing >&2; test -e ready && echo db >>log"'
@@ -57,7 +29,7 @@ life_of_a_runbook()
 	END
 	run -1 once r -- ./runbook
 	steps_are migrate:done build:done deploy:failed deploy/web:done deploy/db:failed
-	[ "$(once show r deploy/db 2>&1)" = missing ]
+	[ "$(once show r deploy/db)" = missing ]
 	[ "$(once status -j r | jq .until)" = null ]
 	run -122 once r -- ./runbook other
 	touch ready
@@ -130,7 +102,7 @@ life_of_a_runbook()
 }
 
 @test "once: a manual step waits for its mark, and replays its result" {
-	runbook <<<'version=$(once step approve --manual); echo "$version" >approved'
+	runbook <<<'version=$(once step approve --manual --value); echo "$version" >approved'
 	once r -- ./runbook 2>log 3>&- &
 	wait_until 60 steps_are approve:waiting
 	run -75 once forget r approve
@@ -141,81 +113,6 @@ life_of_a_runbook()
 	run -124 once late -- once step approve --manual --time-limit 1ms
 }
 
-@test "once: a script that ignores the failure of a step has not succeeded" {
-	run -123 once r -- sh -c 'once step a -- false; once step b -- true'
-	assert_output_has 'its step a has not succeeded'
-	run -123 once changed -- sh -c 'once step a -- true; once step b -- false & wait'
-	run -123 once nested -- once step outer -- sh -c 'once step a/b -- true; true'
-	once loop -- sh -c 'until once step a -- sh -c "[ \$ONCE_ATTEMPT = 3 ]"; do :; done'
-}
-
-@test "once: a script that ignores a usage error in a step has not succeeded" {
-	run -123 once r -- sh -c 'once step a --retires 2 -- true; once step b -- true'
-	assert_output_has 'has not succeeded'
-	run -123 once empty -- sh -c 'once step "" -- true; once step b -- true'
-	run -123 once early -- sh -c 'once --retries 2 step a -- true; once step b -- true'
-	echo '[ $ONCE_ATTEMPT = 2 ] || exit 64' >job
-	once loop -- sh -c 'until once step a -- sh job; do :; done'
-}
-
-@test "once: a failed runbook keeps its key until its parallel steps have ended" {
-	runbook <<-'END'
-		once step slow -- sh -c 'echo >begun; cat go' &
-		cat begun
-		once step bad -- false
-	END
-	mkfifo begun go
-	once r -- ./runbook 2>errors 3>&- &
-	wait_until 60 grep -q -e 'waiting for' -e discard errors
-	run -75 once r -- ./runbook
-	echo >go
-	assert_job_status $! 1
-	steps_are slow:done bad:failed
-}
-
-@test "once: a step does not trust the context of another user's run" {
-	needs_root
-	cp "$HOLDFAST_BIN/once" .
-	chmod o+x "$BATS_RUN_TMPDIR"
-	install -d -o 65534 theirs
-	setpriv --reuid=65534 --regid=65534 --clear-groups ./once -s local:theirs/store r -- \
-		sh -c 'cd theirs; echo "$ONCE_RUN" >new; mv new run; exec tail -f /dev/null' 3>&- &
-	wait_until 60 test -e theirs/run
-	ONCE_RUN=$(<theirs/run) run -69 once step a -- touch ran
-	[ ! -e ran ]
-}
-
-@test "once: steps use the run's store, whatever the script changes" {
-	mkdir elsewhere bin
-	printf 'pwd; echo "$HOLDFAST_STORE ${HOLDFAST_USER-hidden}"\n' >bin/show
-	chmod +x bin/show
-	HOLDFAST_USER=name:secret run -0 --separate-stderr once -s local:store.db r -- sh -ec '
-		PATH=$PWD/bin:$PATH; cd elsewhere; export HOLDFAST_STORE=http://127.0.0.1:1
-		once step outer -- once step inner -- show'
-	assert_output_is "$PWD/elsewhere"$'\nhttp://127.0.0.1:1 hidden'
-	steps_are outer:done outer/inner:done
-}
-
-# bats test_tags=slow
-@test "once: steps use the run's password, which their commands do not get" {
-	any_store_start paxosd
-	echo secret | paxosctl user add root
-	paxosctl user grant-role root root
-	paxosctl auth enable
-	HOLDFAST_USER=root:secret once r -- once step outer -- once step inner -- env >out
-	run -1 grep secret out
-}
-
-@test "once: a step is refused outside a run, after its end, and after a takeover" {
-	run -64 once step a -- touch ran
-	once r -- sh -c 'echo "$ONCE_RUN" >variable'
-	ONCE_RUN=$(<variable) run -69 once step a -- touch ran
-	run -120 once taken -- sh -c 'paxosctl del holdfast/once/taken; once step a -- touch ran'
-	assert_output_has 'was taken over or deleted'
-	run -64 once $'tab\tkey' -- once step a -- touch ran
-	[ ! -e ran ]
-}
-
 @test "once: steps that have outlived the record of their run are not replayed" {
 	runbook <<<'once step a -- sh -c "echo >>log"'
 	once --keep-for 0 r -- ./runbook
@@ -224,89 +121,10 @@ life_of_a_runbook()
 	[ "$(wc -l <log)" = 2 ]
 }
 
-@test "once: truncated output fails a replayed step only if it is captured" {
-	runbook <<-'END'
-		once step log -- seq 200000
-		once step outer -- once step inner -- seq 200000
-		[ ! -e capture ] || x=$(once step log -- seq 200000)
-		test -e ready
-	END
-	once r -- ./runbook >/dev/null || :
-	touch capture ready
-	run -74 sh -c 'once r -- ./runbook >/dev/null'
-	rm capture
-	once r -- ./runbook >/dev/null
-	once r -- ./runbook >/dev/null
-}
-
-@test "once: gc deletes an unfinished runbook only with --crashed" {
-	run -1 once r -- once step a -- false
-	[ -z "$(once gc --older 0)" ]
-	[ "$(once gc --older 0 --crashed)" = r ]
-	no_keys_are_left
-}
-
-# bats test_tags=slow
-@test "once: a step waits for an unavailable store" {
-	any_store_start paxosd
-	mkfifo gate
-	once --lost-after 1h --wait 5m r -- sh -c 'touch started; read -r _ <gate
-		once step a -- touch ran' 2>log 3>&- &
-	run_pid=$!
-	wait_until 60 test -e started
-	kill -STOP "$store_pid"
-	echo >gate
-	wait_until 60 grep -q 'waiting for the store' log
-	kill -CONT "$store_pid"
-	wait "$run_pid"
-	[ -e ran ]
-}
-
-@test "once: a step whose input comes from a step that has failed is not done" {
-	runbook <<<'once step dump -- cat data | once step upload -- tee uploaded'
-	run ! once r -- ./runbook
-	echo rows >data
-	once r -- ./runbook
-	assert_file_is uploaded rows
-}
-
-@test "once: a runbook does not succeed by skipping a step that has failed earlier" {
-	runbook <<<'[ -e begun ] || once step deploy -- sh -c "touch begun; false"'
-	run -1 once r -- ./runbook
-	run -123 once r -- ./runbook
-	assert_output_has 'its step deploy has not succeeded'
-	once mark r deploy --note 'finished by hand'
-	once r -- ./runbook
-}
-
-@test "once: a captured step is not replayed without its output after a mark or a probe" {
-	echo 'echo lost; kill -9 $$' >build
-	for policy in refuse 'ask:echo found'; do
-		runbook <<-END
-			image=\$(once step build --on-crash '$policy' -- sh build)
-			echo "\$image" >deployed
-		END
-		run -120 once r -- ./runbook
-		[ "$policy" != refuse ] || once mark r build --note built
-		run -74 once r -- ./runbook
-		assert_output_has --result
-		[ ! -e deployed ]
-		once mark r build --note built --result app
-		once r -- ./runbook
-		assert_file_is deployed app
-		rm deployed
-		once forget r
-	done
-}
-
 @test "once: the first word after -- is not taken for a name" {
 	run -64 once run -- env touch ran
 	run -64 once r -- once step -- env touch ran
 	[ ! -e ran ]
-}
-
-@test "once: the success of one command does not hide another that has the same step name" {
-	run -123 once r -- sh -c 'for x in a b; do once step deploy -- echo $x; done; true'
 }
 
 @test "once: a probe does not consume the input of the command" {

@@ -6,54 +6,14 @@
 
 #include <limits.h>
 
-#include "client/backend.h"
 #include "client/open/store_open.h"
+#include "unit/client/recipes/lossy_store.h"
 #include "unit/unit.h"
 
 enum {
 	TIMEOUT_MS = 60000,
 	LEASE_S = 3600
 };
-
-/* A local store accessed through a simulated connection that loses writes or their responses. */
-struct lossy {
-	struct store store; /* must be the first member */
-	struct store *file;
-	unsigned losses; /* number of writes still to fail */
-	bool is_late; /* apply the write and lose only its response */
-};
-
-static enum store_result lossy_run(struct store *s, const struct kv_program *program,
-				   struct kv_reply *reply, struct err *err)
-{
-	struct lossy *l = (struct lossy *)s;
-	bool is_lost = program->compare_count > 0 && l->losses > 0;
-	enum store_result result = STORE_DONE;
-
-	if (!is_lost || l->is_late)
-		result = store_run(l->file, program, reply, err);
-	if (!is_lost)
-		return result;
-	l->losses--;
-	kv_reply_reset(reply);
-	err_set(err, 0, "the line is cut");
-	return STORE_UNKNOWN;
-}
-
-static enum store_result lossy_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				     struct err *err)
-{
-	return store_lease_grant(((struct lossy *)s)->file, ttl_s, lease_out, err);
-}
-
-static enum store_result lossy_revoke(struct store *s, uint64_t lease, struct err *err)
-{
-	return store_lease_revoke(((struct lossy *)s)->file, lease, err);
-}
-
-static const struct store_backend backend = { .run = lossy_run,
-					      .lease_grant = lossy_grant,
-					      .lease_revoke = lossy_revoke };
 
 struct world {
 	struct unit_dir dir;
@@ -68,7 +28,7 @@ static void open_world(struct world *w, bool is_late)
 	struct err err;
 
 	*w = (struct world){ .dir = unit_dir_make(),
-			     .lossy = { .store.backend = &backend, .is_late = is_late } };
+			     .lossy = { .store.backend = &lossy_backend, .is_late = is_late } };
 	(void)snprintf(url, sizeof(url), "local:%s/store.db", w->dir.path);
 	if (store_open(&w->lossy.file, url, TIMEOUT_MS, &err) < 0)
 		fail_msg("%s", err.text);

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "base/num.h"
+#include "os/clock.h"
 #include "base/span.h"
 
 #include "base/banned.h"
@@ -65,4 +66,29 @@ void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, str
 void calendar_add_time(uint64_t time_s, struct buf *out)
 {
 	add_local("%Y-%m-%d %H:%M", time_s, out);
+}
+
+const char *calendar_age(uint64_t then_ms, char text[static NUM_TEXT_BYTES])
+{
+	static const uint64_t units_s[] = { 86400, 3600, 60, 1 };
+	uint64_t age_s = (num_max(clock_wall_ms(), then_ms) - then_ms) / 1000;
+	size_t i = 0;
+
+	while (units_s[i] > 1 && age_s < 2 * units_s[i])
+		i++;
+	(void)snprintf(text, NUM_TEXT_BYTES, "%u%c", (unsigned)(age_s / units_s[i]), "dhms"[i]);
+	return text;
+}
+
+const char *calendar_duration(uint64_t ms, char text[static NUM_TEXT_BYTES])
+{
+	unsigned s = (unsigned)(ms / 1000);
+
+	if (s < 60)
+		(void)snprintf(text, NUM_TEXT_BYTES, "%us", s);
+	else if (s < 3600)
+		(void)snprintf(text, NUM_TEXT_BYTES, "%um%02us", s / 60, s % 60);
+	else
+		(void)snprintf(text, NUM_TEXT_BYTES, "%uh%02um", s / 3600, s / 60 % 60);
+	return text;
 }

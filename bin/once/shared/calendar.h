@@ -3,13 +3,14 @@
  * times follow the host's time zone (TZ), including daylight saving time. Periods given as a
  * duration are aligned to the Unix epoch instead.
  */
-#ifndef ONCE_CALENDAR_H
-#define ONCE_CALENDAR_H
+#ifndef ONCE_SHARED_CALENDAR_H
+#define ONCE_SHARED_CALENDAR_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/num.h"
 
 struct slot {
 	/* strftime(3) format of a calendar period; NULL: a fixed period in UTC. */
@@ -31,5 +32,11 @@ void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, str
 
 /* Append time_s, in seconds since the epoch, as a local time such as "2026-12-24 13:30". */
 void calendar_add_time(uint64_t time_s, struct buf *out);
+
+/* Format the time since then_ms (Unix time) in one rounded unit, such as "23h". Return text. */
+const char *calendar_age(uint64_t then_ms, char text[static NUM_TEXT_BYTES]);
+
+/* Format a duration in at most two units, such as "41s" or "3m05s". Return text. */
+const char *calendar_duration(uint64_t ms, char text[static NUM_TEXT_BYTES]);
 
 #endif

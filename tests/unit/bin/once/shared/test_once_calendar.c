@@ -8,7 +8,7 @@
 
 #include "unit/unit.h"
 
-#include "bin/once/calendar.h"
+#include "bin/once/shared/calendar.h"
 
 enum {
 	HOUR_S = 3600

@@ -1,0 +1,46 @@
+/*
+ * The socket on which a run serves its steps. Nothing here blocks. Only the run's user can connect.
+ */
+#ifndef ONCE_RUNBOOK_SERVER_H
+#define ONCE_RUNBOOK_SERVER_H
+
+#include <sys/types.h>
+
+#include "codec/protocol/step_message.h"
+
+struct step_peer {
+	pid_t pid; /* 0 if it is in another PID namespace */
+	int fd; /* -1 once the connection has ended */
+	struct buf in, out; /* this and the following members are private */
+	size_t taken, sent;
+};
+
+struct step_server {
+	uint64_t name; /* for struct run_address */
+	int event_fd; /* readable when there may be something to do; -1 after a failure */
+	int listener; /* private */
+};
+
+/* Listen on a new socket. If that fails, steps report that they cannot reach their run. */
+void step_server_open(struct step_server *s);
+void step_server_close(struct step_server *s);
+
+/* Accept a connection, or return false if there is none. Pass the peer to step_server_watch. */
+bool step_server_accept(struct step_server *s, struct step_peer *out);
+
+/* Make step_server_next return `owner` whenever the peer may have a message. */
+void step_server_watch(struct step_server *s, struct step_peer *p, void *owner);
+
+/* Return the owner of a peer for which step_peer_receive must be called until it fails, or NULL. */
+void *step_server_next(struct step_server *s);
+
+/*
+ * Receive a message, which is valid until the next call. Return false if there is none, and close
+ * the peer if the connection has ended or is out of step.
+ */
+bool step_peer_receive(struct step_server *s, struct step_peer *p, struct step_message *out);
+
+void step_peer_send(struct step_peer *p, const struct step_message *m);
+void step_peer_close(struct step_server *s, struct step_peer *p); /* it may be closed already */
+
+#endif

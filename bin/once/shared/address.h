@@ -1,0 +1,40 @@
+/*
+ * The variable ONCE_RUN, which tells a step where its run listens, what encloses the step, and
+ * which streams the enclosing command was given.
+ */
+#ifndef ONCE_SHARED_ADDRESS_H
+#define ONCE_SHARED_ADDRESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#define RUN_VARIABLE "ONCE_RUN"
+
+enum {
+	RUN_VARIABLE_BYTES = 128
+};
+
+struct run_address {
+	uint64_t socket; /* a random number that names it; 0: the command cannot have steps */
+	uint64_t scope; /* the attempt of the enclosing step; 0: there is none */
+	uint64_t streams[3]; /* values of run_address_stream; 0 for output that is not a log */
+};
+
+/* Return a number that identifies the file which is open as fd. */
+uint64_t run_address_stream(int fd);
+
+/* Format the change to a command's environment, as for supervisor_run. */
+void run_address_format(const struct run_address *a, char text[static RUN_VARIABLE_BYTES]);
+
+/* Parse the value of the variable. Return false if it is malformed. */
+bool run_address_parse(const char *text, struct run_address *out);
+
+/* Set the address of the socket, in the abstract namespace, and return its length. */
+socklen_t run_address_socket(uint64_t name, struct sockaddr_un *out);
+
+/* Return the process at the other end of a connection, or -1 if it belongs to another user. */
+pid_t run_address_peer(int fd);
+
+#endif

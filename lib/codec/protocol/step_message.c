@@ -1,0 +1,73 @@
+/*
+ * The version matters if a runbook upgrades holdfast itself, so that its later steps are newer.
+ */
+#include "codec/protocol/step_message.h"
+
+#include <errno.h>
+
+#include "codec/wire_buf.h"
+
+#include "base/banned.h"
+
+enum {
+	VERSION = 1,
+	LENGTH_BYTES = 4
+};
+
+int step_message_encode(const struct step_message *m, struct buf *out)
+{
+	const struct span texts[] = { m->name, m->program, m->text,      m->value,
+				      m->log,  m->undo,    m->directory, m->environment };
+	size_t start = out->size;
+	struct wire_writer w = wire_buf(out), length;
+
+	wire_put_u32(&w, 0);
+	wire_put_u8(&w, VERSION);
+	wire_put_u8(&w, (uint8_t)m->type);
+	wire_put_u8(&w, m->code);
+	wire_put_u32(&w, m->flags);
+	wire_put_u64(&w, m->scope);
+	wire_put_u64(&w, m->print);
+	wire_put_u64(&w, m->attempt);
+	wire_put_u64(&w, m->time_ms);
+	wire_put_u64(&w, m->log_max);
+	wire_put_u16(&w, m->umask);
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		wire_put_bytes(&w, texts[i]);
+	if (wire_end(&w) < 0 || out->size - start > STEP_MESSAGE_BYTES)
+		return -EMSGSIZE;
+	length = wire_writer(out->data + start, LENGTH_BYTES);
+	wire_put_u32(&length, (uint32_t)(out->size - start - LENGTH_BYTES));
+	return 0;
+}
+
+int step_message_decode(struct span *input, struct step_message *m)
+{
+	struct span *const texts[] = { &m->name, &m->program, &m->text,      &m->value,
+				       &m->log,  &m->undo,    &m->directory, &m->environment };
+	struct wire w = wire_reader(*input);
+	size_t size = wire_u32(&w);
+
+	if (size > STEP_MESSAGE_BYTES - LENGTH_BYTES)
+		return -EBADMSG;
+	if (input->len < LENGTH_BYTES + size)
+		return -EAGAIN;
+	w = wire_reader(wire_raw(&w, size));
+	if (wire_u8(&w) != VERSION)
+		return -EBADMSG;
+	m->type = wire_u8(&w);
+	m->code = wire_u8(&w);
+	m->flags = wire_u32(&w);
+	m->scope = wire_u64(&w);
+	m->print = wire_u64(&w);
+	m->attempt = wire_u64(&w);
+	m->time_ms = wire_u64(&w);
+	m->log_max = wire_u64(&w);
+	m->umask = wire_u16(&w);
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		*texts[i] = wire_bytes(&w, STEP_MESSAGE_BYTES);
+	if (wire_done(&w) < 0 || m->type > STEP_RESULT)
+		return -EBADMSG;
+	*input = span_from(*input, LENGTH_BYTES + size);
+	return 0;
+}

@@ -1,0 +1,79 @@
+/*
+ * The messages between `once step` and its run. The run owns the store and decides what happens.
+ * The step runs the command, because only it has the script's descriptors and environment.
+ *
+ *	step			run
+ *	HELLO
+ *	ENTER		->	RESULT, if nothing is to run; otherwise START or PROBE
+ *	LOG...
+ *	END		->	RESULT, after which a retry begins with ENTER
+ *	LEAVE
+ *
+ * A step may send SAY at any time. A connection that ends without LEAVE is a step that has died.
+ * Each message is a 32-bit length, a version and all members of the struct, as by codec/wire.
+ */
+#ifndef CODEC_PROTOCOL_STEP_MESSAGE_H
+#define CODEC_PROTOCOL_STEP_MESSAGE_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+
+enum {
+	STEP_MESSAGE_BYTES = 16 << 20 /* more than the kernel allows for an environment */
+};
+
+/* Each type lists the members that it uses. */
+enum step_message_type {
+	STEP_HELLO, /* scope */
+	STEP_ENTER, /* name, print, program, flags, time_ms (the limit), and those for --undo */
+	STEP_LOG, /* log */
+	STEP_END, /* code, flags, value, log, text (the error) */
+	STEP_LEAVE, /* name, code, flags */
+	STEP_SAY, /* text, flags */
+	STEP_START, /* name (for ONCE_KEY), text (the ID), attempt, scope, time_ms (of grace) */
+	STEP_PROBE, /* likewise */
+	STEP_RESULT /* code, flags, value */
+};
+
+enum step_message_flag {
+	/* ENTER */
+	STEP_WANTS_VALUE = 1 << 0,
+	STEP_MAY_FAIL = 1 << 1,
+	STEP_IS_MANUAL = 1 << 2,
+	STEP_MAY_RERUN = 1 << 3, /* after a crash */
+	STEP_HAS_PROBE = 1 << 4,
+	/* END, RESULT and LEAVE. Without the first three, the step was refused or cut short. */
+	STEP_IS_DONE = 1 << 5,
+	STEP_HAS_FAILED = 1 << 6, /* the command has exited with a status of its own */
+	STEP_IS_UNKNOWN = 1 << 7,
+	STEP_HAS_VALUE = 1 << 8, /* it is complete */
+	STEP_MAY_RETRY = 1 << 9,
+	/* SAY */
+	STEP_IS_WARNING = 1 << 10
+};
+
+struct step_message {
+	enum step_message_type type;
+	uint8_t code; /* an exit status */
+	unsigned flags;
+	uint64_t scope, print, attempt, time_ms;
+	struct span name, program, text, value, log;
+	/* For --undo. Each variable of the environment is followed by a NUL. */
+	struct span undo, directory, environment;
+	uint64_t log_max;
+	uint16_t umask;
+};
+
+/* Append a message. Return 0, or -EMSGSIZE. */
+int step_message_encode(const struct step_message *m, struct buf *out)
+	__attribute__((warn_unused_result));
+
+/*
+ * Decode the message at the start of *input, and advance *input past it. The spans point into the
+ * input. Return 0, -EAGAIN if the message is incomplete, or -EBADMSG.
+ */
+int step_message_decode(struct span *input, struct step_message *out)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,215 @@
+/*
+ * A pipe is read only while its sink has nothing pending, except that an inserted line first takes
+ * what precedes it.
+ */
+#include "process/output_relay.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "os/fd.h"
+#include "process/shelter.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 1 << 16, /* the default capacity of a pipe */
+	READ_AHEAD_BYTES = 1 << 20 /* pending bytes beyond which inserted lines overtake output */
+};
+
+/* --- Sinks. */
+
+/*
+ * A terminal is writable if it has room for one byte, so a longer write may block. O_NONBLOCK would
+ * affect the shell too, unless the terminal is opened again. That fails if another user owns it.
+ */
+static void open_sink(struct output_sink *sink, int fd)
+{
+	char path[sizeof("/proc/self/fd/") + NUM_TEXT_BYTES];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* always fits */
+	*sink = (struct output_sink){ .pending = BUF_INIT(SIZE_MAX / 2) };
+	sink->terminal_fd = isatty(fd) ? fd_open(path, O_WRONLY | O_NONBLOCK | O_NOCTTY, 0) : -1;
+	sink->fd = sink->terminal_fd >= 0 ? sink->terminal_fd : fd;
+}
+
+static int close_sink(struct output_sink *sink)
+{
+	(void)fd_close(sink->terminal_fd); /* its writes have reported any error */
+	buf_release(&sink->pending);
+	return sink->error == -EPIPE ? 0 : sink->error; /* as after head(1) */
+}
+
+static void enqueue(struct output_sink *sink, struct span bytes)
+{
+	if (sink->fd < 0 || sink->error != 0 || bytes.len == 0)
+		return;
+	buf_add(&sink->pending, bytes);
+	sink->is_line_open = bytes.data[bytes.len - 1] != '\n';
+}
+
+/* Write in units of PIPE_BUF, which a writable pipe accepts without blocking. */
+static void flush(struct output_sink *sink)
+{
+	struct pollfd to = { .fd = sink->fd, .events = POLLOUT };
+
+	while (sink->written < sink->pending.size && sink->error == 0) {
+		struct span next = span_from(buf_span(&sink->pending), sink->written);
+		int64_t n;
+
+		next.len = (size_t)num_min(next.len, PIPE_BUF);
+		n = poll(&to, 1, 0) > 0 ? fd_write_some(sink->fd, next) : 0;
+		if (n == 0)
+			return;
+		if (n < 0)
+			sink->error = (int)n;
+		else
+			sink->written += (size_t)n;
+	}
+	buf_reset(&sink->pending);
+	sink->written = 0;
+}
+
+static bool is_same_file(int a, int b)
+{
+	struct stat p, q;
+
+	return fd_stat(a, &p) == 0 && fd_stat(b, &q) == 0 && p.st_dev == q.st_dev &&
+	       p.st_ino == q.st_ino && fcntl(a, F_GETFL) == fcntl(b, F_GETFL);
+}
+
+static struct output_sink *sink_of(struct output_relay *r, int stream)
+{
+	return stream == STDOUT_FILENO && !r->is_shared ? &r->out : &r->err;
+}
+
+/* --- Pipes. */
+
+static void capture(struct output_capture *c, struct span piece)
+{
+	struct buf *kept = &c->kept;
+	size_t excess = piece.len > buf_left(kept) ? piece.len - buf_left(kept) : 0;
+
+	c->total += piece.len;
+	if (!c->keeps_end) {
+		piece.len -= excess;
+	} else if (excess >= kept->size) {
+		piece = span_from(piece, excess - kept->size);
+		buf_reset(kept);
+	} else if (excess > 0) {
+		kept->size -= excess;
+		memmove(kept->data, kept->data + excess, kept->size);
+	}
+	buf_add(kept, piece);
+}
+
+/* Read, capture and enqueue one piece. Return false if none is available. */
+static bool read_piece(struct output_relay *r, int stream)
+{
+	char piece[PIECE_BYTES];
+	int64_t n = child_pipes_read(&r->pipes, stream, piece, sizeof(piece));
+
+	if (n == 0 && !r->pipes.is_held) /* a held pipe is left to output_relay_close */
+		child_pipes_close(&r->pipes, stream);
+	if (n <= 0)
+		return false;
+	capture(stream == STDOUT_FILENO ? r->config.out : r->config.err, span_of(piece, (size_t)n));
+	enqueue(sink_of(r, stream), span_of(piece, (size_t)n));
+	return true;
+}
+
+int output_relay_open(struct output_relay *r, struct output_relay_config config)
+{
+	const int streams[] = { CHILD_INHERIT, CHILD_PIPE,
+				config.merges ? CHILD_INHERIT : CHILD_PIPE };
+
+	r->config = config;
+	r->is_shared = is_same_file(config.out_fd, STDERR_FILENO);
+	open_sink(&r->out, config.out_fd);
+	open_sink(&r->err, STDERR_FILENO);
+	buf_reset(&config.out->kept);
+	buf_reset(&config.err->kept);
+	config.out->total = config.err->total = 0;
+	return child_pipes_open(&r->pipes, streams);
+}
+
+int output_relay_close(struct output_relay *r, bool shelters)
+{
+	int out_error = close_sink(&r->out), err_error = close_sink(&r->err);
+	pid_t shelter = shelters && r->pipes.is_held ? fork() : -1;
+
+	if (shelter == 0) {
+		shelter_enter();
+		child_pipes_release(&r->pipes);
+		shelter_stay();
+	}
+	if (shelter > 0)
+		r->pipes.is_held = false;
+	child_pipes_release(&r->pipes);
+	return out_error != 0 ? out_error : err_error;
+}
+
+int output_relay_child_fd(const struct output_relay *r, int stream)
+{
+	return r->pipes.child_fds[r->config.merges ? STDOUT_FILENO : stream];
+}
+
+struct pollfd output_relay_event(struct output_relay *r, int stream)
+{
+	const struct output_sink *sink = sink_of(r, stream);
+
+	if (sink->pending.size > 0)
+		return (struct pollfd){ .fd = sink->fd, .events = POLLOUT };
+	return (struct pollfd){ .fd = r->pipes.is_held ? -1 : r->pipes.fds[stream],
+				.events = POLLIN };
+}
+
+void output_relay_advance(struct output_relay *r, int stream)
+{
+	if (sink_of(r, stream)->pending.size == 0)
+		(void)read_piece(r, stream);
+	flush(sink_of(r, stream));
+}
+
+bool output_relay_drain(struct output_relay *r, bool may_wait)
+{
+	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream++) {
+		struct output_sink *sink = sink_of(r, stream);
+
+		do {
+			flush(sink);
+			if (sink->pending.size > 0 && may_wait)
+				return false;
+			if (sink->pending.size > 0)
+				sink->error = -EINTR;
+		} while (read_piece(r, stream));
+	}
+	return true;
+}
+
+void output_relay_insert(struct output_relay *r, struct span text)
+{
+	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream++)
+		if (sink_of(r, stream)->pending.size < READ_AHEAD_BYTES)
+			(void)read_piece(r, stream);
+	if (r->err.is_line_open)
+		enqueue(&r->err, SPAN_LITERAL("\n"));
+	enqueue(&r->err, text);
+	flush(&r->out);
+	flush(&r->err);
+}
+
+void output_relay_redirect(struct output_relay *r, int fd, struct span earlier)
+{
+	int error = close_sink(&r->out);
+
+	open_sink(&r->out, fd);
+	r->out.error = error;
+	r->is_shared = is_same_file(fd, STDERR_FILENO);
+	enqueue(sink_of(r, STDOUT_FILENO), earlier);
+}

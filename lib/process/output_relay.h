@@ -1,0 +1,74 @@
+/*
+ * Forwards and captures the standard output and standard error of a command, without blocking. The
+ * reader, such as a pager, may stall for hours, and then only the command has to wait for it.
+ */
+#ifndef PROCESS_OUTPUT_RELAY_H
+#define PROCESS_OUTPUT_RELAY_H
+
+#include <poll.h>
+
+#include "base/buf.h"
+#include "process/child_pipes.h"
+
+struct output_capture {
+	struct buf kept; /* its limit is the size of the capture */
+	bool keeps_end; /* otherwise the start is kept */
+	uint64_t total; /* bytes seen, including those that are not kept */
+};
+
+/* Return whether some output did not fit. */
+static inline bool output_capture_is_cut(const struct output_capture *c)
+{
+	return c->total > c->kept.size;
+}
+
+struct output_relay_config {
+	int out_fd; /* receives standard output; -1: it is only captured */
+	struct output_capture *out, *err; /* emptied by output_relay_open; may be the same */
+	bool merges; /* the command's standard error is a copy of its standard output */
+};
+
+/* A destination. All members are private. */
+struct output_sink {
+	int fd;
+	int terminal_fd; /* owned: the same terminal, opened for non-blocking writes; or negative */
+	struct buf pending;
+	size_t written; /* bytes of `pending` */
+	int error; /* negative errno of a write, after which nothing more is forwarded */
+	bool is_line_open;
+};
+
+struct output_relay {
+	struct child_pipes pipes;
+	struct output_relay_config config; /* this and the following members are private */
+	struct output_sink out, err;
+	bool is_shared; /* both streams go to one file, and so through `err` */
+};
+
+/* Create the pipes. Return 0 or a negative errno. Call output_relay_close in either case. */
+int output_relay_open(struct output_relay *r, struct output_relay_config config)
+	__attribute__((warn_unused_result));
+
+/*
+ * Close the pipes, and return 0 or the negative errno of a failed write. If shelters is set, the
+ * readers of pipes that are still held are put in a shelter (process/shelter.h).
+ */
+int output_relay_close(struct output_relay *r, bool shelters);
+
+/* Return the descriptor that the command gets as stream 1 or 2. */
+int output_relay_child_fd(const struct output_relay *r, int stream);
+
+/* Return the event of stream 1 or 2 after which to call output_relay_advance. */
+struct pollfd output_relay_event(struct output_relay *r, int stream);
+void output_relay_advance(struct output_relay *r, int stream);
+
+/* Forward what does not block, and return whether that was all. Without may_wait, drop the rest. */
+bool output_relay_drain(struct output_relay *r, bool may_wait);
+
+/* Write text to standard error on a new line, after all that the command has written so far. */
+void output_relay_insert(struct output_relay *r, struct span text);
+
+/* Send standard output to fd from now on, beginning with the bytes `earlier`. */
+void output_relay_redirect(struct output_relay *r, int fd, struct span earlier);
+
+#endif

@@ -1,0 +1,50 @@
+#!/usr/bin/env bats
+# Steps whose status does not say what has happened, and hints that must stay true.
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	export HOLDFAST_STORE=local:$PWD/store.db
+}
+
+@test "once: a step whose output could not be written is not done" {
+	run -120 once r -- sh -c 'once step dump -- echo rows >>/dev/full'
+	[ "$(once steps r | cut -f 2)" = crashed ]
+}
+
+@test "once: an error of the shell is not the answer of a --may-fail step" {
+	for text in 'test -e "$unexported"' no-such-program; do
+		LC_ALL=C run -123 once "$text" -- \
+			sh -c 'once step t --may-fail -c "$0" || :' "$text"
+	done
+}
+
+@test "once: a step that has reached its time limit keeps its ID when it is forgotten" {
+	for _ in 1 2; do
+		run -124 once r -- once step a -c 'echo "$ONCE_ID" >>ids; exit 124'
+		once forget r a
+	done
+	[ "$(sort -u ids | wc -l)" = 1 ]
+}
+
+@test "once: the command that resumes a run names its slot" {
+	run -1 once --slot day r -- once step a -- false
+	assert_output_has "run: once $(once list | cut -f 1) -- once step"
+}
+
+@test "once: forget says that later steps stay done" {
+	once r -- sh -ec 'once step build -- true; once step ship -- true'
+	run -0 once forget r build
+	assert_output_has 'once forget r ship'
+}
+
+@test "once: a run that is resumed in another directory says so" {
+	run -1 once r -- once step a -- test -e ../store.db
+	mkdir elsewhere
+	run -0 env -C elsewhere once r -- once step a -- test -e ../store.db
+	assert_output_has "the last call ran in $(pwd -P),"
+}

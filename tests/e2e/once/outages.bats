@@ -1,0 +1,105 @@
+#!/usr/bin/env bats
+# A runbook's connections to its store, and outages of the store.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+load ../../lib/common
+load ../../lib/store
+load ../../lib/postgres
+load ../../lib/any_store
+load ../../lib/runbook
+
+# bats file_tags=slow
+
+@test "outages: a step does not start before the store has its claim" {
+	any_store_start paxosd
+	runbook <<<'act pause; once step a -- act a'
+	hold_at pause --lost-after 1h --timeout 500ms --wait 5m
+	any_store_signal STOP
+	rm pause.hold
+	wait_until 60 grep -q 'waiting for the store' errors
+	effects_are pause
+	any_store_signal CONT
+	assert_job_status "$run_pid" 0
+	effects_are pause a
+}
+
+@test "outages: the script does not continue before the store has the result of a step" {
+	any_store_start paxosd
+	runbook <<<'once step a -- act a; act next'
+	hold_at a --lost-after 1h --timeout 500ms --wait 5m
+	any_store_signal STOP
+	rm a.hold
+	wait_until 60 grep -q 'waiting for the store' errors
+	effects_are a
+	any_store_crash
+	assert_job_status "$run_pid" 0
+	effects_are a next
+	steps_are a:done
+}
+
+@test "outages: a signal ends a step's wait for the store, and its command does not run" {
+	any_store_start paxosd
+	runbook <<<'act pause; once step a -- act a'
+	hold_at pause --lost-after 2s
+	any_store_kill
+	rm pause.hold
+	wait_until 60 grep -q 'waiting for the store' errors
+	kill "$run_pid"
+	assert_job_status "$run_pid" 143
+	effects_are pause
+}
+
+@test "outages: an approval and a rollback survive restarts of the store" {
+	any_store_start paxosd
+	runbook <<-'END'
+		once step approve --manual
+		once step a --undo 'act undo' -- act a
+		once step b -- false
+	END
+	touch undo.hold
+	start_call --lost-after 1h --wait 5m
+	wait_until 60 steps_are approve:waiting
+	any_store_crash
+	once mark -t 60s r approve --note ok
+	wait_until 60 test -e undo.held
+	any_store_crash
+	rm undo.hold
+	assert_job_status "$run_pid" 1
+	effects_are a undo
+	once steps -t 60s r | grep $'^a\tundone'
+}
+
+@test "outages: a run that was taken over while it was stopped starts no further step" {
+	any_store_start paxosd
+	runbook <<<'once step a -- act a; act "$CALL"; once step b -- act b'
+	CALL=first hold_at first --lost-after 2s --wait 5m
+	kill -STOP "$run_pid"
+	wait_until 60 run_is crashed
+	CALL=second call 0 --wait 5m
+	rm first.hold
+	kill -CONT "$run_pid"
+	wait "$run_pid" || :
+	[ "$(wc -l <b.ids)" = 1 ]
+	steps_are a:done b:done
+	run_is 'done'
+}
+
+# bats test_tags=ci
+@test "connections: twenty parallel steps and an approval use at most two of PostgreSQL" {
+	any_store_start postgres
+	runbook <<-'END'
+		once step approve --manual &
+		for n in {1..20}; do once step "$n" -- flock -s gate true & done
+		wait
+	END
+	exec 5>gate
+	flock 5
+	start_call --wait 5m 5>&-
+	wait_until 60 sh -c '[ "$(grep -c "^==>" errors)" = 21 ]'
+	run -0 postgres_sql "SELECT count(*) FROM pg_stat_activity WHERE usename = 'app'"
+	((output == 1 || output == 2))
+	flock -u 5
+	once mark -t 60s r approve --note ok
+	assert_job_status "$run_pid" 0
+}

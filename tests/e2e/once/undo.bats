@@ -1,0 +1,178 @@
+#!/usr/bin/env bats
+# The rollback of steps that have --undo.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+load ../../lib/common
+load ../../lib/runbook
+
+# order [LINE]: write a runbook with two steps that can be undone, and a last line that fails.
+order()
+{
+	runbook <<-END
+		once step charge --undo 'act refund' -- act charge
+		once step reserve --undo 'act release' -- act reserve
+		${1:-once step ship -- act ship}
+	END
+	touch ship.fail
+}
+
+@test "undo: a failure undoes the steps in reverse order, and the next call starts afresh" {
+	order
+	call 1
+	effects_are charge reserve release refund
+	assert_stderr_has $'<== reserve\n ok reserve: undone'
+	run_is undone
+	once steps r | grep $'^charge\tundone'
+	[ "$(once status -j r | jq .until)" != null ]
+	rm ship.fail
+	call 0
+	effects_are charge reserve release refund charge reserve ship
+	ids_count 8 ./*.ids
+}
+
+@test "undo: an undo gets the value, directory and environment of its step, and no input" {
+	mkdir place
+	runbook <<-'END'
+		cd place
+		v=$(WORD=$CALL once step a --value --undo 'echo "$1 $WORD$(cat)." >seen' -- echo 17)
+		cd ..
+		[ "$CALL" = second ]
+		once step b -c 'exit 5'
+	END
+	CALL=first call 1
+	CALL=second call 5 <<<input
+	assert_file_is place/seen '17 second.'
+}
+
+@test "undo: a step without --undo stops the rollback" {
+	order 'once step mail -- act mail
+		once step pack --undo "act unpack" -- act pack
+		once step look --undo : -- true
+		once step ask --may-fail --undo "act wrong" -- false || :
+		once step ship -- act ship'
+	call 1
+	effects_are charge reserve mail pack unpack
+	rm ship.fail
+	call 0
+	effects_are charge reserve mail pack unpack pack ship
+}
+
+@test "undo: an approval stops the rollback" {
+	order 'once step approve --manual; once step ship -- act ship'
+	start_call
+	wait_until 60 once mark r approve --note ok
+	assert_job_status "$run_pid" 1
+	effects_are charge reserve
+}
+
+@test "undo: an inner step takes no --undo, and stops the rollback if it has finished" {
+	order 'once step outer -- once step inner --undo : -- act inner'
+	call 64
+	effects_are charge reserve
+	order 'once step outer -c "once step inner -- act inner; false"'
+	call 1
+	effects_are charge reserve inner
+}
+
+@test "undo: only the failure of a step's own command starts a rollback" {
+	local case
+
+	for case in '3 exit 3' '64 once step a -- true >file' '122 once step charge -- true' \
+		'124 once step a --time-limit 1ms -- tail -f /dev/null' \
+		'120 once step a -c "exit 120"' '120 once step a -c "exit 255"'; do
+		order "${case#* }"
+		call "${case%% *}"
+		effects_are charge reserve
+		start_over
+	done
+	order
+	interrupt_at ship
+	effects_are charge reserve
+}
+
+@test "undo: the rollback starts after the last attempt of the run" {
+	order 'once step ship -c "act try; false"'
+	call 1 --retries 1 --retry-delay 0
+	effects_are charge reserve try try release refund
+}
+
+# Start a call in which the first step is still running when the third has failed.
+fail_beside_slow_step()
+{
+	runbook <<-'END'
+		once step slow --undo 'act undo-slow' -- act slow &
+		await test -e slow.held
+		once step fast --undo 'act undo-fast' -- act fast
+		once step bad -- false
+	END
+	hold_at slow
+	wait_until 60 steps_are slow:running fast:done bad:failed
+}
+
+@test "undo: the rollback waits for running steps, and reverses the order of completion" {
+	fail_beside_slow_step
+	rm slow.hold
+	assert_job_status "$run_pid" 1
+	effects_are fast slow undo-slow undo-fast
+}
+
+@test "undo: no rollback starts while the outcome of a step is unknown" {
+	fail_beside_slow_step
+	kill -KILL "$(<slow.held)"
+	wait "$run_pid" || :
+	steps_are slow:crashed fast:done bad:failed
+	effects_are fast
+}
+
+@test "undo: after a crash in each undo, the next call only finishes the rollback" {
+	order
+	crash_at release
+	once steps r | grep $'^reserve\tundoing'
+	rm ship.fail
+	crash_at refund
+	run ! once r -- ./runbook
+	effects_are charge reserve release refund
+	run_is undone
+	ids_count 2 release.ids refund.ids
+	call 0
+	effects_are charge reserve release refund charge reserve ship
+	ids_count 2 ship.ids
+}
+
+@test "undo: a failed undo stops the rollback, and the next call supplies its text" {
+	order
+	touch release.fail
+	call 123
+	effects_are charge reserve
+	[ "$(once status -j r | jq .until)" = null ]
+	rm ./*.fail
+	runbook <<<true
+	call 123
+	effects_are charge reserve
+	order
+	sed -i 's/act release/act corrected/' runbook
+	run ! once r -- ./runbook
+	effects_are charge reserve corrected refund
+}
+
+@test "undo: forget records that an undo was done by hand" {
+	order
+	touch release.fail
+	call 123
+	once forget r reserve
+	run ! once r -- ./runbook
+	effects_are charge reserve refund
+	run_is undone
+}
+
+@test "undo: an undo has the time limit of its step, and no retries" {
+	runbook <<-'END'
+		once step a --time-limit 100ms --retries 3 --undo 'act undo' -- true
+		once step b -- false
+	END
+	touch undo.hold
+	hold_clock_until undo.held call 123
+	has_exited undo.held
+	[ "$(wc -l <undo.ids)" = 1 ]
+}
