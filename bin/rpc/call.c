@@ -158,6 +158,9 @@ static void on_end(void *arg, const struct retry_result *result)
 	c->code = c->has_input_failed ? EXIT_IO : result->code;
 	if (c->config->is_detached && result->code == EXIT_YES)
 		report_job(c, result);
+	else if (result->unknown_job[0] != '\0')
+		targets_report_unknown(&c->targets, targets_name(&c->targets, result->target),
+				       result->unknown_job);
 	else if (c->config->is_detached && result->code == EXIT_UNKNOWN)
 		log_error("%s: %s; hint: look for the job with: rpc jobs %s", c->method,
 			  result->why, targets_name(&c->targets, result->target));

@@ -266,6 +266,9 @@ static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
 	has_retry_file = write_retry_file(f) == EXIT_YES;
 	has_output = fleet_output_close(f->run.output);
 	fleet_summary_print(&f->run, result.stop, has_retry_file && f->config->retry_file != NULL);
+	for (const struct fleet_host *h = f->run.hosts; h < f->run.hosts + f->run.count; h++)
+		if (h->unknown_job[0] != '\0')
+			targets_report_unknown(&f->targets, h->name, h->unknown_job);
 	if (result.signal_number != 0)
 		return (enum exit_code)(128 + result.signal_number);
 	return has_retry_file && has_output ? fleet_summary_status(&f->run) : EXIT_IO;

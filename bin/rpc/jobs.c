@@ -1,5 +1,5 @@
 /*
- * rpc jobs, attach, cancel and rerun: list, follow, stop and repeat the jobs of a server.
+ * rpc jobs, attach, cancel, rerun and resolve: manage the jobs of a server.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -61,6 +61,7 @@ struct query_kind {
 	void (*on_job)(void *arg, const struct call_job *job);
 	/* Log the result of the query if necessary, and return the exit status. */
 	enum exit_code (*conclude)(struct jobs_context *c, const struct job_query_result *result);
+	bool is_failure; /* the answer of rpc resolve */
 };
 
 struct jobs_context {
@@ -186,7 +187,8 @@ static void on_interrupt(void *arg)
 static void run_query(struct jobs_context *c)
 {
 	struct loop *loop = c->targets.loop;
-	bool is_attach = c->kind->action >= CALL_JOB_ATTACH && c->kind->action != CALL_JOB_CANCEL;
+	bool is_attach = c->kind->action >= CALL_JOB_ATTACH && c->kind->action != CALL_JOB_CANCEL &&
+			 c->kind->action != CALL_JOB_RESOLVE;
 	struct job_query_config config = {
 		.loop = loop,
 		.client = c->targets.all[0],
@@ -207,6 +209,8 @@ static void run_query(struct jobs_context *c)
 
 	if (c->kind->action == CALL_JOB_RERUN)
 		random_fill(&config.request.bytes, sizeof(config.request.bytes));
+	else if (c->kind->action == CALL_JOB_RESOLVE)
+		config.request.bytes = c->kind->is_failure;
 	query = job_query_start(&config, &events);
 	if (is_attach)
 		loop_signal(loop, SIGINT, on_interrupt, c);
@@ -328,8 +332,10 @@ static enum exit_code conclude_jobs(struct jobs_context *c, const struct job_que
 
 static enum exit_code jobs_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct query_kind kind = { operands.count > 1 ? CALL_JOB_SHOW : CALL_JOB_LIST,
-					 print_job, conclude_jobs };
+	const struct query_kind kind = { .action =
+						 operands.count > 1 ? CALL_JOB_SHOW : CALL_JOB_LIST,
+					 .on_job = print_job,
+					 .conclude = conclude_jobs };
 
 	return run_verb(&kind, given, operands, out);
 }
@@ -360,6 +366,8 @@ static enum exit_code report_end(const struct jobs_context *c)
 		log_error("job %s: %s", c->id, c->problem.text);
 	else if (c->job.end.is_replayed)
 		log_warning("job %s: an earlier call with its key produced this result", c->id);
+	if (c->job.state == CALL_JOB_UNKNOWN)
+		targets_report_unknown(&c->targets, c->host, c->id);
 	if (!c->job.end.is_cut)
 		return code;
 	if (c->job.dropped_bytes > 0)
@@ -389,9 +397,11 @@ static enum exit_code conclude_attach(struct jobs_context *c, const struct job_q
 static enum exit_code attach_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct jobs_config *config = given;
-	const struct query_kind kind = { config->tail_bytes == WHOLE_OUTPUT ? CALL_JOB_ATTACH
-									    : CALL_JOB_TAIL,
-					 on_attached_job, conclude_attach };
+	const struct query_kind kind = { .action = config->tail_bytes == WHOLE_OUTPUT
+							   ? CALL_JOB_ATTACH
+							   : CALL_JOB_TAIL,
+					 .on_job = on_attached_job,
+					 .conclude = conclude_attach };
 
 	return run_verb(&kind, config, operands, out);
 }
@@ -423,7 +433,9 @@ static enum exit_code conclude_rerun(struct jobs_context *c, const struct job_qu
 
 static enum exit_code rerun_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct query_kind kind = { CALL_JOB_RERUN, on_copied_job, conclude_rerun };
+	const struct query_kind kind = { .action = CALL_JOB_RERUN,
+					 .on_job = on_copied_job,
+					 .conclude = conclude_rerun };
 
 	return run_verb(&kind, given, operands, out);
 }
@@ -454,10 +466,59 @@ static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_q
 
 static enum exit_code cancel_run(const void *given, struct opt_operands operands, struct out *out)
 {
-	const struct query_kind kind = { CALL_JOB_CANCEL, remember_job, conclude_cancel };
+	const struct query_kind kind = { .action = CALL_JOB_CANCEL,
+					 .on_job = remember_job,
+					 .conclude = conclude_cancel };
 
 	return run_verb(&kind, given, operands, out);
 }
+
+/* --- rpc resolve. */
+
+static enum exit_code conclude_resolve(struct jobs_context *c,
+				       const struct job_query_result *result)
+{
+	if (result->was_sent && result->code != EXIT_YES &&
+	    (result->code == EXIT_DEADLINE || result->was_lost)) {
+		log_error("cannot confirm that job %s is resolved: %s; hint: repeat this command",
+			  c->id, failure_text(result));
+		return EXIT_UNKNOWN;
+	}
+	if (result->code != EXIT_YES)
+		return report_failure(c, result);
+	if (c->job.state == CALL_JOB_EXITED &&
+	    (status_of(&c->job) != EXIT_YES) == c->kind->is_failure)
+		return EXIT_YES;
+	log_error("cannot resolve job %s: it has already ended with status %d", c->id,
+		  (int)status_of(&c->job));
+	return EXIT_NO;
+}
+
+static enum exit_code resolve_run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const char *answer = operands.items[2];
+	const struct query_kind kind = { .action = CALL_JOB_RESOLVE,
+					 .on_job = remember_job,
+					 .conclude = conclude_resolve,
+					 .is_failure = strcmp(answer, "failed") == 0 };
+
+	if (kind.is_failure || strcmp(answer, "done") == 0)
+		return run_verb(&kind, given, operands, out);
+	log_error("invalid outcome '%s': must be done or failed", answer);
+	return EXIT_USAGE;
+}
+
+const struct opt_verb resolve_verb = {
+	.name = "resolve",
+	.summary = "Record that a job with an unknown outcome is done or has failed.",
+	.page = "rpc-jobs",
+	.operands = "HOST ID done|failed",
+	.operands_min = 3,
+	.operands_max = 3,
+	.options = cancel_options,
+	.config = &jobs_config,
+	.run = resolve_run,
+};
 
 const struct opt_verb jobs_verb = {
 	.name = "jobs",

@@ -10,8 +10,9 @@
 #include "base/banned.h"
 
 static const struct opt_verb *const verbs[] = {
-	&call_verb,  &fleet_verb, &list_verb,  &jobs_verb, &attach_verb, &cancel_verb,
-	&rerun_verb, &serve_verb, &drain_verb, &ping_verb, &stat_verb,   NULL,
+	&call_verb,   &fleet_verb, &list_verb,    &jobs_verb,  &attach_verb,
+	&cancel_verb, &rerun_verb, &resolve_verb, &serve_verb, &drain_verb,
+	&ping_verb,   &stat_verb,  NULL,
 };
 
 static const struct opt_group groups[] = {

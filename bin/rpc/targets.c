@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/shell_quote.h"
 #include "client/open/config_search.h"
 #include "codec/hex.h"
 #include "os/log.h"
@@ -285,6 +286,39 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 const char *targets_name(const struct targets *t, size_t index)
 {
 	return t->addresses.entries[index].key.data;
+}
+
+static void add_option(struct buf *command, const char *name, const char *value)
+{
+	if (value == NULL)
+		return;
+	buf_addf(command, "--%s ", name);
+	shell_quote(command, span_str(value));
+	buf_add_char(command, ' ');
+}
+
+void targets_report_unknown(const struct targets *t, const char *host, const char *job_id)
+{
+	const struct host_credentials *c = &t->options->credentials;
+	struct buf words = BUF_INIT(LIMIT_CONFIG_BYTES);
+	/* A script may have set the variable, and the reader's shell then does not have it. */
+	bool uses_variable =
+		c->key_file == NULL && c->transport != HOST_NO_TLS && !asks_for_certificates(c);
+
+	if (c->transport != HOST_AUTO)
+		buf_add_str(&words, c->transport == HOST_TLS ? "--tls " : "--no-tls ");
+	add_option(&words, "key-file", uses_variable ? getenv("RPC_KEY_FILE") : c->key_file);
+	add_option(&words, "tls-ca", c->tls.ca);
+	add_option(&words, "tls-cert", c->tls.cert);
+	add_option(&words, "tls-key", c->tls.key);
+	add_option(&words, "tls-crl", c->tls.crl);
+	shell_quote(&words, span_str(host));
+	buf_add_char(&words, ' ');
+	shell_quote(&words, span_str(job_id));
+	log_error("%s: the outcome of job %s is unknown; hint: if it took effect, run: "
+		  "rpc resolve %s done; otherwise: rpc resolve %s failed",
+		  host, job_id, words.data, words.data);
+	buf_release(&words);
 }
 
 void targets_close(struct targets *t, enum exit_code code, struct out *out)

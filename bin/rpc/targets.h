@@ -89,6 +89,9 @@ uint64_t targets_due_ms(const struct targets *t);
 /* Return the name under which the server t->all[index] was added. t owns it. */
 const char *targets_name(const struct targets *t, size_t index);
 
+/* Log that the outcome of a job is unknown, with the two commands that resolve it. */
+void targets_report_unknown(const struct targets *t, const char *host, const char *job_id);
+
 /*
  * Release everything. If a name lookup is still blocked, flush out and exit the process with code
  * instead, so this must be the last action of a verb.

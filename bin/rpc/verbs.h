@@ -8,6 +8,6 @@
 #include "cli/opt.h"
 
 extern const struct opt_verb attach_verb, call_verb, cancel_verb, drain_verb, fleet_verb, jobs_verb,
-	rerun_verb, list_verb, ping_verb, serve_verb, stat_verb;
+	rerun_verb, resolve_verb, list_verb, ping_verb, serve_verb, stat_verb;
 
 #endif

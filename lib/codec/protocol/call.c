@@ -327,7 +327,7 @@ int call_read_job_request(struct span payload, struct call_job_request *out)
 	out->action = wire_u8(&w);
 	out->id = wire_bytes(&w, CALL_JOB_ID_BYTES_MAX);
 	out->bytes = wire_u64(&w);
-	if (out->action < CALL_JOB_LIST || out->action > CALL_JOB_RERUN)
+	if (out->action < CALL_JOB_LIST || out->action > CALL_JOB_RESOLVE)
 		wire_fail(&w);
 	return wire_done(&w);
 }

@@ -203,7 +203,8 @@ enum call_job_action {
 	CALL_JOB_ATTACH, /* follow the job, skipping the first `bytes` of its output */
 	CALL_JOB_TAIL, /* follow the job, skipping all but the last `bytes` of its output so far */
 	CALL_JOB_CANCEL, /* stop the job, and follow it without its output */
-	CALL_JOB_RERUN /* follow a new copy of the job; equal `bytes` select the same copy */
+	CALL_JOB_RERUN, /* follow a new copy of the job; equal `bytes` select the same copy */
+	CALL_JOB_RESOLVE /* turn an unknown outcome into a success if `bytes` is 0, or a failure */
 };
 
 struct call_job_request {

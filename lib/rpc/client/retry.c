@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/splitmix.h"
 #include "os/random.h"
+#include "rpc/job/stored_job.h"
 #include "rpc/refusal.h"
 
 #include "base/banned.h"
@@ -217,6 +218,9 @@ static bool record_refusal(struct retry *a, const struct call_refused *refused)
 	call_explain_refusal(refused, &err);
 	fail(a, meaning.code, err.text);
 	a->result.refusal = refused->why;
+	if (refused->why == CALL_KEY_CRASHED && job_id_is_valid(refused->text))
+		(void)snprintf(a->result.unknown_job, sizeof(a->result.unknown_job), "%.*s",
+			       (int)refused->text.len, refused->text.data);
 	if (refused->retry_ms > a->delay_ms && a->config.count == 1)
 		a->delay_ms = refused->retry_ms;
 	return meaning.may_retry;

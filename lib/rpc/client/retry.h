@@ -41,6 +41,7 @@ struct retry_result {
 	bool is_completed; /* the server has reported the end of the command, in `end` */
 	struct call_end end;
 	enum call_refusal refusal; /* why the server refused the call, or 0 */
+	char unknown_job[CALL_JOB_ID_BYTES_MAX + 1]; /* the crashed job that has the key, or "" */
 	size_t target; /* index of the server of the last attempt */
 	char why[LIMIT_ERR_BYTES]; /* error message, or "" */
 };

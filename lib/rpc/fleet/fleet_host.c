@@ -3,6 +3,8 @@
  */
 #include "rpc/fleet/fleet_host.h"
 
+#include <string.h>
+
 #include "base/banned.h"
 
 const char *fleet_host_state_name(enum fleet_state state)
@@ -37,6 +39,7 @@ void fleet_host_set_result(struct fleet_host *h, const struct retry_result *resu
 	h->is_truncated = end->is_cut;
 	h->is_key_reused = result->refusal == CALL_KEY_REUSED;
 	h->code = h->has_exited ? (enum exit_code)end->code : result->code;
+	memcpy(h->unknown_job, result->unknown_job, sizeof(h->unknown_job));
 	h->reason.text[0] = '\0';
 	if (!h->has_exited) {
 		h->state = state_of_error(result);

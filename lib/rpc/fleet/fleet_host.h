@@ -27,10 +27,12 @@ struct fleet_host {
 	enum exit_code code; /* the status that rpc call would have; none if not started */
 	bool has_exited; /* code is the command's own status */
 	bool is_replayed; /* the result was stored by an earlier call */
+	bool was_called; /* this run has gone beyond looking up a stored result */
 	bool is_truncated; /* the server stored only the first part of the output */
 	bool is_held; /* not called, because the hosts file records an unknown outcome */
 	bool is_duplicate; /* not called, because another name has the same server ID */
 	bool is_key_reused; /* the key belongs to a call with other arguments or input */
+	char unknown_job[CALL_JOB_ID_BYTES_MAX + 1]; /* as in struct retry_result */
 	struct err reason; /* why the host did not succeed, or "" */
 };
 

@@ -215,6 +215,7 @@ static void start_call(struct task *t)
 					     .on_end = on_end,
 					     .arg = t };
 
+	c->hosts[t->index].was_called = t->phase != PHASE_LOOKUP;
 	t->input_sent = 0;
 	t->has_sent_input = false;
 	t->retry = retry_start(&call, &events);

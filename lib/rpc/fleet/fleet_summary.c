@@ -18,6 +18,8 @@ enum {
 };
 
 struct totals {
+	size_t done_earlier; /* unlike replayed, without the results that a retry has collected */
+	size_t crashed; /* unknown hosts that need rpc resolve */
 	size_t hosts[FLEET_STATES];
 	size_t replayed, stored_failures, keys_reused, held, duplicates;
 };
@@ -32,6 +34,8 @@ static struct totals count_hosts(const struct fleet_run_config *run)
 		t.stored_failures += h->is_replayed && h->state == FLEET_FAILED;
 		t.held += h->is_held;
 		t.duplicates += h->is_duplicate;
+		t.done_earlier += h->is_replayed && !h->was_called;
+		t.crashed += h->unknown_job[0] != '\0';
 		t.keys_reused += h->is_key_reused;
 	}
 	return t;
@@ -82,10 +86,18 @@ static void print_hints(const struct fleet_run_config *run, const struct totals 
 		log_error("hint: check the hosts that the list marks as unknown; "
 			  "then delete their lines, or leave only their names "
 			  "to run the command there");
-	if (t->hosts[FLEET_UNKNOWN] > t->held && has_key)
+	if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed && has_key)
 		log_error("hint: run again with --id %s to collect the unknown results", run->key);
-	else if (t->hosts[FLEET_UNKNOWN] > t->held)
+	else if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed)
 		log_error("hint: the command may have run on the unknown hosts; check them first");
+	if (t->crashed > 0)
+		log_error(
+			"hint: resolve each job below, and then repeat this run with the same key");
+	if (t->done_earlier == run->count)
+		log_warning(
+			"nothing ran: every host has replayed its stored result for the key %s; "
+			"hint: to run the command again, choose a new --id",
+			run->key);
 }
 
 void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop stop,

@@ -5,6 +5,7 @@
  *	job_store.c	the state directory: recovery, syncs and retention
  *	job_run.c	starting commands and collecting their results
  *	job_watch.c	subscriptions
+ *	job_resolve.c	answers to unknown outcomes
  *
  * Events only change state and call job_table_wake. The pass then does what has become possible.
  */
@@ -156,6 +157,9 @@ int job_store_read(struct job_table *t, const char *id, struct job_row *row, str
 
 /* Write the job's record, and clear is_dirty. Return 0, -EAGAIN to try later, or an error. */
 int job_store_save(struct live_job *j) __attribute__((warn_unused_result));
+
+/* Delete the input and output of a job that has ended. */
+void job_store_discard_files(struct job_table *t, const char *id);
 
 /* Remove the files that only an unfinished job needs. Input that is kept counts as output. */
 void job_store_retire(const struct live_job *j, bool keeps_input);

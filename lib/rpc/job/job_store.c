@@ -141,6 +141,11 @@ static int evict(struct job_table *t, const char *id, const char *text)
 	return job_db_run(t->db, NULL, "DELETE FROM outputs WHERE id = ?", "t", id);
 }
 
+void job_store_discard_files(struct job_table *t, const char *id)
+{
+	(void)evict(t, id, NULL); /* a row without files is harmless */
+}
+
 static uint64_t add_output(struct job_table *t, const char *id)
 {
 	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT)) +

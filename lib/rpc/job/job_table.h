@@ -187,6 +187,14 @@ bool job_table_list(struct job_table *t, const struct caller *caller, struct spa
 int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)
 	__attribute__((warn_unused_result));
 
+/*
+ * Record whether an unknown job, which job_table_find has found, took effect. A job with another
+ * final state is left alone. Follow the job to learn when the answer is durable. Return false and
+ * set *why if the job has not ended or cannot be read.
+ */
+bool job_table_resolve(struct job_table *t, const struct caller *caller, const char *id,
+		       bool is_done, struct call_refused *why) __attribute__((warn_unused_result));
+
 /* --- The life of the table. */
 
 struct job_limits {

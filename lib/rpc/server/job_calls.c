@@ -338,6 +338,17 @@ static void cancel(struct job_call *call, const struct job_info *job)
 	refuse_with(call, CALL_BUSY, err.text);
 }
 
+static void resolve(struct job_call *call, const struct job_info *job, bool is_done)
+{
+	const struct job_calls *all = call->owner;
+	struct call_refused why;
+
+	if (job_table_resolve(all->server->jobs, all->caller, job->id, is_done, &why))
+		follow(call, job, 0, false);
+	else
+		refuse(call, &why);
+}
+
 static void on_rerun_accepted(void *arg, const struct job_info *job, bool is_duplicate)
 {
 	(void)is_duplicate; /* the client has lost the first response */
@@ -379,6 +390,8 @@ static void serve_request(struct job_call *call, const struct call_job_request *
 		follow(call, &job, job.output_bytes > bytes ? job.output_bytes - bytes : 0, true);
 	} else if (request->action == CALL_JOB_CANCEL) {
 		cancel(call, &job);
+	} else if (request->action == CALL_JOB_RESOLVE) {
+		resolve(call, &job, bytes == 0);
 	} else {
 		describe(call, &job, 0);
 		succeed(call);

@@ -161,6 +161,8 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_status 0
 	assert_output_is 'unix:b: released'
 	assert_stderr_is 'rpc: 3 hosts: 3 succeeded (2 stored results)'
+	run -0 rpc fleet --id k hosts work
+	assert_output_has 'nothing ran: '
 	assert_runs 'a b c'
 }
 

@@ -1,0 +1,38 @@
+#!/usr/bin/env bats
+# rpc resolve, and the hints that name it.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run and serve; scripts expand later
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# Start a server whose method `work` kills its supervisor, unless the file `fixed` exists.
+serve_crashing()
+{
+	echo 'echo ran | tee -a runs; [ -e fixed ] || kill -9 "$PPID"' >work
+	serve -m 'work=sh work' "$@"
+}
+
+@test "rpc resolve: an answer is durable, and can be repeated but not changed" {
+	serve_crashing
+	job=$(rpc call --detach --no-input "$server" work)
+	run -120 rpc attach "$server" "$job"
+	assert_output_has "run: rpc resolve $server $job done; otherwise: "
+	run -64 rpc resolve "$server" "$job" maybe
+	run -0 rpc resolve "$server" "$job" 'done'
+	kill -9 "$served"
+	wait "$served" || :
+	serve_crashing
+	run -0 rpc resolve "$server" "$job" 'done'
+	run -1 rpc resolve "$server" "$job" failed
+	run -0 rpc attach "$server" "$job"
+	assert_output_is ''
+}
+
+@test "rpc resolve: a running job is refused" {
+	serve -m 'work=tail -f /dev/null'
+	job=$(rpc call --detach --no-input "$server" work)
+	run rpc resolve "$server" "$job" failed
+	rpc cancel "$server" "$job"
+	assert_status 77
+}
