@@ -34,7 +34,7 @@ static const struct opt_tool tool = {
 	.groups = groups,
 	.examples = "once invoice-17 -- ./send-invoice 17\n"
 		    "once --slot day --retries 2 nightly -- ./backup.sh\n"
-		    "once release-1.4 -- sh -ec 'once step build -- make; once step ok --manual'\n",
+		    "once ticket-812 -- sh -ec 'once step build -- make; once step ok --manual'\n",
 	.default_verb = "run",
 };
 
