@@ -103,8 +103,10 @@ teardown()
 # follow NAME: run the guide of this name.
 follow()
 {
+	local path=$HOLDFAST_SOURCE/examples:$PATH
+
 	"$HOLDFAST_SOURCE/dev/run-guide" \
-		--host "admin=env PGSERVICEFILE=$PWD/services" \
+		--host "admin=env PGSERVICEFILE=$PWD/services PATH=${path@Q}" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
 
