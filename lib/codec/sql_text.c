@@ -329,14 +329,13 @@ static bool precedes_statement(struct span token)
 }
 
 /*
- * Skip a MariaDB control statement, such as IF ... END IF. Skip nothing of any other statement. An
- * expression such as THEN IF(a, b, c) looks like a nested statement; the result then extends to the
- * end of the text, which the server splits correctly.
+ * Skip a MariaDB control statement, such as IF ... END IF. Skip nothing of any other statement. No
+ * statement starts inside a CASE expression or a DO statement, so IF is a function there.
  */
 static size_t skip_control_statement(struct span s, size_t start)
 {
 	const enum sql_text_kind kind = SQL_TEXT_MARIADB;
-	size_t at = start, depth = 1;
+	size_t at = start, depth = 1, case_depth = 0;
 	const char *word = accept_control_word(s, &at);
 	bool is_first = word != NULL && precedes_statement(span_str(word));
 
@@ -346,11 +345,18 @@ static size_t skip_control_statement(struct span s, size_t start)
 		struct span token = span_of(s.data + at, skip_token(s, at, kind) - at);
 
 		at += token.len;
-		if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, word))
+		if (sql_text_is_keyword(token, ";"))
+			case_depth = 0;
+		else if (sql_text_is_keyword(token, "case") && !is_first)
+			case_depth++;
+		else if (sql_text_is_keyword(token, "end") && case_depth > 0)
+			case_depth--;
+		else if (sql_text_is_keyword(token, "end") && accept_keyword(s, &at, kind, word))
 			depth--;
 		else if (sql_text_is_keyword(token, word) && is_first)
 			depth++;
-		is_first = precedes_statement(token);
+		is_first = case_depth == 0 && precedes_statement(token) &&
+			   !(is_first && sql_text_is_keyword(token, "do"));
 	}
 	return at;
 }
@@ -410,6 +416,23 @@ bool sql_text_ends_transaction(struct span statement)
 		return sql_text_accept(&statement, kind, "begin start commit end abort");
 	(void)sql_text_accept(&statement, kind, "work transaction"); /* both are optional */
 	return !sql_text_accept(&statement, kind, "to");
+}
+
+bool sql_text_has_ambiguous_string(struct span text)
+{
+	struct span escaped = text;
+	struct sql_token token;
+
+	if (span_find(text, '\\') == text.len)
+		return false;
+	while (sql_text_next_token(&text, SQL_TEXT_POSTGRES, &token)) {
+		bool is_closed = token.is_closed;
+
+		if (!sql_text_next_token(&escaped, SQL_TEXT_POSTGRES_ESCAPES, &token) ||
+		    escaped.len != text.len || token.is_closed != is_closed)
+			return true;
+	}
+	return false;
 }
 
 /* The word may follow a digit, which is the version number in a MariaDB executable comment. */

@@ -65,6 +65,12 @@ bool sql_text_next_statement(struct span *rest, enum sql_text_kind kind,
  */
 bool sql_text_ends_transaction(struct span statement);
 
+/* Return whether the end of some PostgreSQL string depends on standard_conforming_strings. */
+bool sql_text_has_ambiguous_string(struct span text);
+
+/* The rule to report if such a text is refused. */
+#define SQL_TEXT_ESCAPE_RULE "a quote cannot be escaped with a backslash, except in E'...'"
+
 /*
  * Return whether `word` occurs in the text as a whole word, ignoring case. It may directly follow a
  * digit, as in MariaDB's versioned comments. Strings and comments are searched too, because servers

@@ -96,6 +96,10 @@ int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err
 		const char *problem =
 			find_problem(&quote.token, line, quote.last_line - quote.line, &cursor);
 
+		if (problem != NULL && cursor.scan.kind == SQL_TEXT_POSTGRES &&
+		    sql_text_has_ambiguous_string(part->work))
+			return err_set(err, -EBADMSG, "line %" PRIu32 ": %s; hint: %s",
+				       line->number, problem, SQL_TEXT_ESCAPE_RULE);
 		if (problem != NULL)
 			return err_set(err, -EBADMSG,
 				       "line %" PRIu32

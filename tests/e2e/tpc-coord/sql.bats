@@ -202,12 +202,26 @@ has_open()
 		no exec:./voter 2
 	run_plan
 	assert_status 1
-	assert_stderr_has 'cannot insert multiple commands'
+	assert_stderr_has 'a quote cannot be escaped with a backslash'
 	gives pg 'select balance from account' 1000
 	plan ledger "$pg_address" "update account set balance = length('C:\\' || '; commit')"
 	run_plan
 	assert_status 0
 	gives pg 'select balance from account' 11
+}
+
+@test "tpc-coord: a quote that is escaped with a backslash is refused with that reason" {
+	for sql in "'a\\'' -- '; delete from account" "'a\\';b'" "'a\\'b\\'c'" "'a\\'; end'"; do
+		echo "set standard_conforming_strings = off; select $sql" >work
+		plan ledger "$pg_address" "$(<work)"
+		for _ in inline file; do
+			run_plan
+			((status != 0)) || fail "$(show_run)"
+			assert_stderr_has 'a quote cannot be escaped with a backslash'
+			echo "ledger $pg_address < work" >plan
+		done
+	done
+	gives pg 'select balance from account' 1000
 }
 
 # In SJIS, the second byte of this character equals a backslash.

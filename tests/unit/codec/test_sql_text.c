@@ -140,6 +140,18 @@ static void test_sql_text__a_control_statement_is_one_statement(void **state)
 	assert_cut("while a do b; end while;c", SQL_TEXT_MARIADB, "[while a do b; end while][c]");
 }
 
+static void test_sql_text__an_expression_does_not_start_a_control_statement(void **state)
+{
+	(void)state;
+	assert_cut("if a then set x = case when b then if(a, b, c) end; end if;d", SQL_TEXT_MARIADB,
+		   "[if a then set x = case when b then if(a, b, c) end; end if][d]");
+	assert_cut("if case a when 1 then 2 end then if(b) then c; end if; end if;d",
+		   SQL_TEXT_MARIADB,
+		   "[if case a when 1 then 2 end then if(b) then c; end if; end if][d]");
+	assert_cut("if a then do if(a, b, c); end if;d", SQL_TEXT_MARIADB,
+		   "[if a then do if(a, b, c); end if][d]");
+}
+
 static void test_sql_text__sqlite_has_brackets_but_no_escapes(void **state)
 {
 	(void)state;

@@ -44,12 +44,15 @@ static struct span first_token(struct span text, enum sql_text_kind kind)
 static struct rejection check_postgres(struct span text, bool has_references)
 {
 	bool is_copy = sql_text_is_keyword(first_token(text, SQL_TEXT_POSTGRES), "copy");
+	bool is_ambiguous = sql_text_has_ambiguous_string(text);
 	struct span previous = { "", 0 };
 	struct sql_token token;
 
 	for (; sql_text_next_token(&text, SQL_TEXT_POSTGRES, &token); previous = token.text) {
 		const char *at = token.text.data;
 
+		if (is_symbol(token.text, "\\") && is_ambiguous)
+			return (struct rejection){ at, "a backslash is outside quotes", NULL };
 		if (is_symbol(token.text, "\\"))
 			return (struct rejection){
 				at, "psql meta-commands are not supported",
@@ -86,10 +89,12 @@ static struct rejection check_mariadb(struct span text, bool has_references)
 static int reject(const struct database_work *w, uint64_t line, const char *hint,
 		  const struct err *err)
 {
-	const struct participant_report report = {
+	struct participant_report report = {
 		.kind = PARTICIPANT_FAILURE, .line = line, .message = err->text, .hint = hint
 	};
 
+	if (w->dialect->kind == SQL_TEXT_POSTGRES && sql_text_has_ambiguous_string(w->call->work))
+		report.detail = "A string ends at \\', because " SQL_TEXT_ESCAPE_RULE ".";
 	participant_send_report(w->call, &report);
 	return -EINVAL;
 }
@@ -133,6 +138,29 @@ static void add_internal(struct database_work *w, struct span text)
 
 	while (sql_text_next_statement(&text, w->dialect->kind, &statement))
 		add_command(w, statement)->is_internal = true;
+}
+
+static void record_statement(struct database_work *w, struct sql_statement s)
+{
+	w->statements = mem_room(w->statements, w->statement_count, &w->statement_cap, sizeof(s));
+	w->statements[w->statement_count++] = s;
+}
+
+/*
+ * Make PostgreSQL fail before a statement whose strings it would read differently from the scanner.
+ * Only the server knows the setting, which any earlier statement can change.
+ */
+static void add_string_check(struct database_work *w, struct sql_statement s)
+{
+	static const char check[] =
+		"DO $do$ BEGIN IF current_setting('standard_conforming_strings') = 'off' THEN "
+		"RAISE feature_not_supported USING MESSAGE = $$" SQL_TEXT_ESCAPE_RULE "$$, "
+		"HINT = 'double the quote, or turn standard_conforming_strings on'; "
+		"END IF; END $do$";
+
+	(void)add_command(w, span_str(check));
+	s.has_expectation = false;
+	record_statement(w, s);
 }
 
 static size_t count_references(const struct sql_scan *scan, const struct sql_statement *s)
@@ -279,11 +307,11 @@ int database_work_build(struct database_work *w, struct sql_call *call, struct e
 		add_internal(w, span_str(call->text));
 	w->first = w->command_count;
 	while ((r = sql_scan_next(&scan, &s, err)) > 0) {
+		if (scan.kind == SQL_TEXT_POSTGRES && sql_text_has_ambiguous_string(s.text))
+			add_string_check(w, s);
 		if (add_statement(w, &scan, &s, err) < 0)
 			return -EINVAL;
-		w->statements =
-			mem_room(w->statements, w->statement_count, &w->statement_cap, sizeof(s));
-		w->statements[w->statement_count++] = s;
+		record_statement(w, s);
 	}
 	if (r < 0)
 		return reject(w, scan.error_line, NULL, err);
