@@ -12,7 +12,7 @@
 #	RETRIES		how often to retry after a deadlock or an outage (default: 10)
 #
 # The exit status is that of tpc-coord: 0 if the money has moved, and 1 if the transfer was aborted.
-# Status 65 means that the amount is not an integer.
+# Status 65 means that an account or the amount is not an integer.
 # After any other status, run the script again with the same name; it never moves the money twice.
 # If the first run was killed before its decision, the second exits with status 1: nothing has
 # moved, and another attempt needs a new name.
@@ -27,6 +27,8 @@ fi
 exec tpc-coord run ${LOG:+--log "$LOG"} --gid "$1" --retries "${RETRIES:-10}" \
 	--literal from="$2" --literal to="$3" --literal amount="$4" - <<-END
 	:amount integer
+	:from integer
+	:to integer
 	ledger $LEDGER
 	  UPDATE account SET balance = balance - :amount
 	    WHERE id = :from AND :amount BETWEEN 1 AND balance;

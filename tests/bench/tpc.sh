@@ -13,8 +13,9 @@ if uses mariadbd postgres; then
 	printf '%s\n\tUPDATE account SET balance = balance %s 1 WHERE id = 1;\n' \
 		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/tpc.plan"
 	tpc_bound='UPDATE account SET balance = balance %s :one WHERE id = :one;'
+	echo ':one integer' >"$bench_dir/bound.plan"
 	printf "%s\n\t$tpc_bound\n\t"'\\expect 1\n' \
-		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >"$bench_dir/bound.plan"
+		"ledger pg:$tpc_address" - "shop mysql:$tpc_dir/my.cnf" + >>"$bench_dir/bound.plan"
 	tpc_loop='for i in 1 2 3 4 5 6 7 8 9 10; do'
 
 	# The equivalent script: prepare, verify that the branch is listed, log the decision,

@@ -36,7 +36,10 @@ static bool is_name(const void *arg, struct span name)
 	return txn_parameter_name_is_valid(name);
 }
 
-/* Set is_used[i] for each parameter that the participant can use. Fail if its SQL lacks one. */
+/*
+ * Set is_used[i] for each parameter that the participant can use. Fail if its SQL refers to one
+ * that lacks a value or a type.
+ */
 static int check_references(const struct txn_plan *plan, uint32_t index,
 			    struct txn_parameters parameters, bool *is_used, struct err *err)
 {
@@ -57,7 +60,11 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 
 			if (p != NULL)
 				is_used[p - parameters.items] = true;
-			else if (result == 0 && no_value(ref.name, err) < 0)
+			if (result < 0)
+				continue;
+			result = p == NULL ? no_value(ref.name, err)
+					   : txn_parameter_check_declared(p, err);
+			if (result < 0)
 				result = add_location(plan, index,
 						      sql_statement_line_at(&s, ref.start), err);
 		}
@@ -100,7 +107,7 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 	       struct arena *arena, struct err *err)
 {
 	bool is_used[TXN_PARAMETERS_MAX] = { false };
-	int r = 0;
+	int r = txn_parameters_set_types(parameters, plan->declarations, arena, err);
 
 	for (uint32_t i = 0; i < plan->count; i++)
 		if (check_references(plan, i, *parameters, is_used, r == 0 ? err : NULL) < 0)
@@ -114,5 +121,5 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
 		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
 			r = no_value(plan->declarations.items[i].name, err);
-	return r < 0 ? r : txn_parameters_set_types(parameters, plan->declarations, arena, err);
+	return r;
 }

@@ -82,7 +82,7 @@ bool txn_parameter_type_is_valid(struct span text)
 {
 	uint64_t precision, scale;
 
-	return span_equal(text, SPAN_LITERAL("text")) ||
+	return span_equal(text, SPAN_LITERAL("text")) || span_equal(text, SPAN_LITERAL("bytes")) ||
 	       span_equal(text, SPAN_LITERAL("integer")) ||
 	       parse_decimal_type(text, &precision, &scale);
 }
@@ -107,6 +107,21 @@ static bool is_number_of_type(struct span value, struct span type)
 	       digits.len - point <= scale + 1;
 }
 
+/* Give the parameter the type of this name, and return whether its value fits. */
+static bool set_type(struct txn_parameter *p, struct span type)
+{
+	if (span_equal(type, SPAN_LITERAL("bytes"))) {
+		p->type = TXN_PARAMETER_BINARY;
+		return true;
+	}
+	if (span_equal(type, SPAN_LITERAL("text"))) {
+		p->type = TXN_PARAMETER_TEXT;
+		return utf8_is_valid(p->value) && span_find(p->value, '\0') == p->value.len;
+	}
+	p->type = TXN_PARAMETER_NUMBER;
+	return is_number_of_type(p->value, type);
+}
+
 int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_parameters declarations,
 			     struct arena *arena, struct err *err)
 {
@@ -115,12 +130,8 @@ int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_param
 	for (size_t i = 0; i < parameters->count; i++) {
 		struct txn_parameter p = parameters->items[i];
 		const struct txn_parameter *d = txn_parameters_find(declarations, p.name);
-		bool is_text = d != NULL && span_equal(d->value, SPAN_LITERAL("text"));
 
-		if (d != NULL)
-			p.type = is_text ? TXN_PARAMETER_TEXT : TXN_PARAMETER_NUMBER;
-		if (is_text ? !utf8_is_valid(p.value) || span_find(p.value, '\0') < p.value.len
-			    : d != NULL && !is_number_of_type(p.value, d->value))
+		if (d != NULL && !set_type(&p, d->value))
 			return err_set(
 				err, -EBADMSG, "the value of :%.*s does not fit its type, %.*s",
 				(int)p.name.len, p.name.data, (int)d->value.len, d->value.data);
@@ -128,6 +139,16 @@ int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_param
 	}
 	parameters->items = items;
 	return 0;
+}
+
+int txn_parameter_check_declared(const struct txn_parameter *parameter, struct err *err)
+{
+	if (parameter->type != TXN_PARAMETER_UNDECLARED)
+		return 0;
+	return err_set(err, -EBADMSG,
+		       ":%.*s is not declared at the top of the plan as integer, "
+		       "decimal(P,S), text or bytes",
+		       (int)parameter->name.len, parameter->name.data);
 }
 
 void txn_parameters_write(struct wire_writer *w, struct txn_parameters parameters)

@@ -19,9 +19,10 @@ enum {
 };
 
 enum txn_parameter_type {
-	TXN_PARAMETER_UNDECLARED,
+	TXN_PARAMETER_UNDECLARED, /* only hooks can use it */
 	TXN_PARAMETER_TEXT, /* UTF-8 without NUL */
-	TXN_PARAMETER_NUMBER /* an optional sign, digits, and an optional fraction */
+	TXN_PARAMETER_NUMBER, /* an optional sign, digits, and an optional fraction */
+	TXN_PARAMETER_BINARY /* any bytes */
 };
 
 struct txn_parameter {
@@ -50,7 +51,7 @@ int txn_parameters_merge(struct txn_parameters base, struct txn_parameters added
 			 struct arena *arena, struct txn_parameters *out)
 	__attribute__((warn_unused_result));
 
-/* Return whether the text is "text", "integer" or "decimal(P,S)". */
+/* Return whether the text is "text", "bytes", "integer" or "decimal(P,S)". */
 bool txn_parameter_type_is_valid(struct span text);
 
 /*
@@ -59,6 +60,10 @@ bool txn_parameter_type_is_valid(struct span text);
  */
 int txn_parameters_set_types(struct txn_parameters *parameters, struct txn_parameters declarations,
 			     struct arena *arena, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return 0 if the parameter has a type, as SQL requires. Otherwise set err and return -EBADMSG. */
+int txn_parameter_check_declared(const struct txn_parameter *parameter, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Encode parameters. Errors are recorded in the writer. */

@@ -158,7 +158,7 @@ static int add_declaration(struct plan_parser *r, struct span rest)
 	name = span_from(name, 1);
 	type = span_trim(rest);
 	if (!txn_parameter_name_is_valid(name) || !txn_parameter_type_is_valid(type))
-		return syntax_error(r, "expected :NAME and integer, decimal(P,S) or text");
+		return syntax_error(r, "expected :NAME and integer, decimal(P,S), text or bytes");
 	if (r->plan->count > 0)
 		return syntax_error(r, "declarations must precede the first participant");
 	if (txn_parameters_find(*all, name) != NULL || all->count == TXN_PARAMETERS_MAX)

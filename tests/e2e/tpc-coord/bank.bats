@@ -46,6 +46,11 @@ teardown()
 write_plan()
 {
 	cat <<-END
+		:amount integer
+		:payer integer
+		:payee integer
+		:gid text
+		:memo bytes
 		$1
 		  UPDATE ${2}account SET balance = balance - :amount
 		    WHERE id = :payer AND balance >= :amount;

@@ -35,12 +35,16 @@ setup()
 	my "$fill"
 }
 
-# work pg|my WORK [OPTION]...: run a transaction with one participant. The work starts on line 2.
+# work pg|my WORK [OPTION]...: run a transaction with one participant.
+# Unless $declarations is set, each parameter is declared as bytes, so only the server checks it.
 work()
 {
-	local address=${1}_address
+	local address=${1}_address option bytes=
 
-	printf '%sdb %s\n\t%s\n' "${declarations:-}" "${!address}" "${2//$'\n'/$'\n\t'}" >plan
+	for option in "${@:3}"; do
+		[[ $option != *=* ]] || bytes+=":${option%%=*} bytes"$'\n'
+	done
+	printf '%sdb %s\n\t%s\n' "${declarations:-$bytes}" "${!address}" "${2//$'\n'/$'\n\t'}" >plan
 	run_tool tpc-coord run --log log "${@:3}" plan
 }
 
@@ -71,7 +75,7 @@ gives()
 			\expect 1' -v n=5 -v to=7
 		assert_status 1
 		assert_stderr_has 'balance + :n where id = :to: expected 1 row, got 0'
-		assert_stderr_has 'plan:4'
+		assert_stderr_has 'plan:6'
 		gives $db 'select sum(balance) from account' 400
 	done
 }
@@ -172,7 +176,7 @@ gives()
 }
 
 @test "tpc-coord: numbers are exact, and digits in a text column are text" {
-	local declarations=$':n integer\n:limit integer\n'
+	local declarations=$':n integer\n:limit integer\n:seven text\n'
 
 	for db in pg my; do
 		$db "insert into item(note) values ('7'), ('007')"
@@ -201,7 +205,7 @@ gives()
 		assert_stderr_has 'migration.sql:4'
 	done
 	work pg $'select 1;\ninsert into account values (:id, 0)' -v id=1
-	assert_stderr_has 'plan:3'
+	assert_stderr_has 'plan:4'
 	assert_stderr_has 23505
 	assert_stderr_has 'Key (id)=(1) already exists.'
 }
@@ -213,7 +217,7 @@ gives()
 	assert_stderr_has 'table "absent" does not exist'
 	work my $'select 1;\nselect 1 / :zero from account;\nselect 2 from account' -v zero=0
 	assert_status 0
-	assert_stderr_has 'plan:3'
+	assert_stderr_has 'plan:4'
 	assert_stderr_has 'Division by 0'
 }
 
@@ -256,7 +260,7 @@ query()
 {
 	local address=${1}_address gid
 
-	printf 'db %s\n' "${!address}" >plan
+	printf ':x bytes\n:note text\ndb %s\n' "${!address}" >plan
 	gid=$(tpc-coord begin --log log plan)
 	run_tool tpc-coord exec --log log "${@:3}" "$gid" db "$2"
 	assert_status 0

@@ -11,7 +11,7 @@ setup()
 	setup_directory
 	sqlite3 db 'create table account (id integer primary key, balance integer, note text);
 		insert into account values (1, 100, null), (2, 50, null)'
-	echo 'lite sqlite:db' >plan
+	printf '%s\n' :{id,amount,x}' integer' ':v text' 'lite sqlite:db' >plan
 	start_serve --log log
 }
 
@@ -106,7 +106,7 @@ rows()
 	printf '# comment\n\tselect 1;\n\t\\expect 2\n' >>plan
 	call begin plan
 	assert_status 1
-	assert_stderr_has 'lite: plan:3: expected 2 rows, got 1'
+	assert_stderr_has 'lite: plan:7: expected 2 rows, got 1'
 	[[ $output == '' ]]
 }
 

@@ -50,9 +50,10 @@ plan()
 	assert_status 0
 	[ -z "$stderr" ]
 	plan 'select 1' 'insert into myisam values (:id)'
+	sed -i '1i :id integer' plan
 	run_tool tpc-coord run --log log -v id=1 plan
 	assert_status 0
-	assert_stderr_has 'plan:3: '
+	assert_stderr_has 'plan:4: '
 	assert_stderr_has 'a change to a non-transactional table cannot be rolled back'
 }
 

@@ -65,7 +65,8 @@ settings()
 	for work in 'update account set balance = balance + :amount' 'select :amount' \
 		'select :amount / 0'; do
 		for second in '' 'other exec:./hook'; do
-			printf 'ledger pg:%s\n\t%s;\n\t%s\n%s\n' "$PGBOUNCER_STORE" \
+			printf ':amount integer\nledger pg:%s\n\t%s;\n\t%s\n%s\n' \
+				"$PGBOUNCER_STORE" \
 				'set role clerk; set lock_timeout=77777; set search_path=public' \
 				"$work" "$second" >plan
 			run_tool tpc-coord run --log log -v amount=5 plan
@@ -109,7 +110,7 @@ is_prepared()
 	local latin=${PGBOUNCER_STORE%/app}/latin
 
 	postgres_psql "$latin" -c 'create table note(body text)'
-	printf 'ledger pg:%s\n\tinsert into note values (:body)\n' "$latin" >plan
+	printf ':body text\nledger pg:%s\n\tinsert into note values (:body)\n' "$latin" >plan
 	add_hook
 	start_serve --log log
 	for _ in 1 2 3 4; do

@@ -112,7 +112,7 @@ named()
 }
 
 @test "tpc-coord plan: a parameter that nothing can use gets a warning" {
-	printf "db sqlite:missing\n\tselect :used, ':quoted';\n" >plan
+	printf ":used text\ndb sqlite:missing\n\tselect :used, ':quoted';\n" >plan
 	run_tool tpc-coord run --log log -v used=1 -v quoted=2 plan
 	[[ $stderr == *"uses the parameter quoted"* && $stderr != *"parameter used"* ]]
 	echo 'one exec:./hook' >>plan

@@ -289,6 +289,7 @@ has_open()
 @test "tpc-coord: exec prints the rows, warnings and failures of database servers" {
 	start_serve --log log
 	plan ledger "$pg_address" '' shop "$my_address" ''
+	sed -i '1i :v text' plan
 	tpc-coord begin --log log --gid t --timeout 10m -v "v=it's" plan
 	for name in ledger shop; do
 		run --separate-stderr tpc-coord exec --log log -j t "$name" 'select :v a, null b'

@@ -30,9 +30,10 @@ run_plan()
 }
 
 @test "tpc-coord: SQLite stores the value of a parameter unchanged" {
-	plan 'update account set note = :v where id = 1'
 	for value in '' "'; drop table account; --" $'a\n#b\r\n  :v' 5 -0 007 +5 1.5 10.50 1e3 \
 		0.30000000000000004 -9223372036854775808 9223372036854775808 '\0\377'; do
+		[[ $value == '\0'* ]] && type=bytes || type=text
+		plan 'update account set note = :v where id = 1'
 		printf %b "$value" >value
 		run_plan -v v=@value
 		assert_status 0
@@ -58,30 +59,32 @@ run_plan()
 }
 
 @test "tpc-coord: an SQLite parameter without a value is an error" {
+	local type=integer
+
 	plan 'update account set balance = :v, note = :other'
 	run_plan -v v=0
 	assert_status 65
-	assert_stderr_has 'plan:2: lite: no value for :other'
+	assert_stderr_has 'plan:3: lite: no value for :other'
 	# shellcheck disable=SC2016 # an SQL parameter
 	for name in '?' '?1' '$v' @v; do
 		plan "update account set balance = :v, note = $name"
 		run_plan -v v=0
 		assert_status 1
-		assert_stderr_has "plan:2: unknown parameter ${name%1}"
+		assert_stderr_has "plan:3: unknown parameter ${name%1}"
 	done
 	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
 }
 
 @test "tpc-coord: an unexpected row count in SQLite aborts and names the statement" {
-	plan 'update account set balance = 0;' '\expect 2' \
+	type=integer plan 'update account set balance = 0;' '\expect 2' \
 		'create trigger t after delete on account begin select 1; end;' \
 		'select * from account' '\expect 1..2' \
-		'delete from account' 'where id = :id' '\expect 1'
-	run_plan -v id=3
+		'delete from account' 'where id = :v' '\expect 1'
+	run_plan -v v=3
 	assert_status 1
-	assert_stderr_has 'lite: plan:7: expected 1 row, got 0'
+	assert_stderr_has 'lite: plan:8: expected 1 row, got 0'
 	[[ $(sqlite3 db 'select sum(balance) from account') == 200 ]]
-	run_plan -v id=2 --gid t
+	run_plan -v v=2 --gid t
 	assert_status 0
 	[[ $output == $'t\tcommitted\t-' ]]
 	[[ $(sqlite3 db 'select id, balance from account') == '1|0' ]]
@@ -114,7 +117,7 @@ run_plan()
 }
 
 @test "tpc-coord: SQLite tests a text for equality with a parameter as it is spelled" {
-	plan "update account set note = '007';" \
+	type=text plan "update account set note = '007';" \
 		'select 1 from account where note <> :v or :v <> note or note != :v' '\expect 0'
 	run_plan -v v=007
 	assert_status 0
@@ -140,7 +143,7 @@ run_plan()
 }
 
 @test "tpc-coord: SQLite receives a parameter with its declared type" {
-	for pair in text:5:text integer:007:integer 'decimal(4,2):10.50:real'; do
+	for pair in text:5:text bytes:5:blob integer:007:integer 'decimal(4,2):10.50:real'; do
 		IFS=: read -r type value expected <<<"$pair"
 		plan "select 1 where typeof(:v) = '$expected'" '\expect 1'
 		run_plan -v "v=$value"
@@ -150,10 +153,10 @@ run_plan()
 
 @test "tpc-coord: SQLite compares a parameter with a column by the type of the column" {
 	sqlite3 db "create table z (c text); insert into z values ('00999'), ('01000'), ('09999')"
-	plan 'delete from z where c < :c' '\expect 1' \
-		'select 1 from account where balance < :c' '\expect 2' \
-		'select 1 from z where c between :c and :c' '\expect 1'
-	run_plan -v c=01000
+	type=text plan 'delete from z where c < :v' '\expect 1' \
+		'select 1 from account where balance < :v' '\expect 2' \
+		'select 1 from z where c between :v and :v' '\expect 1'
+	run_plan -v v=01000
 	assert_status 0
 	[[ $(sqlite3 db 'select min(c) from z') == 01000 ]]
 }

@@ -101,7 +101,20 @@ refused()
 	done
 	printf ':amuont integer\ndb %s\n\tselect 1,\n\t:amount\n' "$pg_address" >plan
 	refused 'plan:4: db: no value for :amount'
+	sed -i '1i :amount integer' plan
 	call run -v amount=1 plan
 	assert_status 65
 	assert_stderr_has 'no value for :amuont'
+}
+
+@test "tpc-coord: SQL cannot use an undeclared parameter" {
+	sqlite3 db 'create table t (n)'
+	start_serve --log log
+	for address in "$my_address" "$pg_address" sqlite:db; do
+		printf 'db %s\n\tselect :x\n' "$address" >plan
+		refused 'plan:2: db: :x is not declared' -v x=1.5
+		call exec -v x=1.5 "$(tpc-coord begin --log log - <<<"db $address")" db 'select :x'
+		assert_status 1
+		assert_stderr_has ':x is not declared'
+	done
 }

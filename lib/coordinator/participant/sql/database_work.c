@@ -188,6 +188,10 @@ static int add_statement(struct database_work *w, const struct sql_scan *scan,
 	for (size_t i = 0; i < count && sql_scan_next_reference(scan, s, &r); i++, at = r.end) {
 		const struct txn_parameter *p = txn_parameters_find(w->call->parameters, r.name);
 
+		if (txn_parameter_check_declared(p, err) < 0) {
+			buf_release(&text);
+			return reject(w, sql_statement_line_at(s, r.start), NULL, err);
+		}
 		values[i] = (struct sql_value){ p->value, p->type == TXN_PARAMETER_NUMBER };
 		size += values[i].bytes.len;
 		buf_add(&text, span_of(s->text.data + at, r.start - at));

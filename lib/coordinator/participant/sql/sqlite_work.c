@@ -1,17 +1,11 @@
 /*
  * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
  * parameter of a prepared statement is therefore looked up, and an unknown one is an error.
- *
- * A parameter without a declared type is bound as a number only if SQLite converts that number back
- * to the same text, so that 007 reaches a TEXT column unchanged. A numeric column converts such a
- * text by its affinity.
  */
 #include "coordinator/participant/sql/sqlite_work.h"
 
 #include <errno.h>
 #include <float.h>
-#include <inttypes.h>
-#include <math.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +23,7 @@
 enum {
 	BATCH_BYTES = 256 << 10,
 	ROW_BYTES = 64 << 20,
-	NUMBER_BYTES = 64 /* a longer value is never a number */
+	NUMBER_BYTES = 64 /* holds any REAL as text */
 };
 
 struct sqlite_work {
@@ -156,71 +150,41 @@ static bool parse_integer(struct span text, int64_t *out)
 	return true;
 }
 
-/* Parse a decimal number with an optional sign, fraction and exponent. */
-static bool parse_real(const char *text, double *out)
+static int bind_number(struct sqlite_work *w, int index, const struct txn_parameter *p)
 {
-	char *end;
-
-	if (text[strspn(text, "0123456789+-.eE")] != '\0')
-		return false;
-	*out = strtod(text, &end);
-	return *end == '\0' && isfinite(*out);
-}
-
-struct number {
-	bool is_integer;
-	bool is_canonical; /* SQLite converts it back to the same text */
+	size_t digits = 0;
 	int64_t integer;
-	double real;
-};
+	int code;
 
-static bool parse_number(struct span value, struct number *out)
-{
-	char text[NUMBER_BYTES] = "", again[NUMBER_BYTES];
+	for (size_t i = 0; i < p->value.len; i++)
+		digits += p->value.data[i] >= (digits == 0 ? '1' : '0');
+	if (parse_integer(p->value, &integer)) {
+		code = sqlite3_bind_int64(w->prepared, index, integer);
+	} else if (digits <= DBL_DIG) {
+		char *text = mem_copy(p->value.data, p->value.len);
 
-	if (value.len == 0 || value.len >= sizeof(text) || span_find(value, '\0') < value.len)
-		return false;
-	memcpy(text, value.data, value.len);
-	out->is_integer = parse_integer(value, &out->integer);
-	if (out->is_integer)
-		(void)snprintf(again, sizeof(again), "%" PRId64, out->integer);
-	else if (parse_real(text, &out->real))
-		(void)sqlite3_snprintf(sizeof(again), again, "%!.15g", out->real);
-	else
-		return false;
-	out->is_canonical = strcmp(text, again) == 0;
-	return true;
-}
-
-static int bind_bytes(sqlite3_stmt *prepared, int index, struct span value)
-{
-	if (value.len == 0)
-		return sqlite3_bind_text(prepared, index, "", 0, SQLITE_STATIC);
-	if (span_find(value, '\0') < value.len || !utf8_is_valid(value))
-		return sqlite3_bind_blob(prepared, index, value.data, (int)value.len,
-					 SQLITE_STATIC);
-	return sqlite3_bind_text(prepared, index, value.data, (int)value.len, SQLITE_STATIC);
+		code = sqlite3_bind_double(w->prepared, index, strtod(text, NULL));
+		mem_free(text);
+	} else {
+		return err_set(&w->why, -EINVAL, "SQLite would round :%.*s to %d digits",
+			       (int)p->name.len, p->name.data, DBL_DIG);
+	}
+	return code == SQLITE_OK ? 0 : database_error(w);
 }
 
 static int bind_value(struct sqlite_work *w, int index, const struct txn_parameter *p)
 {
-	struct number number = { 0 };
-	bool is_number = p->type != TXN_PARAMETER_TEXT && parse_number(p->value, &number);
-	size_t digits = 0;
-	int code;
+	const char *data = p->value.len > 0 ? p->value.data : ""; /* a null pointer binds NULL */
+	int size = (int)p->value.len, code;
 
-	for (size_t i = 0; p->type == TXN_PARAMETER_NUMBER && i < p->value.len; i++)
-		digits += p->value.data[i] >= (digits == 0 ? '1' : '0');
-	if (p->type == TXN_PARAMETER_NUMBER && !number.is_integer &&
-	    (!is_number || digits > DBL_DIG))
-		return err_set(&w->why, -EINVAL, "SQLite would round :%.*s to %d digits",
-			       (int)p->name.len, p->name.data, DBL_DIG);
-	if (p->type != TXN_PARAMETER_NUMBER && !number.is_canonical)
-		code = bind_bytes(w->prepared, index, p->value);
-	else if (number.is_integer)
-		code = sqlite3_bind_int64(w->prepared, index, number.integer);
+	if (txn_parameter_check_declared(p, &w->why) < 0)
+		return -EINVAL;
+	if (p->type == TXN_PARAMETER_NUMBER)
+		return bind_number(w, index, p);
+	if (p->type == TXN_PARAMETER_TEXT)
+		code = sqlite3_bind_text(w->prepared, index, data, size, SQLITE_STATIC);
 	else
-		code = sqlite3_bind_double(w->prepared, index, number.real);
+		code = sqlite3_bind_blob(w->prepared, index, data, size, SQLITE_STATIC);
 	return code == SQLITE_OK ? 0 : database_error(w);
 }
 
