@@ -35,7 +35,7 @@ static const struct opt options[] = {
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_validate,
 	  .offset = offsetof(struct call_config, key),
-	  .help = "idempotency key: run once per caller and server, or group of servers" },
+	  .help = "idempotency key: run once per caller and server" },
 	{ .name = "detach", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct call_config, is_detached),
 	  .help = "run the command as a job, and print its ID without waiting" },

@@ -33,7 +33,7 @@ struct fleet_config {
 	struct target_options target;
 	const char *input, *directory, *retry_file, *key;
 	uint64_t jobs, batch, failures_max, host_timeout_ms, retries, file_bytes_max;
-	int is_grouped, is_json, reruns_failed, has_no_input;
+	int is_grouped, is_json, has_no_input;
 };
 
 static struct fleet_config config = { .retries = 2, .file_bytes_max = 64 << 20 };
@@ -75,9 +75,6 @@ static const struct opt options[] = {
 	{ .name = "id", .letter = 'i', .kind = OPT_TEXT, .argument = "KEY",
 	  .validate = targets_key_validate, .offset = offsetof(struct fleet_config, key),
 	  .help = "idempotency key: run once per host, so that a run can be resumed" },
-	{ .name = "rerun-failed", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct fleet_config, reruns_failed),
-	  .help = "with --id, run the command again where it failed in an earlier run" },
 	{ .name = "retries", .letter = 'r', .kind = OPT_NUMBER, .argument = "N", .max = 1000,
 	  .offset = offsetof(struct fleet_config, retries),
 	  .help = "maximum number of retries, made only when safe (default: 2)" },
@@ -121,9 +118,7 @@ static bool warn_of_ignored_input(const struct fleet_context *f)
 
 static enum exit_code check_usage(const struct fleet_config *c, const char *hosts_path)
 {
-	if (c->reruns_failed && c->key == NULL)
-		log_error("--rerun-failed requires --id");
-	else if (c->input != NULL && is_stdin(c->input) && is_stdin(hosts_path))
+	if (c->input != NULL && is_stdin(c->input) && is_stdin(hosts_path))
 		log_error("the hosts and --input cannot both come from standard input");
 	else
 		return EXIT_YES;
@@ -286,7 +281,6 @@ static void configure_run(struct fleet_context *f, struct opt_operands operands,
 					    .key = key,
 					    .is_resumable =
 						    c->key != NULL && strcmp(c->key, key) == 0,
-					    .reruns_failed = c->reruns_failed,
 					    .jobs = choose_jobs(c, f->names.count),
 					    .batch = c->batch,
 					    .failures_max = c->failures_max,

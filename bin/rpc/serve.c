@@ -12,13 +12,11 @@
 
 #include "base/mem.h"
 #include "client/open/options.h"
-#include "client/open/store_open.h"
 #include "daemon/listen_check.h"
 #include "daemon/run.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "rpc/refusal.h"
-#include "rpc/run_tool.h"
 #include "rpc/server/acceptor.h"
 #include "rpc/server/jsonrpc.h"
 #include "rpc/webhook/hook_listener.h"
@@ -28,16 +26,15 @@
 #include "base/banned.h"
 
 enum {
-	TOOL_MS = 30000, /* timeout for a tool that is run at startup */
 	FLUSH_MS = 200 /* time for the last results to reach their clients */
 };
 
 static struct serve_config config = {
-	.limits = { .running_max = 8,
-		    .waiting_max = 32,
-		    .source_max = 32,
-		    .retention_ms = 7 * 86400000 },
-	.jobs = { .output_max = 16 << 20, .queued_max = 1000, .total_max = 1 << 30 },
+	.limits = { .running_max = 8, .waiting_max = 32, .source_max = 32 },
+	.jobs = { .output_max = 16 << 20,
+		  .queued_max = 1000,
+		  .total_max = 1 << 30,
+		  .retention_ms = UINT64_C(30) * 86400000 },
 };
 
 struct serve_context {
@@ -240,7 +237,6 @@ static struct job_limits job_limits_of(const struct serve_config *c)
 
 	limits.running_max = c->limits.running_max;
 	limits.input_max = c->limits.input_max;
-	limits.retention_ms = c->limits.retention_ms;
 	return limits;
 }
 
@@ -305,34 +301,6 @@ static int reload(void *arg, const void *values, struct err *err)
 
 /* --- Startup. */
 
-/*
- * Store the URL to pass to once(1) in *out, or NULL to let once use its configured store. If no
- * store is configured, name the local one and warn here, because once would otherwise warn every
- * client.
- */
-static int choose_store(const struct serve_config *c, const char **out, struct err *err)
-{
-	const char *const words[] = { "once", "run", "--show-store", NULL };
-	struct buf answer = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	struct span rest = SPAN_LITERAL(""), store = rest;
-	bool has_none;
-
-	if (c->store == NULL && run_tool(words, NULL, TOOL_MS, &answer)) {
-		rest = buf_span(&answer);
-		(void)span_cut(&rest, '\t', &store);
-	}
-	has_none = span_equal(rest, SPAN_LITERAL("nobody\n"));
-	if (has_none && c->group == NULL && !c->daemon.is_check)
-		log_warning("no store is configured: results of calls with a key are "
-			    "kept in %.*s, on this host only",
-			    (int)store.len, store.data);
-	buf_release(&answer);
-	if (has_none && c->group != NULL)
-		return err_set(err, -EINVAL, "--group requires a store that its servers share");
-	*out = has_none ? "local:" : c->store;
-	return 0;
-}
-
 /* The directory must not be writable by other users, who could take the socket's name. */
 static int find_default_address(char address[static LIMIT_ERR_BYTES], struct err *err)
 {
@@ -376,18 +344,6 @@ static const char *own_address(const struct serve_config *c, const char *bound)
 	return c->listen.items[0];
 }
 
-static int find_key_scope(struct serve_context *s, const char *store, const char *bound,
-			  struct err *err)
-{
-	const struct serve_config *c = daemon_settings_values(s->settings);
-
-	s->server.id = key_scope_of_server(own_address(c, bound));
-	if (c->group != NULL)
-		return key_scope_of_group(c->group, store, &s->server.key_scope, err);
-	s->server.key_scope = s->server.id;
-	return 0;
-}
-
 static bool accepts_caller(void *arg, const struct caller *caller, const char *method)
 {
 	const struct serve_context *s = arg;
@@ -403,13 +359,6 @@ static bool accepts_caller(void *arg, const struct caller *caller, const char *m
 		return s->hooks != NULL &&
 		       hook_listener_has_secret(s->hooks, method, caller->credential);
 	return true;
-}
-
-static enum call_refusal check_key(void *arg, const struct method *method,
-				   const struct call_start *start, const struct caller *caller)
-{
-	return job_table_check_key(((struct serve_context *)arg)->server.jobs, method, start,
-				   caller);
 }
 
 /*
@@ -444,7 +393,7 @@ static char *choose_state_dir(const struct daemon_settings *settings, const char
 	return store_options_own_path(name);
 }
 
-static int open_jobs(struct serve_context *s, const char *store, const char *bound, struct err *err)
+static int open_jobs(struct serve_context *s, const char *bound, struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
 	char *dir = choose_state_dir(s->settings, bound);
@@ -454,8 +403,6 @@ static int open_jobs(struct serve_context *s, const char *store, const char *bou
 					       .call_log = s->server.call_log,
 					       .log = &s->log,
 					       .dir = dir,
-					       .store = store,
-					       .has_group = c->group != NULL,
 					       .is_required = c->hook_listen != NULL,
 					       .waits_for_lock = c->state_dir == NULL,
 					       .limits = job_limits_of(c),
@@ -480,7 +427,7 @@ static void on_tls_failure(void *arg, const struct address *address, const char 
 	audit_tls_failure(s->server.audit, address, name, reason);
 }
 
-static void create_modules(struct serve_context *s, const struct serve_config *c, const char *store)
+static void create_modules(struct serve_context *s, const struct serve_config *c)
 {
 	struct rpc_server *server = &s->server;
 
@@ -493,11 +440,7 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 	server->executor = executor_new(&(struct executor_config){ .loop = server->loop,
 								   .watchdog = s->watchdog,
 								   .log = server->call_log,
-								   .limits = c->limits,
-								   .store = store,
-								   .accepts_caller = accepts_caller,
-								   .check_key = check_key,
-								   .arg = s });
+								   .limits = c->limits });
 	s->http = http_server_new(&(struct http_server_config){
 		.loop = server->loop,
 		.connections_max = http_default_connections_max() / 2 + 1,
@@ -521,7 +464,6 @@ static int open_hooks(struct serve_context *s, const char *address, struct serve
 	const struct hook_listener_config hooks = { .loop = s->server.loop,
 						    .methods = &s->server.methods,
 						    .jobs = s->server.jobs,
-						    .key_scope = &s->server.key_scope,
 						    .origins = &s->origins,
 						    .log = &s->log,
 						    .audit = s->server.audit };
@@ -537,7 +479,6 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 {
 	const struct serve_config *c = daemon_settings_values(s->settings);
 	struct buf bound = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	const char *store = NULL;
 	int r;
 
 	fd_raise_limit();
@@ -545,19 +486,16 @@ static int open_server(struct serve_context *s, struct serve_resources *loaded, 
 	r = watchdog_open(&s->watchdog, EXECUTOR_RUNNING_MAX, EXECUTOR_GRACE_MS);
 	if (r < 0)
 		return err_wrap(err, err_set_errno(err, r), "cannot start the watchdog");
-	r = choose_store(c, &store, err);
-	if (r < 0)
-		return r;
 	s->tls = loaded->tls;
 	loaded->tls = NULL;
-	create_modules(s, c, store);
+	create_modules(s, c);
 	r = adopt(s, c, &loaded->methods, err);
 	if (r == 0)
 		r = listen_everywhere(s, c, &bound, err);
 	if (r == 0)
-		r = find_key_scope(s, store, bound.data, err);
+		s->server.id = key_scope_of_server(own_address(c, bound.data));
 	if (r == 0)
-		r = open_jobs(s, store, bound.data, err);
+		r = open_jobs(s, bound.data, err);
 	if (r == 0 && c->hook_listen != NULL)
 		r = open_hooks(s, c->hook_listen, loaded, err);
 	if (r == 0)
@@ -615,19 +553,6 @@ static int check_address(struct listen_check *ports, const char *address, struct
 	return listen_check_add(ports, "--listen", address, err);
 }
 
-/* Opening a remote store contacts no server, but opening a local one would create its file. */
-static int check_store(const char *url, struct err *err)
-{
-	struct store *store = NULL;
-	int r;
-
-	if (url == NULL || span_starts(span_str(url), SPAN_LITERAL("local:")))
-		return 0;
-	r = store_open(&store, url, TOOL_MS, err);
-	store_free(store);
-	return r < 0 ? err_wrap(err, r, "--store") : 0;
-}
-
 static int check_state_dir(const struct daemon_settings *settings, struct err *err)
 {
 	char *dir = choose_state_dir(settings, "ADDRESS");
@@ -637,13 +562,12 @@ static int check_state_dir(const struct daemon_settings *settings, struct err *e
 	return r;
 }
 
-/* Do the rest of the validation of start-up, without binding an address or using the store. */
+/* Do the rest of the validation of start-up, without binding an address. */
 static int check(const struct daemon_settings *settings, struct err *err)
 {
 	const struct serve_config *c = daemon_settings_values(settings);
 	struct listen_check ports = { .count = 0 };
 	char address[LIMIT_ERR_BYTES];
-	const char *store;
 	int r = c->listen.count == 0 ? find_default_address(address, err) : 0;
 
 	if (r == 0 && c->listen.count == 0)
@@ -656,9 +580,7 @@ static int check(const struct daemon_settings *settings, struct err *err)
 		r = listen_check_add(&ports, "--metrics", c->daemon.metrics, err);
 	if (r == 0 && c->hook_listen != NULL)
 		r = check_state_dir(settings, err);
-	if (r == 0)
-		r = check_store(c->store, err);
-	return r < 0 ? r : choose_store(c, &store, err);
+	return r;
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
@@ -698,7 +620,6 @@ static const struct opt_group option_groups[] = {
 	{ .title = "Access control", .first = "key-file" },
 	{ .title = "Webhooks", .first = "hook-listen" },
 	{ .title = "Limits", .first = "slots" },
-	{ .title = "Idempotency", .first = "store" },
 	{ .title = "Jobs", .first = "state-dir" },
 	{ .title = "Daemon", .first = "config" },
 	{ .title = NULL },

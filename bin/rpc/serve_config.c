@@ -7,23 +7,12 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "client/open/store_open.h"
 #include "os/log.h"
 #include "rpc/call_link.h"
 #include "rpc/server/shared_keys.h"
 #include "rpc/method/method_section.h"
 
 #include "base/banned.h"
-
-enum {
-	GROUP_BYTES_MAX = 200
-};
-
-static const char *group_validate(const char *name)
-{
-	return name[0] == '\0' || strlen(name) > GROUP_BYTES_MAX ? "must be 1 to 200 bytes long"
-								 : NULL;
-}
 
 const struct config_section_type *const serve_section_types[] = {
 	&method_section,
@@ -77,12 +66,6 @@ const struct opt serve_options[] = {
 	  .max = (uint64_t)1 << 60, .offset = offsetof(struct serve_config, limits.input_max),
 	  .is_reloadable = true,
 	  .help = "terminate a command whose input exceeds SIZE (default: no limit)" },
-	{ .name = "store", .letter = 's', .kind = OPT_TEXT, .argument = "URL",
-	  .offset = offsetof(struct serve_config, store), .validate = store_url_validate,
-	  .help = "store for keyed results: postgres://..., redis://..., etc." },
-	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", .validate = group_validate,
-	  .offset = offsetof(struct serve_config, group),
-	  .help = "share idempotency keys with the servers of this group in the same store" },
 	{ .name = "state-dir", .kind = OPT_TEXT, .argument = "DIR", .hint = OPT_HINT_DIR,
 	  .offset = offsetof(struct serve_config, state_dir), .validate = state_dir_validate,
 	  .help = "keep the database and the output of jobs in DIR (default: see rpc-serve(1))" },
@@ -98,8 +81,8 @@ const struct opt serve_options[] = {
 	  .help = "delete the oldest output when all jobs exceed SIZE (default: 1G)" },
 	{ .name = "job-retention", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = UINT64_C(365) * 86400000, .is_reloadable = true,
-	  .offset = offsetof(struct serve_config, limits.retention_ms),
-	  .help = "how long to remember finished jobs and idempotency keys (default: 7d)" },
+	  .offset = offsetof(struct serve_config, jobs.retention_ms),
+	  .help = "how long to remember finished jobs and idempotency keys (default: 30d)" },
 	DAEMON_OPTIONS(offsetof(struct serve_config, daemon)),
 	{ .name = NULL },
 };

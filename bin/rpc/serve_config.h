@@ -20,7 +20,6 @@ struct serve_config {
 	const char *hook_listen; /* NULL: no webhooks */
 	struct tls_options hook_tls;
 	int client_auth; /* enum tls_client_auth */
-	const char *store, *group;
 	struct executor_limits limits;
 	const char *state_dir;
 	struct job_limits jobs; /* without running_max and input_max */

@@ -19,7 +19,6 @@ static const struct {
 	{ CALL_KEY_REUSED, { EXIT_KEY_REUSED, false, 422 } },
 	{ CALL_KEY_CRASHED, { EXIT_UNKNOWN, false, 500 } },
 	{ CALL_KEY_WAITING, { EXIT_UNKNOWN, false, 504 } },
-	{ CALL_KEY_NOT_STORED, { EXIT_UNKNOWN, false, 500 } },
 	{ CALL_KEY_RUNS, { EXIT_RETRY, true, 409 } },
 	{ CALL_KEY_UNUSED, { EXIT_NO_INPUT, false, 500 } },
 	{ CALL_KEY_FAILED, { EXIT_NO, false, 500 } },

@@ -30,6 +30,8 @@ start_server()
 		mv offered.conf "server${#pids[@]}.conf"
 		set -- "$@" --config "server${#pids[@]}.conf"
 	fi
+	# Servers that run side by side, at unix:a, unix:b and so on, each need their own keys.
+	[[ $server != unix:? ]] || local -x STATE_DIRECTORY=$PWD/state-${server#unix:}
 	rm -f ready
 	mkfifo ready
 	rpc serve "$@" --ready-fd 9 9>ready 2>>log 3>&- 4>&- &

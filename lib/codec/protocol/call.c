@@ -115,8 +115,7 @@ uint64_t call_input_hash(struct span input)
 enum {
 	START_FIRST,
 	START_REPEATED,
-	START_LOOKUP,
-	START_RERUN
+	START_LOOKUP
 };
 
 void call_write_start(struct buf *out, uint32_t call, const struct call_start *start,
@@ -138,7 +137,7 @@ void call_write_start(struct buf *out, uint32_t call, const struct call_start *s
 	else if (start->is_repeated) /* a retry must not rerun the failure of its own attempt */
 		wire_put_u8(&w, START_REPEATED);
 	else
-		wire_put_u8(&w, start->is_rerun ? START_RERUN : START_FIRST);
+		wire_put_u8(&w, START_FIRST);
 	wire_put_u64(&w, start->timeout_ms);
 	wire_put_bytes(&w, start->method);
 	wire_put_bytes(&w, start->key);
@@ -166,12 +165,11 @@ int call_read_start(struct span payload, struct call_start *out)
 	uint32_t count = 0;
 
 	*out = (struct call_start){ .is_repeated = mode == START_REPEATED,
-				    .is_lookup = mode == START_LOOKUP,
-				    .is_rerun = mode == START_RERUN };
+				    .is_lookup = mode == START_LOOKUP };
 	out->timeout_ms = wire_u64(&w);
 	out->method = wire_bytes(&w, CALL_METHOD_BYTES_MAX);
 	out->key = wire_bytes(&w, CALL_KEY_BYTES_MAX);
-	if (mode > START_RERUN || (mode >= START_LOOKUP && out->key.len == 0))
+	if (mode > START_LOOKUP || (mode == START_LOOKUP && out->key.len == 0))
 		wire_fail(&w);
 	out->count = wire_u32(&w);
 	out->arguments = wire_bytes(&w, CALL_START_BYTES_MAX);
@@ -194,8 +192,7 @@ int call_read_submit(struct span payload, struct call_start *out)
 	struct wire w = wire_reader(payload);
 	bool is_key_generated = wire_bool(&w);
 
-	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0 ||
-	    out->is_lookup || out->is_rerun)
+	if (wire_error(&w) < 0 || call_read_start(span_from(payload, 1), out) < 0 || out->is_lookup)
 		return -EBADMSG;
 	out->is_detached = true;
 	out->is_key_generated = is_key_generated;

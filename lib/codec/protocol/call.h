@@ -47,9 +47,9 @@ enum {
 	CALL_WINDOW_BYTES = 1 << 20,
 	CALL_ARGUMENTS_MAX = 65536,
 	CALL_METHOD_BYTES_MAX = 96,
-	CALL_KEY_BYTES_MAX = 120, /* must fit in a key of once(1) with the method and scope */
+	CALL_KEY_BYTES_MAX = 120,
 	CALL_SCOPE_BYTES = 32, /* opaque; servers with equal scopes share idempotency keys */
-	CALL_SERVER_ID_BYTES = 32, /* opaque; differs even between the servers of a group */
+	CALL_SERVER_ID_BYTES = 32, /* opaque; the same for all callers */
 	CALL_REASON_BYTES_MAX = 1024,
 	CALL_JOB_ID_BYTES_MAX = 64,
 	CALL_JOB_BYTES_MAX = 4096, /* payload of JOB and JOB_REQUEST */
@@ -97,7 +97,6 @@ struct call_start {
 	/* Set if an earlier attempt may have started; needs an idempotent method or a key. */
 	bool is_repeated;
 	bool is_lookup; /* START with a key only: return the key's result, but start nothing */
-	bool is_rerun; /* START with a key only: run again if the stored result is a failure */
 	bool is_detached; /* the frame is SUBMIT */
 	/* SUBMIT only: the key is random, and serves only to recognize a repeated submission. */
 	bool is_key_generated;
@@ -169,7 +168,6 @@ int call_read_end(struct span payload, struct call_end *out) __attribute__((warn
 	X(CALL_NO_STORE, 12, "the result store is unavailable") \
 	X(CALL_KEY_WAITING, 13, \
 	  "timed out while waiting; an earlier call with this key may still be running") \
-	X(CALL_KEY_NOT_STORED, 14, "the command may have run, but its result could not be stored") \
 	X(CALL_NO_JOB, 15, "no such job") \
 	X(CALL_KEY_UNUSED, 16, "the key has no result") /* only for a lookup */ \
 	X(CALL_KEY_FAILED, 17, "the earlier call with this key did not succeed")

@@ -35,7 +35,6 @@ struct attempt {
 	size_t target;
 	size_t sent; /* bytes of the retained input sent in this attempt */
 	uint64_t written[3]; /* output bytes received in this attempt, by stream */
-	uint64_t new_errors; /* bytes of standard error that this attempt has passed on */
 	bool is_out_of_scope; /* its server would not recognize the key, so it was not sent */
 };
 
@@ -118,8 +117,6 @@ static void on_output(void *arg, int stream, struct span piece)
 		return;
 	piece = span_from(piece, (size_t)(a->passed[stream] - begin));
 	a->passed[stream] = a->current.written[stream];
-	if (stream == STDERR_FILENO)
-		a->current.new_errors += piece.len;
 	a->events.on_output(a->events.arg, stream, piece);
 }
 
@@ -249,8 +246,6 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 		a->result.end = result->end;
 		return true;
 	case CALL_WAS_REFUSED:
-		/* These were diagnostics of once(1), which the next attempt does not repeat. */
-		a->passed[STDERR_FILENO] -= a->current.new_errors;
 		a->lost += result->refused.why == CALL_KEY_RUNS;
 		if (a->config.is_lookup && (result->refused.why == CALL_KEY_UNUSED ||
 					    result->refused.why == CALL_KEY_FAILED))
@@ -327,7 +322,6 @@ static struct call_start make_call_start(const struct retry *a)
 					    has_deadline ? c->due_ms - loop_now_ms(c->loop) : 0,
 				    .is_repeated = a->lost > 0,
 				    .is_lookup = c->is_lookup,
-				    .is_rerun = c->is_rerun,
 				    .is_detached = c->is_detached,
 				    .is_key_generated = c->is_key_generated,
 				    .count = c->argument_count };
@@ -384,7 +378,7 @@ static void on_failover(void *arg)
 
 	if (a->current.is_out_of_scope)
 		text = is_pinned(a) ? "this is not the server that received the job"
-				    : "the server is not in the same group for this caller";
+				    : "this server would not recognize the key";
 	(void)err_set(&why, 0, "%s: %s", call_client_address(a->current.client), text);
 	drop(a);
 	on_end(a, &(struct call_result){ .outcome = CALL_NOT_SENT, .why = why.text });

@@ -25,7 +25,7 @@ struct retry_config {
 	uint64_t retries; /* after the first attempt; an unsent call still tries every target */
 	uint64_t due_ms; /* deadline as a value of loop_now_ms; 0: none */
 	bool is_query; /* the call changes nothing, so its outcome is never "unknown" */
-	bool is_lookup, is_rerun, is_detached, is_key_generated; /* as in struct call_start */
+	bool is_lookup, is_detached, is_key_generated; /* as in struct call_start */
 	/* key is the idempotency key; empty: none. */
 	struct span method, key;
 	uint64_t input_hash; /* see struct call_start */

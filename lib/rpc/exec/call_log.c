@@ -162,7 +162,6 @@ static enum outcome judge_refusal(enum call_refusal why)
 	case CALL_NOT_RUNNABLE:
 	case CALL_KEY_CRASHED:
 	case CALL_NO_STORE:
-	case CALL_KEY_NOT_STORED:
 		break;
 	}
 	return ERROR;
@@ -195,12 +194,6 @@ void call_log_add_method(struct call_log *l, const char *name)
 	(void)find_counts(l, span_str(name)); /* the lookup creates the counts */
 }
 
-void call_log_withdrawn(const struct call_log *l, const char *caller, const char *method)
-{
-	DAEMON_LOG(l->log, WARNING, "call", "still running with a withdrawn credential", "caller",
-		   caller, "method", method);
-}
-
 void call_log_end(struct call_log *l, const struct call_record *call, const struct call_end *end)
 {
 	struct method_counts *counts = counts_of(l, call);
@@ -222,7 +215,7 @@ void call_log_refusal(struct call_log *l, const struct call_record *call,
 				   reason.text };
 
 	call_explain_refusal(why, &reason);
-	if (call->is_canceled && why->why != CALL_KEY_NOT_STORED) {
+	if (call->is_canceled) {
 		verdict.outcome = CANCELED;
 		if (why->why == CALL_LATE) /* how the executor ends a canceled call in its queue */
 			verdict.reason = "canceled before it could start";

@@ -53,9 +53,6 @@ void call_log_end(struct call_log *l, const struct call_record *call, const stru
 void call_log_refusal(struct call_log *l, const struct call_record *call,
 		      const struct call_refused *why);
 
-/* Log a running call whose credential has been withdrawn. */
-void call_log_withdrawn(const struct call_log *l, const char *caller, const char *method);
-
 /* Write the metrics calls_total and call_duration_seconds. */
 void call_log_write_metrics(const struct call_log *l, struct metrics_writer *w);
 

@@ -4,7 +4,6 @@
 #include "rpc/exec/executor.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,18 +18,14 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "process/child_loop.h"
-#include "process/descendants.h"
-#include "process/recorded_run.h"
 #include "process/tool_path.h"
+#include "rpc/exec/key_keeper.h"
 #include "rpc/exec/launch.h"
-#include "rpc/exec/once_call.h"
 #include "rpc/method/admit.h"
 
 #include "base/banned.h"
 
 enum {
-	/* Wait for a running call with the same key, if there is no deadline. */
-	WAIT_MS_MAX = 86400000,
 	RETRY_MS = 200 /* suggested retry delay when busy, per queued call */
 };
 
@@ -41,21 +36,21 @@ struct command {
 	const struct method *method; /* a copy in texts, because a reload frees the original */
 	struct arena texts;
 	char **argv; /* the method's words, then the call's arguments */
-	const char *key; /* NULL unless the call runs through once(1) */
+	struct keyed_call *key; /* NULL unless the keeper records the call */
+	struct call_end end; /* valid if is_settled, unless there is a refusal */
+	struct call_refused refusal;
+	bool has_started, is_settled;
+	bool has_lost_output; /* its runner was killed, perhaps after storing the result */
 	const char *key_text, *event; /* for the environment */
-	uint64_t input_hash; /* see struct call_start */
 	struct caller caller;
 	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
 	uint64_t input_max; /* the limit when the call was accepted */
-	struct turn *turn;
-	struct child_task *task; /* NULL while queued */
+	struct turn *turn; /* NULL if the call only awaits the result of an earlier one */
+	struct child_task *task; /* NULL unless its process is running */
 	struct watchdog_entry *watched; /* NULL until it is started */
-	int status_fd; /* status pipe from once(1), or -1 */
 	struct buf input; /* queued for the command */
 	size_t written; /* bytes of `input` already written */
 	uint64_t taken; /* total input bytes written */
-	bool is_lookup, is_rerun; /* see struct call_start */
-	enum call_refusal objection; /* see check_key in struct executor_config */
 	bool is_input_complete, is_flooded, is_stopped, is_detached;
 	bool is_held; /* queued, but may_start keeps a slot for it */
 };
@@ -68,12 +63,13 @@ struct executor {
 	struct command *first, **last;
 	struct executor_counts counts;
 	uint64_t held_count; /* of commands that are is_held */
-	char *once, *rpc; /* paths of the two executables */
+	char *rpc; /* the path of this program */
+	const struct key_keeper *keeper;
+	void *keeper_arg;
 	struct err denial; /* storage for the latest refusal text */
 	loop_fn *on_idle;
 	void *arg;
 	bool is_draining;
-	bool is_reloaded; /* the credentials of the calls must be checked again */
 	bool lacks_resources; /* a resource shortage has been logged and persists */
 };
 
@@ -81,7 +77,8 @@ static void free_command(struct command *c)
 {
 	turn_free(c->turn);
 	watchdog_remove(c->watched);
-	(void)fd_close(c->status_fd); /* it was only read */
+	if (c->key != NULL)
+		c->owner->keeper->release(c->key);
 	buf_release(&c->input);
 	arena_release(&c->texts);
 	mem_free(c);
@@ -97,7 +94,7 @@ static void remove_command(struct command *c)
 		all->last = c->at;
 	*c->at = c->next;
 	all->held_count -= c->is_held;
-	if (c->task == NULL)
+	if (!c->has_started)
 		all->counts.waiting--;
 	else
 		all->counts.running--;
@@ -110,7 +107,7 @@ static struct call_record record_of(const struct command *c)
 	return (struct call_record){ .caller = &c->caller,
 				     .method = span_str(c->method->name),
 				     .is_known = true,
-				     .has_started = c->task != NULL,
+				     .has_started = c->has_started,
 				     .is_canceled = c->is_stopped,
 				     .began_us = c->began_us };
 }
@@ -120,29 +117,14 @@ static void refuse(struct command *c, enum call_refusal why, const char *text)
 	struct call_refused refused = { .why = why, .text = span_str(text) };
 	struct call_record record = record_of(c);
 
-	if (why != CALL_KEY_UNUSED && why != CALL_KEY_FAILED) { /* these answer a lookup */
-		call_log_refusal(c->owner->config.log, &record, &refused);
-		c->owner->counts.refused++;
-	}
+	call_log_refusal(c->owner->config.log, &record, &refused);
+	c->owner->counts.refused++;
 	if (!c->is_detached)
 		c->calls.on_refused(c->calls.arg, &refused);
 	remove_command(c);
 }
 
 /* --- Command exit. */
-
-/*
- * Kill a command that has outlived once(1) without all of its input. Its input pipe is about to be
- * closed, which the command would mistake for the end of the input.
- */
-static void kill_orphan(const struct command *c)
-{
-	struct descendant_tree tree = { 0 };
-
-	if (!c->is_input_complete || c->input.size > 0)
-		(void)descendants_signal_tree(&tree, c->watched->pid, SIGKILL); /* may be gone */
-	mem_free(tree.items);
-}
 
 static void warn_of_held_output(const struct command *c)
 {
@@ -152,33 +134,59 @@ static void warn_of_held_output(const struct command *c)
 					 SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
 }
 
+static void finish(struct command *c)
+{
+	struct call_record record = record_of(c);
+
+	if (c->refusal.why == 0 && c->has_lost_output) {
+		refuse(c, CALL_KEY_CRASHED, "");
+		return;
+	}
+	if (c->refusal.why != 0) {
+		refuse(c, c->refusal.why, c->refusal.text.data);
+		return;
+	}
+	c->end.is_flooded = c->is_flooded;
+	call_log_end(c->owner->config.log, &record, &c->end);
+	c->owner->counts.failed += c->end.code != 0;
+	c->owner->counts.replayed += c->end.is_replayed;
+	if (!c->is_detached)
+		c->calls.on_end(c->calls.arg, &c->end);
+	remove_command(c);
+}
+
+/*
+ * A call with a key also awaits its recorded result. The watchdog holds incomplete input open until
+ * then, so a command whose runner was killed does not see a premature end of input.
+ */
 static void on_end(void *arg, const struct child_result *result)
 {
 	struct command *c = arg;
-	struct call_end outcome = { .code = (uint8_t)result->code,
-				    .is_late = result->is_late && !c->is_stopped,
-				    .is_flooded = c->is_flooded };
-	struct call_record record = record_of(c);
-	enum call_refusal why;
 
+	c->task = NULL;
+	c->watched->pid = 0;
 	if (result->is_output_held)
 		warn_of_held_output(c);
-	if (c->key != NULL && result->killed_by != 0)
-		kill_orphan(c);
-	if (c->key != NULL && !once_call_read_result(c->status_fd, result, &outcome, &why)) {
-		if (c->objection != 0 && (why == CALL_KEY_UNUSED || why == CALL_KEY_FAILED))
-			refuse(c, c->objection,
-			       c->objection == CALL_KEY_FAILED ? "its job was canceled" : "");
-		else
-			refuse(c, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
-		return;
-	}
-	call_log_end(c->owner->config.log, &record, &outcome);
-	c->owner->counts.failed += outcome.code != 0;
-	c->owner->counts.replayed += outcome.is_replayed;
-	if (!c->is_detached)
-		c->calls.on_end(c->calls.arg, &outcome);
-	remove_command(c);
+	if (c->key == NULL)
+		c->end = (struct call_end){ .code = (uint8_t)result->code,
+					    .is_late = result->is_late && !c->is_stopped };
+	else if (result->killed_by != 0)
+		c->has_lost_output = true;
+	if (c->key == NULL || c->is_settled)
+		finish(c);
+}
+
+void command_settle(struct command *c, const struct call_end *end, const struct call_refused *why)
+{
+	c->is_settled = true;
+	if (end != NULL)
+		c->end = *end;
+	else
+		c->refusal =
+			(struct call_refused){ .why = why->why,
+					       .text = span_str(arena_copy(&c->texts, why->text)) };
+	if (c->task == NULL)
+		finish(c);
 }
 
 /* --- Starting commands. */
@@ -237,17 +245,16 @@ static void hold_input(void *arg, int fd)
 }
 
 /*
- * Limit what the command inherits, and how long it can outlive the server: a keyed command until
- * due_ms, any other command not at all. The parent-death signal matters if the watchdog is killed
- * together with the server.
+ * Limit what the command inherits, and how long it can outlive the server: only a command with a
+ * key does. The parent-death signal matters if the watchdog is killed together with the server.
  */
-static int confine(struct command *c, uint64_t due_ms, struct child_config *config)
+static int confine(struct command *c, struct child_config *config)
 {
 	const struct method *m = c->method;
 
 	if (c->key != NULL || launch_is_needed(m)) {
 		if (!method_has_program(m))
-			return -ENOENT; /* once would record this failure as the key's result */
+			return -ENOENT;
 		config->argv = launch_argv(c->owner->rpc, m, c->argv, &c->texts);
 		config->variables = launch_variables(m, config->variables, &c->texts);
 	}
@@ -256,7 +263,7 @@ static int confine(struct command *c, uint64_t due_ms, struct child_config *conf
 		config->has_only_variables = true;
 		config->parent_death_signal = SIGTERM;
 	}
-	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : due_ms);
+	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : UINT64_MAX);
 	config->pid_out = &c->watched->pid;
 	config->on_input_pipe = hold_input;
 	config->arg = c->watched;
@@ -270,8 +277,7 @@ static int start_process(struct command *c, uint64_t now_ms)
 					  .caller = c->caller.name,
 					  .key = c->key_text,
 					  .event = c->event,
-					  .due_ms = left_ms == 0 ? 0 : now_ms + left_ms,
-					  .store = c->key == NULL ? NULL : c->owner->config.store };
+					  .due_ms = left_ms == 0 ? 0 : now_ms + left_ms };
 	struct child_config config = { .argv = c->argv,
 				       .variables = launch_call_variables(&call, &c->texts),
 				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
@@ -283,40 +289,19 @@ static int start_process(struct command *c, uint64_t now_ms)
 	struct child_callbacks calls = {
 		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
 	};
-	uint64_t wait_ms = left_ms == 0 ? WAIT_MS_MAX : left_ms;
-	int ends[2] = { -1, -1 }, r;
+	int r;
 
 	if (c->is_input_complete && c->input.size == 0)
 		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* cheaper than a pipe */
-	r = confine(c, left_ms == 0 ? UINT64_MAX : now_ms + left_ms, &config);
+	r = confine(c, &config);
 	if (r < 0)
 		return r;
-	if (c->key != NULL) {
-		/*
-		 * The write end of the status pipe is the only extra descriptor that the child
-		 * inherits.
-		 */
-		if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0 || fcntl(ends[1], F_SETFD, 0) < 0)
-			return -errno;
-		config.grace_ms += ONCE_CALL_RECORD_MS;
-		config.argv = once_call_argv(
-			&(struct once_call){ .tool = c->owner->once,
-					     .method = c->method,
-					     .key = c->key,
-					     .input_hash = c->input_hash,
-					     .is_lookup = c->is_lookup,
-					     .is_rerun = c->is_rerun,
-					     .keep_ms = c->owner->config.limits.retention_ms,
-					     .due_ms = call.due_ms,
-					     .scope = c->caller.key_scope.text,
-					     .argv = config.argv,
-					     .wait_ms = c->calls.waits_for_key ? wait_ms : 0,
-					     .status_fd = ends[1] },
-			&c->texts);
-	}
-	r = child_loop_start(c->owner->children, &config, &calls, &c->task);
-	(void)fd_close(ends[1]); /* the child has its own copy */
-	c->status_fd = ends[0];
+	if (c->key != NULL)
+		r = c->owner->keeper->prepare(c->key, &config, &c->texts);
+	if (r == 0)
+		r = child_loop_start(c->owner->children, &config, &calls, &c->task);
+	if (c->key != NULL)
+		c->owner->keeper->on_spawn(c->key, r);
 	return r;
 }
 
@@ -351,6 +336,7 @@ static void start_one(struct command *c, uint64_t now_ms)
 		refuse_for(c, r);
 		return;
 	}
+	c->has_started = true;
 	c->owner->lacks_resources = false;
 	c->owner->counts.waiting--;
 	c->owner->counts.running++;
@@ -360,10 +346,9 @@ static void start_one(struct command *c, uint64_t now_ms)
 	write_input(c);
 }
 
-/* A queued call has not looked up its key, so an earlier call with that key may be running. */
-static enum call_refusal why_expired(const struct command *c)
+static bool has_turn(const struct command *c)
 {
-	return c->key == NULL || c->is_stopped ? CALL_LATE : CALL_KEY_WAITING;
+	return c->turn != NULL && turn_is_granted(c->turn);
 }
 
 static bool has_free_slot(const struct executor *all, uint64_t slots)
@@ -375,9 +360,11 @@ static bool has_free_slot(const struct executor *all, uint64_t slots)
 static void try_start(struct command *c, uint64_t now_ms, uint64_t slots)
 {
 	struct executor *all = c->owner;
-	bool has_slot = c->is_held || (turn_is_granted(c->turn) && has_free_slot(all, slots));
+	bool has_slot = c->is_held || (has_turn(c) && has_free_slot(all, slots));
 	bool may_start = c->calls.may_start == NULL || c->calls.may_start(c->calls.arg, has_slot);
 
+	if (has_slot && c->key != NULL)
+		may_start = may_start && all->keeper->may_start(c->key);
 	all->held_count -= c->is_held;
 	c->is_held = has_slot && !may_start;
 	all->held_count += c->is_held;
@@ -397,7 +384,7 @@ static uint64_t reserve_of(const struct executor_limits *limits)
 static bool is_running_for(const struct executor *all, const struct caller *caller)
 {
 	for (const struct command *c = all->first; c != NULL; c = c->next)
-		if ((c->task != NULL || c->is_held) && caller_is_same(&c->caller, caller))
+		if ((c->has_started || c->is_held) && caller_is_same(&c->caller, caller))
 			return true;
 	return false;
 }
@@ -410,22 +397,9 @@ static void start_newcomers(struct executor *all, uint64_t now_ms)
 
 	for (struct command *c = all->first; c != NULL && has_free_slot(all, slots); c = next) {
 		next = c->next;
-		if (c->task == NULL && c->due_ms > now_ms && turn_is_granted(c->turn) &&
+		if (!c->has_started && c->due_ms > now_ms && has_turn(c) &&
 		    !is_running_for(all, &c->caller))
 			try_start(c, now_ms, slots);
-	}
-}
-
-/* A call with a key outlives its connection, and once(1) may still be waiting to start it. */
-static void check_credentials(struct executor *all)
-{
-	all->is_reloaded = false;
-	for (const struct command *c = all->first; c != NULL; c = c->next) {
-		if (c->key == NULL || c->task == NULL ||
-		    all->config.accepts_caller(all->config.arg, &c->caller, c->method->name))
-			continue;
-		child_task_signal(c->task, RECORDED_WITHDRAW_SIGNAL);
-		call_log_withdrawn(all->config.log, c->caller.name, c->method->name);
 	}
 }
 
@@ -437,18 +411,16 @@ static void start_next(void *arg)
 	struct command *next;
 
 	for (const struct command *c = all->first; c != NULL; c = c->next)
-		if (c->task == NULL && c->due_ms < due_ms)
+		if (!c->has_started && c->due_ms < due_ms)
 			due_ms = c->due_ms;
 	loop_timer_set(all->timer, due_ms); /* first, because the loop below may advance it */
-	if (all->is_reloaded)
-		check_credentials(all);
 	start_newcomers(all, now_ms);
 	for (struct command *c = all->first; c != NULL; c = next) {
 		next = c->next;
-		if (c->task != NULL)
+		if (c->has_started)
 			continue;
 		if (c->due_ms <= now_ms)
-			refuse(c, why_expired(c), "");
+			refuse(c, c->turn == NULL ? CALL_KEY_WAITING : CALL_LATE, "");
 		else
 			try_start(c, now_ms, all->config.limits.running_max);
 	}
@@ -481,7 +453,7 @@ static bool has_room(const struct executor *all, const struct method *method,
 			same_source += c->caller.source == caller->source;
 			reserve = 0;
 		}
-		if (turn_is_granted(c->turn))
+		if (c->turn == NULL || has_turn(c))
 			granted++;
 		else
 			same_method += strcmp(c->method->name, method->name) == 0;
@@ -513,8 +485,13 @@ void executor_set_limits(struct executor *all, const struct executor_limits *lim
 {
 	assert(limits->running_max <= EXECUTOR_RUNNING_MAX);
 	all->config.limits = *limits;
-	all->is_reloaded = all->config.accepts_caller != NULL;
 	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* there may be new slots */
+}
+
+void executor_set_keeper(struct executor *all, const struct key_keeper *keeper, void *arg)
+{
+	all->keeper = keeper;
+	all->keeper_arg = arg;
 }
 
 bool executor_add(struct executor *all, const struct method *method, const struct call_start *start,
@@ -526,14 +503,24 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 					    .is_known = method != NULL,
 					    .began_us = clock_now_us() };
 	uint64_t now_ms = loop_now_ms(all->config.loop);
-	struct command *c;
+	struct command *c = mem_alloc(sizeof(*c));
+	struct key_claim claim = { .command = c,
+				   .method = method,
+				   .start = start,
+				   .caller = caller,
+				   .waits = calls->waits_for_key };
+	struct keyed_call *key = NULL;
 
-	if (is_refused(all, method, start, caller, why)) {
-		call_log_refusal(all->config.log, &record, why);
-		all->counts.refused++;
+	if (is_refused(all, method, start, caller, why) ||
+	    (start->key.len > 0 && !calls->keeps_key &&
+	     (key = all->keeper->claim(all->keeper_arg, &claim, why)) == NULL)) {
+		if (why->why != CALL_KEY_UNUSED && why->why != CALL_KEY_FAILED) { /* of a lookup */
+			call_log_refusal(all->config.log, &record, why);
+			all->counts.refused++;
+		}
+		mem_free(c);
 		return false;
 	}
-	c = mem_zalloc(1, sizeof(*c));
 	*c = (struct command){ .owner = all,
 			       .calls = *calls,
 			       .caller = *caller,
@@ -541,20 +528,13 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 			       .input_max = all->config.limits.input_max,
 			       .due_ms = start->timeout_ms == 0 ? UINT64_MAX
 								: now_ms + start->timeout_ms,
-			       .status_fd = -1 };
+			       .key = key };
 	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
 	c->method = method_copy(method, &c->texts);
 	c->argv = method_argv(c->method, start->arguments, start->count, &c->texts);
-	c->turn = turn_new(all->turns, method, on_turn, all);
-	c->input_hash = start->input_hash;
-	c->is_rerun = start->is_rerun;
+	c->turn = claim.is_taken ? NULL : turn_new(all->turns, method, on_turn, all);
 	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
 	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
-	if (start->key.len > 0 && !calls->skips_once)
-		c->key = c->key_text;
-	if (c->key != NULL && all->config.check_key != NULL)
-		c->objection = all->config.check_key(all->config.arg, method, start, caller);
-	c->is_lookup = start->is_lookup || c->objection != 0;
 	c->at = all->last;
 	*all->last = c;
 	all->last = &c->next;
@@ -578,10 +558,17 @@ void command_end_input(struct command *c)
 		write_input(c);
 }
 
+bool command_replay(struct command *c, int stream, struct span piece)
+{
+	return on_output(c, stream, piece);
+}
+
 void command_resume(struct command *c, int stream)
 {
 	if (c->task != NULL)
 		child_task_resume(c->task, stream);
+	else if (c->key != NULL)
+		c->owner->keeper->resume(c->key);
 }
 
 void command_retry(struct command *c)
@@ -592,10 +579,12 @@ void command_retry(struct command *c)
 void command_stop(struct command *c)
 {
 	c->is_stopped = true;
-	if (c->task != NULL) {
+	if (c->task != NULL && c->key != NULL)
+		child_task_signal(c->task, SIGTERM);
+	else if (c->task != NULL)
 		child_task_stop(c->task);
+	if (c->has_started)
 		return;
-	}
 	c->due_ms = 0; /* start_next will refuse it */
 	loop_timer_set(c->owner->timer, loop_now_ms(c->owner->config.loop));
 }
@@ -603,12 +592,10 @@ void command_stop(struct command *c)
 void command_detach(struct command *c)
 {
 	c->is_detached = true;
-	if (c->key == NULL || c->task == NULL || !c->is_input_complete) {
+	if (c->key == NULL || !c->has_started || !c->is_input_complete)
 		command_stop(c);
-		return;
-	}
-	child_task_resume(c->task, STDOUT_FILENO);
-	child_task_resume(c->task, STDERR_FILENO);
+	command_resume(c, STDOUT_FILENO);
+	command_resume(c, STDERR_FILENO);
 }
 
 void executor_drain(struct executor *c, loop_fn *on_idle, void *arg)
@@ -644,7 +631,6 @@ struct executor *executor_new(const struct executor_config *config)
 	c->turns = turns_new(config->loop);
 	fd_keep_all_private();
 	c->timer = loop_timer_new(config->loop, start_next, c);
-	c->once = tool_path("once");
 	c->rpc = tool_path("rpc");
 	return c;
 }
@@ -661,7 +647,7 @@ void executor_free(struct executor *c)
 		struct call_record record = record_of(command);
 
 		next = command->next;
-		if (command->task == NULL)
+		if (!command->has_started)
 			call_log_refusal(c->config.log, &record, &why);
 		else
 			call_log_end(c->config.log, &record, &killed);
@@ -671,7 +657,6 @@ void executor_free(struct executor *c)
 	}
 	turns_free(c->turns);
 	loop_timer_free(c->timer);
-	mem_free(c->once);
 	mem_free(c->rpc);
 	mem_free(c);
 }

@@ -3,7 +3,7 @@
  * busy or their method is at its concurrency. Native connections and JSON-RPC requests both submit
  * their calls here.
  *
- * A call with an idempotency key runs through once(1), which stores its result for replay. Such a
+ * A call with an idempotency key is also recorded for replay; see key_keeper.h. Such a
  * command can keep running after this process dies.
  */
 #ifndef RPC_EXEC_EXECUTOR_H
@@ -32,7 +32,6 @@ struct executor_limits {
 	 */
 	uint64_t running_max, waiting_max, source_max;
 	uint64_t input_max; /* a command that is sent more input bytes is terminated; 0: no limit */
-	uint64_t retention_ms; /* how long the store keeps a key and its result */
 };
 
 struct executor_config {
@@ -40,17 +39,10 @@ struct executor_config {
 	struct watchdog *watchdog; /* borrowed; must have room for EXECUTOR_RUNNING_MAX commands */
 	struct call_log *log; /* borrowed; receives every call that is passed to executor_add */
 	struct executor_limits limits;
-	const char *store; /* URL for once(1); NULL: its configured store */
-	/* Return whether the credential of a call is still valid. May be NULL. */
-	bool (*accepts_caller)(void *arg, const struct caller *caller, const char *method);
-	/* Return 0, or the refusal for a call whose key may only replay a result. May be NULL. */
-	enum call_refusal (*check_key)(void *arg, const struct method *method,
-				       const struct call_start *start, const struct caller *caller);
-	void *arg;
 };
 
 struct command_callbacks {
-	/* The process has started, which for a call with a key is once(1). May be NULL. */
+	/* The process has started. May be NULL. */
 	void (*on_start)(void *arg);
 	/*
 	 * Learn whether a queued command has a turn and a slot. If so, return false to keep both
@@ -64,7 +56,7 @@ struct command_callbacks {
 	void (*on_refused)(void *arg, const struct call_refused *why); /* replaces on_end */
 	void *arg;
 	bool waits_for_key; /* if a call with the same key is running, wait instead of refusing */
-	bool skips_once; /* the submitter prevents duplicates, so the key only sets RPC_KEY */
+	bool keeps_key; /* the submitter prevents duplicates, so the key only sets RPC_KEY */
 	const char *event; /* for RPC_EVENT; NULL: none */
 };
 
@@ -78,8 +70,7 @@ void executor_free(struct executor *c);
 
 /*
  * Change the limits. Calls that were already accepted are not affected, except that queued calls
- * start as running_max allows. Then, from the loop, ask accepts_caller about each started call with
- * a key: one that it rejects is logged, and is refused if its command has not started yet.
+ * start as running_max allows.
  */
 void executor_set_limits(struct executor *c, const struct executor_limits *limits);
 

@@ -24,6 +24,7 @@
 #include "base/banned.h"
 
 #define LAUNCH_SETTINGS "RPC_SETTINGS"
+#define LAUNCH_STORE "HOLDFAST_STORE"
 
 /* Every command inherits these, and the variables that begin with LC_. */
 static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
@@ -60,28 +61,13 @@ bool launch_is_needed(const struct method *m)
 	return m->user != NULL || m->directory != NULL || m->settings != NULL;
 }
 
-/* Return the HOLDFAST_STORE with which the server was started, or "". */
-static const char *server_store(void)
-{
-	const char *url = getenv(LAUNCH_SAVED_STORE);
-
-	if (url == NULL)
-		url = getenv(LAUNCH_STORE);
-	return url == NULL ? "" : url;
-}
-
 struct child_variable *launch_call_variables(const struct launch_call *call, struct arena *a)
 {
 	char *due = arena_zalloc(a, NUM_TEXT_BYTES, 1);
 	const struct child_variable variables[] = {
-		{ "RPC_METHOD", call->method },
-		{ "RPC_CALLER", call->caller },
-		{ "RPC_KEY", call->key },
-		{ "RPC_EVENT", call->event },
-		{ "RPC_DEADLINE", due },
-		{ call->store == NULL ? NULL : LAUNCH_STORE, call->store }, /* NULL ends the list */
-		{ LAUNCH_SAVED_STORE, server_store() },
-		{ NULL, NULL },
+		{ "RPC_METHOD", call->method }, { "RPC_CALLER", call->caller },
+		{ "RPC_KEY", call->key },       { "RPC_EVENT", call->event },
+		{ "RPC_DEADLINE", due },        { NULL, NULL },
 	};
 
 	if (call->due_ms > 0)
@@ -95,10 +81,10 @@ struct child_variable *launch_call_variables(const struct launch_call *call, str
  */
 static const char *store_of_command(const char *names, struct arena *a)
 {
-	const char *url = server_store();
+	const char *url = getenv(LAUNCH_STORE);
 	char *copy;
 
-	if (url[0] == '\0')
+	if (url == NULL || url[0] == '\0')
 		return NULL;
 	copy = arena_copy(a, span_str(url));
 	if (!is_listed(SPAN_LITERAL(LAUNCH_STORE), names) &&

@@ -6,9 +6,9 @@
  *
  *	rpc --launch USER DIRECTORY NAMES COMMAND [ARG...]
  *
- * if launch_is_needed, or if the command runs under once(1), which needs the server's environment
- * for the store. USER and DIRECTORY may be empty. NAMES lists the variables to pass, separated by
- * commas. Values are never arguments: ps(1) would show them, and once(1) would compare them.
+ * if launch_is_needed, or if the command runs under a job runner. USER and DIRECTORY may be empty.
+ * NAMES lists the variables to pass, separated by commas. Values are never arguments, because ps(1)
+ * would show them.
  */
 #ifndef RPC_EXEC_LAUNCH_H
 #define RPC_EXEC_LAUNCH_H
@@ -19,18 +19,10 @@
 
 #define LAUNCH_OPTION "--launch"
 
-/*
- * The URL of --store may contain a password, so once(1) gets it in LAUNCH_STORE and not as an
- * argument. LAUNCH_SAVED_STORE then holds the server's own value, or is empty, for the command.
- */
-#define LAUNCH_STORE "HOLDFAST_STORE"
-#define LAUNCH_SAVED_STORE "RPC_SAVED_STORE"
-
 /* What the environment tells a command about its call. */
 struct launch_call {
 	const char *method, *caller, *key, *event;
 	uint64_t due_ms; /* on CLOCK_BOOTTIME; 0: no deadline */
-	const char *store; /* for once(1), or NULL */
 };
 
 /* Return the variables of a call, allocated in the arena. The texts of the call are borrowed. */

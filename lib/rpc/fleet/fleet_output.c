@@ -285,17 +285,6 @@ void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct s
 		check_files(o, fleet_files_write(&c->files, stream, piece, &err), &err);
 }
 
-void fleet_output_restart(struct fleet_output *o, size_t index)
-{
-	const struct fleet_host *h = &o->config.hosts[index];
-
-	if (o->config.form == FLEET_OUTPUT_LINES)
-		end_lines(o, index);
-	log_warning("%s: %s; trying again", h->name, h->reason.text);
-	reset(o, &o->captures[index]);
-	(void)fleet_output_begin(o, index); /* a failure is recorded in o */
-}
-
 void fleet_output_end(struct fleet_output *o, size_t index)
 {
 	const struct fleet_host *h = &o->config.hosts[index];

@@ -41,9 +41,6 @@ void fleet_output_pause(struct fleet_output *o, size_t index);
 /* Add a piece of a host's standard output (stream 1) or standard error (stream 2). */
 void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct span piece);
 
-/* Report a host's stored failure, and discard its output because the command runs again. */
-void fleet_output_restart(struct fleet_output *o, size_t index);
-
 /* Report the outcome of a host. Call this once for every host, even if it has not begun. */
 void fleet_output_end(struct fleet_output *o, size_t index);
 

@@ -156,10 +156,7 @@ static bool defer_host(struct task *t, const struct retry_result *result)
 		return false;
 	if (!is_unused)
 		fleet_host_set_result(h, result);
-	if (c->reruns_failed && h->is_replayed && h->state == FLEET_FAILED &&
-	    t->run->result.signal_number == 0)
-		fleet_output_restart(c->output, t->index);
-	else if (!is_unused && result->refusal != CALL_KEY_FAILED)
+	if (!is_unused && result->refusal != CALL_KEY_FAILED)
 		return false;
 	fleet_output_pause(c->output, t->index);
 	release_host(t, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
@@ -204,7 +201,6 @@ static void start_call(struct task *t)
 					   .due_ms = t->due_ms,
 					   .is_lookup = t->phase == PHASE_LOOKUP,
 					   .method = span_str(c->method),
-					   .is_rerun = t->phase == PHASE_RERUN && c->reruns_failed,
 					   .key = span_str(c->key),
 					   .input_hash = t->run->input_hash,
 					   .arguments = c->arguments,

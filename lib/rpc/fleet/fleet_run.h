@@ -22,7 +22,6 @@ struct fleet_run_config {
 	struct span input; /* the same for every host */
 	const char *key; /* the idempotency key; "": none */
 	bool is_resumable; /* the user chose the key, so an earlier run may have used it */
-	bool reruns_failed; /* run the command again where the stored result is a failure */
 	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */
 	uint64_t batch; /* this many hosts must end before the next start; 0: no batches */
 	uint64_t failures_max; /* stop once this many hosts have not succeeded; 0: no limit */

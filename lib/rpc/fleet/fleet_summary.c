@@ -21,7 +21,7 @@ struct totals {
 	size_t done_earlier; /* unlike replayed, without the results that a retry has collected */
 	size_t crashed; /* unknown hosts that need rpc resolve */
 	size_t hosts[FLEET_STATES];
-	size_t replayed, stored_failures, keys_reused, held, duplicates;
+	size_t replayed, keys_reused, held, duplicates;
 };
 
 static struct totals count_hosts(const struct fleet_run_config *run)
@@ -31,7 +31,6 @@ static struct totals count_hosts(const struct fleet_run_config *run)
 	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
 		t.hosts[h->state]++;
 		t.replayed += h->is_replayed;
-		t.stored_failures += h->is_replayed && h->state == FLEET_FAILED;
 		t.held += h->is_held;
 		t.duplicates += h->is_duplicate;
 		t.done_earlier += h->is_replayed && !h->was_called;
@@ -80,8 +79,6 @@ static void print_hints(const struct fleet_run_config *run, const struct totals 
 
 	if (t->keys_reused > 0)
 		log_error("hint: repeat the original arguments and input, or choose a new --id");
-	if (t->stored_failures > 0)
-		log_error("hint: --rerun-failed runs the command again where it failed before");
 	if (t->held > 0)
 		log_error("hint: check the hosts that the list marks as unknown; "
 			  "then delete their lines, or leave only their names "

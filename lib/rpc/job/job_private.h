@@ -5,6 +5,7 @@
  *	job_store.c	the state directory: recovery, syncs and retention
  *	job_run.c	starting commands and collecting their results
  *	job_watch.c	subscriptions
+ *	keyed_call.c	the jobs that record calls with a key
  *	job_resolve.c	answers to unknown outcomes
  *
  * Events only change state and call job_table_wake. The pass then does what has become possible.
@@ -14,6 +15,7 @@
 
 #include <sys/types.h>
 
+#include "rpc/exec/key_keeper.h"
 #include "rpc/job/job_db.h"
 #include "rpc/job/stored_job.h"
 
@@ -40,6 +42,16 @@ enum job_outcome {
 	JOB_OUTCOMES
 };
 
+/* What the latest job with a key means for the next request with that key. */
+enum job_key_state {
+	JOB_KEY_UNUSED, /* the job has ended without starting */
+	JOB_KEY_PENDING,
+	JOB_KEY_SUCCEEDED,
+	JOB_KEY_FAILED,
+	JOB_KEY_CANCELED,
+	JOB_KEY_IN_DOUBT
+};
+
 /* A job that has not ended, or whose end is not in the database yet. */
 struct live_job {
 	struct live_job *next, **prev_next;
@@ -49,6 +61,7 @@ struct live_job {
 	struct caller caller;
 	struct buf arguments, input; /* released as soon as the disk or the command has them */
 	bool is_new; /* submitted to this process, and not accepted yet */
+	bool is_attached; /* a call to this process, which the executor counts and logs */
 	bool is_dirty; /* record differs from the database */
 	bool is_checked, is_revoked; /* about the credential of its caller, since the last reload */
 	bool is_settled; /* its final state may be reported */
@@ -73,7 +86,7 @@ struct live_job {
 
 struct job_table {
 	struct job_table_config config;
-	char *dir, *rpc, *once;
+	char *dir, *rpc;
 	struct loop_timer *timer;
 	uint64_t due_ms; /* of the timer */
 	struct live_job *jobs, **jobs_end; /* in order of submission */
@@ -132,6 +145,23 @@ void job_finish(struct live_job *j, bool is_settled);
 /* Refuse a job that is_new, because it cannot be made durable. */
 void job_reject(struct live_job *j, int error);
 
+/* Like job_table_submit, but do not log a refusal. */
+bool job_submit(struct job_table *t, const struct job_request *request,
+		const struct job_callbacks *calls, struct job_watch **out, struct call_refused *why)
+	__attribute__((warn_unused_result));
+
+enum job_key_state job_key_state_of(const struct job_info *job);
+
+/* Return whether a job has ended in such a way that only an operator can tell its effect. */
+bool job_is_in_doubt(const struct stored_job *r);
+
+/* Set the refusal for a key whose job was canceled or is in doubt. Its text names the job. */
+void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why);
+
+/* --- keyed_call.c */
+
+extern const struct key_keeper job_key_keeper;
+
 /* --- job_store.c */
 
 /*
@@ -187,7 +217,16 @@ void job_run_advance(struct live_job *j);
 /* Store in info->reason why a queued job has not started, if something holds it up. */
 void job_run_explain_wait(const struct live_job *j, struct job_info *info);
 
+/* Mark a job as running, take over the events FIFO of its runner, and log `event`. */
+void job_run_watch(struct live_job *j, int events_fd, const char *event);
+
+/* End the job of a call whose command has not started, and never will. */
+void job_run_abandon_call(struct live_job *j);
+
 /* --- job_watch.c */
+
+/* Return the ID of the job that a submission has created, or "" for a duplicate. */
+const char *job_watch_new_id(const struct job_watch *w);
 
 /*
  * Subscribe to a job, or to one that has ended if j is NULL and `ended` describes it. The

@@ -40,7 +40,7 @@ bool job_table_resolve(struct job_table *t, const struct caller *caller, const c
 	if (j != NULL)
 		return refusal_set(why, CALL_DENIED, "the job has not ended");
 	r = job_store_read(t, id, &row, &record);
-	if (r == 0 && record.info.state == CALL_JOB_UNKNOWN) {
+	if (r == 0 && job_is_in_doubt(&record)) {
 		j = job_new(t, &record);
 		j->stored_bytes = row.bytes.size;
 		set_outcome(j, is_done);

@@ -13,7 +13,6 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "rpc/exec/launch.h"
-#include "rpc/exec/once_call.h"
 #include "rpc/job/job_private.h"
 #include "rpc/job/job_runner.h"
 #include "rpc/job/job_spool.h"
@@ -23,8 +22,7 @@
 
 enum {
 	ATTEMPTS_MAX = 3, /* runners of one job that may end without a result */
-	PROGRAM_WAIT_MS = 10000, /* for a missing program, which a deployment may be replacing */
-	DAY_MS = 86400000
+	PROGRAM_WAIT_MS = 10000 /* for a missing program, which a deployment may be replacing */
 };
 
 static struct call_start start_of(const struct stored_job *r)
@@ -60,6 +58,13 @@ static void finish_unknown(struct live_job *j, const char *reason)
 	j->record.info.state = CALL_JOB_UNKNOWN;
 	(void)snprintf(j->record.info.reason, sizeof(j->record.info.reason), "%s", reason);
 	job_finish(j, j->record.is_direct);
+}
+
+void job_run_abandon_call(struct live_job *j)
+{
+	job_info_set_refusal(&j->record.info, CALL_BUSY,
+			     "the call ended before its command started");
+	job_finish(j, true);
 }
 
 /* --- Direct jobs. */
@@ -166,8 +171,7 @@ static void start_direct(struct live_job *j)
 						 .on_end = on_direct_end,
 						 .on_refused = on_direct_refused,
 						 .arg = j,
-						 .waits_for_key = true,
-						 .skips_once = !j->record.uses_once,
+						 .keeps_key = true,
 						 .event = j->record.info.event };
 	struct call_refused why;
 
@@ -196,7 +200,7 @@ static void handle_lost_result(struct live_job *j)
 	const struct method *m = method_of(j);
 	struct job_info *info = &j->record.info;
 
-	if (m != NULL && m->is_idempotent && !j->record.is_canceled &&
+	if (m != NULL && m->is_idempotent && !j->record.is_call && !j->record.is_canceled &&
 	    ++j->record.attempts < ATTEMPTS_MAX) {
 		DAEMON_LOG(j->table->config.log, WARNING, "job", "lost its runner; running again",
 			   "id", info->id, "method", info->method);
@@ -229,6 +233,8 @@ static int collect(struct live_job *j)
 	} else if (!is_unstarted) {
 		j->record.info.started_ms = result.started_ms;
 		handle_lost_result(j);
+	} else if (j->record.is_call) {
+		job_run_abandon_call(j);
 	} else if (j->pid != 0 && ++j->record.attempts >= ATTEMPTS_MAX) {
 		refuse(j, CALL_NOT_RUNNABLE, SPAN_LITERAL("its runner failed before starting it"));
 	} else {
@@ -255,7 +261,7 @@ static void check_runner(struct live_job *j)
 		j->poll = NULL;
 		(void)fd_close(j->events_fd); /* it was only read */
 		j->events_fd = -1;
-		t->runner_count--;
+		t->runner_count -= !j->is_attached;
 		if (j->pid != 0)
 			(void)waitpid(j->pid, NULL, 0); /* it has already closed its descriptors */
 	}
@@ -275,7 +281,7 @@ static void on_events(void *arg, unsigned events)
 	job_table_wake(j->table, 0);
 }
 
-static void watch_runner(struct live_job *j, int events_fd, const char *event)
+void job_run_watch(struct live_job *j, int events_fd, const char *event)
 {
 	struct job_table *t = j->table;
 	struct job_info *info = &j->record.info;
@@ -286,14 +292,16 @@ static void watch_runner(struct live_job *j, int events_fd, const char *event)
 	if (j->poll != NULL)
 		loop_poll_set(j->poll, LOOP_READABLE);
 	j->phase = JOB_PHASE_RUNNING;
-	t->runner_count++;
+	t->runner_count += !j->is_attached;
 	if (info->state != CALL_JOB_RUNNING) {
 		info->state = CALL_JOB_RUNNING;
 		info->started_ms = clock_wall_ms();
 		j->is_dirty = true;
 	}
 	job_table_wake(t, 0);
-	DAEMON_LOG(t->config.log, INFO, "job", event, "id", info->id, "method", info->method);
+	if (!j->is_attached)
+		DAEMON_LOG(t->config.log, INFO, "job", event, "id", info->id, "method",
+			   info->method);
 }
 
 void job_run_recover(struct live_job *j)
@@ -315,7 +323,7 @@ void job_run_recover(struct live_job *j)
 	if (j->turn == NULL)
 		j->turn = turn_adopt(executor_turns(t->config.executor), j->record.info.method);
 	if (r >= 0) {
-		watch_runner(j, r, "adopted");
+		job_run_watch(j, r, "adopted");
 		if (j->record.is_canceled &&
 		    job_runner_ask(t->spool_fd, j->record.info.id, JOB_RUNNER_CANCEL) < 0)
 			j->record.is_canceled = false;
@@ -340,14 +348,11 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 					    .has_input = r->input_bytes > 0,
 					    .timeout_ms = r->timeout_ms,
 					    .output_max = t->config.limits.output_max,
-					    .argv = launch_argv(t->rpc, m, argv, a),
-					    .status_fds = { -1, -1 } };
+					    .argv = launch_argv(t->rpc, m, argv, a) };
 	struct launch_call call = { .method = m->name,
 				    .caller = j->caller.name,
 				    .key = j->record.info.key,
-				    .event = j->record.info.event,
-				    .store = r->uses_once ? t->config.store : NULL };
-	int fd;
+				    .event = j->record.info.event };
 
 	if (!method_has_program(m))
 		return -ENOENT;
@@ -355,28 +360,7 @@ static int spawn(struct live_job *j, const struct method *m, const struct stored
 		config.timeout_ms = m->timeout_ms;
 	call.due_ms = config.timeout_ms == 0 ? 0 : clock_now_ms() + config.timeout_ms;
 	config.variables = launch_variables(m, launch_call_variables(&call, a), a);
-	if (r->uses_once) {
-		if (pipe2(config.status_fds, O_CLOEXEC | O_NONBLOCK) < 0)
-			return -errno;
-		config.argv = once_call_argv(
-			&(struct once_call){ .tool = t->once,
-					     .method = m,
-					     .key = r->info.key,
-					     .scope = r->key_scope.text,
-					     .input_hash = r->input_hash,
-					     .argv = config.argv,
-					     .wait_ms = DAY_MS,
-					     .due_ms = call.due_ms,
-					     .keep_ms = t->config.limits.retention_ms,
-					     .is_job = true,
-					     .is_rerun = r->rerun_id != 0,
-					     .status_fd = config.status_fds[1] },
-			a);
-	}
-	fd = job_runner_start(&config, &j->pid);
-	(void)fd_close(config.status_fds[0]); /* the runner has its own copies */
-	(void)fd_close(config.status_fds[1]);
-	return fd;
+	return job_runner_start(&config, &j->pid);
 }
 
 /* Authorize the job again, because the configuration may have changed while it was queued. */
@@ -415,7 +399,7 @@ static void start_runner(struct live_job *j, const struct method *m)
 	if (r == 0 && is_admitted(j, m, &record)) {
 		r = spawn(j, m, &record, &a);
 		if (r >= 0)
-			watch_runner(j, r, "started");
+			job_run_watch(j, r, "started");
 	}
 	if (is_temporary(r)) {
 		job_store_warn(t, "cannot start jobs for now", r);
@@ -447,7 +431,7 @@ static bool has_slot(const struct live_job *j)
 	if (t->runner_count >= 2 * t->config.limits.running_max)
 		return false;
 	for (const struct live_job *other = t->jobs; other != NULL; other = other->next)
-		if (other->events_fd >= 0 &&
+		if (other->events_fd >= 0 && !other->is_attached &&
 		    strcmp(other->record.info.method, j->record.info.method) == 0)
 			return false;
 	return true;
@@ -567,7 +551,7 @@ void job_run_advance(struct live_job *j)
 		refuse(j, CALL_DENIED, SPAN_LITERAL(CALLER_WITHDRAWN));
 	} else if (j->record.is_direct) {
 		start_direct(j);
-	} else {
+	} else if (!j->record.is_call) {
 		advance_waiting(j);
 	}
 }

@@ -20,116 +20,120 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/exit.h"
 #include "base/mem.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
-#include "process/recorded_run.h"
 #include "process/watchdog.h"
-#include "rpc/exec/once_call.h"
 #include "rpc/job/job_spool.h"
 
 #include "base/banned.h"
 
-/* The numbers on the command line. The first FDS are descriptors, of which 0 means none. */
+/* The numbers on the command line. The first FDS are descriptors. */
 enum {
 	SPOOL_FD,
 	OUTPUT_FD,
 	EVENTS_FD,
 	CONTROL_FD,
-	STATUS_READ_FD,
-	STATUS_WRITE_FD,
 	FDS,
 	TIMEOUT_MS = FDS,
 	OUTPUT_MAX,
+	FORWARDS_OUTPUT,
 	NUMBERS
 };
 
 /* --- The server's side. */
 
-static int pass_descriptors(void *arg)
-{
-	const int *fds = arg;
+static_assert((int)FDS == (int)JOB_RUNNER_FDS, "the runner inherits every descriptor");
 
-	for (int i = 0; i < FDS; i++)
-		if (fds[i] > 0 && fcntl(fds[i], F_SETFD, 0) < 0)
-			return -errno;
-	return 0;
-}
-
-static int spawn(const struct job_runner_config *config, int *fds, int input_fd, pid_t *pid_out)
+static char **runner_argv(const struct job_runner_config *config, const int *fds, struct arena *a)
 {
-	char texts[NUMBERS][NUM_TEXT_BYTES] = { "" };
+	uint64_t numbers[NUMBERS] = { [TIMEOUT_MS] = config->timeout_ms,
+				      [OUTPUT_MAX] = config->output_max,
+				      [FORWARDS_OUTPUT] = config->forwards_output };
 	const char *const head[] = { config->rpc, JOB_RUNNER_OPTION, config->id };
 	size_t count = 0, used = sizeof(head) / sizeof(head[0]);
-	struct child child; /* holds no resources, because it has no pipes */
 	char **argv;
-	int r;
 
-	for (int i = 0; i < FDS; i++)
-		(void)num_put(fds[i] < 0 ? 0 : (uint64_t)fds[i], texts[i]);
-	(void)num_put(config->timeout_ms, texts[TIMEOUT_MS]);
-	(void)num_put(config->output_max, texts[OUTPUT_MAX]);
 	while (config->argv[count] != NULL)
 		count++;
-	argv = mem_zalloc(used + NUMBERS + count + 1, sizeof(argv[0]));
+	argv = arena_zalloc(a, used + NUMBERS + count + 1, sizeof(argv[0]));
 	memcpy(argv, head, sizeof(head));
-	for (int i = 0; i < NUMBERS; i++)
-		argv[used++] = texts[i];
+	for (int i = 0; i < NUMBERS; i++) {
+		argv[used] = arena_zalloc(a, NUM_TEXT_BYTES, 1);
+		(void)num_put(i < FDS ? (uint64_t)fds[i] : numbers[i], argv[used++]);
+	}
 	memcpy(argv + used, config->argv, count * sizeof(argv[0]));
-	r = child_start(&child, &(struct child_config){
-					.argv = argv,
-					.variables = config->variables,
-					.streams = { input_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
-					.has_session = true,
-					.pid_out = pid_out,
-					.before_exec = pass_descriptors,
-					.arg = fds });
-	mem_free(argv);
+	return argv;
+}
+
+int job_runner_prepare(const struct job_runner_config *config, struct job_runner_files *out,
+		       struct arena *a)
+{
+	static const enum job_file files[FDS] = { [OUTPUT_FD] = JOB_FILE_OUTPUT,
+						  [EVENTS_FD] = JOB_FILE_EVENTS,
+						  [CONTROL_FD] = JOB_FILE_CONTROL };
+	int r = fd_open_at(config->spool_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	int *fds = out->inherited;
+
+	*out = (struct job_runner_files){ .inherited = { r, -1, -1, -1 }, .events_fd = -1 };
+	for (int i = OUTPUT_FD; r >= 0 && i < FDS; i++)
+		r = fds[i] =
+			job_spool_open(config->spool_fd, config->id, files[i], O_RDWR | O_CREAT);
+	if (r >= 0)
+		r = out->events_fd =
+			job_spool_open(config->spool_fd, config->id, JOB_FILE_EVENTS, O_RDONLY);
+	if (r >= 0) /* reserve the space for the result, so that a full disk is noticed here */
+		r = -posix_fallocate(fds[OUTPUT_FD], 0, JOB_OUTPUT_HEAD_BYTES);
+	for (int i = 0; r == 0 && i < FDS; i++)
+		r = fcntl(fds[i], F_SETFD, 0) < 0 ? -errno : 0;
+	if (r == 0)
+		out->argv = runner_argv(config, fds, a);
 	return r;
+}
+
+int job_runner_close_files(const struct job_runner_files *files, int error)
+{
+	for (int i = 0; i < FDS; i++)
+		(void)fd_close(files->inherited[i]); /* nothing was written */
+	if (error >= 0)
+		return files->events_fd;
+	(void)fd_close(files->events_fd);
+	return error;
 }
 
 int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
 {
-	static const struct {
-		enum job_file file;
-		int flags;
-	} files[] = { { JOB_FILE_OUTPUT, O_RDWR | O_CREAT },
-		      { JOB_FILE_EVENTS, O_RDWR | O_CREAT },
-		      { JOB_FILE_CONTROL, O_RDWR | O_CREAT },
-		      { JOB_FILE_EVENTS, O_RDONLY },
-		      { JOB_FILE_INPUT, O_RDONLY } };
-	int own[] = { -1, -1, -1, -1, CHILD_DEV_NULL }, r = 0;
+	struct arena a = ARENA_INIT;
+	struct job_runner_files files;
+	struct child child; /* holds no resources, because it has no pipes */
+	int input_fd = CHILD_DEV_NULL, r = job_runner_prepare(config, &files, &a);
 
-	for (int i = 0; r >= 0 && i < (config->has_input ? 5 : 4); i++)
-		r = own[i] =
-			job_spool_open(config->spool_fd, config->id, files[i].file, files[i].flags);
-	if (r >= 0) /* reserve the space for the result, so that a full disk is noticed here */
-		r = -posix_fallocate(own[0], 0, JOB_OUTPUT_HEAD_BYTES);
-	if (r == 0)
-		r = spawn(config,
-			  (int[FDS]){ config->spool_fd, own[0], own[1], own[2],
-				      config->status_fds[0], config->status_fds[1] },
-			  own[4], pid_out);
-	for (int i = 0; i < 5; i++)
-		if (i != 3 || r < 0)
-			(void)fd_close(own[i]); /* nothing was written */
-	return r < 0 ? r : own[3];
+	if (r == 0 && config->has_input)
+		r = input_fd =
+			job_spool_open(config->spool_fd, config->id, JOB_FILE_INPUT, O_RDONLY);
+	if (r >= 0)
+		r = child_start(&child,
+				&(struct child_config){
+					.argv = files.argv,
+					.variables = config->variables,
+					.streams = { input_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
+					.has_session = true,
+					.pid_out = pid_out });
+	(void)fd_close(input_fd); /* it was only read */
+	arena_release(&a);
+	return job_runner_close_files(&files, r);
 }
 
 bool job_runner_has_exited(int events_fd)
 {
 	char bytes[4096];
-	struct span rest, line;
 	int64_t n;
 
 	do {
 		n = fd_read(events_fd, bytes, sizeof(bytes));
-		rest = span_of(bytes, n > 0 ? (size_t)n : 0);
-		while (span_cut(&rest, '\n', &line))
-			if (line.len > 0)
-				log_warning("%.*s", (int)line.len, line.data);
 	} while (n == sizeof(bytes));
 	return n == 0;
 }
@@ -166,7 +170,7 @@ void job_info_set_refusal(struct job_info *info, enum call_refusal why, const ch
 
 	info->state = CALL_JOB_REFUSED;
 	info->refusal = why;
-	if (why == CALL_KEY_CRASHED || why == CALL_KEY_WAITING || why == CALL_KEY_NOT_STORED) {
+	if (why == CALL_KEY_CRASHED) {
 		info->state = CALL_JOB_UNKNOWN;
 		call_explain_refusal(&(struct call_refused){ .why = why }, &explanation);
 		text = explanation.text;
@@ -199,7 +203,8 @@ struct runner {
 	struct output_tail tail;
 	struct child child;
 	pid_t pid;
-	bool is_canceled, is_withdrawn;
+	bool is_canceled, is_withdrawn, forwards_output;
+	struct buf unsent[3]; /* by stream: output that the server has not taken yet */
 	char piece[JOB_OUTPUT_PIECE_BYTES];
 };
 
@@ -258,12 +263,52 @@ static bool has_space(const struct runner *r, size_t size)
 	return space.available >= space.reserve + size;
 }
 
+/* Pass output to the server without blocking. If the server has gone, discard it. */
+static void forward(struct runner *r, int stream)
+{
+	struct buf *unsent = &r->unsent[stream];
+	int64_t n = unsent->size == 0 ? 0 : fd_write_some(stream, buf_span(unsent));
+
+	if (n < 0) {
+		buf_reset(unsent);
+	} else if (n > 0) {
+		unsent->size -= (size_t)n;
+		memmove(unsent->data, unsent->data + n, unsent->size);
+	}
+}
+
+/* A stream is not read while it has unsent output, so a slow client pauses the command. */
+static struct pollfd stream_event(const struct runner *r, int stream, int source_fd)
+{
+	if (r->unsent[stream].size > 0)
+		return (struct pollfd){ .fd = stream, .events = POLLOUT };
+	return (struct pollfd){ .fd = source_fd, .events = POLLIN };
+}
+
+static void forward_rest(struct runner *r)
+{
+	while (r->unsent[STDOUT_FILENO].size + r->unsent[STDERR_FILENO].size > 0) {
+		struct pollfd fds[] = { stream_event(r, STDOUT_FILENO, -1),
+					stream_event(r, STDERR_FILENO, -1) };
+
+		(void)poll(fds, 2, -1); /* the writes report any error */
+		forward(r, STDOUT_FILENO);
+		forward(r, STDERR_FILENO);
+	}
+	buf_release(&r->unsent[STDOUT_FILENO]);
+	buf_release(&r->unsent[STDERR_FILENO]);
+}
+
 /* Spool output within the limits. Return false if the server cannot be notified. */
 static bool spool_output(struct runner *r, int stream, struct span output)
 {
 	uint64_t before = r->end.bytes, room = before < r->output_max ? r->output_max - before : 0;
 	struct span piece = span_of(output.data, output.len < room ? output.len : (size_t)room);
 
+	if (r->forwards_output) {
+		buf_add(&r->unsent[stream], output);
+		forward(r, stream);
+	}
 	if (piece.len > 0 && (!has_space(r, piece.len) ||
 			      job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0))
 		r->output_max = 0; /* the command continues, without a spool */
@@ -296,7 +341,8 @@ static void read_requests(struct runner *r)
 		r->is_withdrawn |= byte == JOB_RUNNER_WITHDRAW;
 	}
 	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
-		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ || r->is_canceled)
+		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ ||
+		    info.ssi_signo == SIGPIPE || r->is_canceled)
 			continue;
 		r->is_canceled = true;
 		(void)snprintf(r->info.reason, sizeof(r->info.reason),
@@ -322,8 +368,8 @@ static void await_command(struct runner *r)
 	     due_ms = child_poll(&r->child)) {
 		struct pollfd fds[] = {
 			{ .fd = r->signal_fd, .events = POLLIN },
-			{ .fd = r->child.pipes.fds[STDOUT_FILENO], .events = POLLIN },
-			{ .fd = r->child.pipes.fds[STDERR_FILENO], .events = POLLIN },
+			stream_event(r, STDOUT_FILENO, r->child.pipes.fds[STDOUT_FILENO]),
+			stream_event(r, STDERR_FILENO, r->child.pipes.fds[STDERR_FILENO]),
 			{ .fd = r->fds[CONTROL_FD], .events = POLLIN }
 		};
 		uint64_t now_ms = clock_now_ms(), left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
@@ -331,13 +377,13 @@ static void await_command(struct runner *r)
 		(void)poll(fds, 4,
 			   left_ms > INT_MAX ? -1 : (int)left_ms); /* all is checked below */
 		for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
-			if (fds[i].revents != 0)
+			if (fds[i].events == POLLOUT)
+				forward(r, i);
+			else if (fds[i].revents != 0)
 				(void)spool_piece(r, i);
 		if (fds[0].revents != 0 || fds[3].revents != 0) {
 			read_requests(r);
 			reap_orphans(r);
-			if (r->is_withdrawn && r->fds[STATUS_READ_FD] > 0)
-				child_signal(&r->child, RECORDED_WITHDRAW_SIGNAL);
 		}
 		if (r->is_canceled)
 			child_stop(&r->child);
@@ -352,44 +398,20 @@ static void await_command(struct runner *r)
 				   SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
 }
 
-/* Terminating a once(1) that only waits does not stop an earlier call with the same key. */
-static void judge_cancellation(struct runner *r)
-{
-	struct call_end end = r->info.end;
-	enum call_refusal why;
-
-	if (r->fds[STATUS_READ_FD] <= 0 ||
-	    once_call_read_result(r->fds[STATUS_READ_FD], &r->child.result, &end, &why) ||
-	    why != CALL_KEY_WAITING)
-		return;
-	r->info.state = CALL_JOB_UNKNOWN;
-	(void)snprintf(r->info.reason, sizeof(r->info.reason),
-		       "canceled while waiting; an earlier call with its key may still be running");
-}
-
 static void judge(struct runner *r)
 {
 	const struct child_result *result = &r->child.result;
 	bool is_canceled = r->is_canceled && result->is_late;
-	enum call_refusal why;
 
 	r->info.state = is_canceled ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
 	r->info.end.code = (uint8_t)result->code;
 	r->info.end.is_late = result->is_late && !is_canceled;
-	if (is_canceled) {
-		judge_cancellation(r);
-		return;
-	}
-	r->info.reason[0] = '\0';
-	if (r->fds[STATUS_READ_FD] > 0 &&
-	    !once_call_read_result(r->fds[STATUS_READ_FD], result, &r->info.end, &why))
-		job_info_set_refusal(&r->info, why, why == CALL_DENIED ? CALLER_WITHDRAWN : "");
+	if (!is_canceled)
+		r->info.reason[0] = '\0';
 }
 
 static void run_command(struct runner *r, char **argv, struct watchdog_entry *watched)
 {
-	uint64_t grace_ms =
-		EXECUTOR_GRACE_MS + (r->fds[STATUS_READ_FD] > 0 ? ONCE_CALL_RECORD_MS : 0);
 	struct err err;
 	int error;
 
@@ -412,7 +434,7 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 					       .parent_death_signal = SIGTERM,
 					       .pid_out = &watched->pid,
 					       .timeout_ms = r->timeout_ms,
-					       .grace_ms = grace_ms });
+					       .grace_ms = EXECUTOR_GRACE_MS });
 	if (error < 0) {
 		(void)err_set_errno(&err, error);
 		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, err.text);
@@ -427,13 +449,18 @@ static void run_command(struct runner *r, char **argv, struct watchdog_entry *wa
 /* Prepare everything that can fail, and then record that the command may be running. */
 static int prepare(struct runner *r)
 {
-	static const int caught[] = { SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ };
+	static const int caught[] = { SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ, SIGPIPE };
 	sigset_t signals;
 	int error;
 
-	for (int i = 0; i < STATUS_WRITE_FD; i++)
-		if (r->fds[i] > 0 && fcntl(r->fds[i], F_SETFD, FD_CLOEXEC) < 0)
+	for (int i = 0; i < FDS; i++)
+		if (fcntl(r->fds[i], F_SETFD, FD_CLOEXEC) < 0)
 			return -errno;
+	for (int i = STDOUT_FILENO; r->forwards_output && i <= STDERR_FILENO; i++) {
+		buf_init(&r->unsent[i], INT_MAX); /* it holds at most the contents of a pipe */
+		if (fcntl(i, F_SETFL, O_NONBLOCK) < 0)
+			return -errno;
+	}
 	sigemptyset(&signals);
 	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
 		sigaddset(&signals, caught[i]);
@@ -474,14 +501,6 @@ static int run(struct runner *r, char **argv)
 	return store_result(r);
 }
 
-/* The server logs each line of the events FIFO that is not empty. Without a server, it is lost. */
-static void log_to_server(const void *arg, const struct log_message *m)
-{
-	const struct runner *r = arg;
-
-	(void)dprintf(r->fds[EVENTS_FD], "job %s: %s\n", r->info.id, m->text);
-}
-
 int job_runner_main(int count, char **args)
 {
 	uint64_t numbers[NUMBERS];
@@ -503,10 +522,12 @@ int job_runner_main(int count, char **args)
 		r->fds[i] = (int)numbers[i];
 	r->timeout_ms = numbers[TIMEOUT_MS];
 	r->output_max = numbers[OUTPUT_MAX];
+	r->forwards_output = numbers[FORWARDS_OUTPUT] != 0;
 	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
 	(void)snprintf(r->info.id, sizeof(r->info.id), "%s", args[0]);
-	log_redirect(log_to_server, r);
 	error = run(r, args + 1 + NUMBERS);
+	(void)fd_close(r->fds[EVENTS_FD]); /* the job has ended, however slow its client is */
+	forward_rest(r);
 	mem_free(r);
 	return error < 0 ? EXIT_IO : EXIT_YES;
 }

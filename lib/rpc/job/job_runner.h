@@ -12,6 +12,7 @@
 
 #include <sys/types.h>
 
+#include "base/arena.h"
 #include "process/child.h"
 #include "rpc/job/job_table.h"
 
@@ -25,8 +26,28 @@ struct job_runner_config {
 	uint64_t timeout_ms, output_max; /* a timeout of 0 means none */
 	char *const *argv; /* of the command */
 	const struct child_variable *variables; /* added to the server's environment */
-	int status_fds[2]; /* a pipe to which once(1) reports; -1 if the command is not once */
+	bool forwards_output; /* also write all output to the runner's own streams */
 };
+
+enum {
+	JOB_RUNNER_FDS = 4
+};
+
+struct job_runner_files {
+	char **argv; /* of the runner */
+	int inherited[JOB_RUNNER_FDS], events_fd;
+};
+
+/*
+ * Open the files of a runner, which the next child process inherits, and build its command line in
+ * the arena. Return 0 or a negative errno. Call job_runner_close_files in either case.
+ */
+int job_runner_prepare(const struct job_runner_config *config, struct job_runner_files *out,
+		       struct arena *a) __attribute__((warn_unused_result));
+
+/* Close the files. Return `error` if it is negative, or else the read end of the events FIFO. */
+int job_runner_close_files(const struct job_runner_files *files, int error)
+	__attribute__((warn_unused_result));
 
 /*
  * Start a runner, and store its process ID. The caller must reap it. Return the read end of its
@@ -41,7 +62,7 @@ int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
  */
 int job_runner_adopt(int spool_fd, const char *id) __attribute__((warn_unused_result));
 
-/* Consume the pending events, log their messages, and return whether the runner has exited. */
+/* Consume the pending events, and return whether the runner has exited. */
 bool job_runner_has_exited(int events_fd);
 
 enum job_runner_request {
@@ -53,7 +74,7 @@ enum job_runner_request {
 int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request)
 	__attribute__((warn_unused_result));
 
-/* Set the state of a job for which once(1) or the executor reports a refusal. */
+/* Set the state of a job that is refused. */
 void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text);
 
 /* Run `rpc --run-job`; args begins with ID. Return the exit status. */

@@ -5,10 +5,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/exit.h"
 #include "base/mem.h"
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
@@ -50,8 +52,7 @@ struct live_job *job_new(struct job_table *t, const struct stored_job *record)
 	j->record.arguments = SPAN_LITERAL("");
 	*c = (struct caller){ .kind = record->caller_kind,
 			      .uid = record->uid,
-			      .is_rerun = record->rerun_id != 0,
-			      .key_scope = record->key_scope };
+			      .is_rerun = record->rerun_id != 0 };
 	memcpy(c->name, record->info.caller, sizeof(c->name));
 	memcpy(c->credential, record->credential, sizeof(c->credential));
 	c->is_admin = c->kind == CALLER_USER && (c->uid == 0 || c->uid == geteuid());
@@ -151,8 +152,8 @@ void job_finish(struct live_job *j, bool is_settled)
 		info->ended_ms = clock_wall_ms();
 	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
 		job_spool_read_progress(t->spool_fd, info); /* a runner may have been lost */
-	t->outcomes[outcome_of(info)]++;
-	if (j->command == NULL) /* otherwise the executor has logged the call */
+	t->outcomes[outcome_of(info)] += !j->is_attached;
+	if (j->command == NULL && !j->is_attached) /* otherwise the executor logs the call */
 		log_end(t, info);
 	j->command = NULL;
 	turn_free(j->turn);
@@ -182,7 +183,7 @@ void job_table_wake(struct job_table *t, uint64_t at_ms)
 
 	if (at_ms < now_ms)
 		at_ms = now_ms;
-	if (at_ms >= t->due_ms)
+	if (at_ms > t->due_ms) /* if equal, the loop may have deferred the timer */
 		return;
 	t->due_ms = at_ms;
 	loop_timer_set(t->timer, at_ms);
@@ -218,7 +219,7 @@ static void accept_job(struct live_job *j)
 
 	if (j->is_new)
 		j->table->has_warned = false;
-	if (j->is_new && !j->record.is_direct) {
+	if (j->is_new && !j->record.is_direct && !j->is_attached) {
 		DAEMON_LOG(j->table->config.log, INFO, "job", "accepted", "id", info->id, "caller",
 			   info->caller, "method", info->method);
 		buf_release(&j->arguments);
@@ -427,8 +428,7 @@ static void retain_arguments(struct job_info *info, struct span arguments)
 }
 
 /* Fill in a record except for its ID. Return false if the request exceeds a limit of the format. */
-static bool build_record(const struct job_table *t, const struct job_request *request,
-			 struct stored_job *r)
+static bool build_record(const struct job_request *request, struct stored_job *r)
 {
 	const struct call_start *start = request->start;
 	struct sha256 hash = sha256_start(sha256_kernel());
@@ -436,19 +436,18 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	const char *owner = request->owner != NULL ? request->owner : request->caller->name;
 	char number[NUM_TEXT_BYTES];
 
-	*r = (struct stored_job){
-		.info = { .state = CALL_JOB_QUEUED, .submitted_ms = clock_wall_ms() },
-		.is_direct = request->is_direct,
-		.uses_once = start->key.len > 0 && (!request->is_webhook || t->config.has_group),
-		.caller_kind = request->caller->kind,
-		.uid = request->caller->uid,
-		.is_trusted = request->caller->is_trusted,
-		.rerun_id = request->rerun_id,
-		.input_hash = start->input_hash,
-		.key_scope = request->caller->key_scope,
-		.timeout_ms = start->timeout_ms,
-		.count = start->count
-	};
+	*r = (struct stored_job){ .info = { .state = CALL_JOB_QUEUED,
+					    .submitted_ms = clock_wall_ms() },
+				  .is_direct = request->is_direct,
+				  .is_call = request->is_call,
+				  .lacks_input = request->is_call || request->is_direct,
+				  .caller_kind = request->caller->kind,
+				  .uid = request->caller->uid,
+				  .is_trusted = request->caller->is_trusted,
+				  .rerun_id = request->rerun_id,
+				  .input_hash = start->input_hash,
+				  .timeout_ms = start->timeout_ms,
+				  .count = start->count };
 	if (r->is_direct) {
 		r->info.state = CALL_JOB_RUNNING;
 		r->info.started_ms = r->info.submitted_ms;
@@ -471,15 +470,40 @@ static bool build_record(const struct job_table *t, const struct job_request *re
 	       request->input.len <= JOB_INPUT_BYTES_MAX;
 }
 
-static bool is_key_free(const struct stored_job *r, const struct method *m)
+/* Return whether a status means that the command was killed, or does not know its own outcome. */
+static bool is_inconclusive(int code)
 {
-	const struct job_info *earlier = &r->info;
+	return code == EXIT_UNKNOWN || code == EXIT_LOST || (code > 128 && code <= 128 + SIGRTMAX);
+}
 
-	if (!job_state_is_final(earlier->state) || earlier->state == CALL_JOB_CANCELED)
-		return false;
-	if (earlier->state != CALL_JOB_UNKNOWN && earlier->started_ms == 0)
-		return r->rerun_id == 0; /* the job that a rerun repeats may have started */
-	return m->is_idempotent && outcome_of(earlier) != JOB_OUTCOME_OK;
+enum job_key_state job_key_state_of(const struct job_info *job)
+{
+	if (!job_state_is_final(job->state))
+		return JOB_KEY_PENDING;
+	if (job->state == CALL_JOB_CANCELED && job->reason[0] == '\0') /* and not by a signal */
+		return JOB_KEY_CANCELED;
+	if (job->state != CALL_JOB_UNKNOWN && job->started_ms == 0)
+		return JOB_KEY_UNUSED;
+	if (job->state != CALL_JOB_EXITED || (!job->end.is_late && is_inconclusive(job->end.code)))
+		return JOB_KEY_IN_DOUBT;
+	return outcome_of(job) == JOB_OUTCOME_OK ? JOB_KEY_SUCCEEDED : JOB_KEY_FAILED;
+}
+
+bool job_is_in_doubt(const struct stored_job *r)
+{
+	enum job_key_state state = job_key_state_of(&r->info);
+
+	if (state == JOB_KEY_UNUSED)
+		return r->rerun_id != 0; /* the job that it was to repeat may have started */
+	return state == JOB_KEY_IN_DOUBT || (state == JOB_KEY_CANCELED && r->info.started_ms != 0);
+}
+
+void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why)
+{
+	bool is_definite = job->state == CALL_JOB_CANCELED && job->started_ms == 0;
+
+	(void)err_set(&t->refusal, 0, is_definite ? "job %s was canceled" : "%s", job->id);
+	(void)refusal_set(why, is_definite ? CALL_KEY_FAILED : CALL_KEY_CRASHED, t->refusal.text);
 }
 
 /* Find the latest job with the key of `wanted`. Return 0, -ENOENT or an error of the database. */
@@ -511,44 +535,12 @@ static int find_key(struct job_table *t, const struct job_info *wanted, struct s
 	return r;
 }
 
-enum call_refusal job_table_check_key(struct job_table *t, const struct method *method,
-				      const struct call_start *start, const struct caller *caller)
-{
-	const struct job_request request = { .method = method, .start = start, .caller = caller };
-	struct stored_job call, job;
-	int r = build_record(t, &request, &call) ? find_key(t, &call.info, &job) : -ENOENT;
-
-	if (r < 0)
-		return r == -ENOENT ? 0 : CALL_NO_STORE;
-	if (!is_key_free(&job, method) && memcmp(job.digest, call.digest, sizeof(job.digest)) != 0)
-		return CALL_KEY_REUSED;
-	return job.info.state == CALL_JOB_CANCELED ? CALL_KEY_FAILED : 0;
-}
-
-bool job_table_release_key(struct job_table *t, const struct caller *caller,
-			   const struct call_start *start)
-{
-	const char *release =
-		"UPDATE jobs SET key = '' WHERE key = ? AND method = ? AND caller = ?";
-	struct job_info wanted = { .id = "" };
-	struct stored_job r;
-
-	if (!copy_text(wanted.key, sizeof(wanted.key), start->key) ||
-	    !copy_text(wanted.method, sizeof(wanted.method), start->method) ||
-	    !copy_text(wanted.owner, sizeof(wanted.owner), span_str(caller->name)) ||
-	    find_key(t, &wanted, &r) < 0 || !r.uses_once || outcome_of(&r.info) == JOB_OUTCOME_OK ||
-	    r.info.state != CALL_JOB_EXITED)
-		return true;
-	return !t->is_checkpointing && job_db_run(t->db, NULL, release, "ttt", wanted.key,
-						  wanted.method, wanted.owner) == 0;
-}
-
 static uint64_t count_queued(const struct job_table *t)
 {
 	uint64_t count = 0;
 
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
-		count += j->phase <= JOB_PHASE_WAITING;
+		count += j->phase <= JOB_PHASE_WAITING && !j->is_attached;
 	return count;
 }
 
@@ -566,7 +558,7 @@ static bool has_queue_room(const struct job_table *t, const struct stored_job *r
 	if (all < max && r->input_bytes == 0)
 		return true;
 	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
-		if (j->phase > JOB_PHASE_WAITING ||
+		if (j->phase > JOB_PHASE_WAITING || j->is_attached ||
 		    strcmp(j->record.info.caller, r->info.caller) != 0)
 			continue;
 		of_caller++;
@@ -593,7 +585,7 @@ static bool has_room(struct job_table *t, const struct job_request *request,
 				   "the state directory or its database has been deleted");
 	if (t->needs_repair)
 		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
-	if (!has_queue_room(t, r, why))
+	if (!r->is_call && !has_queue_room(t, r, why))
 		return false;
 	if (t->record_count >= JOBS_MAX)
 		return refusal_set(why, CALL_BUSY,
@@ -639,6 +631,7 @@ static struct live_job *add_job(struct job_table *t, const struct job_request *r
 	j = job_new(t, r);
 	j->caller = *request->caller;
 	j->is_new = j->is_dirty = true;
+	j->is_attached = r->is_call;
 	buf_init(&j->arguments, CALL_START_BYTES_MAX);
 	buf_add(&j->arguments, request->start->arguments);
 	j->record.arguments = buf_span(&j->arguments);
@@ -663,7 +656,7 @@ static bool is_admitted(struct job_table *t, const struct job_request *request,
 		return false;
 	if (t->config.limits.input_max > 0 && request->input.len > t->config.limits.input_max)
 		return refusal_set(why, CALL_BAD, "the input exceeds the server's max-in");
-	if (!build_record(t, request, record))
+	if (!build_record(request, record))
 		return refusal_set(why, CALL_BAD,
 				   "the key, the arguments or the input is too long");
 	r = job_store_open(t, true, &t->refusal);
@@ -685,13 +678,62 @@ static bool may_rerun(const struct job_info *info, struct call_refused *why)
 	       refusal_set(why, CALL_DENIED, "the job or its rerun has succeeded");
 }
 
-static bool submit(struct job_table *t, const struct job_request *request,
-		   const struct job_callbacks *calls, struct job_watch **out,
-		   struct call_refused *why)
+/* Return whether a request runs its command, given the state of its key. */
+static bool is_key_free(enum job_key_state state, const struct job_request *request)
+{
+	const struct call_start *start = request->start;
+
+	if (start->is_key_generated)
+		return false;
+	if (state == JOB_KEY_FAILED)
+		return !start->is_repeated && !request->is_webhook;
+	if (state == JOB_KEY_IN_DOUBT)
+		return request->method->is_idempotent;
+	return state == JOB_KEY_UNUSED;
+}
+
+/*
+ * Compare a request with the earlier job of its key. Return false and set *why to refuse it.
+ * Otherwise set *is_taken to whether it gets that job instead of a new one.
+ */
+static bool check_key(struct job_table *t, const struct job_request *request,
+		      const struct stored_job *earlier, const struct stored_job *record,
+		      bool *is_taken, struct call_refused *why)
+{
+	const struct call_start *start = request->start;
+	enum job_key_state state = job_key_state_of(&earlier->info);
+
+	if (state == JOB_KEY_UNUSED && job_is_in_doubt(earlier))
+		state = JOB_KEY_IN_DOUBT;
+	*is_taken = !is_key_free(state, request);
+	if (state == JOB_KEY_UNUSED)
+		return true;
+	if (memcmp(earlier->digest, record->digest, sizeof(record->digest)) != 0)
+		return refusal_set(why, CALL_KEY_REUSED, "");
+	if (request->rerun_id != 0) {
+		*is_taken = earlier->rerun_id == request->rerun_id; /* the reply was lost */
+		return *is_taken || may_rerun(&earlier->info, why);
+	}
+	if (strcmp(earlier->info.delivery, record->info.delivery) != 0)
+		return refusal_set(why, CALL_KEY_REUSED,
+				   "the body was already delivered under another ID");
+	if (!*is_taken)
+		return !start->is_lookup || refusal_set(why, CALL_KEY_FAILED, "");
+	if (state == JOB_KEY_IN_DOUBT &&
+	    (request->is_call || (!request->is_webhook && !start->is_repeated))) {
+		job_refuse_key(t, &earlier->info, why);
+		return false;
+	}
+	return state != JOB_KEY_PENDING || !request->never_waits ||
+	       refusal_set(why, CALL_KEY_RUNS, "");
+}
+
+bool job_submit(struct job_table *t, const struct job_request *request,
+		const struct job_callbacks *calls, struct job_watch **out, struct call_refused *why)
 {
 	struct stored_job record, earlier;
 	struct live_job *j;
-	bool is_taken;
+	bool is_taken = false;
 	int r;
 
 	if (!is_admitted(t, request, &record, why))
@@ -699,15 +741,10 @@ static bool submit(struct job_table *t, const struct job_request *request,
 	r = find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
-	is_taken = r == 0 &&
-		   (request->start->is_key_generated || !is_key_free(&earlier, request->method));
-	if (is_taken && memcmp(earlier.digest, record.digest, sizeof(record.digest)) != 0)
-		return refusal_set(why, CALL_KEY_REUSED, "");
-	if (r == 0 && request->rerun_id != 0) {
-		is_taken = earlier.rerun_id == request->rerun_id; /* the reply was lost */
-		if (!is_taken && !may_rerun(&earlier.info, why))
-			return false;
-	}
+	if (r == 0 && !check_key(t, request, &earlier, &record, &is_taken, why))
+		return false;
+	if (!is_taken && request->start->is_lookup)
+		return refusal_set(why, CALL_KEY_UNUSED, "");
 	if (is_taken) {
 		*out = job_watch_submission(t, job_find_live(t, earlier.info.id), &earlier.info,
 					    true, calls);
@@ -731,7 +768,7 @@ bool job_table_submit(struct job_table *t, const struct job_request *request,
 					  .is_known = request->method != NULL,
 					  .began_us = clock_now_us() };
 
-	if (submit(t, request, calls, out, why))
+	if (job_submit(t, request, calls, out, why))
 		return true;
 	call_log_refusal(t->config.call_log, &call, why);
 	return false;
@@ -754,7 +791,7 @@ static bool read_input(struct job_table *t, const struct stored_job *r, struct b
 	(void)fd_close(fd); /* it was only read */
 	if (error < 0 && error != -ENOENT)
 		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
-	if (r->is_direct || input->size != r->input_bytes)
+	if (r->lacks_input || input->size != r->input_bytes)
 		return refusal_set(why, CALL_DENIED,
 				   "the server has not kept the input of the job");
 	return true;
@@ -784,9 +821,7 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 	for (size_t i = 0; i < start.arguments.len; i++)
 		start.count += start.arguments.data[i] == '\0';
 	repeater.is_rerun = true;
-	repeater.key_scope = r.key_scope;
 	copy.owner = r.info.owner;
-	copy.is_webhook = !r.uses_once;
 	is_ok = read_input(t, &r, &input, why);
 	copy.method = methods_find(t->config.methods, start.method);
 	copy.delivery = span_str(r.info.delivery);
@@ -807,7 +842,6 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 	*t = (struct job_table){ .config = *config,
 				 .dir = mem_copy(config->dir, strlen(config->dir)),
 				 .rpc = tool_path("rpc"),
-				 .once = tool_path("once"),
 				 .timer = loop_timer_new(config->loop, job_table_advance, t),
 				 .due_ms = UINT64_MAX,
 				 .jobs_end = &t->jobs,
@@ -825,6 +859,7 @@ int job_table_open(struct job_table **out, const struct job_table_config *config
 		job_table_free(t);
 		return r;
 	}
+	executor_set_keeper(config->executor, &job_key_keeper, t);
 	*out = t;
 	return 0;
 }
@@ -841,7 +876,6 @@ void job_table_free(struct job_table *t)
 	loop_timer_free(t->timer);
 	mem_free(t->dir);
 	mem_free(t->rpc);
-	mem_free(t->once);
 	mem_free(t);
 }
 

@@ -75,8 +75,9 @@ struct job_request {
 	const struct call_start *start;
 	const struct caller *caller;
 	struct span input; /* complete; at most JOB_INPUT_BYTES_MAX */
-	/* Deduplicate by the database alone, without once(1), unless the server has a group. */
-	bool is_webhook;
+	bool is_webhook; /* a repetition is an automatic retry */
+	bool is_call; /* the executor queues and starts it; see keyed_call.c */
+	bool never_waits; /* refuse it while the job of its key has not ended */
 	struct span
 		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
 	struct span delivery; /* the ID that the sender of a webhook shows */
@@ -108,9 +109,9 @@ struct job_callbacks {
  * subscription goes on to follow the job from the start of its output, also for a duplicate. The
  * output of a direct job is not available to duplicates, whose end.is_cut is then set.
  *
- * The key of a job that was refused may be used again. So may the key of an idempotent method's job
- * that has failed or is unknown, but never that of a canceled job. A generated key is never used
- * again, because it recurs only when a reply was lost.
+ * The key of a job that was refused may be used again. So may that of a job that has failed,
+ * except by an automatic retry, and that of an unknown job if the method is idempotent. A generated
+ * key is never used again, because it recurs only when a reply was lost.
  *
  * Return false and set *why if the call is not authorized (as for executor_add), the key is known
  * with other arguments (CALL_KEY_REUSED), a limit is reached or the disk is full (CALL_BUSY), or
@@ -129,20 +130,6 @@ bool job_table_rerun(struct job_table *t, const struct caller *caller,
 		     const struct call_job_request *request, const struct job_callbacks *calls,
 		     struct job_watch **out, struct call_refused *why)
 	__attribute__((warn_unused_result));
-
-/*
- * Return the refusal for a call whose key a job holds, although the store may not know the key:
- * CALL_KEY_REUSED, CALL_KEY_FAILED if the job was canceled, or CALL_NO_STORE. Otherwise return 0.
- */
-enum call_refusal job_table_check_key(struct job_table *t, const struct method *method,
-				      const struct call_start *start, const struct caller *caller);
-
-/*
- * Before a call replaces a stored failure, take its key from the job that has failed, so that the
- * next job with the key gets the result in the store. Return false if that is not possible now.
- */
-bool job_table_release_key(struct job_table *t, const struct caller *caller,
-			   const struct call_start *start) __attribute__((warn_unused_result));
 
 /*
  * Follow a job that job_table_find or on_accepted has just described, through on_output and on_end.
@@ -188,8 +175,8 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, const cha
 	__attribute__((warn_unused_result));
 
 /*
- * Record whether an unknown job, which job_table_find has found, took effect. A job with another
- * final state is left alone. Follow the job to learn when the answer is durable. Return false and
+ * Record whether a job from job_table_find took effect, if it was lost or cut short. Any other
+ * ended job is left alone. Follow the job to learn when the answer is durable. Return false and
  * set *why if the job has not ended or cannot be read.
  */
 bool job_table_resolve(struct job_table *t, const struct caller *caller, const char *id,
@@ -213,8 +200,6 @@ struct job_table_config {
 	struct call_log *call_log;
 	const struct daemon_log *log;
 	const char *dir; /* the state directory, which is created for the first job */
-	const char *store; /* URL for once(1); NULL: its configured store */
-	bool has_group; /* the server shares its idempotency keys with other servers */
 	bool is_required; /* create dir at once, and fail if it cannot be used */
 	bool waits_for_lock; /* if another server has dir, open it later instead of failing */
 	struct job_limits limits;

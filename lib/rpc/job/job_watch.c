@@ -67,6 +67,11 @@ struct job_watch *job_table_follow(struct job_table *t, const struct job_info *j
 	return w;
 }
 
+const char *job_watch_new_id(const struct job_watch *w)
+{
+	return w->is_duplicate ? "" : w->info.id;
+}
+
 bool job_watch_pass(struct job_watch *w, int stream, struct span piece)
 {
 	return w->calls.on_output == NULL || w->calls.on_output(w->calls.arg, stream, piece) ||
@@ -173,7 +178,7 @@ static void end(struct job_watch *w)
 	if (w->is_direct)
 		info->dropped_bytes = 0;
 	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
-	if (w->is_direct && !info->end.is_replayed)
+	if (w->is_direct)
 		info->end.is_cut = false;
 	w->is_released = true;
 	w->calls.on_end(w->calls.arg, info);

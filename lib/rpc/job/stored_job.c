@@ -111,10 +111,10 @@ void stored_job_encode(const struct stored_job *record, struct buf *out)
 	wire_put_u64(&w, record->info.submitted_ms);
 	wire_put_raw(&w, span_of(record->digest, sizeof(record->digest)));
 	wire_put_bytes(&w, span_str(record->info.owner));
-	wire_put_bytes(&w, span_str(record->key_scope.text));
 	wire_put_u64(&w, record->input_hash);
 	wire_put_u64(&w, record->rerun_id);
-	wire_put_bool(&w, record->uses_once);
+	wire_put_bool(&w, record->is_call);
+	wire_put_bool(&w, record->lacks_input);
 	wire_put_bool(&w, record->is_direct);
 	if (!job_state_is_final(record->info.state) && !record->is_direct) {
 		wire_put_bool(&w, record->is_canceled);
@@ -164,10 +164,10 @@ int stored_job_decode(struct span bytes, struct stored_job *out)
 	r.info.submitted_ms = wire_u64(&w);
 	digest = wire_raw(&w, sizeof(r.digest));
 	get_text(&w, r.info.owner, sizeof(r.info.owner));
-	get_text(&w, r.key_scope.text, sizeof(r.key_scope.text));
 	r.input_hash = wire_u64(&w);
 	r.rerun_id = wire_u64(&w);
-	r.uses_once = wire_bool(&w);
+	r.is_call = wire_bool(&w);
+	r.lacks_input = wire_bool(&w);
 	r.is_direct = wire_bool(&w);
 	if (!job_state_is_final(r.info.state) && !r.is_direct)
 		get_command(&w, &r);

@@ -3,9 +3,7 @@
  */
 #include "rpc/method/key_scope.h"
 
-#include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,14 +11,8 @@
 #include "codec/hash/sha256.h"
 #include "codec/hex.h"
 #include "os/file.h"
-#include "os/random.h"
-#include "rpc/run_tool.h"
 
 #include "base/banned.h"
-
-enum {
-	STORE_MS = 60000 /* paxosctl has a shorter timeout of its own */
-};
 
 /* parts ends with NULL. */
 static struct key_scope hash_of(const char *const *parts)
@@ -52,30 +44,6 @@ struct key_scope key_scope_of_server(const char *address)
 					       directory, address, NULL });
 	buf_release(&machine);
 	return scope;
-}
-
-int key_scope_of_group(const char *name, const char *store, struct key_scope *out, struct err *err)
-{
-	struct buf key = BUF_INIT(LIMIT_NAME_BYTES), answer = BUF_INIT(LIMIT_NAME_BYTES);
-	uint8_t bytes[CALL_SCOPE_BYTES / 2];
-	struct key_scope proposal = { "" };
-	bool is_decided;
-
-	random_fill(bytes, sizeof(bytes));
-	hex_encode(span_of(bytes, sizeof(bytes)), proposal.text);
-	buf_addf(&key, "rpc/group/%s", name);
-	is_decided = run_tool((const char *const[]){ "paxosctl", "decide", "--raw", key.data,
-						     proposal.text, NULL },
-			      store, STORE_MS, &answer) &&
-		     answer.size == CALL_SCOPE_BYTES;
-	if (is_decided)
-		(void)snprintf(out->text, sizeof(out->text), "%s", answer.data);
-	buf_release(&answer);
-	buf_release(&key);
-	if (!is_decided)
-		return err_set(err, -EHOSTUNREACH,
-			       "cannot join group %s: its ID cannot be read from the store", name);
-	return 0;
 }
 
 struct key_scope key_scope_of_caller(const struct key_scope *server, const char *name)

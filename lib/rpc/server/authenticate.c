@@ -30,7 +30,7 @@ static void set_identity(const struct authenticator *a, struct caller *caller,
 	else
 		caller->is_trusted = kind != CALLER_USER || caller->is_admin;
 	(void)snprintf(caller->name, sizeof(caller->name), "%s%s", prefix, name);
-	caller->key_scope = key_scope_of_caller(&a->server->key_scope, caller->name);
+	caller->key_scope = key_scope_of_caller(&a->server->id, caller->name);
 }
 
 /* Return the user's name, "" if the user has none, or NULL if the lookup fails. */

@@ -15,7 +15,6 @@
 #include "rpc/call_link.h"
 #include "rpc/job/job_table.h"
 #include "rpc/server/job_calls.h"
-#include "rpc/refusal.h"
 
 #include "base/banned.h"
 
@@ -196,14 +195,7 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 			call_builtin(c, frame->call, start.method);
 		return 0;
 	}
-	/* Only a fleet looks up keys. It would mistake another member's result for this host's. */
-	if (start.is_lookup && strcmp(c->server->key_scope.text, c->server->id.text) != 0) {
-		(void)refusal_set(&why, CALL_BAD, "a fleet cannot use --id on a server of a group");
-		refuse(c, frame->call, &why);
-		return 0;
-	}
-	if (c->call_count == CALLS_MAX ||
-	    (start.is_rerun && !job_table_release_key(c->server->jobs, &c->caller, &start))) {
+	if (c->call_count == CALLS_MAX) {
 		refuse_excess(c, frame->call, start.method);
 		return 0;
 	}

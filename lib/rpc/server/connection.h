@@ -24,8 +24,7 @@ struct rpc_server {
 	struct call_log *call_log;
 	struct audit *audit;
 	struct metrics_source metrics;
-	struct key_scope key_scope; /* of this server or its group */
-	struct key_scope id; /* the scope that this server would have without a group */
+	struct key_scope id; /* the scope of this server */
 	struct rpc_connection *connections; /* linked list */
 	size_t connection_count;
 	struct job_upload *uploads; /* submissions whose input is still arriving */

@@ -141,8 +141,7 @@ static void submit(struct job_call *call)
 	const struct job_request request = { .method = methods_find(&s->methods, start.method),
 					     .start = &start,
 					     .caller = call->owner->caller,
-					     .input = buf_span(&call->input),
-					     .is_webhook = start.is_key_generated };
+					     .input = buf_span(&call->input) };
 	const struct job_callbacks calls = { .on_accepted = on_accepted,
 					     .on_refused = on_refused,
 					     .arg = call };

@@ -1,7 +1,7 @@
 /*
  * An HTTP request holds one call or a batch. The response is sent when every call with an id has
  * finished, and every notification has started or been refused. A notification with an idempotency
- * key is awaited to its end, because only then does once(1) report whether it ran.
+ * key is awaited to its end, because only then is it known whether it ran.
  */
 #include "rpc/server/jsonrpc.h"
 

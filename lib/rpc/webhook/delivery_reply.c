@@ -71,7 +71,9 @@ static unsigned refusal_status(enum call_refusal why)
 
 static void explain_refusal(const struct call_refused *refused, struct err *text)
 {
-	if (refused->why == CALL_KEY_REUSED)
+	if (refused->why == CALL_KEY_REUSED && refused->text.len > 0)
+		(void)err_set(text, 0, "%.*s", (int)refused->text.len, refused->text.data);
+	else if (refused->why == CALL_KEY_REUSED)
 		(void)err_set(text, 0,
 			      "the delivery ID was used with a different body or arguments");
 	else

@@ -112,8 +112,8 @@ static bool authenticate(struct hook_listener *l, struct http_request *request,
 	return false;
 }
 
-static void describe_delivery(const struct hook_listener *l, const struct http_request *request,
-			      const struct hook_sender *sender, struct hook_delivery *d)
+static void describe_delivery(const struct http_request *request, const struct hook_sender *sender,
+			      struct hook_delivery *d)
 {
 	const struct address *address = http_peer_address(request);
 	const struct span id = sender->delivery.id, event = sender->delivery.event;
@@ -128,7 +128,6 @@ static void describe_delivery(const struct hook_listener *l, const struct http_r
 	(void)snprintf(d->caller.name, sizeof(d->caller.name), "webhook:%s",
 		       signature_scheme_name(sender->scheme));
 	(void)snprintf(d->caller.credential, sizeof(d->caller.credential), "%s", sender->secret_id);
-	d->caller.key_scope = key_scope_of_caller(l->config.key_scope, d->caller.name);
 	if (sender->delivery.is_id_shared)
 		(void)snprintf(d->id, sizeof(d->id), "%016" PRIx64 "-%.*s",
 			       xxh3(request->body, xxh3(event, 0)), (int)id.len, id.data);
@@ -160,7 +159,7 @@ static void on_request(void *arg, struct http_request *request)
 	route = find_route(l, request);
 	if (route == NULL || !authenticate(l, request, route, &sender))
 		return;
-	describe_delivery(l, request, &sender, &d);
+	describe_delivery(request, &sender, &d);
 	(void)snprintf(d.method, sizeof(d.method), "%s", route->method);
 	m = methods_find(l->config.methods, span_str(route->method));
 	assert(m != NULL); /* routes and methods are replaced together */

@@ -28,7 +28,6 @@ struct hook_listener_config {
 	struct loop *loop;
 	struct methods *methods;
 	struct job_table *jobs;
-	const struct key_scope *key_scope; /* of the server or its group */
 	const struct opt_texts *origins; /* as in http_server_config */
 	const struct daemon_log *log;
 	struct audit *audit;

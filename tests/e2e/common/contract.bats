@@ -18,7 +18,10 @@ wrap()
 	send) hbmon send -n name 127.0.0.1:1 -- ./command ;;
 	call) rpc call --no-input "$server" method ;;
 	keyed-call) rpc call --no-input --id key "$server" method ;;
-	job) rpc attach "$server" "$(rpc call --no-input --detach --id job "$server" method)" ;;
+	job)
+		id=$(rpc call --no-input --detach --id job "$server" method) &&
+			rpc attach "$server" "$id"
+		;;
 	hook)
 		printf 'hook exec:./command\n input\n' >plan
 		tpc-coord run --log tpc-log ${2:+-t "$2"} plan
@@ -87,7 +90,10 @@ has_exited()
 	serve -m "method=$PWD/command"
 	for tool in once step keyed-call job; do
 		rm -f runs
-		run -120 wrap "$tool"
+		case $tool in
+		once | step) run -120 wrap "$tool" ;;
+		*) run -137 wrap "$tool" ;; # as without a key
+		esac
 		run -120 wrap "$tool"
 		[ "$(wc -l <runs)" = 1 ] || fail "$tool ran twice"
 	done

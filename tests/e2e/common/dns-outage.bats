@@ -140,14 +140,6 @@ coordinator_commits_beside_mariadb()
 	coordinator_commits_beside "mysql:$PWD/my.cnf"
 }
 
-# Only a call with an idempotency key uses the store.
-server_answers_calls()
-{
-	{ wait_until 30 test -S socket && exec rpc call --no-input -i key unix:socket a; } 3>&- &
-	start_blocked rpc serve --listen unix:socket -m a=true --store http://a.test:1
-	timeout 30 rpc call --no-input unix:socket a
-}
-
 has_ended()
 {
 	! kill -0 "$1"
@@ -160,7 +152,7 @@ has_ended()
 	needs_program curl
 	compile_preload silent_names
 	for row in monitor_prints_events sender_reaches_other_monitor member_commits \
-		server_answers_calls coordinator_serves_metrics recovery_serves_metrics \
+		coordinator_serves_metrics recovery_serves_metrics \
 		coordinator_commits_beside_{postgres,mariadb}; do
 		echo "$row"
 		mkdir "$row"

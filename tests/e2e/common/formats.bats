@@ -130,7 +130,7 @@ check_member()
 
 check_jobs()
 {
-	rpc serve --config rpc.conf --state-dir state -l unix:socket -s local:store.db 3>&- &
+	rpc serve --config rpc.conf --state-dir state -l unix:socket 3>&- &
 	wait_until 60 rpc ping unix:socket
 	[ "$(rpc attach unix:socket "$(cat finished)")" = $'hello\nfirst' ]
 	[ "$(rpc attach unix:socket "$(cat queued)")" = $'hello\nsecond' ]
@@ -147,7 +147,7 @@ check_keys()
 	local server
 
 	server=127.0.0.1:$(free_port)
-	rpc serve -l "$server" -k key --group shop -s local:store.db -m 'pay=tee paid' 3>&- &
+	rpc serve -l "$server" -k key --state-dir state -m 'pay=tee paid' 3>&- &
 	wait_until 60 rpc ping -k key "$server"
 	[ "$(echo first | rpc call -k key --id order-1 "$server" pay)" = first ]
 	[ ! -e paid ]

@@ -19,7 +19,6 @@ rows=(
 	'http 2 hbmon probe --once URL'
 	'tcp 2 hbmon probe --once URL'
 	'http 74 ckcheck sum URL/file'
-	'http 0 rpc serve --check-config --listen unix:socket -m a=true --store URL'
 	'http 1 alert_receiver URL'
 	'https 1 alert_receiver URL'
 )

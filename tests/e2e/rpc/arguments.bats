@@ -65,35 +65,3 @@ load ../../lib/rpc
 	END
 	[ ! -e ran ]
 }
-
-@test "rpc: messages about the store go to the server's log, and not to the caller" {
-	serve --store http://127.0.0.1:1 -m 'mark=touch ran'
-	run_tool rpc call --no-input -i k "$server" mark
-	assert_status 69
-	[[ $stderr != *once:* && $stderr != *127.0.0.1:1[!0-9]* ]] || fail "$stderr"
-	log_has 'once: .*127\.0\.0\.1:1'
-}
-
-@test "rpc: a reused key is reported once, and the command's own errors are passed on" {
-	echo 'echo "once: from the command" >&2' >warn
-	offer warn 'sh warn' 'argument = word any'
-	serve
-	run_tool rpc call --no-input -i k "$server" warn a
-	assert_status 0
-	[ "$stderr" = 'once: from the command' ]
-	run_tool rpc call --no-input -i k "$server" warn b
-	[[ $status != 0 && $stderr == rpc:* && $stderr != *once:* ]] || fail "$stderr"
-}
-
-@test "rpc: the messages of once about a job go to the server's log, and not to its output" {
-	echo 'echo "from the command" >&2; touch started; exec timeout 300 cat go' >slow
-	mkfifo go
-	offer slow 'sh slow'
-	serve
-	job=$(rpc call --detach --no-input -i k "$server" slow)
-	wait_until 30 test -e started
-	rpc cancel "$server" "$job"
-	run_tool rpc attach "$server" "$job"
-	[[ $stderr == 'from the command'* && $stderr != *once:* ]] || fail "$stderr"
-	log_has "job $job: once: rpc/slow/k@.*cut short"
-}

@@ -183,20 +183,14 @@ lossy_proxy()
 	done
 }
 
-@test "rpc: cancel does not claim to have stopped another call with the job's key" {
+@test "rpc: a job with the key of a running call is that call, and cancel stops it" {
 	start
 	rpc call --no-input -i k "$server" work >/dev/null 2>&1 3>&- &
 	first=$!
-	wait_until 60 test -e runs
-	id=$(detach -i k "$server" work)
-	[ "$(detach -q -i k "$server" work)" = "$id" ]
-	log_has 'job: started'
-	run_tool rpc cancel "$server" "$id"
-	proceed
-	wait "$first" || :
-	# The runner may not have started once(1) yet.
-	[ "$(field "$id" started)" = null ] || assert_status 120
-	[ "$(cat runs)" = run ]
+	wait_until 60 test -s runs
+	rpc cancel "$server" "$(detach -i k "$server" work)"
+	wait "$first" || code=$?
+	[ "$code $(cat runs)" = '143 run' ]
 }
 
 @test "rpc: a lost reply to --detach starts one job, even if that job has been canceled since" {

@@ -204,7 +204,7 @@ check_columns()
 	needs_root
 	public=$(mktemp -d /tmp/rpc-authorization.XXXXXX)
 	chmod 755 "$public"
-	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"
+	cp "$HOLDFAST_BIN/rpc" "$public"
 	PATH=$public:$PATH
 	cd "$public"
 	granted=uid:65532 submitter=admin listeners=main

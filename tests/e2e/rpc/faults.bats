@@ -31,11 +31,23 @@ has_run()
 	[ "$(grep -cx "$1" runs)" = "$2" ] || fail "expected $2 runs of $1" "$(show_run)"
 }
 
+# serve_dying N: start a server that dies at step N after its start. Its runners have another name.
+serve_dying()
+{
+	rm -f armed
+	# shellcheck disable=SC2317 # start_server calls it
+	rpc() { exec ./server "$@"; }
+	DIE_AT=$1 DIE_OF=server DIE_ARMED=$PWD/armed serve
+	unset -f rpc
+	touch armed
+}
+
 @test "rpc: if the server is killed at any step, a command runs at most once" {
 	need_die_at
+	ln -s "$(command -v rpc)" server
 	for ((at = 1; at < 50; at++)); do
 		offer job 'sh job' 'argument = word? any'
-		DIE_AT=$at DIE_OF=rpc serve
+		serve_dying "$at"
 		run_tool rpc call -r 0 "$server" job "plain-$at" <job
 		case $status in
 		0) has_run "plain-$at" 1 ;;
@@ -45,7 +57,7 @@ has_run()
 		esac
 		kill_server
 		offer job 'sh job' 'argument = word? any'
-		DIE_AT=$at DIE_OF=rpc serve
+		serve_dying "$at"
 		run_tool rpc call -r 0 -i "key-$at" "$server" job "key-$at" <job
 		first=$status
 		kill_server

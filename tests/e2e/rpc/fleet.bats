@@ -89,7 +89,6 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_stderr_has 'list:2: '
 	run -66 rpc fleet --input missing hosts work
 	run -64 rpc fleet --input /dev/stdin - work < <(cat hosts)
-	run -64 rpc fleet --rerun-failed hosts work
 	run -64 rpc fleet --input - - work <hosts
 	run -74 rpc fleet --retry-file missing/retry hosts work
 	[ ! -e runs ]
@@ -117,17 +116,6 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	run_tool rpc fleet --host-timeout 100ms hosts work
 	assert_status 1
 	assert_stderr_has 'cannot reach unix:a before the deadline'
-}
-
-@test "rpc fleet: the servers of a group each run the command, and refuse a key" {
-	start_hosts 'a b' --group web
-	for key in k auto; do
-		run -1 rpc fleet --id "$key" hosts work
-		assert_output_has 'cannot use --id on a server of a group'
-	done
-	[ ! -e runs ]
-	run -0 rpc fleet hosts work
-	assert_runs 'a b'
 }
 
 @test "rpc fleet: a second name of a server does not run the command" {
@@ -166,20 +154,17 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	assert_runs 'a b c'
 }
 
-@test "rpc fleet: a stored failure stops a resumed run until it is rerun" {
+@test "rpc fleet: a resumed run first repeats the command where it failed" {
 	start_hosts 'a b c'
 	echo 'exit 3' >b.sh
 	limited=(rpc fleet --jobs 1 --max-failures 1 --id k)
 	run -123 "${limited[@]}" hosts work
 	run -123 "${limited[@]}" hosts work
-	assert_output_has 'hint: --rerun-failed'
-	assert_runs 'a b'
-	run -123 "${limited[@]}" --rerun-failed hosts work
 	assert_runs 'a b b'
 
 	rm b.sh
-	run -0 "${limited[@]}" --rerun-failed hosts work
-	run -0 "${limited[@]}" --rerun-failed hosts work
+	run -0 "${limited[@]}" hosts work
+	run -0 "${limited[@]}" hosts work
 	assert_runs 'a b b b c'
 }
 
@@ -188,8 +173,7 @@ timed-out=null unknown=null unreachable=null not-started=null" ] || fail "$(show
 	echo 'exit 3' >c.sh
 	run -1 rpc fleet --id k <(echo unix:c) work
 	run_tool rpc fleet --jobs 2 --max-failures 1 --id k hosts work
-	assert_stderr_has '3 hosts: 0 succeeded, 1 failed, 2 not-started (1 stored result)'
-	run -1 rpc fleet --jobs 2 --max-failures 1 --id k --rerun-failed hosts work
+	assert_stderr_has '3 hosts: 0 succeeded, 1 failed, 2 not-started'
 	echo unix:gone >>hosts
 	run -1 rpc fleet -r 0 --max-failures 1 --id other hosts work
 	assert_runs 'c c'

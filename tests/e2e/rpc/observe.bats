@@ -148,8 +148,9 @@ logged_calls()
 	[ "$(grep -oE 'listening|method=.' log | xargs)" = 'listening method=a method=b' ]
 }
 
-@test "log: a failed store is logged and counted, and calls without a key still work" {
-	serve -s "http://127.0.0.1:$(free_port)" -m a=true
+@test "log: a bad state directory is logged and counted, and calls without a key still work" {
+	touch file
+	serve --state-dir file/state -m a=true
 	run ! rpc call --no-input -r 0 -i key "$server" a
 	log_has 'warning call: finished .*outcome=error .*reason=.*store'
 	curl -sf "http://$server/metrics" >scraped

@@ -53,42 +53,25 @@ assert_run_count()
 	done
 }
 
-@test "rpc: a call gets the result of a fleet's rerun" {
+@test "rpc: after a failure, a new call, job or fleet runs the command again" {
 	start
 	touch broken
-	run -1 use call k a /dev/null
-	run -1 use fleet k a /dev/null
-	assert_run_count 1
-	rm broken
-	run -122 rpc fleet --id k --rerun-failed hosts work b
-	run -0 rpc fleet --id k --rerun-failed hosts work a
-	run_tool use call k a /dev/null
-	assert_status 0
-	assert_output_is "$(cksum </dev/null)"
-	assert_run_count 2
-}
-
-@test "rpc: a job gets the result of a fleet's rerun" {
-	start
-	touch broken
-	run -1 use job k a /dev/null
-	rm broken
-	run -1 use job k a /dev/null
-	run -122 rpc call --detach --no-input --id k "$server" work b
-	assert_run_count 1
-	run -0 rpc fleet --id k --rerun-failed hosts work a
-	run -0 use job k a /dev/null
-	assert_run_count 2
-}
-
-@test "rpc: job-retention limits the keys of calls, jobs and fleets" {
-	start --job-retention 100d
-	for verb in call job fleet; do
-		run -0 use "$verb" "$verb" a /dev/null
+	for verb in call job fleet call; do
+		run -1 use "$verb" k a /dev/null
+		run -122 use "$verb" k b /dev/null
 	done
-	run -0 once list --json
-	days=$(jq '((.until | fromdate) - (.time | fromdate)) / 86400 | round' <<<"$output")
-	[ "$(xargs <<<"$days")" = '100 100 100' ] || fail "$output"
+	assert_run_count 4
+	rm broken
+	for verb in fleet job call; do
+		run -0 use "$verb" k a /dev/null
+	done
+	assert_run_count 5
+}
+
+@test "rpc: job-retention limits the key of a call" {
+	start --job-retention 1s
+	run -0 use call k a /dev/null
+	wait_until 60 use call k b /dev/null
 }
 
 @test "rpc: a call with a key is not sent before the end of its input" {
@@ -124,17 +107,6 @@ start_blocked()
 	assert_run_count 1
 }
 
-@test "rpc: a queued job does not hide an earlier result of its key" {
-	start_blocked
-	run -0 use call k a /dev/null
-	id=$(rpc call --detach --no-input --id k "$server" work b)
-	run -0 use call k a /dev/null
-	rpc cancel "$server" "$id"
-	run -0 use call k a /dev/null
-	rpc cancel "$server" "$blocker"
-	assert_run_count 1
-}
-
 @test "rpc: the key of a job that was canceled in the queue runs only by a rerun" {
 	start_blocked
 	id=$(rpc call --detach --no-input --id k "$server" work a)
@@ -146,7 +118,6 @@ start_blocked()
 		[[ $output == *'was canceled'* ]]
 		run -122 use "$verb" k b /dev/null
 	done
-	run -1 rpc fleet --id k --rerun-failed hosts work a
 	assert_run_count 0
 	run -0 rpc rerun "$server" "$id"
 	run -0 use call k a /dev/null

@@ -68,9 +68,6 @@ connection_count()
 		64|cannot be combined|insecure = yes
 		64|--listen nonsense|listen = nonsense
 		64|nonsense|metrics = nonsense
-		64|--group requires a store|group = web
-		64|rpc.conf:3: store = htp://x: not a store|store = htp://x
-		64|rpc.conf:3: --store|store = http://
 		64|rpc.conf:3: --metrics $server: conflicts with --listen|metrics = $server
 		64|conflicts with --listen|listen = *:${server#*:}
 		66|rpc.conf:3: --listen unix:key/s: cannot use|listen = unix:key/s
@@ -88,12 +85,11 @@ connection_count()
 		64|with balanced quotes|--method=b=tr -d "
 		0|warning: method b: ; is passed|--method=b=find . -exec echo {} ;
 	END
-	configure 'key-file = key' "$(method a 'sed -e s/a|b/#/ -e 1d')" 'store = local:unused' \
+	configure 'key-file = key' "$(method a 'sed -e s/a|b/#/ -e 1d')" \
 		"metrics = 127.0.0.2:${server#*:}"
 	run_tool rpc serve --config rpc.conf --check-config
 	assert_status 0
 	assert_stderr_is ''
-	[ ! -e unused ]
 }
 
 @test "reload: running and queued calls keep their method, and new calls get the new one" {

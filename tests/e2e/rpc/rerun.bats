@@ -134,8 +134,8 @@ cancel_queued()
 @test "rerun: a canceled delivery runs only by a rerun, and not when it is replayed" {
 	cancel_queued 'idempotent = yes'
 	rpc cancel "$server" "$first"
-	for v in old slow; do
-		github push d3 "{\"v\":\"$v\"}"
+	for delivery in d2:old d1:slow; do
+		github push "${delivery%:*}" "{\"v\":\"${delivery#*:}\"}"
 		assert_reply 409 'was canceled'
 	done
 	run -1 grep old runs
@@ -143,11 +143,11 @@ cancel_queued()
 	[ "$(grep -c old runs)" = 1 ]
 }
 
-@test "rerun: a delivery that was canceled while running runs again on a server of a group" {
+@test "rerun: a delivery that was canceled while running runs again" {
 	mkfifo hold
 	echo 'echo run >>runs; [ -e fixed ] || timeout 300 cat hold' >step
 	make_key secret
-	printf '%s\n' 'hook-listen = 127.0.0.1:0' 'group = g' '[method deploy]' \
+	printf '%s\n' 'hook-listen = 127.0.0.1:0' '[method deploy]' \
 		'command = sh step' 'webhook = github secret' >rpc.conf
 	start_hooks
 	github push d1 '{}'

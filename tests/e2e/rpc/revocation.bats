@@ -158,53 +158,22 @@ serve_secrets()
 	[ "$(cat runs)" = running ]
 }
 
-@test "revocation: a job that waits for a call with its key is refused, and the call is logged" {
-	make_key old.key
-	configure "listen = $server" 'idempotent = yes' '[key ci]' 'file = old.key'
-	sed -i '/^concurrency/d' rpc.conf
-	echo 'exit 3' >>step # so that the job would run the command again
-	serve_from_file
-	rpc call --no-input -k old.key --id same "$server" deploy 3>&- &
-	pids+=("$!")
-	wait_until 30 test -s runs
-	job=$(rpc call --detach --no-input -k old.key --id same "$server" deploy)
-	log_has "job: started id=$job "
-	make_key old.key
-	reload
-	run -77 rpc attach -t 30s unix:socket "$job"
-	[[ $output == *withdrawn* ]]
-	log_has 'call: still running with a withdrawn credential caller=key:ci method=deploy'
-	: >go
-	log_has 'call: finished caller=key:ci .* status=3 '
-	[ "$(cat runs)" = same ]
-}
-
-@test "revocation: a call that waits for another with its key is refused" {
+@test "revocation: a call that waits for another with its key does not run" {
 	make_key old.key
 	configure "listen = $server" 'idempotent = yes' '[key ci]' 'file = old.key'
 	sed -i '/^concurrency/d' rpc.conf
 	echo 'exit 3' >>step
 	serve_from_file
-	for count in 1 2; do
+	for count in running waiting; do
 		rpc call --no-input -k old.key --id same "$server" deploy 3>&- &
 		pids+=("$!")
 		wait_until 30 test -s runs
-		server=unix:socket wait_until 30 has_count running "$count"
+		server=unix:socket wait_until 30 has_count "$count" 1
 	done
 	make_key old.key
 	reload
-	log_has 'call: finished caller=key:ci .* outcome=denied'
+	log_has 'job: still running with a withdrawn credential .*caller=key:ci'
 	: >go
 	log_has 'call: finished caller=key:ci .* status=3 '
 	[ "$(cat runs)" = same ]
-}
-
-@test "revocation: once starts no command if it was withdrawn while it claimed the key" {
-	export HOLDFAST_STORE=local:$PWD/store.db
-	run env --block-signal=RTMIN bash -c \
-		'kill -RTMIN $$; exec once run --keep always k -- touch ran'
-	[ ! -e ran ]
-	[ "$(kill -l "$status")" = RTMIN ]
-	once run --keep always k -- touch ran
-	[ -e ran ]
 }

@@ -143,13 +143,12 @@ load ../../lib/tls
 		cat
 		echo "$1"
 		test ! -e finish || read -r _ <finish
-		exit 3
 	END
 	offer job 'sh job' 'argument = word? any'
 	serve
 	for _ in 1 2; do
 		run_tool rpc call -i a "$server" job one <<<in
-		assert_status 3
+		assert_status 0
 		assert_output_is $'in\none'
 	done
 	[[ $stderr == *'a: already ran'* ]]
@@ -165,7 +164,7 @@ load ../../lib/tls
 	rpc ping "$server" # the server has now seen the disconnection
 	timeout 60 sh -c 'echo >finish'
 	run_tool rpc call --no-input -i b "$server" job one
-	assert_status 3
+	assert_status 0
 	assert_output_is one
 	[ "$(wc -l <runs)" = 2 ]
 }
@@ -271,20 +270,10 @@ load ../../lib/tls
 }
 
 @test "rpc: a call fails over to the next server if one is down" {
-	echo 'head -c 600000 /dev/zero; kill -9 "$(cat first)" 2>/dev/null || :' >large
 	offer who 'echo first' 'argument = word? matches -?.*'
-	serve -m large='sh large' --group g
-	echo "$served" >first
+	serve
 	gone=127.0.0.1:$(free_port)
 	[ "$(rpc call --no-input --via "$gone,$server" who -x)" = 'first -x' ]
-	one=$server
-	server=127.0.0.1:$(free_port)
-	serve -m large='sh large' --group g
-	# Only part of a large output is stored for replay, so the retry must fail.
-	run -74 --separate-stderr rpc call --no-input -i a --via "$one,$server" large
-	[[ $stderr == *'the stored output is truncated' ]]
-	ask=(-d '{"jsonrpc":"2.0","method":"large","id":1}' -H 'Idempotency-Key: a')
-	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
 }
 
 # bats test_tags=slow

@@ -16,7 +16,7 @@ need_other_users()
 	needs_root
 	public=$(mktemp -d /tmp/rpc-security.XXXXXX)
 	chmod 755 "$public"
-	cp "$HOLDFAST_BIN/rpc" "$HOLDFAST_BIN/once" "$public"
+	cp "$HOLDFAST_BIN/rpc" "$public"
 	PATH=$public:$PATH
 	cd "$public" || return 1
 }
@@ -232,10 +232,6 @@ refuses_to_start()
 		grep -qx HOLDFAST_USER=name:password seen
 		run -1 grep SECRET seen
 	done
-	# The store was still available to once.
-	run_tool rpc call --no-input -i first "$server" plain
-	assert_stderr_has 'already ran'
-	[ -e store ]
 }
 
 @test "rpc: a method with a user gets the identity, home and working directory of that user" {

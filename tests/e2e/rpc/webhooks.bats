@@ -117,13 +117,13 @@ guide_configuration()
 	kill -9 "$served"
 	wait "$served" || :
 	start_hooks
-	for id in a b ''; do
+	for id in b ''; do
 		github "push$id" "$id" '{"n":1}'
-		assert_reply 200 "duplicate: job $first "
+		assert_reply 409 'already delivered under another ID'
 	done
-	github push c 'payload=%7B%22n%22:1%7D'
+	github other a 'payload=%7B%22n%22:1%7D'
 	assert_reply 200 "duplicate: job $first "
-	log_has "id=b outcome=duplicate job=$first"
+	log_has "id=a outcome=duplicate job=$first"
 	github push a '{"n":2}'
 	assert_reply 202 accepted
 	finish_job

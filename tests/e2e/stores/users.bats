@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# once, dcount, rpc, tpc-coord and the key verbs of paxosctl on PostgreSQL and Redis.
+# once, dcount, tpc-coord and the key verbs of paxosctl on PostgreSQL and Redis.
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run, in the same shell
 # bats file_tags=slow
 
@@ -34,17 +34,13 @@ basics()
 {
 	local revision
 
-	echo 'echo >>paid' >pay
-	serve -m 'pay=sh pay'
 	write_database_plan
 	for _ in 1 2; do
 		[ "$(once job -- sh -c 'echo >>runs; wc -l <runs')" = 1 ]
 		[ "$(dcount incr --id first --ttl 1h visits)" = 1 ]
 		[ "$(paxosctl decide color "red$((++proposal))")" = red1 ]
-		rpc call --no-input -i order "$server" pay
 		transact --gid invoice
 	done
-	[ "$(wc -l <paid)" = 1 ]
 	has_rows 1
 	[ "$(dcount next ticket)" = 1 ]
 	revision=$(paxosctl put --ttl 1h key old)
@@ -228,15 +224,5 @@ replicate()
 		[ "$(rpc call --no-input ${id:+"$id"} "$server" trusted)" = "$url" ]
 	done
 
-	echo "store = $url" >rpc.conf
-	chmod 644 rpc.conf
-	run -77 rpc serve --config rpc.conf -l unix:socket -m a=true --check-config
-	[[ $output = *world-readable* && $output != *sesame* ]]
-	chmod 600 rpc.conf
-	echo 'cat "/proc/$PPID/cmdline"; env' >show
-	HOLDFAST_STORE=local:own serve_from_file -l unix:socket --group all -m 'show=sh show'
-	rpc call --no-input -i key unix:socket show >shown
-	grep -aq 'HOLDFAST_STORE=local:own$' shown
-	once list -s "$url" | grep -q rpc/show/key
-	run ! grep -a sesame shown log
+	run ! grep -a sesame log
 }

@@ -80,7 +80,7 @@ def claim_of(status):
 
 
 def without_warnings(errors):
-    return re.sub(rb"(?m)^(rpc|once|hint): .*\n", b"", errors)
+    return re.sub(rb"(?m)^(rpc|hint): .*\n", b"", errors)
 
 
 class Client:
@@ -90,6 +90,7 @@ class Client:
     def begin(self, verb, request, host, disturbance, number=None):
         attempt = self.history.begin(verb, request, host.name, number)
         attempt.is_disruptive = bool(disturbance.signal or disturbance.timeout)
+        attempt.has_deadline = bool(disturbance.timeout)
         return attempt
 
     def end_with_streams(self, attempt, claim, result):

@@ -24,7 +24,6 @@ listen = 127.0.0.1:{port}
 listen = unix:{name}.socket
 hook-listen = 127.0.0.1:{hook_port}
 state-dir = {directory}/{name}.state
-store = local:{directory}/{name}.store
 key-file = {directory}/key
 key-file = {directory}/{name}.secret
 slots = 32
@@ -169,9 +168,6 @@ class Host:
         write_private(f"{name}.conf", CONFIG.format(**values) + "".join(
             METHOD.format(method=method, setting=setting, **values)
             for method, setting in METHODS.items()))
-        # Create the store now: in /tmp, that adds a warning to the standard error of a call.
-        subprocess.run(["once", "run", "--store", f"local:{name}.store", "setup", "--", "true"],
-                       check=True, capture_output=True)
         self.proxy = Proxy(self, values["port"])
         self.hook_proxy = Proxy(self, values["hook_port"])
         self.address = f"127.0.0.1:{self.proxy.port}"
@@ -221,7 +217,7 @@ class Host:
         wait_until(lambda: self.reload_count() > count, f"server {self.name} has reloaded")
 
     def kill_runner(self, run, rng):
-        """Kill the runner or the once(1) of a run. Without a run, kill any child of the server."""
+        """Kill the runner of a run. Without a run, kill any child of the server."""
         with self.lock:
             if run:
                 runners = [pid for pid in lineage(run.pid)[1:] if pid != self.server.pid]

@@ -32,14 +32,20 @@ class Case:
         if any(other.verb in ATTACHED_VERBS for other in self.attempts):
             return causes
         causes -= {"connection", "client", "server"}
-        # A job that is canceled before it has claimed its key cannot rule out an earlier call.
         if any(other.verb == "cancel" for other in self.attempts) and (
-                attempt.claim != Claim.UNKNOWN or not self.runs):
+                attempt.claim != Claim.UNKNOWN):
             causes.add("cancel")
         return causes
 
+    def run_limit(self):
+        """After a failure or a timeout, each new call may run again, but no retry or redelivery."""
+        calls = [a for a in self.attempts if a.verb in ("call", "fleet", "detach")]
+        if self.request.status(self.host) != 0:
+            return max(1, len(calls))
+        return max(1, min(len(calls), 1 + sum(a.has_deadline for a in calls)))
+
     def violations(self):
-        if len(self.runs) > 1:
+        if len(self.runs) > self.run_limit():
             yield f"the command ran {len(self.runs)} times"
         if self.revocation and self.runs:
             yield f"the job started, although a {self.revocation.kind} revoked it in the queue"
@@ -49,8 +55,8 @@ class Case:
             if all(attempt.claim == Claim.NOT_RUN for attempt in self.possible_starters(run)):
                 yield "the command ran, although no attempt was told that it might"
         jobs = {attempt.job for attempt in self.attempts if attempt.job}
-        if len(jobs) > 1 and not any(a.verb == "state" and a.claim == Claim.NOT_RUN
-                                     for a in self.attempts):
+        if len(jobs) > self.run_limit() and not any(
+                a.verb == "state" and a.claim == Claim.NOT_RUN for a in self.attempts):
             yield f"one key has several jobs: {sorted(jobs)}"
         for attempt in self.attempts:
             for text in self.attempt_violations(attempt):
@@ -85,13 +91,12 @@ class Case:
         """Return whether a response concerns a run. A key is free again if nothing has started."""
         if attempt.job:
             return all(other.job == attempt.job for other in self.possible_starters(run))
-        return run.started < attempt.end or self.possible_starters(run) == [attempt]
+        return (run.started < attempt.end and len(self.runs) == 1 or
+                self.possible_starters(run) == [attempt])
 
-    def keeps_output_for(self, attempt):
-        """A job's output is only in its spool, and that of a waiting webhook is not kept at all."""
-        return self.request.method != "stream" and not (
-            attempt.verb in ("call", "fleet") and
-            any(other.verb == "detach" for other in self.attempts))
+    def keeps_output(self):
+        """The output of a waiting webhook is not kept."""
+        return self.request.method != "stream"
 
     def completion_violations(self, attempt):
         run = next((run for run in self.runs if run.finished and run.finished < attempt.end), None)
@@ -101,7 +106,7 @@ class Case:
         expected = {"status": self.request.status(self.host),
                     "output": self.request.output(self.host, run.attempt),
                     "errors": self.request.errors(self.host)}
-        if attempt.is_truncated and not self.keeps_output_for(attempt):
+        if attempt.is_truncated and not self.keeps_output():
             del expected["output"], expected["errors"]
         for field, value in expected.items():
             if (actual := getattr(attempt, field)) not in (None, value):

@@ -1,0 +1,183 @@
+#!/usr/bin/env bats
+# An idempotency key belongs to one caller, on one server.
+# shellcheck disable=SC2154,SC2030,SC2031,SC2016 # set by run; pids are per test; eval expands
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/rpc
+
+# start NAME [OPTION...]: serve at unix:NAME. The method `pay` appends NAME to the file `runs`,
+# and then kills its server if the file `crash` exists.
+start()
+{
+	cat >pay <<-'END'
+		echo "$1" >>runs
+		! rm crash 2>/dev/null || kill -9 "$(cat "$1.pid")"
+		echo "paid on $1"
+	END
+	server=unix:$1 serve -m "pay=sh pay $1" "${@:2}"
+	echo "$served" >"$1.pid"
+}
+
+assert_runs()
+{
+	[ "$(xargs <runs)" = "$1" ] || fail "expected runs: $1" "$(cat runs)" "$(show_run)"
+}
+
+@test "rpc: two servers each run a call with the same key" {
+	offer deploy 'sh pay A' 'argument = word? any'
+	start A
+	offer deploy 'sh pay B' 'argument = word? any'
+	start B
+	for host in A B A B; do
+		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" v17
+		assert_status 0
+		assert_output_is "paid on $host"
+	done
+	assert_stderr_has 'already ran'
+	assert_runs 'A B'
+}
+
+@test "rpc: two callers do not share keys, over either protocol" {
+	serve -l unix:socket -m who='printenv RPC_CALLER'
+	post()
+	{
+		curl -s -H 'Idempotency-Key: k' -d '{"jsonrpc":"2.0","method":"who","id":1}' "$@" |
+			jq -r .result
+	}
+	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
+	[ "$(post "http://$server")" = anonymous ]
+	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
+	[ "$(post --unix-socket socket http://localhost)" = "$(local_caller)" ]
+	has_count replayed 2
+}
+
+@test "rpc: a started call with a key is not retried on another server" {
+	start B
+	start C
+	start D
+	start A
+	touch crash
+	run_tool rpc call --no-input -i k --via unix:A,unix:B,unix:C,unix:D pay
+	assert_status 120
+	assert_stderr_has 'unix:D: this server would not recognize the key'
+	assert_runs A
+}
+
+@test "rpc: a call with a key that was never sent moves to any server" {
+	start B
+	[ "$(rpc call --no-input -i k --via unix:A,unix:B pay)" = 'paid on B' ]
+}
+
+@test "rpc: a keyed call is refused without a usable state directory" {
+	touch file
+	serve --state-dir file/state -m mark='touch ran'
+	run timeout 120 rpc call --no-input -i k "$server" mark
+	assert_status 69
+	[ ! -e ran ]
+}
+
+@test "rpc: a repeated call that times out does not report the running command as terminated" {
+	mkfifo finish
+	echo 'touch started; read -r _ <finish; echo deployed' >deploy
+	offer deploy 'sh deploy' 'timeout = 120s'
+	serve
+	rpc call --no-input -i k "$server" deploy >first 3>&- &
+	first=$!
+	wait_until 60 test -e started
+	touch_when answered grep 'method=deploy' log
+	hold_clock_until answered run rpc call --no-input -t 2s -i k "$server" deploy
+	echo >finish
+	wait "$first"
+	assert_status 120
+	[ "$(cat first)" = deployed ]
+}
+
+@test "rpc: a repeated call that times out in the queue does not report status 124" {
+	mkfifo finish
+	echo 'touch started; read -r _ <finish' >deploy
+	serve --slots 1 -m 'deploy=sh deploy'
+	rpc call --no-input -i k "$server" deploy 3>&- &
+	first=$!
+	wait_until 60 test -e started
+	hold_clock_until never run_tool rpc call --no-input -t 0.3 -i k "$server" deploy
+	echo >finish
+	wait "$first"
+	assert_status 120
+	assert_stderr_has 'an earlier call with this key may still be running'
+}
+
+# bats test_tags=slow
+@test "rpc: a keyed command that ignores SIGTERM is reported as timed out" {
+	echo 'trap "" TERM; touch trapped; exec tail -f /dev/null' >stubborn
+	offer stubborn 'sh stubborn' 'timeout = 500ms'
+	hold_clock_until trapped serve
+	run_tool rpc call --no-input -i k "$server" stubborn
+	assert_status 124
+}
+
+@test "rpc: a keyed command does not see a premature end of input if its runner is killed" {
+	echo "echo \$\$ >pid; kill -9 \$PPID; cat >input; touch completed" >pay
+	serve -m 'pay=sh pay'
+	mkfifo endless
+	run_tool rpc call -i auto "$server" pay <>endless
+	assert_status 120
+	wait_until 30 eval '! grep -qs "^State:.[^Z]" "/proc/$(cat pid)/status"'
+	[ ! -e completed ]
+}
+
+@test "rpc: a keyed command that fails leaves its background process running" {
+	echo 'tail -f /dev/null >/dev/null 2>&1 & echo $! >pid; exit 3' >deploy
+	serve -m 'deploy=sh deploy'
+	run rpc call --no-input -t 30s -i k "$server" deploy
+	kill "$(<pid)"
+	assert_status 3
+}
+
+@test "rpc: a key needs no store, can be ONCE_ID, and outlasts a change of the command" {
+	HOLDFAST_STORE=http://127.0.0.1:1 serve -m 'pay=echo first'
+	once run k -- sh -c 'echo "$ONCE_ID"' >id
+	rpc call --no-input -i "$(<id)" "$server" pay
+	stop_server
+	serve -m 'pay=echo second'
+	[ "$(rpc call --no-input -i "$(<id)" "$server" pay)" = first ]
+}
+
+@test "rpc: an automatic retry gets a failure, and a new call runs again" {
+	start A
+	echo 'exit 3' >>pay
+	touch crash
+	rpc call --no-input -r 100 -i k unix:A pay 3>&- &
+	client=$!
+	wait "$served" || :
+	server=unix:A serve -m 'pay=sh pay A'
+	wait "$client" || [ $? = 3 ]
+	assert_runs A
+	run -3 rpc call --no-input -i k unix:A pay
+	assert_runs 'A A'
+}
+
+@test "rpc: the key of a killed command is refused until it is resolved" {
+	echo 'cat >>runs; [ -e fixed ] || kill -9 $$' >pay
+	serve -m 'pay=sh pay'
+	run -137 rpc call -i k "$server" pay <<<a
+	touch fixed
+	job=$(rpc jobs "$server" | cut -f 1)
+	for detach in '' --detach; do
+		run -120 rpc call $detach -i k "$server" pay <<<a
+		assert_output_has "rpc resolve $server $job failed"
+	done
+	run -77 rpc rerun "$server" "$job" # the input was not kept
+	wait_until 30 rpc resolve "$server" "$job" failed
+	run -0 rpc call -i k "$server" pay <<<a
+	assert_runs 'a a'
+}
+
+@test "rpc: the limit on stored output applies to a replay, and not to the first call" {
+	serve --job-output-max 1K -m 'count=seq 1000000'
+	rpc call --no-input -i k "$server" count >first
+	seq 1000000 | cmp - first
+	run -74 rpc call --no-input -i k "$server" count
+	ask=(-d '{"jsonrpc":"2.0","method":"count","id":1}' -H 'Idempotency-Key: k')
+	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
+}
