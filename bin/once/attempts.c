@@ -247,8 +247,6 @@ static bool run_command(struct attempts *a)
 	is_started = command_attempt(c);
 	visits_close(&a->call);
 	store_set_wait(a->target->store, result_wait_ms(a));
-	if (c->relay.pipes.is_held && a->in->config->logs_to_status) /* the caller loses output */
-		(void)dprintf(STDERR_FILENO, "rpc: warning: %s\n", CHILD_HELD_WARNING);
 	if (c->result.end == RECORDED_TIMED_OUT && c->options->limit_ms != 0)
 		log_error("%s: terminated at its time limit", a->target->key);
 	if (a->record->has_steps || a->call.top.has_steps)
@@ -369,13 +367,6 @@ static enum exit_code finish(struct attempts *a)
 
 /* --- Attempts. */
 
-static bool is_withdrawn(void)
-{
-	sigset_t pending;
-
-	return sigpending(&pending) == 0 && sigismember(&pending, RECORDED_WITHDRAW_SIGNAL) == 1;
-}
-
 /* Claim the record and run the command. Return EXIT_YES if it was started. */
 static enum exit_code attempt(struct attempts *a)
 {
@@ -391,11 +382,6 @@ static enum exit_code attempt(struct attempts *a)
 	if (code != EXIT_YES || !is_ours)
 		return code == EXIT_YES ? EXIT_RETRY : code;
 	command_crash_if_requested(&a->command, CRASH_CLAIMED);
-	if (a->command.retry == 0 && is_withdrawn()) { /* attempts_run unblocks the signal */
-		a->command.result.code = EXIT_NOT_RUNNABLE;
-		(void)store_failure(a);
-		return EXIT_RETRY;
-	}
 	if (run_command(a))
 		return EXIT_YES;
 	(void)store_failure(a);

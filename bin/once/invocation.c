@@ -107,10 +107,9 @@ static bool is_in_doubt(const struct invocation *in)
 
 static enum exit_code refuse_crashed(struct invocation *in)
 {
-	if (!in->config->only_replays)
-		log_error("%s: the previous run crashed, and its outcome is unknown; hint: if it "
-			  "took effect, repeat the call with --on-crash ask:true; otherwise: %s",
-			  in->target.key, once_target_hint(&in->target, "forget", NULL));
+	log_error("%s: the previous run crashed, and its outcome is unknown; hint: if it "
+		  "took effect, repeat the call with --on-crash ask:true; otherwise: %s",
+		  in->target.key, once_target_hint(&in->target, "forget", NULL));
 	in->result_name = "crashed";
 	return EXIT_UNKNOWN;
 }
@@ -174,16 +173,12 @@ static enum exit_code advance(struct invocation *in, struct waiter *w, struct ou
 
 	if (is_reused(in))
 		return refuse_reused(in);
-	if (r->state == REQUEST_DONE && (r->code == 0 || !in->config->reruns_failed))
+	if (r->state == REQUEST_DONE)
 		return replay(in, out);
 	if (is_in_doubt(in))
 		return refuse_crashed(in);
 	if (r->state == REQUEST_RUNNING || r->is_barred)
 		return wait_for_change(in, w);
-	if (in->config->only_replays) {
-		in->result_name = r->state == REQUEST_NONE ? "unused" : "repeatable";
-		return EXIT_NO;
-	}
 	if (r->state == REQUEST_NONE && r->has_steps)
 		return store_report(runbook_delete_steps(&t->book, &is_ours), &r->why);
 	code = attempts_run(in);
@@ -195,8 +190,7 @@ enum exit_code invocation_run(struct invocation *in, struct out *out)
 	struct waiter w = { .start_ms = clock_now_ms() };
 	enum exit_code code = EXIT_YES;
 
-	if (!in->config->skips_store_wait)
-		store_set_wait(in->target.store, in->wait_ms);
+	store_set_wait(in->target.store, in->wait_ms);
 	while (code == EXIT_YES && in->result_name == NULL) {
 		code = once_target_read(&in->target, true);
 		if (code == EXIT_YES)

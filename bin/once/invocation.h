@@ -16,12 +16,9 @@ struct run_config {
 	/* --keep-for (0: forever), --wait (UINT64_MAX: not set), --lost-after (0: not set) */
 	uint64_t kept_ms, wait_ms, lost_ms;
 	const char *slot, *match; /* NULL: none */
-	/* --keep always, --no-wait, --no-store-wait, --replay-only, --quiet and --diverge */
-	int keeps_all, never_waits, skips_store_wait, only_replays, is_quiet, may_diverge;
-	int reruns_failed; /* --replay-ok */
+	/* --keep always, --no-wait, --quiet and --diverge */
+	int keeps_all, never_waits, is_quiet, may_diverge;
 	int status_fd; /* 0: none */
-	int logs_to_status; /* --log-to-status */
-	int ignores_program; /* --ignore-program */
 };
 
 struct invocation {

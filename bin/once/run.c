@@ -3,7 +3,6 @@
  */
 #include "run.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "core/kv/limit.h"
@@ -50,17 +49,6 @@ static void write_status(const struct invocation *in)
 		log_warning("cannot write to --status-fd");
 }
 
-/* Write a message to --status-fd as one line. The total is limited, so that the report fits too. */
-static void log_to_status(const void *arg, const struct log_message *m)
-{
-	static _Atomic unsigned count;
-	const struct run_config *c = arg;
-
-	if (count++ < 8)
-		(void)dprintf(c->status_fd, "once: %.500s%s%.400s\n", m->text,
-			      m->hint == NULL ? "" : "; hint: ", m->hint == NULL ? "" : m->hint);
-}
-
 /* Make the input the same for all attempts, and compute the fingerprint. */
 static enum exit_code prepare_input(struct invocation *in)
 {
@@ -68,7 +56,7 @@ static enum exit_code prepare_input(struct invocation *in)
 	struct buf input;
 	enum exit_code code = command_read_input(&c->command, &input);
 
-	in->print = command_fingerprint(in->argv + c->ignores_program, c->match, buf_span(&input));
+	in->print = command_fingerprint(in->argv, c->match, buf_span(&input));
 	buf_release(&input);
 	if (code != EXIT_YES || c->command.retries == 0 ||
 	    command_examine_input(CLOSE_WAIT_MS) == COMMAND_INPUT_REPEATABLE)
@@ -93,8 +81,6 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	struct slot slot;
 	enum exit_code code;
 
-	if (c->logs_to_status && c->status_fd != 0)
-		log_redirect(log_to_status, c);
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
@@ -166,24 +152,6 @@ static const struct opt run_options[] = {
 	{ .name = "lost-after", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, lost_ms),
 	  .help = "time until an unresponsive run counts as crashed (default: 15s)" },
-	{ .name = "no-store-wait", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct run_config, skips_store_wait),
-	  .help = "for rpc: fail immediately if the store is down before the command has run" },
-	{ .name = "log-to-status", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct run_config, logs_to_status),
-	  .help = "for rpc: write messages to --status-fd, before the outcome" },
-	{ .name = "ignore-program", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct run_config, ignores_program),
-	  .help = "for rpc: compare only the arguments with those of the first call" },
-	{ .name = "replay-only", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct run_config, only_replays),
-	  .help = "for rpc: replay a stored result, but never run the command" },
-	{ .name = "replay-ok", .kind = OPT_FLAG, .value = 1, .is_hidden = true,
-	  .offset = offsetof(struct run_config, reruns_failed),
-	  .help = "for rpc: run the command again if the stored result is a failure" },
-	{ .name = "end-at", .kind = OPT_NUMBER, .argument = "MS", .is_hidden = true,
-	  .max = (uint64_t)1 << 62, .offset = offsetof(struct run_config, command.end_ms),
-	  .help = "for rpc: the time limit, in milliseconds since boot" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };

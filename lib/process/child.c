@@ -262,8 +262,6 @@ static bool terminate_remaining(struct child *c, uint64_t now_ms)
 	if (now_ms >= c->kill_at_ms)
 		number = SIGKILL;
 	alive = descendants_signal_tree(&c->tree, c->pid, number);
-	if (number == SIGKILL && alive > c->result.killed_count)
-		c->result.killed_count = alive;
 	if (alive == 0 && c->has_ended)
 		return false;
 	return now_ms < c->kill_at_ms + STUCK_MS || (report_survivors(c) && c->awaits_survivors);

@@ -67,7 +67,6 @@ struct child_config {
 struct child_result {
 	unsigned code; /* exit status, or 128 + the signal number, as in the shell */
 	int killed_by; /* the signal that terminated it, or 0 */
-	size_t killed_count; /* processes, including the command, that outlived the grace period */
 	bool is_late; /* it was terminated by the timeout or child_stop; code is then not 0 */
 	bool has_survivors; /* some of its processes could not be terminated */
 	bool is_output_held; /* awaits_output only: a descendant has kept an output pipe open */

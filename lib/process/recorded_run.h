@@ -15,9 +15,6 @@
 #include "process/child_run.h"
 #include "process/output_relay.h"
 
-/* once(1) dies of this signal if it has not started its command yet, and otherwise ignores it. */
-#define RECORDED_WITHDRAW_SIGNAL SIGRTMIN
-
 struct recorded_run {
 	char *const *argv;
 	const char *const *variables; /* as for supervisor_run */

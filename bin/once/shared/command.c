@@ -155,9 +155,7 @@ void command_block_signals(sigset_t *before)
 	sigset_t set = child_termination_signals();
 
 	sigaddset(&set, SIGXFSZ);
-	sigaddset(&set, RECORDED_WITHDRAW_SIGNAL);
 	(void)sigprocmask(SIG_BLOCK, &set, before); /* cannot fail with these arguments */
-	sigdelset(before, RECORDED_WITHDRAW_SIGNAL);
 }
 
 /* --- Attempts. */
@@ -188,8 +186,6 @@ void command_crash_if_requested(const struct command *c, enum crash_point point)
 
 static uint64_t deadline_of(const struct command_options *o)
 {
-	if (o->end_ms != 0)
-		return o->end_ms;
 	return o->limit_ms == 0 ? UINT64_MAX : clock_now_ms() + o->limit_ms;
 }
 

@@ -23,7 +23,7 @@ enum crash_point {
 /* The options that once run and once step share. COMMAND_OPTIONS describes each one. */
 struct command_options {
 	uint64_t output_max, retries, retry_delay_ms;
-	uint64_t limit_ms, end_ms; /* --time-limit and --end-at; 0: not set */
+	uint64_t limit_ms; /* --time-limit; 0: not set */
 	const char *on_crash, *retry_on; /* NULL: not set */
 	int reads_input;
 	int crash_at; /* an enum crash_point */
