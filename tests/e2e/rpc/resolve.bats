@@ -36,3 +36,45 @@ serve_crashing()
 	rpc cancel "$server" "$job"
 	assert_status 77
 }
+
+# follow_hint done|failed: run that command of the hint in $output.
+follow_hint()
+{
+	local command
+
+	command=$(grep -o "rpc resolve [^;]* $1" <<<"$output")
+	eval "$command"
+}
+
+@test "rpc resolve: the hints finish a fleet, and an old one does not affect a later attempt" {
+	make_key 'my key'
+	serve_crashing -k 'my key'
+	echo "$server" >hosts
+	fleet=(rpc fleet -k 'my key' --id k --input hosts hosts work)
+	run -120 "${fleet[@]}"
+	first=$output
+	follow_hint failed
+	run -120 "${fleet[@]}"
+	output=$first follow_hint failed
+	run -120 "${fleet[@]}"
+	follow_hint 'done'
+	run -0 "${fleet[@]}"
+	[ "$(wc -l <runs)" = 2 ]
+}
+
+@test "rpc resolve: the hints clear the key of a call whose command was killed or canceled" {
+	serve_crashing
+	echo 'kill -9 $$' >work
+	call=(rpc call --no-input --id k "$server" work)
+	run ! "${call[@]}"
+	run -120 "${call[@]}"
+	follow_hint failed
+
+	echo 'touch started; exec tail -f /dev/null' >work
+	job=$(rpc call --detach --no-input --id k "$server" work)
+	wait_until 30 test -e started
+	rpc cancel "$server" "$job"
+	run -120 "${call[@]}"
+	follow_hint 'done'
+	run -0 "${call[@]}"
+}
