@@ -16,7 +16,7 @@ load ../../lib/rpc
 	server=unix:socket
 	offer deploy 'sh deploy' 'argument = word? any'
 	serve
-	rpc call --no-input --id deploy-v17 "$server" deploy v17 2>/dev/null 3>&- &
+	rpc call --no-input --id deploy-812 "$server" deploy v17 2>/dev/null 3>&- &
 	client=$!
 	wait_until 30 test -s runs
 	kill -9 "$client" "$served"
@@ -25,7 +25,12 @@ load ../../lib/rpc
 
 	offer deploy 'sh deploy' 'argument = word? any'
 	serve
-	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" v17
+	run -0 --separate-stderr "$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" 812 v17
 	assert_output_is 'deployed v17'
 	[ "$(cat runs)" = v17 ]
+
+	sed -i /proceed/d deploy
+	"$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" 813 v18
+	"$HOLDFAST_SOURCE/examples/deploy-once.sh" "$server" 814 v17
+	[ "$(xargs <runs)" = 'v17 v18 v17' ]
 }

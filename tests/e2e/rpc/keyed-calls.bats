@@ -30,7 +30,7 @@ assert_runs()
 	offer deploy 'sh pay B' 'argument = word? any'
 	start B
 	for host in A B A B; do
-		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" v17
+		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" 812 v17
 		assert_status 0
 		assert_output_is "paid on $host"
 	done
