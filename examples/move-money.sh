@@ -14,8 +14,6 @@
 # The exit status is that of tpc-coord: 0 if the money has moved, and 1 if the transfer was aborted.
 # Status 65 means that an account or the amount is not an integer.
 # After any other status, run the script again with the same name; it never moves the money twice.
-# If the first run was killed before its decision, the second exits with status 1: nothing has
-# moved, and another attempt needs a new name.
 # Keep `tpc-coord recover --every 10s` running as a service, to release locks after a crash.
 set -eu
 

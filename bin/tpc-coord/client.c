@@ -315,7 +315,10 @@ static enum exit_code end(const struct client_config *c, const char *gid,
 	code = send_request(c, &request, &bytes, &reply);
 	if (code == EXIT_YES) {
 		(void)print_reports(&printer, &reply); /* only the outcome decides the status */
+		report_set_source(c->log, NULL);
 		code = report_reply(request.gid, &reply, c->is_json, out);
+		if (kind == TXN_REQUEST_ABORT)
+			code = report_decision_status(request.gid, &reply, false);
 	}
 	buf_release(&bytes);
 	return code;
@@ -328,10 +331,7 @@ static enum exit_code commit(const void *given, struct opt_operands operands, st
 
 static enum exit_code abort_one(const void *given, struct opt_operands operands, struct out *out)
 {
-	enum exit_code code = end(given, operands.items[0], TXN_REQUEST_ABORT, out);
-
-	/* For this verb, an aborted transaction is success. */
-	return report_is_abort(code) ? EXIT_YES : code == EXIT_YES ? EXIT_NO : code;
+	return end(given, operands.items[0], TXN_REQUEST_ABORT, out);
 }
 
 const struct opt_verb begin_verb = {

@@ -4,10 +4,13 @@
  */
 #include "report.h"
 
+#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/limit.h"
+#include "base/shell_quote.h"
 #include "cli/row.h"
 #include "core/txn/branch_id.h"
 #include "diagnostics.h"
@@ -17,6 +20,8 @@
 
 /* A list of all participant names fits in a reply, so it is never truncated. */
 static_assert(TXN_BRANCHES_MAX * (BRANCH_GID_BYTES + 1) <= TXN_REPLY_BYTES, "names fit");
+
+static const char *source_log, *source_store; /* see report_set_source */
 
 /* A reply may come from another process, so its outcome is validated. */
 static enum transaction_outcome outcome_in(const struct txn_reply *r)
@@ -29,10 +34,10 @@ enum exit_code report_status(const struct txn_reply *r)
 {
 	switch (outcome_in(r)) {
 	case TRANSACTION_COMMITTED:
-		return EXIT_YES;
+		return r->pending.len > 0 ? EXIT_UNKNOWN : EXIT_YES;
 	case TRANSACTION_ABORTED:
 		if (r->has_passed)
-			return EXIT_YES;
+			return r->pending.len > 0 ? EXIT_RETRY : EXIT_YES;
 		return r->is_retryable ? EXIT_RETRY : r->is_late ? EXIT_DEADLINE : EXIT_NO;
 	case TRANSACTION_MIXED:
 		return EXIT_MIXED;
@@ -43,9 +48,45 @@ enum exit_code report_status(const struct txn_reply *r)
 	return EXIT_UNKNOWN;
 }
 
-bool report_is_abort(enum exit_code code)
+enum exit_code report_decision_status(struct span gid, const struct txn_reply *r, bool is_commit)
 {
-	return code == EXIT_NO || code == EXIT_RETRY || code == EXIT_DEADLINE;
+	if (r->outcome == (is_commit ? TRANSACTION_ABORTED : TRANSACTION_COMMITTED)) {
+		log_error("%.*s: the transaction is already %s", (int)gid.len, gid.data,
+			  transaction_outcome_names[r->outcome]);
+		return EXIT_NO;
+	}
+	if (r->outcome == TRANSACTION_ABORTED)
+		return r->pending.len > 0 ? EXIT_RETRY : EXIT_YES;
+	return report_status(r);
+}
+
+void report_set_source(const char *log, const char *store)
+{
+	source_log = log;
+	source_store = store;
+}
+
+/* Log a problem together with the command that recovers from it, in any working directory. */
+static void suggest_recovery(struct span gid, const char *problem)
+{
+	struct buf command = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	char path[PATH_MAX];
+
+	buf_add_str(&command, "tpc-coord recover");
+	if (source_log != NULL) {
+		buf_add_str(&command, " --log ");
+		if (source_log[0] != '/' && getcwd(path, sizeof(path)) != NULL) {
+			shell_quote(&command, span_str(path));
+			buf_add_char(&command, '/');
+		}
+		shell_quote(&command, span_str(source_log));
+	}
+	if (source_store != NULL) {
+		buf_add_str(&command, " --store ");
+		shell_quote(&command, span_str(source_store));
+	}
+	log_error("%.*s: %s; hint: run %s", (int)gid.len, gid.data, problem, command.data);
+	buf_release(&command);
 }
 
 void report_reason(struct span gid, const struct txn_reply *r)
@@ -90,13 +131,17 @@ static void explain(struct span gid, const struct txn_reply *r)
 			  "decision: %.*s",
 			  length, gid.data, (int)r->mixed.len, r->mixed.data);
 	else if (r->outcome == TRANSACTION_OPEN)
-		log_error("%.*s: the outcome is still in doubt; hint: run tpc-coord recover",
-			  length, gid.data);
+		suggest_recovery(gid, "the outcome is still in doubt");
 	else if (r->why.len > 0 && !r->has_passed)
 		report_reason(gid, r);
+	if (r->pending.len > 0 && r->outcome == TRANSACTION_COMMITTED)
+		suggest_recovery(gid,
+				 "the commit is unfinished: not every participant has applied it");
+	else if (r->pending.len > 0 && r->outcome == TRANSACTION_ABORTED)
+		suggest_recovery(gid, "the rollback is unfinished");
 }
 
-void report_line(struct span gid, const struct txn_reply *r, bool is_json, struct out *out)
+static void print_line(struct span gid, const struct txn_reply *r, bool is_json, struct out *out)
 {
 	enum transaction_outcome outcome = outcome_in(r);
 	struct buf pending = BUF_INIT(2 * TXN_REPLY_BYTES);
@@ -121,7 +166,7 @@ void report_line(struct span gid, const struct txn_reply *r, bool is_json, struc
 enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_json,
 			    struct out *out)
 {
-	report_line(gid, r, is_json, out);
+	print_line(gid, r, is_json, out);
 	explain(gid, r);
 	return report_status(r);
 }
@@ -190,8 +235,8 @@ void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, s
 	}
 	*reply = (struct txn_reply){ .outcome = (uint8_t)outcome_of(t),
 				     .is_late = t->is_late,
-				     .is_retryable = t->is_ended ? t->is_released
-								 : t->description.is_retryable,
+				     .is_retryable = t->description.is_retryable &&
+						     (!t->is_ended || t->is_released),
 				     .pending = t->is_mixed ? span_str("") : buf_span(names),
 				     .mixed = t->is_mixed ? buf_span(names) : span_str(""),
 				     .why = span_str(t->is_late ? "the deadline has passed" : "") };

@@ -1,9 +1,9 @@
 /*
  * Prints the result line of a transaction (name, outcome and pending participants), and maps the
  * outcome to an exit status:
- * - committed: EXIT_YES, even if participants are pending;
+ * - committed: EXIT_YES, or EXIT_UNKNOWN if participants are pending;
  * - aborted: EXIT_NO, EXIT_RETRY if it is retryable, or EXIT_DEADLINE if the deadline caused it;
- * - a dry run that has passed: EXIT_YES;
+ * - a dry run that has passed: EXIT_YES, or EXIT_RETRY if participants are pending;
  * - heuristic (mixed): EXIT_MIXED;
  * - in doubt or unknown: EXIT_UNKNOWN.
  *
@@ -42,14 +42,18 @@ void report_collect_logged(const struct txn_entry *t, struct txn_reply *reply, s
 /* Return the exit status for the outcome in a reply. */
 enum exit_code report_status(const struct txn_reply *reply);
 
-/* Return whether report_status gives this status to an aborted transaction. */
-bool report_is_abort(enum exit_code code);
+/*
+ * Return the exit status of a verb that asked for this decision. The opposite outcome is logged and
+ * gives EXIT_NO. A requested abort gives EXIT_YES, or EXIT_RETRY if participants are pending.
+ */
+enum exit_code report_decision_status(struct span gid, const struct txn_reply *reply,
+				      bool is_commit);
+
+/* Set the --log and --store that hints name. Either may be NULL, and neither is copied. */
+void report_set_source(const char *log, const char *store);
 
 /* Log the outcome in a reply together with its reason. */
 void report_reason(struct span gid, const struct txn_reply *reply);
-
-/* Print the result line of a reply, without any explanation on standard error. */
-void report_line(struct span gid, const struct txn_reply *reply, bool is_json, struct out *out);
 
 /* Print the result in a reply, and return its exit status. */
 enum exit_code report_reply(struct span gid, const struct txn_reply *reply, bool is_json,

@@ -1,6 +1,6 @@
 /*
  * tpc-coord run: runs one transaction from a plan. A named transaction is idempotent: a repeated
- * call reports the outcome of the first, unless that was a retryable abort.
+ * call finishes the earlier attempt, and runs the plan again only if that was rolled back.
  *
  * Each attempt has its own session. It therefore looks up the name as a new process would, and its
  * branch IDs have a new epoch, which distinguishes them from those of earlier attempts.
@@ -84,7 +84,8 @@ struct run_context {
 	const char *store; /* --store, or NULL if a dry run would have to create it */
 	const char *name; /* the name to claim: --gid, or NULL if there is none or in a dry run */
 	uint64_t retry_count;
-	bool has_recovered; /* an earlier attempt's retryable abort has been finished */
+	bool has_recovered; /* an earlier attempt's abort has been finished */
+	bool is_other_plan; /* the earlier attempt that is being finished has a different plan */
 	bool should_repeat; /* the attempt has printed no result, because another one follows */
 	struct session *session;
 	struct transaction *own; /* NULL if another process began the transaction */
@@ -280,14 +281,27 @@ static void warn_already_ran(const struct run_context *ctx)
 	log_warning("%s: the transaction already ran; reporting its outcome", ctx->gid);
 }
 
+static enum exit_code refuse_other_plan(const struct run_context *ctx)
+{
+	log_error("%s: this name belongs to a transaction with a different "
+		  "plan, parameters or source files; hint: to see its "
+		  "outcome, run tpc-coord outcome %s",
+		  ctx->gid, ctx->gid);
+	return EXIT_KEY_REUSED;
+}
+
 static enum exit_code report_result(struct run_context *ctx, struct out *out)
 {
 	struct arena texts = ARENA_INIT;
 	struct txn_reply reply;
 	const char *gid = ctx->config->gid != NULL ? ctx->config->gid : ctx->gid;
 	enum exit_code code = EXIT_RETRY;
+	bool is_freeing = ctx->own == NULL && transaction_releases_name(ctx->wait.transaction);
 
+	if (ctx->own == NULL && ctx->is_other_plan && !is_freeing)
+		return refuse_other_plan(ctx);
 	report_collect(ctx->wait.transaction, &reply, &texts);
+	reply.is_retryable |= is_freeing; /* this call has yet to try the plan */
 	diagnostics_locate(&ctx->diagnostics, &reply.failure);
 	if (ctx->own == NULL && !reply.is_retryable)
 		warn_already_ran(ctx);
@@ -327,6 +341,8 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 				   const char *known_id, struct out *out)
 {
 	struct transaction *restored = session_find_restored(ctx->session, ctx->gid);
+	bool is_restored = restored != NULL && strcmp(transaction_id(restored), known_id) == 0;
+	bool may_release = known->description.is_repeatable && known->last != TXN_RECORD_COMMIT;
 	bool is_kept = known->is_ended || !known->description.is_retryable;
 	struct span store = span_str(ctx->config->store == NULL ? "" : ctx->config->store);
 
@@ -336,14 +352,10 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 			  ctx->gid);
 		return EXIT_KEY_REUSED;
 	}
-	if (is_kept && known->description.plan_hash != ctx->plan_hash) {
-		log_error("%s: this name belongs to a transaction with a different "
-			  "plan, parameters or source files; hint: to see its "
-			  "outcome, run tpc-coord outcome %s",
-			  ctx->gid, ctx->gid);
-		return EXIT_KEY_REUSED;
-	}
-	if (restored == NULL || strcmp(transaction_id(restored), known_id) != 0) {
+	ctx->is_other_plan = known->description.plan_hash != ctx->plan_hash;
+	if (is_kept && ctx->is_other_plan && (!may_release || !is_restored))
+		return refuse_other_plan(ctx);
+	if (!is_restored) {
 		if (is_kept)
 			warn_already_ran(ctx);
 		return report_logged(known, ctx->config->is_json, out);
@@ -416,6 +428,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					   .arg = &ctx };
 	enum exit_code code = gid_choose(ctx.config->gid, ctx.gid);
 
+	report_set_source(session.log, session.store);
 	session.gid = ctx.name = ctx.config->is_dry_run ? NULL : ctx.config->gid;
 	if (code == EXIT_YES && ctx.config->is_dry_run)
 		gid_choose_dry_run(ctx.gid);

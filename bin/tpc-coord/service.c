@@ -463,7 +463,7 @@ static void answer_from_other_log(struct request *req, const char *gid,
 
 	if (r == 0)
 		r = decision_log_find(log, req->message.gid, &known, &err);
-	if (released != NULL &&
+	if (released != NULL && req->message.kind < TXN_REQUEST_RESOLVE &&
 	    (r == -ENOENT || (known != NULL && txn_entry_rank(known) < txn_entry_rank(released))))
 		known = released;
 	if (known != NULL)
@@ -668,7 +668,8 @@ static void start(struct request *req)
 		return;
 	}
 	restored = session_find_restored(s->session, gid);
-	if (req->message.kind == TXN_REQUEST_FORGET && known != NULL)
+	if (req->message.kind == TXN_REQUEST_FORGET && known != NULL &&
+	    (t != NULL || !known->is_released))
 		forget(req, known, t != NULL ? t->transaction : restored);
 	else if (t != NULL)
 		join_served(req, t);

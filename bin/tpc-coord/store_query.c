@@ -132,14 +132,6 @@ static enum transaction_outcome outcome_of(const struct decision_record *record)
 	return record->outcome.is_commit ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
 }
 
-static void warn_unfinished(struct span gid, bool is_decided)
-{
-	log_warning("%.*s: %s; hint: if its coordinator is lost, run tpc-coord recover --store URL",
-		    (int)gid.len, gid.data,
-		    is_decided ? "the transaction is unfinished, and its branches may hold locks"
-			       : "the outcome is still in doubt");
-}
-
 enum exit_code store_query_report(struct span gid, const struct decision_record *record,
 				  bool is_json, struct out *out)
 {
@@ -148,7 +140,7 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 	struct txn_reply reply = { .outcome = (uint8_t)outcome_of(record),
 				   .is_late = o->is_late,
 				   .why = span_str(o->is_late ? "the deadline has passed" : "") };
-	enum exit_code code = EXIT_UNKNOWN;
+	enum exit_code code;
 
 	if (o->is_mixed)
 		reply.mixed = buf_span(&record->reason);
@@ -160,20 +152,15 @@ enum exit_code store_query_report(struct span gid, const struct decision_record 
 			    (int)gid.len, gid.data);
 	list_pending(record, &pending);
 	reply.pending = buf_span(&pending);
-	if (reply.outcome == TRANSACTION_OPEN)
-		report_line(gid, &reply, is_json, out);
-	else
-		code = report_reply(gid, &reply, is_json, out);
-	if (record->is_unfinished)
-		warn_unfinished(gid, record->is_decided);
+	code = report_reply(gid, &reply, is_json, out);
 	buf_release(&pending);
 	return code;
 }
 
 struct delivery {
 	const struct store_query_decision *decision;
-	struct out *out;
-	bool is_reported;
+	struct out *out; /* NULL prints no result */
+	bool is_reported, is_ended;
 	enum exit_code code;
 };
 
@@ -182,30 +169,38 @@ static enum exit_code report_delivery(void *arg, const struct transaction *t)
 	struct delivery *d = arg;
 
 	d->is_reported = true;
-	d->code = report_transaction(t, d->decision->is_json, d->out);
-	if (!transaction_is_ended(t))
-		warn_unfinished(span_str(d->decision->gid), true);
+	d->is_ended = transaction_is_ended(t);
+	if (d->out != NULL)
+		d->code = report_transaction(t, d->decision->is_json, d->out);
 	return EXIT_YES;
 }
 
-/* Deliver the decision of the transaction with this ID to its participants, and report it. */
-static enum exit_code deliver(const struct store_query_decision *q, const char *id,
-			      const struct decision_record *record, struct out *out)
+/* Deliver the decision of the transaction with this ID to its participants. */
+static void deliver(struct delivery *d, const char *id)
 {
-	struct delivery delivery = { .decision = q, .out = out };
-	const struct resolve_in_doubt_options options = { .store = q->url,
+	const struct resolve_in_doubt_options options = { .store = d->decision->url,
 							  .only_id = id,
-							  .tls = q->tls,
-							  .timeout_ms = q->timeout_ms,
+							  .tls = d->decision->tls,
+							  .timeout_ms = d->decision->timeout_ms,
 							  .stop_fd = -1,
 							  .report = report_delivery,
-							  .arg = &delivery };
+							  .arg = d };
 	struct resolve_in_doubt_state state = { .is_swept = false };
 
+	(void)resolve_in_doubt(&options, &state); /* the report names what is pending */
+}
+
+/* Finish a decided transaction, and report it. An unfinished rollback gives EXIT_RETRY. */
+static enum exit_code finish(const struct store_query_decision *q, const char *id,
+			     const struct decision_record *record, struct out *out)
+{
+	struct delivery d = { .decision = q, .out = out, .is_ended = !record->is_unfinished };
+
 	if (record->is_unfinished)
-		(void)resolve_in_doubt(&options, &state); /* the report names what is pending */
-	return delivery.is_reported ? delivery.code
-				    : store_query_report(span_str(q->gid), record, q->is_json, out);
+		deliver(&d, id);
+	if (!d.is_reported)
+		d.code = store_query_report(span_str(q->gid), record, q->is_json, out);
+	return !d.is_ended && (d.code == EXIT_NO || d.code == EXIT_DEADLINE) ? EXIT_RETRY : d.code;
 }
 
 static bool is_overdue(const struct decision_record *record)
@@ -236,7 +231,7 @@ static enum exit_code report_record(const struct store_query_name *q,
 	if (!is_overdue(record))
 		return store_query_report(span_str(q->gid), record, q->is_json, out);
 	branch_id_write_transaction(branch, id);
-	return deliver(&decision, id, record, out);
+	return finish(&decision, id, record, out);
 }
 
 static bool is_other(const struct decision_name *name, const char *own_id)
@@ -265,6 +260,18 @@ static enum store_result finish_release(struct store *store, const struct branch
 	return result;
 }
 
+/* Finish the abort of a lost coordinator, which may free the name. */
+static void roll_back(const struct store_query_name *q, const struct branch_id *branch)
+{
+	const struct store_query_decision decision = { .url = q->url,
+						       .tls = q->tls,
+						       .timeout_ms = q->timeout_ms };
+	char id[BRANCH_ID_BYTES + 1];
+
+	branch_id_write_transaction(branch, id);
+	deliver(&(struct delivery){ .decision = &decision }, id);
+}
+
 /*
  * Find the transaction that has the name, and wait for its end if it has the caller's plan. If it
  * releases the name meanwhile, look again. name->is_claimed is false if there is nothing to report.
@@ -288,9 +295,16 @@ static enum store_result find_owner(struct store *store, const struct store_quer
 		}
 		if (!is_other(name, q->own_id))
 			result = finish_release(store, &name->id, err);
-		if (result == STORE_DONE && name->plan_hash == q->plan_hash)
-			result = await_end(store, &name->id, end_ms > now_ms ? end_ms - now_ms : 0,
+		if (result == STORE_DONE)
+			result = await_end(store, &name->id,
+					   name->plan_hash == q->plan_hash && end_ms > now_ms
+						   ? end_ms - now_ms
+						   : 0,
 					   record, err);
+		if (result == STORE_DONE && is_overdue(record) && !record->outcome.is_commit) {
+			roll_back(q, &name->id);
+			result = decision_read(store, &name->id, record, err);
+		}
 		if (result != STORE_DONE || record->outcome.is_commit)
 			return result;
 		branch_id_write_transaction(&name->id, awaited);
@@ -376,7 +390,7 @@ enum exit_code store_query_resolve(const struct store_query_decision *q, struct 
 	if (code != EXIT_YES) {
 		log_error("%s", view.err.text);
 	} else {
-		code = deliver(q, t->id, &t->record, out);
+		code = finish(q, t->id, &t->record, out);
 		if (code == EXIT_NO || code == EXIT_DEADLINE)
 			code = EXIT_YES; /* the abort was requested */
 	}

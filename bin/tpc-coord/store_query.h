@@ -78,7 +78,7 @@ struct store_query_decision {
 
 /*
  * Apply an operator's decision (see store_repair_decide), deliver it to the participants, and print
- * the result. Return EXIT_YES if the outcome is the requested one. Errors are logged.
+ * the result. Return EXIT_YES if all have applied the requested outcome. Errors are logged.
  */
 enum exit_code store_query_resolve(const struct store_query_decision *q, struct out *out);
 

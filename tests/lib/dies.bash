@@ -20,7 +20,8 @@ dies_everywhere()
 		run_tool tpc-coord recover --log log
 		assert_status 0
 		run_tool tpc-coord run --log log --gid "$name-$at" plan
-		[ "$status" != 0 ] || count=$((count + 1))
+		assert_status 0
+		count=$((count + 1))
 		"$3" "$count"
 	done
 	assert_status 0

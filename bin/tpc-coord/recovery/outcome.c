@@ -93,9 +93,10 @@ static enum exit_code outcome(const void *given, struct opt_operands operands, s
 
 	if (!gid_validate(gid) || !store_query_check_source(c->store, c->log))
 		return EXIT_USAGE;
+	report_set_source(c->log, c->store);
 	code = c->store != NULL ? report_from_store(c, c->store, gid, out)
 				: report_from_log(c, gid, out);
-	/* A script should need only one status to recognize an abort that is final. */
+	/* A script should need only one status to recognize an abort that is not retryable. */
 	return code == EXIT_DEADLINE ? EXIT_NO : code;
 }
 

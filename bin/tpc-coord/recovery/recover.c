@@ -47,6 +47,8 @@ static enum exit_code report(void *arg, const struct transaction *t)
 	enum exit_code code = report_transaction(t, pass->config->is_json, pass->out);
 
 	pass->recovered[transaction_outcome(t)] += transaction_is_ended(t);
+	if (transaction_outcome(t) == TRANSACTION_COMMITTED)
+		return EXIT_YES; /* the pass gives EXIT_RETRY if participants are pending */
 	return code == EXIT_MIXED || code == EXIT_UNKNOWN ? code : EXIT_YES;
 }
 
@@ -61,6 +63,7 @@ enum exit_code recover_run_pass(struct recover_pass *pass)
 {
 	const struct recover_config *c = pass->config;
 
+	report_set_source(c->log, c->store);
 	return resolve_in_doubt(&(struct resolve_in_doubt_options){ .directory = pass->directory,
 								    .store = c->store,
 								    .tls = c->tls,
@@ -113,6 +116,8 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 		hangup_unblock();
 		code = recover_run_pass(&pass);
 		warn_not_due(&pass.state);
+		if (code == EXIT_YES && pass.state.not_due > 0)
+			code = EXIT_RETRY;
 		if (pass.state.taken_over.mixed > 0)
 			log_warning("the store has heuristic outcomes: %" PRIu64
 				    "; hint: run tpc-coord list --store",

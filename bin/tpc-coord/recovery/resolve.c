@@ -74,12 +74,13 @@ static const struct opt forget_options[] = {
 };
 /* clang-format on */
 
-/* Treat an aborted transaction as success if the operator asked for an abort. */
-static enum exit_code status_of(enum exit_code reported, const char *decision)
+static enum exit_code report_decision(const struct resolve_config *c, struct span gid,
+				      const struct txn_reply *reply, bool is_commit,
+				      struct out *out)
 {
-	bool is_aborted = report_is_abort(reported);
-
-	return is_aborted && strcmp(decision, "abort") == 0 ? EXIT_YES : reported;
+	(void)report_reply(gid, reply, c->is_json,
+			   out); /* its status takes an abort for a failure */
+	return report_decision_status(gid, reply, is_commit);
 }
 
 /* --- Changes to a log. */
@@ -96,8 +97,8 @@ static bool forward_to_server(const struct resolve_config *c, const struct txn_r
 	enum exit_code code = client_request(c->log, request, &bytes, &reply);
 
 	if (code == EXIT_YES && request->kind == TXN_REQUEST_RESOLVE)
-		code = status_of(report_reply(request->gid, &reply, c->is_json, out),
-				 request->name.data);
+		code = report_decision(c, request->gid, &reply,
+				       span_equal(request->name, SPAN_LITERAL("commit")), out);
 	else if (code != EXIT_YES && code != EXIT_UNKNOWN && code != EXIT_UNAVAILABLE &&
 		 code != EXIT_NO_INPUT)
 		log_error("%.*s: %.*s", (int)request->gid.len, request->gid.data,
@@ -153,6 +154,7 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 struct manual_decision {
 	const struct resolve_config *config;
 	bool is_commit;
+	uint64_t coordinator, number; /* identify the attempt that can_commit has checked */
 	bool is_asking; /* the loop is waiting for the last agent's answer */
 	struct wait_context wait;
 };
@@ -188,6 +190,12 @@ static enum exit_code decide(void *arg, struct decision_log *log, const struct t
 		log_error("%.*s: the decision belongs to the store %.*s; hint: run tpc-coord "
 			  "resolve --store",
 			  length, gid, (int)t->description.store.len, t->description.store.data);
+		return EXIT_NO;
+	}
+	if (d->is_commit &&
+	    (d->coordinator != decision_log_coordinator(log) || d->number != t->number)) {
+		log_error("cannot commit %.*s: its latest attempt is not known to be prepared",
+			  length, gid);
 		return EXIT_NO;
 	}
 	if (txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING)
@@ -234,7 +242,10 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 						 .arg = d };
 	struct wait_context *f = &d->wait;
 	enum exit_code code = session_open(&f->session, &options);
+	struct buf names = BUF_INIT(TXN_REPLY_BYTES);
+	struct arena texts = ARENA_INIT;
 	const struct txn_entry *known;
+	struct txn_reply reply;
 
 	if (code != EXIT_YES)
 		return code;
@@ -246,14 +257,16 @@ static enum exit_code finish(struct manual_decision *d, const char *gid, struct 
 		query_last_agent(d);
 	if (f->transaction != NULL) {
 		wait_for_transaction(f);
-		code = report_transaction(f->transaction, c->is_json, out);
+		report_collect(f->transaction, &reply, &texts);
 	} else if (known != NULL) {
-		code = report_logged(known, c->is_json, out);
+		report_collect_logged(known, &reply, &names);
 	}
+	if (f->transaction != NULL || known != NULL)
+		code = report_decision(c, span_str(gid), &reply, d->is_commit, out);
+	arena_release(&texts);
+	buf_release(&names);
 	session_close(f->session);
-	if (d->is_commit ? report_is_abort(code) : code == EXIT_YES)
-		return refuse_decided(span_str(gid), code == EXIT_YES);
-	return status_of(code, d->is_commit ? "commit" : "abort");
+	return code;
 }
 
 /*
@@ -274,8 +287,9 @@ static const char *why_not_prepared(const struct inspection *s, const struct ins
 }
 
 /* Check that every branch is prepared. Otherwise a commit would apply only part of the work. */
-static bool can_commit(const struct resolve_config *c, const char *gid)
+static bool can_commit(struct manual_decision *d, const char *gid)
 {
+	const struct resolve_config *c = d->config;
 	const struct txn_entry *t = NULL;
 	bool is_possible = true;
 	struct inspection s;
@@ -284,7 +298,13 @@ static bool can_commit(const struct resolve_config *c, const char *gid)
 		return true; /* the next step reads the log again and reports the error */
 	for (size_t i = 0; i < s.count && t == NULL; i++) {
 		t = txn_table_find_gid(decision_log_table(s.logs[i].log), span_str(gid));
-		for (uint32_t j = 0; t != NULL && j < t->description.count; j++) {
+		if (t == NULL || t->last == TXN_RECORD_ABORT) {
+			t = NULL; /* another log may have a later attempt */
+			continue;
+		}
+		d->coordinator = s.logs[i].coordinator;
+		d->number = t->number;
+		for (uint32_t j = 0; j < t->description.count; j++) {
 			const char *why = why_not_prepared(&s, &s.logs[i], t, j);
 			struct span name = t->description.parts[j].name;
 
@@ -384,6 +404,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 		return EXIT_USAGE;
 	}
 	request.text = span_str(c->reason);
+	report_set_source(c->log, c->store);
 	if (!store_query_check_source(c->store, c->log))
 		return EXIT_USAGE;
 	if (decision.is_commit && is_dry_run(c, gid)) {
@@ -406,7 +427,7 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 
 		return store_query_resolve(&in_store, out);
 	}
-	if (decision.is_commit && !can_commit(c, gid))
+	if (decision.is_commit && !can_commit(&decision, gid))
 		return EXIT_NO;
 	if (forward_to_server(c, &request, out, &code))
 		return code;

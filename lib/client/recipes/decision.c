@@ -302,6 +302,7 @@ static uint32_t add_participants(struct request *r, uint32_t first, uint64_t lea
 			is_new = !span_equal(d->parts[j].address, d->parts[i].address);
 		if (!is_new)
 			continue;
+		buf_release(&r->participants[i]); /* from an earlier program */
 		r->participants[i] = key_of(PARTICIPANT, d->parts[i].address);
 		kv_program_add_op(&r->program, put_of(&r->participants[i], span_str(""), lease));
 		count++;
@@ -370,7 +371,38 @@ static uint32_t add_outcome(struct request *r, const struct decision_txn *txn,
 	return 4 + (uint32_t)r->description.is_named;
 }
 
-/* End an undecided transaction as aborted, and free its name. */
+/*
+ * Free the name if the transaction is undecided or, with is_aborted, if it is aborted but has not
+ * ended. The decision stays, so that a stalled coordinator can neither begin nor commit.
+ */
+static enum store_result try_release(struct store *s, struct request *r, uint64_t lease,
+				     bool is_aborted, struct err *err)
+{
+	const struct kv_compare aborted = { .keys.key = buf_span(&r->decided),
+					    .target = KV_COMPARE_VALUE,
+					    .value = decision_text(false, false) };
+	uint32_t count = 4;
+
+	kv_program_reset(&r->program);
+	add_txn(r, is_aborted ? 2 : 1, 0, 0);
+	if (is_aborted) {
+		kv_program_add_compare(&r->program, aborted);
+		add_if_exists(r, &r->begun, true);
+	} else {
+		add_if_exists(r, &r->decided, false);
+	}
+	kv_program_add_op(&r->program, delete_of(&r->begun));
+	kv_program_add_op(&r->program, put_of(&r->decided, aborted.value, lease));
+	kv_program_add_op(&r->program, put_of(&r->released, span_str(""), lease));
+	add_txn(r, 1, 1, 0);
+	add_if_claimed(r);
+	kv_program_add_op(&r->program, delete_of(&r->name));
+	count += add_participants(r, 0, lease);
+	r->program.ops[0].txn.success_count = count;
+	return store_run(s, &r->program, &r->reply, err);
+}
+
+/* End a transaction as aborted, and free its name, unless its abort is already final. */
 static enum store_result release_name(struct store *s, const struct decision_txn *txn,
 				      bool *is_released_out, struct err *err)
 {
@@ -383,22 +415,10 @@ static enum store_result release_name(struct store *s, const struct decision_txn
 	result = find_lease(s, r.description.retain_ms, &lease, err);
 	if (result == STORE_DONE)
 		result = put_more_participants(s, &r, lease, err);
-	if (result == STORE_DONE) {
-		uint32_t count = 4;
-
-		add_txn(&r, 1, 0, 0);
-		add_if_exists(&r, &r.decided, false);
-		kv_program_add_op(&r.program, delete_of(&r.begun));
-		kv_program_add_op(&r.program,
-				  put_of(&r.decided, decision_text(false, false), lease));
-		kv_program_add_op(&r.program, put_of(&r.released, span_str(""), lease));
-		add_txn(&r, 1, 1, 0);
-		add_if_claimed(&r);
-		kv_program_add_op(&r.program, delete_of(&r.name));
-		count += add_participants(&r, 0, lease);
-		r.program.ops[0].txn.success_count = count;
-		result = store_run(s, &r.program, &r.reply, err);
-	}
+	if (result == STORE_DONE)
+		result = try_release(s, &r, lease, false, err);
+	if (result == STORE_DONE && !r.reply.results[0].succeeded && r.description.is_repeatable)
+		result = try_release(s, &r, lease, true, err);
 	*is_released_out = result == STORE_DONE && r.reply.results[0].succeeded;
 	request_release(&r);
 	return result;

@@ -86,8 +86,9 @@ enum store_result decision_make(struct store *s, const struct decision_txn *txn,
  * decided by decision_make if any branch was prepared. outcome overwrites any stored decision
  * without a check. The name is claimed if it is still free.
  *
- * With outcome->releases_name, the name is freed instead, unless another host has already decided
- * the transaction and may have reported that as final. After a release, further calls do nothing.
+ * With outcome->releases_name, the name is freed instead, unless another host has already ended the
+ * transaction, or has decided one that is not repeatable and may have reported that as final. After
+ * a release, further calls do nothing.
  *
  * A mixed outcome is stored with txn->reason, and never expires. Only an outcome with is_forgotten
  * replaces it, and nothing replaces that one.

@@ -57,7 +57,7 @@ enum exit_code store_repair_decide(struct store_view *v, struct stored_transacti
 		return refuse(v, t,
 			      "cannot commit: its coordinator has not confirmed that all "
 			      "participants have prepared, and may have reported an abort; hint: "
-			      "abort the transaction, and run it again under a new name");
+			      "abort the transaction, and run it again");
 	if (!t->record.is_decided)
 		code = abort_undecided(v, t, reason);
 	if (code == EXIT_YES && t->record.outcome.is_commit != is_commit)

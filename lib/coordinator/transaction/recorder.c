@@ -52,6 +52,12 @@ static void finish_wait(struct record_wait *wait, const char *why)
 	r->on_answer(r->arg, why);
 }
 
+bool recorder_releases_name(const struct recorder *r)
+{
+	return (r->description.is_retryable || r->description.is_repeatable) &&
+	       !r->txn->is_committed && !txn_is_mixed(r->txn) && !r->is_abandoned;
+}
+
 /* Encode the body of a record: the outcome for a last record, and otherwise the description. */
 static void encode(struct recorder *r, bool is_last, struct buf *out)
 {
@@ -61,7 +67,7 @@ static void encode(struct recorder *r, bool is_last, struct buf *out)
 	if (is_last) {
 		txn_log_write_end(&w, clock_wall_ms(), r->txn,
 				  (r->is_late ? TXN_END_LATE : 0U) |
-					  (r->description.is_retryable ? TXN_END_RELEASED : 0U));
+					  (recorder_releases_name(r) ? TXN_END_RELEASED : 0U));
 	} else {
 		for (uint32_t i = 0; i < r->description.count; i++)
 			r->description.parts[i] = branch_describe(&r->branches[i]);
@@ -227,8 +233,7 @@ static void submit(void *arg)
 	request.expires_s = (r->description.begun_ms + r->description.retain_ms) / 1000;
 	request.outcome = (struct decision_outcome){ .is_commit = r->txn->is_committed,
 						     .is_late = r->is_late,
-						     .releases_name = r->description.is_retryable &&
-								      !is_mixed && !r->is_abandoned,
+						     .releases_name = recorder_releases_name(r),
 						     .is_forgotten = r->is_abandoned,
 						     .is_mixed = is_mixed };
 	request.arg = wait;

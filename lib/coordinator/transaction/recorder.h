@@ -43,4 +43,7 @@ void recorder_leave_store(struct recorder *r);
 /* Return whether a write is in progress. A recovery that waits to retry does not count. */
 bool recorder_is_busy(const struct recorder *r);
 
+/* Return whether the end of this decided transaction frees its name. */
+bool recorder_releases_name(const struct recorder *r);
+
 #endif

@@ -69,7 +69,7 @@ static void keep_failure(struct transaction *t, const struct branch *b,
 		t->failure.line = 0; /* the check is not in the plan */
 }
 
-/* Return whether the abort that is about to be recorded releases the name. */
+/* Return whether the abort that is about to be recorded is retryable. */
 static bool is_abort_retryable(const struct transaction *t)
 {
 	if (t->recorder.is_late || t->has_lasting_changes || t->txn.is_resolved)
@@ -78,6 +78,18 @@ static bool is_abort_retryable(const struct transaction *t)
 	return t->recorder.is_name_taken ||
 	       (t->is_failure_retryable &&
 		(t->options.is_awaited == NULL || t->options.is_awaited(t->options.arg)));
+}
+
+/* Complete the description for the abort record. Work that may have taken effect keeps its name. */
+static void describe_abort(struct transaction *t)
+{
+	struct txn_description *d = &t->recorder.description;
+	bool may_lack_commit = t->recorder.is_restored && t->recorder.store == NULL &&
+			       decision_log_is_stale(t->coordinator.log);
+
+	d->is_retryable = is_abort_retryable(t);
+	if (t->has_lasting_changes || t->txn.is_resolved || may_lack_commit)
+		d->is_repeatable = false;
 }
 
 static void on_recorder_answer(void *arg, const char *why)
@@ -167,7 +179,7 @@ static void advance(struct transaction *t)
 	t->is_advancing = true;
 	while (!t->recorder.is_unknown && txn_next(&t->txn, &e)) {
 		if (e.is_record && e.record == TXN_RECORD_ABORT)
-			t->recorder.description.is_retryable = is_abort_retryable(t);
+			describe_abort(t);
 		if (e.is_record)
 			recorder_write(&t->recorder, &e);
 		else
@@ -347,6 +359,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	uint64_t now_ms = clock_wall_ms();
 	const struct txn_description d = { .gid = span_str(options->gid),
 					   .is_named = options->is_named,
+					   .is_repeatable =
+						   options->is_named && !options->is_interactive,
 					   .is_dry_run = options->is_dry_run,
 					   .epoch = decision_log_epoch(c->log),
 					   .begun_ms = now_ms,
@@ -613,6 +627,12 @@ bool transaction_is_retryable(const struct transaction *t)
 {
 	return t->recorder.description.is_retryable &&
 	       transaction_outcome(t) == TRANSACTION_ABORTED;
+}
+
+bool transaction_releases_name(const struct transaction *t)
+{
+	return transaction_outcome(t) == TRANSACTION_ABORTED &&
+	       recorder_releases_name(&t->recorder);
 }
 
 bool transaction_has_passed(const struct transaction *t)

@@ -170,6 +170,9 @@ bool transaction_timed_out(const struct transaction *t);
  */
 bool transaction_is_retryable(const struct transaction *t);
 
+/* Return whether the transaction has aborted, and frees its name once it is rolled back. */
+bool transaction_releases_name(const struct transaction *t);
+
 /* Return whether it is a dry run in which all work and all votes have succeeded. */
 bool transaction_has_passed(const struct transaction *t);
 

@@ -17,7 +17,8 @@ enum {
 	FLAG_NAMED = 1,
 	FLAG_RETRYABLE = 2,
 	FLAG_DRY_RUN = 4,
-	FLAGS_ALL = FLAG_NAMED | FLAG_RETRYABLE | FLAG_DRY_RUN,
+	FLAG_REPEATABLE = 8,
+	FLAGS_ALL = FLAG_NAMED | FLAG_RETRYABLE | FLAG_DRY_RUN | FLAG_REPEATABLE,
 	CAN_ALL = TXN_CAN_PREPARE | TXN_CAN_COMMIT_ALONE | TXN_CAN_LIST
 };
 
@@ -50,6 +51,7 @@ void txn_description_write(struct wire_writer *w, const struct txn_description *
 	wire_put_u8(w, FORMAT);
 	wire_put_u8(w, (uint8_t)((d->is_named ? FLAG_NAMED : 0) |
 				 (d->is_retryable ? FLAG_RETRYABLE : 0) |
+				 (d->is_repeatable ? FLAG_REPEATABLE : 0) |
 				 (d->is_dry_run ? FLAG_DRY_RUN : 0)));
 	wire_put_u64(w, d->epoch);
 	wire_put_u64(w, d->begun_ms);
@@ -79,6 +81,7 @@ int txn_description_read(struct span bytes, struct txn_description *out)
 		return -EBADMSG;
 	d.is_named = (flags & FLAG_NAMED) != 0;
 	d.is_retryable = (flags & FLAG_RETRYABLE) != 0;
+	d.is_repeatable = (flags & FLAG_REPEATABLE) != 0;
 	d.is_dry_run = (flags & FLAG_DRY_RUN) != 0;
 	d.epoch = wire_u64(&w);
 	d.begun_ms = wire_u64(&w);

@@ -36,6 +36,7 @@ struct txn_description {
 	struct span gid; /* the transaction's name (global identifier) */
 	bool is_named; /* the user chose the gid */
 	bool is_retryable; /* it has aborted, and releases its name once it is rolled back */
+	bool is_repeatable; /* any abort releases its name once it is rolled back */
 	bool is_dry_run; /* it can never commit */
 	uint64_t epoch; /* the coordinator's epoch when the transaction began */
 	uint64_t begun_ms; /* milliseconds since 1970 */

@@ -108,6 +108,9 @@ uint64_t txn_entry_rank(const struct txn_entry *t)
 {
 	if (t->is_released)
 		return 1 + t->description.begun_ms / 2;
+	/* The end record is not forced, so a crash can lose it after the name was used again. */
+	if (t->description.is_repeatable && t->last == TXN_RECORD_ABORT)
+		return TXN_RANK_FINAL - 1;
 	return t->description.is_retryable ? TXN_RANK_FINAL - 1 : TXN_RANK_FINAL;
 }
 
@@ -178,8 +181,11 @@ static void forget(struct txn_entry *t, const struct txn_log_record *r)
 static bool end(struct txn_entry *t, const struct txn_log_record *r)
 {
 	struct wire w = wire_reader(r->body);
+	/* If an operator has decided in place of the last agent, the agent may have committed. */
+	bool is_certain =
+		t->reason == NULL || (t->description.is_repeatable && t->agent == TXN_NO_BRANCH);
 	bool is_plain_abort =
-		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && t->reason == NULL;
+		r->kind == TXN_RECORD_END && t->last == TXN_RECORD_ABORT && is_certain;
 	uint8_t flags;
 
 	t->is_ended = true;

@@ -69,7 +69,7 @@ struct txn_entry {
 	bool is_ended, is_mixed, is_damaged; /* is_damaged: its description is lost */
 	bool is_abandoned; /* committed, but forgotten while participants were pending */
 	bool is_late; /* aborted because the deadline passed */
-	bool is_released; /* rolled back everywhere after a retryable abort: its name is free */
+	bool is_released; /* aborted and rolled back everywhere, and its name is free */
 	uint64_t ended_ms; /* milliseconds since 1970 */
 	char *reason; /* reason for an operator's decision, or NULL */
 	uint8_t answers[TXN_BRANCHES_MAX]; /* final enum txn_answer of each branch */
@@ -119,8 +119,8 @@ bool txn_entry_is_complete(const struct txn_entry *t);
 
 /*
  * Rank the transactions that have used one name in different logs; the highest answers for the
- * name. TXN_RANK_FINAL is the rank of one that does not release its name. Below it are retryable
- * aborts that are not rolled back yet, and then released ones, from newest to oldest. No rank is 0.
+ * name. TXN_RANK_FINAL is the rank of one that does not release its name. Below it are aborts that
+ * have yet to release it, and then released ones, from newest to oldest. No rank is 0.
  */
 #define TXN_RANK_FINAL UINT64_MAX
 uint64_t txn_entry_rank(const struct txn_entry *t);

@@ -115,7 +115,7 @@ has_all()
 	[ "$(outcome commit)" = committed ]
 	touch state/down
 	hold_clock_until blocked run_tool tpc-coord run --log log --gid down -t 0.5 plan
-	assert_status 0
+	assert_status 120
 	[[ $output == down$'\tcommitted\t'*one* ]] || fail "$(show_run)"
 	run_tool tpc-coord recover --log log -t 0.1
 	assert_status 75

@@ -221,7 +221,7 @@ write_mixed_plan()
 	assert_output_has $'x\tcommitted\t-'
 	run -137 die_before "COMMIT PREPARED" \
 		tpc-coord run --log log -s "$store" "${tls[@]}" --gid y plan
-	run -0 tpc-coord outcome -s "$store" "${tls[@]}" y
+	run -120 tpc-coord outcome -s "$store" "${tls[@]}" y
 	tpc-coord forget --log log --unfinished "${tls[@]}" y
 	postgres_sql "ROLLBACK PREPARED '$(postgres_sql 'SELECT gid FROM pg_prepared_xacts')'"
 	rm -r log

@@ -572,7 +572,7 @@ is_asleep()
 	is_told=yes
 	wait_until 20 is_committed
 	kill "$(cat pid)" # otherwise it would wait for the databases
-	finish 0
+	finish 120
 	[ "$(cat out)" = $'move\tcommitted\tpending:ledger,shop' ]
 	run_tool tpc-coord recover --log log -t 1s
 	assert_status 75

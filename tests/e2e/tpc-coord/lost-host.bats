@@ -95,9 +95,9 @@ check_undecided()
 	expect 1 forget --participant "$pg_address"
 	expect 0 resolve --reason 'ticket 17' half abort
 	assert_output_is $'half\taborted\t-'
-	expect 1 resolve --reason test half commit
-	expect 1 outcome half
-	assert_stderr_has 'ticket 17'
+	expect 66 resolve --reason test half commit
+	expect 66 outcome half
+	assert_stderr_has 'the name is free'
 	has 1000 1000
 }
 
@@ -105,7 +105,7 @@ check_committed()
 {
 	lose_host 'COMMIT PREPARED' --gid decided --timeout 1d
 	lists 'decided committing ledger,shop'
-	expect 0 outcome decided
+	expect 120 outcome decided
 	expect 1 resolve --reason test decided abort
 	expect 1 resolve --reason test --at "$pg_address" \
 		"$(pg 'select gid from pg_prepared_xacts')" abort
@@ -114,7 +114,7 @@ check_committed()
 	assert_output_is $'decided\tcommitted\t-'
 	has 999 1001
 	lists ''
-	lists 'decided committed -;half aborted -' --all
+	lists 'decided committed -;half released -' --all
 	expect 0 orphans -t 60
 }
 
@@ -262,9 +262,9 @@ check_mixed()
 	has 999 1001
 	lose_host 'XA PREPARE' --gid half
 	wait_until 60 ledger_has_prepared
-	expect 1 run --log other --gid half plan
-	assert_output_is $'half\taborted\t-'
-	has 999 1001
+	expect 0 run --log other --gid half plan
+	assert_output_is $'half\tcommitted\t-'
+	has 998 1002
 	lists ''
 }
 
@@ -273,14 +273,14 @@ check_mixed()
 	lose_host 'XA PREPARE' --gid half --timeout 1d
 	expect 120 outcome half
 	assert_stderr_has 'tpc-coord recover --store'
-	expect 0 recover --log other
+	expect 75 recover --log other
 	assert_stderr_has 'not due for takeover yet: 1; the last is due in 8'
 	wait_until 60 ledger_has_prepared
 	expect 0 resolve --reason test half abort
 	lose_host 'COMMIT PREPARED' --gid decided --timeout 1d
-	expect 0 run --log other --gid decided --timeout 0.1 plan
+	expect 120 run --log other --gid decided --timeout 0.1 plan
 	assert_output_is $'decided\tcommitted\tpending:ledger,shop'
-	assert_stderr_has 'tpc-coord recover --store'
+	assert_stderr_has "/other --store $store_url"
 	expect 0 resolve --reason test decided commit
 }
 

@@ -152,7 +152,7 @@ has_prepared()
 	[ -n "$(pg 'select gid from pg_prepared_xacts')" ]
 }
 
-@test "tpc-coord: an abort after a crash uses up the name" {
+@test "tpc-coord: an abort after a crash frees the name" {
 	# shellcheck disable=SC2016 # expanded by the hook
 	echo 'exec tail -f --pid=$PPID /dev/null' >on-prepare
 	tpc-coord run --log log --gid t --timeout 10m plan 3>&- &
@@ -167,11 +167,11 @@ has_prepared()
 	assert_status 1
 	assert_stderr_has 'the transaction is undecided'
 	coordinator --gid t --retries 100 plan
-	assert_status 1
-	assert_stderr_has 'already ran'
+	assert_status 0
 	coordinator --gid t plan
-	assert_status 1
-	entries 0
+	assert_status 0
+	assert_stderr_has 'already ran'
+	entries 1
 }
 
 @test "tpc-coord: a misspelled parameter is refused before the name is used" {

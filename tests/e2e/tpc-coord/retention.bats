@@ -103,10 +103,10 @@ assert_orphan()
 	rm state/*
 	run_tool tpc-coord run --log log --gid paid plan
 	assert_output_is $'paid\tcommitted\t-'
-	run -1 tpc-coord run --log log --gid refused failing
+	run -1 tpc-coord outcome --log log refused
 	run -122 tpc-coord run --log log --gid paid failing
 	tpc-coord list --all -t 0 --log log | cut -f 1,2 >names
-	[ "$(cat names)" = $'paid\tcommitted\nrefused\taborted' ]
+	[ "$(cat names)" = $'paid\tcommitted\nrefused\treleased' ]
 	sed -i 's/paid/pa1d/' log/0/archive.0
 	run -65 tpc-coord run --log log --gid paid plan
 	[ "$(ls state)" = '' ]

@@ -143,13 +143,13 @@ assert_blocked()
 	[ -z "$(sort calls | uniq -d)" ]
 }
 
-@test "tpc-coord --retries: another error is not retried, and uses up the name" {
+@test "tpc-coord --retries: another error is retried only by a new call" {
 	plan plan ledger "$pg_address" 'select conflict(); select 1 / 0;'
 	for _ in first repeated; do
 		coordinator --gid t --retries 3 plan
 		assert_status 1
 	done
-	[ "$(pg 'select last_value from attempt')" = 1 ]
+	[ "$(pg 'select last_value from attempt')" = 2 ]
 }
 
 @test "tpc-coord: a commit in one log outranks a released name in another" {
@@ -295,7 +295,7 @@ is_asleep()
 # is reported afterwards must match the data, and must not change.
 survives_kills()
 {
-	local at count=0 first step=${KILL_STEP:-$1}
+	local at count=0 step=${KILL_STEP:-$1}
 
 	shift
 	compile_preload die_at
@@ -305,11 +305,10 @@ survives_kills()
 		DIE_AT=$at LD_PRELOAD=$PWD/die_at.so coordinator --gid "t$at" --retries 1 "$@" plan
 		[ "$status" = 137 ] || break
 		coordinator --gid "t$at" --retries 1 "$@" plan
-		first=$status
-		[ "$first" = 1 ] || assert_status 0
-		count=$((count + (first == 0)))
+		assert_status 0
+		count=$((count + 1))
 		coordinator --gid "t$at" "$@" plan
-		assert_status "$first"
+		assert_status 0
 		tpc-coord recover --log log "$@"
 		moved "$count"
 	done

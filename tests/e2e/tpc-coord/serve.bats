@@ -97,7 +97,7 @@ leave_undecided()
 	leave_pending
 	start_serve --log "$PWD/log"
 	run_tool tpc-coord commit --log log x
-	assert_status 0
+	assert_status 120
 	assert_output_is $'x\tcommitted\tpending:two'
 	run -1 tpc-coord abort --log log x
 	run -122 tpc-coord exec --log log x one more
@@ -117,7 +117,7 @@ leave_undecided()
 	assert_status 0
 	assert_output_is $'ended\tcommitted\t-'
 	run_tool tpc-coord commit --log log x
-	assert_status 0
+	assert_status 120
 	assert_output_is $'x\tcommitted\tpending:one,two'
 	run -66 tpc-coord commit --log log never
 }

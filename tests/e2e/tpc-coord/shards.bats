@@ -61,7 +61,7 @@ teardown()
 	wait_until 60 tpc-coord recover --log log
 	grep -qx 'rollback last' calls
 	[ "$(grep '^rollback' calls | sort -u | wc -l)" = 256 ]
-	run -1 tpc-coord run --log log --gid wide plan
+	run -1 tpc-coord outcome --log log wide
 
 	echo 256 >>list
 	run_tool tpc-coord run --log log plan

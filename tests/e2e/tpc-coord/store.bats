@@ -61,7 +61,7 @@ has()
 }
 
 @test "tpc-coord --store: another host recovers the transaction of a dead coordinator" {
-	local at first moved=0 committed=0
+	local at host moved=0 recovered=0 committed=0
 
 	for ((at = 12; at < 100; at += 2)); do
 		DIE_AT=$at coordinator --gid "at-$at"
@@ -70,17 +70,17 @@ has()
 		assert_status 0
 		moved=$(pg 'select 1000 - balance from account')
 		has "$((1000 - moved))" "$((1000 + moved))"
-		# A retry on the original host gets the same outcome, or runs the transaction if it
-		# had not started.
-		coordinator --gid "at-$at"
-		first=$status
-		coordinator --gid "at-$at"
-		assert_status "$first"
-		[ "$status" != 0 ] || committed=$((committed + 1))
+		# The transaction commits once, and the stale log of its first host changes nothing.
+		for host in other log other; do
+			on "$host" run --gid "at-$at" plan
+			assert_status 0
+		done
+		recovered=$((recovered + moved - committed))
+		committed=$((committed + 1))
 		has "$((1000 - committed))" "$((1000 + committed))"
 	done
 	assert_status 0
-	((committed > 0 && committed < at / 2 - 6))
+	((recovered > 0 && recovered < committed))
 	run -1 paxosctl get -s "$store_url" --prefix holdfast/tpc/begun
 }
 

@@ -87,7 +87,7 @@ forge()
 	assert_stderr_has "participant = mysql:$PWD/evil.cnf"
 	expect 0 list
 	expect 1 orphans
-	expect 0 resolve --reason test x abort
+	expect 75 resolve --reason test x abort
 	assert_output_is $'x\taborted\tpending:a'
 }
 
