@@ -1,0 +1,51 @@
+#!/usr/bin/env bats
+# The release runbook, which combines once, tpc-coord and rpc; see tests/lib/release_model.py.
+#
+# For a longer search, set SEED, MODEL_RELEASES and MODEL_HOSTS, or use `make test-long TOOL=once`.
+# bats file_tags=slow,ci
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/postgres
+
+setup()
+{
+	local shard
+
+	setup_directory
+	postgres_start max_prepared_transactions=10 fsync=off
+	export PGSERVICEFILE=$PWD/services
+	for shard in shard1 shard2; do
+		postgres_sql "CREATE DATABASE $shard OWNER app"
+		printf '%s\n' "[$shard]" "host=$POSTGRES_DIR" user=app "dbname=$shard" \
+			"port=$(cat "$POSTGRES_DIR/primary.port")" >>services
+		postgres_psql "service=$shard" -c 'CREATE TABLE effect (name text)'
+	done
+	mkdir bin
+	ln -s "$HOLDFAST_BIN"/* "$HOLDFAST_SOURCE/examples/migrate-shards.sh" bin
+}
+
+teardown()
+{
+	postgres_stop
+}
+
+# follow NAME: run the guide of this name.
+follow()
+{
+	HOLDFAST_BIN=$PWD/bin "$HOLDFAST_SOURCE/dev/run-guide" \
+		--host "admin=env PGSERVICEFILE=$PGSERVICEFILE" \
+		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
+}
+
+@test "once: the guide to releasing to twenty hosts works" {
+	follow release
+}
+
+@test "once: hints finish a release after any kill, and each effect happens once" {
+	mkdir model
+	env -C model PATH="$PATH:$PWD/bin" /usr/bin/python3 -Bu \
+		"$HOLDFAST_SOURCE/tests/lib/release_model.py" "${SEED:-1}" "${MODEL_RELEASES:-3}" \
+		"${MODEL_HOSTS:-6}" >log 2>&1 3>&- 4>&- || fail "$(tail -n 100 log)"
+	echo "# $(tail -n 1 log)" >&3
+}
