@@ -62,9 +62,10 @@ static void free_visit(struct visit *v)
 
 static bool greet(struct visit *v, uint64_t scope)
 {
-	/* The enclosing step is older, and so comes later in the list. */
+	/* The enclosing step comes later in the list. Its END may have been read first. */
 	for (struct visit *outer = v->next; outer != NULL && scope != 0; outer = outer->next)
-		if (outer->phase == VISIT_RUNNING && outer->inner.id == scope)
+		if ((outer->phase == VISIT_RUNNING || outer->phase == VISIT_ENDING) &&
+		    outer->inner.id == scope)
 			join(v, &outer->inner);
 	v->scope->has_stragglers |= v->scope->is_closed || v->scope->id != scope;
 	return v->scope->id == scope;

@@ -48,3 +48,17 @@ setup()
 	run -0 env -C elsewhere once r -- once step a -- test -e ../store.db
 	assert_output_has "the last call ran in $(pwd -P),"
 }
+
+@test "once: an inner step's refusal is noticed even if the outer step has ended by then" {
+	cat >outer <<-'END'
+		echo "$PPID" >parent
+		kill -STOP "$(once status r | cut -f 6)"
+		once step inner --undo : -- true
+	END
+	once r -- once step outer -- sh outer 2>log 3>&- &
+	wait_until 60 sh -c 'test -s parent &&
+		! grep -q "^State:.[^Z]" "/proc/$(cat parent)/status"'
+	kill -CONT $!
+	assert_job_status $! 64
+	grep -q top-level log
+}
