@@ -48,7 +48,7 @@ enum {
 	CALL_ARGUMENTS_MAX = 65536,
 	CALL_METHOD_BYTES_MAX = 96,
 	CALL_KEY_BYTES_MAX = 120,
-	CALL_SCOPE_BYTES = 32, /* opaque; servers with equal scopes share idempotency keys */
+	CALL_SCOPE_BYTES = 32, /* opaque; identifies the database of idempotency keys */
 	CALL_SERVER_ID_BYTES = 32, /* opaque; the same for all callers */
 	CALL_REASON_BYTES_MAX = 1024,
 	CALL_JOB_ID_BYTES_MAX = 64,
