@@ -13,7 +13,7 @@
 struct run_config {
 	struct once_options common;
 	struct command_options command;
-	/* --keep-for (0: forever), --wait (UINT64_MAX: not set), --lost-after (0: not set) */
+	/* --keep-for (0: forever) and --wait (UINT64_MAX: not set), --lost-after (0: not set) */
 	uint64_t kept_ms, wait_ms, lost_ms;
 	const char *slot, *match; /* NULL: none */
 	/* --keep always, --no-wait, --quiet and --diverge */

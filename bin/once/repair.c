@@ -114,6 +114,7 @@ static enum exit_code mark(const struct mark_config *c, struct once_target *t,
 static enum exit_code run_mark(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct mark_config *c = given;
+	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES);
 	struct runbook_step *step;
 	struct once_target t;
 	enum exit_code code;
@@ -129,6 +130,9 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 	code = once_target_find(&t, false);
 	if (code == EXIT_YES)
 		code = once_target_find_step(&t, operands.items[1], &step);
+	if (code == EXIT_YES) /* this shows whether the value has expired */
+		code = store_report(runbook_read(&t.book, step, &value, NULL), &t.book.run.why);
+	buf_release(&value);
 	if (code == EXIT_YES)
 		code = mark(c, &t, step);
 	once_target_close(&t);
@@ -190,7 +194,7 @@ enum exit_code repair_forget(struct once_target *t, struct runbook_step *step)
 
 	if (next_undo != NULL && next_undo != step)
 		return refuse_in_rollback(t, next_undo);
-	if (request_record_lease(&b->run) != 0)
+	if (b->run.state == REQUEST_DONE || b->run.state == REQUEST_UNDONE)
 		code = once_target_report(t, runbook_set_lease(b, 0, &is_ours), &is_ours);
 	b->run.code = 0;
 	if (code == EXIT_YES)

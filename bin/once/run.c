@@ -14,6 +14,8 @@
 #include "base/banned.h"
 
 enum {
+	DAY_S = 86400,
+	LARGE_OUTPUT_S = 30 * DAY_S, /* so that results without a limit cannot fill the store */
 	CLOSE_WAIT_MS = 1000 /* cron gives each job an empty pipe, and closes it a moment later */
 };
 
@@ -70,10 +72,11 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 {
 	const struct run_config *c = given;
 	bool has_wait = c->wait_ms != UINT64_MAX;
+	bool has_retention = c->kept_ms != UINT64_MAX;
 	struct invocation in = { .config = c,
 				 .argv = operands.items + 1,
 				 .base_key = c->slot == NULL ? NULL : operands.items[0],
-				 .kept_ms = c->kept_ms,
+				 .kept_ms = has_retention ? c->kept_ms : 0,
 				 .wait_ms = has_wait ? c->wait_ms : 0,
 				 .has_default_wait = !has_wait && !c->never_waits };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -84,6 +87,8 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
+		if (!has_retention)
+			in.kept_ms = DAY_S * 1000;
 		if (in.kept_ms != 0 && in.kept_ms < slot.span_ms)
 			in.kept_ms = slot.span_ms; /* or the command could run twice in a slot */
 	}
@@ -94,6 +99,8 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		if (c->slot != NULL) /* the runs of all slots exclude each other */
 			buf_addf(&in.target.book.run.guard_key, "holdfast/once-slot/%s",
 				 in.base_key);
+		else if (!has_retention)
+			in.target.book.run.large_output_s = LARGE_OUTPUT_S;
 		code = invocation_run(&in, out);
 		write_status(&in);
 		once_target_close(&in.target);
@@ -112,7 +119,7 @@ static const char *validate_slot(const char *text)
 }
 
 static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
-				    .kept_ms = 86400000,
+				    .kept_ms = UINT64_MAX,
 				    .wait_ms = UINT64_MAX,
 				    .command = COMMAND_OPTIONS_DEFAULTS };
 
@@ -120,7 +127,7 @@ static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS 
 static const struct opt run_options[] = {
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct run_config, kept_ms),
-	  .help = "how long to keep the result (default: 24h; 0: forever)" },
+	  .help = "delete the result after this long (default: never; with --slot, 24h)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for a concurrent run and for an unavailable store" },

@@ -93,7 +93,7 @@ static uint64_t deliver(struct visit *v, struct span value)
 
 	if (has_flag(&v->enter, STEP_WANTS_VALUE) && !r->has_value) {
 		r->wants_value = true;
-		log_error("step %s: it is done, but its value is too large or was not recorded; "
+		log_error("step %s: it is done, but its value is too large or is not stored; "
 			  "hint: to supply it, run: %s; to repeat the step: %s",
 			  v->step->path, once_target_mark_hint(t, v->step),
 			  once_target_hint(t, "forget", v->step));
@@ -443,7 +443,7 @@ static uint64_t conclude(struct visit *v)
 static enum store_result write_result(struct visit *v, enum runbook_outcome *outcome)
 {
 	bool replaces_log = v->end.log.len > 0 || (v->has_log && !keeps_log(v));
-	struct runbook_change change = { .value = v->end.value.len > 0 ? &v->end.value : NULL,
+	struct runbook_change change = { .value = v->step->record.has_value ? &v->end.value : NULL,
 					 .log = replaces_log ? &v->end.log : NULL,
 					 .ignores_run = true };
 	enum store_result result = runbook_write(v->call->book, v->step, change, outcome);

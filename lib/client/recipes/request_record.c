@@ -120,12 +120,19 @@ static const struct kv_item *item_of(const struct request_record *r, size_t resu
 	return found->item_count == 0 ? NULL : &r->reply.items[found->first_item];
 }
 
-static void copy_output(const struct kv_item *item, struct buf *out)
+/* A result has both keys, even if they are empty, so a missing one has expired. */
+static void copy_output(struct request_record *r, const struct kv_item *item, struct buf *out,
+			unsigned cut)
 {
 	buf_release(out);
 	buf_init(out, LIMIT_REPLY_BYTES);
-	if (item != NULL)
-		buf_add(out, item->value);
+	if (item == NULL) {
+		r->cut |= request_record_has_result(r) ? cut : 0;
+		return;
+	}
+	buf_add(out, item->value);
+	if (item->lease != r->lease)
+		r->output_lease = item->lease;
 }
 
 static void read_record(const struct kv_item *item, bool has_runner, struct request_record *r)
@@ -180,15 +187,15 @@ enum store_result request_record_read(struct request_record *r, bool wants_outpu
 	if (result != STORE_DONE)
 		return result;
 	r->read_revision = r->reply.revision;
-	r->claim_lease = 0;
+	r->claim_lease = r->output_lease = 0;
 	read_record(item_of(r, 1), item_of(r, 2) != NULL, r);
 	if (r->guard_key.size > 0)
 		read_guard(item_of(r, next++), r);
 	if (r->steps_prefix.size > 0)
 		r->has_steps = item_of(r, next++) != NULL;
 	if (wants_output) {
-		copy_output(item_of(r, next), &r->out);
-		copy_output(item_of(r, next + 1), &r->err);
+		copy_output(r, item_of(r, next), &r->out, REQUEST_OUT_CUT);
+		copy_output(r, item_of(r, next + 1), &r->err, REQUEST_ERR_CUT);
 	}
 	return STORE_DONE;
 }
@@ -351,7 +358,7 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours)
 {
 	struct expected expected = { .lease = lease->id };
-	uint64_t old_lease = r->lease;
+	uint64_t old_lease = r->lease != 0 ? r->lease : r->output_lease;
 	enum store_result result;
 
 	if (r->state == REQUEST_NONE || r->state == REQUEST_UNDONE || r->id[0] == '\0')
@@ -359,7 +366,7 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	r->state = REQUEST_RUNNING;
 	r->print = print;
 	r->attempt++;
-	r->code = r->until_s = r->cut = r->lease = 0;
+	r->code = r->until_s = r->cut = r->lease = r->output_lease = 0;
 	request_format_where(r->where, getpid());
 	r->time_s = clock_wall_ms() / 1000;
 	format_line(r, expected.line);
@@ -369,6 +376,12 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	return result;
 }
 
+static bool expires_early(const struct request_record *r, const struct buf *output)
+{
+	return r->large_output_s != 0 && r->until_s == 0 && request_record_has_result(r) &&
+	       output->size > REQUEST_SMALL_BYTES;
+}
+
 static enum store_result commit_result(struct request_record *r, const struct expected *expected,
 				       bool *is_ours)
 {
@@ -376,8 +389,10 @@ static enum store_result commit_result(struct request_record *r, const struct ex
 
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
 	add_put(&p, &r->key, span_str(expected->line), expected->lease);
-	add_put(&p, &r->out_key, buf_span(&r->out), expected->lease);
-	add_put(&p, &r->err_key, buf_span(&r->err), expected->lease);
+	add_put(&p, &r->out_key, buf_span(&r->out),
+		expires_early(r, &r->out) ? r->output_lease : expected->lease);
+	add_put(&p, &r->err_key, buf_span(&r->err),
+		expires_early(r, &r->err) ? r->output_lease : expected->lease);
 	if (r->state != REQUEST_RETRYING)
 		add_delete(&p, &r->run_key);
 	return commit(r, &p, expected, is_ours);
@@ -437,14 +452,16 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	enum store_result result = STORE_DONE;
 	struct expected expected = { 0 };
 
-	if (kept_s != 0) {
-		store_own_leases(r->store, STORE_KEYS);
+	r->state = state;
+	r->until_s = 0;
+	store_own_leases(r->store, STORE_KEYS);
+	if (kept_s != 0)
 		result = store_lease_grant(r->store, &kept_s, &expected.lease, &r->why);
-		store_own_leases(r->store, STORE_NOBODY);
-	}
+	else if (expires_early(r, &r->out) || expires_early(r, &r->err))
+		result = store_lease_grant(r->store, &r->large_output_s, &r->output_lease, &r->why);
+	store_own_leases(r->store, STORE_NOBODY);
 	if (result != STORE_DONE)
 		return result;
-	r->state = state;
 	r->time_s = clock_wall_ms() / 1000;
 	r->until_s = kept_s == 0 ? 0 : r->time_s + kept_s;
 	format_line(r, expected.line);
@@ -471,7 +488,7 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
 	result = commit(r, &p, &(struct expected){ .lease = 0 }, is_ours);
 	if (result == STORE_DONE && *is_ours) {
 		r->revision = 0;
-		end_lease(r, r->lease);
+		end_lease(r, r->lease != 0 ? r->lease : r->output_lease);
 	}
 	return result;
 }

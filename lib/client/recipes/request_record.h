@@ -30,6 +30,7 @@
 #include "client/store.h"
 
 enum {
+	REQUEST_SMALL_BYTES = 4096, /* output up to this size is kept as long as its record */
 	REQUEST_WHERE_BYTES = 96,
 	REQUEST_ID_BYTES = 33, /* 32 hexadecimal digits and a NUL */
 	REQUEST_LINE_BYTES = 320
@@ -47,7 +48,7 @@ enum request_state {
 	REQUEST_FOREIGN /* the key's value is not a record */
 };
 
-/* Flags for the stored output that is truncated. */
+/* Flags for the stored output that is truncated, or has expired. */
 enum {
 	REQUEST_OUT_CUT = 1,
 	REQUEST_ERR_CUT = 2
@@ -81,12 +82,16 @@ struct request_record {
 	struct buf steps_prefix;
 	bool has_steps; /* there was such a record at the last read */
 
+	/* If the caller sets this, larger output of a result expires after so many seconds. */
+	uint64_t large_output_s;
+
 	/* private */
 	struct store *store;
 	struct buf out_key, err_key, run_key;
 	struct kv_reply reply;
 	uint64_t read_revision; /* store revision at the last read */
 	uint64_t lease; /* the record's lease, or 0 */
+	uint64_t output_lease; /* the lease of its large output, or 0 */
 	uint64_t claim_lease; /* the lease of this process's last claim, or 0 */
 };
 

@@ -3,8 +3,8 @@
  * request record of the kind "once" (client/recipes/request_record.h). The other keys are:
  *
  *	holdfast/once-step/KEY<tab>PATH		a step's record; a nested PATH is OUTER/INNER
- *	holdfast/once-step-value/KEY<tab>PATH	its value, unless that is empty
- *	holdfast/once-step-log/KEY<tab>PATH	the end of its log, likewise
+ *	holdfast/once-step-value/KEY<tab>PATH	its value
+ *	holdfast/once-step-log/KEY<tab>PATH	the end of its log, unless that is empty
  *	holdfast/once-open/KEY			"FAMILY DIRECTORY", while the run is unfinished
  *
  * A step needs no lease: it is running only as long as the attempt of the run that started it.
@@ -84,12 +84,15 @@ void runbook_end_event(struct runbook *b, struct runbook_step *step, enum step_s
 /* Read all steps, which invalidates earlier ones. A malformed record gives STORE_REFUSED. */
 enum store_result runbook_load(struct runbook *b);
 
-/* Read a step again, and append its value and its log to the buffers that are not NULL. */
+/*
+ * Read a step again, and append its value and its log to the buffers that are not NULL. If the
+ * requested value has expired, has_value is cleared.
+ */
 enum store_result runbook_read(struct runbook *b, struct runbook_step *step, struct buf *value,
 			       struct buf *log);
 
 struct runbook_change {
-	const struct span *value, *log; /* NULL: unchanged */
+	const struct span *value, *log; /* NULL: unchanged; a zeroed span: deleted */
 	bool ignores_run; /* write even if the record of the run has changed */
 	bool ignores_step; /* write even if the record of the step has changed */
 };
@@ -118,6 +121,9 @@ enum store_result runbook_set_lease(struct runbook *b, uint64_t lease, bool *is_
 
 /* Delete the steps of a run that has no record. */
 enum store_result runbook_delete_steps(struct runbook *b, bool *is_ours);
+
+/* Let the large values and logs of a finished run expire after run.large_output_s. */
+enum store_result runbook_expire_large_output(struct runbook *b);
 
 /* --- The index of unfinished runbooks. */
 
