@@ -153,26 +153,26 @@ static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 
 /*
  * Fetch a snapshot. A linearizable read first selects a server that has every acknowledged write.
- * Without a quorum, continue with a warning, because that copy may be all that can be saved.
- * Do not retry in that case: a server that has restarted refuses until the quorum is back.
+ * Without a quorum, fail, so that a stale copy never replaces a backup.
  */
 static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
 	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
 	struct member_list list = { .count = 0 };
 	enum store_result result = member_list_read(&list, c, &s->err);
-	bool has_majority = result == STORE_DONE;
 
 	member_list_release(&list);
-	if (result == STORE_DENIED || (!has_majority && endpoints_is_split(c)))
+	if (result == STORE_DENIED || (result != STORE_DONE && endpoints_is_split(c)))
 		return store_report_answer(result, &s->err);
-	if (!has_majority)
-		log_warning("snapshot: no quorum, so the snapshot may lack recent writes: %s; "
-			    "hint: 'paxosctl restore' also accepts a member's data directory",
-			    s->err.text);
+	if (result != STORE_DONE) {
+		log_error("cannot take a snapshot: %s; hint: if the quorum is permanently lost, "
+			  "'paxosctl restore' accepts a stopped member's data directory",
+			  s->err.text);
+		return store_exit(result);
+	}
 	fetch_somewhere(c, s);
-	for (unsigned rounds = 0; has_majority && s->result == STORE_UNAVAILABLE && s->bytes == 0 &&
-				  s->is_busy && clock_now_ms() < end_ms;
+	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
+				  clock_now_ms() < end_ms;
 	     rounds++) {
 		if (rounds == 0)
 			log_warning("snapshot: waiting for the server: %s", s->err.text);

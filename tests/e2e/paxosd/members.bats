@@ -403,6 +403,10 @@ etcd_snapshot_fails()
 	stop_member b
 	[ "$(paxosctl get -t 1m --stale color)" = red ]
 	etcd_snapshot_fails "$HOLDFAST_STORE"
+	echo earlier >backup
+	run -69 paxosctl snapshot -t 500ms backup
+	assert_output_has 'paxosctl restore'
+	assert_file_is backup earlier
 	stop_member a
 	launch a 1 --cluster "$list" --election 50ms
 	wait_until 120 curl -fsS "$HOLDFAST_STORE/v3/maintenance/status" -d '{}'

@@ -163,23 +163,26 @@ lease_has()
 	grep -q 'is lost' printed
 }
 
+# bats test_tags=slow
 @test "paxosd: a snapshot download times out if the server stops responding" {
 	start --data d
-	paxosctl put -t 1m a 1
+	begin_unread_snapshot
+	hold_clock_until stopped paxosctl snapshot -t 500ms copy 2>printed 3>&- 4>&- &
+	wait_until 60 grep -q 'waiting for the server' printed
 	kill -STOP "$pid"
+	touch stopped
 	status=0
-	timeout 60 paxosctl snapshot -t 500ms copy 2>printed 3>&- 4>&- || status=$?
+	wait $! || status=$?
 	kill -CONT "$pid"
+	kill "$other"
 	assert_status 69
 	grep -q 'timed out waiting for data' printed
 	[ ! -e copy ]
 }
 
-# bats test_tags=slow
-@test "paxosd: a snapshot waits until the previous one has finished" {
-	local other
-
-	start --data d
+# Keep the server busy with a snapshot until the process $other is killed.
+begin_unread_snapshot()
+{
 	for key in $(seq 30); do
 		head -c 1000000 /dev/zero | paxosctl put -t 1m "key$key" >revision
 	done
@@ -189,6 +192,12 @@ lease_has()
 	other=$!
 	head -c 1000 <&8 >begun # ensures that this snapshot starts first
 	wait_until 60 is_refused_a_snapshot
+}
+
+# bats test_tags=slow
+@test "paxosd: a snapshot waits until the previous one has finished" {
+	start --data d
+	begin_unread_snapshot
 	paxosctl snapshot -t 1m copy 2>printed 3>&- 4>&- &
 	wait_until 60 grep -q 'waiting for the server: holdfast: another snapshot' printed
 	kill "$other"
