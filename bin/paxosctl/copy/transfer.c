@@ -188,8 +188,12 @@ static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
 		code = refuse_same_store(c, to.revision);
 	if (code == EXIT_YES && !allows_lower_tokens)
 		code = refuse_lower_etcd(c, to.revision);
-	if (code == EXIT_YES && c->start.key_count == 0)
-		log_warning("the source has no keys");
+	if (code == EXIT_YES && c->start.key_count == 0) {
+		log_error("cannot copy: the source has no keys; hint: check the database and the "
+			  "namespace in its URL; if it served only locks, write any key to it "
+			  "with 'paxosctl put', so that the copy preserves the order of tokens");
+		return EXIT_NO_INPUT;
+	}
 	return code == EXIT_YES ? run_pass(c, PASS_CHECK, out) : code;
 }
 

@@ -360,10 +360,18 @@ finish_copy()
 	postgres_start fsync=off
 	# Each transaction of fill_store has its own lease, and a request removes 50 leases.
 	"$HOLDFAST_BUILD/tests/lib/fill_store" "$STORE" 6000
+	paxosctl put -s "$STORE" -t 1m permanent 1
 	postgres_sql "UPDATE holdfast.leases SET deadline = now();
 		UPDATE holdfast.head SET next_expiry = '-infinity'"
 	run -0 paxosctl copy "$STORE" "$a"
-	assert_output_has $'done\t0\t0\t0\t0'
+	assert_output_has $'done\t1\t0\t0\t0'
+}
+
+@test "copy: a source without keys is refused, because its URL may be mistyped" {
+	dcount next -s "$a?namespace=shop" invoice
+	run -66 paxosctl copy "$a?namespace=shpo" "$b"
+	assert_output_has 'the source has no keys'
+	run -66 paxosctl copy --dry-run "$a?namespace=shpo" "$b"
 }
 
 @test "copy: --dry-run, a missing source and a copy onto itself change nothing" {

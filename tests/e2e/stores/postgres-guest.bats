@@ -61,7 +61,7 @@ reads()
 
 	paxosctl put -s local:source key value
 	reads 0 paxosctl copy --dry-run local:source "$STORE"
-	reads 0 paxosctl copy --dry-run "$STORE" "$STORE?application_name=other"
+	reads 66 paxosctl copy --dry-run "$STORE" "$STORE?application_name=other"
 	write_database_plan
 	reads 0 tpc-coord run --dry-run --log log --store "$STORE" plan
 	postgres_sql 'CREATE SCHEMA holdfast AUTHORIZATION app'
