@@ -191,6 +191,20 @@ run_plan()
 	assert_status 0
 }
 
+@test "tpc-coord --dry-run: checks SQLite's deferred foreign keys as a commit does" {
+	# A commit tolerates a violation that already exists.
+	sqlite3 db 'create table late (id references account deferrable initially deferred);
+		insert into late values (9)'
+	plan 'insert into late values (3)'
+	run_plan --dry-run
+	assert_status 1
+	assert_stderr_has 'FOREIGN KEY constraint failed'
+	plan 'insert into late values (3);' 'insert into account (id) values (3)'
+	run_plan --dry-run
+	assert_status 0
+	[ "$(sqlite3 db 'select id from late')" = 9 ]
+}
+
 @test "tpc-coord: rebuilding an SQLite table does not delete the rows that refer to it" {
 	sqlite3 db 'create table child (id references account on delete cascade);
 		insert into child values (1)'

@@ -31,6 +31,9 @@ enum {
 	TEXT_BYTES = 1000
 };
 
+/* No SQL statement makes the checks of a commit, so this work stands for check_deferred_keys. */
+static const char deferred_checks[] = "-- holdfast: check the deferred foreign keys\n";
+
 struct sqlite_branch {
 	struct sqlite_participant *file;
 	struct tree_node *node; /* keyed by branch ID */
@@ -105,11 +108,28 @@ static void end(struct sqlite_branch *b)
 	b->has_row = false;
 }
 
+/* Fail as COMMIT would if the transaction has left a foreign key violated. */
+static void check_deferred_keys(struct sqlite_branch *b)
+{
+	int is_violated = 0, peak;
+
+	b->code = sqlite3_db_status(b->db, SQLITE_DBSTATUS_DEFERRED_FKS, &is_violated, &peak, 0);
+	assert(b->code == SQLITE_OK);
+	if (is_violated) {
+		b->code = SQLITE_CONSTRAINT;
+		(void)err_set(&b->why, 0, "FOREIGN KEY constraint failed");
+	}
+}
+
 /* Run the next batch of the work. A busy statement is not retried; it fails the work. */
 static void work(struct sqlite_branch *b)
 {
 	if (b->work == NULL && begin(b) != SQLITE_OK)
 		return;
+	if (span_equal(b->call->work, span_str(deferred_checks))) {
+		check_deferred_keys(b);
+		return;
+	}
 	if (b->work == NULL)
 		b->work = sqlite_work_new(b->db, b->call);
 	b->work_state = sqlite_work_run(b->work, &b->why);
@@ -363,6 +383,7 @@ const struct participant_type participant_sqlite = {
 	.scheme = "sqlite",
 	.has_path = true,
 	.capabilities = TXN_CAN_COMMIT_ALONE,
+	.deferred_checks = deferred_checks,
 	.create = create_participant,
 	.call = handle_call,
 	.release = release_participant,
