@@ -27,7 +27,7 @@ life_of_a_runbook()
 			once step db -- sh -c "echo missing >&2; test -e ready && echo db >>log"'
 		echo "$image"
 	END
-	run -1 once r -- ./runbook
+	run -1 once --keep-for 1d r -- ./runbook
 	steps_are migrate:done build:done deploy:failed deploy/web:done deploy/db:failed
 	[ "$(once show r deploy/db)" = missing ]
 	[ "$(once status -j r | jq .until)" = null ]

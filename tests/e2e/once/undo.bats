@@ -19,7 +19,7 @@ order()
 
 @test "undo: a failure undoes the steps in reverse order, and the next call starts afresh" {
 	order
-	call 1
+	call 1 --keep-for 1d
 	effects_are charge reserve release refund
 	assert_stderr_has $'<== reserve\n ok reserve: undone'
 	run_is undone
@@ -143,7 +143,7 @@ fail_beside_slow_step()
 @test "undo: a failed undo stops the rollback, and the next call supplies its text" {
 	order
 	touch release.fail
-	call 123
+	call 123 --keep-for 1d
 	effects_are charge reserve
 	[ "$(once status -j r | jq .until)" = null ]
 	rm ./*.fail

@@ -103,8 +103,8 @@ finish_copy()
 	redis_start
 	start_server paxosd
 	export HOLDFAST_STORE=$a
-	once job -- sh -c 'echo result; echo warning >&2'
-	once other -- true
+	once --keep-for 1d job -- sh -c 'echo result; echo warning >&2'
+	once --keep-for 1d other -- true
 	dcount next --id order-1 invoice
 	for _ in 1 2 3; do dcount incr --shards 16 visits; done
 	paxosctl decide leader one
