@@ -22,10 +22,11 @@ enum {
 	VERSION_BYTES = 64 + INLINE_BYTES,
 	FLAG_EPHEMERAL = 1,
 	FLAG_BLOB = 2,
-	CHANGE_HEAD_BYTES = 21,
+	CHANGE_HEAD_BYTES = 29,
 	CHANGE_COST = 128, /* approximate size of a change's two rows, without key and value */
 	KEPT_REVISIONS = 10000,
 	KEPT_BYTES = 64 << 20,
+	KEPT_MS = 3600 * 1000,
 	TRIM_BATCH = 16 /* revisions that are trimmed together, because they share pages */
 };
 
@@ -343,6 +344,7 @@ static int add_change(struct local_state *l, struct span key, const struct local
 	wire_put_u64(&w, change.before_revision);
 	wire_put_u64(&w, change.before_blob);
 	wire_put_u32(&w, (uint32_t)change.before_size);
+	wire_put_u64(&w, l->now_ms);
 	wire_put_raw(&w, key);
 	(void)local_state_key(l, LOCAL_CHANGE);
 	local_state_key_number(l, l->head.revision + 1);
@@ -440,6 +442,7 @@ static int decode_change(const struct local_state *l, const struct rows_entry *r
 	out->before_revision = wire_u64(&w);
 	out->before_blob = wire_u64(&w);
 	out->before_size = wire_u32(&w);
+	out->made_ms = wire_u64(&w);
 	if (wire_done(&key) < 0 || wire_error(&w) < 0 || out->revision > l->head.revision ||
 	    out->number > LOCAL_NUMBER_MAX || out->before_revision >= out->revision)
 		return fail_malformed(err);
@@ -518,16 +521,19 @@ int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 	int r;
 
 	while ((r = local_keys_first_change(l, 0, 0, &change, err)) > 0) {
-		bool is_excess =
-			head->history_count > count_max || head->history_bytes > KEPT_BYTES;
+		bool is_excess = head->history_count > count_max ||
+				 head->history_bytes > KEPT_BYTES ||
+				 change.made_ms + KEPT_MS < l->now_ms;
 
-		if (change.revision >= head->compacted &&
+		if (change.revision >= head->compacted && change.revision > head->trimmed &&
 		    (!is_excess || change.revision == head->revision))
 			return 0;
 		if (dropped_bytes >= bytes)
 			return 1;
-		if (change.revision >= head->compacted)
-			head->compacted = change.revision + 1;
+		/* This revision stays readable, because a read needs only the later changes. */
+		head->trimmed = change.revision;
+		if (change.revision > head->compacted)
+			head->compacted = change.revision;
 		count_max = KEPT_REVISIONS;
 		dropped_bytes += cost_of(&change);
 		r = drop_change(l, &change, err);

@@ -81,6 +81,7 @@ struct local_change {
 	bool is_deletion;
 	uint64_t before_revision, before_blob; /* the version that was replaced; 0: none */
 	size_t before_size;
+	uint64_t made_ms; /* on the store's clock */
 };
 
 /* Find the first change at or after a position. Return 1, or 0 if there is none. */
@@ -97,8 +98,8 @@ int local_keys_written_at(struct local_state *l, struct span key, uint64_t revis
 			  struct kv_item *out, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Compact the history if it is too long or too large, and delete about `bytes` of what has been
- * compacted. Return 1 if more remains to be deleted, or 0.
+ * Compact the history if it is too long, too large or too old, and delete about `bytes` of what has
+ * been compacted. Return 1 if more remains to be deleted, or 0.
  */
 int local_keys_trim(struct local_state *l, uint64_t bytes, struct err *err)
 	__attribute__((warn_unused_result));

@@ -24,7 +24,7 @@
 enum {
 	RESERVED = 100000, /* revisions per reserved block */
 	RESERVED_LEAST = 1000, /* revisions that one transaction may use */
-	HEAD_NUMBERS = 11,
+	HEAD_NUMBERS = 12,
 	ROW_KEY_BYTES = 2 * LIMIT_KV_KEY_BYTES + 64 /* escaping can double a key */
 };
 
@@ -124,9 +124,9 @@ struct head_numbers {
 /* Return the numbers of a head in their stored order. */
 static struct head_numbers numbers_of(struct local_head *h)
 {
-	return (struct head_numbers){ { &h->store_id, &h->revision, &h->compacted, &h->reserved,
-					&h->history_count, &h->history_bytes, &h->blob_count,
-					&h->commit_ms, &h->boot_count, &h->boot_ms,
+	return (struct head_numbers){ { &h->store_id, &h->revision, &h->compacted, &h->trimmed,
+					&h->reserved, &h->history_count, &h->history_bytes,
+					&h->blob_count, &h->commit_ms, &h->boot_count, &h->boot_ms,
 					&h->clock_offset_ms } };
 }
 
@@ -155,7 +155,8 @@ static int read_head(struct local_state *l, struct err *err)
 			wire_fail(&w);
 	}
 	boot_id = wire_raw(&w, LOCAL_BOOT_ID_BYTES);
-	if (wire_done(&w) < 0 || l->head.revision == 0 || l->head.compacted > l->head.revision)
+	if (wire_done(&w) < 0 || l->head.revision == 0 || l->head.compacted > l->head.revision ||
+	    l->head.trimmed > l->head.compacted)
 		return err_set(err, -EBADMSG, "the header is malformed");
 	memcpy(l->head.boot_id, boot_id.data, boot_id.len);
 	return 0;

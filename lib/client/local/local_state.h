@@ -52,6 +52,7 @@ enum {
 struct local_head {
 	uint64_t store_id; /* random */
 	uint64_t revision, compacted;
+	uint64_t trimmed; /* the changes of all later revisions are stored */
 	uint64_t reserved; /* no commit that a power failure can undo has a higher revision */
 	uint64_t history_count, history_bytes; /* revisions that have change rows, and their size */
 	uint64_t blob_count; /* the last blob number in use */

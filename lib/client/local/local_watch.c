@@ -142,12 +142,18 @@ static int check_leases(struct local_leases *leases, struct local_watch *w, stru
 	return r < 0 ? r : 0;
 }
 
+/* Return the oldest revision from which a watch can continue. */
+static uint64_t oldest_revision(const struct local_head *head)
+{
+	return head->trimmed < head->compacted ? head->compacted : head->trimmed + 1;
+}
+
 static int next_body(struct local_leases *leases, void *arg, enum kv_error *error, struct err *err)
 {
 	struct local_watch *w = arg;
 	int r;
 
-	if (w->next_revision < leases->state->head.compacted) {
+	if (w->next_revision < oldest_revision(&leases->state->head)) {
 		*error = KV_ERR_COMPACTED;
 		return 0;
 	}
@@ -190,7 +196,7 @@ enum store_result local_watch_next(struct store_watch *watch, uint64_t timeout_m
 			err_set(err, 0,
 				"changes before revision %llu are no longer available "
 				"(compacted or restored)",
-				(unsigned long long)l->state.head.compacted);
+				(unsigned long long)oldest_revision(&l->state.head));
 		if (result != STORE_DONE)
 			return result;
 		if (w->read_revision >= w->next_revision)

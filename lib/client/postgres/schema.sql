@@ -51,7 +51,8 @@ END $$;
 CREATE TABLE holdfast.head (
     revision        bigint NOT NULL DEFAULT 0,
     compacted       bigint NOT NULL DEFAULT 0,      -- the oldest revision that can be read
-    trimmed         bigint NOT NULL DEFAULT 0,      -- no older change is stored
+    trimmed         bigint NOT NULL DEFAULT 0,      -- the changes of all later revisions are stored
+    history_bytes   bigint NOT NULL DEFAULT 0,      -- the sum of change_bytes over all changes
     milestones      bigint[] NOT NULL DEFAULT '{}', -- every 1,000th revision, oldest first
     since_milestone integer NOT NULL DEFAULT 0,     -- the number of revisions since the last one
     next_expiry     timestamptz NOT NULL DEFAULT 'infinity', -- no lease has an earlier deadline
@@ -98,7 +99,8 @@ CREATE TABLE holdfast.changes (
     old_create  bigint,
     old_mod     bigint,
     old_version bigint,
-    old_lease   bigint
+    old_lease   bigint,
+    made_at     timestamptz NOT NULL DEFAULT clock_timestamp()
 );
 CREATE UNIQUE INDEX changes_by_revision ON holdfast.changes (revision, step, sha256(key));
 
@@ -541,12 +543,21 @@ BEGIN
     RETURN array_prepend(holdfast.field(n), coalesce(items[3:], '{0}'));
 END $$;
 
--- Advance the revision after a change, and keep the last 10,000 to 11,000 revisions readable. They
--- are counted, because revisions can leap.
+-- Return the approximate size of a change. This does not fetch its values.
+CREATE FUNCTION holdfast.change_bytes(key bytea, new_value bytea, old_value bytea) RETURNS integer
+LANGUAGE sql IMMUTABLE AS $$
+    SELECT 128 + length(key) + length(new_value) + coalesce(length(old_value), 0)
+$$;
+
+-- Advance the revision after a change, and compact all but the last 10,000 to 11,000 revisions.
+-- They are counted, because revisions can leap.
 CREATE FUNCTION holdfast.end_revision(h holdfast.head) RETURNS holdfast.head
-LANGUAGE plpgsql IMMUTABLE AS $$
+LANGUAGE plpgsql AS $$
 BEGIN
     h.revision := h.revision + 1;
+    h.history_bytes := h.history_bytes + (
+        SELECT sum(holdfast.change_bytes(key, new_value, old_value)) FROM holdfast.changes
+        WHERE revision = h.revision);
     h.since_milestone := (h.since_milestone + 1) % 1000;
     IF h.since_milestone = 0 THEN
         h.milestones := array_append(h.milestones, h.revision);
@@ -558,21 +569,25 @@ BEGIN
     RETURN h;
 END $$;
 
--- Delete some of the compacted changes: more than a request normally adds.
-CREATE FUNCTION holdfast.trim_changes(h holdfast.head) RETURNS holdfast.head
+-- Delete some of the changes that are compacted, older than an hour or beyond 64 MiB: more than a
+-- request normally adds. A read needs only the changes after its revision, so the last revision
+-- that is trimmed stays readable. In a quiet store, it was the current one until this request.
+CREATE FUNCTION holdfast.trim_changes(h holdfast.head, clock timestamptz) RETURNS holdfast.head
 LANGUAGE plpgsql AS $$
 DECLARE
-    n bigint;
-    newest bigint;
+    c record;
 BEGIN
-    WITH gone AS (
-        DELETE FROM holdfast.changes
-        WHERE ctid = ANY (ARRAY(SELECT ctid FROM holdfast.changes
-                                WHERE revision >= h.trimmed AND revision < h.compacted
-                                ORDER BY revision LIMIT 500))
-        RETURNING revision)
-    SELECT count(*), max(revision) INTO n, newest FROM gone;
-    h.trimmed := CASE WHEN n < 500 THEN h.compacted ELSE newest END;
+    FOR c IN SELECT ctid, revision, made_at,
+                    holdfast.change_bytes(key, new_value, old_value) AS bytes
+             FROM holdfast.changes WHERE revision >= h.trimmed ORDER BY revision LIMIT 500 LOOP
+        EXIT WHEN c.revision >= h.compacted AND c.revision > h.trimmed
+              AND c.made_at >= clock - interval '1 hour'
+              AND (h.history_bytes <= 64 << 20 OR c.revision = h.revision);
+        DELETE FROM holdfast.changes WHERE ctid = c.ctid;
+        h.history_bytes := h.history_bytes - c.bytes;
+        h.trimmed := c.revision;
+        h.compacted := greatest(h.compacted, c.revision);
+    END LOOP;
     RETURN h;
 END $$;
 
@@ -922,7 +937,7 @@ BEGIN
         h.compacted := h.revision;
     END IF;
     IF is_new THEN
-        h.trimmed := h.revision;
+        h.trimmed := h.revision - 1;
     END IF;
     IF may_have_lost THEN
         h.recovery_end := greatest(h.recovery_end,
@@ -1112,7 +1127,7 @@ DECLARE
     high bytea;
 BEGIN
     -- A watch from revision 1 may have begun before the store existed, and has missed nothing.
-    IF next < h.compacted OR next BETWEEN 2 AND h.trimmed - 1 THEN
+    IF next < h.compacted OR next BETWEEN 2 AND h.trimmed THEN
         RETURN '{error,7}'; -- compacted
     ELSIF next <= h.revision THEN
         SELECT * INTO next, events
@@ -1263,16 +1278,13 @@ BEGIN
         cutoff := CASE WHEN h.next_expiry <= clock THEN clock END;
     END IF;
     outcome := holdfast.dispatch(h, request[2], request[3:], clock, cutoff);
-    h := outcome.h;
-    IF h.trimmed < h.compacted THEN
-        h := holdfast.trim_changes(h);
-    END IF;
+    h := holdfast.trim_changes(outcome.h, clock);
     h.has_synced := h.has_synced AND current_setting('fsync') = 'on';
     -- The row is updated even if it is unchanged. At isolation levels above READ COMMITTED, that
     -- makes a concurrent request fail and retry instead of acting on an outdated snapshot.
     UPDATE holdfast.head
-    SET (revision, compacted, trimmed, milestones, since_milestone, next_expiry, failover_wait_s,
-         recovery_end, superseded_by, started_at, location, timeline, has_synced,
+    SET (revision, compacted, trimmed, history_bytes, milestones, since_milestone, next_expiry,
+         failover_wait_s, recovery_end, superseded_by, started_at, location, timeline, has_synced,
          standby_seen_at) = ROW(h.*);
     -- This lasts until the commit, unlike a SET clause.
     IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN

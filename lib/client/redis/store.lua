@@ -54,6 +54,7 @@ local POSITION_MAX, POSITION_VISITS = 200, 2000
 local TRIM_CHANGES = 64 -- per request, in addition to as many as it has made
 local HISTORY = { revisions = 10000, bytes = 2 ^ 26 }
 local HISTORY_WHEN_FULL = { revisions = 100, bytes = 2 ^ 16 }
+local HISTORY_MS = 3600 * 1000
 local HISTORY_PART = 64 -- of maxmemory, so that the history displaces few keys of other users
 
 -- From core/kv/error.h and core/kv/program.h.
@@ -246,6 +247,7 @@ local HEAD_NUMBERS = {
 	'format',
 	'revision',
 	'compacted', -- the oldest revision that can be read
+	'trimmed', -- the changes of all later revisions are stored
 	'history_revisions', 'history_bytes', -- the size of the history
 	'failover_wait_s',
 	'recovery_end_ms',
@@ -371,6 +373,10 @@ local function records_of(change, key, at)
 	return before, (decode_record(key, change, rest))
 end
 
+local function age_ms_of(change)
+	return now_ms - struct.unpack('>d', change:sub(-8))
+end
+
 local function move_attachment(key, before, after)
 	local from, to = before and before.lease or NO_LEASE, after and after.lease or NO_LEASE
 	if from ~= to and from ~= NO_LEASE then
@@ -384,7 +390,7 @@ end
 -- Write one change of head.revision. The old value stays in VALUES until the change is trimmed.
 local function write_change(number, key, before, after)
 	local change = struct.pack('>dI4I4c0', head.revision, number, #key, key) ..
-		encode_record(before) .. encode_record(after)
+		encode_record(before) .. encode_record(after) .. struct.pack('>d', now_ms)
 	call('ZADD', CHANGES, '0', change)
 	head.history_bytes = head.history_bytes + #change + (before and before.size or 0)
 	move_attachment(key, before, after)
@@ -416,6 +422,7 @@ local function write_revision(changes)
 	changes_written = changes_written + #changes
 end
 
+-- A read needs only the changes after its revision, so the revision of this change stays readable.
 local function drop_change(change)
 	local revision, number, key, at = decode_change(change)
 	local before = decode_record(key, change, at)
@@ -425,7 +432,8 @@ local function drop_change(change)
 	end
 	head.history_bytes = head.history_bytes - #change - (before and before.size or 0)
 	head.history_revisions = head.history_revisions - (number == 1 and 1 or 0)
-	head.compacted = math.max(head.compacted, revision + 1)
+	head.trimmed = revision
+	head.compacted = math.max(head.compacted, revision)
 end
 
 -- Drop some of the changes that are compacted or exceed the limits of the history.
@@ -433,15 +441,15 @@ local function trim_history()
 	local limit = is_memory_full and HISTORY_WHEN_FULL or HISTORY
 	local left = TRIM_CHANGES + changes_written
 	for change in changes_from(0) do
+		local revision = decode_change(change)
 		local fits = head.history_revisions <= limit.revisions and
-			head.history_bytes <= limit.bytes
-		if left == 0 or (fits and decode_change(change) >= head.compacted) then
+			head.history_bytes <= limit.bytes and age_ms_of(change) <= HISTORY_MS
+		if left == 0 or (fits and revision >= head.compacted and revision > head.trimmed) then
 			break
 		end
 		drop_change(change)
 		left = left - 1
 	end
-	head.revision = math.max(head.revision, head.compacted) -- the present stays readable
 end
 
 --- Leases.
@@ -1007,7 +1015,8 @@ local function create_store(seen, has_remains)
 		call('ZADD', key, key == DEADLINES and '+inf' or '0', '')
 	end
 	saved_head = {}
-	head.format, head.compacted, head.history_revisions, head.history_bytes = FORMAT, 0, 0, 0
+	head.format, head.compacted, head.trimmed = FORMAT, 0, 0
+	head.history_revisions, head.history_bytes = 0, 0
 	head.failover_wait_s = head.failover_wait_s or DEFAULT_WAIT_S
 	head.recovery_end_ms = head.recovery_end_ms or 0
 	head.had_replicas = head.had_replicas or 0
@@ -1246,7 +1255,7 @@ function verbs.watch(results)
 	local keys = take_keys()
 	local from = take_number()
 	local flags = take_flags()
-	if from ~= 0 and from < head.compacted then
+	if from ~= 0 and (from < head.compacted or from <= head.trimmed) then
 		fail(ERR.COMPACTED)
 	end
 	-- Meet the first watched key, so that its expiry does not wait for the whole backlog.

@@ -148,6 +148,31 @@ assert_cheap()
 	postgres_is_true 'count(*) = 1 FROM holdfast.changes'
 }
 
+@test "postgres schema: a write trims history after an hour, but not what a current reader needs" {
+	local age="UPDATE holdfast.changes SET made_at = made_at - interval '31 minutes'"
+
+	postgres_expect 'ok *' run put output secret 0 ''
+	postgres_sql "$age"
+	postgres_expect 'ok *' run delete output '' ''
+	postgres_expect 'ok * secret *' watch a z "$FIRST" '' '' '' 0
+	last=$(head_column revision)
+	postgres_sql "$age; $age"
+	postgres_expect 'ok *' run put first new 0 ''
+	postgres_is_true "count(*) = 0 FROM holdfast.changes WHERE key = 'output'"
+	postgres_expect 'error 7' watch a z "$last" '' '' '' 0
+	postgres_expect 'error 7' run range a z $((last - 1)) 0 0 0 '' 0 0 0 0
+	postgres_expect 'ok * first value *' run range a z "$last" 0 0 0 '' 0 0 0 0
+	postgres_expect 'ok * first new * first value *' watch a z $((last + 1)) p '' '' 0
+}
+
+@test "postgres schema: the history keeps 64 MiB" {
+	postgres_sql "SELECT count(holdfast.request_v1(
+		ARRAY['0', 'run', 'put', 'a', repeat('x', 1 << 20), '0', '']::bytea[]))
+		FROM generate_series(1, 40)"
+	postgres_is_true 'sum(length(new_value) + length(old_value)) >> 20 BETWEEN 60 AND 64
+		FROM holdfast.changes'
+}
+
 @test "postgres schema: a client reports the error of a schema that has dropped its version" {
 	local why='the store uses version 2, but this program uses version 1'
 

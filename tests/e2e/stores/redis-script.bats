@@ -153,3 +153,28 @@ changes_so_far()
 	repeat 160 'run put a & 0 ""'
 	[ "$(redis_cli primary hlen '{holdfast}:values')" -le 163 ]
 }
+
+# age_history MINUTES: move back the time with which each change ends.
+age_history()
+{
+	redis_cli primary eval "for _, c in ipairs(redis.call('ZRANGE', KEYS[1], 1, -1)) do
+		local made_ms = struct.unpack('>d', c:sub(-8)) - $1 * 60000
+		redis.call('ZREM', KEYS[1], c)
+		redis.call('ZADD', KEYS[1], 0, c:sub(1, -9) .. struct.pack('>d', made_ms))
+	end" 1 '{holdfast}:changes'
+}
+
+@test "redis script: a write trims history after an hour, but not what a current reader needs" {
+	assert_reply 'ok *' run put a old 0 '' put output secret 0 ''
+	age_history 31
+	assert_reply 'ok *' run delete output '' ''
+	[ "$(head_field history_revisions)" = 2 ]
+	last=$(head_field revision)
+	age_history 61
+	assert_reply 'ok *' run put a new 0 ''
+	[[ $(redis_cli primary hvals '{holdfast}:values') != *secret* ]]
+	assert_reply 'error 7' watch a z "$last" '' '' '' 0
+	assert_reply 'error 7' run range a z $((last - 1)) 0 0 0 '' 0 0 0 0
+	assert_reply 'ok * a old *' run range a z "$last" 0 0 0 '' 0 0 0 0
+	assert_reply 'ok * a new * a old *' watch a z $((last + 1)) p '' '' 0
+}

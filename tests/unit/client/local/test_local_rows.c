@@ -246,6 +246,34 @@ static void test_local_rows__the_history_of_large_values_is_limited_in_size(void
 	stop(&f);
 }
 
+static void test_local_rows__a_write_trims_history_after_an_hour(void **state)
+{
+	struct kv_range first = { .keys = all }, last = first;
+	struct store_watch_options options = { .keys = all };
+	struct store_events events;
+	struct store_watch *watch;
+	struct fixture f;
+
+	(void)state;
+	start(&f);
+	put(&f, "a", SPAN_LITERAL("secret"), 0);
+	first.revision = f.reply.revision;
+	put(&f, "a", SPAN_LITERAL("old"), 0);
+	pass_time(&f, 1800, false);
+	lock_and_unlock(&f);
+	assert_int_equal(count_items(&f, first), 1);
+	options.from_revision = last.revision = f.reply.revision;
+	pass_time(&f, 3601, false);
+	put(&f, "a", SPAN_LITERAL("new"), 0);
+	assert_int_equal(read_range(&f, first), STORE_REFUSED);
+	/* A paged read may have begun just before the write. */
+	assert_int_equal(count_items(&f, last), 1);
+	assert_int_equal(store_watch_open(f.store, &options, &watch, NULL), STORE_DONE);
+	assert_int_equal(store_watch_next(watch, 0, &events, NULL), STORE_REFUSED);
+	store_watch_free(watch);
+	stop(&f);
+}
+
 static void test_local_rows__opening_cuts_back_a_wal_that_was_left_large(void **state)
 {
 	static const char value[MIB];
