@@ -484,7 +484,7 @@ enum job_key_state job_key_state_of(const struct job_info *job)
 		return JOB_KEY_CANCELED;
 	if (job->state != CALL_JOB_UNKNOWN && job->started_ms == 0)
 		return JOB_KEY_UNUSED;
-	if (job->state != CALL_JOB_EXITED || (!job->end.is_late && is_inconclusive(job->end.code)))
+	if (job->state != CALL_JOB_EXITED || job->end.is_late || is_inconclusive(job->end.code))
 		return JOB_KEY_IN_DOUBT;
 	return outcome_of(job) == JOB_OUTCOME_OK ? JOB_KEY_SUCCEEDED : JOB_KEY_FAILED;
 }

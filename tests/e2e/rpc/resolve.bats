@@ -78,3 +78,17 @@ follow_hint()
 	follow_hint 'done'
 	run -0 "${call[@]}"
 }
+
+@test "rpc resolve: a command that was terminated at its deadline leaves its key in doubt" {
+	offer work 'tail -f /dev/null' 'timeout = 100ms'
+	serve
+	echo "$server" >hosts
+	call=(rpc call --no-input --id k "$server" work)
+	run -124 "${call[@]}"
+	run -120 "${call[@]}"
+	follow_hint failed
+	run -124 "${call[@]}"
+	run -120 rpc fleet --id k hosts work
+	follow_hint 'done'
+	run -0 "${call[@]}"
+}

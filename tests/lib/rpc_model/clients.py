@@ -90,7 +90,6 @@ class Client:
     def begin(self, verb, request, host, disturbance, number=None):
         attempt = self.history.begin(verb, request, host.name, number)
         attempt.is_disruptive = bool(disturbance.signal or disturbance.timeout)
-        attempt.has_deadline = bool(disturbance.timeout)
         return attempt
 
     def end_with_streams(self, attempt, claim, result):

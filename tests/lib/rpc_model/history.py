@@ -70,7 +70,6 @@ class Attempt:
     begin: int
     end: float = math.inf
     claim: Claim = Claim.NOTHING
-    has_deadline: bool = False
     is_disruptive: bool = False  # the client had a short timeout, was signaled, or canceled the job
     needs_cause: bool = True  # only a fault can excuse a result other than completion
     status: int = None

@@ -38,11 +38,11 @@ class Case:
         return causes
 
     def run_limit(self):
-        """After a failure or a timeout, each new call may run again, but no retry or redelivery."""
+        """Only a new call after a definite failure may run again. A timeout is not definite."""
         calls = [a for a in self.attempts if a.verb in ("call", "fleet", "detach")]
         if self.request.status(self.host) != 0:
             return max(1, len(calls))
-        return max(1, min(len(calls), 1 + sum(a.has_deadline for a in calls)))
+        return 1
 
     def violations(self):
         if len(self.runs) > self.run_limit():
