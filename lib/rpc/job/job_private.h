@@ -150,6 +150,9 @@ bool job_submit(struct job_table *t, const struct job_request *request,
 		const struct job_callbacks *calls, struct job_watch **out, struct call_refused *why)
 	__attribute__((warn_unused_result));
 
+/* Find the latest job with the key of `wanted`. Return 0, -ENOENT or an error of the database. */
+int job_find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out);
+
 enum job_key_state job_key_state_of(const struct job_info *job);
 
 /* Return whether a job has ended in such a way that only an operator can tell its effect. */

@@ -2,6 +2,9 @@
  * Records an operator's answer for a job whose outcome is unknown. The job becomes live again, so
  * that its new result is stored and synced like any other before a caller can see it.
  */
+#include <errno.h>
+#include <string.h>
+
 #include "os/clock.h"
 #include "rpc/job/job_private.h"
 #include "rpc/refusal.h"
@@ -27,6 +30,21 @@ static void set_outcome(struct live_job *j, bool is_done)
 	job_table_wake(j->table, 0);
 }
 
+/* Refuse a job that no longer determines what a call with its key does. */
+static bool check_latest(struct job_table *t, const struct job_info *job, struct call_refused *why)
+{
+	struct stored_job latest;
+	int r = job_find_key(t, job, &latest);
+
+	if (r < 0 && r != -ENOENT)
+		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
+	if (r == -ENOENT || strcmp(latest.info.id, job->id) == 0)
+		return true;
+	(void)err_set(&t->refusal, 0, "the job is superseded: the latest job with its key is %s",
+		      latest.info.id);
+	return refusal_set(why, CALL_DENIED, t->refusal.text);
+}
+
 bool job_table_resolve(struct job_table *t, const struct caller *caller, const char *id,
 		       bool is_done, struct call_refused *why)
 {
@@ -40,6 +58,10 @@ bool job_table_resolve(struct job_table *t, const struct caller *caller, const c
 	if (j != NULL)
 		return refusal_set(why, CALL_DENIED, "the job has not ended");
 	r = job_store_read(t, id, &row, &record);
+	if (r == 0 && !check_latest(t, &record.info, why)) {
+		buf_release(&row.bytes);
+		return false;
+	}
 	if (r == 0 && job_is_in_doubt(&record)) {
 		j = job_new(t, &record);
 		j->stored_bytes = row.bytes.size;

@@ -506,8 +506,7 @@ void job_refuse_key(struct job_table *t, const struct job_info *job, struct call
 	(void)refusal_set(why, is_definite ? CALL_KEY_FAILED : CALL_KEY_CRASHED, t->refusal.text);
 }
 
-/* Find the latest job with the key of `wanted`. Return 0, -ENOENT or an error of the database. */
-static int find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out)
+int job_find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out)
 {
 	const char *latest = "SELECT seq, record FROM jobs WHERE key = ? AND method = ? AND "
 			     "caller = ? ORDER BY seq DESC";
@@ -738,7 +737,7 @@ bool job_submit(struct job_table *t, const struct job_request *request,
 
 	if (!is_admitted(t, request, &record, why))
 		return false;
-	r = find_key(t, &record.info, &earlier);
+	r = job_find_key(t, &record.info, &earlier);
 	if (r < 0 && r != -ENOENT)
 		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
 	if (r == 0 && !check_key(t, request, &earlier, &record, &is_taken, why))

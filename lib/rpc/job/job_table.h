@@ -177,7 +177,7 @@ int job_table_cancel(struct job_table *t, const struct caller *caller, const cha
 /*
  * Record whether a job from job_table_find took effect, if it was lost or cut short. Any other
  * ended job is left alone. Follow the job to learn when the answer is durable. Return false and
- * set *why if the job has not ended or cannot be read.
+ * set *why if the job has not ended, is not the latest with its key, or cannot be read.
  */
 bool job_table_resolve(struct job_table *t, const struct caller *caller, const char *id,
 		       bool is_done, struct call_refused *why) __attribute__((warn_unused_result));

@@ -55,7 +55,8 @@ follow_hint()
 	first=$output
 	follow_hint failed
 	run -120 "${fleet[@]}"
-	output=$first follow_hint failed
+	output=$first
+	run -77 follow_hint failed
 	run -120 "${fleet[@]}"
 	follow_hint 'done'
 	run -0 "${fleet[@]}"
@@ -91,4 +92,17 @@ follow_hint()
 	run -120 rpc fleet --id k hosts work
 	follow_hint 'done'
 	run -0 "${call[@]}"
+}
+
+@test "rpc resolve: a job that a rerun has superseded is refused" {
+	serve_crashing
+	job=$(rpc call --detach --no-input --id k "$server" work)
+	run -120 rpc attach "$server" "$job"
+	run -120 rpc rerun "$server" "$job"
+	latest=$(sed -n 's/.* again as job //p' <<<"$output")
+	run -77 rpc resolve "$server" "$job" 'done'
+	assert_output_has "the latest job with its key is $latest"
+	run -0 rpc resolve "$server" "$latest" 'done'
+	run -0 rpc call --no-input --id k "$server" work
+	[ "$(wc -l <runs)" = 2 ]
 }
