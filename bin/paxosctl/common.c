@@ -5,8 +5,10 @@
 
 #include <errno.h>
 
+#include "base/mem.h"
 #include "base/limit.h"
 #include "client/namespace.h"
+#include "client/open/store_url.h"
 #include "client/open/store_open.h"
 #include "codec/hex.h"
 #include "os/clock.h"
@@ -36,14 +38,15 @@ enum exit_code common_open(const struct paxosctl_options *c, struct store **out)
 
 enum exit_code common_open_servers(const struct paxosctl_options *c, struct endpoints **out)
 {
+	struct store_url parsed = { .address = NULL };
 	struct store_choice choice;
 	struct err err;
 	int r = store_options_choose(&choice, &c->store, STORE_DEFAULT_SERVER, &err);
 
-	if (r == 0 && namespace_validate_url(choice.url) != NULL)
-		r = err_set(&err, -EINVAL, "store URL: %s", namespace_validate_url(choice.url));
-	else if (r == 0 && store_url_is_cluster(choice.url))
-		r = store_open_servers_with(out, store_options_settings(&c->store, choice.location),
+	if (r == 0)
+		r = store_url_parse(&parsed, choice.url, &err);
+	if (r == 0 && store_url_is_cluster(choice.url))
+		r = store_open_servers_with(out, store_options_settings(&c->store, parsed.address),
 					    &err);
 	else if (r == 0)
 		r = err_set(
@@ -55,6 +58,7 @@ enum exit_code common_open_servers(const struct paxosctl_options *c, struct endp
 		log_error("%s", err.text);
 	else if (choice.cluster != 0)
 		endpoints_require_cluster(*out, choice.cluster);
+	mem_free(parsed.address);
 	store_choice_release(&choice);
 	return r < 0 ? store_open_exit(r) : EXIT_YES;
 }

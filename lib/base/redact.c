@@ -91,14 +91,15 @@ static void hide_in_queries(char *text, size_t stars_max)
 }
 
 /* In redis://NAME@HOST, NAME is a user for holdfast, but a password for redis-cli. */
-static void hide_redis_users(char *text)
+static void hide_redis_users(char *text, const char *name)
 {
-	for (char *p = strcasestr(text, "redis"); p != NULL; p = strcasestr(p + 1, "redis")) {
+	for (char *p = strcasestr(text, name); p != NULL; p = strcasestr(p + 1, name)) {
 		enum url_scheme scheme = url_scheme(p);
-		char *user = p + strlen(url_scheme_prefix(scheme)), *at;
+		char *user = p + strcspn(p, ":"), *at;
 
 		if (scheme != URL_REDIS && scheme != URL_REDISS)
 			continue;
+		user += strlen("://");
 		at = memrchr(user, '@', strcspn(user, ":/" WHITESPACE));
 		if (at != NULL)
 			(void)hide(user - 1, at, 3);
@@ -128,7 +129,8 @@ static void hide_all(char *text, size_t stars_max)
 void redact_urls(char *text)
 {
 	hide_all(text, 3);
-	hide_redis_users(text);
+	hide_redis_users(text, "redis");
+	hide_redis_users(text, "valkey");
 }
 
 void redact_remove_passwords(char *text)

@@ -25,6 +25,7 @@ static const struct {
 	{ "tls://", URL_TLS, 0 },              { "ftp://", URL_FTP, 21 },
 	{ "imap://", URL_IMAP, 143 },          { "ldap://", URL_LDAP, 389 },
 	{ "pop3://", URL_POP3, 110 },          { "smtp://", URL_SMTP, 25 },
+	{ "valkey://", URL_REDIS, 0 },         { "valkeys://", URL_REDISS, 0 },
 };
 /* clang-format on */
 

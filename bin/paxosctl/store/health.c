@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "base/url.h"
+#include "client/open/store_url.h"
 #include "client/postgres/postgres_driver.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -31,6 +32,17 @@ static void print_health(const struct paxosctl_options *c, const char *url, cons
 	mem_free(shown);
 }
 
+static int check_primaries(const char *url, uint64_t timeout_ms, struct err *err)
+{
+	struct store_url parsed = { .address = NULL };
+	int r = store_url_parse(&parsed, url, err);
+
+	if (r == 0)
+		r = postgres_driver_check_primaries(parsed.address, timeout_ms, err);
+	mem_free(parsed.address);
+	return r;
+}
+
 enum exit_code health_of_store(const struct paxosctl_options *c, const char *url, struct out *out)
 {
 	uint64_t start_ms = clock_now_ms();
@@ -42,7 +54,7 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 	if (code == EXIT_USAGE)
 		return code;
 	if (code == EXIT_YES && url_scheme(url) == URL_POSTGRES &&
-	    postgres_driver_check_primaries(url, c->store.timeout_ms, &err) < 0) {
+	    check_primaries(url, c->store.timeout_ms, &err) < 0) {
 		store_free(s);
 		print_health(c, url, "split", clock_now_ms() - start_ms, out);
 		log_error("%s", err.text);

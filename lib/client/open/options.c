@@ -15,6 +15,7 @@
 #include "base/redact.h"
 #include "client/namespace.h"
 #include "client/open/config_search.h"
+#include "client/open/store_url.h"
 #include "client/redis/redis_driver.h"
 #include "codec/hex.h"
 #include "codec/tsv.h"
@@ -90,12 +91,11 @@ static char *own_url(const char *url)
 
 static void set_url(struct store_choice *out, const char *url)
 {
-	char *given = namespace_remove_from_url(url);
-
-	out->is_own = strcmp(given, STORE_DEFAULT_LOCAL) == 0;
+	out->is_own = store_url_is_local(url) && strcspn(url, "?") == strlen(STORE_DEFAULT_LOCAL);
 	out->url = out->is_own ? own_url(url) : mem_copy(url, strlen(url));
 	out->location = namespace_remove_from_url(out->url);
-	mem_free(given);
+	if (store_url_is_local(url)) /* callers take the path from it */
+		*strchrnul(out->location, '?') = '\0';
 }
 
 static int choose_by_config(struct store_choice *out, const char *standard, struct err *err)

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/mem.h"
 #include "base/redact.h"
@@ -16,6 +17,7 @@
 #include "client/local/local_store.h"
 #include "client/namespace.h"
 #include "client/open/options.h"
+#include "client/open/store_url.h"
 #include "client/postgres/postgres_driver.h"
 #include "client/redis/redis_driver.h"
 
@@ -55,15 +57,10 @@ bool store_url_is_cluster(const char *url)
 	return url_scheme_is_http(url_scheme(url));
 }
 
-static bool is_redis(const char *url)
-{
-	return url_scheme(url) == URL_REDIS || url_scheme(url) == URL_REDISS;
-}
-
 const char *store_url_validate(const char *url)
 {
-	if (store_url_is_cluster(url) || url_scheme(url) == URL_POSTGRES || is_redis(url) ||
-	    span_starts(span_str(url), SPAN_LITERAL("local:")))
+	if (store_url_is_cluster(url) || url_scheme(url) == URL_POSTGRES ||
+	    store_url_is_redis(url) || store_url_is_local(url))
 		return namespace_validate_url(url);
 	if (strchr(url, '=') != NULL && url_scheme(url) == URL_NO_SCHEME)
 		return "not a URL; hint: instead of libpq's keywords, use postgres://USER@HOST/DB";
@@ -110,7 +107,8 @@ static int open_http(struct store **out, struct store_settings settings, struct 
 	return r;
 }
 
-static int open_postgres(struct store **out, struct store_settings settings, struct err *err)
+static int open_postgres(struct store **out, struct store_settings settings, bool must_exist,
+			 struct err *err)
 {
 	struct database_driver *driver;
 	int r;
@@ -119,16 +117,18 @@ static int open_postgres(struct store **out, struct store_settings settings, str
 		return err_set(err, -EINVAL,
 			       "TLS options do not apply to PostgreSQL stores; hint: add "
 			       "?sslmode=verify-full&sslrootcert=FILE to the URL");
-	r = postgres_driver_open(&driver, settings.url, err);
+	r = postgres_driver_open(&driver, settings.url, must_exist, err);
 	if (r == 0)
 		*out = database_store_new(driver, settings.timeout_ms);
 	return r;
 }
 
-static int open_redis(struct store **out, struct store_settings settings, struct err *err)
+static int open_redis(struct store **out, struct store_settings settings, bool must_exist,
+		      struct err *err)
 {
 	struct redis_config config = { .url = settings.url,
-				       .password = store_options_redis_password() };
+				       .password = store_options_redis_password(),
+				       .must_exist = must_exist };
 	struct database_driver *driver;
 	int r = 0;
 
@@ -145,7 +145,23 @@ static int open_redis(struct store **out, struct store_settings settings, struct
 	return r;
 }
 
-static int open_backend(struct store **out, struct store_settings settings, struct err *err)
+static int open_local(struct store **out, struct store_settings settings, bool must_exist,
+		      struct err *err)
+{
+	const char *path = settings.url + strlen("local:");
+	struct stat status;
+
+	if (must_exist && (stat(path, &status) == 0 ? status.st_size == 0 : errno == ENOENT))
+		return err_set(
+			err, -ENOENT,
+			"store %s: the store does not exist, and the URL has must_exist=yes; "
+			"hint: check the path, and that its file system is mounted",
+			path);
+	return local_store_open(out, path, settings.timeout_ms, settings.may_recreate, err);
+}
+
+static int open_backend(struct store **out, struct store_settings settings, bool must_exist,
+			struct err *err)
 {
 	struct span text = span_str(settings.url), local = SPAN_LITERAL("local:");
 	int r;
@@ -153,12 +169,11 @@ static int open_backend(struct store **out, struct store_settings settings, stru
 	if (store_url_is_cluster(settings.url))
 		r = open_http(out, settings, err);
 	else if (url_scheme(settings.url) == URL_POSTGRES)
-		r = open_postgres(out, settings, err);
-	else if (is_redis(settings.url))
-		r = open_redis(out, settings, err);
+		r = open_postgres(out, settings, must_exist, err);
+	else if (store_url_is_redis(settings.url))
+		r = open_redis(out, settings, must_exist, err);
 	else if (span_starts(text, local) && text.len > local.len)
-		r = local_store_open(out, settings.url + local.len, settings.timeout_ms,
-				     settings.may_recreate, err);
+		r = open_local(out, settings, must_exist, err);
 	else
 		r = err_set(err, -EINVAL, "store %s: %s", redact_address(text).text,
 			    strchr(settings.url, '=') != NULL ? store_url_validate(settings.url)
@@ -171,15 +186,15 @@ static int open_backend(struct store **out, struct store_settings settings, stru
 int store_open_with(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct span name = namespace_of_url(span_str(settings.url));
-	const char *wrong = namespace_validate_url(settings.url);
-	char prefix[NAMESPACE_PREFIX_BYTES], *location;
-	int r;
+	char prefix[NAMESPACE_PREFIX_BYTES];
+	struct store_url url;
+	int r = store_url_parse(&url, settings.url, err);
 
-	if (wrong != NULL)
-		return err_set(err, -EINVAL, "store URL: %s", wrong);
-	settings.url = location = namespace_remove_from_url(settings.url);
-	r = open_backend(out, settings, err);
-	mem_free(location);
+	if (r < 0)
+		return r;
+	settings.url = url.address;
+	r = open_backend(out, settings, url.must_exist, err);
+	mem_free(url.address);
 	if (r < 0 || name.len == 0)
 		return r;
 	(void)snprintf(prefix, sizeof(prefix), NAMESPACE_ROOT "%.*s/", (int)name.len, name.data);

@@ -67,9 +67,6 @@
 /* Clients that create the store take turns. The key is "holdfast" in ASCII. */
 #define CREATION_LOCK_SQL "SELECT pg_catalog.pg_advisory_xact_lock(7525352680829580148);\n"
 
-/* The only parameter of a URL that is not for libpq. */
-#define MUST_EXIST "must_exist=yes"
-
 enum {
 	NAME_BYTES = 100,
 	BINARY_FORMAT = 1,
@@ -90,15 +87,6 @@ struct postgres_driver {
 	bool has_probed; /* the other servers were probed just now, for the current request */
 	bool sets_isolation; /* the server's default is above READ COMMITTED */
 };
-
-/* Return the URL for libpq, which the caller frees. Its scheme must be in lower case. */
-static char *libpq_url(const char *url, bool *must_exist_out)
-{
-	char *copy = url_normalize(url);
-
-	*must_exist_out = url_remove_parameter(copy, MUST_EXIST);
-	return copy;
-}
 
 /* --- Statements. */
 
@@ -477,11 +465,10 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 	uint64_t deadline_ms = clock_now_ms() + timeout_ms;
 	struct postgres_connection c = { .url = NULL };
 	struct probe first = { .value = "" }, found;
-	bool must_exist;
 	size_t count;
 	int r = 0;
 
-	c.url = libpq_url(url, &must_exist);
+	c.url = url_normalize(url);
 	if (pq_library_check_address(c.url, err) < 0) {
 		mem_free(c.url);
 		return 0;
@@ -533,7 +520,7 @@ static enum database_outcome call_server(struct database_driver *d,
 
 	if (outcome == DATABASE_MISSING && p->must_exist) {
 		err_set(err, 0,
-			"the store does not exist, and the URL has " MUST_EXIST "; hint: check the "
+			"the store does not exist, and the URL has must_exist=yes; hint: check the "
 			"name of the database, or restore it");
 		return DATABASE_UNUSABLE;
 	}
@@ -597,10 +584,10 @@ static void set_name(struct postgres_driver *p, const char *url)
 		       (int)(parts.authority.len + parts.path.len), parts.authority.data);
 }
 
-int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
+int postgres_driver_open(struct database_driver **out, const char *url, bool must_exist,
+			 struct err *err)
 {
-	bool must_exist;
-	char *normal = libpq_url(url, &must_exist);
+	char *normal = url_normalize(url);
 	int r = pq_library_check_address(normal, err);
 	struct postgres_driver *p;
 

@@ -16,9 +16,10 @@ extern const char postgres_schema_sql[];
 /*
  * Create a driver for a postgres:// or postgresql:// URL, which is copied, without contacting a
  * server. Return 0, -EINVAL if the URL is malformed, or -ELIBACC if libpq is not installed.
+ * The URL has only parameters of libpq. With must_exist, a missing store is an error.
  */
-int postgres_driver_open(struct database_driver **out, const char *url, struct err *err)
-	__attribute__((warn_unused_result));
+int postgres_driver_open(struct database_driver **out, const char *url, bool must_exist,
+			 struct err *err) __attribute__((warn_unused_result));
 
 /*
  * Ask each server of a URL whether it accepts writes, without touching any store. Return -EEXIST if

@@ -36,6 +36,7 @@ struct redis_driver {
 	struct redis_url url; /* completed with the passwords from elsewhere */
 	struct buf name;
 	struct tls_client *tls; /* NULL: plain text */
+	char flags[NUM_TEXT_BYTES]; /* ARGV[1] of the script */
 	char script_sha1[41];
 	struct redis_endpoint server; /* of the connection; its text is empty if none is known */
 	uint64_t asked_sentinels_ms;
@@ -189,7 +190,7 @@ static enum database_outcome send_script(struct redis_driver *d, const struct da
 				     span_str(has_source ? redis_store_lua : d->script_sha1),
 				     SPAN_LITERAL("1"),
 				     SPAN_LITERAL("{holdfast}:head"),
-				     span_str(d->url.accepts_data_loss ? "1" : "0"),
+				     span_str(d->flags),
 				     span_str(d->appendfsync) };
 	struct database_fields request = call->request;
 	struct span inspect[] = { request.items[0], SPAN_LITERAL("inspect"),
@@ -387,6 +388,8 @@ int redis_driver_open(struct database_driver **out, const struct redis_config *c
 	d->base.can_fail_over = d->url.sentinel != NULL;
 	if (d->url.sentinel == NULL)
 		d->server = d->url.hosts[0];
+	(void)num_put((d->url.accepts_data_loss ? 1U : 0U) + (config->must_exist ? 2U : 0U),
+		      d->flags);
 	set_name(d);
 	hash_script(d->script_sha1);
 	*out = &d->base;

@@ -16,6 +16,7 @@ struct redis_config {
 	const char *url;
 	const char *password; /* used if the URL has neither a password nor a file; may be NULL */
 	struct tls_options tls; /* for rediss:// */
+	bool must_exist; /* a missing store is an error, instead of being created */
 };
 
 /*

@@ -65,6 +65,10 @@ static const struct known_error known_errors[] = {
 	{ "ERR DB index is out of range",
 	  "the database does not exist; hint: check the number after the / in the URL",
 	  DATABASE_UNUSABLE, false },
+	{ "NOSTORE ",
+	  "the store does not exist, and the URL has must_exist=yes; hint: check the number of the "
+	  "database, or restore it; to start with an empty store, make one call without must_exist",
+	  DATABASE_UNUSABLE, false },
 	{ "ERR the store has format ", "the store was created by another version of holdfast",
 	  DATABASE_UNUSABLE, true },
 	{ "ERR unknown command", "the server lacks a command that a store needs", DATABASE_UNUSABLE,

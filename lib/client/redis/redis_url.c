@@ -153,6 +153,14 @@ static char **find_parameter(struct redis_url *url, struct span name, char **acc
 	return NULL;
 }
 
+bool redis_url_is_parameter(struct span name)
+{
+	struct redis_url url;
+	char *accept;
+
+	return find_parameter(&url, name, &accept) != NULL;
+}
+
 static int parse_query(struct redis_url *url, struct span query, struct err *err)
 {
 	char *accept = NULL;
@@ -163,9 +171,7 @@ static int parse_query(struct redis_url *url, struct span query, struct err *err
 		char **place = find_parameter(url, name, &accept);
 
 		if (place == NULL)
-			r = invalid(err, "unknown parameter; hint: the parameters are "
-					 "accept_data_loss, namespace, password_file, sentinel, "
-					 "sentinel_password_file and sentinel_user");
+			r = invalid(err, "unknown parameter");
 		else if (*place != NULL)
 			r = invalid(err, "a parameter is repeated");
 		else if (value.len == 0)

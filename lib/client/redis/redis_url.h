@@ -17,6 +17,9 @@
 #include "base/err.h"
 #include "base/span.h"
 
+#define REDIS_URL_PARAMETERS \
+	"accept_data_loss, password_file, sentinel, sentinel_password_file and sentinel_user"
+
 enum {
 	REDIS_URL_BYTES = 4096,
 	REDIS_HOSTS_MAX = 16,
@@ -53,6 +56,9 @@ struct redis_url {
  */
 int redis_url_parse(struct redis_url *out, struct span text, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return whether name is one of REDIS_URL_PARAMETERS. */
+bool redis_url_is_parameter(struct span name);
 
 /* Free the strings and reset url. */
 void redis_url_release(struct redis_url *url);

@@ -2,7 +2,8 @@
 -- protocol in docs/PROTOCOLS.md, and gives the answer that lib/core/kv would give.
 --
 --	KEYS[1]     {holdfast}:head
---	ARGV[1]     1 if the client accepts a server that may evict or forget keys, otherwise 0
+--	ARGV[1]     the sum of 1 if the client accepts a server that may evict or forget keys,
+--	            and 2 if the store must not be created
 --	ARGV[2]     the server's appendfsync: empty if the client has not asked, or "unknown"
 --	ARGV[3...]  the request
 --
@@ -68,7 +69,8 @@ local COMPARE_RESULTS = { [0] = 'equal', 'greater', 'less', 'not equal' }
 local DESCEND = 2
 local NO_LEASE = '0' -- lease IDs have 63 bits, so they stay text
 
-local accepts_data_loss = ARGV[1] == '1'
+local accepts_data_loss = ARGV[1] == '1' or ARGV[1] == '3'
+local must_exist = ARGV[1] == '2' or ARGV[1] == '3'
 local appendfsync = ARGV[2]
 local call = redis.call
 
@@ -1050,6 +1052,8 @@ local function open_store(seen)
 	load_head()
 	if key_count > 0 and key_count < #ALL_KEYS and not accepts_data_loss then
 		refuse('unsafe', 'some of the keys {holdfast}:* have been evicted or deleted')
+	elseif key_count < #ALL_KEYS and must_exist then
+		stop(redis.error_reply('NOSTORE the store does not exist'))
 	elseif key_count < #ALL_KEYS then
 		create_store(seen, key_count > 0)
 	elseif seen > head.revision or head.run_id ~= info_field('run_id') or

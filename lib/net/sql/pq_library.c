@@ -74,3 +74,20 @@ int pq_library_check_address(const char *address, struct err *err)
 	pq->PQfreemem(why);
 	return r;
 }
+
+bool pq_library_refuses(struct span parameter)
+{
+	struct buf uri = BUF_INIT(SIZE_MAX / 2);
+	PQconninfoOption *options;
+
+	if (dynlib_load(&library, NULL) < 0)
+		return false;
+	buf_add_str(&uri, "postgres:///?");
+	buf_add(&uri, parameter);
+	options = pq->PQconninfoParse(uri.data, NULL);
+	buf_release(&uri);
+	if (options == NULL)
+		return true;
+	pq->PQconninfoFree(options);
+	return false;
+}

@@ -7,6 +7,7 @@
 #include <libpq-fe.h>
 
 #include "base/err.h"
+#include "base/span.h"
 #include "os/dynlib.h"
 
 /* One list generates both the function pointers and the symbol names. */
@@ -73,5 +74,8 @@ extern const struct pq_library *const pq;
  */
 int pq_library_check_address(const char *address, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return whether libpq is installed and refuses NAME=VALUE as a parameter of a URI. */
+bool pq_library_refuses(struct span parameter);
 
 #endif

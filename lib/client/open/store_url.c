@@ -1,0 +1,109 @@
+/*
+ * Each backend is asked which parameters it knows, so a newer libpq needs no change here.
+ */
+#include "client/open/store_url.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/url.h"
+#include "client/namespace.h"
+#include "client/redis/redis_url.h"
+#include "net/sql/pq_library.h"
+
+#include "base/banned.h"
+
+bool store_url_is_local(const char *url)
+{
+	return span_starts(span_str(url), SPAN_LITERAL("local:"));
+}
+
+bool store_url_is_redis(const char *url)
+{
+	return url_scheme(url) == URL_REDIS || url_scheme(url) == URL_REDISS;
+}
+
+/* Return the '?' before the parameters, or the end of url. libpq allows a '?' in a password. */
+static const char *find_query(const char *url)
+{
+	if (url_scheme(url) == URL_POSTGRES)
+		url = url_split(span_str(url)).authority.data;
+	return strchrnul(url, '?');
+}
+
+static const char *known_parameters(const char *url)
+{
+	if (url_scheme(url) == URL_POSTGRES)
+		return "namespace, must_exist and the parameters of libpq, with percent-encoded "
+		       "values";
+	if (store_url_is_redis(url))
+		return "namespace, must_exist, " REDIS_URL_PARAMETERS;
+	return store_url_is_local(url) ? "namespace and must_exist" : "namespace";
+}
+
+/* Report an unknown parameter. name is a view of url. */
+static int refuse(const char *url, struct span name, struct err *err)
+{
+	if (strchr(name.data, '@') != NULL ||
+	    memmem(url, (size_t)(name.data - url), "password=", strlen("password=")) != NULL)
+		return err_set(err, -EINVAL,
+			       "store URL: unknown parameter (not shown, as it may be part of a "
+			       "password); hint: percent-encode special characters, such as ? as "
+			       "%%3F, & as %%26 and @ as %%40");
+	return err_set(err, -EINVAL,
+		       "store URL: unknown parameter '%.*s'; hint: this store accepts only %s",
+		       (int)name.len, name.data, known_parameters(url));
+}
+
+static int parse_query(const char *url, bool *must_exist, struct buf *address, struct err *err)
+{
+	const char *query = find_query(url);
+	struct span rest = span_from(span_str(query), 1), parameter;
+	bool has_must_exist = false;
+	char separator = '?';
+
+	buf_add(address, span_of(url, (size_t)(query - url)));
+	while (rest.len > 0 && span_cut(&rest, '&', &parameter)) {
+		struct span name = span_of(parameter.data, span_find(parameter, '='));
+		struct span value = span_from(parameter, name.len + 1);
+
+		if (span_equal(name, SPAN_LITERAL("must_exist")) &&
+		    !url_scheme_is_http(url_scheme(url))) {
+			*must_exist = span_equal(value, SPAN_LITERAL("yes"));
+			if (has_must_exist ||
+			    (!*must_exist && !span_equal(value, SPAN_LITERAL("no"))))
+				return err_set(
+					err, -EINVAL,
+					"store URL: specify 'must_exist' once, as yes or no");
+			has_must_exist = true;
+		} else if ((url_scheme(url) == URL_POSTGRES && !pq_library_refuses(parameter)) ||
+			   (store_url_is_redis(url) && redis_url_is_parameter(name))) {
+			buf_add_char(address, separator);
+			buf_add(address, parameter);
+			separator = '&';
+		} else {
+			return refuse(url, name, err);
+		}
+	}
+	return 0;
+}
+
+int store_url_parse(struct store_url *out, const char *url, struct err *err)
+{
+	const char *wrong = namespace_validate_url(url);
+	struct buf address = BUF_INIT(SIZE_MAX / 2);
+	bool must_exist = false;
+	char *location;
+	int r;
+
+	if (wrong != NULL)
+		return err_set(err, -EINVAL, "store URL: %s", wrong);
+	location = namespace_remove_from_url(url);
+	r = parse_query(location, &must_exist, &address, err);
+	if (r == 0)
+		*out = (struct store_url){ buf_detach(&address, NULL), must_exist };
+	buf_release(&address);
+	mem_free(location);
+	return r;
+}

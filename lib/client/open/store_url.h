@@ -1,0 +1,30 @@
+/*
+ * Checks the parameters of a store's URL, and separates those that the stores share from those of
+ * one backend. An unknown parameter is an error, because ignoring it could select another store.
+ */
+#ifndef CLIENT_OPEN_STORE_URL_H
+#define CLIENT_OPEN_STORE_URL_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+
+struct store_url {
+	char *address; /* the URL with only the backend's parameters; the caller frees it */
+	bool must_exist; /* a missing store is an error, instead of being created */
+};
+
+/*
+ * Parse the parameters of url. Return 0 or -EINVAL. The message names the wrong parameter, unless
+ * that may be part of a password. client/namespace.h provides the namespace.
+ */
+int store_url_parse(struct store_url *out, const char *url, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return whether url starts with "local:". */
+bool store_url_is_local(const char *url);
+
+/* Return whether url names a Redis or Valkey server. */
+bool store_url_is_redis(const char *url);
+
+#endif
