@@ -222,6 +222,7 @@ static enum exit_code run_inherited(const struct run_config *c,
 		return EXIT_USAGE;
 	}
 	write_status(c, hold->lock.name, "held", &result, EXIT_YES);
+	store_options_export(&c->store);
 	store_options_hide_credentials(&c->store);
 	(void)execvp(hold->argv[0], hold->argv);
 	result.error = -errno;

@@ -182,6 +182,7 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 
 	if (code != EXIT_YES)
 		return code;
+	store_options_export(&c->store);
 	store_options_hide_credentials(&c->store);
 	store_set_wait(r.store, STORE_WAIT_MS);
 	store_wait_for_recovery(r.store); /* a failover may have followed the grant of the lock */

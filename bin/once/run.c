@@ -92,6 +92,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		if (in.kept_ms != 0 && in.kept_ms < slot.span_ms)
 			in.kept_ms = slot.span_ms; /* or the command could run twice in a slot */
 	}
+	store_options_export(&c->common.store);
 	code = prepare_input(&in);
 	if (code == EXIT_YES)
 		code = once_target_open(&in.target, &c->common.store, key);

@@ -49,7 +49,7 @@ complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew releas
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l on-lost -x -d 'shell command to run if the lock is lost'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l reentrant -d 'do not acquire the lock if an enclosing dlock already holds it'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l status-fd -x -d 'write the outcome to this descriptor as JSON'
-complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER'
+complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER or --store'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c dlock -n 'not __fish_seen_subcommand_from guard acquire renew release who list check break' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

@@ -121,7 +121,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from forget' -l version -d 'show th
 complete -c hbmon -n '__hbmon_types guard -eq 1 --epoch --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
 complete -c hbmon -n '__hbmon_types guard -ge 2 --epoch --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -l epoch -x -d 'number that identifies the incident (default: $HBMON_INCARNATION)'
-complete -c hbmon -n '__fish_seen_subcommand_from guard' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER'
+complete -c hbmon -n '__fish_seen_subcommand_from guard' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER or --store'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
 complete -c hbmon -n '__fish_seen_subcommand_from guard' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'

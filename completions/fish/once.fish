@@ -40,7 +40,7 @@ complete -c once -n 'not __fish_seen_subcommand_from step status steps show list
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -s q -l quiet -d 'report only failures, and neither replays nor the progress of steps'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l diverge -d 'resume a runbook even if it does not come back to where it stopped'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l status-fd -x -d 'write the outcome to this descriptor as JSON'
-complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER'
+complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l pass-credentials -d 'let the command inherit the store password in HOLDFAST_USER or --store'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l retries -x -d 'retry a failed command up to N times (default: 0)'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l retry-delay -x -d 'delay before the first retry, doubled for each further one (default: 1s)'
 complete -c once -n 'not __fish_seen_subcommand_from step status steps show list mark forget gc' -l retry-on -x -d 'retry only after these exit statuses'

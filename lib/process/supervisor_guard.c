@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
@@ -26,7 +27,8 @@ void supervisor_hide_argv(void)
 {
 	char *words = program_invocation_name, *end = environ[0];
 
-	if ((uintptr_t)end > (uintptr_t)words)
+	/* After setenv in an empty environment, environ[0] is not one of those strings. */
+	if ((uintptr_t)end > (uintptr_t)words && (uintptr_t)end < getauxval(AT_EXECFN))
 		memset(words, 0, (size_t)(end - words));
 }
 

@@ -272,6 +272,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			    &w.wanted.keys.key))
 		code = common_open(&c->common, &w.store);
 	if (code == EXIT_YES) {
+		store_options_export(&c->common.store);
 		store_options_hide_credentials(&c->common.store);
 		if (c->has_prefix)
 			w.wanted.keys = store_prefix(w.wanted.keys.key, &end);

@@ -1,6 +1,7 @@
 /*
  * The only module that reads the store's URL from the environment. The order of precedence is the
- * option, the environment variable, the user's file and the host's file.
+ * option, the environment variable, the user's file and the host's file. Without the option, the
+ * --store of an enclosing wrapper applies, and the other sources must agree with it.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include "client/open/options.h"
@@ -15,6 +16,7 @@
 #include "base/redact.h"
 #include "client/namespace.h"
 #include "client/open/config_search.h"
+#include "client/open/outer_store.h"
 #include "client/open/store_url.h"
 #include "client/redis/redis_driver.h"
 #include "codec/hex.h"
@@ -23,6 +25,8 @@
 #include "storage/shared_file.h"
 
 #include "base/banned.h"
+
+#define BY_WRAPPER "an enclosing --store"
 
 static const char *variable(const char *name)
 {
@@ -118,18 +122,62 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 	return r;
 }
 
+/* Apply the --store of an enclosing wrapper to the configured store, or release c and fail. */
+static int choose_by_wrapper(struct store_choice *c, const char *outer, struct err *err)
+{
+	if (c->named_by != NULL && !outer_store_matches(c->url)) {
+		(void)err_set(err, 0,
+			      "cannot choose a store: an enclosing command has --store %s but %s "
+			      "specifies another store; hint: give this command its own --store",
+			      outer, c->named_by);
+		store_choice_release(c);
+		return -EINVAL;
+	}
+	if (c->named_by == NULL || redact_has_password(outer)) {
+		store_choice_release(c);
+		set_url(c, outer);
+		c->named_by = mem_copy(BY_WRAPPER, strlen(BY_WRAPPER));
+	}
+	return 0;
+}
+
 int store_options_choose(struct store_choice *out, const struct store_options *options,
 			 const char *standard, struct err *err)
 {
 	const char *url = options->url != NULL ? options->url : variable("HOLDFAST_STORE");
 	const char *by = options->url != NULL ? "--store" : "HOLDFAST_STORE";
+	const char *outer = options->url != NULL ? NULL : outer_store_url();
+	int r = 0;
 
 	*out = (struct store_choice){ .url = NULL };
-	if (url == NULL)
-		return choose_by_config(out, standard, err);
-	set_url(out, url);
-	out->named_by = mem_copy(by, strlen(by));
-	return 0;
+	if (url == NULL) {
+		r = choose_by_config(out, standard, err);
+	} else {
+		set_url(out, url);
+		out->named_by = mem_copy(by, strlen(by));
+	}
+	return r == 0 && outer != NULL ? choose_by_wrapper(out, outer, err) : r;
+}
+
+/* Return the TLS options, completed with those of an enclosing wrapper on the same store. */
+static struct tls_options effective_tls(const struct store_options *options)
+{
+	const char *url = options->url != NULL ? options->url : outer_store_url();
+
+	if (url == NULL || !outer_store_matches(url))
+		return options->tls;
+	return tls_options_merge(options->tls, outer_store_tls());
+}
+
+void store_options_export(const struct store_options *options)
+{
+	struct store_choice choice = { .url = NULL };
+
+	if (options->url == NULL)
+		return;
+	set_url(&choice, options->url);
+	outer_store_export(choice.url, effective_tls(options), options->passes_credentials);
+	store_choice_release(&choice);
 }
 
 void store_choice_release(struct store_choice *c)
@@ -199,7 +247,7 @@ struct store_settings store_options_settings(const struct store_options *options
 {
 	return (struct store_settings){ .url = url,
 					.timeout_ms = options->timeout_ms,
-					.tls = options->tls,
+					.tls = effective_tls(options),
 					.login = options->login,
 					.requires_tls = tls_options_is_specified(options->tls),
 					.may_recreate = options->is_new };

@@ -57,7 +57,7 @@ struct store_options {
 #define STORE_PASS_CREDENTIALS_OPTION \
 	{ .name = "pass-credentials", .kind = OPT_FLAG, .value = 1, \
 	  .offset = offsetof(struct store_options, passes_credentials), \
-	  .help = "let the command inherit the store password in HOLDFAST_USER" }
+	  .help = "let the command inherit the store password in HOLDFAST_USER or --store" }
 /* clang-format on */
 
 #define STORE_USER_VARIABLE "HOLDFAST_USER"
@@ -70,9 +70,9 @@ struct store_options {
 
 struct store_choice {
 	char *url; /* a bare "local:" is expanded to the path of the default store */
-	char *location; /* url without its namespace */
+	char *location; /* url without its namespace; for a local store, without any parameter */
 	bool is_own; /* the user's default local store; see store_options_own_path */
-	char *named_by; /* "--store", "HOLDFAST_STORE" or the path of a file; NULL: none */
+	char *named_by; /* such as "--store", "HOLDFAST_STORE" or a path; NULL: none */
 	uint64_t cluster; /* required by the file that specified the store; 0: any */
 };
 
@@ -80,6 +80,9 @@ struct store_choice {
  * Select the store from the first source that specifies one: the options, HOLDFAST_STORE,
  * $XDG_CONFIG_HOME/holdfast.conf, /etc/holdfast.conf, or the default URL `standard`. Return an
  * error from config_load on failure. Release *out with store_choice_release.
+ *
+ * Unless the options specify a store, the --store of an enclosing wrapper replaces the default.
+ * Return -EINVAL if the variable or a file specifies a different one.
  */
 int store_options_choose(struct store_choice *out, const struct store_options *options,
 			 const char *standard, struct err *err) __attribute__((warn_unused_result));
@@ -106,6 +109,9 @@ char *store_options_user(void);
 
 /* Return the Redis password from REDISCLI_AUTH, or NULL. */
 const char *store_options_redis_password(void);
+
+/* Pass --store and its TLS options, if specified, to the commands that are started afterwards. */
+void store_options_export(const struct store_options *options);
 
 /*
  * Remove HOLDFAST_USER from this process's environment, so that commands do not inherit the store

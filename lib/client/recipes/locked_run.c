@@ -466,6 +466,7 @@ void locked_run(const struct locked_run_options *options, struct locked_run_resu
 	all.lock.command = command.data == NULL ? "" : command.data;
 	if (options->keeps_running)
 		all.lock.kind = LOCK_OUTLASTS;
+	store_options_export(options->store);
 	out->error = open_all(&h);
 	all.lock.outlives_process = h.liveness_fd < 0;
 	if (out->error < 0) {

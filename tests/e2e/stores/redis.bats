@@ -202,6 +202,8 @@ prepare_tls()
 	redis_start "tls-port $port" "${tls[@]}"
 	assert_fails 77 'certificate' "$url" --tls-ca ca.pem
 	assert_next 1 "$url" --tls-ca ca.pem --tls-cert client.pem --tls-key client.key
+	dlock -s "$url" -t 60s --tls-ca ca.pem --tls-cert client.pem --tls-key client.key x -- \
+		env -C / -u HOLDFAST_STORE dcount next -t 60s inherited
 	printf 'tls-%s = %s\n' ca "$PWD/ca.pem" cert "$PWD/client.pem" key "$PWD/client.key" \
 		>holdfast.conf
 	chmod 644 holdfast.conf
