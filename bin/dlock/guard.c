@@ -126,6 +126,7 @@ const struct opt_verb guard_verb = {
 	.operands_min = 3,
 	.operands_max = SIZE_MAX,
 	.command_at = 3,
+	.needs_dashes = true,
 	.options = options,
 	.run = run,
 };

@@ -45,7 +45,7 @@ static const struct opt options[] = {
 	{ .name = "exclusive", .letter = 'x', .kind = OPT_FLAG, .value = LOCK_EXCLUSIVE,
 	  .offset = offsetof(struct run_config, mode), .help = "take an exclusive lock (default)" },
 	{ .name = "command", .letter = 'c', .kind = OPT_TEXT, .argument = "TEXT",
-	  .offset = offsetof(struct run_config, command),
+	  .is_command = true, .offset = offsetof(struct run_config, command),
 	  .help = "run TEXT with /bin/sh -c" },
 	{ .name = "slots", .letter = 'N', .kind = OPT_NUMBER, .argument = "N", .min = 1,
 	  .max = 65536, .offset = offsetof(struct run_config, slots),
@@ -351,6 +351,7 @@ const struct opt_verb run_verb = {
 	.operands_min = 1, /* with --command */
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
+	.needs_dashes = true,
 	.options = options,
 	.groups = option_groups,
 	.config = &config,

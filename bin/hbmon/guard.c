@@ -273,6 +273,7 @@ const struct opt_verb guard_verb = {
 	.operands_min = 2,
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
+	.needs_dashes = true,
 	.options = options,
 	.config = &config,
 	.run = run,

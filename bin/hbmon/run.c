@@ -584,6 +584,7 @@ const struct opt_verb run_verb = {
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.command_at = 1,
+	.needs_dashes = true,
 	.options = options,
 	.config = &config,
 	.run = run,

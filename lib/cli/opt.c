@@ -124,6 +124,59 @@ static bool is_number(const struct opt_verb *verb, const char *word)
 	return word[0] >= '0' && word[0] <= '9' && opt_find_letter(verb, word[0]) == NULL;
 }
 
+static bool is_operand(const struct opt_verb *verb, const char *word)
+{
+	return word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1);
+}
+
+/*
+ * Return the option that word names, or NULL. In a group of letters, that is the last one. Set
+ * *takes_next if the following word is the option's argument.
+ */
+static const struct opt *option_of(const struct opt_verb *verb, const char *word, bool *takes_next)
+{
+	const char *rest = word + 1;
+	const struct opt *o;
+
+	if (*rest == '-') {
+		size_t size = strcspn(++rest, "=");
+
+		o = opt_find(verb, span_of(rest, size));
+		rest += size;
+	} else {
+		do
+			o = opt_find_letter(verb, *rest++);
+		while (o != NULL && o->kind == OPT_FLAG && *rest != '\0');
+	}
+	*takes_next = o != NULL && o->kind != OPT_FLAG && *rest == '\0';
+	return o;
+}
+
+struct opt_outline opt_outline(const struct opt_verb *verb, int argc, char **argv)
+{
+	struct opt_outline outline = { .first = NULL };
+
+	for (int i = 0; i < argc; i++) {
+		const char *word = argv[i];
+		const struct opt *o;
+		bool takes_next;
+
+		if (strcmp(word, "--") == 0) {
+			outline.has_command = true;
+			break;
+		}
+		if (is_operand(verb, word)) {
+			outline.first = outline.first == NULL ? word : outline.first;
+			continue;
+		}
+		o = option_of(verb, word, &takes_next);
+		outline.has_unknown_option |= o == NULL;
+		outline.has_command |= o != NULL && o->is_command;
+		i += takes_next;
+	}
+	return outline;
+}
+
 /*
  * Check the operands before "--". If there are any, all those that precede the command must be
  * present, so that the command's words are not mistaken for them. With needs_dashes, they always
@@ -137,10 +190,15 @@ static enum exit_code check_end(const struct opt_verb *verb, size_t count, struc
 	return EXIT_USAGE;
 }
 
-static enum exit_code refuse_missing_dashes(const struct opt_verb *verb, char *const *operands,
+static enum exit_code refuse_missing_dashes(const struct opt_verb *verb, const struct cursor *c,
 					    struct err *err)
 {
-	err_set(err, -EINVAL, "missing -- after %s: expected %s", operands[0], verb->operands);
+	const char *problem = "missing -- before the command";
+
+	for (int i = c->at; i < c->argc; i++)
+		if (strcmp(c->argv[i], "--") == 0)
+			problem = "too many operands before --";
+	err_set(err, -EINVAL, "%s: expected %s", problem, verb->operands);
 	return EXIT_USAGE;
 }
 
@@ -196,11 +254,11 @@ enum exit_code opt_parse(const struct opt_verb *verb, int argc, char **argv,
 	while (c.at < argc && code == EXIT_YES) {
 		char *word = argv[c.at++];
 
-		if (is_ended || word[0] != '-' || word[1] == '\0' || is_number(verb, word + 1)) {
+		if (is_ended || is_operand(verb, word)) {
 			argv[count++] = word;
 			if (!is_ended && verb->needs_dashes && !c.has_command &&
 			    count == verb->command_at)
-				code = refuse_missing_dashes(verb, argv, err);
+				code = refuse_missing_dashes(verb, &c, err);
 			is_ended = is_ended || count + c.replaced == verb->command_at;
 		} else if (strcmp(word, "--") == 0) {
 			is_ended = true;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/redact.h"
 #include "base/span.h"
 #include "cli/opt_help.h"
 #include "cli/opt_parse.h"
@@ -89,6 +90,55 @@ static void warn_of_late_options(const struct opt_verb *verb, struct opt_operand
 	}
 }
 
+static const struct opt_verb *default_verb(const struct opt_tool *tool)
+{
+	return tool->default_verb == NULL ? NULL : find_verb(tool, tool->default_verb);
+}
+
+static bool refuse_verb_as_name(const struct opt_tool *tool, const char *name)
+{
+	log_error("%s is a verb of %s; hint: to use it as a name, write: %s %s %s -- COMMAND", name,
+		  tool->name, tool->name, tool->default_verb, name);
+	return false;
+}
+
+/*
+ * If the default verb runs a command, the first word can be a verb or a name. It must be a name if
+ * "--" or -c gives a command, and a verb otherwise. Log an error and return false if it is not.
+ */
+static bool check_first_word(const struct opt_tool *tool, const struct opt_verb *verb,
+			     bool is_named, int argc, char **argv)
+{
+	const struct opt_verb *standard = default_verb(tool);
+	struct opt_outline line;
+	const char *near;
+
+	if (standard == NULL || standard->command_at == 0 || (is_named && verb->command_at != 0))
+		return true;
+	line = opt_outline(verb, argc, argv);
+	if (is_named && line.has_unknown_option)
+		line = opt_outline(standard, argc, argv);
+	if (is_named)
+		return !line.has_command || refuse_verb_as_name(tool, verb->name);
+	if (line.first == NULL || line.has_unknown_option)
+		return true; /* the parser reports these */
+	verb = find_verb(tool, line.first);
+	if (verb != NULL && line.has_command && verb->command_at == 0)
+		return refuse_verb_as_name(tool, verb->name);
+	if (verb != NULL) {
+		log_error("%s: the verb must precede all options (see %s --help)", verb->name,
+			  tool->name);
+		return false;
+	}
+	if (line.has_command)
+		return true;
+	near = opt_nearest_verb(tool, span_str(line.first));
+	log_error("unknown verb %s%s%s (see %s --help); hint: to run a command, write: %s %s",
+		  redact_address(span_str(line.first)).text, near == NULL ? "" : ": did you mean ",
+		  near == NULL ? "" : near, tool->name, tool->name, standard->operands);
+	return false;
+}
+
 /* Parse the arguments and run the verb. is_named is false if the verb was chosen by default. */
 static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_verb *verb,
 			       bool is_named, int argc, char **argv, struct out *out)
@@ -104,6 +154,8 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 		opt_help_verb(tool, verb, out);
 		return EXIT_YES;
 	}
+	if (!check_first_word(tool, verb, is_named, argc, argv))
+		return EXIT_USAGE;
 	code = opt_parse(verb, argc, argv, &operands, &err);
 	if (code != EXIT_YES) {
 		log_error("%s%s%s (see %s%s%s --help)", err.text,
@@ -115,12 +167,6 @@ static enum exit_code run_verb(const struct opt_tool *tool, const struct opt_ver
 	asked = opt_question(verb);
 	if (asked != NULL)
 		return asked->answer(verb->config, operands, out);
-	/* Do not treat a misplaced verb as a name and run its operands as a command. */
-	if (!is_named && verb->command_at != 0 && find_verb(tool, operands.items[0]) != NULL) {
-		log_error("%s: the verb must precede all options (see %s --help)",
-			  operands.items[0], tool->name);
-		return EXIT_USAGE;
-	}
 	if (verb->warns_of_late_options)
 		warn_of_late_options(verb, operands, exempt);
 	code = verb->run(verb->config, operands, out);
@@ -136,7 +182,7 @@ static bool print_help(const struct opt_tool *tool, int argc, char **argv, struc
 	const struct opt_verb *verb = argc < 3 ? NULL : find_verb(tool, argv[2]);
 	/* When a command follows, "help" may be the name of a lock. */
 	bool is_word = strcmp(argv[1], "help") == 0 &&
-		       (argc == 2 || verb != NULL || tool->default_verb == NULL);
+		       (argc == 2 || (argc == 3 && verb != NULL) || tool->default_verb == NULL);
 
 	if (is_word && verb != NULL)
 		opt_help_verb(tool, verb, out);
@@ -211,8 +257,8 @@ static enum exit_code dispatch_verb(const struct opt_tool *tool, int argc, char 
 	const struct opt_verb *verb = argc < 2 ? NULL : find_verb(tool, argv[1]);
 	int skipped = verb == NULL ? 1 : 2;
 
-	if (verb == NULL && tool->default_verb != NULL)
-		verb = find_verb(tool, tool->default_verb);
+	if (verb == NULL)
+		verb = default_verb(tool);
 	if (argc < 2)
 		return verb == NULL ? refuse_verb(tool, 0, argv + argc)
 				    : run_verb(tool, verb, false, 0, argv + argc, out);

@@ -17,4 +17,13 @@ const struct opt *opt_find_letter(const struct opt_verb *verb, char letter);
  */
 const struct opt *opt_question(const struct opt_verb *verb);
 
+struct opt_outline {
+	const char *first; /* the first operand before "--", or NULL */
+	bool has_command; /* there is "--", or an option such as -c */
+	bool has_unknown_option;
+};
+
+/* Describe the arguments of a verb without storing, validating or rearranging them. */
+struct opt_outline opt_outline(const struct opt_verb *verb, int argc, char **argv);
+
 #endif

@@ -16,7 +16,7 @@ size_rows() {
 	[ "$mode" = --write ] || stores_keys=1000
 	"${measure%/*}/fill_store" "$large_url" "$stores_keys" || failed "filling $1"
 	# shellcheck disable=SC2016 # expanded by the loop
-	for call in 'dlock x true' 'once "$$-$i" -- true' 'dcount incr x'; do
+	for call in 'dlock x -- true' 'once "$$-$i" -- true' 'dcount incr x'; do
 		budget row wall 0.67 "$1: 20 calls of ${call%% *} with $stores_keys keys" \
 			"export HOLDFAST_STORE=$large_url; $stores_loop $call; done" \
 			'an empty store' \
@@ -28,7 +28,7 @@ size_rows() {
 database_rows() {
 	lock_url=$empty_url
 	budget row wall 0.33 "$1: 20 commands under dlock" \
-		"$stores_loop dlock --store $lock_url x true; done" "$2" "$stores_loop $3; done"
+		"$stores_loop dlock --store $lock_url x -- true; done" "$2" "$stores_loop $3; done"
 	measure_handover
 	budget limited "$1: a queued command, including the handover of the lock" \
 		'the time limit' 0.1

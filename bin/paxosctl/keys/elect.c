@@ -165,6 +165,7 @@ const struct opt_verb elect_verb = {
 	.operands_min = 1,
 	.operands_max = SIZE_MAX,
 	.command_at = 3,
+	.needs_dashes = true,
 	.options = options,
 	.config = &config,
 	.run = run,

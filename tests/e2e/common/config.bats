@@ -56,7 +56,7 @@ has_hosts()
 	echo "store = local:$PWD/store.db" >user/holdfast.conf
 	HOLDFAST_STORE=local:$PWD/store.db dlock x -- \
 		env -i PATH="$PATH" XDG_CONFIG_HOME="$XDG_CONFIG_HOME" sh -c \
-		'dlock -n x true; echo $?' >code
+		'dlock -n x -- true; echo $?' >code
 	assert_file_is code 75
 }
 
@@ -96,7 +96,7 @@ refuses()
 		unshare -m true 2>/dev/null || skip 'no mount namespace here'
 		here=(unshare -m sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh)
 	fi
-	for call in 'dcount incr x' 'dlock x true' 'once x -- true'; do
+	for call in 'dcount incr x' 'dlock x -- true' 'once x -- true'; do
 		# shellcheck disable=SC2086
 		run_tool "${here[@]}" $call
 		assert_status 0
@@ -124,8 +124,8 @@ refuses()
 	[ "$("${b[@]}" dcount incr x)" = 2 ]
 	[ "$(dcount incr x)" = 3 ]
 	"${b[@]}" dlock acquire --ttl 1m y
-	run -75 "${a[@]}" dlock -n y true
-	dlock x -- "${a[@]}" sh -c 'dlock -n x true; echo $?' >code
+	run -75 "${a[@]}" dlock -n y -- true
+	dlock x -- "${a[@]}" sh -c 'dlock -n x -- true; echo $?' >code
 	assert_file_is code 75
 	run -77 setpriv --reuid=65533 --regid=65533 --clear-groups dcount get x
 }

@@ -27,7 +27,7 @@ says_under()
 	local count
 
 	for count in 6 12; do
-		says_under -n "$count" 'ulimit -n' dlock x true
+		says_under -n "$count" 'ulimit -n' dlock x -- true
 	done
 	says_under -n 5 'ulimit -n' dcount incr x
 	says_under -n 5 'ulimit -n' once x -- true
@@ -37,7 +37,7 @@ says_under()
 
 @test "limits: a call that exceeds ulimit -f fails and has no effect" {
 	says_under -f 8 'ulimit -f' dcount incr x
-	says_under -f 8 'ulimit -f' dlock x true
+	says_under -f 8 'ulimit -f' dlock x -- true
 	says_under -f 8 'ulimit -f' once x -- true
 	says_under -f 8 'ulimit -f' paxosctl put x 1
 	seq 10000 >many

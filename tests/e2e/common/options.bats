@@ -20,9 +20,9 @@ load ../../lib/common
 		ckcheck sum --json --format sfv
 		hbmon status --exit-code --json
 		ckcheck sum --progress --no-progress
-		dlock -n -w 1 lock true
-		dlock --shared -x lock true
-		dlock --shared -N 2 lock true
+		dlock -n -w 1 lock -- true
+		dlock --shared -x lock -- true
+		dlock --shared -N 2 lock -- true
 		dlock acquire --nonblock -w 1 lock
 		hashring plan --steps 2 --keys old new
 		once -n -w 1 key -- true
@@ -36,6 +36,6 @@ load ../../lib/common
 }
 
 @test "options: two spellings of one option can be combined" {
-	dlock -s "local:$PWD/store" -n --nonblock lock true
+	dlock -s "local:$PWD/store" -n --nonblock lock -- true
 	ckcheck sum -z -0 </dev/null
 }

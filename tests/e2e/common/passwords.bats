@@ -19,7 +19,7 @@ assert_hidden()
 @test "a password in a store URL is not printed" {
 	for password in "${passwords[@]}"; do
 		for url in {http://,htp://,}"me:$password@127.0.0.1:1"; do
-			assert_hidden dlock -n --store "$url" name true
+			assert_hidden dlock -n --store "$url" name -- true
 			assert_hidden paxosctl get --store "$url" key
 			assert_hidden env HOLDFAST_STORE="$url" once key -- true
 			assert_hidden tpc-coord recover --log log --store "$url"

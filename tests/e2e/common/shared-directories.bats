@@ -217,7 +217,7 @@ assert_private_is_unchanged()
 	plant_link ../private/new shared/link
 	run ! once -s local:shared/link key -- true
 	assert_output_has 'symbolic link of another user'
-	run ! dlock guard shared/link 1 true
+	run ! dlock guard shared/link 1 -- true
 	run ! dcount next -s local:store --file shared/link ids
 	assert_private_is_unchanged
 }

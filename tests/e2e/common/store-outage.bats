@@ -58,7 +58,7 @@ on_terminal()
 	finish
 	on_terminal once 'once -w 300 k -- touch once.ran'
 	on_terminal dlock 'dlock -w 300 a -- touch dlock.ran'
-	on_terminal elect 'paxosctl elect -w 300 e me touch elect.ran'
+	on_terminal elect 'paxosctl elect -w 300 e me -- touch elect.ran'
 	on_terminal acquire 'dlock acquire -w 300 b'
 	on_terminal decide 'paxosctl decide -w 300 d'
 	on_terminal dcount "dcount watch -w 300 -u 'eq 0' c"

@@ -183,7 +183,7 @@ start_nginx()
 	local url=https://127.0.0.1:1 expected options
 
 	while read -r expected options; do
-		for command in "paxosctl get -s $url a" "dlock -s $url a true" \
+		for command in "paxosctl get -s $url a" "dlock -s $url a -- true" \
 			"ckcheck sum $url/a" "hbmon probe $url"; do
 			read -ra words <<<"$command"
 			[ "${words[0]}" != dlock ] || words=(dlock run "${words[@]:1}")
@@ -271,7 +271,7 @@ start_nginx()
 		# shellcheck disable=SC2086 # a list of words
 		run -77 paxosctl $verb "${alice[@]}" -s "$bad"
 	done
-	run -77 dlock "${alice[@]}" -w 1h -s "$bad" a true
+	run -77 dlock "${alice[@]}" -w 1h -s "$bad" a -- true
 	run -77 once "${alice[@]}" -s "$bad" a -- true
 	run -77 dcount incr "${alice[@]}" -s "$bad" a
 }

@@ -44,7 +44,7 @@ uses()
 		conf 77 paxosd --config top/conf
 		conf 77 tpc-coord recover --config top/conf
 		holdfast.conf 77 $client dcount incr x
-		holdfast.conf 77 $client dlock x true
+		holdfast.conf 77 $client dlock x -- true
 		holdfast.conf 77 $client once x -- true
 		holdfast.conf 77 $client paxosctl get x
 		state 77 $watch --state top/state
@@ -140,7 +140,7 @@ all_refuse()
 
 @test "a wrapped command is not checked, and neither is a tool next to the running one" {
 	chmod 777 hook
-	dlock -s local:store x ./hook
+	dlock -s local:store x -- ./hook
 	once -s local:store x -- ./hook
 	rm ran
 	[ "$HOLDFAST_MODE" = release ] || return 0 # the tools may be wrapped in scripts

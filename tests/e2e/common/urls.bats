@@ -8,7 +8,7 @@ load ../../lib/common
 
 # Each row has a scheme, the exit status when the server is down, and a command.
 rows=(
-	'http 69 dlock -n --timeout 100ms --store URL name true'
+	'http 69 dlock -n --timeout 100ms --store URL name -- true'
 	'https 69 paxosctl get --timeout 100ms --store URL,URL key'
 	'redis 69 once --timeout 100ms --store URL key -- true'
 	'rediss 69 dcount next --timeout 100ms --store URL name'

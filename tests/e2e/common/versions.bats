@@ -87,7 +87,7 @@ launch_pair()
 	monitor=$other send web --insecure 2>sender.log
 	logs sender.log heartbeat
 	logs log heartbeat
-	run_tool hbmon run -n backup --to "$other" --insecure --spool . --retry-for 0 true
+	run_tool hbmon run -n backup --to "$other" --insecure --spool . --retry-for 0 -- true
 	[[ $stderr =~ $(mismatch heartbeat) ]] || fail "$stderr"
 	[ "$(wc -l <sender.log)" = 1 ]
 	run ! grep -e web -e backup events

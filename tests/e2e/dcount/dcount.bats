@@ -131,7 +131,7 @@ leases()
 	dcount del "$c"
 	paxosctl put "$c" 1
 	run -1 paxosctl put --ttl 1h --if-absent "$c" 2
-	run -75 dlock "$c" dlock --wait 0 "$c" true
+	run -75 dlock "$c" -- dlock --wait 0 "$c" -- true
 	run -1 once "$c" -- false
 	once "$c" -- true
 	run -122 once "$c" -- false
@@ -410,11 +410,11 @@ lines_are()
 
 @test "dcount: the error for a lost local store gives a command that creates a new one" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	dlock "$c" true
+	dlock "$c" -- true
 	rm store.db
-	run -69 --separate-stderr dlock "$c" true
+	run -69 --separate-stderr dlock "$c" -- true
 	eval "${stderr#*new store with: }"
-	dlock "$c" true
+	dlock "$c" -- true
 }
 
 # bats test_tags=slow

@@ -50,7 +50,7 @@ statuses()
 
 @test "dlock: the command gets stdin, stdout, stderr and its own options" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	run -0 --separate-stderr dlock "$k" sh -c 'cat; echo err >&2' < <(printf 'a\nb')
+	run -0 --separate-stderr dlock "$k" -- sh -c 'cat; echo err >&2' < <(printf 'a\nb')
 	assert_output_is $'a\nb'
 	assert_stderr_is err
 	run -0 dlock "$k" printf '%s|' 'two words' '$HOME' -n --help --version -- x
@@ -197,10 +197,10 @@ busy()
 	export HOLDFAST_STORE=local:$PWD/store.db
 	[ "$(dlock "$k" -n -c 'echo a; echo b')" = $'a\nb' ]
 	run -64 dlock -c 'touch ran' "$k" touch ran
-	run -64 dlock "$k"
+	run -64 dlock run "$k"
 	[[ $output == *"dlock acquire"* ]]
 	run -64 dlock lst
-	[[ $output == *"did you mean the verb list"* ]]
+	[[ $output == *"did you mean list"* ]]
 	[ ! -e ran ]
 }
 
@@ -362,14 +362,14 @@ left_behind()
 @test "dlock: a verb after options is refused instead of being used as a lock name" {
 	run -64 --separate-stderr dlock --store "local:$PWD/store.db" who touch ran
 	assert_stderr_is 'dlock: who: the verb must precede all options (see dlock --help)'
-	run -0 dlock run --store "local:$PWD/store.db" who touch ran
+	run -0 dlock run --store "local:$PWD/store.db" who -- touch ran
 	[ -e ran ]
 }
 
 # bats test_tags=slow
 @test "dlock: every option of the table is accepted" {
 	export HOLDFAST_STORE=local:$PWD/none/store.db # fails immediately
-	every_option_works dlock run "$k" true
+	every_option_works dlock run "$k"
 	every_option_works dlock who "$k"
 	every_option_works dlock list
 	every_option_works dlock check "$k" 1

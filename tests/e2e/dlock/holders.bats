@@ -171,7 +171,7 @@ broken_before()
 @test "dlock: guard rejects a token that is lower than one it has seen" {
 	dlock guard seen 5 -- sh -c 'exit 3' || [ $? = 3 ]
 	dlock guard seen 5 -- true
-	dlock guard seen 7 cat <<<text | grep -q text
+	dlock guard seen 7 -- cat <<<text | grep -q text
 	run -121 --separate-stderr dlock guard seen 5 -- touch ran
 	assert_stderr_is 'dlock: seen: fencing token 5 is stale: token 7 has already been used'
 	run -64 dlock guard seen x -- touch ran
@@ -276,7 +276,7 @@ here()
 	touch alone.db
 	unshare -m mount --bind store.db alone.db 2>/dev/null || skip 'nothing can be mounted here'
 	run -69 unshare -m sh -c \
-		'mount --bind store.db alone.db && dlock --store local:alone.db a true'
+		'mount --bind store.db alone.db && dlock --store local:alone.db a -- true'
 	assert_output_has 'mount the directory'
 }
 
@@ -473,15 +473,15 @@ holds_on()
 
 @test "dlock: --reentrant refuses a mode that the enclosing call does not guarantee" {
 	export HOLDFAST_STORE=local:$PWD/store.db
-	run -64 dlock --shared z dlock --reentrant z touch ran
+	run -64 dlock --shared z -- dlock --reentrant z -- touch ran
 	assert_output_has 'cannot re-enter z'
-	run -64 dlock --slots 2 z dlock --reentrant z touch ran
-	run -64 dlock --slots 2 z dlock --reentrant --slots 1 z touch ran
-	run -64 dlock --shared z dlock --reentrant --slots 2 z touch ran
+	run -64 dlock --slots 2 z -- dlock --reentrant z -- touch ran
+	run -64 dlock --slots 2 z -- dlock --reentrant --slots 1 z -- touch ran
+	run -64 dlock --shared z -- dlock --reentrant --slots 2 z -- touch ran
 	[ ! -e ran ]
-	dlock z dlock --reentrant --shared z true
-	dlock --shared z dlock --reentrant --shared z true
-	dlock --slots 2 z dlock --reentrant --slots 2 z true
+	dlock z -- dlock --reentrant --shared z -- true
+	dlock --shared z -- dlock --reentrant --shared z -- true
+	dlock --slots 2 z -- dlock --reentrant --slots 2 z -- true
 }
 
 by_hand()

@@ -18,7 +18,7 @@ teardown()
 	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/half_dead_proxy.py" "${HOLDFAST_STORE%%,*}" \
 		>urls 2>proxy.log 3>&- &
 	wait_until 60 test -s urls
-	dlock --store "$(cat urls)" --ttl 4s --wait 100s job touch ran 3>&- &
+	dlock --store "$(cat urls)" --ttl 4s --wait 100s job -- touch ran 3>&- &
 	wait_until 60 test -e watching
 	dlock release --timeout 60s job "$token"
 	wait_until 30 test -e ran

@@ -30,7 +30,7 @@ start_node()
 	touch "$1/alive"
 	"$HOLDFAST_SOURCE/examples/fail-over.sh" node "$1" sh -c '
 		echo $$ >"$1/service"; echo "$DLOCK_TOKEN" >"$1/token"
-		dlock guard highest "$DLOCK_TOKEN" sh -c "echo $1 >>data"
+		dlock guard highest "$DLOCK_TOKEN" -- sh -c "echo $1 >>data"
 		cd "$1" && exec perl "$HOLDFAST_SOURCE/tests/lib/service.pl"' sh "$1" \
 		2>"$1/log" 3>&- 4>&- &
 	echo "$!" >"$1/node"
@@ -83,7 +83,7 @@ assert_failover()
 	[ "$(awk -F '\t' -v s="$1" '$2 == "a" && $3 == s { print $13 }' events.? | sort -u)" = \
 		"$(cat a/token)" ]
 	dlock check service "$(cat b/token)"
-	run -121 dlock guard highest "$(cat a/token)" sh -c 'echo a >>data'
+	run -121 dlock guard highest "$(cat a/token)" -- sh -c 'echo a >>data'
 	assert_file_is data $'a\nb'
 }
 

@@ -191,12 +191,12 @@ load ../../lib/hbmon
 @test "hbmon: every option works" {
 	every_option_works hbmon status
 	every_option_works hbmon report
-	every_option_works hbmon guard web1 true
+	every_option_works hbmon guard web1
 	every_option_works hbmon top
 	every_option_works hbmon set web1 maintenance=on
 	every_option_works hbmon ack web1
 	every_option_works hbmon forget web1
-	every_option_works hbmon run true
+	every_option_works hbmon run
 	every_option_works hbmon probe --once exec:true
 	every_option_works hbmon key web1
 	every_option_works hbmon send '?' true
@@ -210,7 +210,7 @@ load ../../lib/hbmon
 		-- echo hi >/dev/full"
 	assert_status 74
 	assert_stderr_has 'cannot write output: no space left on device'
-	run_tool hbmon run -n kept --to "$monitor" --spool new/spool --retry-for 0 true
+	run_tool hbmon run -n kept --to "$monitor" --spool new/spool --retry-for 0 -- true
 	assert_stderr_has 'the report is kept in new/spool/kept'
 	[ -s new/spool/kept ]
 	run_tool hbmon run -n lost --to "$monitor" --spool /dev/null/spool -- true

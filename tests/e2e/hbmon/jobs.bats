@@ -203,7 +203,7 @@ failure_id()
 @test "jobs: a flood of runs is limited, and its last report still arrives" {
 	declare_job 'every = 1h'
 	watch --config hbmon.conf
-	hbmon run -n backup --to "127.0.0.1:$(free_port)" --spool . --retry-for 0 true
+	hbmon run -n backup --to "127.0.0.1:$(free_port)" --spool . --retry-for 0 -- true
 	cp backup report
 	export TSAN_OPTIONS="${TSAN_OPTIONS-} die_after_fork=0"
 	flood() {

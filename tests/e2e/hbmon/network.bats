@@ -171,7 +171,7 @@ set_nat_ports()
 	start_monitor mon2 --detect 300ms --observers monitor:7788
 	start_sender web monitor:7788,10.0.0.3:7788
 	(exec_with_names web hbmon run -n job --to monitor:7788 --insecure \
-		--spool . true)
+		--spool . -- true)
 	wait_until 30 sees mon1 job up heard
 	wait_until 30 sees mon1 web up heard
 	block web mon2

@@ -132,7 +132,7 @@ cluster_of()
 		assert_status 69
 		assert_stderr_has 'but other servers belong to'
 	done
-	run_tool dlock --store "$second,$first" color true
+	run_tool dlock --store "$second,$first" color -- true
 	assert_status 69
 	run_tool paxosctl health -s "$first,$second"
 	assert_status 1

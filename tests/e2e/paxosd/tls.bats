@@ -153,7 +153,7 @@ logged()
 	HOLDFAST_USER=ann:unused as root paxosctl watch "${replay[@]}" holdfast/a
 	enable_auth
 	logged 'info audit: auth enable address=127.* identity=root .*done'
-	as jobs dlock -t 1m x true
+	as jobs dlock -t 1m x -- true
 	run -77 as jobs paxosctl put ann/a 1
 	logged 'audit: permission denied address=127.* identity=jobs'
 	run -77 as proxy paxosctl get holdfast/a
@@ -167,7 +167,7 @@ logged()
 	HOLDFAST_USER=jobs:any run -77 as jobs paxosctl put holdfast/a 1
 
 	as root paxosctl user delete jobs
-	run -77 as jobs dlock x true
+	run -77 as jobs dlock x -- true
 }
 
 # bats test_tags=slow
@@ -190,7 +190,7 @@ logged()
 	curl_as root /v3/kv/put -fd "{\"key\":\"YQ==\",\"lease\":\"$lease\"}"
 	curl_as jobs /v3/lease/revoke -d "{\"ID\":\"$lease\"}"
 	logged "/lease/revoke: needs write permission for all keys of lease $lease"
-	run -77 as proxy dlock x true
+	run -77 as proxy dlock x -- true
 	assert_output_has "permission denied: the certificate's common name proxy is not a user"
 	curl_as jobs /version -H 'Origin: http://a.example'
 	logged 'audit: origin not allowed address=127.* detail=http://a.example'

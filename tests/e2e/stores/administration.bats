@@ -26,7 +26,7 @@ has_health()
 sets_failover_wait()
 {
 	[ "$(paxosctl failover-wait)" = 60 ]
-	run_tool dlock --ttl 90s x true
+	run_tool dlock --ttl 90s x -- true
 	[ "$status" -ne 0 ]
 	assert_stderr_has 'paxosctl failover-wait'
 	paxosctl failover-wait 2m
@@ -83,9 +83,9 @@ sets_failover_wait()
 
 @test "stores: passwords in the notations of psql and redis-cli are hidden" {
 	for store in 'host=h password=s3cret' "host=::1 password = 'a@ s3cret'"; do
-		run -64 env HOLDFAST_STORE="$store" dlock x true
+		run -64 env HOLDFAST_STORE="$store" dlock x -- true
 		[[ $output == *'not a URL'*hint:* && $output != *s3cret* ]]
-		run -64 dlock -s "$store" x true
+		run -64 dlock -s "$store" x -- true
 		[[ $output == *'not a URL'*hint:* && $output != *s3cret* ]]
 	done
 	for store in 'host=h password=s3cret' redis://s3cret@h rediss://s3cret@h:1 \

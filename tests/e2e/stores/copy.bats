@@ -307,7 +307,7 @@ finish_copy()
 	b=$store_url
 	pad "$a" new
 	once -s "$a" -t 1m job -- true
-	for change in 'paxosctl put color green' 'paxosctl del color' 'dlock x true' \
+	for change in 'paxosctl put color green' 'paxosctl del color' 'dlock x -- true' \
 		'once forget job'; do
 		begin_copy "$a" "$b"
 		# shellcheck disable=SC2086 # a command with its arguments

@@ -156,7 +156,7 @@ prepare_tls()
 	[ "$(redis_cli primary "${rule[@]}")" = OK ]
 	export HOLDFAST_STORE=redis://holdfast@${STORE#redis://}/1 REDISCLI_AUTH=hunter2
 	assert_next 1 "$HOLDFAST_STORE"
-	dlock -t 60s name true
+	dlock -t 60s name -- true
 	[ "$(once -t 60s key -- echo first)" = first ]
 	[ "$(once -t 60s key -- echo first)" = first ]
 	paxosctl put -t 60s a 1
@@ -385,7 +385,7 @@ start_watch()
 	redis_start
 	redis_add_sentinel sentinel
 	# shellcheck disable=SC2016 # expanded by the command's shell
-	dlock -t 60s -s "$(redis_sentinel_url sentinel)" --ttl 5s name \
+	dlock -t 60s -s "$(redis_sentinel_url sentinel)" --ttl 5s name -- \
 		sh -c 'echo $$ >pid; exec tail -f /dev/null' 3>&- 4>&- &
 	holder=$!
 	wait_until 60 test -s pid
