@@ -84,6 +84,14 @@ static bool is_default(const struct opt_tool *tool, const struct opt_verb *verb)
 	return tool->default_verb != NULL && strcmp(tool->default_verb, verb->name) == 0;
 }
 
+const struct opt_verb *opt_default_verb(const struct opt_tool *tool)
+{
+	for (size_t i = 0; tool->verbs[i] != NULL; i++)
+		if (is_default(tool, tool->verbs[i]))
+			return tool->verbs[i];
+	return NULL;
+}
+
 static void point_to_page(const char *page, struct out *out)
 {
 	add(out, "\nFull documentation: man ");
@@ -196,24 +204,51 @@ static bool has_only_default_verb(const struct opt_tool *tool)
 	return is_default(tool, tool->verbs[0]) && tool->verbs[1] == NULL;
 }
 
-void opt_help_tool(const struct opt_tool *tool, struct out *out)
+static void tool_usage(const struct opt_tool *tool, struct out *out)
 {
-	const struct opt_verb *standard = NULL;
+	const struct opt_verb *standard = opt_default_verb(tool);
 
-	if (has_only_default_verb(tool)) {
-		opt_help_verb(tool, tool->verbs[0], out);
-		return;
-	}
-	for (size_t i = 0; tool->verbs[i] != NULL; i++)
-		if (is_default(tool, tool->verbs[i]))
-			standard = tool->verbs[i];
 	add(out, "Usage: ");
 	if (standard != NULL) {
 		usage(tool, standard, out);
 		add(out, "\n       ");
 	}
 	add(out, tool->name);
-	add(out, " VERB [OPTION...] [OPERAND...]\n\n");
+	add(out, " VERB [OPTION...] [OPERAND...]\n");
+}
+
+void opt_help_short(const struct opt_tool *tool, struct out *out)
+{
+	size_t at = 0;
+
+	tool_usage(tool, out);
+	add(out, "Verbs:");
+	for (size_t i = 0; tool->verbs[i] != NULL; i++) {
+		size_t width = 1 + strlen(tool->verbs[i]->name);
+
+		if (strlen("Verbs:") + at + width > HELP_WIDTH) {
+			add(out, "\n      ");
+			at = 0;
+		}
+		out_char(out, ' ');
+		add(out, tool->verbs[i]->name);
+		at += width;
+	}
+	add(out, "\nSee ");
+	add(out, tool->name);
+	add(out, " --help for details.\n");
+}
+
+void opt_help_tool(const struct opt_tool *tool, struct out *out)
+{
+	const struct opt_verb *standard = opt_default_verb(tool);
+
+	if (has_only_default_verb(tool)) {
+		opt_help_verb(tool, tool->verbs[0], out);
+		return;
+	}
+	tool_usage(tool, out);
+	out_char(out, '\n');
 	add(out, tool->summary);
 	out_char(out, '\n');
 	list_verbs(tool, out);

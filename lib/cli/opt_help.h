@@ -11,6 +11,9 @@
 /* Write the output of "TOOL --help". */
 void opt_help_tool(const struct opt_tool *tool, struct out *out);
 
+/* Write the usage lines and the names of the verbs, for a call without arguments. */
+void opt_help_short(const struct opt_tool *tool, struct out *out);
+
 /* Write the output of "TOOL VERB --help". */
 void opt_help_verb(const struct opt_tool *tool, const struct opt_verb *verb, struct out *out);
 
@@ -35,5 +38,8 @@ const char *opt_nearest(const struct opt_verb *verb, struct span name);
 
 /* Return the verb name closest to a mistyped one, or NULL if none is close. */
 const char *opt_nearest_verb(const struct opt_tool *tool, struct span name);
+
+/* Return the verb that may be omitted, or NULL if the tool has none. */
+const struct opt_verb *opt_default_verb(const struct opt_tool *tool);
 
 #endif

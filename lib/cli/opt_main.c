@@ -90,11 +90,6 @@ static void warn_of_late_options(const struct opt_verb *verb, struct opt_operand
 	}
 }
 
-static const struct opt_verb *default_verb(const struct opt_tool *tool)
-{
-	return tool->default_verb == NULL ? NULL : find_verb(tool, tool->default_verb);
-}
-
 static bool refuse_verb_as_name(const struct opt_tool *tool, const char *name)
 {
 	log_error("%s is a verb of %s; hint: to use it as a name, write: %s %s %s -- COMMAND", name,
@@ -109,7 +104,7 @@ static bool refuse_verb_as_name(const struct opt_tool *tool, const char *name)
 static bool check_first_word(const struct opt_tool *tool, const struct opt_verb *verb,
 			     bool is_named, int argc, char **argv)
 {
-	const struct opt_verb *standard = default_verb(tool);
+	const struct opt_verb *standard = opt_default_verb(tool);
 	struct opt_outline line;
 	const char *near;
 
@@ -219,17 +214,23 @@ static const struct opt_verb *misplaced_verb(const struct opt_tool *tool, int ar
 	return verb;
 }
 
-/* Report a missing or unknown verb. */
+static enum exit_code print_short_usage(const struct opt_tool *tool)
+{
+	struct out out;
+
+	out_open(&out, STDERR_FILENO);
+	opt_help_short(tool, &out);
+	return out_finish(&out) < 0 ? EXIT_IO : EXIT_USAGE;
+}
+
+/* Report that the first argument is not a verb. */
 static enum exit_code refuse_verb(const struct opt_tool *tool, int argc, char **argv)
 {
-	const char *near = argc == 0 ? NULL : opt_nearest_verb(tool, span_str(argv[0]));
-	const struct opt_verb *with =
-		argc == 0 || argv[0][0] != '-' ? NULL : verb_with(tool, argv[0]);
+	const char *near = opt_nearest_verb(tool, span_str(argv[0]));
+	const struct opt_verb *with = argv[0][0] != '-' ? NULL : verb_with(tool, argv[0]);
 	const struct opt_verb *typed = with == NULL ? NULL : misplaced_verb(tool, argc, argv);
 
-	if (argc == 0)
-		log_error("missing verb (see %s --help)", tool->name);
-	else if (with != NULL)
+	if (with != NULL)
 		log_error("%s: the verb comes first, as in: %s %s %s (see %s --help)", argv[0],
 			  tool->name, (typed == NULL ? with : typed)->name, argv[0], tool->name);
 	else if (argv[0][0] == '-')
@@ -258,10 +259,11 @@ static enum exit_code dispatch_verb(const struct opt_tool *tool, int argc, char 
 	int skipped = verb == NULL ? 1 : 2;
 
 	if (verb == NULL)
-		verb = default_verb(tool);
+		verb = opt_default_verb(tool);
 	if (argc < 2)
-		return verb == NULL ? refuse_verb(tool, 0, argv + argc)
-				    : run_verb(tool, verb, false, 0, argv + argc, out);
+		return verb == NULL || verb->operands_min > 0
+			       ? print_short_usage(tool)
+			       : run_verb(tool, verb, false, 0, argv + argc, out);
 	if (skipped == 1 && print_help(tool, argc, argv, out))
 		return EXIT_YES;
 	if (asks(verb, argc - skipped, argv + skipped, "--version")) {

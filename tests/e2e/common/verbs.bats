@@ -106,3 +106,11 @@ check_outcomes()
 	done
 	[ ! -e ran ]
 }
+
+@test "verbs: a tool that needs arguments and gets none prints its short usage" {
+	for tool in ckcheck dcount dlock hashring hbmon once paxosctl rpc tpc-coord; do
+		run -64 --separate-stderr "$tool"
+		[[ -z $output && $stderr == "Usage: $tool "* ]]
+		assert_stderr_has " $(verbs_of "$tool" | tail -n 1)"
+	done
+}

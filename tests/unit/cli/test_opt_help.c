@@ -155,8 +155,6 @@ static void test_opt_help__main_runs_the_verb_and_returns_its_exit_status(void *
 static void test_opt_help__a_usage_error_prints_one_line_and_exits_with_64(void **state)
 {
 	(void)state;
-	expect_complaint((struct call){ .words = { NULL } }, EXIT_USAGE,
-			 "demo: missing verb (see demo --help)\n");
 	expect_complaint((struct call){ .words = { "nix" } }, EXIT_USAGE,
 			 "demo: unknown verb nix (see demo --help)\n");
 	expect_complaint((struct call){ .words = { "conut" } }, EXIT_USAGE,
