@@ -108,11 +108,13 @@ static enum exit_code acquire(const void *given, struct opt_operands operands, s
 					.is_ttl_default = true,
 					.is_renewed_by_token = true,
 					.is_try = c->is_try };
-	struct lock_attempt attempt = { .options = options,
-					.wait_ms = c->is_try ? 0 : c->wait_ms,
-					.kept_s = c->ttl_ms == 0 ? DEFAULT_TTL_S
-								 : (c->ttl_ms + 999) / 1000,
-					.is_kept_default = c->ttl_ms == 0 };
+	struct lock_attempt attempt = {
+		.options = options,
+		.wait_ms = c->is_try ? 0 : c->wait_ms,
+		.warn_ms = common_given_timeout_ms(&acquire_verb, operands, &c->store),
+		.kept_s = c->ttl_ms == 0 ? DEFAULT_TTL_S : (c->ttl_ms + 999) / 1000,
+		.is_kept_default = c->ttl_ms == 0
+	};
 	char token[NUM_TEXT_BYTES];
 	struct store *s = NULL;
 	uint64_t lease;

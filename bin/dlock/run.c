@@ -329,6 +329,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 				     .is_ttl_default = c->ttl_ms == 0,
 				     .is_try = c->is_try || c->wait_ms == 0 },
 			   .wait_ms = c->is_try ? 0 : c->wait_ms,
+			   .warn_ms = common_given_timeout_ms(&run_verb, operands, &c->store),
 			   .grace_ms = c->grace_ms,
 			   .least_ms = c->least_ms,
 			   .keeps_running = c->keeps_running,

@@ -378,3 +378,20 @@ left_behind()
 	every_option_works dlock renew "$k" 1
 	every_option_works dlock release "$k" 1
 }
+
+@test "dlock: a wait that outlasts --timeout continues, with one warning that suggests --wait" {
+	export HOLDFAST_STORE=local:$PWD/store.db
+	token=$(dlock acquire --ttl 1h a)
+	dlock --timeout 0.3 a -- touch ran 2>run.log 3>&- &
+	runner=$!
+	wait_until 60 grep -q 'use --wait 300ms' run.log
+	dlock acquire --timeout 0.3 a >/dev/null 2>acquire.log 3>&- &
+	acquirer=$!
+	wait_until 60 grep -q 'use --wait 300ms' acquire.log
+	kill "$acquirer"
+	run ! dlock --timeout 0.3 --wait 0.4 a -- touch ran
+	[[ $output != *'use --wait'* && ! -e ran ]]
+	dlock release a "$token"
+	wait "$runner"
+	[[ -e ran && $(grep -c 'use --wait' run.log) = 1 ]]
+}
