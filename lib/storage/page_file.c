@@ -5,6 +5,7 @@
  */
 #include "storage/page_file.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <sqlite3.h>
 #include <stdio.h>
@@ -12,7 +13,6 @@
 
 #include "base/mem.h"
 #include "storage/page_format.h"
-#include "storage/page_index.h"
 
 #include "base/banned.h"
 
@@ -20,7 +20,16 @@ enum {
 	DB_HEADER_BYTES = 100,
 	TRAILER_SIZE_AT = 20, /* the byte of the database header that holds PAGE_TRAILER_BYTES */
 	WRITE_LOCK = 0, /* among the locks of the WAL index */
+	INDEX_BLOCK_BYTES = 32768,
 	NAME_BYTES = 40
+};
+
+/* The start of the WAL index (https://www.sqlite.org/walformat.html, section 2.1). */
+struct index_header {
+	uint32_t version, unused, change_count;
+	uint8_t is_initialized, is_big_endian;
+	uint16_t page_bytes;
+	uint32_t frame_count;
 };
 
 struct page_file {
@@ -28,7 +37,6 @@ struct page_file {
 	sqlite3_vfs *real_vfs;
 	char name[NAME_BYTES];
 	sqlite3_file *db, *wal; /* files of real_vfs; NULL unless open */
-	struct page_index index;
 	int error; /* for page_file_last_error */
 	uint32_t damaged_page;
 	int64_t frame_offset; /* of the frame header that was just written, or 0 */
@@ -161,6 +169,26 @@ static int db_sync(struct page_file *pages, int flags)
 
 /* --- The WAL. */
 
+/* Return the header of the WAL index, or zeros if there is none. The write lock must be held. */
+static struct index_header read_index_header(sqlite3_file *db)
+{
+	volatile void *block = NULL;
+
+	if (db->pMethods->xShmMap(db, 0, INDEX_BLOCK_BYTES, 0, &block) != SQLITE_OK ||
+	    block == NULL)
+		return (struct index_header){ .frame_count = 0 };
+	return *(volatile struct index_header *)block;
+}
+
+/* Return whether the WAL's checksums have the other byte order. */
+static bool is_wal_swapped(sqlite3_file *db)
+{
+	struct index_header header = read_index_header(db);
+
+	/* The first frame starts a new WAL, in the byte order of this host. */
+	return header.frame_count > 0 && header.is_big_endian != (BYTE_ORDER == BIG_ENDIAN);
+}
+
 /* Return the position of an offset within its frame, or -1 if it is in the header of the WAL. */
 static int64_t position_in_frame(int64_t offset)
 {
@@ -201,7 +229,7 @@ static int wal_write_page(struct page_file *pages, const void *bytes, int64_t of
 	}
 	pages->frame_offset = 0;
 	memcpy(page, bytes, PAGE_BYTES);
-	page_format_seal(page, pages->frame_page, page_index_is_swapped(pages->db));
+	page_format_seal(page, pages->frame_page, is_wal_swapped(pages->db));
 	return wal->pMethods->xWrite(wal, page, PAGE_BYTES, offset);
 }
 
@@ -239,22 +267,11 @@ static int lock_for_writing(struct page_file *pages, int flags)
 	return code;
 }
 
-/* Every transaction begins by taking a shared lock, and SQLite starts again if that is busy. */
 static int shm_lock(sqlite3_file *file, int first, int count, int flags)
 {
-	struct page_file *pages = owner_of(file);
-	sqlite3_file *db = pages->db;
-	int code;
-
 	if (first == WRITE_LOCK && count == 1 && (flags & SQLITE_SHM_EXCLUSIVE) != 0)
-		return lock_for_writing(pages, flags);
-	code = db->pMethods->xShmLock(db, first, count, flags);
-	if (code != SQLITE_OK || flags != (SQLITE_SHM_LOCK | SQLITE_SHM_SHARED) || pages->is_writer)
-		return code;
-	code = page_index_verify(&pages->index, db, pages->wal);
-	if (code != SQLITE_OK)
-		db->pMethods->xShmLock(db, first, count, SQLITE_SHM_UNLOCK | SQLITE_SHM_SHARED);
-	return code;
+		return lock_for_writing(owner_of(file), flags);
+	return real_of(file)->pMethods->xShmLock(real_of(file), first, count, flags);
 }
 
 static int shm_map(sqlite3_file *file, int number, int size, int may_grow, volatile void **out)
@@ -405,7 +422,6 @@ void page_file_free(struct page_file *pages)
 		return;
 	if (pages->real_vfs != NULL)
 		sqlite3_vfs_unregister(&pages->vfs);
-	page_index_release(&pages->index);
 	mem_free(pages);
 }
 
@@ -466,7 +482,7 @@ void page_file_unlock(struct page_file *pages)
 
 uint32_t page_file_frame_count(struct page_file *pages)
 {
-	return page_index_frame_count(pages->db);
+	return read_index_header(pages->db).frame_count;
 }
 
 bool page_file_is_synced(const struct page_file *pages)

@@ -1,9 +1,9 @@
 /*
- * Opens an SQLite database so that damage to its files cannot change what SQLite reads.
+ * Opens an SQLite database so that damage to its pages is detected.
  *
- * - Every page has a checksum (storage/page_format), which is verified whenever the page is read
- *   from the database file or the WAL. A page beyond the end of a truncated file fails too.
- * - The WAL index is verified at the start of each transaction (storage/page_index).
+ * Every page has a checksum (storage/page_format), which is verified whenever the page is read from
+ * the database file or the WAL. A page beyond the end of a truncated file fails too. The WAL index
+ * in PATH-shm is trusted like any other memory; the first connection rebuilds it from the WAL.
  *
  * A WAL that ends too early still looks intact. To detect that, the caller must store a commit
  * number in the first page with every commit (storage/commit_mark). Other programs can read and

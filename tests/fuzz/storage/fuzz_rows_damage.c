@@ -17,7 +17,7 @@ enum {
 	PATH_BYTES = 64,
 	EDIT_BYTES = 4,
 	FILES = 4,
-	EDITED_FILES = 3, /* without the marker, lost commits cannot be detected */
+	EDITED_FILES = 2, /* the WAL index and the marker are trusted */
 	ROW_COUNT = 40,
 	VALUE_BYTES = 100,
 	COMMITS = 30 /* enough for one checkpoint */

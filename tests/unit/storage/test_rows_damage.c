@@ -30,10 +30,6 @@ enum {
 	VALUE_BYTES = 40,
 	FILE_BYTES = 1 << 20,
 	BITS = 8,
-	/* Offsets in the WAL index. */
-	INDEX_COPIED_AT = 96,
-	INDEX_PAGES_END = 136 + 4 * 40,
-	INDEX_SLOTS_AT = 16384,
 	INDEX_BYTES = 32768
 };
 
@@ -218,60 +214,17 @@ static void test_rows_damage__a_flipped_bit_in_a_wal_in_use_is_detected_or_harml
 	remove_fixture(&f);
 }
 
-/* Return whether a byte of the WAL index is in use, or next to a slot that is. */
-static bool is_index_byte_used(const uint8_t *index, size_t at)
+static void test_rows_damage__the_first_connection_rebuilds_a_damaged_wal_index(void **state)
 {
-	if (at < INDEX_SLOTS_AT)
-		return at < INDEX_PAGES_END;
-	return index[at & ~(size_t)1] != 0 || index[(at & ~(size_t)1) - 2] != 0;
-}
-
-static void test_rows_damage__a_flipped_bit_in_the_wal_index_is_harmless(void **state)
-{
+	static const char zeros[INDEX_BYTES / 2]; /* the size of the hash table, which comes last */
 	struct fixture f = make_fixture(5);
 	int fd = open_beside(&f, "-shm");
-	uint8_t *index = mmap(NULL, INDEX_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	static uint8_t intact[INDEX_BYTES];
 
 	(void)state;
-	assert_true(index != MAP_FAILED);
-	memcpy(intact, index, INDEX_BYTES);
-	for (size_t bit = 0; bit < INDEX_BYTES * BITS; bit += unit_is_few() ? 61 : 1) {
-		if (!is_index_byte_used(intact, bit / BITS))
-			continue;
-		memcpy(index, intact, INDEX_BYTES);
-		index[bit / BITS] ^= (uint8_t)(1 << bit % BITS);
-		if (open_and_read(&f) != 5)
-			fail_msg("byte %zu, bit %zu: %d", bit / BITS, bit % BITS,
-				 open_and_read(&f));
-	}
-	munmap(index, INDEX_BYTES);
-	close_rows(&f); /* first, because closing fd drops the locks of the connection */
-	close(fd);
-	remove_fixture(&f);
-}
-
-/* A checkpoint that believed the index would skip frames, and lose them for good. */
-static void test_rows_damage__a_damaged_wal_index_does_not_mislead_a_checkpoint(void **state)
-{
-	static const char bytes[20 * PAGE_BYTES];
-	struct buf blob = BUF_INIT(FILE_BYTES);
-	struct fixture f = make_fixture(0);
-	int fd = open_beside(&f, "-shm");
-
-	(void)state;
-	assert_int_equal(rows_begin(f.rows, ROWS_WRITE, NULL), 0);
-	assert_int_equal(rows_put(f.rows, 1, span_of(bytes, sizeof(bytes)), NULL), 0);
-	assert_int_equal(rows_commit(f.rows, NULL), 0);
-	assert_int_equal(pwrite(fd, &(uint32_t){ 8 }, 4, INDEX_COPIED_AT), 4);
-	for (int round = 1; round < 100; round++)
-		assert_int_equal(write_round(f.rows, ROWS_WRITE_NO_SYNC), round);
 	close_rows(&f);
+	assert_int_equal(pwrite(fd, zeros, sizeof(zeros), sizeof(zeros)), sizeof(zeros));
 	close(fd);
-	assert_int_equal(open_rows(&f, &f.rows), 0);
-	assert_int_equal(rows_get(f.rows, 1, &blob, NULL), 0);
-	assert_int_equal(blob.size, sizeof(bytes));
-	buf_release(&blob);
+	assert_int_equal(open_and_read(&f), 5);
 	remove_fixture(&f);
 }
 
