@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/open/options.h"
+#include "client/store_loss.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -337,6 +338,11 @@ static void revoke_leases(struct change_context *c)
 			(void)store_lease_revoke(c->store, leases[i], &c->err);
 }
 
+static bool may_repeat_number(const struct change_context *c)
+{
+	return c->rule->is_sequence && store_loss_is_pending(c->store);
+}
+
 static enum exit_code run(struct change_context *c, struct change *out)
 {
 	unsigned failures = 0, unknown = 0;
@@ -345,6 +351,8 @@ static enum exit_code run(struct change_context *c, struct change *out)
 	bool is_done = false;
 
 	for (;;) {
+		if (may_repeat_number(c))
+			return store_loss_report(c->store, c->name);
 		out->before = c->now;
 		code = compute_new(c, &out->after);
 		if (code != EXIT_YES)
@@ -370,7 +378,8 @@ static enum exit_code run(struct change_context *c, struct change *out)
 		if (result != STORE_DONE)
 			return store_report(c->is_unsure ? STORE_UNKNOWN : result, &c->err);
 		if (c->reply.results[0].succeeded)
-			return read_final_value(c, out);
+			return may_repeat_number(c) ? store_loss_report(c->store, c->name)
+						    : read_final_value(c, out);
 		unknown = 0;
 		code = catch_up(c, out, &is_done);
 		if (code != EXIT_YES || is_done)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/num.h"
+#include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
@@ -181,6 +182,8 @@ static enum exit_code advance(struct invocation *in, struct waiter *w, struct ou
 		return refuse_crashed(in);
 	if (r->state == REQUEST_RUNNING || r->is_barred)
 		return wait_for_change(in, w);
+	if (store_loss_is_pending(t->store))
+		return store_loss_report(t->store, t->key);
 	if (r->state == REQUEST_NONE && r->has_steps)
 		return store_report(runbook_delete_steps(&t->book, &is_ours), &r->why);
 	code = attempts_run(in);

@@ -29,6 +29,8 @@ struct store_backend {
 	enum store_result (*inspect)(struct store *s, struct store_info *out, struct err *err);
 	/* NULL if the store needs no recovery period. */
 	enum store_result (*set_failover_wait)(struct store *s, uint64_t wait_s, struct err *err);
+	/* NULL if the store records no loss. See store_loss_accept. */
+	enum store_result (*accept_loss)(struct store *s, struct err *err);
 	/* Required if set_failover_wait is set. */
 	enum store_result (*lease_confirm)(struct store *s, uint64_t lease, bool renews,
 					   bool *is_held_out, struct err *err);
@@ -54,6 +56,8 @@ struct store {
 	bool has_reported_wait;
 	bool has_responded; /* a backend sets this if a response gives STORE_UNAVAILABLE */
 	uint64_t recovery_end_ms; /* set by the backend; see store_recovery_ms */
+	char loss[STORE_WARNING_BYTES]; /* set by the backend: why data may be missing, or empty */
+	char *shown_url; /* of a database, without its namespace and password */
 };
 
 struct store_watch {

@@ -212,6 +212,48 @@ run_first_job()
 	expect 'the first job runs' once -s "$STORE" "first$SRANDOM" -- true
 }
 
+# --- A loss of data.
+
+highest_number()
+{
+	sed -n "s/^$1 //p" numbers | sort -n | tail -n 1
+}
+
+has_status()
+{
+	local status=0
+
+	"${@:2}" || status=$?
+	[ "$status" = "$1" ]
+}
+
+# across_loss COMMAND...: COMMAND loses the latest numbers and results. None is repeated, even after
+# the recovery period, and all work continues after the operator's repair.
+across_loss()
+{
+	local namespace
+	local -a job=(once -s "$STORE" -t 1m forgotten -- true)
+
+	start_clients
+	settle number
+	stop_loops
+	"${job[@]}"
+	"$@"
+	start_clients
+	settle lock
+	expect 'a forgotten job is refused' has_status 69 "${job[@]}"
+	expect 'health reports the loss' has_status 1 paxosctl health -s "$STORE" -t 1m
+	for namespace in "${NAMESPACES[@]}"; do
+		dcount set -s "$(in_namespace "$namespace")" -t 1m invoice \
+			"$(highest_number "$namespace")"
+	done
+	paxosctl accept-loss -s "$STORE" -t 1m
+	settle number lock result expiring
+	stop_loops
+	check_numbers
+	check_tokens
+}
+
 # --- The checks at the end.
 
 # report: record the first lines of standard input as violations.
@@ -230,7 +272,7 @@ check_numbers()
 
 	sort numbers | uniq -d | sed 's/.*/the number & was issued twice/' | report
 	for namespace in "${NAMESPACES[@]}"; do
-		highest=$(sed -n "s/^$namespace //p" numbers | sort -n | tail -n 1)
+		highest=$(highest_number "$namespace")
 		expect "the sequence of $namespace is at $highest or above" \
 			test "$(dcount get -s "$(in_namespace "$namespace")" -t 1m invoice)" \
 			-ge "$highest"

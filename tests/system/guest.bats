@@ -7,6 +7,7 @@
 # - holdfast has hardly more sessions than clients, and none when they have ended;
 # - the store keeps only its recent history, and what has not expired;
 # - no acknowledged number, token or result is repeated or lost, and no lock has two holders;
+# - after a flush or a restored dump, sequences and jobs stop until the operator has repaired them;
 # - a running job survives a restart, and a new one waits out a failover.
 #
 #	GUEST_ROUNDS=3     go through the faults three times on each server
@@ -257,6 +258,9 @@ pg_introduce_store()
 	expect 'the tables of the store take less than 32 MB' postgres_is_true \
 		"sum(pg_total_relation_size(oid)) < 32e6 FROM pg_class
 		WHERE relnamespace = 'holdfast'::regnamespace AND relkind = 'r'" "$(<leader)"
+	phase 'an old dump is restored'
+	"$POSTGRES_BIN/pg_dump" -d "$application" -n holdfast -f store.dump
+	across_loss postgres_psql "$application" -c 'DROP SCHEMA holdfast CASCADE' -f store.dump
 	assert_no_violation
 }
 
@@ -356,5 +360,7 @@ rd_benchmark()
 	repeat application benchmark rd_benchmark
 	run_faults rd benchmark
 	expect 'the application keeps its data' test "$(rd_cli get application)" = data
+	phase 'the application clears its cache'
+	across_loss rd_cli flushdb
 	assert_no_violation
 }

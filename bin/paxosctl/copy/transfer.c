@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "client/store_loss.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -52,6 +53,8 @@ static enum exit_code refuse_recovering(struct side *from)
 	if (!store_has_failover_wait(from->store))
 		return EXIT_YES;
 	code = side_report(from, store_inspect(from->store, &info, &from->err));
+	if (code == EXIT_YES && store_loss_is_pending(from->store))
+		return store_loss_report(from->store, "cannot copy"); /* the copy would hide it */
 	if (code != EXIT_YES || info.recovery_ms == 0)
 		return code;
 	log_error("cannot copy: the source is in a recovery period, so it may be in use by lock "

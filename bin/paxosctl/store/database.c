@@ -1,11 +1,12 @@
 /*
- * paxosctl schema and failover-wait: set up a store in PostgreSQL or Redis.
+ * paxosctl schema, failover-wait and accept-loss: administer a store in PostgreSQL or Redis.
  */
 #include <poll.h>
 #include <stddef.h>
 
 #include "base/num.h"
 #include "client/postgres/postgres_driver.h"
+#include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
@@ -103,6 +104,31 @@ static enum exit_code run_failover_wait(const void *given, struct opt_operands o
 	store_free(s);
 	return code;
 }
+
+static enum exit_code run_accept_loss(const void *given, struct opt_operands operands,
+				      struct out *out)
+{
+	struct store *s = NULL;
+	struct err err;
+	enum exit_code code = common_open_whole(given, &s);
+
+	(void)operands; /* there are none, and nothing is printed */
+	(void)out;
+	if (code == EXIT_YES)
+		code = store_report_answer(store_loss_accept(s, &err), &err);
+	store_free(s);
+	return code;
+}
+
+const struct opt_verb accept_loss_verb = {
+	.name = "accept-loss",
+	.summary = "Resume sequences and jobs after a flush or a restore.",
+	.page = "paxosctl-cluster",
+	.operands = "",
+	.options = common_options,
+	.config = &common_config,
+	.run = run_accept_loss,
+};
 
 const struct opt_verb schema_verb = {
 	.name = "schema",

@@ -1,5 +1,5 @@
 /*
- * Asks a local store or a database what it guarantees, and whether it grants locks.
+ * Asks a local store or a database what it guarantees, and whether it accepts writes and locks.
  */
 #include "health.h"
 
@@ -10,7 +10,9 @@
 #include "base/redact.h"
 #include "base/url.h"
 #include "client/open/store_url.h"
+#include "client/database/database_store.h"
 #include "client/postgres/postgres_driver.h"
+#include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
 
@@ -43,9 +45,47 @@ static int check_primaries(const char *url, uint64_t timeout_ms, struct err *err
 	return r;
 }
 
+/* Test a write that changes no key, and that does not create a store in PostgreSQL. */
+static bool can_write(struct store *s, const struct store_info *info, struct err *err)
+{
+	uint64_t ttl_s = 1, lease;
+
+	if (store_has_failover_wait(s) && info->revision == 0)
+		return database_store_can_create(s, err);
+	store_own_leases(s, STORE_KEYS); /* a recovery period allows this kind */
+	if (store_lease_grant(s, &ttl_s, &lease, err) != STORE_DONE)
+		return false;
+	(void)store_lease_revoke(s, lease, err); /* or it expires */
+	return true;
+}
+
+/* Log what is wrong with a store that responds, and return its health. */
+static const char *diagnose(struct store *s, const struct store_info *info)
+{
+	struct err err;
+
+	for (size_t i = 0; i < info->warning_count; i++)
+		log_warning("%s", info->warnings[i]);
+	if (store_loss_is_pending(s)) {
+		(void)store_loss_report(s, "sequences and jobs are stopped"); /* the status is 1 */
+		return "lost";
+	}
+	if (!can_write(s, info, &err)) {
+		log_error("cannot write: %s", err.text);
+		return "unhealthy";
+	}
+	if (info->recovery_ms == 0)
+		return "ok";
+	log_error("the store grants no lock for another %" PRIu64 " s after a failover or restart; "
+		  "unless a synchronous standby took over, it may have lost data",
+		  (info->recovery_ms + 999) / 1000);
+	return "recovering";
+}
+
 enum exit_code health_of_store(const struct paxosctl_options *c, const char *url, struct out *out)
 {
 	uint64_t start_ms = clock_now_ms();
+	const char *health = "down";
 	struct store_info info;
 	struct store *s = NULL;
 	struct err err;
@@ -60,22 +100,13 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 		log_error("%s", err.text);
 		return EXIT_NO;
 	}
-	if (code == EXIT_YES) {
+	if (code == EXIT_YES)
 		code = store_report(store_inspect(s, &info, &err), &err);
-		store_free(s);
+	if (code == EXIT_YES) {
+		health = diagnose(s, &info);
+		code = strcmp(health, "ok") == 0 ? EXIT_YES : EXIT_NO;
 	}
-	if (code != EXIT_YES) {
-		print_health(c, url, "down", clock_now_ms() - start_ms, out);
-		return code;
-	}
-	print_health(c, url, info.recovery_ms > 0 ? "recovering" : "ok", clock_now_ms() - start_ms,
-		     out);
-	for (size_t i = 0; i < info.warning_count; i++)
-		log_warning("%s", info.warnings[i]);
-	if (info.recovery_ms == 0)
-		return EXIT_YES;
-	log_error("the store grants no lock for another %" PRIu64 " s after a failover or restart; "
-		  "unless a synchronous standby took over, it may have lost data",
-		  (info.recovery_ms + 999) / 1000);
-	return EXIT_NO;
+	store_free(s);
+	print_health(c, url, health, clock_now_ms() - start_ms, out);
+	return code;
 }

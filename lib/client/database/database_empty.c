@@ -120,7 +120,7 @@ bool database_empty_answer(const struct span *request, size_t count, struct data
 	} else if (is(verb, "inspect")) {
 		add_words(reply, INSPECTION);
 		database_request_add(reply, SPAN_LITERAL(WARNING));
-	} else {
+	} else if (!is(verb, "accept-loss")) {
 		return false;
 	}
 	return true;

@@ -45,14 +45,6 @@ static bool read_flag(struct database_reply *r)
 	return database_reply_number(r, 1) == 1;
 }
 
-void database_reply_recovery(struct database_reply *r)
-{
-	if (r->rest.count == 0)
-		return;
-	require(r, span_equal(read_field(r, SIZE_MAX), SPAN_LITERAL("recovering")));
-	r->recovery_ms = database_reply_number(r, TIME_MAX);
-}
-
 bool database_reply_is_complete(const struct database_reply *r)
 {
 	return !r->is_malformed && r->rest.count == 0;
@@ -194,6 +186,23 @@ static void read_text(struct database_reply *r, char *text, size_t size)
 	text[printable_copy(text, size - 1, &field, false)] = '\0';
 }
 
+/* Read the next field if it is this name. */
+static bool skip_name(struct database_reply *r, const char *name)
+{
+	if (r->rest.count == 0 || !span_equal(r->rest.items[0], span_str(name)))
+		return false;
+	(void)read_field(r, SIZE_MAX); /* it has been compared */
+	return true;
+}
+
+void database_reply_recovery(struct database_reply *r)
+{
+	if (skip_name(r, "recovering"))
+		r->recovery_ms = database_reply_number(r, TIME_MAX);
+	if (skip_name(r, "lost"))
+		read_text(r, r->loss, sizeof(r->loss));
+}
+
 static void read_version(struct database_reply *r, const char *product, struct store_info *out)
 {
 	char version[STORE_PRODUCT_BYTES - 16];
@@ -220,6 +229,8 @@ void database_reply_info(struct database_reply *r, const char *product, struct s
 			out->failover_wait_s = database_reply_number(r, TIME_MAX);
 		} else if (span_equal(name, SPAN_LITERAL("recovery_ms"))) {
 			out->recovery_ms = database_reply_number(r, TIME_MAX);
+		} else if (span_equal(name, SPAN_LITERAL("lost"))) {
+			read_text(r, r->loss, sizeof(r->loss));
 		} else if (span_equal(name, SPAN_LITERAL("written"))) {
 			out->written = database_reply_number(r, INT64_MAX);
 		} else if (span_equal(name, SPAN_LITERAL("replicated"))) {

@@ -31,6 +31,7 @@ struct database_reply {
 	uint64_t recovery_ms; /* for DATABASE_STATUS_RECOVERING */
 	uint64_t ttl_s; /* for DATABASE_STATUS_TTL */
 	struct span reason; /* for DATABASE_STATUS_UNSAFE */
+	char loss[STORE_WARNING_BYTES]; /* the reason in a notice of a loss, or empty */
 	struct database_fields rest; /* private */
 	bool is_malformed; /* private */
 };
@@ -41,7 +42,7 @@ struct database_reply {
  */
 bool database_reply_begin(struct database_reply *r, struct database_fields fields);
 
-/* Read the notice that may follow the results of run and renew into r->recovery_ms. */
+/* Read the notices that may follow the results of run and renew into recovery_ms and loss. */
 void database_reply_recovery(struct database_reply *r);
 
 /* Return whether all fields have been read, and were valid. */

@@ -4,9 +4,11 @@
 #include "client/database/database_store.h"
 
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "base/redact.h"
 #include "client/database/database_client.h"
 #include "client/database/database_watch.h"
 #include "core/kv/limit.h"
@@ -50,6 +52,7 @@ static enum store_result finish_with_notice(struct database_client *c, enum stor
 	if (result != STORE_DONE)
 		return result;
 	database_reply_recovery(&c->reply);
+	memcpy(c->store.loss, c->reply.loss, sizeof(c->store.loss));
 	c->store.recovery_end_ms =
 		c->reply.recovery_ms == 0 ? 0 : c->answered_ms + c->reply.recovery_ms;
 	return database_client_finish(c, result, err);
@@ -209,8 +212,10 @@ static enum store_result inspect(struct store *s, struct store_info *out, struct
 
 	database_client_begin(c, "inspect");
 	result = database_client_send(c, DATABASE_READ, err);
-	if (result == STORE_DONE)
+	if (result == STORE_DONE) {
 		database_reply_info(&c->reply, c->driver->ops->product, out);
+		memcpy(c->store.loss, c->reply.loss, sizeof(c->store.loss));
+	}
 	return database_client_finish(c, result, err);
 }
 
@@ -232,7 +237,26 @@ static enum store_result set_failover_wait(struct store *s, uint64_t wait_s, str
 	return result;
 }
 
+static enum store_result accept_loss(struct store *s, struct err *err)
+{
+	struct database_client *c = as_client(s);
+
+	database_client_begin(c, "accept-loss");
+	return send_command(c, DATABASE_IDEMPOTENT, err);
+}
+
 /* --- The store. */
+
+bool database_store_can_create(struct store *s, struct err *err)
+{
+	struct database_client *c = as_client(s);
+	struct database_call call = { .deadline_ms = clock_now_ms() + c->timeout_ms,
+				      .lock_wait_ms = c->timeout_ms,
+				      .wake_fd = s->wake_fd };
+
+	return c->driver->ops->can_create == NULL ||
+	       c->driver->ops->can_create(c->driver, &call, err);
+}
 
 static void free_store(struct store *s)
 {
@@ -242,6 +266,7 @@ static void free_store(struct store *s)
 	c->driver->ops->end(c->driver);
 	database_request_release(&c->request);
 	database_request_release(&c->empty_reply);
+	mem_free(s->shown_url);
 	mem_free(c);
 }
 
@@ -257,17 +282,21 @@ static const struct store_backend backend = {
 	.raise_revision = raise_revision,
 	.inspect = inspect,
 	.set_failover_wait = set_failover_wait,
+	.accept_loss = accept_loss,
 	.watch_open = database_watch_open,
 	.watch_next = database_watch_next,
 	.watch_free = database_watch_free,
 };
 
-struct store *database_store_new(struct database_driver *driver, uint64_t timeout_ms)
+struct store *database_store_new(struct database_driver *driver, const char *url,
+				 uint64_t timeout_ms)
 {
 	struct database_client *c = mem_zalloc(1, sizeof(*c));
 
 	c->store.backend = &backend;
 	c->store.wake_fd = -1;
+	c->store.shown_url = mem_copy(url, strlen(url));
+	redact_remove_passwords(c->store.shown_url);
 	c->driver = driver;
 	c->timeout_ms = timeout_ms;
 	c->pid = getpid();

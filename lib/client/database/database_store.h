@@ -13,8 +13,15 @@
 
 /*
  * Create a store that takes ownership of driver, and limits each request to timeout_ms. The server
- * is not contacted. Free the store with store_free.
+ * is not contacted. url is copied, for use in hints. Free the store with store_free.
  */
-struct store *database_store_new(struct database_driver *driver, uint64_t timeout_ms);
+struct store *database_store_new(struct database_driver *driver, const char *url,
+				 uint64_t timeout_ms);
+
+/*
+ * Return whether the server would let this client create the store, which does not exist yet, and
+ * otherwise explain why in err. s must come from database_store_new. Nothing is created.
+ */
+bool database_store_can_create(struct store *s, struct err *err);
 
 #endif

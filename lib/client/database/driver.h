@@ -73,6 +73,9 @@ struct database_driver_ops {
 	 * belongs to the process from which this one was forked, and nothing may be sent on it.
 	 */
 	void (*disconnect)(struct database_driver *d, bool is_inherited);
+	/* See database_store_can_create. NULL if `call` never returns DATABASE_MISSING. */
+	bool (*can_create)(struct database_driver *d, const struct database_call *call,
+			   struct err *err);
 	/* Free the driver. The backend has called `disconnect`. */
 	void (*end)(struct database_driver *d);
 	const char *product; /* such as "PostgreSQL" */

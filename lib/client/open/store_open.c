@@ -119,7 +119,7 @@ static int open_postgres(struct store **out, struct store_settings settings, boo
 			       "?sslmode=verify-full&sslrootcert=FILE to the URL");
 	r = postgres_driver_open(&driver, settings.url, must_exist, err);
 	if (r == 0)
-		*out = database_store_new(driver, settings.timeout_ms);
+		*out = database_store_new(driver, settings.url, settings.timeout_ms);
 	return r;
 }
 
@@ -141,7 +141,7 @@ static int open_redis(struct store **out, struct store_settings settings, bool m
 	r = tls_file_error(redis_driver_open(&driver, &config, err));
 	tls_options_release(&config.tls);
 	if (r == 0)
-		*out = database_store_new(driver, settings.timeout_ms);
+		*out = database_store_new(driver, settings.url, settings.timeout_ms);
 	return r;
 }
 

@@ -329,18 +329,14 @@ static bool is_duplicate(const struct postgres_driver *p)
 	return has_sqlstate(p, "42P06") || has_sqlstate(p, "42P07") || has_sqlstate(p, "23505");
 }
 
-/*
- * The script is one transaction and is sent as one message, so a client that stalls blocks nobody.
- * If another client was first, the script fails on the first object that it tries to create.
- */
-static enum database_outcome create_store(struct postgres_driver *p,
-					  const struct database_call *call, struct err *err)
+static enum database_outcome run_script(struct postgres_driver *p, const struct database_call *call,
+					const char *sql, struct err *err)
 {
 	struct buf script = BUF_INIT(DATABASE_REPLY_BYTES);
 	enum database_outcome outcome;
 
 	buf_addf(&script, LOCK_TIMEOUT_SQL CREATION_LOCK_SQL, lock_timeout_ms(call));
-	buf_add_str(&script, postgres_schema_sql);
+	buf_add_str(&script, sql);
 	clear_result(p);
 	if (pq->PQsendQuery(p->connection.db, script.data))
 		outcome = await_outcome(p, call, err);
@@ -348,6 +344,36 @@ static enum database_outcome create_store(struct postgres_driver *p,
 		outcome = postgres_error_of_statement("", pq->PQerrorMessage(p->connection.db),
 						      true, err);
 	buf_release(&script);
+	return outcome;
+}
+
+/* Run the checks at the start of the script, create a table, and roll back. */
+static bool can_create(struct database_driver *d, const struct database_call *call, struct err *err)
+{
+	struct postgres_driver *p = (struct postgres_driver *)d;
+	const char *tables = strstr(postgres_schema_sql, "\nCREATE TABLE");
+	struct buf sql = BUF_INIT(DATABASE_REPLY_BYTES);
+	enum database_outcome outcome = prepare(p, call, err);
+
+	assert(tables != NULL);
+	buf_add(&sql, span_of(postgres_schema_sql, (size_t)(tables - postgres_schema_sql)));
+	buf_add_str(&sql, "\nCREATE TABLE holdfast.head (); ROLLBACK");
+	if (outcome == DATABASE_ANSWERED)
+		outcome = run_script(p, call, sql.data, err);
+	buf_release(&sql);
+	postgres_connection_close(&p->connection, false); /* ends a failed transaction */
+	return outcome == DATABASE_ANSWERED || is_duplicate(p);
+}
+
+/*
+ * The script is one transaction and is sent as one message, so a client that stalls blocks nobody.
+ * If another client was first, the script fails on the first object that it tries to create.
+ */
+static enum database_outcome create_store(struct postgres_driver *p,
+					  const struct database_call *call, struct err *err)
+{
+	enum database_outcome outcome = run_script(p, call, postgres_schema_sql, err);
+
 	if (outcome == DATABASE_ANSWERED) {
 		log_warning(
 			"store %s: created the schema holdfast, with the tables and functions of "
@@ -567,6 +593,7 @@ static const struct database_driver_ops ops = {
 	.call = call_server,
 	.socket = socket_of,
 	.disconnect = disconnect,
+	.can_create = can_create,
 	.end = free_driver,
 	.product = "PostgreSQL",
 	.has_scarce_connections = true,

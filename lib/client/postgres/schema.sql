@@ -58,6 +58,7 @@ CREATE TABLE holdfast.head (
     next_expiry     timestamptz NOT NULL DEFAULT 'infinity', -- no lease has an earlier deadline
     failover_wait_s bigint NOT NULL DEFAULT 60,
     recovery_end    timestamptz NOT NULL DEFAULT '-infinity',
+    is_restored     boolean NOT NULL DEFAULT false, -- cleared only by the verb accept-loss
     superseded_by   text, -- a later primary; while this is set, all requests are refused
     -- The server that served the last write. These columns are null before the first request.
     started_at      timestamptz,
@@ -946,6 +947,7 @@ BEGIN
         PERFORM holdfast.resume_locks(h, clock);
     END IF;
     h.started_at := pg_postmaster_start_time();
+    h.is_restored := h.is_restored OR (h.location <> holdfast.location()) IS TRUE;
     h.location := holdfast.location();
     h.timeline := holdfast.timeline();
     h.has_synced := true;
@@ -1175,13 +1177,17 @@ END $$;
 
 ---- Requests
 
--- Insert the REVISION into an answer, and append the notice of a recovery period.
+-- Insert the REVISION into an answer, and append the notices of a recovery period and a loss.
 CREATE FUNCTION holdfast.reply(h holdfast.head, verb bytea, answer bytea[], clock timestamptz)
 RETURNS bytea[]
 LANGUAGE plpgsql IMMUTABLE STRICT AS $$
 BEGIN
     IF clock < h.recovery_end AND answer[1] = 'ok' AND verb IN ('run', 'renew') THEN
         answer := array_cat(answer, holdfast.recovering(h, clock));
+    END IF;
+    IF h.is_restored AND answer[1] = 'ok' AND verb IN ('run', 'renew', 'inspect') THEN
+        answer := array_cat(answer, ARRAY[
+            'lost', 'the store was restored or copied, and may lack its latest changes']::bytea[]);
     END IF;
     RETURN array_cat(ARRAY[answer[1], holdfast.field(h.revision)], answer[2:]);
 END $$;
@@ -1249,6 +1255,9 @@ BEGIN
         RETURN holdfast.extend(h, holdfast.number(args[1]), clock, cutoff);
     ELSIF verb = 'renew' THEN
         RETURN holdfast.renew(h, holdfast.number(args[1]), clock, cutoff);
+    ELSIF verb = 'accept-loss' THEN
+        h.is_restored := false;
+        RETURN (h, '{ok}'::bytea[]);
     ELSIF verb IN ('compact', 'raise', 'set-wait') THEN
         RETURN holdfast.administer(h, verb, holdfast.number(args[1]));
     END IF;
@@ -1284,8 +1293,8 @@ BEGIN
     -- makes a concurrent request fail and retry instead of acting on an outdated snapshot.
     UPDATE holdfast.head
     SET (revision, compacted, trimmed, history_bytes, milestones, since_milestone, next_expiry,
-         failover_wait_s, recovery_end, superseded_by, started_at, location, timeline, has_synced,
-         standby_seen_at) = ROW(h.*);
+         failover_wait_s, recovery_end, is_restored, superseded_by, started_at, location, timeline,
+         has_synced, standby_seen_at) = ROW(h.*);
     -- This lasts until the commit, unlike a SET clause.
     IF current_setting('synchronous_commit') NOT IN ('on', 'remote_apply') THEN
         PERFORM set_config('synchronous_commit', 'on', true);

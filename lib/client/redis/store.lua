@@ -253,6 +253,7 @@ local HEAD_NUMBERS = {
 	'history_revisions', 'history_bytes', -- the size of the history
 	'failover_wait_s',
 	'recovery_end_ms',
+	'was_flushed', -- 1 from the store's creation on a flushed server until accept-loss
 	'had_replicas', -- 1 if the store has ever been seen on a server with replication
 }
 -- The identity of the server that ran the last request.
@@ -1022,6 +1023,9 @@ local function create_store(seen, has_remains)
 	head.failover_wait_s = head.failover_wait_s or DEFAULT_WAIT_S
 	head.recovery_end_ms = head.recovery_end_ms or 0
 	head.had_replicas = head.had_replicas or 0
+	if not has_remains and has_run('flushall', 'flushdb') then
+		head.was_flushed = 1
+	end
 	if lost_ms then
 		begin_recovery(lost_ms)
 	end
@@ -1205,6 +1209,12 @@ verbs['set-wait'] = function()
 	end
 end
 
+verbs['accept-loss'] = function()
+	return function()
+		set_head('was_flushed', 0)
+	end
+end
+
 -- Append the event of a change, and return the size of its keys and values.
 local function append_event(events, change, wants_previous)
 	local revision, _, key, at = decode_change(change)
@@ -1323,6 +1333,17 @@ end
 
 --- The request.
 
+local function append_notices(reply, verb)
+	local has_notices = verb == verbs.run or verb == verbs.renew
+	if has_notices and recovery_ms() > 0 then
+		append(reply, 'recovering', text(recovery_ms()))
+	end
+	if (has_notices or verb == verbs.inspect) and head.was_flushed == 1 then
+		append(reply, 'lost', 'the store was found empty on a server that has run ' ..
+			'FLUSHDB or FLUSHALL, so it is new, or has lost its data')
+	end
+end
+
 -- Plan and apply the request. A plan that has met overdue leases is discarded, whatever its result.
 local function execute(verb)
 	local first_field = next_field
@@ -1338,9 +1359,7 @@ local function execute(verb)
 				apply()
 			end
 			reply[2] = text(head.revision)
-			if (verb == verbs.run or verb == verbs.renew) and recovery_ms() > 0 then
-				append(reply, 'recovering', text(recovery_ms()))
-			end
+			append_notices(reply, verb)
 			return refusal or reply
 		end
 		end_leases(overdue, OVERDUE_MAX)

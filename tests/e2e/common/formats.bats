@@ -98,7 +98,7 @@ check_member()
 	# The server has the real time, so the lease of the decision would have expired.
 	postgres_sql "UPDATE holdfast.leases SET deadline = now() + '1 day' WHERE NOT is_lock"
 	# The first request notices the restore, after which locks wait as they do after a failover.
-	paxosctl get -s "$STORE" -t 60s color
+	paxosctl accept-loss -s "$STORE" -t 60s
 	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
 	HOLDFAST_STORE=$STORE check_store
 	soon_after tpc-coord outcome --store "$STORE" stored | grep -w committed

@@ -145,6 +145,8 @@ assert_no_number()
 	assert_no_number 'restore'
 	sed '/^COPY holdfast.\(changes\|head\)/,/^\\\.$/d' data | postgres_psql "$STORE"
 	postgres_psql "$STORE" -f post-data
+	assert_no_number 'accept-loss'
+	paxosctl accept-loss -t 60s
 	[ "$(dcount next -t 60s invoice)" = 3 ]
 }
 

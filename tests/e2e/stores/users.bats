@@ -125,6 +125,7 @@ forget_postgres()
 forget_redis()
 {
 	redis_cli primary flushall
+	paxosctl accept-loss -t 60s
 }
 
 check_forgotten_users()

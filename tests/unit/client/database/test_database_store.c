@@ -130,7 +130,7 @@ static void open_store(void)
 	fake.sockets[0] = fake.sockets[1] = -1;
 	for (size_t i = 0; i < STEPS_MAX; i++)
 		buf_init(&fake.requests[i], 4096);
-	store = database_store_new(&fake.driver, TIMEOUT_MS);
+	store = database_store_new(&fake.driver, "redis://fake", TIMEOUT_MS);
 }
 
 static void will_fail(enum database_outcome outcome)

@@ -1,0 +1,94 @@
+#!/usr/bin/env bats
+# A store that has detected a loss, or that cannot be written, does not pass for a healthy one.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/store
+load ../../lib/postgres
+load ../../lib/redis
+load ../../lib/any_store
+
+teardown()
+{
+	any_store_stop
+}
+
+# is_unwell HEALTH MESSAGE
+is_unwell()
+{
+	run_tool paxosctl health -t 60s
+	assert_status 1
+	assert_stderr_has "$2"
+	[ "$(cut -f 2 <<<"$output")" = "$1" ]
+}
+
+# stops_until_accepted MESSAGE: call this after the recovery period that follows a loss.
+stops_until_accepted()
+{
+	local before
+
+	dlock -t 60s -T 60s lock -- true
+	any_store_crash
+	before=$(dcount get -t 60s invoice)
+	run -69 dcount next -t 60s invoice
+	[ "$(dcount get -t 60s invoice)" = "$before" ]
+	run -69 once -t 60s --wait 1h job -- touch ran
+	[ ! -e ran ]
+	run -69 paxosctl copy "$STORE" local:copy
+	is_unwell lost "$1"
+
+	dcount set -t 60s invoice 500
+	run -64 paxosctl accept-loss -s "$STORE?namespace=staging"
+	run -69 dcount next -s "$STORE?namespace=staging" -t 60s invoice
+	HOLDFAST_STORE=local:other sh -c "${output##*run: } -t 60s"
+	[ "$(dcount next -t 60s invoice)" = 501 ]
+	once -t 60s job -- touch ran
+	paxosctl health -t 60s
+}
+
+@test "loss: after FLUSHDB, sequences and new runs wait for an operator" {
+	any_store_start redis
+	redis_cli primary -n 1 set cached page
+	dcount next -t 60s invoice
+	redis_cli primary -n 1 flushdb
+	[ "$(dcount next -t 60s invoice)" = 2 ]
+	redis_cli primary flushdb
+	dcount get -t 60s invoice
+	redis_cli primary hset '{holdfast}:head' recovery_end_ms 0
+	stops_until_accepted 'is new, or has lost'
+}
+
+@test "loss: after a dump is restored, sequences and new runs wait for an operator" {
+	any_store_start postgres
+	once -t 60s early -- echo result
+	"$POSTGRES_BIN/pg_dump" -d "$STORE" -n holdfast >dump
+	dcount next -t 60s invoice
+	postgres_reset
+	postgres_psql "$STORE" -f dump
+	[ "$(once -t 60s early -- echo result)" = result ]
+	postgres_sql "UPDATE holdfast.head SET recovery_end = '-infinity'"
+	stops_until_accepted 'restored'
+}
+
+@test "health: fails if PostgreSQL would refuse to create or change the store" {
+	any_store_start postgres
+	postgres_sql 'CREATE PUBLICATION shop FOR ALL TABLES'
+	is_unwell unhealthy 'the publication shop'
+	postgres_sql 'DROP PUBLICATION shop; REVOKE CREATE ON DATABASE app FROM app'
+	HOLDFAST_STORE="$STORE?namespace=staging" is_unwell unhealthy 'permission denied'
+	postgres_sql 'GRANT CREATE ON DATABASE app TO app'
+	paxosctl health -t 60s
+	postgres_is_true "to_regnamespace('holdfast') IS NULL"
+	dcount next -t 60s invoice
+	postgres_sql 'REVOKE UPDATE ON holdfast.head FROM app'
+	is_unwell unhealthy 'permission denied'
+}
+
+@test "health: fails if the memory of Redis is full" {
+	any_store_start redis
+	paxosctl health -t 60s
+	redis_cli primary config set maxmemory 1
+	is_unwell unhealthy memory
+}
