@@ -250,6 +250,30 @@ static void add_part(struct lock *l, const char *name)
 		buf_addf(&part->queue_end, "%s" LOCK_MARKER, part->queue.data);
 }
 
+/* Get a new lease, and name this client's entries after it. A failure leaves l unchanged. */
+static enum store_result grant_lease(struct lock *l, struct err *err)
+{
+	const struct lock_options *o = &l->options;
+	enum store_result result;
+	struct lease lease;
+
+	/* With a delay, the lock must stay held after this process terminates. */
+	store_own_leases(l->store,
+			 o->delay_s > 0 || o->outlives_process ? STORE_HOST : STORE_PROCESS);
+	result = lease_grant(&lease, l->store, o->ttl_s + o->delay_s, err);
+	store_own_leases(l->store, STORE_NOBODY);
+	if (result != STORE_DONE)
+		return result;
+	lease_set_margin(&lease, o->delay_s);
+	l->lease = lease;
+	for (size_t i = 0; i < l->part_count; i++) {
+		buf_reset(&l->parts[i].key);
+		buf_addf(&l->parts[i].key, o->is_election ? "%s%" PRIx64 : "%s%016" PRIx64,
+			 l->parts[i].queue.data, lease.id);
+	}
+	return STORE_DONE;
+}
+
 enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_options *options,
 			     struct err *err)
 {
@@ -265,19 +289,9 @@ enum store_result lock_enter(struct lock *l, struct store *s, const struct lock_
 	add_part(l, options->name);
 	for (size_t i = 0; i < options->also_count; i++)
 		add_part(l, options->also[i]);
-	/* With a delay, the lock must stay held after this process terminates. */
-	store_own_leases(s, options->delay_s > 0 || options->outlives_process ? STORE_HOST
-									      : STORE_PROCESS);
-	result = lease_grant(&l->lease, s, options->ttl_s + options->delay_s, err);
-	store_own_leases(s, STORE_NOBODY);
-	if (result == STORE_DONE) {
-		lease_set_margin(&l->lease, options->delay_s);
-		for (size_t i = 0; i < l->part_count; i++)
-			buf_addf(&l->parts[i].key,
-				 options->is_election ? "%s%" PRIx64 : "%s%016" PRIx64,
-				 l->parts[i].queue.data, l->lease.id);
+	result = grant_lease(l, err);
+	if (result == STORE_DONE)
 		result = enqueue(l, err);
-	}
 	if (result != STORE_DONE || l->state == LOCK_BUSY)
 		(void)lock_leave(l, NULL); /* on failure, the lease expires */
 	return result;
@@ -459,26 +473,33 @@ enum store_result lock_refresh(struct lock *l, struct err *err)
 	return result;
 }
 
-/* Replace a lock whose lease has ended with a new one, unless another client is in the way. */
+/*
+ * Take the lock under a new lease, unless another client is in the way. A failed attempt may have
+ * created the entries, so the next attempt uses the same lease, and thus recognizes them.
+ */
 static enum store_result enter_again(struct lock *l, struct err *err)
 {
-	struct lock_options options = l->options;
+	uint64_t held_ms = l->held_ms, token = l->token;
 	enum store_result result;
-	struct lock next;
 
-	options.is_try = true;
-	result = lock_enter(&next, l->store, &options, err);
-	if (result != STORE_DONE)
-		return result;
-	if (next.state != LOCK_HELD) {
-		(void)lock_leave(&next, NULL); /* on failure, the lease expires */
-		err_set(err, 0, "another process has taken it");
+	end_watch(l);
+	l->options.is_try = true;
+	l->held_ms = 0;
+	l->token = 0;
+	result = enqueue(l, err);
+	l->held_ms = held_ms;
+	l->may_have_entries = result != STORE_DONE;
+	l->is_reentering = result != STORE_DONE || l->state != LOCK_HELD;
+	if (!l->is_reentering)
 		return STORE_DONE;
+	l->state = LOCK_ENDED;
+	l->token = token;
+	l->lease.deadline_ms = 0; /* the new lease protects nothing yet */
+	if (result == STORE_DONE) {
+		(void)store_lease_revoke(l->store, l->lease.id, NULL); /* on failure, it expires */
+		err_set(err, 0, "another process has taken it");
 	}
-	next.held_ms = l->held_ms;
-	lock_release(l);
-	*l = next;
-	return STORE_DONE;
+	return result;
 }
 
 enum store_result lock_reclaim(struct lock *l, struct err *err)
@@ -488,11 +509,13 @@ enum store_result lock_reclaim(struct lock *l, struct err *err)
 
 	if (result == STORE_DONE) {
 		l->lease = lease;
-		result = lock_refresh(l, err);
+		result = l->is_reentering ? enter_again(l, err) : lock_refresh(l, err);
 		if (l->state == LOCK_ENDED && lease_left_ms(&lease) == 0)
 			result = STORE_UNAVAILABLE; /* the lease has lapsed again meanwhile */
 	} else if (result == STORE_REFUSED) {
-		result = enter_again(l, err);
+		result = grant_lease(l, err);
+		if (result == STORE_DONE)
+			result = enter_again(l, err);
 	}
 	if (result != STORE_DONE)
 		pause_for(l, RECLAIM_AGAIN_MS);

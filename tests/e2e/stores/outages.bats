@@ -5,6 +5,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/store
 load ../../lib/postgres
 load ../../lib/redis
 load ../../lib/any_store
@@ -235,6 +236,23 @@ lapse_lock()
 	grep -q 'another process has taken' dlock.err
 
 	run -121 dlock -t 60s -T 60s --keep-running broken -- dlock break -t 60s broken
+}
+
+@test "outages: with --keep-running, dlock recognizes its own entry after lost responses" {
+	any_store_start paxosd
+	python3 "$HOLDFAST_SOURCE/tests/lib/lossy_proxy.py" "$HOLDFAST_STORE" 5 >proxy 3>&- 4>&- &
+	wait_until 60 grep -q http proxy
+	dlock -s "$(head -n 1 proxy)" -t 3s -w 60s -T 8s --keep-running own -- "${job[@]}" \
+		2>dlock.err 3>&- &
+	holder=$!
+	wait_until 60 test -e runs
+	kill -STOP "$holder"
+	wait_until 60 is_free own
+	kill -CONT "$holder"
+	wait_until 60 grep -qE 'held again|has taken' dlock.err
+	grep -q 'held again' dlock.err || fail "$(<dlock.err)"
+	grep -q dropped proxy
+	finish_job "$holder"
 }
 
 @test "outages: break does not claim to have ended a command that may keep running" {
