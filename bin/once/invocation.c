@@ -7,17 +7,20 @@
 
 #include <unistd.h>
 
+#include "base/backoff.h"
 #include "base/num.h"
 #include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
+#include "os/random.h"
 #include "os/terminal.h"
 #include "bin/once/shared/calendar.h"
 
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 1000 /* a waiter rereads the record at least this often */
+	REREAD_MS = 1000, /* a waiter rereads the record at least this often */
+	DATABASE_REREAD_MS = 60000 /* the same on PostgreSQL and Redis, whose watches poll */
 };
 
 /* --- Replaying. */
@@ -135,6 +138,17 @@ struct waiter {
 	bool has_reported;
 };
 
+/* The jitter keeps callers that cron started together from connecting together. */
+static uint64_t reread_interval_ms(const struct store *s)
+{
+	uint64_t bits;
+
+	if (!store_has_failover_wait(s))
+		return REREAD_MS;
+	random_fill(&bits, sizeof(bits));
+	return backoff_jitter_ms(DATABASE_REREAD_MS, bits);
+}
+
 /* Wait for a running command or another slot, unless the time is over. */
 static enum exit_code wait_for_change(struct invocation *in, struct waiter *w)
 {
@@ -157,7 +171,7 @@ static enum exit_code wait_for_change(struct invocation *in, struct waiter *w)
 	if (!w->has_reported && !in->config->is_quiet && isatty(STDERR_FILENO))
 		log_obstacle(t, ", waiting");
 	w->has_reported = true;
-	result = request_record_wait(&t->book.run, left_ms < POLL_MS ? left_ms : POLL_MS);
+	result = request_record_wait(&t->book.run, num_min(left_ms, reread_interval_ms(t->store)));
 	/* The next read shows whether the store is still available. */
 	return result == STORE_UNAVAILABLE || result == STORE_UNKNOWN
 		       ? EXIT_YES

@@ -5,12 +5,12 @@
  * - In a queue, it is proportional to the caller's position. The first waiter notices a release at
  *   once, and the others speed up as they approach the front, so a queue of n waiters costs only
  *   about log n times as much as one waiter.
- * - Otherwise, it grows with the time since the last event.
+ * - Except at the front of a queue, it also grows with the time waited: to half a second for the
+ *   holder of a lock, and to a few seconds for any other caller.
  *
- * Where connections are scarce, only the holder of a lock and the front of a queue keep theirs
- * between polls. Connecting costs the server far more than a poll, so a watch also polls whenever
- * another request, usually a renewal, has just been made. Far back in a queue, those are the only
- * polls.
+ * The server's connections belong to an application, so none is held during a long pause.
+ * Connecting costs the server far more than a poll, so a watch also polls whenever another request,
+ * usually a renewal, has just been made. In a queue that stands still, those are the only polls.
  */
 #include "client/database/database_watch.h"
 
@@ -21,6 +21,7 @@
 #include "base/num.h"
 #include "client/database/database_client.h"
 #include "os/clock.h"
+#include "os/random.h"
 
 #include "base/banned.h"
 
@@ -28,14 +29,14 @@ enum {
 	FRONT_MS = 40, /* the interval for each position at the front of a queue */
 	FRONT_POSITIONS = 2,
 	POSITION_MS = 75, /* the interval for each position further back */
-	POSITION_MAX_MS = 300, /* the same, once the queue has long stood still */
-	STILL_PART = 64, /* between the two, it is this fraction of the time without a move */
 	POSITIONS_MAX = 200,
-	QUIET_PART = 8, /* outside a queue, the interval is this fraction of the quiet time */
+	QUIET_PART = 8, /* the interval is this fraction of the time waited */
 	QUIET_MIN_MS = 20,
-	QUIET_MAX_MS = 500,
-	QUIET_CONNECTED_MS = 2000, /* after this quiet time, a scarce connection is closed */
-	DISCONNECTED_MS = 1000, /* the interval from then on */
+	HOLDER_MAX_MS = 500,
+	SHORT_WAIT_MS = 2000, /* after this time, a waiter makes only long pauses */
+	LONG_PAUSE_MS = 1000,
+	LONG_PAUSE_MAX_MS = 5000,
+	JITTER_PART = 4, /* a long pause is shortened by up to this fraction */
 	OUTAGE_MS = 250 /* the minimum interval after a failure */
 };
 
@@ -45,7 +46,7 @@ struct database_watch {
 	struct store_watch_options options; /* from_revision advances with each poll */
 	struct arena keys; /* the bytes of the ranges in options */
 	struct database_changes changes;
-	uint64_t active_ms; /* when the watch was opened, had events or moved in its queue */
+	uint64_t active_ms; /* when the wait began, had events or moved in its queue */
 	uint64_t poll_ms; /* when the next poll is due; 0: at once */
 	uint64_t other_replies; /* the client's replies to other requests at the last poll */
 };
@@ -60,29 +61,50 @@ static bool is_in_queue(const struct database_watch *w)
 	return w->options.queue_revision != 0;
 }
 
-static bool keeps_connection(const struct database_watch *w)
-{
-	if (!w->client->driver->ops->has_scarce_connections)
-		return true;
-	if (is_in_queue(w))
-		return w->changes.position <= FRONT_POSITIONS;
-	return w->client->lock_leases > 0 || clock_now_ms() - w->active_ms < QUIET_CONNECTED_MS;
-}
-
 static uint64_t interval_ms(const struct database_watch *w)
 {
 	uint64_t position = clamp(w->changes.position, 1, POSITIONS_MAX);
 	uint64_t quiet_ms = clock_now_ms() - w->active_ms;
+	uint64_t pause_ms = clamp(quiet_ms / QUIET_PART, QUIET_MIN_MS, LONG_PAUSE_MAX_MS);
 
 	if (is_in_queue(w) && position <= FRONT_POSITIONS)
 		return position * FRONT_MS;
-	if (is_in_queue(w) && keeps_connection(w))
-		return position * POSITION_MS;
 	if (is_in_queue(w))
-		return position * clamp(quiet_ms / STILL_PART, POSITION_MS, POSITION_MAX_MS);
-	if (!keeps_connection(w))
-		return DISCONNECTED_MS;
-	return clamp(quiet_ms / QUIET_PART, QUIET_MIN_MS, QUIET_MAX_MS);
+		return num_max(pause_ms, position * POSITION_MS);
+	if (w->client->lock_leases > 0 && !w->options.is_delete_only)
+		return num_min(pause_ms, HOLDER_MAX_MS);
+	return quiet_ms < SHORT_WAIT_MS ? pause_ms : num_max(pause_ms, LONG_PAUSE_MS);
+}
+
+static bool keeps_connection(const struct database_watch *w)
+{
+	if (is_in_queue(w))
+		return w->changes.position <= FRONT_POSITIONS;
+	return interval_ms(w) < LONG_PAUSE_MS;
+}
+
+/* Keep clients that started together from connecting together. In a queue, renewals do that. */
+static uint64_t jittered_interval_ms(const struct database_watch *w)
+{
+	uint64_t ms = interval_ms(w), bits;
+
+	if (is_in_queue(w) || ms < LONG_PAUSE_MS)
+		return ms;
+	random_fill(&bits, sizeof(bits));
+	return ms - bits % (ms / JITTER_PART);
+}
+
+/*
+ * Return when the wait of a new watch began. A caller that waits for a key to vanish opens another
+ * watch whenever it finds the key still there, or there again, and that continues the same wait.
+ */
+static uint64_t begin_wait(struct database_watch *w)
+{
+	if (is_in_queue(w) || !w->options.is_delete_only)
+		return clock_now_ms();
+	if (w->client->waiting_since_ms == 0)
+		w->client->waiting_since_ms = clock_now_ms();
+	return w->client->waiting_since_ms;
 }
 
 /* Ask for the changes from a revision on, and give up at deadline_ms at the latest. */
@@ -124,7 +146,7 @@ static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
 	enum store_result result = request_changes(w, from_revision, deadline_ms, err);
 
 	if (result != STORE_DONE) {
-		w->poll_ms = clock_now_ms() + clamp(interval_ms(w), OUTAGE_MS, UINT64_MAX);
+		w->poll_ms = clock_now_ms() + num_max(jittered_interval_ms(w), OUTAGE_MS);
 		return c->is_outage ? STORE_DONE : result;
 	}
 	*out = (struct store_events){ .items = w->changes.events, .count = w->changes.count };
@@ -136,7 +158,7 @@ static enum store_result poll_once(struct database_watch *w, uint64_t end_ms,
 	    w->changes.next_revision > from_revision)
 		w->poll_ms = 0;
 	else
-		w->poll_ms = clock_now_ms() + interval_ms(w);
+		w->poll_ms = clock_now_ms() + jittered_interval_ms(w);
 	return STORE_DONE;
 }
 
@@ -158,7 +180,7 @@ enum store_result database_watch_open(struct store *s, const struct store_watch_
 	w->options.keys = copy_keys(&w->keys, options->keys);
 	w->options.queue = copy_keys(&w->keys, options->queue);
 	w->options.from_revision = clamp(options->from_revision, 0, INT64_MAX);
-	w->active_ms = clock_now_ms();
+	w->active_ms = begin_wait(w);
 	w->client->is_waiter = is_in_queue(w);
 	if (options->from_revision == 0 || !s->has_responded)
 		result = request_changes(w, 0, UINT64_MAX, err);

@@ -79,7 +79,7 @@ struct database_driver_ops {
 	/* Free the driver. The backend has called `disconnect`. */
 	void (*end)(struct database_driver *d);
 	const char *product; /* such as "PostgreSQL" */
-	bool has_scarce_connections; /* clients that wait should not keep a connection open */
+	bool has_scarce_connections; /* a busy server may have no other connection to offer */
 };
 
 struct database_driver {

@@ -84,14 +84,26 @@ connections_are_at_most()
 	diff queued served
 }
 
-has_connected_again()
+# has_connected APPLICATION COUNT
+has_connected()
 {
-	[ "$(grep -c 'application_name=watcher' "$POSTGRES_DIR/primary.log")" -ge 2 ]
+	[ "$(grep -c "application_name=$1" "$POSTGRES_DIR/primary.log")" -ge "$2" ]
+}
+
+@test "postgres waiters: calls of once give up their connections, and replay the result" {
+	for _ in 1 2 3 4; do
+		PGAPPNAME=once start once --timeout 60s --wait 5m job -- \
+			sh -c 'echo >>runs; read -r _ <release'
+	done
+	wait_until 30 has_connected once 12
+	wait_until 120 connections_are_at_most 1
+	finish
+	[ "$(wc -l <runs)" = 1 ]
 }
 
 @test "postgres waiters: a quiet watch gives up its connection and misses no change" {
 	PGAPPNAME=watcher paxosctl watch --timeout 60s key >events 3>&- &
-	wait_until 120 has_connected_again
+	wait_until 120 has_connected watcher 2
 	paxosctl put --timeout 60s key changed
 	wait_until 120 grep changed events
 }
