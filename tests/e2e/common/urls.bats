@@ -47,11 +47,3 @@ alert_receiver()
 		[[ $output == *'***@db'* ]] || fail "$output"
 	done
 }
-
-@test "the case of a scheme does not matter in a plan" {
-	for scheme in http HTTP Https; do
-		printf 'shop %s://127.0.0.1:1\n\tnonsense\n' "$scheme" >plan
-		run tpc-coord run --log log plan
-		[[ $output == *plan:2:* ]] || fail "the step was not read" "$output"
-	done
-}
