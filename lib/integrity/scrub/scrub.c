@@ -12,6 +12,7 @@
 #include "integrity/manifest/manifest_tree.h"
 #include "integrity/recovery/recovery_record.h"
 #include "integrity/scan/chdir.h"
+#include "integrity/scan/hint_path.h"
 #include "integrity/scrub/reading.h"
 #include "integrity/scrub/schedule.h"
 #include "integrity/scrub/set_check.h"
@@ -91,6 +92,45 @@ static void finish_partial(struct scrub *s)
 	reading_save(s);
 }
 
+/* Append a prefix and a quoted path to a command, unless the path is NULL. */
+static void add_argument(struct buf *command, const char *prefix, const char *path)
+{
+	char *word;
+
+	if (path == NULL)
+		return;
+	word = hint_path(path);
+	buf_addf(command, " %s%s", prefix, word);
+	mem_free(word);
+}
+
+/*
+ * Return whether the run may use its budget, or log why not. A state from another copy or disk has
+ * no verifications, so if one arrived before each run, every run would read the same few files.
+ */
+static bool check_budget(const struct scrub *s)
+{
+	const struct scrub_config *c = s->config;
+	struct buf arguments = BUF_INIT(SIZE_MAX);
+
+	if (s->unit == UNIT_NONE || !s->lines.is_copied_state)
+		return true;
+	/* A new state of a copy starts from the backup of the original's state. */
+	if (c->state != NULL && !subtree_has(&subtree_own, s->lines.state))
+		return true;
+	add_argument(&arguments, "-C ", c->check.directory);
+	add_argument(&arguments, "--state ", c->state);
+	add_argument(&arguments, "--recovery-dir ", c->recovery);
+	add_argument(&arguments, "--hmac ", c->check.hmac);
+	add_argument(&arguments, "", s->lines.name);
+	log_error("cannot scrub with a budget: %s belongs to another copy or disk; hint: give each "
+		  "backup disk a --state FILE that no job overwrites or deletes, or adopt this "
+		  "state once with: ckcheck scrub -q%s",
+		  s->lines.state, arguments.data);
+	buf_release(&arguments);
+	return false;
+}
+
 static void scrub_files(struct scrub *s)
 {
 	schedule_build(s);
@@ -99,6 +139,10 @@ static void scrub_files(struct scrub *s)
 		verify_log_no_files(s->lines.name, "scrub");
 		s->result = RUN_ALL_MISSING;
 		s->code = exit_worse(s->code, EXIT_NO);
+		return;
+	}
+	if (!check_budget(s)) {
+		s->code = exit_worse(s->code, EXIT_USAGE);
 		return;
 	}
 	/* Report an unwritable state file at once, but verify anyway: the disk may be failing. */

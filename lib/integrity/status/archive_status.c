@@ -15,6 +15,7 @@
 
 enum {
 	DAY_S = 24 * 3600,
+	CYCLE_MAX_AGES = 40, /* the longest scrub cycle, as a multiple of --max-age */
 	CLOCK_SKEW_S = 3600 /* how far in the future a run may be and still count as recent */
 };
 
@@ -124,6 +125,36 @@ static bool is_overdue(const struct archive_history *h, uint64_t finished_s, uin
 	return since_s > now_s ? since_s - now_s > CLOCK_SKEW_S : now_s - since_s > max_age_s;
 }
 
+/* Return when a file was last verified, or else when it entered the state. */
+static uint64_t waiting_since_s(const struct manifest_edit *l,
+				const struct manifest_edit_line *line)
+{
+	const uint64_t listed_s =
+		stamp_is_none(&line->stamp) ? line->stamp.mtime_ns / 1000000000 : 0;
+
+	if (line->verified_s != 0)
+		return line->verified_s;
+	return listed_s > l->history.created_s ? listed_s : l->history.created_s;
+}
+
+/* Scrubs that finish on time may still never get to some of the files. */
+static void check_coverage(struct archive_status *s, uint64_t now_s, uint64_t cycle_s)
+{
+	static const char hint[] =
+		"raise the budget of the scrub, and give each backup disk its own --state FILE";
+	const struct manifest_edit *l = s->lines;
+	size_t count = 0;
+
+	for (size_t i = 0; i < l->count; i++)
+		count += archive_status_condition(l, i) == CONDITION_GOOD &&
+			 !l->items[i].is_symlink &&
+			 waiting_since_s(l, &l->items[i]) + cycle_s < now_s;
+	if (count > 0)
+		(void)snprintf(add_problem(s, NAGIOS_WARNING, hint)->text, STATUS_PROBLEM_BYTES,
+			       "scrub has not reached %zu file%s for %llu days", count,
+			       count == 1 ? "" : "s", (unsigned long long)(cycle_s / DAY_S));
+}
+
 static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_age_s)
 {
 	static const char hint[] = "check that its job runs and succeeds; if it runs less often, "
@@ -137,6 +168,12 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 			"status too");
 		return;
 	}
+	if (s->lines->is_copied_state) {
+		add_fixed_problem(s, NAGIOS_WARNING, "the state belongs to another copy or disk",
+				  "name this copy's own state with --state FILE, or adopt this one "
+				  "by running the scrub once without -b");
+		return;
+	}
 	if (h->updated_s == 0 && h->scrubbed_s == 0) {
 		add_fixed_problem(s, NAGIOS_WARNING, "no update or scrub has finished in this tree",
 				  "run the usual scrub command");
@@ -147,6 +184,8 @@ static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_ag
 		add_fixed_problem(s, NAGIOS_WARNING, "update is overdue", hint);
 	if (is_overdue(h, h->scrubbed_s, now_s, max_age_s))
 		add_fixed_problem(s, NAGIOS_WARNING, "scrub is overdue", hint);
+	else
+		check_coverage(s, now_s, CYCLE_MAX_AGES * max_age_s);
 }
 
 /* Report how the last run of `job` ended. `result` is as in struct archive_history. */

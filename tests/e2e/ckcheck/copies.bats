@@ -109,9 +109,12 @@ scrub_backup()
 	cp -a ../b ../c
 	rm -r ../b
 	mv ../c ../b
+	run -64 scrub_backup -b 1%
+	run -1 ckcheck status --exit-code --state b.state S
+	run -1 ckcheck status --exit-code -C ../b --state b.state S
+	assert_output_has ' 0.0% verified'
+	scrub_backup
 	scrub_backup -b 1%
-	run -0 ckcheck status --exit-code --state b.state S
-	assert_output_has ' 20.0% verified'
 }
 
 @test "ckcheck scrub: in a copy, an edited or missing file is a failure" {
@@ -302,4 +305,32 @@ scrub_backup()
 		run -64 ckcheck update -q --protect 100% S-$alg p
 		[ ! -e S-$alg.recovery ]
 	done
+}
+
+@test "ckcheck scrub: a budget is refused until a copied state has been adopted" {
+	make_archive
+	cp -a . '../the copy'
+	cd ..
+	chmod 600 'the copy/p/4'
+	tamper 'the copy/p/4'
+	for _ in 1 2; do
+		run -1 ckcheck status --exit-code 'the copy/S'
+		assert_output_has 'belongs to another copy'
+		run -64 --separate-stderr ckcheck scrub -q -b 5% -C 'the copy' 'the copy/S'
+	done
+	run -1 --separate-stderr eval "${stderr##*with: }"
+	assert_output_is $'FAILED\tp/4'
+	cd 'the copy'
+	rm p/4
+	ckcheck scrub -q --restore p/4 --from ../a S
+	[ "$(stat -c '%u %a %y' p/4)" = "$(stat -c '%u %a %y' ../a/p/4)" ]
+	ckcheck scrub -q -b 5% S
+	cp -p ../a/S.state .
+	run -64 ckcheck scrub -q -b 5% S
+}
+
+@test "ckcheck scrub: a copy can start its own state with a budget" {
+	make_archive --protect 5%
+	cp -a . ../b
+	scrub_backup -b 5%
 }

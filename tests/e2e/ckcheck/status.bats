@@ -267,3 +267,14 @@ in_days()
 		[ "$(field 'failures[0].last_verified')" = '"2023-11-14T22:13:20Z"' ]
 	done
 }
+
+@test "ckcheck status: warns when the scrubs run but do not reach every file" {
+	compile_preload fixed_clock
+	make_archive
+	in_days 130 ckcheck update -q --protect 5% S p
+	in_days 130 ckcheck scrub -q -b 30% S
+	run -1 in_days 130 ckcheck status --exit-code S
+	assert_output_has 'WARNING - scrub has not reached 7 files for 120 days;'
+	in_days 130 ckcheck scrub -q S
+	run -0 in_days 130 ckcheck status S
+}
