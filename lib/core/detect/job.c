@@ -226,8 +226,17 @@ static uint64_t first_unmet(const struct job_history *h, const struct job_rule *
 
 uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run)
 {
-	return rule->max_run_ms == 0 && run->phase == JOB_STARTED ? rule->grace_ms
-								  : rule->max_run_ms;
+	uint64_t due_ms;
+
+	if (rule->max_run_ms != 0)
+		return rule->max_run_ms;
+	if (run->phase == JOB_STARTED)
+		return rule->grace_ms;
+	if (rule->schedule == NULL)
+		return rule->every_ms + rule->grace_ms;
+	/* Skip the due time that the run has met by starting early. */
+	due_ms = schedule_next(rule->schedule, run->start_ms + JOB_EARLY_MS);
+	return due_ms == UINT64_MAX ? 0 : due_ms - run->start_ms + rule->grace_ms;
 }
 
 /* Return until when a run whose outcome was at time_ms outweighs later successes, or 0. */
@@ -243,10 +252,11 @@ static uint64_t hangs_until_ms(const struct job_rule *rule, const struct job_run
 static uint64_t outcome_ms(const struct job_history *h, const struct job_rule *rule,
 			   const struct job_run *run)
 {
-	uint64_t limit_ms = job_run_limit_ms(rule, run);
+	uint64_t limit_ms;
 
 	if (is_finished(run))
 		return run->phase_ms;
+	limit_ms = job_run_limit_ms(rule, run);
 	return limit_ms == 0 || !is_open(h, run) ? UINT64_MAX : run->start_ms + limit_ms;
 }
 

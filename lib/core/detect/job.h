@@ -90,13 +90,16 @@ struct job_rule {
 	const struct schedule *schedule; /* NULL: a run is due every_ms after the last start */
 	uint64_t every_ms;
 	uint64_t grace_ms;
-	uint64_t max_run_ms; /* 0: no limit, except grace_ms for a run that is JOB_STARTED */
+	uint64_t max_run_ms; /* 0 for the default; see job_run_limit_ms */
 	uint64_t since_ms; /* no run is due until after this time */
 	uint64_t fall; /* failures that make the job down; 1 if it needs a success */
 	bool needs_success; /* a run must succeed within grace_ms, rather than start */
 };
 
-/* Return how long a run may take, or 0 if it has no limit. */
+/*
+ * Return how long a run may take, or 0 if it has no limit. The default is grace_ms for a run that
+ * is JOB_STARTED. Any other run has until grace_ms after the first due time that follows its start.
+ */
 uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run);
 
 /*

@@ -30,7 +30,7 @@ static const struct opt options[] = {
 	  .help = "tolerate failed runs if one succeeds within this time after it is due" },
 	{ .name = "max-run-time", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
 	  .max = TIME_MAX_MS, .offset = offsetof(struct job_settings, max_run_ms),
-	  .help = "time after which a run counts as hung (default: no limit)" },
+	  .help = "time until a run counts as hung (default: until the next is overdue)" },
 	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .conflicts = "deadline", .min = 1,
 	  .max = JOB_FALL_MAX, .offset = offsetof(struct job_settings, fall),
 	  .help = "report down after N consecutive failures (default: 1)" },

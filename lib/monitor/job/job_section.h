@@ -14,7 +14,7 @@ struct job_settings {
 	uint64_t every_ms; /* 0 if schedule is set */
 	uint64_t grace_ms;
 	uint64_t deadline_ms; /* replaces grace_ms; 0 for none */
-	uint64_t max_run_ms; /* 0 for no limit */
+	uint64_t max_run_ms; /* 0 for the default */
 	uint64_t fall;
 	const char *ping_id; /* a secret; NULL if the job does not report over HTTP */
 	bool ping_needs_post;

@@ -246,7 +246,7 @@ failure_id()
 	run ! grep -w down events
 	kill -KILL "$runner"
 	wait_until 60 shows down gone
-	wait_until 20 grep -E "gone.*started: 2.*; limit: none; host: $(uname -n)" events
+	wait_until 20 grep -E "gone.*started: 2.*; limit: [0-9].*; host: $(uname -n)" events
 	run -66 hbmon forget -l "$monitor" backup
 	assert_output_has 'remove its section'
 	shows down gone

@@ -281,6 +281,14 @@ static bool has_start_between(const struct world *w, uint64_t from_s, uint64_t t
 	return false;
 }
 
+/* Return when a run is hung, unless it has ended. */
+static uint64_t hung_s(const struct world *w, const struct true_run *r)
+{
+	uint64_t due_s = w->has_schedule ? (r->start_s + 30) / PERIOD_S * PERIOD_S : r->start_s;
+
+	return w->max_run_s != 0 ? r->start_s + w->max_run_s : due_s + PERIOD_S + w->grace_s;
+}
+
 static void simulate_outcomes(const struct world *w, uint64_t t, struct job_state *s)
 {
 	for (size_t i = 0; i < w->count; i++) {
@@ -292,7 +300,7 @@ static void simulate_outcomes(const struct world *w, uint64_t t, struct job_stat
 			s->result = (struct job_result){ PEER_DOWN, PEER_EXIT, r->status, i + 1 };
 		else if (t == r->end_s)
 			s->result = (struct job_result){ PEER_UP, PEER_HEARD, 0, i + 1 };
-		else if (w->max_run_s != 0 && t == r->start_s + w->max_run_s && t < r->end_s)
+		else if (t == hung_s(w, r) && t < r->end_s)
 			s->result = (struct job_result){ PEER_DOWN, PEER_HUNG, 0, i + 1 };
 		else
 			continue;
@@ -325,7 +333,7 @@ static void simulate_deadline(const struct world *w, struct job_state *s)
 	s->missed_ms = due_s + w->grace_s <= w->now_s ? ms_of(due_s) : 0;
 	if (s->result.state == PEER_UP)
 		return;
-	failed_s = s->result.cause == PEER_HUNG ? w->runs[s->result.id - 1].start_s + w->max_run_s
+	failed_s = s->result.cause == PEER_HUNG ? hung_s(w, &w->runs[s->result.id - 1])
 						: w->runs[s->result.id - 1].end_s;
 	if (s->missed_ms == 0 || (w->has_schedule && failed_s + 30 < due_s))
 		s->result.state = PEER_UP;
@@ -353,8 +361,7 @@ static struct job_state simulate(const struct world *w)
 		if (w->runs[i].end_s <= w->now_s)
 			continue;
 		s.running++;
-		if (s.result.state == PEER_UP && w->max_run_s != 0 &&
-		    w->runs[i].start_s + w->max_run_s <= w->now_s)
+		if (s.result.state == PEER_UP && hung_s(w, &w->runs[i]) <= w->now_s)
 			s.result = (struct job_result){ PEER_DOWN, PEER_HUNG, 0, i + 1 };
 	}
 	if (w->needs_success)
