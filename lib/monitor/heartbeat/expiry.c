@@ -48,9 +48,9 @@ static void fail_if_absent(void *arg, struct subject *subject)
 	const struct expiry_pass *pass = arg;
 	struct span name = span_str(subject_name(subject));
 
-	if (subject->state == PEER_LEFT && inventory_declares(pass->sections, name) &&
+	if (subject->state == PEER_LEFT && inventory_expects_back(pass->sections, name) &&
 	    pass->now_ms >= subject_last_event(subject).since_ms +
-				    inventory_expiry_ms(pass->sections, name, PEER_LEFT))
+				    inventory_absence_ms(pass->sections, name))
 		monitor_mark_absent(pass->monitor, name);
 }
 

@@ -22,14 +22,17 @@ int inventory_check(const struct config_sections *sections, struct err *err)
 /* Return whether a section declares this sender, which is therefore expected to appear. */
 bool inventory_declares(const struct config_sections *sections, struct span name);
 
-/*
- * Return how long a sender stays in a state other than PEER_UP. An undeclared one is then
- * forgotten, and a declared one that has left is then down. UINT64_MAX means forever.
- */
+/* Return how long after leaving a sender is down, or 0 if it may leave permanently. */
+uint64_t inventory_absence_ms(const struct config_sections *sections, struct span name);
+
+/* Return whether a sender must return after it has left. */
+bool inventory_expects_back(const struct config_sections *sections, struct span name);
+
+/* Return after how long a sender that is down or has left is forgotten; UINT64_MAX for never. */
 uint64_t inventory_expiry_ms(const struct config_sections *sections, struct span name,
 			     enum peer_state state);
 
-/* Return a lower bound of inventory_expiry_ms for all names. */
+/* Return a lower bound of all senders' times of expiry and absence. */
 uint64_t inventory_shortest_expiry_ms(const struct config_sections *sections);
 
 #endif

@@ -248,8 +248,8 @@ static void post_change(const struct sender *s)
 		.interval_us = s->peer.detector.interval_us,
 		.is_declared =
 			s->peer.state == PEER_LEFT &&
-			inventory_declares(subject_table_sections(s->monitor->config.subjects),
-					   span_str(s->name)),
+			inventory_expects_back(subject_table_sections(s->monitor->config.subjects),
+					       span_str(s->name)),
 	};
 
 	subject_table_update(s->monitor->config.subjects, &change);

@@ -148,3 +148,14 @@ stop_monitor()
 	send web
 	wait_until 60 hbmon status -l "$monitor" --exit-code
 }
+
+# bats test_tags=slow
+@test "hbmon: absence in a pattern applies to undeclared senders, which expire only afterward" {
+	printf '%s\n' '[sender web-*]' 'absence = 3s' 'expire = 1s' >hbmon.conf
+	watch --config hbmon.conf
+	send web-1
+	wait_until 60 has web-1 up heard
+	kill "$sender"
+	wait_until 20 has web-1 down leave
+	wait_until 60 grep -w forgotten events
+}
