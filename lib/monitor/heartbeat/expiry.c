@@ -1,15 +1,19 @@
 /*
- * Periodic passes cost no memory per sender, and let the tables close all gaps at once. The age of
+ * Periodic passes need no timer per sender, and let the tables close all gaps at once. The age of
  * a state comes from the subject's last event, so it includes the time before a restart.
  */
 #include "monitor/heartbeat/expiry.h"
+
+#include "base/num.h"
 
 #include "base/banned.h"
 
 enum {
 	INTERVAL_MIN_MS = 1000,
 	INTERVAL_MAX_MS = 60000,
-	PASSES_PER_EXPIRY = 10
+	PASSES_PER_EXPIRY = 10,
+	RETURNS_PER_ABSENCE = 10,
+	RETURN_MAX_MS = 60000
 };
 
 struct comparison {
@@ -43,15 +47,34 @@ static void forget_if_expired(void *arg, struct subject *subject)
 		subject_retire(subject);
 }
 
+/*
+ * An absence ends only when the sender has stayed up for a part of the allowed time. Otherwise, a
+ * service that keeps exiting with status 0 would postpone its failure with every start.
+ */
 static void fail_if_absent(void *arg, struct subject *subject)
 {
 	const struct expiry_pass *pass = arg;
 	struct span name = span_str(subject_name(subject));
+	struct sender *s = monitor_find(pass->monitor, name);
+	uint64_t absence_ms, since_ms;
 
-	if (subject->state == PEER_LEFT && inventory_expects_back(pass->sections, name) &&
-	    pass->now_ms >= subject_last_event(subject).since_ms +
-				    inventory_absence_ms(pass->sections, name))
-		monitor_mark_absent(pass->monitor, name);
+	if (subject_type(subject) != SUBJECT_SENDER || s == NULL ||
+	    (subject->state != PEER_LEFT && s->absent_since_ms == 0))
+		return;
+	absence_ms = inventory_absence_ms(pass->sections, name);
+	since_ms = subject_last_event(subject).since_ms;
+	if (!pass->is_informed || absence_ms == 0) {
+		s->absent_since_ms = 0;
+	} else if (subject->state == PEER_UP) {
+		if (pass->now_ms >=
+		    since_ms + num_min(absence_ms / RETURNS_PER_ABSENCE, RETURN_MAX_MS))
+			s->absent_since_ms = 0;
+	} else if (subject->state == PEER_LEFT) {
+		if (s->absent_since_ms == 0)
+			s->absent_since_ms = since_ms;
+		if (pass->now_ms >= s->absent_since_ms + absence_ms)
+			monitor_mark_absent(pass->monitor, name);
+	}
 }
 
 void expiry_run(const struct expiry_pass *pass)
@@ -60,8 +83,7 @@ void expiry_run(const struct expiry_pass *pass)
 
 	subject_table_remove_forgotten(pass->subjects, SUBJECT_SENDER);
 	subject_table_each(pass->subjects, forget_if_expired, &copy);
-	if (pass->is_informed)
-		subject_table_each(pass->subjects, fail_if_absent, &copy);
+	subject_table_each(pass->subjects, fail_if_absent, &copy);
 	monitor_remove_forgotten(pass->monitor);
 }
 

@@ -35,6 +35,7 @@ struct sender {
 	uint64_t learned_us; /* time of the last input to the state machine */
 	uint64_t incarnation; /* identifies its current process; a later one has a higher number */
 	uint64_t token; /* fencing token of the lock that this incarnation runs under, or 0 */
+	uint64_t absent_since_ms; /* for expiry.c: Unix time at which its absence began, or 0 */
 	struct suspicion *suspicion; /* the observers' views while it is suspect, or NULL */
 	/* private */
 	struct monitor *monitor;

@@ -114,3 +114,18 @@ check_failures()
 	[ -e saved ]
 	wait_until 60 shows down missed
 }
+
+# Run a service that exits with status 0 soon after its start, and succeed if there is an alert.
+restart_service()
+{
+	hbmon send -k backup.key "$monitor" -- sh -c 'timeout 0.1 tail -f /dev/null; exit 0'
+	pass 0.3
+	grep -qs 'CRITICAL.*backup' alerts
+}
+
+# bats test_tags=slow
+@test "bad days: a service that keeps exiting with status 0 is down after its absence" {
+	watch_section '[sender backup]' 'absence = 4s'
+	wait_until 20 restart_service
+	has backup down leave
+}
