@@ -739,6 +739,7 @@ static enum exit_code check(const struct daemon_settings *settings, const struct
 		r = check_addresses(c, &err);
 	if (r == 0) {
 		warn_if_unprotected(c, false);
+		config_warnings_log_patterns(c->sections);
 		config_warnings_log_routes(c->sections);
 	}
 	return r < 0 ? daemon_fail(daemon_settings_locate(settings, r, &err), &err) : EXIT_YES;

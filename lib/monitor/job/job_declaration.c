@@ -44,6 +44,9 @@ static int read_section(struct job_declaration *out, const struct config_section
 		return config_section_error(section, NULL, err,
 					    "schedule or every is required; hint: add a line such "
 					    "as: schedule = 30 2 * * *");
+	if (s->schedule == NULL && config_section_has_key(section, "time-zone"))
+		return config_section_error(section, "time-zone", err,
+					    "time-zone requires schedule");
 	if (s->schedule != NULL)
 		r = schedule_open(&schedule, s->schedule, s->time_zone, err);
 	if (r < 0)

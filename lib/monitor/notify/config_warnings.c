@@ -3,6 +3,7 @@
  */
 #include "monitor/notify/config_warnings.h"
 
+#include <fnmatch.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -68,6 +69,35 @@ void config_warnings_log_secrets(const struct config_sections *all)
 			    path);
 	}
 	mem_free(seen);
+}
+
+/* --- Patterns. */
+
+static bool is_used(const struct config_sections *all, const struct config_section *pattern)
+{
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(all, pattern->type, s)) != NULL)
+		if (!s->is_pattern && fnmatch(pattern->name, s->name, 0) == 0)
+			return true;
+	return false;
+}
+
+void config_warnings_log_patterns(const struct config_sections *all)
+{
+	const struct config_section *s = NULL;
+	struct err err;
+
+	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
+		/* Senders and monitors exist without a section. */
+		if (!s->is_pattern || type == SUBJECT_SENDER || type == SUBJECT_MONITOR ||
+		    is_used(all, s))
+			continue;
+		(void)config_section_error(s, NULL, &err,
+					   "has no effect, because it matches no declared %s",
+					   s->type->name);
+		log_warning("%s", err.text);
+	}
 }
 
 /* --- Routes. */

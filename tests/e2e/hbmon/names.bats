@@ -159,3 +159,14 @@ stop_monitor()
 	wait_until 20 has web-1 down leave
 	wait_until 60 grep -w forgotten events
 }
+
+@test "hbmon: settings that would have no effect are reported" {
+	printf '%s\n' '[job a]' 'every = 1d' 'time-zone = UTC' >conf
+	run -64 hbmon watch --config conf --check-config
+	assert_output_has 'conf:3: [job a]: time-zone requires schedule'
+	printf '%s\n' '[job *]' 'time-zone = UTC' '[job a]' 'every = 1d' '[job b-*]' 'every = 1d' \
+		'[sender c-*]' 'group = c' >conf
+	run -0 hbmon watch --config conf --check-config
+	assert_output_has 'conf:5: [job b-*]: has no effect'
+	[ "$(grep -c 'has no effect' <<<"$output")" = 1 ]
+}
