@@ -4,12 +4,23 @@
  * A ping's nonce is not stored. It is an HMAC of the sender's name, incarnation and change count,
  * so an old pong becomes invalid when the state changes. An attacker who replays datagrams can
  * neither exhaust memory nor invalidate a pending ping.
+ *
+ * A sender has two states. Its liveness is peer.state, whose steps take effect in apply_step. Its
+ * standing is changed only by set_standing:
+ *
+ *	NEW -> RESTORED    the journal names it
+ *	any -> ADOPTED     another monitor has newer evidence
+ *	any -> REVOKED     its key has been removed
+ *	any -> CONFIRMED   it answers a ping; only then do its heartbeats count
+ *
+ * check_invariants states what holds after every step.
  */
 #include "monitor/heartbeat/monitor.h"
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "codec/wire.h"
@@ -52,6 +63,35 @@ struct monitor {
 	enum monitor_rejection rejection; /* why monitor_read last returned NULL */
 	bool is_full; /* reaching the sender limit has been logged */
 };
+
+/* --- States and invariants. */
+
+static bool is_alive(const struct sender *s)
+{
+	return s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
+}
+
+static void set_standing(struct sender *s, enum sender_standing standing)
+{
+	assert(standing != SENDER_NEW);
+	if (standing == SENDER_RESTORED)
+		assert(s->standing == SENDER_NEW);
+	if (standing != SENDER_CONFIRMED)
+		assert(!sender_is_connected(s)); /* a connection must not outlive its proof */
+	s->standing = standing & 7U;
+}
+
+static void check_invariants(const struct sender *s)
+{
+	if (s->peer.is_link_closed)
+		assert(s->peer.state == PEER_SUSPECT);
+	if (s->peer.is_postponed)
+		assert(s->peer.is_link_closed);
+	if (s->port_probe != NULL)
+		assert(!s->monitor->config.has_observers);
+	if (deadline_at(&s->due) == UINT64_MAX) /* no timeout goes unnoticed */
+		assert(peer_due_us(&s->peer, &s->monitor->rules) == UINT64_MAX);
+}
 
 /* --- The TCP connection of a sender. */
 
@@ -255,15 +295,21 @@ static void post_change(const struct sender *s)
 	subject_table_update(s->monitor->config.subjects, &change);
 }
 
+/* Free what belonged to the state before the last change. */
+static void leave_previous_state(struct sender *s)
+{
+	port_probe_free(s->port_probe);
+	s->port_probe = NULL;
+	if (s->peer.state == PEER_SUSPECT)
+		return;
+	mem_free(s->suspicion);
+	s->suspicion = NULL;
+}
+
 static void apply_step(struct sender *s, enum peer_step step)
 {
 	if (step == PEER_CHANGED) {
-		port_probe_free(s->port_probe); /* it belongs to the previous state */
-		s->port_probe = NULL;
-		if (s->peer.state != PEER_SUSPECT) {
-			mem_free(s->suspicion);
-			s->suspicion = NULL;
-		}
+		leave_previous_state(s);
 		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
 			sender_disconnect(s); /* a live process will reconnect */
 		post_change(s);
@@ -272,6 +318,7 @@ static void apply_step(struct sender *s, enum peer_step step)
 	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
 		send_ping(s, s->incarnation, &s->address);
 	schedule(s);
+	check_invariants(s);
 }
 
 /* Act on the step that the state machine took for this monitor's own observation at at_us. */
@@ -354,7 +401,6 @@ static bool confirm_other(struct sender *s, const struct heartbeat *pong,
 			  const struct address *from, uint64_t now_us)
 {
 	enum peer_cause cause = cause_of_pong(pong);
-	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
 	const struct duplicate *known = monitor_find_duplicate(s, pong->incarnation);
 	struct duplicate process = { .incarnation = pong->incarnation,
 				     .token = pong->token,
@@ -363,12 +409,13 @@ static bool confirm_other(struct sender *s, const struct heartbeat *pong,
 				     .interval_us = pong->interval_us,
 				     .key = s->monitor->last_key };
 
+	assert(pong->incarnation != s->incarnation);
 	if (from != NULL)
 		process.address = *from;
 	/* A process that has failed does not displace one that may be running. */
-	if (is_alive && cause != PEER_HEARD)
+	if (is_alive(s) && cause != PEER_HEARD)
 		return false;
-	if (is_alive && !monitor_has_given_up(s) &&
+	if (is_alive(s) && !monitor_has_given_up(s) &&
 	    (known != NULL || pong->incarnation < s->incarnation)) {
 		duplicates_add_answer(s->monitor->duplicates, s, &process);
 		return false;
@@ -376,7 +423,7 @@ static bool confirm_other(struct sender *s, const struct heartbeat *pong,
 	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
 		s->status = pong->status;
 	track(s, &process);
-	s->is_unconfirmed = false;
+	set_standing(s, SENDER_CONFIRMED);
 	if (cause == PEER_HEARD)
 		observe(s, peer_start(&s->peer, pong->interval_us, now_us), now_us);
 	else
@@ -401,7 +448,7 @@ bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struc
 		s->status = pong->status;
 	s->heard_us = now_us;
 	s->token = pong->token; /* an adopted process has none yet */
-	s->is_unconfirmed = false;
+	set_standing(s, SENDER_CONFIRMED);
 	if (cause == PEER_HEARD)
 		observe(s, peer_answer(&s->peer, now_us), now_us);
 	else
@@ -425,6 +472,7 @@ void monitor_link_end(struct sender *s)
 	if (s->peer.state != PEER_SUSPECT || s->address.size == 0 ||
 	    s->monitor->config.has_observers)
 		return;
+	assert(s->port_probe == NULL);
 	s->port_probe = port_probe_new(s->monitor->config.loop, &s->address, on_port_closed, s);
 	send_ping(s, s->incarnation, &s->address);
 }
@@ -480,10 +528,7 @@ void monitor_forget(struct sender *s)
 		return;
 	(void)peer_declare_down(&s->peer, PEER_SILENT); /* the change is not posted */
 	s->blame = LOCATE_UNKNOWN;
-	port_probe_free(s->port_probe);
-	s->port_probe = NULL;
-	mem_free(s->suspicion);
-	s->suspicion = NULL;
+	leave_previous_state(s);
 	sender_disconnect(s); /* a live process will reconnect */
 }
 
@@ -525,6 +570,7 @@ static void diagnose(struct sender *s, uint64_t now_us)
 	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
 	uint64_t wait_us = num_min((now_us - s->heard_us) / WAITS + 1, mon->rules.detect_us);
 
+	assert(s->peer.state == PEER_SUSPECT);
 	s->blame = v.blame; /* even if the state does not change */
 	s->learned_us = now_us;
 	apply_step(s, peer_apply_verdict(&s->peer, v.cause, v.is_down ? 0 : now_us + wait_us));
@@ -568,6 +614,8 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 	size_t count = mon->names.count;
 	struct sender *s;
 
+	assert(count <= LIMIT_HEARTBEAT_SENDERS);
+	assert(monitor_find(mon, name) == NULL);
 	if (count == LIMIT_HEARTBEAT_SENDERS) {
 		if (!mon->is_full)
 			log_error("cannot track another sender: the limit is %d", (int)count);
@@ -580,7 +628,6 @@ static struct sender *add_sender(struct monitor *mon, struct span name)
 	memcpy(s->name, name.data, name.len);
 	s->monitor = mon;
 	s->peer.changes = mon->first_changes; /* old pongs of this name stay invalid */
-	s->is_unconfirmed = true;
 	s->fd = s->link.fd = -1;
 	mon->senders[count] = s;
 	return s;
@@ -602,8 +649,8 @@ void monitor_pin(struct sender *s)
 
 static bool is_forgotten(const struct sender *s)
 {
-	if (s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT || s->is_pinned ||
-	    sender_is_connected(s) || duplicates_refer_to(s->monitor->duplicates, s))
+	if (is_alive(s) || s->is_pinned || sender_is_connected(s) ||
+	    duplicates_refer_to(s->monitor->duplicates, s))
 		return false;
 	return !has_subject(s);
 }
@@ -651,7 +698,7 @@ static void restore_sender(void *arg, struct subject *subject)
 	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
 	s->incarnation = last.incarnation;
 	s->token = last.token;
-	s->is_unconfirmed = true;
+	set_standing(s, SENDER_RESTORED);
 	s->heard_us = clock_now_us();
 	peer_restore(&s->peer, last.state, (uint32_t)last.interval_us, s->heard_us);
 	observe(s, PEER_QUIET, s->heard_us);
@@ -703,7 +750,7 @@ void monitor_adopt(struct monitor *mon, struct span name, enum peer_state state,
 	s->token = s->heard_us = 0;
 	s->address.size = 0;
 	s->window = (struct heartbeat_window){ .highest = evidence->sequence, .seen = UINT64_MAX };
-	s->is_unconfirmed = true;
+	set_standing(s, SENDER_ADOPTED);
 	s->status = evidence->status;
 	if (!has_subject(s))
 		s->peer.state = PEER_UNKNOWN;
@@ -713,7 +760,7 @@ void monitor_adopt(struct monitor *mon, struct span name, enum peer_state state,
 
 void monitor_vouch(struct sender *s)
 {
-	if (s->heard_us == 0 && (s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT))
+	if (s->heard_us == 0 && is_alive(s))
 		observe(s, peer_answer(&s->peer, clock_now_us()), clock_now_us());
 }
 
@@ -748,7 +795,7 @@ struct sender *monitor_read(struct monitor *mon, struct span frame, struct heart
 	if (out->type >= HEARTBEAT_QUESTION)
 		return NULL;
 	s = monitor_find(mon, out->name);
-	is_confirmed = s != NULL && !s->is_unconfirmed && out->incarnation == s->incarnation;
+	is_confirmed = s != NULL && sender_is_confirmed(s) && out->incarnation == s->incarnation;
 	if (is_confirmed && out->key_number != s->key.number)
 		return NULL;
 	if (is_confirmed)
@@ -764,7 +811,7 @@ struct sender *monitor_read(struct monitor *mon, struct span frame, struct heart
 		mon->rejection = MONITOR_FULL;
 		return NULL;
 	}
-	if (s->is_unconfirmed)
+	if (!sender_is_confirmed(s))
 		s->key = key;
 	mon->stats.accepted++;
 	return s;
@@ -809,7 +856,7 @@ void monitor_beat(struct sender *s, const struct heartbeat *h, const struct addr
 				      .interval_us = h->interval_us };
 
 	if (h->incarnation != s->incarnation || s->peer.state == PEER_UNKNOWN ||
-	    s->is_unconfirmed) {
+	    !sender_is_confirmed(s)) {
 		send_ping(s, h->incarnation, from);
 		return;
 	}
@@ -881,8 +928,8 @@ static void check_key(struct sender *s)
 	if (keyring_has(keys, KEYRING_SENDER, span_str(s->name), &s->key))
 		return;
 	s->key = keyring_newest(keys, KEYRING_SENDER, span_str(s->name));
-	s->is_unconfirmed = true;
 	sender_disconnect(s);
+	set_standing(s, SENDER_REVOKED);
 }
 
 /* Silence that was acceptable until now must not make a sender down without a ping. */

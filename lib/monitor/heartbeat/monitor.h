@@ -26,6 +26,15 @@ struct duplicate;
 struct monitor;
 struct suspicion;
 
+/* Why a monitor believes in a sender's process. Until it is confirmed, frames may be replays. */
+enum sender_standing {
+	SENDER_NEW, /* only its name is known */
+	SENDER_RESTORED, /* from the journal */
+	SENDER_ADOPTED, /* from another monitor */
+	SENDER_REVOKED, /* its key is no longer valid */
+	SENDER_CONFIRMED /* it has answered a ping */
+};
+
 /* The state of one sender. Keep it small: a monitor holds up to LIMIT_HEARTBEAT_SENDERS. */
 struct sender {
 	struct deadline due; /* private: next check, in ms; must be the first member */
@@ -51,7 +60,7 @@ struct sender {
 	bool is_pinned : 1; /* see monitor_pin */
 	/* public */
 	bool was_reset : 1; /* its last connection was reset, and it has not reconnected */
-	bool is_unconfirmed : 1; /* no ping has been answered, so heartbeats may be replays */
+	unsigned standing : 3; /* an enum sender_standing */
 	bool is_reported : 1; /* a warning about this sender has been logged */
 	uint8_t status; /* the command's exit status, if the cause is PEER_EXIT */
 	enum locate_blame blame; /* blame for the last state change */
@@ -234,6 +243,11 @@ void monitor_sender_exit(struct sender *s, const struct heartbeat *h);
 
 /* Check the sender's deadlines now. The monitor's own timer calls this when one is due. */
 void monitor_tick(struct sender *s);
+
+static inline bool sender_is_confirmed(const struct sender *s)
+{
+	return s->standing == SENDER_CONFIRMED;
+}
 
 static inline bool sender_is_connected(const struct sender *s)
 {

@@ -213,7 +213,7 @@ static void fill_view(const struct observers *o, struct heartbeat_view *v)
 
 	silent_ms = (now_us - (other != NULL ? other->heard_us : heard_us)) / 1000;
 	/* A sender with a long interval is still heard while its next heartbeat is not overdue. */
-	if (other == NULL && s != NULL && s->peer.state == PEER_UP && !s->is_unconfirmed &&
+	if (other == NULL && s != NULL && s->peer.state == PEER_UP && sender_is_confirmed(s) &&
 	    silent_ms < s->peer.detector.interval_us / 1000)
 		silent_ms = 0;
 	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;

@@ -199,11 +199,11 @@ static bool reconcile(const struct sender_sync *y, struct span name, uint64_t no
 {
 	const struct sender *s = monitor_find(y->config.monitor, name);
 	struct sender_note own = own_note(y, s), note = newest_note(y, name);
-	bool is_alive = own.state == NOTE_ALIVE, is_watched = is_alive && !s->is_unconfirmed;
+	bool is_alive = own.state == NOTE_ALIVE, is_watched = is_alive && sender_is_confirmed(s);
 	bool is_up = is_watched && s->peer.state == PEER_UP;
 	/* The sender has changed here, or has been heard, since the last note arrived. */
 	bool is_later = own.state != NOTE_NONE &&
-			(noted_us == 0 || (!s->is_unconfirmed && s->heard_us > noted_us));
+			(noted_us == 0 || (sender_is_confirmed(s) && s->heard_us > noted_us));
 
 	if (note.state == NOTE_NONE && (is_alive || own.state == NOTE_NONE))
 		return true;
