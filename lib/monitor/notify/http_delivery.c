@@ -43,7 +43,7 @@ struct request {
 	struct http_exchange *exchange;
 	const char *url;
 	struct buf response; /* the start of the body */
-	struct http_delivery_request config; /* only the callbacks and arg remain valid */
+	struct http_delivery_request config; /* its strings and message are no longer valid */
 };
 
 struct http_delivery {
@@ -52,6 +52,7 @@ struct http_delivery {
 	size_t headers_bytes; /* upper bound after expansion */
 	uint64_t timeout_ms;
 	uint64_t retry_after_s; /* of the last response */
+	unsigned status; /* of the last response; 0 if none arrived */
 	const char *proxy; /* NULL: as the environment specifies */
 	struct tls_client *tls;
 	struct http_loop *client;
@@ -224,7 +225,9 @@ static void describe(const struct request *r, const struct http_answer *answer, 
 	if (answer->status != 0) {
 		buf_addf(&text, "HTTP status %u%s", answer->status,
 			 r->response.size > 0 ? ": " : "");
-		add_redacted(&text, r, buf_span(&r->response));
+		add_redacted(&text, r,
+			     span_of(buf_span(&r->response).data,
+				     (size_t)num_min(r->response.size, RESPONSE_SEARCH_BYTES)));
 	} else if (answer->is_late) {
 		buf_addf(&text, "timed out after %s",
 			 num_duration_text(r->owner->timeout_ms, time));
@@ -252,7 +255,7 @@ static void free_request(struct request *r)
 static bool on_body(void *arg, struct span piece)
 {
 	struct request *r = arg;
-	size_t room = RESPONSE_SEARCH_BYTES - r->response.size;
+	size_t room = r->config.response_bytes - r->response.size;
 
 	buf_add(&r->response, span_of(piece.data, piece.len < room ? piece.len : room));
 	return piece.len < room;
@@ -266,6 +269,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	const char *error = status / 100 == 2 ? NULL : err.text;
 
 	LIST_UNLINK(r);
+	r->owner->status = status;
 	r->owner->retry_after_s = status == 429 || status == 503 ? answer->retry_after_s : 0;
 	if (error != NULL)
 		describe(r, answer, &err);
@@ -310,7 +314,9 @@ void http_delivery_start(struct http_delivery *d, const struct http_delivery_req
 	*r = (struct request){ .owner = d,
 			       .url = d->urls.items[request->url_index],
 			       .config = *request };
-	buf_init(&r->response, RESPONSE_SEARCH_BYTES);
+	if (request->response_bytes < RESPONSE_SEARCH_BYTES)
+		r->config.response_bytes = RESPONSE_SEARCH_BYTES;
+	buf_init(&r->response, r->config.response_bytes);
 	add_target(&url, r->url, request->path);
 	buf_add_str(&headers, request->headers);
 	for (size_t i = 0; i < d->headers.count; i++) {
@@ -376,6 +382,11 @@ uint64_t http_delivery_retry_after_ms(const struct http_delivery *d)
 	if (d->urls.count > 1)
 		return 0; /* another member of the cluster may be ready sooner */
 	return 1000 * (d->retry_after_s < RETRY_AFTER_S_MAX ? d->retry_after_s : RETRY_AFTER_S_MAX);
+}
+
+bool http_delivery_is_transient(const struct http_delivery *d)
+{
+	return d->status == 0 || d->status == 429 || (d->status >= 502 && d->status <= 504);
 }
 
 bool http_delivery_has_header(const struct http_delivery *d, const char *name)

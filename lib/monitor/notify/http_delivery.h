@@ -20,6 +20,7 @@ struct http_delivery_request {
 	const struct message *message; /* for the placeholders in the section's headers; or NULL */
 	const char *headers; /* further headers, each ending in "\r\n"; at most 1024 bytes */
 	struct span body;
+	size_t response_bytes; /* how much of the response to read; at least 16 KiB are read */
 	receiver_done_fn *on_done; /* any status other than 2xx is an error */
 	/* If set, this is called instead, with the start of the body. It may start a request. */
 	void (*on_response)(void *arg, const char *error, struct span body);
@@ -41,6 +42,9 @@ size_t http_delivery_url_count(const struct http_delivery *d);
 
 /* Return the pause that the last response has asked for, up to a minute, or 0. */
 uint64_t http_delivery_retry_after_ms(const struct http_delivery *d);
+
+/* Return whether the last request got no response, or a status that asks for a retry. */
+bool http_delivery_is_transient(const struct http_delivery *d);
 
 /* Return whether the section has a header with this name. */
 bool http_delivery_has_header(const struct http_delivery *d, const char *name);

@@ -20,6 +20,7 @@
 #include "monitor/notify/mail.h"
 #include "monitor/notify/receiver_settings.h"
 #include "monitor/notify/silence.h"
+#include "monitor/notify/unsilence.h"
 #include "monitor/notify/webhook.h"
 #include "net/loop.h"
 #include "os/log.h"
@@ -32,7 +33,9 @@ struct attempt {
 	receiver_done_fn *on_done; /* NULL once it has been called */
 	void *arg;
 	struct loop_timer *timer; /* runs settle */
+	struct message message;
 	struct buf body;
+	struct unsilence **unsilences; /* one for each URL of a recovery at Alertmanager, or NULL */
 	struct command_delivery *command; /* NULL unless it is running */
 	size_t running, accepted, failed, rejected; /* commands or requests */
 	bool is_test;
@@ -61,6 +64,11 @@ static void free_attempt(struct attempt *a)
 	LIST_UNLINK(a);
 	command_delivery_cancel(a->command);
 	loop_timer_free(a->timer);
+	for (size_t i = 0; a->unsilences != NULL && i < http_delivery_url_count(a->owner->http);
+	     i++)
+		unsilence_free(a->unsilences[i]);
+	mem_free(a->unsilences);
+	message_release(&a->message);
 	buf_release(&a->body);
 	mem_free(a);
 }
@@ -258,6 +266,25 @@ static void start_command(struct attempt *a, const struct message *m)
 		on_part_done(a, err.text, false);
 }
 
+static void start_alertmanager(struct attempt *a, const struct notification *n,
+			       struct http_delivery_request request)
+{
+	const struct receiver *r = a->owner;
+
+	alertmanager_write(n, &a->body);
+	request.path = ALERTMANAGER_PATH;
+	request.body = buf_span(&a->body);
+	if (n->is_resolved && !n->is_test)
+		a->unsilences = mem_zalloc(a->running, sizeof(a->unsilences[0]));
+	for (size_t i = 0; i < a->running; i++) {
+		request.url_index = i;
+		if (a->unsilences != NULL)
+			a->unsilences[i] = unsilence_start(r->http, r->name, n, &request);
+		else
+			http_delivery_start(r->http, &request);
+	}
+}
+
 static void start(struct attempt *a, const struct notification *n, const struct message *m)
 {
 	const struct receiver *r = a->owner;
@@ -269,11 +296,7 @@ static void start(struct attempt *a, const struct notification *n, const struct 
 	if (r->type == RECEIVER_WEBHOOK) {
 		webhook_send(r->webhook, r->http, n, request, &a->body);
 	} else if (r->type == RECEIVER_ALERTMANAGER) {
-		alertmanager_write(n, &a->body);
-		request.path = ALERTMANAGER_PATH;
-		request.body = buf_span(&a->body);
-		for (; request.url_index < a->running; request.url_index++)
-			http_delivery_start(r->http, &request);
+		start_alertmanager(a, n, request);
 	} else {
 		if (r->type == RECEIVER_MAIL)
 			mail_write(&r->mail, n, m, &a->body);
@@ -287,7 +310,6 @@ void receiver_send(struct receiver *r, const struct notification *n, receiver_do
 		   void *arg)
 {
 	struct attempt *a = mem_zalloc(1, sizeof(*a));
-	struct message m;
 
 	assert(r->context.loop != NULL);
 	assert(n->incident_count > 0);
@@ -298,9 +320,8 @@ void receiver_send(struct receiver *r, const struct notification *n, receiver_do
 	a->timer = loop_timer_new(r->context.loop, settle, a);
 	buf_init(&a->body, MESSAGE_BODY_BYTES);
 	LIST_PUSH(&r->attempts, a);
-	message_render(&m, n);
-	start(a, n, &m);
-	message_release(&m);
+	message_render(&a->message, n);
+	start(a, n, &a->message);
 }
 
 struct silence *receiver_silence(const struct receiver *r)

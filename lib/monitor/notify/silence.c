@@ -70,17 +70,29 @@ static void on_response(void *arg, const char *error, struct span response)
 	update_member(m);
 }
 
+void silence_write(const struct silence_fields *f, struct buf *out)
+{
+	buf_addf(out,
+		 "{\"id\":\"%.*s\",\"startsAt\":\"%.*s\",\"endsAt\":\"%.*s\","
+		 "\"createdBy\":\"%s\",\"comment\":\"%s\",\"matchers\":"
+		 "[{\"name\":\"incident\",\"isRegex\":true,\"value\":\"%.*s\"}]}",
+		 (int)f->id.len, f->id.data, (int)f->start.len, f->start.data, (int)f->end.len,
+		 f->end.data, SILENCE_AUTHOR, SILENCE_COMMENT, (int)f->incidents.len,
+		 f->incidents.data);
+}
+
 static void write_body(struct member *m)
 {
 	char start[CLOCK_TEXT_BYTES], end[CLOCK_TEXT_BYTES];
 	uint64_t start_ms = m->id[0] == '\0' ? m->sent_ms : m->start_ms;
 
-	buf_addf(&m->body,
-		 "{\"id\":\"%s\",\"startsAt\":\"%s\",\"endsAt\":\"%s\",\"createdBy\":\"hbmon\","
-		 "\"comment\":\"Acknowledged or in maintenance\",\"matchers\":"
-		 "[{\"name\":\"incident\",\"isRegex\":true,\"value\":\"%s\"}]}",
-		 m->id, clock_text(start_ms - start_ms % 1000, start),
-		 clock_text(m->sent_ms + LIFETIME_MS, end), m->owner->ids.data);
+	silence_write(
+		&(struct silence_fields){
+			.id = span_str(m->id),
+			.start = span_str(clock_text(start_ms - start_ms % 1000, start)),
+			.end = span_str(clock_text(m->sent_ms + LIFETIME_MS, end)),
+			.incidents = buf_span(&m->owner->ids) },
+		&m->body);
 }
 
 static void update_member(struct member *m)

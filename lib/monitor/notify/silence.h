@@ -9,7 +9,19 @@
 
 #include "monitor/notify/http_delivery.h"
 
+/* These identify the silences of monitors. */
+#define SILENCE_AUTHOR "hbmon"
+#define SILENCE_COMMENT "Acknowledged or in maintenance"
+
 struct silence;
+
+/* The parts of a silence, as the contents of JSON strings. id is empty for a new silence. */
+struct silence_fields {
+	struct span id, start, end, incidents;
+};
+
+/* Append the body of a request that creates or replaces a silence. */
+void silence_write(const struct silence_fields *f, struct buf *out);
 
 /* Create a silence of no incidents. Both arguments are borrowed; receiver is a name for the log. */
 struct silence *silence_new(struct http_delivery *http, const char *receiver);

@@ -18,7 +18,7 @@ start_alertmanager()
 	wait_until 60 curl -sf "http://$address/-/ready"
 }
 
-# start: start Alertmanager and a monitor, and let the jobs a and b fail.
+# start [OPTION...]: start Alertmanager and a monitor, and let the jobs a and b fail.
 start()
 {
 	local port
@@ -38,7 +38,7 @@ start()
 	add_job b
 	printf '%s\n' '[receiver r]' 'type = alertmanager' 'url = http://127.0.0.1:1' \
 		"url = http://$address/api/v2/alerts" 'header = X-Name: {{name}}' >>hbmon.conf
-	watch --config hbmon.conf --flap-half-life 0
+	watch --config hbmon.conf --flap-half-life 0 "$@"
 	report a false
 	report b false
 	wait_until 60 has_alerts 'a:active b:active'
@@ -140,4 +140,34 @@ has_notices()
 	kill "$watcher"
 	wait "$watcher"
 	silences 'length == 0'
+}
+
+# copy_silence FILTER: create a changed copy of the silence in the file `silence`, and print its ID.
+copy_silence()
+{
+	jq "del(.id) | $1" silence | curl -sf -H 'Content-Type: application/json' -d @- \
+		"http://$address/api/v2/silences" | jq -er .silenceID
+}
+
+@test "silences: a crashed monitor's silence hides no recovery, and a person's silence stays" {
+	local id
+
+	mkdir -m 700 state
+	start --state state
+	hbmon ack -l "$monitor" a
+	hbmon ack -l "$monitor" b
+	wait_until 60 has_alerts 'a:suppressed b:suppressed'
+	kill -KILL "$watcher"
+	wait "$watcher" || :
+	silences '.[0]' >silence
+	copy_silence '.comment = "x" * 20000 | .matchers[0].name = "other"' # makes the list long
+	rm ready
+	watch --config hbmon.conf --flap-half-life 0 --state state
+	report a true
+	wait_until 20 has_notices a resolved 1
+	has_alerts b:suppressed
+	id=$(copy_silence '.createdBy = "anna"')
+	report b true
+	wait_until 60 has_alerts ''
+	wait_until 60 silences "map(select(.matchers[0].name == \"incident\").id) == [\"$id\"]"
 }
