@@ -24,6 +24,7 @@ static_assert((int)ALERT_RECORD_BYTES <= (int)SHARED_VALUE_BYTES, "a record is o
 
 enum {
 	ERROR_BYTES = 512,
+	RECONNECT_MS = 2000, /* for the way to a receiver to return after the quorum has */
 	RESULTS = ALERT_REJECTED + 1,
 	DEPENDENCIES_BYTES = 1 << 20,
 	DEPENDENCY_DETECTIONS = 2, /* the least wait for the failure of a dependency */
@@ -37,6 +38,9 @@ struct destination {
 	struct receiver *receiver;
 	struct receiver *sending; /* the receiver of the running attempt, or NULL */
 	uint64_t results[RESULTS];
+	uint64_t attempt_ms; /* start of the last attempt */
+	uint64_t failed_ms; /* first failure with a quorum since the last delivery, or 0 */
+	bool has_rejected; /* a message since it was last healthy, so the network is not at fault */
 	char error[ERROR_BYTES]; /* of the last attempt; empty after a success */
 };
 
@@ -56,6 +60,7 @@ struct alerter {
 	uint64_t suspect_ms, detect_ms;
 	uint64_t started_ms; /* Unix time */
 	uint64_t position, change; /* of the last record, on the disk and in the shared table */
+	uint64_t connected_ms; /* failures of later attempts count; UINT64_MAX without a quorum */
 	bool is_stopping;
 };
 
@@ -144,6 +149,10 @@ static struct alert_routing route_incident(void *arg, struct span details)
 					 .is_warning = i.severity == SEVERITY_WARNING };
 	uint64_t checks_ms;
 
+	/* The monitors that miss this one report that. It reports its lost quorum instead. */
+	if (i.type == SUBJECT_MONITOR && strcmp(i.state, "down") == 0 &&
+	    strcmp(i.name, shared_state_name(a->context.shared)) == 0)
+		return routing;
 	buf_reset(&a->dependencies);
 	checks_ms = dependencies_list(subject_table_sections(a->context.subjects), &i,
 				      &a->dependencies);
@@ -188,6 +197,11 @@ static void on_sent(void *arg, const char *error, bool is_rejected)
 			    receiver_name(d->receiver), error);
 	(void)snprintf(d->error, sizeof(d->error), "%s", error == NULL ? "" : error);
 	d->results[result]++;
+	d->has_rejected |= result == ALERT_REJECTED;
+	if (result == ALERT_DELIVERED)
+		d->failed_ms = 0;
+	else if (d->failed_ms == 0 && d->attempt_ms >= a->connected_ms)
+		d->failed_ms = loop_now_ms(a->context.loop);
 	receiver_release(d->sending);
 	d->sending = NULL;
 	alert_sent(a->core, d->index, result, current_time(a));
@@ -211,6 +225,7 @@ static void send_message(void *arg, size_t receiver, const struct alert_message 
 	incident_details_format_id(m->id, n.id);
 	for (size_t i = 0; i < m->count; i++)
 		incidents[i] = incident_details_decode(&m->incidents[i]);
+	d->attempt_ms = loop_now_ms(a->context.loop);
 	d->sending = receiver_retain(d->receiver);
 	receiver_send(d->receiver, &n, on_sent, d);
 	mem_free(incidents);
@@ -293,7 +308,36 @@ static void on_claims_entry(void *arg, const struct shared_entry *e)
 	wake(arg);
 }
 
-static void update_receiver_subject(const struct alerter *a, const struct destination *d)
+/* Disregard the failed attempts of a period without a quorum. */
+static void track_quorum(struct alerter *a)
+{
+	struct shared_view v = shared_state_view(a->context.shared);
+
+	if (v.live < v.quorum) {
+		a->connected_ms = UINT64_MAX;
+		for (size_t i = 0; i < a->count; i++)
+			a->destinations[i]->failed_ms = 0;
+	} else if (a->connected_ms == UINT64_MAX) {
+		a->connected_ms = loop_now_ms(a->context.loop) + RECONNECT_MS;
+	}
+}
+
+/*
+ * Return whether a failure is the receiver's, and not that of this monitor's network. Attempts fail
+ * long before a lost quorum is detected, so a quorum must have been heard after the failure.
+ */
+static bool is_at_fault(const struct alerter *a, const struct destination *d)
+{
+	const struct shared_sync *sync = shared_state_sync(a->context.shared);
+	uint32_t heard = 1;
+
+	for (const struct shared_link *l = sync->links; l < sync->links + sync->link_count; l++)
+		heard += l->role == SHARED_LINK_OTHER && d->failed_ms != 0 &&
+			 l->current_ms > d->failed_ms;
+	return d->has_rejected || heard >= shared_state_view(a->context.shared).quorum;
+}
+
+static void update_receiver_subject(const struct alerter *a, struct destination *d)
 {
 	enum alert_health health = alert_receiver_status(a->core, d->index).health;
 	const char *name = receiver_name(d->receiver);
@@ -304,12 +348,21 @@ static void update_receiver_subject(const struct alerter *a, const struct destin
 			   .previous = s == NULL ? PEER_UNKNOWN : s->state,
 			   .address = "-",
 			   .blame = "-" };
+	bool is_reported = e.previous == PEER_DOWN || e.previous == PEER_SUSPECT;
 
-	if (health == ALERT_FAILING && e.previous != PEER_DOWN) {
+	if (health == ALERT_HEALTHY && alert_receiver_status(a->core, d->index).pending == 0) {
+		d->failed_ms = 0; /* another monitor may have delivered the message */
+		d->has_rejected = false;
+	}
+	if (health == ALERT_FAILING && e.previous != PEER_DOWN && is_at_fault(a, d)) {
 		e.state = PEER_DOWN;
 		e.cause.kind = CAUSE_START_FAILED;
 		e.output = span_str(d->error);
-	} else if (health == ALERT_HEALTHY && e.previous == PEER_DOWN) {
+	} else if (health == ALERT_FAILING && !is_reported && a->connected_ms == UINT64_MAX) {
+		e.state = PEER_SUSPECT;
+		e.cause.kind = CAUSE_ISOLATED;
+		e.output = span_str(d->error);
+	} else if (health == ALERT_HEALTHY && is_reported) {
 		e.state = PEER_UP;
 		e.cause.kind = CAUSE_HEARD;
 	} else {
@@ -340,8 +393,9 @@ static void update_silence(const struct alerter *a, const struct destination *d)
 
 static void on_timer(void *arg)
 {
-	const struct alerter *a = arg;
+	struct alerter *a = arg;
 
+	track_quorum(a);
 	alert_tick(a->core, current_time(a));
 	for (size_t i = 0; i < a->count; i++) {
 		update_receiver_subject(a, a->destinations[i]);

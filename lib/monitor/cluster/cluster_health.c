@@ -33,8 +33,13 @@ struct watched {
 	char address[SHARED_NAME_BYTES + 1]; /* truncated to the length of a subject's name */
 	char name[SHARED_NAME_BYTES + 1]; /* the last name seen there; empty if none */
 	char reported[SHARED_NAME_BYTES + 1]; /* its subject; empty if it has none */
-	bool is_name_stored, is_down;
-	enum event_cause_kind cause; /* while it is down */
+	bool is_name_stored;
+	enum {
+		NO_VERDICT,
+		VERDICT_UNKNOWN,
+		VERDICT_DOWN
+	} verdict; /* on its missed deadline */
+	enum event_cause_kind cause; /* of the verdict */
 	uint64_t due_ms; /* 0 while it is live */
 	uint64_t mismatch_due_ms; /* 0 while the configurations agree */
 };
@@ -45,6 +50,7 @@ struct cluster_health {
 	struct loop_timer *timer;
 	struct watched all[SHARED_LINKS_MAX];
 	bool is_quorum_down;
+	uint64_t isolated_ms; /* when a check last found no quorum */
 	enum event_cause_kind fault_cause;
 	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
 	bool is_fault_reported;
@@ -139,7 +145,7 @@ static void post_monitor(const struct cluster_health *h, struct watched *m, enum
 	struct event e = { .name = m->reported,
 			   .type = SUBJECT_MONITOR,
 			   .state = state,
-			   .cause = { .kind = state == PEER_DOWN ? m->cause : CAUSE_HEARD },
+			   .cause = { .kind = state == PEER_UP ? CAUSE_HEARD : m->cause },
 			   .address = m->address,
 			   .output = span_str(output) };
 
@@ -150,12 +156,13 @@ static void post_monitor(const struct cluster_health *h, struct watched *m, enum
 	post(h, &e);
 }
 
-static void report_down(const struct cluster_health *h, struct watched *m, uint64_t now_ms)
+/* Report a missed deadline. Silence counts only while this monitor has had a quorum. */
+static void report_overdue(const struct cluster_health *h, struct watched *m, uint64_t now_ms)
 {
+	bool was_isolated = now_ms < h->isolated_ms + CONFIRM_DETECTS * h->sync->detect_ms;
 	char duplicate[OUTPUT_BYTES];
 	const char *output = "it does not respond";
 
-	m->is_down = true;
 	m->cause = CAUSE_SILENT;
 	if (m->link->role == SHARED_LINK_DUPLICATE) {
 		m->cause = CAUSE_MISCONFIGURED;
@@ -175,7 +182,15 @@ static void report_down(const struct cluster_health *h, struct watched *m, uint6
 		output = "it has not responded since its observer started; hint: check that it "
 			 "runs with the same --key-file and --observers";
 	}
-	post_monitor(h, m, PEER_DOWN, output);
+	if (!was_isolated || m->cause == CAUSE_MISCONFIGURED) {
+		m->verdict = VERDICT_DOWN;
+		post_monitor(h, m, PEER_DOWN, output);
+		return;
+	}
+	m->cause = CAUSE_ISOLATED;
+	if (m->verdict == NO_VERDICT)
+		post_monitor(h, m, PEER_SUSPECT, output);
+	m->verdict = VERDICT_UNKNOWN;
 }
 
 /* End the monitor's failure. A subject under its address or a former name is then removed. */
@@ -183,9 +198,9 @@ static void report_up(const struct cluster_health *h, struct watched *m)
 {
 	struct subject *s;
 
-	if (m->is_down)
+	if (m->verdict != NO_VERDICT)
 		post_monitor(h, m, PEER_UP, "");
-	m->is_down = false;
+	m->verdict = NO_VERDICT;
 	if (m->reported[0] == '\0' || strcmp(m->reported, m->link->name) == 0)
 		return;
 	s = subject_of(h, m);
@@ -252,9 +267,13 @@ static void check_monitor(const struct cluster_health *h, struct watched *m, str
 	if (l->left_ms != 0)
 		m->due_ms = num_max(m->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
 	m->due_ms = num_max(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
+	/* When the network returns, a monitor responds some time before its state has arrived. */
+	if (m->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
+	    v.live < v.quorum && !is_duplicate)
+		m->due_ms = num_max(m->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
 	if (v.is_settled && now_ms >= m->due_ms &&
-	    (!m->is_down || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
-		report_down(h, m, now_ms);
+	    (m->verdict != VERDICT_DOWN || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
+		report_overdue(h, m, now_ms);
 }
 
 /* --- This monitor. */
@@ -324,15 +343,23 @@ static void check_quorum(struct cluster_health *h, struct shared_view v)
 {
 	struct event e = { .name = shared_state_name(h->config.shared), .type = SUBJECT_QUORUM };
 	uint32_t remaining = v.count;
+	const char *separator = "; no contact with";
 	char output[OUTPUT_BYTES];
 
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
-		remaining -= h->all[i].is_down;
+		remaining -= h->all[i].verdict != NO_VERDICT;
 	if (h->is_quorum_down ? v.live < v.quorum : !v.is_settled || remaining >= v.quorum)
 		return;
 	h->is_quorum_down = !h->is_quorum_down;
 	(void)snprintf(output, sizeof(output), "%u of %u monitors are live, and the quorum is %u",
 		       v.live, v.count, v.quorum);
+	for (uint32_t i = 0; h->is_quorum_down && i < h->sync->link_count; i++) {
+		if (h->all[i].verdict == NO_VERDICT)
+			continue;
+		(void)snprintf(output + strlen(output), sizeof(output) - strlen(output), "%s %s",
+			       separator, h->all[i].reported);
+		separator = ",";
+	}
 	e.state = h->is_quorum_down ? PEER_DOWN : PEER_UP;
 	e.cause.kind = h->is_quorum_down ? CAUSE_ISOLATED : CAUSE_HEARD;
 	e.output = span_str(output);
@@ -345,6 +372,8 @@ static void check(void *arg)
 	uint64_t now_ms = clock_now_ms();
 	struct shared_view v = shared_sync_view(h->sync, now_ms);
 
+	if (v.live < v.quorum)
+		h->isolated_ms = now_ms;
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
 		update_name(h, &h->all[i]);
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
@@ -379,7 +408,9 @@ static void restore_subject(void *arg, struct subject *s)
 
 		if (m->reported[0] == '\0' && strcmp(m->address, address) == 0) {
 			copy_name(m->reported, span_str(subject_name(s)));
-			m->is_down = s->state == PEER_DOWN;
+			m->verdict = s->state == PEER_DOWN      ? VERDICT_DOWN
+				     : s->state == PEER_SUSPECT ? VERDICT_UNKNOWN
+								: NO_VERDICT;
 			m->cause = subject_last_event(s).reason.kind;
 			return;
 		}

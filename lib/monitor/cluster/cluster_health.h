@@ -2,9 +2,11 @@
  * Reports the other monitors, and this monitor's quorum, as subjects.
  *
  * A monitor that stays out of contact is a SUBJECT_MONITOR that is down, and one whose list of
- * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are down. This
- * monitor's own SUBJECT_MONITOR is degraded while it has a fault. In a cluster, each monitor gets
- * one up event when it is first in contact. A healthy single monitor reports nothing.
+ * observers differs is degraded. SUBJECT_QUORUM is down while too many monitors are out of contact.
+ * Their health is then unknown, because this monitor may be the one that is cut off.
+ *
+ * This monitor's own SUBJECT_MONITOR is degraded while it has a fault. In a cluster, each monitor
+ * gets one up event when it is first in contact. A healthy single monitor reports nothing.
  */
 #ifndef MONITOR_CLUSTER_CLUSTER_HEALTH_H
 #define MONITOR_CLUSTER_CLUSTER_HEALTH_H

@@ -216,10 +216,11 @@ stores()
 	observers=${address[mon2]},${address[mon3]} start mon1
 	start mon2
 	wait_until 60 counts mon1 2
-	stop mon2 TERM
 	wait_until 60 has mon1 "${address[mon3]}" down silent
-	wait_until 60 shows mon1 mon2 down
+	stop mon2 TERM
+	wait_until 60 has mon1 mon2 suspect isolated
 	start mon3
+	wait_until 60 shows mon1 mon2 down
 	wait_until 60 has mon1 "${address[mon3]}" up heard
 	wait_until 60 has mon1 "${address[mon3]}" unknown forgotten
 }
