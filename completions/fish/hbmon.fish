@@ -145,7 +145,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from probe' -l header-file -r -F -d
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l body -x -d 'request body'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l body-file -r -F -d 'read the request body from FILE'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l http-status -x -d 'expected HTTP statuses, such as 200,401-403 (default: 200-299)'
-complete -c hbmon -n '__fish_seen_subcommand_from probe' -l body-match -x -d 'require a line of the response body to match REGEX'
+complete -c hbmon -n '__fish_seen_subcommand_from probe' -l body-match -x -d 'require the response body to match REGEX'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l redirects -x -d 'follow at most N redirects (default: 10)'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l proxy -x -d 'send requests through this HTTP proxy'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l certificate-warning -x -d 'warn this long before a certificate expires (default: 14d)'

@@ -1,7 +1,7 @@
 /*
  * The regexec of the C library cannot be interrupted, and its memory grows with the input. The
- * match limit of PCRE2 is not sufficient either, because it starts again at each position of each
- * line. PCRE2 therefore calls back before every item of the pattern, and the callback watches the
+ * match limit of PCRE2 is not sufficient either, because it starts again at each position of the
+ * text. PCRE2 therefore calls back before every item of the pattern, and the callback watches the
  * thread's CPU time, which a busy or suspended host does not use up.
  *
  * A pattern is compiled for each use, so that an idle daemon holds no memory for it.
@@ -27,6 +27,9 @@ enum {
 
 #define PCRE_FUNCTIONS(X) \
 	X(pcre2_compile_8) \
+	X(pcre2_compile_context_create_8) \
+	X(pcre2_compile_context_free_8) \
+	X(pcre2_set_newline_8) \
 	X(pcre2_code_free_8) \
 	X(pcre2_get_error_message_8) \
 	X(pcre2_pattern_info_8) \
@@ -49,7 +52,7 @@ struct budget {
 	uint64_t until_ms; /* CPU time */
 	uint64_t steps_left; /* 0: exhausted */
 	size_t steps; /* since the clock was last read */
-	size_t position; /* in the line, at the last callback */
+	size_t position; /* in the text, at the last callback */
 };
 
 /* Account for a step that has passed over some bytes. Return false if the budget is used up. */
@@ -76,17 +79,24 @@ static int on_item(pcre2_callout_block *block, void *arg)
 	return spend(b, to > from ? to - from : from - to) ? 0 : PCRE2_ERROR_CALLOUT;
 }
 
-static int compile(pcre2_code **out, const char *pattern, uint32_t anchors, struct err *err)
+static int compile(pcre2_code **out, const char *pattern, uint32_t mode, struct err *err)
 {
-	const uint32_t options = anchors | PCRE2_AUTO_CALLOUT | PCRE2_DOTALL | PCRE2_NEVER_UTF;
+	const uint32_t options = mode | PCRE2_AUTO_CALLOUT | PCRE2_NEVER_UTF;
+	pcre2_compile_context *context;
 	PCRE2_UCHAR why[LIMIT_ERR_BYTES];
 	PCRE2_SIZE offset;
 	int r = dynlib_load(&library, err);
 
 	if (r < 0)
 		return r;
+	context = pcre.pcre2_compile_context_create_8(NULL);
+	if (context == NULL)
+		return err_set_errno(err, -ENOMEM);
+	if (mode & PCRE2_MULTILINE)
+		(void)pcre.pcre2_set_newline_8(context, PCRE2_NEWLINE_ANYCRLF); /* cannot fail */
 	*out = pcre.pcre2_compile_8((PCRE2_SPTR)pattern, strlen(pattern), options, &r, &offset,
-				    NULL);
+				    context);
+	pcre.pcre2_compile_context_free_8(context);
 	if (*out != NULL)
 		return 0;
 	(void)pcre.pcre2_get_error_message_8(r, why, sizeof(why)); /* the text fits */
@@ -110,19 +120,6 @@ int regex_check(const char *pattern, struct err *err)
 	return references == 0 ? 0 : err_set(err, -EINVAL, "back-references are not supported");
 }
 
-/* Remove the first line from rest, and return it without its terminator. */
-static struct span cut_line(struct span *rest)
-{
-	struct span line = span_of(rest->len == 0 ? "" : rest->data, 0);
-
-	while (line.len < rest->len && line.data[line.len] != '\n' && line.data[line.len] != '\0')
-		line.len++;
-	*rest = line.len < rest->len ? span_from(*rest, line.len + 1) : span_of("", 0);
-	if (line.len > 0 && line.data[line.len - 1] == '\r')
-		line.len--;
-	return line;
-}
-
 /* A compiled pattern with its limits. */
 struct matcher {
 	pcre2_code *code;
@@ -131,10 +128,10 @@ struct matcher {
 	struct budget budget;
 };
 
-static int open_matcher(struct matcher *m, const char *pattern, uint32_t anchors, struct err *err)
+static int open_matcher(struct matcher *m, const char *pattern, uint32_t mode, struct err *err)
 {
 	*m = (struct matcher){ .budget.steps_left = UINT64_MAX };
-	if (compile(&m->code, pattern, anchors, err) < 0)
+	if (compile(&m->code, pattern, mode, err) < 0)
 		return -ENOMEM; /* the pattern is valid */
 	m->context = pcre.pcre2_match_context_create_8(NULL);
 	m->data = pcre.pcre2_match_data_create_8(1, NULL);
@@ -172,24 +169,21 @@ static int close_matcher(struct matcher *m, int r, struct err *err)
 	return err_set(err, -ETIME, "the limit of %dms of CPU time", REGEX_CPU_MS);
 }
 
-int regex_match_line(const char *pattern, struct span body, struct err *err)
+int regex_search(const char *pattern, struct span body, struct err *err)
 {
 	struct matcher m;
-	int r = open_matcher(&m, pattern, 0, err);
+	int r = open_matcher(&m, pattern, PCRE2_MULTILINE, err);
 
 	if (r < 0)
 		return r;
-	do
-		r = match(&m, cut_line(&body));
-	while (r == PCRE2_ERROR_NOMATCH && body.len > 0);
-	return close_matcher(&m, r, err);
+	return close_matcher(&m, match(&m, body), err);
 }
 
 int regex_match_whole(const char *pattern, const struct span *values, size_t count,
 		      size_t *index_out, struct err *err)
 {
 	struct matcher m;
-	int r = open_matcher(&m, pattern, PCRE2_ANCHORED | PCRE2_ENDANCHORED, err);
+	int r = open_matcher(&m, pattern, PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_DOTALL, err);
 
 	*index_out = 0;
 	if (r < 0)

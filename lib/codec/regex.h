@@ -1,6 +1,6 @@
 /*
  * Matches untrusted text against a Perl-compatible regular expression. Matching blocks the event
- * loop, so its time and memory are limited. Patterns match bytes, and "." matches any byte.
+ * loop, so its time and memory are limited. Patterns match bytes.
  */
 #ifndef CODEC_REGEX_H
 #define CODEC_REGEX_H
@@ -21,17 +21,18 @@ enum {
 int regex_check(const char *pattern, struct err *err) __attribute__((warn_unused_result));
 
 /*
- * Return 1 if a line of body matches a valid pattern, and 0 if none does. Lines end at LF, CRLF or
- * NUL. Return -ETIME or -ENOMEM, with the limit in err, if matching was abandoned.
+ * Return 1 if a valid pattern matches anywhere in body, and otherwise 0. "^" and "$" match at each
+ * line, and "." does not match a line ending, which is LF, CRLF or CR.
+ * Return -ETIME or -ENOMEM, with the limit in err, if matching was abandoned.
  */
-int regex_match_line(const char *pattern, struct span body, struct err *err)
+int regex_search(const char *pattern, struct span body, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
  * Return 1 if a valid pattern matches each of the values from its first byte to its last. Otherwise
- * store the index of the first value that fails, and return 0 or an error of regex_match_line. The
+ * store the index of the first value that fails, and return 0 or an error of regex_search. The
  * limits apply to all values together. The number of steps is also limited in proportion to their
- * size, so that many small requests cost little more than a single large one.
+ * size, so that many small requests cost little more than a single large one. "." matches any byte.
  */
 int regex_match_whole(const char *pattern, const struct span *values, size_t count,
 		      size_t *index_out, struct err *err) __attribute__((warn_unused_result));

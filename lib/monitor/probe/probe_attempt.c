@@ -136,7 +136,7 @@ static void judge_body(struct probe_attempt *a, unsigned status)
 {
 	const char *pattern = a->step->spec->body_match;
 	struct err err, limit;
-	int r = pattern == NULL ? 1 : regex_match_line(pattern, buf_span(&a->body), &limit);
+	int r = pattern == NULL ? 1 : regex_search(pattern, buf_span(&a->body), &limit);
 
 	if (r < 0) {
 		(void)err_set(&err, 0, "status %u, but matching the body exceeded %s", status,

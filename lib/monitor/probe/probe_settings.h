@@ -71,7 +71,7 @@ struct probe_settings {
 	  .help = "expected HTTP statuses, such as 200,401-403 (default: 200-299)" }, \
 	{ .name = "body-match", .kind = OPT_TEXT, .argument = "REGEX", \
 	  .offset = PROBE_OFFSET(body_match), \
-	  .help = "require a line of the response body to match REGEX" }, \
+	  .help = "require the response body to match REGEX" }, \
 	{ .name = "redirects", .kind = OPT_NUMBER, .argument = "N", .max = PROBE_REDIRECTS_MAX, \
 	  .offset = PROBE_OFFSET(redirects), \
 	  .help = "follow at most N redirects (default: 10)" }, \

@@ -181,3 +181,10 @@ start_prober()
 	kill -CONT "$prober"
 	wait_until 60 eval '(($(grep -c hold requests) > 1))'
 }
+
+@test "hbmon probe: body-match searches the body as one text" {
+	serve requests
+	check 2 'does not match' --body-match '(?s)\A(?!.*queue)' "$url"
+	check 0 'status 200' --body-match '(?s)\A(?!.*errors)' "$url"
+	check 0 'status 200' --body-match '"ok",$\s+^"queue"' "$url"
+}

@@ -89,16 +89,16 @@ static bool matches(const char *pattern, struct span text)
 	int r;
 
 	assert_int_equal(regex_check(pattern, NULL), 0);
-	r = regex_match_line(pattern, text, NULL);
+	r = regex_search(pattern, text, NULL);
 	assert_true(r >= 0);
 	return r == 1;
 }
 
-static void test_probe_http__a_pattern_is_matched_against_each_line(void **state)
+static void test_probe_http__a_pattern_searches_the_body_as_one_text(void **state)
 {
 	(void)state;
 	assert_true(matches("^ok$", SPAN_LITERAL("a\nok\r\nb")));
-	assert_true(matches("x|^ok", SPAN_LITERAL("\xff\0ok")));
+	assert_true(matches("x|ok$", SPAN_LITERAL("\xff\0ok")));
 	assert_true(matches("ok", SPAN_LITERAL("\xff ok")));
 	assert_true(matches("^$", SPAN_LITERAL("")));
 	assert_false(matches("^ok$", SPAN_LITERAL("not ok\n")));
