@@ -9,6 +9,10 @@ headers, the body and the common name of the client. The path selects the respon
 /status/N        status N
 /unless/FILE     status 503 if FILE exists, and otherwise 200
 /redirect/N?URL  status N, with URL as the Location
+/login?URL       a cookie, and a redirect to URL
+/private         status 403 without that cookie
+/headers/N       N KiB of headers
+/gzip/N          a compressed body, which starts with N empty lines
 /slow            status 200 after 0.2 seconds
 /hold/FILE       status 200 once FILE exists
 /endless         a body that never ends
@@ -18,6 +22,7 @@ headers, the body and the common name of the client. The path selects the respon
 /misspelled      status 503 in a malformed status line
 anything else    status 200, and a body of two lines
 """
+import gzip
 import http.server
 import os
 import ssl
@@ -56,18 +61,31 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if kind == "garbage":
             self.wfile.write(b"SSH-2.0-test\r\n")
             return
+        if kind == "login":
+            status = 302
+        if kind == "private" and self.headers["Cookie"] != "session=secret":
+            status = 403
         self.send_response(status)
-        if kind == "redirect":
+        body = BODY
+        if kind == "gzip":
+            body = gzip.compress(b"\n" * int(argument) + BODY)
+            self.send_header("Content-Encoding", "gzip")
+        if kind == "headers":
+            for _ in range(int(argument)):
+                self.send_header("Link", "x" * 1016)
+        if kind == "login":
+            self.send_header("Set-Cookie", "session=secret; HttpOnly")
+        if kind in ("redirect", "login"):
             self.send_header("location", query or self.path)
         if kind not in ("endless", "random"):
-            self.send_header("Content-Length", len(BODY) * (2 if kind == "cut" else 1))
+            self.send_header("Content-Length", len(body) * (2 if kind == "cut" else 1))
         self.end_headers()
         while kind == "endless":
             self.wfile.write(b"a" * 65536)
         while kind == "random":
             self.wfile.write(os.urandom(32768).hex().encode())
         if self.command != "HEAD":
-            self.wfile.write(BODY)
+            self.wfile.write(body)
 
     do_GET = do_HEAD = do_POST = do_PUT = respond
 

@@ -169,6 +169,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	a->exchange = NULL;
 	a->result.certificate_expires_ms = answer->is_denied ? 0 : expiry_s * 1000;
 	buf_add(&a->location, answer->location);
+	buf_add(&a->cookies, answer->cookies);
 	if (is_expired && has_tls && answer->outcome == HTTP_NOT_SENT)
 		time_out(a, "TLS handshake");
 	else if (is_expired)
@@ -217,6 +218,8 @@ static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd
 					.pin = step->is_trusted ? spec->tls_pin : NULL,
 					.is_handshake = probe_url_is_handshake(scheme),
 					.needs_expiry = true,
+					.decompresses = spec->body_match != NULL,
+					.cookies = &step->cookies,
 					.socket = &fd,
 					.on_status = is_expected };
 	struct http_call call = {
@@ -381,6 +384,7 @@ void probe_attempt_start(struct probe_attempt *a, const struct probe_step *step,
 	*a = (struct probe_attempt){ .address = *address,
 				     .phase = PROBE_PHASE_CONNECT,
 				     .location = BUF_INIT(PROBE_URL_BYTES),
+				     .cookies = BUF_INIT(HTTP_LOOP_COOKIE_BYTES),
 				     .step = step,
 				     .body = BUF_INIT(PROBE_HTTP_READ_BYTES) };
 	fd = check_descriptors(step->fd_max);
@@ -410,4 +414,5 @@ void probe_attempt_release(struct probe_attempt *a)
 {
 	probe_attempt_expire(a);
 	buf_release(&a->location);
+	buf_release(&a->cookies);
 }

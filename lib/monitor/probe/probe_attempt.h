@@ -23,6 +23,7 @@ struct probe_step {
 	struct http_loop *http; /* NULL if it could not be created */
 	const char *method;
 	struct span body;
+	struct span cookies; /* borrowed from the attempt that redirected here */
 	bool is_trusted; /* this URL and all that led to it may receive the credentials */
 	bool is_redirected; /* the server has chosen the URL */
 	int fd_max; /* higher descriptors are left to the rest of the process */
@@ -42,7 +43,7 @@ struct probe_attempt {
 	/* Valid in PROBE_PHASE_DONE. */
 	struct probe_result result; /* without took_us */
 	bool is_redirect; /* the status is not an expected one, but is a redirect to location */
-	struct buf location;
+	struct buf location, cookies;
 	/* private */
 	const struct probe_step *step;
 	struct stream *stream;

@@ -137,6 +137,16 @@ static struct hop *add_hop(struct probe_chain *c, const struct url *url, const c
 
 /* --- Redirects. */
 
+/* Return whether the target may have issued its cookies in exchange for a secret. */
+static bool may_have_logged_in(const struct probe_spec *spec)
+{
+	struct tls_client *tls = probe_spec_tls(spec, true);
+
+	return spec->headers.size > 0 || spec->body.size > 0 || spec->url.user.data != NULL ||
+	       spec->url.query.len > 0 || spec->is_path_secret ||
+	       (tls != NULL && tls_client_options(tls)->cert != NULL);
+}
+
 /* Start the next hop, unless another address has. Return NULL, or the reason for not following. */
 static const char *follow(struct hop *h, const struct probe_attempt *a, struct buf *text)
 {
@@ -163,6 +173,9 @@ static const char *follow(struct hop *h, const struct probe_attempt *a, struct b
 			add_hop(h->chain, &url, becomes_get ? "GET" : h->step.method, body);
 
 		next->text = buf_detach(text, NULL);
+		/* The hop is still connecting, so it has not sent a request yet. */
+		if (next->step.is_trusted == h->step.is_trusted || !may_have_logged_in(spec))
+			next->step.cookies = buf_span(&a->cookies);
 	}
 	return NULL;
 }

@@ -49,6 +49,7 @@ struct http_answer {
 	/* Only for a request with a struct http_service: */
 	uint64_t retry_after_s; /* Retry-After; 0 if it is absent */
 	struct span location; /* the last Location header; valid during the callback */
+	struct span cookies; /* the updated http_service.cookies; valid during the callback */
 	bool is_tls_failure;
 	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
 	uint64_t certificate_start_s; /* with a pin, which checks no dates; 0 if unknown */
@@ -74,6 +75,9 @@ struct http_service {
 	/* Only make the TLS handshake. The URL may also be smtp, imap or pop3, for STARTTLS. */
 	bool is_handshake;
 	bool needs_expiry; /* report certificate_expiry_s with any TLS library */
+	bool decompresses; /* decode the response body according to its Content-Encoding */
+	/* The cookies of an earlier answer, or an empty span; default: cookies are ignored. */
+	const struct span *cookies;
 	/* A socket, which is duplicated, that is connected to the server or to a numeric proxy. */
 	const int *socket;
 	/* Receive the status before the body. Return false to abort the request. */

@@ -38,6 +38,7 @@
 
 enum {
 	READY_MAX = 64, /* events handled per iteration */
+	RESPONSE_HEAD_BYTES = 256 << 10, /* web sites send as much as browsers accept */
 	CONNECT_S = 7 * 86400 /* replaces libcurl's default timeout, which cannot be turned off */
 };
 
@@ -152,7 +153,7 @@ static size_t on_header(char *data, size_t size, size_t count, void *arg)
 	long status = 0;
 
 	r->head_size += line.len;
-	if (r->head_size > LIMIT_HTTP_HEAD_BYTES)
+	if (r->head_size > RESPONSE_HEAD_BYTES)
 		return 0;
 	line.len = span_find(line, '\n');
 	line.len = span_find(line, '\r');
@@ -249,6 +250,28 @@ static void set_headers(struct request *r, const struct http_call *call,
 	CURL_REQUIRE(&r->t, CURLOPT_HTTPHEADER, r->headers);
 }
 
+/* libcurl decides which cookies apply to the URL. If it lacks that feature, none are sent. */
+static void set_cookies(struct curl_transfer *t, struct span cookies)
+{
+	struct span line;
+
+	if (!CURL_TRY(t, CURLOPT_COOKIEFILE, ""))
+		return;
+	while (cookies.len > 0 && span_cut(&cookies, '\0', &line))
+		CURL_REQUIRE(t, CURLOPT_COOKIELIST, line.data);
+}
+
+/* Append as many of the transfer's cookies as fit, each terminated by a NUL. */
+static void save_cookies(const struct curl_transfer *t, struct buf *out)
+{
+	struct curl_slist *all = NULL;
+
+	t->curl->curl_easy_getinfo(t->easy, CURLINFO_COOKIELIST, &all);
+	for (const struct curl_slist *cookie = all; cookie != NULL; cookie = cookie->next)
+		buf_add(out, span_of(cookie->data, strlen(cookie->data) + 1));
+	t->curl->curl_slist_free_all(all);
+}
+
 static void set_call(struct request *r, const struct http_call *call, const struct http_service *s)
 {
 	struct curl_transfer *t = &r->t;
@@ -257,6 +280,11 @@ static void set_call(struct request *r, const struct http_call *call, const stru
 	CURL_REQUIRE(t, CURLOPT_FORBID_REUSE, 1L);
 	CURL_REQUIRE(t, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
 	set_headers(r, call, s);
+	if (s->cookies != NULL)
+		set_cookies(t, *s->cookies);
+	/* This asks for no compression, but decodes whatever the server sends nevertheless. */
+	if (s->decompresses)
+		CURL_REQUIRE(t, CURLOPT_ACCEPT_ENCODING, "identity");
 	CURL_REQUIRE(t, CURLOPT_CUSTOMREQUEST, s->method);
 	if (s->method != NULL && strcmp(s->method, "HEAD") == 0) {
 		CURL_REQUIRE(t, CURLOPT_NOBODY, 1L);
@@ -431,7 +459,7 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 							: "connection timed out";
 	if (result == CURLE_PARTIAL_FILE)
 		return "the server closed the connection without a complete response";
-	if (buf_error(&r->x.body) < 0 || r->head_size > LIMIT_HTTP_HEAD_BYTES)
+	if (buf_error(&r->x.body) < 0 || r->head_size > RESPONSE_HEAD_BYTES)
 		return "the response is too large";
 	if (!r->is_https && r->head_size == 0 &&
 	    (result == CURLE_GOT_NOTHING || result == CURLE_RECV_ERROR))
@@ -449,6 +477,7 @@ static const char *reason_of(const struct request *r, CURLcode result, struct er
 static void finish(struct request *r, CURLcode result)
 {
 	struct http_answer answer = { .outcome = HTTP_ANSWERED, .body = buf_span(&r->x.body) };
+	struct buf cookies = BUF_INIT(HTTP_LOOP_COOKIE_BYTES);
 	curl_off_t retry_after_s = 0;
 	struct err err, detail;
 	int error;
@@ -458,6 +487,8 @@ static void finish(struct request *r, CURLcode result)
 		result = CURLE_PARTIAL_FILE;
 	answer.status = r->status;
 	answer.location = buf_span(&r->location);
+	save_cookies(&r->t, &cookies);
+	answer.cookies = buf_span(&cookies);
 	answer.certificate_expiry_s = curl_tls_expiry_s(&r->tls, &r->t);
 	answer.certificate_start_s = curl_tls_start_s(&r->t);
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
@@ -476,6 +507,7 @@ static void finish(struct request *r, CURLcode result)
 		answer.outcome = r->is_sent && !answer.is_denied ? HTTP_UNKNOWN : HTTP_NOT_SENT;
 	}
 	r->x.call.on_done(r->x.call.arg, &answer);
+	buf_release(&cookies);
 	http_loop_cancel(r->owner, &r->x);
 }
 

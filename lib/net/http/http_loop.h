@@ -12,6 +12,10 @@
 #include "net/http/http_client.h"
 #include "net/loop.h"
 
+enum {
+	HTTP_LOOP_COOKIE_BYTES = 64 << 10 /* the limit of http_answer.cookies */
+};
+
 struct http_loop;
 
 /* Return NULL, or the reason why text is not a usable http or https URL, without quoting it. */

@@ -188,3 +188,28 @@ start_prober()
 	check 0 'status 200' --body-match '(?s)\A(?!.*errors)' "$url"
 	check 0 'status 200' --body-match '"ok",$\s+^"queue"' "$url"
 }
+
+@test "hbmon probe: a response may have large headers" {
+	serve requests
+	check 0 'status 200' "$url/headers/90"
+	check 2 'too large' "$url/headers/257"
+}
+
+@test "hbmon probe: body-match sees the first MiB of the decompressed body" {
+	serve requests
+	check 0 'status 200' --body-match '^"queue"' "$url/gzip/1000"
+	check 2 'the first MiB of the body does not match' --body-match queue "$url/gzip/2000000"
+}
+
+@test "hbmon probe: cookies follow redirects, but a third server cannot use a session" {
+	local other
+
+	serve others
+	other=$url
+	serve requests
+	check 0 'status 200' "$url/login?/redirect/302?/private"
+	check 0 'status 200' "$other/redirect/302?$url/login?/private"
+	check 2 'status 403' --header 'X-Token: secret' \
+		"$url/login?$other/redirect/302?$url/private"
+	run -1 grep Cookie others
+}
