@@ -148,7 +148,7 @@ complete -c hbmon -n '__fish_seen_subcommand_from probe' -l http-status -x -d 'e
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l body-match -x -d 'require the response body to match REGEX'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l redirects -x -d 'follow at most N redirects (default: 10)'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l proxy -x -d 'send requests through this HTTP proxy'
-complete -c hbmon -n '__fish_seen_subcommand_from probe' -l certificate-warning -x -d 'warn this long before a certificate expires (default: 14d)'
+complete -c hbmon -n '__fish_seen_subcommand_from probe' -l certificate-warning -x -d 'warn this long before a certificate expires (default: up to 14d)'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l tls-name -x -d 'expect a certificate for NAME instead of the target\'s host'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l tls-pin -x -d 'accept only the public key with this hash, as sha256//BASE64'
 complete -c hbmon -n '__fish_seen_subcommand_from probe' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'

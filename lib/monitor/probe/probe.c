@@ -166,12 +166,15 @@ void probe_warn(struct probe_result *result, enum probe_warning warning,
 
 static void add_warnings(const struct probe_spec *spec, struct probe_result *result)
 {
-	uint64_t expires_ms = result->certificate_expires_ms;
+	bool is_scaled = spec->certificate_warning_ms == PROBE_WARN_BY_LIFETIME;
+	uint64_t warning_ms =
+		is_scaled ? 14 * (uint64_t)PROBE_DAY_MS : spec->certificate_warning_ms;
+	uint64_t expires_ms =
+		is_scaled ? result->overdue_expires_ms : result->certificate_expires_ms;
 	char time[CLOCK_TEXT_BYTES];
 	struct err err;
 
-	if (expires_ms != 0 && spec->certificate_warning_ms != 0 &&
-	    expires_ms < clock_wall_ms() + spec->certificate_warning_ms) {
+	if (expires_ms != 0 && warning_ms != 0 && expires_ms < clock_wall_ms() + warning_ms) {
 		(void)err_set(&err, 0, PROBE_CERTIFICATE_TEXT "%s", clock_text(expires_ms, time));
 		probe_warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
 	}

@@ -168,6 +168,7 @@ static void on_answer(void *arg, const struct http_answer *answer)
 
 	a->exchange = NULL;
 	a->result.certificate_expires_ms = answer->is_denied ? 0 : expiry_s * 1000;
+	a->result.overdue_expires_ms = answer->is_denied ? 0 : answer->overdue_expiry_s * 1000;
 	buf_add(&a->location, answer->location);
 	buf_add(&a->cookies, answer->cookies);
 	if (is_expired && has_tls && answer->outcome == HTTP_NOT_SENT)

@@ -319,14 +319,20 @@ static void finish_hop(struct hop *h)
 		add_location(h);
 }
 
-/* Free the hop, and lower *expires_ms to the earliest expiry of its certificates. */
-static void free_hop(struct hop *h, uint64_t *expires_ms)
+static void keep_earlier(uint64_t *expires_ms, uint64_t at_ms)
+{
+	if (at_ms != 0 && (*expires_ms == 0 || at_ms < *expires_ms))
+		*expires_ms = at_ms;
+}
+
+/* Free the hop, and lower the expiry times in out to those of its certificates. */
+static void free_hop(struct hop *h, struct probe_result *out)
 {
 	for (size_t i = 0; i < h->count; i++) {
-		uint64_t at_ms = h->attempts[i].result.certificate_expires_ms;
+		const struct probe_result *r = &h->attempts[i].result;
 
-		if (at_ms != 0 && (*expires_ms == 0 || at_ms < *expires_ms))
-			*expires_ms = at_ms;
+		keep_earlier(&out->certificate_expires_ms, r->certificate_expires_ms);
+		keep_earlier(&out->overdue_expires_ms, r->overdue_expires_ms);
 		probe_attempt_release(&h->attempts[i]);
 	}
 	mem_free(h->attempts);
@@ -371,6 +377,6 @@ void probe_chain_finish(struct probe_chain *c, struct probe_result *out)
 		(void)err_wrap(&out->detail, 0, "through the proxy %.*s", (int)proxy.len,
 			       proxy.data);
 	for (size_t i = 0; i < c->count; i++)
-		free_hop(c->hops[i], &out->certificate_expires_ms);
+		free_hop(c->hops[i], out);
 	mem_free(c);
 }

@@ -48,6 +48,7 @@ struct probe_result {
 	unsigned warnings; /* the set of all reasons for PROBE_DEGRADED */
 	uint64_t took_us;
 	uint64_t certificate_expires_ms; /* Unix time; 0 if no certificate was verified */
+	uint64_t overdue_expires_ms; /* likewise, of the certificates overdue for renewal */
 	struct err detail; /* one line without secrets, also if the check passed */
 };
 

@@ -14,6 +14,9 @@ enum {
 	PROBE_REDIRECTS_MAX = 20
 };
 
+/* The default certificate_warning_ms: a sixth of the lifetime, but at most 14 days. */
+#define PROBE_WARN_BY_LIFETIME UINT64_MAX
+
 /* The strings are borrowed, and are NULL if they were not specified. */
 struct probe_settings {
 	struct subject_labels labels;
@@ -31,7 +34,7 @@ struct probe_settings {
 /* clang-format off */
 #define PROBE_SETTINGS_DEFAULTS \
 	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, .redirects = 10, \
-	  .certificate_warning_ms = 14 * (uint64_t)PROBE_DAY_MS }
+	  .certificate_warning_ms = PROBE_WARN_BY_LIFETIME }
 
 #define PROBE_OFFSET(member) offsetof(struct probe_settings, member)
 
@@ -79,7 +82,7 @@ struct probe_settings {
 	  .help = "send requests through this HTTP proxy" }, \
 	{ .name = "certificate-warning", .kind = OPT_DURATION, .argument = "TIME", \
 	  .max = 36500 * (uint64_t)PROBE_DAY_MS, .offset = PROBE_OFFSET(certificate_warning_ms), \
-	  .help = "warn this long before a certificate expires (default: 14d)" }, \
+	  .help = "warn this long before a certificate expires (default: up to 14d)" }, \
 	{ .name = "tls-name", .kind = OPT_TEXT, .argument = "NAME", \
 	  .offset = PROBE_OFFSET(tls_name), \
 	  .help = "expect a certificate for NAME instead of the target's host" }, \

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "base/span.h"
+#include "net/tls/tls_certificates.h"
 
 #include "base/banned.h"
 
@@ -139,6 +140,23 @@ uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer 
 
 		if (i == 0 || (t->pin == NULL && expiry_s < earliest_s))
 			earliest_s = expiry_s;
+	}
+	return earliest_s;
+}
+
+uint64_t curl_tls_overdue_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer)
+{
+	uint64_t earliest_s = tls_external_overdue_expiry_s(t->connection);
+	struct curl_certinfo *chain = NULL;
+
+	transfer->curl->curl_easy_getinfo(transfer->easy, CURLINFO_CERTINFO, &chain);
+	for (int i = 0; chain != NULL && i < chain->num_of_certs; i++) {
+		uint64_t start_s = find_date_s(chain->certinfo[i], "Start date:");
+		uint64_t end_s = find_date_s(chain->certinfo[i], "Expire date:");
+
+		if ((i == 0 || t->pin == NULL) && tls_certificates_is_overdue(start_s, end_s) &&
+		    (earliest_s == 0 || end_s < earliest_s))
+			earliest_s = end_s;
 	}
 	return earliest_s;
 }

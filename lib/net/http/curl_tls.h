@@ -39,6 +39,9 @@ int curl_tls_failure(const struct curl_tls *t, CURLcode code, const char *reason
 /* Return the Unix time at which the first of the server's certificates expires, or 0. */
 uint64_t curl_tls_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
 
+/* Likewise, but consider only the certificates that are overdue for renewal. */
+uint64_t curl_tls_overdue_expiry_s(const struct curl_tls *t, const struct curl_transfer *transfer);
+
 /* Return when the server's own certificate becomes valid, or 0 if libcurl has not reported it. */
 uint64_t curl_tls_start_s(const struct curl_transfer *transfer);
 

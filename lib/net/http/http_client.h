@@ -52,6 +52,7 @@ struct http_answer {
 	struct span cookies; /* the updated http_service.cookies; valid during the callback */
 	bool is_tls_failure;
 	uint64_t certificate_expiry_s; /* Unix time; 0 if unknown */
+	uint64_t overdue_expiry_s; /* likewise, of the certificates that are overdue for renewal */
 	uint64_t certificate_start_s; /* with a pin, which checks no dates; 0 if unknown */
 };
 

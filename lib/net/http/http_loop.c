@@ -490,6 +490,7 @@ static void finish(struct request *r, CURLcode result)
 	save_cookies(&r->t, &cookies);
 	answer.cookies = buf_span(&cookies);
 	answer.certificate_expiry_s = curl_tls_expiry_s(&r->tls, &r->t);
+	answer.overdue_expiry_s = curl_tls_overdue_expiry_s(&r->tls, &r->t);
 	answer.certificate_start_s = curl_tls_start_s(&r->t);
 	r->t.curl->curl_easy_getinfo(r->t.easy, CURLINFO_RETRY_AFTER, &retry_after_s);
 	answer.retry_after_s = retry_after_s > 0 ? (uint64_t)retry_after_s : 0;

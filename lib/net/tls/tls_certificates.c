@@ -438,7 +438,12 @@ int tls_certificates_load(SSL_CTX *context, const struct tls_credentials_config 
 	return 0;
 }
 
-uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain)
+bool tls_certificates_is_overdue(uint64_t start_s, uint64_t end_s)
+{
+	return end_s <= start_s || end_s - (end_s - start_s) / 6 <= clock_wall_ms() / 1000;
+}
+
+static uint64_t earliest_expiry_s(const STACK_OF(X509) * chain, bool is_overdue_only)
 {
 	const struct loader l = { .lib = tls_library_load(NULL) };
 	const OPENSSL_STACK *stack = (const OPENSSL_STACK *)chain;
@@ -446,8 +451,21 @@ uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain)
 
 	for (int i = 0; i < l.lib->OPENSSL_sk_num(stack); i++) {
 		const X509 *certificate = l.lib->OPENSSL_sk_value(stack, i);
+		uint64_t start_s = seconds_of(&l, l.lib->X509_get0_notBefore(certificate));
+		uint64_t end_s = seconds_of(&l, l.lib->X509_get0_notAfter(certificate));
 
-		keep_earlier(&earliest_s, seconds_of(&l, l.lib->X509_get0_notAfter(certificate)));
+		if (!is_overdue_only || tls_certificates_is_overdue(start_s, end_s))
+			keep_earlier(&earliest_s, end_s);
 	}
 	return earliest_s;
+}
+
+uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain)
+{
+	return earliest_expiry_s(chain, false);
+}
+
+uint64_t tls_certificates_overdue_expiry_s(const STACK_OF(X509) * chain)
+{
+	return earliest_expiry_s(chain, true);
 }

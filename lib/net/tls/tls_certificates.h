@@ -30,4 +30,13 @@ bool tls_certificates_accept_id(const SSL_CTX *context, const char *id);
 /* Return the earliest expiry in chain, in seconds since the epoch, or 0 if chain is empty. */
 uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain);
 
+/*
+ * Return whether a certificate with these dates is overdue for renewal, which means in the last
+ * sixth of its lifetime. Automatic renewal usually happens while a third remains.
+ */
+bool tls_certificates_is_overdue(uint64_t start_s, uint64_t end_s);
+
+/* Like tls_certificates_expiry_s, but consider only the overdue certificates. */
+uint64_t tls_certificates_overdue_expiry_s(const STACK_OF(X509) * chain);
+
 #endif

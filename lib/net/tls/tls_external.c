@@ -15,7 +15,7 @@
 
 struct tls_external {
 	SSL_CTX *context; /* holds a reference, and points back to this struct */
-	uint64_t expiry_s;
+	uint64_t expiry_s, overdue_expiry_s;
 	int error;
 	char failure[TLS_FAILURE_BYTES];
 };
@@ -51,6 +51,8 @@ static void on_progress(const SSL *ssl, int where, int value)
 		return;
 	if (where == SSL_CB_HANDSHAKE_DONE) {
 		x->expiry_s = tls_certificates_expiry_s(lib->SSL_get0_verified_chain(ssl));
+		x->overdue_expiry_s =
+			tls_certificates_overdue_expiry_s(lib->SSL_get0_verified_chain(ssl));
 		lib->BIO_set_callback_arg(lib->SSL_get_wbio(ssl), (void *)x->context);
 		lib->BIO_set_callback_ex(lib->SSL_get_wbio(ssl), on_io);
 	}
@@ -102,4 +104,9 @@ int tls_external_error(const struct tls_external *x, const char **text_out)
 uint64_t tls_external_expiry_s(const struct tls_external *x)
 {
 	return x == NULL ? 0 : x->expiry_s;
+}
+
+uint64_t tls_external_overdue_expiry_s(const struct tls_external *x)
+{
+	return x == NULL ? 0 : x->overdue_expiry_s;
 }

@@ -34,6 +34,9 @@ int tls_external_error(const struct tls_external *x, const char **text_out);
  */
 uint64_t tls_external_expiry_s(const struct tls_external *x);
 
+/* Likewise, but consider only the certificates that are overdue for renewal. */
+uint64_t tls_external_overdue_expiry_s(const struct tls_external *x);
+
 /* The reason to report if the other library finds that the host name does not match. */
 #define TLS_EXTERNAL_WRONG_NAME "the server's certificate is issued for another name"
 

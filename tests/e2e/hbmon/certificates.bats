@@ -123,3 +123,16 @@ pin()
 	check 3 'cannot be combined' --tls-name b --proxy http://p:1 https://a/
 	check 3 'sha256//BASE64' --tls-pin /etc/passwd smtp://a
 }
+
+@test "certificates: the default warning is scaled to the lifetime" {
+	make_ca ca
+	make_certificate ca fresh fresh '' -days 6
+	make_certificate ca old old '' -days 1 -startdate "$(date -ud '-6 days' +%Y%m%d%H%M%SZ)"
+	listen tls tls fresh
+	check 0 'the certificate is valid' --tls-ca ca.pem "$url"
+	check 0 'the certificate is valid' --tls-pin "$(pin fresh)" "$url"
+	check 1 'expires at' --tls-ca ca.pem --certificate-warning 14d "$url"
+	listen smtp tls old
+	check 1 'expires at' --tls-ca ca.pem "$url"
+	check 1 'expires at' --tls-pin "$(pin old)" "$url"
+}

@@ -112,7 +112,7 @@ last_request()
 
 	make_ca ca # for 365 days
 	make_certificate ca me me
-	make_certificate ca soon server '' -days 13
+	make_certificate ca soon server '' -days 13 -startdate 20200101000000Z
 	make_certificate ca late server '' -days 1000
 	serve others soon ca
 	other=$url
@@ -133,7 +133,8 @@ last_request()
 	make_ca ca
 	names=$(printf 'DNS:secret%0200d.test,' {1..300})$'DNS:secret\e[2J\t|.test'
 	make_certificate ca foreign $'secret\e[2J\t|%s\r' "$names"
-	make_certificate ca valid $'secret\e[2J\t|%s\r' "$names,IP:127.0.0.1" -days 1
+	make_certificate ca valid $'secret\e[2J\t|%s\r' "$names,IP:127.0.0.1" -days 1 \
+		-startdate 20200101000000Z
 	make_self_signed_certificate own $'secret\e[2J\nPROBE OK'
 	for name in 2:foreign 1:valid 2:own; do
 		serve "$name" "${name#*:}" ca

@@ -62,7 +62,7 @@ await_checks()
 
 @test "hbmon: a failed probe reports its cause, its blame and the details, but no secret" {
 	make_ca ca
-	make_certificate ca soon server '' -days 3
+	make_certificate ca soon server '' -days 3 -startdate 20200101000000Z
 	serve secure soon ca
 	local secure=$url
 	serve requests
@@ -107,7 +107,7 @@ await_checks()
 	local probe
 
 	make_ca ca
-	make_certificate ca soon server DNS:a.test -days 3
+	make_certificate ca soon server DNS:a.test -days 3 -startdate 20200101000000Z
 	serve requests soon ca
 	compile_preload listed_names
 	ADDRESSES=$(echo 127.0.0.{1..16})
