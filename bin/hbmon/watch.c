@@ -509,6 +509,7 @@ static int open_journal(struct watch_context *w, struct err *err)
 							.get_source = status_source_of,
 							.arg = w,
 							.journal = w->journal,
+							.page_url = w->page_url,
 							.metrics = metrics_source_of(w),
 							.audit = w->audit });
 	if (w->status_server != NULL)

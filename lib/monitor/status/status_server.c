@@ -145,6 +145,7 @@ struct status_server *status_server_new(const struct status_server_config *confi
 					      .tls_failure_arg = config->audit,
 					      .on_refused_origin = audit_refused_origin,
 					      .origin_arg = config->audit,
+					      .public_url = config->page_url,
 					      .connections_max = 64 });
 	event_queue_subscribe(config->events, add_to_timeline, w);
 	journal_subscribe(config->journal,

@@ -20,6 +20,7 @@ struct status_server_config {
 	struct status_source (*get_source)(void *arg); /* called for each request */
 	void *arg;
 	struct journal *journal; /* stores the history */
+	const char *page_url; /* the URL in alerts; borrowed, and a reload may change its text */
 	struct metrics_source metrics;
 	struct audit *audit; /* records refused clients */
 };

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/limit.h"
+#include "base/url.h"
 #include "os/file.h"
 
 #include "base/banned.h"
@@ -45,13 +46,27 @@ static bool is_listed(struct span names, struct span host)
 	return false;
 }
 
+/* Remove the port and a final dot. */
+static struct span name_of(struct span authority)
+{
+	struct span host = span_of(authority.data, span_find(authority, ':'));
+
+	host.len -= span_ends(host, SPAN_LITERAL("."));
+	return host;
+}
+
+bool http_host_is_in_url(const char *url, struct span header)
+{
+	return url != NULL && url[0] != '\0' &&
+	       span_case_equal(name_of(url_split(span_str(url)).authority), name_of(header));
+}
+
 bool http_host_is_trusted(struct span names, struct span header)
 {
-	struct span host = span_of(header.data, span_find(header, ':'));
+	struct span host = name_of(header);
 
 	/* A browser always sends the header, and puts only an IPv6 address in brackets. */
 	if (header.len == 0 || header.data[0] == '[')
 		return true;
-	host.len -= span_ends(host, SPAN_LITERAL("."));
 	return is_ipv4(host) || is_listed(names, host);
 }

@@ -22,4 +22,7 @@ void http_host_load_names(struct buf *names);
  */
 bool http_host_is_trusted(struct span names, struct span header);
 
+/* Return whether a Host header names the host of url, which may be NULL, in the same way. */
+bool http_host_is_in_url(const char *url, struct span header);
+
 #endif

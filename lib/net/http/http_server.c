@@ -145,10 +145,12 @@ static void refuse_origin(struct http_connection *c, struct span origin, const c
 static bool may_be_rebound(const struct http_connection *c)
 {
 	const struct http_server *s = server_of(c);
+	struct span host = http_header(&c->request, "Host");
 	struct address own;
 
 	if (s->config.accepts_any_host || stream_tls(c->stream) != NULL ||
-	    http_host_is_trusted(buf_span(&s->host_names), http_header(&c->request, "Host")))
+	    http_host_is_trusted(buf_span(&s->host_names), host) ||
+	    http_host_is_in_url(s->config.public_url, host))
 		return false;
 	return http_own_address(&c->request, &own) && address_is_loopback(&own);
 }

@@ -121,6 +121,7 @@ struct http_server_config {
 	 * so that a reverse proxy may pass on its public name.
 	 */
 	bool accepts_any_host;
+	const char *public_url; /* its host is accepted too; the text may change; may be NULL */
 	/*
 	 * The connection limit; 0: http_default_connections_max. At the limit, a new connection
 	 * evicts the first of these that exists, or else gets status 503:

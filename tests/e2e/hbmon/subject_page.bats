@@ -144,3 +144,14 @@ shows()
 	grep -q "id=\"runs\".*<time>$(TZ=IST-5:30 date -d "$utc" '+%F %T') GMT+5:30<" dom
 	grep -qF '<pre>&lt;/pre&gt;&lt;script&gt;' dom
 }
+
+@test "hbmon: the page accepts the host of the current http-url from a local proxy" {
+	echo 'http-url = https://Status.example.org:8443/hbmon' >hbmon.conf
+	serve
+	curl -sfo page.html -H 'Host: status.example.org' "$page"
+	run -22 curl -sf -H 'Host: status.example.org.test' "$page"
+	echo 'http-url = https://new.example.org' >hbmon.conf
+	kill -HUP "$watcher"
+	wait_until 60 curl -sfo page.html -H 'Host: new.example.org:443' "$page"
+	run -22 curl -sf -H 'Host: status.example.org' "$page"
+}
