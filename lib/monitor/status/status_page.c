@@ -18,6 +18,10 @@
 
 #define DOT " \xc2\xb7 "
 
+enum {
+	PROBLEMS_MAX = 12 /* tiles at the top of the overview */
+};
+
 struct page {
 	const struct status_view *view;
 	struct buf *out;
@@ -281,7 +285,7 @@ static void add_entry(const struct page *p, const struct status_entry *entry, bo
 	buf_add_str(p->out, "</p></div>");
 	if (!is_tile)
 		add_history(p, entry, 1);
-	if (d.is_job || d.is_probe) {
+	if (!is_tile && (d.is_job || d.is_probe)) {
 		buf_add_str(p->out, "<ul class='more meta facts'>");
 		if (d.is_job)
 			add_job_facts(p, &d.job);
@@ -289,7 +293,7 @@ static void add_entry(const struct page *p, const struct status_entry *entry, bo
 			add_probe_facts(p, &d.probe);
 		buf_add_str(p->out, "</ul>");
 	}
-	if (d.is_job ? !is_subject_page(p) : has_problem && !wording_has_reason(&i))
+	if (d.is_job ? !is_subject_page(p) && !is_tile : has_problem && !wording_has_reason(&i))
 		add_output(p->out, i.output, has_problem);
 	buf_add_str(p->out, "</li>\n");
 }
@@ -464,14 +468,6 @@ static void add_incidents(struct page *p)
 	buf_add_str(p->out, "</section>\n");
 }
 
-static bool has_service_problem(const struct status_view *v)
-{
-	for (size_t i = 0; i < v->service_count; i++)
-		if (v->services[i].health < HEALTH_MAINTENANCE)
-			return true;
-	return false;
-}
-
 static bool lists_own_monitor(const struct status_view *v)
 {
 	for (size_t i = 0; i < v->service_count; i++)
@@ -572,6 +568,17 @@ static double mean_ms(const struct probe_bucket *b)
 	return (double)b->total_us / 1000 / (double)num_max(b->checks - b->failed, 1);
 }
 
+/* Round up to one significant digit. */
+static double round_axis(double ms)
+{
+	uint64_t us = (uint64_t)(ms * 1000), unit = 1;
+
+	while (us / unit >= 10)
+		unit *= 10;
+	us = (us + unit - 1) / unit * unit;
+	return (double)us / 1000;
+}
+
 /* Append a graph with the mean latency above its axis, and the share of failed checks below. */
 static void add_graph(const struct page *p, const struct probe_history *history)
 {
@@ -586,11 +593,13 @@ static void add_graph(const struct page *p, const struct probe_history *history)
 		checks += all[i].checks;
 		failed += all[i].failed;
 	}
+	top_ms = round_axis(top_ms);
 	buf_addf(p->out,
 		 "<h2>Latency and failures</h2><section class='card meta' id=graph>"
-		 "<p>Mean latency, from 0 to %.1f ms</p><svg role=img aria-label=graph "
+		 "<p>Mean latency</p><ul><li>%g ms<li>%g ms<li>0 ms<li>failed</ul>"
+		 "<svg role=img aria-label=graph "
 		 "viewBox='0 0 %d 100' preserveAspectRatio=none>",
-		 top_ms, PROBE_HISTORY_BUCKETS);
+		 top_ms, top_ms / 2, PROBE_HISTORY_BUCKETS);
 	for (const struct probe_bucket *b = all; b < all + PROBE_HISTORY_BUCKETS; b++) {
 		if (b->checks == 0)
 			continue;
@@ -711,14 +720,34 @@ static void add_footer(const struct page *p)
 	buf_add_str(p->out, "</html>\n");
 }
 
+/* Repeat the most urgent subjects of all groups, so that no healthy subject precedes them. */
+static void add_problems(const struct page *p)
+{
+	const struct status_view *v = p->view;
+	size_t count = 0;
+
+	for (int health = 0; health < HEALTH_MAINTENANCE; health++)
+		for (size_t i = 0; i < v->entry_count && count < PROBLEMS_MAX; i++) {
+			/* Begin with the services, whose failure puts the rest in doubt. */
+			size_t index = (v->entry_count - v->service_count + i) % v->entry_count;
+
+			if ((int)v->entries[index].health != health ||
+			    (v->query.has_group && i >= v->service_count))
+				continue;
+			if (count++ == 0)
+				buf_add_str(p->out, "<ul class=tiles id=problems>");
+			add_entry(p, &v->entries[index], true);
+		}
+	if (count > 0)
+		buf_add_str(p->out, "</ul>\n");
+}
+
 static void add_overview(struct page *p)
 {
-	if (has_service_problem(p->view))
-		add_services(p); /* first, because it puts the rest of the page in doubt */
+	add_problems(p);
 	add_groups(p);
 	add_incidents(p);
-	if (!has_service_problem(p->view))
-		add_services(p);
+	add_services(p);
 }
 
 void status_page_write(const struct status_view *v, struct buf *out)

@@ -14,6 +14,10 @@
 
 #include "base/banned.h"
 
+enum {
+	VERDICT_NAMES_MAX = 3
+};
+
 const struct status_range status_ranges[STATUS_RANGES] = {
 	{ .name = "1h", .label = "1 hour", .ms = 3600000 },
 	{ .name = "24h", .label = "24 hours", .ms = 86400000 },
@@ -260,6 +264,18 @@ static const char *words_of(enum health health)
 					      : health_names[health];
 }
 
+/* Append the names of the first few subjects that have this health. */
+static void add_names(const struct status_view *v, enum health health, struct buf *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < v->entry_count && count < VERDICT_NAMES_MAX; i++)
+		if (v->entries[i].health == health)
+			buf_addf(out, "%s%s", count++ == 0 ? ": " : ", ", v->entries[i].name);
+	if (count < v->totals.counts[health])
+		buf_addf(out, " and %zu more", v->totals.counts[health] - count);
+}
+
 void status_view_add_verdict(const struct status_view *v, struct buf *out)
 {
 	bool is_subject = v->query.subject[0] != '\0';
@@ -282,6 +298,7 @@ void status_view_add_verdict(const struct status_view *v, struct buf *out)
 		return;
 	} else if (!is_subject && v->totals.counts[worst->health] > 1) {
 		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health], i.state);
+		add_names(v, worst->health, out);
 	} else {
 		status_view_add_clause(&i, out);
 	}

@@ -51,7 +51,8 @@ shows()
 		'timeout = 30s' >hbmon.conf
 	serve
 	wait_until 60 shows 'probe=p&range=1h' '<span>0 of [1-9][0-9]* checks failed'
-	grep -q "class=latency d='M[0-9]*.1 70h.8v-70.0h" page.html
+	grep -q "class=latency d='M[0-9]*.1 70h.8v-[3-7][0-9]\.[0-9]h" page.html
+	grep -q '<li>[0-9.]* ms<li>[0-9.]* ms<li>0 ms' page.html
 	run -1 grep "class=down d='[^']*v[1-9]" page.html
 	touch broken
 	wait_until 60 shows probe=p "class=down d='[^']*v[1-9]"
@@ -154,4 +155,19 @@ shows()
 	kill -HUP "$watcher"
 	wait_until 60 curl -sfo page.html -H 'Host: new.example.org:443' "$page"
 	run -22 curl -sf -H 'Host: status.example.org' "$page"
+}
+
+@test "hbmon: the overview names the failures, and shows them before any healthy subject" {
+	for name in a1 a2 b1 c1 d1; do
+		add_job "$name"
+		echo "group = ${name%?}" >>hbmon.conf
+	done
+	serve
+	run_job a2 fine 0
+	for name in a1 b1 c1 d1; do
+		run_job "$name" broken 1
+	done
+	wait_until 60 shows '' '<h1>4 subjects are down'
+	[[ $(grep -o 'class=name>..' page.html | cut -d '>' -f 2 | xargs) == 'a1 b1 c1 d1 '* ]]
+	grep -q 'are down: a1, b1, c1 and 1 more</h1>' page.html
 }
