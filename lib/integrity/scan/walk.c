@@ -9,10 +9,12 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -22,6 +24,7 @@
 #include "collections/text_sort.h"
 #include "integrity/scan/sidecars.h"
 #include "os/directory.h"
+#include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -57,8 +60,14 @@ static void report_failure(struct walker *w, const char *path, int error)
 
 static void report_skipped(const struct walker *w, const char *path, const char *why)
 {
-	if (!w->config->is_silent)
+	if (!w->config->is_silent && !w->config->is_quiet)
 		log_warning("%s: skipped: %s", path, why);
+}
+
+/* Return whether the result `r` only means that an entry was removed after it had been listed. */
+static bool has_vanished(const struct walker *w, int r)
+{
+	return r == -ENOENT && w->config->ignores_vanished && w->depth > 0;
 }
 
 static void add_name(struct walk_directory *f, const char *name, unsigned char type)
@@ -93,7 +102,7 @@ static void push_directory(struct walker *w, char *path, const struct stat *st)
 
 	while (directory_next(&d))
 		add_name(&f, d.name, d.type);
-	if (directory_close(&d) < 0)
+	if (directory_close(&d) < 0 && !has_vanished(w, d.error))
 		report_failure(w, path, -d.error);
 	if (buf_error(&f.names) < 0)
 		report_failure(w, path, EOVERFLOW);
@@ -153,20 +162,41 @@ static bool matches_pattern(const char *pattern, const char *path, bool is_direc
 	return does_fit;
 }
 
-/* Return whether the walk limits exclude this path. `st` may be NULL for a regular file. */
+static bool matches_any(const struct walk_limits *limits, const char *path, bool is_directory)
+{
+	for (size_t i = 0; limits != NULL && i < limits->excluded.count; i++)
+		if (matches_pattern(limits->excluded.items[i], path, is_directory))
+			return true;
+	return false;
+}
+
+/*
+ * Return whether -x excludes a path that could not be examined. A FUSE mount that refuses the
+ * caller, or has lost its server, still reports its device if no attribute is requested.
+ */
+static bool is_excluded_mount(const struct walker *w, const char *path)
+{
+	struct statx stx;
+	bool is_known;
+	int fd;
+
+	if (w->config->limits == NULL || !w->config->limits->stays_on_device)
+		return false;
+	fd = subtree_open(w->config->tree, path, O_PATH);
+	is_known = fd >= 0 && statx(fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, &stx) == 0;
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return is_known && makedev(stx.stx_dev_major, stx.stx_dev_minor) != w->stack[0].device;
+}
+
+/* Return whether the directory is a sidecar, or is excluded by the walk limits. */
 static bool is_excluded(const struct walker *w, const char *path, const struct stat *st)
 {
 	const struct walk_limits *limits = w->config->limits;
-	bool is_directory = st != NULL && S_ISDIR(st->st_mode);
 
-	if (is_directory && w->config->sidecars != NULL && sidecars_has(w->config->sidecars, st))
+	if (w->config->sidecars != NULL && sidecars_has(w->config->sidecars, st))
 		return true;
-	if (limits == NULL)
-		return false;
-	for (size_t i = 0; i < limits->excluded.count; i++)
-		if (matches_pattern(limits->excluded.items[i], path, is_directory))
-			return true;
-	return is_directory && limits->stays_on_device && st->st_dev != w->stack[0].device;
+	return matches_any(limits, path, true) ||
+	       (limits != NULL && limits->stays_on_device && st->st_dev != w->stack[0].device);
 }
 
 static int examine(struct walker *w, const char *path, struct stat *st)
@@ -185,18 +215,20 @@ static bool visit(struct walker *w, const char *name)
 	char *path = path_join(span_str(top->path), span_str(name));
 	bool continues = true, follows = w->config->follows_links;
 	const char *why;
-	struct stat st;
+	struct stat st = { .st_mode = 0 };
 	int r;
 
-	if (w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) {
-		; /* skipped silently */
+	if ((w->config->sidecars != NULL && sidecars_has_name(w->config->sidecars, path)) ||
+	    matches_any(w->config->limits, path, name[-1] == DT_DIR)) {
+		; /* skipped without a stat call, which may fail or block on a mount point */
 	} else if (w->config->needs_names_only && name[-1] == DT_REG) {
-		continues =
-			is_excluded(w, path, NULL) || w->config->fn(w->config->context, path, NULL);
+		continues = w->config->fn(w->config->context, path, NULL);
 	} else if ((r = examine(w, path, &st)) < 0) {
-		report_failure(w, path, -r);
-	} else if (is_excluded(w, path, &st)) {
-		; /* excluded files are skipped silently */
+		/* A dangling link has not vanished. */
+		if ((S_ISLNK(st.st_mode) || !has_vanished(w, r)) && !is_excluded_mount(w, path))
+			report_failure(w, path, -r);
+	} else if (S_ISDIR(st.st_mode) && is_excluded(w, path, &st)) {
+		; /* skipped silently */
 	} else if (S_ISDIR(st.st_mode) && follows && (why = skip_reason(w, path, &st)) != NULL) {
 		report_skipped(w, path, why);
 	} else if (S_ISDIR(st.st_mode)) {

@@ -55,6 +55,8 @@ struct walk_config {
 	const struct sidecars *sidecars; /* names and directories to skip silently, or NULL */
 	bool follows_links;
 	bool needs_names_only; /* fn accepts a NULL st, which saves a stat call per file */
+	bool ignores_vanished; /* an entry that is removed during the walk is no failure */
+	bool is_quiet; /* log errors, but not what is skipped */
 	bool is_silent;
 	uint64_t links_skipped; /* counts the links that are not followed, if link_fn is NULL */
 	uint64_t failures; /* incremented for each unreadable file or directory */

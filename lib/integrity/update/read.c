@@ -307,6 +307,8 @@ void read_directories(struct update *u, struct opt_operands directories)
 				      .fn = on_file,
 				      .context = u,
 				      .needs_names_only = true,
+				      .ignores_vanished = true,
+				      .is_quiet = u->config->check.is_quiet != 0,
 				      .limits = &u->config->check.limits,
 				      .sidecars = &u->sidecars,
 				      .follows_links = u->config->check.follows_links != 0 };
