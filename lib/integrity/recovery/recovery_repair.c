@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 #include "base/mem.h"
 #include "integrity/manifest/authority.h"
@@ -14,6 +15,7 @@
 #include "integrity/recovery/other_copy.h"
 #include "integrity/recovery/set_sources.h"
 #include "integrity/scan/failure_sample.h"
+#include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -170,6 +172,38 @@ static void repair_from_set(struct set_repair *s)
 	set_sources_release(&s->sources);
 }
 
+/* --- Restoring empty files, which are in no set. */
+
+static int fill_nothing(void *context, int fd, struct err *err)
+{
+	(void)context;
+	(void)fd;
+	(void)err;
+	return 0;
+}
+
+/* The checksum decides which files were empty, because the state may not have their sizes. */
+static void restore_empty_files(struct file_repair *s)
+{
+	const int empty_fd = memfd_create("empty", MFD_CLOEXEC);
+
+	for (size_t i = 0; i < s->target_count && empty_fd >= 0; i++) {
+		struct repair_candidate p = { .target = &s->targets[i] };
+		struct err err;
+		int r;
+
+		if (p.target->outcome > OUTCOME_LOST ||
+		    file_repair_check(s->lines, p.target->line, empty_fd, &err) < 0 ||
+		    !file_repair_examine(s, &p))
+			continue;
+		r = file_repair_replace(s, &p, fill_nothing, NULL, &err);
+		if (r < 0)
+			file_repair_fail(s, p.target, r, &err);
+		mem_free(p.saved);
+	}
+	(void)fd_close(empty_fd); /* nothing was written */
+}
+
 /* --- Grouping the targets by set. */
 
 struct attempt {
@@ -223,6 +257,8 @@ void recovery_repair(struct recovery *r, struct repair_target *targets, size_t c
 			s.candidates[s.count++].file.target = attempts[i].target;
 		repair_from_set(&s);
 	}
+	if (options->is_forced)
+		restore_empty_files(&s.files);
 	if (s.files.has_distrusted)
 		authority_log_hint(r->lines);
 	mem_free(s.candidates);

@@ -154,3 +154,16 @@ in_days()
 	run -0 during_read /p/a '[ "$2" != 0 ] || echo more >>"$1"' ckcheck scrub S
 	assert_output_has $'EDITED\tp/a'
 }
+
+@test "ckcheck scrub: --restore needs no recovery data for an empty file" {
+	mkdir tree
+	touch -d 2020-01-01 tree/deleted tree/filled
+	echo data >tree/lost
+	chmod 640 tree/deleted
+	before=$(stat -c '%n %s %a %y' tree/{deleted,filled})
+	ckcheck update -q S tree
+	rm tree/deleted tree/lost
+	echo data >tree/filled
+	run -1 ckcheck scrub -q --restore tree S
+	[ "$(stat -c '%n %s %a %y' tree/*)" = "$before" ]
+}
