@@ -4,6 +4,9 @@
  */
 #include "check.h"
 
+#include <string.h>
+
+#include "base/mem.h"
 #include "integrity/manifest/discover.h"
 #include "integrity/manifest/verify.h"
 #include "integrity/par2/blocks.h"
@@ -11,6 +14,7 @@
 #include "integrity/raid/raid_set.h"
 #include "integrity/set/set_kind.h"
 #include "integrity/scan/failure_sample.h"
+#include "integrity/scan/hint_path.h"
 #include "net/http/download.h"
 #include "os/log.h"
 #include "common_options.h"
@@ -162,6 +166,25 @@ static enum exit_code check_set(const struct verify_config *config, const char *
 	return check_par2_set(config, path, tree, progress, out);
 }
 
+/* Return whether an operand names no file, and is hexadecimal and at least as long as an MD5. */
+static bool is_digest(const char *operand)
+{
+	const size_t digits = strspn(operand, "0123456789abcdefABCDEF");
+
+	return digits >= 32 && operand[digits] == '\0' && !subtree_has(&subtree_anywhere, operand);
+}
+
+static enum exit_code refuse_digest(const char *digest, const char *file)
+{
+	char *word = hint_path(file);
+
+	log_error("check takes a manifest, not a digest; hint: verify one file with: "
+		  "ckcheck pipe %s <%s >/dev/null && echo OK",
+		  digest, word);
+	mem_free(word);
+	return EXIT_USAGE;
+}
+
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
 {
 	const struct verify_config *config = arg;
@@ -169,6 +192,9 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	struct discovered found;
 	enum exit_code code;
 
+	for (size_t i = 0; operands.count == 2 && i < 2; i++)
+		if (is_digest(operands.items[i]))
+			return refuse_digest(operands.items[i], operands.items[1 - i]);
 	if (!config->is_recursive)
 		return verify_all(config, operands, out, check_set);
 	code = discover(&found, config, operands);

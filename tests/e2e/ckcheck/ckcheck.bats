@@ -497,3 +497,16 @@ odd_names() {
 	run -64 --separate-stderr ckcheck sum -a crc:width=16 digits
 	assert_stderr_has 'width=BITS,poly=0xHEX'
 }
+
+@test "ckcheck check: a digest in place of a manifest gets the right command as a hint" {
+	seq 100 >'an image'
+	digest=$(sha256sum <'an image' | cut -c -64)
+	run -64 --separate-stderr ckcheck check 'an image' "$digest"
+	run -64 --separate-stderr ckcheck check "$digest" 'an image'
+	command=${stderr##*with: }
+	run -0 eval "$command"
+	echo more >>'an image'
+	run -1 eval "$command"
+	sha256sum 'an image' >"$digest"
+	ckcheck check "$digest" "$digest"
+}
