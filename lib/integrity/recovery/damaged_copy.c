@@ -90,17 +90,19 @@ static int enter(struct damaged_copy *c, struct span part)
 }
 
 /* Create the empty copy and its directories. Return its descriptor or a negative errno. */
-static int create(struct damaged_copy *c, const char *recovery, const char *name, struct err *err)
+static int create(struct damaged_copy *c, const char *directory, const char *name, struct err *err)
 {
 	const char *last = path_name(name);
 	struct span rest = span_of(name, (size_t)(last - name)), part;
+	char *parent = path_dir(directory);
 	int r;
 
-	c->dir_fd = subtree_open(&subtree_own, recovery, O_RDONLY | O_DIRECTORY);
+	c->dir_fd = subtree_open(&subtree_own, parent, O_RDONLY | O_DIRECTORY);
+	mem_free(parent);
 	if (c->dir_fd < 0)
 		return subtree_explain(err, c->dir_fd);
-	buf_add_str(&c->path, recovery);
-	r = enter(c, SPAN_LITERAL("damaged"));
+	buf_add(&c->path, span_of(directory, (size_t)(path_name(directory) - directory) - 1));
+	r = enter(c, span_str(path_name(directory)));
 	while (r == 0 && rest.len > 0 && span_cut(&rest, '/', &part))
 		if (part.len > 0 && !span_equal(part, SPAN_LITERAL(".")))
 			r = enter(c, part);
@@ -152,10 +154,10 @@ static int copy_contents(const struct subtree *tree, const char *name, const str
 	return r < 0 ? r : fd_sync(to);
 }
 
-int damaged_copy_save(struct damaged_copy *c, const char *recovery, const struct subtree *tree,
+int damaged_copy_save(struct damaged_copy *c, const char *directory, const struct subtree *tree,
 		      const char *name, const struct stat *seen, struct err *err)
 {
-	int fd = create(c, recovery, name, err), r = fd;
+	int fd = create(c, directory, name, err), r = fd;
 
 	if (fd >= 0) {
 		restore_access_hand_over(fd, c->dir_fd, seen, 1);
@@ -172,7 +174,7 @@ int damaged_copy_save(struct damaged_copy *c, const char *recovery, const struct
 	if (r == 0)
 		return 0;
 	damaged_copy_remove(c);
-	return err_wrap(err, r, "cannot save the current version in %s/damaged", recovery);
+	return err_wrap(err, r, "cannot save the current version in %s", directory);
 }
 
 void damaged_copy_remove(struct damaged_copy *c)

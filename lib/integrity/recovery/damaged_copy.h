@@ -1,8 +1,8 @@
 /*
- * Saves the version of a file that a repair is about to replace, as RECOVERY/damaged/NAME.
+ * Saves the version of a file that a repair is about to replace, as DIRECTORY/NAME.
  *
  * The copy has mode 0600, and belongs to the caller unless restore_access_hand_over applies. No
- * symbolic link below the recovery directory is followed, and nothing is overwritten: a name that
+ * symbolic link below that directory is followed, and nothing is overwritten: a name that
  * is taken gets a suffix such as ".2".
  */
 #ifndef INTEGRITY_RECOVERY_DAMAGED_COPY_H
@@ -25,8 +25,9 @@ struct damaged_copy {
 /*
  * Copy the file `name`, which must still be the one that `seen` describes, and make the copy
  * durable. Unreadable sectors become zeros. Return 0, or a negative errno after removing the copy.
+ * `directory` must contain a slash, and is created if it is missing.
  */
-int damaged_copy_save(struct damaged_copy *c, const char *recovery, const struct subtree *tree,
+int damaged_copy_save(struct damaged_copy *c, const char *directory, const struct subtree *tree,
 		      const char *name, const struct stat *seen, struct err *err)
 	__attribute__((warn_unused_result));
 

@@ -19,6 +19,7 @@
 #include "integrity/recovery/relink.h"
 #include "integrity/repair/restore.h"
 #include "integrity/scan/hint_path.h"
+#include "integrity/scan/sidecars.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -210,18 +211,19 @@ static void finish_file(struct file_repair *s, const struct repair_candidate *p,
 }
 
 /*
- * Save the old version in the recovery directory, or else let restore_commit keep it next to the
+ * Save the old version where no update finds it, or else let restore_commit keep it next to the
  * file. Even a file with an unchanged stamp may have been edited, through a shared mapping.
  */
 static int save_old_version(struct file_repair *s, const struct repair_candidate *p,
 			    struct restore *file, struct damaged_copy *copy, struct err *err)
 {
 	const char *name = p->target->line->name;
-	int r;
+	char *directory = s->recovery == NULL
+				  ? sidecars_path(s->lines->path, SIDECAR_DAMAGED)
+				  : path_join(span_str(s->recovery), SPAN_LITERAL("damaged"));
+	const int r = damaged_copy_save(copy, directory, &s->lines->tree, name, &p->seen, err);
 
-	if (s->recovery == NULL)
-		return 0;
-	r = damaged_copy_save(copy, s->recovery, &s->lines->tree, name, &p->seen, err);
+	mem_free(directory);
 	file->discards_original = r == 0;
 	if (r == 0 || r == -EAGAIN)
 		return r;

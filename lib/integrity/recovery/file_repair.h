@@ -14,7 +14,7 @@
 struct file_repair {
 	struct manifest_edit *lines;
 	const struct recovery_repair_options *options;
-	const char *recovery; /* the directory for replaced versions; NULL: next to each file */
+	const char *recovery; /* the directory for replaced versions; NULL: MANIFEST.damaged */
 	struct repair_target *targets; /* all of them, because one may be a hard link to another */
 	size_t target_count;
 	bool has_distrusted; /* result: a repair was refused because authority_check has failed */

@@ -126,6 +126,7 @@ bool sidecars_has_name(const struct sidecars *o, const char *path)
 					    SIDECAR_STATE SIDECAR_PENDING,
 					    SIDECAR_STATE SIDECAR_LOG,
 					    SIDECAR_PREVIOUS,
+					    SIDECAR_DAMAGED,
 					    SIDECAR_RECOVERY };
 	struct span name = span_str(path_name(path));
 

@@ -30,6 +30,7 @@ struct sidecars {
 /* The suffixes that are appended to a manifest's name to form those of its sidecars. */
 #define SIDECAR_STATE ".state"
 #define SIDECAR_PREVIOUS ".previous"
+#define SIDECAR_DAMAGED ".damaged" /* replaced versions, if there is no recovery directory */
 #define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
 
 /* The suffixes that are appended to the name of the state file. */

@@ -148,7 +148,7 @@ scrub_backup()
 	assert_output_is $'REPAIRED\tp/1\nFAILED\tp/3'
 	assert_stderr_has 'cannot repair p/3 from ../b/p/3: that file does not match'
 	[ "$(find ../b -printf '%p %C@\n')" = "$before" ]
-	[ ! -e p/4 ] && [ -s p/1.damaged ]
+	[ ! -e p/4 ] && [ -s S.damaged/p/1 ]
 	run -1 --separate-stderr scrub_backup --repair --from .
 	assert_output_is $'REPAIRED\tp/2\nFAILED\tp/3'
 	cmp ../good/1 p/1
@@ -333,4 +333,15 @@ scrub_backup()
 	make_archive --protect 5%
 	cp -a . ../b
 	scrub_backup -b 5%
+}
+
+@test "ckcheck scrub: a replaced version stays out of the tree, and is never listed" {
+	make_archive
+	cp -a . ../b
+	rot p/1
+	ckcheck scrub -q --repair --from ../b S
+	diff -r p ../b/p
+	mv p/1 p/one
+	run -0 ckcheck update S .
+	assert_output_is $'MOVED\tp/one\tp/1'
 }
