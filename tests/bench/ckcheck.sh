@@ -175,7 +175,7 @@ awk -v count="$archive_files" -v root="$archive/photos" 'BEGIN {
 	}
 }'
 set -- ckcheck update -q --delete --protect 5% -C "$archive" "$archive/sums" photos
-"$@"
+ckcheck update -q --protect 5% -C "$archive" "$archive/sums" photos
 night="update --protect of $archive_files unchanged files"
 budget row wall 1 "$night" "$*" 'two runs of find -printf' \
 	"cd $archive; for i in 1 2; do find photos -printf '%s %T@'; done"

@@ -336,9 +336,9 @@ static bool is_listed(const char *manifest, const struct file *f, const struct c
 /* Run an update and check it. Return an edited file that it did not accept, or NULL. */
 static struct file *check_update(const char *accepted)
 {
-	int status =
-		run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", "--delete", "S", "p",
-				      accepted == NULL ? NULL : "--accept", accepted, NULL });
+	const char *mode = access("S", F_OK) == 0 ? "--delete" : "--no-progress";
+	int status = run((const char *[]){ "ckcheck", "update", "-j1", "-amd5", mode, "S", "p",
+					   accepted == NULL ? NULL : "--accept", accepted, NULL });
 	char manifest[FILES_MAX * NAME_BYTES] = "";
 	FILE *in = fopen("S", "r");
 	struct file *doubted = NULL;

@@ -54,7 +54,7 @@ PERCENT, SECTOR, SECOND = 10, 4096, 10**9
 PATHS_MAX = 16  # the number of times that --restore may be given
 # The files in each directory at the start. The second tree is large enough for several sets.
 TREES = [{"a": 40, "b/c": 30, "b/d": 15, "e": 15}, {"a": 102, "b/c": 98, "b/d": 15, "e": 99}]
-UPDATE = ["update", "-q", "--delete", "--protect", f"{PERCENT}%", MANIFEST, str(TREE)]
+UPDATE = ["update", "-q", "--protect", f"{PERCENT}%", MANIFEST, str(TREE)]
 
 Stamp = collections.namedtuple("Stamp", "size mtime ctime inode")
 
@@ -553,7 +553,8 @@ class History:
         return result.returncode, result.stdout
 
     def update(self, *options, may_die=False):
-        status, _ = self.run(self.source, [*UPDATE, *options], may_die)
+        delete = ["--delete"] if os.path.exists(MANIFEST) else []
+        status, _ = self.run(self.source, [*UPDATE, *delete, *options], may_die)
         if status == 0:
             truth = {path: sha256(file.good) for path, file in self.files.items()}
             require_none({path for path, _ in truth.items() ^ read_manifest().items()},

@@ -173,7 +173,8 @@ class Attacker:
 def commands(round_number):
     """Use every verb but pipe, which reads only standard input and the manifest that it is given."""
     new = f'sets/r{round_number}'
-    return ['update -q --force --delete --protect 100% meta/S p',
+    delete = '--delete ' if round_number > 0 else ''
+    return [f'update -q --force {delete}--protect 100% meta/S p',
             'update -q --force meta/S p',
             'update -q --force -L --state meta/L.state meta/L p',
             'scrub -q --repair meta/S', 'scrub -q --restore p meta/S', 'status meta/S',

@@ -244,6 +244,6 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 			"otherwise restore it with scrub --restore PATH, or from a backup");
 	}
 	if (u->result != RUN_FINISHED)
-		u->code = exit_worse(u->code, EXIT_NO);
+		u->code = exit_worse(u->code, is_allowed ? EXIT_NO : EXIT_DENIED);
 	return is_allowed;
 }

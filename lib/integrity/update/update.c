@@ -14,6 +14,7 @@
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
+#include "integrity/update/good_list.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/postpone.h"
 #include "integrity/update/protect.h"
@@ -22,6 +23,7 @@
 #include "integrity/update/survey.h"
 #include "integrity/update/symlinks.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -120,7 +122,7 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
 		verify_log_no_files(u->lines.name, "update");
 		u->result = RUN_ALL_MISSING;
-		u->code = exit_worse(u->code, EXIT_NO);
+		u->code = exit_worse(u->code, EXIT_DENIED);
 		return false;
 	}
 	if (!guard_allows(u, directories))
@@ -146,6 +148,13 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 /* Set up a new manifest, in the same form that `sum -r` would write. */
 static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
 {
+	if (u->config->is_deleting) {
+		log_error("cannot update %s: no such file (is a disk not mounted?); hint: if the "
+			  "manifest is lost, copy it back from a backup or the recovery directory; "
+			  "to start a new archive, run the update once without --delete",
+			  u->lines.name);
+		return EXIT_NO_INPUT;
+	}
 	if (directories.count == 0) {
 		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
 			  "the manifest",
@@ -181,6 +190,7 @@ static void update_tree(struct update *u, struct opt_operands directories)
 						   .is_forced = u->config->is_forced != 0,
 						   .follows_links =
 							   u->config->check.follows_links != 0 };
+	bool is_recorded;
 
 	u->code = are_beneath_base(u, directories) ? manifest_tree_open(&u->lines, &tree)
 						   : EXIT_DENIED;
@@ -195,12 +205,16 @@ static void update_tree(struct update *u, struct opt_operands directories)
 	u->log = change_log_new(&u->lines);
 	postpone_begin(u);
 	survey_listed_files(u);
-	update_protect(u, read_files(u, directories) && record_changes(u, directories));
+	is_recorded = read_files(u, directories) && record_changes(u, directories);
+	update_protect(u, is_recorded);
+	if (is_recorded)
+		good_list_write(u);
 	update_report_summary(u, directories.count > 0);
 }
 
 static void release_update(struct update *u)
 {
+	(void)fd_close(u->good_fd); /* the write was checked */
 	change_log_free(u->log);
 	former_release(u);
 	buf_release(&u->unlisted);
@@ -229,9 +243,12 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						       .hmac = c->check.hmac,
 						       .is_dry_run = c->is_dry_run != 0,
 						       .needs_trust = c->redundancy > 0 };
-	struct update u = { .config = c, .out = out, .result = RUN_REFUSED };
+	struct update u = { .config = c, .out = out, .good_fd = -1, .result = RUN_REFUSED };
 	struct chdir_scope visit;
 
+	u.code = good_list_open(&u);
+	if (u.code != EXIT_YES)
+		return u.code;
 	u.code = manifest_edit_open(&u.lines, &options);
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
 	sidecars_add_state(&u.sidecars, u.lines.state);

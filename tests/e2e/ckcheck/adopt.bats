@@ -24,7 +24,10 @@ make_archive()
 # shellcheck disable=SC2120 # run passes the options
 update()
 {
-	ckcheck update -q --delete --protect 20% "$@" S p
+	local delete=()
+
+	[ ! -e S ] || delete=(--delete)
+	ckcheck update -q "${delete[@]}" --protect 20% "$@" S p
 }
 
 @test "ckcheck update: a bad restore of a failed file is not an edit" {
@@ -81,7 +84,7 @@ update()
 @test "ckcheck update: the guard does not suggest --accept" {
 	make_archive
 	echo edit >>p/1
-	run -1 --separate-stderr ckcheck update --max-changes 0 S p
+	run -77 --separate-stderr ckcheck update --max-changes 0 S p
 	assert_stderr_has --force
 	[[ $stderr != *--accept* ]]
 }

@@ -29,7 +29,7 @@ attack()
 	cd site
 	old_file "$name" planted
 	old_file p/other other
-	ckcheck update -q --delete --protect 100% S p
+	ckcheck update -q --protect 100% S p
 	rm "$name"
 	run -1 ckcheck check S
 	[[ $output != *../etc/conf* ]]

@@ -42,7 +42,7 @@ expect_silence()
 expect_stop()
 {
 	for _ in 1 2; do
-		run -1 --separate-stderr ckcheck update -q --delete "${@:2}" S p
+		run -77 --separate-stderr ckcheck update -q --delete "${@:2}" S p
 		assert_output_is ''
 		assert_stderr_has "$1"
 		assert_stderr_has '--force'
@@ -135,7 +135,7 @@ expect_stop()
 	mv disk unmounted
 	run -1 --separate-stderr ckcheck scrub -q S
 	assert_stderr_has 'all listed files are missing from q'
-	run -1 --separate-stderr ckcheck update -q --delete S
+	run -77 --separate-stderr ckcheck update -q --delete S
 	assert_stderr_has '(is a disk not mounted?): q'
 }
 
@@ -150,7 +150,7 @@ expect_stop()
 		rm "$f"
 	done
 	expect_stop '12 vanished: p/1, '
-	run -1 ckcheck update S p
+	run -77 ckcheck update S p
 	assert_output_has $'MISSING\tp/1'
 	cmp S old
 	expect_silence --force
@@ -164,7 +164,7 @@ expect_stop()
 		rot "$f"
 		mv "$f" "$f.locked"
 	done
-	run -1 --separate-stderr ckcheck update -q --delete S p
+	run -77 --separate-stderr ckcheck update -q --delete S p
 	assert_stderr_has '12 of 12 files changed or vanished'
 	cmp S old
 }
@@ -237,7 +237,7 @@ expect_stop()
 	edit p/{1..6}
 	rm p/{7,8}
 	fill p/new 3
-	run -1 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update --delete -j 1 S p
+	run -77 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update --delete -j 1 S p
 	grep -v p/new/ S | cmp - old
 	[ "$(grep -c p/new/ S)" = 3 ]
 	cmp S.previous old
@@ -271,7 +271,7 @@ expect_stop()
 	tamper p/4
 	compare 1
 	edit p/*
-	compare 1
+	compare 77
 }
 
 @test "ckcheck update: keeps the previous manifest, with its mode, until the next change" {

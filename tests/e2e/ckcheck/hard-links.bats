@@ -20,7 +20,11 @@ make_snapshots()
 
 protect()
 {
-	run -0 --separate-stderr ckcheck update -q --delete --max-changes 100% --protect 20% S p
+	local delete=()
+
+	[ ! -e S ] || delete=(--delete)
+	run -0 --separate-stderr ckcheck update -q "${delete[@]}" --max-changes 100% \
+		--protect 20% S p
 	assert_output_is ''
 	assert_stderr_is ''
 	assert_protected

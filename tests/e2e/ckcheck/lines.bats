@@ -90,7 +90,7 @@ make_collision()
 	rm d/a
 	for manifest in SUMS WHOLE; do
 		for dir in d "$PWD/d" d/. e/../d; do
-			run -1 --separate-stderr ckcheck update --delete "$manifest" "$dir"
+			run -77 --separate-stderr ckcheck update --delete "$manifest" "$dir"
 			assert_stderr_has 'is a disk not mounted?'
 		done
 	done

@@ -54,9 +54,9 @@ T REMOVED p/c'
 	echo edit | tee -a p/[a-f]
 	rm p/g
 	echo new >p/new
-	run -1 ckcheck update --delete S p
+	run -77 ckcheck update --delete S p
 	[ ! -e S.state.log ]
-	run -1 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update -j 1 --delete S p
+	run -77 env LD_PRELOAD="$PWD/fast_clock.so" ckcheck update -j 1 --delete S p
 	diff <(grep -o p/new S) <(cut -f 3 S.state.log)
 }
 

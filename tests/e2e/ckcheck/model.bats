@@ -1,5 +1,5 @@
-# Random histories of an archive, checked against tests/lib/archive_model.c and
-# tests/lib/nightly_model.py. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
+# Random histories of an archive, checked against archive_model.c, nightly_model.py and
+# rotation_model.py in tests/lib. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
 # many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
@@ -38,4 +38,15 @@ run_model()
 	[ "$status" -ne 77 ] || skip "$output"
 	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
 	echo "# ${lines[-1]}" >&3
+}
+
+@test "ckcheck: the guide's cron lines survive unmounted disks, lost states and rotation" {
+	needs_program rsync
+	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
+	run env -C "$tmpfs" PATH="$PATH:$HOLDFAST_SOURCE/examples" PYTHONDONTWRITEBYTECODE=1 \
+		"$HOLDFAST_SOURCE/tests/lib/rotation_model.py" \
+		"$HOLDFAST_SOURCE/docs/guide/howto/heal-copies.md" "${SEED:-1}" \
+		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-8}"
+	[ "$status" -ne 77 ] || skip "$output"
+	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
 }

@@ -19,7 +19,10 @@ make_archive()
 
 update()
 {
-	ckcheck update -q --delete --protect 30% "$@" S p
+	local delete=()
+
+	[ ! -e S ] || delete=(--delete)
+	ckcheck update -q "${delete[@]}" --protect 30% "$@" S p
 }
 
 silently()
@@ -97,7 +100,7 @@ uploading()
 	mv p/a disk
 	mkdir p/a
 	unshare -m sh -ec 'mount --bind disk p/a; ckcheck update -q S p'
-	run -1 --separate-stderr update
+	run -77 --separate-stderr update
 	assert_stderr_has '(is a disk not mounted?): p/a'
 	run -1 --separate-stderr ckcheck scrub -q S
 	[ "${#lines[@]}" = 5 ]
@@ -118,7 +121,7 @@ uploading()
 	silently update --exclude '*-wal'
 	[ "$(wc -l <S)" = 60 ]
 	ckcheck status S
-	run -1 --separate-stderr update --exclude b/
+	run -77 --separate-stderr update --exclude b/
 	assert_stderr_has '48 of 60 files changed or vanished'
 	rm p/cat.db-wal
 	silently ckcheck update --exclude a S p
@@ -215,7 +218,7 @@ uploading()
 	mv p/c outside
 	ln -s ../outside p/c
 	echo new >p/new
-	run -1 --separate-stderr update
+	run -77 --separate-stderr update
 	assert_stderr_has 'name the link as a DIRECTORY, or use -L'
 	silently ckcheck update -q --delete --protect 5% S p p/c
 	[ "$(grep -c p/c/ S)" = 12 ]

@@ -27,7 +27,10 @@ make_archive()
 # protect ARGUMENT...: update SUMS, and expect success and silence.
 protect()
 {
-	run_tool ckcheck update -q --delete --protect 5% SUMS "$@"
+	local delete=()
+
+	[ ! -e SUMS ] || delete=(--delete)
+	run_tool ckcheck update -q "${delete[@]}" --protect 5% SUMS "$@"
 	assert_status 0
 	assert_output_is ''
 	assert_stderr_is ''

@@ -166,7 +166,7 @@ in_days()
 	done
 	ln S.state snapshot
 	cp S.state before
-	run -1 ckcheck update -q --delete --protect 5% S p
+	run -77 ckcheck update -q --delete --protect 5% S p
 	cmp snapshot before
 	expect_nagios 2 'CRITICAL - the last update stopped because too many files changed'
 	run -1 --separate-stderr ckcheck scrub -q --repair S

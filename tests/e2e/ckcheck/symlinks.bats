@@ -139,7 +139,7 @@ make_tree()
 	cp S before
 	rm p/[123]
 	ln -sf -t p /y/4 /y/5 /y/6
-	run -1 --separate-stderr ckcheck update -q --delete S p
+	run -77 --separate-stderr ckcheck update -q --delete S p
 	assert_stderr_has '6 of 11 files changed or vanished'
 	cmp S before
 }

@@ -124,11 +124,11 @@ hint: their entries are kept; use --delete to remove them'
 	mv tree mounted
 	mkdir tree
 	run_tool ckcheck update --delete SUMS tree
-	assert_status 1
+	assert_status 77
 	assert_stderr_has 'all listed files are missing'
 	echo other >tree/other
 	run_tool ckcheck update --delete SUMS tree
-	assert_status 1
+	assert_status 77
 	cmp SUMS old
 	run_tool ckcheck update SUMS tree # without --delete, no entry is lost
 	[ "$(head -n 4 SUMS)" = "$(cat old)" ]
@@ -351,7 +351,7 @@ hint: choose another location with --state FILE"
 	ckcheck update -q SUMS tree other
 	cp SUMS old
 	rm other/x SUMS.state # the state shows that it was no mount point
-	run -1 --separate-stderr ckcheck update --delete SUMS tree ./other/
+	run -77 --separate-stderr ckcheck update --delete SUMS tree ./other/
 	assert_stderr_has '(is a disk not mounted?): other'
 	rmdir other
 	run -74 --separate-stderr ckcheck update --delete SUMS tree ./other/
