@@ -144,8 +144,9 @@ expect_mirrored()
 	make_archive
 	tamper srv/photos/a/2
 	env -C srv ckcheck scrub --restore photos/a/2 --from ../backup archive.sha256
+	echo old >srv/photos/a/3.damaged # as ckcheck repair leaves it
 	mirror
-	[[ -e srv/photos/a/2.damaged && ! -e backup/photos/a/2.damaged ]]
+	[ -z "$(find backup -name '*damaged*')" ]
 }
 
 @test "ckcheck nightly: a file and a directory can take each other's names" {
