@@ -53,7 +53,7 @@ statuses()
 	run -0 --separate-stderr dlock "$k" -- sh -c 'cat; echo err >&2' < <(printf 'a\nb')
 	assert_output_is $'a\nb'
 	assert_stderr_is err
-	run -0 dlock "$k" printf '%s|' 'two words' '$HOME' -n --help --version -- x
+	run -0 dlock "$k" -- printf '%s|' 'two words' '$HOME' -n --help --version -- x
 	assert_output_is 'two words|$HOME|-n|--help|--version|--|x|'
 	echo text | dlock "$k" -- sh -c 'exec >&-; read -r x; cat >&2' 2>seen | cat >out
 	[ "$(wc -c <out)$(wc -c <seen)" = 00 ]
