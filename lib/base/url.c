@@ -135,6 +135,20 @@ static size_t login_size(struct span text, enum url_scheme scheme)
 	return text.len;
 }
 
+void url_remove_passwords(char *url)
+{
+	struct url parts;
+	const char *rest;
+
+	while (url_remove_parameter(url, "password=") || url_remove_parameter(url, "sslpassword="))
+		continue;
+	parts = url_split(span_str(url));
+	if (parts.password.data == NULL)
+		return;
+	rest = parts.authority.data - (parts.user.len > 0); /* a user keeps the '@' */
+	memmove(url + (parts.password.data - url) - 1, rest, strlen(rest) + 1);
+}
+
 struct url url_split(struct span text)
 {
 	struct url url = { .scheme = scheme_of(text) };

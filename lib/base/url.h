@@ -78,6 +78,12 @@ char *url_normalize(const char *text);
  */
 bool url_remove_parameter(char *url, const char *start);
 
+/*
+ * Remove, in place, the passwords of a valid URL, so that it still names the same database. No
+ * empty password is left, which would override REDISCLI_AUTH or PGPASSWORD.
+ */
+void url_remove_passwords(char *url);
+
 /* Divide text into its parts without validating them. The scheme is optional. */
 struct url url_split(struct span text);
 

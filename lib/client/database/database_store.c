@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
-#include "base/redact.h"
+#include "base/url.h"
 #include "client/database/database_client.h"
 #include "client/database/database_watch.h"
 #include "core/kv/limit.h"
@@ -296,7 +296,7 @@ struct store *database_store_new(struct database_driver *driver, const char *url
 	c->store.backend = &backend;
 	c->store.wake_fd = -1;
 	c->store.shown_url = mem_copy(url, strlen(url));
-	redact_remove_passwords(c->store.shown_url);
+	url_remove_passwords(c->store.shown_url);
 	c->driver = driver;
 	c->timeout_ms = timeout_ms;
 	c->pid = getpid();

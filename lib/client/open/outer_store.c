@@ -14,7 +14,6 @@
 
 #include "base/exit.h"
 #include "base/mem.h"
-#include "base/redact.h"
 #include "base/url.h"
 #include "client/open/store_url.h"
 #include "os/log.h"
@@ -43,26 +42,13 @@ static char *absolute_url(const char *url)
 	return buf_detach(&out, NULL);
 }
 
-/* Leave no empty password behind, because it would override REDISCLI_AUTH or PGPASSWORD. */
-static void remove_passwords(char *url)
-{
-	char *empty;
-
-	while (url_remove_parameter(url, "password=") || url_remove_parameter(url, "sslpassword="))
-		continue;
-	redact_remove_passwords(url);
-	empty = strstr(url, ":@");
-	if (empty != NULL)
-		memmove(empty, empty + 1, strlen(empty));
-}
-
 /* Return a copy of url for another process. The caller frees it. */
 static char *portable_url(const char *url, bool keeps_passwords)
 {
 	char *copy = store_url_is_local(url) ? absolute_url(url) : url_normalize(url);
 
 	if (!keeps_passwords && !store_url_is_local(url))
-		remove_passwords(copy);
+		url_remove_passwords(copy);
 	return copy;
 }
 

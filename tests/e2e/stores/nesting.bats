@@ -60,3 +60,17 @@ teardown()
 	run -0 hbmon guard -s "$url" --epoch 1 x -- env
 	[[ $output != *s3cret* ]]
 }
+
+@test "nested tools: an @ in a parameter does not make two stores look alike" {
+	export HOLDFAST_OUTER_STORE='postgres://u:pw@db.invalid/stage?application_name=cron@web1'
+	HOLDFAST_STORE=${HOLDFAST_OUTER_STORE/stage/prod} run -64 once --show-store
+}
+
+@test "nested tools: a URL that has a password but no user can be inherited" {
+	needs_program redis-server
+	any_store_start redis
+	unset HOLDFAST_STORE
+	redis_cli primary config set requirepass s3cret
+	url=redis://:s3cret@${STORE#redis://}
+	[ "$(dlock -s "$url" x -- env REDISCLI_AUTH=s3cret dcount next n)" = 1 ]
+}
