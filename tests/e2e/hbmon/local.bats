@@ -96,7 +96,7 @@ watch_as()
 
 	as 1002 mkdir /var/tmp/hbmon-1001
 	run -0 as 1001 /run/hbmon.bin run -n job --to "127.0.0.1:$(free_port)" \
-		--retry-for 0 true
+		--retry-for 0 -- true
 	assert_output_has 'the report is kept in /run/home1001/'
 }
 
