@@ -60,7 +60,7 @@ refused()
 	rm -r m
 }
 
-@test "migrate-shards.sh: Flyway versions run in numeric order, without undo files" {
+@test "examples: migrate-shards.sh Flyway versions run in numeric order, without undo files" {
 	write V1__z.sql $'\xef\xbb\xbf@a'
 	write V1_2__y.sql @b
 	write V1.10__x.sql @c
