@@ -7,7 +7,8 @@
 # archive, and BACKUP must have a copy of it; see the guide "Heal each copy from the other".
 #
 # While any file has failed, the script copies the others, deletes nothing, and exits nonzero.
-# Until a run succeeds, the versions that it replaces stay in BACKUP/MANIFEST.replaced.
+# Until a run succeeds, the versions that it replaces stay in BACKUP/MANIFEST.replaced. The
+# files that it deletes stay in BACKUP/MANIFEST.deleted for 30 days.
 set -euo pipefail
 
 stop()
@@ -23,8 +24,15 @@ fi
 manifest=$1 directory=${2%/} backup=$(realpath -- "$3")
 update=(ckcheck update -q --delete "${@:4}" "$manifest" "$directory")
 checked=$backup/$manifest.checked # the manifest of the last successful run on this disk
-replaced=$backup/$manifest.replaced
+replaced=$backup/$manifest.replaced deleted=$backup/$manifest.deleted
+now=$(date +%FT%T.%N)
 
+for option in "${@:4}"; do
+	case $option in
+	--dry-run | --zero | -z | --directory* | -C* | --state* | --list-good*)
+		stop 64 "$option is not supported" 'for a preview, run ckcheck update itself' ;;
+	esac
+done
 for file in "$PWD/$manifest" "$PWD/$manifest.id" "$backup/$manifest.id"; do
 	[ -s "$file" ] || stop 66 "cannot find $file" \
 		'mount its disk; if it is mounted, copy the file from the other disk with cp -p'
@@ -45,7 +53,7 @@ status=0
 	stop $((status ? status : 1)) 'nothing was copied' 'see the errors of the update'
 cp -p "$manifest" "$work/manifest"
 
-copy=(rsync -aH --force --backup --backup-dir "$replaced/$(date +%FT%T.%N)")
+copy=(rsync -aH --force --backup --backup-dir "$replaced/$now")
 "${copy[@]}" --from0 --files-from "$work/good" . "$backup" || status=74
 rsync -aI "./$manifest" "./$manifest.state" "$backup"
 sync -f "$backup"
@@ -63,6 +71,8 @@ fi
 	'restore each file from the other disk, or accept it'
 
 rsync -a --include '*/' --exclude '*' "./$directory/" "$backup/$directory"
-rsync -rlD --delete --existing --ignore-existing "./$directory/" "$backup/$directory"
+rsync -rlD --delete --existing --ignore-existing --backup --backup-dir "$deleted/$now" \
+	"./$directory/" "$backup/$directory"
+[ ! -d "$deleted" ] || find "$deleted" -mindepth 1 -maxdepth 1 -mtime +30 -exec rm -rf {} +
 rm -rf "$replaced"
 rsync -aI "$work/manifest" "$checked"

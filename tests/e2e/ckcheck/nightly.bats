@@ -156,3 +156,23 @@ expect_mirrored()
 	mv moved srv/photos/a/2
 	expect_mirrored
 }
+
+@test "ckcheck nightly: a deleted file stays on the backup disk for 30 days" {
+	make_archive
+	rm srv/photos/a/1
+	expect_mirrored
+	expect_mirrored
+	grep -q a/1 backup/archive.sha256.deleted/*/a/1
+	touch -d '32 days ago' backup/archive.sha256.deleted/*
+	expect_mirrored
+	[ -z "$(ls backup/archive.sha256.deleted)" ]
+}
+
+@test "ckcheck nightly: a preview is refused, because rsync would not honor it" {
+	make_archive
+	rm srv/photos/a/1
+	cd srv
+	run -64 "$HOLDFAST_SOURCE/examples/mirror-archive.sh" archive.sha256 photos ../backup \
+		--dry-run
+	[ -e ../backup/photos/a/1 ]
+}
