@@ -6,12 +6,18 @@
 
 #include "fuzz/fuzz.h"
 
+static void evaluate(const struct job_record *record, uint64_t max_run_ms, uint64_t now_ms)
+{
+	struct job_rule rule = { .every_ms = 60000, .grace_ms = 1000, .max_run_ms = max_run_ms };
+	struct job_state state = job_evaluate(&record->history, &rule, now_ms);
+
+	fuzz_require(state.change_ms > now_ms && state.missed_ms <= now_ms);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct job_record one, all = { .declaration = 0 };
 	uint8_t bytes[JOB_RECORD_BYTES];
-	struct job_rule rule = { .every_ms = 60000, .grace_ms = 1000, .max_run_ms = 1000 };
-	struct job_state state;
 	uint64_t now_ms;
 
 	if (!job_record_read(&one, span_of(data, size)))
@@ -23,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	job_record_finish(&all);
 	fuzz_require(all.history.count <= one.history.count);
 	now_ms = job_record_latest_ms(&one);
-	state = job_evaluate(&all.history, &rule, now_ms);
-	fuzz_require(state.change_ms > now_ms && state.missed_ms <= now_ms);
+	evaluate(&all, 1000, now_ms);
+	evaluate(&all, 0, now_ms); /* the default run limit */
 	return 0;
 }
