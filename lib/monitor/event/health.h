@@ -20,7 +20,7 @@ enum health {
 	HEALTH_DEGRADED,
 	HEALTH_MAINTENANCE, /* in any state */
 	HEALTH_UP,
-	HEALTH_LEFT /* an undeclared sender that has stopped, and so is no longer monitored */
+	HEALTH_LEFT /* a sender that has stopped and is not expected to return */
 } __attribute__((packed));
 
 enum {

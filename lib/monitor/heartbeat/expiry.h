@@ -1,6 +1,6 @@
 /*
- * Forgets undeclared senders that have left or have been down for long enough, and frees the memory
- * of all forgotten senders. hbmon.conf(5) describes the rules.
+ * Marks senders as down when they exceed their absence, forgets undeclared senders that have
+ * expired, and frees the memory of all forgotten senders. hbmon.conf(5) describes the rules.
  */
 #ifndef MONITOR_HEARTBEAT_EXPIRY_H
 #define MONITOR_HEARTBEAT_EXPIRY_H

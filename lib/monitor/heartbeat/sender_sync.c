@@ -32,7 +32,7 @@ enum note_state {
 	NOTE_NONE,
 	NOTE_ALIVE, /* up or suspect */
 	NOTE_DOWN,
-	NOTE_LEFT, /* including a declared sender that is down because it has not returned */
+	NOTE_LEFT, /* including a sender that is down because it has not returned */
 	NOTE_FORGOTTEN
 };
 
