@@ -49,7 +49,6 @@ static struct watch_config config = {
 	.input = { .listen = "127.0.0.1:7788", .detect_ms = 3000 },
 	.half_life_ms = SUPPRESSION_HALF_LIFE_MS,
 	.suspect_alert_ms = ALERTER_SUSPECT_MS,
-	.hooks = { .hook_timeout_ms = 30000 },
 };
 
 struct watch_context {

@@ -197,6 +197,12 @@ int watch_tls_open(struct watch_tls *out, const struct watch_config *c, struct e
 	if (!config.is_server && config.client_auth != TLS_CLIENT_AUTH_AUTO &&
 	    config.client_auth != TLS_CLIENT_AUTH_NONE)
 		return err_set(err, -EINVAL, "--tls-client-auth requires --http and --tls-cert");
+	if (c->allows_plaintext && (c->tls.cert == NULL || !c->tls.is_server_cert))
+		return err_set(
+			err, -EINVAL,
+			"--allow-plaintext requires --tls-cert, and --http or --ping-listen");
+	if (c->is_canary_public && c->input.canary == NULL)
+		return err_set(err, -EINVAL, "--canary-public requires --canary");
 	if (!tls_options_is_specified(c->tls))
 		return 0;
 	r = tls_credentials_open(&credentials, &config, err);

@@ -7,6 +7,7 @@
  */
 #include "monitor/action/hook_runner.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "base/buf.h"
@@ -19,6 +20,7 @@
 #include "base/banned.h"
 
 enum {
+	DEFAULT_TIMEOUT_MS = 30000,
 	GRACE_MS = 5000,
 	NAME_BYTES = 32,
 	OUTPUT_BYTES_MAX = 8192, /* only the tail of the output is kept */
@@ -209,12 +211,17 @@ const char *hook_runner_validate_command(const char *command)
 
 int hook_runner_check(const struct hook_runner_config *c, struct err *err)
 {
-	return c->hook == NULL ? 0 : command_check("--hook", span_str(c->hook), err);
+	if (c->hook != NULL)
+		return command_check("--hook", span_str(c->hook), err);
+	if (c->hook_timeout_ms != 0)
+		return err_set(err, -EINVAL, "--hook-timeout requires --hook");
+	return c->is_newest_only ? err_set(err, -EINVAL, "--hook-newest requires --hook") : 0;
 }
 
 void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *c)
 {
-	const struct action_policy policy = { .block_ms = BLOCK_TIMEOUTS * c->hook_timeout_ms,
+	uint64_t timeout_ms = c->hook_timeout_ms != 0 ? c->hook_timeout_ms : DEFAULT_TIMEOUT_MS;
+	const struct action_policy policy = { .block_ms = BLOCK_TIMEOUTS * timeout_ms,
 					      .is_newest_only = c->is_newest_only != 0,
 					      .is_retired = c->hook == NULL };
 	bool is_added = c->hook != NULL && !h->has_hook;
@@ -228,7 +235,7 @@ void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *c
 	if (h->has_hook) {
 		mem_free(h->command);
 		h->command = mem_copy(c->hook, strlen(c->hook));
-		h->timeout_ms = c->hook_timeout_ms;
+		h->timeout_ms = timeout_ms;
 	}
 	/* After a restart, the events from before the hook was added would look unfinished. */
 	if (is_added)

@@ -93,7 +93,10 @@ static int check_quorum(const struct input_config *c, struct err *err)
 
 static int open_canary(struct probe_spec **out, const struct input_config *c, struct err *err)
 {
-	struct probe_settings settings = { .target = c->canary, .timeout_ms = c->detect_ms };
+	struct probe_settings settings = { .target = c->canary,
+					   .timeout_ms = c->detect_ms,
+					   .inherits_redirects = true,
+					   .inherits_certificate_warning = true };
 	struct url url;
 	const char *key;
 	int error;

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/printable.h"
 #include "collections/list.h"
+#include "monitor/job/job_section.h"
 #include "monitor/ping/ping_ids.h"
 #include "monitor/ping/ping_url.h"
 #include "net/http/http_server.h"
@@ -203,6 +204,25 @@ static void release_access(struct ping_access *a)
 	*a = (struct ping_access){ .ids = NULL };
 }
 
+/* Refuse the keys that a job sets itself and that have no effect without a listener. */
+static int refuse_ping_keys(const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(sections, &job_section, s)) != NULL) {
+		const struct job_settings *job = s->values;
+		const char *key = NULL;
+
+		if (job->ping_id != NULL && config_section_has_key(s, "ping-id"))
+			key = "ping-id";
+		else if (job->ping_needs_post && config_section_has_key(s, "ping-post-only"))
+			key = "ping-post-only";
+		if (key != NULL && !s->is_pattern)
+			return config_section_error(s, key, err, "%s requires ping-listen", key);
+	}
+	return 0;
+}
+
 /* The caller releases *a, also after a failure. */
 static int open_access(struct ping_access *a, const struct ping_server_settings *settings,
 		       struct err *err)
@@ -216,8 +236,10 @@ static int open_access(struct ping_access *a, const struct ping_server_settings 
 	int r = ping_ids_open(&a->ids, settings->sections,
 			      settings->listen == NULL ? no_keys : settings->key_files, err);
 
-	if (r < 0 || settings->listen == NULL)
+	if (r < 0)
 		return r;
+	if (settings->listen == NULL)
+		return refuse_ping_keys(settings->sections, err);
 	if (settings->key_files[0] == NULL && ping_ids_count(a->ids) == 0)
 		return err_set(err, -EINVAL,
 			       "--ping-listen requires --key-file or a job with a ping-id; hint: "

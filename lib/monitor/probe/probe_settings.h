@@ -11,11 +11,15 @@
 
 enum {
 	PROBE_DAY_MS = 86400000,
+	PROBE_REDIRECTS_DEFAULT = 10,
 	PROBE_REDIRECTS_MAX = 20
 };
 
 /* The default certificate_warning_ms: a sixth of the lifetime, but at most 14 days. */
 #define PROBE_WARN_BY_LIFETIME UINT64_MAX
+
+/* The initial value of redirects, which stands for PROBE_REDIRECTS_DEFAULT. */
+#define PROBE_REDIRECTS_UNSET UINT64_MAX
 
 /* The strings are borrowed, and are NULL if they were not specified. */
 struct probe_settings {
@@ -26,6 +30,8 @@ struct probe_settings {
 	const char *method, *header_file, *body, *body_file, *status, *body_match, *proxy;
 	uint64_t redirects;
 	uint64_t certificate_warning_ms; /* 0: no warning */
+	/* The value comes from a pattern or is built in, and so need not apply to this target. */
+	bool inherits_redirects, inherits_certificate_warning;
 	struct tls_options tls;
 	const char *tls_name, *tls_pin;
 	struct opt_few_texts headers;
@@ -33,8 +39,8 @@ struct probe_settings {
 
 /* clang-format off */
 #define PROBE_SETTINGS_DEFAULTS \
-	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, .redirects = 10, \
-	  .certificate_warning_ms = PROBE_WARN_BY_LIFETIME }
+	{ .interval_ms = 10000, .timeout_ms = 3000, .rise = 2, .fall = 3, \
+	  .redirects = PROBE_REDIRECTS_UNSET, .certificate_warning_ms = PROBE_WARN_BY_LIFETIME }
 
 #define PROBE_OFFSET(member) offsetof(struct probe_settings, member)
 

@@ -139,6 +139,10 @@ static int set_tls(struct builder *b, struct probe_tls_pool *pool)
 
 	if (!has_tls && (b->settings->tls_name != NULL || b->settings->tls_pin != NULL))
 		return refuse(b, "target", needs_tls);
+	if (!has_tls && s->url.scheme != URL_HTTP &&
+	    s->certificate_warning_ms != PROBE_WARN_BY_LIFETIME &&
+	    !b->settings->inherits_certificate_warning)
+		return refuse(b, "certificate-warning", "requires a target with TLS");
 	b->key = first_tls_key(o);
 	if (!has_tls && s->url.scheme != URL_HTTP)
 		return tls_options_is_specified(*o) ? refuse(b, b->key, needs_tls) : 0;
@@ -231,12 +235,16 @@ static int refuse_http_keys(struct builder *b)
 	const struct {
 		const char *key;
 		bool is_set;
-	} keys[] = {
-		{ "http-method", c->method != NULL },      { "header", c->headers.count > 0 },
-		{ "header-file", c->header_file != NULL }, { "body", c->body != NULL },
-		{ "body-file", c->body_file != NULL },     { "http-status", c->status != NULL },
-		{ "body-match", c->body_match != NULL },   { "proxy", c->proxy != NULL }
-	};
+	} keys[] = { { "http-method", c->method != NULL },
+		     { "header", c->headers.count > 0 },
+		     { "header-file", c->header_file != NULL },
+		     { "body", c->body != NULL },
+		     { "body-file", c->body_file != NULL },
+		     { "http-status", c->status != NULL },
+		     { "body-match", c->body_match != NULL },
+		     { "proxy", c->proxy != NULL },
+		     { "redirects",
+		       c->redirects != PROBE_REDIRECTS_UNSET && !c->inherits_redirects } };
 
 	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
 		if (keys[i].is_set)
@@ -373,7 +381,9 @@ int probe_spec_open(struct probe_spec **out, const struct probe_settings *settin
 				  .max_latency_ms = settings->max_latency_ms,
 				  .headers = BUF_INIT(PROBE_HTTP_HEADERS_BYTES),
 				  .body = BUF_INIT(PROBE_HTTP_BODY_BYTES),
-				  .redirects = settings->redirects,
+				  .redirects = settings->redirects == PROBE_REDIRECTS_UNSET
+						       ? PROBE_REDIRECTS_DEFAULT
+						       : settings->redirects,
 				  .certificate_warning_ms = settings->certificate_warning_ms,
 				  .references = 1 };
 	r = set_target(&b);

@@ -413,8 +413,13 @@ static int add_entry(struct probe_set *set, const struct config_section *section
 	struct entry *e;
 	const char *key;
 	struct err why;
-	int r = probe_spec_open(&spec, section->values, pool, &key, &why);
+	struct probe_settings settings = *(const struct probe_settings *)section->values;
+	int r;
 
+	settings.inherits_redirects = !config_section_has_key(section, "redirects");
+	settings.inherits_certificate_warning =
+		!config_section_has_key(section, "certificate-warning");
+	r = probe_spec_open(&spec, &settings, pool, &key, &why);
 	if (r < 0) {
 		(void)config_section_error(section, key, err, "%s: %s", key, why.text);
 		return r;

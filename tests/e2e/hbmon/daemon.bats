@@ -135,7 +135,7 @@ start_tls_receiver()
 	hbmon send -n db "$monitor" -- false || :
 	wait_until 60 has db down exit:1
 	wait_until 60 exports 'actions_left 2'
-	reload 'hook-timeout = 1h'
+	reload '# no hook'
 	wait_until 60 exports 'actions_left 0'
 	wait_until 60 grep -q $'db\thook\tdown' events
 	[ "$(grep -c $'db\thook\tdown' events)" = 1 ]

@@ -396,7 +396,7 @@ backup()
 		assert_stderr_has 'is confidential, but the file is world-readable'
 		[[ $stderr != *s3cret* ]]
 	done <<-'END'
-		[job j];every = 1h;ping-id = s3cret-0123456789abcdef
+		[job j];every = 1h;[job *];ping-id = s3cret-0123456789abcdef
 		[receiver r];type = webhook;url = http://me:s3cret@a/
 		[probe *];header = authorization: Bearer s3cret
 		[receiver r];type = webhook;url = http://a/;proxy = http://me:s3cret@h:1
