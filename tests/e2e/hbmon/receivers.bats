@@ -398,7 +398,7 @@ backup()
 	done <<-'END'
 		[job j];every = 1h;[job *];ping-id = s3cret-0123456789abcdef
 		[receiver r];type = webhook;url = http://me:s3cret@a/
-		[probe *];header = authorization: Bearer s3cret
+		[probe *];header = authorization: Bearer s3cret;[probe p];target = http://a/
 		[receiver r];type = webhook;url = http://a/;proxy = http://me:s3cret@h:1
 		[probe p];target = http://a/;proxy = http://me:s3cret@h:1
 	END
