@@ -23,7 +23,8 @@ enum {
 /* --- Synchronous commands. */
 
 struct output {
-	struct buf out, err;
+	struct output_capture out, err;
+	struct output_relay relay;
 	struct recorded_result result;
 	int mark; /* read end of the pipe on MARK */
 };
@@ -65,15 +66,19 @@ static void run(struct output *o, const char *shell)
 					  .variables = (const char *const[]){ "A=new", NULL },
 					  .deadline_ms = UINT64_MAX,
 					  .liveness_fd = -1,
-					  .out_fd = null,
-					  .out = &o->out,
-					  .err = &o->err,
+					  .relay = &o->relay,
 					  .on_wait = never };
+	const struct output_relay_config output = { .out_fd = null,
+						    .out = &o->out,
+						    .err = &o->err };
 
-	buf_init(&o->out, 20);
-	buf_init(&o->err, 20);
+	o->out = (struct output_capture){ .kept = BUF_INIT(20) };
+	o->err = (struct output_capture){ .kept = BUF_INIT(20), .keeps_end = true };
 	(void)dup2(null, 2);
-	error = recorded_run(&run, &o->result, NULL);
+	error = output_relay_open(&o->relay, output);
+	if (error == 0)
+		error = recorded_run(&run, &o->result, NULL);
+	(void)output_relay_close(&o->relay, false);
 	(void)dup2(saved, 2);
 	(void)close(saved);
 	(void)close(null);
@@ -82,8 +87,8 @@ static void run(struct output *o, const char *shell)
 
 static void release(struct output *o)
 {
-	buf_release(&o->out);
-	buf_release(&o->err);
+	buf_release(&o->out.kept);
+	buf_release(&o->err.kept);
 }
 
 static void test_child__a_command_has_its_variables_and_status(void **state)
@@ -149,10 +154,10 @@ static void test_recorded_run__the_start_of_output_and_the_end_of_errors_are_kep
 
 	(void)state;
 	run(&o, "seq 100000; seq 100000 >&2; echo why >&2");
-	assert_span(buf_span(&o.out), "1\n2\n3\n4\n5\n6\n7\n8\n9\n10");
-	assert_span(buf_span(&o.err), "98\n99999\n100000\nwhy\n");
-	assert_true(o.result.is_out_cut);
-	assert_true(o.result.is_err_cut);
+	assert_span(buf_span(&o.out.kept), "1\n2\n3\n4\n5\n6\n7\n8\n9\n10");
+	assert_span(buf_span(&o.err.kept), "98\n99999\n100000\nwhy\n");
+	assert_true(output_capture_is_cut(&o.out));
+	assert_true(output_capture_is_cut(&o.err));
 	assert_int_equal(o.result.code, 0);
 	release(&o);
 }
@@ -167,8 +172,8 @@ static void test_recorded_run__background_processes_do_not_prevent_completion(vo
 	open_mark(&o);
 	run(&o, "echo first; tail -f /dev/null & t=$!; yes & echo $t $! >&9");
 	assert_int_equal(o.result.code, 0);
-	assert_int_equal(memcmp(o.out.data, "first\n", 6), 0);
-	assert_true(o.result.is_output_held);
+	assert_int_equal(memcmp(o.out.kept.data, "first\n", 6), 0);
+	assert_true(o.relay.pipes.is_held);
 	assert_true(read(o.mark, pids, sizeof(pids) - 1) > 0);
 	for (int i = 0; i < 2; i++) {
 		pid_t pid = (pid_t)strtol(next, &next, 10);
