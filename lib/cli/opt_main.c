@@ -22,7 +22,8 @@
 
 /*
  * Return whether argv contains option. If the verb runs a command, only the options before the
- * first operand count, because later ones may belong to the command.
+ * first operand count, because later ones may belong to the command. NAME --help cannot, if the
+ * command needs "--".
  */
 static bool asks(const struct opt_verb *verb, int argc, char **argv, const char *option)
 {
@@ -30,7 +31,7 @@ static bool asks(const struct opt_verb *verb, int argc, char **argv, const char 
 		if (strcmp(argv[i], option) == 0)
 			return true;
 		if (verb != NULL && verb->command_at != 0 && argv[i][0] != '-')
-			return false;
+			return verb->needs_dashes && argc == 2 && strcmp(argv[1], option) == 0;
 	}
 	return false;
 }
