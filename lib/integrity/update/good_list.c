@@ -3,8 +3,10 @@
  */
 #include "integrity/update/good_list.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/path.h"
 #include "os/fd.h"
@@ -21,9 +23,21 @@ static enum exit_code report_error(const struct update *u, int error)
 	return exit_not_written(error);
 }
 
-enum exit_code good_list_open(struct update *u)
+/* If the option is mistaken for a flag, it names the manifest, which may also end in a NUL. */
+static bool may_overwrite(const struct update *u, const char *manifest)
 {
-	const int flags = O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_NOCTTY;
+	struct stat st;
+	char last = '\0';
+
+	if (fd_stat(u->good_fd, &st) < 0 || fd_is_at(u->good_fd, manifest))
+		return false;
+	return st.st_size == 0 ||
+	       (fd_read_at(u->good_fd, &last, 1, (uint64_t)st.st_size - 1) == 1 && last == '\0');
+}
+
+enum exit_code good_list_open(struct update *u, const char *manifest)
+{
+	const int flags = O_RDWR | O_CREAT | O_NOFOLLOW | O_NOCTTY;
 	int dir_fd;
 
 	if (u->config->good_list == NULL)
@@ -33,7 +47,14 @@ enum exit_code good_list_open(struct update *u)
 		return report_error(u, dir_fd);
 	u->good_fd = fd_open_at(dir_fd, path_name(u->config->good_list), flags, 0600);
 	(void)fd_close(dir_fd); /* nothing was written */
-	return u->good_fd < 0 ? report_error(u, u->good_fd) : EXIT_YES;
+	if (u->good_fd < 0)
+		return report_error(u, u->good_fd);
+	if (!may_overwrite(u, manifest)) {
+		log_error("--list-good %s: the file exists, and is not a list",
+			  u->config->good_list);
+		return EXIT_USAGE;
+	}
+	return ftruncate(u->good_fd, 0) < 0 && errno != EINVAL ? report_error(u, -errno) : EXIT_YES;
 }
 
 /* Return whether all lines of the file whose first line is `index` are in good condition. */

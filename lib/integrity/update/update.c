@@ -246,7 +246,7 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 	struct update u = { .config = c, .out = out, .good_fd = -1, .result = RUN_REFUSED };
 	struct chdir_scope visit;
 
-	u.code = good_list_open(&u);
+	u.code = good_list_open(&u, options.manifest);
 	if (u.code != EXIT_YES)
 		return u.code;
 	u.code = manifest_edit_open(&u.lines, &options);
