@@ -77,7 +77,8 @@ has_exited()
 		hold_clock_until pid run wrap "$tool" 200ms
 		[ "$status" = 124 ] && [ -e pid ] && has_exited pid || fail "$tool" "$(show_run)"
 		case $tool in
-		once | keyed-call | job) run -124 wrap "$tool" 200ms ;; # what was recorded
+		once) run -124 wrap "$tool" 200ms ;; # a failure, which runs again
+		keyed-call | job) run -120 wrap "$tool" 200ms ;; # the key is in doubt
 		esac
 	done
 }

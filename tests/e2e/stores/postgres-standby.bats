@@ -262,7 +262,7 @@ assert_recovery_needs_standby()
 		export PGOPTIONS="-c client_min_messages=$level"
 		# The setting lets the prepare pass, and ends with it.
 		run_interrupted pg_cancel_backend 2 'SET LOCAL synchronous_commit = local'
-		assert_status 0
+		assert_status 120
 		assert_output_has pending
 		assert_recovery_needs_standby 2 75
 	done
