@@ -23,9 +23,9 @@
 #include "base/banned.h"
 
 /* The kernel places the argument strings directly before the environment strings. */
-void supervisor_hide_argv(void)
+void supervisor_hide_argv(const char *end)
 {
-	char *words = program_invocation_name, *end = environ[0];
+	char *words = program_invocation_name;
 
 	/* After setenv in an empty environment, environ[0] is not one of those strings. */
 	if ((uintptr_t)end > (uintptr_t)words && (uintptr_t)end < getauxval(AT_EXECFN))
@@ -139,7 +139,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 		e->page->state = SUPERVISOR_STATE_ENDED;
 	}
 	(void)prctl(PR_SET_NAME, SUPERVISOR_GUARD_NAME);
-	supervisor_hide_argv();
+	supervisor_hide_argv(environ[0]);
 	(void)setsid(); /* cannot fail: this process is not a group leader */
 	/* Let the command alone close its input and output. kill_command needs standard error. */
 	for (int fd = STDIN_FILENO; fd <= STDOUT_FILENO; fd++)

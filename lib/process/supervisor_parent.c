@@ -78,7 +78,7 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 static void start(struct parent *p)
 {
 	const struct supervisor_channels *e = p->ends;
-	char **environment = environ;
+	const char *first_variable = environ[0]; /* the child changes our environment too */
 	pid_t self = getpid();
 	int null;
 
@@ -91,8 +91,7 @@ static void start(struct parent *p)
 		p->page->error = errno;
 		p->command = 0;
 	}
-	environ = environment; /* the child may have replaced it */
-	supervisor_hide_argv();
+	supervisor_hide_argv(first_variable);
 	/* Do not hold the standard streams open after the command has closed them. */
 	null = fd_open("/dev/null", O_RDWR, 0);
 	for (int fd = 0; fd <= 2; fd++)

@@ -54,9 +54,9 @@ struct supervisor_channels {
 
 /*
  * Erase this process's command line, which is a copy of the owner's, so that `pkill -f COMMAND`
- * does not kill the guard and the parent.
+ * does not kill the guard and the parent. end is the owner's environ[0].
  */
-void supervisor_hide_argv(void);
+void supervisor_hide_argv(const char *end);
 
 /* Kill all descendants. If some may not be signaled, name them in the page and return false. */
 bool supervisor_kill(const struct supervisor_channels *ends);
