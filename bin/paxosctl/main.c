@@ -16,7 +16,7 @@ static const struct opt_verb *const verbs[] = {
 	&status_verb, &member_verb, &move_leader_verb, &alarm_verb, &compact_verb,
 	&snapshot_verb, &restore_verb,
 	&user_verb, &role_verb, &auth_verb,
-	&verify_verb, &dump_verb, &replay_verb, &bench_verb, &check_history_verb,
+	&verify_verb, &dump_verb, &bench_verb, &check_history_verb,
 	NULL,
 };
 /* clang-format on */

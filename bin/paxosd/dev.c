@@ -152,16 +152,11 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 {
 	struct run_config config = *d->config;
 	enum exit_code code = EXIT_USAGE;
-	char trace[PATH_BYTES];
 	struct settings settings;
 	struct err err;
 
 	config.name = m->name;
 	config.data = m->data;
-	if (config.trace != NULL) {
-		(void)snprintf(trace, sizeof(trace), "%s.%s", config.trace, m->name);
-		config.trace = trace;
-	}
 	config.cluster = d->cluster.data;
 	config.is_new = true;
 	config.daemon.ready_fd = ready_fd;

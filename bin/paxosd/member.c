@@ -10,7 +10,6 @@
 
 #include "api/api.h"
 #include "api/grpc/service.h"
-#include "base/abort_hook.h"
 #include "base/num.h"
 #include "base/version.h"
 #include "codec/wire.h"
@@ -30,7 +29,6 @@
 #include "member_metrics.h"
 #include "progress.h"
 #include "quarantine.h"
-#include "tracing.h"
 
 #include "base/banned.h"
 
@@ -52,8 +50,6 @@ struct member_context {
 	struct loop *loop;
 	struct data_setup data;
 	struct replica *replica;
-	struct trace *trace; /* NULL if tracing is off */
-	bool has_logged_trace_end;
 	struct peer_net *peers;
 	struct api *api;
 	struct http_server *http;
@@ -182,7 +178,6 @@ static void on_failure(void *arg, const char *why)
 		   "exiting after a storage failure; check the disk, "
 		   "then restart the member",
 		   "why", why);
-	trace_save(m->trace);
 	log_queue_flush();
 	_exit(EXIT_IO);
 }
@@ -424,7 +419,6 @@ static void on_signal(void *arg)
 	struct member_context *m = arg;
 
 	if (m->drain_until_ms != 0) { /* second signal: do not wait for the disk */
-		trace_save(m->trace);
 		log_queue_flush();
 		_exit((int)m->code);
 	}
@@ -485,7 +479,6 @@ static void check_members(void *arg)
 	hints_disk_stalled(&m->is_stalled, status.is_disk_stalled, m->log);
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
-	tracing_report_end(m->trace, &m->has_logged_trace_end, m->log);
 	loop_timer_set(m->watch, loop_now_ms(m->loop) + WATCH_MS);
 }
 
@@ -498,8 +491,6 @@ static void close_all(struct member_context *m)
 	audit_free(m->audit);
 	replica_close(m->replica);
 	peer_net_free(m->peers);
-	abort_hook_set(NULL, NULL);
-	trace_close(m->trace);
 	loop_timer_free(m->watch);
 	loop_timer_free(m->drain);
 	data_setup_close(&m->data);
@@ -604,7 +595,6 @@ static int open_replica(struct member_context *m, struct err *err)
 		.had_log = m->data.directory.has_log,
 		.members = m->data.first,
 		.client_urls = urls,
-		.trace = m->trace,
 		.send = send_frame,
 		.answer_ms = answer_ms,
 		.is_proven = is_proven,
@@ -758,7 +748,6 @@ static int open_all(struct member_context *m, struct err *err)
 		return r;
 	adopt_name(m);
 	open_peers(m);
-	m->trace = tracing_start(m->settings->config, m->loop, m->log);
 	r = open_replica(m, err);
 	if (r < 0)
 		return r;

@@ -20,11 +20,10 @@ struct run_config {
 	int tls_client_auth; /* an enum tls_client_auth */
 	int allows_plaintext;
 	struct opt_texts listen_client, advertise, allow_origin, key_files;
-	const char *name, *data, *listen_peer, *cluster, *protocol, *trace;
+	const char *name, *data, *listen_peer, *cluster, *protocol;
 	const char *join_cert, *join_key; /* the client certificate for joining a cluster */
 	int is_insecure; /* serve remote clients even while authentication is disabled */
 	int is_new; /* an empty directory may become a new store */
-	uint64_t trace_bytes; /* maximum size of all traces */
 	/* The store's size limit, the limits on its history, and the consensus timing. */
 	uint64_t quota_bytes, keep_revisions, keep_ms, keep_bytes, election_ms, heartbeat_ms;
 	int auto_compact; /* an enum replica_auto_compact */

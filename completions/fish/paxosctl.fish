@@ -5,7 +5,7 @@ function __paxosctl_types
 	set -l verb none
 	set -l count 0
 	set -e words[1]
-	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait accept-loss schema status member move-leader alarm compact snapshot restore user role auth verify dump replay bench check-history
+	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait accept-loss schema status member move-leader alarm compact snapshot restore user role auth verify dump bench check-history
 		set verb $words[1]
 		set -e words[1]
 	end
@@ -44,7 +44,6 @@ complete -c paxosctl -n __fish_use_subcommand -a role -d 'Manage roles and their
 complete -c paxosctl -n __fish_use_subcommand -a auth -d 'Enable, disable or query authentication, or rotate its key.'
 complete -c paxosctl -n __fish_use_subcommand -a verify -d 'Check the data directory of a stopped member for damage.'
 complete -c paxosctl -n __fish_use_subcommand -a dump -d 'Print the log of a stopped member, one operation per line.'
-complete -c paxosctl -n __fish_use_subcommand -a replay -d 'Replay a member\'s trace and compare the results.'
 complete -c paxosctl -n __fish_use_subcommand -a bench -d 'Measure the throughput and latency of a store.'
 complete -c paxosctl -n __fish_use_subcommand -a check-history -d 'Check a history for linearizability, using its revisions.'
 complete -c paxosctl -n __fish_use_subcommand -l help -d 'show the verbs'
@@ -403,19 +402,6 @@ complete -c paxosctl -n '__fish_seen_subcommand_from dump' -s j -l json -d 'prin
 complete -c paxosctl -n '__fish_seen_subcommand_from dump' -s x -l hex -d 'read and print keys and values in hexadecimal'
 complete -c paxosctl -n '__fish_seen_subcommand_from dump' -l help -d 'show this help'
 complete -c paxosctl -n '__fish_seen_subcommand_from dump' -l version -d 'show the version'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -s S -l show -d 'print each event and its effects'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -s t -l timeout -x -d 'timeout for each store request (default: 5s)'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l new-store -d 'continue if the file of local:PATH is missing or corrupt'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l show-store -d 'print the selected store and its source, then exit'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l tls-ca -r -F -d 'CA certificates for verifying TLS peers'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l tls-cert -r -F -d 'certificate to present to TLS peers'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l tls-key -r -F -d 'private key for --tls-cert'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l tls-crl -r -F -d 'certificate revocation lists'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -s j -l json -d 'print one JSON object per line'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -s x -l hex -d 'read and print keys and values in hexadecimal'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l help -d 'show this help'
-complete -c paxosctl -n '__fish_seen_subcommand_from replay' -l version -d 'show the version'
 complete -c paxosctl -n '__fish_seen_subcommand_from bench' -l clients -x -d 'number of concurrent clients (default: 64)'
 complete -c paxosctl -n '__fish_seen_subcommand_from bench' -l duration -x -d 'run for this time (default: 10s, or until --count)'
 complete -c paxosctl -n '__fish_seen_subcommand_from bench' -l count -x -d 'stop after N requests'

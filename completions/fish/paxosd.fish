@@ -30,8 +30,6 @@ complete -c paxosd -l keep-size -x -d 'keep at most this much history (default: 
 complete -c paxosd -l watch-progress-notify-interval -x -d 'interval of progress notifications to idle watches (default: 10m)'
 complete -c paxosd -l election -x -d 'minimum election timeout (default: 300ms)'
 complete -c paxosd -l heartbeat -x -d 'interval between the leader\'s heartbeats'
-complete -c paxosd -l trace -r -F -d 'record consensus events for paxosctl replay'
-complete -c paxosd -l trace-max -x -d 'maximum size of all traces, including earlier ones (default: 1G)'
 complete -c paxosd -l dev -x -d 'run a development cluster of N members on this host'
 complete -c paxosd -l config -r -F -d 'read settings from FILE instead of the file in /etc/holdfast'
 complete -c paxosd -l check-config -d 'validate the configuration and exit'

@@ -1,5 +1,5 @@
 /*
- * The hook is global because a failed assertion has no context in which to look it up.
+ * The writer is global because a failed assertion has no context in which to look it up.
  */
 #include "base/abort_hook.h"
 
@@ -12,24 +12,7 @@
 
 #include "base/banned.h"
 
-static void (*current_hook)(void *arg);
-static void *last_arg;
 static void (*current_writer)(const char *line);
-
-void abort_hook_set(void (*hook)(void *arg), void *arg)
-{
-	current_hook = hook;
-	last_arg = arg;
-}
-
-void abort_hook_run(void)
-{
-	void (*hook)(void *arg) = current_hook;
-
-	current_hook = NULL;
-	if (hook != NULL)
-		hook(last_arg);
-}
 
 void abort_set_writer(void (*writer)(const char *line))
 {

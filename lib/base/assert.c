@@ -14,6 +14,5 @@
 void assert_failed(const char *condition, const char *file, int line, const char *function)
 {
 	abort_report("%s:%d: %s: assertion failed: %s\n", file, line, function, condition);
-	abort_hook_run();
 	_exit(EXIT_INTERNAL);
 }

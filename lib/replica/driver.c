@@ -12,7 +12,6 @@
 #include "base/mem.h"
 #include "codec/wire.h"
 #include "collections/compare.h"
-#include "trace/trace.h"
 
 #include "base/banned.h"
 
@@ -238,12 +237,7 @@ void replica_driver_step(struct replica_driver *driver, struct core_event event)
 
 	while (more) {
 		event.now_ms = replica_driver_now_ms(driver);
-		if (driver->node->config.trace != NULL)
-			trace_event(driver->node->config.trace, &event);
 		driver->ops->step(driver->core, &event, &driver->out);
-		if (driver->node->config.trace != NULL)
-			trace_effects(driver->node->config.trace, &driver->out,
-				      driver->ops->deadline(driver->core));
 		for (uint32_t i = 0; i < driver->out.count; i++) {
 			const struct core_effect *e = &driver->out.effects[i];
 

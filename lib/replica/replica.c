@@ -37,7 +37,6 @@
 #include "replica/writes.h"
 #include "storage/snapshot_file.h"
 #include "storage/wal.h"
-#include "trace/trace.h"
 
 #include "base/banned.h"
 
@@ -400,8 +399,6 @@ void replica_turn(void *arg)
 	replica_snapshots_start_if_due(&r->snapshots,
 				       replica_transfer_is_peer_catching_up(&r->transfer));
 	set_timer(r);
-	if (r->node.config.trace != NULL)
-		trace_turn(r->node.config.trace);
 }
 
 static void wake(void *arg)
@@ -437,16 +434,6 @@ static void replay(void *arg, const struct wal_record *record)
 		replica_log_evict_bodies(&r->log, record->index);
 }
 
-static void begin_trace(const struct replica_config *c, const struct core_config *core)
-{
-	struct trace_boot boot = { .wall_ms = clock_wall_ms(),
-				   .members = c->members,
-				   .config = *core };
-
-	(void)snprintf(boot.protocol, sizeof(boot.protocol), "%s", c->protocol);
-	trace_boot(c->trace, &boot);
-}
-
 static int make_core(struct replica *r, struct err *err)
 {
 	const struct replica_config *c = &r->node.config;
@@ -472,8 +459,6 @@ static int make_core(struct replica *r, struct err *err)
 			       c->protocol);
 	r->driver.core = mem_zalloc(1, size);
 	r->driver.ops->init(r->driver.core, &core);
-	if (c->trace != NULL)
-		begin_trace(c, &core);
 	r->node.members = c->members;
 	replica_membership_start(&r->membership);
 	cluster_state_init(&r->node.state, &core.members);

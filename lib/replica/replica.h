@@ -32,7 +32,6 @@
 
 struct replica;
 struct replica_writes;
-struct trace;
 
 /*
  * Send the concatenated parts as one frame, in order within the session, or else close the session.
@@ -94,7 +93,6 @@ struct replica_config {
 	/* Receives measurements for metrics; may be NULL. */
 	void (*on_duration)(void *arg, enum replica_duration what, uint64_t duration_us);
 	void *duration_arg;
-	struct trace *trace; /* records the core's events; owned by the caller; may be NULL */
 	/* For each of the following fields, 0 selects the default. */
 	uint64_t election_ms, heartbeat_ms; /* election_ms is a minimum; latency increases it */
 	uint64_t leader_wait_ms; /* how long requests wait for a new leader */

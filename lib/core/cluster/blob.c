@@ -7,15 +7,12 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "codec/hash/xxh.h"
 
 #include "base/banned.h"
 
 struct blob {
 	struct core_blob core; /* must be first, so that the pointers are interchangeable */
 	uint32_t users;
-	bool is_borrowed; /* the bytes are not owned by the blob */
-	uint64_t mark; /* cached fingerprint; 0: not computed yet */
 };
 
 static const struct core_blob empty = { .data = (const uint8_t *)"", .size = 0 };
@@ -39,8 +36,7 @@ static void free_data(struct blob *b)
 		uint8_t *out;
 	} pointer = { .in = b->core.data };
 
-	if (!b->is_borrowed)
-		mem_free(pointer.out);
+	mem_free(pointer.out);
 	b->core.data = NULL;
 }
 
@@ -60,37 +56,7 @@ const struct core_blob *blob_new(struct span head, struct span tail)
 		memcpy(data + head.len, tail.data, tail.len);
 	b->core = (struct core_blob){ .data = data, .size = (uint32_t)(head.len + tail.len) };
 	b->users = 1;
-	b->is_borrowed = false;
-	b->mark = 0;
 	return &b->core;
-}
-
-const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark)
-{
-	struct blob *b = mem_alloc(sizeof(*b));
-
-	assert(bytes.len > 0);
-	assert(bytes.len <= UINT32_MAX);
-	*b = (struct blob){ .core = { .data = (const uint8_t *)bytes.data,
-				      .size = (uint32_t)bytes.len },
-			    .users = 1,
-			    .is_borrowed = true,
-			    .mark = mark };
-	return &b->core;
-}
-
-uint64_t blob_fingerprint(const struct core_blob *blob)
-{
-	struct blob *b;
-
-	if (blob == NULL || blob->size == 0)
-		return 0;
-	b = owned(blob);
-	if (b->mark == 0) {
-		assert(blob->data != NULL);
-		b->mark = xxh3(blob_span(blob), 0) | 1;
-	}
-	return b->mark;
 }
 
 const struct core_blob *blob_ref(const struct core_blob *blob)

@@ -29,19 +29,6 @@ static inline struct span blob_span(const struct core_blob *blob)
 	return span_of(blob->data, blob->size);
 }
 
-/*
- * Return a hash of the bytes for traces, or 0 if blob is empty or NULL. The hash is cached, so it
- * remains available after eviction, but the first call must precede eviction.
- */
-uint64_t blob_fingerprint(const struct core_blob *blob);
-
-/*
- * Return a new blob whose fingerprint is mark, for replaying a trace, which records fingerprints
- * instead of payloads. mark must be nonzero. bytes must not be empty; it is borrowed and must
- * outlive the blob.
- */
-const struct core_blob *blob_with_fingerprint(struct span bytes, uint64_t mark);
-
 /* Free the bytes but keep the size. */
 void blob_evict(const struct core_blob *blob);
 

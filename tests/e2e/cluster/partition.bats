@@ -157,12 +157,6 @@ leader_half_cut_off()
 	for_each_protocol leader_half_cut_off
 }
 
-# is_traced PATTERN: succeed if the consensus core of a member has received such an event.
-is_traced()
-{
-	paxosctl replay --show trace* | grep -E "$1"
-}
-
 # Sending a megabyte takes almost a second.
 large_put()
 {
@@ -170,11 +164,11 @@ large_put()
 	head -c 1000000 /dev/zero | tr '\0' x >large
 	network slow '*' '*' 1250000 5 0
 	paxosctl put -t 2m value <large
-	wait_until 60 is_traced 'part of a large message'
+	paxosctl get -t 2m --raw value | cmp - large
 }
 
-@test "partition: a large value crosses slow links, and its progress counts as a sign of life" {
-	for_each_protocol large_put raft --trace trace --election 5s
+@test "partition: a large value crosses slow links" {
+	for_each_protocol large_put raft --election 5s
 }
 
 # Simulate lossy intercontinental links. The default election timeout is 300ms.
@@ -182,10 +176,9 @@ far_members()
 {
 	wait_until 60 takes "$HOLDFAST_STORE" first
 	network slow '*' '*' 12500000 100 10
-	wait_until 60 is_traced 'elections after ([4-9][0-9]{2}|[0-9]{4,})ms'
 	wait_until 60 takes "$HOLDFAST_STORE" second
 }
 
-@test "partition: distant members extend their election timeout and accept writes" {
-	for_each_protocol far_members raft --trace trace
+@test "partition: distant members accept writes" {
+	for_each_protocol far_members raft
 }

@@ -398,7 +398,7 @@ one_is_down()
 
 @test "paxosctl: usage is checked before any server is contacted" {
 	for words in 'get' 'get a b' 'put --ttl 1s --lease 1 a b' 'del -p -v 1 a' 'lease grant x' \
-		'lease renew x' 'lease lose 1' 'compact x' 'alarm on' 'get -s ftp://a b' 'replay' \
+		'lease renew x' 'lease lose 1' 'compact x' 'alarm on' 'get -s ftp://a b' \
 		'decide' 'decide -w 1s a b' 'decide --input a b' 'decide -e a' 'bench all' \
 		'bench put --history x' 'bench put -F --rate 1' "get ''" "put '' a" "del ''" \
 		"watch ''" "decide '' a"; do

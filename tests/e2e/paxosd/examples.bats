@@ -119,28 +119,6 @@ assert_no_temporary_files()
 	reads "$HOLDFAST_STORE" color red
 }
 
-@test "examples: read-trace.sh shows the election that follows the death of a leader" {
-	choose_net
-	launch a 1 --cluster "$(list_of a b c)" --trace trace.a
-	launch b 2 --cluster "$(list_of a b c)" --trace trace.b
-	launch c 3 --cluster "$(list_of a b c)" --trace trace.c
-	HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379,http://$net.3:2379
-	wait_until 120 paxosctl put before 1
-	wait_until 120 paxosctl move-leader c
-	stop_member c
-	wait_until 120 paxosctl put after 2
-	reads "$HOLDFAST_STORE" before 1
-	reads "$HOLDFAST_STORE" after 2
-	end_member a
-	end_member b
-	run -0 --separate-stderr "$examples/read-trace.sh" trace.[abc]
-	[ "$(grep -c $'\tsame\t' <<<"$output")" = 3 ]
-	grep -q '^trace.[ab]: .* c leads in epoch' <<<"$output"
-	grep -q '^trace.a: .* [ab] leads in epoch' <<<"$output"
-	run -66 --separate-stderr "$examples/read-trace.sh" missing
-	assert_stderr_has missing
-}
-
 @test "examples: edit-key.sh saves a value only if no other client has changed it" {
 	EDITOR='cp start' run -0 "$examples/edit-key.sh" new
 	paxosctl get new | cmp - start

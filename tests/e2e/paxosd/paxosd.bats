@@ -349,7 +349,7 @@ has_ended()
 	[ -n "$(protocols)" ]
 	for protocol in $(protocols); do
 		rm -f log
-		start_cluster --protocol "$protocol" --key-file key --trace "$protocol"
+		start_cluster --protocol "$protocol" --key-file key
 		wait_until 120 try_put before "$protocol"
 		wait_until 120 grep -q ' leader member=n' log
 		signal_member KILL "$(cluster_leader)"
@@ -358,9 +358,6 @@ has_ended()
 		stop_cluster
 		assert_sound
 		[ "$(ls temp)" = "" ]
-		# Four starts: three members, plus the restart of the killed leader.
-		paxosctl replay "$protocol".* >verdicts
-		[ "$(cut -f 2 verdicts | uniq -c | xargs)" = '4 same' ]
 	done
 }
 
@@ -490,26 +487,4 @@ reads()
 	wait_until 120 is_voter c
 	wait_until 120 reads "http://$net.3:2379" old 1
 	wait_until 120 reads "http://$net.3:2379" new 2
-}
-
-@test "paxosd: a trace can be displayed, and stays within --trace-max" {
-	start --data d --trace t
-	paxosctl put -t 1m a 1
-	finish
-	run_tool paxosctl replay --show t
-	assert_status 0
-	assert_output_has $'\tboot\t'
-	assert_output_has $'\tout\tdefault leads in epoch'
-	assert_output_has 'data of'
-	run_tool paxosctl replay key
-	assert_status 66
-	echo nonsense >key
-	run_tool paxosctl replay key t
-	assert_status 65
-	assert_output_has $'t\tsame\t'
-	# A member starts even if it cannot write its trace.
-	truncate -s 64K t
-	start --data d --trace t --trace-max 64K
-	grep -q 'cannot start tracing .*earlier traces have used up the size limit' log
-	finish
 }

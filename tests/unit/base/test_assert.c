@@ -3,7 +3,6 @@
  */
 #include "base/assert.h"
 
-#include "base/abort_hook.h"
 #include "base/exit.h"
 
 #include "unit/unit.h"
@@ -45,23 +44,4 @@ static void test_assert__a_passing_assertion_prints_nothing(void **state)
 	unit_fork(&child, check, &value);
 	assert_int_equal(unit_exit_code(&child), 0);
 	assert_int_equal(child.size, 0);
-}
-
-static void say(void *arg)
-{
-	check(arg); /* a failure inside the hook must exit, not recurse */
-}
-
-static void test_assert__the_abort_hook_runs_once(void **state)
-{
-	struct unit_child child;
-	int value = 2;
-
-	(void)state;
-	abort_hook_set(say, &value);
-	unit_fork(&child, check, &value);
-	abort_hook_set(NULL, NULL);
-	assert_int_equal(unit_exit_code(&child), EXIT_INTERNAL);
-	assert_non_null(strstr(child.said, "value == 1\n"));
-	assert_non_null(strstr(strstr(child.said, "value == 1\n") + 1, "value == 1\n"));
 }
