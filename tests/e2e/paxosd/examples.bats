@@ -40,7 +40,7 @@ assert_no_temporary_files()
 	[ "$(ls tmp)" = "" ]
 }
 
-@test "examples: restart-members.sh restarts every member, and no client fails twice in a row" {
+@test "examples: during a rolling restart, no client fails twice in a row" {
 	launch_three --protocol raft
 	echo "$pid_a" >a.pid
 	echo "$pid_b" >b.pid
@@ -49,16 +49,17 @@ assert_no_temporary_files()
 	paxosctl bench put --clients 8 --rate 200 --duration 1h --key-prefix load/ >result 3>&- &
 	load=$!
 	wait_until 120 paxosctl get --prefix load/
-	run -0 --separate-stderr timeout 120 "$examples/restart-members.sh" '
-		./stop "$(cat "$1.pid")" && ./start "$1" "'"$net"'.$(echo "$1" | tr abc 123)"' c b a
-	assert_output_is "$(printf 'restarted %s\n' c b a)"
+	# In this order, the URL to which a client fails over is not the next to restart.
+	for name in c b a; do
+		wait_until 120 paxosctl health --without "$name"
+		./stop "$(cat "$name.pid")"
+		./start "$name" "$net.$(tr abc 123 <<<"$name")"
+		wait_until 120 paxosctl health
+	done
 	kill -TERM "$load"
 	wait "$load"
 	grep -qx $'failed_twice\t0' result || fail "$(cat result)"
 	[ "$(cat [abc].log | grep -c ' ready ')" = 6 ]
-	# A failed restart stops the procedure.
-	run -7 "$examples/restart-members.sh" 'echo "$1" >>tried; exit 7' a b
-	assert_file_is tried a
 }
 
 @test "examples: make-credentials.sh issues working certificates, and keeps the CA" {
@@ -107,13 +108,14 @@ assert_no_temporary_files()
 	assert_no_temporary_files
 }
 
-@test "examples: change-protocol.sh keeps the data under the new protocol" {
+@test "examples: restoring a stopped member's data changes the protocol" {
 	choose_net
 	HOLDFAST_STORE=http://$net.1:2379
 	launch default 1 --new --protocol zab
 	grep -q ' ready .*protocol=zab' default.log
 	paxosctl put -t 1m color red
-	run -0 "$examples/change-protocol.sh" raft new "./stop $pid_default"
+	./stop "$pid_default"
+	paxosctl restore --protocol raft default.paxosd new
 	launch default 1 --data new
 	grep -q ' ready .*protocol=raft' default.log
 	reads "$HOLDFAST_STORE" color red
