@@ -29,19 +29,17 @@ static const char *plain_or(const char *text, const char *placeholder)
 static void write_replace(char command[static COMMAND_BYTES], const struct cluster_members *members,
 			  const struct settings *settings)
 {
-	const char *name = settings->name, *url = "URL", *store = "";
+	const char *name = settings->name, *store = "";
 
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct cluster_member *m = &members->all[i];
 
 		if (strcmp(m->name, name) != 0 && m->client_urls[0] != '\0')
 			store = plain_or(m->client_urls, "STORE");
-		else if (strcmp(m->name, name) == 0 && m->peer_urls[0] != '\0')
-			url = plain_or(m->peer_urls, "URL");
 	}
 	name = plain_or(name, "NAME");
-	(void)snprintf(command, COMMAND_BYTES, "paxosctl member replace %s %s %s -t 1h%s%s", name,
-		       name, url, store[0] == '\0' ? "" : " -s ", store);
+	(void)snprintf(command, COMMAND_BYTES, "paxosctl member replace %s -t 1h%s%s", name,
+		       store[0] == '\0' ? "" : " -s ", store);
 }
 
 void hints_replace_member(const struct cluster_members *members, const struct settings *settings,

@@ -165,8 +165,8 @@ static int query_members(struct join *out, const struct settings *settings,
 		return err_set(
 			err, -EPERM,
 			"%s is already a member, but its data directory %s is empty; mount its "
-			"disk, or if the data is lost, run 'paxosctl member replace %s %s URL'",
-			settings->name, settings->data, settings->name, settings->name);
+			"disk, or if the data is lost, run 'paxosctl member replace %s -t 1h'",
+			settings->name, settings->data, settings->name);
 	return err_set(err, -EHOSTUNREACH,
 		       "this member has not been added to the cluster; run 'paxosctl "
 		       "member add %s URL'",

@@ -79,7 +79,7 @@ repair_rollback()
 	local replacing
 
 	rm -rf "$1.disk/data" row
-	paxosctl member replace -t 2m "$1" "$1" "http://$net.$(host_of "$1"):2380" >row 3>&- 4>&- &
+	paxosctl member replace -t 2m "$1" >row 3>&- 4>&- &
 	replacing=$!
 	wait_until 120 test -s row
 	start_member "$1" --cluster "$(list_of "${members[@]}")"

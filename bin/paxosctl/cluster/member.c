@@ -27,10 +27,11 @@ enum member_action {
 
 static const struct {
 	const char *word;
-	size_t operands; /* after the word */
+	size_t min, max; /* the number of operands after the word; a second one is a URL */
 } whats[WHATS] = {
-	[LIST] = { "list", 0 },       [ADD] = { "add", 2 },       [REMOVE] = { "remove", 1 },
-	[PROMOTE] = { "promote", 1 }, [UPDATE] = { "update", 2 }, [REPLACE] = { "replace", 3 },
+	[LIST] = { "list", 0, 0 },     [ADD] = { "add", 2, 2 },
+	[REMOVE] = { "remove", 1, 1 }, [PROMOTE] = { "promote", 1, 1 },
+	[UPDATE] = { "update", 2, 2 }, [REPLACE] = { "replace", 1, 2 },
 };
 
 /*
@@ -63,14 +64,11 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 	case REMOVE:
 		return member_remove(cluster, words[0]);
 	case PROMOTE:
-		return member_promote(cluster, words[0]);
+		return member_promote(c, cluster, words[0]);
 	case UPDATE:
 		return member_update(cluster, words[0], words[1]);
 	case REPLACE:
-		return member_replace(c, cluster,
-				      &(struct member_replacement){
-					      .old = words[0], .name = words[1], .url = words[2] },
-				      out);
+		return member_replace(c, cluster, words[0], words[1], out);
 	case LIST:
 	case WHATS:
 		break;
@@ -80,7 +78,7 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 
 /*
  * Convert an address, with or without a scheme, to a URL. It is validated before any change,
- * because a replacement may remove the old member before it adds the new one.
+ * because a replacement removes the old member before it adds the new one.
  */
 static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 {
@@ -90,7 +88,7 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 	if (url_scheme(given) == URL_HTTP)
 		address = url_after_scheme(address);
 	if (url_parse_host(address, &host) == NULL && host.port != 0 &&
-	    address.len + strlen("http://") < LIMIT_URL_BYTES) {
+	    address.len + strlen("http://") < CORE_ADDRESS_BYTES_MAX) {
 		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);
 		return true;
 	}
@@ -104,16 +102,16 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const struct paxosctl_options *c = given;
 	struct endpoints *cluster = NULL;
 	enum member_action action = LIST;
-	char url[LIMIT_URL_BYTES], *words[4] = { NULL };
+	char url[LIMIT_URL_BYTES], *words[2] = { NULL };
 	enum exit_code code;
 
 	while (operands.count > 0 && action < WHATS &&
 	       (strcmp(operands.items[0], whats[action].word) != 0 ||
-		operands.count != whats[action].operands + 1))
+		operands.count - 1 < whats[action].min || operands.count - 1 > whats[action].max))
 		action++;
 	if (action == WHATS) {
 		log_error("member: must be one of list, add NAME URL, remove MEMBER, promote "
-			  "MEMBER, update MEMBER URL, replace MEMBER NAME URL");
+			  "MEMBER, update MEMBER URL, replace NAME [URL]");
 		return EXIT_USAGE;
 	}
 	for (size_t i = 1; i < operands.count; i++) {
@@ -123,16 +121,15 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 			return EXIT_USAGE;
 		}
 	}
-	if ((action == ADD || action == REPLACE) &&
-	    !cluster_member_is_valid_name(operands.items[operands.count - 2])) {
+	if (action == ADD && !cluster_member_is_valid_name(operands.items[1])) {
 		log_error("member %s: the new name is too long or contains a slash",
 			  operands.items[0]);
 		return EXIT_USAGE;
 	}
-	if (action == ADD || action == UPDATE || action == REPLACE) {
-		if (!parse_url(operands.items[operands.count - 1], url))
+	if (words[1] != NULL) {
+		if (!parse_url(words[1], url))
 			return EXIT_USAGE;
-		words[operands.count - 2] = url;
+		words[1] = url;
 	}
 	code = common_open_cluster(c, &cluster);
 	if (code != EXIT_YES)
@@ -147,8 +144,8 @@ const struct opt_verb member_verb = {
 	.summary = "List, add, remove or replace cluster members.",
 	.page = "paxosctl-cluster",
 	.operands = "[list | add NAME URL | remove MEMBER | promote MEMBER | update MEMBER URL | "
-		    "replace MEMBER NAME URL]",
-	.operands_max = 4,
+		    "replace NAME [URL]]",
+	.operands_max = 3,
 	.options = common_options,
 	.config = &common_config,
 	.run = run,

@@ -4,9 +4,10 @@
  */
 #include "member_change.h"
 
+#include <errno.h>
 #include <string.h>
 
-#include "base/num.h"
+#include "base/shell_quote.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "member_list.h"
@@ -40,8 +41,65 @@ static enum store_result post(struct endpoints *cluster, struct etcd_call call, 
 	return result;
 }
 
-/* Return a member's ID. On failure, print an error, set *code_out and return 0. */
-static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_code *code_out)
+/* Return a member's name, or its peer URL if it has no name yet. */
+static const char *label_of(const Api__Member *m)
+{
+	return m->name[0] == '\0' && m->n_peerurls > 0 ? m->peerurls[0] : m->name;
+}
+
+/* A hint of the form "PURPOSE, run: paxosctl member ACTION WHO [URL]". */
+struct hint {
+	const char *purpose, *action, *who, *url;
+};
+
+/* Print a hint whose command addresses the same servers as this one. */
+static void suggest(const struct paxosctl_options *c, struct endpoints *cluster, struct hint hint)
+{
+	struct buf words = BUF_INIT(SIZE_MAX / 2); /* bounded by the arguments and one response */
+
+	for (size_t i = 0; c->store.url != NULL && i < endpoints_count(cluster); i++) {
+		buf_add_str(&words, i == 0 ? " -s " : ",");
+		shell_quote(&words, span_str(endpoints_url(cluster, i)));
+	}
+	buf_add_str(&words, hint.who[0] == '-' ? " -- " : " ");
+	shell_quote(&words, span_str(hint.who));
+	if (hint.url != NULL) {
+		buf_add_char(&words, ' ');
+		shell_quote(&words, span_str(hint.url));
+	}
+	log_error("hint: %s, run: paxosctl member %s%.*s", hint.purpose, hint.action,
+		  (int)words.size, words.data);
+	buf_release(&words);
+}
+
+/* Refuse a URL at which any member but self (0: none) listens for peers or clients. */
+static enum exit_code check_address(const struct member_list *list, uint64_t self, const char *url)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const Api__Member *m = list->all[i];
+		bool is_used = false;
+
+		if (m->id == self)
+			continue;
+		for (size_t k = 0; k < m->n_peerurls; k++)
+			is_used = is_used || member_is_same_address(url, m->peerurls[k]);
+		for (size_t k = 0; k < m->n_clienturls; k++)
+			is_used = is_used || member_is_same_address(url, m->clienturls[k]);
+		if (is_used) {
+			log_error("cannot use %s: the address is in use by member %s", url,
+				  label_of(m));
+			return EXIT_NO;
+		}
+	}
+	return EXIT_YES;
+}
+
+/*
+ * Return a member's ID, and check that it may move to url unless that is NULL. On failure, print an
+ * error, set *code_out and return 0.
+ */
+static uint64_t look_up(struct endpoints *cluster, const char *who, const char *url,
+			enum exit_code *code_out)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
@@ -52,35 +110,40 @@ static uint64_t look_up(struct endpoints *cluster, const char *who, enum exit_co
 		id = member_find(&list, who);
 		*code_out = id == 0 ? report_no_match(who) : EXIT_YES;
 	}
+	if (*code_out == EXIT_YES && url != NULL)
+		*code_out = check_address(&list, id, url);
 	member_list_release(&list);
-	return id;
+	return *code_out == EXIT_YES ? id : 0;
 }
 
 /* --- Adding */
 
+struct new_member {
+	const char *name, *url;
+};
+
 /* Refuse a name or URL that is in use, because it would make lookups ambiguous. */
-static enum exit_code check_new_member(struct endpoints *cluster, const char *name, const char *url)
+static enum exit_code check_new_member(struct endpoints *cluster, const struct new_member *r)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
 	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
-	bool is_there = member_at_url(&list, url) != NULL;
 
-	for (size_t i = 0; i < list.count; i++)
-		is_there = is_there || strcmp(list.all[i]->name, name) == 0;
-	if (is_there) {
-		log_error("cannot add member %s: the name or URL is in use; hint: remove the "
-			  "existing member first",
-			  name);
-		code = EXIT_NO;
+	for (size_t i = 0; i < list.count && code == EXIT_YES; i++) {
+		if (strcmp(label_of(list.all[i]), r->name) == 0) {
+			log_error("cannot add member %s: the name is in use", r->name);
+			code = EXIT_NO;
+		}
 	}
+	if (code == EXIT_YES)
+		code = check_address(&list, 0, r->url);
 	member_list_release(&list);
 	return code;
 }
 
 /* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
 static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cluster,
-			  const struct member_replacement *r, struct out *out, uint64_t *id_out)
+			  const struct new_member *r, struct out *out, uint64_t *id_out)
 {
 	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/add", member_add, request);
@@ -89,7 +152,11 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 	char *url = message_text(r->url);
 	enum store_result result;
 	struct err err, list_err;
+	enum exit_code code = check_new_member(cluster, r);
 
+	if (code != EXIT_YES)
+		return code;
+	(void)err_set(&list_err, -ENOENT, "another command has removed the new member");
 	request.n_peerurls = 1;
 	request.peerurls = &url;
 	request.islearner = true;
@@ -98,7 +165,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 	if ((result == STORE_DONE || result == STORE_REFUSED) &&
 	    member_list_read(&list, cluster, &list_err) == STORE_DONE)
 		added = member_at_url(&list, r->url);
-	if (added != NULL) {
+	if (added != NULL && (added->name[0] == '\0' || strcmp(added->name, r->name) == 0)) {
 		result = STORE_DONE;
 		*id_out = added->id;
 		member_print(c, added, r->name, out);
@@ -114,11 +181,9 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out)
 {
-	struct member_replacement r = { .name = name, .url = url };
-	enum exit_code code = check_new_member(cluster, name, url);
 	uint64_t id;
 
-	return code == EXIT_YES ? add(c, cluster, &r, out, &id) : code;
+	return add(c, cluster, &(struct new_member){ .name = name, .url = url }, out, &id);
 }
 
 /* --- Removing */
@@ -143,7 +208,7 @@ static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 enum exit_code member_remove(struct endpoints *cluster, const char *who)
 {
 	enum exit_code code;
-	uint64_t id = look_up(cluster, who, &code);
+	uint64_t id = look_up(cluster, who, NULL, &code);
 
 	return id == 0 ? code : remove_id(cluster, id);
 }
@@ -158,18 +223,21 @@ enum exit_code member_update(struct endpoints *cluster, const char *who, const c
 	enum exit_code code;
 	struct err err;
 
-	request.id = look_up(cluster, who, &code);
+	request.id = look_up(cluster, who, url, &code);
 	request.n_peerurls = 1;
 	request.peerurls = &new_url;
 	return request.id == 0 ? code : store_report_answer(post(cluster, call, &err), &err);
 }
 
 /* Report a learner that has not caught up. The cause is usually on the new member's host. */
-static enum exit_code report_lagging(const struct err *err)
+static enum exit_code report_lagging(const struct paxosctl_options *c, struct endpoints *cluster,
+				     const char *who, const struct err *err)
 {
 	log_error("%s", err->text);
-	log_error("member: the new member has not caught up in time; hint: check that it runs "
-		  "with --cluster and the cluster's key, read its log, then repeat this command");
+	log_error("member %s has not caught up in time; hint: check that it was started with an "
+		  "empty data directory, --cluster and the cluster's key, and read its log",
+		  who);
+	suggest(c, cluster, (struct hint){ "to keep waiting", "promote -t 1h", who, NULL });
 	return EXIT_NO;
 }
 
@@ -182,8 +250,12 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
 	return post(cluster, call, err);
 }
 
-/* Poll, because a member of etcd has no name until it joins, and is refused until it catches up. */
-enum exit_code member_promote(struct endpoints *cluster, const char *who)
+/*
+ * Wait until the member with this ID is a voter. If id is 0, first wait for a member that matches
+ * who, because a member of etcd has no name until it joins.
+ */
+static enum exit_code await_voter(const struct paxosctl_options *c, struct endpoints *cluster,
+				  const char *who, uint64_t id)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
 	enum store_result result = STORE_REFUSED;
@@ -193,22 +265,33 @@ enum exit_code member_promote(struct endpoints *cluster, const char *who)
 		struct member_list list = { .count = 0 };
 		enum exit_code code =
 			store_report_answer(member_list_read(&list, cluster, &err), &err);
-		uint64_t id = member_find(&list, who);
-		bool is_voter = id != 0 && !member_of_id(&list, id)->islearner;
+		const Api__Member *m = member_of_id(&list, id != 0 ? id : member_find(&list, who));
+		bool is_voter = m != NULL && !m->islearner, is_removed = m == NULL && id != 0;
 
+		id = m == NULL ? 0 : m->id;
 		member_list_release(&list);
 		if (code != EXIT_YES || is_voter)
 			return code;
+		if (is_removed) {
+			log_error("member %s was removed or replaced by another command", who);
+			return EXIT_NO;
+		}
 		if (id != 0)
 			result = promote_id(cluster, id, &err);
 		if (clock_now_ms() >= end_ms && id == 0)
 			return report_no_match(who);
 		if (clock_now_ms() >= end_ms && result == STORE_REFUSED)
-			return report_lagging(&err);
+			return report_lagging(c, cluster, who, &err);
 		if (result == STORE_REFUSED)
 			endpoints_wait(cluster, PROMOTE_STEP_MS);
 	}
 	return store_report_answer(result, &err);
+}
+
+enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints *cluster,
+			      const char *who)
+{
+	return await_voter(c, cluster, who, 0);
 }
 
 /* --- Replacing */
@@ -236,81 +319,118 @@ static bool is_alive(const struct paxosctl_options *c, const struct endpoints *c
 	return id == member->id;
 }
 
-/* The IDs of the old and new members (0 if absent), and whether to remove the old one first. */
-struct replacement_members {
-	uint64_t old, new;
-	bool is_old_first;
-};
-
-/*
- * Identify the old and new members. They may share a name and URL; a member that responds there,
- * or a learner that was specified by that name, is then the new one, added by an earlier run.
- */
-static void classify_members(const struct member_list *list, const struct member_replacement *r,
-			     bool is_old_alive, struct replacement_members *out)
+/* Return whether the server is the member or has a link to it. etcd does not report its links. */
+static bool is_linked(const Api__StatusResponse *status, const Api__Member *member)
 {
-	const Api__Member *at_url = member_at_url(list, r->url), *old;
-	bool has_name;
-
-	*out = (struct replacement_members){ .old = member_find(list, r->old) };
-	old = member_of_id(list, out->old);
-	has_name = old != NULL && member_find(list, r->name) == out->old;
-	if (old != NULL && at_url == old && has_name &&
-	    (is_old_alive || (old->islearner && strcmp(r->old, r->name) == 0)))
-		out->old = 0;
-	else if (old != NULL)
-		out->is_old_first = at_url == old || has_name || !is_old_alive;
-	if (at_url != NULL && (at_url != old || out->old == 0))
-		out->new = at_url->id;
+	for (size_t i = 0; i < status->n_unlinked; i++)
+		if (strcmp(status->unlinked[i], member->name) == 0)
+			return false;
+	return status->name[0] != '\0';
 }
 
-static enum exit_code find_old_and_new(const struct paxosctl_options *c, struct endpoints *cluster,
-				       const struct member_replacement *r,
-				       struct replacement_members *at, struct out *out)
+/* Refuse a running voter. Ask the cluster too, because this host may be unable to reach it. */
+static enum exit_code check_stopped(const struct paxosctl_options *c, struct endpoints *cluster,
+				    const Api__Member *voter)
 {
-	struct member_list list = { .count = 0 };
-	const Api__Member *old, *new;
+	struct arena arena = ARENA_INIT;
+	struct etcd_call call = ask_status;
+	struct endpoints_response answer;
+	enum exit_code code;
 	struct err err;
-	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 
-	old = member_of_id(&list, member_find(&list, r->old));
-	classify_members(&list, r, old != NULL && is_alive(c, cluster, old), at);
-	new = member_of_id(&list, at->new);
-	if (code == EXIT_YES && new != NULL) {
-		member_print(c, new, r->name, out);
-		(void)row_flush(out); /* errors are reported at exit */
+	call.arena = &arena;
+	code = store_report_answer(endpoints_request(cluster, &call, &answer, &err), &err);
+	if (code == EXIT_YES && (is_linked((const Api__StatusResponse *)answer.message, voter) ||
+				 is_alive(c, cluster, voter))) {
+		log_error("cannot replace %s: it is a running voter; hint: to move a healthy "
+			  "member, use 'member add' and then 'member remove'",
+			  label_of(voter));
+		code = EXIT_NO;
 	}
-	if (code == EXIT_YES && new != NULL && at->old == 0 && !new->islearner)
-		log_warning("member: nothing to do: %s is running and is a voter; hint: to "
-			    "replace it anyway, stop it first",
-			    r->name);
-	if (code == EXIT_YES && at->old == 0 && at->new == 0) {
-		code = report_no_match(r->old);
-		log_error("hint: if %s was already removed, run 'paxosctl member add %s %s'",
-			  r->old, r->name, r->url);
+	arena_release(&arena);
+	return code;
+}
+
+/* Check that old may be removed, and that the cluster will then have room for a learner. */
+static enum exit_code check_replaceable(const struct paxosctl_options *c, struct endpoints *cluster,
+					const struct member_list *list, const Api__Member *old)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		const char *other = label_of(list->all[i]);
+
+		if (list->all[i] == old || !list->all[i]->islearner)
+			continue;
+		log_error(
+			"cannot replace %s: the learner %s must first become a voter or be removed",
+			label_of(old), other);
+		suggest(c, cluster,
+			(struct hint){ "to wait for it", "promote -t 1h", other, NULL });
+		return EXIT_NO;
 	}
-	member_list_release(&list);
+	return old->islearner ? EXIT_YES : check_stopped(c, cluster, old);
+}
+
+static void suggest_add(const struct paxosctl_options *c, struct endpoints *cluster,
+			const char *name, const char *url)
+{
+	suggest(c, cluster,
+		(struct hint){ "if it was removed and has not been added again", "add", name,
+			       url == NULL ? "HOST:PORT" : url });
+}
+
+/* Remove the old member first, because it raises the size of the quorum without voting. */
+static enum exit_code replace(const struct paxosctl_options *c, struct endpoints *cluster,
+			      const Api__Member *old, const char *url, struct out *out)
+{
+	enum exit_code code = remove_id(cluster, old->id);
+	uint64_t id = 0;
+
+	if (code == EXIT_NO || code == EXIT_DENIED)
+		return code;
+	if (code == EXIT_YES && old->islearner)
+		log_warning(
+			"member %s was still joining, and must begin again; hint: stop it, empty "
+			"its data directory, and start it",
+			label_of(old));
+	if (code == EXIT_YES)
+		code = add(c, cluster, &(struct new_member){ .name = old->name, .url = url }, out,
+			   &id);
+	if (code == EXIT_YES)
+		return await_voter(c, cluster, old->name[0] == '\0' ? url : old->name, id);
+	suggest_add(c, cluster, old->name, url);
 	return code;
 }
 
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
-			      const struct member_replacement *r, struct out *out)
+			      const char *who, const char *url, struct out *out)
 {
-	struct replacement_members at;
-	char number[NUM_TEXT_BYTES];
-	enum exit_code code = find_old_and_new(c, cluster, r, &at, out);
+	struct member_list list = { .count = 0 };
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
+	uint64_t id = member_find(&list, who);
+	const Api__Member *old = member_of_id(&list, id);
 
-	if (code == EXIT_YES && at.old != 0 && at.is_old_first) {
-		code = remove_id(cluster, at.old);
-		at.old = 0;
+	if (url == NULL && old != NULL && old->n_peerurls == 1)
+		url = old->peerurls[0];
+	if (code == EXIT_YES && url != NULL)
+		code = check_address(&list, id, url);
+	if (code != EXIT_YES)
+		goto out;
+	if (old == NULL) {
+		log_error("cannot replace member %s: no such member", who);
+		suggest_add(c, cluster, who, url);
+		code = EXIT_NO;
+		goto out;
 	}
-	if (code == EXIT_YES && at.new == 0)
-		code = add(c, cluster, r, out, &at.new);
-	if (code == EXIT_YES) {
-		number[num_put(at.new, number)] = '\0';
-		code = member_promote(cluster, number);
+	code = check_replaceable(c, cluster, &list, old);
+	if (code == EXIT_YES && url == NULL) {
+		log_error("cannot replace %s: it has %zu peer URLs; hint: specify one", who,
+			  old->n_peerurls);
+		code = EXIT_NO;
 	}
-	if (code == EXIT_YES && at.old != 0)
-		code = remove_id(cluster, at.old);
+	if (code == EXIT_YES)
+		code = replace(c, cluster, old, url, out);
+out:
+	member_list_release(&list);
 	return code;
 }

@@ -12,7 +12,7 @@
 
 /*
  * Add a learner (a non-voting member) with the given peer URL and print its row. Return EXIT_NO if
- * the name or URL is in use. The cluster learns the name only when the member joins.
+ * the name or URL is in use.
  */
 enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
 			  const char *name, const char *url, struct out *out);
@@ -20,34 +20,25 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 /* Remove a member. */
 enum exit_code member_remove(struct endpoints *cluster, const char *who);
 
-/* Change a member's peer URL. */
+/* Change a member's peer URL. Return EXIT_NO if another member has that address. */
 enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
 
 /*
  * Wait until a member is a voter, requesting its promotion if necessary. Return EXIT_NO if it has
  * not joined and caught up within the store's timeout.
  */
-enum exit_code member_promote(struct endpoints *cluster, const char *who);
-
-/* The member to replace, and the name and peer URL of its successor. */
-struct member_replacement {
-	const char *old, *name, *url;
-};
+enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints *cluster,
+			      const char *who);
 
 /*
- * Replace a member. Print the new member's row as soon as it may join, then wait as member_promote
- * does. Repeating the call resumes an interrupted replacement.
+ * Remove a member, and add a learner with the same name and a new ID at url, or at the same peer
+ * URL if url is NULL. Print the learner's row, then wait as member_promote does. A call never
+ * resumes an earlier one.
  *
- * A responsive old member is removed last, to preserve fault tolerance. An unresponsive one is
- * removed first, because it raises the quorum size without contributing a vote. An old member is
- * also removed first if it has the new member's name or URL.
- *
- * A member that already has r->url counts as the successor, and is only promoted if necessary. The
- * old member itself counts as the successor only if it also has r->name and responds; nothing is
- * removed then. If r->old does not match exactly one member, nothing is removed either, and the
- * status is EXIT_NO unless the successor exists.
+ * Change nothing and return EXIT_NO if the member is a running voter, or if another member has
+ * the address or is a learner.
  */
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
-			      const struct member_replacement *r, struct out *out);
+			      const char *who, const char *url, struct out *out);
 
 #endif

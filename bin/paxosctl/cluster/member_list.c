@@ -6,7 +6,9 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "base/url.h"
 #include "codec/json/json_string.h"
+#include "net/address.h"
 
 #include "base/banned.h"
 
@@ -123,4 +125,23 @@ const Api__Member *member_at_url(const struct member_list *list, const char *url
 			if (strcmp(list->all[i]->peerurls[j], url) == 0)
 				return list->all[i];
 	return NULL;
+}
+
+bool member_is_same_address(const char *url, const char *other_url)
+{
+	struct span a = url_after_scheme(span_str(url)), b = url_after_scheme(span_str(other_url));
+	struct address_list a_list = { .count = 0 }, b_list = { .count = 0 };
+	char a_text[ADDRESS_TEXT_BYTES], b_text[ADDRESS_TEXT_BYTES];
+
+	if (span_case_equal(a, b))
+		return true;
+	if (address_resolve(a, &a_list, NULL) < 0 || address_resolve(b, &b_list, NULL) < 0)
+		return false;
+	/* As text, an IPv4 address equals its IPv4-mapped form. */
+	for (uint32_t i = 0; i < a_list.count; i++)
+		for (uint32_t k = 0; k < b_list.count; k++)
+			if (strcmp(address_text(&a_list.all[i], a_text),
+				   address_text(&b_list.all[k], b_text)) == 0)
+				return true;
+	return false;
 }

@@ -35,6 +35,12 @@ uint64_t member_find(const struct member_list *list, const char *wanted);
 const Api__Member *member_of_id(const struct member_list *list, uint64_t id);
 const Api__Member *member_at_url(const struct member_list *list, const char *url);
 
+/*
+ * Return whether two URLs have the same host and port, however they are spelled. This resolves
+ * host names, and so may block. A name that cannot be resolved is compared as text.
+ */
+bool member_is_same_address(const char *url, const char *other_url);
+
 /* Print a member's row. name is used if the member has not reported its own name yet. */
 void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
 		  struct out *out);

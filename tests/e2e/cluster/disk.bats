@@ -417,7 +417,7 @@ has_no_jobs_of()
 		assert_status 65
 	done
 	command=$(sed -n 's/.* run="\([^"]*\)".*/\1/p' c.log)
-	[[ $command == 'paxosctl member replace c c http://'* ]] || fail "$(cat c.log)"
+	[[ $command == 'paxosctl member replace c -t '* ]] || fail "$(cat c.log)"
 	serves second
 	rm -r c.paxosd
 	$command -t 2m >row 2>replace.log 3>&- 4>&- &

@@ -45,7 +45,7 @@ assert_refused()
 	ended c
 	assert_status 77
 	grep -q 'rolled back to an old copy' c.log
-	grep -q 'run="paxosctl member replace c c ' c.log
+	grep -q 'run="paxosctl member replace c ' c.log
 }
 
 @test "rollback: a copy of a stopped member is refused, also when no peer is left to object" {
@@ -107,5 +107,5 @@ assert_refused()
 	rm -r c.paxosd
 	launch c 3 --new -c "$members"
 	ended c
-	grep -q 'run="paxosctl member replace c c .* -s STORE"' c.log || fail "$(cat c.log)"
+	grep -q 'run="paxosctl member replace c .* -s STORE"' c.log || fail "$(cat c.log)"
 }

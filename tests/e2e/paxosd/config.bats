@@ -259,11 +259,8 @@ exits_with()
 @test "paxosd.conf: a new member takes the name that it was added with" {
 	launch_pair
 	configure "cluster = $(list_of_store)"
-	run -64 paxosctl member replace b b/c "$net.2:2380"
-	paxosctl member add -t 1m db3 "$net.3:2380" >added
-	# Resuming a replacement keeps the learner.
-	run -1 paxosctl member replace -t 1s db3 db3 "$net.3:2380"
-	paxosctl member | grep "^$(cut -f 1 added)"$'\tdb3\tlearner'
+	run -64 paxosctl member add b/c "$net.2:2380"
+	paxosctl member add -t 1m db3 "$net.3:2380"
 	launch three 3 -n other
 	exits_with 64
 	grep 'was added as db3, not other' three.log
@@ -274,7 +271,7 @@ exits_with()
 	done
 	HOLDFAST_STORE=http://$net.1:2379
 	[ "$(grep -c ' ready name=db3 ' log)" = 2 ]
-	paxosctl member replace -t 1m db3 db3 "$net.3:2380" >replaced 3>&- 4>&- &
+	paxosctl member replace -t 1m db3 "$net.3:2380" >replaced 3>&- 4>&- &
 	wait_until 60 test -s replaced
 	launch four 3
 	wait_until 60 grep -q ' ready name=db3 ' four.log

@@ -80,14 +80,15 @@ assert_no_temporary_files()
 	launch_three --protocol raft
 	wait_until 120 paxosctl put before 1
 	stop_member c
+	rm -r c.paxosd
 	HOLDFAST_STORE=${HOLDFAST_STORE%,*}
-	run -0 --separate-stderr timeout 120 "$examples/replace-member.sh" c d "$net.4:2380" \
-		./start d "$net.4" --cluster "$(list_of_store)"
-	assert_output_is 'd is a voter'
+	run -0 --separate-stderr timeout 120 "$examples/replace-member.sh" c "$net.4:2380" \
+		./start c "$net.4" --cluster "$(list_of_store)"
+	assert_output_is 'c is a voter'
 	reads "http://$net.4:2379" before 1
-	[ "$(roles)" = $'a\tvoter\nb\tvoter\nd\tvoter' ]
+	[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter' ]
 	# A refused replacement reports the reason and starts nothing.
-	run -1 --separate-stderr "$examples/replace-member.sh" x e "$net.5:2380" touch started
+	run -1 --separate-stderr "$examples/replace-member.sh" x "$net.5:2380" touch started
 	assert_stderr_has 'member x'
 	[ ! -e started ]
 	assert_no_temporary_files

@@ -66,7 +66,7 @@ has_no_alarm()
 		assert_stderr_has 'paxosctl member replace'
 
 		rm -r data/c
-		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+		paxosctl member replace -t 2m c >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
 		launch_joining c 3 --data data/c --protocol "$protocol"
@@ -124,7 +124,7 @@ has_no_alarm()
 	[ ! -e d.paxosd ]
 
 	# An invalid replacement must be refused before the old member is removed.
-	run_tool paxosctl member replace d d "http://$net.4"
+	run_tool paxosctl member replace d "http://$net.4"
 	assert_status 64
 	paxosctl member -t 1m | grep -q "http://$net.4:2380\$"
 	paxosctl member remove -t 1m "http://$net.4:2380"
@@ -165,7 +165,7 @@ has_no_alarm()
 	# The same command line serves the replacement, and its restarts.
 	stop_member c
 	rm -r c.paxosd
-	paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+	paxosctl member replace -t 2m c >row 3>&- 4>&- &
 	wait_until 120 test -s row
 	for _ in joins restarts; do
 		launch_as_is c 3 -d c.paxosd --cluster "$list"
@@ -182,16 +182,15 @@ has_no_alarm()
 	wait_until 120 paxosctl put -t 5s color red
 	stop_member c
 	rm -r c.paxosd
-	paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+	paxosctl member replace -t 2m c >row 3>&- 4>&- &
 	wait_until 120 test -s row
 	launch_joining c 3
 	wait_until 120 is_voter c
 	before=$(paxosctl member -t 1m)
 
-	run_tool paxosctl member replace -t 1m c c "http://$net.3:2380"
-	assert_status 0
-	assert_output_has $'\tc\tvoter\t'
-	assert_stderr_has 'stop it first'
+	run_tool paxosctl member replace -t 1m c
+	assert_status 1
+	assert_stderr_has 'it is a running voter'
 	[ "$(paxosctl member -t 1m)" = "$before" ]
 	kill -0 "$pid_c"
 }
@@ -369,7 +368,7 @@ is_watched()
 	launch b 2 --cluster "$list"
 	for _ in 1 2 3; do
 		rm -r c.paxosd
-		paxosctl member replace -t 2m c c "http://$net.3:2380" >row 3>&- 4>&- &
+		paxosctl member replace -t 2m c >row 3>&- 4>&- &
 		replacing=$!
 		wait_until 120 test -s row
 		launch_joining c 3

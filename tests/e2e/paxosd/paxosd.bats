@@ -476,7 +476,7 @@ reads()
 	timeout 120 paxosd -n c -l "$net.3:2379" --new -c "$list" 2>c.log 3>&- 4>&- || status=$?
 	[ "$status" = 77 ] || fail "status $status" "$(cat c.log)"
 	grep -q 'this member has lost its data directory' c.log
-	grep -q "run=\"paxosctl member replace c c http://$net.3:2380 " c.log
+	grep -q "run=\"paxosctl member replace c " c.log
 	wait_until 60 grep -q 'member=c .*lost or rolled-back data directory' a.log b.log
 	wait_until 120 try_put new 2
 

@@ -1,0 +1,91 @@
+#!/usr/bin/env bats
+# paxosctl member replace, with mistaken operands and with other changes under way.
+# shellcheck disable=SC2154 # set by run and by the members library
+# bats file_tags=slow
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/members
+
+teardown()
+{
+	stop_members
+}
+
+lose_c()
+{
+	launch_three
+	wait_until 120 paxosctl put -t 5s color red
+	wait_until 120 have_client_urls
+	stop_member c
+	rm -r c.paxosd
+	HOLDFAST_STORE=${HOLDFAST_STORE%,*}
+}
+
+have_client_urls()
+{
+	[ "$(paxosctl member | cut -f 4 | grep -c .)" = 3 ]
+}
+
+# refuses MESSAGE ARG...: assert that `paxosctl member ARG...` fails and changes nothing.
+refuses()
+{
+	local before
+
+	before=$(paxosctl member -t 1m)
+	run_tool paxosctl member -t 1m "${@:2}"
+	assert_status 1
+	assert_stderr_has "$1"
+	[ "$(paxosctl member -t 1m)" = "$before" ]
+}
+
+@test "member: another member's address is refused in any spelling" {
+	local address
+
+	lose_c
+	for address in "[::ffff:$net.2]:2380" "$net.2:2380" "$net.02:2380" "$net.2:2379"; do
+		refuses 'in use by member b' update c "$address"
+		refuses 'in use by member b' replace c "$address"
+		refuses 'in use by member b' add d "$address"
+	done
+}
+
+@test "member replace: nothing is removed unless a successor can be added" {
+	lose_c
+	refuses 'running voter' replace b
+	refuses "member add -s $HOLDFAST_STORE 'x;y' http://$net.4:2380" \
+		replace -s "$HOLDFAST_STORE" 'x;y' "$net.4:2380"
+	paxosctl member add -t 1m d "$net.4:2380"
+	refuses 'the learner d' replace c
+}
+
+@test "member replace: a voter that only its peers can reach counts as running" {
+	choose_net
+	launch a 1 --cluster "$(list_of a b)"
+	launch b 2 --cluster "$(list_of a b)" --advertise "$net.9:2379"
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 sh -c "paxosctl member | grep -F $net.9:2379"
+	refuses 'running voter' replace b
+}
+
+@test "member replace: a second call gives the learner a new ID, and the first call fails" {
+	local first second status=0
+
+	lose_c
+	paxosctl member replace -t 1h c >first 2>first.log 3>&- 4>&- &
+	first=$!
+	wait_until 120 test -s first
+	paxosctl member replace -t 2m c >second 2>second.log 3>&- 4>&- &
+	second=$!
+	wait_until 120 test -s second
+	[ "$(cut -f 1 first)" != "$(cut -f 1 second)" ]
+	grep 'empty its data directory' second.log
+	wait_until 120 is_gone "$first"
+	wait "$first" || status=$?
+	[ "$status" = 1 ]
+	grep 'replaced by another command' first.log
+	launch_joining c 3
+	wait "$second"
+	is_voter c
+	reads "http://$net.3:2379" color red
+}
