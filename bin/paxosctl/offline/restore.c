@@ -21,6 +21,7 @@
 #include "os/log.h"
 #include "os/random.h"
 #include "replica/seed.h"
+#include "bin/paxosctl/cluster/member_list.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 #include "etcd_file.h"
@@ -127,6 +128,19 @@ static int read_source(const char *path, bool may_lack_hash, struct kv **out, st
 	return 0;
 }
 
+static int check_addresses(const struct cluster_members *members, struct err *err)
+{
+	const struct cluster_member *all = members->all;
+
+	for (uint32_t i = 0; i < members->count; i++)
+		for (uint32_t k = 0; k < i; k++)
+			if (member_is_same_address(all[k].peer_urls, all[i].peer_urls))
+				return err_set(err, -EINVAL,
+					       "--cluster: %s and %s have the same address",
+					       all[k].name, all[i].name);
+	return 0;
+}
+
 static int read_members(const struct restore_config *c, struct cluster_members *members,
 			struct err *err)
 {
@@ -147,7 +161,7 @@ static int read_members(const struct restore_config *c, struct cluster_members *
 			r = err_set(err, -EINVAL,
 				    "--cluster: %s cannot be used as a directory name",
 				    members->all[i].name);
-	return r;
+	return r < 0 ? r : check_addresses(members, err);
 }
 
 /* Return a member's directory, which the caller frees: top/NAME with --cluster, or else top. */
