@@ -60,7 +60,6 @@ static int choose_identity(struct data_setup *h, const struct settings *settings
 		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
 			       settings->data);
 	h->first = settings->members;
-	identity->protocol = identity->protocol == NULL ? "paxos" : identity->protocol;
 	if (identity->cluster == 0)
 		random_fill(&identity->cluster, sizeof(identity->cluster));
 	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
@@ -192,6 +191,8 @@ static int open_directory(struct data_setup *h, const struct settings *settings,
 		if (r == 0)
 			r = create_roster(h, settings, err);
 	}
+	if (identity.protocol == NULL && h->directory.protocol[0] == '\0')
+		identity.protocol = "paxos"; /* the directory is new or has just been restored */
 	data_directory_release(&h->directory);
 	return r < 0 ? r : data_directory_open(&h->directory, settings->data, &identity, err);
 }

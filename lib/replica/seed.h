@@ -17,7 +17,7 @@
 
 struct seed {
 	uint64_t cluster; /* nonzero cluster ID */
-	const char *protocol; /* a name from core_protocols */
+	const char *protocol; /* a name from core_protocols, or "" to choose at the first start */
 	const struct cluster_members *members;
 	/*
 	 * If set, the member list is stored in the directory. Otherwise each member must be given

@@ -114,16 +114,21 @@ static int read_meta_unless_new(struct data_directory *f, const char *dir, struc
 	return r == -ENOENT ? err_set(err, -EBADMSG, "the meta file is missing") : r;
 }
 
+static void set_protocol(struct data_directory *f, const char *protocol)
+{
+	assert(strlen(protocol) < sizeof(f->protocol));
+	memcpy(f->protocol, protocol, strlen(protocol) + 1);
+}
+
 /* Initialize the identity and the secret of a new directory. */
 static void make_new(struct data_directory *f, const struct data_directory_identity *identity)
 {
 	assert(identity->cluster != 0);
 	assert(identity->member != 0);
-	assert(strlen(identity->protocol) < sizeof(f->protocol));
 	f->is_new = true;
 	f->cluster = identity->cluster;
 	f->member = identity->member;
-	memcpy(f->protocol, identity->protocol, strlen(identity->protocol) + 1);
+	set_protocol(f, identity->protocol);
 	random_fill(&f->secret, sizeof(f->secret));
 }
 
@@ -168,6 +173,9 @@ int data_directory_open(struct data_directory *f, const char *dir,
 			r = 0;
 		}
 	}
+	if (r == 0 && f->protocol[0] == '\0' && identity->protocol != NULL &&
+	    !identity->has_own_count)
+		set_protocol(f, identity->protocol);
 	if (r == 0)
 		r = compare(f, identity, err);
 	if (r == 0) {

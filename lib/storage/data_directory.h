@@ -8,7 +8,8 @@
  *	DIR/snapshot.*  see snapshot_file.h
  *
  * A directory belongs to one cluster, member and protocol. Opening it with a different identity
- * fails with an error that shows both values.
+ * fails with an error that shows both values. A directory that was created with the protocol ""
+ * adopts the protocol of the first counted boot that specifies one.
  */
 #ifndef STORAGE_DATA_DIRECTORY_H
 #define STORAGE_DATA_DIRECTORY_H

@@ -39,12 +39,12 @@ enum {
 struct restore_config {
 	struct paxosctl_options common;
 	const char *cluster;
-	int protocol;
+	int protocol; /* an index into protocols, or -1 to let the members choose */
 	uint64_t raise;
 	int may_lack_hash;
 };
 
-static struct restore_config config = { .common = COMMON_DEFAULTS };
+static struct restore_config config = { .common = COMMON_DEFAULTS, .protocol = -1 };
 
 static const char *const protocols[] = { "paxos", "raft", "zab", NULL };
 
@@ -55,7 +55,7 @@ static const struct opt options[] = {
 	  .help = "names and peer addresses of the members of the new cluster" },
 	{ .name = "protocol", .kind = OPT_CHOICE, .argument = "PROTOCOL", .choices = protocols,
 	  .offset = offsetof(struct restore_config, protocol),
-	  .help = "consensus protocol: paxos (default), raft or zab" },
+	  .help = "paxos, raft or zab (default: as configured on the members)" },
 	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
 	  .offset = offsetof(struct restore_config, raise),
 	  .help = "advance every 'dcount next' sequence by N" },
@@ -255,7 +255,7 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 		   struct out *out, struct err *err)
 {
 	struct cluster_members members;
-	struct seed seed = { .protocol = protocols[c->protocol],
+	struct seed seed = { .protocol = c->protocol < 0 ? "" : protocols[c->protocol],
 			     .members = &members,
 			     .has_addresses = c->cluster != NULL };
 	struct kv_status status;
