@@ -123,7 +123,7 @@ static const struct api_route routes[] = {
 	{ "/maintenance/status", "etcdserverpb.Maintenance", "Status",
 	  &api__status_request__descriptor, API_FOR_ALL, api_status, API_UNARY },
 	{ "/maintenance/snapshot", "etcdserverpb.Maintenance", "Snapshot",
-	  &api__snapshot_request__descriptor, API_FOR_ROOT_LOCAL, api_snapshot, API_SERVER_STREAM },
+	  &api__snapshot_request__descriptor, API_FOR_ROOT, api_snapshot, API_SERVER_STREAM },
 	{ "/maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader",
 	  &api__move_leader_request__descriptor, API_FOR_ROOT, api_move_leader, API_UNARY },
 	{ "/maintenance/alarm", "etcdserverpb.Maintenance", "Alarm",
@@ -277,8 +277,6 @@ static bool may_use_local_state(const struct api_call *call)
 
 	if (handler == api_status || handler == api_member_list)
 		return true; /* needed to diagnose a member that cannot catch up */
-	if (handler == api_snapshot && call->request->snapshot_format == API_SNAPSHOT_ETCD)
-		return false; /* etcd's clients cannot be warned that a backup is stale */
 	if (call->request->token.len > 0 && call->route->right != API_FOR_ALL &&
 	    !kv_auth(replica_kv(call->api->replica))->is_enabled)
 		return false; /* the token suggests that this member is behind */

@@ -351,8 +351,8 @@ static void fail_snapshot(struct api_call *call)
 
 	api_fail(call, is_for_etcd ? API_FAILED_PRECONDITION : API_UNAVAILABLE,
 		 "holdfast: this member has no quorum or is behind, so a snapshot could lack "
-		 "acknowledged writes; hint: if the quorum is lost for good, stop the member and "
-		 "run 'paxosctl restore DATA-DIR NEW-DIR'");
+		 "acknowledged writes; hint: if a majority's data is permanently lost, stop all "
+		 "members and run 'paxosctl restore DATA-DIR NEW-DIR'");
 }
 
 static void on_readable(void *arg, enum replica_result result, const struct kv_reply *reply)

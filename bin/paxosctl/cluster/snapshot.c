@@ -26,6 +26,7 @@ struct snapshot {
 	struct buf input; /* an incomplete line */
 	struct arena arena; /* holds the latest message */
 	uint64_t bytes, remaining;
+	size_t selected; /* index of the server that last proved to be up to date, or SIZE_MAX */
 	bool is_heard; /* data has arrived since this was last cleared */
 	bool is_busy; /* a server is already writing a snapshot */
 	bool is_done;
@@ -118,8 +119,6 @@ static void fetch_here(struct endpoints *c, struct snapshot *s)
 	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
 	struct http_exchange *exchange;
 
-	if (endpoints_authorization(c) == NULL)
-		(void)endpoints_log_in(c, &s->err); /* a failure shows up as a refusal below */
 	s->is_done = false;
 	s->err.text[0] = '\0';
 	buf_reset(&s->input);
@@ -137,7 +136,37 @@ static void fetch_here(struct endpoints *c, struct snapshot *s)
 	buf_release(&url);
 }
 
-/* Try the servers in turn until one sends data. */
+/*
+ * Make a server that has every acknowledged write the current one, by means of a linearizable read.
+ * Unlike paxosd, etcd sends a snapshot even if it is stale. Return false if the read fails.
+ */
+static bool select_server(struct endpoints *c, struct snapshot *s)
+{
+	struct member_list list = { .count = 0 };
+	struct err cause;
+
+	s->result = member_list_read(&list, c, &cause);
+	if (s->result == STORE_DONE && endpoints_authorization(c) == NULL) {
+		size_t checked = endpoints_current(c);
+
+		(void)endpoints_log_in(c, &cause); /* a failure shows up as a refusal later */
+		if (endpoints_current(c) != checked)
+			s->result = member_list_read(&list, c, &cause);
+	}
+	member_list_release(&list);
+	if (s->result == STORE_DONE)
+		return true;
+	if (s->result == STORE_DENIED || endpoints_is_split(c))
+		s->err = cause;
+	else
+		err_set(&s->err, 0,
+			"cannot take a snapshot: %s; hint: if a majority's data is permanently "
+			"lost, stop all members and use 'paxosctl restore'",
+			cause.text);
+	return false;
+}
+
+/* Try the up-to-date servers in turn until one sends data. */
 static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 {
 	s->result = STORE_UNAVAILABLE;
@@ -145,31 +174,20 @@ static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
 	for (size_t i = 0; i < endpoints_count(c) && s->result == STORE_UNAVAILABLE; i++) {
 		if (i > 0)
 			endpoints_skip(c);
+		if (endpoints_current(c) != s->selected && !select_server(c, s))
+			break;
+		s->selected = endpoints_current(c);
 		fetch_here(c, s);
 		if (s->bytes > 0 || s->error < 0)
 			break;
 	}
 }
 
-/*
- * Fetch a snapshot. A linearizable read first selects a server that has every acknowledged write.
- * Without a quorum, fail, so that a stale copy never replaces a backup.
- */
+/* Fetch a snapshot. Without a quorum, fail, so that a stale copy never replaces a backup. */
 static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 {
 	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
-	struct member_list list = { .count = 0 };
-	enum store_result result = member_list_read(&list, c, &s->err);
 
-	member_list_release(&list);
-	if (result == STORE_DENIED || (result != STORE_DONE && endpoints_is_split(c)))
-		return store_report_answer(result, &s->err);
-	if (result != STORE_DONE) {
-		log_error("cannot take a snapshot: %s; hint: if the quorum is permanently lost, "
-			  "'paxosctl restore' accepts a stopped member's data directory",
-			  s->err.text);
-		return store_exit(result);
-	}
 	fetch_somewhere(c, s);
 	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
 				  clock_now_ms() < end_ms;
@@ -200,7 +218,7 @@ static void print(const struct paxosctl_options *c, const char *path, uint64_t b
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct snapshot s = { .input = BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct snapshot s = { .input = BUF_INIT(LIMIT_RECORD_BYTES), .selected = SIZE_MAX };
 	struct file_replace file = FILE_REPLACE_INIT;
 	const char *path = operands.items[0];
 	const struct paxosctl_options *c = given;

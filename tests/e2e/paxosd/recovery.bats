@@ -32,3 +32,48 @@ teardown()
 		assert_output_has "created for protocol ${protocol:-paxos}, not zab"
 	done
 }
+
+# Leave c running with color=red, while a and b, which use a key that c lacks, have color=blue.
+launch_with_stale_member()
+{
+	launch_three
+	wait_until 120 paxosctl put color red
+	reads "http://$net.3:2379" color red
+	stop_member a
+	stop_member b
+	(umask 077 && head -c 32 /dev/urandom | base64 >key)
+	launch a 1 -k key
+	launch b 2 -k key
+	export HOLDFAST_STORE=http://$net.1:2379
+	wait_until 120 paxosctl put color blue
+}
+
+# bats test_tags=slow
+@test "recovery: a snapshot does not fail over from a busy member to a stale one" {
+	local key reader saving
+
+	launch_with_stale_member
+	for key in $(seq 30); do
+		head -c 1000000 /dev/zero | paxosctl put -t 1m "key$key"
+	done
+	mkfifo unread
+	exec 8<>unread
+	curl -sSN "$HOLDFAST_STORE/v3/maintenance/snapshot" -d '{}' >unread 8>&- 3>&- 4>&- &
+	reader=$!
+	head -c 1000 <&8 >begun
+	paxosctl snapshot -t 1m -s "$HOLDFAST_STORE,http://$net.3:2379" saved &>printed 3>&- 4>&- &
+	saving=$!
+	wait_until 120 test -s printed
+	kill "$reader"
+	wait "$saving"
+	paxosctl restore --cluster "d=$net.4:2380" saved new
+	launch d 4 -d new/d
+	reads "http://$net.4:2379" color blue
+}
+
+# bats test_tags=slow
+@test "recovery: a stale member refuses a snapshot to any client" {
+	launch_with_stale_member
+	run -0 curl -sS -m 120 "http://$net.3:2379/v3/maintenance/snapshot" -d '{}'
+	[ "$(jq .code <<<"$output")" = 14 ]
+}
