@@ -1,6 +1,7 @@
 /*
  * A member with irrecoverable damage is replaced by a new member of the same name, which copies the
- * data from the others. A single-member cluster can only be restored from a snapshot.
+ * data from the others. That needs a quorum, so a cluster that has lost the data of a majority can
+ * only be restored.
  */
 #include "hints.h"
 
@@ -42,6 +43,15 @@ static void write_replace(char command[static COMMAND_BYTES], const struct clust
 		       store[0] == '\0' ? "" : " -s ", store);
 }
 
+/* A member cannot tell lost peers from unreachable ones, so the operator has to decide. */
+static void hint_restore(const struct daemon_log *log)
+{
+	DAEMON_LOG(log, WARNING, "cluster",
+		   "only if the data of a majority is permanently lost: stop all members, keep "
+		   "their data, and use 'paxosctl restore'",
+		   "see", "DISASTER RECOVERY in paxosctl-cluster(1)");
+}
+
 void hints_replace_member(const struct cluster_members *members, const struct settings *settings,
 			  const struct daemon_log *log)
 {
@@ -49,9 +59,10 @@ void hints_replace_member(const struct cluster_members *members, const struct se
 
 	write_replace(command, members, settings);
 	DAEMON_LOG(log, ERROR, "cluster",
-		   "replace this member: delete the data directory, run this command, and start "
-		   "the member without --new while the command waits",
+		   "if the others have a quorum, replace this member: delete the data directory, "
+		   "run this command, and start the member without --new while the command waits",
 		   "data", settings->data, "run", command);
+	hint_restore(log);
 }
 
 /* An empty directory means either a new store or lost data, so log the remedy for both. */
@@ -68,6 +79,16 @@ static void hint_new_store(const struct settings *settings, const struct daemon_
 		   "if the data is lost, replace the member: run this command, and start the "
 		   "member while the command waits",
 		   "run", command);
+	hint_restore(log);
+}
+
+static void hint_cannot_join(const struct settings *settings, const struct daemon_log *log)
+{
+	DAEMON_LOG(log, INFO, "daemon",
+		   "the data directory is empty; if the cluster has never run, start each member "
+		   "once with --new; otherwise check that the disk is mounted and the others run",
+		   "data", settings->data);
+	hint_restore(log);
 }
 
 void hints_start_failed(int error, const struct data_setup *setup, const struct settings *settings,
@@ -78,10 +99,7 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 	if (error == -ENOMEDIUM)
 		hint_new_store(settings, log);
 	if (error == -EHOSTUNREACH && setup->directory.cluster == 0 && setup->first.count == 0)
-		DAEMON_LOG(log, INFO, "daemon",
-			   "the data directory is empty; to create a cluster instead of joining "
-			   "one, start each member once with --new",
-			   "data", settings->data);
+		hint_cannot_join(settings, log);
 	if (error == -ENOSPC)
 		DAEMON_LOG(log, ERROR, "disk",
 			   "free some space or move the data directory to a larger disk, then "

@@ -29,11 +29,10 @@ int quarantine_check(const char *dir, struct err *err)
 	int r = 0;
 
 	if (access(path, F_OK) == 0)
-		r = err_set(
-			err, -EBADMSG,
-			"this member's data cannot be trusted, for the reason in %s; delete the "
-			"directory and replace this member with 'paxosctl member replace'",
-			path);
+		r = err_set(err, -EBADMSG,
+			    "this member's data cannot be trusted, for the reason in %s; if the "
+			    "others have a quorum, use 'paxosctl member replace'",
+			    path);
 	mem_free(path);
 	return r;
 }

@@ -77,3 +77,29 @@ launch_with_stale_member()
 	run -0 curl -sS -m 120 "http://$net.3:2379/v3/maintenance/snapshot" -d '{}'
 	[ "$(jq .code <<<"$output")" = 14 ]
 }
+
+# bats test_tags=slow
+@test "recovery: with two disks lost, the log recommends a restore, which works" {
+	local advice='majority.*permanently lost.*stop all members.*paxosctl restore' name host=0
+
+	launch_three --protocol raft
+	wait_until 120 paxosctl put color red
+	for name in 1 2 3; do
+		reads "http://$net.$name:2379" color red
+	done
+	leave_evidence a.paxosd "http://$net.1:2379"
+	stop_member b
+	stop_member c
+	rm -r b.paxosd c.paxosd
+	run ! timeout 120 paxosd -n b -l "$net.2:2379" --cluster "$(list_of a b c)"
+	[[ $output =~ $advice ]] || fail "$output"
+	run -77 timeout 120 paxosd -n b -l "$net.2:2379" --cluster "$(list_of a b c)" \
+		--protocol raft --new
+	[[ $output =~ $advice ]] || fail "$output"
+	stop_member a
+	paxosctl restore --cluster "$(list_of a b c)" a.paxosd new
+	for name in a b c; do
+		launch_as_is "$name" $((++host)) -d "new/$name" --protocol raft
+	done
+	reads "http://$net.3:2379" color red
+}
