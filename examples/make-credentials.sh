@@ -48,7 +48,17 @@ for host; do
 	esac
 done
 
-[ -e ca.pem ] || create holdfast-ca-1 ca.key ca.pem -days 3650
+# Each CA has its own name, so that a host can trust the old one and the new one during a rotation.
+[ -e ca.pem ] || create "holdfast-ca-$(date +%s)" ca.key ca.pem -days 3650
+end=$(openssl x509 -in ca.pem -noout -enddate)
+if ! openssl x509 -in ca.pem -noout -checkend 0 >/dev/null; then
+	echo "${0##*/}: cannot issue certificates: ca.pem expired on ${end#*=}" >&2
+	echo "hint: move ca.pem and ca.key aside, run this again, and update all hosts" >&2
+	exit 1
+elif ! openssl x509 -in ca.pem -noout -checkend $((365 * 86400)) >/dev/null; then
+	echo "${0##*/}: warning: ca.pem expires on ${end#*=}, and the certificates with it" >&2
+	echo "hint: see 'Rotating a CA' in holdfast-tls(7)" >&2
+fi
 [ -e paxosd.key ] || openssl rand -base64 -out paxosd.key 32
 # A new member presents this certificate as a client when it joins.
 issue member serverAuth,clientAuth -addext "subjectAltName=${names#,}"

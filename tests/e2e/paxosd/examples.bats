@@ -62,6 +62,22 @@ assert_no_temporary_files()
 	[ "$(cat [abc].log | grep -c ' ready ')" = 6 ]
 }
 
+@test "examples: make-credentials.sh refuses an expired CA, and warns in its last year" {
+	needs_program openssl
+	"$examples/make-credentials.sh" db1
+	cp ca.pem first.pem
+	cat member.pem root.pem jobs.pem >kept
+	openssl x509 -in first.pem -signkey ca.key -days 0 -out ca.pem
+	wait_until 60 sh -c '! openssl x509 -in ca.pem -noout -checkend 0'
+	run -1 "$examples/make-credentials.sh" db1
+	assert_output_has 'expired'
+	cat member.pem root.pem jobs.pem | cmp - kept
+	openssl x509 -in first.pem -signkey ca.key -days 30 -out ca.pem
+	run -0 "$examples/make-credentials.sh" db1
+	assert_output_has 'warning: ca.pem expires'
+	openssl verify -CAfile ca.pem member.pem root.pem jobs.pem
+}
+
 @test "examples: make-credentials.sh issues working certificates, and keeps the CA" {
 	needs_program openssl
 	choose_net
