@@ -103,8 +103,8 @@ push_commit()
 	id=$(sed -n 's/.* id=\([^ ]*\) outcome=accepted.*/\1/p' log)
 	submit user/login -d user_name=dev -d password=password1
 	submit "dev/app/settings/hooks/1/replay/$id"
-	log_has 'outcome=duplicate'
-	run -1 grep "id=$id outcome=duplicate" log # the replay has a new ID
+	log_has 'outcome=invalid.*already delivered'
+	run -1 grep "id=$id outcome=invalid" log # the replay has a new ID
 
 	push_commit feature
 	log_has 'outcome=mismatch.*ref must be'
