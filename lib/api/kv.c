@@ -24,6 +24,14 @@ static_assert((int)KV_OP_RANGE == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_RANGE
 		      (int)KV_OP_TXN == (int)API__RESPONSE_OP__RESPONSE_RESPONSE_TXN,
 	      "operations");
 
+/*
+ * Convert an upper bound. A negative one matches no key, and so does 1, the empty store's revision.
+ */
+static uint64_t max_revision(int64_t bound)
+{
+	return bound < 0 ? 1 : (uint64_t)bound;
+}
+
 struct kv_range api_kv_range(const Api__RangeRequest *range)
 {
 	return (struct kv_range){
@@ -35,9 +43,9 @@ struct kv_range api_kv_range(const Api__RangeRequest *range)
 		.is_keys_only = range->keys_only,
 		.is_count_only = range->count_only,
 		.min_mod = message_number(range->min_mod_revision),
-		.max_mod = message_number(range->max_mod_revision),
+		.max_mod = max_revision(range->max_mod_revision),
 		.min_create = message_number(range->min_create_revision),
-		.max_create = message_number(range->max_create_revision),
+		.max_create = max_revision(range->max_create_revision),
 	};
 }
 
