@@ -382,13 +382,29 @@ void api_lease_close(struct api *api)
 
 /* --- Queries */
 
+/* Check that the caller may write all keys of the lease, or read all of them. */
+static enum kv_error check_inspection(struct api_call *call)
+{
+	const struct kv *kv = replica_kv(call->api->replica);
+	struct kv_reply *reply = &call->api->reply;
+	enum kv_error error;
+
+	if (kv_auth_may_lease(kv, &call->caller, call->id))
+		return KV_OK;
+	error = kv_lease_keys(kv, call->id, reply);
+	for (size_t i = 0; error == KV_OK && i < reply->item_count; i++)
+		error = api_check_keys(call, KV_ACCESS_READ,
+				       &(struct kv_keys){ .key = reply->items[i].key });
+	return error;
+}
+
 static void answer_timetolive(struct api_call *call)
 {
 	struct api *api = call->api;
 	const struct kv *kv = replica_kv(api->replica);
 	const struct kv_lease *lease = call->id == 0 ? NULL : kv_lease_find(kv, call->id);
 	int64_t left_ms = replica_lease_left_ms(api->replica, call->id);
-	enum kv_error error = api_check_lease(call, call->id);
+	enum kv_error error = check_inspection(call);
 	Api__LeaseTimeToLiveResponse *response;
 
 	if (error != KV_OK) {

@@ -34,6 +34,26 @@ static void test_api_auth__a_token_grants_the_permissions_of_its_user(void **sta
 	close_api();
 }
 
+static void test_api_auth__a_reader_of_all_keys_may_only_inspect_their_lease(void **state)
+{
+	(void)state;
+	open_with_users();
+	ask_as(root_token, "/v3/auth/role/grant", "{\"name\":\"r\",\"perm\":{\"key\":\"Yg==\"}}",
+	       200, "{" HEADER("1") "}");
+	ask_as(root_token, "/v3/lease/grant", "{\"ID\":5}", 200,
+	       "{" HEADER("1") ",\"ID\":\"5\",\"TTL\":\"2\"}");
+	ask_as(root_token, "/v3/kv/put", "{\"key\":\"Yg==\",\"lease\":5}", 200,
+	       "{" HEADER("2") "}");
+	ask_as(user_token, "/v3/lease/timetolive", "{\"ID\":5,\"keys\":true}", 200,
+	       "{" HEADER("2") ",\"ID\":\"5\",\"TTL\":\"98\",\"grantedTTL\":\"2\","
+			       "\"keys\":[\"Yg==\"]}");
+	ask_as(user_token, "/v3/lease/revoke", "{\"ID\":5}", 403, DENIED);
+	ask_as(root_token, "/v3/kv/put", "{\"key\":\"Yw==\",\"lease\":5}", 200,
+	       "{" HEADER("3") "}");
+	ask_as(user_token, "/v3/lease/timetolive", "{\"ID\":5,\"keys\":true}", 403, DENIED);
+	close_api();
+}
+
 static void test_api_auth__user_and_role_queries_are_access_controlled(void **state)
 {
 	(void)state;
