@@ -54,6 +54,7 @@ enum api_right {
 enum api_slot_kind {
 	API_SLOT_STREAM, /* a watch, an observer, or a wait for a lock or an election */
 	API_SLOT_KEEPALIVE, /* a stream of lease renewals, which is never refused */
+	API_SLOT_IDLE, /* a watch stream without watches, which is never refused */
 	API_SLOT_LOGIN
 };
 

@@ -42,6 +42,7 @@ struct api_slot {
 	struct api_call *call;
 	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
 	struct api_slot *next, **prev_next; /* in api->stream_slots, or both NULL */
+	enum api_slot_kind kind;
 	bool requires_leader;
 };
 
@@ -85,9 +86,11 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 	struct api_slot *slot = mem_zalloc(1, sizeof(*slot));
 	uint64_t connections = call->api->config.connections_max;
 
-	assert(call->slot == NULL);
+	if (call->slot != NULL)
+		api_slot_release(call);
 	call->slot = slot;
 	slot->call = call;
+	slot->kind = kind;
 	for (enum scope scope = 0; scope < SCOPE_COUNT; scope++) {
 		struct tree_node *counter = counter_of(call, kind, scope);
 		uintptr_t others;
@@ -111,7 +114,7 @@ bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 	return true;
 }
 
-void api_slot_release(struct api_call *call)
+void api_slot_set_idle(struct api_call *call)
 {
 	struct api_slot *slot = call->slot;
 
@@ -123,7 +126,16 @@ void api_slot_release(struct api_call *call)
 		counter->value = (void *)((uintptr_t)counter->value - 1);
 		if (counter->value == NULL)
 			tree_remove(&call->api->slot_counts, counter);
+		slot->counters[scope] = NULL;
 	}
+	slot->kind = API_SLOT_IDLE;
+}
+
+void api_slot_release(struct api_call *call)
+{
+	struct api_slot *slot = call->slot;
+
+	api_slot_set_idle(call);
 	if (slot->prev_next != NULL)
 		LIST_UNLINK(slot);
 	if (slot->requires_leader)
@@ -149,7 +161,7 @@ static void check_leader(void *arg)
 		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
 }
 
-/* End even the idle streams of revoked tokens, because they count against their user's limit. */
+/* End even the quiet streams of revoked tokens, because they count against their user's limit. */
 static void check_tokens(void *arg)
 {
 	struct api *api = arg;
@@ -161,7 +173,7 @@ static void check_tokens(void *arg)
 	api->checked_auth_revision = revision;
 	for (struct api_slot *slot = api->stream_slots; slot != NULL; slot = next) {
 		next = slot->next;
-		if (api_is_revoked(slot->call))
+		if (slot->kind != API_SLOT_IDLE && api_is_revoked(slot->call))
 			api_refuse(slot->call, KV_ERR_AUTH_TOKEN);
 	}
 }

@@ -18,8 +18,8 @@
 #include "api/call.h"
 
 /*
- * Reserve a slot until the call ends. If a limit is reached, log the refusal, fail the call with
- * "too many requests" and return false.
+ * Reserve a slot until the call ends, in place of any that it has. If a limit is reached, log the
+ * refusal, fail the call with "too many requests" and return false.
  *
  * If the request has the header hasleader, a streamed response is ended with "no leader" when this
  * member is cut off from the cluster. A call that waits for a lock is not ended. A streamed
@@ -27,6 +27,12 @@
  */
 bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
 	__attribute__((warn_unused_result));
+
+/*
+ * Change the call's slot to API_SLOT_IDLE, which counts against no limit. The header hasleader
+ * still applies, but the revocation of its token does not end the stream.
+ */
+void api_slot_set_idle(struct api_call *call);
 
 /* Release the slot of a call that has one. Called by api_end. */
 void api_slot_release(struct api_call *call);

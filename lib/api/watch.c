@@ -239,7 +239,7 @@ static void remove_watch(struct api_watch *watch)
 	tree_remove(&stream->watches, watch->id_node);
 	mem_free(watch);
 	if (stream->watches.count == 0)
-		api_slot_release(stream->call);
+		api_slot_set_idle(stream->call);
 }
 
 /*
@@ -829,7 +829,8 @@ void api_watch(struct api_call *call, const ProtobufCMessage *message)
 	call->on_end = end_stream;
 	call->request->on_input = on_input;
 	call->request->on_drained = on_drained;
-	on_input(call->request);
+	if (api_slot_acquire(call, API_SLOT_IDLE))
+		on_input(call->request);
 }
 
 void api_set_watch_progress_ms(struct api *api, uint64_t interval_ms)

@@ -306,14 +306,18 @@ def open_streams_follow_changes_of_permissions_and_tokens(root):
 
 @check("leader")
 def only_streams_that_require_a_leader_end_without_one(client):
-    plain = strict = renewals = None
+    plain = strict = unused = emptied = renewals = None
 
     def open_streams():
-        nonlocal plain, strict, renewals
+        nonlocal plain, strict, unused, emptied, renewals
+        unused, emptied = (client.watch(("hasleader", "true")) for _ in range(2))
         plain, strict = client.watch(), client.watch(("hasleader", "true"))
         renewals = client.keep_alive(("hasleader", "true"))
         renewals.send(ID=1)
         try:
+            create(emptied, key=b"k")
+            emptied.send(cancel_request={"watch_id": 0})
+            assert emptied.receive().canceled
             return create(plain, key=b"k") and create(strict, key=b"k") and renewals.receive()
         except grpc.RpcError as error:  # a busy host can leave the cluster without a leader
             assert error.code() == grpc.StatusCode.UNAVAILABLE, error
@@ -322,7 +326,7 @@ def only_streams_that_require_a_leader_end_without_one(client):
     wait_until(open_streams)
     for pid in os.environ["PEER_PIDS"].split():
         os.kill(int(pid), signal.SIGKILL)
-    for stream in (strict, renewals):
+    for stream in (strict, unused, emptied, renewals):
         assert_failure(stream.receive, 14, "etcdserver: no leader")
     plain.send(cancel_request={"watch_id": 0})
     assert plain.receive().canceled
