@@ -8,18 +8,19 @@
 #include "codec/wire.h"
 #include "core/kv/auth.h"
 #include "core/kv/lease.h"
+#include "core/kv/limit.h"
 #include "os/clock.h"
 
 #include "base/banned.h"
 
 enum {
-	INTERVAL_MS = 500, /* between checks of the history and the quota */
+	INTERVAL_MS = 500, /* between checks of the history */
 	RETRY_MS = 2000, /* before an unapplied expiry is proposed again */
 	EXPIRIES_MAX = 256, /* per turn */
 	STALL_MS = 250, /* after a stall this long, renewals may be waiting unread */
 	OWN_TIMEOUT_MS = 5000,
 	CLOCK_LAG_MS = 10 * 60 * 1000, /* of the log's clock, before an empty entry advances it */
-	QUOTA_COMPACTIONS_MAX = 3, /* forced compactions; the last one discards all history */
+	SCRUBS_MAX = 128, /* no-ops in a row, which limits how long other writes wait */
 	STEP_MAX = 500, /* maximum number of revisions between checks */
 	/* Per compaction, because freeing the versions delays other requests. */
 	COMPACT_REVISIONS_MAX = 4 * STEP_MAX
@@ -139,7 +140,7 @@ static void expire_leases(struct replica_housekeeping *hk)
 	}
 }
 
-/* --- History and quota. */
+/* --- History. */
 
 /* Sample the current revision, and return the newest sample older than keep_ms, or 0. */
 static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
@@ -164,52 +165,6 @@ static uint64_t age_target(struct replica_housekeeping *hk, uint64_t revision)
 		hk->ages[hk->age_count++].revision = revision;
 	}
 	return aged;
-}
-
-static bool has_alarm(const struct replica_housekeeping *hk, enum replica_alarm alarm)
-{
-	return hk->node->state.alarms[alarm - 1][0] != 0;
-}
-
-/*
- * Return the revision to compact to in order to meet the quota, or 0. History is discarded,
- * eventually all of it, before writes are rejected. Compaction continues while the alarm is raised,
- * because deleted keys occupy space as history.
- */
-static uint64_t quota_target(struct replica_housekeeping *hk, const struct kv_status *status)
-{
-	uint64_t history = status->revision - status->compact_revision;
-
-	if (status->bytes <= hk->node->config.quota_bytes)
-		hk->quota_compactions = 0;
-	if (status->bytes <= hk->node->config.quota_bytes || status->scrub_left > 0 || history == 0)
-		return 0;
-	if (has_alarm(hk, REPLICA_ALARM_NO_SPACE))
-		return status->revision;
-	if (status->compact_revision >= hk->quota_revision) { /* the last one was applied */
-		hk->quota_compactions++;
-		hk->quota_revision = hk->quota_compactions < QUOTA_COMPACTIONS_MAX
-					     ? status->revision - history / 8
-					     : status->revision;
-	}
-	return hk->quota_revision;
-}
-
-/*
- * Return true if the no-space alarm is due. The store may exceed its quota as long as automatic
- * compaction or scrubbing can still free space.
- */
-static bool is_full(const struct replica_housekeeping *hk, const struct kv_status *status)
-{
-	uint64_t quota = hk->node->config.quota_bytes;
-
-	if (status->scrub_left > 0)
-		return status->bytes > 2 * quota;
-	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER)
-		return status->bytes > quota;
-	return status->bytes > quota && (hk->quota_compactions > QUOTA_COMPACTIONS_MAX ||
-					 status->revision == status->compact_revision ||
-					 status->version_count <= status->key_count);
 }
 
 /* Return the minimum number of excess revisions that justifies a compaction. */
@@ -267,23 +222,96 @@ static bool is_yielding(const struct replica_housekeeping *hk, const struct kv_s
 	       (now_ms > then_ms ? now_ms - then_ms : then_ms - now_ms) < hk->node->config.yield_ms;
 }
 
-/* Propose a compaction if the history exceeds its limits, or the store its quota. */
+/* Propose a compaction if the history exceeds its limits. */
 static void compact(struct replica_housekeeping *hk, const struct kv_status *status)
 {
 	struct kv_entry entry = { .type = KV_ENTRY_COMPACT, .is_automatic = true };
-	uint64_t target, pressed;
 
-	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER)
+	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER || is_yielding(hk, status))
 		return;
-	target = is_yielding(hk, status) ? 0 : limits_target(hk, status);
-	pressed = quota_target(hk, status);
-	if (pressed > target)
-		target = pressed;
-	if (target <= status->compact_revision)
-		return;
-	entry.revision = target;
-	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+	entry.revision = limits_target(hk, status);
+	if (entry.revision > status->compact_revision)
+		replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
 }
+
+/*
+ * --- The quota.
+ *
+ * The leader checks the quota in every turn, and proposes one step at a time. Later writes wait
+ * behind that step in the log, so the excess depends on how many writes are pending at once, which
+ * replica/writes limits, and not on how fast or how long clients write.
+ */
+
+static void on_quota_step(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct replica_housekeeping *hk = arg;
+
+	(void)reply;
+	hk->is_quota_step_pending = false;
+	if (result == REPLICA_DONE)
+		hk->next_ms = 0; /* wake up for the next step */
+}
+
+static void set_quota_alarm(struct replica_housekeeping *hk, uint64_t member, bool is_on)
+{
+	hk->is_quota_step_pending = true;
+	replica_writes_add_alarm(hk->writes, REPLICA_ALARM_QUOTA, member, is_on, OWN_TIMEOUT_MS,
+				 on_quota_step, hk);
+}
+
+/* Return the part of the store's size that the leader cannot free. */
+static uint64_t used_bytes(const struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER)
+		return status->bytes;
+	return status->bytes - status->history_bytes;
+}
+
+static bool is_full(const struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	uint64_t quota = hk->node->config.quota_bytes;
+
+	/* How much a client's compaction frees is unknown until it has ended. */
+	if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER && status->scrub_left > 0)
+		return status->bytes / 2 > quota;
+	return used_bytes(hk, status) > quota;
+}
+
+/* Advance the running compaction with no-ops, or else discard seven eighths of the history. */
+static void free_history(struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	uint64_t history = status->revision - kv_history_start(hk->node->state.kv);
+	struct kv_entry entry = { .type = KV_ENTRY_NOOP };
+
+	if (status->scrub_left == 0) {
+		if (hk->node->config.auto_compact == REPLICA_COMPACT_NEVER || history == 0)
+			return;
+		entry = (struct kv_entry){ .type = KV_ENTRY_COMPACT,
+					   .is_automatic = true,
+					   .revision = status->revision - history / 8 };
+	}
+	for (uint64_t i = 1; i < SCRUBS_MAX && i * LIMIT_KV_SCRUB_STEP < status->scrub_left; i++)
+		replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
+	hk->is_quota_step_pending = true;
+	replica_writes_add(hk->writes, &entry, OWN_TIMEOUT_MS, on_quota_step, hk);
+}
+
+static void enforce_quota(struct replica_housekeeping *hk, const struct kv_status *status)
+{
+	uint64_t raised_by = hk->node->state.alarms[REPLICA_ALARM_QUOTA - 1][0];
+	uint64_t quota = hk->node->config.quota_bytes;
+
+	if (hk->is_quota_step_pending)
+		return;
+	if (raised_by == 0 && is_full(hk, status))
+		set_quota_alarm(hk, hk->node->config.self, true);
+	else if (raised_by != 0 && used_bytes(hk, status) < quota - quota / 10)
+		set_quota_alarm(hk, raised_by, false);
+	else if (status->bytes > quota)
+		free_history(hk, status);
+}
+
+/* --- Scheduling. */
 
 /* Login tokens expire by the log's clock, so it must also advance while nothing is written. */
 static bool is_clock_behind(const struct replica_housekeeping *hk, const struct kv_status *status)
@@ -306,6 +334,7 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 	if (!has_stalled)
 		expire_leases(hk);
 	kv_status(hk->node->state.kv, &status);
+	enforce_quota(hk, &status);
 	if (now_ms < hk->next_ms && status.revision < hk->next_revision)
 		return;
 	hk->next_ms = now_ms + INTERVAL_MS;
@@ -315,11 +344,6 @@ void replica_housekeeping_run(struct replica_housekeeping *hk, uint64_t wake_ms)
 	if (status.scrub_left > 0 || is_clock_behind(hk, &status))
 		replica_writes_add(hk->writes, &(struct kv_entry){ .type = KV_ENTRY_NOOP },
 				   OWN_TIMEOUT_MS, replica_ignore_result, NULL);
-	if (is_full(hk, &status) && !has_alarm(hk, REPLICA_ALARM_NO_SPACE)) {
-		hk->quota_compactions = 0; /* start over after the alarm is cleared */
-		replica_writes_add_alarm(hk->writes, REPLICA_ALARM_NO_SPACE, hk->node->config.self,
-					 true, OWN_TIMEOUT_MS, replica_ignore_result, NULL);
-	}
 }
 
 uint64_t replica_housekeeping_deadline_ms(const struct replica_housekeeping *hk)

@@ -5,6 +5,7 @@
 #ifndef REPLICA_HOUSEKEEPING_H
 #define REPLICA_HOUSEKEEPING_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/span.h"
@@ -23,8 +24,7 @@ struct replica_housekeeping {
 		uint64_t ms, revision;
 	} ages[16]; /* samples of the current revision, oldest first */
 	uint32_t age_count;
-	uint64_t quota_revision; /* the target of the last compaction that the quota forced */
-	uint32_t quota_compactions; /* consecutive forced compactions */
+	bool is_quota_step_pending; /* a proposal that enforces the quota has not completed */
 };
 
 void replica_housekeeping_init(struct replica_housekeeping *hk, struct replica_node *node,

@@ -666,6 +666,18 @@ void replica_on_replaced(struct replica *r, loop_fn *hook, void *arg)
 	add_hook(r->on_replaced, hook, arg);
 }
 
+/* Add the IDs that list lacks. Only members have alarms, so there is room for all. */
+static void merge_alarms(uint64_t list[static CORE_MEMBERS_MAX], const uint64_t *ids)
+{
+	for (size_t i = 0; i < CORE_MEMBERS_MAX && ids[i] != 0; i++) {
+		size_t at = 0;
+
+		while (at < CORE_MEMBERS_MAX - 1 && list[at] != 0 && list[at] != ids[i])
+			at++;
+		list[at] = ids[i];
+	}
+}
+
 void replica_status(const struct replica *r, struct replica_status *status)
 {
 	*status = (struct replica_status){
@@ -692,10 +704,9 @@ void replica_status(const struct replica *r, struct replica_status *status)
 		.waiting = r->writes.waiting,
 	};
 	replica_transfer_progress(&r->transfer, &status->download_offset, &status->download_size);
-	memcpy(status->no_space, r->node.state.alarms[REPLICA_ALARM_NO_SPACE - 1],
-	       sizeof(status->no_space));
-	memcpy(status->corrupt, r->node.state.alarms[REPLICA_ALARM_CORRUPT - 1],
-	       sizeof(status->corrupt));
+	merge_alarms(status->no_space, r->node.state.alarms[REPLICA_ALARM_NO_SPACE - 1]);
+	merge_alarms(status->no_space, r->node.state.alarms[REPLICA_ALARM_QUOTA - 1]);
+	merge_alarms(status->corrupt, r->node.state.alarms[REPLICA_ALARM_CORRUPT - 1]);
 }
 
 void replica_counts(const struct replica *r, struct replica_counts *counts)
@@ -744,6 +755,9 @@ void replica_write(struct replica *r, const struct kv_entry *entry, uint64_t tim
 void replica_set_alarm(struct replica *r, enum replica_alarm alarm, uint64_t member, bool is_on,
 		       uint64_t timeout_ms, replica_done_fn *done, void *arg)
 {
+	if (alarm == REPLICA_ALARM_NO_SPACE && !is_on)
+		replica_writes_add_alarm(&r->writes, REPLICA_ALARM_QUOTA, member, false, timeout_ms,
+					 replica_ignore_result, NULL);
 	replica_writes_add_alarm(&r->writes, alarm, member, is_on, timeout_ms, done, arg);
 }
 

@@ -98,7 +98,7 @@ struct replica_config {
 	uint64_t leader_wait_ms; /* how long requests wait for a new leader */
 	/*
 	 * Store size above which, once compaction cannot help, puts and lease grants fail until the
-	 * alarm is cleared.
+	 * store is below 90% of it or the alarm is cleared.
 	 */
 	uint64_t quota_bytes;
 	/* History is compacted when it exceeds any of these limits. UINT64_MAX disables a limit. */
@@ -207,8 +207,9 @@ bool replica_has_caught_up(const struct replica *r);
 void replica_cancel(struct replica *r, const void *arg);
 
 enum replica_alarm {
-	REPLICA_ALARM_NO_SPACE = 1,
-	REPLICA_ALARM_CORRUPT = 2 /* a member's store has diverged */
+	REPLICA_ALARM_NO_SPACE = 1, /* raised by a client; clearing it also clears QUOTA */
+	REPLICA_ALARM_CORRUPT = 2, /* a member's store has diverged */
+	REPLICA_ALARM_QUOTA = 3 /* raised and cleared by the leader; reported as NO_SPACE */
 };
 
 /* Raise or clear a member's alarm through the log. The reply contains only the revision. */

@@ -17,6 +17,8 @@ enum {
 	BATCH_INTERVAL_MS = 3, /* between batches while an earlier one is in flight */
 	GATHER_MS = 1, /* time for clients that just got a response to write again */
 	WAITING_BYTES_MAX = 64 << 20,
+	/* Extra room, so that puts cannot crowd out renewals, deletions and compactions. */
+	RESERVE_PERCENT = 25,
 	SLOW_LINK_BYTES_PER_MS = 100,
 	FORWARDED_MAX = 1024, /* batches of other members that wait to be proposed */
 	/* Extra wait, so that an unsent batch can fail as a whole. */
@@ -78,17 +80,29 @@ static bool can_grow_store(const struct kv_entry *entry)
 	return false;
 }
 
+static bool is_out_of_space(const struct cluster_state *state)
+{
+	return state->alarms[REPLICA_ALARM_NO_SPACE - 1][0] != 0 ||
+	       state->alarms[REPLICA_ALARM_QUOTA - 1][0] != 0;
+}
+
+/* Return whether the pending writes have reached this percentage of either limit. */
+static bool is_queue_at(const struct replica_writes *writes, uint64_t percent)
+{
+	return writes->waiting + writes->queued.count >= REPLICA_WAITING_MAX * percent / 100 ||
+	       writes->waiting_bytes + writes->items.size >= WAITING_BYTES_MAX * percent / 100;
+}
+
 /* Return the reason for rejecting a write immediately, or REPLICA_DONE to admit it. */
 static enum replica_result check_admission(const struct replica_writes *writes,
 					   const struct kv_entry *entry)
 {
 	if (writes->node->has_failed || replica_lag_is_cut_off(writes->lag))
 		return REPLICA_NO_LEADER;
-	if (entry != NULL && writes->node->state.alarms[REPLICA_ALARM_NO_SPACE - 1][0] != 0 &&
-	    can_grow_store(entry))
+	if (entry != NULL && is_out_of_space(&writes->node->state) && can_grow_store(entry))
 		return REPLICA_NO_SPACE;
-	if (writes->waiting + writes->queued.count >= REPLICA_WAITING_MAX ||
-	    writes->waiting_bytes + writes->items.size >= WAITING_BYTES_MAX)
+	if (is_queue_at(writes, 100) && ((entry != NULL && can_grow_store(entry)) ||
+					 is_queue_at(writes, 100 + RESERVE_PERCENT)))
 		return REPLICA_BUSY;
 	return REPLICA_DONE;
 }

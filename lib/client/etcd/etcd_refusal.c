@@ -28,7 +28,7 @@ static const char *advice(struct span text)
 	static const struct {
 		const char *end, *advice;
 	} all[] = {
-		/* The store does not resume accepting writes automatically. */
+		/* etcd never clears the alarm, and paxosd only well below its quota. */
 		{ "database space exceeded",
 		  "; hint: delete keys, then run `paxosctl alarm disarm`" },
 		{ "user name is empty",

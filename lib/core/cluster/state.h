@@ -24,7 +24,7 @@
 #include "core/kv/kv.h"
 
 enum {
-	CLUSTER_ALARMS = 2 /* number of alarm types, which start at 1; the host defines them */
+	CLUSTER_ALARMS = 3 /* number of alarm types, which start at 1; the host defines them */
 };
 
 struct cluster_state {

@@ -376,6 +376,7 @@ slots_exclude_each_other()
 	start_store paxosd --quota 1M
 	export HOLDFAST_STORE=$store_url
 	head -c 600000 /dev/zero >large
-	run -3 once "$k" -- sh -c 'while paxosctl put large - <large; do :; done; exit 3'
+	# shellcheck disable=SC2016 # the inner shell expands it
+	run -3 once "$k" -- sh -c 'while paxosctl put "large$((n += 1))" <large; do :; done; exit 3'
 	run -1 once status "$k"
 }

@@ -39,7 +39,7 @@ has_alarm()
 	assert_stderr_has 'space exceeded'
 	[ "$(paxosctl get -t 1m --revision 2 key)" = "$(cat large)" ]
 	paxosctl compact -t 1m "$(cat revision)"
-	paxosctl alarm disarm -t 1m
+	wait_until 60 paxosctl alarm -t 1m
 	overwrite 1
 	finish
 }
