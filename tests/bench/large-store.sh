@@ -1,12 +1,20 @@
-# Benchmarks of a member that joins or restarts in a large store. Sourced by dev/bench. The keys are
-# written in random order, and their values are random letters. LARGE_KEYS overrides their number.
+# Benchmarks of a member that joins, restarts or catches up in a large store. Sourced by dev/bench.
+# The keys are written in random order, and their values are random letters. LARGE_KEYS overrides
+# their number.
 # shellcheck shell=sh disable=SC2034,SC2154
 
 # shellcheck source=/dev/null
 . ./tests/bench/store/against-etcd.sh
 
+# member_mib PID [FIELD]: print the resident memory, or another field of the process's status.
 member_mib() {
-	awk '$1 == "VmRSS:" { print $2 / 1024 }' "/proc/$1/status"
+	awk -v field="${2:-VmRSS}:" '$1 == field { print $2 / 1024 }' "/proc/$1/status"
+}
+
+# member_metric URL NAME
+member_metric() {
+	curl -s -m 60 "$1/metrics" |
+		awk -v name="$2" '$1 == name { print $2; found = 1 } END { exit !found }'
 }
 
 stop_member() {
@@ -55,6 +63,54 @@ measure_join() {
 	rm -rf "$store_dir/n4"
 }
 
+# Write until the leader has discarded its present log. It keeps the log since its previous
+# snapshot, and one snapshot may already be in progress. The puts are in the branch of a transaction
+# that is not taken, so the store keeps its size.
+outrun_log() {
+	printf '{"failure":[{"request_put":{"key":"eA==","value":"%s"}}]}' \
+		"$(head -c 1000000 /dev/urandom | base64 -w 0)" >"$store_dir/filler"
+	for _ in 1 2 3; do
+		snapshot=$(member_metric "$leader_url" paxosd_snapshot_index) &&
+			wait_until extend_log "$snapshot" || return 1
+	done
+	paxosctl put -s "$leader_url" -t 1m newest again >/dev/null
+}
+
+# extend_log INDEX: log 12 MB, and succeed if the leader has a snapshot after INDEX.
+extend_log() {
+	curl -fs -m 60 -d "@$store_dir/filler" "$leader_url/v3/kv/txn?[1-12]" >/dev/null &&
+		[ "$(member_metric "$leader_url" paxosd_snapshot_index)" -gt "$1" ]
+}
+
+survivor_has_revision() {
+	[ "$(member_metric "$survivor_url" paxosd_store_revision)" -ge "$1" ]
+}
+
+wait_for_survivor() {
+	revision=$(member_metric "$leader_url" paxosd_store_revision) &&
+		wait_until survivor_has_revision "$revision"
+}
+
+# Note the peak memory of a follower that installs a snapshot. The follower is suspended instead of
+# restarted, so that it is certain to hold the whole old store.
+measure_catch_up() {
+	find_leader && wait_for_survivor || return 1
+	eval "follower=\$pid$survivor"
+	: >"$store_dir/log$survivor"
+	kill -STOP "$follower"
+	is_outrun=true
+	outrun_log || is_outrun=false
+	kill -CONT "$follower"
+	$is_outrun && wait_for_survivor || return 1
+	if ! grep -q 'catching up from a snapshot' "$store_dir/log$survivor"; then
+		echo '# the follower has caught up without a snapshot'
+		return 1
+	fi
+	store_bytes=$(member_metric "$survivor_url" etcd_mvcc_db_total_size_in_bytes) || return 1
+	note_figure peak "$(member_mib "$follower" VmHWM)"
+	note_figure advised "$(calculate "2.5 * $store_bytes / 1048576")"
+}
+
 measure_large_store() {
 	start_store "$1" && find_leader &&
 		"$grpc_load" "${leader_url##*:}" scatter "$large_keys" >/dev/null &&
@@ -68,6 +124,7 @@ measure_large_store() {
 	for _ in $(seq "$large_rounds"); do
 		find_leader && stop_member "$survivor" && time_start restart "$survivor" || return 1
 	done
+	[ "$store" = etcd ] || measure_catch_up
 }
 
 # Compare the largest member that has joined with the smallest of the others.
@@ -81,6 +138,20 @@ joined_memory_row() {
 				peer / joined >>table
 			printf "%sok - %s: %g MiB, its peers %g\n",
 				(joined > 1.1 * peer ? missed : ""), title, joined, peer
+		}' "$figures"
+}
+
+# Compare the peak with the memory that the guides advise for a quota that this store would fill.
+catch_up_memory_row() {
+	awk -F '\t' -v table="$table" -v missed="$missed" \
+		-v title="peak memory of a follower that installs a snapshot over $large_size" '
+		$2 == "peak" { peak = $3 }
+		$2 == "advised" { advised = $3 }
+		END {
+			printf "%s\t2.5 times the store\tMiB\t1\t%s\t%s\t%.2f\t0\n", title, peak,
+				advised, advised / peak >>table
+			printf "%sok - %s: %g MiB, advised %g\n", (peak > advised ? missed : ""),
+				title, peak, advised
 		}' "$figures"
 }
 
@@ -99,6 +170,7 @@ measure_large() {
 	figure_row restart wall 2 "restart of a follower in $large_size"
 	figure_row join wall 2 "a new member joins $large_size"
 	budget joined_memory_row
+	budget catch_up_memory_row
 }
 
 if uses_etcd; then

@@ -35,6 +35,7 @@ start_member() {
 stop_store() {
 	for pid in $pid1 $pid2 $pid3 $pid4; do
 		kill "$pid" 2>/dev/null || true
+		kill -CONT "$pid" 2>/dev/null || true # a benchmark may have suspended it
 		wait "$pid" 2>/dev/null || true
 	done
 	pid1='' pid2='' pid3='' pid4=''
