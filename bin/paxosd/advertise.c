@@ -43,7 +43,12 @@ static struct span listed_client_address(const struct settings *settings,
 					 const struct cluster_member *self)
 {
 	const struct cluster_member *found = cluster_members_find(&settings->members, self->id);
+	const struct cluster_member *listed = settings_find_listed(settings, self->name);
 
+	if (listed != NULL && !cluster_member_has_url(self, span_str(listed->peer_urls)))
+		return span_of(NULL, 0); /* the entry is outdated */
+	if (listed != NULL)
+		found = listed;
 	/* An entry without a peer address is not from --cluster, and has only a default. */
 	if (found == NULL || found->peer_urls[0] == '\0')
 		return span_of(NULL, 0);

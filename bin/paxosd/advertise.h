@@ -20,8 +20,8 @@ const char *advertise_scheme(const struct run_config *config);
 
 /*
  * Write the comma-separated client URLs to urls, or "" if there are none. config is
- * settings->config, or its replacement during a reload. self is this member's entry in the initial
- * member list. URLs that do not fit are omitted.
+ * settings->config, or its replacement during a reload. self is this member's entry, with the
+ * peer address that it uses. URLs that do not fit are omitted.
  */
 void advertise_urls(const struct settings *settings, const struct run_config *config,
 		    const struct cluster_member *self,

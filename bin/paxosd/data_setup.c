@@ -223,11 +223,6 @@ int data_setup_open(struct data_setup *h, const struct settings *settings,
 	if (r == 0 && h->directory.is_new)
 		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
 			   settings->data);
-	if (r == 0 && !h->directory.is_new && !matches_cluster_option(h, settings))
-		DAEMON_LOG(log, INFO, "daemon",
-			   "ignoring the cluster setting, because the data directory was created "
-			   "with a different member list",
-			   "data", settings->data);
 	if (r == 0 && settings->config->is_new && settings->config->dev_members == 0 &&
 	    !h->directory.is_new)
 		DAEMON_LOG(log, WARNING, "daemon",

@@ -23,6 +23,7 @@
 #include "os/log_queue.h"
 #include "os/random.h"
 #include "replica/replica.h"
+#include "addresses.h"
 #include "advertise.h"
 #include "hints.h"
 #include "data_setup.h"
@@ -35,6 +36,7 @@
 enum {
 	WATCH_MS = 500, /* interval for checking membership and leadership */
 	CHECKS_BEFORE_HINT = 6, /* checks before logging that members are missing */
+	CHECKS_PER_REMINDER = 1200, /* checks between warnings that addresses still differ */
 	ORIGIN_BYTES = 256, /* a longer origin is truncated in the log */
 	SNAPSHOT_ERROR_MS = 10000, /* minimum interval between logged snapshot failures */
 	FRAME_GENERATION = UINT8_MAX, /* above the frame types of the replica */
@@ -63,6 +65,7 @@ struct member_context {
 	uint64_t drain_until_ms;
 	uint64_t hand_over_ms; /* when to try the next candidate; 0: no transfer is pending */
 	struct cluster_members members; /* as last passed to peers */
+	struct cluster_member self; /* with the peer address from which client URLs are derived */
 	uint32_t check_count; /* calls of check_members */
 	uint64_t leader, epoch;
 	uint64_t log_position; /* commit index plus epoch when the generations last advanced */
@@ -441,9 +444,12 @@ static void set_members(struct member_context *m, const struct cluster_members *
 	for (uint32_t i = 0; i < before.count; i++)
 		if (cluster_members_find(now, before.all[i].id) == NULL)
 			peer_net_remove(m->peers, before.all[i].id);
-	for (uint32_t i = 0; i < now->count; i++)
-		if (now->all[i].id != m->data.directory.member && now->all[i].peer_urls[0] != '\0')
-			peer_net_put(m->peers, now->all[i].id, span_str(now->all[i].peer_urls));
+	for (uint32_t i = 0; i < now->count; i++) {
+		const struct cluster_member *one = &now->all[i];
+
+		addresses_put(m->settings, one, m->peers);
+		addresses_report(m->settings, cluster_members_find(&before, one->id), one, m->log);
+	}
 }
 
 static void check_members(void *arg)
@@ -479,6 +485,8 @@ static void check_members(void *arg)
 	hints_disk_stalled(&m->is_stalled, status.is_disk_stalled, m->log);
 	if (m->check_count++ == CHECKS_BEFORE_HINT)
 		hints_waiting_for_peers(&m->data.newcomer, m->log);
+	for (uint32_t i = 0; i < m->members.count && m->check_count % CHECKS_PER_REMINDER == 0; i++)
+		addresses_report(m->settings, NULL, &m->members.all[i], m->log);
 	loop_timer_set(m->watch, loop_now_ms(m->loop) + WATCH_MS);
 }
 
@@ -503,24 +511,13 @@ static void close_all(struct member_context *m)
 
 /* --- Reloading */
 
-static void choose_client_urls(const struct member_context *m, const struct run_config *config,
-			       char urls[static CORE_ADDRESS_BYTES_MAX + 1])
-{
-	const struct cluster_member *self =
-		cluster_members_find(&m->data.first, m->data.directory.member);
-
-	urls[0] = '\0';
-	if (self != NULL)
-		advertise_urls(m->settings, config, self, urls);
-}
-
 /* Apply the reloadable settings that decide which clients are served. */
 static void set_client_policy(struct member_context *m)
 {
 	const struct settings *settings = m->settings;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
-	choose_client_urls(m, settings->config, urls);
+	advertise_urls(settings, settings->config, &m->self, urls);
 	advertise_check_certificate(settings, urls, m->log);
 	m->origins = settings->config->allow_origin;
 	http_server_set_tls(m->http, settings->credentials.clients,
@@ -534,7 +531,7 @@ static int reconfigure_replica(struct member_context *m, const struct run_config
 {
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
-	choose_client_urls(m, c, urls);
+	advertise_urls(m->settings, c, &m->self, urls);
 	return replica_reconfigure(
 		m->replica,
 		&(struct replica_settings){ .client_urls = urls,
@@ -582,7 +579,6 @@ static int on_reload(void *arg, const void *values, struct err *err)
 static int open_replica(struct member_context *m, struct err *err)
 {
 	const struct run_config *c = m->settings->config;
-	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 	int r;
 	struct replica_config config = {
 		.loop = m->loop,
@@ -594,7 +590,6 @@ static int open_replica(struct member_context *m, struct err *err)
 		.boot = m->data.directory.boot,
 		.had_log = m->data.directory.has_log,
 		.members = m->data.first,
-		.client_urls = urls,
 		.send = send_frame,
 		.answer_ms = answer_ms,
 		.is_proven = is_proven,
@@ -614,7 +609,6 @@ static int open_replica(struct member_context *m, struct err *err)
 		.auto_compact = (enum replica_auto_compact)c->auto_compact,
 	};
 
-	choose_client_urls(m, c, urls);
 	r = progress_open_replica(&m->replica, &config, m->log, err);
 	if (r == 0 && !m->data.directory.has_log)
 		r = data_directory_mark_log_created(&m->data.directory, m->settings->data, err);
@@ -651,24 +645,19 @@ static void open_peers(struct member_context *m)
 	m->data.incarnations.arg = m;
 }
 
-/* Listen for peers on --listen-peer, or else on this member's address in the log. */
+/* Listen for peers, and advertise the client URLs, which can depend on the peer address. */
 static int listen_to_peers(struct member_context *m, struct err *err)
 {
-	const struct cluster_member *self =
+	const struct cluster_member *recorded =
 		cluster_members_find(&m->members, m->data.directory.member);
-	struct address_list list = m->settings->peers, bound;
-	int r = 0;
+	int r;
 
-	if (list.count == 0) {
-		if (self == NULL || self->peer_urls[0] == '\0')
-			return 0; /* single member */
-		r = address_resolve_urls(span_str(self->peer_urls), &list, err);
-		if (r == 0)
-			r = settings_validate_peers(m->settings, &list, err);
-	}
-	if (r == 0)
-		r = peer_net_listen(m->peers, &list, &bound, err);
-	return r < 0 ? err_wrap(err, r, "members") : 0;
+	if (recorded != NULL)
+		memcpy(m->self.peer_urls, recorded->peer_urls, sizeof(m->self.peer_urls));
+	r = addresses_listen(m->settings, &m->self, m->peers, m->log, err);
+	if (r < 0)
+		return err_wrap(err, r, "members");
+	return reconfigure_replica(m, m->settings->config, err);
 }
 
 static void do_nothing(void *arg)
@@ -733,8 +722,10 @@ static void adopt_name(struct member_context *m)
 	const struct cluster_member *self =
 		cluster_members_find(&m->data.first, m->data.directory.member);
 
-	if (self != NULL)
-		memcpy(m->settings->name, self->name, sizeof(self->name));
+	if (self == NULL)
+		return;
+	m->self = *self;
+	memcpy(m->settings->name, self->name, sizeof(self->name));
 }
 
 static int open_all(struct member_context *m, struct err *err)

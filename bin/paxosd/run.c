@@ -66,11 +66,12 @@ static int check_ports(const struct settings *p, struct err *err)
 static void check_certificate(const struct settings *settings, struct daemon_log *log)
 {
 	const struct run_config *c = settings->config;
-	const struct cluster_member *self =
-		cluster_members_find(&settings->members, settings->self);
-	bool is_unlisted = c->cluster != NULL && settings->cluster == 0;
+	const struct cluster_member *self = settings_find_listed(settings, settings->name);
+	bool is_unlisted = c->cluster != NULL && self == NULL;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
 
+	if (self == NULL)
+		self = cluster_members_find(&settings->members, settings->self);
 	if (self == NULL)
 		return;
 	/* Only the cluster knows the host that replaces a joining member's wildcard address. */

@@ -85,6 +85,11 @@ static uint64_t cluster_id(const struct cluster_members *members)
 	return id == 0 ? 1 : id;
 }
 
+const struct cluster_member *settings_find_listed(const struct settings *p, const char *name)
+{
+	return cluster_members_find(&p->listed, cluster_member_id(span_str(name)));
+}
+
 /* Find this member in the list. A member that is not listed can still join, under the host name. */
 static int find_name(struct settings *p, struct err *err)
 {
@@ -150,6 +155,7 @@ static int resolve_identity(struct settings *p, struct err *err)
 	int r = c->cluster == NULL ? 0
 				   : cluster_members_parse(&p->members, span_str(c->cluster), err);
 
+	p->listed = p->members;
 	p->is_new = c->is_new || (c->data != NULL && is_marked_new(c->data));
 	if (r == 0)
 		r = choose_name(p, err);
@@ -266,6 +272,7 @@ int settings_resolve(struct settings *p, const struct run_config *config,
 		     const struct run_config *given, struct err *err)
 {
 	struct span peer = span_of(NULL, 0);
+	struct cluster_member stored;
 	int r;
 
 	*p = (struct settings){ .config = config, .given = given };
@@ -276,9 +283,11 @@ int settings_resolve(struct settings *p, const struct run_config *config,
 		r = credentials_open(&p->credentials, config, err);
 	if (r == 0)
 		r = read_clients(p, err);
+	/* A member that has a log can start even if its listed address is unusable. */
 	if (config->listen_peer != NULL)
 		peer = span_str(config->listen_peer);
-	else if (r == 0 && p->members.count > 1)
+	else if (r == 0 && p->members.count > 1 &&
+		 (config->daemon.is_check || !identity_read(&stored, p->data)))
 		peer = cluster_member_address(
 			cluster_members_find(&p->members, p->self)->peer_urls);
 	if (r == 0 && peer.len > 0)

@@ -8,7 +8,7 @@
  *
  * The list stays in a configuration while members come and go. It therefore creates a cluster only
  * at a first start that is marked as new. Otherwise it merely tells a member with an empty data
- * directory where to find the cluster (join.h).
+ * directory where to find the cluster (join.h), and supplies changed addresses (addresses.h).
  */
 #ifndef PAXOSD_SETTINGS_H
 #define PAXOSD_SETTINGS_H
@@ -28,6 +28,7 @@ struct settings {
 	uint64_t cluster, self; /* IDs; cluster is 0 unless --cluster describes this member */
 	bool is_new; /* --new, or the file SETTINGS_NEW_FILE, allows creating a cluster */
 	struct cluster_members members; /* from --cluster, or else only this member */
+	struct cluster_members listed; /* --cluster, even if it does not describe this member */
 	struct address_list clients, peers; /* listening addresses; peers may be empty */
 	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
 	size_t reserved_count;
@@ -52,6 +53,9 @@ const char *settings_check_protocol(const char *text);
 int settings_resolve(struct settings *p, const struct run_config *config,
 		     const struct run_config *given, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return the entry of --cluster with this name, or NULL. */
+const struct cluster_member *settings_find_listed(const struct settings *p, const char *name);
 
 /* Free the settings and release the reserved ports. */
 void settings_release(struct settings *p);

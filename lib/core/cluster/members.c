@@ -171,10 +171,9 @@ bool cluster_members_have(const struct cluster_members *members,
 	return false;
 }
 
-/* Return true if the comma-separated list urls contains wanted. */
-static bool has_url(const char *urls, struct span wanted)
+bool cluster_member_has_url(const struct cluster_member *member, struct span wanted)
 {
-	struct span rest = span_str(urls), url;
+	struct span rest = span_str(member->peer_urls), url;
 
 	while (rest.len > 0 && span_cut(&rest, ',', &url))
 		if (span_equal(url, wanted))
@@ -188,7 +187,8 @@ static bool is_taken(const struct cluster_members *members, const struct cluster
 
 	while (rest.len > 0 && span_cut(&rest, ',', &url))
 		for (uint32_t i = 0; i < members->count; i++)
-			if (members->all[i].id != by->id && has_url(members->all[i].peer_urls, url))
+			if (members->all[i].id != by->id &&
+			    cluster_member_has_url(&members->all[i], url))
 				return true;
 	return false;
 }

@@ -58,6 +58,9 @@ void cluster_member_set_url(char url[static CORE_ADDRESS_BYTES_MAX + 1], struct 
 /* Return the first URL of a comma-separated list, without its scheme, as a view of urls. */
 struct span cluster_member_address(const char *urls);
 
+/* Return whether wanted is one of the member's peer URLs. */
+bool cluster_member_has_url(const struct cluster_member *member, struct span wanted);
+
 /* A single membership change. Each type lists the fields of `member` that it uses. */
 struct cluster_change {
 	enum {

@@ -252,7 +252,7 @@ exits_with()
 	configure "$list,c=$net.3:2380"
 	launch one 1
 	wait_until 60 paxosctl get k
-	grep 'ignoring the cluster setting' one.log
+	run ! grep 'addresses differ' one.log
 }
 
 # bats test_tags=slow
