@@ -80,8 +80,7 @@ void replica_membership_start(struct replica_membership *membership)
 
 	/* A learner has not joined until it applies a configuration that includes it. */
 	membership->has_joined = self != NULL && self->role == CORE_VOTER;
-	replica_membership_set_client_urls(membership, config->client_urls);
-	config->client_urls = NULL; /* borrowed from the caller */
+	replica_membership_set_client_urls(membership, NULL);
 }
 
 void replica_membership_on_replay(struct replica_membership *membership,

@@ -10,7 +10,6 @@
 #include "replica/replica.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"

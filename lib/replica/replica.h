@@ -73,7 +73,6 @@ struct replica_config {
 	 * for this member's name.
 	 */
 	struct cluster_members members;
-	const char *client_urls; /* this member's current URLs (copied); NULL: as in members */
 	replica_send_fn *send;
 	/* Return a peer's estimated response time (peer_answer_ms). If NULL, it is taken as 0. */
 	uint64_t (*answer_ms)(void *arg, uint64_t peer);

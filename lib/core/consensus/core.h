@@ -3,8 +3,7 @@
  *
  * A core is a deterministic state machine that turns events into effects. It never allocates,
  * blocks, fails, reads a clock or obtains random numbers. Its host performs all I/O. The real
- * server and the simulator therefore run the same code, and a recorded trace of events can be
- * replayed.
+ * server and the simulator therefore run the same code.
  *
  *	size = ops->size(&config);          // all the memory that the core will need
  *	ops->init(core, &config);
