@@ -79,6 +79,22 @@ static bool apply_log(struct wal *wal, uint64_t last, bool has_cuts, struct clus
 	return is_cut || state->applied >= last;
 }
 
+/* Warn if only the end of the log is lost. Fail if a snapshot's contents, or all data, are lost. */
+static int check_recovered(const char *dir, uint64_t applied, bool is_log_whole, struct err *err)
+{
+	static const char hint[] = "hint: restore another member's directory, or a backup";
+
+	if (applied < snapshot_find(dir, UINT64_MAX))
+		return err_set(err, -EBADMSG, "cannot read the newest snapshot; %s", hint);
+	if (is_log_whole)
+		return 0;
+	if (applied == 0)
+		return err_set(err, -EBADMSG, "found no snapshot and no first log entry; %s", hint);
+	log_warning("%s: a log entry is missing or damaged; recovered the entries up to %llu", dir,
+		    (unsigned long long)applied);
+	return 0;
+}
+
 static int copy_store(struct kv *kv, struct kv_restore *to, struct err *err)
 {
 	struct kv_snapshot *snapshot = kv_snapshot_open(kv);
@@ -121,12 +137,10 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 		bool has_all =
 			apply_log(wal, last, strcmp(directory.protocol, "paxos") != 0, &state);
 
-		if (!has_all || report.is_forgetful)
-			log_warning("%s: a log entry is missing or damaged; recovered the "
-				    "entries up to %llu",
-				    dir, (unsigned long long)state.applied);
-		r = copy_store(state.kv, to, err);
+		r = check_recovered(dir, state.applied, has_all && !report.is_forgetful, err);
 	}
+	if (r == 0)
+		r = copy_store(state.kv, to, err);
 	wal_close(wal);
 	data_directory_release(&directory);
 	cluster_state_release(&state);

@@ -13,7 +13,8 @@
 /*
  * Recover the store in dir and pass it to kv_restore_add on `to`. The caller finishes the restore.
  * If the log is damaged, use the entries before the damage and print a warning. Return 0 or a
- * negative errno, which is -EBUSY if the member is running.
+ * negative errno, which is -EBUSY if the member is running, and -EBADMSG if the log cannot make up
+ * for an unreadable or missing snapshot.
  */
 int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	__attribute__((warn_unused_result));

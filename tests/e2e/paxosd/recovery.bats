@@ -103,3 +103,27 @@ launch_with_stale_member()
 	done
 	reads "http://$net.3:2379" color red
 }
+
+# Leave a stopped Raft member in ./old, whose key is only in its snapshot.
+leave_snapshot()
+{
+	choose_net
+	export HOLDFAST_STORE=http://$net.1:2379
+	launch first 1 --new
+	paxosctl put -t 1m color red
+	stop_member first
+	paxosctl restore --protocol raft first.paxosd old
+	launch default 1 -d old
+	paxosctl put -t 1m shape round
+	stop_member default
+}
+
+@test "recovery: restore refuses a directory whose snapshot is unreadable or missing" {
+	leave_snapshot
+	truncate -s 30 old/snapshot.*
+	run -65 paxosctl restore old new
+	assert_output_has 'cannot read the newest snapshot'
+	rm old/snapshot.*
+	run -65 paxosctl restore old new
+	[ ! -e new ]
+}
