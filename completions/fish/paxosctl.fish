@@ -323,7 +323,7 @@ complete -c paxosctl -n '__fish_seen_subcommand_from snapshot' -l help -d 'show 
 complete -c paxosctl -n '__fish_seen_subcommand_from snapshot' -l version -d 'show the version'
 complete -c paxosctl -n '__paxosctl_types restore -ge 0 --cluster -c --protocol --raise --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -s c -l cluster -x -d 'names and peer addresses of the members of the new cluster'
-complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l protocol -x -a 'paxos raft zab' -d 'paxos, raft or zab (default: as configured on the members)'
+complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l protocol -x -a 'paxos raft zab' -d 'paxos, raft or zab (default: as in the source, if known)'
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l raise -x -d 'advance every \'dcount next\' sequence by N'
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -l skip-hash-check -d 'accept an etcd database file that has no checksum'
 complete -c paxosctl -n '__fish_seen_subcommand_from restore' -s s -l store -x -d 'postgres://..., redis://..., http[s]://HOST:2379,... or local:PATH (default: HOLDFAST_STORE, or this host)'

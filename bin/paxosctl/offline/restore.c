@@ -39,7 +39,7 @@ enum {
 struct restore_config {
 	struct paxosctl_options common;
 	const char *cluster;
-	int protocol; /* an index into protocols, or -1 to let the members choose */
+	int protocol; /* an index into protocols, or -1 for the default */
 	uint64_t raise;
 	int may_lack_hash;
 };
@@ -55,7 +55,7 @@ static const struct opt options[] = {
 	  .help = "names and peer addresses of the members of the new cluster" },
 	{ .name = "protocol", .kind = OPT_CHOICE, .argument = "PROTOCOL", .choices = protocols,
 	  .offset = offsetof(struct restore_config, protocol),
-	  .help = "paxos, raft or zab (default: as configured on the members)" },
+	  .help = "paxos, raft or zab (default: as in the source, if known)" },
 	{ .name = "raise", .kind = OPT_NUMBER, .argument = "N", .max = INT64_MAX,
 	  .offset = offsetof(struct restore_config, raise),
 	  .help = "advance every 'dcount next' sequence by N" },
@@ -97,13 +97,14 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
  * cluster is lost too, and revisions must still not repeat. The increase therefore grows with the
  * wall clock, faster than a cluster can make changes.
  */
-static int read_store(const char *path, struct kv **out, struct err *err)
+static int read_store(const char *path, struct kv **out, char *protocol_out, struct err *err)
 {
 	struct kv_restore_config how = { .revision_bump = BUMP + clock_wall_ms() * BUMP_PER_MS };
 	struct kv_restore *restore = kv_restore_open(&how);
 	struct stat st;
-	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? salvage(path, restore, err)
-							    : read_file(path, restore, err);
+	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode)
+			? salvage(path, restore, protocol_out, err)
+			: read_file(path, restore, err);
 
 	if (r == 0)
 		r = kv_restore_end(restore, out, err);
@@ -115,10 +116,11 @@ static int read_store(const char *path, struct kv **out, struct err *err)
  * Load the store and give it a new key for signing tokens. A migration from etcd keeps the
  * revisions, because clients such as Kubernetes store them.
  */
-static int read_source(const char *path, bool may_lack_hash, struct kv **out, struct err *err)
+static int read_source(const char *path, bool may_lack_hash, struct kv **out, char *protocol_out,
+		       struct err *err)
 {
 	int r = etcd_file_is_at(path) ? etcd_file_load(path, may_lack_hash, out, err)
-				      : read_store(path, out, err);
+				      : read_store(path, out, protocol_out, err);
 	uint8_t secret[32];
 
 	if (r < 0)
@@ -255,7 +257,8 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 		   struct out *out, struct err *err)
 {
 	struct cluster_members members;
-	struct seed seed = { .protocol = c->protocol < 0 ? "" : protocols[c->protocol],
+	char source_protocol[DATA_DIRECTORY_PROTOCOL_BYTES] = ""; /* only a directory has one */
+	struct seed seed = { .protocol = c->protocol < 0 ? source_protocol : protocols[c->protocol],
 			     .members = &members,
 			     .has_addresses = c->cluster != NULL };
 	struct kv_status status;
@@ -269,7 +272,7 @@ static int restore(const struct restore_config *c, const char *snapshot, const c
 		return err_set(err, -EEXIST, "%s already exists", dir);
 	random_fill(&seed.cluster, sizeof(seed.cluster));
 	seed.cluster |= 1;
-	r = read_source(snapshot, c->may_lack_hash, &seed.kv, err);
+	r = read_source(snapshot, c->may_lack_hash, &seed.kv, source_protocol, err);
 	if (r == 0)
 		r = sequences_raise(seed.kv, c->raise, &sequences, err);
 	if (r == 0)

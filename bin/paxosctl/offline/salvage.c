@@ -112,7 +112,8 @@ static int copy_store(struct kv *kv, struct kv_restore *to, struct err *err)
 	return r;
 }
 
-int salvage(const char *dir, struct kv_restore *to, struct err *err)
+int salvage(const char *dir, struct kv_restore *to,
+	    char protocol_out[static DATA_DIRECTORY_PROTOCOL_BYTES], struct err *err)
 {
 	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
 	struct cluster_state state = { 0 };
@@ -123,6 +124,7 @@ int salvage(const char *dir, struct kv_restore *to, struct err *err)
 	int r = common_inspect_directory(&directory, dir, err);
 
 	if (r == 0) {
+		memcpy(protocol_out, directory.protocol, sizeof(directory.protocol));
 		load_snapshot(dir, directory.member, &state);
 		r = wal_open(&wal,
 			     &(struct wal_config){ .dir = path,

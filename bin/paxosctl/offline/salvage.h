@@ -9,14 +9,18 @@
 
 #include "base/err.h"
 #include "core/kv/snapshot.h"
+#include "storage/data_directory.h"
 
 /*
  * Recover the store in dir and pass it to kv_restore_add on `to`. The caller finishes the restore.
+ * Store the member's protocol in protocol_out.
+ *
  * If the log is damaged, use the entries before the damage and print a warning. Return 0 or a
  * negative errno, which is -EBUSY if the member is running, and -EBADMSG if the log cannot make up
  * for an unreadable or missing snapshot.
  */
-int salvage(const char *dir, struct kv_restore *to, struct err *err)
+int salvage(const char *dir, struct kv_restore *to,
+	    char protocol_out[static DATA_DIRECTORY_PROTOCOL_BYTES], struct err *err)
 	__attribute__((warn_unused_result));
 
 #endif

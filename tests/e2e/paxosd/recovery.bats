@@ -127,3 +127,13 @@ leave_snapshot()
 	run -65 paxosctl restore old new
 	[ ! -e new ]
 }
+
+@test "recovery: restore keeps the protocol of a directory" {
+	leave_snapshot
+	paxosctl restore old new
+	launch default 1 -d new
+	reads "$HOLDFAST_STORE" color red
+	stop_member default
+	run -64 timeout 60 paxosd -l "$net.1:2379" -d new --protocol zab
+	assert_output_has 'created for protocol raft'
+}
