@@ -113,6 +113,20 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 		hints_replace_member(&setup->first, settings, log);
 }
 
+void hints_no_link(const char *why, const struct daemon_log *log)
+{
+	if (strcmp(why, "runs a different protocol") != 0)
+		return;
+	DAEMON_LOG(log, WARNING, "cluster",
+		   "a data directory keeps its first protocol; if the others have a quorum, stop "
+		   "the member that differs, correct its protocol setting, and replace it",
+		   "see", "member replace in paxosctl-cluster(1)");
+	DAEMON_LOG(log, WARNING, "cluster",
+		   "if the cluster has accepted no write since a restore, you can instead stop all "
+		   "members and repeat 'paxosctl restore' with --protocol",
+		   "see", "DISASTER RECOVERY in paxosctl-cluster(1)");
+}
+
 void hints_corrupt_records(uint64_t records, const struct daemon_log *log)
 {
 	char count[NUM_TEXT_BYTES];

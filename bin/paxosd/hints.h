@@ -34,4 +34,7 @@ void hints_store_full(bool *was_full, bool is_full, const struct daemon_log *log
 /* Log that the disk has stalled or recovered. *was_stalled holds the last logged state. */
 void hints_disk_stalled(bool *was_stalled, bool is_stalled, const struct daemon_log *log);
 
+/* Log the remedy, if one is known, for the reason that net/peer gives for a missing link. */
+void hints_no_link(const char *why, const struct daemon_log *log);
+
 #endif

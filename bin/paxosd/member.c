@@ -161,6 +161,8 @@ static void on_warning(void *arg, uint64_t peer, const struct address *address, 
 	else
 		DAEMON_LOG(m->log, WARNING, "peer", "no link", "member", name_of(m, peer),
 			   "address", address_text(address, text), "why", what);
+	if (peer != 0)
+		hints_no_link(what, m->log);
 }
 
 static void send_frame(void *arg, uint64_t peer, uint64_t session, uint8_t type,

@@ -137,3 +137,23 @@ leave_snapshot()
 	run -64 timeout 60 paxosd -l "$net.1:2379" -d new --protocol zab
 	assert_output_has 'created for protocol raft'
 }
+
+# Restore a cluster in which a and b run Raft, and c runs Paxos.
+launch_mixed()
+{
+	choose_net
+	launch old 1 --new
+	paxosctl snapshot -t 1m -s "http://$net.1:2379" saved
+	stop_member old
+	paxosctl restore --cluster "$(list_of a b c)" saved new
+	launch_as_is a 1 -d new/a --protocol raft
+	launch_as_is b 2 -d new/b --protocol raft
+	launch_as_is c 3 -d new/c
+	wait_until 120 paxosctl health -s "http://$net.1:2379,http://$net.2:2379"
+}
+
+# bats test_tags=slow
+@test "recovery: a member with a different protocol logs the remedy" {
+	launch_mixed
+	wait_until 120 grep 'correct its protocol setting, and replace it' c.log
+}
