@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
@@ -57,6 +58,8 @@ struct status_output {
 	size_t tls_refusals;
 	uint64_t cluster; /* the expected cluster ID; 0: not known yet */
 	bool is_split;
+	bool has_quorum; /* some server has one */
+	bool has_isolated; /* some server responds, but has no quorum */
 	size_t down, healthy;
 	uint64_t healthy_ids[LIMIT_ENDPOINTS]; /* by position in the store URL; 0: not healthy */
 };
@@ -196,6 +199,16 @@ static void probe(struct store_options options, const char *url, struct server_h
 		(void)request_one(&options, url, ask_status, read_problem, h);
 }
 
+/* Remove the hint that is meant for a client of one server. Return whether it was present. */
+static bool remove_majority_hint(struct err *failure)
+{
+	char *hint = strstr(failure->text, "; hint: a majority");
+
+	if (hint != NULL)
+		*hint = '\0';
+	return hint != NULL;
+}
+
 /* Probe a server, print its row and the reason for a failure, and count it. */
 static void examine(struct status_output *t, size_t position, const char *url)
 {
@@ -205,6 +218,10 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	struct row row;
 
 	probe(t->common->store, url, &h);
+	if (h.has_quorum)
+		t->has_quorum = true;
+	else if (remove_majority_hint(&h.failure) || h.member != 0)
+		t->has_isolated = true;
 	is_healthy = h.has_quorum && h.problem[0] == '\0';
 	is_down = !h.has_quorum && h.problem[0] == '\0';
 	if (h.cluster != 0)
@@ -323,6 +340,25 @@ static enum exit_code judge_without(const struct status_output *t, struct endpoi
 	return code;
 }
 
+/* Print the advice that follows from the responses of all servers together. */
+static void advise(const struct status_output *t)
+{
+	if (t->is_split) {
+		log_error("health: these servers belong to different clusters; hint: check the "
+			  "store URL and the data directories: a member may have kept its "
+			  "directory from before a restore, or have created a new cluster");
+	} else if (t->has_isolated && t->has_quorum) {
+		log_error("hint: the cluster has a quorum; see the failing member's log for why it "
+			  "cannot take part");
+	} else if (t->has_isolated) {
+		log_error("hint: a majority of the members must be running and connected; start "
+			  "those that are down, and check their logs");
+		log_error("hint: only if the data of a majority is permanently lost: stop all "
+			  "members, keep their data, and use 'paxosctl restore'; see DISASTER "
+			  "RECOVERY in paxosctl-cluster(1)");
+	}
+}
+
 static enum exit_code health_of_cluster(const struct health_config *c, struct out *out)
 {
 	struct status_output t = { .common = &c->common, .out = out };
@@ -341,12 +377,8 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 	else
 		code = t.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);
-	if (!t.is_split)
-		return code;
-	log_error("health: these servers belong to different clusters; hint: a member that "
-		  "lost its data may have created a new cluster; stop it and check its data "
-		  "directory");
-	return code == EXIT_YES ? EXIT_NO : code;
+	advise(&t);
+	return t.is_split && code == EXIT_YES ? EXIT_NO : code;
 }
 
 static enum exit_code run_health(const void *given, struct opt_operands operands, struct out *out)

@@ -157,3 +157,16 @@ launch_mixed()
 	launch_mixed
 	wait_until 120 grep 'correct its protocol setting, and replace it' c.log
 }
+
+# bats test_tags=slow
+@test "recovery: health mentions a majority and a restore only if no server has a quorum" {
+	launch_mixed
+	export HOLDFAST_STORE=http://$net.3:2379,http://$net.1:2379,http://$net.2:2379
+	run -1 paxosctl health -t 5s
+	[[ $output != *majority* ]] || fail "$output"
+	assert_output_has 'the cluster has a quorum'
+	stop_member a
+	stop_member b
+	run ! paxosctl health -t 2s
+	[[ $output == *'permanently lost: stop all members'*'paxosctl restore'* ]] || fail "$output"
+}

@@ -139,6 +139,7 @@ cluster_of()
 	[ "$(cut -f 2 <<<"$output" | uniq)" = ok ]
 	[ "$(cut -f 4 <<<"$output" | sort -u | wc -l)" = 2 ]
 	assert_stderr_has 'belong to different clusters'
+	assert_stderr_has 'from before a restore'
 
 	# The configuration file can select the cluster.
 	export XDG_CONFIG_HOME=$PWD
