@@ -245,13 +245,13 @@ refuses()
 	cmp "$1" before
 }
 
-# raise_format DIR: set the format in both copies within DIR/meta to 2.
+# raise_format DIR: set the format in both copies within DIR/meta to 3.
 raise_format()
 {
 	local at sum
 
 	for at in 0 4096; do
-		overwrite "$1/meta" $((at + 8)) 00000002
+		overwrite "$1/meta" $((at + 8)) 00000003
 		sum=$(tail -c +$((at + 5)) "$1/meta" | head -c 4092 | checksum crc32c)
 		overwrite "$1/meta" $at "$sum"
 	done
@@ -261,14 +261,14 @@ raise_format()
 	unpack paxosd
 	unpack tpc-coord
 	raise_format raft
-	refuses raft/meta 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+	refuses raft/meta 'unsupported format 3' paxosd --data raft -l 127.0.0.1:0
 	[[ $stderr != *replace* && $stderr != *restore* ]] # the hints for a corrupt directory
-	refuses raft/meta 'unsupported format 2' paxosctl verify raft
+	refuses raft/meta 'unsupported format 3' paxosctl verify raft
 	raise_format log/0
 	for verb in recover check list; do
-		refuses log/0/meta 'unsupported format 2' tpc-coord $verb --log log
+		refuses log/0/meta 'unsupported format 3' tpc-coord $verb --log log
 	done
-	refuses log/0/meta 'unsupported format 2' tpc-coord outcome --log log finished
+	refuses log/0/meta 'unsupported format 3' tpc-coord outcome --log log finished
 }
 
 @test "formats: a newer Redis store is refused" {
@@ -364,7 +364,7 @@ raise_format()
 
 	cp raft/meta meta
 	raise_format raft
-	refuses $segment 'unsupported format 2' paxosd --data raft -l 127.0.0.1:0
+	refuses $segment 'unsupported format 3' paxosd --data raft -l 127.0.0.1:0
 	cp meta raft/meta
 	soon_after check_member raft 42 raft
 	cmp -n 64 $segment intact
