@@ -8,6 +8,7 @@
 #include "base/redact.h"
 #include "base/url.h"
 #include "core/cluster/members.h"
+#include "net/address.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
 #include "member_change.h"
@@ -76,6 +77,13 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 	return print_all(c, cluster, out);
 }
 
+static bool is_wildcard(struct span address)
+{
+	struct address_list list = { .count = 0 };
+
+	return address_resolve(address, &list, NULL) == 0 && address_is_any(&list.all[0]);
+}
+
 /*
  * Convert an address, with or without a scheme, to a URL. It is validated before any change,
  * because a replacement removes the old member before it adds the new one.
@@ -87,6 +95,12 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 
 	if (url_scheme(given) == URL_HTTP)
 		address = url_after_scheme(address);
+	if (is_wildcard(address)) {
+		log_error("cannot use %s: it is a wildcard address; hint: specify an address that "
+			  "the other members can reach",
+			  given);
+		return false;
+	}
 	if (url_parse_host(address, &host) == NULL && host.port != 0 &&
 	    address.len + strlen("http://") < CORE_ADDRESS_BYTES_MAX) {
 		(void)snprintf(url, LIMIT_URL_BYTES, "http://%s", address.data);

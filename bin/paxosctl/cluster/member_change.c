@@ -72,22 +72,25 @@ static void suggest(const struct paxosctl_options *c, struct endpoints *cluster,
 	buf_release(&words);
 }
 
-/* Refuse a URL at which any member but self (0: none) listens for peers or clients. */
+static bool has_address(char *const *urls, size_t count, const char *url)
+{
+	for (size_t i = 0; i < count; i++)
+		if (member_is_same_address(url, urls[i]))
+			return true;
+	return false;
+}
+
+/* Refuse every client address, and the peer address of every member but self (0: none). */
 static enum exit_code check_address(const struct member_list *list, uint64_t self, const char *url)
 {
 	for (size_t i = 0; i < list->count; i++) {
 		const Api__Member *m = list->all[i];
-		bool is_used = false;
+		bool is_for_clients = has_address(m->clienturls, m->n_clienturls, url);
 
-		if (m->id == self)
-			continue;
-		for (size_t k = 0; k < m->n_peerurls; k++)
-			is_used = is_used || member_is_same_address(url, m->peerurls[k]);
-		for (size_t k = 0; k < m->n_clienturls; k++)
-			is_used = is_used || member_is_same_address(url, m->clienturls[k]);
-		if (is_used) {
-			log_error("cannot use %s: the address is in use by member %s", url,
-				  label_of(m));
+		if (is_for_clients ||
+		    (m->id != self && has_address(m->peerurls, m->n_peerurls, url))) {
+			log_error("cannot use %s: the address is in use by member %s%s", url,
+				  label_of(m), is_for_clients ? " for clients" : "");
 			return EXIT_NO;
 		}
 	}

@@ -20,7 +20,7 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 /* Remove a member. */
 enum exit_code member_remove(struct endpoints *cluster, const char *who);
 
-/* Change a member's peer URL. Return EXIT_NO if another member has that address. */
+/* Change a member's peer URL. Return EXIT_NO if the address is otherwise in use. */
 enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
 
 /*
@@ -35,8 +35,8 @@ enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints
  * URL if url is NULL. Print the learner's row, then wait as member_promote does. A call never
  * resumes an earlier one.
  *
- * Change nothing and return EXIT_NO if the member is a running voter, or if another member has
- * the address or is a learner.
+ * Change nothing and return EXIT_NO if the member is a running voter, if the address is otherwise
+ * in use, or if another member is a learner.
  */
 enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
 			      const char *who, const char *url, struct out *out);

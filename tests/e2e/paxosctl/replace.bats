@@ -50,6 +50,22 @@ refuses()
 	done
 }
 
+@test "member: the member's own client address and wildcards are refused" {
+	local action address
+
+	lose_c
+	for action in update replace; do
+		refuses 'in use by member c for clients' "$action" c "$net.3:2379"
+	done
+	for action in update replace add; do
+		for address in 0.0.0.0:2380 'http://[::]:2380' 0:2380; do
+			run_tool paxosctl member -t 1m "$action" c "$address"
+			assert_status 64
+			assert_stderr_has 'wildcard'
+		done
+	done
+}
+
 @test "member replace: nothing is removed unless a successor can be added" {
 	lose_c
 	refuses 'running voter' replace b
