@@ -413,6 +413,12 @@ enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints
 	uint64_t id = member_find(&list, who);
 	const Api__Member *old = member_of_id(&list, id);
 
+	if (member_is_ambiguous(&list, who)) {
+		log_error("cannot replace %s: more than one member matches; hint: specify its ID "
+			  "or peer URL",
+			  who);
+		code = EXIT_NO;
+	}
 	if (url == NULL && old != NULL && old->n_peerurls == 1)
 		url = old->peerurls[0];
 	if (code == EXIT_YES && url != NULL)

@@ -91,10 +91,10 @@ void member_list_release(struct member_list *list)
 	list->count = 0;
 }
 
-uint64_t member_find(const struct member_list *list, const char *wanted)
+static size_t count_matches(const struct member_list *list, const char *wanted, uint64_t *id_out)
 {
 	const Api__Member *at_url = member_at_url(list, wanted);
-	uint64_t number = 0, found = 0;
+	uint64_t number = 0;
 	size_t count = 0;
 
 	if (num_parse(span_str(wanted), 1, UINT64_MAX, &number) < 0)
@@ -104,10 +104,24 @@ uint64_t member_find(const struct member_list *list, const char *wanted)
 
 		if (strcmp(m->name, wanted) != 0 && m != at_url && (number == 0 || m->id != number))
 			continue;
-		found = m->id;
+		*id_out = m->id;
 		count++;
 	}
-	return count == 1 ? found : 0;
+	return count;
+}
+
+uint64_t member_find(const struct member_list *list, const char *wanted)
+{
+	uint64_t id = 0;
+
+	return count_matches(list, wanted, &id) == 1 ? id : 0;
+}
+
+bool member_is_ambiguous(const struct member_list *list, const char *wanted)
+{
+	uint64_t id;
+
+	return count_matches(list, wanted, &id) > 1;
 }
 
 const Api__Member *member_of_id(const struct member_list *list, uint64_t id)

@@ -31,6 +31,9 @@ void member_list_release(struct member_list *list);
 /* Return the ID of the member with this ID, name or peer URL, or 0 unless exactly one matches. */
 uint64_t member_find(const struct member_list *list, const char *wanted);
 
+/* Return whether more than one member has this ID, name or peer URL. */
+bool member_is_ambiguous(const struct member_list *list, const char *wanted);
+
 /* Return the member with this ID or peer URL, or NULL. The list owns the result. */
 const Api__Member *member_of_id(const struct member_list *list, uint64_t id);
 const Api__Member *member_at_url(const struct member_list *list, const char *url);

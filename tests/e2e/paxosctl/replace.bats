@@ -66,6 +66,16 @@ refuses()
 	done
 }
 
+@test "member replace: an ambiguous name is not reported as missing" {
+	local id
+
+	lose_c
+	id=$(paxosctl member -t 1m | awk '$2 == "c" { print $1 }')
+	paxosctl member add -t 1m "$id" "$net.4:2380"
+	refuses 'more than one member matches' replace "$id" "$net.3:2380"
+	[[ $stderr != *'member add'* ]]
+}
+
 @test "member replace: nothing is removed unless a successor can be added" {
 	lose_c
 	refuses 'running voter' replace b
