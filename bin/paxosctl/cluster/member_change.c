@@ -121,57 +121,53 @@ static uint64_t look_up(struct endpoints *cluster, const char *who, const char *
 
 /* --- Adding */
 
-struct new_member {
-	const char *name, *url;
-};
-
 /* Refuse a name or URL that is in use, because it would make lookups ambiguous. */
-static enum exit_code check_new_member(struct endpoints *cluster, const struct new_member *r)
+static enum exit_code check_new_member(struct endpoints *cluster, const char *name, const char *url)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
 	enum exit_code code = store_report_answer(member_list_read(&list, cluster, &err), &err);
 
 	for (size_t i = 0; i < list.count && code == EXIT_YES; i++) {
-		if (strcmp(label_of(list.all[i]), r->name) == 0) {
-			log_error("cannot add member %s: the name is in use", r->name);
+		if (strcmp(label_of(list.all[i]), name) == 0) {
+			log_error("cannot add member %s: the name is in use", name);
 			code = EXIT_NO;
 		}
 	}
 	if (code == EXIT_YES)
-		code = check_address(&list, 0, r->url);
+		code = check_address(&list, 0, url);
 	member_list_release(&list);
 	return code;
 }
 
 /* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
 static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cluster,
-			  const struct new_member *r, struct out *out, uint64_t *id_out)
+			  const char *name, const char *url, struct out *out, uint64_t *id_out)
 {
 	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/add", member_add, request);
 	struct member_list list = { .count = 0 };
 	const Api__Member *added = NULL;
-	char *url = message_text(r->url);
+	char *peer_url = message_text(url);
 	enum store_result result;
 	struct err err, list_err;
-	enum exit_code code = check_new_member(cluster, r);
+	enum exit_code code = check_new_member(cluster, name, url);
 
 	if (code != EXIT_YES)
 		return code;
 	(void)err_set(&list_err, -ENOENT, "another command has removed the new member");
 	request.n_peerurls = 1;
-	request.peerurls = &url;
+	request.peerurls = &peer_url;
 	request.islearner = true;
-	request.name = message_text(r->name);
+	request.name = message_text(name);
 	result = post(cluster, call, &err);
 	if ((result == STORE_DONE || result == STORE_REFUSED) &&
 	    member_list_read(&list, cluster, &list_err) == STORE_DONE)
-		added = member_at_url(&list, r->url);
-	if (added != NULL && (added->name[0] == '\0' || strcmp(added->name, r->name) == 0)) {
+		added = member_at_url(&list, url);
+	if (added != NULL && (added->name[0] == '\0' || strcmp(added->name, name) == 0)) {
 		result = STORE_DONE;
 		*id_out = added->id;
-		member_print(c, added, r->name, out);
+		member_print(c, added, name, out);
 		(void)row_flush(out); /* errors are reported at exit */
 	} else if (result == STORE_DONE) {
 		err = list_err;
@@ -186,7 +182,7 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 {
 	uint64_t id;
 
-	return add(c, cluster, &(struct new_member){ .name = name, .url = url }, out, &id);
+	return add(c, cluster, name, url, out, &id);
 }
 
 /* --- Removing */
@@ -396,8 +392,7 @@ static enum exit_code replace(const struct paxosctl_options *c, struct endpoints
 			"its data directory, and start it",
 			label_of(old));
 	if (code == EXIT_YES)
-		code = add(c, cluster, &(struct new_member){ .name = old->name, .url = url }, out,
-			   &id);
+		code = add(c, cluster, old->name, url, out, &id);
 	if (code == EXIT_YES)
 		return await_voter(c, cluster, old->name[0] == '\0' ? url : old->name, id);
 	suggest_add(c, cluster, old->name, url);
