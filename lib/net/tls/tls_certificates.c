@@ -460,6 +460,20 @@ static uint64_t earliest_expiry_s(const STACK_OF(X509) * chain, bool is_overdue_
 	return earliest_s;
 }
 
+bool tls_certificates_has_expired_issuer(const STACK_OF(X509) * chain)
+{
+	const struct loader l = { .lib = tls_library_load(NULL), .now_s = clock_wall_ms() / 1000 };
+	const OPENSSL_STACK *stack = (const OPENSSL_STACK *)chain;
+
+	for (int i = 1; i < l.lib->OPENSSL_sk_num(stack); i++) {
+		const X509 *issuer = l.lib->OPENSSL_sk_value(stack, i);
+
+		if (seconds_of(&l, l.lib->X509_get0_notAfter(issuer)) <= l.now_s)
+			return true;
+	}
+	return false;
+}
+
 uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain)
 {
 	return earliest_expiry_s(chain, false);

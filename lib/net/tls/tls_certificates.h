@@ -30,6 +30,9 @@ bool tls_certificates_accept_id(const SSL_CTX *context, const char *id);
 /* Return the earliest expiry in chain, in seconds since the epoch, or 0 if chain is empty. */
 uint64_t tls_certificates_expiry_s(const STACK_OF(X509) * chain);
 
+/* Return whether any certificate in chain but the first has expired. chain may be NULL. */
+bool tls_certificates_has_expired_issuer(const STACK_OF(X509) * chain);
+
 /*
  * Return whether a certificate with these dates is overdue for renewal, which means in the last
  * sixth of its lifetime. Automatic renewal usually happens while a third remains.

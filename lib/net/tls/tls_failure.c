@@ -6,6 +6,8 @@
 
 #include <errno.h>
 
+#include "net/tls/tls_certificates.h"
+
 #include "base/banned.h"
 
 #define ALERT(number) (SSL_AD_REASON_OFFSET + (number))
@@ -129,6 +131,9 @@ int tls_failure_explain(const struct tls_binding *b, unsigned long error,
 
 	if (b->uses_key)
 		why = explain_key(b, reason, verified);
+	else if (verified == X509_V_ERR_CERT_HAS_EXPIRED &&
+		 tls_certificates_has_expired_issuer(lib->SSL_get0_verified_chain(b->ssl)))
+		why = "'s certificate is issued by a CA that has expired";
 	else if (verified != X509_V_OK)
 		why = look_up(refusals, verified);
 	else

@@ -127,6 +127,17 @@ start_nginx()
 	assert_output_has 'issued for another name'
 }
 
+@test "tls clients: an expired CA is distinguished from an expired server certificate" {
+	make_ca old
+	make_certificate old current server
+	openssl x509 -x509toreq -in old.pem -signkey old.key -out old.csr
+	echo 'basicConstraints = CA:TRUE' >extensions
+	openssl ca -batch -notext -config old.ca/config -selfsign -in old.csr -out lapsed.pem \
+		-extfile extensions -startdate 20200101000000Z -enddate 20200201000000Z
+	serve current
+	all_refuse "the server's certificate is issued by a CA that has expired" --tls-ca lapsed.pem
+}
+
 @test "tls clients: a refused client certificate is reported, in TLS 1.2 and 1.3" {
 	local refused='the server refused our certificate: it is'
 
