@@ -67,7 +67,7 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 	case PROMOTE:
 		return member_promote(c, cluster, words[0]);
 	case UPDATE:
-		return member_update(cluster, words[0], words[1]);
+		return member_update(c, cluster, words[0], words[1]);
 	case REPLACE:
 		return member_replace(c, cluster, words[0], words[1], out);
 	case LIST:

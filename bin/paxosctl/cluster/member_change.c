@@ -97,26 +97,71 @@ static enum exit_code check_address(const struct member_list *list, uint64_t sel
 	return EXIT_YES;
 }
 
-/*
- * Return a member's ID, and check that it may move to url unless that is NULL. On failure, print an
- * error, set *code_out and return 0.
- */
-static uint64_t look_up(struct endpoints *cluster, const char *who, const char *url,
-			enum exit_code *code_out)
+/* Read the list and return a member of it. On failure, print an error and return NULL. */
+static const Api__Member *look_up(struct endpoints *cluster, struct member_list *list,
+				  const char *who, enum exit_code *code_out)
 {
-	struct member_list list = { .count = 0 };
+	const Api__Member *member;
 	struct err err;
+
+	*code_out = store_report_answer(member_list_read(list, cluster, &err), &err);
+	member = member_of_id(list, member_find(list, who));
+	if (*code_out == EXIT_YES && member == NULL)
+		*code_out = report_no_match(who);
+	return member;
+}
+
+/* --- Detecting a running member */
+
+static void read_id(void *arg, const struct server_response *responses)
+{
+	uint64_t *id = arg;
+
+	if (responses->answer != NULL)
+		*id = etcd_header(responses->answer)->member_id;
+}
+
+/* Return whether a member responds at one of its client URLs. */
+static bool is_alive(const struct paxosctl_options *c, const struct endpoints *cluster,
+		     const Api__Member *member)
+{
+	struct store_options options = c->store;
+	char url[LIMIT_URL_BYTES];
 	uint64_t id = 0;
 
-	*code_out = store_report_answer(member_list_read(&list, cluster, &err), &err);
-	if (*code_out == EXIT_YES) {
-		id = member_find(&list, who);
-		*code_out = id == 0 ? report_no_match(who) : EXIT_YES;
-	}
-	if (*code_out == EXIT_YES && url != NULL)
-		*code_out = check_address(&list, id, url);
-	member_list_release(&list);
-	return *code_out == EXIT_YES ? id : 0;
+	options.timeout_ms = ALIVE_MS;
+	for (size_t i = 0; i < member->n_clienturls && id != member->id; i++)
+		(void)request_one(&options, request_member_url(cluster, member->clienturls[i], url),
+				  ask_status, read_id, &id);
+	return id == member->id;
+}
+
+/* Return whether the server is the member or has a link to it. etcd does not report its links. */
+static bool is_linked(const Api__StatusResponse *status, const Api__Member *member)
+{
+	for (size_t i = 0; i < status->n_unlinked; i++)
+		if (strcmp(status->unlinked[i], member->name) == 0)
+			return false;
+	return status->name[0] != '\0';
+}
+
+/* Find out whether a member runs. Ask the cluster too, because this host may not reach it. */
+static enum exit_code probe(const struct paxosctl_options *c, struct endpoints *cluster,
+			    const Api__Member *member, bool *is_running_out)
+{
+	struct arena arena = ARENA_INIT;
+	struct etcd_call call = ask_status;
+	struct endpoints_response answer;
+	enum exit_code code;
+	struct err err;
+
+	call.arena = &arena;
+	code = store_report_answer(endpoints_request(cluster, &call, &answer, &err), &err);
+	if (code == EXIT_YES)
+		*is_running_out = is_linked((const Api__StatusResponse *)answer.message, member) ||
+				  is_alive(c, cluster, member);
+	arena_release(&arena);
+	return code;
 }
 
 /* --- Adding */
@@ -207,25 +252,55 @@ static enum exit_code remove_id(struct endpoints *cluster, uint64_t id)
 enum exit_code member_remove(struct endpoints *cluster, const char *who)
 {
 	enum exit_code code;
-	uint64_t id = look_up(cluster, who, NULL, &code);
+	struct member_list list = { .count = 0 };
+	const Api__Member *member = look_up(cluster, &list, who, &code);
 
-	return id == 0 ? code : remove_id(cluster, id);
+	if (member != NULL)
+		code = remove_id(cluster, member->id);
+	member_list_release(&list);
+	return code;
 }
 
 /* --- Updating and promoting */
 
-enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url)
+/* A running member may have moved already, or may have been named by mistake, so only warn. */
+static enum exit_code update(const struct paxosctl_options *c, struct endpoints *cluster,
+			     const Api__Member *old, const char *url)
 {
 	Api__MemberUpdateRequest request = API__MEMBER_UPDATE_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/update", member_update, request);
 	char *new_url = message_text(url);
-	enum exit_code code;
+	enum exit_code code = EXIT_YES;
+	bool is_running = false;
 	struct err err;
 
-	request.id = look_up(cluster, who, url, &code);
+	request.id = old->id;
 	request.n_peerurls = 1;
 	request.peerurls = &new_url;
-	return request.id == 0 ? code : store_report_answer(post(cluster, call, &err), &err);
+	if (old->n_peerurls > 0 && !has_address(old->peerurls, old->n_peerurls, url))
+		code = probe(c, cluster, old, &is_running);
+	if (code == EXIT_YES)
+		code = store_report_answer(post(cluster, call, &err), &err);
+	if (code == EXIT_YES && is_running)
+		log_warning("member %s is running, and its peer URL was %s; hint: if you meant "
+			    "another member, change it back",
+			    label_of(old), old->peerurls[0]);
+	return code;
+}
+
+enum exit_code member_update(const struct paxosctl_options *c, struct endpoints *cluster,
+			     const char *who, const char *url)
+{
+	enum exit_code code;
+	struct member_list list = { .count = 0 };
+	const Api__Member *old = look_up(cluster, &list, who, &code);
+
+	if (old != NULL)
+		code = check_address(&list, old->id, url);
+	if (old != NULL && code == EXIT_YES)
+		code = update(c, cluster, old, url);
+	member_list_release(&list);
+	return code;
 }
 
 /* Report a learner that has not caught up. The cause is usually on the new member's host. */
@@ -295,59 +370,19 @@ enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints
 
 /* --- Replacing */
 
-static void read_id(void *arg, const struct server_response *responses)
-{
-	uint64_t *id = arg;
-
-	if (responses->answer != NULL)
-		*id = etcd_header(responses->answer)->member_id;
-}
-
-/* Return whether a member responds at one of its client URLs. */
-static bool is_alive(const struct paxosctl_options *c, const struct endpoints *cluster,
-		     const Api__Member *member)
-{
-	struct store_options options = c->store;
-	char url[LIMIT_URL_BYTES];
-	uint64_t id = 0;
-
-	options.timeout_ms = ALIVE_MS;
-	for (size_t i = 0; i < member->n_clienturls && id != member->id; i++)
-		(void)request_one(&options, request_member_url(cluster, member->clienturls[i], url),
-				  ask_status, read_id, &id);
-	return id == member->id;
-}
-
-/* Return whether the server is the member or has a link to it. etcd does not report its links. */
-static bool is_linked(const Api__StatusResponse *status, const Api__Member *member)
-{
-	for (size_t i = 0; i < status->n_unlinked; i++)
-		if (strcmp(status->unlinked[i], member->name) == 0)
-			return false;
-	return status->name[0] != '\0';
-}
-
-/* Refuse a running voter. Ask the cluster too, because this host may be unable to reach it. */
+/* Refuse a running voter. */
 static enum exit_code check_stopped(const struct paxosctl_options *c, struct endpoints *cluster,
 				    const Api__Member *voter)
 {
-	struct arena arena = ARENA_INIT;
-	struct etcd_call call = ask_status;
-	struct endpoints_response answer;
-	enum exit_code code;
-	struct err err;
+	bool is_running = false;
+	enum exit_code code = probe(c, cluster, voter, &is_running);
 
-	call.arena = &arena;
-	code = store_report_answer(endpoints_request(cluster, &call, &answer, &err), &err);
-	if (code == EXIT_YES && (is_linked((const Api__StatusResponse *)answer.message, voter) ||
-				 is_alive(c, cluster, voter))) {
-		log_error("cannot replace %s: it is a running voter; hint: to move a healthy "
-			  "member, use 'member add' and then 'member remove'",
-			  label_of(voter));
-		code = EXIT_NO;
-	}
-	arena_release(&arena);
-	return code;
+	if (!is_running)
+		return code;
+	log_error("cannot replace %s: it is a running voter; hint: to move a healthy "
+		  "member, use 'member add' and then 'member remove'",
+		  label_of(voter));
+	return EXIT_NO;
 }
 
 /* Check that old may be removed, and that the cluster will then have room for a learner. */

@@ -20,8 +20,9 @@ enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cl
 /* Remove a member. */
 enum exit_code member_remove(struct endpoints *cluster, const char *who);
 
-/* Change a member's peer URL. Return EXIT_NO if the address is otherwise in use. */
-enum exit_code member_update(struct endpoints *cluster, const char *who, const char *url);
+/* Change a member's peer URL, and warn if it is running. Return EXIT_NO if the URL is in use. */
+enum exit_code member_update(const struct paxosctl_options *c, struct endpoints *cluster,
+			     const char *who, const char *url);
 
 /*
  * Wait until a member is a voter, requesting its promotion if necessary. Return EXIT_NO if it has

@@ -76,6 +76,17 @@ refuses()
 	[[ $stderr != *'member add'* ]]
 }
 
+@test "member update: a warning names the old address of a running member" {
+	lose_c
+	run -0 paxosctl member update -t 1m b "$net.2:2380"
+	[ -z "$output" ]
+	run -0 paxosctl member update -t 1m c "$net.4:2380"
+	[ -z "$output" ]
+	run_tool paxosctl member update -t 1m b "$net.5:2380"
+	assert_status 0
+	assert_stderr_has "member b is running, and its peer URL was http://$net.2:2380"
+}
+
 @test "member replace: nothing is removed unless a successor can be added" {
 	lose_c
 	refuses 'running voter' replace b
