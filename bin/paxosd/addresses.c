@@ -57,6 +57,7 @@ void addresses_report(const struct settings *settings, const struct cluster_memb
 
 /*
  * Listen at the addresses of urls that are not in *bound, the result of an earlier call or empty.
+ * On failure, *bound is unchanged.
  */
 static int listen_at(const struct settings *settings, const char *urls, struct peer_net *peers,
 		     struct address_list *bound, struct err *err)
@@ -70,7 +71,12 @@ static int listen_at(const struct settings *settings, const char *urls, struct p
 		address_list_add(&all, &found.all[i]);
 	for (uint32_t i = bound->count; i < all.count; i++)
 		address_list_add(&fresh, &all.all[i]);
-	return r < 0 || fresh.count == 0 ? r : peer_net_listen(peers, &fresh, bound, err);
+	if (r < 0 || fresh.count == 0)
+		return r;
+	r = peer_net_listen(peers, &fresh, &found, err);
+	if (r == 0)
+		*bound = found;
+	return r;
 }
 
 /* Return whether --cluster gives a recorded address of self to any member. */

@@ -25,11 +25,11 @@ list_at()
 	echo "a=$net.$1:2380,b=$net.$2:2380,c=$net.$3:2380"
 }
 
-# start_at NAME CLIENT-ADDRESS LIST: restart a member without --listen-peer.
+# start_at NAME CLIENT-ADDRESS LIST [OPTION...]: restart a member without --listen-peer.
 start_at()
 {
 	: >"$1.log"
-	paxosd -n "$1" -l "$2" --cluster "$3" 2>"$1.log" 3>&- 4>&- &
+	paxosd -n "$1" -l "$2" --cluster "${@:3}" 2>"$1.log" 3>&- 4>&- &
 	declare -g "pid_$1=$!"
 	echo "$!" >>pids
 	wait_until 120 has_launched "$1" "$!"
@@ -50,6 +50,11 @@ serve()
 row_has()
 {
 	paxosctl member -t 5s | grep $'\t'"$1"$'\t' | grep -qF "$2"
+}
+
+make_key()
+{
+	(umask 077 && od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >key)
 }
 
 # accepts HOST: succeed if a process listens for peers on this host.
@@ -137,4 +142,22 @@ accepts()
 	accepts 4
 	wait_until 120 serve 4
 	[ "$(roles)" = $'a\tvoter\nb\tvoter\nc\tvoter' ]
+}
+
+@test "addresses: a member that was added with a wrong address joins at its configured one" {
+	make_key # without a key, only loopback addresses are tried
+	launch_three --key-file key
+	wait_until 120 serve 1 2 3
+	stop_member c
+	rm -r c.paxosd
+	HOLDFAST_STORE=http://$net.1:2379
+	paxosctl member remove -t 2m c
+	paxosctl member add -t 2m c 192.0.2.1:2380
+	start_at c "$net.3:2379" "$(list_at 1 2 3)" --key-file key
+	accepts 3
+	paxosctl member promote -t 2m c
+	wait_until 120 paxosctl member update -t 5s c "$net.3:2380"
+	stop_member c
+	start_at c "$net.3:2379" "$(list_at 1 2 3)" --key-file key
+	wait_until 120 serve 3
 }
