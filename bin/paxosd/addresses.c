@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "net/peer/probe.h"
 #include "identity.h"
 
 #include "base/banned.h"
@@ -54,6 +55,44 @@ void addresses_report(const struct settings *settings, const struct cluster_memb
 }
 
 /* --- Listening. */
+
+/*
+ * --listen-peer alone counts only against a numeric address. With a recorded name, it is the usual
+ * way to start without waiting for a name server.
+ */
+static bool listens_elsewhere(const struct settings *settings, const struct cluster_member *self)
+{
+	struct address recorded;
+
+	if (find_differing(settings, self) != NULL)
+		return true;
+	return settings->config->listen_peer != NULL &&
+	       address_parse(cluster_member_address(self->peer_urls), &recorded) &&
+	       !address_equal(&recorded, &settings->peers.all[0]);
+}
+
+int addresses_check_vacated(const struct settings *settings, const struct cluster_member *self,
+			    const struct data_directory *directory, struct err *err)
+{
+	const struct peer_config config = { .cluster = directory->cluster,
+					    .self = directory->member,
+					    .protocol = directory->protocol,
+					    .keys = settings->credentials.peers };
+	struct address_list recorded = { .count = 0 };
+	char text[ADDRESS_TEXT_BYTES];
+
+	if (!listens_elsewhere(settings, self) ||
+	    address_resolve_urls(span_str(self->peer_urls), &recorded, NULL) < 0)
+		return 0;
+	for (uint32_t i = 0; i < recorded.count; i++)
+		if (peer_probe_finds_self(&config, &recorded.all[i]))
+			return err_set(err, -EADDRINUSE,
+				       "%s is still running at %s; hint: to move it, stop it and "
+				       "then move its current data directory; to copy a cluster, "
+				       "restore a snapshot",
+				       self->name, address_text(&recorded.all[i], text));
+	return 0;
+}
 
 /*
  * Listen at the addresses of urls that are not in *bound, the result of an earlier call or empty.

@@ -11,6 +11,7 @@
 
 #include "daemon/log.h"
 #include "net/peer/peer.h"
+#include "data_setup.h"
 #include "settings.h"
 
 /* Pass the addresses of a member of the log to peer_net_put, unless it has none. */
@@ -25,9 +26,19 @@ void addresses_report(const struct settings *settings, const struct cluster_memb
 		      const struct cluster_member *recorded, const struct daemon_log *log);
 
 /*
- * Listen for peers at --listen-peer or the port that --dev reserved, or else at whichever of this member's addresses can be bound.
- * self is this member's entry in the log. Its peer_urls are replaced by the configured address if
- * the member listens there, on this host. This may block to resolve names.
+ * Return -EADDRINUSE if this member is about to listen away from the address in self, its entry in
+ * the log, and the same member still answers there. Otherwise return 0. This blocks, and must
+ * precede addresses_listen and any contact with peers, which would take a copy for the original.
+ */
+int addresses_check_vacated(const struct settings *settings, const struct cluster_member *self,
+			    const struct data_directory *directory, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Listen for peers at --listen-peer or the port that --dev reserved, or else at whichever of this
+ * member's addresses can be bound. self is this member's entry in the log. Its peer_urls are
+ * replaced by the configured address if the member listens there, on this host. This may block to
+ * resolve names.
  *
  * Return 0, or a negative errno if the member has addresses but can use none.
  */

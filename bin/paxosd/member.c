@@ -656,7 +656,9 @@ static int listen_to_peers(struct member_context *m, struct err *err)
 
 	if (recorded != NULL)
 		memcpy(m->self.peer_urls, recorded->peer_urls, sizeof(m->self.peer_urls));
-	r = addresses_listen(m->settings, &m->self, m->peers, m->log, err);
+	r = addresses_check_vacated(m->settings, &m->self, &m->data.directory, err);
+	if (r == 0)
+		r = addresses_listen(m->settings, &m->self, m->peers, m->log, err);
 	if (r < 0)
 		return err_wrap(err, r, "members");
 	return reconfigure_replica(m, m->settings->config, err);

@@ -161,3 +161,29 @@ accepts()
 	start_at c "$net.3:2379" "$(list_at 1 2 3)" --key-file key
 	wait_until 120 serve 3
 }
+
+# refuses_copy [OPTION...]: assert that a copy of c does not start while c runs.
+refuses_copy()
+{
+	paxosd -n c -d copy -l "$net.4:2379" "$@" 2>copy.log 3>&- 4>&- &
+	echo "$!" >>pids
+	wait_until 120 has_launched copy "$!"
+	grep "cannot start.*c is still running at $net.3:2380" copy.log || fail "$(cat copy.log)"
+	if wait "$!"; then fail 'the copy exited with status 0'; fi
+}
+
+@test "addresses: a copy of a running member does not start elsewhere, with or without a key" {
+	make_key
+	for key in '' --key-file=key; do
+		launch_three ${key:+"$key"}
+		wait_until 120 serve 1 2 3
+		stop_member c
+		cp -a c.paxosd copy
+		launch_as_is c 3 ${key:+"$key"}
+		refuses_copy --cluster "$(list_at 1 2 4)" ${key:+"$key"}
+		refuses_copy --listen-peer "$net.4:2380" ${key:+"$key"}
+		wait_until 120 serve 1 2 3
+		stop_members
+		rm -r copy
+	done
+}

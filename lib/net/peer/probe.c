@@ -1,0 +1,77 @@
+/*
+ * The probe has its own loop, so that the caller's timers cannot contact a peer in the meantime.
+ */
+#include "net/peer/probe.h"
+
+#include "net/peer/link.h"
+#include "net/socket.h"
+
+#include "base/banned.h"
+
+enum {
+	PROBE_MS = 2000
+};
+
+struct probe {
+	struct peer_config config;
+	struct link *link;
+	bool is_found;
+};
+
+static const char *validate_hello(struct link *l, const struct frame_hello *hello)
+{
+	struct probe *p = l->owner->config->arg;
+
+	p->is_found = hello->cluster == p->config.cluster && hello->from == p->config.self;
+	return "was only probed";
+}
+
+static void ignore_warning(const struct link *l, const char *what)
+{
+	(void)l;
+	(void)what;
+}
+
+static void ignore_broken(struct peer_net *net)
+{
+	(void)net;
+}
+
+static void on_timeout(void *arg)
+{
+	loop_stop(arg);
+}
+
+static void stop_if_broken(void *arg)
+{
+	struct probe *p = arg;
+
+	if (p->link->is_broken)
+		loop_stop(p->config.loop);
+}
+
+bool peer_probe_finds_self(const struct peer_config *config, const struct address *address)
+{
+	struct loop *loop = loop_new();
+	struct loop_timer *timeout = loop_timer_new(loop, on_timeout, loop);
+	struct probe p = { .config = *config };
+	const struct link_owner owner = { .config = &p.config,
+					  .validate_hello = validate_hello,
+					  .on_warning = ignore_warning,
+					  .on_broken = ignore_broken };
+	int fd = socket_connect(address);
+
+	p.config.loop = loop;
+	p.config.arg = &p;
+	p.link = fd < 0 ? NULL : link_new(&owner, fd, config->self, 0);
+	if (p.link != NULL) {
+		loop_timer_set(timeout, loop_now_ms(loop) + PROBE_MS);
+		loop_before_sleep(loop, stop_if_broken, &p);
+		(void)loop_run(loop);
+		loop_remove_hook(loop, stop_if_broken, &p);
+		link_free(p.link);
+	}
+	loop_timer_free(timeout);
+	loop_free(loop);
+	return p.is_found;
+}
