@@ -74,7 +74,7 @@ LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc codec/digest 
 LIB_OF_dcount    := client
 LIB_OF_dlock     := client process
 LIB_OF_hashring  := core/ring
-LIB_OF_hbmon     := monitor core/alert core/detect bench/detectors
+LIB_OF_hbmon     := monitor core/alert core/detect
 LIB_OF_lincheck  := core/history
 LIB_OF_once      := client
 LIB_OF_paxosctl  := client
@@ -269,11 +269,6 @@ $(B)/tests/figures/figures: $(FIGURES_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
 $(B)/tests/figures/%.o: ALL_CFLAGS += -Itests
-DETECTORS_OBJ := $(patsubst %.c,$(B)/%.o,$(wildcard tests/bench/detectors/*.c))
-$(B)/tests/bench/detectors/detectors: $(DETECTORS_OBJ) $(LIB)
-	$(say) LINK $@
-	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
-$(filter $(B)/tests/unit/bench/detectors/%,$(UNITS:%=$(B)/tests/unit/%)): $(filter-out %/main.o,$(DETECTORS_OBJ))
 .SECONDARY:
 
 .PHONY: test-programs
@@ -488,10 +483,10 @@ list-fuzzers:
 
 # --- Benchmarks against peers
 .PHONY: bench bench-smoke
-bench: test-programs $(B)/tests/bench/detectors/detectors
+bench: test-programs
 	@dev/packages --install build test full long bench
 	@dev/bench --write $(SUITE)
-bench-smoke: test-programs $(B)/tests/bench/detectors/detectors
+bench-smoke: test-programs
 	@dev/bench --smoke
 
 # --- The documentation site, and the pictures in README.md

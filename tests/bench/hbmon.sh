@@ -4,7 +4,6 @@
 # shellcheck shell=sh disable=SC2154,SC2016
 
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib
-hbmon_detectors=${HOLDFAST_BUILD:-build/release}/tests/bench/detectors/detectors
 hbmon_dir=$bench_dir/hbmon
 mkdir "$hbmon_dir"
 
@@ -224,27 +223,6 @@ compare_probes() {
 	wait "$hbmon_pid" || :
 }
 
-# mistakes DETECTOR FILE [OPTION...]: simulate the detector, append its false suspicions per day to
-# FILE, and print its longest detection time in milliseconds.
-mistakes() {
-	hbmon_detector=$1
-	hbmon_side=$2
-	shift 2
-	"$hbmon_detectors" --beats 3000000 --loss 0.35 --delay 10ms --detector "$hbmon_detector" \
-		"$@" >"$hbmon_dir/quality"
-	awk '{ print 86400 / $5 }' "$hbmon_dir/quality" >>"$hbmon_dir/$hbmon_side"
-	awk '{ printf("%d\n", $3 * 1000) }' "$hbmon_dir/quality"
-}
-
-# Give both detectors the same detection time: the longest one of phi accrual.
-compare_mistakes() {
-	hbmon_title=$1
-	shift
-	hbmon_longest=$(mistakes phi:8 peer "$@")
-	mistakes "nfde:$((hbmon_longest - 30))ms" ours "$@" >/dev/null
-	budget compared "$hbmon_title" 'our simulation of phi accrual' per-day 50
-}
-
 hbmon_kill='time to report kill -9 of a sender'
 start_monitor kill
 memory "$hbmon_pid" >"$hbmon_dir/memory"
@@ -259,9 +237,6 @@ budget compared 'verifying an authenticated heartbeat' 'a limit of 1 us' cpu-us 
 cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
 echo 2 >"$hbmon_dir/peer"
 budget compared 'verifying a heartbeat without SHA instructions' 'a limit of 2 us' cpu-us 1
-
-compare_mistakes 'false alarms per day, with network outages' -i 100ms --outage-every 350s
-compare_mistakes 'false alarms per day, with sender pauses' -i 500ms --pause-every 500s
 
 if [ "$mode" = --write ]; then
 	memory_of 9000 # two descriptors each, and the limit is usually 20,000

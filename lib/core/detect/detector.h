@@ -11,7 +11,7 @@
  * The algorithm is NFD-E (Chen, Toueg and Aguilera, IEEE Transactions on Computers 51(5), 2002,
  * section 6), which predicts arrivals from the mean delay of recent heartbeats. One early or late
  * heartbeat therefore barely moves the next deadline, and the detection time is bounded regardless
- * of history. tests/bench/detectors compares it with other detectors.
+ * of history.
  */
 #ifndef CORE_DETECT_DETECTOR_H
 #define CORE_DETECT_DETECTOR_H
