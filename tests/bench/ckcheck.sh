@@ -89,10 +89,6 @@ row wall - "sum -a xxh3, one file of $bench_size" \
 	"ckcheck sum -a xxh3 $big" "xxhsum -H3" "xxhsum -q -H3 $big"
 row wall 2.2 "sum -a crc32, one file of $bench_size" \
 	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
-for crc in CRC-64/XZ CRC-64/NVME; do
-	budget row wall - "sum -a $crc, one file of $bench_size" \
-		"ckcheck sum -a $crc $big" "ckcheck sum -j 1" "ckcheck sum -j 1 -a $crc $big"
-done
 head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, gzip-compressed text" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
 
@@ -106,10 +102,6 @@ memory_of() {
 	title=$1 limit_mib=$2
 	shift 2
 	/usr/bin/time -f %M -o "$bench_dir/memory" "$@" >"$bench_dir/sums"
-	awk -v title="$title" -v limit="$limit_mib" '{
-		printf("%s\ta limit of %d MiB\tMiB\t1\t%f\t%d\t%.2f\t0\n", title, limit,
-			$1 / 1024, limit, limit * 1024 / $1)
-	}' "$bench_dir/memory" >>"$table"
 	awk -v title="$title" -v limit="$limit_mib" '{ printf("%sok - %s: %.1f MiB, limit %d\n",
 		($1 > limit * 1024 ? "not " : ""), title, $1 / 1024, limit) }' "$bench_dir/memory"
 }
@@ -140,7 +132,6 @@ if uses rclone; then
 fi
 # scrub always reads from the disk, whereas check does so only on request, which tmpfs refuses.
 scrub_copy="ckcheck scrub -q -C $copy --state $copy.state $manifest"
-budget row wall - "scrub of $copied" "$scrub_copy" 'check from the page cache' "$check_copy"
 if $check_copy --from-disk >/dev/null 2>&1; then
 	budget row wall 1 "scrub of $copied" "$scrub_copy" 'two runs of check --from-disk' \
 		"$check_copy --from-disk && $check_copy --from-disk"
@@ -186,12 +177,8 @@ rm -r "$archive"
 
 # bytes_row TITLE BYTES LIMIT-NAME LIMIT: add a row that compares a number of bytes with a limit.
 bytes_row() {
-	awk -v title="$1" -v bytes="$2" -v name="$3" -v limit="$4" 'BEGIN {
-		printf("%s\t%s\tMiB\t1\t%f\t%f\t%.2f\t0\n", title, name, bytes / 1048576,
-			limit / 1048576, limit / bytes)
-	}' >>"$table"
 	[ "$2" -le "$4" ] || printf '%s' "$missed"
-	echo "ok - $1: $2 bytes, limit $4"
+	echo "ok - $1: $2 bytes, limit $4 ($3)"
 }
 
 # protect_archive COUNT SIZE: protect COUNT sparse files, in directories of 100, and add a row.

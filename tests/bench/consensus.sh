@@ -2,15 +2,11 @@
 # comparable program, so the baseline is the target rate: 400,000 commits per second on one CPU.
 # shellcheck shell=sh disable=SC2154
 
-for_tool paxosd
 consensus=$bench_dir/consensus
 cc -std=c11 -D_GNU_SOURCE -O2 -Ilib -o "$consensus" tests/bench/consensus.c \
 	"${HOLDFAST_BUILD:-build/release}/libholdfast.a"
-# Only Raft has a target. The margin of the other protocols is too small for a busy machine.
 for protocol in raft paxos zab; do
-	claim=-
-	[ "$protocol" != raft ] || claim=1
-	budget row cpu "$claim" \
+	budget row cpu 1 \
 		"three cores of $protocol, 200000 commits of 256 bytes, 256 in flight" \
 		"$consensus $protocol 200000" \
 		'400,000 per second' "${HOLDFAST_BUILD:-build/release}/tests/lib/pace 0.5"

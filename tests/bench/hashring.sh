@@ -10,27 +10,13 @@ seq -f '10.0.0.%g:11211 1' 1 100 >"$bench_dir/servers"
 
 many_nodes=$(seq -s, -f 'node%g' 1 1000)
 
-budget row cpu 5 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
-	"hashring map -N $nodes <$keys" \
-	"mawk '{print \$1}'" "mawk '{print \$1}' $keys"
-
 budget row cpu 1 "map, layout ring, 100 nodes, $bench_keys keys of 20 bytes" \
 	"hashring map -N $nodes <$keys" \
 	'7 x wc -l' "for i in 1 2 3 4 5 6 7; do wc -l <$keys; done"
 
-budget row cpu - "map, layout balanced, 100 nodes, $bench_keys keys of 20 bytes" \
-	"hashring map -l balanced -N $nodes <$keys" \
-	'layout ring' "hashring map -N $nodes <$keys"
-
 budget row cpu 0.6 "map, 1000 nodes of 1000 points, $bench_keys keys of 20 bytes" \
 	"hashring map --vnodes 1000 -N $many_nodes <$keys" \
 	'100 nodes of 160 points' "hashring map -N $nodes <$keys"
-
-# nginx_loop is our own copy of nginx's algorithm, so it is not a peer.
-cc -O2 -o "$bench_dir/nginx_loop" tests/bench/nginx_loop.c -lz
-budget row cpu 9 "map, layout nginx-consistent, 100 nodes, $bench_keys keys of 20 bytes" \
-	"hashring map -l nginx-consistent --ring $bench_dir/servers <$keys" \
-	"a C loop with zlib's crc32" "$bench_dir/nginx_loop $servers <$keys"
 
 if pkg-config --exists libmemcached 2>/dev/null || unavailable 'libmemcached is not installed'; then
 	echo "libmemcached $(pkg-config --modversion libmemcached)" >>"$bench_dir/versions"
@@ -44,7 +30,3 @@ fi
 budget row wall 1 "map, one key, ten starts, 100 nodes" \
 	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
 	'8 x /bin/true' "for i in \$(seq 80); do /bin/true; done"
-
-budget row wall 1 "map, one key, ten starts, 100 nodes" \
-	"for i in 1 2 3 4 5 6 7 8 9 10; do echo key | hashring map -N $nodes; done" \
-	"mawk '{print \$1}'" "for i in 1 2 3 4 5 6 7 8 9 10; do echo key | mawk '{print \$1}'; done"

@@ -242,15 +242,6 @@ if [ "$mode" = --write ]; then
 	memory_of 9000 # two descriptors each, and the limit is usually 20,000
 	echo 512 >"$hbmon_dir/peer"
 	budget compared 'memory of each of 9,000 connected senders' 'a limit of 512 bytes' bytes 1
-	for hbmon_count in 8 1000; do
-		silence "$hbmon_count" suspect
-		echo 1.2 >"$hbmon_dir/peer"
-		budget compared "one of $hbmon_count hosts vanishes: suspect" \
-			'the planned 1.2 s' wall -
-		silence "$hbmon_count" down
-		echo 3 >"$hbmon_dir/peer"
-		budget compared "one of $hbmon_count hosts vanishes: down" 'the planned 3 s' wall -
-	done
 fi
 if [ "$mode" = --write ] && uses prometheus-blackbox-exporter nginx; then
 	compare_probes

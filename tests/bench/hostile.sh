@@ -5,7 +5,6 @@
 # shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
 
-for_tool paxosd
 hostile_dir=$bench_dir/hostile hostile_only=idle
 [ "$mode" != --write ] || hostile_only=''
 if bash tests/bench/hostile.bash "$hostile_dir" "$rounds" "$hostile_only"; then

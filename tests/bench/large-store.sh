@@ -129,13 +129,11 @@ measure_large_store() {
 
 # Compare the largest member that has joined with the smallest of the others.
 joined_memory_row() {
-	awk -F '\t' -v table="$table" -v missed="$missed" \
+	awk -F '\t' -v missed="$missed" \
 		-v title="memory of a member that has joined $large_size" '
 		$1 != "etcd" && $2 == "joined" && $3 > joined { joined = $3 }
 		$1 != "etcd" && $2 == "peer" && (peer == "" || $3 < peer) { peer = $3 }
 		END {
-			printf "%s\tits peers\tMiB\t0.91\t%s\t%s\t%.2f\t0\n", title, joined, peer,
-				peer / joined >>table
 			printf "%sok - %s: %g MiB, its peers %g\n",
 				(joined > 1.1 * peer ? missed : ""), title, joined, peer
 		}' "$figures"
@@ -143,13 +141,11 @@ joined_memory_row() {
 
 # Compare the peak with the memory that the guides advise for a quota that this store would fill.
 catch_up_memory_row() {
-	awk -F '\t' -v table="$table" -v missed="$missed" \
+	awk -F '\t' -v missed="$missed" \
 		-v title="peak memory of a follower that installs a snapshot over $large_size" '
 		$2 == "peak" { peak = $3 }
 		$2 == "advised" { advised = $3 }
 		END {
-			printf "%s\t2.5 times the store\tMiB\t1\t%s\t%s\t%.2f\t0\n", title, peak,
-				advised, advised / peak >>table
 			printf "%sok - %s: %g MiB, advised %g\n", (peak > advised ? missed : ""),
 				title, peak, advised
 		}' "$figures"

@@ -1,12 +1,9 @@
 # Benchmarks of lincheck. Sourced by dev/bench, which defines row. Debian has no history checker, so
-# the baseline is either a time limit or the time that it takes to read the same lines.
+# the baseline is a time limit.
 # shellcheck shell=sh disable=SC2154
 
-uses mawk || return 0
 make_history=${HOLDFAST_BUILD:-build/release}/tests/lib/make_history
 "$make_history" clients=20 keys=50 ops=100000 values=0 info=2 >"$bench_dir/keys50"
-"$make_history" clients=20 keys=1 ops=100000 values=0 info=2 >"$bench_dir/keys1"
-"$make_history" clients=5 keys=1 ops=2000 values=5 info=2 spoil=0 >"$bench_dir/wrong"
 "$make_history" seed=11 clients=5 keys=1 ops=2000 values=100 cas=50 read=3 info=2 spoil=60 \
 	>"$bench_dir/stale"
 
@@ -16,8 +13,3 @@ budget row cpu 1 "check, 100000 operations of 20 clients on 50 keys" \
 	"lincheck $bench_dir/keys50" 'one second' "$pace 1"
 budget row cpu 1 "check, 2000 operations of 5 clients on one key, half of them cas, a stale read" \
 	"lincheck --model cas $bench_dir/stale || [ \$? = 1 ]" 'one second' "$pace 1"
-budget row wall - "check, 100000 operations of 20 clients on one key" \
-	"lincheck $bench_dir/keys1" "mawk '{print \$1}'" "mawk '{print \$1}' $bench_dir/keys1"
-budget row wall - "check, 2000 operations of 5 clients on one key, a wrong read" \
-	"lincheck $bench_dir/wrong || [ \$? = 1 ]" \
-	"mawk '{print \$1}'" "mawk '{print \$1}' $bench_dir/wrong"

@@ -62,9 +62,6 @@ connections_row() {
 		failed "$title"
 		return
 	fi
-	awk -v title="$title" -v count="$count" 'BEGIN {
-		printf "%s\tthe limit\tconnections\t1\t%d\t2\t%.2f\t0\n", title, count, 2 / count
-	}' >>"$table"
 	[ "$count" -le 2 ] || printf '%s' "$missed"
 	echo "ok - $title: $count of 2 connections"
 }

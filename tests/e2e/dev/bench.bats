@@ -43,14 +43,21 @@ fake_program()
 }
 
 @test "bench: one suite replaces only its own rows" {
-	measure dcount 'budget row wall - allowance true limit true' \
-		'row wall 1000000 race true rival true'
+	measure dcount 'row wall 1000000 race true rival true'
 	diff -r -x dcount.tsv "$HOLDFAST_SOURCE/docs/benchmarks" root/docs/benchmarks
 	sed -n '/^## dcount/,/^## /p' root/docs/BENCHMARKS.md |
-		grep -oE '^### .*|^\| [a-z0-9]+ |\*\*missed|^Machine' >outline
-	assert_file_is outline "$(printf '%s\n' '### dcount: against peers' '| race ' '**missed' \
-		Machine '### dcount: internal budgets' '| allowance ' Machine)"
+		grep -oE '^\| [a-z0-9]+ |\*\*missed|^Machine' >outline
+	assert_file_is outline "$(printf '%s\n' '| race ' '**missed' Machine)"
 	grep -q "^Machine: .*Linux $(uname -r). Suite .dcount" root/docs/BENCHMARKS.md
+}
+
+@test "bench: a budget is judged in the output, but not recorded" {
+	run -0 measure dcount 'budget row wall 1000000 allowance true limit true' \
+		'row wall - race true rival true'
+	[[ $output == 'not ok - allowance'* ]]
+	run -1 grep -r allowance root/docs
+	measure limits 'budget row wall 1 allowance true limit true'
+	[ ! -e root/docs/benchmarks/limits.tsv ]
 }
 
 @test "bench: a suite that is skipped or fails keeps its recorded rows" {
@@ -98,7 +105,7 @@ fake_program()
 
 @test "bench: the chart shows the chosen row of a tool even if it is a loss" {
 	rm root/docs/benchmarks/*
-	printf 'rpc\tpeer\t20 encrypted calls\tssh with %s\twall\t-\t1\t1\t%s\t0\n' \
+	printf 'rpc\t20 encrypted calls\tssh with %s\twall\t-\t1\t1\t%s\t0\n' \
 		defaults 20 ControlMaster 0.5 >root/docs/benchmarks/rpc.tsv
 	HOLDFAST_ROOT=$PWD/root "$dev/bench-report" chart >chart.svg
 	[ "$(grep -o '>against [^<]*' chart.svg)" = '>against ssh with ControlMaster' ]
