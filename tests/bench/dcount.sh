@@ -1,12 +1,41 @@
-# Benchmarks of dcount. Sourced by dev/bench, which defines row. Many processes increment one
-# counter concurrently on a single paxosd member. The peer is etcdctl on a single etcd member. It
-# needs a compare-and-swap loop in general, but a counter that only ever grows by one can be the
-# version of a key, which takes a single put.
+# Benchmarks of dcount. Sourced by dev/bench, which defines row. Processes increment one counter on
+# a single paxosd member, first one after another and then concurrently. The peer is etcdctl on a
+# single etcd member. It needs a compare-and-swap loop in general, but a counter that only ever
+# grows by one can be the version of a key, which takes a single put.
 # shellcheck shell=sh disable=SC2154
+
+# shellcheck source=/dev/null
+. ./tests/bench/store/tally.sh
 
 # together COMMAND: print a script that runs $crowd copies of COMMAND, and fails if any copy fails.
 together() {
 	echo "seq $crowd | xargs -P $crowd -I {} $1"
+}
+
+# expect_counters KEY Value|Version COUNT: fail the last row unless each of its runs has added COUNT
+# to our counter KEY, and to that field of etcd's KEY.
+expect_counters() {
+	expect_count 'our counter' "$(dcount get -s "$count_url" "$1")" "$((row_runs * $3))"
+	expect_count "etcd's counter" "$(etcdctl --endpoints "$etcd_url" get -w fields "$1" |
+		tr -d '"' | sed -n "s/^$2 : //p")" "$((row_runs * $3))"
+}
+
+single_row() {
+	row wall - "$count_calls single increments" \
+		"$(repeated "$count_calls" "dcount incr -s $count_url single")" 'etcdctl put' \
+		"$(repeated "$count_calls" "etcdctl --endpoints $etcd_url put single x")"
+	expect_counters single Version "$count_calls"
+}
+
+contended_rows() {
+	count_title="$crowd processes increment one counter concurrently"
+	row wall 2.5 "$count_title" "$(together "dcount incr -s $count_url -t 60s count")" \
+		'etcdctl, compare and swap' "$(together "sh $bench_dir/count.sh $etcd_url")"
+	expect_counters count Value "$crowd"
+	row wall - "$count_title" "$(together "dcount incr -s $count_url -t 60s c")" \
+		"etcdctl put, counting a key's versions" \
+		"$(together "etcdctl --endpoints $etcd_url put --prev-kv -w json c x")"
+	expect_counters c Version "$crowd"
 }
 
 if uses_etcd; then
@@ -37,16 +66,12 @@ if uses_etcd; then
 		done
 	END
 	# The baseline takes quadratic time: minutes for 64 processes, where dcount takes seconds.
-	crowd=16
-	[ "$mode" = --write ] || crowd=3
+	crowd=16 count_calls=20
+	[ "$mode" = --write ] || crowd=3 count_calls=2
 	if paxosctl put -s "$count_url" -t 60s count 0 >/dev/null 2>&1 &&
 		paxosctl put -s "$etcd_url" -t 60s count 0 >/dev/null 2>&1; then
-		count_title="$crowd processes increment one counter concurrently"
-		count_ours=$(together "dcount incr -s $count_url -t 60s c")
-		row wall 2.5 "$count_title" "$count_ours" 'etcdctl, compare and swap' \
-			"$(together "sh $bench_dir/count.sh $etcd_url")"
-		row wall - "$count_title" "$count_ours" "etcdctl put, counting a key's versions" \
-			"$(together "etcdctl --endpoints $etcd_url put --prev-kv -w json c x")"
+		single_row
+		contended_rows
 	else
 		unavailable 'a store does not respond' || :
 	fi

@@ -6,6 +6,8 @@
 # shellcheck source=/dev/null
 . ./tests/bench/store/cluster.sh
 # shellcheck source=/dev/null
+. ./tests/bench/store/tally.sh
+# shellcheck source=/dev/null
 . ./tests/bench/store/handover.sh
 
 # Kill all processes of the holder together, and measure how long the next waiter needs.
@@ -32,8 +34,9 @@ lock_calls=20
 [ "$mode" = --write ] || lock_calls=2
 if uses flock; then
 	row wall - "$lock_calls commands under dlock, on one host" \
-		"$(repeated "$lock_calls" "dlock -s local:$bench_dir/lock.db bench -- /bin/true")" \
-		flock "$(repeated "$lock_calls" "flock $bench_dir/lock /bin/true")"
+		"$(repeated "$lock_calls" "dlock -s local:$bench_dir/lock.db bench -- $our_job")" \
+		flock "$(repeated "$lock_calls" "flock $bench_dir/lock $peer_job")"
+	expect_jobs "$((row_runs * lock_calls))"
 fi
 
 if uses_etcd; then
@@ -46,9 +49,10 @@ if uses_etcd; then
 	fi
 	if [ -n "${lock_url:-}" ]; then
 		row wall 1.67 "$lock_calls commands under dlock, on three members" \
-			"$(repeated "$lock_calls" "dlock --store $lock_url bench -- /bin/true")" \
+			"$(repeated "$lock_calls" "dlock --store $lock_url bench -- $our_job")" \
 			'etcdctl lock' \
-			"$(repeated "$lock_calls" "etcdctl --endpoints $peer_url lock x /bin/true")"
+			"$(repeated "$lock_calls" "etcdctl --endpoints $peer_url lock x $peer_job")"
+		expect_jobs "$((row_runs * lock_calls))"
 	else
 		unavailable 'a store does not respond' || :
 	fi

@@ -3,6 +3,8 @@
 
 # shellcheck source=/dev/null
 . ./tests/bench/store/servers.sh
+# shellcheck source=/dev/null
+. ./tests/bench/store/tally.sh
 
 if [ "$mode" = --write ]; then
 	once_calls=20 once_steps=100 once_finished=1000 once_items=1000
@@ -19,9 +21,9 @@ new_key='key=$(date +%s%N)'
 # marker_row TITLE KEY
 marker_row() {
 	marker=$bench_dir/done.$2
-	guarded="flock $bench_dir/lock sh -c '[ -e \$0 ] || { /bin/true && : >\$0; }' $marker"
+	guarded="flock $bench_dir/lock sh -c '[ -e \$0 ] || { $peer_job && : >\$0; }' $marker"
 	row wall - "$once_calls $1" \
-		"$new_key; $(repeated "$once_calls" "once -q -s $once_store $2 -- /bin/true")" \
+		"$new_key; $(repeated "$once_calls" "once -q -s $once_store $2 -- $our_job")" \
 		'flock and a marker file' "$new_key; $(repeated "$once_calls" "$guarded")"
 }
 
@@ -29,7 +31,9 @@ if uses flock; then
 	once_store=local:$bench_dir/once.db
 	# shellcheck disable=SC2016 # expanded in each round
 	marker_row 'first runs of once' '$key.$i'
+	expect_jobs "$((row_runs * once_calls))"
 	marker_row 'runs of once with a stored result' known # the warm-up stores it
+	expect_jobs 1
 fi
 
 # step_row NAME URL: a step may cost 20 % more than a plain call, including its share of the run.
@@ -94,8 +98,9 @@ if uses parallel; then
 	row wall 0.83 "$once_items items with xargs, four at a time, on a local store" \
 		"$new_key; seq $once_items | shuf | xargs -P 4 -I {} once -q --wait 1h \
 			-s local:$bench_dir/items.db --keep always --keep-for 0 \
-			\$key/{} -- /bin/true {}" \
+			\$key/{} -- $our_job {}" \
 		'parallel --joblog --resume' \
 		"$new_key; seq $once_items | PARALLEL_HOME=$bench_dir PARALLEL_SHELL=/bin/sh \
-			parallel -j 4 --joblog $bench_dir/joblog.\$key --resume /bin/true"
+			parallel -j 4 --joblog $bench_dir/joblog.\$key --resume $peer_job"
+	expect_jobs "$((row_runs * once_items))"
 fi
