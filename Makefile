@@ -376,7 +376,8 @@ USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario che
 SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
 FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci
 RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-partial-build test-container \
-                  test-units test-upgrade test-production test-mysql test-senders test-patroni test-kubernetes
+                  test-units test-upgrade test-production test-production-archive test-mysql test-senders \
+                  test-patroni test-kubernetes
 MINUTES        ?= 60
 .PHONY: check test test-full test-long test-release $(RELEASE_STAGES)
 check:
@@ -436,6 +437,8 @@ test-units: test-programs deb
 # Follow the production guides on hosts with systemd. This needs root.
 test-production: deb
 	@$(WITH_PEERS) tests/system/production $(DEB)
+test-production-archive: release
+	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.gz
 .PHONY: valgrind
 valgrind: all
 	@dev/run-valgrind
