@@ -11,10 +11,11 @@ setup()
 	setup_directory
 	only_in_release
 	copy_tree dev lib/base/exit.h
-	mkdir -p bin/demo build/bin man examples tests/e2e/demo
+	mkdir -p bin/demo build/bin man docs/guide examples tests/e2e/demo
 	touch bin/demo/main.c tests/e2e/demo/demo.bats
 	echo 'demo is a tool' >README.md
 	echo 'demo go' >examples/demo.sh
+	echo 'Run demo with demo.sh.' >docs/guide/demo.md
 	{
 		printf 'tool\tdemo\tShows things.\n'
 		printf 'verb\tgo\t[FILE...]\tfile\tGoes there.\n'
@@ -241,15 +242,20 @@ check_options()
 	refuses 'man/holdfast.7: exit status 75 of lib/base/exit.h is missing' dev/check-docs
 }
 
-@test "docs: a missing page, section, test, example or README entry fails" {
+@test "docs: a missing page, section, test, guide or README entry fails" {
 	sed -i 's/^.Sh EXAMPLES/.Sh HISTORY/' man/demo.1
-	rm tests/e2e/demo/demo.bats examples/demo.sh
+	rm tests/e2e/demo/demo.bats docs/guide/demo.md
 	echo nothing >README.md
 	refuses 'man/demo.1: no section EXAMPLES' dev/check-docs
-	refuses 'demo lacks tests/e2e/demo/demo.bats, a mention in README.md, an example' \
+	refuses 'demo lacks tests/e2e/demo/demo.bats, a mention in README.md, a guide' \
 		dev/check-docs
 	rm man/demo.1
 	refuses 'demo has no page man/demo.1' dev/check-docs
+}
+
+@test "docs: an example that no document names fails" {
+	echo 'Run demo with other-demo.sh.' >docs/guide/demo.md
+	refuses 'no guide or manual names examples/demo.sh' dev/check-docs
 }
 
 @test "docs: a build dependency missing from INSTALL fails" {

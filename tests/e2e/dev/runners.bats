@@ -553,7 +553,7 @@ into_root()
 @test "install: an installed example runs with the installed tools" {
 	into_root install
 	run env -u HOLDFAST_BIN PATH="$root/usr/bin:/usr/bin:/bin" \
-		"$docs/examples/verify-mirror.sh" "$docs/examples" "$docs/examples"
+		HOLDFAST_STORE="local:$BATS_TEST_TMPDIR/store" "$docs/examples/agree.sh" primary a
 	assert_status 0
 }
 

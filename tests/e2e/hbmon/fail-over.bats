@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Runs examples/fail-over.sh on one host, with a store, three monitors and the nodes a and b, and
-# makes node a fail in each way that the recipe claims to survive.
+# Runs a service under dlock and hbmon send on the nodes a and b, with three monitors whose hook
+# breaks the lock of a failed holder, and makes node a fail in several ways.
 # shellcheck disable=SC2154,SC2030,SC2031 # set by run and start_store
 # shellcheck disable=SC2016 # the service's variables are expanded by its own shell
 # bats file_tags=slow
@@ -28,7 +28,7 @@ start_node()
 {
 	mkdir "$1"
 	touch "$1/alive"
-	"$HOLDFAST_SOURCE/examples/fail-over.sh" node "$1" sh -c '
+	dlock --ttl "$TTL" service -- hbmon send --name "$1" --sd-notify "$MONITORS" -- sh -c '
 		echo $$ >"$1/service"; echo "$DLOCK_TOKEN" >"$1/token"
 		dlock guard highest "$DLOCK_TOKEN" -- sh -c "echo $1 >>data"
 		cd "$1" && exec perl "$HOLDFAST_SOURCE/tests/lib/service.pl"' sh "$1" \
@@ -55,7 +55,9 @@ is_queued()
 # start_failover: return when node a serves and b waits; $node_ttl and $watchdog_us configure a
 start_failover()
 {
-	local i port
+	local i port hook='
+		[ "$HBMON_STATE" = down ] && [ "$HBMON_TOKEN" != 0 ] || exit 0
+		dlock break --if-token "$HBMON_TOKEN" service || [ $? = 1 ] || exit 75'
 
 	start_store paxosd
 	port=$(free_port)
@@ -63,7 +65,8 @@ start_failover()
 	monitors=()
 	for i in 1 2 3; do
 		mkfifo "ready.$i"
-		"$HOLDFAST_SOURCE/examples/fail-over.sh" monitor "mon$i" "127.0.0.$i:$port" \
+		hbmon watch --name "mon$i" --listen "127.0.0.$i:$port" --observers "$MONITORS" \
+			--flap-half-life 0 --hook "$hook" \
 			--ready-fd 9 9>"ready.$i" >"events.$i" 2>"log.$i" 3>&- 4>&- &
 		monitors+=("$!")
 		read -r _ <"ready.$i"
@@ -98,7 +101,7 @@ process_tree()
 	done
 }
 
-@test "examples: fail-over.sh spares the successor of a service that crashed" {
+@test "hbmon: a failover spares the successor of a service that crashed" {
 	start_failover
 	# Hold the hooks back until the successor has the lock.
 	kill -STOP "${monitors[@]}"
@@ -108,14 +111,14 @@ process_tree()
 	assert_failover down
 }
 
-@test "examples: fail-over.sh breaks the lock of a service that hangs" {
+@test "hbmon: a failover breaks the lock of a service that hangs" {
 	watchdog_us=1000000 start_failover
 	rm a/alive
 	assert_failover down
 	all_saw $'a\tdown\t.*\thung'
 }
 
-@test "examples: fail-over.sh breaks the lock of a service that is stopped with its sender" {
+@test "hbmon: a failover breaks the lock of a service that is stopped with its sender" {
 	start_failover
 	frozen=("$(cat a/service)")
 	for pid in $(process_tree "$(cat a/node)"); do
@@ -125,7 +128,7 @@ process_tree()
 	assert_failover down
 }
 
-@test "examples: fail-over.sh replaces a frozen node, which exits when it resumes" {
+@test "hbmon: a failover replaces a frozen node, which exits when it resumes" {
 	node_ttl=3s start_failover
 	mapfile -t frozen < <(process_tree "$(cat a/node)")
 	kill -STOP "${frozen[@]}"

@@ -110,21 +110,6 @@ assert_no_temporary_files()
 	assert_no_temporary_files
 }
 
-@test "examples: restore-cluster.sh restores a snapshot at higher revisions" {
-	choose_net
-	export net HOLDFAST_STORE=http://$net.1:2379
-	launch old 1 --new
-	before=$(paxosctl put -t 1m color red)
-	paxosctl snapshot -t 1m snapshot
-	stop_member old
-	rm -r old.paxosd
-	run -0 "$examples/restore-cluster.sh" snapshot "$(list_of n1 n2 n3)" \
-		'cp -r "$2" "$1.paxosd" && ./start "$1" "$net.${1#n}"'
-	wait_until 120 reads "$HOLDFAST_STORE" color red
-	[ "$(paxosctl put -t 1m color green)" -gt $((before + 1000000000)) ]
-	assert_no_temporary_files
-}
-
 @test "examples: restoring a stopped member's data changes the protocol" {
 	choose_net
 	HOLDFAST_STORE=http://$net.1:2379
@@ -168,18 +153,6 @@ assert_no_temporary_files()
 	paxosctl put conf 'workers = 8'
 	wait_until 60 grep -q 'workers = 8' log
 	assert_file_is log $'workers = 4\nrefused\nworkers = 8'
-}
-
-@test "examples: one-of-many.sh runs the job of four hosts once" {
-	first_hour=$((EPOCHSECONDS / 3600))
-	for host in a b c d; do
-		"$examples/one-of-many.sh" report sh -c 'echo run >>runs; echo ok' >$host 3>&- &
-		hosts+=("$!")
-	done
-	wait "${hosts[@]}"
-	[ "$(cat a b c d)" = $'ok\nok\nok\nok' ]
-	# If a new hour has begun meanwhile, the job may have run in both.
-	[ "$(wc -l <runs)" -le $((EPOCHSECONDS / 3600 - first_hour + 1)) ]
 }
 
 @test "examples: agree.sh gives all hosts the same answer" {

@@ -30,7 +30,7 @@ assert_runs()
 	offer deploy 'sh pay B' 'argument = word? any'
 	start B
 	for host in A B A B; do
-		run_tool "$HOLDFAST_SOURCE/examples/deploy-once.sh" "unix:$host" 812 v17
+		run_tool rpc call --no-input --id deploy-812 "unix:$host" deploy v17
 		assert_status 0
 		assert_output_is "paid on $host"
 	done
@@ -180,4 +180,29 @@ assert_runs()
 	run -74 rpc call --no-input -i k "$server" count
 	ask=(-d '{"jsonrpc":"2.0","method":"count","id":1}' -H 'Idempotency-Key: k')
 	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
+}
+
+@test "rpc: a keyed call runs once, even if the client and the server are killed" {
+	cat >deploy <<-'END'
+		echo "$1" >>runs
+		read -r _ <proceed
+		echo "deployed $1"
+	END
+	mkfifo proceed
+	server=unix:socket
+	offer deploy 'sh deploy' 'argument = word? any'
+	serve
+	rpc call --no-input --id deploy-812 "$server" deploy v17 2>/dev/null 3>&- &
+	client=$!
+	wait_until 30 test -s runs
+	kill -9 "$client" "$served"
+	wait "$client" "$served" 2>/dev/null || :
+	echo | timeout 30 tee proceed
+
+	offer deploy 'sh deploy' 'argument = word? any'
+	serve
+	run -0 --separate-stderr rpc call --no-input --id deploy-812 --retries 30 \
+		"$server" deploy v17
+	assert_output_is 'deployed v17'
+	[ "$(cat runs)" = v17 ]
 }
