@@ -137,7 +137,7 @@ static const struct opt run_options[] = {
 	  .offset = offsetof(struct run_config, never_waits),
 	  .help = "do not wait even for a store that is recovering from a failover" },
 	{ .name = "slot", .kind = OPT_TEXT, .argument = "PART", .validate = validate_slot,
-	  .offset = offsetof(struct run_config, slot),
+	  .choices = slot_names, .offset = offsetof(struct run_config, slot),
 	  .help = "run once per local day, week or month, or per fixed period such as 1h" },
 	{ .name = "keep", .kind = OPT_CHOICE, .argument = "WHICH",
 	  .choices = (const char *const[]){ "ok", "always", NULL },

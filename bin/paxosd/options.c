@@ -79,6 +79,7 @@ const struct opt run_options[] = {
 	{ .name = "join-key", .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "private key for --join-cert", TEXT(join_key) },
 	{ .name = "protocol", .argument = "PROTOCOL", .validate = settings_check_protocol,
+	  .choices = (const char *const[]){ "paxos", "raft", "zab", NULL },
 	  .help = "consensus protocol: paxos (default), raft or zab", TEXT(protocol) },
 	{ .name = "key-file", .letter = 'k', .argument = "FILE", .hint = OPT_HINT_FILE,
 	  .help = "shared key that authenticates members and encrypts their traffic; repeatable",

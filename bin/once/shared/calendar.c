@@ -19,21 +19,20 @@ enum {
 	TEXT_BYTES = 32
 };
 
+const char *const slot_names[] = { "day", "week", "month", NULL };
+
 bool slot_parse(const char *text, struct slot *out)
 {
-	/* Each length includes an extra hour for the end of daylight saving time. */
-	static const struct {
-		const char *name;
-		struct slot slot;
-	} parts[] = {
-		{ "day", { "%Y-%m-%d", (uint64_t)25 * HOUR_MS } },
-		{ "week", { "%G-W%V", (uint64_t)(7 * 24 + 1) * HOUR_MS } },
-		{ "month", { "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS } },
+	/* In the order of slot_names, with an extra hour for the end of daylight saving time. */
+	static const struct slot parts[] = {
+		{ "%Y-%m-%d", (uint64_t)25 * HOUR_MS },
+		{ "%G-W%V", (uint64_t)(7 * 24 + 1) * HOUR_MS },
+		{ "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS },
 	};
 
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
-		if (span_equal(span_str(text), span_str(parts[i].name))) {
-			*out = parts[i].slot;
+		if (span_equal(span_str(text), span_str(slot_names[i]))) {
+			*out = parts[i];
 			return true;
 		}
 	*out = (struct slot){ .format = NULL };

@@ -18,6 +18,9 @@ struct slot {
 	uint64_t span_ms; /* maximum length of the period */
 };
 
+/* The names of the calendar periods, terminated by NULL. */
+extern const char *const slot_names[];
+
 /*
  * Parse "day", "week" (ISO 8601), "month" or a duration of at least 1s. Return false if text is
  * invalid.

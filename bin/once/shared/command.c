@@ -45,13 +45,15 @@ static bool is_listed(const char *list, unsigned code)
 	return is_found;
 }
 
+const char *const command_policies[] = { "refuse", "rerun", "ask:", NULL };
+
 const char *command_validate_policy(const char *text)
 {
-	const struct command_options o = { .on_crash = text };
+	size_t size = strcspn(text, ":") + 1; /* includes the colon or the terminator */
 
-	if (strcmp(text, "refuse") == 0 || command_options_allow_rerun(&o) ||
-	    command_options_have_probe(&o))
-		return NULL;
+	for (size_t i = 0; command_policies[i] != NULL; i++)
+		if (strncmp(text, command_policies[i], size) == 0)
+			return NULL;
 	return "must be refuse, rerun or ask:COMMAND";
 }
 

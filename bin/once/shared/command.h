@@ -31,6 +31,9 @@ struct command_options {
 
 #define COMMAND_OPTIONS_DEFAULTS { .retry_delay_ms = 1000, .output_max = 256 << 10 }
 
+/* The values of --on-crash, terminated by NULL. One that ends in a colon is a prefix. */
+extern const char *const command_policies[];
+
 const char *command_validate_policy(const char *text);
 const char *command_validate_statuses(const char *text);
 
@@ -51,7 +54,7 @@ const char *command_validate_statuses(const char *text);
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct config, command.limit_ms), \
 	  .help = "terminate an attempt after this long, with status 124" }, \
 	{ .name = "on-crash", .kind = OPT_TEXT, .argument = "POLICY", \
-	  .validate = command_validate_policy, \
+	  .validate = command_validate_policy, .choices = command_policies, \
 	  .offset = offsetof(struct config, command.on_crash), \
 	  .help = "what to do if the outcome of the previous attempt is unknown: refuse " \
 		  "(default), rerun or ask:COMMAND" }, \
