@@ -103,12 +103,15 @@ fake_program()
 	cmp recorded root/docs/benchmarks/dcount.tsv
 }
 
-@test "bench: the chart shows the chosen row of a tool even if it is a loss" {
+@test "bench: the chart shows times, also for a loss, and reports the jobs that have no row" {
 	rm root/docs/benchmarks/*
-	printf 'rpc\t20 encrypted calls\tssh with %s\twall\t-\t1\t1\t%s\t0\n' \
-		defaults 20 ControlMaster 0.5 >root/docs/benchmarks/rpc.tsv
-	HOLDFAST_ROOT=$PWD/root "$dev/bench-report" chart >chart.svg
-	[ "$(grep -o '>against [^<]*' chart.svg)" = '>against ssh with ControlMaster' ]
-	grep -q '>0.50× (worse)<' chart.svg
-	grep -q '>not measured<' chart.svg
+	printf 'rpc\t20 encrypted calls\t%s\twall\t-\t%s\t%s\t1\t0\n' \
+		'ssh with defaults' 5 20 'ssh with ControlMaster' 2 0.5 telnet 3 4 \
+		>root/docs/benchmarks/rpc.tsv
+	HOLDFAST_ROOT=$PWD/root "$dev/bench-report" chart >chart.svg 2>warnings
+	sed -n '/^<line/,$s/.*>\(.*\)<.text>/\1/p' chart.svg >texts
+	assert_file_is texts "$(printf '%s\n' 'run 20 remote commands' rpc '2.00 s' \
+		'ssh with defaults' '20.00 s' 'ssh with ControlMaster' '500 ms')"
+	grep -q '"bold".*>500 ms<' chart.svg
+	grep -q 'no row of dlock' warnings
 }
