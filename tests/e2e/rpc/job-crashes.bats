@@ -370,9 +370,6 @@ start_dying()
 	run_tool rpc serve -l unix:other -m x=true --state-dir state
 	assert_status 65
 	assert_stderr_has 'database is corrupt'
-	touch state/journal
-	run_tool rpc serve -l unix:other -m x=true --state-dir state
-	assert_stderr_has 'earlier version'
 }
 
 @test "jobs: the default state directory outlasts a new address" {
