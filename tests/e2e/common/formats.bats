@@ -52,11 +52,31 @@ check_store()
 	(($(dlock -t 60s other -- printenv DLOCK_TOKEN) > $(cat token)))
 }
 
-@test "formats: a local store and a guard file" {
+@test "formats: a local store, a guard file, a block of numbers and a rate limit" {
 	unpack local
 	HOLDFAST_STORE=local:store.db soon_after check_store
 	run ! dlock guard guard 16 -- true
 	dlock guard guard 17 -- true
+	[ "$(soon_after dcount next -s local:store.db --file block ticket)" = 2 ]
+	run -1 soon_after dcount limit -s local:store.db --per 1h requests 1
+}
+
+@test "formats: runbooks resume with their values, answers, IDs, rollbacks and approvals" {
+	unpack runbooks
+	export HOLDFAST_STORE=local:store.db
+	touch online missing
+	run_tool once release -- bash -e release
+	assert_status 0
+	assert_output_is $'probe 1\nreleased 17'
+	[ "$(wc -l <ids) $(uniq ids | wc -l)" = '2 1' ]
+
+	assert_file_is undone charge
+	run ! once order -- bash -e order
+	assert_file_is undone $'charge\nseat'
+
+	once steps approval | grep -w waiting
+	once mark --note checked approval approve
+	once approval -- once step approve --manual
 }
 
 check_member()
@@ -126,6 +146,17 @@ check_member()
 	echo later >finished/invoice
 	run -0 soon_after tpc-coord run --log log --gid finished finished.plan
 	assert_file_is finished/invoice later
+}
+
+@test "formats: the records of file-hook, and the table of an SQLite participant" {
+	local record
+
+	unpack participants
+	record=$(basename app/.tpc/.calls/*+committed)
+	# Without its record, a repeated commit would fail.
+	soon_after tpc-coord file-hook app commit "${record%+*}"
+	soon_after tpc-coord run --log log --gid second plan
+	[ "$(sqlite3 lite.db 'SELECT sum(is_committed) FROM holdfast_tpc')" = 2 ]
 }
 
 check_jobs()
@@ -209,6 +240,25 @@ check_monitor()
 	seq 200 | hashring map --ring ring | cmp - placement
 }
 
+@test "formats: the histories of lincheck" {
+	unpack lincheck
+	run -1 lincheck stale.tsv
+	lincheck --model kv mix.json | grep -E '^linearizable.*[1-9][0-9]* operations'
+}
+
+@test "formats: the participants that tpc-coord may use with a store" {
+	unpack configuration
+	start --data data
+	for host in nonexistent other; do
+		printf 'db pg:host=/%s\n\tSELECT 1;\n' $host >plan
+		XDG_CONFIG_HOME=$PWD run ! tpc-coord run --log decisions --store "$HOLDFAST_STORE" \
+			plan
+		echo "$output" | tee $host
+	done
+	grep 'participant = ' other
+	run ! grep participants.conf nonexistent
+}
+
 @test "formats: configuration files" {
 	unpack configuration
 	paxosd --config paxosd.conf --check-config
@@ -269,6 +319,37 @@ raise_format()
 		refuses log/0/meta 'unsupported format 3' tpc-coord $verb --log log
 	done
 	refuses log/0/meta 'unsupported format 3' tpc-coord outcome --log log finished
+}
+
+@test "formats: a newer backup is refused" {
+	unpack paxosd
+	overwrite backup 5 00000002
+	refuses backup 'unknown format version' paxosctl restore backup restored
+}
+
+@test "formats: a newer record of a step is refused" {
+	unpack runbooks
+	export HOLDFAST_STORE=local:store.db
+	key=$(paxosctl get --prefix -j holdfast/once-step/release | jq -r .key | grep 'pick$')
+	paxosctl get "$key" >record
+	overwrite record 0 02
+	paxosctl put "$key" <record
+	touch online version
+	run_tool once release -- bash -e release
+	assert_status 69
+	assert_stderr_has 'malformed record'
+	[ "$(wc -l <ids)" = 1 ]
+}
+
+@test "formats: a newer PostgreSQL store is refused" {
+	needs_program "$POSTGRES_BIN/postgres"
+	postgres_start
+	dcount incr -s "$STORE" -t 60s visits
+	postgres_sql 'ALTER FUNCTION holdfast.request_v1 RENAME TO request_v2'
+	run -69 dcount incr -s "$STORE" -t 60s visits
+	[[ $output == *'not a store of this version'* ]]
+	postgres_sql 'ALTER FUNCTION holdfast.request_v2 RENAME TO request_v1'
+	[ "$(dcount get -s "$STORE" -t 60s visits)" = 1 ]
 }
 
 @test "formats: a newer Redis store is refused" {
@@ -336,15 +417,25 @@ raise_format()
 	done
 }
 
+# page_checksum FILE: print the checksum of the first page of a local store.
+page_checksum()
+{
+	python3 - "$1" <<-'END'
+		import ctypes, sys
+		xxh64 = ctypes.CDLL("libxxhash.so.0").XXH64
+		xxh64.argtypes = ctypes.c_char_p, ctypes.c_size_t, ctypes.c_uint64
+		xxh64.restype = ctypes.c_uint64
+		print(xxh64(open(sys.argv[1], "rb").read(), 1008, 1).to_bytes(8, "big").hex())
+	END
+}
+
 @test "formats: a newer local store is refused" {
-	# Each application_id comes with the checksum that it gives the first page of the fixture:
-	# the XXH64 of its first 1008 bytes, with the seed 1.
-	for change in 68667302:95e336b96ffedb5e 11223344:3ded9eb7b7415e77; do
+	for application_id in 68667302 11223344; do
 		unpack local
 		sqlite3 store.db 'PRAGMA wal_checkpoint(TRUNCATE)'
 		: >store.db-wal
-		overwrite store.db 68 "${change%:*}"
-		overwrite store.db 1008 "${change#*:}"
+		overwrite store.db 68 $application_id
+		overwrite store.db 1008 "$(page_checksum store.db)"
 		refuses store.db 'another version' dcount incr -s local:store.db visits
 		refuses store.db-wal 'another version' dlock -s local:store.db job -- true
 	done
