@@ -43,12 +43,9 @@ VERSION := $(shell sed -n 's/^\#define HOLDFAST_VERSION "\(.*\)"/\1/p' lib/base/
 # $(call find,DIRECTORIES,PATTERNS): the matching files at any depth.
 find       = $(foreach d,$(wildcard $(1:=/*)),$(filter $(2),$(d)) $(call find,$(d),$(2)))
 ALL_TOOLS := $(patsubst bin/%/main.c,%,$(wildcard bin/*/main.c))
-# TOOLS='ckcheck hashring' builds and installs only these, and needs only their libraries. uninstall
-# removes all tools, because they share files.
+# TOOLS='ckcheck hashring' builds, installs or uninstalls only these, and needs only their libraries.
 ifeq ($(filter file command,$(origin TOOLS)),)
 TOOLS     := $(ALL_TOOLS)
-else ifeq ($(MAKECMDGOALS),uninstall)
-override TOOLS := $(ALL_TOOLS)
 endif
 ifneq ($(if $(TOOLS),$(filter-out $(ALL_TOOLS),$(TOOLS)),none),)
 $(error TOOLS must be some of: $(ALL_TOOLS))
@@ -536,15 +533,32 @@ install: all
 	for name in $(CONFIGS); do file="$(DESTDIR)$(CONFDIR)/$$name"; \
 		[ -e "$$file.d" ] || $(INSTALL) -d "$$file.d" || exit 1; \
 		[ -e "$$file" ] || [ -L "$$file" ] || $(INSTALL) -m 644 contrib/etc/$$name "$$file" || exit 1; done
+# Another project may have files of the same names, so uninstall looks for a text that every version
+# of our programs, manuals, completions and units contains. Shared files go with the last tool.
+SHARED_PAGES := $(filter man/holdfast%,$(MAN_PAGES))
+IS_OURS       = LC_ALL=C grep -q -e ' (holdfast) [0-9]' -e '^\.Os holdfast' \
+                -e 'option table of .* by dev/gen-completions' -e 'man:holdfast-systemd(7)'
+installed_pages = $(foreach p,$(1),"$(DESTDIR)$(MANDIR)/man$(subst .,,$(suffix $(p)))/$(notdir $(p))")
 uninstall:
-	for unit in $(SYSTEMD_UNITS); do rm -f "$(DESTDIR)$(UNITDIR)/$$unit"; done
-	rm -f "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf" "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf"
-	for t in $(TOOLS); do \
-		rm -f "$(DESTDIR)$(BINDIR)/$$t" "$(DESTDIR)$(BASHCOMPDIR)/$$t" "$(DESTDIR)$(ZSHCOMPDIR)/_$$t" \
-			"$(DESTDIR)$(FISHCOMPDIR)/$$t.fish"; done
-	for page in $(MAN_PAGES); do rm -f "$(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}"; done
-	for doc in $(DOCS); do rm -f "$(DESTDIR)$(DOCDIR)/$$doc"; done
-	cd "$(DESTDIR)$(DOCDIR)" 2>/dev/null && rmdir -p $(filter-out ./,$(sort $(dir $(DOCS)))) 2>/dev/null || :
+	$(Q)for file in $(foreach u,$(SYSTEMD_UNITS),"$(DESTDIR)$(UNITDIR)/$(u)") \
+		$(call installed_pages,$(filter-out $(SHARED_PAGES),$(MAN_PAGES))) \
+		$(foreach t,$(TOOLS),"$(DESTDIR)$(BINDIR)/$(t)" "$(DESTDIR)$(BASHCOMPDIR)/$(t)" \
+			"$(DESTDIR)$(ZSHCOMPDIR)/_$(t)" "$(DESTDIR)$(FISHCOMPDIR)/$(t).fish"); do \
+		[ -e "$$file" ] || continue; \
+		$(IS_OURS) "$$file"; \
+		case $$? in \
+		0) rm -f "$$file" ;; \
+		1) echo "keeping $$file, which does not belong to holdfast" ;; \
+		*) false ;; \
+		esac || exit 1; done
+	$(Q)for t in $(OMITTED); do \
+		if $(IS_OURS) -s "$(DESTDIR)$(BINDIR)/$$t"; then \
+			echo "keeping the shared files, because $$t is still installed"; exit; fi; done; \
+	rm -f "$(DESTDIR)$(SYSUSERSDIR)/holdfast.conf" "$(DESTDIR)$(TMPFILESDIR)/holdfast.conf" \
+		$(call installed_pages,$(SHARED_PAGES)) || exit 1; \
+	[ -d "$(DESTDIR)$(DOCDIR)" ] || exit 0; \
+	(cd "$(DESTDIR)$(DOCDIR)" && rm -f $(sort $(DOCS) $(wildcard man/*.[1-8])) && \
+		{ rmdir -p $(filter-out ./,$(sort $(dir $(DOCS)))) 2>/dev/null || :; }) || exit 1; \
 	rmdir "$(DESTDIR)$(DOCDIR)" 2>/dev/null || :
 deb: need-libraries
 	@dev/make-deb

@@ -102,10 +102,34 @@ into_root()
 	find "$etc" | sort | diff before -
 }
 
-@test "uninstall: leaves no tool without its shared files" {
-	into_root install
-	into_root uninstall TOOLS=hashring
+# with_manuals TARGET [VARIABLE=VALUE...]: like into_root, but with all manuals and documents.
+with_manuals()
+{
+	make -s -C "$HOLDFAST_SOURCE" -o all DESTDIR="$root" "$@"
+}
+
+@test "uninstall: removes only the named tools, and the shared files with the last tool" {
+	with_manuals install TOOLS=hbmon
+	find "$root/usr" -type f ! -path '*/doc/holdfast/man/*' | sort >before
+	with_manuals install TOOLS=rpc
+	with_manuals uninstall TOOLS=rpc
+	find "$root/usr" -type f ! -path '*/doc/holdfast/man/*' | sort | diff before -
+	with_manuals uninstall TOOLS=hbmon
 	[ -z "$(find "$root/usr" -type f)" ]
+}
+
+@test "uninstall: keeps the files of another project that have the same names" {
+	with_manuals install TOOLS=hashring
+	for file in bin/once share/man/man1/once.1 share/zsh/site-functions/_once \
+		lib/systemd/system/paxosd.service; do
+		echo 'not a part of holdfast' >"$root/usr/local/$file"
+		echo "$root/usr/local/$file"
+	done | sort >foreign
+	with_manuals uninstall TOOLS=hashring
+	find "$root/usr" -type f | sort | diff foreign -
+	run -0 with_manuals uninstall
+	assert_output_has "keeping $root/usr/local/bin/once"
+	find "$root/usr" -type f | sort | diff foreign -
 }
 
 @test "install: writes nothing outside a private prefix" {
