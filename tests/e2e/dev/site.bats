@@ -37,6 +37,26 @@ small_site()
 	"$dev/check-site" site 360 1280
 }
 
+# search QUERY: print the addresses that the search page lists for a URL-encoded query.
+search()
+{
+	timeout 120 chromium --headless=new --no-sandbox --disable-gpu --dump-dom \
+		--host-resolver-rules='MAP * ~NOTFOUND' --user-data-dir="$PWD/profile" \
+		"file://$PWD/site/search.html?q=$1" >dom 2>chromium.log
+	grep -o '<dt><a href="[^"]*' dom | cut -d '"' -f 2
+}
+
+@test "site: the search finds options and inflected words, from a file and without a network" {
+	needs_program chromium
+	small_site '## Policy' 'Use `--on-crash` or `<img>`.' \
+		'## Leases' 'On a crash, it has expired.' '## Renewal' 'A CA expires.'
+	[ "$(search --on-crash)" = docs/guide/howto/new.html#policy ]
+	grep -qF '<mark>--on-crash</mark> or &lt;img&gt;' dom
+	[ "$(search the+expired+CA)" = docs/guide/howto/new.html#renewal ]
+	[ -z "$(search 'absent:%3Cimg%3E')" ]
+	grep -q 'absent:&lt;img&gt;.*: 0\.' dom
+}
+
 @test "site: a new guide appears in the navigation, and the manual that it mentions links back" {
 	small_site 'See demo(5) and [below](#the---wait-option).' '## The `--wait` option'
 	"$dev/check-site" site
