@@ -604,9 +604,12 @@ apt-get install -y --no-install-recommends --no-remove make'
 		row wall 1000 slow 'seq 100000 >/dev/null' peer true
 		limit late 0 'seq 1000000'
 		row wall 1 broken false peer true
+		must_equal same 1 1
+		must_equal different 1 2
+		must_equal empty '' ''
 	END
-	HOLDFAST_ROOT=$PWD/root run "$dev/bench" --smoke
+	HOLDFAST_ROOT=$PWD/root run -1 "$dev/bench" --smoke
 	grep -q '^ok - slow' <<<"$output"
 	grep -q '^ok - late' <<<"$output"
-	grep -q '^not ok - broken' <<<"$output"
+	[ "$(grep -oP '^not ok - \K\w+' <<<"$output" | xargs)" = 'broken different empty' ]
 }
