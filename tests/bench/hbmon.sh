@@ -10,6 +10,10 @@ mkdir "$hbmon_dir"
 # compared TITLE PEER METRIC CLAIM: add a row from the values in the files ours and peer.
 compared() {
 	for side in ours peer; do
+		awk '$1 + 0 > 0 { n++ } END { exit !n || n < NR }' "$hbmon_dir/$side" ||
+			failed "$1: a value is missing or not positive ($side)"
+	done
+	for side in ours peer; do
 		sort -g "$hbmon_dir/$side" | awk -v side="$side" '{ v[NR] = $1 }
 			END { print side, v[int((NR + 1) / 2)], v[1], v[NR] }'
 	done | awk -v title="$1" -v peer="$2" -v metric="$3" -v claim="$4" '
@@ -28,8 +32,14 @@ compared() {
 	: >"$hbmon_dir/peer"
 }
 
+# wait_until COMMAND...: retry COMMAND, and fail the suite after a minute or more.
 wait_until() {
+	hbmon_tries=6000
 	until "$@" 2>/dev/null; do
+		if [ "$((hbmon_tries -= 1))" = 0 ]; then
+			failed "hbmon: timed out: $*" >&2
+			return
+		fi
 		sleep 0.01
 	done
 }
@@ -59,7 +69,7 @@ passed() {
 when() {
 	until_there "	$1	$2	" "$hbmon_dir/events"
 	hbmon_stamp=$(grep "	$1	$2	" "$hbmon_dir/events" | cut -f 1 | tail -n 1)
-	date +%s.%N -d "${hbmon_stamp%Z}999Z"
+	[ -z "$hbmon_stamp" ] || date +%s.%N -d "${hbmon_stamp%Z}999Z"
 }
 
 hbmon_port=$("$hbmon_helpers/free_port")
@@ -92,41 +102,54 @@ kill_senders() {
 	done
 }
 
+# count_alive NUMBER: print how many live members that serf agent knows.
 count_alive() {
-	serf members | grep -c alive
+	serf members -rpc-addr "127.0.0.$1:$serf_rpc_port" -status alive | wc -l
 }
 
-# signal_serf_agents SIGNAL: start eight agents with serf's fastest profile, and send SIGNAL to
-# three in turn. The first agent's handler records each failure.
+# start_serf COUNT: start agents with serf's fastest profile, and wait until all know each other.
+# Every agent records the name and time of each failure. Set serf_pids, and serf_pid for the last.
+start_serf() {
+	serf_port=$("$hbmon_helpers/free_port") serf_rpc_port=$("$hbmon_helpers/free_port")
+	serf_pids='' serf_failures=$(mktemp "$hbmon_dir/failures.XXXXXX")
+	printf 'while read -r name _; do date "+$name %%s.%%N"; done >>%s\n' "$serf_failures" \
+		>"$hbmon_dir/handler"
+	for number in $(seq "$1"); do
+		serf agent -profile local -node "n$number" -bind "127.0.0.$number:$serf_port" \
+			-rpc-addr "127.0.0.$number:$serf_rpc_port" -join "127.0.0.1:$serf_port" \
+			-event-handler "member-failed=. $hbmon_dir/handler" >/dev/null &
+		serf_pid=$! serf_pids="$serf_pids $!"
+		wait_until has "$number" count_alive "$number"
+	done
+	for number in $(seq "$1"); do
+		wait_until has "$1" count_alive "$number"
+	done
+}
+
+# shellcheck disable=SC2086 # a list of words
+stop_serf() {
+	kill -KILL $serf_pids 2>/dev/null || :
+	wait $serf_pids 2>/dev/null || :
+}
+
+# signal_serf_agents SIGNAL: send SIGNAL to one of eight agents, and measure the time until any
+# other reports it by name. Each round has a new cluster, so no event is about an earlier victim.
 signal_serf_agents() {
-	printf '#!/bin/sh\n[ "$SERF_EVENT" != member-failed ] || date +%%s.%%N >>%s\n' \
-		"$hbmon_dir/failed" >"$hbmon_dir/handler"
-	chmod +x "$hbmon_dir/handler"
-	for number in 1 2 3 4 5 6 7 8; do
-		serf agent -profile local -node "n$number" -bind "127.0.0.$number:7946" \
-			-rpc-addr "127.0.0.$number:7373" -retry-join 127.0.0.1:7946 \
-			-event-handler "$hbmon_dir/handler" >"$hbmon_dir/serf.$number" 2>&1 &
-		eval "serf_$number=\$!"
-	done
-	wait_until has 8 count_alive
-	memory "$serf_1" >"$hbmon_dir/serf_memory"
-	for number in 8 7 6; do
-		: >"$hbmon_dir/failed"
-		eval "hbmon_victim=\$serf_$number"
+	for _ in $(seq "$rounds"); do
+		start_serf 8
 		since=$(now_s)
-		kill -s "$1" "$hbmon_victim"
-		until_there . "$hbmon_dir/failed"
-		passed "$since" "$(head -n 1 "$hbmon_dir/failed")" peer
-		kill -KILL "$hbmon_victim" 2>/dev/null || :
+		kill -s "$1" "$serf_pid"
+		until_there '^n8 ' "$serf_failures"
+		passed "$since" "$(sed -n 's/^n8 //p' "$serf_failures" | sort -g | head -n 1)" peer
+		stop_serf
 	done
-	kill -KILL "$serf_1" "$serf_2" "$serf_3" "$serf_4" "$serf_5"
-	wait "$serf_1" "$serf_2" "$serf_3" "$serf_4" "$serf_5" 2>/dev/null || :
 }
 
 # silence COUNT STATE: simulate a vanished host. One of COUNT senders goes silent, with no other
 # sign of failure. Measure the time until it is in STATE.
 silence() {
 	start_monitor "$1"
+	: >"$hbmon_dir/quiet" # it has the time of the previous round
 	"$hbmon_helpers/senders" "$1" 500 "127.0.0.1:$hbmon_port" >"$hbmon_dir/quiet" &
 	hbmon_senders=$!
 	wait_until has "$1" grep -c '	up	unknown' "$hbmon_dir/events"
@@ -150,7 +173,7 @@ memory_of() {
 	"$hbmon_helpers/senders" "$1" 5000 "127.0.0.1:$hbmon_port" connected >/dev/null &
 	hbmon_senders=$!
 	wait_until has "$1" grep -c '	up	unknown' "$hbmon_dir/events"
-	echo "$((($(allocated "$hbmon_pid") - hbmon_idle) / $1))" >"$hbmon_dir/ours"
+	echo "$((($(allocated "$hbmon_pid") - hbmon_idle) / $1 + 1))" >"$hbmon_dir/ours"
 	kill "$hbmon_senders" "$hbmon_pid"
 	wait "$hbmon_pid" || :
 }
@@ -182,7 +205,8 @@ start_web_server() {
 # cost_per_check SIDE PID START-US: append the CPU time per request to the file SIDE, and write the
 # resident memory to SIDE.memory.
 cost_per_check() {
-	echo "$((($(cpu_us "$2") - $3) / $(grep -c "^/$1/" "$hbmon_dir/requests")))" \
+	# Round up, because a short run may take less than one clock tick.
+	echo "$((($(cpu_us "$2") - $3) / $(grep -c "^/$1/" "$hbmon_dir/requests") + 1))" \
 		>"$hbmon_dir/$1"
 	memory "$2" >"$hbmon_dir/$1.memory"
 }
@@ -198,18 +222,22 @@ compare_probes() {
 		--web.listen-address "$hbmon_box" 2>/dev/null &
 	hbmon_blackbox=$!
 	wait_until curl -sf -o /dev/null "http://$hbmon_box/"
-	for number in $(seq 1000); do
+	hbmon_urls=1000
+	[ "$mode" = --write ] || hbmon_urls=10
+	for number in $(seq "$hbmon_urls"); do
 		printf '[probe p%d]\ntarget = http://%s/ours/%d\n' "$number" "$hbmon_web" "$number"
 	done >"$hbmon_dir/probes.conf"
 	start_monitor probes --config "$hbmon_dir/probes.conf"
 	hbmon_our_start=$(cpu_us "$hbmon_pid")
 	hbmon_peer_start=$(cpu_us "$hbmon_blackbox")
+	hbmon_probe="http://$hbmon_box/probe?module=http_2xx&target=$hbmon_web"
 	for _ in 1 2 3 4; do
-		curl -sf --rate 100/s \
-			"http://$hbmon_box/probe?module=http_2xx&target=$hbmon_web/peer/[1-1000]"
+		curl -sf --rate 100/s "$hbmon_probe/peer/[1-$hbmon_urls]"
 	done | grep -c '^probe_success 1' >"$hbmon_dir/passed" || :
-	if has 4000 cat "$hbmon_dir/passed" &&
-		has 1000 grep -c '	up	' "$hbmon_dir/events"; then
+	wait_until has "$hbmon_urls" grep -c '	up	unknown' "$hbmon_dir/events"
+	if has "$((4 * hbmon_urls))" cat "$hbmon_dir/passed" &&
+		has "$((4 * hbmon_urls))" grep -c ^/peer/ "$hbmon_dir/requests" &&
+		! grep -q '	down	' "$hbmon_dir/events"; then
 		cost_per_check ours "$hbmon_pid" "$hbmon_our_start"
 		cost_per_check peer "$hbmon_blackbox" "$hbmon_peer_start"
 		compared '1,000 HTTP probes every 10 s: one check' blackbox_exporter cpu-us 2
@@ -231,6 +259,7 @@ cp "$hbmon_dir/ours" "$hbmon_dir/killed"
 echo 0.05 >"$hbmon_dir/peer"
 budget compared "$hbmon_kill" 'a limit of 50 ms' wall 1
 kill "$hbmon_pid"
+wait "$hbmon_pid" || :
 "$hbmon_helpers/beat_cost" | tee "$hbmon_dir/cost" | cut -f 1 >"$hbmon_dir/ours"
 echo 1 >"$hbmon_dir/peer"
 budget compared 'verifying an authenticated heartbeat' 'a limit of 1 us' cpu-us 1
@@ -238,17 +267,16 @@ cut -f 2 "$hbmon_dir/cost" >"$hbmon_dir/ours"
 echo 2 >"$hbmon_dir/peer"
 budget compared 'verifying a heartbeat without SHA instructions' 'a limit of 2 us' cpu-us 1
 
-if [ "$mode" = --write ]; then
-	memory_of 9000 # two descriptors each, and the limit is usually 20,000
-	echo 512 >"$hbmon_dir/peer"
-	budget compared 'memory of each of 9,000 connected senders' 'a limit of 512 bytes' bytes 1
-fi
-if [ "$mode" = --write ] && uses prometheus-blackbox-exporter nginx; then
+hbmon_count=$((bench_files * 9 / 20)) # two descriptors each, and the limit is usually 20,000
+memory_of "$hbmon_count"
+echo 512 >"$hbmon_dir/peer"
+budget compared "memory of each of $hbmon_count connected senders" 'a limit of 512 bytes' bytes 1
+if uses prometheus-blackbox-exporter nginx; then
 	compare_probes
 fi
-if [ "$mode" = --write ] && uses serf; then
+if uses serf; then
 	hbmon_serf='serf with its fastest profile'
-	for _ in 1 2 3; do
+	for _ in $(seq "$rounds"); do
 		silence 8 down
 	done
 	signal_serf_agents STOP
@@ -257,7 +285,9 @@ if [ "$mode" = --write ] && uses serf; then
 	cp "$hbmon_dir/killed" "$hbmon_dir/ours"
 	compared "$hbmon_kill" "$hbmon_serf" wall 100
 	cp "$hbmon_dir/memory" "$hbmon_dir/ours"
-	cp "$hbmon_dir/serf_memory" "$hbmon_dir/peer"
+	start_serf 1
+	memory "$serf_pid" >"$hbmon_dir/peer"
+	stop_serf
 	compared 'memory of an idle monitor' 'a serf agent' MiB 3
 fi
 
@@ -279,9 +309,10 @@ address_rows() {
 	compared "a virtual IP moves after $1" 'keepalived with defaults' wall 1
 	cp "$hbmon_dir/moved" "$hbmon_dir/ours"
 	cp "$hbmon_dir/keepalived-fast.$3" "$hbmon_dir/peer"
-	compared "a virtual IP moves after $1" 'keepalived advertising every 0.1 s' wall -
+	compared "a virtual IP moves after $1" 'keepalived with intervals of 0.1 s' wall -
 }
 
+# The health checks time out on a busy host, so the smoke run omits these rows.
 if [ "$mode" = --write ] && uses keepalived arping &&
 	{ unshare -n true 2>/dev/null || unavailable 'cannot create a network namespace'; }; then
 	address_rows 'its host vanishes' vanish vanish
