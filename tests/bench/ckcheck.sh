@@ -31,6 +31,25 @@ in_parallel() {
 	echo "find $1 -type f -print0 | xargs -0 -P $(nproc) -n $2 $3"
 }
 
+# digests SCRIPT: print a hash of the sorted checksums that SCRIPT prints, or nothing if there are
+# none. xargs runs one process at a time, because the output of several would be interleaved.
+digests() {
+	sh -c "$(echo "$1" | sed 's/ -P [0-9]* / /')" | sed "s|${bench_dir}[^ )]*||" |
+		grep -oE '[0-9a-f]{8,}' | sort >"$bench_dir/digests"
+	[ ! -s "$bench_dir/digests" ] || sha256sum <"$bench_dir/digests"
+}
+
+# sum_row is like row, and then confirms that both commands print the same checksums.
+sum_row() {
+	row "$@"
+	must_equal "$3: the checksums of $5" "$(digests "$4")" "$(digests "$6")"
+}
+
+# must_reject SCRIPT: fail the suite unless SCRIPT reports damage with status 1.
+must_reject() {
+	must_equal "$1: the status for damaged input" 1 "$(sh -c "$1" >/dev/null 2>&1 || echo $?)"
+}
+
 big=$bench_dir/big
 head -c "$bench_bytes" /dev/zero | openssl enc -aes-128-ctr -k holdfast -nosalt -pbkdf2 >"$big"
 cp "$big" "$big.2"
@@ -38,9 +57,9 @@ tree=$bench_dir/tree
 mkdir -p "$tree"
 head -c $((bench_files * 16384)) "$big" | split -b 16384 -a 5 - "$tree/f"
 
-row wall 4.3 "sum -a sha256, one file of $bench_size" \
+sum_row wall 4.3 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "sha256sum" "sha256sum $big"
-row wall 1 "sum -a sha256, one file of $bench_size" \
+sum_row wall 1 "sum -a sha256, one file of $bench_size" \
 	"ckcheck sum -a sha256 $big" "openssl dgst -sha256" "openssl dgst -sha256 $big"
 budget row wall 1.7 "sum -a sha256, two files of $bench_size" \
 	"ckcheck sum $big $big.2" "ckcheck sum -j 1" "ckcheck sum -j 1 $big $big.2"
@@ -48,7 +67,7 @@ small="sum -r, tree of $bench_files files of 16 KiB"
 
 # small_row COMMAND: compare with COMMAND on the tree of small files.
 small_row() {
-	row wall 1 "$small" "ckcheck sum -r $tree" \
+	sum_row wall 1 "$small" "ckcheck sum -r $tree" \
 		"$1 with xargs -P" "$(in_parallel "$tree" 2000 "$1")"
 }
 
@@ -57,7 +76,7 @@ small_row 'openssl dgst -sha256'
 mkdir "$bench_dir/long"
 head -c $((bench_bytes / 2)) "$big" | split -b 3000000 - "$bench_dir/long/f"
 for alg in sha256 md5; do
-	row wall - "sum -r -a $alg, tree of files of 3 MB" \
+	sum_row wall - "sum -r -a $alg, tree of files of 3 MB" \
 		"ckcheck sum -a $alg -r $bench_dir/long" \
 		"openssl dgst -$alg with xargs -P" \
 		"$(in_parallel "$bench_dir/long" 30 "openssl dgst -$alg")"
@@ -67,30 +86,35 @@ rm -r "$bench_dir/long"
 if [ "$mode" = --write ]; then
 	empty_cache='echo 3 >/proc/sys/vm/drop_caches'
 	sync
-	row wall 1 "$small, cold page cache" \
+	sum_row wall 1 "$small, cold page cache" \
 		"$empty_cache; ckcheck sum -r $tree" 'sha256sum with xargs -P' \
 		"$empty_cache; $(in_parallel "$tree" 2000 sha256sum)"
 fi
 if uses rhash; then
 	small_row 'rhash --sha256'
-	row wall 10 "sum -a crc32, one file of $bench_size" \
-		"ckcheck sum -a crc32 $big" "rhash --crc32" "rhash --crc32 $big"
+	sum_row wall 10 "sum -a crc32, one file of $bench_size" \
+		"ckcheck sum -a crc32 $big" "rhash --crc32" "rhash --crc32 --simple $big"
 fi
 if uses b3sum; then
-	small_row 'b3sum --no-mmap --num-threads 1'
-	row wall 1 "sum -a blake3, one file of $bench_size" \
+	b3sum='b3sum --no-mmap --num-threads 1'
+	sum_row wall 1 "sum -r -a blake3,${small#*,}" "ckcheck sum -a blake3 -r $tree" \
+		"$b3sum with xargs -P" "$(in_parallel "$tree" 2000 "$b3sum")"
+	sum_row wall 1 "sum -a blake3, one file of $bench_size" \
 		"ckcheck sum -a blake3 $big" "b3sum" "b3sum $big"
 fi
-row wall 1 "sum -a xxh128, one file of $bench_size" \
+sum_row wall 1 "sum -a xxh128, one file of $bench_size" \
 	"ckcheck sum -a xxh128 $big" "xxhsum -H2" "xxhsum -q -H2 $big"
-row wall - "sum -a blake2b, one file of $bench_size" \
+sum_row wall - "sum -a blake2b, one file of $bench_size" \
 	"ckcheck sum -a blake2b $big" "b2sum" "b2sum $big"
-row wall - "sum -a xxh3, one file of $bench_size" \
+sum_row wall - "sum -a xxh3, one file of $bench_size" \
 	"ckcheck sum -a xxh3 $big" "xxhsum -H3" "xxhsum -q -H3 $big"
-row wall 2.2 "sum -a crc32, one file of $bench_size" \
-	"ckcheck sum -a crc32 $big" "cksum" "cksum $big"
+sum_row wall 2.2 "sum -a cksum, one file of $bench_size" \
+	"ckcheck sum -a cksum $big" "cksum" "cksum $big"
 head -c $((bench_bytes / 32)) "$big" | od -An -v -tx4 | gzip -1 >"$big.gz"
 row wall 3 "test, gzip-compressed text" "ckcheck test $big.gz" "gzip -t" "gzip -t $big.gz"
+printf 'CRC!' | dd of="$big.gz" bs=1 seek=$(($(wc -c <"$big.gz") - 8)) conv=notrunc status=none
+must_reject "ckcheck test $big.gz"
+must_reject "gzip -t $big.gz"
 
 : >"$bench_dir/empty"
 budget row wall 1 '20 sums of an empty file' \
@@ -123,12 +147,24 @@ cp -a "$tree" "$copy"
 sync -f "$copy" # scrub evicts each file from the page cache, and must not have to write it first
 check_copy="ckcheck check -q -C $copy $manifest"
 copied="a copy of $bench_files files of 16 KiB"
-if uses rsync; then
-	row wall 1 "check of $copied" "$check_copy" 'rsync -rcn' "rsync -rcn $tree/ $copy"
+
+# copy_row PEER-NAME PEER: add a row, and confirm that both sides notice a change of content alone.
+copy_row() {
+	row wall 1 "check of $copied" "$check_copy" "$1" "$2"
+	cp "$tree/faaaab" "$copy/faaaaa"
+	touch -r "$tree/faaaaa" "$copy/faaaaa"
+	must_reject "$check_copy"
+	must_reject "$2"
+	cp -p "$tree/faaaaa" "$copy"
+}
+
+if uses rsync; then # its exit status does not show differences
+	copy_row 'rsync -rcn' "changes=\$(rsync -rcni $tree/ $copy) && [ -z \"\$changes\" ]"
 fi
 if uses rclone; then
-	row wall 1 "check of $copied" "$check_copy" \
-		'rclone check' "rclone check -q --config /dev/null $tree $copy"
+	# With a manifest, rclone reads only the copy, as ckcheck does.
+	(cd "$tree" && md5sum -- *) >"$tree.md5"
+	copy_row 'rclone checksum md5' "rclone checksum md5 -q --config /dev/null $tree.md5 $copy"
 fi
 # scrub always reads from the disk, whereas check does so only on request, which tmpfs refuses.
 scrub_copy="ckcheck scrub -q -C $copy --state $copy.state $manifest"
@@ -214,6 +250,18 @@ for size in 131072 262144; do
 done
 rm -r "$archive"
 
+recovery_blocks() {
+	cat "$set"/*.par2 | grep -ao RecvSlic | wc -l
+}
+
+# must_be_repaired: confirm that both sides have restored the original data.
+must_be_repaired() {
+	for repaired in "$set/data" "$bench_dir/peer/data"; do
+		head -c $((bench_bytes / 4)) "$big" | cmp - "$repaired" ||
+			failed "$repaired has not been repaired"
+	done
+}
+
 # par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
 par2_rows() {
 	set=$bench_dir/set
@@ -222,8 +270,13 @@ par2_rows() {
 	row wall "$3" 'protect, 512 MiB, 5 % of parity' \
 		"rm -f $set/*.par2; ckcheck protect -o $set/data.par2 $set/data" \
 		"$2 create" "rm -f $set/*.par2; '$1' create -qq -r5 $set/data.par2 $set/data"
+	ckcheck check -q "$set/data.par2" || failed "the set of $2 is invalid"
+	par2_blocks=$(recovery_blocks)
 	rm "$set"/*.par2
 	ckcheck protect -o "$set/data.par2" "$set/data"
+	# The programs round the block size differently.
+	[ "$(($(recovery_blocks) * 100 / par2_blocks))" -ge 97 ] ||
+		failed "ckcheck writes fewer recovery blocks than $2"
 	row wall "$4" 'check, 512 MiB with parity, undamaged' \
 		"ckcheck check $set/data.par2" "$2 verify" "'$1' verify -qq $set/data.par2"
 	# Each tool gets its own files. par2 does not sync, so the next sync of a shared file would
@@ -231,25 +284,28 @@ par2_rows() {
 	cp -r "$set" "$bench_dir/peer"
 	damage="dd if=/dev/zero bs=$((bench_bytes / 2048)) seek=100 count=13 conv=notrunc"
 	damage="$damage 2>/dev/null of"
-	par2_repair="$damage=$bench_dir/peer/data; '$1' repair -qq $bench_dir/peer/data.par2
-		rm -f $bench_dir/peer/data.[0-9]*"
+	par2_repair="$damage=$bench_dir/peer/data && '$1' repair -qq $bench_dir/peer/data.par2 &&
+		rm $bench_dir/peer/data.[0-9]*"
 	row wall "$5" 'repair, 13 MiB of 512 MiB, in place' \
-		"$damage=$set/data
+		"$damage=$set/data &&
 			ckcheck repair --overwrite-newer --purge $set/data.par2" \
 		"$2 repair" "$par2_repair"
+	must_be_repaired
 	row wall "$5" 'repair, 13 MiB of 512 MiB, keeping the damaged file' \
-		"$damage=$set/data
-			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null
+		"$damage=$set/data &&
+			ckcheck repair --overwrite-newer $set/data.par2 2>/dev/null &&
 			rm $set/data.damaged" \
 		"$2 repair" "$par2_repair"
+	must_be_repaired
 	rm -r "$set" "$bench_dir/peer"
 }
 
-# par2 takes minutes. The target for verifying depends on the processor's vector extensions.
-if [ "$mode" = --write ]; then
+# The target for verifying depends on the processor's vector extensions.
+if uses "$par2"; then
 	if grep -qw avx512f /proc/cpuinfo; then par2_verify=35; else par2_verify=15; fi
 	par2_rows "$par2" par2 13 "$par2_verify" 10
 fi
 if uses "$par2_turbo"; then
 	par2_rows "$par2_turbo" par2cmdline-turbo 1.2 7 1.2
 fi
+rm -r "$big" "$big".* "$tree"

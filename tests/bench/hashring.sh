@@ -22,9 +22,14 @@ if pkg-config --exists libmemcached 2>/dev/null || unavailable 'libmemcached is 
 	echo "libmemcached $(pkg-config --modversion libmemcached)" >>"$bench_dir/versions"
 	cc -O2 -o "$bench_dir/ketama_loop" tests/bench/ketama_loop.c -lmemcached
 	if grep -qw avx512bw /proc/cpuinfo; then ketama_claim=13; else ketama_claim=8; fi
-	row cpu "$ketama_claim" "map, layout ketama, 100 nodes, $bench_keys keys of 20 bytes" \
-		"hashring map -l ketama --ring $bench_dir/servers <$keys" \
+	row cpu "$ketama_claim" \
+		"map, layout libmemcached, 100 nodes, $bench_keys keys of 20 bytes" \
+		"hashring map -l libmemcached --ring $bench_dir/servers <$keys" \
 		'a C loop over libmemcached' "$bench_dir/ketama_loop $servers <$keys"
+	must_equal 'the servers that libmemcached and hashring choose' \
+		"$("$bench_dir/ketama_loop" "$servers" <"$keys" | cksum)" \
+		"$(hashring map -l libmemcached --ring "$bench_dir/servers" <"$keys" |
+			sed 's/:11211$//' | cksum)"
 fi
 
 budget row wall 1 "map, one key, ten starts, 100 nodes" \

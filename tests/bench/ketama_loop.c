@@ -1,5 +1,5 @@
 /*
- * Baseline for `hashring map -l ketama`: a straightforward C program that uses libmemcached. It
+ * Baseline for `hashring map -l libmemcached`: a simple C program that uses libmemcached. It
  * reads keys with getline() and prints "key TAB host".
  *
  *	ketama_loop HOST:PORT[,HOST:PORT...] <keys
