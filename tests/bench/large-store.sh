@@ -44,6 +44,8 @@ time_start() {
 	start_member "$2"
 	wait_until has_newest || return 1
 	note_figure "$1" "$(calculate "$(date +%s.%N) - $start_s")"
+	must_equal "$store: keys after the $1" "$large_keys" \
+		"$(range_field "$client" count page/ page0)"
 }
 
 # Add a fourth member as a learner, and remove it again.

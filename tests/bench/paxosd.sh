@@ -10,14 +10,6 @@ note() {
 	printf '%s\t%s\t%s\n' "$store" "$1" "$2" >>"$bench_dir/stores"
 }
 
-# load CLIENTS SECONDS put|fill|get|watch [FIRST COUNT]: sets rate, p50, p99, requests and errors.
-load() {
-	wrk -t 1 -c "$1" -d "$2" --latency --timeout 20s -s tests/bench/store/load.lua \
-		"$leader_url" -- "$3" "${4:-1}" "${5:-10000}" 2>&1 | tail -n 1 >"$store_dir/load"
-	read -r rate p50 p99 requests errors <"$store_dir/load"
-	[ "$3" = watch ] || note errors "$errors"
-}
-
 # noted STORE METRIC: print the recorded values in ascending order.
 noted() {
 	awk -F '\t' -v store="$1" -v what="$2" '$1 == store && $2 == what { print $3 }' \
@@ -33,18 +25,17 @@ worst() {
 }
 
 measure_speed() {
-	load 64 "$store_seconds" put
+	load 64 "$store_seconds" put || return
 	note put64 "$rate"
 	note put64-p99 "$p99"
-	load 64 "$store_seconds" get
+	load 64 "$store_seconds" get || return
 	note get64 "$rate"
-	[ "$mode" = --write ] || return 0
-	load 256 "$store_seconds" put
+	load 256 "$store_seconds" put || return
 	note put256 "$rate"
 	note put256-p99 "$p99"
-	load 1 "$store_seconds" put
+	load 1 "$store_seconds" put || return
 	note put1 "$p50"
-	find_leader
+	find_leader || return
 	note elections "$((epoch - first_epoch))"
 }
 
@@ -55,25 +46,41 @@ load_and_weigh() {
 		resident_kb
 	done >"$store_dir/weights" &
 	scales=$!
-	load "$@"
+	load_status=0
+	load "$@" || load_status=1
 	rm "$store_dir/busy"
 	wait "$scales"
 	peak_kb=$(sort -n "$store_dir/weights" | tail -n 1)
+	return "$load_status"
 }
 
-# Write exactly 100,000 keys, however fast the store is. Then measure memory with 256 readers, and
-# with 1,000 idle watchers.
-measure_memory() {
+# Write a fixed number of keys, however fast the store is. A few may be missing, because wrk
+# abandons the last requests of each run.
+fill_keys() {
 	filled=0
-	while [ "$filled" -lt 100000 ]; do
-		load 256 2 fill "$((filled + 1))" "$((100000 - filled))"
+	while [ "$filled" -lt "$store_keys" ]; do
+		load 256 2 fill "$((filled + 1))" "$((store_keys - filled))" || return
 		filled=$((filled + requests))
 	done
-	load_and_weigh 256 2 get
-	note memory "$peak_kb"
-	before=$(resident_kb)
-	load_and_weigh 1000 3 watch
-	note watchers "$((peak_kb - before))"
+	[ "$(range_field "$leader_url" count key- key.)" -ge "$((store_keys * 99 / 100 - 256))" ]
+}
+
+leader_kb() {
+	eval "ps -o rss= -p \$pid$leader"
+}
+
+# Measure the watchers on a new cluster, whose heap has no free space that they could reuse.
+measure_watchers() {
+	start_store "$1" && find_leader || return
+	before=$(leader_kb)
+	open_watches 1000 || return
+	note watchers "$(($(leader_kb) - before))"
+	close_watches
+	stop_store
+}
+
+measure_memory() {
+	fill_keys && load_and_weigh 256 2 get && note memory "$peak_kb"
 }
 
 now_ms() {
@@ -89,22 +96,22 @@ shorten_etcd_timeouts() {
 		kill "$pid"
 		wait "$pid" 2>/dev/null || true
 		start_member "$member"
-		find_leader
+		find_leader || return
 	done
 }
 
 # Kill the leader, retry a write on another member until it succeeds, and restart the old leader.
 measure_failover() {
-	[ "$store" != etcd ] || shorten_etcd_timeouts
+	[ "$store" != etcd ] || shorten_etcd_timeouts || return
 	for _ in $(seq "$kills"); do
-		answers
-		find_leader
+		answers || return
+		find_leader || return
 		eval "pid=\$pid$leader"
 		start_ms=$(now_ms)
 		kill -9 "$pid"
 		until curl -s -m 0.1 -d '{"key":"YQ==","value":"YQ=="}' "$survivor_url/v3/kv/put" |
 			grep -q revision; do
-			:
+			[ "$(($(now_ms) - start_ms))" -lt 60000 ] || return
 		done
 		note failover "$(($(now_ms) - start_ms))"
 		wait "$pid" 2>/dev/null || true
@@ -127,8 +134,8 @@ measure_replay() {
 	mkdir "$store_dir"
 	start_member 1
 	empty=$(member_ticks) leader_url=$client1 filled=0
-	while [ "$filled" -lt 40000 ]; do
-		load 256 1 put
+	while [ "$filled" -lt "$((store_keys * 2 / 5))" ]; do
+		load 256 1 put || return
 		filled=$((filled + requests))
 	done
 	kill -9 "$pid1"
@@ -142,37 +149,29 @@ measure_replay() {
 
 measure_store() {
 	sync # flush the previous store's writes, so that they do not slow down this one
-	if ! start_store "$1" || ! find_leader; then
-		stop_store
-		return 1
-	fi
+	start_store "$1" && find_leader || return
 	first_epoch=$epoch
-	measure_speed
-	if [ "$mode" = --write ] && [ "$2" = 1 ]; then
-		measure_memory
-		measure_failover
-	fi
+	measure_speed || return
+	[ "$2" != 1 ] || { measure_memory && measure_failover; } || return
 	stop_store
-	[ "$mode" != --write ] || [ "$1" = etcd ] || measure_replay
+	[ "$2" != 1 ] || measure_watchers "$1" || return
+	[ "$1" = etcd ] || measure_replay
 }
 
 # Alternate between the stores, so that a slowdown of the machine affects all of them.
 measure_stores() {
-	protocols='paxos raft zab' store_rounds=3 store_seconds=5 kills=20
-	[ "$mode" = --write ] || protocols=raft store_rounds=1 store_seconds=2
+	protocols='paxos raft zab' store_rounds=3 store_seconds=5 kills=20 store_keys=100000
+	[ "$mode" = --write ] ||
+		protocols=raft store_rounds=1 store_seconds=2 kills=1 store_keys=1000
 	for round in $(seq "$store_rounds"); do
 		for one in etcd $protocols; do
 			if ! measure_store "$one" "$round"; then
-				unavailable "$one does not respond" || return 0
+				failed "JSON: $one does not start, or fails under load"
+				return
 			fi
 		done
 	done
-	if [ "$mode" = --write ]; then
-		figures
-	else
-		figure 'JSON puts per second, 64 clients' put64 median '>1'
-		figure 'JSON linearizable reads per second, 64 clients' get64 median '>1'
-	fi
+	figures
 }
 
 # figure TITLE METRIC median|worst CLAIM: add a row to the results page. CLAIM is one of:
@@ -215,7 +214,6 @@ figures() {
 	figure 'JSON put latency, 256 clients, 99th percentile, ms' put256-p99 median '<0.33'
 	figure 'JSON linearizable reads per second, 64 clients' get64 median '>6'
 	figure 'JSON put latency, one client, median, ms' put1 median '<0.7'
-	budget figure 'failed requests' errors worst '=0'
 	budget figure 'elections under load' elections worst '=0'
 	figure 'memory of a member, 100,000 keys, 256 clients, kB' memory median '<0.33'
 	figure 'additional memory for 1000 idle watchers, kB' watchers median '=16384'

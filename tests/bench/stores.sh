@@ -18,9 +18,9 @@ size_rows() {
 	# shellcheck disable=SC2016 # expanded by the loop
 	for call in 'dlock x -- true' 'once "$$-$i" -- true' 'dcount incr x'; do
 		budget row wall 0.67 "$1: 20 calls of ${call%% *} with $stores_keys keys" \
-			"export HOLDFAST_STORE=$large_url; $stores_loop $call; done" \
+			"export HOLDFAST_STORE=$large_url; $stores_loop $call || exit; done" \
 			'an empty store' \
-			"export HOLDFAST_STORE=$empty_url; $stores_loop $call; done"
+			"export HOLDFAST_STORE=$empty_url; $stores_loop $call || exit; done"
 	done
 }
 
@@ -28,7 +28,8 @@ size_rows() {
 database_rows() {
 	lock_url=$empty_url
 	budget row wall 0.33 "$1: 20 commands under dlock" \
-		"$stores_loop dlock --store $lock_url x -- true; done" "$2" "$stores_loop $3; done"
+		"$stores_loop dlock --store $lock_url x -- true || exit; done" \
+		"$2" "$stores_loop $3 || exit; done"
 	measure_handover
 	budget limited "$1: a queued command, including the handover of the lock" \
 		'the time limit' 0.1

@@ -21,35 +21,20 @@ make_credentials() {
 
 # time_puts NAME: append the seconds per 100,000 puts to $tls_dir/NAME.puts. Fail if a put fails.
 time_puts() {
-	wrk -t 1 -c 64 -d "$tls_seconds" --timeout 20s -s tests/bench/store/load.lua \
-		"$leader_url" -- put 1 10000 2>&1 | tail -n 1 >"$store_dir/load"
-	awk '$4 == 0 || $5 > 0 { exit 1 } { print 100000 / $1 }' "$store_dir/load" \
-		>>"$tls_dir/$1.puts"
+	load 64 "$tls_seconds" put &&
+		awk '{ print 100000 / $1 }' "$store_dir/load" >>"$tls_dir/$1.puts"
 }
 
 # weigh_connections NAME: append the leader's kB per idle connection to $tls_dir/NAME.memory.
-# Each connection has a watch, whose memory is included. A slow host gets more time to open them.
+# Each connection has a watch, whose memory is included.
 weigh_connections() {
 	eval "pid=\$pid$leader"
-	before=$(weigh_leader)
-	wrk -t 1 -c "$tls_connections" -d 120 --timeout 120s -s tests/bench/store/load.lua \
-		"$leader_url" -- watch 1 10000 >/dev/null 2>&1 &
-	tls_wrk=$!
-	wanted=$((${before% *} + tls_connections * 9 / 10)) end_s=$(($(date +%s) + tls_seconds))
-	until after=$(weigh_leader) && [ "${after% *}" -ge "$wanted" ] &&
-		[ "$(date +%s)" -ge "$end_s" ]; do
-		kill -0 "$tls_wrk" 2>/dev/null || return 1
-	done
-	echo "$before $after" | awk '
-		{ each = ($4 - $2) / ($3 - $1); print (each > 0.001 ? each : 0.001) }' \
-		>>"$tls_dir/$1.memory"
-	kill "$tls_wrk"
-	wait "$tls_wrk" 2>/dev/null || true
-}
-
-# Print the number of descriptors and the resident kB of the process $pid.
-weigh_leader() {
-	echo "$(find "/proc/$pid/fd" -mindepth 1 2>/dev/null | wc -l) $(ps -o rss= -p "$pid")"
+	before=$(ps -o rss= -p "$pid")
+	open_watches "$tls_connections" || return
+	echo "$before $(ps -o rss= -p "$pid") $tls_connections" |
+		awk '{ each = ($2 - $1) / $3; print (each > 0.001 ? each : 0.001) }' \
+			>>"$tls_dir/$1.memory"
+	close_watches
 }
 
 # measure_tls NAME STORE [SECURITY]: measure memory first, while the heap has no free space.
@@ -111,13 +96,17 @@ tls_lock_row() {
 	if start_store etcd mutual && etcd_url=$store_url tls_etcd="$pid1 $pid2 $pid3" &&
 		start_store paxos mutual; then
 		row wall 2 "$title" \
-			"$ten dlock --store $store_url $store_client bench -- /bin/true ||
-				exit; done" \
+			"$ten dlock --store $store_url $store_client bench -- /bin/echo ran ||
+				exit; done >>$tls_dir/ours.runs" \
 			'etcdctl lock' \
 			"export ETCDCTL_API=3
 			$ten etcdctl --endpoints $etcd_url --cacert $tls_dir/ca.pem \
 				--cert $tls_dir/client.pem --key $tls_dir/client.key \
-				lock bench /bin/true || exit; done"
+				lock bench /bin/echo ran || exit; done >>$tls_dir/etcd.runs"
+		for side in ours etcd; do
+			must_equal "$title: runs ($side)" "$((10 * (rounds + 1)))" \
+				"$(grep -cx ran "$tls_dir/$side.runs")"
+		done
 	else
 		failed "$title: $store does not start"
 	fi

@@ -110,6 +110,62 @@ find_leader() {
 	eval "survivor_url=\$client$survivor"
 }
 
+# fetch URL [CURL-OPTION...]: print the response of a member.
+fetch() {
+	[ "$scheme" = http ] || set -- "$@" --cacert "$ca"
+	curl -fsS -m 60 "$@"
+}
+
+# range_field URL FIELD FIRST-KEY END-KEY: print the "count" of the keys in a range, or the
+# "revision" of the store, from the member's own copy.
+range_field() {
+	fetch "$1/v3/kv/range" -d "$(printf '{"key":"%s","range_end":"%s",%s}' \
+		"$(printf %s "$3" | base64)" "$(printf %s "$4" | base64)" \
+		'"count_only":true,"serializable":true')" |
+		sed -n "s/.*\"$2\": *\"\([0-9]*\)\".*/\1/p"
+}
+
+count_watches() {
+	fetch "$leader_url/metrics" |
+		awk '/^(paxosd_watches|etcd_debugging_mvcc_watcher_total) / { n = $2 }
+			END { print n + 0 }'
+}
+
+# load CLIENTS SECONDS put|fill|get [FIRST COUNT]: run wrk on the leader, and set rate, p50, p99 and
+# requests. Fail if a request fails, a put creates no revision, or the key to read does not exist.
+load() {
+	load_revision=$(range_field "$leader_url" revision a b)
+	wrk -t 1 -c "$1" -d "$2" --latency --timeout 20s -s tests/bench/store/load.lua \
+		"$leader_url" -- "$3" "${4:-1}" "${5:-10000}" 2>&1 | tail -n 1 >"$store_dir/load"
+	read -r rate p50 p99 requests errors <"$store_dir/load"
+	if [ "$errors $requests" = '0 0' ] && [ "$2" -lt 30 ]; then # a very slow host
+		load "$1" "$((4 * $2))" "$3" "${4:-}" "${5:-}"
+		return
+	fi
+	[ "$errors" = 0 ] && [ "$requests" -gt 0 ] && case $3 in
+	put) [ "$(range_field "$leader_url" revision a b)" -ge "$((load_revision + requests))" ] ;;
+	get) [ "$(range_field "$leader_url" count key-00000001 key-00000002)" = 1 ] ;;
+	esac && return
+	echo "# $store has not served the $3 load; wrk reports: $(cat "$store_dir/load")"
+	return 1
+}
+
+# open_watches COUNT: open connections with a watch each, and wait until the leader has them all.
+open_watches() {
+	wrk -t 1 -c "$1" -d 120 --timeout 120s -s tests/bench/store/load.lua \
+		"$leader_url" -- watch 1 1 >/dev/null 2>&1 &
+	watches_pid=$!
+	until [ "$(count_watches)" -ge "$1" ]; do
+		kill -0 "$watches_pid" 2>/dev/null || return 1
+		sleep 0.5
+	done
+}
+
+close_watches() {
+	kill "$watches_pid"
+	wait "$watches_pid" 2>/dev/null || true
+}
+
 # Print the resident memory of the largest member, in KiB.
 resident_kb() {
 	ps -o rss= -p "$pid1,$pid2,$pid3" | sort -n | tail -n 1

@@ -34,7 +34,8 @@ local function value()
 	return base64(table.concat(text)) .. "AA=="
 end
 
-local requests, at, again = {}, 0, 1 -- again: index at which the next round starts
+-- wrk discards the first request that it asks for, so that one is returned twice.
+local requests, at, again = {}, -1, 1 -- again: index at which the next round starts
 
 init = function(args)
 	local kind, first, count = args[1], tonumber(args[2]), tonumber(args[3])
@@ -61,7 +62,7 @@ end
 
 request = function()
 	at = at == #requests and again or at + 1
-	return requests[at]
+	return requests[math.max(at, 1)]
 end
 
 done = function(summary, latency)
