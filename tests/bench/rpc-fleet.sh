@@ -41,10 +41,16 @@ add_fleet_host()
 # fleet_row CLAIM PEER-NAME SSH-CONFIGURATION
 fleet_row()
 {
+	rm -f "$fleet_dir/ours" "$fleet_dir/peer"
 	row wall "$1" "one command on $fleet_size hosts by rpc fleet" \
-		"$fleet_client rpc fleet -k $fleet_dir/rpc.key $fleet_dir/hosts system 2>&1" "$2" \
+		"$fleet_client rpc fleet -k $fleet_dir/rpc.key $fleet_dir/hosts system \
+			>>$fleet_dir/ours 2>&1 </dev/null" "$2" \
 		"$fleet_client parallel-ssh -i -x '-F $ssh_dir/$3' -h $fleet_dir/hosts uname -s \
-			2>&1 </dev/null"
+			>>$fleet_dir/peer 2>&1 </dev/null"
+	for side in ours peer; do
+		must_equal "answers of the fleet ($side)" "$((fleet_size * (rounds + 1)))" \
+			"$(grep -c 'Linux$' "$fleet_dir/$side")"
+	done
 }
 
 # compare_with_pssh COUNT: add the rows for COUNT hosts, which is at most 253.
@@ -76,9 +82,9 @@ compare_with_pssh()
 	wait $fleet_pids 2>/dev/null || :
 }
 
-if [ "$mode" != --write ] || ! unshare -n ip link set lo up 2>/dev/null; then
-	unavailable 'it needs --write, root and ip' || :
+if ! unshare -n ip link set lo up 2>/dev/null; then
+	unavailable 'it needs root and ip' || :
 elif uses parallel-ssh ssh sshd; then
 	for_tool rpc
-	compare_with_pssh 200
+	compare_with_pssh "$((bench_files / 100))"
 fi

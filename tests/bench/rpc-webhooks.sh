@@ -33,8 +33,8 @@ write_hook_configurations() {
 	END
 }
 
-# Write a push of a typical size, and the script `send PORT COUNT`. The script sends distinct
-# deliveries over eight connections, and fails unless the command has run for each.
+# Write a push of a typical size, and the script `send PORT COUNT`. The script sends the next
+# batch of prepare_hooks over eight connections, and fails unless the command has run COUNT times.
 write_hook_sender() {
 	awk 'BEGIN {
 		printf "{\"ref\":\"refs/heads/main\",\"after\":\"%040d\",\"repository\":{", 7
@@ -57,12 +57,23 @@ write_hook_sender() {
 	END
 	cat >"$hooks_dir/send" <<-'END'
 		cd "$(dirname "$0")"
-		python3 requests.py "$1" "$2" |
-			curl --no-progress-meter -Z --parallel-immediate --parallel-max 8 \
-				-K - >replies
+		for batch in batch."$1".*; do break; done
+		curl --no-progress-meter -Z --parallel-immediate --parallel-max 8 -K "$batch" \
+			>replies && mv "$batch" "sent.$batch" || exit
 		[ "$(grep -c '^0*7$' replies)" = "$2" ]
 	END
 }
+
+# prepare_hooks BATCHES COUNT: sign distinct deliveries for both servers, so that this is not timed.
+prepare_hooks() (
+	cd "$hooks_dir" || exit
+	for port in "$hooks_our_port" "$hooks_peer_port"; do
+		for batch in $(seq "$1"); do
+			python3 requests.py "$port" "$2" >"batch.$port.$batch"
+		done
+	done
+	sync batch.*
+)
 
 # compare_hook_memory FIELD CLAIM TITLE: add a row for a field of both servers' smaps_rollup. Our
 # figure includes the watchdog process, which has the same command line as the server.
@@ -88,6 +99,7 @@ if uses webhook; then
 	hooks_peer_port=$("${HOLDFAST_BUILD:-build/release}/tests/lib/free_port")
 	write_hook_configurations
 	write_hook_sender
+	prepare_hooks 1 1
 	rpc serve --config "$hooks_dir/rpc.conf" --listen "unix:$hooks_dir/socket" \
 		--state-dir "$hooks_dir/state" 2>/dev/null &
 	hooks_ours=$!
@@ -102,9 +114,11 @@ if uses webhook; then
 	compare_hook_memory Rss 3 'resident memory of an idle webhook server'
 	compare_hook_memory Pss 3 'proportional memory (PSS) of an idle webhook server'
 	hooks_count=$((bench_files / 4))
+	prepare_hooks "$((rounds + 1))" "$hooks_count"
 	row wall 1 "$hooks_count signed webhooks, answered with the output of their command" \
 		"sh $hooks_dir/send $hooks_our_port $hooks_count" \
 		adnanh/webhook "sh $hooks_dir/send $hooks_peer_port $hooks_count"
 	kill "$hooks_ours" "$hooks_peer"
 	wait "$hooks_ours" "$hooks_peer" 2>/dev/null || :
+	rm -r "$hooks_dir"
 fi

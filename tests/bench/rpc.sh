@@ -28,10 +28,22 @@ compare_with_ssh()
 	close_master 127.0.0.1
 }
 
-# socat is much faster with large blocks than with its default of 8 KiB.
+# stream_row TRANSPORT OURS PEER-NAME PEER: add a row, and confirm that both return every byte.
+stream_row()
+{
+	row wall 0.7 "a stream of $bench_size through cat and back, $1" \
+		"$rpc_zeros | $2" "$3" "$rpc_zeros | $4"
+	for rpc_client in "$2" "$4"; do
+		must_equal "the output of $rpc_client" "$($rpc_zeros | cksum)" \
+			"$($rpc_zeros | $rpc_client | cksum)"
+	done
+}
+
+# socat is much faster with large blocks than with its default of 8 KiB. Without -t, it would
+# silently drop output that is delayed by half a second after the end of the input.
 compare_with_socat()
 {
-	socat='socat -b 65536' socat_port=$("$free_port")
+	socat='socat -b 65536 -t 60' socat_port=$("$free_port")
 	rpc_zeros="head -c $bench_bytes /dev/zero"
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-days 2 -keyout "$bench_dir/tls.key" -out "$bench_dir/tls.pem" 2>/dev/null
@@ -42,12 +54,10 @@ compare_with_socat()
 	$socat "OPENSSL-LISTEN:$socat_port,$rpc_tls" EXEC:cat &
 	rpc_pids="$rpc_pids $!"
 	# The warm-up round retries until the server listens.
-	row wall 0.7 "a stream of $bench_size through cat and back, unix socket" \
-		"$rpc_zeros | rpc call unix:$bench_dir/rpc cat" \
-		socat "$rpc_zeros | $socat - UNIX:$bench_dir/socat,retry=30"
-	row wall 0.7 "a stream of $bench_size through cat and back, TLS" \
-		"$rpc_zeros | rpc call $rpc_server cat" 'socat with OpenSSL' \
-		"$rpc_zeros | $socat - OPENSSL:127.0.0.1:$socat_port,verify=0,retry=30"
+	stream_row 'unix socket' "rpc call unix:$bench_dir/rpc cat" \
+		socat "$socat - UNIX:$bench_dir/socat,retry=30"
+	stream_row TLS "rpc call $rpc_server cat" \
+		'socat with OpenSSL' "$socat - OPENSSL:127.0.0.1:$socat_port,verify=0,retry=30"
 }
 
 rpc_address=127.0.0.1:$("$free_port")

@@ -3,6 +3,20 @@
 # sessions. The databases sync their commits, and every two-phase commit syncs its decision.
 # shellcheck shell=sh disable=SC2154
 
+# transfer_row COUNT ROW-ARGUMENT...: add a row whose commands make COUNT transfers each, and
+# confirm that both databases have committed all of them.
+transfer_row() {
+	tpc_balance=$((tpc_balance + 2 * $1 * (rounds + 1)))
+	shift
+	row "$@"
+	set -- "$3: the balance in" 'SELECT balance FROM account'
+	must_equal "$1 PostgreSQL" "-$tpc_balance" "$(psql -XAt "$tpc_address" -c "$2")"
+	must_equal "$1 MariaDB" "$tpc_balance" \
+		"$(mariadb --defaults-file="$tpc_dir/my.cnf" -N -B -e "$2")"
+}
+
+tpc_balance=0 tpc_count=500 tpc_logs=10 tpc_left=1000 tpc_sessions=32 tpc_slow=80
+[ "$mode" = --write ] || tpc_count=5 tpc_logs=2 tpc_left=5 tpc_sessions=2 tpc_slow=8
 for_tool tpc-coord
 if uses mariadbd postgres; then
 	mkfifo "$bench_dir/tpc.ready" "$bench_dir/tpc.stop"
@@ -32,8 +46,8 @@ if uses mariadbd postgres; then
 		echo commit s >>$bench_dir/tpc.log && sync -d $bench_dir/tpc.log &&
 		\$psql "$tpc_address" -c "COMMIT PREPARED 's'" && \$mariadb -e "XA COMMIT 's'"
 	END
-	row wall 2 '10 transactions over PostgreSQL and MariaDB by tpc-coord run' \
-		"$tpc_loop tpc-coord run --log $bench_dir/tpc $bench_dir/tpc.plan; done" \
+	transfer_row 10 wall 2 '10 transactions over PostgreSQL and MariaDB by tpc-coord run' \
+		"$tpc_loop tpc-coord run --log $bench_dir/tpc $bench_dir/tpc.plan || exit; done" \
 		'psql and mariadb in a script' "$tpc_loop sh $bench_dir/tpc.script || exit 1; done"
 
 	# Each shard is a schema. The work changes a table, so that every shard has to prepare.
@@ -46,72 +60,75 @@ if uses mariadbd postgres; then
 	budget limit 'a migration of 64 shards with one second of work each' 3 \
 		"tpc-coord run --log $bench_dir/tpc $bench_dir/shards.plan"
 
-	if [ "$mode" = --write ]; then
-		mkfifo "$bench_dir/tpc.serving"
-		tpc-coord serve --log "$bench_dir/tpc" --ready-fd 3 3>"$bench_dir/tpc.serving" \
-			2>"$bench_dir/tpc.serve.log" &
-		tpc_serve=$!
-		read -r _ <"$bench_dir/tpc.serving"
-		tpc="${HOLDFAST_BUILD:-build/release}/tests/lib/transactions"
-		tpc_served="$tpc serve $bench_dir/tpc/socket $bench_dir"
-		tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf 500"
-		# The limits are 15% more time than the first baseline, and twice the second.
-		row wall 0.87 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
-			'two-phase commit by hand on open sessions, with a log' \
-			"$tpc bare $tpc_by_hand $bench_dir/decision"
-		row wall 0.5 '500 transactions by tpc-coord serve' "$tpc_served/tpc.plan 500 1" \
-			'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
-		budget row wall 0.91 '500 transactions with parameters and row checks' \
-			"$tpc_served/bound.plan 500 1" 'without them' "$tpc_served/tpc.plan 500 1"
+	mkfifo "$bench_dir/tpc.serving"
+	tpc-coord serve --log "$bench_dir/tpc" --ready-fd 3 3>"$bench_dir/tpc.serving" \
+		2>"$bench_dir/tpc.serve.log" &
+	tpc_serve=$!
+	read -r _ <"$bench_dir/tpc.serving"
+	tpc="${HOLDFAST_BUILD:-build/release}/tests/lib/transactions"
+	tpc_served="$tpc serve $bench_dir/tpc/socket $bench_dir"
+	tpc_by_hand="'$tpc_address' $tpc_dir/my.cnf $tpc_count"
+	# The limits are 15% more time than the first baseline, and twice the second.
+	transfer_row "$tpc_count" wall 0.87 "$tpc_count transactions by tpc-coord serve" \
+		"$tpc_served/tpc.plan $tpc_count 1" \
+		'two-phase commit by hand on open sessions, with a log' \
+		"$tpc bare $tpc_by_hand $bench_dir/decision"
+	transfer_row "$tpc_count" wall 0.5 "$tpc_count transactions by tpc-coord serve" \
+		"$tpc_served/tpc.plan $tpc_count 1" \
+		'a plain commit in each database (not atomic)' "$tpc plain $tpc_by_hand"
+	budget row wall 0.91 "$tpc_count transactions with parameters and row checks" \
+		"$tpc_served/bound.plan $tpc_count 1" \
+		'without them' "$tpc_served/tpc.plan $tpc_count 1"
 
-		# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.
-		syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
-		for tpc_hook in quick slow; do
-			# shellcheck disable=SC2016
-			printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' \
-				>"$bench_dir/$tpc_hook"
-			chmod +x "$bench_dir/$tpc_hook"
-			printf "%s exec:$bench_dir/$tpc_hook\n\tx\n" a b \
-				>"$bench_dir/$tpc_hook.plan"
-		done
-		echo 'timeout 0.02 tail -f /dev/null; exit 0' >>"$bench_dir/slow"
-		tpc_quick="$bench_dir/quick x </dev/null"
-		budget row wall 0.77 '100 transactions over two hooks' \
-			"$tpc_served/quick.plan 100 1" '400 hook runs and 100 syncs' \
-			"$tpc_loop $tpc_loop $tpc_quick; $tpc_quick; $tpc_quick; $tpc_quick
-				$syncs $bench_dir/syncs 1; done; done"
-		budget row wall 3 '80 transactions over two hooks that wait 20 ms, 8 in parallel' \
-			"$tpc_served/slow.plan 80 8" 'one at a time' \
-			"$tpc_served/slow.plan 80 1"
-		kill "$tpc_serve"
-		wait "$tpc_serve"
+	# The quick hooks do nothing. The slow hooks wait, like hooks that call a service.
+	syncs=${HOLDFAST_BUILD:-build/release}/tests/lib/syncs
+	for tpc_hook in quick slow; do
+		# shellcheck disable=SC2016
+		printf '#!/bin/sh\n[ "$1" != list ] || echo tpc-answer: unsupported\n' \
+			>"$bench_dir/$tpc_hook"
+		chmod +x "$bench_dir/$tpc_hook"
+		printf "%s exec:$bench_dir/$tpc_hook\n\tx\n" a b \
+			>"$bench_dir/$tpc_hook.plan"
+	done
+	echo 'timeout 0.02 tail -f /dev/null; exit 0' >>"$bench_dir/slow"
+	tpc_quick="$bench_dir/quick x </dev/null"
+	budget row wall 0.77 '100 transactions over two hooks' \
+		"$tpc_served/quick.plan 100 1" '400 hook runs and 100 syncs' \
+		"$tpc_loop $tpc_loop $tpc_quick; $tpc_quick; $tpc_quick; $tpc_quick
+			$syncs $bench_dir/syncs 1; done; done"
+	budget row wall 3 "$tpc_slow transactions over two hooks that wait 20 ms, 8 in parallel" \
+		"$tpc_served/slow.plan $tpc_slow 8" 'one at a time' \
+		"$tpc_served/slow.plan $tpc_slow 1"
+	kill "$tpc_serve"
+	wait "$tpc_serve"
 
-		# Measure the recovery after a coordinator was killed.
-		mkdir "$bench_dir/papers" "$bench_dir/hook" "$bench_dir/files" "$bench_dir/inserts"
-		cat >"$bench_dir/keeper" <<-END
-			#!/bin/sh
-			cd $bench_dir/hook || exit 1
-			case \$1 in
-			prepare) : >"\$2" ;;
-			commit | rollback) rm -f "\$2" ;;
-			commit-many) cut -f 1 >"ids.\$\$" && xargs rm <"ids.\$\$" &&
-				cat "ids.\$\$" ;;
-			list) ls ;;
-			*) echo 'tpc-answer: unsupported' ;;
-			esac
-		END
-		chmod +x "$bench_dir/keeper"
-		printf '%s\n' "papers file:$bench_dir/papers" "	put % /etc/hostname" \
-			"hook exec:$bench_dir/keeper" '	x' >"$bench_dir/files.plan"
-		printf '%s\n\tINSERT INTO moved VALUES (\047%%\047)\n' "ledger pg:$tpc_address" \
-			"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
-		bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" 10 1000
-		budget limit 'recovery of 10,000 transactions over a directory and a hook' 10 \
-			"tpc-coord recover --log $bench_dir/files/left"
-		bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" 32 32
-		budget limit 'recovery of 1,024 transactions over PostgreSQL and MariaDB' 10 \
-			"tpc-coord recover --log $bench_dir/inserts/left"
-	fi
+	# Measure the recovery after a coordinator was killed.
+	mkdir "$bench_dir/papers" "$bench_dir/hook" "$bench_dir/files" "$bench_dir/inserts"
+	cat >"$bench_dir/keeper" <<-END
+		#!/bin/sh
+		cd $bench_dir/hook || exit 1
+		case \$1 in
+		prepare) : >"\$2" ;;
+		commit | rollback) rm -f "\$2" ;;
+		commit-many) cut -f 1 >"ids.\$\$" && xargs rm <"ids.\$\$" &&
+			cat "ids.\$\$" ;;
+		list) ls ;;
+		*) echo 'tpc-answer: unsupported' ;;
+		esac
+	END
+	chmod +x "$bench_dir/keeper"
+	printf '%s\n' "papers file:$bench_dir/papers" "	put % /etc/hostname" \
+		"hook exec:$bench_dir/keeper" '	x' >"$bench_dir/files.plan"
+	printf '%s\n\tINSERT INTO moved VALUES (\047%%\047)\n' "ledger pg:$tpc_address" \
+		"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
+	bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" \
+		"$tpc_logs" "$tpc_left"
+	budget limit "recovery of $((tpc_logs * tpc_left)) transactions over files and a hook" 10 \
+		"tpc-coord recover --log $bench_dir/files/left"
+	bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" \
+		"$tpc_sessions" "$tpc_sessions"
+	budget limit "recovery of $((tpc_sessions * tpc_sessions)) database transactions" 10 \
+		"tpc-coord recover --log $bench_dir/inserts/left"
 	echo >"$bench_dir/tpc.stop"
 	wait "$tpc_databases"
 fi
