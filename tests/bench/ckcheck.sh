@@ -300,8 +300,8 @@ par2_rows() {
 	rm -r "$set" "$bench_dir/peer"
 }
 
-# The target for verifying depends on the processor's vector extensions.
-if uses "$par2"; then
+# par2 takes minutes. The target for verifying depends on the processor's vector extensions.
+if [ "$mode" = --write ]; then
 	if grep -qw avx512f /proc/cpuinfo; then par2_verify=35; else par2_verify=15; fi
 	par2_rows "$par2" par2 13 "$par2_verify" 10
 fi
