@@ -264,17 +264,18 @@ must_be_repaired() {
 
 # par2_rows PROGRAM NAME CREATE VERIFY REPAIR: compare with a PAR2 program, given three targets.
 par2_rows() {
-	set=$bench_dir/set
+	set=$bench_dir/set protect='ckcheck protect --block-size 262144'
 	mkdir "$set"
 	head -c $((bench_bytes / 4)) "$big" >"$set/data"
 	row wall "$3" 'protect, 512 MiB, 5 % of parity' \
-		"rm -f $set/*.par2; ckcheck protect -o $set/data.par2 $set/data" \
-		"$2 create" "rm -f $set/*.par2; '$1' create -qq -r5 $set/data.par2 $set/data"
+		"rm -f $set/*.par2; $protect -o $set/data.par2 $set/data" \
+		"$2 create" \
+		"rm -f $set/*.par2; '$1' create -qq -r5 -s262144 $set/data.par2 $set/data"
 	ckcheck check -q "$set/data.par2" || failed "the set of $2 is invalid"
 	par2_blocks=$(recovery_blocks)
 	rm "$set"/*.par2
-	ckcheck protect -o "$set/data.par2" "$set/data"
-	# The programs round the block size differently.
+	$protect -o "$set/data.par2" "$set/data"
+	# The programs may round the number of blocks differently.
 	[ "$(($(recovery_blocks) * 100 / par2_blocks))" -ge 97 ] ||
 		failed "ckcheck writes fewer recovery blocks than $2"
 	row wall "$4" 'check, 512 MiB with parity, undamaged' \

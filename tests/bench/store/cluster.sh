@@ -155,9 +155,11 @@ open_watches() {
 	wrk -t 1 -c "$1" -d 120 --timeout 120s -s tests/bench/store/load.lua \
 		"$leader_url" -- watch 1 1 >/dev/null 2>&1 &
 	watches_pid=$!
-	until [ "$(count_watches)" -ge "$1" ]; do
+	eval "pid=\$pid$leader"
+	# Count descriptors first, because each request for metrics costs the leader memory.
+	until [ "$(find "/proc/$pid/fd" 2>/dev/null | wc -l)" -ge "$1" ] &&
+		[ "$(count_watches)" -ge "$1" ]; do
 		kill -0 "$watches_pid" 2>/dev/null || return 1
-		sleep 0.5
 	done
 }
 
