@@ -73,6 +73,15 @@ static enum exit_code check_mark(const struct mark_config *c, struct once_target
 			  t->key, step->path);
 		return EXIT_NO;
 	}
+	/* A script may have added --value to a command that is done. */
+	if (c->result != NULL && !r->wants_value &&
+	    (r->state != STEP_DONE || r->program[0] == '\0')) {
+		log_error("%s: step %s: it has no --value, so the script would ignore --result; "
+			  "hint: any mark lets the run continue; to decline, do not mark the step, "
+			  "and interrupt the run",
+			  t->key, step->path);
+		return EXIT_USAGE;
+	}
 	if (r->wants_value && c->result == NULL) {
 		log_error("%s: step %s: the script needs its value; hint: %s", t->key, step->path,
 			  once_target_mark_hint(t, step));

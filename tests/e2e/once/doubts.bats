@@ -62,3 +62,10 @@ setup()
 	assert_job_status $! 64
 	grep -q top-level log
 }
+
+@test "once: a result that the script would ignore does not approve a step" {
+	run -124 once r -- once step ok --manual --time-limit 1ms
+	run -64 once mark r ok --note rejected --result no
+	assert_output_has 'to decline'
+	run -124 once r -- once step ok --manual --time-limit 1ms
+}
