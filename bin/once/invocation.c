@@ -90,8 +90,8 @@ static enum exit_code refuse_reused(struct invocation *in)
 
 	log_error("%s: key was used for a different command; hint: %s", t->key,
 		  t->book.run.has_steps
-			  ? "to resume the runbook, repeat its command line exactly; for other "
-			    "work, choose another key"
+			  ? "to resume the runbook, repeat its command line exactly, including any "
+			    "interpreter and its options; for other work, choose another key"
 		  : in->config->slot != NULL
 			  ? "use the same command on all hosts; a changed command first "
 			    "runs in the next slot"

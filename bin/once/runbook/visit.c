@@ -168,8 +168,12 @@ static uint64_t identify(struct visit *v)
 	step = runbook_add(b, span_str(path));
 	if (!scope_reach(v->scope, b, step)) {
 		log_error("step %s: the script has reached this name twice; hint: put the loop's "
-			  "variable in the name; to repeat a failed command, use --retries",
-			  path);
+			  "variable in the name%s; to repeat a failed command, use --retries",
+			  path,
+			  step_record_is_finished(&step->record)
+				  ? "; the first iteration is done, and would run again under a "
+				    "new name, so let it keep the old one in this run"
+				  : "");
 		return refuse(v, EXIT_KEY_REUSED);
 	}
 	v->step = step;
@@ -208,10 +212,12 @@ static uint64_t refuse_barred(struct visit *v)
 	if (v->call->is_rolling_back)
 		return refuse(v, EXIT_MIXED);
 	if (s->is_stopped)
-		log_error("step %s: not run, because %s%s has not succeeded; hint: if a "
-			  "failure of that step is acceptable, give it --may-fail",
-			  v->step->path, s->stopped_at[0] == '\0' ? "another step" : "step ",
-			  s->stopped_at);
+		log_error("step %s: not run, because %s%s has not succeeded%s", v->step->path,
+			  s->stopped_at[0] == '\0' ? "another step" : "step ", s->stopped_at,
+			  s->has_failure
+				  ? "; hint: if a failure of that step is acceptable, give it "
+				    "--may-fail"
+				  : "");
 	else
 		log_error("step %s: not run, because its script has ended", v->step->path);
 	return refuse(v, EXIT_MIXED);

@@ -63,10 +63,17 @@ enum exit_code once_target_read(struct once_target *t, bool wants_output)
 enum exit_code once_target_find(struct once_target *t, bool wants_output)
 {
 	enum exit_code code = once_target_read(t, wants_output);
+	const char *url = "the store";
+	struct store_choice choice;
+	struct err err;
 
 	if (code != EXIT_YES || t->book.run.state != REQUEST_NONE)
 		return code;
-	log_error("%s: no such key; hint: if it was run with --slot, try: %s", t->key,
+	if (store_options_choose(&choice, t->options, STORE_DEFAULT_LOCAL, &err) == 0) {
+		url = arena_copy(&t->texts, span_str(choice.url)); /* the log hides a password */
+		store_choice_release(&choice);
+	}
+	log_error("%s: no such key in %s; hint: if it was run with --slot, try: %s", t->key, url,
 		  once_target_hint(t, "list", NULL));
 	return EXIT_NO;
 }

@@ -69,3 +69,26 @@ setup()
 	assert_output_has 'to decline'
 	run -124 once r -- once step ok --manual --time-limit 1ms
 }
+
+@test "once: the hint for a repeated name warns of repeating the first iteration" {
+	run -122 once r -- sh -ec 'for host in a b; do once step push -- echo $host; done'
+	assert_output_has 'the first iteration is done'
+}
+
+@test "once: a missing key is reported with its store" {
+	run -1 once mark r a --note ok
+	assert_output_has "no such key in $HOLDFAST_STORE"
+}
+
+@test "once: resume and approve say what to do instead" {
+	run -64 once resume r
+	assert_output_has 'repeat its command line'
+	run -64 once approve r
+	assert_output_has 'once mark KEY STEP'
+	once resume -- true
+}
+
+@test "once: --may-fail is not suggested for a step that was refused" {
+	run -123 once r -- sh -c 'once step a -- true | cat; once step b -- true'
+	[[ $output != *--may-fail* ]]
+}
