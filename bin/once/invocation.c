@@ -86,8 +86,9 @@ static bool is_reused(const struct invocation *in)
 /* With --slot, a new or forgotten key would run the job twice in one slot, so suggest neither. */
 static enum exit_code refuse_reused(struct invocation *in)
 {
-	const struct once_target *t = &in->target;
+	struct once_target *t = &in->target;
 
+	(void)once_target_check_directory(t); /* only its warning is needed */
 	log_error("%s: key was used for a different command; hint: %s", t->key,
 		  t->book.run.has_steps
 			  ? "to resume the runbook, repeat its command line exactly, including any "

@@ -3,7 +3,6 @@
  */
 #include "call.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -108,22 +107,17 @@ static void announce(struct call *call)
 }
 
 /* Record the run as unfinished, and warn of what the index shows. */
-static enum store_result join_index(struct call *call, struct span first_step)
+static enum store_result join_index(struct call *call, struct span first_step,
+				    const char *directory)
 {
-	struct buf previous = BUF_INIT(PATH_MAX), others = BUF_INIT(LIMIT_RECORD_BYTES);
-	char path[PATH_MAX];
-	const char *directory = getcwd(path, sizeof(path)) == NULL ? "" : path;
-	enum store_result result = runbook_index_add(call->book, family_of(call, first_step),
-						     directory, &previous, &others);
+	struct buf others = BUF_INIT(LIMIT_RECORD_BYTES);
+	enum store_result result =
+		runbook_index_add(call->book, family_of(call, first_step), directory, &others);
 	struct span rest = buf_span(&others), key;
 
-	if (previous.size > 0 && call->book->count > 0 && strcmp(previous.data, directory) != 0)
-		log_warning("%s: the last call ran in %s, so relative paths now name other files",
-			    call->book->key, previous.data);
 	for (size_t i = 0, named = 0; i < OTHERS_READ_MAX && named < OTHERS_NAMED_MAX; i++)
 		if (span_cut(&rest, '\0', &key) && key.len > 0)
 			named += warn_if_abandoned(call->config.target, key.data);
-	buf_release(&previous);
 	buf_release(&others);
 	return result;
 }
@@ -131,13 +125,17 @@ static enum store_result join_index(struct call *call, struct span first_step)
 enum store_result call_load(struct call *call, struct span first_step)
 {
 	enum store_result result = STORE_DONE;
+	const char *directory;
 
 	if (call->is_loaded)
 		return STORE_DONE;
 	if (call->book->run.has_steps)
 		result = runbook_load(call->book);
-	if (result == STORE_DONE && first_step.len > 0)
-		result = join_index(call, first_step);
+	if (result != STORE_DONE)
+		return result;
+	directory = once_target_check_directory(call->config.target);
+	if (first_step.len > 0)
+		result = join_index(call, first_step, directory);
 	if (result != STORE_DONE)
 		return result;
 	call->is_loaded = true;

@@ -3,7 +3,9 @@
  */
 #include "common.h"
 
+#include <limits.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/num.h"
 #include "base/printable.h"
@@ -96,6 +98,23 @@ enum exit_code once_target_find_step(struct once_target *t, const char *path,
 	log_error("%s: step %s: no such step; hint: %s", t->key, path,
 		  once_target_hint(t, "steps", NULL));
 	return EXIT_NO;
+}
+
+const char *once_target_check_directory(struct once_target *t)
+{
+	struct buf first = BUF_INIT(PATH_MAX);
+	char path[PATH_MAX];
+	const char *directory = getcwd(path, sizeof(path)) == NULL ? "" : path;
+
+	if (t->book.run.has_steps && runbook_index_directory(&t->book, &first) == STORE_DONE &&
+	    first.size > 0 && strcmp(first.data, directory) != 0) {
+		log_warning("%s: the run began in %s, so relative paths now name other files",
+			    t->key, first.data);
+		directory = first.data;
+	}
+	directory = arena_copy(&t->texts, span_str(directory));
+	buf_release(&first);
+	return directory;
 }
 
 enum exit_code once_target_report(struct once_target *t, enum store_result result,

@@ -61,6 +61,12 @@ enum exit_code once_target_load(struct once_target *t);
 enum exit_code once_target_find_step(struct once_target *t, const char *path,
 				     struct runbook_step **out);
 
+/*
+ * Return the directory in which an unfinished runbook began, and warn if it is not the current one.
+ * If none can be read, return the current one.
+ */
+const char *once_target_check_directory(struct once_target *t);
+
 /* Log the failure of a change to the run, and return its status: EXIT_RETRY unless *is_ours. */
 enum exit_code once_target_report(struct once_target *t, enum store_result result,
 				  const bool *is_ours);

@@ -546,7 +546,7 @@ enum store_result runbook_expire_large_output(struct runbook *b)
 /* --- The index of unfinished runbooks. */
 
 enum store_result runbook_index_add(struct runbook *b, uint64_t family, const char *directory,
-				    struct buf *previous, struct buf *others)
+				    struct buf *others)
 {
 	const struct span prefix = SPAN_LITERAL(INDEX_PREFIX);
 	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -566,14 +566,30 @@ enum store_result runbook_index_add(struct runbook *b, uint64_t family, const ch
 
 		if (!span_cut(&rest, ' ', &word) || key.len > LIMIT_NAME_BYTES)
 			continue;
-		if (span_equal(key, span_str(b->key))) {
-			buf_add(previous, rest);
-		} else if (span_equal(word, own_family)) {
+		if (!span_equal(key, span_str(b->key)) && span_equal(word, own_family)) {
 			buf_add(others, key);
 			buf_add_char(others, '\0');
 		}
 	}
 	buf_release(&end);
+	return result;
+}
+
+enum store_result runbook_index_directory(struct runbook *b, struct buf *out)
+{
+	struct step_txn t = txn_begin();
+	struct kv_range own = { .keys.key =
+					span_str(arena_join(&t.keys, INDEX_PREFIX, b->key, "")) };
+	enum store_result result;
+
+	kv_program_add_op(&t.program, (struct kv_op){ .type = KV_OP_RANGE, .range = own });
+	result = txn_submit(b, &t, 0);
+	if (result == STORE_DONE && b->reply.item_count > 0) {
+		struct span rest = b->reply.items[0].value, family;
+
+		if (span_cut(&rest, ' ', &family))
+			buf_add(out, rest);
+	}
 	return result;
 }
 

@@ -128,12 +128,14 @@ enum store_result runbook_expire_large_output(struct runbook *b);
 /* --- The index of unfinished runbooks. */
 
 /*
- * Add the run to the index. family identifies its script. Append the directory of its old entry
- * to `previous`, and the keys of the other runs of that family to `others`, each followed by a NUL.
- * Only the first 1,000 entries are searched.
+ * Add the run to the index. family identifies its script. Append the keys of the other runs of that
+ * family to `others`, each followed by a NUL. Only the first 1,000 entries are searched.
  */
 enum store_result runbook_index_add(struct runbook *b, uint64_t family, const char *directory,
-				    struct buf *previous, struct buf *others);
+				    struct buf *others);
+
+/* Append the directory of the run to out, if the run is in the index. */
+enum store_result runbook_index_directory(struct runbook *b, struct buf *out);
 
 /* Remove the run from the index, if its record is unchanged. */
 enum store_result runbook_index_remove(struct runbook *b);

@@ -46,7 +46,7 @@ setup()
 	run -1 once r -- once step a -- test -e ../store.db
 	mkdir elsewhere
 	run -0 env -C elsewhere once r -- once step a -- test -e ../store.db
-	assert_output_has "the last call ran in $(pwd -P),"
+	assert_output_has "the run began in $(pwd -P),"
 }
 
 @test "once: an inner step's refusal is noticed even if the outer step has ended by then" {
@@ -91,4 +91,17 @@ setup()
 @test "once: --may-fail is not suggested for a step that was refused" {
 	run -123 once r -- sh -c 'once step a -- true | cat; once step b -- true'
 	[[ $output != *--may-fail* ]]
+}
+
+@test "once: every call in the wrong directory names the original one" {
+	echo 'once step a -- false' >script
+	run -1 once r -- sh script
+	mkdir empty copy
+	cp script copy
+	for directory in copy copy empty; do
+		run ! env -C "$directory" once r -- sh script
+		assert_output_has "the run began in $(pwd -P),"
+	done
+	run -122 env -C empty once r -- sh ../script
+	assert_output_has "the run began in $(pwd -P),"
 }
