@@ -219,6 +219,7 @@ void supervisor_run(struct supervisor *l, const char *const *variables)
 		memcpy(page->variables + used, variables[i], size);
 		used += size;
 	}
+	supervisor_note_interrupt(page);
 	write_control(l, SUPERVISOR_RUN);
 }
 

@@ -32,6 +32,14 @@ void supervisor_hide_argv(const char *end)
 		memset(words, 0, (size_t)(end - words));
 }
 
+void supervisor_note_interrupt(struct supervisor_page *page)
+{
+	sigset_t pending;
+
+	if (sigpending(&pending) == 0 && sigismember(&pending, SIGINT) == 1)
+		page->is_interrupted = true;
+}
+
 bool supervisor_kill(const struct supervisor_channels *e)
 {
 	struct supervisor_page *page = e->page;
@@ -131,6 +139,7 @@ void supervisor_guard(const struct supervisor_channels *e)
 	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1UL);
 	(void)fd_close(e->control[1]);
+	supervisor_note_interrupt(e->page);
 	parent = fork();
 	if (parent == 0)
 		supervisor_parent(e);

@@ -69,6 +69,8 @@ static _Noreturn void become_command(const struct parent *p, pid_t parent)
 		(void)dup2(e->line[0], e->command_line_fd);
 		(void)fcntl(e->command_line_fd, F_SETFD, 0);
 	}
+	if (p->page->is_interrupted)
+		(void)kill(getpid(), SIGINT);
 	(void)sigprocmask(SIG_SETMASK, &e->config.mask, NULL);
 	(void)execvp(e->config.argv[0], e->config.argv);
 	p->page->error = errno;
@@ -83,6 +85,7 @@ static void start(struct parent *p)
 	int null;
 
 	p->page->state = SUPERVISOR_STATE_RUNNING;
+	supervisor_note_interrupt(p->page);
 	/* The child only calls exec, so avoid the cost of copying the page tables. */
 	p->command = vfork();
 	if (p->command == 0)

@@ -41,6 +41,7 @@ struct supervisor_page {
 	_Atomic bool is_awaiting; /* `awaited` is valid */
 	int has_expired, was_killed;
 	char variables[SUPERVISOR_VARIABLES_BYTES]; /* "A=1\0B=2\0\0" */
+	_Atomic bool is_interrupted; /* SIGINT has arrived before the command existed */
 };
 
 struct supervisor_channels {
@@ -64,5 +65,11 @@ bool supervisor_kill(const struct supervisor_channels *ends);
 /* Run the guard or the parent process. */
 _Noreturn void supervisor_guard(const struct supervisor_channels *ends);
 _Noreturn void supervisor_parent(const struct supervisor_channels *ends);
+
+/*
+ * Record a pending SIGINT for the command. A child inherits no pending signal, and a signal from
+ * the terminal is not forwarded, so each process calls this just before it starts the next.
+ */
+void supervisor_note_interrupt(struct supervisor_page *page);
 
 #endif

@@ -105,3 +105,21 @@ setup()
 	run -122 env -C empty once r -- sh ../script
 	assert_output_has "the run began in $(pwd -P),"
 }
+
+@test "once: a Ctrl-C just before the command starts is not lost" {
+	timeout 60 /usr/bin/python3 - <<-'END'
+		import os, pty, signal
+		signal.signal(signal.SIGINT, signal.SIG_DFL)
+		signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT])
+		pid, terminal = pty.fork()
+		if pid == 0:
+		    os.write(1, b"ready")
+		    os.read(0, 1)
+		    os.execlp("once", "once", "r", "--", "touch", "ran")
+		os.read(terminal, 5)
+		os.write(terminal, b"\x03\n")
+		os.waitpid(pid, 0)
+	END
+	[ ! -e ran ]
+	[ "$(once status r | cut -f 3)" = 130 ]
+}
