@@ -19,6 +19,7 @@
 struct records_config {
 	struct once_options common;
 	const char *where; /* forget: HOST:PID of the only run that may be forgotten; NULL: any */
+	int takes_unfinished; /* forget: also an unfinished runbook with done steps */
 	uint64_t older_ms; /* gc: minimum age of the records to delete */
 	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
 };
@@ -200,6 +201,27 @@ static enum exit_code delete_run(struct once_target *t, bool *is_ours)
 	return store_report(runbook_delete_steps(&t->book, &is_absent), &r->why);
 }
 
+/* Refuse to lose the progress of a runbook, because the user may only have omitted STEP. */
+static enum exit_code check_no_progress(struct once_target *t)
+{
+	const struct runbook *b = &t->book;
+	enum exit_code code;
+
+	if (b->run.state == REQUEST_DONE || b->run.state == REQUEST_UNDONE)
+		return EXIT_YES;
+	code = once_target_load(t);
+	for (size_t i = 0; code == EXIT_YES && i < b->count; i++) {
+		if (!step_record_is_finished(&b->steps[i]->record))
+			continue;
+		log_error("cannot forget %s: it is unfinished, and its done steps would run again; "
+			  "hint: to repeat one step, add its name; to give up the whole run, add "
+			  "--unfinished",
+			  t->key);
+		return EXIT_USAGE;
+	}
+	return code;
+}
+
 /* A running command is never forgotten, because the next call would start a second instance. */
 static enum exit_code forget(const struct records_config *c, struct once_target *t,
 			     struct runbook_step *step, struct out *out)
@@ -221,7 +243,9 @@ static enum exit_code forget(const struct records_config *c, struct once_target 
 	}
 	if (step != NULL)
 		return repair_forget(t, step);
-	code = delete_run(t, &is_ours);
+	code = c->takes_unfinished ? EXIT_YES : check_no_progress(t);
+	if (code == EXIT_YES)
+		code = delete_run(t, &is_ours);
 	return code == EXIT_YES ? once_target_report(t, STORE_DONE, &is_ours) : code;
 }
 
@@ -271,7 +295,7 @@ static enum exit_code collect(const struct records_config *c, struct store *s, c
 		else if (t.book.run.has_steps)
 			log_warning(
 				"%s: kept, because it is unfinished; hint: resume it, or give it "
-				"up with: %s",
+				"up with: %s --unfinished",
 				key, once_target_hint(&t, "forget", NULL));
 	}
 	if (is_ours) {
@@ -322,6 +346,9 @@ static const struct opt forget_options[] = {
 	{ .name = "if-process", .kind = OPT_TEXT, .argument = "HOST:PID",
 	  .offset = offsetof(struct records_config, where),
 	  .help = "forget the key only if this process made its latest run" },
+	{ .name = "unfinished", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct records_config, takes_unfinished),
+	  .help = "forget even an unfinished runbook that has done steps" },
 	STORE_OPTIONS,
 	{ .name = NULL },
 };

@@ -103,7 +103,7 @@ has_exited()
 
 start_over()
 {
-	once forget r
+	once forget r --unfinished
 	: >effects
 }
 

@@ -72,7 +72,7 @@ static bool warn_if_abandoned(const struct once_target *own, const char *key)
 	if (is_stopped)
 		log_warning(
 			"%s: another run of this script is unfinished (%s %s ago); hint: see %s; "
-			"resume it under that key, or give it up with: %s",
+			"resume it under that key, or give it up with: %s --unfinished",
 			key, request_state_names[r->state], calendar_age(r->time_s * 1000, age),
 			once_target_hint(&t, "steps", NULL), once_target_hint(&t, "forget", NULL));
 	once_target_release(&t);

@@ -123,3 +123,10 @@ setup()
 	[ ! -e ran ]
 	[ "$(once status r | cut -f 3)" = 130 ]
 }
+
+@test "once: forget keeps the done steps of an unfinished run, unless told otherwise" {
+	run -1 once r -- sh -ec 'once step a -- true; once step b -- false'
+	run -64 once forget r
+	once forget r --unfinished
+	run -1 once status r
+}

@@ -50,7 +50,7 @@ life_of_a_runbook()
 
 	run -1 once r -- sh -c 'seq 130 | xargs -P 2 -I {} once step {} -- true; false'
 	[ "$(once steps r | grep -c 'done')" = 130 ]
-	once forget r
+	once forget r --unfinished
 	no_keys_are_left
 }
 
