@@ -12,6 +12,7 @@ cases()
 		paxosctl member --store http://db1:2379 rep|lace .
 		paxosctl member --store=http://db1:2379 li|st .
 		paxosctl member remove pro|.
+		paxosctl lease -s postgres://app@db/app?sslmode=require rev|oke .
 		paxosctl alarm d|isarm .
 		paxosctl lease rev|oke .
 		paxosctl auth ro|tate-key .
