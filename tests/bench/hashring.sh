@@ -1,9 +1,8 @@
 # Benchmarks of hashring. Sourced by dev/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
-uses mawk || return 0
 keys=$bench_dir/keys
-mawk -v n="$bench_keys" 'BEGIN { for (i = 0; i < n; i++) printf "user:%d:session\n", i }' >"$keys"
+awk -v n="$bench_keys" 'BEGIN { for (i = 0; i < n; i++) printf "user:%d:session\n", i }' >"$keys"
 nodes=$(seq -s, -f 'node%g' 1 100)
 servers=$(seq -s, -f '10.0.0.%g:11211' 1 100)
 seq -f '10.0.0.%g:11211 1' 1 100 >"$bench_dir/servers"

@@ -57,7 +57,7 @@ if uses mariadbd postgres; then
 	echo 'ALTER TABLE orders ADD COLUMN note text; SELECT pg_sleep(1);' >"$bench_dir/shards.sql"
 	echo "shard@$bench_dir/shards pg:$tpc_address options=-csearch_path=shard{}" \
 		"< $bench_dir/shards.sql" >"$bench_dir/shards.plan"
-	budget limit 'a migration of 64 shards with one second of work each' 3 \
+	limit 'a migration of 64 shards with one second of work each' 3 \
 		"tpc-coord run --log $bench_dir/tpc $bench_dir/shards.plan"
 
 	mkfifo "$bench_dir/tpc.serving"
@@ -123,11 +123,11 @@ if uses mariadbd postgres; then
 		"shop mysql:$tpc_dir/my.cnf" >"$bench_dir/inserts.plan"
 	bash tests/bench/leave.bash "$bench_dir/files" "$bench_dir/files.plan" \
 		"$tpc_logs" "$tpc_left"
-	budget limit "recovery of $((tpc_logs * tpc_left)) transactions over files and a hook" 10 \
+	limit "recovery of $((tpc_logs * tpc_left)) transactions over files and a hook" 10 \
 		"tpc-coord recover --log $bench_dir/files/left"
 	bash tests/bench/leave.bash "$bench_dir/inserts" "$bench_dir/inserts.plan" \
 		"$tpc_sessions" "$tpc_sessions"
-	budget limit "recovery of $((tpc_sessions * tpc_sessions)) database transactions" 10 \
+	limit "recovery of $((tpc_sessions * tpc_sessions)) database transactions" 10 \
 		"tpc-coord recover --log $bench_dir/inserts/left"
 	echo >"$bench_dir/tpc.stop"
 	wait "$tpc_databases"
