@@ -21,7 +21,8 @@ measure_takeover() {
 		dlock --store "$lock_url" bench -- /bin/true &
 		waiter=$!
 		queue_is 2
-		kill -9 "$holder" "$guard" "$parent"
+		kill -STOP "$holder" "$guard" "$parent" # so that none reacts to another's death
+		kill -9 "$parent" "$guard" "$holder"
 		since=$(now_s)
 		wait "$waiter"
 		passed "$since"
