@@ -156,10 +156,12 @@ def fleet_violations(fleet, runs_by_case):
     if not fleet.is_resumed and 0 < fleet.max_failures <= known_failures:
         yield f"{hosts[last_tried]} was tried after {known_failures} failures"
 
-    # A command whose result was lost may still be running, and rightly no longer counts.
+    # A command whose result was lost may still be running, and rightly no longer counts. After a
+    # definite failure, a later call runs the command again, so only this call's runs count.
     runs = [run for a in fleet.attempts if a.claim == Claim.COMPLETED
             for run in runs_by_case[a.request.name, a.host]
-            if run.finished and not fleet.results[a.host]["replayed"]]
+            if run.finished and a.begin < run.started < a.end
+            and not fleet.results[a.host]["replayed"]]
     if peak_concurrency(runs) > in_flight:
         yield f"{peak_concurrency(runs)} commands ran at once, with a limit of {in_flight}"
     for first in runs if fleet.batch and not fleet.is_resumed else []:
