@@ -9,7 +9,8 @@
 # docs/guide/howto/migrate-shards.md lists the layouts.
 #
 # A migration runs only if its name can be inserted into the shard's table public.migration. The
-# record and the change commit together, so the script is safe to repeat.
+# record and the change commit together, so the script is safe to repeat. Nothing is committed if
+# a recorded file has been edited or renamed.
 set -eu
 
 if [ $# -lt 3 ]; then
@@ -115,7 +116,7 @@ history_sql()
 	cat <<-'SQL'
 		SET LOCAL client_min_messages = warning;
 		CREATE TABLE IF NOT EXISTS public.migration
-		  (name text PRIMARY KEY, applied timestamptz DEFAULT now());
+		  (name text PRIMARY KEY, checksum text, applied timestamptz DEFAULT now());
 		DO $$ BEGIN
 		  IF NOT EXISTS (SELECT FROM public.migration) AND EXISTS (SELECT FROM pg_tables
 		    WHERE tablename IN ('flyway_schema_history', 'schema_version',
@@ -127,9 +128,27 @@ history_sql()
 	SQL
 }
 
+# Print a block that refuses new migrations while a recorded one is not among the comma-separated
+# names in $1, because it may have been renamed. An older release has no new ones, and so passes.
+missing_sql()
+{
+	cat <<-SQL
+		DO \$\$ DECLARE files text[] := string_to_array('$1', ','); missing text; BEGIN
+		  IF files <@ ARRAY(SELECT name FROM public.migration) THEN RETURN; END IF;
+		  LOCK public.migration IN SHARE ROW EXCLUSIVE MODE;
+		  SELECT name INTO missing FROM public.migration WHERE name <> ALL (files);
+		  IF FOUND THEN RAISE '% was applied, but is missing from the directory', missing
+		    USING HINT = 'restore it, and remove any renamed copy';
+		  END IF;
+		END \$\$;
+	SQL
+}
+
 # Print a block that applies the file $1 unless it is recorded, and that names it in any error.
+# A record that was inserted by hand gets its checksum here.
 migration_sql()
 {
+	checksum=$(forward_sql "$1" 2>/dev/null | tr -d '\r' | sha256sum | cut -d ' ' -f 1)
 	cat <<-SQL
 		DO \$holdfast_block\$ DECLARE detail text; hint text; BEGIN
 		  INSERT INTO public.migration VALUES ('$1') ON CONFLICT DO NOTHING;
@@ -138,6 +157,12 @@ migration_sql()
 	forward_sql "$1"
 	cat <<-SQL
 		  \$holdfast_file\$; RESET search_path; END IF;
+		  UPDATE public.migration SET checksum = '$checksum'
+		    WHERE name = '$1' AND checksum IS NULL;
+		  PERFORM FROM public.migration WHERE name = '$1' AND checksum <> '$checksum';
+		  IF FOUND THEN RAISE 'the file has changed since it was applied'
+		    USING HINT = 'restore it, and put the change in a new migration';
+		  END IF;
 		EXCEPTION WHEN OTHERS THEN
 		  GET STACKED DIAGNOSTICS detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
 		  RAISE '$1: %', SQLERRM USING ERRCODE = SQLSTATE, DETAIL = detail, HINT = hint;
@@ -160,6 +185,7 @@ rm "$work"
 	[ -n "$migrations" ] || refuse "$directory" 'it contains no migrations'
 	migrations=$(echo "$migrations" | sort -k 1,1V)
 	history_sql
+	missing_sql "$(echo "$migrations" | cut -d ' ' -f 2 | paste -s -d , -)"
 	previous=
 	echo "$migrations" | while read -r version file; do
 		[ "$version" != "${previous% *}" ] ||

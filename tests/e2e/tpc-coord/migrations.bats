@@ -115,9 +115,41 @@ refused()
 	migrate
 	assert_status 1
 	assert_stderr_has 'another tool has migrated'
-	pg "create table migration (name text primary key);
+	pg "create table migration (name text primary key, checksum text);
 		insert into migration values ('1_a.sql')"
 	gives b
+}
+
+@test "migrate-shards.sh: a migration that was edited after it ran stops all migrations" {
+	write 1_a.sql @a
+	gives a
+	write 1_a.sql $'@a\r'
+	gives a
+	write 1_a.sql @a @x
+	write 2_b.sql @b
+	migrate
+	assert_status 1
+	assert_stderr_has '1_a.sql: the file has changed'
+	[ "$(pg 'select s from t')" = a ]
+	write 1_a.sql @a
+	gives ab
+}
+
+@test "migrate-shards.sh: a renamed migration does not run again, but a copy does" {
+	write 1_a.sql @a
+	write 2_a.sql @a
+	gives aa
+	rm m/2_a.sql # as in the previous release
+	gives aa
+	pg 'create sequence q' # a rollback does not undo nextval
+	write 3_renamed.sql @a "select nextval('q');"
+	migrate
+	assert_status 1
+	assert_stderr_has '2_a.sql was applied, but is missing'
+	[ "$(pg "select s || nextval('q') from t")" = aa1 ]
+	rm m/3_renamed.sql
+	write 2_a.sql @a
+	gives aa
 }
 
 @test "migrate-shards.sh: concurrent runs apply a migration once" {
