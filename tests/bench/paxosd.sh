@@ -117,7 +117,8 @@ measure_failover() {
 		wait "$pid" 2>/dev/null || true
 		start_ms=$(now_ms)
 		start_member "$leader"
-		note start "$(($(now_ms) - start_ms))"
+		# start_member does not wait until etcd is ready.
+		[ "$store" = etcd ] || note start "$(($(now_ms) - start_ms))"
 	done
 }
 
