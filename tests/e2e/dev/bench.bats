@@ -103,6 +103,13 @@ fake_program()
 	cmp recorded root/docs/benchmarks/dcount.tsv
 }
 
+@test "bench: an error message is not recorded as a version" {
+	printf '#!/bin/sh\necho unknown option; exit 1\n' >rival
+	chmod +x rival
+	measure dcount "uses $PWD/rival" 'row wall - race true rival true'
+	grep -qx 'peers	rival (version unknown)' root/docs/benchmarks/dcount.tsv
+}
+
 @test "bench: the chart shows times, also for a loss, and reports the jobs that have no row" {
 	rm root/docs/benchmarks/*
 	printf 'rpc\t20 encrypted calls\t%s\twall\t-\t%s\t%s\t1\t0\n' \
