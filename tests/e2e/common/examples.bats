@@ -4,7 +4,6 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
-load ../../lib/store
 
 @test "examples: every runbook has a test" {
 	for file in "$HOLDFAST_SOURCE"/examples/*.sh; do
