@@ -1,9 +1,9 @@
 # Generated from the option table of ckcheck by dev/gen-completions --write; do not edit.
 complete -c ckcheck -f
 function __ckcheck_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" sum check diff test pipe update audit scrub status protect parity repair
 		set verb $words[1]

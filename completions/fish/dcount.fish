@@ -1,9 +1,9 @@
 # Generated from the option table of dcount by dev/gen-completions --write; do not edit.
 complete -c dcount -f
 function __dcount_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" incr decr get set cas next limit watch list reset del
 		set verb $words[1]

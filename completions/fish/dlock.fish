@@ -1,9 +1,9 @@
 # Generated from the option table of dlock by dev/gen-completions --write; do not edit.
 complete -c dlock -f
 function __dlock_types
-	set -l words (commandline -opc)
-	set -l verb run
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb run
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" run guard acquire renew release who list check break
 		set verb $words[1]

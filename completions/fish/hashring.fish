@@ -1,9 +1,9 @@
 # Generated from the option table of hashring by dev/gen-completions --write; do not edit.
 complete -c hashring -f
 function __hashring_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" map grep split node plan import export explain stats lint tune plot dump
 		set verb $words[1]

@@ -1,9 +1,9 @@
 # Generated from the option table of hbmon by dev/gen-completions --write; do not edit.
 complete -c hbmon -f
 function __hbmon_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" watch send run status top report ack set forget guard probe key test-alert
 		set verb $words[1]

@@ -1,9 +1,9 @@
 # Generated from the option table of lincheck by dev/gen-completions --write; do not edit.
 complete -c lincheck -f
 function __lincheck_types
-	set -l words (commandline -opc)
-	set -l verb check
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb check
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" check
 		set verb $words[1]

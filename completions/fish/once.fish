@@ -1,9 +1,9 @@
 # Generated from the option table of once by dev/gen-completions --write; do not edit.
 complete -c once -f
 function __once_types
-	set -l words (commandline -opc)
-	set -l verb run
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb run
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" run step status steps show list mark forget gc
 		set verb $words[1]

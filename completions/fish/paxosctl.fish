@@ -1,9 +1,9 @@
 # Generated from the option table of paxosctl by dev/gen-completions --write; do not edit.
 complete -c paxosctl -f
 function __paxosctl_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" get put del watch txn decide elect lease health copy failover-wait accept-loss schema status member move-leader alarm compact snapshot restore user role auth verify dump bench check-history
 		set verb $words[1]

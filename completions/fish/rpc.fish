@@ -1,9 +1,9 @@
 # Generated from the option table of rpc by dev/gen-completions --write; do not edit.
 complete -c rpc -f
 function __rpc_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" call fleet list jobs attach cancel rerun resolve serve drain ping stat
 		set verb $words[1]

@@ -1,9 +1,9 @@
 # Generated from the option table of tpc-coord by dev/gen-completions --write; do not edit.
 complete -c tpc-coord -f
 function __tpc_coord_types
-	set -l words (commandline -opc)
-	set -l verb none
-	set -l operands
+	set --local words (commandline -opc)
+	set --local verb none
+	set --local operands
 	set -e words[1]
 	if contains -- "$words[1]" run recover list outcome serve begin exec commit abort resolve forget orphans check dump file-hook
 		set verb $words[1]
