@@ -10,7 +10,7 @@
 #
 # A migration runs only if its name can be inserted into the shard's table public.migration. The
 # record and the change commit together, so the script is safe to repeat. Nothing is committed if
-# a recorded file has been edited or renamed.
+# a recorded file has been edited or renamed, or if a new file precedes it.
 set -eu
 
 if [ $# -lt 3 ]; then
@@ -41,7 +41,7 @@ classify()
 	*) refuse "$1" 'not an SQL file whose name starts with a version' ;;
 	esac
 	case ${version#V} in
-	*[!0-9._]*) refuse "$1" 'the version is not numeric' ;;
+	*[!0-9._]* | *[._][._]* | *.) refuse "$1" 'the version is not numeric' ;;
 	esac
 	echo "$(echo "${version#V}" | sed -E 's/_/./g; s/(^|\.)0+([0-9])/\1\2/g; s/(\.0)+$//') $1"
 }
@@ -128,18 +128,27 @@ history_sql()
 	SQL
 }
 
-# Print a block that refuses new migrations while a recorded one is not among the comma-separated
-# names in $1, because it may have been renamed. An older release has no new ones, and so passes.
-missing_sql()
+# Print a block that compares the recorded migrations with the comma-separated names in $1. One
+# list must be a prefix of the other, so that all shards run the same files in the same order.
+# An older release passes, because it lacks only the last files.
+order_sql()
 {
 	cat <<-SQL
-		DO \$\$ DECLARE files text[] := string_to_array('$1', ','); missing text; BEGIN
-		  IF files <@ ARRAY(SELECT name FROM public.migration) THEN RETURN; END IF;
-		  LOCK public.migration IN SHARE ROW EXCLUSIVE MODE;
-		  SELECT name INTO missing FROM public.migration WHERE name <> ALL (files);
-		  IF FOUND THEN RAISE '% was applied, but is missing from the directory', missing
-		    USING HINT = 'restore it, and remove any renamed copy';
+		DO \$\$ DECLARE files text[] := string_to_array('$1', ','); done text[]; BEGIN
+		  IF NOT files <@ ARRAY(SELECT name FROM public.migration) THEN
+		    LOCK public.migration IN SHARE ROW EXCLUSIVE MODE;
 		  END IF;
+		  done := ARRAY(SELECT name FROM public.migration ORDER BY regexp_split_to_array(
+		    ltrim(substring(name, '^\d+|^V\d+(?:[._]\d+)*'), 'V'), '[._]')::numeric[]);
+		  FOR i IN 1..least(cardinality(files), cardinality(done)) LOOP
+		    CONTINUE WHEN files[i] = done[i];
+		    IF done[i] = ANY (files) THEN
+		      RAISE '% is pending, but the later % was applied', files[i], done[i]
+		        USING HINT = 'if it has never run, give it the highest version';
+		    END IF;
+		    RAISE '% was applied, but is missing from the directory', done[i]
+		      USING HINT = 'restore it, and remove any renamed copy';
+		  END LOOP;
 		END \$\$;
 	SQL
 }
@@ -185,7 +194,7 @@ rm "$work"
 	[ -n "$migrations" ] || refuse "$directory" 'it contains no migrations'
 	migrations=$(echo "$migrations" | sort -k 1,1V)
 	history_sql
-	missing_sql "$(echo "$migrations" | cut -d ' ' -f 2 | paste -s -d , -)"
+	order_sql "$(echo "$migrations" | cut -d ' ' -f 2 | paste -s -d , -)"
 	previous=
 	echo "$migrations" | while read -r version file; do
 		[ "$version" != "${previous% *}" ] ||

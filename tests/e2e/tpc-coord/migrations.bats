@@ -94,7 +94,7 @@ refused()
 
 @test "migrate-shards.sh: a file that is not understood stops all migrations" {
 	for name in R__view.sql afterMigrate.sql 2_code.go 01_twin.sql 2_x_down.sql old/2_x.sql \
-		"2_it's.sql" V2x__y.sql; do
+		"2_it's.sql" V2x__y.sql V2..1__y.sql; do
 		refused 65 "$name" @x
 	done
 	for line in '-- +goose NO TRANSACTION' '-- +goose ENVSUB ON' '-- +goose Down' '-- Down' \
@@ -166,4 +166,28 @@ refused()
 		wait "$pid"
 	done
 	[ "$(pg 'select s from t')" = ab ]
+}
+
+@test "migrate-shards.sh: a new migration cannot precede an applied one" {
+	write 1_a.sql @a
+	write 10_b.sql @b
+	gives ab
+	write 9_c.sql @c
+	migrate
+	assert_status 1
+	assert_stderr_has '9_c.sql is pending, but the later 10_b.sql was applied'
+	mv m/9_c.sql m/11_c.sql
+	gives abc
+}
+
+@test "migrate-shards.sh: a new shard cannot skip a migration that was deleted" {
+	write 1_a.sql 'create table a ();'
+	write 2_b.sql 'create table b ();'
+	gives ''
+	pg 'create database added'
+	echo added >>list
+	rm m/1_a.sql
+	migrate
+	assert_status 1
+	assert_stderr_has '1_a.sql was applied, but is missing'
 }
