@@ -110,11 +110,14 @@ forward_sql()
 	' "$1"
 }
 
-# Print the SQL that creates the table of applied migrations.
+# Print the SQL that creates the table of applied migrations. Here and in order_sql, only a run
+# with work to do takes a lock, because runs that lock shards in parallel can deadlock.
 history_sql()
 {
 	cat <<-'SQL'
 		SET LOCAL client_min_messages = warning;
+		SELECT pg_advisory_xact_lock(hashtext('public.migration'))
+		  WHERE to_regclass('public.migration') IS NULL;
 		CREATE TABLE IF NOT EXISTS public.migration
 		  (name text PRIMARY KEY, checksum text, applied timestamptz DEFAULT now());
 		DO $$ BEGIN

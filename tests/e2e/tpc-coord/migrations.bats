@@ -191,3 +191,14 @@ refused()
 	assert_status 1
 	assert_stderr_has '1_a.sql was applied, but is missing'
 }
+
+@test "migrate-shards.sh: concurrent first runs both succeed" {
+	# The run that gets here first continues only when the other is waiting for it.
+	write 1_a.sql @a 'do $$ begin while not exists (select from pg_locks where not granted)' \
+		'loop perform pg_sleep(0.05); end loop; end $$;'
+	(migrate && assert_status 0) 3>&- &
+	migrate
+	wait "$!"
+	assert_status 0
+	gives a
+}
