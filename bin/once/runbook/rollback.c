@@ -81,19 +81,39 @@ static bool write_step(struct call *call, struct runbook_step *step, const struc
 
 /* --- The decision. */
 
-/* Return the step that finished last before `sequence`, or NULL. */
-static struct runbook_step *finished_before(const struct runbook *b, uint64_t sequence)
+static bool is_in_effect(const struct runbook_step *step)
 {
-	struct runbook_step *last = NULL;
+	return step_record_is_finished(&step->record) && !runbook_is_covered(step);
+}
+
+/* Return the pivot, which is the most recently finished step that cannot be undone, or NULL. */
+static const struct runbook_step *find_pivot(const struct call *call)
+{
+	const struct runbook_step *pivot = NULL;
+
+	for (size_t i = 0; i < call->book->count; i++) {
+		const struct runbook_step *step = call->book->steps[i];
+
+		if (is_in_effect(step) && undo_of(call, step) == NULL &&
+		    (pivot == NULL || step->record.sequence > pivot->record.sequence))
+			pivot = step;
+	}
+	return pivot;
+}
+
+/* Return the finished step with the lowest rank above `sequence`, or NULL. */
+static struct runbook_step *first_after(const struct runbook *b, uint64_t sequence)
+{
+	struct runbook_step *first = NULL;
 
 	for (size_t i = 0; i < b->count; i++) {
-		const struct step_record *r = &b->steps[i]->record;
+		uint64_t rank = b->steps[i]->record.rank;
 
-		if (step_record_is_finished(r) && !runbook_is_covered(b->steps[i]) &&
-		    r->sequence < sequence && (last == NULL || r->sequence > last->record.sequence))
-			last = b->steps[i];
+		if (is_in_effect(b->steps[i]) && rank > sequence &&
+		    (first == NULL || rank < first->record.rank))
+			first = b->steps[i];
 	}
-	return last;
+	return first;
 }
 
 /* Return a step that was cut short, and so may have taken effect, or NULL. */
@@ -109,32 +129,37 @@ static const struct runbook_step *find_doubt(const struct runbook *b)
 	return NULL;
 }
 
-static void report_remainder(const struct call *call, const struct runbook_step *last)
+static void report_remainder(const struct call *call)
 {
-	log_error("%s: step %s and the steps before it stay done, because it has no --undo",
-		  call->book->key, last->path);
+	const struct runbook_step *pivot = find_pivot(call);
+
+	if (pivot == NULL)
+		return;
+	log_error("%s: step %s and the steps before it stay done, because %s", call->book->key,
+		  pivot->path,
+		  pivot->outer != NULL || scope_has_reached(&call->top, pivot)
+			  ? "it has no --undo"
+			  : "this call has not reached it");
 }
 
 static bool begin(struct call *call)
 {
-	const struct runbook_step *doubt = find_doubt(call->book);
-	struct runbook_step *step = finished_before(call->book, UINT64_MAX), *earliest = NULL;
+	const struct runbook_step *doubt = find_doubt(call->book), *pivot;
+	struct runbook_step *earliest;
 
-	if (!call->top.has_failure || call->undos == NULL || step == NULL)
+	if (!call->top.has_failure || call->undos == NULL)
 		return false;
 	if (doubt != NULL) {
 		log_error("%s: not rolled back, because step %s may have taken effect",
 			  call->book->key, doubt->path);
 		return false;
 	}
-	if (undo_of(call, step) == NULL) {
-		report_remainder(call, step);
+	pivot = find_pivot(call);
+	earliest = first_after(call->book, pivot == NULL ? 0 : pivot->record.sequence);
+	if (earliest == NULL) {
+		report_remainder(call);
 		return false;
 	}
-	do {
-		earliest = step;
-		step = finished_before(call->book, step->record.sequence);
-	} while (undo_of(call, step) != NULL);
 	display_line(call->config.display, DISPLAY_RUN, "%s: rolling back", call->book->key);
 	earliest->record.state = STEP_UNDOING;
 	return write_step(call, earliest, NULL);
@@ -262,8 +287,6 @@ bool rollback_run(struct call *call)
 		return false;
 	}
 	result->code = adopt_failure(call);
-	step = finished_before(call->book, UINT64_MAX);
-	if (step != NULL)
-		report_remainder(call, step);
-	return step == NULL;
+	report_remainder(call);
+	return first_after(call->book, 0) == NULL;
 }

@@ -3,6 +3,7 @@
  *
  * Steps are undone in the reverse order of their completion, up to the first that has no --undo.
  * What remains is thus what an earlier interruption would have left, and the run can resume there.
+ * A step that an operator has repeated keeps its rank, because later steps still depend on it.
  * One write makes the decision durable: the earliest of these steps gets the state STEP_UNDOING.
  */
 #ifndef ONCE_RUNBOOK_ROLLBACK_H

@@ -42,6 +42,11 @@ bool scope_reach(struct scope *s, const struct runbook *b, const struct runbook_
 	return map_add(&s->reached, span_str(step->path), 0);
 }
 
+bool scope_has_reached(const struct scope *s, const struct runbook_step *step)
+{
+	return map_find(&s->reached, span_str(step->path)) != NULL;
+}
+
 void scope_stop(struct scope *s, struct span name)
 {
 	if (!s->is_stopped && name.len > 0)
@@ -59,7 +64,7 @@ void scope_close(struct scope *s)
 static const struct runbook_step *if_unreached(const struct scope *s,
 					       const struct runbook_step *step)
 {
-	return step == NULL || map_find(&s->reached, span_str(step->path)) != NULL ? NULL : step;
+	return step == NULL || scope_has_reached(s, step) ? NULL : step;
 }
 
 const struct runbook_step *scope_awaited(const struct scope *s)

@@ -31,6 +31,7 @@ void scope_release(struct scope *s);
 
 /* Record that the script has reached a step. Return false if it has done so before. */
 bool scope_reach(struct scope *s, const struct runbook *b, const struct runbook_step *step);
+bool scope_has_reached(const struct scope *s, const struct runbook_step *step);
 
 /* Record that a step has not succeeded, so that no other starts. */
 void scope_stop(struct scope *s, struct span name);

@@ -54,6 +54,7 @@ struct step_record {
 	uint64_t call; /* the attempt of the run that started the latest event */
 	/* Values of the run's counter of events: when it was first reached, and last changed. */
 	uint64_t position, sequence;
+	uint64_t rank; /* and when it first finished, or 0; it is reset only if the step is void */
 	char id[REQUEST_ID_BYTES];
 	char program[STEP_PROGRAM_BYTES];
 	struct step_event history[STEP_HISTORY_MAX]; /* latest first */

@@ -130,3 +130,49 @@ setup()
 	once forget r --unfinished
 	run -1 once status r
 }
+
+@test "once: the hints of forget lead through the later steps, and then end" {
+	printf 'once step %s -- true\n' build pack ship >runbook
+	once r -- sh -e runbook
+	for pair in build:pack build:pack pack:ship; do
+		run -0 once forget r "${pair%:*}"
+		assert_output_has "once forget r ${pair#*:}"
+		once r -- sh -e runbook
+	done
+	run -0 once forget r ship
+	[ "$output" = '' ]
+}
+
+@test "once: a repeated step keeps its place in a rollback" {
+	cat >runbook <<-'END'
+		once step before --undo 'echo before >>undone' -- true
+		once step pivot -- true
+		once step a --undo 'echo a >>undone' -- test ! -e a.fail
+		once step b --undo 'echo b >>undone' -- true
+		once step last -- test ! -e last.fail
+	END
+	once r -- sh -e runbook
+	for step in before a last; do once forget r "$step"; done
+	touch a.fail last.fail
+	run -1 once r -- sh -e runbook
+	[ ! -e undone ]
+	assert_output_has 'step b and the steps before it stay done, because this call has not'
+	rm a.fail
+	run -1 once r -- sh -e runbook
+	[ "$(xargs <undone)" = 'b a' ]
+
+	# An undone step has lost its place, and now follows a new pivot.
+	sed -i '2a once step new -- true' runbook
+	run -1 once --diverge r -- sh -e runbook
+	[ "$(xargs <undone)" = 'b a b a' ]
+}
+
+@test "once: a rollback stops at a step without --undo that was repeated after a new step" {
+	printf 'once step pivot -- true\nonce step last -- false\n' >runbook
+	run -1 once r -- sh -e runbook
+	once forget r pivot
+	sed -i '1i once step new --undo "touch undone" -- true' runbook
+	run -1 once --diverge r -- sh -e runbook
+	assert_output_has 'step pivot and the steps before it stay done'
+	[ ! -e undone ]
+}
