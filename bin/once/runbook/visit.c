@@ -78,9 +78,10 @@ static void report_doubt(const struct visit *v)
 {
 	struct once_target *t = v->call->config.target;
 
-	log_error("step %s: its outcome is unknown (see %s); hint: if it took effect, run: %s; "
+	log_error("step %s: its outcome is unknown (see %s); hint: if it %s, run: %s; "
 		  "otherwise: %s",
 		  v->step->path, once_target_hint(t, "show", v->step),
+		  has_flag(&v->enter, STEP_MAY_FAIL) ? "succeeded" : "took effect",
 		  once_target_mark_hint(t, v->step), once_target_hint(t, "forget", v->step));
 }
 

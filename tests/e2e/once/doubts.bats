@@ -167,6 +167,11 @@ setup()
 	[ "$(xargs <undone)" = 'b a b a' ]
 }
 
+@test "once: the hint for a crashed --may-fail step says that a mark means success" {
+	run -120 once r -- once step t --may-fail -c 'exit 137'
+	assert_output_has 'if it succeeded, run: once mark r t'
+}
+
 @test "once: a rollback stops at a step without --undo that was repeated after a new step" {
 	printf 'once step pivot -- true\nonce step last -- false\n' >runbook
 	run -1 once r -- sh -e runbook
