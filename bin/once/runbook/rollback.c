@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/num.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -101,15 +102,30 @@ static const struct runbook_step *find_pivot(const struct call *call)
 	return pivot;
 }
 
-/* Return the finished step with the lowest rank above `sequence`, or NULL. */
-static struct runbook_step *first_after(const struct runbook *b, uint64_t sequence)
+/* Return the highest rank of the pivot and the steps that finished before it, or 0. */
+static uint64_t last_kept_rank(const struct call *call)
+{
+	const struct runbook_step *pivot = find_pivot(call);
+	uint64_t rank = 0;
+
+	for (size_t i = 0; pivot != NULL && i < call->book->count; i++) {
+		const struct runbook_step *step = call->book->steps[i];
+
+		if (is_in_effect(step) && step->record.sequence <= pivot->record.sequence)
+			rank = num_max(rank, step->record.rank);
+	}
+	return rank;
+}
+
+/* Return the finished step with the lowest rank above `kept_rank`, or NULL. */
+static struct runbook_step *first_after(const struct runbook *b, uint64_t kept_rank)
 {
 	struct runbook_step *first = NULL;
 
 	for (size_t i = 0; i < b->count; i++) {
 		uint64_t rank = b->steps[i]->record.rank;
 
-		if (is_in_effect(b->steps[i]) && rank > sequence &&
+		if (is_in_effect(b->steps[i]) && rank > kept_rank &&
 		    (first == NULL || rank < first->record.rank))
 			first = b->steps[i];
 	}
@@ -144,7 +160,7 @@ static void report_remainder(const struct call *call)
 
 static bool begin(struct call *call)
 {
-	const struct runbook_step *doubt = find_doubt(call->book), *pivot;
+	const struct runbook_step *doubt = find_doubt(call->book);
 	struct runbook_step *earliest;
 
 	if (!call->top.has_failure || call->undos == NULL)
@@ -154,8 +170,7 @@ static bool begin(struct call *call)
 			  call->book->key, doubt->path);
 		return false;
 	}
-	pivot = find_pivot(call);
-	earliest = first_after(call->book, pivot == NULL ? 0 : pivot->record.sequence);
+	earliest = first_after(call->book, last_kept_rank(call));
 	if (earliest == NULL) {
 		report_remainder(call);
 		return false;

@@ -181,3 +181,17 @@ setup()
 	assert_output_has 'step pivot and the steps before it stay done'
 	[ ! -e undone ]
 }
+
+@test "once: a rollback undoes a step that was repeated after a step without --undo" {
+	cat >runbook <<-'END'
+		once step build -- true
+		once step deploy --undo 'touch undone' -- true
+		once step verify -- test ! -e verify.fail
+	END
+	once r -- sh -e runbook
+	for step in build deploy verify; do once forget r "$step"; done
+	touch verify.fail
+	run -1 once r -- sh -e runbook
+	[ -e undone ]
+	assert_output_has 'step build and the steps before it stay done'
+}
