@@ -178,7 +178,8 @@ static void warn_of_later_steps(struct once_target *t, const struct runbook_step
 	for (size_t i = 0; i < t->book.count; i++) {
 		const struct runbook_step *later = t->book.steps[i];
 
-		if (later->record.state != STEP_DONE || later->record.rank < step->record.rank)
+		if (later->record.state != STEP_DONE ||
+		    later->record.position < step->record.position)
 			continue;
 		log_warning(
 			"%s: the steps after %s stay done, including any approval; hint: repeat "

@@ -195,3 +195,15 @@ setup()
 	[ -e undone ]
 	assert_output_has 'step build and the steps before it stay done'
 }
+
+@test "once: the hints of forget do not lead back to a repeated inner step" {
+	printf 'once step %s\n' 'build -- once step compile -- true' 'ship -- true' >runbook
+	once r -- sh -e runbook
+	once forget r build
+	once r -- sh -e runbook
+	run -0 once forget r build/compile
+	assert_output_has 'once forget r ship'
+	once r -- sh -e runbook
+	run -0 once forget r ship
+	[ "$output" = '' ]
+}
