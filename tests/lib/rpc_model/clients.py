@@ -11,7 +11,7 @@ import re
 import subprocess
 import threading
 
-from history import FAILURE_STATUS, Claim, FleetRun
+from history import FAILURE_STATUS, NOT_RETRIED_REASON, Claim, FleetRun
 from hosts import PATIENCE_SECONDS, WEBHOOK_SECRET
 
 KEY_REUSED_STATUS = 122
@@ -212,7 +212,9 @@ class Client:
         claim = CLAIM_OF_FLEET_STATE[row["state"]]
         if row["state"] == "failed" and row["code"] is not None:
             claim = claim_of(row["code"]) if row["code"] != 0 else Claim.INVALID
-        attempt.needs_cause = row["state"] != "not-started"
+        was_not_retried = (row["reason"] == NOT_RETRIED_REASON
+                           and attempt.request.status(attempt.host) != 0)
+        attempt.needs_cause = row["state"] != "not-started" and not was_not_retried
         attempt.status = 0 if row["state"] == "succeeded" else row["code"]
         attempt.is_truncated = row["truncated"]
         attempt.output = row["output"].encode()

@@ -12,6 +12,8 @@ import os
 import threading
 
 FAILURE_STATUS = 3
+# A resumed fleet reports this for a failed host if --max-failures prevents another attempt.
+NOT_RETRIED_REASON = "the earlier call with this key did not succeed"
 
 
 class Claim(enum.Enum):

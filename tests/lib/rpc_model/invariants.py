@@ -2,7 +2,7 @@
 
 import collections
 
-from history import Claim
+from history import NOT_RETRIED_REASON, Claim
 
 # With these verbs, the command's streams depend on the server or on the client's connection.
 ATTACHED_VERBS = {"call", "fleet", "webhook-output"}
@@ -142,6 +142,10 @@ def fleet_violations(fleet, runs_by_case):
 
     if skipped and not 0 < fleet.max_failures <= len(failed):
         yield f"{skipped} were skipped after {len(failed)} failures"
+    not_retried = [host for host in failed
+                   if fleet.results[host]["reason"] == NOT_RETRIED_REASON]
+    if not_retried and not 0 < fleet.max_failures <= len(failed) - len(not_retried):
+        yield f"{not_retried} were not retried, although only {failed} failed"
     in_flight = min(limit for limit in (fleet.window, fleet.batch, len(hosts)) if limit)
     # With a key, a host can fail during the lookup, which the limit does not restrict.
     tried = [host for host in hosts if host not in skipped
