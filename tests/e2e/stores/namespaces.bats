@@ -86,7 +86,7 @@ check_records()
 	set -- job -- sh -c 'once step first -- sh -c "echo run >>runs"; exit 3'
 	run -3 once -s "$a" "$@"
 	run -3 once -s "$b" "$@"
-	on "$a" once forget job
+	on "$a" once forget job --unfinished
 	run -3 once -s "$b" "$@"
 	assert_file_is runs $'run\nrun'
 	[ "$(on "$b" once list | cut -f 1)" = job ]
