@@ -95,7 +95,7 @@ INPUT = [
         """, Edit("hint: .*</dev/null", "; done", " </dev/null; done")),
     Construct("file into while read", """
         while read -r host; do once step "$host" -- act "$host"; done <hosts
-        """),
+        """, Edit("hint: .*</dev/null", "; done", " </dev/null; done")),
 ]
 
 CONTROL = [

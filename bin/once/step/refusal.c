@@ -187,6 +187,14 @@ static bool check_input(const struct step_line *line)
 
 	if (o->reads_input || line->config->is_manual)
 		return true;
+	if (kind_of(line, STDIN_FILENO) == STREAM_FILE && lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) {
+		log_error(
+			"step %s: it could consume a file that the script is reading, and would not "
+			"when it is skipped; hint: in a loop, add </dev/null to the step; to pass "
+			"the rest of the file, add --stdin",
+			line->name);
+		return false;
+	}
 	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE &&
 	    (o->retries == 0 || command_examine_input(0) != COMMAND_INPUT_HAS_DATA))
 		return true;

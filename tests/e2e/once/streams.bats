@@ -72,6 +72,17 @@ is_refused()
 	effects_are 1 2
 }
 
+@test "streams: a step cannot consume the file that its loop reads" {
+	seq 3 >list
+	runbook <<<'while read -r n; do once step "$n" -- act "$n" cat; done <list'
+	call 64
+	assert_stderr_has '</dev/null'
+	effects_are
+	sed -i 's|; done| </dev/null&|' runbook
+	call 0
+	effects_are 1 2 3
+}
+
 @test "streams: a log is passed on whole, and is never replayed" {
 	runbook <<-'END'
 		once step both -c 'echo out; echo error >&2'
