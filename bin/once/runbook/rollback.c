@@ -250,6 +250,11 @@ static bool undo_step(struct call *call, struct runbook_step *step)
 	display_line(call->config.display, DISPLAY_UNDO, "%s", step->path);
 	command_init(&c, &u->options, step->path);
 	run_undo(call, u, &c);
+	if (command_lacked_variable(&c))
+		log_error(
+			"%s: --undo sees only exported variables; hint: export the variable before "
+			"the step",
+			step->path);
 	log = buf_span(&c.err.kept);
 	runbook_end_event(call->book, step, c.result.code == 0 ? STEP_DONE : STEP_FAILED,
 			  c.result.code);

@@ -192,12 +192,15 @@ static bool is_reused(const struct visit *v)
 	return is_bound && r->print != 0 && r->print != v->enter.print;
 }
 
+/* During a rollback, once forget would skip the step's undo. */
 static uint64_t refuse_reused(struct visit *v)
 {
+	bool may_repeat = !v->call->is_rolling_back;
+
 	log_error("step %s: it has run with a different command or input; hint: restore these, and "
-		  "read what changes, such as a date, in a step with --value; to run the step "
-		  "again: %s",
-		  v->step->path, once_target_hint(v->call->config.target, "forget", v->step));
+		  "read what changes, such as a date, in a step with --value%s%s",
+		  v->step->path, may_repeat ? "; to run the step again: " : "",
+		  may_repeat ? once_target_hint(v->call->config.target, "forget", v->step) : "");
 	return refuse(v, EXIT_KEY_REUSED);
 }
 

@@ -281,6 +281,15 @@ bool command_wants_retry(const struct command *c)
 	       (o->retry_on == NULL || command_options_retry_on(o, r->code));
 }
 
+bool command_lacked_variable(const struct command *c)
+{
+	const struct span unset = SPAN_LITERAL(": unbound variable\n");
+	const struct buf *log = c->output.merges ? &c->out.kept : &c->err.kept;
+
+	return c->result.code != 0 && log->size > 0 &&
+	       memmem(log->data, log->size, unset.data, unset.len) != NULL;
+}
+
 bool command_pause(struct command *c)
 {
 	uint64_t delay_ms = c->options->retry_delay_ms, bits, pause_ms;

@@ -141,6 +141,9 @@ enum exit_code command_probe(struct command *c);
 /* Return whether the options ask for a retry after c->result, provided that one is safe. */
 bool command_wants_retry(const struct command *c);
 
+/* Return whether bash failed because a variable was unset. Only its message shows this. */
+bool command_lacked_variable(const struct command *c);
+
 /* Announce the retry, and sleep. If a signal arrives, record it in c->result and return false. */
 bool command_pause(struct command *c);
 

@@ -86,21 +86,11 @@ static void adopt(struct step *s, const struct step_message *start)
 	s->log_due_ms = clock_now_ms() + LIVE_LOG_MS;
 }
 
-/* Only its message shows that bash has failed because of -u. */
-static bool lacked_variable(const struct command *c)
-{
-	const struct span unset = SPAN_LITERAL(": unbound variable\n");
-	const struct buf *log = c->output.merges ? &c->out.kept : &c->err.kept;
-
-	return c->result.code != 0 && log->size > 0 &&
-	       memmem(log->data, log->size, unset.data, unset.len) != NULL;
-}
-
 /* A shell that could not run a test has not answered it. */
 static bool is_answer(const struct command *c)
 {
 	return c->result.code != EXIT_NOT_RUNNABLE && c->result.code != EXIT_NOT_FOUND &&
-	       !lacked_variable(c);
+	       !command_lacked_variable(c);
 }
 
 static unsigned outcome_of(const struct step *s)
@@ -134,7 +124,7 @@ static struct step_message attempt(struct step *s)
 	command_crash_if_requested(c, CRASH_RAN);
 	if (c->output_error != 0)
 		(void)once_report_errno(c->name, "cannot write output", c->output_error);
-	if (s->config->text != NULL && lacked_variable(c))
+	if (s->config->text != NULL && command_lacked_variable(c))
 		log_error("%s: -c sees only exported variables; hint: export the variable, or pass "
 			  "it as an argument",
 			  c->name);

@@ -176,3 +176,29 @@ fail_beside_slow_step()
 	has_exited undo.held
 	[ "$(wc -l <undo.ids)" = 1 ]
 }
+
+@test "undo: the hint for a changed step does not skip its pending undo" {
+	order
+	touch release.fail
+	call 123
+	sed -i 's/-- act reserve/& changed/' runbook
+	call 123
+	assert_stderr_has 'it has run with a different command'
+	[[ $stderr != *'to run the step again'* ]]
+}
+
+@test "undo: an undo that lacks a variable says to export it" {
+	runbook <<-'END'
+		id=7
+		once step a --undo 'act "delete-$id"' -- act a
+		once step b -- false
+	END
+	call 123
+	assert_stderr_has '--undo sees only exported variables'
+}
+
+@test "undo: the summary says that the failed step is not undone" {
+	order
+	call 1
+	assert_stderr_has 'rolled back, except for any work of the failed step ship'
+}
