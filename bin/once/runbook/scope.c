@@ -19,10 +19,25 @@ void scope_release(struct scope *s)
 	map_release(&s->reached);
 }
 
+/* Return the first step that a partial rollback has reset, if no step has run since; or NULL. */
+static struct runbook_step *first_undone(const struct scope *s, const struct runbook *b)
+{
+	for (size_t i = 0; i < b->count && s->latest != NULL; i++) {
+		struct runbook_step *step = b->steps[i];
+
+		if (step->outer == s->step && step->record.is_void &&
+		    step->record.sequence > s->latest->record.sequence)
+			return step;
+	}
+	return NULL;
+}
+
 /* Find where the last attempt stopped, before this one changes any step. */
 static void survey(struct scope *s, const struct runbook *b)
 {
-	for (size_t i = 0; i < b->count && !s->is_surveyed; i++) {
+	if (s->is_surveyed)
+		return;
+	for (size_t i = 0; i < b->count; i++) {
 		struct runbook_step *step = b->steps[i];
 		const struct step_record *r = &step->record;
 
@@ -33,6 +48,8 @@ static void survey(struct scope *s, const struct runbook *b)
 		if (s->latest == NULL || r->sequence > s->latest->record.sequence)
 			s->latest = step;
 	}
+	if (s->first_unfinished == NULL)
+		s->first_unfinished = first_undone(s, b);
 	s->is_surveyed = true;
 }
 
@@ -81,5 +98,5 @@ const struct runbook_step *scope_missed(struct scope *s, const struct runbook *b
 		if (b->steps[i]->outer == s->step &&
 		    step_record_is_unfinished(&b->steps[i]->record))
 			return b->steps[i];
-	return if_unreached(s, s->latest);
+	return scope_awaited(s) != NULL ? scope_awaited(s) : if_unreached(s, s->latest);
 }

@@ -202,3 +202,25 @@ fail_beside_slow_step()
 	call 1
 	assert_stderr_has 'rolled back, except for any work of the failed step ship'
 }
+
+@test "undo: after a partial rollback, the script must come back to the first undone step" {
+	runbook <<-'END'
+		if [ -e made ]; then fresh=; else fresh=yes; fi
+		once step make -- touch made
+		if [ "$fresh" ]; then
+			once step fill --undo 'act empty' -- act fill
+			once step check -- act check
+		fi
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	call 123
+	assert_stderr_has 'has not come back to step fill'
+	echo 'once step publish -- act publish' >>runbook
+	call 123
+	effects_are fill empty
+	rm made
+	call 0
+	effects_are fill empty fill check publish
+}
