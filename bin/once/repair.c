@@ -173,6 +173,22 @@ static enum exit_code reopen(struct once_target *t, struct runbook_step *step,
 	return once_target_write(t, step, change);
 }
 
+/* If forgetting `step` resets work that is done, record this in its top-level step. */
+static void note_repetition(const struct runbook *b, struct runbook_step *step)
+{
+	struct runbook_step *top = step;
+
+	while (top->outer != NULL)
+		top = top->outer;
+	for (size_t i = 0; i < b->count; i++) {
+		const struct runbook_step *other = b->steps[i];
+
+		if (other->record.state == STEP_DONE &&
+		    (runbook_is_within(other, step) || runbook_is_within(step, other)))
+			top->record.is_repeated = true;
+	}
+}
+
 static void warn_of_later_steps(struct once_target *t, const struct runbook_step *step)
 {
 	for (size_t i = 0; i < t->book.count; i++) {
@@ -218,6 +234,7 @@ enum exit_code repair_forget(struct once_target *t, struct runbook_step *step)
 				t->key);
 		return code;
 	}
+	note_repetition(b, step);
 	for (size_t i = 0; code == EXIT_YES && i < b->count; i++)
 		code = reopen(t, b->steps[i], step);
 	if (code == EXIT_YES && was_done)

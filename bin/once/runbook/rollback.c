@@ -9,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/num.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -63,9 +62,15 @@ void rollback_register(struct call *call, const struct runbook_step *step,
 	call->undos = u;
 }
 
+/* A step that answered no may still contain steps that are done. */
+static bool is_partly_done(const struct runbook_step *step)
+{
+	return step->record.code != 0 && step->has_steps;
+}
+
 static struct undo *undo_of(const struct call *call, const struct runbook_step *step)
 {
-	struct undo *u = call->undos;
+	struct undo *u = is_partly_done(step) ? NULL : call->undos;
 
 	while (u != NULL && u->step != step)
 		u = u->next;
@@ -87,46 +92,32 @@ static bool is_in_effect(const struct runbook_step *step)
 	return step_record_is_finished(&step->record) && !runbook_is_covered(step);
 }
 
-/* Return the pivot, which is the most recently finished step that cannot be undone, or NULL. */
+/* Return the pivot, which is the latest step with an effect that cannot be undone, or NULL. */
 static const struct runbook_step *find_pivot(const struct call *call)
 {
 	const struct runbook_step *pivot = NULL;
 
 	for (size_t i = 0; i < call->book->count; i++) {
 		const struct runbook_step *step = call->book->steps[i];
+		bool must_stay = step->record.is_repeated ||
+				 (is_in_effect(step) && undo_of(call, step) == NULL);
 
-		if (is_in_effect(step) && undo_of(call, step) == NULL &&
-		    (pivot == NULL || step->record.sequence > pivot->record.sequence))
+		if (must_stay && (pivot == NULL || step->record.sequence > pivot->record.sequence))
 			pivot = step;
 	}
 	return pivot;
 }
 
-/* Return the highest rank of the pivot and the steps that finished before it, or 0. */
-static uint64_t last_kept_rank(const struct call *call)
-{
-	const struct runbook_step *pivot = find_pivot(call);
-	uint64_t rank = 0;
-
-	for (size_t i = 0; pivot != NULL && i < call->book->count; i++) {
-		const struct runbook_step *step = call->book->steps[i];
-
-		if (is_in_effect(step) && step->record.sequence <= pivot->record.sequence)
-			rank = num_max(rank, step->record.rank);
-	}
-	return rank;
-}
-
-/* Return the finished step with the lowest rank above `kept_rank`, or NULL. */
-static struct runbook_step *first_after(const struct runbook *b, uint64_t kept_rank)
+/* Return the first step that finished after the event `sequence`, or NULL. */
+static struct runbook_step *first_after(const struct runbook *b, uint64_t sequence)
 {
 	struct runbook_step *first = NULL;
 
 	for (size_t i = 0; i < b->count; i++) {
-		uint64_t rank = b->steps[i]->record.rank;
+		uint64_t finish = b->steps[i]->record.sequence;
 
-		if (is_in_effect(b->steps[i]) && rank > kept_rank &&
-		    (first == NULL || rank < first->record.rank))
+		if (is_in_effect(b->steps[i]) && finish > sequence &&
+		    (first == NULL || finish < first->record.sequence))
 			first = b->steps[i];
 	}
 	return first;
@@ -145,22 +136,29 @@ static const struct runbook_step *find_doubt(const struct runbook *b)
 	return NULL;
 }
 
+static const char *why_pivot_stays(const struct call *call, const struct runbook_step *pivot)
+{
+	if (pivot->record.is_repeated)
+		return "it was forgotten after it had taken effect";
+	if (is_partly_done(pivot))
+		return "its inner steps have no --undo";
+	if (pivot->outer == NULL && !scope_has_reached(&call->top, pivot))
+		return "this call has not reached it";
+	return "it has no --undo";
+}
+
 static void report_remainder(const struct call *call)
 {
 	const struct runbook_step *pivot = find_pivot(call);
 
-	if (pivot == NULL)
-		return;
-	log_error("%s: step %s and the steps before it stay done, because %s", call->book->key,
-		  pivot->path,
-		  pivot->outer != NULL || scope_has_reached(&call->top, pivot)
-			  ? "it has no --undo"
-			  : "this call has not reached it");
+	if (pivot != NULL)
+		log_error("%s: step %s and the steps that ran before it are not undone, because %s",
+			  call->book->key, pivot->path, why_pivot_stays(call, pivot));
 }
 
 static bool begin(struct call *call)
 {
-	const struct runbook_step *doubt = find_doubt(call->book);
+	const struct runbook_step *doubt = find_doubt(call->book), *pivot;
 	struct runbook_step *earliest;
 
 	if (!call->top.has_failure || call->undos == NULL)
@@ -170,7 +168,8 @@ static bool begin(struct call *call)
 			  call->book->key, doubt->path);
 		return false;
 	}
-	earliest = first_after(call->book, last_kept_rank(call));
+	pivot = find_pivot(call);
+	earliest = first_after(call->book, pivot == NULL ? 0 : pivot->record.sequence);
 	if (earliest == NULL) {
 		report_remainder(call);
 		return false;
@@ -308,5 +307,5 @@ bool rollback_run(struct call *call)
 	}
 	result->code = adopt_failure(call);
 	report_remainder(call);
-	return first_after(call->book, 0) == NULL;
+	return find_pivot(call) == NULL && first_after(call->book, 0) == NULL;
 }

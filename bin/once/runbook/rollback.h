@@ -3,8 +3,10 @@
  *
  * Steps are undone in the reverse order of their completion, up to the first that has no --undo.
  * What remains is thus what an earlier interruption would have left, and the run can resume there.
- * A step that an operator has repeated keeps its rank, because later steps still depend on it.
  * One write makes the decision durable: the earliest of these steps gets the state STEP_UNDOING.
+ *
+ * A step that was done and then forgotten also stops a rollback. Its first effect remains, and
+ * later steps may depend on it, so an undo of the repetition would not restore an earlier state.
  */
 #ifndef ONCE_RUNBOOK_ROLLBACK_H
 #define ONCE_RUNBOOK_ROLLBACK_H

@@ -133,7 +133,7 @@ struct runbook_step *runbook_next_undo(const struct runbook *b)
 		if (b->steps[i]->outer != NULL || !step_record_is_finished(r))
 			continue;
 		has_begun = has_begun || r->state == STEP_UNDOING;
-		if (last == NULL || r->rank > last->record.rank)
+		if (last == NULL || r->sequence > last->record.sequence)
 			last = b->steps[i];
 	}
 	return has_begun ? last : NULL;
@@ -159,10 +159,8 @@ void runbook_begin_event(struct runbook *b, struct runbook_step *step, enum step
 	r->sequence = ++b->sequence;
 	if (r->state == STEP_NONE)
 		r->position = r->sequence;
-	if (r->state == STEP_NONE || r->is_void) {
+	if (r->state == STEP_NONE || r->is_void)
 		request_generate_id(r->id);
-		r->rank = 0;
-	}
 	r->state = e->state;
 	r->attempts += kind == STEP_EVENT_ATTEMPT;
 	r->code = 0;
@@ -183,8 +181,6 @@ void runbook_end_event(struct runbook *b, struct runbook_step *step, enum step_s
 	r->state = state;
 	r->code = e->code;
 	r->sequence = ++b->sequence;
-	if (state == STEP_DONE && r->rank == 0)
-		r->rank = r->sequence;
 }
 
 /* --- Reading. */
@@ -424,7 +420,7 @@ enum store_result runbook_finish_undo(struct runbook *b, struct runbook_step *st
 	for (size_t i = 0; i < b->count && result == STORE_DONE && *is_ours; i++) {
 		struct runbook_step *other = b->steps[i];
 
-		if (step_record_is_unfinished(&other->record) ||
+		if ((step_record_is_unfinished(&other->record) && !other->record.is_repeated) ||
 		    (other->record.state == STEP_DONE && runbook_is_within(other->outer, step)))
 			result = make_void(b, other, is_ours);
 	}

@@ -113,7 +113,10 @@ enum store_result runbook_write_log(struct runbook *b, const struct runbook_step
 
 /* The next three functions stop with *is_ours set to false if another process has interfered. */
 
-/* Store that a step is undone. The steps inside it and all unfinished ones become void too. */
+/*
+ * Store that a step is undone. The steps inside it become void too, and so do all unfinished steps
+ * that are not repeated.
+ */
 enum store_result runbook_finish_undo(struct runbook *b, struct runbook_step *step, bool *is_ours);
 
 /* Attach all steps to a lease, or detach them from any if it is 0. */

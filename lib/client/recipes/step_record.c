@@ -41,6 +41,7 @@ void step_record_encode(const struct step_record *r, struct buf *out)
 	wire_put_u8(&w, (uint8_t)r->state);
 	wire_put_u8(&w, r->code);
 	wire_put_bool(&w, r->is_void);
+	wire_put_bool(&w, r->is_repeated);
 	wire_put_bool(&w, r->wants_value);
 	wire_put_bool(&w, r->has_value);
 	wire_put_u64(&w, r->print);
@@ -48,7 +49,6 @@ void step_record_encode(const struct step_record *r, struct buf *out)
 	wire_put_u64(&w, r->call);
 	wire_put_u64(&w, r->position);
 	wire_put_u64(&w, r->sequence);
-	wire_put_u64(&w, r->rank);
 	wire_put_bytes(&w, span_str(r->id));
 	wire_put_bytes(&w, span_str(r->program));
 	wire_put_u8(&w, r->history_count);
@@ -91,6 +91,7 @@ int step_record_decode(struct span bytes, struct step_record *r)
 	r->state = read_between(&w, STEP_RUNNING, STEP_UNDONE);
 	r->code = wire_u8(&w);
 	r->is_void = wire_bool(&w);
+	r->is_repeated = wire_bool(&w);
 	r->wants_value = wire_bool(&w);
 	r->has_value = wire_bool(&w);
 	r->print = wire_u64(&w);
@@ -98,7 +99,6 @@ int step_record_decode(struct span bytes, struct step_record *r)
 	r->call = wire_u64(&w);
 	r->position = wire_u64(&w);
 	r->sequence = wire_u64(&w);
-	r->rank = wire_u64(&w);
 	read_text(&w, r->id, sizeof(r->id));
 	read_text(&w, r->program, sizeof(r->program));
 	r->history_count = read_between(&w, 1, STEP_HISTORY_MAX);

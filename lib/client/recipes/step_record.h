@@ -48,13 +48,14 @@ struct step_record {
 	enum step_state state;
 	uint8_t code; /* exit status, once it has failed or is done */
 	bool is_void; /* it was reset along with another step, and counts as never reached */
+	/* Only at the top level: an operator has forgotten it, or a part of it, that was done. */
+	bool is_repeated;
 	bool wants_value, has_value;
 	uint64_t print; /* fingerprint of the command; 0: any */
 	uint64_t attempts;
 	uint64_t call; /* the attempt of the run that started the latest event */
 	/* Values of the run's counter of events: when it was first reached, and last changed. */
 	uint64_t position, sequence;
-	uint64_t rank; /* and when it first finished, or 0; it is reset only if the step is void */
 	char id[REQUEST_ID_BYTES];
 	char program[STEP_PROGRAM_BYTES];
 	struct step_event history[STEP_HISTORY_MAX]; /* latest first */

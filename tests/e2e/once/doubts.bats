@@ -143,57 +143,9 @@ setup()
 	[ "$output" = '' ]
 }
 
-@test "once: a repeated step keeps its place in a rollback" {
-	cat >runbook <<-'END'
-		once step before --undo 'echo before >>undone' -- true
-		once step pivot -- true
-		once step a --undo 'echo a >>undone' -- test ! -e a.fail
-		once step b --undo 'echo b >>undone' -- true
-		once step last -- test ! -e last.fail
-	END
-	once r -- sh -e runbook
-	for step in before a last; do once forget r "$step"; done
-	touch a.fail last.fail
-	run -1 once r -- sh -e runbook
-	[ ! -e undone ]
-	assert_output_has 'step b and the steps before it stay done, because this call has not'
-	rm a.fail
-	run -1 once r -- sh -e runbook
-	[ "$(xargs <undone)" = 'b a' ]
-
-	# An undone step has lost its place, and now follows a new pivot.
-	sed -i '2a once step new -- true' runbook
-	run -1 once --diverge r -- sh -e runbook
-	[ "$(xargs <undone)" = 'b a b a' ]
-}
-
 @test "once: the hint for a crashed --may-fail step says that a mark means success" {
 	run -120 once r -- once step t --may-fail -c 'exit 137'
 	assert_output_has 'if it succeeded, run: once mark r t'
-}
-
-@test "once: a rollback stops at a step without --undo that was repeated after a new step" {
-	printf 'once step pivot -- true\nonce step last -- false\n' >runbook
-	run -1 once r -- sh -e runbook
-	once forget r pivot
-	sed -i '1i once step new --undo "touch undone" -- true' runbook
-	run -1 once --diverge r -- sh -e runbook
-	assert_output_has 'step pivot and the steps before it stay done'
-	[ ! -e undone ]
-}
-
-@test "once: a rollback undoes a step that was repeated after a step without --undo" {
-	cat >runbook <<-'END'
-		once step build -- true
-		once step deploy --undo 'touch undone' -- true
-		once step verify -- test ! -e verify.fail
-	END
-	once r -- sh -e runbook
-	for step in build deploy verify; do once forget r "$step"; done
-	touch verify.fail
-	run -1 once r -- sh -e runbook
-	[ -e undone ]
-	assert_output_has 'step build and the steps before it stay done'
 }
 
 @test "once: the hints of forget do not lead back to a repeated inner step" {

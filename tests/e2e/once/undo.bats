@@ -177,6 +177,77 @@ fail_beside_slow_step()
 	[ "$(wc -l <undo.ids)" = 1 ]
 }
 
+@test "undo: a step that was done and forgotten stops a rollback, however its repetition ends" {
+	local forgotten failing
+
+	for forgotten in 'deploy live' deploy live/switch; do
+		for failing in $forgotten last; do
+			runbook <<-'END'
+				once step db --undo 'act drop' -- act db
+				once step deploy --undo 'act remove' -- act deploy
+				once step live --undo 'act hide' -- once step switch -- act switch
+				once step last -- act last
+			END
+			# The first call stops before the last step, without a failure.
+			sed -i '$i test -e resumed' runbook
+			call 1
+			for step in $forgotten; do once forget r "$step"; done
+			name=${failing/#live*/switch}
+			touch resumed "$name.fail"
+			call 1
+			assert_stderr_has 'not undone, because it was forgotten after it had taken'
+			run ! grep -E 'drop|remove|hide' effects
+			rm resumed "$name.fail"
+			start_over
+		done
+	done
+}
+
+@test "undo: steps that finish after a repeated step are undone" {
+	order 'test -e resumed; once step pack --undo "act unpack" -- act pack
+		once step ship -- act ship'
+	call 1
+	once forget r charge
+	touch resumed
+	call 1
+	effects_are charge reserve charge pack unpack
+	rm ship.fail
+	call 0
+	effects_are charge reserve charge pack unpack pack ship
+}
+
+@test "undo: a step that answers no after its inner steps have run stops the rollback" {
+	order 'once step try --may-fail --undo : -c "once step pack -- act pack; exit 1" || :
+		once step ship -- act ship'
+	call 1
+	assert_stderr_has 'step try and the steps that ran before it are not undone'
+	rm ship.fail
+	call 0
+	effects_are charge reserve pack ship
+}
+
+@test "undo: after a partial rollback, the script must come back to the first undone step" {
+	runbook <<-'END'
+		if [ -e made ]; then fresh=; else fresh=yes; fi
+		once step make -- touch made
+		if [ "$fresh" ]; then
+			once step fill --undo 'act empty' -- act fill
+			once step check -- act check
+		fi
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	call 123
+	assert_stderr_has 'has not come back to step fill'
+	echo 'once step publish -- act publish' >>runbook
+	call 123
+	effects_are fill empty
+	rm made
+	call 0
+	effects_are fill empty fill check publish
+}
+
 @test "undo: the hint for a changed step does not skip its pending undo" {
 	order
 	touch release.fail
@@ -201,26 +272,4 @@ fail_beside_slow_step()
 	order
 	call 1
 	assert_stderr_has 'rolled back, except for any work of the failed step ship'
-}
-
-@test "undo: after a partial rollback, the script must come back to the first undone step" {
-	runbook <<-'END'
-		if [ -e made ]; then fresh=; else fresh=yes; fi
-		once step make -- touch made
-		if [ "$fresh" ]; then
-			once step fill --undo 'act empty' -- act fill
-			once step check -- act check
-		fi
-	END
-	touch check.fail
-	call 1
-	rm check.fail
-	call 123
-	assert_stderr_has 'has not come back to step fill'
-	echo 'once step publish -- act publish' >>runbook
-	call 123
-	effects_are fill empty
-	rm made
-	call 0
-	effects_are fill empty fill check publish
 }
