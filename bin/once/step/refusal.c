@@ -189,9 +189,8 @@ static bool check_input(const struct step_line *line)
 		return true;
 	if (kind_of(line, STDIN_FILENO) == STREAM_FILE && lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) {
 		log_error(
-			"step %s: it could consume a file that the script is reading, and would not "
-			"when it is skipped; hint: in a loop, add </dev/null to the step; to pass "
-			"the rest of the file, add --stdin",
+			"step %s: it could consume the rest of a file that the script is reading; "
+			"hint: add </dev/null to the step",
 			line->name);
 		return false;
 	}
