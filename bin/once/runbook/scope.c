@@ -19,37 +19,39 @@ void scope_release(struct scope *s)
 	map_release(&s->reached);
 }
 
-/* Return the first step that a partial rollback has reset, if no step has run since; or NULL. */
-static struct runbook_step *first_undone(const struct scope *s, const struct runbook *b)
+/*
+ * Return whether the script still has to finish the step. A failed step is void after a rollback,
+ * but is due again if an earlier step has stayed done.
+ */
+static bool is_due(const struct runbook *b, const struct runbook_step *step)
 {
-	for (size_t i = 0; i < b->count && s->latest != NULL; i++) {
-		struct runbook_step *step = b->steps[i];
+	if (!step->record.is_void || step->record.state != STEP_FAILED)
+		return step_record_is_unfinished(&step->record);
+	for (size_t i = 0; i < b->count; i++) {
+		const struct step_record *r = &b->steps[i]->record;
 
-		if (step->outer == s->step && step->record.is_void &&
-		    step->record.sequence > s->latest->record.sequence)
-			return step;
+		if (r->is_repeated ||
+		    (step_record_is_finished(r) && r->sequence < step->record.sequence))
+			return true;
 	}
-	return NULL;
+	return false;
 }
 
 /* Find where the last attempt stopped, before this one changes any step. */
 static void survey(struct scope *s, const struct runbook *b)
 {
-	if (s->is_surveyed)
-		return;
-	for (size_t i = 0; i < b->count; i++) {
+	for (size_t i = 0; i < b->count && !s->is_surveyed; i++) {
 		struct runbook_step *step = b->steps[i];
 		const struct step_record *r = &step->record;
 
-		if (step->outer != s->step || r->state == STEP_NONE || r->is_void)
+		if (step->outer != s->step)
 			continue;
-		if (s->first_unfinished == NULL && step_record_is_unfinished(r))
+		if (s->first_unfinished == NULL && is_due(b, step))
 			s->first_unfinished = step;
-		if (s->latest == NULL || r->sequence > s->latest->record.sequence)
+		if (r->state != STEP_NONE && !r->is_void &&
+		    (s->latest == NULL || r->sequence > s->latest->record.sequence))
 			s->latest = step;
 	}
-	if (s->first_unfinished == NULL)
-		s->first_unfinished = first_undone(s, b);
 	s->is_surveyed = true;
 }
 
@@ -95,8 +97,7 @@ const struct runbook_step *scope_missed(struct scope *s, const struct runbook *b
 		return NULL;
 	survey(s, b);
 	for (size_t i = 0; i < b->count; i++)
-		if (b->steps[i]->outer == s->step &&
-		    step_record_is_unfinished(&b->steps[i]->record))
+		if (b->steps[i]->outer == s->step && is_due(b, b->steps[i]))
 			return b->steps[i];
-	return scope_awaited(s) != NULL ? scope_awaited(s) : if_unreached(s, s->latest);
+	return if_unreached(s, s->latest);
 }

@@ -227,6 +227,16 @@ static uint64_t refuse_barred(struct visit *v)
 	return refuse(v, EXIT_MIXED);
 }
 
+/* The steps that a rollback has undone lead back to the failed step, which is void like them. */
+static bool must_await_return(const struct visit *v)
+{
+	const struct runbook_step *awaited = scope_awaited(v->scope);
+	const struct step_record *r = &v->step->record;
+
+	return awaited != NULL && !v->call->config.may_diverge &&
+	       (r->state == STEP_NONE || (r->is_void && !awaited->record.is_void));
+}
+
 /* Hold a new step back. A step that runs beside it may yet lead to the awaited one. */
 static uint64_t await_return(struct visit *v)
 {
@@ -293,8 +303,7 @@ static uint64_t decide(struct visit *v)
 		report_doubt(v);
 		return refuse(v, EXIT_UNKNOWN);
 	}
-	if ((r->state == STEP_NONE || r->is_void) && !v->call->config.may_diverge &&
-	    scope_awaited(v->scope) != NULL)
+	if (must_await_return(v))
 		return await_return(v);
 	return begin(v);
 }

@@ -226,10 +226,11 @@ fail_beside_slow_step()
 	effects_are charge reserve pack ship
 }
 
-@test "undo: after a partial rollback, the script must come back to the first undone step" {
+@test "undo: after a partial rollback, the script must come back to the failed step" {
 	runbook <<-'END'
 		if [ -e made ]; then fresh=; else fresh=yes; fi
 		once step make -- touch made
+		once step lock --undo 'act unlock' -- act lock
 		if [ "$fresh" ]; then
 			once step fill --undo 'act empty' -- act fill
 			once step check -- act check
@@ -239,13 +240,16 @@ fail_beside_slow_step()
 	call 1
 	rm check.fail
 	call 123
-	assert_stderr_has 'has not come back to step fill'
+	assert_stderr_has 'has not come back to step check'
 	echo 'once step publish -- act publish' >>runbook
 	call 123
-	effects_are fill empty
+	effects_are lock fill empty unlock lock
+	sed -i '$d' runbook
+	once forget r make
+	call 123
 	rm made
 	call 0
-	effects_are fill empty fill check publish
+	effects_are lock fill empty unlock lock fill check
 }
 
 @test "undo: the hint for a changed step does not skip its pending undo" {
