@@ -269,9 +269,9 @@ void call_report(struct call *call)
 			     "%s: done; %zu ran, %zu done earlier", b->key, call->ran,
 			     call->skipped);
 	else if (b->run.state == REQUEST_UNDONE)
-		log_error(
-			"%s: rolled back, except for any work of the failed step %s; hint: to start afresh, %s",
-			b->key, where, repetition(call, false));
+		log_error("%s: rolled back, except for any work of the failed step %s; "
+			  "hint: to start afresh, %s",
+			  b->key, where, repetition(call, false));
 	else if (current != NULL && runbook_next_undo(b) != NULL)
 		log_error(
 			"%s: the rollback stopped at %s; hint: if you undo that step by hand, run: "
