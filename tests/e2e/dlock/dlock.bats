@@ -158,11 +158,11 @@ killed_before()
 	dlock "$k" -- touch ran 2>printed &
 	pid=$!
 	wait_until 60 places_are 2
-	kill -KILL "$(pgrep -P "$(pgrep -P "$pid")")"
-	let_go
+	wait_until 60 pkill -KILL -P "$(pgrep -P "$pid")"
 	status=0
 	wait "$pid" || status=$?
 	assert_status 137
+	let_go
 	[ ! -s printed ]
 	[ ! -e ran ]
 }
