@@ -175,7 +175,8 @@ has_prepared()
 }
 
 @test "tpc-coord: a misspelled parameter is refused before the name is used" {
-	printf 'ledger %s\n\tinsert into entry values (:amount);\n' "$pg_address" >plan
+	printf ':amount integer\nledger %s\n\tinsert into entry values (:amount);\n' \
+		"$pg_address" >plan
 	coordinator --gid t -v amout=1 plan
 	assert_status 65
 	assert_stderr_has 'no participant uses the parameter amout'
