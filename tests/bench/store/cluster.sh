@@ -32,10 +32,10 @@ start_member() {
 	read -r _ <"$store_dir/ready" || true
 }
 
+# A member that has just been forked still has this shell's trap, and would lose a SIGTERM.
 stop_store() {
 	for pid in $pid1 $pid2 $pid3 $pid4; do
-		kill "$pid" 2>/dev/null || true
-		kill -CONT "$pid" 2>/dev/null || true # a benchmark may have suspended it
+		kill -9 "$pid" 2>/dev/null || true
 		wait "$pid" 2>/dev/null || true
 	done
 	pid1='' pid2='' pid3='' pid4=''
