@@ -158,7 +158,8 @@ killed_before()
 	dlock "$k" -- touch ran 2>printed &
 	pid=$!
 	wait_until 60 places_are 2
-	wait_until 60 pkill -KILL -P "$(pgrep -P "$pid")"
+	wait_until 60 pgrep -P "$(pgrep -P "$pid")"
+	kill -KILL "$(pgrep -P "$(pgrep -P "$pid")")"
 	status=0
 	wait "$pid" || status=$?
 	assert_status 137
