@@ -17,12 +17,18 @@ setup()
 	once gc 2>/dev/null # creates the store, which may cause a warning
 	mkdir bin
 	touch effects
+	# act waits in a single process, which also creates NAME.held. A shell loop would sometimes
+	# survive Ctrl-C, because bash ignores a SIGINT that has not killed its current child.
 	cat >bin/act <<-'END'
 		#!/bin/sh -e
 		cd "${0%/bin/act}"
 		echo "$ONCE_ID" >>"$1.ids"
-		[ ! -e "$1.hold" ] || echo $$ >"$1.held"
-		bin/await test ! -e "$1.hold"
+		[ ! -e "$1.hold" ] || perl -e '
+			my ($name, $pid) = @ARGV;
+			alarm 120;
+			open my $held, ">", "$name.held" or die;
+			syswrite $held, "$pid\n";
+			select undef, undef, undef, 0.02 while -e "$name.hold"' -- "$1" $$
 		[ ! -e "$1.fail" ]
 		echo "$1" >>effects
 	END
