@@ -68,6 +68,8 @@ forward_sql()
 		if (depth && s ~ /^\*\//) { depth--; return 2 }
 		if (depth || s ~ /^[ \t\r]/) return 1
 		if (s ~ /^--/) return length(s)
+		if (heading) refuse("the comment on line " heading " suggests that this is a " \
+			"rollback; hint: move it to a .down.sql file, or reword the comment")
 		has_sql = 1; in_statement = s !~ /^;/; has_escapes = s ~ "^[eE]" q
 		if (match(s, "^([eE]?" q "|\"|[$]([" letter "][0-9" letter "]*)?[$])")) {
 			quote = has_escapes ? q : substr(s, 1, RLENGTH)
@@ -80,6 +82,7 @@ forward_sql()
 		control = "^(begin|start|commit)([ \t]+(transaction|work))?[ \t]*;"
 		marker = "^--+([+](goose|migrate)|migrate:(up|down)|!downs|//@undo|liquibase|" \
 			"createabove|(down|undo|rollback)(migration)?[-:]*$)"
+		rollback = "^[^a-z]*(to )?(down(grade)?|undo|roll ?back|revert)([^a-z]|$)"
 	}
 	NR == 1 { sub(/^\357\273\277/, "") }
 	{ bare = tolower($0); gsub(/[ \t\r]/, "", bare) }
@@ -96,6 +99,9 @@ forward_sql()
 	part == "down" { next }
 	/[$]holdfast_/ { refuse("$holdfast_ is reserved") }
 	FILENAME ~ /^V/ && /[$][{]/ { refuse("Flyway placeholders are not supported") }
+	has_sql && !in_statement && !part && (depth || bare ~ /^(--|\/\*)/) {
+		if (tolower($0) ~ rollback) heading = FNR
+	}
 	{
 		for (rest = $0; rest != ""; rest = substr(rest, size + 1))
 			if (!in_statement && !depth && match(tolower(rest), control)) {

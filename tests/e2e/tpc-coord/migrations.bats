@@ -108,6 +108,20 @@ refused()
 	assert_status 65
 }
 
+@test "migrate-shards.sh: a section whose heading suggests a rollback is refused" {
+	for heading in '-- Rollback script' '-- ==== DOWN (manual) ====' '/* Undo */' \
+		'-- To roll back:' $'/*\n * Revert this migration\n */' $'\t-- downgrade\r'; do
+		refused 65 2_b.sql @b "$heading" '-- Use with care.' @x
+	done
+}
+
+@test "migrate-shards.sh: other comments may mention a rollback" {
+	write 1_a.sql '-- Undo the previous release.' @a '-- Downloads are counted here.' \
+		'update t set' '-- down time is not needed' "s = s || 'b';" '-- Rollback: none'
+	write 2_c.sql '-- +goose Up' @c '-- Revert the default.' @d
+	gives abcd
+}
+
 @test "migrate-shards.sh: the migrations of another tool are not applied again" {
 	pg 'create table goose_db_version ()'
 	write 1_a.sql @a
