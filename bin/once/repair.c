@@ -163,6 +163,7 @@ static enum exit_code reopen(struct once_target *t, struct runbook_step *step,
 		if (!may_have_run)
 			request_generate_id(r->id);
 		r->is_void = r->is_void || (step != repeated && !may_have_run);
+		r->is_due = r->is_due && step == repeated;
 		change.log = &nothing;
 	} else if (!runbook_is_within(repeated, step)) {
 		return EXIT_YES;

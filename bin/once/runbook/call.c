@@ -183,10 +183,13 @@ static const char *repetition(struct call *call, bool diverges)
 
 void call_report_divergence(struct call *call, const char *what, const struct runbook_step *missed)
 {
-	log_error("%s: the script has not come back to step %s, where the last call stopped; hint: "
-		  "if a test now skips that step, restore the test's answer, and make the test a "
-		  "step with --may-fail; only if no work is lost, %s",
-		  what, missed->path, repetition(call, true));
+	log_error("%s: the script has not come back to step %s, %s; hint: if a test now skips that "
+		  "step, restore the test's answer, and for later runs make the test a step with "
+		  "--may-fail; only if no work is lost, %s",
+		  what, missed->path,
+		  missed->record.state == STEP_UNDONE ? "which a rollback has undone"
+						      : "where the last call stopped",
+		  repetition(call, true));
 	call->has_hint = true;
 }
 
@@ -208,7 +211,7 @@ bool call_is_complete(struct call *call, struct scope *scope)
 					     : "");
 	else if (missed != NULL && !call->config.may_diverge)
 		call_report_divergence(call, name, missed);
-	else if (missed != NULL && step_record_is_unfinished(&missed->record))
+	else if (missed != NULL && !step_record_is_finished(&missed->record))
 		log_warning("%s: step %s stays %s, because the script no longer reaches it", name,
 			    missed->path, step_state_names[missed->record.state]);
 	return !scope->has_stragglers && !scope->is_stopped &&

@@ -1,6 +1,6 @@
 /*
  * A script need not reach every step that is done, because it may skip a whole block whose work is
- * complete. It must not skip the block in which it stopped.
+ * complete. It must not skip the block in which it stopped, or what a partial rollback has undone.
  */
 #include "scope.h"
 
@@ -19,24 +19,6 @@ void scope_release(struct scope *s)
 	map_release(&s->reached);
 }
 
-/*
- * Return whether the script still has to finish the step. A failed step is void after a rollback,
- * but is due again if an earlier step has stayed done.
- */
-static bool is_due(const struct runbook *b, const struct runbook_step *step)
-{
-	if (!step->record.is_void || step->record.state != STEP_FAILED)
-		return step_record_is_unfinished(&step->record);
-	for (size_t i = 0; i < b->count; i++) {
-		const struct step_record *r = &b->steps[i]->record;
-
-		if (r->is_repeated ||
-		    (step_record_is_finished(r) && r->sequence < step->record.sequence))
-			return true;
-	}
-	return false;
-}
-
 /* Find where the last attempt stopped, before this one changes any step. */
 static void survey(struct scope *s, const struct runbook *b)
 {
@@ -46,9 +28,9 @@ static void survey(struct scope *s, const struct runbook *b)
 
 		if (step->outer != s->step)
 			continue;
-		if (s->first_unfinished == NULL && is_due(b, step))
+		if (s->first_unfinished == NULL && step_record_is_unfinished(r))
 			s->first_unfinished = step;
-		if (r->state != STEP_NONE && !r->is_void &&
+		if (r->state != STEP_NONE && (!r->is_void || r->is_due) &&
 		    (s->latest == NULL || r->sequence > s->latest->record.sequence))
 			s->latest = step;
 	}
@@ -86,9 +68,36 @@ static const struct runbook_step *if_unreached(const struct scope *s,
 	return step == NULL || scope_has_reached(s, step) ? NULL : step;
 }
 
-const struct runbook_step *scope_awaited(const struct scope *s)
+/* Return the first step that is due, and that the script has not reached; or NULL. */
+static const struct runbook_step *next_due(struct scope *s, const struct runbook *b)
 {
-	return if_unreached(s, s->first_unfinished != NULL ? s->first_unfinished : s->latest);
+	for (; s->due_index < b->count; s->due_index++) {
+		const struct runbook_step *step = b->steps[s->due_index];
+
+		if (step->outer == s->step && step->record.is_due && !scope_has_reached(s, step))
+			return step;
+	}
+	return NULL;
+}
+
+/* Return whether step a was first reached before step b, and has also ended before it. */
+static bool precedes(const struct step_record *a, const struct step_record *b)
+{
+	return a->position < b->position && a->sequence < b->sequence;
+}
+
+const struct runbook_step *scope_awaited(struct scope *s, const struct runbook *b,
+					 const struct runbook_step *step)
+{
+	const struct runbook_step *due = next_due(s, b);
+	const struct step_record *r = &step->record;
+
+	if (r->state != STEP_NONE && !r->is_void)
+		return NULL;
+	if (due != NULL && (!r->is_due || precedes(&due->record, r)))
+		return due;
+	return if_unreached(s, s->first_unfinished != NULL || r->is_due ? s->first_unfinished
+									: s->latest);
 }
 
 const struct runbook_step *scope_missed(struct scope *s, const struct runbook *b)
@@ -96,8 +105,11 @@ const struct runbook_step *scope_missed(struct scope *s, const struct runbook *b
 	if (s->step != NULL && !s->step->has_steps)
 		return NULL;
 	survey(s, b);
-	for (size_t i = 0; i < b->count; i++)
-		if (b->steps[i]->outer == s->step && is_due(b, b->steps[i]))
+	for (size_t i = 0; i < b->count; i++) {
+		const struct step_record *r = &b->steps[i]->record;
+
+		if (b->steps[i]->outer == s->step && (step_record_is_unfinished(r) || r->is_due))
 			return b->steps[i];
+	}
 	return if_unreached(s, s->latest);
 }

@@ -24,6 +24,7 @@ struct scope {
 	struct map reached; /* paths */
 	bool is_surveyed;
 	struct runbook_step *first_unfinished, *latest; /* before this attempt; or NULL */
+	size_t due_index; /* the script has reached all due steps before this one */
 };
 
 void scope_init(struct scope *s, uint64_t id, struct runbook_step *step);
@@ -39,8 +40,9 @@ void scope_stop(struct scope *s, struct span name);
 /* Record that the script has exited. */
 void scope_close(struct scope *s);
 
-/* Return the step that the script must reach before a new one may start, or NULL. */
-const struct runbook_step *scope_awaited(const struct scope *s);
+/* Return the step that the script must reach before `step` may start, or NULL. */
+const struct runbook_step *scope_awaited(struct scope *s, const struct runbook *b,
+					 const struct runbook_step *step);
 
 /* Return a step that the script should have reached before it exited with status 0, or NULL. */
 const struct runbook_step *scope_missed(struct scope *s, const struct runbook *b);

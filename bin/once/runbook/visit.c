@@ -227,27 +227,16 @@ static uint64_t refuse_barred(struct visit *v)
 	return refuse(v, EXIT_MIXED);
 }
 
-/* The steps that a rollback has undone lead back to the failed step, which is void like them. */
-static bool must_await_return(const struct visit *v)
-{
-	const struct runbook_step *awaited = scope_awaited(v->scope);
-	const struct step_record *r = &v->step->record;
-
-	return awaited != NULL && !v->call->config.may_diverge &&
-	       (r->state == STEP_NONE || (r->is_void && !awaited->record.is_void));
-}
-
 /* Hold a new step back. A step that runs beside it may yet lead to the awaited one. */
-static uint64_t await_return(struct visit *v)
+static uint64_t await_return(struct visit *v, const struct runbook_step *awaited)
 {
 	for (const struct visit *other = v->call->visits; other != NULL; other = other->next)
 		if (other->scope == v->scope && other->has_started)
 			return POLL_MS;
 	if (clock_now_ms() < v->scope->changed_ms + RETURN_WAIT_MS)
 		return POLL_MS;
-	call_report_divergence(v->call,
-			       arena_join(&v->call->arena, "step ", v->step->path, ": not run"),
-			       scope_awaited(v->scope));
+	call_report_divergence(
+		v->call, arena_join(&v->call->arena, "step ", v->step->path, ": not run"), awaited);
 	scope_stop(v->scope, span_str(v->step->path));
 	return refuse(v, EXIT_MIXED);
 }
@@ -290,6 +279,7 @@ static uint64_t decide(struct visit *v)
 {
 	const struct step_record *r = &v->step->record;
 	bool is_in_doubt = r->state == STEP_CRASHED || r->state == STEP_RUNNING;
+	const struct runbook_step *awaited;
 
 	if (is_reused(v))
 		return refuse_reused(v);
@@ -303,8 +293,9 @@ static uint64_t decide(struct visit *v)
 		report_doubt(v);
 		return refuse(v, EXIT_UNKNOWN);
 	}
-	if (must_await_return(v))
-		return await_return(v);
+	awaited = scope_awaited(v->scope, v->call->book, v->step);
+	if (awaited != NULL && !v->call->config.may_diverge)
+		return await_return(v, awaited);
 	return begin(v);
 }
 

@@ -164,7 +164,7 @@ void runbook_begin_event(struct runbook *b, struct runbook_step *step, enum step
 	r->state = e->state;
 	r->attempts += kind == STEP_EVENT_ATTEMPT;
 	r->code = 0;
-	r->is_void = r->has_value = false;
+	r->is_void = r->is_due = r->has_value = false;
 }
 
 void runbook_end_event(struct runbook *b, struct runbook_step *step, enum step_state state,
@@ -398,7 +398,8 @@ enum store_result runbook_write_log(struct runbook *b, const struct runbook_step
 	return txn_submit(b, &t, 0);
 }
 
-static enum store_result make_void(struct runbook *b, struct runbook_step *step, bool *is_ours)
+static enum store_result make_void(struct runbook *b, struct runbook_step *step, bool is_due,
+				   bool *is_ours)
 {
 	enum runbook_outcome outcome = RUNBOOK_WRITTEN;
 	enum store_result result;
@@ -406,25 +407,49 @@ static enum store_result make_void(struct runbook *b, struct runbook_step *step,
 	if (step->record.state != STEP_FAILED)
 		step->record.state = STEP_UNDONE;
 	step->record.is_void = true;
+	step->record.is_due = is_due;
 	result = runbook_write(b, step, (struct runbook_change){ .ignores_step = true }, &outcome);
 	*is_ours = outcome == RUNBOOK_WRITTEN;
 	return result;
 }
 
+/* Return whether any step will stay in effect after the rollback that is in progress. */
+static bool is_rollback_partial(const struct runbook *b)
+{
+	uint64_t earliest = UINT64_MAX;
+
+	for (size_t i = 0; i < b->count; i++)
+		if (b->steps[i]->record.state == STEP_UNDOING)
+			earliest = num_min(earliest, b->steps[i]->record.sequence);
+	for (size_t i = 0; i < b->count; i++) {
+		const struct step_record *r = &b->steps[i]->record;
+
+		if (r->is_repeated || (r->state == STEP_DONE && r->sequence < earliest &&
+				       !runbook_is_covered(b->steps[i])))
+			return true;
+	}
+	return false;
+}
+
 /* The step itself is changed last, because that may end the rollback. */
 enum store_result runbook_finish_undo(struct runbook *b, struct runbook_step *step, bool *is_ours)
 {
+	bool is_partial = is_rollback_partial(b);
 	enum store_result result = STORE_DONE;
 
 	*is_ours = true;
 	for (size_t i = 0; i < b->count && result == STORE_DONE && *is_ours; i++) {
 		struct runbook_step *other = b->steps[i];
+		const struct step_record *r = &other->record;
 
-		if ((step_record_is_unfinished(&other->record) && !other->record.is_repeated) ||
-		    (other->record.state == STEP_DONE && runbook_is_within(other->outer, step)))
-			result = make_void(b, other, is_ours);
+		if (step_record_is_unfinished(r) && !r->is_repeated)
+			result = make_void(b, other, is_partial && !runbook_is_covered(other),
+					   is_ours);
+		else if ((r->is_due && !is_partial) || ((r->state == STEP_DONE || r->is_due) &&
+							runbook_is_within(other->outer, step)))
+			result = make_void(b, other, false, is_ours);
 	}
-	return result == STORE_DONE && *is_ours ? make_void(b, step, is_ours) : result;
+	return result == STORE_DONE && *is_ours ? make_void(b, step, is_partial, is_ours) : result;
 }
 
 /* --- Changing all steps, in batches, because a store limits the size of a transaction. */

@@ -41,6 +41,7 @@ void step_record_encode(const struct step_record *r, struct buf *out)
 	wire_put_u8(&w, (uint8_t)r->state);
 	wire_put_u8(&w, r->code);
 	wire_put_bool(&w, r->is_void);
+	wire_put_bool(&w, r->is_due);
 	wire_put_bool(&w, r->is_repeated);
 	wire_put_bool(&w, r->wants_value);
 	wire_put_bool(&w, r->has_value);
@@ -91,6 +92,7 @@ int step_record_decode(struct span bytes, struct step_record *r)
 	r->state = read_between(&w, STEP_RUNNING, STEP_UNDONE);
 	r->code = wire_u8(&w);
 	r->is_void = wire_bool(&w);
+	r->is_due = wire_bool(&w);
 	r->is_repeated = wire_bool(&w);
 	r->wants_value = wire_bool(&w);
 	r->has_value = wire_bool(&w);

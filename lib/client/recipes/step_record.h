@@ -48,6 +48,7 @@ struct step_record {
 	enum step_state state;
 	uint8_t code; /* exit status, once it has failed or is done */
 	bool is_void; /* it was reset along with another step, and counts as never reached */
+	bool is_due; /* a partial rollback has made it void, so the script must reach it again */
 	/* Only at the top level: an operator has forgotten it, or a part of it, that was done. */
 	bool is_repeated;
 	bool wants_value, has_value;

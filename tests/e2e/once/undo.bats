@@ -231,10 +231,7 @@ fail_beside_slow_step()
 		if [ -e made ]; then fresh=; else fresh=yes; fi
 		once step make -- touch made
 		once step lock --undo 'act unlock' -- act lock
-		if [ "$fresh" ]; then
-			once step fill --undo 'act empty' -- act fill
-			once step check -- act check
-		fi
+		if [ "$fresh" ]; then once step check -- act check; fi
 	END
 	touch check.fail
 	call 1
@@ -243,13 +240,111 @@ fail_beside_slow_step()
 	assert_stderr_has 'has not come back to step check'
 	echo 'once step publish -- act publish' >>runbook
 	call 123
-	effects_are lock fill empty unlock lock
+	effects_are lock unlock lock
 	sed -i '$d' runbook
 	once forget r make
 	call 123
+	once forget r check
+	call 123
 	rm made
 	call 0
-	effects_are lock fill empty unlock lock fill check
+	effects_are lock unlock lock check
+}
+
+@test "undo: after a partial rollback, the failed step waits for the undone ones" {
+	runbook <<-'END'
+		if [ -e made ]; then fresh=; else fresh=yes; fi
+		once step make -- touch made
+		if [ "$fresh" ]; then once step fill --undo 'act empty' -- act fill; fi
+		once step check -- act check
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	call 123
+	assert_stderr_has 'has not come back to step fill, which a rollback has undone'
+	effects_are fill empty
+	call 0 --diverge
+	assert_stderr_has 'step fill stays undone'
+}
+
+@test "undo: after a partial rollback, the script may skip a block that has stayed done" {
+	runbook <<-'END'
+		[ -e made ] || once step make -- touch made
+		once step fill --undo 'act empty' -- act fill
+		once step check -- act check
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	call 0
+	effects_are fill empty fill check
+}
+
+@test "undo: a rollback is partial even if the step that stays finishes after the failure" {
+	runbook <<-'END'
+		[ ! -e started ] || { once step make -- act make; exit; }
+		touch started
+		once step make -- act make &
+		once step fill --undo 'act empty' -- act fill &
+		await test -e make.held -a -e fill.held
+		once step check -- false
+	END
+	touch make.hold
+	hold_at fill
+	wait_until 60 sh -c 'once steps r | grep ^check.failed'
+	rm make.hold
+	wait_until 60 sh -c 'once steps r | grep ^make.done'
+	rm fill.hold
+	assert_job_status "$run_pid" 1
+	effects_are make fill empty
+	call 123
+}
+
+@test "undo: a new step waits for the failed steps of all partial rollbacks" {
+	runbook <<-'END'
+		once step make -- true
+		once step lock --undo : -- true
+		once step drain --undo : -- act drain
+		[ -e skip ] || once step check -- act check
+		once step publish -- act publish
+	END
+	touch check.fail
+	call 1
+	mv check.fail drain.fail
+	call 1
+	mv drain.fail skip
+	call 123
+	effects_are drain drain
+}
+
+@test "undo: after a complete rollback, no step is awaited, even after a later forget" {
+	runbook <<-'END'
+		once step create --undo : -- true
+		once step "set-up-$HOST" -- act "$HOST"
+		once step notify -- act notify
+	END
+	touch old.fail
+	HOST=old call 1
+	HOST=new call 0
+	once forget r notify
+	HOST=new call 0
+	effects_are new notify notify
+}
+
+@test "undo: a complete rollback releases the steps that a partial one has left" {
+	runbook <<-'END'
+		once step create ${UNDO:+--undo :} -- true
+		once step lock --undo : -- true
+		once step drain --undo : -- act drain
+		[ -e skip ] || once step check -- false
+	END
+	call 1
+	touch drain.fail
+	UNDO=yes call 1
+	run_is undone
+	mv drain.fail skip
+	UNDO=yes call 0
 }
 
 @test "undo: the hint for a changed step does not skip its pending undo" {
