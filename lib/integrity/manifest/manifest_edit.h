@@ -100,6 +100,7 @@ struct manifest_edit {
 	struct archive_history history; /* read from the state file, and saved to it */
 	bool has_recovery_option; /* the caller named the recovery directory */
 	bool has_state; /* a state file or its backup copy was loaded */
+	bool has_state_header; /* the state file itself had an intact header */
 	bool is_other_tree; /* manifest_tree_open has found that the state is not for this tree */
 	bool is_copied_state; /* the history was of another copy or disk, and has been forgotten */
 	bool is_foreign; /* the state was saved for a manifest with other contents */

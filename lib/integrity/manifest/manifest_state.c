@@ -158,6 +158,7 @@ void manifest_state_load(struct manifest_edit *l, struct state_source *source)
 			line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
 	}
 	l->has_state = source->exists;
+	l->has_state_header = source->has_header;
 	l->is_foreign = source->header.manifest.size != 0 &&
 			source->header.manifest.checksum != l->identity.checksum;
 	l->history = source->header.history;

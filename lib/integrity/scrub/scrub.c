@@ -115,8 +115,8 @@ static bool check_budget(const struct scrub *s)
 
 	if (s->unit == UNIT_NONE || !s->lines.is_copied_state)
 		return true;
-	/* A new state of a copy starts from the backup of the original's state. */
-	if (c->state != NULL && !subtree_has(&subtree_own, s->lines.state))
+	/* A new or damaged state of a copy starts from the backup of the original's state. */
+	if (c->state != NULL && !s->lines.has_state_header)
 		return true;
 	add_argument(&arguments, "-C ", c->check.directory);
 	add_argument(&arguments, "--state ", c->state);

@@ -27,8 +27,8 @@ struct state_source {
 	bool is_current; /* the state file is intact, and was saved for this very manifest */
 	bool is_pending; /* STATE.new is used */
 	struct state_header header; /* all zeros if no header is intact */
-	int fd, backup_fd; /* private, like has_header */
-	bool has_header;
+	bool has_header; /* that header is the state's own, and not that of its backup copy */
+	int fd, backup_fd; /* private */
 };
 
 /* Describe the regular file `fd` from its start. Return 0 or a negative errno. */

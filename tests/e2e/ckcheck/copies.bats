@@ -329,10 +329,17 @@ scrub_backup()
 	run -64 ckcheck scrub -q -b 5% S
 }
 
-@test "ckcheck scrub: a copy can start its own state with a budget" {
+@test "ckcheck scrub: a copy can start or replace its own state with a budget" {
 	make_archive --protect 5%
 	cp -a . ../b
 	scrub_backup -b 5%
+	: >b.state
+	scrub_backup -b 5%
+	dd if=/dev/zero of=b.state bs=16 seek=1 count=4 conv=notrunc status=none
+	run -0 scrub_backup -b 5%
+	assert_output_has 'b.state is damaged; replacing it'
+	run -0 scrub_backup -b 5%
+	assert_output_is ''
 }
 
 @test "ckcheck scrub: a replaced version stays out of the tree, and is never listed" {
