@@ -188,6 +188,7 @@ void call_report_divergence(struct call *call, const char *what, const struct ru
 		  "--may-fail; only if no work is lost, %s",
 		  what, missed->path,
 		  missed->record.state == STEP_UNDONE ? "which a rollback has undone"
+		  : missed->record.is_due             ? "which has failed"
 						      : "where the last call stopped",
 		  repetition(call, true));
 	call->has_hint = true;

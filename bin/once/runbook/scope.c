@@ -80,12 +80,6 @@ static const struct runbook_step *next_due(struct scope *s, const struct runbook
 	return NULL;
 }
 
-/* Return whether step a was first reached before step b, and has also ended before it. */
-static bool precedes(const struct step_record *a, const struct step_record *b)
-{
-	return a->position < b->position && a->sequence < b->sequence;
-}
-
 const struct runbook_step *scope_awaited(struct scope *s, const struct runbook *b,
 					 const struct runbook_step *step)
 {
@@ -94,7 +88,7 @@ const struct runbook_step *scope_awaited(struct scope *s, const struct runbook *
 
 	if (r->state != STEP_NONE && !r->is_void)
 		return NULL;
-	if (due != NULL && (!r->is_due || precedes(&due->record, r)))
+	if (due != NULL && (!r->is_due || due->record.position < r->position))
 		return due;
 	return if_unreached(s, s->first_unfinished != NULL || r->is_due ? s->first_unfinished
 									: s->latest);

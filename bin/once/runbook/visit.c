@@ -227,20 +227,6 @@ static uint64_t refuse_barred(struct visit *v)
 	return refuse(v, EXIT_MIXED);
 }
 
-/* Hold a new step back. A step that runs beside it may yet lead to the awaited one. */
-static uint64_t await_return(struct visit *v, const struct runbook_step *awaited)
-{
-	for (const struct visit *other = v->call->visits; other != NULL; other = other->next)
-		if (other->scope == v->scope && other->has_started)
-			return POLL_MS;
-	if (clock_now_ms() < v->scope->changed_ms + RETURN_WAIT_MS)
-		return POLL_MS;
-	call_report_divergence(
-		v->call, arena_join(&v->call->arena, "step ", v->step->path, ": not run"), awaited);
-	scope_stop(v->scope, span_str(v->step->path));
-	return refuse(v, EXIT_MIXED);
-}
-
 /* Let the step run its command or its probe. */
 static uint64_t hand_over(struct visit *v, enum step_message_type type)
 {
@@ -273,6 +259,30 @@ static uint64_t begin(struct visit *v)
 	(void)snprintf(r->program, sizeof(r->program), "%.*s", (int)v->enter.program.len,
 		       v->enter.program.data);
 	return move(v, VISIT_CLAIMING);
+}
+
+/*
+ * Hold a step back. A step that runs beside it may yet lead to the awaited one. Due steps keep
+ * their order only in a sequential script, because parallel branches may be independent.
+ */
+static uint64_t await_return(struct visit *v, const struct runbook_step *awaited)
+{
+	bool is_repetition = v->step->record.is_due && awaited->record.is_due;
+
+	for (const struct visit *other = v->call->visits; other != NULL; other = other->next) {
+		if (other == v || other->scope != v->scope)
+			continue;
+		if (is_repetition && other->phase != VISIT_IDLE)
+			return begin(v);
+		if (other->has_started)
+			return POLL_MS;
+	}
+	if (clock_now_ms() < v->scope->changed_ms + RETURN_WAIT_MS)
+		return POLL_MS;
+	call_report_divergence(
+		v->call, arena_join(&v->call->arena, "step ", v->step->path, ": not run"), awaited);
+	scope_stop(v->scope, span_str(v->step->path));
+	return refuse(v, EXIT_MIXED);
 }
 
 static uint64_t decide(struct visit *v)

@@ -442,12 +442,10 @@ enum store_result runbook_finish_undo(struct runbook *b, struct runbook_step *st
 		struct runbook_step *other = b->steps[i];
 		const struct step_record *r = &other->record;
 
-		if (step_record_is_unfinished(r) && !r->is_repeated)
-			result = make_void(b, other, is_partial && !runbook_is_covered(other),
-					   is_ours);
-		else if ((r->is_due && !is_partial) || ((r->state == STEP_DONE || r->is_due) &&
-							runbook_is_within(other->outer, step)))
-			result = make_void(b, other, false, is_ours);
+		if ((step_record_is_unfinished(r) && !r->is_repeated) ||
+		    (r->state == STEP_DONE && runbook_is_within(other->outer, step)) ||
+		    (r->is_due && !is_partial))
+			result = make_void(b, other, is_partial, is_ours);
 	}
 	return result == STORE_DONE && *is_ours ? make_void(b, step, is_partial, is_ours) : result;
 }

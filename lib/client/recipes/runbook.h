@@ -115,7 +115,7 @@ enum store_result runbook_write_log(struct runbook *b, const struct runbook_step
 
 /*
  * Store that a step is undone. The steps inside it become void too, and so do all unfinished steps
- * that are not repeated. If the rollback is partial, this step and the unfinished ones become due.
+ * that are not repeated. If the rollback is partial, all of these are due; otherwise no step is.
  */
 enum store_result runbook_finish_undo(struct runbook *b, struct runbook_step *step, bool *is_ours);
 

@@ -268,6 +268,40 @@ fail_beside_slow_step()
 	assert_stderr_has 'step fill stays undone'
 }
 
+@test "undo: after a partial rollback, an undone step must repeat its inner steps" {
+	runbook <<-'END'
+		if [ -e made ]; then export fresh=; else export fresh=yes; fi
+		once step make -- touch made
+		once step base --undo 'act empty' -c '[ ! "$fresh" ] || once step fill -- act fill'
+		once step check -- act check
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	call 123
+	rm made
+	call 0
+	effects_are fill empty fill check
+}
+
+@test "undo: after a partial rollback, a parallel branch does not wait for another" {
+	runbook <<-'END'
+		once step make -- true
+		{ once step a1 --undo : -- act a1 && once step a2 --undo : -- true; } &
+		if [ -e a1.hold ]; then await test -e a1.held; else wait; fi
+		once step b --undo : -- act b
+		wait
+		once step check -- act check
+	END
+	touch check.fail
+	call 1
+	rm check.fail
+	hold_at a1
+	wait_until 60 effects_are a1 b b
+	rm a1.hold
+	assert_job_status "$run_pid" 0
+}
+
 @test "undo: after a partial rollback, the script may skip a block that has stayed done" {
 	runbook <<-'END'
 		[ -e made ] || once step make -- touch made
@@ -301,20 +335,21 @@ fail_beside_slow_step()
 	call 123
 }
 
-@test "undo: a new step waits for the failed steps of all partial rollbacks" {
+@test "undo: a step waits for the earlier steps that any partial rollback has left" {
 	runbook <<-'END'
 		once step make -- true
 		once step lock --undo : -- true
-		once step drain --undo : -- act drain
-		[ -e skip ] || once step check -- act check
+		[ "${SKIP:-}" = drain ] || once step drain --undo : -- act drain
+		[ "${SKIP:-}" = check ] || once step check -- act check
 		once step publish -- act publish
 	END
 	touch check.fail
 	call 1
 	mv check.fail drain.fail
 	call 1
-	mv drain.fail skip
-	call 123
+	rm drain.fail
+	SKIP=drain call 123
+	SKIP=check call 123
 	effects_are drain drain
 }
 
