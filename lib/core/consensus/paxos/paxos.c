@@ -59,6 +59,8 @@ static bool accepts_leader(struct paxos *r, struct paxos_peer *from, const struc
 		from->owes_refusal = true;
 		return false;
 	}
+	if (m->ballot == 0)
+		return false; /* forged: no member owns that ballot */
 	if (m->ballot == r->promised && r->ballot == r->promised && r->role != PAXOS_FOLLOWER &&
 	    r->role != PAXOS_ASKING)
 		return false; /* forged: this member owns that ballot */

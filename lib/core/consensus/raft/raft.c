@@ -86,8 +86,8 @@ static void receive(struct raft *r, struct raft_peer *from, const struct raft_me
 		return;
 	}
 	if (leads) {
-		if (r->role == RAFT_LEADER)
-			return; /* forged: a term has only one leader */
+		if (r->role == RAFT_LEADER || m->term == 0)
+			return; /* forged: a term has only one leader, and term 0 has none */
 		if (r->role != RAFT_FOLLOWER || r->leader != from->id)
 			raft_follow(r, m->term, from->id);
 		r->heard_leader_ms = r->now_ms;
