@@ -109,7 +109,9 @@ bool hosts_config_is_name(struct span text)
 {
 	struct host_name name;
 
-	return is_unix(text) ? text.len > strlen("unix:") : parse_name(text, &name);
+	if (is_unix(text))
+		return text.len > strlen("unix:") && span_find(text, '\0') == text.len;
+	return parse_name(text, &name);
 }
 
 int hosts_config_expand(struct span text, hosts_config_name_fn *visit, void *arg, struct err *err)
