@@ -82,6 +82,12 @@ static void check_config(const struct config *c)
 	fuzz_require(c->duration >= NUMBER_MIN && c->duration <= NUMBER_MAX * 1000);
 }
 
+/* A lone dash and a negative number are operands. */
+static bool looks_like_option(const char *word)
+{
+	return word[0] == '-' && word[1] != '\0' && (word[1] < '0' || word[1] > '9');
+}
+
 /* Check that operands keep their input order, and that any that look like options follow "--". */
 static void check_operands(struct opt_operands operands, char *const *words, int count)
 {
@@ -92,8 +98,7 @@ static void check_operands(struct opt_operands operands, char *const *words, int
 		while (at < count && words[at] != operands.items[i])
 			is_ended = strcmp(words[at++], "--") == 0 || is_ended;
 		fuzz_require(at < count);
-		fuzz_require(operands.items[i][0] != '-' || operands.items[i][1] == '\0' ||
-			     is_ended);
+		fuzz_require(!looks_like_option(operands.items[i]) || is_ended);
 		at++;
 	}
 }
