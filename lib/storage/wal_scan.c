@@ -14,13 +14,29 @@
 
 #include "base/banned.h"
 
+/*
+ * Return whether a repair would replace a header by one that knows less about the durable end. Such
+ * a misdirected header may be the only evidence of lost records, which the next open must find too.
+ */
+static bool erases_evidence(const struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
+{
+	struct wal_header right, wrong;
+
+	return size == WAL_HEADER_BYTES && wal_header_decode(p->bytes + to, p->w->seed, &wrong) &&
+	       wal_header_decode(p->bytes + from, p->w->seed, &right) &&
+	       wrong.durable > right.durable;
+}
+
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
 {
+	bool is_in_memory;
+
 	if (memcmp(p->bytes + from, p->bytes + to, size) == 0)
 		return;
 	p->report->repaired_copies += p->number <= p->w->durable;
+	is_in_memory = p->config->is_read_only || erases_evidence(p, from, to, size);
 	memcpy(p->bytes + to, p->bytes + from, size);
-	if (p->config->is_read_only)
+	if (is_in_memory)
 		return;
 	/* If the repair fails, the intact copy still exists. */
 	(void)!fd_write_at(p->segment.fd, span_of(p->bytes + from, size), to);

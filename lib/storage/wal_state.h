@@ -148,7 +148,8 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
 
 /*
  * Restore redundancy in the loaded segment: copy `size` intact bytes from offset `from` to offset
- * `to` if the two ranges differ. The file is also updated, unless the log is read-only.
+ * `to` if the two ranges differ. The file is also updated, unless the log is read-only or the old
+ * bytes may be evidence of data loss.
  */
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
 
