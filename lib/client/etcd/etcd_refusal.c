@@ -126,7 +126,7 @@ void etcd_refusal_text(char out[static LIMIT_ERR_BYTES], struct span text)
 	struct span shown = text;
 
 	for (size_t i = 0; i < sizeof(starts) / sizeof(starts[0]); i++)
-		if (span_starts(shown, span_str(starts[i])))
+		if (span_starts(shown, span_str(starts[i])) && shown.len > strlen(starts[i]))
 			shown = span_from(shown, strlen(starts[i]));
 	(void)snprintf(out, LIMIT_ERR_BYTES, "%.*s%s", (int)shown.len, shown.data, advice(text));
 }
