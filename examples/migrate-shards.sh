@@ -82,7 +82,7 @@ forward_sql()
 		control = "^(begin|start|commit)([ \t]+(transaction|work))?[ \t]*;"
 		marker = "^--+([+](goose|migrate)|migrate:(up|down)|!downs|//@undo|liquibase|" \
 			"createabove|(down|undo|rollback)(migration)?[-:]*$)"
-		rollback = "^[^a-z]*(to )?(down(grade)?|undo|roll ?back|revert)([^a-z]|$)"
+		rollback = "(^[^a-z]*down|[^a-z](downgrade|undo|roll ?back|revert))([^a-z]|$)"
 	}
 	NR == 1 { sub(/^\357\273\277/, "") }
 	{ bare = tolower($0); gsub(/[ \t\r]/, "", bare) }
@@ -100,7 +100,7 @@ forward_sql()
 	/[$]holdfast_/ { refuse("$holdfast_ is reserved") }
 	FILENAME ~ /^V/ && /[$][{]/ { refuse("Flyway placeholders are not supported") }
 	has_sql && !in_statement && !part && (depth || bare ~ /^(--|\/\*)/) {
-		if (tolower($0) ~ rollback) heading = FNR
+		if ((" " tolower($0)) ~ rollback) heading = FNR
 	}
 	{
 		for (rest = $0; rest != ""; rest = substr(rest, size + 1))

@@ -110,6 +110,7 @@ refused()
 
 @test "migrate-shards.sh: a section whose heading suggests a rollback is refused" {
 	for heading in '-- Rollback script' '-- ==== DOWN (manual) ====' '/* Undo */' \
+		'-- Manual rollback steps' '-- Part 2: how to revert' \
 		'-- To roll back:' $'/*\n * Revert this migration\n */' $'\t-- downgrade\r'; do
 		refused 65 2_b.sql @b "$heading" '-- Use with care.' @x
 	done
