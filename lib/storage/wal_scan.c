@@ -15,8 +15,9 @@
 #include "base/banned.h"
 
 /*
- * Return whether a repair would replace a header by one that knows less about the durable end. Such
- * a misdirected header may be the only evidence of lost records, which the next open must find too.
+ * Return whether a repair would overwrite a misdirected header that shows how far the log was
+ * durable. It may be the only evidence of lost records, which the next open must find too. If the
+ * log is intact, a later open repairs the header, once newer records are durable.
  */
 static bool erases_evidence(const struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
 {
@@ -24,7 +25,7 @@ static bool erases_evidence(const struct wal_replay *p, uint32_t from, uint32_t 
 
 	return size == WAL_HEADER_BYTES && wal_header_decode(p->bytes + to, p->w->seed, &wrong) &&
 	       wal_header_decode(p->bytes + from, p->w->seed, &right) &&
-	       wrong.durable > right.durable;
+	       wrong.durable > right.durable && wrong.durable >= p->w->durable;
 }
 
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
