@@ -56,6 +56,10 @@ forward_sql()
 		has_failed = 1
 		exit 65
 	}
+	function check_comment(s) {
+		if (has_sql && !in_statement && !part && (" " tolower(s) " ") ~ rollback)
+			heading = FNR
+	}
 	# Return the length of the token that starts s, and track open quotes and comments.
 	function scan(s) {
 		if (quote != "") {
@@ -64,12 +68,12 @@ forward_sql()
 			s = quote; quote = ""
 			return length(s)
 		}
-		if (s ~ /^\/\*/) { depth++; return 2 }
+		if (s ~ /^\/\*/) { check_comment(s); depth++; return 2 }
 		if (depth && s ~ /^\*\//) { depth--; return 2 }
 		if (depth || s ~ /^[ \t\r]/) return 1
-		if (s ~ /^--/) return length(s)
-		if (heading) refuse("the comment on line " heading " suggests that this is a " \
-			"rollback; hint: move it to a .down.sql file, or reword the comment")
+		if (s ~ /^--/) { check_comment(s); return length(s) }
+		if (heading) refuse("this statement follows a comment about a rollback, on line " \
+			heading "; " hint)
 		has_sql = 1; in_statement = s !~ /^;/; has_escapes = s ~ "^[eE]" q
 		if (match(s, "^([eE]?" q "|\"|[$]([" letter "][0-9" letter "]*)?[$])")) {
 			quote = has_escapes ? q : substr(s, 1, RLENGTH)
@@ -82,26 +86,28 @@ forward_sql()
 		control = "^(begin|start|commit)([ \t]+(transaction|work))?[ \t]*;"
 		marker = "^--+([+](goose|migrate)|migrate:(up|down)|!downs|//@undo|liquibase|" \
 			"createabove|(down|undo|rollback)(migration)?[-:]*$)"
-		rollback = "(^[^a-z]*down|[^a-z](downgrade|undo|roll ?back|revert))([^a-z]|$)"
+		rollback = "[^a-z](down[^a-z]|downgrad|undo|roll[a-z]*[- ]?back|rever[st]|" \
+			"back[- ]?out|teardown)"
+		hint = "hint: move any statements that undo the migration to a .down.sql file; " \
+			"if there are none, reword the comment"
 	}
 	NR == 1 { sub(/^\357\273\277/, "") }
 	{ bare = tolower($0); gsub(/[ \t\r]/, "", bare) }
 	bare ~ marker {
-		if (quote != "" || depth) refuse("an annotation is inside quotes or a comment")
+		if (quote != "" || depth) refuse("an annotation is inside quotes or a comment; " \
+			hint)
 		if (bare ~ /^--([+]goose|migrate:)up(transaction:true)?$/ && !part && !has_sql)
 			part = "up"
 		else if (bare ~ /^--([+]goose|migrate:)down/ && part == "up")
 			part = "down"
 		else if (bare !~ /^--[+]goosestatement(begin|end)$/)
-			refuse("unsupported or misplaced annotation: " $0)
+			refuse("unsupported or misplaced annotation: " $0 "; " hint)
 		next
 	}
 	part == "down" { next }
 	/[$]holdfast_/ { refuse("$holdfast_ is reserved") }
 	FILENAME ~ /^V/ && /[$][{]/ { refuse("Flyway placeholders are not supported") }
-	has_sql && !in_statement && !part && (depth || bare ~ /^(--|\/\*)/) {
-		if ((" " tolower($0)) ~ rollback) heading = FNR
-	}
+	depth { check_comment($0) }
 	{
 		for (rest = $0; rest != ""; rest = substr(rest, size + 1))
 			if (!in_statement && !depth && match(tolower(rest), control)) {

@@ -110,7 +110,8 @@ refused()
 
 @test "migrate-shards.sh: a section whose heading suggests a rollback is refused" {
 	for heading in '-- Rollback script' '-- ==== DOWN (manual) ====' '/* Undo */' \
-		'-- Manual rollback steps' '-- Part 2: how to revert' \
+		'-- Manual rollback steps' '-- Reverting' '-- Migration Down' '-- Roll-back' \
+		'select 1; -- rolling back' '-- Teardown' \
 		'-- To roll back:' $'/*\n * Revert this migration\n */' $'\t-- downgrade\r'; do
 		refused 65 2_b.sql @b "$heading" '-- Use with care.' @x
 	done
