@@ -208,8 +208,7 @@ static int find_durable_end(struct wal_replay *p, const uint64_t *numbers, size_
 		if (r < 0)
 			return r;
 	}
-	if (p->config->is_read_only)
-		p->report->repaired_copies = 0; /* the replay counts the same damage again */
+	p->report->repaired_copies = 0; /* the replay counts the same damage again */
 	return 0;
 }
 
@@ -315,6 +314,7 @@ static int finish(struct wal_replay *p, const uint64_t *void_numbers, size_t voi
 	bool is_valid;
 	int r = 0;
 
+	wal_write_repairs(p);
 	wal_sweep(w);
 	for (size_t i = 0; i < void_count && r == 0; i++)
 		r = wal_segment_remove(w, void_numbers[i]);
@@ -381,6 +381,7 @@ int wal_open(struct wal **out, const struct wal_config *config, struct wal_repor
 		r = finish(&p, numbers, void_count);
 	mem_free(numbers);
 	mem_free(p.bytes);
+	wal_free_repairs(&p);
 	if (r < 0) {
 		wal_close(w);
 		err_set_errno(err, r);

@@ -14,34 +14,45 @@
 
 #include "base/banned.h"
 
-/*
- * Return whether a repair would overwrite a misdirected header that shows how far the log was
- * durable. It may be the only evidence of lost records, which the next open must find too. If the
- * log is intact, a later open repairs the header, once newer records are durable.
- */
-static bool erases_evidence(const struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
-{
-	struct wal_header right, wrong;
-
-	return size == WAL_HEADER_BYTES && wal_header_decode(p->bytes + to, p->w->seed, &wrong) &&
-	       wal_header_decode(p->bytes + from, p->w->seed, &right) &&
-	       wrong.durable > right.durable && wrong.durable >= p->w->durable;
-}
-
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size)
 {
-	bool is_in_memory;
-
 	if (memcmp(p->bytes + from, p->bytes + to, size) == 0)
 		return;
 	p->report->repaired_copies += p->number <= p->w->durable;
-	is_in_memory = p->config->is_read_only || erases_evidence(p, from, to, size);
 	memcpy(p->bytes + to, p->bytes + from, size);
-	if (is_in_memory)
+	if (p->config->is_read_only)
 		return;
-	/* If the repair fails, the intact copy still exists. */
-	(void)!fd_write_at(p->segment.fd, span_of(p->bytes + from, size), to);
-	p->segment.needs_sync = true;
+	p->repairs = mem_room(p->repairs, p->repair_count, &p->repair_cap, sizeof(p->repairs[0]));
+	p->repairs[p->repair_count++] =
+		(struct wal_repair){ .segment = p->segment.number,
+				     .offset = to,
+				     .size = size,
+				     .bytes = mem_copy(p->bytes + to, size) };
+}
+
+void wal_write_repairs(const struct wal_replay *p)
+{
+	for (size_t i = 0; i < p->repair_count; i++) {
+		const struct wal_repair *repair = &p->repairs[i];
+
+		for (size_t k = 0; k < p->w->segment_count; k++) {
+			struct wal_segment *s = &p->w->segments[k];
+
+			if (s->number != repair->segment)
+				continue;
+			/* If the repair fails, the intact copy still exists. */
+			(void)!fd_write_at(s->fd, span_of(repair->bytes, repair->size),
+					   repair->offset);
+			s->needs_sync = true;
+		}
+	}
+}
+
+void wal_free_repairs(struct wal_replay *p)
+{
+	for (size_t i = 0; i < p->repair_count; i++)
+		mem_free(p->repairs[i].bytes);
+	mem_free(p->repairs);
 }
 
 int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid)

@@ -125,6 +125,13 @@ static inline uint64_t wal_stored_size(uint8_t type, uint64_t size)
 
 /* --- Implemented in wal_scan.c. */
 
+/* A repair that has been made in memory, and still has to be written. */
+struct wal_repair {
+	uint64_t segment;
+	uint32_t offset, size;
+	char *bytes; /* owned */
+};
+
 /* The state of wal_open during the replay. */
 struct wal_replay {
 	const struct wal_config *config;
@@ -136,6 +143,8 @@ struct wal_replay {
 	uint32_t bytes_cap;
 	uint64_t number; /* number of the record being examined */
 	bool lost_state; /* the latest state record is corrupt */
+	struct wal_repair *repairs;
+	size_t repair_count, repair_cap;
 };
 
 /*
@@ -148,10 +157,16 @@ int wal_load_segment(struct wal_replay *p, uint64_t number, bool *is_valid);
 
 /*
  * Restore redundancy in the loaded segment: copy `size` intact bytes from offset `from` to offset
- * `to` if the two ranges differ. The file is also updated, unless the log is read-only or the old
- * bytes may be evidence of data loss.
+ * `to` if the two ranges differ. Only wal_write_repairs updates the file.
  */
 void wal_repair_copy(struct wal_replay *p, uint32_t from, uint32_t to, uint32_t size);
+
+/*
+ * Write the repairs to the segments that were replayed. Call this only if the log has lost no data,
+ * because a damaged copy may be the evidence of a loss, which the next open must find too.
+ */
+void wal_write_repairs(const struct wal_replay *p);
+void wal_free_repairs(struct wal_replay *p);
 
 /* Return the highest `durable` value in the loaded segment's head, headers and header copies. */
 uint64_t wal_find_durable(const struct wal_replay *p);
