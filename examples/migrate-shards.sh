@@ -46,11 +46,16 @@ classify()
 	echo "$(echo "${version#V}" | sed -E 's/_/./g; s/(^|\.)0+([0-9])/\1\2/g; s/(\.0)+$//') $1"
 }
 
+# The words that suggest a rollback in a comment, and the advice for such a comment.
+rollback='[^a-z](down[^a-z]|downgrad|undo|roll[a-z]*[- ]?back|rever[st]|back[- ]?out|teardown)'
+hint='hint: move any statements that undo the migration to a .down.sql file; '
+hint=$hint'if there are none, reword the comment'
+
 # Print the forward part of the file $1, without BEGIN and COMMIT. The server rejects any other
 # statement that would end the transaction.
 forward_sql()
 {
-	awk -v program="${0##*/}" -v q="'" '
+	awk -v program="${0##*/}" -v q="'" -v rollback="$rollback" -v hint="$hint" '
 	function refuse(reason) {
 		print program ": cannot use " FILENAME ":" FNR ": " reason | "cat >&2"
 		has_failed = 1
@@ -86,10 +91,6 @@ forward_sql()
 		control = "^(begin|start|commit)([ \t]+(transaction|work))?[ \t]*;"
 		marker = "^--+([+](goose|migrate)|migrate:(up|down)|!downs|//@undo|liquibase|" \
 			"createabove|(down|undo|rollback)(migration)?[-:]*$)"
-		rollback = "[^a-z](down[^a-z]|downgrad|undo|roll[a-z]*[- ]?back|rever[st]|" \
-			"back[- ]?out|teardown)"
-		hint = "hint: move any statements that undo the migration to a .down.sql file; " \
-			"if there are none, reword the comment"
 	}
 	NR == 1 { sub(/^\357\273\277/, "") }
 	{ bare = tolower($0); gsub(/[ \t\r]/, "", bare) }
