@@ -260,7 +260,7 @@ static uint64_t kept_s_of(const struct attempts *a, enum request_state state)
 {
 	if (state == REQUEST_DONE || state == REQUEST_UNDONE ||
 	    (state == REQUEST_FAILED && !a->record->has_steps))
-		return (a->in->kept_ms + 999) / 1000;
+		return a->in->kept_s;
 	return 0;
 }
 
@@ -318,10 +318,6 @@ static enum exit_code store_final(struct attempts *a, enum request_state state)
 	if (code != EXIT_YES || !a->record->has_steps)
 		return code;
 	(void)runbook_index_remove(&a->target->book); /* or a later run does */
-	if (a->record->large_output_s != 0 &&
-	    runbook_expire_large_output(&a->target->book) != STORE_DONE)
-		log_warning("%s: its output will not expire: %s", a->target->key,
-			    a->record->why.text);
 	if (lease != 0 && runbook_set_lease(&a->target->book, lease, &is_ours) != STORE_DONE)
 		log_warning("%s: its steps will not expire with it: %s", a->target->key,
 			    a->record->why.text);

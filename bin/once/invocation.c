@@ -199,6 +199,8 @@ static enum exit_code advance(struct invocation *in, struct waiter *w, struct ou
 		return wait_for_change(in, w);
 	if (store_loss_is_pending(t->store))
 		return store_loss_report(t->store, t->key);
+	if (r->is_expired) /* a host with a slower clock must not find it without its steps */
+		return store_report(request_record_forget(r, &is_ours), &r->why);
 	if (r->state == REQUEST_NONE && r->has_steps)
 		return store_report(runbook_delete_steps(&t->book, &is_ours), &r->why);
 	code = attempts_run(in);

@@ -27,7 +27,7 @@ struct invocation {
 	const char *base_key; /* the key without its slot; NULL: there is no --slot */
 	char *const *argv;
 	uint64_t print; /* fingerprint of the command */
-	uint64_t kept_ms; /* 0: forever */
+	uint64_t kept_s; /* the lifetime of the result, or REQUEST_FOREVER; 0: none was chosen */
 	uint64_t wait_ms; /* UINT64_MAX: no limit */
 	bool has_default_wait; /* no option was given: wait for a recovery, and to store a result */
 	/* The outcome, for --status-fd. */

@@ -16,11 +16,13 @@
 
 #include "base/banned.h"
 
+#define GC_AGE_MS ((uint64_t)30 * 86400 * 1000)
+
 struct records_config {
 	struct once_options common;
 	const char *where; /* forget: HOST:PID of the only run that may be forgotten; NULL: any */
 	int takes_unfinished; /* forget: also an unfinished runbook with done steps */
-	uint64_t older_ms; /* gc: minimum age of the records to delete */
+	uint64_t older_ms; /* gc: minimum age of the records to delete; UINT64_MAX: not set */
 	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
 };
 
@@ -166,6 +168,8 @@ static void print_listed(void *arg, const char *key, const struct request_record
 	struct list_context *l = arg;
 	struct runbook b;
 
+	if (r->is_expired)
+		return;
 	runbook_init(&b, l->store, key);
 	b.run.state = r->state;
 	b.run.attempt = r->attempt;
@@ -259,10 +263,15 @@ struct gc_context {
 	struct buf keys; /* each terminated by a NUL */
 };
 
+/* Only an explicit --older shortens a lifetime that the user has chosen. */
 static bool is_old(const struct records_config *c, const struct request_record *r)
 {
-	return r->state != REQUEST_NONE && r->state != REQUEST_RUNNING &&
-	       r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+	if (r->state == REQUEST_NONE || r->state == REQUEST_RUNNING)
+		return r->is_expired;
+	if (c->older_ms != UINT64_MAX)
+		return r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+	return r->until_s == 0 && !r->is_permanent &&
+	       r->time_s * 1000 + GC_AGE_MS <= clock_wall_ms();
 }
 
 /* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
@@ -290,7 +299,7 @@ static enum exit_code collect(const struct records_config *c, struct store *s, c
 	once_target_init(&t, &c->common.store, s, key);
 	code = once_target_read(&t, false);
 	if (code == EXIT_YES && is_old(c, &t.book.run)) {
-		if (is_finished(&t.book.run) || c->takes_crashed)
+		if (t.book.run.is_expired || is_finished(&t.book.run) || c->takes_crashed)
 			code = delete_run(&t, &is_ours);
 		else if (t.book.run.has_steps)
 			log_warning(
@@ -328,7 +337,7 @@ static enum exit_code run_gc(const void *given, struct opt_operands operands, st
 /* --- Options. */
 
 static struct records_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
-					.older_ms = 2592000000 };
+					.older_ms = UINT64_MAX };
 
 /* clang-format off */
 static const struct opt table_options[] = {
@@ -356,7 +365,8 @@ static const struct opt forget_options[] = {
 static const struct opt gc_options[] = {
 	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .offset = offsetof(struct records_config, older_ms),
-	  .help = "minimum age of the results to delete (default: 30d)" },
+	  .help = "delete all results of this age (default: after 30d, those without "
+		  "--keep-for or --slot)" },
 	{ .name = "crashed", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct records_config, takes_crashed),
 	  .help = "also delete crashed runs and unfinished runbooks, which can then run again" },

@@ -139,7 +139,7 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 	code = once_target_find(&t, false);
 	if (code == EXIT_YES)
 		code = once_target_find_step(&t, operands.items[1], &step);
-	if (code == EXIT_YES) /* this shows whether the value has expired */
+	if (code == EXIT_YES) /* this shows whether the value is missing */
 		code = store_report(runbook_read(&t.book, step, &value, NULL), &t.book.run.why);
 	buf_release(&value);
 	if (code == EXIT_YES)

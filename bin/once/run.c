@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/num.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -14,8 +15,7 @@
 #include "base/banned.h"
 
 enum {
-	DAY_S = 86400,
-	LARGE_OUTPUT_S = 30 * DAY_S, /* so that results without a limit cannot fill the store */
+	DAY_MS = 86400000,
 	CLOSE_WAIT_MS = 1000 /* cron gives each job an empty pipe, and closes it a moment later */
 };
 
@@ -68,30 +68,37 @@ static enum exit_code prepare_input(struct invocation *in)
 	return EXIT_USAGE;
 }
 
+/* A result outlives its slot, or the command could run twice in that slot. */
+static uint64_t lifetime_s(const struct run_config *c, uint64_t slot_ms)
+{
+	uint64_t kept_ms = c->kept_ms;
+
+	if (kept_ms == 0)
+		return REQUEST_FOREVER;
+	if (kept_ms == UINT64_MAX)
+		kept_ms = c->slot == NULL ? 0 : DAY_MS;
+	return (num_max(kept_ms, slot_ms) + 999) / 1000;
+}
+
 static enum exit_code run_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct run_config *c = given;
 	bool has_wait = c->wait_ms != UINT64_MAX;
-	bool has_retention = c->kept_ms != UINT64_MAX;
 	struct invocation in = { .config = c,
 				 .argv = operands.items + 1,
 				 .base_key = c->slot == NULL ? NULL : operands.items[0],
-				 .kept_ms = has_retention ? c->kept_ms : 0,
 				 .wait_ms = has_wait ? c->wait_ms : 0,
 				 .has_default_wait = !has_wait && !c->never_waits };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	const char *key = operands.items[0];
-	struct slot slot;
+	struct slot slot = { .span_ms = 0 };
 	enum exit_code code;
 
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
-		if (!has_retention)
-			in.kept_ms = DAY_S * 1000;
-		if (in.kept_ms != 0 && in.kept_ms < slot.span_ms)
-			in.kept_ms = slot.span_ms; /* or the command could run twice in a slot */
 	}
+	in.kept_s = lifetime_s(c, slot.span_ms);
 	store_options_export(&c->common.store);
 	code = prepare_input(&in);
 	if (code == EXIT_YES)
@@ -100,8 +107,6 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		if (c->slot != NULL) /* the runs of all slots exclude each other */
 			buf_addf(&in.target.book.run.guard_key, "holdfast/once-slot/%s",
 				 in.base_key);
-		else if (!has_retention)
-			in.target.book.run.large_output_s = LARGE_OUTPUT_S;
 		code = invocation_run(&in, out);
 		write_status(&in);
 		once_target_close(&in.target);
@@ -128,7 +133,7 @@ static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS 
 static const struct opt run_options[] = {
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct run_config, kept_ms),
-	  .help = "delete the result after this long (default: never; with --slot, 24h)" },
+	  .help = "lifetime of the result (default: until gc; with --slot, 24h; 0: forever)" },
 	{ .name = "wait", .letter = 'w', .kind = OPT_SECONDS, .argument = "TIME",
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, wait_ms),
 	  .help = "maximum wait for a concurrent run and for an unavailable store" },

@@ -121,6 +121,8 @@ static uint64_t expiry_of(const struct request_record *r)
  */
 static bool is_result_ahead(const struct request_record *from, const struct request_record *to)
 {
+	if (from->is_expired)
+		return to->state != REQUEST_NONE;
 	if (from->state != REQUEST_DONE)
 		return to->state == REQUEST_DONE || to->state == REQUEST_RUNNING;
 	if (to->state != REQUEST_DONE)

@@ -67,7 +67,7 @@ static void format_line(const struct request_record *r, char line[static REQUEST
 		       "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
 		       " %s %s",
 		       request_state_names[r->state], r->print, r->code, r->time_s, r->cut,
-		       r->attempt, r->until_s, r->id, r->where);
+		       r->attempt, r->is_permanent ? REQUEST_FOREVER : r->until_s, r->id, r->where);
 }
 
 static enum request_state state_of(struct span word)
@@ -98,6 +98,9 @@ static void read_line(struct span line, struct request_record *r)
 		return;
 	(void)snprintf(r->id, sizeof(r->id), "%.*s", (int)word.len, word.data);
 	(void)snprintf(r->where, sizeof(r->where), "%.*s", (int)line.len, line.data);
+	r->is_permanent = r->until_s == REQUEST_FOREVER;
+	if (r->is_permanent)
+		r->until_s = 0;
 	r->state = state;
 }
 
@@ -120,7 +123,7 @@ static const struct kv_item *item_of(const struct request_record *r, size_t resu
 	return found->item_count == 0 ? NULL : &r->reply.items[found->first_item];
 }
 
-/* A result has both keys, even if they are empty, so a missing one has expired. */
+/* A result has both keys, even if they are empty, so a missing one has been deleted. */
 static void copy_output(struct request_record *r, const struct kv_item *item, struct buf *out,
 			unsigned cut)
 {
@@ -131,8 +134,6 @@ static void copy_output(struct request_record *r, const struct kv_item *item, st
 		return;
 	}
 	buf_add(out, item->value);
-	if (item->lease != r->lease)
-		r->output_lease = item->lease;
 }
 
 static void read_record(const struct kv_item *item, bool has_runner, struct request_record *r)
@@ -143,6 +144,12 @@ static void read_record(const struct kv_item *item, bool has_runner, struct requ
 	r->attempt = 0;
 	if (item != NULL)
 		read_line(item->value, r);
+	r->is_expired = request_record_has_result(r) && r->until_s != 0 &&
+			r->until_s < clock_wall_ms() / 1000;
+	if (r->is_expired) {
+		r->state = REQUEST_NONE;
+		r->attempt = 0;
+	}
 	if (is_claim(r->state) && has_runner)
 		r->state = REQUEST_RUNNING;
 	else if (is_claim(r->state))
@@ -187,7 +194,7 @@ enum store_result request_record_read(struct request_record *r, bool wants_outpu
 	if (result != STORE_DONE)
 		return result;
 	r->read_revision = r->reply.revision;
-	r->claim_lease = r->output_lease = 0;
+	r->claim_lease = 0;
 	read_record(item_of(r, 1), item_of(r, 2) != NULL, r);
 	if (r->guard_key.size > 0)
 		read_guard(item_of(r, next++), r);
@@ -358,7 +365,7 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 				       const struct lease *lease, bool *is_ours)
 {
 	struct expected expected = { .lease = lease->id };
-	uint64_t old_lease = r->lease != 0 ? r->lease : r->output_lease;
+	uint64_t old_lease = r->lease;
 	enum store_result result;
 
 	if (r->state == REQUEST_NONE || r->state == REQUEST_UNDONE || r->id[0] == '\0')
@@ -366,7 +373,8 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	r->state = REQUEST_RUNNING;
 	r->print = print;
 	r->attempt++;
-	r->code = r->until_s = r->cut = r->lease = r->output_lease = 0;
+	r->code = r->until_s = r->cut = r->lease = 0;
+	r->is_permanent = r->is_expired = false;
 	request_format_where(r->where, getpid());
 	r->time_s = clock_wall_ms() / 1000;
 	format_line(r, expected.line);
@@ -376,12 +384,6 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	return result;
 }
 
-static bool expires_early(const struct request_record *r, const struct buf *output)
-{
-	return r->large_output_s != 0 && r->until_s == 0 && request_record_has_result(r) &&
-	       output->size > REQUEST_SMALL_BYTES;
-}
-
 static enum store_result commit_result(struct request_record *r, const struct expected *expected,
 				       bool *is_ours)
 {
@@ -389,10 +391,8 @@ static enum store_result commit_result(struct request_record *r, const struct ex
 
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN });
 	add_put(&p, &r->key, span_str(expected->line), expected->lease);
-	add_put(&p, &r->out_key, buf_span(&r->out),
-		expires_early(r, &r->out) ? r->output_lease : expected->lease);
-	add_put(&p, &r->err_key, buf_span(&r->err),
-		expires_early(r, &r->err) ? r->output_lease : expected->lease);
+	add_put(&p, &r->out_key, buf_span(&r->out), expected->lease);
+	add_put(&p, &r->err_key, buf_span(&r->err), expected->lease);
 	if (r->state != REQUEST_RETRYING)
 		add_delete(&p, &r->run_key);
 	return commit(r, &p, expected, is_ours);
@@ -453,12 +453,12 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	struct expected expected = { 0 };
 
 	r->state = state;
-	r->until_s = 0;
+	r->is_permanent = kept_s == REQUEST_FOREVER;
+	if (r->is_permanent)
+		kept_s = 0;
 	store_own_leases(r->store, STORE_KEYS);
 	if (kept_s != 0)
 		result = store_lease_grant(r->store, &kept_s, &expected.lease, &r->why);
-	else if (expires_early(r, &r->out) || expires_early(r, &r->err))
-		result = store_lease_grant(r->store, &r->large_output_s, &r->output_lease, &r->why);
 	store_own_leases(r->store, STORE_NOBODY);
 	if (result != STORE_DONE)
 		return result;
@@ -488,7 +488,7 @@ enum store_result request_record_forget(struct request_record *r, bool *is_ours)
 	result = commit(r, &p, &(struct expected){ .lease = 0 }, is_ours);
 	if (result == STORE_DONE && *is_ours) {
 		r->revision = 0;
-		end_lease(r, r->lease != 0 ? r->lease : r->output_lease);
+		end_lease(r, r->lease);
 	}
 	return result;
 }
@@ -521,7 +521,7 @@ static enum store_result list_page(struct store *s, const char *kind, const stru
 			result = request_record_read(&r, false);
 		if (result != STORE_DONE)
 			*err = r.why;
-		else if (r.state != REQUEST_FOREIGN && r.state != REQUEST_NONE)
+		else if (r.state != REQUEST_FOREIGN && r.revision != 0)
 			each(arg, key, &r);
 		request_record_release(&r);
 	}

@@ -29,8 +29,10 @@
 #include "client/recipes/lease.h"
 #include "client/store.h"
 
+/* The lifetime of a result that the user has chosen to keep forever. */
+#define REQUEST_FOREVER UINT64_MAX
+
 enum {
-	REQUEST_SMALL_BYTES = 4096, /* output up to this size is kept as long as its record */
 	REQUEST_WHERE_BYTES = 96,
 	REQUEST_ID_BYTES = 33, /* 32 hexadecimal digits and a NUL */
 	REQUEST_LINE_BYTES = 320
@@ -48,7 +50,7 @@ enum request_state {
 	REQUEST_FOREIGN /* the key's value is not a record */
 };
 
-/* Flags for the stored output that is truncated, or has expired. */
+/* Flags for the stored output that is truncated or missing. */
 enum {
 	REQUEST_OUT_CUT = 1,
 	REQUEST_ERR_CUT = 2
@@ -60,6 +62,8 @@ struct request_record {
 	uint64_t code; /* exit status, for REQUEST_DONE and REQUEST_FAILED */
 	uint64_t time_s; /* start or finish time, in seconds since the epoch */
 	uint64_t until_s; /* expiry time, in seconds since the epoch; 0: never */
+	bool is_permanent; /* its lifetime is REQUEST_FOREVER; until_s is 0 */
+	bool is_expired; /* the state is REQUEST_NONE, but the store still has the record */
 	uint64_t cut; /* REQUEST_OUT_CUT and REQUEST_ERR_CUT */
 	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
@@ -82,16 +86,12 @@ struct request_record {
 	struct buf steps_prefix;
 	bool has_steps; /* there was such a record at the last read */
 
-	/* If the caller sets this, larger output of a result expires after so many seconds. */
-	uint64_t large_output_s;
-
 	/* private */
 	struct store *store;
 	struct buf out_key, err_key, run_key;
 	struct kv_reply reply;
 	uint64_t read_revision; /* store revision at the last read */
 	uint64_t lease; /* the record's lease, or 0 */
-	uint64_t output_lease; /* the lease of its large output, or 0 */
 	uint64_t claim_lease; /* the lease of this process's last claim, or 0 */
 };
 
@@ -114,7 +114,8 @@ void request_record_release(struct request_record *r);
 
 /*
  * Read the record, including the stored output if wants_output is set. A missing record gives
- * STORE_DONE and the state REQUEST_NONE.
+ * STORE_DONE and the state REQUEST_NONE. So does a result that has expired by this host's clock:
+ * its lease only reclaims the space, because a restart or an election of the store extends it.
  */
 enum store_result request_record_read(struct request_record *r, bool wants_output);
 
@@ -139,9 +140,9 @@ enum store_result request_record_restore(struct request_record *r, const struct 
 
 /*
  * Store a state other than REQUEST_RUNNING, with the other fields of r, r->out and r->err. This
- * ends a claim, unless the state is REQUEST_RETRYING. The record expires after kept_s seconds (0:
- * never). On STORE_DONE, *is_ours is false if another process has changed the record since it was
- * read or claimed.
+ * ends a claim, unless the state is REQUEST_RETRYING. The record expires after kept_s seconds,
+ * unless that is 0 or REQUEST_FOREVER. On STORE_DONE, *is_ours is false if another process has
+ * changed the record since it was read or claimed.
  */
 enum store_result request_record_finish(struct request_record *r, enum request_state state,
 					uint64_t kept_s, bool *is_ours);
@@ -175,7 +176,7 @@ typedef void request_record_fn(void *arg, const char *key, const struct request_
 
 /*
  * Call `each` for every record of this kind whose key starts with prefix. Values that are not
- * records are skipped.
+ * records are skipped. Expired records are included, so that the caller can delete them.
  */
 enum store_result request_record_list(struct store *s, const char *kind, const char *prefix,
 				      request_record_fn *each, void *arg, struct err *err);

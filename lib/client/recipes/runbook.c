@@ -521,51 +521,6 @@ enum store_result runbook_delete_steps(struct runbook *b, bool *is_ours)
 	return change_steps(b, (struct kv_op){ .type = KV_OP_DELETE }, is_ours);
 }
 
-/* Add the keys of large output to a map. */
-static enum store_result find_large(struct runbook *b, enum part part, struct map *keys)
-{
-	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
-	struct kv_range all = { .keys = store_prefix(key_of(b, part, "", &b->arena), &end) };
-	struct pages pages = pages_of(all);
-	enum store_result result = STORE_DONE;
-
-	while (result == STORE_DONE && !pages.is_over) {
-		result = pages_next(&pages, b->store, &b->reply, &b->run.why);
-		for (size_t i = 0; result == STORE_DONE && i < b->reply.item_count; i++)
-			if (b->reply.items[i].value.len > REQUEST_SMALL_BYTES)
-				(void)map_add(keys, b->reply.items[i].key, 0);
-	}
-	pages_release(&pages);
-	buf_release(&end);
-	return result;
-}
-
-enum store_result runbook_expire_large_output(struct runbook *b)
-{
-	struct kv_op put = { .type = KV_OP_PUT, .put.ignores_value = true };
-	enum store_result result = STORE_DONE;
-	struct map keys;
-
-	map_init(&keys, 0);
-	for (enum part part = PART_VALUE; part < PARTS && result == STORE_DONE; part++)
-		result = find_large(b, part, &keys);
-	store_own_leases(b->store, STORE_KEYS);
-	if (result == STORE_DONE && keys.count > 0)
-		result = store_lease_grant(b->store, &b->run.large_output_s, &put.put.lease,
-					   &b->run.why);
-	store_own_leases(b->store, STORE_NOBODY);
-	for (size_t i = 0; result == STORE_DONE && i < keys.count; i++) {
-		struct step_txn t = txn_begin();
-
-		put.put.key = keys.entries[i].key;
-		txn_require(&t, buf_span(&b->run.key), b->run.revision);
-		kv_program_add_op(&t.program, put);
-		result = txn_submit(b, &t, 0);
-	}
-	map_release(&keys);
-	return result;
-}
-
 /* --- The index of unfinished runbooks. */
 
 enum store_result runbook_index_add(struct runbook *b, uint64_t family, const char *directory,

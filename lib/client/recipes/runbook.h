@@ -86,7 +86,7 @@ enum store_result runbook_load(struct runbook *b);
 
 /*
  * Read a step again, and append its value and its log to the buffers that are not NULL. If the
- * requested value has expired, has_value is cleared.
+ * requested value is missing, has_value is cleared.
  */
 enum store_result runbook_read(struct runbook *b, struct runbook_step *step, struct buf *value,
 			       struct buf *log);
@@ -124,9 +124,6 @@ enum store_result runbook_set_lease(struct runbook *b, uint64_t lease, bool *is_
 
 /* Delete the steps of a run that has no record. */
 enum store_result runbook_delete_steps(struct runbook *b, bool *is_ours);
-
-/* Let the large values and logs of a finished run expire after run.large_output_s. */
-enum store_result runbook_expire_large_output(struct runbook *b);
 
 /* --- The index of unfinished runbooks. */
 

@@ -105,7 +105,7 @@ check_member()
 	grep 'ready name=a ' log
 	paxosctl member list -t 60s | grep -F 192.0.2.1:2380
 	[ "$(dcount get -t 60s sharded)" = 12 ]
-	hbmon guard -t 60s --epoch 2 database -- touch repeated
+	soon_after hbmon guard -t 60s --epoch 2 database -- touch repeated
 	hbmon guard -t 60s --epoch 3 database -- touch next
 	[[ ! -e repeated && -e next ]]
 }

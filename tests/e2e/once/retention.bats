@@ -32,36 +32,66 @@ expire_leases()
 	assert_file_is log sent
 }
 
-@test "once: large output expires by default, and its replay then counts as truncated" {
-	once k -- sh -c 'echo ran >>log; seq 5000' >/dev/null
-	paxosctl lease renew "$(leases)" | grep -q 2592000
-	once --keep-for 0 all -- seq 5000 >/dev/null
-	expire_leases
-	run -74 once k -- sh -c 'echo ran >>log; seq 5000'
-	run -74 once show k
-	assert_file_is log ran
-	once show all | cmp - <(seq 5000)
+# age DAYS: move the times in all records back. The leases stay, as if the store had been restarted.
+age()
+{
+	local key words lease seconds=$(($1 * 86400))
+
+	while read -r key lease; do
+		read -ra words <<<"$(paxosctl get "$key")"
+		((words[3] -= seconds))
+		[ "${#words[6]}" != "${#words[3]}" ] || ((words[6] -= seconds))
+		paxosctl put ${lease:+--lease "$lease"} "$key" "${words[*]}"
+	done < <(paxosctl get -j --prefix holdfast/once/ | jq -r '[.key, .lease] | @tsv')
 }
 
-@test "once: the large output of steps expires only after their run has finished" {
-	cat >runbook <<-'END'
-		empty=$(once step empty --value -- true)
-		large=$(once step large --value -- seq 5000)
-		once step log -- seq 5000 >/dev/null
-		once step last -- test -e ready
-	END
-	run -1 once r -- sh -e runbook
-	[ -z "$(leases)" ]
-	touch ready
-	once r -- sh -e runbook
-	once forget r last
-	[ -z "$(leases)" ]
-	once r -- sh -e runbook
+@test "once: large output lasts as long as its result" {
+	once k -- seq 5000 >/dev/null
+	once r -- once step large --value -- seq 5000 >/dev/null
 	expire_leases
-	once r -- sh -e runbook
-	[ -z "$(once show r log)" ]
-	once forget r last
-	run -74 once r -- sh -e runbook
-	once mark r large --note supplied --result 1
-	once r -- sh -e runbook
+	once k -- seq 5000 | cmp - <(seq 5000)
+	once show r large | cmp - <(seq 5000)
+}
+
+@test "once: a result past its time is absent, even if its lease has been extended" {
+	local job=(sh -c 'echo "$ONCE_ATTEMPT" >>log')
+
+	once --keep-for 90d k -- "${job[@]}"
+	once --keep-for 90d r -- once step a -- "${job[@]}"
+	age 89
+	once k -- "${job[@]}"
+	assert_file_is log $'1\n1'
+	age 2
+	run -1 once status k
+	run -1 once show r a
+	[ -z "$(once list)" ]
+	once k -- "${job[@]}" changed
+	once r -- once step a -- "${job[@]}"
+	assert_file_is log $'1\n1\n1\n1'
+	[ -z "$(leases)" ]
+}
+
+@test "once: crashed runs and unfinished runbooks never expire" {
+	run -120 once --keep-for 1d k -- sh -c 'kill -KILL $$'
+	run -1 once --keep-for 1d r -- once step a -- false
+	age 400
+	once gc
+	[ "$(once list | cut -f 2 | xargs)" = 'crashed failed' ]
+}
+
+@test "once: gc shortens a chosen lifetime only with --older" {
+	once plain -- true
+	once --keep-for 0 forever -- true
+	once --keep-for 90d limited -- once step a -- true
+	once --slot month billing -- true
+	age 29
+	[ -z "$(once gc)" ]
+	age 2
+	[ "$(once gc)" = plain ]
+	[[ $(once gc --older 30d billing) = billing.* ]]
+	age 60
+	[ "$(once gc)" = limited ]
+	[ "$(once status -j forever | jq .until)" = null ]
+	[ "$(once gc --older 30d)" = forever ]
+	[ -z "$(paxosctl get --prefix holdfast/once)" ]
 }
