@@ -162,6 +162,15 @@ hbmon_hears_a_sender_and_answers_root()
 	fails runuser -u hbmon-send -- cat "$ETC/hbmon.key"
 }
 
+hbmon_sees_the_real_host()
+{
+	local pid
+
+	pid=$(main_pid hbmon-watch)
+	[ "$(readlink /proc/"$pid"/ns/{mnt,net,pid,uts})" = \
+		"$(readlink /proc/1/ns/{mnt,net,pid,uts})" ]
+}
+
 hbmon_sends_mail_through_rpc()
 {
 	echo 'postfix postfix/main_mailer_type select Local only' | debconf-set-selections
@@ -194,7 +203,7 @@ hbmon_sends_mail_with_the_postfix_drop_in()
 {
 	echo 'hook = echo "Subject: directly $HBMON_STATE" | /usr/sbin/sendmail root' \
 		>"$ETC/hbmon.conf.d/mail.conf"
-	drop_in hbmon-watch SupplementaryGroups=postdrop ReadWritePaths=/var/spool/postfix/maildrop
+	drop_in hbmon-watch SupplementaryGroups=postdrop
 	systemctl restart hbmon-watch
 	systemctl start hbmon-send@web-1
 	eventually grep -r 'Subject: directly up' /var/mail
@@ -305,9 +314,10 @@ reload_is_refused_by_senders()
 	has hbmon-send@web-1 MainPID "$pid"
 }
 
-security_scores_are_at_most_2()
+security_scores_are_low()
 {
-	systemd-analyze security --threshold=20 paxosd hbmon-watch hbmon-send@web-1
+	systemd-analyze security --threshold=20 paxosd hbmon-send@web-1
+	systemd-analyze security --threshold=35 hbmon-watch
 	systemd-analyze verify --man=no "${DAEMONS[@]/%/.service}" ckcheck-scrub@a.timer 2>&1 |
 		fails grep .
 }

@@ -30,11 +30,22 @@ into_root()
 	done
 }
 
-@test "units: paxosd and hbmon have an exposure of at most 2.0" {
+@test "units: the exposure is at most 2.0 for paxosd and senders, and 3.5 for the monitor" {
 	into_root install
-	for unit in paxosd hbmon-watch hbmon-send@; do
+	for unit in paxosd hbmon-send@; do
 		systemd-analyze security --offline=true --threshold=20 "$units/$unit.service"
 	done
+	systemd-analyze security --offline=true --threshold=35 "$units/hbmon-watch.service"
+}
+
+# In a mount namespace, df, pgrep and mountpoint describe the sandbox, and report no error.
+@test "units: the commands of users run in the namespaces of the host" {
+	local keys='Private.*|Protect(Control|Home|Host|Kernel|Proc|System).*|ProcSubset|.*Paths'
+
+	cd "$HOLDFAST_SOURCE"
+	run grep -E "^($keys|DynamicUser|Root.*|TemporaryFileSystem)=" examples/*.service \
+		contrib/systemd/{hbmon-watch,rpc-serve,tpc-coord-recover}.service.in
+	assert_status 1
 }
 
 @test "units: no file name becomes an option of the scrub" {
