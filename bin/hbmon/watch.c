@@ -248,13 +248,15 @@ static struct metrics_source metrics_source_of(struct watch_context *w)
 static void update_faults(void *arg)
 {
 	const struct watch_context *w = arg;
+	const struct probe_canary *canary = probe_runner_canary(w->runner);
 	bool is_disk_full =
 		journal_is_disk_full(w->journal) || shared_state_is_disk_full(w->shared);
 	const struct cluster_health_faults faults = {
 		.has_disk_failed = has_disk_failed(w),
 		.is_disk_full = is_disk_full,
 		.reload_error = daemon_settings_reload_error(w->settings),
-		.canary_error = probe_runner_canary(w->runner)->failure.text
+		.canary_error = canary->failure.text,
+		.is_canary_unproven = canary->spec != NULL && canary->answered_us == 0
 	};
 
 	cluster_health_set_faults(w->health, faults);

@@ -54,6 +54,8 @@ static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
 {
 	if (kind != ALERT_DEGRADED)
 		return e->reason;
+	if (e->type == SUBJECT_MONITOR && e->cause.kind == CAUSE_ISOLATED)
+		return e->cause;
 	if (e->cause.kind == CAUSE_MAINTENANCE || e->cause.kind == CAUSE_STABLE ||
 	    e->cause.kind == CAUSE_ACKNOWLEDGED || event_cause_to_peer(e->cause) != PEER_NO_CAUSE)
 		return (struct event_cause){ .kind = CAUSE_DEGRADED };
@@ -64,8 +66,8 @@ static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
 static uint16_t warning_bit(enum event_cause_kind cause)
 {
 	static const enum event_cause_kind causes[] = { CAUSE_MISCONFIGURED, CAUSE_DUPLICATE,
-							CAUSE_SLOW, CAUSE_CERTIFICATE,
-							CAUSE_PARTIAL };
+							CAUSE_SLOW,          CAUSE_CERTIFICATE,
+							CAUSE_PARTIAL,       CAUSE_ISOLATED };
 	size_t i = 0;
 
 	while (i < sizeof(causes) / sizeof(causes[0]) && causes[i] != cause)
@@ -84,8 +86,10 @@ static bool is_report(const struct event *e, enum alert_kind kind)
 /* A monitor whose canary fails reports no other failures, which is as serious as being down. */
 static bool is_outage(const struct event *e, enum alert_kind kind)
 {
-	return kind == ALERT_DOWN ||
-	       (e->type == SUBJECT_MONITOR && cause_of(e, kind).kind == CAUSE_NO_RESPONSE);
+	enum event_cause_kind cause = cause_of(e, kind).kind;
+
+	return kind == ALERT_DOWN || (e->type == SUBJECT_MONITOR &&
+				      (cause == CAUSE_NO_RESPONSE || cause == CAUSE_ISOLATED));
 }
 
 static void describe_failure(const struct subject *s, const struct event *e,

@@ -22,6 +22,7 @@ enum {
 	CONFIRM_DETECTS = 2, /* for a difference in configuration, and after a stall */
 	CHECKS_PER_DETECT = 4,
 	OUTPUT_BYTES = 300,
+	NAMES_BYTES = 170, /* a list of withheld subjects ends once it is this long */
 	FAULT_BYTES = 1000
 };
 
@@ -44,6 +45,12 @@ struct watched {
 	uint64_t mismatch_due_ms; /* 0 while the configurations agree */
 };
 
+/* The subjects that have no verdict because this monitor may be cut off. */
+struct withheld {
+	char names[NAMES_BYTES + sizeof(", receiver ") + HEARTBEAT_NAME_BYTES];
+	size_t unnamed_count;
+};
+
 struct cluster_health {
 	struct cluster_health_config config;
 	const struct shared_sync *sync;
@@ -54,6 +61,9 @@ struct cluster_health {
 	enum event_cause_kind fault_cause;
 	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
 	bool is_fault_reported;
+	bool is_cut_off, is_canary_unproven;
+	struct withheld withheld;
+	uint64_t withheld_due_ms; /* when to list them again */
 };
 
 /* --- Names. */
@@ -303,14 +313,68 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
 			       "%sit may be cut off from the network, because its canary fails: %s",
 			       text[0] != '\0' ? "; " : "", faults.canary_error);
-	if (strcmp(text, h->fault) == 0)
+	if (strcmp(text, h->fault) == 0 &&
+	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
 		return;
+	h->is_cut_off = is_cut_off;
+	h->is_canary_unproven = faults.is_canary_unproven;
+	h->withheld_due_ms = 0;
 	memcpy(h->fault, text, strlen(text) + 1);
 	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED
 			 : is_cut_off    ? CAUSE_NO_RESPONSE
 					 : CAUSE_MISCONFIGURED;
 	h->is_fault_reported = false;
 	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
+}
+
+static void add_withheld(void *arg, struct subject *s)
+{
+	struct withheld *w = arg;
+	size_t size = strlen(w->names);
+
+	if (s->state != PEER_SUSPECT || subject_last_event(s).reason.kind != CAUSE_ISOLATED)
+		return;
+	if (size >= NAMES_BYTES)
+		w->unnamed_count++;
+	else
+		(void)snprintf(w->names + size, sizeof(w->names) - size, "%s%s %s",
+			       size > 0 ? ", " : "", subject_type_names[subject_type(s)],
+			       subject_name(s));
+}
+
+/* List the withheld subjects once per detection time, because each change runs the hooks. */
+static void update_withheld(struct cluster_health *h, uint64_t now_ms)
+{
+	struct withheld w = { .unnamed_count = 0 };
+
+	if (now_ms < h->withheld_due_ms)
+		return;
+	h->withheld_due_ms = now_ms + h->sync->detect_ms;
+	if (h->is_cut_off)
+		subject_table_each(h->config.subjects, add_withheld, &w);
+	if (strcmp(w.names, h->withheld.names) != 0 || w.unnamed_count != h->withheld.unnamed_count)
+		h->is_fault_reported = false;
+	h->withheld = w;
+}
+
+/* Withheld subjects have a cause of their own, so that an open alert is sent again to name them. */
+static void report_fault(const struct cluster_health *h, struct subject *self)
+{
+	struct event_cause cause = { .kind = h->fault_cause };
+	struct buf text = BUF_INIT(2 * FAULT_BYTES);
+
+	if (h->withheld.names[0] != '\0') {
+		cause.kind = CAUSE_ISOLATED;
+		buf_addf(&text, "it withholds alerts for %s", h->withheld.names);
+		if (h->withheld.unnamed_count > 0)
+			buf_addf(&text, " and %zu more", h->withheld.unnamed_count);
+		buf_add_str(&text, "; ");
+	}
+	buf_add_str(&text, h->fault);
+	(void)subject_degrade(
+		self, cause,
+		span_of(buf_span(&text).data, (size_t)num_min(buf_span(&text).len, FAULT_BYTES)));
+	buf_release(&text);
 }
 
 static void check_self(struct cluster_health *h, struct shared_view v)
@@ -330,9 +394,9 @@ static void check_self(struct cluster_health *h, struct shared_view v)
 		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
 	}
 	if (has_fault && !(h->is_fault_reported && s->suppression.is_degraded))
-		(void)subject_degrade(s, (struct event_cause){ .kind = h->fault_cause },
-				      span_str(h->fault));
-	else if (!has_fault && s->suppression.is_degraded && !h->is_fault_reported)
+		report_fault(h, s);
+	else if (!has_fault && s->suppression.is_degraded && !h->is_fault_reported &&
+		 !h->is_canary_unproven)
 		(void)subject_set_degraded(s, false);
 	h->is_fault_reported = true;
 }
@@ -378,9 +442,10 @@ static void check(void *arg)
 		update_name(h, &h->all[i]);
 	for (uint32_t i = 0; i < h->sync->link_count; i++)
 		check_monitor(h, &h->all[i], v, now_ms);
+	update_withheld(h, now_ms);
 	check_self(h, v);
 	check_quorum(h, v);
-	if (h->sync->link_count > 0)
+	if (h->sync->link_count > 0 || h->is_cut_off)
 		loop_timer_set(h->timer, now_ms + h->sync->detect_ms / CHECKS_PER_DETECT);
 }
 

@@ -36,6 +36,7 @@ struct cluster_health_faults {
 	bool is_disk_full; /* the monitor is using up its reserved space */
 	const char *reload_error; /* NULL if there is none */
 	const char *canary_error; /* NULL or empty if there is none */
+	bool is_canary_unproven; /* it has not responded since this monitor started */
 };
 
 /* Replace this monitor's faults. They are reported later, so this may be called at any time. */

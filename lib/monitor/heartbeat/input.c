@@ -117,6 +117,7 @@ static void adopt_canary(struct input *r)
 	probe_spec_release(canary->spec);
 	canary->spec = r->files.canary;
 	r->files.canary = NULL;
+	probe_runner_ask_canary(r->outputs.runner);
 }
 
 static void release_files(struct input_files *files)

@@ -28,6 +28,7 @@ enum {
 	TRIES_MAX = 3, /* of a check that stalls keep spoiling */
 	CANARY_MS = 250, /* minimum time between the starts of canary checks */
 	CANARY_FALL = 3, /* consecutive failures of the canary that are reported */
+	CANARY_PERIOD = 10, /* time between routine checks of the canary, in its timeouts */
 	RESERVED_FDS = 32 /* for the journal, hooks and name lookups */
 };
 
@@ -104,6 +105,16 @@ static bool may_be_due_to_network(const struct probe_result *result)
 	       cause == CAUSE_EXIT;
 }
 
+/* Confirm a failure quickly, and then slow down, because a wrong canary may fail for days. */
+static uint64_t canary_interval_ms(const struct probe_runner *r)
+{
+	uint64_t timeout_ms = num_max(r->canary.spec->timeout_ms, CANARY_MS);
+
+	if (r->canary_failures == 0)
+		return CANARY_PERIOD * timeout_ms;
+	return r->canary_failures < CANARY_FALL ? CANARY_MS : timeout_ms;
+}
+
 static void on_canary_result(void *arg, const struct probe_result *result)
 {
 	struct probe_runner *r = arg;
@@ -111,9 +122,9 @@ static void on_canary_result(void *arg, const struct probe_result *result)
 
 	r->canary_check = NULL;
 	r->canary_failures = has_failed ? r->canary_failures + 1 : 0;
+	loop_timer_set(r->canary_timer, r->asked_us / 1000 + canary_interval_ms(r));
 	if (has_failed) {
 		r->canary.cut_off_us = UINT64_MAX;
-		probe_runner_ask_canary(r);
 	} else {
 		r->canary.answered_us = clock_now_us();
 		r->canary.cut_off_us = num_min(r->canary.cut_off_us, r->canary.answered_us);

@@ -56,7 +56,7 @@ struct probe_canary {
 /* Return the runner's canary, for the caller to set up and read. */
 struct probe_canary *probe_runner_canary(struct probe_runner *r);
 
-/* Check the canary soon, if there is one, and then until it responds. */
+/* Check the canary soon, if there is one, and then periodically. */
 void probe_runner_ask_canary(struct probe_runner *r);
 
 /* Add a warning to the result of a check that has passed. */

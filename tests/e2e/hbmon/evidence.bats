@@ -65,7 +65,9 @@ lose_uplink()
 	wait_until 60 is_health ping up
 	wait_until 60 is_health closed down
 	run -1 grep -P '\t(ping|agent)\tdown\t' events
-	has_lines 3 alerts || fail "$(cat alerts)"
+	# The canary's routine check may have raised the alert before anything was withheld.
+	grep -v 'is degraded: it may be cut off' alerts >others
+	has_lines 3 others || fail "$(cat alerts)"
 }
 
 silence()
@@ -167,4 +169,61 @@ is_third()
 	run ! has backup down missed
 	touch network
 	wait_until 60 has backup down missed
+}
+
+# watch_canary TARGET [LINE...]: start a monitor that appends its alerts to the file `alerts`.
+watch_canary()
+{
+	mkdir -p state
+	printf '%s\n' 'name = mon' "canary = $1" 'detect = 500ms' 'state = state' \
+		'flap-half-life = 0' '[receiver log]' 'type = command' 'group-wait = 0' \
+		'command = echo "$HBMON_SEVERITY $HBMON_SUMMARY" >>alerts' "${@:2}" >conf
+	watch --config conf ${format:+"$format"}
+}
+
+@test "hbmon: a wrong canary is reported at the start, and a restart does not resolve that" {
+	watch_canary "tcp://127.0.0.1:$(free_port)"
+	wait_until 30 grep -qs '^critical .*monitor mon is degraded: .*canary' alerts
+	kill "$watcher"
+	wait "$watcher"
+	rm ready
+	watch --config conf
+	wait_until 30 has mon up timeout
+	run ! has mon up recovered
+}
+
+@test "hbmon: a canary that stops responding is reported without another failure" {
+	watch_canary 'exec:mkdir checked'
+	wait_until 30 grep -qs 'monitor mon is degraded: .*canary' alerts
+	rmdir checked
+	wait_until 30 has mon up recovered
+}
+
+@test "hbmon: the alert of a failing canary is sent again to name the withheld subjects" {
+	touch plugged
+	watch_canary exec:false '[probe web]' 'target = exec:test -e plugged' 'interval = 50ms' \
+		'[probe healthy]' 'target = exec:true'
+	wait_until 30 grep -qs 'canary' alerts
+	rm plugged
+	wait_until 30 grep -q '^critical .*withholds alerts for probe web; .*canary' alerts
+}
+
+@test "hbmon: the alert of a failing canary counts the subjects that it has no room for" {
+	format=--json watch_canary exec:false '[job *]' 'every = 1s' 'grace = 1s' \
+		'[job backup-'{10..49}']'
+	wait_until 30 grep -q 'alerts for job backup-.* and 28 more; .*canary' events
+}
+
+@test "hbmon: an unplugged host is named although the canary's port is closed" {
+	start_hosts mon router web
+	hbmon() { exec_on mon hbmon "$@" --insecure; }
+	monitor=0.0.0.0:7788 watch_canary tcp://10.0.0.2:22
+	unset -f hbmon
+	exec_on web hbmon send -n agent --insecure --interval 100ms 10.0.0.1:7788 \
+		2>agent.log 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has agent up heard
+	wait_until 60 grep -qs canary alerts
+	on web ip link set eth0 down
+	wait_until 60 grep -q '^critical .*withholds alerts for sender agent' alerts
 }
