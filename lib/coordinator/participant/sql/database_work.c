@@ -153,7 +153,8 @@ static void record_statement(struct database_work *w, struct sql_statement s)
 static void add_string_check(struct database_work *w, struct sql_statement s)
 {
 	static const char check[] =
-		"DO $do$ BEGIN IF current_setting('standard_conforming_strings') = 'off' THEN "
+		"DO $do$ BEGIN IF pg_catalog.current_setting('standard_conforming_strings') "
+		"OPERATOR(pg_catalog.=) 'off' THEN "
 		"RAISE feature_not_supported USING MESSAGE = $$" SQL_TEXT_ESCAPE_RULE "$$, "
 		"HINT = 'double the quote, or turn standard_conforming_strings on'; "
 		"END IF; END $do$";

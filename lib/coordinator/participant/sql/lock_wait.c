@@ -10,6 +10,7 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "coordinator/participant/sql/pg.h"
 #include "core/txn/branch_id.h"
 
 #include "base/banned.h"
@@ -26,7 +27,7 @@ enum {
  * Returns the blocker's process ID, its user, and its tag or the ID of its prepared transaction. A
  * prepared transaction has the process ID 0, and is found through the lock on its transaction ID.
  */
-static const char postgres_blocker[] =
+static const char postgres_blocker[] = PG_SAFE_PATH
 	"WITH l AS (SELECT *, concat_ws(',', locktype, database, relation, page, tuple, "
 	"virtualxid, transactionid, classid, objid, objsubid) AS object FROM pg_locks) "
 	"SELECT b.pid, a.usename, coalesce(a.application_name, (SELECT p.gid FROM l wanted "

@@ -25,6 +25,11 @@
  * A promoted standby also reuses the transaction IDs that it never received. The evidence for a
  * branch is therefore "TXID:TIMELINE:LSN", where LSN is the WAL position after its work. On a later
  * timeline the ID counts only if the timeline history shows that the server received that position.
+ *
+ * Other roles may control the search path or create objects in it, so no statement may use it.
+ * Outside a branch, a query follows PG_SAFE_PATH. Inside, the path belongs to the work until the
+ * transaction has ended, so every function, operator, type and table is qualified instead. That
+ * excludes IN, LIKE, NULLIF and CASE x WHEN, which look up operators implicitly.
  */
 #include "coordinator/participant/sql/pg.h"
 
@@ -35,37 +40,45 @@
 
 #include "base/banned.h"
 
+/* Qualified operators all have the same precedence. */
+#define EQUALS " OPERATOR(pg_catalog.=) "
+#define DIFFERS " OPERATOR(pg_catalog.<>) "
+
 #define SERVER(columns) \
-	"SELECT concat(system_identifier, '|', " \
-	"extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time()))" columns \
-	" FROM pg_control_system();"
+	PG_SAFE_PATH "SELECT concat(system_identifier, '|', " \
+		     "extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time()))" columns \
+		     " FROM pg_control_system();"
 
 /*
  * Changes to foreign tables assign no transaction ID, so detect them by their locks. Reading the
  * locks is slow, so first check that a foreign table exists.
  */
 #define HAS_FOREIGN_CHANGES \
-	"(EXISTS (SELECT FROM pg_foreign_table) AND EXISTS (SELECT FROM pg_lock_status() " \
-	"JOIN pg_foreign_table ON ftrelid = relation WHERE pid = pg_backend_pid() " \
-	"AND mode NOT IN ('AccessShareLock', 'RowShareLock')))"
+	"(EXISTS (SELECT FROM pg_catalog.pg_foreign_table) AND EXISTS (SELECT FROM " \
+	"pg_catalog.pg_lock_status() JOIN pg_catalog.pg_foreign_table " \
+	"ON ftrelid" EQUALS "relation WHERE pid" EQUALS "pg_catalog.pg_backend_pid() " \
+	"AND mode" DIFFERS "ALL ('{AccessShareLock,RowShareLock}')))"
 
 /*
  * The current timeline, in hexadecimal. This fails on a standby. pg_control_checkpoint() is
  * unsuitable because it lags behind a promotion.
  */
-#define TIMELINE "left(pg_walfile_name(pg_current_wal_lsn()), 8)"
+#define TIMELINE "pg_catalog.left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()), 8)"
 
 /* The first condition saves reading the sessions of a server without a synchronous standby. */
 #define HAS_STALLED_SESSION \
-	"current_setting('synchronous_standby_names') <> '' AND EXISTS (SELECT FROM " \
-	"pg_stat_get_activity(NULL) WHERE wait_event = 'SyncRep' " \
-	"AND query_start < clock_timestamp() - interval '5 s' " \
-	"AND (starts_with(application_name, 'tpc.') OR strpos(query, ' PREPARED ''tpc.') > 0))"
+	"pg_catalog.current_setting('synchronous_standby_names')" DIFFERS "'' AND EXISTS (" \
+	"SELECT FROM pg_catalog.pg_stat_get_activity(NULL) WHERE wait_event" EQUALS "'SyncRep' " \
+	"AND query_start OPERATOR(pg_catalog.<) " \
+	"(pg_catalog.clock_timestamp() OPERATOR(pg_catalog.-) '5 s'::pg_catalog.interval) " \
+	"AND (pg_catalog.starts_with(application_name, 'tpc.') " \
+	"OR pg_catalog.strpos(query, ' PREPARED ''tpc.')" DIFFERS "0))"
 
 #define EVIDENCE(txid) \
-	"SELECT CASE WHEN pg_is_in_recovery() OR " txid " IS NULL THEN NULL " \
-	"WHEN " HAS_STALLED_SESSION " THEN '" DIALECT_STALLED "' ELSE " txid \
-	" || ':' || " TIMELINE " || ':' || pg_current_wal_insert_lsn() END"
+	"SELECT CASE WHEN pg_catalog.pg_is_in_recovery() OR " txid " IS NULL THEN NULL " \
+	"WHEN " HAS_STALLED_SESSION " THEN '" DIALECT_STALLED "' " \
+	"ELSE pg_catalog.concat_ws(':', " txid ", " TIMELINE ", " \
+	"pg_catalog.pg_current_wal_insert_lsn()) END"
 
 #define FROM_EVIDENCE \
 	" FROM (SELECT e[1]::bigint AS txid, e[2] AS timeline, e[3]::pg_lsn AS lsn " \
@@ -107,10 +120,11 @@
  * large object does that, needs no privilege by default, and leaves nothing behind.
  */
 #define CONFIRM \
-	SHOW_WARNINGS "SET LOCAL application_name = #; SET TRANSACTION READ WRITE; " \
-		      "SELECT CASE WHEN " HAS_STALLED_SESSION " THEN '" DIALECT_STALLED "' " \
-		      "WHEN current_setting('synchronous_standby_names') <> '' " \
-		      "THEN lo_unlink(lo_create(0))::text END"
+	PG_SAFE_PATH SHOW_WARNINGS "SET LOCAL application_name = #; SET TRANSACTION READ WRITE; " \
+				   "SELECT CASE WHEN " HAS_STALLED_SESSION \
+				   " THEN '" DIALECT_STALLED "' " \
+				   "WHEN current_setting('synchronous_standby_names') <> '' " \
+				   "THEN lo_unlink(lo_create(0))::text END"
 
 /* These are serialization_failure, deadlock_detected and lock_not_available. */
 static bool is_retryable(const struct sql_answer *a)
@@ -134,42 +148,42 @@ static const struct dialect postgres = {
 	.driver = &sql_postgres,
 	.kind = SQL_TEXT_POSTGRES,
 	.begin = "BEGIN; SET LOCAL application_name = #",
-	.changes = EVIDENCE("txid_current_if_assigned()"),
+	.changes = EVIDENCE("pg_catalog.txid_current_if_assigned()"),
 	/* Assign an ID, so that the branch either commits in one phase or fails to prepare. */
-	.changes_if_notified = EVIDENCE("txid_current()"),
+	.changes_if_notified = EVIDENCE("pg_catalog.txid_current()"),
 	.prepare = RESET_ROLE SHOW_WARNINGS
-	"PREPARE TRANSACTION %; RESET ALL; "
+	"PREPARE TRANSACTION %; RESET ALL; " PG_SAFE_PATH
 	"SELECT gid, current_setting('client_min_messages') <> 'error' "
 	"FROM pg_prepared_xact() WHERE gid = %",
 	.prepare_steps = 5,
-	.end_read_only =
-		RESET_ROLE "SELECT 1 / (NOT " HAS_FOREIGN_CHANGES ")::int; COMMIT; RESET ALL",
+	.end_read_only = RESET_ROLE "SELECT pg_catalog.int4div(1, (NOT " HAS_FOREIGN_CHANGES
+				    ")::pg_catalog.int4); COMMIT; RESET ALL",
 	.foreign = "22012", /* division by zero */
 	/* A prepare is always durable, but a plain commit needs synchronous_commit. */
 	.commit_alone = RESET_ROLE SHOW_WARNINGS
-	"SELECT set_config('synchronous_commit', 'local', true) "
-	"WHERE current_setting('synchronous_commit') = 'off'; COMMIT; RESET ALL",
+	"SELECT pg_catalog.set_config('synchronous_commit', 'local', true) "
+	"WHERE pg_catalog.current_setting('synchronous_commit')" EQUALS "'off'; COMMIT; RESET ALL",
 	.commit = "COMMIT PREPARED %",
 	.rollback = "ROLLBACK PREPARED %",
 	.undo = "ROLLBACK",
-	.fence = "SELECT CASE WHEN wait_event = 'SyncRep' "
-		 "AND strpos(query, 'PREPARE TRANSACTION') = 0 "
-		 "THEN '" DIALECT_STALLED "' ELSE pg_terminate_backend(pid)::text END "
-		 "FROM pg_stat_activity "
-		 "WHERE application_name = # AND pid <> pg_backend_pid()",
+	.fence = PG_SAFE_PATH "SELECT CASE WHEN wait_event = 'SyncRep' "
+			      "AND strpos(query, 'PREPARE TRANSACTION') = 0 "
+			      "THEN '" DIALECT_STALLED "' ELSE pg_terminate_backend(pid)::text END "
+			      "FROM pg_stat_activity "
+			      "WHERE application_name = # AND pid <> pg_backend_pid()",
 	/* The pg_prepared_xacts view joins two more tables and takes twice as long. */
 	.list = SERVER(
 		REPLICATION) "SELECT gid FROM pg_prepared_xact() WHERE dbid = "
 			     "(SELECT oid FROM pg_database WHERE datname = current_database())",
 	.read_replication = read_replication,
 	.list_one = SERVER("") "SELECT gid FROM pg_prepared_xact() WHERE gid = %",
-	.outcome = "SELECT CASE WHEN pg_is_in_recovery() THEN NULL "
-		   "WHEN timeline <> " TIMELINE " THEN 'promoted' "
-		   "ELSE txid_status(txid) END" FROM_EVIDENCE,
-	.outcome_after_promotion =
-		"SELECT CASE " SWITCH_POINT(HISTORY) " >= lsn "
-						     "WHEN true THEN txid_status(txid) "
-						     "WHEN false THEN 'lost' END" FROM_EVIDENCE,
+	.outcome = PG_SAFE_PATH "SELECT CASE WHEN pg_is_in_recovery() THEN NULL "
+				"WHEN timeline <> " TIMELINE " THEN 'promoted' "
+				"ELSE txid_status(txid) END" FROM_EVIDENCE,
+	.outcome_after_promotion = PG_SAFE_PATH
+	"SELECT CASE " SWITCH_POINT(HISTORY) " >= lsn "
+					     "WHEN true THEN txid_status(txid) "
+					     "WHEN false THEN 'lost' END" FROM_EVIDENCE,
 	.confirm = CONFIRM,
 	/* The work may have chosen a stronger setting than the session's. */
 	.confirm_alone = "SET LOCAL synchronous_commit = on; " CONFIRM,
@@ -188,6 +202,7 @@ static const struct dialect postgres = {
  */
 void pg_write_audit(const char *evidence, struct buf *out)
 {
+	buf_add_str(out, PG_SAFE_PATH);
 	buf_add_str(out, "SELECT " TIMELINE "; WITH server AS (SELECT " HISTORY " AS history) "
 			 "SELECT n FROM server, (SELECT n, split_part(e, ':', 1)::bigint AS txid, "
 			 "split_part(e, ':', 2) AS timeline, split_part(e, ':', 3)::pg_lsn AS lsn "

@@ -1,10 +1,16 @@
 /*
- * What recovery needs from the pg: participant besides struct participant_type.
+ * What other modules need from the pg: participant besides struct participant_type.
  */
 #ifndef COORDINATOR_PARTICIPANT_SQL_PG_H
 #define COORDINATOR_PARTICIPANT_SQL_PG_H
 
 #include "base/buf.h"
+
+/*
+ * Starts a message that runs outside a branch, so that its names resolve only to built-in objects.
+ * The setting ends with the message, and so does not reach another client of a pooler.
+ */
+#define PG_SAFE_PATH "SET LOCAL search_path = pg_catalog, pg_temp; "
 
 /* The SQLSTATE of the audit query if the role may not read the timeline history. */
 #define PG_AUDIT_DENIED "42501"
