@@ -42,7 +42,8 @@
 #define SUPERSEDE_SQL "SELECT holdfast.supersede($1, $2)"
 
 /* Probes need no store, and return a row only if the server accepts writes. */
-#define IF_WRITABLE_SQL " WHERE pg_catalog.current_setting('transaction_read_only') = 'off'"
+#define IF_WRITABLE_SQL \
+	" WHERE pg_catalog.current_setting('transaction_read_only') OPERATOR(pg_catalog.=) 'off'"
 #define START_TIME_SQL \
 	"SELECT EXTRACT(epoch FROM pg_catalog.pg_postmaster_start_time())" IF_WRITABLE_SQL
 #define TIMELINE_SQL \

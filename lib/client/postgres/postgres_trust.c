@@ -12,7 +12,7 @@
 #include "base/banned.h"
 
 const char postgres_trust_sql[] =
-	"DO $$ DECLARE n record; other pg_catalog.text; owns pg_catalog.bool; BEGIN "
+	"DO $$ DECLARE n pg_catalog.record; other pg_catalog.text; owns pg_catalog.bool; BEGIN "
 	"other := pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true); "
 	"SELECT oid, nspowner, nspacl INTO n FROM pg_namespace WHERE nspname = 'holdfast'; "
 	"IF NOT FOUND THEN "

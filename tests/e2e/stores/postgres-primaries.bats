@@ -22,6 +22,9 @@ teardown()
 }
 
 @test "postgres primaries: a former primary that restarts is superseded" {
+	# Probes must not use the search path.
+	postgres_sql "$(cat "$BATS_TEST_DIRNAME/../../lib/search_path_trap.sql")
+		ALTER ROLE app SET search_path = trap, pg_catalog"
 	dcount next -t 60s numbers
 	postgres_catch_up standby
 	postgres_set synchronous_standby_names standby
@@ -31,6 +34,7 @@ teardown()
 	postgres_resume
 
 	[ "$(dcount next -t 60s numbers)" = $((number + 1)) ]
+	postgres_sql 'SET synchronous_commit = local; ALTER ROLE app RESET search_path'
 	run postgres_request inspect
 	[[ $output == *"superseded by 127.0.0.1:$(cat "$POSTGRES_DIR/standby.port")"* ]]
 	postgres_kill standby

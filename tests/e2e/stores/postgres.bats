@@ -108,14 +108,7 @@ documented_grants()
 }
 
 @test "postgres: objects in the search path cannot replace built-in ones" {
-	postgres_sql "CREATE SCHEMA trap; GRANT USAGE ON SCHEMA trap TO app;
-		CREATE DOMAIN trap.bytea AS integer; CREATE DOMAIN trap.text AS integer;
-		CREATE FUNCTION trap.substr(pg_catalog.bytea, integer, integer)
-			RETURNS integer LANGUAGE sql AS 'SELECT 1 / 0';
-		CREATE FUNCTION trap.compare(bigint, bigint)
-			RETURNS boolean LANGUAGE sql AS 'SELECT 1 / 0 = 0';
-		CREATE OPERATOR trap.= (FUNCTION = trap.compare,
-			LEFTARG = bigint, RIGHTARG = bigint);
+	postgres_sql "$(cat "$BATS_TEST_DIRNAME/../../lib/search_path_trap.sql")
 		CREATE TABLE trap.head ();
 		ALTER ROLE app SET search_path = trap, pg_catalog;
 		ALTER ROLE app SET standard_conforming_strings = off"
