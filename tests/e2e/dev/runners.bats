@@ -319,6 +319,16 @@ unit_test()
 	assert_output_has 'ok - fuzz_line'
 }
 
+@test "fuzz: a failed assertion aborts a fuzz target, so that its input is saved" {
+	printf '%s\n' '#include "fuzz/fuzz.h"' '#include "base/assert.h"' \
+		'int main(void) { assert(1 > 2); }' >target.c
+	cc -D_GNU_SOURCE -I"$dev/../lib" -I"$dev/../tests" -o target target.c \
+		"$dev"/../lib/base/{assert,abort_hook}.c
+	ulimit -c 0
+	run -134 ./target
+	assert_output_has 'assertion failed: 1 > 2'
+}
+
 # --- dev/packages, in a PATH where nothing else is
 
 packages_tree()
