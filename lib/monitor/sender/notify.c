@@ -1,6 +1,7 @@
 /*
  * The socket has an autobound abstract name, to which any local process can send. A message is
- * accepted only if its credentials show this user, root, or a descendant of this process.
+ * accepted only if its credentials show a descendant of this process. The user ID proves nothing,
+ * because a sandboxed process may share it.
  */
 #include "monitor/sender/notify.h"
 
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -41,6 +43,14 @@ struct notify {
 	char name[sizeof(((struct sockaddr_un *)0)->sun_path) + 1], period[NUM_TEXT_BYTES];
 	struct child_variable variables[3]; /* includes the terminator */
 };
+
+/* This needs no /proc. The ID is 0 for a process outside this PID namespace. */
+static bool is_child(pid_t pid)
+{
+	siginfo_t info;
+
+	return pid > 0 && waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
 
 static bool is_descendant(pid_t pid)
 {
@@ -165,7 +175,7 @@ static void on_message(void *arg, unsigned events)
 	if (head == NULL || head->cmsg_type != SCM_CREDENTIALS)
 		return;
 	memcpy(&from, CMSG_DATA(head), sizeof(from));
-	if (from.uid != 0 && from.uid != geteuid() && !is_descendant(from.pid))
+	if (!is_child(from.pid) && !is_descendant(from.pid))
 		return;
 	read_message(n, span_of(bytes, (size_t)size));
 }

@@ -328,6 +328,28 @@ load ../../lib/hbmon
 	assert_output_is "$(printf '%s\n' READY=1 "${allowed[@]}")"
 }
 
+@test "hbmon: --sd-notify ignores a process of the same user that is not a descendant" {
+	watch
+	cat >say <<-'END'
+		use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
+		send(S, shift, 0, sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r)) or die;
+		open F, ">", shift; sleep 120
+	END
+	perl -MSocket -e 'socket(S, AF_UNIX, SOCK_DGRAM, 0); bind(S, sockaddr_un("manager")) or die;
+		recv(S, $_, 99, 0); print' >forwarded 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -S manager
+	mkfifo name forged
+	# shellcheck disable=SC2016 # the command's shell expands it
+	NOTIFY_SOCKET=$PWD/manager hbmon send -n web --sd-notify "$monitor" -- sh -c \
+		'echo "$NOTIFY_SOCKET" >name; : <forged; exec perl say STATUS=own sent' 3>&- 4>&- &
+	pids+=("$!")
+	NOTIFY_SOCKET=$(<name) perl say STATUS=forged forged 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 test -s forwarded
+	[ "$(<forwarded)" = STATUS=own ]
+}
+
 @test "hbmon: a monitor notifies systemd when senders can connect" {
 	watch
 	hbmon send -n inner --interval 50ms --sd-notify "$monitor" -- \
