@@ -238,7 +238,7 @@ static bool run_command(struct attempts *a)
 						  .base_key = a->in->base_key,
 						  .may_diverge = a->in->config->may_diverge });
 	c->attempt = a->record->attempt;
-	c->address.socket = a->call.server.name;
+	c->address = a->call.server.address;
 	c->run.event_fd = a->call.server.event_fd;
 	c->run.grace_ms = num_min(a->lease.ttl_s * 1000 / GRACE_PART, GRACE_MS_MAX);
 	c->output.out_fd = a->held_fd < 0 ? STDOUT_FILENO : a->held_fd;

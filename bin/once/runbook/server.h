@@ -1,5 +1,6 @@
 /*
- * The socket on which a run serves its steps. Nothing here blocks. Only the run's user can connect.
+ * The socket on which a run serves its steps. Nothing here blocks. A connection is ignored until it
+ * has shown the run's user and secret.
  */
 #ifndef ONCE_RUNBOOK_SERVER_H
 #define ONCE_RUNBOOK_SERVER_H
@@ -7,6 +8,11 @@
 #include <sys/types.h>
 
 #include "codec/protocol/step_message.h"
+#include "bin/once/shared/address.h"
+
+enum {
+	STEP_SERVER_PENDING_MAX = 128 /* unauthenticated connections; one more evicts the oldest */
+};
 
 struct step_peer {
 	pid_t pid; /* 0 if it is in another PID namespace */
@@ -16,9 +22,11 @@ struct step_peer {
 };
 
 struct step_server {
-	uint64_t name; /* for struct run_address */
+	struct run_address address; /* its socket and secrets */
 	int event_fd; /* readable when there may be something to do; -1 after a failure */
-	int listener; /* private */
+	int listener; /* this and the following members are private */
+	int pending[STEP_SERVER_PENDING_MAX]; /* oldest first */
+	size_t pending_count;
 };
 
 /* Listen on a new socket. If that fails, steps report that they cannot reach their run. */

@@ -1,9 +1,10 @@
 /*
  * An abstract socket needs no writable directory and vanishes with its run. It has no permissions,
- * and any user can bind its name afterwards, so both sides check the user of the other.
+ * and any user can bind its name afterwards, so each side checks the other's user and secret.
  */
 #include "address.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -22,19 +23,24 @@ uint64_t run_address_stream(int fd)
 	return fd_stat(fd, &st) < 0 ? 0 : xxh3(span_of(&st.st_ino, sizeof(st.st_ino)), st.st_dev);
 }
 
+#define FIELDS(a) \
+	{ &(a)->socket,          &(a)->of_step.words[0], &(a)->of_step.words[1], \
+	  &(a)->of_run.words[0], &(a)->of_run.words[1],  &(a)->scope, \
+	  &(a)->streams[0],      &(a)->streams[1],       &(a)->streams[2] }
+
 void run_address_format(const struct run_address *a, char text[static RUN_VARIABLE_BYTES])
 {
-	(void)snprintf(text, RUN_VARIABLE_BYTES,
-		       RUN_VARIABLE "=%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64,
-		       a->socket, a->scope, a->streams[0], a->streams[1], a->streams[2]);
-	if (a->socket == 0)
-		text[sizeof(RUN_VARIABLE) - 1] = '\0';
+	const uint64_t *const fields[] = FIELDS(a);
+	int size = snprintf(text, RUN_VARIABLE_BYTES, RUN_VARIABLE);
+
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && a->socket != 0; i++)
+		size += snprintf(text + size, RUN_VARIABLE_BYTES - (size_t)size, "%c%" PRIu64,
+				 i == 0 ? '=' : ':', *fields[i]);
 }
 
 bool run_address_parse(const char *text, struct run_address *out)
 {
-	uint64_t *const fields[] = { &out->socket, &out->scope, &out->streams[0], &out->streams[1],
-				     &out->streams[2] };
+	uint64_t *const fields[] = FIELDS(out);
 	struct span rest = span_str(text), word;
 
 	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
@@ -51,6 +57,23 @@ socklen_t run_address_socket(uint64_t name, struct sockaddr_un *out)
 	size = snprintf(out->sun_path + 1, sizeof(out->sun_path) - 1, "holdfast-once-%" PRIu64,
 			name);
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
+}
+
+bool run_secret_show(int fd, const struct run_secret *secret)
+{
+	return send(fd, secret, sizeof(*secret), MSG_NOSIGNAL) == sizeof(*secret);
+}
+
+int run_secret_check(int fd, const struct run_secret *expected)
+{
+	struct run_secret shown = { { 0 } };
+	int64_t n = fd_read(fd, &shown, sizeof(shown));
+	uint64_t difference =
+		(shown.words[0] ^ expected->words[0]) | (shown.words[1] ^ expected->words[1]);
+
+	if (n == -EAGAIN)
+		return -EAGAIN;
+	return n == sizeof(shown) && difference == 0 ? 0 : -EACCES;
 }
 
 pid_t run_address_peer(int fd)

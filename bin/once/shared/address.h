@@ -13,11 +13,20 @@
 #define RUN_VARIABLE "ONCE_RUN"
 
 enum {
-	RUN_VARIABLE_BYTES = 128
+	RUN_VARIABLE_BYTES = 208
+};
+
+/*
+ * Any process can find the socket, and can take its name after the run. A connection therefore
+ * begins with the step's secret, which the run answers with its own.
+ */
+struct run_secret {
+	uint64_t words[2];
 };
 
 struct run_address {
 	uint64_t socket; /* a random number that names it; 0: the command cannot have steps */
+	struct run_secret of_step, of_run;
 	uint64_t scope; /* the attempt of the enclosing step; 0: there is none */
 	uint64_t streams[3]; /* values of run_address_stream; 0 for output that is not a log */
 };
@@ -33,6 +42,12 @@ bool run_address_parse(const char *text, struct run_address *out);
 
 /* Set the address of the socket, in the abstract namespace, and return its length. */
 socklen_t run_address_socket(uint64_t name, struct sockaddr_un *out);
+
+/* Send a secret, as the first bytes of a connection. Return false on failure. */
+bool run_secret_show(int fd, const struct run_secret *secret);
+
+/* Read the other end's secret. Return 0, -EAGAIN if nothing has arrived yet, or -EACCES. */
+int run_secret_check(int fd, const struct run_secret *expected);
 
 /* Return the process at the other end of a connection, or -1 if it belongs to another user. */
 pid_t run_address_peer(int fd);

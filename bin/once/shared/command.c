@@ -196,6 +196,7 @@ static void format_address(const struct command *c, char text[static RUN_VARIABL
 {
 	struct run_address a = c->address;
 
+	memset(a.streams, 0, sizeof(a.streams));
 	a.streams[STDIN_FILENO] = run_address_stream(STDIN_FILENO);
 	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
 		if (c->output.out_fd >= 0 || (i == STDERR_FILENO && !c->output.merges))

@@ -18,6 +18,7 @@
 #include "base/banned.h"
 
 enum {
+	CONNECTS_MAX = 20, /* a flood of connections can evict ours before it has authenticated */
 	PIECE_BYTES = 1 << 16
 };
 
@@ -37,22 +38,34 @@ static void say_to_run(const void *arg, const struct log_message *message)
 	log_error("%s", text);
 }
 
+/* Return a connection on which both ends have authenticated, or -1. */
+static int connect_to_run(const struct run_address *a)
+{
+	struct sockaddr_un name;
+	socklen_t size = run_address_socket(a->socket, &name);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd >= 0 && connect(fd, (struct sockaddr *)&name, size) == 0 &&
+	    run_address_peer(fd) >= 0 && run_secret_show(fd, &a->of_step) &&
+	    run_secret_check(fd, &a->of_run) == 0)
+		return fd;
+	(void)fd_close(fd); /* it holds no data */
+	return -1;
+}
+
 void step_link_open(struct step_link *l)
 {
 	const char *variable = getenv(RUN_VARIABLE);
 	struct step_message hello = { .type = STEP_HELLO };
-	struct sockaddr_un name;
-	socklen_t size;
 
 	*l = (struct step_link){ .fd = -1, .reply = BUF_INIT(STEP_MESSAGE_BYTES + PIECE_BYTES) };
 	if (variable == NULL || !run_address_parse(variable, &l->address) ||
 	    fd_guard_standard() < 0)
 		return;
-	size = run_address_socket(l->address.socket, &name);
 	hello.scope = l->address.scope;
-	l->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (l->fd >= 0 && connect(l->fd, (struct sockaddr *)&name, size) == 0 &&
-	    run_address_peer(l->fd) >= 0 && step_link_send(l, &hello))
+	for (int i = 0; i < CONNECTS_MAX && l->fd < 0; i++)
+		l->fd = connect_to_run(&l->address);
+	if (step_link_send(l, &hello))
 		log_redirect(say_to_run, l);
 	else
 		step_link_close(l);

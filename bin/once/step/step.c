@@ -79,8 +79,8 @@ static void adopt(struct step *s, const struct step_message *start)
 	c->key = arena_copy(&s->texts, start->name);
 	c->id = arena_copy(&s->texts, start->text);
 	c->attempt = start->attempt;
-	c->address =
-		(struct run_address){ .socket = run_link.address.socket, .scope = start->scope };
+	c->address = run_link.address;
+	c->address.scope = start->scope;
 	c->run.grace_ms = start->time_ms;
 	s->log_total = s->log_count = 0;
 	s->log_due_ms = clock_now_ms() + LIVE_LOG_MS;

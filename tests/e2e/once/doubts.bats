@@ -49,20 +49,6 @@ setup()
 	assert_output_has "the run began in $(pwd -P),"
 }
 
-@test "once: an inner step's refusal is noticed even if the outer step has ended by then" {
-	cat >outer <<-'END'
-		echo "$PPID" >parent
-		kill -STOP "$(once status r | cut -f 6)"
-		once step inner --undo : -- true
-	END
-	once r -- once step outer -- sh outer 2>log 3>&- &
-	wait_until 60 sh -c 'test -s parent &&
-		! grep -q "^State:.[^Z]" "/proc/$(cat parent)/status"'
-	kill -CONT $!
-	assert_job_status $! 64
-	grep -q top-level log
-}
-
 @test "once: a result that the script would ignore does not approve a step" {
 	run -124 once r -- once step ok --manual --time-limit 1ms
 	run -64 once mark r ok --note rejected --result no

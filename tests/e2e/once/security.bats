@@ -44,6 +44,36 @@ add_stranger()
 	steps_are a:done
 }
 
+# The name of the socket, which is the first field of ONCE_RUN, is public in /proc/net/unix.
+@test "once: a process that knows only the run's socket can neither add a step nor stop the run" {
+	runbook <<<'echo "$ONCE_RUN" >address; act pause; once step a -- act a'
+	hold_at pause
+	guess=$(sed 's/:[0-9]*/:0/g' address)
+	ONCE_RUN=$guess run -69 sh -c 'once step b --undo "act escaped" -- true <>/dev/null >&0 2>&0'
+	perl -MSocket -e 'for (1 .. 300) {
+			socket($s[$_], AF_UNIX, SOCK_STREAM, 0);
+			connect($s[$_], sockaddr_un("\0holdfast-once-$ARGV[0]")) or die }
+		open F, ">connected"; sleep' "${guess%%:*}" 3>&- &
+	wait_until 60 test -e connected
+	rm pause.hold
+	assert_job_status "$run_pid" 0
+	steps_are a:done
+}
+
+@test "once: a step tells nothing to a process that has taken the socket of an ended run" {
+	once r -- sh -c 'echo "$ONCE_RUN" >address'
+	perl -MSocket -e '$SIG{PIPE} = "IGNORE"; socket(S, AF_UNIX, SOCK_STREAM, 0);
+		bind(S, sockaddr_un("\0holdfast-once-$ARGV[0]")) && listen(S, 9) or die;
+		open F, ">received";
+		while (accept(C, S)) {
+			while (sysread C, $_, 1 << 20) { syswrite F, $_; syswrite C, $_; last if /hunter2/ }
+			close C }' "$(cut -d : -f 1 address)" 3>&- &
+	wait_until 60 test -e received
+	ONCE_RUN=$(<address) run -69 sh -c 'once step hunter2 -- act a >/dev/null 2>&1'
+	run -1 grep hunter2 received
+	effects_are
+}
+
 @test "once: arguments, texts, input and the output of a --max-out 0 step are stored nowhere" {
 	echo 'once step inner --max-out 0 -c "echo hunter2; echo hunter2 >&2; act inner"' >inner
 	runbook <<-'END'
