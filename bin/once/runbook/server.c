@@ -43,7 +43,7 @@ static void drop(struct step_server *s, int fd)
 	(void)fd_close(fd); /* the peer no longer reads */
 }
 
-static int take_pending(struct step_server *s, size_t index)
+static int remove_pending(struct step_server *s, size_t index)
 {
 	int fd = s->pending[index];
 
@@ -56,7 +56,7 @@ static int take_pending(struct step_server *s, size_t index)
 void step_server_close(struct step_server *s)
 {
 	while (s->pending_count > 0)
-		drop(s, take_pending(s, 0));
+		drop(s, remove_pending(s, 0));
 	(void)fd_close(s->listener); /* neither holds data */
 	(void)fd_close(s->event_fd);
 	s->listener = s->event_fd = -1;
@@ -70,7 +70,7 @@ static bool authenticate(struct step_server *s, size_t index, struct step_peer *
 
 	if (r == -EAGAIN)
 		return false;
-	(void)take_pending(s, index);
+	(void)remove_pending(s, index);
 	if (r < 0) {
 		drop(s, fd);
 		return false;
@@ -92,7 +92,7 @@ static bool add_pending(struct step_server *s, int fd)
 		return false;
 	}
 	if (s->pending_count == STEP_SERVER_PENDING_MAX)
-		drop(s, take_pending(s, 0));
+		drop(s, remove_pending(s, 0));
 	s->pending[s->pending_count++] = fd;
 	return true;
 }

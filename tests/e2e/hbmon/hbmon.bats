@@ -331,9 +331,9 @@ load ../../lib/hbmon
 @test "hbmon: --sd-notify ignores a process of the same user that is not a descendant" {
 	watch
 	cat >say <<-'END'
-		use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
+		use POSIX; use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
 		send(S, shift, 0, sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r)) or die;
-		open F, ">", shift; sleep 120
+		open F, ">", shift; alarm 120; pause
 	END
 	perl -MSocket -e 'socket(S, AF_UNIX, SOCK_DGRAM, 0); bind(S, sockaddr_un("manager")) or die;
 		recv(S, $_, 99, 0); print' >forwarded 3>&- 4>&- &

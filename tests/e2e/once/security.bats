@@ -49,7 +49,7 @@ add_stranger()
 	runbook <<<'echo "$ONCE_RUN" >address; act pause; once step a -- act a'
 	hold_at pause
 	guess=$(sed 's/:[0-9]*/:0/g' address)
-	ONCE_RUN=$guess run -69 sh -c 'once step b --undo "act escaped" -- true <>/dev/null >&0 2>&0'
+	ONCE_RUN=$guess run -69 sh -c 'once step b --undo "act out" -- true <>/dev/null >&0 2>&0'
 	perl -MSocket -e 'for (1 .. 300) {
 			socket($s[$_], AF_UNIX, SOCK_STREAM, 0);
 			connect($s[$_], sockaddr_un("\0holdfast-once-$ARGV[0]")) or die }
@@ -66,7 +66,8 @@ add_stranger()
 		bind(S, sockaddr_un("\0holdfast-once-$ARGV[0]")) && listen(S, 9) or die;
 		open F, ">received";
 		while (accept(C, S)) {
-			while (sysread C, $_, 1 << 20) { syswrite F, $_; syswrite C, $_; last if /hunter2/ }
+			while (sysread C, $_, 1 << 20) {
+				syswrite F, $_; syswrite C, $_; last if /hunter2/ }
 			close C }' "$(cut -d : -f 1 address)" 3>&- &
 	wait_until 60 test -e received
 	ONCE_RUN=$(<address) run -69 sh -c 'once step hunter2 -- act a >/dev/null 2>&1'
