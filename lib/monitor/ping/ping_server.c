@@ -191,6 +191,10 @@ static void on_request(void *arg, struct http_request *request)
 		reply(request, 400, "the exit status must be 0 to 255\n");
 	else if (r == -EINVAL)
 		reply(request, 400, "rid must have 1 to 64 letters, digits, - and _\n");
+	else if (r == -ENOTSUP)
+		reply(request, 400,
+		      "unknown query parameter; report a success with /ping/ID, "
+		      "and a failure with /ping/ID/fail\n");
 	else if (r < 0)
 		refuse_unknown(s, request);
 	else

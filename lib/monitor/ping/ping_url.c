@@ -50,8 +50,10 @@ int ping_url_parse(struct span path, struct span query, struct ping_url *out)
 	if (r < 0)
 		return r;
 	while (span_cut(&query, '&', &parameter)) {
-		if (!span_starts(parameter, rid))
+		if (parameter.len == 0 || span_starts(parameter, SPAN_LITERAL("create=")))
 			continue;
+		if (!span_starts(parameter, rid))
+			return -ENOTSUP;
 		url.run_id = span_from(parameter, rid.len);
 		if (!ping_url_is_token(url.run_id))
 			return -EINVAL;

@@ -33,9 +33,9 @@ struct ping_url {
 bool ping_url_is_token(struct span text);
 
 /*
- * Parse the path and the query of a request. Parameters other than rid are ignored. Return 0,
- * -ENOENT for a path outside the scheme, -ERANGE for an exit status above 255, or -EINVAL for an
- * invalid rid.
+ * Parse the path and the query of a request. The parameter "create" of healthchecks is ignored.
+ * Return 0, -ENOENT for a path outside the scheme, -ERANGE for an exit status above 255, -EINVAL
+ * for an invalid rid, or -ENOTSUP for any other parameter, because it may report a failure.
  */
 int ping_url_parse(struct span path, struct span query, struct ping_url *out)
 	__attribute__((warn_unused_result));

@@ -58,6 +58,18 @@ has_running()
 	responds 405 -X DELETE "$url"
 }
 
+@test "hbmon: a ping with an unknown parameter is refused, because it may mean a failure" {
+	local query
+
+	start
+	responds 200 "$url/3?&create=1"
+	for query in status=down success=false 'rid=a&state=fail' fail; do
+		responds 400 "$url?$query"
+	done
+	[ "$(hbmon status -l "$monitor" backup | cut -f 3)" = exit:3 ]
+	curl -s "$url?status=down" | grep -F /fail
+}
+
 @test "hbmon: HEAD is never a ping, and ping-post-only refuses GET" {
 	local strict
 
@@ -89,7 +101,7 @@ has_running()
 
 	start '[job other]' 'every = 1d'
 	other=http://$pings/ping/$(hbmon key --ping -k key other)
-	curl -s -D headers "$other/0?n=[1-3000]" >/dev/null
+	curl -s -D headers "$other/0?create=[1-3000]" >/dev/null
 	responds 200 "$url"
 	run -3 hbmon run -k <(hbmon key -k key backup) --to "$monitor" --spool . -- sh -c 'exit 3'
 	wait_until 20 has backup down exit:3
