@@ -66,6 +66,7 @@ struct alert_routing {
 	struct span dependencies;
 	uint64_t dependency_wait_ms; /* the time needed to detect a failure of any of them, or 0 */
 	bool is_warning; /* its severity is less than critical */
+	bool is_unmonitored; /* this monitor does not watch its subject, so cannot see it recover */
 };
 
 /* What a message or a status report says about one incident. */

@@ -42,6 +42,8 @@ static void end_incident(struct alert_core *c, struct alert_incident *incident, 
 	if (!alert_state_load(c, incident, &r))
 		return;
 	r.ended_ms = num_max(ended_ms, incident->started_ms);
+	if (r.role == ALERT_ROLE_NONE)
+		r.is_retired = c->host.route(c->host.arg, r.failure.details).is_unmonitored;
 	for (size_t i = 0; i < c->queue_count; i++)
 		if ((owed >> i & 1) != 0)
 			alert_record_delivery(&r, c->queues[i].route.key)->is_owed = true;
@@ -55,7 +57,7 @@ static void set_role(struct alert_core *c, struct alert_incident *incident, enum
 	if (!alert_state_load(c, incident, &r))
 		return;
 	r.role = role;
-	r.is_retired = incident->subject->is_retired;
+	r.is_retired = role == ALERT_ROLE_RECOVERED && incident->subject->is_retired;
 	r.recovered_ms = role == ALERT_ROLE_RECOVERED ? c->wall_ms : 0;
 	if (role == ALERT_ROLE_FAILING) {
 		r.is_acknowledged = incident->subject->is_acknowledged;

@@ -9,9 +9,9 @@
 #include "base/banned.h"
 
 enum {
-	ROLE_RETIRED = ALERT_ROLE_RECOVERED + 1, /* encodes that role with is_retired */
 	FLAG_PAUSED = 1,
-	FLAG_RECOVERING = 2
+	FLAG_RECOVERING = 2,
+	FLAG_RETIRED = 4
 };
 
 static const uint64_t number_max = (uint64_t)1 << 56;
@@ -55,11 +55,11 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 	wire_put_bool(&w, r->failure.is_fact_unique);
 	wire_put_bool(&w, r->failure.is_local);
 	wire_put_u32(&w, r->generation);
-	wire_put_u8(&w, r->role == ALERT_ROLE_RECOVERED && r->is_retired ? ROLE_RETIRED
-									 : (uint8_t)r->role);
+	wire_put_u8(&w, (uint8_t)r->role);
 	wire_put_bool(&w, r->is_acknowledged);
 	wire_put_u8(&w, (uint8_t)((r->is_paused ? FLAG_PAUSED : 0) |
-				  (r->is_recovering ? FLAG_RECOVERING : 0)));
+				  (r->is_recovering ? FLAG_RECOVERING : 0) |
+				  (r->is_retired ? FLAG_RETIRED : 0)));
 	wire_put_u16(&w, r->acknowledged_causes);
 	wire_put_u64(&w, r->started_ms);
 	wire_put_u64(&w, r->recovered_ms);
@@ -86,7 +86,7 @@ struct span alert_record_encode(const struct alert_record *r, char room[static A
 bool alert_record_decode(struct span bytes, struct alert_record *out)
 {
 	struct wire w = wire_reader(bytes);
-	uint8_t role, flags;
+	uint8_t flags;
 
 	out->failure.kind = (enum alert_kind)read_small(&w, ALERT_SUSPECT);
 	out->failure.subject = wire_bytes(&w, ALERT_NAME_BYTES);
@@ -96,11 +96,10 @@ bool alert_record_decode(struct span bytes, struct alert_record *out)
 	out->failure.is_fact_unique = wire_bool(&w);
 	out->failure.is_local = wire_bool(&w);
 	out->generation = wire_u32(&w);
-	role = read_small(&w, ROLE_RETIRED);
-	out->is_retired = role == ROLE_RETIRED;
-	out->role = out->is_retired ? ALERT_ROLE_RECOVERED : (enum alert_role)role;
+	out->role = (enum alert_role)read_small(&w, ALERT_ROLE_RECOVERED);
 	out->is_acknowledged = wire_bool(&w);
-	flags = read_small(&w, FLAG_PAUSED | FLAG_RECOVERING);
+	flags = read_small(&w, FLAG_PAUSED | FLAG_RECOVERING | FLAG_RETIRED);
+	out->is_retired = (flags & FLAG_RETIRED) != 0;
 	out->is_paused = (flags & FLAG_PAUSED) != 0;
 	out->is_recovering = (flags & FLAG_RECOVERING) != 0;
 	out->acknowledged_causes = wire_u16(&w);

@@ -66,7 +66,11 @@ struct alert_record {
 	struct alert_failure failure;
 	uint32_t generation; /* counts the incidents with this kind, subject and fact */
 	enum alert_role role;
-	bool is_retired; /* ALERT_ROLE_RECOVERED stands for the removal of the subject */
+	/*
+	 * With ALERT_ROLE_RECOVERED, the subject was removed instead. With ALERT_ROLE_NONE, the
+	 * writer has ended the incident without monitoring the subject.
+	 */
+	bool is_retired;
 	bool is_acknowledged, is_paused, is_recovering;
 	uint16_t acknowledged_causes; /* by an acknowledgement of the incident, not its subject */
 	uint64_t started_ms, recovered_ms, ended_ms; /* Unix time; 0 if not yet */

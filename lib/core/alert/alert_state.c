@@ -435,7 +435,7 @@ bool alert_state_merge(struct alert_core *c, struct alert_incident *incident)
 	return true;
 }
 
-/* Return whether a monitor has seen the subject removed, and none has seen it recover. */
+/* Return whether a monitor has found the subject unmonitored, and none has seen it recover. */
 static bool is_retired(const struct alert_entry *entries, size_t count)
 {
 	bool is_found = false;
@@ -443,11 +443,11 @@ static bool is_retired(const struct alert_entry *entries, size_t count)
 	for (size_t i = 0; i < count; i++) {
 		struct alert_record r;
 
-		if (!alert_record_decode(entries[i].value, &r) || r.role != ALERT_ROLE_RECOVERED)
+		if (!alert_record_decode(entries[i].value, &r))
 			continue;
-		if (!r.is_retired)
+		if (r.role == ALERT_ROLE_RECOVERED && !r.is_retired)
 			return false;
-		is_found = true;
+		is_found = is_found || r.is_retired;
 	}
 	return is_found;
 }
@@ -514,6 +514,7 @@ bool alert_state_load(const struct alert_core *c, const struct alert_incident *i
 		if (!read_earliest(entries, count, out))
 			return false;
 		out->role = ALERT_ROLE_NONE;
+		out->is_retired = false;
 		out->recovered_ms = 0;
 		out->acknowledged_causes = 0;
 		out->delivery_count = 0;

@@ -141,12 +141,24 @@ static struct alert_view get_view(void *arg)
 	return (struct alert_view){ .count = v.count, .live = v.live, .is_settled = v.is_settled };
 }
 
+/* Monitors, quorums and receivers are watched even while they have no subject. */
+static bool is_monitored(const struct alerter *a, const struct incident *i)
+{
+	const struct subject *s;
+
+	if (i->type != SUBJECT_SENDER && i->type != SUBJECT_JOB && i->type != SUBJECT_PROBE)
+		return true;
+	s = subject_table_find(a->context.subjects, span_str(i->name), i->type);
+	return s != NULL && s->state != PEER_UNKNOWN;
+}
+
 static struct alert_routing route_incident(void *arg, struct span details)
 {
 	struct alerter *a = arg;
 	struct incident i = incident_details_decode(&(struct alert_summary){ .details = details });
 	struct alert_routing routing = { .group = i.group == NULL ? 0 : xxh3(span_str(i.group), 0),
-					 .is_warning = i.severity == SEVERITY_WARNING };
+					 .is_warning = i.severity == SEVERITY_WARNING,
+					 .is_unmonitored = !is_monitored(a, &i) };
 	uint64_t checks_ms;
 
 	/* The monitors that miss this one report that. It reports its lost quorum instead. */

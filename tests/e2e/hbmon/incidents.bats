@@ -302,6 +302,25 @@ count_ids()
 	wait_until 30 got ops 'resolved old'
 }
 
+# bats test_tags=slow
+@test "hbmon: the incidents of subjects that lose their only monitor are closed" {
+	sed -i 's/^detect = .*/detect = 1s/' hbmon.conf
+	printf '%s\n' 'suspect-alert = 1s' 'quorum = 1' '[receiver ops]' 'type = command' \
+		'command = cat >>ops' 'group-wait = 0s' >>hbmon.conf
+	start mon2 --observers "${address[mon1]}"
+	printf '%s\n' '[job backup]' 'every = 1h' 'group = a' \
+		'[probe shop]' 'target = exec:exit 2' 'fall = 1' 'group = b' >>hbmon.conf
+	start mon1 --observers "${address[mon2]}"
+	run -1 hbmon run -n backup --to "$targets" --spool . -- false
+	wait_until 60 grep -q 'CRITICAL: job backup' ops
+	wait_until 60 grep -q 'CRITICAL: probe shop' ops
+	wait_until 60 has_metric mon2 'hbmon_incidents_open{severity="critical"} 2'
+	stop mon1
+	wait_until 60 grep -E '(CLOSED|RESOLVED): job backup' ops
+	wait_until 60 grep -E '(CLOSED|RESOLVED): probe shop' ops
+	run -1 grep -E 'RESOLVED: (job|probe)' ops
+}
+
 @test "hbmon: a failed reload is an incident of that monitor until a reload succeeds" {
 	receiver ops
 	start_all
