@@ -71,6 +71,7 @@ void job_history_merge(struct job_history *h, const struct job_run *run)
 
 	known->start_ms = num_min(known->start_ms, run->start_ms);
 	known->is_anonymous = known->is_anonymous || run->is_anonymous;
+	known->is_pinned = known->is_pinned || run->is_pinned;
 	if (run->status > known->status)
 		known->status = run->status;
 	if (run->phase > known->phase) {
@@ -80,6 +81,21 @@ void job_history_merge(struct job_history *h, const struct job_run *run)
 		known->phase_ms = run->phase == JOB_ENDED ? num_min(known->phase_ms, run->phase_ms)
 							  : num_max(known->phase_ms, run->phase_ms);
 	}
+}
+
+bool job_history_copy_ends(struct job_history *h, const struct job_history *all)
+{
+	bool is_changed = false;
+
+	for (const struct job_run *r = h->runs; r < h->runs + h->count; r++) {
+		const struct job_run *known = job_history_find(all, r->id);
+
+		if (r->phase == JOB_STARTED && known != NULL && known->phase == JOB_ENDED) {
+			job_history_merge(h, known);
+			is_changed = true;
+		}
+	}
+	return is_changed;
 }
 
 const struct job_run *job_history_last_ended(const struct job_history *h)
@@ -125,7 +141,7 @@ const struct job_run *job_history_open_anonymous(const struct job_history *h)
 
 /*
  * Return the run that matters least: the one that has been inactive longest, or else the connected
- * run that started last. Runs that pile up thus cannot displace the one that will hang first.
+ * or pinned run that started last. Later runs thus cannot displace the one that will hang first.
  */
 static const struct job_run *least_important(const struct job_history *h)
 {
@@ -144,7 +160,7 @@ static const struct job_run *least_important(const struct job_history *h)
 	for (const struct job_run *r = h->runs; r < end; r++) {
 		if (r == finished.run || r == started.run || r == first_open.run || r == success)
 			continue;
-		if (r->phase == JOB_ATTACHED)
+		if (r->phase == JOB_ATTACHED || r->is_pinned)
 			choose(&attached, r, r->start_ms);
 		else
 			choose(&inactive, r, UINT64_MAX - r->phase_ms);
@@ -246,6 +262,19 @@ static uint64_t hangs_until_ms(const struct job_rule *rule, const struct job_run
 	if (run->phase == JOB_STARTED)
 		return time_ms + num_max(job_run_limit_ms(rule, run), JOB_HANG_MIN_MS);
 	return run->phase == JOB_ATTACHED ? UINT64_MAX : 0;
+}
+
+void job_history_pin(struct job_history *h, const struct job_history *source,
+		     const struct job_rule *rule, uint64_t now_ms)
+{
+	for (struct job_run *r = h->runs; r < h->runs + h->count; r++) {
+		const struct job_run *run = job_history_find(source, r->id);
+
+		if (run == NULL || run->phase != JOB_STARTED || run->is_anonymous)
+			continue;
+		if (hangs_until_ms(rule, run, run->start_ms + job_run_limit_ms(rule, run)) > now_ms)
+			r->is_pinned = true;
+	}
 }
 
 /* Return the time of a run's outcome. It is in the future, or UINT64_MAX, if there is none yet. */

@@ -55,6 +55,7 @@ struct job_run {
 	uint8_t status; /* exit status, if it has ended */
 	/* The client gave no ID. The end of any such run also ends those that started earlier. */
 	bool is_anonymous;
+	bool is_pinned; /* see job_history_pin; not stored */
 };
 
 /* A set of runs. A zeroed struct is empty. */
@@ -75,6 +76,9 @@ void job_history_observe(struct job_history *h, const struct job_run *run);
 
 /* Add what any monitor knows about a run, in any order. The history must not be full. */
 void job_history_merge(struct job_history *h, const struct job_run *run);
+
+/* End the runs of h that are JOB_STARTED and have ended in all. Return whether there were any. */
+bool job_history_copy_ends(struct job_history *h, const struct job_history *all);
 
 /* Keep the JOB_RUNS_KEPT runs that matter most, such as the latest start, outcome and success. */
 void job_history_trim(struct job_history *h);
@@ -101,6 +105,16 @@ struct job_rule {
  * is JOB_STARTED. Any other run has until grace_ms after the first due time that follows its start.
  */
 uint64_t job_run_limit_ms(const struct job_rule *rule, const struct job_run *run);
+
+/*
+ * Make job_history_trim keep, like connected runs, those runs of h that are open in source: they
+ * were started over HTTP with an ID, and can still outweigh a success at now_ms or later.
+ *
+ * source is h or another monitor's history. If such a run has ended in h, it would appear hung once
+ * its end was trimmed.
+ */
+void job_history_pin(struct job_history *h, const struct job_history *source,
+		     const struct job_rule *rule, uint64_t now_ms);
 
 /*
  * One of:

@@ -121,7 +121,8 @@ void job_record_merge(struct job_record *all, const struct job_record *one, bool
 
 /*
  * A monitor that has missed the end of a run keeps it as unfinished. Trimming the merged history
- * removes such a run when the monitors that saw its end have trimmed it.
+ * removes such a run when the monitors that saw its end have trimmed it. They keep the end
+ * for as long as the run is pinned.
  */
 void job_record_finish(struct job_record *all)
 {

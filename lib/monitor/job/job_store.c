@@ -23,28 +23,47 @@ void job_store_read_own(const struct shared_state *s, struct span name, struct j
 	*out = (struct job_record){ .declaration = 0 };
 }
 
-uint64_t job_store_write_own(struct shared_state *s, struct span name, struct job_record *r)
+/* Pin the runs in this monitor's history that any monitor regards as open. */
+static void pin_open_runs(const struct shared_state *s, const struct job_store_query *q,
+			  struct job_history *own)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(s, SHARED_JOB, q->name, entries);
+	struct job_record other;
+
+	job_history_pin(own, own, q->rule, q->now_ms);
+	for (size_t i = 0; i < count; i++)
+		if (!entries[i].is_own && job_record_read(&other, entries[i].value))
+			job_history_pin(own, &other.history, q->rule, q->now_ms);
+}
+
+uint64_t job_store_write_own(struct shared_state *s, const struct job_store_query *q,
+			     struct job_record *r)
 {
 	uint8_t bytes[JOB_RECORD_BYTES];
 	size_t size;
 
+	if (q->rule != NULL)
+		pin_open_runs(s, q, &r->history);
 	job_history_trim(&r->history);
 	size = job_record_write(r, bytes);
-	return shared_state_put(s, SHARED_JOB, name, span_of(bytes, size), UINT64_MAX);
+	return shared_state_put(s, SHARED_JOB, q->name, span_of(bytes, size), UINT64_MAX);
 }
 
-const char *job_store_read_all(const struct shared_state *s, struct span name, uint64_t now_ms,
+const char *job_store_read_all(const struct shared_state *s, const struct job_store_query *q,
 			       struct job_record *all)
 {
 	struct shared_entry entries[SHARED_MONITORS_MAX];
-	size_t count = shared_state_get(s, SHARED_JOB, name, entries);
+	size_t count = shared_state_get(s, SHARED_JOB, q->name, entries);
 	const char *skipped = NULL;
 	struct job_record one;
 
 	for (size_t i = 0; i < count; i++) {
 		if (!job_record_read(&one, entries[i].value))
 			continue;
-		if (job_record_latest_ms(&one) > now_ms + JOB_STORE_SKEW_MS)
+		if (q->rule != NULL)
+			job_history_pin(&one.history, &one.history, q->rule, q->now_ms);
+		if (job_record_latest_ms(&one) > q->now_ms + JOB_STORE_SKEW_MS)
 			skipped = entries[i].monitor;
 		else
 			job_record_merge(all, &one, entries[i].is_live);

@@ -105,10 +105,19 @@ static void schedule_all(const struct job_tracker *j)
 		loop_timer_set(j->entries[i]->timer, 0);
 }
 
+static struct job_store_query query_of(const struct job_entry *e, uint64_t now_ms)
+{
+	const struct job_rule *rule = e->declaration == NULL ? NULL : &e->declaration->rule;
+
+	return (struct job_store_query){ span_str(e->name), rule, now_ms };
+}
+
 static uint64_t write_own(struct job_entry *e, struct job_record *own)
 {
+	struct job_store_query query = query_of(e, clock_now_ms() + e->owner->offset_ms);
+
 	e->is_written = true;
-	return job_store_write_own(e->owner->config.shared, span_str(e->name), own);
+	return job_store_write_own(e->owner->config.shared, &query, own);
 }
 
 /*
@@ -258,13 +267,13 @@ struct job_view {
 
 static void read_view(const struct job_entry *e, uint64_t now_ms, struct job_view *v)
 {
+	struct job_store_query query = query_of(e, now_ms);
 	struct job_record *all = &v->all;
 
 	v->state = (struct job_state){ .change_ms = UINT64_MAX };
 	*all = (struct job_record){ .declaration =
 					    e->declaration == NULL ? 0 : e->declaration->id };
-	v->skewed_monitor =
-		job_store_read_all(e->owner->config.shared, span_str(e->name), now_ms, all);
+	v->skewed_monitor = job_store_read_all(e->owner->config.shared, &query, all);
 	if (all->declared_ms == 0)
 		all->declared_ms = now_ms;
 	if (e->declaration == NULL)
@@ -529,6 +538,7 @@ static void update(void *arg)
 	uint64_t now_ms, change_ms = UINT64_MAX;
 	struct job_record own;
 	struct job_view v;
+	bool has_ends;
 
 	if (!j->is_running)
 		return;
@@ -543,7 +553,8 @@ static void update(void *arg)
 	}
 	/* Until the view is settled, a write could replace a record that is about to come back. */
 	job_store_read_own(j->config.shared, span_str(e->name), &own);
-	if (view.is_settled && correct_declaration(e, &own, v.all.declared_ms))
+	has_ends = job_history_copy_ends(&own.history, &v.all.history);
+	if (view.is_settled && (correct_declaration(e, &own, v.all.declared_ms) || has_ends))
 		(void)write_own(e, &own); /* nothing waits for it */
 	if (e->declaration != NULL) {
 		keep_output(e, job_history_last_ended(&v.all.history));

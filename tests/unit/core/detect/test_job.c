@@ -26,7 +26,8 @@ static struct schedule *open_utc(const char *expression)
 /* Observe a run whose ID is its start time. */
 static void add(struct job_history *h, uint64_t start_ms, enum job_phase phase, uint64_t phase_ms)
 {
-	job_history_observe(h, &(struct job_run){ start_ms, start_ms, phase_ms, phase, 0, false });
+	job_history_observe(
+		h, &(struct job_run){ start_ms, start_ms, phase_ms, phase, 0, false, false });
 	job_history_trim(h);
 }
 
@@ -78,10 +79,11 @@ static void test_job__an_anonymous_end_ends_a_start_that_reached_another_monitor
 	struct job_history h = { .count = 0 };
 
 	(void)state;
-	job_history_merge(&h, &(struct job_run){ 1, MONDAY, MONDAY, JOB_STARTED, 0, true });
+	job_history_merge(&h, &(struct job_run){ 1, MONDAY, MONDAY, JOB_STARTED, 0, true, false });
 	assert_int_equal(job_history_open_anonymous(&h)->id, 1);
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + HOUR).result.cause, PEER_HUNG);
-	job_history_merge(&h, &(struct job_run){ 2, MONDAY + 1, MONDAY + 1, JOB_ENDED, 0, true });
+	job_history_merge(
+		&h, &(struct job_run){ 2, MONDAY + 1, MONDAY + 1, JOB_ENDED, 0, true, false });
 	assert_null(job_history_open_anonymous(&h));
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + HOUR).result.cause, PEER_HEARD);
 }
@@ -99,10 +101,30 @@ static void test_job__a_hung_http_run_outweighs_a_success_for_a_limited_time(voi
 	assert_int_equal(job_evaluate(&h, &rule, MONDAY + 4 * HOUR).result.cause, PEER_HEARD);
 }
 
+static void test_job__an_open_http_run_is_kept_until_its_verdict_expires(void **state)
+{
+	struct job_rule rule = { .every_ms = MINUTE, .grace_ms = MINUTE, .max_run_ms = 2 * HOUR };
+	struct job_history h = { .count = 0 };
+
+	(void)state;
+	add(&h, MONDAY, JOB_STARTED, MONDAY);
+	for (uint64_t age_ms = MINUTE; age_ms < 5 * HOUR; age_ms += MINUTE) {
+		uint64_t now_ms = MONDAY + age_ms;
+
+		for (size_t i = 0; i < h.count; i++)
+			h.runs[i].is_pinned = false; /* as after reading the record */
+		job_history_pin(&h, &h, &rule, now_ms);
+		add(&h, now_ms, JOB_ENDED, now_ms);
+		assert_int_equal(job_history_find(&h, MONDAY) != NULL, age_ms < 4 * HOUR);
+		assert_int_equal(job_evaluate(&h, &rule, now_ms).result.cause == PEER_HUNG,
+				 age_ms >= 2 * HOUR && age_ms < 4 * HOUR);
+	}
+}
+
 static void add_failure(struct job_history *h, uint64_t start_ms, uint64_t end_ms)
 {
-	job_history_observe(h,
-			    &(struct job_run){ start_ms, start_ms, end_ms, JOB_ENDED, 1, false });
+	job_history_observe(
+		h, &(struct job_run){ start_ms, start_ms, end_ms, JOB_ENDED, 1, false, false });
 	job_history_trim(h);
 }
 
