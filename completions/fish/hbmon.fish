@@ -147,7 +147,7 @@ complete -c hbmon -n '__hbmon_types probe -ge 0' -l header-file -r -F -d 'read s
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l body -x -d 'request body'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l body-file -r -F -d 'read the request body from FILE'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l http-status -x -d 'expected HTTP statuses, such as 200,401-403 (default: 200-299)'
-complete -c hbmon -n '__hbmon_types probe -ge 0' -l body-match -x -d 'require the response body to match REGEX'
+complete -c hbmon -n '__hbmon_types probe -ge 0' -l body-match -x -d 'require the response body to match REGEX (repeatable)'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l redirects -x -d 'follow at most N redirects (default: 10)'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l proxy -x -d 'send requests through this HTTP proxy'
 complete -c hbmon -n '__hbmon_types probe -ge 0' -l certificate-warning -x -d 'warn this long before a certificate expires (default: up to 14d)'

@@ -144,14 +144,14 @@ static int open_matcher(struct matcher *m, const char *pattern, uint32_t mode, s
 }
 
 /* Return the result of pcre2_match. */
-static int match(struct matcher *m, struct span text)
+static int match(struct matcher *m, struct span text, uint32_t options)
 {
 	if (m->context == NULL || m->data == NULL)
 		return PCRE2_ERROR_NOMEMORY;
 	if (!spend(&m->budget, text.len))
 		return PCRE2_ERROR_CALLOUT;
 	return pcre.pcre2_match_8(m->code, (PCRE2_SPTR)(text.len == 0 ? "" : text.data), text.len,
-				  0, 0, m->data, m->context);
+				  0, options, m->data, m->context);
 }
 
 /* Free the matcher, and translate r, the last result of match. */
@@ -162,6 +162,8 @@ static int close_matcher(struct matcher *m, int r, struct err *err)
 	pcre.pcre2_code_free_8(m->code);
 	if (r >= 0 || r == PCRE2_ERROR_NOMATCH)
 		return r >= 0;
+	if (r == PCRE2_ERROR_PARTIAL)
+		return err_set(err, -EMSGSIZE, "the match depends on the rest of the text");
 	if (r == PCRE2_ERROR_HEAPLIMIT || r == PCRE2_ERROR_NOMEMORY || r == PCRE2_ERROR_DEPTHLIMIT)
 		return err_set(err, -ENOMEM, "the limit of %d MiB of memory", REGEX_MEMORY_MIB);
 	if (m->budget.steps_left == 0)
@@ -169,14 +171,48 @@ static int close_matcher(struct matcher *m, int r, struct err *err)
 	return err_set(err, -ETIME, "the limit of %dms of CPU time", REGEX_CPU_MS);
 }
 
-int regex_search(const char *pattern, struct span body, struct err *err)
+enum search_mode {
+	SEARCH_WHOLE,
+	SEARCH_PREFIX, /* fail with -EMSGSIZE on reaching the end of the bytes */
+	SEARCH_PREFIX_UNGREEDY
+};
+
+static int search(const char *pattern, struct regex_text *text, enum search_mode mode,
+		  struct err *err)
 {
 	struct matcher m;
-	int r = open_matcher(&m, pattern, PCRE2_MULTILINE, err);
+	uint32_t greed = mode == SEARCH_PREFIX_UNGREEDY ? PCRE2_UNGREEDY : 0;
+	int r = open_matcher(&m, pattern, PCRE2_MULTILINE | greed, err);
 
 	if (r < 0)
 		return r;
-	return close_matcher(&m, match(&m, body), err);
+	if (text->until_ms == 0)
+		text->until_ms = m.budget.until_ms;
+	m.budget.until_ms = text->until_ms;
+	r = match(&m, text->bytes, mode == SEARCH_WHOLE ? 0 : PCRE2_PARTIAL_HARD);
+	return close_matcher(&m, r, err);
+}
+
+/* Greed decides whether a pattern matches only in atomic groups, conditions and verbs. */
+static bool may_depend_on_greed(const char *pattern)
+{
+	return strstr(pattern, "(?>") != NULL || strstr(pattern, "(?(") != NULL ||
+	       strstr(pattern, "(*") != NULL;
+}
+
+/*
+ * A match in a truncated text is certain if it can be found without reaching the end. A greedy
+ * pattern such as "a.*b" reaches the end needlessly, so its shortest match is tried as well.
+ */
+int regex_search(const char *pattern, struct regex_text *text, struct err *err)
+{
+	int r = search(pattern, text, SEARCH_WHOLE, err);
+
+	if (r == 1 && text->is_truncated)
+		r = search(pattern, text, SEARCH_PREFIX, err);
+	if (r == -EMSGSIZE && !may_depend_on_greed(pattern))
+		r = search(pattern, text, SEARCH_PREFIX_UNGREEDY, err);
+	return r;
 }
 
 int regex_match_whole(const char *pattern, const struct span *values, size_t count,
@@ -193,7 +229,7 @@ int regex_match_whole(const char *pattern, const struct span *values, size_t cou
 		m.budget.steps_left += (uint64_t)REGEX_STEPS_PER_BYTE * (values[i].len + 1);
 	for (size_t i = 0; i < count && r >= 0; i++) {
 		*index_out = i;
-		r = match(&m, values[i]);
+		r = match(&m, values[i], 0);
 	}
 	return close_matcher(&m, r, err);
 }

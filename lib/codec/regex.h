@@ -5,7 +5,9 @@
 #ifndef CODEC_REGEX_H
 #define CODEC_REGEX_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "base/err.h"
 #include "base/span.h"
@@ -20,12 +22,20 @@ enum {
 /* Return 0 if pattern is valid, -EINVAL if it is not, or -ELIBACC if PCRE2 is not installed. */
 int regex_check(const char *pattern, struct err *err) __attribute__((warn_unused_result));
 
+/* A text to search. All searches in it share one limit on CPU time. */
+struct regex_text {
+	struct span bytes;
+	bool is_truncated; /* the text continues after these bytes */
+	uint64_t until_ms; /* private; initially 0 */
+};
+
 /*
- * Return 1 if a valid pattern matches anywhere in body, and otherwise 0. "^" and "$" match at each
+ * Return 1 if a valid pattern matches anywhere in text, and otherwise 0. "^" and "$" match at each
  * line, and "." does not match a line ending, which is LF, CRLF or CR.
  * Return -ETIME or -ENOMEM, with the limit in err, if matching was abandoned.
+ * Return -EMSGSIZE if the missing part of a truncated text could invalidate the match.
  */
-int regex_search(const char *pattern, struct span body, struct err *err)
+int regex_search(const char *pattern, struct regex_text *text, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

@@ -112,12 +112,14 @@ static bool on_body(void *arg, struct span piece)
 {
 	struct probe_attempt *a = arg;
 
-	if (piece.len > PROBE_HTTP_READ_BYTES - a->received)
+	if (piece.len > PROBE_HTTP_READ_BYTES - a->received) {
 		piece.len = PROBE_HTTP_READ_BYTES - a->received;
+		a->is_truncated = true;
+	}
 	a->received += piece.len;
-	if (a->step->spec->body_match != NULL)
+	if (a->step->spec->body_match_count > 0)
 		buf_add(&a->body, piece);
-	return a->received < PROBE_HTTP_READ_BYTES;
+	return !a->is_truncated;
 }
 
 static void reject_status(struct probe_attempt *a, unsigned status)
@@ -134,25 +136,32 @@ static void reject_status(struct probe_attempt *a, unsigned status)
 /* The body is never quoted, because it may reflect the secrets of the request. */
 static void judge_body(struct probe_attempt *a, unsigned status)
 {
-	const char *pattern = a->step->spec->body_match;
+	const struct probe_spec *spec = a->step->spec;
+	struct regex_text body = { .bytes = buf_span(&a->body), .is_truncated = a->is_truncated };
+	const char *pattern = "";
 	struct err err, limit;
-	int r = pattern == NULL ? 1 : regex_search(pattern, buf_span(&a->body), &limit);
+	int r = 1;
 
-	if (r < 0) {
-		(void)err_set(&err, 0, "status %u, but matching the body exceeded %s", status,
-			      limit.text);
-		end(a, PROBE_FAILED, CAUSE_BODY, err.text);
-		return;
+	for (size_t i = 0; r == 1 && i < spec->body_match_count; i++) {
+		pattern = spec->body_matches[i];
+		r = regex_search(pattern, &body, &limit);
 	}
 	if (r == 1) {
 		(void)err_set(&err, 0, "status %u", status);
 		end(a, PROBE_PASSED, CAUSE_NONE, err.text);
 		return;
 	}
-	(void)err_set(&err, 0, "status %u, but %s does not match %s", status,
-		      a->received < PROBE_HTTP_READ_BYTES ? "the body"
-							  : "the first MiB of the body",
-		      pattern);
+	if (r == -EMSGSIZE)
+		(void)err_set(&err, 0,
+			      "status %u, but the body exceeds 1 MiB, "
+			      "and the rest is needed to match %s",
+			      status, pattern);
+	else if (r < 0)
+		(void)err_set(&err, 0, "status %u, but matching the body exceeded %s", status,
+			      limit.text);
+	else
+		(void)err_set(&err, 0, "status %u, but %s does not match %s", status,
+			      a->is_truncated ? "the first MiB of the body" : "the body", pattern);
 	end(a, PROBE_FAILED, CAUSE_BODY, err.text);
 }
 
@@ -161,8 +170,8 @@ static void on_answer(void *arg, const struct http_answer *answer)
 	struct probe_attempt *a = arg;
 	bool is_handshake = probe_url_is_handshake(a->step->url.scheme);
 	bool has_tls = a->step->url.scheme != URL_HTTP;
-	bool is_complete = answer->outcome == HTTP_ANSWERED ||
-			   (answer->status != 0 && a->received == PROBE_HTTP_READ_BYTES);
+	bool is_complete =
+		answer->outcome == HTTP_ANSWERED || (answer->status != 0 && a->is_truncated);
 	bool is_expired = a->exchange == NULL;
 	uint64_t expiry_s = answer->certificate_expiry_s, now_s = clock_wall_ms() / 1000;
 
@@ -219,7 +228,7 @@ static void send_request(struct probe_attempt *a, enum url_scheme scheme, int fd
 					.pin = step->is_trusted ? spec->tls_pin : NULL,
 					.is_handshake = probe_url_is_handshake(scheme),
 					.needs_expiry = true,
-					.decompresses = spec->body_match != NULL,
+					.decompresses = spec->body_match_count > 0,
 					.cookies = &step->cookies,
 					.socket = &fd,
 					.on_status = is_expected };

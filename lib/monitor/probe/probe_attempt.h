@@ -51,6 +51,7 @@ struct probe_attempt {
 	bool has_asked; /* for STARTTLS */
 	struct http_exchange *exchange;
 	size_t received; /* bytes of the response body */
+	bool is_truncated; /* the body exceeds PROBE_HTTP_READ_BYTES */
 	struct buf body;
 };
 

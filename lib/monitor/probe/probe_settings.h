@@ -27,14 +27,14 @@ struct probe_settings {
 	const char *target, *target_file;
 	uint64_t interval_ms, timeout_ms, rise, fall;
 	uint64_t max_latency_ms; /* 0: no limit */
-	const char *method, *header_file, *body, *body_file, *status, *body_match, *proxy;
+	const char *method, *header_file, *body, *body_file, *status, *proxy;
 	uint64_t redirects;
 	uint64_t certificate_warning_ms; /* 0: no warning */
 	/* The value comes from a pattern or is built in, and so need not apply to this target. */
 	bool inherits_redirects, inherits_certificate_warning;
 	struct tls_options tls;
 	const char *tls_name, *tls_pin;
-	struct opt_few_texts headers;
+	struct opt_few_texts headers, body_matches;
 };
 
 /* clang-format off */
@@ -78,9 +78,9 @@ struct probe_settings {
 	{ .name = "http-status", .kind = OPT_TEXT, .argument = "LIST", \
 	  .offset = PROBE_OFFSET(status), \
 	  .help = "expected HTTP statuses, such as 200,401-403 (default: 200-299)" }, \
-	{ .name = "body-match", .kind = OPT_TEXT, .argument = "REGEX", \
-	  .offset = PROBE_OFFSET(body_match), \
-	  .help = "require the response body to match REGEX" }, \
+	{ .name = "body-match", .kind = OPT_TEXTS, .argument = "REGEX", \
+	  .offset = PROBE_OFFSET(body_matches), \
+	  .help = "require the response body to match REGEX (repeatable)" }, \
 	{ .name = "redirects", .kind = OPT_NUMBER, .argument = "N", .max = PROBE_REDIRECTS_MAX, \
 	  .offset = PROBE_OFFSET(redirects), \
 	  .help = "follow at most N redirects (default: 10)" }, \

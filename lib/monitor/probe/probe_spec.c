@@ -241,7 +241,7 @@ static int refuse_http_keys(struct builder *b)
 		     { "body", c->body != NULL },
 		     { "body-file", c->body_file != NULL },
 		     { "http-status", c->status != NULL },
-		     { "body-match", c->body_match != NULL },
+		     { "body-match", c->body_matches.count > 0 },
 		     { "proxy", c->proxy != NULL },
 		     { "redirects",
 		       c->redirects != PROBE_REDIRECTS_UNSET && !c->inherits_redirects } };
@@ -301,6 +301,23 @@ static int set_body(struct builder *b)
 	return r < 0 ? err_wrap(b->err, r, "%s", c->body_file) : 0;
 }
 
+static int set_body_matches(struct builder *b)
+{
+	const struct opt_few_texts *patterns = &b->settings->body_matches;
+	struct probe_spec *s = b->spec;
+	int r = 0;
+
+	if (patterns->count == 0)
+		return 0;
+	b->key = "body-match";
+	s->body_matches = mem_zalloc(patterns->count, sizeof(s->body_matches[0]));
+	for (size_t i = 0; r == 0 && i < patterns->count; i++) {
+		s->body_matches[s->body_match_count++] = copy_text(patterns->items[i]);
+		r = regex_check(patterns->items[i], b->err);
+	}
+	return r;
+}
+
 static int set_proxy(struct builder *b)
 {
 	struct probe_spec *s = b->spec;
@@ -321,17 +338,15 @@ static int set_http(struct builder *b)
 
 	s->method = copy_text(c->method != NULL ? c->method : has_body ? "POST" : "GET");
 	s->status = copy_text(c->status != NULL ? c->status : "200-299");
-	s->body_match = copy_text(c->body_match);
 	if (!probe_http_is_token(span_str(s->method)) || strlen(s->method) > METHOD_BYTES)
 		return refuse(b, "http-method",
 			      "expected an HTTP method, such as GET, HEAD or POST");
 	if (probe_http_status_is_listed(s->status, 0) < 0)
 		return refuse(b, "http-status",
 			      "expected statuses from 200 up, such as 200,401-403");
-	if (s->body_match != NULL && strcmp(s->method, "HEAD") == 0)
+	if (c->body_matches.count > 0 && strcmp(s->method, "HEAD") == 0)
 		return refuse(b, "body-match", "the response to HEAD has no body");
-	b->key = "body-match";
-	r = s->body_match == NULL ? 0 : regex_check(s->body_match, b->err);
+	r = set_body_matches(b);
 	if (r == 0)
 		r = set_headers(b);
 	if (r == 0 && c->proxy != NULL)
@@ -343,9 +358,10 @@ static int set_http(struct builder *b)
 
 static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *tls)
 {
-	const char *const texts[] = { s->target, s->method,        s->status, s->body_match,
-				      tls->ca,   tls->cert,        tls->key,  tls->crl,
-				      s->proxy,  s->tls_authority, s->tls_pin };
+	const char *const texts[] = {
+		s->target, s->method, s->status, tls->ca,          tls->cert,
+		tls->key,  tls->crl,  s->proxy,  s->tls_authority, s->tls_pin
+	};
 	const uint64_t numbers[] = { s->interval_ms,
 				     s->timeout_ms,
 				     s->rise,
@@ -357,6 +373,8 @@ static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
 		hash = xxh64(span_str(texts[i] == NULL ? "" : texts[i]), hash);
+	for (size_t i = 0; i < s->body_match_count; i++)
+		hash = xxh64(span_str(s->body_matches[i]), hash);
 	return xxh64(buf_span(&s->body), xxh64(buf_span(&s->headers), hash));
 }
 
@@ -414,7 +432,9 @@ void probe_spec_release(struct probe_spec *spec)
 	release_tls(spec->tls);
 	buf_release(&spec->headers);
 	buf_release(&spec->body);
-	mem_free(spec->body_match);
+	for (size_t i = 0; i < spec->body_match_count; i++)
+		mem_free(spec->body_matches[i]);
+	mem_free(spec->body_matches);
 	mem_free(spec->proxy);
 	mem_free(spec->tls_authority);
 	mem_free(spec->tls_pin);

@@ -27,7 +27,8 @@ struct probe_spec {
 	uint64_t hash; /* of everything that determines how the target is checked */
 	/* HTTP and HTTPS */
 	char *method, *status;
-	char *body_match; /* may be NULL */
+	char **body_matches;
+	size_t body_match_count;
 	char *proxy; /* may be NULL, and may contain secrets */
 	struct url proxy_url; /* views of proxy */
 	struct buf headers, body;

@@ -202,6 +202,26 @@ start_prober()
 	check 2 'the first MiB of the body does not match' --body-match queue "$url/gzip/2000000"
 }
 
+@test "hbmon probe: a match that depends on the unread part of the body fails" {
+	serve requests
+	check 2 'status 200, but ' --body-match '(?s)\A(?!.*queue)' "$url/gzip/2000000"
+	check 2 'exceeds 1 MiB' --body-match '^a++$' "$url/endless"
+	check 0 'status 200' --body-match 'a.*a' "$url/endless"
+	check 0 'status 200' --body-match '7}\n\z' "$url/gzip/$((1024 * 1024 - 30))"
+	check 2 'exceeds 1 MiB' --body-match '7}\z' "$url/gzip/$((1024 * 1024 - 29))"
+}
+
+@test "hbmon probe: every body-match must match" {
+	serve requests
+	check 2 'does not match absent' --body-match absent --body-match queue "$url"
+	check 2 'does not match absent' --body-match queue --body-match absent "$url"
+	check 0 'status 200' --body-match queue --body-match status "$url"
+	printf '%s\n' '[probe p]' "target = $url" 'fall = 1' 'timeout = 60' \
+		'body-match = queue' 'body-match = absent' 'body-match = status' >conf
+	watch --config conf
+	wait_until 60 grep -q 'does not match absent' events
+}
+
 @test "hbmon probe: cookies follow redirects, but a third server cannot use a session" {
 	local other
 

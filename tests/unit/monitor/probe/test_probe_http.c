@@ -89,7 +89,7 @@ static bool matches(const char *pattern, struct span text)
 	int r;
 
 	assert_int_equal(regex_check(pattern, NULL), 0);
-	r = regex_search(pattern, text, NULL);
+	r = regex_search(pattern, &(struct regex_text){ .bytes = text }, NULL);
 	assert_true(r >= 0);
 	return r == 1;
 }
@@ -105,4 +105,27 @@ static void test_probe_http__a_pattern_searches_the_body_as_one_text(void **stat
 	assert_false(matches("a.b", SPAN_LITERAL("a\nb")));
 	assert_int_equal(regex_check(":)|ok", NULL), -EINVAL);
 	assert_int_equal(regex_check("(a)\\1", NULL), -EINVAL);
+}
+
+static int search_truncated(const char *pattern)
+{
+	struct regex_text text = { .bytes = SPAN_LITERAL("a: ok\nb: fine"), .is_truncated = true };
+
+	return regex_search(pattern, &text, NULL);
+}
+
+static void test_probe_http__a_match_in_a_truncated_body_must_be_certain(void **state)
+{
+	(void)state;
+	assert_int_equal(search_truncated("ok$"), 1);
+	assert_int_equal(search_truncated("b: .*"), 1);
+	assert_int_equal(search_truncated("(?s)a.*?ok"), 1);
+	assert_int_equal(search_truncated("(?s)\\A(?=.*b)(?=.*ok)"), 1);
+	assert_int_equal(search_truncated("^a(?!.*error)"), 1);
+	assert_int_equal(search_truncated("error"), 0);
+	assert_int_equal(search_truncated("(?s)\\A(?!.*error)"), -EMSGSIZE);
+	assert_int_equal(search_truncated("\\A[^!]*\\z"), -EMSGSIZE);
+	assert_int_equal(search_truncated("fine$"), -EMSGSIZE);
+	assert_int_equal(search_truncated("fine\\b"), -EMSGSIZE);
+	assert_int_equal(search_truncated("b(?>.*)(?<!x)"), -EMSGSIZE);
 }
