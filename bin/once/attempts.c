@@ -272,9 +272,10 @@ static void set_output(struct attempts *a)
 
 	buf_reset(&r->out);
 	buf_reset(&r->err);
-	r->cut = 0;
-	if (r->has_steps)
+	if (r->has_steps) {
+		r->cut = c->out.total > 0 ? REQUEST_OUT_CUT : 0U;
 		return;
+	}
 	buf_add(&r->out, buf_span(&c->out.kept));
 	buf_add(&r->err, buf_span(&c->err.kept));
 	r->cut = (output_capture_is_cut(&c->out) ? REQUEST_OUT_CUT : 0U) |

@@ -5,12 +5,14 @@
  */
 #include "invocation.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include "base/backoff.h"
 #include "base/num.h"
 #include "client/store_loss.h"
 #include "os/clock.h"
+#include "os/fd.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "os/terminal.h"
@@ -23,7 +25,29 @@ enum {
 	DATABASE_REREAD_MS = 60000 /* the same on PostgreSQL and Redis, whose watches poll */
 };
 
+static const char lost_output_hint[] =
+	"hint: for data, put the whole pipeline inside -c 'COMMAND >FILE'; for a log, add >&2";
+
 /* --- Replaying. */
+
+/* Return whether standard output is a terminal, /dev/null, an appended file or standard error. */
+static bool is_output_a_log(void)
+{
+	struct stat st, null;
+
+	if (fd_stat(STDOUT_FILENO, &st) < 0 || isatty(STDOUT_FILENO) ||
+	    run_address_stream(STDOUT_FILENO) == run_address_stream(STDERR_FILENO))
+		return true;
+	if (S_ISCHR(st.st_mode))
+		return stat("/dev/null", &null) == 0 && st.st_rdev == null.st_rdev;
+	return S_ISREG(st.st_mode) && (fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) != 0;
+}
+
+/* Return whether a result lacks standard output that this caller may be using as data. */
+static bool lacks_data(const struct request_record *r)
+{
+	return r->state == REQUEST_DONE && (r->cut & REQUEST_OUT_CUT) != 0 && !is_output_a_log();
+}
 
 /* Say that the result is a replay, so that the user does not mistake it for a new run. */
 static void report_replay(const struct once_target *t)
@@ -52,21 +76,20 @@ static enum exit_code replay(struct invocation *in, struct out *out)
 
 	in->result_name = "replayed";
 	in->code = (unsigned)r->code;
-	in->is_part = r->cut != 0;
+	in->is_part = r->cut != 0 && !r->has_steps;
 	out_add(out, buf_span(&r->out));
 	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
 		return EXIT_IO;
-	if (!in->config->is_quiet)
+	if (!in->config->is_quiet || (r->has_steps && lacks_data(r)))
 		report_replay(&in->target);
-	if (!in->is_part || in->config->command.output_max == 0)
-		return (enum exit_code)in->code;
-	if (r->code == 0 && (r->cut & REQUEST_OUT_CUT) != 0) {
-		log_error("%s: the command has succeeded, but the stored output is truncated; "
-			  "hint: if the output is not needed, use --max-out 0",
-			  in->target.key);
-		return EXIT_IO;
+	if (in->is_part && lacks_data(r)) {
+		log_error("%s: the command has already run, and the stored output is %s; %s",
+			  in->target.key, r->out.size == 0 ? "missing" : "truncated",
+			  lost_output_hint);
+		return in->code == 0 ? EXIT_IO : (enum exit_code)in->code;
 	}
-	log_warning("%s: the stored output is truncated", in->target.key);
+	if (in->is_part && !in->config->is_quiet && in->config->command.output_max != 0)
+		log_warning("%s: the stored output is truncated", in->target.key);
 	return (enum exit_code)in->code;
 }
 
@@ -204,6 +227,10 @@ static enum exit_code advance(struct invocation *in, struct waiter *w, struct ou
 	if (r->state == REQUEST_NONE && r->has_steps)
 		return store_report(runbook_delete_steps(&t->book, &is_ours), &r->why);
 	code = attempts_run(in);
+	if (!r->has_steps && lacks_data(r))
+		log_warning(
+			"%s: standard output exceeds --max-out, so a replay cannot deliver it; %s",
+			t->key, lost_output_hint);
 	return code == EXIT_RETRY && in->result_name == NULL ? EXIT_YES : code;
 }
 

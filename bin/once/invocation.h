@@ -15,7 +15,7 @@ struct run_config {
 	struct command_options command;
 	/* --keep-for (0: forever) and --wait (UINT64_MAX: not set), --lost-after (0: not set) */
 	uint64_t kept_ms, wait_ms, lost_ms;
-	const char *slot, *match; /* NULL: none */
+	const char *text, *slot, *match; /* NULL: none */
 	/* --keep always, --no-wait, --quiet and --diverge */
 	int keeps_all, never_waits, is_quiet, may_diverge;
 	int status_fd; /* 0: none */

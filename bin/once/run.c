@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "codec/hash/xxh.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -52,13 +53,15 @@ static void write_status(const struct invocation *in)
 }
 
 /* Make the input the same for all attempts, and compute the fingerprint. */
-static enum exit_code prepare_input(struct invocation *in)
+static enum exit_code prepare_input(struct invocation *in, char *const *args)
 {
 	const struct run_config *c = in->config;
 	struct buf input;
 	enum exit_code code = command_read_input(&c->command, &input);
 
-	in->print = command_fingerprint(in->argv, c->match, buf_span(&input));
+	in->print = command_fingerprint(args, c->match, buf_span(&input));
+	if (c->text != NULL)
+		in->print = xxh3(span_str(c->text), in->print);
 	buf_release(&input);
 	if (code != EXIT_YES || c->command.retries == 0 ||
 	    command_examine_input(CLOSE_WAIT_MS) == COMMAND_INPUT_REPEATABLE)
@@ -94,19 +97,25 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	struct slot slot = { .span_ms = 0 };
 	enum exit_code code;
 
+	if (c->text == NULL ? operands.count == 1 : c->text[0] == '\0') {
+		log_error("missing command; hint: add -- COMMAND or -c TEXT");
+		return EXIT_USAGE;
+	}
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
 	}
 	in.kept_s = lifetime_s(c, slot.span_ms);
 	store_options_export(&c->common.store);
-	code = prepare_input(&in);
+	code = prepare_input(&in, operands.items + 1);
 	if (code == EXIT_YES)
 		code = once_target_open(&in.target, &c->common.store, key);
 	if (code == EXIT_YES) {
 		if (c->slot != NULL) /* the runs of all slots exclude each other */
 			buf_addf(&in.target.book.run.guard_key, "holdfast/once-slot/%s",
 				 in.base_key);
+		if (c->text != NULL)
+			in.argv = command_for_text(&in.target.texts, c->text, "bash", in.argv);
 		code = invocation_run(&in, out);
 		write_status(&in);
 		once_target_close(&in.target);
@@ -131,6 +140,9 @@ static struct run_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS 
 
 /* clang-format off */
 static const struct opt run_options[] = {
+	{ .name = "command", .letter = 'c', .kind = OPT_TEXT, .argument = "TEXT",
+	  .is_command = true, .offset = offsetof(struct run_config, text),
+	  .help = "run TEXT with bash -euo pipefail; further operands become $1, $2, ..." },
 	{ .name = "keep-for", .kind = OPT_DURATION, .argument = "TIME",
 	  .max = (uint64_t)LIMIT_LEASE_S * 1000, .offset = offsetof(struct run_config, kept_ms),
 	  .help = "lifetime of the result (default: until gc; with --slot, 24h; 0: forever)" },
@@ -171,7 +183,7 @@ static const struct opt run_options[] = {
 /* clang-format on */
 
 static const struct opt_group run_groups[] = {
-	{ .title = "Key and result", .first = "keep-for" },
+	{ .title = "Command and result", .first = "command" },
 	{ .title = "Attempts", .first = "retries" },
 	{ .title = NULL },
 };
@@ -181,7 +193,7 @@ const struct opt_verb run_verb = {
 	.summary = "Run a command, or replay its stored result.",
 	.hint = OPT_HINT_NAME,
 	.operands = "KEY -- COMMAND [ARG...]",
-	.operands_min = 2,
+	.operands_min = 1, /* with -c */
 	.operands_max = SIZE_MAX,
 	.command_at = 2,
 	.needs_dashes = true,

@@ -29,9 +29,10 @@ complete -c once -n __fish_use_subcommand -a list -d 'List all keys, or those th
 complete -c once -n __fish_use_subcommand -a mark -d 'Mark a manual, failed or crashed step as done.'
 complete -c once -n __fish_use_subcommand -a forget -d 'Delete the result of a key or step, so that it runs again.'
 complete -c once -n __fish_use_subcommand -a gc -d 'Delete old results and print their keys.'
-complete -c once -n '__once_types run -eq 0 "*" --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(once list -t 1 2>/dev/null | cut -f 1)'
-complete -c once -n '__once_types run -eq 1 "*" --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
-complete -c once -n '__once_types run -ge 2 "*" --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c once -n '__once_types run -eq 0 "*" --command -c --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(once list -t 1 2>/dev/null | cut -f 1)'
+complete -c once -n '__once_types run -eq 1 "*" --command -c --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -a '(__fish_complete_command)'
+complete -c once -n '__once_types run -ge 2 "*" --command -c --keep-for --wait -w --slot --keep --match --status-fd --retries --retry-delay --retry-on --time-limit --on-crash --max-out --lost-after --store -s --timeout -t --tls-ca --tls-cert --tls-key --tls-crl' -F
+complete -c once -n '__once_types run -ge 0' -s c -l command -x -d 'run TEXT with bash -euo pipefail; further operands become $1, $2, ...'
 complete -c once -n '__once_types run -ge 0' -l keep-for -x -d 'lifetime of the result (default: until gc; with --slot, 24h; 0: forever)'
 complete -c once -n '__once_types run -ge 0' -s w -l wait -x -d 'maximum wait for a concurrent run and for an unavailable store'
 complete -c once -n '__once_types run -ge 0' -s n -l no-wait -d 'do not wait even for a store that is recovering from a failover'

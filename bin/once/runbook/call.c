@@ -147,6 +147,16 @@ enum store_result call_load(struct call *call, struct span first_step)
 
 /* --- Steps. */
 
+/* Return whether a word of the command line is its end, or is passed to the script. */
+static bool ends_options(const struct call *call, const char *word)
+{
+	char *const *argument = call->config.script->run.argv;
+
+	while (*argument != NULL && *argument != word)
+		argument++;
+	return *argument == word;
+}
+
 /*
  * Return the command line of this process, with or without --diverge, for a hint. A slot becomes
  * part of the key, so that the command still resumes this run after the slot has ended.
@@ -161,7 +171,7 @@ static const char *repetition(struct call *call, bool diverges)
 	if (strcmp(*word, "run") == 0)
 		buf_addf(&line, "%s ", *word++);
 	buf_add_str(&line, diverges ? "--diverge " : "");
-	for (; *word != call->config.script->run.argv[0]; word++) {
+	for (; !ends_options(call, *word); word++) {
 		bool is_slot = span_starts(span_str(*word), SPAN_LITERAL("--slot"));
 
 		if (is_slot || strcmp(*word, "--diverge") == 0) {

@@ -1,0 +1,71 @@
+#!/usr/bin/env bats
+# once -c, and standard output that a replay cannot deliver.
+# shellcheck disable=SC2016,SC2154 # commands expand their own variables; stderr is set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/runbook
+
+@test "once: output that is not stored is reported by the first call and by every replay" {
+	for size in 0 1K; do
+		for expected in 0 74 74; do
+			run "-$expected" --separate-stderr once -q --max-out $size $size -- seq 5000
+			assert_stderr_has "-c '"
+			assert_stderr_has '>&2'
+			[[ $stderr != *'--max-out 0'* ]]
+		done
+		run -74 sh -c "once -q --max-out $size $size -- seq 5000 >file"
+	done
+}
+
+@test "once: a log need not be stored" {
+	for size in 0 0 1K 1K; do
+		once -q --max-out $size null$size -- seq 5000 >/dev/null
+		once -q --max-out $size appended$size -- seq 5000 >>log
+		once -q --max-out $size merged$size -- seq 5000 >merged 2>&1
+		once -q --max-out $size silent$size -- true | cat
+		run -1 grep once merged
+	done 2>errors
+	[ ! -s errors ]
+}
+
+@test "once: a quiet replay of a runbook reports that a pipe gets none of its output" {
+	once -q r -- once step a -- echo data
+	run -0 --separate-stderr once -q r -- once step a -- echo data
+	assert_stderr_has 'nothing ran'
+	run -0 once -q r -- once step a -- echo data
+	assert_output_is ''
+}
+
+@test "once: -c runs a strict shell, and binds the key to its text and arguments" {
+	run -1 once k -c 'false | cat; act late'
+	once k -c 'act "$1"' a
+	once -c 'act "$1"' k -- a
+	run -122 once k -c 'act "$1"' b
+	run -122 once k -c 'act b' a
+	run -122 once k --match other -c 'act "$1"' a
+	run -64 once empty -c ''
+	effects_are a
+}
+
+@test "once: the hint resumes a runbook that -c has started in a slot" {
+	for argument in '' x; do
+		touch b.fail
+		run -1 --separate-stderr once --slot day "r$argument" \
+			-c 'once step a -- act a; once step b -- act b' $argument
+		rm b.fail
+		eval "$(hint "once r$argument\\.")"
+	done
+	effects_are a b a b
+}
+
+@test "once: the line of the cron guide is quiet, and safe with a pipeline" {
+	sed -n 's/--slot day/--slot 9000d/; s,/usr/local/bin/backup,seq 5 | gzip >day.gz; echo log,
+		s/^30 1 .* -- once /once /p' \
+		"$HOLDFAST_SOURCE/docs/guide/howto/cron-on-one-host.md" >line
+	for expected in log ''; do
+		run -0 --separate-stderr sh line
+		zcat day.gz | cmp - <(seq 5)
+		[ "$output$stderr" = "$expected" ]
+	done
+}
