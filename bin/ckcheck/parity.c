@@ -17,6 +17,7 @@
 #include "integrity/par2/protect_write.h"
 #include "integrity/raid/raid_set.h"
 #include "integrity/repair/encode.h"
+#include "integrity/scan/file_access.h"
 #include "integrity/set/set_kind.h"
 #include "integrity/repair/slices.h"
 #include "integrity/scan/chdir.h"
@@ -105,6 +106,7 @@ static enum exit_code add_operands(struct parity_context *m, struct opt_operands
 			subtree_log_error(path, r);
 			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
 		}
+		file_access_make_plain(&m->tree, path, &m->stats[i]);
 		for (size_t j = 0; j < i; j++)
 			if (m->stats[j].st_dev == m->stats[i].st_dev &&
 			    m->stats[j].st_ino == m->stats[i].st_ino)
@@ -242,8 +244,10 @@ static int open_output(struct parity_context *m, size_t index, struct err *err)
 		r = file_set_default_mode(file->fd, err);
 	if (r == 0)
 		restore_access_restrict(file->fd, path, m->stats, m->set->data_count);
-	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0)
+	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0) {
+		file_access_make_plain(&m->tree, path, &old);
 		restore_access_restrict(file->fd, path, &old, 1);
+	}
 	return r;
 }
 

@@ -21,6 +21,7 @@
 #include "integrity/par2/protect_write.h"
 #include "integrity/par2/volumes.h"
 #include "integrity/scan/chdir.h"
+#include "integrity/scan/file_access.h"
 #include "integrity/scan/hash_source.h"
 #include "integrity/scan/sidecars.h"
 #include "integrity/scan/walk.h"
@@ -126,6 +127,7 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 		file->size = (uint64_t)st->st_size;
 		p->stats = mem_resize(p->stats, index + 1, sizeof(*p->stats));
 		memcpy(&p->stats[index], st, sizeof(*st));
+		file_access_make_plain(&p->tree, path, &p->stats[index]);
 		p->bytes += file->size;
 		return;
 	}

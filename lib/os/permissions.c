@@ -44,6 +44,61 @@ int permissions_remove_acl(int fd)
 	return permissions_has_acl(fd) && fremovexattr(fd, ACL_ATTRIBUTE) < 0 ? -errno : 0;
 }
 
+/*
+ * An entry can also deny access. Without the ACL, a named user counts as a member of the owning
+ * group or as another user, and a member of a named group may count as another user.
+ */
+static mode_t limit_to_acl(mode_t mode, const char *acl, size_t size)
+{
+	const mode_t mask = mode >> 3 & 07;
+	struct posix_acl_xattr_entry entry;
+
+	for (size_t at = sizeof(struct posix_acl_xattr_header); at + sizeof(entry) <= size;
+	     at += sizeof(entry)) {
+		mode_t denied;
+		unsigned tag;
+
+		memcpy(&entry, acl + at, sizeof(entry));
+		tag = le16toh(entry.e_tag);
+		denied = 07 & ~(le16toh(entry.e_perm) & mask);
+		if (tag == ACL_USER || tag == ACL_GROUP_OBJ)
+			mode &= ~(denied << 3);
+		if (tag == ACL_USER || tag == ACL_GROUP)
+			mode &= ~denied;
+	}
+	return mode;
+}
+
+mode_t permissions_plain_mode(int fd, mode_t mode)
+{
+	ssize_t size;
+	char *acl;
+
+	if ((mode & 077) == 0 || !permissions_has_acl(fd))
+		return mode;
+	acl = mem_alloc(XATTR_SIZE_MAX);
+	size = fgetxattr(fd, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+	mode = size < 0 ? mode & ~077u : limit_to_acl(mode, acl, (size_t)size);
+	mem_free(acl);
+	return mode;
+}
+
+int permissions_copy_mode(int fd, const char *model, mode_t mode)
+{
+	char *acl = mem_alloc(XATTR_SIZE_MAX);
+	const ssize_t size = getxattr(model, ACL_ATTRIBUTE, acl, XATTR_SIZE_MAX);
+	int r;
+
+	if (size > 0)
+		r = fsetxattr(fd, ACL_ATTRIBUTE, acl, (size_t)size, 0) < 0 ? -errno : 0;
+	else if (size < 0 && errno != ENODATA && errno != ENOTSUP)
+		r = -errno;
+	else
+		r = permissions_remove_acl(fd) < 0 || fchmod(fd, mode) < 0 ? -errno : 0;
+	mem_free(acl);
+	return r;
+}
+
 mode_t permissions_limit_group(mode_t mode)
 {
 	return mode & (0707 | (mode & 07) << 3);

@@ -23,6 +23,19 @@ bool permissions_has_acl(int fd);
 /* Remove the access ACL of an open file, if it has one. Return 0 or a negative errno. */
 int permissions_remove_acl(int fd) __attribute__((warn_unused_result));
 
+/*
+ * Return the plain mode of an open file whose mode is `mode`: the widest one that, without an ACL,
+ * gives no user more access than the file does. If the ACL cannot be read, only the owner keeps
+ * access. Use this for every mode that is passed on without its ACL.
+ */
+mode_t permissions_plain_mode(int fd, mode_t mode);
+
+/*
+ * Give the private file `fd` the ACL of the trusted path `model`, or else `mode` and no ACL. The
+ * model is not opened, because closing it would release its locks. Return 0 or a negative errno.
+ */
+int permissions_copy_mode(int fd, const char *model, mode_t mode);
+
 /* Reduce the group bits of a mode to those that all other users have too. */
 mode_t permissions_limit_group(mode_t mode);
 

@@ -18,6 +18,7 @@
 #include "base/path.h"
 #include "os/fd.h"
 #include "os/mount_point.h"
+#include "os/permissions.h"
 #include "os/safe_path.h"
 #include "storage/unlink_check.h"
 
@@ -106,15 +107,16 @@ static void copy_owner(int fd, const struct stat *model)
 		return;
 }
 
-/* Copy a file's mode and owner, as SQLite does for its auxiliary files. */
+/* Copy a file's owner, mode and ACL. */
 static void copy_permissions(int fd, const char *model)
 {
 	struct stat file;
 
 	if (stat(model, &file) < 0)
 		return;
-	(void)fchmod(fd, file.st_mode & 0666); /* some file systems have no modes */
 	copy_owner(fd, &file);
+	/* Some file systems have no modes. */
+	(void)permissions_copy_mode(fd, model, file.st_mode & 0666);
 }
 
 /* Keep a file that replaces a lost one accessible to the users of the old one. */

@@ -42,11 +42,11 @@ static bool is_identical(int source, const char *path, char *blocks)
 /* Give the copy the owner and mode of the source, but no wider access than `allowed`. */
 static void copy_permissions(int source, int target, const struct stat *st, mode_t allowed)
 {
-	mode_t mode = st->st_mode & allowed;
+	mode_t mode = permissions_plain_mode(source, st->st_mode) & allowed;
 	bool has_group = fchown(target, st->st_uid, st->st_gid) == 0 ||
 			 fchown(target, (uid_t)-1, st->st_gid) == 0;
 
-	if (!has_group || permissions_has_acl(source))
+	if (!has_group || permissions_has_acl(target))
 		mode = permissions_limit_group(mode);
 	(void)fchmod(target, mode); /* some file systems do not support it */
 }
@@ -107,6 +107,19 @@ enum exit_code backup_keep_previous(const char *path)
 	return copy_and_free(path, sidecars_path(path, SIDECAR_PREVIOUS), 0666);
 }
 
+/* Users may share an archive through ACLs on both files. One mask then limits the other. */
+static void limit_to_manifest(const struct file_replace *file, int manifest_fd, struct stat st)
+{
+	struct stat own;
+
+	if (permissions_has_acl(manifest_fd) && permissions_has_acl(file->fd) &&
+	    fd_stat(file->fd, &own) == 0 && own.st_gid == st.st_gid &&
+	    fchmod(file->fd, own.st_mode & 0777 & (0700 | st.st_mode)) == 0)
+		return;
+	st.st_mode = permissions_plain_mode(manifest_fd, st.st_mode);
+	restore_access_restrict(file->fd, file->name, &st, 1);
+}
+
 int backup_limit_access(const struct file_replace *file, const struct stat *old,
 			const char *manifest, struct err *err)
 {
@@ -128,7 +141,7 @@ int backup_limit_access(const struct file_replace *file, const struct stat *old,
 		r = err_set(err, -EACCES, "it belongs to another user than the manifest");
 	} else {
 		r = permissions_inherit(file->fd, file->dir_fd, file->name, old, true, err);
-		restore_access_restrict(file->fd, file->name, &st, 1);
+		limit_to_manifest(file, fd, st);
 	}
 	(void)fd_close(fd); /* read-only descriptor */
 	return r;

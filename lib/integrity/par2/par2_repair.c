@@ -25,6 +25,7 @@
 #include "integrity/par2/rebuild.h"
 #include "integrity/repair/restore.h"
 #include "integrity/repair/writers.h"
+#include "integrity/scan/file_access.h"
 #include "os/fd.h"
 #include "os/log.h"
 
@@ -61,6 +62,7 @@ static bool find_renamed(const struct repair *r, size_t f, struct stat *st)
 		if (!first[i].is_known || first[i].source != first->source ||
 		    first[i].offset != i * r->volumes->set->slice_size)
 			return false;
+	file_access_make_plain(r->volumes->tree, r->blocks.sources[first->source], st);
 	return true;
 }
 

@@ -19,6 +19,7 @@
 #include "os/directory.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/permissions.h"
 
 #include "base/banned.h"
 
@@ -131,6 +132,12 @@ static bool is_own_creator(const struct volume *v, uint64_t offset)
 	       memcmp(start, VOLUMES_CREATOR, sizeof(start)) == 0;
 }
 
+static void set_oldest(const struct volume *v)
+{
+	v->all->oldest = v->st;
+	v->all->oldest.st_mode = permissions_plain_mode(v->fd, v->st.st_mode);
+}
+
 static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
 {
 	struct volume *v = context;
@@ -141,7 +148,7 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 
 	if (!all->has_id) {
 		all->set->id = h->set;
-		all->oldest = v->st;
+		set_oldest(v);
 	}
 	all->has_id = true;
 	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
@@ -149,7 +156,7 @@ static int add_packet(void *context, uint64_t offset, const struct par2_header *
 		return 0;
 	}
 	if (repair_is_later(all->oldest.st_mtim, v->st.st_mtim))
-		all->oldest = v->st;
+		set_oldest(v);
 	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
 		all->packet_size = h->size;
 		add_recovery(v, offset);

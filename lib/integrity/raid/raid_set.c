@@ -14,9 +14,11 @@
 #include "base/path.h"
 #include "codec/crc/crc.h"
 #include "integrity/repair/slices.h"
+#include "integrity/scan/file_access.h"
 #include "integrity/scan/unicode_names.h"
 #include "os/fd.h"
 #include "os/log.h"
+#include "os/permissions.h"
 #include "os/thread_pool.h"
 
 #include "base/banned.h"
@@ -269,6 +271,7 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 	if (fd < 0)
 		return subtree_explain(err, fd);
 	m->oldest = st;
+	m->oldest.st_mode = permissions_plain_mode(fd, st.st_mode);
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
 		    : err_set(err, -EBADMSG,
@@ -314,8 +317,10 @@ static void check_files(struct raid_set *m, uint64_t jobs)
 	thread_pool_free(pool);
 	for (size_t f = m->set->data_count; f < m->count; f++)
 		if (m->all[f].state == FILE_INTACT &&
-		    repair_is_later(m->oldest.st_mtim, m->all[f].seen.st_mtim))
+		    repair_is_later(m->oldest.st_mtim, m->all[f].seen.st_mtim)) {
 			m->oldest = m->all[f].seen;
+			file_access_make_plain(m->tree, m->set->files[f].name, &m->oldest);
+		}
 }
 
 void raid_set_release(struct raid_set *m)

@@ -156,7 +156,7 @@ static bool are_alike(const struct manifest_edit_line *a, const struct manifest_
 	const struct file_access *x = &a->stamp.access, *y = &b->stamp.access;
 
 	return span_equal(a->digest, b->digest) && x->uid == y->uid && x->gid == y->gid &&
-	       x->mode == y->mode;
+	       x->mode == y->mode && x->acl_rights == y->acl_rights;
 }
 
 /*
@@ -299,7 +299,7 @@ static int commit_file(struct file_repair *s, struct repair_candidate *p, struct
 		struct stamp written = { .size = (uint64_t)file->written.st_size,
 					 .mtime_ns = stamp_of(&file->written).mtime_ns,
 					 .inode = file->written.st_ino,
-					 .access = file_access_of(&file->written) };
+					 .access = file_access_read(fd, &file->written) };
 
 		warn_of_owner(p, &file->written);
 		finish_file(s, p, fd, written);
@@ -349,18 +349,19 @@ static struct file_access choose_access(const struct repair_candidate *p)
 	const struct manifest_edit_line *line = p->target->line;
 	struct file_access access = line->stamp.access;
 
-	if ((access.mode & 077) != 0 && has_changed_owner(p)) {
+	if (((access.mode & 077) != 0 || access.acl_rights != 0) && has_changed_owner(p)) {
 		log_warning("%s: its owner had changed, so it is restored for uid %u alone; hint: "
 			    "check who can enter its directory before you restore the mode %03o",
 			    line->name, (unsigned)access.uid, access.mode & 0777u);
 		access.mode = (uint16_t)(access.mode & ~077u);
+		access.acl_rights = 0;
 	}
 	if (access.mode != 0)
 		return access;
 	/* This owner has both the file and its right contents already, and so gains nothing. */
 	if (p->donor != NULL && p->seen.st_nlink > 0 && p->donor->st_uid == p->seen.st_uid &&
 	    p->donor->st_gid == p->seen.st_gid)
-		return file_access_of(p->donor);
+		return file_access_read(p->donor_fd, p->donor);
 	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
 		    line->name);
 	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };

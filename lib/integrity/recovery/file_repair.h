@@ -24,6 +24,7 @@ struct repair_candidate {
 	struct repair_target *target;
 	struct stat seen; /* set by file_repair_examine; zeros if the file is missing */
 	const struct stat *donor; /* the file of another copy that has the contents, or NULL */
+	int donor_fd; /* of that file */
 	char *saved; /* set by file_repair_replace: the old version, or NULL; the caller frees it */
 };
 

@@ -107,8 +107,10 @@ void other_copy_repair(struct other_copy *c, struct file_repair *repair,
 		return;
 	target->outcome = OUTCOME_LOST;
 	if (open_donor(c, repair->lines, target->line, &donor)) {
-		const int r = file_repair_replace(repair, &p, fill, &donor, &err);
+		int r;
 
+		p.donor_fd = donor.fd;
+		r = file_repair_replace(repair, &p, fill, &donor, &err);
 		if (r < 0)
 			file_repair_fail(repair, target, r, &err);
 	}

@@ -103,7 +103,8 @@ static int restrict_mode(int fd, const struct stat *model)
 
 	if (fstat(fd, &now) < 0)
 		return -errno;
-	if (now.st_gid != model->st_gid) /* for the model, this group counts as "other" */
+	/* For the model, another group counts as "other", and so do the users that an ACL names. */
+	if (now.st_gid != model->st_gid || permissions_has_acl(fd))
 		allowed = (allowed & 0707) | (allowed & 07) << 3;
 	if ((now.st_mode & 0777 & ~allowed) == 0)
 		return 0;
@@ -146,6 +147,9 @@ static void set_access(int fd, const char *path, struct file_access access, bool
 	/* The directory may have a default ACL, which the mode would activate. */
 	if (permissions_remove_acl(fd) < 0 || fchmod(fd, mode) < 0)
 		warn(path, "cannot set the permissions of");
+	if (access.acl_rights != 0)
+		log_warning("%s: its ACL is not restored, so some users may have lost access",
+			    path);
 	if (fd_stat(fd, &st) == 0 && (is_reported || st.st_uid != access.uid))
 		log_warning("%s: the repaired file gets uid %u, gid %u and mode %03o", path,
 			    (unsigned)st.st_uid, (unsigned)st.st_gid, (unsigned)st.st_mode & 0777);
@@ -161,16 +165,24 @@ static mode_t allowed_mode(const struct stat *old, const struct file_access *rec
 }
 
 /* Return the access of the old file, without the rights of its group and others that are new. */
-static struct file_access narrowed_access(const struct stat *old, bool has_acl,
+static struct file_access narrowed_access(const struct stat *old, int old_fd,
 					  const struct file_access *recorded)
 {
-	struct file_access access = file_access_of(old);
-	mode_t allowed = allowed_mode(old, recorded);
+	struct file_access access = file_access_read(old_fd, old);
 
-	if (has_acl) /* the group bits were the ACL's mask */
-		allowed = permissions_limit_group(allowed);
-	access.mode = (uint16_t)(access.mode & (0700 | allowed));
+	access.mode = (uint16_t)(access.mode & (0700 | allowed_mode(old, recorded)));
 	return access;
+}
+
+/* Return whether the mode or the ACL of the old file grants rights that the record lacks. */
+static bool is_more_open(const struct stat *old, int old_fd, const struct file_access *recorded)
+{
+	const struct file_access now = file_access_read(old_fd, old);
+	const mode_t allowed = allowed_mode(old, recorded);
+	const mode_t for_all = allowed & allowed >> 3 & 07;
+	const mode_t for_acl = now.gid == recorded->gid ? recorded->acl_rights : 0;
+
+	return (now.mode & 077 & ~allowed) != 0 || (now.acl_rights & ~(for_all | for_acl)) != 0;
 }
 
 /*
@@ -186,7 +198,8 @@ static bool may_be_stand_in(const struct stat *old, const struct stat *set)
 	       repair_may_be_edited(old, set->st_mtim);
 }
 
-static enum access_rule choose_rule(const struct stat *old, const struct restore_evidence *e)
+static enum access_rule choose_rule(const struct stat *old, int old_fd,
+				    const struct restore_evidence *e)
 {
 	const bool is_missing = old->st_nlink == 0;
 
@@ -196,17 +209,15 @@ static enum access_rule choose_rule(const struct stat *old, const struct restore
 		return may_be_stand_in(old, e->set) ? RULE_CALLER_ONLY : RULE_INHERITED;
 	if (is_missing || old->st_uid != e->recorded->uid)
 		return RULE_RECORDED;
-	return (old->st_mode & 077 & ~allowed_mode(old, e->recorded)) != 0 ? RULE_NARROWED
-									   : RULE_INHERITED;
+	return is_more_open(old, old_fd, e->recorded) ? RULE_NARROWED : RULE_INHERITED;
 }
 
 int restore_access_apply(const struct file_replace *file, const char *path, const struct stat *old,
 			 const struct restore_evidence *evidence, struct err *err)
 {
 	const struct file_access caller = { .uid = geteuid(), .gid = getegid(), .mode = 0600 };
-	const enum access_rule rule = choose_rule(old, evidence);
-	const int old_fd =
-		rule == RULE_INHERITED || rule == RULE_NARROWED ? open_old(file, old) : -1;
+	const int old_fd = old->st_nlink > 0 ? open_old(file, old) : -1;
+	const enum access_rule rule = choose_rule(old, old_fd, evidence);
 	int r = 0;
 
 	switch (rule) {
@@ -214,10 +225,7 @@ int restore_access_apply(const struct file_replace *file, const char *path, cons
 		r = permissions_inherit(file->fd, file->dir_fd, file->name, old, true, err);
 		break;
 	case RULE_NARROWED:
-		set_access(file->fd, path,
-			   narrowed_access(old, old_fd < 0 || permissions_has_acl(old_fd),
-					   evidence->recorded),
-			   true);
+		set_access(file->fd, path, narrowed_access(old, old_fd, evidence->recorded), true);
 		break;
 	case RULE_RECORDED:
 		set_access(file->fd, path, *evidence->recorded, old->st_nlink > 0);
@@ -237,7 +245,7 @@ int restore_access_apply(const struct file_replace *file, const char *path, cons
 			warn(path, "cannot set the permissions of");
 		break;
 	}
-	if (r == 0 && old_fd >= 0)
+	if (r == 0 && old_fd >= 0 && (rule == RULE_INHERITED || rule == RULE_NARROWED))
 		copy_attributes(old_fd, file->fd, path);
 	(void)fd_close(old_fd); /* read-only descriptor */
 	return r;

@@ -15,7 +15,10 @@
 #include "integrity/scan/file_access.h"
 #include "os/file.h"
 
-/* What is known about the right permissions. The first of these that is not NULL is used. */
+/*
+ * What is known about the right permissions. The first of these that is not NULL is used. Their
+ * modes are plain (os/permissions.h).
+ */
 struct restore_evidence {
 	const struct file_access *recorded; /* in an archive: the access when the file was intact */
 	const struct stat *renamed; /* for a missing file: an identical one under another name */
@@ -34,7 +37,7 @@ int restore_access_apply(const struct file_replace *file, const char *path, cons
 
 /*
  * Restrict the mode of a recovery file so that it grants its group and others no more access than
- * each of `files`, whose contents it reveals. Log a warning on failure.
+ * each of `files`, whose contents it reveals and whose modes are plain. Log a warning on failure.
  */
 void restore_access_restrict(int fd, const char *path, const struct stat *files, size_t count);
 

@@ -88,7 +88,7 @@ bool hash_many_add(struct hash_many *m, struct hash_job *job)
 	if (m->buffer == NULL)
 		m->buffer = mem_alloc_aligned(ALIGNMENT,
 					      HASH_MANY_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
-	hash_source_set_identity(job, &f->before);
+	hash_source_set_identity(job, f->fd, &f->before);
 	job->size = 0;
 	f->is_long = f->before.st_size > SMALL_FILE_BYTES;
 	if (!f->is_long && !read_piece(m, f))

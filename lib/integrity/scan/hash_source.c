@@ -78,11 +78,11 @@ int hash_source_open_regular(const struct hash_job *job, struct stat *st)
 	return subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY | O_NONBLOCK);
 }
 
-void hash_source_set_identity(struct hash_job *job, const struct stat *st)
+void hash_source_set_identity(struct hash_job *job, int fd, const struct stat *st)
 {
 	job->device = st->st_dev;
 	job->inode = st->st_ino;
-	job->access = file_access_of(st);
+	job->access = file_access_read(fd, st);
 }
 
 void hash_source_prefetch(const struct hash_job *job)

@@ -58,7 +58,7 @@ int hash_source_open_regular(const struct hash_job *job, struct stat *st)
 uint64_t hash_source_disk_bytes(void);
 
 /* Record the file's device, inode and access in the job. */
-void hash_source_set_identity(struct hash_job *job, const struct stat *st);
+void hash_source_set_identity(struct hash_job *job, int fd, const struct stat *st);
 
 /*
  * Return 0 if the job may read a file of this type, or else -EINVAL with job->err set. For example,

@@ -7,6 +7,7 @@
  *		each), the mode (16 bits), the verification time (32 bits), the condition, the
  *		marks and the mount level (8 bits each), and a checksum
  *
+ * The mode has acl_rights (scan/file_access.h) in place of the set-ID and sticky bits.
  * A checksum is the low 32 bits of the XXH3 of the preceding bytes of the header or record.
  */
 #include "integrity/state/state_file.h"
@@ -30,6 +31,7 @@ enum {
 	FAILED_BIT = 0x40,
 	WRITTEN_BIT = 0x20,
 	OTHER_OWNER_BIT = 0x10,
+	ACL_RIGHTS_SHIFT = 9, /* within the mode */
 	BATCH_BYTES = 1024 * STATE_RECORD_BYTES
 };
 
@@ -131,6 +133,8 @@ static bool parse_record(const char *bytes, struct state_record *r)
 	r->stamp.access.uid = wire_u32(&w);
 	r->stamp.access.gid = wire_u32(&w);
 	r->stamp.access.mode = wire_u16(&w);
+	r->stamp.access.acl_rights = r->stamp.access.mode >> ACL_RIGHTS_SHIFT & 07;
+	r->stamp.access.mode &= S_IFMT | 0777;
 	r->verified_s = wire_u32(&w);
 	r->condition = wire_u8(&w);
 	r->is_denied = (r->condition & DENIED_BIT) != 0;
@@ -193,7 +197,8 @@ void state_file_write_record(struct out *out, const struct state_record *record)
 	wire_put_u64(&w, record->stamp.inode);
 	wire_put_u32(&w, record->stamp.access.uid);
 	wire_put_u32(&w, record->stamp.access.gid);
-	wire_put_u16(&w, record->stamp.access.mode);
+	wire_put_u16(&w, (uint16_t)(record->stamp.access.mode | record->stamp.access.acl_rights
+									<< ACL_RIGHTS_SHIFT));
 	wire_put_u32(&w, record->verified_s);
 	wire_put_u8(&w, (uint8_t)(record->condition | (record->is_denied != 0 ? DENIED_BIT : 0) |
 				  (record->stamp.has_failed ? FAILED_BIT : 0) |

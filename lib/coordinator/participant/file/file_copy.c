@@ -35,8 +35,7 @@ int file_copy_open_source(const char *path, struct stat *st, struct err *err)
 	}
 	/* A pipe's mode does not reflect how secret its data is. */
 	st->st_mode = S_ISREG(st->st_mode) ? st->st_mode & 0777 : 0600;
-	if (permissions_has_acl(fd))
-		st->st_mode = permissions_limit_group(st->st_mode);
+	st->st_mode = permissions_plain_mode(fd, st->st_mode);
 	return fd;
 }
 

@@ -44,7 +44,7 @@ struct file_copy {
  * If the target is a regular file, the copy inherits its permissions. Otherwise the copy gets the
  * source's mode without the set-ID and sticky bits, or 0600 if the source is not a regular file. In
  * that case, the group gets no more access than other users if the copy and the source have
- * different groups, or if either has an ACL. The options of the change override the mode and the
+ * different groups, or if the copy has an ACL. The options of the change override the mode and the
  * owner, and fail if they cannot be applied. Replacing a link or losing an attribute is logged.
  *
  * Return 0 or a negative errno, including:
