@@ -292,9 +292,10 @@ static int reload(void *arg, const void *values, struct err *err)
 	if (r == 0 && fresh.tls != NULL) {
 		tls_credentials_replace(s->tls, fresh.tls);
 		fresh.tls = NULL;
-		rpc_connection_close_revoked(&s->server);
 		http_server_close_revoked(s->http);
 	}
+	if (r == 0)
+		rpc_connection_close_revoked(&s->server);
 	serve_resources_release(&fresh);
 	return r;
 }

@@ -328,8 +328,10 @@ static void update_record(struct job_table *t, struct stored_job *out)
 static bool is_visible(const struct job_table *t, const struct job_info *info,
 		       const struct caller *caller)
 {
-	return strcmp(info->owner, caller->name) == 0 ||
-	       method_has_operator(methods_find(t->config.methods, span_str(info->method)), caller);
+	const struct method *m = methods_find(t->config.methods, span_str(info->method));
+
+	return method_has_operator(m, caller) ||
+	       (m != NULL && method_allows(m, caller) && strcmp(info->owner, caller->name) == 0);
 }
 
 /* Read a job, and return its position in the database, or 0 if the caller has no such job. */

@@ -144,7 +144,10 @@ void job_watch_resume(struct job_watch *w);
 /* End a subscription before its last callback. The job is not affected. Accepts NULL. */
 void job_watch_release(struct job_watch *w);
 
-/* --- Inspecting and canceling. A caller has its own jobs, and those of methods it operates. */
+/*
+ * --- Inspecting and canceling. A caller has its own jobs while their method allows it, and those
+ * of the methods that it operates.
+ */
 
 /*
  * Return false and set *why if the jobs cannot be read now, for example because another server has

@@ -376,6 +376,8 @@ void rpc_connection_check_all(struct rpc_server *s)
 
 void rpc_connection_close_revoked(struct rpc_server *s)
 {
-	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next)
+	for (struct rpc_connection *c = s->connections; c != NULL; c = c->next) {
+		job_calls_end_revoked(&c->job_calls);
 		call_link_check_peer(c->link);
+	}
 }

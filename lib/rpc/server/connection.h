@@ -60,7 +60,10 @@ void rpc_connection_finish_all(struct rpc_server *s);
  */
 void rpc_connection_check_all(struct rpc_server *s);
 
-/* Close all connections whose credential a reload has withdrawn, including idle ones. */
+/*
+ * Close all connections whose credential a reload has withdrawn, including idle ones, and detach
+ * callers from the jobs to which they have lost access.
+ */
 void rpc_connection_close_revoked(struct rpc_server *s);
 
 #endif

@@ -41,6 +41,7 @@ struct job_call {
 	struct job_calls *owner;
 	uint32_t number;
 	struct job_watch *watch; /* NULL while a submission is being collected */
+	char followed[JOB_ID_BYTES + 1]; /* the ID of the job that it follows, or empty */
 	int64_t credit[3]; /* output bytes that may still be sent, by stream */
 	struct buf submit, input; /* the payloads of SUBMIT and of INPUT */
 	struct job_upload upload;
@@ -321,6 +322,7 @@ static void follow(struct job_call *call, const struct job_info *job, uint64_t o
 					     .arg = call };
 
 	describe(call, job, offset);
+	memcpy(call->followed, job->id, sizeof(call->followed));
 	call->watch = job_table_follow(call->owner->server->jobs, job, offset, &calls);
 }
 
@@ -466,6 +468,20 @@ void job_calls_resume(struct job_calls *all)
 	for (struct job_call *call = all->first; call != NULL; call = call->next)
 		if (call->watch != NULL && has_room(call))
 			job_watch_resume(call->watch);
+}
+
+void job_calls_end_revoked(struct job_calls *all)
+{
+	struct job_info job;
+
+	for (struct job_call *next, *call = all->first; call != NULL; call = next) {
+		next = call->next;
+		if (call->followed[0] != '\0' &&
+		    !job_table_find(all->server->jobs, all->caller, span_str(call->followed), &job))
+			refuse_with(
+				call, CALL_DENIED,
+				"access to the job has been withdrawn; it may still be running");
+	}
 }
 
 void job_calls_release(struct job_calls *all)

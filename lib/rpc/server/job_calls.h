@@ -29,6 +29,9 @@ int job_calls_receive(struct job_calls *all, const struct call_frame *frame)
 /* Resume the output that was paused because the link was full. */
 void job_calls_resume(struct job_calls *all);
 
+/* Refuse the calls that follow a job to which the caller no longer has access. */
+void job_calls_end_revoked(struct job_calls *all);
+
 /* Free all calls without a response. A submission whose input is incomplete is discarded. */
 void job_calls_release(struct job_calls *all);
 

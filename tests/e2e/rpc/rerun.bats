@@ -65,7 +65,7 @@ fail_deploy()
 	run -3 rpc rerun -k ci.key "$server" "$own"
 	configure 'argument = v is v2' 'operator = key:ops'
 	reload
-	run -77 rpc rerun -k ci.key "$server" "$own"
+	run -66 rpc rerun -k ci.key "$server" "$own"
 	run -77 rpc rerun -k ops.key "$server" "$job"
 	[ "$(wc -l <runs)" = 3 ]
 }

@@ -177,3 +177,34 @@ serve_secrets()
 	log_has 'call: finished caller=key:ci .* status=3 '
 	[ "$(cat runs)" = same ]
 }
+
+@test "revocation: a caller that is no longer allowed loses access to its jobs" {
+	serve_keys
+	export RPC_KEY_FILE=old.key
+	job=$(send old running)
+	wait_until 30 test -s runs
+	rpc attach "$server" "$job" >attached 3>&- &
+	follower=$!
+	pids+=("$follower")
+	exec 8>go
+	echo before >&8
+	wait_until 30 test -s attached
+	sed -i 's/^allow = any/allow = key:another/' rpc.conf
+	reload
+	echo after >&8
+	exec 8>&-
+	rpc attach unix:socket "$job"
+	for verb in jobs attach cancel rerun; do
+		run -66 rpc "$verb" "$server" "$job"
+	done
+	run -66 rpc resolve "$server" "$job" 'done'
+	run -0 rpc jobs "$server"
+	assert_output_is ''
+	wait "$follower" || status=$?
+	assert_status 77
+	[ "$(cat attached)" = before ]
+
+	sed -i s/key:another/key:ci/ rpc.conf
+	reload
+	run -0 rpc attach "$server" "$job"
+}
