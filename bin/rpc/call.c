@@ -259,6 +259,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	code = targets_open(&c.targets, &c.config->target);
 	if (code == EXIT_YES)
 		code = targets_add(&c.targets, addresses);
+	if (code == EXIT_YES && c.config->via == NULL && c.targets.count != 1) {
+		log_error("cannot call %s: specify exactly one server; hint: call each by its own "
+			  "name, or use rpc fleet for all of them, or --via for any one",
+			  addresses);
+		code = EXIT_USAGE;
+	}
 	if (code == EXIT_YES)
 		code = call(&c, operands);
 	buf_release(&c.job_id);

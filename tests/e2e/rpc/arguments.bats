@@ -65,3 +65,21 @@ load ../../lib/rpc
 	END
 	[ ! -e ran ]
 }
+
+@test "rpc call: a list or range is refused as HOST, so that a transaction aborts" {
+	for name in a1 a2; do
+		mkdir "$name.d"
+		offer files "tpc-coord file-hook $name.d" 'argument = verb any' 'argument = id? any'
+		server=unix:$name serve -m 'mark=touch ran'
+	done
+	echo new >new
+	printf '%s\n' 'app@hosts remote-file:rpc call {} files' '  put x new' >plan
+	for hosts in 'unix:a[1-2]' unix:a1,unix:a2; do
+		echo "$hosts" >hosts
+		run -1 tpc-coord run --log tpc plan
+		assert_output_has 'exactly one server'
+		run -64 rpc call --no-input "$hosts" mark
+		run -64 rpc call --no-input --detach "$hosts" mark
+	done
+	[ -z "$(find . -name ran -o -name x)" ]
+}
