@@ -57,7 +57,7 @@ static enum exit_code prepare_input(struct invocation *in, char *const *args)
 {
 	const struct run_config *c = in->config;
 	struct buf input;
-	enum exit_code code = command_read_input(&c->command, &input);
+	enum exit_code code = command_read_input(&c->command, c->is_quiet, &input);
 
 	in->print = command_fingerprint(args, c->match, buf_span(&input));
 	if (c->text != NULL)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/row.h"
+#include "cli/stdin_wait.h"
 #include "os/log.h"
 #include "os/terminal.h"
 #include "rpc/client/retry.h"
@@ -47,7 +48,7 @@ static const struct opt options[] = {
 	  .help = "do not read standard input" },
 	{ .name = "quiet", .letter = 'q', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct call_config, is_quiet),
-	  .help = "do not warn when a stored result is replayed" },
+	  .help = "do not warn of a replayed result or of a wait for input" },
 	{ .name = NULL },
 };
 /* clang-format on */
@@ -60,6 +61,8 @@ struct call_context {
 	struct targets targets;
 	struct retry *retry; /* NULL once the call has ended */
 	struct stdin_reader *input; /* NULL with --no-input, or after the end of input */
+	struct loop_timer *idle; /* reports a wait for input */
+	bool reports_wait;
 	int signal_number; /* the termination signal received, or 0 */
 	bool has_input_failed;
 	enum exit_code code;
@@ -93,12 +96,24 @@ static void on_job_id(void *arg, int stream, struct span piece)
 	buf_add(&c->job_id, piece);
 }
 
+static void on_idle(void *arg)
+{
+	struct call_context *c = arg;
+
+	if (c->input == NULL || retry_room(c->retry) == 0)
+		return;
+	log_warning(STDIN_WAIT_NOTICE "; hint: if it needs no input, use --no-input");
+	c->reports_wait = false;
+}
+
 static void want_input(void *arg)
 {
 	struct call_context *c = arg;
 
 	if (c->input != NULL)
 		stdin_reader_request(c->input, retry_room(c->retry));
+	if (c->reports_wait)
+		loop_timer_set(c->idle, loop_now_ms(c->targets.loop) + STDIN_WAIT_MS);
 }
 
 /* After a read error the command must not see an end of input, so it is cancelled instead. */
@@ -223,6 +238,8 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 					     .arg = c };
 
 	c->method = words.items[0];
+	c->idle = loop_timer_new(loop, on_idle, c);
+	c->reports_wait = (is_detached || retry.hashes_input) && !c->config->is_quiet;
 	c->retry = retry_start(&retry, &events);
 	if (c->config->has_no_input ||
 	    ((is_detached || retry.hashes_input) && isatty(STDIN_FILENO))) {
@@ -235,6 +252,7 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 	loop_signal(loop, SIGTERM, on_terminate, c);
 	(void)loop_run(loop);
 	retry_free(c->retry);
+	loop_timer_free(c->idle);
 	stdin_reader_free(c->input);
 	return c->signal_number == 0 ? c->code : (enum exit_code)(128 + c->signal_number);
 }

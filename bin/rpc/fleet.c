@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/stdin_wait.h"
 #include "daemon/run.h"
 #include "os/fd.h"
 #include "os/file.h"
@@ -128,11 +129,8 @@ static enum exit_code check_usage(const struct fleet_config *c, const char *host
 static enum exit_code read_file(const char *path, struct buf *text)
 {
 	struct err err;
-	int r;
+	int r = strcmp(path, "-") == 0 ? stdin_wait_read(text, &err) : file_read(path, text, &err);
 
-	if (strcmp(path, "-") == 0)
-		log_if_stdin_is_terminal();
-	r = file_read(path, text, &err);
 	if (r == 0)
 		return EXIT_YES;
 	log_error("cannot read %s: %s", path, err.text);

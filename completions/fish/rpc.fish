@@ -47,7 +47,7 @@ complete -c rpc -n '__rpc_types call -ge 0' -s i -l id -x -d 'idempotency key: r
 complete -c rpc -n '__rpc_types call -ge 0' -l detach -d 'run the command as a job, and print its ID without waiting'
 complete -c rpc -n '__rpc_types call -ge 0' -s r -l retries -x -d 'maximum number of retries, made only when safe (default: 2)'
 complete -c rpc -n '__rpc_types call -ge 0' -l no-input -d 'do not read standard input'
-complete -c rpc -n '__rpc_types call -ge 0' -s q -l quiet -d 'do not warn when a stored result is replayed'
+complete -c rpc -n '__rpc_types call -ge 0' -s q -l quiet -d 'do not warn of a replayed result or of a wait for input'
 complete -c rpc -n '__rpc_types call -ge 0' -l help -d 'show this help'
 complete -c rpc -n '__rpc_types call -ge 0' -l version -d 'show the version'
 complete -c rpc -n '__rpc_types fleet -ge 0 "*" --jobs --batch --max-failures --host-timeout --input --output-dir --max-file-size --retry-file --id -i --retries -r --timeout -t --key-file -k --tls-ca --tls-cert --tls-key --tls-crl' -F

@@ -13,6 +13,7 @@
 
 #include "base/backoff.h"
 #include "base/num.h"
+#include "cli/stdin_wait.h"
 #include "codec/hash/xxh.h"
 #include "os/clock.h"
 #include "os/fd.h"
@@ -91,15 +92,15 @@ static int replace_input(struct span bytes)
 	return r;
 }
 
-enum exit_code command_read_input(const struct command_options *o, struct buf *input)
+enum exit_code command_read_input(const struct command_options *o, bool is_quiet, struct buf *input)
 {
 	int r;
 
 	buf_init(input, INPUT_BYTES);
 	if (!o->reads_input)
 		return EXIT_YES;
-	log_if_stdin_is_terminal();
-	r = file_read_fd(STDIN_FILENO, input, NULL);
+	r = is_quiet && !isatty(STDERR_FILENO) ? file_read_fd(STDIN_FILENO, input, NULL)
+					       : stdin_wait_read(input, NULL);
 	if (r == -EMSGSIZE) {
 		log_error("the input of --stdin exceeds 64M; hint: redirect the input from a file, "
 			  "without --stdin");

@@ -81,9 +81,11 @@ bool command_options_retry_on(const struct command_options *o, unsigned code);
 
 /*
  * For --stdin, read standard input into *input, and replace it with a file that has those bytes.
+ * Report a wait for input; if is_quiet, only to a terminal.
  * Log any failure, and return the exit status. The caller releases *input in any case.
  */
-enum exit_code command_read_input(const struct command_options *o, struct buf *input);
+enum exit_code command_read_input(const struct command_options *o, bool is_quiet,
+				  struct buf *input);
 
 enum command_input {
 	COMMAND_INPUT_REPEATABLE, /* not a pipe or a socket, or one that is empty and closed */

@@ -266,7 +266,7 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	(void)out; /* the run must learn whether the value was delivered */
 	farewell.name = span_str(line.name);
 	if (code == EXIT_YES)
-		code = refusal_check(&line) ? command_read_input(&s.config->command, &input)
+		code = refusal_check(&line) ? command_read_input(&s.config->command, true, &input)
 					    : EXIT_USAGE;
 	if (code == EXIT_YES)
 		code = refusal_check_text(&line, buf_span(&input))

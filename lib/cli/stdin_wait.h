@@ -1,0 +1,20 @@
+/*
+ * Reports the wait of a tool that starts a command only after the end of standard input. A pipe
+ * that is inherited from ssh or a CI runner may never end, and the tool would appear to hang.
+ */
+#ifndef CLI_STDIN_WAIT_H
+#define CLI_STDIN_WAIT_H
+
+#include "base/buf.h"
+#include "base/err.h"
+
+#define STDIN_WAIT_NOTICE "waiting for the end of standard input before starting the command"
+
+enum {
+	STDIN_WAIT_MS = 3000 /* input that is idle for this long is reported */
+};
+
+/* Like file_read for "-", but warn once if the input is idle or a terminal. */
+int stdin_wait_read(struct buf *b, struct err *err) __attribute__((warn_unused_result));
+
+#endif
