@@ -163,7 +163,7 @@ complete -c tpc-coord -n '__tpc_coord_types forget -ge 0' -l tls-key -r -F -d 'p
 complete -c tpc-coord -n '__tpc_coord_types forget -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c tpc-coord -n '__tpc_coord_types forget -ge 0' -l help -d 'show this help'
 complete -c tpc-coord -n '__tpc_coord_types forget -ge 0' -l version -d 'show the version'
-complete -c tpc-coord -n '__tpc_coord_types orphans -ge 0' -l older -x -d 'report transactions that are unfinished after this time (default: 5m)'
+complete -c tpc-coord -n '__tpc_coord_types orphans -ge 0' -l older -x -d 'report transactions and branches older than this (default: 5m)'
 complete -c tpc-coord -n '__tpc_coord_types orphans -ge 0' -l list -d 'print each orphaned branch and its participant instead of a summary'
 complete -c tpc-coord -n '__tpc_coord_types orphans -ge 0' -s t -l timeout -x -d 'timeout for each participant (default: 5s)'
 complete -c tpc-coord -n '__tpc_coord_types orphans -ge 0' -l log -x -a '(__fish_complete_directories)' -d 'directory of the decision logs'

@@ -1,8 +1,6 @@
 /*
  * tpc-coord orphans: a Nagios plugin that reports stuck transactions and orphaned branches.
  */
-#include <errno.h>
-
 #include "base/buf.h"
 #include "base/limit.h"
 #include "base/mem.h"
@@ -36,7 +34,7 @@ static struct orphans_config config = { .timeout_ms = 5000, .older_ms = 300000 }
 static const struct opt options[] = {
 	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
 	  .offset = offsetof(struct orphans_config, older_ms),
-	  .help = "report transactions that are unfinished after this time (default: 5m)" },
+	  .help = "report transactions and branches older than this (default: 5m)" },
 	{ .name = "list", .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct orphans_config, is_plain),
 	  .help = "print each orphaned branch and its participant instead of a summary" },
@@ -51,7 +49,8 @@ static const struct opt options[] = {
 /* clang-format on */
 
 struct counts {
-	size_t late, mixed, unknown, foreign, unreachable;
+	uint64_t older_ms; /* the age from which a transaction or a foreign branch is late */
+	size_t late, mixed, unknown, foreign, late_foreign, unreachable;
 	size_t named;
 	bool is_store_empty;
 	struct buf names;
@@ -67,15 +66,21 @@ static void add_name(struct counts *c, struct span name)
 	}
 }
 
-static void count_transactions(const struct inspection *s, uint64_t older_ms, struct counts *c)
+/* A start in the future, by the clock of another host, counts as the present. */
+static bool is_old(const struct counts *c, uint64_t begun_ms)
 {
 	uint64_t now_ms = clock_wall_ms();
 
+	return (now_ms > begun_ms ? now_ms - begun_ms : 0) >= c->older_ms;
+}
+
+static void count_transactions(const struct inspection *s, struct counts *c)
+{
 	for (size_t i = 0; i < s->count; i++) {
 		const struct txn_entry *t = txn_table_first(decision_log_table(s->logs[i].log));
 
 		for (; t != NULL; t = txn_table_next(t)) {
-			bool is_late = !t->is_ended && t->description.begun_ms + older_ms < now_ms;
+			bool is_late = !t->is_ended && is_old(c, t->description.begun_ms);
 
 			c->mixed += t->is_mixed;
 			c->late += is_late;
@@ -89,7 +94,7 @@ enum owner {
 	OWNER_KNOWN, /* it belongs to an unfinished transaction */
 	OWNER_ENDED, /* it reappeared after its transaction ended; recover will resolve it */
 	OWNER_LOST, /* it was created from this log directory, but its decision is unknown */
-	OWNER_OTHER /* it belongs to an unrelated coordinator */
+	OWNER_OTHER /* it belongs to another log, whose coordinator may be alive or lost */
 };
 
 static enum owner owner_of(const struct inspection *s, struct span id)
@@ -120,7 +125,7 @@ static enum owner owner_of(const struct inspection *s, struct span id)
 	return OWNER_LOST;
 }
 
-static void write_branch(struct span id, struct span address, struct out *out)
+static void write_branch(struct span id, struct span address, bool is_foreign, struct out *out)
 {
 	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
@@ -128,6 +133,8 @@ static void write_branch(struct span id, struct span address, struct out *out)
 	out_add(out, id);
 	out_char(out, '\t');
 	out_add(out, buf_span(&shown));
+	if (is_foreign)
+		out_add(out, SPAN_LITERAL("\tother-log"));
 	out_char(out, '\n');
 	buf_release(&shown);
 }
@@ -136,13 +143,18 @@ static void write_branch(struct span id, struct span address, struct out *out)
 static void count_branch(const struct tree_node *branch, enum owner owner, struct counts *c,
 			 struct out *list)
 {
+	struct branch_id id;
+	bool is_late_foreign = owner == OWNER_OTHER && branch_id_read(tree_key(branch), &id) &&
+			       is_old(c, id.begun_s * 1000);
+
+	c->late_foreign += is_late_foreign;
 	c->foreign += owner == OWNER_OTHER;
-	c->late += owner == OWNER_ENDED;
+	c->late += owner == OWNER_ENDED || is_late_foreign;
 	c->unknown += owner == OWNER_LOST;
-	if (owner == OWNER_ENDED || owner == OWNER_LOST)
+	if (owner == OWNER_ENDED || owner == OWNER_LOST || is_late_foreign)
 		add_name(c, tree_key(branch));
-	if (owner == OWNER_LOST && list != NULL)
-		write_branch(tree_key(branch), span_str(branch->value), list);
+	if ((owner == OWNER_LOST || is_late_foreign) && list != NULL)
+		write_branch(tree_key(branch), span_str(branch->value), is_late_foreign, list);
 }
 
 static void count_branches(const struct inspection *s, struct counts *c, struct out *list)
@@ -161,6 +173,14 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 			  s->logs[i].number);
 		c->unreachable++;
 	}
+}
+
+static void warn_foreign(const struct counts *c)
+{
+	if (c->late_foreign > 0)
+		log_warning("branches of other logs, whose coordinators may still commit them: "
+			    "%zu; hint: see BRANCHES OF OTHER LOGS in tpc-coord-recover(1)",
+			    c->late_foreign);
 }
 
 static enum exit_code summarize(const struct counts *c, struct out *out)
@@ -196,24 +216,20 @@ static enum exit_code report_unknown(const char *why, struct out *out)
 static enum exit_code check_logs(const struct orphans_config *c, struct opt_operands addresses,
 				 struct out *out)
 {
-	struct counts counts = { .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
+	struct counts counts = { .older_ms = c->older_ms,
+				 .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
 	enum exit_code code;
 	struct inspection s;
 	struct err err;
 	int r = inspect_logs(&s, c->log, addresses.items, c->timeout_ms, &err);
 
-	if (r == -ENOENT && addresses.items[0] != NULL) {
-		struct err cause = err;
-
-		(void)err_set(&err, 0, "%s; hint: if the log is lost, create the directory again",
-			      cause.text);
-	}
 	if (r < 0)
 		return report_unknown(err.text, out);
-	count_transactions(&s, c->older_ms, &counts);
+	count_transactions(&s, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
 	code = c->is_plain ? EXIT_YES : summarize(&counts, out);
 	inspection_warn_unreachable(&s);
+	warn_foreign(&counts);
 	buf_release(&counts.names);
 	inspection_release(&s);
 	return code;
@@ -221,16 +237,14 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 
 /* --- The transactions in a store. */
 
-static void count_stored(const struct store_view *v, uint64_t older_ms, struct counts *c)
+static void count_stored(const struct store_view *v, struct counts *c)
 {
-	uint64_t now_ms = clock_wall_ms();
-
 	for (struct tree_node *n = tree_first(&v->transactions); n != NULL; n = tree_next(n)) {
 		const struct stored_transaction *t = n->value;
 		bool is_mixed = t->record.outcome.is_mixed;
 
 		if (!stored_transaction_is_pending(t) ||
-		    (!is_mixed && t->description.begun_ms + older_ms >= now_ms))
+		    (!is_mixed && !is_old(c, t->description.begun_ms)))
 			continue;
 		c->mixed += is_mixed;
 		c->late += !is_mixed;
@@ -299,7 +313,8 @@ static enum exit_code count_stored_branches(const struct orphans_config *c, stru
 static enum exit_code check_store(const struct orphans_config *c, struct opt_operands operands,
 				  struct out *out)
 {
-	struct counts counts = { .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
+	struct counts counts = { .older_ms = c->older_ms,
+				 .names = BUF_INIT(LIMIT_LOG_LINE_BYTES / 2) };
 	struct tree addresses = TREE_INIT;
 	struct store_view view;
 	enum exit_code code = store_view_open(&view, c->store, c->tls);
@@ -317,7 +332,7 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 		mem_free(address);
 	}
 	if (code == EXIT_YES) {
-		count_stored(&view, c->older_ms, &counts);
+		count_stored(&view, &counts);
 		store_view_add_addresses(&view, &addresses);
 		code = count_stored_branches(c, &view, &addresses, &counts,
 					     c->is_plain ? out : NULL);
@@ -326,6 +341,7 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 		code = report_unknown(view.err.text, out);
 	else if (!c->is_plain)
 		code = summarize(&counts, out);
+	warn_foreign(&counts);
 	buf_release(&counts.names);
 	tree_release(&addresses);
 	store_view_release(&view);

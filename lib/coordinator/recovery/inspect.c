@@ -165,10 +165,9 @@ int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, 
 				  .timelines = TREE_INIT };
 	if (r == 0) {
 		s->next_ms = log_directory_next_recovery(&directory);
-	} else if (r == -ENOENT && addresses != NULL && addresses[0] != NULL &&
-		   log_directory_check(directory.dir, NULL) == 0) {
+	} else if (r == -ENOENT && addresses != NULL && addresses[0] != NULL) {
 		/* The path of the directory still identifies the branches of its lost logs. */
-		log_warning("%s has no log; looking for branches that were created from it",
+		log_warning("%s has no log; querying only the specified participants",
 			    directory.dir);
 		s->unreadable++;
 		r = 0;

@@ -34,11 +34,11 @@ struct inspection {
 /*
  * Read the logs in dir, and list the branches of their participants and of `addresses`, an optional
  * NULL-terminated array. This blocks for up to timeout_ms; with 0, no participant is queried.
- * Return 0, -ENOENT if the directory does not exist, or another negative errno. Unreadable logs and
+ * Return 0, -ENOENT if the directory has no log, or another negative errno. Unreadable logs and
  * unreachable participants are not errors; they are recorded in s. A NULL dir selects the default
  * directory. After success, call inspection_release.
  *
- * An empty directory counts as an unreadable log if there are addresses, and is -ENOENT otherwise.
+ * If there are addresses, a missing or empty directory counts as an unreadable log instead.
  */
 int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
 		 struct err *err) __attribute__((warn_unused_result));

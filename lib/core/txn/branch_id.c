@@ -37,9 +37,9 @@ void branch_id_write(const struct branch_id *id, char text[static BRANCH_ID_BYTE
 	assert(branch_gid_is_valid(id->gid));
 	assert(id->epoch <= UINT32_MAX);
 	(void)snprintf(text, BRANCH_ID_BYTES + 1,
-		       "tpc.%016" PRIx64 ".%" PRIu64 ".%" PRIu64 ".%" PRIu32 ".%.*s",
-		       id->coordinator, id->epoch, id->expires_s, id->number, (int)id->gid.len,
-		       id->gid.data);
+		       "tpc.%016" PRIx64 ".%" PRIu64 ".%" PRIu64 ".%" PRIu64 ".%" PRIu32 ".%.*s",
+		       id->coordinator, id->epoch, id->begun_s, id->expires_s, id->number,
+		       (int)id->gid.len, id->gid.data);
 }
 
 void branch_id_write_transaction(const struct branch_id *id, char text[static BRANCH_ID_BYTES + 1])
@@ -69,6 +69,8 @@ bool branch_id_read(struct span text, struct branch_id *out)
 	    hex_number(part, &id.coordinator) < 0)
 		return false;
 	if (!span_cut(&rest, '.', &part) || num_parse(part, 0, UINT32_MAX, &id.epoch) < 0)
+		return false;
+	if (!span_cut(&rest, '.', &part) || num_parse(part, 0, UINT64_MAX, &id.begun_s) < 0)
 		return false;
 	if (!span_cut(&rest, '.', &part) || num_parse(part, 0, UINT64_MAX, &id.expires_s) < 0)
 		return false;

@@ -1,7 +1,7 @@
 /*
  * Formats and parses branch IDs, the names under which participants know their branches:
  *
- *	tpc.COORDINATOR.EPOCH.EXPIRES.NUMBER.GID
+ *	tpc.COORDINATOR.EPOCH.BEGUN.EXPIRES.NUMBER.GID
  *
  * The parts are the fields of struct branch_id. COORDINATOR has 16 hexadecimal digits, and the
  * other numbers are decimal. This module does no I/O.
@@ -23,6 +23,7 @@ enum {
 struct branch_id {
 	uint64_t coordinator; /* ID of the coordinator that owns the branch */
 	uint64_t epoch; /* the run of the coordinator that created the branch; up to UINT32_MAX */
+	uint64_t begun_s; /* start of the transaction, in seconds since 1970 */
 	uint64_t expires_s; /* end of the decision's retention period, in seconds since 1970 */
 	uint32_t number; /* index of the branch in its transaction */
 	struct span gid; /* not owned */

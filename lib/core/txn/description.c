@@ -27,6 +27,7 @@ struct branch_id txn_description_branch(const struct txn_description *d, uint64_
 {
 	return (struct branch_id){ .coordinator = coordinator,
 				   .epoch = d->epoch,
+				   .begun_s = d->begun_ms / 1000,
 				   .expires_s = (d->begun_ms + d->retain_ms) / 1000,
 				   .number = number,
 				   .gid = d->gid };
@@ -36,8 +37,8 @@ bool txn_description_has_branch(const struct txn_description *d, const struct br
 {
 	const struct branch_id own = txn_description_branch(d, id->coordinator, id->number);
 
-	return id->number < d->count && own.epoch == id->epoch && own.expires_s == id->expires_s &&
-	       span_equal(own.gid, id->gid);
+	return id->number < d->count && own.epoch == id->epoch && own.begun_s == id->begun_s &&
+	       own.expires_s == id->expires_s && span_equal(own.gid, id->gid);
 }
 
 void txn_description_copy(struct txn_description *to, const struct txn_description *from)

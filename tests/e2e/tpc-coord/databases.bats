@@ -164,7 +164,7 @@ run_plan()
 }
 
 @test "tpc-coord: a wrong database or a user without privileges is a no vote" {
-	local id=tpc.0123456789abcdef.1.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
+	local id=tpc.0123456789abcdef.1.1.1.0.x other=${pg_address/dbname=postgres/dbname=template1}
 	local work='update account set balance = 0'
 
 	pg 'create role guest login'
@@ -480,7 +480,7 @@ next_id()
 	local -a part
 
 	IFS=. read -ra part <<<"$in_ledger"
-	echo "tpc.${part[1]}.$((part[2] + 1)).$((2000000000 + 30 * 86400)).$1.$2"
+	echo "tpc.${part[1]}.$((part[2] + 1)).2000000000.$((2000000000 + 30 * 86400)).$1.$2"
 }
 
 # The name of a branch contains a time, so it is predictable only while the clock stands still.

@@ -202,8 +202,10 @@ check_mixed()
 		expect 1 resolve --reason test --at "$pg_address" "$branch" abort
 		assert_stderr_has 'another store or namespace'
 	done
-	expect 0 orphans -t 60
+	expect 0 orphans -t 60 --older 2h
 	assert_output_has 'foreign=2'
+	expect 1 orphans -t 60
+	assert_output_has '2 late'
 	HOLDFAST_STORE=$production expect 0 recover --log other
 	has 998 1002
 }
@@ -298,8 +300,8 @@ check_mixed()
 
 	DIE_BEFORE='COMMIT PREPARED' LD_PRELOAD=$PWD/die_at.so run -137 tpc-coord run --log log plan
 	rm -r log
-	run -3 tpc-coord orphans --list --log log "$pg_address" "$my_address"
-	assert_output_has 'create the directory again'
+	run -1 tpc-coord orphans -t 60 --older 0s --log elsewhere "$pg_address" "$my_address"
+	assert_output_has 'TPC WARNING'
 	mkdir log
 	run -3 tpc-coord orphans --log log
 	tpc-coord orphans --list -t 60 --log log "$pg_address" "$my_address" >branches

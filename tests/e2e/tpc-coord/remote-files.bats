@@ -5,7 +5,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 
-ID=tpc.0123456789abcdef.1.1.0.x
+ID=tpc.0123456789abcdef.1.1.1.0.x
 
 setup()
 {
@@ -155,7 +155,7 @@ roll_out()
 
 @test "tpc-coord: file-hook deletes only old records" {
 	capture 'put conf source'
-	future=tpc.0123456789abcdef.1.99999999999.0.x
+	future=tpc.0123456789abcdef.1.1.99999999999.0.x
 	for id in $ID $future; do tpc-coord file-hook a rollback "$id"; done
 	touch -d '31 days ago' a/.tpc/.calls/*
 	tpc-coord file-hook a rollback $ID-recent

@@ -410,10 +410,10 @@ has_prepared()
 	plan credit shop "$my_address" "$credit"
 	plan both ledger "$pg_address" "$debit" shop "$my_address" "$credit"
 	start_serve --log log 2>serve.log
-	tpc-coord begin --log log --gid holder --timeout 10m both
-	assert_blocked 75 'participant 1 of the tpc-coord transaction holder (ses' debit
+	tpc-coord begin --log log --gid holder-with-a-long-name --timeout 10m both
+	assert_blocked 75 '1 of the tpc-coord transaction holder-with-a-long-name (ses' debit
 	assert_blocked 75 'blocked by another client (session ' credit
-	tpc-coord abort --log log holder
+	tpc-coord abort --log log holder-with-a-long-name
 }
 
 @test "tpc-coord --lock-timeout: names a prepared transaction that blocks" {

@@ -250,7 +250,7 @@ is_stopped()
 }
 
 @test "tpc-coord --store: a writer to the store cannot make recover run a program" {
-	local key=holdfast/tpc/begun/tpc.0000000000000001.1.0.0.x address=exec:$PWD/evil
+	local key=holdfast/tpc/begun/tpc.0000000000000001.1.0.0.0.x address=exec:$PWD/evil
 
 	printf '#!/bin/sh\ntouch "%s/ran"\n' "$PWD" >evil
 	chmod +x evil

@@ -65,7 +65,7 @@ forge()
 		field "$2"
 		field ''
 		field ''
-	} | paxosctl put -s "$store_url" holdfast/tpc/begun/tpc.0000000000000001.0.0.0.x
+	} | paxosctl put -s "$store_url" holdfast/tpc/begun/tpc.0000000000000001.0.0.0.0.x
 }
 
 @test "tpc-coord --store: an unlisted participant in the store is reported, and not contacted" {

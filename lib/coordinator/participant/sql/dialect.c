@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "codec/hash/xxh.h"
-#include "codec/hex.h"
+#include "core/txn/branch_id.h"
 
 #include "base/banned.h"
 
@@ -34,13 +34,16 @@ static void write_name(const struct dialect *d, struct span id, struct buf *out)
 
 void dialect_tag(const char *id, char tag[static DIALECT_TAG_BYTES + 1])
 {
-	uint64_t hash;
+	char shortened[BRANCH_ID_BYTES + 1];
+	struct branch_id branch;
 
+	if (strlen(id) > DIALECT_TAG_BYTES && branch_id_read(span_str(id), &branch)) {
+		branch.coordinator = xxh3(span_str(id), 0);
+		branch.epoch = branch.begun_s = branch.expires_s = 0;
+		branch_id_write(&branch, shortened);
+		id = shortened;
+	}
 	(void)snprintf(tag, DIALECT_TAG_BYTES + 1, "%.*s", DIALECT_TAG_BYTES, id);
-	if (strlen(id) <= DIALECT_TAG_BYTES)
-		return;
-	hash = xxh3(span_str(id), 0);
-	hex_encode(span_of(&hash, sizeof(hash)), tag + DIALECT_TAG_BYTES - DIALECT_TAG_HASH_DIGITS);
 }
 
 static void write_tag(const char *id, struct buf *out)

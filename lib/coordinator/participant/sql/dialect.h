@@ -18,7 +18,6 @@
 #define DIALECT_STALLED "stalled"
 
 enum {
-	DIALECT_TAG_HASH_DIGITS = 16,
 	DIALECT_TAG_BYTES = 63 /* longest tag that both servers preserve */
 };
 
@@ -93,7 +92,10 @@ struct dialect_values {
 	const char *id, *changes; /* id expands % and #; changes expands $; neither is escaped */
 };
 
-/* Write the tag of a branch's session: its ID, or if that is too long, a prefix and a hash. */
+/*
+ * Write the tag of a branch's session, which is its ID if that fits. Otherwise the tag has the form
+ * of an ID, with a hash as the coordinator, the branch's number, and as much of its GID as fits.
+ */
 void dialect_tag(const char *id, char tag[static DIALECT_TAG_BYTES + 1]);
 
 /* Expand a template and append the result to `out`. */

@@ -123,9 +123,7 @@ static bool is_sibling(const struct lock_wait *w, uint32_t number, const char *n
 static void describe_branch(struct lock_wait *w, const struct branch_id *id, struct buf *text)
 {
 	const struct blocker *b = &w->blocker;
-	size_t size = id->gid.len;
-	bool may_be_cut = w->dialect->kind == SQL_TEXT_POSTGRES && b->session != 0 &&
-			  strlen(b->name) == DIALECT_TAG_BYTES && size > DIALECT_TAG_HASH_DIGITS;
+	bool may_be_cut = id->begun_s == 0 && strlen(b->name) == DIALECT_TAG_BYTES;
 
 	w->is_own_transaction = is_sibling(w, id->number, b->name);
 	buf_addf(text, "participant %" PRIu32 " of ", id->number + 1);
@@ -135,9 +133,8 @@ static void describe_branch(struct lock_wait *w, const struct branch_id *id, str
 			  "the same rows to one participant";
 		return;
 	}
-	size -= may_be_cut ? DIALECT_TAG_HASH_DIGITS : 0;
 	buf_addf(text, "the %stpc-coord transaction %.*s%s", b->session == 0 ? "prepared " : "",
-		 (int)size, id->gid.data, may_be_cut ? "..." : "");
+		 (int)id->gid.len, id->gid.data, may_be_cut ? "..." : "");
 	if (b->session == 0)
 		w->hint = "if its coordinator has died, run tpc-coord recover";
 }

@@ -231,7 +231,8 @@ static void test_decision__a_mixed_outcome_is_kept_until_it_is_forgotten(void **
 	end(&w, &a, (struct decision_outcome){ .is_commit = true }); /* a host that saw no fault */
 	assert_int_equal(mixed(&w), 1);
 	assert_int_equal(lease_of(&w, "holdfast/tpc/name/a"), 0);
-	assert_int_equal(lease_of(&w, "holdfast/tpc/mixed/tpc.0000000000000001.0.2592000.0.a"), 0);
+	assert_int_equal(lease_of(&w, "holdfast/tpc/mixed/tpc.0000000000000001.0.0.2592000.0.a"),
+			 0);
 	assert_int_equal(decision_read(w.store, &a.id, &w.record, NULL), STORE_DONE);
 	assert_true(span_equal(buf_span(&w.record.reason), a.txn.reason));
 

@@ -264,6 +264,7 @@ static void test_branch_id__only_the_canonical_form_is_parsed(void **state)
 {
 	struct branch_id id = { .coordinator = 0x1a2b,
 				.epoch = 12,
+				.begun_s = 1700000000,
 				.expires_s = 1800000000,
 				.number = 3,
 				.gid = SPAN_LITERAL("pay.4711") },
@@ -272,14 +273,15 @@ static void test_branch_id__only_the_canonical_form_is_parsed(void **state)
 
 	(void)state;
 	branch_id_write(&id, text);
-	assert_string_equal(text, "tpc.0000000000001a2b.12.1800000000.3.pay.4711");
+	assert_string_equal(text, "tpc.0000000000001a2b.12.1700000000.1800000000.3.pay.4711");
 	branch_id_prefix(0x1a2b, prefix);
 	assert_true(span_starts(span_str(text), span_str(prefix)));
 	assert_true(branch_id_read(span_str(text), &again));
 	assert_true(again.coordinator == 0x1a2b && again.epoch == 12 && again.number == 3);
+	assert_true(again.begun_s == id.begun_s && again.expires_s == id.expires_s);
 	assert_span(again.gid, "pay.4711");
-	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001a2b.012.7.3.x"), &again));
-	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001a2b.12.7.3."), &again));
-	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001A2B.12.7.3.x"), &again));
+	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001a2b.012.5.7.3.x"), &again));
+	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001a2b.12.5.7.3."), &again));
+	assert_false(branch_id_read(SPAN_LITERAL("tpc.0000000000001A2B.12.5.7.3.x"), &again));
 	assert_false(branch_id_read(SPAN_LITERAL("xxx.0000000000001a2b.12.3.x"), &again));
 }

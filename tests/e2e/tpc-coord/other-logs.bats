@@ -1,0 +1,58 @@
+#!/usr/bin/env bats
+# What an operator is told after a coordinator's log or a participant is permanently lost.
+# shellcheck disable=SC2154 # set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup()
+{
+	setup_directory
+	mkdir site
+	echo new >source
+	printf 'web file:site\n\tput page source\n' >plan
+}
+
+teardown()
+{
+	end_jobs
+}
+
+# Leave a prepared branch in site, which began an hour ago in a log that is gone. Set $branch.
+lose_coordinator()
+{
+	compile_preload old_clock
+	touch old
+	cat >hook <<-'END'
+		#!/bin/sh
+		[ "$1" = prepare ] || exec echo 'tpc-answer: unsupported'
+		exec tail -s 0.02 --pid $PPID -f /dev/null
+	END
+	chmod +x hook
+	echo 'pause exec:./hook' | cat plan - >paused
+	OLD_CLOCK=$PWD/old LD_PRELOAD=$PWD/old_clock.so \
+		tpc-coord run --log lost --gid x --retain 90d -t 10m paused 3>&- &
+	wait_until 60 compgen -G 'site/.tpc/tpc.*.x'
+	kill -KILL $!
+	wait $! || :
+	rm -r lost
+	branch=$(ls site/.tpc)
+}
+
+@test "tpc-coord: orphans warns about an old branch of another log, and recover leaves it" {
+	tpc-coord run --log log plan
+	lose_coordinator
+	tpc-coord recover --log log
+	tpc-coord orphans -t 60 --log log --older 2h
+	run_tool tpc-coord orphans -t 60 --log log
+	assert_status 1
+	assert_output_has "$branch"
+	for log in log missing; do
+		run_tool tpc-coord orphans -t 60 --log $log --list file:site
+		[[ $output == "$branch"$'\tfile:'*$'/site\tother-log' ]] || fail "$(show_run)"
+		assert_stderr_has 'may still commit'
+	done
+	tpc-coord resolve --log log --at file:site --reason lost "$branch" abort
+	tpc-coord orphans -t 60 --log log
+	tpc-coord run --log log plan
+}
