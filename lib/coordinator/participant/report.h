@@ -12,6 +12,11 @@
 #include "base/span.h"
 #include "core/txn/failure.h"
 
+/* The hint for a lock that a branch of another transaction holds. */
+#define PARTICIPANT_LOCK_HINT \
+	"if its coordinator has died, run tpc-coord recover with its log or store; without " \
+	"those, inspect it with tpc-coord orphans --list --older 0s ADDRESS"
+
 enum participant_report_kind {
 	PARTICIPANT_ROW,
 	PARTICIPANT_WARNING,

@@ -56,3 +56,16 @@ lose_coordinator()
 	tpc-coord orphans -t 60 --log log
 	tpc-coord run --log log plan
 }
+
+# bats test_tags=slow
+@test "tpc-coord: a wait for a locked file names the branch, and how to inspect it" {
+	lose_coordinator
+	sed 's/file:/remote-file:tpc-coord file-hook /' plan >remote
+	for plan in plan remote; do
+		tpc-coord run --log log -t 10m $plan 2>$plan.errors 3>&- &
+		wait_until 60 grep 'orphans --list' $plan.errors
+		grep -F "page: locked by the branch $branch" $plan.errors
+	done
+	tpc-coord resolve --log log --at file:site --reason lost "$branch" abort
+	wait $!
+}

@@ -428,7 +428,15 @@ has_prepared()
 	kill -KILL "$!"
 	wait "$!" || :
 	assert_blocked 75 '1 of the prepared tpc-coord transaction stuck' debit
+	assert_stderr_has "$(pg 'select gid from pg_prepared_xacts')"
 	assert_blocked 75 '2 of the prepared tpc-coord transaction stuck' credit
+	assert_stderr_has "$(my 'xa recover' | cut -f 4)"
+	assert_stderr_has 'tpc-coord orphans --list'
+	other=tpc.0123456789abcdef.1.1.1.0.x
+	my "xa start '$other'; insert into books.account values (99, 0); xa end '$other';
+		xa prepare '$other'"
+	assert_blocked 75 'one of 2 branches' credit
+	my "xa rollback '$other'"
 	tpc-coord recover --log dead
 	moved 0
 }

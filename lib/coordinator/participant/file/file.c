@@ -12,11 +12,11 @@
 #include "coordinator/participant/file/file_stage.h"
 #include "coordinator/participant/participant.h"
 #include "os/clock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
 enum {
-	RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
 	OVERDUE_MS = 1000, /* a prepare stops itself this long after its deadline */
 	COMMITS_MAX = 500 /* per batch */
 };
@@ -45,6 +45,7 @@ struct file_job {
 	const struct participant_call *after; /* a rollback that waits for this job to stop */
 	struct file_job *next_commit;
 	atomic_bool is_stopped;
+	unsigned attempts; /* that found a file locked */
 	struct loop_timer *retry; /* created on the first retry */
 	enum txn_answer answer;
 	struct tree ids; /* result of a list */
@@ -169,7 +170,7 @@ static void end(void *arg)
 {
 	struct file_job *j = arg;
 	struct loop *loop = j->owner->host->loop;
-	uint64_t again_ms = loop_now_ms(loop) + RETRY_MS;
+	uint64_t again_ms = loop_now_ms(loop) + FILE_STAGE_RETRY_MS;
 
 	if (j->call == NULL || j->call->verb != TXN_PREPARE || j->answer != TXN_UNKNOWN) {
 		finish(j);
@@ -180,6 +181,8 @@ static void end(void *arg)
 		finish(j);
 		return;
 	}
+	if (++j->attempts == FILE_STAGE_WARNING_ATTEMPT)
+		log_warning("%s: waiting for %s", j->owner->dir, j->err.text);
 	if (j->retry == NULL)
 		j->retry = loop_timer_new(loop, on_retry, j);
 	loop_timer_set(j->retry, again_ms);

@@ -20,6 +20,7 @@
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
+#include "os/log.h"
 
 #include "base/banned.h"
 
@@ -30,7 +31,6 @@
 #define MIXED "+mixed"
 
 enum {
-	RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
 	DAY_S = 24 * 60 * 60,
 	KEEP_S = 30 * DAY_S
 };
@@ -223,12 +223,14 @@ static enum txn_answer stage(struct call_records *records, const struct file_cha
 				      .id = records->id,
 				      .cancel = { is_canceled, records } };
 
-	for (;;) {
+	for (unsigned attempt = 1;; attempt++) {
 		enum txn_answer answer = file_stage_prepare(&s, changes, err);
 
 		if (answer != TXN_UNKNOWN)
 			return answer;
-		clock_pause(RETRY_MS);
+		if (attempt == FILE_STAGE_WARNING_ATTEMPT)
+			log_warning("%s: waiting for %s", records->dir, err->text);
+		clock_pause(FILE_STAGE_RETRY_MS);
 		if (is_canceled(records))
 			return TXN_REFUSED;
 	}

@@ -32,6 +32,8 @@
 #include "coordinator/participant/file/file_mkdir.h"
 #include "coordinator/participant/file/file_owner.h"
 #include "coordinator/participant/file/file_validate.h"
+#include "coordinator/participant/report.h"
+#include "core/txn/branch_id.h"
 #include "os/directory.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
@@ -249,6 +251,19 @@ static bool is_stale_lock(struct root *root, const struct change_paths *p)
 	return is_gone(root, owner) && is_gone(root, path_name(owner));
 }
 
+/* Return -EBUSY, and name the lock's branch. Another user may have written the link. */
+static int fail_locked(const struct change_paths *p, struct err *err)
+{
+	char owner[PATH_MAX] = "";
+	struct branch_id id;
+
+	if (readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) <= 0 ||
+	    !branch_id_read(span_str(path_name(owner)), &id))
+		return err_set(err, -EBUSY, "locked by another transaction");
+	return err_set(err, -EBUSY, "locked by the branch %s; hint: " PARTICIPANT_LOCK_HINT,
+		       path_name(owner));
+}
+
 static int lock_change(struct root *root, const char *id, const struct change_paths *p,
 		       struct err *err)
 {
@@ -262,7 +277,7 @@ static int lock_change(struct root *root, const char *id, const struct change_pa
 	if (r == -EEXIST && is_ours(id, p))
 		return err_set(err, r, "the file appears twice in the work");
 	if (r == -EEXIST)
-		return err_set(err, -EBUSY, "locked by another transaction");
+		return fail_locked(p, err);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
 

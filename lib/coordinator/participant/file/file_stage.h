@@ -26,6 +26,12 @@
 #include "core/txn/file_changes.h"
 #include "core/txn/txn.h"
 
+enum {
+	FILE_STAGE_RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
+	/* The attempt after which to warn, because an abort at the deadline names no lock. */
+	FILE_STAGE_WARNING_ATTEMPT = 20
+};
+
 struct file_stage {
 	const char *dir, *id; /* the path from file_stage_init, and the branch ID */
 	struct file_cancel cancel; /* required for prepare */

@@ -135,8 +135,10 @@ static void describe_branch(struct lock_wait *w, const struct branch_id *id, str
 	}
 	buf_addf(text, "the %stpc-coord transaction %.*s%s", b->session == 0 ? "prepared " : "",
 		 (int)id->gid.len, id->gid.data, may_be_cut ? "..." : "");
-	if (b->session == 0)
-		w->hint = "if its coordinator has died, run tpc-coord recover";
+	if (b->session == 0) {
+		buf_addf(text, " (branch %s)", b->name);
+		w->hint = PARTICIPANT_LOCK_HINT;
+	}
 }
 
 static void describe(struct lock_wait *w)
@@ -162,6 +164,10 @@ static void describe(struct lock_wait *w)
 			 has_name ? " " : "", has_name ? b->name : "");
 	else
 		buf_add_str(&text, has_name ? b->name : "another client");
+	if (b->session == 0 && b->name_count > 1) { /* MariaDB does not say which one blocks */
+		buf_addf(&text, " (one of %u branches, such as %s)", b->name_count, b->name);
+		w->hint = PARTICIPANT_LOCK_HINT;
+	}
 	if (b->session != 0)
 		buf_addf(&text, " (session %" PRIu64 "%s%s)", b->session,
 			 b->user[0] == '\0' ? "" : ", user ", b->user);
