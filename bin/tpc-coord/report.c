@@ -66,26 +66,59 @@ void report_set_source(const char *log, const char *store)
 	source_store = store;
 }
 
-/* Log a problem together with the command that recovers from it, in any working directory. */
+/* Append --log and --store, unless they are NULL, in a form that works in any directory. */
+static void add_source(struct buf *command, const char *log, const char *store)
+{
+	char path[PATH_MAX];
+
+	if (log != NULL) {
+		buf_add_str(command, " --log ");
+		if (log[0] != '/' && getcwd(path, sizeof(path)) != NULL) {
+			shell_quote(command, span_str(path));
+			buf_add_char(command, '/');
+		}
+		shell_quote(command, span_str(log));
+	}
+	if (store != NULL) {
+		buf_add_str(command, " --store ");
+		shell_quote(command, span_str(store));
+	}
+}
+
+/* Return what is left for recovery to do, or NULL. */
+static const char *describe_unfinished(const struct txn_reply *r)
+{
+	if (r->outcome == TRANSACTION_OPEN)
+		return "the outcome is still in doubt";
+	if (r->pending.len > 0 && r->outcome == TRANSACTION_COMMITTED)
+		return "the commit is unfinished: not every participant has applied it";
+	if (r->pending.len > 0 && r->outcome == TRANSACTION_ABORTED)
+		return "the rollback is unfinished";
+	return NULL;
+}
+
 static void suggest_recovery(struct span gid, const char *problem)
 {
 	struct buf command = BUF_INIT(LIMIT_LOG_LINE_BYTES);
-	char path[PATH_MAX];
 
 	buf_add_str(&command, "tpc-coord recover");
-	if (source_log != NULL) {
-		buf_add_str(&command, " --log ");
-		if (source_log[0] != '/' && getcwd(path, sizeof(path)) != NULL) {
-			shell_quote(&command, span_str(path));
-			buf_add_char(&command, '/');
-		}
-		shell_quote(&command, span_str(source_log));
-	}
-	if (source_store != NULL) {
-		buf_add_str(&command, " --store ");
-		shell_quote(&command, span_str(source_store));
-	}
+	add_source(&command, source_log, source_store);
 	log_error("%.*s: %s; hint: run %s", (int)gid.len, gid.data, problem, command.data);
+	buf_release(&command);
+}
+
+/* A transaction must be decided before it can be forgotten. */
+static void suggest_repair(const struct transaction *t, const char *problem)
+{
+	struct buf command = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	bool is_open = transaction_outcome(t) == TRANSACTION_OPEN, has_log = transaction_has_log(t);
+
+	buf_add_str(&command, is_open ? "resolve --reason TEXT" : "forget --unfinished");
+	add_source(&command, has_log ? source_log : NULL, has_log ? NULL : source_store);
+	log_error("%s: %s; hint: try again later, or if a participant is permanently lost, run "
+		  "tpc-coord %s %s%s",
+		  transaction_gid(t), problem, command.data, transaction_gid(t),
+		  is_open ? " commit|abort" : "");
 	buf_release(&command);
 }
 
@@ -130,15 +163,8 @@ static void explain(struct span gid, const struct txn_reply *r)
 		log_error("%.*s: heuristic outcome: these participants did not follow the "
 			  "decision: %.*s",
 			  length, gid.data, (int)r->mixed.len, r->mixed.data);
-	else if (r->outcome == TRANSACTION_OPEN)
-		suggest_recovery(gid, "the outcome is still in doubt");
-	else if (r->why.len > 0 && !r->has_passed)
+	else if (r->outcome != TRANSACTION_OPEN && r->why.len > 0 && !r->has_passed)
 		report_reason(gid, r);
-	if (r->pending.len > 0 && r->outcome == TRANSACTION_COMMITTED)
-		suggest_recovery(gid,
-				 "the commit is unfinished: not every participant has applied it");
-	else if (r->pending.len > 0 && r->outcome == TRANSACTION_ABORTED)
-		suggest_recovery(gid, "the rollback is unfinished");
 }
 
 static void print_line(struct span gid, const struct txn_reply *r, bool is_json, struct out *out)
@@ -168,6 +194,8 @@ enum exit_code report_reply(struct span gid, const struct txn_reply *r, bool is_
 {
 	print_line(gid, r, is_json, out);
 	explain(gid, r);
+	if (describe_unfinished(r) != NULL)
+		suggest_recovery(gid, describe_unfinished(r));
 	return report_status(r);
 }
 
@@ -250,6 +278,23 @@ enum exit_code report_transaction(const struct transaction *t, bool is_json, str
 
 	report_collect(t, &reply, &texts);
 	code = report_reply(span_str(transaction_gid(t)), &reply, is_json, out);
+	arena_release(&texts);
+	return code;
+}
+
+enum exit_code report_recovered(const struct transaction *t, bool is_json, struct out *out)
+{
+	struct span gid = span_str(transaction_gid(t));
+	struct arena texts = ARENA_INIT;
+	struct txn_reply reply;
+	enum exit_code code;
+
+	report_collect(t, &reply, &texts);
+	print_line(gid, &reply, is_json, out);
+	explain(gid, &reply);
+	if (describe_unfinished(&reply) != NULL)
+		suggest_repair(t, describe_unfinished(&reply));
+	code = report_status(&reply);
 	arena_release(&texts);
 	return code;
 }

@@ -21,6 +21,9 @@
 /* Print the result of a transaction of this process, and return its exit status. */
 enum exit_code report_transaction(const struct transaction *t, bool is_json, struct out *out);
 
+/* Like report_transaction, but for recovery itself, so the hints are about a permanent loss. */
+enum exit_code report_recovered(const struct transaction *t, bool is_json, struct out *out);
+
 /*
  * Return code. If it is EXIT_YES (committed), first finish the output and reduce a write error to a
  * warning, because a failure status would prompt the user to repeat the transaction.

@@ -44,7 +44,7 @@ static const struct opt options[] = {
 static enum exit_code report(void *arg, const struct transaction *t)
 {
 	struct recover_pass *pass = arg;
-	enum exit_code code = report_transaction(t, pass->config->is_json, pass->out);
+	enum exit_code code = report_recovered(t, pass->config->is_json, pass->out);
 
 	pass->recovered[transaction_outcome(t)] += transaction_is_ended(t);
 	if (transaction_outcome(t) == TRANSACTION_COMMITTED)

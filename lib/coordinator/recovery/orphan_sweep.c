@@ -5,7 +5,9 @@
 
 #include <string.h>
 
+#include "base/limit.h"
 #include "base/mem.h"
+#include "base/shell_quote.h"
 #include "coordinator/recovery/commit_audit.h"
 #include "os/log.h"
 
@@ -155,6 +157,21 @@ static void on_branch(void *arg, const char *id, const struct branch_id *branch)
 	memcpy(b->gid, branch->gid.data, branch->gid.len);
 }
 
+/* Count and report a participant that cannot be listed. `shown` is its redacted address. */
+static void fail_list(struct orphan_sweep *s, const char *shown, const char *why)
+{
+	struct buf arguments = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	s->failures++;
+	shell_quote(&arguments, span_str(s->coordinator.log_dir));
+	buf_add_char(&arguments, ' ');
+	shell_quote(&arguments, span_str(shown));
+	log_warning("%s: cannot list prepared branches: %s; hint: if the participant is "
+		    "permanently lost, run tpc-coord forget --participant --log %s",
+		    shown, why, arguments.data);
+	buf_release(&arguments);
+}
+
 /*
  * Resolve the orphans only after the list has ended, so that it does not change while it is read.
  */
@@ -181,13 +198,10 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 		s->pending++;
 		pooled_participant_call(list->participant, &b->call);
 	}
-	if (answer == TXN_DONE) {
+	if (answer == TXN_DONE)
 		start_audit(list);
-	} else {
-		s->failures++;
-		log_warning("%s: cannot list prepared branches: %s",
-			    pooled_participant_redacted(list->participant), why);
-	}
+	else
+		fail_list(s, pooled_participant_redacted(list->participant), why);
 	end_one(s);
 }
 
@@ -207,11 +221,10 @@ static void list_all(struct orphan_sweep *s)
 		list->participant =
 			participant_pool_open(s->coordinator.participants, address, &err);
 		if (list->participant == NULL) {
-			s->failures++;
 			struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
 			txn_plan_redact_address(key, &shown);
-			log_warning("%s: %s", shown.data, err.text);
+			fail_list(s, shown.data, err.text);
 			buf_release(&shown);
 		} else {
 			s->pending++;

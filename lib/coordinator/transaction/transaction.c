@@ -593,6 +593,11 @@ uint64_t transaction_begun_ms(const struct transaction *t)
 	return t->recorder.description.begun_ms;
 }
 
+bool transaction_has_log(const struct transaction *t)
+{
+	return t->coordinator.log != NULL;
+}
+
 bool transaction_owns_name(const struct transaction *t)
 {
 	return t->recorder.has_name;

@@ -146,6 +146,9 @@ bool transaction_is_in_doubt(const struct transaction *t);
 /* Return when the transaction began, in milliseconds since 1970. */
 uint64_t transaction_begun_ms(const struct transaction *t);
 
+/* Return whether it is in a log of this process, rather than taken over from a store. */
+bool transaction_has_log(const struct transaction *t);
+
 /* Return whether the store has confirmed to this process that this transaction owns its name. */
 bool transaction_owns_name(const struct transaction *t);
 

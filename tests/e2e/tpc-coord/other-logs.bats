@@ -69,3 +69,36 @@ lose_coordinator()
 	tpc-coord resolve --log log --at file:site --reason lost "$branch" abort
 	wait $!
 }
+
+# follow_hint OPTION: run the forget command with this option that a failing recovery suggests.
+follow_hint()
+{
+	run_tool tpc-coord recover --log 'my log'
+	assert_status 75
+	assert_stderr_has "permanently lost, run tpc-coord forget $1"
+	[[ $stderr != *'run tpc-coord recover'* ]]
+	eval "$(grep -o "tpc-coord forget $1.*" <<<"$stderr")"
+}
+
+@test "tpc-coord: the hints of recover lead to success after a host is retired or reinstalled" {
+	cat >remote <<-'END'
+		#!/bin/sh
+		[ "$1" != commit ] || ! rm crash 2>/dev/null || exec kill -KILL $PPID
+		exec tpc-coord file-hook site "$@"
+	END
+	chmod +x remote
+	printf 'web remote-file:./remote\n\tput page source\n' >plan
+	touch crash
+	run -137 tpc-coord run --log 'my log' plan
+	rm -r site
+	mkdir site
+	follow_hint --unfinished
+	tpc-coord recover --log 'my log'
+
+	touch crash
+	run -137 tpc-coord run --log 'my log' plan
+	printf '#!/bin/sh\nexit 255\n' >remote
+	follow_hint --unfinished
+	follow_hint --participant
+	tpc-coord recover --log 'my log'
+}
