@@ -205,6 +205,8 @@ void zab_on_leader(struct zab *z, const struct zab_message *m, const struct core
 	}
 	if (h->promised != z->promised)
 		return; /* the sender does not lead the promised epoch */
+	if (h->promised == 0)
+		return; /* forged: epoch 0 has no leader */
 	switch ((int)h->type) {
 	case ZAB_TRUNC:
 		on_trunc(z, h);

@@ -1,5 +1,5 @@
 /*
- * Tests for Zab cases that scenarios cannot express: duplicate messages and zxid overflow.
+ * Tests for Zab cases that scenarios cannot express: unusual messages and zxid overflow.
  */
 #include "core/consensus/zab/zab.h"
 
@@ -116,6 +116,17 @@ static void test_zab__a_duplicate_proposal_is_written_once(void **state)
 	receive(&h, propose, 1);
 	assert_int_equal(h.core->role, ZAB_LOOKING);
 	assert_int_equal(h.core->log.last, 3);
+	free(h.core);
+}
+
+static void test_zab__a_leader_of_epoch_0_is_ignored(void **state)
+{
+	struct host h = boot(3, 0);
+
+	(void)state;
+	receive(&h, (struct zab_head){ .type = ZAB_VOTE, .from = 3, .is_leading = true }, 0);
+	receive(&h, (struct zab_head){ .type = ZAB_UPTODATE, .from = 3, .sync = h.core->sync }, 0);
+	assert_int_equal(zab_known_leader(h.core), 0);
 	free(h.core);
 }
 
