@@ -3,6 +3,7 @@
  */
 #include <stddef.h>
 
+#include "client/pages.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -97,23 +98,25 @@ static enum exit_code list(const struct read_config *c, const struct kv_reply *r
 static enum exit_code run_list(const void *given, struct opt_operands operands, struct out *out)
 {
 	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
-	struct kv_op op = { .type = KV_OP_RANGE };
 	const struct read_config *c = given;
+	struct arena copies = ARENA_INIT;
 	struct store *s = NULL;
+	struct kv_keys keys;
 	struct kv_reply reply;
 	enum exit_code code;
 	struct err err;
 
 	kv_reply_init(&reply);
 	counter_key(&key, operands.count == 0 ? "" : operands.items[0], 0);
-	op.range.keys = store_prefix(buf_span(&key), &end);
+	keys = store_prefix(buf_span(&key), &end);
 	code = common_open(&c->common, "all", &s);
 	if (code == EXIT_YES && c->is_stale)
 		store_allow_stale(s);
 	if (code == EXIT_YES)
-		code = store_report(store_run_op(s, op, &reply, &err), &err);
+		code = store_report(pages_read_all(s, keys, &copies, &reply, &err), &err);
 	if (code == EXIT_YES)
 		code = list(c, &reply, out);
+	arena_release(&copies);
 	kv_reply_release(&reply);
 	store_free(s);
 	buf_release(&key);

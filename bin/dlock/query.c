@@ -66,7 +66,9 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 				struct out *out)
 {
 	enum exit_code code;
+	enum store_result result;
 	struct lock_entry *entries = NULL;
+	struct arena copies = ARENA_INIT;
 	struct kv_reply reply;
 	struct store *s = NULL;
 	size_t count = 0;
@@ -76,7 +78,11 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	if (code != EXIT_YES)
 		return code;
 	kv_reply_init(&reply);
-	code = store_report(lock_queue_read(s, q->name, &reply, &entries, &count, &err), &err);
+	if (q->name == NULL)
+		result = lock_queue_read_all(s, &copies, &entries, &count, &err);
+	else
+		result = lock_queue_read(s, q->name, &reply, &entries, &count, &err);
+	code = store_report(result, &err);
 	if (code == EXIT_YES)
 		code = EXIT_NO;
 	for (size_t i = 0; i < count; i++) {
@@ -90,6 +96,7 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	if (code == EXIT_NO && q->token == 0)
 		code = store_report_no_holder(s);
 	mem_free(entries);
+	arena_release(&copies);
 	kv_reply_release(&reply);
 	store_free(s);
 	return code;

@@ -1,6 +1,7 @@
 /*
  * Item sizes are unknown until they are read. The first page therefore has a limit that always
- * fits, and each later limit is estimated from the size of the previous page.
+ * fits, and each later limit is estimated from the size of the previous page. A page that the store
+ * refuses as too much work is halved.
  */
 #include "client/pages.h"
 
@@ -10,7 +11,7 @@
 
 enum {
 	ITEMS_SURE = 10, /* this many fit in a response even at the maximum size */
-	ITEMS_MAX = 1 << 16,
+	ITEMS_MAX = 10000, /* with PAGE_BYTES, this fits the work limit of every store */
 	PAGE_BYTES = 16 << 20
 };
 
@@ -52,7 +53,11 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 	if (op.range.limit == 0 || op.range.limit > p->items_max)
 		op.range.limit = p->items_max;
 	result = store_run_op(s, op, reply, err);
-	if (result == STORE_UNAVAILABLE && op.range.limit > ITEMS_SURE) {
+	while (result == STORE_REFUSED && reply->error == KV_ERR_WORK_LIMIT && op.range.limit > 1) {
+		op.range.limit /= 2;
+		result = store_run_op(s, op, reply, err);
+	}
+	if (result == STORE_UNAVAILABLE && p->from.size > 0 && op.range.limit > ITEMS_SURE) {
 		op.range.limit = ITEMS_SURE; /* these values may be larger than earlier ones */
 		result = store_run_op(s, op, reply, err);
 	}
@@ -68,4 +73,29 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 void pages_release(struct pages *p)
 {
 	buf_release(&p->from);
+}
+
+enum store_result pages_read_all(struct store *s, struct kv_keys keys, struct arena *arena,
+				 struct kv_reply *all, struct err *err)
+{
+	struct pages pages = pages_of((struct kv_range){ .keys = keys });
+	enum store_result result = STORE_DONE;
+	struct kv_reply page;
+
+	pages.items_max = ITEMS_MAX; /* the values are small, so one request usually suffices */
+	kv_reply_init(&page);
+	kv_reply_reset(all);
+	while (result == STORE_DONE && !pages.is_over) {
+		result = pages_next(&pages, s, &page, err);
+		for (size_t i = 0; result == STORE_DONE && i < page.item_count; i++) {
+			struct kv_item item = page.items[i];
+
+			item.key.data = arena_copy(arena, item.key);
+			item.value.data = arena_copy(arena, item.value);
+			kv_reply_add_item(all, &item);
+		}
+	}
+	kv_reply_release(&page);
+	pages_release(&pages);
+	return result;
 }

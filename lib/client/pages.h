@@ -14,6 +14,7 @@
 
 #include <stdbool.h>
 
+#include "base/arena.h"
 #include "client/store.h"
 
 struct pages {
@@ -39,5 +40,12 @@ enum store_result pages_next(struct pages *p, struct store *s, struct kv_reply *
 
 /* Free the memory that p holds. */
 void pages_release(struct pages *p);
+
+/*
+ * Read all pages of a range with small values, with the same results as pages_next. `all` must be
+ * initialized, and receives only the items. Their keys and values are copied into arena.
+ */
+enum store_result pages_read_all(struct store *s, struct kv_keys keys, struct arena *arena,
+				 struct kv_reply *all, struct err *err);
 
 #endif

@@ -1,10 +1,10 @@
 /*
- * fill_store: adds many keys to a store, for measurements on a large store.
+ * fill_store: adds many keys to a store, for tests and measurements on a large store.
  *
- *	fill_store URL COUNT
+ *	fill_store URL COUNT [PREFIX SUFFIX VALUE]
  *
- * The keys are in random order and have values of 100 bytes. Each transaction has its own lease,
- * which lasts for a day.
+ * Each key has 16 pseudorandom hexadecimal digits between PREFIX and SUFFIX. The default value has
+ * 100 bytes. Each transaction has its own lease, which lasts for a day.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,15 +15,18 @@
 
 enum {
 	BATCH = 100,
-	KEY_BYTES = 64,
+	KEY_BYTES = 128,
 	VALUE_BYTES = 100,
 	TIMEOUT_MS = 60000,
 	TTL_S = 24 * 3600
 };
 
+static const char default_value[VALUE_BYTES] = "value";
+static const char *prefix = "holdfast/fill/", *suffix = "";
+static struct span value = { .data = default_value, .len = sizeof(default_value) };
+
 static enum store_result put_batch(struct store *s, uint64_t first, uint32_t count, struct err *err)
 {
-	static const char value[VALUE_BYTES] = "value";
 	char keys[BATCH][KEY_BYTES];
 	uint64_t ttl_s = TTL_S, lease;
 	enum store_result result = store_lease_grant(s, &ttl_s, &lease, err);
@@ -36,10 +39,10 @@ static enum store_result put_batch(struct store *s, uint64_t first, uint32_t cou
 	for (uint32_t i = 0; i < count; i++) {
 		struct kv_op op = { .type = KV_OP_PUT, .put.lease = lease };
 
-		(void)snprintf(keys[i], KEY_BYTES, "holdfast/fill/%016" PRIx64,
-			       splitmix_of(first + i));
+		(void)snprintf(keys[i], KEY_BYTES, "%s%016" PRIx64 "%s", prefix,
+			       splitmix_of(first + i), suffix);
 		op.put.key = span_str(keys[i]);
-		op.put.value = span_of(value, sizeof(value));
+		op.put.value = value;
 		kv_program_add_op(&p, op);
 	}
 	kv_reply_init(&reply);
@@ -56,9 +59,14 @@ int main(int argc, char **argv)
 	struct err err;
 	uint64_t count;
 
-	if (argc != 3 || num_parse(span_str(argv[2]), 0, UINT32_MAX, &count) < 0) {
-		fprintf(stderr, "usage: fill_store URL COUNT\n");
+	if ((argc != 3 && argc != 6) || num_parse(span_str(argv[2]), 0, UINT32_MAX, &count) < 0) {
+		fprintf(stderr, "usage: fill_store URL COUNT [PREFIX SUFFIX VALUE]\n");
 		return EXIT_USAGE;
+	}
+	if (argc == 6) {
+		prefix = argv[3];
+		suffix = argv[4];
+		value = span_str(argv[5]);
 	}
 	if (store_open(&s, argv[1], TIMEOUT_MS, &err) < 0) {
 		fprintf(stderr, "fill_store: %s\n", err.text);

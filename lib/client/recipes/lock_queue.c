@@ -8,6 +8,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "client/pages.h"
 #include "codec/hex.h"
 #include "core/kv/limit.h"
 
@@ -147,22 +148,8 @@ static size_t drop_running_markers(struct lock_entry *entries, size_t count)
 	return kept;
 }
 
-enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
-				  struct lock_entry **out, size_t *count_out, struct err *err)
+static void parse_entries(const struct kv_reply *reply, struct lock_entry **out, size_t *count_out)
 {
-	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
-	struct kv_op op = { .type = KV_OP_RANGE };
-	enum store_result result;
-
-	buf_add_str(&prefix, LOCK_PREFIX);
-	if (name != NULL)
-		buf_addf(&prefix, "%s\t", name);
-	op.range.keys = store_prefix(buf_span(&prefix), &end);
-	result = store_run_op(s, op, reply, err);
-	buf_release(&prefix);
-	buf_release(&end);
-	if (result != STORE_DONE)
-		return result;
 	*out = mem_zalloc(reply->item_count + 1, sizeof((*out)[0]));
 	*count_out = 0;
 	for (size_t i = 0; i < reply->item_count; i++)
@@ -171,5 +158,38 @@ enum store_result lock_queue_read(struct store *s, const char *name, struct kv_r
 	qsort(*out, *count_out, sizeof((*out)[0]), by_name_and_token);
 	*count_out = drop_running_markers(*out, *count_out);
 	find_holders(*out, *count_out);
-	return STORE_DONE;
+}
+
+enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
+				  struct lock_entry **out, size_t *count_out, struct err *err)
+{
+	struct buf prefix = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_op op = { .type = KV_OP_RANGE };
+	enum store_result result;
+
+	buf_addf(&prefix, LOCK_PREFIX "%s\t", name);
+	op.range.keys = store_prefix(buf_span(&prefix), &end);
+	result = store_run_op(s, op, reply, err);
+	buf_release(&prefix);
+	buf_release(&end);
+	if (result == STORE_DONE)
+		parse_entries(reply, out, count_out);
+	return result;
+}
+
+enum store_result lock_queue_read_all(struct store *s, struct arena *arena, struct lock_entry **out,
+				      size_t *count_out, struct err *err)
+{
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_keys keys = store_prefix(SPAN_LITERAL(LOCK_PREFIX), &end);
+	enum store_result result;
+	struct kv_reply all;
+
+	kv_reply_init(&all);
+	result = pages_read_all(s, keys, arena, &all, err);
+	if (result == STORE_DONE)
+		parse_entries(&all, out, count_out);
+	kv_reply_release(&all);
+	buf_release(&end);
+	return result;
 }

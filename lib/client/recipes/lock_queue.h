@@ -32,6 +32,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/store.h"
@@ -89,8 +90,7 @@ void lock_marker_key(const char *name, uint64_t token, struct buf *out);
 size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_predecessors *before);
 
 /*
- * Read the entries and failures of one lock, or of all locks if name is NULL, at one revision. They
- * are sorted by name and then by token.
+ * Read the entries and failures of one lock at one revision, sorted by token.
  *
  * Malformed entries and elections are omitted. reply must be initialized. On STORE_DONE, the caller
  * frees *out with mem_free, even if there are no entries. The entries' spans are valid until the
@@ -98,5 +98,9 @@ size_t lock_entry_blockers(const struct lock_entry *entry, const struct lock_pre
  */
 enum store_result lock_queue_read(struct store *s, const char *name, struct kv_reply *reply,
 				  struct lock_entry **out, size_t *count_out, struct err *err);
+
+/* Like lock_queue_read, but for all locks, in order of name. The spans point into arena. */
+enum store_result lock_queue_read_all(struct store *s, struct arena *arena, struct lock_entry **out,
+				      size_t *count_out, struct err *err);
 
 #endif
