@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "net/peer/probe.h"
+#include "advertise.h"
 #include "identity.h"
 
 #include "base/banned.h"
@@ -127,6 +128,25 @@ static bool is_reassigned(const struct settings *settings, const struct cluster_
 	return false;
 }
 
+/* Warn if address is a host name, but the member has bound only loopback addresses for it. */
+static void warn_of_loopback(struct span address, const struct address_list *bound,
+			     const struct daemon_log *log)
+{
+	char name[CORE_ADDRESS_BYTES_MAX + 1], text[ADDRESS_TEXT_BYTES];
+
+	if (bound->count == 0 || advertise_is_local(address))
+		return;
+	for (uint32_t i = 0; i < bound->count; i++)
+		if (!address_is_loopback(&bound->all[i]))
+			return;
+	(void)snprintf(name, sizeof(name), "%.*s", (int)address.len, address.data);
+	DAEMON_LOG(log, WARNING, "cluster",
+		   "the peer address resolves to loopback, so other hosts cannot connect",
+		   "address", name, "listening", address_text(&bound->all[0], text), "hint",
+		   "put this host's network address in /etc/hosts for that name, or in the "
+		   "listen-peer setting, and restart");
+}
+
 int addresses_listen(const struct settings *settings, struct cluster_member *self,
 		     struct peer_net *peers, const struct daemon_log *log, struct err *err)
 {
@@ -149,13 +169,16 @@ int addresses_listen(const struct settings *settings, struct cluster_member *sel
 	}
 	if (bound.count > 0 && listed != NULL && identity_is_local(listed, listen_peer))
 		memcpy(self->peer_urls, listed->peer_urls, sizeof(self->peer_urls));
-	if (bound.count > 0 || is_fixed || self->peer_urls[0] == '\0')
-		return r;
-	r = listen_at(settings, self->peer_urls, peers, &bound, err);
-	if (r < 0 && r != -EINVAL)
-		DAEMON_LOG(log, INFO, "cluster",
-			   "if the address has changed, put the new one in the cluster setting, "
-			   "start the member, and run paxosctl member update",
-			   "member", self->name, "recorded", self->peer_urls);
+	if (bound.count == 0 && !is_fixed && self->peer_urls[0] != '\0') {
+		r = listen_at(settings, self->peer_urls, peers, &bound, err);
+		if (r < 0 && r != -EINVAL)
+			DAEMON_LOG(log, INFO, "cluster",
+				   "if the address has changed, put the new one in the cluster "
+				   "setting, start the member, and run paxosctl member update",
+				   "member", self->name, "recorded", self->peer_urls);
+	}
+	warn_of_loopback(listen_peer != NULL ? span_str(listen_peer)
+					     : cluster_member_address(self->peer_urls),
+			 &bound, log);
 	return r;
 }

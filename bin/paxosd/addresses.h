@@ -38,7 +38,7 @@ int addresses_check_vacated(const struct settings *settings, const struct cluste
  * Listen for peers at --listen-peer or the port that --dev reserved, or else at whichever of this
  * member's addresses can be bound. self is this member's entry in the log. Its peer_urls are
  * replaced by the configured address if the member listens there, on this host. This may block to
- * resolve names.
+ * resolve names, and warns if a name other than localhost resolves only to loopback.
  *
  * Return 0, or a negative errno if the member has addresses but can use none.
  */

@@ -17,8 +17,7 @@ static struct span port_of(struct span address)
 	return span_from(address, at == 0 ? address.len : at - 1);
 }
 
-/* Return whether other hosts cannot reach address. Any name but localhost counts as reachable. */
-static bool is_local_address(struct span address)
+bool advertise_is_local(struct span address)
 {
 	struct address number;
 
@@ -67,7 +66,7 @@ void advertise_urls(const struct settings *settings, const struct run_config *co
 		    given = listed_client_address(settings, self);
 	struct span none = span_of(NULL, 0), peer_host = peer;
 	const char *scheme = advertise_scheme(config);
-	bool is_alone = is_local_address(peer);
+	bool is_alone = advertise_is_local(peer);
 	char text[ADDRESS_TEXT_BYTES];
 
 	urls[0] = '\0';

@@ -15,6 +15,9 @@
 #include "daemon/log.h"
 #include "settings.h"
 
+/* Return whether other hosts cannot reach address. Any name but localhost counts as reachable. */
+bool advertise_is_local(struct span address);
+
 /* Return "https" if the member has a certificate, even with --allow-plaintext, or else "http". */
 const char *advertise_scheme(const struct run_config *config);
 
