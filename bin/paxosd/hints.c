@@ -107,8 +107,12 @@ void hints_start_failed(int error, const struct data_setup *setup, const struct 
 			   "data", settings->data);
 	if (error == -EBADMSG && is_alone)
 		DAEMON_LOG(log, ERROR, "disk",
-			   "move the data directory aside and restore the latest snapshot", "data",
-			   settings->data, "run", "paxosctl restore FILE DIR");
+			   "move the data directory aside and restore the latest snapshot, "
+			   "or that directory up to the damage",
+			   "data", settings->data, "run",
+			   strcmp(settings->name, RUN_NAME) == 0
+				   ? "paxosctl restore FILE DIR"
+				   : "paxosctl restore --cluster NAME=ADDRESS FILE DIR");
 	else if (error == -EBADMSG)
 		hints_replace_member(&setup->first, settings, log);
 }

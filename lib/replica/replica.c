@@ -90,6 +90,7 @@ struct replica {
 	struct loop_timer *timer;
 	bool is_open;
 	uint64_t damaged; /* log records whose bodies were found lost at startup */
+	uint64_t last_damaged_index; /* the highest of those after the snapshot, or 0 */
 	uint64_t leader_changes;
 	uint64_t counted_epoch; /* of the last leader that leader_changes includes */
 	uint64_t apply_until_us; /* the end of this turn's time slice */
@@ -424,6 +425,8 @@ static void replay(void *arg, const struct wal_record *record)
 						       .kind = (enum core_kind)record->kind,
 						       .blob = replica_log_replayed_body(
 							       &r->log, record) } };
+		if (record->is_lost && record->index > r->last_damaged_index)
+			r->last_damaged_index = record->index;
 		replica_log_cache(&r->log, &out.entry);
 		replica_membership_on_replay(&r->membership, &out.entry);
 	}
@@ -495,6 +498,30 @@ static void open_snapshot(struct replica *r)
 			    (struct core_event){ .type = CORE_REPLAY, .record = &base });
 }
 
+/*
+ * Return -EBADMSG if the only member needs a damaged entry, which no peer can supply. Damage is
+ * harmless if the snapshot covers the entry, or if a later record has replaced it.
+ */
+static int check_repairable(struct replica *r, struct err *err)
+{
+	struct buf body = BUF_INIT(LIMIT_WAL_BODY_BYTES);
+	uint64_t index = r->snapshots.latest_index + 1;
+	struct replica_status status;
+	struct wal_record record;
+
+	replica_status(r, &status);
+	if (status.peers->count != 1 || status.peers->all[0].id != status.self)
+		return 0;
+	while (index <= r->last_damaged_index && wal_read(r->log.wal, index, &record, &body) == 0)
+		index++;
+	buf_release(&body);
+	if (index > r->last_damaged_index)
+		return 0;
+	return err_set(err, -EBADMSG,
+		       "cannot recover %s: log entry %llu is damaged, and there is no other member",
+		       r->node.config.dir, (unsigned long long)index);
+}
+
 static int open_log(struct replica *r, struct err *err)
 {
 	char *path = path_join(span_str(r->node.config.dir), SPAN_LITERAL("log"));
@@ -523,7 +550,7 @@ static int open_log(struct replica *r, struct err *err)
 		return err_set(err, -EBADMSG,
 			       "cannot recover %s: the stored state is inconsistent (%s)",
 			       r->node.config.dir, why);
-	return 0;
+	return check_repairable(r, err);
 }
 
 static struct replica *new_replica(const struct replica_config *config)

@@ -179,20 +179,67 @@ choose_byte()
 }
 
 @test "disk: a member reports corrupt log records and fetches them from its peers" {
-	local log place
-
 	launch_three
 	export HOLDFAST_STORE=http://$net.1:2379,http://$net.2:2379
 	serves easy-to-find
 	has easy-to-find
 	stop_member c
-	log=$(echo c.paxosd/log/*1.wal)
-	place=$(grep -abo easy-to-find "$log" | head -n 1)
-	flip "$log" "${place%%:*}"
+	damage_record c easy-to-find
 	start_third
 	assert_status 0
 	grep -q 'fetching damaged log records' c.log
 	has easy-to-find
+}
+
+# damage_record NAME TEXT: corrupt the first log record of this member that contains TEXT.
+damage_record()
+{
+	local log place
+
+	log=$(echo "$1".paxosd/log/*1.wal)
+	place=$(grep -abo "$2" "$log" | head -n 1)
+	flip "$log" "${place%%:*}"
+}
+
+@test "disk: a single member with a corrupt log record exits, and can be restored" {
+	local protocol
+
+	choose_net
+	export HOLDFAST_STORE=http://$net.1:2379
+	for protocol in paxos raft zab; do
+		launch a 1 --new --protocol "$protocol"
+		serves before
+		serves easy-to-find
+		serves after
+		end_member a
+		damage_record a easy-to-find
+		run -65 timeout 20 paxosd -n a -l "$net.1:2379" --protocol "$protocol"
+		assert_output_has 'paxosctl restore --cluster'
+		mv a.paxosd "$protocol"
+	done
+	mv "$(paxosctl restore --cluster "$(list_of a)" paxos restored | cut -f 2)" a.paxosd
+	launch a 1
+	reads "$HOLDFAST_STORE" before before
+}
+
+@test "disk: a member that is left alone ignores a corrupt record that it has fetched again" {
+	launch_three
+	serves easy-to-find
+	has easy-to-find
+	serves after
+	has after
+	stop_member c
+	damage_record c easy-to-find
+	start_third
+	has easy-to-find
+	export HOLDFAST_STORE=http://$net.3:2379
+	paxosctl member remove -t 2m a
+	paxosctl member remove -t 2m b
+	serves alone
+	end_member c
+	start_third
+	assert_status 0
+	has easy-to-find alone
 }
 
 # Otherwise it would lead a one-member cluster with the same name.
