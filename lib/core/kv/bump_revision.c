@@ -38,6 +38,8 @@ void kv_bump_revision(struct kv *kv, uint64_t bump)
 	kv->revision += bump;
 	compaction.revision = kv->revision;
 	apply(kv, &compaction, &reply);
+	/* Any key may have had changes that the snapshot lacks. */
+	kv_set_watch_floor(kv, kv->revision);
 	/* Finish the compaction, so that the change queue has no gap where the revision jumped. */
 	while (kv_scrub_left(kv) > 0)
 		apply(kv, &(struct kv_entry){ .type = KV_ENTRY_NOOP }, &reply);

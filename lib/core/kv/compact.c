@@ -139,3 +139,10 @@ void kv_set_client_compaction(struct kv *kv, uint64_t time_ms)
 	kv->items_hash += kv_hash_client_compaction(time_ms);
 	kv->client_compaction_ms = time_ms;
 }
+
+void kv_set_watch_floor(struct kv *kv, uint64_t revision)
+{
+	kv->items_hash -= kv_hash_watch_floor(kv->watch_floor);
+	kv->items_hash += kv_hash_watch_floor(revision);
+	kv->watch_floor = revision;
+}

@@ -25,6 +25,9 @@ bool kv_is_compaction_announced(const struct kv *kv);
 /* Set kv->client_compaction_ms. */
 void kv_set_client_compaction(struct kv *kv, uint64_t time_ms);
 
+/* Set kv->watch_floor. */
+void kv_set_watch_floor(struct kv *kv, uint64_t revision);
+
 /* Scrub up to `steps` changes for the latest compaction. */
 void kv_scrub(struct kv *kv, size_t steps);
 

@@ -21,6 +21,7 @@ enum {
 	SEED_STATE = 8,
 	SEED_LIMIT = 9,
 	SEED_CLIENT_COMPACTION = 10,
+	SEED_WATCH_FLOOR = 11,
 	NUMBERS_MAX = 8
 };
 
@@ -78,6 +79,11 @@ uint64_t kv_hash_limit(uint64_t work_max)
 uint64_t kv_hash_client_compaction(uint64_t time_ms)
 {
 	return time_ms == 0 ? 0 : hash_numbers(SEED_CLIENT_COMPACTION, &time_ms, 1);
+}
+
+uint64_t kv_hash_watch_floor(uint64_t revision)
+{
+	return revision == 0 ? 0 : hash_numbers(SEED_WATCH_FLOOR, &revision, 1);
 }
 
 uint64_t kv_hash(const struct kv *kv)

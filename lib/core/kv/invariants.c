@@ -240,7 +240,8 @@ static const char *check_sessions(const struct kv *kv, struct sums *sums)
 static const char *check_sums(const struct kv *kv, const struct sums *sums)
 {
 	uint64_t hash = sums->hash + kv_auth_hash(&kv->auth, NULL) + kv_hash_limit(kv->work_max) +
-			kv_hash_client_compaction(kv->client_compaction_ms);
+			kv_hash_client_compaction(kv->client_compaction_ms) +
+			kv_hash_watch_floor(kv->watch_floor);
 
 	if (hash != kv->items_hash)
 		return "items_hash is not the sum of the item hashes";

@@ -69,6 +69,8 @@ static enum kv_error compact(struct kv *kv, const struct kv_entry *entry)
 {
 	enum kv_error error = kv_compact(kv, entry->revision);
 
+	if (!entry->is_automatic && error == KV_OK)
+		kv_set_watch_floor(kv, entry->revision);
 	if (!entry->is_automatic && error != KV_ERR_FUTURE_REVISION)
 		kv_set_client_compaction(kv, entry->time_ms);
 	return error;

@@ -42,9 +42,13 @@ struct kv_restore {
 /* For each frame type, the set of types that may follow it. */
 static const unsigned followers[] = {
 	[0] = 1 << KV_FRAME_HEAD,
-	[KV_FRAME_HEAD] = 1 << KV_FRAME_CLIENT_COMPACTION | 1 << KV_FRAME_LIMIT |
-			  1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH | 1 << KV_FRAME_LEASE |
-			  1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
+	[KV_FRAME_HEAD] = 1 << KV_FRAME_WATCH_FLOOR | 1 << KV_FRAME_CLIENT_COMPACTION |
+			  1 << KV_FRAME_LIMIT | 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH |
+			  1 << KV_FRAME_LEASE | 1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY |
+			  1 << KV_FRAME_END,
+	[KV_FRAME_WATCH_FLOOR] = 1 << KV_FRAME_CLIENT_COMPACTION | 1 << KV_FRAME_LIMIT |
+				 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH | 1 << KV_FRAME_LEASE |
+				 1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
 	[KV_FRAME_CLIENT_COMPACTION] =
 		1 << KV_FRAME_LIMIT | 1 << KV_FRAME_FLOOR | 1 << KV_FRAME_AUTH |
 		1 << KV_FRAME_LEASE | 1 << KV_FRAME_SESSION | 1 << KV_FRAME_KEY | 1 << KV_FRAME_END,
@@ -105,6 +109,16 @@ static const char *read_head(struct kv_restore *r, struct wire *w)
 		return "revision out of range";
 	if (kv->applied_index > INT64_MAX)
 		return "applied index out of range";
+	return NULL;
+}
+
+static const char *read_watch_floor(struct kv_restore *r, struct wire *w)
+{
+	uint64_t revision = wire_u64(w);
+
+	if (revision == 0 || revision > r->kv->compact_revision)
+		return "watch floor is not a compacted revision";
+	kv_set_watch_floor(r->kv, revision);
 	return NULL;
 }
 
@@ -258,12 +272,15 @@ static const char *read_frame(struct kv_restore *r, struct span frame)
 	uint8_t kind = wire_u8(&w);
 	const char *broken = NULL;
 
-	if (kind > KV_FRAME_CLIENT_COMPACTION || (followers[r->last] >> kind & 1) == 0)
+	if (kind > KV_FRAME_WATCH_FLOOR || (followers[r->last] >> kind & 1) == 0)
 		return "unexpected frame type";
 	r->last = (enum kv_frame)kind;
 	switch (r->last) {
 	case KV_FRAME_HEAD:
 		broken = read_head(r, &w);
+		break;
+	case KV_FRAME_WATCH_FLOOR:
+		broken = read_watch_floor(r, &w);
 		break;
 	case KV_FRAME_CLIENT_COMPACTION:
 		broken = read_client_compaction(r, &w);

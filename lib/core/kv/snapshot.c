@@ -60,6 +60,14 @@ static void put_head(struct wire_writer *w, const struct kv *kv)
 	wire_put_u64(w, kv_hash(kv));
 }
 
+static void put_watch_floor(struct wire_writer *w, const struct kv *kv)
+{
+	if (kv->watch_floor == 0)
+		return;
+	put_frame(w, KV_FRAME_WATCH_FLOOR, KV_WATCH_FLOOR_BYTES);
+	wire_put_u64(w, kv->watch_floor);
+}
+
 static void put_client_compaction(struct wire_writer *w, const struct kv *kv)
 {
 	if (kv->client_compaction_ms == 0)
@@ -133,6 +141,7 @@ struct kv_snapshot *kv_snapshot_open(struct kv *kv)
 	buf_init(&s->head, SIZE_MAX - 1); /* bounded by the store's own limits */
 	w = wire_buf(&s->head);
 	put_head(&w, kv);
+	put_watch_floor(&w, kv);
 	put_client_compaction(&w, kv);
 	put_limit(&w, kv);
 	put_auth(&w, kv);

@@ -5,6 +5,7 @@
  * type, and the type's fields. The frames appear in this order:
  *
  * - One HEAD.
+ * - A WATCH_FLOOR, after a restore or a requested compaction.
  * - A CLIENT_COMPACTION, if a client has ever compacted.
  * - A LIMIT, if a work limit is set.
  * - An AUTH, if users or roles were ever changed.
@@ -39,7 +40,8 @@ enum kv_frame {
 	KV_FRAME_AUTH = 8, /* users and roles */
 	KV_FRAME_FLOOR = 9, /* highest evicted client ID */
 	KV_FRAME_LIMIT = 10, /* work budget per request */
-	KV_FRAME_CLIENT_COMPACTION = 11 /* time */
+	KV_FRAME_CLIENT_COMPACTION = 11, /* time */
+	KV_FRAME_WATCH_FLOOR = 12 /* revision */
 };
 
 enum {
@@ -49,6 +51,7 @@ enum {
 	KV_FLOOR_BYTES = 8,
 	KV_LIMIT_BYTES = 8,
 	KV_CLIENT_COMPACTION_BYTES = 8,
+	KV_WATCH_FLOOR_BYTES = 8,
 	KV_SESSION_BYTES = 24,
 	KV_RESULT_BYTES = 8, /* plus the reply */
 	KV_VERSION_BYTES = 36, /* plus the value */

@@ -26,6 +26,11 @@ struct kv {
 	uint64_t revision, compact_revision, applied_index, time_ms;
 	uint64_t work_max; /* work budget per request (core/kv/work.h); 0: the default */
 	uint64_t client_compaction_ms; /* see struct kv_status */
+	/*
+	 * The revision of the last restore or requested compaction, or 0. No watch resumes from an
+	 * earlier one. Any compaction beyond it was automatic.
+	 */
+	uint64_t watch_floor;
 	struct kv_auth auth;
 	struct tree keys; /* values: kv_history; summarized by kv_history_summarize */
 	struct kv_changes changes; /* changes from compact_revision on, plus any not yet scrubbed */

@@ -91,6 +91,35 @@ static bool overflows(struct kv_watch *watch, const struct kv_event *event, uint
 	return true;
 }
 
+/*
+ * Advance a watch to the compacted revision, or return false if one of its events may have been
+ * discarded. The version that a key had at that revision proves that the key did not change in
+ * between. A range or an absent key has no such proof, because deleted keys leave no trace.
+ */
+static bool skip_compacted(const struct kv *kv, struct kv_watch *watch, struct kv_events *events)
+{
+	const struct tree_node *node;
+	const struct kv_record *kept;
+
+	if (watch->keys.end.len > 0 || watch->next_revision < kv->watch_floor)
+		return false;
+	node = tree_find(&kv->keys, watch->keys.key);
+	kept = node == NULL ? NULL : kv_history_at(node, kv->compact_revision);
+	if (kept == NULL || kv_record_is_deletion(kept) ||
+	    kept->mod_revision > watch->next_revision)
+		return false;
+	/* etcd's Go client resumes at, not after, the revision at which it created a watch. */
+	if (kept->mod_revision == watch->next_revision && wants(watch, kept)) {
+		struct kv_event event = event_of(watch, kept);
+
+		*add_event(events) = event;
+		events->bytes += bytes_of(&event);
+		events->changes++;
+	}
+	watch->next_revision = kv->compact_revision;
+	return true;
+}
+
 enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct kv_events *events)
 {
 	struct read_context r = { 0 };
@@ -99,7 +128,7 @@ enum kv_error kv_watch_read(const struct kv *kv, struct kv_watch *watch, struct 
 	events->count = events->changes = events->bytes = 0;
 	events->is_fragment = false;
 	events->compact_revision = 0;
-	if (watch->next_revision < kv->compact_revision) {
+	if (watch->next_revision < kv->compact_revision && !skip_compacted(kv, watch, events)) {
 		events->compact_revision = kv->compact_revision;
 		return KV_ERR_COMPACTED;
 	}

@@ -64,7 +64,9 @@ void kv_events_release(struct kv_events *events);
 
 /*
  * Read the next events and advance the watch. Return KV_ERR_COMPACTED if next_revision is below the
- * compacted revision, and KV_OK otherwise.
+ * compacted revision, and KV_OK otherwise. As an exception, a watch of one key continues across
+ * automatic compactions if the key existed, unchanged, from next_revision to the compacted
+ * revision.
  *
  * A read returns no events if the watch is current, starts at a future revision, or examined
  * changes_max changes without a match. Compare next_revision with the store's revision to

@@ -6,6 +6,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/cluster
 load ../../lib/member
+load ../../lib/aged
 
 teardown()
 {
@@ -52,4 +53,49 @@ has_alarm()
 	wait_until 60 is_compacted 2
 	overwrite 1
 	finish
+}
+
+# first_result REVISION [FIELDS]: watch `key`, and print the first value, or "canceled".
+first_result()
+{
+	local fd job
+
+	exec {fd}< <(exec curl -sN -m 60 "$HOLDFAST_STORE/v3/watch" \
+		-d "{\"create_request\":{\"key\":\"a2V5\",\"start_revision\":$1${2:+,$2}}}")
+	job=$!
+	head -n 2 <&"$fd" | jq -rs '.[1].result |
+		if .canceled then "canceled" else .events[0].kv.value | @base64d end'
+	kill "$job" 2>/dev/null || true
+}
+
+# bats test_tags=slow
+@test "paxosd: a watch of one key resumes after an automatic compaction if it missed nothing" {
+	start --data d --keep-revisions 2
+	paxosctl put -t 1m key discarded
+	kept=$(paxosctl put -t 1m key kept)
+	compact_automatically
+	finish
+	start --data d
+	last=$(paxosctl put -t 1m key new)
+	[ "$(first_result $((kept + 1)))" = new ]
+	[ "$(first_result "$kept")" = kept ]
+	[ "$(first_result $((kept - 1)))" = canceled ]
+	[ "$(first_result $((kept + 1)) '"range_end":"AA=="')" = canceled ]
+	paxosctl compact -t 1m $((last - 1))
+	[ "$(first_result $((kept + 1)))" = canceled ]
+}
+
+# bats test_tags=slow
+@test "paxosd: a watch from before a restore is canceled, even after an automatic compaction" {
+	start --data old
+	paxosctl put -t 1m key saved
+	paxosctl snapshot -t 1m saved
+	lost=$(paxosctl put -t 1m key lost)
+	finish
+	restored=$(paxosctl restore saved new | cut -f 3)
+	start --data new --keep-revisions 2
+	compact_automatically
+	paxosctl put -t 1m key new
+	[ "$(first_result $((lost + 1)))" = canceled ]
+	[ "$(first_result "$restored")" = new ]
 }

@@ -16,6 +16,7 @@
 #include "codec/hash/sha256.h"
 #include "codec/protocol/flat_message.h"
 #include "codec/wire.h"
+#include "core/kv/compact.h"
 #include "core/kv/etcd/format.h"
 #include "core/kv/lease.h"
 #include "core/kv/limit.h"
@@ -87,6 +88,7 @@ static int read_meta(struct import *im, const struct bolt_item *item)
 		return malformed(im, "the compacted revision");
 	if (revision > kv->compact_revision)
 		kv->revision = kv->compact_revision = revision;
+	kv_set_watch_floor(kv, kv->compact_revision); /* it may mark a restore */
 	return 0;
 }
 

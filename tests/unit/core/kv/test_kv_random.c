@@ -29,7 +29,7 @@ struct world {
 	struct kv_snapshot *snapshot; /* snapshot of store a that is being read */
 	struct buf saved;
 	size_t snapshots;
-	uint64_t client_compaction_ms;
+	uint64_t client_compaction_ms, watch_floor;
 	char values[ORACLE_OPS * 2][ORACLE_VALUE_BYTES];
 	size_t value_count;
 };
@@ -318,6 +318,8 @@ static void expect_reply(struct world *w, const struct kv_entry *e)
 	assert_int_equal(w->a.reply.revision, o->revision);
 	if (e->type == KV_ENTRY_COMPACT && !e->is_automatic && e->revision <= o->revision)
 		w->client_compaction_ms = e->time_ms;
+	if (e->type == KV_ENTRY_COMPACT && !e->is_automatic && error == KV_OK)
+		w->watch_floor = e->revision;
 	kv_status(w->b, &status);
 	assert_int_equal(status.client_compaction_ms, w->client_compaction_ms);
 }
@@ -349,12 +351,30 @@ static void expect_page(struct world *w)
 	expect_range(o, &range, &w->reply_b.results[0], w->reply_b.items);
 }
 
+/* Return the version with which a watch from a compacted revision can resume, or NULL. */
+static const struct oracle_key *kept_version(const struct world *w, const struct kv_watch *watch)
+{
+	const struct oracle *o = &w->o;
+	const struct oracle_key *kept = NULL;
+
+	if (watch->keys.end.len > 0 || watch->next_revision < w->watch_floor)
+		return NULL;
+	for (size_t key = 0; key < ORACLE_KEYS; key++)
+		if (oracle_has(&watch->keys, key))
+			kept = &o->keys[key];
+	for (size_t i = o->log_count; i-- > 0 && o->log[i].mod > o->compact;)
+		if (oracle_has(&watch->keys, o->log[i].key))
+			kept = &o->log[i].before;
+	return kept != NULL && kept->is_live && kept->mod <= watch->next_revision ? kept : NULL;
+}
+
 /* Watch from a random revision, and expect every change since then once and in order. */
 static void expect_events(struct world *w)
 {
 	const struct oracle *o = &w->o;
 	uint64_t from = o->revision - below(w, o->revision < 50 ? o->revision : 50);
 	struct kv_watch watch = { .keys = random_keys(w), .next_revision = from == 0 ? 1 : from };
+	const struct oracle_key *kept = from < o->compact ? kept_version(w, &watch) : NULL;
 	struct kv_events events;
 	size_t given = 0;
 
@@ -363,7 +383,13 @@ static void expect_events(struct world *w)
 	watch.no_deletes = below(w, 5) == 0;
 	kv_events_init(&events);
 	assert_int_equal(kv_watch_read(w->a.kv, &watch, &events),
-			 from < o->compact ? KV_ERR_COMPACTED : KV_OK);
+			 from < o->compact && kept == NULL ? KV_ERR_COMPACTED : KV_OK);
+	if (kept != NULL && kept->mod == from && !watch.no_puts) {
+		assert_true(given++ < events.count);
+		assert_int_equal(events.events[0].item.mod_revision, from);
+	}
+	if (kept != NULL)
+		from = o->compact;
 	for (size_t i = 0; from >= o->compact && i < o->log_count; i++) {
 		const struct oracle_change *c = &o->log[i];
 		const struct kv_event *e = &events.events[given];
