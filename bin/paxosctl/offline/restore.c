@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/bolt/bolt_read.h"
+#include "core/kv/clock_revision.h"
 #include "core/kv/snapshot.h"
 #include "os/clock.h"
 #include "os/directory.h"
@@ -32,8 +33,7 @@
 
 enum {
 	READ_BYTES = 1 << 20,
-	BUMP = 1000000000, /* exceeds the changes between a snapshot and the cluster's loss */
-	BUMP_PER_MS = 100
+	BUMP = 1000000000 /* exceeds the changes between a snapshot and the cluster's loss */
 };
 
 struct restore_config {
@@ -92,14 +92,26 @@ static int read_file(const char *path, struct kv_restore *restore, struct err *e
 	return r;
 }
 
+static void warn_if_ahead(const struct kv *kv, uint64_t clock_revision)
+{
+	struct kv_status status;
+
+	kv_status(kv, &status);
+	if (status.revision > clock_revision)
+		log_warning("restore: the revision is ahead of the clock, so restoring an older "
+			    "snapshot later can repeat fencing tokens; hint: check this host's "
+			    "clock, and take a new snapshot once the cluster runs");
+}
+
 /*
  * Load the store and raise its revision. The same snapshot may be restored again if the restored
- * cluster is lost too, and revisions must still not repeat. The increase therefore grows with the
- * wall clock, faster than a cluster can make changes.
+ * cluster is lost too, and revisions must still not repeat. The revision therefore follows the wall
+ * clock, which advances it faster than a cluster can make changes.
  */
 static int read_store(const char *path, struct kv **out, char *protocol_out, struct err *err)
 {
-	struct kv_restore_config how = { .revision_bump = BUMP + clock_wall_ms() * BUMP_PER_MS };
+	struct kv_restore_config how = { .revision_bump = BUMP,
+					 .clock_revision = kv_clock_revision(clock_wall_ms()) };
 	struct kv_restore *restore = kv_restore_open(&how);
 	struct stat st;
 	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode)
@@ -108,6 +120,8 @@ static int read_store(const char *path, struct kv **out, char *protocol_out, str
 
 	if (r == 0)
 		r = kv_restore_end(restore, out, err);
+	if (r == 0)
+		warn_if_ahead(*out, how.clock_revision);
 	kv_restore_free(restore);
 	return r;
 }

@@ -13,6 +13,7 @@
 #include "base/limit.h"
 #include "base/mem.h"
 #include "codec/wire.h"
+#include "core/kv/clock_revision.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/file.h"
@@ -289,11 +290,12 @@ static void start_boot(struct local_state *l, const char *boot_id)
 
 /*
  * Return the revision at which a new file starts. If it may replace a lost one, that is the
- * wall-clock time in microseconds, or the lost file's reservation if that is known and higher.
+ * revision of the wall clock, or the lost file's reservation if that is known and higher.
  */
 static uint64_t first_revision(const struct local_state *l, bool may_replace)
 {
-	uint64_t floor = rows_floor(l->rows), least = may_replace ? clock_wall_ms() * 1000 : 1;
+	uint64_t floor = rows_floor(l->rows);
+	uint64_t least = may_replace ? kv_clock_revision(clock_wall_ms()) : 1;
 
 	return floor > least ? floor : least;
 }

@@ -36,8 +36,8 @@ struct store_settings {
 	bool requires_tls; /* refuse URLs to which `tls` does not apply */
 	/*
 	 * Accept a local store whose file is missing or corrupt: keep its intact part, or start a
-	 * new store. If durable changes were lost, revisions continue at the wall-clock time in
-	 * microseconds, so they are higher than any that the lost store can have issued.
+	 * new store. If durable changes were lost, revisions continue at kv_clock_revision,
+	 * so they are higher than any that the lost store can have issued.
 	 */
 	bool may_recreate;
 };

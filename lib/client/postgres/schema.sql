@@ -924,7 +924,7 @@ BEGIN
 END $$;
 
 -- Adopt the store on first use, or after a restart, a failover or a restore. The revision leaps to
--- the time in microseconds, which is above every revision that may have been lost.
+-- 100 for each millisecond since 2026, which is above every revision that may have been lost.
 CREATE FUNCTION holdfast.take_over(h holdfast.head, seen bigint, clock timestamptz)
 RETURNS holdfast.head LANGUAGE plpgsql AS $$
 DECLARE
@@ -933,7 +933,8 @@ DECLARE
         OR h.next_expiry <= h.recovery_end -- the restart has interrupted a recovery period
         OR CASE WHEN is_new THEN holdfast.was_promoted(h, clock) ELSE NOT holdfast.is_intact(h) END;
 BEGIN
-    h.revision := greatest((1e6 * date_part('epoch', clock))::bigint, h.revision, seen) + 1;
+    h.revision := greatest((1e5 * (date_part('epoch', clock) - 1767225600))::bigint,
+                           h.revision, seen) + 1;
     IF may_have_lost THEN
         h.compacted := h.revision;
     END IF;

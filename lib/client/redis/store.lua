@@ -978,10 +978,12 @@ end
 
 --- Failover. See holdfast-stores(7).
 
--- Move the revision above all that any earlier server can have given out.
+-- Move the revision above all that any earlier server can have given out. The formula is that of
+-- core/kv/clock_revision.h.
 local function leap(seen)
+	local clock_revision = math.floor((now_us - 1767225600e6) / 10)
 	begin_writes()
-	head.revision = math.max(now_us, head.revision, seen) + 1
+	head.revision = math.max(clock_revision, head.revision, seen) + 1
 end
 
 -- Grant no lock until those that were held at since_ms have expired.

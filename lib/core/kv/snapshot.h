@@ -64,6 +64,7 @@ struct kv_restore_config {
 	 * The new cluster's first leader restarts each lease with its full TTL.
 	 */
 	uint64_t revision_bump;
+	uint64_t clock_revision; /* kv_clock_revision now, or 0; a bump reaches at least this */
 	bool ignores_hash; /* skip the hash check, so that fuzzers exercise the other checks */
 };
 

@@ -116,6 +116,32 @@ start_with_users()
 	[ "$(dcount next -s "$HOLDFAST_STORE?namespace=team" invoice)" = 1002 ]
 }
 
+# restore_at DATE SOURCE DIR: restore with the clock at DATE, and set restored to the new revision.
+restore_at()
+{
+	FIXED_CLOCK=$(date -d "$1" +%s) LD_PRELOAD=$PWD/fixed_clock.so \
+		run -0 --separate-stderr paxosctl restore "$2" "$3"
+	restored=$(cut -f 3 <<<"$output")
+}
+
+# Lua writes a number of more than 14 digits with an exponent.
+@test "paxosctl restore: the revision follows the clock, and has at most 14 digits" {
+	compile_preload fixed_clock
+	save
+	restore_at 2026-01-02 saved first
+	[ "$restored" = 8640000000 ]
+	restore_at 2057-01-01 first second
+	[ "$restored" = 97830720000000 ]
+	[[ $stderr != *clock* ]]
+
+	restore_at 2026-01-02 second ahead
+	[ "$restored" = 97831720000000 ]
+	assert_stderr_has 'ahead of the clock'
+	restore_at 2001-01-01 saved early
+	[ "$restored" = $((revision + 1000000000)) ]
+	assert_stderr_has 'ahead of the clock'
+}
+
 # A token that a resource saw after the snapshot must not fence out holders after the restore.
 @test "paxosctl restore: fencing tokens exceed those issued after the snapshot" {
 	start --data old

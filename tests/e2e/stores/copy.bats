@@ -121,6 +121,7 @@ finish_copy()
 		run -1 paxosctl get -s "$to" -t 1m holdfast/once/job
 		token=$(next_token "$to")
 		[ "$token" -gt "$last" ]
+		[ "${#token}" -le 14 ] # the most digits that a Lua client of paxosd can write
 		paxosctl copy -t 1m --overwrite "$from" "$to" >/dev/null
 		cmp <(contents "$from") <(contents "$to")
 		[ "$(next_token "$to")" -gt "$token" ]

@@ -10,6 +10,7 @@
 #include <sqlite3.h>
 
 #include "client/local/local_state.h"
+#include "core/kv/clock_revision.h"
 #include "os/clock.h"
 
 #include "unit/fake_clock.h"
@@ -391,7 +392,7 @@ static void test_local_store__a_lost_file_fails_or_is_recreated_at_higher_revisi
 {
 	struct shared shared = share();
 	struct store *s = open_store(&shared);
-	uint64_t now_us = clock_wall_ms() * 1000;
+	uint64_t least = kv_clock_revision(clock_wall_ms());
 	struct err err;
 
 	(void)state;
@@ -402,7 +403,7 @@ static void test_local_store__a_lost_file_fails_or_is_recreated_at_higher_revisi
 	assert_non_null(strstr(err.text, "--new-store"));
 	assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 	check_value(s, "a", "");
-	assert_true(put(s, "a", 2, 0) > now_us);
+	assert_in_range(put(s, "a", 2, 0), least + 1, UINT64_C(99999999999999));
 	store_free(s);
 	assert_int_equal(open_or_recreate(&s, shared.url, &err), 0);
 	check_value(s, "a", "2"); /* an existing store is not replaced */
