@@ -83,9 +83,10 @@ def check_maintenance(client):
     expect([alarm.member_id for alarm in client.list_alarms()], [member.id])
     client.disarm_alarm()
     expect(list(client.list_alarms()), [])
-    client.compact(3)
+    revision = client.put("last", "1").header.revision
+    client.compact(revision)
     expect_error(grpc.StatusCode.OUT_OF_RANGE,
-                 "etcdserver: mvcc: required revision has been compacted", client.compact, 3)
+                 "etcdserver: mvcc: required revision has been compacted", client.compact, revision)
     client.defragment()
     snapshot = io.BytesIO()
     client.snapshot(snapshot)

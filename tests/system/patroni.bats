@@ -8,6 +8,7 @@
 bats_require_minimum_version 1.5.0
 load ../lib/common
 load ../lib/member
+load ../lib/aged
 load ../lib/postgres
 
 teardown()
@@ -20,11 +21,12 @@ teardown()
 	rm -rf "${POSTGRES_DIR:-}"
 }
 
-# Start paxosd with the user root, and with a wall clock whose offset is in the file `offset`.
+# Start an aged store with the user root, and a wall clock whose offset is in the file `offset`.
 start_store()
 {
 	local library=(/usr/lib/*/faketime/libfaketimeMT.so.1)
 
+	make_aged_store d
 	echo +0 >offset
 	FAKETIME_TIMESTAMP_FILE=$PWD/offset FAKETIME_NO_CACHE=1 FAKETIME_DONT_FAKE_MONOTONIC=1 \
 		LD_PRELOAD=${library[0]} start --data d

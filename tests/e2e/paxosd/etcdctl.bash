@@ -1,6 +1,7 @@
-# shellcheck shell=bash disable=SC2154 # etcdctl.bats sets url, peer_url, curl_options and version
+# shellcheck shell=bash disable=SC2154 # etcdctl.bats sets base, url and other variables
 # The etcdctl commands that etcdctl.bats runs against each server, starting from an empty store.
-# They print a transcript, which must be the same for etcd and paxosd.
+# They print a transcript, which must be the same for etcd and paxosd. The store starts at
+# revision base + 1.
 #
 #	ok ARG...            run etcdctl, which must succeed
 #	refused ARG...       run etcdctl, which must fail
@@ -81,19 +82,19 @@ commands_for_keys()
 	ok get a c --limit 1 -w json
 	ok get b --from-key --keys-only --consistency s
 	ok get '' --prefix --sort-by VALUE --order DESCEND
-	ok get a --rev 2
-	refused get a --rev 99
+	ok get a --rev $((base + 2))
+	refused get a --rev $((base + 99))
 	ok txn <<<$'value("a") = "4"\nmod("b") > "0"\n\nput d 5\nget a\ndel c\n\nget b\n'
 	ok txn -w json <<<$'version("a") = "0"\n\nput e 6\n\nget b\n'
 	refused txn <<<$'\nput e 1\nput e 2\n\n'
 	ok del b --prev-kv
 	ok del missing
-	stream 11 watch a --rev 2 --prev-kv
-	stream 1 watch '' --prefix --rev 7 -w json
-	ok compaction 4 --physical
-	refused compaction 4
-	refused get a --rev 3
-	refused watch a --rev 2
+	stream 11 watch a --rev $((base + 2)) --prev-kv
+	stream 1 watch '' --prefix --rev $((base + 7)) -w json
+	ok compaction $((base + 4)) --physical
+	refused compaction $((base + 4))
+	refused get a --rev $((base + 3))
+	refused watch a --rev $((base + 2))
 }
 
 commands_for_leases()
@@ -147,7 +148,7 @@ commands_for_maintenance()
 		ok endpoint status --cluster
 	id=$((16#$(cut -d ' ' -f 2 output | tr -d ,)))
 	mask='s/, [0-9]+/, HASH/' ok endpoint hashkv
-	refused endpoint hashkv --rev 99
+	refused endpoint hashkv --rev $((base + 99))
 	mask='s/ took .*//' ok defrag
 	ok alarm list
 	curl -fsS -m 60 -o /dev/null "${curl_options[@]}" "$url/v3/maintenance/alarm" \
@@ -208,7 +209,7 @@ commands_for_users()
 	ok --user bob:new put jobs/1 1
 	refused --user bob:new get a
 	refused --user bob:new user list
-	stream 3 --user bob:new watch jobs/1 --rev 5
+	stream 3 --user bob:new watch jobs/1 --rev $((base + 5))
 	ok --user root:secret role list
 	[ "$version" = 3.4 ] || mask='/^AuthRevision/d' ok --user root:secret auth status
 	ok --user root:secret auth disable

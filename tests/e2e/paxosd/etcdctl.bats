@@ -8,6 +8,7 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/cluster
 load ../../lib/member
+load ../../lib/aged
 load ../../lib/tls
 load etcdctl
 
@@ -22,7 +23,7 @@ need_etcd()
 	needs_program etcd etcdctl
 	version=$(etcdctl version | sed -n 's/^API version: //p')
 	export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s ETCDCTL_KEEPALIVE_TIMEOUT=60s
-	scheme=http curl_options=() etcd_options=() paxosd_options=()
+	base=0 is_aged=false scheme=http curl_options=() etcd_options=() paxosd_options=()
 }
 
 use_tls()
@@ -52,6 +53,11 @@ serve()
 
 	for try in 1 2 3 4 5; do
 		url=$scheme://127.0.0.1:$(free_port) peer_url=http://127.0.0.1:$(free_port)
+		if [ "$1" = paxosd ] && "$is_aged"; then
+			make_aged_store "aged$try" -c "first=${peer_url#*://}"
+			mv "aged$try/first" "data$try"
+			base=$((aged_revision - 1))
+		fi
 		if [ "$1" = etcd ]; then
 			exec etcd --name first --data-dir "data$try" "${etcd_options[@]}" \
 				--listen-client-urls "$url" --advertise-client-urls "$url" \
@@ -69,15 +75,18 @@ serve()
 }
 
 # transcribe SERVER: write SERVER.txt. Ports, terms and the IDs of clusters, members and leases
-# differ from run to run.
+# differ from run to run. Revisions are written relative to base.
 transcribe()
 {
 	mkdir "$1"
 	cd "$1" || return 1
+	ln -s ../pids pids # for kill_all
 	serve "$1"
 	export ETCDCTL_ENDPOINTS=$url
 	trap - DEBUG # the tracing of bats would take longer than the commands
 	all_commands </dev/null >transcript
+	perl -spi -e 's/\b\d{10,14}\b/abs($& - $base) < 1000 ? $& - $base : $&/ge' \
+		-- -base="$base" transcript
 	sed -E -e "s,${url#*://},CLIENT,g; s,${peer_url#*://},PEER,g" \
 		-e 's/ *\b([0-9a-f]{12,16}|[0-9]{17,20})\b/ ID/g' \
 		-e 's/("(\w+_id|\w+ID|raft_term|RaftTerm)" ?:) ?\w+/\1N/g' \
@@ -116,6 +125,30 @@ compare()
 	compare
 }
 
+@test "etcdctl: every command prints the same as against etcd on an aged store" {
+	need_etcd
+	is_aged=true
+	compare
+}
+
+# vip-manager follows Patroni's leader key in this way, with the same client library.
+@test "etcdctl: a quiet watch survives automatic compaction and a restart" {
+	need_etcd
+	make_aged_store d
+	address=127.0.0.1:$(free_port)
+	start_joined --data d -l "$address" --keep-revisions 2
+	revision=$(paxosctl put -t 1m leader db1)
+	etcdctl --endpoints "$address" watch leader --rev "$revision" >events 2>&1 3>&- 4>&- &
+	echo $! >>pids
+	wait_until 60 grep -x db1 events
+	compact_automatically
+	finish
+	start_joined --data d -l "$address"
+	paxosctl put -t 1m leader db2
+	wait_until 60 grep -E '^db2$|^Error' events
+	grep -x db2 events || fail "$(cat events)"
+}
+
 # Ask one member for the others, and then each of the three for its hash.
 all_hashes_agree()
 {
@@ -152,5 +185,13 @@ move_to_follower()
 	start --data secure "${paxosd_options[@]}"
 	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/etcd3_client.py" "${HOLDFAST_STORE##*:}" \
 		ca.pem client.pem client.key
+	finish
+}
+
+@test "python3-etcd3: the library works on an aged store" {
+	/usr/bin/python3 -c 'import etcd3' 2>/dev/null || skip 'python3-etcd3 is not installed'
+	make_aged_store d
+	start --data d
+	/usr/bin/python3 "$HOLDFAST_SOURCE/tests/lib/etcd3_client.py" "${HOLDFAST_STORE##*:}"
 	finish
 }

@@ -3,10 +3,13 @@
 # bats file_tags=slow
 
 load ../../lib/common
+load ../../lib/member
 load ../../lib/members
+load ../../lib/aged
 
 teardown()
 {
+	kill_all
 	stop_members
 }
 
@@ -32,6 +35,13 @@ check_streams()
 @test "paxosd: watches are created, canceled, compacted and fragmented as in etcd" {
 	launch_one
 	check_streams watch
+}
+
+@test "paxosd: watches, renewals, locks and observers work on an aged store" {
+	make_aged_store d
+	start --data d
+	run_python stream_checks.py "$HOLDFAST_STORE" watch
+	run_python stream_checks.py "$HOLDFAST_STORE" lease
 }
 
 @test "paxosd: --watch-progress-notify-interval sets the interval of notifications" {
