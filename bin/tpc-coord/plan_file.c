@@ -1,6 +1,6 @@
 /*
- * Each file is read once, before the transaction begins, so the hash of a named transaction covers
- * exactly what the participants receive.
+ * Lists and work files are read before the transaction begins, so the hash of a named transaction
+ * covers exactly what the participants receive. Entries that name one file get the same bytes.
  */
 #include "plan_file.h"
 
@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "codec/hash/xxh.h"
 #include "coordinator/participant/participant.h"
@@ -20,14 +19,11 @@
 
 #include "base/banned.h"
 
-enum {
-	READ_BYTES = 64 << 10
-};
-
 struct loader {
 	struct txn_plan *plan;
 	struct arena *arena;
 	struct buf contents; /* of the file that was read last */
+	struct file_sources *files; /* those that were read so far */
 	size_t bytes_left; /* for all further files */
 	struct err err;
 };
@@ -63,6 +59,8 @@ static int read_named_file(struct loader *l, uint64_t line, const char *path)
 {
 	int r = read_file(l, path);
 
+	if (r == 0)
+		r = file_sources_check(l->files, path, xxh3(buf_span(&l->contents), 0), &l->err);
 	return r < 0 ? err_wrap(&l->err, r, "line %" PRIu64 ": cannot read %s", line, path) : 0;
 }
 
@@ -107,6 +105,7 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	struct loader l = { .plan = plan_out,
 			    .arena = arena,
 			    .contents = BUF_INIT(TXN_PLAN_BYTES),
+			    .files = file_sources_new(),
 			    .bytes_left = TXN_PLAN_BYTES };
 	int r;
 
@@ -122,6 +121,7 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 		r = participant_validate_plan(l.plan, &l.err);
 	for (uint32_t i = 0; r == 0 && i < l.plan->count; i++)
 		r = check_work_file(&l.plan->parts[i], &l.err);
+	file_sources_free(l.files);
 	buf_release(&l.contents);
 	if (r < 0) {
 		log_error("%s: %s", path, l.err.text);
@@ -134,35 +134,22 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 /* --- Sources. */
 
 /* The participant reports a source that cannot be read. */
-static uint64_t hash_source(const char *path)
+static uint64_t hash_source(struct file_sources *sources, const char *path)
 {
-	char block[READ_BYTES];
-	struct stat st;
-	struct xxh *x;
-	uint64_t sum;
-	int64_t n;
-	int fd;
+	struct file_source source = { .path = path };
 
-	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode))
-		return 0; /* even opening a pipe would disturb its writer */
-	fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL);
-	if (fd < 0 || fd_stat(fd, &st) < 0 || !S_ISREG(st.st_mode)) {
-		(void)fd_close(fd); /* nothing was written */
-		return 0;
-	}
-	x = xxh_new(XXH_3);
-	while ((n = fd_read(fd, block, sizeof(block))) > 0)
-		xxh_add(x, span_of(block, (size_t)n));
-	sum = xxh_value(x);
-	xxh_free(x);
-	(void)fd_close(fd); /* it was only read */
-	return sum;
+	if (file_sources_read(sources, &source, NULL) == 0)
+		return source.hash;
+	/* The hash would not cover contents that appear later. */
+	(void)!file_sources_check(sources, path, 0, NULL);
+	return 0;
 }
 
-uint64_t plan_file_hash_sources(const struct txn_plan *plan)
+uint64_t plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources)
 {
 	struct arena arena = ARENA_INIT;
 	uint64_t sum = 0;
+	bool is_hashed = false; /* the members of a list share their work, but not their type */
 
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct txn_plan_participant *part = &plan->parts[i];
@@ -171,14 +158,15 @@ uint64_t plan_file_hash_sources(const struct txn_plan *plan)
 		struct file_changes changes;
 		struct err err;
 
-		if ((type != &participant_file && type != &participant_remote_file) ||
-		    part->joins_previous ||
+		is_hashed = is_hashed && part->joins_previous;
+		if ((type != &participant_file && type != &participant_remote_file) || is_hashed ||
 		    file_changes_read(&changes, part->work, &arena, &err) < 0)
 			continue;
+		is_hashed = true;
 		for (size_t k = 0; k < changes.count; k++)
 			if (changes.items[k].kind == FILE_PUT)
 				sum = xxh64(span_str(changes.items[k].source), sum) ^
-				      hash_source(changes.items[k].source);
+				      hash_source(sources, changes.items[k].source);
 	}
 	arena_release(&arena);
 	return sum;

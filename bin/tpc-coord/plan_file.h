@@ -5,6 +5,7 @@
 #define TPC_COORD_PLAN_FILE_H
 
 #include "base/exit.h"
+#include "coordinator/participant/file/file_sources.h"
 #include "core/txn/plan.h"
 
 /*
@@ -22,9 +23,9 @@ int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
- * Return a hash of the contents of all regular files that the plan's put lines read. Other sources,
- * such as pipes, can be read only once and are skipped.
+ * Return a hash of the contents of the files that the plan's put lines read. Record them in
+ * `sources`, so that participants accept no other contents.
  */
-uint64_t plan_file_hash_sources(const struct txn_plan *plan);
+uint64_t plan_file_hash_sources(const struct txn_plan *plan, struct file_sources *sources);
 
 #endif

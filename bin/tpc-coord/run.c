@@ -80,6 +80,7 @@ struct run_context {
 	struct txn_parameters parameters;
 	struct arena arena;
 	uint64_t plan_hash;
+	struct file_sources *sources; /* those that plan_hash covers, or NULL */
 	char gid[BRANCH_GID_BYTES + 1];
 	const char *store; /* --store, or NULL if a dry run would have to create it */
 	const char *name; /* the name to claim: --gid, or NULL if there is none or in a dry run */
@@ -172,8 +173,10 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	}
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
 				   ctx->config->store != NULL && ctx->name != NULL);
-	if (ctx->name != NULL)
-		ctx->plan_hash ^= plan_file_hash_sources(&ctx->plan);
+	if (ctx->name != NULL) {
+		ctx->sources = file_sources_new();
+		ctx->plan_hash ^= plan_file_hash_sources(&ctx->plan, ctx->sources);
+	}
 	return EXIT_YES;
 }
 
@@ -198,6 +201,7 @@ static enum exit_code start(struct run_context *ctx)
 							 .is_dry_run = ctx->config->is_dry_run,
 							 .plan_hash = ctx->plan_hash,
 							 .parameters = ctx->parameters,
+							 .sources = ctx->sources,
 							 .timeout_ms = ctx->config->timeout_ms,
 							 .lock_timeout_ms =
 								 ctx->config->lock_timeout_ms,
@@ -448,6 +452,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES)
 		code = run_attempts(&ctx, &session, out);
 	diagnostics_release(&ctx.diagnostics);
+	file_sources_free(ctx.sources);
 	arena_release(&ctx.arena);
 	return code;
 }

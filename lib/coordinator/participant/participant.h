@@ -52,6 +52,7 @@ struct participant_call {
 	struct span work;
 	bool is_verbatim; /* the work comes from a file, so it has no parameters or directives */
 	struct txn_parameters parameters;
+	struct file_sources *sources; /* shared by the branches of the transaction */
 	uint64_t lock_timeout_ms; /* limit on each wait for a lock; 0: only the deadline */
 	uint64_t deadline_ms; /* when the answer is due, on the clock of loop_now_ms */
 	/*

@@ -210,6 +210,7 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 						     .work = work,
 						     .is_verbatim = b->is_verbatim,
 						     .parameters = b->parameters,
+						     .sources = b->config.sources,
 						     .lock_timeout_ms = b->config.lock_timeout_ms,
 						     .deadline_ms = deadline_ms,
 						     .attempt = b->attempts + b->config.is_restored,

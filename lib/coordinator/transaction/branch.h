@@ -31,6 +31,7 @@ struct branch_config {
 	struct loop *loop;
 	const char *gid; /* must outlive the branch */
 	bool is_restored; /* an earlier process may already have made calls for this branch */
+	struct file_sources *sources; /* must outlive the branch */
 	uint64_t lock_timeout_ms; /* see struct participant_call */
 	/* Called for each report of the participant, before the answer. */
 	void (*on_report)(void *arg, struct branch *b, const struct participant_report *report);

@@ -9,6 +9,7 @@
 
 #include "base/mem.h"
 #include "coordinator/log/pending_note.h"
+#include "coordinator/participant/file/file_sources.h"
 #include "coordinator/transaction/branch.h"
 #include "coordinator/transaction/recorder.h"
 #include "os/clock.h"
@@ -28,6 +29,7 @@ struct transaction {
 	char *gid;
 	uint64_t deadline_ms;
 	struct branch *branches;
+	struct file_sources *own_sources; /* NULL if the caller has supplied options.sources */
 	size_t call_count; /* unanswered calls of all branches */
 	struct recorder recorder;
 	struct loop_timer *deadline, *change;
@@ -229,6 +231,7 @@ static struct branch *add_branch(struct transaction *t, const char *name,
 	const struct branch_config config = { .loop = t->coordinator.loop,
 					      .gid = t->gid,
 					      .is_restored = t->recorder.is_restored,
+					      .sources = t->options.sources,
 					      .lock_timeout_ms = t->options.lock_timeout_ms,
 					      .on_report = on_branch_report,
 					      .on_answer = on_branch_answer,
@@ -249,6 +252,8 @@ static struct transaction *new_transaction(const struct coordinator *c,
 	t->coordinator = *c;
 	t->options = *options;
 	t->options.gid = t->gid = mem_copy(d->gid.data, d->gid.len);
+	if (options->sources == NULL)
+		t->options.sources = t->own_sources = file_sources_new();
 	t->branches = mem_zalloc(d->count, sizeof(t->branches[0]));
 	t->recorder = (struct recorder){ .coordinator = &t->coordinator,
 					 .txn = &t->txn,
@@ -461,6 +466,7 @@ void transaction_free(struct transaction *t)
 		branch_release(&t->branches[i]);
 	loop_timer_free(t->deadline);
 	loop_timer_free(t->change);
+	file_sources_free(t->own_sources);
 	mem_free(t->branches);
 	mem_free(t->gid);
 	mem_free(t->why);

@@ -45,6 +45,8 @@ struct transaction_options {
 	uint64_t timeout_ms;
 	uint64_t lock_timeout_ms; /* limit on each wait for a lock; 0: only timeout_ms */
 	struct txn_parameters parameters; /* must outlive the transaction */
+	/* The sources that plan_hash covers, or NULL. They must outlive the transaction. */
+	struct file_sources *sources;
 	/* Receives the reports of participants, by name. May be NULL, and must not free t. */
 	void (*on_report)(void *arg, struct transaction *t, const char *name,
 			  const struct participant_report *report);

@@ -158,16 +158,6 @@ shown()
 	((waited > 0))
 }
 
-@test "tpc-coord: a source may be a pipe, but is not waited for past the deadline" {
-	mkfifo pipe
-	plan 'put invoice pipe'
-	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.2 plan
-	assert_file_is papers/invoice old
-	echo piped >pipe &
-	tpc-coord run --log log plan
-	assert_file_is papers/invoice piped
-}
-
 @test "tpc-coord: a transaction over files may have any name" {
 	plan 'put invoice source'
 	run_tool tpc-coord run --log log --gid conf.new plan

@@ -194,12 +194,10 @@ roll_out()
 	[ "$(stat -c %a a/f a/d)" = $'644\n1777' ]
 }
 
-@test "tpc-coord: remote-file: bounds the size of its sources and the wait for them" {
-	plan 'tpc-coord file-hook a' 'put conf /dev/zero'
+@test "tpc-coord: remote-file: bounds the size of its sources" {
+	truncate -s 65M large
+	plan 'tpc-coord file-hook a' 'put conf large'
 	run_tool tpc-coord run --log log plan
 	assert_status 1
 	assert_stderr_has 'exceed 64 MiB'
-	mkfifo pipe
-	plan 'tpc-coord file-hook a' 'put conf pipe'
-	run -124 timeout -s KILL 60 tpc-coord run --log log -t 0.3 plan
 }

@@ -106,6 +106,7 @@ static void work(void *arg)
 		return;
 	}
 	stage.id = j->call->id;
+	stage.sources = j->call->sources;
 	switch (j->call->verb) {
 	case TXN_PREPARE:
 		j->answer = prepare(&stage, j->call->work, &j->err);

@@ -1,11 +1,10 @@
 /*
- * The source may be an idle pipe, so it is polled with a short timeout to allow cancellation.
+ * The copy has mode 0600 until it is complete. Cancellation is checked before each block.
  */
 #include "coordinator/participant/file/file_copy.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,49 +13,35 @@
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/permissions.h"
-#include "os/safe_path.h"
 #include "os/trust.h"
 
 #include "base/banned.h"
 
 enum {
-	COPY_BYTES = 1 << 20,
-	WAIT_MS = 50
+	COPY_BYTES = 1 << 20
 };
 
-int file_copy_open_source(const char *path, struct stat *st, struct err *err)
+struct output {
+	int fd;
+	const struct file_cancel *cancel;
+};
+
+static int write_block(void *arg, struct span block)
 {
-	int fd = safe_path_open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, err);
-	int r = fd < 0 ? fd : fd_stat(fd, st);
+	const struct output *to = arg;
 
-	if (r < 0) {
-		(void)fd_close(fd); /* nothing was written */
-		return err_wrap(err, fd < 0 ? r : err_set_errno(err, r), "%s", path);
-	}
-	/* A pipe's mode does not reflect how secret its data is. */
-	st->st_mode = S_ISREG(st->st_mode) ? st->st_mode & 0777 : 0600;
-	st->st_mode = permissions_plain_mode(fd, st->st_mode);
-	return fd;
-}
-
-int64_t file_copy_read(int from, void *bytes, size_t size, const struct file_cancel *cancel)
-{
-	struct pollfd input = { .fd = from, .events = POLLIN };
-
-	while (!cancel->is_requested(cancel->arg))
-		if (poll(&input, 1, WAIT_MS) > 0)
-			return fd_read(from, bytes, size);
-	return -ECANCELED;
+	return to->cancel->is_requested(to->cancel->arg) ? -ECANCELED : fd_write(to->fd, block);
 }
 
 int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
 {
+	struct output output = { to, cancel };
 	char *block = mem_alloc(COPY_BYTES);
 	int64_t n;
 	int r = 0;
 
-	while (r == 0 && (n = file_copy_read(from, block, COPY_BYTES, cancel)) != 0)
-		r = n < 0 ? (int)n : fd_write(to, span_of(block, (size_t)n));
+	while (r == 0 && (n = fd_read(from, block, COPY_BYTES)) != 0)
+		r = n < 0 ? (int)n : write_block(&output, span_of(block, (size_t)n));
 	mem_free(block);
 	return r;
 }
@@ -172,28 +157,38 @@ static int set_permissions(const struct file_copy *c, int to, struct stat *sourc
 	return permissions_inherit(to, c->dir_fd, c->target, &old, allow_acl, err);
 }
 
+static int fill(const struct file_copy *c, int to, struct err *err)
+{
+	struct output output = { to, c->cancel };
+	struct file_source source = { .path = c->change->source,
+				      .on_block = write_block,
+				      .arg = &output };
+	int r;
+
+	if (c->cancel->is_requested(c->cancel->arg)) /* an empty source has no blocks */
+		return err_set_errno(err, -ECANCELED);
+	if (source.path != NULL) {
+		r = file_sources_read(c->sources, &source, err);
+		return r < 0 ? r : set_permissions(c, to, &source.st, err);
+	}
+	/* The user and the group of a source on another host mean nothing here. */
+	source.st = (struct stat){ .st_mode = c->change->source_mode,
+				   .st_uid = geteuid(),
+				   .st_gid = (gid_t)-1 };
+	r = fd_write(to, c->change->contents);
+	return r < 0 ? err_set_errno(err, r) : set_permissions(c, to, &source.st, err);
+}
+
 int file_copy(const struct file_copy *c, struct err *err)
 {
-	const char *path = c->change->source;
-	/* The user and the group of a source on another host mean nothing here. */
-	struct stat source = { .st_mode = c->change->source_mode,
-			       .st_uid = geteuid(),
-			       .st_gid = (gid_t)-1 };
-	int from = path == NULL ? -1 : file_copy_open_source(path, &source, err), to, r;
+	int to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	int r = to < 0 ? err_set_errno(err, to) : fill(c, to, err);
 
-	if (path != NULL && from < 0)
-		return from;
-	r = to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
-	if (to >= 0)
-		r = path == NULL ? fd_write(to, c->change->contents)
-				 : file_copy_bytes(from, to, c->cancel);
-	r = r < 0 ? err_set_errno(err, r) : set_permissions(c, to, &source, err);
 	if (r == 0) {
 		r = fd_sync(to);
 		if (r < 0)
 			err_set_errno(err, r);
 	}
-	(void)fd_close(from); /* it was only read */
 	if (to >= 0 && fd_close(to) < 0 && r == 0)
 		r = err_set_errno(err, -EIO);
 	return r;

@@ -5,9 +5,9 @@
 #define COORDINATOR_PARTICIPANT_FILE_FILE_COPY_H
 
 #include <stdbool.h>
-#include <sys/stat.h>
 
 #include "base/err.h"
+#include "coordinator/participant/file/file_sources.h"
 #include "core/txn/file_changes.h"
 
 /* A condition that long operations poll. They fail with -ECANCELED once it is true. */
@@ -15,17 +15,6 @@ struct file_cancel {
 	bool (*is_requested)(void *arg);
 	void *arg;
 };
-
-/*
- * Open a source, which may be a pipe. Store its status in *st, with only those permissions that a
- * copy may be given. Return a non-blocking descriptor or a negative errno.
- */
-int file_copy_open_source(const char *path, struct stat *st, struct err *err)
-	__attribute__((warn_unused_result));
-
-/* Wait for input and read it. Return the byte count, 0 at the end, or a negative errno. */
-int64_t file_copy_read(int from, void *bytes, size_t size, const struct file_cancel *cancel)
-	__attribute__((warn_unused_result));
 
 /* Copy the remaining bytes of `from` to `to`. Return 0 or a negative errno. */
 int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
@@ -36,18 +25,19 @@ struct file_copy {
 	int dir_fd;
 	const char *staged, *target; /* names in dir_fd; target is NULL in a new directory */
 	const struct file_cancel *cancel;
+	struct file_sources *sources; /* required if the change has a source path */
 };
 
 /*
  * Create the file `staged` with the contents of the source, and sync it. The call blocks.
  *
  * If the target is a regular file, the copy inherits its permissions. Otherwise the copy gets the
- * source's mode without the set-ID and sticky bits, or 0600 if the source is not a regular file. In
- * that case, the group gets no more access than other users if the copy and the source have
- * different groups, or if the copy has an ACL. The options of the change override the mode and the
- * owner, and fail if they cannot be applied. Replacing a link or losing an attribute is logged.
+ * source's mode without the set-ID and sticky bits. In that case, the group gets no more access
+ * than other users if the copy and the source have different groups, or if the copy has an ACL.
+ * The options of the change override the mode and the owner, and fail if they cannot be applied.
+ * Replacing a link or losing an attribute is logged.
  *
- * Return 0 or a negative errno, including:
+ * Return 0 or a negative errno, including those of file_sources_read and:
  *
  * -EEXIST     `staged` already exists
  * -ECANCELED  the copy was canceled

@@ -112,7 +112,9 @@ static int fill(int top_fd, const struct file_copy *top, const struct file_chang
 {
 	for (size_t i = 0; i < all->count; i++) {
 		const char *path = path_below(top->change, &all->items[i]);
-		struct file_copy entry = { .change = &all->items[i], .cancel = top->cancel };
+		struct file_copy entry = { .change = &all->items[i],
+					   .cancel = top->cancel,
+					   .sources = top->sources };
 		int r;
 
 		if (path == NULL)

@@ -356,7 +356,8 @@ static int stage_change(const struct preparation *work, const struct change_path
 					.dir_fd = p->dir_fd,
 					.staged = p->staged,
 					.target = p->target,
-					.cancel = &work->stage->cancel };
+					.cancel = &work->stage->cancel,
+					.sources = work->stage->sources };
 	int r = file_check_target(p->dir_fd, p->target, err);
 
 	if (c->kind == FILE_MKDIR && r != -ENOENT)

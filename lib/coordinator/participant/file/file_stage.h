@@ -35,6 +35,7 @@ enum {
 struct file_stage {
 	const char *dir, *id; /* the path from file_stage_init, and the branch ID */
 	struct file_cancel cancel; /* required for prepare */
+	struct file_sources *sources; /* required to prepare a put that has a source path */
 	bool hides_credentials; /* remove HOLDFAST_USER from the environment of validators */
 };
 

@@ -9,16 +9,14 @@
 
 #include "base/mem.h"
 #include "collections/list.h"
-#include "coordinator/participant/file/file_copy.h"
+#include "coordinator/participant/file/file_sources.h"
 #include "coordinator/participant/hook/hook.h"
 #include "core/txn/file_bundle.h"
 #include "os/clock.h"
-#include "os/fd.h"
 
 #include "base/banned.h"
 
 enum {
-	READ_BYTES = 64 << 10,
 	/*
 	 * The coordinator enforces the deadline with a rollback. In case none comes, both hosts
 	 * stop by themselves this much later.
@@ -54,33 +52,34 @@ static uint64_t time_left_ms(const struct upload *u)
 	return end_ms > now_ms ? end_ms - now_ms : 0;
 }
 
-static bool is_canceled(void *arg)
-{
-	struct upload *u = arg;
+struct collector {
+	struct upload *upload;
+	struct buf *all;
+};
 
-	return atomic_load(&u->is_stopped) || time_left_ms(u) == 0;
+static int collect_block(void *arg, struct span block)
+{
+	const struct collector *c = arg;
+
+	if (atomic_load(&c->upload->is_stopped) || time_left_ms(c->upload) == 0)
+		return -ECANCELED;
+	buf_add(c->all, block);
+	return buf_error(c->all);
 }
 
 /* Append the source of a put to `all`, and record its size and mode in the change. */
 static int read_source(struct upload *u, struct file_change *c, struct buf *all)
 {
-	const struct file_cancel cancel = { is_canceled, u };
-	char block[READ_BYTES];
+	struct collector collector = { u, all };
+	struct file_source source = { .path = c->source,
+				      .on_block = collect_block,
+				      .arg = &collector };
 	size_t start = all->size;
-	struct stat st;
-	int fd = file_copy_open_source(c->source, &st, &u->err);
-	int64_t n = 0;
+	int r = file_sources_read(u->call->sources, &source, &u->err);
 
-	if (fd < 0)
-		return fd;
-	while (buf_error(all) == 0 && (n = file_copy_read(fd, block, sizeof(block), &cancel)) > 0)
-		buf_add(all, span_of(block, (size_t)n));
-	(void)fd_close(fd); /* it was only read */
-	if (n < 0)
-		return err_wrap(&u->err, err_set_errno(&u->err, (int)n), "%s", c->source);
-	c->source_mode = st.st_mode;
+	c->source_mode = source.st.st_mode;
 	c->contents.len = all->size - start;
-	return buf_error(all);
+	return r;
 }
 
 static int write_bundle(struct upload *u, struct file_bundle *bundle)
