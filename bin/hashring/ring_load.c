@@ -9,6 +9,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/limit.h"
+#include "cli/standard_input.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "zones.h"
@@ -107,7 +108,7 @@ static enum exit_code open_ring(struct loaded_ring *l, const struct ring_choice 
 	const char *name = choice->path != NULL ? choice->path : "-N";
 	enum exit_code code;
 
-	if (reads_keys && choice->path != NULL && strcmp(choice->path, "-") == 0) {
+	if (reads_keys && choice->path != NULL && standard_input_is_consumed_by(choice->path)) {
 		log_error("cannot read the ring from standard input: it is used for the keys");
 		return EXIT_USAGE;
 	}

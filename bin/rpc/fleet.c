@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/standard_input.h"
 #include "cli/stdin_wait.h"
 #include "daemon/run.h"
 #include "os/fd.h"
@@ -94,23 +94,14 @@ struct fleet_context {
 	struct fleet_run_config run;
 };
 
-/* Return whether path is standard input under any name, such as - or /dev/stdin. */
-static bool is_stdin(const char *path)
-{
-	struct stat named, input;
-
-	return strcmp(path, "-") == 0 ||
-	       (stat(path, &named) == 0 && fstat(STDIN_FILENO, &input) == 0 &&
-		named.st_dev == input.st_dev && named.st_ino == input.st_ino);
-}
-
 /* Warn and return true if standard input has data that the user may expect the commands to get. */
 static bool warn_of_ignored_input(const struct fleet_context *f)
 {
 	int waiting = 0;
 
-	if (f->config->input != NULL || f->config->has_no_input || is_stdin(f->hosts_path) ||
-	    isatty(STDIN_FILENO) || ioctl(STDIN_FILENO, FIONREAD, &waiting) < 0 || waiting == 0)
+	if (f->config->input != NULL || f->config->has_no_input ||
+	    standard_input_is_at(f->hosts_path) || isatty(STDIN_FILENO) ||
+	    ioctl(STDIN_FILENO, FIONREAD, &waiting) < 0 || waiting == 0)
 		return false;
 	log_warning("standard input is ignored, and the commands get empty input; "
 		    "hint: use --input - to send it, or --no-input");
@@ -119,7 +110,7 @@ static bool warn_of_ignored_input(const struct fleet_context *f)
 
 static enum exit_code check_usage(const struct fleet_config *c, const char *hosts_path)
 {
-	if (c->input != NULL && is_stdin(c->input) && is_stdin(hosts_path))
+	if (c->input != NULL && standard_input_is_at(c->input) && standard_input_is_at(hosts_path))
 		log_error("the hosts and --input cannot both come from standard input");
 	else
 		return EXIT_YES;

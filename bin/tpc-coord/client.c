@@ -226,8 +226,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 
 	request.gid = span_str(gid);
 	if (code == EXIT_YES)
-		code = parameters_load(&c->parameters, strcmp(path, "-") == 0, &arena,
-				       &request.parameters);
+		code = parameters_load(&c->parameters, &arena, &request.parameters);
 	if (code == EXIT_YES)
 		code = plan_file_load(path, &arena, &plan);
 	plan.jobs = (uint32_t)c->jobs;
@@ -264,7 +263,7 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 	if (r < 0)
 		log_error("cannot read %s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
 			  err.text);
-	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 
 static enum exit_code exec(const void *given, struct opt_operands operands, struct out *out)
@@ -288,8 +287,7 @@ static enum exit_code exec(const void *given, struct opt_operands operands, stru
 		log_error("--file cannot be combined with WORK arguments");
 		return EXIT_USAGE;
 	}
-	code = parameters_load(&c->parameters, path != NULL && strcmp(path, "-") == 0, &arena,
-			       &request.parameters);
+	code = parameters_load(&c->parameters, &arena, &request.parameters);
 	if (code == EXIT_YES)
 		code = read_work(path, operands, &work);
 	request.text = buf_span(&work);

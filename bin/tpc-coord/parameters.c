@@ -17,7 +17,6 @@ struct loader {
 	struct txn_parameter *items;
 	size_t count;
 	size_t bytes_left; /* for all further values */
-	bool is_stdin_taken;
 };
 
 static enum exit_code report_too_large(struct span name)
@@ -35,15 +34,8 @@ static enum exit_code read_value(struct loader *l, struct txn_parameter *p)
 	struct err err;
 	int r;
 
-	if (strcmp(path, "-") == 0) {
-		if (l->is_stdin_taken) {
-			log_error("parameter %.*s: standard input can be read only once",
-				  (int)p->name.len, p->name.data);
-			return EXIT_USAGE;
-		}
-		l->is_stdin_taken = true;
+	if (strcmp(path, "-") == 0)
 		log_if_stdin_is_terminal();
-	}
 	r = plan_file_read(path, &contents, &err);
 	if (r == 0)
 		p->value = span_of(arena_copy(l->arena, buf_span(&contents)), contents.size);
@@ -54,7 +46,7 @@ static enum exit_code read_value(struct loader *l, struct txn_parameter *p)
 		log_error("parameter %.*s: cannot read %s: %s; hint: --literal passes a value that "
 			  "starts with @",
 			  (int)p->name.len, p->name.data, path, err.text);
-	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 
 static enum exit_code add(struct loader *l, const char *argument, bool is_literal)
@@ -92,14 +84,13 @@ static int compare_names(const void *a, const void *b)
 			    ((const struct txn_parameter *)b)->name);
 }
 
-enum exit_code parameters_load(const struct parameters_options *options, bool is_stdin_taken,
-			       struct arena *arena, struct txn_parameters *parameters_out)
+enum exit_code parameters_load(const struct parameters_options *options, struct arena *arena,
+			       struct txn_parameters *parameters_out)
 {
 	size_t count = options->variables.count + options->literals.count;
 	struct loader l = { .arena = arena,
 			    .items = arena_alloc(arena, count + 1, sizeof(l.items[0])),
-			    .bytes_left = TXN_PARAMETERS_BYTES,
-			    .is_stdin_taken = is_stdin_taken };
+			    .bytes_left = TXN_PARAMETERS_BYTES };
 	enum exit_code code = EXIT_YES;
 
 	if (count > TXN_PARAMETERS_MAX) {

@@ -25,10 +25,9 @@ struct parameters_options {
 
 /*
  * Parse the options and read the files that they name. The parameters are sorted by name, and
- * point into argv or the arena. is_stdin_taken means that the caller reads standard input itself,
- * so that NAME=@- is an error. Return EXIT_YES, or log the reason and return the exit status.
+ * point into argv or the arena. Return EXIT_YES, or log the reason and return the exit status.
  */
-enum exit_code parameters_load(const struct parameters_options *options, bool is_stdin_taken,
-			       struct arena *arena, struct txn_parameters *parameters_out);
+enum exit_code parameters_load(const struct parameters_options *options, struct arena *arena,
+			       struct txn_parameters *parameters_out);
 
 #endif

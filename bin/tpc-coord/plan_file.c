@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "cli/standard_input.h"
 #include "codec/hash/xxh.h"
 #include "coordinator/participant/participant.h"
 #include "core/txn/file_changes.h"
@@ -30,8 +31,14 @@ struct loader {
 
 int plan_file_read(const char *path, struct buf *contents, struct err *err)
 {
+	static bool is_stdin_consumed;
 	int fd, r;
 
+	if (standard_input_is_consumed_by(path)) {
+		if (is_stdin_consumed)
+			return err_set(err, -EALREADY, "standard input can be read only once");
+		is_stdin_consumed = true;
+	}
 	if (strcmp(path, "-") == 0)
 		return file_read(path, contents, err);
 	fd = safe_path_open(path, O_RDONLY | O_NOCTTY, 0, err);
@@ -40,6 +47,11 @@ int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	r = file_read_fd(fd, contents, NULL);
 	(void)fd_close(fd); /* it was only read */
 	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+enum exit_code plan_file_exit_code(int error)
+{
+	return error == -EALREADY ? EXIT_USAGE : exit_from_errno(error);
 }
 
 static int read_file(struct loader *l, const char *path)
@@ -125,7 +137,7 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	buf_release(&l.contents);
 	if (r < 0) {
 		log_error("%s: %s", path, l.err.text);
-		return exit_from_errno(r);
+		return plan_file_exit_code(r);
 	}
 	l.plan->path = path;
 	return EXIT_YES;

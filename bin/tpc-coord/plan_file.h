@@ -18,9 +18,13 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 /*
  * Append a file ("-" is standard input) to `contents` like file_read, but without following another
  * user's symbolic link (os/safe_path.h), because the contents are passed on to participants.
+ * Return -EALREADY if an earlier call has consumed standard input, and path is a name for it.
  */
 int plan_file_read(const char *path, struct buf *contents, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Return the exit status for an error of plan_file_read. */
+enum exit_code plan_file_exit_code(int error);
 
 /*
  * Return a hash of the contents of the files that the plan's put lines read. Record them in

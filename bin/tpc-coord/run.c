@@ -437,8 +437,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES && ctx.config->is_dry_run)
 		gid_choose_dry_run(ctx.gid);
 	if (code == EXIT_YES)
-		code = parameters_load(&ctx.config->parameters, strcmp(operands.items[0], "-") == 0,
-				       &ctx.arena, &ctx.parameters);
+		code = parameters_load(&ctx.config->parameters, &ctx.arena, &ctx.parameters);
 	if (code == EXIT_YES)
 		code = load_plan(&ctx, operands.items[0]);
 	if (code == EXIT_YES && tls_options_is_specified(session.tls))

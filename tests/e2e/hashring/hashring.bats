@@ -209,6 +209,7 @@ golden_ring() {
 
 @test "hashring: the ring cannot come from standard input, which carries the keys" {
 	run -64 hashring map --ring - </dev/null
+	run -64 hashring map --ring /dev/stdin < <(echo a)
 }
 
 @test "hashring: a setting that would be ignored is refused" {

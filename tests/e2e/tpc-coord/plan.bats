@@ -63,6 +63,12 @@ named()
 	assert_status 64
 }
 
+@test "tpc-coord plan: standard input is read only once, under any name" {
+	echo 'a exec:true' >plan
+	run -64 tpc-coord run --log log -v a=@/dev/stdin -v b=@/dev/fd/0 plan < <(echo value)
+	run -64 tpc-coord run --log log - < <(echo 'a exec:true < /dev/stdin')
+}
+
 @test "tpc-coord plan: work from a file arrives byte for byte at each member of a list" {
 	printf '  a\r\n#b\n\0\377\n\nno newline' >work
 	printf '# hosts\nweb1\n\nweb 2\n' >list
