@@ -56,7 +56,7 @@ check_listings()
 	lists "$count" dlock list -t 1m
 
 	if [ "$1" != local ]; then # tpc-coord refuses a local store
-		fill "$count" holdfast/tpc/decided/tpc.0000000000000001.1.1.0. '' commit
+		fill "$count" holdfast/tpc/decided/tpc.0000000000000001.1.1.1.0. '' commit
 		lists "$count" tpc-coord list --all --store "$HOLDFAST_STORE"
 	fi
 	[ ! -s failures ] || fail "$(cat failures)"
