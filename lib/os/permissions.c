@@ -39,6 +39,11 @@ bool permissions_has_acl(int fd)
 	return size < 0 ? errno != ENODATA && errno != ENOTSUP : size > 0;
 }
 
+bool permissions_path_has_acl(const char *path)
+{
+	return getxattr(path, ACL_ATTRIBUTE, NULL, 0) > 0;
+}
+
 int permissions_remove_acl(int fd)
 {
 	return permissions_has_acl(fd) && fremovexattr(fd, ACL_ATTRIBUTE) < 0 ? -errno : 0;

@@ -12,7 +12,10 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "os/fd.h"
+#include "os/permissions.h"
 #include "storage/page_format.h"
+#include "storage/shared_file.h"
 
 #include "base/banned.h"
 
@@ -388,6 +391,21 @@ static const sqlite3_io_methods methods = {
 	.xShmUnmap = shm_unmap,
 };
 
+/*
+ * SQLite creates an auxiliary file with the mode of the database but without its ACL, which would
+ * give the ACL's mask to the group. So create the file first. SQLite reports any lasting error.
+ */
+static void create_with_acl(const char *database, const char *suffix)
+{
+	char *path;
+
+	if (!permissions_path_has_acl(database))
+		return;
+	path = shared_file_sibling_path(database, suffix);
+	(void)fd_close(shared_file_create_like(path, database)); /* nothing was written */
+	mem_free(path);
+}
+
 static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int flags,
 		    int *flags_out)
 {
@@ -395,6 +413,10 @@ static int vfs_open(sqlite3_vfs *vfs, const char *path, sqlite3_file *file, int 
 	sqlite3_vfs *real = pages->real_vfs;
 	int code;
 
+	if ((flags & SQLITE_OPEN_WAL) != 0) {
+		create_with_acl(sqlite3_filename_database(path), "-wal");
+		create_with_acl(sqlite3_filename_database(path), "-shm");
+	}
 	if ((flags & (SQLITE_OPEN_MAIN_DB | SQLITE_OPEN_WAL)) == 0)
 		return real->xOpen(real, path, file, flags, flags_out);
 	file->pMethods = NULL;

@@ -106,3 +106,12 @@ damage_all()
 	dcount list --new-store -s "local:$PWD/store"
 	[ "$(getfacl store)" = "$before" ]
 }
+
+@test "the auxiliary files of a local store get its ACL" {
+	install -m 600 /dev/null store
+	setfacl -m u:1234:rw store
+	once -s "local:$PWD/store" k -- echo secret
+	for name in store-{made,wal,shm}; do
+		[ "$(getfacl -c "$name")" = "$(getfacl -c store)" ] || fail "$(getfacl "$name")"
+	done
+}
