@@ -289,9 +289,7 @@ static void add_line(struct buf *out, const struct notification *n, const struct
 
 struct wording_totals wording_totals(const struct notification *n)
 {
-	struct wording_totals t = { .severity = SEVERITY_WARNING,
-				    .started_ms = UINT64_MAX,
-				    .is_retired = true };
+	struct wording_totals t = { .severity = SEVERITY_WARNING, .started_ms = UINT64_MAX };
 
 	for (const struct incident *i = n->incidents; i < n->incidents + n->incident_count; i++) {
 		if (i->severity == SEVERITY_CRITICAL)
@@ -300,7 +298,7 @@ struct wording_totals wording_totals(const struct notification *n)
 			t.started_ms = i->started_ms;
 		if (i->ended_ms > t.ended_ms)
 			t.ended_ms = i->ended_ms;
-		t.is_retired = t.is_retired && i->is_retired;
+		t.is_retired = t.is_retired || i->is_retired;
 	}
 	return t;
 }

@@ -17,7 +17,7 @@ enum {
 struct wording_totals {
 	enum severity severity; /* the highest */
 	uint64_t started_ms, ended_ms; /* the earliest start and the latest end */
-	bool is_retired; /* no subject is monitored any longer */
+	bool is_retired; /* some subject is no longer monitored, and may still be failing */
 };
 
 /* Compute the totals of n. */

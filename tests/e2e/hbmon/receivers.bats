@@ -434,6 +434,23 @@ backup()
 		.summary == "CLOSED: probe p is no longer monitored"'
 }
 
+# bats test_tags=slow
+@test "hbmon: an alert is not headed RESOLVED if only some of its subjects have recovered" {
+	start_server
+	local kept=('[receiver r]' 'type = webhook' "url = $url" 'group-wait = 2s' '[probe a]'
+		"target = exec:test -e $PWD/ok || exit 2" 'interval = 1s' 'fall = 1' 'rise = 1')
+
+	configure "${kept[@]}" '[probe b]' 'target = tcp://127.0.0.1:1' 'interval = 1s' 'fall = 1'
+	watch --config conf
+	wait_until 60 has_request '.body | contains("probe a")'
+	wait_until 60 has_request '.body | contains("probe b")'
+	configure "${kept[@]}"
+	touch ok
+	kill -HUP "$watcher"
+	wait_until 60 has_request '.body | fromjson | any(.incidents[]; .retired)'
+	has_request '.body | fromjson | .summary | startswith("CLOSED: ")'
+}
+
 @test "hbmon: test-alert outlasts the group_wait of Alertmanager by default" {
 	start_server
 	configure '[receiver r]' 'type = alertmanager' "url = $url"
