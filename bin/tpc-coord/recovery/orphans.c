@@ -205,6 +205,12 @@ static enum exit_code summarize(const struct counts *c, struct out *out)
 	return (enum exit_code)state;
 }
 
+/* A list lacks the branches of unreachable participants, so it must not pass as complete. */
+static enum exit_code list_status(size_t unreachable)
+{
+	return unreachable > 0 ? (enum exit_code)NAGIOS_UNKNOWN : EXIT_YES;
+}
+
 static enum exit_code report_unknown(const char *why, struct out *out)
 {
 	out_add(out, SPAN_LITERAL("TPC UNKNOWN - "));
@@ -227,7 +233,7 @@ static enum exit_code check_logs(const struct orphans_config *c, struct opt_oper
 		return report_unknown(err.text, out);
 	count_transactions(&s, &counts);
 	count_branches(&s, &counts, c->is_plain ? out : NULL);
-	code = c->is_plain ? EXIT_YES : summarize(&counts, out);
+	code = c->is_plain ? list_status(s.unreachable.count) : summarize(&counts, out);
 	inspection_warn_unreachable(&s);
 	warn_foreign(&counts);
 	buf_release(&counts.names);
@@ -339,8 +345,8 @@ static enum exit_code check_store(const struct orphans_config *c, struct opt_ope
 	}
 	if (code != EXIT_YES)
 		code = report_unknown(view.err.text, out);
-	else if (!c->is_plain)
-		code = summarize(&counts, out);
+	else
+		code = c->is_plain ? list_status(counts.unreachable) : summarize(&counts, out);
 	warn_foreign(&counts);
 	buf_release(&counts.names);
 	tree_release(&addresses);

@@ -175,6 +175,7 @@ check_mixed()
 	expect 0 forget --unfinished abandoned
 	lists ''
 	expect 2 orphans -t 60
+	expect 3 orphans -t 60 --list file:unmounted
 	expect 0 orphans -t 60 --list
 	while IFS=$'\t' read -r branch address; do
 		expect 0 resolve --reason test --at "$address" "$branch" commit

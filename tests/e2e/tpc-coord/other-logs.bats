@@ -57,6 +57,14 @@ lose_coordinator()
 	tpc-coord run --log log plan
 }
 
+@test "tpc-coord: orphans --list fails if a participant cannot be queried" {
+	lose_coordinator
+	tpc-coord orphans -t 60 --log missing --list file:site
+	run_tool tpc-coord orphans -t 60 --log missing --list file:site file:unmounted
+	assert_status 3
+	assert_output_has "$branch"
+}
+
 # bats test_tags=slow
 @test "tpc-coord: a wait for a locked file names the branch, and how to inspect it" {
 	lose_coordinator
