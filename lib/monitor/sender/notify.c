@@ -1,8 +1,9 @@
 /*
- * The socket has an autobound abstract name, to which any local process can send. A message is
- * accepted only if its credentials show a descendant of this process. The user ID proves nothing,
- * because a sandboxed process may share it.
+ * The socket has a path, which a sandbox can hide. It accepts messages from this user, root and
+ * descendants. Without a writable TMPDIR, it gets an abstract name, which any process can reach,
+ * and then accepts only descendants. That loses the message of a sender that exits at once.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "monitor/sender/notify.h"
 
 #include <errno.h>
@@ -20,6 +21,7 @@
 #include "daemon/readiness.h"
 #include "os/clock.h"
 #include "os/fd.h"
+#include "os/random.h"
 #include "process/descendants.h"
 
 #include "base/banned.h"
@@ -175,9 +177,29 @@ static void on_message(void *arg, unsigned events)
 	if (head == NULL || head->cmsg_type != SCM_CREDENTIALS)
 		return;
 	memcpy(&from, CMSG_DATA(head), sizeof(from));
-	if (!is_child(from.pid) && !is_descendant(from.pid))
+	if (!(n->name[0] == '/' && (from.uid == 0 || from.uid == geteuid())) &&
+	    !is_child(from.pid) && !is_descendant(from.pid))
 		return;
 	read_message(n, span_of(bytes, (size_t)size));
+}
+
+/* Every user may send, because the command may change its user. */
+static bool bind_path(struct notify *n)
+{
+	struct sockaddr_un name = { .sun_family = AF_UNIX };
+	const char *directory = getenv("TMPDIR");
+	mode_t mask = umask(0);
+	uint64_t bits;
+	int size;
+
+	random_fill(&bits, sizeof(bits));
+	size = snprintf(name.sun_path, sizeof(name.sun_path), "%s/hbmon-%016" PRIx64,
+			directory != NULL && directory[0] == '/' ? directory : "/tmp", bits);
+	if ((size_t)size < sizeof(name.sun_path) &&
+	    bind(n->fd, (const struct sockaddr *)&name, sizeof(name)) == 0)
+		memcpy(n->name, name.sun_path, sizeof(name.sun_path));
+	(void)umask(mask);
+	return n->name[0] != '\0';
 }
 
 static int open_socket(struct notify *n)
@@ -187,8 +209,11 @@ static int open_socket(struct notify *n)
 	int yes = 1;
 
 	n->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (n->fd < 0 || bind(n->fd, (const struct sockaddr *)&name, sizeof(name.sun_family)) < 0 ||
-	    setsockopt(n->fd, SOL_SOCKET, SO_PASSCRED, &yes, sizeof(yes)) < 0 ||
+	if (n->fd < 0 || setsockopt(n->fd, SOL_SOCKET, SO_PASSCRED, &yes, sizeof(yes)) < 0)
+		return -errno;
+	if (bind_path(n))
+		return 0;
+	if (bind(n->fd, (const struct sockaddr *)&name, sizeof(name.sun_family)) < 0 ||
 	    getsockname(n->fd, (struct sockaddr *)&name, &size) < 0)
 		return -errno;
 	(void)snprintf(n->name, sizeof(n->name), "@%.*s",
@@ -235,6 +260,8 @@ void notify_free(struct notify *n)
 		return;
 	loop_poll_free(n->poll);
 	(void)fd_close(n->fd);
+	if (n->name[0] == '/')
+		(void)unlink(n->name); /* at worst, it is left behind */
 	loop_timer_free(n->timer);
 	mem_free(n);
 }

@@ -1,7 +1,6 @@
 /*
  * Receives sd_notify(3) messages from a command, and detects that it hangs while it starts, runs
- * or stops. Known lines are forwarded to systemd if it started this process. Only messages from
- * descendants that are still running are accepted, as with NotifyAccess=all.
+ * or stops. Known lines are forwarded to systemd if it started this process.
  */
 #ifndef MONITOR_SENDER_NOTIFY_H
 #define MONITOR_SENDER_NOTIFY_H

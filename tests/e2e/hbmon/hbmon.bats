@@ -314,7 +314,7 @@ load ../../lib/hbmon
 	cat >service.py <<-'END'
 		import os, socket, sys
 		s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-		s.connect("\0" + os.environ["NOTIFY_SOCKET"][1:])
+		s.connect(os.environ["NOTIFY_SOCKET"].replace("@", "\0"))
 		for message in sys.argv[1:]:
 		    s.send(message.replace(" ", "\n").encode())
 		sys.stdin.read()
@@ -328,7 +328,7 @@ load ../../lib/hbmon
 	assert_output_is "$(printf '%s\n' READY=1 "${allowed[@]}")"
 }
 
-@test "hbmon: --sd-notify ignores a process of the same user that is not a descendant" {
+@test "hbmon: an abstract --sd-notify socket ignores other processes of the same user" {
 	watch
 	cat >say <<-'END'
 		use POSIX; use Socket; socket(S, AF_UNIX, SOCK_DGRAM, 0);
@@ -341,13 +341,27 @@ load ../../lib/hbmon
 	wait_until 60 test -S manager
 	mkfifo name forged
 	# shellcheck disable=SC2016 # the command's shell expands it
-	NOTIFY_SOCKET=$PWD/manager hbmon send -n web --sd-notify "$monitor" -- sh -c \
+	TMPDIR=/proc NOTIFY_SOCKET=$PWD/manager hbmon send -n web --sd-notify "$monitor" -- sh -c \
 		'echo "$NOTIFY_SOCKET" >name; : <forged; exec perl say STATUS=own sent' 3>&- 4>&- &
 	pids+=("$!")
 	NOTIFY_SOCKET=$(<name) perl say STATUS=forged forged 3>&- 4>&- &
 	pids+=("$!")
 	wait_until 60 test -s forwarded
 	[ "$(<forwarded)" = STATUS=own ]
+}
+
+@test "hbmon: --sd-notify hears a sender that has exited" {
+	watch
+	cat >service <<-'END'
+		kill -STOP $PPID
+		perl -MSocket -e 'socket(S, AF_UNIX, SOCK_DGRAM, 0);
+			send(S, "READY=1", 0, sockaddr_un($ENV{NOTIFY_SOCKET} =~ s/^@/\0/r))'
+		kill -CONT $PPID
+		exec tail -f /dev/null
+	END
+	TMPDIR=/tmp hbmon send -n web --sd-notify "$monitor" -- sh service 3>&- 4>&- &
+	pids+=("$!")
+	wait_until 60 has web up heard
 }
 
 @test "hbmon: a monitor notifies systemd when senders can connect" {
