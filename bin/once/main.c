@@ -7,10 +7,11 @@
 #include "base/mem.h"
 #include "cli/opt.h"
 #include "os/log.h"
-#include "bin/once/step/step.h"
+#include "hint.h"
 #include "records.h"
 #include "repair.h"
 #include "run.h"
+#include "step.h"
 #include "steps.h"
 
 #include "base/banned.h"

@@ -11,6 +11,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
+#include "hint.h"
 #include "repair.h"
 #include "steps.h"
 
@@ -26,26 +27,26 @@ struct records_config {
 	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
 };
 
-/* An operation on an existing run, or on its step unless that is NULL. */
-typedef enum exit_code record_fn(const struct records_config *c, struct once_target *t,
-				 struct runbook_step *step, struct out *out);
+/* An operation on an existing run, or on its step unless that is RUNBOOK_SCRIPT. */
+typedef enum exit_code record_fn(const struct records_config *c, struct once_run *run,
+				 uint32_t step, struct out *out);
 
 /* Apply the operation to what the operands KEY [STEP] name. */
 static enum exit_code with_record(const struct records_config *c, struct opt_operands operands,
 				  record_fn *call, struct out *out)
 {
-	struct runbook_step *step = NULL;
-	struct once_target t;
-	enum exit_code code = once_target_open(&t, &c->common.store, operands.items[0]);
+	uint32_t step = RUNBOOK_SCRIPT;
+	struct once_run run;
+	enum exit_code code = once_open(&run, &c->common.store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
-	code = once_target_find(&t, true);
+	code = once_find(&run, true);
 	if (code == EXIT_YES && operands.count > 1)
-		code = once_target_find_step(&t, operands.items[1], &step);
+		code = once_find_step(&run, operands.items[1], &step);
 	if (code == EXIT_YES)
-		code = call(c, &t, step, out);
-	once_target_close(&t);
+		code = call(c, &run, step, out);
+	once_close(&run);
 	return code;
 }
 
@@ -56,32 +57,31 @@ static enum exit_code each_record(struct store *s, struct opt_operands operands,
 	const char *prefix = operands.count == 0 ? "" : operands.items[0];
 	struct err err;
 
-	return store_report(request_record_list(s, RUNBOOK_RUN_KIND, prefix, each, arg, &err),
-			    &err);
+	return store_report(request_record_list(s, ONCE_RUN_KIND, prefix, each, arg, &err), &err);
 }
 
 /* --- Inspecting. */
 
-/* Return the step at which a run stands, preferring one that needs an approval; or NULL. */
-static const struct runbook_step *position_of(const struct runbook *b)
+/* Return the step at which a run stands, preferring one that needs an approval. */
+static uint32_t position_of(const struct once_run *run)
 {
-	for (size_t i = 0; i < b->count; i++)
-		if (b->steps[i]->record.state == STEP_WAITING && b->run.state == REQUEST_RUNNING &&
-		    !runbook_is_covered(b->steps[i]))
-			return b->steps[i];
-	return runbook_current(b);
+	for (uint32_t i = 1; i < run->rules.count; i++)
+		if (once_run_record(run, i)->state == STEP_WAITING &&
+		    run->record.state == REQUEST_RUNNING && !runbook_is_covered(&run->rules, i))
+			return i;
+	return runbook_current(&run->rules);
 }
 
-static void print(const struct once_options *c, const struct runbook *b,
+static void print(const struct once_options *c, const struct once_run *run,
 		  const struct request_record *record, struct out *out)
 {
-	const struct runbook_step *step = position_of(b);
-	bool is_waiting = step != NULL && step->record.state == STEP_WAITING &&
-			  record->state == REQUEST_RUNNING;
+	uint32_t step = position_of(run);
+	enum step_state state = once_run_record(run, step)->state;
+	bool is_waiting = state == STEP_WAITING && record->state == REQUEST_RUNNING;
 	struct row row;
 
 	row_open(&row, out, c->is_json ? ROW_JSON : ROW_TABLE);
-	row_text(&row, "key", span_str(b->key));
+	row_text(&row, "key", span_str(run->key));
 	row_text(&row, "state",
 		 span_str(is_waiting ? "waiting" : request_state_names[record->state]));
 	if (request_record_has_result(record))
@@ -90,9 +90,9 @@ static void print(const struct once_options *c, const struct runbook *b,
 		row_nothing(&row, "code");
 	row_time(&row, "time", record->time_s);
 	once_add_process(&row, record->where);
-	row_optional(&row, "step", span_str(step == NULL ? "" : step->path));
+	row_optional(&row, "step", span_str(run->steps[step]->path));
 	row_optional(&row, "step_state",
-		     span_str(step == NULL ? "" : step_state_names[step->record.state]));
+		     span_str(step == RUNBOOK_SCRIPT ? "" : step_state_names[state]));
 	if (c->is_json) {
 		row_time(&row, "until", record->until_s);
 		row_number(&row, "attempts", record->attempt);
@@ -100,14 +100,14 @@ static void print(const struct once_options *c, const struct runbook *b,
 	row_close(&row);
 }
 
-static enum exit_code print_status(const struct records_config *c, struct once_target *t,
-				   struct runbook_step *step, struct out *out)
+static enum exit_code print_status(const struct records_config *c, struct once_run *run,
+				   uint32_t step, struct out *out)
 {
-	enum exit_code code = t->book.run.state == REQUEST_DONE ? EXIT_YES : once_target_load(t);
+	enum exit_code code = run->record.state == REQUEST_DONE ? EXIT_YES : once_load(run);
 
 	(void)step; /* the verb has one operand */
 	if (code == EXIT_YES)
-		print(&c->common, &t->book, &t->book.run, out);
+		print(&c->common, run, &run->record, out);
 	return code;
 }
 
@@ -117,29 +117,29 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 }
 
 /* A runbook has no output of its own. */
-static enum exit_code refer_to_steps(struct once_target *t)
+static enum exit_code refer_to_steps(struct once_run *run)
 {
-	enum exit_code code = once_target_load(t);
-	const struct runbook_step *step = runbook_current(&t->book);
+	enum exit_code code = once_load(run);
+	uint32_t step = runbook_current(&run->rules);
 
 	if (code != EXIT_YES)
 		return code;
-	log_error("%s: only the steps of a runbook have output; hint: %s", t->key,
-		  once_target_hint(t, step == NULL ? "steps" : "show", step));
+	log_error("%s: only the steps of a runbook have output; hint: %s", run->key,
+		  hint_for_verb(run, step == RUNBOOK_SCRIPT ? "steps" : "show", step));
 	return EXIT_NO;
 }
 
 /* A crashed attempt has a status and output if its command was killed, and not its once. */
-static enum exit_code print_output(const struct records_config *c, struct once_target *t,
-				   struct runbook_step *step, struct out *out)
+static enum exit_code print_output(const struct records_config *c, struct once_run *run,
+				   uint32_t step, struct out *out)
 {
-	const struct request_record *r = &t->book.run;
+	const struct request_record *r = &run->record;
 
 	(void)c; /* the output is replayed unformatted */
 	if (r->has_steps)
-		return step == NULL ? refer_to_steps(t) : steps_show(t, step, out);
+		return step == RUNBOOK_SCRIPT ? refer_to_steps(run) : steps_show(run, step, out);
 	if (!request_record_has_result(r) && r->code == 0) {
-		log_error("%s: no result is stored (state: %s)", t->key,
+		log_error("%s: no result is stored (state: %s)", run->key,
 			  request_state_names[r->state]);
 		return EXIT_NO;
 	}
@@ -147,7 +147,7 @@ static enum exit_code print_output(const struct records_config *c, struct once_t
 	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
 		return EXIT_IO;
 	if (r->cut != 0)
-		log_warning("%s: the stored output is truncated", t->key);
+		log_warning("%s: the stored output is truncated", run->key);
 	return (r->cut & REQUEST_OUT_CUT) != 0 ? EXIT_IO : EXIT_YES;
 }
 
@@ -166,17 +166,18 @@ struct list_context {
 static void print_listed(void *arg, const char *key, const struct request_record *r)
 {
 	struct list_context *l = arg;
-	struct runbook b;
+	struct once_run run;
 
 	if (r->is_expired)
 		return;
-	runbook_init(&b, l->store, key);
-	b.run.state = r->state;
-	b.run.attempt = r->attempt;
-	if (l->code == EXIT_YES && r->state != REQUEST_DONE && r->until_s == 0)
-		l->code = store_report(runbook_load(&b), &b.run.why);
-	print(l->common, &b, r, l->out);
-	runbook_release(&b);
+	once_run_init(&run, &l->common->store, l->store, key);
+	run.record.state = r->state;
+	run.record.attempt = r->attempt;
+	run.record.has_steps = r->state != REQUEST_DONE && r->until_s == 0; /* it may have */
+	if (l->code == EXIT_YES)
+		l->code = once_load(&run);
+	print(l->common, &run, r, l->out);
+	once_run_release(&run);
 }
 
 static enum exit_code run_list(const void *given, struct opt_operands operands, struct out *out)
@@ -194,63 +195,63 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 /* --- Deleting. */
 
 /* Delete a run and its steps, unless the record has changed since it was read. */
-static enum exit_code delete_run(struct once_target *t, bool *is_ours)
+static enum exit_code delete_run(struct once_run *run, bool *is_ours)
 {
-	struct request_record *r = &t->book.run;
+	struct request_record *r = &run->record;
 	enum exit_code code = store_report(request_record_forget(r, is_ours), &r->why);
 	bool is_absent;
 
 	if (code != EXIT_YES || !*is_ours || !r->has_steps)
 		return code;
-	return store_report(runbook_delete_steps(&t->book, &is_absent), &r->why);
+	return store_report(run_store_delete_steps(run, &is_absent), &r->why);
 }
 
 /* Refuse to lose the progress of a runbook, because the user may only have omitted STEP. */
-static enum exit_code check_no_progress(struct once_target *t)
+static enum exit_code check_no_progress(struct once_run *run)
 {
-	const struct runbook *b = &t->book;
 	enum exit_code code;
 
-	if (b->run.state == REQUEST_DONE || b->run.state == REQUEST_UNDONE)
+	if (run->record.state == REQUEST_DONE || run->record.state == REQUEST_UNDONE)
 		return EXIT_YES;
-	code = once_target_load(t);
-	for (size_t i = 0; code == EXIT_YES && i < b->count; i++) {
-		if (!step_record_is_finished(&b->steps[i]->record))
+	code = once_load(run);
+	for (uint32_t i = 1; code == EXIT_YES && i < run->rules.count; i++) {
+		if (!runbook_is_done(&run->rules, i))
 			continue;
 		log_error("cannot forget %s: it is unfinished, and its done steps would run again; "
 			  "hint: to repeat one step, add its name; to give up the whole run, add "
 			  "--unfinished",
-			  t->key);
+			  run->key);
 		return EXIT_USAGE;
 	}
 	return code;
 }
 
 /* A running command is never forgotten, because the next call would start a second instance. */
-static enum exit_code forget(const struct records_config *c, struct once_target *t,
-			     struct runbook_step *step, struct out *out)
+static enum exit_code forget(const struct records_config *c, struct once_run *run, uint32_t step,
+			     struct out *out)
 {
-	const struct request_record *r = &t->book.run;
-	const char *where = step == NULL ? r->where : step->record.history[0].where;
+	const struct request_record *r = &run->record;
+	const char *where =
+		step == RUNBOOK_SCRIPT ? r->where : run->steps[step]->details.history[0].where;
 	enum exit_code code;
 	bool is_ours = false;
 
 	(void)out; /* the exit status is the only result */
 	if (c->where != NULL && strcmp(c->where, where) != 0) {
-		log_error("cannot forget %s: its latest run is that of %s, not %s", t->key, where,
+		log_error("cannot forget %s: its latest run is that of %s, not %s", run->key, where,
 			  c->where);
 		return EXIT_NO;
 	}
 	if (r->state == REQUEST_RUNNING) {
-		log_error("cannot forget %s: still running (%s)", t->key, r->where);
+		log_error("cannot forget %s: still running (%s)", run->key, r->where);
 		return EXIT_RETRY;
 	}
-	if (step != NULL)
-		return repair_forget(t, step);
-	code = c->takes_unfinished ? EXIT_YES : check_no_progress(t);
+	if (step != RUNBOOK_SCRIPT)
+		return repair_forget(run, step);
+	code = c->takes_unfinished ? EXIT_YES : check_no_progress(run);
 	if (code == EXIT_YES)
-		code = delete_run(t, &is_ours);
-	return code == EXIT_YES ? once_target_report(t, STORE_DONE, &is_ours) : code;
+		code = delete_run(run, &is_ours);
+	return code == EXIT_YES ? run_store_report_change(run, STORE_DONE, &is_ours) : code;
 }
 
 static enum exit_code run_forget(const void *given, struct opt_operands operands, struct out *out)
@@ -292,26 +293,26 @@ static void add_garbage(void *arg, const char *key, const struct request_record 
 static enum exit_code collect(const struct records_config *c, struct store *s, const char *key,
 			      struct out *out)
 {
-	struct once_target t;
+	struct once_run run;
 	bool is_ours = false;
 	enum exit_code code;
 
-	once_target_init(&t, &c->common.store, s, key);
-	code = once_target_read(&t, false);
-	if (code == EXIT_YES && is_old(c, &t.book.run)) {
-		if (t.book.run.is_expired || is_finished(&t.book.run) || c->takes_crashed)
-			code = delete_run(&t, &is_ours);
-		else if (t.book.run.has_steps)
+	once_run_init(&run, &c->common.store, s, key);
+	code = run_store_read(&run, false);
+	if (code == EXIT_YES && is_old(c, &run.record)) {
+		if (run.record.is_expired || is_finished(&run.record) || c->takes_crashed)
+			code = delete_run(&run, &is_ours);
+		else if (run.record.has_steps)
 			log_warning(
 				"%s: kept, because it is unfinished; hint: resume it, or give it "
 				"up with: %s --unfinished",
-				key, once_target_hint(&t, "forget", NULL));
+				key, hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
 	}
 	if (is_ours) {
 		tsv_field(out, span_str(key));
 		out_char(out, '\n');
 	}
-	once_target_release(&t);
+	once_run_release(&run);
 	return code;
 }
 

@@ -9,6 +9,9 @@
 #include <unistd.h>
 
 #include "os/log.h"
+#include "runbook/progress.h"
+#include "runbook/repair.h"
+#include "hint.h"
 
 #include "base/banned.h"
 
@@ -17,12 +20,31 @@ enum {
 	RESULT_BYTES = 64 << 10
 };
 
-static enum exit_code refuse_in_rollback(struct once_target *t, const struct runbook_step *next)
+static enum exit_code refuse(struct once_run *run, struct runbook_decision d)
 {
-	log_error("%s: a rollback is in progress at step %s; hint: repeat the run's call to finish "
-		  "it; if you have undone that step by hand, run: %s",
-		  t->key, next->path, once_target_hint(t, "forget", next));
-	return EXIT_RETRY;
+	const char *path = run->steps[d.subject]->path;
+	const char *name = d.subject == RUNBOOK_SCRIPT
+				   ? run->key
+				   : arena_join(&run->texts, run->key, ": step ", path);
+
+	if (d.reason == RUNBOOK_IS_DONE)
+		log_error("%s: already done", name);
+	else if (d.reason == RUNBOOK_IS_RUNNING)
+		log_error("%s: its run is still running (%s)", name, run->record.where);
+	else if (d.reason == RUNBOOK_HAS_INNER)
+		log_error("%s: only the steps inside it can be marked; hint: %s", name,
+			  hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
+	else if (d.reason == RUNBOOK_IS_UNDONE)
+		log_error("%s: it was rolled back; hint: to run it again, repeat the run's call%s",
+			  name, d.subject == RUNBOOK_SCRIPT ? " with --again" : "");
+	else if (d.subject == RUNBOOK_SCRIPT)
+		log_error("%s: a rollback is in progress; hint: repeat the run's call to finish it",
+			  name);
+	else
+		log_error("%s: a rollback is in progress at step %s; hint: repeat the run's call "
+			  "to finish it; if you have undone that step by hand, run: %s",
+			  run->key, path, hint_for_verb(run, "forget", d.subject));
+	return run_reason_status(d.reason);
 }
 
 /* --- once mark */
@@ -33,7 +55,7 @@ struct mark_config {
 };
 
 /* The login name survives sudo, so it says more than the current user. */
-static void sign_note(struct step_event *e, const char *note)
+static const char *sign_note(struct once_run *run, const char *note)
 {
 	char user[USER_BYTES];
 
@@ -45,78 +67,40 @@ static void sign_note(struct step_event *e, const char *note)
 		else
 			(void)snprintf(user, sizeof(user), "uid:%u", (unsigned)getuid());
 	}
-	(void)snprintf(e->remark, sizeof(e->remark), "%s: %.*s", user, LIMIT_NAME_BYTES - 1, note);
+	return arena_join(&run->texts, user, ": ", note);
 }
 
-static enum exit_code check_mark(const struct mark_config *c, struct once_target *t,
-				 const struct runbook_step *step)
+static enum exit_code mark(const struct mark_config *c, struct once_run *run, uint32_t step)
 {
-	const struct runbook_step *next_undo = runbook_next_undo(&t->book);
-	const struct step_record *r = &step->record;
+	const struct once_step *s = run->steps[step];
+	bool has_call = run->record.state == REQUEST_RUNNING, was_waiting = s->is_stored_waiting;
+	struct runbook_decision d = runbook_mark(&run->rules, step, has_call);
+	bool adds_value = d.reason == RUNBOOK_IS_DONE && d.subject == step && c->result != NULL &&
+			  !s->details.has_value;
+	enum exit_code code;
 
-	if (next_undo != NULL)
-		return refuse_in_rollback(t, next_undo);
-	/* A running call reads a record again only while it waits for it. */
-	if (t->book.run.state == REQUEST_RUNNING && r->state != STEP_WAITING &&
-	    r->state != STEP_DONE) {
-		log_error("%s: step %s: its run is still running (%s)", t->key, step->path,
-			  t->book.run.where);
-		return EXIT_RETRY;
-	}
-	if (r->state == STEP_DONE && (c->result == NULL || r->has_value)) {
-		log_error("%s: step %s: already done", t->key, step->path);
-		return EXIT_NO;
-	}
-	if (r->is_void) {
-		log_error("%s: step %s: the run has gone back to before this step, and must reach "
-			  "it again",
-			  t->key, step->path);
-		return EXIT_NO;
-	}
+	if (d.action == RUNBOOK_STOP && !adds_value)
+		return refuse(run, d);
 	/* A script may have added --value to a command that is done. */
-	if (c->result != NULL && !r->wants_value &&
-	    (r->state != STEP_DONE || r->program[0] == '\0')) {
+	if (c->result != NULL && !s->details.wants_value &&
+	    (!adds_value || s->details.program[0] == '\0')) {
 		log_error("%s: step %s: it has no --value, so the script would ignore --result; "
 			  "hint: any mark lets the run continue; to decline, do not mark the step, "
 			  "and interrupt the run",
-			  t->key, step->path);
+			  run->key, s->path);
 		return EXIT_USAGE;
 	}
-	if (r->wants_value && c->result == NULL) {
-		log_error("%s: step %s: the script needs its value; hint: %s", t->key, step->path,
-			  once_target_mark_hint(t, step));
+	if (s->details.wants_value && c->result == NULL) {
+		log_error("%s: step %s: the script needs its value; hint: %s", run->key, s->path,
+			  hint_for_mark(run, step));
 		return EXIT_USAGE;
 	}
-	return EXIT_YES;
-}
-
-static enum exit_code mark(const struct mark_config *c, struct once_target *t,
-			   struct runbook_step *step)
-{
-	struct span value =
-		span_str(c->result == NULL ? "" : arena_join(&t->texts, c->result, "\n", ""));
-	struct step_record *r = &step->record, before = *r;
-	bool was_waiting = r->state == STEP_WAITING;
-	enum exit_code code = check_mark(c, t, step);
-
-	if (code != EXIT_YES)
-		return code;
-	if (!was_waiting)
-		runbook_begin_event(&t->book, step, STEP_EVENT_MARK, getpid());
-	runbook_end_event(&t->book, step, STEP_DONE, 0);
-	if (before.state == STEP_DONE) { /* only the value is new */
-		r->code = before.code;
-		r->sequence = before.sequence;
-	} else if (!was_waiting) {
-		r->print = 0;
-	}
-	r->has_value = r->wants_value = c->result != NULL;
-	request_format_where(r->history[0].where, getpid());
-	sign_note(r->history, c->note);
-	code = once_target_write(t, step, (struct runbook_change){ .value = &value });
-	if (code == EXIT_YES && was_waiting && t->book.run.state != REQUEST_RUNNING)
+	code = run_repair_mark(run, step, sign_note(run, c->note),
+			       c->result == NULL ? NULL
+						 : arena_join(&run->texts, c->result, "\n", ""));
+	if (code == EXIT_YES && was_waiting && !has_call)
 		log_warning("%s: no call is waiting for this mark; hint: repeat the run's call",
-			    t->key);
+			    run->key);
 	return code;
 }
 
@@ -124,8 +108,9 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 {
 	const struct mark_config *c = given;
 	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES);
-	struct runbook_step *step;
-	struct once_target t;
+	struct step_reading reading = { .value = &value };
+	uint32_t step;
+	struct once_run run;
 	enum exit_code code;
 
 	(void)out; /* the exit status is the only result */
@@ -133,113 +118,47 @@ static enum exit_code run_mark(const void *given, struct opt_operands operands, 
 		log_error("--note is required: say why the step counts as done");
 		return EXIT_USAGE;
 	}
-	code = once_target_open(&t, &c->common.store, operands.items[0]);
+	code = once_open(&run, &c->common.store, operands.items[0]);
 	if (code != EXIT_YES)
 		return code;
-	code = once_target_find(&t, false);
+	code = once_find(&run, false);
 	if (code == EXIT_YES)
-		code = once_target_find_step(&t, operands.items[1], &step);
-	if (code == EXIT_YES) /* this shows whether the value is missing */
-		code = store_report(runbook_read(&t.book, step, &value, NULL), &t.book.run.why);
+		code = once_find_step(&run, operands.items[1], &step);
+	if (code == EXIT_YES && runbook_is_done(&run.rules, step)) /* is its value missing? */
+		code = run_store_report(&run, run_store_read_step(&run, step, &reading));
 	buf_release(&value);
 	if (code == EXIT_YES)
-		code = mark(c, &t, step);
-	once_target_close(&t);
+		code = mark(c, &run, step);
+	once_close(&run);
 	return code;
 }
 
 /* --- Repeating a step. */
 
-/* A step that was cut short keeps its ID, because the operator may be wrong about its effect. */
-static enum exit_code reopen(struct once_target *t, struct runbook_step *step,
-			     const struct runbook_step *repeated)
+static void warn_of_later_steps(struct once_run *run, uint32_t step)
 {
-	struct step_record *r = &step->record;
-	bool may_have_run = step_record_was_cut_short(r);
-	const struct span nothing = { 0 };
-	struct runbook_change change = { .value = &nothing, .ignores_step = true };
-
-	if (runbook_is_within(step, repeated)) {
-		if (!may_have_run)
-			request_generate_id(r->id);
-		r->is_void = r->is_void || (step != repeated && !may_have_run);
-		r->is_due = r->is_due && step == repeated;
-		change.log = &nothing;
-	} else if (!runbook_is_within(repeated, step)) {
-		return EXIT_YES;
-	}
-	r->state = STEP_PENDING;
-	r->code = 0;
-	r->has_value = false;
-	return once_target_write(t, step, change);
-}
-
-/* If forgetting `step` resets work that is done, record this in its top-level step. */
-static void note_repetition(const struct runbook *b, struct runbook_step *step)
-{
-	struct runbook_step *top = step;
-
-	while (top->outer != NULL)
-		top = top->outer;
-	for (size_t i = 0; i < b->count; i++) {
-		const struct runbook_step *other = b->steps[i];
-
-		if (other->record.state == STEP_DONE &&
-		    (runbook_is_within(other, step) || runbook_is_within(step, other)))
-			top->record.is_repeated = true;
-	}
-}
-
-static void warn_of_later_steps(struct once_target *t, const struct runbook_step *step)
-{
-	for (size_t i = 0; i < t->book.count; i++) {
-		const struct runbook_step *later = t->book.steps[i];
-
-		if (later->record.state != STEP_DONE ||
-		    later->record.position < step->record.position)
+	for (const uint32_t *later = once_run_in_order(run); *later != RUNBOOK_SCRIPT; later++) {
+		if (!runbook_is_done(&run->rules, *later) ||
+		    once_run_record(run, *later)->position < once_run_record(run, step)->position)
 			continue;
 		log_warning(
 			"%s: the steps after %s stay done, including any approval; hint: repeat "
 			"those that depend on it, as in: %s",
-			t->key, step->path, once_target_hint(t, "forget", later));
+			run->key, run->steps[step]->path, hint_for_verb(run, "forget", *later));
 		return;
 	}
 }
 
-/*
- * The run is reopened before its steps, so that it never counts as done while one is pending. That
- * also takes it from a call that has only lost contact with the store. The writes of the steps
- * rely on that record alone, because detaching a step from its lease changes its revision.
- */
-enum exit_code repair_forget(struct once_target *t, struct runbook_step *step)
+enum exit_code repair_forget(struct once_run *run, uint32_t step)
 {
-	struct runbook *b = &t->book;
-	const struct runbook_step *next_undo = runbook_next_undo(b);
-	enum exit_code code = EXIT_YES;
-	bool was_done = step->record.state == STEP_DONE, is_ours = false;
+	bool was_done = runbook_is_done(&run->rules, step);
+	struct runbook_decision d =
+		runbook_forget(&run->rules, step, run->record.state == REQUEST_RUNNING);
+	enum exit_code code =
+		d.action == RUNBOOK_STOP ? refuse(run, d) : run_repair_forget(run, step);
 
-	if (next_undo != NULL && next_undo != step)
-		return refuse_in_rollback(t, next_undo);
-	if (b->run.state == REQUEST_DONE || b->run.state == REQUEST_UNDONE)
-		code = once_target_report(t, runbook_set_lease(b, 0, &is_ours), &is_ours);
-	b->run.code = 0;
-	if (code == EXIT_YES)
-		code = once_target_report(
-			t, request_record_finish(&b->run, REQUEST_PENDING, 0, &is_ours), &is_ours);
-	if (code == EXIT_YES && next_undo != NULL) {
-		code = once_target_report(t, runbook_finish_undo(b, step, &is_ours), &is_ours);
-		if (code == EXIT_YES && runbook_next_undo(b) == NULL)
-			log_warning(
-				"%s: the rollback is complete; another call would run its steps "
-				"again",
-				t->key);
-		return code;
-	}
-	note_repetition(b, step);
-	for (size_t i = 0; code == EXIT_YES && i < b->count; i++)
-		code = reopen(t, b->steps[i], step);
-	if (code == EXIT_YES && was_done)
-		warn_of_later_steps(t, step);
+	if (code == EXIT_YES && was_done && run->rules.state == RUNBOOK_OPEN)
+		warn_of_later_steps(run, step);
 	return code;
 }
 

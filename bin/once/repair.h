@@ -5,7 +5,7 @@
 #define ONCE_REPAIR_H
 
 #include "cli/opt.h"
-#include "bin/once/shared/common.h"
+#include "common.h"
 
 extern const struct opt_verb mark_verb;
 
@@ -13,6 +13,6 @@ extern const struct opt_verb mark_verb;
  * Make the next call of a run that is not running repeat a step, with the steps inside it. During a
  * rollback, record the step as undone instead. Log any failure, and return the exit status.
  */
-enum exit_code repair_forget(struct once_target *t, struct runbook_step *step);
+enum exit_code repair_forget(struct once_run *run, uint32_t step);
 
 #endif

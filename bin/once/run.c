@@ -1,17 +1,19 @@
 /*
- * Turns the options of once run into an invocation.
+ * Turns the options of once run into a call.
  */
 #include "run.h"
 
-#include <string.h>
-
 #include "base/num.h"
+#include "base/path.h"
 #include "codec/hash/xxh.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "bin/once/shared/calendar.h"
-#include "invocation.h"
+#include "calendar.h"
+#include "command_options.h"
+#include "common.h"
+#include "display.h"
+#include "result.h"
 
 #include "base/banned.h"
 
@@ -20,48 +22,37 @@ enum {
 	CLOSE_WAIT_MS = 1000 /* cron gives each job an empty pipe, and closes it a moment later */
 };
 
-/* Return the exit status. If the command ran and was interrupted, die of SIGINT as it did. */
-static enum exit_code exit_after(const struct invocation *in, enum exit_code code)
+/* The table below describes each option. */
+struct run_config {
+	struct once_options common;
+	struct command_options command;
+	/* --keep-for (0: forever) and --wait (UINT64_MAX: not set), --lost-after (0: not set) */
+	uint64_t kept_ms, wait_ms, lost_ms;
+	const char *text, *slot, *match; /* NULL: none */
+	struct opt_texts exemptions;
+	int keeps_all, never_waits, is_quiet, is_again, rolls_back;
+	int status_fd; /* 0: none */
+};
+
+/* Make the input the same for all attempts, and compute the fingerprints. */
+static enum exit_code prepare_input(const struct run_config *c, struct once_call *call)
 {
-	bool has_run = in->result_name != NULL && strcmp(in->result_name, "ran") == 0;
-
-	return has_run ? exit_as_command(code) : code;
-}
-
-/* Write the --status-fd object: {"key":"backup","result":"ran","code":0,...} */
-static void write_status(const struct invocation *in)
-{
-	const char *result = in->result_name == NULL ? "failed" : in->result_name;
-	struct row row;
-	struct out out;
-
-	if (in->config->status_fd == 0)
-		return;
-	out_open(&out, in->config->status_fd);
-	row_open(&row, &out, ROW_JSON);
-	row_text(&row, "key", span_str(in->target.key));
-	row_text(&row, "result", span_str(result));
-	if (in->code != 0 || strcmp(result, "ran") == 0 || strcmp(result, "replayed") == 0)
-		row_number(&row, "code", in->code);
-	else
-		row_nothing(&row, "code");
-	row_boolean(&row, "truncated", in->is_part);
-	row_boolean(&row, "timed_out", in->is_late);
-	row_close(&row);
-	if (out_finish(&out) < 0)
-		log_warning("cannot write to --status-fd");
-}
-
-/* Make the input the same for all attempts, and compute the fingerprint. */
-static enum exit_code prepare_input(struct invocation *in, char *const *args)
-{
-	const struct run_config *c = in->config;
+	char *const *args = call->argv;
+	const char *problem = command_validate_text(c->text, args);
 	struct buf input;
-	enum exit_code code = command_read_input(&c->command, c->is_quiet, &input);
+	enum exit_code code;
 
-	in->print = command_fingerprint(args, c->match, buf_span(&input));
+	if (problem != NULL) {
+		log_error("%s", problem);
+		return EXIT_USAGE;
+	}
+	code = command_read_input(&c->command, c->is_quiet, &input);
+	call->print = command_fingerprint(args, c->match, buf_span(&input));
 	if (c->text != NULL)
-		in->print = xxh3(span_str(c->text), in->print);
+		call->base_print = call->print = xxh3(span_str(c->text), call->print);
+	else
+		call->base_print = xxh3(span_str(path_name(args[0])),
+					command_fingerprint(args + 1, c->match, buf_span(&input)));
 	buf_release(&input);
 	if (code != EXIT_YES || c->command.retries == 0 ||
 	    command_examine_input(CLOSE_WAIT_MS) == COMMAND_INPUT_REPEATABLE)
@@ -87,14 +78,21 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 {
 	const struct run_config *c = given;
 	bool has_wait = c->wait_ms != UINT64_MAX;
-	struct invocation in = { .config = c,
-				 .argv = operands.items + 1,
-				 .base_key = c->slot == NULL ? NULL : operands.items[0],
-				 .wait_ms = has_wait ? c->wait_ms : 0,
-				 .has_default_wait = !has_wait && !c->never_waits };
+	struct once_call call = { .options = &c->command,
+				  .request = c->rolls_back ? RUNBOOK_ROLL_BACK
+					     : c->is_again ? RUNBOOK_AGAIN
+							   : RUNBOOK_RESUME,
+				  .lost_ms = c->lost_ms,
+				  .keeps_failure = c->keeps_all,
+				  .is_quiet = c->is_quiet,
+				  .argv = operands.items + 1,
+				  .base_key = c->slot == NULL ? NULL : operands.items[0],
+				  .wait_ms = has_wait ? c->wait_ms : 0,
+				  .has_default_wait = !has_wait && !c->never_waits };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	const char *key = operands.items[0];
 	struct slot slot = { .span_ms = 0 };
+	struct display display;
 	enum exit_code code;
 
 	if (c->text == NULL ? operands.count == 1 : c->text[0] == '\0') {
@@ -105,23 +103,29 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 		slot_add_key(&slot, key, clock_wall_ms(), &slot_key);
 		key = slot_key.size == 0 ? "" : slot_key.data;
 	}
-	in.kept_s = lifetime_s(c, slot.span_ms);
+	call.kept_s = lifetime_s(c, slot.span_ms);
 	store_options_export(&c->common.store);
-	code = prepare_input(&in, operands.items + 1);
+	code = prepare_input(c, &call);
 	if (code == EXIT_YES)
-		code = once_target_open(&in.target, &c->common.store, key);
+		code = once_open(&call.run, &c->common.store, key);
 	if (code == EXIT_YES) {
 		if (c->slot != NULL) /* the runs of all slots exclude each other */
-			buf_addf(&in.target.book.run.guard_key, "holdfast/once-slot/%s",
-				 in.base_key);
+			buf_addf(&call.run.record.guard_key, "holdfast/once-slot/%s",
+				 call.base_key);
 		if (c->text != NULL)
-			in.argv = command_for_text(&in.target.texts, c->text, "bash", in.argv);
-		code = invocation_run(&in, out);
-		write_status(&in);
-		once_target_close(&in.target);
+			call.argv = command_for_text(&call.run.texts, c->text, "bash", call.argv);
+		call.run.exemptions = &c->exemptions;
+		display_open(&display, &call);
+		code = once_call_run(&call);
+		display_close(&display);
+		code = result_report(&call, code, out);
+		if (c->status_fd != 0)
+			result_write_status(&call, c->status_fd);
+		once_close(&call.run);
 	}
 	buf_release(&slot_key);
-	return exit_after(&in, code);
+	/* If the command was interrupted, die of SIGINT as it did. */
+	return call.result == ONCE_RAN ? exit_as_command(code) : code;
 }
 
 /* --- Options. */
@@ -166,13 +170,20 @@ static const struct opt run_options[] = {
 	{ .name = "quiet", .letter = 'q', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct run_config, is_quiet),
 	  .help = "report only failures, and neither replays nor the progress of steps" },
-	{ .name = "diverge", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct run_config, may_diverge),
-	  .help = "resume a runbook even if it does not come back to where it stopped" },
 	{ .name = "status-fd", .kind = OPT_FD, .argument = "N",
 	  .offset = offsetof(struct run_config, status_fd),
 	  .help = "write the outcome to this descriptor as JSON" },
 	STORE_PASS_CREDENTIALS_OPTION,
+	{ .name = "diverge", .kind = OPT_TEXTS, .argument = "PATTERN", .max = OPT_TEXTS_CAPACITY,
+	  .offset = offsetof(struct run_config, exemptions),
+	  .help = "let these steps, variables (NAME=) or the directory (PWD=) differ from "
+		  "earlier calls" },
+	{ .name = "rollback", .kind = OPT_FLAG, .value = 1, .conflicts = "again",
+	  .offset = offsetof(struct run_config, rolls_back),
+	  .help = "undo the steps of an unfinished run, and start none" },
+	{ .name = "again", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct run_config, is_again),
+	  .help = "repeat a run that was rolled back, except for its permanent steps" },
 	COMMAND_OPTIONS(run_config),
 	{ .name = "lost-after", .kind = OPT_DURATION, .argument = "TIME", .min = 1000,
 	  .max = (uint64_t)1 << 40, .offset = offsetof(struct run_config, lost_ms),
@@ -184,6 +195,7 @@ static const struct opt run_options[] = {
 
 static const struct opt_group run_groups[] = {
 	{ .title = "Command and result", .first = "command" },
+	{ .title = "Runbooks", .first = "diverge" },
 	{ .title = "Attempts", .first = "retries" },
 	{ .title = NULL },
 };

@@ -12,7 +12,7 @@
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
-#include "bin/once/shared/calendar.h"
+#include "calendar.h"
 
 #include "base/banned.h"
 
@@ -54,20 +54,21 @@ static int by_start(const void *a, const void *b)
 	return (p->start_ms > q->start_ms) - (p->start_ms < q->start_ms);
 }
 
-static struct timeline timeline_of(const struct runbook *b, uint64_t now_ms)
+static struct timeline timeline_of(const struct once_run *run, uint64_t now_ms)
 {
-	struct timeline t = { .offsets_ms = mem_zalloc(b->count + 1, sizeof(uint64_t)) };
-	struct step_interval *all = mem_zalloc(b->count + 1, sizeof(all[0]));
+	size_t count = run->rules.count - 1;
+	struct timeline t = { .offsets_ms = mem_zalloc(count + 1, sizeof(uint64_t)) };
+	struct step_interval *all = mem_zalloc(count + 1, sizeof(all[0]));
 	uint64_t end_ms = 0, idle_ms = 0;
 
-	for (size_t i = 0; i < b->count; i++) {
-		const struct step_event *e = b->steps[i]->record.history;
+	for (size_t i = 0; i < count; i++) {
+		const struct step_event *e = run->steps[i + 1]->details.history;
 
 		all[i] = (struct step_interval){ e->start_ms, e->start_ms + duration_of(e, now_ms),
-						 i };
+						 i + 1 };
 	}
-	qsort(all, b->count, sizeof(all[0]), by_start);
-	for (size_t i = 0; i < b->count; i++) {
+	qsort(all, count, sizeof(all[0]), by_start);
+	for (size_t i = 0; i < count; i++) {
 		idle_ms += num_max(all[i].start_ms, end_ms) - end_ms;
 		t.offsets_ms[all[i].index] = all[i].start_ms - idle_ms;
 		end_ms = num_max(end_ms, all[i].end_ms);
@@ -90,20 +91,21 @@ static void add_bar(struct row *row, const struct timeline *t, size_t index, uin
 
 /* --- once steps */
 
-static void add_state(struct row *row, const struct runbook_step *step)
+static void add_state(struct row *row, const struct once_run *run, uint32_t step)
 {
-	const struct step_record *r = &step->record;
+	const struct step_record *r = once_run_record(run, step);
+	bool is_no = r->state == STEP_DONE && r->code != 0;
 
-	row_text(row, "step", span_str(step->path));
-	row_text(row, "state", span_str(step_state_names[r->state]));
+	row_text(row, "step", span_str(run->steps[step]->path));
+	row_text(row, "state", span_str(is_no ? "answered" : step_state_names[r->state]));
 	if (r->state == STEP_DONE || r->state == STEP_FAILED)
 		row_number(row, "code", r->code);
 	else
 		row_nothing(row, "code");
-	row_number(row, "attempts", r->attempts);
+	row_number(row, "attempts", run->steps[step]->details.attempts);
 }
 
-static void add_exact_details(struct row *row, const struct step_record *r, uint64_t now_ms)
+static void add_exact_details(struct row *row, const struct step_details *r, uint64_t now_ms)
 {
 	const struct step_event *e = r->history;
 
@@ -117,32 +119,32 @@ static void add_exact_details(struct row *row, const struct step_record *r, uint
 	row_optional(row, "program", span_str(r->program));
 }
 
-static void print_steps(struct once_target *t, bool is_json, struct out *out)
+static void print_steps(struct once_run *run, bool is_json, struct out *out)
 {
 	bool is_for_people = !is_json && isatty(STDOUT_FILENO);
 	uint64_t now_ms = clock_wall_ms();
-	struct timeline timeline = timeline_of(&t->book, now_ms);
+	struct timeline timeline = timeline_of(run, now_ms);
 	char text[NUM_TEXT_BYTES];
 	struct row row;
 
-	for (size_t i = 0; i < t->book.count; i++) {
-		const struct step_event *e = t->book.steps[i]->record.history;
+	for (const uint32_t *step = once_run_in_order(run); *step != RUNBOOK_SCRIPT; step++) {
+		const struct step_event *e = run->steps[*step]->details.history;
 		uint64_t duration_ms = duration_of(e, now_ms);
 
 		row_open(&row, out, is_json ? ROW_JSON : ROW_TABLE);
-		add_state(&row, t->book.steps[i]);
+		add_state(&row, run, *step);
 		if (is_for_people) {
 			calendar_age(e->start_ms, text);
 			row_text(&row, "started",
-				 span_str(arena_join(&t->texts, text, " ago", "")));
+				 span_str(arena_join(&run->texts, text, " ago", "")));
 			calendar_duration(duration_ms, text);
 			row_optional(&row, "took", span_str(has_duration(e) ? text : ""));
-			add_bar(&row, &timeline, i, duration_ms);
+			add_bar(&row, &timeline, *step, duration_ms);
 			row_optional(&row, "host",
 				     span_of(e->where, (size_t)once_host_length(e->where)));
 			row_optional(&row, "note", span_str(e->remark));
 		} else {
-			add_exact_details(&row, &t->book.steps[i]->record, now_ms);
+			add_exact_details(&row, &run->steps[*step]->details, now_ms);
 		}
 		row_close(&row);
 	}
@@ -152,17 +154,17 @@ static void print_steps(struct once_target *t, bool is_json, struct out *out)
 static enum exit_code run_steps(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct once_options *c = given;
-	struct once_target t;
-	enum exit_code code = once_target_open(&t, &c->store, operands.items[0]);
+	struct once_run run;
+	enum exit_code code = once_open(&run, &c->store, operands.items[0]);
 
 	if (code != EXIT_YES)
 		return code;
-	code = once_target_find(&t, false);
+	code = once_find(&run, false);
 	if (code == EXIT_YES)
-		code = once_target_load(&t);
+		code = once_load(&run);
 	if (code == EXIT_YES)
-		print_steps(&t, c->is_json, out);
-	once_target_close(&t);
+		print_steps(&run, c->is_json, out);
+	once_close(&run);
 	return code;
 }
 
@@ -195,7 +197,7 @@ static void add_event(struct buf *out, const struct step_event *e, uint64_t atte
 	buf_add_char(out, '\n');
 }
 
-static void add_history(struct buf *out, const struct step_record *r)
+static void add_history(struct buf *out, const struct step_details *r)
 {
 	uint64_t attempt = r->attempts;
 
@@ -207,14 +209,15 @@ static void add_history(struct buf *out, const struct step_record *r)
 	}
 }
 
-enum exit_code steps_show(struct once_target *t, struct runbook_step *step, struct out *out)
+enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out)
 {
 	struct buf value = BUF_INIT(LIMIT_REPLY_BYTES), log = BUF_INIT(LIMIT_REPLY_BYTES);
 	struct buf errors = BUF_INIT(LIMIT_REPLY_BYTES);
-	enum exit_code code =
-		store_report(runbook_read(&t->book, step, &value, &log), &t->book.run.why);
-	const struct step_record *r = &step->record;
-	bool is_usable = r->state == STEP_DONE && r->has_value;
+	struct step_reading reading = { .value = &value, .log = &log };
+	enum exit_code code = run_store_report(run, run_store_read_step(run, step, &reading));
+	const struct step_details *r = &run->steps[step]->details;
+	enum step_state state = once_run_record(run, step)->state;
+	bool is_usable = state == STEP_DONE && r->has_value;
 
 	add_history(&errors, r);
 	if (r->wants_value)
@@ -226,8 +229,8 @@ enum exit_code steps_show(struct once_target *t, struct runbook_step *step, stru
 	if (code == EXIT_YES && terminal_forward(STDERR_FILENO, buf_span(&errors)) < 0)
 		code = EXIT_IO;
 	if (code == EXIT_YES && r->wants_value && !is_usable) {
-		log_error("%s: step %s: it has no value (state: %s)", t->key, step->path,
-			  step_state_names[r->state]);
+		log_error("%s: step %s: it has no value (state: %s)", run->key,
+			  run->steps[step]->path, step_state_names[state]);
 		code = EXIT_NO;
 	}
 	buf_release(&value);

@@ -5,11 +5,11 @@
 #define ONCE_STEPS_H
 
 #include "cli/opt.h"
-#include "bin/once/shared/common.h"
+#include "common.h"
 
 extern const struct opt_verb steps_verb;
 
 /* Implement once show for a step. Return the exit status. */
-enum exit_code steps_show(struct once_target *t, struct runbook_step *step, struct out *out);
+enum exit_code steps_show(struct once_run *run, uint32_t step, struct out *out);
 
 #endif

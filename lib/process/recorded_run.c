@@ -1,11 +1,14 @@
 /*
  * A single poll(2) covers the signals, the supervisor, the output and the caller's descriptor.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "process/recorded_run.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
@@ -18,12 +21,17 @@
 
 #include "base/banned.h"
 
+enum {
+	PID_VARIABLE_BYTES = 256
+};
+
 struct run_context {
 	const struct recorded_run *run;
 	struct supervisor *supervisor; /* NULL unless the command is running */
 	int signals; /* a signalfd */
 	int end_signal;
 	uint64_t give_up_ms; /* the end of the wait for is_busy */
+	char pid_variable[PID_VARIABLE_BYTES];
 };
 
 /* --- Waiting. */
@@ -91,12 +99,19 @@ static void finish_output(struct run_context *r, enum recorded_end end)
 
 static int before_exec(void *arg)
 {
-	const struct recorded_run *run = ((const struct run_context *)arg)->run;
+	struct run_context *r = arg;
+	const struct recorded_run *run = r->run;
+	int error;
 
 	for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO; stream++)
 		if (dup2(output_relay_child_fd(run->relay, stream), stream) < 0)
 			return -errno;
-	return run->before_exec == NULL ? 0 : run->before_exec(run->arg);
+	error = run->before_exec == NULL ? 0 : run->before_exec(run->arg);
+	if (error < 0 || run->pid_variable == NULL)
+		return error;
+	(void)snprintf(r->pid_variable, sizeof(r->pid_variable), "%s%d", run->pid_variable,
+		       (int)getpid());
+	return putenv(r->pid_variable) == 0 ? 0 : -errno;
 }
 
 static int start(struct run_context *r, struct err *err)

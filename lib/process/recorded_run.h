@@ -18,6 +18,8 @@
 struct recorded_run {
 	char *const *argv;
 	const char *const *variables; /* as for supervisor_run */
+	const char
+		*pid_variable; /* NAME=TEXT, to which the command's process ID is added; or NULL */
 	uint64_t deadline_ms; /* time of SIGTERM, on clock_now_ms; UINT64_MAX: none */
 	uint64_t grace_ms; /* from SIGTERM to SIGKILL */
 	int liveness_fd; /* held open until the command is gone, even if this process dies; or -1 */

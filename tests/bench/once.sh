@@ -61,7 +61,7 @@ connections_row() {
 	uses strace || return 0
 	title="$1: a run of $once_steps parallel steps"
 	if ! strace -f -e trace=connect -o "$bench_dir/trace" once -q -s "$2" parallel -- \
-		sh -c "seq $once_steps | xargs -P 0 -I {} once step {} -- /bin/true" ||
+		sh -c "seq $once_steps | xargs -P 0 -I {} once step {} --parallel all -- true" ||
 		! count=$(grep -c AF_INET "$bench_dir/trace"); then
 		failed "$title"
 		return

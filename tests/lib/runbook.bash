@@ -144,3 +144,25 @@ hint()
 {
 	grep -o -- "$1.*" <<<"$stderr" | tail -n 1 | grep . || fail "no hint: $stderr" >&2
 }
+
+# follow STATUS TEXT: paste the last command of a hint that contains TEXT, and assert its status.
+follow()
+{
+	local line
+
+	line=$(grep -oP ': \K(\w+=\S+ )*once ('"'[^']*'|[^;'])*" <<<"$stderr" |
+		grep -F -- "$2" | tail -n 1 | grep .) || fail "no hint has $2: $stderr" || return
+	run_tool sh -c "$line" 3>&-
+	assert_status "$1"
+}
+
+leases()
+{
+	paxosctl get -j --prefix holdfast/once | jq -r '.lease | values' | sort -u
+}
+
+# Do what the passing of time would.
+expire_leases()
+{
+	leases | xargs -r -n 1 paxosctl lease revoke
+}

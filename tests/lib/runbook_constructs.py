@@ -26,12 +26,13 @@ class Construct:
     shells: tuple = ("dash", "bash")
     faults: tuple = ("failure", "Ctrl-C", "killed run", "killed host")
     unordered: tuple = ()  # the effects that may occur in any order
-    failures: int = 0  # how many calls fail without a fault or an edit
+    rollbacks: int = 0  # how often the run is rolled back
     has_service: bool = False  # a process outlives each call
     is_slow: bool = False  # only the complete search includes it
 
 
 BASH = ("bash",)
+UNWANTED = 4  # after this exit status of a script, the operator requests a rollback
 
 OUTPUT = [
     Construct("output to a file", """
@@ -120,12 +121,19 @@ CONTROL = [
         once step clean -- rm missing || true
         once step create -- act create touch missing
         """, Edit("hint: .*--may-fail", "clean --", "clean --may-fail --")),
-    # A signal could make a sibling fail after its effect, and the work of a failure is repeated.
     Construct("background steps", """
-        for host in a b; do once step $host -- act $host & done
+        for host in a b; do once step $host --parallel hosts -- act $host & done
         wait
         once step reload -- act reload
-        """, unordered=("a", "b"), faults=("failure", "killed host")),
+        """, unordered=("a", "b")),
+    Construct("undeclared background steps", """
+        deploy() { once step "$1" -c "$2"; }
+        deploy a 'act a touch started; until [ -e ended ]; do sleep 0.01; done' &
+        until [ -e started ]; do sleep 0.01; done
+        deploy b 'act b' || true
+        touch ended; wait
+        """, Edit("hint: .*--parallel", " -c", " --parallel hosts -c"), unordered=("a", "b"),
+              faults=()),
     Construct("nested steps", """
         once step outer -c 'once step a -- act a; once step b -- act b'
         """),
@@ -139,6 +147,9 @@ CONTROL = [
         once step create -- act create mkdir new
         once step fill -- act fill cp db new
         """),
+    Construct("test with a pipeline", """
+        if once step test --may-fail -c 'yes | grep -q y'; then once step a -- act a; fi
+        """, Edit("hint: .*after --", "-c 'yes | grep -q y'", "-- grep -q a hosts"), plain="act a"),
     Construct("test whose answer changes", """
         if [ ! -e new ]; then
             once step create -- act create mkdir new
@@ -152,6 +163,20 @@ CONTROL = [
         fi
         once step clean -- act clean rm old
         """, Edit("--diverge", "[ -e db ]", "true", is_required=False), is_slow=True),
+    Construct("conditional reload", """
+        changed=false
+        if ! cmp -s db conf; then once step copy -- act copy cp db conf; changed=true; fi
+        once step check -- act check
+        if $changed; then once step reload -- act reload; fi
+        """, Edit("restore the test's answer", "! cmp -s db conf", "true", is_required=False)),
+    Construct("variable whose value changes", """
+        export release=$(ls | wc -l)
+        once step unpack -c 'act unpack cp db "v$release"'
+        once step record -c 'echo "v$release" >current; act record'
+        """, Edit("release differs", "$(ls | wc -l)", "2", is_required=False)),
+    Construct("inherited variable", """
+        once step a -c 'act a cp "$TRIAL/files/db" copy'
+        """),
     Construct("dropped host", """
         for host in a dead b; do once step $host -- act $host test $host != dead; done
         """, Edit("FAILED dead: status 1", "a dead b", "a b"), plain="act a; act b",
@@ -183,11 +208,11 @@ REQUESTS = [
         post scarce "$hold" || { post undo-hold "$hold"; post undo-charge "$charge"; }
         charge=$(post charge); hold=$(post hold "$charge")
         post scarce "$hold"
-        """, faults=REMOTE_FAULTS, failures=1),
-    Construct("rollback up to a step without an undo", """
+        """, faults=REMOTE_FAULTS, rollbacks=1),
+    Construct("rollback up to the permanent steps", """
         o='--on-crash rerun'
-        once step create $o --undo 'post undo-create' -- post create
-        once step load $o -- post load
+        once step create $o --permanent -- post create
+        once step load $o --permanent -- post load
         mkdir -p site
         (cd site; TAG=blue once step link $o --undo 'post undo-link $TAG ${PWD##*/}' -- post link)
         once step check $o --undo : -- true
@@ -196,7 +221,49 @@ REQUESTS = [
         post create; post load; mkdir site; post link
         post scarce || post undo-link blue site
         post link; post scarce
-        """, faults=REMOTE_FAULTS, failures=1),
+        """, faults=REMOTE_FAULTS, rollbacks=1),
+    Construct("rollback that restores a backup", """
+        o='--on-crash rerun'
+        once step backup $o -c 'cp db saved; post backup'
+        once step migrate $o --undo 'cp saved db; post undo-db' -c 'tac saved >db; post migrate'
+        once step check $o -- post scarce
+        """, Edit("hint: .*--undo :", "backup $o", "backup $o --undo :"), plain="""
+        post backup; post migrate; post scarce || post undo-db
+        post backup; post migrate; post scarce
+        cp db saved; tac saved >db
+        """, faults=REMOTE_FAULTS, rollbacks=1),
+    # Any other fault would run the trap without a rollback.
+    Construct("rollback before a trap", """
+        trap 'rm -r scratch' EXIT
+        mkdir -p scratch
+        once step retire --undo 'mv scratch/db db' -- mv db scratch
+        once step check --on-crash rerun -- post scarce
+        once step load -- cp scratch/db copy
+        """, plain="post scarce || post scarce; mv db copy", faults=("killed host",),
+              rollbacks=1),
+    Construct("undo command that changes", """
+        o='--on-crash rerun'
+        old=$(head -n 1 db)
+        once step set $o --undo "echo $old >db; post undo-set $old" -c 'echo 2 >db; post set'
+        once step check $o -- post scarce
+        """, Edit("--undo .*differs", "$(head -n 1 db)", "1", is_required=False), plain="""
+        post set; post scarce || post undo-set 1
+        post set; post scarce; echo 2 >db
+        """, faults=REMOTE_FAULTS, rollbacks=1),
+    Construct("rollback of a guarded block", """
+        o='--on-crash rerun'
+        if [ ! -e site ]; then once step a $o --undo 'post undo-a' -c 'mkdir -p site; post a'; fi
+        once step check $o -- post scarce
+        """, Edit("come back to (that )?step", "[ ! -e site ]", "true"),
+              plain="post a; post scarce || post undo-a; post a; post scarce",
+              faults=REMOTE_FAULTS, rollbacks=1),
+    Construct("requested rollback", f"""
+        for name in a b; do
+            once step $name --on-crash rerun --undo "post undo-$name" -- post $name
+        done
+        grep -q undo ../effects || exit {UNWANTED}
+        """, plain="post a; post b; post undo-b; post undo-a; post a; post b",
+              faults=REMOTE_FAULTS, rollbacks=1),
 ]
 
 CONSTRUCTS = OUTPUT + INPUT + CONTROL + REQUESTS

@@ -12,7 +12,8 @@ It requires that:
 - status 0 means that every step has completed, and has stored its result;
 - the script receives only the value that a completed command has printed;
 - a step that has been shown as done never runs again, unless the operator repeats it;
-- a step whose outcome is unknown runs again only with --on-crash rerun, or after once forget;
+- a step starts only after its predecessors outside its parallel group have completed;
+- a step that was cut short runs again only with --on-crash rerun, or after once forget;
 - two runs of a step overlap only if the first has lost its claim;
 - a killed once takes its command with it;
 - the states, statuses and attempts in `once steps` match the record;
@@ -172,7 +173,8 @@ class Run:
     outcome: str = None  # "completed" or "failed", once the command has confirmed it
 
     def may_be_failure(self):
-        return self.outcome == "failed" or self.round.may_fail_steps
+        # A wrapper inside the step can report a time limit or SIGINT as an ordinary failure.
+        return self.outcome == "failed" or self.round.may_interrupt and self.step.wrappers
 
     def obeys(self, order):
         """Have the command evaluate a line of shell. Return False if it has ended."""
@@ -208,6 +210,7 @@ class Step:
     path: str
     may_rerun: bool
     is_nesting: bool  # it contains steps, instead of a command
+    predecessors: list  # the steps with a command that must complete first
     has_value: bool = False
     wrappers: list = ()  # between `once step` and the command
     runs: list = dataclasses.field(default_factory=list)  # since the last `once forget`
@@ -222,7 +225,7 @@ class Runbook:
         self.rng, self.key, self.steps = rng, key, {}
         self.shell = rng.choice(["dash", "bash"])
         self.lost = set()  # the processes whose leases the model has revoked
-        self.write("main", self.script(""))
+        self.write("main", self.script("", []))
 
     def write(self, name, text):
         log(f"--- {name}.sh\n{text}")
@@ -233,24 +236,27 @@ class Runbook:
         chosen = self.rng.sample(kinds, min(len(kinds), self.rng.choice([0, 0, 0, 1, 1, 2, 3])))
         return chosen, "".join(WRAPPERS[k].format(name=f"{self.key}.{name}") + " " for k in chosen)
 
-    def script(self, prefix):
+    def script(self, prefix, before):
         lines, names = ["set -e"], iter("abcdef")
-        for _ in range(self.rng.randint(1, 2) if prefix else 2):
+        for group in range(self.rng.randint(1, 2) if prefix else 2):
+            earlier = before + [step for path, step in self.steps.items()
+                                if path.startswith(prefix) and not step.is_nesting]
             if self.rng.random() < 0.3:
-                lines += [f"{self.step(prefix, next(names))} & {job}=$!" for job in "pq"]
+                lines += [f"{self.step(prefix, next(names), earlier, f'g{group}')} & {job}=$!"
+                          for job in "pq"]
                 lines.append("s=0; wait $p || s=$?; wait $q; [ $s = 0 ] || exit $s")
             else:
-                lines.append(self.step(prefix, next(names)))
+                lines.append(self.step(prefix, next(names), earlier))
         return "\n".join(lines)
 
-    def step(self, prefix, name):
+    def step(self, prefix, name, predecessors, group=None):
         """Create a step and its script, and return the command line that reaches it."""
         rng, path = self.rng, prefix + name
         file = path.replace("/", "-")
         step = self.steps[path] = Step(path, rng.random() < 0.4,
-                                       len(prefix) < 4 and rng.random() < 0.2)
+                                       len(prefix) < 4 and rng.random() < 0.2, predecessors)
         if step.is_nesting:
-            self.write(file, self.script(path + "/"))
+            self.write(file, self.script(path + "/", predecessors))
         else:
             step.wrappers, inner = self.wrap(list(WRAPPERS), file + ".inner")
             # Unlike once, dlock and timeout pass on the status 0 of a command that they cut short.
@@ -261,6 +267,7 @@ class Runbook:
         options = ["--value"] * step.has_value + ["--on-crash rerun"] * step.may_rerun
         options += rng.choice([[], [f"--retries {rng.randint(1, 2)} --retry-delay 10ms"]])
         options += rng.choice([[], [], ["--time-limit ${LIMIT_MS}ms"]])
+        options += [f"--parallel {group}"] if group else []
         # hbmon run would send the output of the step to a pipe, which once refuses.
         _, outer = self.wrap(["timeout", "dlock"], file + ".outer")
         line = f"{outer}sh pid.sh STEP_PID once step {name} {' '.join(options)} -- sh {file}.sh"
@@ -299,9 +306,8 @@ class Runbook:
                 continue
             run, row = max(step.runs, key=lambda run: run.attempt), rows.get(path)
             text = f"attempt {run.attempt} of {path} has {run.outcome}, but is shown as {row}"
-            if row is None:  # once deletes a failure that it cannot store
-                require(run.round.is_disturbed and run.may_be_failure(), text)
-            elif row["attempts"] != run.attempt:  # a later one did not get as far as the command
+            require(row, text)
+            if row["attempts"] != run.attempt:  # a later one did not get as far as the command
                 require(row["attempts"] > run.attempt, text)
             elif not run.round.is_disturbed:
                 expected = ("done", 0) if run.outcome == "completed" else ("failed", FAILURE)
@@ -321,8 +327,7 @@ class Runbook:
     def operate(self, rows):
         """Resolve each unknown outcome from the record. Return whether there was any."""
         unknown = [self.steps[path] for path, row in rows.items()
-                   if row["state"] == "crashed" and not self.steps[path].may_rerun
-                   and not any(other.startswith(path + "/") for other in rows)]
+                   if row["state"] == "crashed" and not self.steps[path].may_rerun]
         for step in unknown:
             if step.results():
                 log(f"operator: mark {step.path}")
@@ -354,8 +359,7 @@ class Round:
         self.timers = []  # pairs of a time and a function
         self.frozen = []
         self.is_hurried = is_hurried  # its time limits are short enough to pass
-        # Time limits and SIGINT turn a command that was cut short into an ordinary failure.
-        self.may_fail_steps = self.is_disturbed = self.is_hurried
+        self.may_interrupt = self.is_disturbed = self.is_hurried
 
     def call(self):
         name = f"call{counts['calls']}"
@@ -407,6 +411,8 @@ class Round:
         counts["commands"] += 1
         require(step.done_at is None or run.attempt < step.done_at and run.owner in self.book.lost,
                 f"{step.path} runs again after it was done")
+        for other in step.predecessors:
+            require(other.results(), f"{step.path} starts before {other.path} has completed")
         for other in step.runs:
             first = min(other, run, key=lambda run: run.attempt)
             require(step.may_rerun or first.may_be_failure(),
@@ -434,7 +440,7 @@ class Round:
         log(f"{run.step.path}: {fault}")
         counts["faults"] += 1
         self.is_disturbed |= fault not in ("failure", "rival")
-        self.may_fail_steps |= fault == "SIGINT"
+        self.may_interrupt |= fault == "SIGINT"
         if fault == "failure" or rng.random() < 0.5:
             run.work("failed" if fault == "failure" else "completed")
         delay = 0

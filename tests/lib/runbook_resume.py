@@ -10,6 +10,7 @@ Between calls, the model acts as an operator who does only what the messages say
 
 - after status 0, the files, the effects and their order are those of the plain script;
 - each call that fails has met a fault, or prints a hint that leads on;
+- after a rollback, a call without --again is refused, and has no effect;
 - a step that could not be resumed is refused, even without a fault.
 
 A sample has one trial for each script, in one of its shells, with random faults at a quarter of its
@@ -29,7 +30,7 @@ import sys
 import textwrap
 import time
 
-from runbook_constructs import CONSTRUCTS, UNDETECTABLE
+from runbook_constructs import CONSTRUCTS, UNDETECTABLE, UNWANTED
 from runbook_model import (PATIENCE, claims, counts, descendants, has_children, log, require, send,
                            supervise, tool)
 
@@ -42,7 +43,7 @@ FAULT_POINTS = {
     "failure": "before|amid",
     "failed undo": "(request|response)-undo",
     "lost response": "request|response",
-    "Ctrl-C": "before|amid|request|response|after",
+    "Ctrl-C": "",
     "killed run": "",
     "killed host": "",
 }
@@ -136,6 +137,12 @@ def kill_host():
     send(descendants(), signal.SIGKILL)
 
 
+def hinted_call(purpose, messages):
+    """Return the call that a hint gives for a purpose, or None. It may begin with variables."""
+    hint = re.search(f"{purpose}, run: (.*)", messages)
+    return hint and ["sh", "-c", f"exec env {hint[1]}"]
+
+
 class Trial:
     """A script in a new directory, with a new store and a map from points to faults."""
 
@@ -157,7 +164,7 @@ class Trial:
         (TRIAL / "script").write_text(POINT + AFTER_STEPS + textwrap.dedent(script))
 
     def result(self):
-        """End the trial, and return its effects and files."""
+        """Kill any remaining process, and return the effects and files."""
         wait_until(lambda: not has_children() or kill_host(), "a process survives SIGKILL")
         effects, root = lines("effects"), TRIAL / "files"
         order = ["*" if effect in self.construct.unordered else effect for effect in effects]
@@ -217,6 +224,13 @@ class Trial:
             tool(*argv)
         return bool(hints)
 
+    def require_closed(self, argv):
+        counts["rollbacks"] += 1
+        before = self.result(), lines("points")
+        status, _ = self.call(argv)
+        require(status == 123 and (self.result(), lines("points")) == before,
+                "the run is not closed after its rollback")
+
     def run_plain(self):
         self.write(self.construct.plain or self.construct.script)
         status, _ = self.call(["env", f"PATH={os.getcwd()}/plain:{os.environ['PATH']}",
@@ -229,7 +243,7 @@ class Trial:
         counts["trials"] += 1
         self.write(self.construct.script)
         argv = first = ["once", "--lost-after", "10m", "book", "--", *self.command]
-        failures = self.construct.failures
+        rollbacks = self.construct.rollbacks
         for _ in range(3 * self.faults_left() + 4):
             before = self.faults_left()
             status, messages = self.call(argv)
@@ -237,18 +251,22 @@ class Trial:
             if status == 0:
                 require(not (self.edit and self.edit.is_required), "the script was not refused")
                 return self.result()
-            hint = re.search("to (?:resume|start afresh), run: (.*)", messages)
-            argv = ["sh", "-c", f"exec {hint[1]}"] if hint else first
+            argv = hinted_call("to resume", messages) or argv
             if self.edit and re.search(self.edit.message, messages):
                 log(f"operator: {self.edit}")
                 self.write(self.construct.script.replace(self.edit.old, self.edit.new))
                 self.edit = None
-            elif hint := re.search(r"once (run )?--diverge .*", messages):
+            elif status == UNWANTED:
+                argv = ["once", "--rollback", *first[1:]]
+            elif hint := hinted_call("to try again", messages):
+                require(rollbacks > 0, "the run was rolled back needlessly")
+                self.require_closed(first)
+                argv, rollbacks = hint, rollbacks - 1
+            elif hint := hinted_call("only if no work is lost", messages):
                 require(self.construct.name == "dropped host", "the call has not diverged")
-                argv = ["sh", "-c", f"exec {hint[0]}"]
-            elif before == self.faults_left() and not self.resolve(messages):
-                require(failures > 0, "the call fails without a fault or a remedy")
-                failures -= 1
+                argv = hint
+            elif before == self.faults_left():
+                require(self.resolve(messages), "the call fails without a fault or a remedy")
         return require(False, "the hints lead in a circle")
 
 

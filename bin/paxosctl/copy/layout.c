@@ -77,6 +77,7 @@ const char *layout_request_of(struct span key, struct span *name)
 		      { "holdfast/once-step/", "once" },
 		      { "holdfast/once-step-value/", "once" },
 		      { "holdfast/once-step-log/", "once" },
+		      { "holdfast/once-step-binding/", "once" },
 		      { "holdfast/hbmon/", "hbmon" },
 		      { "holdfast/hbmon-out/", "hbmon" },
 		      { "holdfast/hbmon-err/", "hbmon" } };

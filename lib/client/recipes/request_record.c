@@ -368,7 +368,7 @@ enum store_result request_record_start(struct request_record *r, uint64_t print,
 	uint64_t old_lease = r->lease;
 	enum store_result result;
 
-	if (r->state == REQUEST_NONE || r->state == REQUEST_UNDONE || r->id[0] == '\0')
+	if (r->state == REQUEST_NONE || r->id[0] == '\0')
 		request_generate_id(r->id);
 	r->state = REQUEST_RUNNING;
 	r->print = print;

@@ -44,7 +44,7 @@ enum request_state {
 	REQUEST_CRASHED, /* its outcome is unknown: it was killed, or its process lost the lease */
 	REQUEST_FAILED, /* it may run again, even with a different command */
 	REQUEST_DONE,
-	REQUEST_UNDONE, /* like FAILED, and all its steps have been rolled back */
+	REQUEST_UNDONE, /* its steps have been rolled back */
 	REQUEST_PENDING, /* an operator has asked for it to run again */
 	REQUEST_RETRYING, /* reads as RUNNING while the lease lasts, and then as FAILED */
 	REQUEST_FOREIGN /* the key's value is not a record */
@@ -67,7 +67,7 @@ struct request_record {
 	uint64_t cut; /* REQUEST_OUT_CUT and REQUEST_ERR_CUT */
 	uint64_t attempt; /* starts at 1, and counts earlier failed or crashed runs */
 	char where[REQUEST_WHERE_BYTES]; /* HOST:PID of the process that ran it */
-	char id[REQUEST_ID_BYTES]; /* random; the same for all attempts, until they are undone */
+	char id[REQUEST_ID_BYTES]; /* random; the same for all attempts */
 	struct buf out, err; /* stored output, if wants_output was set */
 	struct err why; /* the reason for any result other than STORE_DONE */
 	uint64_t revision; /* last modification of the record; 0: it does not exist */

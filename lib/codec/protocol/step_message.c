@@ -10,14 +10,23 @@
 #include "base/banned.h"
 
 enum {
-	VERSION = 1,
+	VERSION = 2,
 	LENGTH_BYTES = 4
 };
+
+bool step_name_is_valid(struct span name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if ((unsigned char)name.data[i] < ' ' || name.data[i] == '/')
+			return false;
+	return name.len > 0;
+}
 
 int step_message_encode(const struct step_message *m, struct buf *out)
 {
 	const struct span texts[] = { m->name, m->program, m->text,      m->value,
-				      m->log,  m->undo,    m->directory, m->environment };
+				      m->log,  m->undo,    m->directory, m->environment,
+				      m->key,  m->group,   m->variables };
 	size_t start = out->size;
 	struct wire_writer w = wire_buf(out), length;
 
@@ -26,10 +35,11 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 	wire_put_u8(&w, (uint8_t)m->type);
 	wire_put_u8(&w, m->code);
 	wire_put_u32(&w, m->flags);
-	wire_put_u64(&w, m->scope);
+	wire_put_u64(&w, m->token);
 	wire_put_u64(&w, m->print);
 	wire_put_u64(&w, m->attempt);
 	wire_put_u64(&w, m->time_ms);
+	wire_put_u64(&w, m->grace_ms);
 	wire_put_u64(&w, m->log_max);
 	wire_put_u16(&w, m->umask);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
@@ -44,7 +54,8 @@ int step_message_encode(const struct step_message *m, struct buf *out)
 int step_message_decode(struct span *input, struct step_message *m)
 {
 	struct span *const texts[] = { &m->name, &m->program, &m->text,      &m->value,
-				       &m->log,  &m->undo,    &m->directory, &m->environment };
+				       &m->log,  &m->undo,    &m->directory, &m->environment,
+				       &m->key,  &m->group,   &m->variables };
 	struct wire w = wire_reader(*input);
 	size_t size = wire_u32(&w);
 
@@ -58,10 +69,11 @@ int step_message_decode(struct span *input, struct step_message *m)
 	m->type = wire_u8(&w);
 	m->code = wire_u8(&w);
 	m->flags = wire_u32(&w);
-	m->scope = wire_u64(&w);
+	m->token = wire_u64(&w);
 	m->print = wire_u64(&w);
 	m->attempt = wire_u64(&w);
 	m->time_ms = wire_u64(&w);
+	m->grace_ms = wire_u64(&w);
 	m->log_max = wire_u64(&w);
 	m->umask = wire_u16(&w);
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)

@@ -4,17 +4,20 @@
  *
  *	step			run
  *	HELLO
- *	ENTER		->	RESULT, if nothing is to run; otherwise START or PROBE
+ *	ENTER		->	RESULT, if nothing is to run; otherwise START, PROBE or UNDO
  *	LOG...
  *	END		->	RESULT, after which a retry begins with ENTER
+ *	GIVE_UP		->	RESULT or UNDO; the END of an undo has the same replies
  *	LEAVE
  *
+ * Another tool sends no HELLO, and only BIND or UNBIND, to which the run replies with RESULT.
  * A step may send SAY at any time. A connection that ends without LEAVE is a step that has died.
  * Each message is a 32-bit length, a version and all members of the struct, as by codec/wire.
  */
 #ifndef CODEC_PROTOCOL_STEP_MESSAGE_H
 #define CODEC_PROTOCOL_STEP_MESSAGE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"
@@ -25,14 +28,19 @@ enum {
 
 /* Each type lists the members that it uses. */
 enum step_message_type {
-	STEP_HELLO, /* scope */
-	STEP_ENTER, /* name, print, program, flags, time_ms (the limit), and those for --undo */
+	STEP_HELLO, /* token */
+	/* name, print, program, flags, group, directory, variables, time_ms; those for --undo */
+	STEP_ENTER,
 	STEP_LOG, /* log */
 	STEP_END, /* code, flags, value, log, text (the error) */
+	STEP_GIVE_UP,
 	STEP_LEAVE, /* name, code, flags */
 	STEP_SAY, /* text, flags */
-	STEP_START, /* name (for ONCE_KEY), text (the ID), attempt, scope, time_ms (of grace) */
+	STEP_BIND, /* token, key, value (the place), text (its description), time_ms */
+	STEP_UNBIND, /* token, key */
+	STEP_START, /* key (for ONCE_KEY), text (the ID), attempt, token, grace_ms */
 	STEP_PROBE, /* likewise */
+	STEP_UNDO, /* likewise, with the ENTER and the value of the step to undo */
 	STEP_RESULT /* code, flags, value */
 };
 
@@ -41,29 +49,36 @@ enum step_message_flag {
 	STEP_WANTS_VALUE = 1 << 0,
 	STEP_MAY_FAIL = 1 << 1,
 	STEP_IS_MANUAL = 1 << 2,
-	STEP_MAY_RERUN = 1 << 3, /* after a crash */
-	STEP_HAS_PROBE = 1 << 4,
-	/* END, RESULT and LEAVE. Without the first three, the step was refused or cut short. */
-	STEP_IS_DONE = 1 << 5,
-	STEP_HAS_FAILED = 1 << 6, /* the command has exited with a status of its own */
-	STEP_IS_UNKNOWN = 1 << 7,
-	STEP_HAS_VALUE = 1 << 8, /* it is complete */
-	STEP_MAY_RETRY = 1 << 9,
+	STEP_IS_PERMANENT = 1 << 3,
+	STEP_MAY_RERUN = 1 << 4, /* after a crash */
+	STEP_HAS_PROBE = 1 << 5,
+	/* END, RESULT and LEAVE. An END without the first three is a command that did not start. */
+	STEP_IS_DONE = 1 << 6,
+	STEP_HAS_FAILED = 1 << 7, /* the command has exited with a status of its own */
+	STEP_IS_UNKNOWN = 1 << 8,
+	STEP_HAS_VALUE = 1 << 9, /* it is complete */
+	STEP_MAY_RETRY = 1 << 10,
 	/* SAY */
-	STEP_IS_WARNING = 1 << 10
+	STEP_IS_WARNING = 1 << 11
 };
 
 struct step_message {
 	enum step_message_type type;
 	uint8_t code; /* an exit status */
 	unsigned flags;
-	uint64_t scope, print, attempt, time_ms;
-	struct span name, program, text, value, log;
-	/* For --undo. Each variable of the environment is followed by a NUL. */
-	struct span undo, directory, environment;
+	uint64_t token; /* names a running command to what runs inside it; 0: the script */
+	uint64_t print, attempt, grace_ms;
+	uint64_t time_ms; /* the time limit of a step, or the lifetime of a key; 0: none */
+	struct span name, key, program, text, value, log, group, directory;
+	struct span variables; /* those that the step names, each followed by a NUL */
+	/* For --undo. The environment has the same form. */
+	struct span undo, environment;
 	uint64_t log_max;
 	uint16_t umask;
 };
+
+/* Return whether a name is not empty, and has neither a slash nor a control character. */
+bool step_name_is_valid(struct span name);
 
 /* Append a message. Return 0, or -EMSGSIZE. */
 int step_message_encode(const struct step_message *m, struct buf *out)

@@ -65,18 +65,18 @@ check_store()
 	unpack runbooks
 	export HOLDFAST_STORE=local:store.db
 	touch online missing
-	run_tool once release -- bash -e release
+	run_tool once --diverge PWD= release -- bash -e release
 	assert_status 0
 	assert_output_is $'probe 1\nreleased 17'
 	[ "$(wc -l <ids) $(uniq ids | wc -l)" = '2 1' ]
 
 	assert_file_is undone charge
-	run ! once order -- bash -e order
+	run -123 once --diverge PWD= order -- bash -e order
 	assert_file_is undone $'charge\nseat'
 
 	once steps approval | grep -w waiting
 	once mark --note checked approval approve
-	once approval -- once step approve --manual
+	once --diverge PWD= approval -- once step approve --manual
 }
 
 check_member()
@@ -332,12 +332,14 @@ raise_format()
 	export HOLDFAST_STORE=local:store.db
 	key=$(paxosctl get --prefix -j holdfast/once-step/release | jq -r .key | grep 'pick$')
 	paxosctl get "$key" >record
-	overwrite record 0 02
-	paxosctl put "$key" <record
 	touch online version
-	run_tool once release -- bash -e release
-	assert_status 69
-	assert_stderr_has 'malformed record'
+	for version in 01 03; do
+		overwrite record 0 $version
+		paxosctl put "$key" <record
+		run_tool once --diverge PWD= release -- bash -e release
+		assert_status 69
+		assert_stderr_has 'another version'
+	done
 	[ "$(wc -l <ids)" = 1 ]
 }
 

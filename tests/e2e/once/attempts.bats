@@ -195,3 +195,20 @@ has_exited()
 		sys.exit(result.returncode != 124)
 	END
 }
+
+@test "once: a run that a probe finds done does not deliver its lost output as empty data" {
+	local job=(--on-crash ask:true -- sh -c 'echo rows; kill -9 $$')
+
+	run -120 once data "${job[@]}"
+	for _ in 1 2; do
+		run -74 --separate-stderr once -q data "${job[@]}"
+		assert_stderr_has 'the stored output is missing'
+	done
+	run -74 sh -c '"$@" >file' sh once data "${job[@]}"
+	run -74 once show data
+	run -120 once log "${job[@]}"
+	for _ in 1 2; do
+		run -0 once -q log "${job[@]}"
+		assert_output_is ''
+	done
+}

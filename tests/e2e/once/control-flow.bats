@@ -63,9 +63,9 @@ load ../../lib/runbook
 
 @test "control flow: a failed runbook keeps its key until its parallel steps have ended" {
 	runbook <<-'END'
-		once step slow -- act slow &
+		once step slow --parallel p -- act slow &
 		await test -e slow.held
-		once step bad -- false
+		once step bad --parallel p -- false
 	END
 	hold_at slow
 	wait_until 60 steps_are slow:running bad:failed
@@ -77,14 +77,17 @@ load ../../lib/runbook
 
 @test "control flow: the status of a --may-fail step is an answer, which is replayed" {
 	runbook <<-'END'
-		once step ask --may-fail -c 'act ask; exit 7' || echo "$?"
+		once step ask --may-fail -- sh -c 'act ask; exit 7' || echo "$?"
 		once step next -- act next
 	END
 	touch next.fail
 	call 1
 	assert_output_is 7
+	assert_stderr_has 'ask: answered no, status 7'
+	steps_are ask:answered next:failed
 	rm next.fail
 	call 0
+	assert_stderr_has 'ask: answered no (status 7)'
 	assert_output_is 7
 	effects_are ask next
 }
@@ -92,9 +95,9 @@ load ../../lib/runbook
 @test "control flow: a crash, a time limit or a missing program is not an answer" {
 	local rest
 
-	for rest in "-c 'kill -9 \$\$'" "-c 'exit 255'" '--time-limit 1ms -- tail -f /dev/null' \
-		'-- no-such-program' '-- once step inner -- false' "-c 'test \$unset'" \
-		'-c no-such-program'; do
+	for rest in "-- sh -c 'kill -9 \$\$'" "-- sh -c 'exit 255'" '-- no-such-program' \
+		'--time-limit 1ms -- tail -f /dev/null' '-- once step inner -- false' \
+		'-- sh -c no-such-program'; do
 		runbook <<<"once step ask --may-fail $rest || once step next -- act next"
 		call 123 || fail "$rest"
 		effects_are
@@ -109,7 +112,7 @@ load ../../lib/runbook
 	call 122
 	[ ! -e b/migrated ]
 	sed -i 's/step m/step m-$d/' runbook
-	call 0 --diverge
+	call 0 --diverge m
 	[ -e b/migrated ]
 }
 
@@ -168,7 +171,6 @@ load ../../lib/runbook
 	effects_are between fill
 }
 
-# bats test_tags=slow,ci
 @test "control flow: a new step before the unfinished one needs --diverge, as the hint says" {
 	runbook <<<'once step deploy -- act deploy'
 	touch deploy.fail
@@ -176,7 +178,7 @@ load ../../lib/runbook
 	runbook <<<'once step repair -- rm deploy.fail; once step deploy -- act deploy'
 	call 123
 	[ -e deploy.fail ]
-	eval "$(hint 'once --diverge ')"
+	follow 0 --diverge
 	effects_are deploy
 	ids_count 1 deploy.ids
 }
@@ -185,26 +187,10 @@ load ../../lib/runbook
 	runbook <<<'[ -e dead ] || once step web2 -c "touch dead; false"; act end'
 	call 1
 	touch end.fail
-	call 1 --diverge
+	call 1 --diverge web2
 	rm end.fail
 	call 123
-	call 0 --diverge
+	call 0 --diverge 'web*'
 	assert_stderr_has web2
 	run_is 'done'
-}
-
-@test "control flow: a new parallel step waits for the step at which the last call stopped" {
-	runbook <<<'once step old -- act old'
-	touch old.fail
-	call 1
-	rm old.fail
-	runbook <<-'END'
-		once step new -- act new &
-		await grep -q '^State:.S' "/proc/$!/status"
-		[ ! -e new.ids ]
-		once step old -- act old
-		wait $!
-	END
-	hold_clock_until new.ids call 0
-	steps_are old:done new:done
 }

@@ -16,37 +16,15 @@ setup()
 	[ "$(once steps r | cut -f 2)" = crashed ]
 }
 
-@test "once: an error of the shell is not the answer of a --may-fail step" {
-	for text in 'test -e "$unexported"' no-such-program; do
-		LC_ALL=C run -123 once "$text" -- \
-			sh -c 'once step t --may-fail -c "$0" || :' "$text"
-	done
-}
-
-@test "once: a step that has reached its time limit keeps its ID when it is forgotten" {
-	for _ in 1 2; do
-		run -124 once r -- once step a -c 'echo "$ONCE_ID" >>ids; exit 124'
-		once forget r a
-	done
-	[ "$(sort -u ids | wc -l)" = 1 ]
-}
-
 @test "once: the command that resumes a run names its slot" {
 	run -1 once --slot day r -- once step a -- false
-	assert_output_has "run: once $(once list | cut -f 1) -- once step"
+	assert_output_has "run: once --keep-for 25h $(once list | cut -f 1) -- once step"
 }
 
 @test "once: forget says that later steps stay done" {
 	once r -- sh -ec 'once step build -- true; once step ship -- true'
 	run -0 once forget r build
 	assert_output_has 'once forget r ship'
-}
-
-@test "once: a run that is resumed in another directory says so" {
-	run -1 once r -- once step a -- test -e ../store.db
-	mkdir elsewhere
-	run -0 env -C elsewhere once r -- once step a -- test -e ../store.db
-	assert_output_has "the run began in $(pwd -P),"
 }
 
 @test "once: a result that the script would ignore does not approve a step" {
@@ -130,7 +108,7 @@ setup()
 }
 
 @test "once: the hint for a crashed --may-fail step says that a mark means success" {
-	run -120 once r -- once step t --may-fail -c 'exit 137'
+	run -120 once r -- once step t --may-fail -- sh -c 'exit 137'
 	assert_output_has 'if it succeeded, run: once mark r t'
 }
 

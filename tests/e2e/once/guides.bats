@@ -6,27 +6,85 @@ bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/postgres
 
-setup_file()
+setup()
 {
+	setup_directory
 	postgres_start fsync=off
+	PGPORT=$(cat "$POSTGRES_DIR/primary.port")
+	export PGPORT PGHOST=$POSTGRES_DIR PGUSER=postgres HOLDFAST_STORE=local:$PWD/store.db
+	guide=$HOLDFAST_SOURCE/docs/guide/howto/dump-and-restore.md
 }
 
-teardown_file()
+teardown()
 {
 	postgres_stop
 }
 
-# follow NAME: run the guide of this name, with the server as the clients' default.
-follow()
+is_waiting()
 {
-	local port
+	[[ $(once status convert-812) = *waiting* ]]
+}
 
-	port=$(cat "$POSTGRES_DIR/primary.port")
-	"$HOLDFAST_SOURCE/dev/run-guide" \
-		--host "db=env HOME=$PWD PGHOST=$POSTGRES_DIR PGPORT=$port PGUSER=postgres" \
-		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
+# stop_at_approval [OPTION...]: run the guide's runbook, and hang up when it waits.
+stop_at_approval()
+{
+	once "$@" convert-812 -- "$PWD/convert" 812 >>log 2>&1 3>&- &
+	wait_until 120 is_waiting
+	kill -HUP $!
+	wait $! || true
+}
+
+# Create the guide's database, without the invalid name, and its runbook.
+prepare()
+{
+	"$HOLDFAST_SOURCE/dev/run-guide" --extract "$guide" |
+		jq -r '.command | select(test("^(create|cat|chmod)|CREATE TABLE"))' >prepare
+	bash -e prepare
+}
+
+# Print the guide's databases with their connection limits.
+databases()
+{
+	psql -XAt -R ' ' -c "SELECT datname, datconnlimit FROM pg_database
+		WHERE datname ~ '^shop' ORDER BY 1"
 }
 
 @test "once: the guide to dumping and restoring works" {
-	follow dump-and-restore
+	"$HOLDFAST_SOURCE/dev/run-guide" \
+		--host "db=env HOME=$PWD PGHOST=$PGHOST PGPORT=$PGPORT PGUSER=$PGUSER" "$guide"
+}
+
+@test "once: a rejected copy is never used, and the next one has the newer rows" {
+	prepare
+	stop_at_approval
+	run -123 once --rollback convert-812 -- ./convert 812
+	[ "$(databases)" = 'shop|-1' ]
+	[ ! -e shop.dump ]
+	run ! once mark convert-812 approve --note late
+	run -123 ./convert 812
+
+	psql -Xq shop -c "INSERT INTO customer VALUES (0, 'Bob')"
+	stop_at_approval --again
+	once mark convert-812 approve --note checked
+	# A failed switch keeps the approved copy.
+	createdb shop_old
+	run -1 ./convert 812
+	dropdb shop_old
+	./convert 812
+	[ "$(databases)" = 'shop|-1 shop_old|0' ]
+	[ "$(psql -XAt shop -c 'SELECT count(*) FROM customer')" = 50001 ]
+}
+
+@test "once: a conversion is neither resumed nor rolled back on another server" {
+	prepare
+	stop_at_approval
+	once mark convert-812 approve --note checked
+	postgres_stop
+	BATS_RUN_TMPDIR='' postgres_start fsync=off # a copied server would have the same identifier
+	PGHOST=$POSTGRES_DIR PGPORT=$(cat "$POSTGRES_DIR/primary.port")
+	createdb shop
+	run -122 ./convert 812
+	once forget convert-812 approve
+	run -122 once --rollback convert-812 -- ./convert 812
+	[ -e shop.dump ]
 }

@@ -53,7 +53,7 @@ load ../../lib/runbook
 @test "outages: an approval and a rollback survive restarts of the store" {
 	any_store_start paxosd
 	runbook <<-'END'
-		once step approve --manual
+		once step approve --manual --permanent
 		once step a --undo 'act undo' -- act a
 		once step b -- false
 	END
@@ -89,8 +89,8 @@ load ../../lib/runbook
 @test "connections: twenty parallel steps and an approval use at most two of PostgreSQL" {
 	any_store_start postgres
 	runbook <<-'END'
-		once step approve --manual &
-		for n in {1..20}; do once step "$n" -- flock -s gate true & done
+		once step approve --manual --parallel p &
+		for n in {1..20}; do once step "$n" --parallel p -- flock -s gate true & done
 		wait
 	END
 	exec 5>gate

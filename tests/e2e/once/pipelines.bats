@@ -42,7 +42,7 @@ load ../../lib/runbook
 	once k -c 'act "$1"' a
 	once -c 'act "$1"' k -- a
 	run -122 once k -c 'act "$1"' b
-	run -122 once k -c 'act b' a
+	run -122 once k -c 'act b $1' a
 	run -122 once k --match other -c 'act "$1"' a
 	run -64 once empty -c ''
 	effects_are a
@@ -52,9 +52,9 @@ load ../../lib/runbook
 	for argument in '' x; do
 		touch b.fail
 		run -1 --separate-stderr once --slot day "r$argument" \
-			-c 'once step a -- act a; once step b -- act b' $argument
+			-c 'once step a -- act a; once step b -- act b "$@"' $argument
 		rm b.fail
-		eval "$(hint "once r$argument\\.")"
+		follow 0 " r$argument."
 	done
 	effects_are a b a b
 }
@@ -68,4 +68,9 @@ load ../../lib/runbook
 		zcat day.gz | cmp - <(seq 5)
 		[ "$output$stderr" = "$expected" ]
 	done
+}
+
+@test "once: -c refuses words that its text would ignore" {
+	run -64 once k -c 'exec >&2' -- touch backup
+	run -64 once k -- once step a -c true argument
 }

@@ -4,23 +4,7 @@
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
-
-setup()
-{
-	setup_directory
-	export HOLDFAST_STORE=local:$PWD/store.db
-}
-
-leases()
-{
-	paxosctl get -j --prefix holdfast/once | jq -r '.lease | values' | sort -u
-}
-
-# Do what the passing of time would.
-expire_leases()
-{
-	leases | xargs -r -n 1 paxosctl lease revoke
-}
+load ../../lib/runbook
 
 @test "once: a result is kept until it is deleted, unless an option limits it" {
 	once invoice -- sh -c 'echo sent | tee -a log'
@@ -94,4 +78,20 @@ age()
 	[ "$(once status -j forever | jq .until)" = null ]
 	[ "$(once gc --older 30d)" = forever ]
 	[ -z "$(paxosctl get --prefix holdfast/once)" ]
+}
+
+@test "once: the hint that resumes a slot keeps the lifetime of its result" {
+	runbook <<<'once step a -- act a'
+	for case in '25 --slot day' '24 --slot=1h' '745 --slot month --keep-for 1h' \
+		'72 --keep-for=3d --slot day' '0 --slot day --keep-for 0'; do
+		read -ra words <<<"$case"
+		touch a.fail
+		call 1 "${words[@]:1}"
+		rm a.fail
+		follow 0 ./runbook
+		run -0 jq '((.until // .time | fromdate) - (.time | fromdate)) / 3600' \
+			<(once list -j)
+		assert_output_is "${words[0]}"
+		once gc --older 0
+	done
 }

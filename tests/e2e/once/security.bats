@@ -75,12 +75,12 @@ add_stranger()
 	effects_are
 }
 
-@test "once: arguments, texts, input and the output of a --max-out 0 step are stored nowhere" {
+@test "once: arguments, texts, variables, input and --max-out 0 output are stored nowhere" {
 	echo 'once step inner --max-out 0 -c "echo hunter2; echo hunter2 >&2; act inner"' >inner
 	runbook <<-'END'
-		once step control -- echo visible
-		WORD=hunter2 once step argument --undo ': hunter2' -- true hunter2
-		once step text -c 'WORD=hunter2 true' hunter2
+		once step control --undo : -- echo visible
+		WORD=hunter2 once step argument --undo ': hunter2 $WORD' -- true hunter2
+		once step text -c 'WORD=hunter2 true $1' hunter2
 		once step input --stdin -- true <<<hunter2
 		once step outer -- sh inner
 	END

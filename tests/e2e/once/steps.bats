@@ -48,7 +48,7 @@ life_of_a_runbook()
 	assert_file_is log $'migrate\nbuild\nweb\ndb\nweb'
 	wait_until 60 no_keys_are_left
 
-	run -1 once r -- sh -c 'seq 130 | xargs -P 2 -I {} once step {} -- true; false'
+	run -1 once r -- sh -c 'seq 130 | xargs -P 2 -I {} once step {} --parallel p -- true; false'
 	[ "$(once steps r | grep -c 'done')" = 130 ]
 	once forget r --unfinished
 	no_keys_are_left

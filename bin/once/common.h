@@ -1,0 +1,37 @@
+/*
+ * What the verbs of once share: their options, and access to a run and its steps.
+ */
+#ifndef ONCE_COMMON_H
+#define ONCE_COMMON_H
+
+#include "cli/row.h"
+#include "runbook/run_store.h"
+
+struct once_options {
+	struct store_options store;
+	int is_json;
+};
+
+/* Unless they return EXIT_YES, these functions log the reason. */
+
+/* Validate key, and open the configured store. The arguments must outlive the run. */
+enum exit_code once_open(struct once_run *run, const struct store_options *options,
+			 const char *key);
+void once_close(struct once_run *run);
+
+/* Like run_store_read, but return EXIT_NO for a missing run. */
+enum exit_code once_find(struct once_run *run, bool wants_output);
+
+/* Read the steps of a run that was found. */
+enum exit_code once_load(struct once_run *run);
+
+/* Do the same, and select one step. Return EXIT_NO for a missing step. */
+enum exit_code once_find_step(struct once_run *run, const char *path, uint32_t *out);
+
+/* Return the length of the host name in HOST:PID. */
+int once_host_length(const char *where);
+
+/* Add the fields host and pid of HOST:PID. */
+void once_add_process(struct row *row, const char *where);
+
+#endif

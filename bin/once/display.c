@@ -1,0 +1,340 @@
+/*
+ * Names and notes come from the store, so they are escaped like every diagnostic.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "display.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/printable.h"
+#include "base/redact.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "calendar.h"
+#include "common.h"
+#include "explanation.h"
+#include "hint.h"
+
+#include "base/banned.h"
+
+enum {
+	SKIPPED_LINES_MAX = 10
+};
+
+enum display_kind {
+	DISPLAY_RUN, /* "once:" */
+	DISPLAY_HINT,
+	DISPLAY_START,
+	DISPLAY_UNDO,
+	DISPLAY_SKIPPED,
+	DISPLAY_OK,
+	DISPLAY_FAILED /* the only kind that --quiet shows */
+};
+
+static const struct label {
+	const char *text, *color; /* the parameters of an ECMA-48 SGR sequence, or NULL */
+} labels[] = {
+	[DISPLAY_RUN] = { "once:", NULL },       [DISPLAY_HINT] = { "hint:", NULL },
+	[DISPLAY_START] = { "==>", "1;34" },     [DISPLAY_UNDO] = { "<==", "1;33" },
+	[DISPLAY_SKIPPED] = { "---", "2" },      [DISPLAY_OK] = { " ok", "32" },
+	[DISPLAY_FAILED] = { "FAILED", "1;31" },
+};
+
+static void write_line(const struct display *d, struct label label, const char *text)
+{
+	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool has_color = d->has_color && label.color != NULL;
+
+	if (has_color)
+		buf_addf(&line, "\033[%sm", label.color);
+	buf_addf(&line, "%s ", label.text);
+	printable_add(&line, span_str(text), false);
+	buf_add_str(&line, has_color ? "\033[0m\n" : "\n");
+	if (d->call->command != NULL && d->call->command->is_running)
+		output_relay_insert(&d->call->command->relay, buf_span(&line));
+	else
+		(void)!fd_write(STDERR_FILENO, buf_span(&line)); /* there is nowhere to report it */
+	buf_release(&line);
+}
+
+static void write_message(const void *arg, const struct log_message *m)
+{
+	write_line(arg, (struct label){ .text = m->is_error ? "once:" : "once: warning:" },
+		   m->text);
+	if (m->hint != NULL)
+		write_line(arg, labels[DISPLAY_HINT], m->hint);
+}
+
+static void join_output(struct display *d)
+{
+	const char *no_color = getenv("NO_COLOR"), *terminal = getenv("TERM");
+
+	d->has_color = isatty(STDERR_FILENO) && (no_color == NULL || no_color[0] == '\0') &&
+		       terminal != NULL && strcmp(terminal, "dumb") != 0;
+	d->has_steps = true;
+	log_redirect(write_message, d);
+}
+
+__attribute__((format(__printf__, 3, 4))) static void show(const struct display *d,
+							   enum display_kind kind,
+							   const char *format, ...)
+{
+	char text[LIMIT_LOG_LINE_BYTES];
+	va_list args;
+
+	if (d->call->is_quiet && kind != DISPLAY_FAILED)
+		return;
+	va_start(args, format);
+	(void)vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	redact_urls(text);
+	write_line(d, labels[kind], text);
+}
+
+/* --- The beginning. */
+
+static size_t count_done(const struct runbook *rules)
+{
+	size_t count = 0;
+
+	for (uint32_t i = 1; i < rules->count; i++)
+		count += runbook_is_done(rules, i) && !runbook_is_covered(rules, i);
+	return count;
+}
+
+static void show_beginning(struct display *d)
+{
+	const struct once_run *run = &d->call->run;
+	uint32_t current = runbook_current(&run->rules);
+	size_t done = count_done(&run->rules);
+
+	d->lists_skipped = done <= SKIPPED_LINES_MAX;
+	if (run->rules.only_rolls_back)
+		show(d, DISPLAY_RUN, "%s: retracing the script, to roll it back", run->key);
+	else if (current != RUNBOOK_SCRIPT)
+		show(d, DISPLAY_RUN, "%s: resuming at %s", run->key, run->steps[current]->path);
+	else
+		show(d, DISPLAY_RUN, "%s: %s", run->key, done > 0 ? "resuming" : "starting");
+	if (!d->lists_skipped)
+		show(d, DISPLAY_SKIPPED, "%zu steps: done earlier", done);
+}
+
+static void warn_of_abandoned(struct once_run *other)
+{
+	char age[NUM_TEXT_BYTES];
+
+	log_warning("%s: another run of this script is unfinished (%s %s ago); hint: see %s; "
+		    "resume it under that key, or give it up with: %s --unfinished",
+		    other->key, request_state_names[other->record.state],
+		    calendar_age(other->record.time_s * 1000, age),
+		    hint_for_verb(other, "steps", RUNBOOK_SCRIPT),
+		    hint_for_verb(other, "forget", RUNBOOK_SCRIPT));
+}
+
+/* --- Steps. */
+
+static void show_skipped(struct display *d, uint32_t step)
+{
+	const struct once_step *s = d->call->run.steps[step];
+	const struct step_event *e = s->details.history;
+	unsigned code = once_run_record(&d->call->run, step)->code;
+	char age[NUM_TEXT_BYTES], state[sizeof("answered no (status 255)")] = "done";
+
+	d->skipped++;
+	if (code != 0)
+		(void)snprintf(state, sizeof(state), "answered no (status %u)", code);
+	if (d->lists_skipped && e->kind != STEP_EVENT_UNDO)
+		show(d, DISPLAY_SKIPPED, "%s: %s %s ago on %.*s%s%s", s->path, state,
+		     calendar_age(e->start_ms + e->duration_ms, age), once_host_length(e->where),
+		     e->where, e->remark[0] == '\0' ? "" : ": ", e->remark);
+}
+
+static void show_end(struct display *d, const struct once_step *step, struct span reason)
+{
+	const struct step_event *e = step->details.history;
+	struct buf line = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	bool is_done = e->state == STEP_DONE;
+	char time[NUM_TEXT_BYTES];
+
+	d->ran += is_done;
+	buf_add_str(&line, step->path);
+	if (e->kind == STEP_EVENT_UNDO)
+		buf_add_str(&line, is_done ? ": undone" : ": undo");
+	if (e->code != 0)
+		buf_addf(&line, ": %sstatus %u", is_done ? "answered no, " : "", e->code);
+	if (reason.len > 0)
+		buf_addf(&line, ": %.*s", (int)reason.len, reason.data);
+	if (e->state == STEP_CRASHED)
+		buf_add_str(&line, ", outcome unknown");
+	if (e->kind == STEP_EVENT_WAIT)
+		buf_addf(&line, ": %s", e->remark);
+	else
+		buf_addf(&line, " (%s)", calendar_duration(e->duration_ms, time));
+	show(d, is_done ? DISPLAY_OK : DISPLAY_FAILED, "%s", line.data);
+	buf_release(&line);
+}
+
+static void note_misuse(struct display *d, struct span name)
+{
+	if (d->misused == NULL)
+		d->misused = arena_copy(&d->call->run.texts, name);
+}
+
+static void show_refusal(struct display *d, const struct run_progress *p)
+{
+	enum runbook_reason reason = p->decision.reason;
+	enum exit_code code = run_reason_status(reason);
+
+	explain_decision(d->call, p);
+	if (code == EXIT_USAGE || reason == RUNBOOK_REACHED_TWICE)
+		note_misuse(d, span_str(d->call->run.steps[p->decision.subject]->path));
+	else if (code == EXIT_KEY_REUSED || reason == RUNBOOK_UNREACHED)
+		d->has_hint = true;
+}
+
+static void show_decision(struct display *d, const struct run_progress *p)
+{
+	const struct once_step *s = d->call->run.steps[p->decision.subject];
+
+	switch (p->decision.action) {
+	case RUNBOOK_START:
+		if (p->decision.reason == RUNBOOK_CHANGED_COMMAND)
+			log_warning(
+				"step %s: its command or input has changed since its last attempt",
+				s->path);
+		if (s->details.attempts == 1)
+			show(d, DISPLAY_START, "%s", s->path);
+		else
+			show(d, DISPLAY_START, "%s (attempt %" PRIu64 ")", s->path,
+			     s->details.attempts);
+		break;
+	case RUNBOOK_WAIT:
+		show(d, DISPLAY_START, "%s: waiting", s->path);
+		show(d, DISPLAY_HINT, "%s", hint_for_mark(&d->call->run, p->step));
+		break;
+	case RUNBOOK_UNDO:
+		show(d, DISPLAY_UNDO, "%s", s->path);
+		break;
+	case RUNBOOK_STOP:
+		show_refusal(d, p);
+		break;
+	case RUNBOOK_PROBE:
+	case RUNBOOK_PROCEED:
+		break;
+	}
+}
+
+/* --- The end. */
+
+static void show_success(const struct display *d)
+{
+	const struct once_run *run = &d->call->run;
+
+	for (uint32_t i = 1; i < run->rules.count; i++) {
+		const struct runbook_step *s = &run->rules.steps[i];
+
+		if (s->is_exempt && s->record.state != STEP_NEW && s->record.state != STEP_DONE)
+			log_warning("%s: step %s stays %s, because the script no longer reaches it",
+				    run->key, run->steps[i]->path,
+				    step_state_names[s->record.state]);
+	}
+	if (d->skipped == 0)
+		show(d, DISPLAY_RUN, "%s: done; %zu ran", run->key, d->ran);
+	else
+		show(d, DISPLAY_RUN, "%s: done; %zu ran, %zu done earlier", run->key, d->ran,
+		     d->skipped);
+}
+
+/* Return where the call has stopped, as in "at build". */
+static const char *place_of_stop(const struct display *d)
+{
+	struct once_run *run = &d->call->run;
+	const struct step_attempt *script = &run->rules.steps[RUNBOOK_SCRIPT].attempt;
+	uint32_t current = runbook_current(&run->rules), step = script->stopped_at;
+
+	if (step == RUNBOOK_SCRIPT && d->misused != NULL)
+		return arena_join(&run->texts, "at ",
+				  d->misused[0] == '\0' ? "an invalid step" : d->misused, "");
+	if (runbook_is_within(&run->rules, current, step) || run->rules.state == RUNBOOK_UNDOING)
+		step = current;
+	return step == RUNBOOK_SCRIPT ? "between steps"
+				      : arena_join(&run->texts, "at ", run->steps[step]->path, "");
+}
+
+static void show_stop(struct display *d, const struct run_progress *p)
+{
+	const struct once_run *run = &d->call->run;
+	const char *advice = d->misused != NULL ? "; hint: correct the script first; to resume, "
+						: "; hint: to resume, ";
+
+	/* A refusal has kept the script from the undo commands, and has been explained. */
+	if (!run->rules.only_rolls_back || !(d->has_hint || d->misused != NULL))
+		show_refusal(d, p);
+	log_error("%s: %sstopped %s; %zu done%s%s", run->key,
+		  run->rules.only_rolls_back ? "the rollback " : "", place_of_stop(d),
+		  count_done(&run->rules), d->has_hint ? "" : advice,
+		  d->has_hint ? "" : hint_for_call(d->call, explain_next_request(d->call), NULL));
+}
+
+static void on_progress(void *arg, const struct run_progress *p)
+{
+	struct display *d = arg;
+	struct once_run *run = &d->call->run;
+
+	switch (p->kind) {
+	case RUN_HAS_STEPS:
+		*d = (struct display){ .call = d->call };
+		join_output(d);
+		break;
+	case RUN_BEGAN:
+		show_beginning(d);
+		break;
+	case RUN_FOUND_ABANDONED:
+		warn_of_abandoned(p->other);
+		break;
+	case RUN_BEGAN_ROLLBACK:
+		show(d, DISPLAY_RUN, "%s: rolling back", run->key);
+		break;
+	case RUN_DECIDED:
+		show_decision(d, p);
+		break;
+	case RUN_ENDED_EVENT:
+		show_end(d, run->steps[p->step], p->text);
+		break;
+	case RUN_SKIPPED:
+		show_skipped(d, p->step);
+		break;
+	case RUN_WAITED_IN_VAIN:
+		log_error("step %s: not marked as done within its time limit; hint: %s",
+			  run->steps[p->step]->path, hint_for_mark(run, p->step));
+		break;
+	case RUN_SAW_MISUSE:
+		note_misuse(d, p->text);
+		break;
+	case RUN_FINISHED:
+		if (run->record.state == REQUEST_DONE)
+			show_success(d);
+		else if (run->record.state == REQUEST_UNDONE)
+			explain_closed_run(d->call);
+		else
+			show_stop(d, p);
+		break;
+	}
+}
+
+void display_open(struct display *d, struct once_call *call)
+{
+	*d = (struct display){ .call = call };
+	call->observer = (struct run_observer){ .notify = on_progress, .arg = d };
+}
+
+void display_close(struct display *d)
+{
+	if (d->has_steps)
+		log_redirect(NULL, NULL);
+}

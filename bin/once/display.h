@@ -1,0 +1,25 @@
+/*
+ * The lines that show the progress of a runbook, on standard error. They are the same in a log as
+ * on a terminal, except for color. While a command runs, they take their place in its output, so
+ * they appear in order, and a stalled reader cannot delay the renewal of the lease.
+ */
+#ifndef ONCE_DISPLAY_H
+#define ONCE_DISPLAY_H
+
+#include "runbook/call.h"
+
+/* All members are private. */
+struct display {
+	struct once_call *call;
+	bool has_steps, has_color;
+	bool lists_skipped; /* there are few enough to give each a line */
+	size_t ran, skipped;
+	bool has_hint; /* a message has said what to do instead of repeating the call */
+	const char *misused; /* the first step that the script must correct; NULL: none */
+};
+
+/* Become the call's observer. From the first step on, errors and warnings pass through d too. */
+void display_open(struct display *d, struct once_call *call);
+void display_close(struct display *d);
+
+#endif

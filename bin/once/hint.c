@@ -1,0 +1,178 @@
+/*
+ * A hint may be pasted into another shell, by another user, and on another day.
+ */
+#include "hint.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "base/printable.h"
+#include "base/shell_quote.h"
+#include "core/kv/limit.h"
+
+#include "base/banned.h"
+
+char **once_command_line;
+
+const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step)
+{
+	const char *url = run->options->url;
+	const char *const words[] = { verb, url == NULL ? NULL : "-s", url, run->key,
+				      step == RUNBOOK_SCRIPT ? NULL : run->steps[step]->path };
+	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
+	const char *text;
+
+	buf_add_str(&line, "once");
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		if (words[i] == NULL)
+			continue;
+		buf_add_char(&line, ' ');
+		shell_quote(&line, span_str(words[i]));
+	}
+	text = arena_copy(&run->texts, buf_span(&line));
+	buf_release(&line);
+	return text;
+}
+
+const char *hint_for_mark(struct once_run *run, uint32_t step)
+{
+	return arena_join(&run->texts, hint_for_verb(run, "mark", step), " --note TEXT",
+			  run->steps[step]->details.wants_value ? " --result VALUE" : "");
+}
+
+/* --- Repeating the call. */
+
+static bool is_named(const struct once_run *run, struct span name)
+{
+	uint64_t hash = once_run_hash(run, name);
+
+	for (uint32_t step = 1; step < run->rules.count; step++) {
+		const struct step_definition *d = &once_run_record(run, step)->definition;
+
+		for (uint32_t i = 0; i < d->variable_count; i++)
+			if (d->variables[i].name == hash)
+				return true;
+	}
+	return false;
+}
+
+static bool is_in_every_shell(struct span name)
+{
+	static const char *const names[] = { "HOME", "LOGNAME", "PATH", "PWD", "USER" };
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (span_equal(name, span_str(names[i])))
+			return true;
+	return false;
+}
+
+/* Make a shell refuse the line if it lacks a variable that the steps have inherited. */
+static void add_variables(const struct once_run *run, struct buf *line)
+{
+	for (char **variable = environ; *variable != NULL; variable++) {
+		struct span name = span_of(*variable, strcspn(*variable, "="));
+
+		if (is_named(run, name) && !is_in_every_shell(name))
+			buf_addf(line, "%.*s=${%.*s?} ", (int)name.len, name.data, (int)name.len,
+				 name.data);
+	}
+}
+
+static void add_new_options(struct buf *line, enum runbook_request request, const char *exempt)
+{
+	struct buf pattern = BUF_INIT(LIMIT_RECORD_BYTES);
+
+	if (request != RUNBOOK_RESUME)
+		buf_add_str(line, request == RUNBOOK_AGAIN ? " --again" : " --rollback");
+	if (exempt == NULL)
+		return;
+	for (const char *c = exempt; *c != '\0'; c++)
+		buf_addf(&pattern, "%s%c", strchr("*?[\\", *c) == NULL ? "" : "\\", *c);
+	buf_add_str(line, " --diverge ");
+	shell_quote(line, buf_span(&pattern));
+	buf_release(&pattern);
+}
+
+/* Return whether a word of the command line is its end, or is passed to the script. */
+static bool ends_options(const struct once_call *call, const char *word)
+{
+	char *const *argument = call->argv;
+
+	while (*argument != NULL && *argument != word)
+		argument++;
+	return *argument == word;
+}
+
+/* Return how many words an option with a value occupies, or 0 if the word is not that option. */
+static size_t count_words(char **word, const char *option)
+{
+	if (!span_starts(span_str(*word), span_str(option)))
+		return 0;
+	return strcmp(*word, option) == 0 && word[1] != NULL ? 2 : 1;
+}
+
+/* Return how many words the hint leaves out, starting at an option. */
+static size_t count_replaced(const struct once_call *call, char **word)
+{
+	if (strcmp(*word, "--again") == 0 || strcmp(*word, "--rollback") == 0)
+		return 1;
+	if (call->base_key == NULL)
+		return 0;
+	return count_words(word, "--slot") + count_words(word, "--keep-for");
+}
+
+/*
+ * A slot becomes part of the key, so that the line still names this run in a later slot. Its
+ * lifetime becomes --keep-for, which is 0 (forever) if the option cannot express it.
+ */
+static void add_old_words(const struct once_call *call, char **word, struct buf *line)
+{
+	uint64_t kept_ms = call->kept_s > LIMIT_LEASE_S ? 0 : call->kept_s * 1000;
+	char time[NUM_TEXT_BYTES];
+
+	if (call->base_key != NULL)
+		buf_addf(line, " --keep-for %s", num_duration_text(kept_ms, time));
+	for (bool is_option = true; *word != NULL; word++) {
+		size_t replaced = count_replaced(call, word);
+
+		is_option = is_option && !ends_options(call, *word);
+		if (is_option && replaced > 0) {
+			word += replaced - 1;
+			continue;
+		}
+		buf_add_char(line, ' ');
+		shell_quote(line, span_str(*word == call->base_key ? call->run.key : *word));
+	}
+}
+
+const char *hint_for_call(struct once_call *call, enum runbook_request request, const char *exempt)
+{
+	struct buf line = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool has_verb = strcmp(once_command_line[1], "run") == 0;
+	const char *text;
+
+	buf_add_str(&line, "run: ");
+	add_variables(&call->run, &line);
+	buf_add_str(&line, has_verb ? "once run" : "once");
+	add_new_options(&line, request, exempt);
+	add_old_words(call, once_command_line + 1 + has_verb, &line);
+	if (!hint_fits(&line)) {
+		buf_reset(&line);
+		buf_addf(&line, "repeat the call%s",
+			 request == RUNBOOK_RESUME && exempt == NULL ? "" : " with once");
+		add_new_options(&line, request, exempt);
+	}
+	text = arena_copy(&call->run.texts, buf_span(&line));
+	buf_release(&line);
+	return text;
+}
+
+bool hint_fits(const struct buf *command)
+{
+	char shown[LIMIT_LOG_LINE_BYTES / 4];
+	struct span rest = buf_span(command);
+	size_t size = printable_copy(shown, sizeof(shown), &rest, false);
+
+	return buf_error(command) == 0 && span_equal(span_of(shown, size), buf_span(command));
+}

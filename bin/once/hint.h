@@ -1,0 +1,27 @@
+/*
+ * The commands that hints offer. They are quoted for pasting, and last as long as the run.
+ */
+#ifndef ONCE_HINT_H
+#define ONCE_HINT_H
+
+#include "runbook/call.h"
+
+/* The arguments of main, before the parser has rearranged them. */
+extern char **once_command_line;
+
+/* Return "once VERB KEY [STEP]", with any --store. step may be RUNBOOK_SCRIPT. */
+const char *hint_for_verb(struct once_run *run, const char *verb, uint32_t step);
+
+/* Return the complete command that marks a step. */
+const char *hint_for_mark(struct once_run *run, uint32_t step);
+
+/*
+ * Return "run: " and the command line of this call, with another request and, unless `exempt` is
+ * NULL, with a --diverge for that name. If the line cannot be shown, describe the change instead.
+ */
+const char *hint_for_call(struct once_call *call, enum runbook_request request, const char *exempt);
+
+/* Return whether a command would appear in a message unchanged, so that it can be pasted. */
+bool hint_fits(const struct buf *command);
+
+#endif

@@ -1,0 +1,278 @@
+/*
+ * No hint suggests >>, which would append the output of a second attempt to that of the first.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "refusal.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "base/shell_quote.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "hint.h"
+
+#include "base/banned.h"
+
+enum stream_kind {
+	STREAM_OWN, /* the run's stream, a terminal or /dev/null */
+	STREAM_APPENDED, /* a file that is open for appending */
+	STREAM_FILE,
+	STREAM_PIPE /* also a socket, and an unlinked file such as a here-document */
+};
+
+/* Return whether a pipe is the script's own standard error, as after exec > >(tee log) 2>&1. */
+static bool is_script_log(const struct run_address *a, const struct stat *pipe)
+{
+	char path[sizeof("/proc//fd/2") + NUM_TEXT_BYTES];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%" PRIu64 "/fd/2", a->pid);
+	return a->streams[STDERR_FILENO] != 0 && S_ISFIFO(pipe->st_mode) && stat(path, &st) == 0 &&
+	       st.st_dev == pipe->st_dev && st.st_ino == pipe->st_ino;
+}
+
+static enum stream_kind kind_of(const struct step_line *line, int fd)
+{
+	const uint64_t *own = line->link->address.streams;
+	uint64_t stream = run_address_stream(fd);
+	struct stat st;
+
+	if (fd_stat(fd, &st) < 0 || S_ISCHR(st.st_mode) || stream == own[fd] ||
+	    (fd != STDIN_FILENO && (stream == own[STDOUT_FILENO] || stream == own[STDERR_FILENO])))
+		return STREAM_OWN;
+	if (S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode) || st.st_nlink == 0)
+		return fd != STDIN_FILENO && is_script_log(&line->link->address, &st) ? STREAM_OWN
+										      : STREAM_PIPE;
+	return (fcntl(fd, F_GETFL) & O_APPEND) != 0 ? STREAM_APPENDED : STREAM_FILE;
+}
+
+static bool has_one_output(void)
+{
+	return run_address_stream(STDOUT_FILENO) == run_address_stream(STDERR_FILENO);
+}
+
+/* --- Corrected lines. */
+
+/* Append "once step NAME" and the options, except -c, --may-fail and --value. */
+static void add_options(const struct step_line *line, struct buf *out)
+{
+	const char *text = line->config->text;
+
+	buf_add_str(out, "once");
+	for (char **word = once_command_line + 1; *word != NULL && *word != line->args[0]; word++) {
+		bool gives_text = text != NULL &&
+				  (word[1] == text || strchr(*word, '\0') == strchr(text, '\0'));
+
+		if (gives_text || strcmp(*word, "--") == 0 || strcmp(*word, "--may-fail") == 0 ||
+		    strcmp(*word, "--value") == 0)
+			continue;
+		buf_add_char(out, ' ');
+		shell_quote(out, span_str(*word));
+	}
+}
+
+/* Log the problem, and suggest -c with a text that surrounds the command. */
+static bool refuse(const struct step_line *line, const char *problem, const char *before,
+		   const char *after)
+{
+	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES), hint = BUF_INIT(LIMIT_RECORD_BYTES);
+	const char *old = line->config->text;
+
+	buf_add_str(&text, before);
+	if (old == NULL)
+		shell_quote_all(&text, line->args);
+	else
+		buf_addf(&text, "( %s )", old);
+	buf_add_str(&text, after);
+	add_options(line, &hint);
+	if (line->config->wants_value && kind_of(line, STDOUT_FILENO) == STREAM_PIPE)
+		buf_add_str(&hint, " --value");
+	buf_add_str(&hint, " -c ");
+	shell_quote(&hint, buf_span(&text));
+	if (old != NULL && line->args[0] != NULL) {
+		buf_add_str(&hint, " -- ");
+		shell_quote_all(&hint, line->args);
+	}
+	if (hint_fits(&hint))
+		log_error("step %s: %s%s", line->name, problem, hint.data);
+	else
+		log_error("step %s: %sonce step NAME -c '%sCOMMAND%s'", line->name, problem, before,
+			  after);
+	if (line->config->may_fail)
+		log_error("-c takes no --may-fail, so handle the failure inside the text");
+	log_error("in that line, keep the script's variables and patterns, not their values; if a "
+		  "whole block is redirected, make it one step");
+	buf_release(&text);
+	buf_release(&hint);
+	return false;
+}
+
+static bool refuse_file(const struct step_line *line, int fd)
+{
+	struct buf redirection = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool appends = kind_of(line, fd) == STREAM_APPENDED;
+	char path[PATH_MAX], directory[PATH_MAX];
+	ssize_t size = readlink(fd == STDOUT_FILENO ? "/proc/self/fd/1" : "/proc/self/fd/2", path,
+				sizeof(path));
+	struct span file = size > 0 ? span_of(path, (size_t)size) : SPAN_LITERAL("FILE");
+
+	if (getcwd(directory, sizeof(directory)) != NULL &&
+	    span_starts(file, span_str(directory)) &&
+	    span_starts(span_from(file, strlen(directory)), SPAN_LITERAL("/")))
+		file = span_from(file, strlen(directory) + 1);
+	if (appends) {
+		log_error("step %s: a resumption would append its value to the file again; hint: "
+			  "remove --value",
+			  line->name);
+		return false;
+	}
+	buf_add_str(&redirection, fd == STDOUT_FILENO ? " >" : " 2>");
+	shell_quote(&redirection, file);
+	buf_add_str(&redirection, has_one_output() ? " 2>&1" : "");
+	refuse(line, "its output goes to a file that a resumption would empty; hint: ", "",
+	       redirection.data);
+	buf_release(&redirection);
+	return false;
+}
+
+/* --- The rules. */
+
+static const char *usage_problem(const struct step_line *line)
+{
+	const struct step_config *c = line->config;
+
+	if (!step_name_is_valid(span_str(line->name)))
+		return "invalid step name: it must not be empty, or contain a slash or a control "
+		       "character";
+	if (c->is_manual && line->args[0] != NULL)
+		return "a --manual step has no command";
+	if (!c->is_manual && (c->text == NULL ? line->args[0] == NULL : c->text[0] == '\0'))
+		return "missing command; hint: add -- COMMAND, -c TEXT or --manual";
+	if (c->wants_value && c->command.output_max == 0)
+		return "a value must be stored, which --max-out 0 forbids; hint: read a secret "
+		       "outside the steps, or in the step that uses it";
+	if (c->undo != NULL && c->undo[0] == '\0')
+		return "--undo is empty; hint: if there is nothing to undo, use --undo :";
+	if (c->group != NULL && c->group[0] == '\0')
+		return "--parallel is empty; hint: give the steps that overlap a common name";
+	if (c->may_fail && c->text != NULL)
+		return "--may-fail cannot be combined with -c, because an error of the shell would "
+		       "count as the answer; hint: put the test after --; for a pipeline, store "
+		       "its input with --value, and test that";
+	return command_validate_text(c->text, line->args);
+}
+
+bool refusal_merges_errors(const struct step_line *line)
+{
+	return line->config->wants_value && has_one_output() &&
+	       kind_of(line, STDOUT_FILENO) == STREAM_PIPE;
+}
+
+static bool check_output(const struct step_line *line, int fd)
+{
+	bool is_value =
+		fd == STDOUT_FILENO ? line->config->wants_value : refusal_merges_errors(line);
+	enum stream_kind kind = kind_of(line, fd);
+
+	if (kind == STREAM_OWN || kind == (is_value ? STREAM_PIPE : STREAM_APPENDED))
+		return true;
+	if (line->config->is_manual) {
+		log_error("step %s: its output is redirected; hint: to read the --result of its "
+			  "mark, use $(once step NAME --manual --value)",
+			  line->name);
+		return false;
+	}
+	if (kind != STREAM_PIPE)
+		return refuse_file(line, fd);
+	return refuse(
+		line,
+		"its output goes to a pipe, which would get nothing when the step is skipped; "
+		"hint: for $(...), add --value; to log the whole run, redirect the run instead; "
+		"for a pipeline: ",
+		"", fd == STDERR_FILENO || has_one_output() ? " 2>&1 | CONSUMER" : " | CONSUMER");
+}
+
+/* Under ssh and in CI, the run's own input is an idle pipe, which must not prevent retries. */
+static bool check_input(const struct step_line *line)
+{
+	const struct command_options *o = &line->config->command;
+
+	if (o->reads_input || line->config->is_manual)
+		return true;
+	if (kind_of(line, STDIN_FILENO) == STREAM_FILE && lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) {
+		log_error(
+			"step %s: it could consume the rest of a file that the script is reading; "
+			"hint: add </dev/null to the step",
+			line->name);
+		return false;
+	}
+	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE &&
+	    (o->retries == 0 || command_examine_input(0) != COMMAND_INPUT_HAS_DATA))
+		return true;
+	return refuse(
+		line,
+		"its input comes from a pipe, which may be incomplete and cannot be repeated; "
+		"hint: for a text, add --stdin; in a loop, add </dev/null; for a pipeline: ",
+		"PRODUCER | ", "");
+}
+
+/* bash and zsh replace <(...) and >(...) with such a path. */
+static bool names_pipe(const char *word)
+{
+	const char *path = strstr(word, "/dev/fd/");
+	struct stat st;
+	uint64_t fd;
+
+	if (path == NULL)
+		path = strstr(word, "/proc/self/fd/");
+	return path != NULL && num_parse(span_str(strrchr(path, '/') + 1), 3, INT_MAX, &fd) == 0 &&
+	       fd_stat((int)fd, &st) == 0 && S_ISFIFO(st.st_mode);
+}
+
+bool refusal_check_text(const struct step_line *line, struct span text)
+{
+	const char *id = getenv("ONCE_ID");
+
+	if (id == NULL || !request_id_is_valid(span_str(id)) || text.len == 0 ||
+	    memmem(text.data, text.len, id, strlen(id)) == NULL)
+		return true;
+	log_error(
+		"step %s: the script has expanded $ONCE_ID, so that all steps would share one ID; "
+		"hint: let the step expand its own, as in: once step NAME -c 'COMMAND "
+		"\"$ONCE_ID\"'",
+		line->name);
+	return false;
+}
+
+static bool check_words(const struct step_line *line)
+{
+	for (char **word = once_command_line; *word != NULL; word++) {
+		if (!refusal_check_text(line, span_str(*word)))
+			return false;
+		if (names_pipe(*word)) {
+			log_error("step %s: its process substitution runs outside the step; hint: "
+				  "move it inside, as in: once step NAME -c 'COMMAND <(PRODUCER)'",
+				  line->name);
+			return false;
+		}
+	}
+	return true;
+}
+
+bool refusal_check(const struct step_line *line)
+{
+	const char *problem = usage_problem(line);
+
+	if (problem != NULL) {
+		log_error("step %s: %s", line->name, problem);
+		return false;
+	}
+	return check_words(line) && check_output(line, STDOUT_FILENO) &&
+	       check_output(line, STDERR_FILENO) && check_input(line);
+}

@@ -1,0 +1,179 @@
+/*
+ * The progress of a runbook is in display.c.
+ */
+#include "result.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/terminal.h"
+#include "runbook/run_store.h"
+#include "calendar.h"
+#include "common.h"
+#include "explanation.h"
+#include "hint.h"
+
+#include "base/banned.h"
+
+static const char lost_output_hint[] =
+	"hint: for data, put the whole pipeline inside -c 'COMMAND >FILE'; for a log, add >&2";
+
+/* --- Replaying. */
+
+/* Return whether standard output is a terminal, /dev/null, an appended file or standard error. */
+static bool is_output_a_log(void)
+{
+	struct stat st, null;
+
+	if (fd_stat(STDOUT_FILENO, &st) < 0 || isatty(STDOUT_FILENO) ||
+	    run_address_stream(STDOUT_FILENO) == run_address_stream(STDERR_FILENO))
+		return true;
+	if (S_ISCHR(st.st_mode))
+		return stat("/dev/null", &null) == 0 && st.st_rdev == null.st_rdev;
+	return S_ISREG(st.st_mode) && (fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) != 0;
+}
+
+/* Return whether a result lacks standard output that this caller may be using as data. */
+static bool lacks_data(const struct request_record *r)
+{
+	return r->state == REQUEST_DONE && (r->cut & REQUEST_OUT_CUT) != 0 && !is_output_a_log();
+}
+
+/* Say that the result is a replay, so that the user does not mistake it for a new run. */
+static void report_replay(const struct once_run *run)
+{
+	const struct request_record *r = &run->record;
+	struct buf kept = BUF_INIT(LIMIT_NAME_BYTES);
+	char age[NUM_TEXT_BYTES];
+
+	calendar_age(r->time_s * 1000, age);
+	buf_add_str(&kept, r->until_s == 0 ? "forever" : "until ");
+	if (r->until_s != 0)
+		calendar_add_time(r->until_s, &kept);
+	if (r->has_steps)
+		log_error("%s: nothing ran: finished %s ago on %.*s", run->key, age,
+			  once_host_length(r->where), r->where);
+	else
+		log_warning("%s: replayed: ran %s ago (%s), kept %s", run->key, age, r->where,
+			    kept.data);
+	buf_release(&kept);
+}
+
+static bool is_part(const struct once_call *call)
+{
+	return (call->result == ONCE_REPLAYED || call->is_confirmed) && call->run.record.cut != 0 &&
+	       !call->run.record.has_steps;
+}
+
+static enum exit_code report_lost_data(const struct once_call *call)
+{
+	log_error("%s: the command has already run, and the stored output is %s; %s", call->run.key,
+		  call->run.record.out.size == 0 ? "missing" : "truncated", lost_output_hint);
+	return call->code == 0 ? EXIT_IO : (enum exit_code)call->code;
+}
+
+/* Replay the stored output, and return the stored exit status. */
+static enum exit_code replay(struct once_call *call, struct out *out)
+{
+	const struct request_record *r = &call->run.record;
+
+	call->code = (unsigned)r->code;
+	out_add(out, buf_span(&r->out));
+	if (terminal_forward(STDERR_FILENO, buf_span(&r->err)) < 0)
+		return EXIT_IO;
+	if (!call->is_quiet || (r->has_steps && lacks_data(r)))
+		report_replay(&call->run);
+	if (is_part(call) && lacks_data(r))
+		return report_lost_data(call);
+	if (is_part(call) && !call->is_quiet && call->options->output_max != 0)
+		log_warning("%s: the stored output is truncated", call->run.key);
+	return (enum exit_code)call->code;
+}
+
+/* --- Refusals. */
+
+/* With --slot, a new or forgotten key would run the job twice in one slot, so suggest neither. */
+static enum exit_code refuse_reused(struct once_call *call)
+{
+	struct once_run *run = &call->run;
+
+	(void)run_index_check_directory(run); /* only its warning is needed */
+	log_error("%s: key was used for a different command; hint: %s", run->key,
+		  run->record.has_steps
+			  ? "to resume the runbook, repeat its command line exactly, including any "
+			    "interpreter and its options; for other work, choose another key"
+		  : call->base_key != NULL
+			  ? "use the same command on all hosts; a changed command first "
+			    "runs in the next slot"
+			  : "choose another key, or free this one with once forget");
+	return EXIT_KEY_REUSED;
+}
+
+static enum exit_code refuse_crashed(struct once_call *call)
+{
+	log_error("%s: the previous run crashed, and its outcome is unknown; hint: if it "
+		  "took effect, repeat the call with --on-crash ask:true; otherwise: %s",
+		  call->run.key, hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
+	return EXIT_UNKNOWN;
+}
+
+/* --- Results. */
+
+enum exit_code result_report(struct once_call *call, enum exit_code code, struct out *out)
+{
+	const struct once_run *run = &call->run;
+	const struct request_record *r = &run->record;
+
+	switch (call->result) {
+	case ONCE_REPLAYED:
+		return replay(call, out);
+	case ONCE_REUSED:
+		return refuse_reused(call);
+	case ONCE_IN_DOUBT:
+		return refuse_crashed(call);
+	case ONCE_CLOSED:
+		explain_closed_run(call);
+		break;
+	case ONCE_RAN:
+		if (call->is_confirmed && lacks_data(r))
+			return code == EXIT_YES ? report_lost_data(call) : code;
+		if (!r->has_steps && lacks_data(r))
+			log_warning("%s: standard output exceeds --max-out, so a replay cannot "
+				    "deliver it; %s",
+				    run->key, lost_output_hint);
+		break;
+	case ONCE_UNDECIDED:
+	case ONCE_CUT_SHORT:
+	case ONCE_BUSY:
+		break;
+	}
+	return code;
+}
+
+void result_write_status(const struct once_call *call, int fd)
+{
+	static const char *const names[] = {
+		[ONCE_UNDECIDED] = "failed",  [ONCE_RAN] = "ran",
+		[ONCE_CUT_SHORT] = "crashed", [ONCE_BUSY] = "busy",
+		[ONCE_REPLAYED] = "replayed", [ONCE_REUSED] = "reused",
+		[ONCE_IN_DOUBT] = "crashed",  [ONCE_CLOSED] = "closed",
+	};
+	struct row row;
+	struct out out;
+
+	out_open(&out, fd);
+	row_open(&row, &out, ROW_JSON);
+	row_text(&row, "key", span_str(call->run.key));
+	row_text(&row, "result", span_str(names[call->result]));
+	if (call->code != 0 || call->result == ONCE_RAN || call->result == ONCE_REPLAYED)
+		row_number(&row, "code", call->code);
+	else
+		row_nothing(&row, "code");
+	row_boolean(&row, "truncated", is_part(call));
+	row_boolean(&row, "timed_out", call->is_late);
+	row_close(&row);
+	if (out_finish(&out) < 0)
+		log_warning("cannot write to --status-fd");
+}

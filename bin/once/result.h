@@ -1,0 +1,16 @@
+/*
+ * Tells the user the result of a call, and replays stored output.
+ */
+#ifndef ONCE_RESULT_H
+#define ONCE_RESULT_H
+
+#include "os/out.h"
+#include "runbook/call.h"
+
+/* Report what once_call_run has left unsaid, given its status. Return the exit status. */
+enum exit_code result_report(struct once_call *call, enum exit_code code, struct out *out);
+
+/* Write the object of --status-fd: {"key":"backup","result":"ran","code":0,...} */
+void result_write_status(const struct once_call *call, int fd);
+
+#endif

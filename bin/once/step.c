@@ -1,0 +1,100 @@
+/*
+ * The run learns how each step has left, even after a usage error.
+ */
+#include "step.h"
+
+#include "command_options.h"
+#include "refusal.h"
+
+#include "base/banned.h"
+
+static struct step_link run_link;
+static struct step_message farewell = { .type = STEP_LEAVE };
+
+static enum exit_code run_step(const void *given, struct opt_operands operands, struct out *out)
+{
+	struct step_line line = { .config = given,
+				  .link = &run_link,
+				  .name = operands.items[0],
+				  .args = operands.items + 1 };
+	enum exit_code code = step_link_check(&run_link);
+	struct buf input = { 0 };
+	bool is_done = false;
+
+	(void)out; /* the run must learn whether the value was delivered */
+	farewell.name = span_str(line.name);
+	if (code == EXIT_YES)
+		code = refusal_check(&line)
+			       ? command_read_input(&line.config->command, true, &input)
+			       : EXIT_USAGE;
+	line.input = buf_span(&input);
+	line.merges_errors = refusal_merges_errors(&line);
+	if (code == EXIT_YES)
+		code = refusal_check_text(&line, line.input) ? step_process_run(&line, &is_done)
+							     : EXIT_USAGE;
+	farewell.flags = is_done ? STEP_IS_DONE : 0U;
+	buf_release(&input);
+	return code;
+}
+
+int step_main(const struct opt_tool *tool, int argc, char **argv)
+{
+	sigset_t interrupt;
+
+	step_link_open(&run_link);
+	farewell.code = (uint8_t)opt_main(tool, argc, argv);
+	if (farewell.code == EXIT_YES)
+		farewell.flags = STEP_IS_DONE;
+	(void)step_link_send(&run_link, &farewell); /* a run that is gone has not succeeded */
+	step_link_close(&run_link);
+	/* bash ignores a Ctrl-C that its child survives, and would start the next step. */
+	sigemptyset(&interrupt);
+	sigaddset(&interrupt, SIGINT);
+	(void)sigprocmask(SIG_UNBLOCK, &interrupt, NULL);
+	return (int)exit_as_command(farewell.code);
+}
+
+static struct step_config config = { .command = COMMAND_OPTIONS_DEFAULTS };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "command", .letter = 'c', .kind = OPT_TEXT, .argument = "TEXT",
+	  .is_command = true, .offset = offsetof(struct step_config, text),
+	  .help = "run TEXT with bash -euo pipefail; further operands become $1, $2, ..." },
+	{ .name = "value", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct step_config, wants_value),
+	  .help = "store standard output whole, and deliver it again when the step is skipped" },
+	{ .name = "may-fail", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct step_config, may_fail),
+	  .help = "treat the command's exit status as an answer, which is stored and replayed" },
+	{ .name = "undo", .kind = OPT_TEXT, .argument = "TEXT",
+	  .offset = offsetof(struct step_config, undo),
+	  .help = "in a rollback, run TEXT as for -c, with the value as $1" },
+	{ .name = "permanent", .kind = OPT_FLAG, .value = 1, .conflicts = "undo",
+	  .offset = offsetof(struct step_config, is_permanent),
+	  .help = "keep this step's effect in a rollback, and never repeat it" },
+	{ .name = "parallel", .kind = OPT_TEXT, .argument = "GROUP",
+	  .offset = offsetof(struct step_config, group),
+	  .help = "let this step overlap with the other steps of GROUP" },
+	{ .name = "manual", .kind = OPT_FLAG, .value = 1,
+	  .conflicts = "command may-fail stdin retries on-crash",
+	  .offset = offsetof(struct step_config, is_manual),
+	  .help = "run no command, and wait until an operator marks the step as done" },
+	COMMAND_OPTIONS(step_config),
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct opt_verb step_verb = {
+	.name = "step",
+	.summary = "Run one step of the enclosing run, unless it is done already.",
+	.operands = "NAME -- COMMAND [ARG...]",
+	.operands_min = 1, /* with -c or --manual */
+	.operands_max = SIZE_MAX,
+	.command_at = 2,
+	.needs_dashes = true,
+	.options = options,
+	.config = &config,
+	.run = run_step,
+	.page = "once-step",
+};

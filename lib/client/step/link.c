@@ -1,0 +1,168 @@
+/*
+ * The socket is blocking, because a step has no lease to renew, and its supervisor enforces the
+ * time limit.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "client/step/link.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/signalfd.h>
+
+#include "base/limit.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_run.h"
+
+#include "base/banned.h"
+
+enum {
+	CONNECTS_MAX = 20, /* a flood of connections can evict ours before it has authenticated */
+	PIECE_BYTES = 1 << 16
+};
+
+static void say_to_run(const void *arg, const struct log_message *message)
+{
+	struct step_message m = { .type = STEP_SAY,
+				  .flags = message->is_error ? 0U : STEP_IS_WARNING };
+	char text[LIMIT_LOG_LINE_BYTES];
+
+	(void)snprintf(text, sizeof(text), "%s%s%s", message->text,
+		       message->hint == NULL ? "" : "; hint: ",
+		       message->hint == NULL ? "" : message->hint);
+	m.text = span_str(text);
+	if (step_link_send(arg, &m))
+		return;
+	log_redirect(NULL, NULL);
+	log_error("%s", text);
+}
+
+/* Return a connection on which both ends have authenticated, or -1. */
+static int connect_to_run(const struct run_address *a)
+{
+	struct sockaddr_un name;
+	socklen_t size = run_address_socket(a->socket, &name);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	if (fd >= 0 && connect(fd, (struct sockaddr *)&name, size) == 0 &&
+	    run_address_peer(fd) >= 0 && run_secret_show(fd, &a->of_step) &&
+	    run_secret_check(fd, &a->of_run) == 0)
+		return fd;
+	(void)fd_close(fd); /* it holds no data */
+	return -1;
+}
+
+void step_link_connect(struct step_link *l)
+{
+	const char *variable = getenv(RUN_VARIABLE);
+
+	*l = (struct step_link){ .fd = -1, .reply = BUF_INIT(STEP_MESSAGE_BYTES + PIECE_BYTES) };
+	if (variable == NULL || !run_address_parse(variable, &l->address) ||
+	    fd_guard_standard() < 0)
+		return;
+	for (int i = 0; i < CONNECTS_MAX && l->fd < 0; i++)
+		l->fd = connect_to_run(&l->address);
+}
+
+void step_link_open(struct step_link *l)
+{
+	step_link_connect(l);
+	l->is_step = step_link_send(
+		l, &(struct step_message){ .type = STEP_HELLO, .token = l->address.token });
+	if (l->is_step)
+		log_redirect(say_to_run, l);
+	else
+		step_link_close(l);
+}
+
+void step_link_close(struct step_link *l)
+{
+	if (l->is_step)
+		log_redirect(NULL, NULL);
+	(void)fd_close(l->fd); /* the run can still read what was sent */
+	l->fd = -1;
+	buf_release(&l->reply);
+}
+
+enum exit_code step_link_check(const struct step_link *l)
+{
+	if (l->fd >= 0)
+		return EXIT_YES;
+	if (l->address.socket != 0) {
+		log_error(
+			"cannot reach the enclosing run: it has ended, or belongs to another user "
+			"or container; hint: put sudo, su or ssh inside the step");
+		return EXIT_UNAVAILABLE;
+	}
+	log_error(
+		"a step must be part of a run; hint: start the script with once KEY -- SCRIPT, or "
+		"begin it with: [ \"${ONCE_RUN-}\" ] || exec once \"NAME-${1:?}\" -- "
+		"\"$(realpath \"$0\")\" \"$@\"");
+	return EXIT_USAGE;
+}
+
+bool step_link_send(const struct step_link *l, const struct step_message *m)
+{
+	struct buf bytes = BUF_INIT(STEP_MESSAGE_BYTES);
+	bool is_good = l->fd >= 0 && step_message_encode(m, &bytes) == 0;
+
+	for (size_t sent = 0; is_good && sent < bytes.size;) {
+		ssize_t n = send(l->fd, bytes.data + sent, bytes.size - sent, MSG_NOSIGNAL);
+
+		is_good = n >= 0 || errno == EINTR;
+		sent += n < 0 ? 0 : (size_t)n;
+	}
+	buf_release(&bytes);
+	return is_good;
+}
+
+/* Return 0 once the reply is complete, the number of a signal, or a negative errno. */
+static int receive(struct step_link *l, int signals, struct step_message *out)
+{
+	struct pollfd fds[] = { { .fd = l->fd, .events = POLLIN },
+				{ .fd = signals, .events = POLLIN } };
+	struct signalfd_siginfo info;
+	int r = -EAGAIN;
+
+	buf_reset(&l->reply);
+	while (r == -EAGAIN) {
+		struct span input;
+		int64_t n;
+
+		if (poll(fds, 2, -1) < 0)
+			continue;
+		if (fds[1].revents != 0 && fd_read(signals, &info, sizeof(info)) == sizeof(info))
+			return (int)info.ssi_signo;
+		n = fd_read(l->fd, buf_room(&l->reply, PIECE_BYTES), PIECE_BYTES);
+		if (n <= 0)
+			return -ECONNRESET;
+		buf_commit(&l->reply, (size_t)n);
+		input = buf_span(&l->reply);
+		r = step_message_decode(&input, out);
+	}
+	return r;
+}
+
+struct step_message step_link_ask(struct step_link *l, const struct step_message *m)
+{
+	sigset_t set = child_termination_signals();
+	int signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
+	struct step_message reply;
+	int r = step_link_send(l, m) ? receive(l, signals, &reply) : -EPIPE;
+
+	(void)fd_close(signals); /* it holds no data */
+	if (r == 0)
+		return reply;
+	if (r > 0)
+		return (struct step_message){ .type = STEP_RESULT, .code = (uint8_t)(128 + r) };
+	log_error("the enclosing run has ended");
+	return (struct step_message){ .type = STEP_RESULT,
+				      .code = m->type == STEP_END ? EXIT_UNKNOWN
+								  : EXIT_UNAVAILABLE };
+}
+
+bool step_link_is_lost(const struct step_link *l)
+{
+	return poll(&(struct pollfd){ .fd = l->fd }, 1, 0) > 0; /* POLLHUP is always reported */
+}

@@ -1,0 +1,60 @@
+/*
+ * What the parts of core/runbook share: runbook.c has the states, steps.c the rules for going
+ * forward, rollback.c those for going back, and requests.c what calls and operators may ask.
+ */
+#ifndef CORE_RUNBOOK_INTERNAL_H
+#define CORE_RUNBOOK_INTERNAL_H
+
+#include "core/runbook/runbook.h"
+
+enum runbook_transition {
+	TRANSITION_START,
+	TRANSITION_WAIT,
+	TRANSITION_SUCCEED,
+	TRANSITION_FAIL,
+	TRANSITION_CRASH,
+	TRANSITION_MARK,
+	TRANSITION_FORGET,
+	TRANSITION_BEGIN_UNDO,
+	TRANSITION_RESET
+};
+
+/* Return whether the table of transitions allows one for a step. */
+bool runbook_can_move(const struct runbook *r, uint32_t step, enum runbook_transition transition);
+
+/* Change the state of a step or of the run, which must be allowed, and queue its write. */
+void runbook_move(struct runbook *r, uint32_t step, enum runbook_transition transition);
+void runbook_move_run(struct runbook *r, enum runbook_state state);
+
+void runbook_queue_write(struct runbook *r, uint32_t step);
+
+static inline struct runbook_decision runbook_act(enum runbook_action action, uint32_t subject)
+{
+	return (struct runbook_decision){ .action = action, .subject = subject };
+}
+
+static inline struct runbook_decision runbook_stop(enum runbook_reason reason, uint32_t subject)
+{
+	return (struct runbook_decision){ .action = RUNBOOK_STOP,
+					  .reason = reason,
+					  .subject = subject };
+}
+
+/* The checks return PROCEED, or STOP with the reason. */
+
+/* Check that another step may start inside `outer`. */
+struct runbook_decision runbook_check_script(const struct runbook *r, uint32_t outer);
+
+/* Check that the script or command of `outer`, which has exited, has done all its steps. */
+struct runbook_decision runbook_check_complete(const struct runbook *r, uint32_t outer);
+
+/* Check that this call can undo everything that is not permanent. */
+struct runbook_decision runbook_check_rollback(const struct runbook *r);
+
+/* Begin or continue a rollback that has passed that check. Return UNDO or STOP. */
+struct runbook_decision runbook_roll_back(struct runbook *r);
+
+/* Make the steps undone that are not permanent: the done ones, or all of them. */
+void runbook_reset(struct runbook *r, bool includes_unfinished);
+
+#endif

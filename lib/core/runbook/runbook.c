@@ -1,0 +1,197 @@
+/*
+ * The states of a run and its steps, the transitions between them, and the queue of writes.
+ */
+#include "core/runbook/runbook.h"
+
+#include "base/assert.h"
+#include "core/runbook/internal.h"
+
+#include "base/banned.h"
+
+#define IN(state) (1U << (state))
+#define UNFINISHED (IN(STEP_FAILED) | IN(STEP_CRASHED) | IN(STEP_WAITING) | IN(STEP_PENDING))
+#define STARTABLE (UNFINISHED | IN(STEP_NEW) | IN(STEP_UNDONE))
+#define IN_EFFECT (IN(STEP_DONE) | IN(STEP_UNDOING))
+
+/* clang-format off */
+static const struct {
+	unsigned run, from; /* the sets of states in which it is allowed */
+	enum step_state to;
+	unsigned renews; /* the states from which it renews the ID */
+} transitions[] = {
+	[TRANSITION_START]      = { IN(RUNBOOK_OPEN), STARTABLE,        STEP_RUNNING, 0 },
+	[TRANSITION_WAIT]       = { IN(RUNBOOK_OPEN), STARTABLE,        STEP_WAITING, 0 },
+	[TRANSITION_SUCCEED]    = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_DONE,    0 },
+	[TRANSITION_FAIL]       = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_FAILED,  0 },
+	[TRANSITION_CRASH]      = { IN(RUNBOOK_OPEN), IN(STEP_RUNNING), STEP_CRASHED, 0 },
+	[TRANSITION_MARK]       = { IN(RUNBOOK_OPEN), UNFINISHED,       STEP_DONE,    0 },
+	/* A crashed step keeps its ID, because the operator may be wrong about its effect. */
+	[TRANSITION_FORGET]     = { IN(RUNBOOK_OPEN) | IN(RUNBOOK_UNDOING), UNFINISHED | IN_EFFECT,
+				    STEP_PENDING, IN(STEP_FAILED) | IN_EFFECT },
+	[TRANSITION_BEGIN_UNDO] = { IN(RUNBOOK_UNDOING), IN_EFFECT, STEP_UNDOING, 0 },
+	[TRANSITION_RESET]      = { IN(RUNBOOK_UNDOING) | IN(RUNBOOK_UNDONE),
+				    UNFINISHED | IN_EFFECT, STEP_UNDONE, UNFINISHED | IN_EFFECT },
+};
+/* clang-format on */
+
+/* The states from which a run can enter each state. */
+static const unsigned run_transitions[] = {
+	[RUNBOOK_OPEN] = IN(RUNBOOK_DONE) | IN(RUNBOOK_UNDONE),
+	[RUNBOOK_UNDOING] = IN(RUNBOOK_OPEN),
+	[RUNBOOK_UNDONE] = IN(RUNBOOK_UNDOING),
+	[RUNBOOK_DONE] = IN(RUNBOOK_OPEN),
+};
+
+bool runbook_can_move(const struct runbook *r, uint32_t step, enum runbook_transition transition)
+{
+	assert(step != RUNBOOK_SCRIPT);
+	assert(step < r->count);
+	return (transitions[transition].run & IN(r->state)) != 0 &&
+	       (transitions[transition].from & IN(r->steps[step].record.state)) != 0;
+}
+
+void runbook_move(struct runbook *r, uint32_t step, enum runbook_transition transition)
+{
+	struct step_record *record = &r->steps[step].record;
+
+	assert(runbook_can_move(r, step, transition));
+	if (record->state == STEP_NEW)
+		record->position = ++r->last_position;
+	if ((transitions[transition].renews & IN(record->state)) != 0)
+		record->generation++;
+	record->state = transitions[transition].to;
+	record->code = 0;
+	r->steps[r->steps[step].outer].has_inner = true;
+	runbook_queue_write(r, step);
+}
+
+void runbook_move_run(struct runbook *r, enum runbook_state state)
+{
+	assert((run_transitions[state] & IN(r->state)) != 0);
+	assert(state != RUNBOOK_UNDONE || runbook_next_undo(r) == RUNBOOK_SCRIPT);
+	for (uint32_t i = 1; i < r->count; i++)
+		assert(r->steps[i].record.state != STEP_RUNNING);
+	r->state = state;
+	runbook_queue_write(r, RUNBOOK_SCRIPT);
+}
+
+/* --- Restoring and storing. */
+
+void runbook_init(struct runbook *r, enum runbook_state state, struct runbook_step *steps)
+{
+	*r = (struct runbook){ .state = state, .steps = steps, .count = 1 };
+	steps[RUNBOOK_SCRIPT] = (struct runbook_step){ .outer = RUNBOOK_SCRIPT };
+}
+
+uint32_t runbook_add(struct runbook *r, uint32_t outer, bool is_exempt)
+{
+	assert(outer < r->count);
+	r->steps[r->count] = (struct runbook_step){ .outer = outer, .is_exempt = is_exempt };
+	return r->count++;
+}
+
+void runbook_restore(struct runbook *r, uint32_t step, const struct step_record *record,
+		     bool is_call_alive)
+{
+	struct runbook_step *s = &r->steps[step], *outer = &r->steps[s->outer];
+
+	assert(record->state != STEP_NEW);
+	s->record = *record;
+	if (record->state == STEP_RUNNING && !is_call_alive)
+		s->record.state = STEP_CRASHED;
+	if (record->state == STEP_UNDOING && r->state == RUNBOOK_OPEN)
+		r->state = RUNBOOK_UNDOING;
+	if (record->position > r->last_position)
+		r->last_position = record->position;
+	outer->has_inner = true;
+	if (outer->record.state == STEP_CRASHED) /* only its inner steps can crash */
+		outer->record.state = STEP_FAILED;
+}
+
+/* A record is written as it is after the event, so it takes the place of its last change. */
+void runbook_queue_write(struct runbook *r, uint32_t step)
+{
+	if (r->steps[step].is_queued) {
+		uint32_t *link = &r->queue_head;
+
+		if (step == r->queue_tail)
+			return;
+		while (*link != step)
+			link = &r->steps[*link].next_queued;
+		*link = r->steps[step].next_queued;
+		r->queue_length--;
+	}
+	if (r->queue_length++ == 0)
+		r->queue_head = step;
+	else
+		r->steps[r->queue_tail].next_queued = step;
+	r->queue_tail = step;
+	r->steps[step].is_queued = true;
+}
+
+bool runbook_next_write(const struct runbook *r, uint32_t *step_out)
+{
+	*step_out = r->queue_head;
+	return r->queue_length > 0;
+}
+
+void runbook_written(struct runbook *r)
+{
+	assert(r->queue_length > 0);
+	r->steps[r->queue_head].is_queued = false;
+	r->queue_head = r->steps[r->queue_head].next_queued;
+	r->queue_length--;
+}
+
+/* --- Queries. */
+
+bool runbook_is_done(const struct runbook *r, uint32_t step)
+{
+	return (IN(r->steps[step].record.state) & IN_EFFECT) != 0;
+}
+
+bool runbook_is_within(const struct runbook *r, uint32_t step, uint32_t outer)
+{
+	while (step > outer)
+		step = r->steps[step].outer;
+	return step == outer;
+}
+
+/* A step that has answered no is not undone, so its undo command cannot account for others. */
+bool runbook_is_covered(const struct runbook *r, uint32_t step)
+{
+	while ((step = r->steps[step].outer) != RUNBOOK_SCRIPT) {
+		const struct step_record *outer = &r->steps[step].record;
+
+		if (runbook_is_done(r, step) &&
+		    (outer->code == 0 || outer->definition.undo != STEP_UNDO_COMMAND))
+			return true;
+	}
+	return false;
+}
+
+static uint32_t first_unfinished(const struct runbook *r, uint32_t outer)
+{
+	uint32_t first = RUNBOOK_SCRIPT;
+
+	for (uint32_t i = outer + 1; i < r->count; i++) {
+		const struct step_record *record = &r->steps[i].record;
+
+		if (r->steps[i].outer == outer &&
+		    (IN(record->state) & (UNFINISHED | IN(STEP_RUNNING))) != 0 &&
+		    (first == RUNBOOK_SCRIPT || record->position < r->steps[first].record.position))
+			first = i;
+	}
+	return first;
+}
+
+uint32_t runbook_current(const struct runbook *r)
+{
+	uint32_t step = RUNBOOK_SCRIPT, inner;
+
+	if (r->state == RUNBOOK_UNDOING)
+		return runbook_next_undo(r);
+	while ((inner = first_unfinished(r, step)) != RUNBOOK_SCRIPT)
+		step = inner;
+	return step;
+}

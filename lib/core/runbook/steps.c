@@ -1,0 +1,363 @@
+/*
+ * The rules for going forward. A call must retrace the recorded steps, with the done ones
+ * unchanged, and nothing starts after a step that has not succeeded.
+ */
+#include <stddef.h>
+
+#include "base/assert.h"
+#include "core/runbook/internal.h"
+
+#include "base/banned.h"
+
+static const struct runbook_decision passed = { .action = RUNBOOK_PROCEED };
+
+/* --- Declarations. */
+
+/* A rollback must be able to go back to the permanent steps, so those come first. */
+static struct runbook_decision check_declaration(const struct runbook *r, uint32_t step,
+						 const struct step_definition *d)
+{
+	bool is_nested = r->steps[step].outer != RUNBOOK_SCRIPT;
+
+	if (d->undo == STEP_UNDO_COMMAND && (is_nested || d->group != 0))
+		return runbook_stop(RUNBOOK_UNDO_NOT_MAIN, step);
+	if (d->undo == STEP_UNDO_COMMAND && r->first_undeclared != RUNBOOK_SCRIPT)
+		return runbook_stop(RUNBOOK_FOLLOWS_UNDECLARED, r->first_undeclared);
+	if (d->undo == STEP_UNDO_NEVER && is_nested)
+		return runbook_stop(RUNBOOK_PERMANENT_NESTED, step);
+	if (d->undo == STEP_UNDO_NEVER && r->first_impermanent != RUNBOOK_SCRIPT)
+		return runbook_stop(RUNBOOK_FOLLOWS_IMPERMANENT, r->first_impermanent);
+	return passed;
+}
+
+static void note_arrival(struct runbook *r, uint32_t step, enum step_undo undo)
+{
+	r->steps[step].arrival = ++r->last_arrival;
+	if (r->steps[step].outer != RUNBOOK_SCRIPT)
+		return;
+	if (undo == STEP_UNDO_UNDECLARED && r->first_undeclared == RUNBOOK_SCRIPT)
+		r->first_undeclared = step;
+	if (undo != STEP_UNDO_NEVER && r->first_impermanent == RUNBOOK_SCRIPT)
+		r->first_impermanent = step;
+	r->has_reached_undo_command |= undo == STEP_UNDO_COMMAND;
+}
+
+static struct runbook_decision check_overlap(const struct runbook *r, uint32_t step, uint64_t group)
+{
+	for (uint32_t i = 1; i < r->count; i++) {
+		const struct runbook_step *other = &r->steps[i];
+
+		if (other->is_active && other->outer == r->steps[step].outer &&
+		    (group == 0 || other->record.definition.group != group))
+			return runbook_stop(RUNBOOK_OVERLAPS, i);
+	}
+	return passed;
+}
+
+/* --- Changes. */
+
+static bool keeps_undo(const struct step_definition *old, const struct step_definition *now)
+{
+	return old->undo == STEP_UNDO_UNDECLARED ||
+	       (old->undo == STEP_UNDO_NOTHING && now->undo == STEP_UNDO_NEVER) ||
+	       (old->undo == now->undo && old->undo_command == now->undo_command);
+}
+
+static bool keeps_variable(const struct step_definition *old, const struct step_variable *now)
+{
+	for (uint32_t i = 0; i < old->variable_count && !now->is_exempt; i++)
+		if (old->variables[i].name == now->name)
+			return old->variables[i].value == now->value;
+	return true;
+}
+
+static bool has_definition(const struct step_record *record)
+{
+	return record->state != STEP_NEW && record->state != STEP_UNDONE;
+}
+
+static bool may_be_in_effect(const struct runbook *r, uint32_t step)
+{
+	return runbook_is_done(r, step) || r->steps[step].record.state == STEP_CRASHED;
+}
+
+static struct runbook_decision check_changes(const struct runbook *r, uint32_t step,
+					     const struct step_arrival *a)
+{
+	const struct step_record *record = &r->steps[step].record;
+	const struct step_definition *old = &record->definition, *now = &a->definition;
+	struct runbook_decision variable = runbook_stop(RUNBOOK_CHANGED_VARIABLE, step);
+
+	/* A rollback that has begun relies on the declarations. */
+	if (r->state == RUNBOOK_UNDOING && runbook_is_done(r, step) && old->undo != now->undo)
+		return runbook_stop(RUNBOOK_CHANGED_UNDO, step);
+	if (!has_definition(record) || r->steps[step].is_exempt)
+		return passed;
+	if (old->directory != now->directory && !a->is_directory_exempt)
+		return runbook_stop(RUNBOOK_CHANGED_DIRECTORY, step);
+	for (; variable.variable < now->variable_count; variable.variable++)
+		if (!keeps_variable(old, &now->variables[variable.variable]))
+			return variable;
+	if ((may_be_in_effect(r, step) && old->command != now->command) ||
+	    (runbook_is_done(r, step) && record->code != 0 && !a->may_fail))
+		return runbook_stop(RUNBOOK_CHANGED_COMMAND, step);
+	return keeps_undo(old, now) ? passed : runbook_stop(RUNBOOK_CHANGED_UNDO, step);
+}
+
+/* Record the new options of a step that does not start. An exemption alone is not stored. */
+static void adopt_declarations(struct runbook *r, uint32_t step, const struct step_definition *now)
+{
+	struct step_definition *old = &r->steps[step].record.definition;
+
+	if (old->undo == now->undo && old->group == now->group)
+		return;
+	if (old->undo != now->undo)
+		*old = *now;
+	old->group = now->group;
+	runbook_queue_write(r, step);
+}
+
+/* --- Order. */
+
+/* Check that the call has reached the steps of `outer` before a position, except for a group. */
+static struct runbook_decision check_order(const struct runbook *r, uint32_t outer, uint64_t before,
+					   uint64_t group)
+{
+	struct runbook_decision d = passed;
+
+	for (uint32_t i = outer + 1; i < r->count; i++) {
+		const struct runbook_step *s = &r->steps[i];
+		uint64_t its_group = s->record.definition.group;
+
+		if (s->arrival != 0 || s->outer != outer || s->is_exempt ||
+		    s->record.state == STEP_NEW || s->record.position >= before ||
+		    (group != 0 && (its_group == group || its_group == STEP_ANY_GROUP)))
+			continue;
+		d = runbook_stop(RUNBOOK_UNREACHED, i);
+		before = s->record.position;
+	}
+	return d;
+}
+
+struct runbook_decision runbook_check_script(const struct runbook *r, uint32_t outer)
+{
+	const struct step_attempt *a = &r->steps[outer].attempt;
+
+	if (a->is_stopped)
+		return runbook_stop(RUNBOOK_SIBLING_STOPPED, a->stopped_at);
+	return a->has_exited ? runbook_stop(RUNBOOK_SCRIPT_EXITED, outer) : passed;
+}
+
+struct runbook_decision runbook_check_complete(const struct runbook *r, uint32_t outer)
+{
+	const struct step_attempt *a = &r->steps[outer].attempt;
+
+	if (a->has_stragglers)
+		return runbook_stop(RUNBOOK_SCRIPT_EXITED, outer);
+	if (a->is_stopped)
+		return runbook_stop(RUNBOOK_SIBLING_STOPPED, a->stopped_at);
+	for (uint32_t i = outer + 1; i < r->count; i++)
+		assert(r->steps[i].outer != outer || r->steps[i].arrival == 0 ||
+		       runbook_is_done(r, i));
+	return check_order(r, outer, UINT64_MAX, 0);
+}
+
+/* --- Arriving. */
+
+static struct runbook_decision start(struct runbook *r, uint32_t step, const struct step_arrival *a)
+{
+	struct runbook_decision d = runbook_act(a->is_manual ? RUNBOOK_WAIT : RUNBOOK_START, step);
+	struct runbook_step *s = &r->steps[step];
+
+	if (has_definition(&s->record) && s->record.definition.command != a->definition.command)
+		d.reason = RUNBOOK_CHANGED_COMMAND;
+	s->attempt = (struct step_attempt){ .follows_crash = s->record.state == STEP_CRASHED };
+	s->record.definition = a->definition;
+	runbook_move(r, step, a->is_manual ? TRANSITION_WAIT : TRANSITION_START);
+	for (uint32_t i = step + 1; i < r->count; i++)
+		if (r->steps[i].outer == step)
+			r->steps[i].arrival = 0;
+	return d;
+}
+
+struct runbook_decision runbook_retry(struct runbook *r, uint32_t step,
+				      const struct step_arrival *arrival)
+{
+	assert(r->steps[step].is_active);
+	if (r->steps[step].record.state != STEP_CRASHED || arrival->on_crash == STEP_CRASH_RERUN)
+		return start(r, step, arrival);
+	if (arrival->on_crash == STEP_CRASH_PROBE)
+		return runbook_act(RUNBOOK_PROBE, step);
+	return runbook_stop(RUNBOOK_IN_DOUBT, step);
+}
+
+static struct runbook_decision check_arrival(const struct runbook *r, uint32_t step,
+					     const struct step_arrival *a)
+{
+	bool is_done = runbook_is_done(r, step);
+	struct runbook_decision d =
+		is_done ? passed : runbook_check_script(r, r->steps[step].outer);
+
+	if (d.action != RUNBOOK_STOP)
+		d = check_declaration(r, step, &a->definition);
+	if (d.action != RUNBOOK_STOP)
+		d = check_overlap(r, step, a->definition.group);
+	if (d.action != RUNBOOK_STOP)
+		d = check_changes(r, step, a);
+	if (d.action != RUNBOOK_STOP && is_done && a->lacks_value)
+		d = runbook_stop(RUNBOOK_LACKS_VALUE, step);
+	return d;
+}
+
+/* Replay the script until it has supplied all that the rollback needs. */
+static struct runbook_decision seek_rollback(struct runbook *r, uint32_t step, uint64_t group)
+{
+	struct runbook_decision d = runbook_check_script(r, RUNBOOK_SCRIPT);
+
+	if (d.action == RUNBOOK_STOP)
+		return d;
+	if (group == 0 && runbook_check_rollback(r).action != RUNBOOK_STOP) {
+		runbook_leave(r, RUNBOOK_SCRIPT, step);
+		return runbook_roll_back(r);
+	}
+	if (runbook_is_done(r, step))
+		return runbook_act(RUNBOOK_PROCEED, step);
+	return runbook_stop(RUNBOOK_ROLLBACK_UNFINISHED, runbook_next_undo(r));
+}
+
+static struct runbook_decision admit_step(struct runbook *r, uint32_t step,
+					  const struct step_arrival *a)
+{
+	struct runbook_step *s = &r->steps[step];
+	struct runbook_decision d;
+
+	if (may_be_in_effect(r, step))
+		adopt_declarations(r, step, &a->definition);
+	if (r->only_rolls_back)
+		return seek_rollback(r, step, a->definition.group);
+	if (runbook_is_done(r, step))
+		return runbook_act(RUNBOOK_PROCEED, step);
+	d = check_order(r, s->outer, s->record.state == STEP_NEW ? UINT64_MAX : s->record.position,
+			a->definition.group);
+	if (d.action == RUNBOOK_STOP)
+		return d;
+	s->is_active = true;
+	return runbook_retry(r, step, a);
+}
+
+struct runbook_decision runbook_arrive(struct runbook *r, uint32_t step,
+				       const struct step_arrival *arrival)
+{
+	uint32_t outer = r->steps[step].outer;
+	struct runbook_decision d;
+
+	assert(r->queue_length == 0);
+	assert(outer == RUNBOOK_SCRIPT || r->steps[outer].record.state == STEP_RUNNING);
+	if (r->steps[step].arrival != 0) {
+		runbook_leave(r, outer, RUNBOOK_SCRIPT);
+		return runbook_stop(RUNBOOK_REACHED_TWICE, step);
+	}
+	r->steps[step].attempt.has_failed = false;
+	d = check_arrival(r, step, arrival);
+	note_arrival(r, step, arrival->definition.undo);
+	/* Once the script has declared both steps, they may arrive in the other order. */
+	if (d.reason == RUNBOOK_OVERLAPS && r->steps[d.subject].record.definition.group == 0)
+		r->steps[d.subject].record.definition.group = STEP_ANY_GROUP;
+	if (d.action != RUNBOOK_STOP)
+		d = admit_step(r, step, arrival);
+	if (d.action == RUNBOOK_STOP)
+		runbook_leave(r, outer, step);
+	return d;
+}
+
+/* --- Ending. */
+
+static struct runbook_decision proceed(struct runbook *r, uint32_t step)
+{
+	assert(runbook_is_done(r, step));
+	r->steps[step].is_active = false;
+	return runbook_act(RUNBOOK_PROCEED, step);
+}
+
+struct runbook_decision runbook_confirm(struct runbook *r, uint32_t step)
+{
+	assert(r->steps[step].record.state == STEP_CRASHED);
+	runbook_move(r, step, TRANSITION_MARK);
+	return proceed(r, step);
+}
+
+struct runbook_decision runbook_poll(struct runbook *r, uint32_t step)
+{
+	struct runbook_decision d = runbook_check_script(r, r->steps[step].outer);
+
+	if (runbook_is_done(r, step))
+		return proceed(r, step);
+	return d.action == RUNBOOK_STOP ? d : runbook_act(RUNBOOK_WAIT, step);
+}
+
+void runbook_exit(struct runbook *r, uint32_t step, bool has_stragglers)
+{
+	r->steps[step].attempt.has_exited = true;
+	r->steps[step].attempt.has_stragglers |= has_stragglers;
+}
+
+/* A step whose script was stopped has not failed by itself, unless the inner step has. */
+static bool is_own_failure(const struct runbook *r, const struct step_attempt *a,
+			   enum step_outcome outcome)
+{
+	if (outcome == STEP_CUT_SHORT || outcome == STEP_NOT_STARTED)
+		return false;
+	return a->is_stopped ? r->steps[a->stopped_at].attempt.has_failed
+			     : outcome == STEP_REPORTED_FAILURE;
+}
+
+struct runbook_decision runbook_end(struct runbook *r, uint32_t step, enum step_outcome outcome,
+				    uint8_t code)
+{
+	struct runbook_decision d = runbook_stop(RUNBOOK_NO_REASON, step);
+	struct runbook_step *s = &r->steps[step];
+	bool is_in_doubt;
+
+	if (s->attempt.was_refused_key && outcome != STEP_CUT_SHORT)
+		outcome = STEP_NOT_STARTED;
+	is_in_doubt = outcome == STEP_CUT_SHORT ||
+		      (outcome == STEP_NOT_STARTED && s->attempt.follows_crash);
+	if (outcome == STEP_SUCCEEDED)
+		d = runbook_check_complete(r, step);
+	if (d.action != RUNBOOK_STOP) {
+		runbook_move(r, step, TRANSITION_SUCCEED);
+		d = proceed(r, step);
+	} else if (is_in_doubt && !s->has_inner) {
+		runbook_move(r, step, TRANSITION_CRASH);
+		d.reason = RUNBOOK_IN_DOUBT;
+	} else {
+		runbook_move(r, step, TRANSITION_FAIL);
+		s->attempt.has_failed = is_own_failure(r, &s->attempt, outcome);
+	}
+	s->record.code = code;
+	return d;
+}
+
+void runbook_leave(struct runbook *r, uint32_t outer, uint32_t step)
+{
+	struct step_attempt *a = &r->steps[outer].attempt;
+
+	r->steps[step].is_active = false;
+	if (!a->is_stopped)
+		a->stopped_at = step;
+	a->is_stopped = true;
+}
+
+/* --- Keys. */
+
+struct runbook_decision runbook_bind(struct runbook *r, uint32_t step,
+				     const struct step_binding *stored, uint64_t place)
+{
+	if (stored == NULL || stored->releases != r->steps[step].record.releases)
+		return runbook_act(RUNBOOK_START, step);
+	if (stored->place == place && !stored->has_expired)
+		return runbook_act(RUNBOOK_PROCEED, step);
+	r->steps[step].attempt.was_refused_key = true;
+	return runbook_stop(stored->place == place ? RUNBOOK_KEY_EXPIRED : RUNBOOK_KEY_ELSEWHERE,
+			    step);
+}

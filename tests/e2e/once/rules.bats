@@ -1,0 +1,235 @@
+#!/usr/bin/env bats
+# What a call may change, what a script must declare, and the hints that lead on from a refusal.
+# shellcheck disable=SC2154,SC2030,SC2031 # set by run, in the same shell
+# shellcheck disable=SC2016 # the variables of commands are expanded by their own shell
+
+load ../../lib/common
+load ../../lib/runbook
+
+@test "order: neither a run nor an outer step succeeds without its recorded steps" {
+	for prefix in '' 'once step outer --'; do
+		runbook <<<"$prefix sh -e steps"
+		echo 'once step a -- act a; once step "b[1]" -- act b; false' >steps
+		call 1
+		echo 'once step a -- act a' >steps
+		call 123
+		follow 0 --diverge
+		effects_are a b
+		start_over
+	done
+}
+
+@test "changes: correcting the command or input of a failed step needs no option" {
+	runbook <<<'once step a -- act a; once step b --stdin -c "act b; grep rigth" <<<wrong'
+	call 1
+	sed -i s/rigth/right/ runbook
+	follow 1 'once r -- ./runbook'
+	assert_stderr_has 'step b: its command or input has changed'
+	sed -i s/wrong/right/ runbook
+	follow 0 'once r -- ./runbook'
+	effects_are a b b b
+	ids_count 1 b.ids
+}
+
+@test "changes: the hints for a changed done step accept the change, or repeat the step" {
+	runbook <<<'once step a -- act old; exit 3'
+	call 3
+	sed -i s/old/new/ runbook
+	call 122
+	follow 3 --diverge
+	effects_are old
+	call 122
+	follow 0 'once forget'
+	call 3
+	effects_are old new
+}
+
+@test "changes: a crashed step keeps its command, and a failed one its undo command" {
+	runbook <<<'once step a --on-crash rerun --undo "act $UNDO" -c "exit $CODE"'
+	UNDO=a CODE=1 call 1
+	UNDO=b CODE=1 call 122
+	UNDO=a CODE=255 call 120
+	UNDO=a CODE=0 call 122
+}
+
+@test "changes: a step may gain an undo option or become permanent, but not the reverse" {
+	runbook <<<'once step a $OPTION -- act a; exit 3'
+	for option in '' '--undo :' --permanent; do OPTION=$option call 3; done
+	for option in '' '--undo :'; do OPTION=$option call 122; done
+	effects_are a
+}
+
+@test "changes: the variables of undo commands and functions count, but secrets do not" {
+	runbook <<-'END'
+		inner() { : "${DEEP-}"; }
+		outer() { inner; }
+		export -f inner outer
+		once step a --undo ': $BACK' -c 'outer "${db_pass-}${A_TOKEN-}$ONCE_ATTEMPT"'
+		exit 3
+	END
+	call 3
+	DEEP='' call 122
+	BACK=1 call 122
+	db_pass=1 A_TOKEN=1 UNNAMED=1 call 3
+}
+
+@test "changes: a hint requires the inherited variables, and does not show their values" {
+	runbook <<<"once step a -c 'test -e ready; act \${TARGET:-production}'"
+	TARGET=staging call 1
+	[[ $stderr != *staging* ]]
+	touch ready
+	sh -c "$(hint TARGET=)" 2>&1 | grep 'TARGET: parameter'
+	TARGET=staging follow 0 'TARGET=${TARGET?} once r'
+	effects_are staging
+}
+
+@test "overrides: each exempts one difference for one call, and the hints collect them" {
+	runbook <<<"cd \$PLACE; once step a -c 'act \$WORD'; exit 3"
+	PLACE=. WORD=one call 3
+	export PLACE=bin WORD=two
+	call 122
+	assert_stderr_has 'its directory differs'
+	follow 122 PWD=
+	assert_stderr_has '$WORD differs'
+	follow 3 --diverge
+	follow 3 --diverge
+	call 122 --diverge 'b*'
+	effects_are one
+}
+
+@test "parallel steps: only those of one group may overlap" {
+	runbook <<-'END'
+		trap 'rm a.hold; wait' EXIT
+		rm -f a.held; touch a.hold
+		once step a ${A:+--parallel $A} -- act a &
+		await test -e a.held
+		once step b ${B:+--parallel $B} -- act b
+	END
+	for pair in : p: :p p:q; do
+		A=${pair%:*} B=${pair#*:} call 64
+		assert_stderr_has '--parallel GROUP'
+		effects_are a
+		start_over
+	done
+	A=p B=p call 0
+	effects_are b a
+}
+
+@test "parallel steps: they arrive in any order, but all before the next step" {
+	runbook <<<'for n in $ALL; do once step $n --parallel p -- act $n; done
+		once step z -- act z'
+	touch b.fail
+	ALL='a b' call 1
+	rm b.fail
+	ALL='c b' call 123
+	ALL='b c a' call 0
+	effects_are a c b z
+}
+
+@test "unknown outcomes: a step that is cut short has crashed, even with status 0" {
+	runbook <<<"once step a \${LIMIT-} -- sh -c 'trap \"exit 0\" TERM; act a'"
+	touch a.hold
+	LIMIT='--time-limit 100ms --retries 1' hold_clock_until a.held call 124
+	assert_stderr_has '--on-crash rerun'
+	steps_are a:crashed
+	follow 0 'once forget'
+	rm a.held
+	hold_clock_until a.held call 124 --time-limit 100ms
+	steps_are a:crashed
+	once forget r a
+	hold_at a
+	kill "$run_pid"
+	assert_job_status "$run_pid" 143
+	call 120
+	[ "$(wc -l <a.ids)" = 3 ]
+	ids_count 1 a.ids
+}
+
+@test "unknown outcomes: a time limit leads to a retry with --on-crash rerun" {
+	runbook <<-'END'
+		once step a --time-limit 1ms --retries 1 --retry-delay 0 --on-crash rerun \
+			-- tail -f /dev/null
+	END
+	call 124
+	[ "$(once steps -j r | jq .attempts)" = 2 ]
+}
+
+@test "unknown outcomes: timeout inside a step is a failure, and a manual step stays waiting" {
+	runbook <<<'once step a --undo "act back" -- true
+		once step b -- timeout .01 tail -f runbook'
+	call 124
+	effects_are back
+	start_over
+	runbook <<<'once step approve --manual --time-limit 1ms'
+	call 124
+	steps_are approve:waiting
+	follow 0 'once mark'
+	call 0
+}
+
+@test "declarations: a misplaced undo command or --permanent is refused" {
+	for line in '--parallel p --undo true' '--permanent --undo :' \
+		'-- once step b --undo true' '--permanent -- once step b --permanent' \
+		'-- true; once step b --undo true' '-- true; once step b --permanent' \
+		'--undo : -- true; once step b --permanent'; do
+		runbook <<<"once step a $line -- act wrong"
+		call 64 || fail "$line"
+		effects_are
+		start_over
+	done
+}
+
+@test "shell: a pipe is a log if it is the standard error of the script" {
+	runbook <<<'exec > >(tee log) 2>&1; once step a -- echo line; await grep -x line log'
+	call 0
+	for line in 'exec > >(cat); once step a -- act a' 'once step a -- act a 2>&1 | cat'; do
+		start_over
+		runbook <<<"$line"
+		call 64
+	done
+}
+
+@test "shell: a function after -- gets a hint" {
+	runbook <<<'deploy() { act deploy; }; once step a -- deploy'
+	run -127 --separate-stderr once r -- ./runbook
+	assert_stderr_has 'export -f'
+	sed -i 's/once step a --/export -f deploy; once step a -c/' runbook
+	call 0
+	effects_are deploy
+}
+
+@test "rehearsal: the second call runs no step, and succeeds only if the script can resume" {
+	for case in '122 once step a -- act a "$(date +%s%N)"' \
+		'0 t=$(once step t --value -- date +%s%N); once step a -- act a "$t"' \
+		'123 test -s effects || once step a -- act a' \
+		'0 once step t --may-fail -- test -s effects || once step a -- act a' \
+		'0 once step a --undo "act wrong" -- act a'; do
+		runbook <<<"${case#* }"
+		for expected in 1 "${case%% *}"; do
+			run "-$expected" once r -- sh -c './runbook && [ $ONCE_ATTEMPT -gt 1 ]'
+		done
+		effects_are a
+		start_over
+	done
+}
+
+@test "options: a script that starts its own run takes them from an enclosing once" {
+	runbook <<-'END'
+		[ "${ONCE_RUN:-}" ] || exec once r -- "$(realpath "$0")" "$@"
+		once step a --undo 'act back' -- act a
+		test -e ready
+	END
+	cp runbook other
+	run -1 ./runbook 812
+	run -122 once r -- ./runbook 812
+	run -122 once --rollback r -- ./runbook 813
+	run -122 once --rollback r -- ./other 812
+	run -1 once --diverge PWD= r -- ./runbook 812
+	run -123 once --rollback r -- ./runbook 812
+	run -123 ./runbook 812
+	run -1 --separate-stderr once --again r -- ./runbook 812
+	follow 1 ./runbook
+	touch ready
+	./runbook 812
+	effects_are a back a
+}
