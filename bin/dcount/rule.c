@@ -19,6 +19,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "client/open/options.h"
+#include "client/step/binding.h"
 #include "client/store_loss.h"
 #include "core/kv/limit.h"
 #include "os/clock.h"
@@ -52,6 +53,7 @@ struct change_context {
 	uint64_t lease; /* the counter's current lease */
 	uint64_t old_lease; /* a lease that the change has left without keys */
 	bool has_put; /* the new leases have, or may have, keys attached */
+	bool may_have_changed; /* an attempt has succeeded, or its response was lost */
 	uint64_t mark;
 	int64_t now, own; /* value of the whole counter, and of this change's key */
 	int64_t own_after;
@@ -360,6 +362,8 @@ static enum exit_code run(struct change_context *c, struct change *out)
 		result = grant_leases(c);
 		if (result == STORE_DONE)
 			result = attempt(c, out->after);
+		c->may_have_changed |= result == STORE_UNKNOWN ||
+				       (result == STORE_DONE && c->reply.results[0].succeeded);
 		if (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX) {
 			c->unsure_from = c->is_unsure ? c->unsure_from : c->seen;
 			c->is_unsure = true;
@@ -416,6 +420,7 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 				    .all_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
 				    .shard_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
 				    .last_key = BUF_INIT(LIMIT_KV_KEY_BYTES) };
+	struct key_binding binding = { 0 };
 	bool is_done = false;
 	enum exit_code code;
 
@@ -430,8 +435,14 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 		buf_addf(&c.call_key, COUNTER_CALL_PREFIX "%s%c%s", name, '\0', rule->call);
 	kv_reply_init(&c.reply);
 	code = prepare(&c, out, &is_done);
+	if (code == EXIT_YES && !is_done &&
+	    key_binding_init(&binding, rule->call, "dcount %s", name))
+		code = key_binding_bind_store(&binding, s, "holdfast/count-identity",
+					      rule->kept_s * 1000);
 	if (code == EXIT_YES && !is_done)
 		code = run(&c, out);
+	if (code != EXIT_YES && !c.may_have_changed)
+		key_binding_cancel(&binding);
 	revoke_leases(&c);
 	kv_reply_release(&c.reply);
 	buf_release(&c.key);

@@ -10,6 +10,7 @@
 #include "cli/stdin_wait.h"
 #include "os/log.h"
 #include "os/terminal.h"
+#include "rpc/client/call_binding.h"
 #include "rpc/client/retry.h"
 #include "rpc/job/stored_job.h"
 #include "stdin_reader.h"
@@ -62,6 +63,8 @@ struct call_context {
 	struct retry *retry; /* NULL once the call has ended */
 	struct stdin_reader *input; /* NULL with --no-input, or after the end of input */
 	struct loop_timer *idle; /* reports a wait for input */
+	struct call_binding binding;
+	enum exit_code binding_code;
 	bool reports_wait;
 	int signal_number; /* the termination signal received, or 0 */
 	bool has_input_failed;
@@ -71,6 +74,14 @@ struct call_context {
 static bool has_own_key(const struct call_config *c)
 {
 	return c->key != NULL && strcmp(c->key, "auto") != 0;
+}
+
+static bool approve(void *arg, const struct call_client *client)
+{
+	struct call_context *c = arg;
+
+	c->binding_code = call_binding_bind(&c->binding, client);
+	return c->binding_code == EXIT_YES;
 }
 
 static void on_output(void *arg, int stream, struct span piece)
@@ -168,6 +179,12 @@ static void on_end(void *arg, const struct retry_result *result)
 	stdin_reader_free(c->input); /* it may have an event pending in this loop iteration */
 	c->input = NULL;
 	loop_stop(c->targets.loop);
+	if (result->is_repeatable)
+		call_binding_cancel(&c->binding);
+	if (c->binding_code != EXIT_YES) {
+		c->code = c->binding_code;
+		return;
+	}
 	if (c->code == EXIT_IO)
 		return; /* output was lost, so keep that status */
 	c->code = c->has_input_failed ? EXIT_IO : result->code;
@@ -231,7 +248,8 @@ static enum exit_code call(struct call_context *c, struct opt_operands words)
 		.arguments = (const char *const *)words.items + 1,
 		.argument_count = (uint32_t)words.count - 1,
 	};
-	const struct retry_events events = { .on_output = is_detached ? on_job_id : on_output,
+	const struct retry_events events = { .approve = approve,
+					     .on_output = is_detached ? on_job_id : on_output,
 					     .on_room = want_input,
 					     .on_silence = on_silence,
 					     .on_end = on_end,
@@ -274,6 +292,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("missing METHOD; hint: rpc call HOST METHOD [ARG...]");
 		return EXIT_USAGE;
 	}
+	c.binding = (struct call_binding){ .method = operands.items[0],
+					   .key = has_own_key(c.config) ? c.config->key : NULL,
+					   .hosts = addresses };
 	code = targets_open(&c.targets, &c.config->target);
 	if (code == EXIT_YES)
 		code = targets_add(&c.targets, addresses);

@@ -255,6 +255,8 @@ static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
 			targets_report_unknown(&f->targets, h->name, h->unknown_job);
 	if (result.signal_number != 0)
 		return (enum exit_code)(128 + result.signal_number);
+	if (result.binding_code != EXIT_YES)
+		return result.binding_code;
 	return has_retry_file && has_output ? fleet_summary_status(&f->run) : EXIT_IO;
 }
 

@@ -16,6 +16,7 @@
 #include "core/txn/plan_wire.h"
 #include "daemon/control.h"
 #include "diagnostics.h"
+#include "gid_binding.h"
 #include "net/unix_socket.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -222,6 +223,7 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 				       .lock_timeout_ms = c->lock_timeout_ms,
 				       .timeout_ms = c->timeout_ms };
 	char gid[BRANCH_GID_BYTES + 1];
+	struct key_binding binding = { 0 };
 	enum exit_code code = gid_choose(c->gid, gid);
 
 	request.gid = span_str(gid);
@@ -234,7 +236,11 @@ static enum exit_code begin(const void *given, struct opt_operands operands, str
 		code = write_plan(&plan, &arena, &encoded);
 	request.text = buf_span(&encoded);
 	if (code == EXIT_YES)
+		code = gid_binding_bind_served(&binding, c->gid, c->log);
+	if (code == EXIT_YES)
 		code = run_step(c, &request, &plan, NULL);
+	if (code != EXIT_YES && code != EXIT_UNKNOWN && code != EXIT_IO)
+		key_binding_cancel(&binding);
 	if (code == EXIT_YES) {
 		out_add(out, request.gid);
 		out_char(out, '\n');

@@ -16,6 +16,7 @@
 #include "coordinator/transaction/plan_check.h"
 #include "coordinator/transaction/session.h"
 #include "diagnostics.h"
+#include "gid_binding.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/random.h"
@@ -368,10 +369,12 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 	return await_outcome(ctx, out);
 }
 
-static enum exit_code run_session(struct run_context *ctx, struct out *out)
+static enum exit_code run_session(struct run_context *ctx, const struct session_options *session,
+				  struct out *out)
 {
 	const struct txn_entry *known = session_logged_entry(ctx->session);
 	char known_id[BRANCH_ID_BYTES + 1];
+	struct key_binding binding = { 0 };
 	enum exit_code code;
 
 	/* A logged commit is final. An unfinished transaction is checked when it has ended. */
@@ -383,8 +386,14 @@ static enum exit_code run_session(struct run_context *ctx, struct out *out)
 		return report_known(ctx, known, known_id, out);
 	code = store_query_check_durable(ctx->store, ctx->config->tls);
 	if (code == EXIT_YES)
+		code = gid_binding_bind(&binding, session);
+	if (code == EXIT_YES)
 		code = start(ctx);
-	return code == EXIT_YES ? await_outcome(ctx, out) : code;
+	if (code == EXIT_YES)
+		code = await_outcome(ctx, out);
+	if (ctx->own == NULL || transaction_outcome(ctx->own) == TRANSACTION_ABORTED)
+		key_binding_cancel(&binding);
+	return code;
 }
 
 /* Wait for a random time in the upper half of the backoff, so that rivals do not meet again. */
@@ -410,7 +419,7 @@ static enum exit_code run_attempts(struct run_context *ctx, const struct session
 		code = session_open(&ctx->session, session);
 		if (code != EXIT_YES)
 			return code;
-		code = run_session(ctx, out);
+		code = run_session(ctx, session, out);
 		if (!ctx->config->is_dry_run)
 			code = report_end(code, out);
 		session_stop(ctx->session);

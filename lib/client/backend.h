@@ -57,6 +57,7 @@ struct store {
 	bool has_responded; /* a backend sets this if a response gives STORE_UNAVAILABLE */
 	uint64_t recovery_end_ms; /* set by the backend; see store_recovery_ms */
 	char loss[STORE_WARNING_BYTES]; /* set by the backend: why data may be missing, or empty */
+	char label[200]; /* for messages: the start of its URL, without a password */
 	char *shown_url; /* of a database, without its namespace and password */
 };
 

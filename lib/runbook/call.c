@@ -9,6 +9,7 @@
 
 #include "base/backoff.h"
 #include "base/num.h"
+#include "client/step/binding.h"
 #include "client/store_loss.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -121,6 +122,31 @@ static enum exit_code conclude(struct once_call *call, enum once_result result, 
 	return code;
 }
 
+/* Return whether the record prevents nothing from running again. */
+static bool is_key_free(const struct request_record *r)
+{
+	return r->state == REQUEST_NONE || (r->state == REQUEST_FAILED && !r->has_steps);
+}
+
+/* This call may itself be the command of a step, with that step's ID in its key. */
+static enum exit_code bind_and_attempt(struct once_call *call)
+{
+	struct once_run *run = &call->run;
+	uint64_t kept_ms = call->kept_s == REQUEST_FOREVER ? 0 : call->kept_s * 1000;
+	struct key_binding binding = { 0 };
+	enum exit_code code = EXIT_YES;
+
+	if (is_key_free(&run->record) && key_binding_init(&binding, run->key, "once"))
+		code = key_binding_bind_store(&binding, run->store, "holdfast/once-identity",
+					      kept_ms);
+	if (code == EXIT_YES)
+		code = once_call_attempt(call);
+	if (call->result == ONCE_RAN ? run->record.state == REQUEST_FAILED && !run->record.has_steps
+				     : call->result == ONCE_UNDECIDED && code == EXIT_RETRY)
+		key_binding_cancel(&binding);
+	return code;
+}
+
 /* Act on the record that was last read. EXIT_YES without a result means: read it again. */
 static enum exit_code advance(struct once_call *call, struct waiter *w)
 {
@@ -159,7 +185,7 @@ static enum exit_code advance(struct once_call *call, struct waiter *w)
 		if (code != EXIT_YES || !is_ours)
 			return code;
 	}
-	code = once_call_attempt(call);
+	code = bind_and_attempt(call);
 	return code == EXIT_RETRY && call->result == ONCE_UNDECIDED ? EXIT_YES : code;
 }
 

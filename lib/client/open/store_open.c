@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/redact.h"
 #include "base/url.h"
+#include "client/backend.h"
 #include "client/etcd/server_urls.h"
 #include "client/database/database_store.h"
 #include "client/etcd/http_store.h"
@@ -183,9 +184,19 @@ static int open_backend(struct store **out, struct store_settings settings, bool
 	return r;
 }
 
+static void set_label(struct store *s, const char *url)
+{
+	char *shown = mem_copy(url, strlen(url));
+
+	redact_urls(shown);
+	(void)snprintf(s->label, sizeof(s->label), "%s", shown);
+	mem_free(shown);
+}
+
 int store_open_with(struct store **out, struct store_settings settings, struct err *err)
 {
 	struct span name = namespace_of_url(span_str(settings.url));
+	const char *full_url = settings.url;
 	char prefix[NAMESPACE_PREFIX_BYTES];
 	struct store_url url;
 	int r = store_url_parse(&url, settings.url, err);
@@ -195,6 +206,8 @@ int store_open_with(struct store **out, struct store_settings settings, struct e
 	settings.url = url.address;
 	r = open_backend(out, settings, url.must_exist, err);
 	mem_free(url.address);
+	if (r == 0)
+		set_label(*out, full_url);
 	if (r < 0 || name.len == 0)
 		return r;
 	(void)snprintf(prefix, sizeof(prefix), NAMESPACE_ROOT "%.*s/", (int)name.len, name.data);

@@ -14,6 +14,7 @@
  *	name/GID		"ID PLAN-SUM" of the one transaction that may use this name
  *	released/ID		empty; the transaction has given up its name after an abort
  *	participant/ADDRESS	empty; a server at which a finished branch may reappear
+ *	identity		identifies the store; see client/step/binding.h
  *	lease/SECONDS		the lease that keys with this retention period currently share
  *
  * When a transaction ends, begun/ID is deleted, and its other keys expire after its retention

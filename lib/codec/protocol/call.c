@@ -12,6 +12,12 @@
 
 #include "base/banned.h"
 
+enum {
+	/* three strings with their lengths, and the retention period */
+	HELLO_BYTES_MAX =
+		CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES + CALL_CALLER_BYTES_MAX + 3 * 4 + 8
+};
+
 static size_t payload_max(enum call_type type)
 {
 	switch (type) {
@@ -28,7 +34,7 @@ static size_t payload_max(enum call_type type)
 	case CALL_REFUSED:
 		return CALL_REASON_BYTES_MAX + CALL_HEAD_BYTES;
 	case CALL_HELLO:
-		return CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES;
+		return HELLO_BYTES_MAX;
 	case CALL_INPUT_END:
 	case CALL_CANCEL:
 	case CALL_CREDIT:
@@ -278,6 +284,36 @@ void call_explain_refusal(const struct call_refused *refused, struct err *out)
 	(void)err_set(out, 0, "%s%s%.*s%s", text_of(refused->why),
 		      refused->text.len > 0 ? ": " : "", (int)refused->text.len, refused->text.data,
 		      again);
+}
+
+void call_write_hello(struct buf *out, const struct call_hello *hello)
+{
+	uint8_t payload[HELLO_BYTES_MAX];
+	struct wire_writer w = wire_writer(payload, sizeof(payload));
+
+	wire_put_bytes(&w, span_of(hello->scope, sizeof(hello->scope)));
+	wire_put_bytes(&w, span_of(hello->server_id, sizeof(hello->server_id)));
+	wire_put_u64(&w, hello->retention_ms);
+	wire_put_bytes(&w, span_str(hello->caller));
+	call_write(out, CALL_HELLO, 0, span_of(payload, w.used));
+}
+
+int call_read_hello(struct span payload, struct call_hello *out)
+{
+	struct wire w = wire_reader(payload);
+	struct span scope = wire_bytes(&w, CALL_SCOPE_BYTES);
+	struct span server_id = wire_bytes(&w, CALL_SERVER_ID_BYTES);
+	uint64_t retention_ms = wire_u64(&w);
+	struct span caller = wire_bytes(&w, CALL_CALLER_BYTES_MAX);
+
+	if (wire_done(&w) < 0 || scope.len != CALL_SCOPE_BYTES ||
+	    server_id.len != CALL_SERVER_ID_BYTES)
+		return -EBADMSG;
+	*out = (struct call_hello){ .retention_ms = retention_ms };
+	memcpy(out->scope, scope.data, scope.len);
+	memcpy(out->server_id, server_id.data, server_id.len);
+	memcpy(out->caller, caller.data, caller.len);
+	return 0;
 }
 
 void call_write_refused(struct buf *out, uint32_t call, const struct call_refused *refused)

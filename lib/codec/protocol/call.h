@@ -7,7 +7,7 @@
  *	type u8, call u32, length u32, payload
  *
  *	client					server
- *						<- HELLO key scope, server ID: once, as call 0
+ *						<- HELLO: once, as call 0
  *	START method, arguments, timeout ->
  *	INPUT... INPUT_END ->			<- OUTPUT..., ERRORS...
  *						<- END exit status: the last frame of the call
@@ -50,6 +50,7 @@ enum {
 	CALL_KEY_BYTES_MAX = 120,
 	CALL_SCOPE_BYTES = 32, /* opaque; identifies the database of idempotency keys */
 	CALL_SERVER_ID_BYTES = 32, /* opaque; the same for all callers */
+	CALL_CALLER_BYTES_MAX = 272,
 	CALL_REASON_BYTES_MAX = 1024,
 	CALL_JOB_ID_BYTES_MAX = 64,
 	CALL_JOB_BYTES_MAX = 4096, /* payload of JOB and JOB_REQUEST */
@@ -87,6 +88,17 @@ int64_t call_read(struct span bytes, struct call_frame *out) __attribute__((warn
 
 /* Append a frame with an already encoded payload. Its size is not checked. */
 void call_write(struct buf *out, enum call_type type, uint32_t call, struct span payload);
+
+struct call_hello {
+	char scope[CALL_SCOPE_BYTES], server_id[CALL_SERVER_ID_BYTES];
+	uint64_t retention_ms; /* how long the server remembers an idempotency key */
+	char caller[CALL_CALLER_BYTES_MAX + 1]; /* the server's name for the client */
+};
+
+/* Encode or decode a HELLO frame. */
+void call_write_hello(struct buf *out, const struct call_hello *hello);
+int call_read_hello(struct span payload, struct call_hello *out)
+	__attribute__((warn_unused_result));
 
 struct call_start {
 	struct span method;

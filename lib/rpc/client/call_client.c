@@ -60,7 +60,7 @@ struct call_client {
 	int fd;
 	struct dial dial;
 	struct call_link *link;
-	char scope[CALL_SCOPE_BYTES], server_id[CALL_SERVER_ID_BYTES];
+	struct call_hello hello;
 	struct err why;
 	bool has_lookup; /* a lookup cannot be cancelled, so it may outlive RESOLVING */
 	bool is_freed; /* the end of the lookup frees the memory */
@@ -192,11 +192,8 @@ static int read_greeting(struct call_client *c, const struct call_frame *frame)
 		disconnect(c, &result);
 		return 0;
 	}
-	if (frame->type != CALL_HELLO ||
-	    frame->payload.len != sizeof(c->scope) + sizeof(c->server_id))
+	if (frame->type != CALL_HELLO || call_read_hello(frame->payload, &c->hello) < 0)
 		return -EBADMSG;
-	memcpy(c->scope, frame->payload.data, sizeof(c->scope));
-	memcpy(c->server_id, frame->payload.data + sizeof(c->scope), sizeof(c->server_id));
 	enter_state(c, READY, time_after(c, LOOK_MS));
 	if (call_client_has_request(c))
 		c->request.events.on_ready(c->request.events.arg);
@@ -436,13 +433,19 @@ bool call_client_is_ready(const struct call_client *c)
 struct span call_client_scope(const struct call_client *c)
 {
 	assert(call_client_is_ready(c));
-	return span_of(c->scope, sizeof(c->scope));
+	return span_of(c->hello.scope, sizeof(c->hello.scope));
 }
 
 struct span call_client_server_id(const struct call_client *c)
 {
 	assert(call_client_is_ready(c));
-	return span_of(c->server_id, sizeof(c->server_id));
+	return span_of(c->hello.server_id, sizeof(c->hello.server_id));
+}
+
+const struct call_hello *call_client_hello(const struct call_client *c)
+{
+	assert(call_client_is_ready(c));
+	return &c->hello;
 }
 
 /* Give the request its number, and return the queue for its first frame. */

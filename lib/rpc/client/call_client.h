@@ -77,6 +77,9 @@ bool call_client_has_request(const struct call_client *c);
 /* Return whether the server has greeted this client on the current connection. */
 bool call_client_is_ready(const struct call_client *c);
 
+/* Return that greeting. The client must be ready. */
+const struct call_hello *call_client_hello(const struct call_client *c);
+
 /* Return a view of the CALL_SCOPE_BYTES of key scope in that greeting. The client must be ready. */
 struct span call_client_scope(const struct call_client *c);
 

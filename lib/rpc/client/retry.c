@@ -81,12 +81,24 @@ static void fail(struct retry *a, enum exit_code code, const char *why)
 	(void)snprintf(a->result.why, sizeof(a->result.why), "%s", why);
 }
 
+/* A status from EXIT_UNKNOWN upwards may stand for an unknown outcome or a signal. */
+static bool is_repeatable(const struct retry *a)
+{
+	const struct call_end *end = &a->result.end;
+
+	if (!a->result.is_completed)
+		return a->result.code != EXIT_UNKNOWN;
+	return end->code != 0 && end->code < EXIT_UNKNOWN && !end->is_late && !end->is_flooded &&
+	       !a->is_stopping;
+}
+
 static void finish(struct retry *a)
 {
 	struct retry_events events = a->events;
 	struct retry_result result = a->result;
 
 	result.target = a->current.target;
+	result.is_repeatable = is_repeatable(a);
 	retry_free(a);
 	events.on_end(events.arg, &result);
 }
@@ -352,8 +364,7 @@ static void send_call(struct retry *a)
 		loop_timer_set(a->failover_timer, loop_now_ms(a->config.loop));
 		return;
 	}
-	if (a->events.approve != NULL &&
-	    !a->events.approve(a->events.arg, call_client_server_id(client))) {
+	if (a->events.approve != NULL && !a->events.approve(a->events.arg, client)) {
 		retry_cancel(a);
 		return;
 	}

@@ -40,6 +40,7 @@ struct retry_result {
 	bool is_replayed;
 	bool is_completed; /* the server has reported the end of the command, in `end` */
 	struct call_end end;
+	bool is_repeatable; /* this call started nothing, or its command ended in a plain failure */
 	enum call_refusal refusal; /* why the server refused the call, or 0 */
 	char unknown_job[CALL_JOB_ID_BYTES_MAX + 1]; /* the crashed job that has the key, or "" */
 	size_t target; /* index of the server of the last attempt */
@@ -51,7 +52,7 @@ struct retry_events {
 	 * Optional: approve the server just before each attempt is sent, which may be inside
 	 * retry_start. If it returns false, the call ends as after retry_cancel.
 	 */
-	bool (*approve)(void *arg, struct span server_id);
+	bool (*approve)(void *arg, const struct call_client *client);
 	void (*on_output)(void *arg, int stream, struct span piece);
 	void (*on_room)(void *arg); /* more input can be written; NULL if the call has no input */
 	/* A server has not greeted the client in time, and a retry follows. May be NULL. */

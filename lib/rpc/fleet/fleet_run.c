@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "collections/map.h"
 #include "os/log.h"
+#include "rpc/client/call_binding.h"
 
 #include "base/banned.h"
 
@@ -35,10 +36,12 @@ struct task {
 	struct retry *retry; /* NULL unless the host is running */
 	uint64_t due_ms;
 	size_t input_sent;
+	struct call_binding binding;
+	bool keeps_binding; /* its command may have taken effect in this run */
 	bool has_server; /* the host has an entry in run->servers */
 	bool has_other_server; /* a retry has reached a different server than the first attempt */
 	bool has_sent_input;
-	bool is_withdrawn; /* cancelled by a signal before the command could start */
+	bool is_withdrawn; /* cancelled before the command could start */
 	const char *duplicate_of; /* the name under which its server was called, or NULL */
 };
 
@@ -69,8 +72,24 @@ static void stop_starting(struct run *r, enum fleet_stop why)
 
 /* --- The call to one host. */
 
-static bool approve(void *arg, struct span server_id)
+/* The lookups bind the key on every host, so a refusal precedes all commands. */
+static bool bind_key(struct task *t, const struct call_client *client)
 {
+	struct run *r = t->run;
+
+	if (t->retry != NULL && retry_may_have_started(t->retry))
+		return true; /* an earlier attempt has bound it */
+	if (r->result.binding_code == EXIT_YES)
+		r->result.binding_code = call_binding_bind(&t->binding, client);
+	t->is_withdrawn = r->result.binding_code != EXIT_YES;
+	if (t->is_withdrawn)
+		stop_starting(r, FLEET_STOP_BINDING);
+	return !t->is_withdrawn;
+}
+
+static bool approve(void *arg, const struct call_client *client)
+{
+	struct span server_id = call_client_server_id(client);
 	struct task *t = arg;
 	struct run *r = t->run;
 	const uint64_t *first = map_find(&r->servers, server_id);
@@ -89,7 +108,7 @@ static bool approve(void *arg, struct span server_id)
 	}
 	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
 	t->has_server = true;
-	return true;
+	return bind_key(t, client);
 }
 
 static void send_input(void *arg)
@@ -174,6 +193,7 @@ static void on_end(void *arg, const struct retry_result *result)
 		end_host(t);
 		return;
 	}
+	t->keeps_binding = t->phase != PHASE_LOOKUP && !result->is_repeatable;
 	if (defer_host(t, result))
 		return;
 	fleet_host_set_result(h, result);
@@ -263,7 +283,8 @@ static bool may_start_host(struct run *r)
 		stop_starting(r, FLEET_STOP_OUTPUT);
 	if (is_late)
 		stop_starting(r, FLEET_STOP_DEADLINE);
-	if (has_lost_output || is_late || r->result.signal_number != 0)
+	if (has_lost_output || is_late || r->result.signal_number != 0 ||
+	    r->result.binding_code != EXIT_YES)
 		return false;
 	if (r->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
 		return r->running < c->jobs;
@@ -364,6 +385,8 @@ static void init_task(struct run *r, size_t index)
 	struct task *t = &r->tasks[index];
 
 	*t = (struct task){ .run = r, .index = index, .phase = PHASE_DONE };
+	t->binding.method = r->config->method;
+	t->binding.key = r->config->is_resumable ? r->config->key : NULL;
 	if (h->is_held) {
 		r->done++;
 		fleet_output_end(r->config->output, index);
@@ -391,9 +414,12 @@ struct fleet_run_result fleet_run(const struct fleet_run_config *config)
 	schedule_advance(&r);
 	(void)loop_run(config->loop);
 	log_progress_end();
-	for (size_t i = 0; i < config->count; i++)
+	for (size_t i = 0; i < config->count; i++) {
 		if (r.tasks[i].phase != PHASE_DONE)
 			fleet_output_end(config->output, i);
+		if (!r.tasks[i].keeps_binding)
+			call_binding_cancel(&r.tasks[i].binding);
+	}
 	loop_signal_discard(config->loop, &r);
 	loop_timer_free(r.progress_timer);
 	loop_timer_free(r.advance_timer);

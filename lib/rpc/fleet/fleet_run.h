@@ -36,12 +36,14 @@ enum fleet_stop {
 	FLEET_STOP_FAILURES,
 	FLEET_STOP_DEADLINE,
 	FLEET_STOP_KEY_REUSED,
+	FLEET_STOP_BINDING, /* the run of the enclosing step has not accepted the key */
 	FLEET_STOP_OUTPUT, /* output could not be written */
 	FLEET_STOP_SIGNAL
 };
 
 struct fleet_run_result {
 	enum fleet_stop stop;
+	enum exit_code binding_code; /* the failure of call_binding_bind, or EXIT_YES */
 	int signal_number; /* the first SIGINT or SIGTERM, or 0 */
 };
 

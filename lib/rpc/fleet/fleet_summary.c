@@ -49,6 +49,8 @@ static const char *describe_stop(enum fleet_stop stop)
 		return "the deadline passed";
 	case FLEET_STOP_KEY_REUSED:
 		return "the key belongs to another run";
+	case FLEET_STOP_BINDING:
+		return "the enclosing step may not use the key";
 	case FLEET_STOP_OUTPUT:
 		return "output could not be written";
 	case FLEET_STOP_SIGNAL:

@@ -192,6 +192,11 @@ static bool fit_limit(struct job_table *t, uint64_t size, const char *caller, co
 	return true;
 }
 
+uint64_t job_table_retention_ms(const struct job_table *t)
+{
+	return t->config.limits.retention_ms;
+}
+
 /* Sweep when the job expires, but not more often than a tenth of the retention time. */
 static void plan_sweep(struct job_table *t, uint64_t ended_ms)
 {

@@ -246,4 +246,7 @@ void job_table_drain(struct job_table *t, loop_fn *on_idle, void *arg);
 /* Write the metrics of jobs. */
 void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w);
 
+/* Return how long a finished job and its idempotency key are remembered. */
+uint64_t job_table_retention_ms(const struct job_table *t);
+
 #endif

@@ -318,7 +318,7 @@ static void on_end(void *arg, int error)
 void rpc_connection_open(struct rpc_server *s, struct stream *stream, const struct caller *caller)
 {
 	struct rpc_connection *c = mem_zalloc(1, sizeof(*c));
-	char hello[CALL_SCOPE_BYTES + CALL_SERVER_ID_BYTES];
+	struct call_hello hello = { .retention_ms = job_table_retention_ms(s->jobs) };
 
 	*c = (struct rpc_connection){ .server = s, .caller = *caller };
 	c->link = call_link_new(&(struct call_link_config){ .loop = s->loop,
@@ -332,9 +332,10 @@ void rpc_connection_open(struct rpc_server *s, struct stream *stream, const stru
 	c->job_calls = (struct job_calls){ .server = s, .caller = &c->caller, .link = c->link };
 	LIST_PUSH(&s->connections, c);
 	s->connection_count++;
-	memcpy(hello, caller->key_scope.text, CALL_SCOPE_BYTES);
-	memcpy(hello + CALL_SCOPE_BYTES, s->id.text, CALL_SERVER_ID_BYTES);
-	call_write(call_link_out(c->link), CALL_HELLO, 0, span_of(hello, sizeof(hello)));
+	memcpy(hello.scope, caller->key_scope.text, CALL_SCOPE_BYTES);
+	memcpy(hello.server_id, s->id.text, CALL_SERVER_ID_BYTES);
+	memcpy(hello.caller, caller->name, strnlen(caller->name, CALL_CALLER_BYTES_MAX));
+	call_write_hello(call_link_out(c->link), &hello);
 	call_link_send(c->link);
 }
 

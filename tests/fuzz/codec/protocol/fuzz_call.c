@@ -53,6 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	while ((used = call_read(rest, &frame)) > 0) {
 		struct call_end end;
 		struct call_refused refused;
+		struct call_hello hello;
 		unsigned stream;
 		uint32_t bytes;
 
@@ -63,6 +64,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			fuzz_require(stream <= 2);
 		if (call_read_end(frame.payload, &end) == 0)
 			fuzz_require(frame.payload.len == 5);
+		if (call_read_hello(frame.payload, &hello) == 0)
+			fuzz_require(hello.caller[CALL_CALLER_BYTES_MAX] == '\0');
 		if (call_read_refused(frame.payload, &refused) == 0)
 			fuzz_require(refused.text.len <= CALL_REASON_BYTES_MAX);
 		rest = span_from(rest, (size_t)used);

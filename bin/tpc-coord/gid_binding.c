@@ -1,0 +1,115 @@
+/*
+ * A log directory is identified by the random contents of DIR/identity, which is created on first
+ * use. Its path would not do: the directory can move, and each CI runner has its own at one path.
+ */
+#include "gid_binding.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "client/open/store_open.h"
+#include "coordinator/log/decision_store.h"
+#include "coordinator/log/log_directory.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/file_lock.h"
+#include "os/log.h"
+#include "verbs.h"
+
+#include "base/banned.h"
+
+/* Read the file, and complete it if it is new or its creator has crashed. */
+static int load_identity(const char *path, char identity[static KEY_IDENTITY_BYTES])
+{
+	int fd = file_lock_path(path, O_RDWR | O_CREAT, 0600), r;
+	int64_t size;
+
+	if (fd < 0)
+		return fd;
+	key_identity_generate(identity);
+	size = fd_read_full(fd, identity, KEY_IDENTITY_BYTES);
+	r = size < 0 ? (int)size : 0;
+	if (r == 0 && size < KEY_IDENTITY_BYTES) {
+		r = fd_write(fd, span_from(span_of(identity, KEY_IDENTITY_BYTES), (size_t)size));
+		if (r == 0)
+			r = fd_sync(fd);
+		if (r == 0)
+			r = file_sync_parent(path);
+	}
+	(void)fd_close(fd); /* any change has been synced */
+	return r;
+}
+
+static enum exit_code bind_log(struct key_binding *b, const char *dir, uint64_t retain_ms)
+{
+	char identity[KEY_IDENTITY_BYTES], cwd[PATH_MAX], text[sizeof("the log ") + 2 * PATH_MAX];
+	char *path = path_join(span_str(dir), SPAN_LITERAL("identity"));
+	int r = load_identity(path, identity);
+	struct err err;
+
+	if (r < 0)
+		r = err_wrap(&err, err_set_errno(&err, r), "cannot use %s", path);
+	mem_free(path);
+	if (r < 0)
+		return log_directory_fail(r, &err);
+	if (dir[0] == '/' || getcwd(cwd, sizeof(cwd)) == NULL)
+		cwd[0] = '\0';
+	(void)snprintf(text, sizeof(text), "the log %s%s%s", cwd, cwd[0] == '\0' ? "" : "/", dir);
+	return key_binding_bind(b,
+				(struct key_place){ .identity = span_of(identity, sizeof(identity)),
+						    .description = text,
+						    .is_local = true,
+						    .kept_ms = retain_ms });
+}
+
+static enum exit_code bind_store(struct key_binding *b, const struct session_options *options)
+{
+	struct store *store;
+	enum exit_code code;
+	struct err err;
+	int r = decision_store_connect(&store, options->store, options->tls, &err);
+
+	if (r < 0) {
+		log_error("%s", err.text);
+		return store_open_exit(r);
+	}
+	code = key_binding_bind_store(b, store, "holdfast/tpc/identity", options->retain_ms);
+	store_free(store);
+	return code;
+}
+
+enum exit_code gid_binding_bind(struct key_binding *b, const struct session_options *options)
+{
+	struct log_directory directory;
+	enum exit_code code;
+	struct err err;
+	int r;
+
+	if (!key_binding_init(b, options->gid, "tpc-coord"))
+		return EXIT_YES;
+	if (options->store != NULL)
+		return bind_store(b, options);
+	r = log_directory_init_existing(&directory, options->log, &err);
+	code = r < 0 ? log_directory_fail(r, &err) : bind_log(b, directory.dir, options->retain_ms);
+	log_directory_release(&directory);
+	return code;
+}
+
+enum exit_code gid_binding_bind_served(struct key_binding *b, const char *gid, const char *log)
+{
+	struct log_directory directory;
+	enum exit_code code = EXIT_YES;
+	struct err err;
+
+	if (!key_binding_init(b, gid, "tpc-coord"))
+		return EXIT_YES;
+	if (log_directory_init_existing(&directory, log, &err) == 0)
+		code = bind_log(b, directory.dir, TXN_RETAIN_MS);
+	log_directory_release(&directory);
+	return code;
+}

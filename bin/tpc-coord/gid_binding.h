@@ -1,0 +1,20 @@
+/*
+ * Binds the name of a new transaction to the log directory or store in which it is unique; see
+ * client/step/binding.h.
+ */
+#ifndef TPC_COORD_GID_BINDING_H
+#define TPC_COORD_GID_BINDING_H
+
+#include "client/step/binding.h"
+#include "coordinator/transaction/session.h"
+
+/* Initialize *b, and bind options->gid, which may be NULL. Return as key_binding_bind does. */
+enum exit_code gid_binding_bind(struct key_binding *b, const struct session_options *options);
+
+/*
+ * Likewise, for the server of a log directory. Nothing is bound if the directory is missing, or
+ * belongs to another user.
+ */
+enum exit_code gid_binding_bind_served(struct key_binding *b, const char *gid, const char *log);
+
+#endif

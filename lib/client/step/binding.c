@@ -1,0 +1,165 @@
+/*
+ * Only the run knows the IDs of the enclosing steps, so it is asked about every key that could
+ * contain one. Each request has its own connection.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "client/step/binding.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "client/backend.h"
+#include "client/open/options.h"
+#include "client/recipes/request_record.h"
+#include "client/step/link.h"
+#include "codec/hash/xxh.h"
+#include "codec/hex.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	LOST_MAX = 5 /* consecutive lost responses of a store */
+};
+
+static bool may_contain_id(const char *key)
+{
+	for (; *key != '\0'; key++)
+		if (strspn(key, "0123456789abcdef") >= REQUEST_ID_BYTES - 1)
+			return true;
+	return false;
+}
+
+static bool can_reach_step(void)
+{
+	const char *variable = getenv(RUN_VARIABLE);
+	struct step_link link;
+	bool is_connected;
+
+	if (variable == NULL || !run_address_parse(variable, &link.address) ||
+	    link.address.token == 0)
+		return false;
+	step_link_connect(&link);
+	is_connected = link.fd >= 0;
+	step_link_close(&link);
+	return is_connected;
+}
+
+bool key_binding_init(struct key_binding *b, const char *key, const char *format, ...)
+{
+	char domain[LIMIT_LOG_LINE_BYTES];
+	va_list arguments;
+
+	*b = (struct key_binding){ .key = key };
+	if (key == NULL || !may_contain_id(key) || !can_reach_step())
+		return false;
+	va_start(arguments, format);
+	(void)vsnprintf(domain, sizeof(domain), format, arguments);
+	va_end(arguments);
+	b->domain = xxh64(span_str(domain), 0);
+	return true;
+}
+
+static enum exit_code ask_run(const struct key_binding *b, struct step_message m)
+{
+	struct buf key = BUF_INIT(STEP_MESSAGE_BYTES);
+	struct step_link link;
+	enum exit_code code;
+
+	buf_addf(&key, "%" PRIx64 " %s", b->domain, b->key);
+	step_link_connect(&link);
+	m.key = buf_span(&key);
+	m.token = link.address.token;
+	code = (enum exit_code)step_link_ask(&link, &m).code;
+	step_link_close(&link);
+	buf_release(&key);
+	return code;
+}
+
+enum exit_code key_binding_bind(struct key_binding *b, struct key_place place)
+{
+	char host[HOST_NAME_MAX + 1] = "", text[LIMIT_LOG_LINE_BYTES];
+	enum exit_code code;
+
+	if (place.is_local)
+		(void)gethostname(host, sizeof(host)); /* the name stays empty on failure */
+	(void)snprintf(text, sizeof(text), "%s%s%s", place.description,
+		       host[0] == '\0' ? "" : " on ", host);
+	code = ask_run(b, (struct step_message){ .type = STEP_BIND,
+						 .value = place.identity,
+						 .text = span_str(text),
+						 .time_ms = place.kept_ms });
+	b->is_bound = code == EXIT_YES;
+	return code;
+}
+
+void key_binding_cancel(struct key_binding *b)
+{
+	if (b->is_bound)
+		(void)ask_run(b, (struct step_message){ .type = STEP_UNBIND });
+	b->is_bound = false;
+}
+
+/* --- Identities. */
+
+void key_identity_generate(char identity[static KEY_IDENTITY_BYTES])
+{
+	uint8_t bytes[KEY_IDENTITY_BYTES / 2];
+
+	random_fill(bytes, sizeof(bytes));
+	hex_encode(span_of(bytes, sizeof(bytes)), identity);
+}
+
+/* Create the key, or read it if it exists. A lost response leaves no work in doubt. */
+static enum exit_code create_or_read(struct store *store, struct span key, struct span value,
+				     struct kv_reply *reply)
+{
+	const struct kv_txn txn = { .compare_count = 1, .success_count = 1, .failure_count = 1 };
+	struct kv_program p = { 0 };
+	enum store_result result;
+	unsigned lost = 0;
+	struct err err;
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = txn });
+	kv_program_add_compare(&p,
+			       (struct kv_compare){ .keys.key = key, .target = KV_COMPARE_CREATE });
+	kv_program_add_op(
+		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = key });
+	do
+		result = store_run(store, &p, reply, &err);
+	while (result == STORE_UNKNOWN && ++lost < LOST_MAX);
+	kv_program_release(&p);
+	return store_report(result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result, &err);
+}
+
+enum exit_code key_binding_bind_store(struct key_binding *b, struct store *store,
+				      const char *identity_key, uint64_t kept_ms)
+{
+	char identity[KEY_IDENTITY_BYTES], text[sizeof("the store ") + sizeof(store->label)];
+	struct key_place place = {
+		.identity = { .data = identity, .len = sizeof(identity) },
+		.description = text,
+		.is_local = span_starts(span_str(store->label), span_str(STORE_DEFAULT_LOCAL)),
+		.kept_ms = kept_ms,
+	};
+	struct kv_reply reply;
+	enum exit_code code;
+
+	key_identity_generate(identity);
+	(void)snprintf(text, sizeof(text), "the store %s", store->label);
+	kv_reply_init(&reply);
+	code = create_or_read(store, span_str(identity_key), place.identity, &reply);
+	if (code == EXIT_YES && reply.item_count > 0)
+		place.identity = reply.items[0].value;
+	if (code == EXIT_YES)
+		code = key_binding_bind(b, place);
+	kv_reply_release(&reply);
+	return code;
+}
