@@ -204,9 +204,9 @@ static void show_decision(struct display *d, const struct run_progress *p)
 	switch (p->decision.action) {
 	case RUNBOOK_START:
 		if (p->decision.reason == RUNBOOK_CHANGED_COMMAND)
-			log_warning(
-				"step %s: its command or input has changed since its last attempt",
-				s->path);
+			log_warning("step %s: its command or input has changed since its "
+				    "last attempt",
+				    s->path);
 		if (s->details.attempts == 1)
 			show(d, DISPLAY_START, "%s", s->path);
 		else
@@ -309,7 +309,7 @@ static void on_progress(void *arg, const struct run_progress *p)
 	case RUN_SKIPPED:
 		show_skipped(d, p->step);
 		break;
-	case RUN_WAITED_IN_VAIN:
+	case RUN_WAIT_TIMED_OUT:
 		log_error("step %s: not marked as done within its time limit; hint: %s",
 			  run->steps[p->step]->path, hint_for_mark(run, p->step));
 		break;

@@ -61,8 +61,8 @@ static void undo_not_main(const struct refusal *r)
 
 static void permanent_nested(const struct refusal *r)
 {
-	log_error("%s: only a top-level step can have --permanent; hint: give it to the enclosing "
-		  "step",
+	log_error("%s: only a top-level step can have --permanent; "
+		  "hint: give it to the enclosing step",
 		  r->name);
 }
 
@@ -108,8 +108,8 @@ static void changed_command(const struct refusal *r)
 static void changed_undo(const struct refusal *r)
 {
 	if (r->run->rules.steps[r->subject].is_exempt)
-		log_error("%s: its kind of undo cannot change during a rollback; hint: restore the "
-			  "option",
+		log_error("%s: its kind of undo cannot change during a rollback; "
+			  "hint: restore the option",
 			  r->name);
 	else
 		log_error("%s: its --undo or --permanent differs from an earlier call; hint: "
@@ -161,8 +161,8 @@ static void in_doubt(const struct refusal *r)
 	if ((r->p->flags & (STEP_MAY_RERUN | STEP_HAS_PROBE)) != 0)
 		return;
 	log_error(
-		"%s: its outcome is unknown (see %s); hint: %safter any remote command has ended: "
-		"if it %s, run: %s; otherwise: %s",
+		"%s: its outcome is unknown (see %s); hint: %safter any remote command has "
+		"ended: if it %s, run: %s; otherwise: %s",
 		r->name, hint_for_verb(r->run, "show", r->subject),
 		has_timed_out
 			? "a step that is safe to repeat can have --on-crash rerun; for any other, "
@@ -214,10 +214,10 @@ static void blocked_by_undeclared(const struct refusal *r)
 
 static void blocked_by_unreached(const struct refusal *r)
 {
-	log_error(
-		"%s: not rolled back, because the script has not reached the undo command of step "
-		"%s; hint: let the script come back to that step, or undo it by hand and run: %s",
-		r->run->key, r->path, forget(r));
+	log_error("%s: not rolled back, because the script has not reached the undo command of "
+		  "step %s; hint: let the script come back to that step, or undo it by hand "
+		  "and run: %s",
+		  r->run->key, r->path, forget(r));
 }
 
 static void rollback_unfinished(const struct refusal *r)
@@ -287,7 +287,8 @@ void explain_decision(struct once_call *call, const struct run_progress *p)
 		.is_end = run->rules.steps[p->step].attempt.has_exited,
 	};
 
-	if (explanations[p->decision.reason] != NULL)
+	if (p->decision.reason < sizeof(explanations) / sizeof(explanations[0]) &&
+	    explanations[p->decision.reason] != NULL)
 		explanations[p->decision.reason](&r);
 }
 

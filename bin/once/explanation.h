@@ -1,5 +1,5 @@
 /*
- * Words the refusals of core/runbook. Each names what differs, and a command that leads on.
+ * Explains the refusals of core/runbook. Each message names the cause and suggests a remedy.
  */
 #ifndef ONCE_EXPLANATION_H
 #define ONCE_EXPLANATION_H

@@ -129,7 +129,7 @@ static enum exit_code refer_to_steps(struct once_run *run)
 	return EXIT_NO;
 }
 
-/* A crashed attempt has a status and output if its command was killed, and not its once. */
+/* A crashed attempt has a status and output only if once outlived its command. */
 static enum exit_code print_output(const struct records_config *c, struct once_run *run,
 				   uint32_t step, struct out *out)
 {
@@ -173,7 +173,7 @@ static void print_listed(void *arg, const char *key, const struct request_record
 	once_run_init(&run, &l->common->store, l->store, key);
 	run.record.state = r->state;
 	run.record.attempt = r->attempt;
-	run.record.has_steps = r->state != REQUEST_DONE && r->until_s == 0; /* it may have */
+	run.record.has_steps = r->state != REQUEST_DONE && r->until_s == 0; /* possibly */
 	if (l->code == EXIT_YES)
 		l->code = once_load(&run);
 	print(l->common, &run, r, l->out);
@@ -198,12 +198,12 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 static enum exit_code delete_run(struct once_run *run, bool *is_ours)
 {
 	struct request_record *r = &run->record;
-	enum exit_code code = store_report(request_record_forget(r, is_ours), &r->why);
+	enum exit_code code = run_store_report(run, request_record_forget(r, is_ours));
 	bool is_absent;
 
 	if (code != EXIT_YES || !*is_ours || !r->has_steps)
 		return code;
-	return store_report(run_store_delete_steps(run, &is_absent), &r->why);
+	return run_store_report(run, run_store_delete_steps(run, &is_absent));
 }
 
 /* Refuse to lose the progress of a runbook, because the user may only have omitted STEP. */
@@ -303,10 +303,9 @@ static enum exit_code collect(const struct records_config *c, struct store *s, c
 		if (run.record.is_expired || is_finished(&run.record) || c->takes_crashed)
 			code = delete_run(&run, &is_ours);
 		else if (run.record.has_steps)
-			log_warning(
-				"%s: kept, because it is unfinished; hint: resume it, or give it "
-				"up with: %s --unfinished",
-				key, hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
+			log_warning("%s: kept, because it is unfinished; "
+				    "hint: resume it, or give it up with: %s --unfinished",
+				    key, hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
 	}
 	if (is_ours) {
 		tsv_field(out, span_str(key));

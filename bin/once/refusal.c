@@ -116,7 +116,6 @@ static bool refuse(const struct step_line *line, const char *problem, const char
 static bool refuse_file(const struct step_line *line, int fd)
 {
 	struct buf redirection = BUF_INIT(LIMIT_RECORD_BYTES);
-	bool appends = kind_of(line, fd) == STREAM_APPENDED;
 	char path[PATH_MAX], directory[PATH_MAX];
 	ssize_t size = readlink(fd == STDOUT_FILENO ? "/proc/self/fd/1" : "/proc/self/fd/2", path,
 				sizeof(path));
@@ -126,12 +125,6 @@ static bool refuse_file(const struct step_line *line, int fd)
 	    span_starts(file, span_str(directory)) &&
 	    span_starts(span_from(file, strlen(directory)), SPAN_LITERAL("/")))
 		file = span_from(file, strlen(directory) + 1);
-	if (appends) {
-		log_error("step %s: a resumption would append its value to the file again; hint: "
-			  "remove --value",
-			  line->name);
-		return false;
-	}
 	buf_add_str(&redirection, fd == STDOUT_FILENO ? " >" : " 2>");
 	shell_quote(&redirection, file);
 	buf_add_str(&redirection, has_one_output() ? " 2>&1" : "");
@@ -188,7 +181,13 @@ static bool check_output(const struct step_line *line, int fd)
 			  line->name);
 		return false;
 	}
-	if (kind != STREAM_PIPE)
+	if (kind == STREAM_APPENDED) {
+		log_error("step %s: a resumption would append its value to the file again; "
+			  "hint: remove --value",
+			  line->name);
+		return false;
+	}
+	if (kind == STREAM_FILE)
 		return refuse_file(line, fd);
 	return refuse(
 		line,
@@ -206,10 +205,9 @@ static bool check_input(const struct step_line *line)
 	if (o->reads_input || line->config->is_manual)
 		return true;
 	if (kind_of(line, STDIN_FILENO) == STREAM_FILE && lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) {
-		log_error(
-			"step %s: it could consume the rest of a file that the script is reading; "
-			"hint: add </dev/null to the step",
-			line->name);
+		log_error("step %s: it could consume the rest of a file that the script is "
+			  "reading; hint: add </dev/null to the step",
+			  line->name);
 		return false;
 	}
 	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE &&
@@ -242,11 +240,10 @@ bool refusal_check_text(const struct step_line *line, struct span text)
 	if (id == NULL || !request_id_is_valid(span_str(id)) || text.len == 0 ||
 	    memmem(text.data, text.len, id, strlen(id)) == NULL)
 		return true;
-	log_error(
-		"step %s: the script has expanded $ONCE_ID, so that all steps would share one ID; "
-		"hint: let the step expand its own, as in: once step NAME -c 'COMMAND "
-		"\"$ONCE_ID\"'",
-		line->name);
+	log_error("step %s: the script has expanded $ONCE_ID, so that all steps would share "
+		  "one ID; hint: let the step expand its own, as in: "
+		  "once step NAME -c 'COMMAND \"$ONCE_ID\"'",
+		  line->name);
 	return false;
 }
 

@@ -54,7 +54,7 @@ struct mark_config {
 	const char *note, *result;
 };
 
-/* The login name survives sudo, so it says more than the current user. */
+/* The login name survives sudo, so it identifies the operator better than the user ID. */
 static const char *sign_note(struct once_run *run, const char *note)
 {
 	char user[USER_BYTES];
@@ -141,10 +141,9 @@ static void warn_of_later_steps(struct once_run *run, uint32_t step)
 		if (!runbook_is_done(&run->rules, *later) ||
 		    once_run_record(run, *later)->position < once_run_record(run, step)->position)
 			continue;
-		log_warning(
-			"%s: the steps after %s stay done, including any approval; hint: repeat "
-			"those that depend on it, as in: %s",
-			run->key, run->steps[step]->path, hint_for_verb(run, "forget", *later));
+		log_warning("%s: the steps after %s stay done, including any approval; "
+			    "hint: repeat those that depend on it, as in: %s",
+			    run->key, run->steps[step]->path, hint_for_verb(run, "forget", *later));
 		return;
 	}
 }

@@ -1,5 +1,5 @@
 /*
- * The progress of a runbook is in display.c.
+ * Reports replays and refused calls. display.c reports the progress of a runbook.
  */
 #include "result.h"
 
@@ -61,7 +61,7 @@ static void report_replay(const struct once_run *run)
 	buf_release(&kept);
 }
 
-static bool is_part(const struct once_call *call)
+static bool is_truncated(const struct once_call *call)
 {
 	return (call->result == ONCE_REPLAYED || call->is_confirmed) && call->run.record.cut != 0 &&
 	       !call->run.record.has_steps;
@@ -85,9 +85,9 @@ static enum exit_code replay(struct once_call *call, struct out *out)
 		return EXIT_IO;
 	if (!call->is_quiet || (r->has_steps && lacks_data(r)))
 		report_replay(&call->run);
-	if (is_part(call) && lacks_data(r))
+	if (is_truncated(call) && lacks_data(r))
 		return report_lost_data(call);
-	if (is_part(call) && !call->is_quiet && call->options->output_max != 0)
+	if (is_truncated(call) && !call->is_quiet && call->options->output_max != 0)
 		log_warning("%s: the stored output is truncated", call->run.key);
 	return (enum exit_code)call->code;
 }
@@ -171,7 +171,7 @@ void result_write_status(const struct once_call *call, int fd)
 		row_number(&row, "code", call->code);
 	else
 		row_nothing(&row, "code");
-	row_boolean(&row, "truncated", is_part(call));
+	row_boolean(&row, "truncated", is_truncated(call));
 	row_boolean(&row, "timed_out", call->is_late);
 	row_close(&row);
 	if (out_finish(&out) < 0)

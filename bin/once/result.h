@@ -7,7 +7,7 @@
 #include "os/out.h"
 #include "runbook/call.h"
 
-/* Report what once_call_run has left unsaid, given its status. Return the exit status. */
+/* Report the result of once_call_run, which returned `code`. Return the exit status. */
 enum exit_code result_report(struct once_call *call, enum exit_code code, struct out *out);
 
 /* Write the object of --status-fd: {"key":"backup","result":"ran","code":0,...} */

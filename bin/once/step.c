@@ -9,7 +9,7 @@
 #include "base/banned.h"
 
 static struct step_link run_link;
-static struct step_message farewell = { .type = STEP_LEAVE };
+static struct step_message leave = { .type = STEP_LEAVE };
 
 static enum exit_code run_step(const void *given, struct opt_operands operands, struct out *out)
 {
@@ -22,7 +22,7 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	bool is_done = false;
 
 	(void)out; /* the run must learn whether the value was delivered */
-	farewell.name = span_str(line.name);
+	leave.name = span_str(line.name);
 	if (code == EXIT_YES)
 		code = refusal_check(&line)
 			       ? command_read_input(&line.config->command, true, &input)
@@ -32,7 +32,7 @@ static enum exit_code run_step(const void *given, struct opt_operands operands, 
 	if (code == EXIT_YES)
 		code = refusal_check_text(&line, line.input) ? step_process_run(&line, &is_done)
 							     : EXIT_USAGE;
-	farewell.flags = is_done ? STEP_IS_DONE : 0U;
+	leave.flags = is_done ? STEP_IS_DONE : 0U;
 	buf_release(&input);
 	return code;
 }
@@ -42,16 +42,16 @@ int step_main(const struct opt_tool *tool, int argc, char **argv)
 	sigset_t interrupt;
 
 	step_link_open(&run_link);
-	farewell.code = (uint8_t)opt_main(tool, argc, argv);
-	if (farewell.code == EXIT_YES)
-		farewell.flags = STEP_IS_DONE;
-	(void)step_link_send(&run_link, &farewell); /* a run that is gone has not succeeded */
+	leave.code = (uint8_t)opt_main(tool, argc, argv);
+	if (leave.code == EXIT_YES)
+		leave.flags = STEP_IS_DONE;
+	(void)step_link_send(&run_link, &leave); /* a run that is gone has not succeeded */
 	step_link_close(&run_link);
 	/* bash ignores a Ctrl-C that its child survives, and would start the next step. */
 	sigemptyset(&interrupt);
 	sigaddset(&interrupt, SIGINT);
 	(void)sigprocmask(SIG_UNBLOCK, &interrupt, NULL);
-	return (int)exit_as_command(farewell.code);
+	return (int)exit_as_command(leave.code);
 }
 
 static struct step_config config = { .command = COMMAND_OPTIONS_DEFAULTS };

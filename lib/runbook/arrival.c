@@ -43,9 +43,9 @@ static enum step_undo undo_of(const struct step_message *enter)
 struct step_arrival arrival_of(struct once_run *run, const struct step_message *enter)
 {
 	char digits[NUM_TEXT_BYTES] = "";
+	struct span print = span_of(digits, num_put(enter->print, digits));
 	struct step_arrival a = {
-		.definition = { .command = once_run_hash(
-					run, span_of(digits, num_put(enter->print, digits))),
+		.definition = { .command = once_run_hash(run, print),
 				.directory = once_run_hash(run, enter->directory),
 				.undo_command = once_run_hash(run, enter->undo),
 				.group = enter->group.len == 0 ? 0

@@ -291,7 +291,7 @@ static enum exit_code store_state(struct attempts *a, enum request_state state)
 	result = request_record_finish(r, state, kept_s_of(a, state), &is_ours);
 	if (result == STORE_DONE && !is_ours)
 		return EXIT_NO;
-	return store_report(result, &r->why);
+	return run_store_report(a->run, result);
 }
 
 /* Record a failure. If that fails, as on a full store, delete a record that has no steps. */
@@ -302,7 +302,7 @@ static enum exit_code store_failure(struct attempts *a)
 
 	if (code == EXIT_YES || code == EXIT_NO || a->record->has_steps)
 		return code;
-	code = store_report(request_record_forget(a->record, &is_ours), &a->record->why);
+	code = run_store_report(a->run, request_record_forget(a->record, &is_ours));
 	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
 }
 

@@ -95,8 +95,8 @@ static enum exit_code wait_for_change(struct once_call *call, struct waiter *w)
 	/* A recovering store keeps the claims of dead runs too. */
 	if (passed_ms >= limit_ms && store_recovery_ms(run->store) > 0) {
 		if (!call->has_default_wait)
-			return store_report(store_check_recovery(run->store, &run->record.why),
-					    &run->record.why);
+			return run_store_report(run,
+						store_check_recovery(run->store, &run->record.why));
 		left_ms = store_recovery_ms(run->store);
 	} else if (passed_ms >= limit_ms) {
 		log_obstacle(run, "");
@@ -109,9 +109,9 @@ static enum exit_code wait_for_change(struct once_call *call, struct waiter *w)
 	result =
 		request_record_wait(&run->record, num_min(left_ms, reread_interval_ms(run->store)));
 	/* The next read shows whether the store is still available. */
-	return result == STORE_UNAVAILABLE || result == STORE_UNKNOWN
-		       ? EXIT_YES
-		       : store_report(result, &run->record.why);
+	if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN)
+		return EXIT_YES;
+	return run_store_report(run, result);
 }
 
 /* --- The decision. */
@@ -176,9 +176,9 @@ static enum exit_code advance(struct once_call *call, struct waiter *w)
 	if (store_loss_is_pending(run->store))
 		return store_loss_report(run->store, run->key);
 	if (r->is_expired) /* a host with a slower clock must not find it without its steps */
-		return store_report(request_record_forget(r, &is_ours), &r->why);
+		return run_store_report(run, request_record_forget(r, &is_ours));
 	if (r->state == REQUEST_NONE && r->has_steps)
-		return store_report(run_store_delete_steps(run, &is_ours), &r->why);
+		return run_store_report(run, run_store_delete_steps(run, &is_ours));
 	/* The claim ends the lease with which the steps of an undone run would expire. */
 	if (r->has_steps && request_record_lease(r) != 0) {
 		code = run_store_report(run, run_store_set_lease(run, 0, &is_ours));

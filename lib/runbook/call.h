@@ -13,7 +13,7 @@ enum once_result {
 	ONCE_RAN,
 	ONCE_CUT_SHORT,
 	ONCE_BUSY,
-	/* For the others, nothing has run or was logged. */
+	/* With the following results, no command has run and nothing has been logged. */
 	ONCE_REPLAYED,
 	ONCE_REUSED, /* the key belongs to another command */
 	ONCE_IN_DOUBT,

@@ -20,7 +20,7 @@ enum step_phase {
 	PHASE_STORING, /* the changes that `decision` depends on */
 	PHASE_WAITING, /* for a mark */
 	PHASE_RUNNING, /* the command, probe or undo command of `decision` */
-	PHASE_ENDING, /* that has ended, but steps inside it may not have */
+	PHASE_ENDING, /* the command has ended, but steps inside it may not have */
 	PHASE_GIVING_UP,
 	PHASE_BINDING
 };
@@ -37,8 +37,8 @@ struct step_connection {
 	bool was_signaled;
 	struct step_connection *outer; /* of the enclosing step, or NULL */
 	size_t inner_count; /* connected steps directly inside its command */
-	bool has_inner; /* there has been one */
-	uint64_t token; /* by which they name that command */
+	bool has_inner; /* an inner step has connected */
+	uint64_t token; /* identifies its command in the messages of inner steps */
 	uint32_t step; /* RUNBOOK_SCRIPT until it has arrived */
 	struct step_message enter, request; /* request: the latest END, BIND or UNBIND */
 	struct buf enter_bytes, request_bytes; /* the storage of these messages */
@@ -48,7 +48,7 @@ struct step_connection {
 	struct step_change change; /* for that step, or else for its own */
 	struct buf value;
 	bool has_started; /* an attempt or a wait */
-	bool has_log; /* the store may have one */
+	bool has_log; /* a live log may be stored */
 	uint64_t since_ms, due_ms; /* the start of a wait, and its next poll */
 };
 

@@ -157,13 +157,10 @@ static uint64_t stop(struct step_connection *c, bool has_ended)
 			: s->attempt.was_refused_key ? EXIT_KEY_REUSED
 						     : run_reason_status(reason);
 	unsigned flags = s->attempt.has_failed ? STEP_HAS_FAILED : 0U;
+	bool keeps_code = s->attempt.has_failed && reason != RUNBOOK_ROLLBACK_UNFINISHED;
 
 	if (!has_ended)
-		return answer(c,
-			      flags != 0 && reason != RUNBOOK_ROLLBACK_UNFINISHED
-				      ? code
-				      : run_reason_status(reason),
-			      0);
+		return answer(c, keeps_code ? code : run_reason_status(reason), 0);
 	if (!s->attempt.was_refused_key &&
 	    (reason != RUNBOOK_IN_DOUBT || has_flag(&c->enter, STEP_MAY_RERUN | STEP_HAS_PROBE)))
 		flags |= STEP_MAY_RETRY;
@@ -373,7 +370,7 @@ static uint64_t await_mark(struct step_connection *c)
 	if (result == STORE_DONE && stored.state != STEP_WAITING)
 		return move(c, PHASE_ARRIVING); /* a failover has lost it, or the run is not ours */
 	if (c->enter.time_ms != 0 && waited_ms >= c->enter.time_ms) {
-		notify(c, RUN_WAITED_IN_VAIN, c->step, SPAN_LITERAL(""));
+		notify(c, RUN_WAIT_TIMED_OUT, c->step, SPAN_LITERAL(""));
 		return answer(c, EXIT_DEADLINE, 0);
 	}
 	c->due_ms = clock_now_ms() + num_min(POLL_MS + waited_ms / 10, POLL_MS_MAX);

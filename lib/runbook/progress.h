@@ -1,5 +1,5 @@
 /*
- * What the engine of once reports about a runbook. The tool does the wording.
+ * The progress events of a runbook, which bin/once turns into messages.
  */
 #ifndef RUNBOOK_PROGRESS_H
 #define RUNBOOK_PROGRESS_H
@@ -15,7 +15,7 @@ enum run_progress_kind {
 	RUN_DECIDED, /* step, decision, flags, text: the variable or the place that differs */
 	RUN_ENDED_EVENT, /* step, text: why its command has ended, if not by itself */
 	RUN_SKIPPED, /* step */
-	RUN_WAITED_IN_VAIN, /* step */
+	RUN_WAIT_TIMED_OUT, /* step */
 	RUN_SAW_MISUSE, /* text: the name of a step that has left with a usage error */
 	RUN_FINISHED /* decision; the state of the run is stored */
 };

@@ -57,8 +57,10 @@ enum runbook_state once_run_state(const struct once_run *run);
 /* Drop the header and all steps from memory. */
 void once_run_clear(struct once_run *run);
 
-/* Return the step with this path. If there is none, return RUNBOOK_SCRIPT, or add it. */
+/* Return the step with this path, or RUNBOOK_SCRIPT if there is none. */
 uint32_t once_run_find(const struct once_run *run, struct span path);
+
+/* Return the step with this path, adding it if necessary. */
 uint32_t once_run_add(struct once_run *run, struct span path);
 
 static inline const struct step_record *once_run_record(const struct once_run *run, uint32_t step)

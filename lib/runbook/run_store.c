@@ -317,7 +317,8 @@ enum store_result run_store_write(struct once_run *run, uint32_t number, struct 
 		*out = judge_write(run, step, written);
 	if (result == STORE_DONE && *out == WRITE_DONE) {
 		step->is_stored_waiting = state == STEP_WAITING;
-		script->revision = script->revision == 0 ? step->revision : script->revision;
+		if (script->revision == 0)
+			script->revision = step->revision;
 	}
 	return result;
 }
@@ -447,6 +448,11 @@ enum store_result run_store_delete_steps(struct once_run *run, bool *is_ours)
 
 /* --- The index of unfinished runbooks. */
 
+static struct span index_key(const struct once_run *run, struct arena *arena)
+{
+	return span_str(arena_join(arena, INDEX_PREFIX, run->key, ""));
+}
+
 enum store_result run_index_add(struct once_run *run, uint64_t family, const char *directory,
 				struct buf *others)
 {
@@ -459,8 +465,8 @@ enum store_result run_index_add(struct once_run *run, uint64_t family, const cha
 	enum store_result result;
 
 	kv_program_add_op(&t.program, (struct kv_op){ .type = KV_OP_RANGE, .range = all });
-	txn_set(&t, span_str(arena_join(&t.keys, INDEX_PREFIX, run->key, "")),
-		span_str(arena_join(&t.keys, digits, " ", directory)), 0);
+	txn_set(&t, index_key(run, &t.keys), span_str(arena_join(&t.keys, digits, " ", directory)),
+		0);
 	result = txn_submit(run, &t, 0);
 	for (size_t i = 0; result == STORE_DONE && i < run->reply.item_count; i++) {
 		struct span key = span_from(run->reply.items[i].key, prefix.len);
@@ -483,7 +489,7 @@ static struct span read_directory(struct once_run *run)
 	struct step_txn t = txn_begin();
 	struct span rest = SPAN_LITERAL(""), family;
 
-	txn_get(&t, span_str(arena_join(&t.keys, INDEX_PREFIX, run->key, "")));
+	txn_get(&t, index_key(run, &t.keys));
 	if (txn_submit(run, &t, 0) == STORE_DONE && run->reply.item_count > 0)
 		rest = run->reply.items[0].value;
 	return span_cut(&rest, ' ', &family) ? rest : SPAN_LITERAL("");
@@ -508,6 +514,6 @@ enum store_result run_index_remove(struct once_run *run)
 	struct step_txn t = txn_begin();
 
 	txn_require(&t, buf_span(&run->record.key), run->record.revision);
-	txn_set(&t, span_str(arena_join(&t.keys, INDEX_PREFIX, run->key, "")), span_of(NULL, 0), 0);
+	txn_set(&t, index_key(run, &t.keys), span_of(NULL, 0), 0);
 	return txn_submit(run, &t, 0);
 }

@@ -29,7 +29,7 @@ struct script {
 	struct step_server server;
 	bool has_steps; /* one has connected */
 	struct runbook_decision verdict; /* of script_finish */
-	/* The rest is shared only with runbook/connection.c. */
+	/* The rest is shared only with connection.c and phases.c. */
 	struct step_connection *connections;
 	struct step_connection *writer; /* no other advances until its decision is durable */
 	size_t inner_count; /* connected top-level steps */

@@ -75,7 +75,7 @@ static bool authenticate(struct step_server *s, size_t index, struct step_peer *
 		drop(s, fd);
 		return false;
 	}
-	(void)run_secret_show(fd, &s->address.of_run); /* a step that has died still counts */
+	(void)run_secret_send(fd, &s->address.of_run); /* a step that has died still counts */
 	*out = (struct step_peer){ .pid = run_address_peer(fd),
 				   .fd = fd,
 				   .in = BUF_INIT(STEP_MESSAGE_BYTES + PIECE_BYTES),

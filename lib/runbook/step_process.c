@@ -146,9 +146,9 @@ static struct step_message attempt(struct step *s)
 		end.value = buf_span(&c->out.kept);
 	}
 	reply = step_link_ask(s->link, &end);
+	/* A time limit or an interrupt keeps its own exit status. */
 	if (c->result.end == RECORDED_EXITED || c->result.end == RECORDED_KILLED)
-		reply.flags |=
-			end.flags & STEP_IS_UNKNOWN; /* the others have a status that says so */
+		reply.flags |= end.flags & STEP_IS_UNKNOWN;
 	return reply;
 }
 

@@ -59,7 +59,7 @@ socklen_t run_address_socket(uint64_t name, struct sockaddr_un *out)
 	return (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)size);
 }
 
-bool run_secret_show(int fd, const struct run_secret *secret)
+bool run_secret_send(int fd, const struct run_secret *secret)
 {
 	return send(fd, secret, sizeof(*secret), MSG_NOSIGNAL) == sizeof(*secret);
 }

@@ -45,7 +45,7 @@ bool run_address_parse(const char *text, struct run_address *out);
 socklen_t run_address_socket(uint64_t name, struct sockaddr_un *out);
 
 /* Send a secret, as the first bytes of a connection. Return false on failure. */
-bool run_secret_show(int fd, const struct run_secret *secret);
+bool run_secret_send(int fd, const struct run_secret *secret);
 
 /* Read the other end's secret. Return 0, -EAGAIN if nothing has arrived yet, or -EACCES. */
 int run_secret_check(int fd, const struct run_secret *expected);

@@ -46,7 +46,7 @@ static int connect_to_run(const struct run_address *a)
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (fd >= 0 && connect(fd, (struct sockaddr *)&name, size) == 0 &&
-	    run_address_peer(fd) >= 0 && run_secret_show(fd, &a->of_step) &&
+	    run_address_peer(fd) >= 0 && run_secret_send(fd, &a->of_step) &&
 	    run_secret_check(fd, &a->of_run) == 0)
 		return fd;
 	(void)fd_close(fd); /* it holds no data */
@@ -90,15 +90,13 @@ enum exit_code step_link_check(const struct step_link *l)
 	if (l->fd >= 0)
 		return EXIT_YES;
 	if (l->address.socket != 0) {
-		log_error(
-			"cannot reach the enclosing run: it has ended, or belongs to another user "
-			"or container; hint: put sudo, su or ssh inside the step");
+		log_error("cannot reach the enclosing run: it has ended, or belongs to another "
+			  "user or container; hint: put sudo, su or ssh inside the step");
 		return EXIT_UNAVAILABLE;
 	}
-	log_error(
-		"a step must be part of a run; hint: start the script with once KEY -- SCRIPT, or "
-		"begin it with: [ \"${ONCE_RUN-}\" ] || exec once \"NAME-${1:?}\" -- "
-		"\"$(realpath \"$0\")\" \"$@\"");
+	log_error("a step must be part of a run; hint: start the script with once KEY -- SCRIPT, "
+		  "or begin it with: [ \"${ONCE_RUN-}\" ] || exec once \"NAME-${1:?}\" -- "
+		  "\"$(realpath \"$0\")\" \"$@\"");
 	return EXIT_USAGE;
 }
 

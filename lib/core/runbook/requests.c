@@ -30,7 +30,7 @@ struct runbook_decision runbook_begin(struct runbook *r, enum runbook_request re
 
 		if (d.action != RUNBOOK_STOP)
 			return runbook_roll_back(r);
-		if (d.reason == RUNBOOK_BLOCKED_BY_DOUBT) /* the script can lift the others */
+		if (d.reason == RUNBOOK_BLOCKED_BY_DOUBT) /* a replay may remove any other */
 			return d;
 	}
 	return runbook_act(RUNBOOK_START, RUNBOOK_SCRIPT);

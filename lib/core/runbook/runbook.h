@@ -100,7 +100,7 @@ struct runbook_step {
 		bool follows_crash;
 		bool was_refused_key;
 		bool has_exited, has_stragglers;
-		bool has_failed; /* by its command's own account */
+		bool has_failed; /* its command has reported a failure */
 		bool is_stopped; /* an inner step has not succeeded, so no other starts */
 		uint32_t stopped_at; /* that step, or RUNBOOK_SCRIPT if it had no valid name */
 	} attempt;
@@ -122,8 +122,8 @@ struct runbook {
 	/* private */
 	uint64_t last_position;
 	uint32_t last_arrival;
-	uint32_t first_undeclared,
-		first_impermanent; /* top-level steps that this call has reached */
+	/* Among the top-level steps that this call has reached. */
+	uint32_t first_undeclared, first_impermanent;
 	bool has_reached_undo_command;
 	uint32_t queue_head, queue_tail, queue_length;
 };
@@ -161,9 +161,9 @@ enum runbook_reason {
 	RUNBOOK_SIBLING_STOPPED, /* as attempt.stopped_at */
 	RUNBOOK_SCRIPT_EXITED,
 	/* Rollbacks. */
-	RUNBOOK_BLOCKED_BY_DOUBT, /* the step that prevents it, as for the next two */
-	RUNBOOK_BLOCKED_BY_UNDECLARED,
-	RUNBOOK_BLOCKED_BY_UNREACHED,
+	RUNBOOK_BLOCKED_BY_DOUBT, /* the crashed step */
+	RUNBOOK_BLOCKED_BY_UNDECLARED, /* the done step */
+	RUNBOOK_BLOCKED_BY_UNREACHED, /* the done step */
 	RUNBOOK_ROLLBACK_UNFINISHED, /* as runbook_next_undo */
 	RUNBOOK_ROLLED_BACK,
 	/* Requests of an operator. */
