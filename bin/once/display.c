@@ -197,12 +197,34 @@ static void show_refusal(struct display *d, const struct run_progress *p)
 		d->has_hint = true;
 }
 
+/* The author of a script may have forgotten an --undo, and would learn that only from a failure. */
+static void show_end_of_rollback(struct display *d)
+{
+	const struct once_run *run = &d->call->run;
+
+	if (d->has_passed_rollback || runbook_next_undo(&run->rules) == RUNBOOK_SCRIPT)
+		return;
+	for (uint32_t i = 1; i < run->rules.count && !d->has_passed_rollback; i++) {
+		const struct runbook_step *s = &run->rules.steps[i];
+
+		d->has_passed_rollback = s->outer == RUNBOOK_SCRIPT &&
+					 s->record.state == STEP_DONE &&
+					 s->record.definition.undo == STEP_UNDO_UNDECLARED;
+		if (d->has_passed_rollback)
+			show(d, DISPLAY_RUN,
+			     "%s: a failure is no longer rolled back, because step %s has no "
+			     "--undo",
+			     run->key, run->steps[i]->path);
+	}
+}
+
 static void show_decision(struct display *d, const struct run_progress *p)
 {
 	const struct once_step *s = d->call->run.steps[p->decision.subject];
 
 	switch (p->decision.action) {
 	case RUNBOOK_START:
+		show_end_of_rollback(d);
 		if (p->decision.reason == RUNBOOK_CHANGED_COMMAND)
 			log_warning("step %s: its command or input has changed since its "
 				    "last attempt",

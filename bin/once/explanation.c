@@ -138,12 +138,17 @@ static void changed_variable(const struct refusal *r)
 
 static void unreached(const struct refusal *r)
 {
-	log_error("%s: %sthe script has not come back to step %s (%s); hint: if a test now skips "
-		  "that step, restore the test's answer, and for later runs make the test a step "
-		  "with --may-fail; only if you have changed the script, and no work is lost, %s",
-		  r->name, r->is_end ? "" : "not run: ", r->path,
-		  step_state_names[once_run_record(r->run, r->subject)->state],
-		  diverge(r, r->path));
+	enum step_state state = once_run_record(r->run, r->subject)->state;
+
+	log_error(
+		"%s: %sthe script has not come back to step %s (%s); hint: %s; only if no work is "
+		"lost without that step, %s",
+		r->name, r->is_end ? "" : "not run: ", r->path, step_state_names[state],
+		state == STEP_UNDONE
+			? "check whether the rollback has left something that makes a test skip it"
+			: "if a test or a list has changed, restore it, and for later runs make it "
+			  "a step with --may-fail or --value",
+		diverge(r, r->path));
 }
 
 static void lacks_value(const struct refusal *r)
