@@ -298,7 +298,7 @@ static void show_stop(struct display *d, const struct run_progress *p)
 	if (!run->rules.only_rolls_back || !(d->has_hint || d->misused != NULL))
 		show_refusal(d, p);
 	log_error("%s: %sstopped %s; %zu done%s%s", run->key,
-		  run->rules.only_rolls_back ? "the rollback " : "", place_of_stop(d),
+		  run->rules.state == RUNBOOK_UNDOING ? "the rollback " : "", place_of_stop(d),
 		  count_done(&run->rules), d->has_hint ? "" : advice,
 		  d->has_hint ? "" : hint_for_call(d->call, explain_next_request(d->call), NULL));
 }

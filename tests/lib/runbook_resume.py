@@ -262,7 +262,7 @@ class Trial:
                 require(rollbacks > 0, "the run was rolled back needlessly")
                 self.require_closed(first)
                 argv, rollbacks = hint, rollbacks - 1
-            elif hint := hinted_call("only if no work is lost", messages):
+            elif hint := hinted_call("only if no work is lost without that step", messages):
                 require(self.construct.name == "dropped host", "the call has not diverged")
                 argv = hint
             elif before == self.faults_left():
