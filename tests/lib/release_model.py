@@ -8,6 +8,7 @@ The operator only restarts dead hosts and runs the commands in hints. The model 
 
 - every release finishes within a few calls after its last fault;
 - each migration, installation and reload happens once;
+- an installation that has taken effect on a host is not resumed with another log;
 - no host reloads before all hosts have the new files;
 - after status 0, every host serves the new files, and nothing is left prepared.
 
@@ -24,6 +25,7 @@ import os
 import random
 import re
 import select
+import shutil
 import signal
 import socket
 import subprocess
@@ -290,6 +292,7 @@ class Model:
             self.start_hosts()
             if status == 0:
                 return self.check_released()
+            self.check_other_log(ticket, command)
             if status != -signal.SIGKILL:
                 command = self.follow_hints(messages)
             calls_without_fault = 0 if len(self.faults) < fault_count else calls_without_fault + 1
@@ -298,6 +301,20 @@ class Model:
     def start_hosts(self):
         for host in self.hosts.values():
             host.start()
+
+    def check_other_log(self, ticket, command):
+        """If the installation has committed but its step is unfinished, resume without the log."""
+        installations = max(len(set(host.read("installed"))) for host in self.hosts.values())
+        steps = [line.split("\t")[:2] for line in output("once", "steps", f"release-{ticket}")]
+        if installations < len(self.releases) or ["install", "done"] in steps:
+            return
+        faults, self.faults = self.faults, []
+        os.rename("log", "original-log")
+        expect("status with another log", self.call(command)[0], 122)
+        shutil.rmtree("log", ignore_errors=True)
+        os.rename("original-log", "log")
+        self.faults = faults
+        self.counts["other log refused"] += 1
 
     def check_installed(self):
         for name, host in self.hosts.items():
