@@ -155,8 +155,11 @@ static void lacks_value(const struct refusal *r)
 {
 	r->run->steps[r->subject]->details.wants_value = true; /* the script may have added it */
 	log_error("%s: it is done, but its value is too large or is not stored; hint: to supply "
-		  "it, run: %s; to repeat the step: %s",
-		  r->name, hint_for_mark(r->run, r->subject), forget(r));
+		  "it, run: %s; %s: %s",
+		  r->name, hint_for_mark(r->run, r->subject),
+		  r->run->rules.only_rolls_back ? "or undo it by hand and run"
+						: "to repeat the step",
+		  forget(r));
 }
 
 static void in_doubt(const struct refusal *r)
@@ -205,24 +208,30 @@ static void script_exited(const struct refusal *r)
 
 static void blocked_by_doubt(const struct refusal *r)
 {
-	log_error("%s: not rolled back, because the outcome of step %s is unknown; hint: if it "
-		  "took effect, run: %s; otherwise: %s",
+	log_error("%s: not rolled back, because the outcome of step %s is unknown; hint: after "
+		  "any remote command has ended: if it took effect, run: %s; otherwise: %s",
 		  r->run->key, r->path, hint_for_mark(r->run, r->subject), forget(r));
 }
 
+/* A rollback enters no step, so it cannot see a new option of an inner one. */
 static void blocked_by_undeclared(const struct refusal *r)
 {
 	log_error("%s: not rolled back, because step %s is done and has no --undo; hint: to roll "
-		  "back, give it one, or undo it by hand and use %s; then %s",
-		  r->run->key, r->path, forget(r), hint_for_call(r->call, RUNBOOK_ROLL_BACK, NULL));
+		  "back, %sundo it by hand and run: %s; then %s",
+		  r->run->key, r->path,
+		  r->run->rules.steps[r->subject].outer == RUNBOOK_SCRIPT ? "give it one, or " : "",
+		  forget(r), hint_for_call(r->call, RUNBOOK_ROLL_BACK, NULL));
 }
 
 static void blocked_by_unreached(const struct refusal *r)
 {
+	uint32_t next = runbook_next_undo(&r->run->rules);
+
 	log_error("%s: not rolled back, because the script has not reached the undo command of "
-		  "step %s; hint: let the script come back to that step, or undo it by hand "
-		  "and run: %s",
-		  r->run->key, r->path, forget(r));
+		  "step %s; hint: let the script come back to that step, or undo the latest "
+		  "step, %s, by hand and run: %s",
+		  r->run->key, r->path, r->run->steps[next]->path,
+		  hint_for_verb(r->run, "forget", next));
 }
 
 static void rollback_unfinished(const struct refusal *r)

@@ -45,21 +45,24 @@ uint32_t runbook_next_undo(const struct runbook *r)
 	return last;
 }
 
+/* The latest obstacle is reported, because an operator may undo it by hand. */
 struct runbook_decision runbook_check_rollback(const struct runbook *r)
 {
 	struct runbook_decision d = runbook_act(RUNBOOK_PROCEED, RUNBOOK_SCRIPT);
 
 	for (uint32_t i = 1; i < r->count; i++) {
 		const struct step_record *record = &r->steps[i].record;
+		bool is_latest =
+			d.action != RUNBOOK_STOP || is_later(&r->steps[i], &r->steps[d.subject]);
 
-		if (needs_undo_command(r, i) && r->steps[i].arrival == 0)
+		if (is_latest && needs_undo_command(r, i) && r->steps[i].arrival == 0)
 			d = runbook_stop(RUNBOOK_BLOCKED_BY_UNREACHED, i);
 		if (r->state == RUNBOOK_UNDOING || runbook_is_covered(r, i))
 			continue;
 		if (record->state == STEP_CRASHED)
 			return runbook_stop(RUNBOOK_BLOCKED_BY_DOUBT, i);
-		if (record->state == STEP_DONE && record->definition.undo == STEP_UNDO_UNDECLARED &&
-		    !is_permanent(r, i))
+		if (is_latest && record->state == STEP_DONE &&
+		    record->definition.undo == STEP_UNDO_UNDECLARED && !is_permanent(r, i))
 			d = runbook_stop(RUNBOOK_BLOCKED_BY_UNDECLARED, i);
 	}
 	return d;

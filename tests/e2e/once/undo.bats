@@ -180,6 +180,49 @@ order()
 	run_is undone
 }
 
+@test "undo: by hand, the latest step without --undo comes first" {
+	order 'once step pack -- true; once step mail -- true; once step ship -- false'
+	call 1
+	call 123 --rollback
+	follow 0 'forget r mail'
+	call 123 --rollback
+	follow 0 'forget r pack'
+	call 123 --rollback
+	run_is undone
+}
+
+@test "undo: by hand, a skipped step comes after the later ones" {
+	order
+	sed -i 's/^once step charge/[ -e charge.ids ] || &/' runbook
+	touch release.fail
+	call 123
+	call 123
+	follow 0 'forget r reserve'
+	call 123
+	follow 0 'forget r charge'
+	call 123
+	run_is undone
+}
+
+@test "undo: by hand is the only way offered for an inner step" {
+	order "once step ship -c 'once step pack -- true; false'"
+	call 1
+	[[ $stderr != *'give it one'* ]]
+	follow 0 'forget r ship/pack'
+	call 123 --rollback
+	run_is undone
+}
+
+@test "undo: by hand or with its value, a step is undone and not just forgotten" {
+	order "once step label --value --max-out 1 --undo 'act void' -- echo long"
+	call 74
+	call 74 --rollback
+	assert_stderr_has 'undo it by hand and run: once forget r label'
+	once mark r label --note found --result long
+	call 123 --rollback
+	effects_are charge reserve void release refund
+}
+
 @test "undo: an undo has the time limit of its step, and no retries" {
 	runbook <<-'END'
 		once step a --time-limit 100ms --retries 3 --undo 'act undo' -- true
