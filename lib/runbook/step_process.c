@@ -216,7 +216,9 @@ static int enter_undo_context(void *arg)
 /* Run the undo command of a step, and report its end. Return the reply. */
 static struct step_message undo(struct step *s, struct step_message m)
 {
-	const struct command_options options = { .output_max = m.log_max, .limit_ms = m.time_ms };
+	const struct command_options options = {
+		.output_max = m.log_max, .limit_ms = (m.flags & STEP_IS_MANUAL) != 0 ? 0 : m.time_ms
+	};
 	char *name = arena_copy(&s->texts, m.name), *args[2] = { NULL, NULL };
 	struct once_command c;
 

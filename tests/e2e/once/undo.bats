@@ -334,3 +334,11 @@ order()
 	expire_leases
 	[ -z "$(paxosctl get --prefix holdfast/once)" ]
 }
+
+@test "undo: the time limit of a manual step applies only to its wait" {
+	order "once step sign --manual --time-limit 1ms --undo 'act revoke'"
+	call 124
+	once mark r sign --note signed
+	call 123 --rollback
+	effects_are charge reserve revoke release refund
+}
