@@ -16,6 +16,11 @@
 #  2. The address has a lifetime that ends before the lock expires, so the kernel removes it even if
 #     all processes are killed.
 #  3. A new holder does not add the address while another host answers ARP requests for it.
+#
+# Each of three functions is a process that starts the next. Read them in this order:
+#	compete		queues for the lock with dlock while the service is healthy
+#	hold		runs under the lock, and repeats the health check
+#	keep_address	adds the address, and extends its lifetime as the lock is renewed
 set -u
 
 : "${TTL:=2}" "${CHECK_TIMEOUT:=1}"
