@@ -1,30 +1,37 @@
 #!/bin/sh
 # Keep a service's configuration file in sync with a key in the store.
 #
-#	configure-service.sh KEY FILE COMMAND	with the store in HOLDFAST_STORE
-#	configure-service.sh web/nginx.conf /etc/nginx/nginx.conf 'nginx -t && nginx -s reload'
+#	configure-service.sh KEY FILE CHECK RELOAD	with the store in HOLDFAST_STORE
+#	configure-service.sh web/nginx.conf /etc/nginx/nginx.conf \
+#		'nginx -t -c "$PWD/nginx.conf"' 'nginx -s reload'
 #
-# FILE is updated at startup, after each change and after a restore of the store. COMMAND then makes
-# the service reload FILE; if it fails, the previous file is put back. Keep this script running, for
-# example with Restart=always in systemd, and publish with `paxosctl put KEY - <nginx.conf`.
+# At startup, after each change and after a restore of the store:
+#  1. The command CHECK runs in a copy of FILE's directory that has the new file. It must read the
+#     file from its working directory, because FILE itself may still be the old version.
+#  2. If CHECK succeeds, tpc-coord replaces FILE and keeps its owner and mode. Unlike cp, it is not
+#     redirected by links that the service's user has planted.
+#  3. The command RELOAD runs.
+#
+# Keep this script running, for example with Restart=always in systemd, and publish with
+# `paxosctl put KEY - <nginx.conf`.
 set -eu
 
-if [ $# -ne 3 ]; then
-	echo "usage: ${0##*/} KEY FILE COMMAND" >&2
+if [ $# -ne 4 ]; then
+	echo "usage: ${0##*/} KEY FILE CHECK RELOAD" >&2
 	exit 64
 fi
 
-export FILE="$2" RELOAD="$3"
+directory=$(realpath -s -- "$(dirname -- "$2")")
+name=$(basename -- "$2" | sed 's/[\\ ]/\\&/g')
+export CHECK="$3" RELOAD="$4" PLAN="service file:$directory
+	put $name value
+	validate sh -c \"\$CHECK\""
 # shellcheck disable=SC2016 # expanded by the command's shell
 exec paxosctl watch --now --exec '
+	set -e
 	[ "$PAXOSCTL_TYPE" = put ] || exit 0 # keep the file if the key is deleted
-	rm -f "$FILE.old"
-	if [ -e "$FILE" ]; then # preserve the owner and mode
-		cp -p "$FILE" "$FILE.new" && ln "$FILE" "$FILE.old" || exit
-	fi
-	cat >"$FILE.new" || exit
-	cmp -s "$FILE.new" "$FILE" && exec rm "$FILE.new"
-	mv "$FILE.new" "$FILE"
-	sh -c "$RELOAD" </dev/null && exit
-	if [ -e "$FILE.old" ]; then mv "$FILE.old" "$FILE"; else rm "$FILE"; fi
-	exit 1' "$1"
+	work=$(mktemp -d)
+	trap "rm -r \"\$work\"" EXIT
+	cat >"$work/value"
+	printf "%s\n" "$PLAN" | (cd "$work" && tpc-coord run - >/dev/null)
+	sh -c "$RELOAD" </dev/null' "$1"

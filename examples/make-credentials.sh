@@ -1,5 +1,6 @@
 #!/bin/sh
-# Create the credentials of a paxosd cluster in the current directory.
+# Create the credentials of a paxosd cluster in the current directory, which must be writable only
+# by the current user.
 #
 #	make-credentials.sh HOST...
 #	make-credentials.sh 10.0.0.1 10.0.0.2 10.0.0.3
@@ -18,6 +19,15 @@ umask 077
 if [ $# -eq 0 ]; then
 	echo "usage: ${0##*/} HOST..." >&2
 	exit 64
+fi
+
+# Existing keys are kept, so another user must not be able to supply them.
+unsafe=$(find . -maxdepth 1 \( -name . -o -name '*.key' -o -name '*.pem' -o -name '*.new' \) \
+	\( ! -user "$(id -u)" ! -user 0 -o -type d -perm /022 \) -print -quit)
+if [ -n "$unsafe" ]; then
+	echo "${0##*/}: cannot use $PWD${unsafe#.}: another user can write to it" >&2
+	echo "hint: use a private directory: mkdir -m 700 ~/cluster && cd ~/cluster" >&2
+	exit 1
 fi
 
 # create NAME KEY-FILE CERTIFICATE-FILE [OPTION...]: print the output of openssl only if it fails.

@@ -33,11 +33,16 @@ set -eu
 
 dir=${CONFIG_DIR:-/etc/holdfast}
 
-# put FILE: replace a file on $host with standard input.
+# put FILE: replace a file on $host with standard input, unless another user could redirect it.
 put() {
 	# shellcheck disable=SC2029 # the path is expanded here
-	ssh "$host" "umask 027 && mkdir -p '$dir/paxosd.conf.d' &&
-		cat >'$dir/$1.new' && mv '$dir/$1.new' '$dir/$1'"
+	ssh "$host" "umask 027 && cd '$dir' && mkdir -p paxosd.conf.d || exit
+		if find . paxosd.conf.d/ -prune \( -perm /022 -o ! -user \$(id -u) \) | grep -q .
+		then
+			echo '$host: another user can write to $dir or its paxosd.conf.d' >&2
+			exit 1
+		fi
+		rm -f './$1.new' && cat >'./$1.new' && mv -T './$1.new' './$1'"
 }
 
 # each_member FUNCTION [ARG...]: change and reload one member at a time, and stop at any problem.

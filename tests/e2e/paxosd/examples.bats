@@ -10,6 +10,7 @@ setup()
 {
 	setup_directory
 	examples=$HOLDFAST_SOURCE/examples
+	chmod go-w .
 	mkdir tmp
 	export TMPDIR=$PWD/tmp HOLDFAST_STORE=local:$PWD/store.db
 	# Stands in for a service manager: ./start NAME HOST [OPTION...]
@@ -142,17 +143,86 @@ assert_no_temporary_files()
 	assert_no_temporary_files
 }
 
-@test "examples: configure-service.sh applies each configuration and rolls back a bad one" {
+# configure FILE CHECK RELOAD: follow the key "conf", with a decision log of the test's own.
+configure()
+{
+	mkdir bin
+	printf '#!/bin/sh\nexec "%s" "$@" --log "%s"\n' "$(command -v tpc-coord)" "$PWD/decisions" \
+		>bin/tpc-coord
+	chmod +x bin/tpc-coord
+	umask 022
+	PATH=$PWD/bin:$PATH "$examples/configure-service.sh" conf "$@" >log 2>errors 3>&- &
+}
+
+@test "examples: configure-service.sh applies each configuration, except a bad one" {
+	mkdir 'my app'
 	paxosctl put conf 'workers = 4'
-	"$examples/configure-service.sh" conf conf '
-		grep -x "workers = [0-9]*" conf || { echo refused; exit 1; }' >log 3>&- &
+	configure 'my app/a b' 'grep -qx "workers = [0-9]*" "a b"' 'cat "my app/a b"'
 	wait_until 60 grep -q 'workers = 4' log
 	paxosctl put conf 'workers = many'
-	wait_until 60 grep -q refused log
-	wait_until 60 grep -q 'workers = 4' conf
+	wait_until 60 grep -q aborted errors
+	assert_file_is 'my app/a b' 'workers = 4'
+	paxosctl del conf
 	paxosctl put conf 'workers = 8'
 	wait_until 60 grep -q 'workers = 8' log
-	assert_file_is log $'workers = 4\nrefused\nworkers = 8'
+	assert_file_is log $'workers = 4\nworkers = 8'
+	wait_until 60 assert_no_temporary_files
+}
+
+@test "examples: configure-service.sh follows no link of the service's user" {
+	needs_root
+	install -m 600 <(echo secret) secret
+	mkdir app
+	install -m 640 /dev/null app/conf
+	ln -s ../secret app/conf.new
+	chown -hR 12345 app
+	paxosctl put conf first
+	configure app/conf true 'cat app/conf'
+	wait_until 60 sh -c 'grep -q first log secret'
+	[ "$(stat -c %u:%a secret app/conf)" = $'0:600\n12345:640' ]
+	mv app/conf.new app/conf
+	paxosctl put conf second
+	wait_until 60 grep -q second log
+	assert_file_is secret secret
+}
+
+@test "examples: make-credentials.sh uses no key that another user could have planted" {
+	needs_root
+	needs_program openssl
+	install -d -m 1777 sticky
+	install -d -m 770 group
+	install -d -m 700 -o 12345 owned
+	install -d -m 700 planted
+	install -o 12345 <(echo known) planted/paxosd.key
+	for directory in planted sticky group owned; do
+		run -1 env -C "$directory" "$examples/make-credentials.sh" db1
+		assert_output_has 'another user'
+		[ ! -e "$directory/ca.key" ]
+	done
+}
+
+@test "examples: secure-cluster.sh writes through no planted link" {
+	needs_root
+	mkdir -m 755 bin etc
+	printf '#!/bin/sh\nexec sh -c "$2"\n' >bin/ssh
+	printf '#!/bin/sh\n' | tee bin/systemctl >bin/paxosctl
+	chmod +x bin/*
+	echo secret >secret
+	echo CA >ca.pem
+	ln -s ../secret etc/ca.pem.new
+	trust=(env "PATH=$PWD/bin:$PATH" HOSTS=db1 CONFIG_DIR=etc
+		"$examples/secure-cluster.sh" trust ca.pem)
+	"${trust[@]}"
+	assert_file_is secret secret
+	assert_file_is etc/ca.pem CA
+	for directory in etc etc/paxosd.conf.d; do
+		chown 12345 "$directory"
+		run -1 "${trust[@]}"
+		assert_output_has 'another user'
+		chown 0 "$directory"
+	done
+	chmod g+w etc
+	run -1 "${trust[@]}"
 }
 
 @test "examples: agree.sh gives all hosts the same answer" {

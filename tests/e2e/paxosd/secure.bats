@@ -37,7 +37,7 @@ launch_hosts()
 	END
 	chmod +x bin/*
 	for name in a b c; do
-		mkdir "$net.$((++host))"
+		mkdir -m 755 "$net.$((++host))"
 		cd "$net.$host" || return 1
 		cp ../old.key .
 		printf '%s\n' "name = $name" "cluster = $(list_of a b c)" 'key-file = old.key' \
