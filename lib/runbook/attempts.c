@@ -245,9 +245,10 @@ static bool run_command(struct attempts *a)
 
 static void report_runbook(const struct attempts *a)
 {
-	run_observer_notify(
-		&a->call->observer,
-		(struct run_progress){ .kind = RUN_FINISHED, .decision = a->script.verdict });
+	if (a->script.is_loaded)
+		run_observer_notify(&a->call->observer,
+				    (struct run_progress){ .kind = RUN_FINISHED,
+							   .decision = a->script.verdict });
 }
 
 /* --- Storing the result. */

@@ -425,15 +425,26 @@ static void end_event(struct step_connection *c, enum step_state state)
 	(void)snprintf(e->remark, ERROR_BYTES, "%.*s", (int)last.len, last.data);
 }
 
+/* A missing program is a failure, as in a shell, but it says nothing about an earlier crash. */
+static enum step_outcome outcome_of(const struct step_connection *c)
+{
+	const struct step_message *end = &c->request;
+	bool follows_crash = c->script->run->rules.steps[c->step].attempt.follows_crash;
+
+	if (has_flag(end, STEP_IS_DONE))
+		return STEP_SUCCEEDED;
+	if (has_flag(end, STEP_IS_UNKNOWN))
+		return STEP_CUT_SHORT;
+	if (has_flag(end, STEP_HAS_FAILED) || (end->type == STEP_END && !follows_crash))
+		return STEP_REPORTED_FAILURE;
+	return STEP_NOT_STARTED;
+}
+
 static struct runbook_decision end_attempt(struct step_connection *c)
 {
 	struct once_run *run = c->script->run;
 	struct step_message *end = &c->request;
-	enum step_outcome outcome = has_flag(end, STEP_IS_DONE)      ? STEP_SUCCEEDED
-				    : has_flag(end, STEP_IS_UNKNOWN) ? STEP_CUT_SHORT
-				    : has_flag(end, STEP_HAS_FAILED) ? STEP_REPORTED_FAILURE
-								     : STEP_NOT_STARTED;
-	struct runbook_decision d = runbook_end(&run->rules, c->step, outcome, end->code);
+	struct runbook_decision d = runbook_end(&run->rules, c->step, outcome_of(c), end->code);
 
 	if (!keeps_log(c))
 		end->log.len = 0;

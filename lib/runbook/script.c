@@ -42,7 +42,8 @@ bool script_begin(struct script *s, enum runbook_request request)
 	struct runbook_decision d;
 
 	s->failure = run_store_report(run, run_store_load(run));
-	if (s->failure != EXIT_YES)
+	s->is_loaded = s->failure == EXIT_YES;
+	if (!s->is_loaded)
 		return false;
 	if (run->steps[RUNBOOK_SCRIPT]->revision == 0)
 		run->header = (struct run_header){ .print = run->record.print,

@@ -27,6 +27,7 @@ struct script {
 	struct script_config config;
 	struct once_run *run;
 	struct step_server server;
+	bool is_loaded; /* the recorded steps could be read */
 	bool has_steps; /* one has connected */
 	struct runbook_decision verdict; /* of script_finish */
 	/* The rest is shared only with connection.c and phases.c. */

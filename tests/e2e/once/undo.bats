@@ -342,3 +342,9 @@ order()
 	call 123 --rollback
 	effects_are charge reserve revoke release refund
 }
+
+@test "undo: a missing program starts a rollback" {
+	runbook <<<"once step a --undo 'act undo' -- act a; once step check -- ./missing"
+	run -127 once r -- ./runbook
+	effects_are a undo
+}
