@@ -103,7 +103,7 @@ static int check_work_file(const struct txn_plan_participant *part, struct err *
 
 	if (part->work_file == NULL || type == &participant_exec || type == &participant_rpc)
 		return 0;
-	if (part->work.len == 0)
+	if (part->work.len == txn_plan_inline_work(part).len)
 		problem = "the file is empty";
 	else if (span_find(part->work, '\0') < part->work.len)
 		problem = "the file contains a NUL byte";

@@ -139,7 +139,7 @@ static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parame
 		hash_field(x, span_str(part->name));
 		hash_field(x, span_str(is_shared ? part->address : normalized));
 		hash_field(x, part->work);
-		hash_number(x, part->work_file != NULL);
+		hash_number(x, part->work_file == NULL ? 0 : 1 + part->work_line_count);
 		if (relative == NULL && strcmp(normalized, part->address) != 0)
 			relative = part->name;
 		mem_free(normalized);

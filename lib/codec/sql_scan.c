@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/num.h"
+#include "base/utf8.h"
 
 #include "base/banned.h"
 
@@ -45,19 +46,30 @@ static int fail_at(struct sql_scan *scan, const char *place, const char *what, s
 	return err_set(err, -EBADMSG, "%s", what);
 }
 
-/* Return the offset of the next directive, or the size of the work. \N is MariaDB's NULL. */
+static bool is_in_file(const struct sql_scan *scan)
+{
+	return scan->is_verbatim && scan->at >= scan->inline_size;
+}
+
+/* Return where the current part ends. No statement continues from inline work into the file. */
+static size_t part_end(const struct sql_scan *scan)
+{
+	return scan->at < scan->inline_size ? scan->inline_size : scan->work.len;
+}
+
+/* Return the offset of the next directive, or the end of the part. \N is MariaDB's NULL. */
 static size_t find_directive(const struct sql_scan *scan)
 {
-	struct span rest = span_from(scan->work, scan->at);
+	struct span rest = span_of(scan->work.data + scan->at, part_end(scan) - scan->at);
 	struct sql_token token;
 
-	if (scan->is_verbatim || span_find(rest, '\\') == rest.len)
-		return scan->work.len;
+	if (is_in_file(scan) || span_find(rest, '\\') == rest.len)
+		return part_end(scan);
 	while (sql_text_next_token(&rest, scan->kind, &token))
 		if (is_symbol(&token, '\\') && rest.len > 0 &&
 		    isalpha((unsigned char)rest.data[0]) && rest.data[0] != 'N')
 			return (size_t)(token.text.data - scan->work.data);
-	return scan->work.len;
+	return part_end(scan);
 }
 
 static bool is_first_on_line(struct span work, size_t at)
@@ -142,6 +154,7 @@ static int read_statement(struct sql_scan *scan, struct span text, struct sql_st
 	*statement = (struct sql_statement){ .text = span_of(text.data, (size_t)(end_of(last.text) -
 										 text.data)),
 					     .text_line = scan->newline_count + 1,
+					     .is_verbatim = is_in_file(scan),
 					     .rows_max = UINT64_MAX };
 	statement->line = sql_statement_line_at(statement, (size_t)(first.text.data - text.data));
 	advance(scan, end_of(text));
@@ -169,10 +182,11 @@ static bool skip_restrict(struct sql_scan *scan)
 static int next_statement(struct sql_scan *scan, struct sql_statement *statement_out,
 			  struct err *err)
 {
+	size_t limit = part_end(scan);
 	struct span section, text;
 	int r;
 
-	while (scan->is_verbatim && scan->kind == SQL_TEXT_POSTGRES && skip_restrict(scan))
+	while (is_in_file(scan) && scan->kind == SQL_TEXT_POSTGRES && skip_restrict(scan))
 		continue;
 	if (scan->at == scan->work.len)
 		return 0;
@@ -180,9 +194,9 @@ static int next_statement(struct sql_scan *scan, struct sql_statement *statement
 		scan->end = find_directive(scan);
 	section = span_of(scan->work.data + scan->at, scan->end - scan->at);
 	if (!sql_text_next_statement(&section, scan->kind, &text))
-		return scan->end == scan->work.len ? 0 : read_directive(scan, NULL, err);
+		return scan->end == limit ? 0 : read_directive(scan, NULL, err);
 	r = read_statement(scan, text, statement_out, err);
-	if (r < 0 || scan->end == scan->work.len || has_statement(section, scan->kind))
+	if (r < 0 || scan->end == limit || has_statement(section, scan->kind))
 		return r;
 	return read_directive(scan, statement_out, err);
 }
@@ -223,8 +237,17 @@ int sql_scan_next(struct sql_scan *scan, struct sql_statement *statement_out, st
 {
 	int r;
 
-	if (scan->is_verbatim && scan->at == 0)
-		find_wrapper(scan);
+	if (scan->at < scan->inline_size) {
+		r = next_statement(scan, statement_out, err);
+		if (r != 0)
+			return r;
+		advance(scan, scan->work.data + scan->inline_size);
+	}
+	if (scan->at == scan->inline_size) {
+		scan->at = scan->work.len - utf8_skip_bom(span_from(scan->work, scan->at)).len;
+		if (scan->is_verbatim)
+			find_wrapper(scan);
+	}
 	do
 		r = next_statement(scan, statement_out, err);
 	while (r > 0 && (statement_out->text.data == scan->begin ||
@@ -247,7 +270,7 @@ bool sql_scan_next_reference(const struct sql_scan *scan, const struct sql_state
 	const char *colon = NULL; /* the previous token, if it can start a reference */
 	struct sql_token token;
 
-	if (scan->is_verbatim || scan->is_parameter == NULL)
+	if (statement->is_verbatim || scan->is_parameter == NULL)
 		return false;
 	while (sql_text_next_token(&rest, scan->kind, &token)) {
 		if (colon != NULL && token.text.data == colon + 1 && token.type == SQL_TOKEN_WORD &&

@@ -8,7 +8,7 @@
  *		for (ref = zeroed; sql_scan_next_reference(&scan, &statement, &ref);)
  *			...
  *
- * Lines are counted from 1, at the start of the work.
+ * Lines are counted from 1, at the start of the work. A leading byte order mark is skipped.
  */
 #ifndef CODEC_SQL_SCAN_H
 #define CODEC_SQL_SCAN_H
@@ -26,6 +26,7 @@ struct sql_scan {
 	enum sql_text_kind kind;
 	/* A file: no directives or references; skip \restrict and an enclosing BEGIN and COMMIT. */
 	bool is_verbatim;
+	size_t inline_size; /* with is_verbatim: the bytes of inline work that precede the file */
 	/* Return whether a parameter has this name. NULL if there are no parameters. */
 	bool (*is_parameter)(const void *arg, struct span name);
 	const void *arg;
@@ -41,6 +42,7 @@ struct sql_statement {
 	struct span text;
 	uint64_t line; /* the line of its first token */
 	uint64_t text_line; /* the line on which `text` starts */
+	bool is_verbatim; /* it comes from a file */
 	bool has_expectation; /* a directive follows the statement */
 	uint64_t rows_min, rows_max; /* inclusive; 0 and UINT64_MAX where there is no bound */
 };

@@ -51,6 +51,7 @@ struct participant_call {
 	 */
 	struct span work;
 	bool is_verbatim; /* the work comes from a file, so it has no parameters or directives */
+	size_t inline_size; /* with is_verbatim: the bytes of inline work that precede the file */
 	struct txn_parameters parameters;
 	struct file_sources *sources; /* shared by the branches of the transaction */
 	uint64_t lock_timeout_ms; /* limit on each wait for a lock; 0: only the deadline */

@@ -121,6 +121,7 @@ void branch_add_work(struct branch *b, const struct branch_work *work, struct tx
 	assert(r == 0);
 	arena_release(&old);
 	b->is_verbatim = work->is_verbatim;
+	b->inline_size = 0;
 	buf_add(&b->work, work->text);
 }
 
@@ -209,6 +210,7 @@ void branch_call(struct branch *b, enum txn_verb verb, uint64_t deadline_ms)
 						     .name = b->name,
 						     .work = work,
 						     .is_verbatim = b->is_verbatim,
+						     .inline_size = b->inline_size,
 						     .parameters = b->parameters,
 						     .sources = b->config.sources,
 						     .lock_timeout_ms = b->config.lock_timeout_ms,
@@ -252,6 +254,7 @@ void branch_check(struct branch *b, uint64_t deadline_ms)
 	buf_reset(&b->work);
 	buf_add_str(&b->work, type->deferred_checks);
 	b->work_sent = 0;
+	b->inline_size = 0;
 	branch_call(b, TXN_WORK, deadline_ms);
 }
 

@@ -53,6 +53,7 @@ struct branch {
 	/* The owner may also modify these fields. */
 	struct buf work; /* may be appended to while the branch is not busy */
 	bool is_verbatim; /* see struct participant_call */
+	size_t inline_size; /* see struct participant_call */
 	struct txn_parameters parameters; /* borrowed until the next call has been answered */
 	bool joins_previous; /* see txn_join */
 	bool is_new; /* the participant is not in the log yet */

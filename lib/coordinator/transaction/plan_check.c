@@ -44,15 +44,14 @@ static int check_references(const struct txn_plan *plan, uint32_t index,
 			    struct txn_parameters parameters, bool *is_used, struct err *err)
 {
 	const struct txn_plan_participant *part = &plan->parts[index];
-	struct sql_scan scan = { .work = part->work, .is_parameter = is_name };
+	struct sql_scan scan = { .work = txn_plan_inline_work(part), .is_parameter = is_name };
 	bool is_sql = txn_plan_work_is_sql(part->address, &scan.kind);
 	struct sql_statement s;
 	const char *rest;
 	int r = -1,
 	    result = 0; /* a program may use any parameter; malformed SQL is reported later */
 
-	if (is_sql ? part->work_file != NULL
-		   : participant_type_find(part->address, &rest) == &participant_file)
+	if (participant_type_find(part->address, &rest) == &participant_file)
 		return 0;
 	while (is_sql && (r = sql_scan_next(&scan, &s, NULL)) > 0) {
 		for (struct sql_reference ref = { 0 }; sql_scan_next_reference(&scan, &s, &ref);) {

@@ -408,6 +408,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 		buf_add(&t->branches[i].work, plan->parts[i].work);
 		t->branches[i].joins_previous = plan->parts[i].joins_previous;
 		t->branches[i].is_verbatim = plan->parts[i].work_file != NULL;
+		if (t->branches[i].is_verbatim)
+			t->branches[i].inline_size = txn_plan_inline_work(&plan->parts[i]).len;
 		t->branches[i].parameters = options->parameters;
 	}
 	probe_more(t);

@@ -189,9 +189,6 @@ static int add_work(struct plan_parser *r, struct span line, bool had_carriage_r
 	if (is_empty && r->end == r->work)
 		return 0;
 	part = &r->plan->parts[r->plan->count - 1];
-	if (part->work_file != NULL)
-		return syntax_error(r,
-				    "indented work, but the participant's work comes from a file");
 	if (r->indent == 0)
 		r->indent = indent;
 	line = span_from(line, indent < r->indent ? indent : r->indent);
@@ -259,8 +256,25 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 
 void txn_plan_set_work(struct txn_plan_participant *part, struct span contents, struct arena *arena)
 {
+	size_t size = part->work.len + contents.len;
+	char *work = arena_zalloc(arena, size + 1, 1);
+
 	assert(part->work_file != NULL);
-	part->work = span_of(arena_copy(arena, contents), contents.len);
+	memcpy(work, part->work.data, part->work.len);
+	if (contents.len > 0)
+		memcpy(work + part->work.len, contents.data, contents.len);
+	part->work = span_of(work, size);
+}
+
+struct span txn_plan_inline_work(const struct txn_plan_participant *part)
+{
+	size_t size = 0;
+
+	if (part->work_file == NULL)
+		return part->work;
+	for (size_t lines = 0; lines < part->work_line_count && size < part->work.len; size++)
+		lines += part->work.data[size] == '\n';
+	return span_of(part->work.data, size);
 }
 
 /* --- Lists. */
@@ -386,8 +400,9 @@ struct txn_plan_location txn_plan_locate(const struct txn_plan *p, uint32_t inde
 	const struct txn_plan_participant *part = &p->parts[index];
 
 	assert(index < p->count);
-	if (work_line > 0 && part->work_file != NULL)
-		return (struct txn_plan_location){ part->work_file, work_line };
+	if (work_line > part->work_line_count && part->work_file != NULL)
+		return (struct txn_plan_location){ part->work_file,
+						   work_line - part->work_line_count };
 	if (work_line > 0 && work_line <= part->work_line_count)
 		return (struct txn_plan_location){ p->path,
 						   part->work_lines[work_line - 1].number };

@@ -42,7 +42,7 @@ struct txn_plan_participant {
 	const char *name, *address; /* the name satisfies branch_gid_is_valid */
 	struct span work; /* may be empty; inline work consists of newline-terminated lines */
 	uint64_t line; /* line number of the entry, starting at 1 */
-	/* The file whose exact contents are the work; NULL if it is inline. */
+	/* The file whose exact contents follow the inline work, or NULL. */
 	const char *work_file;
 	const char *list_file; /* the LIST of an entry that has not been expanded yet, or NULL */
 	bool joins_previous; /* it comes from the same list as the participant before it */
@@ -66,11 +66,14 @@ int txn_plan_read(struct txn_plan *p, struct span text, struct arena *arena, str
 	__attribute__((warn_unused_result));
 
 /*
- * Set the work of an entry to the contents of its work_file, which are copied to the arena. Do this
+ * Append the contents of an entry's work_file to its work, which is copied to the arena. Do this
  * before txn_plan_expand.
  */
 void txn_plan_set_work(struct txn_plan_participant *part, struct span contents,
 		       struct arena *arena);
+
+/* Return the part of the work that was written in the plan itself. */
+struct span txn_plan_inline_work(const struct txn_plan_participant *part);
 
 /*
  * Replace the entry parts[index] with one participant for each line of `list`, the contents of its

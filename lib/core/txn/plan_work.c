@@ -86,18 +86,19 @@ static const char *find_problem(const struct sql_token *token, const struct txn_
 
 int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err)
 {
+	struct span work = txn_plan_inline_work(part);
 	struct sql_long_quote quote = { 0 };
-	struct statement_cursor cursor = { .scan = { .work = part->work }, .end = part->work.data };
+	struct statement_cursor cursor = { .scan = { .work = work }, .end = work.data };
 
-	if (part->work_file != NULL || !txn_plan_work_is_sql(part->address, &cursor.scan.kind))
+	if (!txn_plan_work_is_sql(part->address, &cursor.scan.kind))
 		return 0;
-	while (sql_scan_next_long_quote(part->work, cursor.scan.kind, &quote)) {
+	while (sql_scan_next_long_quote(work, cursor.scan.kind, &quote)) {
 		const struct txn_plan_line *line = &part->work_lines[quote.line - 1];
 		const char *problem =
 			find_problem(&quote.token, line, quote.last_line - quote.line, &cursor);
 
 		if (problem != NULL && cursor.scan.kind == SQL_TEXT_POSTGRES &&
-		    sql_text_has_ambiguous_string(part->work))
+		    sql_text_has_ambiguous_string(work))
 			return err_set(err, -EBADMSG, "line %" PRIu32 ": %s; hint: %s",
 				       line->number, problem, SQL_TEXT_ESCAPE_RULE);
 		if (problem != NULL)

@@ -66,6 +66,32 @@ apply()
 	[ "$(my 'select a from note')" = "it's" ]
 }
 
+@test "tpc-coord: inline work precedes the file, and each keeps its syntax and line numbers" {
+	local db address ending
+
+	for db in pg my lite; do
+		address=${db}_address
+		for ending in '-- no semicolon' '; -- done' '\expect 1'; do
+			"$db" 'delete from note'
+			printf '%s\n' ':a text' "db ${!address} < work.sql" \
+				' insert into note values (:a)' " $ending" >plan
+			printf '\xef\xbb\xbfBEGIN; update note set a = upper(a); COMMIT' >work.sql
+			tpc-coord run --log log -v a=x --dry-run plan
+			tpc-coord run --log log -v a=x plan
+			printf 'begin;\nselect :a;\ncommit' >work.sql
+			run_tool tpc-coord run --log log -v a=y plan
+			assert_stderr_has 'work.sql:2'
+			[ "$("$db" 'select a from note')" = X ]
+		done
+		sed -i 's/expect 1/expect 2/' plan
+		run_tool tpc-coord run --log log -v a=y plan
+		assert_stderr_has 'plan:3'
+		: >work.sql
+		run_tool tpc-coord run --log log -v a=y plan
+		assert_status 65
+	done
+}
+
 @test "tpc-coord: any other transaction control in a file is refused" {
 	local db file add="insert into note values ('a')"
 

@@ -31,9 +31,9 @@ static void check_statement(const struct sql_scan *scan, const struct sql_statem
 	fuzz_require(s->text_line == line_of(scan->work, s->text.data));
 	fuzz_require(s->line >= s->text_line);
 	fuzz_require(s->rows_min <= s->rows_max);
-	fuzz_require(!scan->is_verbatim || !s->has_expectation);
+	fuzz_require(!s->is_verbatim || !s->has_expectation);
 	while (sql_scan_next_reference(scan, s, &reference)) {
-		fuzz_require(!scan->is_verbatim);
+		fuzz_require(!s->is_verbatim);
 		fuzz_require(reference.start >= end);
 		fuzz_require(s->text.data[reference.start] == ':');
 		end = reference.end;
@@ -54,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	scan.kind = (enum sql_text_kind)(data[0] % 4);
 	scan.is_verbatim = (data[0] & 4) != 0;
 	scan.work = span_of(data + 1, size - 1);
+	scan.inline_size = scan.is_verbatim ? scan.work.len * (size_t)(data[0] >> 5) / 7 : 0;
 	end = scan.work.data;
 	while ((r = sql_scan_next(&scan, &statement, NULL)) > 0) {
 		fuzz_require(statement.text.data >= end);

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "base/utf8.h"
 
 #include "base/banned.h"
 
@@ -234,6 +233,8 @@ static void join_ambiguous(struct database_work *w, const struct sql_scan *scan)
 	for (size_t i = w->statement_count; i-- > 0;) {
 		if (w->statements[i].has_expectation || w->commands[w->first + i].value_count > 0)
 			break;
+		if (w->statements[i].is_verbatim != scan->is_verbatim)
+			break; /* inline work cannot be joined with the file that follows it */
 		if (has_escaped_quote(w->statements[i].text))
 			from = i;
 	}
@@ -293,9 +294,10 @@ static void add_characteristics(struct database_work *w, struct sql_scan *scan)
 
 int database_work_build(struct database_work *w, struct sql_call *call, struct err *err)
 {
-	struct sql_scan scan = { .work = utf8_skip_bom(w->call->work),
+	struct sql_scan scan = { .work = w->call->work,
 				 .kind = w->dialect->kind,
 				 .is_verbatim = w->call->is_verbatim,
+				 .inline_size = w->call->inline_size,
 				 .is_parameter =
 					 w->call->parameters.count > 0 ? is_parameter : NULL,
 				 .arg = &w->call->parameters };

@@ -14,7 +14,6 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/utf8.h"
 #include "codec/sql_scan.h"
 #include "coordinator/participant/report_queue.h"
 
@@ -123,7 +122,7 @@ static int database_error(struct sqlite_work *w)
 
 static int unknown_parameter(struct sqlite_work *w, struct span name)
 {
-	w->failure.hint = w->call->is_verbatim
+	w->failure.hint = w->statement.is_verbatim
 				  ? "work from a file cannot use parameters"
 				  : "write :NAME, and give its value with -v NAME=VALUE";
 	return err_set(&w->why, -EINVAL, "unknown parameter %.*s", (int)name.len, name.data);
@@ -193,7 +192,7 @@ static int bind_parameter(struct sqlite_work *w, int index)
 	const char *name = sqlite3_bind_parameter_name(w->prepared, index);
 	const struct txn_parameter *parameter = NULL;
 
-	if (name != NULL && name[0] == ':' && !w->call->is_verbatim)
+	if (name != NULL && name[0] == ':' && !w->statement.is_verbatim)
 		parameter = txn_parameters_find(w->call->parameters, span_str(name + 1));
 	if (parameter == NULL)
 		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
@@ -358,9 +357,10 @@ struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant
 
 	*w = (struct sqlite_work){ .db = db,
 				   .call = call,
-				   .scan = { .work = utf8_skip_bom(call->work),
+				   .scan = { .work = call->work,
 					     .kind = SQL_TEXT_SQLITE,
-					     .is_verbatim = call->is_verbatim },
+					     .is_verbatim = call->is_verbatim,
+					     .inline_size = call->inline_size },
 				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
 				   .dropped = BUF_INIT(TXN_PLAN_BYTES),
 				   .failure.kind = PARTICIPANT_FAILURE };

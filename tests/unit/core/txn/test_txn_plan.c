@@ -49,8 +49,9 @@ static void test_plan__errors_report_the_line_number(void **state)
 		{ "a < f\n", "line 1: a participant needs an address, such as exec:/path/to/hook" },
 		{ "a@l exec:x\n",
 		  "line 1: the address needs {} in place of each line of the list" },
-		{ "a exec:x < f\n\n\tx\n",
-		  "line 3: indented work, but the participant's work comes from a file" },
+		{ "a pg: < f\n\n\t/* x\n",
+		  "line 3: the comment is not closed; hint: pass the value with -v NAME=VALUE "
+		  "and write :NAME, or read the work from a file with < FILE" },
 		{ "a/b exec:x\n",
 		  "line 1: invalid participant name: expected up to 64 letters, digits or .-_:" },
 	};
