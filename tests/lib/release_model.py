@@ -13,7 +13,7 @@ The operator only restarts dead hosts and runs the commands in hints. The model 
 - after status 0, every host serves the new files, and nothing is left prepared.
 
 The seed fixes the faults, but not the order of concurrent processes. The working directory must
-be empty, and the PostgreSQL services shard1 and shard2 must have the table `effect (name text)`.
+be empty, and the PostgreSQL services shard1 and shard2 must have no tables.
 """
 
 import collections
@@ -274,8 +274,10 @@ class Model:
         (directory / "sql").mkdir(parents=True)
         (directory / "app.conf").write_text(f"version {version}\n")
         self.migrations.append(str(version))
+        (directory / "sql/0_table.up.sql").write_text("CREATE TABLE effect (name text);\n")
         for name in self.migrations:
-            (directory / f"sql/{name}.sql").write_text(f"INSERT INTO effect VALUES ('{name}');\n")
+            (directory / f"sql/{name}_effect.up.sql").write_text(
+                f"INSERT INTO effect VALUES ('{name}');\n")
 
     def release(self, ticket, version):
         if str(version) not in self.migrations:

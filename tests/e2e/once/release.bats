@@ -19,7 +19,6 @@ setup()
 		postgres_sql "CREATE DATABASE $shard OWNER app"
 		printf '%s\n' "[$shard]" "host=$POSTGRES_DIR" user=app "dbname=$shard" \
 			"port=$(cat "$POSTGRES_DIR/primary.port")" >>services
-		postgres_psql "service=$shard" -c 'CREATE TABLE effect (name text)'
 	done
 	mkdir bin
 	ln -s "$HOLDFAST_BIN"/* "$HOLDFAST_SOURCE/examples/migrate-shards.sh" bin

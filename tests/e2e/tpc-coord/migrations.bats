@@ -1,12 +1,13 @@
 #!/usr/bin/env bats
-# examples/migrate-shards.sh, with the directory layouts of common migration tools.
+# examples/migrate-shards.sh, with the schemas a and b as shards.
 # shellcheck disable=SC2154 # set by run and by databases.bash
-# shellcheck disable=SC2016 # SQL contains literal dollar signs
 # bats file_tags=slow
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load ../../lib/coordinator
 load ../../lib/databases
+load ../../lib/database_plan
 
 setup_file()
 {
@@ -21,200 +22,148 @@ teardown_file()
 setup()
 {
 	setup_directory
-	pg "drop schema public cascade; create schema public; create table t as select ''::text s"
-	echo postgres >list
+	pg 'drop schema if exists a, b cascade; create schema a; create schema b'
+	printf '# Tenants\na\n\nb' >list
+	mkdir m
+	write 0_t.up.sql "select ''::text s into t"
+	script=("$HOLDFAST_SOURCE/examples/migrate-shards.sh" m list
+		"${pg_address#pg:} options=-csearch_path={}"
+		--log log --timeout 10m --lock-timeout 5m)
 }
 
 # write NAME LINE...: write a migration. @X stands for a statement that appends X to t.s.
 write()
 {
-	mkdir -p "$(dirname "m/$1")"
 	printf '%s\n' "${@:2}" | sed "s/@\([a-z]\)/update t set s = s || '\1';/" >"m/$1"
 }
 
-migrate()
+# holds TEXT: both shards have this text in t.s, and no branch is prepared.
+holds()
 {
-	run_tool "$HOLDFAST_SOURCE/examples/migrate-shards.sh" m list \
-		"${pg_address#pg:} dbname={}" --log log --timeout 10m --lock-timeout 5m
+	[ "$(pg "select x.s || '|' || y.s from a.t x, b.t y")" = "$1|$1" ]
+	[ -z "$(pg 'table pg_prepared_xacts')" ]
 }
 
-# gives TEXT: the first run and a repetition both leave this text in t.s.
 gives()
 {
-	for _ in 1 2; do
-		migrate
-		assert_status 0
-		[ "$(pg 'select s from t')" = "$1" ] || fail "got $(pg 'select s from t')"
-	done
+	run_tool "${script[@]}"
+	assert_status 0
+	holds "$1"
 }
 
-# refused STATUS NAME LINE...: this file is named in an error, and nothing is applied.
-refused()
+# fails STATUS MESSAGE [OPTION]...
+fails()
 {
-	write 1_a.sql @a
-	write "${@:2}"
-	migrate
+	run_tool "${script[@]}" "${@:3}"
 	assert_status "$1"
 	assert_stderr_has "$2"
-	[ -z "$(pg 'select s from t')" ]
-	rm -r m
 }
 
-@test "examples: migrate-shards.sh Flyway versions run in numeric order, without undo files" {
-	write V1__z.sql $'\xef\xbb\xbf@a'
-	write V1_2__y.sql @b
-	write V1.10__x.sql @c
-	write V02__w.sql @d
-	write V10__v.sql @e
-	write U10__v.sql @x
-	gives abcde
+@test "examples: migrate-shards.sh applies each up file once, in numeric order" {
+	write 2_a.up.sql 'BEGIN;' '-- reverse lookup index' @a 'END;'
+	write '08_b {}.up.sql' @b
+	write 10_c.up.sql @c
+	write 10_c.down.sql @x
+	write embed.go @x
+	write 11_comment.up.sql '-- nothing'
+	: >m/20260101000000_empty.up.sql
+	gives abc
+	mv m/2_a.up.sql m/002_renamed.up.sql
+	gives abc
+	[ "$(pg 'select count(*) from b.holdfast_migration')" = 6 ]
+	rm m/[12]* # an older release
+	gives abc
 }
 
-@test "migrate-shards.sh: the down files of golang-migrate do not run" {
-	write 001.up.sql 'BEGIN; @a COMMIT;'
-	write 001.down.sql 'delete from t;'
-	write 002_empty.up.sql
-	gives a
+@test "migrate-shards.sh: a setting applies to its own file, and to no other" {
+	write 1_a.up.sql @a "set search_path = ''; set local search_path = public"
+	write 2_b.up.sql @b
+	write 3_c.up.sql @c 'set statement_timeout = 100; select pg_sleep(20)'
+	run_tool "${script[@]}"
+	assert_stderr_has 'statement timeout'
+	holds ab
 }
 
-@test "migrate-shards.sh: the down sections of goose and dbmate do not run" {
-	write 00001_a.sql '-- +goose Up' '-- +goose StatementBegin' @a '-- +goose StatementEnd' \
-		'-- +goose Down' @x
-	write 20260101000000_b.sql $'-- migrate:up\r' $'@b\r' $'-- migrate:down\r' @x
-	gives ab
-}
+@test "migrate-shards.sh: a failed file changes no shard, and earlier files stay" {
+	local sql
 
-@test "migrate-shards.sh: Prisma's BEGIN and COMMIT are dropped, but not from strings" {
-	write migration_lock.toml 'provider = "postgresql"'
-	write 0_init/migration.sql "/* it's /* ; */ */ @a -- it's" 'BEGIN;' @b 'COMMIT;' @c
-	write 20260101000000_x/migration.sql \
-		"update t set s = s || E'''\\';begin;' || ';commit;\\' ||" '$x$;' 'COMMIT;$x$'
-	gives $'abc\'\';begin;;commit;\\;\nCOMMIT;'
-}
-
-@test "migrate-shards.sh: a file that is not understood stops all migrations" {
-	for name in R__view.sql afterMigrate.sql 2_code.go 01_twin.sql 2_x_down.sql old/2_x.sql \
-		"2_it's.sql" V2x__y.sql V2..1__y.sql; do
-		refused 65 "$name" @x
+	write 1_a.up.sql @a
+	write 2_b.up.sql @b "select 1 / (current_schema = 'a')::int"
+	fails 1 'shard.b: m/2_b.up.sql:2'
+	for sql in 'create index concurrently on t(s)' 'create temp table u()' 'commit; select'; do
+		write 2_b.up.sql @b "$sql"
+		fails 1 'stopped at m/2_b.up.sql; earlier files stay applied'
 	done
-	for line in '-- +goose NO TRANSACTION' '-- +goose ENVSUB ON' '-- +goose Down' '-- Down' \
-		'-- migrate:up transaction:false' '-- +migrate Up' '-- $holdfast_file$' '/*' \
-		"select '\${user}';"; do
-		refused 65 V2__b.sql "$line" @x
-	done
-	refused 1 2_b.sql 'BEGIN;' @x 'ROLLBACK;'
-	mkdir m
-	migrate
-	assert_status 65
+	holds a
 }
 
-@test "migrate-shards.sh: a section whose heading suggests a rollback is refused" {
-	for heading in '-- Rollback script' '-- ==== DOWN (manual) ====' '/* Undo */' \
-		'-- Manual rollback steps' '-- Reverting' '-- Migration Down' '-- Roll-back' \
-		'select 1; -- rolling back' '-- Teardown' \
-		'-- To roll back:' $'/*\n * Revert this migration\n */' $'\t-- downgrade\r'; do
-		refused 65 2_b.sql @b "$heading" '-- Use with care.' @x
-	done
-}
+@test "migrate-shards.sh: doubtful files and options stop all migrations" {
+	local name
 
-@test "migrate-shards.sh: other comments may mention a rollback" {
-	write 1_a.sql '-- Undo the previous release.' @a '-- Downloads are counted here.' \
-		'update t set' '-- down time is not needed' "s = s || 'b';" '-- Rollback: none'
-	write 2_c.sql '-- +goose Up' @c '-- Revert the default.' @d
-	gives abcd
-}
-
-@test "migrate-shards.sh: the migrations of another tool are not applied again" {
-	pg 'create table goose_db_version ()'
-	write 1_a.sql @a
-	write 2_b.sql @b
-	migrate
-	assert_status 1
-	assert_stderr_has 'another tool has migrated'
-	pg "create table migration (name text primary key, checksum text);
-		insert into migration values ('1_a.sql')"
-	gives b
-}
-
-@test "migrate-shards.sh: a migration that was edited after it ran stops all migrations" {
-	write 1_a.sql @a
+	write 2_a.up.sql @a
 	gives a
-	write 1_a.sql $'@a\r'
-	gives a
-	write 1_a.sql @a @x
-	write 2_b.sql @b
-	migrate
-	assert_status 1
-	assert_stderr_has '1_a.sql: the file has changed'
-	[ "$(pg 'select s from t')" = a ]
-	write 1_a.sql @a
-	gives ab
+	write 9_x.up.sql @x
+	for name in 3_x.sql V3__x.up.sql 3_x.up.SQL 09_y.up.sql 1_late.up.sql; do
+		write "$name" @x
+		fails 65 "$name"
+		rm "m/$name"
+	done
+	fails 64 'cannot use --gid' --gid x
+	fails 64 'cannot use --dry-run' --dry-run
+	write 2_a.up.sql @x
+	fails 65 'has changed'
+	rm m/2*
+	fails 65 'has 2 in place of'
+	rm m/*
+	fails 66 'no migrations'
+	holds a
 }
 
-@test "migrate-shards.sh: a renamed migration does not run again, but a copy does" {
-	write 1_a.sql @a
-	write 2_a.sql @a
-	gives aa
-	rm m/2_a.sql # as in the previous release
-	gives aa
-	pg 'create sequence q' # a rollback does not undo nextval
-	write 3_renamed.sql @a "select nextval('q');"
-	migrate
-	assert_status 1
-	assert_stderr_has '2_a.sql was applied, but is missing'
-	[ "$(pg "select s || nextval('q') from t")" = aa1 ]
-	rm m/3_renamed.sql
-	write 2_a.sql @a
-	gives aa
+@test "migrate-shards.sh: a schema must exist, and have a history if it has tables" {
+	pg 'create table b.other()'
+	fails 65 'shard b has tables but no history'
+	fails 65 'shard b has tables but no history'
+	pg 'drop schema b cascade'
+	fails 69 'no schema'
+	[ -z "$(pg "select to_regclass('a.t')")" ]
 }
 
-@test "migrate-shards.sh: concurrent runs apply a migration once" {
+@test "migrate-shards.sh: concurrent first runs all succeed, and apply each file once" {
 	local pids=() pid
 
-	write 1_a.sql @a
-	gives a
-	write 2_b.sql @b
+	write 1_a.up.sql @a
+	write 2_b.up.sql @b
 	for _ in 1 2 3; do
-		(migrate && assert_status 0) 3>&- &
+		"${script[@]}" 3>&- &
 		pids+=($!)
 	done
 	for pid in "${pids[@]}"; do
 		wait "$pid"
 	done
-	[ "$(pg 'select s from t')" = ab ]
+	holds ab
 }
 
-@test "migrate-shards.sh: a new migration cannot precede an applied one" {
-	write 1_a.sql @a
-	write 10_b.sql @b
-	gives ab
-	write 9_c.sql @c
-	migrate
-	assert_status 1
-	assert_stderr_has '9_c.sql is pending, but the later 10_b.sql was applied'
-	mv m/9_c.sql m/11_c.sql
-	gives abc
-}
-
-@test "migrate-shards.sh: a new shard cannot skip a migration that was deleted" {
-	write 1_a.sql 'create table a ();'
-	write 2_b.sql 'create table b ();'
+@test "migrate-shards.sh: a repeat finishes a run that was killed before or between commits" {
+	compile_preload die_at
+	run -137 die_before 'PREPARE TRANSACTION' "${script[@]}"
+	run -137 die_before 'COMMIT PREPARED' "${script[@]}"
 	gives ''
-	pg 'create database added'
-	echo added >>list
-	rm m/1_a.sql
-	migrate
-	assert_status 1
-	assert_stderr_has '1_a.sql was applied, but is missing'
+	write 1_a.up.sql @a
+	run -137 die_before 'COMMIT PREPARED' "${script[@]}"
+	pg "commit prepared '$(pg 'select min(gid) from pg_prepared_xacts')'"
+	write 2_b.up.sql @b
+	gives ab
 }
 
-@test "migrate-shards.sh: concurrent first runs both succeed" {
-	# The run that gets here first continues only when the other is waiting for it.
-	write 1_a.sql @a 'do $$ begin while not exists (select from pg_locks where not granted)' \
-		'loop perform pg_sleep(0.05); end loop; end $$;'
-	(migrate && assert_status 0) 3>&- &
-	migrate
-	wait "$!"
-	assert_status 0
+@test "migrate-shards.sh: only the files use the search path" {
+	pg "$(cat "$BATS_TEST_DIRNAME/../../lib/search_path_trap.sql")"
+	script[3]+=,trap,pg_catalog
+	write 0_t.up.sql "select 'a' s into t"
 	gives a
+}
+
+@test "migrate-shards.sh: a history that another role has planted is not read" {
+	pg 'create role other; create view b.holdfast_migration as select 1 / 0 number;
+		alter view b.holdfast_migration owner to other'
+	fails 69 'belongs to another role'
 }
