@@ -247,6 +247,11 @@ $(B)/tests/sim/sim: $(SIM_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
 	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
 $(B)/tests/sim/%.o: ALL_CFLAGS += -Itests -Wno-missing-prototypes -Wno-conversion
+RUNBOOK_SRC := $(wildcard tests/runbook/*.c)
+$(B)/tests/runbook/model: $(RUNBOOK_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/runbook/%.o: ALL_CFLAGS += -Itests -Wno-conversion
 SCENARIO_SRC := $(wildcard tests/scenario/*.c)
 $(B)/tests/scenario/scenario: $(SCENARIO_SRC:%.c=$(B)/%.o) $(LIB)
 	$(say) LINK $@
@@ -312,6 +317,17 @@ STEPS ?= 100
 alert-model: test-programs
 	@$(WITH_PEERS) tests/system/alert-model --steps $(STEPS) --seed $(SEED)
 
+# Check the rules of runbooks; tests/runbook/main.c explains the arguments.
+.PHONY: runbook-model runbook-model-ci runbook-sample runbook-break
+runbook-model: $(B)/tests/runbook/model
+	@$< all 2 3 && $< all 3 2
+runbook-model-ci: $(B)/tests/runbook/model
+	@$< all 1 4 && $< all 2 2 && $< all 3 2 16 $(SEED) && $< sample 3000 $(SEED)
+runbook-sample: $(B)/tests/runbook/model
+	@$< sample 20000 $(SEED)
+runbook-break: $(B)/tests/runbook/model
+	@dev/sim-break $(B) runbook $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
+
 # Simulate 24 hours of faults, in longer runs.
 .PHONY: sim-day
 sim-day: $(B)/tests/sim/sim
@@ -371,7 +387,8 @@ check-quickstart: all
 USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
                   $(if $(filter release,$(MODE)),check-hardening)
 SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
-FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci
+FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci \
+                  runbook-model-ci
 RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-partial-build test-container \
                   test-units test-upgrade test-production test-production-archive test-mysql test-senders \
                   test-patroni test-kubernetes
