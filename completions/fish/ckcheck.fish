@@ -124,7 +124,7 @@ complete -c ckcheck -n '__ckcheck_types pipe -ge 0' -l tls-key -r -F -d 'private
 complete -c ckcheck -n '__ckcheck_types pipe -ge 0' -l tls-crl -r -F -d 'certificate revocation lists'
 complete -c ckcheck -n '__ckcheck_types pipe -ge 0' -l help -d 'show this help'
 complete -c ckcheck -n '__ckcheck_types pipe -ge 0' -l version -d 'show the version'
-complete -c ckcheck -n '__ckcheck_types update -ge 0 "*" --algorithm -a --exclude --protect --recovery-dir --accept --accept-from --max-changes --list-good --state --directory -C --hmac --jobs -j' -F
+complete -c ckcheck -n '__ckcheck_types update -ge 0 "*" --algorithm -a --exclude --protect --recovery-dir --accept --accept-from --max-changes --state --directory -C --hmac --jobs -j' -F
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -s a -l algorithm -x -a 'sha256 sha512 sha1 md5 blake2b crc32 crc32c xxh3 blake3 xxh64 xxh128 xxh32 sha224 sha384 sha3-224 sha3-256 sha3-384 sha3-512 crc64nvme' -d 'algorithm for a new manifest (default: sha256); otherwise as for check'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -s L -l dereference -d 'follow symbolic links in directories'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -l exclude -x -d 'skip files and directories that match PATTERN (up to 16 times)'
@@ -138,7 +138,6 @@ complete -c ckcheck -n '__ckcheck_types update -ge 0' -l max-changes -x -d 'stop
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -l force -d 'do not stop for many changes, emptied directories or emptied files'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -l dry-run -d 'print the verdicts, but write nothing'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -s q -l quiet -d 'list only failures and missing files'
-complete -c ckcheck -n '__ckcheck_types update -ge 0' -l list-good -r -F -d 'write the names of the files to back up, each terminated by NUL'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -s z -l zero -d 'end records with NUL, in the output and in a new manifest'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -l state -r -F -d 'keep the state in FILE (default: MANIFEST.state)'
 complete -c ckcheck -n '__ckcheck_types update -ge 0' -s C -l directory -x -a '(__fish_complete_directories)' -d 'resolve file names relative to DIR'

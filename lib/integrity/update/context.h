@@ -28,7 +28,6 @@ struct update_config {
 	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
 	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
 	const char *accepted_list; /* a file with the names of more such files, or NULL */
-	const char *good_list; /* the file of --list-good, or NULL */
 	const char *state; /* NULL: next to the manifest */
 	const char *recovery; /* the recovery directory; NULL: next to the manifest */
 	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
@@ -67,7 +66,6 @@ struct update {
 	struct sidecars sidecars;
 	struct path_aliases directory; /* the directory being walked */
 	struct hash_pool *pool;
-	int good_fd; /* see good_list.h; negative if there is no list */
 	uint32_t algs_new; /* bit set of the algorithms for new files */
 	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
 	bool is_second_round;

@@ -14,7 +14,6 @@
 #include "integrity/scan/walk.h"
 #include "integrity/update/classify.h"
 #include "integrity/update/former.h"
-#include "integrity/update/good_list.h"
 #include "integrity/update/guard.h"
 #include "integrity/update/postpone.h"
 #include "integrity/update/protect.h"
@@ -23,7 +22,6 @@
 #include "integrity/update/survey.h"
 #include "integrity/update/symlinks.h"
 #include "os/clock.h"
-#include "os/fd.h"
 #include "os/log.h"
 
 #include "base/banned.h"
@@ -190,7 +188,6 @@ static void update_tree(struct update *u, struct opt_operands directories)
 						   .is_forced = u->config->is_forced != 0,
 						   .follows_links =
 							   u->config->check.follows_links != 0 };
-	bool is_recorded;
 
 	u->code = are_beneath_base(u, directories) ? manifest_tree_open(&u->lines, &tree)
 						   : EXIT_DENIED;
@@ -205,16 +202,12 @@ static void update_tree(struct update *u, struct opt_operands directories)
 	u->log = change_log_new(&u->lines);
 	postpone_begin(u);
 	survey_listed_files(u);
-	is_recorded = read_files(u, directories) && record_changes(u, directories);
-	update_protect(u, is_recorded);
-	if (is_recorded)
-		good_list_write(u);
+	update_protect(u, read_files(u, directories) && record_changes(u, directories));
 	update_report_summary(u, directories.count > 0);
 }
 
 static void release_update(struct update *u)
 {
-	(void)fd_close(u->good_fd); /* the write was checked */
 	change_log_free(u->log);
 	former_release(u);
 	buf_release(&u->unlisted);
@@ -243,12 +236,9 @@ enum exit_code update_run(const struct update_config *c, struct opt_operands ope
 						       .hmac = c->check.hmac,
 						       .is_dry_run = c->is_dry_run != 0,
 						       .needs_trust = c->redundancy > 0 };
-	struct update u = { .config = c, .out = out, .good_fd = -1, .result = RUN_REFUSED };
+	struct update u = { .config = c, .out = out, .result = RUN_REFUSED };
 	struct chdir_scope visit;
 
-	u.code = good_list_open(&u, options.manifest);
-	if (u.code != EXIT_YES)
-		return u.code;
 	u.code = manifest_edit_open(&u.lines, &options);
 	sidecars_add_manifest(&u.sidecars, operands.items[0]);
 	sidecars_add_state(&u.sidecars, u.lines.state);

@@ -1,10 +1,11 @@
 # Random histories of an archive, checked against archive_model.c, nightly_model.py and
-# rotation_model.py in tests/lib. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
+# restic_model.py in tests/lib. For a longer search, set SEED (the first seed), MODEL_SEEDS (how
 # many) and MODEL_NIGHTS.
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0
 load ../../lib/common
+load restic
 
 teardown()
 {
@@ -40,13 +41,13 @@ run_model()
 	echo "# ${lines[-1]}" >&3
 }
 
-@test "ckcheck: the guide's cron lines survive unmounted disks, lost states and rotation" {
-	needs_program rsync
+# restic derives its key for half a second in every call, so the default history is short.
+@test "ckcheck: the guide's restic job keeps a good version of every file" {
+	prepare_restic nightly.sh
 	tmpfs=$(mktemp -d /dev/shm/holdfast-model-XXXXXX) || skip '/dev/shm is not writable'
-	run env -C "$tmpfs" PATH="$PATH:$HOLDFAST_SOURCE/examples" PYTHONDONTWRITEBYTECODE=1 \
-		"$HOLDFAST_SOURCE/tests/lib/rotation_model.py" \
-		"$HOLDFAST_SOURCE/docs/guide/howto/heal-copies.md" "${SEED:-1}" \
-		"${MODEL_SEEDS:-2}" "${MODEL_NIGHTS:-8}"
+	run env -C "$tmpfs" PYTHONDONTWRITEBYTECODE=1 "$HOLDFAST_SOURCE/tests/lib/restic_model.py" \
+		"$PWD/nightly.sh" "${SEED:-1}" "${MODEL_SEEDS:-1}" "${MODEL_NIGHTS:-1}"
 	[ "$status" -ne 77 ] || skip "$output"
 	[ "$status" -eq 0 ] || fail "$(tail -n 60 <<<"$output")"
+	echo "# ${lines[-1]}" >&3
 }

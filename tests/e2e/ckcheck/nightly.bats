@@ -4,6 +4,7 @@
 bats_require_minimum_version 1.5.0
 load ../../lib/common
 load ../../lib/rot
+load restic
 
 # job GUIDE HOUR: run a cron line, with /srv and /backup below the working directory.
 job()
@@ -13,166 +14,145 @@ job()
 	# shellcheck disable=SC2016 # the inner shell expands $top
 	line=$(sed -n "s/^0 $2 \* \* \* //p" "$HOLDFAST_SOURCE/docs/guide/howto/$1.md" |
 		sed -E 's/\\%/%/g; s, /(srv|backup), "$top"/\1,g')
-	top=$PWD PATH=$PATH:$HOLDFAST_SOURCE/examples sh -c "${line:?}"
+	top=$PWD sh -c "${line:?}"
 }
 
-mirror()
+make_photos()
 {
-	job heal-copies 2
-}
-
-snapshot()
-{
-	find backup -printf '%p %i %C@\n'
-}
-
-# refuses STATUS: the nightly job fails, and leaves the backup alone.
-refuses()
-{
-	local before
-
-	before=$(snapshot)
-	run "-$1" mirror
-	[ "$(snapshot)" = "$before" ]
-}
-
-make_archive()
-{
-	needs_program rsync
-	mkdir -p srv/photos/{a,b,empty} backup
-	for name in a/{1..20} 'b/a[1].jpg' b/$'new\nline'; do
+	mkdir -p srv/photos/{a,b} backup
+	for name in a/{1..20} b/1 .mounted; do
 		printf '%-100s' "$name" >"srv/photos/$name"
 	done
 	touch -d '2020-01-01 12:00:00.123456789' srv/photos/*/*
-	ln -s a/1 srv/photos/link
-	cp 'srv/photos/b/a[1].jpg' good
-	env -C srv ckcheck update -q "$@" archive.sha256 photos
-	echo first | tee {srv,backup}/archive.sha256.id
-	expect_mirrored
+	cp srv/photos/b/1 good
 }
 
-expect_mirrored()
+# old_snapshots DIRECTORY [OPTION...]: take three snapshots, of which the policy expires the second.
+old_snapshots()
 {
-	run -0 mirror
-	assert_output_is ''
-	diff -r --no-dereference {srv,backup}/photos
+	for hour in 10 11 12; do
+		(cd "$1" && restic -q backup --time "2021-01-01 $hour:00:00" "${@:2}" \
+			photos checksums)
+	done
 }
 
-@test "ckcheck nightly: every job fails if the archive's disk is not mounted" {
-	make_archive
-	mv srv away
-	mkdir -p srv/photos
+snapshots()
+{
+	ls backup/restic/snapshots
+}
+
+# Create an archive with a snapshot that is due to expire, and set $intact to a snapshot's ID.
+make_repository()
+{
+	make_photos
+	mkdir srv/checksums
+	prepare_restic srv/checksums/nightly.sh
+	env -C srv ckcheck update -q checksums/SUMS photos
+	restic init
+	old_snapshots srv --tag nightly
+	intact=$(snapshots | sed -n 1p)
+}
+
+# bad_night COUNT: the job fails with a message, takes COUNT snapshots, and expires none.
+bad_night()
+{
+	snapshots >before
+	run ! job back-up-with-restic 2
+	[ -n "$output" ]
+	[ -z "$(snapshots | comm -23 before -)" ]
+	[ "$(snapshots | comm -13 before - | wc -l)" -eq "$1" ]
+}
+
+# The job succeeds silently, and expires a snapshot.
+good_night()
+{
+	snapshots >before
+	run -0 job back-up-with-restic 2
+	assert_output_is ''
+	[ -n "$(snapshots | comm -23 before -)" ]
+}
+
+@test "ckcheck nightly: every job fails if its disk is not mounted" {
+	mkdir -p {srv,backup}/photos
 	echo stray >srv/photos/stray
-	refuses 66
 	run -66 job heal-copies 4
+	run -66 job heal-copies 5
 	run -66 job protect-archive 2
 	run -66 job protect-archive 4
+	run ! job back-up-with-restic 2
 	[ "$(ls srv)" = photos ]
-	env -C srv ckcheck update -q archive.sha256 photos
-	refuses 66
 }
 
-@test "ckcheck nightly: a backup disk that is missing, foreign or newer is refused" {
-	make_archive
-	cp -a srv old
-	echo new >srv/photos/new
-	expect_mirrored
-	mv backup away
-	mkdir backup
-	refuses 66
-	run -66 job heal-copies 5
-	echo second >backup/archive.sha256.id
-	refuses 77
-	rm -r backup srv
-	mv away backup
-	mv old srv
-	refuses 77
-}
-
-@test "ckcheck nightly: a lost manifest and a lost state have a way back" {
-	make_archive --protect 5%
-	mv srv/archive.sha256{,.locked}
-	refuses 66
+@test "ckcheck nightly: a lost manifest comes back from the recovery directory" {
+	make_photos
+	env -C srv ckcheck update -q --protect 5% archive.sha256 photos
+	rm srv/archive.sha256
 	run -66 job protect-archive 2
 	cp -p srv/archive.sha256{.recovery/manifest,}
 	job protect-archive 2
-	rm -r srv/archive.sha256{,.state,.recovery}
-	cp -p backup/archive.sha256 srv
-	mirror
-	expect_mirrored
 }
 
-@test "ckcheck nightly: the guard stops the backup, but an emptied file does not" {
-	make_archive
-	: >srv/photos/a/2
-	rm srv/photos/a/3
-	echo new >srv/photos/new
-	run -1 mirror
-	[[ -s backup/photos/a/2 && -s backup/photos/a/3 && -s backup/photos/new ]]
+@test "ckcheck nightly: restic saves no unmounted source, and writes to no unmounted disk" {
+	make_repository
+	mv srv/photos away
+	bad_night 0
+	mkdir srv/photos
+	echo stray >srv/photos/stray
+	bad_night 0
+	rm -r srv/photos backup/restic
+	mv away srv/photos
+	run ! job back-up-with-restic 2
+	[ -z "$(ls backup)" ]
+}
+
+# bats test_tags=slow,ci
+@test "ckcheck nightly: a failed file stops the expiry until it is healed, but not the backup" {
+	make_repository
+	rot srv/photos/b/1
+	run -1 env -C srv ckcheck scrub -q checksums/SUMS
+	bad_night 1
+	touch srv/photos/b/1
+	bad_night 1
+	echo edit >srv/photos/a/1
+	restic restore "$intact" --target old
+	env -C srv ckcheck scrub --restore photos/b/1 --from ../old checksums/SUMS
+	good_night
+	cmp good srv/photos/b/1
+	[ "$(restic dump latest /photos/a/1)" = edit ]
+}
+
+@test "ckcheck nightly: a lost manifest and ransomware expire no snapshot, and a rebuild works" {
+	make_repository
+	rm srv/checksums/SUMS
+	bad_night 1
+	restic restore "$intact" --include /checksums/SUMS --target srv
+	env -C srv ckcheck update -q --delete checksums/SUMS photos
 	echo locked | tee srv/photos/a/*
-	refuses 77
+	bad_night 1
+	mv srv dead
+	restic restore "$intact" --target srv
+	good_night
 }
 
-@test "ckcheck nightly: a failed file keeps its good copy when its directory is renamed" {
-	make_archive
-	keep_mtime 'srv/photos/b/a[1].jpg' truncate -s 50 'srv/photos/b/a[1].jpg'
-	run -1 mirror
-	mv srv/photos/{b,c}
-	run -1 mirror
-	run -1 mirror
-	cmp good 'backup/photos/b/a[1].jpg'
-	[ "$(ls backup/photos/c)" = $'new\nline' ]
-	mkdir srv/photos/b
-	echo other >'srv/photos/b/a[1].jpg'
-	run -1 mirror
-	cp -p backup/archive.sha256.replaced/*/photos/b/a* srv/photos/c
-	expect_mirrored
-	cmp good 'backup/photos/c/a[1].jpg'
+@test "ckcheck nightly: rot in the repository stops the expiry on every later night" {
+	make_repository
+	index=$(restic list index | xargs -n 1 restic cat index)
+	pack=$(jq -rs '[.[].packs[] | select(.blobs[0].type == "data")][0].id' <<<"$index")
+	chmod u+w backup/restic/data/*/"$pack"
+	change_byte backup/restic/data/*/"$pack" 20
+	echo $((16#${pack:0:2})) >srv/checksums/part # restic divides the packs by their first byte
+	bad_night 1
+	bad_night 1
 }
 
-@test "ckcheck nightly: a disk in rotation keeps a file that was renamed and then rotted" {
-	make_archive
-	mv srv/photos/{b,c}
-	env -C srv ckcheck update -q archive.sha256 photos
-	rot 'srv/photos/c/a[1].jpg'
-	run -1 mirror
-	run -1 mirror
-	cmp good 'backup/photos/b/a[1].jpg'
-}
-
-@test "examples: mirror-archive.sh does not copy the version that a repair has saved" {
-	make_archive
-	tamper srv/photos/a/2
-	env -C srv ckcheck scrub --restore photos/a/2 --from ../backup archive.sha256
-	echo old >srv/photos/a/3.damaged # as ckcheck repair leaves it
-	mirror
-	[ -z "$(find backup -name '*damaged*')" ]
-}
-
-@test "ckcheck nightly: a file and a directory can take each other's names" {
-	make_archive
-	mv srv/photos/b moved
-	mv srv/photos/{a/2,b}
-	mv moved srv/photos/a/2
-	expect_mirrored
-}
-
-@test "ckcheck nightly: a deleted file stays on the backup disk for 30 days" {
-	make_archive
-	rm srv/photos/a/1
-	expect_mirrored
-	expect_mirrored
-	grep -q a/1 backup/archive.sha256.deleted/*/a/1
-	touch -d '32 days ago' backup/archive.sha256.deleted/*
-	expect_mirrored
-	[ -z "$(ls backup/archive.sha256.deleted)" ]
-}
-
-@test "ckcheck nightly: a preview is refused, because rsync would not honor it" {
-	make_archive
-	rm srv/photos/a/1
-	cd srv
-	run -64 "$HOLDFAST_SOURCE/examples/mirror-archive.sh" archive.sha256 photos ../backup \
-		--dry-run
-	[ -e ../backup/photos/a/1 ]
+@test "ckcheck nightly: after a long pause, old versions and other hosts' snapshots remain" {
+	make_repository
+	old_snapshots srv --tag nightly --host other
+	env -C srv restic -q backup --tag nightly --host other photos checksums
+	rot srv/photos/b/1
+	touch srv/photos/b/1 # so the rot counts as an edit
+	good_night
+	restic snapshots --json >list
+	[ "$(jq 'map(select(.hostname == "other")) | length' list)" -eq 4 ]
+	restic dump "$(jq -r 'map(select(.hostname != "other"))[0].id' list)" /photos/b/1 | cmp good
 }

@@ -417,18 +417,3 @@ hint: recreate the manifest with 'ckcheck sum'"
 	sha256sum d/a >sha3-sources.sums # here sha3 names the content, not the algorithm
 	run -0 ckcheck update sha3-sources.sums d
 }
-
-@test "ckcheck update: --list-good overwrites only a list" {
-	mkdir listed
-	echo 1 >listed/1
-	ckcheck update -q S listed
-	ckcheck update -qz Z listed
-	cat S Z listed/1 >before
-	run -64 ckcheck update --list-good S listed
-	run -64 ckcheck update --list-good Z Z listed
-	run -64 ckcheck update --list-good listed/1 S listed
-	cat S Z listed/1 | cmp - before
-	printf 'a longer name\0' >good
-	ckcheck update -q --list-good good S listed
-	printf 'listed/1\0' | cmp - good
-}
