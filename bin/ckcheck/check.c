@@ -18,6 +18,7 @@
 #include "net/http/download.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "inputs.h"
 
 #include "base/banned.h"
 
@@ -195,6 +196,8 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	for (size_t i = 0; operands.count == 2 && i < 2; i++)
 		if (is_digest(operands.items[i]))
 			return refuse_digest(operands.items[i], operands.items[1 - i]);
+	if (!inputs_check(operands, NULL))
+		return EXIT_USAGE;
 	if (!config->is_recursive)
 		return verify_all(config, operands, out, check_set);
 	code = discover(&found, config, operands);

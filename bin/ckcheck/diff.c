@@ -15,6 +15,7 @@
 #include "integrity/scan/name_index.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "inputs.h"
 
 #include "base/banned.h"
 
@@ -240,10 +241,8 @@ static enum exit_code diff_run(const void *config, struct opt_operands operands,
 	struct diff d = { .arena = ARENA_INIT };
 	enum exit_code code = EXIT_YES;
 
-	if (strcmp(operands.items[0], "-") == 0 && strcmp(operands.items[1], "-") == 0) {
-		log_error("only one of the manifests can be standard input");
+	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
-	}
 	for (d.side = SIDE_OLD; d.side < SIDE_COUNT && code == EXIT_YES; d.side++) {
 		const struct opt_operands one = { .items = operands.items + d.side, .count = 1 };
 

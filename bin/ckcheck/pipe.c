@@ -28,6 +28,7 @@
 #include "os/file.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "inputs.h"
 
 #include "base/banned.h"
 
@@ -477,6 +478,7 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 static enum exit_code pipe_run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct pipe_config *c = given;
+	const struct opt_operands none = { .count = 0 };
 	struct expected_digests expected = { .count = 1 };
 	enum exit_code code;
 
@@ -484,6 +486,8 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 		log_error("--hmac requires --manifest FILE");
 		return EXIT_USAGE;
 	}
+	if (!inputs_check(none, c->manifest) || !inputs_check(none, c->hmac))
+		return EXIT_USAGE;
 	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, &expected)
 				   : find_digest(c, operands.items[0], &expected);
 	if (code != EXIT_YES)

@@ -26,6 +26,7 @@
 #include "os/file.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "inputs.h"
 
 #include "base/banned.h"
 
@@ -478,6 +479,8 @@ static enum exit_code sum_run(const void *config, struct opt_operands operands, 
 	enum exit_code code;
 	struct err err;
 
+	if ((operands.count > 0 || !c->is_recursive) && !inputs_check(operands, c->hmac))
+		return EXIT_USAGE;
 	code = choose_format(&s);
 	if (code != EXIT_YES)
 		return code;

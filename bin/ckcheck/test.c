@@ -24,6 +24,7 @@
 #include "os/log.h"
 #include "os/thread_pool.h"
 #include "common_options.h"
+#include "inputs.h"
 
 #include "base/banned.h"
 
@@ -308,6 +309,8 @@ static enum exit_code test_run(const void *config, struct opt_operands operands,
 						 .idle = flush,
 						 .context = &t };
 
+	if (!inputs_check(operands, NULL))
+		return EXIT_USAGE;
 	if (operands.count == 0)
 		operands = (struct opt_operands){ .items = &standard[t.config->is_recursive != 0],
 						  .count = 1 };

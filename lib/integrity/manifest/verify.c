@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/path.h"
 #include "cli/row.h"
+#include "cli/standard_input.h"
 #include "codec/manifest/manifest.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
@@ -577,7 +578,8 @@ static bool submit_record(void *context, struct span record, uint64_t number)
 			entry.name = entry_name_on_disk(c->tree, entry.name, c->is_bagit, &c->path);
 		else if (c->is_bagit)
 			entry.name = entry_name_decode_bagit(entry.name, &c->path);
-		if (span_equal(entry.name, SPAN_LITERAL("-")) && strcmp(c->manifest, "-") == 0)
+		if (span_equal(entry.name, SPAN_LITERAL("-")) &&
+		    standard_input_is_consumed_by(c->manifest))
 			report_malformed(c, number, "standard input is the manifest itself");
 		else if (escapes_base(c, entry.name))
 			report_malformed(c, number, "the name points outside the base directory");

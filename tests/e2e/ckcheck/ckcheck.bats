@@ -407,10 +407,20 @@ odd_names() {
 	run -65 ckcheck check - <SUMS
 }
 
-@test "ckcheck: standard input named twice is empty the second time" {
+@test "ckcheck: standard input cannot be two inputs, under any name" {
+	for verb in sum check test diff; do
+		for name in /dev/stdin -; do
+			run -64 --separate-stderr ckcheck $verb - $name < <(echo a)
+			assert_output_is ''
+		done
+	done
+	run -64 ckcheck pipe --manifest /dev/stdin null < <(sha256sum /dev/null)
+	run -65 ckcheck check /dev/stdin < <(sha256sum </dev/null)
+}
+
+@test "ckcheck check: standard input that is listed twice is empty the second time" {
 	seq 1 1000000 >in
 	sha256sum - - <in >SUMS
-	ckcheck sum -j 2 - - < <(cat in) | cmp - SUMS
 	ckcheck check -j 2 -s SUMS <in
 }
 

@@ -1,0 +1,21 @@
+/*
+ * cli/standard_input decides which names consume standard input.
+ */
+#include "inputs.h"
+
+#include "cli/standard_input.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool inputs_check(struct opt_operands operands, const char *option_file)
+{
+	size_t readers = operands.count == 0;
+
+	readers += option_file != NULL && standard_input_is_consumed_by(option_file);
+	for (size_t i = 0; i < operands.count; i++)
+		readers += standard_input_is_consumed_by(operands.items[i]);
+	if (readers > 1)
+		log_error("cannot read standard input twice: only one input can come from it");
+	return readers <= 1;
+}
