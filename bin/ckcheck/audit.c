@@ -42,7 +42,6 @@ struct audit {
 	size_t next; /* index into new_files of the next hash result */
 	uint64_t new_bytes;
 	uint64_t moved;
-	bool has_symlinks; /* the manifest records symbolic links, so an unlisted one is new */
 	enum exit_code code;
 };
 
@@ -54,7 +53,6 @@ static bool on_entry(void *context, const struct hash_job *job)
 	uint64_t *number;
 
 	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
-	a->has_symlinks |= job->is_symlink;
 	if (job->verdict != HASH_MISSING)
 		return false;
 	number = map_find(&a->listed, path_strip_dot(job->path));
@@ -99,6 +97,8 @@ static void on_digest(void *context, void *arg)
 	char **path = &a->new_files[a->next++];
 	int64_t id = job->verdict == HASH_DONE ? move_detect_pop(&a->moves, job) : MOVE_DETECT_NONE;
 
+	if (job->is_refused)
+		return; /* a link has no digest, and remains new */
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE) {
 		log_error("%s: %s", job->path, job->err.text);
 		a->code = exit_worse(a->code, EXIT_IO);
@@ -149,7 +149,7 @@ static void walk_directories(struct audit *a, struct opt_operands directories)
 {
 	struct walk_config config = { .tree = a->config->tree,
 				      .fn = on_file,
-				      .link_fn = a->has_symlinks ? on_file : NULL,
+				      .link_fn = on_file,
 				      .context = a,
 				      .limits = &a->config->limits,
 				      .sidecars = &a->sidecars,
@@ -161,8 +161,6 @@ static void walk_directories(struct audit *a, struct opt_operands directories)
 		path_aliases_find(&a->directory, directory);
 		walk(directory, &config);
 	}
-	if (!a->config->is_quiet)
-		walk_log_links(&config);
 	if (config.failures > 0)
 		a->code = exit_worse(a->code, EXIT_IO);
 }

@@ -65,10 +65,17 @@ make_tree()
 	assert_output_is $'FAILED\tp/file\nMISSING\tp/only/dangling\nNEW\tp/new'
 }
 
-@test "ckcheck audit: a manifest without links does not make every link new" {
-	make_tree
-	sha256sum p/a p/d/b >S
-	run -0 ckcheck audit S p
+@test "ckcheck audit: the first link in a tree is new" {
+	mkdir p
+	echo a >p/a
+	ckcheck sum -r -o S p
+	ln -s /etc/passwd p/planted
+	run -1 --separate-stderr ckcheck audit -q S p
+	assert_output_is $'NEW\tp/planted'
+	run -0 ckcheck audit --exclude planted S p
+	mv p/a p/b
+	run -1 --separate-stderr ckcheck audit -q S p
+	assert_stderr_is 'ckcheck: S: 0 MISSING, 1 MOVED, 1 NEW'
 }
 
 @test "ckcheck check: the line of a link cannot be damaged or forged unnoticed" {
