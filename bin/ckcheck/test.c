@@ -1,6 +1,6 @@
 /*
  * The test verb. Each thread decompresses one file at a time, and verdicts are printed in operand
- * order. Files of unsupported types that are found in directories are counted but not tested.
+ * order. Files of unrecognized types that are found in directories are counted but not tested.
  */
 #include "test.h"
 

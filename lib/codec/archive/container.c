@@ -29,13 +29,28 @@ static const struct {
 	const char *end;
 	enum container_kind kind;
 } names[] = {
-	{ ".gz", CONTAINER_GZIP },  { ".tgz", CONTAINER_GZIP },  { ".svgz", CONTAINER_GZIP },
-	{ ".zz", CONTAINER_ZLIB },  { ".zlib", CONTAINER_ZLIB }, { ".zip", CONTAINER_ZIP },
-	{ ".jar", CONTAINER_ZIP },  { ".war", CONTAINER_ZIP },   { ".apk", CONTAINER_ZIP },
-	{ ".whl", CONTAINER_ZIP },  { ".epub", CONTAINER_ZIP },  { ".docx", CONTAINER_ZIP },
-	{ ".xlsx", CONTAINER_ZIP }, { ".pptx", CONTAINER_ZIP },  { ".odt", CONTAINER_ZIP },
-	{ ".ods", CONTAINER_ZIP },  { ".png", CONTAINER_PNG },
+	{ ".gz", CONTAINER_GZIP },       { ".tgz", CONTAINER_GZIP },
+	{ ".svgz", CONTAINER_GZIP },     { ".zz", CONTAINER_ZLIB },
+	{ ".zlib", CONTAINER_ZLIB },     { ".zip", CONTAINER_ZIP },
+	{ ".jar", CONTAINER_ZIP },       { ".war", CONTAINER_ZIP },
+	{ ".apk", CONTAINER_ZIP },       { ".whl", CONTAINER_ZIP },
+	{ ".epub", CONTAINER_ZIP },      { ".docx", CONTAINER_ZIP },
+	{ ".xlsx", CONTAINER_ZIP },      { ".pptx", CONTAINER_ZIP },
+	{ ".odt", CONTAINER_ZIP },       { ".ods", CONTAINER_ZIP },
+	{ ".png", CONTAINER_PNG },       { ".xz", CONTAINER_UNTESTED },
+	{ ".txz", CONTAINER_UNTESTED },  { ".zst", CONTAINER_UNTESTED },
+	{ ".tzst", CONTAINER_UNTESTED }, { ".bz2", CONTAINER_UNTESTED },
+	{ ".tbz2", CONTAINER_UNTESTED },
 };
+
+/* Return whether the first four bytes are those of xz, zstd or bzip2. */
+static bool has_untested_magic(struct span first)
+{
+	return span_starts(first, SPAN_LITERAL("\3757zX")) ||
+	       span_starts(first, SPAN_LITERAL("\x28\xb5\x2f\xfd")) ||
+	       (span_starts(first, SPAN_LITERAL("BZh")) && first.len > 3 && first.data[3] >= '1' &&
+		first.data[3] <= '9');
+}
 
 static bool has_gzip_magic(struct span first)
 {
@@ -65,6 +80,8 @@ enum container_kind container_kind(struct span name, struct span first, bool gue
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (name.len > strlen(names[i].end) && span_case_ends(name, span_str(names[i].end)))
 			return names[i].kind;
+	if (has_untested_magic(first))
+		return CONTAINER_UNTESTED;
 	return guesses && has_zlib_magic(first) ? CONTAINER_ZLIB : CONTAINER_OTHER;
 }
 
@@ -182,6 +199,8 @@ int container_test(enum container_kind kind, struct byte_reader *reader, struct 
 	switch (kind) {
 	case CONTAINER_OTHER:
 		return err_set(err, r, "not a gzip, zlib, zip or PNG file");
+	case CONTAINER_UNTESTED:
+		return err_set(err, r, "not tested: xz, zstd and bzip2 are not supported");
 	case CONTAINER_GZIP:
 		r = test_members(reader, inflater, err);
 		break;

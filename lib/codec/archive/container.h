@@ -27,7 +27,8 @@ enum container_kind {
 	CONTAINER_GZIP,
 	CONTAINER_ZLIB,
 	CONTAINER_ZIP,
-	CONTAINER_PNG
+	CONTAINER_PNG,
+	CONTAINER_UNTESTED /* xz, zstd or bzip2, whose checksums cannot be verified */
 };
 
 /*

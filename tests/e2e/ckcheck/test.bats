@@ -126,3 +126,16 @@ change()
 	assert_output_is "$(printf 'FAILED\t%s.zip\n' zeroed cut method
 		printf 'OK\t%s.zip\n' outer program)"
 }
+
+@test "ckcheck: test -r names the compressed files that it cannot test" {
+	mkdir d
+	seq 9 | gzip >d/good.gz
+	printf '\3757zXZ\0' >d/cut1
+	printf '\50\265\57\375' >d/cut2
+	printf BZh9 >d/cut3
+	echo damaged >d/cut4.xz
+	run -69 --separate-stderr ckcheck test -r -q d
+	assert_output_is "$(printf 'UNKNOWN\t%s\n' d/cut*)"
+	assert_stderr_has 'd/cut1: not tested'
+	run -0 ckcheck test -r -q --exclude 'cut*' d
+}
