@@ -6,7 +6,10 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 
+#include "base/buf.h"
+#include "base/limit.h"
 #include "base/mem.h"
 #include "base/path.h"
 #include "codec/hash/xxh.h"
@@ -14,14 +17,43 @@
 #include "integrity/scan/subtree.h"
 #include "integrity/state/stamp.h"
 #include "os/fd.h"
+#include "os/file.h"
 
 #include "base/banned.h"
 
-/* Hash the inode and birth time of a directory, or its path if those are not dependable. */
+/*
+ * Hash the UUID or serial number of the file system of `fd`, or return 0 if it is unknown. exFAT
+ * reports it through no system call. Unlike the device and /dev/disk, the database of udev is
+ * readable by every user and under PrivateDevices=, so a service and a shell get the same result.
+ */
+static uint64_t identify_volume(int fd)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES), text = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span rest = SPAN_LITERAL(""), line;
+	uint64_t hash = 0;
+	struct stat st;
+	int record;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return 0;
+	buf_addf(&path, "/run/udev/data/b%u:%u", major(st.st_dev), minor(st.st_dev));
+	record = subtree_open(&subtree_own, path.data, O_RDONLY);
+	if (record >= 0 && file_read_fd(record, &text, NULL) == 0)
+		rest = buf_span(&text);
+	(void)fd_close(record); /* read-only descriptor */
+	while (span_cut(&rest, '\n', &line))
+		if (span_starts(line, SPAN_LITERAL("E:ID_FS_UUID=")))
+			hash = xxh3(line, 0);
+	buf_release(&path);
+	buf_release(&text);
+	return hash;
+}
+
+/* Hash the inode and birth time of a directory or, if they are unstable, its path and volume. */
 static uint64_t identify(const char *directory)
 {
 	const int fd = subtree_open(&subtree_own, directory, O_PATH | O_DIRECTORY);
-	uint64_t hash = xxh3(span_str(directory), 0);
+	uint64_t hash;
 	struct statx stx;
 
 	if (fd >= 0 && stamp_is_dependable(&subtree_own, directory) &&
@@ -32,6 +64,8 @@ static uint64_t identify(const char *directory)
 					    has_birth ? stx.stx_btime.tv_nsec : 0 };
 
 		hash = xxh3(span_of(fields, sizeof(fields)), 0);
+	} else {
+		hash = xxh3(span_str(directory), identify_volume(fd));
 	}
 	(void)fd_close(fd); /* O_PATH descriptor */
 	return hash;

@@ -13,7 +13,7 @@ struct state_tree {
 	uint64_t home; /* the name of the state file, and the identity of its directory */
 	uint64_t path; /* the absolute path of the tree */
 	uint64_t route; /* its path from the state's directory, which survives a move of both */
-	uint64_t directory; /* its inode and birth time */
+	uint64_t directory; /* its inode and birth time, or its path and volume */
 };
 
 enum tree_relation {

@@ -352,3 +352,20 @@ scrub_backup()
 	run -0 ckcheck update S .
 	assert_output_is $'MOVED\tp/one\tp/1'
 }
+
+@test "ckcheck: a disk without stable inodes is recognized by its serial number" {
+	unshare -m mount -t ramfs none /run 2>/dev/null || skip 'nothing can be mounted'
+	make_archive
+	mkdir ../b
+	# Like exFAT, ramfs is not among the file systems whose inodes are trusted.
+	# shellcheck disable=SC2016 # the inner shell expands it
+	run -0 unshare -m sh -ec 'mount -t tmpfs -o mode=755 none /run; mkdir -p /run/udev/data
+		attach() {
+			mount -t ramfs -o mode=755 none ../b; cp -a p ../b
+			echo "E:ID_FS_UUID=$1" >"/run/udev/data/b$(mountpoint -d ../b)"
+		}
+		attach 1111-1111; ckcheck scrub -q -C ../b --state b.state S
+		attach 1111-1111; ckcheck status --exit-code -C ../b --state b.state S
+		attach 2222-2222; ! ckcheck status --exit-code -C ../b --state b.state S'
+	assert_output_has ' 0.0% verified'
+}
