@@ -261,6 +261,7 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 	const struct manifest_file_handler reading = { .record = on_record,
 						       .context = s,
 						       .is_zero = &s->reader.is_zero,
+						       .joins_lines = true,
 						       .refuses_signed = true };
 	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
 	enum exit_code code = mac_read_key(c->hmac, &key);

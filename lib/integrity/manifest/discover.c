@@ -140,6 +140,7 @@ static bool has_checksum_lines(const struct subtree *t, const char *path)
 	const struct manifest_file_handler reading = { .context = &s,
 						       .record = sample_record,
 						       .is_zero = &s.reader.is_zero,
+						       .joins_lines = true,
 						       .is_found = true };
 	int fd = subtree_open_regular(t, path, NULL);
 	int r = fd < 0 ? fd : manifest_file_read(fd, &reading, NULL);

@@ -18,6 +18,7 @@
 #include "codec/archive/gz.h"
 #include "codec/line.h"
 #include "codec/manifest/manifest.h"
+#include "codec/manifest/manifest_join.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/scan/subtree.h"
 #include "net/http/download.h"
@@ -243,8 +244,9 @@ static int64_t read_until_nul(int fd, char *buffer, size_t size)
 
 /* Pass the complete buffered records to the handler. Return -ECANCELED if it stops. */
 static int deliver_records(struct line *line, const struct manifest_file_handler *handler,
-			   bool is_end, struct err *err)
+			   struct manifest_join *join, bool is_end, struct err *err)
 {
+	const bool joins = handler->joins_lines && !*handler->is_zero;
 	struct span records[BATCH];
 	size_t count;
 
@@ -257,10 +259,12 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 				       "corrupt manifest: newline-terminated lines follow a "
 				       "NUL byte");
 		for (size_t i = 0; i < count; i++)
-			if (!handler->record(handler->context, records[i], line->number + i))
+			if (joins ? !manifest_join_add(join, records[i], line->number + i)
+				  : !handler->record(handler->context, records[i],
+						     line->number + i))
 				return -ECANCELED;
 	}
-	return 0;
+	return is_end && !manifest_join_flush(join) ? -ECANCELED : 0;
 }
 
 /*
@@ -270,11 +274,13 @@ static int deliver_records(struct line *line, const struct manifest_file_handler
 static int read_records(int fd, const struct manifest_file_handler *handler, int *copy,
 			struct err *err)
 {
+	struct manifest_join join;
 	struct line line;
 	bool is_first = true;
 	int64_t n = 1;
 	int r = 0;
 
+	manifest_join_init(&join, handler->record, handler->context);
 	line_open(&line, *handler->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
 	while (n > 0 && r == 0) {
 		size_t size;
@@ -298,10 +304,11 @@ static int read_records(int fd, const struct manifest_file_handler *handler, int
 		}
 		is_first = false;
 		line_fed(&line, (size_t)n);
-		r = deliver_records(&line, handler, n == 0, err);
+		r = deliver_records(&line, handler, &join, n == 0, err);
 		if (n > 0 && r == 0 && handler->pause != NULL && would_block(fd))
 			handler->pause(handler->context);
 	}
+	manifest_join_release(&join);
 	line_release(&line);
 	if (n == -EMSGSIZE)
 		return err_set(err, (int)n, "a line is longer than %d bytes", LIMIT_RECORD_BYTES);

@@ -610,6 +610,7 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 						       .pause = pause_input,
 						       .is_zero = &c->reader.is_zero,
 						       .is_found = c->root != NULL,
+						       .joins_lines = !is_loading(c),
 						       .refuses_signed = !is_loading(c) };
 	int r = manifest_file_read(fd, &reading, err);
 

@@ -63,6 +63,7 @@ static bool add_manifest(struct size_counter *c, int directory, const char *path
 {
 	const struct manifest_file_handler reading = { .context = c,
 						       .record = add_entry,
+						       .joins_lines = true,
 						       .is_zero = &c->reader.is_zero };
 	int fd = fd_open_at(directory, path, O_RDONLY | O_NONBLOCK, 0);
 	struct stat st;

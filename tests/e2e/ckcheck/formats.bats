@@ -346,12 +346,39 @@ corrupt()
 		run -69 --separate-stderr ckcheck check $manifest
 		assert_output_is $'UNKNOWN\ta'
 	done
-	# This is the layout of gpg --print-md SHA512.
-	sha512sum a | cut -c-128 | tr a-f A-F | sed 's/.\{8\}/ &/g' | fold -w 63 |
-		sed '1s/^/a:/; 2,$s/^/  /' >a.sha512
-	run -65 --separate-stderr ckcheck check a.sha512
-	assert_output_is ''
-	assert_stderr_has 'gpg --print-md is not supported'
+}
+
+@test "ckcheck: reads the output of CertUtil" {
+	echo a >'a b'
+	digest=$(sha256sum 'a b' | cut -c-64)
+	end='CertUtil: -hashfile command completed successfully.'
+	printf '%s\r\n' 'SHA256 hash of a b:' "$digest" "$end" >new
+	printf '%s\r\n' 'SHA256 hash of file a b:' "$(fold -w 2 <<<"$digest" | xargs)" "$end" >old
+	cat new old | iconv -t UTF-16 >both
+	run -0 ckcheck check new old both
+	[ "$(grep -c $'^OK\ta b$' <<<"$output")" = 4 ]
+	run -65 ckcheck check < <(cat new; head -n 1 new)
+	echo b >'a b'
+	run -1 ckcheck check new
+}
+
+@test "ckcheck: reads the output of gpg --print-md" {
+	needs_program gpg
+	mkdir -m 700 home
+	long=apache-project-with-a-long-name-1.2.3-bin.tar.gz
+	echo a | tee a >$long
+	for alg in md5 sha1 sha224 sha256 sha384 sha512; do
+		gpg --homedir home --print-md $alg a $long >S
+		gpg --homedir home --print-md $alg <a >a.$alg
+		run -0 ckcheck check S a.$alg
+		assert_output_is "$(printf 'OK\t%s\n' a $long a)"
+	done
+	run -0 ckcheck pipe --manifest S a <$long
+	run -65 ckcheck check < <(head -n -1 S)
+	run -65 ckcheck update S a
+	echo b >a
+	run -1 --separate-stderr ckcheck check -q S
+	assert_output_is $'FAILED\ta'
 	cp a 'b: 11111111 22222222 33333333 44444444'
 	run -0 ckcheck check < <(sha256sum b:*)
 }

@@ -10,6 +10,7 @@
 #include "codec/digest/multipart.h"
 #include "codec/manifest/manifest.h"
 #include "codec/manifest/manifest_digest.h"
+#include "codec/manifest/manifest_join.h"
 #include "os/out.h"
 
 #include "fuzz/fuzz.h"
@@ -127,13 +128,42 @@ static void check_symlink(const struct manifest_entry *e)
 	buf_release(&names);
 }
 
+static bool check_record(void *context, struct span record, uint64_t number)
+{
+	struct manifest_reader *reader = context;
+	struct buf names = BUF_INIT(NAME_BYTES_MAX);
+	struct manifest_entry entry;
+	const char *why = NULL;
+
+	fuzz_require(number > 0);
+	switch (manifest_read(reader, record, &names, &entry, &why)) {
+	case MANIFEST_ENTRY:
+		fuzz_require((entry.algs == 0) != (entry.checksum.kind == CHECKSUM_NONE));
+		fuzz_require(reader->algs_only == 0 || entry.algs == reader->algs_only);
+		check_entry(reader, &entry);
+		break;
+	case MANIFEST_SYMLINK:
+		check_symlink(&entry);
+		break;
+	case MANIFEST_MALFORMED:
+		fuzz_require(why != NULL);
+		fuzz_require(!entry.is_unsupported || entry.name.len > 0);
+		break;
+	case MANIFEST_NOTHING:
+		record = utf8_skip_bom(record);
+		fuzz_require(reader->is_hashdeep || reader->has_fields || record.len == 0 ||
+			     memchr("#;\r", record.data[0], 3) != NULL);
+		break;
+	}
+	buf_release(&names);
+	return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct buf names = BUF_INIT(NAME_BYTES_MAX);
-	struct manifest_reader reader;
-	struct manifest_entry entry;
+	struct manifest_reader reader, joined;
+	struct manifest_join join;
 	struct span rest, record;
-	const char *why;
 
 	if (size < 1 || size > NAME_BYTES_MAX)
 		return 0;
@@ -143,29 +173,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		.algs_only = (data[0] & 4) != 0 ? 1u << (data[0] >> 3) % DIGEST_COUNT : 0,
 	};
 	rest = span_of(data + 1, size - 1);
-	while (span_cut(&rest, reader.is_zero ? '\0' : '\n', &record)) {
-		why = NULL;
-		switch (manifest_read(&reader, record, &names, &entry, &why)) {
-		case MANIFEST_ENTRY:
-			fuzz_require((entry.algs == 0) != (entry.checksum.kind == CHECKSUM_NONE));
-			fuzz_require(reader.algs_only == 0 || entry.algs == reader.algs_only);
-			check_entry(&reader, &entry);
-			break;
-		case MANIFEST_SYMLINK:
-			check_symlink(&entry);
-			break;
-		case MANIFEST_MALFORMED:
-			fuzz_require(why != NULL);
-			fuzz_require(!entry.is_unsupported || entry.name.len > 0);
-			break;
-		case MANIFEST_NOTHING:
-			record = utf8_skip_bom(record);
-			fuzz_require(reader.is_hashdeep || reader.has_fields || record.len == 0 ||
-				     memchr("#;\r", record.data[0], 3) != NULL);
-			break;
-		}
+	joined = reader;
+	manifest_join_init(&join, check_record, &joined);
+	for (uint64_t n = 1; span_cut(&rest, reader.is_zero ? '\0' : '\n', &record); n++) {
+		fuzz_require(check_record(&reader, record, n));
+		fuzz_require(reader.is_zero || manifest_join_add(&join, record, n));
 	}
+	fuzz_require(manifest_join_flush(&join));
+	manifest_join_release(&join);
 	(void)manifest_algs_of_name(span_of(data, size)); /* must not read past the end */
-	buf_release(&names);
 	return 0;
 }
