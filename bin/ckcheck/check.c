@@ -17,10 +17,17 @@
 #include "integrity/scan/hint_path.h"
 #include "net/http/download.h"
 #include "os/log.h"
+#include "check_one.h"
 #include "common_options.h"
+#include "expected.h"
 #include "inputs.h"
 
 #include "base/banned.h"
+
+struct check_config {
+	struct verify_config verify; /* must be first: the shared options use its offsets */
+	const char *expected; /* the digest of the only operand, or NULL */
+};
 
 static const char *verdict_of(enum file_state state)
 {
@@ -167,35 +174,68 @@ static enum exit_code check_set(const struct verify_config *config, const char *
 	return check_par2_set(config, path, tree, progress, out);
 }
 
-/* Return whether an operand names no file, and is hexadecimal and at least as long as an MD5. */
-static bool is_digest(const char *operand)
+/* If an operand is a digest and names no file, log a hint and return true. */
+static bool refuse_digest(struct opt_operands operands)
 {
-	const size_t digits = strspn(operand, "0123456789abcdefABCDEF");
+	for (size_t i = 0; i < operands.count; i++) {
+		char *digest, *file;
 
-	return digits >= 32 && operand[digits] == '\0' && !subtree_has(&subtree_anywhere, operand);
+		if (!expected_is_digest(operands.items[i]) ||
+		    subtree_has(&subtree_anywhere, operands.items[i]))
+			continue;
+		digest = hint_path(operands.items[i]);
+		file = hint_path(operands.count == 2 ? operands.items[1 - i] : "FILE");
+		log_error(
+			"check takes a manifest, not a digest; hint: ckcheck check --expect %s %s",
+			digest, file);
+		mem_free(digest);
+		mem_free(file);
+		return true;
+	}
+	return false;
 }
 
-static enum exit_code refuse_digest(const char *digest, const char *file)
+/* If the operands are a manifest and a file to verify, log a hint and return true. */
+static bool refuse_data_file(struct opt_operands operands)
 {
-	char *word = hint_path(file);
+	char *file, *manifest;
+	bool is_data[2];
 
-	log_error("check takes a manifest, not a digest; hint: verify one file with: "
-		  "ckcheck pipe %s <%s >/dev/null && echo OK",
-		  digest, word);
-	mem_free(word);
-	return EXIT_USAGE;
+	if (operands.count != 2)
+		return false;
+	for (size_t i = 0; i < 2; i++) {
+		if (set_kind_of(&subtree_anywhere, operands.items[i]) != SET_NONE)
+			return false;
+		is_data[i] = discover_is_data_file(operands.items[i]);
+	}
+	if (is_data[0] == is_data[1])
+		return false;
+	file = hint_path(operands.items[is_data[0] ? 0 : 1]);
+	manifest = hint_path(operands.items[is_data[0] ? 1 : 0]);
+	log_error("%s is not a manifest; hint: ckcheck check --only %s %s", file, file, manifest);
+	mem_free(file);
+	mem_free(manifest);
+	return true;
 }
 
 static enum exit_code check_run(const void *arg, struct opt_operands operands, struct out *out)
 {
-	const struct verify_config *config = arg;
+	const struct check_config *options = arg;
+	const struct verify_config *config = &options->verify;
 	struct verify_config confined = *config;
 	struct discovered found;
 	enum exit_code code;
 
-	for (size_t i = 0; operands.count == 2 && i < 2; i++)
-		if (is_digest(operands.items[i]))
-			return refuse_digest(operands.items[i], operands.items[1 - i]);
+	if (options->expected != NULL && operands.count != 1) {
+		log_error("--expect requires a DIGEST and one FILE, or - for standard input");
+		return EXIT_USAGE;
+	}
+	if (options->expected != NULL)
+		return check_one(config, options->expected, operands.items[0], out);
+	/* With a key, nothing is parsed before it has been authenticated. */
+	if (refuse_digest(operands) ||
+	    (!config->is_recursive && config->hmac == NULL && refuse_data_file(operands)))
+		return EXIT_USAGE;
 	if (!inputs_check(operands, NULL))
 		return EXIT_USAGE;
 	if (!config->is_recursive)
@@ -214,9 +254,17 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 	return code;
 }
 
-static struct verify_config check_config = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES };
+static struct check_config check_config = {
+	.verify = { .alg = -1, .size_max = LIMIT_DOWNLOAD_BYTES },
+};
 
 static const struct opt check_options[] = {
+	{ .name = "expect",
+	  .kind = OPT_TEXT,
+	  .argument = "DIGEST",
+	  .conflicts = "recursive only ignore-missing basename directory hmac base",
+	  .offset = offsetof(struct check_config, expected),
+	  .help = "verify the operand itself against this checksum" },
 	DIGEST(verify_config, "require this algorithm on every line (default: detect it)"),
 	{ .name = "recursive",
 	  .letter = 'r',
@@ -252,7 +300,7 @@ static const struct opt check_options[] = {
 };
 
 static const struct opt_group option_groups[] = {
-	{ .title = "Input", .first = "algorithm" },
+	{ .title = "Input", .first = "expect" },
 	{ .title = "Results", .first = "quiet" },
 	{ .title = "Manifest", .first = "basename" },
 	{ .title = "Reading and reporting", .first = "max-size" },
@@ -261,7 +309,7 @@ static const struct opt_group option_groups[] = {
 
 const struct opt_verb check_verb = {
 	.name = "check",
-	.summary = "Verify files against a manifest, a PAR2 set or a parity set.",
+	.summary = "Verify files against a checksum, a manifest or a recovery set.",
 	.page = "ckcheck-verify",
 	.operands = "[MANIFEST...]",
 	.hint = OPT_HINT_FILE,

@@ -16,7 +16,6 @@
 #include "base/path.h"
 #include "cli/progress.h"
 #include "codec/manifest/manifest.h"
-#include "codec/manifest/manifest_digest.h"
 #include "integrity/manifest/entry_name.h"
 #include "integrity/manifest/mac.h"
 #include "integrity/manifest/manifest_file.h"
@@ -28,6 +27,7 @@
 #include "os/file.h"
 #include "os/log.h"
 #include "common_options.h"
+#include "expected.h"
 #include "inputs.h"
 
 #include "base/banned.h"
@@ -42,130 +42,12 @@ struct pipe_config {
 };
 
 enum {
-	PIECE_BYTES = 256 << 10,
-	LINES_MAX = 32 /* manifest entries for one file */
+	PIECE_BYTES = 256 << 10
 };
 
 static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: /tmp)";
 
 /* --- The expected digests. */
-
-/*
- * All manifest entries for one file. Every entry must match, because the first may be only a CRC.
- */
-struct expected_digests {
-	struct manifest_entry lines[LINES_MAX];
-	size_t count; /* may exceed LINES_MAX; the excess entries are not stored */
-	bool is_choice; /* one match suffices, as for the alternatives of an integrity string */
-	uint32_t algs_guess; /* as in struct hash_job, for a single entry */
-	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
-	const char *manifest;
-	uint32_t algs_named; /* indicated by the manifest's name; 0 if none is, or with -a */
-};
-
-/* Return the algorithm with this name, ignoring case, or DIGEST_COUNT. */
-static int find_algorithm(struct span name)
-{
-	int id = 0;
-
-	if (span_equal(name, SPAN_LITERAL("blake2b512"))) /* as in OpenSSL */
-		return DIGEST_BLAKE2B;
-	while (id < DIGEST_COUNT && !span_case_equal(name, span_str(digest_names[id])))
-		id++;
-	return id;
-}
-
-/*
- * Parse the operand as a list of integrity strings, and keep those with the strongest algorithm
- * (W3C Subresource Integrity, section 3.3). Return false if there is none.
- */
-static bool read_integrity(const char *text, int alg, struct expected_digests *out)
-{
-	struct span rest = span_str(text), word;
-	size_t count = 0;
-
-	while (span_word(&rest, &word)) {
-		struct manifest_entry e = { .style = MANIFEST_ALONE };
-
-		word.len = span_find(word, '?'); /* options are reserved and ignored */
-		if (!manifest_digest_parse(word, &e) || e.encoding != MANIFEST_INTEGRITY) {
-			int id = find_algorithm(span_of(word.data, span_find(word, '-')));
-
-			/* Never fall back from a damaged string to a weaker one. */
-			if ((MANIFEST_INTEGRITY_ALGS >> id & 1) != 0)
-				return false;
-			continue;
-		}
-		if (alg >= 0 && e.algs != 1u << alg)
-			continue;
-		if (count > 0 && e.digest_size > out->lines[0].digest_size)
-			count = 0;
-		if (count < LINES_MAX && (count == 0 || e.digest_size == out->lines[0].digest_size))
-			out->lines[count++] = e;
-	}
-	out->count = count;
-	out->is_choice = count > 0;
-	return count > 0;
-}
-
-/* Return whether the operand has the form "NAME:DIGEST" or "NAME-DIGEST" with an unknown NAME. */
-static bool has_unknown_prefix(const char *text, struct span *name)
-{
-	const char *end = strrchr(text, strchr(text, ':') != NULL ? ':' : '-');
-	struct manifest_entry e;
-
-	if (end == NULL || end == text)
-		return false;
-	*name = span_of(text, (size_t)(end - text));
-	return find_algorithm(*name) == DIGEST_COUNT && span_find(*name, ' ') == name->len &&
-	       manifest_digest_parse(span_str(end + 1), &e) && e.digest_size >= 4;
-}
-
-/* Parse a digest operand: a bare digest, "sha256:HEX" as for container images, or an SRI string. */
-static enum exit_code read_digest(const char *text, int alg, struct expected_digests *out)
-{
-	struct manifest_reader reader = { .subject = SPAN_LITERAL("-") };
-	struct buf names = BUF_INIT(LIMIT_RECORD_BYTES);
-	struct span digits = span_str(text), name = span_of(text, span_find(digits, ':'));
-	enum manifest_kind kind = MANIFEST_MALFORMED;
-	const struct manifest_entry *e = out->lines;
-	const char *why;
-
-	if (read_integrity(text, alg, out))
-		return EXIT_YES;
-	if (span_starts(digits, SPAN_LITERAL("md5-")))
-		name = SPAN_LITERAL("md5");
-	if (name.len < digits.len) {
-		int id = find_algorithm(name);
-
-		if (alg >= 0 && alg != id) {
-			log_error("invalid digest %s: its prefix conflicts with -a %s", text,
-				  digest_names[alg]);
-			return EXIT_USAGE;
-		}
-		alg = id;
-		digits = span_from(digits, name.len + 1);
-	}
-	if (alg >= 0)
-		reader.algs_only = 1u << alg;
-	if (alg < DIGEST_COUNT)
-		kind = manifest_read(&reader, digits, &names, out->lines, &why);
-	buf_release(&names);
-	/* Integrity strings that get here are part of a list with a damaged member. */
-	if (kind == MANIFEST_ENTRY && e->encoding != MANIFEST_INTEGRITY) {
-		out->count = 1;
-		if (alg < 0)
-			out->algs_guess = manifest_guess_algs(e->style, e->digest_size);
-		return EXIT_YES;
-	}
-	if (has_unknown_prefix(text, &name)) {
-		log_error("cannot verify the input: %.*s is not supported", (int)name.len,
-			  name.data);
-		return EXIT_UNAVAILABLE;
-	}
-	log_error("invalid digest %s: expected HEX, BASE64, ALG:HEX or ALG-BASE64", text);
-	return EXIT_USAGE;
-}
 
 /* How well a manifest name matches the name to look up, from worst to best. */
 enum name_match {
@@ -236,7 +118,7 @@ static void compare_name(struct manifest_search *s, const struct manifest_entry 
 		buf_reset(&s->found);
 		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
 	}
-	if (s->out->count++ < LINES_MAX)
+	if (s->out->count++ < EXPECTED_MAX)
 		s->out->lines[s->out->count - 1] = *e;
 }
 
@@ -336,9 +218,9 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (c->alg < 0 && manifest_is_untagged(out->lines))
 		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
 							out->lines[0].digest_size);
-	if (out->count <= LINES_MAX)
+	if (out->count <= EXPECTED_MAX)
 		return EXIT_YES;
-	log_error("%s: more than %d entries for %s", c->manifest, LINES_MAX, name);
+	log_error("%s: more than %d entries for %s", c->manifest, EXPECTED_MAX, name);
 	return EXIT_MALFORMED;
 }
 
@@ -489,7 +371,7 @@ static enum exit_code pipe_run(const void *given, struct opt_operands operands, 
 	}
 	if (!inputs_check(none, c->manifest) || !inputs_check(none, c->hmac))
 		return EXIT_USAGE;
-	code = c->manifest == NULL ? read_digest(operands.items[0], c->alg, &expected)
+	code = c->manifest == NULL ? expected_parse(operands.items[0], c->alg, &expected)
 				   : find_digest(c, operands.items[0], &expected);
 	if (code != EXIT_YES)
 		return code;

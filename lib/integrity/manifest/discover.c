@@ -155,6 +155,16 @@ static bool is_clear_signed(const struct subtree *t, const char *path)
 	return file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
 }
 
+bool discover_is_data_file(const char *path)
+{
+	const struct subtree *t = &subtree_anywhere;
+	struct stat st;
+
+	return subtree_stat(t, path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 &&
+	       !has_manifest_name(path_name(path)) && !is_clear_signed(t, path) &&
+	       !has_checksum_lines(t, path);
+}
+
 /* Return whether the directory of `path` has a file with this name that lists checksums. */
 static bool has_sibling_manifest(const struct subtree *t, const char *path, const char *name)
 {

@@ -36,4 +36,7 @@ enum exit_code discover(struct discovered *found, const struct verify_config *co
 			struct opt_operands directories) __attribute__((warn_unused_result));
 void discover_release(struct discovered *found);
 
+/* Return whether a regular, nonempty file has neither the name nor the lines of a manifest. */
+bool discover_is_data_file(const char *path);
+
 #endif

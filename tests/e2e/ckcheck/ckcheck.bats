@@ -513,7 +513,7 @@ odd_names() {
 	digest=$(sha256sum <'an image' | cut -c -64)
 	run -64 --separate-stderr ckcheck check 'an image' "$digest"
 	run -64 --separate-stderr ckcheck check "$digest" 'an image'
-	command=${stderr##*with: }
+	command=${stderr##*hint: }
 	run -0 eval "$command"
 	echo more >>'an image'
 	run -1 eval "$command"

@@ -1,0 +1,61 @@
+# ckcheck check --expect, and the hints for other attempts to verify one file.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# digest ARGUMENT...: print only the checksum that ckcheck sum computes.
+digest()
+{
+	ckcheck sum --json "$@" | sed 's/.*"digest":"\([^"]*\)".*/\1/'
+}
+
+@test "ckcheck check: --expect accepts the digests that pipe accepts" {
+	echo a >a
+	echo b >b
+	for text in {,sha256:}"$(digest a)" "$(digest --base64 a)" "$(digest -a blake3 a)" \
+		"$(digest -a sha3-256 a)" "md5-$(digest -a md5 --base64 a)" \
+		"sha256-$(digest --base64 /dev/null) sha256-$(digest --base64 a)"; do
+		[ "$(ckcheck check --expect "$text" a)" = $'OK\ta' ]
+		ckcheck check --expect "$text" /dev/stdin < <(cat a)
+		run -1 ckcheck check -s --expect "$text" b
+		assert_output_is ''
+	done
+	truncate -s 6M a b
+	etag=$(digest --part-size 5M a)
+	run -0 ckcheck check --expect "$etag" a
+	run -1 ckcheck check --expect "$etag" --part-size 5M b
+}
+
+@test "ckcheck check: --expect prints both digests on a mismatch" {
+	echo a >a
+	echo b >b
+	for alg in md5 sha256 sha512; do
+		run -1 --separate-stderr ckcheck check --expect "$(digest -a $alg a)" b
+		assert_output_is $'FAILED\tb'
+		assert_stderr_has "expected $(digest -a $alg a)"
+		assert_stderr_has "actual   $(digest -a $alg b)"
+	done
+}
+
+@test "ckcheck check: --expect fails if it cannot verify exactly one file" {
+	echo a >a
+	ckcheck sum -o S a
+	run -1 ckcheck check --expect "$(digest a)" gone
+	run -74 ckcheck check --expect "$(digest a)" .
+	run -64 ckcheck check --expect '' S
+	run -64 ckcheck check --expect a
+	run -64 ckcheck check --expect "$(digest a)" a a
+	run -64 ckcheck check --expect "$(digest a)" --ignore-missing gone
+}
+
+@test "ckcheck check: a digest or a data file among the operands gets a hint that works" {
+	seq 100 >a
+	ckcheck sum -o S a
+	for other in {sha256:,}"$(digest a)" {,sha256-}"$(digest --base64 a)" S; do
+		run -64 ckcheck check a "$other"
+		run -64 ckcheck check "$other" a
+		[ "${#lines[@]}" = 2 ]
+		[ "$(sh -c "${lines[1]#hint: }")" = $'OK\ta' ]
+	done
+}
