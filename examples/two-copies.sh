@@ -1,0 +1,28 @@
+#!/bin/bash
+# Keep two copies of every file in the manifest ./SUMS on the nodes that are alive now.
+#
+#	two-copies.sh PATTERN
+#	dlock copies -- two-copies.sh '/mnt/*/node'
+#
+# A node is an existing directory, and its path is the name of an hbmon subject that matches
+# PATTERN. Paths in SUMS are relative to a node. ./tpc holds the log of tpc-coord.
+#
+# Status 0 means that every file has two verified copies, and that NODE/ring lists the live nodes.
+# The script deletes no copy, and is safe to kill and to repeat. It does not use `set -e`, so that
+# one failure stops no other copy. See docs/guide/howto/keep-two-copies.md.
+[ $# = 1 ] || { echo "usage: ${0##*/} PATTERN" >&2; exit 64; }
+[ -s SUMS ] || { echo "${0##*/}: cannot use $PWD/SUMS: it is missing or empty" >&2; exit 66; }
+tmp=$(mktemp -d tmp.XXXXXX) || exit
+trap 'rm -rf "$tmp"' EXIT
+ring=$tmp/ring status=0
+
+hbmon status --live "$1" >"$ring" || exit
+mapfile -t nodes <"$ring"
+for node in "${nodes[@]}"; do
+	share=$(mktemp -p "$tmp") || exit
+	hashring grep --ring "$ring" --replicas 2 --manifest "$node" <SUMS >"$share"
+	case $? in 0) ;; 1) continue ;; *) exit 1 ;; esac # 1: no file belongs on this node
+	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" || status=1
+done
+printf '%s\n' "node@$ring file:{}" "  put ring $ring" | tpc-coord run --log tpc - || exit
+exit $status
