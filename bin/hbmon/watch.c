@@ -417,9 +417,10 @@ static int open_control(struct watch_context *w, struct err *err)
 	char text[ADDRESS_TEXT_BYTES];
 	uint16_t port = 0;
 
+	(void)control_port(span_str(address_text(input_address(w->input), text)), &port);
+	hook_runner_set_control(w->hooks, control_own_path(control.path, port));
 	if (control.path != NULL)
 		return control_server_open(&w->control, &control, err);
-	(void)control_port(span_str(address_text(input_address(w->input), text)), &port);
 	w->control = control_open_default(control, port);
 	return 0;
 }

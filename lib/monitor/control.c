@@ -1,16 +1,20 @@
 /*
  * Both sides derive the default path from the port, so a client needs no configuration.
  */
+#define BANNED_HOME_OF_ENVIRONMENT
 #include "monitor/control.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/mem.h"
@@ -89,9 +93,27 @@ static int make_system_directory(struct err *err)
 }
 
 /* A service user gets the system's directory if it owns that directory. */
+static bool uses_system_directory(void)
+{
+	return geteuid() == 0 || is_owner(system_directory, geteuid());
+}
+
+char *control_own_path(const char *path, uint16_t port)
+{
+	char directory[PATH_MAX];
+	struct sockaddr_un name;
+
+	if (path == NULL)
+		return default_path(uses_system_directory(), port);
+	if (path[0] == '/' || getcwd(directory, sizeof(directory)) == NULL ||
+	    strlen(directory) + 1 + strlen(path) >= sizeof(name.sun_path))
+		return mem_copy(path, strlen(path));
+	return path_join(span_str(directory), span_str(path));
+}
+
 struct control_server *control_open_default(struct control_server_config config, uint16_t port)
 {
-	bool is_system = geteuid() == 0 || is_owner(system_directory, geteuid());
+	bool is_system = uses_system_directory();
 	char *path = default_path(is_system, port);
 	struct control_server *server = NULL;
 	struct err err;
@@ -155,17 +177,29 @@ static int ask_at(const struct control_target *target, const char *request, stru
 	return r;
 }
 
+/* Return the path that the options or the environment specify, or NULL if the port decides. */
+static const char *explicit_path(const struct control_target *target)
+{
+	const char *inherited = getenv(CONTROL_VARIABLE);
+
+	if (target->path != NULL || target->address != NULL)
+		return target->path;
+	return inherited != NULL && inherited[0] != '\0' ? inherited : NULL;
+}
+
 /* Like ask_at. Without an explicit path, try the user's own monitor and then the system's. */
 static int ask(const struct control_target *target, const char *request, struct buf *text,
 	       struct err *err)
 {
+	const struct control_target given = { .path = explicit_path(target),
+					      .work_ms = target->work_ms };
 	int r = -ECONNREFUSED;
 	uint16_t port;
 
 	if (target->path != NULL && target->address != NULL)
 		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
-	if (target->path != NULL)
-		return ask_at(target, request, text, err);
+	if (given.path != NULL)
+		return ask_at(&given, request, text, err);
 	if (!control_port(span_str(control_target_name(target)), &port))
 		return err_set(err, -EINVAL, "invalid address; expected HOST:PORT");
 	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
@@ -180,8 +214,10 @@ static int ask(const struct control_target *target, const char *request, struct 
 
 const char *control_target_name(const struct control_target *target)
 {
-	if (target->path != NULL)
-		return target->path;
+	const char *path = explicit_path(target);
+
+	if (path != NULL)
+		return path;
 	return target->address != NULL ? target->address : "127.0.0.1:7788";
 }
 

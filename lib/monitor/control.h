@@ -33,9 +33,18 @@ bool control_port(struct span address, uint16_t *out);
  */
 struct control_server *control_open_default(struct control_server_config config, uint16_t port);
 
+/* The environment variable in which a hook receives the path of its monitor's socket. */
+#define CONTROL_VARIABLE "HBMON_CONTROL"
+
+/*
+ * Return the path of this monitor's socket, which is path or, if that is NULL, the default
+ * for the port. It is made absolute if it then still fits in a socket address. The caller frees it.
+ */
+char *control_own_path(const char *path, uint16_t port);
+
 /* --- Client side. */
 
-/* The monitor that a client queries. At most one of address and path may be set. */
+/* The monitor that a client queries. At most one of address and path may be set. With neither, CONTROL_VARIABLE applies, and then the default port. */
 struct control_target {
 	const char *address; /* --listen; selects the default socket for this port */
 	const char *path; /* --control */

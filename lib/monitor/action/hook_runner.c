@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "monitor/action/command_check.h"
+#include "monitor/control.h"
 #include "os/log.h"
 #include "os/trust.h"
 
@@ -39,6 +40,7 @@ struct hook_runner {
 	struct action_stats stats;
 	bool has_hook; /* in the current configuration */
 	char *command;
+	char *control_path;
 	uint64_t timeout_ms;
 	struct action_queue *actions; /* NULL until it is needed */
 	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
@@ -48,13 +50,14 @@ struct hook_runner {
 /* --- The environment. */
 
 struct hook_environment {
-	struct child_variable variables[EVENT_FIELDS_MAX + 2];
+	struct child_variable variables[EVENT_FIELDS_MAX + 3];
 	char names[EVENT_FIELDS_MAX][NAME_BYTES];
 	char values[EVENT_FIELDS_MAX][EVENT_TEXT_BYTES];
 	char attempt[NUM_TEXT_BYTES];
 };
 
-static void build_environment(struct hook_environment *env, const struct action_slot *a)
+static void build_environment(struct hook_environment *env, const struct action_slot *a,
+			      const char *control_path)
 {
 	const struct event_field *f = event_fields;
 	size_t count = 0;
@@ -70,6 +73,7 @@ static void build_environment(struct hook_environment *env, const struct action_
 	}
 	env->attempt[num_put(a->attempt, env->attempt)] = '\0';
 	env->variables[count++] = (struct child_variable){ "HBMON_ATTEMPT", env->attempt };
+	env->variables[count++] = (struct child_variable){ CONTROL_VARIABLE, control_path };
 	env->variables[count] = (struct child_variable){ NULL, NULL };
 }
 
@@ -140,7 +144,7 @@ static int start(void *arg, struct action_slot *a)
 		run++; /* the queue's concurrency limit guarantees a free entry */
 	buf_reset(&run->output);
 	calls.arg = run;
-	build_environment(&env, a);
+	build_environment(&env, a, h->control_path);
 	r = child_loop_start(h->context.children, &config, &calls, &task);
 	if (r < 0) {
 		log_error("--hook: %s, %s: cannot start the command", a->event->name,
@@ -255,6 +259,11 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
 	return h;
 }
 
+void hook_runner_set_control(struct hook_runner *h, char *path)
+{
+	h->control_path = path;
+}
+
 void hook_runner_free(struct hook_runner *h)
 {
 	if (h == NULL)
@@ -264,5 +273,6 @@ void hook_runner_free(struct hook_runner *h)
 	out_release(&h->json);
 	action_queue_free(h->actions);
 	mem_free(h->command);
+	mem_free(h->control_path);
 	mem_free(h);
 }

@@ -49,6 +49,9 @@ struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
  */
 void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *config);
 
+/* Set the control socket that hooks query, before the loop runs. Take ownership of path. */
+void hook_runner_set_control(struct hook_runner *h, char *path);
+
 /* Free h, which may be NULL, after the loop has stopped. child_loop_free kills the commands. */
 void hook_runner_free(struct hook_runner *h);
 

@@ -253,3 +253,35 @@ ended_with()
 	[ "$(hbmon run -n b --to "$monitor" --retry-for 0 -- \
 		sh -c 'cat <&7' 7<file)" = given ]
 }
+
+@test "hbmon: status --live prints the sorted names of the subjects that are not down or left" {
+	add_job n1
+	watch --config hbmon.conf --detect 10m
+	for name in n3 n1 other n2; do
+		send "$name"
+		wait_until 60 has "$name" up heard
+	done
+	hbmon send -n n4 "$monitor" -- true
+	hbmon send -n n5 "$monitor" -- false || :
+	wait_until 60 has n4 left exit:0
+	wait_until 60 has n5 down exit:1
+	hbmon set -l "$monitor" 'n[35]' maintenance=on
+	run -0 hbmon status -l "$monitor" --live 'n*'
+	[ "$output" = $'n1\nn2\nn3' ]
+	[ "$(hbmon status -l "$monitor" --live --json n2 | jq -r .name)" = n2 ]
+	run -0 hbmon status -l "$monitor" --live n5
+	[ -z "$output" ]
+	run -66 hbmon status -l "$monitor" --live 'typo*'
+}
+
+@test "hbmon: a hook's status finds its own monitor, from any directory" {
+	add_job job
+	for option in --detect=3s --control=socket; do
+		watch --config hbmon.conf "$option" --hook '(cd / && hbmon status) >seen'
+		wait_until 60 has job hook 'exit:.*'
+		grep ^job seen
+		kill "$watcher"
+		wait "$watcher"
+		rm ready seen
+	done
+}
