@@ -3,12 +3,48 @@
  */
 #include "keys.h"
 
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
 #include "base/num.h"
+#include "base/path.h"
 #include "base/splitmix.h"
+#include "codec/manifest/manifest.h"
 #include "os/log.h"
 #include "input.h"
 
 #include "base/banned.h"
+
+struct key_reader {
+	const struct key_choice *choice;
+	const struct ring *ring;
+	struct manifest_reader manifest;
+	struct buf scratch; /* for manifest_read */
+	char *paths[INPUT_BATCH]; /* storage for the keys of a manifest */
+	struct span keys[INPUT_BATCH];
+};
+
+struct key_reader *key_reader_new(const struct key_choice *choice, bool is_zero,
+				  const struct ring *ring)
+{
+	struct key_reader *reader = mem_zalloc(1, sizeof(*reader));
+
+	reader->choice = choice;
+	reader->ring = ring;
+	reader->manifest.is_zero = is_zero;
+	buf_init(&reader->scratch, LIMIT_RECORD_BYTES);
+	return reader;
+}
+
+void key_reader_free(struct key_reader *reader)
+{
+	if (reader == NULL)
+		return;
+	for (size_t i = 0; i < INPUT_BATCH; i++)
+		mem_free(reader->paths[i]);
+	buf_release(&reader->scratch);
+	mem_free(reader);
+}
 
 static bool cut_field(const struct key_choice *choice, struct span record, struct span *key)
 {
@@ -21,17 +57,88 @@ static bool cut_field(const struct key_choice *choice, struct span record, struc
 	return true;
 }
 
-size_t keys_cut(const struct key_choice *choice, const struct span *records, size_t count,
-		uint64_t number, struct span *keys)
+/* Store the key field of each record. Return the number of records before the first invalid one. */
+static size_t extract_fields(struct key_reader *reader, const struct span *records, size_t count,
+			     uint64_t number)
 {
-	for (size_t i = 0; i < count; i++)
-		if (!cut_field(choice, records[i], &keys[i])) {
-			log_error("input line %llu: field %llu is missing",
+	const struct key_choice *choice = reader->choice;
+
+	for (size_t i = 0; i < count; i++) {
+		const char *problem = NULL;
+
+		/* Adjacent spaces are padding; taking them for a key would select a single node. */
+		if (!cut_field(choice, records[i], &reader->keys[i]))
+			problem = "missing";
+		else if (reader->keys[i].len == 0 && choice->separator == ' ')
+			problem = "empty, because every space ends a field; hint: use --manifest "
+				  "for a checksum manifest, or tr -s ' ' for aligned columns";
+		if (problem != NULL) {
+			log_error("input line %llu: field %llu is %s",
 				  (unsigned long long)(number + i),
-				  (unsigned long long)choice->field);
+				  (unsigned long long)choice->field, problem);
 			return i;
 		}
+	}
 	return count;
+}
+
+/* Parse a line of a manifest, and log an error if it is malformed. */
+static enum manifest_kind read_entry(struct key_reader *reader, struct span record, uint64_t number,
+				     struct manifest_entry *entry)
+{
+	const char *why;
+	enum manifest_kind kind =
+		manifest_read(&reader->manifest, record, &reader->scratch, entry, &why);
+
+	if (kind == MANIFEST_ENTRY &&
+	    (entry->style == MANIFEST_HASHDEEP || entry->style == MANIFEST_RELEASE)) {
+		why = "cannot divide a manifest whose lines depend on its header";
+		kind = MANIFEST_MALFORMED;
+	}
+	if (kind == MANIFEST_MALFORMED)
+		log_error("input line %llu: %s", (unsigned long long)number, why);
+	return kind;
+}
+
+static struct key_batch extract_paths(struct key_reader *reader, struct span *records, size_t count,
+				      uint64_t number)
+{
+	struct key_batch batch = { .keys = reader->keys, .code = EXIT_MALFORMED };
+
+	for (size_t i = 0; i < count; i++) {
+		struct manifest_entry entry;
+		enum manifest_kind kind = read_entry(reader, records[i], number + i, &entry);
+		char **path = &reader->paths[batch.count];
+
+		if (kind == MANIFEST_NOTHING)
+			continue;
+		if (kind == MANIFEST_MALFORMED)
+			return batch;
+		mem_free(*path);
+		*path = mem_copy(entry.name.data, entry.name.len);
+		reader->keys[batch.count] = path_strip_dot(*path);
+		if (keys_check(reader->ring, &reader->keys[batch.count], 1, number + i) == 0)
+			return batch;
+		records[batch.count++] = records[i];
+	}
+	batch.code = EXIT_YES;
+	return batch;
+}
+
+struct key_batch key_reader_extract(struct key_reader *reader, struct span *records, size_t count,
+				    uint64_t number)
+{
+	struct key_batch batch = { .keys = records, .count = count };
+
+	if (reader->choice->is_manifest)
+		return extract_paths(reader, records, count, number);
+	if (reader->choice->field > 0) {
+		batch.keys = reader->keys;
+		batch.count = extract_fields(reader, records, count, number);
+	}
+	batch.count = keys_check(reader->ring, batch.keys, batch.count, number);
+	batch.code = batch.count == count ? EXIT_YES : EXIT_MALFORMED;
+	return batch;
 }
 
 static void warn_about_empty_key(const struct span *keys, size_t count)

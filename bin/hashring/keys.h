@@ -14,11 +14,12 @@
 struct key_choice {
 	uint64_t field; /* 1-based; 0 if the whole record is the key */
 	char separator;
+	int is_manifest; /* the key is the path in a line of a checksum manifest */
 };
 
 /*
- * The options --key and --separator. struct config must have a struct key_choice member named key,
- * whose separator is initially '\t'.
+ * The options --key, --separator and --manifest. struct config must have a struct key_choice member
+ * named key, whose separator is initially '\t'.
  */
 #define KEY_OPTIONS(config) \
 	{ .name = "key", \
@@ -34,15 +35,35 @@ struct key_choice {
 		  .kind = OPT_CHAR, \
 		  .argument = "SEP", \
 		  .offset = offsetof(struct config, key.separator), \
-		  .help = "field separator (default: tab)" }
+		  .help = "field separator (default: tab)" }, \
+		{ .name = "manifest", \
+		  .kind = OPT_FLAG, \
+		  .value = 1, \
+		  .conflicts = "key separator", \
+		  .offset = offsetof(struct config, key.is_manifest), \
+		  .help = "read a checksum manifest, and use each line's path as the key" }
+
+/* Extracts the keys from the records of one input. */
+struct key_reader;
+
+/* Create a reader, which borrows choice and ring. is_zero means that records end with NUL. */
+struct key_reader *key_reader_new(const struct key_choice *choice, bool is_zero,
+				  const struct ring *ring);
+void key_reader_free(struct key_reader *reader);
+
+struct key_batch {
+	const struct span *keys; /* keys[i] belongs to records[i]; valid until the next batch */
+	size_t count;
+	enum exit_code code; /* EXIT_MALFORMED if an invalid record has ended the batch */
+};
 
 /*
- * Store the key of each record in keys, as a view of the record. number is the input line of the
- * first record. If a record lacks the key field, log an error and stop there. Return the number of
- * keys stored.
+ * Return the keys of at most INPUT_BATCH records. number is the input line of the first record.
+ * The comments of a manifest are removed from records. If a record has no key that is valid for the
+ * ring, log an error and stop there.
  */
-size_t keys_cut(const struct key_choice *choice, const struct span *records, size_t count,
-		uint64_t number, struct span *keys);
+struct key_batch key_reader_extract(struct key_reader *reader, struct span *records, size_t count,
+				    uint64_t number);
 
 /*
  * Return count if all keys are valid for the ring. Otherwise log an error for the first invalid key

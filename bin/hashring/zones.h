@@ -32,7 +32,7 @@ extern const char *const zones_rule_names[];
 	  .min = 1, \
 	  .max = LIMIT_RING_REPLICAS, \
 	  .offset = offsetof(struct config, replicas.count), \
-	  .help = "count R replicas of each key, placed as by map (default: 1)" }, \
+	  .help = "place R replicas of each key, as map does (default: 1)" }, \
 		{ .name = "spread", \
 		  .kind = OPT_CHOICE, \
 		  .argument = "RULE", \

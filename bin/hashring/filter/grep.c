@@ -1,5 +1,5 @@
 /*
- * hashring grep prints the records that belong to one node, or to all other nodes.
+ * hashring grep prints the records that belong to one node, or those that do not.
  */
 #include <string.h>
 
@@ -10,11 +10,13 @@
 #include "bin/hashring/keys.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
 struct grep_config {
 	struct ring_choice ring;
+	struct replica_choice replicas;
 	struct key_choice key;
 	struct record_choice records;
 	int is_inverted;
@@ -26,32 +28,36 @@ struct grep {
 	struct out *out;
 	uint32_t node;
 	bool has_found;
-	struct span keys[INPUT_BATCH];
-	uint32_t nodes[INPUT_BATCH];
+	struct key_reader *reader;
+	uint32_t nodes[INPUT_BATCH * LIMIT_RING_REPLICAS]; /* the replicas of each key */
 };
 
 static enum exit_code print_matches(void *arg, struct span *records, size_t count, uint64_t number)
 {
 	struct grep *g = arg;
-	size_t good = keys_cut(&g->config->key, records, count, number, g->keys);
+	struct key_batch batch = key_reader_extract(g->reader, records, count, number);
+	size_t replicas = ring_replicas(g->ring);
 
-	good = keys_check(g->ring, g->keys, good, number);
-	ring_map(g->ring, g->keys, good, g->nodes);
-	for (size_t i = 0; i < good; i++) {
-		if ((g->nodes[i] == g->node) == (g->config->is_inverted != 0))
+	ring_map(g->ring, batch.keys, batch.count, g->nodes);
+	for (size_t i = 0; i < batch.count; i++) {
+		bool has_replica = false;
+
+		for (size_t j = 0; j < replicas; j++)
+			has_replica |= g->nodes[i * replicas + j] == g->node;
+		if (has_replica == (g->config->is_inverted != 0))
 			continue;
 		g->has_found = true;
 		out_add(g->out, records[i]);
 		out_char(g->out, g->config->records.is_zero ? '\0' : '\n');
 	}
-	return good == count ? EXIT_YES : EXIT_MALFORMED;
+	return batch.code;
 }
 
 static enum exit_code grep_run(const void *config, struct opt_operands operands, struct out *out)
 {
 	const struct grep_config *c = config;
 	struct loaded_ring loaded;
-	enum exit_code code = loaded_ring_open(&loaded, &c->ring, true, 1);
+	enum exit_code code = loaded_ring_open_replicated(&loaded, &c->ring, true, &c->replicas);
 	struct grep *g;
 	uint32_t node = 0;
 
@@ -68,25 +74,30 @@ static enum exit_code grep_run(const void *config, struct opt_operands operands,
 	g = mem_zalloc(1, sizeof(*g));
 	g->config = c;
 	g->ring = loaded.ring;
+	g->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	g->out = out;
 	g->node = node;
 	code = input_read(&c->records, out, print_matches, g);
 	if (code == EXIT_YES && !g->has_found)
 		code = EXIT_NO;
+	key_reader_free(g->reader);
 	mem_free(g);
 	loaded_ring_release(&loaded);
 	return code;
 }
 
-static struct grep_config grep_config = { .ring = { .layout = -1 }, .key = { .separator = '\t' } };
+static struct grep_config grep_config = { .ring = { .layout = -1 },
+					  .replicas = REPLICA_DEFAULTS,
+					  .key = { .separator = '\t' } };
 
 /* clang-format off */
 static const struct opt grep_options[] = {
 	RING_OPTIONS(grep_config),
 	{ .name = "invert-match", .letter = 'v', .kind = OPT_FLAG, .value = 1,
 	  .offset = offsetof(struct grep_config, is_inverted),
-	  .help = "print the records of all other nodes" },
+	  .help = "print the records that do not belong to NODE" },
 	KEY_OPTIONS(grep_config),
+	REPLICA_OPTIONS(grep_config),
 	RECORD_OPTIONS(grep_config),
 	{ .name = NULL },
 };

@@ -48,6 +48,7 @@ struct suffix {
 struct map_context {
 	const struct map_config *config;
 	struct loaded_ring *ring;
+	struct key_reader *reader;
 	struct bounded *bounded; /* NULL without --cap */
 	struct suffix *suffixes; /* one per node */
 	char *texts; /* storage for all suffixes */
@@ -104,7 +105,7 @@ static void write_singles(struct map_context *m, size_t count)
 	const struct span *records = m->records, *last = &records[count - 1];
 	const struct suffix *suffixes = m->suffixes;
 	size_t is_whole = !m->config->is_node_only;
-	/* The records of a batch are adjacent in memory. */
+	/* The records of a batch lie in one buffer, in order. */
 	size_t input = (size_t)(last->data + last->len - records[0].data);
 	size_t size = input + count * m->suffix_max + 2 * STRIDE;
 	char *start, *at;
@@ -147,22 +148,18 @@ static void write_replicas(struct map_context *m, struct span record, const uint
 static enum exit_code map_records(void *arg, struct span *records, size_t count, uint64_t number)
 {
 	struct map_context *m = arg;
-	struct span fields[INPUT_BATCH], *keys = m->config->key.field > 0 ? fields : records;
-	size_t good = count;
+	struct key_batch batch = key_reader_extract(m->reader, records, count, number);
 
 	m->records = records;
-	if (keys == fields)
-		good = keys_cut(&m->config->key, records, count, number, fields);
-	good = keys_check(m->ring->ring, keys, good, number);
 	if (m->bounded != NULL)
-		bounded_map(m->bounded, keys, good, m->nodes);
+		bounded_map(m->bounded, batch.keys, batch.count, m->nodes);
 	else
-		ring_map_some(m->ring->ring, &m->ring->spec, keys, good, m->nodes);
-	if (m->config->replicas == 1 && good > 0)
-		write_singles(m, good);
-	for (size_t i = 0; m->config->replicas > 1 && i < good; i++)
+		ring_map_some(m->ring->ring, &m->ring->spec, batch.keys, batch.count, m->nodes);
+	if (m->config->replicas == 1 && batch.count > 0)
+		write_singles(m, batch.count);
+	for (size_t i = 0; m->config->replicas > 1 && i < batch.count; i++)
 		write_replicas(m, m->records[i], &m->nodes[i * m->config->replicas]);
-	return good == count ? EXIT_YES : EXIT_MALFORMED;
+	return batch.code;
 }
 
 /* Apply --cap or --spread to the ring. */
@@ -201,6 +198,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 	build_suffixes(m, &loaded.spec);
 	code = prepare(m, &loaded);
 	m->ring = &loaded;
+	m->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	if (code == EXIT_YES) {
 		loaded_ring_check_order(&loaded);
 		code = input_read(&c->records, out, map_records, m);
@@ -209,6 +207,7 @@ static enum exit_code map_run(const void *config, struct opt_operands operands, 
 		(void)out_flush(out); /* output precedes the report; errors are reported at exit */
 		bounded_report(m->bounded);
 	}
+	key_reader_free(m->reader);
 	bounded_free(m->bounded);
 	mem_free(m->suffixes);
 	mem_free(m->texts);

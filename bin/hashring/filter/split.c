@@ -15,11 +15,13 @@
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
+#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 
 struct split_config {
 	struct ring_choice ring;
+	struct replica_choice replicas;
 	struct key_choice key;
 	struct record_choice records;
 	const char *output;
@@ -36,8 +38,8 @@ struct split {
 	const struct ring *ring;
 	struct part *parts; /* one per node */
 	uint32_t node_count;
-	struct span keys[INPUT_BATCH];
-	uint32_t nodes[INPUT_BATCH];
+	struct key_reader *reader;
+	uint32_t nodes[INPUT_BATCH * LIMIT_RING_REPLICAS]; /* the replicas of each key */
 };
 
 static enum exit_code open_parts(struct split *s, const struct ring_spec *spec)
@@ -74,17 +76,18 @@ static enum exit_code distribute_records(void *arg, struct span *records, size_t
 					 uint64_t number)
 {
 	struct split *s = arg;
-	size_t good = keys_cut(&s->config->key, records, count, number, s->keys);
+	struct key_batch batch = key_reader_extract(s->reader, records, count, number);
+	size_t replicas = ring_replicas(s->ring);
 
-	good = keys_check(s->ring, s->keys, good, number);
-	ring_map(s->ring, s->keys, good, s->nodes);
-	for (size_t i = 0; i < good; i++) {
-		struct out *out = &s->parts[s->nodes[i]].out;
+	ring_map(s->ring, batch.keys, batch.count, s->nodes);
+	for (size_t i = 0; i < batch.count; i++)
+		for (size_t j = 0; j < replicas; j++) {
+			struct out *out = &s->parts[s->nodes[i * replicas + j]].out;
 
-		out_add(out, records[i]);
-		out_char(out, s->config->records.is_zero ? '\0' : '\n');
-	}
-	return good == count ? EXIT_YES : EXIT_MALFORMED;
+			out_add(out, records[i]);
+			out_char(out, s->config->records.is_zero ? '\0' : '\n');
+		}
+	return batch.code;
 }
 
 static enum exit_code report(const struct part *part, const char *text)
@@ -140,24 +143,27 @@ static enum exit_code split_run(const void *config, struct opt_operands operands
 		log_error("no output files specified: use -o PATTERN, such as -o 'keys-%%n.txt'");
 		return EXIT_USAGE;
 	}
-	code = loaded_ring_open(&loaded, &c->ring, true, 1);
+	code = loaded_ring_open_replicated(&loaded, &c->ring, true, &c->replicas);
 	if (code != EXIT_YES)
 		return code;
 	s = mem_zalloc(1, sizeof(*s));
 	s->config = c;
 	s->ring = loaded.ring;
+	s->reader = key_reader_new(&c->key, c->records.is_zero, loaded.ring);
 	code = open_parts(s, &loaded.spec);
 	if (code == EXIT_YES)
 		code = input_read(&c->records, out, distribute_records, s);
 	if (code == EXIT_YES)
 		code = commit_parts(s);
 	release_parts(s);
+	key_reader_free(s->reader);
 	mem_free(s);
 	loaded_ring_release(&loaded);
 	return code;
 }
 
 static struct split_config split_config = { .ring = { .layout = -1 },
+					    .replicas = REPLICA_DEFAULTS,
 					    .key = { .separator = '\t' } };
 
 /* clang-format off */
@@ -168,6 +174,7 @@ static const struct opt split_options[] = {
 	  .offset = offsetof(struct split_config, output),
 	  .help = "output file names; %n is replaced by the node" },
 	KEY_OPTIONS(split_config),
+	REPLICA_OPTIONS(split_config),
 	RECORD_OPTIONS(split_config),
 	{ .name = NULL },
 };

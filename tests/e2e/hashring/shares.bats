@@ -1,0 +1,91 @@
+# Dividing records, and the lines of a checksum manifest, among the nodes that keep their replicas.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+setup() {
+	setup_directory
+	seq -f 'n%g' 50 >ring
+	digest=$(printf '%064d' 0)
+}
+
+# nodes OPTION...: print a line with the node of each record.
+nodes() {
+	hashring map -n --ring ring "$@" | tr '\0' '\n'
+}
+
+@test "hashring: --manifest places a file by its path, however the line spells it" {
+	local names=(plain 'two  spaces' $'new\nline' 'back\slash' $'a\ttab' '*star' '#x' 'a) = b')
+	local style
+	touch "${names[@]}"
+	printf '%s\0' "${names[@]}" | nodes -0 >wanted
+	for style in --text --binary --tag; do
+		sha256sum "$style" "${names[@]}" | nodes --manifest | cmp - wanted
+		md5sum "$style" "${names[@]/#/./}" | nodes --manifest | cmp - wanted
+	done
+	sha256sum -z "${names[@]}" | nodes -0 --manifest | cmp - wanted
+}
+
+@test "hashring: --manifest keeps entries and symbolic links unchanged, and omits comments" {
+	{
+		seq -f "\\$digest  ./a\\n%g" 3000
+		printf '# symlink\t./link\ttarget\n'
+	} >entries
+	sed 's/^/# comment\n\n/' entries >SUMS
+	hashring grep --manifest -N a a <SUMS | cmp - entries
+	hashring map --manifest -N a <SUMS | sed 's/\ta$//' | cmp - entries
+	hashring split --manifest -N a -o share-%n <SUMS
+	cmp share-a entries
+	[ "$(tail -n 1 SUMS | nodes --manifest)" = "$(nodes <<<link)" ]
+	run -1 hashring grep --manifest -N a a <<<'# comment'
+}
+
+@test "hashring: --manifest refuses a line that it cannot pass on" {
+	printf '%s\n' '# comment' "$digest  f" nonsense >SUMS
+	run -65 --separate-stderr hashring grep --manifest -N a a <SUMS
+	[[ $stderr == *'input line 3: '* ]]
+	run -65 hashring split --manifest -N a -o share-%n <SUMS
+	[ ! -e share-a ]
+	printf '%s\n' '%%%% HASHDEEP-1.0' '%%%% size,sha256,filename' "0,$digest,f" >SUMS
+	run -65 hashring map --manifest -N a <SUMS
+	run -64 hashring map --manifest -k 2 -N a </dev/null
+}
+
+@test "hashring: the gap between two spaces is not a key" {
+	echo "$digest  f" >SUMS
+	run -65 hashring map -t ' ' -k 2 -N a,b <SUMS
+	[[ $output == *'field 2 is empty'*--manifest* ]]
+	run -65 hashring grep -t ' ' -k 2 -N a,b a <SUMS
+	run -65 hashring split -t ' ' -k 2 -N a,b -o share-%n <SUMS
+	run -0 hashring map -t , -k 2 -N a,b <<<'1,,3'
+}
+
+@test "hashring: grep and split place replicas as map does" {
+	local node options
+	printf '%s\n' 'hashring 1' 'node '{a,b}' zone=x' 'node '{c,d}' zone=y' >ring
+	seq 3000 >keys
+	for options in --ring=ring{' -R3',' -R2 --spread=zone'}; do
+		read -ra words <<<"$options"
+		hashring map "${words[@]}" <keys >placed
+		hashring split "${words[@]}" -o share-%n <keys
+		for node in a b c d; do
+			grep "$node" placed | cut -f 1 | cmp - "share-$node"
+			hashring grep "${words[@]}" "$node" <keys | cmp - "share-$node"
+			hashring grep -v "${words[@]}" "$node" <keys >others
+			sort -n others "share-$node" | cmp - keys
+		done
+	done
+}
+
+@test "hashring: too few nodes for the replicas is an error, not an empty share" {
+	local ring
+	: >none
+	echo a >one
+	printf '%s\n' 'hashring 1' 'node a' 'node b state=down' 'node c weight=0' >one-up
+	for ring in none one one-up; do
+		run -65 hashring grep --ring "$ring" --replicas 2 a </dev/null
+		run -65 hashring split --ring "$ring" --replicas 2 -o share-%n <<<key
+	done
+	[ ! -e share-a ]
+}
