@@ -362,8 +362,10 @@ static struct file_access choose_access(const struct repair_candidate *p)
 	if (p->donor != NULL && p->seen.st_nlink > 0 && p->donor->st_uid == p->seen.st_uid &&
 	    p->donor->st_gid == p->seen.st_gid)
 		return file_access_read(p->donor_fd, p->donor);
-	log_warning("%s: its owner and mode are not recorded, so it is restored for you alone",
-		    line->name);
+	if (!p->target->is_new_copy) /* those share one warning */
+		log_warning(
+			"%s: its owner and mode are not recorded, so it is restored for you alone",
+			line->name);
 	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };
 }
 
@@ -375,10 +377,14 @@ int file_repair_replace(struct file_repair *s, struct repair_candidate *p,
 	const struct restore_target place = { .tree = &s->lines->tree,
 					      .path = line->name,
 					      .seen = &p->seen,
+					      .is_quiet = p->target->is_new_copy,
 					      .set_time = choose_mtime(s, p),
 					      .evidence.recorded = &allowed };
 	struct restore file;
 	int r = restore_open(&file, &place, err);
+
+	if (p->target->is_new_copy && p->donor->st_uid != allowed.uid)
+		s->has_foreign_copy = true;
 
 	if (r == 0)
 		r = fill(context, file.file.fd, err);

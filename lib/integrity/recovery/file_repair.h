@@ -17,6 +17,7 @@ struct file_repair {
 	const char *recovery; /* the directory for replaced versions; NULL: MANIFEST.damaged */
 	struct repair_target *targets; /* all of them, because one may be a hard link to another */
 	size_t target_count;
+	bool has_foreign_copy; /* result: the source of a new copy belongs to another user */
 	bool has_distrusted; /* result: a repair was refused because authority_check has failed */
 };
 

@@ -20,6 +20,7 @@
 struct donor {
 	int fd;
 	struct stat st;
+	bool has_read_error;
 };
 
 bool other_copy_open(struct other_copy *c, const char *directory)
@@ -34,6 +35,7 @@ bool other_copy_open(struct other_copy *c, const char *directory)
 		return true;
 	(void)subtree_explain(&err, r);
 	log_error("cannot open %s: %s; hint: check that its disk is mounted", directory, err.text);
+	other_copy_release(c);
 	return false;
 }
 
@@ -44,7 +46,7 @@ void other_copy_release(struct other_copy *c)
 
 static int fill(void *context, int fd, struct err *err)
 {
-	const struct donor *donor = context;
+	struct donor *donor = context;
 	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
 	int64_t n = 1;
 	int r = 0;
@@ -55,6 +57,7 @@ static int fill(void *context, int fd, struct err *err)
 		r = n < 0 ? (int)n : fd_write(fd, span_of(block, (size_t)n));
 		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
 	}
+	donor->has_read_error = n < 0;
 	mem_free(block);
 	return r < 0 ? err_set_errno(err, r) : 0;
 }
@@ -79,41 +82,70 @@ static int try_donor(const struct other_copy *c, const struct manifest_edit *l,
 	return file_repair_check(l, line, donor->fd, err);
 }
 
-/* Open the copy's version of a line's file, and return true if it matches. Otherwise warn. */
-static bool open_donor(struct other_copy *c, const struct manifest_edit *l,
-		       const struct manifest_edit_line *line, struct donor *donor)
+/* Return the path of a listed file in the copy. The caller frees it. */
+static char *donor_path(const struct other_copy *c, const char *name)
 {
-	char *path = path_join(span_str(c->directory),
-			       path_strip_dot(line->name + strspn(line->name, "/")));
-	struct err err;
-	const int r = try_donor(c, l, line, path, donor, &err);
-
-	if (r < 0)
-		log_warning("cannot repair %s from %s: %s", line->name, path,
-			    r == -ENODATA ? "that file does not match the manifest either"
-					  : err.text);
-	mem_free(path);
-	return r == 0;
+	return path_join(span_str(c->directory), path_strip_dot(name + strspn(name, "/")));
 }
 
-void other_copy_repair(struct other_copy *c, struct file_repair *repair,
-		       struct repair_target *target)
+/* Repair a file from one copy. Return false, and set c->refusal, if that copy is at fault. */
+static bool repair_from(struct other_copy *c, struct file_repair *repair, struct repair_candidate p)
 {
+	struct repair_target *target = p.target;
+	char *path = donor_path(c, target->line->name);
 	struct donor donor = { .fd = -1 };
-	struct repair_candidate p = { .target = target, .donor = &donor.st };
-	struct err err;
+	int r = try_donor(c, repair->lines, target->line, path, &donor, &c->refusal);
+	bool is_supplied = r == 0;
+
+	if (is_supplied) {
+		p.donor = &donor.st;
+		p.donor_fd = donor.fd;
+		target->is_new_copy = p.seen.st_nlink == 0 && target->line->stamp.access.mode == 0;
+		r = file_repair_replace(repair, &p, fill, &donor, &c->refusal);
+		is_supplied = r != -ENODATA && !donor.has_read_error;
+		target->is_new_copy &= r == 0;
+	}
+	if (r == -ENODATA)
+		(void)err_set(&c->refusal, r, "that file does not match the manifest either");
+	if (r < 0 && is_supplied)
+		file_repair_fail(repair, target, r, &c->refusal);
+	(void)fd_close(donor.fd); /* read-only descriptor */
+	mem_free(p.saved);
+	mem_free(path);
+	return is_supplied;
+}
+
+static void repair_from_any(struct file_repair *repair, struct repair_target *target)
+{
+	const struct recovery_repair_options *o = repair->options;
+	struct repair_candidate p = { .target = target };
 
 	if (!file_repair_examine(repair, &p))
 		return;
 	target->outcome = OUTCOME_LOST;
-	if (open_donor(c, repair->lines, target->line, &donor)) {
-		int r;
+	for (size_t i = 0; i < o->other_count; i++)
+		if (repair_from(&o->others[i], repair, p))
+			return;
+	for (size_t i = 0; i < o->other_count; i++) {
+		char *path = donor_path(&o->others[i], target->line->name);
 
-		p.donor_fd = donor.fd;
-		r = file_repair_replace(repair, &p, fill, &donor, &err);
-		if (r < 0)
-			file_repair_fail(repair, target, r, &err);
+		log_warning("cannot repair %s from %s: %s", target->line->name, path,
+			    o->others[i].refusal.text);
+		mem_free(path);
 	}
-	(void)fd_close(donor.fd); /* read-only descriptor */
-	mem_free(p.saved);
+}
+
+void other_copy_repair(struct file_repair *repair)
+{
+	struct repair_target *targets = repair->targets;
+	size_t copied = 0;
+
+	for (size_t i = 0; i < repair->target_count; i++)
+		repair_from_any(repair, &targets[i]);
+	for (size_t i = 0; i < repair->target_count; i++)
+		copied += targets[i].is_new_copy && targets[i].outcome == OUTCOME_REPAIRED;
+	if (copied > 0 && (!repair->options->is_quiet || repair->has_foreign_copy))
+		log_warning(
+			"%zu new %s restored for you alone, because no owner and mode are recorded",
+			copied, copied == 1 ? "file is" : "files are");
 }

@@ -1,7 +1,7 @@
 /*
- * Repairs files from a second copy of the tree, as `scrub --from DIR` asks.
+ * Repairs files from other copies of the tree, as `scrub --from DIR` asks.
  *
- * The copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
+ * A copy is not trusted, and is only read. A listed name is resolved beneath its directory, even
  * if it is absolute, and no symbolic link is followed. Only contents that match the manifest are
  * taken from it, with their mtime and mode if none are recorded, but never an owner.
  *
@@ -18,17 +18,17 @@
 struct other_copy {
 	const char *directory;
 	struct subtree tree;
+	struct err refusal; /* why it did not supply the current file */
 };
 
-/*
- * Open `directory`, which must outlive `c`. Return false after logging an error. Release `c` in
- * either case; it may also be all zeros.
- */
+/* Open `directory`, which must outlive `c`. Return false, holding nothing, after logging why. */
 bool other_copy_open(struct other_copy *c, const char *directory);
 void other_copy_release(struct other_copy *c);
 
-/* Repair a target if the rules allow it, and set its outcome. A failure is logged. */
-void other_copy_repair(struct other_copy *c, struct file_repair *repair,
-		       struct repair_target *target);
+/*
+ * Repair each target that the rules allow from the first of options->others that has it intact, and
+ * set its outcome. The faults of the copies are logged only if none of them supplies the file.
+ */
+void other_copy_repair(struct file_repair *repair);
 
 #endif

@@ -1,5 +1,5 @@
 /*
- * The other copy is tried first. It is cheaper than a set, and each file that it restores supplies
+ * The other copies are tried first. They are cheaper than a set, and each restored file supplies
  * blocks for the others.
  */
 #include "integrity/recovery/recovery_repair.h"
@@ -232,8 +232,8 @@ void recovery_repair(struct recovery *r, struct repair_target *targets, size_t c
 	struct attempt *attempts = NULL;
 	size_t total = 0, cap = 0;
 
-	for (size_t i = 0; i < count && options->other != NULL; i++)
-		other_copy_repair(options->other, &s.files, &targets[i]);
+	if (options->other_count > 0)
+		other_copy_repair(&s.files);
 	for (size_t i = 0; i < count; i++) {
 		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
 		size_t set_count = recovery_sets_of(r, targets[i].line, sets);

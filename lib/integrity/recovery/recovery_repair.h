@@ -32,11 +32,14 @@ enum repair_outcome {
 struct repair_target {
 	struct manifest_edit_line *line;
 	enum repair_outcome outcome; /* result */
+	bool is_new_copy; /* result: another copy has the file, and this tree never had it */
 };
 
 struct recovery_repair_options {
 	bool is_forced; /* also replace files that are doubtful, edited or missing */
-	struct other_copy *other; /* or NULL */
+	bool is_quiet; /* do not warn of the mode of new copies */
+	struct other_copy *others; /* in the order in which they are tried */
+	size_t other_count;
 	uint64_t jobs; /* number of threads; 0: one per processor */
 	struct progress *progress; /* or NULL */
 };

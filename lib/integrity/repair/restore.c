@@ -40,7 +40,7 @@ static int make_directories(const struct restore_target *target)
 		*slash = '\0';
 		if (subtree_lstat(target->tree, path, &st) == -ENOENT) {
 			r = subtree_make_directory(target->tree, path, is_private ? 0700 : 0777);
-			if (r == 0 && is_private)
+			if (r == 0 && is_private && !target->is_quiet)
 				log_warning(
 					"%s: created with mode 700; hint: give it its former owner "
 					"and mode, which are not recorded",

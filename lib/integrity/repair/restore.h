@@ -51,6 +51,7 @@ struct restore_target {
 	const char *path;
 	const struct stat *seen; /* the file when it was verified; zeros if it was missing */
 	struct timespec set_time; /* mtime of the set */
+	bool is_quiet; /* do not warn of new directories */
 	struct restore_evidence
 		evidence; /* with a recorded access, new directories get mode 0700 */
 };

@@ -50,8 +50,8 @@ struct scrub {
 	struct manifest_edit lines;
 	struct change_log *log;
 	struct recovery recovery;
-	struct other_copy from;
-	struct other_copy *other; /* &from if it is open, or NULL */
+	struct other_copy *others; /* those of --from that could be opened */
+	size_t other_count;
 	struct scrub_file *files; /* parallel to lines.items */
 	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
 	size_t queue_count;

@@ -225,7 +225,10 @@ void reading_note_outcomes(struct scrub *s, const struct repair_target *targets,
 		if (targets[i].outcome == OUTCOME_REPAIRED) {
 			file->finding = FINDING_REPAIRED;
 			change_log_add(s->log, "REPAIRED", line->name, NULL);
-			verdicts_write(s, line->first, NULL);
+			if (targets[i].is_new_copy && s->config->check.is_quiet)
+				file->is_reported = true;
+			else
+				verdicts_write(s, line->first, NULL);
 			continue;
 		}
 		if (targets[i].outcome == OUTCOME_UNPROTECTED)

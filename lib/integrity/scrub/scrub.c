@@ -55,7 +55,9 @@ static void read_neighbors(struct scrub *s)
 static void repair_targets(struct scrub *s, bool is_forced)
 {
 	const struct recovery_repair_options options = { .is_forced = is_forced,
-							 .other = s->other,
+							 .is_quiet = s->config->check.is_quiet,
+							 .others = s->others,
+							 .other_count = s->other_count,
 							 .jobs = s->config->check.jobs,
 							 .progress = hash_pool_progress(s->pool) };
 
@@ -71,7 +73,7 @@ static void repair_files(struct scrub *s)
 		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
 
 		if (line_verdict_worst(&s->lines, line)->condition == CONDITION_CORRUPT &&
-		    (s->other != NULL || recovery_sets_of(&s->recovery, line, sets) > 0))
+		    (s->other_count > 0 || recovery_sets_of(&s->recovery, line, sets) > 0))
 			reading_submit(s, s->queue[i]);
 	}
 	hash_pool_drain(s->pool);
@@ -200,6 +202,19 @@ static bool select_files(struct scrub *s)
 	return false;
 }
 
+/* A copy that cannot be opened fails the run, but the remaining copies are still used. */
+static void open_others(struct scrub *s)
+{
+	const struct opt_texts *from = &s->config->from;
+
+	s->others = mem_zalloc(from->count, sizeof(*s->others));
+	for (size_t i = 0; i < from->count; i++)
+		if (other_copy_open(&s->others[s->other_count], from->items[i]))
+			s->other_count++;
+		else
+			s->code = exit_worse(s->code, EXIT_NO_INPUT);
+}
+
 /* Load the manifest, its state and the inventory of its sets. */
 static enum exit_code load(struct scrub *s, struct opt_operands operands)
 {
@@ -226,12 +241,9 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 		recovery_release(&s->recovery);
 		s->recovery = (struct recovery){ .lines = &s->lines };
 	}
-	if (c->from != NULL && other_copy_open(&s->from, c->from))
-		s->other = &s->from;
-	else if (c->from != NULL && c->restored.count > 0)
+	open_others(s);
+	if (c->from.count > 0 && s->other_count == 0 && c->restored.count > 0)
 		return EXIT_NO_INPUT;
-	else if (c->from != NULL)
-		s->code = exit_worse(s->code, EXIT_NO_INPUT);
 	s->code = exit_worse(s->code, s->lines.read_code);
 	s->log = change_log_new(&s->lines);
 	s->unsupported = manifest_edit_unsupported(&s->lines);
@@ -253,7 +265,7 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 			  "state is kept from run to run");
 		return EXIT_USAGE;
 	}
-	if (config->from != NULL && !config->is_repairing && config->restored.count == 0) {
+	if (config->from.count > 0 && !config->is_repairing && config->restored.count == 0) {
 		log_error("--from requires --repair or --restore");
 		return EXIT_USAGE;
 	}
@@ -275,7 +287,9 @@ enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands 
 	}
 	if (!s.is_partial)
 		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
-	other_copy_release(&s.from);
+	for (size_t i = 0; i < s.other_count; i++)
+		other_copy_release(&s.others[i]);
+	mem_free(s.others);
 	change_log_free(s.log);
 	recovery_release(&s.recovery);
 	manifest_edit_release(&s.lines);

@@ -14,7 +14,7 @@ struct scrub_config {
 	uint64_t rate_max; /* bytes per second; 0: no limit */
 	const char *state; /* NULL: next to the manifest */
 	const char *recovery; /* likewise */
-	const char *from; /* another copy of the tree, or NULL */
+	struct opt_texts from; /* other copies of the tree */
 	int is_repairing;
 	struct opt_texts
 		restored; /* if not empty, only restore the files at or below these paths */

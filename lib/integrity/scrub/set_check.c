@@ -95,7 +95,8 @@ static void on_damage(void *context, struct recovery *r, struct manifest_edit_li
 		      size_t count)
 {
 	struct scrub *s = context;
-	const struct recovery_repair_options options = { .other = s->other,
+	const struct recovery_repair_options options = { .others = s->others,
+							 .other_count = s->other_count,
 							 .jobs = s->config->check.jobs };
 	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
 

@@ -158,6 +158,36 @@ scrub_backup()
 	assert_output_has $'FAILED\tp/3'
 }
 
+@test "ckcheck scrub: each file comes from any --from that has it, and new copies are quiet" {
+	make_archive
+	cp -a . ../b
+	cp -a . ../c
+	mkdir ../new
+	rm ../b/p/1 ../c/p/2
+	tamper ../b/p/3
+	local restore=(ckcheck scrub --restore p --from=../{new,b,c} -C ../new --state new.state S)
+	run -0 "${restore[@]}" -q
+	assert_output_is ''
+	diff -r p ../new/p
+	rm ../new/p/[12] ../b/p/2
+	run -1 --separate-stderr "${restore[@]}" -q
+	assert_output_is $'REPAIRED\tp/1\nMISSING\tp/2'
+	assert_stderr_has 'cannot repair p/2 from ../b/p/2'
+	assert_stderr_has 'cannot repair p/2 from ../c/p/2'
+	rm -r ../new/p new.state
+	run -0 --separate-stderr "${restore[@]}" --from .
+	assert_stderr_has '5 new files are restored for you alone'
+}
+
+@test "ckcheck scrub: a --from that has vanished stops no copy from the others" {
+	make_archive
+	cp -a . ../b
+	rm -r p
+	run -66 --separate-stderr ckcheck scrub -q --restore p --from=../{gone,b,lost} S
+	assert_stderr_has 'cannot open ../gone'
+	diff -r p ../b/p
+}
+
 @test "ckcheck scrub: --restore rebuilds a lost tree from a copy and the recovery data together" {
 	make_archive --protect 30%
 	chmod 640 p/1
