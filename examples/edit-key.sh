@@ -25,6 +25,7 @@ case $status in
 esac
 
 ${EDITOR:-vi} "$file"
+[ -s "$file" ] || echo >"$file" # an empty value is an empty line
 if ! paxosctl put --if-rev "$revision" "$1" <"$file" >/dev/null; then
 	echo "edit-key: $1 was changed in the meantime, or the store is unavailable" >&2
 	exit 75

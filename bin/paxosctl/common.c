@@ -129,6 +129,10 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 	if (r < 0) {
 		log_error("cannot read standard input: %s", err.text);
 		code = exit_from_errno(r);
+	} else if (input->size == 0) {
+		/* This is all that a failed command earlier in a pipeline leaves. */
+		log_error("standard input is empty; nothing was changed");
+		code = EXIT_USAGE;
 	}
 	*out = buf_span(input);
 	if (span_ends(*out, SPAN_LITERAL("\n")))

@@ -416,3 +416,17 @@ one_is_down()
 	done
 	every_option_works paxosctl bench put --count 1
 }
+
+@test "paxosctl: put and decide refuse the empty input that a failed command leaves" {
+	export HOLDFAST_STORE=local:$PWD/store
+	paxosctl put key good
+	run -64 paxosctl put key </dev/null
+	run -64 paxosctl put --raw key - </dev/null
+	run -64 paxosctl put --hex 6b6579 </dev/null
+	[ "$(paxosctl get key)" = good ]
+	run -64 paxosctl decide --input name </dev/null
+	[ "$(paxosctl decide name good)" = good ]
+	paxosctl put empty ''
+	paxosctl get empty | paxosctl put key
+	paxosctl get key | cmp - <(echo)
+}
