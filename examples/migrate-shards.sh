@@ -18,18 +18,31 @@ die()
 
 # Print a block that finds or creates the history in the current schema, and then runs $1.
 # Other roles may be able to create objects there, so trust neither the search path nor their table.
+# A file can change the current schema, so start a second history only where CONNINFO asks for it.
 with_history()
 {
 	cat <<SQL
 	DO \$\$ DECLARE
 	  path pg_catalog.text := pg_catalog.current_setting('search_path');
 	  home pg_catalog.text := pg_catalog.quote_ident(pg_catalog.current_schema());
+	  origin pg_catalog.text := source FROM pg_catalog.pg_settings
+	    WHERE name OPERATOR(pg_catalog.=) 'search_path';
 	  history pg_catalog.text;
+	  other pg_catalog.regnamespace;
 	BEGIN
 	  SET LOCAL search_path = pg_catalog, pg_temp;
 	  IF home IS NULL THEN RAISE 'no schema of the search path exists'; END IF;
+	  IF origin = 'client' AND to_regnamespace(split_part(path, ',', 1)) IS NULL THEN
+	    RAISE 'schema % does not exist', split_part(path, ',', 1);
+	  END IF;
 	  history := home || '.holdfast_migration';
 	  IF to_regclass(history) IS NULL THEN
+	    SELECT relnamespace INTO other FROM pg_class WHERE relname = 'holdfast_migration'
+	      AND pg_get_userbyid(relowner) = current_user AND relnamespace <> home::regnamespace;
+	    IF FOUND AND origin <> 'client' THEN
+	      RAISE 'the history is in schema %, but the current schema is %', other, home
+	        USING HINT = 'Move holdfast_migration, or connect with options=-csearch_path=NAME.';
+	    END IF;
 	    PERFORM pg_advisory_xact_lock(hashtext(history));
 	    EXECUTE 'CREATE TABLE IF NOT EXISTS ' || history || ' (number numeric PRIMARY KEY,
 	      sha256 text NOT NULL, applied timestamptz DEFAULT now())';

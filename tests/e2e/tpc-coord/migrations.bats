@@ -167,3 +167,22 @@ fails()
 		alter view b.holdfast_migration owner to other'
 	fails 69 'belongs to another role'
 }
+
+@test "migrate-shards.sh: a file that changes the current schema does not restart the history" {
+	pg 'create database moved'
+	echo moved >list
+	script[3]="${pg_address#pg:} dbname={}"
+	write 1_schema.up.sql 'create schema if not exists authorization current_user'
+	fails 69 'the history is in schema public'
+	fails 69 'the history is in schema public'
+	psql -X "${pg_address#pg:} dbname=moved" \
+		<<<'alter table holdfast_migration set schema :"USER"'
+	run -0 "${script[@]}"
+	[ -z "$output" ]
+}
+
+@test "migrate-shards.sh: the next schema of the search path does not replace a missing one" {
+	echo missing >list
+	script[3]+=,b
+	fails 69 'schema missing does not exist'
+}
