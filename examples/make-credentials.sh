@@ -21,9 +21,12 @@ if [ $# -eq 0 ]; then
 	exit 64
 fi
 
-# Existing keys are kept, so another user must not be able to supply them.
+# Existing keys are kept, so another user must not be able to supply them. Many systems give each
+# user a private group with the same number, and umask 002.
+user=$(id -u) others=022
+[ "$user" = 0 ] || [ "$(id -g):$(stat -c %g .)" != "$user:$user" ] || others=002
 unsafe=$(find . -maxdepth 1 \( -name . -o -name '*.key' -o -name '*.pem' -o -name '*.new' \) \
-	\( ! -user "$(id -u)" ! -user 0 -o -type d -perm /022 \) -print -quit)
+	\( ! -user "$user" ! -user 0 -o -type d -perm "/$others" \) -print -quit)
 if [ -n "$unsafe" ]; then
 	echo "${0##*/}: cannot use $PWD${unsafe#.}: another user can write to it" >&2
 	echo "hint: use a private directory: mkdir -m 700 ~/cluster && cd ~/cluster" >&2

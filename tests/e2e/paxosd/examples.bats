@@ -201,6 +201,20 @@ configure()
 	done
 }
 
+@test "examples: make-credentials.sh lets only the user's private group write" {
+	needs_root
+	needs_program openssl
+	install -d -m 775 -o 12345 -g 12345 keys
+	install "$examples/make-credentials.sh" keys
+	create=(env -C keys setpriv --reuid 12345 --regid 12345 --clear-groups
+		./make-credentials.sh db1)
+	run -0 "${create[@]}"
+	chmod o+w keys
+	run -1 "${create[@]}"
+	install -d -m 775 -g 12346 keys
+	run -1 "${create[@]}"
+}
+
 @test "examples: secure-cluster.sh writes through no planted link" {
 	needs_root
 	mkdir -m 755 bin etc
