@@ -105,7 +105,7 @@ unconfigured_units_fail_without_restarting()
 
 paxosd_serves_with_tls()
 {
-	install -D /dev/null /var/lib/paxosd/new
+	install -DT /dev/null /var/lib/paxosd/new
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
 		-addext subjectAltName=DNS:localhost -keyout server.key -out "$ETC/server.pem"
 	install -m 640 -g paxosd server.key "$ETC/server.key"
