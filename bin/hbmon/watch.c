@@ -251,7 +251,7 @@ static void update_faults(void *arg)
 	const struct probe_canary *canary = probe_runner_canary(w->runner);
 	bool is_disk_full =
 		journal_is_disk_full(w->journal) || shared_state_is_disk_full(w->shared);
-	const struct cluster_health_faults faults = {
+	struct cluster_health_faults faults = {
 		.has_disk_failed = has_disk_failed(w),
 		.is_disk_full = is_disk_full,
 		.reload_error = daemon_settings_reload_error(w->settings),
@@ -259,7 +259,15 @@ static void update_faults(void *arg)
 		.is_canary_unproven = canary->spec != NULL && canary->answered_us == 0
 	};
 
+	faults.hook_subject = hook_runner_last_failure(w->hooks, &faults.hook_cause);
 	cluster_health_set_faults(w->health, faults);
+}
+
+/* The result of a hook can begin or end a fault, and forgetting a subject can end one. */
+static void on_journal_event(void *arg, struct event *e)
+{
+	if (e->kind == EVENT_HOOK || e->state == PEER_UNKNOWN)
+		update_faults(arg);
 }
 
 /* --- Reload. */
@@ -544,8 +552,9 @@ static void open_cluster(struct watch_context *w)
 						 .shared = w->shared,
 						 .subjects = w->subjects,
 						 .observers = w->config->input.observers });
-	journal_subscribe(w->journal,
-			  &(struct journal_subscriber){ .on_progress = update_faults, .arg = w });
+	journal_subscribe(w->journal, &(struct journal_subscriber){ .on_event = on_journal_event,
+								    .on_progress = update_faults,
+								    .arg = w });
 	shared_state_subscribe(
 		w->shared, SHARED_MONITOR,
 		&(struct shared_subscriber){ .on_durable = update_faults, .arg = w });

@@ -44,7 +44,10 @@ char *control_own_path(const char *path, uint16_t port);
 
 /* --- Client side. */
 
-/* The monitor that a client queries. At most one of address and path may be set. With neither, CONTROL_VARIABLE applies, and then the default port. */
+/*
+ * The monitor that a client queries. At most one of address and path may be set. With neither,
+ * CONTROL_VARIABLE applies, and then the default port.
+ */
 struct control_target {
 	const char *address; /* --listen; selects the default socket for this port */
 	const char *path; /* --control */

@@ -5,6 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/err.h"
+#include "base/exit.h"
 #include "base/mem.h"
 #include "collections/tree.h"
 #include "monitor/event/subject_table.h"
@@ -14,7 +15,6 @@
 #include "base/banned.h"
 
 enum {
-	EXIT_STATUS_RETRY = 75,
 	BACKOFF_MS = 1000, /* before the second attempt; doubles with each further one */
 	BACKOFF_MS_MAX = 300000
 };
@@ -29,6 +29,7 @@ struct action_queue {
 	struct loop_timer *timer; /* runs start_next */
 	struct tree slots; /* subject key -> struct action_slot */
 	struct fifo ready;
+	struct fifo failed; /* slots whose last action failed permanently, oldest first */
 	size_t count, running, completing;
 	bool is_full; /* the overflow has been logged */
 };
@@ -116,12 +117,28 @@ static void count_attempt(const struct action_slot *a, struct event_cause cause)
 	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
 }
 
+/*
+ * Record the final result of an action. A failure degrades the monitor's own subject, which has no
+ * address. The actions of that subject are ignored, so that a failure cannot sustain itself.
+ */
+static void record_outcome(struct action_slot *a, struct event_cause cause)
+{
+	if (a->type == SUBJECT_MONITOR && !event_has_value(a->event->address))
+		return;
+	a->failure = cause;
+	if (cause.kind == CAUSE_EXIT && cause.status == 0)
+		fifo_remove(&a->failed_link);
+	else
+		fifo_push(&a->owner->failed, &a->failed_link);
+}
+
 void action_finish(struct action_slot *a, struct event_cause cause, struct span output)
 {
 	struct action_queue *s = a->owner;
 	uint64_t now_ms = loop_now_ms(s->config.loop);
 	char text[EVENT_CAUSE_TEXT_BYTES];
-	bool wants_retry = cause.kind == CAUSE_EXIT && cause.status == EXIT_STATUS_RETRY;
+	bool wants_retry = cause.kind == CAUSE_EXIT &&
+			   (cause.status == EXIT_RETRY || cause.status == EXIT_UNAVAILABLE);
 	bool will_retry = wants_retry && !is_outdated(a) && !s->config.policy.is_retired;
 
 	count_attempt(a, cause);
@@ -138,6 +155,8 @@ void action_finish(struct action_slot *a, struct event_cause cause, struct span 
 		s->config.stats->dropped++;
 		will_retry = false;
 	}
+	if (!will_retry && !(wants_retry && is_outdated(a)))
+		record_outcome(a, cause);
 	post_result(a, cause, output, !will_retry);
 	s->running--;
 	loop_timer_set(s->timer, now_ms); /* another action can start */
@@ -156,6 +175,7 @@ static void free_slot(struct action_slot *a)
 	while (a->first != NULL)
 		drop_first(a);
 	loop_timer_free(a->retry_timer);
+	fifo_remove(&a->failed_link);
 	mem_free(a->name);
 	mem_free(a);
 }
@@ -375,6 +395,17 @@ size_t action_queue_pending_count(const struct action_queue *s)
 	return s->count;
 }
 
+const char *action_queue_last_failure(const struct action_queue *s, struct event_cause *cause)
+{
+	const struct action_slot *a;
+
+	if (fifo_is_empty(&s->failed))
+		return NULL;
+	a = FIFO_LAST(&s->failed, struct action_slot, failed_link);
+	*cause = a->failure;
+	return a->name;
+}
+
 /* --- After a restart. */
 
 static void on_replay(void *arg, struct event *e)
@@ -440,6 +471,7 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 
 	s->config = *config;
 	fifo_init(&s->ready);
+	fifo_init(&s->failed);
 	s->timer = loop_timer_new(config->loop, start_next, s);
 	journal_subscribe(config->journal,
 			  &(struct journal_subscriber){ .on_event = on_event,
@@ -454,6 +486,8 @@ struct action_queue *action_queue_new(const struct action_queue_config *config)
 void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy)
 {
 	s->config.policy = *policy;
+	while (!fifo_is_empty(&s->failed))
+		fifo_remove(fifo_first(&s->failed));
 	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
 		if (((struct action_slot *)n->value)->retry_timer != NULL)
 			retry_now(n->value);

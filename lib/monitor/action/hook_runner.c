@@ -169,6 +169,11 @@ size_t hook_runner_pending_count(const struct hook_runner *h)
 	return h->actions == NULL ? 0 : action_queue_pending_count(h->actions);
 }
 
+const char *hook_runner_last_failure(const struct hook_runner *h, struct event_cause *cause)
+{
+	return h->actions == NULL ? NULL : action_queue_last_failure(h->actions, cause);
+}
+
 void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_writer *w)
 {
 	metrics_gauge(w, "actions_left", "Hooks that are running, queued or waiting for a retry.",

@@ -302,7 +302,7 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 	const char *disk = describe_disk(faults);
 	bool has_error = faults.reload_error != NULL;
 	bool is_cut_off = faults.canary_error != NULL && faults.canary_error[0] != '\0';
-	char text[FAULT_BYTES];
+	char text[FAULT_BYTES], cause[EVENT_CAUSE_TEXT_BYTES];
 
 	(void)snprintf(
 		text, sizeof(text), "%s%s%s%s", disk, disk[0] != '\0' && has_error ? "; " : "",
@@ -313,6 +313,11 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
 			       "%sit may be cut off from the network, because its canary fails: %s",
 			       text[0] != '\0' ? "; " : "", faults.canary_error);
+	if (faults.hook_subject != NULL)
+		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+			       "%sits hook for %s failed (%s) and will not be retried",
+			       text[0] != '\0' ? "; " : "", faults.hook_subject,
+			       event_cause_text(faults.hook_cause, cause));
 	if (strcmp(text, h->fault) == 0 &&
 	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
 		return;
@@ -322,7 +327,8 @@ void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_f
 	memcpy(h->fault, text, strlen(text) + 1);
 	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED
 			 : is_cut_off    ? CAUSE_NO_RESPONSE
-					 : CAUSE_MISCONFIGURED;
+			 : has_error     ? CAUSE_MISCONFIGURED
+					 : CAUSE_START_FAILED;
 	h->is_fault_reported = false;
 	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
 }

@@ -37,6 +37,8 @@ struct cluster_health_faults {
 	const char *reload_error; /* NULL if there is none */
 	const char *canary_error; /* NULL or empty if there is none */
 	bool is_canary_unproven; /* it has not responded since this monitor started */
+	const char *hook_subject; /* a subject whose hook has failed permanently, or NULL */
+	struct event_cause hook_cause;
 };
 
 /* Replace this monitor's faults. They are reported later, so this may be called at any time. */

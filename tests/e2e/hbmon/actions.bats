@@ -285,3 +285,41 @@ ended_with()
 		rm ready seen
 	done
 }
+
+@test "hbmon: a hook that cannot reach its store is retried, without an alert" {
+	add_job job
+	DEAD=http://127.0.0.1:$(free_port) watch --config hbmon.conf \
+		--hook '[ "$HBMON_ATTEMPT" != 1 ] || dlock -s "$DEAD" -t 100ms heal -- true'
+	wait_until 60 has job hook exit:69
+	wait_until 20 has job hook exit:0
+	run -1 grep degraded events
+}
+
+# bats test_tags=slow
+@test "hbmon: a hook that fails permanently raises an alert until its subject's hook succeeds" {
+	printf '%s\n' '[receiver ops]' 'type = command' \
+		'command = { echo "$HBMON_STATUS"; cat; } >>alerts' >hbmon.conf
+	watch --name mon --config hbmon.conf --detect 10m --hook 'test -e "$HBMON_NAME.works"'
+	send a
+	wait_until 20 has mon hook exit:1
+	wait_until 60 grep -qs 'its hook for a failed (exit:1)' alerts
+	[ "$(hbmon status -l "$monitor" --live)" = a ]
+	touch a.works b.works
+	hbmon send -n b "$monitor" -- true
+	wait_until 60 has b hook exit:0
+	run -1 hbmon status -l "$monitor" --exit-code mon
+	kill "$sender"
+	wait_until 60 grep -qx resolved alerts
+}
+
+@test "hbmon: a hook's timeout degrades the monitor until a reload, or its subject is forgotten" {
+	watch --name mon --flap-half-life 0 --hook-timeout 100ms --hook 'exec tail -f /dev/null'
+	send a
+	wait_until 20 grep -q 'its hook for a failed (late)' events
+	kill -HUP "$watcher"
+	wait_until 60 has mon up recovered
+	hbmon send -n b "$monitor" -- true
+	wait_until 60 grep -q 'its hook for b failed (late)' events
+	hbmon forget -l "$monitor" b
+	wait_until 60 hbmon status -l "$monitor" --exit-code mon
+}
