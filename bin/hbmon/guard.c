@@ -5,19 +5,22 @@
  * overlap, and one that loses the lock is terminated. Under the lock it runs a second hbmon
  * process, which checks whether the incident has been handled before it starts the command.
  *
- * The record of a recovery is keyed by the failed incarnation and holds the time at which the
- * recovery began. An event whose last heartbeat precedes that time belongs to the same incident.
+ * The record of a recovery is keyed by the incarnation and its state. It holds the time at which
+ * the recovery began, plus an allowance for clock skew. An event whose last heartbeat precedes that
+ * time belongs to the same incident.
  */
 #define BANNED_HOME_OF_ENVIRONMENT
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/num.h"
 #include "client/recipes/locked_run.h"
 #include "client/recipes/request_record.h"
+#include "monitor/event/event.h"
 #include "monitor/status_line.h"
 #include "os/clock.h"
 #include "os/log.h"
@@ -84,6 +87,37 @@ static uint64_t heard_ms(void)
 	return time_ms > silent_ms ? time_ms - silent_ms : 0;
 }
 
+static bool has_value(const char *variable, const char *value)
+{
+	const char *text = getenv(variable);
+
+	return text != NULL && strcmp(text, value) == 0;
+}
+
+/*
+ * Return the allowance for clock skew. A sender that has only fallen silent can resume and fail
+ * again at once, so it gets none: the silence that preceded the recovery already absorbs skew.
+ */
+static uint64_t skew_ms(void)
+{
+	const char *text = getenv("HBMON_CAUSE");
+	enum event_cause_kind cause = event_cause_parse(span_str(text == NULL ? "" : text)).kind;
+	bool is_silent = cause == CAUSE_SILENT || cause == CAUSE_HUNG || cause == CAUSE_UNREACHABLE;
+	bool is_sender = has_value("HBMON_TYPE", subject_type_names[SUBJECT_SENDER]);
+
+	return is_sender && is_silent ? 0 : SKEW_MS;
+}
+
+/* Return the suffix of the record's key, which separates a running process from its end. */
+static const char *key_suffix(void)
+{
+	const char *degraded = suppression_condition_names[SUPPRESSION_CONDITION_DEGRADED];
+
+	if (!has_value("HBMON_STATE", peer_state_names[PEER_UP]))
+		return "";
+	return has_value("HBMON_CONDITION", degraded) ? "/degraded" : "/up";
+}
+
 static uint64_t renew_lease(void *arg)
 {
 	struct guard_context *r = arg;
@@ -140,8 +174,9 @@ static enum exit_code recover(struct guard_context *r)
 
 	if (code != EXIT_YES)
 		return code;
-	code = store_report(request_record_start(&r->record, clock_wall_ms(), &r->lease, &is_ours),
-			    &r->record.why);
+	code = store_report(
+		request_record_start(&r->record, clock_wall_ms() + skew_ms(), &r->lease, &is_ours),
+		&r->record.why);
 	if (code == EXIT_YES && !is_ours)
 		code = EXIT_RETRY;
 	if (code == EXIT_YES) {
@@ -186,12 +221,11 @@ static enum exit_code run_once(const struct guard_config *c, const char *name, c
 	store_options_hide_credentials(&c->store);
 	store_set_wait(r.store, STORE_WAIT_MS);
 	store_wait_for_recovery(r.store); /* a failover may have followed the grant of the lock */
-	(void)snprintf(key, sizeof(key), "%s/%" PRIu64, name, c->epoch);
+	(void)snprintf(key, sizeof(key), "%s/%" PRIu64 "%s", name, c->epoch, key_suffix());
 	child_block_signals(); /* so that the command's result is always recorded */
 	request_record_init(&r.record, r.store, "hbmon", key);
 	code = read_record(&r);
-	if (code == EXIT_YES && r.record.state == REQUEST_DONE &&
-	    heard_ms() <= r.record.print + SKEW_MS)
+	if (code == EXIT_YES && r.record.state == REQUEST_DONE && heard_ms() <= r.record.print)
 		log_warning("%s: %s has already handled this incident", name, r.record.where);
 	else if (code == EXIT_YES)
 		code = recover(&r);

@@ -27,12 +27,12 @@ bool status_line_read(struct span *text, struct status_line *out)
 
 uint64_t status_time_ms(struct span text)
 {
-	static const uint8_t from[] = { 0, 5, 8, 11, 14, 17 }, size[] = { 4, 2, 2, 2, 2, 2 };
-	uint64_t part[6];
+	static const uint8_t from[] = { 0, 5, 8, 11, 14, 17, 20 }, size[] = { 4, 2, 2, 2, 2, 2, 3 };
+	uint64_t part[7];
 	struct tm time;
 
-	for (size_t i = 0; i < 6; i++)
-		if (text.len < 20 ||
+	for (size_t i = 0; i < 7; i++)
+		if (text.len < 24 ||
 		    num_parse(span_of(text.data + from[i], size[i]), 0, 9999, &part[i]) < 0)
 			return 0;
 	time = (struct tm){ .tm_year = (int)part[0] - 1900,
@@ -41,5 +41,5 @@ uint64_t status_time_ms(struct span text)
 			    .tm_hour = (int)part[3],
 			    .tm_min = (int)part[4],
 			    .tm_sec = (int)part[5] };
-	return (uint64_t)timegm(&time) * 1000;
+	return (uint64_t)timegm(&time) * 1000 + part[6];
 }

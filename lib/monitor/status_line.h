@@ -39,8 +39,8 @@ extern const char *const status_field_names[STATUS_FIELDS];
 bool status_line_read(struct span *text, struct status_line *out);
 
 /*
- * Convert a timestamp such as "2026-12-24T03:12:45.678Z" to Unix milliseconds, rounded down to a
- * second. Return 0 if it is too short or a field is not a number.
+ * Convert a timestamp such as "2026-12-24T03:12:45.678Z" to Unix milliseconds. Return 0 if it is
+ * too short or a field is not a number.
  */
 uint64_t status_time_ms(struct span text);
 

@@ -323,3 +323,25 @@ ended_with()
 	hbmon forget -l "$monitor" b
 	wait_until 60 hbmon status -l "$monitor" --exit-code mon
 }
+
+@test "hbmon: guard does not take a death for the same incident as the start" {
+	export HOLDFAST_STORE=local:$PWD/store
+	watch --hook 'hbmon guard db -- echo "$HBMON_STATE" >>runs'
+	hbmon send -n db "$monitor" -- false || :
+	wait_until 60 ended_with down events
+	assert_file_is runs $'up\ndown'
+}
+
+@test "hbmon: guard recovers a sender that resumes and then fails again at once" {
+	export HOLDFAST_STORE=local:$PWD/store
+	watch --detect 300ms --flap-half-life 0 \
+		--hook '[ "$HBMON_STATE" != down ] || hbmon guard db -- echo "$HBMON_CAUSE" >>runs'
+	send db --interval 100ms
+	wait_until 60 has db up heard
+	kill -STOP "$sender"
+	wait_until 60 test -s runs
+	kill -CONT "$sender"
+	wait_until 60 is_back db
+	kill -KILL "$sender"
+	wait_until 20 grep -qx gone runs
+}
