@@ -1,176 +1,334 @@
-#!/bin/sh
+#!/bin/bash
 # A short demonstration of holdfast on one host.
 #
 #	quickstart.sh [TREE]
 #
-# - Kill a release script halfway, and resume it. No finished step runs again.
-# - Start a three-member store and kill its leader while a job runs and clients update a counter.
-#   The job still runs exactly once, and no update is lost.
-# - Checksum a directory tree, corrupt a copy of one file, and detect the corruption.
-# - Map the tree's paths to five nodes and remove one node. Only that node's keys move.
+# Part 1 keeps two copies of some files from TREE (default: /usr/share/doc) on four nodes, while a
+# node dies, the store's leader dies, and a byte rots. two-copies.sh does the recovery; this script
+# only stages the failures, and checks the results with sha256sum.
+# Part 2 kills a release script halfway, and resumes it.
+#
+# TREE is only read. Everything else happens in a temporary directory, which is removed at exit.
 set -eu
+umask 077
 
 tree=${1:-/usr/share/doc}
-here=$(cd "$(dirname "$0")/.." && pwd)
-work=$(mktemp -d "$(realpath "${TMPDIR:-/tmp}")/holdfast-quickstart.XXXXXX")
-started= # IDs of the background processes
-finish() {
-	for pid in $started; do
-		kill "$pid" 2>/dev/null || true
-	done
-	wait
-	rm -rf "$work"
-}
-trap finish EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM
-trap 'exit 141' PIPE # stop the cluster even if the reader of our output exits
+examples=$(dirname "$(realpath "$0")")
+nodes=(node1 node2 node3 node4)
+max_files=120
+work='' monitor=''
 
-exec 3>&1 # lets run() show a command whose output is redirected
+# --- Output
 
-say() {
-	if [ -t 1 ]; then
-		printf '\n\033[1m%s\033[0m\n' "$*"
-	else
-		printf '\n%s\n' "$*"
-	fi
+bold='' dim='' red='' green='' plain='' full='#' empty='.'
+if [ -t 1 ] && [ -z "${NO_COLOR-}" ] && [ "${TERM:-dumb}" != dumb ]; then
+	bold=$'\e[1m' dim=$'\e[2m' red=$'\e[31m' green=$'\e[32m' plain=$'\e[0m'
+fi
+if [ "$(locale charmap 2>/dev/null)" = UTF-8 ]; then
+	full='■' empty='·'
+fi
+
+# heading TEXT: start a section. On a terminal, first pause for the reader, unless time is short.
+heading() {
+	if [ -t 1 ] && ((SECONDS < 20)); then sleep 2; fi
+	printf '\n%s\n\n' "$bold$1$plain"
 }
 
+say() { printf '   %s\n' "$@"; }
+show() { say "$dim\$ $1$plain"; }
+
+# run COMMAND: show a shell command, run it, and show its output.
 run() {
-	printf '  $ %s\n' "$*" >&3
-	"$@"
-}
+	local status=0
 
-indent() {
-	sed 's/^/    /'
+	show "$1"
+	eval "$1" >output 2>&1 || status=$?
+	sed 's/^/   /' output
+	[ "$status" = 0 ] || fail "the command exited with status $status"
 }
 
 fail() {
-	echo "quickstart: $*" >&2
-	exit 1
+	echo "quickstart: $1" >&2
+	[ ! -s "$work/log" ] || tail -n 5 "$work/log" >&2
+	exit "${2:-1}"
 }
 
-if [ ! -d "$tree" ]; then
-	echo "quickstart: $tree: not a directory" >&2
-	exit 66
-fi
-tree=$(realpath "$tree")
-cd "$work"
+# --- Counting the copies, without holdfast
 
-say "1. Kill a release script halfway, as if its host had died, and resume it"
-cat >release <<'END'
-once step migrate -- ./migrate
-once step build --on-crash rerun -- ./build
-once step deploy -- ./deploy
-END
-# Each command logs its name, and the first attempt to build never ends.
-for step in migrate build deploy; do
-	echo "echo $step >>ran; [ $step.\$ONCE_ATTEMPT != build.1 ] || sleep 1h" >"$step"
-	chmod +x "$step"
-done
-export HOLDFAST_STORE="local:$work/store.db"
-run cat release | indent
-echo '  $ once release-812 -- sh -e release &'
-once release-812 -- sh -e release 2>log &
-started=$!
-until grep -qs build ran; do
-	kill -0 "$started" 2>/dev/null || fail "the release ended early: $(tail -n 1 log)"
-	sleep 0.05
-done
-run kill -KILL "$started"
-started=
-run once --wait 2m release-812 -- sh -e release 2>log || fail "cannot resume: $(cat log)"
-indent <log
-echo "  the commands ran in this order: $(paste -s -d ' ' ran)"
-[ "$(paste -s -d ' ' ran)" = 'migrate build build deploy' ] || fail "a step was lost or repeated"
+# intact NODE...: print a line for each file on these nodes that matches its original.
+intact() {
+	local node
 
-say "2. Start a replicated store with three members on this host"
-echo '  $ paxosd --dev 3 &'
-TMPDIR=$work paxosd --dev 3 >members 2>log &
-cluster=$!
-started=$cluster
-until [ -s members ]; do
-	kill -0 "$cluster" 2>/dev/null || fail "cannot start the cluster: $(tail -n 1 log)"
-	sleep 0.05
-done
-indent <members
-HOLDFAST_STORE=$(cut -f 2 members | paste -s -d , -)
+	for node; do
+		[ ! -d "$node/data" ] || (cd "$node" && find data -type f -exec sha256sum {} +)
+	done | grep -aFxf originals || true
+}
 
-say "3. Three hosts start the same job, five clients count to 10, and the leader dies"
-echo '  $ once -q --wait 2m report -- dlock disk -- sh -c "..." &  # three times'
-for host in a b c; do
-	once -q --timeout 30s --lost-after 1m --wait 2m report -- dlock --ttl 1m disk -- \
-		sh -c 'echo >>runs; until [ -e killed ]; do sleep 0.1; done; echo report written' \
-		>"answer.$host" &
-	started="$started $!"
-done
-# With an idempotency key, a client can retry until it succeeds and is counted only once.
-echo '  $ until dcount incr --id NAME hits; do sleep 0.1; done &    # fifty times'
-for client in 1 2 3 4 5; do
-	for i in $(seq 1 10); do
-		until dcount incr --id "$client.$i" hits >/dev/null 2>>log; do
-			sleep 0.1
-		done
-	done &
-	started="$started $!"
-done
-until [ -s runs ]; do
-	kill -0 "$cluster" 2>/dev/null || fail "the cluster exited: $(tail -n 1 log)"
-	sleep 0.05
-done
-leader=
-until [ -n "$leader" ]; do
-	leader=$(paxosctl status | awk '$2 == "leader" { print $1; exit }')
-done
-run kill -KILL "$(awk -v url="$leader" '$2 == url { print $3 }' members)"
-touch killed
-for pid in ${started#"$cluster"}; do
-	wait "$pid" || fail "a client failed (status $?)"
-done
-started=$cluster
-answers=$(cat answer.* | grep -c '^report written$')
-runs=$(grep -c '' runs)
-echo "  the job ran $runs time; hosts that have its result: $answers"
-hits=$(run dcount get hits)
-echo "  $hits"
-[ "$answers $runs $hits" = "3 1 50" ] || fail "an update was lost or duplicated"
-kill "$cluster"
-wait "$cluster" || fail "the cluster did not shut down cleanly (status $?)"
-started=
+# Print the number of files that have fewer than two intact copies.
+at_risk() {
+	echo $((total - $(intact "${nodes[@]}" | sort | uniq -d | wc -l)))
+}
 
-say "4. Checksum every file under $tree, then change one byte in a copy"
-run ckcheck sum -r -o SHA256SUMS "$tree"
-run ckcheck check -q SHA256SUMS >&3 || fail "an untouched tree must be OK"
-echo "  all $(wc -l <SHA256SUMS) files are OK"
-victim=$(find "$tree" -type f -size +0c | LC_ALL=C sort | head -n 1)
-[ -n "$victim" ] || fail "every file under $tree is empty"
-cp "$victim" copy
-cp "$victim" intact
-ckcheck sum copy intact >COPIES
-printf '\377' | dd of=copy bs=1 conv=notrunc 2>/dev/null
-if cmp -s copy intact; then # the first byte already had that value
-	printf '\376' | dd of=copy bs=1 conv=notrunc 2>/dev/null
-fi
-code=0
-run ckcheck check COPIES >verdicts 2>summary || code=$?
-sed 's/^/  /' verdicts
-if [ "$code" != 1 ] || [ "$(cat verdicts)" != 'FAILED	copy
-OK	intact' ]; then
-	fail "the corruption was not detected (status $code)"
-fi
+# chart [NODE REMARK]: draw a bar of the intact copies on each node.
+chart() {
+	local node count width bar rest remark
 
-say "5. Map every path to one of five nodes, then remove the node n3"
-ckcheck sum -r -z -a crc32c "$tree" | cut -z -c 11- >paths
-run hashring map -0 -N n1,n2,n3,n4,n5 <paths >five
-run hashring map -0 -N n1,n2,n4,n5 <paths >four
-paste -z five four | tr '\n\0' ' \n' | awk -F '\t' '
-	{ old = $(NF / 2); new = $NF; all++ }
-	old != new { moved++; if (old != "n3") wrong++ }
-	old == "n3" { share++ }
-	END {
-		printf "  %d of %d keys moved; n3 had %d; ", moved, all, share
-		printf "keys that moved between other nodes: %d\n", wrong
-		exit moved != share || wrong > 0
-	}' || fail "a key moved unnecessarily"
+	echo
+	for node in "${nodes[@]}"; do
+		count=$(intact "$node" | wc -l) remark=''
+		width=$((count * 40 / total))
+		printf -v bar '%*s' "$width" ''
+		printf -v rest '%*s' $((40 - width)) ''
+		[ "$node" != "${1-}" ] || remark="  $red$2$plain"
+		[ -d "$node" ] || remark="  ${red}dead$plain"
+		printf '     %s  %s %3d%s\n' "$node" \
+			"$green${bar// /$full}$plain$dim${rest// /$empty}$plain" "$count" "$remark"
+	done
+	count=$(at_risk)
+	if [ "$count" = 0 ]; then
+		say "         ${green}SAFE: every file has a second copy$plain"
+	else
+		say "         ${red}AT RISK: only one copy of $count of the $total files$plain"
+	fi
+}
 
-say "Next, follow the tutorial, which takes ten minutes: $here/docs/guide/tutorial.md"
+expect_safe() {
+	chart
+	[ "$(at_risk)" = 0 ] || fail "a file lacks its second copy"
+}
+
+# --- Processes
+
+# start COMMAND...: run COMMAND in the background, out of reach of Ctrl-C, until finish() stops it.
+start() { setsid "$@" 2>>log & }
+
+# Stop the monitor first: it waits for a running hook, which needs the store.
+finish() {
+	trap '' HUP INT QUIT PIPE TERM
+	set +e
+	[ -z "$monitor" ] || { kill "$monitor" && wait "$monitor"; }
+	jobs -p | xargs -r kill
+	wait
+	rm -rf "$work"
+} 2>/dev/null
+
+# await PID COMMAND...: repeat COMMAND until it succeeds, as long as the process PID runs.
+await() {
+	local deadline=$((SECONDS + 600))
+
+	until "${@:2}"; do
+		kill -0 "$1" 2>/dev/null || fail "a process exited while waiting for: ${*:2}"
+		((SECONDS < deadline)) || fail "timed out waiting for: ${*:2}"
+		sleep 0.05
+	done
+}
+
+# hook_done NODE STATE: test whether the monitor's hook has handled this event.
+hook_done() {
+	local event
+
+	event=$(cut -f 2- events | grep -a "^$1	hook	$2	" | tail -n 1)
+	case $(cut -f 4 <<<"$event") in
+	exit:0) ;;
+	'' | exit:69 | exit:75) return 1 ;; # still running, or to be retried
+	*) fail "the hook failed: $event" ;;
+	esac
+}
+
+find_leader() {
+	leader=$(paxosctl status 2>>log | awk '$2 == "leader" { print $1; exit }')
+	[ -n "$leader" ]
+}
+
+# --- The story
+
+# Put a sample of the tree on node1, and enter the temporary directory.
+prepare() {
+	[ -d "$tree" ] || fail "$tree: not a directory" 66
+	tree=$(realpath -- "$tree")
+	work=$(mktemp -d "$(realpath "${TMPDIR:-/tmp}")/holdfast-quickstart.XXXXXX")
+	cd "$tree"
+	mapfile -d '' files < <(find . -type f -readable -size +0 -size -256k -print0 2>/dev/null |
+		head -z -n "$max_files")
+	total=${#files[@]}
+	[ "$total" != 0 ] || fail "$tree: no readable file between 1 byte and 255 KiB" 66
+	mkdir -p "${nodes[@]/#/$work/}" "$work/node1/data"
+	cp --parents --no-preserve=mode -t "$work/node1/data" "${files[@]}"
+	cd "$work"
+	(cd node1 && sha256sum "${files[@]/#./data}") >originals
+	ln -s "$examples/two-copies.sh" .
+	# Ignore the caller's own store, credentials and monitor.
+	unset "${!HOLDFAST_@}" "${!HBMON_@}"
+	export LC_ALL=C TMPDIR=$work
+}
+
+introduce() {
+	printf '\n%s\n\n' "${bold}PART 1: Keep two copies of every file while things fail$plain"
+	say 'Four directories stand for four hosts. The script "heal" joins six tools:'
+	echo
+	say '  hbmon      reports which nodes are alive' \
+		'  hashring   chooses two of them for each file' \
+		'  ckcheck    copies what is missing or corrupt, and verifies it' \
+		'  tpc-coord  installs the list of nodes on all of them, or on none' \
+		'  dlock      lets only one recovery run at a time' \
+		'  paxosd     replicates the store that holds the lock'
+}
+
+# The long time limits keep a busy host from looking like a failed one.
+start_services() {
+	local node address
+
+	heading '1. Start a store of three members, a monitor, and four nodes'
+	show 'paxosd --dev 3 &'
+	start paxosd --dev 3 >members
+	store=$!
+	await "$store" test -s members
+	HOLDFAST_STORE=$(cut -f 2 members | paste -s -d ,)
+	export HOLDFAST_STORE HBMON_CONTROL=control # an absolute path may be too long for a socket
+
+	cat >heal <<-'END'
+		[ -e SUMS ] || exit 0
+		exec dlock --wait 5m --ttl 2m copies -- bash two-copies.sh 'node*'
+	END
+	show "hbmon watch --hook 'sh heal' &"
+	: >empty.conf
+	start hbmon watch --config empty.conf --listen 127.0.0.1:0 --control "$HBMON_CONTROL" \
+		--name monitor --detect 5m --hook-timeout 10m --hook 'sh heal' >events
+	monitor=$!
+	await "$monitor" grep -q 'name=monitor address=' log
+	address=$(sed -n 's/.*name=monitor address=\([^ ]*\).*/\1/p' log)
+
+	cat >server <<-'END'
+		echo $$ >"$1.pid"
+		exec sleep 1d
+	END
+	for node in "${nodes[@]}"; do
+		show "hbmon send --name $node $address -- sh server $node &"
+		start hbmon send --name "$node" "$address" -- sh server "$node" >>log
+		await $! test -s "$node.pid"
+		await "$monitor" hook_done "$node" up
+	done
+	echo
+	say "node1 starts with $total files from $tree."
+	chart
+}
+
+# Run the recovery, and show the files that it repaired.
+heal() {
+	show 'sh heal'
+	sh heal >output 2>>log || fail "the recovery exited with status $?"
+	sed -n 's/^REPAIRED\t/   REPAIRED  /p' output
+}
+
+spread_files() {
+	heading '2. Record the checksums, and spread the files'
+	run 'ckcheck sum -r -C node1 -o SUMS data'
+	heal
+	expect_safe
+}
+
+lose_node_and_leader() {
+	local leader_pid state blame
+
+	heading "3. node1 dies with all the originals, and so does the store's leader"
+	await "$store" find_leader
+	leader_pid=$(awk -v url="$leader" '$2 == url { pid = $3 } END { print pid }' members)
+	run 'rm -r node1'
+	chart >damage # count now, because the recovery starts as soon as the process dies
+	run "kill -KILL $leader_pid $(<node1.pid)    # the leader, and the server of node1"
+	cat damage
+
+	heading '4. The monitor notices, and runs the script by itself'
+	await "$monitor" hook_done node1 down
+	await "$store" find_leader
+	read -r state blame < <(hbmon status node1 | cut -f 2,9)
+	[ "$state $blame" = 'down process' ] || fail "node1 is $state, and the blame is $blame"
+	say "hbmon      node1 is $state; its $blame is at fault, not the host or network" \
+		"paxosd     the members held an election, and ${leader#*//} leads" \
+		"ckcheck    the lost copies were made again from the surviving ones" \
+		"tpc-coord  the list of nodes is now: $(paste -s -d ' ' node2/ring)"
+	if ! cmp -s node2/ring node3/ring || ! cmp -s node2/ring node4/ring; then
+		fail 'the nodes have different lists'
+	fi
+	expect_safe
+}
+
+rot_byte() {
+	local node file byte=X
+
+	heading '5. One byte rots on a disk'
+	for node in "${nodes[@]}"; do
+		file=$node/data/${files[0]#./}
+		[ ! -e "$file" ] || break
+	done
+	if printf X | cmp -s -n 1 - "$file"; then byte=Y; fi
+	run "printf $byte 1<>$(printf %q "$file")"
+	chart "$node" 'and 1 corrupt'
+
+	heading '6. Run the script again, as a timer would: it repairs the file'
+	heal
+	expect_safe
+}
+
+verify() {
+	local node
+
+	heading '7. sha256sum has the last word'
+	for node in "${nodes[@]:1}"; do
+		[ -d "$node/data" ] || continue
+		show "(cd $node && sha256sum --check --ignore-missing ../originals)"
+		(cd "$node" && sha256sum --check --ignore-missing ../originals) >>verdicts ||
+			fail "$node has a corrupt file"
+	done
+	echo
+	say "$green$(wc -l <verdicts) copies of $total files are OK. Nothing was lost.$plain"
+}
+
+resume_script() {
+	local release ran
+
+	heading 'PART 2: Kill a release script halfway, and resume it'
+	export HOLDFAST_STORE=local:$work/store.db
+	cat >release <<-'END'
+		once step migrate -- sh migrate
+		once step build --on-crash rerun -- sh build
+		once step deploy -- sh deploy
+	END
+	# Each command logs its name, and the first attempt to build never ends.
+	tee migrate build >deploy <<-'END'
+		echo "$0" >>ran
+		[ "$0.$ONCE_ATTEMPT" != build.1 ] || sleep 1h
+	END
+	run 'cat release'
+	show 'once release-812 -- sh -e release &'
+	start once release-812 -- sh -e release >>log
+	release=$!
+	await "$release" grep -qs build ran
+	show "kill -KILL $release    # during the build"
+	{ kill -KILL "$release" && wait "$release"; } 2>/dev/null || true
+	run 'once --wait 5m release-812 -- sh -e release'
+	ran=$(paste -s -d ' ' ran)
+	[ "$ran" = 'migrate build build deploy' ] || fail "a step was lost or repeated: $ran"
+	echo
+	say "${green}Only the interrupted step ran again: $ran$plain"
+}
+
+trap finish EXIT
+trap 'exit 129' HUP
+trap 'exit 130' INT
+trap 'exit 131' QUIT
+trap 'exit 141' PIPE
+trap 'exit 143' TERM
+
+prepare
+introduce
+start_services
+spread_files
+lose_node_and_leader
+rot_byte
+verify
+resume_script
+
+heading 'Next'
+say "Build this yourself in ten minutes:  ${examples%/*}/docs/guide/tutorial.md" \
+	"Read the script behind \"heal\":       $examples/two-copies.sh"

@@ -22,16 +22,47 @@ load ../../lib/common
 	run -1 grep -rw PATH= "$HOLDFAST_SOURCE/examples"
 }
 
-@test "examples: quickstart.sh resumes a script, runs a job once, finds damage, moves few keys" {
-	mkdir -p tree/sub
-	for i in $(seq 1 60); do echo "$i" >"tree/sub/$i"; done
-	mkdir tmp
+# Succeed if no process has its working directory below ./tmp.
+tmp_is_unused()
+{
+	[ -z "$(find /proc/[0-9]*/cwd -maxdepth 0 -lname "$PWD/tmp/*" 2>/dev/null)" ]
+}
+
+@test "examples: quickstart.sh keeps two copies through three failures, and resumes a script" {
+	mkdir -p tree/sub tmp
+	for name in {1..15} 'a b' $'new\nline' 'back\slash' $'\377' '-*'; do
+		echo "$name" >"tree/sub/$name"
+	done
 	TMPDIR=$PWD/tmp run -0 "$HOLDFAST_SOURCE/examples/quickstart.sh" tree
-	assert_output_has 'in this order: migrate build build deploy'
-	assert_output_has 'the job ran 1 time; hosts that have its result: 3'
-	assert_output_has $'FAILED\tcopy'
-	assert_output_has "keys that moved between other nodes: 0"
+	assert_output_has 'node1 is down; its process is at fault'
+	assert_output_has 'the list of nodes is now: node2 node3 node4'
+	assert_output_has 'AT RISK: only one copy of 1 of the 20 files'
+	assert_output_has 'REPAIRED'
+	assert_output_has '40 copies of 20 files are OK'
+	assert_output_has 'migrate build build deploy'
 	[ "$(ls tmp)" = "" ]
+	wait_until 60 tmp_is_unused
+}
+
+@test "examples: quickstart.sh fails if the recovery only claims to succeed" {
+	mkdir tree
+	echo text >tree/file
+	cp "$HOLDFAST_SOURCE/examples/quickstart.sh" .
+	echo 'exit 0' >two-copies.sh
+	run -1 ./quickstart.sh tree
+	assert_output_has 'a file lacks its second copy'
+}
+
+@test "examples: quickstart.sh cleans up after Ctrl-C during a recovery" {
+	mkdir tree tmp
+	echo text >tree/file
+	TMPDIR=$PWD/tmp setsid env --default-signal=INT \
+		"$HOLDFAST_SOURCE/examples/quickstart.sh" tree >out 3>&- &
+	wait_until 300 grep -q 'kill -KILL' out
+	kill -INT -- "-$!" || true # a delayed test may find that the script has finished
+	wait "$!" || [ $? = 130 ]
+	[ "$(ls tmp)" = "" ]
+	wait_until 60 tmp_is_unused
 }
 
 @test "examples: quickstart.sh cleans up when its reader exits" {
