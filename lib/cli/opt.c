@@ -2,8 +2,8 @@
  * Parses the options and operands of a verb.
  *
  * Long names must match exactly, because an abbreviation in a script could become ambiguous in a
- * later release. Operands and options may be mixed. The last value of a repeated option wins,
- * except for OPT_TEXTS.
+ * later release. Operands and options may be mixed. A repeated OPT_TEXTS accumulates, a repeated
+ * OPT_TEXT must have the same value, and for the other kinds the last value wins.
  */
 #include "cli/opt.h"
 
@@ -46,6 +46,19 @@ struct cursor {
 	struct opt_set given;
 };
 
+/*
+ * Return whether storing text would discard an earlier argument of o. A text names something, such
+ * as a file, a server or a command, so a user who gives two expects both to be used.
+ */
+static bool discards_text(const struct opt_verb *verb, const struct opt *o, const char *text,
+			  const struct cursor *c)
+{
+	const void *target = (const char *)verb->config + o->offset;
+
+	return o->kind == OPT_TEXT && opt_set_has(&c->given, verb, o) &&
+	       strcmp(*(const char *const *)target, text) != 0;
+}
+
 /* Store option o. Its argument is attached or, if that is NULL, the next word. */
 static enum exit_code parse_argument(const struct opt_verb *verb, const struct opt *o,
 				     const char *attached, struct cursor *c, struct err *err)
@@ -61,6 +74,11 @@ static enum exit_code parse_argument(const struct opt_verb *verb, const struct o
 			return EXIT_USAGE;
 		}
 		text = c->argv[c->at++];
+	}
+	if (discards_text(verb, o, text, c)) {
+		err_set(err, -EINVAL, "--%s cannot be repeated: specify %s once", o->name,
+			o->argument);
+		return EXIT_USAGE;
 	}
 	opt_set_add(&c->given, verb, o);
 	c->replaced += o->is_operand;

@@ -49,7 +49,8 @@ launch_as_is()
 	shift 2
 	: >>"$name.log"
 	mv "$name.log" "$name.log.old"
-	paxosd -n "$name" -l "$host:2379" --listen-peer "$host:2380" "$@" 2>"$name.log" 3>&- 4>&- &
+	[[ $* == *--listen-peer* ]] || set -- --listen-peer "$host:2380" "$@"
+	paxosd -n "$name" -l "$host:2379" "$@" 2>"$name.log" 3>&- 4>&- &
 	declare -g "pid_$name=$!"
 	echo "$!" >>pids
 	wait_until 120 has_launched "$name" "$!"

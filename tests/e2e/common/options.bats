@@ -39,3 +39,15 @@ load ../../lib/common
 	dlock -s "local:$PWD/store" -n --nonblock lock -- true
 	ckcheck sum -z -0 </dev/null
 }
+
+@test "options: a second input is refused, instead of replacing the first" {
+	local line words
+	for line in 'hashring map --ring' 'hashring map --nodes' 'ckcheck check --directory' \
+		'dlock list --store' 'once list --store' 'dcount list --store' \
+		'paxosctl get --store' 'paxosd run --config' 'hbmon run --to' \
+		'rpc serve --config' 'tpc-coord run --log' 'lincheck check --init'; do
+		read -ra words <<<"$line"
+		run -64 "${words[@]}" local:1 "${words[2]}" local:2 </dev/null
+		[[ $output == *"${words[2]} cannot be repeated"* ]]
+	done
+}

@@ -231,11 +231,20 @@ static void test_opt__contradictory_options_are_a_usage_error(void **state)
 	refuse("--flag cannot be used with --quiet", "-fq"); /* they set the same variable */
 }
 
-static void test_opt__the_last_of_a_repeated_option_wins(void **state)
+static void test_opt__the_last_of_a_repeated_number_wins(void **state)
 {
 	(void)state;
 	accept("-n3", "--number=4", "-n", "5");
 	assert_int_equal(config.number, 5);
+}
+
+static void test_opt__a_second_text_is_refused_unless_it_is_the_same(void **state)
+{
+	(void)state;
+	refuse("--text cannot be repeated: specify TEXT once", "-ta", "--text=b");
+	refuse("--text cannot be repeated: specify TEXT once", "--text", "default", "-ft", "");
+	accept("-ta", "--text=a");
+	assert_string_equal(config.text, "a");
 }
 
 static void test_opt__repeated_texts_are_collected_up_to_a_limit(void **state)
