@@ -1,7 +1,7 @@
 /*
  * The interface to the participants of a transaction: databases, directories and hooks. Each type
  * of participant is a table of functions. All functions run on one event loop and must not block
- * it; blocking operations such as fsync go through loop_work.
+ * it; blocking operations such as fsync run in other threads.
  *
  * The coordinator creates one object for each address, and keeps it and its connections for the
  * life of the process. Branches of many transactions use the object concurrently.
@@ -126,6 +126,11 @@ struct participant_type {
 	 * the answer to a call. On failure, set err and return NULL.
 	 */
 	void *(*create)(const struct participant_host *host, const char *address, struct err *err);
+	/*
+	 * Return true, and set err, if the address turns out to be unusable before deadline_ms.
+	 * This keeps a mistyped address out of the log. It may block until then. May be NULL.
+	 */
+	bool (*is_missing)(void *participant, uint64_t deadline_ms, struct err *err);
 	/* Start a call. The call and the data it points to stay valid until it is answered. */
 	void (*call)(void *participant, const struct participant_call *call);
 	/* Start a list, with the same lifetime rule. NULL without TXN_CAN_LIST. */

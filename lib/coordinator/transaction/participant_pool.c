@@ -161,6 +161,12 @@ struct pooled_participant *participant_pool_open(struct participant_pool *p, con
 	return entry != NULL && create_if_missing(entry, err) ? entry : NULL;
 }
 
+bool pooled_participant_is_missing(struct pooled_participant *p, uint64_t deadline_ms,
+				   struct err *err)
+{
+	return p->type->is_missing != NULL && p->type->is_missing(p->instance, deadline_ms, err);
+}
+
 struct pooled_participant *participant_pool_reopen(struct participant_pool *p, const char *address)
 {
 	struct tree_node *node = tree_find(&p->addresses, span_str(address));

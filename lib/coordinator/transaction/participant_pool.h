@@ -46,6 +46,10 @@ void participant_pool_free(struct participant_pool *p);
 struct pooled_participant *participant_pool_open(struct participant_pool *p, const char *address,
 						 struct err *err);
 
+/* See is_missing in struct participant_type. */
+bool pooled_participant_is_missing(struct pooled_participant *p, uint64_t deadline_ms,
+				   struct err *err);
+
 /*
  * Like participant_pool_open, but for recovery, and never NULL. If the participant cannot be
  * created, each call tries again, and is answered with TXN_UNKNOWN while that fails.

@@ -18,6 +18,7 @@
 #include "base/banned.h"
 
 enum {
+	ADDRESS_CHECK_MS = 1000, /* for all participants of a plan together */
 	CLOCK_SKEW_MS = 10000 /* other hosts wait this long after the timeout before taking over */
 };
 
@@ -330,6 +331,11 @@ static void on_probed(void *arg, enum txn_answer answer, const char *why)
 			.is_retryable = pooled_participant_has_outage(b->participant)
 		};
 
+		/* A timeout has no failure to report, so name the participant here. */
+		if (t->recorder.is_late && failure.is_retryable)
+			on_branch_report(t, b,
+					 &(struct participant_report){ .kind = PARTICIPANT_WARNING,
+								       .message = why });
 		on_branch_report(t, b, &failure);
 		set_abort_reason(t, b->name, why);
 		t->wants_abort = true;
@@ -361,7 +367,7 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 {
 	struct pooled_participant *participants[TXN_BRANCHES_MAX];
 	unsigned capabilities[TXN_BRANCHES_MAX];
-	uint64_t now_ms = clock_wall_ms();
+	uint64_t now_ms = clock_wall_ms(), check_ms = clock_now_ms() + ADDRESS_CHECK_MS;
 	const struct txn_description d = { .gid = span_str(options->gid),
 					   .is_named = options->is_named,
 					   .is_repeatable =
@@ -385,7 +391,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	for (uint32_t i = 0; i < plan->count; i++) {
 		participants[i] =
 			participant_pool_open(c->participants, plan->parts[i].address, err);
-		if (participants[i] == NULL) {
+		if (participants[i] == NULL ||
+		    pooled_participant_is_missing(participants[i], check_ms, err)) {
 			err_wrap(err, 0, "%s", plan->parts[i].name);
 			return NULL;
 		}

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "base/arena.h"
 #include "base/mem.h"
@@ -23,6 +24,7 @@ enum {
 };
 
 struct file_sources {
+	atomic_uint references;
 	pthread_mutex_t lock;
 	struct tree hashes; /* maps a path to a uint64_t in the arena */
 	struct arena arena;
@@ -32,14 +34,21 @@ struct file_sources *file_sources_new(void)
 {
 	struct file_sources *s = mem_alloc(sizeof(*s));
 
-	*s = (struct file_sources){ .hashes = TREE_INIT, .arena = ARENA_INIT };
+	*s = (struct file_sources){ .references = 1, .hashes = TREE_INIT, .arena = ARENA_INIT };
 	pthread_mutex_init(&s->lock, NULL);
+	return s;
+}
+
+struct file_sources *file_sources_share(struct file_sources *s)
+{
+	if (s != NULL)
+		atomic_fetch_add(&s->references, 1);
 	return s;
 }
 
 void file_sources_free(struct file_sources *s)
 {
-	if (s == NULL)
+	if (s == NULL || atomic_fetch_sub(&s->references, 1) > 1)
 		return;
 	pthread_mutex_destroy(&s->lock);
 	tree_release(&s->hashes);

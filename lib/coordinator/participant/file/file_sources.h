@@ -19,6 +19,9 @@
 struct file_sources;
 
 struct file_sources *file_sources_new(void);
+
+/* Add a reference to s, which may be NULL, and return s. file_sources_free drops one. */
+struct file_sources *file_sources_share(struct file_sources *s);
 void file_sources_free(struct file_sources *s);
 
 /* Record the hash of what was read from path. Return 0, or -ESTALE if an earlier one differs. */

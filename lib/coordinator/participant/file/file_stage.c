@@ -7,6 +7,10 @@
  * list. Every step is idempotent. If the list is unmarked and a lock is missing, the prepared
  * changes are not visible, for example because a file system is not mounted.
  *
+ * An operation that was abandoned on a hung file system may resume at any time. Each operation
+ * therefore holds a flock(2) on its list. Otherwise a second attempt could finish the branch, and
+ * the late one would then rename or remove a file that the next transaction has staged.
+ *
  * Other users may be able to write to DIR and the directories below it. Every operation therefore
  * starts from an open descriptor of DIR and follows no symbolic link below it, staged files are
  * created with O_EXCL, and lists and locks count only if they belong to the coordinator's user.
@@ -510,6 +514,9 @@ static int prepare(struct root *root, const struct preparation *work, struct err
 
 	if (r < 0)
 		err_wrap(err, err_set_errno(err, r), "%s/" LISTS "/%s", root->path, draft);
+	/* A rollback that came before the draft has found nothing to wait for. */
+	if (r == 0 && s->cancel.is_requested(s->cancel.arg))
+		r = err_set(err, -ECANCELED, "the prepare was canceled");
 	if (r == 0)
 		r = stage_all(root, work, err);
 	for (size_t i = 0; i < work->all.validator_count && r == 0; i++)
@@ -555,6 +562,33 @@ enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file
 }
 
 /* --- The second phase. */
+
+/* Wait until no other operation uses the branch. Return a descriptor or a negative errno. */
+static int lock_list(struct root *root, const char *id, struct err *err)
+{
+	int fd = -ENOENT;
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && fd == -ENOENT; i++)
+		fd = file_lock_at(root->lists_fd, list_name(root, id, suffixes[i]), O_RDWR);
+	if (fd < 0 && fd != -ENOENT)
+		err_wrap(err, err_set_errno(err, fd), "cannot lock " LISTS "/%s", id);
+	return fd;
+}
+
+/* Lock the lists in the order of their IDs, so that two batches cannot deadlock. */
+static void lock_lists(struct root *root, struct file_commit *commits, size_t count)
+{
+	struct tree sorted = TREE_INIT;
+
+	for (size_t i = 0; i < count; i++)
+		tree_add(&sorted, span_str(commits[i].id))->value = &commits[i];
+	for (struct tree_node *n = tree_first(&sorted); n != NULL; n = tree_next(n)) {
+		struct file_commit *c = n->value;
+
+		c->lock_fd = lock_list(root, c->id, &c->err);
+	}
+	tree_release(&sorted);
+}
 
 static int check_locks(struct root *root, struct file_commit *c)
 {
@@ -657,8 +691,11 @@ static void drop_locks(struct root *root, const char *id, const struct file_chan
  */
 static int begin_commit(struct root *root, struct file_commit *c)
 {
-	int r = file_list_read(root->lists_fd, c->id, &root->arena, &c->changes, &c->err);
+	int r;
 
+	if (c->lock_fd < 0 && c->lock_fd != -ENOENT)
+		return c->lock_fd;
+	r = file_list_read(root->lists_fd, c->id, &root->arena, &c->changes, &c->err);
 	c->is_marked = r == -ENOENT;
 	if (c->is_marked)
 		return file_list_read(root->lists_fd, list_name(root, c->id, RENAMED), &root->arena,
@@ -753,6 +790,10 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 	struct err err;
 	int opened = open_trusted_root(&root, dir, &err), synced;
 
+	for (size_t i = 0; i < count; i++)
+		commits[i].lock_fd = -ENOENT;
+	if (opened == 0)
+		lock_lists(&root, commits, count);
 	for (size_t i = 0; i < count; i++) {
 		struct file_commit *c = &commits[i];
 
@@ -779,6 +820,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 							 : classify_commit(c, r);
 		if (c->answer == TXN_DONE && !c->is_first && was_mixed(&root, c))
 			c->answer = TXN_HEURISTIC_MIXED;
+		(void)fd_close(c->lock_fd); /* nothing was written */
 	}
 	tree_release(&directories);
 	close_root(&root);
@@ -814,9 +856,10 @@ enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
 {
 	struct root root;
 	int r = open_trusted_root(&root, s->dir, err);
+	int fd = r < 0 ? r : lock_list(&root, s->id, err);
 
-	if (r == 0)
-		r = roll_back(&root, s->id, err);
+	r = fd < 0 ? fd : roll_back(&root, s->id, err);
+	(void)fd_close(fd); /* nothing was written */
 	close_root(&root);
 	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
 }

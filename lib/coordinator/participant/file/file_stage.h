@@ -13,7 +13,8 @@
  *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
  *	SUBDIR/.tpc-HASH.new	the staged contents of that file, or a directory (file_mkdir.h)
  *
- * All functions may block. They may run concurrently in several threads for different IDs.
+ * All functions may block. They may run concurrently in several threads; operations on one
+ * branch wait for each other.
  */
 #ifndef COORDINATOR_PARTICIPANT_FILE_FILE_STAGE_H
 #define COORDINATOR_PARTICIPANT_FILE_FILE_STAGE_H
@@ -66,6 +67,7 @@ struct file_commit {
 	struct err err;
 	struct file_changes changes; /* private, like the following fields */
 	int gone; /* number of missing changes, or a negative errno */
+	int lock_fd; /* of the list, or a negative errno */
 	bool is_marked;
 };
 
