@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "client/namespace.h"
 #include "codec/hash/xxh.h"
+#include "coordinator/recovery/orphan_sweep.h"
 #include "coordinator/transaction/gid.h"
 #include "coordinator/transaction/plan_check.h"
 #include "coordinator/transaction/session.h"
@@ -32,6 +33,7 @@
 enum {
 	RETRY_MS = 100,
 	RETRY_MS_MAX = 5000,
+	SWEEP_DELAY_MS = 250,
 	OTHERS_SHOWN = 10 /* recovered transactions that are reported individually */
 };
 
@@ -92,6 +94,9 @@ struct run_context {
 	struct session *session;
 	struct transaction *own; /* NULL if another process began the transaction */
 	struct wait_context wait;
+	struct orphan_sweep *sweep; /* NULL unless sweep_directories has started one */
+	struct loop_timer *sweep_timer;
+	struct tree directories, own_ids; /* what the sweep covers, and what it leaves alone */
 	struct diagnostics diagnostics;
 };
 
@@ -195,6 +200,63 @@ static void on_report(void *arg, struct transaction *t, const char *name,
 		diagnostics_log_failure(&ctx->diagnostics, name, report);
 }
 
+static void on_swept(void *arg)
+{
+	const struct run_context *ctx = arg;
+
+	orphan_sweep_report(ctx->sweep);
+}
+
+/*
+ * A slow transaction may be waiting for a file that an orphan has locked, because a directory that
+ * was unmounted during a rollback returns with its branch still prepared.
+ */
+static void sweep_directories(void *arg)
+{
+	struct run_context *ctx = arg;
+	const struct coordinator *c = session_coordinator(ctx->session);
+	const struct orphan_sweep_options sweep = { .timeout_ms = ctx->config->timeout_ms,
+						    .excluded = &ctx->own_ids,
+						    .addresses = &ctx->directories,
+						    .on_end = on_swept,
+						    .arg = ctx };
+
+	if (transaction_protocol(ctx->own) == NULL) { /* it is still checking the participants */
+		loop_timer_set(ctx->sweep_timer, loop_now_ms(c->loop) + SWEEP_DELAY_MS);
+		return;
+	}
+	if (transaction_outcome(ctx->own) != TRANSACTION_OPEN ||
+	    participant_pool_log_is_stale(c->participants))
+		return;
+	for (uint32_t i = 0; i < ctx->plan.count; i++) {
+		const char *address = ctx->plan.parts[i].address, *rest;
+
+		if (participant_type_find(address, &rest) == &participant_file)
+			(void)tree_add(&ctx->directories, span_str(address));
+	}
+	(void)tree_add(&ctx->own_ids, span_str(transaction_id(ctx->own)));
+	ctx->sweep = orphan_sweep_start(c, &sweep);
+}
+
+static void schedule_sweep(struct run_context *ctx)
+{
+	struct loop *loop = session_coordinator(ctx->session)->loop;
+
+	tree_init(&ctx->directories);
+	tree_init(&ctx->own_ids);
+	ctx->sweep = NULL;
+	ctx->sweep_timer = loop_timer_new(loop, sweep_directories, ctx);
+	loop_timer_set(ctx->sweep_timer, loop_now_ms(loop) + SWEEP_DELAY_MS);
+}
+
+static void release_sweep(struct run_context *ctx)
+{
+	orphan_sweep_free(ctx->sweep);
+	loop_timer_free(ctx->sweep_timer);
+	tree_release(&ctx->directories);
+	tree_release(&ctx->own_ids);
+}
+
 static enum exit_code start(struct run_context *ctx)
 {
 	const struct transaction_options transaction = { .gid = ctx->gid,
@@ -221,6 +283,7 @@ static enum exit_code start(struct run_context *ctx)
 			       : EXIT_UNAVAILABLE;
 	}
 	transaction_commit(ctx->own);
+	schedule_sweep(ctx);
 	return EXIT_YES;
 }
 
@@ -423,6 +486,8 @@ static enum exit_code run_attempts(struct run_context *ctx, const struct session
 		if (!ctx->config->is_dry_run)
 			code = report_end(code, out);
 		session_stop(ctx->session);
+		if (ctx->own != NULL)
+			release_sweep(ctx);
 		transaction_free(ctx->own);
 		session_close(ctx->session);
 	} while (ctx->should_repeat);

@@ -71,7 +71,8 @@ static void end_one(struct orphan_sweep *s)
 {
 	if (--s->pending > 0)
 		return;
-	if (orphan_sweep_undecided_count(s) + orphan_sweep_failure_count(s) == 0)
+	if (s->options.addresses == NULL &&
+	    orphan_sweep_undecided_count(s) + orphan_sweep_failure_count(s) == 0)
 		forget_damage(s->coordinator.log);
 	loop_timer_set(s->end, loop_now_ms(s->coordinator.loop));
 }
@@ -208,10 +209,12 @@ static void on_listed(void *arg, enum txn_answer answer, const char *why)
 static void list_all(struct orphan_sweep *s)
 {
 	const struct txn_table *table = decision_log_table(s->coordinator.log);
+	const struct tree *addresses =
+		s->options.addresses != NULL ? s->options.addresses : &table->participants;
 	uint64_t deadline_ms = loop_now_ms(s->coordinator.loop) + s->options.timeout_ms;
 
-	s->lists = mem_zalloc(table->participants.count, sizeof(s->lists[0]));
-	for (struct tree_node *n = tree_first(&table->participants); n != NULL; n = tree_next(n)) {
+	s->lists = mem_zalloc(addresses->count, sizeof(s->lists[0]));
+	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
 		struct sweep_list *list = &s->lists[s->list_count];
 		struct span key = tree_key(n);
 		char *address = mem_copy(key.data, key.len);

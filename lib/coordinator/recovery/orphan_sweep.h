@@ -17,7 +17,8 @@ struct orphan_sweep;
 
 struct orphan_sweep_options {
 	uint64_t timeout_ms; /* timeout of each call */
-	const struct tree *excluded; /* IDs of transactions that a store decides; or NULL */
+	const struct tree *excluded; /* IDs of transactions to leave alone; or NULL */
+	const struct tree *addresses; /* sweep only these participants; NULL: all */
 	loop_fn *on_end; /* is called once, later, from the loop */
 	void *arg;
 };
@@ -26,8 +27,8 @@ struct orphan_sweep_options {
  * Start a sweep of all participants in the log. Transactions may begin and end during the sweep if
  * they are named, so that the log retains them. options->excluded must outlive the sweep.
  *
- * A sweep that ends with no failures and no undecided branches also clears the log's stale flag and
- * discards its damaged transactions.
+ * A full sweep that ends with no failures and no undecided branches also clears the log's stale
+ * flag and discards its damaged transactions.
  */
 struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
 					const struct orphan_sweep_options *options);
