@@ -3,7 +3,8 @@
  * restore.h then refuses to replace a file that has changed since that read.
  *
  * The steps for one file are ordered so that a kill loses nothing: write the new contents to an
- * unnamed file, check them, save the old version, and only then rename.
+ * unnamed file, check them, save the old version, and only then rename. Missing files that come
+ * from another copy have no old version, and are committed in batches that share their syncs.
  */
 #include "integrity/recovery/file_repair.h"
 
@@ -17,6 +18,7 @@
 #include "integrity/manifest/line_verdict.h"
 #include "integrity/recovery/damaged_copy.h"
 #include "integrity/recovery/relink.h"
+#include "integrity/repair/file_batch.h"
 #include "integrity/repair/restore.h"
 #include "integrity/scan/hint_path.h"
 #include "integrity/scan/sidecars.h"
@@ -25,6 +27,16 @@
 #include "os/log.h"
 
 #include "base/banned.h"
+
+enum {
+	BATCH_BYTES = 64 << 20 /* bounds the work that a kill discards */
+};
+
+/* A missing file whose contents are written and checked, but which has no name yet. */
+struct pending_file {
+	struct repair_target *target;
+	struct restore restore;
+};
 
 /* --- Deciding whether a file may be replaced. */
 
@@ -189,15 +201,19 @@ static uint64_t relink_others(struct file_repair *s, const struct repair_candida
 	return count;
 }
 
-/* Record a committed repair. `fd` is the new file, and `written` its stamp before the rename. */
+/* Record a committed repair. `fd` is the new file, and `before` its status before the rename. */
 static void finish_file(struct file_repair *s, const struct repair_candidate *p, int fd,
-			struct stamp written)
+			const struct stat *before)
 {
+	/* The ctime is left out at first, because each new name changes it. */
+	struct stamp written = { .size = (uint64_t)before->st_size,
+				 .mtime_ns = stamp_of(before).mtime_ns,
+				 .inode = before->st_ino,
+				 .access = file_access_read(fd, before) };
 	const struct manifest_edit_line *line = p->target->line;
 	uint64_t left = p->seen.st_nlink == 0 ? 0 : p->seen.st_nlink - 1;
 	struct stat st;
 
-	written.ctime_ns = 0; /* each new name changes the ctime */
 	if (left > 0)
 		left -= relink_others(s, p, fd, written);
 	if (left > 0)
@@ -296,17 +312,69 @@ static int commit_file(struct file_repair *s, struct repair_candidate *p, struct
 		p->saved = mem_copy(saved, strlen(saved));
 	}
 	if (r == 0) {
-		struct stamp written = { .size = (uint64_t)file->written.st_size,
-					 .mtime_ns = stamp_of(&file->written).mtime_ns,
-					 .inode = file->written.st_ino,
-					 .access = file_access_read(fd, &file->written) };
-
 		warn_of_owner(p, &file->written);
-		finish_file(s, p, fd, written);
+		finish_file(s, p, fd, &file->written);
 	}
 	(void)fd_close(fd); /* the file has been synced, or is discarded */
 	damaged_copy_release(&copy);
 	return r;
+}
+
+static void finish_pending(struct file_repair *s, struct pending_file *file, int error)
+{
+	struct repair_candidate p = { .target = file->target };
+	struct err err;
+
+	if (error == 0) {
+		warn_of_owner(&p, &file->restore.written);
+		finish_file(s, &p, file->restore.file.fd, &file->restore.written);
+	} else if (error != -EEXIST) {
+		file_repair_fail(s, p.target, err_set_errno(&err, error), &err);
+	} else if (file_repair_examine(s, &p)) { /* the file that has appeared may be intact */
+		error = err_set(&err, -EAGAIN,
+				"it changed during the repair; hint: run the repair again");
+		file_repair_fail(s, p.target, error, &err);
+	}
+	restore_release(&file->restore);
+}
+
+void file_repair_flush(struct file_repair *s)
+{
+	struct file_batch_item *items = mem_zalloc(s->pending_count, sizeof(*items));
+
+	for (size_t i = 0; i < s->pending_count; i++)
+		items[i].file = &s->pending[i].restore.file;
+	file_batch_commit(items, s->pending_count);
+	for (size_t i = 0; i < s->pending_count; i++)
+		finish_pending(s, &s->pending[i], items[i].error);
+	mem_free(items);
+	mem_free(s->pending);
+	s->pending = NULL;
+	s->pending_count = 0;
+	s->pending_bytes = 0;
+}
+
+/* Move a checked file into the batch, and leave `file` empty. */
+static int defer_file(struct file_repair *s, struct repair_target *target, struct restore *file,
+		      struct err *err)
+{
+	const int r = restore_finish_writing(file, err);
+
+	if (r < 0)
+		return r;
+	if (s->pending != NULL && s->pending[0].restore.written.st_dev != file->written.st_dev)
+		file_repair_flush(s);
+	if (s->pending == NULL) {
+		s->pending_max = file_batch_reserve();
+		s->pending = mem_zalloc(s->pending_max, sizeof(*s->pending));
+	}
+	s->pending[s->pending_count++] =
+		(struct pending_file){ .target = target, .restore = *file };
+	s->pending_bytes += (uint64_t)file->written.st_size;
+	*file = (struct restore){ .file = FILE_REPLACE_INIT };
+	if (s->pending_count == s->pending_max || s->pending_bytes >= BATCH_BYTES)
+		file_repair_flush(s);
+	return 0;
 }
 
 /*
@@ -390,7 +458,9 @@ int file_repair_replace(struct file_repair *s, struct repair_candidate *p,
 		r = fill(context, file.file.fd, err);
 	if (r == 0)
 		r = file_repair_check(s->lines, line, file.file.fd, err);
-	if (r == 0)
+	if (r == 0 && p->donor != NULL && p->seen.st_nlink == 0 && file_batch_accepts(&file.file))
+		r = defer_file(s, p->target, &file, err);
+	else if (r == 0)
 		r = commit_file(s, p, &file, err);
 	restore_release(&file);
 	return r;

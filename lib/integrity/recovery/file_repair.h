@@ -19,6 +19,9 @@ struct file_repair {
 	size_t target_count;
 	bool has_foreign_copy; /* result: the source of a new copy belongs to another user */
 	bool has_distrusted; /* result: a repair was refused because authority_check has failed */
+	struct pending_file *pending; /* private: the files that wait for file_repair_flush */
+	size_t pending_count, pending_max; /* private */
+	uint64_t pending_bytes; /* private */
 };
 
 struct repair_candidate {
@@ -45,10 +48,15 @@ int file_repair_check(const struct manifest_edit *l, const struct manifest_edit_
 /*
  * Replace an examined file with what `fill` writes, if that matches the manifest, and record the
  * repair. Return 0, or a negative errno for file_repair_fail.
+ *
+ * A missing file with a donor may get its name and its outcome only in file_repair_flush.
  */
 int file_repair_replace(struct file_repair *s, struct repair_candidate *p,
 			file_repair_fill_fn *fill, void *context, struct err *err)
 	__attribute__((warn_unused_result));
+
+/* Commit the files that file_repair_replace has deferred, and set their outcomes. */
+void file_repair_flush(struct file_repair *s);
 
 /* Log a failed repair, and set the outcome. */
 void file_repair_fail(const struct file_repair *s, struct repair_target *target, int error,

@@ -47,13 +47,15 @@ void other_copy_release(struct other_copy *c)
 static int fill(void *context, int fd, struct err *err)
 {
 	struct donor *donor = context;
-	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	const size_t size = donor->st.st_size < LIMIT_BLOCK_BYTES ? (size_t)donor->st.st_size
+								  : LIMIT_BLOCK_BYTES;
+	char *block = mem_alloc(size);
 	int64_t n = 1;
 	int r = 0;
 
 	for (uint64_t at = 0; at < (uint64_t)donor->st.st_size && n > 0 && r == 0;
 	     at += (uint64_t)n) {
-		n = fd_read_at(donor->fd, block, LIMIT_BLOCK_BYTES, at);
+		n = fd_read_at(donor->fd, block, size, at);
 		r = n < 0 ? (int)n : fd_write(fd, span_of(block, (size_t)n));
 		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
 	}
@@ -142,6 +144,7 @@ void other_copy_repair(struct file_repair *repair)
 
 	for (size_t i = 0; i < repair->target_count; i++)
 		repair_from_any(repair, &targets[i]);
+	file_repair_flush(repair);
 	for (size_t i = 0; i < repair->target_count; i++)
 		copied += targets[i].is_new_copy && targets[i].outcome == OUTCOME_REPAIRED;
 	if (copied > 0 && (!repair->options->is_quiet || repair->has_foreign_copy))

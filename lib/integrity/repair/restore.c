@@ -27,6 +27,19 @@ enum {
 	COMPARE_BYTES = 64 << 10
 };
 
+/* Make the name of a new directory durable, which syncing the files in it does not. */
+static int sync_parent(const struct subtree *tree, const char *path)
+{
+	const int parent_fd = subtree_open_parent(tree, path);
+	const int fd =
+		parent_fd < 0 ? parent_fd : fd_open_at(parent_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	const int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	(void)fd_close(parent_fd); /* O_PATH descriptor */
+	return r;
+}
+
 /* Create the missing directories above a file. An archive records nothing about them. */
 static int make_directories(const struct restore_target *target)
 {
@@ -40,6 +53,8 @@ static int make_directories(const struct restore_target *target)
 		*slash = '\0';
 		if (subtree_lstat(target->tree, path, &st) == -ENOENT) {
 			r = subtree_make_directory(target->tree, path, is_private ? 0700 : 0777);
+			if (r == 0)
+				r = sync_parent(target->tree, path);
 			if (r == 0 && is_private && !target->is_quiet)
 				log_warning(
 					"%s: created with mode 700; hint: give it its former owner "
@@ -91,14 +106,17 @@ int restore_check(const struct subtree *tree, const char *path, struct err *err)
 	int r = examine(path, dir_fd, &st, err);
 
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
-	return r < 0 ? r : writers_check_none(tree, path, err);
+	return r < 0 || st.st_nlink == 0 ? r : writers_check_none(tree, path, err);
 }
 
 int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
 {
-	int error = target->seen->st_nlink == 0 ? make_directories(target) : 0;
-	const int dir_fd = error < 0 ? error : subtree_open_parent(target->tree, target->path);
+	int dir_fd = subtree_open_parent(target->tree, target->path), error;
 
+	if (dir_fd == -ENOENT && target->seen->st_nlink == 0) {
+		error = make_directories(target);
+		dir_fd = error < 0 ? error : subtree_open_parent(target->tree, target->path);
+	}
 	*r = (struct restore){ .file = FILE_REPLACE_INIT,
 			       .tree = target->tree,
 			       .path = mem_copy(target->path, strlen(target->path)) };
@@ -226,15 +244,31 @@ static int keep_copy(struct restore *r, struct err *err)
 			 : 0;
 }
 
-int restore_commit(struct restore *r, struct err *err)
+static void set_times(const struct restore *r)
 {
-	bool exists = r->old.st_nlink > 0;
-	const struct timespec times[2] = { exists ? r->old.st_atim : r->mtime, r->mtime };
-	struct stat now;
-	int error;
+	const struct timespec times[2] = { r->old.st_nlink > 0 ? r->old.st_atim : r->mtime,
+					   r->mtime };
 
 	if (futimens(r->file.fd, times) < 0)
 		log_warning("cannot restore the modification time of %s", r->path);
+}
+
+int restore_finish_writing(struct restore *r, struct err *err)
+{
+	int error;
+
+	set_times(r);
+	error = fd_stat(r->file.fd, &r->written);
+	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+int restore_commit(struct restore *r, struct err *err)
+{
+	bool exists = r->old.st_nlink > 0;
+	struct stat now;
+	int error;
+
+	set_times(r);
 	error = fd_sync(r->file.fd); /* may take minutes, so do it before the final checks */
 	if (error == 0)
 		error = fd_stat(r->file.fd, &r->written);

@@ -80,6 +80,12 @@ int restore_open(struct restore *r, const struct restore_target *target, struct 
 	__attribute__((warn_unused_result));
 
 /*
+ * Set the times of the replacement, and r->written. restore_commit does this itself; call it only
+ * to pass r->file to file_batch.h instead. Return 0 or a negative errno.
+ */
+int restore_finish_writing(struct restore *r, struct err *err) __attribute__((warn_unused_result));
+
+/*
  * Sync the replacement, keep the damaged original, and move the replacement into place. Return 0,
  * -EAGAIN if the target was written or created since restore_open, -EBUSY if a process is known to
  * have it open for writing (see writers.h), or another negative errno.

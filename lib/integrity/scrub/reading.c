@@ -4,6 +4,7 @@
  */
 #include "integrity/scrub/reading.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -158,7 +159,8 @@ static void submit_name(struct scrub *s, size_t index, bool is_link)
 	fd = is_link ? -1 : subtree_open_regular(&s->lines.tree, name, &st);
 	if (fd >= 0)
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
-	has_status = fd >= 0 || subtree_stat_regular(&s->lines.tree, name, &st) == 0;
+	has_status =
+		fd >= 0 || (fd != -ENOENT && subtree_stat_regular(&s->lines.tree, name, &st) == 0);
 	if (has_status)
 		stamp = stamp_of(&st);
 	if (is_link) /* the pool subtracts what it does not read */

@@ -1,0 +1,83 @@
+# The order in which scrub --restore --from writes, syncs, names and reports files.
+# shellcheck disable=SC2154 # status, output and stderr are set by run
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+
+# make_source COUNT: create that many files in a/p/d, their manifest S, and the empty tree b.
+make_source()
+{
+	needs_strace
+	rm -rf a b S S.state
+	mkdir -p a/p/d b
+	seq "$1" | split -l 1 - a/p/d/
+	ckcheck sum -r -C a -o S p
+}
+
+# restore STRACE-OPTION...
+restore()
+{
+	strace -y -o trace "$@" ckcheck scrub --restore p --from a -C b S
+}
+
+needs_syncfs()
+{
+	[[ $(stat -f -c %T .) =~ ^(ext|xfs|btrfs) ]] || skip 'syncfs is not used here'
+}
+
+# Replay the trace, tracking what is not durable in b. Print violations, and count the links.
+check_order()
+{
+	awk -F '[(<>]' -v tree="$(pwd -P)/b" '
+		/^write\(1</ || /^rename.*"S.state"/ { for (p in dirty) print "reported before", p }
+		{ sub(/AT_FDCWD<[^>]*>/, "") }
+		!index($0, tree) || / = -1 / { next }
+		/^(p?write|fchmod|fchown|utimensat|mkdirat|renameat)/ { dirty[$3]; path[$2] = $3 }
+		/^fsync/ { delete dirty[$3] }
+		/^syncfs/ { split("", dirty) }
+		/^linkat/ {
+			match($0, /self\/fd\/[0-9]+/)
+			file = path[substr($0, RSTART + 8, RLENGTH - 8)]
+			if (file == "" || file in dirty) print "named too early:", $0
+			dirty[$(NF - 1)]
+			links++
+		}
+		END { print links }' trace
+}
+
+@test "ckcheck scrub: a copy is named after its data is durable, and reported after its name is" {
+	ulimit -n 256 # for batches of 32 files
+	for count in 3 64 70; do
+		make_source $count
+		restore -e trace=%desc
+		run -0 check_order
+		assert_output_is $count
+		diff -r a b
+	done
+}
+
+@test "ckcheck scrub: many copies share their syncs" {
+	needs_syncfs
+	make_source 100
+	restore -e trace=fsync,fdatasync,syncfs
+	[ "$(grep -c sync trace)" -lt 20 ]
+}
+
+@test "ckcheck scrub: a failed sync of a batch reports no copy, and names no unsynced data" {
+	needs_syncfs
+	make_source 40
+	for fault in syncfs:error=EIO:when=1 sync_file_range:error=EIO syncfs:signal=KILL; do
+		run ! restore -e inject=$fault
+		[[ $output != *REPAIRED* ]]
+		[ -z "$(find b -type f)" ]
+	done
+	run -1 restore -e inject=syncfs:error=EIO:when=2
+	[[ $output != *REPAIRED* ]]
+}
+
+@test "ckcheck scrub: a copy that cannot be named stops no other of its batch" {
+	make_source 40
+	run -1 --separate-stderr restore -e inject=linkat:error=EEXIST:when=5
+	assert_stderr_has 'it changed during the repair'
+	[ "$(grep -c REPAIRED <<<"$output")" = 39 ]
+}
