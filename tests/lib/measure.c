@@ -1,7 +1,7 @@
 /*
  * Compares the running times of two commands.
  *
- *	measure ROUNDS WARMUP 'COMMAND A' 'COMMAND B'
+ *	measure ROUNDS WARMUP 'COMMAND A' 'COMMAND B' ['RESET']
  *
  * Each command runs under sh with its standard output discarded. The runs alternate (A B A B), so
  * that a change in machine speed affects both. The output is one line of tab-separated numbers:
@@ -10,6 +10,8 @@
  * - the median CPU time (user + system) of A and of B, in seconds;
  * - the median per-round ratio B/A, for wall time and for CPU time;
  * - the range of A's wall times, as a percentage of their median.
+ *
+ * RESET runs after each command, and is not timed.
  *
  * The exit status is 1 if a command fails.
  */
@@ -63,6 +65,13 @@ static int run(const char *command, struct sample *out)
 	return 0;
 }
 
+static int reset(const char *command)
+{
+	struct sample ignored;
+
+	return command == NULL ? 0 : run(command, &ignored);
+}
+
 static int ascending(const void *a, const void *b)
 {
 	double x = *(const double *)a, y = *(const double *)b;
@@ -83,12 +92,13 @@ int main(int argc, char **argv)
 	int rounds = argc > 1 ? atoi(argv[1]) : 0, warmup = argc > 2 ? atoi(argv[2]) : 0;
 	struct sample a, b;
 
-	if (argc != 5 || rounds < 1 || rounds > ROUNDS_MAX) {
-		fprintf(stderr, "usage: measure ROUNDS WARMUP 'COMMAND A' 'COMMAND B'\n");
+	if (argc < 5 || argc > 6 || rounds < 1 || rounds > ROUNDS_MAX) {
+		fprintf(stderr, "usage: measure ROUNDS WARMUP 'COMMAND A' 'COMMAND B' ['RESET']\n");
 		return 64;
 	}
 	for (int i = -warmup; i < rounds; i++) {
-		if (run(argv[3], &a) < 0 || run(argv[4], &b) < 0)
+		if (run(argv[3], &a) < 0 || reset(argv[5]) < 0 || run(argv[4], &b) < 0 ||
+		    reset(argv[5]) < 0)
 			return 1;
 		if (i < 0)
 			continue;
