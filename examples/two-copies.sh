@@ -12,15 +12,18 @@
 # one failure stops no other copy. See docs/guide/howto/keep-two-copies.md.
 [ $# = 1 ] || { echo "usage: ${0##*/} PATTERN" >&2; exit 64; }
 [ -s SUMS ] || { echo "${0##*/}: cannot use $PWD/SUMS: it is missing or empty" >&2; exit 66; }
-tmp=$(mktemp -d tmp.XXXXXX) || exit
-trap 'rm -rf "$tmp"' EXIT
+tmp=$(mktemp -d run.XXXXXX) || exit
+# Keep only the subdirectories, in which ckcheck saves the corrupt versions that it replaces.
+trap 'find "$tmp" -maxdepth 1 "(" -type f -o -empty ")" -delete' EXIT
+trap 'exit 143' TERM # wait for the current command, so that `timeout -k` kills it if it hangs
+cp SUMS "$tmp" || exit
 ring=$tmp/ring status=0
 
 hbmon status --live "$1" >"$ring" || exit
 mapfile -t nodes <"$ring"
 for node in "${nodes[@]}"; do
 	share=$(mktemp -p "$tmp") || exit
-	hashring grep --ring "$ring" --replicas 2 --manifest "$node" <SUMS >"$share"
+	hashring grep --ring "$ring" --replicas 2 --manifest "$node" <"$tmp/SUMS" >"$share"
 	case $? in 0) ;; 1) continue ;; *) exit 1 ;; esac # 1: no file belongs on this node
 	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" || status=1
 done
