@@ -1,0 +1,143 @@
+# examples/two-copies.sh, and the job that keep-two-copies.md builds around it. For a longer search
+# with tests/lib/copies_model.py, set SEED and MODEL_ROUNDS.
+
+bats_require_minimum_version 1.5.0
+load ../../lib/common
+load ../../lib/hbmon
+
+script=$HOLDFAST_SOURCE/examples/two-copies.sh
+guide=$HOLDFAST_SOURCE/docs/guide/howto/keep-two-copies.md
+
+# start_nodes FILES: start the nodes n1 to n3, with that many files on n1.
+start_nodes()
+{
+	mkdir -p n1/data n2 n3
+	for i in $(seq "$1"); do echo "$i" >"n1/data/$i"; done
+	ckcheck sum -r -C n1 -o SUMS data
+	export HBMON_CONTROL=$PWD/control
+	watch --control "$HBMON_CONTROL" --detect 10m
+	for node in n1 n2 n3; do
+		send $node
+		wait_until 60 has $node up heard
+	done
+}
+
+# has_share NODE: succeed if the node has an intact copy of each file that belongs on it.
+has_share()
+{
+	hashring grep -N n1,n2,n3 --replicas 2 --manifest "$1" <SUMS | env -C "$1" sha256sum -c
+}
+
+# Create the guide's nodes, heal and hbmon.conf, with shorter times. `limit` holds the time limit.
+configure_as_in_guide()
+{
+	mkdir -p mnt/{1,2,3,4}/node
+	sed -n '/^\$ cat >heal/,/^> done >>hbmon.conf/s/^[$>] //p' "$guide" | bash -e
+	export HBMON_CONTROL=$PWD/control
+	sed -i "1i listen = $monitor\ncontrol = $HBMON_CONTROL" hbmon.conf
+	# shellcheck disable=SC2016 # heal expands it
+	sed -i 's/-k 10s 1h/-k 1s "$(cat limit)"/; s/dlock/& --ttl 5s/' heal
+	compile_preload hung_directory
+}
+
+@test "examples: two-copies.sh copies and heals files, and installs the ring" {
+	start_nodes 20
+	run -0 --separate-stderr "$script" 'n*'
+	assert_stderr_is ''
+	run -1 compgen -G 'run.*'
+	for file in n2/data/*; do echo rot >"$file"; done
+	"$script" 'n*'
+	for node in n1 n2 n3; do
+		has_share $node
+		[ "$(xargs <$node/ring)" = 'n1 n2 n3' ]
+	done
+	env -C n1 sha256sum -c <SUMS
+	grep -r rot run.*
+}
+
+@test "two-copies.sh: an empty share is not an error" {
+	start_nodes 1
+	"$script" 'n*'
+}
+
+@test "two-copies.sh: a lost file fails the run, but stops no other copy" {
+	start_nodes 20
+	echo rot >n1/data/1
+	run -1 "$script" 'n*'
+	sed -i '/data\/1$/d' SUMS
+	has_share n2
+	has_share n3
+}
+
+@test "two-copies.sh: an unmounted node is not created, and stops no other copy" {
+	start_nodes 20
+	rmdir n2
+	run ! "$script" 'n*'
+	has_share n3
+	[ ! -e n2 ]
+	[ ! -e n1/ring ]
+}
+
+@test "two-copies.sh: fails with fewer than two live nodes, or without a monitor" {
+	start_nodes 3
+	run ! "$script" n1
+	run ! "$script" 'typo*'
+	kill "$sender"
+	wait_until 60 has n3 left leave
+	run ! "$script" n3
+	HBMON_CONTROL=$PWD/absent run -69 "$script" 'n*'
+	[ ! -e n1/ring ]
+}
+
+@test "two-copies.sh: fails with a manifest that proves nothing" {
+	start_nodes 3
+	"$script" 'n*'
+	mv SUMS good
+	run -66 "$script" 'n*'
+	touch SUMS
+	run -66 "$script" 'n*'
+	head -c 100 good >SUMS
+	run ! "$script" 'n*'
+	sha256sum "$PWD"/n1/data/* >SUMS
+	run ! "$script" 'n*'
+	sed 's,data/2,data/1,' good >SUMS
+	run ! "$script" 'n*'
+}
+
+@test "two-copies.sh: two names for one directory are not two copies" {
+	start_nodes 20
+	rmdir n2
+	ln -s n1 n2
+	run ! "$script" 'n*'
+}
+
+@test "two-copies.sh: the guide shows the script's core" {
+	diff <(sed -n '/^hbmon status/,$p' "$script") <(sed -n '/^hbmon status/,/^exit/p' "$guide")
+}
+
+# bats test_tags=slow
+@test "two-copies.sh: the time limit, or dlock break, ends a run on a hung disk" {
+	configure_as_in_guide
+	start_nodes 20
+	sed -i 's,mnt/\*/node,n*,' heal
+	export HOLDFAST_STORE=local:$PWD/store PATH=${script%/*}:$PATH
+	echo 1 >limit
+	touch n2.hung
+	LD_PRELOAD=$PWD/hung_directory.so run ! ./heal
+	echo 1h >limit
+	echo mkdirat >n2.hung
+	LD_PRELOAD=$PWD/hung_directory.so ./heal 3>&- &
+	pids+=("$!")
+	wait_until 60 test ! -s n2.hung
+	dlock break copies
+	./heal
+	has_share n2
+}
+
+# bats test_tags=slow,ci
+@test "two-copies.sh: no random history loses a copy, succeeds falsely or fails to converge" {
+	configure_as_in_guide
+	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "$script" "$PWD/hung_directory.so" "${SEED:-1}" \
+		"${MODEL_ROUNDS:-1}" >log 2>&1 3>&- || fail "$(tail -n 60 events log)"
+	echo "# $(tail -n 1 log)" >&3
+}
