@@ -137,7 +137,7 @@ configure_as_in_guide()
 # bats test_tags=slow,ci
 @test "two-copies.sh: no random history loses a copy, succeeds falsely or fails to converge" {
 	configure_as_in_guide
-	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "$script" "$PWD/hung_directory.so" "${SEED:-1}" \
-		"${MODEL_ROUNDS:-1}" >log 2>&1 3>&- || fail "$(tail -n 60 events log)"
+	"$HOLDFAST_SOURCE/tests/lib/copies_model.py" "$script" "$PWD/hung_directory.so" \
+		"${SEED:-1}" "${MODEL_ROUNDS:-1}" >log 2>&1 3>&- || fail "$(tail -n 60 events log)"
 	echo "# $(tail -n 1 log)" >&3
 }
