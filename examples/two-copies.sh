@@ -17,6 +17,11 @@ tmp=$(mktemp -d run.XXXXXX) || exit
 trap 'find "$tmp" -maxdepth 1 "(" -type f -o -empty ")" -delete' EXIT
 trap 'exit 143' TERM # wait for the current command, so that `timeout -k` kills it if it hangs
 cp SUMS "$tmp" || exit
+# NODE/ring is overwritten below, and two spellings of one path could overwrite each other.
+if LC_ALL=C grep -aE '^[^ #]+ [ *(]((\./)?ring(\) = .*)?$|.*/\.?/)' "$tmp/SUMS" >&2; then
+	echo "${0##*/}: cannot use SUMS: a path is 'ring', or contains '//' or '/./'" >&2
+	exit 65
+fi
 ring=$tmp/ring status=0
 
 hbmon status --live "$1" >"$ring" || exit

@@ -111,6 +111,20 @@ configure_as_in_guide()
 	run ! "$script" 'n*'
 }
 
+@test "two-copies.sh: refuses a path that the ring or another line could overwrite" {
+	start_nodes 1
+	echo mine | tee n1/ring n1/data/ring 'n1/a  ring' n1/rings
+	for format in --text --binary --tag; do
+		for path in ring ./ring data//1 data/./1; do
+			env -C n1 sha256sum $format $path >SUMS
+			run -65 "$script" 'n*'
+		done
+	done
+	grep mine n1/ring
+	env -C n1 sha256sum ./data/ring 'a  ring' rings >SUMS
+	"$script" 'n*'
+}
+
 @test "two-copies.sh: the guide shows the script's core" {
 	diff <(sed -n '/^hbmon status/,$p' "$script") <(sed -n '/^hbmon status/,/^exit/p' "$guide")
 }
