@@ -32,5 +32,6 @@ for node in "${nodes[@]}"; do
 	case $? in 0) ;; 1) continue ;; *) exit 1 ;; esac # 1: no file belongs on this node
 	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" || status=1
 done
-printf '%s\n' "node@$ring file:{}" "  put ring $ring" | tpc-coord run --log tpc - || exit
+printf '%s\n' "node@$ring file:{}" "  put ring $ring" | tpc-coord run --log tpc - ||
+	{ status=$?; tpc-coord recover --log tpc --timeout 5s; } # release a killed run's locks
 exit $status

@@ -125,6 +125,29 @@ configure_as_in_guide()
 	"$script" 'n*'
 }
 
+# bats test_tags=slow
+@test "two-copies.sh: converges after a run that overlapped another one was killed" {
+	start_nodes 1
+	mkdir other slow-other slow-n1
+	exec {gate}>gate
+	flock "$gate"
+	for dir in other n1; do
+		printf '%s\n' "node file:$dir" '  put ring SUMS' \
+			"slow file:slow-$dir" '  put f SUMS' \
+			"  validate touch '$PWD/$dir.held'; flock -s '$PWD/gate' true" >plan
+		tpc-coord run --log tpc plan 3>&- &
+		pids+=("$!")
+		wait_until 60 test -e $dir.held
+	done
+	wait_until 60 sh -c 'tpc-coord orphans --list --older 0s file:n1 | grep -F tpc.'
+	kill -KILL "${pids[-1]}"
+	flock -u "$gate"
+	wait "${pids[-1]}" "${pids[-2]}"
+	sed 's/tpc-coord run/& --timeout 1s/' "$script" >impatient
+	run ! bash impatient 'n*'
+	"$script" 'n*'
+}
+
 @test "two-copies.sh: the guide shows the script's core" {
 	diff <(sed -n '/^hbmon status/,$p' "$script") <(sed -n '/^hbmon status/,/^exit/p' "$guide")
 }
