@@ -15,14 +15,15 @@
 tmp=$(mktemp -d run.XXXXXX) || exit
 # Keep only the subdirectories, in which ckcheck saves the corrupt versions that it replaces.
 trap 'find "$tmp" -maxdepth 1 "(" -type f -o -empty ")" -delete' EXIT
-trap 'exit 143' TERM # wait for the current command, so that `timeout -k` kills it if it hangs
+# Wait for the commands, so that `timeout -k` kills one that hangs.
+trap 'kill $(jobs -rp) 2>/dev/null; wait; exit 143' INT TERM
 cp SUMS "$tmp" || exit
 # NODE/ring is overwritten below, and two spellings of one path could overwrite each other.
 if LC_ALL=C grep -aE '^[^ #]+ [ *(]((\./)?ring(\) = .*)?$|.*/\.?/)' "$tmp/SUMS" >&2; then
 	echo "${0##*/}: cannot use SUMS: a path is 'ring', or contains '//' or '/./'" >&2
 	exit 65
 fi
-ring=$tmp/ring status=0
+ring=$tmp/ring status=0 pids=()
 
 hbmon status --live "$1" >"$ring" || exit
 mapfile -t nodes <"$ring"
@@ -30,8 +31,9 @@ for node in "${nodes[@]}"; do
 	share=$(mktemp -p "$tmp") || exit
 	hashring grep --ring "$ring" --replicas 2 --manifest "$node" <"$tmp/SUMS" >"$share"
 	case $? in 0) ;; 1) continue ;; *) exit 1 ;; esac # 1: no file belongs on this node
-	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" || status=1
+	ckcheck scrub -q --restore . "${nodes[@]/#/--from=}" -C "$node" "$share" & pids+=($!)
 done
+for pid in "${pids[@]}"; do wait "$pid" || status=1; done
 printf '%s\n' "node@$ring file:{}" "  put ring $ring" | tpc-coord run --log tpc - ||
 	{ status=$?; tpc-coord recover --log tpc --timeout 5s; } # release a killed run's locks
 exit $status
