@@ -67,21 +67,20 @@ C_FILES    = $(call find,lib bin tests,%.c %.h)
 
 # tests/unit and tests/fuzz mirror lib/ and bin/. TOOL=NAME selects the tests of one tool: those in
 # its own directories and those of the library directories listed here.
-LIB_OF_ckcheck   := integrity core/erasure codec/archive codec/crc codec/digest codec/hash codec/manifest
+LIB_OF_ckcheck   := core/erasure codec/archive codec/crc codec/digest codec/hash codec/manifest
 LIB_OF_dcount    := client
 LIB_OF_dlock     := client process
 LIB_OF_hashring  := core/ring
-LIB_OF_hbmon     := monitor core/alert core/detect
+LIB_OF_hbmon     := core/alert core/detect
 LIB_OF_lincheck  := core/history
-LIB_OF_once      := client runbook core/runbook
+LIB_OF_once      := client core/runbook
 LIB_OF_paxosctl  := client
-LIB_OF_paxosd    := api net/grpc replica storage core/cluster core/consensus core/kv
-LIB_OF_rpc       := rpc
-LIB_OF_tpc-coord := coordinator core/txn
+LIB_OF_paxosd    := net/grpc replica storage core/cluster core/consensus core/kv
+LIB_OF_tpc-coord := core/txn
 ifneq ($(filter-out $(TOOLS),$(TOOL)),)
 $(error TOOL must be one of: $(TOOLS))
 endif
-tests_in   = $(patsubst $(1)/%.c,%,$(call find,$(if $(TOOL),$(addprefix $(1)/,bin/$(TOOL) $(LIB_OF_$(TOOL))),$(1)),%.c))
+tests_in   = $(patsubst $(1)/%.c,%,$(call find,$(if $(TOOL),$(addprefix $(1)/,bin/$(TOOL) engine/$(TOOL) $(LIB_OF_$(TOOL))),$(1)),%.c))
 UNITS     := $(call tests_in,tests/unit)
 FUZZERS   := $(filter-out replay,$(call tests_in,tests/fuzz))
 E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)

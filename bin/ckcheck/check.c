@@ -1,20 +1,20 @@
 /*
- * The check verb. Manifests go to integrity/manifest/verify, which writes its own verdicts. This
- * file writes the verdicts and the repair advice for PAR2 sets and parity sets.
+ * The check verb. Manifests go to engine/ckcheck/manifest/verify, which writes its own verdicts.
+ * This file writes the verdicts and the repair advice for PAR2 sets and parity sets.
  */
 #include "check.h"
 
 #include <string.h>
 
 #include "base/mem.h"
-#include "integrity/manifest/discover.h"
-#include "integrity/manifest/verify.h"
-#include "integrity/par2/blocks.h"
-#include "integrity/par2/volumes.h"
-#include "integrity/raid/raid_set.h"
-#include "integrity/set/set_kind.h"
-#include "integrity/scan/failure_sample.h"
-#include "integrity/scan/hint_path.h"
+#include "engine/ckcheck/manifest/discover.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/par2/blocks.h"
+#include "engine/ckcheck/par2/volumes.h"
+#include "engine/ckcheck/raid/raid_set.h"
+#include "engine/ckcheck/scan/failure_sample.h"
+#include "engine/ckcheck/scan/hint_path.h"
+#include "engine/ckcheck/set/set_kind.h"
 #include "net/http/download.h"
 #include "os/log.h"
 #include "check_one.h"

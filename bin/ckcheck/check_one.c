@@ -8,7 +8,7 @@
 
 #include "cli/standard_input.h"
 #include "codec/manifest/manifest_digest.h"
-#include "integrity/scan/hash_pool.h"
+#include "engine/ckcheck/scan/hash_pool.h"
 #include "os/log.h"
 #include "expected.h"
 

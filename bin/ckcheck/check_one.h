@@ -4,7 +4,7 @@
 #ifndef CKCHECK_CHECK_ONE_H
 #define CKCHECK_CHECK_ONE_H
 
-#include "integrity/manifest/verify.h"
+#include "engine/ckcheck/manifest/verify.h"
 
 /* Write the verdict for `path`, which may be "-", and return its exit status. Log any error. */
 enum exit_code check_one(const struct verify_config *config, const char *digest, const char *path,

@@ -11,9 +11,9 @@
 #include "cli/opt.h"
 #include "cli/progress.h"
 #include "codec/digest/digest.h"
-#include "integrity/manifest/mac.h"
-#include "integrity/manifest/verify.h"
-#include "integrity/scan/chdir.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/scan/chdir.h"
 #include "os/thread_pool.h"
 
 /* A flag that stores number in member. short_name is 0 if there is no short option. */

@@ -1,10 +1,10 @@
 /*
- * The options of the scrub verb. The work is done in lib/integrity/scrub.
+ * The options of the scrub verb. The work is done in lib/engine/ckcheck/scrub.
  */
 #include "scrub.h"
 
-#include "integrity/scan/sidecars.h"
-#include "integrity/scrub/scrub.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scrub/scrub.h"
 #include "common_options.h"
 
 #include "base/banned.h"

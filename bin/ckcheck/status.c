@@ -10,9 +10,9 @@
 
 #include "base/limit.h"
 #include "cli/row.h"
-#include "integrity/manifest/manifest_tree.h"
-#include "integrity/scan/sidecars.h"
-#include "integrity/status/status_write.h"
+#include "engine/ckcheck/manifest/manifest_tree.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/status/status_write.h"
 #include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"

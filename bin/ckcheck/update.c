@@ -1,10 +1,10 @@
 /*
- * The update verb. This file has its options; the work is done in lib/integrity/update.
+ * The update verb. This file has its options; the work is done in lib/engine/ckcheck/update.
  */
 #include "update.h"
 
-#include "integrity/update/guard.h"
-#include "integrity/update/update.h"
+#include "engine/ckcheck/update/guard.h"
+#include "engine/ckcheck/update/update.h"
 #include "common_options.h"
 
 #include "base/banned.h"

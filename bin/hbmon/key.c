@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "monitor/key_files.h"
-#include "monitor/ping/ping_ids.h"
+#include "engine/hbmon/key_files.h"
+#include "engine/hbmon/ping/ping_ids.h"
 #include "os/log.h"
 #include "verbs.h"
 

@@ -15,7 +15,7 @@
 #include "cli/row.h"
 #include "client/open/config_search.h"
 #include "core/detect/streak.h"
-#include "monitor/probe/probe.h"
+#include "engine/hbmon/probe/probe.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"

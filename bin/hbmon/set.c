@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/num.h"
-#include "monitor/cluster/maintenance.h"
-#include "monitor/control.h"
+#include "engine/hbmon/cluster/maintenance.h"
+#include "engine/hbmon/control.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "verbs.h"

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "base/url.h"
-#include "monitor/action/hook_runner.h"
-#include "monitor/control.h"
-#include "monitor/job/job_section.h"
-#include "monitor/notify/receiver.h"
-#include "monitor/probe/probe_spec.h"
+#include "engine/hbmon/action/hook_runner.h"
+#include "engine/hbmon/control.h"
+#include "engine/hbmon/job/job_section.h"
+#include "engine/hbmon/notify/receiver.h"
+#include "engine/hbmon/probe/probe_spec.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -7,10 +7,10 @@
 #include "cli/opt.h"
 #include "daemon/config_file.h"
 #include "daemon/options.h"
-#include "monitor/action/hook_runner.h"
-#include "monitor/heartbeat/input.h"
-#include "monitor/notify/notification.h"
-#include "monitor/ping/ping_server.h"
+#include "engine/hbmon/action/hook_runner.h"
+#include "engine/hbmon/heartbeat/input.h"
+#include "engine/hbmon/notify/notification.h"
+#include "engine/hbmon/ping/ping_server.h"
 #include "net/tls/tls_credentials.h"
 
 struct watch_config {

@@ -5,7 +5,7 @@
 #define ONCE_COMMAND_OPTIONS_H
 
 #include "cli/opt.h"
-#include "runbook/command.h"
+#include "engine/once/command.h"
 
 /* Option table rows for a struct `config` whose member `command` is a struct command_options. */
 /* clang-format off */

@@ -5,7 +5,7 @@
 #define ONCE_COMMON_H
 
 #include "cli/row.h"
-#include "runbook/run_store.h"
+#include "engine/once/run_store.h"
 
 struct once_options {
 	struct store_options store;

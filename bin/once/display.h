@@ -6,7 +6,7 @@
 #ifndef ONCE_DISPLAY_H
 #define ONCE_DISPLAY_H
 
-#include "runbook/call.h"
+#include "engine/once/call.h"
 
 /* All members are private. */
 struct display {

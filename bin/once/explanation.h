@@ -4,7 +4,7 @@
 #ifndef ONCE_EXPLANATION_H
 #define ONCE_EXPLANATION_H
 
-#include "runbook/call.h"
+#include "engine/once/call.h"
 
 /* Return the request with which the next call continues this one. */
 enum runbook_request explain_next_request(const struct once_call *call);

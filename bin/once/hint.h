@@ -4,7 +4,7 @@
 #ifndef ONCE_HINT_H
 #define ONCE_HINT_H
 
-#include "runbook/call.h"
+#include "engine/once/call.h"
 
 /* The arguments of main, before the parser has rearranged them. */
 extern char **once_command_line;

@@ -7,7 +7,7 @@
 #ifndef ONCE_REFUSAL_H
 #define ONCE_REFUSAL_H
 
-#include "runbook/step_process.h"
+#include "engine/once/step_process.h"
 
 /* Return whether the line is acceptable. Otherwise log why, with a corrected line as the hint. */
 bool refusal_check(const struct step_line *line);

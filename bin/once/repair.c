@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/once/progress.h"
+#include "engine/once/repair.h"
 #include "os/log.h"
-#include "runbook/progress.h"
-#include "runbook/repair.h"
 #include "hint.h"
 
 #include "base/banned.h"

@@ -6,10 +6,10 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "engine/once/run_store.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/terminal.h"
-#include "runbook/run_store.h"
 #include "calendar.h"
 #include "common.h"
 #include "explanation.h"

@@ -4,8 +4,8 @@
 #ifndef ONCE_RESULT_H
 #define ONCE_RESULT_H
 
+#include "engine/once/call.h"
 #include "os/out.h"
-#include "runbook/call.h"
 
 /* Report the result of once_call_run, which returned `code`. Return the exit status. */
 enum exit_code result_report(struct once_call *call, enum exit_code code, struct out *out);

@@ -8,8 +8,6 @@
 #include <signal.h>
 #include <string.h>
 
-#include "api/api.h"
-#include "api/grpc/service.h"
 #include "base/num.h"
 #include "base/version.h"
 #include "codec/wire.h"
@@ -17,6 +15,8 @@
 #include "daemon/audit.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "engine/paxosd/api.h"
+#include "engine/paxosd/grpc/service.h"
 #include "net/http/http_server.h"
 #include "net/loop.h"
 #include "net/peer/peer.h"
@@ -352,7 +352,7 @@ static void write_metrics(void *arg, struct metrics_writer *w)
 	metrics_tls_expiry(w, tls_credentials_expiry(tls));
 }
 
-/* This is the check "serving"; lib/api has the others. */
+/* This is the check "serving"; lib/engine/paxosd has the others. */
 static const char *why_not_ready(void *arg)
 {
 	const struct member_context *m = arg;

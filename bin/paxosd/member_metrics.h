@@ -1,6 +1,6 @@
 /*
- * The metrics of a member's replica, store and peer links. paxosd(1) lists the metrics; lib/api
- * adds those of client requests.
+ * The metrics of a member's replica, store and peer links. paxosd(1) lists the metrics;
+ * lib/engine/paxosd adds those of client requests.
  */
 #ifndef PAXOSD_MEMBER_METRICS_H
 #define PAXOSD_MEMBER_METRICS_H

@@ -7,9 +7,9 @@
 
 #include "base/num.h"
 #include "cli/row.h"
+#include "engine/rpc/client/retry.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "rpc/client/retry.h"
 #include "targets.h"
 #include "verbs.h"
 

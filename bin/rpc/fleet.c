@@ -14,11 +14,11 @@
 #include "cli/standard_input.h"
 #include "cli/stdin_wait.h"
 #include "daemon/run.h"
+#include "engine/rpc/fleet/fleet_summary.h"
+#include "engine/rpc/fleet/hosts_file.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "rpc/fleet/fleet_summary.h"
-#include "rpc/fleet/hosts_file.h"
 #include "targets.h"
 #include "verbs.h"
 

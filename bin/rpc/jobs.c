@@ -10,12 +10,12 @@
 
 #include "base/shell_quote.h"
 #include "cli/row.h"
+#include "engine/rpc/client/job_query.h"
+#include "engine/rpc/job/stored_job.h"
+#include "engine/rpc/refusal.h"
 #include "os/log.h"
 #include "os/random.h"
 #include "os/terminal.h"
-#include "rpc/client/job_query.h"
-#include "rpc/job/stored_job.h"
-#include "rpc/refusal.h"
 #include "targets.h"
 #include "verbs.h"
 

@@ -3,8 +3,8 @@
  */
 #include <string.h>
 
-#include "rpc/exec/launch.h"
-#include "rpc/job/job_runner.h"
+#include "engine/rpc/exec/launch.h"
+#include "engine/rpc/job/job_runner.h"
 #include "verbs.h"
 
 #include "base/banned.h"

@@ -7,10 +7,10 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "engine/rpc/call_link.h"
+#include "engine/rpc/method/method_section.h"
+#include "engine/rpc/server/shared_keys.h"
 #include "os/log.h"
-#include "rpc/call_link.h"
-#include "rpc/server/shared_keys.h"
-#include "rpc/method/method_section.h"
 
 #include "base/banned.h"
 

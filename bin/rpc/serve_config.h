@@ -7,11 +7,11 @@
 #include "cli/opt.h"
 #include "daemon/config_sections.h"
 #include "daemon/options.h"
+#include "engine/rpc/exec/executor.h"
+#include "engine/rpc/job/job_table.h"
+#include "engine/rpc/method/methods.h"
+#include "engine/rpc/webhook/hook_routes.h"
 #include "net/tls/tls_credentials.h"
-#include "rpc/exec/executor.h"
-#include "rpc/job/job_table.h"
-#include "rpc/method/methods.h"
-#include "rpc/webhook/hook_routes.h"
 
 struct serve_config {
 	struct daemon_options daemon;

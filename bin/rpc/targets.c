@@ -14,9 +14,9 @@
 #include "base/shell_quote.h"
 #include "client/open/config_search.h"
 #include "codec/hex.h"
+#include "engine/rpc/call_link.h"
 #include "os/log.h"
 #include "os/random.h"
-#include "rpc/call_link.h"
 
 #include "base/banned.h"
 

@@ -8,9 +8,9 @@
 #include "base/exit.h"
 #include "cli/opt.h"
 #include "collections/map.h"
+#include "engine/rpc/client/call_client.h"
+#include "engine/rpc/client/hosts_config.h"
 #include "net/tls/tls_credentials.h"
-#include "rpc/client/call_client.h"
-#include "rpc/client/hosts_config.h"
 
 enum {
 	TARGETS_MAX = 10000,

@@ -10,10 +10,10 @@
 #include "base/path.h"
 #include "base/url.h"
 #include "client/open/config_search.h"
-#include "coordinator/log/log_directory.h"
-#include "coordinator/participant/allow_list.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
+#include "engine/tpc-coord/log/log_directory.h"
+#include "engine/tpc-coord/participant/allow_list.h"
 #include "os/clock.h"
 #include "verbs.h"
 

@@ -5,8 +5,8 @@
 #ifndef TPC_COORD_DAEMON_COMMON_H
 #define TPC_COORD_DAEMON_COMMON_H
 
-#include "coordinator/recovery/backlog.h"
 #include "daemon/config_file.h"
+#include "engine/tpc-coord/recovery/backlog.h"
 #include "net/tls/tls_credentials.h"
 
 /* The prefix of metric names. */

@@ -10,9 +10,9 @@
 #define TPC_COORD_DIAGNOSTICS_H
 
 #include "base/buf.h"
-#include "coordinator/participant/report.h"
 #include "core/txn/failure.h"
 #include "core/txn/plan.h"
+#include "engine/tpc-coord/participant/report.h"
 
 enum {
 	DIAGNOSTICS_TEXT_BYTES = 8 * TXN_FAILURE_TEXT_BYTES /* enough for diagnostics_format */

@@ -4,15 +4,15 @@
  * The caller controls VERB, ID and standard input. Option parsing ends at DIR, so that the caller
  * cannot add an option such as --validate.
  */
-#include "coordinator/participant/file/file_hook.h"
+#include "engine/tpc-coord/participant/file/file_hook.h"
 
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "coordinator/participant/file/file_stage.h"
 #include "core/txn/branch_id.h"
 #include "core/txn/file_bundle.h"
+#include "engine/tpc-coord/participant/file/file_stage.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "verbs.h"

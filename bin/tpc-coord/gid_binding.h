@@ -6,7 +6,7 @@
 #define TPC_COORD_GID_BINDING_H
 
 #include "client/step/binding.h"
-#include "coordinator/transaction/session.h"
+#include "engine/tpc-coord/transaction/session.h"
 
 /* Initialize *b, and bind options->gid, which may be NULL. Return as key_binding_bind does. */
 enum exit_code gid_binding_bind(struct key_binding *b, const struct session_options *options);

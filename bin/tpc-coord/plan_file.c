@@ -11,8 +11,8 @@
 
 #include "cli/standard_input.h"
 #include "codec/hash/xxh.h"
-#include "coordinator/participant/participant.h"
 #include "core/txn/file_changes.h"
+#include "engine/tpc-coord/participant/participant.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"

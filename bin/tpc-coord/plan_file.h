@@ -5,8 +5,8 @@
 #define TPC_COORD_PLAN_FILE_H
 
 #include "base/exit.h"
-#include "coordinator/participant/file/file_sources.h"
 #include "core/txn/plan.h"
+#include "engine/tpc-coord/participant/file/file_sources.h"
 
 /*
  * Read the plan at `path` ("-" is standard input), read its work files, expand its lists, and check

@@ -14,8 +14,8 @@
 
 #include "base/arena.h"
 #include "base/exit.h"
-#include "coordinator/transaction/transaction.h"
 #include "core/txn/request.h"
+#include "engine/tpc-coord/transaction/transaction.h"
 #include "os/out.h"
 
 /* Print the result of a transaction of this process, and return its exit status. */

@@ -10,9 +10,9 @@
 #ifndef TPC_COORD_SERVICE_H
 #define TPC_COORD_SERVICE_H
 
-#include "coordinator/recovery/backlog.h"
-#include "coordinator/transaction/session.h"
 #include "daemon/audit.h"
+#include "engine/tpc-coord/recovery/backlog.h"
+#include "engine/tpc-coord/transaction/session.h"
 
 struct service;
 

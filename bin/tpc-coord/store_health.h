@@ -7,9 +7,9 @@
 #ifndef TPC_COORD_STORE_HEALTH_H
 #define TPC_COORD_STORE_HEALTH_H
 
-#include "coordinator/transaction/transaction.h"
 #include "daemon/log.h"
 #include "daemon/metrics.h"
+#include "engine/tpc-coord/transaction/transaction.h"
 
 struct store_health;
 

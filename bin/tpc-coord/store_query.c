@@ -7,9 +7,9 @@
 
 #include "base/mem.h"
 #include "client/open/store_open.h"
-#include "coordinator/log/decision_store.h"
-#include "coordinator/recovery/resolve_in_doubt.h"
-#include "coordinator/recovery/store_repair.h"
+#include "engine/tpc-coord/log/decision_store.h"
+#include "engine/tpc-coord/recovery/resolve_in_doubt.h"
+#include "engine/tpc-coord/recovery/store_repair.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "report.h"

@@ -8,8 +8,8 @@
 
 #include "base/exit.h"
 #include "client/recipes/decision.h"
-#include "coordinator/recovery/store_view.h"
 #include "core/txn/txn_table.h"
+#include "engine/tpc-coord/recovery/store_view.h"
 #include "net/tls/tls_options.h"
 #include "os/out.h"
 

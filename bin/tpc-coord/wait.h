@@ -4,7 +4,7 @@
 #ifndef TPC_COORD_WAIT_H
 #define TPC_COORD_WAIT_H
 
-#include "coordinator/transaction/session.h"
+#include "engine/tpc-coord/transaction/session.h"
 
 struct wait_context {
 	struct loop *loop;

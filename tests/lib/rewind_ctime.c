@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "integrity/state/state_file.h"
+#include "engine/ckcheck/state/state_file.h"
 #include "os/out.h"
 
 struct rewinding {

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "monitor/job/schedule_open.h"
+#include "engine/hbmon/job/schedule_open.h"
 
 int main(void)
 {

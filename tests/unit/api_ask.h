@@ -1,5 +1,5 @@
 /*
- * Helpers that send requests to api/api on the fake host of unit/api_host.h and check the
+ * Helpers that send requests to engine/paxosd/api on the fake host of unit/api_host.h and check the
  * responses.
  */
 #ifndef UNIT_API_ASK_H

@@ -7,8 +7,8 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "cli/row.h"
-#include "coordinator/log/log_directory.h"
 #include "core/txn/plan.h"
+#include "engine/tpc-coord/log/log_directory.h"
 #include "os/log.h"
 #include "bin/tpc-coord/verbs.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/buf.h"
 #include "cli/row.h"
-#include "coordinator/log/decision_store.h"
-#include "coordinator/log/pending_note.h"
-#include "coordinator/recovery/inspect.h"
+#include "engine/tpc-coord/log/decision_store.h"
+#include "engine/tpc-coord/log/pending_note.h"
+#include "engine/tpc-coord/recovery/inspect.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/tpc-coord/store_query.h"

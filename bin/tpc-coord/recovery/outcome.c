@@ -2,8 +2,8 @@
  * tpc-coord outcome: reports the outcome of one transaction without its plan, and changes nothing.
  */
 #include "base/mem.h"
-#include "coordinator/log/decision_store.h"
-#include "coordinator/transaction/gid.h"
+#include "engine/tpc-coord/log/decision_store.h"
+#include "engine/tpc-coord/transaction/gid.h"
 #include "os/log.h"
 #include "bin/tpc-coord/report.h"
 #include "bin/tpc-coord/store_query.h"

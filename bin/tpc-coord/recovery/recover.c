@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "client/open/store_open.h"
-#include "coordinator/log/log_directory.h"
 #include "daemon/hangup.h"
 #include "daemon/run.h"
+#include "engine/tpc-coord/log/log_directory.h"
 #include "bin/tpc-coord/daemon_common.h"
 #include "os/clock.h"
 #include "os/log.h"

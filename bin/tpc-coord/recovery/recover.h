@@ -5,8 +5,8 @@
 #ifndef TPC_COORD_RECOVERY_RECOVER_H
 #define TPC_COORD_RECOVERY_RECOVER_H
 
-#include "coordinator/recovery/resolve_in_doubt.h"
 #include "daemon/config_file.h"
+#include "engine/tpc-coord/recovery/resolve_in_doubt.h"
 
 struct recover_config {
 	uint64_t timeout_ms, every_ms; /* every_ms is 0 for a single pass */

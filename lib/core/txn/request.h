@@ -53,7 +53,7 @@ int txn_request_read(struct span bytes, struct arena *arena, struct txn_request 
 
 struct txn_reply {
 	uint8_t status; /* 0 on success; otherwise an exit status, which `why` explains */
-	uint8_t outcome; /* enum transaction_outcome (coordinator/transaction/transaction.h) */
+	uint8_t outcome; /* enum transaction_outcome (engine/tpc-coord/transaction/transaction.h) */
 	bool is_late; /* aborted because the deadline passed */
 	bool is_retryable; /* aborted, but another attempt may succeed */
 	bool has_passed; /* a dry run without a failure; never sent by a server */
@@ -62,7 +62,7 @@ struct txn_reply {
 	struct span why;
 	struct txn_failure failure; /* the details of `why`, if a participant has reported any */
 	struct span failures; /* why participants are pending or mixed; may be empty */
-	struct span reports; /* rows and warnings; see coordinator/participant/report_queue.h */
+	struct span reports; /* rows and warnings; see participant/report_queue.h */
 	bool has_lost_warnings; /* some did not fit into `reports` */
 };
 

@@ -41,13 +41,13 @@ layers_tree()
 	refuses 'lib/net/udp.h:1: net may not include "client/store.h"' dev/check-layers
 }
 
-@test "layers: only paxosd may include api" {
+@test "layers: only its own tool may include an engine" {
 	layers_tree
-	mkdir -p lib/api bin/paxosd
-	touch lib/api/api.h
-	prepend bin/lincheck/load.h '#include "api/api.h"'
-	echo '#include "api/api.h"' >bin/paxosd/api.h
-	refuses 'bin/lincheck/load.h:1: bin/lincheck/load.h may not include "api/api.h"' \
+	mkdir -p lib/engine/paxosd bin/paxosd
+	touch lib/engine/paxosd/api.h
+	prepend bin/lincheck/load.h '#include "engine/paxosd/api.h"'
+	echo '#include "engine/paxosd/api.h"' >bin/paxosd/api.h
+	refuses 'bin/lincheck/load.h:1: bin/lincheck/load.h may not include "engine/paxosd/api.h"' \
 		dev/check-layers
 	run ! grep -F 'bin/paxosd' <<<"$output"
 }
@@ -120,15 +120,15 @@ layers_tree()
 # --- dev/check-paths
 
 @test "paths: no module may go around the rules for files" {
-	copy_tree lib/integrity bin/ckcheck dev
+	copy_tree lib/engine/ckcheck bin/ckcheck dev
 	accepts dev/check-paths
-	append lib/integrity/repair/restore.c 'unlink(path);'
+	append lib/engine/ckcheck/repair/restore.c 'unlink(path);'
 	refuses 'passes paths to the kernel' dev/check-paths
-	append lib/integrity/repair/restore.c 'file_replace_open(&file, path, err);'
+	append lib/engine/ckcheck/repair/restore.c 'file_replace_open(&file, path, err);'
 	refuses 'are replaced by path' dev/check-paths
-	append lib/integrity/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
+	append lib/engine/ckcheck/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
 	refuses 'with every link followed' dev/check-paths
-	append lib/integrity/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
+	append lib/engine/ckcheck/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
 	refuses 'not ok - only os/trust tests the owner' dev/check-paths
 	refuses 'not ok - only os/trust tests who can write' dev/check-paths
 	refuses 'not ok - no other module resolves links' dev/check-paths

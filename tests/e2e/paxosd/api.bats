@@ -53,7 +53,8 @@ compare()
 @test "paxosd-api: every route has a case for both servers" {
 	local server route tables=("$HOLDFAST_SOURCE"/tests/e2e/paxosd/*.table)
 
-	sed -n 's,^	{ "\(/[a-z/-]*\)"\, ".*,\1,p' "$HOLDFAST_SOURCE/lib/api/api.c" >routes
+	sed -n 's,^	{ "\(/[a-z/-]*\)"\, ".*,\1,p' \
+		"$HOLDFAST_SOURCE/lib/engine/paxosd/api.c" >routes
 	[ "$(wc -l <routes)" -gt 40 ]
 	sed -i 's,^/watch$,WATCH,; s,^/,/v3/,' routes
 	printf '%s\n' /version /health /metrics >>routes

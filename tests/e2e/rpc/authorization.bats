@@ -244,7 +244,7 @@ need_rows()
 		need_rows '#.* NAME( |$)' CALL_JOB_CANCEL
 	# Every path that a file with an HTTP handler mentions is tried on all three listeners.
 	for listener in main metrics hook; do
-		grep -rl 'struct http_request' bin/rpc lib/rpc lib/daemon/metrics_* |
+		grep -rl 'struct http_request' bin/rpc lib/engine/rpc lib/daemon/metrics_* |
 			xargs grep -ho '"/[a-z][a-z0-9/_.-]*"' | tr -d '"' |
 			need_rows "^[0-9].* http $listener [A-Z]+ NAME" /hooks/
 	done

@@ -3,8 +3,8 @@
  * same bytes, and so must the rows and warnings that it contains.
  */
 #include "codec/wire_buf.h"
-#include "coordinator/participant/report_queue.h"
 #include "core/txn/request.h"
+#include "engine/tpc-coord/participant/report_queue.h"
 
 #include "fuzz/fuzz.h"
 

@@ -1,0 +1,122 @@
+/*
+ * A sticky directory such as /tmp may be above the archive's files, but must not hold them: another
+ * user could create one that does not exist yet, such as STATE.new.
+ */
+#include "engine/ckcheck/manifest/authority.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/scan/hint_path.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+#define SUGGESTED_DIRECTORY "/var/lib/ckcheck"
+
+/* Remove the hint from an error of os/trust, because it is meant for daemons. Return `r`. */
+static int without_hint(int r, struct err *err)
+{
+	char *hint = r < 0 ? strstr(err->text, "; hint: ") : NULL;
+
+	if (hint != NULL)
+		*hint = '\0';
+	return r;
+}
+
+int authority_check_file(const char *path, struct err *err)
+{
+	struct stat st;
+	char *directory;
+	int r;
+
+	if (path == NULL || geteuid() != 0)
+		return 0;
+	directory = path_dir(path);
+	r = trust_check_path(directory, err);
+	if (r == 0 && lstat(path, &st) == 0)
+		r = trust_check_path(path, err);
+	mem_free(directory);
+	return without_hint(r, err);
+}
+
+int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
+		    struct err *err)
+{
+	const char *const paths[] = { l->path,           l->state,       l->recovery,
+				      options->manifest, options->state, options->recovery };
+	int r = 0;
+
+	if (geteuid() != 0)
+		return 0;
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && r == 0; i++)
+		r = authority_check_file(paths[i], err);
+	if (r == 0 && access(l->recovery, F_OK) == 0)
+		r = trust_check_state(l->recovery, TRUST_ALLOW_LINKS, err);
+	return without_hint(r, err);
+}
+
+bool authority_refuses_path(const char *path)
+{
+	struct safe_path at = { .dir_fd = -1 };
+	struct err err;
+	const bool is_refused = geteuid() == 0 && safe_path_resolve(&at, path, &err) == -EACCES;
+
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	if (is_refused)
+		log_error("cannot use %s: %s", path, err.text);
+	return is_refused;
+}
+
+bool authority_trusts_manifest(const struct manifest_edit *l)
+{
+	if (geteuid() == 0)
+		return l->is_trusted;
+	return !l->exists || (trust_has_owner(&l->before) && (l->before.st_mode & S_IWOTH) == 0);
+}
+
+enum exit_code authority_refuse_protect(const struct manifest_edit *l)
+{
+	log_error("cannot protect %s as root: %s", l->name, l->distrust.text);
+	authority_log_hint(l);
+	return EXIT_DENIED;
+}
+
+/* The command copies, because a user who has a file open could still write to it after a move. */
+void authority_log_hint(const struct manifest_edit *l)
+{
+	const char *const paths[] = { l->path, l->state, l->recovery };
+	struct buf files = BUF_INIT(SIZE_MAX);
+
+	if (!l->exists) {
+		log_error(
+			"hint: run ckcheck as the owner of the files, or keep the manifest and its "
+			"recovery data in a directory that only root can write, such as %s",
+			SUGGESTED_DIRECTORY);
+		return;
+	}
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		char *quoted = hint_path(paths[i]);
+
+		if (i == 0 || access(paths[i], F_OK) == 0)
+			buf_addf(&files, "%s ", quoted);
+		mem_free(quoted);
+	}
+	log_error("hint: keep the manifest in a directory that only root can write, and that has "
+		  "room for the recovery data; if no user has tampered with these files, run: "
+		  "mkdir -m 755 " SUGGESTED_DIRECTORY
+		  " && cp -RL --preserve=timestamps %s" SUGGESTED_DIRECTORY
+		  " && chmod -R go-w " SUGGESTED_DIRECTORY,
+		  files.data);
+	log_error("hint: then name the copies in the update, scrub and status commands, run these "
+		  "in the same directory as before, and remove the originals");
+	buf_release(&files);
+}

@@ -1,0 +1,50 @@
+/*
+ * Decides whether root may protect an archive, and repair files from it or from a set.
+ *
+ * A user who can change or replace the manifest, the state or the recovery directory could choose
+ * the names, contents and owners of the files that a repair writes, and the files that root reads.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_AUTHORITY_H
+#define ENGINE_CKCHECK_MANIFEST_AUTHORITY_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "base/exit.h"
+
+struct manifest_edit;
+struct manifest_edit_options;
+
+/*
+ * Return 0 if the caller is not root, or if only root can change a file and its directory.
+ * Otherwise return a negative errno. The file need not exist, and `path` may be NULL.
+ */
+int authority_check_file(const char *path, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return 0 if the caller is not root, or if only root can change the files of the archive, under
+ * both the paths in `l` and the names in `options`. Otherwise return a negative errno. Call this
+ * before reading the files: once they have passed, no other user can make them fail.
+ */
+int authority_check(const struct manifest_edit *l, const struct manifest_edit_options *options,
+		    struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return whether the names in the manifest, and the roots in its state, are the caller's or root's
+ * own. Root requires l->is_trusted. For other users, the manifest must belong to them or to root.
+ */
+bool authority_trusts_manifest(const struct manifest_edit *l);
+
+/* Log why root does not protect an archive that has failed authority_check. Return EXIT_DENIED. */
+enum exit_code authority_refuse_protect(const struct manifest_edit *l);
+
+/* Log the remedy for a failure of authority_check, with a command that carries it out. */
+void authority_log_hint(const struct manifest_edit *l);
+
+/*
+ * Return true, after logging why, if root may not follow a link in `path` (os/safe_path.h). Each
+ * open refuses that link too, but only after work has been done, and often without the reason.
+ */
+bool authority_refuses_path(const char *path);
+
+#endif

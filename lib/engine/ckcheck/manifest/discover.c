@@ -1,0 +1,474 @@
+/*
+ * Each manifest or set has keys that identify it however its path is spelled. A file is added only
+ * if none of its keys has been seen, so sets with many files and overlapping operands count once.
+ */
+#include "engine/ckcheck/manifest/discover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
+#include "engine/ckcheck/manifest/verify_count.h"
+#include "engine/ckcheck/par2/volumes.h"
+#include "engine/ckcheck/raid/raid_set.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "engine/ckcheck/set/set_kind.h"
+#include "engine/ckcheck/state/state_file.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define ALGORITHM \
+	"@(md5|sha+([0-9])?([-_]+([0-9]))|b2|b3|blake2?([bs])|blake3|xxh*([0-9])|crc32?(c))"
+
+enum {
+	SAMPLE_RECORDS = 200 /* read to decide whether a file is a manifest */
+};
+
+struct sample {
+	struct manifest_reader reader;
+	struct buf names;
+	unsigned entries, malformed;
+};
+
+struct search {
+	const struct verify_config *config;
+	struct discovered *found;
+	struct map seen;
+	size_t root_size; /* length of the operand that is being searched */
+	size_t matches; /* below that operand, including those that were seen before */
+	char root[PATH_MAX]; /* canonical path of that operand */
+	struct subtree operand; /* has that operand as its root */
+	const struct subtree *tree; /* for the search: `operand`, unless -L allows any link */
+	bool has_refused;
+	uint64_t links_skipped;
+	char *directory; /* of the previous file, or NULL */
+	bool is_recovery; /* `directory` is in a recovery directory */
+};
+
+static bool matches(const char *name, const char *pattern)
+{
+	return fnmatch(pattern, name, FNM_EXTMATCH | FNM_CASEFOLD) == 0;
+}
+
+static bool ends_with(const char *path, const char *end)
+{
+	return span_ends(span_str(path), span_str(end));
+}
+
+/* Return whether the path formed by `start` and `end` exists. */
+static bool exists(const struct subtree *t, struct span start, const char *end)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+	bool is_there;
+
+	buf_add(&path, start);
+	buf_add_str(&path, end);
+	is_there = buf_error(&path) == 0 && subtree_has(t, path.data);
+	buf_release(&path);
+	return is_there;
+}
+
+static bool file_starts_with(const struct subtree *t, const char *path, const char *text)
+{
+	char start[64];
+
+	return span_starts(subtree_read_head(t, path, start, sizeof(start)), span_str(text));
+}
+
+/* Return whether a name is conventional for a manifest. "md5sum" is not: it is a program. */
+static bool has_manifest_name(const char *name)
+{
+	const char *dot = strrchr(name, '.');
+
+	if (dot != NULL && dot != name &&
+	    (matches(dot + 1, ALGORITHM "?(sum?(s))") || matches(dot + 1, "sfv") ||
+	     strcmp(dot + 1, "DIGESTS") == 0))
+		return true;
+	if (strcasestr(name, "sum") == NULL)
+		return false; /* the patterns below are slow */
+	return matches(name, "?(*[-_.])@(" ALGORITHM "|check)sum@(s|.txt|s.txt)?(.gz)") ||
+	       matches(name, "?(*[-_.])shasums*([0-9])?(.txt)") ||
+	       matches(name, "checksum." ALGORITHM "-!(*.@(asc|gpg|sig|sign))") ||
+	       fnmatch("?(*[-_.])@(SUMS|CHECKSUM|MD5SUM|SHA+([0-9])SUM)", name, FNM_EXTMATCH) == 0;
+}
+
+/* Return whether a name is used both for manifests and for other files. */
+static bool has_ambiguous_name(const char *name)
+{
+	if (strchr(name, '.') == NULL)
+		return matches(name, "@(" ALGORITHM "|digests)") || strcmp(name, "Release") == 0;
+	return matches(name, "?*.sha") ||
+	       (matches(name, "*.txt") && matches(name, "?(*[-_.])" ALGORITHM ".txt"));
+}
+
+static bool sample_record(void *context, struct span record, uint64_t number)
+{
+	struct sample *s = context;
+	struct manifest_entry entry;
+	const char *why;
+	enum manifest_kind kind = manifest_read(&s->reader, record, &s->names, &entry, &why);
+
+	if (kind == MANIFEST_ENTRY || (kind == MANIFEST_MALFORMED && entry.is_unsupported))
+		s->entries++;
+	else if (kind == MANIFEST_MALFORMED)
+		s->malformed++;
+	return number < SAMPLE_RECORDS;
+}
+
+/*
+ * Return whether at least a quarter of a file's first lines are checksums. A file that cannot be
+ * read counts as a manifest, so that its check reports the error.
+ */
+static bool has_checksum_lines(const struct subtree *t, const char *path)
+{
+	const struct verify_config any = { .alg = -1 };
+	struct sample s = { .reader = verify_manifest_reader(&any, path),
+			    .names = BUF_INIT(LIMIT_RECORD_BYTES) };
+	const struct manifest_file_handler reading = { .context = &s,
+						       .record = sample_record,
+						       .is_zero = &s.reader.is_zero,
+						       .joins_lines = true,
+						       .is_found = true };
+	int fd = subtree_open_regular(t, path, NULL);
+	int r = fd < 0 ? fd : manifest_file_read(fd, &reading, NULL);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	buf_release(&s.names);
+	return r == -EACCES || r == -EIO || (s.entries > 0 && 3 * s.entries >= s.malformed);
+}
+
+static bool is_clear_signed(const struct subtree *t, const char *path)
+{
+	return file_starts_with(t, path, "-----BEGIN PGP SIGNED MESSAGE-----");
+}
+
+bool discover_is_data_file(const char *path)
+{
+	const struct subtree *t = &subtree_anywhere;
+	struct stat st;
+
+	return subtree_stat(t, path, &st) == 0 && S_ISREG(st.st_mode) && st.st_size > 0 &&
+	       !has_manifest_name(path_name(path)) && !is_clear_signed(t, path) &&
+	       !has_checksum_lines(t, path);
+}
+
+/* Return whether the directory of `path` has a file with this name that lists checksums. */
+static bool has_sibling_manifest(const struct subtree *t, const char *path, const char *name)
+{
+	char *directory = path_dir(path), *sibling = path_join(span_str(directory), span_str(name));
+	const bool has_it = has_checksum_lines(t, sibling);
+
+	mem_free(sibling);
+	mem_free(directory);
+	return has_it;
+}
+
+/* Return whether NAME.asc is a clear-signed manifest that has no unsigned version NAME. */
+static bool is_signed_only(const struct subtree *t, const char *path)
+{
+	const char *name = path_name(path);
+	char *stem = mem_copy(name, strlen(name) - strlen(".asc"));
+	bool is_it = (has_manifest_name(stem) || has_ambiguous_name(stem)) &&
+		     is_clear_signed(t, path) && !has_sibling_manifest(t, path, stem);
+
+	mem_free(stem);
+	return is_it;
+}
+
+/* Return whether a file is a manifest. A signed one counts, so that its refusal is reported. */
+static bool is_manifest(const struct subtree *t, const char *path)
+{
+	const char *name = path_name(path);
+
+	if (ends_with(name, ".asc"))
+		return is_signed_only(t, path);
+	if (strcmp(name, "InRelease") == 0)
+		return !has_sibling_manifest(t, path, "Release");
+	return has_manifest_name(name) ||
+	       (has_ambiguous_name(name) &&
+		(has_checksum_lines(t, path) || is_clear_signed(t, path))) ||
+	       (strstr(name, "manifest-") != NULL && entry_name_is_bagit_manifest(path));
+}
+
+static bool is_recovery_directory(const struct subtree *t, struct span path)
+{
+	const struct span end = SPAN_LITERAL(SIDECAR_RECOVERY);
+
+	if (span_ends(path, end) && exists(t, span_of(path.data, path.len - end.len), ""))
+		return true;
+	return exists(t, path, "/" RECOVERY_OWNER_FILE) &&
+	       exists(t, path, "/" RECOVERY_MANIFEST_COPY) &&
+	       exists(t, path, "/" RECOVERY_STATE_COPY);
+}
+
+static bool is_in_recovery_directory(struct search *s, const char *path)
+{
+	struct span directory = span_of(path, (size_t)(path_name(path) - path));
+
+	if (s->directory != NULL && span_equal(directory, span_str(s->directory)))
+		return s->is_recovery;
+	mem_free(s->directory);
+	s->directory = mem_copy(directory.data, directory.len);
+	s->is_recovery = false;
+	for (const char *slash = strchr(path + s->root_size - 1, '/');
+	     slash != NULL && !s->is_recovery; slash = strchr(slash + 1, '/'))
+		s->is_recovery =
+			is_recovery_directory(s->tree, span_of(path, (size_t)(slash - path)));
+	return s->is_recovery;
+}
+
+/* Record a key that holds within the directory of `path`. Return whether it is new. */
+static bool add_key(struct search *s, const char *path, char kind, struct span key)
+{
+	struct buf whole = BUF_INIT(LIMIT_RECORD_BYTES);
+	char *directory = path_dir(path);
+	struct stat st = { .st_ino = 0 };
+	bool is_new = subtree_stat(s->tree, directory, &st) < 0;
+
+	buf_addf(&whole, "%llu %llu %c", (unsigned long long)st.st_dev,
+		 (unsigned long long)st.st_ino, kind);
+	buf_add(&whole, key);
+	is_new |= map_add(&s->seen, buf_span(&whole), 0);
+	buf_release(&whole);
+	mem_free(directory);
+	return is_new;
+}
+
+static bool add_name_key(struct search *s, const char *path)
+{
+	return add_key(s, path, 'n', span_str(path_name(path)));
+}
+
+/* Volumes belong together if they share a stem or, when they are numbered otherwise, a set ID. */
+static bool add_par2_keys(struct search *s, const char *path)
+{
+	char *stem = volumes_stem(path_name(path));
+	bool is_new = add_key(s, path, 's', span_str(stem));
+	char bytes[PAR2_HEADER_BYTES];
+	struct par2_header header;
+
+	if (subtree_read_head(s->tree, path, bytes, sizeof(bytes)).len == sizeof(bytes) &&
+	    par2_header_read(bytes, &header))
+		is_new &= add_key(s, path, 'i', span_of(&header.set, sizeof(header.set)));
+	mem_free(stem);
+	return is_new;
+}
+
+/* The table in a parity file names the other parity file. */
+static bool add_parity_keys(struct search *s, const char *path)
+{
+	bool is_new = add_name_key(s, path);
+	struct raid_set set;
+
+	/* If the table is corrupt, the check of this file reports that. */
+	if (raid_set_load(&set, s->tree, path, NULL, NULL) == 0 && is_new) {
+		raid_set_locate(&set, path);
+		for (size_t f = set.set->data_count; f < set.count; f++)
+			(void)add_name_key(s, set.set->files[f].name); /* one of them is `path` */
+	}
+	raid_set_release(&set);
+	return is_new;
+}
+
+static bool add_operand_keys(struct search *s, const char *path)
+{
+	const enum set_kind kind = set_kind_of(s->tree, path);
+
+	if (kind == SET_PAR2)
+		return add_par2_keys(s, path);
+	return kind == SET_PARITY ? add_parity_keys(s, path) : add_name_key(s, path);
+}
+
+static void add_path(struct discovered *found, struct span path, const char *root)
+{
+	found->roots =
+		mem_room(found->roots, found->count, &found->roots_cap, sizeof(*found->roots));
+	found->roots[found->count] = root == NULL ? NULL : mem_copy(root, strlen(root));
+	found->paths = mem_room(found->paths, found->count + 1, &found->cap, sizeof(*found->paths));
+	found->paths[found->count++] = mem_copy(path.data, path.len);
+	found->paths[found->count] = NULL;
+}
+
+static void consider(struct search *s, const char *path,
+		     bool (*add_keys)(struct search *, const char *))
+{
+	char *directory = path_dir(path);
+	const char *root = s->root;
+	char own[PATH_MAX];
+	struct stat st;
+	struct err err;
+	int r = subtree_stat_regular(s->tree, path, &st);
+
+	s->matches++;
+	/* What -L finds outside the operand is confined to its own directory. */
+	if (s->config->follows_links && realpath(directory, own) != NULL &&
+	    subtree_root_depth(&s->operand, own) < 0)
+		root = own;
+	if (r == SUBTREE_OUTSIDE || r == SUBTREE_NOT_REGULAR) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s; hint: if you trust this file, check it by name", path, err.text);
+		s->has_refused = true;
+	} else if (add_keys(s, path)) {
+		add_path(s->found, strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path),
+			 root);
+	}
+	mem_free(directory);
+}
+
+/* Return whether a file has a state file, which identifies a manifest of any name. */
+static bool has_state_file(const struct subtree *t, struct span manifest)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct stat st;
+	bool is_it;
+
+	buf_add(&path, manifest);
+	buf_add_str(&path, SIDECAR_STATE);
+	is_it = buf_error(&path) == 0 && subtree_stat_regular(t, path.data, &st) == 0 &&
+		st.st_size > 0 && file_starts_with(t, path.data, STATE_FILE_MAGIC);
+	buf_release(&path);
+	return is_it;
+}
+
+/* Return whether a file is one that update keeps next to a manifest. */
+static bool is_sidecar(const struct subtree *t, const char *path)
+{
+	static const char *const ends[] = { SIDECAR_STATE, SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_LOG, SIDECAR_PREVIOUS };
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if (ends_with(path, ends[i]))
+			return has_state_file(t, span_of(path, strlen(path) - strlen(ends[i])));
+	return false;
+}
+
+/* Add a file if it is a manifest or belongs to a set, and return whether it does. */
+static bool recognize(struct search *s, const char *path)
+{
+	const char *name = path_name(path);
+
+	/* Skip the metadata files of macOS, and the originals that repair keeps. */
+	if (strncmp(name, "._", 2) == 0 ||
+	    (strstr(name, ".damaged") != NULL && matches(name, "*.damaged?(-+([0-9]))")))
+		return false;
+	if (is_manifest(s->tree, path) || has_state_file(s->tree, span_str(path)))
+		consider(s, path, add_name_key);
+	else if (s->config->hmac != NULL)
+		return false; /* a set cannot be authenticated */
+	else if (ends_with(name, ".par2") || ends_with(name, ".PAR2") ||
+		 is_raid_file(s->tree, path))
+		consider(s, path, add_operand_keys);
+	else
+		return false;
+	return true;
+}
+
+static bool on_file(void *context, const char *path, const struct stat *st)
+{
+	struct search *s = context;
+
+	if (!is_in_recovery_directory(s, path) && !is_sidecar(s->tree, path) && !recognize(s, path))
+		coverage_add_file(&s->found->coverage, st);
+	return true;
+}
+
+static bool on_link(void *context, const char *path, const struct stat *st)
+{
+	struct search *s = context;
+	struct stat target;
+
+	(void)st;
+	if (is_in_recovery_directory(s, path) ||
+	    (subtree_stat(&subtree_anywhere, path, &target) == 0 && S_ISDIR(target.st_mode)) ||
+	    !recognize(s, path))
+		s->links_skipped++;
+	return true;
+}
+
+static enum exit_code search_operand(struct search *s, const char *path)
+{
+	struct walk_config config = { .fn = on_file,
+				      .link_fn = on_link,
+				      .context = s,
+				      .limits = &s->config->limits,
+				      .follows_links = s->config->follows_links != 0 };
+	struct stat st;
+	struct err err;
+
+	s->tree = &subtree_anywhere;
+	if (subtree_stat(s->tree, path, &st) < 0 ||
+	    (S_ISDIR(st.st_mode) && realpath(path, s->root) == NULL)) {
+		int r = err_set_errno(&err, -errno);
+
+		log_error("%s: %s", path, err.text);
+		return exit_from_errno(r);
+	}
+	if (!S_ISDIR(st.st_mode)) {
+		if (add_operand_keys(s, path))
+			add_path(s->found, span_str(path), NULL);
+		return EXIT_YES;
+	}
+	for (s->root_size = strlen(path); s->root_size > 1 && path[s->root_size - 1] == '/';)
+		s->root_size--;
+	s->matches = s->links_skipped = 0;
+	s->has_refused = false;
+	subtree_init(&s->operand, SUBTREE_INNER_LINKS);
+	(void)subtree_add(&s->operand, path, &subtree_anywhere); /* the walk reports an error */
+	config.tree = s->tree = config.follows_links ? &subtree_anywhere : &s->operand;
+	walk(path, &config);
+	subtree_release(&s->operand);
+	mem_free(s->directory);
+	s->directory = NULL;
+	config.links_skipped = s->links_skipped;
+	if (!s->config->is_quiet && !s->config->is_status)
+		walk_log_links(&config);
+	if (config.failures > 0 || s->has_refused)
+		return EXIT_IO;
+	if (s->matches > 0)
+		return EXIT_YES;
+	log_error("%s: no %s found; hint: manifests are recognized by names such as SHA256SUMS and "
+		  "NAME.sha256; pass others as operands",
+		  path, s->config->hmac != NULL ? "manifests" : "manifests or recovery sets");
+	return EXIT_NO_INPUT;
+}
+
+enum exit_code discover(struct discovered *found, const struct verify_config *config,
+			struct opt_operands directories)
+{
+	struct search s = { .config = config, .found = found };
+	enum exit_code code = EXIT_YES;
+
+	*found = (struct discovered){ .count = 0 };
+	map_init(&s.seen, 0);
+	if (directories.count == 0)
+		code = search_operand(&s, ".");
+	for (size_t i = 0; i < directories.count; i++)
+		code = exit_worse(code, search_operand(&s, directories.items[i]));
+	map_release(&s.seen);
+	return code;
+}
+
+void discover_release(struct discovered *found)
+{
+	for (size_t i = 0; i < found->count; i++) {
+		mem_free(found->paths[i]);
+		mem_free(found->roots[i]);
+	}
+	mem_free(found->roots);
+	coverage_release(&found->coverage);
+	mem_free(found->paths);
+	*found = (struct discovered){ .count = 0 };
+}

@@ -1,0 +1,182 @@
+/*
+ * A mismatch is judged by the file's stamp from after the read. The stamp from before would make an
+ * edit that happened in between look like corruption.
+ */
+#include "engine/ckcheck/manifest/line_verdict.h"
+
+#include <sys/stat.h>
+
+#include "base/banned.h"
+
+static enum file_condition set_condition(struct manifest_edit *l, struct manifest_edit_line *line,
+					 enum file_condition condition)
+{
+	line->condition = (uint8_t)condition;
+	line->is_denied = false;
+	l->is_cache_changed = true;
+	return condition;
+}
+
+static void record_match(struct manifest_edit *l, struct manifest_edit_line *line,
+			 const struct hash_job *job, const struct stamp *before)
+{
+	enum digest_id alg = hash_match(job);
+
+	if (alg != DIGEST_COUNT)
+		l->verified_algs |= (uint32_t)1 << alg;
+	if ((line->marks & MARK_TOUCHED) == 0)
+		line->marks = copy_evidence_marks(before, &line->stamp, false);
+	manifest_edit_set_verified(l, line, *before);
+	line->stamp.access = job->access;
+}
+
+/* Return whether another listed file was renamed over this one, which update records as a move. */
+static bool is_replaced_by_move(const struct manifest_edit *l,
+				const struct manifest_edit_line *line, const struct stamp *now)
+{
+	if (stamp_is_none(&line->stamp) || now->inode == line->stamp.inode)
+		return false;
+	for (size_t i = 0; i < l->count; i++) {
+		const struct stamp *other = &l->items[i].stamp;
+
+		if (other->inode == now->inode && other->mtime_ns == now->mtime_ns &&
+		    other->size == now->size && !span_equal(l->items[i].digest, line->digest))
+			return true;
+	}
+	return false;
+}
+
+static enum change_kind judge(const struct manifest_edit *l, const struct manifest_edit_line *line,
+			      const struct stamp *now, const struct copy_evidence *copies)
+{
+	const enum change_kind kind = change_judge(&l->tree, line->name, now, &line->stamp, copies);
+
+	if (kind == CHANGE_CORRUPTION || kind == CHANGE_EDIT || l->history.updated_s == 0)
+		return kind;
+	return is_replaced_by_move(l, line, now) ? CHANGE_EDIT : kind;
+}
+
+/* Get the current stamp of a line's file, with its access. Return false if there is no file. */
+static bool examine(const struct manifest_edit *l, const struct manifest_edit_line *line,
+		    struct stamp *now)
+{
+	struct stat st;
+
+	if (line->name == NULL || line->is_symlink ||
+	    subtree_stat_regular(&l->tree, line->name, &st) < 0)
+		return false;
+	*now = stamp_of(&st);
+	now->access = file_access_of(&st);
+	return true;
+}
+
+enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
+					const struct hash_job *job, const struct stamp *before)
+{
+	enum change_kind kind;
+	struct stamp now;
+
+	if (job->verdict == HASH_DONE && hash_match_name(job) != NULL) {
+		record_match(l, line, job, before);
+		return CONDITION_GOOD;
+	}
+	if (job->verdict == HASH_MISSING)
+		return set_condition(l, line, CONDITION_MISSING);
+	if (job->verdict == HASH_UNREADABLE) {
+		line_verdict_set_unreadable(l, line, job);
+		return CONDITION_UNREADABLE;
+	}
+	if (!examine(l, line, &now))
+		return set_condition(l, line, CONDITION_MISSING);
+	kind = judge(l, line, &now, NULL);
+	if (kind == CHANGE_EDIT)
+		return set_condition(l, line, CONDITION_EDITED);
+	if (job->verdict != HASH_DONE || now.mtime_ns != before->mtime_ns ||
+	    now.inode != before->inode || now.size != before->size)
+		line_verdict_set_unreadable(l, line, job);
+	else
+		line_verdict_set_failed(l, line, &now, kind);
+	return (enum file_condition)line->condition;
+}
+
+/* A file with a newer mtime counts as changed until it has been seen to match. */
+static void count_files(const struct manifest_edit *l, struct copy_evidence *copies)
+{
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		struct stamp now;
+		uint8_t marks;
+
+		if (line->first != i || !examine(l, line, &now))
+			continue;
+		marks = copy_evidence_marks(&now, &line->stamp, true);
+		copy_evidence_count(copies, line->name, marks != 0 ? marks : line->marks);
+	}
+}
+
+void line_verdict_settle_edits(struct manifest_edit *l)
+{
+	struct copy_evidence copies = { .is_whole_tree = l->history.updated_s == 0 };
+	bool has_edits = false;
+
+	for (size_t i = 0; i < l->count; i++)
+		if (l->items[i].condition == CONDITION_EDITED) {
+			copy_evidence_watch(&copies, l->items[i].name);
+			has_edits = true;
+		}
+	if (has_edits)
+		count_files(l, &copies);
+	for (size_t i = 0; i < l->count && has_edits; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+		struct stamp now;
+
+		if (line->condition == CONDITION_EDITED && examine(l, line, &now) &&
+		    judge(l, line, &now, &copies) == CHANGE_IN_COPY)
+			line_verdict_set_failed(l, line, &now, CHANGE_IN_COPY);
+	}
+	copy_evidence_release(&copies);
+}
+
+void line_verdict_set_failed(struct manifest_edit *l, struct manifest_edit_line *line,
+			     const struct stamp *now, enum change_kind kind)
+{
+	line->stamp = stamp_of_failed(now, &line->stamp);
+	(void)set_condition(l, line,
+			    kind == CHANGE_CORRUPTION ? CONDITION_CORRUPT : CONDITION_DOUBTFUL);
+}
+
+void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,
+				 const struct hash_job *job)
+{
+	const bool had_error = line->condition == CONDITION_UNREADABLE && !line->is_denied;
+
+	(void)set_condition(l, line, CONDITION_UNREADABLE); /* returns its argument */
+	line->is_denied = job->is_denied && !had_error;
+	line->stamp.has_failed |= !line->is_denied; /* a later write may be a bad restore */
+}
+
+void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line)
+{
+	(void)set_condition(l, line, CONDITION_MISSING); /* returns its argument */
+}
+
+bool line_verdict_is_failure(enum file_condition condition)
+{
+	return condition == CONDITION_CORRUPT || condition == CONDITION_DOUBTFUL ||
+	       condition == CONDITION_UNREADABLE;
+}
+
+struct manifest_edit_line *line_verdict_worst(const struct manifest_edit *l,
+					      const struct manifest_edit_line *line)
+{
+	static const uint8_t severity[CONDITION_COUNT] = {
+		[CONDITION_EDITED] = 1,  [CONDITION_MISSING] = 2,  [CONDITION_UNREADABLE] = 3,
+		[CONDITION_CORRUPT] = 4, [CONDITION_DOUBTFUL] = 5,
+	};
+	struct manifest_edit_line *worst = &l->items[line->first];
+
+	for (size_t i = worst->next; i != 0; i = l->items[i].next)
+		if (severity[l->items[i].condition] > severity[worst->condition])
+			worst = &l->items[i];
+	return worst;
+}

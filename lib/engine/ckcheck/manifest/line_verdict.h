@@ -1,0 +1,48 @@
+/*
+ * Turns the result of reading a listed file into the condition and the stamp of its line.
+ *
+ * A file that differs and was not edited gets a failed stamp (stamp_of_failed), so that update does
+ * not adopt it after it is touched or copied.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_LINE_VERDICT_H
+#define ENGINE_CKCHECK_MANIFEST_LINE_VERDICT_H
+
+#include <stdbool.h>
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/state/change.h"
+
+/*
+ * Record the result of a job from manifest_edit_prepare_job, whose verdict must not be
+ * HASH_UNKNOWN. `before` is the file's stamp from before the read, as racy_stamp returns it.
+ * Return what was found: a file that changed during the read is CONDITION_EDITED if it counts as
+ * edited, and otherwise CONDITION_UNREADABLE.
+ */
+enum file_condition line_verdict_record(struct manifest_edit *l, struct manifest_edit_line *line,
+					const struct hash_job *job, const struct stamp *before);
+
+/*
+ * Judge the files that are CONDITION_EDITED again, now that the other files show whether they are
+ * part of a copy.
+ */
+void line_verdict_settle_edits(struct manifest_edit *l);
+
+/* Record that the line's file, whose stamp is `now`, differs and was not edited. */
+void line_verdict_set_failed(struct manifest_edit *l, struct manifest_edit_line *line,
+			     const struct stamp *now, enum change_kind kind);
+
+/* Record that `job` could not read the line's file. */
+void line_verdict_set_unreadable(struct manifest_edit *l, struct manifest_edit_line *line,
+				 const struct hash_job *job);
+
+/* Record that the line's file is missing. */
+void line_verdict_set_missing(struct manifest_edit *l, struct manifest_edit_line *line);
+
+/* Return whether a condition is corrupt, doubtful or unreadable. */
+bool line_verdict_is_failure(enum file_condition condition);
+
+/* Return the line with the worst condition among those of the same file. */
+struct manifest_edit_line *line_verdict_worst(const struct manifest_edit *l,
+					      const struct manifest_edit_line *line);
+
+#endif

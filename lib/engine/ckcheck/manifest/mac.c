@@ -1,0 +1,119 @@
+/*
+ * The HMAC covers the whole manifest, so it detects renamed, reordered, removed and truncated
+ * entries. It does not prevent replay: an older authentic manifest remains valid.
+ */
+#include "engine/ckcheck/manifest/mac.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/digest/digest.h"
+#include "codec/digest/hmac.h"
+#include "codec/hex.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PREFIX_BYTES = sizeof(MAC_LINE) - 1,
+	LINE_BYTES = PREFIX_BYTES + 2 * HMAC_BYTES + 1, /* including the terminator */
+};
+
+enum exit_code mac_read_key(const char *path, struct buf *key)
+{
+	struct err err;
+	int r = path == NULL ? 0 : key_file_read(path, KEY_FILE_BYTES_MIN, key, &err);
+
+	if (r < 0)
+		log_error("--hmac: %s", err.text);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
+bool mac_accepts(uint32_t algs)
+{
+	static const uint32_t strong =
+		1u << DIGEST_SHA256 | 1u << DIGEST_SHA512 | 1u << DIGEST_SHA224 |
+		1u << DIGEST_SHA384 | 1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3 | DIGEST_SHA3_ALGS;
+
+	if ((algs & strong) == 0)
+		log_error("--hmac requires a collision-resistant algorithm; hint: use -a sha256");
+	return (algs & strong) != 0;
+}
+
+void mac_log_unchecked(const char *manifest)
+{
+	log_warning("%s: HMAC not verified (use --hmac KEYFILE)", manifest);
+}
+
+/* Compute the HMAC of the first `size` bytes of fd. */
+static int compute(int fd, uint64_t size, struct span key, uint8_t mac[static HMAC_BYTES])
+{
+	struct hmac *h = hmac_new(key);
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	int64_t n = 1;
+
+	for (uint64_t at = 0; at < size && n > 0; at += (uint64_t)n) {
+		uint64_t left = size - at;
+
+		n = fd_read_at(fd, block, left < LIMIT_BLOCK_BYTES ? left : LIMIT_BLOCK_BYTES, at);
+		if (n > 0)
+			hmac_add(h, span_of(block, (size_t)n));
+	}
+	hmac_end(h, mac);
+	hmac_free(h);
+	mem_free(block);
+	return n < 0 ? (int)n : n == 0 ? -EIO : 0;
+}
+
+int mac_append(int fd, struct span key, bool is_zero, struct err *err)
+{
+	char line[LINE_BYTES];
+	uint8_t mac[HMAC_BYTES];
+	struct stat st;
+	int r = fstat(fd, &st) < 0 ? -errno : compute(fd, (uint64_t)st.st_size, key, mac);
+
+	if (r < 0)
+		return err_set_errno(err, r);
+	memcpy(line, MAC_LINE, PREFIX_BYTES);
+	hex_encode(span_of(mac, sizeof(mac)), line + PREFIX_BYTES);
+	line[LINE_BYTES - 1] = is_zero ? '\0' : '\n';
+	r = fd_write_at(fd, span_of(line, sizeof(line)), (uint64_t)st.st_size);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* Like mac_verify, but return -ENODATA if the HMAC line is missing. */
+static int compare(int fd, struct span key)
+{
+	uint8_t mac[HMAC_BYTES], stored[HMAC_BYTES];
+	char line[LINE_BYTES];
+	struct stat st;
+	uint64_t size = fstat(fd, &st) < 0 ? 0 : (uint64_t)st.st_size;
+	int64_t n = size < LINE_BYTES ? 0 : fd_read_at(fd, line, LINE_BYTES, size - LINE_BYTES);
+	int r;
+
+	if (n < 0)
+		return (int)n;
+	if (n < LINE_BYTES || memcmp(line, MAC_LINE, PREFIX_BYTES) != 0 ||
+	    hex_decode(span_of(line + PREFIX_BYTES, 2 * HMAC_BYTES), stored) < 0)
+		return -ENODATA;
+	r = compute(fd, size - LINE_BYTES, key, mac);
+	return r < 0 ? r : hmac_equal(mac, stored, HMAC_BYTES) ? 0 : -EKEYREJECTED;
+}
+
+int mac_verify(int fd, struct span key, struct err *err)
+{
+	int r = compare(fd, key);
+
+	if (r == -ENODATA)
+		return err_set(err, -EKEYREJECTED,
+			       "authentication failed: the manifest does not end with an HMAC");
+	if (r == -EKEYREJECTED)
+		return err_set(err, r,
+			       "authentication failed: the manifest was modified, or "
+			       "the key is wrong");
+	return r < 0 ? err_set_errno(err, r) : 0;
+}

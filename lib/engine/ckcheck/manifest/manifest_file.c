@@ -1,0 +1,332 @@
+/*
+ * A compressed or UTF-16 manifest is converted to plain text in a memfd. The encoding is detected
+ * from the first block alone, because a pipe cannot be read twice.
+ */
+#include "engine/ckcheck/manifest/manifest_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "codec/archive/gz.h"
+#include "codec/line.h"
+#include "codec/manifest/manifest.h"
+#include "codec/manifest/manifest_join.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "net/http/download.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH = 256,
+	PACKED_BYTES_MAX = 256 << 20,
+	PLAIN_BYTES_MAX = 1 << 30
+};
+
+/* Size limit for an authenticated manifest. */
+static const uint64_t verified_bytes_max = (uint64_t)4 << 30;
+
+/* Copy the rest of `from` into a memfd. Return the memfd, rewound, or a negative errno. */
+static int copy_into_memory(int from, uint64_t size_max)
+{
+	int memory = memfd_create("manifest", MFD_CLOEXEC), r = memory < 0 ? -errno : 0;
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	uint64_t size = 0;
+	int64_t n = 1;
+
+	while (r == 0 && n > 0) {
+		n = fd_read(from, block, LIMIT_BLOCK_BYTES);
+		size += n < 0 ? 0 : (uint64_t)n;
+		if (n < 0 || size > size_max)
+			r = n < 0 ? (int)n : -EFBIG;
+		else
+			r = fd_write(memory, span_of(block, (size_t)n));
+	}
+	mem_free(block);
+	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
+		return memory;
+	(void)fd_close(memory); /* the copy is discarded */
+	return r;
+}
+
+/* Download a manifest completely before using it, because a truncated manifest looks valid. */
+static int fetch(const char *url, const struct download_tls *tls, struct err *err)
+{
+	struct download *download;
+	struct err why;
+	int r = download_open(&download, url, PACKED_BYTES_MAX, tls, err), memory;
+
+	if (r < 0)
+		return r;
+	memory = copy_into_memory(download_fd(download), PACKED_BYTES_MAX);
+	r = download_close(download, &why);
+	if (r == 0 && memory >= 0)
+		return memory;
+	(void)fd_close(memory); /* the copy is discarded */
+	return r < 0 ? err_set(err, r, "%s", why.text) : err_set_errno(err, memory);
+}
+
+/*
+ * Return an authenticated in-memory copy of the manifest. Using the copy prevents the file from
+ * being changed between verification and use.
+ */
+static int open_verified(int fd, struct span key, struct err *err)
+{
+	int memory = copy_into_memory(fd, verified_bytes_max);
+	int r = memory < 0 ? err_set_errno(err, memory) : mac_verify(memory, key, err);
+
+	if (r == 0)
+		return memory;
+	(void)fd_close(memory); /* the copy is discarded */
+	return r;
+}
+
+/* A manifest that the user names may be a pipe. */
+static int open_local(const struct subtree *tree, const char *path, struct err *err)
+{
+	int fd;
+
+	if (tree == &subtree_own)
+		return safe_path_open(path, O_RDONLY, 0, err); /* which explains a refused link */
+	fd = tree == &subtree_anywhere ? subtree_open(tree, path, O_RDONLY)
+				       : subtree_open_regular(tree, path, NULL);
+	return fd < 0 ? subtree_explain(err, fd) : fd;
+}
+
+int manifest_file_open(const struct subtree *tree, const char *path, struct span key,
+		       const struct download_tls *tls, struct err *err)
+{
+	bool is_stdin = strcmp(path, "-") == 0;
+	int fd = is_stdin ? 0 : file_refuse_named_pipe(path, err), copy;
+
+	if (fd < 0)
+		return fd;
+	if (is_stdin)
+		log_if_stdin_is_terminal();
+	fd = is_stdin ? STDIN_FILENO : open_local(tree, path, err);
+	if (fd < 0 && download_is_url(path))
+		fd = fetch(path, tls, err);
+	if (fd < 0)
+		return fd;
+	if (key.len == 0)
+		return fd;
+	copy = open_verified(fd, key, err);
+	manifest_file_close(fd);
+	return copy;
+}
+
+void manifest_file_close(int fd)
+{
+	if (fd != STDIN_FILENO)
+		(void)fd_close(fd); /* read-only descriptor */
+}
+
+static int check_unsigned(const struct manifest_file_handler *handler, struct span text,
+			  struct err *err)
+{
+	const char *why = handler->refuses_signed ? manifest_refuse_signed(text) : NULL;
+
+	return why == NULL ? 0 : err_set(err, -EBADMSG, "%s", why);
+}
+
+/* --- Compressed and UTF-16 manifests. */
+
+static bool is_compressed(struct span begin)
+{
+	return span_starts(begin, SPAN_LITERAL("\x1f\x8b"));
+}
+
+const char *manifest_file_conversion_hint(const char *path)
+{
+	char begin[2];
+	const struct span text = subtree_read_head(&subtree_own, path, begin, sizeof(begin));
+
+	if (is_compressed(text))
+		return "the manifest is compressed; hint: decompress it with gunzip";
+	if (utf8_is_utf16(text))
+		return "the manifest is in UTF-16; hint: convert it with iconv -f UTF-16 -t "
+		       "UTF-8";
+	return NULL;
+}
+
+/* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */
+static int copy_plain(int fd, struct span begin, const struct manifest_file_handler *handler,
+		      struct err *err)
+{
+	const bool is_found = handler->is_found;
+	size_t packed_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PACKED_BYTES_MAX;
+	size_t plain_max = is_found ? (size_t)MANIFEST_FOUND_BYTES_MAX : (size_t)PLAIN_BYTES_MAX;
+	struct buf all = BUF_INIT(packed_max), plain = BUF_INIT(plain_max);
+	int memory = -1, r;
+
+	buf_add(&all, begin);
+	r = file_read_fd(fd, &all, NULL);
+	/* The conversion would hide a signature that gpgv finds in the original bytes. */
+	if (r == 0 && check_unsigned(handler, buf_span(&all), err) < 0) {
+		buf_release(&all);
+		return -EBADMSG;
+	}
+	if (r == 0 && is_compressed(begin)) {
+		r = gz_decompress_all(buf_span(&all), &plain);
+		buf_release(&all);
+		all = plain;
+		plain = (struct buf)BUF_INIT(plain_max);
+	}
+	if (r == 0 && utf8_is_utf16(buf_span(&all))) {
+		utf8_add_utf16(&plain, buf_span(&all));
+		r = buf_error(&plain);
+		buf_release(&all);
+		all = plain;
+	}
+	if (r == 0) {
+		memory = memfd_create("manifest", MFD_CLOEXEC);
+		r = memory < 0 ? -errno : fd_write(memory, buf_span(&all));
+	}
+	buf_release(&all);
+	if (r == 0 && lseek(memory, 0, SEEK_SET) == 0)
+		return memory;
+	(void)fd_close(memory); /* the copy is discarded */
+	if (r == -EBADMSG)
+		return err_set(err, r, "corrupt gzip data");
+	if (r == -EMSGSIZE && is_found)
+		return err_set(err, r,
+			       "refused: -r unpacks at most %d MiB; hint: if you trust "
+			       "this file, check it by name",
+			       MANIFEST_FOUND_BYTES_MAX >> 20);
+	return err_set_errno(err, r);
+}
+
+/* --- Records. */
+
+/* Return whether a read from fd would block. */
+static bool would_block(int fd)
+{
+	struct pollfd input = { .fd = fd, .events = POLLIN };
+
+	return poll(&input, 1, 0) == 0;
+}
+
+/*
+ * Detect from the first block whether records end with NUL. -z (is_said) matters only if the block
+ * has neither a NUL nor a newline, because the user may have meant it only for the output.
+ */
+static bool is_nul_terminated(struct span block, bool is_requested)
+{
+	bool has_line = span_find(block, '\n') < block.len;
+
+	return span_find(block, '\0') < block.len || (is_requested && !has_line);
+}
+
+/* Read until a NUL arrives, the buffer is full or the input ends. */
+static int64_t read_until_nul(int fd, char *buffer, size_t size)
+{
+	size_t used = 0;
+	int64_t n;
+
+	do {
+		n = fd_read(fd, buffer + used, size - used);
+		used += n < 0 ? 0 : (size_t)n;
+	} while (n > 0 && used < size && memchr(buffer + used - n, '\0', (size_t)n) == NULL);
+	return n < 0 ? n : (int64_t)used;
+}
+
+/* Pass the complete buffered records to the handler. Return -ECANCELED if it stops. */
+static int deliver_records(struct line *line, const struct manifest_file_handler *handler,
+			   struct manifest_join *join, bool is_end, struct err *err)
+{
+	const bool joins = handler->joins_lines && !*handler->is_zero;
+	struct span records[BATCH];
+	size_t count;
+
+	while ((count = line_batch(line, records, BATCH)) > 0) {
+		for (size_t i = 0; i < count; i++)
+			if (check_unsigned(handler, records[i], err) < 0)
+				return -EBADMSG;
+		if (is_end && *handler->is_zero && span_find(records[0], '\n') < records[0].len)
+			return err_set(err, -EBADMSG,
+				       "corrupt manifest: newline-terminated lines follow a "
+				       "NUL byte");
+		for (size_t i = 0; i < count; i++)
+			if (joins ? !manifest_join_add(join, records[i], line->number + i)
+				  : !handler->record(handler->context, records[i],
+						     line->number + i))
+				return -ECANCELED;
+	}
+	return is_end && !manifest_join_flush(join) ? -ECANCELED : 0;
+}
+
+/*
+ * Deliver all records, and return 0 or a negative errno. If the input must be converted first,
+ * deliver nothing, store the converted descriptor or a negative errno in *copy, and return 1.
+ */
+static int read_records(int fd, const struct manifest_file_handler *handler, int *copy,
+			struct err *err)
+{
+	struct manifest_join join;
+	struct line line;
+	bool is_first = true;
+	int64_t n = 1;
+	int r = 0;
+
+	manifest_join_init(&join, handler->record, handler->context);
+	line_open(&line, *handler->is_zero ? '\0' : '\n', LIMIT_RECORD_BYTES);
+	while (n > 0 && r == 0) {
+		size_t size;
+		char *buffer = line_room(&line, &size);
+		struct span block;
+
+		n = buffer == NULL                  ? -EMSGSIZE
+		    : is_first && *handler->is_zero ? read_until_nul(fd, buffer, size)
+						    : fd_read(fd, buffer, size);
+		if (n < 0)
+			break;
+		block = span_of(buffer, (size_t)n);
+		if (is_first && copy != NULL && (is_compressed(block) || utf8_is_utf16(block))) {
+			*copy = copy_plain(fd, block, handler, err);
+			r = 1;
+			break;
+		}
+		if (is_first) {
+			*handler->is_zero = is_nul_terminated(block, *handler->is_zero);
+			line.separator = *handler->is_zero ? '\0' : '\n';
+		}
+		is_first = false;
+		line_fed(&line, (size_t)n);
+		r = deliver_records(&line, handler, &join, n == 0, err);
+		if (n > 0 && r == 0 && handler->pause != NULL && would_block(fd))
+			handler->pause(handler->context);
+	}
+	manifest_join_release(&join);
+	line_release(&line);
+	if (n == -EMSGSIZE)
+		return err_set(err, (int)n, "a line is longer than %d bytes", LIMIT_RECORD_BYTES);
+	return n < 0 ? err_set_errno(err, (int)n) : r == -ECANCELED ? 0 : r;
+}
+
+int manifest_file_read(int fd, const struct manifest_file_handler *handler, struct err *err)
+{
+	int copy = -1, r;
+
+	if (fd != STDIN_FILENO)
+		(void)lseek(fd, 0, SEEK_SET); /* fails harmlessly on a pipe */
+	r = read_records(fd, handler, &copy, err);
+	if (r <= 0)
+		return r;
+	if (copy < 0)
+		return copy;
+	r = read_records(copy, handler, NULL, err);
+	(void)fd_close(copy); /* the copy is discarded */
+	return r;
+}

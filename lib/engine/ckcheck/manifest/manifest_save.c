@@ -1,0 +1,289 @@
+/*
+ * Implements the functions of manifest_edit.h that write files.
+ *
+ * Two files cannot be replaced atomically, so a change of the manifest takes these steps:
+ *
+ * 1. The new state is written to STATE.new. It records the checksum of the new manifest.
+ * 2. The manifest is replaced. From now on, readers use STATE.new (state_source.h).
+ * 3. The state file is replaced, and STATE.new is removed.
+ *
+ * Step 3 writes the state again, because a rename would lose the permissions of the state file.
+ */
+#include "engine/ckcheck/manifest/manifest_edit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/manifest/backup.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/manifest_state.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	TICK_MS = 11, /* more than the longest tick of the kernel's clock for timestamps */
+	COARSE_TICK_MS = 2000 + TICK_MS /* for a file system that keeps whole seconds */
+};
+
+/* Return whether no other process has created, replaced or modified the manifest. */
+static bool is_unmodified(const struct manifest_edit *l)
+{
+	const struct stat *old = &l->before;
+	struct stat now;
+
+	if (subtree_stat(&subtree_own, l->path, &now) < 0)
+		return !l->exists;
+	return l->exists && now.st_ino == old->st_ino && now.st_dev == old->st_dev &&
+	       now.st_size == old->st_size && now.st_mtim.tv_sec == old->st_mtim.tv_sec &&
+	       now.st_mtim.tv_nsec == old->st_mtim.tv_nsec;
+}
+
+static void write_lines(const struct manifest_edit *l, struct out *out)
+{
+	struct buf scratch = BUF_INIT(SIZE_MAX);
+
+	for (size_t i = 0; i < l->count; i++)
+		if (manifest_edit_is_retained(l, &l->items[i])) {
+			out_add(out, manifest_edit_text(&l->items[i], &scratch));
+			out_char(out, l->is_zero ? '\0' : '\n');
+		}
+	buf_release(&scratch);
+}
+
+/* Write the new manifest to `file` without committing it, and describe it in *identity. */
+static int write_manifest(const struct manifest_edit *l, struct file_replace *file,
+			  struct manifest_identity *identity, struct err *err)
+{
+	struct out out;
+	int r = file_replace_open(file, l->path, err);
+
+	if (r < 0)
+		return r;
+	out_open(&out, file->fd);
+	write_lines(l, &out);
+	r = out_finish(&out);
+	if (r < 0)
+		return err_set_errno(err, r);
+	if (l->key.size > 0)
+		r = mac_append(file->fd, buf_span(&l->key), l->is_zero, err);
+	if (r < 0)
+		return r;
+	r = manifest_identity_of(file->fd, identity);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+static enum exit_code write_state(struct manifest_edit *l, const char *path,
+				  const struct manifest_identity *identity)
+{
+	struct file_replace file;
+	struct out out;
+	struct err err;
+	int r = file_replace_open(&file, path, &err);
+
+	if (l->history.created_s == 0)
+		l->history.created_s = clock_wall_ms() / 1000;
+	if (r == 0) {
+		out_open(&out, file.fd);
+		manifest_state_write(l, identity, &out);
+		r = out_finish(&out);
+		r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&file, &err);
+	}
+	file_replace_release(&file);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("cannot write %s: %s; hint: %s, or give update, scrub and status another "
+		  "location with --state FILE",
+		  path, err.text,
+		  r == -ENOSPC || r == -EDQUOT ? "free some space"
+		  : r == -EROFS                ? "check the disk"
+					       : "make its directory writable");
+	return exit_not_written(r);
+}
+
+static int commit_manifest(struct manifest_edit *l, struct file_replace *file, struct err *err)
+{
+	int r;
+
+	if (!is_unmodified(l))
+		return err_set(err, -EAGAIN,
+			       "modified by another process; hint: run the update again");
+	r = file_replace_commit(file, err);
+	if (r == 0)
+		l->exists = subtree_stat(&subtree_own, l->path, &l->before) == 0;
+	return r;
+}
+
+/* Perform steps 1 and 2. */
+static enum exit_code save_manifest(struct manifest_edit *l)
+{
+	char *pending = sidecars_path(l->state, SIDECAR_PENDING);
+	struct manifest_identity identity = { .size = 0 };
+	enum exit_code code = EXIT_YES;
+	struct file_replace file;
+	struct err err;
+	int r = write_manifest(l, &file, &identity, &err);
+
+	if (r == 0)
+		code = write_state(l, pending, &identity);
+	if (r == 0 && code == EXIT_YES)
+		r = commit_manifest(l, &file, &err);
+	file_replace_release(&file);
+	mem_free(pending);
+	if (r < 0) {
+		log_error("cannot write %s: %s", l->name, err.text);
+		return r == -EAGAIN ? EXIT_RETRY : exit_not_written(r);
+	}
+	if (code == EXIT_YES) {
+		l->identity = identity;
+		l->identity.mtime_ns =
+			stamp_of(&l->before).mtime_ns; /* NFS sets it when flushing */
+		l->is_changed = false;
+	}
+	return code;
+}
+
+/*
+ * Wait until a write would give the manifest another mtime. An edit right after this run would
+ * otherwise look like corruption.
+ */
+static void outlast_mtime(uint64_t mtime_ns)
+{
+	uint64_t tick_ms = mtime_ns % 1000000000 == 0 ? COARSE_TICK_MS : TICK_MS;
+	uint64_t age_ms = clock_wall_ms() - mtime_ns / 1000000; /* huge for a future mtime */
+
+	if (age_ms < tick_ms)
+		clock_pause(tick_ms - age_ms);
+}
+
+enum exit_code manifest_edit_save(struct manifest_edit *l)
+{
+	enum exit_code code = EXIT_YES;
+
+	l->is_cache_changed |= l->is_changed;
+	if (l->is_changed)
+		code = save_manifest(l);
+	return code == EXIT_YES && l->is_cache_changed ? manifest_edit_save_state(l) : code;
+}
+
+enum exit_code manifest_edit_save_state(struct manifest_edit *l)
+{
+	char *pending = sidecars_path(l->state, SIDECAR_PENDING);
+	enum exit_code code = write_state(l, l->state, &l->identity);
+
+	if (code == EXIT_YES) {
+		(void)subtree_remove(&subtree_own, pending); /* usually it does not exist */
+		l->is_cache_changed = false;
+		outlast_mtime(l->identity.mtime_ns);
+	}
+	mem_free(pending);
+	return code;
+}
+
+/*
+ * Overwrite the header of an intact state file, and return whether that worked. The header lies
+ * within one sector, and the records do not depend on it.
+ */
+static bool overwrite_header(const char *path, const struct state_header *header)
+{
+	int fd = subtree_open(&subtree_own, path, O_RDWR | O_NONBLOCK | O_NOCTTY);
+	struct state_header old;
+	struct stat st;
+	struct out out;
+	/* Another link may belong to a snapshot, which must not change. */
+	bool is_done = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1 &&
+		       state_file_read_header(fd, &old) == 0 &&
+		       old.manifest.checksum == header->manifest.checksum;
+
+	if (is_done) {
+		out_open(&out, fd);
+		state_file_write_header(&out, header);
+		is_done = out_finish(&out) == 0 && fd_sync(fd) == 0;
+	}
+	(void)fd_close(fd); /* synced above */
+	return is_done;
+}
+
+/* Replace the state file, which is open as `fd`, with a copy that has another header. */
+static int replace_header(int fd, const char *path, const struct state_header *header)
+{
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	uint64_t offset = STATE_HEADER_BYTES;
+	struct file_replace file;
+	struct out out;
+	int64_t n;
+	int r = file_replace_open(&file, path, NULL);
+
+	if (r == 0) {
+		out_open(&out, file.fd);
+		state_file_write_header(&out, header);
+		for (; (n = fd_read_at(fd, block, LIMIT_BLOCK_BYTES, offset)) > 0;
+		     offset += (uint64_t)n)
+			out_add(&out, span_of(block, (size_t)n));
+		r = out_finish(&out);
+		r = r < 0 ? r : n < 0 ? (int)n : file_replace_commit(&file, NULL);
+	}
+	file_replace_release(&file);
+	mem_free(block);
+	return r;
+}
+
+void manifest_edit_save_result(struct manifest_edit *l, enum run_result result, enum exit_code code)
+{
+	const bool is_error =
+		code >= EXIT_USAGE && (result == RUN_FINISHED || result == RUN_REFUSED);
+	const uint64_t value = is_error ? (uint64_t)code : (uint64_t)result;
+	int fd = l->is_locked && !l->is_other_tree
+			 ? subtree_open(&subtree_own, l->state, O_RDONLY | O_NONBLOCK | O_NOCTTY)
+			 : -1;
+	struct state_header header;
+
+	if (fd >= 0 && state_file_read_header(fd, &header) == 0) {
+		uint64_t *field = l->mode == EDIT_MANIFEST ? &header.history.update_result
+							   : &header.history.scrub_result;
+		bool is_changed = *field != value;
+
+		*field = value;
+		if (is_changed && !overwrite_header(l->state, &header))
+			(void)replace_header(fd, l->state, &header); /* see the header file */
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+}
+
+/* Overwrite the history in an intact state file of this manifest. Return whether that worked. */
+static bool overwrite_history(const struct manifest_edit *l, const char *path)
+{
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+	struct state_header header;
+	bool is_current = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
+			  header.manifest.checksum == l->identity.checksum;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	header.history = l->history;
+	header.history.tree.home = state_tree_home(l->state);
+	return is_current && overwrite_header(path, &header);
+}
+
+enum exit_code manifest_edit_save_history(struct manifest_edit *l)
+{
+	return overwrite_history(l, l->state) ? EXIT_YES : manifest_edit_save_state(l);
+}
+
+enum exit_code manifest_edit_save_backup(struct manifest_edit *l)
+{
+	enum exit_code code = backup_refresh(l->path, l->recovery, RECOVERY_MANIFEST_COPY);
+	char *copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
+
+	(void)overwrite_history(l, copy); /* this may save copying the whole state */
+	mem_free(copy);
+	return code != EXIT_YES ? code : backup_refresh(l->state, l->recovery, RECOVERY_STATE_COPY);
+}

@@ -1,0 +1,206 @@
+/*
+ * The records are normally in the order of the lines, so they are applied as they are read, without
+ * an index. An index of the lines is built only when a record is out of place.
+ */
+#include "engine/ckcheck/manifest/manifest_state.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/key_table.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct loader {
+	struct manifest_edit *lines;
+	size_t next; /* the line that the next record is expected to describe */
+	uint64_t now_s;
+	struct buf scratch;
+	struct key_table table; /* indexes `keys` */
+	struct line_key {
+		uint64_t key;
+		size_t line;
+	} *keys; /* NULL until the index is built */
+};
+
+enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
+{
+	char *backup = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	bool has_backup = subtree_has(&subtree_own, backup);
+
+	if (has_backup)
+		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
+			  "with 'cp -p %s %s' and give it its former mode, or, for a new "
+			  "archive, use another "
+			  "--recovery-dir or remove %s",
+			  l->name, backup, l->name, l->recovery);
+	mem_free(backup);
+	return has_backup ? EXIT_NO_INPUT : EXIT_YES;
+}
+
+enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source *source)
+{
+	const struct state_paths paths = { .state = l->state, .recovery = l->recovery };
+	/* Opening a named pipe would take its writer away from the parser. */
+	int r = S_ISREG(l->before.st_mode) ? manifest_identity_at(l->path, &l->identity) : 0;
+	struct err err;
+
+	if (r == -EIO) { /* parsing the manifest will report any other error */
+		log_error(
+			"cannot read %s: input/output error; hint: restore it from a backup, such "
+			"as %s/" RECOVERY_MANIFEST_COPY,
+			l->name, l->recovery);
+		return EXIT_IO;
+	}
+	r = state_source_open(source, &paths, &l->identity);
+	if (r == -EPROTO) {
+		log_error("cannot read %s: written by a newer version of ckcheck", l->state);
+		return EXIT_MALFORMED;
+	}
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot read %s: %s; hint: %s", l->state, err.text,
+			  r == -EACCES ? "give this user read access to it and to the manifest"
+				       : "choose another location with --state FILE");
+		return exit_from_errno(r);
+	}
+	return state_source_check_manifest(source, &paths, &l->identity, l->name) ? EXIT_YES
+										  : EXIT_MALFORMED;
+}
+
+static struct span key_at(const void *keys, size_t place)
+{
+	return span_of(&((const struct line_key *)keys)[place].key, sizeof(uint64_t));
+}
+
+static uint64_t key_of(const struct manifest_edit_line *line, struct buf *scratch)
+{
+	return state_file_key(manifest_edit_text(line, scratch));
+}
+
+static void build_index(struct loader *d)
+{
+	const struct manifest_edit *l = d->lines;
+
+	d->keys = mem_alloc((l->count + 1) * sizeof(d->keys[0]));
+	for (size_t i = 0; i < l->count; i++) {
+		struct line_key *slot = &d->keys[d->table.count];
+
+		*slot = (struct line_key){ .key = key_of(&l->items[i], &d->scratch), .line = i };
+		/* Of identical lines, only the first is indexed. */
+		(void)key_table_add(&d->table, key_at, d->keys, key_at(slot, 0));
+	}
+}
+
+/* Return the line that has this key, or NULL. */
+static struct manifest_edit_line *find_line(struct loader *d, uint64_t key)
+{
+	struct manifest_edit *l = d->lines;
+	size_t place;
+
+	while (d->next < l->count && l->items[d->next].name == NULL)
+		d->next++;
+	if (d->next < l->count && key_of(&l->items[d->next], &d->scratch) == key)
+		return &l->items[d->next++];
+	if (d->keys == NULL)
+		build_index(d);
+	place = key_table_find(&d->table, key_at, d->keys, span_of(&key, sizeof(key)));
+	if (place == KEY_TABLE_NONE)
+		return NULL;
+	d->next = d->keys[place].line;
+	return &l->items[d->next++];
+}
+
+static bool has_record(const struct manifest_edit_line *line)
+{
+	return !stamp_is_none(&line->stamp) || line->stamp.mtime_ns != 0;
+}
+
+static void on_record(void *context, const struct state_record *record)
+{
+	struct loader *d = context;
+	struct manifest_edit_line *line = find_line(d, record->key);
+
+	if (line == NULL || line->name == NULL || has_record(line))
+		return;
+	line->stamp = record->stamp;
+	line->verified_s = record->verified_s <= d->now_s ? record->verified_s : 0;
+	line->condition = record->condition;
+	line->is_denied = record->is_denied != 0;
+	line->marks = record->marks;
+	line->mount_level = record->mount_level;
+	line->root_depth = record->root_depth;
+}
+
+void manifest_state_load(struct manifest_edit *l, struct state_source *source)
+{
+	struct loader d = { .lines = l,
+			    .now_s = clock_wall_ms() / 1000,
+			    .scratch = BUF_INIT(SIZE_MAX) };
+
+	state_source_read(source, on_record, &d);
+	key_table_release(&d.table);
+	mem_free(d.keys);
+	buf_release(&d.scratch);
+	for (size_t i = 0; i < l->count; i++) {
+		struct manifest_edit_line *line = &l->items[i];
+
+		if (!stamp_is_none(&line->stamp) || line->verified_s != 0)
+			l->verified_algs = source->header.algs; /* the state is of this manifest */
+		if (line->name != NULL &&
+		    !has_record(line)) /* saving changes the manifest's mtime */
+			line->stamp.mtime_ns = stamp_of(&l->before).mtime_ns;
+	}
+	l->has_state = source->exists;
+	l->has_state_header = source->has_header;
+	l->is_foreign = source->header.manifest.size != 0 &&
+			source->header.manifest.checksum != l->identity.checksum;
+	l->history = source->header.history;
+	if (source->exists && l->history.tree.home != state_tree_home(l->state))
+		manifest_edit_forget_history(l); /* the state was copied, probably with its tree */
+	l->is_cache_changed |= source->exists && !source->is_current;
+	if (source->is_damaged)
+		log_warning("%s is damaged; %s", l->state,
+			    l->is_writing ? "replacing it"
+					  : "the next update or scrub replaces it");
+}
+
+static bool is_recorded(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	return line->name != NULL && manifest_edit_is_retained(l, line);
+}
+
+void manifest_state_write(const struct manifest_edit *l, const struct manifest_identity *manifest,
+			  struct out *out)
+{
+	struct state_header header = { .manifest = *manifest,
+				       .algs = l->verified_algs,
+				       .history = l->history };
+	struct buf scratch = BUF_INIT(SIZE_MAX);
+
+	for (size_t i = 0; i < l->count; i++)
+		header.record_count += is_recorded(l, &l->items[i]);
+	header.history.tree.home = state_tree_home(l->state);
+	state_file_write_header(out, &header);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		const struct state_record record = { .key = key_of(line, &scratch),
+						     .stamp = line->stamp,
+						     .verified_s = line->verified_s,
+						     .condition = line->condition,
+						     .is_denied = line->is_denied,
+						     .marks = line->marks,
+						     .mount_level = line->mount_level,
+						     .root_depth = line->root_depth };
+
+		if (is_recorded(l, line))
+			state_file_write_record(out, &record);
+	}
+	buf_release(&scratch);
+}

@@ -1,0 +1,51 @@
+/*
+ * Chooses the directories to which update and scrub are confined, and opens them as the tree of a
+ * loaded manifest. They are:
+ *
+ * - the operands;
+ * - the operands of earlier updates, which the state remembers;
+ * - for the remaining entries, the working directory.
+ *
+ * A manifest or state that another user can change chooses nothing: the tree is then the operands,
+ * or without operands the working directory.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_MANIFEST_TREE_H
+#define ENGINE_CKCHECK_MANIFEST_MANIFEST_TREE_H
+
+#include <stdbool.h>
+
+#include "base/exit.h"
+#include "base/span.h"
+#include "cli/opt.h"
+
+struct manifest_edit;
+struct manifest_edit_line;
+
+struct manifest_tree_config {
+	struct opt_operands directories;
+	bool follows_links; /* read through trusted links, for update -L; scrub obeys the state */
+	bool is_forced; /* take over a state that belongs to another tree */
+	bool is_restoring; /* in place of a recorded directory that is gone, use the one above it */
+};
+
+/*
+ * Return the operand under which an earlier update found the line's file, as a prefix of its name.
+ * The result is empty for the working directory.
+ */
+struct span manifest_tree_recorded_root(const struct manifest_edit_line *line);
+
+/*
+ * Make the working directory the tree of the state (state_tree.h). If the state belongs to another
+ * tree and `is_forced` is not set, log that and return false.
+ */
+bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced);
+
+/*
+ * Open l->tree from the current working directory, and restrict the writes of this thread to it and
+ * to the archive's own files. Return EXIT_YES, or log an entry that lies outside the tree and
+ * return EXIT_DENIED. If any name is relative, first claim the state, or return EXIT_USAGE.
+ */
+enum exit_code manifest_tree_open(struct manifest_edit *l,
+				  const struct manifest_tree_config *config);
+
+#endif

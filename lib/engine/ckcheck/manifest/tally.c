@@ -1,0 +1,39 @@
+/*
+ * The summary repeats the first failed names, because they may be buried among thousands of
+ * verdicts.
+ */
+#include "engine/ckcheck/manifest/tally.h"
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+uint64_t tally_file_count(const struct verify_tally *t)
+{
+	return t->good + t->mismatched + t->edited + t->unknown + t->missing + t->unreadable +
+	       t->unstable;
+}
+
+void tally_log(const struct verify_tally *t, const char *manifest, bool has_names)
+{
+	const struct {
+		uint64_t count;
+		const char *name;
+	} parts[] = {
+		{ t->good, "OK" },           { t->mismatched, "FAILED" },
+		{ t->edited, "EDITED" },     { t->unknown, "UNKNOWN" },
+		{ t->missing, "MISSING" },   { t->unreadable, "UNREADABLE" },
+		{ t->unstable, "UNSTABLE" }, { t->malformed, "malformed lines" },
+	};
+	struct buf text = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		if (parts[i].count > 0)
+			buf_addf(&text, "%s%llu %s", text.size == 0 ? "" : ", ",
+				 (unsigned long long)parts[i].count, parts[i].name);
+	log_error("%s: %llu files: %s%s", manifest, (unsigned long long)tally_file_count(t),
+		  text.data, has_names && t->good > 0 ? failure_sample_text(&t->bad) : "");
+	buf_release(&text);
+}

@@ -1,0 +1,951 @@
+/*
+ * Each manifest gets its own result. A manifest without entries is malformed, because a check that
+ * verified nothing must not succeed.
+ */
+#include "engine/ckcheck/manifest/verify.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/row.h"
+#include "cli/standard_input.h"
+#include "codec/manifest/manifest.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
+#include "engine/ckcheck/manifest/tally.h"
+#include "engine/ckcheck/manifest/verify_count.h"
+#include "engine/ckcheck/manifest/verify_edits.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/coverage.h"
+#include "engine/ckcheck/scan/download_setup.h"
+#include "engine/ckcheck/scan/hash_pool.h"
+#include "engine/ckcheck/scan/hint_path.h"
+#include "engine/ckcheck/scan/path_aliases.h"
+#include "engine/ckcheck/scan/unicode_names.h"
+#include "engine/ckcheck/set/set_kind.h"
+#include "net/http/download.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	LIMIT_MANIFEST_COMPLAINTS = 20 /* malformed lines that are reported individually */
+};
+
+/* An entry that is verified at the end of its manifest; see defer_entry. */
+struct deferred_entry {
+	struct manifest_entry entry;
+	char *name; /* owned; entry.name points to it */
+	uint64_t key;
+};
+
+struct verify_job {
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	uint64_t key; /* identifies the line in the state file */
+	uint32_t algs; /* all candidates of the line, in whatever order they are tried */
+	bool is_untagged; /* neither the line nor -a names the algorithm */
+	bool has_target; /* a symbolic link has the recorded target */
+};
+
+struct verifier {
+	const struct verify_config *config;
+	const struct verify_listener *listener; /* or NULL */
+	verify_set_fn *check_set; /* NULL: recovery sets are refused */
+	struct hash_pool *hash_pool;
+	struct out *out;
+	const char *manifest; /* name as the user typed it */
+	char *prefix; /* with is_recursive: the manifest's directory, if it has one; or NULL */
+	const struct subtree *tree; /* holds the listed files */
+	const char *root; /* the directory in which check -r has found the manifest, or NULL */
+	struct subtree searched; /* has that root */
+	bool has_refused; /* a file of this manifest is outside `searched`, or not regular */
+	bool is_literal; /* ckcheck maintains this manifest, so its names are never respelled */
+	struct buf shown; /* scratch space for shown_path */
+	struct unicode_names spellings;
+	struct path_aliases_cache beneath; /* for -C, which is the same for all manifests */
+	struct deferred_entry *deferred;
+	size_t deferred_count, deferred_cap;
+	struct entry_selection only;
+	bool has_selected; /* `only` has selected an entry of this manifest */
+	struct verify_edits edits;
+	struct manifest_reader reader;
+	struct buf names;
+	struct buf path; /* scratch space for entry_name_on_disk */
+	struct buf key; /* HMAC key; empty without --hmac */
+	struct download_tls tls;
+	uint64_t denied; /* unreadable files of this manifest for which TLS was refused */
+	bool has_mac, is_bagit;
+	bool is_misnamed; /* the warning about the manifest's name has been logged */
+	char *site; /* quoted directory of the first missing file whose name is a URL, or NULL */
+	struct verify_tally tally;
+	enum exit_code code; /* set if the base directory cannot be entered, or a name leaves it */
+};
+
+static void open_row(struct row *row, const struct verify_config *config, struct out *out,
+		     const char *verdict, const char *path)
+{
+	row_open(row, out, config->is_json ? ROW_JSON : config->is_zero ? ROW_ZERO : ROW_TSV);
+	row_text(row, "verdict", span_str(verdict));
+	row_text(row, "path", span_str(path));
+}
+
+void verify_write_row(const struct verify_config *config, struct out *out, const char *verdict,
+		      const char *path, const char *from)
+{
+	struct row row;
+
+	if (config->is_status)
+		return;
+	open_row(&row, config, out, verdict, path);
+	if (from != NULL)
+		row_text(&row, "from", span_str(from));
+	row_close(&row);
+}
+
+void verify_write_result(const struct verify_config *config, struct out *out, const char *verdict,
+			 const char *path, const char *alg, const char *error)
+{
+	struct row row;
+
+	if (config->is_status || (config->is_quiet && strcmp(verdict, "OK") == 0))
+		return;
+	open_row(&row, config, out, verdict, path);
+	if (config->is_json && alg != NULL)
+		row_text(&row, "alg", span_str(alg));
+	if (config->is_json && error != NULL)
+		row_text(&row, "error", span_str(error));
+	row_close(&row);
+}
+
+/* Return a listed path as seen from the user's directory. It is valid until the next call. */
+static const char *shown_path(struct verifier *c, const char *path)
+{
+	if (c->prefix == NULL || path[0] == '/')
+		return path;
+	buf_reset(&c->shown);
+	buf_addf(&c->shown, "%s/%s", c->prefix, path_strip_dot(path).data);
+	return buf_error(&c->shown) < 0 ? path : c->shown.data;
+}
+
+/* Count a missing file. If its name is a URL, remember the directory for a hint about --base. */
+static void note_missing(struct verifier *c, const char *path)
+{
+	bool is_first = c->listener == NULL && c->site == NULL && download_is_url(path);
+	char *directory = is_first ? path_dir(path) : NULL;
+
+	c->tally.missing++;
+	if (directory != NULL && download_is_url(directory))
+		c->site = hint_path(directory);
+	mem_free(directory);
+}
+
+/* Write a file's verdict. `alg` is the name of the algorithm that matched, or NULL. */
+static void write_verdict(struct verifier *c, const char *verdict, const struct hash_job *job,
+			  const char *alg)
+{
+	char *url = job->source == HASH_FETCHED ? entry_name_redacted(job->path) : NULL;
+
+	verify_write_result(c->config, c->out, verdict,
+			    url != NULL ? url : shown_path(c, job->path), alg,
+			    job->verdict == HASH_DONE ? NULL : job->err.text);
+	mem_free(url);
+}
+
+/* Count a file that differs, and return FAILED, or return NULL to leave it to report_deferred. */
+static const char *judge_mismatch(struct verifier *c, const struct verify_job *job)
+{
+	if (verify_edits_defer(&c->edits, job->hash.path, job->key))
+		return NULL;
+	c->tally.mismatched++;
+	c->tally.md5 += job->algs == 1u << DIGEST_MD5 && job->hash.part_count == 0;
+	c->tally.untagged += (job->hash.algs_guess & DIGEST_SHA3_ALGS) != 0;
+	return "FAILED";
+}
+
+/* Write a verdict that had to wait for those of all other files. */
+static void report_deferred(void *context, const char *listed, bool is_edit)
+{
+	struct verifier *c = context;
+	const char *path = shown_path(c, listed);
+
+	verify_write_row(c->config, c->out, is_edit ? "EDITED" : "FAILED", path, NULL);
+	failure_sample_add(&c->tally.bad, path);
+	*(is_edit ? &c->tally.edited : &c->tally.mismatched) += 1;
+}
+
+/* Return whether a line that was read as cksum has a 16-bit sum and a size in 512-byte blocks. */
+static bool is_sysv_sum(const struct verify_job *whole)
+{
+	const struct hash_job *job = &whole->hash;
+
+	return whole->is_untagged && whole->algs == 0 && job->expected[0] == 0 &&
+	       job->expected[1] == 0 && job->expected_size == (job->size + 511) / 512;
+}
+
+/*
+ * Count a mismatch and return its verdict: UNKNOWN if the line or the manifest's name indicates an
+ * unsupported algorithm, and otherwise that of judge_mismatch.
+ */
+static const char *report_mismatch(struct verifier *c, const struct verify_job *whole)
+{
+	const char *name = NULL;
+
+	if (is_sysv_sum(whole)) {
+		if (c->tally.unknown++ == 0)
+			log_error("%s: System V checksums are not supported", c->manifest);
+		return "UNKNOWN";
+	}
+	if (whole->is_untagged && whole->algs != 0)
+		name = manifest_unsupported(
+			span_str(path_name(c->manifest)),
+			digest_alg((enum digest_id)__builtin_ctz(whole->algs))->size);
+	if (name == NULL || (whole->algs & c->tally.algs) != 0)
+		return judge_mismatch(c, whole);
+	if (c->tally.unknown++ == 0)
+		log_error("%s: its name indicates %s, which is not supported", c->manifest, name);
+	return "UNKNOWN";
+}
+
+static void note_match(struct verifier *c, const struct verify_job *job)
+{
+	enum digest_id id = hash_match(&job->hash);
+
+	if (job->is_untagged && !c->is_misnamed)
+		c->is_misnamed = entry_name_warn_misnamed(c->manifest, c->reader.algs_hint, id);
+	c->tally.good++;
+	verify_edits_add_match(&c->edits, job->hash.path, job->key);
+	if (id != DIGEST_COUNT)
+		c->tally.algs |= (uint32_t)1 << id;
+}
+
+/* Write the verdict for a symbolic link that exists. */
+static void judge_symlink(struct verifier *c, const struct verify_job *job)
+{
+	coverage_add_verdict(c->config->coverage, "", job->has_target); /* it covers no file */
+	write_verdict(c, job->has_target ? "OK" : "FAILED", &job->hash, NULL);
+	if (!job->has_target)
+		failure_sample_add(&c->tally.bad, shown_path(c, job->hash.path));
+	*(job->has_target ? &c->tally.good : &c->tally.mismatched) += 1;
+}
+
+static void check_done(void *context, void *arg)
+{
+	struct verifier *c = context;
+	const struct hash_job *job = arg;
+	const char *verdict = "OK", *alg = NULL;
+
+	if (c->listener != NULL && c->listener->entry != NULL &&
+	    c->listener->entry(c->listener->context, job)) {
+		c->tally.ignored++;
+		return;
+	}
+	switch (job->verdict) {
+	case HASH_DONE:
+		if (job->is_symlink) {
+			judge_symlink(c, arg);
+			return;
+		}
+		alg = hash_match_name(job);
+		if (alg != NULL)
+			note_match(c, arg);
+		else
+			verdict = report_mismatch(c, arg);
+		if (verdict == NULL) {
+			coverage_add_verdict(c->config->coverage, job->path, false);
+			return;
+		}
+		break;
+	case HASH_MISSING:
+		/*
+		 * Corruption that puts NULs into a manifest merges its lines into one name. Do not
+		 * ignore such a name, or many files would go unchecked.
+		 */
+		c->tally.absent += c->reader.is_release;
+		if ((c->config->ignores_missing || c->reader.is_release) &&
+		    (c->config->is_zero || !c->reader.is_zero || strchr(job->path, '\n') == NULL)) {
+			c->tally.ignored++;
+			return;
+		}
+		verdict = "MISSING";
+		note_missing(c, job->path);
+		break;
+	case HASH_UNREADABLE:
+		verdict = "UNREADABLE";
+		c->tally.unreadable++;
+		c->denied += job->source == HASH_FETCHED && job->is_denied;
+		c->has_refused |= job->is_refused;
+		break;
+	case HASH_UNSTABLE:
+		verdict = "UNSTABLE";
+		c->tally.unstable++;
+		break;
+	case HASH_UNKNOWN:
+		verdict = "UNKNOWN";
+		if (c->tally.unknown++ == 0)
+			log_error("%s: %s", c->manifest, job->err.text);
+		break;
+	}
+	coverage_add_verdict(c->config->coverage, job->path, alg != NULL);
+	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
+		log_error("%s: %s", shown_path(c, job->path), job->err.text);
+	write_verdict(c, verdict, job, alg);
+	if (alg == NULL)
+		failure_sample_add(&c->tally.bad, shown_path(c, job->path));
+}
+
+static void report_malformed(struct verifier *c, uint64_t number, const char *why)
+{
+	c->tally.malformed++;
+	if (c->tally.malformed <= LIMIT_MANIFEST_COMPLAINTS)
+		log_error("%s: line %llu: %s", c->manifest, (unsigned long long)number, why);
+	else if (c->tally.malformed == LIMIT_MANIFEST_COMPLAINTS + 1)
+		log_error("%s: further malformed lines are counted but not shown", c->manifest);
+}
+
+/* Return whether --only lets an entry be verified, and otherwise count it as ignored. */
+static bool select_entry(struct verifier *c, struct span name)
+{
+	bool is_selected = entry_name_select(&c->only, name);
+
+	c->has_selected |= is_selected;
+	c->tally.ignored += !is_selected;
+	return is_selected;
+}
+
+/* Give the verdict UNKNOWN to the file of a line whose algorithm is not supported. */
+static void report_unsupported(struct verifier *c, uint64_t number, struct span name,
+			       const char *why)
+{
+	struct verify_job job = { .hash.verdict = HASH_UNKNOWN };
+
+	if (!select_entry(c, name))
+		return;
+	job.hash.path = mem_copy(name.data, name.len);
+	hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
+	(void)err_set(&job.hash.err, -ENOTSUP, "line %llu: %s", (unsigned long long)number, why);
+	check_done(c, &job);
+	mem_free(job.hash.path);
+}
+
+/* Resolve a name in a local Release file, which is relative to the directory of that file. */
+static struct span locate_in_release(struct verifier *c, struct span name)
+{
+	size_t directory_len = (size_t)(path_name(c->manifest) - c->manifest);
+
+	if (c->config->directory != NULL || c->prefix != NULL || c->config->base != NULL ||
+	    download_is_url(c->manifest))
+		return name;
+	buf_reset(&c->names);
+	buf_add(&c->names, span_of(c->manifest, directory_len));
+	buf_add(&c->names, name);
+	return buf_error(&c->names) == 0 ? buf_span(&c->names) : name;
+}
+
+/* Guess other algorithms only if nothing indicates that of the entry. */
+static uint32_t guess_algs(const struct verifier *c, const struct manifest_entry *entry)
+{
+	if (c->config->alg >= 0 || (entry->algs & c->reader.algs_hint) != 0 ||
+	    entry->encoding == MANIFEST_INTEGRITY || entry->part_count > 0)
+		return 0;
+	return manifest_guess_algs(entry->style, entry->digest_size);
+}
+
+/* Return whether the listener loads the manifest for update, scrub or status. */
+static bool is_loading(const struct verifier *c)
+{
+	return c->listener != NULL && c->listener->record != NULL;
+}
+
+/*
+ * Return whether a name must be rejected because it would let a remote manifest read a file outside
+ * the base directory or URL.
+ */
+static bool escapes_base(const struct verifier *c, struct span name)
+{
+	struct span below = entry_name_relative_to(c->config->base, name);
+
+	if (c->config->base == NULL && !download_is_url(c->manifest))
+		return false;
+	if (below.len < name.len && entry_name_hides_path(below))
+		return true;
+	return !path_is_inside(entry_name_strip_dot(below)) ||
+	       (c->config->base == NULL && span_equal(name, SPAN_LITERAL("-")));
+}
+
+/*
+ * Try first the algorithms by which other files have matched. Which results have arrived depends on
+ * thread timing, so this must change only the order of the candidates, and never their set.
+ */
+static void prefer_matched_algs(const struct verifier *c, struct hash_job *job)
+{
+	uint32_t algs = job->algs | job->algs_fallback, likely = algs & c->tally.algs;
+
+	if (likely == 0 && job->source != HASH_FETCHED && !hash_source_is_stdin(job))
+		likely = job->algs_guess & c->tally.algs;
+	if (likely == 0 || job->algs == 0 || job->part_count > 0)
+		return;
+	job->algs = likely;
+	job->algs_fallback = algs & ~likely;
+	job->algs_guess &= ~likely;
+}
+
+void verify_expect(struct hash_job *job, const struct manifest_entry *entry, uint64_t part_size)
+{
+	job->algs = entry->algs;
+	job->algs_fallback = entry->algs_fallback;
+	job->part_count = entry->part_count;
+	job->part_size = entry->part_count > 0 ? part_size : 0;
+	job->checksum = entry->checksum;
+	job->expects_size = entry->has_size;
+	job->expected_size = entry->has_size ? entry->size : 0;
+	memcpy(job->expected, entry->digest, sizeof(job->expected));
+}
+
+static void submit_job(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
+{
+	const char *base = c->config->base;
+	struct verify_job *whole;
+	struct hash_job *job;
+	char *url = NULL;
+
+	if (base != NULL && entry_name_relative_to(base, entry->name).len == entry->name.len)
+		url = download_url(base, entry->name);
+	else if (base != NULL && strchr(base, '@') != NULL) /* the name may lack the password */
+		url = path_join(span_str(base), entry_name_relative_to(base, entry->name));
+	whole = hash_pool_job(c->hash_pool, url == NULL ? entry->name : span_str(url));
+	whole->key = key;
+	whole->algs = entry->algs | entry->algs_fallback;
+	whole->is_untagged = c->config->alg < 0 && manifest_is_untagged(entry);
+	job = &whole->hash;
+	job->source = base != NULL                   ? HASH_FETCHED
+		      : c->tree == &subtree_anywhere ? HASH_LISTED
+						     : HASH_CONFINED;
+	job->tree = c->tree;
+	job->size_max = c->config->size_max;
+	job->tls = &c->tls;
+	mem_free(url);
+	verify_expect(job, entry, c->config->part_size);
+	job->algs_guess = guess_algs(c, entry);
+	prefer_matched_algs(c, job);
+	hash_pool_submit(c->hash_pool);
+}
+
+/*
+ * Return whether a name exists only in another normalization form. If that is true only of its
+ * Windows or BagIt reading, change the name to that reading, which is stored in `other`.
+ */
+static bool find_variant(struct verifier *c, struct span *name, struct buf *other)
+{
+	struct span converted;
+
+	unicode_names_add(&c->spellings, *name);
+	if (unicode_names_has_variant(&c->spellings, *name))
+		return true;
+	if (span_find(*name, '\\') == name->len && span_find(*name, '%') == name->len)
+		return false;
+	buf_add(other, *name);
+	if (buf_error(other) < 0 || subtree_has(c->tree, other->data))
+		return false;
+	converted = entry_name_alternative(*name, other);
+	if (escapes_base(c, converted) || !unicode_names_has_variant(&c->spellings, converted))
+		return false;
+	unicode_names_add(&c->spellings, converted);
+	*name = converted;
+	return true;
+}
+
+/*
+ * Set an entry aside if its file exists only in another Unicode normalization form, and return
+ * whether it was. A later line may list that file under its exact name.
+ */
+static bool defer_entry(struct verifier *c, const struct manifest_entry *entry, uint64_t key)
+{
+	struct buf other = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span name = entry->name;
+	struct deferred_entry *copy;
+
+	if (c->config->base != NULL || c->is_literal)
+		return false;
+	if (!find_variant(c, &name, &other)) {
+		buf_release(&other);
+		return false;
+	}
+	c->deferred = mem_room(c->deferred, c->deferred_count, &c->deferred_cap, sizeof(*copy));
+	copy = &c->deferred[c->deferred_count++];
+	copy->entry = *entry;
+	copy->key = key;
+	copy->name = mem_copy(name.data, name.len);
+	copy->entry.name = span_of(copy->name, name.len);
+	buf_release(&other);
+	return true;
+}
+
+static void submit_deferred(struct verifier *c)
+{
+	for (size_t i = 0; i < c->deferred_count; i++) {
+		struct manifest_entry entry = c->deferred[i].entry;
+		char *match = unicode_names_match(&c->spellings, entry.name);
+
+		if (match != NULL)
+			entry.name = span_str(match);
+		if (c->out->error == 0)
+			submit_job(c, &entry, c->deferred[i].key);
+		mem_free(match);
+		mem_free(c->deferred[i].name);
+	}
+	c->deferred_count = 0;
+	unicode_names_release(&c->spellings);
+}
+
+/* Verify a symbolic link. Links are listed together, so waiting for the files costs little. */
+static void check_symlink(struct verifier *c, const struct manifest_entry *entry)
+{
+	struct verify_job job = { .hash.path = mem_copy(entry->name.data, entry->name.len),
+				  .hash.is_symlink = true };
+	struct subtree_symlink found;
+	const int r = subtree_read_symlink(c->tree, job.hash.path, &found);
+
+	hash_pool_drain(c->hash_pool); /* keep the verdicts in order */
+	if (r < 0) {
+		job.hash.verdict = subtree_is_missing(c->tree, r) ? HASH_MISSING : HASH_UNREADABLE;
+		(void)subtree_explain(&job.hash.err, r);
+	}
+	job.has_target = r == 0 && span_equal(span_str(found.target), entry->target);
+	check_done(c, &job);
+	mem_free(job.hash.path);
+}
+
+static void submit_entry(struct verifier *c, struct span record, struct manifest_entry *entry)
+{
+	uint64_t key;
+
+	if (is_loading(c)) {
+		c->listener->record(c->listener->context, record, entry);
+		c->tally.ignored++;
+		return;
+	}
+	if (!select_entry(c, entry->name))
+		return;
+	key = state_file_key(record);
+	if (entry->target.len > 0 && c->config->base != NULL)
+		c->tally.ignored++; /* a web server does not show links */
+	else if (entry->target.len > 0)
+		check_symlink(c, entry);
+	else if (!defer_entry(c, entry, key))
+		submit_job(c, entry, key);
+}
+
+/* Handle one record. Return false to stop reading after an output error or a refused name. */
+static bool submit_record(void *context, struct span record, uint64_t number)
+{
+	struct verifier *c = context;
+	struct manifest_entry entry;
+	const char *why = NULL;
+
+	switch (manifest_read(&c->reader, record, &c->names, &entry, &why)) {
+	case MANIFEST_NOTHING:
+		c->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
+		if (is_loading(c))
+			c->listener->record(c->listener->context, record, NULL);
+		break;
+	case MANIFEST_MALFORMED:
+		if (entry.is_unsupported && c->listener == NULL)
+			report_unsupported(c, number, entry.name, why);
+		else
+			report_malformed(c, number, why);
+		break;
+	case MANIFEST_SYMLINK:
+	case MANIFEST_ENTRY:
+		if (c->listener == NULL && manifest_is_directory_marker(&entry)) {
+			c->tally.ignored++;
+			break;
+		}
+		if (c->listener == NULL)
+			entry.name = entry_name_resolve_stdin(entry.name, c->manifest);
+		if (c->config->is_basename)
+			entry.name = entry_name_basename(entry.name);
+		else if (entry.style == MANIFEST_RELEASE)
+			entry.name = locate_in_release(c, entry.name);
+		if (c->config->is_recursive && span_equal(entry.name, SPAN_LITERAL("-")))
+			entry.name = SPAN_LITERAL("./-"); /* never wait for standard input */
+		if (!c->is_literal)
+			entry.name = entry_name_on_disk(c->tree, entry.name, c->is_bagit, &c->path);
+		else if (c->is_bagit)
+			entry.name = entry_name_decode_bagit(entry.name, &c->path);
+		if (span_equal(entry.name, SPAN_LITERAL("-")) &&
+		    standard_input_is_consumed_by(c->manifest))
+			report_malformed(c, number, "standard input is the manifest itself");
+		else if (escapes_base(c, entry.name))
+			report_malformed(c, number, "the name points outside the base directory");
+		else if (c->config->directory != NULL &&
+			 !path_aliases_require_beneath(&c->beneath, entry.name,
+						       c->config->directory))
+			c->code = EXIT_DENIED;
+		else
+			submit_entry(c, record, &entry);
+		break;
+	}
+	return c->out->error == 0 && c->code == EXIT_YES;
+}
+
+static void pause_input(void *context)
+{
+	struct verifier *c = context;
+
+	hash_pool_pause(c->hash_pool);
+}
+
+/* Read the manifest, and wait for all its results. Return 0 or a negative errno. */
+static int read_records(struct verifier *c, int fd, struct err *err)
+{
+	/* No file name may stop the jobs of an archive, for which armor is a malformed line. */
+	const struct manifest_file_handler reading = { .context = c,
+						       .record = submit_record,
+						       .pause = pause_input,
+						       .is_zero = &c->reader.is_zero,
+						       .is_found = c->root != NULL,
+						       .joins_lines = !is_loading(c),
+						       .refuses_signed = !is_loading(c) };
+	int r = manifest_file_read(fd, &reading, err);
+
+	submit_deferred(c);
+	hash_pool_drain(c->hash_pool);
+	verify_edits_decide(&c->edits, report_deferred, c);
+	return r;
+}
+
+void verify_log_no_files(const char *manifest, const char *verb)
+{
+	log_error("cannot %s %s: all listed files are missing; hint: check that the disk is "
+		  "mounted, or set the base directory with -C DIR; if the files were moved, run "
+		  "update with their new DIRECTORY; if they were deleted or encrypted, restore "
+		  "them from a backup, and keep the manifest to verify them",
+		  verb, manifest);
+}
+
+/* Suggest why the files were not found: their names may be relative to another location. */
+static void hint_at_directory(const struct verifier *c)
+{
+	char *directory = path_dir(c->manifest);
+
+	if (c->config->base != NULL || c->config->is_status)
+		;
+	else if (c->site != NULL)
+		log_error("%s: the names are URLs; hint: use --base %s/ to download the files",
+			  c->manifest, c->site);
+	else if (download_is_url(c->manifest))
+		log_error("%s: the files were not found on this host; hint: use --base %s/ to "
+			  "download them",
+			  c->manifest, directory);
+	else if (c->config->is_recursive)
+		log_error(
+			"%s: with -r, names are relative to the manifest's directory; hint: check "
+			"it separately with -C DIR, or skip it with --exclude",
+			c->manifest);
+	else if (c->config->directory == NULL && !c->reader.is_release)
+		log_error("%s: names are relative to the current directory; hint: use -C %s to "
+			  "change that, or --basename to ignore their directories",
+			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : directory);
+	mem_free(directory);
+}
+
+/*
+ * An untagged 32-digit checksum is usually MD5, but xxhsum writes XXH128 in the same form. XXH128
+ * is deliberately not tried automatically: an attacker can craft a file with any XXH128 value, and
+ * that file would then pass an MD5 line.
+ */
+static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
+{
+	if (c->tally.md5 == files && c->config->alg < 0 && c->reader.has_standard)
+		log_error("%s: checksums were assumed to be MD5; hint: if xxhsum wrote them, "
+			  "use -a xxh128",
+			  c->manifest);
+}
+
+/* If several untagged checksums were verified and all failed, the algorithm may be the cause. */
+static void hint_at_algorithm(const struct verifier *c, uint64_t files)
+{
+	if (files > 1 && c->tally.untagged == files)
+		log_error("%s: no file matches; hint: the lines do not name their algorithm, and "
+			  "it may be one that is not supported",
+			  c->manifest);
+}
+
+/* Report what a successful check of a Release file does not establish. */
+static void warn_about_release(const struct verifier *c)
+{
+	log_warning("%s: only the indexes are verified, not the packages or the by-hash copies",
+		    c->manifest);
+	if (c->tally.absent > 0 && !c->config->is_quiet && !c->config->ignores_missing)
+		log_warning("%s: entries skipped because their files do not exist: %llu (mirrors "
+			    "do not carry every listed file)",
+			    c->manifest, (unsigned long long)c->tally.absent);
+}
+
+/* Log a summary and hints if there were problems, and return the manifest's exit status. */
+static enum exit_code summarize(const struct verifier *c)
+{
+	const struct verify_tally *t = &c->tally;
+	uint64_t files = tally_file_count(t);
+	enum exit_code code = EXIT_YES;
+
+	if (t->malformed > 0 && (!c->config->is_lenient || files + t->ignored == 0))
+		code = EXIT_MALFORMED;
+	if (files + t->ignored == 0) {
+		log_error("%s: no checksum lines found", c->manifest);
+		return EXIT_MALFORMED;
+	}
+	if (c->denied > 0)
+		code = exit_worse(code, EXIT_DENIED);
+	if (t->unreadable + t->unstable > c->denied)
+		code = exit_worse(code, EXIT_IO);
+	if (t->mismatched + t->edited + t->missing > 0)
+		code = exit_worse(code, EXIT_NO);
+	if (t->unknown > 0)
+		code = exit_worse(code, EXIT_UNAVAILABLE);
+	if (code != EXIT_YES)
+		/* Print rows before the summary; errors are reported at exit. */
+		(void)out_flush(c->out);
+	if (c->has_refused && c->config->directory != NULL)
+		log_error("%s: only regular files below %s are read; hint: use -L to follow links "
+			  "that lead elsewhere",
+			  c->manifest, c->config->directory);
+	else if (c->has_refused)
+		log_error(
+			"%s: only regular files below the searched directories are read; hint: if "
+			"you trust this manifest, check it by name",
+			c->manifest);
+	if (c->config->only.count > 0 && !c->has_selected)
+		return code; /* the paths may be in another manifest */
+	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
+		hint_at_directory(c);
+	if (files == 0 && c->listener == NULL) {
+		log_error("%s: no file was verified", c->manifest);
+		return exit_worse(code, EXIT_NO);
+	}
+	if (code != EXIT_YES && !c->config->is_status)
+		tally_log(t, c->manifest, !c->config->is_quiet);
+	if (files > 0 && !c->config->is_status) {
+		hint_at_xxhsum(c, files);
+		hint_at_algorithm(c, files);
+	}
+	return code;
+}
+
+/* Return the tree in which the manifest itself is opened. */
+static const struct subtree *tree_of_manifest(const struct verifier *c)
+{
+	if (c->root != NULL && !c->config->follows_links)
+		return c->tree;
+	return c->listener != NULL ? &subtree_own : &subtree_anywhere;
+}
+
+/* Open the manifest's state, if it is of use. Return false if the manifest is corrupt. */
+static bool open_state(struct verifier *c)
+{
+	if (c->config->base != NULL || is_loading(c) || strcmp(c->manifest, "-") == 0)
+		return true;
+	return verify_edits_open(&c->edits, c->manifest, c->tree);
+}
+
+/* Open the tree of check -r again, because relative names depend on the working directory. */
+static void open_searched(struct verifier *c, const char *inner)
+{
+	subtree_release(&c->searched);
+	subtree_init(&c->searched, SUBTREE_INNER_LINKS);
+	(void)subtree_add(&c->searched, c->root, &subtree_anywhere); /* an open reports the error */
+	if (inner != NULL)
+		(void)subtree_add(&c->searched, inner, &subtree_named); /* it only saves time */
+}
+
+/* Change to the directory to which the names are relative, and read the manifest. */
+static int read_in_directory(struct verifier *c, int fd, struct err *err)
+{
+	const char *directory = c->prefix != NULL ? c->prefix : c->config->directory;
+	/* A link in a copy may lead back to the original. */
+	const bool is_confined = c->config->directory != NULL && c->tree == &subtree_anywhere &&
+				 !c->config->follows_links && !is_loading(c);
+	struct chdir_scope visit;
+	int r;
+
+	if (!chdir_enter(&visit, directory, c->root != NULL ? c->tree : &subtree_anywhere)) {
+		c->code = EXIT_NO_INPUT;
+		return 0;
+	}
+	if (c->root != NULL && directory != NULL)
+		open_searched(c, ".");
+	if (is_confined) {
+		subtree_init(&c->searched, SUBTREE_INNER_LINKS);
+		(void)subtree_add(&c->searched, ".", &subtree_anywhere); /* an open reports it */
+		c->tree = c->edits.tree = &c->searched;
+	}
+	unicode_names_init(&c->spellings, c->tree, NULL);
+	r = read_records(c, fd, err);
+	chdir_leave(&visit);
+	if (is_confined) {
+		c->tree = &subtree_anywhere;
+		subtree_release(&c->searched);
+	}
+	return r;
+}
+
+static enum exit_code check_manifest(struct verifier *c, const char *path)
+{
+	const struct subtree *source = tree_of_manifest(c);
+	struct err err;
+	int fd = manifest_file_open(source, path, buf_span(&c->key), &c->tls, &err), r;
+
+	if (fd < 0) {
+		log_error("%s: %s", path, err.text);
+		return fd == -EKEYREJECTED ? EXIT_NO : exit_from_errno(fd);
+	}
+	c->manifest = path;
+	if (!open_state(c)) {
+		verify_edits_release(&c->edits);
+		manifest_file_close(fd);
+		return EXIT_MALFORMED;
+	}
+	c->tally = (struct verify_tally){ .good = 0 };
+	mem_free(c->site);
+	c->site = NULL;
+	c->reader = verify_manifest_reader(c->config, path);
+	c->has_mac = c->has_refused = c->is_misnamed = c->has_selected = false;
+	c->denied = 0;
+	c->is_bagit = entry_name_is_bagit_manifest(path);
+	mem_free(c->prefix);
+	c->prefix = c->config->is_recursive && strchr(path, '/') != NULL ? path_dir(path) : NULL;
+	c->is_literal = is_loading(c) || c->edits.has_state;
+	r = read_in_directory(c, fd, &err);
+	verify_edits_release(&c->edits);
+	if (!c->config->is_status && c->has_mac && c->config->hmac == NULL)
+		mac_log_unchecked(path);
+	if (!c->config->is_status && c->reader.is_release)
+		warn_about_release(c);
+	manifest_file_close(fd);
+	if (r < 0) {
+		log_error("%s: %s", path, err.text);
+		return exit_from_errno(r);
+	}
+	return c->code == EXIT_YES ? summarize(c) : c->code;
+}
+
+static enum exit_code check_operand(struct verifier *c, const char *path)
+{
+	struct progress *progress = hash_pool_progress(c->hash_pool);
+	const struct subtree *source = tree_of_manifest(c);
+	const char *option = c->config->base != NULL                ? "--base"
+			     : c->config->only.count > 0            ? "--only"
+			     : c->config->reading == HASH_FROM_DISK ? "--from-disk"
+								    : NULL;
+
+	/* With a key, never accept a set: an attacker could substitute one for the manifest. */
+	if (c->key.size > 0 || set_kind_of(source, path) == SET_NONE)
+		return check_manifest(c, path);
+	if (option != NULL) {
+		log_error("cannot check %s: %s requires a manifest, not a recovery set", path,
+			  option);
+		return EXIT_USAGE;
+	}
+	if (c->check_set != NULL)
+		return c->check_set(c->config, path, c->tree, progress, c->out);
+	log_error("cannot use %s: it is a recovery set, not a manifest", path);
+	return EXIT_USAGE;
+}
+
+/* Check a manifest or set that was found below `root`, and may name only the files there. */
+static enum exit_code check_found(struct verifier *c, const char *path, const char *root)
+{
+	const struct subtree *usual = c->tree;
+	enum exit_code code;
+
+	c->root = root;
+	open_searched(c, NULL);
+	c->tree = &c->searched;
+	code = check_operand(c, path);
+	c->tree = usual;
+	c->root = NULL;
+	subtree_release(&c->searched);
+	return code;
+}
+
+static enum exit_code check_operands(const struct verify_config *cc, struct opt_operands operands,
+				     struct out *out, const struct verify_listener *listener,
+				     verify_set_fn *check_set)
+{
+	struct verifier c = { .config = cc,
+			      .listener = listener,
+			      .check_set = check_set,
+			      .tree = cc->tree != NULL ? cc->tree : &subtree_anywhere,
+			      .out = out,
+			      .only.paths = &cc->only,
+			      .names = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .path = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .shown = BUF_INIT(LIMIT_RECORD_BYTES),
+			      .key = BUF_INIT(LIMIT_KEY_FILE_BYTES) };
+	/* The total comes from the listed names, wherever they lead. */
+	const bool is_confined = listener != NULL || cc->is_recursive;
+	const struct verify_sizes sizes = { .config = cc, .manifests = operands };
+	struct hash_pool_config hash_pool = {
+		.jobs = cc->jobs,
+		.job_size = sizeof(struct verify_job),
+		.done = check_done,
+		.out = out,
+		.context = &c,
+		.progress = (enum progress_mode)cc->progress,
+		.reading = (enum hash_cache_mode)cc->reading,
+		.count = is_confined ? NULL : verify_count_bytes,
+		.count_context = &sizes,
+	};
+	enum exit_code code = mac_read_key(cc->hmac, &c.key);
+
+	if (code == EXIT_YES)
+		code = download_setup(&c.tls, cc->tls, cc->base);
+	for (size_t i = 0; i < operands.count && code == EXIT_YES; i++)
+		code = download_setup(&c.tls, cc->tls, operands.items[i]);
+	if (code != EXIT_YES) {
+		download_tls_release(&c.tls);
+		buf_release(&c.key);
+		return code;
+	}
+
+	c.hash_pool = hash_pool_open(&hash_pool);
+	if (operands.count == 0)
+		code = check_manifest(&c, "-");
+	for (size_t i = 0; i < operands.count && out->error == 0 && c.code == EXIT_YES; i++)
+		code = exit_worse(code, cc->roots != NULL && cc->roots[i] != NULL
+						? check_found(&c, operands.items[i], cc->roots[i])
+						: check_operand(&c, operands.items[i]));
+	hash_pool_close(c.hash_pool);
+	(void)out_flush(out); /* print rows before the message; errors are reported at exit */
+	if (listener == NULL && code != EXIT_USAGE && c.code == EXIT_YES &&
+	    !entry_name_check_selection(&c.only, "check"))
+		code = exit_worse(code, EXIT_NO_INPUT);
+	download_tls_release(&c.tls);
+	buf_release(&c.names);
+	buf_release(&c.path);
+	mem_free(c.site);
+	mem_free(c.prefix);
+	mem_free(c.deferred);
+	buf_release(&c.shown);
+	buf_release(&c.key);
+	return code;
+}
+
+enum exit_code verify_all(const struct verify_config *config, struct opt_operands operands,
+			  struct out *out, verify_set_fn *check_set)
+{
+	return check_operands(config, operands, out, NULL, check_set);
+}
+
+enum exit_code verify_with_listener(const struct verify_config *config,
+				    struct opt_operands manifests, struct out *out,
+				    const struct verify_listener *listener)
+{
+	return check_operands(config, manifests, out, listener, NULL);
+}

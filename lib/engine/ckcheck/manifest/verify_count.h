@@ -1,0 +1,25 @@
+/*
+ * Adds up the sizes of the files that manifests list, for the progress meter. It follows every name
+ * and link, so it must not be given a manifest that a search has found.
+ */
+#ifndef ENGINE_CKCHECK_MANIFEST_VERIFY_COUNT_H
+#define ENGINE_CKCHECK_MANIFEST_VERIFY_COUNT_H
+
+#include "cli/opt.h"
+#include "cli/progress.h"
+#include "codec/manifest/manifest.h"
+#include "engine/ckcheck/manifest/verify.h"
+
+struct verify_sizes {
+	const struct verify_config *config;
+	struct opt_operands manifests;
+};
+
+/* Return the total in bytes, or 0 if it is unknown, as for downloads or a piped manifest. */
+progress_count verify_count_bytes; /* its context is a struct verify_sizes */
+
+/* Return a line parser that is configured from the options and the manifest's file name. */
+struct manifest_reader verify_manifest_reader(const struct verify_config *config,
+					      const char *manifest);
+
+#endif

@@ -1,0 +1,428 @@
+/*
+ * Every slice is first checked at its original position, in parallel, which is usually enough. The
+ * slower search looks only for the slices that failed, and only in regions that no slice accounts
+ * for.
+ */
+#include "engine/ckcheck/par2/blocks.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "engine/ckcheck/par2/block_scan.h"
+#include "os/directory.h"
+#include "os/log.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 64,
+	LINE_BYTES = 64
+};
+
+/* State for checking the slices at their original positions. */
+struct read_context {
+	struct blocks *blocks;
+	char *buffers[LIMIT_JOBS]; /* one per thread */
+};
+
+struct run_job {
+	struct slice_run run;
+	struct par2_slice results[SLICES_BATCH];
+	int errors[SLICES_BATCH];
+	size_t file;
+};
+
+/* Retry the slices one at a time, so that a bad sector costs one slice and not the whole run. */
+static void hash_alone(struct run_job *job, char *buffer)
+{
+	for (size_t i = 0; i < job->run.count; i++) {
+		struct slice_run one = job->run;
+
+		one.first += i;
+		one.count = 1;
+		one.results += i;
+		one.error = 0;
+		slice_run_hash(&one, buffer);
+		job->errors[i] = one.error;
+	}
+}
+
+static void hash_run(void *context, void *arg, unsigned thread)
+{
+	struct read_context *r = context;
+	struct run_job *job = arg;
+
+	if (r->buffers[thread] == NULL)
+		r->buffers[thread] = mem_alloc_aligned(LINE_BYTES, SLICES_BUFFER_BYTES);
+	job->run.results = job->results;
+	memset(job->errors, 0, sizeof(job->errors));
+	slice_run_hash(&job->run, r->buffers[thread]);
+	if (job->run.error < 0)
+		hash_alone(job, r->buffers[thread]);
+}
+
+static void note_error(struct blocks *b, size_t file, int error)
+{
+	enum file_state state = error == -EIO ? FILE_READ_ERROR : FILE_UNREADABLE;
+
+	if (b->states[file] == state)
+		return;
+	b->states[file] = state;
+	subtree_log_error(b->sources[file], error);
+}
+
+static void compare_run(void *context, void *arg)
+{
+	struct blocks *b = ((struct read_context *)context)->blocks;
+	const struct run_job *job = arg;
+	const struct par2_file *file = &b->volumes->set->files[job->file];
+
+	for (size_t i = 0; i < job->run.count; i++) {
+		size_t number = job->run.first + i;
+
+		if (job->errors[i] < 0) {
+			note_error(b, job->file, job->errors[i]);
+			continue;
+		}
+		if (memcmp(&job->results[i].md5, &file->slices[number].md5, sizeof(struct md5)) !=
+		    0) {
+			if (b->states[job->file] == FILE_INTACT)
+				b->states[job->file] = FILE_DAMAGED;
+			continue;
+		}
+		b->locations[file->slice_first + number] =
+			(struct block_location){ .is_known = true,
+						 .source = (uint32_t)job->file,
+						 .offset = number * b->volumes->set->slice_size };
+	}
+}
+
+/* Set a file's initial state from stat(2), and log why if it cannot be read. */
+static void inspect_file(struct blocks *b, size_t file)
+{
+	struct stat st = { .st_nlink = 0 };
+	int r = subtree_stat_regular(b->volumes->tree, b->sources[file], &st);
+
+	b->states[file] = FILE_UNREADABLE;
+	if (subtree_is_missing(b->volumes->tree, r)) {
+		b->states[file] = FILE_MISSING;
+	} else if (r < 0) {
+		subtree_log_error(b->sources[file], r);
+	} else {
+		b->states[file] = (uint64_t)st.st_size == b->volumes->set->files[file].size
+					  ? FILE_INTACT
+					  : FILE_DAMAGED;
+	}
+	memcpy(&b->stats[file], &st, sizeof(st));
+}
+
+static void read_files(struct blocks *b, uint64_t jobs)
+{
+	struct read_context reading = { .blocks = b };
+	const struct par2_set *set = b->volumes->set;
+	struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
+					     .window = WINDOW,
+					     .job_size = sizeof(struct run_job),
+					     .work = hash_run,
+					     .done = compare_run,
+					     .context = &reading };
+	struct thread_pool *pool = thread_pool_open(&config);
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct par2_file *file = &set->files[f];
+
+		inspect_file(b, f);
+		if (b->states[f] != FILE_INTACT && b->states[f] != FILE_DAMAGED)
+			continue;
+		progress_expect(b->volumes->progress, file->size);
+		for (size_t i = 0; i < file->slice_count; i += SLICES_BATCH) {
+			size_t left = file->slice_count - i;
+			struct run_job *job = thread_pool_job(pool);
+
+			job->file = f;
+			job->run = (struct slice_run){
+				.path = b->sources[f],
+				.tree = b->volumes->tree,
+				.file_size = file->size,
+				.slice_size = set->slice_size,
+				.first = i,
+				.count = left < SLICES_BATCH ? left : SLICES_BATCH,
+				.progress = b->volumes->progress,
+			};
+			thread_pool_submit(pool);
+		}
+	}
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
+	for (size_t i = 0; i < LIMIT_JOBS; i++)
+		mem_free(reading.buffers[i]);
+}
+
+/* The context of record_location: the source being searched. */
+struct scan_context {
+	struct blocks *blocks;
+	uint32_t source;
+};
+
+static void record_location(void *context, size_t number, uint64_t offset)
+{
+	struct scan_context *f = context;
+
+	f->blocks->locations[number] =
+		(struct block_location){ .is_known = true, .source = f->source, .offset = offset };
+	f->blocks->lost--;
+}
+
+/* Search a source. In a file of the set, skip the regions whose slices are intact. */
+static int search_source(struct blocks *b, struct block_scan *search, size_t source)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct scan_context finding = { .blocks = b, .source = (uint32_t)source };
+	const char *path = b->sources[source];
+	uint64_t from = 0, size;
+	struct stat st;
+	int r = 0;
+
+	if (subtree_stat_regular(b->volumes->tree, path, &st) < 0)
+		return 0;
+	size = (uint64_t)st.st_size;
+	if (source < set->file_count) {
+		const struct par2_file *file = &set->files[source];
+
+		for (size_t i = 0; i < file->slice_count && r == 0; i++) {
+			const struct block_location *p = &b->locations[file->slice_first + i];
+			uint64_t start = i * set->slice_size;
+
+			if (!p->is_known || p->source != source || p->offset != start)
+				continue;
+			if (from < start)
+				r = block_scan_file(search, path, from, start < size ? start : size,
+						    record_location, &finding);
+			from = start + set->slice_size;
+		}
+	}
+	return r < 0 ? r : block_scan_file(search, path, from, size, record_location, &finding);
+}
+
+static void add_source(struct blocks *b, const char *path)
+{
+	b->sources = mem_resize(b->sources, b->source_count + 1, sizeof(*b->sources));
+	b->sources[b->source_count++] = mem_copy(path, strlen(path));
+}
+
+/* Add the files with a missing file's size and directory as sources, in case it was renamed. */
+static void add_siblings(struct blocks *b, const struct map *known, size_t file)
+{
+	char *directory = path_dir(b->sources[file]);
+	struct directory dir = subtree_list(b->volumes->tree, directory);
+	struct stat st;
+
+	while (directory_next(&dir)) {
+		char *path = path_join(span_str(directory), span_str(dir.name));
+
+		if (map_find(known, span_str(path)) == NULL &&
+		    subtree_lstat(b->volumes->tree, path, &st) == 0 && S_ISREG(st.st_mode) &&
+		    (uint64_t)st.st_size == b->volumes->set->files[file].size)
+			add_source(b, path);
+		mem_free(path);
+	}
+	(void)directory_close(&dir); /* unlisted files are not searched */
+	mem_free(directory);
+}
+
+static void add_others(struct blocks *b, struct opt_operands others)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct map known;
+
+	map_init(&known, 0);
+	for (size_t f = 0; f < set->file_count; f++) {
+		char *directory = path_dir(b->sources[f]);
+		char *path = path_join(span_str(directory), span_str(path_name(b->sources[f])));
+
+		(void)map_add(&known, span_str(path), f); /* spelled as add_siblings spells it */
+		mem_free(path);
+		mem_free(directory);
+	}
+	for (size_t i = 0; i < others.count; i++)
+		add_source(b, others.items[i]);
+	for (size_t f = 0; f < set->file_count; f++)
+		if (b->states[f] == FILE_MISSING)
+			add_siblings(b, &known, f);
+	map_release(&known);
+}
+
+static int search_sources(struct blocks *b, struct opt_operands others)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct block_scan *search =
+		block_scan_new(set->slice_size, b->volumes->tree, b->volumes->progress);
+	int r = 0;
+
+	add_others(b, others);
+	for (size_t f = 0; f < set->file_count; f++)
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (!b->locations[set->files[f].slice_first + i].is_known)
+				block_scan_add(search, &set->files[f].slices[i],
+					       set->files[f].slice_first + i);
+	for (size_t s = 0; s < b->source_count && b->lost > 0 && r == 0; s++) {
+		bool is_intact = s < set->file_count && b->states[s] != FILE_DAMAGED;
+
+		r = is_intact ? 0 : search_source(b, search, s);
+		if (r < 0 && r != -ELIBACC) {
+			log_warning("%s: the search for blocks stopped at a read error",
+				    b->sources[s]);
+			r = 0;
+		}
+	}
+	block_scan_free(search);
+	return r;
+}
+
+/* Return the number of bytes of a file's slice, without the padding. */
+static uint64_t slice_length(const struct par2_set *set, const struct par2_file *file,
+			     size_t number)
+{
+	uint64_t left = file->size - number * set->slice_size;
+
+	return left < set->slice_size ? left : set->slice_size;
+}
+
+/* Locate the lost slices of a file that are at their original positions with one wrong byte. */
+static void correct_file(struct blocks *b, size_t f)
+{
+	const struct par2_set *set = b->volumes->set;
+	const struct par2_file *file = &set->files[f];
+
+	for (size_t i = 0; i < file->slice_count; i++) {
+		struct block_location *p = &b->locations[file->slice_first + i];
+		const struct damaged_slice slice = { .path = b->sources[f],
+						     .tree = b->volumes->tree,
+						     .offset = i * set->slice_size,
+						     .length = slice_length(set, file, i),
+						     .slice_size = set->slice_size,
+						     .expected = &file->slices[i] };
+
+		if (p->is_known || slice.offset >= (uint64_t)b->stats[f].st_size ||
+		    !byte_correct_find(&slice, &p->correction))
+			continue;
+		p->is_known = p->is_corrected = true;
+		p->source = (uint32_t)f;
+		p->offset = slice.offset;
+		b->lost--;
+	}
+}
+
+int blocks_find(struct blocks *b, const struct volumes *volumes, char *const *paths,
+		struct opt_operands others, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = volumes->set;
+	int r = 0;
+
+	*b = (struct blocks){ .volumes = volumes };
+	b->states = mem_zalloc(set->file_count, sizeof(*b->states));
+	b->stats = mem_zalloc(set->file_count, sizeof(*b->stats));
+	b->locations = mem_zalloc(set->slice_count, sizeof(*b->locations));
+	for (size_t f = 0; f < set->file_count; f++) {
+		char *path = volumes_path(volumes, set->files[f].name);
+
+		add_source(b, paths == NULL ? path : paths[f]);
+		mem_free(path);
+	}
+	read_files(b, jobs);
+	for (size_t i = 0; i < set->slice_count; i++)
+		b->lost += !b->locations[i].is_known;
+	if (b->lost > 0)
+		r = search_sources(b, others);
+	for (size_t f = 0; f < set->file_count && b->lost > 0; f++)
+		if (b->states[f] == FILE_DAMAGED || b->states[f] == FILE_READ_ERROR)
+			correct_file(b, f);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+void blocks_release(struct blocks *b)
+{
+	for (size_t i = 0; i < b->source_count; i++)
+		mem_free(b->sources[i]);
+	mem_free(b->sources);
+	mem_free(b->states);
+	mem_free(b->stats);
+	mem_free(b->locations);
+	*b = (struct blocks){ .volumes = NULL };
+}
+
+const struct par2_file *blocks_file_of(const struct par2_set *set, size_t slice)
+{
+	size_t low = 0, high = set->file_count;
+
+	while (high - low > 1) {
+		size_t middle = low + (high - low) / 2;
+
+		if (set->files[middle].slice_first <= slice)
+			low = middle;
+		else
+			high = middle;
+	}
+	return &set->files[low];
+}
+
+int blocks_read(const struct blocks *b, struct slice_reader *reader, size_t slice, uint64_t at,
+		char *to, size_t size)
+{
+	const struct par2_set *set = b->volumes->set;
+	const struct par2_file *file = blocks_file_of(set, slice);
+	uint64_t length = slice_length(set, file, slice - file->slice_first);
+	const struct block_location *p = &b->locations[slice];
+	int r;
+
+	r = slice_read(reader, b->sources[p->source], p->offset + at, p->offset + length, to, size);
+	if (r == 0 && p->is_corrected)
+		byte_correct_apply(&p->correction, at, to, size);
+	return r;
+}
+
+bool blocks_are_in_place(const struct blocks *b)
+{
+	const struct par2_set *set = b->volumes->set;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct block_location *locations = b->locations + set->files[f].slice_first;
+
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (locations[i].is_known && (locations[i].source != f ||
+						      locations[i].offset != i * set->slice_size))
+				return false;
+	}
+	return true;
+}
+
+bool blocks_file_has_own(const struct blocks *b, size_t file)
+{
+	const struct par2_file *f = &b->volumes->set->files[file];
+
+	for (size_t i = 0; i < f->slice_count; i++)
+		if (b->locations[f->slice_first + i].is_known &&
+		    !b->locations[f->slice_first + i].is_corrected &&
+		    b->locations[f->slice_first + i].source == file)
+			return true;
+	return false;
+}
+
+size_t blocks_count_lost(const struct blocks *b, const struct par2_file *file)
+{
+	size_t lost = 0;
+
+	for (size_t i = 0; i < file->slice_count; i++)
+		lost += !b->locations[file->slice_first + i].is_known;
+	return lost;
+}
+
+bool blocks_file_is_newer(const struct blocks *b, size_t file)
+{
+	return (b->states[file] == FILE_DAMAGED || b->states[file] == FILE_READ_ERROR) &&
+	       repair_is_newer(&b->stats[file], b->volumes->oldest.st_mtim);
+}

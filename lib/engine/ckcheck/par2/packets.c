@@ -1,0 +1,176 @@
+/*
+ * Packets are normally contiguous, so the reader follows a chain of headers and then hashes those
+ * packets together with multi-buffer MD5. A packet that is found inside a corrupt packet of the
+ * chain is hashed separately.
+ */
+#include "engine/ckcheck/par2/packets.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/digest/digest_many.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	MAGIC_BYTES = 8,
+	SECTOR_BYTES = 4096,
+	CHAIN_MAX = 128,
+	AT_ONCE = DIGEST_MANY_BATCH,
+	PIECE_BYTES = 16 << 10,
+	ROW_BYTES = PIECE_BYTES + 64, /* padded so that rows map to different cache sets */
+	ROOM_BYTES = AT_ONCE * ROW_BYTES
+};
+
+struct packet {
+	uint64_t offset;
+	struct par2_header header;
+	struct digest_stream stream;
+	struct md5 hash;
+	bool is_ended, is_unreadable;
+};
+
+struct scan {
+	struct packet_reader *packets;
+	struct packet chain[CHAIN_MAX];
+	size_t count, next; /* length of chain, and the next index to examine */
+	uint64_t chain_end;
+	char buffer[ROOM_BYTES];
+};
+
+static int64_t read_at(struct packet_reader *p, char *to, size_t size, uint64_t offset)
+{
+	int64_t n = fd_read_at(p->fd, to, size, offset);
+
+	if (n < 0)
+		p->error = (int)n;
+	return n;
+}
+
+/*
+ * Read the header at `offset`. Return false unless it is valid and the packet fits in the volume.
+ */
+static bool begin_packet(struct packet_reader *p, uint64_t offset, struct packet *packet)
+{
+	char bytes[PAR2_HEADER_BYTES];
+
+	*packet = (struct packet){ .offset = offset };
+	return p->size - offset >= sizeof(bytes) &&
+	       read_at(p, bytes, sizeof(bytes), offset) == sizeof(bytes) &&
+	       par2_header_read(bytes, &packet->header) && packet->header.size <= p->size - offset;
+}
+
+static bool read_piece(struct packet_reader *p, struct packet *packet, char *to,
+		       struct digest_piece *out)
+{
+	uint64_t at = PAR2_HASHED_FROM + packet->stream.size, left = packet->header.size - at;
+	size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
+
+	packet->is_unreadable = read_at(p, to, size, packet->offset + at) != (int64_t)size;
+	packet->is_ended = size == left || packet->is_unreadable;
+	*out = (struct digest_piece){ .bytes = span_of(to, size),
+				      .stream = &packet->stream,
+				      .result = size == left ? (uint8_t *)&packet->hash : NULL };
+	progress_add(p->progress, p->path, size);
+	return !packet->is_unreadable;
+}
+
+static void hash_packets(struct scan *s, struct packet *packets, size_t count)
+{
+	struct digest_piece pieces[AT_ONCE] = { 0 };
+	size_t n;
+
+	do {
+		n = 0;
+		for (size_t i = 0; i < count && n < AT_ONCE; i++)
+			if (!packets[i].is_ended)
+				n += read_piece(s->packets, &packets[i], s->buffer + n * ROW_BYTES,
+						&pieces[n]);
+		digest_many(DIGEST_MD5, pieces, n);
+	} while (n > 0);
+}
+
+static void make_chain(struct scan *s, uint64_t offset)
+{
+	s->next = s->count = 0;
+	s->chain_end = offset;
+	while (s->count < CHAIN_MAX && begin_packet(s->packets, s->chain_end, &s->chain[s->count]))
+		s->chain_end += s->chain[s->count++].header.size;
+	hash_packets(s, s->chain, s->count);
+}
+
+/*
+ * Get the packet at `offset` with its computed hash, or return false if there is none. Offsets must
+ * increase from call to call.
+ */
+static bool get_packet(struct scan *s, uint64_t offset, struct packet *packet)
+{
+	if (offset >= s->chain_end)
+		make_chain(s, offset);
+	while (s->next < s->count && s->chain[s->next].offset < offset)
+		s->next++;
+	if (s->next < s->count && s->chain[s->next].offset == offset) {
+		*packet = s->chain[s->next];
+		return true;
+	}
+	if (!begin_packet(s->packets, offset, packet))
+		return false;
+	hash_packets(s, packet, 1);
+	return true;
+}
+
+/*
+ * Return the first offset at or after `offset` where a packet may start, or the volume's size. Skip
+ * unreadable regions in exponentially growing steps.
+ */
+static uint64_t find_packet(struct scan *s, uint64_t offset)
+{
+	struct packet_reader *p = s->packets;
+	uint64_t gap = SECTOR_BYTES;
+	size_t size = MAGIC_BYTES;
+
+	while (offset + MAGIC_BYTES <= p->size) {
+		int64_t n = read_at(p, s->buffer, size, offset);
+		size_t found;
+
+		if (n < 0) {
+			offset = offset / SECTOR_BYTES * SECTOR_BYTES + gap;
+			gap *= 2;
+			continue;
+		}
+		if (n < MAGIC_BYTES)
+			break;
+		found = par2_find(span_of(s->buffer, (size_t)n));
+		if (found < (size_t)n)
+			return offset + found;
+		offset += (uint64_t)n - MAGIC_BYTES + 1;
+		gap = size = SECTOR_BYTES;
+	}
+	return p->size;
+}
+
+int packets_read(struct packet_reader *p)
+{
+	struct scan *s = mem_zalloc(1, sizeof(*s));
+	uint64_t offset = 0, vain = 0; /* vain: bytes hashed for packets that were corrupt */
+	struct packet packet;
+	int r = 0;
+
+	s->packets = p;
+	while (r == 0 && vain <= 2 * p->size && (offset = find_packet(s, offset)) < p->size) {
+		if (!get_packet(s, offset, &packet)) {
+			offset++;
+		} else if (packet.is_unreadable ||
+			   memcmp(&packet.hash, &packet.header.hash, sizeof(packet.hash)) != 0) {
+			vain += packet.header.size;
+			offset++;
+		} else {
+			r = p->fn(p->context, offset, &packet.header);
+			p->intact_bytes += packet.header.size;
+			offset += packet.header.size;
+		}
+	}
+	mem_free(s);
+	return r;
+}

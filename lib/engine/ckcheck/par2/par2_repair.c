@@ -1,0 +1,406 @@
+/*
+ * The lost blocks are first reconstructed into an unnamed temporary file. Each damaged file is then
+ * rebuilt next to the original, and replaces it. The original is kept under another name, so that
+ * its intact blocks remain available for rebuilding other files.
+ *
+ * With --purge, if all surviving blocks are at their original positions, only the lost blocks are
+ * written, directly into the damaged file. This needs no space for a second copy. An interruption
+ * cannot damage any other block, so a later repair can finish the job. The file then has a new
+ * mtime, so that repair needs --overwrite-newer.
+ */
+#include "engine/ckcheck/par2/par2_repair.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/par2/blocks.h"
+#include "engine/ckcheck/par2/rebuild.h"
+#include "engine/ckcheck/repair/restore.h"
+#include "engine/ckcheck/repair/writers.h"
+#include "engine/ckcheck/scan/file_access.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct repair {
+	const struct repair_config *config;
+	const struct volumes *volumes;
+	struct blocks blocks;
+	enum repair_plan *plans; /* for each file */
+	struct rebuild rebuild;
+	int reconstruct_error; /* 0, -ENODATA if too many blocks are lost, or another error */
+	bool is_in_place; /* all located slices are at their original positions */
+	char **copies; /* paths of the damaged originals */
+	size_t copy_count;
+};
+
+/* --- Rebuilding a file. */
+
+/* Return whether an identical file was found outside the set, and store its status. */
+static bool find_renamed(const struct repair *r, size_t f, struct stat *st)
+{
+	const struct par2_file *file = &r->volumes->set->files[f];
+	const struct block_location *first;
+
+	if (file->slice_count == 0)
+		return false;
+	first = &r->blocks.locations[file->slice_first];
+	if (!first->is_known || first->source < r->volumes->set->file_count ||
+	    subtree_stat(r->volumes->tree, r->blocks.sources[first->source], st) < 0 ||
+	    (uint64_t)st->st_size != file->size)
+		return false;
+	for (size_t i = 0; i < file->slice_count; i++)
+		if (!first[i].is_known || first[i].source != first->source ||
+		    first[i].offset != i * r->volumes->set->slice_size)
+			return false;
+	file_access_make_plain(r->volumes->tree, r->blocks.sources[first->source], st);
+	return true;
+}
+
+static int replace_file(struct repair *r, size_t f, struct err *err)
+{
+	struct stat renamed;
+	const struct restore_target place = {
+		.tree = r->volumes->tree,
+		.path = r->blocks.sources[f],
+		.seen = &r->blocks.stats[f],
+		.set_time = r->volumes->oldest.st_mtim,
+		.evidence = { .renamed = find_renamed(r, f, &renamed) ? &renamed : NULL,
+			      .set = &r->volumes->oldest }
+	};
+	struct restore file;
+	int error = restore_open(&file, &place, err);
+
+	if (error == 0)
+		error = rebuild_write(&r->rebuild, f, file.file.fd, err);
+	if (error == 0)
+		error = restore_commit(&file, err);
+	if (file.copy != NULL) {
+		mem_free(r->blocks.sources[f]);
+		r->blocks.sources[f] = mem_copy(file.copy, strlen(file.copy));
+		r->copies[r->copy_count] = restore_detach_copy(&file, r->config);
+		r->copy_count += r->copies[r->copy_count] != NULL;
+	}
+	restore_release(&file);
+	return error;
+}
+
+/* --- Hard links. */
+
+static bool is_same_file(const struct stat *a, const struct stat *b)
+{
+	return a->st_nlink > 0 && a->st_dev == b->st_dev && a->st_ino == b->st_ino;
+}
+
+/* Return whether another file of the set has the same inode but should differ. */
+static bool has_conflicting_link(const struct repair *r, size_t f)
+{
+	const struct par2_file *files = r->volumes->set->files;
+
+	for (size_t g = 0; g < r->volumes->set->file_count; g++)
+		if (is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]) &&
+		    memcmp(&files[f].md5, &files[g].md5, sizeof(struct md5)) != 0)
+			return true;
+	return false;
+}
+
+/* After repairing file f in place, mark its other names in the set as intact. */
+static void mark_links_repaired(struct repair *r, size_t f)
+{
+	for (size_t g = 0; g < r->volumes->set->file_count; g++)
+		if (g != f && is_same_file(&r->blocks.stats[f], &r->blocks.stats[g]))
+			r->blocks.states[g] = FILE_INTACT;
+}
+
+/* --- Repairing a file in place. */
+
+/* Write the lost blocks. Set the size first, so that a concurrent append is not truncated later. */
+static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const struct par2_file *file = &r->volumes->set->files[f];
+	struct stat old;
+	int error = fd_stat(fd, &old);
+
+	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
+	if (error == 0 && (uint64_t)old.st_size != file->size &&
+	    ftruncate(fd, (off_t)file->size) < 0)
+		error = -errno;
+	if (error == 0)
+		error = rebuild_patch(&r->rebuild, f, fd);
+	if (error == 0)
+		error = fd_sync(fd);
+	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+/*
+ * Repair file f through fd, and close fd. Other writers can be detected only after that close. The
+ * mtime cannot reveal them, because a file server may update it at any time.
+ */
+static int repair_in_place(struct repair *r, size_t f, int fd, struct err *err)
+{
+	const char *path = r->blocks.sources[f];
+	int watch = writers_watch(fd), error;
+	const int dir_fd = subtree_open_parent(r->volumes->tree, path);
+	const struct stat *old = &r->blocks.stats[f];
+	const struct timespec times[2] = { old->st_atim,
+					   restore_mtime(old, r->volumes->oldest.st_mtim) };
+	struct stat now;
+	bool is_shared;
+
+	error = write_lost(r, f, fd, err);
+	is_shared = writers_have_closed(watch);
+	if (fd_close(fd) < 0 && error == 0)
+		error = err_set_errno(err, -EIO);
+	(void)writers_have_closed(watch); /* discard the event from our own close */
+	is_shared = is_shared || writers_check_none(r->volumes->tree, path, NULL) < 0 ||
+		    writers_have_closed(watch) || subtree_stat(r->volumes->tree, path, &now) < 0 ||
+		    !is_same_file(old, &now) ||
+		    (uint64_t)now.st_size != r->volumes->set->files[f].size;
+	(void)fd_close(watch); /* inotify descriptor */
+	if (error == 0 && is_shared)
+		error = err_set(err, -EBUSY,
+				"another process opened it for writing during the repair, so it "
+				"may contain data from both");
+	if (error == 0 && utimensat(dir_fd, path_name(path), times, AT_SYMLINK_NOFOLLOW) < 0)
+		log_warning("cannot restore the modification time of %s", path);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (error == 0)
+		mark_links_repaired(r, f);
+	return error;
+}
+
+/*
+ * Return whether file f may be repaired in place. That is ruled out for:
+ *
+ * - a file with read errors, because a failing disk may not store data in the same sectors;
+ * - a file without any of its own blocks, which may be an unrelated file that was linked here;
+ * - a set with unrecoverable blocks, because its damaged originals are kept.
+ */
+static bool can_repair_in_place(const struct repair *r, size_t f)
+{
+	/* A file that has grown or been written may have been edited, so its contents are kept. */
+	if (!r->config->overwrites_newer &&
+	    ((uint64_t)r->blocks.stats[f].st_size > r->volumes->set->files[f].size ||
+	     repair_may_be_edited(&r->blocks.stats[f], r->volumes->oldest.st_mtim)))
+		return false;
+	return r->config->is_purging && r->is_in_place && r->reconstruct_error == 0 &&
+	       r->blocks.states[f] == FILE_DAMAGED && blocks_file_has_own(&r->blocks, f) &&
+	       !has_conflicting_link(r, f);
+}
+
+static int repair_file(struct repair *r, size_t f, struct err *err)
+{
+	int fd = -1, error = restore_check(r->volumes->tree, r->blocks.sources[f], err);
+	if (error < 0 || r->config->is_dry_run)
+		return error;
+	if (can_repair_in_place(r, f))
+		fd = subtree_open(r->volumes->tree, r->blocks.sources[f],
+				  O_WRONLY | O_NOCTTY | O_NONBLOCK);
+	return fd < 0 ? replace_file(r, f, err) : repair_in_place(r, f, fd, err);
+}
+
+/* --- Choosing the files. */
+
+static bool needs_repair(const struct repair *r, size_t f)
+{
+	return r->plans[f] == REPAIR_RESTORE && r->blocks.states[f] != FILE_INTACT &&
+	       r->blocks.states[f] != FILE_UNREADABLE;
+}
+
+/* Return whether a searched file holds blocks of this file, and mark each one that does. */
+static bool uses_searched(const struct repair *r, const struct par2_repair_request *request,
+			  size_t f)
+{
+	const struct par2_set *set = r->volumes->set;
+	const struct block_location *locations = r->blocks.locations + set->files[f].slice_first;
+	bool is_found = false;
+
+	for (size_t i = 0; i < set->files[f].slice_count; i++) {
+		if (!locations[i].is_known || locations[i].source < set->file_count ||
+		    locations[i].source - set->file_count >= request->searched.count)
+			continue;
+		request->is_used[locations[i].source - set->file_count] = true;
+		is_found = true;
+	}
+	return is_found;
+}
+
+/* Fill r->plans. Return the number of files that are kept because they are newer than the set. */
+static size_t make_plans(struct repair *r, const struct par2_repair_request *request)
+{
+	size_t count = r->volumes->set->file_count, newer = 0;
+	bool has_source = request->searched.count == 0;
+
+	r->plans = mem_zalloc(count, sizeof(*r->plans));
+	for (size_t f = 0; f < count; f++) {
+		r->plans[f] = uses_searched(r, request, f) ? REPAIR_RESTORE : REPAIR_IGNORE;
+		has_source |= r->plans[f] == REPAIR_RESTORE;
+	}
+	for (size_t f = 0; f < count; f++) {
+		if (request->is_named == NULL ? has_source : request->is_named[f])
+			r->plans[f] = REPAIR_RESTORE;
+		if (needs_repair(r, f) && !r->config->overwrites_newer &&
+		    blocks_file_is_newer(&r->blocks, f)) {
+			r->plans[f] = REPAIR_KEEP_NEWER;
+			newer++;
+		}
+	}
+	return newer;
+}
+
+/* Return whether a file that is not repaired now has blocks in one that is. */
+static bool are_copies_needed(const struct repair *r)
+{
+	const struct par2_set *set = r->volumes->set;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct block_location *locations =
+			r->blocks.locations + set->files[f].slice_first;
+
+		for (size_t i = 0; i < set->files[f].slice_count; i++)
+			if (r->plans[f] != REPAIR_RESTORE && locations[i].is_known &&
+			    locations[i].source < set->file_count &&
+			    needs_repair(r, locations[i].source))
+				return true;
+	}
+	return false;
+}
+
+/* --- Repairing the set. */
+
+/* Compute the lost blocks if a selected file needs them. Return 0, or an error after a message. */
+static int reconstruct_lost(struct repair *r, const char *path)
+{
+	const struct par2_set *set = r->volumes->set;
+	size_t needed = 0;
+	struct err err;
+	int error;
+
+	for (size_t f = 0; f < set->file_count; f++)
+		needed += needs_repair(r, f) ? blocks_count_lost(&r->blocks, &set->files[f]) : 0;
+	if (needed == 0)
+		return 0;
+	error = rebuild_solve(&r->rebuild, r->config->is_dry_run ? NULL : r->volumes->directory,
+			      r->config->jobs, &err);
+	if (error < 0)
+		log_error("cannot repair from %s: %s", path, err.text);
+	return error;
+}
+
+static void write_verdict(const struct repair *r, struct out *out, const char *verdict, size_t f)
+{
+	char *path = volumes_path(r->volumes, r->volumes->set->files[f].name);
+
+	repair_write_verdict(r->config, out, verdict, path);
+	mem_free(path);
+}
+
+/* A file that is kept because it is newer does not count as a failure here. */
+static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
+{
+	enum file_state state = r->blocks.states[f];
+	const struct par2_file *file = &r->volumes->set->files[f];
+	struct err err;
+
+	if (r->plans[f] == REPAIR_IGNORE)
+		return EXIT_YES;
+	if (state == FILE_INTACT || r->plans[f] == REPAIR_KEEP_NEWER) {
+		write_verdict(r, out, state == FILE_INTACT ? "OK" : "NEWER", f);
+		return EXIT_YES;
+	}
+	if (state == FILE_UNREADABLE) {
+		write_verdict(r, out, "UNREADABLE", f);
+		return EXIT_IO;
+	}
+	if (r->reconstruct_error < 0 && blocks_count_lost(&r->blocks, file) > 0) {
+		bool is_lost = r->reconstruct_error == -ENODATA;
+
+		write_verdict(r, out, is_lost ? "LOST" : "FAILED", f);
+		return is_lost ? EXIT_NO : EXIT_IO;
+	}
+	if (repair_file(r, f, &err) < 0) {
+		log_error("cannot repair %s: %s", file->name, err.text);
+		write_verdict(r, out, "FAILED", f);
+		return EXIT_IO;
+	}
+
+	write_verdict(r, out, r->config->is_dry_run ? "REPAIRABLE" : "REPAIRED", f);
+	return EXIT_YES;
+}
+
+/* Restore missing files first, so that a NAME.damaged copy cannot take one of their names. */
+static enum exit_code restore_files(struct repair *r, struct out *out)
+{
+	enum exit_code code = EXIT_YES;
+
+	for (size_t f = 0; f < r->volumes->set->file_count; f++)
+		if (r->blocks.states[f] == FILE_MISSING)
+			code = exit_worse(code, restore_file(r, f, out));
+	for (size_t f = 0; f < r->volumes->set->file_count; f++)
+		if (r->blocks.states[f] != FILE_MISSING)
+			code = exit_worse(code, restore_file(r, f, out));
+	return code;
+}
+
+static enum exit_code repair_set(struct repair *r, const char *path, struct out *out)
+{
+	const struct par2_set *set = r->volumes->set;
+	enum exit_code code;
+
+	rebuild_init(&r->rebuild, &r->blocks);
+	r->copies = mem_zalloc(set->file_count, sizeof(*r->copies));
+	r->is_in_place = blocks_are_in_place(&r->blocks);
+	for (size_t f = 0; f < set->file_count && !r->config->is_dry_run; f++) {
+		uint64_t lost_bytes =
+			blocks_count_lost(&r->blocks, &set->files[f]) * set->slice_size;
+
+		if (needs_repair(r, f))
+			progress_expect(r->volumes->progress, can_repair_in_place(r, f)
+								      ? lost_bytes
+								      : set->files[f].size);
+	}
+	r->reconstruct_error = reconstruct_lost(r, path);
+	code = restore_files(r, out);
+	restore_finish_copies(
+		r->volumes->tree, r->copies, r->copy_count,
+		r->config->is_purging != 0 && code == EXIT_YES && !are_copies_needed(r), path);
+	rebuild_release(&r->rebuild);
+	return code;
+}
+
+enum exit_code par2_repair(const struct volumes *volumes, const char *path,
+			   const struct par2_repair_request *request, struct out *out)
+{
+	struct repair r = { .config = request->config, .volumes = volumes };
+	enum exit_code code = EXIT_IO;
+	struct err err;
+
+	if (blocks_find(&r.blocks, volumes, NULL, request->searched, r.config->jobs, &err) < 0) {
+		log_error("%s: %s", path, err.text);
+	} else {
+		size_t newer = make_plans(&r, request);
+
+		code = exit_worse(repair_set(&r, path, out), newer > 0 ? EXIT_NO : EXIT_YES);
+		(void)out_flush(
+			out); /* rows come before the summary; errors are reported at exit */
+		repair_log_newer(path, newer);
+		if (code == EXIT_YES && request->is_named == NULL && volumes->recovery_count == 0) {
+			volumes_log_no_recovery(path);
+			code = EXIT_NO;
+		}
+	}
+	mem_free(r.plans);
+	blocks_release(&r.blocks);
+	return code;
+}

@@ -1,0 +1,46 @@
+/*
+ * Writes the original contents of the files of a PAR2 set, from the blocks that were located and
+ * the blocks that are computed from the recovery data.
+ */
+#ifndef ENGINE_CKCHECK_PAR2_REBUILD_H
+#define ENGINE_CKCHECK_PAR2_REBUILD_H
+
+#include "base/err.h"
+#include "engine/ckcheck/par2/blocks.h"
+#include "os/file.h"
+
+/* All fields are private. */
+struct rebuild {
+	const struct blocks *blocks;
+	struct file_replace reconstructed; /* the lost blocks, concatenated; never committed */
+	size_t *numbers; /* for each lost slice, its index in `reconstructed` */
+	char *piece;
+};
+
+/* Prepare to rebuild files. `blocks` must outlive `r`. */
+void rebuild_init(struct rebuild *r, const struct blocks *blocks);
+void rebuild_release(struct rebuild *r);
+
+/*
+ * Compute the lost blocks, of which there must be some, into a temporary file in `directory`. If
+ * that is NULL, only check whether the recovery blocks suffice. Call this at most once. Return 0 or
+ * a negative errno, as reconstruct_blocks does.
+ */
+int rebuild_solve(struct rebuild *r, const char *directory, uint64_t jobs, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Append the contents of the set's file with index `file` to fd. If the file has lost blocks,
+ * rebuild_solve must have succeeded. Return 0, -EAGAIN if a source has changed, or another negative
+ * errno.
+ */
+int rebuild_write(struct rebuild *r, size_t file, int fd, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Like rebuild_write, but write only the lost blocks and corrected bytes, at their offsets in fd.
+ * The other blocks must already be in place.
+ */
+int rebuild_patch(struct rebuild *r, size_t file, int fd) __attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,222 @@
+/*
+ * Subtracting the contribution of the surviving blocks from a recovery block leaves a linear
+ * combination of the lost blocks. With one such sum per lost block, multiplying by the inverse of
+ * the coefficient matrix yields the lost blocks.
+ */
+#include "engine/ckcheck/par2/reconstruct.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "core/erasure/gf16.h"
+#include "core/erasure/reed_solomon.h"
+#include "engine/ckcheck/repair/encode.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ALIGNMENT = 64,
+	BATCH = 64 /* sums per multiplication, few enough to stay in the cache */
+};
+
+struct reconstruction {
+	const struct blocks *blocks;
+	int fd;
+	struct recovery_block *chosen; /* one for each lost block */
+	uint16_t *exponents; /* of the chosen blocks */
+	uint16_t *factors; /* coefficient of sum i in lost block o: factors[i * lost + o] */
+	struct par2_slice *results; /* checksums of the computed blocks */
+	struct slice_reader reader, recovery_reader;
+};
+
+/* Transpose the inverse matrix in place, into the layout that struct gf16_sums expects. */
+static void transpose_inverse(uint16_t *matrix, size_t count)
+{
+	for (size_t r = 0; r < count; r++) {
+		for (size_t c = 0; c < r; c++) {
+			uint16_t kept = matrix[r * count + c];
+
+			matrix[r * count + c] = matrix[c * count + r];
+			matrix[c * count + r] = kept;
+		}
+	}
+}
+
+/* Choose recovery blocks with an invertible matrix, and invert it. Return false if that fails. */
+static bool choose_recovery_blocks(struct reconstruction *s, const uint16_t *lost)
+{
+	const struct volumes *v = s->blocks->volumes;
+	size_t count = s->blocks->lost, next = count, bad;
+
+	memcpy(s->chosen, v->recovery, count * sizeof(*s->chosen));
+	for (;;) {
+		for (size_t i = 0; i < count; i++)
+			s->exponents[i] = (uint16_t)s->chosen[i].exponent;
+		reed_solomon_matrix(lost, s->exponents, count, s->factors);
+		bad = reed_solomon_invert(s->factors, count);
+		if (bad == count)
+			break;
+		if (next == v->recovery_count)
+			return false;
+		/* Equation `bad` is linearly dependent: drop it and append the next one. */
+		memmove(s->chosen + bad, s->chosen + bad + 1,
+			(count - bad - 1) * sizeof(*s->chosen));
+		s->chosen[count - 1] = v->recovery[next++];
+	}
+	transpose_inverse(s->factors, count);
+	return true;
+}
+
+static int load(void *context, size_t slice, uint64_t at, char *to, size_t size)
+{
+	struct reconstruction *s = context;
+	int r;
+
+	if (!s->blocks->locations[slice].is_known)
+		return 0;
+	r = blocks_read(s->blocks, &s->reader, slice, at, to, size);
+	return r < 0 ? r : 1;
+}
+
+/* Add the recovery blocks to the sums of the surviving blocks. In GF(2^16), this subtracts. */
+static int add_recovery(struct reconstruction *s, uint64_t at, char *const *sums, size_t size)
+{
+	const struct volumes *v = s->blocks->volumes;
+	char *bytes = mem_alloc_aligned(ALIGNMENT, size);
+	int r = 0;
+
+	for (size_t i = 0; i < s->blocks->lost && r == 0; i++) {
+		const struct recovery_block *from = &s->chosen[i];
+
+		r = slice_read(&s->recovery_reader, v->paths[from->volume], from->offset + at,
+			       UINT64_MAX, bytes, size);
+		if (r == 0)
+			gf16_add_one(sums[i], bytes, size, 1);
+	}
+	mem_free(bytes);
+	return r;
+}
+
+static int solve_column(void *context, uint64_t at, char *const *sums, size_t size,
+			struct thread_pool *pool)
+{
+	struct reconstruction *s = context;
+	const uint64_t slice_size = s->blocks->volumes->set->slice_size;
+	size_t count = s->blocks->lost;
+	char *buffer, **blocks;
+	int r = add_recovery(s, at, sums, size);
+
+	if (r < 0)
+		return r;
+	buffer = mem_alloc_aligned(ALIGNMENT, count * size);
+	memset(buffer, 0, count * size);
+	blocks = mem_zalloc(count, sizeof(*blocks));
+	for (size_t i = 0; i < count; i++)
+		blocks[i] = buffer + i * size;
+	for (size_t i = 0; i < count; i += BATCH) {
+		const struct gf16_sums products = {
+			.outputs = blocks,
+			.inputs = (const char *const *)(sums + i),
+			.input_count = count - i < BATCH ? count - i : BATCH,
+			.factors = s->factors + i * count,
+			.stride = count,
+			.size = size,
+		};
+
+		encode_add(pool, &products, count);
+	}
+	for (size_t i = 0; i < count; i += SLICES_BATCH)
+		slices_hash(s->results + i, (const char *const *)(blocks + i),
+			    count - i < SLICES_BATCH ? count - i : SLICES_BATCH, at, size,
+			    slice_size);
+	for (size_t i = 0; i < count && r == 0; i++)
+		r = fd_write_at(s->fd, span_of(blocks[i], size), i * slice_size + at);
+	mem_free(blocks);
+	mem_free(buffer);
+	return r;
+}
+
+/* Return whether every reconstructed block has its expected MD5. */
+static bool verify_results(const struct reconstruction *s)
+{
+	const struct par2_set *set = s->blocks->volumes->set;
+	const struct par2_slice *result = s->results;
+
+	for (size_t f = 0; f < set->file_count; f++) {
+		const struct par2_file *file = &set->files[f];
+
+		for (size_t i = 0; i < file->slice_count; i++)
+			if (!s->blocks->locations[file->slice_first + i].is_known &&
+			    memcmp(&result++->md5, &file->slices[i].md5, sizeof(struct md5)) != 0)
+				return false;
+	}
+	return true;
+}
+
+static int reconstruct(struct reconstruction *s, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = s->blocks->volumes->set;
+	struct encode_job recode = { .jobs = jobs,
+				     .slice_count = set->slice_count,
+				     .slice_size = set->slice_size,
+				     .exponents = s->exponents,
+				     .sum_count = s->blocks->lost,
+				     .context = s,
+				     .load = load,
+				     .done = solve_column };
+	int r;
+
+	/* For each slice, either the slice itself or one recovery block is read. */
+	progress_expect(s->blocks->volumes->progress, set->slice_count * set->slice_size);
+	r = encode_run(&recode);
+	if (r < 0)
+		return err_set_errno(err, r);
+	return verify_results(s) ? 0
+				 : err_set(err, -EAGAIN,
+					   "a file changed during the repair; hint: run "
+					   "the repair again");
+}
+
+int reconstruct_blocks(const struct blocks *b, int fd, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *set = b->volumes->set;
+	struct reconstruction s = {
+		.blocks = b,
+		.fd = fd,
+		.reader = SLICE_READER_INIT(b->volumes->tree, b->volumes->progress),
+		.recovery_reader = SLICE_READER_INIT(b->volumes->volume_tree, b->volumes->progress)
+	};
+	uint16_t *constants, *lost;
+	size_t found = 0;
+	int r;
+
+	if (b->lost > b->volumes->recovery_count)
+		return err_set(err, -ENODATA, "%zu blocks lost, only %zu recovery blocks", b->lost,
+			       b->volumes->recovery_count);
+	constants = mem_zalloc(set->slice_count, sizeof(*constants));
+	lost = mem_zalloc(b->lost, sizeof(*lost));
+	s.chosen = mem_zalloc(b->lost, sizeof(*s.chosen));
+	s.results = mem_zalloc(b->lost, sizeof(*s.results));
+	s.exponents = mem_zalloc(b->lost, sizeof(*s.exponents));
+	s.factors = mem_zalloc(b->lost * b->lost, sizeof(*s.factors));
+	reed_solomon_constants(constants, set->slice_count);
+	for (size_t i = 0; i < set->slice_count; i++)
+		if (!b->locations[i].is_known)
+			lost[found++] = constants[i];
+	if (choose_recovery_blocks(&s, lost))
+		r = fd < 0 ? 0 : reconstruct(&s, jobs, err);
+	else
+		r = err_set(err, -ENODATA,
+			    "the recovery blocks are linearly dependent, so more are needed");
+	mem_free(constants);
+	mem_free(lost);
+	mem_free(s.chosen);
+	mem_free(s.results);
+	mem_free(s.exponents);
+	mem_free(s.factors);
+	slice_reader_release(&s.reader);
+	slice_reader_release(&s.recovery_reader);
+	return r;
+}

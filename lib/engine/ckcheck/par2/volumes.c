@@ -1,0 +1,369 @@
+/*
+ * The first intact packet determines the set ID. Packets of other sets are ignored.
+ */
+#include "engine/ckcheck/par2/volumes.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/compare.h"
+#include "engine/ckcheck/par2/packets.h"
+#include "engine/ckcheck/repair/repair_rules.h"
+#include "engine/ckcheck/scan/unicode_names.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/permissions.h"
+
+#include "base/banned.h"
+
+enum {
+	MAGIC_BYTES = 8
+};
+
+/* The volume being read. */
+struct volume {
+	struct volumes *all;
+	size_t number;
+	int fd;
+	struct stat st;
+	struct err *err;
+	bool is_other; /* it contains packets of another set */
+};
+
+bool is_par2_file(const struct subtree *tree, const char *path)
+{
+	char bytes[PAR2_HEADER_BYTES] = { 0 };
+	struct span name = span_str(path);
+	struct stat st;
+
+	if (span_ends(name, SPAN_LITERAL(".par2")) || span_ends(name, SPAN_LITERAL(".PAR2")))
+		return true;
+	return subtree_stat_regular(tree, path, &st) == 0 &&
+	       subtree_read_head(tree, path, bytes, sizeof(bytes)).len >= MAGIC_BYTES &&
+	       par2_find(span_of(bytes, sizeof(bytes))) == 0;
+}
+
+char *volumes_path(const struct volumes *v, const char *name)
+{
+	if (strcmp(v->directory, ".") == 0)
+		return mem_copy(name, strlen(name));
+	return path_join(span_str(v->directory), span_str(name));
+}
+
+/* Return whether `text` starts like the volume suffix of a file name, such as ".vol00". */
+static bool is_numbered(const char *text)
+{
+	return strncasecmp(text, ".vol", 4) == 0 &&
+	       isdigit((unsigned char)text[text[4] == '-' ? 5 : 4]);
+}
+
+char *volumes_stem(const char *path)
+{
+	struct span stem = span_str(path);
+	const char *volume;
+
+	if (stem.len > 5 && span_case_ends(stem, SPAN_LITERAL(".par2")))
+		stem.len -= 5;
+	volume = memrchr(stem.data, '.', stem.len);
+	if (volume != NULL && is_numbered(volume) &&
+	    memchr(volume, '+', stem.len - (size_t)(volume - stem.data)) != NULL)
+		stem.len = (size_t)(volume - stem.data);
+	return mem_copy(stem.data, stem.len);
+}
+
+char **volumes_list(const struct subtree *tree, const char *stem, size_t *count)
+{
+	char *directory = path_dir(stem);
+	const char *start = path_name(stem);
+	size_t start_size = strlen(start);
+	char **paths = NULL;
+	struct directory dir = subtree_list(tree, directory);
+
+	*count = 0;
+	while (directory_next(&dir)) {
+		size_t size = strlen(dir.name);
+		bool is_volume = size >= start_size + 5 &&
+				 memcmp(dir.name, start, start_size) == 0 &&
+				 dir.name[start_size] == '.' &&
+				 strcasecmp(dir.name + size - 5, ".par2") == 0;
+
+		if (!is_volume || (size > start_size + 5 && !is_numbered(dir.name + start_size)))
+			continue;
+		paths = mem_resize(paths, *count + 1, sizeof(*paths));
+		paths[(*count)++] = strcmp(directory, ".") == 0 && stem == start
+					    ? mem_copy(dir.name, size)
+					    : path_join(span_str(directory), span_str(dir.name));
+	}
+	(void)directory_close(&dir); /* unlisted volumes count as missing */
+	mem_free(directory);
+	if (*count > 0)
+		qsort(paths, *count, sizeof(*paths), compare_strings);
+	return paths;
+}
+
+static void add_recovery(struct volume *v, uint64_t offset)
+{
+	struct volumes *all = v->all;
+	char bytes[4];
+
+	if (fd_read_at(v->fd, bytes, sizeof(bytes), offset + PAR2_HEADER_BYTES) != sizeof(bytes))
+		return;
+	all->recovery = mem_room(all->recovery, all->recovery_count, &all->recovery_cap,
+				 sizeof(*all->recovery));
+	all->recovery[all->recovery_count++] =
+		(struct recovery_block){ .exponent = par2_exponent(bytes),
+					 .volume = v->number,
+					 .offset = offset + PAR2_RECOVERY_HEAD_BYTES };
+}
+
+static bool is_own_creator(const struct volume *v, uint64_t offset)
+{
+	char start[sizeof(VOLUMES_CREATOR) - 1];
+
+	return fd_read_at(v->fd, start, sizeof(start), offset + PAR2_HEADER_BYTES) ==
+		       sizeof(start) &&
+	       memcmp(start, VOLUMES_CREATOR, sizeof(start)) == 0;
+}
+
+static void set_oldest(const struct volume *v)
+{
+	v->all->oldest = v->st;
+	v->all->oldest.st_mode = permissions_plain_mode(v->fd, v->st.st_mode);
+}
+
+static int add_packet(void *context, uint64_t offset, const struct par2_header *h)
+{
+	struct volume *v = context;
+	struct volumes *all = v->all;
+	uint64_t size = h->size - PAR2_HEADER_BYTES;
+	char *body;
+	int r = 0;
+
+	if (!all->has_id) {
+		all->set->id = h->set;
+		set_oldest(v);
+	}
+	all->has_id = true;
+	if (memcmp(&all->set->id, &h->set, sizeof(h->set)) != 0) {
+		v->is_other = all->has_foreign_packets = true;
+		return 0;
+	}
+	if (repair_is_later(all->oldest.st_mtim, v->st.st_mtim))
+		set_oldest(v);
+	if (h->type == PAR2_RECOVERY && (all->packet_size == 0 || all->packet_size == h->size)) {
+		all->packet_size = h->size;
+		add_recovery(v, offset);
+	}
+	if (h->type == PAR2_CREATOR)
+		all->is_own = is_own_creator(v, offset);
+	if (h->type >= PAR2_RECOVERY || size > LIMIT_PAR2_PACKET_BYTES)
+		return 0;
+	body = mem_alloc((size_t)size);
+	if (fd_read_at(v->fd, body, (size_t)size, offset + PAR2_HEADER_BYTES) == (int64_t)size)
+		r = par2_add(all->set, h->type, span_of(body, (size_t)size), v->err);
+	mem_free(body);
+	return r;
+}
+
+/* Warn about a damaged volume, which provides less protection than the user expects. */
+static void log_damage(const struct volumes *v, const struct packet_reader *p)
+{
+	struct err why = { .text = "damaged" };
+
+	if (p->error < 0)
+		(void)err_set_errno(&why, p->error);
+	if (p->intact_bytes < p->size || p->size == 0)
+		log_warning("%s: %s: only %llu of %llu bytes are usable%s", p->path, why.text,
+			    (unsigned long long)p->intact_bytes, (unsigned long long)p->size,
+			    v->is_in_archive ? "" : "; recreate the set once its files are OK");
+}
+
+/* Add the packets of one volume. A volume that cannot be opened is skipped with a warning. */
+static int read_volume(struct volumes *all, size_t number, struct err *err)
+{
+	struct volume v = { .all = all, .number = number, .err = err };
+	struct packet_reader packets = { .path = all->paths[number],
+					 .progress = all->progress,
+					 .fn = add_packet,
+					 .context = &v };
+	struct stat st;
+	int r = 0;
+
+	packets.fd = v.fd = subtree_open_regular(all->volume_tree, packets.path, &st);
+	if (v.fd < 0) {
+		struct err why;
+
+		(void)subtree_explain(&why, v.fd);
+		log_warning("%s: skipped: %s", packets.path, why.text);
+	} else {
+		packets.size = (uint64_t)st.st_size;
+		v.st = st;
+		r = packets_read(&packets);
+		if (r == 0 && (all->has_id || all->count > 1 || packets.error < 0))
+			log_damage(all, &packets);
+	}
+	if (v.is_other)
+		log_warning("%s: ignoring packets that belong to another set", packets.path);
+	(void)fd_close(v.fd); /* read-only descriptor */
+	return r;
+}
+
+static int compare_exponents(const void *a, const void *b)
+{
+	const struct recovery_block *x = a, *y = b;
+
+	return x->exponent < y->exponent ? -1 : x->exponent > y->exponent;
+}
+
+/*
+ * Sort the recovery blocks and remove duplicates. Discard all if their size does not match the set.
+ */
+static void sort_recovery(struct volumes *v)
+{
+	size_t kept = 0;
+
+	if (v->packet_size != PAR2_RECOVERY_HEAD_BYTES + v->set->slice_size)
+		v->recovery_count = 0;
+	if (v->recovery_count > 0)
+		qsort(v->recovery, v->recovery_count, sizeof(*v->recovery), compare_exponents);
+	for (size_t i = 0; i < v->recovery_count; i++)
+		if (v->recovery[i].exponent < UINT16_MAX &&
+		    (kept == 0 || v->recovery[kept - 1].exponent != v->recovery[i].exponent))
+			v->recovery[kept++] = v->recovery[i];
+	v->recovery_count = kept;
+}
+
+static bool exists(const struct volumes *v, const char *name)
+{
+	char *path = volumes_path(v, name);
+	bool exists = subtree_has(v->tree, path);
+
+	mem_free(path);
+	return exists;
+}
+
+/* Replace the backslashes in a name with slashes, unless the name must be taken literally. */
+static void convert_name(const struct volumes *v, char *name)
+{
+	size_t size = strlen(name);
+	char *converted = mem_copy(name, size);
+
+	for (size_t i = 0; i < size; i++)
+		if (converted[i] == '\\')
+			converted[i] = '/';
+	if (path_is_inside(span_of(converted, size)) && !exists(v, name))
+		memcpy(name, converted, size);
+	mem_free(converted);
+}
+
+/* Some Windows programs separate directories with backslashes, and then never with slashes. */
+static void convert_windows_names(struct volumes *v)
+{
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '/') != NULL)
+			return;
+	for (size_t f = 0; f < v->set->file_count; f++)
+		if (strchr(v->set->files[f].name, '\\') != NULL)
+			convert_name(v, v->set->files[f].name);
+}
+
+static int load_set(struct volumes *v, const char *path, const char *directory, struct err *err)
+{
+	struct progress *progress = v->progress;
+	char *stem = volumes_stem(path);
+	char **others;
+	size_t other_count;
+	struct stat named = { .st_ino = 0 }, other;
+	int r = subtree_stat(v->volume_tree, path, &named);
+
+	v->set = par2_new();
+	v->directory = repair_base_directory(directory, path);
+	others = volumes_list(v->volume_tree, stem, &other_count);
+	mem_free(stem);
+	v->paths = mem_zalloc(other_count + 1, sizeof(*v->paths));
+	if (r == 0) {
+		v->paths[v->count++] = mem_copy(path, strlen(path));
+	} else if (r == -ENOENT && other_count > 0) {
+		log_warning("%s: no such file; using the other volumes of the set", path);
+		r = 0;
+	} else {
+		(void)subtree_explain(err, r);
+	}
+	progress_expect(progress, (uint64_t)named.st_size);
+	for (size_t i = 0; i < other_count; i++) {
+		bool exists = r == 0 && subtree_stat(v->volume_tree, others[i], &other) == 0;
+
+		if (exists && other.st_ino == named.st_ino) {
+			mem_free(others[i]);
+			continue;
+		}
+		v->paths[v->count++] = others[i];
+		progress_expect(progress, exists ? (uint64_t)other.st_size : 0);
+	}
+	mem_free(others);
+	for (size_t i = 0; i < v->count && r == 0; i++)
+		r = read_volume(v, i, err);
+	if (r == 0 && !v->has_id)
+		r = err_set(err, -EBADMSG, "no valid PAR2 packets found");
+	if (r == 0)
+		r = par2_finish(v->set, err);
+	if (r == 0)
+		sort_recovery(v);
+	if (r == 0 && !v->is_own && !v->is_in_archive) /* ckcheck does not run on Windows */
+		convert_windows_names(v);
+	return r;
+}
+
+void volumes_release(struct volumes *v)
+{
+	for (size_t i = 0; i < v->count; i++)
+		mem_free(v->paths[i]);
+	mem_free(v->paths);
+	mem_free(v->directory);
+	mem_free(v->recovery);
+	par2_free(v->set);
+	*v = (struct volumes){ .set = NULL };
+}
+
+enum exit_code volumes_open(struct volumes *v, const char *path,
+			    const struct volumes_config *config)
+{
+	struct err err;
+	int r;
+
+	*v = (struct volumes){ .tree = config->tree,
+			       .volume_tree = config->volume_tree,
+			       .progress = config->progress,
+			       .is_in_archive = config->is_in_archive };
+	r = load_set(v, path, config->directory, &err);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", path, err.text);
+	volumes_release(v);
+	return exit_from_errno(r);
+}
+
+void volumes_match_names(struct volumes *v)
+{
+	struct unicode_names names;
+
+	unicode_names_init(&names, v->tree, v->directory);
+	for (size_t f = 0; f < v->set->file_count; f++)
+		unicode_names_add(&names, span_str(v->set->files[f].name));
+	for (size_t f = 0; f < v->set->file_count; f++)
+		unicode_names_replace(&names, &v->set->files[f].name);
+	unicode_names_release(&names);
+}
+
+void volumes_log_no_recovery(const char *path)
+{
+	log_error("%s: no recovery blocks are left, so future damage cannot be repaired", path);
+	log_error("hint: remove the set and write a new one with 'ckcheck protect'");
+}

@@ -1,0 +1,447 @@
+/*
+ * An unreadable block is marked bad and verification continues, because disks usually fail a few
+ * sectors at a time. A parity file stores its table at both ends, so that damage to one copy does
+ * not make the parity useless.
+ */
+#include "engine/ckcheck/raid/raid_set.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/crc/crc.h"
+#include "engine/ckcheck/repair/slices.h"
+#include "engine/ckcheck/scan/file_access.h"
+#include "engine/ckcheck/scan/unicode_names.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/permissions.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+/* --- Tables. */
+
+int raid_set_write_table(int fd, struct span table, uint64_t length)
+{
+	uint64_t offset = parity_offset(table.len);
+	char head[PARITY_HEAD_BYTES];
+	int r;
+
+	parity_write_head(table, head);
+	r = fd_write_at(fd, span_of(head, sizeof(head)), 0);
+	if (r == 0)
+		r = fd_write_at(fd, table, sizeof(head));
+	if (r == 0)
+		r = fd_write_at(fd, table, offset + length);
+	if (r == 0)
+		r = fd_write_at(fd, span_of(head, sizeof(head)), offset + length + table.len);
+	return r;
+}
+
+/*
+ * Read and verify the table that follows the header at head_at, or precedes it if is_last is set.
+ */
+static bool read_table(int fd, uint64_t head_at, bool is_last, struct buf *table)
+{
+	char head[PARITY_HEAD_BYTES], *buffer;
+	size_t size;
+
+	buf_reset(table);
+	if (fd_read_at(fd, head, sizeof(head), head_at) != sizeof(head))
+		return false;
+	size = parity_read_head(head);
+	if (size == 0 || (is_last && size > head_at))
+		return false;
+	buffer = buf_room(table, size);
+	if (buffer == NULL ||
+	    fd_read_at(fd, buffer, size, is_last ? head_at - size : sizeof(head)) != (int64_t)size)
+		return false;
+	buf_commit(table, size);
+	return parity_fits(head, buf_span(table));
+}
+
+static bool read_first_table(int fd, struct buf *table)
+{
+	return read_table(fd, 0, false, table);
+}
+
+static bool read_last_table(int fd, struct buf *table)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && st.st_size > PARITY_HEAD_BYTES &&
+	       read_table(fd, (uint64_t)st.st_size - PARITY_HEAD_BYTES, true, table);
+}
+
+/* Return the highest version in the two headers of a file, or 0 if neither is intact. */
+static uint32_t read_version(const struct subtree *tree, const char *path)
+{
+	char head[PARITY_HEAD_BYTES];
+	struct stat st;
+	uint32_t version = 0;
+	int fd = -1;
+
+	if (subtree_stat_regular(tree, path, &st) == 0 && st.st_size > PARITY_HEAD_BYTES)
+		fd = subtree_open_regular(tree, path, NULL);
+	if (fd < 0)
+		return 0;
+	for (int i = 0; i < 2; i++) {
+		uint64_t at = i == 0 ? 0 : (uint64_t)st.st_size - sizeof(head);
+
+		if (fd_read_at(fd, head, sizeof(head), at) == sizeof(head) &&
+		    parity_read_version(head) > version)
+			version = parity_read_version(head);
+	}
+	(void)fd_close(fd); /* read-only descriptor */
+	return version;
+}
+
+bool is_raid_file(const struct subtree *tree, const char *path)
+{
+	return read_version(tree, path) > 0;
+}
+
+enum exit_code raid_file_check_version(const struct subtree *tree, const char *path)
+{
+	if (read_version(tree, path) <= PARITY_VERSION)
+		return EXIT_YES;
+	log_error("cannot use %s: written by a newer version of ckcheck", path);
+	return EXIT_MALFORMED;
+}
+
+static const char *find_other_table(const struct raid_set *m)
+{
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	const char *found = NULL;
+
+	for (size_t f = m->set->data_count; f < m->count && found == NULL; f++) {
+		int fd = subtree_open_regular(m->tree, m->set->files[f].name, NULL);
+
+		if (fd >= 0 && (read_first_table(fd, &table) || read_last_table(fd, &table)) &&
+		    !span_equal(buf_span(&table), buf_span(&m->table)))
+			found = m->set->files[f].name;
+		(void)fd_close(fd); /* read-only descriptor */
+	}
+	buf_release(&table);
+	return found;
+}
+
+bool raid_set_file_is_newer(const struct raid_set *m, size_t file)
+{
+	const struct raid_file *member = &m->all[file];
+
+	if (member->state != FILE_DAMAGED && member->state != FILE_READ_ERROR)
+		return false;
+	/* The second parity file is always a little newer than the first. */
+	if (file >= m->set->data_count &&
+	    (is_raid_file(m->tree, m->set->files[file].name) ||
+	     memchr(member->is_bad, 0, m->set->files[file].block_count)))
+		return false;
+	return repair_is_newer(&member->seen, m->oldest.st_mtim);
+}
+
+/* --- Blocks. */
+
+uint64_t raid_set_offset(const struct raid_set *m, size_t file)
+{
+	return file < m->set->data_count ? 0 : parity_offset(m->table.size);
+}
+
+bool raid_set_is_block_lost(const struct raid_set *m, size_t block)
+{
+	size_t bad = 0;
+
+	for (size_t f = 0; f < m->count; f++)
+		bad += block < m->set->files[f].block_count && m->all[f].is_bad[block] != 0;
+	return bad > m->set->parity_count;
+}
+
+/* Return 1 if the block is intact, 0 if it is corrupt or truncated, or a negative errno. */
+static int check_block(const struct raid_set *m, size_t f, size_t block, int fd, char *piece)
+{
+	const struct parity_file *file = &m->set->files[f];
+	uint64_t at = block * m->set->block_size, left = file->size - at;
+	uint32_t crc = 0;
+
+	left = left < m->set->block_size ? left : m->set->block_size;
+	while (left > 0) {
+		size_t size = left < PIECE_BYTES ? (size_t)left : PIECE_BYTES;
+		int64_t n = fd_read_at(fd, piece, size, raid_set_offset(m, f) + at);
+
+		if (n < 0)
+			return (int)n;
+		if (n < (int64_t)size)
+			return 0;
+		crc = crc32c(crc, span_of(piece, size));
+		progress_add(m->progress, file->name, size);
+		at += size;
+		left -= size;
+	}
+	return crc == file->crcs[block];
+}
+
+/* Return whether the file has the right size and, for a parity file, two correct tables. */
+static bool has_intact_tables(const struct raid_set *m, size_t f, int fd)
+{
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	uint64_t size = m->set->files[f].size;
+	struct stat st;
+	bool is_good;
+
+	if (fstat(fd, &st) < 0)
+		return false;
+	if (f < m->set->data_count)
+		return (uint64_t)st.st_size == size;
+	is_good = read_first_table(fd, &table) &&
+		  span_equal(buf_span(&table), buf_span(&m->table)) &&
+		  read_last_table(fd, &table) && span_equal(buf_span(&table), buf_span(&m->table));
+	buf_release(&table);
+	return is_good && (uint64_t)st.st_size ==
+				  raid_set_offset(m, f) + size + m->table.size + PARITY_HEAD_BYTES;
+}
+
+struct check_job {
+	size_t file;
+	int error; /* negative errno of the last failed call, or 0 */
+};
+
+static void check_file(void *context, void *arg, unsigned thread)
+{
+	struct raid_set *m = context;
+	struct check_job *job = arg;
+	size_t f = job->file;
+	const struct parity_file *file = &m->set->files[f];
+	int fd = subtree_open_regular(m->tree, file->name, NULL);
+	char *piece;
+
+	(void)thread;
+	m->all[f].state = FILE_INTACT;
+	if (fd < 0) {
+		memset(m->all[f].is_bad, 1, file->block_count);
+		m->all[f].state = subtree_is_missing(m->tree, fd) ? FILE_MISSING : FILE_UNREADABLE;
+		job->error = m->all[f].state == FILE_MISSING ? 0 : fd;
+		return;
+	}
+	job->error = fd_stat(fd, &m->all[f].seen);
+	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
+	piece = mem_alloc(PIECE_BYTES);
+	for (size_t block = 0; block < file->block_count; block++) {
+		int r = check_block(m, f, block, fd, piece);
+
+		if (r == 1)
+			continue;
+		m->all[f].is_bad[block] = 1;
+		job->error = r < 0 ? r : job->error;
+		if (m->all[f].state != FILE_READ_ERROR)
+			m->all[f].state = r < 0 ? FILE_READ_ERROR : FILE_DAMAGED;
+	}
+	if (m->all[f].state == FILE_INTACT && !has_intact_tables(m, f, fd))
+		m->all[f].state = FILE_DAMAGED;
+	mem_free(piece);
+	(void)fd_close(fd); /* read-only descriptor */
+}
+
+static void log_reason(void *context, void *arg)
+{
+	const struct raid_set *m = context;
+	const struct check_job *job = arg;
+
+	if (job->error != 0)
+		subtree_log_error(m->set->files[job->file].name, job->error);
+}
+
+int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *path,
+		  struct progress *progress, struct err *err)
+{
+	struct stat st;
+	int fd = subtree_open_regular(tree, path, &st), r;
+
+	*m = (struct raid_set){ .set = parity_new(),
+				.table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES),
+				.tree = tree,
+				.progress = progress };
+	if (fd < 0)
+		return subtree_explain(err, fd);
+	m->oldest = st;
+	m->oldest.st_mode = permissions_plain_mode(fd, st.st_mode);
+	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
+		    ? parity_read(m->set, buf_span(&m->table), err)
+		    : err_set(err, -EBADMSG,
+			      "both copies of the checksum table are corrupt; hint: use the "
+			      "other parity file, if the set has one");
+	(void)fd_close(fd); /* read-only descriptor */
+	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
+	return r;
+}
+
+/* Rename the files to the Unicode normalization form that they have on disk. */
+static void match_names(struct raid_set *m)
+{
+	struct unicode_names names;
+
+	unicode_names_init(&names, m->tree, NULL);
+	for (size_t f = 0; f < m->count; f++)
+		unicode_names_add(&names, span_str(m->set->files[f].name));
+	for (size_t f = 0; f < m->count; f++)
+		unicode_names_replace(&names, &m->set->files[f].name);
+	unicode_names_release(&names);
+}
+
+static void check_files(struct raid_set *m, uint64_t jobs)
+{
+	const struct thread_pool_config config = { .threads = thread_pool_threads(jobs),
+						   .window = PARITY_DATA_MAX,
+						   .job_size = sizeof(struct check_job),
+						   .work = check_file,
+						   .done = log_reason,
+						   .context = m };
+	struct thread_pool *pool = thread_pool_open(&config);
+
+	for (size_t f = 0; f < m->count; f++) {
+		struct check_job *job = thread_pool_job(pool);
+
+		m->all[f].is_bad = mem_zalloc(m->set->files[f].block_count, 1);
+		*job = (struct check_job){ .file = f };
+		progress_expect(m->progress, m->set->files[f].size);
+		thread_pool_submit(pool);
+	}
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
+	for (size_t f = m->set->data_count; f < m->count; f++)
+		if (m->all[f].state == FILE_INTACT &&
+		    repair_is_later(m->oldest.st_mtim, m->all[f].seen.st_mtim)) {
+			m->oldest = m->all[f].seen;
+			file_access_make_plain(m->tree, m->set->files[f].name, &m->oldest);
+		}
+}
+
+void raid_set_release(struct raid_set *m)
+{
+	for (size_t f = 0; f < m->count; f++)
+		mem_free(m->all[f].is_bad);
+	buf_release(&m->table);
+	parity_free(m->set);
+	*m = (struct raid_set){ .count = 0 };
+}
+
+enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, const char *path,
+			     struct progress *progress)
+{
+	struct err err;
+	int r = raid_set_load(m, tree, path, progress, &err);
+
+	if (raid_file_check_version(tree, path) != EXIT_YES)
+		return EXIT_MALFORMED;
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s: %s", path, err.text);
+	return exit_from_errno(r);
+}
+
+static void prefix_names(struct raid_set *m, const char *base)
+{
+	for (size_t f = 0; f < m->count; f++) {
+		char *name = m->set->files[f].name;
+
+		m->set->files[f].name = path_join(span_str(base), span_str(name));
+		mem_free(name);
+	}
+}
+
+enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *directory)
+{
+	char *base;
+
+	for (size_t f = m->set->data_count; f < m->count && directory == NULL; f++) {
+		if (strchr(m->set->files[f].name, '/') == NULL)
+			continue;
+		log_error(
+			"cannot use %s: its parity files are not all in its base directory; hint: "
+			"name the directory in which the set was created with -C DIR",
+			path);
+		return EXIT_USAGE;
+	}
+	base = repair_base_directory(directory, path);
+	prefix_names(m, strcmp(base, ".") == 0 ? "" : base);
+	mem_free(base);
+	return EXIT_YES;
+}
+
+/*
+ * Return the directory from which `name` leads to the file at `path`, or NULL. The current
+ * directory is "". The caller frees the result with mem_free.
+ */
+static char *find_base(const struct subtree *tree, const char *path, const char *name)
+{
+	struct span whole = span_str(path), end = span_str(name);
+	struct buf base = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct stat wanted, st;
+	char *found, *candidate;
+
+	if (span_ends(whole, end) && (whole.len == end.len || path[whole.len - end.len - 1] == '/'))
+		return mem_copy(path, whole.len - end.len);
+	buf_add(&base, span_of(path, (size_t)(path_name(path) - path)));
+	for (const char *slash = strchr(name, '/'); slash != NULL; slash = strchr(slash + 1, '/'))
+		buf_add_str(&base, "../");
+	candidate = path_join(buf_span(&base), end);
+	found = subtree_stat(tree, path, &wanted) == 0 && subtree_stat(tree, candidate, &st) == 0 &&
+				st.st_dev == wanted.st_dev && st.st_ino == wanted.st_ino
+			? mem_copy(buf_span(&base).data, base.size)
+			: NULL;
+	mem_free(candidate);
+	buf_release(&base);
+	return found;
+}
+
+void raid_set_locate(struct raid_set *m, const char *path)
+{
+	char *base = NULL;
+
+	for (size_t f = m->set->data_count; f < m->count; f++) {
+		char *found = find_base(m->tree, path, m->set->files[f].name);
+
+		/* Of "p" and "disk/p", the longer name is the one that fits "disk/p". */
+		if (found != NULL && (base == NULL || strlen(found) < strlen(base))) {
+			mem_free(base);
+			base = found;
+		} else {
+			mem_free(found);
+		}
+	}
+	if (base == NULL)
+		base = mem_copy(path, (size_t)(path_name(path) - path));
+	prefix_names(m, base);
+	mem_free(base);
+	match_names(m);
+}
+
+enum exit_code raid_set_check(struct raid_set *m, const struct subtree *tree, uint64_t jobs)
+{
+	m->tree = tree;
+	match_names(m);
+	for (size_t f = m->set->data_count; f < m->count; f++)
+		if (raid_file_check_version(tree, m->set->files[f].name) != EXIT_YES)
+			return EXIT_MALFORMED;
+	check_files(m, jobs);
+	return EXIT_YES;
+}
+
+bool raid_set_report_mismatch(const struct raid_set *m, const char *path)
+{
+	const char *other = find_other_table(m);
+
+	if (other != NULL)
+		log_error("%s and %s were written by different runs; hint: run 'ckcheck check' "
+			  "on each, remove the one that reports more FAILED files, and repair "
+			  "from the other",
+			  path, other);
+	return other != NULL;
+}

@@ -1,0 +1,40 @@
+/*
+ * Saves the version of a file that a repair is about to replace, as DIRECTORY/NAME.
+ *
+ * The copy has mode 0600, and belongs to the caller unless restore_access_hand_over applies. No
+ * symbolic link below that directory is followed, and nothing is overwritten: a name that
+ * is taken gets a suffix such as ".2".
+ */
+#ifndef ENGINE_CKCHECK_RECOVERY_DAMAGED_COPY_H
+#define ENGINE_CKCHECK_RECOVERY_DAMAGED_COPY_H
+
+#include <limits.h>
+#include <sys/stat.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "engine/ckcheck/scan/subtree.h"
+
+struct damaged_copy {
+	struct buf path; /* of the copy; empty if there is none */
+	int dir_fd; /* private */
+};
+
+#define DAMAGED_COPY_INIT { .path = BUF_INIT(2 * PATH_MAX), .dir_fd = -1 }
+
+/*
+ * Copy the file `name`, which must still be the one that `seen` describes, and make the copy
+ * durable. Unreadable sectors become zeros. Return 0, or a negative errno after removing the copy.
+ * `directory` must contain a slash, and is created if it is missing.
+ */
+int damaged_copy_save(struct damaged_copy *c, const char *directory, const struct subtree *tree,
+		      const char *name, const struct stat *seen, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Remove the copy, if there is one, because the file was not replaced after all. */
+void damaged_copy_remove(struct damaged_copy *c);
+
+/* Free the resources of `c`. The copy stays. */
+void damaged_copy_release(struct damaged_copy *c);
+
+#endif

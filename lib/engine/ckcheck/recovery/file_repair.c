@@ -1,0 +1,487 @@
+/*
+ * A repair never relies on an earlier verdict. It reads and classifies each target again, and
+ * restore.h then refuses to replace a file that has changed since that read.
+ *
+ * The steps for one file are ordered so that a kill loses nothing: write the new contents to an
+ * unnamed file, check them, save the old version, and only then rename. Missing files that come
+ * from another copy have no old version, and are committed in batches that share their syncs.
+ */
+#include "engine/ckcheck/recovery/file_repair.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/recovery/damaged_copy.h"
+#include "engine/ckcheck/recovery/relink.h"
+#include "engine/ckcheck/repair/file_batch.h"
+#include "engine/ckcheck/repair/restore.h"
+#include "engine/ckcheck/scan/hint_path.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_BYTES = 64 << 20 /* bounds the work that a kill discards */
+};
+
+/* A missing file whose contents are written and checked, but which has no name yet. */
+struct pending_file {
+	struct repair_target *target;
+	struct restore restore;
+};
+
+/* --- Deciding whether a file may be replaced. */
+
+/* Read the line's file. Return an enum file_condition, or a negative errno. */
+static int read_line(struct file_repair *s, struct manifest_edit_line *line,
+		     const struct stamp *before, struct err *err)
+{
+	struct hash_job job = { .path = mem_copy(line->name, strlen(line->name)) };
+	int r;
+
+	manifest_edit_prepare_job(s->lines, line, &job);
+	hash_one(&job, s->options->progress);
+	if (job.verdict == HASH_UNKNOWN)
+		r = err_set(err, -ELIBACC, "%s", job.err.text);
+	else
+		r = (int)line_verdict_record(s->lines, line, &job, before);
+	mem_free(job.path);
+	return r;
+}
+
+/* Return whether the file has, or has had since it last matched, another owner than it had then. */
+static bool has_changed_owner(const struct repair_candidate *p)
+{
+	const struct stamp *then = &p->target->line->stamp;
+
+	return then->had_other_owner ||
+	       (p->seen.st_nlink > 0 && p->seen.st_uid != then->access.uid);
+}
+
+/* Return whether the rules allow a repair without --restore. `found` is the file's condition. */
+static bool is_repairable(const struct file_repair *s, const struct repair_candidate *p,
+			  enum file_condition found)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const struct stamp now = stamp_of(&p->seen);
+
+	/* A lack of permission is no sign of damage. */
+	return (found == CONDITION_CORRUPT ||
+		(found == CONDITION_UNREADABLE && !line->is_denied)) &&
+	       change_judge(&s->lines->tree, line->name, &now, &line->stamp, NULL) ==
+		       CHANGE_CORRUPTION;
+}
+
+bool file_repair_examine(struct file_repair *s, struct repair_candidate *p)
+{
+	struct repair_target *t = p->target;
+	struct stamp now;
+	struct err err;
+	int found;
+
+	if (t->outcome == OUTCOME_INTACT || t->outcome == OUTCOME_REPAIRED)
+		return false;
+	if (subtree_stat_regular(&s->lines->tree, t->line->name, &p->seen) < 0)
+		memset(&p->seen, 0, sizeof(p->seen));
+	now = stamp_of(&p->seen);
+	found = read_line(s, t->line, &now, &err);
+	if (found == CONDITION_GOOD) {
+		t->outcome = OUTCOME_INTACT;
+	} else if (found > 0 && !s->options->is_forced &&
+		   !is_repairable(s, p, (enum file_condition)found)) {
+		t->outcome = OUTCOME_REFUSED;
+	} else if (found > 0 && !s->lines->is_trusted) {
+		log_error("cannot repair %s: root does not repair files from this archive, because "
+			  "%s",
+			  t->line->name, s->lines->distrust.text);
+		s->has_distrusted = true;
+		t->outcome = OUTCOME_FAILED;
+	} else if (found < 0 || restore_check(&s->lines->tree, t->line->name, &err) < 0) {
+		log_error("cannot repair %s: %s", t->line->name, err.text);
+		t->outcome = OUTCOME_FAILED;
+	} else {
+		return true;
+	}
+	return false;
+}
+
+/* --- Checking the new contents. */
+
+/* A simple checksum is too weak to identify the contents, so only a digest counts. */
+int file_repair_check(const struct manifest_edit *l, const struct manifest_edit_line *line, int fd,
+		      struct err *err)
+{
+	size_t index = line->first;
+
+	do {
+		struct hash_job job = { .path = (char[]){ "" }, .fd = fd };
+
+		manifest_edit_prepare_job(l, &l->items[index], &job);
+		job.source = HASH_OPEN;
+		hash_one(&job, NULL);
+		if (job.verdict != HASH_DONE)
+			return err_set(err, -EIO, "%s", job.err.text);
+		if (hash_match(&job) == DIGEST_COUNT)
+			return err_set(err, -ENODATA,
+				       "the recovered contents do not match the manifest");
+		index = l->items[index].next;
+	} while (index != 0);
+	return 0;
+}
+
+/* --- Replacing a file. */
+
+/* Record that the file of `line` now is the verified open file. */
+static void record_repaired(struct file_repair *s, const struct manifest_edit_line *line,
+			    struct stamp stamp)
+{
+	size_t index = line->first;
+
+	do {
+		manifest_edit_set_verified(s->lines, &s->lines->items[index], stamp);
+		index = s->lines->items[index].next;
+	} while (index != 0);
+	s->lines->history.repaired_files++;
+	s->lines->history.repaired_s = clock_wall_ms() / 1000;
+}
+
+static struct repair_target *find_target(const struct file_repair *s,
+					 const struct manifest_edit_line *line)
+{
+	for (size_t i = 0; i < s->target_count; i++)
+		if (s->targets[i].line->first == line->first)
+			return &s->targets[i];
+	return NULL;
+}
+
+/* Return whether two entries record the same contents with the same access. */
+static bool are_alike(const struct manifest_edit_line *a, const struct manifest_edit_line *b)
+{
+	const struct file_access *x = &a->stamp.access, *y = &b->stamp.access;
+
+	return span_equal(a->digest, b->digest) && x->uid == y->uid && x->gid == y->gid &&
+	       x->mode == y->mode && x->acl_rights == y->acl_rights;
+}
+
+/*
+ * Move the other listed names of a replaced file to the new one, and return their number. A forced
+ * repair may undo an edit, so it moves only the names that are targets.
+ */
+static uint64_t relink_others(struct file_repair *s, const struct repair_candidate *p, int fd,
+			      struct stamp stamp)
+{
+	const struct manifest_edit_line *own = p->target->line;
+	uint64_t count = 0;
+
+	for (size_t i = 0; i < s->lines->count && count + 1 < p->seen.st_nlink; i++) {
+		const struct manifest_edit_line *line = &s->lines->items[i];
+		struct repair_target *target;
+
+		if (line->name == NULL || line->first == own->first || !are_alike(line, own))
+			continue;
+		target = find_target(s, line);
+		if ((target == NULL && s->options->is_forced) ||
+		    !relink(&s->lines->tree, line->name, &p->seen, fd))
+			continue;
+		record_repaired(s, line, stamp);
+		if (target != NULL)
+			target->outcome = OUTCOME_REPAIRED;
+		else /* it gets no verdict */
+			log_warning("%s: repaired as a hard link to %s", line->name, own->name);
+		count++;
+	}
+	return count;
+}
+
+/* Record a committed repair. `fd` is the new file, and `before` its status before the rename. */
+static void finish_file(struct file_repair *s, const struct repair_candidate *p, int fd,
+			const struct stat *before)
+{
+	/* The ctime is left out at first, because each new name changes it. */
+	struct stamp written = { .size = (uint64_t)before->st_size,
+				 .mtime_ns = stamp_of(before).mtime_ns,
+				 .inode = before->st_ino,
+				 .access = file_access_read(fd, before) };
+	const struct manifest_edit_line *line = p->target->line;
+	uint64_t left = p->seen.st_nlink == 0 ? 0 : p->seen.st_nlink - 1;
+	struct stat st;
+
+	if (left > 0)
+		left -= relink_others(s, p, fd, written);
+	if (left > 0)
+		log_warning("%s: %llu other hard %s the replaced contents", line->name,
+			    (unsigned long long)left,
+			    left == 1 ? "link still has" : "links still have");
+	if (fd_stat(fd, &st) == 0 && stamp_of(&st).mtime_ns == written.mtime_ns)
+		written.ctime_ns = stamp_of(&st).ctime_ns;
+	record_repaired(s, line, written);
+	p->target->outcome = OUTCOME_REPAIRED;
+}
+
+/*
+ * Save the old version where no update finds it, or else let restore_commit keep it next to the
+ * file. Even a file with an unchanged stamp may have been edited, through a shared mapping.
+ */
+static int save_old_version(struct file_repair *s, const struct repair_candidate *p,
+			    struct restore *file, struct damaged_copy *copy, struct err *err)
+{
+	const char *name = p->target->line->name;
+	char *directory = s->recovery == NULL
+				  ? sidecars_path(s->lines->path, SIDECAR_DAMAGED)
+				  : path_join(span_str(s->recovery), SPAN_LITERAL("damaged"));
+	const int r = damaged_copy_save(copy, directory, &s->lines->tree, name, &p->seen, err);
+
+	mem_free(directory);
+	file->discards_original = r == 0;
+	if (r == 0 || r == -EAGAIN)
+		return r;
+	log_warning("%s: %s", name, err->text);
+	return 0;
+}
+
+/* Warn if the replacement has another owner than the record, or than the file that it replaces. */
+static void warn_of_owner(const struct repair_candidate *p, const struct stat *written)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	const struct file_access *former = &line->stamp.access;
+	const bool was_owned = p->seen.st_nlink > 0 && p->seen.st_uid == former->uid;
+	char *path;
+
+	if (former->mode == 0 ||
+	    (written->st_uid == former->uid && (was_owned || p->seen.st_nlink == 0)))
+		return;
+	path = hint_path(line->name);
+	if (written->st_uid == former->uid)
+		log_warning("%s: given back to uid %u; hint: if uid %u was the right owner, as "
+			    "after chown -R, run: chown -h %u:%u %s",
+			    line->name, (unsigned)former->uid, (unsigned)p->seen.st_uid,
+			    (unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
+	else
+		log_warning(
+			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give "
+			"it back, run as root: chown -h %u:%u %s",
+			line->name, (unsigned)written->st_uid, (unsigned)former->uid,
+			(unsigned)former->uid, (unsigned)(was_owned ? p->seen.st_gid : former->gid),
+			path);
+	mem_free(path);
+}
+
+/* restore_commit ignores the ctime, which alone reveals an edit that has preserved the mtime. */
+static int check_unchanged(const struct file_repair *s, const struct repair_candidate *p,
+			   struct err *err)
+{
+	struct stat st;
+
+	if (s->options->is_forced ||
+	    subtree_stat(&s->lines->tree, p->target->line->name, &st) < 0 ||
+	    stamp_of(&st).ctime_ns == stamp_of(&p->seen).ctime_ns)
+		return 0;
+	return err_set(err, -EAGAIN, "it changed during the repair");
+}
+
+/* Save the old version, and move the checked replacement into place. */
+static int commit_file(struct file_repair *s, struct repair_candidate *p, struct restore *file,
+		       struct err *err)
+{
+	const char *name = p->target->line->name, *saved;
+	struct damaged_copy copy = DAMAGED_COPY_INIT;
+	int fd = fcntl(file->file.fd, F_DUPFD_CLOEXEC, 0);
+	int r = fd < 0 ? err_set_errno(err, -errno) : 0;
+	struct stat now;
+
+	if (r == 0 && p->seen.st_nlink > 0)
+		r = save_old_version(s, p, file, &copy, err);
+	if (r == 0)
+		r = check_unchanged(s, p, err);
+	if (r == 0)
+		r = restore_commit(file, err);
+	/* An error may also occur after the rename. */
+	if (r < 0 && subtree_stat(&s->lines->tree, name, &now) == 0 && now.st_ino == p->seen.st_ino)
+		damaged_copy_remove(&copy);
+	saved = copy.path.size > 0 ? copy.path.data : file->copy;
+	if (saved != NULL) {
+		log_warning("%s: the replaced version is saved as %s", name, saved);
+		p->saved = mem_copy(saved, strlen(saved));
+	}
+	if (r == 0) {
+		warn_of_owner(p, &file->written);
+		finish_file(s, p, fd, &file->written);
+	}
+	(void)fd_close(fd); /* the file has been synced, or is discarded */
+	damaged_copy_release(&copy);
+	return r;
+}
+
+static void finish_pending(struct file_repair *s, struct pending_file *file, int error)
+{
+	struct repair_candidate p = { .target = file->target };
+	struct err err;
+
+	if (error == 0) {
+		warn_of_owner(&p, &file->restore.written);
+		finish_file(s, &p, file->restore.file.fd, &file->restore.written);
+	} else if (error != -EEXIST) {
+		file_repair_fail(s, p.target, err_set_errno(&err, error), &err);
+	} else if (file_repair_examine(s, &p)) { /* the file that has appeared may be intact */
+		error = err_set(&err, -EAGAIN,
+				"it changed during the repair; hint: run the repair again");
+		file_repair_fail(s, p.target, error, &err);
+	}
+	restore_release(&file->restore);
+}
+
+void file_repair_flush(struct file_repair *s)
+{
+	struct file_batch_item *items = mem_zalloc(s->pending_count, sizeof(*items));
+
+	for (size_t i = 0; i < s->pending_count; i++)
+		items[i].file = &s->pending[i].restore.file;
+	file_batch_commit(items, s->pending_count);
+	for (size_t i = 0; i < s->pending_count; i++)
+		finish_pending(s, &s->pending[i], items[i].error);
+	mem_free(items);
+	mem_free(s->pending);
+	s->pending = NULL;
+	s->pending_count = 0;
+	s->pending_bytes = 0;
+}
+
+/* Move a checked file into the batch, and leave `file` empty. */
+static int defer_file(struct file_repair *s, struct repair_target *target, struct restore *file,
+		      struct err *err)
+{
+	const int r = restore_finish_writing(file, err);
+
+	if (r < 0)
+		return r;
+	if (s->pending != NULL && s->pending[0].restore.written.st_dev != file->written.st_dev)
+		file_repair_flush(s);
+	if (s->pending == NULL) {
+		s->pending_max = file_batch_reserve();
+		s->pending = mem_zalloc(s->pending_max, sizeof(*s->pending));
+	}
+	s->pending[s->pending_count++] =
+		(struct pending_file){ .target = target, .restore = *file };
+	s->pending_bytes += (uint64_t)file->written.st_size;
+	*file = (struct restore){ .file = FILE_REPLACE_INIT };
+	if (s->pending_count == s->pending_max || s->pending_bytes >= BATCH_BYTES)
+		file_repair_flush(s);
+	return 0;
+}
+
+/*
+ * A corrupt file keeps its mtime. A file that is restored on request gets the recorded one, or that
+ * of its donor if it has never matched in this state.
+ */
+static struct timespec choose_mtime(const struct file_repair *s, const struct repair_candidate *p)
+{
+	const int64_t ns = 1000000000, recorded_ns = (int64_t)p->target->line->stamp.mtime_ns;
+	const int64_t fraction_ns = (recorded_ns % ns + ns) % ns;
+
+	if (!s->options->is_forced)
+		return p->seen.st_mtim;
+	if (p->donor != NULL && p->target->line->stamp.access.mode == 0)
+		return p->donor->st_mtim;
+	return (struct timespec){ .tv_sec = (recorded_ns - fraction_ns) / ns,
+				  .tv_nsec = fraction_ns };
+}
+
+char *file_repair_directory(const struct subtree *tree, const char *path)
+{
+	char *directory = path_dir(path);
+
+	while (!subtree_has(tree, directory) && strcmp(directory, ".") != 0 &&
+	       strcmp(directory, "/") != 0) {
+		char *parent = path_dir(directory);
+
+		mem_free(directory);
+		directory = parent;
+	}
+	return directory;
+}
+
+/*
+ * Return the recorded access of a file, or else one for the caller alone. A user who has replaced
+ * the file may also have replaced a directory that hid it, so only its owner then gets access.
+ */
+static struct file_access choose_access(const struct repair_candidate *p)
+{
+	const struct manifest_edit_line *line = p->target->line;
+	struct file_access access = line->stamp.access;
+
+	if (((access.mode & 077) != 0 || access.acl_rights != 0) && has_changed_owner(p)) {
+		log_warning("%s: its owner had changed, so it is restored for uid %u alone; hint: "
+			    "check who can enter its directory before you restore the mode %03o",
+			    line->name, (unsigned)access.uid, access.mode & 0777u);
+		access.mode = (uint16_t)(access.mode & ~077u);
+		access.acl_rights = 0;
+	}
+	if (access.mode != 0)
+		return access;
+	/* This owner has both the file and its right contents already, and so gains nothing. */
+	if (p->donor != NULL && p->seen.st_nlink > 0 && p->donor->st_uid == p->seen.st_uid &&
+	    p->donor->st_gid == p->seen.st_gid)
+		return file_access_read(p->donor_fd, p->donor);
+	if (!p->target->is_new_copy) /* those share one warning */
+		log_warning(
+			"%s: its owner and mode are not recorded, so it is restored for you alone",
+			line->name);
+	return (struct file_access){ .uid = geteuid(), .gid = getegid(), .mode = S_IFREG | 0600 };
+}
+
+int file_repair_replace(struct file_repair *s, struct repair_candidate *p,
+			file_repair_fill_fn *fill, void *context, struct err *err)
+{
+	struct manifest_edit_line *line = p->target->line;
+	const struct file_access allowed = choose_access(p);
+	const struct restore_target place = { .tree = &s->lines->tree,
+					      .path = line->name,
+					      .seen = &p->seen,
+					      .is_quiet = p->target->is_new_copy,
+					      .set_time = choose_mtime(s, p),
+					      .evidence.recorded = &allowed };
+	struct restore file;
+	int r = restore_open(&file, &place, err);
+
+	if (p->target->is_new_copy && p->donor->st_uid != allowed.uid)
+		s->has_foreign_copy = true;
+
+	if (r == 0)
+		r = fill(context, file.file.fd, err);
+	if (r == 0)
+		r = file_repair_check(s->lines, line, file.file.fd, err);
+	if (r == 0 && p->donor != NULL && p->seen.st_nlink == 0 && file_batch_accepts(&file.file))
+		r = defer_file(s, p->target, &file, err);
+	else if (r == 0)
+		r = commit_file(s, p, &file, err);
+	restore_release(&file);
+	return r;
+}
+
+/* Writes are fatal only in the file's directory, so name that as the place. */
+void file_repair_fail(const struct file_repair *s, struct repair_target *target, int error,
+		      const struct err *err)
+{
+	const char *name = target->line->name;
+	const char *hint = error == -EACCES                       ? "make its directory writable"
+			   : error == -EROFS                      ? "remount its disk read-write"
+			   : error == -ENOSPC || error == -EDQUOT ? "free some space there"
+								  : NULL;
+	char *directory = file_repair_directory(&s->lines->tree, name);
+
+	if (hint == NULL || strstr(err->text, "hint:") != NULL)
+		log_error("cannot repair %s: %s", name, err->text);
+	else
+		log_error("cannot repair %s: %s in the directory %s; hint: %s", name, err->text,
+			  directory, hint);
+	target->outcome = error == -ENODATA ? OUTCOME_LOST : OUTCOME_FAILED;
+	mem_free(directory);
+}

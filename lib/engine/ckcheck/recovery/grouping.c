@@ -1,0 +1,231 @@
+/*
+ * Sorting by name makes the items below each directory contiguous. One pass keeps a stack of the
+ * items that have no group yet, and settles each directory when it ends: its items form groups if
+ * they are numerous enough, or join an existing set of that directory, or stay on the stack for the
+ * parent. So at most one small group remains for each anchor, however the files arrive over time.
+ */
+#include "engine/ckcheck/recovery/grouping.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+struct load {
+	uint64_t files, bytes;
+};
+
+struct grouping {
+	struct group_item **pending; /* the items without a group, in order */
+	size_t pending_count;
+	uint32_t group_count;
+};
+
+static bool is_small(struct load load)
+{
+	return load.files < GROUP_FILES_MIN && load.bytes < GROUP_BYTES_MIN;
+}
+
+static struct load load_of(struct group_item *const *items, size_t count)
+{
+	struct load load = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		load.files += items[i]->files;
+		load.bytes += items[i]->bytes;
+	}
+	return load;
+}
+
+/* Return the length of the anchor: the prefix up to the last empty, "." or ".." component. */
+static size_t anchor_size_of(const char *name)
+{
+	size_t anchor = 0;
+
+	for (const char *at = name, *slash; (slash = strchr(at, '/')) != NULL; at = slash + 1)
+		if (slash - at <= 2 && strspn(at, ".") == (size_t)(slash - at))
+			anchor = (size_t)(slash + 1 - name);
+	return anchor;
+}
+
+/* Return the length of the longest directory prefix, within `limit` bytes, of both names. */
+static size_t common_directory(const char *a, const char *b, size_t limit)
+{
+	size_t size = 0;
+
+	for (size_t i = 0; i < limit && a[i] != '\0' && a[i] == b[i]; i++)
+		if (a[i] == '/')
+			size = i + 1;
+	return size;
+}
+
+static int compare_anchors(const struct group_item *a, const struct group_item *b)
+{
+	return span_compare(span_of(a->name, a->anchor_size), span_of(b->name, b->anchor_size));
+}
+
+static int compare_names(const void *left, const void *right)
+{
+	const struct group_item *a = left, *b = right;
+	int order = a->anchor_size + b->anchor_size == 0 ? 0 : compare_anchors(a, b);
+
+	return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+/* Order items by directory, with a set before the files of its base directory. */
+static int compare_places(const void *left, const void *right)
+{
+	const struct group_item *a = left, *b = right;
+	int order = 0;
+
+	if ((a->is_set || b->is_set) && compare_anchors(a, b) == 0)
+		order = span_compare(
+			span_of(a->name, a->is_set ? a->directory_size : strlen(a->name)),
+			span_of(b->name, b->is_set ? b->directory_size : strlen(b->name)));
+	return order != 0 ? order : compare_names(a, b);
+}
+
+static int compare_groups(const void *left, const void *right)
+{
+	const struct group_item *a = left, *b = right;
+
+	if (a->group != b->group)
+		return a->group < b->group ? -1 : 1;
+	return compare_names(a, b);
+}
+
+static void form_group(struct grouping *g, struct group_item *const *items, size_t count)
+{
+	if (count == 1 && items[0]->is_set)
+		return;
+	for (size_t i = 0; i < count; i++)
+		items[i]->group = g->group_count;
+	g->group_count++;
+}
+
+/* Return how many items at the start of `items` are in the same subdirectory, and at least 1. */
+static size_t count_unit(struct group_item *const *items, size_t count, size_t directory_size)
+{
+	size_t end = 1;
+
+	while (end < count && common_directory(items[0]->name, items[end]->name,
+					       items[end]->directory_size) > directory_size)
+		end++;
+	return end;
+}
+
+/* Divide the items of a directory into groups of similar size, without dividing a subdirectory. */
+static void form_groups(struct grouping *g, struct group_item *const *items, size_t count,
+			size_t directory_size)
+{
+	struct load left = load_of(items, count), group = { 0 };
+	uint64_t files_max = left.files / ((left.files + GROUP_FILES - 1) / GROUP_FILES) + 1;
+	size_t start = 0;
+
+	for (size_t i = 0, unit_count; i < count; i += unit_count) {
+		struct load unit;
+
+		unit_count = count_unit(items + i, count - i, directory_size);
+		unit = load_of(items + i, unit_count);
+		if (!is_small(group) && !is_small(left) &&
+		    (group.files + unit.files > files_max ||
+		     group.bytes + unit.bytes > GROUP_BYTES)) {
+			form_group(g, items + start, i - start);
+			start = i;
+			group = (struct load){ 0 };
+		}
+		group.files += unit.files;
+		group.bytes += unit.bytes;
+		left.files -= unit.files;
+		left.bytes -= unit.bytes;
+	}
+	form_group(g, items + start, count - start);
+}
+
+static bool is_full_set(struct group_item *item)
+{
+	return item->is_set && !is_small(load_of(&item, 1));
+}
+
+/* Settle a directory, whose items are on the stack from index `start` on. */
+static void settle(struct grouping *g, size_t start, size_t directory_size, bool is_top)
+{
+	struct group_item **items = g->pending + start, *neighbor = NULL;
+	size_t total = g->pending_count - start, count = 0;
+
+	/* Full sets leave the stack, but the one that precedes the last item may receive it. */
+	for (size_t i = 0; i < total; i++) {
+		struct group_item *item = items[i];
+
+		if (!is_full_set(item))
+			items[count++] = item;
+		else if (neighbor == NULL || strcmp(item->name, items[total - 1]->name) < 0)
+			neighbor = item;
+	}
+	g->pending_count = start;
+	if (count == 0)
+		return;
+	if (!is_small(load_of(items, count))) {
+		form_groups(g, items, count, directory_size);
+	} else if (neighbor != NULL) {
+		items[count++] = neighbor;
+		form_group(g, items, count);
+	} else if (is_top) {
+		form_group(g, items, count);
+	} else {
+		g->pending_count = start + count;
+	}
+}
+
+/* Settle the directories of `last` that are longer than `kept_size`, innermost first. */
+static void leave_directories(struct grouping *g, const struct group_item *last, size_t kept_size)
+{
+	for (size_t size = last->directory_size; size > kept_size; size--) {
+		size_t start = g->pending_count;
+
+		if (last->name[size - 1] != '/')
+			continue;
+		while (start > 0 && g->pending[start - 1]->directory_size >= size &&
+		       memcmp(g->pending[start - 1]->name, last->name, size) == 0)
+			start--;
+		settle(g, start, size, false);
+	}
+}
+
+void grouping_assign(struct group_item *items, size_t count)
+{
+	struct grouping g = { .pending = mem_zalloc(count, sizeof(struct group_item *)) };
+
+	for (size_t i = 0; i < count; i++) {
+		items[i].anchor_size = (uint32_t)anchor_size_of(items[i].name);
+		items[i].group = GROUP_NONE;
+	}
+	if (count > 0)
+		qsort(items, count, sizeof(*items), compare_places);
+	for (size_t i = 0; i < count; i++) {
+		struct group_item *item = &items[i];
+
+		if (item->bytes > GROUP_BYTES && item->files == 1)
+			form_group(&g, &item, 1);
+		else
+			g.pending[g.pending_count++] = item;
+		if (i + 1 < count && compare_anchors(item, item + 1) == 0) {
+			leave_directories(
+				&g, item,
+				common_directory(item->name, item[1].name, item[1].directory_size));
+		} else {
+			leave_directories(&g, item, item->anchor_size);
+			settle(&g, 0, item->anchor_size, true);
+		}
+	}
+	if (count > 0)
+		qsort(items, count, sizeof(*items), compare_groups);
+	mem_free(g.pending);
+}
+
+struct span grouping_base(const char *first, const char *last)
+{
+	return span_of(first, common_directory(first, last, SIZE_MAX));
+}

@@ -1,0 +1,29 @@
+/*
+ * A repair must match all lines of a file, so one line with a cryptographic hash is sufficient.
+ */
+#include "engine/ckcheck/recovery/identity.h"
+
+#include "codec/digest/digest.h"
+
+#include "base/banned.h"
+
+enum {
+	/* MD5 and SHA-1 have collisions, but a file cannot be made to match a given digest. */
+	CRYPTOGRAPHIC_ALGS = 1 << DIGEST_MD5 | 1 << DIGEST_SHA1 | 1 << DIGEST_SHA224 |
+			     1 << DIGEST_SHA256 | 1 << DIGEST_SHA384 | 1 << DIGEST_SHA512 |
+			     1 << DIGEST_BLAKE2B | 1 << DIGEST_BLAKE3 | DIGEST_SHA3_ALGS
+};
+
+bool identity_is_cryptographic(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	size_t index = line->first;
+
+	do {
+		const uint32_t algs = l->items[index].algs | l->items[index].algs_fallback;
+
+		if (algs != 0 && (algs & ~(uint32_t)CRYPTOGRAPHIC_ALGS) == 0)
+			return true;
+		index = l->items[index].next;
+	} while (index != 0);
+	return false;
+}

@@ -1,0 +1,15 @@
+/*
+ * Decides whether a file's checksums identify its contents. A user can forge a file with the CRC or
+ * xxHash of another user's file, so such a checksum never justifies taking data from recovery
+ * data or from another tree.
+ */
+#ifndef ENGINE_CKCHECK_RECOVERY_IDENTITY_H
+#define ENGINE_CKCHECK_RECOVERY_IDENTITY_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+
+/* Return whether one of the lines of this line's file can match only by a cryptographic hash. */
+bool identity_is_cryptographic(const struct manifest_edit *l,
+			       const struct manifest_edit_line *line);
+
+#endif

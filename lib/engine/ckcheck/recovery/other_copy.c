@@ -1,0 +1,154 @@
+/*
+ * A file of the copy is checked before it is copied, so that a wrong one costs no space and creates
+ * no directories. It may change in between, so file_repair_replace checks the result again.
+ */
+#include "engine/ckcheck/recovery/other_copy.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/progress.h"
+#include "engine/ckcheck/recovery/identity.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct donor {
+	int fd;
+	struct stat st;
+	bool has_read_error;
+};
+
+bool other_copy_open(struct other_copy *c, const char *directory)
+{
+	struct err err;
+	int r;
+
+	*c = (struct other_copy){ .directory = directory };
+	subtree_init(&c->tree, SUBTREE_NO_LINKS);
+	r = subtree_add(&c->tree, directory, &subtree_named);
+	if (r >= 0)
+		return true;
+	(void)subtree_explain(&err, r);
+	log_error("cannot open %s: %s; hint: check that its disk is mounted", directory, err.text);
+	other_copy_release(c);
+	return false;
+}
+
+void other_copy_release(struct other_copy *c)
+{
+	subtree_release(&c->tree);
+}
+
+static int fill(void *context, int fd, struct err *err)
+{
+	struct donor *donor = context;
+	const size_t size = donor->st.st_size < LIMIT_BLOCK_BYTES ? (size_t)donor->st.st_size
+								  : LIMIT_BLOCK_BYTES;
+	char *block = mem_alloc(size);
+	int64_t n = 1;
+	int r = 0;
+
+	for (uint64_t at = 0; at < (uint64_t)donor->st.st_size && n > 0 && r == 0;
+	     at += (uint64_t)n) {
+		n = fd_read_at(donor->fd, block, size, at);
+		r = n < 0 ? (int)n : fd_write(fd, span_of(block, (size_t)n));
+		progress_add(NULL, NULL, n < 0 ? 0 : (uint64_t)n); /* for the rate limit */
+	}
+	donor->has_read_error = n < 0;
+	mem_free(block);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* Open a file of the copy if it matches the line. Return 0 or a negative errno. */
+static int try_donor(const struct other_copy *c, const struct manifest_edit *l,
+		     const struct manifest_edit_line *line, const char *path, struct donor *donor,
+		     struct err *err)
+{
+	/* A stamp with a ctime has the size of the right contents, which bounds the work. */
+	const bool has_size = line->stamp.ctime_ns != 0;
+
+	if (!identity_is_cryptographic(l, line))
+		return err_set(err, -EPERM,
+			       "the manifest has no cryptographic hash of it; hint: "
+			       "inspect that file, and copy it yourself");
+	donor->fd = subtree_open_regular(&c->tree, path, &donor->st);
+	if (donor->fd < 0)
+		return subtree_explain(err, donor->fd);
+	if (has_size && (uint64_t)donor->st.st_size != line->stamp.size)
+		return -ENODATA;
+	return file_repair_check(l, line, donor->fd, err);
+}
+
+/* Return the path of a listed file in the copy. The caller frees it. */
+static char *donor_path(const struct other_copy *c, const char *name)
+{
+	return path_join(span_str(c->directory), path_strip_dot(name + strspn(name, "/")));
+}
+
+/* Repair a file from one copy. Return false, and set c->refusal, if that copy is at fault. */
+static bool repair_from(struct other_copy *c, struct file_repair *repair, struct repair_candidate p)
+{
+	struct repair_target *target = p.target;
+	char *path = donor_path(c, target->line->name);
+	struct donor donor = { .fd = -1 };
+	int r = try_donor(c, repair->lines, target->line, path, &donor, &c->refusal);
+	bool is_supplied = r == 0;
+
+	if (is_supplied) {
+		p.donor = &donor.st;
+		p.donor_fd = donor.fd;
+		target->is_new_copy = p.seen.st_nlink == 0 && target->line->stamp.access.mode == 0;
+		r = file_repair_replace(repair, &p, fill, &donor, &c->refusal);
+		is_supplied = r != -ENODATA && !donor.has_read_error;
+		target->is_new_copy &= r == 0;
+	}
+	if (r == -ENODATA)
+		(void)err_set(&c->refusal, r, "that file does not match the manifest either");
+	if (r < 0 && is_supplied)
+		file_repair_fail(repair, target, r, &c->refusal);
+	(void)fd_close(donor.fd); /* read-only descriptor */
+	mem_free(p.saved);
+	mem_free(path);
+	return is_supplied;
+}
+
+static void repair_from_any(struct file_repair *repair, struct repair_target *target)
+{
+	const struct recovery_repair_options *o = repair->options;
+	struct repair_candidate p = { .target = target };
+
+	if (!file_repair_examine(repair, &p))
+		return;
+	target->outcome = OUTCOME_LOST;
+	for (size_t i = 0; i < o->other_count; i++)
+		if (repair_from(&o->others[i], repair, p))
+			return;
+	for (size_t i = 0; i < o->other_count; i++) {
+		char *path = donor_path(&o->others[i], target->line->name);
+
+		log_warning("cannot repair %s from %s: %s", target->line->name, path,
+			    o->others[i].refusal.text);
+		mem_free(path);
+	}
+}
+
+void other_copy_repair(struct file_repair *repair)
+{
+	struct repair_target *targets = repair->targets;
+	size_t copied = 0;
+
+	for (size_t i = 0; i < repair->target_count; i++)
+		repair_from_any(repair, &targets[i]);
+	file_repair_flush(repair);
+	for (size_t i = 0; i < repair->target_count; i++)
+		copied += targets[i].is_new_copy && targets[i].outcome == OUTCOME_REPAIRED;
+	if (copied > 0 && (!repair->options->is_quiet || repair->has_foreign_copy))
+		log_warning(
+			"%zu new %s restored for you alone, because no owner and mode are recorded",
+			copied, copied == 1 ? "file is" : "files are");
+}

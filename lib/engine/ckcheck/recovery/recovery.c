@@ -1,0 +1,340 @@
+/*
+ * The inventory reads one packet from each set. A live member points to the name and digest of its
+ * line instead of copying them, and is first looked for right after the previous member, because
+ * sets and manifests usually have the same order.
+ */
+#include "engine/ckcheck/recovery/recovery.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/manifest/par2.h"
+#include "engine/ckcheck/recovery/base_search.h"
+#include "engine/ckcheck/recovery/member_packet.h"
+#include "engine/ckcheck/recovery/set_files.h"
+#include "engine/ckcheck/recovery/set_index.h"
+#include "engine/ckcheck/recovery/set_links.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct loader {
+	struct recovery *r;
+	const char **hints; /* per set: its base according to index.tsv, or NULL */
+	struct buf body;
+	struct member_packet_reader packet;
+	char path[2 * LIMIT_SET_NAME_BYTES]; /* the base, followed by the name of a member */
+};
+
+static int compare_name(const void *name, const void *set)
+{
+	return span_compare(*(const struct span *)name,
+			    span_str(((const struct recovery_set *)set)->name));
+}
+
+static void read_hints(struct loader *l)
+{
+	struct recovery *r = l->r;
+	char *path = path_join(span_str(r->directory), SPAN_LITERAL(SET_INDEX_FILE));
+	struct buf text = BUF_INIT(LIMIT_SET_INDEX_BYTES), base = BUF_INIT(LIMIT_SET_NAME_BYTES);
+	struct span rest = { 0 }, line, name;
+
+	if (set_files_read(path, &text) == 0)
+		rest = buf_span(&text);
+	while (span_cut(&rest, '\n', &line)) {
+		const struct recovery_set *set = NULL;
+
+		if (!set_index_parse(line, &name, &base))
+			continue;
+		if (r->set_count > 0)
+			set = bsearch(&name, r->sets, r->set_count, sizeof(*set), compare_name);
+		r->absent_count += set == NULL;
+		if (set != NULL)
+			l->hints[set - r->sets] = arena_copy(&r->arena, buf_span(&base));
+	}
+	buf_release(&base);
+	buf_release(&text);
+	mem_free(path);
+}
+
+static struct recovery_member make_member(struct recovery *r, const struct member_packet_entry *e,
+					  uint32_t line)
+{
+	struct recovery_member m = { .size = e->size,
+				     .line = line,
+				     .digest_size = (uint8_t)e->digest.len };
+
+	if (line == RECOVERY_NO_LINE) {
+		m.name = arena_copy(&r->arena, e->name);
+		m.digest = arena_copy(&r->arena, e->digest);
+	} else {
+		const struct manifest_edit_line *l = &r->lines->items[line];
+
+		m.name = l->name + strlen(l->name) - e->name.len;
+		m.digest = l->digest.data;
+	}
+	return m;
+}
+
+/* Fill in a set from the member packet in l->body. Return false if the packet is malformed. */
+static bool parse_members(struct loader *l, struct recovery_set *set)
+{
+	const struct member_packet_head *head = &l->packet.head;
+	const char *base = l->hints[set - l->r->sets];
+	uint32_t line = RECOVERY_NO_LINE;
+	struct member_packet_entry e;
+	size_t base_size;
+
+	if (!member_packet_open(&l->packet, buf_span(&l->body)))
+		return false;
+	if (base == NULL)
+		base = arena_copy(&l->r->arena, head->base);
+	base_size = strlen(base);
+	memcpy(l->path, base, base_size);
+	set->members = mem_resize(set->members, head->member_count, sizeof(*set->members));
+	for (size_t i = 0; i < head->member_count; i++) {
+		if (!member_packet_next(&l->packet, &e))
+			return false;
+		memcpy(l->path + base_size, e.name.data, e.name.len);
+		line = set_links_find_line(l->r, span_of(l->path, base_size + e.name.len), e.digest,
+					   line + 1);
+		set->members[i] = make_member(l->r, &e, line);
+	}
+	set->base = base;
+	set->member_count = head->member_count;
+	set->block_size = head->block_size;
+	set->block_count = l->packet.block_count;
+	set->recovery_wanted = head->recovery_count;
+	set->redundancy = head->redundancy;
+	return true;
+}
+
+static int load_members(struct loader *l, struct recovery_set *set, const char *path,
+			uint64_t *size_out)
+{
+	int r = set_files_read_members(path, &l->body, size_out);
+
+	return r == 0 && !parse_members(l, set) ? -EBADMSG : r;
+}
+
+/* Load a set. Return a negative errno only for an error that is not a sign of damage. */
+static int load_set(struct loader *l, struct recovery_set *set)
+{
+	uint64_t index_size, volume_size = 0, packet_size, present = 0;
+	int r = load_members(l, set, set->path, &index_size);
+	struct stat st;
+
+	set->is_damaged = r < 0;
+	if (r == -EACCES || r == -EMFILE || r == -ENFILE || r == -ENOMEM)
+		return r;
+	if (set->volume_path != NULL && r < 0)
+		(void)load_members(l, set, set->volume_path, &volume_size); /* or no members */
+	else if (set->volume_path != NULL && subtree_stat(&subtree_own, set->volume_path, &st) == 0)
+		volume_size = (uint64_t)st.st_size;
+	/* The volume is a copy of the index file, followed by the recovery packets. */
+	packet_size = PAR2_RECOVERY_HEAD_BYTES + set->block_size;
+	if (volume_size > index_size)
+		present = (volume_size - index_size) / packet_size;
+	set->recovery_present =
+		present < set->recovery_wanted ? (uint32_t)present : set->recovery_wanted;
+	set->is_damaged |= volume_size != index_size + set->recovery_wanted * packet_size;
+	set->file_bytes = index_size + volume_size;
+	set_links_add_live(l->r, set);
+	return 0;
+}
+
+static int load_sets(struct recovery *r, struct err *err)
+{
+	struct loader l = { .r = r,
+			    .hints = mem_zalloc(r->set_count, sizeof(*l.hints)),
+			    .body = BUF_INIT(LIMIT_MEMBER_PACKET_BYTES) };
+	int error = 0;
+
+	read_hints(&l);
+	for (size_t i = 0; i < r->set_count && error == 0; i++) {
+		error = load_set(&l, &r->sets[i]);
+		if (error < 0)
+			(void)err_wrap(err, err_set_errno(err, error), "%s.par2", r->sets[i].name);
+	}
+	buf_release(&l.body);
+	mem_free(l.hints);
+	if (error == 0) {
+		base_search(r);
+		set_links_add_stand_ins(r);
+	}
+	return error;
+}
+
+int recovery_load(struct recovery *r, const char *directory, struct manifest_edit *lines,
+		  struct err *err)
+{
+	struct stat st;
+	int error;
+
+	*r = (struct recovery){ .directory = mem_copy(directory, strlen(directory)),
+				.lines = lines,
+				.line_count = lines->count,
+				.leaders = mem_zalloc(lines->count, sizeof(*r->leaders)),
+				.first_links = mem_zalloc(lines->count, sizeof(*r->first_links)) };
+	set_links_find_leaders(r);
+	error = set_files_list(r);
+	r->exists = error == 0;
+	if (error == -ENOENT && subtree_lstat(&subtree_own, directory, &st) < 0)
+		return 0;
+	if (error == -ENOENT)
+		(void)err_set(err, error,
+			      "dangling symbolic link; hint: check that the disk is mounted");
+	else if (error < 0)
+		(void)err_set_errno(err, error);
+	else
+		error = load_sets(r, err);
+	return error == 0
+		       ? 0
+		       : err_wrap(err, error, "cannot read the recovery directory %s", directory);
+}
+
+enum exit_code recovery_open(struct recovery *r, const char *directory, struct manifest_edit *lines)
+{
+	struct err err;
+	int error = recovery_load(r, directory, lines, &err);
+
+	if (error == 0)
+		return EXIT_YES;
+	log_error("%s%s", err.text,
+		  error == -EACCES ? "; hint: run all jobs as the user who owns its files" : "");
+	return exit_from_errno(error);
+}
+
+void recovery_release(struct recovery *r)
+{
+	for (size_t i = 0; i < r->set_count; i++)
+		mem_free(r->sets[i].members);
+	mem_free(r->sets);
+	mem_free(r->leaders);
+	mem_free(r->first_links);
+	mem_free(r->links);
+	mem_free(r->directory);
+	arena_release(&r->arena);
+	*r = (struct recovery){ .directory = NULL };
+}
+
+size_t recovery_sets_of(const struct recovery *r, const struct manifest_edit_line *line,
+			struct recovery_set *sets_out[static RECOVERY_SETS_OF_MAX])
+{
+	const struct recovery_link *first = set_links_first(r, line->first);
+	size_t count = 0;
+
+	for (const struct recovery_link *link = first;
+	     link != NULL && link->is_live == first->is_live && count < RECOVERY_SETS_OF_MAX;
+	     link = set_links_next(r, link))
+		if (!r->sets[link->set].is_removed)
+			sets_out[count++] = &r->sets[link->set];
+	return count;
+}
+
+const struct recovery_member *recovery_member_of(const struct recovery *r,
+						 const struct recovery_set *set,
+						 const struct manifest_edit_line *line)
+{
+	const struct recovery_member *other = NULL;
+
+	for (size_t i = 0; i < set->member_count; i++) {
+		const struct recovery_member *m = &set->members[i];
+
+		if (m->line != RECOVERY_NO_LINE && r->leaders[m->line] == r->leaders[line->first])
+			return m;
+		if (set_links_can_stand_in(r, m, line->first))
+			other = m;
+	}
+	return other;
+}
+
+struct manifest_edit_line *recovery_line_of(const struct recovery *r,
+					    const struct recovery_member *member)
+{
+	return member->line == RECOVERY_NO_LINE ? NULL : &r->lines->items[member->line];
+}
+
+bool recovery_is_intact(const struct manifest_edit_line *line)
+{
+	return line != NULL && line->condition == CONDITION_GOOD && line->state != LINE_MISSING &&
+	       !line->stamp.has_failed;
+}
+
+uint64_t recovery_size_of(const struct manifest_edit *l, const struct manifest_edit_line *line)
+{
+	struct stat st;
+
+	if (!stamp_is_none(&line->stamp) || line->is_symlink)
+		return line->stamp.size;
+	return subtree_stat_regular(&l->tree, line->name, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
+
+int64_t recovery_blocks_left(const struct recovery *r, const struct recovery_set *set)
+{
+	int64_t left = set->recovery_present;
+
+	for (size_t i = 0; i < set->member_count; i++)
+		if (!recovery_is_intact(recovery_line_of(r, &set->members[i])))
+			left -= (int64_t)par2_slices_of(set->members[i].size, set->block_size);
+	return left;
+}
+
+/* Count the sets, and return the redundancy left in each. The caller frees the array. */
+static double *summarize_sets(const struct recovery *r, struct recovery_summary *s)
+{
+	double *left = mem_zalloc(r->set_count, sizeof(*left));
+
+	for (size_t i = 0; i < r->set_count; i++) {
+		const struct recovery_set *set = &r->sets[i];
+		int64_t blocks = recovery_blocks_left(r, set);
+		bool is_stale = false;
+
+		if (set->is_removed)
+			continue;
+		for (size_t n = 0; n < set->member_count; n++)
+			is_stale |= set->members[n].line == RECOVERY_NO_LINE;
+		s->sets++;
+		s->stale_sets += is_stale;
+		s->damaged_sets += set->is_damaged;
+		s->recovery_bytes += set->file_bytes;
+		left[i] = blocks <= 0 ? 0 : 100.0 * (double)blocks / set->block_count;
+	}
+	return left;
+}
+
+void recovery_summarize(const struct recovery *r, struct recovery_summary *summary_out)
+{
+	struct recovery_summary s = { .sets = 0 };
+	double *left = summarize_sets(r, &s);
+
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct recovery_link *link = set_links_first(r, i), *best = NULL;
+		uint64_t size = set_links_is_file(r, i)
+					? recovery_size_of(r->lines, &r->lines->items[i])
+					: 0;
+
+		for (; link != NULL && link->is_live; link = set_links_next(r, link))
+			if (!r->sets[link->set].is_removed &&
+			    (best == NULL || left[link->set] > left[best->set]))
+				best = link;
+		if (best == NULL) {
+			/* The next update protects its new contents. */
+			if (r->lines->items[i].condition == CONDITION_EDITED)
+				continue;
+			s.unprotected_files += size > 0;
+			continue;
+		}
+		s.protected_files++;
+		if (s.weakest == NULL || left[best->set] < s.redundancy_left) {
+			s.weakest = &r->sets[best->set];
+			s.redundancy_left = left[best->set];
+		}
+	}
+	mem_free(left);
+	*summary_out = s;
+}

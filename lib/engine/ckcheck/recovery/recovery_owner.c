@@ -1,0 +1,83 @@
+/*
+ * A path alone cannot identify the owner, because archives are moved, copied and mounted elsewhere.
+ * So a manifest also owns the real directory MANIFEST.recovery next to it. It takes over any other
+ * directory only if the recorded manifest is gone and most members of the sets are live.
+ */
+#include "engine/ckcheck/recovery/recovery_owner.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/recovery/set_files.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static bool is_next_to_manifest(const struct recovery *r)
+{
+	char *usual = sidecars_path(r->lines->path, SIDECAR_RECOVERY);
+	struct stat st;
+	bool is_usual = subtree_lstat(&subtree_own, usual, &st) == 0 && S_ISDIR(st.st_mode) &&
+			sidecars_are_same(usual, r->directory);
+
+	mem_free(usual);
+	return is_usual;
+}
+
+static bool are_most_members_live(const struct recovery *r)
+{
+	uint64_t count = 0, live = 0;
+
+	for (size_t s = 0; s < r->set_count; s++) {
+		count += r->sets[s].member_count;
+		for (size_t i = 0; i < r->sets[s].member_count; i++)
+			live += r->sets[s].members[i].line != RECOVERY_NO_LINE;
+	}
+	return count == 0 || 2 * live > count;
+}
+
+/* `owner` is the recorded path, or empty. */
+static bool may_take_over(const struct recovery *r, const char *owner)
+{
+	struct stat st;
+
+	if (is_next_to_manifest(r))
+		return true;
+	if (subtree_stat(&subtree_own, owner, &st) == 0)
+		return sidecars_are_same(owner, r->lines->path);
+	return are_most_members_live(r);
+}
+
+enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
+{
+	char *path = path_join(span_str(r->directory), SPAN_LITERAL(RECOVERY_OWNER_FILE));
+	struct buf text = BUF_INIT(LIMIT_RECORD_BYTES);
+	enum exit_code code = EXIT_YES;
+	char *owner;
+
+	if (set_files_read(path, &text) < 0)
+		buf_reset(&text);
+	owner = text.size == 0 ? mem_copy("", 0) : mem_copy(text.data, text.size - 1);
+	buf_reset(&text);
+	buf_addf(&text, "%s\n", r->lines->path);
+	if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
+		log_error("cannot write to %s: it holds the recovery data of %s; hint: give each "
+			  "manifest its own directory with --recovery-dir DIR",
+			  r->directory, owner[0] == '\0' ? "another manifest" : owner);
+		code = EXIT_USAGE;
+	} else if (!is_dry_run) {
+		if (owner[0] == '\0' && r->set_count == 0 && r->lines->loaded_count > 0 &&
+		    !is_next_to_manifest(r))
+			log_warning("%s has no recovery data yet; hint: if it should have, check "
+				    "that its disk is mounted",
+				    r->directory);
+		code = set_files_refresh(r->directory, RECOVERY_OWNER_FILE, buf_span(&text));
+	}
+	mem_free(owner);
+	buf_release(&text);
+	mem_free(path);
+	return code;
+}

@@ -1,0 +1,213 @@
+/*
+ * Each old set counts the files that still depend on it, and is removed as soon as the last of them
+ * is in a durable new set. So renewing a whole archive needs little extra space, and a run that is
+ * killed keeps the sets that it has finished.
+ */
+#include "engine/ckcheck/recovery/recovery_renew.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/recovery/recovery_owner.h"
+#include "engine/ckcheck/recovery/renew_plan.h"
+#include "engine/ckcheck/recovery/set_files.h"
+#include "engine/ckcheck/recovery/set_index.h"
+#include "engine/ckcheck/recovery/set_links.h"
+#include "engine/ckcheck/recovery/set_write.h"
+#include "engine/ckcheck/scan/hash_file.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	INDEX_EVERY_MS = 60000,
+	FAILURES_MAX = 3 /* consecutive sets that cannot be written, before the run gives up */
+};
+
+struct renewal {
+	struct recovery *r;
+	const struct recovery_renew_options *options;
+	struct recovery_renew_result *result;
+	struct renew_plan plan;
+	size_t old_count; /* number of sets before the run */
+	uint32_t *dependents; /* per old set: the files that have no better set */
+	enum exit_code code;
+};
+
+static bool is_obsolete(const struct renewal *n, size_t set)
+{
+	return set < n->old_count && !n->plan.is_kept[set] && n->dependents[set] == 0 &&
+	       !n->r->sets[set].is_removed;
+}
+
+static void remove_set(struct renewal *n, size_t set)
+{
+	n->code = exit_worse(n->code, set_files_remove(&n->r->sets[set]));
+}
+
+static void count_dependents(struct renewal *n)
+{
+	n->dependents = mem_zalloc(n->old_count, sizeof(*n->dependents));
+	for (size_t line = 0; line < n->r->line_count; line++)
+		for (const struct recovery_link *link = set_links_first(n->r, line);
+		     link != NULL && n->r->leaders[line] == line && !n->plan.is_covered[line];
+		     link = set_links_next(n->r, link))
+			n->dependents[link->set]++;
+}
+
+/* Record that the members of the newest set no longer depend on old sets. */
+static void release_old_sets(struct renewal *n)
+{
+	const struct recovery_set *set = &n->r->sets[n->r->set_count - 1];
+
+	for (size_t i = 0; i < set->member_count; i++) {
+		uint32_t line = n->r->leaders[set->members[i].line];
+
+		if (n->plan.is_covered[line])
+			continue;
+		n->plan.is_covered[line] = true;
+		for (const struct recovery_link *link = set_links_first(n->r, line); link != NULL;
+		     link = set_links_next(n->r, link)) {
+			if (link->set >= n->old_count)
+				continue;
+			n->dependents[link->set]--;
+			if (is_obsolete(n, link->set))
+				remove_set(n, link->set);
+		}
+	}
+}
+
+static bool is_every_file_covered(const struct renewal *n)
+{
+	for (size_t i = 0; i < n->r->line_count; i++)
+		if (set_links_is_file(n->r, i) && set_links_first(n->r, i) == NULL &&
+		    recovery_size_of(n->r->lines, &n->r->lines->items[i]) > 0)
+			return false;
+	return true;
+}
+
+/*
+ * Remove the sets on which no file depended. A set without a readable list of members may still
+ * let par2 repair a file, so it stays until every file has another set.
+ */
+static void remove_unused_sets(struct renewal *n)
+{
+	int is_covered = -1; /* not known yet */
+
+	for (size_t i = 0; i < n->old_count; i++) {
+		const struct recovery_set *set = &n->r->sets[i];
+
+		if (!is_obsolete(n, i))
+			continue;
+		if (set->member_count == 0 && is_covered < 0)
+			is_covered = is_every_file_covered(n);
+		if (set->member_count > 0 || is_covered > 0)
+			remove_set(n, i);
+	}
+}
+
+static int compare_bases(const void *left, const void *right)
+{
+	const struct recovery_set *a = *(const struct recovery_set *const *)left;
+	const struct recovery_set *b = *(const struct recovery_set *const *)right;
+	int order = strcmp(a->base, b->base);
+
+	return order != 0 ? order : strcmp(a->name, b->name);
+}
+
+static enum exit_code write_index(const struct recovery *r)
+{
+	const struct recovery_set **sets = mem_zalloc(r->set_count, sizeof(struct recovery_set *));
+	enum exit_code code;
+	size_t count = 0;
+	struct out text;
+
+	for (size_t i = 0; i < r->set_count; i++)
+		if (!r->sets[i].is_removed && r->sets[i].member_count > 0)
+			sets[count++] = &r->sets[i];
+	qsort(sets, count, sizeof(struct recovery_set *), compare_bases);
+	out_open(&text, -1);
+	for (size_t i = 0; i < count; i++)
+		set_index_write(&text, sets[i]->name, sets[i]->base);
+	code = set_files_refresh(r->directory, SET_INDEX_FILE, out_drain(&text));
+	out_release(&text);
+	mem_free(sets);
+	return code;
+}
+
+/* Write the set of one group. Return 0, or a negative errno after logging. */
+static int write_group(struct renewal *n, struct set_writer *writer, const struct renew_group *g)
+{
+	const uint32_t *lines = n->plan.lines + g->first;
+	struct err err;
+	int r = set_write(writer, lines, g->count, g->redundancy, &err);
+
+	if (r > 0)
+		release_old_sets(n);
+	if (r >= 0)
+		return 0;
+	log_error(
+		"cannot write the recovery set for %s%s in %s: %s%s",
+		n->r->lines->items[lines[0]].name, g->count > 1 ? " and its neighbors" : "",
+		n->r->directory, err.text,
+		r == -ENOSPC || r == -EDQUOT
+			? "; hint: the old sets are kept; free some space and run the command again"
+			: "");
+	n->code = exit_worse(n->code, exit_not_written(r));
+	return r;
+}
+
+static void write_groups(struct renewal *n)
+{
+	uint64_t indexed_ms = clock_now_ms();
+	struct set_writer *writer;
+	unsigned failures = 0;
+	struct err err;
+
+	if (hash_probe(1u << DIGEST_MD5, &err) < 0) {
+		log_error("cannot write recovery data: %s", err.text);
+		n->code = exit_worse(n->code, EXIT_UNAVAILABLE);
+		return;
+	}
+	writer = set_writer_new(n->r, n->options, n->result, n->plan.bytes);
+	for (size_t i = 0; i < n->plan.group_count && failures < FAILURES_MAX; i++) {
+		failures = write_group(n, writer, &n->plan.groups[i]) < 0 ? failures + 1 : 0;
+		if (clock_now_ms() - indexed_ms < INDEX_EVERY_MS)
+			continue;
+		n->code = exit_worse(n->code, write_index(n->r));
+		indexed_ms = clock_now_ms();
+	}
+	set_writer_free(writer);
+}
+
+enum exit_code recovery_renew(struct recovery *r, const struct recovery_renew_options *options,
+			      struct recovery_renew_result *result_out)
+{
+	struct renewal n = {
+		.r = r, .options = options, .result = result_out, .old_count = r->set_count
+	};
+
+	*result_out = (struct recovery_renew_result){ .sets_written = 0 };
+	n.code = recovery_owner_claim(r, options->is_dry_run);
+	if (n.code != EXIT_YES)
+		return n.code;
+	renew_plan_make(&n.plan, r, options->redundancy);
+	if (options->is_dry_run) {
+		result_out->sets_written = n.plan.group_count;
+		result_out->files = n.plan.line_count;
+		result_out->bytes = n.plan.bytes;
+	} else {
+		set_files_remove_temporary(r->directory);
+		count_dependents(&n);
+		if (n.plan.group_count > 0)
+			write_groups(&n);
+		remove_unused_sets(&n);
+		n.code = exit_worse(n.code, write_index(r));
+	}
+	mem_free(n.dependents);
+	renew_plan_release(&n.plan);
+	return exit_worse(n.code, result_out->damaged_files > 0 ? EXIT_NO : EXIT_YES);
+}

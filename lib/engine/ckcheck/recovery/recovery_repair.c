@@ -1,0 +1,266 @@
+/*
+ * The other copies are tried first. They are cheaper than a set, and each restored file supplies
+ * blocks for the others.
+ */
+#include "engine/ckcheck/recovery/recovery_repair.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/authority.h"
+#include "engine/ckcheck/par2/rebuild.h"
+#include "engine/ckcheck/recovery/file_repair.h"
+#include "engine/ckcheck/recovery/other_copy.h"
+#include "engine/ckcheck/recovery/set_sources.h"
+#include "engine/ckcheck/scan/failure_sample.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct candidate {
+	struct repair_candidate file;
+	const struct recovery_member *member;
+};
+
+struct set_repair {
+	struct file_repair files;
+	struct recovery *recovery;
+	const struct recovery_set *set; /* the fields from here on describe the current set */
+	struct candidate *candidates;
+	size_t count;
+	struct set_sources sources;
+	struct rebuild rebuild;
+	int solve_result; /* of rebuild_solve, or 1 if it has yet to run */
+	struct err solve_err;
+	const char *name; /* of the file that is being repaired */
+	size_t file; /* its index among the PAR2 files */
+};
+
+/* --- Repairing from one set. */
+
+/*
+ * Compute the lost blocks of the set, once, if the current file needs any. They are stored next to
+ * the file, so that a repair needs no space on the recovery disk.
+ */
+static int solve(struct set_repair *s, struct err *err)
+{
+	int r;
+
+	if (blocks_count_lost(&s->sources.blocks, &s->sources.volumes.set->files[s->file]) == 0)
+		return 0;
+	if (s->solve_result > 0) {
+		char *directory = file_repair_directory(&s->files.lines->tree, s->name);
+
+		s->solve_result = rebuild_solve(&s->rebuild, directory, s->files.options->jobs,
+						&s->solve_err);
+		mem_free(directory);
+	}
+	r = s->solve_result;
+	if (r < 0 && r != -ENODATA) { /* the directory of the next file may be usable */
+		rebuild_release(&s->rebuild);
+		rebuild_init(&s->rebuild, &s->sources.blocks);
+		s->solve_result = 1;
+	}
+	return r < 0 ? err_set(err, r, "%s", s->solve_err.text) : 0;
+}
+
+static int fill(void *context, int fd, struct err *err)
+{
+	struct set_repair *s = context;
+	const int r = solve(s, err);
+
+	return r < 0 ? r : rebuild_write(&s->rebuild, s->file, fd, err);
+}
+
+static void repair_member(struct set_repair *s, struct candidate *p)
+{
+	struct err err;
+	int r = 0;
+
+	s->name = p->file.target->line->name;
+	s->file = s->sources.files[p->member - s->set->members];
+	if (s->file == SIZE_MAX)
+		r = err_set(&err, -ENODATA, "%s does not describe it", s->set->path);
+	if (r == 0 && p->file.seen.st_nlink == 0) /* create no directories for a lost file */
+		r = solve(s, &err);
+	if (r == 0)
+		r = file_repair_replace(&s->files, &p->file, fill, s, &err);
+	if (r < 0)
+		file_repair_fail(&s->files, p->file.target, r, &err);
+	if (p->file.saved == NULL)
+		return;
+	/* Other files of the set may still need blocks of the old version. */
+	(void)subtree_add(&s->files.lines->tree, s->recovery->directory,
+			  &subtree_own); /* or they fail */
+	set_sources_redirect(&s->sources, s->name, p->file.saved);
+	mem_free(p->file.saved);
+}
+
+/* Return whether member m is no candidate, and its file f has been moved, deleted or edited. */
+static bool is_changed_neighbor(const struct set_repair *s, size_t m, size_t f)
+{
+	const struct recovery_member *member = &s->set->members[m];
+	const struct manifest_edit_line *line = recovery_line_of(s->recovery, member);
+	const struct stat *st = &s->sources.blocks.stats[f];
+
+	for (size_t i = 0; i < s->count; i++)
+		if (s->candidates[i].member == member)
+			return false;
+	return line == NULL || st->st_nlink == 0 || line->condition == CONDITION_EDITED ||
+	       (line->condition == CONDITION_GOOD && stamp_of(st).mtime_ns != line->stamp.mtime_ns);
+}
+
+/* If the set has too few recovery blocks only because other files have changed, name those. */
+static void log_changed_neighbors(const struct set_repair *s)
+{
+	const struct blocks *b = &s->sources.blocks;
+	struct failure_sample names = { .count = 0 };
+	size_t count = 0, lost = 0;
+
+	for (size_t m = 0; m < s->set->member_count; m++) {
+		const size_t f = s->sources.files[m];
+		const size_t n =
+			f == SIZE_MAX ? 0 : blocks_count_lost(b, &b->volumes->set->files[f]);
+
+		if (n == 0 || !is_changed_neighbor(s, m, f))
+			continue;
+		failure_sample_add(&names, b->sources[f]);
+		count++;
+		lost += n;
+	}
+	if (count > 0 && b->lost <= lost + b->volumes->recovery_count) {
+		log_error("%zu of the lost blocks belong to %zu other file%s of the set that "
+			  "%s missing or edited%s",
+			  lost, count, count == 1 ? "" : "s", count == 1 ? "is" : "are",
+			  failure_sample_text(&names));
+		log_error(
+			"hint: the repair is still possible: if those files were moved within the "
+			"archive, run the usual update command; otherwise put them back as they "
+			"were; then repeat the repair");
+	}
+}
+
+/* Repair s->candidates, whose targets are set, from s->set. */
+static void repair_from_set(struct set_repair *s)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < s->count; i++) {
+		struct candidate p = { .file.target = s->candidates[i].file.target };
+
+		p.member = recovery_member_of(s->recovery, s->set, p.file.target->line);
+		if (p.member != NULL && file_repair_examine(&s->files, &p.file))
+			s->candidates[kept++] = p;
+	}
+	s->count = kept;
+	if (kept == 0)
+		return;
+	if (set_sources_open(&s->sources, s->recovery, s->set, s->files.options->jobs,
+			     s->files.options->progress)) {
+		rebuild_init(&s->rebuild, &s->sources.blocks);
+		s->solve_result = 1;
+		for (size_t i = 0; i < s->count; i++)
+			if (s->candidates[i].file.target->outcome != OUTCOME_REPAIRED)
+				repair_member(s, &s->candidates[i]);
+		if (s->solve_result == -ENODATA)
+			log_changed_neighbors(s);
+		rebuild_release(&s->rebuild);
+	}
+	set_sources_release(&s->sources);
+}
+
+/* --- Restoring empty files, which are in no set. */
+
+static int fill_nothing(void *context, int fd, struct err *err)
+{
+	(void)context;
+	(void)fd;
+	(void)err;
+	return 0;
+}
+
+/* The checksum decides which files were empty, because the state may not have their sizes. */
+static void restore_empty_files(struct file_repair *s)
+{
+	const int empty_fd = memfd_create("empty", MFD_CLOEXEC);
+
+	for (size_t i = 0; i < s->target_count && empty_fd >= 0; i++) {
+		struct repair_candidate p = { .target = &s->targets[i] };
+		struct err err;
+		int r;
+
+		if (p.target->outcome > OUTCOME_LOST ||
+		    file_repair_check(s->lines, p.target->line, empty_fd, &err) < 0 ||
+		    !file_repair_examine(s, &p))
+			continue;
+		r = file_repair_replace(s, &p, fill_nothing, NULL, &err);
+		if (r < 0)
+			file_repair_fail(s, p.target, r, &err);
+		mem_free(p.saved);
+	}
+	(void)fd_close(empty_fd); /* nothing was written */
+}
+
+/* --- Grouping the targets by set. */
+
+struct attempt {
+	const struct recovery_set *set;
+	struct repair_target *target;
+};
+
+static int compare_attempts(const void *a, const void *b)
+{
+	const struct attempt *x = a, *y = b;
+
+	if (x->set != y->set)
+		return x->set < y->set ? -1 : 1;
+	return x->target < y->target ? -1 : x->target > y->target;
+}
+
+void recovery_repair(struct recovery *r, struct repair_target *targets, size_t count,
+		     const struct recovery_repair_options *options)
+{
+	struct set_repair s = { .recovery = r,
+				.files = { .lines = r->lines,
+					   .options = options,
+					   .recovery = r->exists ? r->directory : NULL,
+					   .targets = targets,
+					   .target_count = count } };
+	struct attempt *attempts = NULL;
+	size_t total = 0, cap = 0;
+
+	if (options->other_count > 0)
+		other_copy_repair(&s.files);
+	for (size_t i = 0; i < count; i++) {
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+		size_t set_count = recovery_sets_of(r, targets[i].line, sets);
+
+		if (targets[i].outcome > OUTCOME_LOST)
+			continue;
+		if (set_count > 0)
+			targets[i].outcome = OUTCOME_LOST;
+		for (size_t k = 0; k < set_count; k++) {
+			attempts = mem_room(attempts, total, &cap, sizeof(*attempts));
+			attempts[total++] =
+				(struct attempt){ .set = sets[k], .target = &targets[i] };
+		}
+	}
+	if (total > 0)
+		qsort(attempts, total, sizeof(*attempts), compare_attempts);
+	s.candidates = mem_zalloc(total, sizeof(*s.candidates));
+	for (size_t i = 0; i < total;) {
+		s.set = attempts[i].set;
+		for (s.count = 0; i < total && attempts[i].set == s.set; i++)
+			s.candidates[s.count++].file.target = attempts[i].target;
+		repair_from_set(&s);
+	}
+	if (options->is_forced)
+		restore_empty_files(&s.files);
+	if (s.files.has_distrusted)
+		authority_log_hint(r->lines);
+	mem_free(s.candidates);
+	mem_free(attempts);
+}

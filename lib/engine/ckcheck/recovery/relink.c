@@ -1,0 +1,43 @@
+/*
+ * The new link is made from the descriptor, so another user cannot substitute a different file.
+ */
+#include "engine/ckcheck/recovery/relink.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/path.h"
+#include "engine/ckcheck/repair/restore.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+bool relink(const struct subtree *tree, const char *path, const struct stat *old, int fd)
+{
+	char source[64], temp[64];
+	const int parent_fd = subtree_open_parent(tree, path);
+	const char *name = path_name(path);
+	struct stat st;
+	bool is_linked;
+
+	if (parent_fd < 0)
+		return false;
+	(void)snprintf(source, sizeof(source), "/proc/self/fd/%d", fd); /* both always fit */
+	(void)snprintf(temp, sizeof(temp), ".holdfast-%ld-0.tmp", (long)getpid());
+	is_linked = fstatat(parent_fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    !restore_has_changed(old, &st) &&
+		    linkat(AT_FDCWD, source, parent_fd, temp, AT_SYMLINK_FOLLOW) == 0;
+	if (is_linked && renameat(parent_fd, temp, parent_fd, name) < 0) {
+		(void)unlinkat(parent_fd, temp, 0); /* walks skip a leftover */
+		is_linked = false;
+	}
+	if (is_linked) {
+		int dir_fd = fd_open_at(parent_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+
+		is_linked = dir_fd >= 0 && fd_sync(dir_fd) == 0;
+		(void)fd_close(dir_fd); /* read-only descriptor */
+	}
+	(void)fd_close(parent_fd);
+	return is_linked;
+}

@@ -1,0 +1,67 @@
+/*
+ * Encoding time grows with the number of blocks, and tolerance of scattered damage does too. About
+ * BLOCKS blocks are a compromise, at which the padding of 500 files adds at most a quarter to the
+ * data. Blocks are aligned with sectors, so that a lost sector damages as few as possible. A block
+ * is smaller than a sector only if that saves space, as it does for tiny files.
+ */
+#include "engine/ckcheck/recovery/set_geometry.h"
+
+#include "codec/manifest/par2.h"
+
+#include "base/banned.h"
+
+enum {
+	BLOCKS = 2000,
+	SECTOR_BYTES = 4096,
+	BLOCK_BYTES_MIN = 64,
+	CHECKSUM_BYTES = 2 * 20 /* for each block, in the index file and in the volume */
+};
+
+static struct set_geometry geometry_for(const struct set_geometry_file *files, size_t count,
+					uint32_t redundancy, uint64_t block_size)
+{
+	uint64_t blocks = 0, sector_blocks = 0, recovery;
+
+	for (size_t i = 0; i < count; i++) {
+		uint64_t sector = files[i].size < SECTOR_BYTES ? files[i].size : SECTOR_BYTES;
+		uint64_t lost = par2_slices_of(sector, block_size) * files[i].links;
+
+		blocks += par2_slices_of(files[i].size, block_size);
+		sector_blocks = lost > sector_blocks ? lost : sector_blocks;
+	}
+	recovery = (blocks * redundancy + 99) / 100;
+	return (struct set_geometry){
+		.block_size = block_size,
+		.block_count = (uint32_t)blocks,
+		.recovery_count = (uint32_t)(recovery > sector_blocks ? recovery : sector_blocks)
+	};
+}
+
+/* Return the bytes that depend on the geometry. */
+static uint64_t space_of(struct set_geometry g)
+{
+	return (uint64_t)g.block_count * CHECKSUM_BYTES +
+	       g.recovery_count * (PAR2_RECOVERY_HEAD_BYTES + g.block_size);
+}
+
+struct set_geometry set_geometry_choose(const struct set_geometry_file *files, size_t count,
+					uint32_t redundancy)
+{
+	uint64_t bytes = 0, size;
+	struct set_geometry best;
+
+	for (size_t i = 0; i < count; i++)
+		bytes += files[i].size;
+	size = (bytes / BLOCKS / SECTOR_BYTES + 1) * SECTOR_BYTES;
+	if (size > LIMIT_PAR2_SLICE_BYTES &&
+	    par2_slices_of(bytes, LIMIT_PAR2_SLICE_BYTES) + count <= PAR2_SLICES_MAX)
+		size = LIMIT_PAR2_SLICE_BYTES;
+	best = geometry_for(files, count, redundancy, size);
+	while (size <= SECTOR_BYTES && size > BLOCK_BYTES_MIN) {
+		struct set_geometry smaller = geometry_for(files, count, redundancy, size /= 2);
+
+		if (smaller.block_count <= 2 * BLOCKS && space_of(smaller) < space_of(best))
+			best = smaller;
+	}
+	return best;
+}

@@ -1,0 +1,30 @@
+/*
+ * Reads and writes index.tsv, which has one line for each set: the name of its index file, a tab,
+ * and its base directory. People need it to run `par2 -B`. The inventory uses it only as a hint, so
+ * malformed lines are ignored. This module performs no I/O.
+ */
+#ifndef ENGINE_CKCHECK_RECOVERY_SET_INDEX_H
+#define ENGINE_CKCHECK_RECOVERY_SET_INDEX_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/span.h"
+#include "os/out.h"
+
+#define SET_INDEX_FILE "index.tsv"
+
+enum {
+	LIMIT_SET_INDEX_BYTES = 256 << 20
+};
+
+/* Write the line for a set. `name` has no suffix, and `base` is as in struct recovery_set. */
+void set_index_write(struct out *out, const char *name, const char *base);
+
+/*
+ * Parse a line without its newline. Set *name_out to a part of it, and replace the contents of
+ * `base` with a value that satisfies member_packet_is_base. Return false if the line is malformed.
+ */
+bool set_index_parse(struct span line, struct span *name_out, struct buf *base);
+
+#endif

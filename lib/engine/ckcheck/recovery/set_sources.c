@@ -1,0 +1,171 @@
+/*
+ * Each member is expected in one file, whose blocks are checked in place. One other file per member
+ * is searched if blocks are still lost: a duplicate of a damaged file, or the edited version of a
+ * dead member.
+ */
+#include "engine/ckcheck/recovery/set_sources.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define NO_TWIN UINT64_MAX
+
+/* How likely a file is to have the contents that its line describes. */
+enum rank {
+	RANK_MISSING,
+	RANK_CHANGED,
+	RANK_DAMAGED,
+	RANK_GOOD
+};
+
+/* Map the members to the PAR2 files by name. */
+static void match_members(struct set_sources *s, const struct recovery_set *set)
+{
+	const struct par2_set *par2 = s->volumes.set;
+	struct map names;
+
+	map_init(&names, 0);
+	for (size_t f = 0; f < par2->file_count; f++)
+		(void)map_add(&names, span_str(par2->files[f].name), f); /* the first one wins */
+	s->files = mem_zalloc(set->member_count, sizeof(*s->files));
+	for (size_t m = 0; m < set->member_count; m++) {
+		const struct recovery_member *member = &set->members[m];
+		const uint64_t *f = map_find(&names, span_str(member->name));
+
+		s->files[m] = f != NULL && par2->files[*f].size == member->size ? *f : SIZE_MAX;
+	}
+	map_release(&names);
+}
+
+/* The state may be out of date: a snapshot may have been deleted or renamed since the last run. */
+static enum rank rank_of(const struct recovery *r, const struct manifest_edit_line *line)
+{
+	struct stat st;
+
+	if (line == NULL || subtree_stat_regular(&r->lines->tree, line->name, &st) < 0)
+		return RANK_MISSING;
+	if (stamp_of(&st).mtime_ns != line->stamp.mtime_ns || line->condition == CONDITION_EDITED)
+		return RANK_CHANGED;
+	return line->condition == CONDITION_GOOD ? RANK_GOOD : RANK_DAMAGED;
+}
+
+/* For the digest of each member that is not good, find the best line with that digest. */
+static void find_twins(struct map *twins, const struct recovery *r, const struct recovery_set *set)
+{
+	const struct manifest_edit *l = r->lines;
+
+	for (size_t m = 0; m < set->member_count; m++)
+		if (rank_of(r, recovery_line_of(r, &set->members[m])) != RANK_GOOD)
+			(void)map_add(twins, recovery_digest_of(&set->members[m]), NO_TWIN);
+	for (size_t i = 0; i < l->count; i++) {
+		const struct manifest_edit_line *line = &l->items[i];
+		uint64_t *twin = line->name == NULL ? NULL : map_find(twins, line->digest);
+
+		if (twin != NULL && manifest_edit_is_retained(l, line) &&
+		    rank_of(r, line) > rank_of(r, *twin == NO_TWIN ? NULL : &l->items[*twin]))
+			*twin = i;
+	}
+}
+
+/* Return the path at which a member is expected, and store another one to search, or NULL. */
+static char *locate_member(const struct recovery *r, const struct recovery_set *set,
+			   const struct recovery_member *member, const struct map *twins,
+			   char **other_out)
+{
+	const struct manifest_edit_line *line = recovery_line_of(r, member);
+	const uint64_t *twin = map_find(twins, recovery_digest_of(member));
+	char *own = line != NULL ? mem_copy(line->name, strlen(line->name))
+				 : path_join(span_str(set->base), span_str(member->name));
+	const enum rank rank = rank_of(r, line);
+	const char *name;
+
+	*other_out = NULL;
+	if (rank == RANK_GOOD || twin == NULL || *twin == NO_TWIN ||
+	    &r->lines->items[*twin] == line)
+		return own;
+	name = r->lines->items[*twin].name;
+	if (rank != RANK_MISSING) {
+		*other_out = mem_copy(name, strlen(name));
+		return own;
+	}
+	*other_out = own;
+	return mem_copy(name, strlen(name));
+}
+
+static int find_blocks(struct set_sources *s, const struct recovery *r,
+		       const struct recovery_set *set, uint64_t jobs, struct err *err)
+{
+	const struct par2_set *par2 = s->volumes.set;
+	char **paths = mem_zalloc(par2->file_count, sizeof(*paths));
+	char **others = mem_zalloc(set->member_count, sizeof(*others));
+	struct opt_operands searched = { .items = (void *)others };
+	struct map twins;
+	int error;
+
+	map_init(&twins, 0);
+	find_twins(&twins, r, set);
+	for (size_t m = 0; m < set->member_count; m++) {
+		if (s->files[m] == SIZE_MAX || paths[s->files[m]] != NULL)
+			continue;
+		paths[s->files[m]] =
+			locate_member(r, set, &set->members[m], &twins, &others[searched.count]);
+		searched.count += others[searched.count] != NULL;
+	}
+	for (size_t f = 0; f < par2->file_count; f++)
+		if (paths[f] == NULL)
+			paths[f] = volumes_path(&s->volumes, par2->files[f].name);
+	error = blocks_find(&s->blocks, &s->volumes, paths, searched, jobs, err);
+	for (size_t f = 0; f < par2->file_count; f++)
+		mem_free(paths[f]);
+	for (size_t i = 0; i < searched.count; i++)
+		mem_free(others[i]);
+	mem_free(paths);
+	mem_free(others);
+	map_release(&twins);
+	return error;
+}
+
+bool set_sources_open(struct set_sources *s, const struct recovery *r,
+		      const struct recovery_set *set, uint64_t jobs, struct progress *progress)
+{
+	const struct volumes_config config = { .tree = &r->lines->tree,
+					       .volume_tree = &subtree_own,
+					       .directory = set->base[0] == '\0' ? "." : set->base,
+					       .progress = progress,
+					       .is_in_archive = true };
+	struct err err;
+
+	*s = (struct set_sources){ .files = NULL };
+	if (volumes_open(&s->volumes, set->path, &config) != EXIT_YES)
+		return false;
+
+	match_members(s, set);
+	if (find_blocks(s, r, set, jobs, &err) == 0)
+		return true;
+	log_error("cannot repair from %s: %s", set->path, err.text);
+	return false;
+}
+
+void set_sources_release(struct set_sources *s)
+{
+	blocks_release(&s->blocks);
+	volumes_release(&s->volumes);
+	mem_free(s->files);
+	s->files = NULL;
+}
+
+void set_sources_redirect(struct set_sources *s, const char *path, const char *copy)
+{
+	for (size_t i = 0; i < s->blocks.source_count; i++) {
+		if (strcmp(s->blocks.sources[i], path) != 0)
+			continue;
+		mem_free(s->blocks.sources[i]);
+		s->blocks.sources[i] = mem_copy(copy, strlen(copy));
+	}
+}

@@ -1,0 +1,249 @@
+/*
+ * Loading is double-buffered: the next batch of slices is read while the pool multiplies the
+ * current one. Each job owns a part of the sums, so threads need no locking within a batch.
+ */
+#include "engine/ckcheck/repair/encode.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "core/erasure/gf16.h"
+#include "core/erasure/reed_solomon.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 64,
+	SHARES = 2, /* jobs per thread, so that others can take over from a slow thread */
+	COLUMN_BYTES_MAX = 1 << 20,
+	COLUMN_BYTES_MIN = 4096,
+	STRIP_BYTES_MIN = 8192, /* enough to make up for converting the factors in each job */
+	STRIP_ALIGNMENT = 512,
+	SUMS_BYTES_MAX = 256 << 20,
+	ALIGNMENT = 64
+};
+
+struct batch {
+	struct gf16_sums sums;
+	char *buffer;
+	const char *inputs[ENCODE_BATCH]; /* point into buffer */
+	uint16_t *factors;
+	size_t first; /* index of the first slice */
+	uint64_t at;
+};
+
+/* A pool job: either compute a part of the sums, or call the `loaded` callback. */
+struct share {
+	const struct gf16_sums *sums; /* NULL for the callback */
+	size_t first, end; /* the range of sums */
+	size_t at, size; /* the range of bytes in each */
+	const struct encode_job *r;
+	const struct batch *batch;
+};
+
+static void add_share(const struct share *s)
+{
+	const size_t count = s->end - s->first;
+	const char **inputs = mem_zalloc(s->sums->input_count + 1, sizeof(*inputs));
+	char **outputs = mem_zalloc(count, sizeof(*outputs));
+	struct gf16_sums part = *s->sums;
+
+	for (size_t i = 0; i < part.input_count; i++)
+		inputs[i] = part.inputs[i] + s->at;
+	for (size_t o = 0; o < count; o++)
+		outputs[o] = part.outputs[s->first + o] + s->at;
+	part.inputs = inputs;
+	part.outputs = outputs;
+	part.factors += s->first;
+	part.size = s->size;
+	gf16_add(&part, 0, count);
+	mem_free(inputs);
+	mem_free(outputs);
+}
+
+static void work(void *context, void *job, unsigned thread)
+{
+	const struct share *s = job;
+	const struct batch *b = s->batch;
+
+	(void)context;
+	(void)thread;
+	if (s->sums != NULL)
+		add_share(s);
+	else
+		s->r->loaded(s->r->context, b->first, b->inputs, b->sums.input_count, b->at,
+			     b->sums.size);
+}
+
+static void ignore(void *context, void *job)
+{
+	(void)context;
+	(void)job;
+}
+
+/*
+ * Divide the work into strips of bytes, because a kernel then reads and converts each input only
+ * once. If the regions are too short for that, also divide the sums.
+ */
+static void submit(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
+{
+	const size_t shares = SHARES * (size_t)thread_pool_size(pool);
+	size_t width = (sums->size / shares / STRIP_ALIGNMENT + 1) * STRIP_ALIGNMENT, groups = 1;
+
+	if (width < STRIP_BYTES_MIN) {
+		width = STRIP_BYTES_MIN;
+		groups = thread_pool_size(pool) / (sums->size / width + 1);
+		groups = groups < 1 ? 1 : groups > count ? count : groups;
+	}
+	for (size_t at = 0; at < sums->size; at += width) {
+		for (size_t i = 0; i < groups; i++) {
+			struct share *s = thread_pool_job(pool);
+			size_t left = sums->size - at;
+
+			*s = (struct share){ .sums = sums,
+					     .first = count * i / groups,
+					     .end = count * (i + 1) / groups,
+					     .at = at,
+					     .size = left < width ? left : width };
+			thread_pool_submit(pool);
+		}
+	}
+}
+
+void encode_add(struct thread_pool *pool, const struct gf16_sums *sums, size_t count)
+{
+	submit(pool, sums, count);
+	thread_pool_drain(pool);
+}
+
+/* The state of one encode_run. */
+struct columns {
+	const struct encode_job *r;
+	struct thread_pool *pool;
+	uint16_t *constants;
+	char **sums, *sum_buffer;
+	struct batch batches[2]; /* one is loaded while the other is processed */
+	size_t size; /* column width in bytes */
+};
+
+/* Wait for the previous batch, and then start adding this one to the sums. */
+static void submit_batch(struct columns *c, struct batch *b)
+{
+	thread_pool_drain(c->pool);
+	if (c->r->loaded != NULL) {
+		struct share *s = thread_pool_job(c->pool);
+
+		*s = (struct share){ .r = c->r, .batch = b };
+		thread_pool_submit(c->pool);
+	}
+	submit(c->pool, &b->sums, c->r->sum_count);
+}
+
+/* Fill a batch, starting at *slice and advancing it. Return 0 or a negative errno. */
+static int load_batch(struct columns *c, struct batch *b, size_t *slice, uint64_t at, size_t size)
+{
+	const struct encode_job *r = c->r;
+	struct gf16_sums *sums = &b->sums;
+	int n = 0;
+
+	b->first = *slice;
+	b->at = at;
+	sums->size = size;
+	sums->input_count = 0;
+	for (; *slice < r->slice_count && sums->input_count < ENCODE_BATCH && n >= 0; ++*slice) {
+		n = r->load(r->context, *slice, at, b->buffer + sums->input_count * c->size, size);
+		if (n <= 0)
+			continue;
+		reed_solomon_factors(c->constants[*slice], r->exponents, r->sum_count,
+				     b->factors + sums->input_count * r->sum_count);
+		sums->input_count++;
+	}
+	return n < 0 ? n : 0;
+}
+
+/* Compute the sums of one column, and pass them to the `done` callback. */
+static int add_column(struct columns *c, uint64_t at, size_t size)
+{
+	const struct encode_job *r = c->r;
+	size_t slice = 0;
+	int result = 0;
+
+	memset(c->sum_buffer, 0, r->sum_count * c->size);
+	for (size_t i = 0; slice < r->slice_count && result == 0; i ^= 1) {
+		result = load_batch(c, &c->batches[i], &slice, at, size);
+		if (result == 0)
+			submit_batch(c, &c->batches[i]);
+	}
+	thread_pool_drain(c->pool);
+	return result < 0 ? result : r->done(r->context, at, c->sums, size, c->pool);
+}
+
+/*
+ * Return the widest column that the memory limits allow. Each column costs a pass over the files.
+ */
+static size_t column_size(const struct encode_job *r)
+{
+	size_t size = SUMS_BYTES_MAX / r->sum_count / ALIGNMENT * ALIGNMENT;
+
+	size = size < COLUMN_BYTES_MIN ? COLUMN_BYTES_MIN : size;
+	size = size > COLUMN_BYTES_MAX ? COLUMN_BYTES_MAX : size;
+	return r->slice_size < size ? (size_t)r->slice_size : size;
+}
+
+static void open_columns(struct columns *c)
+{
+	const struct encode_job *r = c->r;
+
+	c->constants = mem_zalloc(r->slice_count, sizeof(*c->constants));
+	reed_solomon_constants(c->constants, r->slice_count);
+	c->sums = mem_zalloc(r->sum_count, sizeof(*c->sums));
+	c->sum_buffer = mem_alloc_aligned(ALIGNMENT, r->sum_count * c->size);
+	for (size_t i = 0; i < r->sum_count; i++)
+		c->sums[i] = c->sum_buffer + i * c->size;
+	for (size_t i = 0; i < 2; i++) {
+		struct batch *b = &c->batches[i];
+
+		b->buffer = mem_alloc_aligned(ALIGNMENT, ENCODE_BATCH * c->size);
+		for (size_t n = 0; n < ENCODE_BATCH; n++)
+			b->inputs[n] = b->buffer + n * c->size;
+		b->factors = mem_zalloc(ENCODE_BATCH * r->sum_count, sizeof(*b->factors));
+		b->sums = (struct gf16_sums){ .outputs = c->sums,
+					      .inputs = b->inputs,
+					      .factors = b->factors,
+					      .stride = r->sum_count };
+	}
+}
+
+static void release_columns(struct columns *c)
+{
+	mem_free(c->constants);
+	mem_free(c->sums);
+	mem_free(c->sum_buffer);
+	for (size_t i = 0; i < 2; i++) {
+		mem_free(c->batches[i].buffer);
+		mem_free(c->batches[i].factors);
+	}
+}
+
+int encode_run(const struct encode_job *r)
+{
+	struct thread_pool_config config = { .threads = thread_pool_threads(r->jobs),
+					     .window = WINDOW,
+					     .job_size = sizeof(struct share),
+					     .work = work,
+					     .done = ignore };
+	struct columns c = { .r = r, .size = column_size(r) };
+	int result = 0;
+
+	c.pool = thread_pool_open(&config);
+	open_columns(&c);
+	for (uint64_t at = 0; at < r->slice_size && result == 0; at += c.size) {
+		uint64_t left = r->slice_size - at;
+
+		result = add_column(&c, at, left < c.size ? (size_t)left : c.size);
+	}
+	thread_pool_free(c.pool);
+	release_columns(&c);
+	return result;
+}

@@ -1,0 +1,89 @@
+/*
+ * One syncfs(2) replaces an fsync(2) of every file. It also waits for the writes of other
+ * processes, so small batches do without it. It is used only on file systems where it is known to
+ * reach the disk: FUSE, for example, does not pass it on to the server.
+ */
+#include "engine/ckcheck/repair/file_batch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	SYNCFS_FILES_MIN = 32,
+	FILES_MAX = 2000,
+	LIMIT_PER_FILE =
+		8 /* a file holds two descriptors, and a batch uses a quarter of the limit */
+};
+
+size_t file_batch_reserve(void)
+{
+	struct rlimit limit;
+	size_t count = FILES_MAX;
+
+	fd_raise_limit();
+	if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur < 64)
+		return 1;
+	if (limit.rlim_cur / LIMIT_PER_FILE < count)
+		count = (size_t)(limit.rlim_cur / LIMIT_PER_FILE);
+	/* Grow the descriptor table at once, because each step pauses a process with threads. */
+	(void)fd_close(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, (int)(2 * count)));
+	return count;
+}
+
+bool file_batch_accepts(const struct file_replace *file)
+{
+	return file->temp == NULL;
+}
+
+static bool has_durable_syncfs(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 &&
+	       (fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC ||
+		(uint32_t)fs.f_type == BTRFS_SUPER_MAGIC);
+}
+
+/* The fsync reports a failed journal, which the syncfs of older kernels does not. */
+static int sync_file_system(int fd)
+{
+	return syncfs(fd) < 0 ? -errno : fd_sync(fd);
+}
+
+static int link_file(const struct file_replace *f)
+{
+	char proc[64];
+
+	(void)snprintf(proc, sizeof(proc), "/proc/self/fd/%d", f->fd); /* always fits */
+	return linkat(AT_FDCWD, proc, f->dir_fd, f->name, AT_SYMLINK_FOLLOW) < 0 ? -errno : 0;
+}
+
+void file_batch_commit(struct file_batch_item *items, size_t count)
+{
+	const bool uses_syncfs = count >= SYNCFS_FILES_MIN && has_durable_syncfs(items[0].file->fd);
+	int r = uses_syncfs ? sync_file_system(items[0].file->fd) : 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const int fd = items[i].file->fd;
+
+		/* Before Linux 5.8, only the file's own descriptor reports a failed write. */
+		items[i].error = r < 0 ? r : uses_syncfs ? fd_write_out(fd, 0, 0) : fd_sync(fd);
+	}
+	for (size_t i = 0; i < count; i++)
+		if (items[i].error == 0)
+			items[i].error = link_file(items[i].file);
+	if (uses_syncfs && r == 0)
+		r = sync_file_system(items[0].file->dir_fd);
+	for (size_t i = 0; i < count; i++)
+		if (items[i].error == 0)
+			items[i].error = uses_syncfs ? r : fd_sync(items[i].file->dir_fd);
+}

@@ -1,0 +1,30 @@
+/*
+ * Creates many files durably, with two rounds of syncs for all of them. A file gets its name only
+ * after its data is durable. Unlike file_replace_commit, this never replaces an existing file.
+ */
+#ifndef ENGINE_CKCHECK_REPAIR_FILE_BATCH_H
+#define ENGINE_CKCHECK_REPAIR_FILE_BATCH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "os/file.h"
+
+struct file_batch_item {
+	const struct file_replace *file; /* completely written; the caller releases it */
+	int error; /* result: 0 if its data and name are durable, or a negative errno */
+};
+
+/* Raise the limit on descriptors, and return how many files a batch may keep open, at least 1. */
+size_t file_batch_reserve(void);
+
+/* Return whether a file can be part of a batch. That requires a file system with O_TMPFILE. */
+bool file_batch_accepts(const struct file_replace *file);
+
+/*
+ * Commit files that are all on one file system, and set each item's error. It is -EEXIST if the
+ * name is taken. After another error, the name is either absent or leads to the complete file.
+ */
+void file_batch_commit(struct file_batch_item *items, size_t count);
+
+#endif

@@ -1,0 +1,374 @@
+/*
+ * The damaged file is hard-linked to its new name before the replacement is renamed over it. After
+ * a crash at any point, the original name exists and the damaged data is still reachable.
+ */
+#include "engine/ckcheck/repair/restore.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <linux/capability.h>
+#include <string.h>
+#include <sys/fsuid.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/repair/writers.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	COPIES_MAX = 1000, /* limit for the N in NAME.damaged-N */
+	COMPARE_BYTES = 64 << 10
+};
+
+/* Make the name of a new directory durable, which syncing the files in it does not. */
+static int sync_parent(const struct subtree *tree, const char *path)
+{
+	const int parent_fd = subtree_open_parent(tree, path);
+	const int fd =
+		parent_fd < 0 ? parent_fd : fd_open_at(parent_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	const int r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	(void)fd_close(parent_fd); /* O_PATH descriptor */
+	return r;
+}
+
+/* Create the missing directories above a file. An archive records nothing about them. */
+static int make_directories(const struct restore_target *target)
+{
+	const bool is_private = target->evidence.recorded != NULL;
+	char *path = mem_copy(target->path, strlen(target->path));
+	struct stat st;
+	int r = 0;
+
+	for (char *slash = strchr(path + 1, '/'); slash != NULL && r == 0;
+	     slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		if (subtree_lstat(target->tree, path, &st) == -ENOENT) {
+			r = subtree_make_directory(target->tree, path, is_private ? 0700 : 0777);
+			if (r == 0)
+				r = sync_parent(target->tree, path);
+			if (r == 0 && is_private && !target->is_quiet)
+				log_warning(
+					"%s: created with mode 700; hint: give it its former owner "
+					"and mode, which are not recorded",
+					path);
+		}
+		*slash = '/';
+	}
+	mem_free(path);
+	return r == -EEXIST ? 0 : r;
+}
+
+bool restore_has_changed(const struct stat *a, const struct stat *b)
+{
+	return a->st_dev != b->st_dev || a->st_ino != b->st_ino || a->st_size != b->st_size ||
+	       a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec;
+}
+
+struct timespec restore_mtime(const struct stat *old, struct timespec set_time)
+{
+	return old->st_nlink == 0 || repair_is_later(old->st_mtim, set_time) ? set_time
+									     : old->st_mtim;
+}
+
+/* Get the status of the entry that a repair would replace, or zeros if there is none. */
+static int examine(const char *path, int dir_fd, struct stat *st, struct err *err)
+{
+	memset(st, 0, sizeof(*st));
+	if (dir_fd == SUBTREE_LINK)
+		return err_set(
+			err, dir_fd,
+			"its path has a symbolic link, and a repair follows none; hint: remove "
+			"the link, or use the real directory");
+	if (dir_fd < 0)
+		return dir_fd == -ENOENT ? 0 : subtree_explain(err, dir_fd);
+	if (fstatat(dir_fd, path_name(path), st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? 0 : err_set_errno(err, -errno);
+	if (S_ISLNK(st->st_mode))
+		return err_set(
+			err, SUBTREE_NOT_REGULAR,
+			"it is a symbolic link; hint: remove the link, and restore the file");
+	return S_ISREG(st->st_mode) ? 0 : subtree_explain(err, SUBTREE_NOT_REGULAR);
+}
+
+int restore_check(const struct subtree *tree, const char *path, struct err *err)
+{
+	const int dir_fd = subtree_open_parent(tree, path);
+	struct stat st;
+	int r = examine(path, dir_fd, &st, err);
+
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return r < 0 || st.st_nlink == 0 ? r : writers_check_none(tree, path, err);
+}
+
+int restore_open(struct restore *r, const struct restore_target *target, struct err *err)
+{
+	int dir_fd = subtree_open_parent(target->tree, target->path), error;
+
+	if (dir_fd == -ENOENT && target->seen->st_nlink == 0) {
+		error = make_directories(target);
+		dir_fd = error < 0 ? error : subtree_open_parent(target->tree, target->path);
+	}
+	*r = (struct restore){ .file = FILE_REPLACE_INIT,
+			       .tree = target->tree,
+			       .path = mem_copy(target->path, strlen(target->path)) };
+	error = examine(r->path, dir_fd, &r->old, err);
+	if (error == 0 && (dir_fd < 0 || restore_has_changed(target->seen, &r->old)))
+		error = err_set(err, -EAGAIN,
+				"it changed during the repair; hint: run the repair again");
+	if (error == 0)
+		error = file_replace_open_at(&r->file, dir_fd, r->path, err);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (error < 0)
+		return error;
+	r->may_be_edited = repair_may_be_edited(&r->old, target->set_time);
+	r->mtime = restore_mtime(&r->old, target->set_time);
+	return restore_access_apply(&r->file, r->path, &r->old, &target->evidence, err);
+}
+
+static int replace_symlink(int dir_fd, const char *path, const char *target, struct err *err)
+{
+	const char *name = path_name(path);
+	char old[PATH_MAX];
+	const ssize_t len = readlinkat(dir_fd, name, old, sizeof(old));
+
+	if (len >= 0 && unlinkat(dir_fd, name, 0) < 0)
+		return err_set_errno(err, -errno);
+	if (len >= 0)
+		log_warning("%s: the replaced link pointed to %.*s", path, (int)len, old);
+	if (symlinkat(target, dir_fd, name) == 0)
+		return 0;
+	if (errno == EEXIST)
+		return err_set(err, -EEXIST,
+			       "it is not a symbolic link; hint: move it out of the way");
+	return err_set_errno(err, -errno);
+}
+
+/*
+ * Set the owner and, if permitted, the group of the files that this thread creates. Return whether
+ * the owner was set. The thread keeps the capabilities that setfsuid(2) drops, because the owner
+ * of a link may be unable to write to its directory.
+ */
+static bool create_files_as(uid_t uid, gid_t gid)
+{
+	struct __user_cap_header_struct header = { .version = _LINUX_CAPABILITY_VERSION_3 };
+	struct __user_cap_data_struct held[_LINUX_CAPABILITY_U32S_3] = { { 0 } };
+	const bool is_known = syscall(SYS_capget, &header, held) == 0;
+
+	(void)setfsgid(gid); /* both return the previous ID, even after a failure */
+	(void)setfsuid(uid);
+	if (is_known)
+		(void)syscall(SYS_capset, &header, held); /* the creation reports missing rights */
+	return (uid_t)setfsuid((uid_t)-1) == uid;
+}
+
+int restore_symlink(const struct subtree *tree, const char *path, const char *target,
+		    const struct file_access *recorded, struct err *err)
+{
+	const struct restore_target place = { .tree = tree,
+					      .path = path,
+					      .evidence.recorded = recorded };
+	int r = make_directories(&place);
+	const int dir_fd = r < 0 ? r : subtree_open_parent(tree, path);
+
+	if (dir_fd < 0)
+		return subtree_explain(err, dir_fd);
+	/* Programs trust root's links, and a user could rename this one before a chown. */
+	if (recorded->mode == 0 || create_files_as(recorded->uid, recorded->gid))
+		r = replace_symlink(dir_fd, path, target, err);
+	else
+		r = err_set(err, -EPERM, "cannot create a link as uid %u; hint: restore it as root",
+			    (unsigned)recorded->uid);
+	(void)create_files_as(geteuid(), getegid()); /* always permitted */
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return r;
+}
+
+/*
+ * Return the length of the longest prefix of `path` that leaves room for ".damaged-N" within
+ * NAME_MAX, without splitting a UTF-8 character.
+ */
+static int copy_stem_size(const char *path)
+{
+	const char *name = path_name(path);
+	size_t size = strnlen(name, NAME_MAX - strlen(".damaged-999"));
+
+	while (size > 0 && (name[size] & 0xc0) == 0x80)
+		size--;
+	return (int)(name + size - path);
+}
+
+size_t restore_original_size(const char *path, bool *is_cut)
+{
+	const char *name = path_name(path), *dot = strrchr(name, '.');
+
+	if (dot == NULL || dot == name || fnmatch(".damaged?(-+([0-9]))", dot, FNM_EXTMATCH) != 0)
+		return 0;
+	/* copy_stem_size drops up to three more bytes of a UTF-8 character. */
+	*is_cut = (size_t)(dot - name) + 3 >= NAME_MAX - strlen(".damaged-999");
+	return (size_t)(dot - path);
+}
+
+/* Link the damaged file as NAME.damaged or NAME.damaged-N, so that it survives the replacement. */
+static int keep_copy(struct restore *r, struct err *err)
+{
+	const int dir_fd = r->file.dir_fd;
+	int error = -EEXIST, stem = copy_stem_size(r->path);
+
+	for (unsigned i = 1; error == -EEXIST && i < COPIES_MAX; i++) {
+		struct buf path = BUF_INIT(PATH_MAX);
+		const char *name;
+
+		buf_addf(&path, i == 1 ? "%.*s.damaged" : "%.*s.damaged-%u", stem, r->path, i);
+		error = buf_error(&path);
+		name = error == 0 ? path_name(path.data) : "";
+		if (error == 0 && linkat(dir_fd, r->file.name, dir_fd, name, 0) < 0)
+			error = -errno;
+		/* Without hard links, rename instead. The original name is then briefly missing. */
+		if ((error == -EPERM || error == -ENOTSUP) && faccessat(dir_fd, name, F_OK, 0) < 0)
+			error = renameat(dir_fd, r->file.name, dir_fd, name) < 0 ? -errno : 0;
+		if (error == 0)
+			r->copy = mem_copy(path.data, path.size);
+		buf_release(&path);
+	}
+	return error < 0 ? err_wrap(err, err_set_errno(err, error),
+				    "cannot keep the damaged original")
+			 : 0;
+}
+
+static void set_times(const struct restore *r)
+{
+	const struct timespec times[2] = { r->old.st_nlink > 0 ? r->old.st_atim : r->mtime,
+					   r->mtime };
+
+	if (futimens(r->file.fd, times) < 0)
+		log_warning("cannot restore the modification time of %s", r->path);
+}
+
+int restore_finish_writing(struct restore *r, struct err *err)
+{
+	int error;
+
+	set_times(r);
+	error = fd_stat(r->file.fd, &r->written);
+	return error < 0 ? err_set_errno(err, error) : 0;
+}
+
+int restore_commit(struct restore *r, struct err *err)
+{
+	bool exists = r->old.st_nlink > 0;
+	struct stat now;
+	int error;
+
+	set_times(r);
+	error = fd_sync(r->file.fd); /* may take minutes, so do it before the final checks */
+	if (error == 0)
+		error = fd_stat(r->file.fd, &r->written);
+	if (error < 0)
+		return err_set_errno(err, error);
+	if (fstatat(r->file.dir_fd, r->file.name, &now, AT_SYMLINK_NOFOLLOW) < 0)
+		memset(&now, 0, sizeof(now));
+	if (restore_has_changed(&r->old, &now))
+		return err_set(err, -EAGAIN,
+			       "it changed during the repair; hint: run the repair again");
+	/* A writer would continue to write to the damaged copy. */
+	error = exists ? writers_check_none(r->tree, r->path, err) : 0;
+	if (error == 0 && exists && !r->discards_original)
+		error = keep_copy(r, err);
+	return error < 0 ? error : file_replace_commit(&r->file, err);
+}
+
+/* Return whether the file `whole` begins with all of the file `part`; false after any error. */
+static bool is_prefix(const struct subtree *tree, const char *part, const char *whole)
+{
+	int part_fd = subtree_open_regular(tree, part, NULL);
+	int whole_fd = subtree_open_regular(tree, whole, NULL);
+	char *a = mem_alloc(2 * COMPARE_BYTES), *b = a + COMPARE_BYTES;
+	int64_t size = -1;
+
+	while (part_fd >= 0 && whole_fd >= 0 &&
+	       (size = fd_read_full(part_fd, a, COMPARE_BYTES)) > 0)
+		if (fd_read_full(whole_fd, b, (size_t)size) != size ||
+		    memcmp(a, b, (size_t)size) != 0)
+			break;
+	mem_free(a);
+	(void)fd_close(part_fd);
+	(void)fd_close(whole_fd);
+	return size == 0;
+}
+
+/*
+ * Corruption overwrites or truncates a file, whereas most edits change its size in other ways. The
+ * mtimes miss an edit if the editor preserved them, or if the set was copied or touched later.
+ */
+static bool looks_edited(const struct restore *r, const char *copy)
+{
+	return r->written.st_size != r->old.st_size && !is_prefix(r->tree, copy, r->path);
+}
+
+char *restore_detach_copy(struct restore *r, const struct repair_config *config)
+{
+	char *copy = r->copy;
+
+	r->copy = NULL;
+	if (copy == NULL || !config->is_purging)
+		return copy;
+	if (!config->overwrites_newer && looks_edited(r, copy))
+		log_warning("%s: kept, because its size suggests an edit rather than damage", copy);
+	else if (!config->overwrites_newer && r->may_be_edited &&
+		 !is_prefix(r->tree, copy, r->path))
+		log_warning(
+			"%s: kept, because its ctime is later than the set, so it may have been "
+			"edited",
+			copy);
+	else
+		return copy;
+	mem_free(copy);
+	return NULL;
+}
+
+void restore_release(struct restore *r)
+{
+	file_replace_release(&r->file);
+	mem_free(r->copy);
+	mem_free(r->path);
+	r->copy = r->path = NULL;
+}
+
+static void remove_copy(const struct subtree *tree, const char *path)
+{
+	struct err err;
+	int r = subtree_remove(tree, path);
+
+	if (r < 0) {
+		(void)subtree_explain(&err, r);
+		log_warning("cannot remove %s: %s", path, err.text);
+	}
+}
+
+void restore_finish_copies(const struct subtree *tree, char **copies, size_t count, bool removes,
+			   const char *subject)
+{
+	if (count == 1 && !removes)
+		log_warning("%s: the damaged original is kept as %s; remove it when you no "
+			    "longer need it",
+			    subject, copies[0]);
+	else if (count > 1 && !removes)
+		log_warning("%s: %zu damaged originals are kept as NAME.damaged; remove them "
+			    "when you no longer need them",
+			    subject, count);
+	for (size_t i = 0; i < count; i++) {
+		if (removes)
+			remove_copy(tree, copies[i]);
+		mem_free(copies[i]);
+	}
+	mem_free(copies);
+}

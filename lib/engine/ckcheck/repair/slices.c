@@ -1,0 +1,84 @@
+/*
+ * A slice may be larger than memory, so the slices of a run are read in strips that together fit in
+ * the L2 cache.
+ */
+#include "engine/ckcheck/repair/slices.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
+	       size_t size)
+{
+	size_t wanted = offset >= end ? 0 : end - offset < size ? (size_t)(end - offset) : size;
+	int64_t n = 0;
+
+	if (wanted > 0 && (r->path == NULL || strcmp(r->path, path) != 0)) {
+		slice_reader_release(r);
+		r->fd = subtree_open_regular(r->tree, path, NULL);
+		if (r->fd < 0)
+			return r->fd;
+		r->path = path;
+	}
+	if (wanted > 0)
+		n = fd_read_at(r->fd, to, wanted, offset);
+	if (n < 0)
+		return (int)n;
+	if (n > 0)
+		progress_add(r->progress, path, (uint64_t)n);
+	memset(to + n, 0, size - (size_t)n);
+	return 0;
+}
+
+void slice_reader_release(struct slice_reader *r)
+{
+	(void)fd_close(r->fd); /* read-only descriptor */
+	r->fd = -1;
+	r->path = NULL;
+}
+
+/* The final chaining value of MD5 is its digest, so `results` holds either. */
+void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
+		 size_t size, uint64_t slice_size)
+{
+	struct digest_stream streams[SLICES_BATCH];
+	struct digest_piece pieces[SLICES_BATCH] = { 0 };
+
+	for (size_t i = 0; i < count; i++) {
+		streams[i] = (struct digest_stream){ .size = at };
+		memcpy(streams[i].words, &results[i].md5, sizeof(struct md5));
+		pieces[i] = (struct digest_piece){ .bytes = span_of(rows[i], size),
+						   .stream = &streams[i] };
+		if (at + size == slice_size)
+			pieces[i].result = (uint8_t *)&results[i].md5;
+	}
+	digest_many(DIGEST_MD5, pieces, count);
+	for (size_t i = 0; i < count; i++)
+		memcpy(&results[i].md5, streams[i].words, sizeof(struct md5));
+}
+
+void slice_run_hash(struct slice_run *run, char *buffer)
+{
+	struct slice_reader reader = SLICE_READER_INIT(run->tree, run->progress);
+	const char *rows[SLICES_BATCH];
+	size_t size;
+
+	for (size_t i = 0; i < SLICES_BATCH; i++)
+		rows[i] = buffer + i * SLICES_ROW_BYTES;
+	for (uint64_t at = 0; at < run->slice_size && run->error == 0; at += size) {
+		uint64_t left = run->slice_size - at;
+
+		size = left < SLICES_STRIP_BYTES ? (size_t)left : SLICES_STRIP_BYTES;
+		for (size_t i = 0; i < run->count && run->error == 0; i++)
+			run->error = slice_read(
+				&reader, run->path, (run->first + i) * run->slice_size + at,
+				run->file_size, buffer + i * SLICES_ROW_BYTES, size);
+		if (run->error == 0)
+			slices_hash(run->results, rows, run->count, at, size, run->slice_size);
+	}
+	slice_reader_release(&reader);
+}

@@ -1,0 +1,66 @@
+/*
+ * Reads and hashes slices, the fixed-size pieces of a file that the manual calls blocks. A slice
+ * that extends past the end of its file is padded with zeros.
+ */
+#ifndef ENGINE_CKCHECK_REPAIR_SLICES_H
+#define ENGINE_CKCHECK_REPAIR_SLICES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "cli/progress.h"
+#include "codec/digest/digest_many.h"
+#include "codec/manifest/par2.h"
+#include "engine/ckcheck/scan/subtree.h"
+
+enum {
+	SLICES_BATCH = DIGEST_MANY_BATCH,
+	SLICES_STRIP_BYTES = 32 << 10,
+	SLICES_ROW_BYTES =
+		SLICES_STRIP_BYTES + 64, /* padded so that rows map to different cache sets */
+	SLICES_BUFFER_BYTES = SLICES_BATCH * SLICES_ROW_BYTES
+};
+
+/* Reads ranges from many files, and keeps the most recent file open. */
+struct slice_reader {
+	int fd;
+	const char *path; /* borrowed; must stay valid until another file is read */
+	struct progress *progress; /* or NULL */
+	const struct subtree *tree; /* holds the files */
+};
+
+#define SLICE_READER_INIT(files, meter) { .fd = -1, .tree = (files), .progress = (meter) }
+
+/*
+ * Read `size` bytes of `path` at `offset` into `to`. Bytes at or after the file offset `end`, or
+ * past the end of the file, are set to zero. Return 0 or a negative errno.
+ */
+int slice_read(struct slice_reader *r, const char *path, uint64_t offset, uint64_t end, char *to,
+	       size_t size) __attribute__((warn_unused_result));
+
+/* Close the open file, if any. The reader can be used again. */
+void slice_reader_release(struct slice_reader *r);
+
+/*
+ * Add bytes [at, at + size) of `count` slices (at most SLICES_BATCH) to the MD5s in `results`.
+ * rows[i] points to those bytes of slice i. A call with at == 0 starts new MD5s. The MD5s are final
+ * once at + size reaches slice_size. `size` must be a multiple of 64, except in that last call.
+ */
+void slices_hash(struct par2_slice *results, const char *const *rows, size_t count, uint64_t at,
+		 size_t size, uint64_t slice_size);
+
+/* A run of consecutive slices in one file. */
+struct slice_run {
+	const char *path;
+	const struct subtree *tree;
+	uint64_t file_size, slice_size;
+	size_t first, count; /* first is a slice index in the file; count <= SLICES_BATCH */
+	struct par2_slice *results; /* count elements; only their MD5s are set */
+	struct progress *progress; /* or NULL */
+	int error; /* must be 0 initially; result: 0 or a negative errno */
+};
+
+/* Compute the MD5 of each slice in the run. `buffer` must hold SLICES_BUFFER_BYTES. */
+void slice_run_hash(struct slice_run *run, char *buffer);
+
+#endif

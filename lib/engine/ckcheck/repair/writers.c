@@ -1,0 +1,80 @@
+/*
+ * Current writers are detected with a read lease (fcntl(2)), which the kernel grants only if the
+ * file is not open for writing. Writers that have already closed it are detected with inotify(7).
+ */
+#include "engine/ckcheck/repair/writers.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/inotify.h>
+#include <sys/vfs.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ZFS_MAGIC = 0x2fc12fc1
+};
+
+/* Accept only known local file systems: NFS and SMB may refuse a lease even without a writer. */
+static bool is_local(int fd)
+{
+	static const uint32_t local[] = { EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC,      BTRFS_SUPER_MAGIC,
+					  ZFS_MAGIC,        F2FS_SUPER_MAGIC,     MSDOS_SUPER_MAGIC,
+					  TMPFS_MAGIC,      OVERLAYFS_SUPER_MAGIC };
+	struct statfs fs;
+	bool exists = false;
+
+	if (fstatfs(fd, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < sizeof(local) / sizeof(local[0]); i++)
+		exists |= (uint32_t)fs.f_type == local[i];
+	return exists;
+}
+
+/* A lease break raises SIGIO, which would terminate the process, so use the ignored SIGURG. */
+static int get_lease(int fd)
+{
+	if (!is_local(fd))
+		return -EOPNOTSUPP;
+	return fcntl(fd, F_SETSIG, SIGURG) < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0 ? -errno : 0;
+}
+
+int writers_check_none(const struct subtree *tree, const char *path, struct err *err)
+{
+	int fd = subtree_open_regular(tree, path, NULL);
+	int r = fd < 0 ? fd : get_lease(fd);
+
+	(void)fd_close(fd); /* also releases the lease */
+	if (r != -EAGAIN)
+		return 0;
+	return err_set(err, -EBUSY,
+		       "another process has it open for writing; hint: stop that process and "
+		       "run the repair again");
+}
+
+int writers_watch(int fd)
+{
+	int watch = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	char path[64];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd); /* always fits */
+	if (watch < 0 || inotify_add_watch(watch, path, IN_CLOSE_WRITE) >= 0)
+		return watch;
+	(void)fd_close(watch); /* inotify descriptor */
+	return -1;
+}
+
+bool writers_have_closed(int watch)
+{
+	struct inotify_event event;
+	bool has_any = false;
+
+	while (watch >= 0 && fd_read(watch, &event, sizeof(event)) > 0)
+		has_any |= (event.mask & IN_CLOSE_WRITE) != 0;
+	return has_any;
+}

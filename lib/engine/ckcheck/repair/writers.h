@@ -1,0 +1,30 @@
+/*
+ * Detects whether other processes are writing to a file. Detection is best effort: if the kernel
+ * provides no information, the functions report no writer.
+ */
+#ifndef ENGINE_CKCHECK_REPAIR_WRITERS_H
+#define ENGINE_CKCHECK_REPAIR_WRITERS_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "engine/ckcheck/scan/subtree.h"
+
+/*
+ * Return -EBUSY if a process has the file open or mapped for writing, and otherwise 0. This works
+ * only for the file's owner and root, and only on ext2/3/4, XFS, Btrfs, ZFS, F2FS, FAT, tmpfs and
+ * overlayfs. In any other case the result is 0.
+ */
+int writers_check_none(const struct subtree *tree, const char *path, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Start watching for writers that close the file. Return a descriptor for fd_close, or -1. */
+int writers_watch(int fd);
+
+/*
+ * Return whether any local process, including the caller, has closed the file after opening it for
+ * writing, since writers_watch or the previous call. Return false if watch is -1.
+ */
+bool writers_have_closed(int watch);
+
+#endif

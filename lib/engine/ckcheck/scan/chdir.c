@@ -1,0 +1,44 @@
+/*
+ * The previous directory is held open, so returning to it works even if it has been renamed.
+ */
+#include "engine/ckcheck/scan/chdir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stddef.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via)
+{
+	struct err err;
+	int fd, r;
+
+	v->left = -1;
+	if (dir == NULL)
+		return true;
+	v->left = fd_open(".", O_PATH | O_DIRECTORY, 0);
+	fd = v->left < 0 ? v->left : subtree_open(via, dir, O_PATH | O_DIRECTORY);
+	r = fd < 0 ? fd : fchdir(fd) < 0 ? -errno : 0;
+	(void)fd_close(fd); /* O_PATH descriptor */
+	if (r == 0)
+		return true;
+	chdir_leave(v);
+	(void)subtree_explain(&err, r);
+	log_error("-C %s: %s", dir, err.text);
+	return false;
+}
+
+void chdir_leave(struct chdir_scope *v)
+{
+	/* This should not fail, because it was the working directory before. */
+	if (v->left >= 0 && fchdir(v->left) < 0)
+		log_error("cannot return to the original working directory");
+	(void)fd_close(v->left); /* O_PATH descriptor */
+	v->left = -1;
+}

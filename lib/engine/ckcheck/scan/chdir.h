@@ -1,0 +1,37 @@
+/*
+ * Implements -C DIR by changing the working directory temporarily. The option does not apply to
+ * manifest paths, so callers enter the directory only while they read data files.
+ */
+#ifndef ENGINE_CKCHECK_SCAN_CHDIR_H
+#define ENGINE_CKCHECK_SCAN_CHDIR_H
+
+#include <stdbool.h>
+
+#include "cli/opt.h"
+#include "engine/ckcheck/scan/subtree.h"
+
+struct chdir_scope {
+	int left; /* private: descriptor of the previous directory, or -1 */
+};
+
+/* The option table row for -C. */
+#define CHDIR_OPTION(config, member) \
+	{ .name = "directory", \
+	  .letter = 'C', \
+	  .kind = OPT_TEXT, \
+	  .argument = "DIR", \
+	  .hint = OPT_HINT_DIR, \
+	  .offset = offsetof(struct config, member), \
+	  .help = "resolve file names relative to DIR" }
+
+/*
+ * Change to `dir`, which is opened in the tree `via`, or do nothing if it is NULL. Return false,
+ * after logging, on failure. The change affects all threads. After success, call chdir_leave with
+ * the same scope.
+ */
+bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *via);
+
+/* Return to the previous directory, if chdir_enter changed it. */
+void chdir_leave(struct chdir_scope *v);
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * No file is read unless an operand is a URL, so a broken TLS setting cannot affect local files.
+ */
+#include "engine/ckcheck/scan/download_setup.h"
+
+#include "base/redact.h"
+#include "base/url.h"
+#include "client/open/config_search.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum exit_code download_setup(struct download_tls *tls, struct tls_options given, const char *path)
+{
+	struct err err;
+	int r;
+
+	if (path == NULL || !download_is_url(path))
+		return EXIT_YES;
+	if (url_scheme(path) != URL_HTTPS && tls_options_is_specified(given)) {
+		log_error("%s: TLS options require an https:// URL",
+			  redact_address(span_str(path)).text);
+		return EXIT_USAGE;
+	}
+	if (url_scheme(path) != URL_HTTPS || tls->credentials != NULL)
+		return EXIT_YES;
+	r = config_search_tls(&tls->files, given, &err);
+	if (r == 0)
+		r = tls_credentials_open(&tls->credentials,
+					 &(struct tls_credentials_config){ .files = tls->files },
+					 &err);
+	if (r == 0)
+		return EXIT_YES;
+	log_error("%s", err.text);
+	return tls_options_exit(r);
+}

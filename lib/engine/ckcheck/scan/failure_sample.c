@@ -1,0 +1,34 @@
+/*
+ * The text is limited to half of a log line. A name that does not fit ends the list early.
+ */
+#include "engine/ckcheck/scan/failure_sample.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+enum {
+	NAMES_MAX = 5
+};
+
+void failure_sample_add(struct failure_sample *n, const char *path)
+{
+	static const char more[] = " and more";
+	const size_t used = strlen(n->text), left = sizeof(n->text) - used;
+	const bool is_first = n->count++ == 0;
+
+	if (n->is_full)
+		return;
+	n->is_full = n->count > NAMES_MAX || strlen(path) + 2 + sizeof(more) > left;
+	if (!n->is_full)
+		(void)snprintf(n->text + used, left, "%s%s", is_first ? ": " : ", ",
+			       path); /* fits */
+	else if (!is_first)
+		memcpy(n->text + used, more, sizeof(more));
+}
+
+const char *failure_sample_text(const struct failure_sample *n)
+{
+	return n->text;
+}

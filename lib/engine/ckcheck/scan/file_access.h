@@ -1,0 +1,33 @@
+/*
+ * The owner, group and mode of a file. An archive records them with each checksum, so that a repair
+ * reveals the contents only to users who could read them before.
+ */
+#ifndef ENGINE_CKCHECK_SCAN_FILE_ACCESS_H
+#define ENGINE_CKCHECK_SCAN_FILE_ACCESS_H
+
+#include <stdint.h>
+#include <sys/stat.h>
+
+struct subtree;
+
+struct file_access {
+	uint32_t uid, gid;
+	uint16_t mode; /* the type and the plain mode (os/permissions.h); 0 if unknown */
+	uint8_t acl_rights; /* the most that an ACL grants to any user but the owner, from 0 to 7 */
+};
+
+/* Return the access for the result of stat(2), for a file without an ACL. */
+static inline struct file_access file_access_of(const struct stat *st)
+{
+	return (struct file_access){ .uid = st->st_uid,
+				     .gid = st->st_gid,
+				     .mode = (uint16_t)(st->st_mode & (S_IFMT | 0777)) };
+}
+
+/* Return the access of the open file whose status is `st`. A negative fd has an unknown ACL. */
+struct file_access file_access_read(int fd, const struct stat *st);
+
+/* Replace the mode in `st`, the status of the regular file `name`, with its plain mode. */
+void file_access_make_plain(const struct subtree *tree, const char *name, struct stat *st);
+
+#endif

@@ -1,0 +1,125 @@
+/*
+ * Errors and unusual files are left to hasher_run, which reports the reason for a failure.
+ */
+#include "engine/ckcheck/scan/hash_many.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "engine/ckcheck/scan/hash_source.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ALIGNMENT = 4096,
+	LINE_BYTES = 64,
+	PIECE_BYTES = 32 << 10, /* the pieces of one round fit in the L2 cache */
+	LONG_FILE_BYTES = 64 << 20 /* upper limit, as other threads cannot help with a batch */
+};
+
+static bool has_lanes(const struct hash_job *job)
+{
+	for (unsigned id = 0; id < DIGEST_COUNT; id++)
+		if ((job->algs >> id & 1) != 0 && !digest_many_has(id))
+			return false;
+	return job->checksum.kind == CHECKSUM_NONE;
+}
+
+/* Batch a long file only if no thread is idle, because an idle thread would finish it sooner. */
+static bool should_batch(const struct hash_many *m, const struct hash_job *job,
+			 const struct stat *st)
+{
+	const struct hasher_config *c = m->config;
+
+	if (!S_ISREG(st->st_mode) || st->st_size == 0 || st->st_size > LONG_FILE_BYTES)
+		return false;
+	return st->st_size <= SMALL_FILE_BYTES ||
+	       (c->keeps_open && has_lanes(job) && *c->idle <= 0 &&
+		disks_lock_of(c->disks, st) == NULL);
+}
+
+/* Read the file's next piece. Return false if the read fails or the file has changed. */
+static bool read_piece(struct hash_many *m, struct hash_many_file *f)
+{
+	uint64_t left = (uint64_t)f->before.st_size - f->job->size;
+	size_t size = f->is_long && left > PIECE_BYTES ? PIECE_BYTES : (size_t)left;
+	char *to = m->buffer + m->used;
+	bool is_good = fd_read_at(f->fd, to, size, f->job->size) == (int64_t)size;
+	struct stat after;
+
+	f->job->size += size;
+	if (is_good && size == left)
+		is_good = fd_stat(f->fd, &after) == 0 &&
+			  !hash_source_has_changed(&f->before, &after, f->job->size);
+	if (!is_good || size == left) {
+		hash_source_close(f->fd);
+		f->fd = -1;
+	}
+	if (!is_good)
+		return false;
+	f->piece = span_of(to, size);
+	/*
+	 * Advance by an odd number of cache lines, so that equal pieces map to different cache
+	 * sets.
+	 */
+	m->used += ((size + LINE_BYTES - 1) / LINE_BYTES | 1) * LINE_BYTES;
+	progress_add(m->config->progress, f->job->path, size);
+	return true;
+}
+
+bool hash_many_add(struct hash_many *m, struct hash_job *job)
+{
+	struct hash_many_file *f = &m->files[m->count];
+
+	assert(m->count < HASH_MANY_MAX);
+	*f = (struct hash_many_file){ .job = job };
+	__builtin_prefetch(&job->checksum.kind); /* overlap the cache miss with the open call */
+	f->fd = hash_source_open_regular(job, &f->before);
+	if (f->fd < 0)
+		return false;
+	if (!should_batch(m, job, &f->before)) {
+		hash_source_close(f->fd);
+		return false;
+	}
+	if (m->buffer == NULL)
+		m->buffer = mem_alloc_aligned(ALIGNMENT,
+					      HASH_MANY_MAX * (SMALL_FILE_BYTES + LINE_BYTES));
+	hash_source_set_identity(job, f->fd, &f->before);
+	job->size = 0;
+	f->is_long = f->before.st_size > SMALL_FILE_BYTES;
+	if (!f->is_long && !read_piece(m, f))
+		return false;
+	m->count++;
+	return true;
+}
+
+void hash_many_read(struct hash_many *m)
+{
+	for (struct hash_many_file *f = m->files; f < m->files + m->count; f++)
+		if (f->is_long)
+			f->has_failed = !read_piece(m, f);
+}
+
+void hash_many_end_round(struct hash_many *m, hash_many_fn *fn, void *context)
+{
+	unsigned kept = 0;
+
+	for (unsigned i = 0; i < m->count; i++) {
+		if (m->files[i].fd < 0)
+			fn(context, &m->files[i]);
+		else if (kept++ != i)
+			m->files[kept - 1] = m->files[i];
+	}
+	m->count = kept;
+	m->used = 0;
+}
+
+void hash_many_release(struct hash_many *m)
+{
+	assert(m->count == 0);
+	mem_free(m->buffer);
+}

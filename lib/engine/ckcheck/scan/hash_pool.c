@@ -1,0 +1,305 @@
+/*
+ * Connects the generic thread pool to the single-threaded hashers, one per worker. Also chooses the
+ * number of threads and prefetches upcoming files.
+ */
+#include "engine/ckcheck/scan/hash_pool.h"
+
+#include <stdbool.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/arena.h"
+#include "base/mem.h"
+#include "collections/map.h"
+#include "engine/ckcheck/scan/hash_source.h"
+#include "os/clock.h"
+#include "os/directory.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	WINDOW = 4096,
+	LOOK_AHEAD = 32, /* number of files to prefetch */
+	READERS = 16, /* minimum default thread count when prefetching is not possible */
+	FLUSH_EVERY_MS = 200,
+	OWN_FILES = 11
+};
+
+/* The result of reading a file that has hard links. */
+struct hash_shared {
+	dev_t device;
+	ino_t inode;
+	uint64_t size;
+	struct file_access access;
+	uint32_t algs;
+	bool is_valid; /* this very file was read, with these algorithms */
+	uint8_t digests[][LIMIT_DIGEST_BYTES]; /* one for each bit of algs, lowest first */
+};
+
+struct hash_pool {
+	struct hash_pool_config config;
+	struct thread_pool *pool;
+	struct hasher *hashers[LIMIT_JOBS]; /* one per thread */
+	struct hasher *own_hasher; /* of the submitter, for repeats that must be read after all */
+	struct map inodes; /* status and algorithms -> struct hash_shared *, in the arena */
+	struct arena arena;
+	struct hasher_config hashing;
+	atomic_int idle; /* number of idle processors */
+	struct progress progress;
+	uint64_t flushed_ms;
+	bool has_stdin; /* a job has already named standard input */
+};
+
+/* Return how many more files may be opened, leaving OWN_FILES descriptors in reserve. */
+static uint64_t count_free_descriptors(void)
+{
+	uint64_t used = OWN_FILES + directory_count_descriptors();
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files) < 0)
+		return UINT64_MAX;
+	return files.rlim_cur > used ? files.rlim_cur - used : 1;
+}
+
+static void finish(void *context, struct hash_job *job)
+{
+	struct hash_pool *c = context;
+
+	thread_pool_finish(c->pool, job);
+}
+
+/* Prefetch upcoming files, because a disk is several times faster with many requests in flight. */
+static void prefetch(struct hash_pool *c)
+{
+	const struct hash_job *job;
+
+	while ((job = thread_pool_peek_ahead(c->pool, LOOK_AHEAD)) != NULL)
+		if (!job->is_repeat)
+			hash_source_prefetch(job);
+}
+
+static void run_alone(struct hash_pool *c, struct hasher *h, struct hash_job *job)
+{
+	while (hasher_count_queued(h) > 0)
+		hasher_run_queued(h, finish, c);
+	hasher_run(h, job);
+	finish(c, job);
+}
+
+/* Fill the hasher's batch from the waiting jobs and run it, until no work is left. */
+static void work(void *context, void *job, unsigned thread)
+{
+	struct hash_pool *c = context;
+	struct hasher *h = c->hashers[thread];
+	uint64_t fetched = 0, before = 0; /* bytes that this thread has read from disk */
+
+	if (h == NULL)
+		h = c->hashers[thread] = hasher_new(&c->hashing);
+	atomic_fetch_sub(&c->idle, 1);
+	while (job != NULL || hasher_count_queued(h) > 0) {
+		/* Prefetch only after real disk reads: it slows down cached files. */
+		if (fetched != before && c->config.reading == HASH_CACHED)
+			prefetch(c);
+		if (job != NULL && ((struct hash_job *)job)->is_repeat) {
+			finish(c, job);
+		} else if (job == NULL || !hasher_enqueue(h, job)) {
+			if (job == NULL)
+				hasher_run_queued(h, finish, c);
+			else
+				run_alone(c, h, job);
+			before = fetched;
+			fetched = hash_source_disk_bytes();
+		}
+		job = hasher_count_queued(h) < HASH_MANY_MAX ? thread_pool_try_next(c->pool) : NULL;
+	}
+	atomic_fetch_add(&c->idle, 1);
+}
+
+static void flush(void *context)
+{
+	struct hash_pool *c = context;
+
+	c->flushed_ms = clock_now_ms();
+	(void)out_flush(c->config.out); /* errors are sticky and reported at exit */
+}
+
+static void store_shared(const struct hash_job *job)
+{
+	struct hash_shared *s = job->shared;
+
+	s->is_valid = job->verdict == HASH_DONE && job->algs == s->algs &&
+		      job->device == s->device && job->inode == s->inode;
+	s->size = job->size;
+	s->access = job->access;
+	for (uint32_t algs = s->algs, n = 0; algs != 0; algs &= algs - 1)
+		memcpy(s->digests[n++], job->digests[__builtin_ctz(algs)], LIMIT_DIGEST_BYTES);
+}
+
+/* Complete a repeat. Results arrive in order, so the first job for its file is done. */
+static void load_shared(struct hash_pool *c, struct hash_job *job)
+{
+	const struct hash_shared *s = job->shared;
+
+	job->verdict = HASH_DONE;
+	job->device = s->device;
+	job->inode = s->inode;
+	job->size = s->size;
+	job->access = s->access;
+	for (uint32_t algs = s->algs, n = 0; algs != 0; algs &= algs - 1)
+		memcpy(job->digests[__builtin_ctz(algs)], s->digests[n++], LIMIT_DIGEST_BYTES);
+	if (s->is_valid &&
+	    ((job->algs_fallback | job->algs_guess) == 0 || hash_match(job) != DIGEST_COUNT))
+		return;
+	if (c->own_hasher == NULL)
+		c->own_hasher = hasher_new(&c->hashing);
+	hasher_run(c->own_hasher, job);
+}
+
+static void done(void *context, void *job)
+{
+	struct hash_pool *c = context;
+	struct hash_job *hash = job;
+
+	if (hash->is_repeat)
+		load_shared(c, hash);
+	else if (hash->shared != NULL)
+		store_shared(hash);
+	c->progress.files++;
+	c->config.done(c->config.context, job);
+	if (hash->path != hash->short_path)
+		mem_free(hash->path);
+	memset(job, 0, c->config.job_size);
+	if (clock_now_ms() - c->flushed_ms >= FLUSH_EVERY_MS)
+		flush(c);
+}
+
+/* Return the number of threads, limited by the available file descriptors. */
+static unsigned choose_threads(const struct hash_pool_config *config, uint64_t descriptors)
+{
+	unsigned threads = thread_pool_threads(config->jobs);
+
+	if (config->jobs == 0 && config->reading != HASH_CACHED && threads < READERS)
+		threads = READERS;
+	return threads < descriptors ? threads : (unsigned)descriptors;
+}
+
+struct hash_pool *hash_pool_open(const struct hash_pool_config *config)
+{
+	struct hash_pool *c = mem_zalloc(1, sizeof(*c));
+	uint64_t descriptors = config->has_one_file ? 1 : count_free_descriptors();
+	unsigned threads = choose_threads(config, descriptors);
+	struct thread_pool_config pool = {
+		.threads = threads,
+		.window = WINDOW,
+		.job_size = config->job_size,
+		.finishes_itself = true,
+		.work = work,
+		.done = done,
+		.idle = flush,
+		.context = c,
+	};
+
+	c->config = *config;
+	map_init(&c->inodes, 0);
+	c->idle = (int)thread_pool_threads(config->jobs);
+	c->hashing = (struct hasher_config){
+		.reading = config->reading,
+		.progress = &c->progress,
+		.idle = &c->idle,
+		.disks = config->jobs == 0 ? disks_new(DISKS_DIRECTORY) : NULL,
+		.keeps_open = threads > 1 && descriptors / threads > 2 * HASH_MANY_MAX,
+	};
+	c->pool = thread_pool_open(&pool);
+	c->progress.bytes_total = config->bytes_total;
+	c->progress.count = config->count;
+	c->progress.context = config->count_context;
+	progress_start(&c->progress, config->progress);
+	return c;
+}
+
+void *hash_pool_job(struct hash_pool *c, struct span path)
+{
+	bool is_stdin = span_equal(path, SPAN_LITERAL("-"));
+	struct hash_job *job;
+
+	if (is_stdin && c->has_stdin)
+		thread_pool_drain(c->pool);
+	else if (is_stdin)
+		log_if_stdin_is_terminal();
+	c->has_stdin |= is_stdin;
+	job = thread_pool_job(c->pool);
+	job->path = path.len < sizeof(job->short_path)
+			    ? memcpy(job->short_path, path.data, path.len)
+			    : mem_copy(path.data, path.len);
+	return job;
+}
+
+void hash_pool_submit(struct hash_pool *c)
+{
+	thread_pool_submit(c->pool);
+}
+
+static void find_shared(struct hash_pool *c, struct hash_job *job, const struct stat *st)
+{
+	const uint64_t key[] = { st->st_dev,
+				 st->st_ino,
+				 (uint64_t)st->st_size,
+				 job->algs,
+				 (uint64_t)st->st_mtim.tv_sec,
+				 (uint64_t)st->st_mtim.tv_nsec,
+				 (uint64_t)st->st_ctim.tv_sec,
+				 (uint64_t)st->st_ctim.tv_nsec };
+	const uint64_t *known = map_find(&c->inodes, span_of(key, sizeof(key)));
+	const size_t digests_size = (size_t)__builtin_popcount(job->algs) * LIMIT_DIGEST_BYTES;
+
+	if (known != NULL) {
+		job->shared = (struct hash_shared *)(uintptr_t)*known;
+		job->is_repeat = true;
+		progress_skip(&c->progress, (uint64_t)st->st_size);
+		return;
+	}
+	job->shared = arena_alloc(&c->arena, 1, sizeof(*job->shared) + digests_size);
+	*job->shared = (struct hash_shared){ .device = st->st_dev,
+					     .inode = st->st_ino,
+					     .algs = job->algs };
+	(void)map_add(&c->inodes, span_of(key, sizeof(key)), (uintptr_t)job->shared); /* is new */
+}
+
+void hash_pool_submit_file(struct hash_pool *c, struct hash_job *job, const struct stat *st)
+{
+	if (st != NULL && st->st_nlink > 1 && job->checksum.kind == CHECKSUM_NONE &&
+	    job->part_size == 0 && job->part_count == 0)
+		find_shared(c, job, st);
+	thread_pool_submit(c->pool);
+}
+
+struct progress *hash_pool_progress(struct hash_pool *c)
+{
+	return &c->progress;
+}
+
+void hash_pool_pause(struct hash_pool *c)
+{
+	thread_pool_drain(c->pool);
+	flush(c);
+}
+
+void hash_pool_drain(struct hash_pool *c)
+{
+	thread_pool_drain(c->pool);
+}
+
+void hash_pool_close(struct hash_pool *c)
+{
+	thread_pool_drain(c->pool);
+	thread_pool_free(c->pool);
+	progress_end(&c->progress);
+	for (unsigned i = 0; i < LIMIT_JOBS; i++)
+		hasher_free(c->hashers[i]);
+	hasher_free(c->own_hasher);
+	map_release(&c->inodes);
+	arena_release(&c->arena);
+	disks_free(c->hashing.disks);
+	mem_free(c);
+}

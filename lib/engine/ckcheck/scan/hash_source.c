@@ -1,0 +1,202 @@
+/*
+ * An operand is read regardless of its type. A file from a directory walk or a manifest must be of
+ * a type that has an end.
+ */
+#include "engine/ckcheck/scan/hash_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "engine/ckcheck/scan/hash_file.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	ADVISE_BYTES = 1 << 20,
+	EXPECT_BYTES = 256 << 10, /* amount to prefetch; kernel readahead covers the rest */
+	DIRECT_BYTES = 4096 /* O_DIRECT alignment that suits all common disks */
+};
+
+bool hash_source_is_stdin(const struct hash_job *job)
+{
+	return job->source != HASH_CONFINED && strcmp(job->path, "-") == 0;
+}
+
+int hash_source_check(struct hash_job *job, const struct stat *st)
+{
+	bool is_finite = S_ISREG(st->st_mode) || S_ISBLK(st->st_mode) || S_ISDIR(st->st_mode);
+
+	if (job->source == HASH_NAMED || job->source == HASH_FETCHED || hash_source_is_stdin(job) ||
+	    is_finite)
+		return 0;
+	return err_set(&job->err, -EINVAL, "not a regular file");
+}
+
+int hash_source_open(struct hash_job *job)
+{
+	const int flags = O_RDONLY | O_NOCTTY | (job->source == HASH_LISTED ? O_NONBLOCK : 0);
+	struct stat st;
+	int fd;
+
+	if (hash_source_is_stdin(job))
+		return STDIN_FILENO;
+	if (job->source == HASH_CONFINED) {
+		fd = subtree_open_regular(job->tree, job->path, NULL);
+		job->is_refused = fd == SUBTREE_OUTSIDE || fd == SUBTREE_NOT_REGULAR;
+		job->is_denied = fd == SUBTREE_UNTRUSTED_LINK || fd == -EACCES || fd == -EPERM;
+		return fd < 0 ? subtree_explain(&job->err, fd) : fd;
+	}
+	if (job->source == HASH_LISTED) {
+		int r = subtree_stat(&subtree_anywhere, job->path, &st);
+
+		r = r < 0 ? err_set_errno(&job->err, r) : hash_source_check(job, &st);
+		if (r < 0)
+			return r;
+	}
+	fd = subtree_open(&subtree_anywhere, job->path, flags);
+	return fd < 0 ? err_set_errno(&job->err, fd) : fd;
+}
+
+/* Outside a tree, the type is checked first, because opening a device can have side effects. */
+int hash_source_open_regular(const struct hash_job *job, struct stat *st)
+{
+	int r;
+
+	if (job->source == HASH_CONFINED)
+		return subtree_open_regular(job->tree, job->path, st);
+	if (hash_source_is_stdin(job) || job->source == HASH_FETCHED)
+		return SUBTREE_NOT_REGULAR;
+	r = subtree_stat(&subtree_anywhere, job->path, st);
+	if (r < 0 || !S_ISREG(st->st_mode))
+		return r < 0 ? r : SUBTREE_NOT_REGULAR;
+	return subtree_open(&subtree_anywhere, job->path, O_RDONLY | O_NOCTTY | O_NONBLOCK);
+}
+
+void hash_source_set_identity(struct hash_job *job, int fd, const struct stat *st)
+{
+	job->device = st->st_dev;
+	job->inode = st->st_ino;
+	job->access = file_access_read(fd, st);
+}
+
+void hash_source_prefetch(const struct hash_job *job)
+{
+	struct stat st;
+	int fd = hash_source_open_regular(job, &st);
+
+	if (fd < 0)
+		return;
+	(void)posix_fadvise(fd, 0, EXPECT_BYTES, POSIX_FADV_WILLNEED); /* advisory */
+	hash_source_close(fd);
+}
+
+void hash_source_close(int fd)
+{
+	if (fd != STDIN_FILENO)
+		(void)fd_close(fd); /* read-only descriptor */
+}
+
+bool hash_source_has_changed(const struct stat *a, const struct stat *b, uint64_t size)
+{
+	if (!S_ISREG(a->st_mode))
+		return false;
+	if (a->st_ino != b->st_ino || a->st_size != b->st_size ||
+	    a->st_mtim.tv_sec != b->st_mtim.tv_sec || a->st_mtim.tv_nsec != b->st_mtim.tv_nsec ||
+	    a->st_ctim.tv_sec != b->st_ctim.tv_sec || a->st_ctim.tv_nsec != b->st_ctim.tv_nsec)
+		return true;
+	/* Files in /proc and /sys have no blocks, and their sizes are meaningless. */
+	return a->st_blocks != 0 && size != (uint64_t)a->st_size;
+}
+
+/* Return whether the file is on a file system without a backing disk. */
+static bool is_in_memory(int fd)
+{
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && (fs.f_type == TMPFS_MAGIC || fs.f_type == RAMFS_MAGIC ||
+					 fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC);
+}
+
+int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *st, struct err *err)
+{
+	int flags;
+
+	if (reading == HASH_CACHED && st->st_size > ADVISE_BYTES)
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_SEQUENTIAL); /* advisory */
+	if (reading == HASH_NO_CACHE) /* disable readahead, which would fill the cache */
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
+	if (reading != HASH_FROM_DISK)
+		return 0;
+	flags = fcntl(fd, F_GETFL);
+	if ((!S_ISREG(st->st_mode) && !S_ISBLK(st->st_mode)) || is_in_memory(fd))
+		return err_set(err, -EOPNOTSUPP,
+			       "cannot read from disk: the file is not stored on one");
+	if (fd == STDIN_FILENO || flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0)
+		return err_set(err, -EOPNOTSUPP,
+			       "cannot read from disk: direct I/O is not available for this "
+			       "file");
+	return 0;
+}
+
+static int64_t read_direct(int fd, char *to, size_t size, uint64_t offset)
+{
+	size_t whole = (size + DIRECT_BYTES - 1) / DIRECT_BYTES * DIRECT_BYTES, done = 0;
+
+	while (done < size && done % DIRECT_BYTES == 0) {
+		int64_t n = fd_read_some_at(fd, to + done, whole - done, offset + done);
+
+		if (n <= 0)
+			return n < 0 ? n : (int64_t)done;
+		done += (size_t)n;
+	}
+	return (int64_t)(done < size ? done : size);
+}
+
+uint64_t hash_source_disk_bytes(void)
+{
+	struct rusage usage;
+
+	return getrusage(RUSAGE_THREAD, &usage) == 0 ? (uint64_t)usage.ru_inblock * 512 : 0;
+}
+
+/*
+ * Read a range, and evict the part that was not cached before. Probing the cache starts I/O for
+ * missing pages, which may complete before the probe returns, so the disk counter is checked too.
+ */
+static int64_t read_uncached(int fd, char *to, size_t size, uint64_t offset)
+{
+	uint64_t before = hash_source_disk_bytes();
+	int64_t cached = fd_read_cached_at(fd, to, size, offset), n = 0;
+	uint64_t fetched = hash_source_disk_bytes() - before;
+	size_t done = cached < 0 ? 0 : (size_t)cached;
+	size_t kept = fetched > size ? 0 : size - (size_t)fetched;
+
+	if (done < size)
+		n = fd_read_at(fd, to + done, size - done, offset + done);
+	if (kept > done)
+		kept = done;
+	if (cached >= 0 && (n > 0 || fetched > 0))
+		(void)posix_fadvise(fd, (off_t)(offset + kept), (off_t)(size - kept),
+				    POSIX_FADV_DONTNEED); /* advisory */
+	return n < 0 ? n : n + (int64_t)done;
+}
+
+int64_t hash_source_read(int fd, enum hash_cache_mode reading, char *to, size_t size,
+			 uint64_t offset)
+{
+	switch (reading) {
+	case HASH_CACHED:
+		break;
+	case HASH_FROM_DISK:
+		return read_direct(fd, to, size, offset);
+	case HASH_NO_CACHE:
+		return read_uncached(fd, to, size, offset);
+	}
+	return fd_read_at(fd, to, size, offset);
+}

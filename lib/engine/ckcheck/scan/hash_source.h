@@ -1,0 +1,76 @@
+/*
+ * Low-level input for hashing: opens files safely, reads them with or without the page cache, and
+ * detects concurrent changes.
+ */
+#ifndef ENGINE_CKCHECK_SCAN_HASH_SOURCE_H
+#define ENGINE_CKCHECK_SCAN_HASH_SOURCE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+#include "base/err.h"
+
+struct hash_job;
+
+enum hash_cache_mode {
+	HASH_CACHED, /* read through the page cache */
+	HASH_FROM_DISK, /* bypass the page cache, which may differ from the disk */
+	HASH_NO_CACHE /* evict what the read adds to the page cache (best effort) */
+};
+
+/*
+ * Prepare fd, whose status is st, for the given cache mode. Return 0, or -EOPNOTSUPP if the mode is
+ * HASH_FROM_DISK and fd is standard input, is not on a disk or does not support direct I/O.
+ */
+int hash_source_begin(int fd, enum hash_cache_mode reading, const struct stat *st, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Read `size` bytes, or fewer only at end of file. Return the count or a negative errno. `to` and
+ * `offset` must be aligned to 4096 bytes, and `to` must have room for `size` rounded up to that.
+ */
+int64_t hash_source_read(int fd, enum hash_cache_mode reading, char *to, size_t size,
+			 uint64_t offset) __attribute__((warn_unused_result));
+
+/* Return whether the job reads standard input. */
+bool hash_source_is_stdin(const struct hash_job *job);
+
+/* Ask the kernel to read the start of a regular file into the page cache, without waiting. */
+void hash_source_prefetch(const struct hash_job *job);
+
+/*
+ * Open the job's file with the flags that its source requires. Return a descriptor, or a negative
+ * errno with job->err set. The type of a HASH_LISTED file is checked first, because opening a
+ * device can have side effects and opening a FIFO can block.
+ */
+int hash_source_open(struct hash_job *job) __attribute__((warn_unused_result));
+
+/* Close a descriptor from hash_source_open. Standard input stays open. */
+void hash_source_close(int fd);
+
+/* Like hash_source_open, but open only a regular file, store its status, and leave job->err. */
+int hash_source_open_regular(const struct hash_job *job, struct stat *st)
+	__attribute__((warn_unused_result));
+
+/* Return the bytes that this thread has read from disk, or 0 if the kernel does not count them. */
+uint64_t hash_source_disk_bytes(void);
+
+/* Record the file's device, inode and access in the job. */
+void hash_source_set_identity(struct hash_job *job, int fd, const struct stat *st);
+
+/*
+ * Return 0 if the job may read a file of this type, or else -EINVAL with job->err set. For example,
+ * a FIFO that is listed in a manifest is rejected because it could block forever.
+ */
+int hash_source_check(struct hash_job *job, const struct stat *st)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return whether a regular file was replaced or modified between the two stat calls, or whether
+ * `size`, the number of bytes read, differs from its length. Always false for other file types.
+ */
+bool hash_source_has_changed(const struct stat *before, const struct stat *after, uint64_t size);
+
+#endif

@@ -1,0 +1,95 @@
+/*
+ * The aliases are derived from realpath(3) of the directory and of the current directory.
+ */
+#include "engine/ckcheck/scan/path_aliases.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/path.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Return the part of a canonical path below the current directory, or NULL if it is elsewhere. */
+static const char *strip_current(const char *real)
+{
+	char here[PATH_MAX];
+	size_t size;
+
+	if (realpath(".", here) == NULL)
+		return NULL;
+	size = strcmp(here, "/") == 0 ? 0 : strlen(here);
+	if (strncmp(real, here, size) != 0 || (real[size] != '/' && real[size] != '\0'))
+		return NULL;
+	return real + size + (real[size] == '/');
+}
+
+void path_aliases_find(struct path_aliases *s, const char *directory)
+{
+	s->count = 0;
+	s->directories[s->count++] = directory;
+	if (realpath(directory, s->real) == NULL)
+		return;
+	s->directories[s->count++] = s->real;
+	s->directories[s->count] = strip_current(s->real);
+	s->count += s->directories[s->count] != NULL;
+}
+
+struct span path_aliases_name(struct path_aliases *s, size_t index, const char *path)
+{
+	const char *directory = s->directories[index], *below = path;
+	bool has_slash = directory[0] == '\0' || strcmp(directory, "/") == 0;
+
+	if (index == 0)
+		return path_strip_dot(path);
+	for (const char *given = s->directories[0]; *given != '\0' && *given == *below; given++)
+		below++;
+	below += strspn(below, "/");
+	/* Truncation is harmless: such a result is longer than any valid path. */
+	(void)snprintf(s->name, sizeof(s->name), "%s%s%s", directory, has_slash ? "" : "/", below);
+	return span_str(s->name);
+}
+
+/* Return the length of the part of `name` that decides where it starts: "/", or up to a "..". */
+static size_t anchor_length(struct span name)
+{
+	for (size_t end = name.len; end >= 2; end--)
+		if (name.data[end - 1] == '.' && name.data[end - 2] == '.' &&
+		    (end == 2 || name.data[end - 3] == '/') &&
+		    (end == name.len || name.data[end] == '/'))
+			return end;
+	return span_starts(name, SPAN_LITERAL("/"));
+}
+
+static bool ends_component(struct span name, size_t end)
+{
+	return end == name.len || name.data[end] == '/' || name.data[end - 1] == '/';
+}
+
+bool path_aliases_require_beneath(struct path_aliases_cache *cache, struct span name,
+				  const char *directory)
+{
+	size_t end = anchor_length(name);
+	char real[PATH_MAX];
+
+	if (end == 0 ||
+	    (cache->len >= end && span_starts(name, span_of(cache->prefix, cache->len)) &&
+	     ends_component(name, cache->len)))
+		return true;
+	for (cache->len = 0; end <= name.len && end < PATH_MAX; end++) {
+		if (!ends_component(name, end))
+			continue;
+		memcpy(cache->prefix, name.data, end);
+		cache->prefix[end] = '\0';
+		if (realpath(cache->prefix, real) != NULL && strip_current(real) != NULL) {
+			cache->len = end;
+			return true;
+		}
+	}
+	log_error("cannot use %.*s: it is outside %s, the directory of -C; hint: create the "
+		  "manifest with relative names, as in 'ckcheck update -C / MANIFEST home'",
+		  (int)name.len, name.data, directory);
+	return false;
+}

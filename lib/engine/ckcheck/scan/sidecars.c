@@ -1,0 +1,209 @@
+/*
+ * Files are identified by device and inode, so the spelling of their paths does not matter. The
+ * manifest and the state may be created or replaced during a walk, so they are also identified by
+ * their directory and name.
+ */
+#include "engine/ckcheck/scan/sidecars.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	HEAD_BYTES = 16
+};
+
+static void add(struct sidecars *o, const struct stat *st)
+{
+	if (o->count == SIDECARS_MAX || sidecars_has(o, st))
+		return;
+	o->items[o->count].device = st->st_dev;
+	o->items[o->count++].inode = st->st_ino;
+}
+
+void sidecars_add(struct sidecars *o, const char *path)
+{
+	struct stat st;
+
+	if (subtree_stat(&subtree_own, path, &st) == 0)
+		add(o, &st);
+}
+
+void sidecars_add_fd(struct sidecars *o, int fd)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
+		add(o, &st);
+}
+
+static bool stat_directory(const char *path, struct stat *st)
+{
+	char *directory = path_dir(path);
+	bool exists = subtree_stat(&subtree_own, directory, st) == 0;
+
+	mem_free(directory);
+	return exists;
+}
+
+static void add_name(struct sidecars *o, const char *path)
+{
+	const char *name = path_name(path);
+	struct sidecar_name *n = &o->names[o->name_count];
+	struct stat st;
+
+	sidecars_add(o, path);
+	if (o->name_count == sizeof(o->names) / sizeof(o->names[0]) || strlen(name) > NAME_MAX ||
+	    !stat_directory(path, &st))
+		return;
+	n->device = st.st_dev;
+	n->inode = st.st_ino;
+	memcpy(n->name, name, strlen(name) + 1);
+	o->name_count++;
+}
+
+void sidecars_add_manifest(struct sidecars *o, const char *manifest)
+{
+	char *recovery = sidecars_path(manifest, SIDECAR_RECOVERY);
+
+	add_name(o, manifest);
+	sidecars_add(o, recovery); /* it may be a link to a directory inside the tree */
+	mem_free(recovery);
+}
+
+void sidecars_add_state(struct sidecars *o, const char *state)
+{
+	static const char *const ends[] = { "", SIDECAR_LOCK, SIDECAR_PENDING, SIDECAR_LOG };
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		char *path = sidecars_path(state, ends[i]);
+
+		add_name(o, path);
+		mem_free(path);
+	}
+}
+
+/* Return whether `path`, whose last component is shortened to `name`, is among o->names. */
+static bool is_named(const struct sidecars *o, const char *path, struct span name)
+{
+	for (unsigned i = 0; i < o->name_count; i++) {
+		const struct sidecar_name *n = &o->names[i];
+		struct stat st;
+
+		if (span_equal(name, span_str(n->name)) && stat_directory(path, &st) &&
+		    st.st_ino == n->inode && st.st_dev == n->device)
+			return true;
+	}
+	return false;
+}
+
+/* Return whether `path` without its last `cut` bytes names a regular file that was added. */
+static bool has_stem(const struct sidecars *o, const char *path, size_t cut)
+{
+	char *stem = mem_copy(path, strlen(path) - cut);
+	struct stat st;
+	bool has = subtree_stat(&subtree_own, stem, &st) == 0 && S_ISREG(st.st_mode) &&
+		   sidecars_has(o, &st);
+
+	mem_free(stem);
+	return has;
+}
+
+bool sidecars_has_name(const struct sidecars *o, const char *path)
+{
+	static const char *const ends[] = { SIDECAR_STATE,
+					    SIDECAR_STATE SIDECAR_LOCK,
+					    SIDECAR_STATE SIDECAR_PENDING,
+					    SIDECAR_STATE SIDECAR_LOG,
+					    SIDECAR_PREVIOUS,
+					    SIDECAR_DAMAGED,
+					    SIDECAR_RECOVERY };
+	struct span name = span_str(path_name(path));
+
+	if (is_named(o, path, name) || (span_starts(name, SPAN_LITERAL(".holdfast-")) &&
+					span_ends(name, SPAN_LITERAL(".tmp"))))
+		return true;
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		size_t cut = strlen(ends[i]);
+
+		if (span_ends(name, span_of(ends[i], cut)) &&
+		    (is_named(o, path, span_of(name.data, name.len - cut)) ||
+		     has_stem(o, path, cut)))
+			return true;
+	}
+	return false;
+}
+
+bool sidecars_has(const struct sidecars *o, const struct stat *st)
+{
+	for (unsigned i = 0; i < o->count; i++)
+		if (o->items[i].inode == st->st_ino && o->items[i].device == st->st_dev)
+			return true;
+	return false;
+}
+
+bool sidecars_may_hold_state(const char *path, const char *head)
+{
+	char start[HEAD_BYTES];
+	const struct span found = subtree_read_head(&subtree_own, path, start, sizeof(start));
+	const bool is_state = found.len == 0 || span_starts(found, span_str(head));
+
+	if (!is_state)
+		log_error("cannot use %s for --state: it exists and is not a state file", path);
+	return is_state;
+}
+
+/*
+ * Store the canonical path of a directory, unless subtree_own refuses it. realpath(3) follows any
+ * user's link, and its result has no link left for a later open to refuse.
+ */
+static bool resolve_directory(const char *dir, char real[static PATH_MAX])
+{
+	/* A link is judged by the directory that holds the last component. */
+	char *inside = path_join(span_str(dir), SPAN_LITERAL("."));
+	const int fd = subtree_open(&subtree_own, inside, O_PATH);
+	const bool is_resolved = fd >= 0 && realpath(dir, real) != NULL && fd_is_at(fd, real);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	mem_free(inside);
+	return is_resolved;
+}
+
+char *sidecars_path(const char *path, const char *end)
+{
+	struct buf whole = BUF_INIT(2 * PATH_MAX);
+	char *dir = path_dir(path), real[PATH_MAX];
+	const bool is_resolved = resolve_directory(dir, real);
+
+	if (is_resolved || (path[0] != '/' && realpath(".", real) != NULL))
+		buf_addf(&whole, "%s/", strcmp(real, "/") == 0 ? "" : real);
+	buf_add_str(&whole, is_resolved ? path_name(path) : path);
+	buf_add_str(&whole, end);
+	mem_free(dir);
+	return buf_detach(&whole, NULL);
+}
+
+bool sidecars_are_same(const char *a, const char *b)
+{
+	char *first = sidecars_path(a, ""), *second = sidecars_path(b, "");
+	struct sidecars there = { .count = 0 };
+	struct stat st;
+	bool is_same;
+
+	sidecars_add(&there, a);
+	is_same = strcmp(first, second) == 0 ||
+		  (subtree_stat(&subtree_own, b, &st) == 0 && sidecars_has(&there, &st));
+	mem_free(first);
+	mem_free(second);
+	return is_same;
+}

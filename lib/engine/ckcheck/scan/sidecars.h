@@ -1,0 +1,88 @@
+/*
+ * Identifies a manifest and its sidecars, which are the files and the directory that `update` and
+ * `scrub` keep next to it, so that directory walks can skip them. Zero-initialize the struct before
+ * use. Files beyond SIDECARS_MAX are silently ignored.
+ */
+#ifndef ENGINE_CKCHECK_SCAN_SIDECARS_H
+#define ENGINE_CKCHECK_SCAN_SIDECARS_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <sys/stat.h>
+
+enum {
+	SIDECARS_MAX = 16 /* enough for one manifest, unless it has hard links */
+};
+
+struct sidecars {
+	struct {
+		dev_t device;
+		ino_t inode;
+	} items[SIDECARS_MAX]; /* private, like all fields */
+	struct sidecar_name {
+		dev_t device; /* with inode: identifies the directory */
+		ino_t inode;
+		char name[NAME_MAX + 1];
+	} names[5]; /* of the manifest, and of the state with its three suffixes */
+	unsigned count, name_count;
+};
+
+/* The suffixes that are appended to a manifest's name to form those of its sidecars. */
+#define SIDECAR_STATE ".state"
+#define SIDECAR_PREVIOUS ".previous"
+#define SIDECAR_DAMAGED ".damaged" /* replaced versions, if there is no recovery directory */
+#define SIDECAR_RECOVERY ".recovery" /* a directory, or a symbolic link to one */
+
+/* The suffixes that are appended to the name of the state file. */
+#define SIDECAR_LOCK ".lock" /* only while update or scrub runs */
+#define SIDECAR_PENDING ".new" /* likewise */
+#define SIDECAR_LOG ".log"
+
+/* The names of the backup copies in the recovery directory. */
+#define RECOVERY_MANIFEST_COPY "manifest"
+#define RECOVERY_STATE_COPY "state"
+
+/* The file that ties a recovery directory to its manifest. */
+#define RECOVERY_OWNER_FILE "owner"
+
+/* Add the file at `path`, if it exists. */
+void sidecars_add(struct sidecars *o, const char *path);
+
+/* Add the open file, if it is a regular file. */
+void sidecars_add_fd(struct sidecars *o, int fd);
+
+/* Add a manifest and its default sidecars, which need not exist yet. */
+void sidecars_add_manifest(struct sidecars *o, const char *manifest);
+
+/* Add the state file that --state names, which need not exist yet. */
+void sidecars_add_state(struct sidecars *o, const char *state);
+
+/*
+ * Return whether a walk must skip `path` because of its name. Such a name is one of these:
+ *
+ * - that of an added manifest or state file;
+ * - that of any added file, followed by the suffix of a sidecar;
+ * - that of a temporary file from os/file.h, which a killed process may have left.
+ */
+bool sidecars_has_name(const struct sidecars *o, const char *path);
+
+/* Return whether the file with this device and inode has been added. */
+bool sidecars_has(const struct sidecars *o, const struct stat *st);
+
+/*
+ * Return whether the file named by --state may be replaced, because it is missing, unreadable or
+ * empty, or starts with `head` (at most 16 bytes). If not, log an error.
+ */
+bool sidecars_may_hold_state(const char *path, const char *head);
+
+/*
+ * Return `path` with `end` appended, made absolute so that it stays valid after -C. Its directory
+ * is made canonical only if subtree_own can open it; otherwise opening the result reports the
+ * error. The caller frees the result with mem_free.
+ */
+char *sidecars_path(const char *path, const char *end);
+
+/* Return whether two paths name the same file, or would once it is created. */
+bool sidecars_are_same(const char *a, const char *b);
+
+#endif

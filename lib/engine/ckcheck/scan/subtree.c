@@ -1,0 +1,509 @@
+/*
+ * The kernel resolves a name beneath its root with openat2(2). Before Linux 5.6, and in sandboxes
+ * that forbid that call, the components are opened one at a time with O_NOFOLLOW.
+ *
+ * A link that stays inside a tree is not followed by the open itself. realpath(3) computes another
+ * name, which is then opened like any other, so exchanging the link meanwhile gains nothing.
+ */
+#include "engine/ckcheck/scan/subtree.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/scan/path_aliases.h"
+#include "os/fd.h"
+#include "os/landlock.h"
+#include "os/log.h"
+#include "os/safe_path.h"
+
+#include "base/banned.h"
+
+/* From <linux/openat2.h>, which the build host may lack. */
+enum {
+	CALL_OPENAT2 = 437,
+	HOW_NO_SYMLINKS = 0x04,
+	HOW_BENEATH = 0x08
+};
+
+const struct subtree subtree_anywhere = { .links = SUBTREE_ALL_LINKS, .is_unbounded = true };
+const struct subtree subtree_named = { .links = SUBTREE_TRUSTED_LINKS, .is_unbounded = true };
+const struct subtree subtree_own = { .links = SUBTREE_OWN_LINKS, .is_unbounded = true };
+
+/* --- Resolving a name beneath a descriptor. */
+
+static int open_with_openat2(int dir_fd, const char *name, int flags)
+{
+	const struct {
+		uint64_t flags, mode, resolve;
+	} how = { .flags = (unsigned)flags | O_CLOEXEC, .resolve = HOW_BENEATH | HOW_NO_SYMLINKS };
+	long fd = syscall(CALL_OPENAT2, dir_fd, name, &how, sizeof(how));
+
+	return fd < 0 ? -errno : (int)fd;
+}
+
+/* O_NOFOLLOW is the protection. The test before it only gives the same error as openat2. */
+static int open_component(int dir_fd, struct span component, int flags)
+{
+	char *name = mem_copy(component.data, component.len);
+	struct stat st;
+	int fd = SUBTREE_LINK;
+
+	if ((flags & O_NOFOLLOW) != 0 || fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    !S_ISLNK(st.st_mode))
+		fd = fd_open_at(dir_fd, name, flags | O_NOFOLLOW, 0);
+	mem_free(name);
+	return fd;
+}
+
+static int open_by_components(int root_fd, const char *name, int flags)
+{
+	int fd = root_fd;
+
+	while (fd >= 0 && *name != '\0') {
+		const struct span component = span_of(name, strcspn(name, "/"));
+		const int dir_fd = fd;
+
+		name += component.len + strspn(name + component.len, "/");
+		fd = open_component(dir_fd, component,
+				    *name == '\0' ? flags : O_PATH | O_DIRECTORY);
+		if (dir_fd != root_fd)
+			(void)fd_close(dir_fd); /* O_PATH descriptor */
+	}
+	return fd;
+}
+
+/* --- Roots. */
+
+static bool has_dot_dot(const char *name)
+{
+	for (const char *at = strstr(name, ".."); at != NULL; at = strstr(at + 1, ".."))
+		if ((at == name || at[-1] == '/') && (at[2] == '/' || at[2] == '\0'))
+			return true;
+	return false;
+}
+
+/* Return the form in which a path is looked up: without "./" or a final slash, and "" for ".". */
+static struct span spelling_of(const char *path)
+{
+	struct span name = path_strip_dot(path);
+
+	while (name.len > 1 && name.data[name.len - 1] == '/')
+		name.len--;
+	return span_equal(name, SPAN_LITERAL(".")) ? span_from(name, 1) : name;
+}
+
+/* Shorten a spelling to that of its parent. Return false for "" and "/", which have none. */
+static bool cut_component(struct span *path)
+{
+	const char *slash = memrchr(path->data, '/', path->len);
+
+	if (path->len == 0 || (path->len == 1 && slash != NULL))
+		return false;
+	path->len = slash == NULL ? 0 : slash == path->data ? 1 : (size_t)(slash - path->data);
+	return true;
+}
+
+/*
+ * Return the descriptor of the deepest open root above `name`, and store the rest of the name. If
+ * there is none, return the error of a root that could not be opened, or else SUBTREE_OUTSIDE.
+ */
+static int find_root(const struct subtree *t, const char *name, const char **rest_out)
+{
+	struct span prefix = spelling_of(name);
+	int fd = SUBTREE_OUTSIDE;
+
+	do {
+		const uint64_t *index = map_find(&t->spellings, prefix);
+		const char *rest = prefix.data + prefix.len;
+
+		if (index == NULL || has_dot_dot(rest))
+			continue;
+		fd = t->roots[*index];
+		rest += strspn(rest, "/");
+		*rest_out = *rest == '\0' ? "." : rest;
+	} while (fd < 0 && cut_component(&prefix));
+	return fd;
+}
+
+void subtree_init(struct subtree *t, enum subtree_links links)
+{
+	int fd = open_with_openat2(AT_FDCWD, "", O_PATH);
+
+	*t = (struct subtree){ .links = links, .has_openat2 = fd == -ENOENT };
+	map_init(&t->spellings, 0);
+}
+
+void subtree_release(struct subtree *t)
+{
+	for (size_t i = 0; i < t->count; i++)
+		(void)fd_close(t->roots[i]); /* O_PATH descriptor */
+	mem_free(t->roots);
+	map_release(&t->spellings);
+	*t = (struct subtree){ .roots = NULL };
+}
+
+/* An alias comes from a second lookup, which a link may have led to another user's directory. */
+static bool leads_to(const struct subtree *via, const char *alias, int fd)
+{
+	struct stat named, opened;
+
+	return fd >= 0 && fd_stat(fd, &opened) == 0 &&
+	       subtree_stat(via, alias[0] == '\0' ? "." : alias, &named) == 0 &&
+	       named.st_dev == opened.st_dev && named.st_ino == opened.st_ino;
+}
+
+int subtree_add(struct subtree *t, const char *directory, const struct subtree *via)
+{
+	const uint64_t *known = map_find(&t->spellings, spelling_of(directory));
+	struct path_aliases aliases;
+	int fd;
+
+	if (directory[0] == '\0')
+		return -ENOENT;
+	if (known != NULL)
+		return t->roots[*known] < 0 ? t->roots[*known] : 0;
+	if (t->count == 1)
+		fd_raise_limit(); /* there may be thousands of operands */
+	fd = subtree_open(via, directory, O_PATH | O_DIRECTORY);
+	t->roots = mem_room(t->roots, t->count, &t->cap, sizeof(*t->roots));
+	t->roots[t->count] = fd;
+	path_aliases_find(&aliases, directory);
+	for (size_t i = 0; i < aliases.count; i++)
+		if (i == 0 || leads_to(via, aliases.directories[i], fd))
+			(void)map_add(&t->spellings, spelling_of(aliases.directories[i]),
+				      t->count); /* an earlier root keeps its spellings */
+	t->count++;
+	return fd < 0 ? fd : 0;
+}
+
+bool subtree_is_root(const struct subtree *t, const char *name)
+{
+	return t->count > 0 && map_find(&t->spellings, spelling_of(name)) != NULL;
+}
+
+int subtree_root_depth(const struct subtree *t, const char *name)
+{
+	struct span prefix = spelling_of(name);
+	int depth = 0;
+
+	while (map_find(&t->spellings, prefix) == NULL)
+		if (!cut_component(&prefix))
+			return SUBTREE_OUTSIDE;
+	if (has_dot_dot(prefix.data + prefix.len))
+		return SUBTREE_OUTSIDE;
+	for (size_t i = 0; i < prefix.len; i++)
+		depth += prefix.data[i] == '/';
+	return depth + (prefix.len > 0 && prefix.data[prefix.len - 1] != '/');
+}
+
+/* A link to an own file has files of ckcheck next to it, and its target is replaced in place. */
+void subtree_restrict_writes(const struct subtree *t, const char *const *own_files, size_t count)
+{
+	int *fds = mem_zalloc(t->count + 2 * count + 1, sizeof(*fds)), *own = fds + t->count;
+
+	for (size_t i = 0; i < t->count; i++)
+		fds[i] = t->roots[i];
+	for (size_t i = 0; i < count; i++) {
+		struct safe_path target = { .dir_fd = -1 };
+
+		own[2 * i] = subtree_open(&subtree_own, own_files[i], O_PATH | O_DIRECTORY);
+		if (own[2 * i] < 0 && safe_path_resolve(&target, own_files[i], NULL) == 0)
+			own[2 * i] = subtree_open_parent(&subtree_own, own_files[i]);
+		own[2 * i + 1] = target.dir_fd;
+	}
+	landlock_restrict_writes(fds, t->count + 2 * count);
+	for (size_t i = 0; i < 2 * count; i++)
+		(void)fd_close(own[i]); /* O_PATH descriptor */
+	mem_free(fds);
+}
+
+/* --- Opening. */
+
+static int open_without_links(const struct subtree *t, const char *name, int flags)
+{
+	const char *rest = NULL;
+	const int root_fd = name[0] == '\0' ? -ENOENT : find_root(t, name, &rest);
+	int fd;
+
+	if (root_fd < 0)
+		return root_fd;
+	if (!t->has_openat2)
+		return open_by_components(root_fd, rest, flags);
+	fd = open_with_openat2(root_fd, rest, flags);
+	/* fd_open_at waits for a lease, and retries after a signal. */
+	return fd == -EAGAIN || fd == -EINTR ? open_by_components(root_fd, rest, flags) : fd;
+}
+
+/* A missing file is judged by the nearest existing directory above it. */
+static int open_through_inner_links(const struct subtree *t, const char *name, int flags)
+{
+	char real[PATH_MAX], *path = (flags & O_NOFOLLOW) != 0 ? path_dir(name) : NULL;
+	int fd = realpath(path != NULL ? path : name, real) == NULL ? -errno : 0;
+
+	mem_free(path);
+	if (fd == 0) {
+		path = path_join(span_str(real),
+				 span_str((flags & O_NOFOLLOW) != 0 ? path_name(name) : "."));
+		fd = open_without_links(t, (flags & O_NOFOLLOW) != 0 ? path : real, flags);
+		mem_free(path);
+		return fd;
+	}
+	for (struct span above = span_str(name); above.len < PATH_MAX && cut_component(&above);) {
+		bool exists;
+
+		path = mem_copy(above.data, above.len);
+		exists = realpath(above.len == 0 ? "." : path, real) != NULL;
+		mem_free(path);
+		if (exists)
+			return subtree_root_depth(t, real) < 0 ? SUBTREE_OUTSIDE : fd;
+	}
+	return fd;
+}
+
+static int open_through_trusted_links(const char *name, int flags)
+{
+	struct safe_path at;
+	int fd = safe_path_resolve_strict(&at, name, (flags & O_NOFOLLOW) == 0);
+
+	if (fd == 0)
+		fd = open_component(at.dir_fd, span_str(at.name), flags);
+	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
+	return fd;
+}
+
+int subtree_open(const struct subtree *t, const char *name, int flags)
+{
+	const int fd = t->is_unbounded ? SUBTREE_LINK : open_without_links(t, name, flags);
+
+	switch (t->links) {
+	case SUBTREE_NO_LINKS:
+		break;
+	case SUBTREE_INNER_LINKS:
+		if (fd == SUBTREE_LINK || fd == SUBTREE_OUTSIDE)
+			return open_through_inner_links(t, name, flags);
+		break;
+	case SUBTREE_TRUSTED_LINKS:
+		return fd == SUBTREE_LINK ? open_through_trusted_links(name, flags) : fd;
+	case SUBTREE_OWN_LINKS:
+		return safe_path_open(name, flags, 0, NULL);
+	case SUBTREE_ALL_LINKS:
+		return fd_open(name, flags, 0);
+	}
+	return fd;
+}
+
+/* Files in /proc and /sys claim to be regular, but may block or have no end. */
+static bool is_endless(int fd, const struct stat *st)
+{
+	struct statfs fs;
+
+	return st->st_blocks == 0 && fstatfs(fd, &fs) == 0 &&
+	       (fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC ||
+		fs.f_type == TRACEFS_MAGIC || fs.f_type == DEBUGFS_MAGIC);
+}
+
+int subtree_open_regular(const struct subtree *t, const char *name, struct stat *st)
+{
+	int fd = subtree_open(t, name, O_RDONLY | O_NOCTTY | O_NONBLOCK), r;
+	struct stat own = { .st_mode = 0 };
+
+	if (fd < 0)
+		return fd;
+	st = st == NULL ? &own : st;
+	r = fd_stat(fd, st);
+	if (r == 0 && S_ISREG(st->st_mode) && !is_endless(fd, st))
+		return fd;
+	(void)fd_close(fd); /* read-only descriptor */
+	return r < 0 ? r : SUBTREE_NOT_REGULAR;
+}
+
+struct span subtree_read_head(const struct subtree *t, const char *name, char *buffer, size_t size)
+{
+	const int fd = subtree_open_regular(t, name, NULL);
+	const int64_t n = fd < 0 ? 0 : fd_read_at(fd, buffer, size, 0);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return span_of(buffer, n < 0 ? 0 : (size_t)n);
+}
+
+int subtree_open_parent(const struct subtree *t, const char *name)
+{
+	char *directory = path_dir(name);
+	int fd = has_dot_dot(path_name(name)) ? SUBTREE_OUTSIDE
+		 : t->is_unbounded            ? subtree_open(t, directory, O_PATH | O_DIRECTORY)
+				   : open_without_links(t, directory, O_PATH | O_DIRECTORY);
+
+	mem_free(directory);
+	return fd;
+}
+
+struct directory subtree_list(const struct subtree *t, const char *directory)
+{
+	return directory_of_fd(subtree_open(t, directory, O_RDONLY | O_DIRECTORY | O_NONBLOCK));
+}
+
+/* --- Examining and changing entries. */
+
+static int stat_and_close(int fd, struct stat *st)
+{
+	int r = fd < 0 ? fd : fd_stat(fd, st);
+
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return r;
+}
+
+int subtree_stat(const struct subtree *t, const char *name, struct stat *st)
+{
+	if (t->links == SUBTREE_ALL_LINKS)
+		return stat(name, st) < 0 ? -errno : 0;
+	return stat_and_close(subtree_open(t, name, O_PATH), st);
+}
+
+int subtree_lstat(const struct subtree *t, const char *name, struct stat *st)
+{
+	if (t->is_unbounded)
+		return lstat(name, st) < 0 ? -errno : 0;
+	return stat_and_close(subtree_open(t, name, O_PATH | O_NOFOLLOW), st);
+}
+
+/* Complete the result `r` of an lstat: follow a link if the tree does, and require a file. */
+static int require_regular(const struct subtree *t, const char *name, struct stat *st, int r)
+{
+	if (r == 0 && S_ISLNK(st->st_mode) && t->links != SUBTREE_NO_LINKS)
+		r = subtree_stat(t, name, st);
+	return r == 0 && !S_ISREG(st->st_mode) ? SUBTREE_NOT_REGULAR : r;
+}
+
+int subtree_stat_regular(const struct subtree *t, const char *name, struct stat *st)
+{
+	return require_regular(t, name, st, subtree_lstat(t, name, st));
+}
+
+/* The directory is opened first, because `name` itself may be the path of a root. */
+int subtree_read_symlink(const struct subtree *t, const char *name, struct subtree_symlink *out)
+{
+	char *directory = path_dir(name);
+	const int dir_fd = subtree_open(t, directory, O_PATH | O_DIRECTORY);
+	const int fd =
+		dir_fd < 0 ? dir_fd : fd_open_at(dir_fd, path_name(name), O_PATH | O_NOFOLLOW, 0);
+	int r = fd < 0 ? fd : fd_stat(fd, &out->st);
+
+	if (r == 0 && !S_ISLNK(out->st.st_mode))
+		r = -ENOENT;
+	if (r == 0) {
+		const ssize_t len = readlinkat(fd, "", out->target, sizeof(out->target) - 1);
+
+		r = len < 0 ? -errno : 0;
+		out->target[len < 0 ? 0 : len] = '\0';
+	}
+	(void)fd_close(fd); /* O_PATH descriptor */
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	mem_free(directory);
+	return r;
+}
+
+bool subtree_has(const struct subtree *t, const char *name)
+{
+	struct stat st;
+
+	return subtree_lstat(t, name, &st) == 0;
+}
+
+int subtree_remove(const struct subtree *t, const char *name)
+{
+	const int dir_fd = subtree_open_parent(t, name);
+	int r = dir_fd < 0 ? dir_fd : unlinkat(dir_fd, path_name(name), 0) < 0 ? -errno : 0;
+
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return r;
+}
+
+int subtree_make_directory(const struct subtree *t, const char *name, mode_t mode)
+{
+	const int dir_fd = subtree_open_parent(t, name);
+	int r = dir_fd < 0 ? dir_fd : mkdirat(dir_fd, path_name(name), mode) < 0 ? -errno : 0;
+
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return r;
+}
+
+bool subtree_is_missing(const struct subtree *t, int error)
+{
+	if (error == SUBTREE_NOT_REGULAR || error == SUBTREE_LINK ||
+	    error == SUBTREE_UNTRUSTED_LINK)
+		return !t->is_unbounded && t->links != SUBTREE_INNER_LINKS;
+	return error == -ENOENT || error == -ENOTDIR;
+}
+
+int subtree_explain(struct err *err, int error)
+{
+	switch (error) {
+	case SUBTREE_NOT_REGULAR:
+		return err_set(err, error, "not a regular file");
+	case SUBTREE_LINK:
+		return err_set(err, error, "its path has a symbolic link that cannot be followed");
+	case SUBTREE_UNTRUSTED_LINK:
+		return err_set(err, error,
+			       "the path has a symbolic link that another user owns or can rename; "
+			       "hint: use the path of its target, or let no other user own or "
+			       "write the link and the directories that lead to it");
+	case SUBTREE_OUTSIDE:
+		return err_set(err, error, "it leads outside the directories that were named");
+	case SUBTREE_LEASED:
+		return err_set(err, error,
+			       "another process holds a lease on it; hint: find that "
+			       "process with lslocks, or try again later");
+	default:
+		return err_set_errno(err, error);
+	}
+}
+
+void subtree_log_error(const char *name, int error)
+{
+	struct err err;
+
+	(void)subtree_explain(&err, error);
+	log_error("%s: %s", name, err.text);
+}
+
+/* --- Cursors. */
+
+void subtree_cursor_init(struct subtree_cursor *c, const struct subtree *t)
+{
+	*c = (struct subtree_cursor){ .tree = t, .directory = BUF_INIT(SIZE_MAX), .fd = INT_MIN };
+}
+
+void subtree_cursor_release(struct subtree_cursor *c)
+{
+	(void)fd_close(c->fd); /* O_PATH descriptor */
+	buf_release(&c->directory);
+}
+
+int subtree_cursor_lstat(struct subtree_cursor *c, const char *name, struct stat *st)
+{
+	const char *last = path_name(name);
+	const struct span directory = span_of(name, (size_t)(last - name));
+
+	if (c->fd == INT_MIN || !span_equal(directory, buf_span(&c->directory))) {
+		(void)fd_close(c->fd); /* O_PATH descriptor */
+		buf_reset(&c->directory);
+		buf_add(&c->directory, directory);
+		c->fd = subtree_open(c->tree, last == name ? "." : c->directory.data,
+				     O_PATH | O_DIRECTORY);
+	}
+	if (c->fd < 0 || has_dot_dot(last))
+		return subtree_lstat(c->tree, name, st);
+	return fstatat(c->fd, last, st, AT_SYMLINK_NOFOLLOW) < 0 ? -errno : 0;
+}
+
+int subtree_cursor_stat_regular(struct subtree_cursor *c, const char *name, struct stat *st)
+{
+	return require_regular(c->tree, name, st, subtree_cursor_lstat(c, name, st));
+}

@@ -1,0 +1,310 @@
+/*
+ * Two names are equivalent if they have the same canonical decomposition (NFD, Unicode Standard
+ * Annex 15). A name may mix the forms, so the candidates come from reading the directory, which is
+ * done once for each.
+ */
+#include "engine/ckcheck/scan/unicode_names.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <uninorm.h>
+#include <unistr.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "collections/compare.h"
+#include "os/directory.h"
+#include "os/dynlib.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	NFD_GROWTH_MAX = 3, /* the factor by which decomposition can lengthen UTF-8 */
+	COMPONENT_BYTES_MAX = NFD_GROWTH_MAX * NAME_MAX
+};
+
+/* A value in `variants`: several directory entries are equivalent, so none of them is chosen. */
+#define AMBIGUOUS UINT64_MAX
+
+#define UNISTRING_SYMBOLS(X) X(u8_check) X(u8_normalize) X(uninorm_nfd)
+
+static struct {
+	UNISTRING_SYMBOLS(DYNLIB_MEMBER)
+} unistring;
+static const char *const symbols[] = { UNISTRING_SYMBOLS(DYNLIB_NAME) NULL };
+static struct dynlib library =
+	DYNLIB_INIT(symbols, &unistring, "libunistring5 or libunistring2", "libunistring",
+		    "libunistring.so.5", "libunistring.so.2");
+static atomic_bool has_warned;
+
+/* The result of following a listed name through the file system. */
+struct name_lookup {
+	struct buf path; /* starts with the base directory */
+	size_t base_size;
+	size_t respelled_size; /* size of path after the last respelled component; 0 if none is */
+	bool exists;
+};
+
+bool unicode_names_is_ascii(struct span text)
+{
+	unsigned bits = 0;
+
+	for (size_t i = 0; i < text.len; i++)
+		bits |= (unsigned char)text.data[i];
+	return bits < 0x80;
+}
+
+static struct span strip_dot(struct span name)
+{
+	while (span_starts(name, SPAN_LITERAL("./")))
+		name = span_from(name, 2);
+	return name;
+}
+
+static uint64_t hash_of(struct span name)
+{
+	return xxh3(strip_dot(name), 0);
+}
+
+static bool load_library(void)
+{
+	struct err err;
+
+	if (dynlib_load(&library, &err) == 0)
+		return true;
+	if (!atomic_exchange(&has_warned, true))
+		log_warning("cannot match names that differ in Unicode normalization: %s",
+			    err.text);
+	return false;
+}
+
+/* Append the decomposition of a path component. Return false if it is not valid UTF-8. */
+static bool add_normalized(struct buf *to, struct span component)
+{
+	const uint8_t *bytes = (const uint8_t *)component.data;
+	uint8_t result[NFD_GROWTH_MAX * COMPONENT_BYTES_MAX + 1];
+	size_t size = sizeof(result);
+
+	/* u8_normalize would map all invalid bytes to the same character. */
+	if (component.len > COMPONENT_BYTES_MAX || !load_library() ||
+	    unistring.u8_check(bytes, component.len) != NULL)
+		return false;
+	/* The result always fits, so the library allocates none. */
+	if (unistring.u8_normalize(unistring.uninorm_nfd, bytes, component.len, result, &size) !=
+	    result)
+		return false;
+	buf_add(to, span_of(result, size));
+	return buf_error(to) == 0;
+}
+
+/* Set `key` to the key in `variants` for an entry of a directory. Return false if there is none. */
+static bool make_key(struct buf *key, struct span directory, struct span entry)
+{
+	buf_reset(key);
+	buf_add(key, directory);
+	return !unicode_names_is_ascii(entry) && add_normalized(key, entry);
+}
+
+/* Record the entries of a directory, whose path is empty or ends with a slash. */
+static void read_directory(struct unicode_names *u, const struct buf *directory, struct buf *key)
+{
+	struct directory dir = subtree_list(u->tree, directory->size == 0 ? "." : directory->data);
+
+	while (directory_next(&dir)) {
+		struct span name = span_str(dir.name);
+
+		if (!make_key(key, buf_span(directory), name))
+			continue;
+		(void)map_add(&u->spellings, name, u->spellings.count); /* it may be known */
+		if (!map_add(&u->variants, buf_span(key), *map_find(&u->spellings, name)))
+			*map_find(&u->variants, buf_span(key)) = AMBIGUOUS;
+	}
+	(void)directory_close(&dir); /* the caller reports the listed file as missing */
+}
+
+/* Return the only entry of a directory that is equivalent to `component`, or an empty span. */
+static struct span find_variant(struct unicode_names *u, const struct buf *directory,
+				struct span component)
+{
+	struct buf key = BUF_INIT(LIMIT_RECORD_BYTES);
+	const uint64_t *index = NULL;
+
+	if (map_add(&u->directories, buf_span(directory), 0))
+		read_directory(u, directory, &key);
+	if (make_key(&key, buf_span(directory), component))
+		index = map_find(&u->variants, buf_span(&key));
+	buf_release(&key);
+	return index == NULL || *index == AMBIGUOUS ? SPAN_LITERAL("")
+						    : u->spellings.entries[*index].key;
+}
+
+/* Return whether directory + name is known not to exist. Its NFD form may be too long to exist. */
+static bool is_absent(const struct subtree *tree, const struct buf *directory, struct span name)
+{
+	char path[PATH_MAX];
+	struct stat st;
+	int r;
+
+	if (buf_error(directory) < 0 || directory->size + name.len >= sizeof(path))
+		return false;
+	memcpy(path, buf_span(directory).data, directory->size);
+	memcpy(path + directory->size, name.data, name.len);
+	path[directory->size + name.len] = '\0';
+	r = subtree_lstat(tree, path, &st);
+	return r == -ENOENT || r == -ENAMETOOLONG;
+}
+
+/* Follow `name`, respelling the components that need it. The caller releases l->path. */
+static void look_up(struct unicode_names *u, struct span name, struct name_lookup *l)
+{
+	*l = (struct name_lookup){ .path = BUF_INIT(LIMIT_RECORD_BYTES), .exists = true };
+	if (unicode_names_is_ascii(name))
+		return;
+	if (u->base != NULL && name.data[0] != '/')
+		buf_addf(&l->path, "%s/", u->base);
+	l->base_size = l->path.size;
+	if (!is_absent(u->tree, &l->path, name))
+		return;
+	while (name.len > 0 && l->exists) {
+		const char *slash = memchr(name.data, '/', name.len);
+		size_t size = slash == NULL ? name.len : (size_t)(slash - name.data);
+		struct span component = span_of(name.data, size);
+
+		if (size > 0 && is_absent(u->tree, &l->path, component)) {
+			component = unicode_names_is_ascii(component)
+					    ? SPAN_LITERAL("")
+					    : find_variant(u, &l->path, component);
+			l->exists = component.len > 0;
+			if (!l->exists)
+				break;
+			l->respelled_size = l->path.size + component.len;
+		}
+		buf_add(&l->path, component);
+		if (slash != NULL)
+			buf_add_char(&l->path, '/');
+		name = span_from(name, size + (slash != NULL));
+	}
+	buf_add(&l->path, name);
+	if (buf_error(&l->path) < 0)
+		l->respelled_size = 0;
+}
+
+/* Return whether a path is a listed name, or a directory in one. */
+static bool is_listed(struct unicode_names *u, struct span path)
+{
+	uint64_t hash = hash_of(path);
+
+	if (u->listed_count == 0)
+		return false;
+	if (!u->is_sorted)
+		qsort(u->listed, u->listed_count, sizeof(hash), compare_u64);
+	u->is_sorted = true;
+	return bsearch(&hash, u->listed, u->listed_count, sizeof(hash), compare_u64) != NULL;
+}
+
+/* Reserve the path that was found for a listed name. Return false if it belongs to another. */
+static bool claim(struct unicode_names *u, const struct name_lookup *l, struct span name)
+{
+	struct span path = span_from(buf_span(&l->path), l->base_size);
+
+	if (is_listed(u, path))
+		return false;
+	/* If the list has both spellings of a directory, one of the two directories was lost. */
+	if (!l->exists && is_listed(u, span_of(path.data, l->respelled_size - l->base_size)))
+		return false;
+	return map_add(&u->claims, strip_dot(path), hash_of(name)) ||
+	       *map_find(&u->claims, strip_dot(path)) == hash_of(name);
+}
+
+void unicode_names_init(struct unicode_names *u, const struct subtree *tree, const char *base)
+{
+	*u = (struct unicode_names){ .tree = tree, .base = base };
+	map_init(&u->directories, 0);
+	map_init(&u->variants, 0);
+	map_init(&u->spellings, 0);
+	map_init(&u->claims, 0);
+}
+
+void unicode_names_release(struct unicode_names *u)
+{
+	mem_free(u->listed);
+	map_release(&u->directories);
+	map_release(&u->variants);
+	map_release(&u->spellings);
+	map_release(&u->claims);
+	unicode_names_init(u, u->tree, u->base);
+}
+
+void unicode_names_add(struct unicode_names *u, struct span name)
+{
+	bool is_plain = true;
+
+	if (unicode_names_is_ascii(name))
+		return;
+	for (size_t end = 0; end <= name.len; end++) {
+		bool is_boundary = end == name.len || name.data[end] == '/';
+
+		if (!is_boundary) {
+			is_plain &= (unsigned char)name.data[end] < 0x80;
+			continue;
+		}
+		if (is_plain && end < name.len)
+			continue; /* an ASCII component is never respelled */
+		u->listed =
+			mem_room(u->listed, u->listed_count, &u->listed_cap, sizeof(*u->listed));
+		u->listed[u->listed_count++] = hash_of(span_of(name.data, end));
+		is_plain = true;
+	}
+	u->is_sorted = false;
+}
+
+bool unicode_names_has_variant(struct unicode_names *u, struct span name)
+{
+	struct name_lookup l;
+
+	look_up(u, name, &l);
+	buf_release(&l.path);
+	return l.respelled_size > 0;
+}
+
+char *unicode_names_match(struct unicode_names *u, struct span name)
+{
+	char *result = NULL;
+	struct name_lookup l;
+
+	look_up(u, name, &l);
+	if (l.respelled_size > 0 && claim(u, &l, name))
+		result = mem_copy(l.path.data + l.base_size, l.path.size - l.base_size);
+	buf_release(&l.path);
+	return result;
+}
+
+void unicode_names_replace(struct unicode_names *u, char **name)
+{
+	char *match = unicode_names_match(u, span_str(*name));
+
+	if (match == NULL)
+		return;
+	mem_free(*name);
+	*name = match;
+}
+
+struct span unicode_names_normalize(struct span name, struct buf *to)
+{
+	buf_reset(to);
+	while (name.len > 0) {
+		size_t size = span_find(name, '/');
+		struct span component = span_of(name.data, size < name.len ? size + 1 : size);
+
+		if (unicode_names_is_ascii(component) || !add_normalized(to, component))
+			buf_add(to, component);
+		name = span_from(name, component.len);
+	}
+	return buf_error(to) < 0 ? SPAN_LITERAL("") : buf_span(to);
+}

@@ -1,0 +1,81 @@
+/*
+ * The state of one run of scrub, which its modules share.
+ */
+#ifndef ENGINE_CKCHECK_SCRUB_CONTEXT_H
+#define ENGINE_CKCHECK_SCRUB_CONTEXT_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/recovery/other_copy.h"
+#include "engine/ckcheck/recovery/recovery.h"
+#include "engine/ckcheck/recovery/recovery_repair.h"
+#include "engine/ckcheck/scan/hash_pool.h"
+#include "engine/ckcheck/scrub/scrub.h"
+#include "engine/ckcheck/status/change_log.h"
+
+enum budget_unit {
+	UNIT_NONE,
+	UNIT_SHARE, /* thousandths of a percent */
+	UNIT_BYTES,
+	UNIT_MS
+};
+
+/* What this run has found. The values for a file with several lines are merged by their maximum. */
+enum finding {
+	FINDING_NONE, /* the file was not read */
+	FINDING_OK,
+	FINDING_REPAIRED,
+	FINDING_UNKNOWN, /* its algorithm is not available */
+	FINDING_EDITED,
+	FINDING_MISSING,
+	FINDING_UNSTABLE,
+	FINDING_UNREADABLE,
+	FINDING_CORRUPT,
+	FINDING_DOUBTFUL,
+	FINDING_COUNT
+};
+
+/* A listed file. Only the element for its first line is used. */
+struct scrub_file {
+	uint64_t size;
+	uint32_t ctime_s;
+	uint32_t next_name; /* 1 + the first line of another hard link to the file, or 0 */
+	uint8_t finding; /* enum finding */
+	bool is_selected; /* this run is concerned with the file */
+	bool is_submitted, is_reported;
+};
+
+struct scrub {
+	const struct scrub_config *config;
+	struct out *out;
+	struct manifest_edit lines;
+	struct change_log *log;
+	struct recovery recovery;
+	struct other_copy *others; /* those of --from that could be opened */
+	size_t other_count;
+	struct scrub_file *files; /* parallel to lines.items */
+	uint32_t *queue; /* a first line for each existing inode, in the order of reading */
+	size_t queue_count;
+	size_t recheck_count; /* files at the start of the queue that were not OK before */
+	uint64_t bytes; /* total size of the files in the queue */
+	enum budget_unit unit; /* never UNIT_SHARE once the queue is built */
+	uint64_t budget;
+	uint64_t start_ms, next_save_ms;
+	uint64_t waited_ms; /* for racy timestamps */
+	struct hash_pool *pool;
+	struct repair_target *targets; /* the files to repair */
+	size_t target_count, target_cap;
+	const char *unsupported; /* the algorithm that the manifest's name indicates, or NULL */
+	bool is_partial; /* --only or --restore selects the files; the history omits the run */
+	bool has_logged_unknown;
+	bool has_save_failed;
+	enum run_result result;
+	enum exit_code code;
+};
+
+/* Return whether the line with this index is the first line of a file. */
+static inline bool scrub_is_file(const struct scrub *s, size_t index)
+{
+	return s->lines.items[index].name != NULL && s->lines.items[index].first == index;
+}
+
+#endif

@@ -1,0 +1,251 @@
+/*
+ * The state is saved between results, so a scrub that is killed loses little of its progress. The
+ * interval grows with the time that saving takes, which is noticeable for a million files.
+ */
+#include "engine/ckcheck/scrub/reading.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/scrub/schedule.h"
+#include "engine/ckcheck/scrub/verdicts.h"
+#include "engine/ckcheck/state/racy.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	SAVE_MIN_MS = 5000,
+	SAVE_MAX_MS = 60000,
+	SAVE_RATIO = 100, /* of the interval to the time that saving takes */
+	WAIT_BYTES = 64 << 20 /* with a time budget, wait for results after this many bytes */
+};
+
+struct scrub_job {
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct stamp stamp; /* taken before the file is read */
+	size_t line;
+};
+
+void reading_save(struct scrub *s)
+{
+	uint64_t start_ms = clock_now_ms(), interval_ms;
+	enum exit_code code = s->has_save_failed ? EXIT_YES : manifest_edit_save_state(&s->lines);
+
+	s->has_save_failed |= code != EXIT_YES;
+	s->code = exit_worse(s->code, s->has_save_failed ? code : change_log_save(s->log));
+	interval_ms = (clock_now_ms() - start_ms) * SAVE_RATIO;
+	if (interval_ms < SAVE_MIN_MS)
+		interval_ms = SAVE_MIN_MS;
+	s->next_save_ms = start_ms + (interval_ms < SAVE_MAX_MS ? interval_ms : SAVE_MAX_MS);
+}
+
+static void add_target(struct scrub *s, size_t index)
+{
+	s->targets = mem_room(s->targets, s->target_count, &s->target_cap, sizeof(*s->targets));
+	s->targets[s->target_count++] = (struct repair_target){ .line = &s->lines.items[index] };
+}
+
+enum finding reading_finding_of(enum file_condition condition)
+{
+	static const enum finding findings[CONDITION_COUNT] = {
+		[CONDITION_GOOD] = FINDING_OK,
+		[CONDITION_EDITED] = FINDING_EDITED,
+		[CONDITION_MISSING] = FINDING_MISSING,
+		[CONDITION_CORRUPT] = FINDING_CORRUPT,
+		[CONDITION_DOUBTFUL] = FINDING_DOUBTFUL,
+		[CONDITION_UNREADABLE] = FINDING_UNREADABLE,
+	};
+
+	return findings[condition];
+}
+
+/* Return whether the line cannot be verified, and log the reason the first time. */
+static bool is_unknown(struct scrub *s, const struct hash_job *job)
+{
+	bool is_unsupported = job->verdict == HASH_DONE && s->unsupported != NULL &&
+			      s->lines.verified_algs == 0 && hash_match_name(job) == NULL;
+
+	if (job->verdict != HASH_UNKNOWN && !is_unsupported)
+		return false;
+	if (!s->has_logged_unknown && is_unsupported)
+		log_error("%s: its name indicates %s, which is not supported", s->lines.name,
+			  s->unsupported);
+	else if (!s->has_logged_unknown)
+		log_error("%s: %s", s->lines.name, job->err.text);
+	s->has_logged_unknown = true;
+	return true;
+}
+
+static enum finding record_job(struct scrub *s, const struct scrub_job *job)
+{
+	struct manifest_edit_line *line = &s->lines.items[job->line];
+	enum finding finding;
+
+	if (is_unknown(s, &job->hash))
+		return FINDING_UNKNOWN;
+	finding = reading_finding_of(line_verdict_record(&s->lines, line, &job->hash, &job->stamp));
+	if (finding != FINDING_UNREADABLE)
+		return finding;
+	log_error("%s: %s", line->name,
+		  job->hash.verdict == HASH_DONE ? "changed while it was read"
+						 : job->hash.err.text);
+	return job->hash.verdict == HASH_UNREADABLE ? FINDING_UNREADABLE : FINDING_UNSTABLE;
+}
+
+/* Return whether this run will try to repair a file with this finding. */
+static bool is_target(const struct scrub *s, enum finding finding)
+{
+	if (s->config->restored.count > 0)
+		return finding >= FINDING_EDITED;
+	return s->config->is_repairing &&
+	       (finding == FINDING_CORRUPT || finding == FINDING_UNREADABLE);
+}
+
+static void on_result(void *context, void *arg)
+{
+	struct scrub *s = context;
+	const struct scrub_job *job = arg;
+	const struct manifest_edit_line *line = &s->lines.items[job->line];
+	struct scrub_file *file = &s->files[line->first];
+	enum finding finding = record_job(s, job);
+
+	if (is_target(s, finding) && !is_target(s, file->finding))
+		add_target(s, line->first);
+	if (finding > file->finding)
+		file->finding = (uint8_t)finding;
+	/* The other verdicts depend on the repair, or on the rest of the archive. */
+	if (line->next == 0 && file->finding != FINDING_EDITED &&
+	    file->finding != FINDING_MISSING && !is_target(s, file->finding))
+		verdicts_write(s, line->first, &job->hash);
+	if (clock_now_ms() >= s->next_save_ms)
+		reading_save(s);
+}
+
+void reading_open(struct scrub *s, uint64_t bytes)
+{
+	const struct verify_config *c = &s->config->check;
+	const struct hash_pool_config config = { .jobs = c->jobs,
+						 .job_size = sizeof(struct scrub_job),
+						 .done = on_result,
+						 .out = s->out,
+						 .context = s,
+						 .progress = (enum progress_mode)c->progress,
+						 .reading = (enum hash_cache_mode)c->reading,
+						 .bytes_total = bytes };
+
+	s->pool = hash_pool_open(&config);
+}
+
+/* `is_link` says that the previous name was a hard link to the same file. */
+static void submit_name(struct scrub *s, size_t index, bool is_link)
+{
+	const char *name = s->lines.items[index].name;
+	struct stamp stamp = { .size = 0 };
+	struct stat st;
+	bool has_status;
+	int fd;
+
+	if (s->files[index].is_submitted)
+		return;
+	s->files[index].is_submitted = true;
+	s->files[index].finding = FINDING_NONE;
+	/* A cached copy would hide corruption on the disk. */
+	fd = is_link ? -1 : subtree_open_regular(&s->lines.tree, name, &st);
+	if (fd >= 0)
+		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
+	has_status =
+		fd >= 0 || (fd != -ENOENT && subtree_stat_regular(&s->lines.tree, name, &st) == 0);
+	if (has_status)
+		stamp = stamp_of(&st);
+	if (is_link) /* the pool subtracts what it does not read */
+		progress_expect(hash_pool_progress(s->pool), stamp.size);
+	(void)fd_close(fd); /* read-only descriptor */
+	stamp = racy_stamp(&stamp, !racy_wait(&stamp, &s->waited_ms));
+	do {
+		struct scrub_job *job = hash_pool_job(s->pool, span_str(name));
+
+		job->line = index;
+		job->stamp = stamp;
+		manifest_edit_prepare_job(&s->lines, &s->lines.items[index], &job->hash);
+		hash_pool_submit_file(s->pool, &job->hash, stamp.ctime_ns != 0 ? &st : NULL);
+		index = s->lines.items[index].next;
+	} while (index != 0);
+}
+
+void reading_submit(struct scrub *s, size_t index)
+{
+	submit_name(s, index, false);
+	for (size_t n = s->files[index].next_name; n != 0; n = s->files[n - 1].next_name)
+		submit_name(s, n - 1, true);
+}
+
+void reading_run_queue(struct scrub *s)
+{
+	const uint64_t threads = thread_pool_threads(s->config->check.jobs);
+	const uint64_t rate = s->config->rate_max;
+	const uint64_t wait_bytes = rate > 0 && rate < WAIT_BYTES ? rate : WAIT_BYTES;
+	uint64_t spent = 0, waited = 0, waiting_files = 0;
+	bool is_first = true;
+
+	for (size_t i = 0; i < s->queue_count && s->out->error == 0; i++) {
+		if (!schedule_allows(s, i, spent, is_first))
+			continue;
+		is_first = i < s->recheck_count;
+		spent += s->files[s->queue[i]].size;
+		reading_submit(s, s->queue[i]);
+		if (s->unit == UNIT_MS && ++waiting_files >= threads &&
+		    spent - waited >= wait_bytes) {
+			hash_pool_drain(s->pool);
+			waited = spent;
+			waiting_files = 0;
+		}
+	}
+	hash_pool_drain(s->pool);
+}
+
+void reading_settle_edits(struct scrub *s)
+{
+	line_verdict_settle_edits(&s->lines);
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].finding == FINDING_EDITED)
+			s->files[i].finding = (uint8_t)reading_finding_of(
+				line_verdict_worst(&s->lines, &s->lines.items[i])->condition);
+}
+
+void reading_note_outcomes(struct scrub *s, const struct repair_target *targets, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct manifest_edit_line *line = targets[i].line;
+		struct scrub_file *file = &s->files[line->first];
+
+		if (targets[i].outcome == OUTCOME_REPAIRED) {
+			file->finding = FINDING_REPAIRED;
+			change_log_add(s->log, "REPAIRED", line->name, NULL);
+			if (targets[i].is_new_copy && s->config->check.is_quiet)
+				file->is_reported = true;
+			else
+				verdicts_write(s, line->first, NULL);
+			continue;
+		}
+		if (targets[i].outcome == OUTCOME_UNPROTECTED)
+			log_error("cannot repair %s: %s", line->name,
+				  s->recovery.directory == NULL
+					  ? "the recovery directory cannot be read"
+					  : "no recovery set holds it; hint: name another "
+					    "copy with --from DIR");
+		if (targets[i].outcome == OUTCOME_INTACT)
+			log_warning("%s: OK when read again; the disk or the memory may be failing",
+				    line->name);
+		if (file->finding == FINDING_OK)
+			file->is_reported = false;
+		file->finding =
+			(uint8_t)reading_finding_of(line_verdict_worst(&s->lines, line)->condition);
+	}
+	(void)out_flush(s->out); /* errors are reported at exit */
+}

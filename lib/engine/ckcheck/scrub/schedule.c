@@ -1,0 +1,229 @@
+/*
+ * Files that were not OK are rechecked first, so that they do not stay marked after they have been
+ * dealt with. They may use at most half of the budget, which guarantees progress on the others.
+ * Those follow in the order of their last verification. A new file was verified when update hashed
+ * it, so a growing manifest never keeps an old file waiting.
+ */
+#include "engine/ckcheck/scrub/schedule.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	SHARE_WHOLE = 100000
+};
+
+static enum budget_unit parse_budget(const char *text, uint64_t *out)
+{
+	struct span s = span_str(text);
+	bool has_unit = s.len > 0 && (s.data[s.len - 1] < '0' || s.data[s.len - 1] > '9');
+
+	if (span_ends(s, SPAN_LITERAL("%")))
+		return num_parse_decimal(span_of(s.data, s.len - 1), 1, SHARE_WHOLE, out) == 0
+			       ? UNIT_SHARE
+			       : UNIT_NONE;
+	if (has_unit && num_parse_duration(s, 1, UINT64_MAX / 2, out) == 0)
+		return UNIT_MS;
+	return has_unit && num_parse_size(s, 1, UINT64_MAX / 2, out) == 0 ? UNIT_BYTES : UNIT_NONE;
+}
+
+const char *scrub_validate_budget(const char *text)
+{
+	uint64_t ignored;
+
+	return parse_budget(text, &ignored) == UNIT_NONE
+		       ? "must be a percentage, size or duration, such as 5%, 20G or 2h"
+		       : NULL;
+}
+
+static void set_budget(struct scrub *s)
+{
+	if (s->config->budget != NULL)
+		s->unit = parse_budget(s->config->budget, &s->budget);
+	if (s->unit != UNIT_SHARE)
+		return;
+	s->unit = s->budget == SHARE_WHOLE ? UNIT_NONE : UNIT_BYTES;
+	s->budget = (uint64_t)((double)s->bytes * (double)s->budget / SHARE_WHOLE);
+	if (s->budget == 0) /* for example, all files are empty */
+		s->budget = 1;
+}
+
+/*
+ * In a copy, no update reads the files that have replaced the verified ones, as when another disk
+ * is mounted below the tree.
+ */
+static void forget_if_replaced(struct scrub *s, struct manifest_edit_line *line,
+			       const struct stat *st)
+{
+	if (s->lines.history.updated_s == 0 && line->verified_s != 0 && !line->stamp.has_failed &&
+	    line->stamp.inode != st->st_ino && stamp_is_dependable(&s->lines.tree, line->name))
+		line->verified_s = 0;
+}
+
+/* Return whether a file exists. Other errors are reported when the file is read. */
+static bool survey_file(struct scrub *s, struct subtree_cursor *cursor, size_t index,
+			struct stat *st)
+{
+	int r = subtree_cursor_stat_regular(cursor, s->lines.items[index].name, st);
+
+	if (r < 0) {
+		*st = (struct stat){ .st_nlink = 0 };
+		return !subtree_is_missing(cursor->tree, r);
+	}
+	forget_if_replaced(s, &s->lines.items[index], st);
+	s->files[index].size = (uint64_t)st->st_size;
+	s->files[index].ctime_s = (uint32_t)st->st_ctim.tv_sec;
+	return true;
+}
+
+static void mark_missing(struct scrub *s, size_t index)
+{
+	s->files[index].finding = FINDING_MISSING;
+	do {
+		line_verdict_set_missing(&s->lines, &s->lines.items[index]);
+		index = s->lines.items[index].next;
+	} while (index != 0);
+}
+
+/*
+ * Times have a resolution of one second. If a file was verified in the current second, move all
+ * times back by one, so that the files of this run will still be the most recent ones.
+ */
+static void make_room_in_time(struct manifest_edit *l)
+{
+	const uint64_t now_s = clock_wall_ms() / 1000;
+	bool is_tied = false;
+
+	for (size_t i = 0; i < l->count && !is_tied; i++)
+		is_tied = l->items[i].verified_s == now_s;
+	for (size_t i = 0; i < l->count && is_tied; i++)
+		if (l->items[i].verified_s > 1)
+			l->items[i].verified_s--;
+}
+
+struct place {
+	uint32_t group, time, line;
+};
+
+enum {
+	GROUP_FAILED,
+	GROUP_CHANGED,
+	GROUP_GOOD
+};
+
+/* Among rechecks, the most recently changed file is the most likely to have been dealt with. */
+static struct place place_of(const struct scrub *s, size_t index)
+{
+	const struct manifest_edit_line *line = &s->lines.items[index];
+	enum file_condition condition = line_verdict_worst(&s->lines, line)->condition;
+	struct place p = { .group = GROUP_GOOD, .time = line->verified_s, .line = (uint32_t)index };
+
+	if (condition != CONDITION_GOOD) {
+		p.group = line_verdict_is_failure(condition) ? GROUP_FAILED : GROUP_CHANGED;
+		p.time = ~s->files[index].ctime_s;
+		return p;
+	}
+	/* A line whose algorithm is unavailable is never verified, and must not block the queue. */
+	for (size_t i = line->next; i != 0; i = s->lines.items[i].next)
+		if (s->lines.items[i].verified_s > p.time)
+			p.time = s->lines.items[i].verified_s;
+	return p;
+}
+
+static int compare_places(const void *a, const void *b)
+{
+	const struct place *x = a, *y = b;
+
+	if (x->group != y->group)
+		return x->group < y->group ? -1 : 1;
+	if (x->time != y->time)
+		return x->time < y->time ? -1 : 1;
+	return x->line < y->line ? -1 : x->line > y->line;
+}
+
+/* Give a file a place. `inodes` maps the files that have hard links to the places they share. */
+static void add_place(struct scrub *s, struct place *places, struct map *inodes, size_t index,
+		      const struct stat *st)
+{
+	const uint64_t key[] = { st->st_dev, st->st_ino };
+	const struct place own = place_of(s, index);
+	struct place *shared;
+
+	if (st->st_nlink < 2 || map_add(inodes, span_of(key, sizeof(key)), s->queue_count)) {
+		s->bytes += s->files[index].size;
+		places[s->queue_count++] = own;
+		return;
+	}
+	shared = &places[*map_find(inodes, span_of(key, sizeof(key)))];
+	if (compare_places(&own, shared) < 0) {
+		s->files[index].next_name = shared->line + 1;
+		*shared = own;
+	} else {
+		s->files[index].next_name = s->files[shared->line].next_name;
+		s->files[shared->line].next_name = own.line + 1;
+	}
+}
+
+void schedule_build(struct scrub *s)
+{
+	struct place *places = mem_zalloc(s->lines.count, sizeof(*places));
+	struct subtree_cursor cursor;
+	struct map inodes;
+	struct stat st;
+
+	map_init(&inodes, 0);
+	subtree_cursor_init(&cursor, &s->lines.tree);
+	if (s->config->budget != NULL)
+		make_room_in_time(&s->lines);
+	for (size_t i = 0; i < s->lines.count; i++) {
+		if (!s->files[i].is_selected || s->lines.items[i].is_symlink)
+			continue;
+		if (survey_file(s, &cursor, i, &st))
+			add_place(s, places, &inodes, i, &st);
+		else
+			mark_missing(s, i);
+	}
+	map_release(&inodes);
+	subtree_cursor_release(&cursor);
+	if (s->queue_count > 0)
+		qsort(places, s->queue_count, sizeof(*places), compare_places);
+	s->queue = mem_zalloc(s->queue_count, sizeof(*s->queue));
+	for (size_t i = 0; i < s->queue_count; i++) {
+		s->queue[i] = places[i].line;
+		s->recheck_count += places[i].group != GROUP_GOOD;
+	}
+	mem_free(places);
+	set_budget(s);
+}
+
+uint64_t schedule_estimate(const struct scrub *s)
+{
+	uint64_t spent = 0;
+	bool is_first = true;
+
+	for (size_t i = 0; i < s->queue_count && s->unit != UNIT_MS; i++) {
+		if (!schedule_allows(s, i, spent, is_first))
+			continue;
+		spent += s->files[s->queue[i]].size;
+		is_first = i < s->recheck_count;
+	}
+	return spent;
+}
+
+bool schedule_allows(const struct scrub *s, size_t position, uint64_t spent, bool is_first)
+{
+	if (s->unit == UNIT_NONE || position == 0)
+		return true;
+	if (s->unit == UNIT_MS)
+		spent = clock_now_ms() - s->start_ms;
+	return position < s->recheck_count ? spent < (s->budget + 1) / 2
+					   : spent < s->budget || is_first;
+}

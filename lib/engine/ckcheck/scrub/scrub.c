@@ -1,0 +1,300 @@
+/*
+ * A scrub reads files within its budget, repairs what it has found corrupt, and then turns to the
+ * recovery sets, which can only be rewritten from intact files. The budget does not limit repairs.
+ */
+#include "engine/ckcheck/scrub/scrub.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/manifest/manifest_tree.h"
+#include "engine/ckcheck/recovery/recovery_record.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/hint_path.h"
+#include "engine/ckcheck/scrub/reading.h"
+#include "engine/ckcheck/scrub/schedule.h"
+#include "engine/ckcheck/scrub/set_check.h"
+#include "engine/ckcheck/scrub/symlink_check.h"
+#include "engine/ckcheck/scrub/verdicts.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Read the other members of the sets of the targets. Those that are corrupt become targets too. */
+static void read_neighbors(struct scrub *s)
+{
+	bool *is_read = mem_zalloc(s->recovery.set_count, sizeof(*is_read));
+
+	for (size_t t = 0; t < s->target_count; t++) {
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+		size_t count = recovery_sets_of(&s->recovery, s->targets[t].line, sets);
+
+		for (size_t k = 0; k < count; k++) {
+			const struct recovery_set *set = sets[k];
+
+			if (is_read[set - s->recovery.sets])
+				continue;
+			is_read[set - s->recovery.sets] = true;
+			for (size_t m = 0; m < set->member_count; m++) {
+				const struct manifest_edit_line *line =
+					recovery_line_of(&s->recovery, &set->members[m]);
+
+				if (line != NULL &&
+				    s->files[line->first].finding != FINDING_MISSING)
+					reading_submit(s, line->first);
+			}
+			hash_pool_drain(s->pool);
+		}
+	}
+	mem_free(is_read);
+}
+
+static void repair_targets(struct scrub *s, bool is_forced)
+{
+	const struct recovery_repair_options options = { .is_forced = is_forced,
+							 .is_quiet = s->config->check.is_quiet,
+							 .others = s->others,
+							 .other_count = s->other_count,
+							 .jobs = s->config->check.jobs,
+							 .progress = hash_pool_progress(s->pool) };
+
+	recovery_repair(&s->recovery, s->targets, s->target_count, &options);
+	reading_note_outcomes(s, s->targets, s->target_count);
+}
+
+static void repair_files(struct scrub *s)
+{
+	/* The budget may not have covered all files that were found corrupt earlier. */
+	for (size_t i = 0; i < s->recheck_count; i++) {
+		const struct manifest_edit_line *line = &s->lines.items[s->queue[i]];
+		struct recovery_set *sets[RECOVERY_SETS_OF_MAX];
+
+		if (line_verdict_worst(&s->lines, line)->condition == CONDITION_CORRUPT &&
+		    (s->other_count > 0 || recovery_sets_of(&s->recovery, line, sets) > 0))
+			reading_submit(s, s->queue[i]);
+	}
+	hash_pool_drain(s->pool);
+	if (s->target_count == 0)
+		return;
+	if (!s->is_partial)
+		read_neighbors(s);
+	reading_save(s); /* remember the corruption even if the repair is killed */
+	repair_targets(s, false);
+}
+
+/* End a run of --only or --restore, which does not verify the recovery sets. */
+static void finish_partial(struct scrub *s)
+{
+	hash_pool_close(s->pool);
+	verdicts_finish(s);
+	recovery_record_store(&s->recovery, false);
+	reading_save(s);
+}
+
+/* Append a prefix and a quoted path to a command, unless the path is NULL. */
+static void add_argument(struct buf *command, const char *prefix, const char *path)
+{
+	char *word;
+
+	if (path == NULL)
+		return;
+	word = hint_path(path);
+	buf_addf(command, " %s%s", prefix, word);
+	mem_free(word);
+}
+
+/*
+ * Return whether the run may use its budget, or log why not. A state from another copy or disk has
+ * no verifications, so if one arrived before each run, every run would read the same few files.
+ */
+static bool check_budget(const struct scrub *s)
+{
+	const struct scrub_config *c = s->config;
+	struct buf arguments = BUF_INIT(SIZE_MAX);
+
+	if (s->unit == UNIT_NONE || !s->lines.is_copied_state)
+		return true;
+	/* A new or damaged state of a copy starts from the backup of the original's state. */
+	if (c->state != NULL && !s->lines.has_state_header)
+		return true;
+	add_argument(&arguments, "-C ", c->check.directory);
+	add_argument(&arguments, "--state ", c->state);
+	add_argument(&arguments, "--recovery-dir ", c->recovery);
+	add_argument(&arguments, "--hmac ", c->check.hmac);
+	add_argument(&arguments, "", s->lines.name);
+	log_error("cannot scrub with a budget: %s belongs to another copy or disk; hint: give each "
+		  "backup disk a --state FILE that no job overwrites or deletes, or adopt this "
+		  "state once with: ckcheck scrub -q%s",
+		  s->lines.state, arguments.data);
+	buf_release(&arguments);
+	return false;
+}
+
+static void scrub_files(struct scrub *s)
+{
+	schedule_build(s);
+	/* Links do not show that a disk is mounted, but a manifest may list nothing else. */
+	if (s->queue_count == 0 && !s->is_partial && s->lines.names.count > 0) {
+		verify_log_no_files(s->lines.name, "scrub");
+		s->result = RUN_ALL_MISSING;
+		s->code = exit_worse(s->code, EXIT_NO);
+		return;
+	}
+	if (!check_budget(s)) {
+		s->code = exit_worse(s->code, EXIT_USAGE);
+		return;
+	}
+	/* Report an unwritable state file at once, but verify anyway: the disk may be failing. */
+	reading_save(s);
+	reading_open(s, schedule_estimate(s));
+	reading_run_queue(s);
+	if (s->config->is_repairing)
+		repair_files(s);
+	symlink_check_selected(s);
+	if (s->is_partial) {
+		finish_partial(s);
+		return;
+	}
+	set_check_verify(s);
+	hash_pool_close(s->pool);
+	set_check_resolve(s);
+	reading_settle_edits(s);
+	verdicts_finish(s);
+	s->lines.history.scrubbed_s = clock_wall_ms() / 1000;
+	s->lines.history.scrub_result = s->result;
+	reading_save(s);
+	for (size_t i = 0; i < s->lines.count && s->has_save_failed; i++)
+		if (s->files[i].finding >= FINDING_UNREADABLE)
+			s->result = RUN_UNSAVED_DAMAGE;
+}
+
+static void restore_files(struct scrub *s)
+{
+	reading_open(s, 0);
+	s->next_save_ms = UINT64_MAX;
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].is_selected && !s->lines.items[i].is_symlink)
+			reading_submit(s, i);
+	hash_pool_drain(s->pool);
+	repair_targets(s, true);
+	symlink_check_selected(s);
+	finish_partial(s);
+}
+
+/* Mark the files that --restore or --only names. Return false after logging an unlisted path. */
+static bool select_files(struct scrub *s)
+{
+	const bool is_restoring = s->config->restored.count > 0;
+	struct entry_selection selection = { .paths = is_restoring ? &s->config->restored
+								   : &s->config->check.only };
+
+	for (size_t i = 0; i < s->lines.count; i++)
+		s->files[i].is_selected =
+			scrub_is_file(s, i) &&
+			entry_name_select(&selection, span_str(s->lines.items[i].name));
+	if (entry_name_check_selection(&selection, is_restoring ? "restore" : "scrub"))
+		return true;
+	if (is_restoring)
+		log_error("hint: a deletion that update has recorded cannot be undone");
+	return false;
+}
+
+/* A copy that cannot be opened fails the run, but the remaining copies are still used. */
+static void open_others(struct scrub *s)
+{
+	const struct opt_texts *from = &s->config->from;
+
+	s->others = mem_zalloc(from->count, sizeof(*s->others));
+	for (size_t i = 0; i < from->count; i++)
+		if (other_copy_open(&s->others[s->other_count], from->items[i]))
+			s->other_count++;
+		else
+			s->code = exit_worse(s->code, EXIT_NO_INPUT);
+}
+
+/* Load the manifest, its state and the inventory of its sets. */
+static enum exit_code load(struct scrub *s, struct opt_operands operands)
+{
+	const struct scrub_config *c = s->config;
+	const struct manifest_edit_options options = { .manifest = operands.items[0],
+						       .state = c->state,
+						       .recovery = c->recovery,
+						       .hmac = c->check.hmac,
+						       .mode = EDIT_STATE };
+	enum exit_code code = manifest_edit_open(&s->lines, &options);
+
+	if (code == EXIT_YES)
+		code = manifest_edit_read(&s->lines, &c->check, operands, s->out);
+	if (code != EXIT_YES)
+		return code;
+	/* The files can be verified even while the disk with the recovery data is unavailable. */
+	s->code = recovery_open(&s->recovery, s->lines.recovery, &s->lines);
+	if (s->code == EXIT_YES && c->recovery != NULL && !s->recovery.exists) {
+		log_error("cannot open %s: no such directory; hint: check that its disk is mounted",
+			  c->recovery);
+		s->code = EXIT_NO_INPUT;
+	}
+	if (s->code != EXIT_YES) {
+		recovery_release(&s->recovery);
+		s->recovery = (struct recovery){ .lines = &s->lines };
+	}
+	open_others(s);
+	if (c->from.count > 0 && s->other_count == 0 && c->restored.count > 0)
+		return EXIT_NO_INPUT;
+	s->code = exit_worse(s->code, s->lines.read_code);
+	s->log = change_log_new(&s->lines);
+	s->unsupported = manifest_edit_unsupported(&s->lines);
+	s->files = mem_zalloc(s->lines.count, sizeof(*s->files));
+	return select_files(s) ? EXIT_YES : EXIT_NO_INPUT;
+}
+
+enum exit_code scrub_run(const struct scrub_config *config, struct opt_operands operands,
+			 struct out *out)
+{
+	struct scrub s = { .config = config,
+			   .out = out,
+			   .is_partial = config->restored.count + config->check.only.count > 0 };
+	struct chdir_scope visit;
+	enum exit_code code;
+
+	if (strcmp(operands.items[0], "-") == 0) {
+		log_error("cannot scrub standard input: the manifest must be a file, because its "
+			  "state is kept from run to run");
+		return EXIT_USAGE;
+	}
+	if (config->from.count > 0 && !config->is_repairing && config->restored.count == 0) {
+		log_error("--from requires --repair or --restore");
+		return EXIT_USAGE;
+	}
+	code = load(&s, operands);
+	s.start_ms = clock_now_ms(); /* waiting for the lock does not use the budget */
+	progress_limit_rate(config->rate_max);
+	if (code == EXIT_YES && !chdir_enter(&visit, config->check.directory, &subtree_named)) {
+		code = EXIT_NO_INPUT;
+	} else if (code == EXIT_YES) {
+		const struct manifest_tree_config tree = { .is_restoring =
+								   config->restored.count > 0 };
+
+		code = manifest_tree_open(&s.lines, &tree);
+		if (code == EXIT_YES && config->restored.count > 0)
+			restore_files(&s);
+		else if (code == EXIT_YES)
+			scrub_files(&s);
+		chdir_leave(&visit);
+	}
+	if (!s.is_partial)
+		manifest_edit_save_result(&s.lines, s.result, exit_worse(code, s.code));
+	for (size_t i = 0; i < s.other_count; i++)
+		other_copy_release(&s.others[i]);
+	mem_free(s.others);
+	change_log_free(s.log);
+	recovery_release(&s.recovery);
+	manifest_edit_release(&s.lines);
+	mem_free(s.files);
+	mem_free(s.queue);
+	mem_free(s.targets);
+	return exit_worse(code, s.code);
+}

@@ -1,0 +1,205 @@
+/*
+ * The state file records nothing about individual sets. Instead, a set is verified whenever one
+ * particular member is read. Every file is read once per cycle, so every set is too, and the amount
+ * is proportional to the budget.
+ *
+ * While the history counts damaged sets, every run verifies all sets to report them again.
+ */
+#include "engine/ckcheck/scrub/set_check.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/par2/packets.h"
+#include "engine/ckcheck/recovery/recovery_record.h"
+#include "engine/ckcheck/recovery/recovery_renew.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/scrub/reading.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	FALLBACK_REDUNDANCY = 5 /* percent, if no set is left to show what was requested */
+};
+
+/* The member with the oldest ctime is the least likely to be verified by update instead. */
+static bool is_due(const struct scrub *s, const struct recovery_set *set)
+{
+	const struct scrub_file *chosen = NULL;
+
+	for (size_t m = 0; m < set->member_count; m++) {
+		const struct manifest_edit_line *line =
+			recovery_line_of(&s->recovery, &set->members[m]);
+
+		if (line != NULL && line->condition == CONDITION_GOOD &&
+		    (chosen == NULL || s->files[line->first].ctime_s < chosen->ctime_s))
+			chosen = &s->files[line->first];
+	}
+	return chosen == NULL || chosen->is_submitted;
+}
+
+static int count_packet(void *context, uint64_t offset, const struct par2_header *header)
+{
+	uint64_t *recovery_blocks = context;
+
+	(void)offset;
+	*recovery_blocks += header->type == PAR2_RECOVERY;
+	return 0;
+}
+
+/* Return whether the file consists of intact packets, and add its recovery blocks to the count. */
+static bool is_intact(const char *path, struct progress *progress, uint64_t *recovery_blocks)
+{
+	struct stat st;
+	struct packet_reader reader = { .fd = subtree_open_regular(&subtree_own, path, &st),
+					.path = path,
+					.progress = progress,
+					.fn = count_packet,
+					.context = recovery_blocks };
+	bool is_read = reader.fd >= 0;
+
+	if (is_read) {
+		reader.size = (uint64_t)st.st_size;
+		progress_expect(progress, reader.size);
+		(void)posix_fadvise(reader.fd, 0, 0, POSIX_FADV_DONTNEED); /* advisory */
+		is_read = packets_read(&reader) == 0;
+	}
+	(void)fd_close(reader.fd); /* read-only descriptor */
+	return is_read && reader.size > 0 && reader.intact_bytes == reader.size;
+}
+
+void set_check_verify(struct scrub *s)
+{
+	struct progress *progress = hash_pool_progress(s->pool);
+	const bool checks_all = s->unit == UNIT_NONE || s->lines.history.damaged_sets > 0;
+
+	for (size_t i = 0; i < s->recovery.set_count; i++) {
+		struct recovery_set *set = &s->recovery.sets[i];
+		uint64_t blocks = 0;
+
+		if (set->is_damaged || (!checks_all && !is_due(s, set)))
+			continue;
+		set->is_damaged = set->volume_path == NULL ||
+				  !is_intact(set->path, progress, &blocks) ||
+				  !is_intact(set->volume_path, progress, &blocks) ||
+				  blocks < set->recovery_wanted;
+	}
+}
+
+/* Repair the members that the renewal finds corrupt. */
+static void on_damage(void *context, struct recovery *r, struct manifest_edit_line *const *lines,
+		      size_t count)
+{
+	struct scrub *s = context;
+	const struct recovery_repair_options options = { .others = s->others,
+							 .other_count = s->other_count,
+							 .jobs = s->config->check.jobs };
+	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
+
+	for (size_t i = 0; i < count; i++)
+		targets[i].line = lines[i];
+	recovery_repair(r, targets, count, &options);
+	reading_note_outcomes(s, targets, count);
+	mem_free(targets);
+}
+
+/*
+ * Return whether files have lost their protection with a set whose members are no longer known.
+ * index.tsv alone does not prove that, because a renewal that was killed leaves it outdated.
+ */
+static bool has_lost_sets(const struct recovery *r, bool is_any_absent)
+{
+	struct recovery_summary summary;
+	bool has_unknown = is_any_absent;
+
+	for (size_t i = 0; i < r->set_count; i++)
+		has_unknown |= r->sets[i].member_count == 0;
+	if (!has_unknown)
+		return false;
+	recovery_summarize(r, &summary);
+	return summary.unprotected_files > 0;
+}
+
+/* Rewrite the damaged sets, or all that are needed if some are lost. Return true on success. */
+static bool rewrite_sets(struct scrub *s, bool is_lost)
+{
+	struct recovery_renew_options options = {
+		.jobs = s->config->check.jobs,
+		.progress = (enum progress_mode)s->config->check.progress,
+		.on_damage = on_damage,
+		.context = s,
+	};
+	struct recovery_renew_result result;
+	enum exit_code code;
+
+	/* Only the owner of the manifest creates the directory, which its update must write. */
+	if (!s->recovery.exists &&
+	    (s->lines.before.st_uid != geteuid() ||
+	     subtree_make_directory(&subtree_own, s->recovery.directory, 0700) < 0))
+		return false;
+	if (is_lost && s->lines.history.redundancy <= 100)
+		options.redundancy = (uint32_t)s->lines.history.redundancy;
+	for (size_t i = 0; i < s->recovery.set_count && is_lost && options.redundancy == 0; i++)
+		options.redundancy = s->recovery.sets[i].redundancy;
+	if (is_lost && options.redundancy == 0)
+		options.redundancy = FALLBACK_REDUNDANCY;
+	code = recovery_renew(&s->recovery, &options, &result);
+	if (code == EXIT_YES && !s->recovery.exists && !s->has_save_failed)
+		code = manifest_edit_save_backup(&s->lines);
+	s->code = exit_worse(s->code, code);
+	return code == EXIT_YES || code == EXIT_NO;
+}
+
+static void report_set(struct scrub *s, const char *path, bool is_repaired)
+{
+	struct archive_history *history = &s->lines.history;
+
+	verify_write_row(&s->config->check, s->out, is_repaired ? "REPAIRED" : "FAILED", path,
+			 NULL);
+	history->damaged_sets += !is_repaired;
+	history->repaired_sets += is_repaired;
+	if (!is_repaired)
+		return;
+	history->repaired_s = clock_wall_ms() / 1000;
+	change_log_add(s->log, "REPAIRED", path, NULL);
+}
+
+void set_check_resolve(struct scrub *s)
+{
+	const struct recovery *r = &s->recovery;
+	const size_t count = r->set_count;
+	const bool is_any_absent = r->absent_count > 0 ||
+				   recovery_record_shows_loss(r, s->lines.history.is_renewing != 0);
+	const bool is_lost = has_lost_sets(r, is_any_absent);
+	bool has_damage = is_lost, is_rewritten;
+	uint64_t damaged;
+
+	for (size_t i = 0; i < count; i++)
+		has_damage |= r->sets[i].is_damaged;
+	is_rewritten = has_damage && s->config->is_repairing && rewrite_sets(s, is_lost);
+	if (r->directory != NULL) /* otherwise it could not be read */
+		s->lines.history.damaged_sets = 0;
+	recovery_record_store(r, is_rewritten);
+	if (!has_damage)
+		return;
+	for (size_t i = 0; i < count; i++)
+		if (r->sets[i].is_damaged)
+			report_set(s, r->sets[i].path, r->sets[i].is_removed);
+	if (is_lost && is_any_absent)
+		report_set(s, r->directory, is_rewritten);
+	damaged = s->lines.history.damaged_sets;
+	if (damaged == 0)
+		return;
+	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
+	log_error("%s: %llu damaged or missing recovery %s; hint: %s", s->lines.name,
+		  (unsigned long long)damaged, damaged == 1 ? "set" : "sets",
+		  s->config->is_repairing
+			  ? "deal with any FAILED files, and then run the usual update command, "
+			    "with --protect"
+			  : "run the scrub again with --repair");
+	s->code = exit_worse(s->code, EXIT_NO);
+}

@@ -1,0 +1,50 @@
+/*
+ * The manifest holds all that is needed to restore a link, so no recovery data is involved.
+ */
+#include "engine/ckcheck/scrub/symlink_check.h"
+
+#include <unistd.h>
+
+#include "engine/ckcheck/repair/restore.h"
+#include "engine/ckcheck/scrub/reading.h"
+#include "engine/ckcheck/update/symlinks.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static void check_one(struct scrub *s, size_t index)
+{
+	struct manifest_edit *l = &s->lines;
+	struct manifest_edit_line *line = &l->items[index];
+	struct subtree_symlink found;
+	struct err err;
+
+	s->files[index].finding = (uint8_t)reading_finding_of(symlinks_examine(l, line, &found));
+	if (s->config->restored.count == 0 || line->condition == CONDITION_GOOD)
+		return;
+	if (!l->is_private) {
+		log_error("cannot restore %s: another user can change %s or its state", line->name,
+			  l->name);
+	} else if (line->stamp.access.mode == 0 && geteuid() == 0) {
+		/* Programs trust root's links, and a user may have chosen this target. */
+		log_error("cannot restore %s: its owner is not recorded; hint: copy the link with "
+			  "'cp -a'",
+			  line->name);
+	} else if (restore_symlink(&l->tree, line->name, manifest_edit_target(line),
+				   &line->stamp.access, &err) < 0) {
+		log_error("cannot restore %s: %s", line->name, err.text);
+	} else if (symlinks_examine(l, line, &found) == CONDITION_GOOD) {
+		s->files[index].finding = FINDING_REPAIRED;
+		change_log_add(s->log, "REPAIRED", line->name, NULL);
+		l->history.repaired_files++;
+		l->history.repaired_s = clock_wall_ms() / 1000;
+	}
+}
+
+void symlink_check_selected(struct scrub *s)
+{
+	for (size_t i = 0; i < s->lines.count; i++)
+		if (s->files[i].is_selected && s->lines.items[i].is_symlink)
+			check_one(s, i);
+}

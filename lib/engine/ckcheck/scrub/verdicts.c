@@ -1,0 +1,202 @@
+/*
+ * Edited and missing files are the business of the next update, so they normally need no person.
+ * They do if a disk seems not to be mounted, and if no update can
+ * be expected to record them soon.
+ */
+#include "engine/ckcheck/scrub/verdicts.h"
+
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/scrub/reading.h"
+#include "engine/ckcheck/update/mount_points.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	DAY_S = 24 * 3600,
+	VANISHED_ROWS_MAX = 5, /* with -q, for a disk that seems not to be mounted */
+	OVERDUE_DAYS = 35, /* long enough for a monthly update */
+	OVERDUE_DAYS_AT_RISK = 7, /* if the changes have used up the redundancy of a set */
+};
+
+static const char *verdict_of(enum finding finding)
+{
+	static const char *const verdicts[FINDING_COUNT] = {
+		[FINDING_OK] = "OK",
+		[FINDING_REPAIRED] = "REPAIRED",
+		[FINDING_UNKNOWN] = "UNKNOWN",
+		[FINDING_EDITED] = "EDITED",
+		[FINDING_MISSING] = "MISSING",
+		[FINDING_UNSTABLE] = "UNSTABLE",
+		[FINDING_UNREADABLE] = "UNREADABLE",
+		[FINDING_CORRUPT] = "FAILED",
+		[FINDING_DOUBTFUL] = "FAILED",
+	};
+
+	return verdicts[finding];
+}
+
+void verdicts_write(struct scrub *s, size_t index, const struct hash_job *job)
+{
+	const enum finding finding = s->files[index].finding;
+
+	s->files[index].is_reported = true;
+	verify_write_result(&s->config->check, s->out, verdict_of(finding),
+			    s->lines.items[index].name,
+			    job != NULL && finding == FINDING_OK ? hash_match_name(job) : NULL,
+			    job != NULL && job->verdict != HASH_DONE ? job->err.text : NULL);
+}
+
+static enum file_presence presence_of(const void *context, size_t index)
+{
+	const struct scrub *s = context;
+
+	return s->files[index].finding == FINDING_MISSING ? PRESENCE_VANISHED : PRESENCE_FOUND;
+}
+
+/* Add the directories that seem to be unmounted to `names`, and return whether there are any. */
+static bool find_vanished(const struct scrub *s, struct failure_sample *names)
+{
+	const struct mount_points_query query = { .lines = &s->lines,
+						  .presence = presence_of,
+						  .context = s };
+
+	mount_points_find_unmounted(&query, names);
+	return names->count > 0;
+}
+
+/* Return why no update can be expected to record the changes in time, or NULL. */
+static const char *find_overdue(const struct scrub *s)
+{
+	const uint64_t now_s = clock_wall_ms() / 1000, updated_s = s->lines.history.updated_s;
+	const uint64_t days = now_s > updated_s ? (now_s - updated_s) / DAY_S : 0;
+	struct recovery_summary summary;
+
+	if (days >= OVERDUE_DAYS)
+		return "no update has finished for five weeks";
+	if (days < OVERDUE_DAYS_AT_RISK)
+		return NULL;
+	recovery_summarize(&s->recovery, &summary);
+	return summary.protected_files > 0 && summary.redundancy_left <= 0
+		       ? "a recovery set has no redundancy left, and no update has finished for a "
+			 "week"
+		       : NULL;
+}
+
+struct totals {
+	struct failure_sample files[FINDING_COUNT];
+};
+
+/* Give each file that was not read the finding of an earlier run, and count the findings. */
+static void count_findings(struct scrub *s, struct totals *t)
+{
+	for (size_t i = 0; i < s->lines.count; i++) {
+		const struct manifest_edit_line *line = &s->lines.items[i];
+		struct scrub_file *file = &s->files[i];
+
+		if (!file->is_selected)
+			continue;
+		if (file->finding == FINDING_NONE && s->config->restored.count == 0) {
+			enum file_condition before = line_verdict_worst(&s->lines, line)->condition;
+
+			if (before != CONDITION_GOOD && before != CONDITION_MISSING)
+				file->finding = (uint8_t)reading_finding_of(before);
+		}
+		if (file->finding > FINDING_REPAIRED)
+			failure_sample_add(&t->files[file->finding], line->name);
+	}
+}
+
+/* Log the count of one finding, if it is not 0, and fail the run. Return whether it was logged. */
+static bool log_finding(struct scrub *s, const struct totals *t, enum finding finding,
+			const char *remark, enum exit_code code)
+{
+	if (t->files[finding].count == 0)
+		return false;
+	log_error("%s: %llu %s%s%s", s->lines.name, (unsigned long long)t->files[finding].count,
+		  verdict_of(finding), remark, failure_sample_text(&t->files[finding]));
+	s->code = exit_worse(s->code, code);
+	return true;
+}
+
+/* The hints cannot spell out a command, because it needs the options of the user's own jobs. */
+static void log_failures(struct scrub *s, const struct totals *t)
+{
+	const bool is_restoring = s->config->restored.count > 0;
+	const bool has_tried = s->config->is_repairing || is_restoring;
+	const char *from = s->recovery.set_count > 0 ? "" : " --from OTHER-COPY";
+
+	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
+	if (log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO))
+		log_error("hint: run the scrub again when no program is writing these files");
+	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
+		log_error("hint: " VERIFY_UNREADABLE_HINT);
+	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
+		if (!has_tried)
+			log_error("hint: run the scrub again with --repair%s", from);
+		else if (s->recovery.directory == NULL)
+			log_error("hint: run the scrub with --repair when the recovery "
+				  "directory can be read");
+		else
+			log_error("hint: if a file cannot be repaired, restore it from a backup");
+	}
+	if (!log_finding(s, t, FINDING_DOUBTFUL,
+			 " (corrupt or edited; the timestamps do not show which)", EXIT_NO))
+		return;
+	if (s->lines.history.updated_s != 0)
+		log_error("hint: if you changed a file yourself, add --accept PATH to the usual "
+			  "update command once, or --accept-from FILE for many");
+	if (!is_restoring)
+		log_error("hint: to restore a file, run the scrub with --restore PATH%s and "
+			  "without -b",
+			  from);
+}
+
+void verdicts_finish(struct scrub *s)
+{
+	const bool is_restoring = s->config->restored.count > 0;
+	const bool expects_update = !s->is_partial && s->lines.history.updated_s != 0;
+	struct totals t = { 0 };
+	struct failure_sample vanished = { .count = 0 };
+	const char *overdue = NULL;
+	uint64_t missing = 0;
+	bool has_vanished, are_changes_failures;
+
+	count_findings(s, &t);
+	if (expects_update && t.files[FINDING_EDITED].count + t.files[FINDING_MISSING].count > 0)
+		overdue = find_overdue(s);
+	has_vanished = !is_restoring && find_vanished(s, &vanished);
+	if (has_vanished)
+		s->result = RUN_UNMOUNTED;
+	are_changes_failures = !expects_update || overdue != NULL;
+	for (size_t i = 0; i < s->lines.count; i++) {
+		enum finding finding = s->files[i].finding;
+		bool is_ordinary = !are_changes_failures &&
+				   (finding == FINDING_EDITED ||
+				    (finding == FINDING_MISSING &&
+				     (!has_vanished || ++missing > VANISHED_ROWS_MAX)));
+
+		if (finding != FINDING_NONE && !s->files[i].is_reported &&
+		    !(is_ordinary && s->config->check.is_quiet))
+			verdicts_write(s, i, NULL);
+	}
+	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
+	log_failures(s, &t);
+	if (t.files[FINDING_CORRUPT].count + t.files[FINDING_DOUBTFUL].count > 0)
+		log_error("hint: " VERIFY_FAILED_HINT);
+	if (are_changes_failures)
+		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)",
+				  EXIT_NO);
+	if (are_changes_failures || has_vanished)
+		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
+	if (has_vanished)
+		log_error("%s: all listed files are missing from%s; hint: check that the disk is "
+			  "mounted; if the files were moved, the next update settles this; if they "
+			  "were deleted, run it once with --force",
+			  s->lines.name, failure_sample_text(&vanished) + 1);
+	if (overdue != NULL)
+		log_error("%s: %s; hint: if the changes are deliberate, record them with the "
+			  "usual update command",
+			  s->lines.name, overdue);
+}

@@ -1,0 +1,147 @@
+/*
+ * A copy of a directory shows in the mtimes of that directory's files. A copy of scattered files is
+ * recognized among the files of the whole tree that also have new inodes.
+ */
+#include "engine/ckcheck/state/change.h"
+
+#include "base/mem.h"
+#include "base/path.h"
+
+#include "base/banned.h"
+
+enum {
+	/* More changed files than this for each touched one indicate an edit in bulk. */
+	CHANGED_PER_TOUCHED_MAX = 4
+};
+
+static bool is_replaced(const struct stamp *now, const struct stamp *then)
+{
+	return stamp_is_none(then) || now->inode != then->inode;
+}
+
+uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed)
+{
+	if (stamp_age(now, then) != STAMP_NEWER)
+		return 0;
+	if (!is_changed && now->mtime_ns == then->mtime_ns)
+		return MARK_TIED;
+	return (uint8_t)((is_changed ? MARK_CHANGED : MARK_TOUCHED) |
+			 (is_replaced(now, then) ? MARK_REPLACED : 0));
+}
+
+void copy_evidence_release(struct copy_evidence *e)
+{
+	map_release(&e->names);
+	mem_free(e->directories);
+	*e = (struct copy_evidence){ .cap = 0 };
+}
+
+void copy_evidence_watch(struct copy_evidence *e, const char *path)
+{
+	struct span name = path_strip_dot(path);
+
+	while (path_cut_last(&name) && map_add(&e->names, name, e->names.count)) {
+		size_t index = e->names.count - 1;
+
+		e->directories =
+			mem_room(e->directories, index, &e->cap, sizeof(e->directories[0]));
+		e->directories[index] = (struct copy_directory){ .inside.found = 0 };
+	}
+}
+
+static void add_file(struct copy_counts *c, uint8_t marks)
+{
+	bool is_touched = (marks & MARK_TOUCHED) != 0, is_changed = (marks & MARK_CHANGED) != 0;
+	bool has_new_inode = (marks & MARK_REPLACED) != 0;
+
+	c->found++;
+	c->tied += (marks & MARK_TIED) != 0;
+	c->touched += is_touched;
+	c->changed += is_changed;
+	c->touched_replaced += is_touched && has_new_inode;
+	c->changed_replaced += is_changed && has_new_inode;
+}
+
+void copy_evidence_count(struct copy_evidence *e, const char *path, uint8_t marks)
+{
+	struct span name = path_strip_dot(path);
+
+	if ((marks & MARK_NEW) != 0)
+		return;
+	add_file(&e->tree, marks);
+	for (bool is_parent = true; path_cut_last(&name); is_parent = false) {
+		const uint64_t *index = map_find(&e->names, name);
+
+		if (index != NULL && is_parent)
+			add_file(&e->directories[*index].inside, marks);
+		if (index != NULL)
+			add_file(&e->directories[*index].below, marks);
+	}
+}
+
+static bool are_all_newer(const struct copy_counts *c)
+{
+	return c->touched > 0 && c->touched + c->changed >= c->found &&
+	       c->changed <= CHANGED_PER_TOUCHED_MAX * c->touched;
+}
+
+static bool is_in_copied_directory(const struct copy_evidence *e, const char *path)
+{
+	struct span name = path_strip_dot(path);
+
+	for (bool is_parent = true; path_cut_last(&name); is_parent = false) {
+		const uint64_t *index = map_find(&e->names, name);
+		const struct copy_directory *d = index == NULL ? NULL : &e->directories[*index];
+
+		if (d != NULL &&
+		    (2 * d->below.touched > d->below.found || are_all_newer(&d->below) ||
+		     (is_parent && are_all_newer(&d->inside))))
+			return true;
+	}
+	return false;
+}
+
+/* Return whether a copy can explain the newer mtime of a file. */
+static bool is_in_copy(const struct copy_evidence *e, const char *path, const struct stamp *now,
+		       const struct stamp *then)
+{
+	const struct copy_counts *c = &e->tree;
+
+	if (e->is_whole_tree || 2 * c->touched > c->found || is_in_copied_directory(e, path))
+		return true;
+	if (now->mtime_ns == then->mtime_ns && 2 * (c->touched + c->tied) >= c->found)
+		return true;
+	if (c->touched_replaced == 0 || !is_replaced(now, then))
+		return false;
+	if (c->touched_replaced + c->changed_replaced >= c->found)
+		return true;
+	/* Editors replace files too, so a single file that was saved unchanged proves nothing. */
+	return c->touched_replaced >= 2 && c->touched_replaced >= c->changed_replaced;
+}
+
+enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
+			      const struct stamp *then, const struct copy_evidence *copies)
+{
+	if (stamp_equal(now, then) && stamp_is_dependable(tree, path))
+		return CHANGE_CORRUPTION;
+	if (then->has_failed)
+		return CHANGE_AFTER_FAILURE;
+	if (stamp_age(now, then) != STAMP_NEWER)
+		return CHANGE_NOT_NEWER;
+	if (copies != NULL && is_in_copy(copies, path, now, then))
+		return CHANGE_IN_COPY;
+	return CHANGE_EDIT;
+}
+
+const char *change_reason(enum change_kind kind)
+{
+	static const char *const reasons[CHANGE_COUNT] = {
+		[CHANGE_CORRUPTION] = "corrupt",
+		[CHANGE_NOT_NEWER] = "contents changed without a newer modification time",
+		[CHANGE_AFTER_FAILURE] = "still different after an earlier failure",
+		[CHANGE_IN_COPY] = "contents changed in what looks like a copy, whose modification "
+				   "times prove nothing",
+	};
+
+	return reasons[kind];
+}

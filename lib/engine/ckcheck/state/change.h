@@ -1,0 +1,80 @@
+/*
+ * Decides whether a file that no longer matches its checksum was edited or corrupted. Every verb
+ * uses change_judge, which implements the table in ckcheck-archive(7).
+ *
+ * In a copy that has reset the mtimes, as `cp -r` does, a corrupt file looks edited. The other
+ * files give the copy away, because they have newer mtimes and unchanged contents. To collect that
+ * evidence, zero a struct copy_evidence, call copy_evidence_watch for each file that differs, and
+ * then copy_evidence_count for all files.
+ */
+#ifndef ENGINE_CKCHECK_STATE_CHANGE_H
+#define ENGINE_CKCHECK_STATE_CHANGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "collections/map.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/state/stamp.h"
+
+/* The rows of the table. The first that applies is the result. */
+enum change_kind {
+	CHANGE_CORRUPTION, /* no process wrote the file; only this is repaired automatically */
+	CHANGE_AFTER_FAILURE, /* this and the next two are doubtful */
+	CHANGE_NOT_NEWER,
+	CHANGE_IN_COPY,
+	CHANGE_EDIT,
+	CHANGE_COUNT
+};
+
+/* What reading a listed file has shown. */
+enum copy_mark {
+	MARK_TOUCHED = 1, /* a newer mtime and the same contents */
+	MARK_CHANGED = 2, /* a newer mtime and different contents */
+	MARK_REPLACED = 4, /* with either of those: a new or unknown inode */
+	MARK_TIED = 8, /* the same contents, written in the same clock tick as the manifest */
+	MARK_NEW = 16 /* not listed before this update, and therefore not counted */
+};
+
+struct copy_counts {
+	uint64_t found; /* files that exist, under their old name or a new one */
+	uint64_t touched, touched_replaced, changed, changed_replaced, tied; /* see copy_mark */
+};
+
+struct copy_evidence {
+	bool is_whole_tree; /* set by the caller: no update maintains the tree */
+	struct copy_counts tree; /* private, like the fields below */
+	struct map names; /* directory -> index in `directories` */
+	struct copy_directory {
+		struct copy_counts inside; /* the files directly in the directory */
+		struct copy_counts below; /* those and the files in its subdirectories */
+	} *directories;
+	size_t cap;
+};
+
+/*
+ * Judge the file at `path` by its current stamp (`now`) and its recorded one (`then`). While the
+ * evidence is incomplete, pass NULL as `copies`; the result CHANGE_EDIT is then provisional.
+ */
+enum change_kind change_judge(const struct subtree *tree, const char *path, const struct stamp *now,
+			      const struct stamp *then, const struct copy_evidence *copies);
+
+/* Describe a kind other than CHANGE_EDIT, as the reason for the verdict FAILED. */
+const char *change_reason(enum change_kind kind);
+
+/*
+ * Return the bit set of marks for a file that was read. `now` is its current stamp, and `then` its
+ * recorded one.
+ */
+uint8_t copy_evidence_marks(const struct stamp *now, const struct stamp *then, bool is_changed);
+
+/* Free the counts, and zero the struct. */
+void copy_evidence_release(struct copy_evidence *e);
+
+/* Keep separate counts for each directory above `path`. */
+void copy_evidence_watch(struct copy_evidence *e, const char *path);
+
+/* Count a listed file that exists at `path`. `marks` is 0 if it was not read. */
+void copy_evidence_count(struct copy_evidence *e, const char *path, uint8_t marks);
+
+#endif

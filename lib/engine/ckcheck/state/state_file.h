@@ -1,0 +1,117 @@
+/*
+ * Reads and writes the state file of an archive (ckcheck-archive(7)).
+ *
+ * The file is a header followed by one record for each entry of the manifest, in the same order.
+ * The header and every record have a fixed size and their own checksum, so damage costs only the
+ * records that it touches. A record is keyed by a hash of its whole manifest line, so editing a
+ * line invalidates its record.
+ */
+#ifndef ENGINE_CKCHECK_STATE_STATE_FILE_H
+#define ENGINE_CKCHECK_STATE_STATE_FILE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "engine/ckcheck/state/stamp.h"
+#include "engine/ckcheck/state/state_tree.h"
+#include "os/out.h"
+
+/* The first bytes of a state file. */
+#define STATE_FILE_MAGIC "ckcheck state 1\n"
+
+enum {
+	STATE_HEADER_BYTES = 256,
+	STATE_RECORD_BYTES = 62
+};
+
+/* What update or scrub found when it last examined a file. The values are stored in the state. */
+enum file_condition {
+	CONDITION_GOOD,
+	CONDITION_EDITED, /* seen by scrub; the next update records the edit */
+	CONDITION_MISSING,
+	CONDITION_CORRUPT,
+	CONDITION_DOUBTFUL, /* differs, but may have been edited (change.h) */
+	CONDITION_UNREADABLE,
+	CONDITION_COUNT
+};
+
+/*
+ * How a run of update or scrub ended, apart from the conditions that it gave the files. The values
+ * are stored in the state. A run that ended with an error has its exit status (64 or more).
+ */
+enum run_result {
+	RUN_FINISHED,
+	RUN_REFUSED, /* update ended before it examined the files */
+	RUN_TOO_MANY_CHANGES,
+	RUN_UNMOUNTED, /* see mount_points.h */
+	RUN_ALL_MISSING,
+	RUN_EMPTIED, /* a file became empty, and kept its checksum */
+	RUN_UNSAVED_DAMAGE, /* scrub found damaged files, and could not record them */
+	RUN_RESULT_COUNT
+};
+
+/* The record of past runs. Times are wall times in seconds, and 0 means never. */
+struct archive_history {
+	struct state_tree tree; /* where they ran */
+	uint64_t created_s; /* when the state was first saved */
+	uint64_t updated_s; /* when update last finished */
+	uint64_t scrubbed_s; /* when scrub last finished */
+	uint64_t repaired_s; /* when a file or a recovery set was last repaired */
+	uint64_t repaired_files, repaired_sets; /* totals */
+	uint64_t missing_files; /* files that the last update reported as MISSING */
+	uint64_t damaged_sets; /* sets that scrub has found damaged, and has not rewritten */
+	uint64_t follows_links; /* 1 if the last update had -L, which scrub then also obeys */
+	uint64_t update_result, scrub_result; /* enum run_result, for the last run of each */
+	uint64_t is_renewing; /* update --protect has saved changes, but has not renewed the sets */
+	uint64_t postponed_key, postponed_s; /* see update/postpone.h */
+	/* The other fields belong to recovery/recovery_record.h. */
+	uint64_t redundancy; /* the last argument of --protect; 0 if the archive is not protected */
+	uint64_t has_recovery_option; /* that update was given --recovery-dir */
+	uint64_t sets, protected_files, unprotected_files, recovery_bytes, redundancy_left;
+};
+
+/* Identifies one version of a manifest. */
+struct manifest_identity {
+	uint64_t size, mtime_ns;
+	uint64_t checksum; /* XXH3 of the whole file */
+};
+
+struct state_header {
+	struct manifest_identity manifest;
+	uint64_t record_count;
+	uint32_t algs; /* bit set of the algorithms by which files have matched */
+	struct archive_history history;
+};
+
+struct state_record {
+	uint64_t key; /* from state_file_key */
+	struct stamp stamp;
+	uint32_t verified_s;
+	uint8_t condition; /* enum file_condition */
+	uint8_t is_denied; /* 1 if the file is unreadable only for lack of permission */
+	uint8_t marks; /* evidence of a copy, which the next update uses (change.h) */
+	uint8_t mount_level; /* see mount_points.h */
+	uint8_t root_depth; /* see manifest_tree.h */
+};
+
+/* Called for each intact record, which is valid only during the call. */
+typedef void state_record_fn(void *context, const struct state_record *record);
+
+/* Return the key for a manifest line without its terminator. */
+uint64_t state_file_key(struct span line);
+
+/* Read the header. Return 0, -EBADMSG if it is damaged, -EPROTO if it is newer, or -errno. */
+int state_file_read_header(int fd, struct state_header *out) __attribute__((warn_unused_result));
+
+/*
+ * Pass the intact records to fn, even if the header is damaged. Unreadable sectors are skipped.
+ * Return the number of records that were passed.
+ */
+uint64_t state_file_read_records(int fd, state_record_fn *fn, void *context);
+
+/* Write a state file: first the header, and then header->record_count records. */
+void state_file_write_header(struct out *out, const struct state_header *header);
+void state_file_write_record(struct out *out, const struct state_record *record);
+
+#endif

@@ -1,0 +1,130 @@
+/*
+ * The holder removes the file before it releases the lock. A process that then acquires the lock of
+ * the removed file notices this, and starts again.
+ */
+#include "engine/ckcheck/state/state_lock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/repair/restore_access.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	WAIT_HOURS = 12, /* less than a day, so that nightly jobs do not accumulate */
+	POLL_MS = 100,
+	LOCK_LIST_BYTES = 16 << 20
+};
+
+/* Return a descriptor, -ENOENT if the file cannot be created, or another negative errno. */
+static int open_lock_file(const char *path)
+{
+	const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
+	const int dir_fd = subtree_open_parent(&subtree_own, path);
+	const char *name = path_name(path);
+	int fd = -ENOENT;
+	bool exists = dir_fd >= 0;
+
+	while (exists && fd == -ENOENT) {
+		fd = fd_open_at(dir_fd, name, O_RDWR | O_CREAT | O_EXCL | flags, 0600);
+		exists = fd == -EEXIST;
+		if (fd >= 0)
+			restore_access_hand_over(fd, dir_fd, NULL, 0);
+		if (exists)
+			fd = fd_open_at(dir_fd, name, O_RDWR | flags,
+					0); /* NFS needs write access */
+	}
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	return fd >= 0 || (exists && fd != -EROFS) ? fd : -ENOENT;
+}
+
+/* Return false if another process still holds the lock at the deadline. */
+static bool wait_for_lock(int fd, const char *path, uint64_t deadline_ms)
+{
+	while (flock(fd, LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) {
+		if (clock_now_ms() >= deadline_ms)
+			return false;
+		if (isatty(STDERR_FILENO))
+			log_progress("waiting for another update or scrub to release %s", path);
+		clock_pause(POLL_MS);
+	}
+	return true;
+}
+
+enum exit_code state_lock_acquire(struct state_lock *lock, char *path)
+{
+	uint64_t deadline_ms = clock_now_ms() + (uint64_t)WAIT_HOURS * 3600 * 1000;
+	enum exit_code code = EXIT_YES;
+	struct err err;
+	int fd = -1;
+
+	while (code == EXIT_YES && (fd = open_lock_file(path)) >= 0) {
+		bool is_locked = wait_for_lock(fd, path, deadline_ms);
+
+		log_progress_end();
+		if (is_locked && fd_is_at(fd, path)) {
+			*lock = (struct state_lock){ .path = path, .fd = fd };
+			return EXIT_YES;
+		}
+		(void)fd_close(fd); /* nothing was written */
+		if (clock_now_ms() >= deadline_ms)
+			code = EXIT_RETRY;
+	}
+	if (code == EXIT_RETRY) {
+		log_error("cannot lock %s: another update or scrub has held it for %d hours; hint: "
+			  "find that process with: fuser -v %s",
+			  path, WAIT_HOURS, path);
+	} else if (fd != -ENOENT) {
+		(void)err_set_errno(&err, fd);
+		log_error("cannot lock %s: %s; hint: remove it if no update or scrub is running",
+			  path, err.text);
+		code = exit_from_errno(fd);
+	}
+	mem_free(path);
+	return code;
+}
+
+/*
+ * A monitoring user cannot open the file, so its inode is looked up in the kernel's list of locks.
+ */
+bool state_lock_is_held(const char *path)
+{
+	struct buf locks = BUF_INIT(LOCK_LIST_BYTES);
+	char inode[32];
+	struct stat st;
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	if (fd != -EACCES || subtree_lstat(&subtree_own, path, &st) < 0)
+		return is_held;
+	(void)snprintf(inode, sizeof(inode), ":%llu 0 EOF",
+		       (unsigned long long)st.st_ino); /* always fits */
+	is_held = file_read("/proc/locks", &locks, NULL) == 0 && locks.size > 0 &&
+		  strstr(locks.data, inode) != NULL;
+	buf_release(&locks);
+	return is_held;
+}
+
+void state_lock_release(struct state_lock *lock)
+{
+	if (lock->path == NULL)
+		return;
+	(void)subtree_remove(&subtree_own, lock->path); /* a file that remains is harmless */
+	(void)fd_close(lock->fd); /* nothing was written */
+	mem_free(lock->path);
+	lock->path = NULL;
+}

@@ -1,0 +1,157 @@
+/*
+ * STATE.new is written before the manifest that it describes. It is therefore used only if its
+ * header has the checksum of the current manifest, which shows that the manifest was replaced.
+ */
+#include "engine/ckcheck/state/state_source.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static bool has_same_contents(const struct manifest_identity *a, const struct manifest_identity *b)
+{
+	return a->size == b->size && a->checksum == b->checksum;
+}
+
+/* Open a file for reading without blocking on a named pipe, and free `path`. */
+static int open_and_free(char *path)
+{
+	int fd = subtree_open(&subtree_own, path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+
+	mem_free(path);
+	return fd;
+}
+
+int manifest_identity_of(int fd, struct manifest_identity *out)
+{
+	struct xxh *hash = xxh_new(XXH_3);
+	char *block = mem_alloc(LIMIT_BLOCK_BYTES);
+	struct stat st;
+	int64_t n = fstat(fd, &st) < 0 ? -errno : !S_ISREG(st.st_mode) ? -EINVAL : 1;
+	uint64_t size = 0;
+
+	while (n > 0 && (n = fd_read_at(fd, block, LIMIT_BLOCK_BYTES, size)) > 0) {
+		xxh_add(hash, span_of(block, (size_t)n));
+		size += (uint64_t)n;
+	}
+	if (n == 0)
+		*out = (struct manifest_identity){ .size = size,
+						   .mtime_ns = stamp_of(&st).mtime_ns,
+						   .checksum = xxh_value(hash) };
+	mem_free(block);
+	xxh_free(hash);
+	return (int)n;
+}
+
+int manifest_identity_at(const char *path, struct manifest_identity *out)
+{
+	const int fd = subtree_open_regular(&subtree_own, path, NULL);
+	const int r = fd < 0 ? fd : manifest_identity_of(fd, out);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
+}
+
+/* Switch to STATE.new if it describes the manifest. */
+static void try_pending(struct state_source *s, const char *state,
+			const struct manifest_identity *manifest)
+{
+	int fd = open_and_free(sidecars_path(state, SIDECAR_PENDING));
+	struct state_header header;
+
+	if (fd < 0 || state_file_read_header(fd, &header) < 0 ||
+	    !has_same_contents(&header.manifest, manifest)) {
+		(void)fd_close(fd); /* read-only descriptor */
+		return;
+	}
+	(void)fd_close(s->fd); /* read-only descriptor */
+	s->fd = fd;
+	s->header = header;
+	s->has_header = s->is_pending = true;
+}
+
+int state_source_open(struct state_source *s, const struct state_paths *paths,
+		      const struct manifest_identity *manifest)
+{
+	int fd = open_and_free(sidecars_path(paths->state, "")), r = fd;
+
+	*s = (struct state_source){ .fd = fd, .backup_fd = -1 };
+	if (fd >= 0)
+		r = state_file_read_header(fd, &s->header);
+	if (r < 0 && r != -ENOENT && r != -ENOTDIR && r != -EBADMSG && r != -EIO)
+		return r;
+	s->has_header = r == 0;
+	/* An empty file, as from mktemp, is a state that has not been written yet. */
+	s->is_damaged = r == -EIO || (r == -EBADMSG && lseek(fd, 0, SEEK_END) != 0);
+	if (r == 0 && has_same_contents(&s->header.manifest, manifest))
+		s->is_current = s->header.manifest.mtime_ns == manifest->mtime_ns;
+	else
+		try_pending(s, paths->state, manifest);
+	s->backup_fd = open_and_free(
+		path_join(span_str(paths->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY)));
+	if (!s->has_header && s->backup_fd >= 0 &&
+	    state_file_read_header(s->backup_fd, &s->header) < 0)
+		s->header = (struct state_header){ .record_count = 0 };
+	s->exists = s->has_header || s->is_damaged || s->backup_fd >= 0;
+	return 0;
+}
+
+void state_source_close(struct state_source *s)
+{
+	(void)fd_close(s->fd); /* read-only descriptors */
+	(void)fd_close(s->backup_fd);
+	s->fd = s->backup_fd = -1;
+}
+
+void state_source_read(struct state_source *s, state_record_fn *fn, void *context)
+{
+	uint64_t count = s->fd < 0 ? 0 : state_file_read_records(s->fd, fn, context);
+
+	if (s->has_header && count == s->header.record_count)
+		return;
+	s->is_damaged |= s->has_header;
+	s->is_current = false;
+	if (s->backup_fd >= 0)
+		(void)state_file_read_records(s->backup_fd, fn, context); /* use what is intact */
+}
+
+bool state_source_check_manifest(const struct state_source *s, const struct state_paths *paths,
+				 const struct manifest_identity *manifest, const char *name)
+{
+	const struct manifest_identity *recorded = &s->header.manifest;
+	struct manifest_identity copy;
+	char *backup;
+
+	if (recorded->size == 0 || recorded->mtime_ns != manifest->mtime_ns ||
+	    has_same_contents(recorded, manifest))
+		return true;
+	backup = path_join(span_str(paths->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	log_error("%s: the manifest is corrupt: its contents changed without a newer modification "
+		  "time",
+		  name);
+	if (manifest_identity_at(backup, &copy) == 0 && has_same_contents(&copy, recorded))
+		log_error("hint: restore its backup copy with: cp --preserve=timestamps %s %s",
+			  backup, name);
+	else if (subtree_has(&subtree_own, backup))
+		log_error("hint: compare it with the backup copy %s, which is another version; "
+			  "after correcting it, run: touch %s",
+			  backup, name);
+	else
+		log_error("hint: restore it from a backup, or compare it with %s" SIDECAR_PREVIOUS
+			  "; if you changed it deliberately, run: touch %s",
+			  name, name);
+	mem_free(backup);
+	return false;
+}

@@ -1,0 +1,117 @@
+/*
+ * Device numbers change between boots, so they are not part of an identity. A snapshot of a file
+ * system therefore has the identity of its original, and only its path tells them apart.
+ */
+#include "engine/ckcheck/state/state_tree.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/state/stamp.h"
+#include "os/fd.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+/*
+ * Hash the UUID or serial number of the file system of `fd`, or return 0 if it is unknown. exFAT
+ * reports it through no system call. Unlike the device and /dev/disk, the database of udev is
+ * readable by every user and under PrivateDevices=, so a service and a shell get the same result.
+ */
+static uint64_t identify_volume(int fd)
+{
+	struct buf path = BUF_INIT(LIMIT_RECORD_BYTES), text = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span rest = SPAN_LITERAL(""), line;
+	uint64_t hash = 0;
+	struct stat st;
+	int record;
+
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return 0;
+	buf_addf(&path, "/run/udev/data/b%u:%u", major(st.st_dev), minor(st.st_dev));
+	record = subtree_open(&subtree_own, path.data, O_RDONLY);
+	if (record >= 0 && file_read_fd(record, &text, NULL) == 0)
+		rest = buf_span(&text);
+	(void)fd_close(record); /* read-only descriptor */
+	while (span_cut(&rest, '\n', &line))
+		if (span_starts(line, SPAN_LITERAL("E:ID_FS_UUID=")))
+			hash = xxh3(line, 0);
+	buf_release(&path);
+	buf_release(&text);
+	return hash;
+}
+
+/* Hash the inode and birth time of a directory or, if they are unstable, its path and volume. */
+static uint64_t identify(const char *directory)
+{
+	const int fd = subtree_open(&subtree_own, directory, O_PATH | O_DIRECTORY);
+	uint64_t hash;
+	struct statx stx;
+
+	if (fd >= 0 && stamp_is_dependable(&subtree_own, directory) &&
+	    statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &stx) == 0) {
+		const bool has_birth = (stx.stx_mask & STATX_BTIME) != 0;
+		const uint64_t fields[] = { stx.stx_ino,
+					    has_birth ? (uint64_t)stx.stx_btime.tv_sec : 0,
+					    has_birth ? stx.stx_btime.tv_nsec : 0 };
+
+		hash = xxh3(span_of(fields, sizeof(fields)), 0);
+	} else {
+		hash = xxh3(span_str(directory), identify_volume(fd));
+	}
+	(void)fd_close(fd); /* O_PATH descriptor */
+	return hash;
+}
+
+uint64_t state_tree_home(const char *state)
+{
+	char *directory = path_dir(state);
+	const uint64_t hash = xxh3(span_str(path_name(state)), identify(directory));
+
+	mem_free(directory);
+	return hash;
+}
+
+/* Hash the relative path between the directories of two files, which have absolute paths. */
+static uint64_t hash_route(const char *from, const char *to)
+{
+	size_t common = 0;
+	uint64_t steps_up = 0;
+
+	for (size_t i = 0; from[i] == to[i] && from[i] != '\0'; i++)
+		if (from[i] == '/')
+			common = i + 1;
+	for (const char *c = from + common; *c != '\0'; c++)
+		steps_up += *c == '/';
+	return xxh3(span_of(to + common, (size_t)(path_name(to) - to) - common), steps_up);
+}
+
+struct state_tree state_tree_here(const char *state)
+{
+	char *inside = sidecars_path("file", ""), *here = path_dir(inside);
+	const struct state_tree tree = { .home = state_tree_home(state),
+					 .path = xxh3(span_str(here), 0),
+					 .route = hash_route(state, inside),
+					 .directory = identify(here) };
+
+	mem_free(inside);
+	mem_free(here);
+	return tree;
+}
+
+enum tree_relation state_tree_compare(const struct state_tree *now, const struct state_tree *then)
+{
+	if (then->path == 0)
+		return TREE_SAME;
+	if (now->path != then->path && now->route != then->route)
+		return TREE_OTHER;
+	return now->directory == then->directory ? TREE_SAME : TREE_REPLACED;
+}

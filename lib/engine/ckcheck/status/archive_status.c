@@ -1,0 +1,280 @@
+/*
+ * Files that scrub has found edited or missing are no problem, because the next update records
+ * them. They become one if they use up the redundancy, or if that update does not happen.
+ */
+#include "engine/ckcheck/status/archive_status.h"
+
+#include <stdio.h>
+#include <sys/statvfs.h>
+
+#include "base/assert.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/recovery/recovery_record.h"
+
+#include "base/banned.h"
+
+enum {
+	DAY_S = 24 * 3600,
+	CYCLE_MAX_AGES = 40, /* the longest scrub cycle, as a multiple of --max-age */
+	CLOCK_SKEW_S = 3600 /* how far in the future a run may be and still count as recent */
+};
+
+enum file_condition archive_status_condition(const struct manifest_edit *l, size_t index)
+{
+	const struct manifest_edit_line *line = &l->items[index];
+
+	if (line->name == NULL || line->first != index)
+		return CONDITION_COUNT;
+	return (enum file_condition)line_verdict_worst(l, line)->condition;
+}
+
+static void count_files(struct archive_status *s, uint64_t now_s)
+{
+	const struct manifest_edit *l = s->lines;
+	uint64_t recent_files = 0, recent_bytes = 0, oldest_s = UINT64_MAX;
+
+	for (size_t i = 0; i < l->count; i++) {
+		enum file_condition condition = archive_status_condition(l, i);
+		uint64_t verified_s = l->items[i].verified_s, size;
+
+		if (condition == CONDITION_COUNT)
+			continue;
+		size = recovery_size_of(l, &l->items[i]);
+		s->files++;
+		s->bytes += size;
+		s->conditions[condition]++;
+		s->never_verified_files += verified_s == 0;
+		oldest_s = verified_s < oldest_s ? verified_s : oldest_s;
+		if (condition == CONDITION_GOOD && verified_s != 0 &&
+		    verified_s + (uint64_t)STATUS_RECENT_DAYS * DAY_S >= now_s) {
+			recent_files++;
+			recent_bytes += size;
+		}
+	}
+	if (s->files == 0)
+		return;
+	s->oldest_verified_s = oldest_s;
+	s->recent_ratio = s->bytes > 0 ? (double)recent_bytes / (double)s->bytes
+				       : (double)recent_files / (double)s->files;
+}
+
+static struct status_problem *add_problem(struct archive_status *s, enum nagios level,
+					  const char *hint)
+{
+	size_t at = s->problem_count;
+
+	assert(s->problem_count < STATUS_PROBLEMS_MAX);
+	s->level = level > s->level ? level : s->level;
+	for (; at > 0 && s->problems[at - 1].level < level; at--)
+		s->problems[at] = s->problems[at - 1];
+	s->problem_count++;
+	s->problems[at] = (struct status_problem){ .level = level, .hint = hint };
+	return &s->problems[at];
+}
+
+static void check_counts(struct archive_status *s, bool expects_sets)
+{
+	const uint64_t missing = s->conditions[CONDITION_MISSING];
+	const struct {
+		uint64_t count;
+		enum nagios level;
+		const char *noun, *hint;
+	} checks[] = {
+		{ s->conditions[CONDITION_CORRUPT], NAGIOS_CRITICAL, "corrupt file",
+		  "run the usual scrub command with --repair, and restore what it cannot repair "
+		  "from a backup" },
+		{ s->conditions[CONDITION_DOUBTFUL], NAGIOS_CRITICAL, "doubtful file",
+		  "to keep a file, add --accept PATH to the usual update command once, or "
+		  "--accept-from FILE for many; to restore it, run the scrub with --restore PATH "
+		  "and without -b, and with --from DIR if there is another copy" },
+		{ s->conditions[CONDITION_UNREADABLE], NAGIOS_CRITICAL, "unreadable file",
+		  VERIFY_UNREADABLE_HINT },
+		{ s->lines->history.updated_s == 0 ? missing : 0, NAGIOS_CRITICAL, "missing file",
+		  "copy the files again, or run the scrub with --restore PATH and --from DIR" },
+		{ s->lines->history.missing_files > 0 ? missing : 0, NAGIOS_WARNING, "missing file",
+		  "restore the files, or add --delete to the usual update command to remove "
+		  "their entries" },
+		{ s->recovery.damaged_sets, NAGIOS_WARNING, "damaged recovery set",
+		  "run the usual scrub command with --repair" },
+		{ expects_sets ? s->recovery.unprotected_files : 0, NAGIOS_WARNING,
+		  "unprotected file",
+		  "run the usual update command with --protect PERCENT; if it uses "
+		  "--recovery-dir, give that option to status too" },
+	};
+
+	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
+		if (checks[i].count > 0)
+			(void)snprintf(add_problem(s, checks[i].level, checks[i].hint)->text,
+				       STATUS_PROBLEM_BYTES, "%llu %s%s",
+				       (unsigned long long)checks[i].count, checks[i].noun,
+				       checks[i].count == 1 ? "" : "s");
+}
+
+static void add_fixed_problem(struct archive_status *s, enum nagios level, const char *text,
+			      const char *hint)
+{
+	(void)snprintf(add_problem(s, level, hint)->text, STATUS_PROBLEM_BYTES, "%s", text);
+}
+
+/* A job that has never run is overdue only once the archive is older than max_age_s. */
+static bool is_overdue(const struct archive_history *h, uint64_t finished_s, uint64_t now_s,
+		       uint64_t max_age_s)
+{
+	uint64_t since_s = finished_s != 0 ? finished_s : h->created_s;
+
+	return since_s > now_s ? since_s - now_s > CLOCK_SKEW_S : now_s - since_s > max_age_s;
+}
+
+/* Return when a file was last verified, or else when it entered the state. */
+static uint64_t waiting_since_s(const struct manifest_edit *l,
+				const struct manifest_edit_line *line)
+{
+	const uint64_t listed_s =
+		stamp_is_none(&line->stamp) ? line->stamp.mtime_ns / 1000000000 : 0;
+
+	if (line->verified_s != 0)
+		return line->verified_s;
+	return listed_s > l->history.created_s ? listed_s : l->history.created_s;
+}
+
+/* Scrubs that finish on time may still never get to some of the files. */
+static void check_coverage(struct archive_status *s, uint64_t now_s, uint64_t cycle_s)
+{
+	static const char hint[] =
+		"raise the budget of the scrub, and give each backup disk its own --state FILE";
+	const struct manifest_edit *l = s->lines;
+	size_t count = 0;
+
+	for (size_t i = 0; i < l->count; i++)
+		count += archive_status_condition(l, i) == CONDITION_GOOD &&
+			 !l->items[i].is_symlink &&
+			 waiting_since_s(l, &l->items[i]) + cycle_s < now_s;
+	if (count > 0)
+		(void)snprintf(add_problem(s, NAGIOS_WARNING, hint)->text, STATUS_PROBLEM_BYTES,
+			       "scrub has not reached %zu file%s for %llu days", count,
+			       count == 1 ? "" : "s", (unsigned long long)(cycle_s / DAY_S));
+}
+
+static void check_jobs(struct archive_status *s, uint64_t now_s, uint64_t max_age_s)
+{
+	static const char hint[] = "check that its job runs and succeeds; if it runs less often, "
+				   "set --max-age";
+	const struct archive_history *h = &s->lines->history;
+
+	if (!s->lines->has_state) {
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "no state file",
+			"run the usual update command; if it uses --state, give that option to "
+			"status too");
+		return;
+	}
+	if (s->lines->is_copied_state) {
+		add_fixed_problem(s, NAGIOS_WARNING, "the state belongs to another copy or disk",
+				  "name this copy's own state with --state FILE, or adopt this one "
+				  "by running the scrub once without -b");
+		return;
+	}
+	if (h->updated_s == 0 && h->scrubbed_s == 0) {
+		add_fixed_problem(s, NAGIOS_WARNING, "no update or scrub has finished in this tree",
+				  "run the usual scrub command");
+		return;
+	}
+	/* A copy is only scrubbed. */
+	if (h->updated_s != 0 && is_overdue(h, h->updated_s, now_s, max_age_s))
+		add_fixed_problem(s, NAGIOS_WARNING, "update is overdue", hint);
+	if (is_overdue(h, h->scrubbed_s, now_s, max_age_s))
+		add_fixed_problem(s, NAGIOS_WARNING, "scrub is overdue", hint);
+	else
+		check_coverage(s, now_s, CYCLE_MAX_AGES * max_age_s);
+}
+
+/* Report how the last run of `job` ended. `result` is as in struct archive_history. */
+static void check_result(struct archive_status *s, const char *job, uint64_t result)
+{
+	static const char missing_hint[] =
+		"check that the disks are mounted; the output of the job names the files and "
+		"says how to proceed";
+	static const struct {
+		enum nagios level;
+		const char *text, *hint;
+	} results[RUN_RESULT_COUNT] = {
+		[RUN_REFUSED] = { NAGIOS_WARNING, "refused to run",
+				  "run the job again to see the reason" },
+		[RUN_TOO_MANY_CHANGES] = { NAGIOS_CRITICAL,
+					   "stopped because too many files changed or vanished",
+					   "look for ransomware or an unmounted disk, and do "
+					   "not use --force until you know the cause; to list "
+					   "the changes, add --dry-run to the usual update "
+					   "command and omit -q" },
+		[RUN_UNMOUNTED] = { NAGIOS_CRITICAL, "found a directory without any of its files",
+				    missing_hint },
+		[RUN_ALL_MISSING] = { NAGIOS_CRITICAL, "found none of the listed files",
+				      missing_hint },
+		[RUN_EMPTIED] = { NAGIOS_WARNING, "did not record a file that became empty",
+				  "to see the file and how to proceed, add --dry-run to the "
+				  "usual update command" },
+		[RUN_UNSAVED_DAMAGE] = { NAGIOS_CRITICAL,
+					 "found damaged files, but could not save the state",
+					 "check the disk and its free space, and run the scrub "
+					 "again" },
+	};
+
+	if (result >= RUN_RESULT_COUNT)
+		(void)snprintf(
+			add_problem(s, NAGIOS_WARNING, "run the job again to see the error")->text,
+			STATUS_PROBLEM_BYTES, "the last %s failed with status %llu", job,
+			(unsigned long long)result);
+	else if (result != RUN_FINISHED)
+		(void)snprintf(add_problem(s, results[result].level, results[result].hint)->text,
+			       STATUS_PROBLEM_BYTES, "the last %s %s", job, results[result].text);
+}
+
+/* A job that cannot write the state cannot record that failure either. */
+static void check_disk(struct archive_status *s)
+{
+	const uint64_t size = STATE_HEADER_BYTES + s->files * STATE_RECORD_BYTES;
+	struct statvfs fs;
+
+	if (statvfs(s->lines->state, &fs) < 0)
+		return;
+	if ((fs.f_flag & ST_RDONLY) != 0)
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "the state file is on a read-only file system",
+			"check the disk, and run the scrub to see the results that it cannot save");
+	else if (fs.f_blocks > 0 && (uint64_t)fs.f_bavail * fs.f_frsize < size)
+		add_fixed_problem(s, NAGIOS_WARNING, "the state file is on a full file system",
+				  "free some space, and run the update and the scrub again");
+}
+
+void archive_status_collect(struct archive_status *s, const struct archive_status_input *in)
+{
+	const struct archive_history *h = &in->lines->history;
+	/* A running update saves the manifest first, and then brings the sets up to date. */
+	const bool is_renewing = h->is_renewing != 0 && in->is_busy;
+
+	*s = (struct archive_status){ .lines = in->lines };
+	count_files(s, in->now_s);
+	if (in->recovery != NULL)
+		recovery_summarize(in->recovery, &s->recovery);
+	else
+		s->recovery = recovery_record_summary(h);
+	if (is_renewing || h->damaged_sets > s->recovery.damaged_sets)
+		s->recovery.damaged_sets = h->damaged_sets;
+	if (s->lines->read_code != EXIT_YES)
+		add_fixed_problem(s, NAGIOS_CRITICAL, "malformed lines in the manifest",
+				  "correct or remove these lines");
+	check_counts(s, !is_renewing && (h->redundancy > 0 || s->recovery.sets > 0));
+	check_result(s, "update", h->update_result);
+	check_result(s, "scrub", h->scrub_result);
+	if (h->is_renewing != 0 && !in->is_busy && h->update_result == RUN_FINISHED)
+		add_fixed_problem(s, NAGIOS_WARNING, "the last update was interrupted",
+				  "run the usual update command, with --protect");
+	if (!is_renewing && s->recovery.protected_files > 0 && s->recovery.redundancy_left <= 0)
+		add_fixed_problem(
+			s, NAGIOS_WARNING, "no redundancy left in a recovery set",
+			"its files were edited, deleted or damaged; restore those that were not "
+			"changed deliberately before the next update renews the set; status "
+			"--sets shows the set");
+	check_disk(s);
+	check_jobs(s, in->now_s, in->max_age_s);
+}

@@ -1,0 +1,240 @@
+/*
+ * The log is replaced atomically, like the state, instead of being appended to. A crash therefore
+ * leaves no partial line, and a hard link in a snapshot does not change.
+ *
+ * Failures are found by comparing the conditions at each save, because update and scrub print a
+ * failed file in every run, and do not print one that they repair.
+ */
+#include "engine/ckcheck/status/change_log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/row.h"
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/backup.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	KEPT_BYTES = 16 << 20, /* of the earlier lines */
+	QUOTA_BYTES = 2 << 20, /* for each verdict in one run, so that an import erases little */
+	FIXED_BYTES = 32 /* approximate size of a line without its paths */
+};
+
+enum log_kind {
+	KIND_NEW,
+	KIND_MOVED,
+	KIND_CHANGED,
+	KIND_ACCEPTED,
+	KIND_REMOVED,
+	KIND_REPAIRED,
+	KIND_FAILED,
+	KIND_UNREADABLE,
+	KIND_COUNT
+};
+
+static const char *const verdicts[KIND_COUNT] = { "NEW",     "MOVED",    "CHANGED", "ACCEPTED",
+						  "REMOVED", "REPAIRED", "FAILED",  "UNREADABLE" };
+
+struct pending_rows {
+	struct buf texts; /* the path and the detail of each row, both terminated by NUL */
+	uint64_t quota_used, omitted;
+};
+
+struct change_log {
+	const struct manifest_edit *lines;
+	struct pending_rows rows[KIND_COUNT];
+	struct map failed; /* the files that had failed at the last save */
+	bool allows_edits, has_save_failed;
+};
+
+static void add_row(struct pending_rows *rows, const char *path, const char *detail)
+{
+	rows->quota_used += FIXED_BYTES + strlen(path) + strlen(detail);
+	if (rows->quota_used > QUOTA_BYTES) {
+		rows->omitted++;
+		return;
+	}
+	buf_add(&rows->texts, span_of(path, strlen(path) + 1));
+	buf_add(&rows->texts, span_of(detail, strlen(detail) + 1));
+}
+
+static void add_failure(struct change_log *log, const struct manifest_edit_line *line)
+{
+	char time[CLOCK_TEXT_BYTES] = "-";
+
+	if (line->verified_s != 0) /* the Z replaces the milliseconds */
+		memcpy(time + strcspn(clock_text(line->verified_s * 1000ull, time), "."), "Z", 2);
+	add_row(&log->rows[line->condition == CONDITION_UNREADABLE ? KIND_UNREADABLE : KIND_FAILED],
+		line->name, time);
+}
+
+static void find_failures(struct change_log *log, bool adds_rows)
+{
+	const struct manifest_edit *l = log->lines;
+	struct map failed;
+
+	map_init(&failed, 0);
+	for (const struct manifest_edit_line *line = l->items; line != l->items + l->count; line++)
+		if (line_verdict_is_failure(line->condition) &&
+		    manifest_edit_is_retained(l, line) &&
+		    map_add(&failed, span_str(line->name), 0) && adds_rows &&
+		    map_find(&log->failed, span_str(line->name)) == NULL)
+			add_failure(log, line);
+	map_release(&log->failed);
+	log->failed = failed;
+}
+
+struct change_log *change_log_new(const struct manifest_edit *lines)
+{
+	struct change_log *log = mem_zalloc(1, sizeof(*log));
+
+	log->lines = lines;
+	for (unsigned kind = 0; kind < KIND_COUNT; kind++)
+		buf_init(&log->rows[kind].texts, QUOTA_BYTES);
+	if (!lines->exists) /* the first update only logs the number of files */
+		log->rows[KIND_NEW].quota_used = QUOTA_BYTES;
+	map_init(&log->failed, 0);
+	find_failures(log, false);
+	return log;
+}
+
+void change_log_free(struct change_log *log)
+{
+	if (log == NULL)
+		return;
+	for (unsigned kind = 0; kind < KIND_COUNT; kind++)
+		buf_release(&log->rows[kind].texts);
+	map_release(&log->failed);
+	mem_free(log);
+}
+
+void change_log_add(struct change_log *log, const char *verdict, const char *path, const char *from)
+{
+	for (unsigned kind = 0; kind < KIND_FAILED; kind++)
+		if (strcmp(verdict, verdicts[kind]) == 0)
+			add_row(&log->rows[kind], path, from == NULL ? "" : from);
+}
+
+void change_log_allow_edits(struct change_log *log)
+{
+	log->allows_edits = true;
+}
+
+static bool is_due(const struct change_log *log, unsigned kind)
+{
+	return (log->rows[kind].texts.size > 0 || log->rows[kind].omitted > 0) &&
+	       (log->allows_edits || (kind != KIND_CHANGED && kind != KIND_ACCEPTED));
+}
+
+static void begin_row(struct row *row, struct out *out, uint64_t now_s, const char *verdict)
+{
+	row_open(row, out, ROW_TSV);
+	row_time(row, "time", now_s);
+	row_text(row, "verdict", span_str(verdict));
+}
+
+static void write_rows(struct pending_rows *rows, const char *verdict, uint64_t now_s,
+		       struct out *out)
+{
+	struct span rest = buf_span(&rows->texts), path, detail;
+	struct row row;
+
+	while (rest.len > 0 && span_cut(&rest, '\0', &path) && span_cut(&rest, '\0', &detail)) {
+		begin_row(&row, out, now_s, verdict);
+		row_text(&row, "path", path);
+		if (detail.len > 0)
+			row_text(&row, "detail", detail);
+		row_close(&row);
+	}
+	if (rows->omitted > 0) {
+		begin_row(&row, out, now_s, "OMITTED");
+		row_text(&row, "omitted", span_str(verdict));
+		row_number(&row, "count", rows->omitted);
+		row_close(&row);
+	}
+	buf_reset(&rows->texts);
+	rows->omitted = 0;
+}
+
+/* Copy the whole lines among the last KEPT_BYTES of the old log, which has `size` bytes. */
+static int copy_old_lines(int fd, uint64_t size, struct out *out)
+{
+	const size_t wanted = size < KEPT_BYTES ? (size_t)size : KEPT_BYTES;
+	char *data = mem_alloc(wanted + 1);
+	const int64_t n = fd_read_at(fd, data, wanted, size - wanted);
+	struct span text = span_of(data, n < 0 ? 0 : (size_t)n), partial;
+
+	if (size > wanted)
+		(void)span_cut(&text, '\n', &partial); /* without a newline, nothing remains */
+	out_add(out, text);
+	if (text.len > 0 && text.data[text.len - 1] != '\n')
+		out_char(out, '\n');
+	mem_free(data);
+	return n < 0 ? (int)n : 0;
+}
+
+/* Replace the log, which is `path` and lies in dir_fd. No link is followed. */
+static int replace_log(struct change_log *log, int dir_fd, const char *path, struct err *err)
+{
+	const int fd = fd_open_at(dir_fd, path_name(path),
+				  O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	const uint64_t now_s = clock_wall_ms() / 1000;
+	struct file_replace file = FILE_REPLACE_INIT;
+	struct stat old = { .st_nlink = 0 };
+	struct out out;
+	int r = fd == -ENOENT ? 0 : fd < 0 ? fd : fd_stat(fd, &old);
+
+	if (r == -ELOOP || (r == 0 && fd >= 0 && !S_ISREG(old.st_mode)))
+		r = err_set(err, -EINVAL, "not a regular file");
+	else
+		r = r < 0 ? err_set_errno(err, r) : file_replace_open_at(&file, dir_fd, path, err);
+	if (r == 0)
+		r = backup_limit_access(&file, fd < 0 ? NULL : &old, log->lines->path, err);
+	if (r == 0) {
+		out_open(&out, file.fd);
+		r = fd < 0 ? 0 : copy_old_lines(fd, (uint64_t)old.st_size, &out);
+		for (unsigned kind = 0; kind < KIND_COUNT; kind++)
+			if (is_due(log, kind))
+				write_rows(&log->rows[kind], verdicts[kind], now_s, &out);
+		r = r < 0 ? r : out_flush(&out);
+		out_release(&out);
+		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
+	}
+	file_replace_release(&file);
+	(void)fd_close(fd); /* read-only descriptor */
+	return r;
+}
+
+enum exit_code change_log_save(struct change_log *log)
+{
+	bool has_rows = false;
+	struct err err;
+	char *path;
+	int dir_fd, r;
+
+	find_failures(log, true);
+	for (unsigned kind = 0; kind < KIND_COUNT; kind++)
+		has_rows |= is_due(log, kind);
+	if (!has_rows || log->has_save_failed)
+		return EXIT_YES;
+	path = sidecars_path(log->lines->state, SIDECAR_LOG);
+	dir_fd = subtree_open_parent(&subtree_own, path);
+	r = dir_fd < 0 ? err_set_errno(&err, dir_fd) : replace_log(log, dir_fd, path, &err);
+	log->has_save_failed = r < 0;
+	if (r < 0)
+		log_error("cannot write %s: %s; the changes are recorded, but not logged", path,
+			  err.text);
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	mem_free(path);
+	return r < 0 ? exit_not_written(r) : EXIT_YES;
+}

@@ -1,0 +1,36 @@
+/*
+ * Keeps STATE.log, a text file with the changes, first failures and repairs that update and scrub
+ * have recorded. See "The change log" in ckcheck-maintain(1).
+ *
+ * Rows are collected in memory and written after the state has been saved, so a run that records
+ * nothing logs nothing.
+ */
+#ifndef ENGINE_CKCHECK_STATUS_CHANGE_LOG_H
+#define ENGINE_CKCHECK_STATUS_CHANGE_LOG_H
+
+#include "engine/ckcheck/manifest/manifest_edit.h"
+
+struct change_log;
+
+/* Start collecting for lines that have just been loaded. `lines` must outlive the result. */
+struct change_log *change_log_new(const struct manifest_edit *lines);
+void change_log_free(struct change_log *log);
+
+/*
+ * Collect a row of the output if its verdict is a change or a repair, and otherwise do nothing.
+ * `from` is the former path of a moved file, or NULL.
+ */
+void change_log_add(struct change_log *log, const char *verdict, const char *path,
+		    const char *from);
+
+/* Let change_log_save write the CHANGED and ACCEPTED rows, which it holds back until this call. */
+void change_log_allow_edits(struct change_log *log);
+
+/*
+ * Write the collected rows, and one for each file whose condition has become a failure. Call this
+ * after saving the state. Return EXIT_YES, or log the error and return its exit status; later calls
+ * then do nothing.
+ */
+enum exit_code change_log_save(struct change_log *log);
+
+#endif

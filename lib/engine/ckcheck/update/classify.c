@@ -1,0 +1,295 @@
+/*
+ * Only a newer mtime is evidence of an edit, and only if the file is not part of a copy
+ * (state/change.h). That depends on the other files, so differences are collected first and
+ * classified later. A renamed file is compared with the entry for its old name (origins.h). If the
+ * evidence is inconclusive, the old checksum is kept.
+ */
+#include "engine/ckcheck/update/classify.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/state/racy.h"
+#include "engine/ckcheck/update/guard.h"
+#include "engine/ckcheck/update/protect.h"
+#include "engine/ckcheck/update/report.h"
+
+#include "base/banned.h"
+
+static void rewrite_line(struct update *u, const struct difference *d)
+{
+	struct manifest_edit_line *l = &u->lines.items[d->line];
+	uint32_t alg = manifest_edit_resolve_alg(&u->lines, l);
+
+	manifest_edit_rewrite(&u->lines, l, alg, difference_digest(d, alg));
+	manifest_edit_set_verified(&u->lines, l, racy_stamp(&d->stamp, d->is_racy));
+}
+
+/* Report a listed file's new contents once, however many lines it has. */
+static void report_rewrite(struct update *u, const struct difference *d, const char *from,
+			   bool is_edit)
+{
+	struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
+
+	if (first->is_change_reported)
+		return;
+	first->is_change_reported = true;
+	update_report_change(u, from == NULL ? "CHANGED" : "MOVED", d->path, from);
+	if (is_edit)
+		guard_add_edit(u, d);
+}
+
+void classify_add_file(struct update *u, const struct difference *d, const char *from)
+{
+	for (uint32_t algs = d->algs; algs != 0; algs &= algs - 1) {
+		uint32_t alg = algs & -algs;
+		struct manifest_edit_line *l = manifest_edit_add(&u->lines, d->path, u->lines.style,
+								 alg, difference_digest(d, alg));
+
+		manifest_edit_set_verified(&u->lines, l, racy_stamp(&d->stamp, d->is_racy));
+		l->marks = d->marks;
+	}
+	update_report_change(u, from == NULL ? "NEW" : "MOVED", d->path, from);
+}
+
+/* Judge a file, and apply --accept. Report a file that only its directory gets accepted. */
+static enum change_kind judge(struct update *u, const struct difference *d,
+			      const struct stamp *then)
+{
+	const enum change_kind kind =
+		change_judge(&u->lines.tree, d->path, &d->stamp, then, &u->copies);
+
+	if (kind == CHANGE_EDIT || update_is_named(u, d->path))
+		return CHANGE_EDIT;
+	if (!update_is_accepted(u, d->path))
+		return kind;
+	if (stamp_keeps_mtime(&d->stamp, then)) {
+		u->has_refused_accept = true;
+		return kind;
+	}
+	if (d->line != NO_LINE) {
+		struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
+
+		if (first->is_change_reported)
+			return CHANGE_EDIT;
+		first->is_change_reported = true;
+	}
+	update_report_row(u, "ACCEPTED", d->path);
+	return CHANGE_EDIT;
+}
+
+/*
+ * Classify a listed file by comparing it with its own line. Return true for an edit, which the
+ * caller must record.
+ */
+static bool classify_listed(struct update *u, const struct difference *d)
+{
+	struct manifest_edit_line *l = &u->lines.items[d->line], *first = &u->lines.items[l->first];
+	enum change_kind kind = judge(u, d, &l->stamp);
+
+	if (kind == CHANGE_EDIT) {
+		if (guard_holds_back(u, d)) {
+			line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
+			return false;
+		}
+		report_rewrite(u, d, NULL, true);
+		return true;
+	}
+	/* The next update must fail too, although it will see no evidence of a copy. */
+	line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
+	if (!first->is_failure_reported && !update_protect_defer(u, d->path, kind))
+		update_report_failed(u, d->path, kind);
+	first->is_failure_reported = true;
+	return false;
+}
+
+/* Return whether the file matches all comparable lines of an entry, and at least one. */
+static bool matches_entry(const struct update *u, const struct difference *d, size_t index)
+{
+	bool is_compared = false;
+
+	do {
+		const struct manifest_edit_line *l = &u->lines.items[index];
+		uint32_t alg = manifest_edit_alg_of(&u->lines, l) & d->algs;
+
+		if (alg != 0 &&
+		    memcmp(difference_digest(d, alg), l->digest.data, l->digest.len) != 0)
+			return false;
+		is_compared |= alg != 0;
+		index = l->next;
+	} while (index != 0);
+	return is_compared;
+}
+
+/* List a renamed file that failed verification under its new name, with its old checksums. */
+static void carry_entry(struct update *u, const struct difference *d, const struct origin *origin,
+			enum change_kind kind)
+{
+	size_t index = origin->line;
+
+	if (d->line != NO_LINE)
+		u->lines.items[u->lines.items[d->line].first].state = LINE_REMOVED;
+	do {
+		const struct manifest_edit_line old = u->lines.items[index];
+		struct manifest_edit_line *l = manifest_edit_add(
+			&u->lines, d->path, old.style, manifest_edit_alg_of(&u->lines, &old),
+			(const uint8_t *)old.digest.data);
+
+		l->stamp = origin->stamp;
+		line_verdict_set_failed(&u->lines, l, &d->stamp, kind);
+		l->verified_s = old.verified_s;
+		index = old.next;
+	} while (index != 0);
+	u->lines.is_changed = true;
+	update_report_change(u, "MOVED", d->path, u->lines.items[origin->line].name);
+}
+
+const char *classify_claim_entry(struct update *u, size_t index)
+{
+	struct manifest_edit_line *l = &u->lines.items[index];
+
+	if (l->state != LINE_MISSING)
+		return NULL;
+	l->state = LINE_REMOVED;
+	u->is_lost = false;
+	return l->name;
+}
+
+/* Return the entry of another name that describes this file, or NULL. */
+static const struct origin *find_origin(struct update *u, const struct difference *d)
+{
+	const struct origin *origin = origins_find(&u->origins, d->path, &d->stamp, &u->copies);
+	const struct manifest_edit_line *sidecars =
+		d->line == NO_LINE ? NULL : &u->lines.items[d->line];
+
+	if (origin == NULL || sidecars == NULL)
+		return origin;
+	if (origin->line == sidecars->first)
+		return NULL;
+	if (matches_entry(u, d, origin->line))
+		return origin;
+	/* Give up the file's own checksum only if its metadata fits the other entry better. */
+	if (stamp_age(&d->stamp, &sidecars->stamp) == STAMP_SAME ||
+	    stamp_age(&d->stamp, &origin->stamp) == STAMP_NEWER)
+		return NULL;
+	return origin;
+}
+
+/* Record a file that is described by `origin`, or a new file if that is NULL. */
+static void record_file(struct update *u, struct difference *d, const struct origin *origin)
+{
+	bool is_edit = origin != NULL && !matches_entry(u, d, origin->line);
+	const char *from = origin == NULL ? NULL : classify_claim_entry(u, origin->line);
+
+	if (d->line != NO_LINE) {
+		d->is_accepted = true;
+		report_rewrite(u, d, from, is_edit);
+		return;
+	}
+	classify_add_file(u, d, from);
+	if (is_edit)
+		guard_add_edit(u, d);
+}
+
+static void classify(struct update *u, struct difference *d)
+{
+	const struct origin *origin = find_origin(u, d);
+	enum change_kind kind = CHANGE_EDIT;
+
+	if (origin == NULL && d->line != NO_LINE) {
+		d->is_accepted = classify_listed(u, d);
+		return;
+	}
+	if (origin != NULL && !matches_entry(u, d, origin->line))
+		kind = judge(u, d, &origin->stamp);
+	if (kind == CHANGE_EDIT) {
+		record_file(u, d, origin);
+		return;
+	}
+	(void)classify_claim_entry(u, origin->line); /* carry_entry reports the old name */
+	carry_entry(u, d, origin, kind);
+	if (!origin->stamp.has_failed)
+		guard_add_edit(u, d);
+	if (!update_protect_defer(u, d->path, kind))
+		update_report_failed(u, d->path, kind);
+}
+
+static bool has_other_inode(const struct stamp *now, const struct stamp *then)
+{
+	return !stamp_is_none(then) && now->inode != then->inode;
+}
+
+/* Count the evidence of a copy, for the directories of the queued differences. */
+static void count_evidence(struct update *u)
+{
+	copy_evidence_release(&u->copies);
+	for (size_t i = 0; i < u->difference_count; i++)
+		copy_evidence_watch(&u->copies, u->differences[i].path);
+	for (size_t i = 0; i < u->difference_count; i++)
+		if (u->differences[i].line == NO_LINE)
+			copy_evidence_count(&u->copies, u->differences[i].path,
+					    u->differences[i].marks);
+	for (size_t i = 0; i < u->lines.count && u->difference_count > 0; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->name != NULL && !l->is_symlink && l->first == i && l->state == LINE_KEPT)
+			copy_evidence_count(&u->copies, l->name, l->marks);
+	}
+}
+
+void classify_rewritten_files(struct update *u)
+{
+	size_t waiting = 0;
+
+	count_evidence(u);
+	for (size_t i = 0; i < u->difference_count; i++) {
+		struct difference *d = &u->differences[i];
+		const struct manifest_edit_line *l = &u->lines.items[d->line];
+
+		if (!has_other_inode(&d->stamp, &l->stamp)) {
+			d->is_accepted = classify_listed(u, d);
+			if (!d->is_accepted)
+				continue;
+		} else if (l->first == d->line) {
+			origins_add(&u->origins, d->line);
+		}
+		u->differences[waiting++] = *d;
+	}
+	u->difference_count = waiting;
+}
+
+void classify_remaining_files(struct update *u)
+{
+	count_evidence(u);
+	for (size_t i = 0; i < u->difference_count; i++) {
+		struct difference *d = &u->differences[i];
+
+		if (d->line == NO_LINE ||
+		    (!d->is_accepted &&
+		     manifest_edit_is_retained(&u->lines, &u->lines.items[d->line])))
+			classify(u, d);
+	}
+	/* Files may have swapped names, so the old checksums were needed until now. */
+	for (size_t i = 0; i < u->difference_count; i++)
+		if (u->differences[i].is_accepted)
+			rewrite_line(u, &u->differences[i]);
+	u->difference_count = 0;
+	/* The evidence has been used. Only an interrupted update passes it on to the next. */
+	for (size_t i = 0; i < u->lines.count; i++)
+		if (u->lines.items[i].marks != 0) {
+			u->lines.items[i].marks = 0;
+			u->lines.is_cache_changed = true;
+		}
+}
+
+void classify_later(struct update *u, struct difference d)
+{
+	size_t size = (size_t)(difference_digest(&d, (uint32_t)1 << DIGEST_COUNT) - d.digests);
+
+	d.path = arena_copy(&u->lines.arena, span_str(d.path));
+	d.digests = (const uint8_t *)arena_copy(&u->lines.arena, span_of(d.digests, size));
+	u->differences = mem_room(u->differences, u->difference_count, &u->difference_cap,
+				  sizeof(u->differences[0]));
+	u->differences[u->difference_count++] = d;
+}

@@ -1,0 +1,78 @@
+/*
+ * Accepted paths are compared as text, because the files that they name may no longer exist.
+ */
+#include "engine/ckcheck/update/context.h"
+
+#include <fcntl.h>
+
+#include "base/path.h"
+#include "engine/ckcheck/manifest/backup.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static bool add_name(void *context, struct span name, uint64_t number)
+{
+	struct update *u = context;
+
+	(void)number;
+	(void)map_add(&u->named, entry_name_strip_dot(name), 0); /* it may be a duplicate */
+	return true;
+}
+
+enum exit_code update_load_accepted(struct update *u)
+{
+	const struct update_config *c = u->config;
+	bool is_zero = c->check.is_zero != 0;
+	const struct manifest_file_handler handler = { .context = u,
+						       .record = add_name,
+						       .is_zero = &is_zero };
+	struct err err;
+	int fd, r;
+
+	for (size_t i = 0; i < c->accepted.count; i++)
+		(void)add_name(u, span_str(c->accepted.items[i]), 0); /* always true */
+	if (c->accepted_list == NULL)
+		return EXIT_YES;
+	fd = subtree_open(&subtree_own, c->accepted_list, O_RDONLY | O_NOCTTY);
+	r = fd < 0 ? err_set_errno(&err, fd) : manifest_file_read(fd, &handler, &err);
+	(void)fd_close(fd); /* read-only descriptor */
+	if (r == 0)
+		return EXIT_YES;
+	log_error("cannot read %s: %s", c->accepted_list, err.text);
+	return exit_from_errno(r);
+}
+
+bool update_is_named(const struct update *u, const char *path)
+{
+	return map_find(&u->named, path_strip_dot(path)) != NULL;
+}
+
+bool update_is_accepted(const struct update *u, const char *path)
+{
+	for (size_t i = 0; i < u->config->accepted.count; i++)
+		if (entry_name_is_within(path, u->config->accepted.items[i]))
+			return true;
+	return update_is_named(u, path);
+}
+
+bool update_save(struct update *u)
+{
+	enum exit_code code = EXIT_YES;
+
+	if (u->config->is_dry_run)
+		return true;
+	if (u->lines.exists && u->lines.is_changed && !u->has_kept_previous) {
+		code = backup_keep_previous(u->lines.path);
+		u->has_kept_previous = code == EXIT_YES;
+	}
+	if (code == EXIT_YES)
+		code = u->lines.is_changed || u->lines.is_cache_changed
+			       ? manifest_edit_save(&u->lines)
+			       : manifest_edit_save_history(&u->lines);
+	u->code = exit_worse(u->code, code == EXIT_YES ? change_log_save(u->log) : code);
+	return code == EXIT_YES;
+}

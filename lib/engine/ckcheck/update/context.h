@@ -1,0 +1,111 @@
+/*
+ * The options and the working state of one update, which the modules of this directory share.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_CONTEXT_H
+#define ENGINE_CKCHECK_UPDATE_CONTEXT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/manifest/move_detect.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/scan/failure_sample.h"
+#include "engine/ckcheck/scan/hash_pool.h"
+#include "engine/ckcheck/scan/path_aliases.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/state/change.h"
+#include "engine/ckcheck/status/change_log.h"
+#include "engine/ckcheck/update/difference.h"
+#include "engine/ckcheck/update/origins.h"
+
+struct update_config {
+	struct verify_config check; /* must be first: shared option rows use its offsets */
+	int is_deleting; /* remove the entries of missing files */
+	int is_dry_run; /* write nothing */
+	int is_forced; /* disable the guard */
+	const char *changes_max; /* the guard's limit, as a number or a percentage; NULL: default */
+	struct opt_texts accepted; /* files and directories whose changes are all deliberate */
+	const char *accepted_list; /* a file with the names of more such files, or NULL */
+	const char *state; /* NULL: next to the manifest */
+	const char *recovery; /* the recovery directory; NULL: next to the manifest */
+	uint64_t redundancy; /* --protect, in percent; 0: write no recovery data */
+};
+
+struct update {
+	const struct update_config *config;
+	struct out *out;
+	struct manifest_edit lines;
+	struct change_log *log;
+	struct manifest_edit former; /* see former.h; all zeros if it is not needed */
+	struct map named; /* the paths of --accept and --accept-from, without "./" */
+	struct map claims; /* inode and mtime of a missing file -> line of its copy */
+	struct map new_files; /* unlisted names seen in earlier directories, without "./" */
+	struct map deferred; /* failed files that are not reported yet -> enum change_kind */
+	struct move_detect moves; /* digests of missing files -> index of their first line */
+	struct origins origins;
+	struct copy_evidence copies;
+	struct difference *differences; /* not classified yet */
+	size_t difference_count, difference_cap;
+	struct {
+		struct failure_sample changed, emptied;
+		uint64_t held_back;
+	} edits; /* counted for the guard */
+	struct {
+		struct failure_sample files;
+		uint64_t bytes, largest_bytes;
+	} loss; /* the files that vanished or shrank, also for the guard */
+	struct {
+		uint64_t key, since_s; /* the file that the previous update tracked */
+		uint64_t rank; /* of the file that is tracked now */
+	} postponed; /* see postpone.h */
+	struct buf unlisted; /* the paths that the walk has found, each terminated by NUL */
+	struct map symlinks; /* see symlinks.h: name without "./" -> its line, if it is listed */
+	struct buf new_symlinks; /* like `unlisted` */
+	struct sidecars sidecars;
+	struct path_aliases directory; /* the directory being walked */
+	struct hash_pool *pool;
+	uint32_t algs_new; /* bit set of the algorithms for new files */
+	bool is_undecided; /* a mismatching line has an ambiguous algorithm */
+	bool is_second_round;
+	bool is_last_directory; /* the directory being walked is the last operand */
+	bool has_kept_previous;
+	bool has_refused_accept; /* a file below an accepted directory looks corrupt */
+	bool is_lost; /* no listed file was found, so the disk may not be mounted */
+	uint64_t bytes; /* total size of the listed files to read */
+	uint64_t saved_ms;
+	uint64_t waited_ms; /* for racy timestamps */
+	uint64_t relisted; /* files whose lines were taken from `former` */
+	struct failure_sample originals_skipped; /* NAME.damaged files */
+	struct failure_sample missing, failed[CHANGE_COUNT];
+	uint64_t unreadable, unstable;
+	bool was_renewing; /* the previous update did not finish its recovery sets */
+	uint64_t started_s; /* wall time */
+	enum run_result result;
+	enum exit_code code;
+};
+
+/* Return the algorithm, as a bit, for a manifest that lists no file yet. */
+static inline uint32_t update_default_alg(const struct update *u)
+{
+	return (uint32_t)1 << (u->config->check.alg < 0 ? DIGEST_SHA256 : u->config->check.alg);
+}
+
+/* Fill u->named. Return EXIT_YES, or log the error and return its exit status. */
+enum exit_code update_load_accepted(struct update *u);
+
+/* Return whether --accept or --accept-from names this very path. */
+bool update_is_named(const struct update *u, const char *path);
+
+/* Return whether the path is named, or --accept names a directory above it. */
+bool update_is_accepted(const struct update *u, const char *path);
+
+/*
+ * Save what has changed in the manifest, the state and the log, or nothing in a dry run. Before the
+ * first change to an existing manifest, copy it to MANIFEST.previous. Return false, after logging
+ * the error and worsening u->code, on failure.
+ */
+bool update_save(struct update *u);
+
+#endif

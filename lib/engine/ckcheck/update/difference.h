@@ -1,0 +1,40 @@
+/*
+ * Describes a file whose current contents are not recorded in the manifest.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_DIFFERENCE_H
+#define ENGINE_CKCHECK_UPDATE_DIFFERENCE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "engine/ckcheck/scan/hash_file.h"
+#include "engine/ckcheck/state/stamp.h"
+
+#define NO_LINE SIZE_MAX /* line index of an unlisted file */
+
+struct update_job {
+	struct hash_job hash; /* must be first, as hash_pool requires */
+	struct stamp stamp; /* taken before the file is read */
+	bool is_racy; /* the file could still be written without a change in its stamp */
+	size_t line;
+};
+
+struct difference {
+	const char *path;
+	size_t line; /* index of the mismatching line, or NO_LINE */
+	struct stamp stamp;
+	bool is_racy; /* as in struct update_job */
+	bool is_accepted; /* classified, and waiting to replace the checksum of its line */
+	uint8_t marks; /* of an unlisted file: its evidence of a copy */
+	uint32_t algs;
+	const uint8_t *digests; /* one for each bit of algs, lowest first, without padding */
+};
+
+/* Return the digest by `alg`, which is one bit of d->algs. */
+const uint8_t *difference_digest(const struct difference *d, uint32_t alg);
+
+/* Describe a file that was hashed with `algs`. The result points into `job` and `buffer`. */
+struct difference difference_of_job(const struct update_job *job, uint32_t algs,
+				    uint8_t buffer[static DIGEST_COUNT * LIMIT_DIGEST_BYTES]);
+
+#endif

@@ -1,0 +1,133 @@
+/*
+ * A line returns only when the walk finds its file, so that deleting a line and excluding the file
+ * still removes that file from the archive.
+ */
+#include "engine/ckcheck/update/former.h"
+
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/*
+ * Return whether the backup of the state belongs to another version of the manifest. The state
+ * itself forgets that as soon as a scrub saves it.
+ */
+static bool is_other_version(const struct manifest_edit *l, const char *state_copy)
+{
+	int fd = subtree_open(&subtree_own, state_copy, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+	struct state_header header;
+	bool is_other = fd >= 0 && state_file_read_header(fd, &header) == 0 &&
+			header.manifest.checksum != l->identity.checksum;
+
+	(void)fd_close(fd); /* read-only descriptor */
+	return is_other;
+}
+
+static void load(struct update *u, char *manifest, const char *state)
+{
+	const struct manifest_edit_options options = { .manifest = manifest,
+						       .state = state,
+						       .recovery = u->lines.recovery,
+						       .mode = EDIT_NOTHING };
+	char *const items[] = { manifest, NULL };
+	const struct opt_operands operands = { .items = items, .count = 1 };
+	struct stat st;
+
+	if (subtree_stat(&subtree_own, manifest, &st) < 0 || !S_ISREG(st.st_mode))
+		return;
+	if (manifest_edit_open(&u->former, &options) != EXIT_YES ||
+	    manifest_edit_read(&u->former, &u->config->check, operands, u->out) != EXIT_YES)
+		log_warning("%s: cannot check for lost lines without %s", u->lines.name, manifest);
+	u->former.name = u->former.path; /* the caller frees `manifest` */
+}
+
+void former_load(struct update *u)
+{
+	const struct manifest_edit *l = &u->lines;
+	char *copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_MANIFEST_COPY));
+	char *state_copy = path_join(span_str(l->recovery), SPAN_LITERAL(RECOVERY_STATE_COPY));
+	char *previous = sidecars_path(l->path, SIDECAR_PREVIOUS);
+
+	if (subtree_has(&subtree_own, copy)) {
+		if (l->is_foreign || is_other_version(l, state_copy))
+			load(u, copy, state_copy);
+	} else if (l->is_foreign) {
+		load(u, previous, l->state);
+	}
+	mem_free(copy);
+	mem_free(state_copy);
+	mem_free(previous);
+}
+
+void former_release(struct update *u)
+{
+	if (u->former.path != NULL)
+		manifest_edit_release(&u->former);
+}
+
+static const struct manifest_edit_line *find_first(const struct update *u, struct span name)
+{
+	return u->former.count == 0 ? NULL : manifest_edit_find(&u->former, name);
+}
+
+static const struct manifest_edit_line *find_next(const struct update *u,
+						  const struct manifest_edit_line *old)
+{
+	return old->next == 0 ? NULL : &u->former.items[old->next];
+}
+
+/* Return the algorithm of a former line as a bit, or 0 if the line cannot be written again. */
+static uint32_t alg_of(const struct update *u, const struct manifest_edit_line *old)
+{
+	return old->has_extra ? 0 : manifest_edit_alg_of(&u->former, old);
+}
+
+bool former_relist(struct update *u, struct span name)
+{
+	const size_t count = u->lines.count;
+
+	if (!manifest_can_name(u->lines.style, u->lines.is_zero, name))
+		return false;
+	for (const struct manifest_edit_line *old = find_first(u, name); old != NULL;
+	     old = find_next(u, old)) {
+		uint32_t alg = alg_of(u, old) & u->algs_new;
+		struct manifest_edit_line *l;
+
+		if (alg == 0)
+			continue;
+		l = manifest_edit_add(&u->lines, old->name, u->lines.style, alg,
+				      (const uint8_t *)old->digest.data);
+		l->stamp = old->stamp;
+		l->verified_s = old->verified_s;
+		l->state = LINE_PENDING;
+	}
+	u->relisted += u->lines.count > count;
+	return u->lines.count > count;
+}
+
+void former_replace_stale(struct update *u, const struct difference *d)
+{
+	struct manifest_edit_line *l = &u->lines.items[d->line];
+	uint32_t alg = manifest_edit_alg_of(&u->lines, l);
+
+	if (change_judge(&u->lines.tree, d->path, &d->stamp, &l->stamp, NULL) != CHANGE_EDIT)
+		return;
+	for (const struct manifest_edit_line *old = find_first(u, span_str(l->name)); old != NULL;
+	     old = find_next(u, old)) {
+		if (alg_of(u, old) != alg || stamp_age(&d->stamp, &old->stamp) != STAMP_SAME ||
+		    memcmp(difference_digest(d, alg), old->digest.data, old->digest.len) == 0)
+			continue;
+		manifest_edit_rewrite(&u->lines, l, alg, (const uint8_t *)old->digest.data);
+		l->stamp = old->stamp;
+		u->relisted += l->first == d->line;
+		return;
+	}
+}

@@ -1,0 +1,30 @@
+/*
+ * Recovers checksums that the manifest has lost, because it was truncated, merged badly, or
+ * replaced with an old version. Without them, a corrupt file would be recorded as new or edited.
+ *
+ * They are taken from the former manifest: the backup copy in the recovery directory if it is
+ * another version, or, without such a copy, MANIFEST.previous if another program has changed the
+ * manifest.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_FORMER_H
+#define ENGINE_CKCHECK_UPDATE_FORMER_H
+
+#include "engine/ckcheck/update/context.h"
+
+/* Load u->former if it is needed. An error is logged, and does not stop the update. */
+void former_load(struct update *u);
+void former_release(struct update *u);
+
+/*
+ * Append the former lines of an unlisted file as LINE_PENDING, and return whether there were any.
+ * `name` must not start with "./".
+ */
+bool former_relist(struct update *u, struct span name);
+
+/*
+ * If a file looks edited only because its line is out of date, and it does not match its former
+ * line either, give the line the former checksum and stamp.
+ */
+void former_replace_stale(struct update *u, const struct difference *d);
+
+#endif

@@ -1,0 +1,249 @@
+/*
+ * An emptied file keeps its checksum and is recorded as doubtful, so it is not repaired, and a
+ * partial restore is not taken for an edit.
+ */
+#include "engine/ckcheck/update/guard.h"
+
+#include "base/num.h"
+#include "engine/ckcheck/update/mount_points.h"
+#include "engine/ckcheck/update/report.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/*
+ * The default limit is a quarter of a small tree, within SMALL_MIN and SMALL_MAX files, or one
+ * percent of a large tree.
+ */
+enum {
+	SMALL_MIN = 5,
+	SMALL_MAX = 200,
+	LOSS_MIN_BYTES = 1 << 20, /* up to this loss, only the number of files matters */
+	WHOLE = 100000 /* 100 %, in thousandths of a percent */
+};
+
+struct census {
+	uint64_t files;
+	uint64_t bytes; /* total size of the listed files before the update */
+	struct failure_sample vanished, emptied;
+};
+
+/* Convert the argument of --max-changes to a number of files. Return false if it is invalid. */
+static bool parse_limit(const char *text, uint64_t files, uint64_t *limit_out)
+{
+	struct span s = span_str(text);
+	uint64_t share;
+
+	if (!span_ends(s, SPAN_LITERAL("%")))
+		return num_parse(s, 0, UINT64_MAX, limit_out) == 0;
+	if (num_parse_decimal(span_of(s.data, s.len - 1), 0, WHOLE, &share) < 0)
+		return false;
+	*limit_out = files * share / WHOLE;
+	return true;
+}
+
+const char *guard_validate_limit(const char *text)
+{
+	uint64_t ignored;
+
+	return parse_limit(text, 0, &ignored)
+		       ? NULL
+		       : "must be a number of files or a percentage, such as 500 or 10%";
+}
+
+static uint64_t find_limit(const struct update_config *config, uint64_t files)
+{
+	uint64_t limit = files / 4;
+
+	if (config->changes_max != NULL && parse_limit(config->changes_max, files, &limit))
+		return limit;
+	limit = limit < SMALL_MIN ? SMALL_MIN : limit > SMALL_MAX ? SMALL_MAX : limit;
+	return limit > files / 100 ? limit : files / 100;
+}
+
+static void add_loss(struct update *u, const char *path, uint64_t bytes)
+{
+	u->loss.bytes += bytes;
+	if (bytes > u->loss.largest_bytes)
+		u->loss.largest_bytes = bytes;
+	failure_sample_add(&u->loss.files, path);
+}
+
+/* The largest loss is left out of both sides, so that no single file can stop an update. */
+static bool has_lost_too_much(const struct update *u, const struct census *c)
+{
+	const char *text = u->config->changes_max;
+	const uint64_t lost = u->loss.bytes - u->loss.largest_bytes;
+	uint64_t share = WHOLE / 2;
+
+	if (text != NULL && span_ends(span_str(text), SPAN_LITERAL("%")))
+		(void)parse_limit(text, WHOLE, &share); /* it has been validated */
+	return lost > LOSS_MIN_BYTES && share < WHOLE &&
+	       (double)lost * WHOLE > (double)(c->bytes - u->loss.largest_bytes) * (double)share;
+}
+
+void guard_add_edit(struct update *u, const struct difference *d)
+{
+	const uint64_t before = d->line == NO_LINE ? 0 : u->lines.items[d->line].stamp.size;
+
+	if (update_is_accepted(u, d->path))
+		return;
+	if (d->stamp.size > 0 && d->stamp.size < before) /* an empty file has its own rule */
+		add_loss(u, d->path, before - d->stamp.size);
+	failure_sample_add(&u->edits.changed, d->path);
+	if (d->stamp.size == 0)
+		failure_sample_add(&u->edits.emptied, d->path);
+}
+
+bool guard_holds_back(struct update *u, const struct difference *d)
+{
+	struct manifest_edit_line *first = &u->lines.items[u->lines.items[d->line].first];
+
+	if (d->stamp.size > 0 || u->config->is_forced || update_is_accepted(u, d->path))
+		return false;
+	if (!first->is_failure_reported) {
+		guard_add_edit(u, d);
+		u->edits.held_back++;
+		update_report_row(u, "EMPTIED", d->path);
+	}
+	first->is_failure_reported = true;
+	return true;
+}
+
+static enum file_presence presence_of(const void *context, size_t index)
+{
+	const struct update *u = context;
+	const struct manifest_edit_line *l = &u->lines.items[index];
+
+	if (l->state != LINE_MISSING)
+		return l->state == LINE_REMOVED ? PRESENCE_MOVED : PRESENCE_FOUND;
+	return update_is_accepted(u, l->name) ? PRESENCE_IGNORED : PRESENCE_VANISHED;
+}
+
+static void count_files(struct census *c, struct update *u, struct opt_operands directories)
+{
+	const struct mount_points_query query = { .lines = &u->lines,
+						  .presence = presence_of,
+						  .context = u,
+						  .directories = directories };
+
+	c->bytes = u->loss.bytes; /* the lines of edited files already have their new sizes */
+	for (size_t i = 0; i < u->lines.loaded_count; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->name == NULL || l->first != i)
+			continue;
+		c->files++;
+		c->bytes += l->stamp.size;
+		if (presence_of(u, i) == PRESENCE_VANISHED) {
+			add_loss(u, l->name, l->stamp.size);
+			failure_sample_add(&c->vanished, l->name);
+		}
+	}
+	if (c->vanished.count == 0)
+		return;
+	mount_points_find_unmounted(&query, &c->emptied);
+	if (u->is_lost && u->config->is_deleting && c->emptied.count == 0)
+		failure_sample_add(&c->emptied, ".");
+}
+
+static void log_emptied_files(const struct update *u, const char *ending)
+{
+	log_error("%s: %llu file%s became empty%s%s", u->lines.name,
+		  (unsigned long long)u->edits.emptied.count,
+		  u->edits.emptied.count == 1 ? "" : "s", failure_sample_text(&u->edits.emptied),
+		  ending);
+}
+
+static void log_too_many(const struct update *u, const struct census *c, uint64_t limit)
+{
+	const char *name = u->lines.name;
+
+	log_error("%s: %llu of %llu files changed or vanished, and the limit is %llu", name,
+		  (unsigned long long)(u->edits.changed.count + c->vanished.count),
+		  (unsigned long long)c->files, (unsigned long long)limit);
+	if (u->edits.changed.count > 0)
+		log_error("%s: %llu changed%s", name, (unsigned long long)u->edits.changed.count,
+			  failure_sample_text(&u->edits.changed));
+	if (c->vanished.count > 0)
+		log_error("%s: %llu vanished%s", name, (unsigned long long)c->vanished.count,
+			  failure_sample_text(&c->vanished));
+}
+
+static void log_stop(const struct update *u, const struct census *c, uint64_t limit)
+{
+	const char *name = u->lines.name;
+	bool is_too_many = u->edits.changed.count + c->vanished.count > limit;
+
+	for (size_t i = 0; i < u->lines.loaded_count; i++)
+		if (u->lines.items[i].state == LINE_MISSING && u->lines.items[i].first == i)
+			update_report_change(u, "MISSING", u->lines.items[i].name, NULL);
+	(void)out_flush(u->out); /* print rows first; errors are reported at exit */
+	if (is_too_many)
+		log_too_many(u, c, limit);
+	if (has_lost_too_much(u, c))
+		log_error("%s: %llu files vanished or shrank, and lost %llu of %llu bytes%s", name,
+			  (unsigned long long)u->loss.files.count,
+			  (unsigned long long)u->loss.bytes, (unsigned long long)c->bytes,
+			  failure_sample_text(&u->loss.files));
+	if (c->emptied.count > 0)
+		log_error("%s: all listed files are missing from %llu director%s (is a disk not "
+			  "mounted?)%s",
+			  name, (unsigned long long)c->emptied.count,
+			  c->emptied.count == 1 ? "y" : "ies", failure_sample_text(&c->emptied));
+	if (u->edits.emptied.count > 0)
+		log_emptied_files(u, "");
+	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
+		  "changes, run the update with --dry-run and without -q",
+		  name);
+	log_error(
+		"hint: if they are not deliberate, do not use --force: the old checksums and any "
+		"recovery sets are untouched; mount the missing disk, or restore the files from a "
+		"backup and verify them with scrub");
+	log_error("hint: if they are deliberate, run it once with --force");
+	if (has_lost_too_much(u, c))
+		log_error("hint: if such losses are normal, add --max-changes PERCENT to the cron "
+			  "line; --max-changes 100%% allows any");
+	else if (is_too_many)
+		log_error(
+			"hint: if so many changes are normal, add --max-changes N or --max-changes "
+			"PERCENT to the cron line, as in --max-changes %llu",
+			(unsigned long long)(u->edits.changed.count + c->vanished.count));
+}
+
+bool guard_allows(struct update *u, struct opt_operands directories)
+{
+	struct census c = { .files = 0 };
+	uint64_t limit;
+	bool is_allowed;
+
+	if (u->config->is_forced)
+		return true;
+	count_files(&c, u, directories);
+	limit = find_limit(u->config, c.files);
+	if (u->edits.changed.count + c.vanished.count > limit)
+		u->result = RUN_TOO_MANY_CHANGES;
+	else if (c.emptied.count > 0)
+		u->result = RUN_UNMOUNTED;
+	else if (has_lost_too_much(u, &c))
+		u->result = RUN_TOO_MANY_CHANGES;
+	else if (u->edits.emptied.count > 0)
+		u->result = RUN_EMPTIED;
+	/* A file that was also renamed has no line of its own that could keep the old checksum. */
+	is_allowed = u->result == RUN_FINISHED ||
+		     (u->result == RUN_EMPTIED && u->edits.emptied.count == u->edits.held_back);
+	if (!is_allowed) {
+		log_stop(u, &c, limit);
+	} else if (u->result == RUN_EMPTIED) {
+		(void)out_flush(u->out); /* print rows first; errors are reported at exit */
+		log_emptied_files(
+			u,
+			"; hint: the old checksums are kept; if a file was emptied "
+			"deliberately, add --accept PATH to the usual update command once; "
+			"if that is normal for it, add --exclude PATTERN and --delete permanently; "
+			"otherwise restore it with scrub --restore PATH, or from a backup");
+	}
+	if (u->result != RUN_FINISHED)
+		u->code = exit_worse(u->code, is_allowed ? EXIT_NO : EXIT_DENIED);
+	return is_allowed;
+}

@@ -1,0 +1,193 @@
+/*
+ * Each entry is linked into up to three hash chains. The keys only narrow the search; score()
+ * decides whether a file matches.
+ */
+#include "engine/ckcheck/update/origins.h"
+
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "engine/ckcheck/scan/unicode_names.h"
+
+#include "base/banned.h"
+
+enum {
+	CANDIDATES_MAX = 32, /* examined per chain, since many files may share a name or a time */
+	NS_PER_MS = 1000000
+};
+
+enum key_kind {
+	KEY_INODE,
+	KEY_TIME,
+	KEY_NAME,
+	KEY_NAME_ONLY /* for entries without a stamp, whose size is unknown */
+};
+
+struct query {
+	const char *path;
+	const struct stamp *now;
+	const struct copy_evidence *copies;
+	const struct origin *best;
+	unsigned best_score;
+};
+
+void origins_init(struct origins *o, const struct manifest_edit *lines)
+{
+	*o = (struct origins){ .lines = lines };
+	map_init(&o->chains, 0);
+}
+
+void origins_release(struct origins *o)
+{
+	map_release(&o->chains);
+	mem_free(o->items);
+	mem_free(o->links);
+}
+
+/* Hash a base name. A copy from Windows or macOS may have changed its separators or accents. */
+static uint64_t hash_name(const char *path, uint64_t seed)
+{
+	const char *name = path_name(path), *backslash = strrchr(name, '\\');
+	struct buf normalized = BUF_INIT(SIZE_MAX);
+	uint64_t hash =
+		xxh3(unicode_names_normalize(span_str(backslash == NULL ? name : backslash + 1),
+					     &normalized),
+		     seed);
+
+	buf_release(&normalized);
+	return hash;
+}
+
+static uint64_t make_key(enum key_kind kind, const char *path, const struct stamp *s)
+{
+	const uint64_t size_and_time[] = { s->size, s->mtime_ns };
+
+	switch (kind) {
+	case KEY_INODE:
+		return s->inode;
+	case KEY_TIME:
+		return xxh3(span_of(size_and_time, sizeof(size_and_time)), 0);
+	case KEY_NAME:
+		return hash_name(path, s->size + 1);
+	case KEY_NAME_ONLY:
+		break;
+	}
+	return hash_name(path, 0);
+}
+
+static void link_last_item(struct origins *o, enum key_kind kind)
+{
+	const struct origin *item = &o->items[o->count - 1];
+	uint64_t key = make_key(kind, o->lines->items[item->line].name, &item->stamp), *head;
+
+	(void)map_add(&o->chains, span_of(&key, sizeof(key)), 0); /* the chain may exist */
+	head = map_find(&o->chains, span_of(&key, sizeof(key)));
+	o->links = mem_room(o->links, o->link_count, &o->link_cap, sizeof(o->links[0]));
+	o->links[o->link_count++] = (struct origin_link){ .item = o->count - 1, .next = *head };
+	*head = o->link_count;
+}
+
+void origins_add(struct origins *o, size_t line)
+{
+	const struct stamp *stamp = &o->lines->items[line].stamp;
+
+	o->items = mem_room(o->items, o->count, &o->cap, sizeof(o->items[0]));
+	o->items[o->count++] = (struct origin){ .line = line, .stamp = *stamp };
+	if (stamp_is_none(stamp)) {
+		link_last_item(o, KEY_NAME_ONLY);
+		return;
+	}
+	link_last_item(o, KEY_INODE);
+	link_last_item(o, KEY_TIME);
+	link_last_item(o, KEY_NAME);
+}
+
+/* Return whether another file has already taken over this entry. */
+static bool is_claimed(const struct origins *o, const struct origin *item)
+{
+	return o->lines->items[item->line].state == LINE_REMOVED;
+}
+
+static bool matches_inode(const struct stamp *now, const struct stamp *then)
+{
+	enum stamp_age age = stamp_age(now, then);
+
+	/* Inode numbers are reused immediately, so the mtime must match too. */
+	if (stamp_is_none(then) || now->inode != then->inode || age == STAMP_NEWER)
+		return false;
+	/* The stamp of a file that has failed before may hold a later time than the file has. */
+	return age == STAMP_SAME || (then->has_failed && now->size == then->size);
+}
+
+static bool matches_name(const struct origins *o, const struct origin *item, const struct query *s)
+{
+	const struct manifest_edit_line *line = &o->lines->items[item->line];
+	const struct stamp *then = &item->stamp;
+	enum stamp_age age = stamp_age(s->now, then);
+
+	if (line->state == LINE_KEPT || hash_name(line->name, 0) != hash_name(s->path, 0))
+		return false;
+	if (stamp_is_none(then) ? is_claimed(o, item) : s->now->size != then->size)
+		return false;
+	if (age == STAMP_NEWER)
+		return s->copies == NULL || change_judge(&o->lines->tree, s->path, s->now, then,
+							 s->copies) != CHANGE_EDIT;
+	return age == STAMP_SAME || stamp_is_none(then);
+}
+
+/*
+ * Rate a candidate; 0 means no match. A claimed entry can still match, because an intact duplicate
+ * of the file may have claimed it by its checksum.
+ */
+static unsigned score(const struct origins *o, const struct origin *item, const struct query *s)
+{
+	const struct stamp *now = s->now, *then = &item->stamp;
+	bool matches_time = !stamp_is_none(then) && now->size == then->size &&
+			    now->mtime_ns == then->mtime_ns && now->mtime_ns % NS_PER_MS != 0 &&
+			    !is_claimed(o, item);
+
+	if (stamp_owners_differ(now, then))
+		return 0;
+	return 4u * matches_inode(now, then) + 4u * matches_name(o, item, s) + matches_time;
+}
+
+static void search_chain(struct origins *o, enum key_kind kind, struct query *s)
+{
+	uint64_t key = make_key(kind, s->path, s->now);
+	uint64_t *next = map_find(&o->chains, span_of(&key, sizeof(key)));
+
+	for (unsigned seen = 0; next != NULL && *next != 0 && seen < CANDIDATES_MAX;) {
+		struct origin_link *link = &o->links[*next - 1];
+		const struct origin *item = &o->items[link->item];
+		unsigned points = score(o, item, s);
+
+		if (points > s->best_score) {
+			s->best = item;
+			s->best_score = points;
+		}
+		/* Unlink claimed entries of a long chain, or they would hide the unclaimed ones. */
+		if (seen >= CANDIDATES_MAX / 2 && is_claimed(o, item)) {
+			*next = link->next;
+		} else {
+			next = &link->next;
+			seen++;
+		}
+	}
+}
+
+const struct origin *origins_find(struct origins *o, const char *path, const struct stamp *now,
+				  const struct copy_evidence *copies)
+{
+	struct query s = { .path = path, .now = now, .copies = copies };
+
+	if (o->count == 0)
+		return NULL;
+	search_chain(o, KEY_INODE, &s);
+	search_chain(o, KEY_TIME, &s);
+	search_chain(o, KEY_NAME, &s);
+	search_chain(o, KEY_NAME_ONLY, &s);
+	return s.best;
+}

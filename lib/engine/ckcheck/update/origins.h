@@ -1,0 +1,58 @@
+/*
+ * Finds the manifest entry of a renamed file by its metadata. A file that was both corrupted and
+ * renamed cannot be found by its checksum, and would otherwise be recorded as a new file.
+ *
+ * The candidates are the entries whose file is missing, or whose name now leads to another inode.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_ORIGINS_H
+#define ENGINE_CKCHECK_UPDATE_ORIGINS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/manifest_edit.h"
+#include "engine/ckcheck/state/change.h"
+
+struct origin {
+	size_t line; /* index of the entry's first line */
+	struct stamp stamp; /* as it was recorded */
+};
+
+struct origins {
+	const struct manifest_edit *lines; /* private, like the other fields */
+	struct map chains; /* key -> number of its first link; links are numbered from 1 */
+	struct origin *items;
+	struct origin_link {
+		size_t item;
+		uint64_t next;
+	} *links;
+	size_t count, cap, link_count, link_cap;
+};
+
+/* Start an empty index. `lines` must outlive it. */
+void origins_init(struct origins *o, const struct manifest_edit *lines);
+void origins_release(struct origins *o);
+
+/* Add the entry whose first line has this index. Invalidates earlier results of origins_find. */
+void origins_add(struct origins *o, size_t line);
+
+/*
+ * Return the entry that most likely describes the file at `path`, or NULL. `now` is the current
+ * stamp of that file. A file matches by:
+ *
+ * - its inode and mtime;
+ * - its size and an mtime that is precise enough to be unique;
+ * - its base name and size, if the mtime is unchanged, `copies` explains it, or the entry has
+ *   failed before.
+ *
+ * A file with another owner never matches, because any user can imitate that metadata.
+ *
+ * If `copies` is NULL, any newer mtime counts as explained. The size is not compared for an entry
+ * without a stamp. The search is best effort: it examines at most 32 entries for each inode, mtime
+ * or name.
+ */
+const struct origin *origins_find(struct origins *o, const char *path, const struct stamp *now,
+				  const struct copy_evidence *copies);
+
+#endif

@@ -1,0 +1,301 @@
+/*
+ * The manifest is saved before the sets are renewed. If the process is killed in between, the next
+ * run finds the stale sets by comparing them with the manifest.
+ */
+#include "engine/ckcheck/update/protect.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/manifest/authority.h"
+#include "engine/ckcheck/recovery/identity.h"
+#include "engine/ckcheck/recovery/recovery_owner.h"
+#include "engine/ckcheck/recovery/recovery_record.h"
+#include "engine/ckcheck/recovery/recovery_renew.h"
+#include "engine/ckcheck/recovery/recovery_repair.h"
+#include "engine/ckcheck/recovery/set_links.h"
+#include "engine/ckcheck/scan/subtree.h"
+#include "engine/ckcheck/update/postpone.h"
+#include "engine/ckcheck/update/report.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+bool update_protect_defer(struct update *u, const char *path, enum change_kind kind)
+{
+	if (u->config->redundancy == 0)
+		return false;
+	(void)map_add(&u->deferred, path_strip_dot(path), kind); /* keeps the first reason */
+	return true;
+}
+
+/* Report a file that does not match its line and has not been repaired. */
+static void report_damaged(struct update *u, const struct manifest_edit_line *line)
+{
+	const uint64_t *kind = map_find(&u->deferred, path_strip_dot(line->name));
+
+	if (kind != NULL) {
+		update_report_failed(u, line->name, (enum change_kind)(*kind));
+	} else if (line->condition == CONDITION_UNREADABLE) {
+		update_report_unreadable(u, line->name);
+	} else if (line->condition != CONDITION_EDITED && line->condition != CONDITION_MISSING) {
+		update_report_failed(u, line->name,
+				     line->condition == CONDITION_CORRUPT ? CHANGE_CORRUPTION
+									  : CHANGE_NOT_NEWER);
+	}
+}
+
+/*
+ * Repair the files that may be repaired, and report all of them. Files below an accepted directory
+ * are left alone, because the user has said that their changes are deliberate.
+ */
+static void repair_files(void *context, struct recovery *r, struct manifest_edit_line *const *lines,
+			 size_t count)
+{
+	struct update *u = context;
+	const struct recovery_repair_options options = { .jobs = u->config->check.jobs };
+	struct repair_target *targets = mem_zalloc(count, sizeof(*targets));
+	size_t chosen = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		if (update_is_accepted(u, lines[i]->name))
+			report_damaged(u, lines[i]);
+		else
+			targets[chosen++].line = lines[i];
+	}
+	if (chosen > 0)
+		recovery_repair(r, targets, chosen, &options);
+	for (size_t i = 0; i < chosen; i++) {
+		if (targets[i].outcome == OUTCOME_REPAIRED)
+			update_report_row(u, "REPAIRED", targets[i].line->name);
+		else if (targets[i].outcome != OUTCOME_INTACT)
+			report_damaged(u, targets[i].line);
+		if (targets[i].outcome == OUTCOME_FAILED)
+			u->code = exit_worse(u->code, EXIT_IO);
+	}
+	mem_free(targets);
+}
+
+/* Repair the files that this update, or an earlier scrub, has found to be damaged. */
+static void repair_known_damage(struct update *u, struct recovery *r)
+{
+	struct manifest_edit_line **lines = NULL;
+	size_t count = 0, cap = 0;
+
+	for (size_t i = 0; i < u->lines.count; i++) {
+		struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->name == NULL || l->first != i || l->state != LINE_KEPT)
+			continue;
+		if (l->condition != CONDITION_CORRUPT &&
+		    (u->deferred.count == 0 ||
+		     map_find(&u->deferred, path_strip_dot(l->name)) == NULL))
+			continue;
+		lines = mem_room(lines, count, &cap, sizeof(struct manifest_edit_line *));
+		lines[count++] = l;
+	}
+	if (count > 0)
+		repair_files(u, r, lines, count);
+	mem_free(lines);
+	map_release(&u->deferred);
+}
+
+static int make_directory(const char *path)
+{
+	char *parent = path_dir(path);
+	int r = subtree_make_directory(&subtree_own, path, 0700);
+	int fd = r < 0 ? r : subtree_open(&subtree_own, parent, O_RDONLY | O_DIRECTORY);
+
+	r = fd < 0 ? fd : fd_sync(fd);
+
+	(void)fd_close(fd); /* read-only descriptor */
+	mem_free(parent);
+	return r;
+}
+
+/*
+ * Create the recovery directory if it is missing. For an existing manifest, a missing
+ * --recovery-dir probably means that its disk is not mounted, and creating it would fill the wrong
+ * disk.
+ */
+static enum exit_code prepare_directory(const struct update *u, const struct recovery *r)
+{
+	struct err err;
+	int error;
+
+	if (r->exists)
+		return EXIT_YES;
+	if (u->config->recovery != NULL && u->lines.loaded_count > 0) {
+		log_error("cannot write recovery data to %s: no such directory; hint: check that "
+			  "its disk is mounted, or create it with 'mkdir -m 700'",
+			  u->config->recovery);
+		return EXIT_NO_INPUT;
+	}
+	error = u->config->is_dry_run ? 0 : make_directory(r->directory);
+	if (error == 0)
+		return EXIT_YES;
+	(void)err_set_errno(&err, error);
+	log_error("cannot create %s: %s", r->directory, err.text);
+	return exit_not_written(error);
+}
+
+static enum exit_code renew_sets(struct update *u, struct recovery *r)
+{
+	const struct update_config *c = u->config;
+	const struct recovery_renew_options options = {
+		.redundancy = (uint32_t)c->redundancy,
+		.jobs = c->check.jobs,
+		.progress = (enum progress_mode)c->check.progress,
+		.is_dry_run = c->is_dry_run != 0,
+		.on_damage = repair_files,
+		.context = u
+	};
+	struct recovery_renew_result result;
+	enum exit_code code = recovery_renew(r, &options, &result);
+
+	if (c->is_dry_run && result.sets_written > 0 && !c->check.is_quiet)
+		log_warning("dry run: recovery data would be written for %llu bytes in %llu files",
+			    (unsigned long long)result.bytes, (unsigned long long)result.files);
+	return code;
+}
+
+static void report_rewritten(struct update *u, const char *path)
+{
+	update_report_row(u, "REPAIRED", path);
+	u->lines.history.repaired_sets++;
+	u->lines.history.repaired_s = clock_wall_ms() / 1000;
+}
+
+/* Postpone the files that have no set because they were written again before the renewal. */
+static void postpone_edited(struct update *u, const struct recovery *r)
+{
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+		const struct recovery_link *link;
+
+		if (l->condition != CONDITION_EDITED || !set_links_is_file(r, i) ||
+		    l->is_failure_reported)
+			continue;
+		link = set_links_first(r, i);
+		if ((link == NULL || !link->is_live) && !postpone_file(u, l->name))
+			postpone_report(u, l->name);
+	}
+}
+
+/* Renew the sets, report those that were lost or damaged, and record the outcome in the history. */
+static enum exit_code renew_and_record(struct update *u, struct recovery *r)
+{
+	struct archive_history *h = &u->lines.history;
+	const bool is_lost = recovery_record_shows_loss(r, u->was_renewing);
+	const size_t count = r->set_count;
+	const enum exit_code code = renew_sets(u, r);
+	const bool is_renewed = code == EXIT_YES || code == EXIT_NO;
+	uint64_t rewritten = is_lost && is_renewed;
+
+	postpone_edited(u, r);
+	if (rewritten > 0)
+		report_rewritten(u, r->directory);
+	/* A renewal that was killed leaves incomplete sets, which are no sign of a fault. */
+	for (size_t i = 0; i < count && !u->was_renewing; i++)
+		if (r->sets[i].is_damaged && r->sets[i].is_removed) {
+			report_rewritten(u, r->sets[i].path);
+			rewritten++;
+		}
+	h->damaged_sets -= rewritten < h->damaged_sets ? rewritten : h->damaged_sets;
+	h->redundancy = u->config->redundancy;
+	h->has_recovery_option = u->lines.has_recovery_option;
+	h->is_renewing = !is_renewed;
+	recovery_record_store(r, is_renewed);
+	return code;
+}
+
+/* Recovery data is found by its checksum, so a forged file must not be able to match it. */
+static enum exit_code require_cryptographic(const struct recovery *r)
+{
+	for (size_t i = 0; i < r->line_count; i++) {
+		const struct manifest_edit_line *line = &r->lines->items[i];
+
+		if (!set_links_is_file(r, i) || identity_is_cryptographic(r->lines, line))
+			continue;
+		log_error("cannot write recovery data: %s has no cryptographic hash of %s; "
+			  "hint: check the files, and then create a new manifest with -a sha256",
+			  r->lines->name, line->name);
+		return EXIT_USAGE;
+	}
+	return EXIT_YES;
+}
+
+static void protect(struct update *u)
+{
+	struct recovery r;
+	enum exit_code code = recovery_open(&r, u->lines.recovery, &u->lines);
+
+	if (code == EXIT_YES)
+		code = require_cryptographic(&r);
+	if (code == EXIT_YES)
+		code = prepare_directory(u, &r);
+	/* The archive may have changed since the check that preceded the lock. */
+	if (code == EXIT_YES && !u->config->is_dry_run && !u->lines.is_trusted)
+		code = authority_refuse_protect(&u->lines);
+	if (code == EXIT_YES)
+		code = recovery_owner_claim(&r, u->config->is_dry_run != 0);
+	if (code == EXIT_YES && u->config->is_dry_run) {
+		code = renew_sets(u, &r);
+	} else if (code == EXIT_YES) {
+		repair_known_damage(u, &r);
+		/* The copies come first too, because the first renewal may take days. */
+		if (r.set_count == 0)
+			code = manifest_edit_save_backup(&u->lines);
+		code = exit_worse(code, renew_and_record(u, &r));
+		if (update_save(u))
+			code = exit_worse(code, manifest_edit_save_backup(&u->lines));
+	}
+	recovery_release(&r);
+	u->code = exit_worse(u->code, code);
+}
+
+/* Check the recovery data in an update without --protect. */
+static void warn_if_stale(struct update *u)
+{
+	struct archive_history *h = &u->lines.history;
+	struct recovery_summary summary = { .sets = 0 };
+	struct recovery r;
+	bool is_open = recovery_open(&r, u->lines.recovery, &u->lines) == EXIT_YES;
+
+	if (is_open && r.set_count > 0)
+		recovery_summarize(&r, &summary);
+	if (summary.stale_sets + summary.unprotected_files > 0)
+		log_warning("%s: the recovery data is out of date (stale sets: %llu, unprotected "
+			    "files: %llu); hint: run the update with --protect PERCENT",
+			    u->lines.name, (unsigned long long)summary.stale_sets,
+			    (unsigned long long)summary.unprotected_files);
+	if (is_open && recovery_record_applies(&r)) {
+		recovery_record_store(&r, false);
+		if (!r.exists && !u->lines.has_recovery_option) {
+			log_warning("%s is gone, so the files are no longer protected; hint: to "
+				    "protect them again, run the update with --protect PERCENT",
+				    r.directory);
+			h->redundancy = h->sets = h->damaged_sets = h->is_renewing = 0;
+		}
+		(void)update_save(u); /* a failure is in u->code */
+	}
+	recovery_release(&r);
+}
+
+void update_protect(struct update *u, bool is_recorded)
+{
+	if (is_recorded && u->config->redundancy > 0)
+		protect(u);
+	else if (is_recorded && !u->config->is_dry_run &&
+		 (u->lines.history.redundancy > 0 || subtree_has(&subtree_own, u->lines.recovery)))
+		warn_if_stale(u);
+	for (size_t i = 0; i < u->deferred.count; i++)
+		update_report_failed(u, u->deferred.entries[i].key.data,
+				     (enum change_kind)u->deferred.entries[i].value);
+}

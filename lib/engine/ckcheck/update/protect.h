@@ -1,0 +1,25 @@
+/*
+ * The part of an update that concerns the recovery directory: it repairs the corrupt files that the
+ * update has come across, renews the sets, and refreshes the backup copies.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_PROTECT_H
+#define ENGINE_CKCHECK_UPDATE_PROTECT_H
+
+#include <stdbool.h>
+
+#include "engine/ckcheck/update/context.h"
+
+/*
+ * With --protect, queue a file that failed verification, because it may yet be repaired, and return
+ * true. Otherwise return false, and the caller reports the file.
+ */
+bool update_protect_defer(struct update *u, const char *path, enum change_kind kind);
+
+/*
+ * Finish an update; call this once, at its end. `is_recorded` says whether the manifest has been
+ * saved. If not, only report the queued files. Without --protect, warn if the update has left
+ * existing sets stale. Failures are logged, and worsen u->code.
+ */
+void update_protect(struct update *u, bool is_recorded);
+
+#endif

@@ -1,0 +1,345 @@
+/*
+ * Results arrive in submission order on the calling thread, so the output is deterministic.
+ */
+#include "engine/ckcheck/update/read.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/ckcheck/manifest/line_verdict.h"
+#include "engine/ckcheck/repair/restore.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "engine/ckcheck/state/racy.h"
+#include "engine/ckcheck/update/classify.h"
+#include "engine/ckcheck/update/former.h"
+#include "engine/ckcheck/update/postpone.h"
+#include "engine/ckcheck/update/report.h"
+#include "engine/ckcheck/update/symlinks.h"
+#include "engine/ckcheck/update/unreached.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	SAVE_EVERY_MS = 60000
+};
+
+/* Return whether the file was written or replaced after its stamp was taken. */
+static bool was_written(const struct update_job *job)
+{
+	struct stamp now;
+	struct stat st;
+
+	/* The stamp and the owner must be of one file, even if a user keeps swapping names. */
+	if (job->hash.inode != job->stamp.inode)
+		return true;
+	if (subtree_stat_regular(job->hash.tree, job->hash.path, &st) < 0)
+		return false;
+	now = stamp_of(&st);
+	return now.mtime_ns != job->stamp.mtime_ns || now.inode != job->stamp.inode;
+}
+
+/* Handle a file that changed during the update. With -q, one that is being written can wait. */
+static void on_unstable(struct update *u, const struct update_job *job)
+{
+	struct manifest_edit_line *l = job->line == NO_LINE ? NULL : &u->lines.items[job->line];
+
+	if (was_written(job) && postpone_file(u, job->hash.path) && u->config->check.is_quiet &&
+	    (l == NULL || !line_verdict_is_failure(l->condition)))
+		return;
+	log_error("%s: changed while it was being read", job->hash.path);
+	postpone_report(u, job->hash.path);
+	if (l != NULL)
+		l->is_failure_reported = true;
+}
+
+static void on_difference(struct update *u, struct manifest_edit_line *l,
+			  const struct update_job *job)
+{
+	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	struct difference d;
+
+	if (manifest_edit_is_ambiguous(&u->lines, l) && !u->is_second_round) {
+		l->state = LINE_PENDING; /* other files may reveal the algorithm */
+		u->is_undecided = true;
+		return;
+	}
+	/* An edit that the stamp does not show would look like corruption. */
+	if (stamp_age(&job->stamp, &l->stamp) != STAMP_NEWER && was_written(job)) {
+		on_unstable(u, job);
+		return;
+	}
+	d = difference_of_job(job, l->algs | l->algs_fallback, buffer);
+	former_replace_stale(u, &d);
+	l->marks = copy_evidence_marks(&job->stamp, &l->stamp, true);
+	classify_later(u, d);
+}
+
+/* Return whether the file was read. If not, report it and log the reason. */
+static bool check_read(struct update *u, const struct update_job *job)
+{
+	if (job->hash.verdict == HASH_DONE)
+		return true;
+	if (job->hash.verdict == HASH_UNSTABLE) {
+		on_unstable(u, job);
+		return false;
+	}
+	log_error("%s: %s", job->hash.path, job->hash.err.text);
+	update_report_unreadable(u, job->hash.path);
+	return false;
+}
+
+static void on_listed_file(struct update *u, const struct update_job *job)
+{
+	struct manifest_edit_line *l = &u->lines.items[job->line];
+	enum digest_id alg;
+
+	l->state = job->hash.verdict == HASH_MISSING ? LINE_MISSING : LINE_KEPT;
+	if (job->hash.verdict == HASH_UNREADABLE)
+		line_verdict_set_unreadable(&u->lines, l, &job->hash);
+	if (l->state == LINE_MISSING || !check_read(u, job))
+		return;
+	alg = hash_match(&job->hash);
+	if (alg == DIGEST_COUNT) {
+		on_difference(u, l, job);
+		return;
+	}
+	u->lines.verified_algs |= (uint32_t)1 << alg;
+	/* A touched file may be read again after a checkpoint has recorded its new mtime. */
+	if ((l->marks & MARK_TOUCHED) == 0)
+		l->marks = copy_evidence_marks(&job->stamp, &l->stamp, false);
+	manifest_edit_set_verified(&u->lines, l, racy_stamp(&job->stamp, job->is_racy));
+}
+
+/* Return a key of what a rename preserves. It points to `buffer`. */
+static struct span identity_of(const struct stamp *stamp, uint64_t buffer[static 2])
+{
+	buffer[0] = stamp->inode;
+	buffer[1] = stamp->mtime_ns;
+	return span_of(buffer, 2 * sizeof(buffer[0]));
+}
+
+/* Handle an unlisted file, which is either new or a listed file that has moved. */
+static void on_new_file(struct update *u, const struct update_job *job)
+{
+	uint8_t buffer[DIGEST_COUNT * LIMIT_DIGEST_BYTES];
+	const struct origin *origin;
+	const uint64_t *claim;
+	struct difference d;
+	uint64_t key[2] = { 0 };
+	int64_t id;
+
+	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) || !check_read(u, job))
+		return;
+	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
+		log_error("cannot list %s: the manifest's format cannot represent the name; "
+			  "hint: recreate the manifest with 'ckcheck sum'",
+			  job->hash.path);
+		u->code = exit_worse(u->code, EXIT_IO);
+		return;
+	}
+	d = difference_of_job(job, u->algs_new, buffer);
+	/* If this is the original of an entry that a copy has claimed, that copy is a new file. */
+	claim = map_find(&u->claims, identity_of(&d.stamp, key));
+	if (claim != NULL)
+		u->lines.items[*claim].marks = MARK_NEW;
+	id = move_detect_pop(&u->moves, &job->hash);
+	origin = origins_find(&u->origins, d.path, &d.stamp, NULL);
+	if (id != MOVE_DETECT_NONE) {
+		/* The entry may be that of a duplicate, whose mtime proves nothing. */
+		if (origin == NULL || stamp_age(&d.stamp, &origin->stamp) != STAMP_SAME)
+			d.marks = copy_evidence_marks(&d.stamp, &u->lines.items[id].stamp, false);
+		if (d.marks != 0) /* if hard links share the identity, the first one suffices */
+			(void)map_add(&u->claims, identity_of(&u->lines.items[id].stamp, key),
+				      u->lines.count);
+		classify_add_file(u, &d, classify_claim_entry(u, (size_t)id));
+		return;
+	}
+	if (origin == NULL) {
+		d.marks = MARK_NEW;
+		classify_add_file(u, &d, NULL);
+		return;
+	}
+	d.marks = copy_evidence_marks(&d.stamp, &origin->stamp, true);
+	classify_later(u, d);
+}
+
+void read_on_digest(void *context, void *arg)
+{
+	struct update *u = context;
+	struct update_job *job = arg;
+
+	job->stamp.access = job->hash.access;
+	if (job->line == NO_LINE)
+		on_new_file(u, job);
+	else
+		on_listed_file(u, job);
+	/*
+	 * Save a checkpoint, except for a new manifest, which must not appear until it is complete.
+	 * It has the new and moved files, but no edit or deletion, as the guard has not seen those.
+	 */
+	if (u->lines.exists && clock_now_ms() - u->saved_ms >= SAVE_EVERY_MS) {
+		(void)update_save(u); /* a failure is in u->code */
+		u->saved_ms = clock_now_ms();
+	}
+}
+
+/* Hash the files of the LINE_PENDING lines among those from `begin` up to `end`. */
+static void submit_lines(struct update *u, size_t begin, size_t end)
+{
+	for (size_t i = begin; i < end; i++) {
+		const char *name = u->lines.items[i].name;
+		struct update_job *job;
+		struct stat st;
+		bool has_status;
+
+		if (u->lines.items[i].state != LINE_PENDING)
+			continue;
+		job = hash_pool_job(u->pool, span_str(name)); /* its callbacks may move the lines */
+		has_status = subtree_stat_regular(&u->lines.tree, name, &st) == 0;
+		if (has_status)
+			job->stamp = stamp_of(&st);
+		job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
+		job->line = i;
+		manifest_edit_prepare_job(&u->lines, &u->lines.items[i], &job->hash);
+		hash_pool_submit_file(u->pool, &job->hash,
+				      has_status && !job->is_racy ? &st : NULL);
+	}
+}
+
+void read_listed_files(struct update *u)
+{
+	submit_lines(u, 0, u->lines.count);
+	hash_pool_drain(u->pool);
+}
+
+/* Return whether `path` is the damaged original that a repair has left next to a file. */
+static bool is_damaged_original(const struct update *u, const char *path)
+{
+	bool is_cut, is_original;
+	size_t size = restore_original_size(path, &is_cut);
+	struct stat st;
+	char *name;
+
+	if (size == 0 || update_is_accepted(u, path))
+		return false;
+	name = mem_copy(path, size);
+	is_original = is_cut || manifest_edit_has_name(&u->lines, path_strip_dot(name)) ||
+		      subtree_stat_regular(&u->lines.tree, name, &st) == 0;
+	mem_free(name);
+	return is_original;
+}
+
+/* Hash an unlisted file. `st` may be NULL. */
+static void submit_unlisted(struct update *u, const char *path, const struct stat *st)
+{
+	struct span name = path_strip_dot(path);
+	struct update_job *job;
+	struct stat own;
+	size_t count = u->lines.count;
+
+	if (st == NULL) {
+		int r = subtree_stat(&u->lines.tree, path, &own);
+
+		if (r == -ENOENT)
+			return;
+		if (r < 0)
+			own = (struct stat){ .st_size = 0 }; /* the read will report the error */
+		st = &own;
+	}
+	if (sidecars_has(&u->sidecars, st))
+		return;
+	if (is_damaged_original(u, path)) {
+		failure_sample_add(&u->originals_skipped, path);
+		return;
+	}
+	if (u->lines.exists) /* otherwise walk_count has counted the file */
+		progress_expect(hash_pool_progress(u->pool), (uint64_t)st->st_size);
+	if (former_relist(u, name)) {
+		submit_lines(u, count, u->lines.count);
+		return;
+	}
+	/* Keep the "./" of a file named "-", which would otherwise mean standard input. */
+	job = hash_pool_job(u->pool, u->lines.has_dot_prefix || span_equal(name, SPAN_LITERAL("-"))
+					     ? span_str(path)
+					     : name);
+	job->stamp = stamp_of(st);
+	job->is_racy = !racy_wait(&job->stamp, &u->waited_ms);
+	job->line = NO_LINE;
+	job->hash.source = HASH_CONFINED;
+	job->hash.tree = &u->lines.tree;
+	job->hash.algs = u->algs_new;
+	hash_pool_submit_file(u->pool, &job->hash, job->is_racy ? NULL : st);
+}
+
+/* Handle a file that the walk has found. `st` may be NULL: the survey has seen listed files. */
+static bool on_file(void *context, const char *path, const struct stat *st)
+{
+	struct update *u = context;
+
+	for (size_t i = 0; i < u->directory.count; i++) {
+		struct manifest_edit_line *l =
+			manifest_edit_find(&u->lines, path_aliases_name(&u->directory, i, path));
+
+		if (l != NULL) {
+			l->is_reached = true;
+			return true;
+		}
+	}
+	if (map_find(&u->new_files, path_strip_dot(path)) != NULL)
+		return true;
+	if (!u->is_last_directory) /* a later one may overlap it */
+		(void)map_add(&u->new_files, path_strip_dot(path), 0);
+	if (u->lines.exists)
+		buf_add(&u->unlisted, span_of(path, strlen(path) + 1));
+	else
+		submit_unlisted(u, path, st);
+	return true;
+}
+
+void read_directories(struct update *u, struct opt_operands directories)
+{
+	struct walk_config config = { .tree = &u->lines.tree,
+				      .fn = on_file,
+				      .context = u,
+				      .needs_names_only = true,
+				      .ignores_vanished = true,
+				      .is_quiet = u->config->check.is_quiet != 0,
+				      .limits = &u->config->check.limits,
+				      .sidecars = &u->sidecars,
+				      .follows_links = u->config->check.follows_links != 0 };
+
+	if (manifest_allows_symlinks(u->lines.style))
+		config.link_fn = symlinks_on_found;
+	for (size_t i = 0; i < directories.count; i++) {
+		u->is_last_directory = i + 1 == directories.count;
+		path_aliases_find(&u->directory, directories.items[i]);
+		walk(directories.items[i], &config);
+	}
+	if (!u->config->check.is_quiet)
+		walk_log_links(&config);
+	if (config.failures > 0)
+		u->code = exit_worse(u->code, EXIT_IO);
+	unreached_resolve(u, directories);
+}
+
+void read_new_files(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++)
+		u->algs_new |= manifest_edit_alg_of(&u->lines, &u->lines.items[i]);
+	if (u->algs_new == 0) /* the manifest lists only symbolic links */
+		u->algs_new = update_default_alg(u);
+	for (size_t at = 0; at < u->unlisted.size; at += strlen(u->unlisted.data + at) + 1)
+		submit_unlisted(u, u->unlisted.data + at, NULL);
+	hash_pool_drain(u->pool);
+	if (!u->config->check.is_quiet && u->originals_skipped.count > 0)
+		log_warning("%llu damaged original%s of a repair skipped%s; hint: to list such a "
+			    "file anyway, use --accept PATH",
+			    (unsigned long long)u->originals_skipped.count,
+			    u->originals_skipped.count == 1 ? "" : "s",
+			    failure_sample_text(&u->originals_skipped));
+}

@@ -1,0 +1,24 @@
+/*
+ * Hashes the modified and new files of an update, and saves periodic checkpoints.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_READ_H
+#define ENGINE_CKCHECK_UPDATE_READ_H
+
+#include "engine/ckcheck/update/context.h"
+
+/* Handle the result of a job. This is the callback of u->pool, whose context is `u`. */
+void read_on_digest(void *context, void *arg);
+
+/*
+ * Walk the directories, and queue the unlisted files. Call this before any listed file is read. For
+ * a new manifest, hash the files at once.
+ */
+void read_directories(struct update *u, struct opt_operands directories);
+
+/* Hash the files of all LINE_PENDING lines, and queue the differences. */
+void read_listed_files(struct update *u);
+
+/* Hash the unlisted files that read_directories has queued, and record or queue them. */
+void read_new_files(struct update *u);
+
+#endif

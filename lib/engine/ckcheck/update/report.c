@@ -1,0 +1,93 @@
+/*
+ * Rows go to standard output as they are decided. The summary goes to standard error at the end.
+ */
+#include "engine/ckcheck/update/report.h"
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+void update_report_row(const struct update *u, const char *verdict, const char *path)
+{
+	change_log_add(u->log, verdict, path, NULL);
+	verify_write_row(&u->config->check, u->out, verdict, path, NULL);
+}
+
+void update_report_change(const struct update *u, const char *verdict, const char *path,
+			  const char *from)
+{
+	change_log_add(u->log, verdict, path, from);
+	if (!u->config->check.is_quiet)
+		verify_write_row(&u->config->check, u->out, verdict, path, from);
+}
+
+void update_report_failed(struct update *u, const char *path, enum change_kind kind)
+{
+	failure_sample_add(&u->failed[kind], path);
+	update_report_row(u, "FAILED", path);
+}
+
+void update_report_unreadable(struct update *u, const char *path)
+{
+	update_report_row(u, "UNREADABLE", path);
+	u->unreadable++;
+	u->code = exit_worse(u->code, EXIT_IO);
+}
+
+static void report_failures(struct update *u)
+{
+	bool has_failed = false;
+
+	for (unsigned kind = 0; kind < CHANGE_COUNT; kind++) {
+		if (u->failed[kind].count == 0)
+			continue;
+		has_failed = true;
+		log_error("%s: %llu FAILED (%s)%s", u->lines.name,
+			  (unsigned long long)u->failed[kind].count,
+			  change_reason((enum change_kind)kind),
+			  failure_sample_text(&u->failed[kind]));
+	}
+	if (!has_failed)
+		return;
+	u->code = exit_worse(u->code, EXIT_NO);
+	if (u->has_refused_accept)
+		log_error("hint: --accept DIRECTORY does not cover files that look corrupt; if you "
+			  "edited them and kept their modification times, list them with \"find "
+			  "DIRECTORY -type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the "
+			  "update with --accept-from FILE; otherwise restore them");
+	else
+		log_error("hint: the old checksums are kept; restore each corrupt file, with "
+			  "'ckcheck scrub --restore PATH' or from a backup, and accept each "
+			  "deliberate change by running the update again with --accept PATH, or "
+			  "many with --accept-from FILE");
+	log_error("hint: " VERIFY_FAILED_HINT);
+}
+
+void update_report_summary(struct update *u, bool has_directories)
+{
+	const char *name = u->lines.name;
+
+	if (u->missing.count > 0)
+		u->code = exit_worse(u->code, EXIT_NO);
+	(void)out_flush(u->out); /* print rows before the summary; errors are reported at exit */
+	if (u->relisted > 0)
+		log_warning("%s: the lines of %llu file%s had been lost, and were taken from %s",
+			    name, (unsigned long long)u->relisted, u->relisted == 1 ? "" : "s",
+			    u->former.path);
+	report_failures(u);
+	if (u->unreadable > 0)
+		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
+			  (unsigned long long)u->unreadable);
+	if (u->unstable > 0)
+		log_error("%s: %llu UNSTABLE; hint: run the update again when no program is "
+			  "writing these files; if one always is, add --exclude PATTERN and "
+			  "--delete to the usual update command",
+			  name, (unsigned long long)u->unstable);
+	if (u->missing.count > 0)
+		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
+			  "remove them%s",
+			  name, (unsigned long long)u->missing.count,
+			  failure_sample_text(&u->missing),
+			  has_directories ? ""
+					  : ", or specify a DIRECTORY to search for moved files");
+}

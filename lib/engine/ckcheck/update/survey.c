@@ -1,0 +1,172 @@
+/*
+ * A file whose stamp (size, timestamps and inode) is unchanged has not been written.
+ *
+ * When nothing has changed, the stat calls are most of an update's work. So threads share them in
+ * batches of lines, and consecutive files of one directory are looked up relative to a descriptor,
+ * which spares the kernel the rest of the path.
+ */
+#include "engine/ckcheck/update/survey.h"
+
+#include <sys/stat.h>
+
+#include "os/log.h"
+#include "os/thread_pool.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_LINES = 4096
+};
+
+struct batch {
+	size_t begin, end; /* indexes of lines */
+	uint64_t bytes; /* total size of the files to read */
+	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
+	struct subtree_cursor cursor;
+};
+
+struct survey {
+	struct update *update;
+	uint64_t files, absent, changed; /* changed: not LINE_KEPT */
+};
+
+static void examine(const struct update *u, struct batch *b, struct manifest_edit_line *l)
+{
+	struct stat st;
+	int r = subtree_cursor_stat_regular(&b->cursor, l->name, &st);
+
+	b->files++;
+	if (r == 0) {
+		struct stamp now = stamp_of(&st);
+		bool is_known = l->condition == CONDITION_GOOD && !l->stamp.has_failed &&
+				stamp_equal(&now, &l->stamp) &&
+				(u->named.count == 0 || !update_is_named(u, l->name));
+
+		l->state = is_known ? LINE_KEPT : LINE_PENDING;
+		b->bytes += l->state == LINE_PENDING ? (uint64_t)st.st_size : 0;
+	} else if (subtree_is_missing(b->cursor.tree, r)) {
+		l->state = LINE_MISSING;
+		b->absent += r != SUBTREE_NOT_REGULAR; /* which shows that the disk is mounted */
+	} else {
+		l->state = LINE_PENDING; /* the read will report the error */
+	}
+	b->changed += l->state != LINE_KEPT;
+}
+
+static void examine_batch(void *context, void *job, unsigned thread)
+{
+	const struct survey *s = context;
+	struct batch b = *(struct batch *)job; /* jobs of other threads share its cache line */
+
+	(void)thread;
+	subtree_cursor_init(&b.cursor, &s->update->lines.tree);
+	for (size_t i = b.begin; i < b.end; i++)
+		if (s->update->lines.items[i].name != NULL && !s->update->lines.items[i].is_symlink)
+			examine(s->update, &b, &s->update->lines.items[i]);
+	subtree_cursor_release(&b.cursor);
+	*(struct batch *)job = b;
+}
+
+static void collect_batch(void *context, void *job)
+{
+	struct survey *s = context;
+	struct update *u = s->update;
+	const struct batch *b = job;
+
+	s->files += b->files;
+	s->absent += b->absent;
+	u->bytes += b->bytes;
+	s->changed += b->changed;
+}
+
+/* Warn, and return true, if a file counts as missing only because a link is not followed. */
+static bool warn_of_link(const struct update *u, const char *name)
+{
+	struct stat st;
+	struct err err;
+	int r = subtree_stat_regular(&u->lines.tree, name, &st);
+
+	if (r != SUBTREE_UNTRUSTED_LINK && r != SUBTREE_LINK)
+		return false;
+	(void)subtree_explain(&err, r);
+	log_warning("%s counts as missing: %s%s", name, err.text,
+		    r == SUBTREE_LINK ? "; hint: name the link as a DIRECTORY, or use -L" : "");
+	return true;
+}
+
+static void collect_missing(struct update *u)
+{
+	bool has_warned = false;
+
+	for (size_t i = 0; i < u->lines.count; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->state != LINE_MISSING)
+			continue;
+		has_warned = has_warned || warn_of_link(u, l->name);
+		move_detect_add(&u->moves, l->digest, l->first);
+		if (l->first == i)
+			origins_add(&u->origins, i);
+	}
+}
+
+bool survey_choose_links(struct update *u)
+{
+	const bool follows = u->config->check.follows_links != 0;
+	const bool has_stopped_following = !follows && u->lines.history.follows_links != 0;
+	struct subtree_cursor cursor;
+	struct failure_sample names = { 0 };
+
+	u->lines.history.follows_links = follows;
+	subtree_cursor_init(&cursor, &u->lines.tree);
+	for (size_t i = 0; i < u->lines.count && !u->config->is_forced; i++) {
+		const struct manifest_edit_line *l = &u->lines.items[i];
+		struct stat st;
+		int r;
+
+		if ((!has_stopped_following && (l->verified_s != 0 || !stamp_is_none(&l->stamp))) ||
+		    l->name == NULL || l->is_symlink || l->first != i)
+			continue;
+		r = subtree_cursor_stat_regular(&cursor, l->name, &st);
+		if (r == SUBTREE_UNTRUSTED_LINK ||
+		    (r == SUBTREE_NOT_REGULAR && !S_ISDIR(st.st_mode)))
+			failure_sample_add(&names, l->name);
+	}
+	if (names.count > 0)
+		log_error("cannot update %s: it lists %llu symbolic link%s or special file%s%s; "
+			  "hint: %s, or remove the entries with --force --delete",
+			  u->lines.name, (unsigned long long)names.count,
+			  names.count == 1 ? "" : "s", names.count == 1 ? "" : "s",
+			  failure_sample_text(&names),
+			  follows ? "take over other users' links with 'chown -h'"
+				  : "follow your own and root's links with -L");
+	subtree_cursor_release(&cursor);
+	return names.count == 0;
+}
+
+void survey_listed_files(struct update *u)
+{
+	size_t count = u->lines.count;
+	struct survey s = { .update = u };
+	unsigned threads = count <= BATCH_LINES ? 1 : thread_pool_threads(u->config->check.jobs);
+	const struct thread_pool_config config = { .threads = threads,
+						   .window = (size_t)4 * threads,
+						   .job_size = sizeof(struct batch),
+						   .work = examine_batch,
+						   .done = collect_batch,
+						   .context = &s };
+	struct thread_pool *pool = thread_pool_open(&config);
+
+	for (size_t i = 0; i < count; i += BATCH_LINES) {
+		struct batch *b = thread_pool_job(pool);
+
+		*b = (struct batch){ .begin = i,
+				     .end = count - i < BATCH_LINES ? count : i + BATCH_LINES };
+		thread_pool_submit(pool);
+	}
+	thread_pool_drain(pool);
+	thread_pool_free(pool);
+	if (s.changed > 0)
+		collect_missing(u);
+	u->is_lost = s.files > 0 && s.absent == s.files;
+}

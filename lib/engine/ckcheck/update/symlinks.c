@@ -1,0 +1,140 @@
+/*
+ * A new link counts as moved if it has the target of a missing one, so that renaming a directory
+ * needs no --delete and does not trigger the guard.
+ */
+#include "engine/ckcheck/update/symlinks.h"
+
+#include <string.h>
+
+#include "base/path.h"
+#include "engine/ckcheck/update/guard.h"
+#include "engine/ckcheck/update/report.h"
+
+#include "base/banned.h"
+
+static void set_verified(struct manifest_edit *l, struct manifest_edit_line *line,
+			 const struct subtree_symlink *found)
+{
+	manifest_edit_set_verified(l, line, (struct stamp){ .access = file_access_of(&found->st) });
+}
+
+enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_edit_line *line,
+				     struct subtree_symlink *found)
+{
+	const struct file_access *access = &line->stamp.access;
+	const int r = subtree_read_symlink(&l->tree, line->name, found);
+	enum file_condition condition = CONDITION_EDITED;
+
+	if (r == 0 && strcmp(found->target, manifest_edit_target(line)) == 0) {
+		const struct file_access now = file_access_of(&found->st);
+
+		/* An update that finds nothing new does not write the state. */
+		if (l->mode != EDIT_MANIFEST || line->condition != CONDITION_GOOD ||
+		    line->verified_s == 0 || access->uid != now.uid || access->gid != now.gid)
+			set_verified(l, line, found);
+		return CONDITION_GOOD;
+	}
+	if (r < 0)
+		condition =
+			subtree_is_missing(&l->tree, r) ? CONDITION_MISSING : CONDITION_UNREADABLE;
+	else if (l->mode != EDIT_MANIFEST && l->history.updated_s == 0)
+		condition = CONDITION_DOUBTFUL;
+	if (condition == CONDITION_UNREADABLE)
+		subtree_log_error(line->name, r);
+	l->is_cache_changed |= line->condition != condition;
+	line->condition = (uint8_t)condition;
+	return condition;
+}
+
+void symlinks_index(struct update *u)
+{
+	map_init(&u->symlinks, 0);
+	buf_init(&u->new_symlinks, SIZE_MAX);
+	for (size_t i = 0; i < u->lines.count; i++)
+		if (u->lines.items[i].is_symlink)
+			(void)map_add(&u->symlinks, path_strip_dot(u->lines.items[i].name),
+				      i); /* keeps the first */
+}
+
+bool symlinks_on_found(void *context, const char *path, const struct stat *st)
+{
+	struct update *u = context;
+
+	(void)st;
+	for (size_t i = 0; i < u->directory.count; i++) {
+		const uint64_t *index =
+			map_find(&u->symlinks, path_aliases_name(&u->directory, i, path));
+
+		if (index != NULL && *index != UINT64_MAX) {
+			u->lines.items[*index].is_reached = true;
+			return true;
+		}
+	}
+	if (map_add(&u->symlinks, path_strip_dot(path), UINT64_MAX)) /* directories may overlap */
+		buf_add(&u->new_symlinks, span_of(path, strlen(path) + 1));
+	return true;
+}
+
+static void update_listed(struct update *u, struct manifest_edit_line *line)
+{
+	struct subtree_symlink found;
+	const enum file_condition condition = symlinks_examine(&u->lines, line, &found);
+
+	if (condition == CONDITION_MISSING) {
+		line->state = LINE_MISSING;
+	} else if (condition == CONDITION_UNREADABLE) {
+		update_report_unreadable(u, line->name);
+	} else if (condition == CONDITION_EDITED) {
+		const struct difference d = { .path = line->name,
+					      .line = line->first,
+					      .stamp.size = strlen(found.target) };
+
+		guard_add_edit(u, &d);
+		set_verified(&u->lines,
+			     manifest_edit_put_symlink(&u->lines, line, line->name, found.target),
+			     &found);
+		update_report_change(u, "CHANGED", line->name, NULL);
+	}
+}
+
+static void add_new(struct update *u, struct move_detect *missing, const char *path)
+{
+	const char *plain = path_strip_dot(path).data, *from = NULL;
+	const char *name = u->lines.has_dot_prefix || strcmp(plain, "-") == 0 ? path : plain;
+	struct subtree_symlink found;
+	const int r = subtree_read_symlink(&u->lines.tree, name, &found);
+	int64_t old;
+
+	if (r < 0 && !subtree_is_missing(&u->lines.tree, r)) {
+		subtree_log_error(name, r);
+		update_report_unreadable(u, name);
+	}
+	if (r < 0)
+		return;
+	old = move_detect_pop_digest(missing, span_str(found.target));
+	if (old != MOVE_DETECT_NONE) {
+		u->lines.items[old].state = LINE_REMOVED;
+		from = u->lines.items[old].name;
+	}
+	set_verified(&u->lines, manifest_edit_put_symlink(&u->lines, NULL, name, found.target),
+		     &found);
+	update_report_change(u, from == NULL ? "NEW" : "MOVED", name, from);
+}
+
+void symlinks_update(struct update *u)
+{
+	const struct buf *paths = &u->new_symlinks;
+	struct move_detect missing; /* by target */
+
+	for (size_t i = 0; i < u->lines.count; i++)
+		if (u->lines.items[i].is_symlink && u->lines.items[i].state == LINE_KEPT)
+			update_listed(u, &u->lines.items[i]);
+	move_detect_init(&missing);
+	for (size_t i = u->lines.count; i-- > 0;) /* the last one added is matched first */
+		if (u->lines.items[i].is_symlink && u->lines.items[i].state == LINE_MISSING)
+			move_detect_add(&missing,
+					span_str(manifest_edit_target(&u->lines.items[i])), i);
+	for (size_t at = 0; at < paths->size; at += strlen(paths->data + at) + 1)
+		add_new(u, &missing, paths->data + at);
+	move_detect_release(&missing);
+}

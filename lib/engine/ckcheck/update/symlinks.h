@@ -1,0 +1,32 @@
+/*
+ * Keeps the lines of symbolic links up to date. A link cannot be written in place, so one with
+ * another target counts as edited, unless scrub finds it in a copy, where no update has run. Every
+ * run reads all listed links.
+ */
+#ifndef ENGINE_CKCHECK_UPDATE_SYMLINKS_H
+#define ENGINE_CKCHECK_UPDATE_SYMLINKS_H
+
+#include "engine/ckcheck/scan/walk.h"
+#include "engine/ckcheck/update/context.h"
+
+/*
+ * Read a listed link into `found`, and record and return its condition: CONDITION_GOOD,
+ * CONDITION_EDITED, CONDITION_DOUBTFUL in a copy, CONDITION_MISSING, or CONDITION_UNREADABLE after
+ * logging the error.
+ */
+enum file_condition symlinks_examine(struct manifest_edit *l, struct manifest_edit_line *line,
+				     struct subtree_symlink *found);
+
+/* Prepare for the walk. */
+void symlinks_index(struct update *u);
+
+/* Note a link that the walk has found. The context is the update. */
+walk_fn symlinks_on_found;
+
+/*
+ * Record the changed, moved and new links, and mark the missing ones as LINE_MISSING. Call this
+ * after the last checkpoint, so that nothing is saved before the guard has seen it.
+ */
+void symlinks_update(struct update *u);
+
+#endif

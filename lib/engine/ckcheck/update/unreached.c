@@ -1,0 +1,127 @@
+/*
+ * Normally the walk reaches every listed file, so nothing here makes a system call for a file.
+ */
+#include "engine/ckcheck/update/unreached.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/path.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/scan/failure_sample.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct file_id {
+	uint64_t device, inode;
+};
+
+static void set_missing(struct update *u, size_t first, bool has_moved)
+{
+	size_t index = first;
+
+	do {
+		struct manifest_edit_line *l = &u->lines.items[index];
+
+		l->state = LINE_MISSING;
+		if (has_moved)
+			move_detect_add(&u->moves, l->digest, first);
+		index = l->next;
+	} while (index != 0);
+	if (has_moved)
+		origins_add(&u->origins, first);
+}
+
+/* Return false if the file cannot be examined, or has hard links. */
+static bool identify(const struct update *u, const char *path, struct file_id *id_out)
+{
+	struct stat st;
+
+	if (subtree_stat_regular(&u->lines.tree, path, &st) < 0 || st.st_nlink > 1)
+		return false;
+	*id_out = (struct file_id){ .device = st.st_dev, .inode = st.st_ino };
+	return true;
+}
+
+static bool is_unreached(const struct update *u, size_t index, const char *directory)
+{
+	const struct manifest_edit_line *l = &u->lines.items[index];
+	struct span name;
+
+	if (l->is_reached || l->name == NULL || l->first != index || l->state == LINE_MISSING)
+		return false;
+	name = path_strip_dot(l->name);
+	/* entry_name_is_within takes every name to be below ".". */
+	if ((name.data[0] == '/') != (directory[0] == '/') ||
+	    (strncmp(name.data, "../", 3) == 0 && strstr(directory, "..") == NULL))
+		return false;
+	return entry_name_is_within(l->name, directory);
+}
+
+static void find_moved(struct update *u, struct opt_operands directories)
+{
+	struct map files; /* struct file_id -> index of the first line */
+	struct file_id id;
+
+	map_init(&files, 0);
+	for (size_t d = 0; d < directories.count; d++)
+		for (size_t i = 0; i < u->lines.loaded_count; i++)
+			if (is_unreached(u, i, directories.items[d]) &&
+			    !u->lines.items[i].is_symlink &&
+			    identify(u, u->lines.items[i].name, &id))
+				(void)map_add(&files, span_of(&id, sizeof(id)),
+					      i); /* keeps the first */
+	for (size_t at = 0; at < u->unlisted.size && files.count > 0;
+	     at += strlen(u->unlisted.data + at) + 1) {
+		const uint64_t *index = identify(u, u->unlisted.data + at, &id)
+						? map_find(&files, span_of(&id, sizeof(id)))
+						: NULL;
+
+		if (index != NULL && u->lines.items[*index].state != LINE_MISSING)
+			set_missing(u, *index, true);
+	}
+	map_release(&files);
+}
+
+/* Return whether the entry is the evidence of a failure, other than that the file became empty. */
+static bool has_failed(const struct update *u, const struct manifest_edit_line *l)
+{
+	struct stat st;
+
+	return (l->condition == CONDITION_CORRUPT || l->condition == CONDITION_DOUBTFUL) &&
+	       subtree_stat_regular(&u->lines.tree, l->name, &st) == 0 && st.st_size > 0;
+}
+
+/* A mistaken pattern ends the protection of files that exist, so this warns even with --quiet. */
+static void drop_excluded(struct update *u, struct opt_operands directories)
+{
+	struct failure_sample names = { .count = 0 };
+
+	for (size_t d = 0; d < directories.count; d++) {
+		for (size_t i = 0; i < u->lines.loaded_count; i++) {
+			const struct manifest_edit_line *l = &u->lines.items[i];
+
+			if (!is_unreached(u, i, directories.items[d]) ||
+			    !walk_excludes(&u->config->check.limits, directories.items[d],
+					   l->name) ||
+			    (!u->config->is_forced && has_failed(u, l)))
+				continue;
+			set_missing(u, i, false);
+			failure_sample_add(&names, l->name);
+		}
+	}
+	if (names.count > 0)
+		log_warning("%s: --exclude and --delete drop %llu listed file%s%s", u->lines.name,
+			    (unsigned long long)names.count, names.count == 1 ? "" : "s",
+			    failure_sample_text(&names));
+}
+
+void unreached_resolve(struct update *u, struct opt_operands directories)
+{
+	if (u->unlisted.size > 0)
+		find_moved(u, directories);
+	if (u->config->is_deleting && u->config->check.limits.excluded.count > 0)
+		drop_excluded(u, directories);
+}

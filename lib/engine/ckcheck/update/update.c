@@ -1,0 +1,272 @@
+/*
+ * An update walks the directories, reads the listed files whose stamps (size, timestamps and inode)
+ * have changed, and then reads the new files. The manifest is replaced at the end and at periodic
+ * checkpoints, so a long update that is killed resumes near where it stopped.
+ */
+#include "engine/ckcheck/update/update.h"
+
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/manifest_tree.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/path_aliases.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "engine/ckcheck/update/classify.h"
+#include "engine/ckcheck/update/former.h"
+#include "engine/ckcheck/update/guard.h"
+#include "engine/ckcheck/update/mount_points.h"
+#include "engine/ckcheck/update/postpone.h"
+#include "engine/ckcheck/update/protect.h"
+#include "engine/ckcheck/update/read.h"
+#include "engine/ckcheck/update/report.h"
+#include "engine/ckcheck/update/survey.h"
+#include "engine/ckcheck/update/symlinks.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Report the files that are still missing, and remove their entries if --delete is set. */
+static void resolve_missing(struct update *u)
+{
+	for (size_t i = 0; i < u->lines.count; i++) {
+		struct manifest_edit_line *l = &u->lines.items[i];
+
+		if (l->state != LINE_MISSING || l->first != i)
+			continue;
+		if (u->config->is_deleting) {
+			l->state = LINE_REMOVED;
+			u->lines.is_changed = true;
+			update_report_change(u, "REMOVED", l->name, NULL);
+		} else {
+			u->lines.is_cache_changed |= l->condition != CONDITION_MISSING;
+			l->condition = CONDITION_MISSING;
+			failure_sample_add(&u->missing, l->name);
+			update_report_row(u, "MISSING", l->name);
+		}
+	}
+}
+
+/* Check that every candidate algorithm is available, before any file is read or written. */
+static enum exit_code probe_algorithms(const struct update *u)
+{
+	uint32_t algs = u->algs_new;
+	struct err err;
+
+	for (size_t i = 0; i < u->lines.count; i++)
+		algs |= u->lines.items[i].algs | u->lines.items[i].algs_fallback;
+	if (hash_probe(algs, &err) == 0)
+		return EXIT_YES;
+	log_error("cannot update %s: %s", u->lines.name, err.text);
+	return EXIT_UNAVAILABLE;
+}
+
+/* Return false, after logging, if the manifest appears to use an unsupported algorithm. */
+static bool is_supported(struct update *u)
+{
+	const char *name = manifest_edit_unsupported(&u->lines);
+
+	if (name == NULL)
+		return true;
+	log_error("cannot update %s: its name indicates %s, which is not supported; hint: if "
+		  "it uses another algorithm, specify that with -a",
+		  u->lines.name, name);
+	u->code = exit_worse(u->code, EXIT_UNAVAILABLE);
+	return false;
+}
+
+/* Hash and classify the files. Return false if the update cannot continue. */
+static bool read_files(struct update *u, struct opt_operands directories)
+{
+	const struct verify_config *c = &u->config->check;
+	const struct walk_sizes sizes = { .tree = &u->lines.tree,
+					  .paths = directories,
+					  .limits = &c->limits,
+					  .follows_links = c->follows_links != 0 };
+	struct hash_pool_config config = { .jobs = c->jobs,
+					   .job_size = sizeof(struct update_job),
+					   .done = read_on_digest,
+					   .out = u->out,
+					   .context = u,
+					   .progress = (enum progress_mode)c->progress,
+					   .reading = (enum hash_cache_mode)c->reading,
+					   .bytes_total = u->bytes,
+					   .count = u->lines.exists ? NULL : walk_count,
+					   .count_context = &sizes };
+
+	u->saved_ms = clock_now_ms();
+	u->pool = hash_pool_open(&config);
+	symlinks_index(u);
+	read_directories(u, directories);
+	read_listed_files(u);
+	if (!is_supported(u)) {
+		hash_pool_close(u->pool);
+		return false;
+	}
+	u->is_second_round = true;
+	if (u->is_undecided)
+		read_listed_files(u);
+	classify_rewritten_files(u);
+	read_new_files(u);
+	hash_pool_close(u->pool);
+	classify_remaining_files(u);
+	symlinks_update(u);
+	return true;
+}
+
+/* Save the changes if the guard allows them. Return whether they were, or would be, saved. */
+static bool record_changes(struct update *u, struct opt_operands directories)
+{
+	if (u->is_lost && u->lines.count == u->lines.loaded_count) {
+		verify_log_no_files(u->lines.name, "update");
+		u->result = RUN_ALL_MISSING;
+		u->code = exit_worse(u->code, EXIT_DENIED);
+		return false;
+	}
+	if (!guard_allows(u, directories))
+		return false;
+	resolve_missing(u);
+	if (!manifest_edit_has_entries(&u->lines)) {
+		log_error("cannot write %s: no files to list", u->lines.name);
+		u->code = exit_worse(u->code, EXIT_NO_INPUT);
+		return false;
+	}
+	change_log_allow_edits(u->log);
+	mount_points_record(&u->lines);
+	u->lines.history.update_result = u->result;
+	/* The files that the last scrub missed are back, or their entries are gone. */
+	if (u->missing.count == 0 && (u->lines.history.scrub_result == RUN_UNMOUNTED ||
+				      u->lines.history.scrub_result == RUN_ALL_MISSING))
+		u->lines.history.scrub_result = RUN_FINISHED;
+	u->lines.history.missing_files = u->missing.count;
+	u->lines.history.updated_s = clock_wall_ms() / 1000;
+	return update_save(u);
+}
+
+/* Set up a new manifest, in the same form that `sum -r` would write. */
+static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
+{
+	if (u->config->is_deleting) {
+		log_error("cannot update %s: no such file (is a disk not mounted?); hint: if the "
+			  "manifest is lost, copy it back from a backup or the recovery directory; "
+			  "to start a new archive, run the update once without --delete",
+			  u->lines.name);
+		return EXIT_NO_INPUT;
+	}
+	if (directories.count == 0) {
+		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
+			  "the manifest",
+			  u->lines.name);
+		return EXIT_NO_INPUT;
+	}
+
+	u->algs_new = update_default_alg(u);
+	if (u->lines.key.size > 0 && !mac_accepts(u->algs_new))
+		return EXIT_USAGE;
+	u->lines.verified_algs = u->algs_new;
+	u->lines.has_dot_prefix = true;
+	u->lines.is_zero = u->config->check.is_zero != 0;
+	return EXIT_YES;
+}
+
+/* Refuse an operand that would give the manifest names which are not accepted with -C. */
+static bool are_beneath_base(const struct update *u, struct opt_operands directories)
+{
+	const char *base = u->config->check.directory;
+	struct path_aliases_cache cache = { .len = 0 };
+
+	for (size_t i = 0; i < directories.count && base != NULL; i++)
+		if (!path_aliases_require_beneath(&cache, span_str(directories.items[i]), base))
+			return false;
+	return true;
+}
+
+/* Do the update, in the directory to which the names are relative. */
+static void update_tree(struct update *u, struct opt_operands directories)
+{
+	const struct manifest_tree_config tree = { .directories = directories,
+						   .is_forced = u->config->is_forced != 0,
+						   .follows_links =
+							   u->config->check.follows_links != 0 };
+
+	u->code = are_beneath_base(u, directories) ? manifest_tree_open(&u->lines, &tree)
+						   : EXIT_DENIED;
+	if (u->code == EXIT_YES && !survey_choose_links(u))
+		u->code = EXIT_NO;
+	if (u->code != EXIT_YES)
+		return;
+	u->result = RUN_FINISHED;
+	u->started_s = clock_wall_ms() / 1000;
+	u->was_renewing = u->lines.history.is_renewing != 0;
+	u->lines.history.is_renewing |= u->config->redundancy > 0;
+	u->log = change_log_new(&u->lines);
+	postpone_begin(u);
+	survey_listed_files(u);
+	update_protect(u, read_files(u, directories) && record_changes(u, directories));
+	update_report_summary(u, directories.count > 0);
+}
+
+static void release_update(struct update *u)
+{
+	change_log_free(u->log);
+	former_release(u);
+	buf_release(&u->unlisted);
+	buf_release(&u->new_symlinks);
+	map_release(&u->symlinks);
+	map_release(&u->named);
+	map_release(&u->new_files);
+	map_release(&u->claims);
+	map_release(&u->deferred);
+	move_detect_release(&u->moves);
+	origins_release(&u->origins);
+	copy_evidence_release(&u->copies);
+	mem_free(u->differences);
+	manifest_edit_release(&u->lines);
+}
+
+enum exit_code update_run(const struct update_config *c, struct opt_operands operands,
+			  struct out *out)
+{
+	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
+	const struct opt_operands directories = { .items = operands.items + 1,
+						  .count = operands.count - 1 };
+	const struct manifest_edit_options options = { .manifest = operands.items[0],
+						       .state = c->state,
+						       .recovery = c->recovery,
+						       .hmac = c->check.hmac,
+						       .is_dry_run = c->is_dry_run != 0,
+						       .needs_trust = c->redundancy > 0 };
+	struct update u = { .config = c, .out = out, .result = RUN_REFUSED };
+	struct chdir_scope visit;
+
+	u.code = manifest_edit_open(&u.lines, &options);
+	sidecars_add_manifest(&u.sidecars, operands.items[0]);
+	sidecars_add_state(&u.sidecars, u.lines.state);
+	sidecars_add(&u.sidecars, u.lines.recovery);
+	buf_init(&u.unlisted, SIZE_MAX);
+	map_init(&u.named, 0);
+	map_init(&u.new_files, 0);
+	map_init(&u.claims, 0);
+	map_init(&u.deferred, 0);
+	move_detect_init(&u.moves);
+	origins_init(&u.origins, &u.lines);
+	if (u.code == EXIT_YES)
+		u.code = update_load_accepted(&u);
+	if (u.code == EXIT_YES && u.lines.exists)
+		u.code = manifest_edit_read(&u.lines, &c->check, manifest, out);
+	else if (u.code == EXIT_YES)
+		u.code = begin_manifest(&u, directories);
+	if (u.code == EXIT_YES)
+		u.code = probe_algorithms(&u);
+	if (u.code == EXIT_YES && u.lines.exists)
+		former_load(&u);
+	if (u.code == EXIT_YES && !chdir_enter(&visit, c->check.directory, &subtree_named)) {
+		u.code = EXIT_NO_INPUT;
+	} else if (u.code == EXIT_YES) {
+		update_tree(&u, directories);
+		chdir_leave(&visit);
+	}
+	manifest_edit_save_result(&u.lines, u.result, u.code);
+	release_update(&u);
+	return u.code;
+}

@@ -1,0 +1,505 @@
+/*
+ * Each subject has a FIFO of events. A ready list holds the subjects whose first event can start.
+ */
+#include "engine/hbmon/action/action_queue.h"
+
+#include "base/backoff.h"
+#include "base/err.h"
+#include "base/exit.h"
+#include "base/mem.h"
+#include "collections/tree.h"
+#include "engine/hbmon/event/subject_table.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BACKOFF_MS = 1000, /* before the second attempt; doubles with each further one */
+	BACKOFF_MS_MAX = 300000
+};
+
+struct action_entry {
+	struct action_entry *next;
+	struct event *event;
+};
+
+struct action_queue {
+	struct action_queue_config config;
+	struct loop_timer *timer; /* runs start_next */
+	struct tree slots; /* subject key -> struct action_slot */
+	struct fifo ready;
+	struct fifo failed; /* slots whose last action failed permanently, oldest first */
+	size_t count, running, completing;
+	bool is_full; /* the overflow has been logged */
+};
+
+static void push_ready(struct action_slot *a)
+{
+	struct action_queue *s = a->owner;
+
+	a->event = a->first->event;
+	fifo_push(&s->ready, &a->ready_link);
+	loop_timer_set(s->timer, loop_now_ms(s->config.loop));
+}
+
+static void drop_first(struct action_slot *a)
+{
+	struct action_entry *w = a->first;
+
+	a->first = w->next;
+	if (a->first == NULL)
+		a->last = &a->first;
+	a->owner->count--;
+	a->attempt = 1;
+	event_release(w->event);
+	mem_free(w);
+}
+
+static void append(struct action_slot *a, struct event *e)
+{
+	struct action_entry *w = mem_zalloc(1, sizeof(*w));
+
+	w->event = event_retain(e);
+	*a->last = w;
+	a->last = &w->next;
+	a->is_forgotten = false;
+	a->owner->count++;
+}
+
+/* --- One action. */
+
+static void post_result(const struct action_slot *a, struct event_cause cause, struct span output,
+			bool is_done)
+{
+	struct event end = { .name = a->name,
+			     .kind = EVENT_HOOK,
+			     .previous = a->event->state,
+			     .cause = cause,
+			     .number = a->event->number,
+			     .output = output,
+			     .type = a->event->type,
+			     .is_done = is_done };
+
+	(void)event_queue_post(a->owner->config.events, &end);
+}
+
+static void retry_now(void *arg)
+{
+	struct action_slot *a = arg;
+
+	loop_timer_free(a->retry_timer);
+	a->retry_timer = NULL;
+	push_ready(a);
+}
+
+static void schedule_retry(struct action_slot *a)
+{
+	struct loop *loop = a->owner->config.loop;
+	uint64_t delay_ms = backoff_ms(BACKOFF_MS, BACKOFF_MS_MAX, a->attempt - 1);
+
+	a->attempt++;
+	a->retry_timer = loop_timer_new(loop, retry_now, a);
+	loop_timer_set(a->retry_timer, loop_now_ms(loop) + delay_ms);
+}
+
+/* Return whether the first event is to be skipped because a newer one is queued. */
+static bool is_outdated(const struct action_slot *a)
+{
+	return a->owner->config.policy.is_newest_only && a->first->next != NULL;
+}
+
+static void count_attempt(const struct action_slot *a, struct event_cause cause)
+{
+	struct action_stats *stats = a->owner->config.stats;
+
+	*(cause.kind == CAUSE_EXIT && cause.status == 0 ? &stats->done : &stats->failed) += 1;
+	metrics_observe(&stats->durations, clock_now_us() - a->started_us);
+}
+
+/*
+ * Record the final result of an action. A failure degrades the monitor's own subject, which has no
+ * address. The actions of that subject are ignored, so that a failure cannot sustain itself.
+ */
+static void record_outcome(struct action_slot *a, struct event_cause cause)
+{
+	if (a->type == SUBJECT_MONITOR && !event_has_value(a->event->address))
+		return;
+	a->failure = cause;
+	if (cause.kind == CAUSE_EXIT && cause.status == 0)
+		fifo_remove(&a->failed_link);
+	else
+		fifo_push(&a->owner->failed, &a->failed_link);
+}
+
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output)
+{
+	struct action_queue *s = a->owner;
+	uint64_t now_ms = loop_now_ms(s->config.loop);
+	char text[EVENT_CAUSE_TEXT_BYTES];
+	bool wants_retry = cause.kind == CAUSE_EXIT &&
+			   (cause.status == EXIT_RETRY || cause.status == EXIT_UNAVAILABLE);
+	bool will_retry = wants_retry && !is_outdated(a) && !s->config.policy.is_retired;
+
+	count_attempt(a, cause);
+	if (!wants_retry)
+		a->failing_since_ms = 0;
+	else if (a->failing_since_ms == 0)
+		a->failing_since_ms = now_ms;
+	if (will_retry && a->first->next != NULL &&
+	    now_ms - a->failing_since_ms >= s->config.policy.block_ms) {
+		log_error("--hook: dropped an event that blocks newer ones: "
+			  "name=%s state=%s cause=%s",
+			  a->name, peer_state_names[a->event->state],
+			  event_cause_text(cause, text));
+		s->config.stats->dropped++;
+		will_retry = false;
+	}
+	if (!will_retry && !(wants_retry && is_outdated(a)))
+		record_outcome(a, cause);
+	post_result(a, cause, output, !will_retry);
+	s->running--;
+	loop_timer_set(s->timer, now_ms); /* another action can start */
+	if (will_retry) {
+		schedule_retry(a);
+	} else {
+		a->is_completing = true;
+		s->completing++;
+	}
+	if (action_queue_is_idle(s))
+		s->config.on_idle(s->config.idle_arg);
+}
+
+static void free_slot(struct action_slot *a)
+{
+	while (a->first != NULL)
+		drop_first(a);
+	loop_timer_free(a->retry_timer);
+	fifo_remove(&a->failed_link);
+	mem_free(a->name);
+	mem_free(a);
+}
+
+/* Free a slot that has no work if its subject has been forgotten. */
+static void remove_if_unused(struct action_slot *a)
+{
+	struct tree *slots = &a->owner->slots;
+	char key[HEARTBEAT_NAME_BYTES + 1];
+
+	if (!a->is_forgotten || a->first != NULL)
+		return;
+	tree_remove(slots, tree_find(slots, subject_key(span_str(a->name), a->type, key)));
+	free_slot(a);
+}
+
+/* Advance to the subject's next event, now that the result of the first is durable. */
+static void complete(struct action_slot *a)
+{
+	struct action_queue *s = a->owner;
+
+	a->is_completing = false;
+	s->completing--;
+	a->last_completed = a->first->event->number;
+	drop_first(a);
+	if (a->first != NULL)
+		push_ready(a);
+	else
+		remove_if_unused(a);
+	if (action_queue_is_idle(s))
+		s->config.on_idle(s->config.idle_arg);
+}
+
+static void suspend(struct action_slot *a)
+{
+	struct action_queue *s = a->owner;
+
+	a->is_suspended = true;
+	if (action_queue_is_idle(s))
+		s->config.on_idle(s->config.idle_arg);
+}
+
+static void start_next(void *arg)
+{
+	struct action_queue *s = arg;
+	struct err err;
+
+	while (!fifo_is_empty(&s->ready) && s->running < ACTION_QUEUE_RUNNING_MAX) {
+		struct action_slot *a = FIFO_FIRST(&s->ready, struct action_slot, ready_link);
+		int r;
+
+		fifo_remove(&a->ready_link);
+		if (a->is_in_maintenance) {
+			suspend(a);
+			continue;
+		}
+		while (is_outdated(a))
+			drop_first(a);
+		a->event = a->first->event;
+		a->started_us = clock_now_us();
+		s->running++;
+		r = s->config.start(s->config.start_arg, a);
+		if (r < 0)
+			action_finish(a, (struct event_cause){ .kind = CAUSE_START_FAILED },
+				      span_str((err_set_errno(&err, r), err.text)));
+	}
+}
+
+/* --- The queue. */
+
+static struct action_slot *find(const struct action_queue *s, const struct event *e)
+{
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	const struct tree_node *n =
+		tree_find(&s->slots, subject_key(span_str(e->name), e->type, key));
+
+	return n == NULL ? NULL : n->value;
+}
+
+static struct action_slot *find_or_add_slot(struct action_queue *s, const struct event *e)
+{
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	struct span name = span_str(e->name);
+	struct tree_node *n = tree_add(&s->slots, subject_key(name, e->type, key));
+	struct action_slot *a = n->value;
+
+	if (a != NULL)
+		return a;
+	a = n->value = mem_zalloc(1, sizeof(*a));
+	a->owner = s;
+	a->attempt = 1;
+	a->name = mem_copy(name.data, name.len);
+	a->type = e->type;
+	a->last = &a->first;
+	return a;
+}
+
+/* Drop all of a subject's events except the first, which may be running. */
+static void drop_queued(struct action_slot *a)
+{
+	struct action_entry *first = a->first;
+
+	while (first != NULL && first->next != NULL) {
+		struct action_entry *next = first->next;
+
+		first->next = next->next;
+		a->owner->count--;
+		a->owner->config.stats->dropped++;
+		event_release(next->event);
+		mem_free(next);
+	}
+	if (first != NULL)
+		a->last = &first->next;
+}
+
+/*
+ * Queue an action for e, which is retained. Once LIMIT_HOOKS events are queued, a new event
+ * replaces all of its subject's queued events except the first.
+ */
+static void enqueue(struct action_queue *s, struct event *e)
+{
+	struct action_slot *a = find_or_add_slot(s, e);
+
+	if (s->count >= LIMIT_HOOKS) {
+		if (!s->is_full)
+			log_error("--hook: the queue is full with %zu events; keeping only each "
+				  "subject's newest",
+				  s->count);
+		drop_queued(a);
+	}
+	s->is_full = s->count >= LIMIT_HOOKS;
+	append(a, e);
+	/* Do not make the new event wait for the backoff of an old one. */
+	if (a->retry_timer != NULL)
+		retry_now(a);
+	else if (a->first->event == e)
+		push_ready(a);
+}
+
+/* Return whether the event reports that an action needs no further attempt. */
+static bool is_completion(const struct event *e)
+{
+	return e->is_done && e->kind == EVENT_HOOK;
+}
+
+static void release_if_forgotten(const struct action_queue *s, const struct event *e)
+{
+	bool is_forgotten = e->kind == EVENT_STATE_CHANGE && e->state == PEER_UNKNOWN;
+	struct action_slot *a = is_forgotten ? find(s, e) : NULL;
+
+	if (a == NULL)
+		return;
+	a->is_forgotten = true;
+	remove_if_unused(a);
+}
+
+/*
+ * Record whether the subject is in maintenance, and resume its actions afterwards. The subject
+ * table would show the end too early, before the event that may supersede them has been queued.
+ */
+static void track_maintenance(const struct action_queue *s, const struct event *e)
+{
+	struct action_slot *a = e->kind == EVENT_STATE_CHANGE ? find(s, e) : NULL;
+
+	if (a == NULL)
+		return;
+	a->is_in_maintenance = e->condition == SUPPRESSION_CONDITION_MAINTENANCE;
+	if (a->is_suspended && !a->is_in_maintenance) {
+		a->is_suspended = false;
+		push_ready(a);
+	}
+}
+
+/* Queue an announced event, or advance to a subject's next action once a result is durable. */
+static void on_event(void *arg, struct event *e)
+{
+	struct action_queue *s = arg;
+	struct action_slot *a = is_completion(e) ? find(s, e) : NULL;
+
+	if (a != NULL && a->is_completing)
+		complete(a);
+	if (e->is_announced && !s->config.policy.is_retired)
+		enqueue(s, e);
+	track_maintenance(s, e);
+	release_if_forgotten(s, e);
+}
+
+/* Return the event that stands for all completed actions of a subject in the journal. */
+static struct event completion_of(const struct action_slot *a)
+{
+	return (struct event){ .name = a->name,
+			       .kind = EVENT_HOOK,
+			       .type = a->type,
+			       .number = a->last_completed,
+			       .is_done = true };
+}
+
+void action_queue_skip(struct action_queue *s, const struct event *e)
+{
+	struct action_slot *a = find_or_add_slot(s, e);
+	struct event end;
+
+	if (a->first != NULL || e->number <= a->last_completed)
+		return;
+	a->last_completed = e->number;
+	end = completion_of(a);
+	journal_store(s->config.journal, &end);
+}
+
+bool action_queue_is_idle(const struct action_queue *s)
+{
+	return s->running == 0 && s->completing == 0 && fifo_is_empty(&s->ready);
+}
+
+size_t action_queue_pending_count(const struct action_queue *s)
+{
+	return s->count;
+}
+
+const char *action_queue_last_failure(const struct action_queue *s, struct event_cause *cause)
+{
+	const struct action_slot *a;
+
+	if (fifo_is_empty(&s->failed))
+		return NULL;
+	a = FIFO_LAST(&s->failed, struct action_slot, failed_link);
+	*cause = a->failure;
+	return a->name;
+}
+
+/* --- After a restart. */
+
+static void on_replay(void *arg, struct event *e)
+{
+	struct action_queue *s = arg;
+	struct action_slot *a;
+
+	if (is_completion(e)) {
+		a = find_or_add_slot(s, e);
+		while (a->first != NULL && a->first->event->number <= e->number)
+			drop_first(a);
+		a->last_completed = e->number;
+	} else if (e->is_announced) {
+		a = find_or_add_slot(s, e);
+		if (e->number > a->last_completed)
+			append(a, e);
+	}
+	track_maintenance(s, e);
+	release_if_forgotten(s, e);
+}
+
+static void on_start(void *arg)
+{
+	struct action_queue *s = arg;
+
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n)) {
+		struct action_slot *a = n->value;
+
+		if (a->first != NULL) {
+			a->attempt = 2; /* it may have run before the restart */
+			push_ready(a);
+		}
+	}
+}
+
+static void list_pending(void *arg, event_fn *each, void *each_arg)
+{
+	const struct action_queue *s = arg;
+
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		for (struct action_entry *w = ((struct action_slot *)n->value)->first; w != NULL;
+		     w = w->next)
+			each(each_arg, w->event);
+}
+
+static void save_completed(void *arg)
+{
+	const struct action_queue *s = arg;
+
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n)) {
+		struct event end = completion_of(n->value);
+
+		if (end.number > 0)
+			journal_store(s->config.journal, &end);
+	}
+}
+
+/* --- Lifecycle. */
+
+struct action_queue *action_queue_new(const struct action_queue_config *config)
+{
+	struct action_queue *s = mem_zalloc(1, sizeof(*s));
+
+	s->config = *config;
+	fifo_init(&s->ready);
+	fifo_init(&s->failed);
+	s->timer = loop_timer_new(config->loop, start_next, s);
+	journal_subscribe(config->journal,
+			  &(struct journal_subscriber){ .on_event = on_event,
+							.on_replay = on_replay,
+							.on_start = on_start,
+							.list_pending = list_pending,
+							.on_checkpoint = save_completed,
+							.arg = s });
+	return s;
+}
+
+void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy)
+{
+	s->config.policy = *policy;
+	while (!fifo_is_empty(&s->failed))
+		fifo_remove(fifo_first(&s->failed));
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		if (((struct action_slot *)n->value)->retry_timer != NULL)
+			retry_now(n->value);
+}
+
+void action_queue_free(struct action_queue *s)
+{
+	if (s == NULL)
+		return;
+	for (struct tree_node *n = tree_first(&s->slots); n != NULL; n = tree_next(n))
+		free_slot(n->value);
+	tree_release(&s->slots);
+	loop_timer_free(s->timer);
+	mem_free(s);
+}

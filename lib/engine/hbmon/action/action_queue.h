@@ -1,0 +1,117 @@
+/*
+ * Schedules an action, which is a run of the hook, for each announced event that the journal
+ * delivers. The actions of one subject run in order; those of different subjects run concurrently,
+ * at most ACTION_QUEUE_RUNNING_MAX at a time.
+ *
+ * An attempt that exits with EXIT_UNAVAILABLE or EXIT_RETRY is retried with exponential backoff. A
+ * subject's newest event is retried indefinitely, but an older one may block it only for block_ms.
+ *
+ * No attempt starts while a subject is in maintenance; its actions stay queued.
+ *
+ * The result of each attempt is posted as an event, and a subject's next action starts only when
+ * that event is durable. After a restart, the unfinished actions run again.
+ * Only each subject's first action can be a duplicate, and it starts as attempt 2. These guarantees
+ * need an open journal whose disk neither stalls nor fails.
+ */
+#ifndef ENGINE_HBMON_ACTION_ACTION_QUEUE_H
+#define ENGINE_HBMON_ACTION_ACTION_QUEUE_H
+
+#include "collections/fifo.h"
+#include "daemon/metrics.h"
+#include "engine/hbmon/journal/journal.h"
+
+struct action_queue;
+
+enum {
+	LIMIT_HOOKS = 100000, /* maximum number of queued events */
+	ACTION_QUEUE_RUNNING_MAX = 8
+};
+
+/* The actions of one subject. event is the one that is running or about to run. */
+struct action_slot {
+	const struct event *event;
+	uint64_t attempt; /* starts at 1; above 1, the action may already have taken effect */
+	/* private */
+	uint64_t failing_since_ms; /* when the current series of retries began, or 0 */
+	struct loop_timer *retry_timer; /* NULL unless a retry is scheduled */
+	struct action_queue *owner;
+	struct fifo_link ready_link;
+	struct fifo_link failed_link; /* linked if the last action failed permanently */
+	struct event_cause failure; /* of that action */
+	char *name;
+	enum subject_type type;
+	struct action_entry *first, **last;
+	uint64_t last_completed; /* number of the last event whose action has completed */
+	bool is_forgotten; /* the subject is gone, so the slot is freed once it has no work */
+	uint64_t started_us; /* start of the current attempt */
+	bool is_completing; /* the result is not durable yet */
+	bool is_in_maintenance; /* according to the last event that the journal has delivered */
+	bool is_suspended; /* an attempt is due, and waits for the end of maintenance */
+};
+
+/*
+ * Start an action, and call action_finish later, never from within this call. Return 0, or a
+ * negative errno if the action cannot be started; it is then not retried.
+ */
+typedef int action_start_fn(void *arg, struct action_slot *a);
+
+/* The counters of a queue. They must start zeroed. */
+struct action_stats {
+	uint64_t done, failed; /* successful and failed attempts */
+	uint64_t dropped; /* events discarded to make room for newer ones */
+	struct metrics_histogram durations; /* of attempts */
+};
+
+/* The settings of a queue that can change while it runs. */
+struct action_policy {
+	uint64_t block_ms; /* how long the retries of an event may hold up newer ones */
+	bool is_newest_only; /* skip an event if the subject has a newer one queued */
+	bool is_retired; /* ignore announced events, and do not retry the remaining actions */
+};
+
+struct action_queue_config {
+	struct loop *loop;
+	struct event_queue *events; /* receives the results */
+	struct journal *journal; /* the queue subscribes to it */
+	action_start_fn *start;
+	void *start_arg;
+	struct action_policy policy;
+	struct action_stats *stats; /* required */
+	loop_fn *on_idle; /* required; called when action_queue_is_idle becomes true */
+	void *idle_arg;
+};
+
+/* Create a queue and subscribe it to the journal, before journal_open. config is copied. */
+struct action_queue *action_queue_new(const struct action_queue_config *config);
+
+/* Free the queue, which may be NULL, and release its events. */
+void action_queue_free(struct action_queue *s);
+
+/*
+ * Replace the policy, and start the scheduled retries now, because a new configuration may have
+ * removed the cause of their failure. Forget the permanent failures.
+ */
+void action_queue_set_policy(struct action_queue *s, const struct action_policy *policy);
+
+/*
+ * Record that e and the earlier events of its subject need no action, so that a restart does not
+ * queue them. Do nothing if the subject has pending actions.
+ */
+void action_queue_skip(struct action_queue *s, const struct event *e);
+
+/* Finish the current attempt. cause and output are copied into the event that reports it. */
+void action_finish(struct action_slot *a, struct event_cause cause, struct span output);
+
+/* Return whether no action is running, completing or ready. Scheduled retries do not count. */
+bool action_queue_is_idle(const struct action_queue *s);
+
+/* Return the number of unfinished events, including those that await a retry. */
+size_t action_queue_pending_count(const struct action_queue *s);
+
+/*
+ * Return the name of a subject whose last action has failed and will not be retried, and set
+ * *cause. Of several, return the most recent. Return NULL if there is none.
+ */
+const char *action_queue_last_failure(const struct action_queue *s, struct event_cause *cause);
+
+#endif

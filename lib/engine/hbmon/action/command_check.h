@@ -1,0 +1,19 @@
+/*
+ * Finds mistakes in the shell commands of a monitor when they are configured, rather than when a
+ * failure needs them. The commands are not run.
+ */
+#ifndef ENGINE_HBMON_ACTION_COMMAND_CHECK_H
+#define ENGINE_HBMON_ACTION_COMMAND_CHECK_H
+
+#include "base/err.h"
+#include "base/span.h"
+
+/*
+ * Return 0, -EINVAL if /bin/sh finds a syntax error in the command, or -EACCES if its program is
+ * not trusted (os/trust.h). Warn if that program cannot be executed; it may be installed later.
+ * Messages begin with option. This blocks while the shell runs.
+ */
+int command_check(const char *option, struct span command, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

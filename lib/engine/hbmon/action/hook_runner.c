@@ -1,0 +1,283 @@
+/*
+ * The monitor's standard output is reserved for events, so a command's output is captured and
+ * included in the event that reports its result.
+ *
+ * The queue is created when a configuration first has a hook. It is kept from then on, so that a
+ * reload never discards queued events.
+ */
+#include "engine/hbmon/action/hook_runner.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "engine/hbmon/action/command_check.h"
+#include "engine/hbmon/control.h"
+#include "os/log.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	DEFAULT_TIMEOUT_MS = 30000,
+	GRACE_MS = 5000,
+	NAME_BYTES = 32,
+	OUTPUT_BYTES_MAX = 8192, /* only the tail of the output is kept */
+	BLOCK_TIMEOUTS = 10 /* action_policy.block_ms, in multiples of --hook-timeout */
+};
+
+/* A running command. */
+struct hook_process {
+	struct action_slot *action; /* NULL if this entry is free */
+	struct buf output;
+	uint64_t timeout_ms;
+};
+
+struct hook_runner {
+	struct hook_runner_context context;
+	struct action_stats stats;
+	bool has_hook; /* in the current configuration */
+	char *command;
+	char *control_path;
+	uint64_t timeout_ms;
+	struct action_queue *actions; /* NULL until it is needed */
+	struct hook_process runs[ACTION_QUEUE_RUNNING_MAX];
+	struct out json; /* buffer for a command's standard input */
+};
+
+/* --- The environment. */
+
+struct hook_environment {
+	struct child_variable variables[EVENT_FIELDS_MAX + 3];
+	char names[EVENT_FIELDS_MAX][NAME_BYTES];
+	char values[EVENT_FIELDS_MAX][EVENT_TEXT_BYTES];
+	char attempt[NUM_TEXT_BYTES];
+};
+
+static void build_environment(struct hook_environment *env, const struct action_slot *a,
+			      const char *control_path)
+{
+	const struct event_field *f = event_fields;
+	size_t count = 0;
+
+	for (; f->name != NULL && !f->is_hidden; f++, count++) {
+		int size = snprintf(env->names[count], NAME_BYTES, "HBMON_%s", f->name);
+
+		for (int i = 0; i < size && i < NAME_BYTES; i++)
+			env->names[count][i] = (char)toupper(env->names[count][i]);
+		env->variables[count] = (struct child_variable){
+			env->names[count], event_field_text(a->event, f, env->values[count]).data
+		};
+	}
+	env->attempt[num_put(a->attempt, env->attempt)] = '\0';
+	env->variables[count++] = (struct child_variable){ "HBMON_ATTEMPT", env->attempt };
+	env->variables[count++] = (struct child_variable){ CONTROL_VARIABLE, control_path };
+	env->variables[count] = (struct child_variable){ NULL, NULL };
+}
+
+/* --- Running a command. */
+
+static bool on_output(void *arg, int stream, struct span chunk)
+{
+	struct hook_process *run = arg;
+	struct buf *b = &run->output;
+
+	(void)stream;
+	if (chunk.len > OUTPUT_BYTES_MAX)
+		chunk = span_from(chunk, chunk.len - OUTPUT_BYTES_MAX);
+	if (chunk.len > buf_left(b)) {
+		struct span kept = span_from(buf_span(b), chunk.len - buf_left(b));
+		struct buf rest = BUF_INIT(OUTPUT_BYTES_MAX);
+
+		buf_add(&rest, kept);
+		buf_move(b, &rest);
+	}
+	buf_add(b, chunk);
+	return true;
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct hook_process *run = arg;
+	struct action_slot *a = run->action;
+	struct event_cause cause = { .kind = CAUSE_TIMEOUT };
+	char time[NUM_TEXT_BYTES];
+
+	if (result->is_late) {
+		log_warning("--hook: %s, %s: timed out after %s", a->event->name,
+			    peer_state_names[a->event->state],
+			    num_duration_text(run->timeout_ms, time));
+	} else {
+		cause = (struct event_cause){ .kind = CAUSE_EXIT,
+					      .status = (uint16_t)result->code };
+		if (result->code != 0)
+			log_warning("--hook: %s, %s: exit status %u", a->event->name,
+				    peer_state_names[a->event->state], result->code);
+	}
+	run->action = NULL;
+	action_finish(a, cause, buf_span(&run->output));
+}
+
+static int start(void *arg, struct action_slot *a)
+{
+	struct hook_runner *h = arg;
+	struct hook_process *run = h->runs;
+	struct hook_environment env;
+	struct child_config config = { .shell = h->command,
+				       .variables = env.variables,
+				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
+				       .has_group = true,
+				       .timeout_ms = h->timeout_ms,
+				       .grace_ms = GRACE_MS };
+	struct child_callbacks calls = { .on_output = on_output, .on_end = on_end };
+	struct child_task *task;
+	struct err err;
+	int r = trust_check_command(h->command, NULL, &err);
+
+	if (r < 0) {
+		log_error("not running the hook for %s: %s", a->event->name, err.text);
+		return r;
+	}
+	while (run->action != NULL)
+		run++; /* the queue's concurrency limit guarantees a free entry */
+	buf_reset(&run->output);
+	calls.arg = run;
+	build_environment(&env, a, h->control_path);
+	r = child_loop_start(h->context.children, &config, &calls, &task);
+	if (r < 0) {
+		log_error("--hook: %s, %s: cannot start the command", a->event->name,
+			  peer_state_names[a->event->state]);
+		return r;
+	}
+	run->action = a;
+	run->timeout_ms = h->timeout_ms;
+	event_write(a->event, &h->json, ROW_JSON);
+	(void)child_task_write(task, out_drain(&h->json)); /* an event fits in a pipe */
+	child_task_end_input(task);
+	return 0;
+}
+
+bool hook_runner_is_idle(const struct hook_runner *h)
+{
+	return h->actions == NULL || action_queue_is_idle(h->actions);
+}
+
+size_t hook_runner_pending_count(const struct hook_runner *h)
+{
+	return h->actions == NULL ? 0 : action_queue_pending_count(h->actions);
+}
+
+const char *hook_runner_last_failure(const struct hook_runner *h, struct event_cause *cause)
+{
+	return h->actions == NULL ? NULL : action_queue_last_failure(h->actions, cause);
+}
+
+void hook_runner_write_metrics(const struct hook_runner *h, struct metrics_writer *w)
+{
+	metrics_gauge(w, "actions_left", "Hooks that are running, queued or waiting for a retry.",
+		      hook_runner_pending_count(h));
+	metrics_begin(w, "actions_total", METRICS_COUNTER, "Finished attempts at hooks.");
+	metrics_sample(w, &(struct metrics_label){ "result", "done" }, 1, h->stats.done);
+	metrics_sample(w, &(struct metrics_label){ "result", "failed" }, 1, h->stats.failed);
+	metrics_counter(w, "actions_dropped_total",
+			"Hooks discarded because they blocked newer ones or the queue was full.",
+			h->stats.dropped);
+	metrics_histogram(w, "action_duration_seconds", "Time taken by each attempt at a hook.",
+			  &h->stats.durations);
+}
+
+/* --- Configuration. */
+
+static struct action_queue *new_queue(struct hook_runner *h)
+{
+	const struct action_queue_config actions = { .loop = h->context.loop,
+						     .events = h->context.events,
+						     .journal = h->context.journal,
+						     .start = start,
+						     .start_arg = h,
+						     .stats = &h->stats,
+						     .on_idle = h->context.on_idle,
+						     .idle_arg = h->context.arg };
+
+	return action_queue_new(&actions);
+}
+
+static void skip_subject(void *arg, struct subject *s)
+{
+	const struct event last = subject_last_event(s);
+
+	action_queue_skip(arg, &last);
+}
+
+const char *hook_runner_validate_command(const char *command)
+{
+	return command[0] == '\0' ? "the command is empty; hint: check for an unset shell "
+				    "variable"
+				  : NULL;
+}
+
+int hook_runner_check(const struct hook_runner_config *c, struct err *err)
+{
+	if (c->hook != NULL)
+		return command_check("--hook", span_str(c->hook), err);
+	if (c->hook_timeout_ms != 0)
+		return err_set(err, -EINVAL, "--hook-timeout requires --hook");
+	return c->is_newest_only ? err_set(err, -EINVAL, "--hook-newest requires --hook") : 0;
+}
+
+void hook_runner_adopt(struct hook_runner *h, const struct hook_runner_config *c)
+{
+	uint64_t timeout_ms = c->hook_timeout_ms != 0 ? c->hook_timeout_ms : DEFAULT_TIMEOUT_MS;
+	const struct action_policy policy = { .block_ms = BLOCK_TIMEOUTS * timeout_ms,
+					      .is_newest_only = c->is_newest_only != 0,
+					      .is_retired = c->hook == NULL };
+	bool is_added = c->hook != NULL && !h->has_hook;
+
+	h->has_hook = c->hook != NULL;
+	if (h->actions == NULL && !h->has_hook)
+		return;
+	if (h->actions == NULL)
+		h->actions = new_queue(h);
+	action_queue_set_policy(h->actions, &policy);
+	if (h->has_hook) {
+		mem_free(h->command);
+		h->command = mem_copy(c->hook, strlen(c->hook));
+		h->timeout_ms = timeout_ms;
+	}
+	/* After a restart, the events from before the hook was added would look unfinished. */
+	if (is_added)
+		subject_table_each(h->context.subjects, skip_subject, h->actions);
+}
+
+struct hook_runner *hook_runner_new(const struct hook_runner_config *config,
+				    const struct hook_runner_context *context)
+{
+	struct hook_runner *h = mem_zalloc(1, sizeof(*h));
+
+	h->context = *context;
+	out_open(&h->json, -1);
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		buf_init(&h->runs[i].output, OUTPUT_BYTES_MAX);
+	hook_runner_adopt(h, config);
+	return h;
+}
+
+void hook_runner_set_control(struct hook_runner *h, char *path)
+{
+	h->control_path = path;
+}
+
+void hook_runner_free(struct hook_runner *h)
+{
+	if (h == NULL)
+		return;
+	for (size_t i = 0; i < ACTION_QUEUE_RUNNING_MAX; i++)
+		buf_release(&h->runs[i].output);
+	out_release(&h->json);
+	action_queue_free(h->actions);
+	mem_free(h->command);
+	mem_free(h->control_path);
+	mem_free(h);
+}

@@ -1,0 +1,147 @@
+/*
+ * Only declared subjects can be dependencies, so only their sections can form a cycle.
+ */
+#include "engine/hbmon/alert/dependencies.h"
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/map.h"
+#include "engine/hbmon/probe/probe_settings.h"
+
+#include "base/banned.h"
+
+/* A position in the dependencies of one subject. */
+struct cursor {
+	const struct config_section *self; /* NULL if the subject is not declared */
+	struct span rest, name;
+	int type; /* of the current dependency; an enum subject_type */
+};
+
+enum visit {
+	VISIT_OPEN,
+	VISIT_DONE
+};
+
+static const struct config_section_type *type_of(const struct config_sections *all, int type)
+{
+	return config_sections_type(all, subject_type_names[type]);
+}
+
+static struct cursor cursor_new(const struct config_section *self, const char *list)
+{
+	bool is_empty = list == NULL || list[0] == '\0';
+
+	return (struct cursor){ .self = self,
+				.rest = is_empty ? span_of(NULL, 0) : span_str(list),
+				.type = SUBJECT_PROBE };
+}
+
+static struct cursor cursor_of(const struct config_section *s)
+{
+	return cursor_new(s, ((const struct subject_labels *)s->values)->depends_on);
+}
+
+/* Return the section of the next dependency, or NULL after the last. */
+static const struct config_section *cursor_next(const struct config_sections *all, struct cursor *c)
+{
+	const struct config_section *s = NULL;
+
+	while (s == NULL || s == c->self) {
+		if (c->type == SUBJECT_PROBE && !span_cut(&c->rest, ',', &c->name))
+			return NULL;
+		c->type = c->type == SUBJECT_PROBE ? SUBJECT_SENDER : c->type + 1;
+		s = config_sections_find(all, type_of(all, c->type), span_trim(c->name));
+	}
+	return s;
+}
+
+/* A pattern may name a subject that it matches, which then does not depend on itself. */
+static int check_names(const struct config_sections *all, const struct config_section *s,
+		       struct err *err)
+{
+	struct span rest = cursor_of(s).rest, name;
+
+	while (config_section_has_key(s, "depends-on") && span_cut(&rest, ',', &name)) {
+		struct cursor one = { .self = s, .rest = name, .type = SUBJECT_PROBE };
+
+		name = span_trim(name);
+		if (cursor_next(all, &one) == NULL)
+			return config_section_error(
+				s, "depends-on", err,
+				"depends-on: no other sender, job or probe is declared as \"%.*s\"",
+				(int)name.len, name.data);
+	}
+	return 0;
+}
+
+/* Search depth first from a section. visits maps the address of a section to an enum visit. */
+static int check_cycles(const struct config_sections *all, const struct config_section *s,
+			struct map *visits, struct err *err)
+{
+	size_t depth = 0, cap = 0;
+	struct cursor *path = mem_room(NULL, depth, &cap, sizeof(path[0]));
+	int r = 0;
+
+	do {
+		if (s == NULL) {
+			s = path[--depth].self;
+			*map_find(visits, span_of(&s, sizeof(s))) = VISIT_DONE;
+		} else if (map_add(visits, span_of(&s, sizeof(s)), VISIT_OPEN)) {
+			path = mem_room(path, depth, &cap, sizeof(path[0]));
+			path[depth++] = cursor_of(s);
+		} else if (depth > 0 && *map_find(visits, span_of(&s, sizeof(s))) == VISIT_OPEN) {
+			r = config_section_error(path[depth - 1].self, "depends-on", err,
+						 "depends-on: forms a cycle with [%s %s]",
+						 s->type->name, s->name);
+		}
+		s = depth > 0 ? cursor_next(all, &path[depth - 1]) : NULL;
+	} while (r == 0 && depth > 0);
+	mem_free(path);
+	return r;
+}
+
+int dependencies_check(const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *s = NULL;
+	struct map visits;
+	int r = 0;
+
+	map_init(&visits, 0);
+	for (int type = SUBJECT_SENDER; type <= SUBJECT_PROBE; type++) {
+		while (r == 0 &&
+		       (s = config_sections_next(sections, type_of(sections, type), s)) != NULL) {
+			r = check_names(sections, s, err);
+			if (r == 0 && !s->is_pattern)
+				r = check_cycles(sections, s, &visits, err);
+		}
+	}
+	map_release(&visits);
+	return r;
+}
+
+uint64_t dependencies_list(const struct config_sections *sections, const struct incident *i,
+			   struct buf *out)
+{
+	struct span name = span_str(i->name);
+	struct cursor c =
+		cursor_new(config_sections_find(sections, type_of(sections, i->type), name),
+			   subject_labels_find(sections, i->type, name).depends_on);
+	const struct config_section *s;
+	uint64_t checks_ms = 0;
+
+	while ((s = cursor_next(sections, &c)) != NULL) {
+		char room[HEARTBEAT_NAME_BYTES + 1];
+		struct span key = subject_key(span_str(s->name), (enum subject_type)c.type, room);
+
+		buf_add_char(out, (char)key.len);
+		buf_add(out, key);
+		if (c.type == SUBJECT_PROBE) {
+			const struct probe_settings *p = s->values;
+
+			checks_ms = num_max(checks_ms,
+					    p->fall * num_max(p->interval_ms, p->timeout_ms) +
+						    p->timeout_ms);
+		}
+	}
+	return checks_ms;
+}

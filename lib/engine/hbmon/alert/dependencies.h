@@ -1,0 +1,23 @@
+/*
+ * The depends-on key of [sender], [job] and [probe] sections. It is a list of names, each of which
+ * stands for all other senders, jobs and probes that are declared with that name.
+ */
+#ifndef ENGINE_HBMON_ALERT_DEPENDENCIES_H
+#define ENGINE_HBMON_ALERT_DEPENDENCIES_H
+
+#include "base/buf.h"
+#include "daemon/config_sections.h"
+#include "engine/hbmon/event/incident.h"
+
+/* Refuse unknown names and cycles. Return 0, or -EINVAL with the file and line in err. */
+int dependencies_check(const struct config_sections *sections, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Append the dependencies of an incident's subject to out, in the form of struct alert_routing.
+ * Return the longest time that the checks of a probe among them take to find a failure, or 0.
+ */
+uint64_t dependencies_list(const struct config_sections *sections, const struct incident *i,
+			   struct buf *out);
+
+#endif

@@ -1,0 +1,26 @@
+/*
+ * Encodes the description of an incident, which the monitors share through core/alert.
+ */
+#ifndef ENGINE_HBMON_ALERT_INCIDENT_DETAILS_H
+#define ENGINE_HBMON_ALERT_INCIDENT_DETAILS_H
+
+#include "core/alert/alert.h"
+#include "engine/hbmon/event/incident.h"
+
+/*
+ * Encode all of an incident but its ID, times and acknowledgement, and return the used part of
+ * room. Long strings are truncated, and only the end of a long output is kept.
+ */
+struct span incident_details_encode(const struct incident *i,
+				    char room[static ALERT_DETAILS_BYTES]);
+
+/*
+ * Decode an incident of the core. Its strings point into from->details. Malformed details yield an
+ * incident with the name "unknown", so that the failure is still reported.
+ */
+struct incident incident_details_decode(const struct alert_summary *from);
+
+/* Format an ID as hexadecimal digits. */
+void incident_details_format_id(uint64_t id, char text[static INCIDENT_ID_BYTES]);
+
+#endif

@@ -1,0 +1,145 @@
+/*
+ * An event carries its subject's complete state, so the result does not depend on earlier events.
+ */
+#include "engine/hbmon/alert/subject_health.h"
+
+#include "engine/hbmon/alert/incident_details.h"
+#include "engine/hbmon/event/health.h"
+
+#include "base/banned.h"
+
+/*
+ * Flapping and maintenance take precedence in the event's condition. A subject that returns
+ * degraded reports that in a second event, which s already reflects.
+ */
+static bool is_degraded(const struct subject *s, const struct event *e)
+{
+	bool is_hidden = e->condition != SUPPRESSION_CONDITION_NONE || e->previous != PEER_UP;
+
+	return e->condition == SUPPRESSION_CONDITION_DEGRADED ||
+	       (is_hidden && s->suppression.is_degraded);
+}
+
+/* Return whether flap suppression still hides the start or the end of an incident. */
+static bool is_held_back(const struct event *e, enum alert_kind kind, enum alert_health health)
+{
+	const bool is_announced =
+		kind == ALERT_DOWN ? e->announced == PEER_DOWN : e->announced_degraded;
+
+	if (kind == ALERT_SUSPECT)
+		return false;
+	if (health == ALERT_FAILING)
+		return !is_announced || (kind == ALERT_DOWN && e->has_hidden_failure);
+	return e->state == PEER_UP && e->condition == SUPPRESSION_CONDITION_FLAPPING &&
+	       is_announced;
+}
+
+/* Return what the event means for an incident if maintenance is disregarded. */
+static enum alert_health judge_event(const struct subject *s, const struct event *e,
+				     enum alert_kind kind)
+{
+	enum alert_health health;
+
+	if (e->state == PEER_UNKNOWN) /* it was forgotten, and s may be NULL */
+		return ALERT_HEALTHY;
+	/* The monitor's own incident covers its isolation, but not a check that it cannot start. */
+	if (event_lacks_evidence(e) && e->reason.kind != CAUSE_ISOLATED && kind == ALERT_SUSPECT)
+		return ALERT_FAILING;
+	health = health_for_alert(health_observed(e, is_degraded(s, e)), kind);
+	return is_held_back(e, kind, health) ? ALERT_UNDECIDED : health;
+}
+
+/* Return why the failure began. The event's own cause may be the end of a suppression. */
+static struct event_cause cause_of(const struct event *e, enum alert_kind kind)
+{
+	if (kind != ALERT_DEGRADED)
+		return e->reason;
+	if (e->type == SUBJECT_MONITOR && e->cause.kind == CAUSE_ISOLATED)
+		return e->cause;
+	if (e->cause.kind == CAUSE_MAINTENANCE || e->cause.kind == CAUSE_STABLE ||
+	    e->cause.kind == CAUSE_ACKNOWLEDGED || event_cause_to_peer(e->cause) != PEER_NO_CAUSE)
+		return (struct event_cause){ .kind = CAUSE_DEGRADED };
+	return e->cause;
+}
+
+/* Return the bit for the cause of a warning, or 0 if it has none. The bits are stored and sent. */
+static uint16_t warning_bit(enum event_cause_kind cause)
+{
+	static const enum event_cause_kind causes[] = { CAUSE_MISCONFIGURED, CAUSE_DUPLICATE,
+							CAUSE_SLOW,          CAUSE_CERTIFICATE,
+							CAUSE_PARTIAL,       CAUSE_ISOLATED };
+	size_t i = 0;
+
+	while (i < sizeof(causes) / sizeof(causes[0]) && causes[i] != cause)
+		i++;
+	return (uint16_t)(cause == CAUSE_DEGRADED ? 0 : 2U << i);
+}
+
+/* Return whether an event reports a result. Others, such as an acknowledgement, lack the output. */
+static bool is_report(const struct event *e, enum alert_kind kind)
+{
+	if (kind == ALERT_DEGRADED)
+		return cause_of(e, kind).kind != CAUSE_DEGRADED;
+	return e->cause.kind == e->reason.kind && (e->is_announced || e->output.len > 0);
+}
+
+/* A monitor whose canary fails reports no other failures, which is as serious as being down. */
+static bool is_outage(const struct event *e, enum alert_kind kind)
+{
+	enum event_cause_kind cause = cause_of(e, kind).kind;
+
+	return kind == ALERT_DOWN || (e->type == SUBJECT_MONITOR &&
+				      (cause == CAUSE_NO_RESPONSE || cause == CAUSE_ISOLATED));
+}
+
+static void describe_failure(const struct subject *s, const struct event *e,
+			     struct alert_failure *f, char room[static ALERT_DETAILS_BYTES])
+{
+	static const char *const states[] = {
+		[ALERT_DOWN] = "down", [ALERT_DEGRADED] = "degraded", [ALERT_SUSPECT] = "suspect"
+	};
+	struct subject_labels labels = subject_labels(s);
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct incident i = { .type = e->type,
+			      .name = e->name,
+			      .state = states[f->kind],
+			      .group = labels.group,
+			      .zone = labels.zone,
+			      .severity = is_outage(e, f->kind) ? (enum severity)labels.severity
+								: SEVERITY_WARNING,
+			      .cause = event_cause_text(cause_of(e, f->kind), cause),
+			      .blame = e->blame == NULL ? "-" : e->blame,
+			      .output = e->output };
+
+	f->details = incident_details_encode(&i, room);
+	f->fact = e->incarnation;
+	f->causes = f->kind == ALERT_DEGRADED ? warning_bit(cause_of(e, f->kind).kind) : 0;
+	f->is_fact_unique = f->kind == ALERT_DOWN && e->type == SUBJECT_JOB && f->fact != 0;
+	f->is_local = f->kind != ALERT_DOWN || e->type == SUBJECT_RECEIVER;
+}
+
+struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,
+						enum alert_kind kind,
+						struct subject_health_room *room)
+{
+	struct alert_observation o = {
+		.failure = { .kind = kind,
+			     .subject = subject_key(span_str(e->name), e->type, room->key) },
+		.health = judge_event(s, e, kind),
+		.since_ms = e->state == PEER_UP ? e->time_ms : e->since_ms,
+		.is_retired = e->reason.kind == CAUSE_FORGOTTEN,
+		.is_update = is_report(e, kind),
+		.is_acknowledged = e->is_acknowledged,
+		.is_paused = e->condition == SUPPRESSION_CONDITION_MAINTENANCE
+	};
+
+	o.is_recovering = o.health == ALERT_UNDECIDED && e->state == PEER_UP &&
+			  e->reason.kind != CAUSE_PENDING &&
+			  (kind == ALERT_DOWN || !is_degraded(s, e));
+	o.is_masked = o.health == ALERT_FAILING && o.is_paused;
+	if (o.is_masked)
+		o.health = ALERT_UNDECIDED;
+	if (o.health == ALERT_FAILING)
+		describe_failure(s, e, &o.failure, room->details);
+	return o;
+}

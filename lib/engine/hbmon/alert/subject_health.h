@@ -1,0 +1,25 @@
+/*
+ * Translates the events of subjects into observations for core/alert.
+ */
+#ifndef ENGINE_HBMON_ALERT_SUBJECT_HEALTH_H
+#define ENGINE_HBMON_ALERT_SUBJECT_HEALTH_H
+
+#include "core/alert/alert.h"
+#include "engine/hbmon/event/subject_table.h"
+
+/* The strings of an observation. */
+struct subject_health_room {
+	char key[HEARTBEAT_NAME_BYTES + 1];
+	char details[ALERT_DETAILS_BYTES];
+};
+
+/*
+ * Return what an event means for incidents of one kind. A failure counts once it is announced. A
+ * recovery counts unless flap suppression hides it, and so also during maintenance. The result has
+ * no delay, and is valid until the next reload. s may be NULL if the event forgets the subject.
+ */
+struct alert_observation subject_health_observe(const struct subject *s, const struct event *e,
+						enum alert_kind kind,
+						struct subject_health_room *room);
+
+#endif

@@ -1,0 +1,555 @@
+/*
+ * Each link has a deadline by which its monitor must be live again. The deadline is long after this
+ * monitor's start and after the other's orderly stop, so that monitors can be started and restarted
+ * one after another.
+ *
+ * The name behind each address is kept in the topic SHARED_MONITOR. A monitor that starts while
+ * another is dead therefore reports it under the same name as the rest of the cluster.
+ */
+#include "engine/hbmon/cluster/cluster_health.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	GRACE_DETECTS = 10, /* after a start or an orderly stop, in detection times */
+	CONFIRM_DETECTS = 2, /* for a difference in configuration, and after a stall */
+	CHECKS_PER_DETECT = 4,
+	OUTPUT_BYTES = 300,
+	NAMES_BYTES = 170, /* a list of withheld subjects ends once it is this long */
+	FAULT_BYTES = 1000
+};
+
+static const uint64_t name_lifetime_ms = (uint64_t)365 * 24 * 3600000;
+
+struct watched {
+	const struct shared_link *link;
+	struct span key; /* the address, as a key of SHARED_MONITOR */
+	char address[SHARED_NAME_BYTES + 1]; /* truncated to the length of a subject's name */
+	char name[SHARED_NAME_BYTES + 1]; /* the last name seen there; empty if none */
+	char reported[SHARED_NAME_BYTES + 1]; /* its subject; empty if it has none */
+	bool is_name_stored;
+	enum {
+		NO_VERDICT,
+		VERDICT_UNKNOWN,
+		VERDICT_DOWN
+	} verdict; /* on its missed deadline */
+	enum event_cause_kind cause; /* of the verdict */
+	uint64_t due_ms; /* 0 while it is live */
+	uint64_t mismatch_due_ms; /* 0 while the configurations agree */
+};
+
+/* The subjects that have no verdict because this monitor may be cut off. */
+struct withheld {
+	char names[NAMES_BYTES + sizeof(", receiver ") + HEARTBEAT_NAME_BYTES];
+	size_t unnamed_count;
+};
+
+struct cluster_health {
+	struct cluster_health_config config;
+	const struct shared_sync *sync;
+	struct loop_timer *timer;
+	struct watched all[SHARED_LINKS_MAX];
+	bool is_quorum_down;
+	uint64_t isolated_ms; /* when a check last found no quorum */
+	enum event_cause_kind fault_cause;
+	char fault[FAULT_BYTES]; /* what is wrong with this monitor; empty if nothing */
+	bool is_fault_reported;
+	bool is_cut_off, is_canary_unproven;
+	struct withheld withheld;
+	uint64_t withheld_due_ms; /* when to list them again */
+};
+
+/* --- Names. */
+
+static void copy_name(char to[static SHARED_NAME_BYTES + 1], struct span from)
+{
+	(void)snprintf(to, SHARED_NAME_BYTES + 1, "%.*s", (int)from.len, from.data);
+}
+
+static void recall_name(const struct cluster_health *h, struct watched *m)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(h->config.shared, SHARED_MONITOR, m->key, entries);
+
+	for (size_t i = 0; i < count; i++)
+		if ((m->name[0] == '\0' || entries[i].is_own) &&
+		    heartbeat_name_is_valid(entries[i].value))
+			copy_name(m->name, entries[i].value);
+}
+
+static void update_name(const struct cluster_health *h, struct watched *m)
+{
+	const char *name = m->link->name;
+
+	if (name[0] == '\0' && m->name[0] == '\0')
+		recall_name(h, m);
+	if (name[0] == '\0' || (m->is_name_stored && strcmp(name, m->name) == 0))
+		return;
+	copy_name(m->name, span_str(name));
+	m->is_name_stored = true;
+	if (m->link->role == SHARED_LINK_OTHER)
+		(void)shared_state_put(h->config.shared, SHARED_MONITOR, m->key, span_str(name),
+				       clock_wall_ms() + name_lifetime_ms);
+}
+
+const char *cluster_health_name(const struct cluster_health *h, uint32_t link)
+{
+	const struct watched *m = &h->all[link];
+
+	if (m->name[0] == '\0' || m->link->role != SHARED_LINK_OTHER ||
+	    strcmp(m->name, shared_state_name(h->config.shared)) == 0)
+		return m->address;
+	for (uint32_t i = 0; i < h->sync->link_count; i++) {
+		const struct watched *other = &h->all[i];
+		bool is_remembered = m->link->name[0] == '\0';
+
+		if (i != link && (strcmp(other->reported, m->name) == 0 ||
+				  (is_remembered && strcmp(other->name, m->name) == 0)))
+			return m->address;
+	}
+	return m->name;
+}
+
+void cluster_health_each(const struct cluster_health *h, cluster_health_monitor_fn *each, void *arg)
+{
+	for (uint32_t i = 0; i < h->sync->link_count; i++) {
+		const struct watched *m = &h->all[i];
+
+		if (m->link->role != SHARED_LINK_SELF)
+			each(arg, m->reported[0] != '\0' ? m->reported : cluster_health_name(h, i),
+			     shared_sync_is_live(h->sync, m->link, clock_now_ms()));
+	}
+}
+
+/* --- The other monitors. */
+
+static void post(const struct cluster_health *h, struct event *e)
+{
+	const struct subject *s =
+		subject_table_find(h->config.subjects, span_str(e->name), e->type);
+
+	e->previous = s == NULL ? PEER_UNKNOWN : s->state;
+	e->blame = e->state == PEER_DOWN ? "unknown" : "-";
+	subject_table_update(h->config.subjects, e);
+}
+
+/* Return the monitor's subject, or NULL if it has none or has been forgotten. */
+static struct subject *subject_of(const struct cluster_health *h, const struct watched *m)
+{
+	struct subject *s =
+		subject_table_find(h->config.subjects, span_str(m->reported), SUBJECT_MONITOR);
+
+	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
+}
+
+static void post_monitor(const struct cluster_health *h, struct watched *m, enum peer_state state,
+			 const char *output)
+{
+	struct event e = { .name = m->reported,
+			   .type = SUBJECT_MONITOR,
+			   .state = state,
+			   .cause = { .kind = state == PEER_UP ? CAUSE_HEARD : m->cause },
+			   .address = m->address,
+			   .output = span_str(output) };
+
+	if (m->reported[0] == '\0')
+		copy_name(m->reported, span_str(cluster_health_name(h, (uint32_t)(m - h->all))));
+	if (state == PEER_DOWN && m->link->current_ms != 0)
+		e.silent_ms = clock_now_ms() - m->link->current_ms;
+	post(h, &e);
+}
+
+/* Report a missed deadline. Silence counts only while this monitor has had a quorum. */
+static void report_overdue(const struct cluster_health *h, struct watched *m, uint64_t now_ms)
+{
+	bool was_isolated = now_ms < h->isolated_ms + CONFIRM_DETECTS * h->sync->detect_ms;
+	char duplicate[OUTPUT_BYTES];
+	const char *output = "it does not respond";
+
+	m->cause = CAUSE_SILENT;
+	if (m->link->role == SHARED_LINK_DUPLICATE) {
+		m->cause = CAUSE_MISCONFIGURED;
+		(void)snprintf(duplicate, sizeof(duplicate),
+			       "it is not counted, because its name %s is already in use; hint: "
+			       "give each monitor its own --name, and list it only once",
+			       m->link->name);
+		output = duplicate;
+	} else if (shared_sync_is_heard(h->sync, m->link, now_ms)) {
+		m->cause = CAUSE_MISCONFIGURED;
+		output = "it responds, but does not send its state; hint: check that its "
+			 "--observers list all monitors";
+	} else if (m->link->left_ms != 0) {
+		m->cause = CAUSE_LEAVE;
+		output = "it was stopped and has not returned";
+	} else if (m->link->name[0] == '\0') {
+		output = "it has not responded since its observer started; hint: check that it "
+			 "runs with the same --key-file and --observers";
+	}
+	if (!was_isolated || m->cause == CAUSE_MISCONFIGURED) {
+		m->verdict = VERDICT_DOWN;
+		post_monitor(h, m, PEER_DOWN, output);
+		return;
+	}
+	m->cause = CAUSE_ISOLATED;
+	if (m->verdict == NO_VERDICT)
+		post_monitor(h, m, PEER_SUSPECT, output);
+	m->verdict = VERDICT_UNKNOWN;
+}
+
+/* End the monitor's failure. A subject under its address or a former name is then removed. */
+static void report_up(const struct cluster_health *h, struct watched *m)
+{
+	struct subject *s;
+
+	if (m->verdict != NO_VERDICT)
+		post_monitor(h, m, PEER_UP, "");
+	m->verdict = NO_VERDICT;
+	if (m->reported[0] == '\0' || strcmp(m->reported, m->link->name) == 0)
+		return;
+	s = subject_of(h, m);
+	if (s != NULL)
+		subject_retire(s);
+	m->reported[0] = '\0';
+}
+
+/* Give a live monitor its subject, so that requests can select it and its uptime is counted. */
+static void introduce(const struct cluster_health *h, struct watched *m)
+{
+	if (m->link->role == SHARED_LINK_OTHER && subject_of(h, m) == NULL &&
+	    strcmp(cluster_health_name(h, (uint32_t)(m - h->all)), m->link->name) == 0)
+		post_monitor(h, m, PEER_UP, "");
+}
+
+static void check_roster(const struct cluster_health *h, struct watched *m, struct shared_view v,
+			 uint64_t now_ms)
+{
+	struct subject *s = subject_of(h, m);
+	bool is_degraded = s != NULL && s->suppression.is_degraded;
+	char output[OUTPUT_BYTES];
+
+	if (!v.is_settled || m->link->roster.count == 0)
+		return;
+	if (!shared_sync_is_mismatched(h->sync, m->link, now_ms)) {
+		m->mismatch_due_ms = 0;
+		if (is_degraded)
+			(void)subject_set_degraded(s, false);
+		return;
+	}
+	if (m->mismatch_due_ms == 0)
+		m->mismatch_due_ms = now_ms + CONFIRM_DETECTS * h->sync->detect_ms;
+	if (now_ms < m->mismatch_due_ms || is_degraded)
+		return;
+	(void)snprintf(output, sizeof(output),
+		       "its monitors differ from those of %s: it has %u with a quorum of %u, "
+		       "against %u and %u; hint: use the same --observers and --quorum everywhere",
+		       shared_state_name(h->config.shared), m->link->roster.count,
+		       m->link->roster.quorum, v.count, v.quorum);
+	if (s == NULL)
+		post_monitor(h, m, PEER_UP, "");
+	(void)subject_degrade(subject_of(h, m), (struct event_cause){ .kind = CAUSE_MISCONFIGURED },
+			      span_str(output));
+}
+
+static void check_monitor(const struct cluster_health *h, struct watched *m, struct shared_view v,
+			  uint64_t now_ms)
+{
+	const struct shared_link *l = m->link;
+	uint64_t detect_ms = h->sync->detect_ms;
+	bool is_duplicate = l->role == SHARED_LINK_DUPLICATE;
+
+	if (l->role == SHARED_LINK_SELF || shared_sync_is_live(h->sync, l, now_ms)) {
+		m->due_ms = 0;
+		report_up(h, m);
+		introduce(h, m);
+		check_roster(h, m, v, now_ms);
+		return;
+	}
+	m->mismatch_due_ms = 0;
+	if (m->due_ms == 0 || (is_duplicate && m->due_ms > now_ms + CONFIRM_DETECTS * detect_ms))
+		m->due_ms = now_ms + (is_duplicate ? CONFIRM_DETECTS : 1) * detect_ms;
+	if (l->left_ms != 0)
+		m->due_ms = num_max(m->due_ms, l->left_ms + GRACE_DETECTS * detect_ms);
+	m->due_ms = num_max(m->due_ms, h->sync->unsettled_ms + CONFIRM_DETECTS * detect_ms);
+	/* When the network returns, a monitor responds some time before its state has arrived. */
+	if (m->verdict == VERDICT_UNKNOWN && !shared_sync_is_heard(h->sync, l, now_ms) &&
+	    v.live < v.quorum && !is_duplicate)
+		m->due_ms = num_max(m->due_ms, now_ms + CONFIRM_DETECTS * detect_ms);
+	if (v.is_settled && now_ms >= m->due_ms &&
+	    (m->verdict != VERDICT_DOWN || (is_duplicate && m->cause != CAUSE_MISCONFIGURED)))
+		report_overdue(h, m, now_ms);
+}
+
+/* --- This monitor. */
+
+static const char *describe_disk(struct cluster_health_faults faults)
+{
+	if (faults.has_disk_failed)
+		return "it cannot write to its state directory, so a restart would lose events";
+	if (faults.is_disk_full)
+		return "the disk of its state directory is full, and it is using up its reserve";
+	return "";
+}
+
+void cluster_health_set_faults(struct cluster_health *h, struct cluster_health_faults faults)
+{
+	const char *disk = describe_disk(faults);
+	bool has_error = faults.reload_error != NULL;
+	bool is_cut_off = faults.canary_error != NULL && faults.canary_error[0] != '\0';
+	char text[FAULT_BYTES], cause[EVENT_CAUSE_TEXT_BYTES];
+
+	(void)snprintf(
+		text, sizeof(text), "%s%s%s%s", disk, disk[0] != '\0' && has_error ? "; " : "",
+		has_error ? "it still uses its previous configuration, because the reload failed: "
+			  : "",
+		has_error ? faults.reload_error : "");
+	if (is_cut_off)
+		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+			       "%sit may be cut off from the network, because its canary fails: %s",
+			       text[0] != '\0' ? "; " : "", faults.canary_error);
+	if (faults.hook_subject != NULL)
+		(void)snprintf(text + strlen(text), sizeof(text) - strlen(text),
+			       "%sits hook for %s failed (%s) and will not be retried",
+			       text[0] != '\0' ? "; " : "", faults.hook_subject,
+			       event_cause_text(faults.hook_cause, cause));
+	if (strcmp(text, h->fault) == 0 &&
+	    (text[0] != '\0' || faults.is_canary_unproven == h->is_canary_unproven))
+		return;
+	h->is_cut_off = is_cut_off;
+	h->is_canary_unproven = faults.is_canary_unproven;
+	h->withheld_due_ms = 0;
+	memcpy(h->fault, text, strlen(text) + 1);
+	h->fault_cause = disk[0] != '\0' ? CAUSE_START_FAILED
+			 : is_cut_off    ? CAUSE_NO_RESPONSE
+			 : has_error     ? CAUSE_MISCONFIGURED
+					 : CAUSE_START_FAILED;
+	h->is_fault_reported = false;
+	loop_timer_set(h->timer, loop_now_ms(h->config.loop));
+}
+
+static void add_withheld(void *arg, struct subject *s)
+{
+	struct withheld *w = arg;
+	size_t size = strlen(w->names);
+
+	if (s->state != PEER_SUSPECT || subject_last_event(s).reason.kind != CAUSE_ISOLATED)
+		return;
+	if (size >= NAMES_BYTES)
+		w->unnamed_count++;
+	else
+		(void)snprintf(w->names + size, sizeof(w->names) - size, "%s%s %s",
+			       size > 0 ? ", " : "", subject_type_names[subject_type(s)],
+			       subject_name(s));
+}
+
+/* List the withheld subjects once per detection time, because each change runs the hooks. */
+static void update_withheld(struct cluster_health *h, uint64_t now_ms)
+{
+	struct withheld w = { .unnamed_count = 0 };
+
+	if (now_ms < h->withheld_due_ms)
+		return;
+	h->withheld_due_ms = now_ms + h->sync->detect_ms;
+	if (h->is_cut_off)
+		subject_table_each(h->config.subjects, add_withheld, &w);
+	if (strcmp(w.names, h->withheld.names) != 0 || w.unnamed_count != h->withheld.unnamed_count)
+		h->is_fault_reported = false;
+	h->withheld = w;
+}
+
+/* Withheld subjects have a cause of their own, so that an open alert is sent again to name them. */
+static void report_fault(const struct cluster_health *h, struct subject *self)
+{
+	struct event_cause cause = { .kind = h->fault_cause };
+	struct buf text = BUF_INIT(2 * FAULT_BYTES);
+
+	if (h->withheld.names[0] != '\0') {
+		cause.kind = CAUSE_ISOLATED;
+		buf_addf(&text, "it withholds alerts for %s", h->withheld.names);
+		if (h->withheld.unnamed_count > 0)
+			buf_addf(&text, " and %zu more", h->withheld.unnamed_count);
+		buf_add_str(&text, "; ");
+	}
+	buf_add_str(&text, h->fault);
+	(void)subject_degrade(
+		self, cause,
+		span_of(buf_span(&text).data, (size_t)num_min(buf_span(&text).len, FAULT_BYTES)));
+	buf_release(&text);
+}
+
+static void check_self(struct cluster_health *h, struct shared_view v)
+{
+	const char *name = shared_state_name(h->config.shared);
+	struct subject *s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+	bool has_fault = h->fault[0] != '\0';
+
+	if (s == NULL || s->state != PEER_UP) {
+		if (!has_fault && (v.count == 1 || (v.live == 1 && !v.is_settled)))
+			return;
+		post(h, &(struct event){ .name = name,
+					 .type = SUBJECT_MONITOR,
+					 .state = PEER_UP,
+					 .cause.kind = CAUSE_HEARD,
+					 .address = "-" });
+		s = subject_table_find(h->config.subjects, span_str(name), SUBJECT_MONITOR);
+	}
+	if (has_fault && !(h->is_fault_reported && s->suppression.is_degraded))
+		report_fault(h, s);
+	else if (!has_fault && s->suppression.is_degraded && !h->is_fault_reported &&
+		 !h->is_canary_unproven)
+		(void)subject_set_degraded(s, false);
+	h->is_fault_reported = true;
+}
+
+/* --- The quorum. */
+
+static void check_quorum(struct cluster_health *h, struct shared_view v)
+{
+	struct event e = { .name = shared_state_name(h->config.shared), .type = SUBJECT_QUORUM };
+	uint32_t remaining = v.count;
+	const char *separator = "; no contact with";
+	char output[OUTPUT_BYTES];
+
+	for (uint32_t i = 0; i < h->sync->link_count; i++)
+		remaining -= h->all[i].verdict != NO_VERDICT;
+	if (h->is_quorum_down ? v.live < v.quorum : !v.is_settled || remaining >= v.quorum)
+		return;
+	h->is_quorum_down = !h->is_quorum_down;
+	(void)snprintf(output, sizeof(output), "%u of %u monitors are live, and the quorum is %u",
+		       v.live, v.count, v.quorum);
+	for (uint32_t i = 0; h->is_quorum_down && i < h->sync->link_count; i++) {
+		if (h->all[i].verdict == NO_VERDICT)
+			continue;
+		(void)snprintf(output + strlen(output), sizeof(output) - strlen(output), "%s %s",
+			       separator, h->all[i].reported);
+		separator = ",";
+	}
+	e.state = h->is_quorum_down ? PEER_DOWN : PEER_UP;
+	e.cause.kind = h->is_quorum_down ? CAUSE_ISOLATED : CAUSE_HEARD;
+	e.output = span_str(output);
+	post(h, &e);
+}
+
+static void check(void *arg)
+{
+	struct cluster_health *h = arg;
+	uint64_t now_ms = clock_now_ms();
+	struct shared_view v = shared_sync_view(h->sync, now_ms);
+
+	if (v.live < v.quorum)
+		h->isolated_ms = now_ms;
+	for (uint32_t i = 0; i < h->sync->link_count; i++)
+		update_name(h, &h->all[i]);
+	for (uint32_t i = 0; i < h->sync->link_count; i++)
+		check_monitor(h, &h->all[i], v, now_ms);
+	update_withheld(h, now_ms);
+	check_self(h, v);
+	check_quorum(h, v);
+	if (h->sync->link_count > 0 || h->is_cut_off)
+		loop_timer_set(h->timer, now_ms + h->sync->detect_ms / CHECKS_PER_DETECT);
+}
+
+/* --- Lifecycle. */
+
+static void restore_subject(void *arg, struct subject *s)
+{
+	struct cluster_health *h = arg;
+	const char *address;
+
+	if (subject_type(s) == SUBJECT_QUORUM) {
+		if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0)
+			h->is_quorum_down = s->state == PEER_DOWN;
+		else
+			subject_retire(s);
+	}
+	if (subject_type(s) != SUBJECT_MONITOR)
+		return;
+	address = subject_last_event(s).address;
+	if (strcmp(subject_name(s), shared_state_name(h->config.shared)) == 0 &&
+	    (address == NULL || strcmp(address, "-") == 0))
+		return;
+	for (uint32_t i = 0; address != NULL && i < h->sync->link_count; i++) {
+		struct watched *m = &h->all[i];
+
+		if (m->reported[0] == '\0' && strcmp(m->address, address) == 0) {
+			copy_name(m->reported, span_str(subject_name(s)));
+			m->verdict = s->state == PEER_DOWN      ? VERDICT_DOWN
+				     : s->state == PEER_SUSPECT ? VERDICT_UNKNOWN
+								: NO_VERDICT;
+			m->cause = subject_last_event(s).reason.kind;
+			return;
+		}
+	}
+	subject_retire(s);
+}
+
+struct cluster_health *cluster_health_new(const struct cluster_health_config *config)
+{
+	struct cluster_health *h = mem_zalloc(1, sizeof(*h));
+	struct span rest = span_str(config->observers == NULL ? "" : config->observers);
+
+	h->config = *config;
+	h->sync = shared_state_sync(config->shared);
+	for (uint32_t i = 0; i < h->sync->link_count; i++) {
+		struct watched *m = &h->all[i];
+
+		(void)span_cut(&rest, ',', &m->key);
+		m->key.len = m->key.len < SHARED_KEY_BYTES ? m->key.len : SHARED_KEY_BYTES;
+		copy_name(m->address, m->key);
+		m->link = &h->sync->links[i];
+		m->due_ms = clock_now_ms() + GRACE_DETECTS * h->sync->detect_ms;
+	}
+	subject_table_each(config->subjects, restore_subject, h);
+	h->timer = loop_timer_new(config->loop, check, h);
+	loop_timer_set(h->timer, loop_now_ms(config->loop));
+	shared_state_subscribe(config->shared, SHARED_MONITOR,
+			       &(struct shared_subscriber){ .on_view = check, .arg = h });
+	return h;
+}
+
+void cluster_health_free(struct cluster_health *h)
+{
+	if (h == NULL)
+		return;
+	loop_timer_free(h->timer);
+	mem_free(h);
+}
+
+static void write_topic_sample(struct metrics_writer *w, size_t topic, uint64_t value)
+{
+	metrics_sample(w, &(struct metrics_label){ "topic", shared_topic_names[topic] }, 1, value);
+}
+
+static void write_quota_metrics(const struct shared_quota *topics, struct metrics_writer *w)
+{
+	metrics_begin(w, "shared_bytes", METRICS_GAUGE,
+		      "Memory that the state shared between monitors uses.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].bytes);
+	metrics_begin(w, "shared_limit_bytes", METRICS_GAUGE,
+		      "Memory above which entries of other monitors are refused.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].bytes_max);
+	metrics_begin(w, "shared_refused_total", METRICS_COUNTER,
+		      "Entries of other monitors that did not fit the shared state.");
+	for (size_t i = 0; i < SHARED_TOPICS; i++)
+		write_topic_sample(w, i, topics[i].refused_count);
+}
+
+void cluster_health_write_metrics(const struct cluster_health *h, struct metrics_writer *w)
+{
+	struct shared_view v = shared_state_view(h->config.shared);
+
+	metrics_gauge(w, "monitors", "Configured monitors, including this one.", v.count);
+	metrics_gauge(w, "monitors_live", "Monitors that are in contact, including this one.",
+		      v.live);
+	metrics_gauge(w, "monitors_quorum", "Live monitors that are needed for a quorum.",
+		      v.quorum);
+	write_quota_metrics(h->sync->table.topics, w);
+}

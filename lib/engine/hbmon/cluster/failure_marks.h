@@ -1,0 +1,41 @@
+/*
+ * Acknowledges and forgets failures on all monitors.
+ *
+ * A mark belongs to one failure of one subject. A monitor that sees the subject recover withdraws
+ * the mark everywhere, so it does not pass on to the next failure. A monitor that was absent when
+ * the mark was set applies it if it detects the failure soon after the mark has arrived.
+ */
+#ifndef ENGINE_HBMON_CLUSTER_FAILURE_MARKS_H
+#define ENGINE_HBMON_CLUSTER_FAILURE_MARKS_H
+
+#include "engine/hbmon/cluster/shared_state.h"
+#include "engine/hbmon/event/subject_table.h"
+
+/* The numbers are stored and sent. */
+enum failure_mark {
+	FAILURE_MARK_NONE,
+	FAILURE_MARK_ACKNOWLEDGED, /* lapses after 30 days, or after 24 hours for a job */
+	FAILURE_MARK_FORGOTTEN
+};
+
+struct failure_marks;
+
+/* Create the marks, and apply those in `shared` to the subjects that exist. */
+struct failure_marks *failure_marks_new(struct loop *loop, struct shared_state *shared,
+					struct subject_table *subjects);
+
+/* Free f, which may be NULL, after the loop has stopped. */
+void failure_marks_free(struct failure_marks *f);
+
+/*
+ * Acknowledge or forget the subject here and on the other monitors, and store the mark's position
+ * in the shared state. Return false if subject_acknowledge or subject_forget refuses.
+ */
+bool failure_marks_set(struct failure_marks *f, struct subject *s, enum failure_mark mark,
+		       uint64_t *position_out);
+
+/* Withdraw or apply the subject's mark as a state change requires. See subject_prepare_fn. */
+void failure_marks_prepare(struct failure_marks *f, struct subject *s, struct event *e,
+			   bool is_new);
+
+#endif

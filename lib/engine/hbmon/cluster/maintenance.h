@@ -1,0 +1,47 @@
+/*
+ * Maintenance that applies on all monitors.
+ *
+ * A request is stored in the shared state as a rule with its selector, so it also covers subjects
+ * that appear later. Each selector has one rule. Those that select a subject overlap, except that
+ * one that turns maintenance off ends all earlier ones.
+ */
+#ifndef ENGINE_HBMON_CLUSTER_MAINTENANCE_H
+#define ENGINE_HBMON_CLUSTER_MAINTENANCE_H
+
+#include "engine/hbmon/cluster/shared_state.h"
+#include "engine/hbmon/event/subject_table.h"
+
+enum {
+	MAINTENANCE_SELECTOR_BYTES = SHARED_KEY_BYTES - 1
+};
+
+#define MAINTENANCE_MS_MAX ((uint64_t)365 * 24 * 3600000)
+
+struct maintenance;
+
+/* Create the rules, and apply those in `shared` to the subjects that exist. */
+struct maintenance *maintenance_new(struct loop *loop, struct shared_state *shared,
+				    struct subject_table *subjects);
+
+/* Free m, which may be NULL, after the loop has stopped. */
+void maintenance_free(struct maintenance *m);
+
+/*
+ * Return whether a selector selects the subject. A selector is a name, a shell pattern for names,
+ * group=PATTERN or zone=PATTERN.
+ */
+bool maintenance_selects(const char *selector, const struct subject *s);
+
+/*
+ * Start maintenance for for_ms, at most MAINTENANCE_MS_MAX, or end it with 0. Return the position
+ * of the rule in the shared state.
+ */
+uint64_t maintenance_set(struct maintenance *m, const char *selector, uint64_t for_ms);
+
+/* Return for how many milliseconds the rules put the subject in maintenance, or 0. */
+uint64_t maintenance_remaining_ms(const struct maintenance *m, const struct subject *s);
+
+/* Apply the rules to all subjects again, because their labels may have changed. */
+void maintenance_refresh(struct maintenance *m);
+
+#endif

@@ -1,0 +1,240 @@
+/*
+ * Both sides derive the default path from the port, so a client needs no configuration.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "engine/hbmon/control.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/path.h"
+#include "client/open/options.h"
+#include "net/address.h"
+#include "net/unix_socket.h"
+#include "os/compat/linux.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "storage/shared_file.h"
+
+#include "base/banned.h"
+
+enum {
+	NAME_BYTES = 48,
+	ANSWER_S = 5
+};
+
+static const char system_directory[] = "/run/hbmon";
+
+bool control_port(struct span address, uint16_t *out)
+{
+	struct span port = address;
+	uint64_t number;
+
+	while (span_find(port, ':') < port.len)
+		port = span_from(port, span_find(port, ':') + 1);
+	if (!address_is_valid(address) || num_parse(port, 1, UINT16_MAX, &number) < 0)
+		return false;
+	*out = (uint16_t)number;
+	return true;
+}
+
+/* Return the ID of the network namespace, or 0 if the kernel is older than Linux 5.14. */
+static uint64_t network_namespace(void)
+{
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	uint64_t cookie = 0;
+	socklen_t size = sizeof(cookie);
+
+	(void)getsockopt(fd, SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &size);
+	(void)fd_close(fd);
+	return cookie;
+}
+
+/*
+ * Return the default path in the system's directory or the user's; the caller frees it. A port
+ * identifies a monitor only within one network namespace.
+ */
+static char *default_path(bool is_system, uint16_t port)
+{
+	char *own = is_system ? NULL : store_options_own_path("hbmon"), *path;
+	char name[NAME_BYTES];
+
+	(void)snprintf(name, sizeof(name), "%u-%" PRIu64 ".sock", port, network_namespace());
+	path = path_join(span_str(is_system ? system_directory : own), span_str(name));
+	mem_free(own);
+	return path;
+}
+
+static bool is_owner(const char *directory, uint32_t user)
+{
+	struct stat st;
+
+	return stat(directory, &st) == 0 && st.st_uid == user;
+}
+
+static int make_system_directory(struct err *err)
+{
+	if (mkdir(system_directory, 0755) < 0 && errno != EEXIST)
+		return err_wrap(err, err_set_errno(err, -errno), "cannot create %s",
+				system_directory);
+	return 0;
+}
+
+/* A service user gets the system's directory if it owns that directory. */
+static bool uses_system_directory(void)
+{
+	return geteuid() == 0 || is_owner(system_directory, geteuid());
+}
+
+char *control_own_path(const char *path, uint16_t port)
+{
+	char directory[PATH_MAX];
+	struct sockaddr_un name;
+
+	if (path == NULL)
+		return default_path(uses_system_directory(), port);
+	if (path[0] == '/' || getcwd(directory, sizeof(directory)) == NULL ||
+	    strlen(directory) + 1 + strlen(path) >= sizeof(name.sun_path))
+		return mem_copy(path, strlen(path));
+	return path_join(span_str(directory), span_str(path));
+}
+
+struct control_server *control_open_default(struct control_server_config config, uint16_t port)
+{
+	bool is_system = uses_system_directory();
+	char *path = default_path(is_system, port);
+	struct control_server *server = NULL;
+	struct err err;
+	int r = is_system ? make_system_directory(&err) : shared_file_make_parents(path, &err);
+
+	config.path = path;
+	if (r == 0)
+		r = control_server_open(&server, &config, &err);
+	if (r < 0) {
+		log_warning("hbmon status will not find this process: %s", err.text);
+		log_warning("hint: choose another socket with --control PATH");
+	}
+	mem_free(path);
+	return server;
+}
+
+/* --- Client side. */
+
+/* Refuse a server whose user merely took the name in a directory such as /tmp. */
+static int check_server(int fd, const char *path, struct err *err)
+{
+	char *directory = path_dir(path);
+	uint32_t user = 0;
+	int r = socket_user(fd, &user);
+
+	if (r < 0)
+		(void)err_set_errno(err, r);
+	else if (user != 0 && user != geteuid() && !is_owner(directory, user))
+		r = err_set(err, -EACCES,
+			    "the socket is served by user %" PRIu32 ", who does not own %s", user,
+			    directory);
+	mem_free(directory);
+	return r;
+}
+
+static int ask_at(const struct control_target *target, const char *request, struct buf *text,
+		  struct err *err)
+{
+	struct timeval timeout = { .tv_sec = ANSWER_S + (time_t)(target->work_ms / 1000) };
+	const char *path = target->path;
+	int fd = unix_socket_try_connect(path, NULL), r;
+
+	if (fd == -ENOENT || fd == -ECONNREFUSED)
+		return err_set(err, -ECONNREFUSED, "no monitor (hbmon watch) is listening on %s",
+			       path);
+	if (fd < 0)
+		return err_set_errno(err, fd == -EAGAIN ? -ETIMEDOUT : fd);
+	r = check_server(fd, path, err);
+	if (r == 0) {
+		if (fcntl(fd, F_SETFL, 0) < 0 ||
+		    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0)
+			r = -errno;
+		else
+			r = control_exchange(fd, span_str(request), text, err);
+		if (r == -ECONNRESET)
+			r = -EACCES; /* the monitor disconnects other users */
+		if (r < 0 && r != -EPROTONOSUPPORT)
+			(void)err_set_errno(err, r);
+	}
+	(void)fd_close(fd); /* the exchange is over */
+	return r;
+}
+
+/* Return the path that the options or the environment specify, or NULL if the port decides. */
+static const char *explicit_path(const struct control_target *target)
+{
+	const char *inherited = getenv(CONTROL_VARIABLE);
+
+	if (target->path != NULL || target->address != NULL)
+		return target->path;
+	return inherited != NULL && inherited[0] != '\0' ? inherited : NULL;
+}
+
+/* Like ask_at. Without an explicit path, try the user's own monitor and then the system's. */
+static int ask(const struct control_target *target, const char *request, struct buf *text,
+	       struct err *err)
+{
+	const struct control_target given = { .path = explicit_path(target),
+					      .work_ms = target->work_ms };
+	int r = -ECONNREFUSED;
+	uint16_t port;
+
+	if (target->path != NULL && target->address != NULL)
+		return err_set(err, -EINVAL, "--control and --listen cannot be used together");
+	if (given.path != NULL)
+		return ask_at(&given, request, text, err);
+	if (!control_port(span_str(control_target_name(target)), &port))
+		return err_set(err, -EINVAL, "invalid address; expected HOST:PORT");
+	for (int is_system = geteuid() == 0; is_system <= 1 && r == -ECONNREFUSED; is_system++) {
+		char *path = default_path(is_system != 0, port);
+		const struct control_target found = { .path = path, .work_ms = target->work_ms };
+
+		r = ask_at(&found, request, text, err);
+		mem_free(path);
+	}
+	return r;
+}
+
+const char *control_target_name(const struct control_target *target)
+{
+	const char *path = explicit_path(target);
+
+	if (path != NULL)
+		return path;
+	return target->address != NULL ? target->address : "127.0.0.1:7788";
+}
+
+int control_ask(const struct control_target *target, const char *request, struct buf *text,
+		struct err *err)
+{
+	int r = ask(target, request == NULL ? "status" : request, text, err);
+
+	return r == 0 && text->size == 0 ? err_set_errno(err, -ENOENT) : r;
+}
+
+enum exit_code control_exit(int error)
+{
+	return error == -EINVAL            ? EXIT_USAGE
+	       : error == -EACCES          ? EXIT_DENIED
+	       : error == -ECONNREFUSED    ? EXIT_UNAVAILABLE
+	       : error == -EPROTONOSUPPORT ? EXIT_UNAVAILABLE
+	       : error == -ENOENT          ? EXIT_NO_INPUT
+					   : EXIT_IO;
+}

@@ -1,0 +1,85 @@
+/*
+ * The control socket, through which status, top, set, ack and forget reach a monitor on this host.
+ * A request is one line of text, and the response is a sequence of lines.
+ *
+ * By default, the socket is a file in a directory that other users cannot write, so they cannot
+ * take its name. The monitor accepts root and its own user. A client accepts a monitor that runs as
+ * root, as the client's user, or as the owner of the socket's directory.
+ */
+#ifndef ENGINE_HBMON_CONTROL_H
+#define ENGINE_HBMON_CONTROL_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/exit.h"
+#include "daemon/control.h"
+
+/*
+ * Parse the port of a HOST:PORT address. Return false if the address is invalid or the port is 0.
+ */
+bool control_port(struct span address, uint16_t *out);
+
+#define CONTROL_PATH_OPTION(config, member) \
+	{ .name = "control", \
+	  .kind = OPT_TEXT, \
+	  .argument = "PATH", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(config, member), \
+	  .help = "the monitor's control socket (default: named after the port)" }
+
+/*
+ * Open a server at the default path for the monitor's port. If that path cannot be used, log a
+ * warning and return NULL: monitoring matters more than queries.
+ */
+struct control_server *control_open_default(struct control_server_config config, uint16_t port);
+
+/* The environment variable in which a hook receives the path of its monitor's socket. */
+#define CONTROL_VARIABLE "HBMON_CONTROL"
+
+/*
+ * Return the path of this monitor's socket, which is path or, if that is NULL, the default
+ * for the port. It is made absolute if it then still fits in a socket address. The caller frees it.
+ */
+char *control_own_path(const char *path, uint16_t port);
+
+/* --- Client side. */
+
+/*
+ * The monitor that a client queries. At most one of address and path may be set. With neither,
+ * CONTROL_VARIABLE applies, and then the default port.
+ */
+struct control_target {
+	const char *address; /* --listen; selects the default socket for this port */
+	const char *path; /* --control */
+	uint64_t work_ms; /* additional time to wait for the response */
+};
+
+/* clang-format off */
+#define CONTROL_OPTIONS(config) \
+	{ .name = "listen", .letter = 'l', .kind = OPT_TEXT, .argument = "ADDRESS", \
+	  .offset = offsetof(config, monitor.address), \
+	  .help = "the monitor's address; only the port is used (default: 127.0.0.1:7788)" }, \
+	CONTROL_PATH_OPTION(config, monitor.path)
+/* clang-format on */
+
+/* Return the name of the target for messages. */
+const char *control_target_name(const struct control_target *target);
+
+/*
+ * Send a request, or ask for the state of all senders if request is NULL, and append the response
+ * to text, which must be empty. A successful response ends with an empty line. Return 0 or a
+ * negative errno:
+ *
+ *	-EINVAL		the target is invalid
+ *	-ECONNREFUSED	no monitor is running there
+ *	-EACCES		one side does not trust the other's user
+ *	-ENOENT		the request is invalid or matches nothing
+ *	-ETIMEDOUT	the monitor did not respond within five seconds plus work_ms
+ */
+int control_ask(const struct control_target *target, const char *request, struct buf *text,
+		struct err *err) __attribute__((warn_unused_result));
+
+/* Return the exit status for an error of control_ask. */
+enum exit_code control_exit(int error);
+
+#endif

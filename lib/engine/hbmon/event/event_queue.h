@@ -1,0 +1,49 @@
+/*
+ * Delivers events from their producers (the subject table and the action queues) to subscribers
+ * such as standard output and the journal.
+ *
+ *	event_queue_subscribe(events, print, me);
+ *	event_queue_post(events, &(struct event){ .name = "web1", .state = PEER_DOWN, ... });
+ *	...before the loop sleeps: print(me, event)
+ *
+ * Every subscriber receives every event, in order, and must not block, post events or change the
+ * monitor. A slow subscriber retains the event (event_retain) in a bounded queue of its own.
+ */
+#ifndef ENGINE_HBMON_EVENT_EVENT_QUEUE_H
+#define ENGINE_HBMON_EVENT_EVENT_QUEUE_H
+
+#include "engine/hbmon/event/event.h"
+#include "net/loop.h"
+
+struct event_queue;
+
+enum {
+	EVENT_QUEUE_SUBSCRIBERS_MAX = 8,
+	EVENT_QUEUE_CAPACITY = 256 /* per loop iteration; a full queue is flushed immediately */
+};
+
+typedef void event_fn(void *arg, struct event *e);
+
+/* Create a queue. It occupies one of the loop's LOOP_HOOKS_MAX hooks. */
+struct event_queue *event_queue_new(struct loop *loop);
+
+/* Deliver the pending events and free q, which may be NULL. Its subscribers must still exist. */
+void event_queue_free(struct event_queue *q);
+
+/* Add a subscriber, up to EVENT_QUEUE_SUBSCRIBERS_MAX. */
+void event_queue_subscribe(struct event_queue *q, event_fn *on_event, void *arg);
+
+/*
+ * Queue a copy of e with the current time, and assign the next number if e->number is 0. Return the
+ * copy, which the queue owns. It is valid until delivery, which the next event_queue_post may
+ * trigger.
+ */
+struct event *event_queue_post(struct event_queue *q, const struct event *e);
+
+/* Set the next number to assign. Numbers start at 1 by default. */
+void event_queue_set_next_number(struct event_queue *q, uint64_t number);
+
+/* Deliver the pending events now. */
+void event_queue_flush(struct event_queue *q);
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * An incident is one failure of one subject, from its detection to its recovery. See
+ * hbmon-alerts(7).
+ */
+#ifndef ENGINE_HBMON_EVENT_INCIDENT_H
+#define ENGINE_HBMON_EVENT_INCIDENT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+#include "engine/hbmon/event/event.h"
+#include "engine/hbmon/event/subject_labels.h"
+
+enum {
+	INCIDENT_ID_BYTES = 17 /* 16 hexadecimal digits and a NUL */
+};
+
+/* The strings are borrowed from the function that supplies the incident. */
+struct incident {
+	char id[INCIDENT_ID_BYTES]; /* the same on all monitors */
+	enum subject_type type;
+	const char *name;
+	const char *state; /* "down", "degraded" or "suspect" */
+	const char *group, *zone; /* NULL if none */
+	enum severity severity;
+	const char *cause, *blame; /* as in events */
+	struct span output; /* a job's output, or the reason why a probe or receiver failed */
+	uint64_t started_ms, ended_ms; /* Unix time; ended_ms is 0 while it lasts */
+	bool is_retired; /* it ended because the subject is no longer monitored */
+	bool is_acknowledged;
+};
+
+/* The incident is valid during the call. */
+typedef void incident_fn(void *arg, const struct incident *i);
+
+#endif

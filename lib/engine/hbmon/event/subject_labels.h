@@ -1,0 +1,66 @@
+/*
+ * The labels of a subject, which come from its section in hbmon.conf and from matching patterns.
+ */
+#ifndef ENGINE_HBMON_EVENT_SUBJECT_LABELS_H
+#define ENGINE_HBMON_EVENT_SUBJECT_LABELS_H
+
+#include "daemon/config_sections.h"
+#include "engine/hbmon/event/subject_table.h"
+
+enum severity {
+	SEVERITY_CRITICAL,
+	SEVERITY_WARNING
+};
+
+/* The names of the severities, terminated by NULL. */
+extern const char *const severity_names[];
+
+/* The first member of the values of [sender], [job], [probe] and [monitor] sections. */
+struct subject_labels {
+	const char *group, *zone; /* NULL if not specified */
+	const char *depends_on; /* see engine/hbmon/alert/dependencies.h; NULL if not specified */
+	int severity; /* of a failure; an enum severity */
+};
+
+/* Return the reason why text cannot name a group or a zone, or NULL if it can. */
+const char *subject_labels_validate(const char *text);
+
+/* The option table rows for a struct subject_labels at offset 0. */
+/* clang-format off */
+#define SUBJECT_LABEL_OPTIONS \
+	{ .name = "group", .kind = OPT_TEXT, .argument = "NAME", \
+	  .offset = offsetof(struct subject_labels, group), .validate = subject_labels_validate, \
+	  .help = "group for routing alerts and for the status page" }, \
+	{ .name = "zone", .kind = OPT_TEXT, .argument = "NAME", \
+	  .offset = offsetof(struct subject_labels, zone), .validate = subject_labels_validate, \
+	  .help = "failure domain, such as a rack or a data center" }, \
+	{ .name = "severity", .kind = OPT_CHOICE, .argument = "SEVERITY", \
+	  .offset = offsetof(struct subject_labels, severity), .choices = severity_names, \
+	  .help = "severity of a failure (default: critical)" }
+#define SUBJECT_DEPENDS_ON_OPTION \
+	{ .name = "depends-on", .kind = OPT_TEXT, .argument = "NAME,...", \
+	  .offset = offsetof(struct subject_labels, depends_on), \
+	  .help = "send no alert while one of these senders, jobs or probes is down" }
+/* clang-format on */
+
+/*
+ * Return the labels of a subject. The strings are valid until the next reload. This takes constant
+ * time for a declared name, and otherwise tries each pattern of the subject's type.
+ */
+struct subject_labels subject_labels(const struct subject *s);
+
+/* Like subject_labels, for a name that need not be in a subject table. sections may be NULL. */
+struct subject_labels subject_labels_find(const struct config_sections *sections,
+					  enum subject_type type, struct span name);
+
+/* Return whether a selector refers to a label, and not to names. */
+bool subject_labels_is_selector(const char *selector);
+
+/*
+ * Return whether a selector selects a subject: a name, a shell pattern for names, group=PATTERN or
+ * zone=PATTERN. labels is read only if subject_labels_is_selector is true.
+ */
+bool subject_labels_select(const char *selector, const char *name,
+			   const struct subject_labels *labels);
+
+#endif

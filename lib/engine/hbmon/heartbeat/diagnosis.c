@@ -1,0 +1,205 @@
+/*
+ * One pass over all senders counts the silent hosts, and its result is reused for COUNT_MS. Hosts
+ * are counted in a bitmap indexed by a hash of the address, so colliding hosts count as one.
+ */
+#include "engine/hbmon/heartbeat/diagnosis.h"
+
+#include "base/mem.h"
+#include "base/splitmix.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	WORDS = 64, /* size of a bitmap in 64-bit words */
+	COUNT_MS = 10,
+	WAITS = 10 /* detection times to wait when there is no observer or canary */
+};
+
+/* Bitmaps of the responsive and the silent hosts. */
+struct host_set {
+	uint64_t heard[WORDS], silent[WORDS];
+};
+
+struct diagnosis {
+	struct diagnosis_config config;
+	struct host_set hosts;
+	uint64_t counted_ms;
+	const struct probe_canary *canary;
+	bool is_reported; /* warn_isolated has logged */
+	bool is_quorum_reported; /* warn_no_quorum has logged */
+};
+
+/* --- Hosts. */
+
+/* An adopted sender is up because another monitor hears it, which proves nothing here. */
+static bool is_heard(const struct sender *s)
+{
+	return (s->peer.state == PEER_UP && s->heard_us != 0) || monitor_host_answers(s);
+}
+
+/* Return whether the sender fell silent recently. An old failure is no evidence of a new outage. */
+static bool is_silent(const struct diagnosis *d, const struct sender *s, uint64_t now_us)
+{
+	bool is_by_silence = s->peer.cause == PEER_SILENT || s->peer.cause == PEER_ISOLATED ||
+			     s->peer.cause == PEER_UNREACHABLE;
+
+	return is_by_silence &&
+	       (s->peer.state == PEER_SUSPECT ||
+		(s->peer.state == PEER_DOWN && now_us - s->heard_us < 3 * d->config.detect_us));
+}
+
+static void count_sender(void *arg, const struct sender *s)
+{
+	struct diagnosis *d = arg;
+	uint64_t host = splitmix_of(address_network(&s->address)) >> 52;
+	bool is_up = is_heard(s);
+
+	if (is_up || is_silent(d, s, clock_now_us()))
+		(is_up ? d->hosts.heard : d->hosts.silent)[host / 64] |= (uint64_t)1 << host % 64;
+}
+
+static void refresh_hosts(struct diagnosis *d)
+{
+	uint64_t now_ms = loop_now_ms(d->config.loop);
+
+	if (now_ms - d->counted_ms < COUNT_MS)
+		return;
+	d->counted_ms = now_ms;
+	memset(&d->hosts, 0, sizeof(d->hosts));
+	monitor_each(d->config.monitor, count_sender, d);
+}
+
+static uint32_t count_heard(const struct host_set *t)
+{
+	uint32_t sum = 0;
+
+	for (size_t i = 0; i < WORDS; i++)
+		sum += (uint32_t)__builtin_popcountll(t->heard[i]);
+	return sum;
+}
+
+/* Count the hosts on which all senders are silent. */
+static uint32_t count_silent(const struct host_set *t)
+{
+	uint32_t sum = 0;
+
+	for (size_t i = 0; i < WORDS; i++)
+		sum += (uint32_t)__builtin_popcountll(t->silent[i] & ~t->heard[i]);
+	return sum;
+}
+
+/* --- The canary. */
+
+static void investigate(void *arg, struct sender *s)
+{
+	struct diagnosis *d = arg;
+
+	observers_ask(d->config.observers, s);
+	if (s->peer.state == PEER_SUSPECT)
+		probe_runner_ask_canary(d->config.runner);
+}
+
+/* The canary must have outlived the sender, and the sender needs time to return after an outage. */
+static bool is_network_proven(const struct diagnosis *d, const struct sender *s)
+{
+	const struct probe_canary *c = d->canary;
+
+	return c->answered_us > s->heard_us + d->config.detect_us / 2 &&
+	       c->answered_us > c->cut_off_us &&
+	       c->answered_us - c->cut_off_us > d->config.detect_us;
+}
+
+/* --- The verdict. */
+
+static void warn_isolated(struct diagnosis *d)
+{
+	if (!d->is_reported)
+		log_warning("most hosts became silent together, so this monitor may be "
+			    "isolated; hint: add --canary or --observers for a faster verdict");
+	d->is_reported = true;
+}
+
+/* Log once why a silent sender cannot be declared down: too few observers can confirm it. */
+static void warn_no_quorum(struct diagnosis *d, const struct sender *s,
+			   const struct locate_facts *f)
+{
+	uint32_t silent = 0;
+
+	for (uint32_t i = 0; i < f->other_count; i++)
+		silent += f->others[i] == LOCATE_NO_ANSWER;
+	if (d->is_quorum_reported || silent == 0)
+		return;
+	d->is_quorum_reported = true;
+	log_warning("%s is silent but stays suspect: the quorum is %u, and of the %u other "
+		    "observers, %u did not respond",
+		    s->name, f->quorum, f->other_count, silent);
+}
+
+static void count_hosts(const struct diagnosis *d, const struct sender *s, struct locate_facts *f)
+{
+	uint32_t hosts = count_heard(&d->hosts), heard = hosts, silent = count_silent(&d->hosts);
+
+	for (uint32_t i = 0; i < f->other_count; i++)
+		*(f->others[i] == LOCATE_NO_ANSWER ? &silent : &heard) += 1;
+	f->are_most_silent = locate_is_majority(silent, heard);
+	/* Other observers may share the router. After its repair, hosts return one by one. */
+	f->is_cut_off = f->canary == LOCATE_CANARY_SILENT &&
+			(hosts == 0 || (d->canary->cut_off_us != UINT64_MAX &&
+					d->canary->cut_off_us > s->heard_us));
+}
+
+static struct locate_verdict decide(void *arg, const struct sender *s, uint64_t now_us)
+{
+	struct diagnosis *d = arg;
+	struct locate_facts f = { .own = monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT };
+	struct locate_verdict v;
+
+	if (s->peer.is_link_closed)
+		f.own = LOCATE_CLOSED;
+	f.is_overdue = now_us - s->heard_us >= d->config.detect_us;
+	refresh_hosts(d);
+	observers_facts(d->config.observers, s, now_us, &f);
+	f.quorum = d->config.quorum > 0 ? d->config.quorum : (1 + f.other_count) / 2 + 1;
+	if (f.other_count == 0)
+		f.quorum = 1;
+	if (d->canary->spec != NULL)
+		f.canary = is_network_proven(d, s) ? LOCATE_CANARY_ANSWERS : LOCATE_CANARY_SILENT;
+	count_hosts(d, s, &f);
+	if (d->canary->spec == NULL && f.other_count == 0) {
+		f.has_waited = now_us - s->heard_us > WAITS * d->config.detect_us;
+		if (f.are_most_silent)
+			warn_isolated(d);
+	}
+	v = locate(&f);
+	/* A reset came from a firewall, or from a live host whose process died with unread data. */
+	if (v.blame == LOCATE_HOST && s->was_reset)
+		v.blame = LOCATE_UNKNOWN;
+	if (!v.is_down && (v.cause == PEER_SILENT || v.cause == PEER_HUNG))
+		warn_no_quorum(d, s, &f);
+	return v;
+}
+
+struct diagnosis *diagnosis_new(const struct diagnosis_config *config)
+{
+	struct diagnosis *d = mem_zalloc(1, sizeof(*d));
+
+	d->config = *config;
+	d->canary = probe_runner_canary(config->runner);
+	monitor_set_diagnosis(config->monitor,
+			      &(struct monitor_diagnosis){
+				      .investigate = investigate, .decide = decide, .arg = d });
+	return d;
+}
+
+void diagnosis_reload(struct diagnosis *d, uint32_t quorum, uint64_t detect_us)
+{
+	d->config.quorum = quorum;
+	d->config.detect_us = detect_us;
+}
+
+void diagnosis_free(struct diagnosis *d)
+{
+	mem_free(d);
+}

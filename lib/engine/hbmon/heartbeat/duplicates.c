@@ -1,0 +1,340 @@
+/*
+ * The length of an overlap is measured on the clock of the untracked process, with send times that
+ * must increase. Neither replayed nor delayed pongs can therefore turn a handover into a duplicate.
+ */
+#include "engine/hbmon/heartbeat/duplicates.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "collections/tree.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	CHECKS_PER_DETECT = 10,
+	KEEP_DETECTS = 10 /* detection times for which the record of an ended process remains */
+};
+
+/* The untracked processes of one name. */
+struct shared_name {
+	struct duplicates *owner;
+	struct sender *sender;
+	struct loop_timer *timer; /* runs check */
+	struct duplicate *all;
+	size_t count;
+	uint64_t keep_until_us; /* after a restart, the condition stays until then */
+	bool has_degraded; /* this module has set the condition, and not an operator */
+};
+
+struct duplicates {
+	struct duplicates_config config;
+	struct tree names; /* sender name -> struct shared_name */
+};
+
+static struct shared_name *find_name(const struct duplicates *d, const struct sender *s)
+{
+	const struct tree_node *node = tree_find(&d->names, span_str(s->name));
+
+	return node == NULL ? NULL : node->value;
+}
+
+static struct duplicate *find_process(const struct shared_name *n, uint64_t incarnation)
+{
+	for (size_t i = 0; i < n->count; i++)
+		if (n->all[i].incarnation == incarnation)
+			return &n->all[i];
+	return NULL;
+}
+
+static bool is_duplicate(const struct duplicate *p)
+{
+	return p->is_confirmed && !p->has_ended;
+}
+
+static bool has_duplicate(const struct shared_name *n)
+{
+	for (size_t i = 0; n != NULL && i < n->count; i++)
+		if (is_duplicate(&n->all[i]))
+			return true;
+	return false;
+}
+
+/* Return a new record. If all are in use, reuse that of an ended process, or return NULL. */
+static struct duplicate *add_process(struct shared_name *n)
+{
+	if (n->count < DUPLICATES_MAX) {
+		n->all = mem_resize(n->all, n->count + 1, sizeof(n->all[0]));
+		return &n->all[n->count++];
+	}
+	for (size_t i = 0; i < n->count; i++)
+		if (n->all[i].has_ended)
+			return &n->all[i];
+	return NULL;
+}
+
+static void remove_process(struct shared_name *n, struct duplicate *p)
+{
+	*p = n->all[--n->count];
+}
+
+/* Return a state machine with the interval of p, for computing its time limits. */
+static struct peer peer_of(const struct duplicate *p)
+{
+	return (struct peer){ .detector.interval_us = p->interval_us };
+}
+
+/* --- The condition. */
+
+static const char *address_or_dash(const struct address *a, char text[static ADDRESS_TEXT_BYTES])
+{
+	return a->size == 0 ? "-" : address_text(a, text);
+}
+
+static void degrade(struct shared_name *n, struct subject *subject)
+{
+	struct buf text = BUF_INIT(HEARTBEAT_OUTPUT_BYTES);
+	char address[ADDRESS_TEXT_BYTES];
+
+	buf_addf(&text, "several senders use this name: %s",
+		 address_or_dash(&n->sender->address, address));
+	for (size_t i = 0; i < n->count; i++)
+		if (is_duplicate(&n->all[i]))
+			buf_addf(&text, ", %s", address_or_dash(&n->all[i].address, address));
+	if (!subject->suppression.is_degraded) {
+		n->has_degraded = true;
+		log_warning("%s: %s", n->sender->name, text.data);
+	}
+	(void)subject_degrade(subject, (struct event_cause){ .kind = CAUSE_DUPLICATE },
+			      buf_span(&text)); /* fails only for a forgotten subject */
+	buf_release(&text);
+}
+
+static void report(struct shared_name *n)
+{
+	struct subject *subject = subject_table_find(n->owner->config.subjects,
+						     span_str(n->sender->name), SUBJECT_SENDER);
+
+	if (subject == NULL)
+		return;
+	n->has_degraded = n->has_degraded && subject->suppression.is_degraded;
+	if (has_duplicate(n)) {
+		if (n->sender->peer.state == PEER_UP)
+			degrade(n, subject);
+	} else if (n->has_degraded && clock_now_us() >= n->keep_until_us) {
+		n->has_degraded = false;
+		(void)subject_set_degraded(subject, false); /* a degraded subject is up */
+	}
+}
+
+/* --- Time. */
+
+static void free_name(struct shared_name *n)
+{
+	loop_timer_free(n->timer);
+	mem_free(n->all);
+	mem_free(n);
+}
+
+static void schedule(const struct shared_name *n)
+{
+	const struct duplicates_config *c = &n->owner->config;
+
+	loop_timer_set(n->timer,
+		       loop_now_ms(c->loop) + c->rules->detect_us / 1000 / CHECKS_PER_DETECT + 1);
+}
+
+static bool is_obsolete(const struct shared_name *n, const struct duplicate *p, uint64_t now_us)
+{
+	const struct peer peer = peer_of(p);
+	uint64_t detect_us = peer_detect_us(&peer, n->owner->config.rules);
+
+	if (p->has_ended)
+		return now_us - p->heard_us > KEEP_DETECTS * detect_us;
+	/* The silence of a duplicate is examined, unless the name is down already. */
+	return (!p->is_confirmed || n->sender->peer.state == PEER_DOWN) &&
+	       now_us - p->heard_us > detect_us;
+}
+
+/*
+ * The tracked process must have been heard since p became overdue. Otherwise two dead processes
+ * would change places forever.
+ */
+static bool needs_examination(const struct shared_name *n, const struct duplicate *p,
+			      uint64_t now_us)
+{
+	const struct peer peer = peer_of(p);
+	uint64_t due_us = p->heard_us + peer_suspect_us(&peer, n->owner->config.rules);
+	const struct sender *s = n->sender;
+
+	return is_duplicate(p) && ((s->peer.state == PEER_UP && s->heard_us > due_us) ||
+				   (s->peer.state == PEER_LEFT && now_us > due_us));
+}
+
+static void check(void *arg)
+{
+	struct shared_name *n = arg;
+	const struct duplicates_config *c = &n->owner->config;
+	uint64_t now_us = clock_now_us();
+
+	for (size_t i = n->count; i > 0; i--) {
+		const struct duplicate p = n->all[i - 1];
+
+		if (needs_examination(n, &p, now_us)) {
+			c->examine(n->sender, &p);
+			break;
+		}
+		if (is_obsolete(n, &p, now_us)) {
+			remove_process(n, &n->all[i - 1]);
+			n->sender->peer.changes++; /* its pongs must not be replayed */
+		}
+	}
+	if (!has_duplicate(n))
+		report(n);
+	else if (n->sender->peer.state == PEER_UP)
+		c->notify(n->sender);
+	if (n->count > 0 || n->has_degraded) {
+		schedule(n);
+		return;
+	}
+	tree_remove(&n->owner->names, tree_find(&n->owner->names, span_str(n->sender->name)));
+	free_name(n);
+}
+
+/* --- Records. */
+
+static struct shared_name *find_or_add_name(struct duplicates *d, struct sender *s)
+{
+	struct shared_name *n = find_name(d, s);
+
+	if (n != NULL)
+		return n;
+	n = mem_zalloc(1, sizeof(*n));
+	n->owner = d;
+	n->sender = s;
+	n->timer = loop_timer_new(d->config.loop, check, n);
+	tree_add(&d->names, span_str(s->name))->value = n;
+	schedule(n);
+	return n;
+}
+
+struct duplicates *duplicates_new(const struct duplicates_config *config)
+{
+	struct duplicates *d = mem_zalloc(1, sizeof(*d));
+
+	d->config = *config;
+	return d;
+}
+
+void duplicates_free(struct duplicates *d)
+{
+	if (d == NULL)
+		return;
+	for (struct tree_node *n = tree_first(&d->names); n != NULL; n = tree_next(n))
+		free_name(n->value);
+	tree_release(&d->names);
+	mem_free(d);
+}
+
+void duplicates_add_answer(struct duplicates *d, struct sender *s, const struct duplicate *process)
+{
+	struct shared_name *n = find_or_add_name(d, s);
+	struct duplicate *p = find_process(n, process->incarnation);
+	struct duplicate before = { .first_sent_us = process->last_sent_us };
+
+	if (p != NULL)
+		before = *p;
+	else
+		p = add_process(n);
+	if (p == NULL || process->last_sent_us < before.last_sent_us ||
+	    (process->last_sent_us == before.last_sent_us && before.incarnation != 0))
+		return;
+	*p = *process;
+	p->first_sent_us = before.first_sent_us;
+	if (p->address.size == 0)
+		p->address = before.address;
+	p->view = LOCATE_SILENT;
+	p->has_ended = false;
+	p->is_confirmed = before.is_confirmed ||
+			  p->last_sent_us - p->first_sent_us >=
+				  DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us;
+	if (is_duplicate(p) && !is_duplicate(&before)) {
+		n->keep_until_us = 0;
+		report(n);
+	}
+}
+
+void duplicates_add_leave(struct duplicates *d, struct sender *s, uint64_t incarnation)
+{
+	const struct shared_name *n = find_name(d, s);
+	struct duplicate *p = n == NULL ? NULL : find_process(n, incarnation);
+
+	if (p == NULL)
+		return;
+	p->has_ended = true;
+	p->view = LOCATE_LEFT;
+	p->last_sent_us = UINT64_MAX; /* a delayed pong does not revive it */
+}
+
+void duplicates_exchange(struct duplicates *d, struct sender *s, uint64_t incarnation)
+{
+	struct shared_name *n = find_name(d, s);
+	struct duplicate *p = n == NULL ? NULL : find_process(n, incarnation);
+	bool is_alive = s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
+	bool has_exited = s->peer.cause == PEER_EXIT || s->peer.state == PEER_LEFT;
+
+	if (p == NULL)
+		return;
+	if (!p->is_confirmed) {
+		remove_process(n, p);
+		return;
+	}
+	*p = (struct duplicate){ .incarnation = s->incarnation,
+				 .token = s->token,
+				 .heard_us = s->heard_us,
+				 .last_sent_us =
+					 has_exited ? UINT64_MAX : s->peer.detector.last_sent_us,
+				 .interval_us = s->peer.detector.interval_us,
+				 .address = s->address,
+				 .key = s->key,
+				 .view = is_alive ? LOCATE_SILENT : monitor_view(s),
+				 .is_confirmed = true,
+				 .has_ended = !is_alive || monitor_has_given_up(s) };
+}
+
+void duplicates_report(struct duplicates *d, struct sender *s)
+{
+	struct shared_name *n = find_name(d, s);
+
+	if (n != NULL)
+		report(n);
+}
+
+void duplicates_restore(struct duplicates *d, struct sender *s)
+{
+	struct shared_name *n = find_or_add_name(d, s);
+
+	n->has_degraded = true;
+	n->keep_until_us = clock_now_us() +
+			   DUPLICATES_HANDOVER_DETECTS * d->config.rules->detect_us +
+			   2 * peer_detect_us(&s->peer, d->config.rules);
+}
+
+const struct duplicate *duplicates_find(const struct duplicates *d, const struct sender *s,
+					uint64_t incarnation)
+{
+	const struct shared_name *n = find_name(d, s);
+
+	return n == NULL ? NULL : find_process(n, incarnation);
+}
+
+bool duplicates_exist(const struct duplicates *d, const struct sender *s)
+{
+	return has_duplicate(find_name(d, s));
+}
+
+bool duplicates_refer_to(const struct duplicates *d, const struct sender *s)
+{
+	return find_name(d, s) != NULL;
+}

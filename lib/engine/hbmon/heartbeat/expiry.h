@@ -1,0 +1,31 @@
+/*
+ * Marks senders as down when they exceed their absence, forgets undeclared senders that have
+ * expired, and frees the memory of all forgotten senders. hbmon.conf(5) describes the rules.
+ */
+#ifndef ENGINE_HBMON_HEARTBEAT_EXPIRY_H
+#define ENGINE_HBMON_HEARTBEAT_EXPIRY_H
+
+#include "engine/hbmon/heartbeat/monitor.h"
+
+struct expiry_pass {
+	struct monitor *monitor;
+	struct subject_table *subjects;
+	const struct config_sections *sections;
+	uint64_t now_ms; /* Unix time */
+	bool is_informed; /* this monitor would know of a sender that has returned */
+};
+
+/*
+ * Make one pass over all senders. Call monitor_pin first for each sender to which a pointer is
+ * held. A subject is freed by the pass after the one that forgets it, when its event has been
+ * delivered.
+ */
+void expiry_run(const struct expiry_pass *pass);
+
+/* Return the time between passes. */
+uint64_t expiry_interval_ms(const struct config_sections *sections);
+
+/* Forget the senders that are down or have left, and that only the old sections declare. */
+void expiry_forget_removed(const struct expiry_pass *pass, const struct config_sections *old);
+
+#endif

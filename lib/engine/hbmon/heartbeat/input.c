@@ -1,0 +1,419 @@
+/*
+ * Each component is created before the components that use it, and stopped after them.
+ */
+#include "engine/hbmon/heartbeat/input.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "collections/map.h"
+#include "engine/hbmon/heartbeat/diagnosis.h"
+#include "engine/hbmon/heartbeat/expiry.h"
+#include "engine/hbmon/heartbeat/sender_sync.h"
+#include "engine/hbmon/heartbeat/tcp_listener.h"
+#include "engine/hbmon/heartbeat/udp_listener.h"
+#include "engine/hbmon/key_files.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+/* The contents of the files that a configuration names. */
+struct input_files {
+	struct keyring keys;
+	struct probe_spec *canary; /* NULL if there is none, or once the runner has it */
+	const struct config_sections *sections; /* borrowed */
+	struct map awaited; /* declared sender -> when it must have appeared, or UINT64_MAX */
+};
+
+struct input {
+	struct loop *loop;
+	const char *listen;
+	bool may_face_network; /* at start-up: there is a key, or --insecure */
+	struct input_outputs outputs;
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct input_files files;
+	struct monitor *monitor;
+	struct observers *observers; /* may be NULL */
+	struct sender_sync *sync; /* NULL without observers */
+	struct diagnosis *diagnosis;
+	struct udp_listener *udp;
+	struct tcp_listener *tcp;
+	struct address_list bound;
+	struct loop_timer *missing_timer; /* runs mark_missing_senders */
+	struct loop_timer *expiry_timer; /* runs expire_senders */
+	uint64_t quorate_ms; /* since when each pass has found a quorum; 0 if the last did not */
+};
+
+enum {
+	FIRST_WAITS = 10, /* detection times, on top of FIRST_MS, for a sender to appear */
+	FIRST_MS = 10000
+};
+
+/* --- Validation. */
+
+static bool may_face_network(const struct input_config *c)
+{
+	return c->key_file != NULL || c->is_insecure;
+}
+
+static int check_loopback(const struct address_list *list, struct err *err)
+{
+	for (uint32_t i = 0; i < list->count; i++)
+		if (!address_is_loopback(&list->all[i]))
+			return err_set(err, -EINVAL,
+				       "a non-loopback address requires --key-file or "
+				       "--insecure; hint: create a key with: openssl rand "
+				       "-hex 32 >hbmon.key");
+	return 0;
+}
+
+static int resolve_listen(const char *listen, bool is_network_allowed, struct address_list *out,
+			  struct err *err)
+{
+	int error = address_resolve(span_str(listen), out, err);
+
+	if (error == 0 && !is_network_allowed)
+		error = check_loopback(out, err);
+	return error < 0 ? err_wrap(err, error, "--listen %s", listen) : 0;
+}
+
+static int check_quorum(const struct input_config *c, struct err *err)
+{
+	int count = c->observers == NULL ? 0 : observers_check_list(c->observers, err);
+
+	if (count < 0)
+		return count;
+	if (c->quorum > 0 && c->observers == NULL)
+		return err_set(err, -EINVAL, "--quorum requires --observers");
+	if (c->quorum > 1 + (uint64_t)count)
+		return err_set(err, -EINVAL, "--quorum %u: exceeds the number of observers",
+			       (unsigned)c->quorum);
+	return 0;
+}
+
+static int open_canary(struct probe_spec **out, const struct input_config *c, struct err *err)
+{
+	struct probe_settings settings = { .target = c->canary,
+					   .timeout_ms = c->detect_ms,
+					   .inherits_redirects = true,
+					   .inherits_certificate_warning = true };
+	struct url url;
+	const char *key;
+	int error;
+
+	if (probe_url_parse(span_str(c->canary), &url) == NULL && url_scheme_is_http(url.scheme)) {
+		settings.status = "200-399";
+		if (url.scheme == URL_HTTPS)
+			settings.tls = c->canary_tls;
+	}
+	error = probe_spec_open(out, &settings, NULL, &key, err);
+	return error < 0 ? err_wrap(err, error, "--canary") : 0;
+}
+
+static void adopt_canary(struct input *r)
+{
+	struct probe_canary *canary = probe_runner_canary(r->outputs.runner);
+
+	probe_spec_release(canary->spec);
+	canary->spec = r->files.canary;
+	r->files.canary = NULL;
+	probe_runner_ask_canary(r->outputs.runner);
+}
+
+static void release_files(struct input_files *files)
+{
+	probe_spec_release(files->canary);
+	keyring_release(&files->keys);
+	map_release(&files->awaited);
+}
+
+/* Validate the reloadable settings, and read their files. The caller always releases *out. */
+static int read_files(struct input_files *out, const struct input_config *c, struct err *err)
+{
+	struct hmac *master_key = NULL, *old_master_key = NULL;
+	int error = check_quorum(c, err);
+
+	*out = (struct input_files){ .sections = c->sections };
+	map_init(&out->awaited, 1);
+	if (error == 0)
+		error = inventory_check(c->sections, err);
+	if (error == 0 && c->old_key_file != NULL && c->key_file == NULL)
+		error = err_set(err, -EINVAL, "--old-key-file requires --key-file");
+	if (error == 0 && c->key_file != NULL)
+		error = key_files_open_monitor(c->key_file, &master_key, err);
+	if (error == 0 && c->old_key_file != NULL)
+		error = key_files_open_monitor(c->old_key_file, &old_master_key, err);
+	if (error == 0 && c->canary != NULL)
+		error = open_canary(&out->canary, c, err);
+	keyring_init(&out->keys, master_key, old_master_key);
+	return error;
+}
+
+int input_check(const struct input_config *config, struct err *err)
+{
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	struct address_list list = { .count = 0 };
+	struct input_files files;
+	int error = read_files(&files, config, err);
+
+	release_files(&files);
+	if (error == 0)
+		error = key_files_find_name(config->name, name, err);
+	if (error == 0)
+		error = resolve_listen(config->listen, may_face_network(config), &list, err);
+	return error;
+}
+
+/* --- Expected senders. */
+
+/* Declare the expected senders down that have not appeared in time. */
+static void mark_missing_senders(void *arg)
+{
+	struct input *r = arg;
+	uint64_t next_ms = UINT64_MAX;
+
+	for (size_t i = 0; i < r->files.awaited.count; i++) {
+		struct map_entry *entry = &r->files.awaited.entries[i];
+
+		if (entry->value > loop_now_ms(r->loop)) {
+			next_ms = entry->value < next_ms ? entry->value : next_ms;
+			continue;
+		}
+		entry->value = UINT64_MAX;
+		monitor_mark_missing(r->monitor, entry->key);
+	}
+	if (next_ms == UINT64_MAX)
+		map_release(&r->files.awaited);
+	loop_timer_set(r->missing_timer, next_ms);
+}
+
+/* Fill in files->awaited. A sender that `old` declares too keeps its deadline. */
+static void set_deadlines(struct input_files *files, const struct input_files *old,
+			  uint64_t new_due_ms)
+{
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(files->sections, &sender_section, s)) != NULL) {
+		struct span name = span_str(s->name);
+		const uint64_t *due_ms = inventory_declares(old->sections, name)
+						 ? map_find(&old->awaited, name)
+						 : &new_due_ms;
+
+		if (!s->is_pattern && due_ms != NULL)
+			(void)map_add(&files->awaited, name, *due_ms); /* names are unique */
+	}
+}
+
+static uint64_t first_due_ms(const struct input *r, const struct input_config *c)
+{
+	return loop_now_ms(r->loop) + FIRST_MS + FIRST_WAITS * c->detect_ms;
+}
+
+/* --- Expiry. */
+
+static struct expiry_pass expiry_pass_of(const struct input *r,
+					 const struct config_sections *sections)
+{
+	return (struct expiry_pass){ .monitor = r->monitor,
+				     .subjects = r->outputs.subjects,
+				     .sections = sections,
+				     .now_ms = clock_wall_ms() };
+}
+
+static void expire_senders(void *arg)
+{
+	struct input *r = arg;
+	struct expiry_pass pass = expiry_pass_of(r, r->files.sections);
+	const struct shared_view view = shared_state_view(r->outputs.shared);
+	const uint64_t now_ms = loop_now_ms(r->loop);
+
+	if (view.live < view.quorum)
+		r->quorate_ms = 0;
+	else if (r->quorate_ms == 0)
+		r->quorate_ms = now_ms;
+	pass.is_informed =
+		r->quorate_ms != 0 && now_ms > r->quorate_ms + 2 * monitor_detect_ms(r->monitor);
+	tcp_listener_pin_senders(r->tcp);
+	expiry_run(&pass);
+	loop_timer_set(r->expiry_timer, now_ms + expiry_interval_ms(pass.sections));
+}
+
+/* --- Lifecycle. */
+
+int input_listen(struct input *r, struct err *err)
+{
+	struct address_list list = { .count = 0 };
+	int error = resolve_listen(r->listen, r->may_face_network, &list, err);
+
+	if (error < 0)
+		return error;
+	error = tcp_listener_listen(r->tcp, &list, &r->bound, err);
+	if (error == 0)
+		error = udp_listener_listen(r->udp, &r->bound, err);
+	return error < 0 ? err_wrap(err, error, "--listen %s", r->listen) : 0;
+}
+
+static void open_monitor(struct input *r, const struct input_config *c, struct loop *loop)
+{
+	struct monitor_config config = { .loop = loop,
+					 .name = r->name,
+					 .detect_ms = c->detect_ms,
+					 .keys = &r->files.keys,
+					 .has_observers = c->observers != NULL,
+					 .subjects = r->outputs.subjects,
+					 .audit = r->outputs.audit };
+
+	r->monitor = monitor_new(&config);
+}
+
+static void open_diagnosis(struct input *r, const struct input_config *c, struct loop *loop)
+{
+	struct observers_config others = { .loop = loop,
+					   .monitor = r->monitor,
+					   .shared = r->outputs.shared,
+					   .keys = &r->files.keys,
+					   .name = r->name,
+					   .detect_us = c->detect_ms * 1000 };
+	struct diagnosis_config config = { .loop = loop,
+					   .monitor = r->monitor,
+					   .runner = r->outputs.runner,
+					   .quorum = (uint32_t)c->quorum,
+					   .detect_us = c->detect_ms * 1000 };
+
+	if (c->observers != NULL)
+		r->observers = observers_new(&others, c->observers);
+	config.observers = r->observers;
+	r->diagnosis = diagnosis_new(&config);
+}
+
+static void acknowledge_reports(void *arg)
+{
+	struct input *r = arg;
+
+	if (r->tcp != NULL)
+		tcp_listener_acknowledge(r->tcp);
+}
+
+int input_open(struct input **out, const struct input_config *config,
+	       const struct input_outputs *outputs, struct loop *loop, struct err *err)
+{
+	struct input *r = mem_zalloc(1, sizeof(*r));
+	int error;
+
+	r->loop = loop;
+	r->listen = config->listen;
+	r->may_face_network = may_face_network(config);
+	r->outputs = *outputs;
+	error = key_files_find_name(config->name, r->name, err);
+	if (error == 0)
+		error = read_files(&r->files, config, err);
+	if (error < 0) {
+		input_free(r);
+		return error;
+	}
+	adopt_canary(r);
+	open_monitor(r, config, loop);
+	open_diagnosis(r, config, loop);
+	r->udp = udp_listener_new(loop, r->monitor, r->observers);
+	r->tcp = tcp_listener_new(loop, r->monitor, outputs->jobs);
+	r->missing_timer = loop_timer_new(loop, mark_missing_senders, r);
+	set_deadlines(&r->files, &(struct input_files){ .sections = NULL },
+		      first_due_ms(r, config));
+	mark_missing_senders(r); /* only sets the timer */
+	r->expiry_timer = loop_timer_new(loop, expire_senders, r);
+	expire_senders(r); /* first, so that expired senders occupy no slots */
+	monitor_restore(r->monitor);
+	job_tracker_subscribe(outputs->jobs, acknowledge_reports, r);
+	if (r->observers != NULL)
+		r->sync =
+			sender_sync_new(&(struct sender_sync_config){ .loop = loop,
+								      .shared = outputs->shared,
+								      .events = outputs->events,
+								      .subjects = outputs->subjects,
+								      .monitor = r->monitor });
+	*out = r;
+	return 0;
+}
+
+int input_reload(struct input *r, const struct input_config *config, struct err *err)
+{
+	struct input_files files;
+	int error = read_files(&files, config, err);
+	const struct expiry_pass pass = expiry_pass_of(r, files.sections);
+
+	if (error == 0 && !may_face_network(config) && check_loopback(&r->bound, err) < 0)
+		error = err_wrap(err, -EINVAL, "--listen %s", r->listen);
+	if (error < 0) {
+		release_files(&files);
+		return error;
+	}
+	set_deadlines(&files, &r->files, first_due_ms(r, config));
+	expiry_forget_removed(&pass, r->files.sections);
+	release_files(&r->files);
+	r->files = files;
+	observers_reload(r->observers, config->detect_ms * 1000);
+	adopt_canary(r);
+	diagnosis_reload(r->diagnosis, (uint32_t)config->quorum, config->detect_ms * 1000);
+	monitor_reload(r->monitor, config->detect_ms);
+	mark_missing_senders(r);
+	expire_senders(r);
+	return 0;
+}
+
+void input_write_metrics(const struct input *r, struct metrics_writer *w)
+{
+	static const char *const reasons[MONITOR_REJECTIONS] = { "malformed", "unauthenticated",
+								 "limit" };
+	const struct monitor_stats *stats;
+
+	if (r->monitor == NULL)
+		return;
+	stats = monitor_stats(r->monitor);
+	metrics_counter(w, "heartbeats_total",
+			"Heartbeats and other messages from senders that passed authentication.",
+			stats->accepted);
+	metrics_begin(w, "heartbeats_rejected_total", METRICS_COUNTER,
+		      "Heartbeats and other messages that were rejected.");
+	for (size_t i = 0; i < MONITOR_REJECTIONS; i++)
+		metrics_sample(w, &(struct metrics_label){ "reason", reasons[i] }, 1,
+			       stats->rejected[i]);
+}
+
+void input_stop(struct input *r)
+{
+	if (r == NULL)
+		return;
+	loop_timer_free(r->missing_timer);
+	loop_timer_free(r->expiry_timer);
+	tcp_listener_free(r->tcp);
+	udp_listener_free(r->udp);
+	observers_stop(r->observers);
+	sender_sync_stop(r->sync);
+	monitor_free(r->monitor);
+	r->missing_timer = r->expiry_timer = NULL;
+	r->tcp = NULL;
+	r->udp = NULL;
+	r->monitor = NULL;
+}
+
+void input_free(struct input *r)
+{
+	if (r == NULL)
+		return;
+	input_stop(r);
+	sender_sync_free(r->sync);
+	diagnosis_free(r->diagnosis);
+	observers_free(r->observers);
+	release_files(&r->files);
+	mem_free(r);
+}
+
+const struct monitor *input_monitor(const struct input *r)
+{
+	return r == NULL ? NULL : r->monitor;
+}
+
+const struct address *input_address(const struct input *r)
+{
+	return &r->bound.all[0];
+}

@@ -1,0 +1,81 @@
+/*
+ * The input side of a monitor. Creates, connects and frees the keyring, sender table,
+ * observers, diagnosis, and UDP and TCP listeners.
+ *
+ *	r = input_open(&input, &config, &outputs, loop, &err);
+ *	r = input_listen(input, &err);
+ */
+#ifndef ENGINE_HBMON_HEARTBEAT_INPUT_H
+#define ENGINE_HBMON_HEARTBEAT_INPUT_H
+
+#include "daemon/metrics.h"
+#include "engine/hbmon/heartbeat/monitor.h"
+#include "engine/hbmon/job/job_tracker.h"
+#include "net/tls/tls_options.h"
+
+/* The corresponding options of hbmon watch. */
+struct input_config {
+	const char *name, *listen, *key_file, *old_key_file, *observers, *canary;
+	uint64_t quorum, detect_ms;
+	int is_insecure;
+	struct tls_options canary_tls;
+	const struct config_sections *sections; /* borrowed until the next reload; may be NULL */
+};
+
+struct input_outputs {
+	struct event_queue *events; /* of the subjects; required with observers */
+	struct subject_table *subjects; /* receives the state changes of senders */
+	struct job_tracker *jobs; /* receives job reports */
+	struct shared_state *shared; /* is replicated to the observers */
+	struct audit *audit; /* records rejected heartbeats */
+	struct probe_runner *runner; /* checks the canary */
+};
+
+struct input;
+
+/*
+ * Read the files and do the validation of input_open and input_listen, without binding or
+ * sending anything. Return 0 or one of their errors.
+ */
+int input_check(const struct input_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Create the input and resume watching the senders in outputs->subjects. The strings listen,
+ * observers and canary must outlive the input. Return 0 or a negative errno, which is
+ * -EINVAL for inconsistent options.
+ */
+int input_open(struct input **out, const struct input_config *config,
+	       const struct input_outputs *outputs, struct loop *loop, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Start listening on TCP and UDP. Return 0 or a negative errno, which is -EINVAL for a non-loopback
+ * address without key_file or is_insecure.
+ */
+int input_listen(struct input *r, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Read the keys again, and adopt them with the other settings of config. name, listen, observers
+ * and canary must be unchanged, and r must be listening. Return 0, or a negative errno without
+ * changing anything.
+ */
+int input_reload(struct input *r, const struct input_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Write the counts of accepted and rejected heartbeats. Write nothing after input_stop. */
+void input_write_metrics(const struct input *r, struct metrics_writer *w);
+
+/* Stop receiving and free the monitor. r may be NULL. */
+void input_stop(struct input *r);
+
+/* Stop and free r, which may be NULL. Call this after the loop has stopped. */
+void input_free(struct input *r);
+
+/* Return the monitor, or NULL if r is NULL or has been stopped. */
+const struct monitor *input_monitor(const struct input *r);
+
+/* Return the first address that input_listen has bound. */
+const struct address *input_address(const struct input *r);
+
+#endif

@@ -1,0 +1,979 @@
+/*
+ * Applies frames and timeouts to the senders' state machines, and sends the resulting pings.
+ *
+ * A ping's nonce is not stored. It is an HMAC of the sender's name, incarnation and change count,
+ * so an old pong becomes invalid when the state changes. An attacker who replays datagrams can
+ * neither exhaust memory nor invalidate a pending ping.
+ *
+ * A sender has two states. Its liveness is peer.state, whose steps take effect in apply_step. Its
+ * standing is changed only by set_standing:
+ *
+ *	NEW -> RESTORED    the journal names it
+ *	any -> ADOPTED     another monitor has newer evidence
+ *	any -> REVOKED     its key has been removed
+ *	any -> CONFIRMED   it answers a ping; only then do its heartbeats count
+ *
+ * check_invariants states what holds after every step.
+ */
+#include "engine/hbmon/heartbeat/monitor.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/wire.h"
+#include "collections/key_table.h"
+#include "engine/hbmon/heartbeat/duplicates.h"
+#include "engine/hbmon/heartbeat/port_probe.h"
+#include "net/socket.h"
+#include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	BLAME_TEXT_BYTES = 2 * HEARTBEAT_NAME_BYTES + 16,
+	ANSWER_US = 30000, /* time for a live process to reply, on top of the round trip */
+	STALL_US_MIN = 50000,
+	WAITS = 12,
+	GIVE_UP_DETECTS = 3, /* see monitor_has_given_up */
+	LINK_BEATS = 32
+};
+
+struct monitor {
+	struct monitor_config config;
+	struct monitor_diagnosis diagnosis; /* all NULL until monitor_set_diagnosis */
+	struct peer_rules rules;
+	struct keyring_key last_key; /* key of the frame that was read last */
+	struct hmac *nonces;
+	struct duplicates *duplicates;
+	uint32_t first_changes; /* peer.changes of a new sender; above those of removed senders */
+	struct key_table names; /* sender name -> index in senders */
+	struct sender **senders;
+	size_t cap;
+	struct timer_heap timers;
+	struct loop_timer *timer; /* fires at the earliest deadline in timers */
+	uint64_t awake_us; /* end of the last stall */
+	struct monitor_stats stats;
+	enum monitor_rejection rejection; /* why monitor_read last returned NULL */
+	bool is_full; /* reaching the sender limit has been logged */
+};
+
+/* --- States and invariants. */
+
+static bool is_alive(const struct sender *s)
+{
+	return s->peer.state == PEER_UP || s->peer.state == PEER_SUSPECT;
+}
+
+static void set_standing(struct sender *s, enum sender_standing standing)
+{
+	assert(standing != SENDER_NEW);
+	if (standing == SENDER_RESTORED)
+		assert(s->standing == SENDER_NEW);
+	if (standing != SENDER_CONFIRMED)
+		assert(!sender_is_connected(s)); /* a connection must not outlive its proof */
+	s->standing = standing & 7U;
+}
+
+static void check_invariants(const struct sender *s)
+{
+	if (s->peer.is_link_closed)
+		assert(s->peer.state == PEER_SUSPECT);
+	if (s->peer.is_postponed)
+		assert(s->peer.is_link_closed);
+	if (s->port_probe != NULL)
+		assert(!s->monitor->config.has_observers);
+	if (deadline_at(&s->due) == UINT64_MAX) /* no timeout goes unnoticed */
+		assert(peer_due_us(&s->peer, &s->monitor->rules) == UINT64_MAX);
+}
+
+/* --- The TCP connection of a sender. */
+
+void sender_disconnect(struct sender *s)
+{
+	(void)fd_close(s->link.fd);
+	heartbeat_stream_release(&s->link);
+	s->link.fd = -1;
+}
+
+/*
+ * Return whether the sender's host has acknowledged a ping since the last state change, whether or
+ * not the process is alive. The acknowledgment can take 0.2 s.
+ */
+static bool link_is_ping_acked(const struct sender *s)
+{
+	return sender_is_connected(s) &&
+	       (s->is_ping_acked || socket_unacked_bytes(s->link.fd) == 0);
+}
+
+/* Send a ping over the connection, if there is one. Unlike a datagram, it is retransmitted. */
+static void link_send_ping(struct sender *s, struct span ping)
+{
+	if (!sender_is_connected(s))
+		return;
+	s->is_ping_acked = s->ping_generation == (uint8_t)s->peer.changes && link_is_ping_acked(s);
+	s->ping_generation = (uint8_t)s->peer.changes;
+	(void)heartbeat_stream_write(&s->link, ping); /* a full buffer already holds pings */
+}
+
+/* --- The heartbeat rate. */
+
+/* Warn once if a new process sends too rarely for the configured detection time. */
+static void check_interval(struct sender *s)
+{
+	uint64_t detect_us = s->monitor->rules.detect_us;
+	uint64_t longer_us = peer_detect_us(&s->peer, &s->monitor->rules);
+	char now[NUM_TEXT_BYTES], wanted[NUM_TEXT_BYTES], interval[NUM_TEXT_BYTES];
+
+	if (s->is_reported || longer_us == detect_us)
+		return;
+	s->is_reported = true;
+	log_warning("%s: heartbeats are too infrequent: detection takes %s instead of %s; "
+		    "hint: use hbmon send --interval %s",
+		    s->name, num_duration_text(longer_us / 1000, now),
+		    num_duration_text(detect_us / 1000, wanted),
+		    num_duration_text(detect_us / 3000, interval));
+}
+
+/* Warn once if a sender answers over TCP while its UDP heartbeats do not arrive. */
+static void check_udp_arrives(struct sender *s)
+{
+	uint64_t wait_us = peer_detect_us(&s->peer, &s->monitor->rules);
+
+	if (s->is_reported || s->peer.state != PEER_UP ||
+	    clock_now_us() - s->peer.detector.last_at_us < wait_us)
+		return;
+	s->is_reported = true;
+	log_warning("%s: responds over TCP, but its heartbeats do not arrive; hint: check that "
+		    "the port is open for UDP",
+		    s->name);
+}
+
+/* --- Pings. */
+
+static uint64_t nonce_of(struct sender *s, uint64_t incarnation, uint64_t context)
+{
+	uint8_t bytes[16], sum[HMAC_BYTES];
+	struct wire_writer w = wire_writer(bytes, sizeof(bytes));
+	struct wire r = wire_reader(span_of(sum, sizeof(sum)));
+
+	wire_put_u64(&w, incarnation);
+	wire_put_u64(&w, context);
+	hmac_add(s->monitor->nonces, span_of(bytes, w.used));
+	hmac_add(s->monitor->nonces, span_str(s->name));
+	hmac_end(s->monitor->nonces, sum);
+	return wire_u64(&r);
+}
+
+size_t monitor_sign(struct sender *s, const struct heartbeat *h,
+		    uint8_t frame[static HEARTBEAT_BYTES_MAX])
+{
+	return heartbeat_sign(h, keyring_use(s->monitor->config.keys, &s->monitor->last_key),
+			      frame);
+}
+
+size_t monitor_ping(struct sender *s, uint64_t incarnation, uint64_t context,
+		    uint8_t frame[static HEARTBEAT_BYTES_MAX])
+{
+	struct monitor *mon = s->monitor;
+	bool is_known = incarnation == s->incarnation, is_suspect = s->peer.state == PEER_SUSPECT;
+	const struct keyring_key *key = is_known ? &s->key : &mon->last_key;
+	uint16_t flags = (is_suspect ? HEARTBEAT_TELL_ALL : 0) |
+			 (is_known && !sender_is_connected(s) ? HEARTBEAT_NO_LINK : 0) |
+			 (duplicates_exist(mon->duplicates, s) ? HEARTBEAT_DUPLICATE : 0);
+	struct heartbeat ping = { .type = HEARTBEAT_PING,
+				  .flags = flags,
+				  .incarnation = incarnation,
+				  .number = nonce_of(s, incarnation, context),
+				  .name = span_str(s->name) };
+
+	return heartbeat_sign(&ping, keyring_use(mon->config.keys, key), frame);
+}
+
+bool monitor_is_answer(struct sender *s, const struct heartbeat *pong, uint64_t context)
+{
+	return pong->number == nonce_of(s, pong->incarnation, context);
+}
+
+static void send_ping(struct sender *s, uint64_t incarnation, const struct address *to)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = monitor_ping(s, incarnation, s->peer.changes, frame);
+
+	/* Only datagrams from the listening socket pass a NAT or a stateful firewall. */
+	if (to->size > 0)
+		(void)udp_send(s->fd, to, span_of(frame, size)); /* lost pings are repeated */
+	if (incarnation != s->incarnation)
+		return;
+	if (s->port_probe != NULL)
+		port_probe_send(s->port_probe, span_of(frame, size));
+	link_send_ping(s, span_of(frame, size));
+	if ((s->peer.state == PEER_SUSPECT || s->heard_us == 0) &&
+	    s->monitor->diagnosis.investigate != NULL && s->port_probe == NULL)
+		s->monitor->diagnosis.investigate(s->monitor->diagnosis.arg, s);
+}
+
+/* --- State changes. */
+
+/* Round a deadline up by at most 1% of the delay, so that many timers expire together. */
+static uint64_t round_up(uint64_t at_ms, uint64_t now_ms)
+{
+	uint64_t step_ms = 1;
+
+	while (at_ms > now_ms + 200 * step_ms)
+		step_ms *= 2;
+	return (at_ms + step_ms - 1) / step_ms * step_ms;
+}
+
+static void schedule(struct sender *s)
+{
+	struct monitor *mon = s->monitor;
+	uint64_t now_ms = loop_now_ms(mon->config.loop);
+	uint64_t due_us = peer_due_us(&s->peer, &mon->rules);
+	uint64_t at_ms = due_us == UINT64_MAX ? UINT64_MAX : due_us / 1000 + 1;
+
+	/* Leave an earlier deadline in place. That is cheaper than moving it on every heartbeat. */
+	if (at_ms >= deadline_at(&s->due))
+		return;
+	at_ms = at_ms > now_ms ? round_up(at_ms, now_ms) : now_ms + 1;
+	timer_heap_set(&mon->timers, &s->due, at_ms);
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
+}
+
+/* Return the blame field of an event, formatted in text if it names a link or an observer. */
+static const char *blame_text(const struct sender *s, char text[static BLAME_TEXT_BYTES])
+{
+	const char *own = monitor_name(s->monitor);
+
+	switch (s->blame) {
+	case LOCATE_NOBODY:
+		return "-";
+	case LOCATE_UNKNOWN:
+		return "unknown";
+	case LOCATE_PROCESS:
+		return "process";
+	case LOCATE_HOST:
+		return "host";
+	case LOCATE_LINK:
+	case LOCATE_LINK_FROM:
+		(void)snprintf(text, BLAME_TEXT_BYTES, "link:%s%c%s", s->name,
+			       s->blame == LOCATE_LINK ? '-' : '>', own);
+		break;
+	case LOCATE_OBSERVER:
+		(void)snprintf(text, BLAME_TEXT_BYTES, "observer:%s", own);
+		break;
+	}
+	return text;
+}
+
+static void post_change(const struct sender *s)
+{
+	char address[ADDRESS_TEXT_BYTES], blame[BLAME_TEXT_BYTES];
+	struct event change = {
+		.name = s->name,
+		.state = s->peer.state,
+		.previous = s->peer.previous,
+		.cause = event_cause_from_peer(s->peer.cause, s->status),
+		.silent_ms = s->heard_us == 0 ? 0 : (s->learned_us - s->heard_us) / 1000,
+		.blame = blame_text(s, blame),
+		.address = s->address.size == 0 ? "-" : address_text(&s->address, address),
+		.incarnation = s->incarnation,
+		.token = s->token,
+		.interval_us = s->peer.detector.interval_us,
+		.is_declared =
+			s->peer.state == PEER_LEFT &&
+			inventory_expects_back(subject_table_sections(s->monitor->config.subjects),
+					       span_str(s->name)),
+	};
+
+	subject_table_update(s->monitor->config.subjects, &change);
+}
+
+/* Free what belonged to the state before the last change. */
+static void leave_previous_state(struct sender *s)
+{
+	port_probe_free(s->port_probe);
+	s->port_probe = NULL;
+	if (s->peer.state == PEER_SUSPECT)
+		return;
+	mem_free(s->suspicion);
+	s->suspicion = NULL;
+}
+
+static void apply_step(struct sender *s, enum peer_step step)
+{
+	if (step == PEER_CHANGED) {
+		leave_previous_state(s);
+		if (s->peer.state == PEER_DOWN && s->peer.cause == PEER_SILENT)
+			sender_disconnect(s); /* a live process will reconnect */
+		post_change(s);
+		duplicates_report(s->monitor->duplicates, s);
+	}
+	if (step == PEER_PING || (step == PEER_CHANGED && s->peer.state == PEER_SUSPECT))
+		send_ping(s, s->incarnation, &s->address);
+	schedule(s);
+	check_invariants(s);
+}
+
+/* Act on the step that the state machine took for this monitor's own observation at at_us. */
+static void observe(struct sender *s, enum peer_step step, uint64_t at_us)
+{
+	if (step == PEER_CHANGED)
+		s->blame = locate_by_cause(s->peer.state, s->peer.cause);
+	s->learned_us = at_us;
+	apply_step(s, step);
+}
+
+/* Return PEER_EXIT if the process failed to start, PEER_HUNG if it is hung, or PEER_HEARD. */
+static enum peer_cause cause_of_pong(const struct heartbeat *pong)
+{
+	if ((pong->flags & HEARTBEAT_START_FAILED) != 0)
+		return PEER_EXIT;
+	return (pong->flags & HEARTBEAT_IS_HUNG) != 0 ? PEER_HUNG : PEER_HEARD;
+}
+
+bool monitor_has_given_up(const struct sender *s)
+{
+	return s->peer.state == PEER_SUSPECT &&
+	       clock_now_us() - s->heard_us >
+		       GIVE_UP_DETECTS * peer_detect_us(&s->peer, &s->monitor->rules);
+}
+
+const struct duplicate *monitor_find_duplicate(const struct sender *s, uint64_t incarnation)
+{
+	const struct duplicate *p = duplicates_find(s->monitor->duplicates, s, incarnation);
+
+	return p != NULL && p->is_confirmed ? p : NULL;
+}
+
+/* Make s track another process. The caller starts its state machine. */
+static void track(struct sender *s, const struct duplicate *process)
+{
+	const struct duplicate *known = monitor_find_duplicate(s, process->incarnation);
+	struct address address = process->address;
+
+	if (address.size == 0)
+		address = known != NULL ? known->address : s->address;
+	duplicates_exchange(s->monitor->duplicates, s, process->incarnation);
+	s->incarnation = process->incarnation;
+	s->token = process->token;
+	s->key = process->key;
+	s->address = address;
+	s->heard_us = process->heard_us;
+	s->window = (struct heartbeat_window){ .highest = 0 };
+	sender_disconnect(s); /* the connection belongs to the previous process */
+}
+
+static void check_key(struct sender *s);
+
+/* Track a duplicate as if it had been heard at at_us, without an event. */
+static void track_duplicate(struct sender *s, const struct duplicate *process, uint64_t at_us)
+{
+	track(s, process);
+	check_key(s);
+	s->was_reset = true; /* without its connection, silence does not incriminate its host */
+	(void)peer_start(&s->peer, process->interval_us, at_us); /* the caller posts the change */
+}
+
+/* Make a silent duplicate suspect. It gets the usual time to answer pings. */
+static void examine_duplicate(struct sender *s, const struct duplicate *process)
+{
+	const struct peer other = { .detector.interval_us = process->interval_us };
+	uint64_t now_us = clock_now_us();
+
+	track_duplicate(s, process, now_us - peer_suspect_us(&other, &s->monitor->rules));
+	observe(s, peer_tick(&s->peer, &s->monitor->rules, now_us), now_us);
+}
+
+static void notify_of_duplicate(struct sender *s)
+{
+	send_ping(s, s->incarnation, &s->address);
+}
+
+/* Handle the pong of an untracked process. Return whether s now tracks that process. */
+static bool confirm_other(struct sender *s, const struct heartbeat *pong,
+			  const struct address *from, uint64_t now_us)
+{
+	enum peer_cause cause = cause_of_pong(pong);
+	const struct duplicate *known = monitor_find_duplicate(s, pong->incarnation);
+	struct duplicate process = { .incarnation = pong->incarnation,
+				     .token = pong->token,
+				     .heard_us = now_us,
+				     .last_sent_us = pong->sent_us,
+				     .interval_us = pong->interval_us,
+				     .key = s->monitor->last_key };
+
+	assert(pong->incarnation != s->incarnation);
+	if (from != NULL)
+		process.address = *from;
+	/* A process that has failed does not displace one that may be running. */
+	if (is_alive(s) && cause != PEER_HEARD)
+		return false;
+	if (is_alive(s) && !monitor_has_given_up(s) &&
+	    (known != NULL || pong->incarnation < s->incarnation)) {
+		duplicates_add_answer(s->monitor->duplicates, s, &process);
+		return false;
+	}
+	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
+		s->status = pong->status;
+	track(s, &process);
+	set_standing(s, SENDER_CONFIRMED);
+	if (cause == PEER_HEARD)
+		observe(s, peer_start(&s->peer, pong->interval_us, now_us), now_us);
+	else
+		observe(s, peer_start_failed(&s->peer, cause), now_us);
+	check_interval(s);
+	return true;
+}
+
+bool monitor_confirm(struct sender *s, const struct heartbeat *pong, const struct address *from)
+{
+	enum peer_cause cause = cause_of_pong(pong);
+	uint64_t now_us = clock_now_us();
+
+	if (pong->incarnation != s->incarnation)
+		return confirm_other(s, pong, from, now_us);
+	if (from != NULL)
+		s->address = *from;
+	/* An exit is final. Its datagram can overtake a pong that was sent over the connection. */
+	if (cause == PEER_HEARD && s->peer.state == PEER_DOWN && s->peer.cause == PEER_EXIT)
+		return false;
+	if (cause == PEER_EXIT && s->peer.state != PEER_DOWN)
+		s->status = pong->status;
+	s->heard_us = now_us;
+	s->token = pong->token; /* an adopted process has none yet */
+	set_standing(s, SENDER_CONFIRMED);
+	if (cause == PEER_HEARD)
+		observe(s, peer_answer(&s->peer, now_us), now_us);
+	else
+		observe(s, peer_end(&s->peer, cause, pong->status), now_us);
+	return true;
+}
+
+static void on_port_closed(void *arg)
+{
+	struct sender *s = arg;
+
+	observe(s, peer_refused(&s->peer), clock_now_us());
+}
+
+/* Without observers, a closed UDP port confirms the crash, which is faster than waiting. */
+void monitor_link_end(struct sender *s)
+{
+	uint64_t now_us = clock_now_us(), wait_us = ANSWER_US + 2 * (uint64_t)s->round_trip_us;
+
+	observe(s, peer_link_end(&s->peer, now_us, wait_us), now_us);
+	if (s->peer.state != PEER_SUSPECT || s->address.size == 0 ||
+	    s->monitor->config.has_observers)
+		return;
+	assert(s->port_probe == NULL);
+	s->port_probe = port_probe_new(s->monitor->config.loop, &s->address, on_port_closed, s);
+	send_ping(s, s->incarnation, &s->address);
+}
+
+/* Handle the last frame of an untracked process. A duplicate that has failed becomes tracked. */
+static void end_other(struct sender *s, const struct heartbeat *h)
+{
+	const struct duplicate *known = duplicates_find(s->monitor->duplicates, s, h->incarnation);
+	bool has_failed =
+		h->type == HEARTBEAT_HUNG || (h->type == HEARTBEAT_EXIT && h->status != 0);
+	struct duplicate process;
+
+	if (known == NULL || known->has_ended || h->sent_us < known->last_sent_us)
+		return;
+	process = *known;
+	if (has_failed && process.is_confirmed)
+		track_duplicate(s, &process, clock_now_us());
+	else if (h->type != HEARTBEAT_HUNG)
+		duplicates_add_leave(s->monitor->duplicates, s, h->incarnation);
+}
+
+void monitor_sender_exit(struct sender *s, const struct heartbeat *h)
+{
+	enum peer_cause cause = h->type == HEARTBEAT_EXIT   ? PEER_EXIT
+				: h->type == HEARTBEAT_HUNG ? PEER_HUNG
+							    : PEER_LEAVE;
+
+	if (h->incarnation != s->incarnation)
+		end_other(s, h);
+	if (h->incarnation != s->incarnation || !heartbeat_window_add(&s->window, h->number))
+		return;
+	s->status = h->status;
+	observe(s, peer_end(&s->peer, cause, h->status), clock_now_us());
+}
+
+static struct subject *subject_of(const struct sender *s)
+{
+	return subject_table_find(s->monitor->config.subjects, span_str(s->name), SUBJECT_SENDER);
+}
+
+static bool has_subject(const struct sender *s)
+{
+	const struct subject *subject = subject_of(s);
+
+	return subject != NULL && subject->state != PEER_UNKNOWN;
+}
+
+void monitor_forget(struct sender *s)
+{
+	if (has_subject(s))
+		subject_retire(subject_of(s));
+	if (s->peer.state == PEER_LEFT)
+		return;
+	(void)peer_declare_down(&s->peer, PEER_SILENT); /* the change is not posted */
+	s->blame = LOCATE_UNKNOWN;
+	leave_previous_state(s);
+	sender_disconnect(s); /* a live process will reconnect */
+}
+
+/* --- Time. */
+
+uint64_t monitor_detect_ms(const struct monitor *m)
+{
+	return m->rules.detect_us / 1000;
+}
+
+/* Exclude a period from every sender's silence, because this monitor could not receive then. */
+static void discount_stall(struct monitor *mon, uint64_t now_us, uint64_t stall_us)
+{
+	for (size_t i = 0; i < mon->names.count; i++) {
+		peer_discount_stall(&mon->senders[i]->peer, now_us, stall_us);
+		observe(mon->senders[i], PEER_QUIET, now_us);
+	}
+}
+
+/* Discount a stall if the timer is very late, as after this process or its host was suspended. */
+static void detect_stall(struct monitor *mon, uint64_t due_us, uint64_t now_us)
+{
+	uint64_t since_us = due_us > mon->awake_us ? due_us : mon->awake_us;
+	uint64_t least_us = num_max(mon->rules.detect_us / 20, STALL_US_MIN);
+
+	if (now_us < since_us + least_us)
+		return;
+	mon->awake_us = now_us;
+	discount_stall(mon, now_us, now_us - since_us);
+}
+
+/*
+ * Apply the diagnosis's verdict. If the sender stays suspect, recheck it at growing intervals, but
+ * at least once per detection time: the sender may die while a link to it is broken.
+ */
+static void diagnose(struct sender *s, uint64_t now_us)
+{
+	const struct monitor *mon = s->monitor;
+	struct locate_verdict v = mon->diagnosis.decide(mon->diagnosis.arg, s, now_us);
+	uint64_t wait_us = num_min((now_us - s->heard_us) / WAITS + 1, mon->rules.detect_us);
+
+	assert(s->peer.state == PEER_SUSPECT);
+	s->blame = v.blame; /* even if the state does not change */
+	s->learned_us = now_us;
+	apply_step(s, peer_apply_verdict(&s->peer, v.cause, v.is_down ? 0 : now_us + wait_us));
+}
+
+void monitor_report_drops(struct monitor *m)
+{
+	discount_stall(m, clock_now_us(), m->rules.detect_us / 2);
+}
+
+void monitor_tick(struct sender *s)
+{
+	struct monitor *mon = s->monitor;
+	uint64_t now_us = clock_now_us(), due_us = deadline_at(&s->due) * 1000;
+
+	timer_heap_set(&mon->timers, &s->due, UINT64_MAX);
+	detect_stall(mon, due_us, now_us);
+	if (mon->diagnosis.decide != NULL && peer_has_timed_out(&s->peer, &mon->rules, now_us))
+		diagnose(s, now_us);
+	observe(s, peer_tick(&s->peer, &mon->rules, now_us), now_us);
+}
+
+static void on_timer(void *arg)
+{
+	struct monitor *mon = arg;
+
+	while (timer_heap_first_at(&mon->timers) <= loop_now_ms(mon->config.loop))
+		monitor_tick((struct sender *)(void *)timer_heap_first(&mon->timers));
+	loop_timer_set(mon->timer, timer_heap_first_at(&mon->timers));
+}
+
+/* --- Frames. */
+
+static struct span name_of(const void *senders, size_t index)
+{
+	return span_str(((struct sender *const *)senders)[index]->name);
+}
+
+static struct sender *add_sender(struct monitor *mon, struct span name)
+{
+	size_t count = mon->names.count;
+	struct sender *s;
+
+	assert(count <= LIMIT_HEARTBEAT_SENDERS);
+	assert(monitor_find(mon, name) == NULL);
+	if (count == LIMIT_HEARTBEAT_SENDERS) {
+		if (!mon->is_full)
+			log_error("cannot track another sender: the limit is %d", (int)count);
+		mon->is_full = true;
+		return NULL;
+	}
+	(void)key_table_add(&mon->names, name_of, mon->senders, name); /* the name is new */
+	s = mem_zalloc(1, offsetof(struct sender, name) + name.len + 1);
+	mon->senders = mem_room(mon->senders, count, &mon->cap, sizeof(mon->senders[0]));
+	memcpy(s->name, name.data, name.len);
+	s->monitor = mon;
+	s->peer.changes = mon->first_changes; /* old pongs of this name stay invalid */
+	s->fd = s->link.fd = -1;
+	mon->senders[count] = s;
+	return s;
+}
+
+static void free_sender(struct sender *s)
+{
+	timer_heap_set(&s->monitor->timers, &s->due, UINT64_MAX);
+	sender_disconnect(s);
+	port_probe_free(s->port_probe);
+	mem_free(s->suspicion);
+	mem_free(s);
+}
+
+void monitor_pin(struct sender *s)
+{
+	s->is_pinned = true;
+}
+
+static bool is_forgotten(const struct sender *s)
+{
+	if (is_alive(s) || s->is_pinned || sender_is_connected(s) ||
+	    duplicates_refer_to(s->monitor->duplicates, s))
+		return false;
+	return !has_subject(s);
+}
+
+void monitor_remove_forgotten(struct monitor *m)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < m->names.count; i++) {
+		struct sender *s = m->senders[i];
+
+		if (!is_forgotten(s)) {
+			s->is_pinned = false;
+			m->senders[kept++] = s;
+			continue;
+		}
+		if (s->peer.state != PEER_UNKNOWN && s->peer.changes >= m->first_changes)
+			m->first_changes = s->peer.changes + 1;
+		free_sender(s);
+	}
+	if (kept == m->names.count)
+		return;
+	key_table_rebuild(&m->names, name_of, m->senders, kept);
+	m->is_full = false;
+}
+
+struct sender *monitor_find(const struct monitor *m, struct span name)
+{
+	size_t index = key_table_find(&m->names, name_of, m->senders, name);
+
+	return index == KEY_TABLE_NONE ? NULL : m->senders[index];
+}
+
+static void restore_sender(void *arg, struct subject *subject)
+{
+	struct monitor *mon = arg;
+	struct event last = subject_last_event(subject);
+	struct span name = span_str(last.name);
+	struct sender *s = last.type != SUBJECT_SENDER || monitor_find(mon, name) != NULL
+				   ? NULL
+				   : add_sender(mon, name);
+
+	if (s == NULL)
+		return;
+	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
+	s->incarnation = last.incarnation;
+	s->token = last.token;
+	set_standing(s, SENDER_RESTORED);
+	s->heard_us = clock_now_us();
+	peer_restore(&s->peer, last.state, (uint32_t)last.interval_us, s->heard_us);
+	observe(s, PEER_QUIET, s->heard_us);
+	if (last.cause.kind == CAUSE_DUPLICATE)
+		duplicates_restore(mon->duplicates, s);
+}
+
+void monitor_restore(struct monitor *mon)
+{
+	subject_table_each(mon->config.subjects, restore_sender, mon);
+}
+
+void monitor_set_diagnosis(struct monitor *mon, const struct monitor_diagnosis *diagnosis)
+{
+	mon->diagnosis = *diagnosis;
+}
+
+void monitor_mark_missing(struct monitor *mon, struct span name)
+{
+	struct sender *s = monitor_find(mon, name);
+
+	if (s == NULL)
+		s = add_sender(mon, name);
+	if (s != NULL && s->peer.state == PEER_UNKNOWN)
+		observe(s, peer_miss(&s->peer), clock_now_us());
+}
+
+void monitor_mark_absent(struct monitor *mon, struct span name)
+{
+	struct sender *s = monitor_find(mon, name);
+
+	if (s != NULL && s->peer.state == PEER_LEFT)
+		observe(s, peer_declare_down(&s->peer, PEER_LEAVE), clock_now_us());
+}
+
+void monitor_adopt(struct monitor *mon, struct span name, enum peer_state state,
+		   const struct sender_evidence *evidence)
+{
+	enum peer_cause cause = state == PEER_SUSPECT ? PEER_SILENT : evidence->cause;
+	struct sender *s = monitor_find(mon, name);
+
+	if (s == NULL)
+		s = add_sender(mon, name);
+	if (s == NULL)
+		return;
+	sender_disconnect(s);
+	s->key = keyring_newest(mon->config.keys, KEYRING_SENDER, name);
+	s->incarnation = evidence->incarnation;
+	s->token = s->heard_us = 0;
+	s->address.size = 0;
+	s->window = (struct heartbeat_window){ .highest = evidence->sequence, .seen = UINT64_MAX };
+	set_standing(s, SENDER_ADOPTED);
+	s->status = evidence->status;
+	if (!has_subject(s))
+		s->peer.state = PEER_UNKNOWN;
+	observe(s, peer_adopt(&s->peer, state, cause, evidence->interval_us, clock_now_us()),
+		clock_now_us());
+}
+
+void monitor_vouch(struct sender *s)
+{
+	if (s->heard_us == 0 && is_alive(s))
+		observe(s, peer_answer(&s->peer, clock_now_us()), clock_now_us());
+}
+
+bool monitor_host_answers(const struct sender *s)
+{
+	return s->peer.state == PEER_SUSPECT && link_is_ping_acked(s);
+}
+
+enum locate_view monitor_view(const struct sender *s)
+{
+	if (s->peer.state == PEER_LEFT)
+		return LOCATE_LEFT;
+	if (s->peer.state == PEER_DOWN && s->blame == LOCATE_PROCESS && s->peer.cause != PEER_HUNG)
+		return LOCATE_GONE;
+	if (s->peer.is_link_closed)
+		return LOCATE_CLOSED;
+	return s->peer.cause == PEER_HUNG || monitor_host_answers(s) ? LOCATE_HUNG : LOCATE_SILENT;
+}
+
+/* A confirmed process must keep its key. Until confirmation, the most recent valid key is used. */
+struct sender *monitor_read(struct monitor *mon, struct span frame, struct heartbeat *out)
+{
+	struct keyring *keys = mon->config.keys;
+	struct keyring_key key;
+	struct sender *s;
+	bool is_confirmed;
+
+	mon->rejection = MONITOR_MALFORMED;
+	if (heartbeat_read(out, frame) < 0 || out->incarnation == 0)
+		return NULL;
+	mon->rejection = MONITOR_UNAUTHENTICATED;
+	if (out->type >= HEARTBEAT_QUESTION)
+		return NULL;
+	s = monitor_find(mon, out->name);
+	is_confirmed = s != NULL && sender_is_confirmed(s) && out->incarnation == s->incarnation;
+	if (is_confirmed && out->key_number != s->key.number)
+		return NULL;
+	if (is_confirmed)
+		key = s->key;
+	else if (!keyring_find(keys, KEYRING_SENDER, out->name, out->key_number, &key))
+		return NULL;
+	if (!heartbeat_verify(keyring_use(keys, &key), frame))
+		return NULL;
+	mon->last_key = key;
+	if (s == NULL)
+		s = add_sender(mon, out->name);
+	if (s == NULL) {
+		mon->rejection = MONITOR_FULL;
+		return NULL;
+	}
+	if (!sender_is_confirmed(s))
+		s->key = key;
+	mon->stats.accepted++;
+	return s;
+}
+
+static const char *rejection_text(const struct monitor *mon, const struct heartbeat *h)
+{
+	if (mon->rejection == MONITOR_MALFORMED)
+		return "malformed heartbeat";
+	if (mon->rejection == MONITOR_FULL)
+		return "too many senders";
+	if (h->type >= HEARTBEAT_QUESTION && !mon->config.has_observers)
+		return "message from a monitor, but --observers is not set";
+	return "heartbeat key is not derived from this monitor's key";
+}
+
+/* The logged name is not authenticated, but helps to diagnose a missing sender. */
+void monitor_reject(struct monitor *mon, struct span frame, const struct address *from)
+{
+	struct audit_event e = { .address = from };
+	struct heartbeat h = { .type = HEARTBEAT_BEAT };
+	struct err why;
+
+	mon->stats.rejected[mon->rejection]++;
+	if (mon->config.audit == NULL)
+		return;
+	if (heartbeat_read(&h, frame) == 0)
+		e.identity = h.name;
+	e.detail = heartbeat_check_version(frame, &why) < 0 ? why.text : NULL;
+	e.what = e.detail != NULL ? "incompatible sender or monitor" : rejection_text(mon, &h);
+	if (mon->rejection == MONITOR_UNAUTHENTICATED)
+		audit_auth_failure(mon->config.audit, &e);
+	else
+		audit_refusal(mon->config.audit, &e);
+}
+
+void monitor_beat(struct sender *s, const struct heartbeat *h, const struct address *from,
+		  uint64_t at_us)
+{
+	struct detector_beat beat = { .number = h->number,
+				      .sent_us = h->sent_us,
+				      .interval_us = h->interval_us };
+
+	if (h->incarnation != s->incarnation || s->peer.state == PEER_UNKNOWN ||
+	    !sender_is_confirmed(s)) {
+		send_ping(s, h->incarnation, from);
+		return;
+	}
+	if (h->number == 0 || !heartbeat_window_add(&s->window, h->number))
+		return;
+	s->address = *from;
+	s->heard_us = at_us > s->learned_us ? at_us : s->learned_us;
+	observe(s, peer_beat(&s->peer, &beat, s->heard_us), s->heard_us);
+	/*
+	 * After a partition, a sender may not know that its connection is gone. The ping reports
+	 * it.
+	 */
+	if (!sender_is_connected(s) && h->number % LINK_BEATS == 0)
+		send_ping(s, s->incarnation, &s->address);
+}
+
+bool monitor_answer(struct sender *s, const struct heartbeat *pong, const struct address *from)
+{
+	if (!monitor_is_answer(s, pong, s->peer.changes))
+		return false;
+	if (from == NULL)
+		check_udp_arrives(s);
+	(void)monitor_confirm(s, pong, from); /* a rejected pong needs no action */
+	return true;
+}
+
+const char *monitor_name(const struct monitor *m)
+{
+	return m->config.name;
+}
+
+size_t monitor_count(const struct monitor *m)
+{
+	return m->names.count;
+}
+
+void monitor_each(const struct monitor *m, monitor_fn *each, void *arg)
+{
+	for (size_t i = 0; i < m->names.count; i++)
+		each(arg, m->senders[i]);
+}
+
+/* --- Lifecycle. */
+
+struct monitor *monitor_new(const struct monitor_config *config)
+{
+	struct monitor *m = mem_zalloc(1, sizeof(*m));
+	uint8_t secret[HMAC_BYTES];
+
+	random_fill(secret, sizeof(secret));
+	memcpy(&m->names.seed, secret, sizeof(m->names.seed));
+	m->config = *config;
+	m->rules = (struct peer_rules){ .detect_us = config->detect_ms * 1000 };
+	m->timer = loop_timer_new(config->loop, on_timer, m);
+	m->duplicates =
+		duplicates_new(&(struct duplicates_config){ .loop = config->loop,
+							    .subjects = config->subjects,
+							    .rules = &m->rules,
+							    .examine = examine_duplicate,
+							    .notify = notify_of_duplicate });
+	m->nonces = hmac_new(span_of(secret, sizeof(secret)));
+	return m;
+}
+
+static void check_key(struct sender *s)
+{
+	struct keyring *keys = s->monitor->config.keys;
+
+	if (keyring_has(keys, KEYRING_SENDER, span_str(s->name), &s->key))
+		return;
+	s->key = keyring_newest(keys, KEYRING_SENDER, span_str(s->name));
+	sender_disconnect(s);
+	set_standing(s, SENDER_REVOKED);
+}
+
+/* Silence that was acceptable until now must not make a sender down without a ping. */
+static void shorten_detection(struct sender *s, uint64_t by_us)
+{
+	uint64_t now_us = clock_now_us();
+
+	if (s->peer.is_link_closed) /* that wait does not depend on the detection time */
+		return;
+	peer_discount_stall(&s->peer, now_us, by_us);
+	observe(s, PEER_QUIET, now_us);
+}
+
+void monitor_reload(struct monitor *m, uint64_t detect_ms)
+{
+	uint64_t old_detect_us = m->rules.detect_us;
+
+	m->config.detect_ms = detect_ms;
+	m->rules.detect_us = detect_ms * 1000;
+	for (size_t i = 0; i < m->names.count; i++) {
+		struct sender *s = m->senders[i];
+
+		check_key(s);
+		if (m->rules.detect_us < old_detect_us)
+			shorten_detection(s, old_detect_us - m->rules.detect_us);
+	}
+}
+
+const struct monitor_stats *monitor_stats(const struct monitor *m)
+{
+	return &m->stats;
+}
+
+void monitor_free(struct monitor *m)
+{
+	if (m == NULL)
+		return;
+	duplicates_free(m->duplicates);
+	for (size_t i = 0; i < m->names.count; i++)
+		free_sender(m->senders[i]);
+	mem_free(m->senders);
+	key_table_release(&m->names);
+	loop_timer_free(m->timer);
+	timer_heap_release(&m->timers);
+	hmac_free(m->nonces);
+	mem_free(m);
+}

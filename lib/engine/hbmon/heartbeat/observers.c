@@ -1,0 +1,548 @@
+/*
+ * The protocol between observers.
+ *
+ * An answer echoes the number of its question, so stale answers are ignored. Each question is
+ * answered only once, and the answer is no longer than the question, so replays cannot amplify
+ * traffic. While no sender is suspect, only periodic greetings are sent.
+ *
+ * The messages of the shared state use the same sockets and keys, and handle replays themselves.
+ */
+#include "engine/hbmon/heartbeat/observers.h"
+
+#include <errno.h>
+#include <sys/random.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "engine/hbmon/heartbeat/duplicates.h"
+#include "net/lookup.h"
+#include "net/udp.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	GREET_MS = 30000, /* maximum time between greetings */
+	GREET_DETECTS = 10, /* normal time between greetings, in detection times */
+	NUMBERS = 256, /* number of recent questions whose answers are accepted */
+	ASKERS_MAX = 4 * LOCATE_OBSERVERS_MAX
+};
+
+static_assert((int)LOCATE_OBSERVERS_MAX == (int)SHARED_LINKS_MAX, "each observer has a link");
+static_assert((int)SHARED_MESSAGE_BYTES <= (int)HEARTBEAT_OUTPUT_BYTES, "a message fits a frame");
+
+/* The other observers' views of a suspect sender. */
+struct suspicion {
+	struct {
+		enum locate_view view;
+		uint64_t at_us; /* time of the answer, or 0 */
+	} views[LOCATE_OBSERVERS_MAX];
+	bool is_outbound_path_open;
+};
+
+struct observer {
+	struct observers *owner;
+	struct span text; /* HOST:PORT */
+	char name[HEARTBEAT_NAME_BYTES + 1]; /* its own name; empty until it has answered */
+	struct address address; /* size is 0 until resolved */
+	int fd; /* -1 until the address is known */
+	struct loop_poll *poll;
+	bool is_reported; /* a failure to reach it has been logged */
+	bool has_answered; /* since the last greeting */
+	bool is_resolving;
+	bool is_silent; /* it did not answer between the last two greetings */
+	bool has_responded; /* to anything, ever */
+	bool has_new_key; /* since the last reload, it has responded with the current key */
+};
+
+/* An observer that has sent questions, and its replay window. */
+struct asker {
+	char name[HEARTBEAT_NAME_BYTES + 1];
+	uint64_t incarnation;
+	uint64_t heard_us;
+	struct heartbeat_window window;
+};
+
+struct observers {
+	struct observers_config config;
+	struct keyring_key key, old_key;
+	bool has_old_key;
+	struct { /* the origin of the shared state's message that is being processed */
+		const struct address *address; /* NULL if there is nowhere to reply to */
+		const struct keyring_key *key;
+		int fd;
+	} origin;
+	struct observer all[LOCATE_OBSERVERS_MAX];
+	uint32_t count;
+	uint64_t incarnation, number; /* this process; its last question */
+	uint64_t started_us;
+	uint64_t asked_us[NUMBERS]; /* send times, indexed by number % NUMBERS */
+	struct buf question;
+	struct asker askers[ASKERS_MAX];
+	size_t asker_count; /* total ever added; askers is a ring buffer */
+	struct loop_timer *timer; /* runs greet */
+	bool is_stopped;
+	struct udp_batch batch;
+};
+
+/* --- Questions. */
+
+static void broadcast(struct observers *o, struct heartbeat *h)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size;
+
+	h->incarnation = o->incarnation;
+	h->name = span_str(o->config.name);
+	size = heartbeat_sign(h, keyring_use(o->config.keys, &o->key), frame);
+	for (uint32_t i = 0; i < o->count; i++)
+		if (o->all[i].fd >= 0)
+			(void)udp_send(o->all[i].fd, &o->all[i].address, span_of(frame, size));
+}
+
+static void send_question(struct observers *o)
+{
+	struct heartbeat h = { .type = HEARTBEAT_QUESTION,
+			       .number = ++o->number,
+			       .views = buf_span(&o->question) };
+
+	o->asked_us[h.number % NUMBERS] = clock_now_us();
+	broadcast(o, &h);
+	buf_reset(&o->question);
+}
+
+static void flush(void *arg)
+{
+	struct observers *o = arg;
+
+	if (o->question.size > 0)
+		send_question(o);
+}
+
+void observers_ask(struct observers *o, struct sender *s)
+{
+	struct heartbeat_view v = { .incarnation = s->incarnation, .name = span_str(s->name) };
+
+	if (o == NULL)
+		return;
+	if (s->suspicion == NULL)
+		s->suspicion = mem_zalloc(1, sizeof(*s->suspicion));
+	if (heartbeat_view_add(&o->question, &v))
+		return;
+	flush(o);
+	(void)heartbeat_view_add(&o->question, &v); /* the buffer is empty now */
+}
+
+/* --- The shared state. */
+
+static void send_signed(struct observers *o, int fd, const struct address *to,
+			const struct keyring_key *key, struct span message)
+{
+	struct heartbeat h = { .type = HEARTBEAT_SHARED,
+			       .incarnation = o->incarnation,
+			       .name = span_str(o->config.name),
+			       .output = message };
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = heartbeat_sign(&h, keyring_use(o->config.keys, key), frame);
+
+	(void)udp_send(fd, to, span_of(frame, size)); /* the protocol retries */
+}
+
+/*
+ * During a key rotation, an observer may have only the old key. It is sent a copy signed with that
+ * key, so that the monitors stay in contact however long the rotation takes.
+ */
+static void send_shared(void *arg, uint32_t link, struct span message)
+{
+	struct observers *o = arg;
+
+	if (link == SHARED_SYNC_REPLY) {
+		if (o->origin.address != NULL)
+			send_signed(o, o->origin.fd, o->origin.address, o->origin.key, message);
+	} else if (o->all[link].fd >= 0) {
+		const struct observer *to = &o->all[link];
+
+		send_signed(o, to->fd, &to->address, &o->key, message);
+		if (o->has_old_key && !to->has_new_key)
+			send_signed(o, to->fd, &to->address, &o->old_key, message);
+	}
+}
+
+static bool is_signed_with_old_key(struct observers *o, const struct heartbeat *h)
+{
+	return o->has_old_key &&
+	       keyring_newest(o->config.keys, KEYRING_OBSERVER, h->name).number != h->key_number;
+}
+
+static void read_shared(struct observers *o, const struct heartbeat *h, const struct address *from,
+			int fd)
+{
+	if (o->config.shared == NULL)
+		return;
+	o->origin.address = from;
+	o->origin.fd = fd;
+	o->origin.key = is_signed_with_old_key(o, h) ? &o->old_key : &o->key;
+	shared_state_receive(o->config.shared, h->name, h->output);
+	o->origin.address = NULL;
+}
+
+static void derive_keys(struct observers *o)
+{
+	struct span name = span_str(o->config.name);
+
+	o->key = keyring_newest(o->config.keys, KEYRING_OBSERVER, name);
+	o->has_old_key = keyring_previous(o->config.keys, KEYRING_OBSERVER, name, &o->old_key);
+	for (uint32_t i = 0; i < o->count; i++)
+		o->all[i].has_new_key = false;
+}
+
+/* --- Answers. */
+
+/*
+ * Fill in this monitor's view of a sender. A process that it does not know is silent, once it has
+ * had the time to hear it. How an earlier incarnation ended is not reported.
+ */
+static void fill_view(const struct observers *o, struct heartbeat_view *v)
+{
+	const struct sender *s = monitor_find(o->config.monitor, v->name);
+	const struct duplicate *other =
+		s == NULL ? NULL : monitor_find_duplicate(s, v->incarnation);
+	uint64_t now_us = clock_now_us(), heard_us = s == NULL ? 0 : s->heard_us, silent_ms;
+
+	silent_ms = (now_us - (other != NULL ? other->heard_us : heard_us)) / 1000;
+	/* A sender with a long interval is still heard while its next heartbeat is not overdue. */
+	if (other == NULL && s != NULL && s->peer.state == PEER_UP && sender_is_confirmed(s) &&
+	    silent_ms < s->peer.detector.interval_us / 1000)
+		silent_ms = 0;
+	v->silent_ms = silent_ms > UINT32_MAX ? UINT32_MAX : (uint32_t)silent_ms;
+	if (other != NULL)
+		v->view = (uint8_t)other->view;
+	else if (s != NULL && s->peer.state != PEER_UNKNOWN && s->incarnation >= v->incarnation)
+		v->view = (uint8_t)monitor_view(s);
+	else if (now_us - o->started_us < o->config.detect_us)
+		v->view = LOCATE_NEVER_SEEN;
+	else
+		v->view = LOCATE_SILENT;
+}
+
+static void answer(struct observers *o, const struct heartbeat *question,
+		   const struct address *from, int fd)
+{
+	struct buf views = BUF_INIT(HEARTBEAT_VIEWS_BYTES);
+	struct heartbeat h = { .type = HEARTBEAT_VIEWS,
+			       .incarnation = question->incarnation,
+			       .number = question->number,
+			       .name = span_str(o->config.name) };
+	struct span rest = question->views;
+	struct heartbeat_view v;
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size;
+
+	while (heartbeat_view_next(&rest, &v)) {
+		fill_view(o, &v);
+		(void)heartbeat_view_add(&views, &v); /* fits, like the question */
+	}
+	h.views = buf_span(&views);
+	size = heartbeat_sign(&h, keyring_use(o->config.keys, &o->key), frame);
+	(void)udp_send(fd, from, span_of(frame, size)); /* the asker retries */
+	buf_release(&views);
+}
+
+/* Return whether this question is not a replay, and record it. */
+static bool is_new_question(struct observers *o, const struct heartbeat *h)
+{
+	size_t count = o->asker_count < ASKERS_MAX ? o->asker_count : ASKERS_MAX;
+	uint64_t now_us = clock_now_us();
+	struct asker *a = NULL;
+
+	for (size_t i = 0; i < count && a == NULL; i++)
+		if (span_equal(span_str(o->askers[i].name), h->name))
+			a = &o->askers[i];
+	if (a == NULL) {
+		a = &o->askers[o->asker_count++ % ASKERS_MAX];
+		*a = (struct asker){ .incarnation = 0 };
+		memcpy(a->name, h->name.data, h->name.len);
+	}
+	/*
+	 * Accept a lower incarnation after a pause: the asker may have restarted with an older
+	 * clock.
+	 */
+	if (h->incarnation < a->incarnation && now_us - a->heard_us < 2000 * (uint64_t)GREET_MS)
+		return false;
+	if (h->incarnation != a->incarnation)
+		a->window = (struct heartbeat_window){ .highest = 0 };
+	a->incarnation = h->incarnation;
+	a->heard_us = now_us;
+	return heartbeat_window_add(&a->window, h->number);
+}
+
+/* Process a pong that another observer relayed. It proves that our pings reach the sender. */
+static void read_relayed(struct observers *o, struct span pong)
+{
+	struct heartbeat h;
+	struct sender *s = monitor_read(o->config.monitor, pong, &h);
+
+	if (s != NULL && s->suspicion != NULL && h.type == HEARTBEAT_PONG &&
+	    monitor_is_answer(s, &h, s->peer.changes))
+		s->suspicion->is_outbound_path_open = true;
+}
+
+/* Parse a frame into *h, and return whether an observer has signed it. */
+static bool read_frame(struct observers *o, struct span frame, struct heartbeat *h)
+{
+	struct keyring_key key;
+
+	return heartbeat_read(h, frame) == 0 && h->type >= HEARTBEAT_QUESTION &&
+	       keyring_find(o->config.keys, KEYRING_OBSERVER, h->name, h->key_number, &key) &&
+	       heartbeat_verify(keyring_use(o->config.keys, &key), frame);
+}
+
+bool observers_receive(struct observers *o, struct span datagram, const struct address *from,
+		       int fd)
+{
+	struct heartbeat h;
+
+	if (o == NULL || !read_frame(o, datagram, &h))
+		return false;
+	if (h.type == HEARTBEAT_QUESTION && is_new_question(o, &h))
+		answer(o, &h, from, fd);
+	else if (h.type == HEARTBEAT_RELAY)
+		read_relayed(o, h.output);
+	else if (h.type == HEARTBEAT_SHARED)
+		read_shared(o, &h, from, fd);
+	return true;
+}
+
+void observers_relay(struct observers *o, struct span pong)
+{
+	struct heartbeat h = { .type = HEARTBEAT_RELAY, .output = pong };
+
+	if (o != NULL)
+		broadcast(o, &h);
+}
+
+/*
+ * Record an observer's name, or return false if another entry has it. This gives each observer one
+ * vote, even if it is listed twice or its answer is replayed.
+ */
+static bool claim_name(struct observer *from, struct span name)
+{
+	const struct observers *o = from->owner;
+
+	for (uint32_t i = 0; i < o->count; i++)
+		if (&o->all[i] != from && span_equal(span_str(o->all[i].name), name))
+			return false;
+	memcpy(from->name, name.data, name.len);
+	from->name[name.len] = '\0';
+	return true;
+}
+
+static void read_views(struct observer *from, const struct heartbeat *h)
+{
+	struct observers *o = from->owner;
+	uint64_t now_us = clock_now_us();
+	struct span rest = h->views;
+	struct heartbeat_view v;
+
+	if (h->incarnation != o->incarnation || h->number > o->number ||
+	    o->number - h->number >= NUMBERS ||
+	    now_us - o->asked_us[h->number % NUMBERS] > o->config.detect_us / 2 ||
+	    !claim_name(from, h->name))
+		return;
+	from->has_answered = true;
+	while (heartbeat_view_next(&rest, &v)) {
+		struct sender *s = monitor_find(o->config.monitor, v.name);
+		bool is_heard = v.silent_ms * (uint64_t)1000 < o->config.detect_us / 2;
+
+		if (s == NULL || s->suspicion == NULL || s->incarnation != v.incarnation ||
+		    v.view > LOCATE_LEFT)
+			continue;
+		s->suspicion->views[from - o->all].at_us = now_us;
+		s->suspicion->views[from - o->all].view = v.view == LOCATE_SILENT && is_heard
+								  ? LOCATE_HEARS
+								  : (enum locate_view)v.view;
+		if (v.view == LOCATE_SILENT && is_heard)
+			monitor_vouch(s);
+	}
+}
+
+static void on_datagrams(void *arg, unsigned events)
+{
+	struct observer *from = arg;
+	struct observers *o = from->owner;
+	int count = udp_receive(from->fd, &o->batch);
+	struct heartbeat h;
+
+	(void)events;
+	for (int i = 0; i < count; i++) {
+		if (!read_frame(o, o->batch.datagrams[i], &h))
+			continue;
+		from->has_responded = true;
+		from->has_new_key = from->has_new_key || !is_signed_with_old_key(o, &h);
+		if (h.type == HEARTBEAT_VIEWS)
+			read_views(from, &h);
+		else if (h.type == HEARTBEAT_SHARED)
+			read_shared(o, &h, NULL, -1);
+	}
+}
+
+void observers_facts(const struct observers *o, const struct sender *s, uint64_t now_us,
+		     struct locate_facts *facts)
+{
+	if (o == NULL)
+		return;
+	for (uint32_t i = 0; i < o->count; i++) {
+		uint64_t at_us = s->suspicion == NULL ? 0 : s->suspicion->views[i].at_us;
+		bool is_fresh = at_us != 0 && now_us - at_us <= o->config.detect_us / 2;
+
+		/* Skip this monitor, which may be in its own list. */
+		if (strcmp(o->all[i].name, o->config.name) != 0)
+			facts->others[facts->other_count++] =
+				is_fresh ? s->suspicion->views[i].view : LOCATE_NO_ANSWER;
+	}
+	facts->is_outbound_path_open = s->suspicion != NULL && s->suspicion->is_outbound_path_open;
+}
+
+/* --- Addresses. */
+
+static void set_address(struct observer *to, const struct address *address)
+{
+	if (address_equal(&to->address, address))
+		return;
+	loop_poll_free(to->poll);
+	to->poll = NULL;
+	(void)fd_close(to->fd);
+	to->address = *address;
+	to->fd = udp_open(address);
+	if (to->fd >= 0)
+		to->poll = loop_poll_new(to->owner->config.loop, to->fd, on_datagrams, to);
+	if (to->poll != NULL)
+		loop_poll_set(to->poll, LOOP_READABLE);
+}
+
+/* Keep the address in use while it is listed and answers; otherwise try the next one. */
+static void choose_address(struct observer *to, const struct address_list *list)
+{
+	uint32_t next = 0;
+
+	for (uint32_t i = 0; i < list->count; i++)
+		if (address_equal(&list->all[i], &to->address))
+			next = to->is_silent ? (i + 1) % list->count : i;
+	if (address_equal(&list->all[next], &to->address))
+		return;
+	set_address(to, &list->all[next]);
+	send_question(to->owner); /* the greeting went to the previous address */
+}
+
+static void on_resolved(void *arg, const struct lookup *found)
+{
+	struct observer *to = arg;
+
+	to->is_resolving = false;
+	if (to->owner->is_stopped)
+		return;
+	if (found->result == 0)
+		choose_address(to, &found->list);
+	else if (!to->is_reported)
+		log_warning("--observers: %.*s: %s; retrying", (int)to->text.len, to->text.data,
+			    found->err.text);
+	to->is_reported = found->result < 0;
+}
+
+/* Resolve the names again, and send an empty question to discover which observers respond. */
+static void greet(void *arg)
+{
+	struct observers *o = arg;
+	uint64_t wait_ms = GREET_DETECTS * o->config.detect_us / 1000;
+	struct address address;
+
+	for (uint32_t i = 0; i < o->count; i++) {
+		struct observer *to = &o->all[i];
+
+		if (o->number > 0 && to->fd >= 0 && !to->has_responded && !to->is_reported) {
+			to->is_reported = true;
+			log_warning("--observers: %.*s does not respond; hint: check that it "
+				    "is a monitor with the same --key-file and --observers",
+				    (int)to->text.len, to->text.data);
+		}
+		to->is_silent = !to->has_answered;
+		to->has_answered = false;
+		if (address_parse(to->text, &address)) {
+			set_address(to, &address);
+		} else if (!to->is_resolving) {
+			to->is_resolving = true;
+			lookup_begin(o->config.loop, to->text, 0, on_resolved, to);
+		}
+	}
+	send_question(o);
+	loop_timer_set(o->timer,
+		       loop_now_ms(o->config.loop) + (wait_ms < GREET_MS ? wait_ms : GREET_MS));
+}
+
+int observers_check_list(const char *list, struct err *err)
+{
+	struct span rest = span_str(list), text;
+	int count = 0;
+
+	while (span_cut(&rest, ',', &text)) {
+		if (!address_is_valid(text))
+			return err_set(err, -EINVAL, "--observers: expected HOST:PORT: %.*s",
+				       (int)text.len, text.data);
+		if (count++ == LOCATE_OBSERVERS_MAX)
+			return err_set(err, -EINVAL, "--observers: more than %d addresses",
+				       LOCATE_OBSERVERS_MAX);
+	}
+	return count;
+}
+
+struct observers *observers_new(const struct observers_config *config, const char *list)
+{
+	struct observers *o = mem_zalloc(1, sizeof(*o));
+	struct span rest = span_str(list), text;
+
+	o->config = *config;
+	derive_keys(o);
+	o->incarnation = clock_wall_ms();
+	o->started_us = clock_now_us();
+	buf_init(&o->question, HEARTBEAT_VIEWS_BYTES);
+	o->timer = loop_timer_new(config->loop, greet, o);
+	loop_before_sleep(config->loop, flush, o);
+	while (span_cut(&rest, ',', &text))
+		o->all[o->count++] = (struct observer){ .owner = o, .text = text, .fd = -1 };
+	greet(o);
+	if (config->shared != NULL)
+		shared_state_connect(config->shared, send_shared, o);
+	return o;
+}
+
+void observers_reload(struct observers *o, uint64_t detect_us)
+{
+	if (o == NULL)
+		return;
+	o->config.detect_us = detect_us;
+	derive_keys(o);
+}
+
+void observers_stop(struct observers *o)
+{
+	if (o == NULL || o->is_stopped)
+		return;
+	o->is_stopped = true;
+	if (o->config.shared != NULL)
+		shared_state_disconnect(o->config.shared);
+	for (uint32_t i = 0; i < o->count; i++) {
+		loop_poll_free(o->all[i].poll);
+		(void)fd_close(o->all[i].fd);
+	}
+	loop_remove_hook(o->config.loop, flush, o);
+	loop_timer_free(o->timer);
+	buf_release(&o->question);
+}
+
+void observers_free(struct observers *o)
+{
+	observers_stop(o);
+	mem_free(o);
+}

@@ -1,0 +1,327 @@
+/*
+ * A note is an entry of the topic SHARED_SENDER.
+ *
+ *	key	the sender's name
+ *	value	u8 state, u8 cause, u8 exit status, u32 interval in microseconds,
+ *		u64 epoch, u64 incarnation, u64 sequence number, u64 Unix time of its expiry in ms
+ *
+ * Inputs only list a name. The listed names are reviewed from a timer, once the view has settled,
+ * and stay listed until this monitor agrees with the newest note.
+ */
+#include "engine/hbmon/heartbeat/sender_sync.h"
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/map.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	NOTE_BYTES = 39,
+	SOON_MS = 100, /* collects a burst of inputs */
+	TURN_MS = 200, /* monitors take turns, so that usually only one writes a note */
+	REVIEW_MS = 1000,
+	ADOPT_US = 1000000, /* for the sender to tell this monitor itself */
+	NOTE_MS = 3600000, /* the lifetime of a note while all monitors are live */
+	NOTE_ABSENT_MS = 7 * 24 * 3600000
+};
+
+/* In the order in which they follow one heartbeat. The numbers are stored and sent. */
+enum note_state {
+	NOTE_NONE,
+	NOTE_ALIVE, /* up or suspect */
+	NOTE_DOWN,
+	NOTE_LEFT, /* including a sender that is down because it has not returned */
+	NOTE_FORGOTTEN
+};
+
+struct sender_note {
+	enum note_state state;
+	uint64_t epoch; /* the incarnation, unless the note had to supersede a higher one */
+	uint64_t expires_ms;
+	struct sender_evidence evidence;
+};
+
+struct sender_sync {
+	struct sender_sync_config config; /* monitor is NULL after sender_sync_stop */
+	/* name -> when its last note arrived (clock_now_us), or 0 if it has only changed here */
+	struct map listed;
+	struct loop_timer *timer; /* runs review */
+	uint64_t due_ms;
+};
+
+static void schedule(struct sender_sync *y, uint64_t delay_ms)
+{
+	uint64_t at_ms = loop_now_ms(y->config.loop) + delay_ms;
+
+	if (at_ms >= y->due_ms)
+		return;
+	y->due_ms = at_ms;
+	loop_timer_set(y->timer, at_ms);
+}
+
+static uint64_t *list_sender(struct sender_sync *y, struct span name)
+{
+	(void)map_add(&y->listed, name, 0); /* a listed name keeps its time */
+	schedule(y, SOON_MS + (uint64_t)TURN_MS * shared_state_view(y->config.shared).rank);
+	return map_find(&y->listed, name);
+}
+
+/* --- Notes. */
+
+static bool is_newer(const struct sender_note *a, const struct sender_note *b)
+{
+	if (a->epoch != b->epoch)
+		return a->epoch > b->epoch;
+	if (a->evidence.incarnation != b->evidence.incarnation)
+		return a->evidence.incarnation > b->evidence.incarnation;
+	if (a->state >= NOTE_LEFT || b->state >= NOTE_LEFT ||
+	    a->evidence.sequence == b->evidence.sequence)
+		return a->state > b->state;
+	return a->evidence.sequence > b->evidence.sequence;
+}
+
+/* Return the newest note, with the latest expiry of all notes. */
+static struct sender_note newest_note(const struct sender_sync *y, struct span name)
+{
+	struct shared_entry entries[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(y->config.shared, SHARED_SENDER, name, entries);
+	struct sender_note newest = { .state = NOTE_NONE };
+	uint64_t expires_ms = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		struct wire w = wire_reader(entries[i].value);
+		uint8_t state = wire_u8(&w), cause = wire_u8(&w);
+		struct sender_note n = { .state = (enum note_state)state,
+					 .evidence.cause = (enum peer_cause)cause };
+
+		n.evidence.status = wire_u8(&w);
+		n.evidence.interval_us = wire_u32(&w);
+		n.epoch = wire_u64(&w);
+		n.evidence.incarnation = wire_u64(&w);
+		n.evidence.sequence = wire_u64(&w);
+		n.expires_ms = wire_u64(&w);
+		if (wire_done(&w) < 0 || state == NOTE_NONE || state > NOTE_FORGOTTEN ||
+		    cause > PEER_ISOLATED || n.expires_ms > INT64_MAX)
+			continue;
+		expires_ms = num_max(expires_ms, n.expires_ms);
+		if (is_newer(&n, &newest))
+			newest = n;
+	}
+	newest.expires_ms = expires_ms;
+	return newest;
+}
+
+/* Write a note that outlives the notes that it supersedes. */
+static void write_note(const struct sender_sync *y, struct span name, const struct sender_note *n,
+		       const struct sender_note *newest)
+{
+	struct shared_view v = shared_state_view(y->config.shared);
+	uint64_t lifetime_ms = v.is_settled && v.live == v.count ? NOTE_MS : NOTE_ABSENT_MS;
+	uint64_t expires_ms = num_max(clock_wall_ms() + lifetime_ms, newest->expires_ms);
+	char value[NOTE_BYTES];
+	struct wire_writer w = wire_writer(value, sizeof(value));
+
+	wire_put_u8(&w, (uint8_t)n->state);
+	wire_put_u8(&w, (uint8_t)n->evidence.cause);
+	wire_put_u8(&w, n->evidence.status);
+	wire_put_u32(&w, n->evidence.interval_us);
+	wire_put_u64(&w, n->epoch);
+	wire_put_u64(&w, n->evidence.incarnation);
+	wire_put_u64(&w, n->evidence.sequence);
+	wire_put_u64(&w, expires_ms);
+	(void)shared_state_put(y->config.shared, SHARED_SENDER, name, span_of(value, w.used),
+			       expires_ms);
+}
+
+/* Return what this monitor knows, as a note. s may be NULL. */
+static struct sender_note own_note(const struct sender_sync *y, const struct sender *s)
+{
+	const struct subject *subject =
+		s == NULL
+			? NULL
+			: subject_table_find(y->config.subjects, span_str(s->name), SUBJECT_SENDER);
+	struct sender_note n = { .state = NOTE_ALIVE };
+	struct event last;
+
+	if (subject == NULL || subject->state == PEER_UNKNOWN)
+		return (struct sender_note){ .state = NOTE_NONE };
+	last = subject_last_event(subject);
+	n.epoch = s->incarnation;
+	n.evidence = (struct sender_evidence){ .incarnation = s->incarnation,
+					       .sequence = s->window.highest,
+					       .interval_us = s->peer.detector.interval_us,
+					       .cause = event_cause_to_peer(last.reason),
+					       .status = (uint8_t)last.reason.status };
+	if (last.state == PEER_LEFT || n.evidence.cause == PEER_LEAVE)
+		n.state = NOTE_LEFT;
+	else if (last.state == PEER_DOWN)
+		n.state = NOTE_DOWN;
+	return n;
+}
+
+/*
+ * Order own after a note that it is known to follow. The numbers alone may not show that, as when
+ * a host's clock was set back, and its new process has a lower incarnation.
+ */
+static void supersede(struct sender_note *own, const struct sender_note *note)
+{
+	if (own->evidence.incarnation == note->evidence.incarnation) {
+		own->epoch = note->epoch;
+		own->evidence.sequence =
+			num_max(own->evidence.sequence, note->evidence.sequence + 1);
+	}
+	if (!is_newer(own, note))
+		own->epoch = note->epoch + 1;
+}
+
+/* --- The rule. */
+
+static void adopt(const struct sender_sync *y, struct span name, const struct sender_note *note)
+{
+	/* That a sender was alive does not prove that it is. A suspect is investigated at once. */
+	static const enum peer_state states[] = {
+		[NOTE_ALIVE] = PEER_SUSPECT, [NOTE_DOWN] = PEER_DOWN, [NOTE_LEFT] = PEER_LEFT
+	};
+	const struct config_sections *sections = subject_table_sections(y->config.subjects);
+	bool is_declared = inventory_declares(sections, name);
+
+	/* The writer's configuration may declare other senders. */
+	if (note->state == NOTE_FORGOTTEN && !is_declared)
+		monitor_forget(monitor_find(y->config.monitor, name));
+	else if (note->state != NOTE_FORGOTTEN && (is_declared || note->evidence.incarnation != 0))
+		monitor_adopt(y->config.monitor, name, states[note->state], &note->evidence);
+}
+
+/* Write a note, or adopt the newest one. Return false if the sender must be reviewed again. */
+static bool reconcile(const struct sender_sync *y, struct span name, uint64_t noted_us)
+{
+	const struct sender *s = monitor_find(y->config.monitor, name);
+	struct sender_note own = own_note(y, s), note = newest_note(y, name);
+	bool is_alive = own.state == NOTE_ALIVE, is_watched = is_alive && sender_is_confirmed(s);
+	bool is_up = is_watched && s->peer.state == PEER_UP;
+	/* The sender has changed here, or has been heard, since the last note arrived. */
+	bool is_later = own.state != NOTE_NONE &&
+			(noted_us == 0 || (sender_is_confirmed(s) && s->heard_us > noted_us));
+
+	if (note.state == NOTE_NONE && (is_alive || own.state == NOTE_NONE))
+		return true;
+	if (note.state == NOTE_FORGOTTEN && own.state == NOTE_NONE)
+		return true;
+	if (own.state == note.state &&
+	    (!is_alive || is_later || own.evidence.incarnation >= note.evidence.incarnation))
+		return true;
+	if (is_later)
+		supersede(&own, &note);
+	if (is_newer(&own, &note)) {
+		if (is_alive && !(is_up && is_later))
+			return false;
+		write_note(y, name, &own, &note);
+		return true;
+	}
+	/* The failure detector of a process that has answered here reaches its own verdict. */
+	if (is_up || (is_watched && note.state != NOTE_FORGOTTEN) ||
+	    clock_now_us() < noted_us + ADOPT_US)
+		return false;
+	adopt(y, name, &note);
+	return true;
+}
+
+static void review(void *arg)
+{
+	struct sender_sync *y = arg;
+
+	y->due_ms = UINT64_MAX;
+	if (y->config.monitor == NULL || y->listed.count == 0)
+		return;
+	schedule(y, REVIEW_MS);
+	if (!shared_state_view(y->config.shared).is_settled)
+		return;
+	for (size_t i = y->listed.count; i > 0; i--) {
+		const struct map_entry e = y->listed.entries[i - 1];
+
+		if (reconcile(y, e.key, e.value))
+			map_remove(&y->listed, e.key);
+	}
+}
+
+/* --- Inputs. */
+
+/* A forgotten sender may be freed before the next review, so its note is written at once. */
+static void note_forgotten(const struct sender_sync *y, const struct event *e)
+{
+	struct sender_note note = newest_note(y, span_str(e->name));
+	struct sender_note own = { .state = NOTE_FORGOTTEN,
+				   .epoch = e->incarnation,
+				   .evidence.incarnation = e->incarnation };
+
+	if (note.state != NOTE_ALIVE)
+		supersede(&own, &note);
+	if (note.state != NOTE_FORGOTTEN && is_newer(&own, &note))
+		write_note(y, span_str(e->name), &own, &note);
+}
+
+static void on_event(void *arg, struct event *e)
+{
+	if (e->kind != EVENT_STATE_CHANGE || e->type != SUBJECT_SENDER)
+		return;
+	if (e->state == PEER_UNKNOWN)
+		note_forgotten(arg, e);
+	else if (e->state != PEER_SUSPECT)
+		(void)list_sender(arg, span_str(e->name));
+}
+
+static void on_note(void *arg, const struct shared_entry *e)
+{
+	if (heartbeat_name_is_valid(e->key))
+		*list_sender(arg, e->key) = clock_now_us();
+}
+
+static void list_if_ended(void *arg, const struct sender *s)
+{
+	if (s->peer.state == PEER_DOWN || s->peer.state == PEER_LEFT)
+		*list_sender(arg, span_str(s->name)) = clock_now_us();
+}
+
+/* A monitor that has joined may need notes that have expired. */
+static void on_view(void *arg)
+{
+	struct sender_sync *y = arg;
+
+	if (y->config.monitor != NULL)
+		monitor_each(y->config.monitor, list_if_ended, y);
+}
+
+/* --- Lifecycle. */
+
+struct sender_sync *sender_sync_new(const struct sender_sync_config *config)
+{
+	struct sender_sync *y = mem_zalloc(1, sizeof(*y));
+
+	y->config = *config;
+	map_init(&y->listed, 0); /* no seed: the names are authenticated */
+	y->timer = loop_timer_new(config->loop, review, y);
+	y->due_ms = UINT64_MAX;
+	shared_state_each(config->shared, SHARED_SENDER, on_note, y);
+	shared_state_subscribe(
+		config->shared, SHARED_SENDER,
+		&(struct shared_subscriber){ .on_entry = on_note, .on_view = on_view, .arg = y });
+	event_queue_subscribe(config->events, on_event, y);
+	return y;
+}
+
+void sender_sync_stop(struct sender_sync *y)
+{
+	if (y != NULL)
+		y->config.monitor = NULL;
+}
+
+void sender_sync_free(struct sender_sync *y)
+{
+	if (y == NULL)
+		return;
+	map_release(&y->listed);
+	loop_timer_free(y->timer);
+	mem_free(y);
+}

@@ -1,0 +1,436 @@
+/*
+ * A connection must authenticate within AUTH_TIMEOUT_MS. When PENDING_MAX connections are
+ * unauthenticated, a new one evicts the oldest, so a flood cannot lock senders out for long.
+ *
+ * An authenticated sender's connection moves into its struct sender. Connections are polled through
+ * two epoll sets, one for senders and one for the rest, because a loop watcher for each connection
+ * would double the memory used per sender.
+ *
+ * A job stays connected while it runs. The monitor writes to that connection periodically, and
+ * checks only that the host's kernel acknowledges the data, so a job that is paused stays alive.
+ */
+#include "engine/hbmon/heartbeat/tcp_listener.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+
+#include "base/mem.h"
+#include "collections/list.h"
+#include "engine/hbmon/heartbeat_stream.h"
+#include "net/listener.h"
+#include "net/socket.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	AUTH_TIMEOUT_MS = 5000,
+	PENDING_MAX = 256,
+	JOB_CHECKS = 4, /* checks of a run's host per detection time */
+	EVENTS = 64 /* maximum events per callback */
+};
+
+/* The acknowledgment of a job report, to be sent once position is durable. */
+struct receipt {
+	uint64_t position;
+	size_t size;
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+};
+
+/* A connection that is unauthenticated or belongs to a job. */
+struct connection {
+	struct tcp_listener *owner;
+	struct connection *next, **prev_next;
+	struct heartbeat_stream stream;
+	struct address from;
+	struct loop_timer *timer; /* authentication timeout, or the next check of a run's host */
+	struct sender *sender; /* the claimed identity; NULL before the first frame */
+	uint64_t context; /* nonce context; unique, and counts down to avoid peer.changes */
+	uint64_t asked_us;
+	struct receipt *receipt; /* pending acknowledgment, or NULL */
+	struct job_link *run; /* the run in progress, or NULL */
+	uint32_t failed_checks; /* consecutive checks that the run's host has not answered */
+	bool is_authenticated; /* set only for jobs, as senders take over their connections */
+	bool is_job;
+};
+
+/* An epoll set of connections. */
+struct poll_set {
+	int epoll; /* -1 if it could not be created */
+	struct loop_poll *poll; /* watches the epoll descriptor */
+};
+
+struct tcp_listener {
+	struct loop *loop;
+	struct monitor *monitor;
+	struct job_tracker *jobs;
+	struct listener *listener;
+	struct connection *first; /* newest first */
+	uint64_t last_context;
+	size_t pending_count, receipt_count;
+	struct poll_set senders, others;
+};
+
+/* --- Connections of authenticated senders. */
+
+/* Process a frame. Return false if the connection must be closed. */
+static bool read_sender_frame(struct tcp_listener *l, struct sender *s, struct span frame)
+{
+	struct heartbeat h;
+	const struct sender *signer = monitor_read(l->monitor, frame, &h);
+
+	if (signer == NULL)
+		monitor_reject(l->monitor, frame, s->address.size == 0 ? NULL : &s->address);
+	if (signer != s || h.incarnation != s->incarnation)
+		return false; /* a new process must use its own connection */
+	if (h.type == HEARTBEAT_PONG)
+		(void)monitor_answer(s, &h, NULL); /* a stale pong is ignored */
+	else if (h.type == HEARTBEAT_LEAVE || h.type == HEARTBEAT_EXIT || h.type == HEARTBEAT_HUNG)
+		monitor_sender_exit(s, &h);
+	else
+		return false;
+	return true;
+}
+
+/*
+ * The kernel closes the connection of a process that has died. A reset proves nothing: a NAT that
+ * has forgotten the connection sends one, and so does a firewall that rejects packets. After a
+ * reset or any other error, only missing heartbeats can make the sender down.
+ */
+static void read_sender(struct tcp_listener *l, struct sender *s)
+{
+	struct span frame;
+	int r;
+
+	while ((r = heartbeat_stream_read(&s->link, &frame)) == 1)
+		if (!read_sender_frame(l, s, frame)) {
+			sender_disconnect(s);
+			return;
+		}
+	if (r == -EAGAIN)
+		return;
+	sender_disconnect(s);
+	s->was_reset = r == -ECONNRESET;
+	if (r == 0)
+		monitor_link_end(s);
+}
+
+/*
+ * Arm a one-shot event. A newly forked child may still hold a connection that was closed here, and
+ * a persistent event for it would fire endlessly.
+ */
+static int arm_sender(const struct tcp_listener *l, int operation, struct sender *s)
+{
+	struct epoll_event event = { .events = EPOLLIN | EPOLLONESHOT, .data.ptr = s };
+
+	return epoll_ctl(l->senders.epoll, operation, s->link.fd, &event);
+}
+
+/* Read up to EVENTS connections. The rest are handled in the next loop iteration. */
+static void on_senders_readable(void *arg, unsigned events)
+{
+	struct tcp_listener *l = arg;
+	struct epoll_event ready[EVENTS];
+	int count = epoll_wait(l->senders.epoll, ready, EVENTS, 0);
+
+	(void)events;
+	for (int i = 0; i < count; i++) {
+		struct sender *s = ready[i].data.ptr;
+
+		if (sender_is_connected(s))
+			read_sender(l, s);
+		if (sender_is_connected(s) && arm_sender(l, EPOLL_CTL_MOD, s) < 0)
+			sender_disconnect(s);
+	}
+}
+
+/* --- Unauthenticated connections, and those of jobs. */
+
+/* Remove a connection from its epoll set. Closing is not enough if a forked child still has it. */
+static void unregister(const struct connection *c)
+{
+	if (c->stream.fd >= 0)
+		(void)epoll_ctl(c->owner->others.epoll, EPOLL_CTL_DEL, c->stream.fd, NULL);
+}
+
+static void drop(struct connection *c)
+{
+	job_link_close(c->run, false);
+	LIST_UNLINK(c);
+	c->owner->pending_count -= !c->is_authenticated;
+	c->owner->receipt_count -= c->receipt != NULL;
+	loop_timer_free(c->timer);
+	unregister(c);
+	(void)fd_close(c->stream.fd);
+	heartbeat_stream_release(&c->stream);
+	mem_free(c->receipt);
+	mem_free(c);
+}
+
+static void drop_dead(struct connection *c)
+{
+	job_link_close(c->run, true);
+	c->run = NULL;
+	drop(c);
+}
+
+static void schedule_check(const struct connection *c)
+{
+	uint64_t interval_ms = job_tracker_timeout_ms(c->owner->jobs) / JOB_CHECKS;
+
+	loop_timer_set(c->timer,
+		       c->run == NULL ? UINT64_MAX : loop_now_ms(c->owner->loop) + interval_ms);
+}
+
+/* Send a frame that the job ignores, so it needs no signature. */
+static void send_filler(const struct connection *c)
+{
+	struct heartbeat beat = { .type = HEARTBEAT_BEAT, .name = SPAN_LITERAL("-") };
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = heartbeat_sign(&beat, NULL, frame);
+
+	/* A broken connection is dropped when it is read. */
+	(void)heartbeat_stream_write(&c->stream, span_of(frame, size));
+}
+
+static void on_timer(void *arg)
+{
+	struct connection *c = arg;
+
+	c->failed_checks = socket_unacked_bytes(c->stream.fd) == 0 ? 0 : c->failed_checks + 1;
+	if (!c->is_authenticated || c->failed_checks == JOB_CHECKS - 1) {
+		drop_dead(c);
+		return;
+	}
+	if (c->failed_checks == 0)
+		send_filler(c);
+	schedule_check(c);
+}
+
+static bool send_challenge(struct connection *c, const struct heartbeat *h)
+{
+	uint8_t frame[HEARTBEAT_BYTES_MAX];
+	size_t size = monitor_ping(c->sender, h->incarnation, c->context, frame);
+
+	c->asked_us = clock_now_us();
+	return heartbeat_stream_write(&c->stream, span_of(frame, size));
+}
+
+/* Move the socket to its sender. Always return false, so that the caller frees c. */
+static bool transfer_to_sender(struct connection *c)
+{
+	struct sender *s = c->sender;
+
+	sender_disconnect(s);
+	unregister(c);
+	s->was_reset = false;
+	s->link.fd = c->stream.fd;
+	c->stream.fd = -1;
+	s->round_trip_us = (uint32_t)(clock_now_us() - c->asked_us);
+	if (arm_sender(c->owner, EPOLL_CTL_ADD, s) < 0)
+		sender_disconnect(s);
+	return false;
+}
+
+static bool authenticate(struct connection *c, const struct heartbeat *pong)
+{
+	if (!monitor_is_answer(c->sender, pong, c->context))
+		return false;
+	if (!c->is_job)
+		return monitor_confirm(c->sender, pong, NULL) && transfer_to_sender(c);
+	c->is_authenticated = true;
+	c->owner->pending_count--;
+	loop_timer_set(c->timer, UINT64_MAX);
+	return true;
+}
+
+/*
+ * Send the pending acknowledgment if its report is durable. After a write error, the connection is
+ * still read to its end, because the job may have sent its last report just before it exited.
+ */
+static void send_receipt(struct connection *c)
+{
+	struct receipt *r = c->receipt;
+
+	if (r == NULL || !job_tracker_is_durable(c->owner->jobs, r->position))
+		return;
+	(void)heartbeat_stream_write(&c->stream, span_of(r->frame, r->size));
+	c->receipt = NULL;
+	c->owner->receipt_count--;
+	mem_free(r);
+}
+
+static bool accept_report(struct connection *c, const struct heartbeat *h)
+{
+	struct heartbeat taken = { .type = HEARTBEAT_JOB_TAKEN,
+				   .incarnation = h->incarnation,
+				   .number = h->type,
+				   .name = h->name };
+	enum job_receipt result;
+	uint64_t position;
+
+	if (h->type != HEARTBEAT_JOB_BEGIN && h->type != HEARTBEAT_JOB_END)
+		return false;
+	result = job_tracker_add_report(c->owner->jobs, h, &c->run, &position);
+	if (result == JOB_RECEIPT_FULL)
+		return false;
+	if (result == JOB_RECEIPT_UNDECLARED)
+		taken.flags = HEARTBEAT_UNDECLARED;
+	schedule_check(c);
+	/* A job that is about to exit sends its end without waiting for an earlier receipt. */
+	if (c->receipt == NULL) {
+		c->receipt = mem_alloc(sizeof(*c->receipt));
+		c->owner->receipt_count++;
+	}
+	c->receipt->position = position;
+	c->receipt->size = monitor_sign(c->sender, &taken, c->receipt->frame);
+	send_receipt(c);
+	return true;
+}
+
+void tcp_listener_acknowledge(struct tcp_listener *l)
+{
+	for (struct connection *c = l->first; c != NULL && l->receipt_count > 0; c = c->next)
+		send_receipt(c);
+}
+
+/* Process a frame. Return false if c must be freed, after an error or a transfer to its sender. */
+static bool read_frame(struct connection *c, struct span frame)
+{
+	struct heartbeat h;
+	struct sender *s = monitor_read(c->owner->monitor, frame, &h);
+
+	if (s == NULL)
+		monitor_reject(c->owner->monitor, frame, &c->from);
+	if (heartbeat_check_version(frame, NULL) < 0)
+		send_filler(c); /* tells the sender our version */
+	if (s == NULL || (c->sender != NULL && c->sender != s))
+		return false;
+	if (c->is_authenticated)
+		return accept_report(c, &h);
+	if (c->sender != NULL)
+		return h.type == HEARTBEAT_PONG && authenticate(c, &h);
+	c->sender = s;
+	c->is_job = h.number == HEARTBEAT_OF_JOB;
+	return h.type == HEARTBEAT_LINK && send_challenge(c, &h);
+}
+
+static void read_other(struct connection *c)
+{
+	struct span frame;
+	int r;
+
+	while ((r = heartbeat_stream_read(&c->stream, &frame)) == 1)
+		if (!read_frame(c, frame))
+			break;
+	if (r == 0)
+		drop_dead(c); /* as for senders, only an orderly close is evidence */
+	else if (r != -EAGAIN)
+		drop(c);
+}
+
+/* Fetch one event at a time, because handling a connection may free others. */
+static void on_others_readable(void *arg, unsigned events)
+{
+	const struct tcp_listener *l = arg;
+	struct epoll_event ready;
+
+	(void)events;
+	for (int i = 0; i < EVENTS && epoll_wait(l->others.epoll, &ready, 1, 0) == 1; i++)
+		read_other(ready.data.ptr);
+}
+
+static void drop_oldest_pending(struct tcp_listener *l)
+{
+	struct connection *oldest = NULL;
+
+	for (struct connection *c = l->first; c != NULL; c = c->next)
+		if (!c->is_authenticated)
+			oldest = c;
+	if (oldest != NULL)
+		drop(oldest);
+}
+
+static void on_connection(void *arg, int fd, const struct address *from)
+{
+	struct tcp_listener *owner = arg;
+	struct epoll_event event = { .events = EPOLLIN };
+	struct connection *c;
+	struct err err;
+
+	if (fd < 0) {
+		err_set_errno(&err, fd);
+		log_error("cannot accept a connection: %s", err.text);
+		return;
+	}
+	if (owner->pending_count == PENDING_MAX)
+		drop_oldest_pending(owner);
+	c = mem_zalloc(1, sizeof(*c));
+	*c = (struct connection){ .owner = owner,
+				  .stream = { .fd = fd },
+				  .from = *from,
+				  .context = --owner->last_context };
+	LIST_PUSH(&owner->first, c);
+	owner->pending_count++;
+	c->timer = loop_timer_new(owner->loop, on_timer, c);
+	loop_timer_set(c->timer, loop_now_ms(owner->loop) + AUTH_TIMEOUT_MS);
+	event.data.ptr = c;
+	if (epoll_ctl(owner->others.epoll, EPOLL_CTL_ADD, fd, &event) < 0)
+		drop(c);
+}
+
+static void open_poll_set(struct tcp_listener *l, struct poll_set *w, loop_poll_fn *on_ready)
+{
+	w->epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (w->epoll >= 0)
+		w->poll = loop_poll_new(l->loop, w->epoll, on_ready, l);
+	if (w->poll != NULL)
+		loop_poll_set(w->poll, LOOP_READABLE);
+}
+
+static void close_poll_set(const struct poll_set *w)
+{
+	loop_poll_free(w->poll);
+	(void)fd_close(w->epoll);
+}
+
+struct tcp_listener *tcp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct job_tracker *jobs)
+{
+	struct tcp_listener *l = mem_zalloc(1, sizeof(*l));
+
+	*l = (struct tcp_listener){ .loop = loop, .monitor = monitor, .jobs = jobs };
+	l->listener = listener_new(loop, on_connection, l);
+	open_poll_set(l, &l->senders, on_senders_readable);
+	open_poll_set(l, &l->others, on_others_readable);
+	return l;
+}
+
+int tcp_listener_listen(struct tcp_listener *l, const struct address_list *list,
+			struct address_list *bound_out, struct err *err)
+{
+	return l->senders.poll == NULL || l->others.poll == NULL
+		       ? err_set(err, -EMFILE, "cannot create an epoll set for connections")
+		       : listener_add(l->listener, list, bound_out, err);
+}
+
+void tcp_listener_pin_senders(const struct tcp_listener *l)
+{
+	for (const struct connection *c = l->first; c != NULL; c = c->next)
+		if (c->sender != NULL)
+			monitor_pin(c->sender);
+}
+
+void tcp_listener_free(struct tcp_listener *l)
+{
+	if (l == NULL)
+		return;
+	while (l->first != NULL)
+		drop(l->first);
+	listener_free(l->listener);
+	close_poll_set(&l->senders);
+	close_poll_set(&l->others);
+	mem_free(l);
+}

@@ -1,0 +1,31 @@
+/*
+ * Receives the UDP datagrams of senders and observers.
+ */
+#ifndef ENGINE_HBMON_HEARTBEAT_UDP_LISTENER_H
+#define ENGINE_HBMON_HEARTBEAT_UDP_LISTENER_H
+
+#include "engine/hbmon/heartbeat/monitor.h"
+#include "engine/hbmon/heartbeat/observers.h"
+
+struct udp_listener;
+
+/* Create a listener. monitor and observers must outlive it. Only observers may be NULL. */
+struct udp_listener *udp_listener_new(struct loop *loop, struct monitor *monitor,
+				      struct observers *observers);
+
+/* Free the listener, which may be NULL. Call this before freeing its monitor. */
+void udp_listener_free(struct udp_listener *d);
+
+/* Start receiving at each address in list. Return 0 or a negative errno. */
+int udp_listener_listen(struct udp_listener *d, const struct address_list *list, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Pass one datagram, which arrived on socket fd at at_us (clock_now_us), to the monitor or to the
+ * observers. observers may be NULL. Replies are sent from fd. A malformed or unauthenticated
+ * datagram is only counted and logged.
+ */
+void udp_listener_dispatch(struct monitor *monitor, struct observers *observers, int fd,
+			   struct span datagram, const struct address *from, uint64_t at_us);
+
+#endif

@@ -1,0 +1,96 @@
+/*
+ * Checks what the option table of a [job] section cannot express, and loads the schedules.
+ */
+#include "engine/hbmon/job/job_declaration.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/hash/xxh.h"
+#include "engine/hbmon/job/schedule_open.h"
+
+#include "base/banned.h"
+
+enum {
+	TEXT_BYTES = 1 << 20
+};
+
+static char *schedule_text(const struct job_settings *s)
+{
+	struct buf text = BUF_INIT(TEXT_BYTES);
+	char number[NUM_TEXT_BYTES];
+
+	if (s->schedule == NULL)
+		buf_addf(&text, "every %s", num_duration_text(s->every_ms, number));
+	else if (s->time_zone == NULL)
+		buf_add_str(&text, s->schedule);
+	else
+		buf_addf(&text, "%s %s", s->schedule, s->time_zone);
+	return buf_detach(&text, NULL);
+}
+
+static int read_section(struct job_declaration *out, const struct config_section *section,
+			struct err *err)
+{
+	const struct job_settings *s = section->values;
+	struct schedule *schedule = NULL;
+	bool has_deadline = s->deadline_ms != 0;
+	int r = 0;
+
+	if (s->schedule == NULL && s->every_ms == 0)
+		return config_section_error(section, NULL, err,
+					    "schedule or every is required; hint: add a line such "
+					    "as: schedule = 30 2 * * *");
+	if (s->schedule == NULL && config_section_has_key(section, "time-zone"))
+		return config_section_error(section, "time-zone", err,
+					    "time-zone requires schedule");
+	if (s->schedule != NULL)
+		r = schedule_open(&schedule, s->schedule, s->time_zone, err);
+	if (r < 0)
+		return config_section_error(section, r == -ENOENT ? "time-zone" : "schedule", err,
+					    "%s", err->text);
+	*out = (struct job_declaration){ .name = mem_copy(section->name, strlen(section->name)),
+					 .rule = { .schedule = schedule,
+						   .every_ms = s->every_ms,
+						   .grace_ms = has_deadline ? s->deadline_ms
+									    : s->grace_ms,
+						   .fall = s->fall,
+						   .needs_success = has_deadline,
+						   .max_run_ms = s->max_run_ms },
+					 .text = schedule_text(s),
+					 .schedule = schedule };
+	out->id = xxh3(span_str(out->text), 0) | 1;
+	return 0;
+}
+
+int job_declarations_read(struct job_declarations *list, const struct config_sections *sections,
+			  struct err *err)
+{
+	for (const struct config_section *s = config_sections_next(sections, &job_section, NULL);
+	     s != NULL; s = config_sections_next(sections, &job_section, s)) {
+		int r;
+
+		if (s->is_pattern)
+			continue;
+		list->all = mem_room(list->all, list->count, &list->cap, sizeof(list->all[0]));
+		r = read_section(&list->all[list->count], s, err);
+		if (r < 0)
+			return r;
+		list->count++;
+	}
+	return 0;
+}
+
+void job_declarations_release(struct job_declarations *list)
+{
+	for (size_t i = 0; i < list->count; i++) {
+		mem_free(list->all[i].name);
+		mem_free(list->all[i].text);
+		schedule_free(list->all[i].schedule);
+	}
+	mem_free(list->all);
+	*list = (struct job_declarations){ .all = NULL };
+}

@@ -1,0 +1,24 @@
+/*
+ * Describes the failures that have no output of their own, for the output field of an event.
+ */
+#ifndef ENGINE_HBMON_JOB_JOB_EXPLANATION_H
+#define ENGINE_HBMON_JOB_JOB_EXPLANATION_H
+
+#include "base/buf.h"
+#include "core/detect/job_record.h"
+
+struct job_explanation {
+	const struct job_result *result; /* for PEER_MISSED, its id is the due time */
+	const struct job_record *record; /* merged */
+	const struct job_rule *rule;
+	const char *schedule; /* as declared */
+	struct span host; /* of the run; empty if unknown */
+};
+
+/*
+ * Append one line without a newline if the job is missed, hung or gone, and otherwise nothing.
+ * Times are in the zone of the schedule, or in UTC if there is none.
+ */
+void job_explanation_write(const struct job_explanation *x, struct buf *out);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * The keys of a [job] section.
+ */
+#include "engine/hbmon/job/job_section.h"
+
+#include "core/detect/job.h"
+
+#include "base/banned.h"
+
+#define TIME_MAX_MS ((uint64_t)INT32_MAX * 1000)
+
+static const struct job_settings defaults = { .grace_ms = 3600000, .fall = 1 };
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "schedule", .kind = OPT_TEXT, .argument = "CRON", .conflicts = "every",
+	  .offset = offsetof(struct job_settings, schedule),
+	  .help = "start times, as the five fields of a crontab line" },
+	{ .name = "time-zone", .kind = OPT_TEXT, .argument = "ZONE",
+	  .offset = offsetof(struct job_settings, time_zone),
+	  .help = "time zone of the schedule (default: that of the monitor)" },
+	{ .name = "every", .kind = OPT_DURATION, .argument = "TIME", .conflicts = "schedule",
+	  .min = 1000, .max = TIME_MAX_MS, .offset = offsetof(struct job_settings, every_ms),
+	  .help = "expected time between the starts of two runs" },
+	{ .name = "grace", .kind = OPT_DURATION, .argument = "TIME", .min = 1, .max = TIME_MAX_MS,
+	  .offset = offsetof(struct job_settings, grace_ms),
+	  .help = "grace period before a late run counts as missed (default: 1h)" },
+	{ .name = "deadline", .kind = OPT_DURATION, .argument = "TIME", .conflicts = "grace",
+	  .min = 1, .max = TIME_MAX_MS, .offset = offsetof(struct job_settings, deadline_ms),
+	  .help = "tolerate failed runs if one succeeds within this time after it is due" },
+	{ .name = "max-run-time", .kind = OPT_DURATION, .argument = "TIME", .min = 1,
+	  .max = TIME_MAX_MS, .offset = offsetof(struct job_settings, max_run_ms),
+	  .help = "time until a run counts as hung (default: until the next is overdue)" },
+	{ .name = "fall", .kind = OPT_NUMBER, .argument = "N", .conflicts = "deadline", .min = 1,
+	  .max = JOB_FALL_MAX, .offset = offsetof(struct job_settings, fall),
+	  .help = "report down after N consecutive failures (default: 1)" },
+	{ .name = "ping-id", .kind = OPT_TEXT, .argument = "ID",
+	  .offset = offsetof(struct job_settings, ping_id),
+	  .help = "secret part of the URL for reports over HTTP" },
+	{ .name = "ping-post-only", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct job_settings, ping_needs_post),
+	  .help = "refuse reports over HTTP that use GET" },
+	SUBJECT_LABEL_OPTIONS,
+	SUBJECT_DEPENDS_ON_OPTION,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct config_section_type job_section = {
+	.name = "job",
+	.options = options,
+	.defaults = &defaults,
+	.size = sizeof(struct job_settings),
+	.secrets = "ping-id",
+};

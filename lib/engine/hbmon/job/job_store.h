@@ -1,0 +1,44 @@
+/*
+ * Reads and writes the records of jobs (core/detect/job_record.h) in the shared state.
+ *
+ * The spans that these functions return are valid until the next write to the shared state.
+ */
+#ifndef ENGINE_HBMON_JOB_JOB_STORE_H
+#define ENGINE_HBMON_JOB_JOB_STORE_H
+
+#include "core/detect/job_record.h"
+#include "engine/hbmon/cluster/shared_state.h"
+
+enum {
+	JOB_STORE_SKEW_MS = 60000 /* a record that is further in the future has wrong times */
+};
+
+/* A job, and what determines which of its runs still matter. */
+struct job_store_query {
+	struct span name;
+	const struct job_rule *rule; /* NULL if the job is not declared */
+	uint64_t now_ms;
+};
+
+/* Read this monitor's record of a job. It is empty if there is none. */
+void job_store_read_own(const struct shared_state *s, struct span name, struct job_record *out);
+
+/* Trim and replace this monitor's record. Return a position for shared_state_is_durable. */
+uint64_t job_store_write_own(struct shared_state *s, const struct job_store_query *q,
+			     struct job_record *r);
+
+/*
+ * Merge the records of all monitors into all, which must be empty except for its declaration.
+ * Records with wrong times are skipped, because their runs would hide all others until then.
+ * Return the name of a monitor that wrote such a record, or NULL.
+ */
+const char *job_store_read_all(const struct shared_state *s, const struct job_store_query *q,
+			       struct job_record *all);
+
+/* Return the output of a run, or an empty span if no monitor has it. */
+struct span job_store_output(const struct shared_state *s, struct span name, uint64_t run);
+
+/* Return the host of a run, or an empty span if no monitor knows it. */
+struct span job_store_host(const struct shared_state *s, struct span name, uint64_t run);
+
+#endif

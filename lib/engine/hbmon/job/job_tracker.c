@@ -1,0 +1,974 @@
+/*
+ * The tracker holds no state of its own about runs, apart from their connections. After any change,
+ * update() corrects this monitor's record, evaluates the merged records, and posts an event if the
+ * result differs from what the subject table shows. Restarts and reloads take the same path.
+ *
+ * A failure other than an exit status is inferred from the absence of a report, and so is every
+ * missed deadline. Such a failure is posted only if a quorum of monitors lacks the report, and if
+ * it cannot still be on its way.
+ */
+#include "engine/hbmon/job/job_tracker.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/printable.h"
+#include "codec/hash/xxh.h"
+#include "collections/list.h"
+#include "collections/map.h"
+#include "engine/hbmon/job/job_declaration.h"
+#include "engine/hbmon/job/job_explanation.h"
+#include "engine/hbmon/job/job_store.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	TICK_MS = 1000, /* between checks for clock steps and stalls */
+	STEP_MS = 1000, /* the smallest change of the wall clock that counts as a step */
+	CATCH_UP_MS = 2000, /* allowed for delayed reports, such as after a start or a stall */
+	TIMEOUT_MIN_MS = 1000, /* well above the delay of a TCP acknowledgment */
+	REPORT_INTERVAL_MS = 100, /* the sustained rate of one job's reports */
+	REPORT_BURST = 300,
+	RATE_WARNING_MS = 60000, /* between warnings about one job's rate */
+	ESCAPED_BYTES = 4 * JOB_RECORD_OUTPUT_BYTES /* each byte may become \xNN */
+};
+
+static_assert((int)HEARTBEAT_OUTPUT_BYTES == (int)JOB_RECORD_OUTPUT_BYTES, "output fits");
+
+struct job_link {
+	struct job_link *next, **prev_next;
+	struct job_entry *job;
+	struct job_run run;
+};
+
+struct job_entry {
+	struct job_tracker *owner;
+	const struct job_declaration *declaration; /* NULL if the job is not declared */
+	struct job_link *links;
+	struct loop_timer *timer; /* runs update */
+	/* Times of the loop's clock. */
+	uint64_t reconnect_until_ms; /* a detached run is lost after this time */
+	uint64_t catch_up_until_ms; /* more spooled reports may follow until this time */
+	uint64_t held_until_ms; /* see holds_failure */
+	uint64_t recheck_ms; /* see awaits_canary */
+	uint64_t held_run, reported_run; /* IDs of that failure, and of the last direct report */
+	uint64_t missed_ms; /* as in struct job_state, at the last update */
+	/* When each rate limit is fully restored. A leaked ping ID cannot block hbmon run. */
+	uint64_t pings_paid_ms, reports_paid_ms;
+	uint64_t quiet_until_ms; /* no warning about the rate until this time */
+	uint64_t ping_ms; /* Unix time that was given to the last ping */
+	uint64_t set_back_ms; /* how far backward clock steps have moved the record */
+	/* The output of recent runs, newest first. A record has only that of its last run. */
+	struct {
+		uint64_t run;
+		char *text;
+	} outputs[JOB_RUNS_KEPT];
+	bool is_restored_down; /* see awaits_success */
+	bool is_written; /* this process has written times to the record */
+	char name[HEARTBEAT_NAME_BYTES + 1];
+};
+
+struct job_tracker {
+	struct job_tracker_config config;
+	struct job_declarations declared, prepared;
+	struct map names; /* job name -> index in entries */
+	struct job_entry **entries;
+	size_t cap;
+	struct loop_timer *tick_timer;
+	uint64_t timeout_ms;
+	uint64_t offset_ms; /* of the wall clock from the loop's clock, modulo 2^64 */
+	uint64_t ticked_ms, catch_up_until_ms; /* times of the loop's clock */
+	uint64_t stalled_ms; /* when the last stall began, on the loop's clock; or 0 */
+	bool is_running, has_warned_of_skew;
+};
+
+/* --- Time. */
+
+/* Read both clocks, again if the process was paused between the two. */
+static uint64_t read_offset_ms(void)
+{
+	for (;;) {
+		uint64_t before_ms = clock_now_ms(), wall_ms = clock_wall_ms();
+
+		if (clock_now_ms() - before_ms < STEP_MS / 10)
+			return wall_ms - before_ms;
+	}
+}
+
+static void schedule_all(const struct job_tracker *j)
+{
+	for (size_t i = 0; i < j->names.count; i++)
+		loop_timer_set(j->entries[i]->timer, 0);
+}
+
+static struct job_store_query query_of(const struct job_entry *e, uint64_t now_ms)
+{
+	const struct job_rule *rule = e->declaration == NULL ? NULL : &e->declaration->rule;
+
+	return (struct job_store_query){ span_str(e->name), rule, now_ms };
+}
+
+static uint64_t write_own(struct job_entry *e, struct job_record *own)
+{
+	struct job_store_query query = query_of(e, clock_now_ms() + e->owner->offset_ms);
+
+	e->is_written = true;
+	return job_store_write_own(e->owner->config.shared, &query, own);
+}
+
+/*
+ * Return how far a clock step moves the times of a job. A forward step may be time that has really
+ * passed, as for a paused virtual machine, and must not skip the due times of a schedule. For such
+ * a job, it only undoes backward steps.
+ */
+static int64_t shift_for_step(struct job_entry *e, int64_t step_ms)
+{
+	int64_t undone_ms = step_ms < (int64_t)e->set_back_ms ? step_ms : (int64_t)e->set_back_ms;
+
+	e->set_back_ms -= (uint64_t)undone_ms;
+	return e->declaration != NULL && e->declaration->rule.schedule != NULL ? undone_ms
+									       : step_ms;
+}
+
+/* Move the times that were read from the clock before a step, so that durations stay the same. */
+static void follow_step(struct job_tracker *j, int64_t step_ms)
+{
+	struct job_record own;
+
+	j->offset_ms += (uint64_t)step_ms;
+	for (size_t i = 0; i < j->names.count; i++) {
+		struct job_entry *e = j->entries[i];
+		int64_t shift_ms = shift_for_step(e, step_ms);
+
+		e->ping_ms = 0;
+		if (shift_ms != step_ms) /* reports from the skipped time may be on their way */
+			e->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
+		for (struct job_link *link = e->links; link != NULL; link = link->next)
+			link->run.start_ms += (uint64_t)shift_ms;
+		if (!e->is_written || shift_ms == 0)
+			continue;
+		job_store_read_own(j->config.shared, span_str(e->name), &own);
+		job_record_shift(&own, shift_ms);
+		(void)write_own(e, &own); /* nothing waits for it */
+	}
+	schedule_all(j);
+}
+
+/* Return the Unix time, after dealing with a clock step or a stall since the last call. */
+static uint64_t read_clock(struct job_tracker *j)
+{
+	int64_t step_ms = (int64_t)(read_offset_ms() - j->offset_ms);
+	uint64_t now_ms = clock_now_ms();
+
+	if (step_ms >= STEP_MS || step_ms <= -STEP_MS)
+		follow_step(j, step_ms);
+	if (now_ms > j->ticked_ms + TICK_MS + CATCH_UP_MS && j->names.count > 0) {
+		j->stalled_ms = j->ticked_ms;
+		j->catch_up_until_ms = now_ms + CATCH_UP_MS;
+	}
+	j->ticked_ms = now_ms;
+	return now_ms + j->offset_ms;
+}
+
+static void on_tick(void *arg)
+{
+	struct job_tracker *j = arg;
+
+	(void)read_clock(j);
+	loop_timer_set(j->tick_timer, loop_now_ms(j->config.loop) + TICK_MS);
+}
+
+/* --- Correcting this monitor's record. */
+
+static bool is_linked(const struct job_entry *e, uint64_t id)
+{
+	for (const struct job_link *link = e->links; link != NULL; link = link->next)
+		if (link->run.id == id)
+			return true;
+	return false;
+}
+
+static void await_reconnection(struct job_entry *e)
+{
+	e->reconnect_until_ms =
+		num_max(clock_now_ms() + e->owner->timeout_ms, e->owner->catch_up_until_ms);
+}
+
+/* Detach the runs that an earlier process left attached, and give up on those that stay away. */
+static bool correct_runs(struct job_entry *e, struct job_history *h)
+{
+	bool is_changed = false;
+
+	for (struct job_run *run = h->runs; run < h->runs + h->count; run++) {
+		if (run->phase == JOB_ATTACHED && !is_linked(e, run->id)) {
+			run->phase = JOB_DETACHED;
+			await_reconnection(e);
+			is_changed = true;
+		} else if (run->phase == JOB_DETACHED && clock_now_ms() >= e->reconnect_until_ms) {
+			run->phase = JOB_LOST;
+			is_changed = true;
+		}
+	}
+	return is_changed;
+}
+
+/* Record a new or removed declaration. since_ms is when any live monitor first had it. */
+static bool correct_declaration(const struct job_entry *e, struct job_record *own,
+				uint64_t since_ms)
+{
+	uint64_t id = e->declaration == NULL ? 0 : e->declaration->id;
+
+	if (own->declaration == id && (id == 0 || own->declared_ms <= since_ms))
+		return false;
+	own->declaration = id;
+	own->declared_ms = id == 0 ? 0 : since_ms;
+	return true;
+}
+
+static struct subject *find_subject(const struct job_entry *e)
+{
+	struct subject *s =
+		subject_table_find(e->owner->config.subjects, span_str(e->name), SUBJECT_JOB);
+
+	return s == NULL || s->state == PEER_UNKNOWN ? NULL : s;
+}
+
+static void correct_own(struct job_entry *e, uint64_t now_ms)
+{
+	struct job_record own;
+	bool is_changed;
+
+	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
+	is_changed = correct_runs(e, &own.history);
+	/* The clock was set back while the monitor was not running. */
+	if (job_record_latest_ms(&own) > now_ms + JOB_STORE_SKEW_MS) {
+		job_record_shift(
+			&own,
+			shift_for_step(e, (int64_t)now_ms - (int64_t)job_record_latest_ms(&own)));
+		is_changed = true;
+	}
+	if (is_changed)
+		(void)write_own(e, &own); /* nothing waits for it */
+}
+
+/* --- Evaluating. */
+
+/* A job as all monitors know it. */
+struct job_view {
+	struct job_record all;
+	struct job_rule rule; /* set only if the job is declared */
+	struct job_state state; /* likewise */
+	const char *skewed_monitor; /* see job_store_read_all */
+};
+
+static void read_view(const struct job_entry *e, uint64_t now_ms, struct job_view *v)
+{
+	struct job_store_query query = query_of(e, now_ms);
+	struct job_record *all = &v->all;
+
+	v->state = (struct job_state){ .change_ms = UINT64_MAX };
+	*all = (struct job_record){ .declaration =
+					    e->declaration == NULL ? 0 : e->declaration->id };
+	v->skewed_monitor = job_store_read_all(e->owner->config.shared, &query, all);
+	if (all->declared_ms == 0)
+		all->declared_ms = now_ms;
+	if (e->declaration == NULL)
+		return;
+	v->rule = e->declaration->rule;
+	v->rule.since_ms = all->declared_ms;
+	v->state = job_evaluate(&all->history, &v->rule, now_ms);
+}
+
+/* The output is escaped here, because logs, pipes and hooks all carry it to terminals. */
+static struct span escaped_output(const struct job_entry *e, uint64_t run,
+				  char text[static ESCAPED_BYTES])
+{
+	struct span output = job_store_output(e->owner->config.shared, span_str(e->name), run);
+	size_t size = printable_copy(text, ESCAPED_BYTES, &output, true);
+
+	return span_of(text, size);
+}
+
+static struct span kept_output(const struct job_entry *e, uint64_t run)
+{
+	for (size_t i = 0; i < JOB_RUNS_KEPT; i++)
+		if (e->outputs[i].run == run && e->outputs[i].text != NULL)
+			return span_str(e->outputs[i].text);
+	return span_str("");
+}
+
+static void keep_output(struct job_entry *e, const struct job_run *run)
+{
+	char text[ESCAPED_BYTES];
+	struct span output;
+
+	if (run == NULL || kept_output(e, run->id).len > 0)
+		return;
+	output = escaped_output(e, run->id, text);
+	if (output.len == 0)
+		return;
+	mem_free(e->outputs[JOB_RUNS_KEPT - 1].text);
+	memmove(e->outputs + 1, e->outputs, sizeof(e->outputs) - sizeof(e->outputs[0]));
+	e->outputs[0].run = run->id;
+	e->outputs[0].text = mem_copy(output.data, output.len);
+}
+
+static struct span escaped_explanation(const struct job_entry *e, const struct job_view *v,
+				       const struct job_result *r, char text[static ESCAPED_BYTES])
+{
+	struct job_explanation x = {
+		.result = r,
+		.record = &v->all,
+		.rule = &v->rule,
+		.schedule = e->declaration->text,
+		.host = job_store_host(e->owner->config.shared, span_str(e->name), r->id),
+	};
+	struct buf line = BUF_INIT(JOB_RECORD_OUTPUT_BYTES);
+	struct span rest;
+	size_t size;
+
+	job_explanation_write(&x, &line);
+	rest = buf_span(&line);
+	size = printable_copy(text, ESCAPED_BYTES, &rest, true);
+	buf_release(&line);
+	return span_of(text, size);
+}
+
+static struct event_cause cause_of(const struct job_result *r)
+{
+	struct event_cause pending = { .kind = CAUSE_PENDING };
+
+	return r->cause == PEER_NO_CAUSE ? pending : event_cause_from_peer(r->cause, r->status);
+}
+
+/* Return whether the subject shows this result. Each failure is new; a second success is not. */
+static bool is_shown(const struct subject *s, const struct job_result *r)
+{
+	struct event last;
+
+	if (s == NULL || s->state != r->state)
+		return false;
+	last = subject_last_event(s);
+	return last.reason.kind == cause_of(r).kind &&
+	       (r->cause == PEER_HEARD || r->cause == PEER_UNREACHABLE ||
+		last.incarnation == r->id);
+}
+
+static void post(const struct job_entry *e, const struct job_result *r, struct span output)
+{
+	const struct subject *s = find_subject(e);
+	struct event change = {
+		.name = e->name,
+		.type = SUBJECT_JOB,
+		.state = r->state,
+		.previous = s == NULL ? PEER_UNKNOWN : s->state,
+		.cause = cause_of(r),
+		.blame = r->cause == PEER_EXIT || r->cause == PEER_HUNG ? "process" : "-",
+		.incarnation = r->id,
+		.output = output,
+	};
+
+	subject_table_update(e->owner->config.subjects, &change);
+}
+
+static void show(const struct job_entry *e, const struct job_view *v, const struct job_result *r)
+{
+	char output[ESCAPED_BYTES];
+
+	if (is_shown(find_subject(e), r))
+		return;
+	if (r->cause == PEER_EXIT || r->cause == PEER_HEARD)
+		post(e, r, escaped_output(e, r->id, output));
+	else
+		post(e, r, escaped_explanation(e, v, r, output));
+}
+
+static uint64_t catch_up_until_ms(const struct job_entry *e)
+{
+	return num_max(e->catch_up_until_ms, e->owner->catch_up_until_ms);
+}
+
+/*
+ * Return whether a failure of this monitor's network may explain a missing report. If the canary
+ * confirms that, show it. After its recovery, the job has the detection time to report.
+ */
+static bool awaits_canary(struct job_entry *e, const struct job_view *v, struct job_result r)
+{
+	const struct probe_canary *c = probe_runner_canary(e->owner->config.runner);
+	uint64_t now_ms = clock_now_ms(), answered_ms = c->answered_us / 1000;
+	bool is_failing = c->cut_off_us == UINT64_MAX;
+
+	if (c->spec == NULL || (answered_ms + TICK_MS > now_ms &&
+				answered_ms > c->cut_off_us / 1000 + e->owner->timeout_ms))
+		return false;
+	probe_runner_ask_canary(e->owner->config.runner);
+	e->recheck_ms = now_ms + (is_failing ? TICK_MS : TICK_MS / 4);
+	r.state = PEER_SUSPECT;
+	r.cause = PEER_ISOLATED;
+	if (is_failing)
+		show(e, v, &r);
+	return true;
+}
+
+/* Show as much of the state as this monitor can be sure of. */
+static void publish(struct job_entry *e, const struct job_view *v, const struct shared_view *view)
+{
+	const struct job_state *state = &v->state;
+	const struct subject *s = find_subject(e);
+	struct job_result r = state->result;
+	bool is_missed = state->missed_ms != 0, has_deadline = v->rule.needs_success, is_patient;
+	bool is_tolerated = state->failures > 0 && state->failures < v->rule.fall;
+	bool is_proven = r.cause == PEER_EXIT && state->exits >= v->rule.fall; /* needs no quorum */
+
+	/* The last failure is the best explanation of a missed deadline. */
+	if (is_missed && !(has_deadline && r.state == PEER_DOWN))
+		r = (struct job_result){ PEER_DOWN, PEER_MISSED, 0, state->missed_ms };
+	is_patient = !view->is_settled ||
+		     ((is_missed || r.cause != PEER_GONE) && clock_now_ms() < catch_up_until_ms(e));
+	/* A monitor that has lost its disk must not take a partial history for a recovery. */
+	if (s == NULL && !view->is_settled && (r.id == 0 || r.id != e->reported_run))
+		return;
+	if (r.state == PEER_DOWN && (is_missed || r.cause != PEER_EXIT) &&
+	    (s == NULL || s->state != PEER_DOWN) && awaits_canary(e, v, r))
+		return;
+	if (r.cause == PEER_NO_CAUSE) {
+		if (s == NULL || view->is_settled)
+			show(e, v, &r);
+	} else if (r.state == PEER_UP || (is_proven && !is_missed) ||
+		   (r.state == PEER_DOWN && !is_tolerated && !is_patient &&
+		    view->live >= view->quorum)) {
+		show(e, v, &r);
+	} else if (is_proven && !has_deadline && !is_shown(s, &r)) {
+		show(e, v, &state->result);
+	} else if (s != NULL && s->state == PEER_DOWN
+			   ? is_tolerated && !is_patient
+			   : !is_patient || (r.cause == PEER_EXIT && !is_missed)) {
+		r.state = PEER_SUSPECT;
+		show(e, v, &r);
+	}
+}
+
+/* While a spool file is being delivered, each old report makes the next one appear missed. */
+static void await_backlog(struct job_entry *e, const struct job_view *v, uint64_t now_ms)
+{
+	uint64_t missed_ms = v->state.missed_ms;
+
+	if (missed_ms != 0 && missed_ms != e->missed_ms &&
+	    missed_ms + v->rule.grace_ms + TICK_MS <= now_ms)
+		e->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
+	e->missed_ms = missed_ms;
+}
+
+/*
+ * Return whether to wait before showing an old failure that was not reported to this process. After
+ * a start, a stall or a partition, the monitors' records arrive one by one, and the next may show
+ * that the failure is long over.
+ */
+static bool holds_failure(struct job_entry *e, const struct job_state *state, bool is_settled,
+			  uint64_t now_ms)
+{
+	const struct job_result *r = &state->result;
+	const struct subject *s = find_subject(e);
+
+	if (r->state != PEER_DOWN || r->id == e->reported_run)
+		return false;
+	/* The job is down already, or has been suspect while this run could reconnect. */
+	if (s != NULL &&
+	    (s->state == PEER_DOWN || (s->state == PEER_SUSPECT && r->cause == PEER_GONE)))
+		return false;
+	if (r->id != e->held_run && state->outcome_ms + TICK_MS <= now_ms) {
+		e->held_run = r->id;
+		e->held_until_ms = clock_now_ms() + CATCH_UP_MS;
+	}
+	return !is_settled || (r->id == e->held_run && clock_now_ms() < e->held_until_ms);
+}
+
+/* Return whether the records contain the failure that an event shows, or something after it. */
+static bool accounts_for(const struct job_view *v, const struct event *failure)
+{
+	const struct job_run *run = job_history_find(&v->all.history, failure->incarnation);
+	uint64_t early_ms = v->rule.schedule == NULL ? 0 : JOB_EARLY_MS;
+
+	if (v->all.success_ms >= failure->since_ms)
+		return true;
+	if (failure->reason.kind == CAUSE_MISSED)
+		return v->state.last_start_ms + early_ms >= failure->incarnation;
+	return run != NULL && (run->phase == JOB_ENDED || failure->reason.kind != CAUSE_EXIT);
+}
+
+/*
+ * Return whether to keep a failure that was restored from the journal. The records may have lost it
+ * because the disk was full, and their older state is no evidence of a recovery.
+ */
+static bool awaits_success(struct job_entry *e, const struct job_view *v)
+{
+	const struct subject *s = find_subject(e);
+	struct event failure;
+
+	e->is_restored_down = e->is_restored_down && s != NULL && s->state == PEER_DOWN;
+	if (!e->is_restored_down)
+		return false;
+	if (v->state.failures >= v->rule.fall)
+		return false;
+	failure = subject_last_event(s);
+	return !accounts_for(v, &failure);
+}
+
+static void schedule_update(const struct job_entry *e, uint64_t change_ms)
+{
+	const uint64_t waits[] = { e->reconnect_until_ms, catch_up_until_ms(e), e->held_until_ms,
+				   e->recheck_ms };
+	uint64_t at_ms = change_ms == UINT64_MAX ? UINT64_MAX : change_ms - e->owner->offset_ms;
+
+	for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++)
+		if (waits[i] > loop_now_ms(e->owner->config.loop) && waits[i] < at_ms)
+			at_ms = waits[i];
+	loop_timer_set(e->timer, at_ms);
+}
+
+static void update(void *arg)
+{
+	struct job_entry *e = arg;
+	struct job_tracker *j = e->owner;
+	struct shared_view view = shared_state_view(j->config.shared);
+	uint64_t now_ms, change_ms = UINT64_MAX;
+	struct job_record own;
+	struct job_view v;
+	bool has_ends;
+
+	if (!j->is_running)
+		return;
+	now_ms = read_clock(j);
+	correct_own(e, now_ms);
+	read_view(e, now_ms, &v);
+	if (v.skewed_monitor != NULL && !j->has_warned_of_skew) {
+		log_warning("ignoring job reports from the monitor %s, because its clock is ahead; "
+			    "hint: synchronize the clocks of all monitors",
+			    v.skewed_monitor);
+		j->has_warned_of_skew = true;
+	}
+	/* Until the view is settled, a write could replace a record that is about to come back. */
+	job_store_read_own(j->config.shared, span_str(e->name), &own);
+	has_ends = job_history_copy_ends(&own.history, &v.all.history);
+	if (view.is_settled && (correct_declaration(e, &own, v.all.declared_ms) || has_ends))
+		(void)write_own(e, &own); /* nothing waits for it */
+	if (e->declaration != NULL) {
+		keep_output(e, job_history_last_ended(&v.all.history));
+		await_backlog(e, &v, now_ms);
+		if (!awaits_success(e, &v) && !holds_failure(e, &v.state, view.is_settled, now_ms))
+			publish(e, &v, &view);
+		change_ms = v.state.change_ms;
+	} else if (view.is_settled && find_subject(e) != NULL) {
+		subject_retire(find_subject(e));
+	}
+	if (v.skewed_monitor != NULL && now_ms + JOB_STORE_SKEW_MS < change_ms)
+		change_ms = now_ms + JOB_STORE_SKEW_MS;
+	if (e->declaration != NULL && v.state.result.state != PEER_DOWN)
+		e->held_run = 0;
+	schedule_update(e, change_ms);
+}
+
+/* --- Entries. */
+
+static struct job_entry *find(const struct job_tracker *j, struct span name)
+{
+	const uint64_t *index = map_find(&j->names, name);
+
+	return index == NULL ? NULL : j->entries[*index];
+}
+
+static struct job_entry *find_or_add(struct job_tracker *j, struct span name)
+{
+	struct job_entry *e = find(j, name);
+	size_t count = j->names.count;
+
+	if (e != NULL)
+		return e;
+	assert(name.len <= HEARTBEAT_NAME_BYTES);
+	if (count == 0)
+		on_tick(j); /* a monitor without jobs needs no timer */
+	e = mem_zalloc(1, sizeof(*e));
+	e->owner = j;
+	memcpy(e->name, name.data, name.len);
+	e->timer = loop_timer_new(j->config.loop, update, e);
+	await_reconnection(e);
+	j->entries = mem_room(j->entries, count, &j->cap, sizeof(j->entries[0]));
+	j->entries[count] = e;
+	(void)map_add(&j->names, name, count); /* the name is new */
+	return e;
+}
+
+static void add_stored(void *arg, const struct shared_entry *entry)
+{
+	if (heartbeat_name_is_valid(entry->key))
+		(void)find_or_add(arg, entry->key);
+}
+
+static void add_subject(void *arg, struct subject *s)
+{
+	if (subject_type(s) == SUBJECT_JOB)
+		find_or_add(arg, span_str(subject_name(s)))->is_restored_down =
+			s->state == PEER_DOWN;
+}
+
+static void on_entry(void *arg, const struct shared_entry *entry)
+{
+	struct job_tracker *j = arg;
+
+	if (j->is_running && heartbeat_name_is_valid(entry->key))
+		update(find_or_add(j, entry->key));
+}
+
+static void on_view(void *arg)
+{
+	schedule_all(arg);
+}
+
+/* --- Reports. */
+
+/* Charge one report to a rate limit, or return false if the limit is exhausted. */
+static bool admit(struct job_entry *e, uint64_t *paid_ms)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	if (*paid_ms < now_ms + (uint64_t)REPORT_BURST * REPORT_INTERVAL_MS) {
+		*paid_ms = (*paid_ms > now_ms ? *paid_ms : now_ms) + REPORT_INTERVAL_MS;
+		return true;
+	}
+	if (now_ms >= e->quiet_until_ms) {
+		log_warning("refusing reports of the job %s: it sends more than %d per second",
+			    e->name, 1000 / REPORT_INTERVAL_MS);
+		e->quiet_until_ms = now_ms + RATE_WARNING_MS;
+	}
+	return false;
+}
+
+/*
+ * Post a failure that a deadline tolerates as soon as it is reported. update() would skip it if
+ * another host's later success has arrived first.
+ */
+static void show_tolerated(const struct job_entry *e, const struct job_run *run, struct span output)
+{
+	const struct subject *s = find_subject(e);
+	struct job_result r = { PEER_UP, PEER_EXIT, run->status, run->id };
+	char text[ESCAPED_BYTES];
+
+	if (e->declaration->rule.needs_success && s != NULL && s->state == PEER_UP &&
+	    !is_shown(s, &r))
+		post(e, &r, span_of(text, printable_copy(text, ESCAPED_BYTES, &output, true)));
+}
+
+/* Add a run to own, which is this monitor's record, write it, and return the position. */
+static uint64_t record(struct job_entry *e, struct job_record *own, const struct job_run *run,
+		       struct span output)
+{
+	const struct job_run *last, *known = job_history_find(&own->history, run->id);
+	bool is_new_failure = run->status != 0 && (known == NULL || known->phase != JOB_ENDED);
+	uint64_t position;
+
+	job_history_observe(&own->history, run);
+	last = job_history_last_ended(&own->history);
+	if (run->phase == JOB_ENDED && last->id == run->id) {
+		own->output_run = run->id;
+		own->output = output;
+	}
+	if (run->phase == JOB_ENDED && run->status == 0 && run->phase_ms > own->success_ms)
+		own->success_ms = job_history_find(&own->history, run->id)->phase_ms;
+	if (run->phase == JOB_ENDED)
+		e->reported_run = run->id;
+	position = write_own(e, own);
+	if (is_new_failure)
+		show_tolerated(e, run, output);
+	update(e);
+	return position;
+}
+
+static void free_link(struct job_link *link)
+{
+	LIST_UNLINK(link);
+	mem_free(link);
+}
+
+void job_link_close(struct job_link *link, bool is_dead)
+{
+	struct job_record own;
+	struct job_entry *e;
+	struct job_run run;
+	uint64_t now_ms;
+
+	if (link == NULL)
+		return;
+	e = link->job;
+	now_ms = read_clock(e->owner);
+	run = link->run;
+	free_link(link);
+	if (!e->owner->is_running || is_linked(e, run.id))
+		return;
+	run.phase = is_dead ? JOB_LOST : JOB_DETACHED;
+	run.phase_ms = now_ms;
+	/* The connection may have ended at any time during a stall, and before a later success. */
+	if (e->owner->stalled_ms != 0 && clock_now_ms() < e->owner->catch_up_until_ms &&
+	    e->owner->stalled_ms + e->owner->offset_ms >= run.start_ms)
+		run.phase_ms = e->owner->stalled_ms + e->owner->offset_ms;
+	if (!is_dead)
+		await_reconnection(e);
+	job_store_read_own(e->owner->config.shared, span_str(e->name), &own);
+	(void)record(e, &own, &run, span_of(NULL, 0)); /* nothing waits for it */
+}
+
+static uint64_t time_before(uint64_t time_ms, uint64_t duration_ms)
+{
+	return duration_ms < time_ms ? time_ms - duration_ms : 1;
+}
+
+/* Reports give ages rather than times, so the clock of the job's host does not matter. */
+static struct job_run run_of(const struct heartbeat *h, uint64_t now_ms)
+{
+	uint64_t time_ms = time_before(now_ms, h->sent_us / 1000);
+	struct job_run run = {
+		.id = h->incarnation, .start_ms = time_ms, .phase_ms = now_ms, .phase = JOB_ATTACHED
+	};
+
+	if (h->type == HEARTBEAT_JOB_END) {
+		run.start_ms = time_before(time_ms, h->number);
+		run.phase_ms = time_ms;
+		run.phase = JOB_ENDED;
+		run.status = h->status;
+	}
+	return run;
+}
+
+static void update_link(struct job_entry *e, struct job_link **link, const struct job_run *run)
+{
+	if (*link != NULL && (run->phase == JOB_ATTACHED || (*link)->run.id == run->id)) {
+		free_link(*link);
+		*link = NULL;
+	}
+	if (run->phase == JOB_ATTACHED) {
+		struct job_link *added = mem_alloc(sizeof(*added));
+
+		*added = (struct job_link){ .job = e, .run = *run };
+		LIST_PUSH(&e->links, added);
+		*link = added;
+	}
+}
+
+enum job_receipt job_tracker_add_report(struct job_tracker *j, const struct heartbeat *report,
+					struct job_link **link, uint64_t *position_out)
+{
+	struct job_entry *e = find(j, report->name);
+	struct job_run run = run_of(report, read_clock(j));
+	struct job_record own;
+
+	*position_out = 0;
+	if (e == NULL || e->declaration == NULL) {
+		if (*link != NULL) /* the job's section was removed during the run */
+			free_link(*link);
+		*link = NULL;
+		return JOB_RECEIPT_UNDECLARED;
+	}
+	/* The end of a connected run is always accepted, or the run would appear killed. */
+	if ((run.phase != JOB_ENDED || *link == NULL || (*link)->run.id != run.id) &&
+	    !admit(e, &e->reports_paid_ms))
+		return JOB_RECEIPT_FULL;
+	update_link(e, link, &run);
+	job_store_read_own(j->config.shared, report->name, &own);
+	if (run.phase == JOB_ATTACHED)
+		job_record_set_host(&own, run.id, report->output);
+	*position_out = record(e, &own, &run, report->output);
+	return JOB_RECEIPT_RECORDED;
+}
+
+/* Return the run that a ping is about. IDs stay below 2^53, which JSON readers keep exact. */
+static struct job_run run_of_ping(const struct job_entry *e, const struct job_ping *ping,
+				  uint64_t now_ms)
+{
+	struct span monitor = span_str(shared_state_name(e->owner->config.shared));
+	struct job_run run = { .start_ms = now_ms,
+			       .phase_ms = now_ms,
+			       .phase = JOB_STARTED,
+			       .is_anonymous = ping->run_id.len == 0 };
+	const struct job_run *started;
+	struct job_view v;
+
+	run.id = (run.is_anonymous ? xxh3(monitor, now_ms) : xxh3(ping->run_id, 0)) >> 11 | 1;
+	if (ping->kind == JOB_PING_START)
+		return run;
+	read_view(e, now_ms, &v);
+	started = run.is_anonymous ? job_history_open_anonymous(&v.all.history)
+				   : job_history_find(&v.all.history, run.id);
+	if (started != NULL) {
+		run.id = started->id;
+		run.start_ms = started->start_ms < now_ms ? started->start_ms : now_ms;
+	}
+	run.phase = JOB_ENDED;
+	run.status = ping->status;
+	return run;
+}
+
+bool job_tracker_admit_ping(struct job_tracker *j, struct span name)
+{
+	struct job_entry *e = find(j, name);
+
+	return e == NULL || admit(e, &e->pings_paid_ms);
+}
+
+bool job_tracker_add_ping(struct job_tracker *j, const struct job_ping *ping,
+			  uint64_t *position_out)
+{
+	struct job_entry *e = find(j, ping->name);
+	uint64_t now_ms = read_clock(j);
+	struct span output = ping->output;
+	struct job_record own;
+	struct job_run run;
+
+	if (e == NULL || e->declaration == NULL)
+		return false;
+	/* Keep the job's pings in order. The rate limit bounds the lead at REPORT_BURST ms. */
+	e->ping_ms = now_ms > e->ping_ms ? now_ms : e->ping_ms + 1;
+	if (output.len > JOB_RECORD_OUTPUT_BYTES)
+		output = span_from(output, output.len - JOB_RECORD_OUTPUT_BYTES);
+	run = run_of_ping(e, ping, e->ping_ms);
+	job_store_read_own(j->config.shared, ping->name, &own);
+	if (ping->kind == JOB_PING_START)
+		job_record_set_host(&own, run.id, ping->host);
+	*position_out = record(e, &own, &run, output);
+	return true;
+}
+
+void job_tracker_subscribe(struct job_tracker *j, loop_fn *on_durable, void *arg)
+{
+	shared_state_subscribe(j->config.shared, SHARED_JOB,
+			       &(struct shared_subscriber){ .on_durable = on_durable, .arg = arg });
+}
+
+bool job_tracker_is_durable(const struct job_tracker *j, uint64_t position)
+{
+	return position == 0 || shared_state_is_durable(j->config.shared, position);
+}
+
+uint64_t job_tracker_timeout_ms(const struct job_tracker *j)
+{
+	return j->timeout_ms;
+}
+
+static int compare_newest_first(const void *left, const void *right)
+{
+	const struct job_run *a = left, *b = right;
+
+	return (a->start_ms < b->start_ms) - (a->start_ms > b->start_ms);
+}
+
+bool job_tracker_details(const struct job_tracker *j, struct span name, struct job_details *out)
+{
+	const struct job_entry *e = find(j, name);
+	const struct job_run *last;
+	struct job_view v;
+	struct job_run *runs;
+
+	if (e == NULL || e->declaration == NULL)
+		return false;
+	read_view(e, clock_now_ms() + j->offset_ms, &v);
+	*out = (struct job_details){
+		.schedule = e->declaration->text,
+		.last_start_ms = v.state.last_start_ms,
+		.last_success_ms = v.all.success_ms,
+		.next_due_ms = v.state.due_ms,
+		.last_status = -1,
+		.running = v.state.running,
+	};
+	last = job_history_last_ended(&v.all.history);
+	runs = v.all.history.runs;
+	if (last != NULL) {
+		out->last_end_ms = last->phase_ms;
+		out->last_status = last->status;
+		out->output = kept_output(e, last->id);
+	}
+	qsort(runs, v.all.history.count, sizeof(runs[0]), compare_newest_first);
+	out->run_count = num_min(v.all.history.count, JOB_RUNS_KEPT);
+	for (size_t i = 0; i < out->run_count; i++)
+		out->runs[i] = (struct job_run_details){ runs[i], kept_output(e, runs[i].id) };
+	return true;
+}
+
+/* --- Lifecycle. */
+
+struct job_tracker *job_tracker_new(const struct job_tracker_config *config)
+{
+	struct job_tracker *j = mem_zalloc(1, sizeof(*j));
+
+	j->config = *config;
+	map_init(&j->names, 0); /* no seed: the names are authenticated */
+	j->tick_timer = loop_timer_new(config->loop, on_tick, j);
+	j->offset_ms = read_offset_ms();
+	shared_state_subscribe(
+		config->shared, SHARED_JOB,
+		&(struct shared_subscriber){ .on_entry = on_entry, .on_view = on_view, .arg = j });
+	return j;
+}
+
+int job_tracker_check(const struct config_sections *sections, struct err *err)
+{
+	struct job_declarations list = { .all = NULL };
+	int r = job_declarations_read(&list, sections, err);
+
+	job_declarations_release(&list);
+	return r;
+}
+
+int job_tracker_prepare(struct job_tracker *j, const struct config_sections *sections,
+			struct err *err)
+{
+	job_declarations_release(&j->prepared);
+	return job_declarations_read(&j->prepared, sections, err);
+}
+
+void job_tracker_adopt(struct job_tracker *j, uint64_t detect_ms)
+{
+	j->timeout_ms = detect_ms > TIMEOUT_MIN_MS ? detect_ms : TIMEOUT_MIN_MS;
+	if (!j->is_running) {
+		j->is_running = true;
+		j->catch_up_until_ms = clock_now_ms() + CATCH_UP_MS;
+		shared_state_each(j->config.shared, SHARED_JOB, add_stored, j);
+		subject_table_each(j->config.subjects, add_subject, j);
+	}
+	for (size_t i = 0; i < j->names.count; i++)
+		j->entries[i]->declaration = NULL;
+	job_declarations_release(&j->declared);
+	j->declared = j->prepared;
+	j->prepared = (struct job_declarations){ .all = NULL };
+	for (size_t i = 0; i < j->declared.count; i++)
+		find_or_add(j, span_str(j->declared.all[i].name))->declaration =
+			&j->declared.all[i];
+	for (size_t i = 0; i < j->names.count; i++)
+		update(j->entries[i]);
+}
+
+void job_tracker_stop(struct job_tracker *j)
+{
+	if (j != NULL)
+		j->is_running = false;
+}
+
+void job_tracker_free(struct job_tracker *j)
+{
+	if (j == NULL)
+		return;
+	for (size_t i = 0; i < j->names.count; i++) {
+		assert(j->entries[i]->links == NULL);
+		loop_timer_free(j->entries[i]->timer);
+		for (size_t k = 0; k < JOB_RUNS_KEPT; k++)
+			mem_free(j->entries[i]->outputs[k].text);
+		mem_free(j->entries[i]);
+	}
+	job_declarations_release(&j->declared);
+	job_declarations_release(&j->prepared);
+	loop_timer_free(j->tick_timer);
+	mem_free(j->entries);
+	map_release(&j->names);
+	mem_free(j);
+}

@@ -1,0 +1,455 @@
+/*
+ * When the current file grows too large, it is replaced by one that starts with a checkpoint. The
+ * new file is synced before it is renamed, so a readable file always exists.
+ *
+ * After a write error the current file is not trusted. Once the disk works again, the log starts a
+ * new file in the same way.
+ *
+ * The spare blocks belong to the current file, so the process that fills the disk cannot take them.
+ */
+#include "engine/hbmon/journal/event_log.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/path.h"
+#include "codec/crc/crc.h"
+#include "net/writer.h"
+#include "os/clock.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/file_lock.h"
+#include "os/log.h"
+#include "storage/prealloc.h"
+#include "storage/unlink_check.h"
+
+#include "base/banned.h"
+
+enum {
+	CRC_DIGITS = 8,
+	NAME_BYTES = 32
+};
+
+struct event_log {
+	struct event_log_config config;
+	int directory_fd, lock_fd;
+	struct writer *writer;
+	struct loop_timer
+		*timer; /* detects a stall, or retries after a failure or on a full disk */
+	uint64_t writer_base; /* total bytes queued to previous writers */
+	uint64_t checkpoint_bytes;
+	struct buf *checkpoint; /* collects appended lines during a rotation, otherwise NULL */
+	bool is_stalled;
+	bool has_failed; /* lines are discarded until a new file is started */
+	bool is_recovering; /* that new file is not durable yet */
+	_Atomic uint64_t sync_us; /* duration of a sync that is not in config.syncs yet, or 0 */
+	_Atomic bool is_disk_full; /* the spare blocks could not be replenished */
+	/* The writer thread owns these fields while it is busy. */
+	int fd; /* -1 if the next write starts a new file */
+	uint64_t file_bytes;
+	uint64_t last_number; /* highest number of a rotated file */
+};
+
+/* --- Files. */
+
+static char *path_of(const char *directory, const char *name)
+{
+	return path_join(span_str(directory), span_str(name));
+}
+
+/* Return N for a file named events.N, otherwise 0. */
+static uint64_t rotated_file_number(const char *name)
+{
+	struct span rest = span_str(name);
+	uint64_t number;
+
+	if (!span_starts(rest, SPAN_LITERAL("events.")) ||
+	    num_parse(span_from(rest, sizeof("events.") - 1), 1, UINT64_MAX - 1, &number) < 0)
+		return 0;
+	return number;
+}
+
+/* Find the lowest and highest numbers of the rotated files. If there are none, *first > *last. */
+static int find_files(const char *directory, uint64_t *first, uint64_t *last)
+{
+	struct directory d = directory_open(AT_FDCWD, directory);
+
+	*first = UINT64_MAX;
+	*last = 0;
+	while (directory_next(&d)) {
+		uint64_t number = rotated_file_number(d.name);
+
+		if (number == 0)
+			continue;
+		*first = number < *first ? number : *first;
+		*last = number > *last ? number : *last;
+	}
+	return directory_close(&d);
+}
+
+/* Call each for every line with a valid checksum. *size_out excludes a partial last line. */
+static int read_lines(const char *path, event_log_fn *each, void *arg, uint64_t *size_out,
+		      struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_CONFIG_BYTES);
+	int r = file_read(path, &text, err);
+	struct span rest = buf_span(&text);
+	size_t end, bad = 0;
+
+	*size_out = 0;
+	while (r == 0 && (end = span_find(rest, '\n')) < rest.len) {
+		struct span line = span_of(rest.data, end);
+		uint32_t crc = end <= CRC_DIGITS ? 0 : crc32c(0, span_from(line, CRC_DIGITS));
+		char digits[CRC_DIGITS + 1];
+
+		(void)snprintf(digits, sizeof(digits), "%08x", crc);
+		if (end <= CRC_DIGITS || !span_starts(line, span_str(digits)))
+			bad += end > 0;
+		else if (span_starts(span_from(line, CRC_DIGITS), SPAN_LITERAL("format ")))
+			r = err_set(err, -EBADMSG, "written by a newer version of hbmon");
+		else
+			each(arg, span_from(line, CRC_DIGITS));
+		rest = span_from(rest, end + 1);
+		*size_out += end + 1;
+	}
+	if (bad > 0)
+		log_warning("%s: skipped %zu corrupt lines", path, bad);
+	buf_release(&text);
+	return r;
+}
+
+int event_log_read(const char *directory, event_log_fn *each, void *arg, struct err *err)
+{
+	uint64_t first, last, size;
+	int r = find_files(directory, &first, &last);
+	char *path = path_of(directory, "events");
+
+	if (r < 0)
+		r = err_wrap(err, err_set_errno(err, r), "%s", directory);
+	for (uint64_t i = first; r == 0 && i <= last; i++) {
+		char name[NAME_BYTES];
+		char *older;
+
+		(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)i);
+		older = path_of(directory, name);
+		r = read_lines(older, each, arg, &size, err);
+		if (r < 0 && r != -ENOENT)
+			(void)err_wrap(err, r, "%s", older);
+		r = r == -ENOENT ? 0 : r;
+		mem_free(older);
+	}
+	if (r == 0) {
+		r = read_lines(path, each, arg, &size, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "%s", path);
+	}
+	mem_free(path);
+	return r;
+}
+
+/* --- The writer thread. */
+
+static int remove_oldest(struct event_log *l)
+{
+	uint64_t first, last;
+	int r = find_files(l->config.directory, &first, &last);
+	char name[NAME_BYTES];
+
+	if (r < 0 || first + EVENT_LOG_FILES_MAX > l->last_number)
+		return r;
+	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)first);
+	return unlinkat(l->directory_fd, name, 0) < 0 ? -errno : 0;
+}
+
+/*
+ * Rotate the files. Linking instead of renaming the old file ensures that "events" always exists.
+ */
+static int replace_file(struct event_log *l)
+{
+	char name[NAME_BYTES];
+
+	(void)snprintf(name, sizeof(name), "events.%llu", (unsigned long long)l->last_number + 1);
+	if (!l->config.has_no_history) {
+		if (linkat(l->directory_fd, "events", l->directory_fd, name, 0) == 0)
+			l->last_number++;
+		else if (errno != ENOENT)
+			return -errno;
+	}
+	if (renameat(l->directory_fd, "events.new", l->directory_fd, "events") < 0)
+		return -errno;
+	return remove_oldest(l);
+}
+
+static int sync_file(struct event_log *l, bool is_new)
+{
+	uint64_t start_us = clock_now_us();
+	int r = is_new ? fd_sync(l->fd) : fd_sync_data(l->fd);
+
+	atomic_store(&l->sync_us, clock_now_us() - start_us + 1);
+	return r;
+}
+
+static void reserve_space(struct event_log *l)
+{
+	char *path = path_of(l->config.directory, "events");
+
+	atomic_store(&l->is_disk_full, prealloc_reserve(path, 0, NULL) < 0);
+	mem_free(path);
+}
+
+static int write_lines(void *arg, struct span lines)
+{
+	struct event_log *l = arg;
+	bool is_new = l->fd < 0;
+	int r;
+
+	if (is_new) {
+		char *path = path_of(l->config.directory, "events.new");
+
+		l->fd = fd_open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600);
+		l->file_bytes = 0;
+		mem_free(path);
+	}
+	r = l->fd < 0 ? l->fd : fd_write(l->fd, lines);
+	if (r == 0)
+		r = sync_file(l, is_new);
+	if (r == 0)
+		r = is_new ? replace_file(l) : fd_check_name(l->fd);
+	if (r == 0 && is_new)
+		r = fd_sync(l->directory_fd);
+	if (r == 0)
+		reserve_space(l);
+	l->file_bytes += lines.len;
+	return r;
+}
+
+/* --- The event loop's thread. */
+
+static void on_written(void *arg);
+
+static void start_writer(struct event_log *l)
+{
+	l->writer_base += l->writer == NULL ? 0 : writer_added(l->writer);
+	writer_free(l->writer);
+	l->writer = writer_new(&(struct writer_config){ .loop = l->config.loop,
+							.write_out = write_lines,
+							.bytes_max = LIMIT_CONFIG_BYTES,
+							.on_done = on_written,
+							.arg = l });
+}
+
+/* Start a new file with a checkpoint. The writer must be idle. */
+static void rotate(struct event_log *l)
+{
+	struct buf checkpoint = BUF_INIT(LIMIT_CONFIG_BYTES);
+
+	(void)fd_close(l->fd); /* every write was synced or has failed */
+	l->fd = -1;
+	l->checkpoint = &checkpoint;
+	l->config.write_checkpoint(l->config.arg);
+	l->checkpoint = NULL;
+	l->checkpoint_bytes = checkpoint.size;
+	if (buf_error(&checkpoint) < 0 || !writer_add(l->writer, buf_span(&checkpoint)))
+		l->has_failed = true;
+	buf_release(&checkpoint);
+}
+
+static void on_written(void *arg)
+{
+	struct event_log *l = arg;
+	uint64_t now_ms = loop_now_ms(l->config.loop);
+	int error = writer_error(l->writer);
+	bool is_done = error < 0 || writer_written(l->writer) == writer_added(l->writer);
+	uint64_t sync_us = atomic_exchange(&l->sync_us, 0);
+	struct err err;
+
+	if (sync_us > 0 && l->config.syncs != NULL)
+		metrics_observe(l->config.syncs, sync_us);
+	if (error < 0) {
+		err_set_errno(&err, error);
+		log_error("--state %s: cannot write events: %s; a restart loses new events "
+			  "until writing succeeds again",
+			  l->config.directory, err.text);
+		l->has_failed = true;
+	}
+	if (!is_done) {
+		loop_timer_set(l->timer, now_ms + EVENT_LOG_STALL_MS);
+	} else if (l->has_failed) {
+		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
+	} else if (event_log_is_disk_full(l)) {
+		/* A new file would not fit, so the current one may exceed its limit. */
+		l->is_stalled = l->is_recovering = false;
+		loop_timer_set(l->timer, now_ms + l->config.retry_ms);
+	} else {
+		l->is_stalled = l->is_recovering = false;
+		loop_timer_set(l->timer, UINT64_MAX);
+		if (l->file_bytes > l->config.file_bytes &&
+		    l->file_bytes > l->checkpoint_bytes + l->config.file_bytes / 2)
+			rotate(l);
+	}
+	l->config.on_progress(l->config.arg);
+}
+
+static void on_timer(void *arg)
+{
+	struct event_log *l = arg;
+
+	if (event_log_is_idle(l) && !l->has_failed && writer_error(l->writer) == 0) {
+		/* An empty line makes the writer thread check whether the disk is still full. */
+		loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_STALL_MS);
+		l->has_failed = !writer_add(l->writer, SPAN_LITERAL("\n"));
+		return;
+	}
+	if (event_log_is_idle(l)) {
+		l->has_failed = false;
+		l->is_recovering = true;
+		start_writer(l);
+		rotate(l);
+		return;
+	}
+	if (!l->is_stalled)
+		log_warning("--state %s: the disk is slow; running hooks without waiting for it",
+			    l->config.directory);
+	l->is_stalled = true;
+	l->config.on_progress(l->config.arg);
+}
+
+bool event_log_is_idle(const struct event_log *l)
+{
+	return writer_error(l->writer) < 0 || writer_written(l->writer) == writer_added(l->writer);
+}
+
+uint64_t event_log_append(struct event_log *l, struct span line)
+{
+	struct buf text = BUF_INIT(line.len + CRC_DIGITS + 1);
+
+	buf_addf(&text, "%08x", crc32c(0, line));
+	buf_add(&text, line);
+	buf_add_char(&text, '\n');
+	if (l->checkpoint != NULL) {
+		buf_add(l->checkpoint, buf_span(&text));
+	} else if (!l->has_failed) {
+		if (event_log_is_idle(l))
+			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + EVENT_LOG_STALL_MS);
+		/* A full write queue counts as a disk failure. */
+		l->has_failed = !writer_add(l->writer, buf_span(&text));
+	}
+	buf_release(&text);
+	return l->writer_base + writer_added(l->writer);
+}
+
+bool event_log_is_durable(const struct event_log *l, uint64_t position)
+{
+	return !l->has_failed && !l->is_recovering &&
+	       l->writer_base + writer_written(l->writer) >= position;
+}
+
+bool event_log_is_stalled(const struct event_log *l)
+{
+	return l->is_stalled || event_log_has_failed(l);
+}
+
+bool event_log_has_failed(const struct event_log *l)
+{
+	return l->has_failed || l->is_recovering;
+}
+
+bool event_log_is_disk_full(const struct event_log *l)
+{
+	return atomic_load(&l->is_disk_full);
+}
+
+/* Lock the directory. Retry briefly, because a killed monitor may still be exiting. */
+static int lock_directory(struct event_log *l)
+{
+	uint64_t deadline_ms = clock_now_ms() + EVENT_LOG_STALL_MS;
+
+	while ((l->lock_fd = file_lock_directory(l->config.directory, O_RDWR | O_CREAT)) ==
+		       -EBUSY &&
+	       clock_now_ms() < deadline_ms)
+		clock_pause(10);
+	return l->lock_fd < 0 ? l->lock_fd : 0;
+}
+
+static int open_file(struct event_log *l, struct err *err)
+{
+	char *path = path_of(l->config.directory, "events");
+	uint64_t first;
+	int r = find_files(l->config.directory, &first, &l->last_number);
+
+	if (r == 0)
+		r = read_lines(path, l->config.load, l->config.arg, &l->file_bytes, err);
+	if (r == 0) {
+		l->fd = fd_open(path, O_WRONLY | O_APPEND, 0);
+		r = l->fd < 0 ? l->fd : 0;
+		/* Even a truncation to the same size would release the spare blocks. */
+		if (r == 0 && lseek(l->fd, 0, SEEK_END) != (off_t)l->file_bytes &&
+		    ftruncate(l->fd, (off_t)l->file_bytes) < 0)
+			r = -errno;
+		if (r == 0)
+			reserve_space(l);
+		if (event_log_is_disk_full(l))
+			loop_timer_set(l->timer, loop_now_ms(l->config.loop) + l->config.retry_ms);
+	} else if (r == -ENOENT) {
+		r = faccessat(l->directory_fd, ".", W_OK, 0) < 0 ? -errno : 0;
+		/* Warn, because an empty directory may be a disk that is not mounted. */
+		if (!l->config.has_no_history) {
+			log_warning("--state %s: no saved events; starting with an empty state",
+				    l->config.directory);
+			unlink_check_warn_temporary(path);
+		}
+	}
+	mem_free(path);
+	return r;
+}
+
+int event_log_open(struct event_log **out, const struct event_log_config *config, struct err *err)
+{
+	struct event_log *l = mem_zalloc(1, sizeof(*l));
+	int r;
+
+	l->config = *config;
+	if (config->file_bytes == 0)
+		l->config.file_bytes = EVENT_LOG_FILE_BYTES;
+	if (config->retry_ms == 0)
+		l->config.retry_ms = EVENT_LOG_RETRY_MS;
+	l->fd = l->lock_fd = -1;
+	l->timer = loop_timer_new(config->loop, on_timer, l);
+	l->directory_fd = fd_open(config->directory, O_RDONLY | O_DIRECTORY, 0);
+	r = l->directory_fd < 0 ? l->directory_fd : 0;
+	if (r == 0)
+		r = lock_directory(l);
+	if (r == 0)
+		r = open_file(l, err);
+	start_writer(l);
+	if (r == 0) {
+		*out = l;
+		return 0;
+	}
+	if (r == -EBUSY)
+		(void)err_set(err, r, "the directory is in use by another monitor");
+	else if (r != -EBADMSG)
+		(void)err_set_errno(err, r);
+	event_log_free(l);
+	return err_wrap(err, r, "--state %s", config->directory);
+}
+
+void event_log_free(struct event_log *l)
+{
+	if (l == NULL)
+		return;
+	loop_timer_free(l->timer);
+	writer_free(l->writer);
+	(void)fd_close(l->fd); /* every write was synced */
+	(void)fd_close(l->directory_fd);
+	(void)fd_close(l->lock_fd);
+	mem_free(l);
+}

@@ -1,0 +1,91 @@
+/*
+ * Each reader rejects the other kind of key file, because a sender that held the monitor's key
+ * could impersonate every other sender.
+ */
+#include "engine/hbmon/key_files.h"
+
+#include <errno.h>
+#include <sys/utsname.h>
+
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	uint8_t key[HMAC_BYTES];
+	struct span name;
+	int r = key_file_read(path, KEY_FILE_BYTES_MIN, &text, err);
+
+	if (r == 0 && heartbeat_key_read(buf_span(&text), &name, key))
+		r = err_set(err, -EBADMSG,
+			    "%s: expected a monitor key, but this is the key of "
+			    "sender %.*s",
+			    path, (int)name.len, name.data);
+	if (r == 0)
+		*out = hmac_new(buf_span(&text));
+	buf_release(&text);
+	return r;
+}
+
+/*
+ * Read a sender key into a new HMAC, which the caller frees. text receives the file, and *name
+ * points into it. Return 0 or a negative errno, which is -EBADMSG if it is not a sender key.
+ */
+static int key_files_open_sender(const char *path, struct hmac **out, struct buf *text,
+				 struct span *name, struct err *err)
+{
+	uint8_t key[HMAC_BYTES];
+	int r = key_file_read(path, 0, text, err);
+
+	if (r < 0)
+		return r;
+	if (!heartbeat_key_read(buf_span(text), name, key))
+		return err_set(err, -EBADMSG,
+			       "%s: not a sender key; hint: derive one on the monitor's host "
+			       "with: hbmon key -k MONITOR-KEY NAME",
+			       path);
+	*out = hmac_new(span_of(key, HMAC_BYTES));
+	return 0;
+}
+
+int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
+			struct err *err)
+{
+	struct utsname host = { .nodename = "" };
+	struct span name;
+
+	if (given == NULL)
+		(void)uname(&host); /* on failure, the empty name is rejected */
+	name = span_str(given == NULL ? host.nodename : given);
+	if (!heartbeat_name_is_valid(name))
+		return err_set(err, -EINVAL,
+			       "--name: must be 1 to %d letters, digits and punctuation "
+			       "characters",
+			       HEARTBEAT_NAME_BYTES);
+	memcpy(out, name.data, name.len + 1);
+	return 0;
+}
+
+int key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+			  struct hmac **hmac, struct span *out, struct err *err)
+{
+	char own[HEARTBEAT_NAME_BYTES + 1];
+	int r;
+
+	if (key_file == NULL) {
+		r = key_files_find_name(name, own, err);
+		if (r == 0)
+			buf_add_str(text, own);
+		*out = buf_span(text);
+		return r;
+	}
+	r = key_files_open_sender(key_file, hmac, text, out, err);
+	if (r == 0 && name != NULL && !span_equal(*out, span_str(name)))
+		return err_set(err, -EINVAL,
+			       "--name %s: the key belongs to %.*s; hint: derive another with: "
+			       "hbmon key -k MONITOR-KEY %s",
+			       name, (int)out->len, out->data, name);
+	return r;
+}

@@ -1,0 +1,45 @@
+/*
+ * Reads hbmon's key files. A monitor key is any text of at least 16 bytes. A sender key is derived
+ * from it by `hbmon key`, and its file includes the sender's name.
+ */
+#ifndef ENGINE_HBMON_KEY_FILES_H
+#define ENGINE_HBMON_KEY_FILES_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "codec/protocol/heartbeat.h"
+#include "os/key_file.h"
+
+#define KEY_FILES_OPTION(config, text) \
+	{ .name = "key-file", \
+	  .letter = 'k', \
+	  .kind = OPT_TEXT, \
+	  .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, \
+	  .offset = offsetof(config, key_file), \
+	  .help = text }
+
+/*
+ * Read a monitor key into a new HMAC, which the caller frees. Return 0 or a negative errno, which
+ * is -EBADMSG if the file contains a sender key.
+ */
+int key_files_open_monitor(const char *path, struct hmac **out, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Store a sender's name in `out`: the string `given`, or the host name if `given` is NULL. Return
+ * 0, or -EINVAL if the name is invalid.
+ */
+int key_files_find_name(const char *given, char out[static HEARTBEAT_NAME_BYTES + 1],
+			struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Determine a sender's name and key. With a key_file, use the name in it, which must equal name if
+ * that is set. Otherwise use name, or the host name if name is NULL, and leave *hmac unchanged.
+ * *out points into text. Return 0 or a negative errno, which is -EINVAL for a wrong name.
+ */
+int key_files_find_sender(const char *key_file, const char *name, struct buf *text,
+			  struct hmac **hmac, struct span *out, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

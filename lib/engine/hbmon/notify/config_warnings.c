@@ -1,0 +1,192 @@
+/*
+ * A configuration may have thousands of subjects, so similar findings share one warning.
+ */
+#include "engine/hbmon/notify/config_warnings.h"
+
+#include <fnmatch.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "engine/hbmon/event/subject_labels.h"
+#include "engine/hbmon/notify/receiver_settings.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Iterate over the sections of all types of subject, including patterns. *type starts at 0. */
+static const struct config_section *next_section(const struct config_sections *all, int *type,
+						 const struct config_section *s)
+{
+	for (; *type < SUBJECT_TYPES; ++*type) {
+		s = config_sections_next(all, config_sections_type(all, subject_type_names[*type]),
+					 s);
+		if (s != NULL)
+			return s;
+	}
+	return NULL;
+}
+
+/* --- Secrets. */
+
+static bool is_secret(const char *key, const char *value)
+{
+	if (strcmp(key, "url") == 0 || strcmp(key, "target") == 0 || strcmp(key, "proxy") == 0)
+		return redact_has_password(value);
+	if (strcmp(key, "header") == 0)
+		return strncasecmp(value, "Authorization:", strlen("Authorization:")) == 0;
+	return strcmp(key, "ping-id") == 0 && value[0] != '\0';
+}
+
+void config_warnings_log_secrets(const struct config_sections *all)
+{
+	const struct config_section *s = NULL;
+	const char **seen = NULL;
+	size_t count = 0, cap = 0;
+
+	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
+		const char *key = config_section_find_key(s, is_secret);
+		const char *path = config_section_path(s);
+		size_t i = count;
+		struct stat st;
+		struct err err;
+
+		if (key == NULL)
+			continue;
+		while (i > 0 && strcmp(seen[i - 1], path) != 0)
+			i--;
+		if (i > 0)
+			continue;
+		seen = mem_room(seen, count, &cap, sizeof(seen[0]));
+		seen[count++] = path;
+		if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || (st.st_mode & S_IROTH) == 0)
+			continue;
+		(void)config_section_error(
+			s, key, &err, "%s is confidential, but the file is world-readable", key);
+		log_warning("%s; hint: give it the monitor's group, and chmod o-r %s", err.text,
+			    path);
+	}
+	mem_free(seen);
+}
+
+/* --- Patterns. */
+
+static bool is_used(const struct config_sections *all, const struct config_section *pattern)
+{
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(all, pattern->type, s)) != NULL)
+		if (!s->is_pattern && fnmatch(pattern->name, s->name, 0) == 0)
+			return true;
+	return false;
+}
+
+void config_warnings_log_patterns(const struct config_sections *all)
+{
+	const struct config_section *s = NULL;
+	struct err err;
+
+	for (int type = 0; (s = next_section(all, &type, s)) != NULL;) {
+		/* Senders and monitors exist without a section. */
+		if (!s->is_pattern || type == SUBJECT_SENDER || type == SUBJECT_MONITOR ||
+		    is_used(all, s))
+			continue;
+		(void)config_section_error(s, NULL, &err,
+					   "has no effect, because it matches no declared %s",
+					   s->type->name);
+		log_warning("%s", err.text);
+	}
+}
+
+/* --- Routes. */
+
+static const char *group_of(const struct config_section *s)
+{
+	const struct subject_labels *labels = s->values;
+
+	return labels->group != NULL ? labels->group : "-";
+}
+
+static bool is_group_declared(const struct config_sections *all, const char *pattern)
+{
+	const struct config_section *s = NULL;
+	bool is_found = receiver_settings_match(pattern, "-"); /* as monitors and receivers have */
+
+	for (int type = 0; !is_found && (s = next_section(all, &type, s)) != NULL;)
+		is_found =
+			type != SUBJECT_RECEIVER && receiver_settings_match(pattern, group_of(s));
+	return is_found;
+}
+
+static void check_groups(const struct config_sections *all, const struct config_section *receiver)
+{
+	const struct receiver_settings *settings = receiver->values;
+	struct span rest = span_str(settings->groups == NULL ? "-" : settings->groups), item;
+
+	while (span_cut(&rest, ',', &item)) {
+		char *pattern = mem_copy(span_trim(item).data, span_trim(item).len);
+		struct err err;
+
+		if (!is_group_declared(all, pattern)) {
+			(void)config_section_error(receiver, "groups", &err,
+						   "groups: %s matches the group of no section",
+						   pattern);
+			log_warning("%s", err.text);
+		}
+		mem_free(pattern);
+	}
+}
+
+static bool has_receiver(const struct config_sections *all, const struct config_section *subject)
+{
+	const struct subject_labels *labels = subject->values;
+	const struct config_section *s = NULL;
+
+	while ((s = config_sections_next(all, &receiver_section, s)) != NULL) {
+		const struct receiver_settings *r = s->values;
+
+		if (!s->is_pattern && receiver_settings_match(r->groups, group_of(subject)) &&
+		    receiver_settings_match(r->severities, severity_names[labels->severity]))
+			return true;
+	}
+	return false;
+}
+
+static void check_subjects(const struct config_sections *all)
+{
+	const struct config_section *s = NULL, *first = NULL;
+	const struct subject_labels *labels;
+	size_t count = 0;
+	struct err err;
+
+	for (int type = 0; (s = next_section(all, &type, s)) != NULL;)
+		if (type != SUBJECT_RECEIVER && !s->is_pattern && !has_receiver(all, s) &&
+		    count++ == 0)
+			first = s;
+	if (first == NULL)
+		return;
+	labels = first->values;
+	(void)config_section_error(first, NULL, &err,
+				   "no receiver matches its failures (group %s, severity %s)",
+				   group_of(first), severity_names[labels->severity]);
+	if (count == 1)
+		log_warning("%s", err.text);
+	else
+		log_warning("%s; %zu subjects in all have no receiver", err.text, count);
+}
+
+void config_warnings_log_routes(const struct config_sections *all)
+{
+	const struct config_section *s = NULL;
+	bool has_receivers = false;
+
+	while ((s = config_sections_next(all, &receiver_section, s)) != NULL) {
+		if (!s->is_pattern)
+			check_groups(all, s);
+		has_receivers = has_receivers || !s->is_pattern;
+	}
+	if (has_receivers)
+		check_subjects(all);
+}

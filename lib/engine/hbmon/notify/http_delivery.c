@@ -1,0 +1,398 @@
+/*
+ * URLs and headers may contain secrets, so messages show only the host.
+ */
+#include "engine/hbmon/notify/http_delivery.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/url.h"
+#include "collections/list.h"
+#include "engine/hbmon/notify/alertmanager.h"
+#include "engine/hbmon/notify/receiver_settings.h"
+#include "engine/hbmon/notify/secret_mask.h"
+#include "engine/hbmon/notify/template.h"
+#include "engine/hbmon/notify/wording.h"
+#include "net/http/http_loop.h"
+#include "net/tls/tls_client.h"
+#include "os/key_file.h"
+
+#include "base/banned.h"
+
+enum {
+	LINES_MAX = 16, /* URLs, and headers */
+	URL_BYTES = 4096,
+	RETRY_AFTER_S_MAX = 60,
+	HEADERS_BYTES = 8192, /* after expansion */
+	RESPONSE_BYTES = 200, /* of an error response, in the error message */
+	RESPONSE_SEARCH_BYTES = 16384 /* exceeds RESPONSE_BYTES by the length of any secret */
+};
+
+struct lines {
+	const char *items[LINES_MAX];
+	size_t count;
+};
+
+struct request {
+	struct request *next, **prev_next;
+	struct http_delivery *owner;
+	struct http_exchange *exchange;
+	const char *url;
+	struct buf response; /* the start of the body */
+	struct http_delivery_request config; /* its strings and message are no longer valid */
+};
+
+struct http_delivery {
+	struct arena arena;
+	struct lines urls, headers;
+	size_t headers_bytes; /* upper bound after expansion */
+	uint64_t timeout_ms;
+	uint64_t retry_after_s; /* of the last response */
+	unsigned status; /* of the last response; 0 if none arrived */
+	const char *proxy; /* NULL: as the environment specifies */
+	struct tls_client *tls;
+	struct http_loop *client;
+	struct request *requests;
+};
+
+/* --- Configuration. */
+
+static int add_url(struct http_delivery *d, struct span text, struct err *err)
+{
+	const char *url = arena_copy(&d->arena, text);
+	const char *why = http_loop_validate_url(url);
+
+	if (strcspn(url, " {") < text.len)
+		why = "a URL cannot have spaces or placeholders";
+	if (why != NULL)
+		return err_set(err, -EINVAL, "%s", why);
+	if (text.len > URL_BYTES || d->urls.count == LINES_MAX)
+		return err_set(err, -EINVAL, "more than %d URLs, or a URL longer than %d bytes",
+			       LINES_MAX, URL_BYTES);
+	d->urls.items[d->urls.count++] = url;
+	return 0;
+}
+
+static bool has_name(const char *header, const char *name)
+{
+	return strncasecmp(header, name, strlen(name)) == 0 && header[strlen(name)] == ':';
+}
+
+static int check_header_name(const char *header, struct err *err)
+{
+	static const char *const reserved[] = { "Content-Length",    "Host",
+						"Transfer-Encoding", "Idempotency-Key",
+						"webhook-id",        "webhook-signature",
+						"webhook-timestamp" };
+	const char *end = header;
+
+	while (isalnum((unsigned char)*end) || *end == '-' || *end == '_' || *end == '.')
+		end++;
+	if (end == header || *end != ':')
+		return err_set(err, -EINVAL, "expected NAME: VALUE");
+	if (has_name(header, "Content-Type"))
+		return err_set(err, -EINVAL, "Content-Type is set by the key content-type");
+	for (size_t i = 0; i < sizeof(reserved) / sizeof(reserved[0]); i++)
+		if (has_name(header, reserved[i]))
+			return err_set(err, -EINVAL, "%s is set automatically", reserved[i]);
+	return 0;
+}
+
+static int add_header(struct http_delivery *d, struct span text, struct err *err)
+{
+	const char *header = arena_copy(&d->arena, text);
+	size_t count = 0;
+	int r = check_header_name(header, err);
+
+	for (size_t i = 0; r == 0 && i < text.len; i++)
+		if ((unsigned char)header[i] < ' ' || header[i] == 0x7f)
+			r = err_set(err, -EINVAL, "a header cannot have control characters");
+	if (r == 0)
+		r = template_check(text, TEMPLATE_HEADER, &count, err);
+	if (r < 0)
+		return r;
+	d->headers_bytes += text.len + 2 + count * TEMPLATE_HEADER_VALUE_BYTES;
+	if (d->headers.count == LINES_MAX || d->headers_bytes > HEADERS_BYTES)
+		return err_set(err, -EINVAL, "more than %d headers, or more than %d bytes",
+			       LINES_MAX, HEADERS_BYTES);
+	d->headers.items[d->headers.count++] = header;
+	return 0;
+}
+
+/* The values of a repeatable key, and the lines of the file that its companion key names. */
+struct line_source {
+	const char *key, *file_key;
+	const struct opt_texts *values;
+	const char *path;
+	int (*add)(struct http_delivery *d, struct span text, struct err *err);
+};
+
+static int read_lines(struct http_delivery *d, const struct config_section *section,
+		      const struct line_source *source, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	struct span rest, line;
+	int r;
+
+	for (size_t i = 0; i < source->values->count; i++)
+		if (source->add(d, span_str(source->values->items[i]), err) < 0)
+			return config_section_error(section, source->key, err, "%s: %s",
+						    source->key, err->text);
+	if (source->path == NULL)
+		return 0;
+	r = key_file_check_exists(source->path, err);
+	if (r == 0)
+		r = key_file_read(source->path, 1, &text, err);
+	for (rest = buf_span(&text); r == 0 && span_cut(&rest, '\n', &line);)
+		if (span_trim(line).len > 0)
+			r = source->add(d, span_trim(line), err);
+	buf_release(&text);
+	if (r < 0)
+		return config_section_error(section, source->file_key, err, "%s: %s",
+					    source->file_key, err->text);
+	return 0;
+}
+
+static int configure(struct http_delivery *d, const struct config_section *section, struct err *err)
+{
+	const struct receiver_settings *s = section->values;
+	const struct line_source urls = { "url", "url-file", &s->urls, s->url_file, add_url };
+	const struct line_source headers = { "header", "header-file", &s->headers, s->header_file,
+					     add_header };
+
+	if (read_lines(d, section, &urls, err) < 0 || read_lines(d, section, &headers, err) < 0)
+		return -EINVAL;
+	if (d->urls.count == 0)
+		return config_section_error(section, NULL, err, "url or url-file is missing");
+	if (d->urls.count > 1 && s->type == RECEIVER_WEBHOOK)
+		return config_section_error(section, s->url_file != NULL ? "url-file" : "url", err,
+					    "a webhook has one URL; hint: add another receiver");
+	d->timeout_ms = s->route.timeout_ms;
+	if (s->proxy != NULL)
+		d->proxy = arena_copy(&d->arena, span_str(s->proxy));
+	d->tls = tls_client_new(NULL, "http/1.1");
+	if (http_loop_load(err) < 0 || tls_client_set(d->tls, &s->tls, err) < 0)
+		return config_section_error(section, NULL, err, "%s", err->text);
+	return 0;
+}
+
+/* --- Error messages. */
+
+/* Append the start of the server's text as one line, without the parts that may be secrets. */
+static void add_redacted(struct buf *out, const struct request *r, struct span text)
+{
+	const struct http_delivery *d = r->owner;
+	struct url url = url_split(span_str(r->url));
+	struct secret_mask *mask = secret_mask_new(text, wording_head(text, RESPONSE_BYTES).len);
+
+	if (url.user.data != NULL)
+		secret_mask_add_user(
+			mask,
+			span_of(url.user.data, (size_t)(url.authority.data - url.user.data) - 1));
+	secret_mask_add_words(mask, span_str(url.path.data));
+	for (size_t i = 0; i < d->headers.count; i++)
+		secret_mask_add_words(mask,
+				      span_trim(span_str(strchr(d->headers.items[i], ':') + 1)));
+	secret_mask_write(mask, out);
+	secret_mask_free(mask);
+}
+
+/* Append the reason for a failed request, without the address if that only repeats host. */
+static void add_reason(struct buf *out, struct span host, const char *reason)
+{
+	struct span rest = wording_head(span_str(reason), LIMIT_ERR_BYTES);
+	struct err repeated;
+
+	(void)err_set(&repeated, 0, "cannot connect to %.*s:", (int)host.len, host.data);
+	if (span_starts(rest, span_str(repeated.text)) &&
+	    span_starts(span_from(rest, strlen(repeated.text)), SPAN_LITERAL(" "))) {
+		buf_add_str(out, "cannot connect:");
+		rest = span_from(rest, strlen(repeated.text));
+	}
+	buf_add(out, rest);
+}
+
+static void describe(const struct request *r, const struct http_answer *answer, struct err *err)
+{
+	struct buf text = BUF_INIT(LIMIT_ERR_BYTES);
+	struct span host = url_split(span_str(r->url)).authority, reason;
+	char time[NUM_TEXT_BYTES];
+
+	if (answer->status != 0) {
+		buf_addf(&text, "HTTP status %u%s", answer->status,
+			 r->response.size > 0 ? ": " : "");
+		add_redacted(&text, r,
+			     span_of(buf_span(&r->response).data,
+				     (size_t)num_min(r->response.size, RESPONSE_SEARCH_BYTES)));
+	} else if (answer->is_late) {
+		buf_addf(&text, "timed out after %s",
+			 num_duration_text(r->owner->timeout_ms, time));
+	} else {
+		add_reason(&text, host, answer->reason);
+	}
+	reason = span_trim(buf_span(&text));
+	(void)err_set(err, 0, "%.*s: %.*s", (int)host.len, host.data, (int)reason.len, reason.data);
+	if (r->owner->proxy != NULL) {
+		struct span proxy = url_split(span_str(r->owner->proxy)).authority;
+
+		(void)err_wrap(err, 0, "through the proxy %.*s", (int)proxy.len, proxy.data);
+	}
+	buf_release(&text);
+}
+
+/* --- Requests. */
+
+static void free_request(struct request *r)
+{
+	buf_release(&r->response);
+	mem_free(r);
+}
+
+static bool on_body(void *arg, struct span piece)
+{
+	struct request *r = arg;
+	size_t room = r->config.response_bytes - r->response.size;
+
+	buf_add(&r->response, span_of(piece.data, piece.len < room ? piece.len : room));
+	return piece.len < room;
+}
+
+static void on_answer(void *arg, const struct http_answer *answer)
+{
+	struct request *r = arg;
+	unsigned status = answer->status;
+	struct err err;
+	const char *error = status / 100 == 2 ? NULL : err.text;
+
+	LIST_UNLINK(r);
+	r->owner->status = status;
+	r->owner->retry_after_s = status == 429 || status == 503 ? answer->retry_after_s : 0;
+	if (error != NULL)
+		describe(r, answer, &err);
+	if (r->config.on_response != NULL)
+		r->config.on_response(r->config.arg, error, buf_span(&r->response));
+	else
+		r->config.on_done(r->config.arg, error,
+				  status == 400 || status == 413 || status == 422);
+	free_request(r);
+}
+
+static void add_target(struct buf *out, const char *url, const char *path)
+{
+	struct span base = span_of(url, path == NULL ? strlen(url) : strcspn(url, "?#"));
+	const char *query = url + base.len;
+
+	if (path != NULL && span_ends(base, SPAN_LITERAL("/")))
+		base.len--;
+	if (path != NULL && span_ends(base, SPAN_LITERAL(ALERTMANAGER_PATH)))
+		base.len -= strlen(ALERTMANAGER_PATH);
+	buf_add(out, base);
+	if (path != NULL)
+		buf_add_str(out, path);
+	buf_add_str(out, query);
+}
+
+void http_delivery_start(struct http_delivery *d, const struct http_delivery_request *request)
+{
+	struct request *r = mem_zalloc(1, sizeof(*r));
+	struct buf url = BUF_INIT(2 * URL_BYTES), headers = BUF_INIT(2 * HEADERS_BYTES);
+	struct http_service service = { .method = request->method,
+					.content_type = request->content_type,
+					.proxy = d->proxy,
+					.tls = d->tls };
+	struct http_call call = { .service = &service,
+				  .body = request->body.len > 0 ? request->body : SPAN_LITERAL(""),
+				  .timeout_ms = d->timeout_ms,
+				  .on_body = on_body,
+				  .on_done = on_answer,
+				  .arg = r };
+
+	*r = (struct request){ .owner = d,
+			       .url = d->urls.items[request->url_index],
+			       .config = *request };
+	if (request->response_bytes < RESPONSE_SEARCH_BYTES)
+		r->config.response_bytes = RESPONSE_SEARCH_BYTES;
+	buf_init(&r->response, r->config.response_bytes);
+	add_target(&url, r->url, request->path);
+	buf_add_str(&headers, request->headers);
+	for (size_t i = 0; i < d->headers.count; i++) {
+		template_expand(&headers, span_str(d->headers.items[i]), TEMPLATE_HEADER,
+				request->message);
+		buf_add_str(&headers, "\r\n");
+	}
+	call.url = url.data;
+	service.headers = headers.data;
+	LIST_PUSH(&d->requests, r);
+	r->exchange = http_loop_start(d->client, &call);
+	buf_release(&headers);
+	buf_release(&url);
+}
+
+void http_delivery_cancel(struct http_delivery *d)
+{
+	while (d->requests != NULL) {
+		struct request *r = d->requests;
+
+		d->requests = r->next;
+		http_loop_cancel(d->client, r->exchange);
+		free_request(r);
+	}
+}
+
+/* --- Life cycle. */
+
+int http_delivery_open(struct http_delivery **out, const struct config_section *section,
+		       struct loop *loop, struct err *err)
+{
+	struct http_delivery *d = mem_zalloc(1, sizeof(*d));
+	int r = configure(d, section, err);
+
+	if (r == 0 && loop != NULL && http_loop_open(&d->client, loop, err) < 0)
+		r = config_section_error(section, NULL, err, "%s", err->text);
+	if (r < 0) {
+		http_delivery_free(d);
+		return r;
+	}
+	*out = d;
+	return 0;
+}
+
+void http_delivery_free(struct http_delivery *d)
+{
+	if (d == NULL)
+		return;
+	http_delivery_cancel(d);
+	http_loop_free(d->client);
+	tls_client_free(d->tls);
+	arena_release(&d->arena);
+	mem_free(d);
+}
+
+size_t http_delivery_url_count(const struct http_delivery *d)
+{
+	return d->urls.count;
+}
+
+uint64_t http_delivery_retry_after_ms(const struct http_delivery *d)
+{
+	if (d->urls.count > 1)
+		return 0; /* another member of the cluster may be ready sooner */
+	return 1000 * (d->retry_after_s < RETRY_AFTER_S_MAX ? d->retry_after_s : RETRY_AFTER_S_MAX);
+}
+
+bool http_delivery_is_transient(const struct http_delivery *d)
+{
+	return d->status == 0 || d->status == 429 || (d->status >= 502 && d->status <= 504);
+}
+
+bool http_delivery_has_header(const struct http_delivery *d, const char *name)
+{
+	for (size_t i = 0; i < d->headers.count; i++)
+		if (has_name(d->headers.items[i], name))
+			return true;
+	return false;
+}

@@ -1,0 +1,138 @@
+/*
+ * Every mail refers to a message ID for each of its incidents. No mail has those IDs, but mail
+ * readers put all mails that refer to one into the same thread. A recovery or reminder about the
+ * same incidents as the original alert is also a reply to it.
+ *
+ * All monitors give the same alert the same Message-ID, so a duplicate can be recognized.
+ */
+#include "engine/hbmon/notify/mail.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "codec/base64.h"
+#include "engine/hbmon/notify/wording.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	REFERENCES_MAX = 20,
+	WORD_BYTES = 39, /* of text in an encoded word, so that its line has at most 76 columns */
+	LINE_COLUMNS = 75, /* of the body, before the = of a soft line break */
+	HOST_BYTES = 256
+};
+
+static void add_date(struct buf *out)
+{
+	time_t now = (time_t)(clock_wall_ms() / 1000);
+	struct tm t;
+
+	(void)gmtime_r(&now, &t);
+	buf_addf(out, "Date: %.3s, %d %.3s %d %02d:%02d:%02d +0000\n",
+		 &"SunMonTueWedThuFriSat"[3 * t.tm_wday], t.tm_mday,
+		 &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * t.tm_mon], t.tm_year + 1900, t.tm_hour,
+		 t.tm_min, t.tm_sec);
+}
+
+static void add_author(struct buf *out, const char *from)
+{
+	char host[HOST_BYTES] = "localhost";
+
+	if (from != NULL) {
+		buf_addf(out, "From: %s\n", from);
+		return;
+	}
+	(void)gethostname(host, sizeof(host) - 1); /* keeps the default on failure */
+	buf_addf(out, "From: hbmon <hbmon@%s>\n", host);
+}
+
+/* RFC 2047. Text that resembles an encoded word is encoded too, so that it is shown literally. */
+static void add_subject(struct buf *out, const char *subject)
+{
+	bool is_plain = strstr(subject, "=?") == NULL;
+	char encoded[WORD_BYTES / 3 * 4];
+
+	for (const char *c = subject; *c != '\0'; c++)
+		is_plain = is_plain && (unsigned char)*c < 0x80;
+	buf_add_str(out, "Subject:");
+	if (is_plain)
+		buf_addf(out, " %s\n", subject);
+	for (struct span rest = span_str(subject); !is_plain && rest.len > 0;) {
+		struct span word = wording_head(rest, WORD_BYTES);
+
+		base64_encode(word, encoded);
+		buf_addf(out, " =?UTF-8?B?%.*s?=\n", (int)base64_size(word.len), encoded);
+		rest = span_from(rest, word.len);
+	}
+}
+
+static void add_message_id(struct buf *out, const struct notification *n, const char *receiver)
+{
+	buf_addf(out, " <%s.%016" PRIx64 "@hbmon.invalid>\n",
+		 n->is_resolved ? "resolved" : "firing", message_key(n, receiver));
+}
+
+static void add_thread(struct buf *out, const struct notification *n, const char *receiver)
+{
+	struct notification original = *n;
+
+	original.is_resolved = false;
+	original.reminder = 0;
+	buf_add_str(out, "Message-ID:");
+	add_message_id(out, n, receiver);
+	buf_add_str(out, "References:");
+	for (size_t i = 0; i < n->incident_count && i < REFERENCES_MAX; i++)
+		buf_addf(out, " <%s@hbmon.invalid>\n", n->incidents[i].id);
+	if (!n->is_resolved && n->reminder == 0)
+		return;
+	add_message_id(out, &original, receiver);
+	buf_add_str(out, "In-Reply-To:");
+	add_message_id(out, &original, receiver);
+}
+
+/* RFC 2045, section 6.7. A leading period is encoded, because it can end sendmail's input. */
+static void add_quoted_printable(struct buf *out, const char *text)
+{
+	size_t column = 0;
+
+	for (const char *c = text; *c != '\0'; c++) {
+		unsigned char byte = (unsigned char)*c;
+		bool is_last = c[1] == '\n' || c[1] == '\0';
+
+		if (byte != '\n' && column + 3 > LINE_COLUMNS) {
+			buf_add_str(out, "=\n");
+			column = 0;
+		}
+		if (byte == '\n') {
+			buf_add_char(out, '\n');
+			column = 0;
+		} else if (byte < ' ' || byte > '~' || byte == '=' || (byte == ' ' && is_last) ||
+			   (byte == '.' && column == 0)) {
+			buf_addf(out, "=%02X", byte);
+			column += 3;
+		} else {
+			buf_add_char(out, *c);
+			column++;
+		}
+	}
+	if (column > 0)
+		buf_add_char(out, '\n');
+}
+
+void mail_write(const struct mail_settings *s, const struct notification *n,
+		const struct message *m, struct buf *out)
+{
+	add_date(out);
+	add_author(out, s->from);
+	buf_addf(out, "To: %s\n", s->to);
+	add_subject(out, m->fields[MESSAGE_SUMMARY]);
+	add_thread(out, n, s->receiver);
+	buf_add_str(out, "Auto-Submitted: auto-generated\n"
+			 "MIME-Version: 1.0\n"
+			 "Content-Type: text/plain; charset=UTF-8\n"
+			 "Content-Transfer-Encoding: quoted-printable\n\n");
+	add_quoted_printable(out, m->fields[MESSAGE_TEXT]);
+}

@@ -1,0 +1,209 @@
+/*
+ * The text is searched three times: as it is, without JSON escapes, and also without percent
+ * escapes. Each of these views knows where its bytes came from.
+ */
+#include "engine/hbmon/notify/secret_mask.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "codec/base64.h"
+#include "codec/hex.h"
+
+#include "base/banned.h"
+
+enum {
+	VIEWS = 3,
+	SECRET_BYTES_MIN = 6, /* shorter words are not hidden */
+	PREFIX_BYTES_MIN = 8 /* nor are shorter starts of words */
+};
+
+struct view {
+	char *bytes;
+	size_t *origins; /* the offset in the text of each byte, and of the end */
+	size_t size;
+};
+
+struct secret_mask {
+	struct span shown;
+	bool *is_hidden; /* for each byte of shown */
+	struct view views[VIEWS];
+};
+
+/* Append the decoding of the escape that starts text, and return its length; 0 if there is none. */
+typedef size_t unescape_fn(struct span text, struct view *out);
+
+static size_t unescape_percent(struct span text, struct view *out)
+{
+	uint64_t byte;
+
+	if (text.len < 3 || text.data[0] != '%' || hex_number(span_of(text.data + 1, 2), &byte) < 0)
+		return 0;
+	out->bytes[out->size++] = (char)byte;
+	return 3;
+}
+
+static void add_utf8(struct view *out, uint64_t code)
+{
+	out->size += utf8_put((uint32_t)code, out->bytes + out->size);
+}
+
+static bool read_code_unit(struct span text, uint64_t *out)
+{
+	return text.len >= 6 && span_starts(text, SPAN_LITERAL("\\u")) &&
+	       hex_number(span_of(text.data + 2, 4), out) == 0;
+}
+
+static size_t unescape_json(struct span text, struct view *out)
+{
+	uint64_t code, low;
+
+	if (text.len >= 2 && text.data[0] == '\\' && memchr("\"\\/", text.data[1], 3) != NULL) {
+		out->bytes[out->size++] = text.data[1];
+		return 2;
+	}
+	if (!read_code_unit(text, &code))
+		return 0;
+	if (code >> 10 == 0xd800 >> 10 && read_code_unit(span_from(text, 6), &low)) {
+		add_utf8(out, 0x10000 + ((code & 0x3ff) << 10 | (low & 0x3ff)));
+		return 12;
+	}
+	add_utf8(out, code);
+	return 6;
+}
+
+/* unescape may be NULL. origins are those of text, or NULL if it is the original. */
+static struct view decode(struct span text, const size_t *origins, unescape_fn *unescape)
+{
+	struct view v = { .bytes = mem_alloc(text.len + 1),
+			  .origins = mem_zalloc(text.len + 1, sizeof(size_t)) };
+
+	for (size_t i = 0; i < text.len;) {
+		size_t first = v.size;
+		size_t used = unescape == NULL ? 0 : unescape(span_from(text, i), &v);
+
+		if (used == 0)
+			v.bytes[v.size++] = text.data[i];
+		while (first < v.size)
+			v.origins[first++] = origins == NULL ? i : origins[i];
+		i += used == 0 ? 1 : used;
+	}
+	v.origins[v.size] = origins == NULL ? text.len : origins[text.len];
+	return v;
+}
+
+static struct span view_span(const struct view *v)
+{
+	return span_of(v->bytes, v->size);
+}
+
+static void release_view(struct view *v)
+{
+	mem_free(v->bytes);
+	mem_free(v->origins);
+}
+
+struct secret_mask *secret_mask_new(struct span text, size_t shown_bytes)
+{
+	struct secret_mask *m = mem_zalloc(1, sizeof(*m));
+
+	m->shown = span_of(text.data, shown_bytes < text.len ? shown_bytes : text.len);
+	m->is_hidden = mem_zalloc(m->shown.len + 1, sizeof(bool));
+	m->views[0] = decode(text, NULL, NULL);
+	m->views[1] = decode(text, NULL, unescape_json);
+	m->views[2] = decode(view_span(&m->views[1]), m->views[1].origins, unescape_percent);
+	return m;
+}
+
+void secret_mask_free(struct secret_mask *m)
+{
+	for (size_t i = 0; i < VIEWS; i++)
+		release_view(&m->views[i]);
+	mem_free(m->is_hidden);
+	mem_free(m);
+}
+
+static void mark(struct secret_mask *m, struct span secret)
+{
+	if (secret.len < SECRET_BYTES_MIN)
+		return;
+	for (const struct view *v = m->views; v < m->views + VIEWS; v++) {
+		for (size_t i = 0; i < v->size && v->origins[i] < m->shown.len; i++) {
+			size_t n = 0;
+
+			while (n < secret.len && i + n < v->size &&
+			       v->bytes[i + n] == secret.data[n])
+				n++;
+			if (n < secret.len && n < PREFIX_BYTES_MIN)
+				continue;
+			for (size_t k = v->origins[i]; k < v->origins[i + n] && k < m->shown.len;
+			     k++)
+				m->is_hidden[k] = true;
+		}
+	}
+}
+
+/* Inside a longer base64 text, a secret may start at any of three positions in a group. */
+static void mark_encodings(struct secret_mask *m, struct span secret)
+{
+	char *text = mem_alloc(base64_size(secret.len) + 1);
+
+	mark(m, secret);
+	for (size_t skipped = 0; skipped < 3 && skipped < secret.len; skipped++) {
+		base64_encode(span_from(secret, skipped), text);
+		mark(m, span_of(text, base64_size(secret.len - skipped)));
+	}
+	mem_free(text);
+}
+
+static void mark_words(struct secret_mask *m, struct span secret, const char *separators)
+{
+	for (size_t start = 0, end = 0; end <= secret.len; end++) {
+		struct view decoded;
+		struct span word;
+
+		if (end < secret.len && strchr(separators, secret.data[end]) == NULL)
+			continue;
+		word = span_of(secret.data + start, end - start);
+		decoded = decode(word, NULL, unescape_percent);
+		mark_encodings(m, word);
+		mark_encodings(m, view_span(&decoded));
+		release_view(&decoded);
+		start = end + 1;
+	}
+}
+
+void secret_mask_add_words(struct secret_mask *m, struct span secret)
+{
+	mark_words(m, secret, " /?&=:@#");
+	/* Outside a path, a slash may be part of a token. */
+	if (span_starts(secret, SPAN_LITERAL("/")) && span_find(secret, '?') == secret.len)
+		return;
+	if (span_starts(secret, SPAN_LITERAL("/")))
+		secret = span_from(secret, span_find(secret, '?'));
+	mark_words(m, secret, " ?&=");
+}
+
+void secret_mask_add_user(struct secret_mask *m, struct span user)
+{
+	struct view credentials = decode(user, NULL, unescape_percent);
+
+	if (span_find(user, ':') == user.len)
+		credentials.bytes[credentials.size++] = ':'; /* the password is empty */
+	mark_encodings(m, view_span(&credentials));
+	release_view(&credentials);
+	mark_words(m, user, ":");
+	mark_words(m, user, "&=:@");
+}
+
+void secret_mask_write(const struct secret_mask *m, struct buf *out)
+{
+	const char *text = m->shown.data;
+
+	for (size_t i = 0; i < m->shown.len; i++)
+		if (!m->is_hidden[i])
+			buf_add_char(out, (unsigned char)text[i] < ' ' ? ' ' : text[i]);
+		else if (i == 0 || !m->is_hidden[i - 1])
+			buf_add_str(out, "***");
+}

@@ -1,0 +1,179 @@
+/*
+ * Posting a silence with its ID extends it if its matchers and starting second are the same.
+ * Otherwise Alertmanager replaces it without a gap, and returns a new ID. A silence also hides the
+ * recovery of its alerts, so it is replaced or deleted as soon as an incident leaves the set.
+ */
+#include "engine/hbmon/notify/silence.h"
+
+#include <ctype.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	RENEW_MS = 20000, /* less than ALERTMANAGER_REFRESH_MS, so that each refresh renews */
+	LIFETIME_MS = 120000,
+	UUID_BYTES = 36
+};
+
+/* The silence at one URL. */
+struct member {
+	struct silence *owner;
+	char id[UUID_BYTES + 1]; /* empty if there is none */
+	uint64_t start_ms, sent_ms; /* Unix time of its start, and of the last request */
+	struct buf body;
+	bool is_busy, is_outdated, is_failing;
+};
+
+struct silence {
+	struct http_delivery *http;
+	const char *receiver;
+	struct buf ids;
+	size_t count;
+	struct member members[];
+};
+
+struct span silence_read_id(struct span response)
+{
+	for (size_t i = 0, run = 0; i < response.len; i++) {
+		char c = response.data[i];
+
+		run = isxdigit((unsigned char)c) || c == '-' ? run + 1 : 0;
+		if (run == UUID_BYTES)
+			return span_of(response.data + i + 1 - run, run);
+	}
+	return SPAN_LITERAL("");
+}
+
+static void update_member(struct member *m);
+
+static void on_response(void *arg, const char *error, struct span response)
+{
+	struct member *m = arg;
+	struct span id = error == NULL ? silence_read_id(response) : SPAN_LITERAL("");
+
+	/* Alertmanager may have lost the silence, so try once more without its ID. */
+	m->is_outdated |= error != NULL && m->id[0] != '\0';
+	if (error != NULL && !m->is_failing)
+		log_warning("[receiver %s]: cannot silence alerts: %s", m->owner->receiver, error);
+	m->is_failing = error != NULL;
+	if (!span_equal(id, span_str(m->id)))
+		m->start_ms = m->sent_ms;
+	(void)snprintf(m->id, sizeof(m->id), "%.*s", (int)id.len, id.data);
+	buf_release(&m->body);
+	m->is_busy = false;
+	update_member(m);
+}
+
+void silence_write(const struct silence_fields *f, struct buf *out)
+{
+	buf_addf(out,
+		 "{\"id\":\"%.*s\",\"startsAt\":\"%.*s\",\"endsAt\":\"%.*s\","
+		 "\"createdBy\":\"%s\",\"comment\":\"%s\",\"matchers\":"
+		 "[{\"name\":\"incident\",\"isRegex\":true,\"value\":\"%.*s\"}]}",
+		 (int)f->id.len, f->id.data, (int)f->start.len, f->start.data, (int)f->end.len,
+		 f->end.data, SILENCE_AUTHOR, SILENCE_COMMENT, (int)f->incidents.len,
+		 f->incidents.data);
+}
+
+static void write_body(struct member *m)
+{
+	char start[CLOCK_TEXT_BYTES], end[CLOCK_TEXT_BYTES];
+	uint64_t start_ms = m->id[0] == '\0' ? m->sent_ms : m->start_ms;
+
+	silence_write(
+		&(struct silence_fields){
+			.id = span_str(m->id),
+			.start = span_str(clock_text(start_ms - start_ms % 1000, start)),
+			.end = span_str(clock_text(m->sent_ms + LIFETIME_MS, end)),
+			.incidents = buf_span(&m->owner->ids) },
+		&m->body);
+}
+
+static void update_member(struct member *m)
+{
+	const struct silence *s = m->owner;
+	struct http_delivery_request request = { .url_index = (size_t)(m - s->members),
+						 .path = "/api/v2/silences",
+						 .headers = "",
+						 .on_response = on_response,
+						 .arg = m };
+	char path[sizeof("/api/v2/silence/") + UUID_BYTES];
+	uint64_t now_ms = clock_wall_ms();
+
+	if (m->is_busy || (s->ids.size == 0 && m->id[0] == '\0') ||
+	    (!m->is_outdated && now_ms - m->sent_ms < RENEW_MS))
+		return;
+	m->is_busy = true;
+	m->is_outdated = false;
+	m->sent_ms = now_ms;
+	buf_init(&m->body, MESSAGE_BODY_BYTES);
+	if (s->ids.size > 0) {
+		write_body(m);
+	} else {
+		(void)snprintf(path, sizeof(path), "/api/v2/silence/%s", m->id);
+		request.path = path;
+		request.method = "DELETE";
+	}
+	request.body = buf_span(&m->body);
+	http_delivery_start(s->http, &request);
+}
+
+struct silence *silence_new(struct http_delivery *http, const char *receiver)
+{
+	size_t count = http_delivery_url_count(http);
+	struct silence *s = mem_zalloc(1, sizeof(*s) + count * sizeof(s->members[0]));
+
+	s->http = http;
+	s->count = count;
+	s->receiver = receiver;
+	buf_init(&s->ids, MESSAGE_BODY_BYTES);
+	for (size_t i = 0; i < count; i++)
+		s->members[i].owner = s;
+	return s;
+}
+
+void silence_inherit(struct silence *s, const struct silence *old)
+{
+	if (s == NULL || old == NULL)
+		return;
+	for (size_t i = 0; i < num_min(s->count, old->count); i++) {
+		memcpy(s->members[i].id, old->members[i].id, sizeof(s->members[i].id));
+		s->members[i].start_ms = old->members[i].start_ms;
+	}
+}
+
+bool silence_is_busy(const struct silence *s)
+{
+	for (size_t i = 0; s != NULL && i < s->count; i++)
+		if (s->members[i].is_busy)
+			return true;
+	return false;
+}
+
+void silence_free(struct silence *s)
+{
+	if (s == NULL)
+		return;
+	for (size_t i = 0; i < s->count; i++)
+		buf_release(&s->members[i].body);
+	buf_release(&s->ids);
+	mem_free(s);
+}
+
+void silence_update(struct silence *s, struct span ids)
+{
+	bool is_changed = !span_equal(ids, buf_span(&s->ids));
+
+	buf_reset(&s->ids);
+	buf_add(&s->ids, ids);
+	for (size_t i = 0; i < s->count; i++) {
+		s->members[i].is_outdated |= is_changed;
+		update_member(&s->members[i]);
+	}
+}

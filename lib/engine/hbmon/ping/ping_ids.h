@@ -1,0 +1,45 @@
+/*
+ * Maps the secret IDs in ping URLs to the names of jobs.
+ *
+ * A job's ID is its ping-id, or else a UUID that is derived from the monitor's key and the job's
+ * name. During key rotation, such a job has one ID for each key.
+ */
+#ifndef ENGINE_HBMON_PING_PING_IDS_H
+#define ENGINE_HBMON_PING_PING_IDS_H
+
+#include "base/err.h"
+#include "codec/digest/hmac.h"
+#include "daemon/config_sections.h"
+
+enum {
+	PING_IDS_UUID_BYTES = 36,
+	PING_IDS_BYTES_MIN = 22 /* of a ping-id: 128 bits in base64 */
+};
+
+struct ping_ids;
+
+/* Write the derived ID of a job, without a NUL. It reveals nothing about the job's sender key. */
+void ping_ids_derive(struct hmac *monitor_key, struct span name,
+		     char out[static PING_IDS_UUID_BYTES]);
+
+/*
+ * Collect the IDs of all declared jobs. Either key file may be NULL. Return 0, -EINVAL for a
+ * ping-id that is invalid or belongs to two jobs, or an error from reading a key.
+ */
+int ping_ids_open(struct ping_ids **out, const struct config_sections *sections,
+		  const char *const key_files[static 2], struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Free the table, which may be NULL. */
+void ping_ids_free(struct ping_ids *ids);
+
+/* Return the number of IDs. */
+size_t ping_ids_count(const struct ping_ids *ids);
+
+/*
+ * Return the name of the job with this ID and store its ping-post-only, or return NULL. The time
+ * that this takes does not reveal how similar id is to a valid ID.
+ */
+const char *ping_ids_find(struct ping_ids *ids, struct span id, bool *needs_post_out);
+
+#endif

@@ -1,0 +1,63 @@
+/*
+ * No valid URL needs percent-encoding, so none is decoded.
+ */
+#include "engine/hbmon/ping/ping_url.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+bool ping_url_is_token(struct span text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (!isalnum((unsigned char)text.data[i]) && text.data[i] != '-' &&
+		    text.data[i] != '_')
+			return false;
+	return text.len >= 1 && text.len <= PING_URL_TOKEN_BYTES;
+}
+
+static int parse_action(struct span text, struct ping_url *url)
+{
+	uint64_t status = 0;
+	int r = 0;
+
+	url->action = PING_END;
+	if (span_equal(text, SPAN_LITERAL("start")))
+		url->action = PING_START;
+	else if (span_equal(text, SPAN_LITERAL("log")))
+		url->action = PING_LOG;
+	else if (span_equal(text, SPAN_LITERAL("fail")))
+		status = 1;
+	else if (text.len > 0)
+		r = num_parse(text, 0, UINT8_MAX, &status);
+	url->status = (uint8_t)status;
+	return r == -EINVAL ? -ENOENT : r;
+}
+
+int ping_url_parse(struct span path, struct span query, struct ping_url *out)
+{
+	const struct span prefix = SPAN_LITERAL("/ping/"), rid = SPAN_LITERAL("rid=");
+	struct span rest = span_from(path, prefix.len), parameter;
+	struct ping_url url = { .id = span_of(rest.data, span_find(rest, '/')) };
+	int r;
+
+	if (!span_starts(path, prefix) || !ping_url_is_token(url.id))
+		return -ENOENT;
+	r = parse_action(span_from(rest, url.id.len + 1), &url);
+	if (r < 0)
+		return r;
+	while (span_cut(&query, '&', &parameter)) {
+		if (parameter.len == 0 || span_starts(parameter, SPAN_LITERAL("create=")))
+			continue;
+		if (!span_starts(parameter, rid))
+			return -ENOTSUP;
+		url.run_id = span_from(parameter, rid.len);
+		if (!ping_url_is_token(url.run_id))
+			return -EINVAL;
+	}
+	*out = url;
+	return 0;
+}

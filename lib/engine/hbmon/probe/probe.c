@@ -1,0 +1,448 @@
+/*
+ * While any check runs, a timer ticks, and its lateness measures how long this process was stalled:
+ * stopped, swapped out, suspended or busy. That time is not held against the target.
+ */
+#include "engine/hbmon/probe/probe.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/list.h"
+#include "engine/hbmon/probe/probe_chain.h"
+#include "os/clock.h"
+#include "os/trust.h"
+#include "process/child_loop.h"
+
+#include "base/banned.h"
+
+enum {
+	OUTPUT_BYTES = 1024, /* command output that is kept */
+	PARTIAL_BYTES = 200, /* of the failed addresses, if other warnings must fit after them */
+	GRACE_MS = 1000, /* from SIGTERM to SIGKILL */
+	TICK_MS = 50,
+	LATENESS_MS = 10, /* a tick that is later than this indicates a stall */
+	TRIES_MAX = 3, /* of a check that stalls keep spoiling */
+	CANARY_MS = 250, /* minimum time between the starts of canary checks */
+	CANARY_FALL = 3, /* consecutive failures of the canary that are reported */
+	CANARY_PERIOD = 10, /* time between routine checks of the canary, in its timeouts */
+	RESERVED_FDS = 32 /* for the journal, hooks and name lookups */
+};
+
+struct probe_runner {
+	struct loop *loop;
+	struct resolver *resolver;
+	struct child_loop *children; /* created on first use */
+	struct http_loop *http; /* likewise */
+	struct probe *checks;
+	struct loop_timer *tick;
+	uint64_t tick_ms; /* when the tick is due; UINT64_MAX while no check runs */
+	uint64_t stalled_ms; /* the total of all stalls before tick_ms */
+	struct probe_canary canary;
+	struct loop_timer *canary_timer;
+	struct probe *canary_check; /* or NULL */
+	uint64_t asked_us; /* when the last check of the canary started */
+	uint64_t canary_failures;
+};
+
+struct probe {
+	struct probe *next, **prev_next;
+	struct probe_runner *runner;
+	struct probe_spec *spec;
+	probe_fn *on_done; /* NULL once a command has been cancelled */
+	void *arg;
+	struct loop_timer *timer;
+	unsigned tries;
+	uint64_t start_us, start_stalled_ms;
+	struct probe_chain *chain; /* or NULL */
+	struct child_task *task; /* or NULL */
+	int error; /* why the command could not be started */
+	struct buf output;
+	struct probe_result held; /* a failure that waits for the canary */
+	uint64_t held_us; /* when it began to wait, or 0 */
+};
+
+/* --- Stalls. */
+
+static uint64_t stalled_ms(const struct probe_runner *r)
+{
+	uint64_t now_ms = clock_now_ms();
+	uint64_t late_ms = now_ms > r->tick_ms ? now_ms - r->tick_ms : 0;
+
+	return r->stalled_ms + (late_ms > LATENESS_MS ? late_ms : 0);
+}
+
+static void on_tick(void *arg)
+{
+	struct probe_runner *r = arg;
+
+	r->stalled_ms = stalled_ms(r);
+	r->tick_ms = r->checks == NULL ? UINT64_MAX : clock_now_ms() + TICK_MS;
+	loop_timer_set(r->tick, r->tick_ms);
+}
+
+/* Return whether a stall can explain the result. A server may hang up on a stalled client. */
+static bool may_be_due_to_stall(const struct probe_result *result)
+{
+	enum event_cause_kind cause = result->cause.kind;
+
+	return cause == CAUSE_NO_RESPONSE || cause == CAUSE_DNS || cause == CAUSE_PROTOCOL ||
+	       cause == CAUSE_TLS || cause == CAUSE_PARTIAL ||
+	       (cause == CAUSE_HTTP_STATUS && result->cause.status == 408);
+}
+
+/* --- The canary. */
+
+/* Return whether a failure of this host's own network can explain the result. */
+static bool may_be_due_to_network(const struct probe_result *result)
+{
+	enum event_cause_kind cause = result->cause.kind;
+
+	return cause == CAUSE_NO_RESPONSE || cause == CAUSE_UNREACHABLE || cause == CAUSE_DNS ||
+	       cause == CAUSE_EXIT;
+}
+
+/* Confirm a failure quickly, and then slow down, because a wrong canary may fail for days. */
+static uint64_t canary_interval_ms(const struct probe_runner *r)
+{
+	uint64_t timeout_ms = num_max(r->canary.spec->timeout_ms, CANARY_MS);
+
+	if (r->canary_failures == 0)
+		return CANARY_PERIOD * timeout_ms;
+	return r->canary_failures < CANARY_FALL ? CANARY_MS : timeout_ms;
+}
+
+static void on_canary_result(void *arg, const struct probe_result *result)
+{
+	struct probe_runner *r = arg;
+	bool has_failed = result->outcome != PROBE_PASSED && result->outcome != PROBE_DEGRADED;
+
+	r->canary_check = NULL;
+	r->canary_failures = has_failed ? r->canary_failures + 1 : 0;
+	loop_timer_set(r->canary_timer, r->asked_us / 1000 + canary_interval_ms(r));
+	if (has_failed) {
+		r->canary.cut_off_us = UINT64_MAX;
+	} else {
+		r->canary.answered_us = clock_now_us();
+		r->canary.cut_off_us = num_min(r->canary.cut_off_us, r->canary.answered_us);
+		r->canary.failure.text[0] = '\0';
+	}
+	if (r->canary_failures == CANARY_FALL)
+		r->canary.failure = result->detail;
+	for (struct probe *p = r->checks; p != NULL; p = p->next)
+		if (p->held_us > r->asked_us && !has_failed)
+			probe_runner_ask_canary(r);
+		else if (p->held_us != 0)
+			loop_timer_set(p->timer, loop_now_ms(r->loop));
+	r->canary.on_checked(r->canary.arg);
+}
+
+static void on_canary_due(void *arg)
+{
+	struct probe_runner *r = arg;
+
+	r->asked_us = clock_now_us();
+	r->canary_check = probe_start(r, r->canary.spec, on_canary_result, r);
+}
+
+void probe_runner_ask_canary(struct probe_runner *r)
+{
+	if (r->canary.spec != NULL && r->canary_check == NULL)
+		loop_timer_set(r->canary_timer, r->asked_us / 1000 + CANARY_MS);
+}
+
+struct probe_canary *probe_runner_canary(struct probe_runner *r)
+{
+	return &r->canary;
+}
+
+/* --- Results. */
+
+void probe_warn(struct probe_result *result, enum probe_warning warning,
+		enum event_cause_kind cause, const char *text)
+{
+	struct err before = result->detail;
+
+	if (result->outcome == PROBE_PASSED)
+		result->cause.kind = cause;
+	if (result->warnings == 1U << PROBE_WARNING_PARTIAL && strlen(before.text) > PARTIAL_BYTES)
+		memcpy(before.text + PARTIAL_BYTES - strlen("..."), "...", sizeof("..."));
+	result->outcome = PROBE_DEGRADED;
+	result->warnings |= 1U << warning;
+	(void)err_set(&result->detail, 0, "%s; %s", before.text, text);
+}
+
+static void add_warnings(const struct probe_spec *spec, struct probe_result *result)
+{
+	bool is_scaled = spec->certificate_warning_ms == PROBE_WARN_BY_LIFETIME;
+	uint64_t warning_ms =
+		is_scaled ? 14 * (uint64_t)PROBE_DAY_MS : spec->certificate_warning_ms;
+	uint64_t expires_ms =
+		is_scaled ? result->overdue_expires_ms : result->certificate_expires_ms;
+	char time[CLOCK_TEXT_BYTES];
+	struct err err;
+
+	if (expires_ms != 0 && warning_ms != 0 && expires_ms < clock_wall_ms() + warning_ms) {
+		(void)err_set(&err, 0, PROBE_CERTIFICATE_TEXT "%s", clock_text(expires_ms, time));
+		probe_warn(result, PROBE_WARNING_CERTIFICATE, CAUSE_CERTIFICATE, err.text);
+	}
+	if (spec->max_latency_ms != 0 && result->took_us / 1000 > spec->max_latency_ms) {
+		(void)err_set(&err, 0, "took %" PRIu64 "ms" PROBE_SLOW_TEXT "%s",
+			      result->took_us / 1000,
+			      num_duration_text(spec->max_latency_ms, time));
+		probe_warn(result, PROBE_WARNING_SLOW, CAUSE_SLOW, err.text);
+	}
+}
+
+static void set_unchecked(struct probe_result *result)
+{
+	result->outcome = PROBE_UNCHECKED;
+	result->cause = (struct event_cause){ .kind = CAUSE_START_FAILED };
+}
+
+static void free_check(struct probe *p)
+{
+	struct probe_result unused;
+
+	if (p->chain != NULL)
+		probe_chain_finish(p->chain, &unused);
+	LIST_UNLINK(p);
+	loop_timer_free(p->timer);
+	probe_spec_release(p->spec);
+	buf_release(&p->output);
+	mem_free(p);
+}
+
+static void start_try(struct probe *p);
+
+static void deliver(struct probe *p, struct probe_result result)
+{
+	probe_fn *on_done = p->on_done;
+	void *arg = p->arg;
+
+	if (p->held_us != 0 && p->start_us < p->runner->canary.cut_off_us) {
+		result.outcome = PROBE_UNCHECKED;
+		result.cause = (struct event_cause){ .kind = CAUSE_ISOLATED };
+		(void)err_wrap(&result.detail, 0, "the canary fails too");
+	}
+	free_check(p);
+	on_done(arg, &result);
+}
+
+static void finish(struct probe *p, struct probe_result *result)
+{
+	uint64_t stall_ms = stalled_ms(p->runner) - p->start_stalled_ms;
+	uint64_t took_us = clock_now_us() - p->start_us;
+	struct probe_runner *r = p->runner;
+
+	if (stall_ms > p->spec->timeout_ms / 4 && may_be_due_to_stall(result)) {
+		if (p->tries < TRIES_MAX) {
+			start_try(p);
+			return;
+		}
+		set_unchecked(result);
+		(void)err_set(&result->detail, 0, "hbmon was stalled during the check");
+	}
+	result->took_us = took_us > stall_ms * 1000 ? took_us - stall_ms * 1000 : 0;
+	if (result->outcome == PROBE_PASSED || result->outcome == PROBE_DEGRADED)
+		add_warnings(p->spec, result);
+	if (r->canary.spec == NULL || p == r->canary_check || !may_be_due_to_network(result)) {
+		deliver(p, *result);
+		return;
+	}
+	p->held = *result;
+	p->held_us = clock_now_us();
+	loop_timer_set(p->timer, UINT64_MAX);
+	probe_runner_ask_canary(r);
+}
+
+/* End a network check, a command that did not start, or the wait for the canary. */
+static void on_end(void *arg)
+{
+	struct probe *p = arg;
+	struct probe_result result = { .took_us = 0 };
+
+	if (p->held_us != 0) {
+		deliver(p, p->held);
+		return;
+	}
+	if (p->chain != NULL) {
+		probe_chain_finish(p->chain, &result);
+		p->chain = NULL;
+	} else {
+		set_unchecked(&result);
+		(void)err_set_errno(&result.detail, p->error);
+		(void)err_wrap(&result.detail, 0, "cannot start the command");
+	}
+	finish(p, &result);
+}
+
+/* --- Commands. */
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct probe *p = arg;
+	size_t left = buf_left(&p->output);
+
+	(void)stream;
+	buf_add(&p->output, span_of(piece.data, piece.len < left ? piece.len : left));
+	return true;
+}
+
+/* Report the command's first line of output, without Nagios performance data. */
+static void on_command_end(void *arg, const struct child_result *end)
+{
+	struct probe *p = arg;
+	struct probe_result result = { .outcome = PROBE_PASSED };
+	struct span words = buf_span(&p->output);
+	char time[NUM_TEXT_BYTES];
+
+	p->task = NULL;
+	if (p->on_done == NULL) {
+		free_check(p);
+		return;
+	}
+	words.len = span_find(words, '\n');
+	words.len = span_find(words, '|');
+	words = span_trim(words);
+	if (end->is_late) {
+		result.cause.kind = CAUSE_NO_RESPONSE;
+		(void)err_set(&result.detail, 0, "no response within %s",
+			      num_duration_text(p->spec->timeout_ms, time));
+	} else if (words.len == 0) {
+		(void)err_set(&result.detail, 0, "exit status %u", end->code);
+	} else {
+		(void)err_set(&result.detail, 0, "%.*s", (int)words.len, words.data);
+	}
+	if (!end->is_late && end->code != 0) {
+		result.cause = event_cause_from_peer(PEER_EXIT, (uint8_t)end->code);
+		result.blame = PROBE_BLAME_PROCESS;
+	}
+	if (result.cause.kind != CAUSE_NONE)
+		result.outcome = PROBE_FAILED;
+	finish(p, &result);
+}
+
+static void start_command(struct probe *p)
+{
+	struct probe_runner *r = p->runner;
+	struct child_config command = { .shell = p->spec->command,
+					.streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
+					.has_group = true,
+					.timeout_ms = p->spec->timeout_ms,
+					.grace_ms = GRACE_MS };
+	struct child_callbacks calls = { .on_output = on_output,
+					 .on_end = on_command_end,
+					 .arg = p };
+
+	if (r->children == NULL)
+		r->children = child_loop_new(r->loop);
+	buf_reset(&p->output);
+	p->error = trust_check_command(command.shell, NULL, NULL);
+	if (p->error == 0)
+		p->error = child_loop_start(r->children, &command, &calls, &p->task);
+	if (p->error < 0)
+		loop_timer_set(p->timer, loop_now_ms(r->loop));
+}
+
+/* --- Starting. */
+
+/* Return the highest descriptor for a connection, so that hung targets cannot take them all. */
+static int highest_fd(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur > INT_MAX)
+		return INT_MAX;
+	if (limit.rlim_cur < 4 * RESERVED_FDS)
+		return (int)(limit.rlim_cur - limit.rlim_cur / 4);
+	return (int)limit.rlim_cur - RESERVED_FDS;
+}
+
+static void start_try(struct probe *p)
+{
+	struct probe_runner *r = p->runner;
+
+	p->tries++;
+	p->start_us = clock_now_us();
+	p->start_stalled_ms = stalled_ms(r);
+	if (p->spec->command != NULL) {
+		start_command(p);
+		return;
+	}
+	if (r->http == NULL && p->spec->url.scheme != URL_TCP && p->spec->url.scheme != URL_ICMP &&
+	    http_loop_open(&r->http, r->loop, NULL) < 0)
+		r->http = NULL; /* the chain reports the shortage */
+	p->chain = probe_chain_start(&(struct probe_chain_config){ .loop = r->loop,
+								   .resolver = r->resolver,
+								   .http = r->http,
+								   .spec = p->spec,
+								   .fd_max = highest_fd(),
+								   .on_done = on_end,
+								   .arg = p });
+	loop_timer_set(p->timer, probe_chain_is_done(p->chain)
+					 ? loop_now_ms(r->loop)
+					 : p->start_us / 1000 + p->spec->timeout_ms);
+}
+
+/* --- Public functions. */
+
+struct probe_runner *probe_runner_new(struct loop *loop)
+{
+	struct probe_runner *r = mem_zalloc(1, sizeof(*r));
+
+	r->loop = loop;
+	r->resolver = resolver_new(loop);
+	r->tick = loop_timer_new(loop, on_tick, r);
+	r->tick_ms = UINT64_MAX;
+	r->canary_timer = loop_timer_new(loop, on_canary_due, r);
+	return r;
+}
+
+void probe_runner_free(struct probe_runner *r)
+{
+	if (r == NULL)
+		return;
+	child_loop_free(r->children);
+	while (r->checks != NULL)
+		free_check(r->checks);
+	resolver_free(r->resolver);
+	http_loop_free(r->http);
+	loop_timer_free(r->tick);
+	loop_timer_free(r->canary_timer);
+	probe_spec_release(r->canary.spec);
+	mem_free(r);
+}
+
+struct probe *probe_start(struct probe_runner *r, struct probe_spec *spec, probe_fn *on_done,
+			  void *arg)
+{
+	struct probe *p = mem_zalloc(1, sizeof(*p));
+
+	*p = (struct probe){ .runner = r,
+			     .spec = probe_spec_retain(spec),
+			     .on_done = on_done,
+			     .arg = arg,
+			     .output = BUF_INIT(OUTPUT_BYTES) };
+	p->timer = loop_timer_new(r->loop, on_end, p);
+	LIST_PUSH(&r->checks, p);
+	if (r->tick_ms == UINT64_MAX)
+		on_tick(r);
+	start_try(p);
+	return p;
+}
+
+void probe_cancel(struct probe *p)
+{
+	if (p == NULL)
+		return;
+	if (p->task == NULL) {
+		free_check(p);
+		return;
+	}
+	p->on_done = NULL; /* on_command_end frees the check */
+	child_task_stop(p->task);
+}

@@ -1,0 +1,382 @@
+/*
+ * The first redirect from any address of a URL starts the next hop, without waiting for the other
+ * addresses. All addresses that redirect share the result of that hop, so a check makes at most one
+ * request per address and hop.
+ */
+#include "engine/hbmon/probe/probe_chain.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "engine/hbmon/probe/probe_attempt.h"
+
+#include "base/banned.h"
+
+enum {
+	LOCATION_TEXT_BYTES = 120 /* of a URL in a result, so that the reason fits after it */
+};
+
+struct hop {
+	struct probe_chain *chain;
+	size_t index;
+	struct probe_step step;
+	char *text; /* of step.url; NULL for the target itself */
+	const struct url *peer; /* what to connect to: step.url, or the proxy */
+	struct resolver_request lookup;
+	bool is_resolving;
+	struct probe_attempt *attempts;
+	size_t count; /* of attempts; 0 unless the name has been resolved */
+	struct probe_result result; /* set when the lookup fails, or by judge_hop */
+};
+
+struct probe_chain {
+	struct probe_chain_config config;
+	struct hop *hops[PROBE_REDIRECTS_MAX + 1];
+	size_t count;
+};
+
+/* --- Starting a hop. */
+
+static_assert(offsetof(struct sockaddr_in, sin_port) == offsetof(struct sockaddr_in6, sin6_port),
+	      "both families store the port in the same place");
+
+static void start_attempts(struct hop *h, const struct address_list *list)
+{
+	uint16_t port = htons(url_port(h->peer));
+
+	h->attempts = mem_zalloc(list->count, sizeof(h->attempts[0]));
+	h->count = list->count;
+	for (size_t i = 0; i < h->count; i++) {
+		struct address address = list->all[i];
+
+		memcpy(address.bytes + offsetof(struct sockaddr_in, sin_port), &port, sizeof(port));
+		probe_attempt_start(&h->attempts[i], &h->step, &address);
+	}
+}
+
+static void fail_lookup(struct hop *h, int error, const char *text)
+{
+	bool is_local = error != -EHOSTUNREACH;
+
+	h->result.outcome = is_local ? PROBE_UNCHECKED : PROBE_UNRESOLVED;
+	h->result.cause.kind = is_local ? CAUSE_START_FAILED : CAUSE_DNS;
+	(void)err_set(&h->result.detail, 0, "cannot resolve %s%s", is_local ? "the name: " : "",
+		      text);
+}
+
+static void report_if_done(const struct probe_chain *c)
+{
+	if (probe_chain_is_done(c))
+		c->config.on_done(c->config.arg);
+}
+
+static void on_resolved(void *arg, const struct lookup *found)
+{
+	struct hop *h = arg;
+
+	h->is_resolving = false;
+	if (found->result < 0)
+		fail_lookup(h, found->result, found->err.text);
+	else
+		start_attempts(h, &found->list);
+	report_if_done(h->chain);
+}
+
+static void resolve(struct hop *h)
+{
+	struct span host = h->peer->host.name;
+	char text[URL_HOST_BYTES_MAX + sizeof("[]:0")];
+	struct address_list list = { .count = 1 };
+	struct err err;
+	int r;
+
+	if (h->peer->authority.data[0] == '[')
+		host = span_of(h->peer->authority.data, host.len + strlen("[]"));
+	(void)snprintf(text, sizeof(text), "%.*s:0", (int)host.len, host.data);
+	if (address_parse(span_str(text), &list.all[0])) {
+		start_attempts(h, &list);
+		return;
+	}
+	h->lookup = (struct resolver_request){ .on_found = on_resolved, .arg = h };
+	r = resolver_start(h->chain->config.resolver, span_str(text), &h->lookup);
+	h->is_resolving = r == 0;
+	if (r < 0)
+		fail_lookup(h, err_set_errno(&err, r), err.text);
+}
+
+static void on_attempt_done(void *arg, struct probe_attempt *a);
+
+static struct hop *add_hop(struct probe_chain *c, const struct url *url, const char *method,
+			   struct span body)
+{
+	struct hop *h = mem_zalloc(1, sizeof(*h));
+
+	h->chain = c;
+	h->index = c->count;
+	h->peer = c->config.spec->proxy != NULL ? &c->config.spec->proxy_url : &h->step.url;
+	h->step = (struct probe_step){ .loop = c->config.loop,
+				       .spec = c->config.spec,
+				       .url = *url,
+				       .is_redirected = h->index > 0,
+				       .http = c->config.http,
+				       .method = method,
+				       .body = body,
+				       .fd_max = c->config.fd_max,
+				       .on_done = on_attempt_done,
+				       .arg = h };
+	c->hops[c->count++] = h;
+	/* Another server could otherwise redirect back, to a path of its own choice. */
+	h->step.is_trusted = (h->index == 0 || c->hops[h->index - 1]->step.is_trusted) &&
+			     probe_url_is_trusted(&c->config.spec->url, url);
+	resolve(h);
+	return h;
+}
+
+/* --- Redirects. */
+
+/* Return whether the target may have issued its cookies in exchange for a secret. */
+static bool may_have_logged_in(const struct probe_spec *spec)
+{
+	struct tls_client *tls = probe_spec_tls(spec, true);
+
+	return spec->headers.size > 0 || spec->body.size > 0 || spec->url.user.data != NULL ||
+	       spec->url.query.len > 0 || spec->is_path_secret ||
+	       (tls != NULL && tls_client_options(tls)->cert != NULL);
+}
+
+/* Start the next hop, unless another address has. Return NULL, or the reason for not following. */
+static const char *follow(struct hop *h, const struct probe_attempt *a, struct buf *text)
+{
+	const struct probe_spec *spec = h->step.spec;
+	unsigned status = a->result.cause.status;
+	/* RFC 9110, section 15.4 */
+	bool becomes_get = status == 303 ? strcmp(h->step.method, "HEAD") != 0
+					 : status < 303 && strcmp(h->step.method, "POST") == 0;
+	struct span body = h->step.body;
+	struct url url;
+
+	if (h->index == spec->redirects)
+		return h->index == 0 ? "redirects are turned off" : "too many redirects";
+	probe_url_resolve(&h->step.url, span_trim(buf_span(&a->location)), text);
+	if (buf_error(text) < 0 || probe_url_parse(buf_span(text), &url) != NULL ||
+	    !url_scheme_is_http(url.scheme))
+		return "the Location header is not a valid http or https URL";
+	if (becomes_get)
+		body.len = 0;
+	if (body.len > 0 && !probe_url_is_trusted(&spec->url, &url))
+		return "the request body is not sent to another server";
+	if (h->index + 1 == h->chain->count) {
+		struct hop *next =
+			add_hop(h->chain, &url, becomes_get ? "GET" : h->step.method, body);
+
+		next->text = buf_detach(text, NULL);
+		/* The hop is still connecting, so it has not sent a request yet. */
+		if (next->step.is_trusted == h->step.is_trusted || !may_have_logged_in(spec))
+			next->step.cookies = buf_span(&a->cookies);
+	}
+	return NULL;
+}
+
+static void on_attempt_done(void *arg, struct probe_attempt *a)
+{
+	struct hop *h = arg;
+	struct buf text = BUF_INIT(PROBE_URL_BYTES);
+	const char *why = a->is_redirect ? follow(h, a, &text) : NULL;
+
+	if (why != NULL) {
+		a->is_redirect = false;
+		(void)err_set(&a->result.detail, 0, "status %u: %s", a->result.cause.status, why);
+	}
+	buf_release(&text);
+	report_if_done(h->chain);
+}
+
+/* --- The result. */
+
+static bool has_no_route(const struct probe_attempt *a)
+{
+	return a->result.outcome == PROBE_UNCHECKED && a->result.cause.kind == CAUSE_UNREACHABLE;
+}
+
+/* Return whether this host has a route to any of the hop's addresses in the family of a. */
+static bool is_family_routed(const struct hop *h, const struct probe_attempt *a)
+{
+	for (size_t i = 0; i < h->count; i++)
+		if (h->attempts[i].address.size == a->address.size &&
+		    !has_no_route(&h->attempts[i]))
+			return true;
+	return false;
+}
+
+/* Return the result that counts for an attempt, or NULL if its address family is ignored. */
+static const struct probe_result *result_of(const struct hop *h, const struct probe_attempt *a)
+{
+	if (a->is_redirect)
+		return &h->chain->hops[h->index + 1]->result;
+	return has_no_route(a) && !is_family_routed(h, a) ? NULL : &a->result;
+}
+
+/* Append the address and the reason of a failed attempt to text. */
+static void describe_failure(const struct hop *h, const struct probe_attempt *a, struct err *text)
+{
+	char address[ADDRESS_TEXT_BYTES];
+	struct err before = *text;
+
+	(void)address_text(&a->address, address);
+	if (h->step.url.scheme == URL_ICMP)
+		*strrchr(address, ':') = '\0';
+	(void)err_set(text, 0, "%s%s%s: %s", before.text, before.text[0] == '\0' ? "" : "; ",
+		      address, result_of(h, a)->detail.text);
+}
+
+static bool is_success(const struct probe_result *r)
+{
+	return r->outcome == PROBE_PASSED || r->outcome == PROBE_DEGRADED;
+}
+
+/* Combine the results of the addresses. The following hop must have been judged. */
+static void judge_hop(struct hop *h)
+{
+	const struct probe_result *good = NULL, *bad = NULL, *unchecked = NULL;
+	struct err failures = { .text = "" };
+	size_t failed = 0, tried = 0;
+
+	for (size_t i = 0; i < h->count; i++) {
+		const struct probe_attempt *a = &h->attempts[i];
+		const struct probe_result *r = result_of(h, a);
+
+		tried += r != NULL;
+		if (r == NULL)
+			continue;
+		if (is_success(r)) {
+			good = good == NULL || r->outcome == PROBE_DEGRADED ? r : good;
+		} else if (r->outcome == PROBE_UNCHECKED && !has_no_route(a)) {
+			unchecked = r;
+		} else {
+			/* An address that has answered says the most about the failure. */
+			if (bad == NULL || bad->outcome == PROBE_UNCHECKED ||
+			    (bad->blame != PROBE_BLAME_PROCESS && r->blame == PROBE_BLAME_PROCESS))
+				bad = r;
+			failed++;
+			describe_failure(h, a, &failures);
+		}
+	}
+	if (good != NULL && failed > 0) {
+		h->result.outcome = PROBE_DEGRADED;
+		h->result.cause.kind = CAUSE_PARTIAL;
+		h->result.warnings = 1U << PROBE_WARNING_PARTIAL;
+		(void)err_set(&h->result.detail, 0, "%zu of %zu" PROBE_PARTIAL_TEXT "%s", failed,
+			      tried, failures.text);
+	} else if (good != NULL || unchecked != NULL) {
+		h->result = good != NULL ? *good : *unchecked;
+	} else {
+		h->result = bad != NULL ? *bad : h->attempts[0].result;
+		if (tried > 1)
+			h->result.detail = failures;
+	}
+}
+
+/* Say where a redirect led. Its query is omitted, because it may contain a token. */
+static void add_location(struct hop *h)
+{
+	struct buf url = BUF_INIT(2 * PROBE_URL_BYTES);
+
+	probe_url_write_origin(&h->step.url, &url);
+	if (!h->step.spec->is_path_secret)
+		buf_add(&url, h->step.url.path);
+	(void)err_wrap(&h->result.detail, 0, "redirected to %.*s%s", LOCATION_TEXT_BYTES, url.data,
+		       url.size > LOCATION_TEXT_BYTES ? "..." : "");
+	buf_release(&url);
+}
+
+static void finish_hop(struct hop *h)
+{
+	char time[NUM_TEXT_BYTES];
+	struct err err;
+
+	if (h->is_resolving) {
+		resolver_cancel(&h->lookup);
+		(void)err_set(&err, 0, "%.*s: no response within %s", (int)h->peer->host.name.len,
+			      h->peer->host.name.data,
+			      num_duration_text(h->step.spec->timeout_ms, time));
+		fail_lookup(h, -EHOSTUNREACH, err.text);
+	}
+	for (size_t i = 0; i < h->count; i++)
+		probe_attempt_expire(&h->attempts[i]);
+	if (h->count > 0)
+		judge_hop(h);
+	/* Otherwise a server could avoid ever being down by redirecting to such an address. */
+	if (h->index > 0 && h->result.outcome == PROBE_UNCHECKED &&
+	    h->result.cause.kind == CAUSE_UNREACHABLE) {
+		h->result.outcome = PROBE_FAILED;
+		h->result.blame = PROBE_BLAME_PROCESS;
+	}
+	if (h->index > 0 && h->result.outcome != PROBE_PASSED &&
+	    !span_starts(span_str(h->result.detail.text), SPAN_LITERAL("redirected")))
+		add_location(h);
+}
+
+static void keep_earlier(uint64_t *expires_ms, uint64_t at_ms)
+{
+	if (at_ms != 0 && (*expires_ms == 0 || at_ms < *expires_ms))
+		*expires_ms = at_ms;
+}
+
+/* Free the hop, and lower the expiry times in out to those of its certificates. */
+static void free_hop(struct hop *h, struct probe_result *out)
+{
+	for (size_t i = 0; i < h->count; i++) {
+		const struct probe_result *r = &h->attempts[i].result;
+
+		keep_earlier(&out->certificate_expires_ms, r->certificate_expires_ms);
+		keep_earlier(&out->overdue_expires_ms, r->overdue_expires_ms);
+		probe_attempt_release(&h->attempts[i]);
+	}
+	mem_free(h->attempts);
+	mem_free(h->text);
+	mem_free(h);
+}
+
+/* --- Public functions. */
+
+struct probe_chain *probe_chain_start(const struct probe_chain_config *config)
+{
+	struct probe_chain *c = mem_zalloc(1, sizeof(*c));
+	const struct probe_spec *spec = config->spec;
+
+	c->config = *config;
+	(void)add_hop(c, &spec->url, spec->method, buf_span(&spec->body)); /* c keeps the hop */
+	return c;
+}
+
+bool probe_chain_is_done(const struct probe_chain *c)
+{
+	for (size_t i = 0; i < c->count; i++) {
+		const struct hop *h = c->hops[i];
+
+		if (h->is_resolving)
+			return false;
+		for (size_t k = 0; k < h->count; k++)
+			if (h->attempts[k].phase != PROBE_PHASE_DONE)
+				return false;
+	}
+	return true;
+}
+
+void probe_chain_finish(struct probe_chain *c, struct probe_result *out)
+{
+	struct span proxy = c->config.spec->proxy_url.authority;
+
+	for (size_t i = c->count; i > 0; i--)
+		finish_hop(c->hops[i - 1]);
+	*out = c->hops[0]->result;
+	if (c->config.spec->proxy != NULL && !is_success(out))
+		(void)err_wrap(&out->detail, 0, "through the proxy %.*s", (int)proxy.len,
+			       proxy.data);
+	for (size_t i = 0; i < c->count; i++)
+		free_hop(c->hops[i], out);
+	mem_free(c);
+}

@@ -1,0 +1,115 @@
+/*
+ * Requests follow RFC 9112.
+ */
+#include "engine/hbmon/probe/probe_http.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+enum {
+	STATUS_MIN = 200,
+	STATUS_MAX = 999
+};
+
+/* --- The request. */
+
+bool probe_http_is_token(struct span text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (!isgraph((unsigned char)text.data[i]) ||
+		    strchr("\"(),/:;<=>?@[\\]{}", text.data[i]) != NULL)
+			return false;
+	return text.len > 0;
+}
+
+const char *probe_http_add_header(struct buf *headers, struct span line)
+{
+	size_t colon = span_find(line, ':');
+
+	if (colon == line.len || !probe_http_is_token(span_of(line.data, colon)))
+		return "expected NAME: VALUE";
+	for (size_t i = 0; i < line.len; i++)
+		if (iscntrl((unsigned char)line.data[i]) && line.data[i] != '\t')
+			return "the value contains a control character";
+	if (span_case_starts(line, SPAN_LITERAL("Content-Length:")) ||
+	    span_case_starts(line, SPAN_LITERAL("Transfer-Encoding:")))
+		return "Content-Length and Transfer-Encoding cannot be specified";
+	buf_add(headers, line);
+	buf_add_str(headers, "\r\n");
+	return buf_error(headers) < 0 ? "the headers are too long" : NULL;
+}
+
+/* Append part of a URL, with the reserved character, spaces and non-ASCII bytes percent-encoded. */
+static void write_encoded(struct span text, char reserved, struct buf *out)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		unsigned char c = (unsigned char)text.data[i];
+
+		if (c > ' ' && c < 0x7f && text.data[i] != reserved)
+			buf_add_char(out, (char)c);
+		else
+			buf_addf(out, "%%%02X", c);
+	}
+}
+
+void probe_http_write_url(const struct url *url, const struct url *login, struct buf *out)
+{
+	buf_add_str(out, url_scheme_prefix(url->scheme));
+	if (login != NULL && login->user.data != NULL) {
+		write_encoded(login->user, '@', out);
+		buf_add_char(out, ':');
+		write_encoded(login->password, '@', out);
+		buf_add_char(out, '@');
+	}
+	buf_add(out, url->authority);
+	write_encoded(url->path, '?', out);
+	if (url->query.data != NULL)
+		buf_add_char(out, '?');
+	write_encoded(url->query, '#', out);
+}
+
+/* --- The response. */
+
+int probe_http_status_is_listed(const char *list, unsigned status)
+{
+	struct span rest = span_str(list), item;
+	int is_listed = 0;
+
+	while (span_cut(&rest, ',', &item)) {
+		size_t dash = span_find(item, '-');
+		struct span first = span_trim(span_of(item.data, dash));
+		struct span last = dash < item.len ? span_trim(span_from(item, dash + 1)) : first;
+		uint64_t low, high;
+
+		if (num_parse(first, STATUS_MIN, STATUS_MAX, &low) < 0 ||
+		    num_parse(last, low, STATUS_MAX, &high) < 0)
+			return -EINVAL;
+		is_listed |= low <= status && status <= high;
+	}
+	return is_listed;
+}
+
+/* RFC 4511, section 4.14, and RFC 4217. A wrong guess can only make the handshake fail. */
+int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request)
+{
+	struct span line = { 0 }, next;
+
+	if (scheme == URL_LDAP) {
+		*request = SPAN_LITERAL("0\35\2\1\1w\30\200\0261.3.6.1.4.1.1466.20037");
+		/* The response has the result code, as an ENUMERATED, and two strings. */
+		while (input.len >= 7 && !span_starts(input, SPAN_LITERAL("\12\1")))
+			input = span_from(input, 1);
+		return input.len < 7 ? 0 : input.data[2] == 0 ? 1 : -EPROTO;
+	}
+	while (span_cut(&input, '\n', &next) && input.data != NULL)
+		line = next;
+	if (line.len < 4 || !isdigit((unsigned char)line.data[0]) || line.data[3] != ' ')
+		return 0;
+	*request = SPAN_LITERAL("AUTH TLS\r\n");
+	return span_starts(line, SPAN_LITERAL("234")) ? 1 : line.data[0] >= '4' ? -EPROTO : 0;
+}

@@ -1,0 +1,40 @@
+/*
+ * The text of an HTTP check: its request, and the statuses that it expects. Also that of
+ * STARTTLS where libcurl cannot be used. This module does no I/O.
+ */
+#ifndef ENGINE_HBMON_PROBE_PROBE_HTTP_H
+#define ENGINE_HBMON_PROBE_PROBE_HTTP_H
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "engine/hbmon/probe/probe_url.h"
+
+enum {
+	PROBE_HTTP_HEADERS_BYTES = 16 << 10,
+	PROBE_HTTP_BODY_BYTES = 64 << 10, /* of a request */
+	PROBE_HTTP_URL_BYTES = 6 * PROBE_URL_BYTES, /* holds any result of probe_http_write_url */
+	PROBE_HTTP_READ_BYTES = 1 << 20 /* the rest of a response body is ignored */
+};
+
+/* Return whether text is a token (RFC 9110, section 5.6.2), as methods and header names are. */
+bool probe_http_is_token(struct span text);
+
+/* Append a line "NAME: VALUE" to headers. Return NULL, or the reason why it is invalid. */
+const char *probe_http_add_header(struct buf *headers, struct span line);
+
+/* Append url in the form that libcurl accepts, with the user of login, which may be NULL. */
+void probe_http_write_url(const struct url *url, const struct url *login, struct buf *out);
+
+/*
+ * Return 1 if a list such as "200-299,401" includes the status, 0 if it does not, or -EINVAL if the
+ * list is malformed.
+ */
+int probe_http_status_is_listed(const char *list, unsigned status);
+
+/*
+ * Judge all that an FTP or LDAP server has sent. Return 1 if it awaits the handshake, -EPROTO if it
+ * refuses, and otherwise 0. Set *request if the server is ready for the request to start TLS.
+ */
+int probe_http_starttls(enum url_scheme scheme, struct span input, struct span *request);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * Values are validated by probe_spec, whose messages never quote a secret.
+ */
+#include "engine/hbmon/probe/probe_settings.h"
+
+#include "base/banned.h"
+
+static const struct probe_settings defaults = PROBE_SETTINGS_DEFAULTS;
+
+/* clang-format off */
+static const struct opt options[] = {
+	{ .name = "target", .kind = OPT_TEXT, .argument = "TARGET", .offset = PROBE_OFFSET(target),
+	  .conflicts = "target-file", .help = "the URL or command to check" },
+	{ .name = "target-file", .kind = OPT_TEXT, .argument = "FILE", .hint = OPT_HINT_FILE,
+	  .offset = PROBE_OFFSET(target_file), .conflicts = "target",
+	  .help = "read a secret target from FILE" },
+	PROBE_OPTIONS,
+	SUBJECT_LABEL_OPTIONS,
+	SUBJECT_DEPENDS_ON_OPTION,
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct config_section_type probe_section = { .name = "probe",
+						   .options = options,
+						   .defaults = &defaults,
+						   .size = sizeof(defaults),
+						   .secrets = "target proxy header body" };

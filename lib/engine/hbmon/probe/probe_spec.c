@@ -1,0 +1,463 @@
+/*
+ * A setting that cannot apply to the target is an error, because ignoring it would promise a test
+ * that is never made.
+ */
+#include "engine/hbmon/probe/probe_spec.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "codec/regex.h"
+#include "engine/hbmon/probe/probe_http.h"
+#include "net/http/http_loop.h"
+#include "os/key_file.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	METHOD_BYTES = 32
+};
+
+#define COMMAND_PREFIX "exec:"
+#define PROTOCOLS "http/1.1"
+
+struct probe_tls {
+	struct probe_tls *next; /* in the pool */
+	struct tls_client *client;
+	struct tls_client *anonymous; /* without the client certificate; NULL if there is none */
+	size_t references;
+};
+
+/* The state of probe_spec_open. */
+struct builder {
+	struct probe_spec *spec;
+	const struct probe_settings *settings;
+	const char *key; /* the option that is being applied */
+	struct err *err;
+};
+
+static char *copy_text(const char *text)
+{
+	return text == NULL ? NULL : mem_copy(text, strlen(text));
+}
+
+static int refuse(struct builder *b, const char *key, const char *why)
+{
+	b->key = key;
+	return err_set(b->err, -EINVAL, "%s", why);
+}
+
+/* --- TLS. */
+
+static bool is_same_path(const char *a, const char *b)
+{
+	return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
+}
+
+static struct probe_tls *find_tls(const struct probe_tls_pool *pool, const struct tls_options *o)
+{
+	for (struct probe_tls *t = pool == NULL ? NULL : pool->first; t != NULL; t = t->next) {
+		const struct tls_options *files = tls_client_options(t->client);
+
+		if (is_same_path(files->ca, o->ca) && is_same_path(files->cert, o->cert) &&
+		    is_same_path(files->key, o->key) && is_same_path(files->crl, o->crl))
+			return t;
+	}
+	return NULL;
+}
+
+static void release_tls(struct probe_tls *t)
+{
+	if (t == NULL || --t->references > 0)
+		return;
+	tls_client_free(t->client);
+	tls_client_free(t->anonymous);
+	mem_free(t);
+}
+
+static struct probe_tls *new_tls(struct probe_tls_pool *pool, const struct tls_options *o)
+{
+	struct probe_tls *t = mem_zalloc(1, sizeof(*t));
+	const struct tls_options anonymous = { .ca = o->ca, .crl = o->crl };
+
+	t->client = tls_client_new(o, PROTOCOLS);
+	if (o->cert != NULL)
+		t->anonymous = tls_client_new(&anonymous, PROTOCOLS);
+	if (pool != NULL) {
+		t->next = pool->first;
+		t->references++;
+		pool->first = t;
+	}
+	return t;
+}
+
+static const char *first_tls_key(const struct tls_options *o)
+{
+	return o->ca != NULL     ? "tls-ca"
+	       : o->cert != NULL ? "tls-cert"
+	       : o->key != NULL  ? "tls-key"
+	       : o->crl != NULL  ? "tls-crl"
+				 : "target";
+}
+
+static int set_identity(struct builder *b)
+{
+	const char *name = b->settings->tls_name, *pin = b->settings->tls_pin;
+	struct probe_spec *s = b->spec;
+	struct buf text = BUF_INIT(PROBE_URL_BYTES);
+	struct url_host host;
+
+	/* libcurl would take anything else for the name of a file. */
+	if (pin != NULL && !span_starts(span_str(pin), SPAN_LITERAL("sha256//")))
+		return refuse(b, "tls-pin", "a pin must have the form sha256//BASE64");
+	if (pin != NULL && b->settings->tls.crl != NULL)
+		return refuse(b, "tls-pin", "a pin cannot be combined with tls-crl");
+	s->tls_pin = copy_text(pin);
+	if (name == NULL)
+		return 0;
+	if (url_parse_host(span_str(name), &host) != NULL || host.port != 0)
+		return refuse(b, "tls-name", "the expected name must be a host name");
+	if (s->proxy != NULL)
+		return refuse(b, "proxy", "cannot be combined with tls-name");
+	buf_addf(&text, "%s:%u", name, url_port(&s->url));
+	s->tls_authority = buf_detach(&text, NULL);
+	return 0;
+}
+
+/* An http target gets a client too, for redirects. It loads the system's CAs on first use. */
+static int set_tls(struct builder *b, struct probe_tls_pool *pool)
+{
+	static const char needs_tls[] = "TLS options require a target with TLS";
+	const struct tls_options *o = &b->settings->tls;
+	struct probe_spec *s = b->spec;
+	bool has_tls = s->url.scheme == URL_HTTPS || probe_url_is_handshake(s->url.scheme);
+	struct tls_credentials *credentials;
+	int r;
+
+	if (!has_tls && (b->settings->tls_name != NULL || b->settings->tls_pin != NULL))
+		return refuse(b, "target", needs_tls);
+	if (!has_tls && s->url.scheme != URL_HTTP &&
+	    s->certificate_warning_ms != PROBE_WARN_BY_LIFETIME &&
+	    !b->settings->inherits_certificate_warning)
+		return refuse(b, "certificate-warning", "requires a target with TLS");
+	b->key = first_tls_key(o);
+	if (!has_tls && s->url.scheme != URL_HTTP)
+		return tls_options_is_specified(*o) ? refuse(b, b->key, needs_tls) : 0;
+	r = http_loop_load(b->err);
+	if (r == 0)
+		r = set_identity(b);
+	if (r < 0)
+		return r;
+	s->tls = find_tls(pool, o);
+	if (s->tls == NULL)
+		s->tls = new_tls(pool, o);
+	s->tls->references++;
+	if (!has_tls && !tls_options_is_specified(*o))
+		return 0;
+	return tls_client_credentials(s->tls->client, &credentials, b->err);
+}
+
+/* --- The target. */
+
+static const char *parse_target(const char *target, struct url *url)
+{
+	struct span text = span_str(target);
+	const char *why;
+
+	if (span_starts(text, SPAN_LITERAL(COMMAND_PREFIX))) {
+		url->scheme = URL_NO_SCHEME;
+		return strcmp(target, COMMAND_PREFIX) == 0 ? "expected exec:COMMAND" : NULL;
+	}
+	why = probe_url_parse(text, url);
+	return why == NULL && url_scheme_is_http(url->scheme) ? http_loop_validate_url(target)
+							      : why;
+}
+
+static char *shown_target(const struct url *url, bool is_secret)
+{
+	struct buf text = BUF_INIT(2 * PROBE_URL_BYTES);
+
+	if (url->scheme == URL_NO_SCHEME)
+		return copy_text("exec");
+	probe_url_write_origin(url, &text);
+	if (!is_secret)
+		buf_add(&text, url->path);
+	return buf_detach(&text, NULL);
+}
+
+static int read_secret(struct builder *b, const char *key, const char *path, struct buf *out)
+{
+	int r = key_file_check_exists(path, b->err);
+
+	b->key = key;
+	return r < 0 ? r : key_file_read(path, 1, out, b->err);
+}
+
+static int set_target(struct builder *b)
+{
+	const struct probe_settings *c = b->settings;
+	struct probe_spec *s = b->spec;
+	const char *why;
+
+	b->key = "target";
+	if (c->target_file != NULL) {
+		struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+		int r = read_secret(b, "target-file", c->target_file, &text);
+
+		if (r == 0)
+			s->target = mem_copy(text.data, text.size);
+		buf_release(&text);
+		if (r < 0)
+			return r;
+	} else if (c->target != NULL) {
+		s->target = copy_text(c->target);
+	} else {
+		return refuse(b, b->key, "required, such as target = https://example.org/");
+	}
+	why = parse_target(s->target, &s->url);
+	if (why != NULL)
+		return refuse(b, b->key, why);
+	if (s->url.scheme == URL_NO_SCHEME)
+		s->command = s->target + strlen(COMMAND_PREFIX);
+	s->is_path_secret = c->target_file != NULL;
+	s->shown = shown_target(&s->url, s->is_path_secret);
+	return s->command == NULL ? 0 : trust_check_command(s->command, NULL, b->err);
+}
+
+/* --- HTTP. */
+
+static int refuse_http_keys(struct builder *b)
+{
+	const struct probe_settings *c = b->settings;
+	const struct {
+		const char *key;
+		bool is_set;
+	} keys[] = { { "http-method", c->method != NULL },
+		     { "header", c->headers.count > 0 },
+		     { "header-file", c->header_file != NULL },
+		     { "body", c->body != NULL },
+		     { "body-file", c->body_file != NULL },
+		     { "http-status", c->status != NULL },
+		     { "body-match", c->body_matches.count > 0 },
+		     { "proxy", c->proxy != NULL },
+		     { "redirects",
+		       c->redirects != PROBE_REDIRECTS_UNSET && !c->inherits_redirects } };
+
+	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+		if (keys[i].is_set)
+			return refuse(b, keys[i].key, "requires an http:// or https:// URL");
+	return 0;
+}
+
+static int add_header_file(struct builder *b, const char *path)
+{
+	struct buf text = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	int r = read_secret(b, "header-file", path, &text);
+	struct span rest = buf_span(&text), line;
+
+	for (unsigned number = 1; r == 0 && span_cut(&rest, '\n', &line); number++) {
+		const char *why = NULL;
+
+		line = span_trim(line);
+		if (line.len > 0 && line.data[0] != '#')
+			why = probe_http_add_header(&b->spec->headers, line);
+		if (why != NULL)
+			r = err_set(b->err, -EINVAL, "%s:%u: %s", path, number, why);
+	}
+	buf_release(&text);
+	return r;
+}
+
+static int set_headers(struct builder *b)
+{
+	const struct probe_settings *c = b->settings;
+
+	for (size_t i = 0; i < c->headers.count; i++) {
+		const char *why =
+			probe_http_add_header(&b->spec->headers, span_str(c->headers.items[i]));
+
+		if (why != NULL)
+			return refuse(b, "header", why);
+	}
+	return c->header_file == NULL ? 0 : add_header_file(b, c->header_file);
+}
+
+static int set_body(struct builder *b)
+{
+	const struct probe_settings *c = b->settings;
+	int r;
+
+	if (c->body != NULL)
+		buf_add_str(&b->spec->body, c->body);
+	if (buf_error(&b->spec->body) < 0)
+		return refuse(b, "body", "the limit is 64 KiB");
+	if (c->body_file == NULL)
+		return 0;
+	b->key = "body-file";
+	r = trust_read(c->body_file, TRUST_INPUT, &b->spec->body, NULL, b->err);
+	return r < 0 ? err_wrap(b->err, r, "%s", c->body_file) : 0;
+}
+
+static int set_body_matches(struct builder *b)
+{
+	const struct opt_few_texts *patterns = &b->settings->body_matches;
+	struct probe_spec *s = b->spec;
+	int r = 0;
+
+	if (patterns->count == 0)
+		return 0;
+	b->key = "body-match";
+	s->body_matches = mem_zalloc(patterns->count, sizeof(s->body_matches[0]));
+	for (size_t i = 0; r == 0 && i < patterns->count; i++) {
+		s->body_matches[s->body_match_count++] = copy_text(patterns->items[i]);
+		r = regex_check(patterns->items[i], b->err);
+	}
+	return r;
+}
+
+static int set_proxy(struct builder *b)
+{
+	struct probe_spec *s = b->spec;
+	const char *why = http_loop_validate_proxy(b->settings->proxy);
+
+	s->proxy = copy_text(b->settings->proxy);
+	if (why == NULL)
+		why = probe_url_parse(span_str(s->proxy), &s->proxy_url);
+	return why == NULL ? 0 : refuse(b, "proxy", why);
+}
+
+static int set_http(struct builder *b)
+{
+	const struct probe_settings *c = b->settings;
+	struct probe_spec *s = b->spec;
+	bool has_body = c->body != NULL || c->body_file != NULL;
+	int r;
+
+	s->method = copy_text(c->method != NULL ? c->method : has_body ? "POST" : "GET");
+	s->status = copy_text(c->status != NULL ? c->status : "200-299");
+	if (!probe_http_is_token(span_str(s->method)) || strlen(s->method) > METHOD_BYTES)
+		return refuse(b, "http-method",
+			      "expected an HTTP method, such as GET, HEAD or POST");
+	if (probe_http_status_is_listed(s->status, 0) < 0)
+		return refuse(b, "http-status",
+			      "expected statuses from 200 up, such as 200,401-403");
+	if (c->body_matches.count > 0 && strcmp(s->method, "HEAD") == 0)
+		return refuse(b, "body-match", "the response to HEAD has no body");
+	r = set_body_matches(b);
+	if (r == 0)
+		r = set_headers(b);
+	if (r == 0 && c->proxy != NULL)
+		r = set_proxy(b);
+	return r < 0 ? r : set_body(b);
+}
+
+/* --- Public functions. */
+
+static uint64_t hash_spec(const struct probe_spec *s, const struct tls_options *tls)
+{
+	const char *const texts[] = {
+		s->target, s->method, s->status, tls->ca,          tls->cert,
+		tls->key,  tls->crl,  s->proxy,  s->tls_authority, s->tls_pin
+	};
+	const uint64_t numbers[] = { s->interval_ms,
+				     s->timeout_ms,
+				     s->rise,
+				     s->fall,
+				     s->max_latency_ms,
+				     s->redirects,
+				     s->certificate_warning_ms };
+	uint64_t hash = xxh64(span_of(numbers, sizeof(numbers)), 0);
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		hash = xxh64(span_str(texts[i] == NULL ? "" : texts[i]), hash);
+	for (size_t i = 0; i < s->body_match_count; i++)
+		hash = xxh64(span_str(s->body_matches[i]), hash);
+	return xxh64(buf_span(&s->body), xxh64(buf_span(&s->headers), hash));
+}
+
+const char *probe_spec_validate_target(const char *target)
+{
+	struct url url;
+
+	return parse_target(target, &url);
+}
+
+int probe_spec_open(struct probe_spec **out, const struct probe_settings *settings,
+		    struct probe_tls_pool *pool, const char **key_out, struct err *err)
+{
+	struct probe_spec *s = mem_zalloc(1, sizeof(*s));
+	struct builder b = { .spec = s, .settings = settings, .err = err };
+	int r;
+
+	*s = (struct probe_spec){ .interval_ms = settings->interval_ms,
+				  .timeout_ms = settings->timeout_ms,
+				  .rise = settings->rise,
+				  .fall = settings->fall,
+				  .max_latency_ms = settings->max_latency_ms,
+				  .headers = BUF_INIT(PROBE_HTTP_HEADERS_BYTES),
+				  .body = BUF_INIT(PROBE_HTTP_BODY_BYTES),
+				  .redirects = settings->redirects == PROBE_REDIRECTS_UNSET
+						       ? PROBE_REDIRECTS_DEFAULT
+						       : settings->redirects,
+				  .certificate_warning_ms = settings->certificate_warning_ms,
+				  .references = 1 };
+	r = set_target(&b);
+	if (r == 0)
+		r = url_scheme_is_http(s->url.scheme) ? set_http(&b) : refuse_http_keys(&b);
+	if (r == 0)
+		r = set_tls(&b, pool);
+	if (r < 0) {
+		*key_out = b.key;
+		probe_spec_release(s);
+		return r;
+	}
+	s->hash = hash_spec(s, &settings->tls);
+	*out = s;
+	return 0;
+}
+
+struct probe_spec *probe_spec_retain(struct probe_spec *spec)
+{
+	spec->references++;
+	return spec;
+}
+
+void probe_spec_release(struct probe_spec *spec)
+{
+	if (spec == NULL || --spec->references > 0)
+		return;
+	release_tls(spec->tls);
+	buf_release(&spec->headers);
+	buf_release(&spec->body);
+	for (size_t i = 0; i < spec->body_match_count; i++)
+		mem_free(spec->body_matches[i]);
+	mem_free(spec->body_matches);
+	mem_free(spec->proxy);
+	mem_free(spec->tls_authority);
+	mem_free(spec->tls_pin);
+	mem_free(spec->status);
+	mem_free(spec->method);
+	mem_free(spec->shown);
+	mem_free(spec->target);
+	mem_free(spec);
+}
+
+struct tls_client *probe_spec_tls(const struct probe_spec *spec, bool is_trusted)
+{
+	const struct probe_tls *t = spec->tls;
+
+	return is_trusted || t->anonymous == NULL ? t->client : t->anonymous;
+}
+
+void probe_tls_pool_release(struct probe_tls_pool *pool)
+{
+	while (pool->first != NULL) {
+		struct probe_tls *t = pool->first;
+
+		pool->first = t->next;
+		release_tls(t);
+	}
+}

@@ -1,0 +1,587 @@
+/*
+ * The first checks of new probes follow each other closely, so that results appear quickly. Each
+ * probe then moves to its own phase within its interval. Multiples of the golden ratio spread any
+ * number of phases evenly, so a reload never has to move an existing one.
+ *
+ * A probe that has never failed has no entry in the shared state.
+ */
+#include "engine/hbmon/probe/probe_table.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "collections/map.h"
+#include "engine/hbmon/probe/probe_health.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	FIRST_CHECK_SPACING_MS = 4,
+	PHASE_STEPS = 1 << 16,
+	GOLDEN_STEPS = 40503, /* PHASE_STEPS divided by the golden ratio */
+	BATCHES = 200, /* phases per interval; checks that share one also share their wakeups */
+	VOTE_LIFETIME_MS = 7 * PROBE_DAY_MS,
+	VOTE_REFRESH_MS = PROBE_DAY_MS,
+	UNSAVED_MIN_MS = 1000, /* limits the journal lines of a probe with a short interval */
+	SAVE_MS = 60000, /* between journal lines of a probe, if they affect its availability */
+	SAVE_IDLE_MS = 24 * SAVE_MS, /* otherwise */
+	CHECKPOINT_PROBES = 2000, /* whose history is certain to fit in a checkpoint */
+	TARGET_TEXT_BYTES = 200 /* of the target in an event's output */
+};
+
+struct entry {
+	struct probe_table *owner;
+	struct probe_spec *spec;
+	struct probe *check; /* NULL between checks */
+	struct loop_timer *timer;
+	uint64_t due_ms; /* of the next check */
+	uint32_t phase; /* in PHASE_STEPS of the interval */
+	struct probe_health health;
+	bool is_degraded; /* as last reported */
+	enum probe_vote vote; /* as last shared */
+	uint64_t voted_ms; /* Unix time */
+	struct probe_result last; /* zeroed before the first check */
+	uint64_t checked_ms, certificate_expires_ms;
+	uint64_t checks, failed, saved_ms;
+	struct probe_history history;
+	char name[];
+};
+
+/* The probes of one load of the configuration. */
+struct probe_set {
+	struct map names; /* name -> index in entries */
+	struct entry **entries; /* probe_table_adopt leaves NULL in the set that it replaces */
+	size_t cap;
+};
+
+struct probe_table {
+	struct loop *loop;
+	struct subject_table *subjects;
+	struct shared_state *shared;
+	struct probe_runner *runner;
+	struct journal *journal;
+	struct probe_set current, prepared;
+	uint32_t next_phase;
+	bool is_stopped;
+};
+
+static struct entry *find(const struct probe_set *set, struct span name)
+{
+	const uint64_t *index = map_find(&set->names, name);
+
+	return index == NULL ? NULL : set->entries[*index];
+}
+
+static struct subject *subject_of(const struct entry *e)
+{
+	return subject_table_find(e->owner->subjects, span_str(e->name), SUBJECT_PROBE);
+}
+
+/* --- Votes. */
+
+static void put_vote(struct probe_table *t, const char *name, enum probe_vote vote,
+		     const struct probe_result *failure)
+{
+	struct buf value = BUF_INIT(PROBE_VOTE_BYTES);
+
+	probe_health_write_vote(vote, failure, &value);
+	(void)shared_state_put(t->shared, SHARED_PROBE, span_str(name), buf_span(&value),
+			       clock_wall_ms() + VOTE_LIFETIME_MS); /* it need not be durable */
+	buf_release(&value);
+}
+
+static void share_vote(struct entry *e)
+{
+	enum probe_vote vote = probe_health_vote(&e->health);
+
+	if (vote == e->vote &&
+	    (vote == PROBE_VOTE_PASSING || clock_wall_ms() - e->voted_ms < VOTE_REFRESH_MS))
+		return;
+	e->vote = vote;
+	e->voted_ms = clock_wall_ms();
+	put_vote(e->owner, e->name, vote, &e->last);
+}
+
+/* Count the votes. If only other monitors fail the probe, store one's result in *failure_out. */
+static struct probe_tally count_votes(const struct entry *e, struct probe_result *failure_out)
+{
+	struct shared_entry all[SHARED_MONITORS_MAX];
+	size_t count = shared_state_get(e->owner->shared, SHARED_PROBE, span_str(e->name), all);
+	struct shared_view view = shared_state_view(e->owner->shared);
+	struct probe_tally tally = { .failing = e->vote == PROBE_VOTE_FAILING,
+				     .unconfirmed = e->vote == PROBE_VOTE_UNCONFIRMED,
+				     .quorum = view.quorum,
+				     .is_settled = view.is_settled };
+
+	for (size_t i = 0; i < count; i++) {
+		enum probe_vote vote;
+
+		if (all[i].is_own || !all[i].is_live)
+			continue;
+		vote = probe_health_read_vote(all[i].value,
+					      tally.failing == 0 ? failure_out : NULL);
+		tally.failing += vote == PROBE_VOTE_FAILING;
+		tally.unconfirmed += vote == PROBE_VOTE_UNCONFIRMED;
+	}
+	return tally;
+}
+
+/* --- Events. */
+
+/* Return the text for an event's output field, which is stored in out. */
+static struct span describe(const struct entry *e, const char *detail, struct err *out)
+{
+	if (e->spec->command != NULL)
+		(void)err_set(out, 0, "%s", detail);
+	else
+		(void)err_set(out, 0, "%.*s: %s", TARGET_TEXT_BYTES, e->spec->shown, detail);
+	return span_str(out->text);
+}
+
+/* Silence is blamed on the host only if several monitors observe it. */
+static const char *blame_of(const struct entry *e, const struct probe_result *r, uint32_t failing,
+			    struct err *room)
+{
+	bool is_silence = e->spec->command == NULL && (r->cause.kind == CAUSE_NO_RESPONSE ||
+						       r->cause.kind == CAUSE_UNREACHABLE);
+
+	if (r->outcome == PROBE_UNCHECKED) {
+		(void)err_set(room, 0, "observer:%s", shared_state_name(e->owner->shared));
+		return room->text;
+	}
+	if (e->health.state != PEER_DOWN)
+		return "unknown";
+	if (r->blame == PROBE_BLAME_PROCESS)
+		return "process";
+	return r->blame == PROBE_BLAME_HOST || (is_silence && failing > 1) ? "host" : "unknown";
+}
+
+static void report_state(struct entry *e, const struct probe_result *failure, uint32_t failing)
+{
+	const struct subject *subject = subject_of(e);
+	struct event change = { .name = e->name,
+				.type = SUBJECT_PROBE,
+				.state = e->health.state,
+				.previous = subject == NULL ? PEER_UNKNOWN : subject->state,
+				.cause = { .kind = CAUSE_HEARD },
+				.blame = "-" };
+	struct err output, blame;
+
+	if (change.state != PEER_UP) {
+		change.cause = failure->cause;
+		change.output = describe(e, failure->detail.text, &output);
+		change.blame = blame_of(e, failure, failing, &blame);
+	}
+	if (change.state == PEER_DOWN)
+		e->is_degraded = false; /* a failure ends the condition */
+	subject_table_update(e->owner->subjects, &change);
+}
+
+static void report_degraded(struct entry *e)
+{
+	bool is_degraded = probe_health_is_degraded(&e->health);
+	struct event_cause cause = { .kind = probe_health_new_warning(&e->health) };
+	struct err output;
+
+	if (e->health.state != PEER_UP)
+		return;
+	if (!is_degraded && e->is_degraded) {
+		e->is_degraded = false;
+		(void)subject_set_degraded(subject_of(e), false); /* the subject is up */
+	}
+	if (!is_degraded || e->last.outcome != PROBE_DEGRADED ||
+	    (e->is_degraded && cause.kind == CAUSE_NONE))
+		return;
+	e->is_degraded = true;
+	probe_health_mark_reported(&e->health);
+	(void)subject_degrade(subject_of(e), cause.kind == CAUSE_NONE ? e->last.cause : cause,
+			      describe(e, e->last.detail.text, &output)); /* the subject is up */
+}
+
+static void decide(struct entry *e)
+{
+	struct probe_result failure = e->last;
+	struct probe_tally tally;
+
+	share_vote(e);
+	tally = count_votes(e, &failure);
+	if (probe_health_decide(&e->health, &tally))
+		report_state(e, e->health.state == PEER_DOWN ? &failure : &e->last, tally.failing);
+	report_degraded(e);
+}
+
+/* --- The history. */
+
+static void save_checks(struct entry *e)
+{
+	probe_history_save(&e->history, e->name, false, journal_store_history, e->owner->journal);
+	e->saved_ms = clock_wall_ms();
+}
+
+/*
+ * Count a check, which stands for the time since the previous one. Unsaved failures look like
+ * uptime, so they are saved once they amount to the detection time.
+ */
+static void count_check(struct entry *e, const struct probe_result *r)
+{
+	const struct subject *s = subject_of(e);
+	const struct probe_bucket *unsaved = &e->history.unsaved;
+	struct probe_bucket b = { .start_ms = clock_wall_ms(), .checks = 1 };
+	uint64_t ms = num_min(b.start_ms - num_min(e->checked_ms, b.start_ms),
+			      e->spec->interval_ms + r->took_us / 1000);
+	bool is_down = e->health.state == PEER_DOWN;
+
+	b.failed = r->outcome == PROBE_FAILED || r->outcome == PROBE_UNRESOLVED;
+	b.total_us = b.max_us = b.failed ? 0 : (uint32_t)num_min(r->took_us, UINT32_MAX);
+	/* If the other monitors have overruled this one's vote, its checks correct nothing. */
+	if (e->checked_ms != 0 && s != NULL && subject_maintenance_ms(s) == 0 &&
+	    !e->health.is_blind && is_down == (e->vote != PROBE_VOTE_PASSING))
+		b.lost_ms = ((int32_t)b.failed - is_down) * (int32_t)ms;
+	e->checks++;
+	e->failed += b.failed;
+	probe_history_add(&e->history, &b);
+	if (unsaved->lost_ms <
+		    (int64_t)num_max(e->spec->fall * e->spec->interval_ms, UNSAVED_MIN_MS) &&
+	    b.start_ms - e->saved_ms < (unsaved->lost_ms != 0 ? SAVE_MS : SAVE_IDLE_MS))
+		return;
+	if (unsaved->lost_ms != 0)
+		journal_mark_uptime(e->owner->journal); /* a crash must not exclude their time */
+	save_checks(e);
+}
+
+static void save_history(void *arg)
+{
+	const struct probe_table *t = arg;
+	const struct probe_set *set = &t->current;
+
+	for (size_t i = 0; i < set->names.count && i < CHECKPOINT_PROBES; i++)
+		probe_history_save(&set->entries[i]->history, set->entries[i]->name, true,
+				   journal_store_history, t->journal);
+}
+
+static void restore_history(void *arg, struct span line)
+{
+	const struct probe_table *t = arg;
+	struct probe_record record;
+	struct entry *e =
+		probe_history_parse(line, &record) ? find(&t->prepared, record.name) : NULL;
+
+	if (e != NULL)
+		probe_history_restore(&e->history, &record);
+}
+
+/* --- Checks. */
+
+static void schedule(struct entry *e, uint64_t at_ms)
+{
+	e->due_ms = at_ms;
+	loop_timer_set(e->timer, at_ms);
+}
+
+static void assign_phase(struct entry *e)
+{
+	e->phase = e->owner->next_phase;
+	e->owner->next_phase = (e->phase + GOLDEN_STEPS) % PHASE_STEPS;
+}
+
+/* Schedule a check for the next time at which the probe's phase comes around. */
+static void schedule_in_phase(struct entry *e)
+{
+	uint64_t interval_ms = e->spec->interval_ms, now_ms = loop_now_ms(e->owner->loop);
+	uint64_t offset_ms = (uint64_t)e->phase * BATCHES / PHASE_STEPS * interval_ms / BATCHES;
+
+	schedule(e, now_ms + interval_ms - (now_ms + offset_ms) % interval_ms);
+}
+
+static void on_result(void *arg, const struct probe_result *checked)
+{
+	struct entry *e = arg;
+	struct probe_result result = *checked;
+
+	if (result.outcome != PROBE_UNCHECKED)
+		count_check(e, &result);
+	probe_health_add(&e->health, &result, e->spec->rise, e->spec->fall);
+	e->check = NULL;
+	e->last = result;
+	e->checked_ms = clock_wall_ms();
+	/* An outage does not make the certificate's expiry unknown. */
+	if (result.certificate_expires_ms != 0 || result.outcome == PROBE_PASSED)
+		e->certificate_expires_ms = result.certificate_expires_ms;
+	/* Hung checks may use up the descriptors at the same point of every interval. */
+	if (result.cause.kind == CAUSE_START_FAILED)
+		assign_phase(e);
+	schedule_in_phase(e);
+	decide(e);
+}
+
+static void on_due(void *arg)
+{
+	struct entry *e = arg;
+
+	if (loop_now_ms(e->owner->loop) > e->due_ms + e->spec->interval_ms) {
+		probe_health_expire(&e->health);
+		share_vote(e);
+	}
+	e->check = probe_start(e->owner->runner, e->spec, on_result, e);
+}
+
+static void cancel_check(struct entry *e)
+{
+	probe_cancel(e->check);
+	e->check = NULL;
+	loop_timer_set(e->timer, UINT64_MAX);
+	save_checks(e);
+}
+
+/* --- The shared state. */
+
+/*
+ * Make this monitor's shared vote agree with its present one. The two differ if the vote was cast
+ * before a restart, or if its probe has been removed.
+ */
+static void correct_own_vote(void *arg, const struct shared_entry *shared)
+{
+	struct probe_table *t = arg;
+	struct entry *e = find(&t->current, shared->key);
+	enum probe_vote vote = probe_health_read_vote(shared->value, NULL);
+	char name[SHARED_KEY_BYTES + 1];
+
+	if (!shared->is_own || vote == (e == NULL ? PROBE_VOTE_PASSING : e->vote))
+		return;
+	if (e == NULL) {
+		(void)snprintf(name, sizeof(name), "%.*s", (int)shared->key.len, shared->key.data);
+		put_vote(t, name, PROBE_VOTE_PASSING, NULL);
+		return;
+	}
+	if (vote != PROBE_VOTE_PASSING && e->health.state != PEER_UP &&
+	    probe_health_vote(&e->health) == PROBE_VOTE_PASSING)
+		probe_health_restore(&e->health, e->health.state, true, e->is_degraded);
+	e->vote = vote;
+	share_vote(e);
+}
+
+static void on_shared_entry(void *arg, const struct shared_entry *shared)
+{
+	struct probe_table *t = arg;
+	struct entry *e = find(&t->current, shared->key);
+
+	if (t->is_stopped)
+		return;
+	correct_own_vote(t, shared);
+	if (e != NULL)
+		decide(e);
+}
+
+static void on_shared_view(void *arg)
+{
+	struct probe_table *t = arg;
+
+	for (size_t i = 0; i < t->current.names.count && !t->is_stopped; i++)
+		decide(t->current.entries[i]);
+}
+
+/* --- Loading. */
+
+static void free_entry(struct entry *e)
+{
+	if (e == NULL)
+		return;
+	probe_cancel(e->check);
+	loop_timer_free(e->timer);
+	probe_spec_release(e->spec);
+	mem_free(e);
+}
+
+static void release_set(struct probe_set *set)
+{
+	for (size_t i = 0; i < set->names.count; i++)
+		free_entry(set->entries[i]);
+	mem_free(set->entries);
+	map_release(&set->names);
+	*set = (struct probe_set){ .entries = NULL };
+}
+
+static int add_entry(struct probe_set *set, const struct config_section *section,
+		     struct probe_tls_pool *pool, struct err *err)
+{
+	struct span name = span_str(section->name);
+	size_t count = set->names.count;
+	struct probe_spec *spec;
+	struct entry *e;
+	const char *key;
+	struct err why;
+	struct probe_settings settings = *(const struct probe_settings *)section->values;
+	int r;
+
+	settings.inherits_redirects = !config_section_has_key(section, "redirects");
+	settings.inherits_certificate_warning =
+		!config_section_has_key(section, "certificate-warning");
+	r = probe_spec_open(&spec, &settings, pool, &key, &why);
+	if (r < 0) {
+		(void)config_section_error(section, key, err, "%s: %s", key, why.text);
+		return r;
+	}
+	e = mem_zalloc(1, sizeof(*e) + name.len + 1);
+	memcpy(e->name, name.data, name.len);
+	e->spec = spec;
+	set->entries = mem_room(set->entries, count, &set->cap, sizeof(set->entries[0]));
+	set->entries[count] = e;
+	(void)map_add(&set->names, name, count); /* section names are unique */
+	return 0;
+}
+
+static int load_set(struct probe_set *set, const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *section = NULL;
+	struct probe_tls_pool pool = { .first = NULL };
+	int r = 0;
+
+	map_init(&set->names, 0); /* no seed: the names are configured */
+	while (r == 0 &&
+	       (section = config_sections_next(sections, &probe_section, section)) != NULL)
+		if (!section->is_pattern)
+			r = add_entry(set, section, &pool, err);
+	probe_tls_pool_release(&pool);
+	if (r < 0)
+		release_set(set);
+	return r;
+}
+
+/* Start a new or changed probe. old is the entry that it replaces, or NULL. */
+static void start_entry(struct probe_table *t, struct entry *e, const struct entry *old,
+			uint64_t delay_ms)
+{
+	const struct subject *subject;
+
+	e->owner = t;
+	e->timer = loop_timer_new(t->loop, on_due, e);
+	assign_phase(e);
+	subject = subject_of(e);
+	if (subject != NULL) {
+		struct event last = subject_last_event(subject);
+
+		e->is_degraded = subject->suppression.is_degraded;
+		probe_health_restore(&e->health, subject->state,
+				     subject->suppression.state == PEER_DOWN, e->is_degraded);
+		e->health.is_blind = event_lacks_evidence(&last);
+		if (e->is_degraded)
+			probe_health_restore_warnings(&e->health, last.output);
+	}
+	if (old != NULL)
+		e->history = old->history;
+	e->vote = old == NULL ? PROBE_VOTE_PASSING : old->vote;
+	share_vote(e);
+	schedule(e, clock_now_ms() + delay_ms % e->spec->interval_ms);
+}
+
+static void retire_if_undeclared(void *arg, struct subject *subject)
+{
+	const struct probe_table *t = arg;
+
+	if (subject_type(subject) == SUBJECT_PROBE &&
+	    find(&t->current, span_str(subject_name(subject))) == NULL)
+		subject_retire(subject);
+}
+
+/* --- Public functions. */
+
+struct probe_table *probe_table_new(struct loop *loop, struct subject_table *subjects,
+				    struct shared_state *shared, struct probe_runner *runner,
+				    struct journal *journal)
+{
+	struct probe_table *t = mem_zalloc(1, sizeof(*t));
+
+	*t = (struct probe_table){ .loop = loop,
+				   .subjects = subjects,
+				   .shared = shared,
+				   .journal = journal,
+				   .runner = runner };
+	shared_state_subscribe(shared, SHARED_PROBE,
+			       &(struct shared_subscriber){ .on_entry = on_shared_entry,
+							    .on_view = on_shared_view,
+							    .arg = t });
+	journal_subscribe(journal, &(struct journal_subscriber){ .on_checkpoint = save_history,
+								 .on_history = restore_history,
+								 .arg = t });
+	return t;
+}
+
+void probe_table_free(struct probe_table *t)
+{
+	if (t == NULL)
+		return;
+	release_set(&t->prepared);
+	release_set(&t->current);
+	mem_free(t);
+}
+
+int probe_table_check(const struct config_sections *sections, struct err *err)
+{
+	struct probe_set set = { .entries = NULL };
+	int r = load_set(&set, sections, err);
+
+	release_set(&set);
+	return r;
+}
+
+int probe_table_prepare(struct probe_table *t, const struct config_sections *sections,
+			struct err *err)
+{
+	release_set(&t->prepared);
+	return load_set(&t->prepared, sections, err);
+}
+
+void probe_table_adopt(struct probe_table *t)
+{
+	struct probe_set before = t->current;
+	uint64_t started = 0;
+
+	t->current = t->prepared;
+	t->prepared = (struct probe_set){ .entries = NULL };
+	for (size_t i = 0; i < t->current.names.count; i++) {
+		struct entry *e = t->current.entries[i];
+		const uint64_t *index = map_find(&before.names, span_str(e->name));
+		struct entry *old = index == NULL ? NULL : before.entries[*index];
+
+		if (old == NULL || old->spec->hash != e->spec->hash) {
+			start_entry(t, e, old, started++ * FIRST_CHECK_SPACING_MS);
+			continue;
+		}
+		/* The new spec has the same settings, but a freshly loaded CA store. */
+		probe_spec_release(old->spec);
+		old->spec = probe_spec_retain(e->spec);
+		free_entry(e);
+		t->current.entries[i] = old;
+		before.entries[*index] = NULL;
+	}
+	release_set(&before);
+	shared_state_each(t->shared, SHARED_PROBE, correct_own_vote, t);
+	subject_table_each(t->subjects, retire_if_undeclared, t);
+}
+
+void probe_table_stop(struct probe_table *t)
+{
+	t->is_stopped = true;
+	for (size_t i = 0; i < t->current.names.count; i++)
+		cancel_check(t->current.entries[i]);
+}
+
+bool probe_table_details(const struct probe_table *t, struct span name, struct probe_details *out)
+{
+	const struct entry *e = t == NULL ? NULL : find(&t->current, name);
+
+	if (e == NULL)
+		return false;
+	*out = (struct probe_details){ .target = e->spec->shown,
+				       .history = &e->history,
+				       .checks = e->checks,
+				       .failed = e->failed,
+				       .checked_ms = e->checked_ms,
+				       .latency_us = e->last.took_us,
+				       .certificate_expires_ms = e->certificate_expires_ms,
+				       .result = e->last.detail.text };
+	return true;
+}

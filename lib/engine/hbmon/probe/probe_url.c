@@ -1,0 +1,120 @@
+/*
+ * Paths are not normalized, except for the leading dot segments of a relative redirect.
+ */
+#include "engine/hbmon/probe/probe_url.h"
+
+#include "base/banned.h"
+
+enum {
+	HTTP_PORT = 80,
+	HTTPS_PORT = 443
+};
+
+/* Remove from *rest everything before the first of the delimiters, and return it. */
+static struct span cut_before(struct span *rest, const char *delimiters)
+{
+	struct span part = *rest;
+
+	for (; *delimiters != '\0'; delimiters++)
+		part.len = span_find(part, *delimiters);
+	*rest = span_from(*rest, part.len);
+	return part;
+}
+
+/* Return the part of text up to and including the last c, which is empty if there is none. */
+static struct span through_last(struct span text, char c)
+{
+	while (text.len > 0 && text.data[text.len - 1] != c)
+		text.len--;
+	return text;
+}
+
+bool probe_url_is_handshake(enum url_scheme scheme)
+{
+	return scheme == URL_TLS || scheme == URL_FTP || scheme == URL_IMAP || scheme == URL_LDAP ||
+	       scheme == URL_POP3 || scheme == URL_SMTP;
+}
+
+const char *probe_url_parse(struct span text, struct url *out)
+{
+	enum url_scheme scheme = url_split(text).scheme;
+	const char *why;
+
+	if (!url_scheme_is_http(scheme) && scheme != URL_TCP && scheme != URL_ICMP &&
+	    !probe_url_is_handshake(scheme))
+		return "expected http[s]://HOST/PATH, {tcp,tls}://HOST:PORT, "
+		       "{smtp,imap,pop3,ftp,ldap,icmp}://HOST or exec:COMMAND";
+	if (text.len > PROBE_URL_BYTES)
+		return "the URL is too long";
+	why = url_parse(text, out);
+	if (why != NULL || url_scheme_is_http(scheme))
+		return why;
+	if (out->authority.len < url_after_scheme(text).len)
+		return "only http and https URLs can have a user or a path";
+	if (scheme == URL_ICMP && out->host.port != 0)
+		return "expected icmp://HOST, without a port";
+	return scheme != URL_ICMP && url_port(out) == 0 ? "expected a port after the host" : NULL;
+}
+
+void probe_url_write_origin(const struct url *url, struct buf *out)
+{
+	buf_add_str(out, url_scheme_prefix(url->scheme));
+	buf_add(out, url->authority);
+}
+
+/* Append a relative path to the directory of base_path. */
+static void write_relative(struct span base_path, struct span path, struct buf *out)
+{
+	struct span directory =
+		base_path.len == 0 ? SPAN_LITERAL("/") : through_last(base_path, '/');
+
+	for (;;) {
+		struct span rest = path, segment = cut_before(&rest, "/?#");
+		bool is_parent = span_equal(segment, SPAN_LITERAL(".."));
+
+		if (!is_parent && !span_equal(segment, SPAN_LITERAL(".")))
+			break;
+		if (is_parent && directory.len > 1)
+			directory = through_last(span_of(directory.data, directory.len - 1), '/');
+		path = span_from(rest, span_starts(rest, SPAN_LITERAL("/")));
+	}
+	buf_add(out, directory);
+	buf_add(out, path);
+}
+
+void probe_url_resolve(const struct url *base, struct span location, struct buf *out)
+{
+	struct span rest = location, first = cut_before(&rest, "/?#");
+
+	if (span_find(first, ':') < first.len) {
+		buf_add(out, location);
+		return;
+	}
+	if (span_starts(location, SPAN_LITERAL("//"))) {
+		buf_add_str(out, url_scheme_prefix(base->scheme));
+		buf_add(out, span_from(location, 2));
+		return;
+	}
+	probe_url_write_origin(base, out);
+	if (first.len > 0) {
+		write_relative(base->path, location, out);
+		return;
+	}
+	if (!span_starts(location, SPAN_LITERAL("/")))
+		buf_add(out, base->path);
+	if (base->query.data != NULL && (location.len == 0 || location.data[0] == '#'))
+		buf_addf(out, "?%.*s", (int)base->query.len, base->query.data);
+	buf_add(out, location);
+}
+
+bool probe_url_is_trusted(const struct url *target, const struct url *url)
+{
+	struct span a = target->host.name, b = url->host.name;
+
+	if (!span_case_equal(a, b))
+		return false;
+	if (target->scheme == url->scheme)
+		return url_port(target) == url_port(url);
+	return target->scheme == URL_HTTP && url_port(target) == HTTP_PORT &&
+	       url->scheme == URL_HTTPS && url_port(url) == HTTPS_PORT;
+}

@@ -1,0 +1,34 @@
+/*
+ * The rules for the URLs of probes and of the redirects that they follow (RFC 3986).
+ */
+#ifndef ENGINE_HBMON_PROBE_PROBE_URL_H
+#define ENGINE_HBMON_PROBE_PROBE_URL_H
+
+#include <stdbool.h>
+
+#include "base/buf.h"
+#include "base/url.h"
+
+enum {
+	PROBE_URL_BYTES = 8192
+};
+
+/* Return whether a check of this scheme is only a TLS handshake, possibly after STARTTLS. */
+bool probe_url_is_handshake(enum url_scheme scheme);
+
+/* Parse a target. Return NULL, or the reason why text is invalid, which never quotes it. */
+const char *probe_url_parse(struct span text, struct url *out);
+
+/* Append SCHEME://HOST[:PORT], which contains no secret. */
+void probe_url_write_origin(const struct url *url, struct buf *out);
+
+/* Append the absolute URL that the value of a Location header refers to, relative to base. */
+void probe_url_resolve(const struct url *base, struct span location, struct buf *out);
+
+/*
+ * Return whether the credentials for target may be sent to url: it has the same scheme, host and
+ * port, or it is the same host's https on port 443 and target is http on port 80.
+ */
+bool probe_url_is_trusted(const struct url *target, const struct url *url);
+
+#endif

@@ -1,0 +1,221 @@
+/*
+ * A pipe is closed early only if its destination is a broken pipe. The job then gets the SIGPIPE
+ * that it would get without the wrapper.
+ */
+#include "engine/hbmon/sender/job_output.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "codec/protocol/heartbeat.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/terminal.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 1 << 16
+};
+
+struct output_pipe {
+	struct job_output *owner;
+	int reader, writer; /* -1 if closed */
+	int destination;
+	struct loop_poll *poll;
+};
+
+struct job_output {
+	struct loop *loop;
+	loop_fn *on_end;
+	void *arg;
+	struct output_pipe pipes[2];
+	int error;
+	size_t tail_size;
+	char tail[HEARTBEAT_OUTPUT_BYTES];
+	char piece[PIECE_BYTES];
+};
+
+static bool is_open(const struct job_output *o)
+{
+	return o->pipes[0].reader >= 0 || o->pipes[1].reader >= 0;
+}
+
+static void close_reader(struct output_pipe *p)
+{
+	loop_poll_free(p->poll);
+	p->poll = NULL;
+	(void)fd_close(p->reader); /* nothing was written */
+	p->reader = -1;
+}
+
+/* Forward one piece, and return its size, which is 0 if there is none. */
+static size_t forward_piece(struct output_pipe *p)
+{
+	struct job_output *o = p->owner;
+	int64_t n = p->reader < 0 ? -EAGAIN : fd_read(p->reader, o->piece, PIECE_BYTES);
+	int error;
+
+	if (n <= 0) {
+		if (n != -EAGAIN)
+			close_reader(p);
+		return 0;
+	}
+	job_output_append(o, span_of(o->piece, (size_t)n));
+	error = terminal_forward(p->destination, span_of(o->piece, (size_t)n));
+	if (o->error == 0)
+		o->error = error;
+	if (error == -EPIPE)
+		close_reader(p);
+	return (size_t)n;
+}
+
+static void on_readable(void *arg, unsigned events)
+{
+	struct output_pipe *p = arg;
+
+	(void)events;
+	if (forward_piece(p) == 0 && !is_open(p->owner))
+		p->owner->on_end(p->owner->arg);
+}
+
+struct job_output *job_output_new(struct loop *loop, loop_fn *on_end, void *arg)
+{
+	struct job_output *o = mem_zalloc(1, sizeof(*o));
+
+	o->loop = loop;
+	o->on_end = on_end;
+	o->arg = arg;
+	for (int i = 0; i < 2; i++)
+		o->pipes[i] = (struct output_pipe){
+			.owner = o, .reader = -1, .writer = -1, .destination = STDOUT_FILENO + i
+		};
+	return o;
+}
+
+static int open_pipe(struct output_pipe *p)
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) < 0)
+		return -errno;
+	p->reader = ends[0];
+	p->writer = ends[1];
+	p->poll = loop_poll_new(p->owner->loop, p->reader, on_readable, p);
+	if (p->poll == NULL)
+		return -ENOSPC;
+	loop_poll_set(p->poll, LOOP_READABLE);
+	return 0;
+}
+
+int job_output_open(struct job_output *o, int streams[static 3])
+{
+	struct stat out, err;
+	bool is_shared = fd_stat(STDOUT_FILENO, &out) == 0 && fd_stat(STDERR_FILENO, &err) == 0 &&
+			 out.st_dev == err.st_dev && out.st_ino == err.st_ino;
+	int r = open_pipe(&o->pipes[0]);
+
+	if (r == 0 && !is_shared)
+		r = open_pipe(&o->pipes[1]);
+	streams[STDOUT_FILENO] = o->pipes[0].writer;
+	streams[STDERR_FILENO] = o->pipes[is_shared ? 0 : 1].writer;
+	return r;
+}
+
+void job_output_close_writers(struct job_output *o)
+{
+	for (int i = 0; i < 2; i++) {
+		(void)fd_close(o->pipes[i].writer); /* nothing was written */
+		o->pipes[i].writer = -1;
+	}
+}
+
+bool job_output_flush(struct job_output *o)
+{
+	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
+		int buffered = 0;
+		size_t done = 0, n;
+
+		if (p->reader < 0 || ioctl(p->reader, FIONREAD, &buffered) < 0)
+			continue;
+		/* One read more finds the end. A busy writer cannot prolong the loop. */
+		do {
+			n = forward_piece(p);
+			done += n;
+		} while (n > 0 && done <= (size_t)buffered);
+	}
+	return is_open(o);
+}
+
+void job_output_append(struct job_output *o, struct span text)
+{
+	size_t size = text.len < sizeof(o->tail) ? text.len : sizeof(o->tail);
+	size_t kept = sizeof(o->tail) - size;
+
+	kept = o->tail_size < kept ? o->tail_size : kept;
+	memmove(o->tail, o->tail + o->tail_size - kept, kept);
+	memcpy(o->tail + kept, span_from(text, text.len - size).data, size);
+	o->tail_size = kept + size;
+}
+
+struct span job_output_tail(const struct job_output *o)
+{
+	struct span tail = span_of(o->tail, o->tail_size);
+
+	while (o->tail_size == sizeof(o->tail) && tail.len > 0 &&
+	       ((uint8_t)tail.data[0] & 0xc0) == 0x80)
+		tail = span_from(tail, 1);
+	return tail;
+}
+
+int job_output_error(const struct job_output *o)
+{
+	return o->error;
+}
+
+/* Signals are blocked, because a writer that is being terminated may have a last message. */
+static _Noreturn void relay(const struct output_pipe *p)
+{
+	char *piece = p->owner->piece;
+	sigset_t all;
+	int64_t n;
+
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, NULL); /* cannot fail */
+	(void)setsid(); /* cannot fail in a new process */
+	for (int fd = 0; fd < 3; fd++)
+		if (fd != p->destination)
+			(void)fd_close(fd); /* nothing was written */
+	fd_close_others(&p->reader, 1);
+	if (fcntl(p->reader, F_SETFL, 0) < 0 || chdir("/") < 0)
+		_exit(1);
+	while ((n = fd_read(p->reader, piece, PIECE_BYTES)) > 0)
+		if (terminal_forward(p->destination, span_of(piece, (size_t)n)) == -EPIPE)
+			break;
+	_exit(0);
+}
+
+void job_output_free(struct job_output *o)
+{
+	job_output_close_writers(o);
+	(void)job_output_flush(o); /* each pipe is checked below */
+	for (struct output_pipe *p = o->pipes; p < o->pipes + 2; p++) {
+		pid_t pid = p->reader < 0 ? 1 : fork();
+		struct err err;
+
+		if (pid == 0)
+			relay(p);
+		if (pid < 0) {
+			(void)err_set_errno(&err, -errno);
+			log_warning("cannot forward the output of background processes: %s",
+				    err.text);
+		}
+		close_reader(p);
+	}
+	mem_free(o);
+}

@@ -1,0 +1,195 @@
+/*
+ * A request is parsed completely before it is applied to any subject.
+ */
+#include "engine/hbmon/status/operator_request.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "engine/hbmon/cluster/failure_marks.h"
+#include "engine/hbmon/cluster/maintenance.h"
+#include "engine/hbmon/event/subject_labels.h"
+
+#include "base/banned.h"
+
+enum operator_request_kind {
+	MAINTAIN,
+	DEGRADE,
+	ACKNOWLEDGE,
+	FORGET
+};
+
+struct operator_requests {
+	struct operator_requests_config config;
+	struct maintenance *maintenance;
+	struct failure_marks *marks;
+	/* Where the latest request is on the disk, and among the changes of the shared table. */
+	uint64_t position, change_number;
+};
+
+struct operator_request {
+	struct operator_requests *owner;
+	enum operator_request_kind kind;
+	uint64_t for_ms;
+	bool is_on;
+	char pattern[MAINTENANCE_SELECTOR_BYTES + 1];
+	struct out *out;
+	size_t count; /* number of affected subjects */
+};
+
+static bool parse_request(struct operator_request *r, struct span text)
+{
+	struct span word, value = SPAN_LITERAL("");
+
+	if (!span_cut(&text, '\t', &word))
+		return false;
+	if (span_equal(word, SPAN_LITERAL("maintain")))
+		r->kind = MAINTAIN;
+	else if (span_equal(word, SPAN_LITERAL("degrade")))
+		r->kind = DEGRADE;
+	else if (span_equal(word, SPAN_LITERAL("acknowledge")))
+		r->kind = ACKNOWLEDGE;
+	else if (span_equal(word, SPAN_LITERAL("forget")))
+		r->kind = FORGET;
+	else
+		return false;
+	if ((r->kind == MAINTAIN || r->kind == DEGRADE) && !span_cut(&text, '\t', &value))
+		return false;
+	r->is_on = span_equal(value, SPAN_LITERAL("on"));
+	if (r->kind == MAINTAIN && num_parse(value, 0, MAINTENANCE_MS_MAX, &r->for_ms) < 0)
+		return false;
+	if (text.len == 0 || text.len >= sizeof(r->pattern))
+		return false;
+	memcpy(r->pattern, text.data, text.len);
+	r->pattern[text.len] = '\0';
+	return true;
+}
+
+static void write_name(struct operator_request *r, const char *name)
+{
+	out_add(r->out, span_str(name));
+	out_char(r->out, '\n');
+	r->count++;
+}
+
+/* A declared subject would reappear as unknown or failed if it were forgotten. */
+static bool is_declared(const struct subject *s)
+{
+	const struct config_sections *sections = subject_sections(s);
+	enum subject_type type = subject_type(s);
+
+	if (type == SUBJECT_JOB)
+		return true;
+	if (type != SUBJECT_SENDER && type != SUBJECT_PROBE)
+		return false;
+	return config_sections_find(sections,
+				    config_sections_type(sections, subject_type_names[type]),
+				    span_str(subject_name(s))) != NULL;
+}
+
+static void apply(void *arg, struct subject *s)
+{
+	struct operator_request *r = arg;
+	struct operator_requests *o = r->owner;
+	bool is_applied = maintenance_selects(r->pattern, s);
+
+	if (is_applied && r->kind == ACKNOWLEDGE)
+		is_applied =
+			failure_marks_set(o->marks, s, FAILURE_MARK_ACKNOWLEDGED, &o->position) ||
+
+			alerter_acknowledge(o->config.alerter, s, &o->position);
+	else if (is_applied && r->kind == FORGET)
+		is_applied = !is_declared(s) &&
+			     failure_marks_set(o->marks, s, FAILURE_MARK_FORGOTTEN, &o->position);
+	else if (is_applied && r->kind == DEGRADE)
+		is_applied = subject_set_degraded(s, r->is_on);
+	if (is_applied)
+		write_name(r, subject_name(s));
+}
+
+/* Write the name of the monitor that the request names. It may not be a subject yet. */
+static void write_monitor(struct operator_request *r)
+{
+	const struct shared_sync *sync = shared_state_sync(r->owner->config.shared);
+
+	for (uint32_t i = 0; i < sync->link_count && r->count == 0; i++)
+		if (strcmp(cluster_health_name(r->owner->config.health, i), r->pattern) == 0 ||
+		    strcmp(shared_state_name(r->owner->config.shared), r->pattern) == 0)
+			write_name(r, r->pattern);
+}
+
+bool operator_requests_apply(struct operator_requests *o, struct span request, struct out *out)
+{
+	struct operator_request r = { .owner = o, .out = out };
+
+	if (!parse_request(&r, request))
+		return false;
+	if (r.kind == MAINTAIN)
+		o->position = maintenance_set(o->maintenance, r.pattern, r.for_ms);
+	subject_table_each(o->config.subjects, apply, &r);
+	if (r.kind == MAINTAIN)
+		write_monitor(&r);
+	o->change_number = shared_state_sync(o->config.shared)->table.last_number;
+	return r.count > 0 || r.kind == MAINTAIN;
+}
+
+static void write_place(struct out *out, bool is_soon, const char *monitor)
+{
+	out_add(out, span_str(is_soon ? "soon\t" : "later\t"));
+	out_add(out, span_str(monitor));
+	out_char(out, '\n');
+}
+
+void operator_requests_write_pending(const struct operator_requests *o, struct out *out)
+{
+	const struct shared_state *shared = o->config.shared;
+	const struct shared_sync *sync = shared_state_sync(shared);
+	bool is_settled = shared_state_view(shared).is_settled;
+
+	if (!shared_state_is_durable(shared, o->position))
+		write_place(out, !shared_state_has_failed(shared), "");
+	for (uint32_t i = 0; i < sync->link_count; i++) {
+		const struct shared_link *l = &sync->links[i];
+		bool is_in_contact = l->role == SHARED_LINK_OTHER &&
+				     shared_sync_is_heard(sync, l, clock_now_ms());
+
+		if (l->role != SHARED_LINK_SELF && l->feed.received < o->change_number)
+			write_place(out, is_in_contact || !is_settled,
+				    cluster_health_name(o->config.health, i));
+	}
+}
+
+static uint64_t prepare(void *arg, struct subject *s, struct event *e, bool is_new)
+{
+	const struct operator_requests *o = arg;
+
+	failure_marks_prepare(o->marks, s, e, is_new);
+	return is_new ? maintenance_remaining_ms(o->maintenance, s) : 0;
+}
+
+struct operator_requests *operator_requests_new(const struct operator_requests_config *config)
+{
+	struct operator_requests *o = mem_zalloc(1, sizeof(*o));
+
+	o->config = *config;
+	o->maintenance = maintenance_new(config->loop, config->shared, config->subjects);
+	o->marks = failure_marks_new(config->loop, config->shared, config->subjects);
+	subject_table_set_prepare(config->subjects, prepare, o);
+	return o;
+}
+
+void operator_requests_free(struct operator_requests *o)
+{
+	if (o == NULL)
+		return;
+	subject_table_set_prepare(o->config.subjects, NULL, NULL);
+	failure_marks_free(o->marks);
+	maintenance_free(o->maintenance);
+	mem_free(o);
+}
+
+void operator_requests_refresh(struct operator_requests *o)
+{
+	maintenance_refresh(o->maintenance);
+}

@@ -1,0 +1,767 @@
+/*
+ * The pages work without their script, so everything that a reader can select is a link with a
+ * query string. Links are relative, so that they work behind a proxy under any path.
+ */
+#include "engine/hbmon/status/status_page.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/limit.h"
+#include "base/num.h"
+#include "base/url.h"
+#include "codec/xml.h"
+#include "engine/hbmon/notify/wording.h"
+#include "engine/hbmon/status/status_style.h"
+
+#include "base/banned.h"
+
+#define DOT " \xc2\xb7 "
+
+enum {
+	PROBLEMS_MAX = 12 /* tiles at the top of the overview */
+};
+
+struct page {
+	const struct status_view *view;
+	struct buf *out;
+	size_t row_count, incident_count;
+};
+
+static bool is_subject_page(const struct page *p)
+{
+	return p->view->query.subject[0] != '\0';
+}
+
+/* --- Text. */
+
+static void add_text(struct buf *out, const char *text)
+{
+	xml_add_text(out, span_str(text));
+}
+
+/* Append the prefix and the text, unless the text stands for no value. */
+static void add_optional(struct buf *out, const char *prefix, const char *text)
+{
+	if (!event_has_value(text))
+		return;
+	buf_add_str(out, prefix);
+	add_text(out, text);
+}
+
+static const char *label_of(enum health health)
+{
+	return health == HEALTH_UNKNOWN ? "no data" : health_names[health];
+}
+
+static void add_date(struct buf *out, uint64_t time_ms)
+{
+	buf_add_str(out, "<time>");
+	wording_add_time(out, time_ms);
+	buf_add_str(out, "</time>");
+}
+
+/* Append a time relative to now. Its tooltip has the date. */
+static void add_time(const struct page *p, uint64_t time_ms)
+{
+	uint64_t now_ms = p->view->now_ms;
+
+	buf_add_str(p->out, "<span title='");
+	wording_add_time(p->out, time_ms);
+	buf_add_str(p->out, time_ms > now_ms ? "'>in " : "'>");
+	if (time_ms > now_ms)
+		wording_add_duration(p->out, now_ms, time_ms);
+	else
+		wording_add_duration(p->out, time_ms, now_ms);
+	buf_add_str(p->out, time_ms > now_ms ? "</span>" : " ago</span>");
+}
+
+static void add_output(struct buf *out, struct span text, bool is_open)
+{
+	struct span line;
+
+	if (text.len == 0)
+		return;
+	buf_addf(out, "<details class='more meta'%s><summary>output</summary><pre>",
+		 is_open ? " open" : "");
+	while (text.len > 0 && span_cut(&text, '\n', &line)) {
+		struct span field;
+
+		while (span_cut(&line, '\t', &field)) {
+			xml_add_text(out, field);
+			buf_add_char(out, line.data == NULL ? '\n' : '\t');
+		}
+	}
+	buf_add_str(out, "</pre></details>");
+}
+
+/* Append the query string that selects q. */
+static void add_query(struct buf *out, struct status_query q)
+{
+	buf_addf(out, "?range=%s", q.range->name);
+	if (q.subject[0] != '\0') {
+		buf_add_str(out, "&amp;");
+		wording_add_parameter(out, q.type, q.subject);
+	} else if (q.has_group) {
+		buf_add_str(out, "&amp;group=");
+		url_encode(span_str(q.group), "-._", out);
+	}
+}
+
+/* Return the query for a group, which is NULL for all groups. */
+static struct status_query query_of(const struct page *p, const char *group)
+{
+	struct status_query q = { .range = p->view->query.range, .has_group = group != NULL };
+
+	(void)snprintf(q.group, sizeof(q.group), "%s", q.has_group ? group : "");
+	return q;
+}
+
+static void add_json_link(const struct page *p, struct status_query q)
+{
+	buf_add_str(p->out, "<a href='status.json");
+	add_query(p->out, q);
+	buf_add_str(p->out, "'>JSON</a>");
+}
+
+/* --- Subjects. */
+
+/* Append the history bar and the availability of count subjects. */
+static void add_history(const struct page *p, const struct status_entry *entries, size_t count)
+{
+	const struct status_view *v = p->view;
+	struct timeline_summary s = status_view_history(v, entries, count);
+	uint64_t cell_ms = v->query.range->ms / TIMELINE_CELLS;
+
+	buf_add_str(p->out, "<div class=bar role=img aria-label=history>");
+	for (size_t i = 0; i < TIMELINE_CELLS; i++) {
+		if (s.cells[i] == HEALTH_UP) {
+			buf_add_str(p->out, "<i></i>");
+			continue;
+		}
+		if (s.cells[i] == HEALTH_UNKNOWN) {
+			buf_add_str(p->out, "<i class=unknown></i>");
+			continue;
+		}
+		buf_addf(p->out, "<i class=%s title='%s in the ", health_names[s.cells[i]],
+			 label_of(s.cells[i]));
+		wording_add_duration(p->out, 0, cell_ms);
+		buf_add_str(p->out, " after ");
+		wording_add_time(p->out, v->now_ms - (TIMELINE_CELLS - i) * cell_ms);
+		buf_add_str(p->out, "'></i>");
+	}
+	buf_add_str(p->out, "</div><span class=percent>");
+	if (s.up_ms + s.down_ms == 0)
+		buf_add_str(p->out, "\xe2\x80\x93");
+	else if (s.down_ms == 0)
+		buf_add_str(p->out, "100%");
+	else
+		buf_addf(p->out, "%.2f%%", timeline_summary_percent(&s, 100));
+	buf_add_str(p->out, "</span>");
+}
+
+/* Start an item of a list with an icon, and a label that links to a subject's page. */
+static void add_name(const struct page *p, enum health health, const struct incident *about,
+		     const char *label)
+{
+	status_style_add_icon(p->out, health);
+	buf_addf(p->out, "<div><a href='?range=%s&amp;", p->view->query.range->name);
+	wording_add_parameter(p->out, about->type, about->name);
+	buf_add_str(p->out, "' class=name>");
+	add_text(p->out, label);
+	buf_add_str(p->out, "</a><small>");
+}
+
+/* Append the cause and the blame in the words of an alert. */
+static void add_cause(struct buf *out, const char *prefix, const struct incident *i)
+{
+	struct buf text = BUF_INIT(LIMIT_BLOCK_BYTES);
+
+	wording_add_cause(&text, i);
+	if (event_has_value(i->blame)) {
+		buf_add_str(&text, DOT "at fault: ");
+		wording_add_blame(&text, i->blame);
+	}
+	add_optional(out, prefix, text.data);
+	buf_release(&text);
+}
+
+static void add_state(const struct page *p, const struct status_entry *entry, const struct event *e,
+		      const struct incident *i)
+{
+	struct buf *out = p->out;
+
+	if (entry->type == SUBJECT_RECEIVER && entry->subject == NULL) {
+		buf_add_str(out, "no failed deliveries"); /* it may never have been used */
+		return;
+	}
+	buf_addf(out, "<span class=health>%s</span>", label_of(entry->health));
+	if (entry->health == HEALTH_MAINTENANCE && e->maintenance_until_ms != UINT64_MAX) {
+		buf_add_str(out, " ends ");
+		add_time(p, e->maintenance_until_ms);
+	}
+	if (entry->subject == NULL || e->reason.kind == CAUSE_PENDING)
+		return;
+	if (entry->health == HEALTH_DEGRADED) {
+		add_cause(out, DOT, i);
+		return;
+	}
+	if (entry->health == HEALTH_MAINTENANCE || entry->health == HEALTH_ACKNOWLEDGED ||
+	    entry->health == HEALTH_UNKNOWN)
+		buf_addf(out, DOT "%s", peer_state_names[e->state]);
+	buf_add_str(out, " for ");
+	wording_add_duration(out, e->since_ms, p->view->now_ms);
+	if (e->state == PEER_DOWN || e->state == PEER_SUSPECT)
+		add_cause(out, DOT, i);
+	if (e->condition == SUPPRESSION_CONDITION_FLAPPING)
+		buf_add_str(out, DOT "flapping");
+}
+
+static void add_time_fact(const struct page *p, const char *label, uint64_t time_ms)
+{
+	if (time_ms == 0)
+		return;
+	buf_addf(p->out, "<li>%s <b>", label);
+	add_time(p, time_ms);
+	buf_add_str(p->out, "</b></li>");
+}
+
+static void add_job_facts(const struct page *p, const struct job_details *d)
+{
+	if (d->running > 0)
+		add_time_fact(p, "running, started", d->last_start_ms);
+	if (d->last_end_ms != 0) {
+		buf_add_str(p->out, "<li>last run <b>");
+		add_time(p, d->last_end_ms);
+		if (d->last_status >= 0)
+			buf_addf(p->out, ", exit status %d", d->last_status);
+		buf_add_str(p->out, "</b></li>");
+	}
+	if (d->last_success_ms != d->last_end_ms)
+		add_time_fact(p, "last success", d->last_success_ms);
+	add_time_fact(p, d->next_due_ms > p->view->now_ms ? "next due" : "was due", d->next_due_ms);
+	if (event_has_value(d->schedule)) {
+		add_optional(p->out, "<li>schedule <b>", d->schedule);
+		buf_add_str(p->out, "</b></li>");
+	}
+}
+
+static void add_probe_facts(const struct page *p, const struct probe_details *d)
+{
+	buf_add_str(p->out, "<li>");
+	add_optional(p->out, "", d->target);
+	buf_add_str(p->out, "</li>");
+	if (d->checked_ms != 0)
+		buf_addf(p->out, "<li>latency <b>%.*f ms</b></li>", d->latency_us < 10000,
+			 (double)d->latency_us / 1000);
+	add_time_fact(p,
+		      d->certificate_expires_ms > p->view->now_ms ? "certificate expires"
+								  : "certificate expired",
+		      d->certificate_expires_ms);
+}
+
+static void add_entry(const struct page *p, const struct status_entry *entry, bool is_tile)
+{
+	struct status_details d = status_source_details(&p->view->source, entry);
+	struct event e = status_entry_event(entry);
+	bool has_problem = entry->health < HEALTH_MAINTENANCE;
+	bool is_degraded = entry->health == HEALTH_DEGRADED;
+	char cause[EVENT_CAUSE_TEXT_BYTES];
+	struct incident i = { .type = entry->type,
+			      .name = entry->name,
+			      .cause = event_cause_text(is_degraded ? e.cause : e.reason, cause),
+			      .blame = is_degraded ? NULL : e.blame,
+			      .output = d.job.output.len > 0 ? d.job.output : e.output };
+
+	if (i.output.len == 0 && d.probe.result != NULL)
+		i.output = span_str(d.probe.result);
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[entry->health],
+		 is_tile ? " card" : "");
+	add_name(p, entry->health, &i, entry->name);
+	buf_add_str(p->out, subject_type_names[entry->type]);
+	add_optional(p->out, DOT, entry->labels.zone);
+	buf_add_str(p->out, "</small><p class=meta>");
+	add_state(p, entry, &e, &i);
+	buf_add_str(p->out, "</p></div>");
+	if (!is_tile)
+		add_history(p, entry, 1);
+	if (!is_tile && (d.is_job || d.is_probe)) {
+		buf_add_str(p->out, "<ul class='more meta facts'>");
+		if (d.is_job)
+			add_job_facts(p, &d.job);
+		else
+			add_probe_facts(p, &d.probe);
+		buf_add_str(p->out, "</ul>");
+	}
+	if (d.is_job ? !is_subject_page(p) && !is_tile : has_problem && !wording_has_reason(&i))
+		add_output(p->out, i.output, has_problem);
+	buf_add_str(p->out, "</li>\n");
+}
+
+/* --- Groups. */
+
+static void add_group_head(const struct page *p, const struct status_group *g)
+{
+	const char *separator = "";
+
+	buf_addf(p->out, "<div class='row %s'>", health_names[g->totals.worst->health]);
+	status_style_add_icon(p->out, g->totals.worst->health);
+	buf_add_str(p->out, "<div><h3><a href='");
+	add_query(p->out, query_of(p, g->name));
+	buf_add_str(p->out, "'>");
+	add_text(p->out, g->name[0] != '\0' ? g->name : "No group");
+	buf_add_str(p->out, "</a></h3><small>");
+	for (int i = 0; i < HEALTH_COUNT; i++)
+		if (g->totals.counts[i] > 0) {
+			buf_addf(p->out, "%s%zu %s", separator, g->totals.counts[i],
+				 label_of((enum health)i));
+			separator = ", ";
+		}
+	buf_add_str(p->out, "</small></div>");
+	add_history(p, g->entries, g->totals.count);
+	buf_add_str(p->out, "</div>");
+}
+
+/* Return how many of a group's subjects to show. */
+static size_t rows_of(const struct page *p, const struct status_group *g)
+{
+	size_t count = g->totals.count, room = STATUS_PAGE_ROWS_MAX - p->row_count;
+
+	if (!p->view->query.has_group && p->view->totals.count > STATUS_PAGE_OVERVIEW_MAX) {
+		count = 0;
+		while (count < g->totals.count && count < STATUS_PAGE_GROUP_ROWS_MAX &&
+		       g->entries[count].health < HEALTH_UP)
+			count++;
+	}
+	return count < room ? count : room;
+}
+
+static void add_group(struct page *p, const struct status_group *g)
+{
+	size_t count = rows_of(p, g), problems = 0;
+
+	buf_add_str(p->out, "<section class='card group'>");
+	add_group_head(p, g);
+	buf_add_str(p->out, "<ul>\n");
+	for (size_t i = 0; i < count; i++)
+		add_entry(p, &g->entries[i], false);
+	buf_add_str(p->out, "</ul>");
+	p->row_count += count;
+	for (size_t i = count; i < g->totals.count; i++)
+		problems += g->entries[i].health < HEALTH_MAINTENANCE;
+	if (count < g->totals.count) {
+		buf_addf(p->out, "<p class=note>%zu not shown, ", g->totals.count - count);
+		if (problems == 0)
+			buf_add_str(p->out, "none with a problem. ");
+		else
+			buf_addf(p->out, "%zu with a problem. ", problems);
+		if (p->view->query.has_group) {
+			buf_add_str(p->out, "All are in the ");
+			add_json_link(p, p->view->query);
+		} else {
+			buf_add_str(p->out, "<a href='");
+			add_query(p->out, query_of(p, g->name));
+			buf_add_str(p->out, "'>Show the group</a>");
+		}
+		buf_add_str(p->out, "</p>");
+	}
+	buf_add_str(p->out, "</section>\n");
+}
+
+static void add_axis(const struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	if (v->query.has_group || is_subject_page(p))
+		buf_addf(p->out,
+			 "<p class=back><a href='?range=%s'>\xe2\x86\x90 All groups</a></p>",
+			 v->query.range->name);
+	if (v->group_count > 0 || (is_subject_page(p) && v->entry_count > 0))
+		buf_addf(p->out,
+			 "<p class='row axis'><span><small>%s ago</small><small>now</small></span>"
+			 "<small>available</small></p>\n",
+			 v->query.range->label);
+}
+
+static void add_groups(struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	add_axis(p);
+	if (v->group_count == 0 && v->query.has_group)
+		buf_add_str(p->out,
+			    "<div class=card><p class=note>This group has no subjects.</p></div>");
+	for (size_t i = 0; i < v->group_count && i < STATUS_PAGE_GROUPS_MAX; i++)
+		add_group(p, &v->groups[i]);
+	if (v->group_count <= STATUS_PAGE_GROUPS_MAX)
+		return;
+	buf_addf(p->out, "<div class=card><p class=note>%zu more groups are in the ",
+		 v->group_count - STATUS_PAGE_GROUPS_MAX);
+	add_json_link(p, p->view->query);
+	buf_add_str(p->out, "</p></div>\n");
+}
+
+/* --- Incidents, monitors and receivers. */
+
+static enum health incident_health(const struct page *p, const struct incident *i)
+{
+	const struct subject *s =
+		subject_table_find(p->view->source.subjects, span_str(i->name), i->type);
+
+	if (i->ended_ms != 0)
+		return health_parse(span_str(i->state));
+	if (s != NULL && subject_last_event(s).condition == SUPPRESSION_CONDITION_MAINTENANCE)
+		return HEALTH_MAINTENANCE;
+	return i->is_acknowledged ? HEALTH_ACKNOWLEDGED : health_parse(span_str(i->state));
+}
+
+static void add_incident(void *arg, const struct incident *i)
+{
+	struct page *p = arg;
+	bool is_open = i->ended_ms == 0;
+	enum health health = incident_health(p, i);
+	struct buf clause = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+
+	if (p->incident_count++ >= STATUS_PAGE_INCIDENTS_MAX)
+		return;
+	buf_addf(p->out, "<li class='row %s%s'>", health_names[health], is_open ? "" : " ended");
+	status_view_add_clause(i, &clause);
+	add_name(p, health, i, clause.data);
+	buf_release(&clause);
+	add_optional(p->out, "", i->group);
+	add_optional(p->out, event_has_value(i->group) ? DOT : "", i->zone);
+	add_cause(p->out, "</small><p class=meta>", i);
+	if (health == HEALTH_MAINTENANCE)
+		buf_add_str(p->out, DOT "in maintenance");
+	buf_add_str(p->out, i->is_acknowledged ? DOT "acknowledged</p></div>" : "</p></div>");
+	buf_add_str(p->out, "<div class='when meta'><p");
+	buf_add_str(p->out, is_open         ? " class=health>open for "
+			    : i->is_retired ? ">closed"
+					    : ">resolved");
+	if (is_open)
+		wording_add_duration(p->out, i->started_ms, p->view->now_ms);
+	buf_add_str(p->out, "</p><p title='incident ");
+	add_text(p->out, i->id);
+	buf_add_str(p->out, "'>");
+	add_date(p->out, i->started_ms);
+	buf_add_str(p->out, "</p></div>");
+	if (is_subject_page(p) && !wording_has_reason(i))
+		add_output(p->out, i->output, false);
+	buf_add_str(p->out, "</li>\n");
+}
+
+static void add_incidents(struct page *p)
+{
+	buf_addf(p->out,
+		 "<h2>Incidents<small>last %s</small></h2><section class=card id=incidents><ul>",
+		 is_subject_page(p) ? "30 days" : p->view->query.range->label);
+	status_view_each_incident(p->view, add_incident, p);
+	buf_add_str(p->out, "</ul>");
+	if (p->incident_count == 0)
+		buf_add_str(p->out, "<p class=note>No incidents.</p>");
+	if (p->incident_count > STATUS_PAGE_INCIDENTS_MAX) {
+		buf_addf(p->out, "<p class=note>%zu more incidents are in the ",
+			 p->incident_count - STATUS_PAGE_INCIDENTS_MAX);
+		add_json_link(p, p->view->query);
+		buf_add_str(p->out, "</p>");
+	}
+	buf_add_str(p->out, "</section>\n");
+}
+
+static bool lists_own_monitor(const struct status_view *v)
+{
+	for (size_t i = 0; i < v->service_count; i++)
+		if (v->services[i].type == SUBJECT_MONITOR &&
+		    strcmp(v->services[i].name, v->name) == 0)
+			return true;
+	return false;
+}
+
+static void add_services(const struct page *p)
+{
+	const struct status_view *v = p->view;
+
+	buf_add_str(p->out, "<h2>Monitors and receivers<small>");
+	if (v->monitors.count > 1)
+		buf_addf(p->out,
+			 "%" PRIu32 " of %" PRIu32 " monitors are live; the quorum is %" PRIu32,
+			 v->monitors.live, v->monitors.count, v->monitors.quorum);
+	buf_add_str(p->out, "</small></h2><ul class=tiles id=services>");
+	if (!lists_own_monitor(v)) {
+		buf_add_str(p->out, "<li class='row up card'>");
+		status_style_add_icon(p->out, HEALTH_UP);
+		buf_add_str(p->out, "<div><span class=name>");
+		add_text(p->out, v->name);
+		buf_add_str(p->out,
+			    "</span><small>monitor</small><p class=meta>serves this page</p>"
+			    "</div></li>\n");
+	}
+	for (size_t i = 0; i < v->service_count; i++)
+		add_entry(p, &v->services[i], true);
+	buf_add_str(p->out, "</ul>\n");
+}
+
+/* --- The page of one subject. */
+
+static uint64_t run_ms(const struct page *p, const struct job_run *run)
+{
+	uint64_t end_ms = run->phase == JOB_ATTACHED ? p->view->now_ms : run->phase_ms;
+
+	return end_ms - num_min(end_ms, run->start_ms);
+}
+
+static void add_run(const struct page *p, const struct job_run_details *d, uint64_t longest_ms,
+		    bool is_latest)
+{
+	const struct job_run *run = &d->run;
+	bool has_ended = run->phase == JOB_ENDED || run->phase == JOB_LOST;
+	bool is_success = run->phase == JOB_ENDED && run->status == 0;
+	enum health health = is_success ? HEALTH_UP : has_ended ? HEALTH_DOWN : HEALTH_UNKNOWN;
+	struct event_cause cause = { run->phase == JOB_LOST ? CAUSE_GONE : CAUSE_EXIT,
+				     run->status };
+	char text[EVENT_CAUSE_TEXT_BYTES];
+	uint64_t ms = run_ms(p, run);
+
+	buf_addf(p->out, "<li class='row %s'>", health_names[health]);
+	status_style_add_icon(p->out, health);
+	buf_add_str(p->out, "<div>");
+	add_date(p->out, run->start_ms);
+	buf_add_str(p->out, "<p class=meta>");
+	if (health == HEALTH_DOWN)
+		add_cause(p->out, "",
+			  &(struct incident){ .type = SUBJECT_JOB,
+					      .cause = event_cause_text(cause, text) });
+	else
+		buf_add_str(p->out, is_success                   ? "it succeeded"
+				    : run->phase == JOB_ATTACHED ? "it is running"
+								 : "it has not reported its end");
+	buf_addf(p->out,
+		 "</p></div><svg class=bar aria-hidden=true>"
+		 "<rect height=8 width='%.1f%%'/></svg><span class=percent>",
+		 100 * (double)ms / (double)longest_ms);
+	if (ms == 0) /* a ping has reported only the start or only the end */
+		buf_add_str(p->out, "\xe2\x80\x93");
+	else if (ms < 10000)
+		buf_addf(p->out, "%.2fs", (double)ms / 1000);
+	else
+		wording_add_duration(p->out, 0, ms);
+	buf_add_str(p->out, "</span>");
+	add_output(p->out, d->output, is_latest);
+	buf_add_str(p->out, "</li>\n");
+}
+
+static void add_runs(const struct page *p, const struct job_details *d)
+{
+	uint64_t longest_ms = 1;
+
+	for (size_t i = 0; i < d->run_count; i++)
+		longest_ms = num_max(longest_ms, run_ms(p, &d->runs[i].run));
+	buf_add_str(p->out, "<h2>Latest runs<small>start and duration</small></h2>"
+			    "<section class=card id=runs><ul>");
+	for (size_t i = 0; i < d->run_count; i++)
+		add_run(p, &d->runs[i], longest_ms, i == 0);
+	buf_add_str(p->out, "</ul></section>\n");
+}
+
+static double mean_ms(const struct probe_bucket *b)
+{
+	return (double)b->total_us / 1000 / (double)num_max(b->checks - b->failed, 1);
+}
+
+/* Round up to one significant digit. */
+static double round_axis(double ms)
+{
+	uint64_t us = (uint64_t)(ms * 1000), unit = 1;
+
+	while (us / unit >= 10)
+		unit *= 10;
+	us = (us + unit - 1) / unit * unit;
+	return (double)us / 1000;
+}
+
+/* Append a graph with the mean latency above its axis, and the share of failed checks below. */
+static void add_graph(const struct page *p, const struct probe_history *history)
+{
+	const struct status_range *range = p->view->query.range;
+	struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+	uint64_t checks = 0, failed = 0;
+	double top_ms = 0.001;
+
+	probe_history_read(history, range->ms, p->view->now_ms, all);
+	for (size_t i = 0; i < PROBE_HISTORY_BUCKETS; i++) {
+		top_ms = mean_ms(&all[i]) > top_ms ? mean_ms(&all[i]) : top_ms;
+		checks += all[i].checks;
+		failed += all[i].failed;
+	}
+	top_ms = round_axis(top_ms);
+	buf_addf(p->out,
+		 "<h2>Latency and failures</h2><section class='card meta' id=graph>"
+		 "<p>Mean latency</p><ul><li>%g ms<li>%g ms<li>0 ms<li>failed</ul>"
+		 "<svg role=img aria-label=graph "
+		 "viewBox='0 0 %d 100' preserveAspectRatio=none>",
+		 top_ms, top_ms / 2, PROBE_HISTORY_BUCKETS);
+	for (const struct probe_bucket *b = all; b < all + PROBE_HISTORY_BUCKETS; b++) {
+		if (b->checks == 0)
+			continue;
+		buf_addf(p->out,
+			 "\n<g><path class=latency d='M%td.1 70h.8v-%.1fh-.8z'/>"
+			 "<path class=down d='M%td.1 72h.8v%.1fh-.8z'/><title>mean %.1f ms, "
+			 "maximum %.1f ms, %" PRIu32 " of %" PRIu32 " checks failed after ",
+			 b - all, 70 * mean_ms(b) / top_ms, b - all,
+			 b->failed == 0 ? 0 : 2 + 26.0 * b->failed / b->checks, mean_ms(b),
+			 b->max_us / 1000.0, b->failed, b->checks);
+		wording_add_time(p->out, b->start_ms);
+		buf_add_str(p->out, "</title></g>");
+	}
+	buf_addf(p->out,
+		 "</svg><p><span>%s ago</span><span>%" PRIu64 " of %" PRIu64
+		 " checks failed</span><span>now</span></p></section>\n",
+		 range->label, failed, checks);
+}
+
+static void add_subject(struct page *p)
+{
+	const struct status_entry *entry = p->view->entries;
+	struct status_details d = { .is_job = false };
+
+	add_axis(p);
+	if (entry != NULL) {
+		buf_add_str(p->out, "<section class=card><ul>");
+		add_entry(p, entry, false);
+		d = status_source_details(&p->view->source, entry);
+		buf_add_str(p->out, "</ul></section>\n");
+	}
+	if (d.is_probe)
+		add_graph(p, d.probe.history);
+	add_incidents(p);
+	if (d.job.run_count > 0)
+		add_runs(p, &d.job);
+}
+
+/* --- The page. */
+
+/* Return the health whose icon represents the whole page. */
+static enum health overall_health(const struct page *p)
+{
+	const struct status_totals *t = &p->view->totals;
+
+	if (is_subject_page(p) && p->view->entry_count > 0)
+		return p->view->entries->health;
+	if (t->worst == NULL)
+		return HEALTH_UNKNOWN;
+	return t->level == NAGIOS_OK ? HEALTH_UP : t->worst->health;
+}
+
+static void add_head(const struct page *p, struct span verdict)
+{
+	const struct status_view *v = p->view;
+	struct status_query q = v->query;
+
+	/* A reload would close the output that the reader of a subject's page has opened. */
+	buf_addf(p->out,
+		 "<!doctype html><html lang=en><meta charset=utf-8><meta name=viewport "
+		 "content='width=device-width,initial-scale=1'>%s<title>",
+		 is_subject_page(p) ? "" : "<meta http-equiv=refresh content=30>");
+	xml_add_text(p->out, verdict);
+	add_optional(p->out, " - ", v->name);
+	buf_add_str(p->out, "</title>");
+	status_style_add_favicon(p->out, overall_health(p));
+	buf_add_str(p->out, "<style>");
+	status_style_add_sheet(p->out);
+	buf_add_str(p->out, "</style>\n<main><header><p><b>");
+	add_text(p->out, v->name);
+	buf_add_str(p->out, "</b><small>");
+	add_date(p->out, v->now_ms);
+	buf_add_str(p->out, "</small></p><nav aria-label=range>");
+	for (size_t i = 0; i < STATUS_RANGES; i++) {
+		buf_add_str(p->out, "<a href='");
+		q.range = &status_ranges[i];
+		add_query(p->out, q);
+		buf_addf(p->out, "'%s>%s</a>",
+			 &status_ranges[i] == v->query.range ? " aria-current=page" : "",
+			 status_ranges[i].label);
+	}
+	buf_add_str(p->out, "</nav></header>\n");
+}
+
+static void add_verdict(const struct page *p, struct span verdict)
+{
+	const struct status_totals *t = &p->view->totals;
+
+	buf_addf(p->out, "<section id=verdict class='card %s'>",
+		 is_subject_page(p) ? health_names[overall_health(p)]
+				    : nagios_name(status_totals_level(t)));
+	status_style_add_icon(p->out, overall_health(p));
+	buf_add_str(p->out, "<div><h1>");
+	xml_add_text(p->out, verdict);
+	buf_add_str(p->out, "</h1><ul>");
+	for (int i = 0; i < HEALTH_COUNT; i++) {
+		if (t->counts[i] == 0 || is_subject_page(p))
+			continue;
+		buf_addf(p->out, "<li class=%s>", health_names[i]);
+		status_style_add_icon(p->out, (enum health)i);
+		buf_addf(p->out, "<span><b>%zu</b> %s</span></li>", t->counts[i],
+			 label_of((enum health)i));
+	}
+	buf_add_str(p->out, "</ul></div></section>\n");
+}
+
+static void add_footer(const struct page *p)
+{
+	buf_add_str(p->out, "<footer><ul><li><i></i>up</li>");
+	for (int i = 0; i < HEALTH_COUNT; i++)
+		if (i != HEALTH_UP)
+			buf_addf(p->out, "<li><i class=%s></i>%s</li>", health_names[i],
+				 label_of((enum health)i));
+	buf_add_str(p->out, "</ul><p>");
+	add_json_link(p, p->view->query);
+	buf_add_str(p->out, DOT "<a href=metrics>Metrics</a></p></footer></main>");
+	status_style_add_script(p->out);
+	buf_add_str(p->out, "</html>\n");
+}
+
+/* Repeat the most urgent subjects of all groups, so that no healthy subject precedes them. */
+static void add_problems(const struct page *p)
+{
+	const struct status_view *v = p->view;
+	size_t count = 0;
+
+	for (int health = 0; health < HEALTH_MAINTENANCE; health++)
+		for (size_t i = 0; i < v->entry_count && count < PROBLEMS_MAX; i++) {
+			/* Begin with the services, whose failure puts the rest in doubt. */
+			size_t index = (v->entry_count - v->service_count + i) % v->entry_count;
+
+			if ((int)v->entries[index].health != health ||
+			    (v->query.has_group && i >= v->service_count))
+				continue;
+			if (count++ == 0)
+				buf_add_str(p->out, "<ul class=tiles id=problems>");
+			add_entry(p, &v->entries[index], true);
+		}
+	if (count > 0)
+		buf_add_str(p->out, "</ul>\n");
+}
+
+static void add_overview(struct page *p)
+{
+	add_problems(p);
+	add_groups(p);
+	add_incidents(p);
+	add_services(p);
+}
+
+void status_page_write(const struct status_view *v, struct buf *out)
+{
+	struct buf verdict = BUF_INIT(LIMIT_LOG_LINE_BYTES);
+	struct page p = { .view = v, .out = out };
+
+	status_view_add_verdict(v, &verdict);
+	add_head(&p, buf_span(&verdict));
+	add_verdict(&p, buf_span(&verdict));
+	if (is_subject_page(&p))
+		add_subject(&p);
+	else
+		add_overview(&p);
+	add_footer(&p);
+	buf_release(&verdict);
+}

@@ -1,0 +1,25 @@
+/*
+ * The style sheet, the script and the icons of the status page.
+ */
+#ifndef ENGINE_HBMON_STATUS_STATUS_STYLE_H
+#define ENGINE_HBMON_STATUS_STATUS_STYLE_H
+
+#include "base/buf.h"
+#include "engine/hbmon/event/health.h"
+
+/* Append the style sheet. */
+void status_style_add_sheet(struct buf *out);
+
+/* Append the script element that shows the page's dates in the reader's time zone. */
+void status_style_add_script(struct buf *out);
+
+/* Append the Content-Security-Policy directives that allow only this style sheet and script. */
+void status_style_add_policy(struct buf *out);
+
+/* Append the SVG icon of a health. */
+void status_style_add_icon(struct buf *out, enum health health);
+
+/* Append a link element that shows the icon of a health in the browser's tab. */
+void status_style_add_favicon(struct buf *out, enum health health);
+
+#endif

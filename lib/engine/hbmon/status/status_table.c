@@ -1,0 +1,75 @@
+/*
+ * Formats the status table, which is returned through the control socket (control.h).
+ */
+#include "engine/hbmon/status/status_table.h"
+
+#include "base/num.h"
+#include "engine/hbmon/heartbeat/monitor.h"
+#include "engine/hbmon/status_line.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+struct table_output {
+	const struct status_source *source;
+	struct out *out;
+	uint64_t now_us;
+};
+
+/* Return the current silence of a sender. If that is unknown, use the value in its last event. */
+static uint64_t silent_ms(const struct table_output *w, const struct event *e)
+{
+	const struct sender *s = w->source->monitor == NULL || e->type != SUBJECT_SENDER
+					 ? NULL
+					 : monitor_find(w->source->monitor, span_str(e->name));
+
+	return s == NULL || s->heard_us == 0 ? e->silent_ms : (w->now_us - s->heard_us) / 1000;
+}
+
+/* Return text, or "" if it stands for no value. */
+static const char *or_empty(const char *text)
+{
+	return event_has_value(text) ? text : "";
+}
+
+/* Write one subject's line. The fields are not escaped; the client does that for its output. */
+static void write_entry(void *arg, const struct status_entry *entry)
+{
+	const struct table_output *w = arg;
+	struct event e = status_entry_event(entry);
+	char since[CLOCK_TEXT_BYTES], silent[NUM_TEXT_BYTES] = "", number[NUM_TEXT_BYTES] = "";
+	char reason[EVENT_CAUSE_TEXT_BYTES];
+	const char *const fields[STATUS_FIELDS] = {
+		[STATUS_NAME] = e.name,
+		[STATUS_STATE] = peer_state_names[e.state],
+		[STATUS_CAUSE] = or_empty(event_cause_text(e.reason, reason)),
+		[STATUS_SINCE] = e.since_ms == 0 ? "" : clock_text(e.since_ms, since),
+		[STATUS_SILENT_MS] = silent,
+		[STATUS_NUMBER] = number,
+		[STATUS_ADDRESS] = or_empty(e.address),
+		[STATUS_CONDITION] = or_empty(suppression_condition_names[e.condition]),
+		[STATUS_BLAME] = or_empty(e.blame),
+		[STATUS_TYPE] = subject_type_names[e.type],
+		[STATUS_GROUP] = or_empty(entry->labels.group),
+		[STATUS_ZONE] = or_empty(entry->labels.zone),
+		[STATUS_ACKNOWLEDGED] = e.is_acknowledged ? "true" : "false",
+		[STATUS_HEALTH] = health_names[entry->health],
+		[STATUS_SEVERITY] = severity_names[entry->labels.severity],
+	};
+
+	if (e.number != 0) {
+		silent[num_put(silent_ms(w, &e), silent)] = '\0';
+		number[num_put(e.number, number)] = '\0';
+	}
+	for (size_t i = 0; i < STATUS_FIELDS; i++) {
+		out_add(w->out, span_str(fields[i]));
+		out_char(w->out, i + 1 < STATUS_FIELDS ? '\t' : '\n');
+	}
+}
+
+void status_table_write(const struct status_source *s, struct out *out)
+{
+	struct table_output w = { .source = s, .out = out, .now_us = clock_now_us() };
+
+	status_source_each(s, write_entry, &w);
+}

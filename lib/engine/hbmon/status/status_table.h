@@ -1,0 +1,16 @@
+/*
+ * Writes the table of all subjects that hbmon status requests.
+ */
+#ifndef ENGINE_HBMON_STATUS_STATUS_TABLE_H
+#define ENGINE_HBMON_STATUS_STATUS_TABLE_H
+
+#include "engine/hbmon/status/status_source.h"
+#include "os/out.h"
+
+/*
+ * Write one line per subject, with the fields of enum status_field (engine/hbmon/status_line.h)
+ * separated by tabs. The fields are not escaped.
+ */
+void status_table_write(const struct status_source *s, struct out *out);
+
+#endif

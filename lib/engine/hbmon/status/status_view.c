@@ -1,0 +1,307 @@
+/*
+ * One sort puts the subjects in order of group and urgency, so each group is a slice of one array.
+ */
+#include "engine/hbmon/status/status_view.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/mem.h"
+#include "base/url.h"
+#include "engine/hbmon/alert/alerter.h"
+#include "engine/hbmon/notify/wording.h"
+
+#include "base/banned.h"
+
+enum {
+	VERDICT_NAMES_MAX = 3
+};
+
+const struct status_range status_ranges[STATUS_RANGES] = {
+	{ .name = "1h", .label = "1 hour", .ms = 3600000 },
+	{ .name = "24h", .label = "24 hours", .ms = 86400000 },
+	{ .name = "30d", .label = "30 days", .ms = TIMELINE_MS },
+};
+
+/* --- The query. */
+
+/* Decode a percent-encoded name (RFC 3986, section 2.1). */
+static bool parse_name(struct span text, char out[static HEARTBEAT_NAME_BYTES + 1])
+{
+	struct buf name = BUF_INIT(HEARTBEAT_NAME_BYTES);
+	bool is_valid = url_decode(text, &name) && buf_error(&name) == 0 &&
+			(name.size == 0 || heartbeat_name_is_valid(buf_span(&name)));
+
+	(void)snprintf(out, HEARTBEAT_NAME_BYTES + 1, "%s", name.size == 0 ? "" : name.data);
+	buf_release(&name);
+	return is_valid;
+}
+
+static const struct status_range *find_range(struct span name)
+{
+	for (size_t i = 0; i < STATUS_RANGES; i++)
+		if (span_equal(name, span_str(status_ranges[i].name)))
+			return &status_ranges[i];
+	return NULL;
+}
+
+bool status_query_parse(struct span text, struct status_query *out)
+{
+	struct status_query query = { .range = find_range(SPAN_LITERAL("24h")) };
+	struct span value, key;
+
+	while (span_cut(&text, '&', &value)) {
+		if (!span_cut(&value, '=', &key))
+			continue;
+		if (span_equal(key, SPAN_LITERAL("range")))
+			query.range = find_range(value);
+		if (span_equal(key, SPAN_LITERAL("group"))) {
+			query.has_group = true;
+			if (!parse_name(value, query.group))
+				return false;
+		}
+		for (int type = 0; type < SUBJECT_TYPES; type++) {
+			if (!span_equal(key, span_str(subject_type_names[type])))
+				continue;
+			query.type = (enum subject_type)type;
+			if (value.len == 0 || !parse_name(value, query.subject))
+				return false;
+		}
+	}
+	if (query.range != NULL)
+		*out = query;
+	return query.range != NULL;
+}
+
+static bool is_selected(const struct status_view *v, const char *group)
+{
+	return !v->query.has_group || strcmp(v->query.group, group == NULL ? "" : group) == 0;
+}
+
+static bool is_in_view(const struct status_view *v, enum subject_type type, const char *name)
+{
+	return v->query.subject[0] == '\0' ||
+	       (type == v->query.type && strcmp(name, v->query.subject) == 0);
+}
+
+/* --- Subjects. */
+
+static bool is_service(const struct status_entry *e)
+{
+	return e->type == SUBJECT_MONITOR || e->type == SUBJECT_QUORUM ||
+	       e->type == SUBJECT_RECEIVER;
+}
+
+static const char *group_of(const struct status_entry *e)
+{
+	return e->labels.group == NULL ? "" : e->labels.group;
+}
+
+static void add_entry(void *arg, const struct status_entry *entry)
+{
+	struct status_view *v = arg;
+
+	if (!is_in_view(v, entry->type, entry->name))
+		return;
+	v->entries = mem_room(v->entries, v->entry_count, &v->entry_cap, sizeof(v->entries[0]));
+	v->entries[v->entry_count++] = *entry;
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+	const struct status_entry *left = a, *right = b;
+	int order = (int)is_service(left) - (int)is_service(right);
+
+	if (order == 0)
+		order = is_service(left) ? (int)left->type - (int)right->type
+					 : strcmp(group_of(left), group_of(right));
+	if (order == 0)
+		order = (int)left->health - (int)right->health;
+	if (order == 0) /* senders last, so that they cannot crowd out the jobs and probes */
+		order = (int)right->type - (int)left->type;
+	return order != 0 ? order : strcmp(left->name, right->name);
+}
+
+/* Order groups with problems by urgency, and the others by name, with the unnamed group last. */
+static int compare_groups(const void *a, const void *b)
+{
+	const struct status_group *left = a, *right = b;
+	int order = (left->totals.level == NAGIOS_OK) - (right->totals.level == NAGIOS_OK);
+
+	if (order == 0 && left->totals.level != NAGIOS_OK)
+		order = (int)left->totals.worst->health - (int)right->totals.worst->health;
+	if (order == 0)
+		order = (left->name[0] == '\0') - (right->name[0] == '\0');
+	return order != 0 ? order : strcmp(left->name, right->name);
+}
+
+static void add_to_totals(struct status_totals *t, const struct status_entry *e)
+{
+	t->count++;
+	t->counts[e->health]++;
+	t->level = health_worse_level(t->level,
+				      health_level(e->health, (enum severity)e->labels.severity));
+	if (t->worst == NULL || e->health < t->worst->health)
+		t->worst = e;
+}
+
+static void add_to_group(struct status_view *v, const struct status_entry *e, size_t *cap)
+{
+	if (v->group_count == 0 || strcmp(v->groups[v->group_count - 1].name, group_of(e)) != 0) {
+		v->groups = mem_room(v->groups, v->group_count, cap, sizeof(v->groups[0]));
+		v->groups[v->group_count++] =
+			(struct status_group){ .name = group_of(e), .entries = e };
+	}
+	add_to_totals(&v->groups[v->group_count - 1].totals, e);
+}
+
+void status_view_fill(struct status_view *v)
+{
+	size_t group_cap = 0;
+
+	v->monitors = (struct shared_view){ .count = 1, .quorum = 1, .live = 1 };
+	if (v->source.shared != NULL)
+		v->monitors = shared_state_view(v->source.shared);
+	status_source_each(&v->source, add_entry, v);
+	status_source_each_unfailed(&v->source, add_entry, v);
+	if (v->entry_count > 0)
+		qsort(v->entries, v->entry_count, sizeof(v->entries[0]), compare_entries);
+	for (size_t i = 0; i < v->entry_count; i++) {
+		const struct status_entry *e = &v->entries[i];
+
+		if (!is_service(e) || e->subject != NULL) /* the subjects that hbmon status lists */
+			add_to_totals(&v->totals, e);
+		if (is_service(e) && v->service_count++ == 0)
+			v->services = e;
+		if (!is_service(e) && is_selected(v, e->labels.group))
+			add_to_group(v, e, &group_cap);
+	}
+	if (v->group_count > 0)
+		qsort(v->groups, v->group_count, sizeof(v->groups[0]), compare_groups);
+}
+
+void status_view_release(struct status_view *v)
+{
+	mem_free(v->groups);
+	mem_free(v->entries);
+}
+
+struct timeline_summary status_view_history(const struct status_view *v,
+					    const struct status_entry *entries, size_t count)
+{
+	/* The period includes the current millisecond. */
+	const struct timeline_period period = { .from_ms = v->now_ms + 1 - v->query.range->ms,
+						.to_ms = v->now_ms + 1 };
+	struct timeline_summary sum = timeline_summary_empty();
+
+	for (size_t i = 0; i < count; i++) {
+		struct timeline_summary one =
+			timeline_summarize(v->timeline, entries[i].name, entries[i].type, period);
+		struct probe_bucket all[PROBE_HISTORY_BUCKETS];
+		struct probe_details probe;
+		int64_t lost_ms = 0;
+
+		if (entries[i].type == SUBJECT_PROBE &&
+		    probe_table_details(v->source.probes, span_str(entries[i].name), &probe)) {
+			probe_history_read(probe.history, v->query.range->ms, v->now_ms, all);
+			for (size_t k = 0; k < PROBE_HISTORY_BUCKETS; k++)
+				lost_ms += all[k].lost_ms;
+		}
+		availability_correct(&one.up_ms, &one.down_ms, lost_ms);
+		timeline_summary_add(&sum, &one);
+	}
+	return sum;
+}
+
+/* --- Incidents and the verdict. */
+
+struct incident_filter {
+	const struct status_view *view;
+	bool wants_open;
+	incident_fn *each;
+	void *arg;
+};
+
+static void filter_incident(void *arg, const struct incident *i)
+{
+	const struct incident_filter *f = arg;
+	const struct status_view *v = f->view;
+	bool is_recent =
+		v->query.subject[0] != '\0' || i->ended_ms + v->query.range->ms > v->now_ms;
+
+	if (is_selected(v, i->group) && is_in_view(v, i->type, i->name) &&
+	    (f->wants_open ? i->ended_ms == 0 : i->ended_ms != 0 && is_recent))
+		f->each(f->arg, i);
+}
+
+void status_view_each_incident(const struct status_view *v, incident_fn *each, void *arg)
+{
+	struct incident_filter f = { .view = v, .wants_open = true, .each = each, .arg = arg };
+
+	if (v->source.alerter == NULL)
+		return;
+	alerter_each_incident(v->source.alerter, filter_incident, &f);
+	f.wants_open = false;
+	alerter_each_incident(v->source.alerter, filter_incident, &f);
+}
+
+void status_view_add_clause(const struct incident *i, struct buf *out)
+{
+	size_t start = out->size;
+
+	wording_add_clause(out, i, i->ended_ms != 0);
+	if (out->size > start)
+		out->data[start] = (char)toupper((unsigned char)out->data[start]);
+}
+
+static const char *words_of(enum health health)
+{
+	return health == HEALTH_ACKNOWLEDGED  ? "down"
+	       : health == HEALTH_UNKNOWN     ? "in an unknown state"
+	       : health == HEALTH_MAINTENANCE ? "in maintenance"
+	       : health == HEALTH_LEFT        ? "stopped"
+					      : health_names[health];
+}
+
+/* Append the names of the first few subjects that have this health. */
+static void add_names(const struct status_view *v, enum health health, struct buf *out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < v->entry_count && count < VERDICT_NAMES_MAX; i++)
+		if (v->entries[i].health == health)
+			buf_addf(out, "%s%s", count++ == 0 ? ": " : ", ", v->entries[i].name);
+	if (count < v->totals.counts[health])
+		buf_addf(out, " and %zu more", v->totals.counts[health] - count);
+}
+
+void status_view_add_verdict(const struct status_view *v, struct buf *out)
+{
+	bool is_subject = v->query.subject[0] != '\0';
+	const struct status_entry *worst = is_subject ? v->entries : v->totals.worst;
+	struct incident i = { .type = v->query.type,
+			      .name = v->query.subject,
+			      .state = "not monitored" };
+
+	if (worst != NULL)
+		i = (struct incident){ .type = worst->type,
+				       .name = worst->name,
+				       .state = words_of(worst->health) };
+	if (i.type == SUBJECT_QUORUM && (worst == NULL || worst->state != PEER_DOWN))
+		i.type = SUBJECT_MONITOR; /* the clause would say that it has no quorum */
+	if (!is_subject && worst == NULL) {
+		buf_add_str(out, "Nothing is monitored yet");
+	} else if (!is_subject && v->totals.level == NAGIOS_OK) {
+		buf_add_str(out, v->totals.counts[HEALTH_UP] == v->totals.count ? "Everything is up"
+										: "No problems");
+		return;
+	} else if (!is_subject && v->totals.counts[worst->health] > 1) {
+		buf_addf(out, "%zu subjects are %s", v->totals.counts[worst->health], i.state);
+		add_names(v, worst->health, out);
+	} else {
+		status_view_add_clause(&i, out);
+	}
+	if (worst != NULL && worst->health == HEALTH_ACKNOWLEDGED)
+		buf_add_str(out, " (acknowledged)");
+}

@@ -1,0 +1,76 @@
+/*
+ * Records the health of each subject during the last 30 days, and when the monitor was not running.
+ *
+ * A subject's history is a list of at most TIMELINE_SEGMENTS_MAX segments. When the list is full,
+ * two neighbors are merged, old and short ones first. A merged segment keeps its total uptime and
+ * downtime and the most urgent health, so a failure is never lost, but its time becomes less exact.
+ */
+#ifndef ENGINE_HBMON_STATUS_TIMELINE_H
+#define ENGINE_HBMON_STATUS_TIMELINE_H
+
+#include "engine/hbmon/event/health.h"
+
+struct timeline;
+
+#define TIMELINE_MS (30 * UINT64_C(86400000))
+
+enum {
+	TIMELINE_SEGMENTS_MAX = 128,
+	/* Once all lists together have this capacity, they grow only to TIMELINE_SEGMENTS_MIN. */
+	TIMELINE_SEGMENTS_TOTAL = 1 << 18,
+	TIMELINE_SEGMENTS_MIN = 4,
+	TIMELINE_CELLS = 60
+};
+
+/* A period, in Unix time. Its length must be a positive multiple of TIMELINE_CELLS. */
+struct timeline_period {
+	uint64_t from_ms, to_ms;
+};
+
+/* The history of one or more subjects during a period. */
+struct timeline_summary {
+	uint64_t up_ms, down_ms;
+	/*
+	 * The most urgent health in each of the period's equal parts, or HEALTH_UNKNOWN if there is
+	 * no data. A part that the monitor has mostly missed is never HEALTH_UP.
+	 */
+	enum health cells[TIMELINE_CELLS];
+};
+
+/* Create an empty timeline. */
+struct timeline *timeline_new(void);
+
+/* Free the timeline, which may be NULL. */
+void timeline_free(struct timeline *t);
+
+/* Record a state change event. An event that forgets a subject also discards its history. */
+void timeline_add(struct timeline *t, const struct event *e);
+
+/* Record that the monitor was not running during a period. Add gaps in order. */
+void timeline_add_gap(struct timeline *t, uint64_t from_ms, uint64_t to_ms);
+
+/* Return the history of a subject during a period that ends now. */
+struct timeline_summary timeline_summarize(const struct timeline *t, const char *name,
+					   enum subject_type type, struct timeline_period period);
+
+/* Return a summary without any data. */
+struct timeline_summary timeline_summary_empty(void);
+
+/* Add another subject's history of the same period to a summary. */
+void timeline_summary_add(struct timeline_summary *sum, const struct timeline_summary *other);
+
+/*
+ * Return the availability in percent, rounded down to a multiple of 1 / steps so that any downtime
+ * shows. The summary must have some uptime or downtime.
+ */
+double timeline_summary_percent(const struct timeline_summary *s, unsigned steps);
+
+typedef void timeline_line_fn(void *arg, struct span line);
+
+/* Encode the timeline as lines without newlines, and call each for every line. */
+void timeline_save(const struct timeline *t, timeline_line_fn *each, void *arg);
+
+/* Replace one history with a line from timeline_save. Return false if the line is malformed. */
+bool timeline_restore(struct timeline *t, struct span line);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * Status table parsing. Timestamps have the format of clock_text: "2026-12-24T03:12:45.678Z".
+ */
+#include "engine/hbmon/status_line.h"
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+const char *const status_field_names[STATUS_FIELDS] = {
+	"name",  "state", "cause", "since", "silent_ms",    "number", "address",  "condition",
+	"blame", "type",  "group", "zone",  "acknowledged", "health", "severity",
+};
+
+bool status_line_read(struct span *text, struct status_line *out)
+{
+	struct span line;
+
+	if (!span_cut(text, '\n', &line) || line.len == 0)
+		return false;
+	*out = (struct status_line){ .field = { { .len = 0 } } };
+	for (size_t i = 0; i < STATUS_FIELDS; i++)
+		if (!span_cut(&line, '\t', &out->field[i]))
+			break;
+	return true;
+}
+
+uint64_t status_time_ms(struct span text)
+{
+	static const uint8_t from[] = { 0, 5, 8, 11, 14, 17, 20 }, size[] = { 4, 2, 2, 2, 2, 2, 3 };
+	uint64_t part[7];
+	struct tm time;
+
+	for (size_t i = 0; i < 7; i++)
+		if (text.len < 24 ||
+		    num_parse(span_of(text.data + from[i], size[i]), 0, 9999, &part[i]) < 0)
+			return 0;
+	time = (struct tm){ .tm_year = (int)part[0] - 1900,
+			    .tm_mon = (int)part[1] - 1,
+			    .tm_mday = (int)part[2],
+			    .tm_hour = (int)part[3],
+			    .tm_min = (int)part[4],
+			    .tm_sec = (int)part[5] };
+	return (uint64_t)timegm(&time) * 1000 + part[6];
+}

@@ -1,0 +1,47 @@
+/*
+ * Parses the status table that a monitor returns on its control socket (control.h).
+ */
+#ifndef ENGINE_HBMON_STATUS_LINE_H
+#define ENGINE_HBMON_STATUS_LINE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/span.h"
+
+enum status_field {
+	STATUS_NAME,
+	STATUS_STATE,
+	STATUS_CAUSE,
+	STATUS_SINCE,
+	STATUS_SILENT_MS,
+	STATUS_NUMBER,
+	STATUS_ADDRESS,
+	STATUS_CONDITION,
+	STATUS_BLAME,
+	STATUS_TYPE,
+	STATUS_GROUP,
+	STATUS_ZONE,
+	STATUS_ACKNOWLEDGED,
+	STATUS_HEALTH,
+	STATUS_SEVERITY,
+	STATUS_FIELDS
+};
+
+struct status_line {
+	/* Views of the text, which has no escapes; empty if there is no value. */
+	struct span field[STATUS_FIELDS];
+};
+
+extern const char *const status_field_names[STATUS_FIELDS];
+
+/* Parse the next line and remove it from *text. Return false at the end of the table. */
+bool status_line_read(struct span *text, struct status_line *out);
+
+/*
+ * Convert a timestamp such as "2026-12-24T03:12:45.678Z" to Unix milliseconds. Return 0 if it is
+ * too short or a field is not a number.
+ */
+uint64_t status_time_ms(struct span text);
+
+#endif

@@ -1,0 +1,13 @@
+/*
+ * Finds other runs of the same script that have stopped unfinished, because nothing resumes them.
+ */
+#ifndef ENGINE_ONCE_ABANDONED_H
+#define ENGINE_ONCE_ABANDONED_H
+
+#include "engine/once/script.h"
+
+/* Add the run to the index of unfinished runs, and report a few abandoned ones to the observer. */
+enum store_result abandoned_runs_report(const struct script_config *config, const char *directory,
+					struct span first_step);
+
+#endif

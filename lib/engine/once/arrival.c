@@ -1,0 +1,73 @@
+/*
+ * Even the name of a variable is hashed, because it may be part of a password with a dollar sign.
+ */
+#include "engine/once/arrival.h"
+
+#include "base/num.h"
+
+#include "base/banned.h"
+
+static struct span name_of(struct span variable)
+{
+	return span_of(variable.data, span_find(variable, '='));
+}
+
+static void add_variables(struct once_run *run, struct span list, struct step_definition *d)
+{
+	struct step_variable *variables;
+	struct span variable;
+
+	for (size_t i = 0; i < list.len && d->variable_count < STEP_VARIABLES_MAX; i++)
+		d->variable_count += list.data[i] == '\0';
+	if (d->variable_count == 0)
+		return;
+	d->variables = variables =
+		arena_zalloc(&run->arena, d->variable_count, sizeof(variables[0]));
+	for (uint32_t i = 0; i < d->variable_count && span_cut(&list, '\0', &variable); i++)
+		variables[i] = (struct step_variable){
+			.name = once_run_hash(run, name_of(variable)),
+			.value = once_run_hash(run, variable),
+			.is_exempt = once_run_exempts_variable(run, name_of(variable)),
+		};
+}
+
+static enum step_undo undo_of(const struct step_message *enter)
+{
+	if ((enter->flags & STEP_IS_PERMANENT) != 0)
+		return STEP_UNDO_NEVER;
+	if (enter->undo.len == 0)
+		return STEP_UNDO_UNDECLARED;
+	return span_equal(enter->undo, SPAN_LITERAL(":")) ? STEP_UNDO_NOTHING : STEP_UNDO_COMMAND;
+}
+
+struct step_arrival arrival_of(struct once_run *run, const struct step_message *enter)
+{
+	char digits[NUM_TEXT_BYTES] = "";
+	struct span print = span_of(digits, num_put(enter->print, digits));
+	struct step_arrival a = {
+		.definition = { .command = once_run_hash(run, print),
+				.directory = once_run_hash(run, enter->directory),
+				.undo_command = once_run_hash(run, enter->undo),
+				.group = enter->group.len == 0 ? 0
+							       : once_run_hash(run, enter->group),
+				.undo = undo_of(enter) },
+		.on_crash = (enter->flags & STEP_MAY_RERUN) != 0   ? STEP_CRASH_RERUN
+			    : (enter->flags & STEP_HAS_PROBE) != 0 ? STEP_CRASH_PROBE
+								   : STEP_CRASH_REFUSE,
+		.is_manual = (enter->flags & STEP_IS_MANUAL) != 0,
+		.may_fail = (enter->flags & STEP_MAY_FAIL) != 0,
+		.is_directory_exempt = once_run_exempts_variable(run, SPAN_LITERAL("PWD")),
+	};
+
+	add_variables(run, enter->variables, &a.definition);
+	return a;
+}
+
+struct span arrival_variable_name(const struct step_message *enter, uint32_t index)
+{
+	struct span list = enter->variables, variable = SPAN_LITERAL("");
+
+	for (uint32_t i = 0; i <= index; i++)
+		(void)span_cut(&list, '\0', &variable); /* the index is valid */
+	return name_of(variable);
+}

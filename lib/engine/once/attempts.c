@@ -1,0 +1,494 @@
+/*
+ * Runs the command of a call under a lease, with retries, and stores the result.
+ *
+ * Termination signals stay blocked from the claim on, so that the result is recorded in any case.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "engine/once/call.h"
+#include "engine/once/run_store.h"
+#include "engine/once/script.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	LOST_AFTER_S = 15, /* the default of --lost-after */
+	GRANTS_MAX = 5, /* requests for a lease whose responses are lost */
+	RESTORE_AGAIN_MS = 1000,
+	RESULT_WAIT_MS = 300000, /* for the store to accept a result, without --wait or --no-wait */
+	GRACE_MS_MAX = 5000,
+	GRACE_PART = 3, /* if once dies, its command must be gone before the lease expires */
+	PIECE_BYTES = 1 << 16
+};
+
+struct attempts {
+	struct once_call *call;
+	struct once_run *run;
+	enum runbook_request request; /* of the first attempt */
+	struct request_record *record;
+	struct lease lease;
+	bool is_claim_lost; /* the lease has ended, and the user has been warned */
+	struct once_command command;
+	int held_fd; /* holds the standard output of an attempt that may be retried, or -1 */
+	struct script script; /* serves the steps of the latest attempt */
+};
+
+/* --- The lease. */
+
+static enum store_result grant(struct attempts *a, uint64_t ttl_s, struct err *err)
+{
+	enum store_result result;
+	unsigned count = 0;
+
+	store_own_leases(a->run->store, STORE_PROCESS);
+	do
+		result = lease_grant(&a->lease, a->run->store, ttl_s, err);
+	while (result == STORE_UNKNOWN && ++count < GRANTS_MAX); /* an unused lease expires */
+	store_own_leases(a->run->store, STORE_NOBODY);
+	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
+}
+
+/* Report the result of a request that precedes the command. */
+static enum exit_code report_claim(struct attempts *a, enum store_result result,
+				   const struct err *err)
+{
+	if (result != STORE_UNAVAILABLE || store_recovery_ms(a->run->store) == 0)
+		return store_report(result, err);
+	log_error("%s: not run: %s; hint: try again later, or use %s--wait", a->run->key, err->text,
+		  a->call->wait_ms > 0 ? "a longer " : "");
+	return EXIT_UNAVAILABLE;
+}
+
+/* Grant the lease of a run. The default TTL is lowered to the store's failover wait. */
+static enum exit_code grant_lease(struct attempts *a)
+{
+	uint64_t lost_ms = a->call->lost_ms;
+	uint64_t ttl_s = lost_ms == 0 ? LOST_AFTER_S : (lost_ms + 999) / 1000;
+	struct store *s = a->run->store;
+	enum store_result result;
+	struct store_info info;
+	struct err err;
+
+	if (a->call->has_default_wait)
+		store_wait_for_recovery(s);
+	result = grant(a, ttl_s, &err);
+	if (result != STORE_REFUSED || !store_has_failover_wait(s) ||
+	    store_inspect(s, &info, &err) != STORE_DONE || ttl_s <= info.failover_wait_s)
+		return report_claim(a, result, &err);
+	if (lost_ms == 0)
+		return report_claim(a, grant(a, info.failover_wait_s, &err), &err);
+	log_error("--lost-after is %" PRIu64
+		  "s, but the store's failover wait allows at most %" PRIu64
+		  "s; hint: use a shorter time, or run: paxosctl failover-wait %" PRIu64 "s",
+		  ttl_s, info.failover_wait_s, ttl_s);
+	return EXIT_USAGE;
+}
+
+/*
+ * Repeat a claim that has expired or that a failover has lost, so that no other call starts the
+ * command. Return STORE_REFUSED if the key is no longer ours.
+ */
+static enum store_result restore_claim(struct attempts *a)
+{
+	struct store *s = a->run->store;
+	enum store_result result;
+	bool is_ours = false;
+	struct lease lease;
+	struct err err;
+
+	/* A recovering store accepts no new key on the lease of a lock. */
+	store_own_leases(s, store_recovery_ms(s) > 0 ? STORE_KEYS : STORE_HOLDER);
+	result = lease_grant(&lease, s, a->lease.ttl_s, &err);
+	store_own_leases(s, STORE_NOBODY);
+	if (result == STORE_DONE)
+		result = request_record_restore(a->record, &lease, &is_ours);
+	if (result != STORE_DONE)
+		return result;
+	if (!is_ours)
+		return STORE_REFUSED; /* the new lease has no keys, and expires */
+	a->lease = lease;
+	log_warning("%s: the store had dropped the claim on this run; it has been restored",
+		    a->run->key);
+	return STORE_DONE;
+}
+
+static uint64_t renew_lease(struct attempts *a)
+{
+	enum store_result result;
+	struct err err;
+
+	command_crash_if_requested(&a->command, CRASH_RUNNING);
+	/* The command continues if the claim is lost. Storing the result detects a takeover. */
+	if (a->is_claim_lost || a->lease.id == 0)
+		return UINT64_MAX;
+	result = lease_renew_if_due(&a->lease, &err);
+	if (result == STORE_REFUSED) {
+		result = restore_claim(a);
+		if (result != STORE_DONE && result != STORE_REFUSED)
+			return RESTORE_AGAIN_MS;
+	}
+	if (result != STORE_REFUSED)
+		return lease_due_ms(&a->lease) + 1;
+	a->is_claim_lost = true;
+	log_warning("%s: the claim on this run was lost: %s; the command continues, but another "
+		    "call may run it at the same time",
+		    a->run->key, err.text);
+	return UINT64_MAX;
+}
+
+/* --- Output that is held back, because only that of the last attempt is delivered. */
+
+static int hold_output(struct attempts *a)
+{
+	(void)fd_close(a->held_fd); /* this discards the output of the previous attempt */
+	a->held_fd = -1;
+	if (a->command.retry == a->command.options->retries || a->record->has_steps ||
+	    isatty(STDOUT_FILENO))
+		return 0;
+	a->held_fd = file_open_temporary();
+	return a->held_fd < 0 ? a->held_fd : 0;
+}
+
+/* The output of a runbook is a log, which must be live. */
+static void release_output(struct attempts *a)
+{
+	struct buf earlier = BUF_INIT(LIMIT_REPLY_BYTES);
+
+	if (lseek(a->held_fd, 0, SEEK_SET) < 0 || file_read_fd(a->held_fd, &earlier, NULL) < 0)
+		log_warning("%s: the output before the first step is lost", a->run->key);
+	output_relay_redirect(&a->command.relay, STDOUT_FILENO, buf_span(&earlier));
+	buf_release(&earlier);
+	(void)fd_close(a->held_fd); /* it has been read */
+	a->held_fd = -1;
+}
+
+static int deliver_output(const struct attempts *a)
+{
+	char *piece = mem_alloc(PIECE_BYTES);
+	uint64_t offset = 0;
+	int64_t n = 0;
+	int r = 0;
+
+	while (r == 0 && (n = fd_read_at(a->held_fd, piece, PIECE_BYTES, offset)) > 0) {
+		r = fd_write(STDOUT_FILENO, span_of(piece, (size_t)n));
+		offset += (uint64_t)n;
+	}
+	mem_free(piece);
+	return n < 0 ? (int)n : r == -EPIPE ? 0 : r;
+}
+
+/* --- Running the command. */
+
+static uint64_t on_wait(void *arg)
+{
+	struct attempts *a = arg;
+	uint64_t delay_ms = a->command.is_running ? script_serve(&a->script) : UINT64_MAX;
+
+	if (a->command.is_running && a->script.has_steps && a->held_fd >= 0)
+		release_output(a);
+	return num_min(delay_ms, renew_lease(a));
+}
+
+static bool has_steps_left(void *arg, bool must_stop)
+{
+	struct attempts *a = arg;
+
+	return a->command.is_running && script_drain(&a->script, must_stop);
+}
+
+/* The result gets a full wait of its own. A signal limits one that the user has not chosen. */
+static uint64_t result_wait_ms(const struct attempts *a)
+{
+	if (!a->call->has_default_wait)
+		return a->call->wait_ms;
+	return a->command.result.end_signal != 0 ? a->command.run.grace_ms : RESULT_WAIT_MS;
+}
+
+/* Run the command, and serve its steps. Return false if it could not be started. */
+static bool run_command(struct attempts *a)
+{
+	struct once_command *c = &a->command;
+	struct script *s = &a->script;
+	bool is_started = true;
+
+	c->run.grace_ms = num_min(a->lease.ttl_s * 1000 / GRACE_PART, GRACE_MS_MAX);
+	script_open(s, (struct script_config){ .run = a->run,
+					       .observer = &a->call->observer,
+					       .argv = a->call->argv,
+					       .base_key = a->call->base_key,
+					       .base_print = a->call->base_print,
+					       .grace_ms = c->run.grace_ms });
+	c->attempt = a->record->attempt;
+	c->address = s->server.address;
+	c->run.event_fd = s->server.event_fd;
+	c->output.out_fd = a->held_fd < 0 ? STDOUT_FILENO : a->held_fd;
+	c->result = (struct recorded_result){ .end = RECORDED_EXITED };
+	if (script_begin(s, c->retry == 0 ? a->request : RUNBOOK_RESUME)) {
+		store_set_wait(a->run->store, 0);
+		is_started = command_attempt(c);
+	}
+	store_set_wait(a->run->store, result_wait_ms(a));
+	if (c->result.end == RECORDED_TIMED_OUT && c->options->limit_ms != 0)
+		log_error("%s: terminated at its time limit", a->run->key);
+	a->record->has_steps |= s->has_steps;
+	c->result.code = script_finish(s, c->result.code);
+	return is_started;
+}
+
+static void report_runbook(const struct attempts *a)
+{
+	if (a->script.is_loaded)
+		run_observer_notify(&a->call->observer,
+				    (struct run_progress){ .kind = RUN_FINISHED,
+							   .decision = a->script.verdict });
+}
+
+/* --- Storing the result. */
+
+/* An unfinished runbook and a run in doubt never expire, and a step expires only with its run. */
+static uint64_t kept_s_of(const struct attempts *a, enum request_state state)
+{
+	if (state == REQUEST_DONE || state == REQUEST_UNDONE ||
+	    (state == REQUEST_FAILED && !a->record->has_steps))
+		return a->call->kept_s;
+	return 0;
+}
+
+/* The output of a runbook includes that of its steps, which decide what is stored of it. */
+static void set_output(struct attempts *a)
+{
+	const struct once_command *c = &a->command;
+	struct request_record *r = a->record;
+
+	buf_reset(&r->out);
+	buf_reset(&r->err);
+	if (r->has_steps || a->call->is_confirmed) {
+		r->cut = c->out.total > 0 || a->call->is_confirmed ? REQUEST_OUT_CUT : 0U;
+		return;
+	}
+	buf_add(&r->out, buf_span(&c->out.kept));
+	buf_add(&r->err, buf_span(&c->err.kept));
+	r->cut = (output_capture_is_cut(&c->out) ? REQUEST_OUT_CUT : 0U) |
+		 (output_capture_is_cut(&c->err) ? REQUEST_ERR_CUT : 0U);
+}
+
+/* Store the state. Return EXIT_NO if another process has taken over the key. */
+static enum exit_code store_state(struct attempts *a, enum request_state state)
+{
+	struct request_record *r = a->record;
+	bool is_ours = false;
+	enum store_result result;
+
+	r->code = a->command.result.code;
+	set_output(a);
+	result = request_record_finish(r, state, kept_s_of(a, state), &is_ours);
+	if (result == STORE_DONE && !is_ours)
+		return EXIT_NO;
+	return run_store_report(a->run, result);
+}
+
+/* Record a failure. If that fails, as on a full store, delete a record that has no steps. */
+static enum exit_code store_failure(struct attempts *a)
+{
+	enum exit_code code = store_state(a, REQUEST_FAILED);
+	bool is_ours = false;
+
+	if (code == EXIT_YES || code == EXIT_NO || a->record->has_steps)
+		return code;
+	code = run_store_report(a->run, request_record_forget(a->record, &is_ours));
+	return code == EXIT_YES && !is_ours ? EXIT_NO : code;
+}
+
+/* Store a state in which the run is finished, and let its steps expire with it. */
+static enum exit_code store_final(struct attempts *a, enum request_state state)
+{
+	enum exit_code code = store_state(a, state);
+	uint64_t lease = request_record_lease(a->record);
+	bool is_ours;
+
+	if (code != EXIT_YES || !a->record->has_steps)
+		return code;
+	(void)run_index_remove(a->run); /* or a later run does */
+	if (lease != 0 && run_store_set_lease(a->run, lease, &is_ours) != STORE_DONE)
+		log_warning("%s: its steps will not expire with it: %s", a->run->key,
+			    a->record->why.text);
+	return code;
+}
+
+/* If the state cannot be stored, the end of the lease has the same effect. */
+static enum exit_code finish_in_doubt(struct attempts *a)
+{
+	(void)store_state(a, REQUEST_CRASHED);
+	a->call->result = ONCE_CUT_SHORT;
+	if (a->record->has_steps)
+		report_runbook(a);
+	else
+		log_error("%s: cut short with status %u; its outcome is unknown", a->run->key,
+			  a->command.result.code);
+	return a->command.result.end_signal != 0 ? (enum exit_code)a->command.result.code
+						 : EXIT_UNKNOWN;
+}
+
+static enum exit_code finish(struct attempts *a)
+{
+	bool is_undone = a->script.verdict.reason == RUNBOOK_ROLLED_BACK;
+	unsigned status = a->command.result.code;
+	bool is_done = status == 0 || (a->call->keeps_failure && !a->record->has_steps);
+	enum exit_code code;
+
+	command_crash_if_requested(&a->command, CRASH_RAN);
+	a->call->code = status;
+	if (a->command.result.end == RECORDED_KILLED && !is_undone)
+		return finish_in_doubt(a);
+	a->call->result = ONCE_RAN;
+	a->call->is_late = a->command.result.end == RECORDED_TIMED_OUT;
+	code = is_done || is_undone ? store_final(a, is_done ? REQUEST_DONE : REQUEST_UNDONE)
+				    : store_failure(a);
+	command_crash_if_requested(&a->command, CRASH_KEPT);
+	if (code == EXIT_YES && a->record->has_steps)
+		report_runbook(a);
+	if (code == EXIT_YES)
+		return (enum exit_code)status;
+	log_error("%s: the command exited with status %u, but the result could not be stored%s",
+		  a->run->key, status, code == EXIT_NO ? ": the claim on this run was lost" : "");
+	return EXIT_UNKNOWN;
+}
+
+/* --- Attempts. */
+
+/* Claim the record and run the command. Return EXIT_YES if it was started. */
+static enum exit_code attempt(struct attempts *a)
+{
+	int error = hold_output(a);
+	bool is_ours = false;
+	enum exit_code code;
+
+	if (error < 0)
+		return command_report_errno(a->run->key,
+					    "cannot create a temporary file for --retries", error);
+	code = report_claim(a, request_record_start(a->record, a->call->print, &a->lease, &is_ours),
+			    &a->record->why);
+	if (code != EXIT_YES || !is_ours)
+		return code == EXIT_YES ? EXIT_RETRY : code;
+	command_crash_if_requested(&a->command, CRASH_CLAIMED);
+	if (run_command(a))
+		return EXIT_YES;
+	(void)store_failure(a);
+	return (enum exit_code)a->command.result.code;
+}
+
+/* Sleep before a retry. Return false if there will be none. */
+static bool pause_before_retry(struct attempts *a)
+{
+	bool is_in_doubt = a->command.result.end == RECORDED_KILLED;
+
+	if (!command_wants_retry(&a->command) || a->is_claim_lost ||
+	    a->run->rules.only_rolls_back || a->request == RUNBOOK_ROLL_BACK ||
+	    (is_in_doubt && !once_call_may_rerun(a->call)))
+		return false;
+	/* Record the failure, so that a crash during the pause does not leave it in doubt. */
+	if (!is_in_doubt && store_state(a, REQUEST_RETRYING) != EXIT_YES)
+		return false;
+	if (command_pause(&a->command))
+		return !a->is_claim_lost;
+	store_set_wait(a->run->store, 0);
+	return false;
+}
+
+static enum exit_code run_with_retries(struct attempts *a)
+{
+	enum exit_code code = grant_lease(a);
+	struct err err;
+
+	if (code != EXIT_YES)
+		return code;
+	command_crash_if_requested(&a->command, CRASH_LEASED);
+	do
+		code = attempt(a);
+	while (code == EXIT_YES && pause_before_retry(a));
+	if (code == EXIT_YES) {
+		code = finish(a);
+	} else if (code == EXIT_RETRY && a->command.retry > 0) {
+		log_error("%s: not retried: the claim on this run was lost", a->run->key);
+		code = EXIT_LOST;
+	}
+	(void)store_lease_revoke(a->run->store, a->lease.id, &err); /* or it expires */
+	return code;
+}
+
+/* Run the probe of "--on-crash ask:COMMAND", and act on its answer. */
+static enum exit_code run_after_probe(struct attempts *a)
+{
+	enum exit_code answer = command_probe(&a->command);
+
+	store_set_wait(a->run->store, result_wait_ms(a));
+	if (answer == EXIT_UNKNOWN)
+		return answer;
+	a->call->is_confirmed = answer == EXIT_YES;
+	return answer == EXIT_YES ? finish(a) : run_with_retries(a);
+}
+
+static void init_command(struct attempts *a)
+{
+	const struct store_options *options = a->run->options;
+	struct once_command *c = &a->command;
+
+	command_init(c, a->call->options, a->run->key);
+	c->run = (struct recorded_run){ .argv = a->call->argv,
+					.grace_ms = GRACE_MS_MAX,
+					.liveness_fd = store_options_liveness(options,
+									      STORE_DEFAULT_LOCAL),
+					.on_wait = on_wait,
+					.is_busy = has_steps_left,
+					.arg = a };
+	c->key = a->run->key;
+	c->id = a->record->id;
+	c->attempt = a->record->attempt;
+	c->hides_user = !options->passes_credentials;
+}
+
+enum exit_code once_call_attempt(struct once_call *call)
+{
+	struct attempts a = { .call = call,
+			      .run = &call->run,
+			      .record = &call->run.record,
+			      .request = call->request,
+			      .held_fd = -1 };
+	sigset_t mask, termination = child_termination_signals();
+	enum exit_code code;
+
+	if (a.request == RUNBOOK_AGAIN && a.record->state != REQUEST_UNDONE)
+		a.request = RUNBOOK_RESUME;
+	init_command(&a);
+	call->command = &a.command;
+	store_set_liveness(a.run->store, a.command.run.liveness_fd);
+	command_block_signals(&mask);
+	if (a.record->state == REQUEST_CRASHED && !once_call_may_rerun(call))
+		code = run_after_probe(&a);
+	else
+		code = run_with_retries(&a);
+	if (code == EXIT_RETRY && call->result == ONCE_UNDECIDED) {
+		(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+	} else if (a.held_fd >= 0 && a.command.output_error == 0) {
+		(void)sigprocmask(SIG_UNBLOCK, &termination, NULL); /* the reader may stall */
+		a.command.output_error = deliver_output(&a);
+	}
+	if (a.command.output_error != 0 && a.command.result.end == RECORDED_EXITED) {
+		(void)command_report_errno(a.run->key, "cannot write output",
+					   a.command.output_error);
+		code = code == EXIT_YES ? EXIT_IO : code;
+	}
+	(void)fd_close(a.held_fd); /* neither has unsaved data */
+	(void)fd_close(a.command.run.liveness_fd);
+	call->command = NULL;
+	command_release(&a.command);
+	return code;
+}

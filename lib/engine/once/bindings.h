@@ -1,0 +1,16 @@
+/*
+ * The run's side of client/step/binding.h: it records where each key is remembered.
+ */
+#ifndef ENGINE_ONCE_BINDINGS_H
+#define ENGINE_ONCE_BINDINGS_H
+
+#include "engine/once/script.h"
+
+/*
+ * Handle a BIND or UNBIND from the command of `step`. If the key must not be used, report why, and
+ * set *code_out. A key without the ID of that step or of an enclosing one is ignored.
+ */
+enum store_result bindings_serve(const struct script_config *config, uint32_t step,
+				 const struct step_message *m, enum exit_code *code_out);
+
+#endif

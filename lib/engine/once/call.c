@@ -1,0 +1,204 @@
+/*
+ * The record is marked as running in the store before the command starts, and the result is stored
+ * before this process exits. A later caller therefore finds a run in progress, a result, or
+ * evidence that the run crashed.
+ */
+#include "engine/once/call.h"
+
+#include <unistd.h>
+
+#include "base/backoff.h"
+#include "base/num.h"
+#include "client/step/binding.h"
+#include "client/store_loss.h"
+#include "engine/once/run_store.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	REREAD_MS = 1000, /* a waiter rereads the record at least this often */
+	DATABASE_REREAD_MS = 60000 /* the same on PostgreSQL and Redis, whose watches poll */
+};
+
+/* --- Reasons not to run. */
+
+/*
+ * A record is bound to its command if that may have had an effect, as the steps of a runbook do. A
+ * script that starts its own run gets options by being called under once, by another path.
+ */
+static bool is_reused(const struct once_call *call)
+{
+	const struct request_record *r = &call->run.record;
+	const struct run_header *h = &call->run.header;
+	bool has_option = call->request != RUNBOOK_RESUME || call->run.exemptions->count > 0;
+
+	if (r->state == REQUEST_NONE || r->print == call->print)
+		return false;
+	if (r->has_steps)
+		return h->print != call->print &&
+		       !(has_option && h->base_print == call->base_print);
+	return r->state == REQUEST_RUNNING || r->state == REQUEST_CRASHED ||
+	       r->state == REQUEST_DONE;
+}
+
+bool once_call_may_rerun(const struct once_call *call)
+{
+	return call->run.record.has_steps || command_options_allow_rerun(call->options);
+}
+
+static bool is_in_doubt(const struct once_call *call)
+{
+	return call->run.record.state == REQUEST_CRASHED && !once_call_may_rerun(call) &&
+	       !command_options_have_probe(call->options);
+}
+
+/* --- Waiting. */
+
+static void log_obstacle(const struct once_run *run, const char *suffix)
+{
+	const struct request_record *r = &run->record;
+
+	if (r->state == REQUEST_RUNNING)
+		log_error("%s: already running (%s)%s", run->key, r->where, suffix);
+	else
+		log_error("%s: the run of another slot is still in progress (%s)%s", run->key,
+			  r->guard_owner, suffix);
+}
+
+struct waiter {
+	uint64_t start_ms;
+	bool has_reported;
+};
+
+/* The jitter keeps callers that cron started together from connecting together. */
+static uint64_t reread_interval_ms(const struct store *s)
+{
+	uint64_t bits;
+
+	if (!store_has_failover_wait(s))
+		return REREAD_MS;
+	random_fill(&bits, sizeof(bits));
+	return backoff_jitter_ms(DATABASE_REREAD_MS, bits);
+}
+
+/* Wait for a running command or another slot, unless the time is over. */
+static enum exit_code wait_for_change(struct once_call *call, struct waiter *w)
+{
+	struct once_run *run = &call->run;
+	uint64_t limit_ms = call->wait_ms;
+	uint64_t passed_ms = clock_now_ms() - w->start_ms, left_ms = limit_ms - passed_ms;
+	enum store_result result;
+
+	/* A recovering store keeps the claims of dead runs too. */
+	if (passed_ms >= limit_ms && store_recovery_ms(run->store) > 0) {
+		if (!call->has_default_wait)
+			return run_store_report(run,
+						store_check_recovery(run->store, &run->record.why));
+		left_ms = store_recovery_ms(run->store);
+	} else if (passed_ms >= limit_ms) {
+		log_obstacle(run, "");
+		call->result = ONCE_BUSY;
+		return EXIT_RETRY;
+	}
+	if (!w->has_reported && !call->is_quiet && isatty(STDERR_FILENO))
+		log_obstacle(run, ", waiting");
+	w->has_reported = true;
+	result =
+		request_record_wait(&run->record, num_min(left_ms, reread_interval_ms(run->store)));
+	/* The next read shows whether the store is still available. */
+	if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN)
+		return EXIT_YES;
+	return run_store_report(run, result);
+}
+
+/* --- The decision. */
+
+static enum exit_code conclude(struct once_call *call, enum once_result result, enum exit_code code)
+{
+	call->result = result;
+	return code;
+}
+
+/* Return whether the record prevents nothing from running again. */
+static bool is_key_free(const struct request_record *r)
+{
+	return r->state == REQUEST_NONE || (r->state == REQUEST_FAILED && !r->has_steps);
+}
+
+/* This call may itself be the command of a step, with that step's ID in its key. */
+static enum exit_code bind_and_attempt(struct once_call *call)
+{
+	struct once_run *run = &call->run;
+	uint64_t kept_ms = call->kept_s == REQUEST_FOREVER ? 0 : call->kept_s * 1000;
+	struct key_binding binding = { 0 };
+	enum exit_code code = EXIT_YES;
+
+	if (is_key_free(&run->record) && key_binding_init(&binding, run->key, "once"))
+		code = key_binding_bind_store(&binding, run->store, "holdfast/once-identity",
+					      kept_ms);
+	if (code == EXIT_YES)
+		code = once_call_attempt(call);
+	if (call->result == ONCE_RAN ? run->record.state == REQUEST_FAILED && !run->record.has_steps
+				     : call->result == ONCE_UNDECIDED && code == EXIT_RETRY)
+		key_binding_cancel(&binding);
+	return code;
+}
+
+/* Act on the record that was last read. EXIT_YES without a result means: read it again. */
+static enum exit_code advance(struct once_call *call, struct waiter *w)
+{
+	struct once_run *run = &call->run;
+	struct request_record *r = &run->record;
+	struct runbook_decision d = runbook_admit(once_run_state(run), call->request);
+	enum exit_code code = EXIT_YES;
+	bool is_ours;
+
+	if (r->state != REQUEST_NONE && (r->print != call->print || r->state == REQUEST_UNDONE))
+		code = run_store_report(run, run_store_load(run));
+	if (code != EXIT_YES)
+		return code;
+	if (is_reused(call))
+		return conclude(call, ONCE_REUSED, EXIT_KEY_REUSED);
+	if (d.action == RUNBOOK_PROCEED)
+		return conclude(call, ONCE_REPLAYED, (enum exit_code)r->code);
+	if (d.action == RUNBOOK_STOP)
+		return conclude(call, ONCE_CLOSED, run_reason_status(d.reason));
+	if (call->request == RUNBOOK_ROLL_BACK && r->state != REQUEST_RUNNING &&
+	    (r->state == REQUEST_NONE || !r->has_steps))
+		return conclude(call, ONCE_CLOSED, EXIT_NO);
+	if (is_in_doubt(call))
+		return conclude(call, ONCE_IN_DOUBT, EXIT_UNKNOWN);
+	if (r->state == REQUEST_RUNNING || r->is_barred)
+		return wait_for_change(call, w);
+	if (store_loss_is_pending(run->store))
+		return store_loss_report(run->store, run->key);
+	if (r->is_expired) /* a host with a slower clock must not find it without its steps */
+		return run_store_report(run, request_record_forget(r, &is_ours));
+	if (r->state == REQUEST_NONE && r->has_steps)
+		return run_store_report(run, run_store_delete_steps(run, &is_ours));
+	/* The claim ends the lease with which the steps of an undone run would expire. */
+	if (r->has_steps && request_record_lease(r) != 0) {
+		code = run_store_report(run, run_store_set_lease(run, 0, &is_ours));
+		if (code != EXIT_YES || !is_ours)
+			return code;
+	}
+	code = bind_and_attempt(call);
+	return code == EXIT_RETRY && call->result == ONCE_UNDECIDED ? EXIT_YES : code;
+}
+
+enum exit_code once_call_run(struct once_call *call)
+{
+	struct waiter w = { .start_ms = clock_now_ms() };
+	enum exit_code code = EXIT_YES;
+
+	store_set_wait(call->run.store, call->wait_ms);
+	while (code == EXIT_YES && call->result == ONCE_UNDECIDED) {
+		code = run_store_read(&call->run, true);
+		if (code == EXIT_YES)
+			code = advance(call, &w);
+	}
+	return code;
+}

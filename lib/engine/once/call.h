@@ -1,0 +1,57 @@
+/*
+ * One call of once run. call.c decides from the record whether the command is to run, and
+ * attempts.c runs it. A runbook treats each retry as another call.
+ */
+#ifndef ENGINE_ONCE_CALL_H
+#define ENGINE_ONCE_CALL_H
+
+#include "engine/once/command.h"
+#include "engine/once/progress.h"
+
+enum once_result {
+	ONCE_UNDECIDED, /* as after a failure of the store */
+	ONCE_RAN,
+	ONCE_CUT_SHORT,
+	ONCE_BUSY,
+	/* With the following results, no command has run and nothing has been logged. */
+	ONCE_REPLAYED,
+	ONCE_REUSED, /* the key belongs to another command */
+	ONCE_IN_DOUBT,
+	ONCE_CLOSED, /* the run is undone, or has nothing that a rollback could undo */
+};
+
+struct once_call {
+	struct once_run run;
+	struct run_observer observer;
+	const struct command_options *options;
+	char *const *argv;
+	const char *base_key; /* the key without its slot; NULL: there is no --slot */
+	enum runbook_request request;
+	uint64_t print, base_print; /* as in struct run_header */
+	uint64_t kept_s; /* the lifetime of the result, or REQUEST_FOREVER; 0: none was chosen */
+	uint64_t wait_ms; /* UINT64_MAX: no limit */
+	uint64_t lost_ms; /* --lost-after; 0: not set */
+	bool has_default_wait; /* no option was given: wait for a recovery, and to store a result */
+	bool keeps_failure, is_quiet;
+	/* Results. */
+	struct once_command *command; /* while the observer may be called; or NULL */
+	enum once_result result;
+	unsigned code; /* the command's exit status */
+	bool is_confirmed; /* a probe has found the command done, so its output is lost */
+	bool is_late; /* the command was terminated at its time limit */
+};
+
+/* Run the command if the record allows that, and set the results. Return the exit status. */
+enum exit_code once_call_run(struct once_call *call);
+
+/* Return whether the command may run again after a crash, without a probe or an operator. */
+bool once_call_may_rerun(const struct once_call *call);
+
+/*
+ * Claim the record that was last read, run the command with retries, and store the result. A
+ * crashed record gets the probe of --on-crash first. Return the exit status, or EXIT_RETRY without
+ * a result if another process has changed the record. Only once_call_run calls this.
+ */
+enum exit_code once_call_attempt(struct once_call *call);
+
+#endif

@@ -1,0 +1,323 @@
+/*
+ * Every attempt gets the same input, because a file is rewound, and --stdin turns a pipe into one.
+ */
+#include "engine/once/command.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/backoff.h"
+#include "base/num.h"
+#include "cli/stdin_wait.h"
+#include "codec/hash/xxh.h"
+#include "engine/once/run.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	INPUT_BYTES = 64 << 20,
+	RETRY_MS_MAX = 60000 /* the delay stops doubling here */
+};
+
+/* --- Options. */
+
+/* Return whether a list is valid and, if code is not 0, contains that exit status. */
+static bool is_listed(const char *list, unsigned code)
+{
+	struct span rest = span_str(list), word;
+	bool is_found = code == 0;
+	uint64_t number;
+
+	while (span_cut(&rest, ',', &word)) {
+		if (num_parse(word, 1, UINT8_MAX, &number) < 0)
+			return false;
+		is_found = is_found || number == code;
+	}
+	return is_found;
+}
+
+const char *const command_policies[] = { "refuse", "rerun", "ask:", NULL };
+
+const char *command_validate_policy(const char *text)
+{
+	size_t size = strcspn(text, ":") + 1; /* includes the colon or the terminator */
+
+	for (size_t i = 0; command_policies[i] != NULL; i++)
+		if (strncmp(text, command_policies[i], size) == 0)
+			return NULL;
+	return "must be refuse, rerun or ask:COMMAND";
+}
+
+const char *command_validate_statuses(const char *text)
+{
+	return is_listed(text, 0) ? NULL
+				  : "must be exit statuses from 1 to 255, separated by commas";
+}
+
+bool command_options_allow_rerun(const struct command_options *o)
+{
+	return o->on_crash != NULL && strcmp(o->on_crash, "rerun") == 0;
+}
+
+bool command_options_have_probe(const struct command_options *o)
+{
+	return o->on_crash != NULL && span_starts(span_str(o->on_crash), SPAN_LITERAL("ask:"));
+}
+
+bool command_options_retry_on(const struct command_options *o, unsigned code)
+{
+	return o->retry_on != NULL && is_listed(o->retry_on, code);
+}
+
+enum exit_code command_report_errno(const char *name, const char *what, int error)
+{
+	struct err err;
+
+	err_set_errno(&err, error);
+	log_error("%s: %s: %s", name, what, err.text);
+	return EXIT_IO;
+}
+
+/* --- Before the first attempt. */
+
+static int replace_input(struct span bytes)
+{
+	int fd = memfd_create("once-input", MFD_CLOEXEC);
+	int r = fd < 0 ? -errno : fd_write_at(fd, bytes, 0);
+
+	if (r == 0 && dup2(fd, STDIN_FILENO) < 0)
+		r = -errno;
+	(void)fd_close(fd); /* it is only in memory */
+	return r;
+}
+
+enum exit_code command_read_input(const struct command_options *o, bool is_quiet, struct buf *input)
+{
+	int r;
+
+	buf_init(input, INPUT_BYTES);
+	if (!o->reads_input)
+		return EXIT_YES;
+	r = is_quiet && !isatty(STDERR_FILENO) ? file_read_fd(STDIN_FILENO, input, NULL)
+					       : stdin_wait_read(input, NULL);
+	if (r == -EMSGSIZE) {
+		log_error("the input of --stdin exceeds 64M; hint: redirect the input from a file, "
+			  "without --stdin");
+		return EXIT_MALFORMED;
+	}
+	if (r == 0)
+		r = replace_input(buf_span(input));
+	return r == 0 ? EXIT_YES : command_report_errno("--stdin", "cannot read input", r);
+}
+
+enum command_input command_examine_input(int wait_ms)
+{
+	struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
+	struct stat st;
+	int size;
+
+	if (fd_stat(input.fd, &st) < 0 || !(S_ISFIFO(st.st_mode) || S_ISSOCK(st.st_mode)))
+		return COMMAND_INPUT_REPEATABLE;
+	if (poll(&input, 1, wait_ms) <= 0)
+		return COMMAND_INPUT_IDLE;
+	return ioctl(input.fd, FIONREAD, &size) == 0 && size == 0 ? COMMAND_INPUT_REPEATABLE
+								  : COMMAND_INPUT_HAS_DATA;
+}
+
+uint64_t command_fingerprint(char *const *argv, const char *match, struct span input)
+{
+	uint64_t print = xxh3(input, 0);
+
+	print = xxh3(span_str(match == NULL ? "" : match), print);
+	for (size_t i = 0; argv[i] != NULL; i++)
+		print = xxh3(span_str(argv[i]), print);
+	return print == 0 ? 1 : print;
+}
+
+const char *command_validate_text(const char *text, char *const *args)
+{
+	if (text == NULL || args[0] == NULL || strchr(text, '$') != NULL)
+		return NULL;
+	return "the text of -c would ignore the words after it; hint: put the whole command in the "
+	       "text, or use \"$@\" there";
+}
+
+char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args)
+{
+	/* Without --norc, bash reads ~/.bashrc if its input is a socket. */
+	const char *const start[] = { "bash", "--norc", "-euo", "pipefail", "-O", "inherit_errexit",
+				      "-c",   "--",     text,   name };
+	size_t used = sizeof(start) / sizeof(start[0]), count = 0;
+	char **words;
+
+	while (args[count] != NULL)
+		count++;
+	words = arena_zalloc(arena, used + count + 1, sizeof(words[0]));
+	for (size_t i = 0; i < used; i++)
+		words[i] = arena_copy(arena, span_str(start[i]));
+	memcpy(words + used, args, count * sizeof(words[0]));
+	return words;
+}
+
+/* SIGXFSZ is blocked too, so that a limit on the size of files is an ordinary write error. */
+void command_block_signals(sigset_t *before)
+{
+	sigset_t set = child_termination_signals();
+
+	sigaddset(&set, SIGXFSZ);
+	(void)sigprocmask(SIG_BLOCK, &set, before); /* cannot fail with these arguments */
+}
+
+/* --- Attempts. */
+
+void command_init(struct once_command *c, const struct command_options *options, const char *name)
+{
+	*c = (struct once_command){
+		.options = options,
+		.name = name,
+		.output = { .out_fd = STDOUT_FILENO, .out = &c->out, .err = &c->err },
+		.out = { .kept = BUF_INIT(options->output_max) },
+		.err = { .kept = BUF_INIT(options->output_max), .keeps_end = true },
+		.input_offset = lseek(STDIN_FILENO, 0, SEEK_CUR),
+	};
+}
+
+void command_release(struct once_command *c)
+{
+	buf_release(&c->out.kept);
+	buf_release(&c->err.kept);
+}
+
+void command_crash_if_requested(const struct once_command *c, enum crash_point point)
+{
+	if (c->options->crash_at == (int)point)
+		(void)kill(getpid(), SIGKILL); /* does not return */
+}
+
+static uint64_t deadline_of(const struct command_options *o)
+{
+	return o->limit_ms == 0 ? UINT64_MAX : clock_now_ms() + o->limit_ms;
+}
+
+/* Output that is only captured is a value, to which inner steps must not add their logs. */
+static void format_address(const struct once_command *c, char text[static RUN_VARIABLE_BYTES])
+{
+	struct run_address a = c->address;
+
+	memset(a.streams, 0, sizeof(a.streams));
+	a.streams[STDIN_FILENO] = run_address_stream(STDIN_FILENO);
+	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+		if (c->output.out_fd >= 0 || (i == STDERR_FILENO && !c->output.merges))
+			a.streams[i] = run_address_stream(output_relay_child_fd(&c->relay, i));
+	run_address_format(&a, text);
+}
+
+static int run_with_variables(struct once_command *c, struct err *err)
+{
+	char key[ONCE_NAME_BYTES], id[sizeof("ONCE_ID=") + REQUEST_ID_BYTES];
+	char number[sizeof("ONCE_ATTEMPT=") + NUM_TEXT_BYTES], address[RUN_VARIABLE_BYTES];
+	const char *variables[] = { key, id, number, NULL, NULL, NULL };
+	size_t count = 3;
+	struct recorded_run run = c->run;
+
+	(void)snprintf(key, sizeof(key), "ONCE_KEY=%s", c->key);
+	(void)snprintf(id, sizeof(id), "ONCE_ID=%s", c->id);
+	(void)snprintf(number, sizeof(number), "ONCE_ATTEMPT=%" PRIu64, c->attempt);
+	if (c->hides_user)
+		variables[count++] = STORE_USER_VARIABLE;
+	if (c->address.socket == 0)
+		variables[count++] = RUN_VARIABLE;
+	else
+		run.pid_variable = address;
+	format_address(c, address);
+	run.variables = variables;
+	run.deadline_ms = deadline_of(c->options);
+	run.relay = &c->relay;
+	return recorded_run(&run, &c->result, err);
+}
+
+bool command_attempt(struct once_command *c)
+{
+	int error = output_relay_open(&c->relay, c->output);
+	struct err err;
+
+	if (c->retry > 0 && c->input_offset >= 0 &&
+	    lseek(STDIN_FILENO, c->input_offset, SEEK_SET) < 0)
+		error = -errno;
+	c->is_running = true;
+	error = error < 0 ? err_set_errno(&err, error) : run_with_variables(c, &err);
+	c->is_running = false;
+	if (c->relay.pipes.is_held)
+		log_warning(CHILD_HELD_WARNING);
+	c->output_error = output_relay_close(&c->relay, c->run.shelters);
+	if (error == 0)
+		return true;
+	log_error("cannot run %s: %s", c->run.argv[0], err.text);
+	c->result = (struct recorded_result){ .code = error == -ENOSYS ? EXIT_UNAVAILABLE
+								       : exit_not_run(error) };
+	return false;
+}
+
+enum exit_code command_probe(struct once_command *c)
+{
+	char shell[] = "/bin/sh", flag[] = "-c";
+	char script[] = "exec /bin/sh -c \"$0\" </dev/null"; /* the input is for the command */
+	char *const argv[] = { shell, flag, script, strchr(c->options->on_crash, ':') + 1, NULL };
+	struct once_command probe;
+	bool has_answer;
+
+	command_init(&probe, c->options, c->name);
+	probe.run = c->run;
+	probe.run.argv = argv;
+	probe.output.out_fd = c->output.merges ? -1 : STDERR_FILENO;
+	probe.output.merges = true;
+	probe.key = c->key;
+	probe.id = c->id;
+	probe.attempt = c->attempt;
+	probe.hides_user = c->hides_user;
+	has_answer = command_attempt(&probe) && probe.result.end == RECORDED_EXITED &&
+		     probe.result.end_signal == 0 && probe.result.code <= EXIT_NO;
+	command_release(&probe);
+	if (has_answer)
+		return (enum exit_code)probe.result.code;
+	log_error("%s: the previous attempt crashed, and the --on-crash probe was inconclusive",
+		  c->name);
+	return EXIT_UNKNOWN;
+}
+
+bool command_wants_retry(const struct once_command *c)
+{
+	const struct command_options *o = c->options;
+	const struct recorded_result *r = &c->result;
+
+	return r->code != 0 && c->retry < o->retries && r->end_signal == 0 &&
+	       r->end != RECORDED_INTERRUPTED &&
+	       (o->retry_on == NULL || command_options_retry_on(o, r->code));
+}
+
+bool command_pause(struct once_command *c)
+{
+	uint64_t delay_ms = c->options->retry_delay_ms, bits, pause_ms;
+	char text[NUM_TEXT_BYTES];
+
+	random_fill(&bits, sizeof(bits));
+	pause_ms = backoff_ms(delay_ms, num_max(delay_ms, RETRY_MS_MAX), c->retry++);
+	pause_ms = backoff_jitter_ms(pause_ms, bits);
+	log_warning("%s: exited with status %u; retry %" PRIu64 " of %" PRIu64 " in %s", c->name,
+		    c->result.code, c->retry, c->options->retries,
+		    num_duration_text(pause_ms < 10000 ? pause_ms : pause_ms / 1000 * 1000, text));
+	c->result.end_signal = child_pause(pause_ms, c->run.on_wait, c->run.arg);
+	if (c->result.end_signal != 0)
+		c->result.code = 128U + (unsigned)c->result.end_signal;
+	return c->result.end_signal == 0;
+}

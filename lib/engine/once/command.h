@@ -1,0 +1,122 @@
+/*
+ * The command of a run, a step or an undo: its input, its attempts and the pauses between them.
+ * This module knows nothing about records.
+ */
+#ifndef ENGINE_ONCE_COMMAND_H
+#define ENGINE_ONCE_COMMAND_H
+
+#include "base/arena.h"
+#include "base/exit.h"
+#include "process/recorded_run.h"
+#include "client/step/address.h"
+
+/* Points at which a test can make this process crash. */
+enum crash_point {
+	CRASH_NOWHERE,
+	CRASH_LEASED,
+	CRASH_CLAIMED,
+	CRASH_RUNNING,
+	CRASH_RAN,
+	CRASH_KEPT
+};
+
+/* The options that once run and once step share. */
+struct command_options {
+	uint64_t output_max, retries, retry_delay_ms;
+	uint64_t limit_ms; /* --time-limit; 0: not set */
+	const char *on_crash, *retry_on; /* NULL: not set */
+	int reads_input;
+	int crash_at; /* an enum crash_point */
+};
+
+#define COMMAND_OPTIONS_DEFAULTS { .retry_delay_ms = 1000, .output_max = 256 << 10 }
+
+/* The values of --on-crash, terminated by NULL. One that ends in a colon is a prefix. */
+extern const char *const command_policies[];
+
+const char *command_validate_policy(const char *text);
+const char *command_validate_statuses(const char *text);
+
+/* Return whether --on-crash is rerun, or is a probe. */
+bool command_options_allow_rerun(const struct command_options *o);
+bool command_options_have_probe(const struct command_options *o);
+
+/* Return whether --retry-on lists an exit status. */
+bool command_options_retry_on(const struct command_options *o, unsigned code);
+
+/* Log "NAME: WHAT: REASON" for a negative errno, and return EXIT_IO. */
+enum exit_code command_report_errno(const char *name, const char *what, int error);
+
+/* --- Before the first attempt. */
+
+/*
+ * For --stdin, read standard input into *input, and replace it with a file that has those bytes.
+ * Report a wait for input; if is_quiet, only to a terminal.
+ * Log any failure, and return the exit status. The caller releases *input in any case.
+ */
+enum exit_code command_read_input(const struct command_options *o, bool is_quiet,
+				  struct buf *input);
+
+enum command_input {
+	COMMAND_INPUT_REPEATABLE, /* not a pipe or a socket, or one that is empty and closed */
+	COMMAND_INPUT_IDLE,
+	COMMAND_INPUT_HAS_DATA
+};
+
+/* Examine standard input without consuming it. Wait at most wait_ms while it is idle. */
+enum command_input command_examine_input(int wait_ms);
+
+/* Return the fingerprint of a command, which is never 0. match may be NULL. */
+uint64_t command_fingerprint(char *const *argv, const char *match, struct span input);
+
+/* Return why -c TEXT, which may be NULL, cannot have these arguments; or NULL. */
+const char *command_validate_text(const char *text, char *const *args);
+
+/* Return the words that run text in a strict bash, with name as $0 and args from $1 on. */
+char **command_for_text(struct arena *arena, const char *text, const char *name, char *const *args);
+
+/* Block the termination signals, so that a result is recorded in any case. Store the old mask. */
+void command_block_signals(sigset_t *before);
+
+/* --- Attempts. */
+
+struct once_command {
+	const struct command_options *options;
+	const char *name; /* for messages */
+	/* The caller sets all but the variables, the deadline and the relay. */
+	struct recorded_run run;
+	struct output_relay_config output; /* by default, to our streams and to `out` and `err` */
+	/* For the environment. */
+	const char *key, *id;
+	uint64_t attempt;
+	struct run_address address; /* without its streams and process */
+	bool hides_user;
+	/* The state of the latest attempt. */
+	bool is_running; /* the relay is open */
+	struct output_relay relay;
+	struct output_capture out, err; /* the start of stdout, and the end of stderr */
+	struct recorded_result result;
+	int output_error; /* negative errno from forwarding the output, or 0 */
+	uint64_t retry; /* the number of retries so far */
+	int64_t input_offset; /* private */
+};
+
+/* Initialize c, which must not move afterwards. The arguments must outlive it. */
+void command_init(struct once_command *c, const struct command_options *options, const char *name);
+void command_release(struct once_command *c);
+
+void command_crash_if_requested(const struct once_command *c, enum crash_point point);
+
+/* Run one attempt, and set c->result. If it cannot be started, log why and return false. */
+bool command_attempt(struct once_command *c);
+
+/* Run the probe of --on-crash. Return its answer, EXIT_YES or EXIT_NO, or else EXIT_UNKNOWN. */
+enum exit_code command_probe(struct once_command *c);
+
+/* Return whether the options ask for a retry after c->result, provided that one is safe. */
+bool command_wants_retry(const struct once_command *c);
+
+/* Announce the retry, and sleep. If a signal arrives, record it in c->result and return false. */
+bool command_pause(struct once_command *c);
+
+#endif

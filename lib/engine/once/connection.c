@@ -1,0 +1,164 @@
+/*
+ * A message that does not fit the phase closes the connection.
+ */
+#include "engine/once/connection.h"
+
+#include "base/mem.h"
+#include "collections/list.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static size_t *sibling_count(const struct step_connection *c)
+{
+	return c->outer == NULL ? &c->script->inner_count : &c->outer->inner_count;
+}
+
+static uint32_t outer_step(const struct step_connection *c)
+{
+	return c->outer == NULL ? RUNBOOK_SCRIPT : c->outer->step;
+}
+
+struct step_connection *step_connection_new(struct script *s, const struct step_peer *peer)
+{
+	struct step_connection *c = mem_alloc(sizeof(*c));
+
+	*c = (struct step_connection){ .script = s,
+				       .peer = *peer,
+				       .enter_bytes = BUF_INIT(STEP_MESSAGE_BYTES),
+				       .request_bytes = BUF_INIT(STEP_MESSAGE_BYTES),
+				       .value = BUF_INIT(STEP_MESSAGE_BYTES / 2) };
+	LIST_PUSH(&s->connections, c);
+	step_server_watch(&s->server, &c->peer, c);
+	return c;
+}
+
+void step_connection_free(struct step_connection *c)
+{
+	*sibling_count(c) -= c->is_step;
+	LIST_UNLINK(c);
+	step_peer_close(&c->script->server, &c->peer);
+	buf_release(&c->enter_bytes);
+	buf_release(&c->request_bytes);
+	buf_release(&c->value);
+	mem_free(c);
+}
+
+void step_connection_leave(struct step_connection *c)
+{
+	if (c->is_step && !c->has_left)
+		runbook_leave(&c->script->run->rules, outer_step(c), c->step);
+	c->has_left = true;
+}
+
+/* The END of a command may be read before the messages of the steps inside it. */
+struct step_connection *step_connection_find(const struct script *s, uint64_t token)
+{
+	for (struct step_connection *c = s->connections; c != NULL; c = c->next)
+		if ((c->phase == PHASE_RUNNING || c->phase == PHASE_ENDING) && c->token == token)
+			return c;
+	return NULL;
+}
+
+/* --- Messages. Each function returns whether the connection is to stay open. */
+
+/* A step whose enclosing command is over belongs to the script, and stops it. */
+static bool greet(struct step_connection *c, uint64_t token)
+{
+	struct script *s = c->script;
+	struct step_connection *outer = step_connection_find(s, token);
+
+	if (!s->has_steps)
+		run_observer_notify(s->config.observer,
+				    (struct run_progress){ .kind = RUN_HAS_STEPS });
+	s->has_steps = c->is_step = true;
+	if (outer != NULL && outer->decision.action == RUNBOOK_START) {
+		c->outer = outer;
+		outer->has_inner = true;
+	} else if (outer != NULL) {
+		log_error("an undo command cannot contain steps; hint: give them a run of their "
+			  "own, with once KEY -- SCRIPT");
+	}
+	++*sibling_count(c);
+	LIST_UNLINK(c); /* so that it precedes the enclosing step, whenever it has connected */
+	LIST_PUSH(&s->connections, c);
+	return token == 0 || c->outer != NULL;
+}
+
+static bool keep(struct step_connection *c, const struct step_message *m, enum step_phase phase)
+{
+	struct buf *bytes = m->type == STEP_ENTER ? &c->enter_bytes : &c->request_bytes;
+	struct span input;
+
+	buf_reset(bytes);
+	if (step_message_encode(m, bytes) < 0)
+		return false;
+	input = buf_span(bytes);
+	c->phase = phase;
+	return step_message_decode(&input, m->type == STEP_ENTER ? &c->enter : &c->request) == 0;
+}
+
+static bool leave(struct step_connection *c, const struct step_message *m)
+{
+	const struct runbook *rules = &c->script->run->rules;
+
+	c->leave_code = m->code;
+	if (c->step == RUNBOOK_SCRIPT && m->code == EXIT_USAGE)
+		run_observer_notify(
+			c->script->config.observer,
+			(struct run_progress){ .kind = RUN_SAW_MISUSE, .text = m->name });
+	if ((m->flags & STEP_IS_DONE) != 0 &&
+	    (c->step == RUNBOOK_SCRIPT || runbook_is_done(rules, c->step)))
+		c->has_left = true;
+	return false;
+}
+
+static bool dispatch(struct step_connection *c, const struct step_message *m)
+{
+	bool is_idle = c->phase == PHASE_IDLE;
+	bool is_probing = c->phase == PHASE_RUNNING && c->decision.action == RUNBOOK_PROBE;
+	bool is_active = c->script->run->rules.steps[c->step].is_active;
+
+	switch (m->type) {
+	case STEP_HELLO:
+		return is_idle && !c->is_step && greet(c, m->token);
+	case STEP_ENTER:
+		return c->is_step && (is_idle || is_probing) &&
+		       (c->step == RUNBOOK_SCRIPT || is_active) && keep(c, m, PHASE_ARRIVING);
+	case STEP_LOG:
+		step_connection_store_log(c, m->log);
+		return true;
+	case STEP_END:
+		return c->phase == PHASE_RUNNING && keep(c, m, PHASE_ENDING);
+	case STEP_GIVE_UP:
+		return is_idle && is_active && keep(c, m, PHASE_GIVING_UP);
+	case STEP_BIND:
+	case STEP_UNBIND:
+		return is_idle && !c->is_step && keep(c, m, PHASE_BINDING);
+	case STEP_LEAVE:
+		return leave(c, m);
+	case STEP_SAY:
+		if ((m->flags & STEP_IS_WARNING) != 0)
+			log_warning("%.*s", (int)m->text.len, m->text.data);
+		else
+			log_error("%.*s", (int)m->text.len, m->text.data);
+		return true;
+	case STEP_START:
+	case STEP_PROBE:
+	case STEP_UNDO:
+	case STEP_RESULT:
+		break;
+	}
+	return false;
+}
+
+void step_connection_receive(struct step_connection *c)
+{
+	struct step_message m;
+
+	while (step_peer_receive(&c->script->server, &c->peer, &m))
+		if (!dispatch(c, &m))
+			step_peer_close(&c->script->server, &c->peer);
+	if (c->peer.fd < 0)
+		step_connection_leave(c);
+}

@@ -1,0 +1,550 @@
+/*
+ * Advances a connection through its phases. The function of each phase returns a delay: NOW if it
+ * has changed the phase, and LATER if only a message can bring progress.
+ */
+#include <stdio.h>
+
+#include "base/num.h"
+#include "engine/once/abandoned.h"
+#include "engine/once/arrival.h"
+#include "engine/once/bindings.h"
+#include "engine/once/connection.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define NOW 0
+#define LATER UINT64_MAX
+
+enum {
+	OUTAGE_PAUSE_MS = 250,
+	POLL_MS = 50,
+	POLL_MS_MAX = 2000,
+	ERROR_BYTES = 160
+};
+
+static bool has_flag(const struct step_message *m, enum step_message_flag flag)
+{
+	return (m->flags & flag) != 0;
+}
+
+static void notify(const struct step_connection *c, enum run_progress_kind kind, uint32_t step,
+		   struct span text)
+{
+	run_observer_notify(c->script->config.observer,
+			    (struct run_progress){ .kind = kind,
+						   .step = step,
+						   .decision = c->decision,
+						   .flags = c->enter.flags,
+						   .text = text });
+}
+
+static uint64_t move(struct step_connection *c, enum step_phase phase)
+{
+	c->phase = phase;
+	return NOW;
+}
+
+static uint64_t answer(struct step_connection *c, unsigned code, unsigned flags)
+{
+	struct step_message m = { .type = STEP_RESULT, .code = (uint8_t)code, .flags = flags };
+
+	if (has_flag(&m, STEP_IS_DONE))
+		m.value = buf_span(&c->value);
+	step_peer_send(&c->peer, &m);
+	return move(c, PHASE_IDLE);
+}
+
+/* Return whether the request is to be repeated after a pause. */
+static bool is_outage(struct script *s, enum store_result result)
+{
+	bool is_down = result == STORE_UNAVAILABLE || result == STORE_UNKNOWN;
+
+	if (is_down && s->outage_until_ms == 0)
+		log_warning("waiting for the store: %s", s->run->record.why.text);
+	s->outage_until_ms = is_down ? clock_now_ms() + OUTAGE_PAUSE_MS : 0;
+	return is_down;
+}
+
+static uint64_t fail_in_store(struct step_connection *c, enum store_result result)
+{
+	if (is_outage(c->script, result))
+		return OUTAGE_PAUSE_MS;
+	return answer(c, run_store_report(c->script->run, result), 0);
+}
+
+/* --- Decisions. */
+
+/* The run keeps this in memory, so no command ever comes from the store. */
+static void remember_undo(const struct step_connection *c)
+{
+	struct once_run *run = c->script->run;
+	struct buf bytes = BUF_INIT(STEP_MESSAGE_BYTES);
+	struct step_message m = c->enter;
+
+	m.value = buf_span(&c->value);
+	if (step_message_encode(&m, &bytes) == 0)
+		run->steps[c->step]->undo_message =
+			span_of(arena_copy(&run->arena, buf_span(&bytes)), bytes.size);
+	buf_release(&bytes);
+}
+
+static void begin_attempt(struct step_connection *c, enum step_event_kind kind)
+{
+	static const struct span nothing = { 0 };
+	struct once_step *step = c->script->run->steps[c->step];
+	struct step_details *d = &step->details;
+
+	if (kind != STEP_EVENT_WAIT || !step->is_stored_waiting)
+		once_run_begin_event(c->script->run, c->step, kind, c->peer.pid);
+	d->wants_value = has_flag(&c->enter, STEP_WANTS_VALUE);
+	d->has_value = false;
+	(void)snprintf(d->program, sizeof(d->program), "%.*s", (int)c->enter.program.len,
+		       c->enter.program.data);
+	if (step->revision != 0)
+		c->change = (struct step_change){ .value = &nothing, .log = &nothing };
+	c->has_started = true;
+	c->since_ms = clock_now_ms();
+}
+
+/* Add a decision to the history, and begin to store it. */
+static uint64_t decide(struct step_connection *c, struct runbook_decision d)
+{
+	struct once_run *run = c->script->run;
+
+	if (d.action == RUNBOOK_START || d.action == RUNBOOK_WAIT)
+		begin_attempt(c, d.action == RUNBOOK_WAIT ? STEP_EVENT_WAIT : STEP_EVENT_ATTEMPT);
+	if (d.action == RUNBOOK_UNDO)
+		once_run_begin_event(run, d.subject, STEP_EVENT_UNDO, c->peer.pid);
+	if (runbook_is_done(&run->rules, c->step) && c->enter.undo.len > 0 &&
+	    run->steps[c->step]->undo_message.len == 0)
+		remember_undo(c);
+	c->decision = d;
+	c->script->writer = c;
+	return move(c, PHASE_STORING);
+}
+
+/* Let the step run its command, its probe, or the undo command of any step. */
+static uint64_t hand_over(struct step_connection *c, enum step_message_type type)
+{
+	const struct once_run *run = c->script->run;
+	const struct once_step *step = run->steps[c->decision.subject];
+	char key[ONCE_NAME_BYTES], id[REQUEST_ID_BYTES];
+	struct span undo = step->undo_message;
+	struct step_message m = { 0 };
+
+	if (type == STEP_UNDO && (undo.len == 0 || step_message_decode(&undo, &m) < 0))
+		return answer(c, EXIT_MIXED, 0);
+	(void)snprintf(key, sizeof(key), "%s/%s", run->key, step->path);
+	once_run_step_id(run, c->decision.subject, id);
+	m.type = type;
+	m.key = span_str(key);
+	m.text = span_str(id);
+	m.attempt = step->details.attempts;
+	m.token = c->token = ++c->script->last_token;
+	m.grace_ms = c->script->config.grace_ms;
+	step_peer_send(&c->peer, &m);
+	return move(c, PHASE_RUNNING);
+}
+
+/* A step that has run keeps its own status, unless it leaves a rollback unfinished. */
+static uint64_t stop(struct step_connection *c, bool has_ended)
+{
+	const struct runbook_step *s = &c->script->run->rules.steps[c->step];
+	enum runbook_reason reason = c->decision.reason;
+	unsigned code = s->record.code != 0          ? s->record.code
+			: s->attempt.was_refused_key ? EXIT_KEY_REUSED
+						     : run_reason_status(reason);
+	unsigned flags = s->attempt.has_failed ? STEP_HAS_FAILED : 0U;
+	bool keeps_code = s->attempt.has_failed && reason != RUNBOOK_ROLLBACK_UNFINISHED;
+
+	if (!has_ended)
+		return answer(c, keeps_code ? code : run_reason_status(reason), 0);
+	if (!s->attempt.was_refused_key &&
+	    (reason != RUNBOOK_IN_DOUBT || has_flag(&c->enter, STEP_MAY_RERUN | STEP_HAS_PROBE)))
+		flags |= STEP_MAY_RETRY;
+	return answer(c, code, flags);
+}
+
+static void announce(struct step_connection *c)
+{
+	struct script *s = c->script;
+	struct span text = SPAN_LITERAL("");
+
+	if (c->ended != RUNBOOK_SCRIPT)
+		notify(c, RUN_ENDED_EVENT, c->ended, c->request.text);
+	else if (c->decision.action == RUNBOOK_PROCEED)
+		notify(c, c->has_started ? RUN_ENDED_EVENT : RUN_SKIPPED, c->step, text);
+	if (c->decision.action == RUNBOOK_UNDO && !s->has_announced_rollback) {
+		s->has_announced_rollback = true;
+		notify(c, RUN_BEGAN_ROLLBACK, c->step, text);
+	}
+	if (c->decision.action == RUNBOOK_PROCEED && has_flag(&c->enter, STEP_WANTS_VALUE) &&
+	    !s->run->steps[c->step]->details.has_value)
+		c->decision = (struct runbook_decision){ .action = RUNBOOK_STOP,
+							 .reason = RUNBOOK_LACKS_VALUE,
+							 .subject = c->step };
+	if (c->decision.reason == RUNBOOK_CHANGED_VARIABLE)
+		text = arrival_variable_name(&c->enter, c->decision.variable);
+	notify(c, RUN_DECIDED, c->step, text);
+}
+
+static uint64_t carry_out(struct step_connection *c)
+{
+	const struct runbook_step *s = &c->script->run->rules.steps[c->step];
+	bool has_ended = c->ended == c->step && s->is_active;
+
+	announce(c);
+	c->ended = RUNBOOK_SCRIPT;
+	c->change = (struct step_change){ 0 };
+	switch (c->decision.action) {
+	case RUNBOOK_START:
+		return hand_over(c, STEP_START);
+	case RUNBOOK_PROBE:
+		return hand_over(c, STEP_PROBE);
+	case RUNBOOK_UNDO:
+		return hand_over(c, STEP_UNDO);
+	case RUNBOOK_WAIT:
+		return move(c, PHASE_WAITING);
+	case RUNBOOK_PROCEED:
+		return answer(c, s->record.code, STEP_IS_DONE);
+	case RUNBOOK_STOP:
+		break;
+	}
+	return stop(c, has_ended);
+}
+
+/* --- STORING */
+
+/* The rules are now ahead of the store, so this call can only record results. */
+static uint64_t lose_writes(struct step_connection *c, enum exit_code code, const char *why)
+{
+	struct script *s = c->script;
+	uint32_t step;
+
+	while (runbook_next_write(&s->run->rules, &step))
+		runbook_written(&s->run->rules);
+	s->writer = NULL;
+	s->failure = c->ended == RUNBOOK_SCRIPT ? code : EXIT_UNKNOWN;
+	if (c->ended == RUNBOOK_SCRIPT)
+		log_error("step %s: stopped: %s", s->run->steps[c->step]->path, why);
+	else
+		log_error("step %s: exited with status %u, but the result could not be stored: %s",
+			  s->run->steps[c->ended]->path, c->request.code, why);
+	return answer(c, s->failure, 0);
+}
+
+static enum store_result write_step(struct step_connection *c, uint32_t step,
+				    enum write_outcome *out)
+{
+	struct once_run *run = c->script->run;
+	bool is_own = step == (c->ended == RUNBOOK_SCRIPT ? c->step : c->ended);
+	struct step_change change = is_own ? c->change : (struct step_change){ 0 };
+	enum store_result result = run_store_write(run, step, change, out);
+
+	if (result != STORE_DONE || !is_own)
+		return result;
+	if (*out == WRITE_STEP_CHANGED && c->decision.action == RUNBOOK_WAIT)
+		*out = WRITE_DONE; /* the first poll finds the mark */
+	/* A result is true even after a takeover, provided that the step is unchanged. */
+	if (*out == WRITE_RUN_CHANGED && step == c->ended && run->rules.state == RUNBOOK_OPEN) {
+		change.condition = STEP_IF_SAME_STEP;
+		result = run_store_write(run, step, change, out);
+	}
+	return result;
+}
+
+static uint64_t store(struct step_connection *c)
+{
+	struct once_run *run = c->script->run;
+	uint32_t step;
+
+	for (; runbook_next_write(&run->rules, &step); runbook_written(&run->rules)) {
+		enum write_outcome outcome;
+		enum store_result result = write_step(c, step, &outcome);
+
+		if (is_outage(c->script, result))
+			return OUTAGE_PAUSE_MS;
+		if (result != STORE_DONE)
+			return lose_writes(c, run_store_report(run, result),
+					   "the store has failed");
+		if (outcome == WRITE_STEP_CHANGED)
+			return lose_writes(c, EXIT_RETRY, "an operator has just marked a step");
+		if (outcome == WRITE_RUN_CHANGED)
+			return lose_writes(c, EXIT_LOST, "its run was taken over or deleted");
+	}
+	c->script->writer = NULL;
+	return carry_out(c);
+}
+
+/* --- ARRIVING and WAITING */
+
+/* Read a step's record again, with its value if the script wants that. */
+static enum store_result read_step(struct step_connection *c, uint32_t step,
+				   struct step_record *out)
+{
+	struct step_reading reading = { .value = has_flag(&c->enter, STEP_WANTS_VALUE) ? &c->value
+										       : NULL };
+	enum store_result result;
+
+	buf_reset(&c->value);
+	result = run_store_read_step(c->script->run, step, &reading);
+	if (buf_error(&c->value) < 0)
+		c->script->run->steps[step]->details.has_value = false;
+	*out = reading.record;
+	return result;
+}
+
+/* Return the step that ENTER names. If it cannot exist, log why and return RUNBOOK_SCRIPT. */
+static uint32_t identify(const struct step_connection *c)
+{
+	struct once_run *run = c->script->run;
+	struct span name = c->enter.name;
+	char path[LIMIT_NAME_BYTES + 1];
+	int size = snprintf(path, sizeof(path), "%s%s%.*s",
+			    c->outer == NULL ? "" : run->steps[c->outer->step]->path,
+			    c->outer == NULL ? "" : "/", (int)name.len, name.data);
+
+	if (!once_run_allows_steps(run))
+		log_error("%s: a run whose key contains a tab cannot have steps", run->key);
+	else if (size > LIMIT_NAME_BYTES)
+		log_error("step %s: its name and those of the enclosing steps exceed %d bytes",
+			  path, LIMIT_NAME_BYTES);
+	else if (step_name_is_valid(name))
+		return once_run_add(run, span_str(path));
+	return RUNBOOK_SCRIPT;
+}
+
+static uint64_t arrive(struct step_connection *c)
+{
+	struct script *s = c->script;
+	struct runbook *rules = &s->run->rules;
+	uint32_t step = c->step != RUNBOOK_SCRIPT ? c->step : identify(c);
+	bool needs_value = runbook_is_done(rules, step) && has_flag(&c->enter, STEP_WANTS_VALUE);
+	enum store_result result = STORE_DONE;
+	struct step_arrival arrival;
+	struct step_record stored;
+	struct runbook_decision d;
+
+	if (step == RUNBOOK_SCRIPT)
+		return answer(c, EXIT_USAGE, 0);
+	if (!s->is_indexed) {
+		result = abandoned_runs_report(&s->config, s->directory, c->enter.name);
+		s->is_indexed = result == STORE_DONE;
+		if (s->is_indexed)
+			notify(c, RUN_BEGAN, step, SPAN_LITERAL(""));
+	}
+	if (result == STORE_DONE && needs_value)
+		result = read_step(c, step, &stored);
+	if (result != STORE_DONE)
+		return fail_in_store(c, result);
+	arrival = arrival_of(s->run, &c->enter);
+	arrival.lacks_value = needs_value && !s->run->steps[step]->details.has_value;
+	d = c->step == step ? runbook_retry(rules, step, &arrival)
+			    : runbook_arrive(rules, step, &arrival);
+	if (d.reason != RUNBOOK_REACHED_TWICE)
+		c->step = step;
+	return decide(c, d);
+}
+
+static uint64_t await_mark(struct step_connection *c)
+{
+	struct runbook *rules = &c->script->run->rules;
+	struct runbook_decision d = runbook_poll(rules, c->step);
+	uint64_t now_ms = clock_now_ms(), waited_ms = now_ms - c->since_ms;
+	struct step_record stored;
+	enum store_result result;
+
+	if (d.action != RUNBOOK_WAIT)
+		return decide(c, d);
+	if (now_ms < c->due_ms)
+		return c->due_ms - now_ms;
+	result = read_step(c, c->step, &stored);
+	if (!is_outage(c->script, result) && result != STORE_DONE)
+		return fail_in_store(c, result);
+	if (result == STORE_DONE && stored.state == STEP_DONE) {
+		runbook_restore(rules, c->step, &stored, true);
+		return NOW;
+	}
+	if (result == STORE_DONE && stored.state != STEP_WAITING)
+		return move(c, PHASE_ARRIVING); /* a failover has lost it, or the run is not ours */
+	if (c->enter.time_ms != 0 && waited_ms >= c->enter.time_ms) {
+		notify(c, RUN_WAIT_TIMED_OUT, c->step, SPAN_LITERAL(""));
+		return answer(c, EXIT_DEADLINE, 0);
+	}
+	c->due_ms = clock_now_ms() + num_min(POLL_MS + waited_ms / 10, POLL_MS_MAX);
+	return POLL_MS;
+}
+
+/* --- RUNNING and ENDING */
+
+/* The log of a step includes those of the steps inside it, which decide what is stored of them. */
+static bool keeps_log(const struct step_connection *c)
+{
+	return !c->has_inner && !c->script->run->rules.steps[c->step].has_inner;
+}
+
+void step_connection_store_log(struct step_connection *c, struct span log)
+{
+	if (c->phase != PHASE_RUNNING || c->decision.action != RUNBOOK_START || !keeps_log(c) ||
+	    clock_now_ms() < c->script->outage_until_ms)
+		return;
+	c->has_log = true;
+	(void)is_outage(c->script, run_store_write_log(c->script->run, c->step, log));
+}
+
+/* The connection stays open until the command is gone, even if its step was killed. */
+static uint64_t await_end(struct step_connection *c)
+{
+	if (c->peer.fd >= 0)
+		return LATER;
+	if (c->decision.action == RUNBOOK_PROBE)
+		return move(c, PHASE_IDLE);
+	if (c->leave_code != 0)
+		c->request = (struct step_message){
+			.code = c->leave_code, .text = SPAN_LITERAL("interrupted before its start")
+		};
+	else
+		c->request = (struct step_message){ .flags = STEP_IS_UNKNOWN,
+						    .text = SPAN_LITERAL("killed") };
+	return move(c, PHASE_ENDING);
+}
+
+/* The remark is the reason for the end, or else the last line that a failed command has logged. */
+static void end_event(struct step_connection *c, enum step_state state)
+{
+	struct step_event *e = once_run_end_event(c->script->run, c->ended, state, c->request.code);
+	struct span last = SPAN_LITERAL(""), log = c->request.log, line;
+
+	while (state != STEP_DONE && span_cut(&log, '\n', &line))
+		if (span_trim(line).len > 0)
+			last = span_trim(line);
+	if (c->request.text.len > 0)
+		last = c->request.text;
+	(void)snprintf(e->remark, ERROR_BYTES, "%.*s", (int)last.len, last.data);
+}
+
+/* A missing program is a failure, as in a shell, but it says nothing about an earlier crash. */
+static enum step_outcome outcome_of(const struct step_connection *c)
+{
+	const struct step_message *end = &c->request;
+	bool follows_crash = c->script->run->rules.steps[c->step].attempt.follows_crash;
+
+	if (has_flag(end, STEP_IS_DONE))
+		return STEP_SUCCEEDED;
+	if (has_flag(end, STEP_IS_UNKNOWN))
+		return STEP_CUT_SHORT;
+	if (has_flag(end, STEP_HAS_FAILED) || (end->type == STEP_END && !follows_crash))
+		return STEP_REPORTED_FAILURE;
+	return STEP_NOT_STARTED;
+}
+
+static struct runbook_decision end_attempt(struct step_connection *c)
+{
+	struct once_run *run = c->script->run;
+	struct step_message *end = &c->request;
+	struct runbook_decision d = runbook_end(&run->rules, c->step, outcome_of(c), end->code);
+
+	if (!keeps_log(c))
+		end->log.len = 0;
+	end_event(c, once_run_record(run, c->step)->state);
+	run->steps[c->step]->details.has_value = has_flag(end, STEP_HAS_VALUE);
+	buf_reset(&c->value);
+	buf_add(&c->value, end->value);
+	c->change.value = has_flag(end, STEP_HAS_VALUE) ? &end->value : NULL;
+	c->change.log = end->log.len > 0 || (c->has_log && !keeps_log(c)) ? &end->log : NULL;
+	return d;
+}
+
+static struct runbook_decision end_probe(struct step_connection *c)
+{
+	once_run_begin_event(c->script->run, c->step, STEP_EVENT_MARK, c->peer.pid);
+	c->request.text = SPAN_LITERAL("the probe found it done");
+	end_event(c, STEP_DONE);
+	c->script->run->steps[c->step]->details.has_value = false;
+	return runbook_confirm(&c->script->run->rules, c->step);
+}
+
+static struct runbook_decision end_undo(struct step_connection *c)
+{
+	struct runbook *rules = &c->script->run->rules;
+	struct runbook_decision d =
+		runbook_end_undo(rules, c->ended, has_flag(&c->request, STEP_IS_DONE));
+	bool has_failed = runbook_is_done(rules, c->ended);
+
+	end_event(c, has_failed ? STEP_FAILED : STEP_DONE);
+	c->change.log = has_failed ? &c->request.log : NULL;
+	return d;
+}
+
+static uint64_t conclude(struct step_connection *c)
+{
+	runbook_exit(&c->script->run->rules, c->step, c->inner_count > 0);
+	if (c->inner_count > 0)
+		return POLL_MS;
+	c->ended = c->decision.subject;
+	return decide(c, c->decision.action == RUNBOOK_UNDO    ? end_undo(c)
+			 : c->decision.action == RUNBOOK_PROBE ? end_probe(c)
+							       : end_attempt(c));
+}
+
+/* --- BINDING */
+
+/* An UNBIND is never repeated, because it could then cancel another use. */
+static uint64_t bind_key(struct step_connection *c)
+{
+	const struct step_connection *user = step_connection_find(c->script, c->request.token);
+	enum store_result result = STORE_DONE;
+	enum exit_code code = EXIT_YES;
+
+	if (user != NULL)
+		result = bindings_serve(&c->script->config, user->decision.subject, &c->request,
+					&code);
+	if (result != STORE_DONE && c->request.type == STEP_BIND)
+		return fail_in_store(c, result);
+	return answer(c, code, 0);
+}
+
+static uint64_t advance_once(struct step_connection *c)
+{
+	bool is_asking = c->phase == PHASE_ARRIVING || c->phase == PHASE_WAITING ||
+			 c->phase == PHASE_GIVING_UP || c->phase == PHASE_BINDING;
+
+	if (is_asking && c->has_left)
+		return move(c, PHASE_IDLE);
+	if (is_asking && c->script->failure != EXIT_YES)
+		return answer(c, c->script->failure, 0);
+	switch (c->phase) {
+	case PHASE_IDLE:
+		break;
+	case PHASE_ARRIVING:
+		return c->is_settled ? arrive(c) : 1;
+	case PHASE_STORING:
+		return store(c);
+	case PHASE_WAITING:
+		return await_mark(c);
+	case PHASE_RUNNING:
+		return await_end(c);
+	case PHASE_ENDING:
+		return conclude(c);
+	case PHASE_GIVING_UP:
+		return decide(c, runbook_give_up(&c->script->run->rules, c->step));
+	case PHASE_BINDING:
+		return bind_key(c);
+	}
+	return LATER;
+}
+
+uint64_t step_connection_advance(struct step_connection *c)
+{
+	uint64_t now_ms = clock_now_ms(), delay_ms = NOW;
+
+	if (now_ms < c->script->outage_until_ms)
+		return c->script->outage_until_ms - now_ms;
+	if (c->script->writer != NULL && c->script->writer != c)
+		return POLL_MS;
+	while (delay_ms == NOW)
+		delay_ms = advance_once(c);
+	return delay_ms;
+}

@@ -1,0 +1,78 @@
+/*
+ * A run that counts as crashed may only have lost contact with the store. Rewriting its record
+ * first takes the run from that call, which would not see the change.
+ */
+#include "engine/once/repair.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "engine/once/run_store.h"
+
+#include "base/banned.h"
+
+static enum exit_code rewrite_record(struct once_run *run, enum request_state state)
+{
+	bool is_ours = false;
+
+	return run_store_report_change(run, request_record_finish(&run->record, state, 0, &is_ours),
+				       &is_ours);
+}
+
+static enum exit_code write_step(struct once_run *run, uint32_t step, struct step_change change)
+{
+	enum write_outcome outcome = WRITE_DONE;
+	enum store_result result = run_store_write(run, step, change, &outcome);
+
+	return run_store_report_change(run, result, &(bool){ outcome == WRITE_DONE });
+}
+
+enum exit_code run_repair_mark(struct once_run *run, uint32_t step, const char *note,
+			       const char *value)
+{
+	struct span bytes = span_str(value == NULL ? "" : value);
+	struct once_step *s = run->steps[step];
+	enum exit_code code = EXIT_YES;
+	struct step_event *e;
+
+	if (!s->is_stored_waiting) {
+		once_run_begin_event(run, step, STEP_EVENT_MARK, getpid());
+		if (run->record.state == REQUEST_CRASHED)
+			code = rewrite_record(run, REQUEST_CRASHED);
+	}
+	e = once_run_end_event(run, step, STEP_DONE, 0);
+	request_format_where(e->where, getpid());
+	(void)snprintf(e->remark, sizeof(e->remark), "%s", note);
+	s->details.has_value = s->details.wants_value = value != NULL;
+	if (code != EXIT_YES)
+		return code;
+	return write_step(run, step,
+			  (struct step_change){ .value = &bytes, .condition = STEP_IF_SAME_BOTH });
+}
+
+enum exit_code run_repair_forget(struct once_run *run, uint32_t step)
+{
+	const struct span nothing = { 0 };
+	struct step_change change = { .value = &nothing, .condition = STEP_IF_SAME_BOTH };
+	enum exit_code code = EXIT_YES;
+	bool is_ours = false;
+	uint32_t next;
+
+	if (request_record_lease(&run->record) != 0) {
+		code = run_store_report_change(run, run_store_set_lease(run, 0, &is_ours),
+					       &is_ours);
+		change.condition = STEP_IF_SAME_RUN;
+	}
+	run->record.code = 0;
+	if (code == EXIT_YES)
+		code = rewrite_record(run, REQUEST_PENDING);
+	for (; code == EXIT_YES && runbook_next_write(&run->rules, &next);
+	     runbook_written(&run->rules)) {
+		if (next == RUNBOOK_SCRIPT)
+			continue;
+		run->steps[next]->details.has_value = false;
+		change.log = runbook_is_within(&run->rules, next, step) ? &nothing : NULL;
+		code = write_step(run, next, change);
+	}
+	return code;
+}

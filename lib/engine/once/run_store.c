@@ -1,0 +1,519 @@
+/*
+ * Each write of a step is a transaction that is conditional on the record of the run, on that of
+ * the step, or on both. A call that has been taken over can therefore start no further step.
+ */
+#include "engine/once/run_store.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "base/limit.h"
+#include "base/num.h"
+#include "client/pages.h"
+#include "codec/hash/xxh.h"
+#include "core/kv/limit.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define INDEX_PREFIX "holdfast/once-open/"
+
+enum {
+	RECORDS_PER_BATCH = 120, /* a transaction has at most 128 operations */
+	OUTPUTS_PER_BATCH = 16, /* a store rewrites each value, which counts as work */
+	UNKNOWN_MAX = 5, /* lost responses, after which the outcome is reported as unknown */
+	INDEX_SEARCHED = 1000
+};
+
+enum part {
+	PART_RECORD,
+	PART_VALUE,
+	PART_LOG,
+	PART_BINDING,
+	PARTS
+};
+
+static struct span key_of(const struct once_run *run, enum part part, const char *path,
+			  struct arena *arena)
+{
+	static const char *const prefixes[] = { ONCE_STEP_PREFIX, "holdfast/once-step-value/",
+						"holdfast/once-step-log/",
+						"holdfast/once-step-binding/" };
+
+	return span_str(
+		arena_join(arena, prefixes[part], run->key, arena_join(arena, "\t", path, "")));
+}
+
+enum exit_code run_store_report(const struct once_run *run, enum store_result result)
+{
+	return store_report(result, &run->record.why);
+}
+
+enum exit_code run_store_report_change(const struct once_run *run, enum store_result result,
+				       const bool *is_ours)
+{
+	if (result != STORE_DONE || *is_ours)
+		return run_store_report(run, result);
+	log_error("%s: another process has changed the record; hint: try again", run->key);
+	return EXIT_RETRY;
+}
+
+/* --- Reading. */
+
+enum exit_code run_store_read(struct once_run *run, bool wants_output)
+{
+	enum exit_code code =
+		run_store_report(run, request_record_read(&run->record, wants_output));
+
+	if (code != EXIT_YES || run->record.state != REQUEST_FOREIGN)
+		return code;
+	log_error("%s: malformed record in the store", run->key);
+	return EXIT_MALFORMED;
+}
+
+static enum store_result refuse_malformed(struct once_run *run)
+{
+	err_set(&run->record.why, -EBADMSG,
+		"%s: the record of a step is malformed, or comes from another version of once; "
+		"hint: finish the run with that version, or give it up with once forget "
+		"--unfinished",
+		run->key);
+	return STORE_REFUSED;
+}
+
+static bool is_call_alive(const struct once_run *run, const struct step_details *d)
+{
+	return run->record.state == REQUEST_RUNNING && d->call == run->record.attempt;
+}
+
+static enum store_result decode(struct once_run *run, struct once_step *step,
+				const struct kv_item *item, struct step_record *out)
+{
+	struct step_details d = step->details;
+
+	*out = (struct step_record){ .state = STEP_NEW };
+	if (item != NULL && step_decode(item->value, &run->arena, out, &d) < 0)
+		return refuse_malformed(run);
+	if (d.history[0].state == STEP_RUNNING && !is_call_alive(run, &d))
+		d.history[0].state = STEP_CRASHED;
+	step->details = d;
+	step->revision = item == NULL ? 0 : item->mod_revision;
+	step->is_stored_waiting = out->state == STEP_WAITING;
+	return STORE_DONE;
+}
+
+static enum store_result restore(struct once_run *run, struct span path, const struct kv_item *item)
+{
+	struct step_record record;
+	enum store_result result;
+	uint32_t step;
+
+	if (path.len > LIMIT_NAME_BYTES || span_find(path, '\0') < path.len ||
+	    (path.len == 0 && run_header_decode(item->value, &run->header) < 0))
+		return refuse_malformed(run);
+	if (path.len == 0) {
+		run->steps[RUNBOOK_SCRIPT]->revision = item->mod_revision;
+		run->rules.state = once_run_state(run);
+		return STORE_DONE;
+	}
+	step = once_run_add(run, path);
+	result = decode(run, run->steps[step], item, &record);
+	if (result == STORE_DONE)
+		runbook_restore(&run->rules, step, &record,
+				is_call_alive(run, &run->steps[step]->details));
+	return result;
+}
+
+/* The keys arrive in order, so the header comes first, and a step before those inside it. */
+enum store_result run_store_load(struct once_run *run)
+{
+	struct span prefix = buf_span(&run->record.steps_prefix);
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct pages pages = pages_of((struct kv_range){ .keys = store_prefix(prefix, &end) });
+	enum store_result result = STORE_DONE;
+
+	once_run_clear(run);
+	while (result == STORE_DONE && run->record.has_steps && prefix.len > 0 && !pages.is_over) {
+		result = pages_next(&pages, run->store, &run->reply, &run->record.why);
+		for (size_t i = 0; result == STORE_DONE && i < run->reply.item_count; i++) {
+			const struct kv_item *item = &run->reply.items[i];
+
+			result = restore(run, span_from(item->key, prefix.len), item);
+		}
+	}
+	pages_release(&pages);
+	buf_release(&end);
+	return result;
+}
+
+/* A transaction that is being built. */
+struct step_txn {
+	struct kv_program program;
+	struct arena keys;
+};
+
+static struct step_txn txn_begin(void)
+{
+	struct step_txn t = { .keys = ARENA_INIT };
+
+	kv_program_add_op(&t.program, (struct kv_op){ .type = KV_OP_TXN });
+	return t;
+}
+
+static void txn_get(struct step_txn *t, struct span key)
+{
+	kv_program_add_op(&t->program,
+			  (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = key });
+}
+
+/* A value without data, as opposed to an empty one, deletes the key. */
+static void txn_set(struct step_txn *t, struct span key, struct span value, uint64_t lease)
+{
+	struct kv_op put = { .type = KV_OP_PUT,
+			     .put = { .key = key, .value = value, .lease = lease } };
+	struct kv_op del = { .type = KV_OP_DELETE, .del.keys.key = key };
+
+	kv_program_add_op(&t->program, value.data != NULL ? put : del);
+}
+
+static void txn_require(struct step_txn *t, struct span key, uint64_t revision)
+{
+	kv_program_add_compare(&t->program, (struct kv_compare){ .keys.key = key,
+								 .target = KV_COMPARE_MOD,
+								 .number = (int64_t)revision });
+}
+
+/* Run and release t, whose last failure_count operations are for a failed condition. */
+static enum store_result txn_submit(struct once_run *run, struct step_txn *t,
+				    uint32_t failure_count)
+{
+	struct kv_program *p = &t->program;
+	enum store_result result;
+	unsigned unknown = 0;
+
+	p->ops[0].txn = (struct kv_txn){ .compare_count = (uint32_t)p->compare_count,
+					 .success_count = (uint32_t)p->op_count - 1 - failure_count,
+					 .failure_count = failure_count };
+	do
+		result = store_run(run->store, p, &run->reply, &run->record.why);
+	while (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX);
+	kv_program_release(p);
+	arena_release(&t->keys);
+	return result != STORE_DONE && unknown > 0 ? STORE_UNKNOWN : result;
+}
+
+static const struct kv_item *item_of(const struct once_run *run, size_t result)
+{
+	const struct kv_result *found = &run->reply.results[result];
+
+	return found->item_count == 0 ? NULL : &run->reply.items[found->first_item];
+}
+
+enum store_result run_store_read_step(struct once_run *run, uint32_t number,
+				      struct step_reading *out)
+{
+	struct buf *const outputs[PARTS] = { [PART_VALUE] = out->value, [PART_LOG] = out->log };
+	struct once_step *step = run->steps[number];
+	struct step_txn t = txn_begin();
+	enum store_result result;
+	size_t next = 2;
+
+	for (enum part part = PART_RECORD; part < PARTS; part++)
+		if (part == PART_RECORD || outputs[part] != NULL)
+			txn_get(&t, key_of(run, part, step->path, &t.keys));
+	result = txn_submit(run, &t, 0);
+	if (result != STORE_DONE)
+		return result;
+	for (enum part part = PART_VALUE; part < PARTS; part++) {
+		const struct kv_item *item = outputs[part] == NULL ? NULL : item_of(run, next++);
+
+		if (item != NULL)
+			buf_add(outputs[part], item->value);
+	}
+	result = decode(run, step, item_of(run, 1), &out->record);
+	if (out->value != NULL && item_of(run, 2) == NULL)
+		step->details.has_value = false;
+	return result;
+}
+
+/* --- Writing. */
+
+/* The line of a claim survives request_record_restore, but its revision does not. */
+static void txn_require_run(struct step_txn *t, const struct once_run *run)
+{
+	kv_program_add_compare(&t->program,
+			       (struct kv_compare){ .keys.key = buf_span(&run->record.key),
+						    .target = KV_COMPARE_VALUE,
+						    .value = span_str(run->record.line) });
+}
+
+/* Add the put of a step or of the header, and return the bytes. */
+static struct span txn_set_record(struct step_txn *t, struct once_run *run, uint32_t number)
+{
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct span copy;
+
+	run->header.is_undoing =
+		run->rules.state == RUNBOOK_UNDOING || run->rules.state == RUNBOOK_UNDONE;
+	if (number == RUNBOOK_SCRIPT)
+		run_header_encode(&run->header, &bytes);
+	else
+		step_encode(once_run_record(run, number), &run->steps[number]->details, &bytes);
+	copy = span_of(arena_copy(&t->keys, buf_span(&bytes)), bytes.size);
+	txn_set(t, key_of(run, PART_RECORD, run->steps[number]->path, &t->keys), copy,
+		request_record_lease(&run->record));
+	buf_release(&bytes);
+	return copy;
+}
+
+/* If the condition has failed, the stored record shows whether an earlier request succeeded. */
+static enum write_outcome judge_write(const struct once_run *run, struct once_step *step,
+				      uint64_t written)
+{
+	const struct kv_item *stored, *line;
+
+	if (run->reply.results[0].succeeded) {
+		step->revision = run->reply.revision;
+		return WRITE_DONE;
+	}
+	stored = item_of(run, 1);
+	line = item_of(run, 2);
+	if (line == NULL || !span_equal(line->value, span_str(run->record.line)))
+		return WRITE_RUN_CHANGED;
+	if (stored == NULL || xxh3(stored->value, 0) != written)
+		return WRITE_STEP_CHANGED;
+	step->revision = stored->mod_revision;
+	return WRITE_DONE;
+}
+
+/* The header goes with the first step, and with each undo in case a failover has lost it. */
+enum store_result run_store_write(struct once_run *run, uint32_t number, struct step_change change,
+				  enum write_outcome *out)
+{
+	struct once_step *step = run->steps[number], *script = run->steps[RUNBOOK_SCRIPT];
+	enum step_state state = once_run_record(run, number)->state;
+	uint64_t lease = request_record_lease(&run->record);
+	struct step_txn t = txn_begin();
+	struct span key = key_of(run, PART_RECORD, step->path, &t.keys);
+	uint64_t written = xxh3(txn_set_record(&t, run, number), 0);
+	enum store_result result;
+
+	if (change.condition != STEP_IF_SAME_STEP)
+		txn_require_run(&t, run);
+	if (change.condition != STEP_IF_SAME_RUN || step->is_stored_waiting ||
+	    state == STEP_WAITING)
+		txn_require(&t, key, step->revision);
+	if (step != script && (script->revision == 0 || state == STEP_UNDOING))
+		(void)txn_set_record(&t, run, RUNBOOK_SCRIPT);
+	if (change.value != NULL)
+		txn_set(&t, key_of(run, PART_VALUE, step->path, &t.keys), *change.value, lease);
+	if (change.log != NULL)
+		txn_set(&t, key_of(run, PART_LOG, step->path, &t.keys), *change.log, lease);
+	txn_get(&t, key);
+	txn_get(&t, buf_span(&run->record.key));
+	result = txn_submit(run, &t, 2);
+	if (result == STORE_DONE)
+		*out = judge_write(run, step, written);
+	if (result == STORE_DONE && *out == WRITE_DONE) {
+		step->is_stored_waiting = state == STEP_WAITING;
+		if (script->revision == 0)
+			script->revision = step->revision;
+	}
+	return result;
+}
+
+enum store_result run_store_write_log(struct once_run *run, uint32_t number, struct span log)
+{
+	const struct once_step *step = run->steps[number];
+	struct step_txn t = txn_begin();
+
+	txn_require(&t, key_of(run, PART_RECORD, step->path, &t.keys), step->revision);
+	txn_set(&t, key_of(run, PART_LOG, step->path, &t.keys), log, 0);
+	return txn_submit(run, &t, 0);
+}
+
+/* --- Bindings. */
+
+static struct span binding_key(const struct once_run *run, uint64_t hash, struct arena *arena)
+{
+	char digits[NUM_TEXT_BYTES] = "";
+
+	digits[num_put(hash, digits)] = '\0';
+	return key_of(run, PART_BINDING, digits, arena);
+}
+
+enum store_result run_store_read_binding(struct once_run *run, uint64_t hash,
+					 struct stored_binding *out)
+{
+	struct step_txn t = txn_begin();
+	enum store_result result;
+
+	*out = (struct stored_binding){ .uses = 0 };
+	txn_get(&t, binding_key(run, hash, &t.keys));
+	result = txn_submit(run, &t, 0);
+	if (result == STORE_DONE && run->reply.item_count > 0 &&
+	    stored_binding_decode(run->reply.items[0].value, out) < 0)
+		return refuse_malformed(run);
+	return result;
+}
+
+enum store_result run_store_write_binding(struct once_run *run, uint64_t hash,
+					  const struct stored_binding *binding, bool *is_ours)
+{
+	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES);
+	struct step_txn t = txn_begin();
+	enum store_result result;
+
+	stored_binding_encode(binding, &bytes);
+	txn_require_run(&t, run);
+	txn_set(&t, binding_key(run, hash, &t.keys), buf_span(&bytes), 0);
+	result = txn_submit(run, &t, 0);
+	*is_ours = result == STORE_DONE && run->reply.results[0].succeeded;
+	buf_release(&bytes);
+	return result;
+}
+
+/* --- Changing all steps, in batches, because a store limits the size of a transaction. */
+
+/* Apply op to the keys that were just listed, and set `from` to the key after them. */
+static enum store_result change_batch(struct once_run *run, struct kv_op op, struct buf *from)
+{
+	struct span *key = op.type == KV_OP_PUT ? &op.put.key : &op.del.keys.key;
+	struct step_txn t = txn_begin();
+
+	txn_require(&t, buf_span(&run->record.key), run->record.revision);
+	for (size_t i = 0; i < run->reply.item_count; i++) {
+		*key = run->reply.items[i].key;
+		key->data = arena_copy(&t.keys, *key);
+		kv_program_add_op(&t.program, op);
+	}
+	buf_reset(from);
+	buf_add(from, *key);
+	buf_add_char(from, '\0');
+	return txn_submit(run, &t, 0);
+}
+
+static enum store_result change_part(struct once_run *run, enum part part, struct kv_op op,
+				     bool *is_ours)
+{
+	struct buf from = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	bool is_small = part == PART_RECORD || op.type == KV_OP_DELETE;
+	struct kv_op list = { .type = KV_OP_RANGE,
+			      .range = { .keys = store_prefix(key_of(run, part, "", &run->arena),
+							      &end),
+					 .limit = is_small ? RECORDS_PER_BATCH : OUTPUTS_PER_BATCH,
+					 .is_keys_only = true } };
+	enum store_result result;
+
+	do {
+		result = store_run_op(run->store, list, &run->reply, &run->record.why);
+		if (result != STORE_DONE || run->reply.item_count == 0)
+			break;
+		result = change_batch(run, op, &from);
+		*is_ours = result == STORE_DONE && run->reply.results[0].succeeded;
+		list.range.keys.key = buf_span(&from);
+	} while (*is_ours);
+	buf_release(&from);
+	buf_release(&end);
+	return result;
+}
+
+/* The records come last, so that an interrupted deletion leaves no value without its record. */
+static enum store_result change_steps(struct once_run *run, struct kv_op op, bool *is_ours)
+{
+	enum store_result result = STORE_DONE;
+
+	*is_ours = true;
+	for (enum part part = PARTS; part > PART_RECORD && result == STORE_DONE && *is_ours; part--)
+		result = change_part(run, part - 1, op, is_ours);
+	return result;
+}
+
+enum store_result run_store_set_lease(struct once_run *run, uint64_t lease, bool *is_ours)
+{
+	struct kv_op put = { .type = KV_OP_PUT, .put = { .lease = lease, .ignores_value = true } };
+
+	return change_steps(run, put, is_ours);
+}
+
+enum store_result run_store_delete_steps(struct once_run *run, bool *is_ours)
+{
+	enum store_result result = run_index_remove(run);
+
+	if (result != STORE_DONE)
+		return result;
+	return change_steps(run, (struct kv_op){ .type = KV_OP_DELETE }, is_ours);
+}
+
+/* --- The index of unfinished runbooks. */
+
+static struct span index_key(const struct once_run *run, struct arena *arena)
+{
+	return span_str(arena_join(arena, INDEX_PREFIX, run->key, ""));
+}
+
+enum store_result run_index_add(struct once_run *run, uint64_t family, const char *directory,
+				struct buf *others)
+{
+	const struct span prefix = SPAN_LITERAL(INDEX_PREFIX);
+	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct kv_range all = { .keys = store_prefix(prefix, &end), .limit = INDEX_SEARCHED };
+	char digits[NUM_TEXT_BYTES] = "";
+	struct span own_family = span_of(digits, num_put(family, digits));
+	struct step_txn t = txn_begin();
+	enum store_result result;
+
+	kv_program_add_op(&t.program, (struct kv_op){ .type = KV_OP_RANGE, .range = all });
+	txn_set(&t, index_key(run, &t.keys), span_str(arena_join(&t.keys, digits, " ", directory)),
+		0);
+	result = txn_submit(run, &t, 0);
+	for (size_t i = 0; result == STORE_DONE && i < run->reply.item_count; i++) {
+		struct span key = span_from(run->reply.items[i].key, prefix.len);
+		struct span rest = run->reply.items[i].value, word;
+
+		if (!span_cut(&rest, ' ', &word) || key.len > LIMIT_NAME_BYTES)
+			continue;
+		if (!span_equal(key, span_str(run->key)) && span_equal(word, own_family)) {
+			buf_add(others, key);
+			buf_add_char(others, '\0');
+		}
+	}
+	buf_release(&end);
+	return result;
+}
+
+/* Return the directory in the run's entry, or an empty span. */
+static struct span read_directory(struct once_run *run)
+{
+	struct step_txn t = txn_begin();
+	struct span rest = SPAN_LITERAL(""), family;
+
+	txn_get(&t, index_key(run, &t.keys));
+	if (txn_submit(run, &t, 0) == STORE_DONE && run->reply.item_count > 0)
+		rest = run->reply.items[0].value;
+	return span_cut(&rest, ' ', &family) ? rest : SPAN_LITERAL("");
+}
+
+const char *run_index_check_directory(struct once_run *run)
+{
+	char path[PATH_MAX];
+	struct span current = span_str(getcwd(path, sizeof(path)) == NULL ? "" : path);
+	struct span first = run->record.has_steps ? read_directory(run) : current;
+
+	if (first.len == 0)
+		first = current;
+	if (!span_equal(first, current) && !once_run_exempts_variable(run, SPAN_LITERAL("PWD")))
+		log_warning("%s: the run began in %.*s, so relative paths now name other files",
+			    run->key, (int)first.len, first.data);
+	return arena_copy(&run->texts, first);
+}
+
+enum store_result run_index_remove(struct once_run *run)
+{
+	struct step_txn t = txn_begin();
+
+	txn_require(&t, buf_span(&run->record.key), run->record.revision);
+	txn_set(&t, index_key(run, &t.keys), span_of(NULL, 0), 0);
+	return txn_submit(run, &t, 0);
+}

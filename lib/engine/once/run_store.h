@@ -1,0 +1,107 @@
+/*
+ * Reads and writes a run in its store. The run itself is a request record of the kind "once"
+ * (client/recipes/request_record.h). The other keys are:
+ *
+ *	holdfast/once-step/KEY<tab>			the header of the run
+ *	holdfast/once-step/KEY<tab>PATH			a step
+ *	holdfast/once-step-value/KEY<tab>PATH		its value
+ *	holdfast/once-step-log/KEY<tab>PATH		the end of its log, unless that is empty
+ *	holdfast/once-step-binding/KEY<tab>HASH		where a key with a step's ID is remembered
+ *	holdfast/once-open/KEY				"FAMILY DIRECTORY", while it is unfinished
+ *
+ * A step needs no lease: it is running only as long as the call that started it.
+ *
+ * When a run has finished, its steps are attached to the lease of its record, so that all expire
+ * together. A crash just before that leaves steps without a run, so delete the steps before
+ * claiming a run that has no record.
+ */
+#ifndef ENGINE_ONCE_RUN_STORE_H
+#define ENGINE_ONCE_RUN_STORE_H
+
+#include "engine/once/run.h"
+
+/* Log the failure of a request for the run, if any, and return the exit status. */
+enum exit_code run_store_report(const struct once_run *run, enum store_result result);
+
+/* Do the same for a change, whose status is EXIT_RETRY unless *is_ours. */
+enum exit_code run_store_report_change(const struct once_run *run, enum store_result result,
+				       const bool *is_ours);
+
+/*
+ * Read the record of the run, with the command's output if wants_output is set. Return EXIT_YES,
+ * even if there is no record. Otherwise, log why not. The other functions need this record.
+ */
+enum exit_code run_store_read(struct once_run *run, bool wants_output);
+
+/* --- Steps. */
+
+/* Read the header and all steps, if the run has any. A malformed record gives STORE_REFUSED. */
+enum store_result run_store_load(struct once_run *run);
+
+struct step_reading {
+	struct buf *value, *log; /* these are appended to, unless they are NULL */
+	struct step_record record; /* the result; STEP_NEW if the step is not stored */
+};
+
+/* Read a step again, and update its details but not the rules. A missing value clears has_value. */
+enum store_result run_store_read_step(struct once_run *run, uint32_t step,
+				      struct step_reading *out);
+
+enum step_condition {
+	STEP_IF_SAME_RUN, /* for the call that holds the run; a waiting step is compared too */
+	STEP_IF_SAME_STEP,
+	STEP_IF_SAME_BOTH
+};
+
+struct step_change {
+	const struct span *value, *log; /* NULL: unchanged; a zeroed span: deleted */
+	enum step_condition condition;
+};
+
+enum write_outcome {
+	WRITE_DONE,
+	WRITE_STEP_CHANGED,
+	WRITE_RUN_CHANGED
+};
+
+/* Store a step, or the header for RUNBOOK_SCRIPT. After STORE_UNKNOWN, the call may be repeated. */
+enum store_result run_store_write(struct once_run *run, uint32_t step, struct step_change change,
+				  enum write_outcome *out);
+
+/* Store only the log of a step, if its record is unchanged. */
+enum store_result run_store_write_log(struct once_run *run, uint32_t step, struct span log);
+
+/* Read the binding of the key with this hash. A missing binding has no uses. */
+enum store_result run_store_read_binding(struct once_run *run, uint64_t hash,
+					 struct stored_binding *out);
+
+/* The next three functions stop with *is_ours set to false if the run's record has changed. */
+
+enum store_result run_store_write_binding(struct once_run *run, uint64_t hash,
+					  const struct stored_binding *b, bool *is_ours);
+
+/* Attach all steps to a lease, or detach them from any if it is 0. This changes their revisions. */
+enum store_result run_store_set_lease(struct once_run *run, uint64_t lease, bool *is_ours);
+
+/* Delete the steps of a run that has no record. */
+enum store_result run_store_delete_steps(struct once_run *run, bool *is_ours);
+
+/* --- The index of unfinished runbooks. */
+
+/*
+ * Add the run to the index. family identifies its script. Append the keys of the other runs of that
+ * family to `others`, each followed by a NUL. Only the first 1,000 entries are searched.
+ */
+enum store_result run_index_add(struct once_run *run, uint64_t family, const char *directory,
+				struct buf *others);
+
+/*
+ * Return the directory in which an unfinished runbook began, and warn if it is not the current one.
+ * If none can be read, return the current one.
+ */
+const char *run_index_check_directory(struct once_run *run);
+
+/* Remove the run from the index, if its record is unchanged. */
+enum store_result run_index_remove(struct once_run *run);
+
+#endif

@@ -1,0 +1,136 @@
+/*
+ * A script may start a step as soon as another has failed or died, and the two connections have no
+ * order. So after an ENTER, and before the decision, all connections are read once more.
+ */
+#include "engine/once/script.h"
+
+#include <errno.h>
+#include <signal.h>
+
+#include "base/num.h"
+#include "engine/once/connection.h"
+
+#include "base/banned.h"
+
+void script_open(struct script *s, struct script_config config)
+{
+	*s = (struct script){ .config = config, .run = config.run };
+	step_server_open(&s->server);
+}
+
+/* Store the changes of the rules while no script runs. A final state is left to the caller. */
+static void write_all(struct script *s)
+{
+	struct runbook *rules = &s->run->rules;
+	uint32_t step;
+
+	for (; s->failure == EXIT_YES && runbook_next_write(rules, &step); runbook_written(rules)) {
+		enum write_outcome outcome = WRITE_DONE;
+		enum store_result result = STORE_DONE;
+
+		if (step != RUNBOOK_SCRIPT || rules->state == RUNBOOK_OPEN ||
+		    rules->state == RUNBOOK_UNDOING)
+			result = run_store_write(s->run, step, (struct step_change){ 0 }, &outcome);
+		s->failure =
+			run_store_report_change(s->run, result, &(bool){ outcome == WRITE_DONE });
+	}
+}
+
+bool script_begin(struct script *s, enum runbook_request request)
+{
+	struct once_run *run = s->run;
+	struct runbook_decision d;
+
+	s->failure = run_store_report(run, run_store_load(run));
+	s->is_loaded = s->failure == EXIT_YES;
+	if (!s->is_loaded)
+		return false;
+	if (run->steps[RUNBOOK_SCRIPT]->revision == 0)
+		run->header = (struct run_header){ .print = run->record.print,
+						   .base_print = s->config.base_print };
+	if (request == RUNBOOK_AGAIN)
+		run->rules.state = RUNBOOK_UNDONE;
+	s->directory = run_index_check_directory(run);
+	d = runbook_begin(&run->rules, request);
+	write_all(s);
+	return s->failure == EXIT_YES && d.action == RUNBOOK_START;
+}
+
+/* Accept last, because step_server_next consumes the listener's event. */
+static void receive_all(struct script *s)
+{
+	struct step_connection *c;
+	struct step_peer peer;
+
+	while ((c = step_server_next(&s->server)) != NULL)
+		step_connection_receive(c);
+	while (step_server_accept(&s->server, &peer))
+		step_connection_receive(step_connection_new(s, &peer));
+}
+
+/* The connection of a killed step outlives it, so look at its process too. */
+static void settle(struct script *s)
+{
+	bool is_needed = false;
+
+	for (struct step_connection *c = s->connections; c != NULL; c = c->next)
+		if (c->phase == PHASE_ARRIVING && !c->is_settled)
+			c->is_settled = is_needed = true;
+	if (!is_needed)
+		return;
+	receive_all(s);
+	for (struct step_connection *c = s->connections; c != NULL; c = c->next) {
+		if (c->peer.pid == 0 || kill(c->peer.pid, 0) == 0 || errno != ESRCH)
+			continue;
+		step_connection_receive(c);
+		step_connection_leave(c);
+	}
+}
+
+uint64_t script_serve(struct script *s)
+{
+	uint64_t delay_ms = UINT64_MAX;
+
+	receive_all(s);
+	settle(s);
+	for (struct step_connection *c = s->connections, *next; c != NULL; c = next) {
+		next = c->next;
+		delay_ms = num_min(delay_ms, step_connection_advance(c));
+		if (c->phase == PHASE_IDLE && c->peer.fd < 0)
+			step_connection_free(c);
+	}
+	return delay_ms;
+}
+
+bool script_drain(struct script *s, bool must_stop)
+{
+	(void)script_serve(s); /* the last LEAVE may not have been read */
+	runbook_exit(&s->run->rules, RUNBOOK_SCRIPT, s->inner_count > 0);
+	for (struct step_connection *c = s->connections; c != NULL && must_stop; c = c->next) {
+		if (c->is_step && !c->has_left && !c->was_signaled && c->peer.pid != 0)
+			(void)kill(c->peer.pid, SIGTERM);
+		c->was_signaled = true;
+	}
+	return s->inner_count > 0;
+}
+
+unsigned script_finish(struct script *s, unsigned code)
+{
+	struct runbook *rules = &s->run->rules;
+
+	runbook_exit(rules, RUNBOOK_SCRIPT, s->inner_count > 0);
+	if (s->writer != NULL)
+		s->failure = EXIT_UNAVAILABLE;
+	while (s->connections != NULL)
+		step_connection_free(s->connections);
+	step_server_close(&s->server);
+	if (s->failure == EXIT_YES)
+		s->verdict = runbook_finish(rules, code == 0);
+	write_all(s);
+	if (s->failure != EXIT_YES) {
+		s->verdict = (struct runbook_decision){ .action = RUNBOOK_STOP };
+		return code == 0 ? s->failure : code;
+	}
+	return code == 0 && s->verdict.action == RUNBOOK_STOP ? run_reason_status(s->verdict.reason)
+							      : code;
+}

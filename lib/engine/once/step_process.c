@@ -1,0 +1,396 @@
+/*
+ * Implements the step's side of codec/protocol/step_message.h.
+ */
+#include "engine/once/step_process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/num.h"
+#include "base/path.h"
+#include "engine/once/format.h"
+#include "engine/once/variables.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	SSH_ERROR = 255, /* the connection has failed, and the remote command may still run */
+	UNDO_VALUE_BYTES = 100 << 10, /* it becomes an argument, which Linux limits to 128K */
+	/* A store keeps old values, so a running step sends little, and ever less often. */
+	LIVE_LOG_BYTES = 4096,
+	LIVE_LOG_MS = 200,
+	LIVE_LOG_MS_MAX = 10000
+};
+
+struct undo_context {
+	char **environment;
+	const char *directory;
+	mode_t umask;
+};
+
+struct step {
+	struct step_link *link;
+	const struct step_config *config;
+	struct once_command command;
+	struct step_message enter;
+	uint64_t log_total, log_count, log_due_ms; /* of the live log */
+	struct undo_context undo; /* of the step that is being undone */
+	struct arena texts;
+};
+
+/* --- While the command runs. */
+
+static uint64_t send_live_log(struct step *s)
+{
+	const struct output_capture *log = &s->command.err;
+	size_t skipped = log->kept.size - (size_t)num_min(log->kept.size, LIVE_LOG_BYTES);
+	struct step_message m = { .type = STEP_LOG,
+				  .log = span_from(buf_span(&log->kept), skipped) };
+	uint64_t now_ms = clock_now_ms();
+
+	if (!s->command.is_running || log->total == s->log_total || m.log.len == 0)
+		return UINT64_MAX;
+	if (now_ms < s->log_due_ms)
+		return s->log_due_ms - now_ms;
+	(void)step_link_send(s->link, &m); /* watch_run notices a failure */
+	s->log_total = log->total;
+	s->log_due_ms = now_ms + num_min(++s->log_count * LIVE_LOG_MS, LIVE_LOG_MS_MAX);
+	return UINT64_MAX;
+}
+
+/* Without its run, nothing can be recorded. The supervisor terminates the command if we exit. */
+static uint64_t watch_run(void *arg)
+{
+	struct step *s = arg;
+
+	command_crash_if_requested(&s->command, CRASH_RUNNING);
+	if (step_link_is_lost(s->link))
+		_exit(EXIT_UNKNOWN);
+	return send_live_log(s);
+}
+
+/* --- Attempts. */
+
+static void adopt(struct step *s, struct once_command *c, const struct step_message *start)
+{
+	c->key = arena_copy(&s->texts, start->key);
+	c->id = arena_copy(&s->texts, start->text);
+	c->attempt = start->attempt;
+	c->address = s->link->address;
+	c->address.token = start->token;
+	c->run.grace_ms = start->grace_ms;
+	s->log_total = s->log_count = 0;
+	s->log_due_ms = clock_now_ms() + LIVE_LOG_MS;
+}
+
+/* A command that was cut short may have done its work, or may still be running on another host. */
+static unsigned outcome_of(const struct once_command *c, bool may_fail)
+{
+	unsigned code = c->result.code;
+
+	if (c->result.end != RECORDED_EXITED)
+		return STEP_IS_UNKNOWN;
+	if (c->output_error != 0 && c->output_error != -EINTR) /* a file is incomplete */
+		return STEP_IS_UNKNOWN;
+	if (code == SSH_ERROR && !command_options_retry_on(c->options, SSH_ERROR))
+		return STEP_IS_UNKNOWN;
+	/* A shell that could not run a test has not answered it. */
+	if (code == 0 || (may_fail && code != EXIT_NOT_RUNNABLE && code != EXIT_NOT_FOUND &&
+			  !command_wants_retry(c)))
+		return STEP_IS_DONE;
+	return STEP_HAS_FAILED;
+}
+
+/* Run a command, and return its END. */
+static struct step_message run_command(struct once_command *c, bool may_fail)
+{
+	struct step_message end = { .type = STEP_END };
+
+	if (command_attempt(c))
+		end.flags = outcome_of(c, may_fail);
+	else
+		end.text = SPAN_LITERAL("the command could not be started");
+	if (c->output_error != 0)
+		(void)command_report_errno(c->name, "cannot write output", c->output_error);
+	if (c->result.end == RECORDED_TIMED_OUT)
+		end.text = SPAN_LITERAL("terminated at its time limit");
+	else if (c->result.end == RECORDED_INTERRUPTED)
+		end.text = SPAN_LITERAL("interrupted");
+	end.code = (uint8_t)c->result.code;
+	end.log = buf_span(&c->err.kept);
+	return end;
+}
+
+/* Run the step's command, and report its end. Return the reply. */
+static struct step_message attempt(struct step *s)
+{
+	struct once_command *c = &s->command;
+	struct step_message end, reply;
+
+	command_crash_if_requested(c, CRASH_CLAIMED);
+	end = run_command(c, s->config->may_fail);
+	command_crash_if_requested(c, CRASH_RAN);
+	if (end.flags == 0 && end.code == EXIT_NOT_FOUND && s->config->text == NULL &&
+	    strchr(c->run.argv[0], '/') == NULL)
+		log_error("%s: only a program can follow --; hint: for a shell function, use "
+			  "export -f FUNCTION, and then: once step NAME -c FUNCTION",
+			  c->name);
+	if (s->config->wants_value && !output_capture_is_cut(&c->out)) {
+		end.flags |= STEP_HAS_VALUE;
+		end.value = buf_span(&c->out.kept);
+	}
+	reply = step_link_ask(s->link, &end);
+	/* A time limit or an interrupt keeps its own exit status. */
+	if (c->result.end == RECORDED_EXITED || c->result.end == RECORDED_KILLED)
+		reply.flags |= end.flags & STEP_IS_UNKNOWN;
+	return reply;
+}
+
+/* Run the probe, and pass its answer on. If it has none, the run refuses the step with a hint. */
+static struct step_message probe(struct step *s)
+{
+	const struct step_message found = { .type = STEP_END, .flags = STEP_IS_DONE };
+	enum exit_code answer = command_probe(&s->command);
+	struct step_message again = s->enter;
+
+	again.flags &= ~(unsigned)STEP_HAS_PROBE;
+	again.flags |= answer == EXIT_NO ? STEP_MAY_RERUN : 0U;
+	return step_link_ask(s->link, answer == EXIT_YES ? &found : &again);
+}
+
+/* Return the last reply, which is a RESULT or an UNDO. */
+static struct step_message run_attempts(struct step *s)
+{
+	struct step_message reply = step_link_ask(s->link, &s->enter);
+	struct once_command *c = &s->command;
+
+	while (reply.type == STEP_START || reply.type == STEP_PROBE) {
+		adopt(s, c, &reply);
+		reply = reply.type == STEP_PROBE ? probe(s) : attempt(s);
+		command_crash_if_requested(c, CRASH_KEPT);
+		c->result.code = reply.code;
+		if ((reply.flags & STEP_MAY_RETRY) == 0 || !command_wants_retry(c))
+			continue;
+		if (!command_pause(c))
+			return (struct step_message){ .type = STEP_RESULT,
+						      .code = (uint8_t)c->result.code };
+		reply = step_link_ask(s->link, &s->enter);
+	}
+	return reply;
+}
+
+/* --- Rollbacks. */
+
+static char **split_environment(struct arena *arena, struct span all)
+{
+	struct span variable;
+	size_t count = 0;
+	char **list;
+
+	for (size_t i = 0; i < all.len; i++)
+		count += all.data[i] == '\0';
+	list = arena_zalloc(arena, count + 1, sizeof(list[0]));
+	for (size_t i = 0; i < count && span_cut(&all, '\0', &variable); i++)
+		list[i] = arena_copy(arena, variable);
+	return list;
+}
+
+static int enter_undo_context(void *arg)
+{
+	const struct undo_context *u = &((const struct step *)arg)->undo;
+	int null = fd_open("/dev/null", O_RDONLY, 0);
+
+	environ = u->environment;
+	(void)umask(u->umask);
+	if (null < 0)
+		return null;
+	return dup2(null, STDIN_FILENO) < 0 || chdir(u->directory) < 0 ? -errno : 0;
+}
+
+/* Run the undo command of a step, and report its end. Return the reply. */
+static struct step_message undo(struct step *s, struct step_message m)
+{
+	const struct command_options options = {
+		.output_max = m.log_max, .limit_ms = (m.flags & STEP_IS_MANUAL) != 0 ? 0 : m.time_ms
+	};
+	char *name = arena_copy(&s->texts, m.name), *args[2] = { NULL, NULL };
+	struct once_command c;
+
+	while (span_ends(m.value, SPAN_LITERAL("\n"))) /* as $(...) does */
+		m.value.len--;
+	if ((m.flags & STEP_WANTS_VALUE) != 0)
+		args[0] = arena_copy(&s->texts, m.value);
+	s->undo = (struct undo_context){ .environment = split_environment(&s->texts, m.environment),
+					 .directory = arena_copy(&s->texts, m.directory),
+					 .umask = m.umask };
+	command_init(&c, &options, name);
+	c.run = s->command.run;
+	c.run.argv = command_for_text(&s->texts, arena_copy(&s->texts, m.undo), name, args);
+	c.run.before_exec = enter_undo_context;
+	/* The output of an undo is no part of this step's value. */
+	c.output = (struct output_relay_config){ .out_fd = s->command.output.merges ? -1
+										    : STDERR_FILENO,
+						 .out = &c.err,
+						 .err = &c.err,
+						 .merges = true };
+	adopt(s, &c, &m);
+	m = run_command(&c, false);
+	if (m.flags == 0)
+		log_error("step %s: its undo needs bash, and the directory %s", name,
+			  s->undo.directory);
+	s->command.result.end_signal = c.result.end_signal;
+	m = step_link_ask(s->link, &m);
+	command_release(&c);
+	return m;
+}
+
+/* Return the final reply. */
+static struct step_message converse(struct step *s)
+{
+	struct step_message reply = run_attempts(s);
+
+	if ((reply.flags & STEP_HAS_FAILED) != 0 && s->command.result.end_signal == 0)
+		reply = step_link_ask(s->link, &(struct step_message){ .type = STEP_GIVE_UP });
+	while (reply.type == STEP_UNDO && s->command.result.end_signal == 0)
+		reply = undo(s, reply);
+	return reply;
+}
+
+/* Deliver the value, and return the exit status. */
+static enum exit_code conclude(const struct step *s, const struct step_message *result,
+			       bool *is_done_out)
+{
+	const struct once_command *c = &s->command;
+	int error;
+
+	if ((result->flags & STEP_IS_UNKNOWN) != 0 && c->result.end_signal == 0)
+		return EXIT_UNKNOWN;
+	if (c->result.end_signal != 0)
+		return (enum exit_code)child_cut_short_code(result->code, c->result.end_signal);
+	(void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, NULL);
+	error = fd_write(STDOUT_FILENO, result->value);
+	if (error < 0 && error != -EPIPE)
+		return command_report_errno(c->name, "cannot write output", error);
+	*is_done_out = (result->flags & STEP_IS_DONE) != 0;
+	return (enum exit_code)result->code;
+}
+
+/* --- Describing the step to its run. */
+
+static struct span move_to_arena(struct step *s, struct buf *b)
+{
+	struct span copy = span_of(arena_copy(&s->texts, buf_span(b)), b->size);
+
+	buf_release(b);
+	return copy;
+}
+
+static void describe_undo(struct step *s)
+{
+	struct buf environment = BUF_INIT(STEP_MESSAGE_BYTES);
+	mode_t mask = umask(0);
+
+	(void)umask(mask);
+	s->enter.undo = span_str(s->config->undo);
+	if (strcmp(s->config->undo, ":") == 0)
+		return;
+	for (char **variable = environ; *variable != NULL; variable++)
+		buf_add(&environment, span_of(*variable, strlen(*variable) + 1));
+	s->enter.environment = move_to_arena(s, &environment);
+	s->enter.umask = (uint16_t)mask;
+	s->enter.log_max = s->config->command.output_max;
+	buf_init(&s->command.out.kept, num_min(s->config->command.output_max, UNDO_VALUE_BYTES));
+}
+
+/* A directory that was deleted has no name, which is recorded like any other. */
+static enum exit_code describe_context(struct step *s, char *const *args)
+{
+	struct buf variables = BUF_INIT(STEP_MESSAGE_BYTES);
+	char directory[PATH_MAX];
+	const char **texts;
+	size_t count = 0;
+
+	if (getcwd(directory, sizeof(directory)) != NULL)
+		s->enter.directory = span_str(arena_copy(&s->texts, span_str(directory)));
+	else if (s->enter.environment.len > 0)
+		return command_report_errno(s->command.name, "cannot find the directory for --undo",
+					    -errno);
+	while (args[count] != NULL)
+		count++;
+	texts = arena_zalloc(&s->texts, count + 3, sizeof(texts[0]));
+	memcpy(texts, args, count * sizeof(texts[0]));
+	texts[count] = s->config->text == NULL ? "" : s->config->text;
+	texts[count + 1] = s->config->undo;
+	count = step_variables_find(texts, environ, &variables);
+	s->enter.variables = move_to_arena(s, &variables);
+	if (count <= STEP_VARIABLES_MAX)
+		return EXIT_YES;
+	log_error("%s: it names more than %d variables; hint: pass long texts with --stdin",
+		  s->command.name, STEP_VARIABLES_MAX);
+	return EXIT_USAGE;
+}
+
+static enum exit_code prepare(struct step *s, const struct step_line *line)
+{
+	const struct step_config *config = s->config;
+	char *const *argv = config->text == NULL ? line->args
+						 : command_for_text(&s->texts, config->text,
+								    line->name, line->args);
+	struct once_command *c = &s->command;
+
+	command_init(c, &config->command, arena_join(&s->texts, "step ", line->name, ""));
+	c->run = (struct recorded_run){ .argv = argv,
+					.liveness_fd = s->link->fd,
+					.shelters = true,
+					.on_wait = watch_run,
+					.event_fd = s->link->fd,
+					.arg = s };
+	if (config->wants_value)
+		c->output.out_fd = -1;
+	else
+		c->output.out = &c->err;
+	c->output.merges = line->merges_errors;
+	s->enter = (struct step_message){
+		.type = STEP_ENTER,
+		.name = span_str(line->name),
+		.program = span_str(config->is_manual ? "" : path_name(argv[0])),
+		.print = command_fingerprint(line->args, config->text, line->input),
+		.group = span_str(config->group == NULL ? "" : config->group),
+		.time_ms = config->command.limit_ms,
+		.flags = (config->wants_value ? STEP_WANTS_VALUE : 0U) |
+			 (config->may_fail ? STEP_MAY_FAIL : 0U) |
+			 (config->is_permanent ? STEP_IS_PERMANENT : 0U) |
+			 (config->is_manual ? STEP_IS_MANUAL : 0U) |
+			 (command_options_allow_rerun(c->options) ? STEP_MAY_RERUN : 0U) |
+			 (command_options_have_probe(c->options) ? STEP_HAS_PROBE : 0U),
+	};
+	if (config->undo != NULL)
+		describe_undo(s);
+	return describe_context(s, line->args);
+}
+
+enum exit_code step_process_run(const struct step_line *line, bool *is_done_out)
+{
+	struct step s = { .config = line->config, .link = line->link };
+	enum exit_code code = prepare(&s, line);
+	sigset_t mask;
+
+	if (code == EXIT_YES) {
+		struct step_message result;
+
+		command_block_signals(&mask);
+		result = converse(&s);
+		if (result.value.len > 0) /* its reader may stall */
+			(void)sigprocmask(SIG_SETMASK, &mask, NULL);
+		code = conclude(&s, &result, is_done_out);
+	}
+	command_release(&s.command);
+	arena_release(&s.texts);
+	return code;
+}

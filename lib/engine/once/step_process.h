@@ -1,0 +1,34 @@
+/*
+ * The work of a `once step` process. It asks its run what to do, and runs the command, because only
+ * it has the script's descriptors and environment. It also runs the undo commands of a rollback,
+ * which thus happens before the script goes on. It uses no store.
+ */
+#ifndef ENGINE_ONCE_STEP_PROCESS_H
+#define ENGINE_ONCE_STEP_PROCESS_H
+
+#include "client/step/link.h"
+#include "engine/once/command.h"
+
+/* The options of once step. */
+struct step_config {
+	struct command_options command;
+	const char *text, *undo, *group; /* -c, --undo and --parallel; NULL: not set */
+	int wants_value, may_fail, is_manual, is_permanent;
+};
+
+struct step_line {
+	const struct step_config *config;
+	struct step_link *link; /* open */
+	const char *name;
+	char *const *args; /* the command, or the arguments of -c */
+	struct span input; /* of --stdin */
+	bool merges_errors; /* the script has made standard error part of the value, with 2>&1 */
+};
+
+/*
+ * Run or skip the step, and write its value to standard output. Return the exit status, and set
+ * *is_done_out if the script may go on. The termination signals may be left blocked.
+ */
+enum exit_code step_process_run(const struct step_line *line, bool *is_done_out);
+
+#endif

@@ -1,0 +1,93 @@
+/*
+ * bash exports a function NAME as the variable BASH_FUNC_NAME%%.
+ */
+#include "engine/once/variables.h"
+
+#include <string.h>
+
+#include "collections/map.h"
+
+#include "base/banned.h"
+
+#define NAME_START "_ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+#define WORD_BREAKS " \t\n|&;()<>{}'\"`\\$="
+
+struct variable_search {
+	struct map variables, functions; /* by name, their indexes in the environment */
+	struct map named, mentioned; /* the variables and functions that were found */
+};
+
+static void index_environment(struct variable_search *s, char *const *environment)
+{
+	const struct span prefix = SPAN_LITERAL("BASH_FUNC_"), suffix = SPAN_LITERAL("%%");
+
+	for (size_t i = 0; environment[i] != NULL; i++) {
+		struct span name = span_of(environment[i], strcspn(environment[i], "="));
+
+		if (span_starts(name, prefix) && span_ends(name, suffix))
+			(void)map_add(
+				&s->functions,
+				span_of(name.data + prefix.len, name.len - prefix.len - suffix.len),
+				i);
+		else
+			(void)map_add(&s->variables, name, i);
+	}
+}
+
+static void scan(struct variable_search *s, const char *text)
+{
+	for (const char *p = strchr(text, '$'); p != NULL; p = strchr(p, '$')) {
+		if (*++p == '{')
+			p += p[1] == '#' || p[1] == '!' ? 2 : 1;
+		if (strspn(p, NAME_START) > 0)
+			(void)map_add(&s->named, span_of(p, strspn(p, NAME_START "0123456789")), 0);
+	}
+	for (const char *p = text; *p != '\0' && s->functions.count > 0;
+	     p += strspn(p, WORD_BREAKS)) {
+		struct span word = span_of(p, strcspn(p, WORD_BREAKS));
+		const uint64_t *index = map_find(&s->functions, word);
+
+		if (index != NULL)
+			(void)map_add(&s->mentioned, word, *index);
+		p += word.len;
+	}
+}
+
+/* A shell sets $_ to the path of each program that it starts. */
+static bool is_omitted(const char *name)
+{
+	static const char *const credentials[] = { "PASS", "SECRET", "TOKEN", "_PWD" };
+
+	for (size_t i = 0; i < sizeof(credentials) / sizeof(credentials[0]); i++)
+		if (strcasestr(name, credentials[i]) != NULL)
+			return true;
+	return strcmp(name, "_") == 0 || span_starts(span_str(name), SPAN_LITERAL("ONCE_"));
+}
+
+size_t step_variables_find(const char *const *texts, char *const *environment, struct buf *out)
+{
+	struct variable_search s;
+	struct map *const maps[] = { &s.variables, &s.functions, &s.named, &s.mentioned };
+	size_t count = 0;
+
+	for (size_t i = 0; i < sizeof(maps) / sizeof(maps[0]); i++)
+		map_init(maps[i], 0);
+	index_environment(&s, environment);
+	for (size_t i = 0; texts[i] != NULL; i++)
+		scan(&s, texts[i]);
+	for (size_t i = 0; i < s.mentioned.count; i++)
+		scan(&s, environment[s.mentioned.entries[i].value]);
+	for (size_t i = 0; i < s.named.count; i++) {
+		struct span name = s.named.entries[i].key;
+		const uint64_t *index = map_find(&s.variables, name);
+
+		if (is_omitted(name.data))
+			continue;
+		buf_add(out, index == NULL ? name : span_str(environment[*index]));
+		buf_add_char(out, '\0');
+		count++;
+	}
+	for (size_t i = 0; i < sizeof(maps) / sizeof(maps[0]); i++)
+		map_release(maps[i]);
+	return count;
+}

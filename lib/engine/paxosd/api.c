@@ -1,0 +1,399 @@
+/*
+ * Routes requests to their handlers. The path prefixes /v3, /v3beta and /v3alpha are equivalent;
+ * the last two exist for older clients.
+ */
+#include "engine/paxosd/api.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "core/kv/limit.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/lease.h"
+#include "engine/paxosd/login.h"
+#include "engine/paxosd/observe.h"
+#include "engine/paxosd/password.h"
+#include "engine/paxosd/queue.h"
+#include "engine/paxosd/range.h"
+#include "engine/paxosd/slots.h"
+#include "engine/paxosd/task.h"
+#include "engine/paxosd/transport/json.h"
+#include "engine/paxosd/watch.h"
+#include "net/http/http_server.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	GRPC_OVERHEAD_BYTES = 512 << 10 /* by which etcd's gRPC limit exceeds its request limit */
+};
+
+/* The most frequent routes come first, because the search is linear. */
+static const struct api_route routes[] = {
+	{ "/kv/put", "etcdserverpb.KV", "Put", &api__put_request__descriptor, API_FOR_USERS,
+	  api_put, API_UNARY },
+	{ "/kv/range", "etcdserverpb.KV", "Range", &api__range_request__descriptor, API_FOR_USERS,
+	  api_range, API_UNARY },
+	{ "/kv/txn", "etcdserverpb.KV", "Txn", &api__txn_request__descriptor, API_FOR_USERS,
+	  api_txn, API_UNARY },
+	{ "/lease/keepalive", "etcdserverpb.Lease", "LeaseKeepAlive",
+	  &api__lease_keep_alive_request__descriptor, API_FOR_USERS, api_lease_keepalive,
+	  API_BIDI_STREAM },
+	{ "/watch", "etcdserverpb.Watch", "Watch", &api__watch_request__descriptor,
+	  API_CHECKED_PER_REQUEST, api_watch, API_BIDI_STREAM },
+	{ "/kv/deleterange", "etcdserverpb.KV", "DeleteRange",
+	  &api__delete_range_request__descriptor, API_FOR_USERS, api_delete_range, API_UNARY },
+	{ "/kv/compaction", "etcdserverpb.KV", "Compact", &api__compaction_request__descriptor,
+	  API_FOR_ROOT, api_compact, API_UNARY },
+	{ "/lease/grant", "etcdserverpb.Lease", "LeaseGrant", &api__lease_grant_request__descriptor,
+	  API_FOR_USERS, api_lease_grant, API_UNARY },
+	{ "/lease/revoke", "etcdserverpb.Lease", "LeaseRevoke",
+	  &api__lease_revoke_request__descriptor, API_FOR_USERS, api_lease_revoke, API_UNARY },
+	{ "/lease/timetolive", "etcdserverpb.Lease", "LeaseTimeToLive",
+	  &api__lease_time_to_live_request__descriptor, API_FOR_USERS, api_lease_timetolive,
+	  API_UNARY },
+	{ "/lease/leases", "etcdserverpb.Lease", "LeaseLeases",
+	  &api__lease_leases_request__descriptor, API_FOR_USERS, api_lease_leases, API_UNARY },
+	{ "/lock/lock", "v3lockpb.Lock", "Lock", &api__lock_request__descriptor, API_FOR_USERS,
+	  api_lock, API_UNARY },
+	{ "/lock/unlock", "v3lockpb.Lock", "Unlock", &api__unlock_request__descriptor,
+	  API_FOR_USERS, api_unlock, API_UNARY },
+	{ "/election/campaign", "v3electionpb.Election", "Campaign",
+	  &api__campaign_request__descriptor, API_FOR_USERS, api_campaign, API_UNARY },
+	{ "/election/proclaim", "v3electionpb.Election", "Proclaim",
+	  &api__proclaim_request__descriptor, API_FOR_USERS, api_proclaim, API_UNARY },
+	{ "/election/leader", "v3electionpb.Election", "Leader", &api__leader_request__descriptor,
+	  API_FOR_USERS, api_leader, API_UNARY },
+	{ "/election/observe", "v3electionpb.Election", "Observe", &api__leader_request__descriptor,
+	  API_FOR_USERS, api_observe, API_SERVER_STREAM },
+	{ "/election/resign", "v3electionpb.Election", "Resign", &api__resign_request__descriptor,
+	  API_FOR_USERS, api_resign, API_UNARY },
+	{ "/auth/authenticate", "etcdserverpb.Auth", "Authenticate",
+	  &api__authenticate_request__descriptor, API_FOR_ALL, api_authenticate, API_UNARY },
+	{ "/auth/enable", "etcdserverpb.Auth", "AuthEnable", &api__auth_enable_request__descriptor,
+	  API_FOR_ROOT, api_auth_enable, API_UNARY },
+	{ "/auth/disable", "etcdserverpb.Auth", "AuthDisable",
+	  &api__auth_disable_request__descriptor, API_FOR_ROOT, api_auth_disable, API_UNARY },
+	{ "/auth/rotate-key", "etcdserverpb.Auth", "RotateKey",
+	  &api__auth_enable_request__descriptor, API_FOR_ROOT, api_auth_rotate_key, API_UNARY },
+	{ "/auth/status", "etcdserverpb.Auth", "AuthStatus", &api__auth_status_request__descriptor,
+	  API_FOR_ALL, api_auth_status, API_UNARY },
+	{ "/auth/user/add", "etcdserverpb.Auth", "UserAdd", &api__auth_user_add_request__descriptor,
+	  API_FOR_ROOT, api_user_add, API_UNARY },
+	{ "/auth/user/get", "etcdserverpb.Auth", "UserGet", &api__auth_user_get_request__descriptor,
+	  API_FOR_USERS, api_user_get, API_UNARY },
+	{ "/auth/user/list", "etcdserverpb.Auth", "UserList",
+	  &api__auth_user_list_request__descriptor, API_FOR_ROOT, api_user_list, API_UNARY },
+	{ "/auth/user/delete", "etcdserverpb.Auth", "UserDelete",
+	  &api__auth_user_delete_request__descriptor, API_FOR_ROOT, api_user_delete, API_UNARY },
+	{ "/auth/user/changepw", "etcdserverpb.Auth", "UserChangePassword",
+	  &api__auth_user_change_password_request__descriptor, API_FOR_ROOT,
+	  api_user_change_password, API_UNARY },
+	{ "/auth/user/grant", "etcdserverpb.Auth", "UserGrantRole",
+	  &api__auth_user_grant_role_request__descriptor, API_FOR_ROOT, api_user_grant, API_UNARY },
+	{ "/auth/user/revoke", "etcdserverpb.Auth", "UserRevokeRole",
+	  &api__auth_user_revoke_role_request__descriptor, API_FOR_ROOT, api_user_revoke,
+	  API_UNARY },
+	{ "/auth/role/add", "etcdserverpb.Auth", "RoleAdd", &api__auth_role_add_request__descriptor,
+	  API_FOR_ROOT, api_role_add, API_UNARY },
+	{ "/auth/role/get", "etcdserverpb.Auth", "RoleGet", &api__auth_role_get_request__descriptor,
+	  API_FOR_USERS, api_role_get, API_UNARY },
+	{ "/auth/role/list", "etcdserverpb.Auth", "RoleList",
+	  &api__auth_role_list_request__descriptor, API_FOR_ROOT, api_role_list, API_UNARY },
+	{ "/auth/role/delete", "etcdserverpb.Auth", "RoleDelete",
+	  &api__auth_role_delete_request__descriptor, API_FOR_ROOT, api_role_delete, API_UNARY },
+	{ "/auth/role/grant", "etcdserverpb.Auth", "RoleGrantPermission",
+	  &api__auth_role_grant_permission_request__descriptor, API_FOR_ROOT, api_role_grant,
+	  API_UNARY },
+	{ "/auth/role/revoke", "etcdserverpb.Auth", "RoleRevokePermission",
+	  &api__auth_role_revoke_permission_request__descriptor, API_FOR_ROOT, api_role_revoke,
+	  API_UNARY },
+	{ "/cluster/member/list", "etcdserverpb.Cluster", "MemberList",
+	  &api__member_list_request__descriptor, API_FOR_ALL, api_member_list, API_UNARY },
+	{ "/cluster/member/add", "etcdserverpb.Cluster", "MemberAdd",
+	  &api__member_add_request__descriptor, API_FOR_ROOT, api_member_add, API_UNARY },
+	{ "/cluster/member/remove", "etcdserverpb.Cluster", "MemberRemove",
+	  &api__member_remove_request__descriptor, API_FOR_ROOT, api_member_remove, API_UNARY },
+	{ "/cluster/member/update", "etcdserverpb.Cluster", "MemberUpdate",
+	  &api__member_update_request__descriptor, API_FOR_ROOT, api_member_update, API_UNARY },
+	{ "/cluster/member/promote", "etcdserverpb.Cluster", "MemberPromote",
+	  &api__member_promote_request__descriptor, API_FOR_ROOT, api_member_promote, API_UNARY },
+	{ "/maintenance/status", "etcdserverpb.Maintenance", "Status",
+	  &api__status_request__descriptor, API_FOR_ALL, api_status, API_UNARY },
+	{ "/maintenance/snapshot", "etcdserverpb.Maintenance", "Snapshot",
+	  &api__snapshot_request__descriptor, API_FOR_ROOT, api_snapshot, API_SERVER_STREAM },
+	{ "/maintenance/transfer-leadership", "etcdserverpb.Maintenance", "MoveLeader",
+	  &api__move_leader_request__descriptor, API_FOR_ROOT, api_move_leader, API_UNARY },
+	{ "/maintenance/alarm", "etcdserverpb.Maintenance", "Alarm",
+	  &api__alarm_request__descriptor, API_CHECKED_PER_REQUEST, api_alarm, API_UNARY },
+	{ "/maintenance/hash", "etcdserverpb.Maintenance", "Hash", &api__hash_request__descriptor,
+	  API_FOR_ROOT_LOCAL, api_hash, API_UNARY },
+	{ "/maintenance/hashkv", "etcdserverpb.Maintenance", "HashKV",
+	  &api__hash_kvrequest__descriptor, API_FOR_ROOT_LOCAL, api_hash_kv, API_UNARY },
+	{ "/maintenance/raise-revision", "etcdserverpb.Maintenance", "RaiseRevision",
+	  &api__raise_revision_request__descriptor, API_FOR_ROOT, api_raise_revision, API_UNARY },
+	{ "/maintenance/defragment", "etcdserverpb.Maintenance", "Defragment",
+	  &api__defragment_request__descriptor, API_FOR_ROOT, api_defragment, API_UNARY },
+	{ "/maintenance/downgrade", "etcdserverpb.Maintenance", "Downgrade",
+	  &api__downgrade_request__descriptor, API_FOR_ROOT, api_downgrade, API_UNARY },
+};
+
+const struct api_route *api_routes(size_t *count_out)
+{
+	*count_out = sizeof(routes) / sizeof(routes[0]);
+	return routes;
+}
+
+static const struct api_route *find_route(struct span path, bool *is_versioned_out)
+{
+	static const struct span versions[] = { { "/v3/", 4 },
+						{ "/v3beta/", 8 },
+						{ "/v3alpha/", 9 } };
+	size_t version = 0;
+
+	while (version < 3 && !span_starts(path, versions[version]))
+		version++;
+	*is_versioned_out = version < 3;
+	if (version == 3)
+		return NULL;
+	path = span_from(path, versions[version].len - 1);
+	if (span_starts(path, SPAN_LITERAL("/kv/lease/")) &&
+	    !span_equal(path, SPAN_LITERAL("/kv/lease/grant")) &&
+	    !span_equal(path, SPAN_LITERAL("/kv/lease/keepalive")))
+		path = span_from(path, strlen("/kv")); /* the older paths of three routes */
+	for (size_t i = 0; i < sizeof(routes) / sizeof(routes[0]); i++)
+		if (span_equal(path, span_str(routes[i].path)))
+			return &routes[i];
+	return NULL;
+}
+
+/* Reject a message with the error that etcd's gRPC layer would return. */
+static void fail_large(struct api_call *call, size_t size)
+{
+	char text[100];
+
+	(void)snprintf(text, sizeof(text), "grpc: received message larger than max (%zu vs. %u)",
+		       size, api_message_bytes_max(call->api));
+	api_fail(call, API_RESOURCE_EXHAUSTED, text);
+}
+
+uint32_t api_message_bytes_max(const struct api *api)
+{
+	return api->config.request_bytes_max + GRPC_OVERHEAD_BYTES;
+}
+
+uint32_t api_body_bytes_max(const struct api *api)
+{
+	return 2 * api->config.request_bytes_max; /* base64, with room to spare */
+}
+
+void node_api_too_large(void *arg, struct http_request *request)
+{
+	struct api *api = arg;
+
+	fail_large(api_start(api, api_json_request(request, &api->body), NULL),
+		   api_body_bytes_max(api));
+}
+
+/* The client may have withheld its message until it lost its rights, so admit it again. */
+static void on_late_message(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	request->on_input = NULL;
+	call->is_provisional = false;
+	arena_reset(&call->api->arena);
+	api_dispatch(call);
+}
+
+/* Parse one message and call the handler. An empty body yields the default message. */
+static void serve_message(struct api_call *call)
+{
+	const struct api_route *route = call->route;
+	struct api *api = call->api;
+	ProtobufCMessage *message;
+	size_t size = 0;
+	struct err err;
+	int error = api_receive(call, &message, &err);
+
+	if (error == -EAGAIN) {
+		call->request->on_input = on_late_message;
+		return;
+	}
+	if (error == -ENODATA)
+		message = message_empty(route->type, &api->arena);
+	if (error == 0 && call->request->message_bytes > api->config.request_bytes_max)
+		size = protobuf_c_message_get_packed_size(message);
+	if (size > api_message_bytes_max(api))
+		fail_large(call, size);
+	else if (error == -EMSGSIZE || size > api->config.request_bytes_max)
+		api_fail_kv(call, KV_ERR_REQUEST_TOO_LARGE);
+	else if (error == -EBADMSG)
+		api_fail(call, call->request->transport->malformed_code, err.text);
+	else if (error < 0 && error != -ENODATA)
+		api_fail(call, API_INVALID_ARGUMENT, err.text);
+	else
+		route->handler(call, message);
+}
+
+static void serve(struct api_call *call)
+{
+	if (call->route->shape == API_BIDI_STREAM)
+		call->route->handler(call, NULL);
+	else
+		serve_message(call);
+}
+
+/* Admit and serve a call once this member has applied all acknowledged changes. */
+static void serve_late(struct api_call *call)
+{
+	enum kv_error error = api_admit(call);
+
+	arena_reset(&call->api->arena);
+	call->refusal = KV_OK;
+	if (error == KV_OK)
+		serve(call);
+	else
+		api_refuse(call, error);
+}
+
+bool api_retry_denied(struct api_call *call, enum kv_error denial)
+{
+	if (!call->is_provisional)
+		return false;
+	call->refusal = denial;
+	call->request->transport->unread(call->request);
+	call->request->transport->hold(call->request);
+	api_read_then(call, serve_late);
+	return true;
+}
+
+/* Return whether the call may be admitted and served without a linearizable read first. */
+static bool may_use_local_state(const struct api_call *call)
+{
+	api_handler *handler = call->route->handler;
+
+	if (handler == api_status || handler == api_member_list)
+		return true; /* needed to diagnose a member that cannot catch up */
+	if (call->request->token.len > 0 && call->route->right != API_FOR_ALL &&
+	    !kv_auth(replica_kv(call->api->replica))->is_enabled)
+		return false; /* the token suggests that this member is behind */
+	return call->route->right != API_FOR_ROOT && replica_has_caught_up(call->api->replica);
+}
+
+/* Return whether an admitted call is anonymous, and its handler will therefore deny it. */
+static bool is_without_rights(const struct api_call *call)
+{
+	return call->route->right == API_CHECKED_PER_REQUEST && call->caller.is_restricted &&
+	       call->caller.user.len == 0;
+}
+
+/*
+ * Most calls are admitted from local state. That state may be stale, so denials and API_FOR_ROOT
+ * routes are decided after a linearizable read. So is nearly every call after a restart, when the
+ * state may even predate the enabling of authentication.
+ */
+void api_dispatch(struct api_call *call)
+{
+	if (may_use_local_state(call)) {
+		call->refusal = api_admit(call);
+		call->is_provisional = call->refusal == KV_OK && !is_without_rights(call);
+	}
+	if (!call->is_provisional || call->route->shape == API_BIDI_STREAM)
+		call->request->transport->hold(call->request);
+	if (call->is_provisional)
+		serve(call);
+	else
+		api_read_then(call, serve_late);
+}
+
+void api_serve(void *arg, struct http_request *request)
+{
+	struct api *api = arg;
+	bool is_versioned;
+	const struct api_route *route = find_route(request->path, &is_versioned);
+
+	arena_reset(&api->arena);
+	request->headers = API_CORS_HEADERS;
+	request->is_anonymous = true; /* until it is admitted or logs in */
+	if (span_equal(request->method, SPAN_LITERAL("OPTIONS"))) {
+		http_reply(request, 200, NULL, SPAN_LITERAL(""));
+	} else if (route == NULL) {
+		if (!api_info(api, request))
+			http_reply(request, 404, "text/plain; charset=utf-8",
+				   is_versioned ? SPAN_LITERAL("Not Found\n")
+						: SPAN_LITERAL("404 page not found\n"));
+	} else if (!span_equal(request->method, SPAN_LITERAL("POST"))) {
+		http_reply(request, 405, "text/plain; charset=utf-8",
+			   SPAN_LITERAL("Method Not Allowed\n"));
+	} else {
+		api_dispatch(api_start(api, api_json_request(request, &api->body), route));
+	}
+}
+
+struct api *api_new(const struct api_config *config)
+{
+	struct api *api = mem_zalloc(1, sizeof(*api));
+
+	api->config = *config;
+	if (config->txn_ops_max == 0)
+		api->config.txn_ops_max = LIMIT_KV_TXN_OPS;
+	if (config->request_bytes_max == 0)
+		api->config.request_bytes_max = LIMIT_REQUEST_BYTES;
+	api->loop = config->loop;
+	api->replica = config->replica;
+	buf_init(&api->body, LIMIT_HTTP_REPLY_BYTES);
+	kv_reply_init(&api->reply);
+	kv_events_init(&api->events);
+	api_info_open(api);
+	api_slots_open(api);
+	api_lease_open(api);
+	api_watch_open(api);
+	api_queue_open(api);
+	api_observe_open(api);
+	api_task_open(api);
+	api_range_open(api);
+	api_login_open(api);
+	api_denial_open(api);
+	return api;
+}
+
+void api_set_needs_passwords(struct api *api, bool needs_passwords)
+{
+	api->config.needs_passwords = needs_passwords;
+}
+
+void api_stop(struct api *api)
+{
+	api->is_stopping = true;
+}
+
+void api_free(struct api *api)
+{
+	if (api == NULL)
+		return;
+	api_password_close(api);
+	api_login_close(api);
+	api_range_close(api);
+	api_observe_close(api);
+	api_queue_close(api);
+	api_watch_close(api);
+	api_lease_close(api);
+	api_slots_close(api);
+	api_denial_close(api);
+	while (api->free_calls != NULL) {
+		struct api_call *call = api->free_calls;
+
+		api->free_calls = call->next;
+		mem_free(call);
+	}
+	mem_free(api->stats);
+	arena_release(&api->arena);
+	buf_release(&api->body);
+	kv_entry_release(&api->entry);
+	kv_reply_release(&api->reply);
+	kv_events_release(&api->events);
+	mem_free(api);
+}

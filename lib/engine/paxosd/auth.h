@@ -1,0 +1,100 @@
+/*
+ * Authenticates and authorizes requests, and writes the audit log. Private to lib/engine/paxosd.
+ *
+ * Every call passes api_admit before its message is decoded, whatever its route and transport.
+ * It passes again if its message arrives later, or if a denial may rest on stale state.
+ * The last admission fixes the caller (struct kv_caller), whom all later checks use: those of the
+ * handler, that of api_write before an entry is proposed, and that of the store when it is applied.
+ * The user is named by the token or, without one, by the common name of a verified client
+ * certificate.
+ *
+ * A token contains the user's name and the version of the password, and is signed with a secret
+ * that the cluster creates when authentication is enabled. Any member can therefore verify a token
+ * without storing it. A token expires after a day, or when the password changes, the user is
+ * deleted, or the secret is replaced. The day is measured on the log's clock, which the leader
+ * keeps within a few minutes of its own.
+ */
+#ifndef ENGINE_PAXOSD_AUTH_H
+#define ENGINE_PAXOSD_AUTH_H
+
+#include "core/kv/auth.h"
+#include "engine/paxosd/call.h"
+
+/*
+ * Set call->caller, and check its access to the route against this member's state. Return KV_OK or
+ * the reason for refusal, which is final only after a linearizable read:
+ *
+ *	KV_ERR_AUTH_DISABLED		a remote client while authentication is disabled
+ *	KV_ERR_AUTH_TOKEN		an invalid or expired token
+ *	KV_ERR_USER_NOT_FOUND		a certificate that names no user
+ *	KV_ERR_USER_EMPTY		no credentials
+ *	KV_ERR_PERMISSION_DENIED	the route is for root
+ */
+enum kv_error api_admit(struct api_call *call);
+
+/* Check that an admitted call, whose token may be invalid by now, would still be admitted. */
+enum kv_error api_check_again(struct api_call *call);
+
+/* Log a result of the two functions above, or a denial. api_refuse also fails the call with it. */
+void api_log_refused(const struct api_call *call, enum kv_error error);
+void api_refuse(struct api_call *call, enum kv_error error);
+
+/*
+ * Return whether the call was admitted with a token that a new signing key, a new password or the
+ * deletion of its user has revoked since. A token that has only expired is not revoked.
+ */
+bool api_is_revoked(const struct api_call *call);
+
+/*
+ * Check one of the caller's permissions. Return KV_OK, or else note the missing permission for the
+ * audit log and return a denial: KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY. For a revoked
+ * token, api_check_keys returns KV_ERR_AUTH_TOKEN instead of KV_OK.
+ */
+enum kv_error api_check_keys(struct api_call *call, enum kv_access access,
+			     const struct kv_keys *keys);
+enum kv_error api_check_lease(struct api_call *call, uint64_t lease);
+enum kv_error api_check_root(struct api_call *call);
+enum kv_error api_check_entry(struct api_call *call, const struct kv_entry *entry);
+
+/* Return a new token for an existing user, allocated in the arena. */
+char *api_token(struct api *api, struct span user);
+
+/* Fill bytes with cryptographically secure random data. */
+void api_random(struct api_call *call, uint8_t bytes[static 32]);
+
+/* Propose a change to users or roles, and respond with a header-only message of type answer. */
+void api_change_users(struct api_call *call, const ProtobufCMessageDescriptor *answer,
+		      struct kv_auth_change change);
+#define API_CHANGE_USERS(call, answer, ...) \
+	api_change_users(call, &api__##answer##__descriptor, (struct kv_auth_change){ __VA_ARGS__ })
+
+/* Log a failed authentication or a refusal. what is a string literal, and user may be empty. */
+void api_log_auth_failure(const struct api_call *call, const char *what, struct span user);
+void api_log_refusal(const struct api_call *call, const char *what, struct span user);
+
+/*
+ * Mark the call as an administrative action, which is logged with its outcome when the call ends.
+ * action is a string literal. The formatted text says what the action applies to, and may be empty.
+ */
+void api_log_action(struct api_call *call, const char *action, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* Log the call's administrative action, if it has one that is not logged yet. */
+void api_log_outcome(struct api_call *call, const char *outcome);
+
+/* --- Denials. */
+
+/* Called by api_new and api_free. api_denial_close logs the denials that are still deferred. */
+void api_denial_open(struct api *api);
+void api_denial_close(struct api *api);
+
+/*
+ * Log error with the call's note, if it is KV_ERR_PERMISSION_DENIED or KV_ERR_USER_EMPTY. The
+ * latter is how clients learn that they must log in, so it is logged only if no login follows.
+ */
+void api_log_denial(const struct api_call *call, enum kv_error error);
+
+/* Discard one deferred denial of the host that sent this login. */
+void api_denial_on_login(const struct api_call *call);
+
+#endif

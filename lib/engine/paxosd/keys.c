@@ -1,0 +1,124 @@
+/*
+ * The routes that write keys, compact history and skip revisions. Each proposes the request,
+ * and builds the response from the store's reply.
+ *
+ * The work per log entry is limited. A larger deletion is split into several entries, so that it
+ * does not block other requests, or is refused if the client wants the deleted values.
+ */
+#include "base/mem.h"
+#include "core/kv/kv.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/call.h"
+#include "engine/paxosd/kv.h"
+
+#include "base/banned.h"
+
+static void on_written(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+	struct api *api = call->api;
+
+	if (!api_has_failed(call, result, reply))
+		api_answer(call,
+			   api_kv_response(reply, api_header(api, reply->revision), &api->arena));
+}
+
+static void delete_keys(struct api_call *call, struct kv_delete del);
+
+/* Continue a batched deletion. Once a batch has succeeded, any failure is an unknown outcome. */
+static void on_delete(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+	ProtobufCMessage *response;
+
+	if (call->deleted > 0 && (result != REPLICA_DONE || reply->error != KV_OK)) {
+		api_fail_result(call, REPLICA_UNKNOWN);
+		return;
+	}
+	if (api_has_failed(call, result, reply))
+		return;
+	call->deleted += reply->results[0].count;
+	if (call->range.keys.key.len > 0) {
+		delete_keys(call, (struct kv_delete){ .keys = call->range.keys });
+		return;
+	}
+	response =
+		api_kv_response(reply, api_header(call->api, reply->revision), &call->api->arena);
+	((Api__DeleteRangeResponse *)response)->deleted = (int64_t)call->deleted;
+	api_answer(call, response);
+}
+
+void api_put(struct api_call *call, const ProtobufCMessage *message)
+{
+	kv_program_add_op(&api_entry(call, KV_ENTRY_WRITE)->program,
+			  api_kv_put((const Api__PutRequest *)message));
+	api_write(call, on_written, call);
+}
+
+/* Delete as many keys as one entry may, and keep the remaining range in the call. */
+static void delete_keys(struct api_call *call, struct kv_delete del)
+{
+	struct kv_program *program = &api_entry(call, KV_ENTRY_WRITE)->program;
+	const struct kv *kv = replica_kv(call->api->replica);
+	struct kv_keys left = { .key = { .len = 0 }, .end = del.keys.end };
+	char *kept = call->kept; /* del may still point into it */
+
+	call->kept = NULL;
+	/* Splitting scans the range, so it is done only for a client that may delete it. */
+	if (!del.wants_prev && kv_auth_may(kv, &call->caller, KV_ACCESS_WRITE, &del.keys) &&
+	    kv_limit_delete_range(kv, &del.keys)) {
+		left.key = del.keys.end;
+		left = api_keep_keys(call, &left);
+	}
+	call->range.keys = left;
+	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_DELETE, .del = del });
+	api_write(call, on_delete, call);
+	mem_free(kept);
+}
+
+void api_delete_range(struct api_call *call, const ProtobufCMessage *message)
+{
+	delete_keys(call, api_kv_delete((const Api__DeleteRangeRequest *)message));
+}
+
+void api_txn(struct api_call *call, const ProtobufCMessage *message)
+{
+	api_kv_add_txn((const Api__TxnRequest *)message, &api_entry(call, KV_ENTRY_WRITE)->program);
+	api_write(call, on_written, call);
+}
+
+void api_compact(struct api_call *call, const ProtobufCMessage *message)
+{
+	int64_t revision = ((const Api__CompactionRequest *)message)->revision;
+	struct kv_entry *entry = api_entry(call, KV_ENTRY_COMPACT);
+	struct kv_status status;
+
+	kv_status(replica_kv(call->api->replica), &status);
+	if (revision == 0 && status.compact_revision == 0) {
+		/* Revision 0 has no history before it, so there is nothing to compact. */
+		api_answer_header(call, &api__compaction_response__descriptor, status.revision);
+		return;
+	}
+	if (revision <= 0) {
+		api_fail_kv(call, KV_ERR_COMPACTED);
+		return;
+	}
+	api_log_action(call, "compact", "revision %lld", (long long)revision);
+	entry->revision = (uint64_t)revision;
+	api_write_and_answer(call, &api__compaction_response__descriptor);
+}
+
+void api_raise_revision(struct api_call *call, const ProtobufCMessage *message)
+{
+	int64_t revision = ((const Api__RaiseRevisionRequest *)message)->revision;
+	struct kv_entry *entry = api_entry(call, KV_ENTRY_RAISE);
+
+	if (revision < 0 || (uint64_t)revision > KV_RAISE_MAX) {
+		api_fail(call, API_INVALID_ARGUMENT,
+			 "holdfast: the revision must be between 0 and 2^62");
+		return;
+	}
+	api_log_action(call, "raise-revision", "revision %lld", (long long)revision);
+	entry->revision = (uint64_t)revision;
+	api_write_and_answer(call, &api__raise_revision_response__descriptor);
+}

@@ -1,0 +1,480 @@
+/*
+ * The lease routes. Every request, including a renewal, goes through the log or waits for it. A
+ * successful response therefore means that a quorum knows the lease, whichever member leads next.
+ */
+#include "engine/paxosd/lease.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/fifo.h"
+#include "core/kv/kv.h"
+#include "core/kv/lease.h"
+#include "core/kv/limit.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/slots.h"
+
+#include "base/banned.h"
+
+enum {
+	TTL_MIN_S = 2, /* as in etcd with its default election timeout */
+	RENEWALS_MAX = 256, /* unanswered renewals of one stream */
+	/* Limits on the renewals that wait for the log. */
+	PENDING_USER_MAX = 512,
+	PENDING_TOTAL_MAX = 4096,
+	PENDING_USER_RESERVED = 16 /* allowed even if other users have reached the total */
+};
+
+/* One user's share of the log. Clients without a user have one share together. */
+struct share {
+	struct api *api;
+	struct tree_node *node; /* in api->renewal_shares */
+	size_t references; /* streams and pending renewals */
+	size_t pending;
+	struct fifo waiting; /* the streams that wait for their turn */
+};
+
+struct renewal {
+	struct fifo_link link;
+	struct api_call *call; /* NULL after the stream: link is in api->abandoned_renewals */
+	struct share *share;
+	uint64_t lease;
+	bool is_done; /* the fields below are set */
+	enum replica_result result;
+	enum kv_error denial;
+	uint64_t revision, ttl_s;
+};
+
+struct api_renewals {
+	struct fifo_link link; /* in share->waiting */
+	struct api_call *call;
+	struct share *share;
+	bool is_waiting; /* link is in use */
+	bool has_turn; /* may start one renewal ahead of the waiting streams */
+	struct fifo queue; /* the unanswered renewals, oldest first */
+	size_t count;
+	bool has_input_ended; /* or a renewal was denied, which will end the stream */
+	bool is_submitting; /* replica_write is running */
+};
+
+static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply);
+
+/* Any user may revoke or use a lease that has no keys yet, so its ID must be unpredictable. */
+uint64_t api_choose_lease(struct api_call *call)
+{
+	uint8_t bytes[32];
+	uint64_t id;
+
+	api_random(call, bytes);
+	memcpy(&id, bytes, sizeof(id));
+	id &= INT64_MAX;
+	return id == 0 ? 1 : id;
+}
+
+static void grant(struct api_call *call)
+{
+	struct kv_entry *entry = api_entry(call, KV_ENTRY_LEASE_GRANT);
+
+	entry->lease = call->has_choice ? api_choose_lease(call) : call->id;
+	entry->ttl_s = call->ttl_s;
+	api_write(call, on_granted, call);
+}
+
+static void on_granted(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct api_call *call = arg;
+	struct api *api = call->api;
+	Api__LeaseGrantResponse *response;
+
+	if (result == REPLICA_DONE && reply->error == KV_ERR_LEASE_EXISTS && call->has_choice) {
+		grant(call);
+		return;
+	}
+	if (api_has_failed(call, result, reply))
+		return;
+	response = api_response(api, &api__lease_grant_response__descriptor, reply->revision);
+	response->id = (int64_t)reply->lease;
+	response->ttl = (int64_t)reply->ttl_s;
+	api_answer(call, &response->base);
+}
+
+void api_lease_grant(struct api_call *call, const ProtobufCMessage *message)
+{
+	const Api__LeaseGrantRequest *request = (const Api__LeaseGrantRequest *)message;
+
+	if (request->ttl > LIMIT_LEASE_S) {
+		api_fail_kv(call, KV_ERR_LEASE_TTL_TOO_LARGE);
+		return;
+	}
+	call->id = (uint64_t)request->id;
+	call->has_choice = request->id == 0;
+	call->ttl_s = request->ttl < TTL_MIN_S ? TTL_MIN_S : (uint64_t)request->ttl;
+	grant(call);
+}
+
+void api_lease_revoke(struct api_call *call, const ProtobufCMessage *message)
+{
+	struct kv_entry *entry;
+
+	entry = api_entry(call, KV_ENTRY_LEASE_REVOKE);
+	entry->lease = (uint64_t)((const Api__LeaseRevokeRequest *)message)->id;
+	if (entry->lease == 0)
+		api_fail_kv(call, KV_ERR_LEASE_NOT_FOUND);
+	else
+		api_write_and_answer(call, &api__lease_revoke_response__descriptor);
+}
+
+/*
+ * --- Keepalive
+ *
+ * A client renews all its leases over one stream. The renewals go through the log concurrently, and
+ * are answered in order. When a user's share is full, that user's streams are not read, and then
+ * take turns to start one renewal each. A flood thus fails no renewal and barely delays others.
+ */
+
+static void serve_renewals(struct api_call *call);
+
+static struct share *acquire_share(struct api *api, struct span user)
+{
+	struct tree_node *node = tree_add(&api->renewal_shares, user.len > 0 ? user : span_str(""));
+	struct share *share = node->value;
+
+	if (share == NULL) {
+		share = node->value = mem_alloc(sizeof(*share));
+		*share = (struct share){ .api = api, .node = node };
+		fifo_init(&share->waiting);
+	}
+	share->references++;
+	return share;
+}
+
+static void release_share(struct share *share)
+{
+	if (--share->references > 0)
+		return;
+	tree_remove(&share->api->renewal_shares, share->node);
+	mem_free(share);
+}
+
+/* A share without room has pending renewals, whose completion resumes its streams. */
+static bool has_room(const struct share *share)
+{
+	if (share->api->pending_renewals >= PENDING_TOTAL_MAX)
+		return share->pending < PENDING_USER_RESERVED;
+	return share->pending < PENDING_USER_MAX;
+}
+
+/* Return whether the stream may start a renewal now. If not, queue it for a turn. */
+static bool claim_turn(struct api_renewals *all)
+{
+	struct share *share = all->share;
+	bool may_start = all->has_turn || (has_room(share) && fifo_is_empty(&share->waiting));
+
+	all->has_turn = false;
+	if (!may_start && !all->is_waiting) {
+		all->is_waiting = true;
+		fifo_push(&share->waiting, &all->link);
+	}
+	return may_start;
+}
+
+static void give_turns(struct share *share)
+{
+	while (!fifo_is_empty(&share->waiting) && has_room(share)) {
+		struct api_renewals *all = FIFO_FIRST(&share->waiting, struct api_renewals, link);
+
+		fifo_remove(&all->link);
+		all->is_waiting = false;
+		all->has_turn = true;
+		serve_renewals(all->call);
+	}
+}
+
+static struct renewal *oldest_renewal(const struct api_renewals *all)
+{
+	return FIFO_FIRST(&all->queue, struct renewal, link);
+}
+
+static void remove_oldest_renewal(struct api_renewals *all)
+{
+	struct renewal *renewal = oldest_renewal(all);
+
+	fifo_remove(&renewal->link);
+	all->count--;
+	mem_free(renewal);
+}
+
+/*
+ * Pending renewals are not canceled. They stay in the log's queue anyway, so they must count until
+ * they are done, or a client could exceed its share by resetting streams.
+ */
+static void end_renewals(struct api_call *call)
+{
+	struct api_renewals *all = call->renewals;
+
+	while (!fifo_is_empty(&all->queue)) {
+		struct renewal *renewal = oldest_renewal(all);
+
+		if (renewal->is_done) {
+			remove_oldest_renewal(all);
+		} else {
+			renewal->call = NULL;
+			fifo_push(&call->api->abandoned_renewals, &renewal->link);
+		}
+	}
+	fifo_remove(&all->link);
+	release_share(all->share);
+	mem_free(all);
+}
+
+/*
+ * Answer a renewal that is done. A missing lease is not an error; its response has no TTL. Return
+ * false if the stream ended.
+ */
+static bool answer_renewal(struct api_call *call, const struct renewal *renewal)
+{
+	Api__LeaseKeepAliveResponse *response;
+
+	if (renewal->denial != KV_OK) {
+		api_refuse(call, renewal->denial);
+		return false;
+	}
+	if (renewal->result != REPLICA_DONE) {
+		api_fail_result(call, renewal->result);
+		return false;
+	}
+	response = api_response(call->api, &api__lease_keep_alive_response__descriptor,
+				renewal->revision);
+	response->id = (int64_t)renewal->lease;
+	response->ttl = (int64_t)renewal->ttl_s;
+	return api_send(call, &response->base);
+}
+
+static void on_renewed(void *arg, enum replica_result result, const struct kv_reply *reply)
+{
+	struct renewal *renewal = arg;
+	struct share *share = renewal->share;
+	bool is_immediate = renewal->call != NULL && renewal->call->renewals->is_submitting;
+
+	share->pending--;
+	share->api->pending_renewals--;
+	renewal->is_done = true;
+	renewal->result = result;
+	if (result == REPLICA_DONE) {
+		renewal->revision = reply->revision;
+		renewal->ttl_s = reply->error == KV_OK ? reply->ttl_s : 0;
+	}
+	if (renewal->call == NULL) {
+		fifo_remove(&renewal->link);
+		mem_free(renewal);
+	} else if (!is_immediate) {
+		serve_renewals(renewal->call);
+	}
+	if (!is_immediate)
+		give_turns(share);
+	release_share(share);
+}
+
+static void start_renewal(struct api_call *call, uint64_t lease)
+{
+	struct api_renewals *all = call->renewals;
+	struct renewal *renewal = mem_alloc(sizeof(*renewal));
+	struct api *api = call->api;
+	struct kv_entry *entry;
+
+	*renewal = (struct renewal){ .call = call,
+				     .share = all->share,
+				     .lease = lease,
+				     .result = REPLICA_DONE,
+				     .denial = api_check_again(call) };
+	fifo_push(&all->queue, &renewal->link);
+	all->count++;
+	if (renewal->denial == KV_OK)
+		renewal->denial = api_check_lease(call, lease);
+	if (renewal->denial != KV_OK || lease == 0) {
+		all->has_input_ended = renewal->denial != KV_OK;
+		renewal->revision = api_revision(api);
+		renewal->is_done = true;
+		return;
+	}
+	entry = api_entry(call, KV_ENTRY_LEASE_RENEW);
+	entry->lease = lease;
+	all->share->references++;
+	all->share->pending++;
+	api->pending_renewals++;
+	all->is_submitting = true;
+	replica_write(api->replica, entry, api_timeout(call), on_renewed, renewal);
+	all->is_submitting = false;
+}
+
+/* Answer what is done, and start more renewals while there is input and the client keeps up. */
+static void serve_renewals(struct api_call *call)
+{
+	struct api_renewals *all = call->renewals;
+	ProtobufCMessage *message;
+	struct err err;
+
+	for (;;) {
+		int r;
+
+		for (; all->count > 0 && oldest_renewal(all)->is_done; remove_oldest_renewal(all))
+			if (!answer_renewal(call, oldest_renewal(all)))
+				return;
+		if (all->has_input_ended || all->count == RENEWALS_MAX ||
+		    (call->is_streaming && !api_may_send(call)) || !claim_turn(all))
+			break;
+		r = api_receive(call, &message, &err);
+		if (r == -EAGAIN)
+			break;
+		if (r == -ENODATA) {
+			all->has_input_ended = true;
+		} else if (r < 0) {
+			api_fail(call, API_UNKNOWN, err.text);
+			return;
+		} else {
+			start_renewal(call,
+				      (uint64_t)((const Api__LeaseKeepAliveRequest *)message)->id);
+			arena_reset(&call->api->arena);
+		}
+	}
+	all->has_turn = false;
+	if (all->has_input_ended && all->count == 0)
+		api_finish(call);
+}
+
+static void on_stream_ready(struct api_request *request)
+{
+	serve_renewals(request->user);
+}
+
+void api_lease_keepalive(struct api_call *call, const ProtobufCMessage *message)
+{
+	(void)message;
+	if (!api_slot_acquire(call, API_SLOT_KEEPALIVE))
+		return;
+	call->renewals = mem_zalloc(1, sizeof(*call->renewals));
+	call->renewals->call = call;
+	call->renewals->share = acquire_share(call->api, call->caller.user);
+	fifo_init(&call->renewals->queue);
+	call->on_end = end_renewals;
+	call->request->on_input = call->request->on_drained = on_stream_ready;
+	serve_renewals(call);
+}
+
+void api_lease_open(struct api *api)
+{
+	fifo_init(&api->abandoned_renewals);
+}
+
+void api_lease_close(struct api *api)
+{
+	while (!fifo_is_empty(&api->abandoned_renewals)) {
+		struct renewal *renewal =
+			FIFO_FIRST(&api->abandoned_renewals, struct renewal, link);
+
+		replica_cancel(api->replica, renewal);
+		on_renewed(renewal, REPLICA_UNKNOWN, NULL);
+	}
+	assert(api->renewal_shares.count == 0);
+}
+
+/* --- Queries */
+
+/* Check that the caller may write all keys of the lease, or read all of them. */
+static enum kv_error check_inspection(struct api_call *call)
+{
+	const struct kv *kv = replica_kv(call->api->replica);
+	struct kv_reply *reply = &call->api->reply;
+	enum kv_error error;
+
+	if (kv_auth_may_lease(kv, &call->caller, call->id))
+		return KV_OK;
+	error = kv_lease_keys(kv, call->id, reply);
+	for (size_t i = 0; error == KV_OK && i < reply->item_count; i++)
+		error = api_check_keys(call, KV_ACCESS_READ,
+				       &(struct kv_keys){ .key = reply->items[i].key });
+	return error;
+}
+
+static void answer_timetolive(struct api_call *call)
+{
+	struct api *api = call->api;
+	const struct kv *kv = replica_kv(api->replica);
+	const struct kv_lease *lease = call->id == 0 ? NULL : kv_lease_find(kv, call->id);
+	int64_t left_ms = replica_lease_left_ms(api->replica, call->id);
+	enum kv_error error = check_inspection(call);
+	Api__LeaseTimeToLiveResponse *response;
+
+	if (error != KV_OK) {
+		api_fail_kv(call, error);
+		return;
+	}
+	response =
+		api_response(api, &api__lease_time_to_live_response__descriptor, api_revision(api));
+	response->id = (int64_t)call->id;
+	response->ttl = -1;
+	if (lease != NULL) {
+		response->ttl = left_ms > 0 ? left_ms / 1000 : 0;
+		response->grantedttl = (int64_t)lease->ttl_s;
+	}
+	if (lease != NULL && call->wants_keys &&
+	    kv_lease_keys(kv, call->id, &api->reply) == KV_OK) {
+		response->n_keys = api->reply.item_count;
+		response->keys =
+			arena_alloc(&api->arena, response->n_keys, sizeof(response->keys[0]));
+		for (size_t i = 0; i < response->n_keys; i++)
+			response->keys[i] = message_bytes(api->reply.items[i].key);
+	}
+	api_answer(call, &response->base);
+}
+
+void api_lease_timetolive(struct api_call *call, const ProtobufCMessage *message)
+{
+	const Api__LeaseTimeToLiveRequest *request = (const Api__LeaseTimeToLiveRequest *)message;
+
+	call->id = (uint64_t)request->id;
+	call->wants_keys = request->keys;
+	api_read_lease_then(call, call->id, answer_timetolive);
+}
+
+/* Return whether to list a lease for this user. Only root sees leases without keys. */
+static bool may_see(const struct api_call *call, const struct kv_lease *lease)
+{
+	const struct kv *kv = replica_kv(call->api->replica);
+
+	return kv_auth_is_root(kv, &call->caller) ||
+	       (lease->key_count > 0 && kv_auth_may_lease(kv, &call->caller, lease->id));
+}
+
+static void answer_leases(struct api_call *call)
+{
+	struct api *api = call->api;
+	const struct kv *kv = replica_kv(api->replica);
+	Api__LeaseLeasesResponse *response;
+	const struct kv_lease *lease = kv_lease_first(kv);
+	struct kv_status status;
+	Api__LeaseStatus *all;
+
+	kv_status(kv, &status);
+	response = api_response(api, &api__lease_leases_response__descriptor, status.revision);
+	response->leases = arena_alloc(&api->arena, status.lease_count, sizeof(*response->leases));
+	all = arena_alloc(&api->arena, status.lease_count, sizeof(*all));
+	for (; lease != NULL; lease = kv_lease_next(lease)) {
+		Api__LeaseStatus *next = &all[response->n_leases];
+
+		if (!may_see(call, lease))
+			continue;
+		api__lease_status__init(next);
+		next->id = (int64_t)lease->id;
+		response->leases[response->n_leases++] = next;
+	}
+	api_answer(call, &response->base);
+}
+
+void api_lease_leases(struct api_call *call, const ProtobufCMessage *message)
+{
+	(void)message;
+	api_read_then(call, answer_leases);
+}

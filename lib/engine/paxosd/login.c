@@ -1,0 +1,377 @@
+/*
+ * Logins: exchanges a user name and password for a token.
+ *
+ * Every call of a shell tool is a new process that logs in, so a repeated login must be cheap,
+ * while guessing must stay slow. State is kept per account, which here means a user name as seen
+ * from one client address. The attempts of an account are evaluated one at a time:
+ *
+ *   1. Concurrent logins with the same password are one attempt. At most ATTEMPTS_MAX attempts are
+ *      pending; a further one is refused without being evaluated.
+ *   2. An attempt needs no hash if the account has already proven that password and the password
+ *      has not changed since. Only a keyed digest of the password is remembered.
+ *   3. Otherwise the password is hashed (password.h). A failure is reported FAILURE_DELAY_MS
+ *      after the attempt started, and only then does the next attempt start.
+ *
+ * An attempt runs to its end even if its clients disconnect. Otherwise a guesser could take the
+ * absence of an immediate answer as a "no" and move on. The cache is per address for the same
+ * reason: a fresh address, which is not throttled yet, gets no immediate answer either way.
+ *
+ * An unknown name takes the same path without the hash, so it costs no CPU time and, as long as a
+ * hash finishes within the delay, looks exactly like a wrong password.
+ */
+#include "engine/paxosd/login.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "codec/digest/bcrypt.h"
+#include "codec/digest/hmac.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/password.h"
+#include "engine/paxosd/slots.h"
+
+#include "base/banned.h"
+
+enum {
+	FAILURE_DELAY_MS = 500,
+	ATTEMPTS_MAX = 4,
+	VERIFIED_MAX = 1 << 16 /* accounts in the cache, which is emptied when it is full */
+};
+
+/* Exists while it has attempts or a verified password. */
+struct account {
+	struct api *api;
+	struct tree_node *node; /* in api->accounts; the key is the network, then the name */
+	struct api_attempt *attempts; /* oldest first; the first is being evaluated */
+	bool is_verified;
+	uint8_t digest[HMAC_BYTES]; /* of the verified password */
+	uint64_t since; /* kv_user.since when it was verified */
+};
+
+enum outcome {
+	OUTCOME_CHECKING,
+	OUTCOME_CORRECT,
+	OUTCOME_WRONG,
+	OUTCOME_OVERLOADED,
+	OUTCOME_NO_LIBRARY
+};
+
+struct api_attempt {
+	struct account *account;
+	struct api_attempt *next;
+	struct api_call *calls; /* waiting for the outcome, linked by api_call.next */
+	uint8_t digest[HMAC_BYTES];
+	char *password; /* NULL if the user did not exist */
+	uint64_t since; /* kv_user.since of the password that is being checked */
+	enum outcome outcome;
+	struct loop_timer *delay; /* NULL before the evaluation starts and after the delay */
+};
+
+static struct span name_of(const struct account *account)
+{
+	return span_from(tree_key(account->node), sizeof(uint64_t));
+}
+
+/* Return the user of an account, or NULL if there is none or it has no password. */
+static const struct kv_user *user_of(const struct account *account)
+{
+	const struct kv_user *user =
+		kv_auth_user(replica_kv(account->api->replica), name_of(account));
+
+	return user != NULL && bcrypt_is_supported(user->password) ? user : NULL;
+}
+
+/* Return the account of a call, creating it if needed. name has at most LIMIT_NAME_BYTES. */
+static struct account *account_of(const struct api_call *call, struct span name)
+{
+	const struct address *address = api_peer_address(call);
+	uint64_t network = address == NULL ? 0 : address_network(address);
+	char key[sizeof(network) + LIMIT_NAME_BYTES];
+	struct tree_node *node;
+
+	memcpy(key, &network, sizeof(network));
+	memcpy(key + sizeof(network), name.data, name.len);
+	node = tree_add(&call->api->accounts, span_of(key, sizeof(network) + name.len));
+	if (node->value == NULL) {
+		struct account *account = mem_alloc(sizeof(*account));
+
+		*account = (struct account){ .api = call->api, .node = node };
+		node->value = account;
+	}
+	return node->value;
+}
+
+static void free_account_if_unused(struct account *account)
+{
+	if (account->attempts != NULL || account->is_verified)
+		return;
+	tree_remove(&account->api->accounts, account->node);
+	mem_free(account);
+}
+
+/* --- The cache of verified passwords. */
+
+static void digest_of(const struct api *api, struct span name, const char *password,
+		      uint8_t digest[static HMAC_BYTES])
+{
+	hmac_add(api->login_hmac, name);
+	hmac_add(api->login_hmac, span_of("", 1));
+	hmac_add(api->login_hmac, span_str(password));
+	hmac_end(api->login_hmac, digest);
+}
+
+static bool is_cached(const struct account *account, const uint8_t digest[static HMAC_BYTES])
+{
+	const struct kv_user *user = user_of(account);
+
+	return account->is_verified && user != NULL && user->since == account->since &&
+	       hmac_equal(account->digest, digest, HMAC_BYTES);
+}
+
+static void empty_cache(struct api *api)
+{
+	struct tree_node *next;
+
+	for (struct tree_node *node = tree_first(&api->accounts); node != NULL; node = next) {
+		struct account *account = node->value;
+
+		next = tree_next(node);
+		account->is_verified = false;
+		free_account_if_unused(account);
+	}
+	api->verified_count = 0;
+}
+
+static void add_to_cache(const struct api_attempt *attempt)
+{
+	struct account *account = attempt->account;
+	struct api *api = account->api;
+
+	if (api->verified_count == VERIFIED_MAX)
+		empty_cache(api);
+	api->verified_count += !account->is_verified;
+	account->is_verified = true;
+	account->since = attempt->since;
+	memcpy(account->digest, attempt->digest, HMAC_BYTES);
+}
+
+/* --- Attempts. */
+
+/* Return the name to log. An unknown name is left out, because it may be a mistyped password. */
+static struct span logged_name(const struct account *account)
+{
+	return user_of(account) == NULL ? SPAN_LITERAL("") : name_of(account);
+}
+
+static void answer(struct api_call *call, const struct account *account, enum outcome outcome)
+{
+	struct api *api = call->api;
+	Api__AuthenticateResponse *response;
+
+	switch (outcome) {
+	case OUTCOME_CHECKING:
+		assert(!"the check has finished");
+		break;
+	case OUTCOME_CORRECT:
+		response = api_response(api, &api__authenticate_response__descriptor,
+					api_revision(api));
+		api_set_anonymous(call, false);
+		response->token = api_token(api, name_of(account));
+		api_answer(call, &response->base);
+		break;
+	case OUTCOME_WRONG:
+		api_log_auth_failure(call, "login failed", logged_name(account));
+		api_fail_kv(call, KV_ERR_AUTH_FAILED);
+		break;
+	case OUTCOME_OVERLOADED:
+		api_log_refusal(call, "too many login attempts", logged_name(account));
+		api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS);
+		break;
+	case OUTCOME_NO_LIBRARY:
+		api_fail(call, API_UNKNOWN, "holdfast: " BCRYPT_NO_LIBRARY);
+		break;
+	}
+}
+
+/* Remove the first attempt of an account and answer its calls. */
+static void finish_attempt(struct account *account, enum outcome outcome)
+{
+	struct api_attempt *attempt = account->attempts;
+
+	account->attempts = attempt->next;
+	while (attempt->calls != NULL) {
+		struct api_call *call = attempt->calls;
+
+		attempt->calls = call->next;
+		call->on_end = NULL;
+		answer(call, account, outcome);
+	}
+	if (attempt->delay != NULL)
+		loop_timer_free(attempt->delay);
+	mem_free(attempt->password);
+	mem_free(attempt);
+}
+
+static void evaluate_next(struct account *account);
+
+/* Finish an attempt that has succeeded, or that has failed and served its delay. */
+static void finish_if_due(struct api_attempt *attempt)
+{
+	struct account *account = attempt->account;
+
+	if (attempt->outcome == OUTCOME_CHECKING ||
+	    (attempt->outcome != OUTCOME_CORRECT && attempt->delay != NULL))
+		return;
+	finish_attempt(account, attempt->outcome);
+	evaluate_next(account);
+}
+
+static void on_delay_over(void *arg)
+{
+	struct api_attempt *attempt = arg;
+
+	loop_timer_free(attempt->delay);
+	attempt->delay = NULL;
+	finish_if_due(attempt);
+}
+
+static void on_checked(void *arg, int result)
+{
+	struct api_attempt *attempt = arg;
+	const struct kv_user *user = user_of(attempt->account);
+
+	attempt->outcome = result < 0 ? OUTCOME_NO_LIBRARY : OUTCOME_WRONG;
+	/* The user may have been deleted, or given another password, during the check. */
+	if (result == 1 && user != NULL && user->since == attempt->since) {
+		attempt->outcome = OUTCOME_CORRECT;
+		add_to_cache(attempt);
+	}
+	finish_if_due(attempt);
+}
+
+/* Start evaluating the first attempt of an account. This may free the account. */
+static void evaluate_next(struct account *account)
+{
+	const struct kv_user *user = user_of(account);
+	struct api *api = account->api;
+	struct api_attempt *attempt;
+
+	while (account->attempts != NULL && is_cached(account, account->attempts->digest))
+		finish_attempt(account, OUTCOME_CORRECT);
+	attempt = account->attempts;
+	if (attempt == NULL) {
+		free_account_if_unused(account);
+		return;
+	}
+	attempt->delay = loop_timer_new(api->loop, on_delay_over, attempt);
+	loop_timer_set(attempt->delay, loop_now_ms(api->loop) + FAILURE_DELAY_MS);
+	if (user == NULL || attempt->password == NULL) {
+		attempt->outcome = OUTCOME_WRONG;
+		return;
+	}
+	attempt->since = user->since;
+	if (!api_password_check(api, name_of(account), attempt->password, user->password,
+				on_checked, attempt))
+		attempt->outcome = OUTCOME_OVERLOADED;
+}
+
+/* Find or add the pending attempt with this password. Return NULL if there is no room. */
+static struct api_attempt *attempt_of(struct account *account, const char *password,
+				      const uint8_t digest[static HMAC_BYTES])
+{
+	struct api_attempt **link = &account->attempts;
+	size_t count = 0;
+
+	for (; *link != NULL; link = &(*link)->next, count++)
+		if (hmac_equal((*link)->digest, digest, HMAC_BYTES))
+			return *link;
+	if (count == ATTEMPTS_MAX)
+		return NULL;
+	*link = mem_zalloc(1, sizeof(**link));
+	(*link)->account = account;
+	memcpy((*link)->digest, digest, HMAC_BYTES);
+	if (user_of(account) != NULL)
+		(*link)->password = mem_copy(password, strlen(password));
+	return *link;
+}
+
+static void leave_attempt(struct api_call *call)
+{
+	struct api_call **link = &call->attempt->calls;
+
+	while (*link != call)
+		link = &(*link)->next;
+	*link = call->next;
+}
+
+static void log_in(struct api_call *call, struct span name, const char *password)
+{
+	struct account *account = account_of(call, name);
+	bool is_idle = account->attempts == NULL;
+	struct api_attempt *attempt;
+	uint8_t digest[HMAC_BYTES];
+
+	digest_of(call->api, name, password, digest);
+	if (is_idle && is_cached(account, digest)) {
+		answer(call, account, OUTCOME_CORRECT);
+		return;
+	}
+	attempt = attempt_of(account, password, digest);
+	if (attempt == NULL) {
+		answer(call, account, OUTCOME_OVERLOADED);
+		return;
+	}
+	/* Without a slot the attempt still runs, so the client's retry finds its result cached. */
+	if (api_slot_acquire(call, API_SLOT_LOGIN)) {
+		call->attempt = attempt;
+		call->on_end = leave_attempt;
+		call->next = attempt->calls;
+		attempt->calls = call;
+	}
+	if (is_idle)
+		evaluate_next(account);
+}
+
+void api_authenticate(struct api_call *call, const ProtobufCMessage *message)
+{
+	const Api__AuthenticateRequest *request = (const Api__AuthenticateRequest *)message;
+	struct span name = span_str(request->name);
+
+	api_denial_on_login(call);
+	if (!kv_auth(replica_kv(call->api->replica))->is_enabled) {
+		api_fail_kv(call, KV_ERR_AUTH_DISABLED);
+	} else if (name.len > LIMIT_NAME_BYTES ||
+		   strlen(request->password) > LIMIT_PASSWORD_BYTES) {
+		api_log_auth_failure(call, "login failed", SPAN_LITERAL(""));
+		api_fail_kv(call, KV_ERR_AUTH_FAILED);
+	} else {
+		log_in(call, name, request->password);
+	}
+}
+
+void api_login_open(struct api *api)
+{
+	uint8_t key[HMAC_BYTES];
+
+	api->login_hmac =
+		hmac_new(span_of(api->config.random_bytes, sizeof(api->config.random_bytes)));
+	hmac_add(api->login_hmac, SPAN_LITERAL("login cache"));
+	hmac_end(api->login_hmac, key);
+	hmac_set_key(api->login_hmac, span_of(key, sizeof(key)));
+}
+
+void api_login_close(struct api *api)
+{
+	for (struct tree_node *n = tree_first(&api->accounts); n != NULL; n = tree_next(n)) {
+		struct account *account = n->value;
+
+		while (account->attempts != NULL) {
+			assert(account->attempts->calls == NULL);
+			finish_attempt(account, OUTCOME_WRONG);
+		}
+	}
+	empty_cache(api);
+	hmac_free(api->login_hmac);
+}

@@ -1,0 +1,16 @@
+/*
+ * The login cache and the throttling of failed logins. Private to lib/engine/paxosd.
+ */
+#ifndef ENGINE_PAXOSD_LOGIN_H
+#define ENGINE_PAXOSD_LOGIN_H
+
+struct api;
+
+/*
+ * Called by api_new and api_free. api_login_close requires that no call is open and no password
+ * hash is running.
+ */
+void api_login_open(struct api *api);
+void api_login_close(struct api *api);
+
+#endif

@@ -1,0 +1,198 @@
+/*
+ * An observer gets every leader and every value that a leader proclaims, in order: for each
+ * revision that changed a key under the name, the leader at that revision is looked up.
+ *
+ * Each lookup scans all keys under the name, which may be any prefix that the user can read. So the
+ * observers share a time slice; when it is used up, a timer continues with the next observer.
+ */
+#include "engine/paxosd/observe.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "core/kv/kv.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/kv.h"
+#include "engine/paxosd/queue.h"
+#include "engine/paxosd/slots.h"
+#include "engine/paxosd/watch.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	CHANGES = 4096 /* changes scanned per read */
+};
+
+struct api_observer {
+	struct api_observer *next, **prev_next;
+	struct api_call *call;
+	struct kv_watch cursor;
+	uint64_t sent_create, sent_mod; /* revisions of the leader key that was last sent */
+	bool is_blocked; /* until its client has read the pending data */
+	char keys[]; /* storage for cursor.keys */
+};
+
+static void end_observer(struct api_call *call)
+{
+	struct api_observer *observer = call->observer;
+
+	if (call->api->next_observer == observer)
+		call->api->next_observer = observer->next;
+	LIST_UNLINK(observer);
+	mem_free(observer);
+}
+
+/* Send the leader at a revision if it has changed. Return false if the stream ended. */
+static bool send_leader(struct api_observer *observer, uint64_t revision)
+{
+	struct api_call *call = observer->call;
+	struct api *api = call->api;
+	const struct kv_item *leader = api_queue_first(api, observer->cursor.keys, revision);
+	Api__LeaderResponse *response;
+	enum kv_error error;
+
+	if (leader == NULL || (leader->create_revision == observer->sent_create &&
+			       leader->mod_revision == observer->sent_mod))
+		return true;
+	/* The user may have lost the right to read since the stream began. */
+	error = api_check_keys(call, KV_ACCESS_READ, &observer->cursor.keys);
+	if (error != KV_OK) {
+		api_fail_service(call, error);
+		return false;
+	}
+	observer->sent_create = leader->create_revision;
+	observer->sent_mod = leader->mod_revision;
+	response = api_response(api, &api__leader_response__descriptor, revision);
+	response->kv = api_kv_item(leader, &api->arena);
+	return api_send(call, &response->base);
+}
+
+/*
+ * Report the changes that an observer has not seen. Return false if the time ran out first. The
+ * observer may have ended afterwards.
+ */
+static bool feed_observer(struct api_observer *o, uint64_t until_us)
+{
+	struct api *api = o->call->api;
+	const struct kv_events *events = &api->events;
+
+	while (!o->is_blocked && o->cursor.next_revision <= api_revision(api)) {
+		uint64_t last = 0;
+
+		if (kv_watch_read(replica_kv(api->replica), &o->cursor, &api->events) != KV_OK) {
+			/* The leaders in between are unknown; go on with the oldest known. */
+			o->cursor.next_revision = events->compact_revision + 1;
+			if (!send_leader(o, events->compact_revision))
+				return true;
+		}
+		for (size_t i = 0; i < events->count; i++) {
+			uint64_t revision = events->events[i].item.mod_revision;
+
+			if (revision == last)
+				continue;
+			if (!api_may_send(o->call)) {
+				o->cursor.next_revision = revision;
+				o->is_blocked = true;
+				return true;
+			}
+			if (!send_leader(o, revision))
+				return true;
+			last = revision;
+			if (clock_now_us() >= until_us) {
+				o->cursor.next_revision = revision + 1;
+				return false;
+			}
+		}
+		if (clock_now_us() >= until_us)
+			return false;
+	}
+	return true;
+}
+
+/* Feed the observers for one time slice, starting where the previous slice stopped. */
+static void feed_observers(void *arg)
+{
+	struct api *api = arg;
+	uint64_t until_us = clock_now_us() + API_WATCH_TURN_US;
+	struct api_observer *o = api->next_observer;
+
+	/* After a partial pass, the observers at the head of the list may be behind. */
+	api->are_observers_lagging = o != NULL;
+	for (o = o == NULL ? api->observers : o; o != NULL; o = api->next_observer) {
+		api->next_observer = o->next;
+		if (!feed_observer(o, until_us)) {
+			api->are_observers_lagging = true;
+			break;
+		}
+	}
+	if (api->are_observers_lagging)
+		loop_timer_set(api->observer_timer, loop_now_ms(api->loop));
+}
+
+static void on_applied(void *arg)
+{
+	struct api *api = arg;
+
+	if (api->observers != NULL && !api->are_observers_lagging)
+		feed_observers(api);
+}
+
+static void on_drained(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	if (!call->observer->is_blocked)
+		return;
+	call->observer->is_blocked = false;
+	call->api->are_observers_lagging = true;
+	loop_timer_set(call->api->observer_timer, loop_now_ms(call->api->loop));
+}
+
+static void begin(struct api_call *call)
+{
+	struct api_observer *observer = call->observer;
+	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &observer->cursor.keys);
+	uint64_t revision = api_revision(call->api);
+
+	if (error != KV_OK) {
+		api_fail_service(call, error);
+		return;
+	}
+	if (!api_slot_acquire(call, API_SLOT_STREAM))
+		return;
+	observer->cursor.next_revision = revision + 1;
+	api_start_stream(call);
+	(void)send_leader(observer, revision); /* nothing follows if the stream ended */
+}
+
+void api_observe(struct api_call *call, const ProtobufCMessage *message)
+{
+	struct api *api = call->api;
+	struct span name = message_span(((const Api__LeaderRequest *)message)->name);
+	struct api_observer *observer;
+
+	observer = mem_zalloc(1, sizeof(*observer) + API_QUEUE_KEYS_BYTES(name.len));
+	observer->call = call;
+	observer->cursor = (struct kv_watch){ .keys = api_queue_keys(observer->keys, name),
+					      .next_revision = UINT64_MAX,
+					      .changes_max = CHANGES };
+	LIST_PUSH(&api->observers, observer);
+	call->observer = observer;
+	call->on_end = end_observer;
+	call->request->on_drained = on_drained;
+	api_read_then(call, begin);
+}
+
+void api_observe_open(struct api *api)
+{
+	api->observer_timer = loop_timer_new(api->loop, feed_observers, api);
+	replica_on_applied(api->replica, on_applied, api);
+	replica_on_replaced(api->replica, on_applied, api);
+}
+
+void api_observe_close(struct api *api)
+{
+	assert(api->observers == NULL);
+	loop_timer_free(api->observer_timer);
+}

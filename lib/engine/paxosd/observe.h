@@ -1,0 +1,13 @@
+/*
+ * Streams that report the leaders of an election. Private to lib/engine/paxosd.
+ */
+#ifndef ENGINE_PAXOSD_OBSERVE_H
+#define ENGINE_PAXOSD_OBSERVE_H
+
+struct api;
+
+/* Called by api_new and api_free. */
+void api_observe_open(struct api *api);
+void api_observe_close(struct api *api);
+
+#endif

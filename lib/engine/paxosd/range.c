@@ -1,0 +1,443 @@
+/*
+ * The range route. A linearizable range first waits until this member has applied all acknowledged
+ * writes; a serializable range is read immediately.
+ *
+ * A small range is answered in one step. A larger one is pinned at its revision (core/kv/pin.h) and
+ * read one piece per loop iteration, so that it does not block other requests. A range that is not
+ * sorted by key produces its first piece only after all keys have been read and sorted.
+ *
+ * If the transport needs the size of the response first, the range is read twice: once to measure
+ * it, which does not touch the values, and once to send it. Otherwise up to BUFFERED_BYTES_MAX are
+ * buffered, so that most responses are sent whole.
+ *
+ * A response in pieces proceeds at the client's pace and is never held in memory as a whole. Once
+ * it has started, an error can only be reported by breaking it off.
+ */
+#include "engine/paxosd/range.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "core/kv/kv.h"
+#include "core/kv/pin.h"
+#include "engine/paxosd/auth.h"
+#include "engine/paxosd/kv.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	FIRST_BYTES = 64 << 10, /* small, because many ranges may start in one iteration */
+	PIECE_BYTES = 256 << 10, /* takes less than a millisecond */
+	MEASURED_PIECES_MAX = 16, /* per iteration, if they consist mostly of values */
+	BUFFERED_BYTES_MAX = 4 << 20,
+	SORTED_BYTES = 64 << 20, /* memory limit for sorting by another field than the key */
+	CHECK_MS = 1000, /* interval for checking whether a snapshot has replaced the store */
+	ORPHANED_CHECKS_MAX = 30 /* checks for which a response may hold on to a replaced store */
+};
+
+enum stage {
+	STAGE_BUFFERING, /* the size is not needed, and nothing has been sent */
+	STAGE_STREAMING, /* the size is not needed, and the response has started */
+	STAGE_MEASURING,
+	STAGE_SENDING /* the measured items */
+};
+
+struct api_range_cursor {
+	struct fifo_link link; /* in api->cursors or api->blocked_cursors */
+	bool is_blocked;
+	struct api_call *call;
+	enum stage stage;
+	struct kv_pin *pin;
+	struct kv_cursor keys;
+	struct buf buffered; /* the start of the response, until it is sent */
+	uint64_t measured_bytes, measured_count; /* of the items */
+	uint64_t encoded_count;
+	struct api_range_end end;
+	uint32_t orphaned_checks;
+};
+
+static void set_blocked(struct api_range_cursor *r, bool is_blocked)
+{
+	struct api *api = r->call->api;
+
+	r->is_blocked = is_blocked;
+	fifo_push(is_blocked ? &api->blocked_cursors : &api->cursors, &r->link);
+}
+
+static void wake(struct api *api)
+{
+	loop_timer_set(api->resume_timer, loop_now_ms(api->loop));
+}
+
+static void free_store(void *kv)
+{
+	kv_free(kv);
+}
+
+static void do_nothing(void *arg)
+{
+	(void)arg;
+}
+
+static void end_cursor(struct api_call *call)
+{
+	struct api_range_cursor *r = call->cursor;
+	struct kv *orphaned = kv_pin_free(r->pin);
+
+	if (orphaned != NULL) /* freeing a large store would stall the loop */
+		loop_background(call->api->loop, free_store, do_nothing, orphaned);
+	fifo_remove(&r->link);
+	kv_cursor_release(&r->keys);
+	buf_release(&r->buffered);
+	mem_free(r);
+}
+
+static void fail(struct api_range_cursor *r, enum kv_error error)
+{
+	if (r->call->is_streaming)
+		api_drop(r->call);
+	else
+		api_fail_kv(r->call, error);
+}
+
+/* --- Encoding */
+
+static const struct api_transport *transport_of(const struct api_range_cursor *r)
+{
+	return r->call->request->transport;
+}
+
+/* Add the reply's items to the measured size, and return the size of their values. */
+static size_t measure_items(struct api_range_cursor *r, const struct kv_reply *reply)
+{
+	size_t value_bytes = 0;
+	Api__KeyValue item;
+
+	for (size_t i = 0; i < reply->item_count; i++) {
+		api_kv_fill_item(&item, &reply->items[i]);
+		r->measured_bytes += transport_of(r)->range_item_bytes(&item);
+		value_bytes += item.value.len;
+	}
+	r->measured_count += reply->item_count;
+	return value_bytes;
+}
+
+static void encode_items(struct api_range_cursor *r, const struct kv_reply *reply, struct buf *out)
+{
+	Api__KeyValue item;
+
+	for (size_t i = 0; i < reply->item_count; i++) {
+		api_kv_fill_item(&item, &reply->items[i]);
+		transport_of(r)->encode_range_item(out, &item, r->encoded_count++ == 0);
+	}
+}
+
+static void note_end(struct api_range_cursor *r, uint64_t item_count)
+{
+	const struct kv_result *result = &r->call->api->reply.results[0];
+
+	r->end = (struct api_range_end){ item_count > 0, result->has_more, result->count };
+}
+
+/* --- Sending */
+
+static void on_drained(struct api_request *request)
+{
+	struct api_call *call = request->user;
+
+	if (!call->cursor->is_blocked)
+		return;
+	set_blocked(call->cursor, false);
+	wake(call->api);
+}
+
+/* Start the response with the buffered bytes. Return false if that has ended the call. */
+static bool start_pieces(struct api_range_cursor *r, uint64_t total_bytes)
+{
+	struct api_call *call = r->call;
+
+	call->is_streaming = true;
+	call->request->on_drained = on_drained;
+	transport_of(r)->start_pieces(call->request, total_bytes);
+	if (transport_of(r)->send_piece(call->request, buf_span(&r->buffered)) < 0) {
+		api_drop(call);
+		return false;
+	}
+	buf_release(&r->buffered);
+	return true;
+}
+
+static void wait_for_client(struct api_range_cursor *r)
+{
+	if (api_queued_bytes(r->call) > 0)
+		set_blocked(r, true);
+}
+
+/* Send api->range_piece, which may be empty, and end the call if it is the last piece. */
+static void send_piece(struct api_range_cursor *r, bool is_last)
+{
+	struct api_call *call = r->call;
+	struct buf *piece = &call->api->range_piece;
+
+	if (is_last)
+		transport_of(r)->encode_range_end(piece, &r->end);
+	if (piece->size > 0 && transport_of(r)->send_piece(call->request, buf_span(piece)) < 0)
+		api_drop(call);
+	else if (is_last)
+		api_finish(call);
+	else
+		wait_for_client(r);
+}
+
+/* Send the items in api->reply, which have not been measured. */
+static void stream_items(struct api_range_cursor *r)
+{
+	struct api *api = r->call->api;
+
+	buf_reset(&api->range_piece);
+	encode_items(r, &api->reply, &api->range_piece);
+	note_end(r, r->encoded_count);
+	send_piece(r, r->keys.is_done);
+}
+
+/* Send the items in api->reply. After the last measured one, no keys need to be counted again. */
+static void send_measured_items(struct api_range_cursor *r)
+{
+	struct api *api = r->call->api;
+	const Api__RangeResponse *part =
+		(Api__RangeResponse *)api_kv_response(&api->reply, NULL, &api->arena);
+	int error = 0;
+
+	if (part->n_kvs > 0)
+		error = transport_of(r)->send_range_items(r->call->request, part->kvs, part->n_kvs);
+	r->encoded_count += part->n_kvs;
+	assert(r->encoded_count == r->measured_count || !r->keys.is_done);
+	arena_reset(&api->arena);
+	buf_reset(&api->range_piece);
+	if (error < 0)
+		api_drop(r->call);
+	else
+		send_piece(r, r->encoded_count == r->measured_count);
+}
+
+/* Buffer the items in api->reply. Respond if they are the last, or if the buffer is full. */
+static void buffer_items(struct api_range_cursor *r)
+{
+	encode_items(r, &r->call->api->reply, &r->buffered);
+	if (r->keys.is_done) {
+		note_end(r, r->encoded_count);
+		transport_of(r)->encode_range_end(&r->buffered, &r->end);
+		api_answer_written(r->call, &r->buffered);
+	} else if (r->buffered.size > BUFFERED_BYTES_MAX && start_pieces(r, 0)) {
+		r->stage = STAGE_STREAMING;
+		wait_for_client(r);
+	}
+}
+
+/* Announce the measured size, and rewind the cursor for sending. */
+static void end_measuring(struct api_range_cursor *r)
+{
+	struct buf *end = &r->call->api->range_piece;
+	uint64_t total_bytes;
+
+	note_end(r, r->measured_count);
+	buf_reset(end);
+	transport_of(r)->encode_range_end(end, &r->end);
+	total_bytes = r->buffered.size + r->measured_bytes + end->size;
+	if (total_bytes > API_PIECES_BYTES_MAX) {
+		api_fail_too_large(r->call);
+	} else if (r->measured_count == 0) {
+		buf_add(&r->buffered, buf_span(end));
+		api_answer_written(r->call, &r->buffered);
+	} else if (start_pieces(r, total_bytes)) {
+		kv_cursor_release(&r->keys);
+		r->keys = kv_cursor_of(&r->call->range);
+		r->stage = STAGE_SENDING;
+	}
+}
+
+/* --- Reading */
+
+/* Read the next piece into api->reply. Return false if an error has ended the call. */
+static bool read_piece(struct api_range_cursor *r)
+{
+	enum kv_error error = kv_pin_read(r->pin, &r->keys, PIECE_BYTES, &r->call->api->reply);
+
+	if (error == KV_OK && r->keys.sorted_bytes > SORTED_BYTES)
+		error = KV_ERR_WORK_LIMIT;
+	if (error != KV_OK) {
+		fail(r, error);
+		return false;
+	}
+	transport_of(r)->keep(r->call->request, r->keys.sorted_bytes);
+	return true;
+}
+
+/* Measure the items in api->reply. Values take no time to measure, so more pieces may follow. */
+static void measure(struct api_range_cursor *r)
+{
+	const struct kv_reply *reply = &r->call->api->reply;
+	size_t value_bytes = measure_items(r, reply);
+
+	for (int i = 1; i < MEASURED_PIECES_MAX && !r->keys.is_done; i++) {
+		if (value_bytes < PIECE_BYTES - PIECE_BYTES / MEASURED_PIECES_MAX)
+			break;
+		if (!read_piece(r))
+			return;
+		value_bytes = measure_items(r, reply);
+	}
+	if (r->keys.is_done)
+		end_measuring(r);
+}
+
+/* Process the piece in api->reply. This may end the call. */
+static void process_piece(struct api_range_cursor *r)
+{
+	switch (r->stage) {
+	case STAGE_BUFFERING:
+		buffer_items(r);
+		break;
+	case STAGE_MEASURING:
+		measure(r);
+		break;
+	case STAGE_STREAMING:
+		stream_items(r);
+		break;
+	case STAGE_SENDING:
+		send_measured_items(r);
+		break;
+	}
+}
+
+/*
+ * Alternate between the oldest and the newest cursor. This keeps few responses partly buffered, and
+ * keeps a smaller range from waiting for a huge one.
+ */
+static void before_sleep(void *arg)
+{
+	struct api *api = arg;
+	struct api_range_cursor *r;
+
+	api->is_newest_next = !api->is_newest_next;
+	if (fifo_is_empty(&api->cursors))
+		return;
+	r = api->is_newest_next ? FIFO_FIRST(&api->cursors, struct api_range_cursor, link)
+				: FIFO_LAST(&api->cursors, struct api_range_cursor, link);
+	if (read_piece(r))
+		process_piece(r);
+	if (!fifo_is_empty(&api->cursors))
+		wake(api);
+}
+
+static bool has_cursors(const struct api *api)
+{
+	return !fifo_is_empty(&api->cursors) || !fifo_is_empty(&api->blocked_cursors);
+}
+
+static void expire_orphaned(const struct fifo *cursors)
+{
+	struct fifo_link *next;
+
+	for (struct fifo_link *link = fifo_first(cursors); link != NULL; link = next) {
+		struct api_range_cursor *r = FIFO_ITEM(link, struct api_range_cursor, link);
+
+		next = fifo_next(cursors, link);
+		if (kv_pin_is_orphaned(r->pin) && ++r->orphaned_checks > ORPHANED_CHECKS_MAX)
+			fail(r, KV_ERR_COMPACTED);
+	}
+}
+
+/* Keep slow clients from holding a store that a snapshot has replaced. */
+static void on_check(void *arg)
+{
+	struct api *api = arg;
+
+	expire_orphaned(&api->cursors);
+	expire_orphaned(&api->blocked_cursors);
+	if (has_cursors(api))
+		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
+}
+
+/* Queue a cursor for a range whose first piece is in api->reply. */
+static void resume_later(struct api_call *call, const struct kv_cursor *keys)
+{
+	struct api_range_cursor *r = mem_zalloc(1, sizeof(*r));
+	struct api *api = call->api;
+
+	r->call = call;
+	r->stage = transport_of(r)->range_item_bytes == NULL ? STAGE_BUFFERING : STAGE_MEASURING;
+	/* A pin does not change the replicated state. */
+	r->pin = kv_pin_new((struct kv *)(uintptr_t)replica_kv(api->replica), &call->range);
+	r->keys = *keys;
+	buf_init(&r->buffered, LIMIT_HTTP_REPLY_BYTES);
+	transport_of(r)->encode_range_begin(&r->buffered, api_header(api, api->reply.revision));
+	arena_reset(&api->arena);
+	if (!has_cursors(api))
+		loop_timer_set(api->orphan_timer, loop_now_ms(api->loop) + CHECK_MS);
+	fifo_push(&api->cursors, &r->link);
+	wake(api);
+	call->cursor = r;
+	call->on_end = end_cursor;
+	process_piece(r);
+}
+
+/* Read the first piece. Respond if that completes the range; otherwise continue later. */
+static void begin(struct api_call *call)
+{
+	struct api *api = call->api;
+	struct kv_cursor keys = kv_cursor_of(&call->range);
+	enum kv_error error = api_check_keys(call, KV_ACCESS_READ, &call->range.keys);
+
+	if (error == KV_OK)
+		error = kv_cursor_read(replica_kv(api->replica), &keys, FIRST_BYTES, &api->reply);
+	if (error == KV_OK && !keys.is_done) {
+		resume_later(call, &keys);
+		return;
+	}
+	kv_cursor_release(&keys);
+	if (error != KV_OK)
+		api_fail_kv(call, error);
+	else
+		api_answer(call, api_kv_response(&api->reply, api_header(api, api->reply.revision),
+						 &api->arena));
+}
+
+void api_range(struct api_call *call, const ProtobufCMessage *message)
+{
+	const Api__RangeRequest *range = (const Api__RangeRequest *)message;
+	struct kv_program *program;
+	enum kv_error error;
+
+	program = &api_entry(call, KV_ENTRY_NOOP)->program;
+	call->range = api_kv_range(range);
+	kv_program_add_op(program, (struct kv_op){ .type = KV_OP_RANGE, .range = call->range });
+	error = kv_program_check(program);
+	if (error != KV_OK) {
+		api_fail_kv(call, error);
+		return;
+	}
+	call->range.keys = api_keep_keys(call, &call->range.keys);
+	if (range->serializable)
+		begin(call);
+	else
+		api_read_then(call, begin);
+}
+
+void api_range_open(struct api *api)
+{
+	fifo_init(&api->cursors);
+	fifo_init(&api->blocked_cursors);
+	api->resume_timer = loop_timer_new(api->loop, do_nothing, NULL);
+	api->orphan_timer = loop_timer_new(api->loop, on_check, api);
+	buf_init(&api->range_piece, LIMIT_HTTP_REPLY_BYTES);
+	loop_before_sleep(api->loop, before_sleep, api);
+}
+
+void api_range_close(struct api *api)
+{
+	assert(!has_cursors(api));
+	loop_remove_hook(api->loop, before_sleep, api);
+	loop_timer_free(api->resume_timer);
+	loop_timer_free(api->orphan_timer);
+	buf_release(&api->range_piece);
+}

@@ -1,0 +1,13 @@
+/*
+ * Reads and sends large ranges incrementally. Private to lib/engine/paxosd.
+ */
+#ifndef ENGINE_PAXOSD_RANGE_H
+#define ENGINE_PAXOSD_RANGE_H
+
+struct api;
+
+/* Called by api_new and api_free. */
+void api_range_open(struct api *api);
+void api_range_close(struct api *api);
+
+#endif

@@ -1,0 +1,193 @@
+/*
+ * Counts long-running calls by kind, user and address, and ends the streams that require a leader
+ * or whose token is revoked. A counter exists only while it is above zero.
+ */
+#include "engine/paxosd/slots.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/limit.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "core/kv/kv.h"
+#include "engine/paxosd/auth.h"
+#include "net/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	LEADER_CHECK_MS = 250
+};
+
+enum scope {
+	SCOPE_USER,
+	SCOPE_ADDRESS,
+	SCOPE_TOTAL,
+	SCOPE_COUNT
+};
+
+static const struct {
+	uint32_t sixteenths; /* of all connections; 0: no limit */
+	const char *reason;
+} limits[][SCOPE_COUNT] = {
+	[API_SLOT_STREAM] = { [SCOPE_USER] = { 8, "too many streams for one user" },
+			      [SCOPE_ADDRESS] = { 4, "too many streams from one address" },
+			      [SCOPE_TOTAL] = { 12, "too many streams" } },
+	[API_SLOT_LOGIN] = { [SCOPE_ADDRESS] = { 1, "too many pending logins from one address" },
+			     [SCOPE_TOTAL] = { 2, "too many pending logins" } },
+};
+
+struct api_slot {
+	struct api_call *call;
+	struct tree_node *counters[SCOPE_COUNT]; /* in api->slot_counts; NULL: not limited */
+	struct api_slot *next, **prev_next; /* in api->stream_slots, or both NULL */
+	enum api_slot_kind kind;
+	bool requires_leader;
+};
+
+/* Return the counter that applies to the call in a scope, creating it if needed, or NULL. */
+static struct tree_node *counter_of(const struct api_call *call, enum api_slot_kind kind,
+				    enum scope scope)
+{
+	const struct address *address = api_peer_address(call);
+	char key[2 + LIMIT_NAME_BYTES] = { (char)kind, (char)scope };
+	size_t size = 2;
+
+	if (limits[kind][scope].sixteenths == 0)
+		return NULL;
+	if (scope == SCOPE_USER) {
+		if (call->caller.user.len == 0)
+			return NULL;
+		assert(call->caller.user.len <= LIMIT_NAME_BYTES);
+		memcpy(key + size, call->caller.user.data, call->caller.user.len);
+		size += call->caller.user.len;
+	} else if (scope == SCOPE_ADDRESS) {
+		uint64_t network;
+
+		if (address == NULL || address_is_loopback(address))
+			return NULL;
+		network = address_network(address);
+		memcpy(key + size, &network, sizeof(network));
+		size += sizeof(network);
+	}
+	return tree_add(&call->api->slot_counts, span_of(key, size));
+}
+
+static void require_leader(struct api *api, struct api_slot *slot)
+{
+	if (api->leader_slot_count++ == 0)
+		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
+	slot->requires_leader = true;
+}
+
+bool api_slot_acquire(struct api_call *call, enum api_slot_kind kind)
+{
+	struct api_slot *slot = mem_zalloc(1, sizeof(*slot));
+	uint64_t connections = call->api->config.connections_max;
+
+	if (call->slot != NULL)
+		api_slot_release(call);
+	call->slot = slot;
+	slot->call = call;
+	slot->kind = kind;
+	for (enum scope scope = 0; scope < SCOPE_COUNT; scope++) {
+		struct tree_node *counter = counter_of(call, kind, scope);
+		uintptr_t others;
+
+		if (counter == NULL)
+			continue;
+		others = (uintptr_t)counter->value;
+		counter->value = (void *)(others + 1);
+		slot->counters[scope] = counter;
+		if (16 * (uint64_t)others >= connections * limits[kind][scope].sixteenths) {
+			api_log_refusal(call, limits[kind][scope].reason, call->caller.user);
+			api_fail_kv(call, KV_ERR_TOO_MANY_REQUESTS); /* releases the slot */
+			return false;
+		}
+	}
+	if (call->route->shape == API_UNARY)
+		return true;
+	LIST_PUSH(&call->api->stream_slots, slot);
+	if (call->request->requires_leader)
+		require_leader(call->api, slot);
+	return true;
+}
+
+void api_slot_set_idle(struct api_call *call)
+{
+	struct api_slot *slot = call->slot;
+
+	for (enum scope scope = 0; scope < SCOPE_COUNT; scope++) {
+		struct tree_node *counter = slot->counters[scope];
+
+		if (counter == NULL)
+			continue;
+		counter->value = (void *)((uintptr_t)counter->value - 1);
+		if (counter->value == NULL)
+			tree_remove(&call->api->slot_counts, counter);
+		slot->counters[scope] = NULL;
+	}
+	slot->kind = API_SLOT_IDLE;
+}
+
+void api_slot_release(struct api_call *call)
+{
+	struct api_slot *slot = call->slot;
+
+	api_slot_set_idle(call);
+	if (slot->prev_next != NULL)
+		LIST_UNLINK(slot);
+	if (slot->requires_leader)
+		call->api->leader_slot_count--;
+	mem_free(slot);
+	call->slot = NULL;
+}
+
+/* As in etcd, this ends streamed responses, but not a call that waits for a lock. */
+static void check_leader(void *arg)
+{
+	struct api *api = arg;
+	struct api_slot *next;
+
+	if (replica_is_cut_off(api->replica)) {
+		for (struct api_slot *slot = api->stream_slots; slot != NULL; slot = next) {
+			next = slot->next;
+			if (slot->requires_leader)
+				api_fail_result(slot->call, REPLICA_NO_LEADER);
+		}
+	}
+	if (api->leader_slot_count > 0)
+		loop_timer_set(api->leader_timer, loop_now_ms(api->loop) + LEADER_CHECK_MS);
+}
+
+/* End even the quiet streams of revoked tokens, because they count against their user's limit. */
+static void check_tokens(void *arg)
+{
+	struct api *api = arg;
+	uint64_t revision = kv_auth(replica_kv(api->replica))->revision;
+	struct api_slot *next;
+
+	if (revision == api->checked_auth_revision)
+		return;
+	api->checked_auth_revision = revision;
+	for (struct api_slot *slot = api->stream_slots; slot != NULL; slot = next) {
+		next = slot->next;
+		if (slot->kind != API_SLOT_IDLE && api_is_revoked(slot->call))
+			api_refuse(slot->call, KV_ERR_AUTH_TOKEN);
+	}
+}
+
+void api_slots_open(struct api *api)
+{
+	if (api->config.connections_max == 0)
+		api->config.connections_max = LIMIT_HTTP_CONNECTIONS;
+	api->leader_timer = loop_timer_new(api->loop, check_leader, api);
+	replica_on_applied(api->replica, check_tokens, api);
+}
+
+void api_slots_close(struct api *api)
+{
+	assert(api->slot_counts.count == 0);
+	loop_timer_free(api->leader_timer);
+}

@@ -1,0 +1,334 @@
+/* Encodes responses as grpc-gateway does, because some clients compare the bytes. */
+#include "engine/paxosd/transport/json.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "net/http/http_server.h"
+
+#include "base/banned.h"
+
+struct json_request {
+	struct api_request request; /* must be first */
+	struct http_request *http;
+	struct buf *scratch;
+	struct span input; /* the unread part of the body */
+	char *held; /* storage for the token and the input, or NULL */
+	bool is_streaming; /* the response headers have been sent */
+};
+
+static const char content_type[] = "application/json";
+
+static struct json_request *json_of(struct api_request *request)
+{
+	return (struct json_request *)request;
+}
+
+static struct http_request *http_of(const struct api_request *request)
+{
+	return ((const struct json_request *)request)->http;
+}
+
+static void release(struct api_request *request)
+{
+	mem_free(json_of(request)->held);
+	mem_free(request);
+}
+
+/* --- The client */
+
+static const struct address *address(const struct api_request *request)
+{
+	return http_peer_address(http_of(request));
+}
+
+static bool own_address(const struct api_request *request, struct address *out)
+{
+	return http_own_address(http_of(request), out);
+}
+
+static const struct tls_session *tls(const struct api_request *request)
+{
+	return http_tls(http_of(request));
+}
+
+static bool is_local(const struct api_request *request)
+{
+	return http_is_local_peer(http_of(request));
+}
+
+static void set_anonymous(struct api_request *request, bool is_anonymous)
+{
+	http_of(request)->is_anonymous = is_anonymous;
+}
+
+/* --- Input */
+
+static void hold(struct api_request *request)
+{
+	struct json_request *json = json_of(request);
+	struct span token = request->token, input = json->input;
+
+	assert(json->held == NULL);
+	json->held = mem_alloc(token.len + input.len + 1);
+	if (token.len > 0)
+		memcpy(json->held, token.data, token.len);
+	if (input.len > 0)
+		memcpy(json->held + token.len, input.data, input.len);
+	request->token = span_of(json->held, token.len);
+	json->input = span_of(json->held + token.len, input.len);
+}
+
+static int receive(struct api_request *request, const ProtobufCMessageDescriptor *type,
+		   struct arena *arena, ProtobufCMessage **message_out, struct err *err)
+{
+	struct json_request *json = json_of(request);
+	size_t before = json->input.len;
+	int r = message_read(type, &json->input, arena, message_out, err);
+
+	/* As in etcd's gateway, malformed text after a valid message only ends the input. */
+	if (r < 0 && request->message_bytes > 0)
+		return -ENODATA;
+	request->message_bytes = before - json->input.len;
+	return r;
+}
+
+static void unread(struct api_request *request)
+{
+	json_of(request)->input = http_of(request)->body;
+	request->message_bytes = 0;
+}
+
+/* --- Output */
+
+/* The HTTP status of each gRPC code, as grpc-gateway maps it and as Go's net/http spells it. */
+static const struct {
+	unsigned number;
+	const char *text;
+} statuses[] = {
+	{ 200, "OK" },
+	{ 408, "Request Timeout" },
+	{ 500, "Internal Server Error" },
+	{ 400, "Bad Request" },
+	{ 504, "Gateway Timeout" },
+	{ 404, "Not Found" },
+	{ 409, "Conflict" },
+	{ 403, "Forbidden" },
+	{ 429, "Too Many Requests" },
+	{ 400, "Bad Request" },
+	{ 409, "Conflict" },
+	{ 400, "Bad Request" },
+	{ 501, "Not Implemented" },
+	{ 500, "Internal Server Error" },
+	{ 503, "Service Unavailable" },
+	{ 500, "Internal Server Error" },
+	{ 401, "Unauthorized" },
+};
+
+static void answer_encoded(struct api_request *request, struct buf *body)
+{
+	http_reply_buf(http_of(request), 200, content_type, body);
+	release(request);
+}
+
+static int answer(struct api_request *request, const ProtobufCMessage *message)
+{
+	struct buf *body = json_of(request)->scratch;
+
+	buf_reset(body);
+	message_write(body, message);
+	if (buf_error(body) < 0)
+		return -EMSGSIZE;
+	answer_encoded(request, body);
+	return 0;
+}
+
+static void start_stream(struct api_request *request)
+{
+	json_of(request)->is_streaming = true;
+	http_stream_start(http_of(request), content_type);
+}
+
+/* Each message of a stream is one chunk, which contains {"result":...} and a newline. */
+static int send_message(struct api_request *request, const ProtobufCMessage *message)
+{
+	struct buf *body = json_of(request)->scratch;
+
+	buf_reset(body);
+	buf_add_str(body, "{\"result\":");
+	message_write(body, message);
+	buf_add_str(body, "}\n");
+	if (buf_error(body) < 0)
+		return -EMSGSIZE;
+	return http_stream_send(http_of(request), buf_span(body));
+}
+
+static void finish(struct api_request *request)
+{
+	http_stream_end(http_of(request));
+	release(request);
+}
+
+static void drop(struct api_request *request)
+{
+	http_drop(http_of(request));
+	release(request);
+}
+
+/* Send an error as the last message of a stream, whose HTTP status has already been sent. */
+static void fail_stream(struct api_request *request, const struct api_error *error)
+{
+	Api__StreamFailure__Reason reason = API__STREAM_FAILURE__REASON__INIT;
+	Api__StreamFailure failure = API__STREAM_FAILURE__INIT;
+	struct buf *body = json_of(request)->scratch;
+
+	reason.grpc_code = (uint32_t)error->code;
+	reason.http_code = statuses[error->code].number;
+	reason.message = message_text(error->text);
+	reason.http_status = message_text(statuses[error->code].text);
+	failure.error = &reason;
+	buf_reset(body);
+	message_write(body, &failure.base);
+	buf_add_char(body, '\n');
+	(void)http_stream_send(http_of(request), buf_span(body)); /* the stream ends either way */
+	finish(request);
+}
+
+static void fail(struct api_request *request, const struct api_error *error)
+{
+	struct buf *body = json_of(request)->scratch;
+	Api__Failure failure = API__FAILURE__INIT;
+
+	assert((size_t)error->code < sizeof(statuses) / sizeof(statuses[0]));
+	if (json_of(request)->is_streaming) {
+		fail_stream(request, error);
+		return;
+	}
+	failure.error = failure.message = message_text(error->text);
+	failure.code = (uint32_t)error->code;
+	failure.reason = message_text(error->reason);
+	buf_reset(body);
+	message_write(body, &failure.base);
+	http_reply(http_of(request), statuses[error->code].number, content_type, buf_span(body));
+	release(request);
+}
+
+static size_t queued_bytes(const struct api_request *request)
+{
+	return http_stream_queued_bytes(http_of(request));
+}
+
+static void keep(struct api_request *request, uint64_t bytes)
+{
+	http_keep(http_of(request), bytes);
+}
+
+/* --- A range response in pieces, in the format of message_write */
+
+static void encode_range_begin(struct buf *out, const Api__ResponseHeader *header)
+{
+	buf_add_str(out, "{\"header\":");
+	message_write(out, &header->base);
+}
+
+static void encode_range_item(struct buf *out, const Api__KeyValue *item, bool is_first)
+{
+	buf_add_str(out, is_first ? ",\"kvs\":[" : ",");
+	message_write(out, &item->base);
+}
+
+static void encode_range_end(struct buf *out, const struct api_range_end *end)
+{
+	if (end->has_items)
+		buf_add_char(out, ']');
+	if (end->has_more)
+		buf_add_str(out, ",\"more\":true");
+	if (end->count > 0)
+		buf_addf(out, ",\"count\":\"%" PRIu64 "\"", end->count);
+	buf_add_char(out, '}');
+}
+
+static void start_pieces(struct api_request *request, uint64_t total_bytes)
+{
+	(void)total_bytes;
+	start_stream(request);
+}
+
+static int send_piece(struct api_request *request, struct span piece)
+{
+	return http_stream_send(http_of(request), piece);
+}
+
+static const struct api_transport transport = {
+	.malformed_code = API_INVALID_ARGUMENT,
+	.address = address,
+	.own_address = own_address,
+	.tls = tls,
+	.is_local = is_local,
+	.set_anonymous = set_anonymous,
+	.hold = hold,
+	.receive = receive,
+	.unread = unread,
+	.answer = answer,
+	.fail = fail,
+	.start_stream = start_stream,
+	.send = send_message,
+	.finish = finish,
+	.drop = drop,
+	.queued_bytes = queued_bytes,
+	.keep = keep,
+	.encode_range_begin = encode_range_begin,
+	.encode_range_item = encode_range_item,
+	.encode_range_end = encode_range_end,
+	.answer_encoded = answer_encoded,
+	.start_pieces = start_pieces,
+	.send_piece = send_piece,
+};
+
+/* --- Requests */
+
+static void on_gone(struct http_request *http)
+{
+	struct api_request *request = http->user;
+
+	request->on_gone(request);
+	release(request);
+}
+
+static void on_drained(struct http_request *http)
+{
+	struct api_request *request = http->user;
+
+	if (request->on_drained != NULL)
+		request->on_drained(request);
+}
+
+struct api_request *api_json_request(struct http_request *http, struct buf *scratch)
+{
+	struct json_request *json = mem_alloc(sizeof(*json));
+
+	*json = (struct json_request){
+		.request = { .transport = &transport,
+			     .token = http->authorization,
+			     .timeout_ms = http->timeout_ms,
+			     .requires_leader = http->requires_leader },
+		.http = http,
+		.scratch = scratch,
+		.input = http->body,
+	};
+	http->user = json;
+	http->on_gone = on_gone;
+	http->on_drained = on_drained;
+	http->headers = "Grpc-Metadata-Content-Type: application/grpc\r\n" API_CORS_HEADERS;
+	return &json->request;
+}
+
+void api_json_reply_text(struct api_request *request, unsigned status, struct span text)
+{
+	assert(request->transport == &transport);
+	http_reply(http_of(request), status, "text/plain; charset=utf-8", text);
+	release(request);
+}

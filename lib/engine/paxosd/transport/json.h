@@ -1,0 +1,23 @@
+/*
+ * The JSON transport: the protocol of etcd's gateway, over HTTP/1.1. The input of a request is its
+ * body, which has arrived completely, so receive never returns -EAGAIN.
+ */
+#ifndef ENGINE_PAXOSD_TRANSPORT_JSON_H
+#define ENGINE_PAXOSD_TRANSPORT_JSON_H
+
+#include "engine/paxosd/transport/transport.h"
+
+struct http_request;
+
+/* Headers added to every response. */
+#define API_CORS_HEADERS \
+	"Access-Control-Allow-Headers: accept, content-type, authorization\r\n" \
+	"Access-Control-Allow-Methods: POST, GET, OPTIONS, PUT, DELETE\r\n"
+
+/* Wrap an HTTP request. Responses are encoded in scratch, which requests may share. */
+struct api_request *api_json_request(struct http_request *http, struct buf *scratch);
+
+/* End a request of api_json_request with a plain-text response instead of a message. */
+void api_json_reply_text(struct api_request *request, unsigned status, struct span text);
+
+#endif

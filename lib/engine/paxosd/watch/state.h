@@ -1,0 +1,93 @@
+/*
+ * The state of watches and their streams. Private to engine/paxosd/watch.
+ *
+ * A watch is in one of two states:
+ *
+ *	idle      It has been sent all its events up to api_watches.scanned_revision, and waits in
+ *	          the index (engine/paxosd/watch/index.h). Its cursor is not advanced meanwhile.
+ *	pending   It waits in its stream's queue to read from its cursor.
+ */
+#ifndef ENGINE_PAXOSD_WATCH_STATE_H
+#define ENGINE_PAXOSD_WATCH_STATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "collections/fifo.h"
+#include "collections/interval_tree.h"
+#include "collections/tree.h"
+#include "core/kv/watch.h"
+#include "engine/paxosd/watch/shared_response.h"
+
+struct api_call;
+struct api_watch_range;
+struct api_watch_request;
+struct loop_timer;
+
+struct api_watch {
+	struct fifo_link link; /* among the idle watches of its range, or in stream->pending */
+	struct fifo_link notify_link; /* in api_watches.notified, if wants_progress */
+	struct api_stream *stream;
+	struct api_watch_range *range; /* owns cursor.keys */
+	struct tree_node *id_node, *start_node; /* in the stream's trees; start_node may be NULL */
+	int64_t id;
+	struct kv_watch cursor;
+	uint64_t start_revision; /* as requested, or 0; no progress is reported before it */
+	uint64_t sent_ms;
+	uint64_t announced_revision; /* the client knows that it has all events up to here */
+	bool is_idle;
+	bool wants_progress;
+	bool owes_progress; /* a progress notification is due */
+};
+
+/* Requests that have been received but not executed. */
+struct api_watch_batch {
+	struct api_watch_request *first, *last;
+	size_t count, key_bytes;
+	bool has_creation;
+};
+
+struct api_stream {
+	struct fifo_link link; /* in at most one queue of api_watches */
+	struct api_call *call;
+	struct tree watches; /* by ID */
+	struct tree future_starts; /* the start revisions that were in the future at creation */
+	struct fifo pending; /* watches, served in turn */
+	size_t bytes; /* the memory of its watches */
+	size_t request_bytes; /* the memory of both batches */
+	size_t declared_bytes; /* request_bytes as last reported to the transport */
+	unsigned refusals; /* of creations, since it last had a watch */
+	int64_t next_id;
+	struct api_watch_request *requests; /* the rest of the current batch */
+	struct api_watch_batch next_batch;
+	bool is_confirming; /* the requests wait for a linearizable read */
+	bool has_input; /* api_receive may return more */
+	bool has_input_ended;
+	bool is_behind; /* it waits for a time slice or for its client; a new event cannot help */
+	bool is_fragmenting; /* the first pending watch is in the middle of a revision */
+	bool owes_progress; /* a progress request is waiting for its response */
+};
+
+struct api_watches {
+	/* The index. */
+	struct tree ranges; /* every watched range; the values are api_watch_range */
+	struct interval_tree idle_ranges; /* the ranges that have idle watches */
+	uint64_t scanned_revision;
+	/* Queues of streams. */
+	struct fifo ready; /* served as soon as entries have been applied */
+	struct fifo lagging; /* served by lag_timer, so that they do not delay the others */
+	struct loop_timer *lag_timer;
+	bool is_lag_timer_set;
+	/* The current time slice. */
+	size_t changes_left; /* changes that watches may still scan without finding an event */
+	uint64_t until_us;
+	struct api_shared_response shared; /* the last response with events */
+	/* Progress notifications. */
+	struct fifo notified; /* watches, ordered by sent_ms */
+	struct loop_timer *notify_timer;
+	uint64_t compact_revision; /* the last compaction that has been handled */
+	size_t bytes; /* the memory of all watches */
+};
+
+#endif

@@ -1,0 +1,272 @@
+/*
+ * Frames are batched into one write per loop iteration. The input buffer and a large output buffer
+ * are released when they are empty, so an idle connection uses little memory.
+ */
+#include "engine/rpc/call_link.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/version.h"
+#include "net/socket.h"
+
+#include "base/banned.h"
+
+enum {
+	VERSION_AT = 4, /* offset of the version in CALL_PREAMBLE */
+	READ_BYTES = 256 << 10,
+	SHORT_BYTES = 4 << 10, /* most reads are shorter than this */
+	INPUT_BYTES_MAX = CALL_START_BYTES_MAX + CALL_HEAD_BYTES + READ_BYTES,
+	FULL_BYTES = 1 << 20,
+	QUEUE_BYTES_MAX = 64 << 20 /* a backstop; flow control normally keeps the queue smaller */
+};
+
+struct call_link {
+	struct call_link_config config;
+	struct loop_timer *timer; /* sends the queue, or reports the end */
+	struct buf in, out;
+	size_t sent; /* bytes of `out` already sent */
+	int error;
+	bool has_much; /* the last read was large, so the next may be too */
+	bool has_preamble, has_ended, is_finishing, is_waiting, is_busy, is_freed;
+};
+
+static void release(struct call_link *l)
+{
+	stream_free(l->config.stream);
+	loop_timer_free(l->timer);
+	buf_release(&l->in);
+	buf_release(&l->out);
+	mem_free(l);
+}
+
+/*
+ * End the link. The timer calls on_end, so that it never runs inside a call from the link's owner.
+ */
+static void finish_with(struct call_link *l, int error)
+{
+	if (l->has_ended)
+		return;
+	l->has_ended = true;
+	l->error = error;
+	stream_watch(l->config.stream, 0);
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+}
+
+/* Move the unused input to a new buffer, so that it does not keep that of a large frame alive. */
+static void shrink_input(struct call_link *l, size_t used)
+{
+	struct buf old = l->in;
+
+	buf_init(&l->in, INPUT_BYTES_MAX);
+	if (used < old.size)
+		buf_add(&l->in, span_from(buf_span(&old), used));
+	buf_release(&old);
+}
+
+/* Dispatch all complete frames. Return false if the link was freed or the input is invalid. */
+static bool use_frames(struct call_link *l)
+{
+	size_t used = 0;
+	int64_t size = 0;
+
+	if (!l->has_preamble && l->in.size >= CALL_PREAMBLE.len) {
+		l->has_preamble = span_starts(buf_span(&l->in), CALL_PREAMBLE);
+		used = CALL_PREAMBLE.len;
+		if (memcmp(l->in.data, CALL_PREAMBLE.data, VERSION_AT) == 0)
+			size = version_check("rpc", (uint8_t)l->in.data[VERSION_AT],
+					     CALL_PREAMBLE.data[VERSION_AT], l->config.mismatch);
+		if (size == 0 && !l->has_preamble)
+			size = -EBADMSG;
+	}
+	while (l->has_preamble && !l->is_freed && !l->has_ended) {
+		struct call_frame frame;
+
+		size = call_read(span_from(buf_span(&l->in), used), &frame);
+		if (size <= 0)
+			break;
+		used += (size_t)size;
+		size = l->config.on_frame(l->config.arg, &frame);
+		if (size < 0)
+			break;
+	}
+	if (l->is_freed)
+		return false;
+	if (size >= 0 && l->config.on_partial != NULL)
+		size = l->config.on_partial(l->config.arg, l->in.size - used);
+	if (size < 0) {
+		finish_with(l, (int)size);
+		return false;
+	}
+	if (used > 2 * READ_BYTES) {
+		shrink_input(l, used);
+		return true;
+	}
+	l->in.size -= used;
+	if (l->in.size == 0)
+		buf_release(&l->in);
+	else if (used > 0)
+		memmove(l->in.data, l->in.data + used, l->in.size);
+	return true;
+}
+
+static void receive(struct call_link *l)
+{
+	size_t size = l->has_much ? READ_BYTES : SHORT_BYTES;
+	char *room = buf_room(&l->in, size);
+	int64_t n = room == NULL ? -EBADMSG : stream_read(l->config.stream, room, size);
+
+	if (n == -EAGAIN) {
+		if (l->in.size == 0)
+			buf_release(&l->in);
+		return;
+	}
+	if (n <= 0) {
+		finish_with(l, (int)n);
+		return;
+	}
+	buf_commit(&l->in, (size_t)n);
+	l->has_much = n >= SHORT_BYTES;
+	l->is_busy = true;
+	(void)use_frames(l); /* the link's state records the result */
+	l->is_busy = false;
+	if (l->is_freed)
+		release(l);
+}
+
+static void set_events(struct call_link *l)
+{
+	if (!l->has_ended)
+		stream_watch(l->config.stream,
+			     LOOP_READABLE | (l->is_waiting ? LOOP_WRITABLE : 0u));
+}
+
+static void send_queue(struct call_link *l)
+{
+	struct span rest = span_from(buf_span(&l->out), l->sent);
+	struct iovec part = { .iov_base = (char *)(uintptr_t)rest.data, .iov_len = rest.len };
+	int64_t n = rest.len == 0 ? 0 : stream_write(l->config.stream, &part, 1);
+
+	if (buf_error(&l->out) < 0)
+		n = -EMSGSIZE;
+	if (n < 0 && n != -EAGAIN) {
+		finish_with(l, (int)n);
+		return;
+	}
+	l->sent += n < 0 ? 0 : (size_t)n;
+	if (l->is_waiting != (l->sent < l->out.size)) {
+		l->is_waiting = !l->is_waiting;
+		set_events(l);
+	}
+	if (l->is_waiting)
+		return;
+	l->sent = 0;
+	if (l->out.size > CALL_DATA_BYTES_MAX)
+		buf_release(&l->out);
+	else
+		buf_reset(&l->out);
+	if (l->is_finishing)
+		finish_with(l, 0);
+}
+
+/* Send the queue, and call on_room if it was full or blocked and has now drained. */
+static void send_and_report_room(struct call_link *l)
+{
+	bool was_full = l->is_waiting || call_link_is_full(l);
+
+	send_queue(l);
+	if (was_full && !l->is_waiting && !l->has_ended)
+		l->config.on_room(l->config.arg);
+}
+
+static void on_time(void *arg)
+{
+	struct call_link *l = arg;
+
+	if (l->has_ended)
+		l->config.on_end(l->config.arg, l->error);
+	else if (!l->is_waiting)
+		send_and_report_room(l);
+}
+
+static void on_socket(void *arg, unsigned events)
+{
+	struct call_link *l = arg;
+
+	if (events & LOOP_WRITABLE && l->is_waiting) {
+		send_and_report_room(l);
+		return; /* the link may be freed; other events are reported again */
+	}
+	if (!l->has_ended)
+		receive(l);
+}
+
+void call_link_check_peer(struct call_link *l)
+{
+	struct stream *stream = l->config.stream;
+
+	/* A session notices that its credential was withdrawn only when it is used. */
+	if (stream_tls(stream) != NULL && stream_peek(stream) == -EKEYREVOKED)
+		finish_with(l, -EKEYREVOKED);
+	else if (socket_is_unanswered(stream_fd(stream)))
+		finish_with(l, -ETIMEDOUT);
+}
+
+struct buf *call_link_out(struct call_link *l)
+{
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+	return &l->out;
+}
+
+void call_link_send(struct call_link *l)
+{
+	loop_timer_set(l->timer, UINT64_MAX); /* send_queue sets it again if the link ends */
+	send_queue(l);
+}
+
+const char *call_link_tls_error(const struct call_link *l)
+{
+	const struct tls_session *tls = stream_tls(l->config.stream);
+
+	return tls == NULL ? "" : tls_session_error(tls);
+}
+
+bool call_link_is_full(const struct call_link *l)
+{
+	return l->out.size - l->sent >= FULL_BYTES;
+}
+
+void call_link_finish(struct call_link *l)
+{
+	l->is_finishing = true;
+	loop_timer_set(l->timer, loop_now_ms(l->config.loop));
+}
+
+struct call_link *call_link_new(const struct call_link_config *config)
+{
+	struct call_link *l = mem_zalloc(1, sizeof(*l));
+
+	l->config = *config;
+	buf_init(&l->in, INPUT_BYTES_MAX);
+	buf_init(&l->out, QUEUE_BYTES_MAX);
+	l->timer = loop_timer_new(config->loop, on_time, l);
+	stream_set_handler(config->stream, on_socket, l);
+	socket_watch_host(stream_fd(config->stream));
+	stream_watch(l->config.stream, LOOP_READABLE);
+	buf_add(&l->out, CALL_PREAMBLE); /* sent with the first frame */
+	return l;
+}
+
+void call_link_free(struct call_link *l)
+{
+	if (l == NULL)
+		return;
+	if (!l->is_busy) {
+		release(l);
+		return;
+	}
+	l->is_freed = true;
+	l->has_ended = true; /* suppress further callbacks */
+	loop_timer_set(l->timer, UINT64_MAX);
+}

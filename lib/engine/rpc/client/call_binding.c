@@ -1,0 +1,43 @@
+/*
+ * A step may use one key on many servers, so each server has its own binding. It is found by the
+ * server's ID, because another caller may have another name for the server.
+ */
+#include "engine/rpc/client/call_binding.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/banned.h"
+
+enum exit_code call_binding_bind(struct call_binding *b, const struct call_client *client)
+{
+	struct span server = call_client_server_id(client);
+	char text[LIMIT_ERR_BYTES];
+	const struct key_place place = { .identity = call_client_scope(client),
+					 .description = text,
+					 .kept_ms = call_client_hello(client)->retention_ms };
+	enum exit_code code;
+
+	if (span_equal(place.identity, span_of(b->scope, sizeof(b->scope))))
+		return EXIT_YES;
+	call_binding_cancel(b); /* a call that may have started never changes its scope */
+	if (!key_binding_init(&b->by_server, b->key, "rpc %s on %.*s", b->method, (int)server.len,
+			      server.data))
+		return EXIT_YES;
+	(void)snprintf(text, sizeof(text), "the caller %s at %s", call_client_hello(client)->caller,
+		       call_client_address(client));
+	code = key_binding_bind(&b->by_server, place);
+	if (code == EXIT_YES && b->hosts != NULL &&
+	    key_binding_init(&b->by_hosts, b->key, "rpc %s via %s", b->method, b->hosts))
+		code = key_binding_bind(&b->by_hosts, place);
+	if (code == EXIT_YES)
+		memcpy(b->scope, place.identity.data, sizeof(b->scope));
+	return code;
+}
+
+void call_binding_cancel(struct call_binding *b)
+{
+	key_binding_cancel(&b->by_server);
+	key_binding_cancel(&b->by_hosts);
+	memset(b->scope, 0, sizeof(b->scope));
+}

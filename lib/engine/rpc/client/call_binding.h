@@ -1,0 +1,26 @@
+/*
+ * Binds the idempotency key of a call to the key scope in which the server remembers it; see
+ * client/step/binding.h.
+ */
+#ifndef ENGINE_RPC_CLIENT_CALL_BINDING_H
+#define ENGINE_RPC_CLIENT_CALL_BINDING_H
+
+#include "client/step/binding.h"
+#include "engine/rpc/client/call_client.h"
+
+/* The strings are borrowed. */
+struct call_binding {
+	const char *method, *key; /* key is NULL unless the user chose it */
+	const char *hosts; /* names that must lead to the same server every time, or NULL */
+	/* Private; initially zero. */
+	struct key_binding by_server, by_hosts;
+	char scope[CALL_SCOPE_BYTES];
+};
+
+/* Bind the key before an attempt is sent through a ready client. See key_binding_bind. */
+enum exit_code call_binding_bind(struct call_binding *b, const struct call_client *client);
+
+/* Withdraw this call's use of the key, because its command has not started or may run again. */
+void call_binding_cancel(struct call_binding *b);
+
+#endif

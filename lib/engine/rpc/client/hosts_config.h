@@ -1,0 +1,99 @@
+/*
+ * The client's settings for each server, from the [host PATTERN] sections of rpc-hosts.conf(5).
+ *
+ * A server is named as HOST, HOST:PORT or unix:PATH. An IPv6 address needs brackets only if a port
+ * follows. Sections are matched against HOST, without brackets.
+ */
+#ifndef ENGINE_RPC_CLIENT_HOSTS_CONFIG_H
+#define ENGINE_RPC_CLIENT_HOSTS_CONFIG_H
+
+#include "base/arena.h"
+#include "base/err.h"
+#include "base/span.h"
+#include "daemon/config_sections.h"
+#include "daemon/ini_syntax.h"
+#include "net/tls/tls_options.h"
+
+enum {
+	HOSTS_CONFIG_DEFAULT_PORT = 7070,
+	HOSTS_CONFIG_FILES_MAX = 2
+};
+
+enum host_transport {
+	HOST_AUTO, /* TLS if a key or a certificate file is specified anywhere */
+	HOST_TLS,
+	HOST_NO_TLS
+};
+
+/* How a client authenticates. The paths are borrowed; NULL: not specified. */
+struct host_credentials {
+	const char *key_file;
+	struct tls_options tls;
+	int transport; /* enum host_transport */
+};
+
+/* clang-format off */
+/* Option table rows for the struct host_credentials at offset `at`. */
+#define HOST_CREDENTIAL_OPTIONS(at) \
+	{ .name = "key-file", .letter = 'k', .kind = OPT_TEXT, .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, .offset = (at) + offsetof(struct host_credentials, key_file), \
+	  .conflicts = "tls no-tls tls-ca tls-cert tls-key tls-crl", \
+	  .help = "authenticate with the shared key in FILE" }, \
+	{ .name = "tls", .kind = OPT_FLAG, .value = HOST_TLS, \
+	  .offset = (at) + offsetof(struct host_credentials, transport), \
+	  .help = "use TLS and verify the server's certificate" }, \
+	{ .name = "no-tls", .kind = OPT_FLAG, .value = HOST_NO_TLS, \
+	  .offset = (at) + offsetof(struct host_credentials, transport), \
+	  .conflicts = "tls-ca tls-cert tls-key tls-crl", \
+	  .help = "use plain text even if a key or certificates are configured" }, \
+	TLS_OPTIONS((at) + offsetof(struct host_credentials, tls))
+/* clang-format on */
+
+struct host_settings {
+	const char *address; /* HOST:PORT or unix:PATH */
+	struct host_credentials credentials;
+	uint64_t timeout_ms; /* for one call; 0: none */
+};
+
+/* A zeroed struct is an empty configuration. The members are private. */
+struct hosts_config {
+	struct config_sections *sections[HOSTS_CONFIG_FILES_MAX];
+	char *directories[HOSTS_CONFIG_FILES_MAX];
+	size_t count;
+	struct arena memory;
+};
+
+/* Return whether text names a server in one of the forms above. */
+bool hosts_config_is_name(struct span text);
+
+typedef int hosts_config_name_fn(void *arg, struct span name, struct err *err);
+
+/*
+ * Call visit for each name that text stands for: web[08-10] is web08, web09 and web10. The first
+ * number sets the minimum width. Text may have any number of ranges, so visit must limit the count.
+ * Return 0, -EBADMSG for a descending or overlong range, or the first nonzero result of visit.
+ */
+int hosts_config_expand(struct span text, hosts_config_name_fn *visit, void *arg, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Add the text of a file and its fragments. It takes precedence over the files that were added
+ * before, and its relative paths start in the directory of path. Return 0, or -EINVAL with a
+ * message that starts with "PATH:LINE: ".
+ */
+int hosts_config_add(struct hosts_config *c, const char *path, const struct ini_source *sources,
+		     size_t count, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Read the file that RPC_HOSTS_FILE names, or else the system's file and the user's, if they exist.
+ * Return 0, or an error of config_sources_read or hosts_config_add.
+ */
+int hosts_config_load(struct hosts_config *c, struct err *err) __attribute__((warn_unused_result));
+
+/* Return the settings for a name that passes hosts_config_is_name. c owns the strings. */
+struct host_settings hosts_config_resolve(struct hosts_config *c, struct span name);
+
+/* Free the sections and all resolved settings, and leave c empty. */
+void hosts_config_release(struct hosts_config *c);
+
+#endif

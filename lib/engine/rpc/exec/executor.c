@@ -1,0 +1,662 @@
+/*
+ * Running and queued commands share one list, in order of arrival.
+ */
+#include "engine/rpc/exec/executor.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/assert.h"
+#include "base/err.h"
+#include "base/exit.h"
+#include "base/mem.h"
+#include "engine/rpc/exec/key_keeper.h"
+#include "engine/rpc/exec/launch.h"
+#include "engine/rpc/method/admit.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/child_loop.h"
+#include "process/tool_path.h"
+
+#include "base/banned.h"
+
+enum {
+	RETRY_MS = 200 /* suggested retry delay when busy, per queued call */
+};
+
+struct command {
+	struct command *next, **at; /* at: the pointer that points to this command */
+	struct executor *owner;
+	struct command_callbacks calls;
+	const struct method *method; /* a copy in texts, because a reload frees the original */
+	struct arena texts;
+	char **argv; /* the method's words, then the call's arguments */
+	struct keyed_call *key; /* NULL unless the keeper records the call */
+	struct call_end end; /* valid if is_settled, unless there is a refusal */
+	struct call_refused refusal;
+	bool has_started, is_settled;
+	bool has_lost_output; /* its runner was killed, perhaps after storing the result */
+	const char *key_text, *event; /* for the environment */
+	struct caller caller;
+	uint64_t began_us, due_ms; /* due_ms is UINT64_MAX without a deadline */
+	uint64_t input_max; /* the limit when the call was accepted */
+	struct turn *turn; /* NULL if the call only awaits the result of an earlier one */
+	struct child_task *task; /* NULL unless its process is running */
+	struct watchdog_entry *watched; /* NULL until it is started */
+	struct buf input; /* queued for the command */
+	size_t written; /* bytes of `input` already written */
+	uint64_t taken; /* total input bytes written */
+	bool is_input_complete, is_flooded, is_stopped, is_detached;
+	bool is_held; /* queued, but may_start keeps a slot for it */
+};
+
+struct executor {
+	struct executor_config config;
+	struct child_loop *children;
+	struct turns *turns;
+	struct loop_timer *timer;
+	struct command *first, **last;
+	struct executor_counts counts;
+	uint64_t held_count; /* of commands that are is_held */
+	char *rpc; /* the path of this program */
+	const struct key_keeper *keeper;
+	void *keeper_arg;
+	struct err denial; /* storage for the latest refusal text */
+	loop_fn *on_idle;
+	void *arg;
+	bool is_draining;
+	bool lacks_resources; /* a resource shortage has been logged and persists */
+};
+
+static void free_command(struct command *c)
+{
+	turn_free(c->turn);
+	watchdog_remove(c->watched);
+	if (c->key != NULL)
+		c->owner->keeper->release(c->key);
+	buf_release(&c->input);
+	arena_release(&c->texts);
+	mem_free(c);
+}
+
+static void remove_command(struct command *c)
+{
+	struct executor *all = c->owner;
+
+	if (c->next != NULL)
+		c->next->at = c->at;
+	else
+		all->last = c->at;
+	*c->at = c->next;
+	all->held_count -= c->is_held;
+	if (!c->has_started)
+		all->counts.waiting--;
+	else
+		all->counts.running--;
+	free_command(c);
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* a slot is free */
+}
+
+static struct call_record record_of(const struct command *c)
+{
+	return (struct call_record){ .caller = &c->caller,
+				     .method = span_str(c->method->name),
+				     .is_known = true,
+				     .has_started = c->has_started,
+				     .is_canceled = c->is_stopped,
+				     .began_us = c->began_us };
+}
+
+static void refuse(struct command *c, enum call_refusal why, const char *text)
+{
+	struct call_refused refused = { .why = why, .text = span_str(text) };
+	struct call_record record = record_of(c);
+
+	call_log_refusal(c->owner->config.log, &record, &refused);
+	c->owner->counts.refused++;
+	if (!c->is_detached)
+		c->calls.on_refused(c->calls.arg, &refused);
+	remove_command(c);
+}
+
+/* --- Command exit. */
+
+static void warn_of_held_output(const struct command *c)
+{
+	log_warning("method %s: " CHILD_HELD_WARNING, c->method->name);
+	if (!c->is_detached) /* the command has ended, so there is nothing to pause */
+		(void)c->calls.on_output(c->calls.arg, STDERR_FILENO,
+					 SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
+}
+
+static void finish(struct command *c)
+{
+	struct call_record record = record_of(c);
+
+	if (c->refusal.why == 0 && c->has_lost_output) {
+		refuse(c, CALL_KEY_CRASHED, "");
+		return;
+	}
+	if (c->refusal.why != 0) {
+		refuse(c, c->refusal.why, c->refusal.text.data);
+		return;
+	}
+	c->end.is_flooded = c->is_flooded;
+	call_log_end(c->owner->config.log, &record, &c->end);
+	c->owner->counts.failed += c->end.code != 0;
+	c->owner->counts.replayed += c->end.is_replayed;
+	if (!c->is_detached)
+		c->calls.on_end(c->calls.arg, &c->end);
+	remove_command(c);
+}
+
+/*
+ * A call with a key also awaits its recorded result. The watchdog holds incomplete input open until
+ * then, so a command whose runner was killed does not see a premature end of input.
+ */
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct command *c = arg;
+
+	c->task = NULL;
+	c->watched->pid = 0;
+	if (result->is_output_held)
+		warn_of_held_output(c);
+	if (c->key == NULL)
+		c->end = (struct call_end){ .code = (uint8_t)result->code,
+					    .is_late = result->is_late && !c->is_stopped };
+	else if (result->killed_by != 0)
+		c->has_lost_output = true;
+	if (c->key == NULL || c->is_settled)
+		finish(c);
+}
+
+void command_settle(struct command *c, const struct call_end *end, const struct call_refused *why)
+{
+	c->is_settled = true;
+	if (end != NULL)
+		c->end = *end;
+	else
+		c->refusal =
+			(struct call_refused){ .why = why->why,
+					       .text = span_str(arena_copy(&c->texts, why->text)) };
+	if (c->task == NULL)
+		finish(c);
+}
+
+/* --- Starting commands. */
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct command *c = arg;
+
+	return c->is_detached || c->calls.on_output(c->calls.arg, stream, piece);
+}
+
+static void write_input(void *arg)
+{
+	struct command *c = arg;
+	struct span rest = span_from(buf_span(&c->input), c->written);
+	size_t taken;
+
+	if (c->input_max > 0 && rest.len > c->input_max - c->taken) {
+		c->is_flooded = true;
+		command_stop(c);
+		return;
+	}
+	if (rest.len > 0)
+		c->watched->has_partial_input = true;
+	taken = rest.len == 0 ? 0 : child_task_write(c->task, rest);
+	c->taken += taken;
+	c->written += taken;
+	if (c->written == c->input.size) {
+		buf_release(&c->input);
+		c->written = 0;
+		if (c->is_input_complete) {
+			watchdog_release_input(c->watched);
+			child_task_end_input(c->task);
+		}
+	} else if (c->written >= CALL_WINDOW_BYTES) {
+		c->input.size -= c->written;
+		memmove(c->input.data, c->input.data + c->written, c->input.size);
+		c->written = 0;
+	}
+	if (taken > 0 && !c->is_detached)
+		c->calls.on_input_consumed(c->calls.arg, taken);
+}
+
+static uint64_t time_left(const struct command *c, uint64_t now_ms)
+{
+	uint64_t left = c->due_ms == UINT64_MAX ? 0 : c->due_ms - now_ms;
+
+	if (c->method->timeout_ms > 0 && (left == 0 || c->method->timeout_ms < left))
+		left = c->method->timeout_ms;
+	return left;
+}
+
+static void hold_input(void *arg, int fd)
+{
+	watchdog_hold_input(arg, fd);
+}
+
+/*
+ * Limit what the command inherits, and how long it can outlive the server: only a command with a
+ * key does. The parent-death signal matters if the watchdog is killed together with the server.
+ */
+static int confine(struct command *c, struct child_config *config)
+{
+	const struct method *m = c->method;
+
+	if (c->key != NULL || launch_is_needed(m)) {
+		if (!method_has_program(m))
+			return -ENOENT;
+		config->argv = launch_argv(c->owner->rpc, m, c->argv, &c->texts);
+		config->variables = launch_variables(m, config->variables, &c->texts);
+	}
+	if (c->key == NULL) {
+		config->variables = launch_environment(config->variables, m->variables, &c->texts);
+		config->has_only_variables = true;
+		config->parent_death_signal = SIGTERM;
+	}
+	c->watched = watchdog_add(c->owner->config.watchdog, c->key == NULL ? 0 : UINT64_MAX);
+	config->pid_out = &c->watched->pid;
+	config->on_input_pipe = hold_input;
+	config->arg = c->watched;
+	return 0;
+}
+
+static int start_process(struct command *c, uint64_t now_ms)
+{
+	uint64_t left_ms = time_left(c, now_ms);
+	const struct launch_call call = { .method = c->method->name,
+					  .caller = c->caller.name,
+					  .key = c->key_text,
+					  .event = c->event,
+					  .due_ms = left_ms == 0 ? 0 : now_ms + left_ms };
+	struct child_config config = { .argv = c->argv,
+				       .variables = launch_call_variables(&call, &c->texts),
+				       .streams = { CHILD_PIPE, CHILD_PIPE, CHILD_PIPE },
+				       .has_session = true,
+				       .awaits_survivors = true,
+				       .awaits_output = true,
+				       .timeout_ms = left_ms,
+				       .grace_ms = EXECUTOR_GRACE_MS };
+	struct child_callbacks calls = {
+		.on_output = on_output, .on_room = write_input, .on_end = on_end, .arg = c
+	};
+	int r;
+
+	if (c->is_input_complete && c->input.size == 0)
+		config.streams[STDIN_FILENO] = CHILD_DEV_NULL; /* cheaper than a pipe */
+	r = confine(c, &config);
+	if (r < 0)
+		return r;
+	if (c->key != NULL)
+		r = c->owner->keeper->prepare(c->key, &config, &c->texts);
+	if (r == 0)
+		r = child_loop_start(c->owner->children, &config, &calls, &c->task);
+	if (c->key != NULL)
+		c->owner->keeper->on_spawn(c->key, r);
+	return r;
+}
+
+/* Return whether the error is a temporary shortage, so the call may succeed later or elsewhere. */
+static bool is_shortage(int error)
+{
+	return error == -EMFILE || error == -ENFILE || error == -EAGAIN || error == -ENOMEM ||
+	       error == -ENOSPC;
+}
+
+static void refuse_for(struct command *c, int error)
+{
+	struct executor *all = c->owner;
+	struct err err;
+
+	(void)err_set_errno(&err, error);
+	if (!is_shortage(error)) {
+		refuse(c, CALL_NOT_RUNNABLE, err.text);
+		return;
+	}
+	if (!all->lacks_resources)
+		log_warning("cannot start commands for now: %s", err.text);
+	all->lacks_resources = true;
+	refuse(c, CALL_BUSY, "the server is out of file descriptors, memory or processes");
+}
+
+static void start_one(struct command *c, uint64_t now_ms)
+{
+	int r = start_process(c, now_ms);
+
+	if (r < 0) {
+		refuse_for(c, r);
+		return;
+	}
+	c->has_started = true;
+	c->owner->lacks_resources = false;
+	c->owner->counts.waiting--;
+	c->owner->counts.running++;
+	c->owner->counts.started++;
+	if (c->calls.on_start != NULL && !c->is_detached)
+		c->calls.on_start(c->calls.arg);
+	write_input(c);
+}
+
+static bool has_turn(const struct command *c)
+{
+	return c->turn != NULL && turn_is_granted(c->turn);
+}
+
+static bool has_free_slot(const struct executor *all, uint64_t slots)
+{
+	return all->counts.running + all->held_count < slots;
+}
+
+/* Start a queued command, if it has a turn and one of `slots`, and may_start agrees. */
+static void try_start(struct command *c, uint64_t now_ms, uint64_t slots)
+{
+	struct executor *all = c->owner;
+	bool has_slot = c->is_held || (has_turn(c) && has_free_slot(all, slots));
+	bool may_start = c->calls.may_start == NULL || c->calls.may_start(c->calls.arg, has_slot);
+
+	if (has_slot && c->key != NULL)
+		may_start = may_start && all->keeper->may_start(c->key);
+	all->held_count -= c->is_held;
+	c->is_held = has_slot && !may_start;
+	all->held_count += c->is_held;
+	if (has_slot && may_start)
+		start_one(c, now_ms);
+}
+
+/* Return the number of slots beyond running_max, for callers that have nothing running. */
+static uint64_t reserve_of(const struct executor_limits *limits)
+{
+	uint64_t reserve = limits->running_max / 4;
+	uint64_t room = EXECUTOR_RUNNING_MAX - limits->running_max;
+
+	return reserve < room ? reserve : room;
+}
+
+static bool is_running_for(const struct executor *all, const struct caller *caller)
+{
+	for (const struct command *c = all->first; c != NULL; c = c->next)
+		if ((c->has_started || c->is_held) && caller_is_same(&c->caller, caller))
+			return true;
+	return false;
+}
+
+/* Start one command of each caller that has none running, ahead of the queue. */
+static void start_newcomers(struct executor *all, uint64_t now_ms)
+{
+	uint64_t slots = all->config.limits.running_max + reserve_of(&all->config.limits);
+	struct command *next;
+
+	for (struct command *c = all->first; c != NULL && has_free_slot(all, slots); c = next) {
+		next = c->next;
+		if (!c->has_started && c->due_ms > now_ms && has_turn(c) &&
+		    !is_running_for(all, &c->caller))
+			try_start(c, now_ms, slots);
+	}
+}
+
+/* Start queued commands while slots are free, and refuse those whose deadline has passed. */
+static void start_next(void *arg)
+{
+	struct executor *all = arg;
+	uint64_t now_ms = loop_now_ms(all->config.loop), due_ms = UINT64_MAX;
+	struct command *next;
+
+	for (const struct command *c = all->first; c != NULL; c = c->next)
+		if (!c->has_started && c->due_ms < due_ms)
+			due_ms = c->due_ms;
+	loop_timer_set(all->timer, due_ms); /* first, because the loop below may advance it */
+	start_newcomers(all, now_ms);
+	for (struct command *c = all->first; c != NULL; c = next) {
+		next = c->next;
+		if (c->has_started)
+			continue;
+		if (c->due_ms <= now_ms)
+			refuse(c, c->turn == NULL ? CALL_KEY_WAITING : CALL_LATE, "");
+		else
+			try_start(c, now_ms, all->config.limits.running_max);
+	}
+	if (all->first == NULL && all->is_draining && all->on_idle != NULL)
+		all->on_idle(all->arg);
+}
+
+/* --- Public interface. */
+
+static void on_turn(void *arg)
+{
+	struct executor *all = arg;
+
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop));
+}
+
+/*
+ * Calls that wait for their method's turn have a queue of their own, so that they cannot crowd out
+ * the calls of other methods.
+ */
+static bool has_room(const struct executor *all, const struct method *method,
+		     const struct caller *caller)
+{
+	const struct executor_limits *limits = &all->config.limits;
+	uint64_t same_source = 0, granted = 0, same_method = 0;
+	uint64_t reserve = reserve_of(limits);
+
+	for (const struct command *c = all->first; c != NULL; c = c->next) {
+		if (caller_is_same(&c->caller, caller)) {
+			same_source += c->caller.source == caller->source;
+			reserve = 0;
+		}
+		if (c->turn == NULL || has_turn(c))
+			granted++;
+		else
+			same_method += strcmp(c->method->name, method->name) == 0;
+	}
+	if (same_source >= limits->source_max)
+		return false;
+	if (!turns_have_room(all->turns, method))
+		return same_method < limits->waiting_max;
+	return granted < limits->waiting_max + limits->running_max + reserve;
+}
+
+static bool is_refused(struct executor *all, const struct method *method,
+		       const struct call_start *start, const struct caller *caller,
+		       struct call_refused *why)
+{
+	*why = (struct call_refused){ .why = CALL_BUSY };
+	if (all->is_draining)
+		why->why = CALL_LEAVING;
+	else if (!admit_call(method, start, caller, why, &all->denial))
+		return true;
+	else if (has_room(all, method, caller))
+		return false;
+	else
+		why->retry_ms = (uint32_t)(RETRY_MS * (1 + all->counts.waiting));
+	return true;
+}
+
+void executor_set_limits(struct executor *all, const struct executor_limits *limits)
+{
+	assert(limits->running_max <= EXECUTOR_RUNNING_MAX);
+	all->config.limits = *limits;
+	loop_timer_set(all->timer, loop_now_ms(all->config.loop)); /* there may be new slots */
+}
+
+void executor_set_keeper(struct executor *all, const struct key_keeper *keeper, void *arg)
+{
+	all->keeper = keeper;
+	all->keeper_arg = arg;
+}
+
+bool executor_add(struct executor *all, const struct method *method, const struct call_start *start,
+		  const struct caller *caller, const struct command_callbacks *calls,
+		  struct command **out, struct call_refused *why)
+{
+	const struct call_record record = { .caller = caller,
+					    .method = start->method,
+					    .is_known = method != NULL,
+					    .began_us = clock_now_us() };
+	uint64_t now_ms = loop_now_ms(all->config.loop);
+	struct command *c = mem_alloc(sizeof(*c));
+	struct key_claim claim = { .command = c,
+				   .method = method,
+				   .start = start,
+				   .caller = caller,
+				   .waits = calls->waits_for_key };
+	struct keyed_call *key = NULL;
+
+	if (is_refused(all, method, start, caller, why) ||
+	    (start->key.len > 0 && !calls->keeps_key &&
+	     (key = all->keeper->claim(all->keeper_arg, &claim, why)) == NULL)) {
+		if (why->why != CALL_KEY_UNUSED && why->why != CALL_KEY_FAILED) { /* of a lookup */
+			call_log_refusal(all->config.log, &record, why);
+			all->counts.refused++;
+		}
+		mem_free(c);
+		return false;
+	}
+	*c = (struct command){ .owner = all,
+			       .calls = *calls,
+			       .caller = *caller,
+			       .began_us = record.began_us,
+			       .input_max = all->config.limits.input_max,
+			       .due_ms = start->timeout_ms == 0 ? UINT64_MAX
+								: now_ms + start->timeout_ms,
+			       .key = key };
+	buf_init(&c->input, 2 * ((size_t)CALL_WINDOW_BYTES + CALL_DATA_BYTES_MAX));
+	c->method = method_copy(method, &c->texts);
+	c->argv = method_argv(c->method, start->arguments, start->count, &c->texts);
+	c->turn = claim.is_taken ? NULL : turn_new(all->turns, method, on_turn, all);
+	c->event = calls->event == NULL ? "" : arena_copy(&c->texts, span_str(calls->event));
+	c->key_text = start->key.len == 0 ? "" : arena_copy(&c->texts, start->key);
+	c->at = all->last;
+	*all->last = c;
+	all->last = &c->next;
+	all->counts.waiting++;
+	loop_timer_set(all->timer, now_ms);
+	*out = c;
+	return true;
+}
+
+void command_write(struct command *c, struct span bytes)
+{
+	buf_add(&c->input, bytes);
+	if (c->task != NULL && c->input.size == bytes.len)
+		write_input(c);
+}
+
+void command_end_input(struct command *c)
+{
+	c->is_input_complete = true;
+	if (c->task != NULL && c->input.size == 0)
+		write_input(c);
+}
+
+bool command_replay(struct command *c, int stream, struct span piece)
+{
+	return on_output(c, stream, piece);
+}
+
+void command_resume(struct command *c, int stream)
+{
+	if (c->task != NULL)
+		child_task_resume(c->task, stream);
+	else if (c->key != NULL)
+		c->owner->keeper->resume(c->key);
+}
+
+void command_retry(struct command *c)
+{
+	on_turn(c->owner);
+}
+
+void command_stop(struct command *c)
+{
+	c->is_stopped = true;
+	if (c->task != NULL && c->key != NULL)
+		child_task_signal(c->task, SIGTERM);
+	else if (c->task != NULL)
+		child_task_stop(c->task);
+	if (c->has_started)
+		return;
+	c->due_ms = 0; /* start_next will refuse it */
+	loop_timer_set(c->owner->timer, loop_now_ms(c->owner->config.loop));
+}
+
+void command_detach(struct command *c)
+{
+	c->is_detached = true;
+	if (c->key == NULL || !c->has_started || !c->is_input_complete)
+		command_stop(c);
+	command_resume(c, STDOUT_FILENO);
+	command_resume(c, STDERR_FILENO);
+}
+
+void executor_drain(struct executor *c, loop_fn *on_idle, void *arg)
+{
+	c->is_draining = true;
+	c->on_idle = on_idle;
+	c->arg = arg;
+	loop_timer_set(c->timer, loop_now_ms(c->config.loop));
+}
+
+bool executor_is_draining(const struct executor *c)
+{
+	return c->is_draining;
+}
+
+struct turns *executor_turns(const struct executor *c)
+{
+	return c->turns;
+}
+
+struct executor_counts executor_count(const struct executor *c)
+{
+	return c->counts;
+}
+
+struct executor *executor_new(const struct executor_config *config)
+{
+	struct executor *c = mem_zalloc(1, sizeof(*c));
+
+	c->config = *config;
+	c->last = &c->first;
+	c->children = child_loop_new(config->loop);
+	c->turns = turns_new(config->loop);
+	fd_keep_all_private();
+	c->timer = loop_timer_new(config->loop, start_next, c);
+	c->rpc = tool_path("rpc");
+	return c;
+}
+
+void executor_free(struct executor *c)
+{
+	const struct call_refused why = { .why = CALL_LEAVING };
+	const struct call_end killed = { .code = 128 + SIGKILL };
+
+	if (c == NULL)
+		return;
+	child_loop_free(c->children);
+	for (struct command *next, *command = c->first; command != NULL; command = next) {
+		struct call_record record = record_of(command);
+
+		next = command->next;
+		if (!command->has_started)
+			call_log_refusal(c->config.log, &record, &why);
+		else
+			call_log_end(c->config.log, &record, &killed);
+		if (!command->is_detached)
+			command->calls.on_refused(command->calls.arg, &why);
+		free_command(command);
+	}
+	turns_free(c->turns);
+	loop_timer_free(c->timer);
+	mem_free(c->rpc);
+	mem_free(c);
+}

@@ -1,0 +1,50 @@
+/*
+ * The interface through which the executor records calls with a key. The job table implements it,
+ * and answers from the loop with command_retry, command_replay and command_settle.
+ */
+#ifndef ENGINE_RPC_EXEC_KEY_KEEPER_H
+#define ENGINE_RPC_EXEC_KEY_KEEPER_H
+
+#include "base/arena.h"
+#include "engine/rpc/exec/executor.h"
+#include "process/child.h"
+
+struct keyed_call;
+
+struct key_claim {
+	struct command *command;
+	const struct method *method;
+	const struct call_start *start;
+	const struct caller *caller;
+	bool waits; /* for an earlier call with the key, instead of being refused */
+	bool is_taken; /* output: the call starts nothing, and gets an earlier call's result */
+};
+
+struct key_keeper {
+	/* Claim the key of a call. Return NULL and set *why to refuse the call. */
+	struct keyed_call *(*claim)(void *arg, struct key_claim *claim, struct call_refused *why);
+	/* Return whether the claim is durable, and still holds. */
+	bool (*may_start)(const struct keyed_call *k);
+	/*
+	 * Make `child` start a process that runs the command and records its result. SIGTERM makes
+	 * that process terminate the command. Return 0 or a negative errno.
+	 */
+	int (*prepare)(struct keyed_call *k, struct child_config *child, struct arena *a);
+	/* Learn whether the process has started. This directly follows every call of prepare. */
+	void (*on_spawn)(struct keyed_call *k, int error);
+	/* Resume a replay that command_replay has paused. */
+	void (*resume)(struct keyed_call *k);
+	/* Free k. A key whose command has not started is released. */
+	void (*release)(struct keyed_call *k);
+};
+
+/* Set the keeper, which is borrowed. Do this before the first call is added. */
+void executor_set_keeper(struct executor *all, const struct key_keeper *keeper, void *arg);
+
+/* Pass stored output to the client. Return false to pause the replay. */
+bool command_replay(struct command *c, int stream, struct span piece);
+
+/* Give a call its result, or the refusal `why` if end is NULL. This may free its keyed_call. */
+void command_settle(struct command *c, const struct call_end *end, const struct call_refused *why);
+
+#endif

@@ -1,0 +1,299 @@
+/*
+ * `rpc --launch` is internal, and has no privileges beyond those of the process that runs it.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "engine/rpc/exec/launch.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/exit.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "base/redact.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+#define LAUNCH_SETTINGS "RPC_SETTINGS"
+#define LAUNCH_STORE "HOLDFAST_STORE"
+
+/* Every command inherits these, and the variables that begin with LC_. */
+static const char standard_names[] = "PATH,HOME,USER,LOGNAME,SHELL,LANG,LANGUAGE,TZ";
+
+/* The server sets these for each call. */
+static const char *const call_names[] = { "RPC_METHOD", "RPC_CALLER", "RPC_KEY", "RPC_EVENT",
+					  "RPC_DEADLINE" };
+
+enum {
+	CALL_NAMES = sizeof(call_names) / sizeof(call_names[0]),
+	USER_NAMES = 4,
+	SET_MAX = CALL_NAMES + USER_NAMES + OPT_TEXTS_MAX
+};
+
+static bool is_listed(struct span name, const char *names)
+{
+	struct span rest = span_str(names), item;
+
+	while (span_cut(&rest, ',', &item))
+		if (item.len > 0 && span_equal(item, name))
+			return true;
+	return false;
+}
+
+static bool is_set(struct span name, const struct child_variable *set)
+{
+	while (set->name != NULL && !span_equal(name, span_str(set->name)))
+		set++;
+	return set->name != NULL;
+}
+
+bool launch_is_needed(const struct method *m)
+{
+	return m->user != NULL || m->directory != NULL || m->settings != NULL;
+}
+
+struct child_variable *launch_call_variables(const struct launch_call *call, struct arena *a)
+{
+	char *due = arena_zalloc(a, NUM_TEXT_BYTES, 1);
+	const struct child_variable variables[] = {
+		{ "RPC_METHOD", call->method }, { "RPC_CALLER", call->caller },
+		{ "RPC_KEY", call->key },       { "RPC_EVENT", call->event },
+		{ "RPC_DEADLINE", due },        { NULL, NULL },
+	};
+
+	if (call->due_ms > 0)
+		(void)num_put(call->due_ms, due);
+	return memcpy(arena_alloc(a, 1, sizeof(variables)), variables, sizeof(variables));
+}
+
+/*
+ * Return the HOLDFAST_STORE of a command, or NULL. Without it, dlock and once would silently use a
+ * store private to this host, so only its password is withheld, unless `names` lists the variable.
+ */
+static const char *store_of_command(const char *names, struct arena *a)
+{
+	const char *url = getenv(LAUNCH_STORE);
+	char *copy;
+
+	if (url == NULL || url[0] == '\0')
+		return NULL;
+	copy = arena_copy(a, span_str(url));
+	if (!is_listed(SPAN_LITERAL(LAUNCH_STORE), names) &&
+	    !span_starts(span_str(url), SPAN_LITERAL("local:")))
+		redact_remove_passwords(copy);
+	return copy;
+}
+
+struct child_variable *launch_environment(const struct child_variable *set, const char *names,
+					  struct arena *a)
+{
+	const char *store = store_of_command(names, a);
+	size_t inherited = 0, used = 0;
+	struct child_variable *all;
+
+	while (environ != NULL && environ[inherited] != NULL)
+		inherited++;
+	while (set[used].name != NULL)
+		used++;
+	all = arena_zalloc(a, inherited + used + 2, sizeof(all[0]));
+	memcpy(all, set, used * sizeof(all[0]));
+	if (store != NULL && !is_set(SPAN_LITERAL(LAUNCH_STORE), set))
+		all[used++] = (struct child_variable){ LAUNCH_STORE, store };
+	for (size_t i = 0; i < inherited; i++) {
+		struct span name = span_of(environ[i], strcspn(environ[i], "="));
+
+		if (environ[i][name.len] == '=' && !is_set(name, set) &&
+		    !span_equal(name, SPAN_LITERAL(LAUNCH_STORE)) &&
+		    (is_listed(name, standard_names) || is_listed(name, names) ||
+		     span_starts(name, SPAN_LITERAL("LC_"))))
+			all[used++] = (struct child_variable){ arena_copy(a, name),
+							       environ[i] + name.len + 1 };
+	}
+	return all;
+}
+
+char **launch_argv(const char *rpc, const struct method *m, char *const *argv, struct arena *a)
+{
+	const char *const head[] = { rpc, LAUNCH_OPTION, m->user == NULL ? "" : m->user,
+				     m->directory == NULL ? "" : m->directory, m->variables };
+	size_t count = 0, size = sizeof(head) / sizeof(head[0]);
+	char **words;
+
+	while (argv[count] != NULL)
+		count++;
+	words = arena_alloc(a, size + count + 1, sizeof(words[0]));
+	memcpy(words, head, sizeof(head));
+	memcpy(words + size, argv, (count + 1) * sizeof(words[0]));
+	return words;
+}
+
+struct child_variable *launch_variables(const struct method *m, const struct child_variable *set,
+					struct arena *a)
+{
+	struct child_variable *all;
+	size_t count = 0;
+
+	while (set[count].name != NULL)
+		count++;
+	all = arena_zalloc(a, count + 2, sizeof(all[0]));
+	memcpy(all, set, count * sizeof(all[0]));
+	all[count] =
+		(struct child_variable){ LAUNCH_SETTINGS, m->settings == NULL ? "" : m->settings };
+	return all;
+}
+
+/* Keep a relative path valid after the working directory has changed. */
+static int make_absolute(char **name, struct arena *a)
+{
+	char dir[PATH_MAX], *path;
+
+	if (**name == '/' || **name == '\0')
+		return 0;
+	if (getcwd(dir, sizeof(dir)) == NULL)
+		return -errno;
+	path = path_join(span_str(dir), span_str(*name));
+	*name = arena_copy(a, span_str(path));
+	mem_free(path);
+	return 0;
+}
+
+/* A change of credentials clears the parent-death signal, so it is set again. */
+static int change_credentials(const char *user, uid_t uid, gid_t gid)
+{
+	int death_signal = 0;
+
+	if (geteuid() != 0 && geteuid() == uid)
+		return 0;
+	if (prctl(PR_GET_PDEATHSIG, &death_signal) < 0 || initgroups(user, gid) < 0 ||
+	    setresgid(gid, gid, gid) < 0 || setresuid(uid, uid, uid) < 0 ||
+	    prctl(PR_SET_PDEATHSIG, (unsigned long)death_signal) < 0)
+		return -errno;
+	return 0;
+}
+
+/*
+ * Opening /dev/stdout and the like checks the permissions of the underlying file. Give the pipes to
+ * the user, and let the user's group read a job's input, whose directory remains inaccessible. A
+ * failure is ignored, because the descriptors themselves still work.
+ */
+static void share_streams(uid_t uid, gid_t gid)
+{
+	struct stat file;
+
+	for (int fd = 0; fd <= STDERR_FILENO && geteuid() == 0 && fstat(fd, &file) == 0; fd++) {
+		bool is_input = fd == STDIN_FILENO && S_ISREG(file.st_mode);
+
+		if ((is_input || S_ISFIFO(file.st_mode)) &&
+		    fchown(fd, is_input ? file.st_uid : uid, gid) == 0 && is_input)
+			(void)fchmod(fd, 0640);
+	}
+}
+
+/* Become the user, enter the user's home directory, and store USER_NAMES variables in `set`. */
+static int become_user(const char *user, struct child_variable *set, struct arena *a)
+{
+	const struct passwd *entry = getpwnam(user);
+	const char *home;
+	int r;
+
+	if (entry == NULL)
+		return -ENOENT;
+	home = arena_copy(a, span_str(entry->pw_dir));
+	set[0] = (struct child_variable){ "HOME", home };
+	set[1] = (struct child_variable){ "USER", user };
+	set[2] = (struct child_variable){ "LOGNAME", user };
+	set[3] = (struct child_variable){ "SHELL", arena_copy(a, span_str(entry->pw_shell)) };
+	share_streams(entry->pw_uid, entry->pw_gid);
+	r = change_credentials(user, entry->pw_uid, entry->pw_gid);
+	if (r == 0 && chdir(home) < 0 && chdir("/") < 0)
+		r = -errno;
+	return r;
+}
+
+/* Add the settings to `set`. Each replaces an earlier value, unless it is one of call_names. */
+static void add_settings(struct child_variable *set, struct arena *a)
+{
+	const char *text = getenv(LAUNCH_SETTINGS);
+	struct span rest = span_str(text == NULL ? "" : text), line, name;
+
+	while (span_cut(&rest, '\n', &line) && line.len > 0 && span_cut(&line, '=', &name)) {
+		size_t i = 0;
+
+		while (set[i].name != NULL && !span_equal(name, span_str(set[i].name)))
+			i++;
+		if (i >= CALL_NAMES && i < SET_MAX)
+			set[i] =
+				(struct child_variable){ arena_copy(a, name), arena_copy(a, line) };
+	}
+}
+
+/* Change the user and then the directory, so that the user's permissions apply to it. */
+static int enter(const char *user, char *directory, char **program, struct child_variable *set,
+		 struct arena *a)
+{
+	bool is_moving = user[0] != '\0' || directory[0] != '\0';
+	int r = make_absolute(&directory, a);
+	struct err err;
+
+	if (r == 0 && is_moving && strchr(*program, '/') != NULL)
+		r = make_absolute(program, a);
+	if (r == 0 && user[0] != '\0')
+		r = become_user(user, set, a);
+	if (r < 0) {
+		(void)err_set_errno(&err, r);
+		log_error("cannot run %s%s%s: %s", *program, user[0] == '\0' ? "" : " as user ",
+			  user, err.text);
+	} else if (directory[0] != '\0' && chdir(directory) < 0) {
+		r = err_set_errno(&err, -errno);
+		log_error("cannot run %s in %s: %s", *program, directory, err.text);
+	}
+	return r;
+}
+
+/* args is USER DIRECTORY NAMES COMMAND [ARG...]. */
+static int launch(char **args, struct arena *a)
+{
+	struct child_variable set[SET_MAX + 1] = { { NULL, NULL } };
+	const char *names = args[2];
+	char **argv = args + 3;
+	struct err err;
+	int r;
+
+	for (size_t i = 0; i < CALL_NAMES; i++) {
+		const char *value = getenv(call_names[i]);
+
+		set[i] = (struct child_variable){ call_names[i], value == NULL ? "" : value };
+	}
+	if (enter(args[0], args[1], &argv[0], set + CALL_NAMES, a) < 0)
+		return EXIT_NOT_RUNNABLE;
+	add_settings(set, a);
+	fd_close_others(NULL, 0);
+	r = child_exec(argv, launch_environment(set, names, a));
+	(void)err_set_errno(&err, r);
+	log_error("cannot run %s: %s", argv[0], err.text);
+	return (int)exit_not_run(r);
+}
+
+int launch_main(int count, char **args)
+{
+	struct arena a = ARENA_INIT;
+	int code;
+
+	log_open("rpc");
+	if (count < 4) {
+		log_error("%s is for internal use by rpc serve", LAUNCH_OPTION);
+		return EXIT_USAGE;
+	}
+	code = launch(args, &a);
+	arena_release(&a);
+	return code;
+}

@@ -1,0 +1,345 @@
+/*
+ * Results are grouped by the SHA-256 of their complete streams, so two results that differ only
+ * after the retained part are still told apart.
+ */
+#include "engine/rpc/fleet/fleet_output.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/printable.h"
+#include "cli/row.h"
+#include "codec/hash/sha256.h"
+#include "collections/map.h"
+#include "engine/rpc/fleet/fleet_files.h"
+#include "os/fd.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	LINE_BYTES_MAX = 64 << 10, /* a longer line is split */
+	STREAM_BYTES_MAX = 1 << 20, /* retained of each stream, for groups and JSON */
+	GROUPS_BYTES_MAX = 64 << 20, /* retained of all groups together */
+	ESCAPED_BYTES = 4096
+};
+
+/* The output of one host. Index 0 is standard output, and 1 is standard error. */
+struct capture {
+	struct buf text[2]; /* the incomplete line, or the retained part of the stream */
+	struct sha256 hash[2];
+	struct fleet_files files;
+	bool is_truncated;
+	size_t group; /* 0: none; otherwise 1 + the index of the host that holds the text */
+	bool is_printed; /* the group whose text this host holds has been written */
+};
+
+struct fleet_output {
+	struct fleet_output_config config;
+	struct capture *captures; /* one per host */
+	struct out errors;
+	int dir_fd;
+	struct map groups; /* digest of a result -> its value of capture.group */
+	size_t group_bytes;
+	bool has_failed;
+};
+
+static void reset(const struct fleet_output *o, struct capture *c)
+{
+	for (int i = 0; i < 2; i++) {
+		buf_release(&c->text[i]);
+		buf_init(&c->text[i],
+			 o->config.form == FLEET_OUTPUT_LINES ? LINE_BYTES_MAX : STREAM_BYTES_MAX);
+		c->hash[i] = sha256_start(sha256_kernel());
+	}
+	c->is_truncated = false;
+}
+
+/* Write one line of a host without its newline, after a prefix. */
+static void write_line(struct out *out, const char *name, const char *separator, struct span line)
+{
+	out_add(out, span_str(name));
+	out_add(out, span_str(separator));
+	while (line.len > 0) {
+		char *room = out_room(out, ESCAPED_BYTES);
+
+		out_commit(out, printable_copy(room, ESCAPED_BYTES, &line, true));
+	}
+	out_char(out, '\n');
+}
+
+static void flush(struct fleet_output *o)
+{
+	if (out_flush(o->config.out) < 0)
+		o->has_failed = true;
+	if (out_flush(&o->errors) < 0)
+		o->has_failed = true;
+}
+
+static void check_files(struct fleet_output *o, int result, const struct err *err)
+{
+	if (result == 0)
+		return;
+	if (!o->has_failed)
+		log_error("cannot write to %s: %s", o->config.directory, err->text);
+	o->has_failed = true;
+}
+
+/* --- Prefixed lines. */
+
+static void end_line(struct fleet_output *o, size_t index, int stream)
+{
+	struct buf *line = &o->captures[index].text[stream];
+
+	write_line(stream == 0 ? o->config.out : &o->errors, o->config.hosts[index].name, ": ",
+		   buf_span(line));
+	buf_reset(line);
+}
+
+static void add_lines(struct fleet_output *o, size_t index, int stream, struct span piece)
+{
+	struct buf *line = &o->captures[index].text[stream];
+
+	while (piece.len > 0) {
+		size_t size = span_find(piece, '\n');
+
+		if (size > buf_left(line))
+			size = buf_left(line);
+		buf_add(line, span_of(piece.data, size));
+		piece = span_from(piece, size);
+		if (piece.len == 0)
+			break;
+		end_line(o, index, stream);
+		piece = span_from(piece, piece.data[0] == '\n');
+	}
+	flush(o);
+}
+
+static void end_lines(struct fleet_output *o, size_t index)
+{
+	for (int i = 0; i < 2; i++)
+		if (o->captures[index].text[i].size > 0)
+			end_line(o, index, i);
+	flush(o);
+}
+
+/* --- Groups and JSON. */
+
+static void retain(struct capture *c, int stream, struct span piece)
+{
+	if (piece.len > buf_left(&c->text[stream])) {
+		piece.len = buf_left(&c->text[stream]);
+		c->is_truncated = true;
+	}
+	buf_add(&c->text[stream], piece);
+}
+
+/* Add a host to the group of its result. Only the first host of a group keeps its text. */
+static void join_group(struct fleet_output *o, size_t index)
+{
+	const struct fleet_host *h = &o->config.hosts[index];
+	struct capture *c = &o->captures[index];
+	uint8_t digest[3 + 2 * SHA256_BYTES] = { (uint8_t)h->state, (uint8_t)h->code,
+						 h->has_exited };
+	struct span key = span_of(digest, sizeof(digest));
+	size_t size = c->text[0].size + c->text[1].size;
+
+	sha256_end(&c->hash[0], digest + 3);
+	sha256_end(&c->hash[1], digest + 3 + SHA256_BYTES);
+	if (!map_add(&o->groups, key, index + 1)) {
+		c->group = (size_t)*map_find(&o->groups, key);
+		reset(o, c);
+		return;
+	}
+	c->group = index + 1;
+	if (size > GROUPS_BYTES_MAX - o->group_bytes) {
+		reset(o, c);
+		c->is_truncated = true;
+	} else {
+		o->group_bytes += size;
+	}
+}
+
+/* Write the group to which the host `first`, and no earlier host, belongs. */
+static void write_group(struct fleet_output *o, size_t first)
+{
+	const struct fleet_host *h = &o->config.hosts[first];
+	struct capture *holder = &o->captures[o->captures[first].group - 1];
+	struct buf status = BUF_INIT(LIMIT_ERR_BYTES);
+	struct out *out = o->config.out;
+	size_t count = 0;
+
+	for (size_t i = first; i < o->config.count; i++) {
+		if (o->captures[i].group != o->captures[first].group)
+			continue;
+		out_add(out, span_str(o->config.hosts[i].name));
+		out_char(out, ' ');
+		count++;
+	}
+	buf_addf(&status, "(%zu): %s", count, fleet_host_state_name(h->state));
+	if (h->has_exited && h->state == FLEET_FAILED)
+		buf_addf(&status, ", exit status %u", h->code);
+	write_line(out, status.data, holder->is_truncated ? ", output truncated" : "",
+		   SPAN_LITERAL(""));
+	for (int i = 0; i < 2; i++) {
+		struct span rest = buf_span(&holder->text[i]), line;
+
+		while (rest.len > 0 && span_cut(&rest, '\n', &line))
+			write_line(out, "", i == 0 ? "  " : "! ", line);
+	}
+	holder->is_printed = true;
+	buf_release(&status);
+}
+
+static void write_json(struct fleet_output *o, size_t index)
+{
+	const struct fleet_host *h = &o->config.hosts[index];
+	const struct capture *c = &o->captures[index];
+	struct row row;
+
+	row_open(&row, o->config.out, ROW_JSON);
+	row_text(&row, "host", span_str(h->name));
+	row_text(&row, "state", span_str(fleet_host_state_name(h->state)));
+	if (h->has_exited)
+		row_number(&row, "code", h->code);
+	else
+		row_nothing(&row, "code");
+	row_text(&row, "output", buf_span(&c->text[0]));
+	row_text(&row, "errors", buf_span(&c->text[1]));
+	row_optional(&row, "reason", span_str(h->reason.text));
+	row_boolean(&row, "replayed", h->is_replayed);
+	row_boolean(&row, "truncated", c->is_truncated || h->is_truncated);
+	row_close(&row);
+	flush(o);
+}
+
+/* --- Public interface. */
+
+int fleet_output_open(struct fleet_output **out, const struct fleet_output_config *config,
+		      struct err *err)
+{
+	struct fleet_output *o;
+	int dir_fd = -1;
+
+	if (config->directory != NULL) {
+		dir_fd = fleet_files_prepare(config->directory, config->hosts, config->count, err);
+		if (dir_fd < 0)
+			return err_wrap(err, dir_fd, "cannot write to %s", config->directory);
+	}
+	o = mem_zalloc(1, sizeof(*o));
+	o->config = *config;
+	o->dir_fd = dir_fd;
+	o->captures = mem_zalloc(config->count, sizeof(o->captures[0]));
+	for (size_t i = 0; i < config->count; i++) {
+		reset(o, &o->captures[i]);
+		o->captures[i].files = (struct fleet_files){ .fds = { -1, -1 },
+							     .bytes_max = config->file_bytes_max };
+	}
+	out_open(&o->errors, STDERR_FILENO);
+	map_init(&o->groups, 0); /* no seed: the keys are digests */
+	*out = o;
+	return 0;
+}
+
+bool fleet_output_begin(struct fleet_output *o, size_t index)
+{
+	struct err err;
+	int r = 0;
+
+	if (o->config.directory != NULL)
+		r = fleet_files_open(&o->captures[index].files, o->dir_fd,
+				     o->config.hosts[index].name, &err);
+	check_files(o, r, &err);
+	return r == 0;
+}
+
+void fleet_output_pause(struct fleet_output *o, size_t index)
+{
+	struct err err;
+
+	check_files(o, fleet_files_close(&o->captures[index].files, &err), &err);
+}
+
+void fleet_output_add(struct fleet_output *o, size_t index, int stream, struct span piece)
+{
+	struct capture *c = &o->captures[index];
+	struct err err;
+
+	stream -= STDOUT_FILENO;
+	switch (o->config.form) {
+	case FLEET_OUTPUT_LINES:
+		add_lines(o, index, stream, piece);
+		break;
+	case FLEET_OUTPUT_GROUPS:
+		sha256_add(&c->hash[stream], piece);
+		retain(c, stream, piece);
+		break;
+	case FLEET_OUTPUT_JSON:
+		retain(c, stream, piece);
+		break;
+	case FLEET_OUTPUT_NONE:
+		break;
+	}
+	if (o->config.directory != NULL)
+		check_files(o, fleet_files_write(&c->files, stream, piece, &err), &err);
+}
+
+void fleet_output_end(struct fleet_output *o, size_t index)
+{
+	const struct fleet_host *h = &o->config.hosts[index];
+	struct capture *c = &o->captures[index];
+	bool is_truncated = c->is_truncated;
+	struct err err;
+
+	switch (o->config.form) {
+	case FLEET_OUTPUT_LINES:
+		end_lines(o, index);
+		break;
+	case FLEET_OUTPUT_GROUPS:
+		if (h->has_exited || c->text[0].size > 0 || c->text[1].size > 0)
+			join_group(o, index);
+		break;
+	case FLEET_OUTPUT_JSON:
+		write_json(o, index);
+		break;
+	case FLEET_OUTPUT_NONE:
+		break;
+	}
+	if (o->config.directory != NULL)
+		check_files(o, fleet_files_finish(&c->files, o->dir_fd, h, &err), &err);
+	if (c->files.is_truncated)
+		log_warning("%s: output file truncated; hint: raise --max-file-size", h->name);
+	if (c->group == 0)
+		reset(o, c);
+	if (h->is_truncated)
+		log_warning("%s: the stored output is truncated", h->name);
+	else if (is_truncated && c->group == 0)
+		log_warning("%s: output truncated at 1 MiB; hint: use --output-dir", h->name);
+	if (h->reason.text[0] != '\0' && !(h->has_exited && c->group != 0))
+		log_error("%s: %s", h->name, h->reason.text);
+}
+
+bool fleet_output_has_failed(const struct fleet_output *o)
+{
+	return o->has_failed;
+}
+
+bool fleet_output_close(struct fleet_output *o)
+{
+	bool is_complete;
+
+	for (size_t i = 0; i < o->config.count; i++)
+		if (o->captures[i].group != 0 && !o->captures[o->captures[i].group - 1].is_printed)
+			write_group(o, i);
+	flush(o);
+	is_complete = !o->has_failed;
+	for (size_t i = 0; i < o->config.count; i++)
+		reset(o, &o->captures[i]);
+	(void)fd_close(o->dir_fd); /* nothing was written through it */
+	out_release(&o->errors);
+	map_release(&o->groups);
+	mem_free(o->captures);
+	mem_free(o);
+	return is_complete;
+}

@@ -1,0 +1,429 @@
+/*
+ * Servers are told apart by the ID in their greeting, not by their names. A second name of a server
+ * is refused before its call is sent.
+ */
+#include "engine/rpc/fleet/fleet_run.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "collections/map.h"
+#include "engine/rpc/client/call_binding.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PROGRESS_DELAY_MS = 1000,
+	PROGRESS_MS = 250
+};
+
+/* A run passes over the list once for each phase, and finishes a phase before the next begins. */
+enum phase {
+	PHASE_LOOKUP, /* ask for stored results */
+	PHASE_RERUN, /* run the command where it has failed before */
+	PHASE_FIRST_RUN, /* run it on the remaining hosts */
+	PHASE_DONE
+};
+
+struct task {
+	struct run *run;
+	struct task *next_ended;
+	size_t index; /* in config->hosts */
+	enum phase phase; /* in which the host is called next */
+	struct retry *retry; /* NULL unless the host is running */
+	uint64_t due_ms;
+	size_t input_sent;
+	struct call_binding binding;
+	bool keeps_binding; /* its command may have taken effect in this run */
+	bool has_server; /* the host has an entry in run->servers */
+	bool has_other_server; /* a retry has reached a different server than the first attempt */
+	bool has_sent_input;
+	bool is_withdrawn; /* cancelled before the command could start */
+	const char *duplicate_of; /* the name under which its server was called, or NULL */
+};
+
+struct run {
+	const struct fleet_run_config *config;
+	struct task *tasks;
+	struct task *ended; /* hosts whose connections are still open */
+	struct map servers; /* server ID -> index of the host that reached it first */
+	struct loop_timer *advance_timer, *progress_timer;
+	uint64_t input_hash;
+	enum phase phase;
+	size_t next; /* index of the next host to consider in this phase */
+	size_t last; /* index of the host that was started last */
+	size_t done, running, failures;
+	struct fleet_run_result result;
+};
+
+static void schedule_advance(const struct run *r)
+{
+	loop_timer_set(r->advance_timer, loop_now_ms(r->config->loop));
+}
+
+static void stop_starting(struct run *r, enum fleet_stop why)
+{
+	if (r->result.stop == FLEET_STOP_NONE)
+		r->result.stop = why;
+}
+
+/* --- The call to one host. */
+
+/* The lookups bind the key on every host, so a refusal precedes all commands. */
+static bool bind_key(struct task *t, const struct call_client *client)
+{
+	struct run *r = t->run;
+
+	if (t->retry != NULL && retry_may_have_started(t->retry))
+		return true; /* an earlier attempt has bound it */
+	if (r->result.binding_code == EXIT_YES)
+		r->result.binding_code = call_binding_bind(&t->binding, client);
+	t->is_withdrawn = r->result.binding_code != EXIT_YES;
+	if (t->is_withdrawn)
+		stop_starting(r, FLEET_STOP_BINDING);
+	return !t->is_withdrawn;
+}
+
+static bool approve(void *arg, const struct call_client *client)
+{
+	struct span server_id = call_client_server_id(client);
+	struct task *t = arg;
+	struct run *r = t->run;
+	const uint64_t *first = map_find(&r->servers, server_id);
+
+	if (r->result.signal_number != 0 && !retry_may_have_started(t->retry)) {
+		t->is_withdrawn = true;
+		return false;
+	}
+	if (t->has_server && (first == NULL || *first != t->index)) {
+		t->has_other_server = true;
+		return false;
+	}
+	if (!t->has_server && first != NULL) {
+		t->duplicate_of = r->config->hosts[*first].name;
+		return false;
+	}
+	(void)map_add(&r->servers, server_id, t->index); /* a retry finds its own entry */
+	t->has_server = true;
+	return bind_key(t, client);
+}
+
+static void send_input(void *arg)
+{
+	struct task *t = arg;
+	struct span input = t->run->config->input;
+
+	while (t->phase != PHASE_LOOKUP && t->input_sent < input.len) {
+		struct span piece = span_from(input, t->input_sent);
+		size_t room = retry_room(t->retry);
+
+		if (room == 0)
+			return;
+		if (piece.len > room)
+			piece.len = room;
+		t->input_sent += piece.len;
+		retry_write(t->retry, piece);
+	}
+	if (!t->has_sent_input)
+		retry_end_input(t->retry);
+	t->has_sent_input = true;
+}
+
+static void on_output(void *arg, int stream, struct span piece)
+{
+	const struct task *t = arg;
+
+	fleet_output_add(t->run->config->output, t->index, stream, piece);
+}
+
+/* Free the slot of a host, whose next call is in the given phase. */
+static void release_host(struct task *t, enum phase next)
+{
+	struct run *r = t->run;
+
+	t->phase = next;
+	r->running--;
+	t->next_ended = r->ended;
+	r->ended = t;
+	schedule_advance(r);
+}
+
+static void end_host(struct task *t)
+{
+	struct run *r = t->run;
+	const struct fleet_host *h = &r->config->hosts[t->index];
+
+	r->done++;
+	r->failures += h->state != FLEET_SUCCEEDED && h->state != FLEET_NOT_STARTED;
+	if (h->is_key_reused)
+		stop_starting(r, FLEET_STOP_KEY_REUSED);
+	fleet_output_end(r->config->output, t->index);
+	release_host(t, PHASE_DONE);
+}
+
+/* If a lookup has found that the command still has to run, schedule that and return true. */
+static bool defer_host(struct task *t, const struct retry_result *result)
+{
+	const struct fleet_run_config *c = t->run->config;
+	struct fleet_host *h = &c->hosts[t->index];
+	bool is_unused = result->refusal == CALL_KEY_UNUSED;
+
+	if (t->phase != PHASE_LOOKUP)
+		return false;
+	if (!is_unused)
+		fleet_host_set_result(h, result);
+	if (!is_unused && result->refusal != CALL_KEY_FAILED)
+		return false;
+	fleet_output_pause(c->output, t->index);
+	release_host(t, is_unused ? PHASE_FIRST_RUN : PHASE_RERUN);
+	return true;
+}
+
+static void on_end(void *arg, const struct retry_result *result)
+{
+	struct task *t = arg;
+	const struct fleet_run_config *c = t->run->config;
+	struct fleet_host *h = &c->hosts[t->index];
+
+	t->retry = NULL;
+	if (t->is_withdrawn) { /* the host keeps its state: not started, or an earlier failure */
+		end_host(t);
+		return;
+	}
+	t->keeps_binding = t->phase != PHASE_LOOKUP && !result->is_repeatable;
+	if (defer_host(t, result))
+		return;
+	fleet_host_set_result(h, result);
+	if (t->duplicate_of != NULL) {
+		h->state = FLEET_FAILED;
+		h->code = EXIT_MALFORMED;
+		h->is_duplicate = true;
+		(void)err_set(&h->reason, 0,
+			      "not called, because it identifies itself as the same server as %s",
+			      t->duplicate_of);
+	} else if (t->has_other_server) {
+		(void)err_set(&h->reason, 0,
+			      "not retried, because the name now leads to another server");
+	}
+	end_host(t);
+}
+
+static void start_call(struct task *t)
+{
+	const struct fleet_run_config *c = t->run->config;
+	const struct retry_config call = { .loop = c->loop,
+					   .targets = &c->hosts[t->index].client,
+					   .count = 1,
+					   .retries = c->retries,
+					   .due_ms = t->due_ms,
+					   .is_lookup = t->phase == PHASE_LOOKUP,
+					   .method = span_str(c->method),
+					   .key = span_str(c->key),
+					   .input_hash = t->run->input_hash,
+					   .arguments = c->arguments,
+					   .argument_count = c->argument_count };
+	const struct retry_events events = { .approve = approve,
+					     .on_output = on_output,
+					     .on_room = send_input,
+					     .on_end = on_end,
+					     .arg = t };
+
+	c->hosts[t->index].was_called = t->phase != PHASE_LOOKUP;
+	t->input_sent = 0;
+	t->has_sent_input = false;
+	t->retry = retry_start(&call, &events);
+	send_input(t);
+}
+
+/* --- Scheduling. */
+
+static void start_next_host(struct run *r)
+{
+	const struct fleet_run_config *c = r->config;
+	struct task *t = &r->tasks[r->next];
+	uint64_t timeout_ms = c->hosts[r->next].timeout_ms;
+
+	if (!fleet_output_begin(c->output, r->next))
+		return;
+	r->last = r->next++;
+	t->due_ms = c->due_ms;
+	if (timeout_ms > 0 && (t->due_ms == 0 || loop_now_ms(c->loop) + timeout_ms < t->due_ms))
+		t->due_ms = loop_now_ms(c->loop) + timeout_ms;
+	r->running++;
+	start_call(t);
+}
+
+/* Move r->next to the next host to call. Return false if there is none, or none yet. */
+static bool find_next_host(struct run *r)
+{
+	while (r->phase != PHASE_DONE) {
+		for (; r->next < r->config->count; r->next++)
+			if (r->tasks[r->next].phase == r->phase)
+				return true;
+		if (r->running > 0)
+			return false;
+		r->phase++;
+		r->next = 0;
+	}
+	return false;
+}
+
+static bool may_start_host(struct run *r)
+{
+	const struct fleet_run_config *c = r->config;
+	bool is_late = c->due_ms > 0 && loop_now_ms(c->loop) >= c->due_ms;
+	bool has_lost_output = fleet_output_has_failed(c->output);
+
+	if (!find_next_host(r))
+		return false;
+	if (has_lost_output)
+		stop_starting(r, FLEET_STOP_OUTPUT);
+	if (is_late)
+		stop_starting(r, FLEET_STOP_DEADLINE);
+	if (has_lost_output || is_late || r->result.signal_number != 0 ||
+	    r->result.binding_code != EXIT_YES)
+		return false;
+	if (r->phase == PHASE_LOOKUP) /* lookups start nothing, and the summary needs them all */
+		return r->running < c->jobs;
+	if (c->failures_max > 0 && r->failures >= c->failures_max)
+		stop_starting(r, FLEET_STOP_FAILURES);
+	if (c->batch > 0 && r->next / c->batch != r->last / c->batch && r->running > 0)
+		return false;
+	return r->result.stop == FLEET_STOP_NONE && r->running < c->jobs;
+}
+
+/* Close the connections of hosts that have ended, so that only the window needs descriptors. */
+static void advance(void *arg)
+{
+	struct run *r = arg;
+
+	for (; r->ended != NULL; r->ended = r->ended->next_ended)
+		call_client_close(r->config->hosts[r->ended->index].client);
+	while (may_start_host(r))
+		start_next_host(r);
+	if (r->running == 0)
+		loop_stop(r->config->loop);
+}
+
+static void show_progress(void *arg)
+{
+	const struct run *r = arg;
+
+	log_progress("%zu of %zu hosts done, %zu unsuccessful, %zu running", r->done,
+		     r->config->count, r->failures, r->running);
+	loop_timer_set(r->progress_timer, loop_now_ms(r->config->loop) + PROGRESS_MS);
+}
+
+/* --- Signals. */
+
+/* Start nothing more, and cancel the calls that no server has. Return how many others remain. */
+static size_t withdraw_unsent(struct run *r, int signal_number)
+{
+	size_t remaining = 0;
+
+	if (r->result.signal_number == 0)
+		r->result.signal_number = signal_number;
+	stop_starting(r, FLEET_STOP_SIGNAL);
+	for (struct task *t = r->tasks; t < r->tasks + r->config->count; t++) {
+		if (t->retry == NULL || t->duplicate_of != NULL)
+			continue;
+		t->is_withdrawn = !retry_may_have_started(t->retry);
+		if (t->is_withdrawn)
+			retry_cancel(t->retry);
+		else
+			remaining++;
+	}
+	return remaining;
+}
+
+/* Close the connection without a cancellation, so that a command with a key continues. */
+static void abandon(struct task *t)
+{
+	struct retry_result result = { .code = EXIT_UNKNOWN };
+
+	(void)snprintf(result.why, sizeof(result.why), "interrupted while the command was running");
+	call_client_close(t->run->config->hosts[t->index].client);
+	retry_free(t->retry);
+	on_end(t, &result);
+}
+
+static void abandon_all(struct run *r, int signal_number)
+{
+	(void)withdraw_unsent(r, signal_number);
+	for (struct task *t = r->tasks; t < r->tasks + r->config->count; t++)
+		if (t->retry != NULL)
+			abandon(t);
+}
+
+static void on_interrupt(void *arg)
+{
+	struct run *r = arg;
+	size_t remaining;
+
+	if (r->result.signal_number != 0) {
+		abandon_all(r, SIGINT);
+		return;
+	}
+	remaining = withdraw_unsent(r, SIGINT);
+	if (remaining > 0)
+		log_warning("interrupted; waiting for %zu running host%s; "
+			    "hint: press Ctrl-C again to stop waiting",
+			    remaining, remaining == 1 ? "" : "s");
+}
+
+static void on_terminate(void *arg)
+{
+	abandon_all(arg, SIGTERM);
+}
+
+static void init_task(struct run *r, size_t index)
+{
+	struct fleet_host *h = &r->config->hosts[index];
+	struct task *t = &r->tasks[index];
+
+	*t = (struct task){ .run = r, .index = index, .phase = PHASE_DONE };
+	t->binding.method = r->config->method;
+	t->binding.key = r->config->is_resumable ? r->config->key : NULL;
+	if (h->is_held) {
+		r->done++;
+		fleet_output_end(r->config->output, index);
+		return;
+	}
+	h->state = FLEET_NOT_STARTED;
+	t->phase = r->config->key[0] != '\0' ? PHASE_LOOKUP : PHASE_FIRST_RUN;
+}
+
+struct fleet_run_result fleet_run(const struct fleet_run_config *config)
+{
+	struct run r = { .config = config, .tasks = mem_zalloc(config->count, sizeof(r.tasks[0])) };
+
+	for (size_t i = 0; i < config->count; i++)
+		init_task(&r, i);
+	if (config->key[0] != '\0')
+		r.input_hash = call_input_hash(config->input);
+	map_init(&r.servers, 0); /* no seed: there is only one key per host */
+	r.advance_timer = loop_timer_new(config->loop, advance, &r);
+	r.progress_timer = loop_timer_new(config->loop, show_progress, &r);
+	if (config->shows_progress)
+		loop_timer_set(r.progress_timer, loop_now_ms(config->loop) + PROGRESS_DELAY_MS);
+	loop_signal(config->loop, SIGINT, on_interrupt, &r);
+	loop_signal(config->loop, SIGTERM, on_terminate, &r);
+	schedule_advance(&r);
+	(void)loop_run(config->loop);
+	log_progress_end();
+	for (size_t i = 0; i < config->count; i++) {
+		if (r.tasks[i].phase != PHASE_DONE)
+			fleet_output_end(config->output, i);
+		if (!r.tasks[i].keeps_binding)
+			call_binding_cancel(&r.tasks[i].binding);
+	}
+	loop_signal_discard(config->loop, &r);
+	loop_timer_free(r.progress_timer);
+	loop_timer_free(r.advance_timer);
+	map_release(&r.servers);
+	mem_free(r.tasks);
+	return r.result;
+}

@@ -1,0 +1,58 @@
+/*
+ * Calls one method on many hosts, in the order of their list, within a window and a failure limit.
+ *
+ * The client keeps no state. With a key, each server stores its own result, and a run looks up the
+ * results of all hosts before it starts any command. A success is therefore always the server's
+ * statement, and earlier failures count against the limit wherever they are in the list.
+ */
+#ifndef ENGINE_RPC_FLEET_FLEET_RUN_H
+#define ENGINE_RPC_FLEET_FLEET_RUN_H
+
+#include "engine/rpc/fleet/fleet_host.h"
+#include "engine/rpc/fleet/fleet_output.h"
+
+struct fleet_run_config {
+	struct loop *loop;
+	struct fleet_host *hosts; /* with name, client and timeout_ms set, or is_held */
+	size_t count;
+	struct fleet_output *output;
+	const char *method;
+	const char *const *arguments;
+	uint32_t argument_count;
+	struct span input; /* the same for every host */
+	const char *key; /* the idempotency key; "": none */
+	bool is_resumable; /* the user chose the key, so an earlier run may have used it */
+	uint64_t jobs; /* maximum number of concurrent hosts; at least 1 */
+	uint64_t batch; /* this many hosts must end before the next start; 0: no batches */
+	uint64_t failures_max; /* stop once this many hosts have not succeeded; 0: no limit */
+	uint64_t retries; /* see struct retry_config */
+	uint64_t due_ms; /* deadline of the whole run, as a value of loop_now_ms; 0: none */
+	bool shows_progress;
+};
+
+/* Why a run started no more hosts. */
+enum fleet_stop {
+	FLEET_STOP_NONE,
+	FLEET_STOP_FAILURES,
+	FLEET_STOP_DEADLINE,
+	FLEET_STOP_KEY_REUSED,
+	FLEET_STOP_BINDING, /* the run of the enclosing step has not accepted the key */
+	FLEET_STOP_OUTPUT, /* output could not be written */
+	FLEET_STOP_SIGNAL
+};
+
+struct fleet_run_result {
+	enum fleet_stop stop;
+	enum exit_code binding_code; /* the failure of call_binding_bind, or EXIT_YES */
+	int signal_number; /* the first SIGINT or SIGTERM, or 0 */
+};
+
+/*
+ * Run the loop until every host has an outcome, and pass all events to config->output.
+ *
+ * After SIGINT, no more hosts are started, and the running ones are awaited. A second SIGINT, or
+ * SIGTERM, abandons them with the state FLEET_UNKNOWN.
+ */
+struct fleet_run_result fleet_run(const struct fleet_run_config *config);
+
+#endif

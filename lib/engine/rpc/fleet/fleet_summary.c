@@ -1,0 +1,183 @@
+/*
+ * A list of hosts can exceed the limit of a log message, so the summary is written directly.
+ */
+#include "engine/rpc/fleet/fleet_summary.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "engine/rpc/fleet/hosts_file.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	NAMED_MAX = 20 /* hosts named for each state, if a retry file has them all */
+};
+
+struct totals {
+	size_t done_earlier; /* unlike replayed, without the results that a retry has collected */
+	size_t crashed; /* unknown hosts that need rpc resolve */
+	size_t hosts[FLEET_STATES];
+	size_t replayed, keys_reused, held, duplicates;
+};
+
+static struct totals count_hosts(const struct fleet_run_config *run)
+{
+	struct totals t = { .replayed = 0 };
+
+	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
+		t.hosts[h->state]++;
+		t.replayed += h->is_replayed;
+		t.held += h->is_held;
+		t.duplicates += h->is_duplicate;
+		t.done_earlier += h->is_replayed && !h->was_called;
+		t.crashed += h->unknown_job[0] != '\0';
+		t.keys_reused += h->is_key_reused;
+	}
+	return t;
+}
+
+static const char *describe_stop(enum fleet_stop stop)
+{
+	switch (stop) {
+	case FLEET_STOP_FAILURES:
+		return "the limit of --max-failures was reached";
+	case FLEET_STOP_DEADLINE:
+		return "the deadline passed";
+	case FLEET_STOP_KEY_REUSED:
+		return "the key belongs to another run";
+	case FLEET_STOP_BINDING:
+		return "the enclosing step may not use the key";
+	case FLEET_STOP_OUTPUT:
+		return "output could not be written";
+	case FLEET_STOP_SIGNAL:
+		return "interrupted";
+	case FLEET_STOP_NONE:
+		break;
+	}
+	return NULL;
+}
+
+static void add_names(struct buf *text, const struct fleet_run_config *run, enum fleet_state state,
+		      size_t named_max)
+{
+	size_t count = 0;
+
+	buf_addf(text, "rpc: %s:", fleet_host_state_name(state));
+	for (size_t i = 0; i < run->count; i++)
+		if (run->hosts[i].state == state && count++ < named_max)
+			buf_addf(text, " %s", run->hosts[i].name);
+	if (count > named_max)
+		buf_addf(text, " and %zu more", count - named_max);
+	buf_add_char(text, '\n');
+}
+
+static void print_hints(const struct fleet_run_config *run, const struct totals *t)
+{
+	bool has_key = run->key[0] != '\0';
+
+	if (t->keys_reused > 0)
+		log_error("hint: repeat the original arguments and input, or choose a new --id");
+	if (t->held > 0)
+		log_error("hint: check the hosts that the list marks as unknown; "
+			  "then delete their lines, or leave only their names "
+			  "to run the command there");
+	if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed && has_key)
+		log_error("hint: run again with --id %s to collect the unknown results", run->key);
+	else if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed)
+		log_error("hint: the command may have run on the unknown hosts; check them first");
+	if (t->crashed > 0)
+		log_error(
+			"hint: resolve each job below, and then repeat this run with the same key");
+	if (t->done_earlier == run->count)
+		log_warning(
+			"nothing ran: every host has replayed its stored result for the key %s; "
+			"hint: to run the command again, choose a new --id",
+			run->key);
+}
+
+void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop stop,
+			 bool has_retry_file)
+{
+	struct buf text = BUF_INIT(HOSTS_FILE_BYTES_MAX);
+	const struct totals t = count_hosts(run);
+	const char *separator = ":";
+	int r;
+
+	if (stop != FLEET_STOP_NONE)
+		log_error("stopped: %s", describe_stop(stop));
+	for (enum fleet_state s = FLEET_FAILED; s <= FLEET_NOT_STARTED; s++)
+		if (t.hosts[s] > 0)
+			add_names(&text, run, s, has_retry_file ? NAMED_MAX : SIZE_MAX);
+	buf_addf(&text, "rpc: %zu host%s", run->count, run->count == 1 ? "" : "s");
+	for (enum fleet_state s = FLEET_SUCCEEDED; s <= FLEET_NOT_STARTED; s++) {
+		if (t.hosts[s] == 0 && s != FLEET_SUCCEEDED)
+			continue;
+		buf_addf(&text, "%s %zu %s", separator, t.hosts[s], fleet_host_state_name(s));
+		separator = ",";
+	}
+	if (t.replayed > 0)
+		buf_addf(&text, " (%zu stored result%s)", t.replayed, t.replayed == 1 ? "" : "s");
+	buf_add_char(&text, '\n');
+	r = fd_write(STDERR_FILENO, buf_span(&text));
+	buf_release(&text);
+	if (r == 0)
+		print_hints(run, &t);
+}
+
+enum exit_code fleet_summary_status(const struct fleet_run_config *run)
+{
+	const struct totals t = count_hosts(run);
+
+	if (t.hosts[FLEET_SUCCEEDED] == run->count)
+		return EXIT_YES;
+	if (t.hosts[FLEET_UNKNOWN] > 0)
+		return EXIT_UNKNOWN;
+	if (t.keys_reused > 0)
+		return EXIT_KEY_REUSED;
+	return t.hosts[FLEET_SUCCEEDED] > 0 ? EXIT_MIXED : EXIT_NO;
+}
+
+static void add_retry_list(struct buf *text, const struct fleet_run_config *run)
+{
+	const struct totals t = count_hosts(run);
+
+	if (t.hosts[FLEET_SUCCEEDED] < run->count && run->key[0] != '\0')
+		buf_add_str(text,
+			    "# Use the same --id: an earlier run may have reached these hosts.\n");
+	if (t.held > 0 || (t.hosts[FLEET_UNKNOWN] > 0 && !run->is_resumable))
+		buf_add_str(text,
+			    "# Unknown hosts are commented out: the command may have run there.\n");
+	if (t.duplicates > 0)
+		buf_add_str(
+			text,
+			"# Delete second names of a server, or it may run the command twice.\n");
+	for (const struct fleet_host *h = run->hosts; h < run->hosts + run->count; h++) {
+		if (h->state == FLEET_SUCCEEDED)
+			continue;
+		if (h->is_held || (h->state == FLEET_UNKNOWN && !run->is_resumable))
+			buf_add_str(text, "# ");
+		buf_addf(text, "%s # %s%s%s\n", h->name, fleet_host_state_name(h->state),
+			 h->reason.text[0] == '\0' ? "" : ": ", h->reason.text);
+	}
+}
+
+int fleet_summary_write_retry_file(const struct fleet_run_config *run, const char *path,
+				   struct err *err)
+{
+	struct buf text = BUF_INIT(HOSTS_FILE_BYTES_MAX);
+	struct file_replace file = FILE_REPLACE_INIT;
+	int r = file_replace_open(&file, path, err);
+
+	add_retry_list(&text, run);
+	if (r == 0) {
+		r = fd_write(file.fd, buf_span(&text));
+		r = r < 0 ? err_set_errno(err, r) : file_replace_commit(&file, err);
+	}
+	file_replace_release(&file);
+	buf_release(&text);
+	return r < 0 ? err_wrap(err, r, "cannot write %s", path) : 0;
+}

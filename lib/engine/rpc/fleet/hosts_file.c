@@ -1,0 +1,90 @@
+/*
+ * Only the syntax of the file is checked here. The caller decides whether a name can be resolved.
+ */
+#include "engine/rpc/fleet/hosts_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/printable.h"
+#include "base/utf8.h"
+#include "engine/rpc/client/hosts_config.h"
+
+#include "base/banned.h"
+
+static bool is_printable(struct span name)
+{
+	char copy[HOSTS_FILE_NAME_BYTES_MAX + 4];
+	struct span rest = name;
+	size_t size = printable_copy(copy, sizeof(copy), &rest, false);
+
+	return span_equal(span_of(copy, size), name);
+}
+
+struct hosts_line {
+	struct map *names, *marks;
+	uint64_t number, mark; /* mark is an enum hosts_file_mark, or 0 */
+};
+
+static int add_name(void *arg, struct span name, struct err *err)
+{
+	const struct hosts_line *l = arg;
+	const uint64_t *first = map_find(l->names, name);
+
+	if (first != NULL)
+		return err_set(err, -EBADMSG, "%.*s is already listed on line %" PRIu64,
+			       (int)name.len, name.data, *first);
+	if (l->names->count == HOSTS_FILE_HOSTS_MAX)
+		return err_set(err, -EBADMSG, "more than %d hosts", HOSTS_FILE_HOSTS_MAX);
+	(void)map_add(l->names, name, l->number); /* the name is not present */
+	if (l->mark != 0)
+		(void)map_add(l->marks, name, l->mark);
+	return 0;
+}
+
+static int parse_line(struct hosts_line *l, struct span line, struct err *err)
+{
+	struct span name, next;
+
+	if (!span_word(&line, &name) || name.data[0] == '#')
+		return 0;
+	if (span_word(&line, &next) && next.data[0] != '#')
+		return err_set(err, -EBADMSG, "more than one word; hint: write one host per line");
+	if (name.len > HOSTS_FILE_NAME_BYTES_MAX)
+		return err_set(err, -EBADMSG, "the name is longer than %d bytes",
+			       HOSTS_FILE_NAME_BYTES_MAX);
+	if (!is_printable(name) || utf8_skip_bom(name).len < name.len)
+		return err_set(err, -EBADMSG, "the name contains an unprintable character");
+	return hosts_config_expand(name, add_name, l, err);
+}
+
+/* Return whether line has the form "NAME # unknown". */
+static bool is_marked(struct span line)
+{
+	struct span name, hash, state;
+
+	return span_word(&line, &name) && name.data[0] != '#' && span_word(&line, &hash) &&
+	       span_equal(hash, SPAN_LITERAL("#")) && span_word(&line, &state) &&
+	       (span_equal(state, SPAN_LITERAL("unknown:")) ||
+		(span_equal(state, SPAN_LITERAL("unknown")) && !span_word(&line, &state)));
+}
+
+int hosts_file_parse(struct map *names, struct map *marks, struct span text, const char *path,
+		     struct err *err)
+{
+	struct span rest = utf8_skip_bom(text), line;
+
+	for (uint64_t number = 1; span_cut(&rest, '\n', &line); number++) {
+		struct hosts_line l = { .names = names, .marks = marks, .number = number };
+		bool is_comment = span_starts(line, SPAN_LITERAL("# "));
+		struct span entry = span_from(line, is_comment ? 2 : 0);
+		int r;
+
+		if (is_marked(entry))
+			l.mark = is_comment ? HOSTS_FILE_UNKNOWN_DISABLED : HOSTS_FILE_UNKNOWN;
+		r = parse_line(&l, l.mark != 0 ? entry : line, err);
+		if (r < 0)
+			return err_wrap(err, r, "%s:%" PRIu64, path, number);
+	}
+	return names->count > 0 ? 0 : err_set(err, -EBADMSG, "%s: no hosts are listed", path);
+}

@@ -1,0 +1,533 @@
+/*
+ * The server opens all files and both FIFOs before it starts the runner, which inherits them. A job
+ * thus has a live runner exactly while its events FIFO has a writer, and no process ID is trusted
+ * across a restart.
+ *
+ * If the runner is killed, its watchdog terminates the command. The watchdog also holds the events
+ * FIFO, so the job keeps its slot until the command is gone.
+ */
+#include "engine/rpc/job/job_runner.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/exit.h"
+#include "base/mem.h"
+#include "engine/rpc/job/job_spool.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "process/watchdog.h"
+
+#include "base/banned.h"
+
+/* The numbers on the command line. The first FDS are descriptors. */
+enum {
+	SPOOL_FD,
+	OUTPUT_FD,
+	EVENTS_FD,
+	CONTROL_FD,
+	FDS,
+	TIMEOUT_MS = FDS,
+	OUTPUT_MAX,
+	FORWARDS_OUTPUT,
+	NUMBERS
+};
+
+/* --- The server's side. */
+
+static_assert((int)FDS == (int)JOB_RUNNER_FDS, "the runner inherits every descriptor");
+
+static char **runner_argv(const struct job_runner_config *config, const int *fds, struct arena *a)
+{
+	uint64_t numbers[NUMBERS] = { [TIMEOUT_MS] = config->timeout_ms,
+				      [OUTPUT_MAX] = config->output_max,
+				      [FORWARDS_OUTPUT] = config->forwards_output };
+	const char *const head[] = { config->rpc, JOB_RUNNER_OPTION, config->id };
+	size_t count = 0, used = sizeof(head) / sizeof(head[0]);
+	char **argv;
+
+	while (config->argv[count] != NULL)
+		count++;
+	argv = arena_zalloc(a, used + NUMBERS + count + 1, sizeof(argv[0]));
+	memcpy(argv, head, sizeof(head));
+	for (int i = 0; i < NUMBERS; i++) {
+		argv[used] = arena_zalloc(a, NUM_TEXT_BYTES, 1);
+		(void)num_put(i < FDS ? (uint64_t)fds[i] : numbers[i], argv[used++]);
+	}
+	memcpy(argv + used, config->argv, count * sizeof(argv[0]));
+	return argv;
+}
+
+int job_runner_prepare(const struct job_runner_config *config, struct job_runner_files *out,
+		       struct arena *a)
+{
+	static const enum job_file files[FDS] = { [OUTPUT_FD] = JOB_FILE_OUTPUT,
+						  [EVENTS_FD] = JOB_FILE_EVENTS,
+						  [CONTROL_FD] = JOB_FILE_CONTROL };
+	int r = fd_open_at(config->spool_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	int *fds = out->inherited;
+
+	*out = (struct job_runner_files){ .inherited = { r, -1, -1, -1 }, .events_fd = -1 };
+	for (int i = OUTPUT_FD; r >= 0 && i < FDS; i++)
+		r = fds[i] =
+			job_spool_open(config->spool_fd, config->id, files[i], O_RDWR | O_CREAT);
+	if (r >= 0)
+		r = out->events_fd =
+			job_spool_open(config->spool_fd, config->id, JOB_FILE_EVENTS, O_RDONLY);
+	if (r >= 0) /* reserve the space for the result, so that a full disk is noticed here */
+		r = -posix_fallocate(fds[OUTPUT_FD], 0, JOB_OUTPUT_HEAD_BYTES);
+	for (int i = 0; r == 0 && i < FDS; i++)
+		r = fcntl(fds[i], F_SETFD, 0) < 0 ? -errno : 0;
+	if (r == 0)
+		out->argv = runner_argv(config, fds, a);
+	return r;
+}
+
+int job_runner_close_files(const struct job_runner_files *files, int error)
+{
+	for (int i = 0; i < FDS; i++)
+		(void)fd_close(files->inherited[i]); /* nothing was written */
+	if (error >= 0)
+		return files->events_fd;
+	(void)fd_close(files->events_fd);
+	return error;
+}
+
+int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
+{
+	struct arena a = ARENA_INIT;
+	struct job_runner_files files;
+	struct child child; /* holds no resources, because it has no pipes */
+	int input_fd = CHILD_DEV_NULL, r = job_runner_prepare(config, &files, &a);
+
+	if (r == 0 && config->has_input)
+		r = input_fd =
+			job_spool_open(config->spool_fd, config->id, JOB_FILE_INPUT, O_RDONLY);
+	if (r >= 0)
+		r = child_start(&child,
+				&(struct child_config){
+					.argv = files.argv,
+					.variables = config->variables,
+					.streams = { input_fd, CHILD_DEV_NULL, CHILD_DEV_NULL },
+					.has_session = true,
+					.pid_out = pid_out });
+	(void)fd_close(input_fd); /* it was only read */
+	arena_release(&a);
+	return job_runner_close_files(&files, r);
+}
+
+bool job_runner_has_exited(int events_fd)
+{
+	char bytes[4096];
+	int64_t n;
+
+	do {
+		n = fd_read(events_fd, bytes, sizeof(bytes));
+	} while (n == sizeof(bytes));
+	return n == 0;
+}
+
+int job_runner_adopt(int spool_fd, const char *id)
+{
+	int fd = job_spool_open(spool_fd, id, JOB_FILE_EVENTS, O_RDONLY);
+
+	if (fd < 0)
+		return fd == -ENOENT ? -ESRCH : fd;
+	/* The first call may find stale events, and poll(2) ignores a writer that had left. */
+	for (int i = 0; i < 2; i++) {
+		if (job_runner_has_exited(fd)) {
+			(void)fd_close(fd); /* it was only read */
+			return -ESRCH;
+		}
+	}
+	return fd;
+}
+
+int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request)
+{
+	const char byte = (char)request;
+	int fd = job_spool_open(spool_fd, id, JOB_FILE_CONTROL, O_RDWR);
+	int64_t n = fd < 0 ? fd : fd_write_some(fd, span_of(&byte, 1));
+
+	(void)fd_close(fd); /* the byte stays in the FIFO while the runner has it open */
+	return n < 0 ? (int)n : 0;
+}
+
+void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text)
+{
+	struct err explanation;
+
+	info->state = CALL_JOB_REFUSED;
+	info->refusal = why;
+	if (why == CALL_KEY_CRASHED) {
+		info->state = CALL_JOB_UNKNOWN;
+		call_explain_refusal(&(struct call_refused){ .why = why }, &explanation);
+		text = explanation.text;
+	} else {
+		info->started_ms = 0;
+	}
+	(void)snprintf(info->reason, sizeof(info->reason), "%.*s", JOB_REASON_BYTES - 1, text);
+}
+
+/* --- The runner's side. */
+
+enum {
+	TAIL_BYTES_MAX = 64 << 10
+};
+
+/* A ring with the latest output that was not spooled. It is spooled when the command has ended. */
+struct output_tail {
+	uint64_t count; /* of all bytes that were added */
+	size_t cap;
+	char bytes[TAIL_BYTES_MAX];
+	uint8_t streams[TAIL_BYTES_MAX]; /* of each byte */
+};
+
+struct runner {
+	int fds[FDS];
+	int signal_fd;
+	uint64_t timeout_ms, output_max;
+	struct job_info info;
+	struct job_cursor end;
+	struct output_tail tail;
+	struct child child;
+	pid_t pid;
+	bool is_canceled, is_withdrawn, forwards_output;
+	struct buf unsent[3]; /* by stream: output that the server has not taken yet */
+	char piece[JOB_OUTPUT_PIECE_BYTES];
+};
+
+static int store_result(const struct runner *r)
+{
+	char bytes[JOB_RESULT_BYTES];
+	int error;
+
+	job_result_encode(&r->info, bytes);
+	error = fd_write_at(r->fds[OUTPUT_FD], span_of(bytes, sizeof(bytes)), 0);
+	return error < 0 ? error : fd_sync_data(r->fds[OUTPUT_FD]);
+}
+
+static void add_to_tail(struct output_tail *tail, int stream, struct span rest)
+{
+	while (rest.len > 0 && tail->cap > 0) {
+		size_t at = (size_t)(tail->count % tail->cap);
+		size_t size = rest.len < tail->cap - at ? rest.len : tail->cap - at;
+
+		memcpy(tail->bytes + at, rest.data, size);
+		memset(tail->streams + at, stream, size);
+		tail->count += size;
+		rest = span_from(rest, size);
+	}
+}
+
+/* Spool the end of truncated output. It may use the reserve of the file system. */
+static void spool_tail(struct runner *r)
+{
+	const struct output_tail *tail = &r->tail;
+	uint64_t next = tail->count > tail->cap ? tail->count - tail->cap : 0;
+	uint64_t before = r->end.bytes;
+	int fd = r->fds[OUTPUT_FD];
+
+	/* A failed write may have left a part of a piece. */
+	if (tail->count == 0 || ftruncate(fd, (off_t)job_cursor_offset(&r->end)) < 0)
+		return;
+	while (next < tail->count) {
+		size_t at = (size_t)(next % tail->cap), size = 1;
+
+		while (next + size < tail->count && at + size < tail->cap &&
+		       tail->streams[at + size] == tail->streams[at])
+			size++;
+		if (job_spool_write_piece(fd, &r->end, tail->streams[at],
+					  span_of(tail->bytes + at, size)) < 0)
+			break;
+		next += size;
+	}
+	r->info.dropped_bytes -= r->end.bytes - before;
+}
+
+static bool has_space(const struct runner *r, size_t size)
+{
+	struct job_space space = job_spool_space(r->fds[SPOOL_FD]);
+
+	return space.available >= space.reserve + size;
+}
+
+/* Pass output to the server without blocking. If the server has gone, discard it. */
+static void forward(struct runner *r, int stream)
+{
+	struct buf *unsent = &r->unsent[stream];
+	int64_t n = unsent->size == 0 ? 0 : fd_write_some(stream, buf_span(unsent));
+
+	if (n < 0) {
+		buf_reset(unsent);
+	} else if (n > 0) {
+		unsent->size -= (size_t)n;
+		memmove(unsent->data, unsent->data + n, unsent->size);
+	}
+}
+
+/* A stream is not read while it has unsent output, so a slow client pauses the command. */
+static struct pollfd stream_event(const struct runner *r, int stream, int source_fd)
+{
+	if (r->unsent[stream].size > 0)
+		return (struct pollfd){ .fd = stream, .events = POLLOUT };
+	return (struct pollfd){ .fd = source_fd, .events = POLLIN };
+}
+
+static void forward_rest(struct runner *r)
+{
+	while (r->unsent[STDOUT_FILENO].size + r->unsent[STDERR_FILENO].size > 0) {
+		struct pollfd fds[] = { stream_event(r, STDOUT_FILENO, -1),
+					stream_event(r, STDERR_FILENO, -1) };
+
+		(void)poll(fds, 2, -1); /* the writes report any error */
+		forward(r, STDOUT_FILENO);
+		forward(r, STDERR_FILENO);
+	}
+	buf_release(&r->unsent[STDOUT_FILENO]);
+	buf_release(&r->unsent[STDERR_FILENO]);
+}
+
+/* Spool output within the limits. Return false if the server cannot be notified. */
+static bool spool_output(struct runner *r, int stream, struct span output)
+{
+	uint64_t before = r->end.bytes, room = before < r->output_max ? r->output_max - before : 0;
+	struct span piece = span_of(output.data, output.len < room ? output.len : (size_t)room);
+
+	if (r->forwards_output) {
+		buf_add(&r->unsent[stream], output);
+		forward(r, stream);
+	}
+	if (piece.len > 0 && (!has_space(r, piece.len) ||
+			      job_spool_write_piece(r->fds[OUTPUT_FD], &r->end, stream, piece) < 0))
+		r->output_max = 0; /* the command continues, without a spool */
+	piece = span_from(output, (size_t)(r->end.bytes - before));
+	add_to_tail(&r->tail, stream, piece);
+	r->info.dropped_bytes += piece.len;
+	if (piece.len > 0 && job_spool_write_dropped(r->fds[OUTPUT_FD], r->info.dropped_bytes) < 0)
+		r->output_max = 0;
+	return r->end.bytes == before || fd_write_some(r->fds[EVENTS_FD], SPAN_LITERAL("\n")) >= 0;
+}
+
+/* Spool one piece of a stream. Return false if none is available. */
+static bool spool_piece(struct runner *r, int stream)
+{
+	int64_t n = child_pipes_read(&r->child.pipes, stream, r->piece, sizeof(r->piece));
+
+	if (n == 0)
+		child_pipes_close(&r->child.pipes, stream);
+	return n > 0 && spool_output(r, stream, span_of(r->piece, (size_t)n));
+}
+
+/* Note a request to terminate the command, from the server or by a signal. */
+static void read_requests(struct runner *r)
+{
+	struct signalfd_siginfo info;
+	char byte;
+
+	while (fd_read(r->fds[CONTROL_FD], &byte, 1) > 0) {
+		r->is_canceled |= byte == JOB_RUNNER_CANCEL;
+		r->is_withdrawn |= byte == JOB_RUNNER_WITHDRAW;
+	}
+	while (fd_read(r->signal_fd, &info, sizeof(info)) > 0) {
+		if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGXFSZ ||
+		    info.ssi_signo == SIGPIPE || r->is_canceled)
+			continue;
+		r->is_canceled = true;
+		(void)snprintf(r->info.reason, sizeof(r->info.reason),
+			       "its runner received signal %u", info.ssi_signo);
+	}
+}
+
+/* Reap the orphans of the command, which this process inherits as a subreaper. */
+static void reap_orphans(const struct runner *r)
+{
+	siginfo_t info = { .si_pid = 0 };
+
+	while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid != 0 &&
+	       info.si_pid != r->pid) {
+		(void)waitpid(info.si_pid, NULL, WNOHANG); /* the status is not needed */
+		info.si_pid = 0;
+	}
+}
+
+static void await_command(struct runner *r)
+{
+	for (uint64_t due_ms = child_poll(&r->child); !r->child.is_over;
+	     due_ms = child_poll(&r->child)) {
+		struct pollfd fds[] = {
+			{ .fd = r->signal_fd, .events = POLLIN },
+			stream_event(r, STDOUT_FILENO, r->child.pipes.fds[STDOUT_FILENO]),
+			stream_event(r, STDERR_FILENO, r->child.pipes.fds[STDERR_FILENO]),
+			{ .fd = r->fds[CONTROL_FD], .events = POLLIN }
+		};
+		uint64_t now_ms = clock_now_ms(), left_ms = due_ms > now_ms ? due_ms - now_ms : 0;
+
+		(void)poll(fds, 4,
+			   left_ms > INT_MAX ? -1 : (int)left_ms); /* all is checked below */
+		for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+			if (fds[i].events == POLLOUT)
+				forward(r, i);
+			else if (fds[i].revents != 0)
+				(void)spool_piece(r, i);
+		if (fds[0].revents != 0 || fds[3].revents != 0) {
+			read_requests(r);
+			reap_orphans(r);
+		}
+		if (r->is_canceled)
+			child_stop(&r->child);
+	}
+	if (r->child.result.is_late)
+		descendants_kill_all(DESCENDANTS_ALL); /* orphans that had left the session */
+	for (int i = STDOUT_FILENO; i <= STDERR_FILENO; i++)
+		while (spool_piece(r, i))
+			continue;
+	if (r->child.result.is_output_held) /* the server reads it with the result in any case */
+		(void)spool_output(r, STDERR_FILENO,
+				   SPAN_LITERAL("rpc: warning: " CHILD_HELD_WARNING "\n"));
+}
+
+static void judge(struct runner *r)
+{
+	const struct child_result *result = &r->child.result;
+	bool is_canceled = r->is_canceled && result->is_late;
+
+	r->info.state = is_canceled ? CALL_JOB_CANCELED : CALL_JOB_EXITED;
+	r->info.end.code = (uint8_t)result->code;
+	r->info.end.is_late = result->is_late && !is_canceled;
+	if (!is_canceled)
+		r->info.reason[0] = '\0';
+}
+
+static void run_command(struct runner *r, char **argv, struct watchdog_entry *watched)
+{
+	struct err err;
+	int error;
+
+	read_requests(r);
+	if (r->is_canceled) {
+		r->info.state = CALL_JOB_CANCELED;
+		r->info.started_ms = 0;
+		return;
+	}
+	if (r->is_withdrawn) {
+		job_info_set_refusal(&r->info, CALL_DENIED, CALLER_WITHDRAWN);
+		return;
+	}
+	error = child_start(&r->child, &(struct child_config){
+					       .argv = argv,
+					       .streams = { CHILD_INHERIT, CHILD_PIPE, CHILD_PIPE },
+					       .has_session = true,
+					       .awaits_output = true,
+					       .awaits_survivors = true,
+					       .parent_death_signal = SIGTERM,
+					       .pid_out = &watched->pid,
+					       .timeout_ms = r->timeout_ms,
+					       .grace_ms = EXECUTOR_GRACE_MS });
+	if (error < 0) {
+		(void)err_set_errno(&err, error);
+		job_info_set_refusal(&r->info, CALL_NOT_RUNNABLE, err.text);
+		return;
+	}
+	r->pid = watched->pid;
+	await_command(r);
+	judge(r);
+	child_release(&r->child);
+}
+
+/* Prepare everything that can fail, and then record that the command may be running. */
+static int prepare(struct runner *r)
+{
+	static const int caught[] = { SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGXFSZ, SIGPIPE };
+	sigset_t signals;
+	int error;
+
+	for (int i = 0; i < FDS; i++)
+		if (fcntl(r->fds[i], F_SETFD, FD_CLOEXEC) < 0)
+			return -errno;
+	for (int i = STDOUT_FILENO; r->forwards_output && i <= STDERR_FILENO; i++) {
+		buf_init(&r->unsent[i], INT_MAX); /* it holds at most the contents of a pipe */
+		if (fcntl(i, F_SETFL, O_NONBLOCK) < 0)
+			return -errno;
+	}
+	sigemptyset(&signals);
+	for (size_t i = 0; i < sizeof(caught) / sizeof(caught[0]); i++)
+		sigaddset(&signals, caught[i]);
+	(void)sigprocmask(SIG_BLOCK, &signals, NULL); /* cannot fail */
+	r->signal_fd = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+	if (r->signal_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1UL) < 0)
+		return -errno;
+	r->end = job_spool_find_end(r->fds[OUTPUT_FD]); /* an earlier attempt may have output */
+	if (ftruncate(r->fds[OUTPUT_FD], (off_t)job_cursor_offset(&r->end)) < 0)
+		return -errno;
+	error = fd_sync(r->fds[SPOOL_FD]);
+	r->info.state = CALL_JOB_RUNNING;
+	r->info.started_ms = clock_wall_ms();
+	return error < 0 ? error : store_result(r);
+}
+
+static int run(struct runner *r, char **argv)
+{
+	struct watchdog *watchdog;
+	struct watchdog_entry *watched;
+	int error = watchdog_open(&watchdog, 1, EXECUTOR_GRACE_MS);
+
+	if (error < 0)
+		return error;
+	watched = watchdog_add(watchdog, 0);
+	watchdog_hold_input(watched, r->fds[EVENTS_FD]);
+	error = prepare(r);
+	if (error == 0)
+		run_command(r, argv, watched);
+	watchdog_remove(watched);
+	watchdog_free(watchdog);
+	if (error < 0)
+		return error;
+	spool_tail(r);
+	r->info.ended_ms = clock_wall_ms();
+	r->info.output_bytes = r->end.bytes;
+	r->info.end.is_cut = r->info.end.is_cut || r->info.dropped_bytes > 0;
+	return store_result(r);
+}
+
+int job_runner_main(int count, char **args)
+{
+	uint64_t numbers[NUMBERS];
+	bool is_valid = count > 1 + NUMBERS;
+	struct runner *r;
+	int error;
+
+	for (int i = 0; is_valid && i < NUMBERS; i++)
+		is_valid = num_parse(span_str(args[1 + i]), 0, i < FDS ? INT_MAX : UINT64_MAX,
+				     &numbers[i]) == 0;
+	if (!is_valid) {
+		log_open("rpc");
+		log_error("%s is for internal use by rpc serve", JOB_RUNNER_OPTION);
+		return EXIT_USAGE;
+	}
+	(void)prctl(PR_SET_NAME, "holdfast-job"); /* `killall rpc` is meant for the server */
+	r = mem_zalloc(1, sizeof(*r));
+	for (int i = 0; i < FDS; i++)
+		r->fds[i] = (int)numbers[i];
+	r->timeout_ms = numbers[TIMEOUT_MS];
+	r->output_max = numbers[OUTPUT_MAX];
+	r->forwards_output = numbers[FORWARDS_OUTPUT] != 0;
+	r->tail.cap = r->output_max < TAIL_BYTES_MAX ? (size_t)r->output_max : TAIL_BYTES_MAX;
+	(void)snprintf(r->info.id, sizeof(r->info.id), "%s", args[0]);
+	error = run(r, args + 1 + NUMBERS);
+	(void)fd_close(r->fds[EVENTS_FD]); /* the job has ended, however slow its client is */
+	forward_rest(r);
+	mem_free(r);
+	return error < 0 ? EXIT_IO : EXIT_YES;
+}

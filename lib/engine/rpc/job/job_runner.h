@@ -1,0 +1,83 @@
+/*
+ * The runner: a process that runs the command of one job, spools its output, enforces its timeout
+ * and stores its result. It does not depend on the server that started it:
+ *
+ *	rpc --run-job ID NUMBER... COMMAND [ARG...]
+ *
+ * The runner makes the state CALL_JOB_RUNNING durable in the output file before it starts the
+ * command. If that file has no result and no runner is alive, the command has therefore not run.
+ */
+#ifndef ENGINE_RPC_JOB_JOB_RUNNER_H
+#define ENGINE_RPC_JOB_JOB_RUNNER_H
+
+#include <sys/types.h>
+
+#include "base/arena.h"
+#include "engine/rpc/job/job_table.h"
+#include "process/child.h"
+
+#define JOB_RUNNER_OPTION "--run-job"
+
+struct job_runner_config {
+	const char *rpc; /* the path of this program */
+	int spool_fd;
+	const char *id;
+	bool has_input;
+	uint64_t timeout_ms, output_max; /* a timeout of 0 means none */
+	char *const *argv; /* of the command */
+	const struct child_variable *variables; /* added to the server's environment */
+	bool forwards_output; /* also write all output to the runner's own streams */
+};
+
+enum {
+	JOB_RUNNER_FDS = 4
+};
+
+struct job_runner_files {
+	char **argv; /* of the runner */
+	int inherited[JOB_RUNNER_FDS], events_fd;
+};
+
+/*
+ * Open the files of a runner, which the next child process inherits, and build its command line in
+ * the arena. Return 0 or a negative errno. Call job_runner_close_files in either case.
+ */
+int job_runner_prepare(const struct job_runner_config *config, struct job_runner_files *out,
+		       struct arena *a) __attribute__((warn_unused_result));
+
+/* Close the files. Return `error` if it is negative, or else the read end of the events FIFO. */
+int job_runner_close_files(const struct job_runner_files *files, int error)
+	__attribute__((warn_unused_result));
+
+/*
+ * Start a runner, and store its process ID. The caller must reap it. Return the read end of its
+ * events FIFO, which ends when the runner has exited, or a negative errno.
+ */
+int job_runner_start(const struct job_runner_config *config, pid_t *pid_out)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return the read end of the events FIFO of a live runner, -ESRCH if the job has none, or another
+ * negative errno.
+ */
+int job_runner_adopt(int spool_fd, const char *id) __attribute__((warn_unused_result));
+
+/* Consume the pending events, and return whether the runner has exited. */
+bool job_runner_has_exited(int events_fd);
+
+enum job_runner_request {
+	JOB_RUNNER_CANCEL = 'c', /* terminate the command */
+	JOB_RUNNER_WITHDRAW = 'w' /* refuse the job, unless its command has started */
+};
+
+/* Send a request to the runner. Return 0, also if it has exited, or a negative errno. */
+int job_runner_ask(int spool_fd, const char *id, enum job_runner_request request)
+	__attribute__((warn_unused_result));
+
+/* Set the state of a job that is refused. */
+void job_info_set_refusal(struct job_info *info, enum call_refusal why, const char *text);
+
+/* Run `rpc --run-job`; args begins with ID. Return the exit status. */
+int job_runner_main(int count, char **args);
+
+#endif

@@ -1,0 +1,559 @@
+/*
+ * The loop writes records to the page cache, and another thread syncs them. All records that arrive
+ * during one sync share the next. A checkpoint runs on that thread too, and holds back writes.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "codec/crc/crc.h"
+#include "codec/wire.h"
+#include "engine/rpc/job/job_private.h"
+#include "engine/rpc/job/job_spool.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file_lock.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	BLOCK_BYTES = 4096, /* files are accounted in these units */
+	LAZY_SYNC_MS = 1000,
+	RESERVE_BYTES = 32 << 10, /* of free space, which new jobs leave for accepted ones */
+	SWEEP_JOBS_MAX = 256, /* deleted in one pass */
+	SWEEP_MS_MAX = 600000,
+	DEPTH_MAX = 64
+};
+
+static const char over_limit[] = "output deleted to stay within job-disk-max";
+
+static uint64_t in_blocks(uint64_t size)
+{
+	return (size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+}
+
+void job_store_warn(struct job_table *t, const char *text, int error)
+{
+	struct err err;
+
+	(void)err_set_errno(&err, error);
+	if (!t->has_warned)
+		DAEMON_LOG(t->config.log, ERROR, "job", text, "directory", t->dir, "reason",
+			   err.text);
+	t->has_warned = true;
+}
+
+/* --- Records. */
+
+/* SQLite does not notice damage within a value, so a record begins with its CRC-32C. */
+int job_store_decode(struct job_table *t, int r, const struct job_row *row, struct stored_job *out)
+{
+	struct span bytes = buf_span(&row->bytes);
+	struct wire w = wire_reader(bytes);
+
+	if (r == 0 && (bytes.len < 4 || wire_u32(&w) != crc32c(0, span_from(bytes, 4))))
+		r = -EBADMSG;
+	if (r == 0)
+		r = stored_job_decode(span_from(bytes, 4), out);
+	if (r < 0 && r != -ENOENT)
+		job_store_warn(t, "cannot read the database", r);
+	return r;
+}
+
+int job_store_read(struct job_table *t, const char *id, struct job_row *row, struct stored_job *out)
+{
+	int r = job_db_run(t->db, row, "SELECT seq, record FROM jobs WHERE id = ?", "t", id);
+
+	return job_store_decode(t, r, row, out);
+}
+
+static int write_record(struct live_job *j, struct buf *body)
+{
+	const struct job_info *info = &j->record.info;
+	struct wire_writer sum = wire_writer(body->data, 4);
+	/* Rounded up, so that it is 0 only for an unfinished job. */
+	int64_t ended_ms = job_state_is_final(info->state) ? (int64_t)info->ended_ms + 1 : 0;
+
+	wire_put_u32(&sum, crc32c(0, span_from(buf_span(body), 4)));
+	if (j->stored_bytes > 0)
+		return job_db_run(j->table->db, NULL,
+				  "UPDATE jobs SET ended_ms = ?, record = ? WHERE id = ?", "nbt",
+				  ended_ms, buf_span(body), info->id);
+	if (job_spool_space(j->table->spool_fd).available < RESERVE_BYTES)
+		return -ENOSPC;
+	return job_db_run(j->table->db, NULL, "INSERT INTO jobs VALUES (NULL, ?, ?, ?, ?, ?, ?)",
+			  "ttttnb", info->id, info->method, info->owner, info->key, ended_ms,
+			  buf_span(body));
+}
+
+int job_store_save(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	struct buf body = BUF_INIT(JOB_RECORD_BYTES_MAX);
+	struct stored_job record = j->record, earlier;
+	struct job_row row = { 0 };
+	int r = t->is_checkpointing ? -EAGAIN : 0;
+
+	if (r == 0 && j->stored_bytes > 0 && !job_state_is_final(record.info.state)) {
+		r = job_store_read(t, record.info.id, &row, &earlier);
+		if (r == 0)
+			record.arguments = earlier.arguments;
+	}
+	if (r == 0) {
+		buf_add(&body, SPAN_LITERAL("\0\0\0\0"));
+		stored_job_encode(&record, &body);
+		r = buf_error(&body);
+	}
+	if (r == 0)
+		r = write_record(j, &body);
+	if (r == 0) {
+		t->record_count += j->stored_bytes == 0;
+		t->record_bytes += body.size - j->stored_bytes;
+		j->stored_bytes = body.size;
+		j->is_dirty = false;
+		j->mark = ++t->written;
+		if (t->sync_at_ms == UINT64_MAX)
+			t->sync_at_ms = loop_now_ms(t->config.loop) + LAZY_SYNC_MS;
+	}
+	buf_release(&body);
+	buf_release(&row.bytes);
+	return r;
+}
+
+/* --- Retention. The temporary table "outputs" lists the ended jobs that still have output. */
+
+/* Delete the output of a job, and log `text` unless it is NULL. */
+static int evict(struct job_table *t, const char *id, const char *text)
+{
+	uint64_t size = in_blocks(job_spool_remove(t->spool_fd, id, JOB_FILE_OUTPUT));
+
+	size += in_blocks(job_spool_remove(t->spool_fd, id, JOB_FILE_INPUT));
+	if (size > 0 && text != NULL)
+		DAEMON_LOG(t->config.log, WARNING, "job", text, "id", id);
+	t->spool_bytes -= size < t->spool_bytes ? size : t->spool_bytes;
+	t->output_bytes -= size < t->output_bytes ? size : t->output_bytes;
+	return job_db_run(t->db, NULL, "DELETE FROM outputs WHERE id = ?", "t", id);
+}
+
+void job_store_discard_files(struct job_table *t, const char *id)
+{
+	(void)evict(t, id, NULL); /* a row without files is harmless */
+}
+
+static uint64_t add_output(struct job_table *t, const char *id)
+{
+	uint64_t size = in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_OUTPUT)) +
+			in_blocks(job_spool_size(t->spool_fd, id, JOB_FILE_INPUT));
+
+	if (job_db_run(t->db, NULL,
+		       "INSERT INTO outputs SELECT seq, id, caller FROM jobs WHERE id = ?", "t",
+		       id) < 0)
+		return 0; /* the job is listed already */
+	t->spool_bytes += size;
+	t->output_bytes += size;
+	return size;
+}
+
+/* Delete output until at most `goal` bytes remain. The caller's goes first, except for `newest`. */
+static void evict_until(struct job_table *t, uint64_t goal, const char *caller, const char *newest,
+			const char *text)
+{
+	const char *own = "SELECT seq, id FROM outputs WHERE caller = ? AND id != ? ORDER BY seq";
+	struct job_row row = { 0 };
+
+	while (t->output_bytes > goal &&
+	       (job_db_run(t->db, &row, own, "tt", caller, newest) == 0 ||
+		job_db_run(t->db, &row, "SELECT seq, id FROM outputs ORDER BY seq", "") == 0))
+		if (evict(t, row.bytes.data, text) < 0)
+			break;
+	buf_release(&row.bytes);
+}
+
+/* Return the size of what counts toward total_max and cannot be deleted. */
+static uint64_t fixed_bytes(const struct job_table *t)
+{
+	return t->record_bytes +
+	       (t->spool_bytes > t->output_bytes ? t->spool_bytes - t->output_bytes : 0);
+}
+
+static bool fit_limit(struct job_table *t, uint64_t size, const char *caller, const char *newest)
+{
+	uint64_t max = t->config.limits.total_max, needed = fixed_bytes(t) + size;
+
+	if (needed > max)
+		return false;
+	evict_until(t, max - needed, caller, newest, over_limit);
+	return true;
+}
+
+uint64_t job_table_retention_ms(const struct job_table *t)
+{
+	return t->config.limits.retention_ms;
+}
+
+/* Sweep when the job expires, but not more often than a tenth of the retention time. */
+static void plan_sweep(struct job_table *t, uint64_t ended_ms)
+{
+	uint64_t retention_ms = t->config.limits.retention_ms, wall_ms = clock_wall_ms();
+	uint64_t at_ms = ended_ms + 1 + retention_ms;
+	uint64_t delay_ms = at_ms > wall_ms ? at_ms - wall_ms : 0;
+
+	delay_ms += retention_ms / 10 < SWEEP_MS_MAX ? retention_ms / 10 : SWEEP_MS_MAX;
+	if (loop_now_ms(t->config.loop) + delay_ms < t->sweep_at_ms)
+		t->sweep_at_ms = loop_now_ms(t->config.loop) + delay_ms;
+}
+
+void job_store_retire(const struct live_job *j, bool keeps_input)
+{
+	struct job_table *t = j->table;
+	const char *id = j->record.info.id;
+	uint64_t size;
+
+	plan_sweep(t, j->record.info.ended_ms);
+	if (j->record.is_direct)
+		return;
+	t->spool_bytes -=
+		j->record.input_bytes < t->spool_bytes ? j->record.input_bytes : t->spool_bytes;
+	for (int file = 0; file < JOB_FILES; file++)
+		if (file == JOB_FILE_INPUT
+			    ? !keeps_input
+			    : file != JOB_FILE_OUTPUT || j->record.info.output_bytes == 0)
+			(void)job_spool_remove(t->spool_fd, id, (enum job_file)file);
+	if (j->record.info.output_bytes == 0 && !keeps_input)
+		return;
+	size = add_output(t, id);
+	if (fixed_bytes(t) + size > t->config.limits.total_max)
+		(void)evict(t, id, over_limit); /* deleting other output would not help */
+	else
+		(void)fit_limit(t, 0, j->record.info.caller, id);
+}
+
+bool job_store_make_room(struct job_table *t, uint64_t size, const char *caller)
+{
+	struct job_space space;
+	uint64_t wanted, possible;
+
+	if (!fit_limit(t, size, caller, ""))
+		return false;
+	if (t->output_bytes == 0)
+		return true;
+	space = job_spool_space(t->spool_fd);
+	wanted = size + 2 * space.reserve; /* the second half is for the next job's output */
+	possible = space.available + t->output_bytes;
+	if (space.available < wanted && possible >= size)
+		evict_until(t, possible > wanted ? possible - wanted : 0, caller, "",
+			    "output deleted because the file system is almost full");
+	return true;
+}
+
+static int forget(struct job_table *t, const char *id)
+{
+	struct job_row row = { 0 };
+	int r = job_db_run(t->db, &row, "SELECT length(record), 0 FROM jobs WHERE id = ?", "t", id);
+
+	(void)evict(t, id, NULL); /* first, because it may free the space for the next write */
+	if (r == 0)
+		r = job_db_run(t->db, NULL, "DELETE FROM jobs WHERE id = ?", "t", id);
+	if (r == 0) {
+		t->record_count--;
+		t->record_bytes -= (uint64_t)row.number;
+	}
+	buf_release(&row.bytes);
+	return r == -ENOENT ? -EBADMSG : r;
+}
+
+/* Forget the jobs whose retention time has passed. */
+static void sweep(struct job_table *t)
+{
+	const char *oldest = "SELECT ended_ms, id FROM jobs WHERE ended_ms > 0 ORDER BY ended_ms";
+	struct job_row row = { 0 };
+	int r = 0;
+
+	t->sweep_at_ms = 0;
+	for (int i = 0; r == 0 && i < SWEEP_JOBS_MAX; i++) {
+		r = job_db_run(t->db, &row, oldest, "");
+		if (r < 0 ||
+		    (uint64_t)row.number + t->config.limits.retention_ms > clock_wall_ms()) {
+			t->sweep_at_ms = UINT64_MAX;
+			if (r == 0)
+				plan_sweep(t, (uint64_t)row.number);
+			break;
+		}
+		r = job_find_live(t, row.bytes.data) != NULL ? -EAGAIN : forget(t, row.bytes.data);
+	}
+	if (r < 0 && r != -ENOENT)
+		t->sweep_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
+	buf_release(&row.bytes);
+}
+
+/* Account for the output of the jobs that have ended, and delete what a crash has left behind. */
+static int scan_spool(struct job_table *t)
+{
+	int fd = fd_open_at(t->spool_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *file;
+	struct job_row row = { 0 };
+	int r = 0;
+
+	if (dir == NULL) {
+		(void)fd_close(fd); /* it was only read */
+		return fd < 0 ? fd : -ENOMEM;
+	}
+	while ((r == 0 || r == -ENOENT) && (file = readdir(dir)) != NULL) {
+		char id[JOB_ID_BYTES + 1];
+		enum job_file kind;
+
+		if (!job_spool_parse_name(file->d_name, id, &kind) || job_find_live(t, id) != NULL)
+			continue;
+		r = job_db_run(t->db, &row, "SELECT seq, id FROM jobs WHERE id = ?", "t", id);
+		if (r == 0 && kind <= JOB_FILE_OUTPUT)
+			(void)add_output(t, id);
+		else if (r == 0 || r == -ENOENT)
+			(void)job_spool_remove(t->spool_fd, id, kind);
+	}
+	(void)closedir(dir);
+	buf_release(&row.bytes);
+	return r == -ENOENT ? 0 : r;
+}
+
+/* --- Syncs. */
+
+/* Sync the state directory and its ancestors, any of which may just have been created. */
+static int sync_path(int dir_fd)
+{
+	int r = fd_sync(dir_fd), fd = fd_open_at(dir_fd, "..", O_RDONLY | O_DIRECTORY, 0);
+	struct stat first, st;
+	ino_t previous = 0;
+
+	if (r == 0)
+		r = fd_stat(dir_fd, &first);
+	for (int depth = 0; r == 0 && fd >= 0 && depth < DEPTH_MAX; depth++) {
+		int parent;
+
+		if (fd_stat(fd, &st) < 0 || st.st_dev != first.st_dev || st.st_ino == previous)
+			break;
+		previous = st.st_ino;
+		r = fd_sync(fd);
+		parent = fd_open_at(fd, "..", O_RDONLY | O_DIRECTORY, 0);
+		(void)fd_close(fd); /* it was only read */
+		fd = parent;
+	}
+	(void)fd_close(fd);
+	return r;
+}
+
+bool job_store_is_deleted(const struct job_table *t)
+{
+	struct stat st;
+
+	return (fd_stat(t->spool_fd, &st) == 0 && st.st_nlink == 0) || job_db_is_deleted(t->db);
+}
+
+static void run_sync(void *arg)
+{
+	struct job_table *t = arg;
+
+	t->sync_error = job_db_sync(t->db);
+	if (t->sync_error == 0 && !t->is_path_durable)
+		t->sync_error = sync_path(t->dir_fd);
+	t->checkpoint_error =
+		t->sync_error == 0 && t->is_checkpointing ? job_db_checkpoint(t->db) : 0;
+}
+
+static void on_synced(void *arg)
+{
+	struct job_table *t = arg;
+	int r = t->sync_error == 0 && t->needs_repair ? t->checkpoint_error : t->sync_error;
+
+	if (r == 0) {
+		metrics_observe(&t->sync_time, clock_now_us() - t->sync_began_us);
+		t->synced = t->sync_mark;
+		t->is_path_durable = true;
+	}
+	if (r < 0 || t->checkpoint_error < 0) {
+		job_store_warn(t, "cannot sync the database", r < 0 ? r : t->checkpoint_error);
+		t->repair_at_ms = loop_now_ms(t->config.loop) + JOB_RETRY_MS;
+	}
+	t->needs_repair = r < 0;
+	t->is_syncing = t->is_checkpointing = false;
+	for (struct live_job *j = t->jobs; j != NULL && r < 0; j = j->next)
+		if (j->is_new && j->phase == JOB_PHASE_ACCEPTING)
+			job_reject(j, r);
+	job_table_advance(t); /* at once, because a timer that this sets must not be delayed */
+}
+
+void job_store_advance(struct job_table *t)
+{
+	uint64_t now_ms = loop_now_ms(t->config.loop);
+
+	if (t->dir_fd < 0 || t->is_syncing)
+		return;
+	if (t->sweep_at_ms <= now_ms)
+		sweep(t);
+	(void)fit_limit(t, 0, "", ""); /* if that fails, submissions are refused */
+	t->is_checkpointing =
+		(t->needs_repair || job_db_wants_checkpoint(t->db)) && t->repair_at_ms <= now_ms;
+	if (t->is_checkpointing ||
+	    (!t->needs_repair && (t->urgent > t->synced || t->sync_at_ms <= now_ms))) {
+		t->is_syncing = true;
+		t->sync_mark = t->written;
+		t->sync_began_us = clock_now_us();
+		t->sync_at_ms = UINT64_MAX;
+		loop_work(t->config.loop, run_sync, on_synced, t);
+		return;
+	}
+	job_table_wake(t, t->needs_repair ? t->repair_at_ms : t->sync_at_ms);
+	job_table_wake(t, t->sweep_at_ms);
+}
+
+/* --- Opening and recovery. */
+
+static int load_jobs(struct job_table *t)
+{
+	const char *next =
+		"SELECT seq, record FROM jobs WHERE ended_ms = 0 AND seq > ? ORDER BY seq";
+	struct job_row row = { 0 };
+	struct stored_job record;
+	int r = job_db_run(t->db, &row, "SELECT count(*), 0 FROM jobs", "");
+
+	t->record_count = (uint64_t)row.number;
+	if (r == 0)
+		r = job_db_run(t->db, &row, "SELECT sum(length(record)), 0 FROM jobs", "");
+	t->record_bytes = (uint64_t)row.number;
+	row.number = 0;
+	while (r == 0 && (r = job_db_run(t->db, &row, next, "n", row.number)) == 0 &&
+	       (r = job_store_decode(t, 0, &row, &record)) == 0) {
+		struct live_job *j = job_new(t, &record);
+
+		j->mark = t->written;
+		j->stored_bytes = row.bytes.size;
+	}
+	buf_release(&row.bytes);
+	return r == -ENOENT ? scan_spool(t) : r;
+}
+
+static int make_directories(char *path)
+{
+	for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		(void)mkdir(path, 0700); /* the last call reports any failure */
+		*slash = '/';
+	}
+	return mkdir(path, 0700) < 0 && errno != EEXIST ? -errno : 0;
+}
+
+static int lock_directory(struct job_table *t, bool may_create, struct err *err)
+{
+	struct stat st;
+	int r = may_create ? make_directories(t->dir) : 0;
+
+	if (r == 0 && stat(t->dir, &st) < 0)
+		r = -ENOENT;
+	if (r < 0)
+		return err_set_errno(err, r);
+	r = trust_check_state(t->dir, TRUST_REFUSE_LINKS, err);
+	if (r < 0)
+		return r;
+	t->lock_fd = file_lock_directory(t->dir, O_RDWR | O_CREAT);
+	if (t->lock_fd == -EBUSY)
+		return err_set(err, -EBUSY,
+			       "another server is using it; hint: give each server its own "
+			       "--state-dir");
+	t->dir_fd = t->lock_fd < 0 ? t->lock_fd : fd_open(t->dir, O_RDONLY | O_DIRECTORY, 0);
+	if (t->dir_fd < 0)
+		return err_set_errno(err, t->dir_fd);
+	if (mkdirat(t->dir_fd, "spool", 0700) < 0 && errno != EEXIST)
+		return err_set_errno(err, -errno);
+	t->spool_fd = fd_open_at(t->dir_fd, "spool", O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	return t->spool_fd < 0 ? err_set_errno(err, t->spool_fd) : 0;
+}
+
+int job_store_open(struct job_table *t, bool may_create, struct err *err)
+{
+	int r;
+
+	if (t->dir_fd >= 0)
+		return 0;
+	t->written = 1; /* stands for the records of earlier servers */
+	r = lock_directory(t, may_create, err);
+	t->is_locked_out = r == -EBUSY;
+	if (r == 0 && ((r = job_db_open(&t->db, t->dir)) < 0 || (r = load_jobs(t)) < 0))
+		(void)err_set_errno(err, r);
+	if (r == -EPROTO)
+		r = err_set(err, -EBADMSG, "it was written by a newer version of rpc");
+	else if (r == -EBADMSG && t->db != NULL)
+		(void)err_set(err, r,
+			      "the database is corrupt; hint: move the directory away to start "
+			      "without the earlier jobs");
+	if (r < 0) {
+		job_store_close(t);
+		return err_wrap(err, r, "cannot use the state directory %s", t->dir);
+	}
+	DAEMON_LOG(t->config.log, INFO, "job", "using the state directory", "directory", t->dir);
+	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
+		job_run_recover(j);
+	job_table_wake(t, 0);
+	return 0;
+}
+
+void job_store_close(struct job_table *t)
+{
+	int r = t->written > 1 && t->synced < t->written ? job_db_sync(t->db) : 0;
+
+	if (r < 0)
+		job_store_warn(t, "cannot sync the database", r);
+	while (t->jobs != NULL)
+		job_free(t->jobs);
+	job_db_close(t->db);
+	(void)fd_close(t->spool_fd);
+	(void)fd_close(t->dir_fd);
+	(void)fd_close(t->lock_fd);
+	t->db = NULL;
+	t->spool_fd = t->dir_fd = t->lock_fd = -1;
+	t->record_count = t->record_bytes = t->spool_bytes = t->output_bytes = 0;
+}
+
+/* --- Checks. */
+
+const char *job_table_why_not_ready(const struct job_table *t)
+{
+	struct statvfs disk;
+
+	if (t->dir_fd < 0)
+		return t->config.is_required ? "the state directory is not available" : NULL;
+	if (job_store_is_deleted(t))
+		return "the state directory or its database has been deleted";
+	if (t->needs_repair)
+		return "the database of jobs cannot be synced";
+	if (fstatvfs(t->dir_fd, &disk) == 0 && disk.f_blocks > 0 &&
+	    (geteuid() == 0 ? disk.f_bfree : disk.f_bavail) == 0)
+		return "the disk of the state directory is full";
+	return NULL;
+}
+
+int job_table_check_dir(const char *dir, struct err *err)
+{
+	char *copy = mem_copy(dir, strlen(dir)), *path = copy;
+	struct stat st;
+	int r = stat(path, &st) < 0 ? -errno : 0;
+
+	for (int depth = 0; r == -ENOENT && depth < DEPTH_MAX; depth++) {
+		path = dirname(path);
+		r = stat(path, &st) < 0 ? -errno : 0;
+	}
+	if (r == 0 && !S_ISDIR(st.st_mode))
+		r = -ENOTDIR;
+	if (r == 0 && access(path, W_OK | X_OK) < 0)
+		r = -errno;
+	mem_free(copy);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot use the state directory %s",
+				dir);
+	return 0;
+}

@@ -1,0 +1,917 @@
+/*
+ * See job_private.h for the division of the work.
+ */
+#include "engine/rpc/job/job_table.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/exit.h"
+#include "base/mem.h"
+#include "codec/hash/sha256.h"
+#include "codec/hex.h"
+#include "collections/list.h"
+#include "engine/rpc/job/job_private.h"
+#include "engine/rpc/job/job_runner.h"
+#include "engine/rpc/job/job_spool.h"
+#include "engine/rpc/method/admit.h"
+#include "engine/rpc/refusal.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/random.h"
+#include "process/tool_path.h"
+
+#include "base/banned.h"
+
+enum {
+	JOBS_MAX = 1000000, /* bounds the time to open the database */
+	QUEUE_SHARES = 16, /* see has_queue_room */
+	LOCK_RETRY_MS = 200
+};
+
+static const char *const outcome_names[JOB_OUTCOMES] = { "ok",       "failed",  "timeout",
+							 "canceled", "refused", "unknown" };
+
+/* --- Jobs in memory. */
+
+struct live_job *job_new(struct job_table *t, const struct stored_job *record)
+{
+	struct live_job *j = mem_alloc(sizeof(*j));
+	struct caller *c = &j->caller;
+
+	*j = (struct live_job){ .prev_next = t->jobs_end,
+				.table = t,
+				.phase = JOB_PHASE_ACCEPTING,
+				.record = *record,
+				.events_fd = -1 };
+	j->record.arguments = SPAN_LITERAL("");
+	*c = (struct caller){ .kind = record->caller_kind,
+			      .uid = record->uid,
+			      .is_rerun = record->rerun_id != 0 };
+	memcpy(c->name, record->info.caller, sizeof(c->name));
+	memcpy(c->credential, record->credential, sizeof(c->credential));
+	c->is_admin = c->kind == CALLER_USER && (c->uid == 0 || c->uid == geteuid());
+	c->is_trusted = c->kind == CALLER_USER ? c->is_admin : record->is_trusted;
+	*t->jobs_end = j;
+	t->jobs_end = &j->next;
+	t->spool_bytes += record->input_bytes;
+	return j;
+}
+
+void job_free(struct live_job *j)
+{
+	if (j->next == NULL)
+		j->table->jobs_end = j->prev_next;
+	LIST_UNLINK(j);
+	loop_poll_free(j->poll);
+	(void)fd_close(j->events_fd); /* it was only read */
+	buf_release(&j->arguments);
+	buf_release(&j->input);
+	mem_free(j);
+}
+
+struct live_job *job_find_live(const struct job_table *t, const char *id)
+{
+	struct live_job *j = t->jobs;
+
+	while (j != NULL && strcmp(j->record.info.id, id) != 0)
+		j = j->next;
+	return j;
+}
+
+void job_describe(const struct live_job *j, struct job_info *out)
+{
+	*out = j->record.info;
+	if (j->is_settled)
+		return;
+	if (job_state_is_final(out->state))
+		out->state = out->started_ms == 0 ? CALL_JOB_QUEUED : CALL_JOB_RUNNING;
+	out->ended_ms = out->output_bytes = out->dropped_bytes = 0;
+	out->reason[0] = '\0';
+}
+
+static enum job_outcome outcome_of(const struct job_info *info)
+{
+	if (info->state == CALL_JOB_EXITED && info->end.is_late)
+		return JOB_OUTCOME_TIMEOUT;
+	if (info->state == CALL_JOB_EXITED)
+		return info->end.code == 0 && !info->end.is_flooded ? JOB_OUTCOME_OK
+								    : JOB_OUTCOME_FAILED;
+	if (info->state == CALL_JOB_CANCELED)
+		return JOB_OUTCOME_CANCELED;
+	return info->state == CALL_JOB_REFUSED ? JOB_OUTCOME_REFUSED : JOB_OUTCOME_UNKNOWN;
+}
+
+static void log_end(const struct job_table *t, const struct job_info *info)
+{
+	enum job_outcome outcome = outcome_of(info);
+	char status[NUM_TEXT_BYTES] = "", duration[NUM_TEXT_BYTES] = "";
+	char dropped[NUM_TEXT_BYTES] = "";
+	struct err reason;
+
+	if (outcome >= JOB_OUTCOME_REFUSED) {
+		if (outcome == JOB_OUTCOME_REFUSED)
+			call_explain_refusal(
+				&(struct call_refused){ .why = info->refusal,
+							.text = span_str(info->reason) },
+				&reason);
+		DAEMON_LOG(t->config.log, WARNING, "job", "finished", "id", info->id, "caller",
+			   info->caller, "method", info->method, "outcome", outcome_names[outcome],
+			   "reason", outcome == JOB_OUTCOME_REFUSED ? reason.text : info->reason);
+		return;
+	}
+	(void)num_put(info->end.code, status);
+	(void)num_put(info->started_ms > 0 && info->started_ms < info->ended_ms
+			      ? info->ended_ms - info->started_ms
+			      : 0,
+		      duration);
+	(void)num_put(info->dropped_bytes, dropped);
+	DAEMON_LOG(t->config.log, INFO, "job", "finished", "id", info->id, "caller", info->caller,
+		   "method", info->method, "outcome", outcome_names[outcome], "status", status,
+		   "duration_ms", duration, info->dropped_bytes > 0 ? "dropped_bytes" : NULL,
+		   dropped);
+}
+
+static void settle(struct live_job *j)
+{
+	j->is_settled = true;
+	job_watch_settle_all(j);
+}
+
+void job_finish(struct live_job *j, bool is_settled)
+{
+	struct job_table *t = j->table;
+	struct job_info *info = &j->record.info;
+
+	if (info->ended_ms == 0)
+		info->ended_ms = clock_wall_ms();
+	if (info->output_bytes == 0 && info->dropped_bytes == 0 && !j->record.is_direct)
+		job_spool_read_progress(t->spool_fd, info); /* a runner may have been lost */
+	t->outcomes[outcome_of(info)] += !j->is_attached;
+	if (j->command == NULL && !j->is_attached) /* otherwise the executor logs the call */
+		log_end(t, info);
+	j->command = NULL;
+	turn_free(j->turn);
+	j->turn = NULL;
+	j->phase = JOB_PHASE_ENDING;
+	j->is_dirty = j->stored_bytes > 0;
+	if (is_settled)
+		settle(j);
+	job_table_wake(t, 0);
+}
+
+void job_reject(struct live_job *j, int error)
+{
+	struct err err;
+
+	job_store_warn(j->table, "cannot store a job", error);
+	(void)err_wrap(&err, err_set_errno(&err, error), "cannot store the job");
+	job_info_set_refusal(&j->record.info, CALL_BUSY, err.text);
+	job_finish(j, true);
+}
+
+/* --- The pass. */
+
+void job_table_wake(struct job_table *t, uint64_t at_ms)
+{
+	uint64_t now_ms = loop_now_ms(t->config.loop);
+
+	if (at_ms < now_ms)
+		at_ms = now_ms;
+	if (at_ms > t->due_ms) /* if equal, the loop may have deferred the timer */
+		return;
+	t->due_ms = at_ms;
+	loop_timer_set(t->timer, at_ms);
+}
+
+static void save(struct live_job *j)
+{
+	struct job_table *t = j->table;
+	int r = j->is_dirty ? job_store_save(j) : 0;
+
+	if (r == 0 || r == -EAGAIN)
+		return; /* the end of the checkpoint starts another pass */
+	if (j->is_new && j->phase == JOB_PHASE_ACCEPTING) {
+		job_reject(j, r);
+		return;
+	}
+	job_store_warn(t, "cannot write to the database", r);
+	job_table_wake(t, loop_now_ms(t->config.loop) + JOB_RETRY_MS);
+}
+
+bool job_await_sync(struct live_job *j)
+{
+	struct job_table *t = j->table;
+
+	if (!j->is_dirty && j->mark > t->urgent)
+		t->urgent = j->mark;
+	return !j->is_dirty && j->mark <= t->synced;
+}
+
+static void accept_job(struct live_job *j)
+{
+	const struct job_info *info = &j->record.info;
+
+	if (j->is_new)
+		j->table->has_warned = false;
+	if (j->is_new && !j->record.is_direct && !j->is_attached) {
+		DAEMON_LOG(j->table->config.log, INFO, "job", "accepted", "id", info->id, "caller",
+			   info->caller, "method", info->method);
+		buf_release(&j->arguments);
+		j->record.arguments = SPAN_LITERAL("");
+	}
+	j->is_new = false;
+	j->phase = JOB_PHASE_WAITING;
+}
+
+static void advance_job(struct live_job *j)
+{
+	if (j->phase == JOB_PHASE_INPUT)
+		return;
+	save(j);
+	if (j->phase == JOB_PHASE_ACCEPTING && job_await_sync(j))
+		accept_job(j);
+	if (j->record.is_canceled)
+		(void)job_await_sync(j); /* no later server may run it again */
+	job_run_advance(j);
+	save(j);
+	if (j->phase != JOB_PHASE_ENDING || j->is_dirty)
+		return;
+	/* The result of a direct job is not worth a sync of its own: losing it makes it unknown. */
+	if ((j->record.is_direct && j->is_settled && !j->is_new) || job_await_sync(j)) {
+		settle(j);
+		job_store_retire(j, j->record.input_bytes > 0 && !j->is_new &&
+					    outcome_of(&j->record.info) != JOB_OUTCOME_OK);
+		job_free(j);
+	}
+}
+
+static bool has_direct_job(const struct job_table *t)
+{
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
+		if (j->record.is_direct && j->phase != JOB_PHASE_ENDING)
+			return true;
+	return false;
+}
+
+static void retry_lock(struct job_table *t)
+{
+	struct err err;
+	int r = job_store_open(t, t->config.is_required, &err);
+
+	if (r == -EBUSY)
+		job_table_wake(t, loop_now_ms(t->config.loop) + LOCK_RETRY_MS);
+	else if (r < 0 && r != -ENOENT)
+		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", err.text);
+}
+
+void job_table_advance(void *table)
+{
+	struct job_table *t = table;
+	loop_fn *on_idle = t->on_idle;
+	bool is_awaited;
+
+	t->due_ms = UINT64_MAX;
+	loop_timer_set(t->timer, UINT64_MAX);
+	if (t->is_locked_out && !t->is_draining)
+		retry_lock(t);
+	for (struct live_job *next, *j = t->jobs; j != NULL; j = next) {
+		next = j->next;
+		advance_job(j);
+	}
+	job_store_advance(t);
+	is_awaited = job_watch_advance_all(t);
+	if (on_idle != NULL && !is_awaited && !has_direct_job(t)) {
+		t->on_idle = NULL;
+		on_idle(t->idle_arg);
+	}
+}
+
+/* --- Finding jobs. */
+
+static bool copy_text(char *out, size_t size, struct span text)
+{
+	if (text.len == 0)
+		return true;
+	if (text.len >= size || memchr(text.data, '\0', text.len) != NULL)
+		return false;
+	memcpy(out, text.data, text.len);
+	return true;
+}
+
+/* Turn a record into what callers may know about its job. Its arguments become invalid. */
+static void update_record(struct job_table *t, struct stored_job *out)
+{
+	const struct live_job *j = job_find_live(t, out->info.id);
+	struct job_info *info = &out->info;
+
+	if (j != NULL) {
+		*out = j->record;
+		job_describe(j, info);
+		if (!job_state_is_final(info->state) && !out->is_direct)
+			job_spool_read_progress(t->spool_fd, info);
+		if (info->state == CALL_JOB_QUEUED)
+			job_run_explain_wait(j, info);
+	} else if (info->output_bytes > 0 &&
+		   job_spool_size(t->spool_fd, info->id, JOB_FILE_OUTPUT) == 0) {
+		info->dropped_bytes += info->output_bytes;
+		info->output_bytes = 0;
+	}
+	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
+}
+
+static bool is_visible(const struct job_table *t, const struct job_info *info,
+		       const struct caller *caller)
+{
+	const struct method *m = methods_find(t->config.methods, span_str(info->method));
+
+	return method_has_operator(m, caller) ||
+	       (m != NULL && method_allows(m, caller) && strcmp(info->owner, caller->name) == 0);
+}
+
+/* Read a job, and return its position in the database, or 0 if the caller has no such job. */
+static int64_t find_job(struct job_table *t, const struct caller *caller, struct span id,
+			struct stored_job *out)
+{
+	char text[JOB_ID_BYTES + 1] = "";
+	struct job_row row = { 0 };
+	int r = copy_text(text, sizeof(text), id) ? job_store_read(t, text, &row, out) : -ENOENT;
+
+	buf_release(&row.bytes);
+	if (r < 0 || !is_visible(t, &out->info, caller))
+		return 0;
+	update_record(t, out);
+	return row.number;
+}
+
+bool job_table_is_available(struct job_table *t, struct call_refused *why)
+{
+	int r = t->is_draining && t->is_locked_out ? -EBUSY : job_store_open(t, false, &t->refusal);
+
+	if (r == 0 || r == -ENOENT)
+		return true;
+	return refusal_set(why, CALL_BUSY, t->refusal.text);
+}
+
+bool job_table_find(struct job_table *t, const struct caller *caller, struct span id,
+		    struct job_info *out)
+{
+	struct stored_job record;
+
+	if (find_job(t, caller, id, &record) == 0)
+		return false;
+	*out = record.info;
+	return true;
+}
+
+bool job_table_list(struct job_table *t, const struct caller *caller, struct span after,
+		    job_visit_fn *visit, void *arg)
+{
+	const char *next = "SELECT seq, record FROM jobs WHERE seq < ? AND (? OR caller = ?) "
+			   "ORDER BY seq DESC";
+	struct stored_job record;
+	struct job_row row = { .number = after.len > 0 ? find_job(t, caller, after, &record)
+						       : INT64_MAX };
+	bool is_operator = caller->is_admin;
+
+	if (row.number == 0)
+		return false;
+	for (const struct method *m = t->config.methods->first; m != NULL; m = m->next)
+		is_operator = is_operator || method_has_operator(m, caller);
+	while (job_db_run(t->db, &row, next, "nnt", row.number, (int64_t)is_operator,
+			  caller->name) == 0) {
+		if (job_store_decode(t, 0, &row, &record) < 0 ||
+		    !is_visible(t, &record.info, caller))
+			continue;
+		update_record(t, &record);
+		if (!visit(arg, &record.info))
+			break;
+	}
+	buf_release(&row.bytes);
+	return true;
+}
+
+int job_table_cancel(struct job_table *t, const struct caller *caller, const char *id)
+{
+	struct live_job *j = job_find_live(t, id);
+	int r = 0;
+
+	if (j == NULL || j->is_settled)
+		return 0;
+	if (j->command != NULL)
+		command_stop(j->command);
+	else if (j->events_fd >= 0)
+		r = job_runner_ask(t->spool_fd, id, JOB_RUNNER_CANCEL);
+	if (r < 0)
+		return r;
+	j->record.is_canceled = j->is_dirty = true;
+	save(j);
+	DAEMON_LOG(t->config.log, INFO, "job", "cancel requested", "id", id, "caller",
+		   caller->name);
+	job_table_wake(t, 0);
+	return 0;
+}
+
+/* --- Submitting. */
+
+static void retain_arguments(struct job_info *info, struct span arguments)
+{
+	info->arguments_bytes =
+		arguments.len < JOB_ARGUMENTS_BYTES ? arguments.len : JOB_ARGUMENTS_BYTES;
+	if (arguments.len > 0)
+		memcpy(info->arguments, arguments.data, info->arguments_bytes);
+	if (arguments.len > JOB_ARGUMENTS_BYTES)
+		memset(info->arguments + JOB_ARGUMENTS_BYTES - 3, '.', 3);
+}
+
+/* Fill in a record except for its ID. Return false if the request exceeds a limit of the format. */
+static bool build_record(const struct job_request *request, struct stored_job *r)
+{
+	const struct call_start *start = request->start;
+	struct sha256 hash = sha256_start(sha256_kernel());
+	uint8_t sum[SHA256_BYTES];
+	const char *owner = request->owner != NULL ? request->owner : request->caller->name;
+	char number[NUM_TEXT_BYTES];
+
+	*r = (struct stored_job){ .info = { .state = CALL_JOB_QUEUED,
+					    .submitted_ms = clock_wall_ms() },
+				  .is_direct = request->is_direct,
+				  .is_call = request->is_call,
+				  .lacks_input = request->is_call || request->is_direct,
+				  .caller_kind = request->caller->kind,
+				  .uid = request->caller->uid,
+				  .is_trusted = request->caller->is_trusted,
+				  .rerun_id = request->rerun_id,
+				  .input_hash = start->input_hash,
+				  .timeout_ms = start->timeout_ms,
+				  .count = start->count };
+	if (r->is_direct) {
+		r->info.state = CALL_JOB_RUNNING;
+		r->info.started_ms = r->info.submitted_ms;
+	} else {
+		r->input_bytes = request->input.len;
+	}
+	retain_arguments(&r->info, start->arguments);
+	memcpy(r->credential, request->caller->credential, sizeof(r->credential));
+	sha256_add(&hash, start->arguments);
+	sha256_add(&hash, span_of(number, num_put(start->input_hash, number)));
+	sha256_end(&hash, sum);
+	memcpy(r->digest, sum, sizeof(r->digest));
+	return copy_text(r->info.method, sizeof(r->info.method), span_str(request->method->name)) &&
+	       copy_text(r->info.caller, sizeof(r->info.caller), span_str(request->caller->name)) &&
+	       copy_text(r->info.owner, sizeof(r->info.owner), span_str(owner)) &&
+	       copy_text(r->info.key, sizeof(r->info.key), start->key) &&
+	       copy_text(r->info.delivery, sizeof(r->info.delivery), request->delivery) &&
+	       copy_text(r->info.event, sizeof(r->info.event), request->event) &&
+	       start->arguments.len <= CALL_START_BYTES_MAX &&
+	       request->input.len <= JOB_INPUT_BYTES_MAX;
+}
+
+/* Return whether a status means that the command was killed, or does not know its own outcome. */
+static bool is_inconclusive(int code)
+{
+	return code == EXIT_UNKNOWN || code == EXIT_LOST || (code > 128 && code <= 128 + SIGRTMAX);
+}
+
+enum job_key_state job_key_state_of(const struct job_info *job)
+{
+	if (!job_state_is_final(job->state))
+		return JOB_KEY_PENDING;
+	if (job->state == CALL_JOB_CANCELED && job->reason[0] == '\0') /* and not by a signal */
+		return JOB_KEY_CANCELED;
+	if (job->state != CALL_JOB_UNKNOWN && job->started_ms == 0)
+		return JOB_KEY_UNUSED;
+	if (job->state != CALL_JOB_EXITED || job->end.is_late || is_inconclusive(job->end.code))
+		return JOB_KEY_IN_DOUBT;
+	return outcome_of(job) == JOB_OUTCOME_OK ? JOB_KEY_SUCCEEDED : JOB_KEY_FAILED;
+}
+
+bool job_is_in_doubt(const struct stored_job *r)
+{
+	enum job_key_state state = job_key_state_of(&r->info);
+
+	if (state == JOB_KEY_UNUSED)
+		return r->rerun_id != 0; /* the job that it was to repeat may have started */
+	return state == JOB_KEY_IN_DOUBT || (state == JOB_KEY_CANCELED && r->info.started_ms != 0);
+}
+
+void job_refuse_key(struct job_table *t, const struct job_info *job, struct call_refused *why)
+{
+	bool is_definite = job->state == CALL_JOB_CANCELED && job->started_ms == 0;
+
+	(void)err_set(&t->refusal, 0, is_definite ? "job %s was canceled" : "%s", job->id);
+	(void)refusal_set(why, is_definite ? CALL_KEY_FAILED : CALL_KEY_CRASHED, t->refusal.text);
+}
+
+int job_find_key(struct job_table *t, const struct job_info *wanted, struct stored_job *out)
+{
+	const char *latest = "SELECT seq, record FROM jobs WHERE key = ? AND method = ? AND "
+			     "caller = ? ORDER BY seq DESC";
+	const struct live_job *unstored = NULL;
+	struct job_row row = { 0 };
+	int r = 0;
+
+	if (wanted->key[0] == '\0')
+		return -ENOENT;
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
+		if (j->stored_bytes == 0 && strcmp(j->record.info.key, wanted->key) == 0 &&
+		    strcmp(j->record.info.method, wanted->method) == 0 &&
+		    strcmp(j->record.info.owner, wanted->owner) == 0)
+			unstored = j;
+	if (unstored != NULL) {
+		*out = unstored->record;
+	} else {
+		r = job_db_run(t->db, &row, latest, "ttt", wanted->key, wanted->method,
+			       wanted->owner);
+		r = job_store_decode(t, r, &row, out);
+	}
+	if (r == 0)
+		update_record(t, out);
+	buf_release(&row.bytes);
+	return r;
+}
+
+static uint64_t count_queued(const struct job_table *t)
+{
+	uint64_t count = 0;
+
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next)
+		count += j->phase <= JOB_PHASE_WAITING && !j->is_attached;
+	return count;
+}
+
+/*
+ * When queued_max jobs are queued, each pair of a caller and a method still has a small share of an
+ * overflow area of the same size. One caller may use half of that area, and half of total_max for
+ * the input of one method.
+ */
+static bool has_queue_room(const struct job_table *t, const struct stored_job *r,
+			   struct call_refused *why)
+{
+	uint64_t max = t->config.limits.queued_max, all = count_queued(t);
+	uint64_t of_caller = 0, of_pair = 0, input_bytes = 0;
+
+	if (all < max && r->input_bytes == 0)
+		return true;
+	for (const struct live_job *j = t->jobs; j != NULL; j = j->next) {
+		if (j->phase > JOB_PHASE_WAITING || j->is_attached ||
+		    strcmp(j->record.info.caller, r->info.caller) != 0)
+			continue;
+		of_caller++;
+		if (strcmp(j->record.info.method, r->info.method) != 0)
+			continue;
+		of_pair++;
+		input_bytes += j->record.input_bytes;
+	}
+	if (all >= max &&
+	    (all >= 2 * max || of_caller >= max + max / 2 || of_pair * QUEUE_SHARES >= max))
+		return refusal_set(why, CALL_BUSY, "too many jobs are queued (see job-queue)");
+	if (input_bytes > 0 && r->input_bytes > 0 &&
+	    input_bytes + r->input_bytes > t->config.limits.total_max / 2)
+		return refusal_set(why, CALL_BUSY,
+				   "the caller has too much queued input (see job-disk-max)");
+	return true;
+}
+
+static bool has_room(struct job_table *t, const struct job_request *request,
+		     const struct stored_job *r, struct call_refused *why)
+{
+	if (job_store_is_deleted(t))
+		return refusal_set(why, CALL_NO_STORE,
+				   "the state directory or its database has been deleted");
+	if (t->needs_repair)
+		return refusal_set(why, CALL_BUSY, "the server cannot sync its database");
+	if (!r->is_call && !has_queue_room(t, r, why))
+		return false;
+	if (t->record_count >= JOBS_MAX)
+		return refusal_set(why, CALL_BUSY,
+				   "too many jobs are retained (see job-retention)");
+	if (!job_store_make_room(t, r->input_bytes + request->start->arguments.len, r->info.caller))
+		return refusal_set(why, CALL_BUSY,
+				   "the jobs use too much space (see job-disk-max)");
+	return true;
+}
+
+static void write_input(void *arg)
+{
+	struct live_job *j = arg;
+
+	j->input_error =
+		job_spool_write_input(j->table->spool_fd, j->record.info.id, buf_span(&j->input));
+}
+
+static void on_input_written(void *arg)
+{
+	struct live_job *j = arg;
+
+	buf_release(&j->input);
+	j->phase = JOB_PHASE_ACCEPTING;
+	if (j->input_error < 0)
+		job_reject(j, j->input_error);
+	job_table_wake(j->table, 0);
+}
+
+static struct live_job *add_job(struct job_table *t, const struct job_request *request,
+				struct stored_job *r)
+{
+	const struct caller admin = { .is_admin = true };
+	uint8_t id[JOB_ID_BYTES / 2];
+	struct job_info other;
+	struct live_job *j;
+
+	do {
+		random_fill(id, sizeof(id));
+		hex_encode(span_of(id, sizeof(id)), r->info.id);
+	} while (job_find_live(t, r->info.id) != NULL ||
+		 job_table_find(t, &admin, span_str(r->info.id), &other));
+	j = job_new(t, r);
+	j->caller = *request->caller;
+	j->is_new = j->is_dirty = true;
+	j->is_attached = r->is_call;
+	buf_init(&j->arguments, CALL_START_BYTES_MAX);
+	buf_add(&j->arguments, request->start->arguments);
+	j->record.arguments = buf_span(&j->arguments);
+	buf_init(&j->input, JOB_INPUT_BYTES_MAX);
+	buf_add(&j->input, request->input);
+	if (r->input_bytes > 0) {
+		j->phase = JOB_PHASE_INPUT;
+		loop_work(t->config.loop, write_input, on_input_written, j);
+	}
+	return j;
+}
+
+static bool is_admitted(struct job_table *t, const struct job_request *request,
+			struct stored_job *record, struct call_refused *why)
+{
+	const struct call_start *start = request->start;
+	int r;
+
+	if (t->is_draining)
+		return refusal_set(why, CALL_LEAVING, "");
+	if (!admit_call(request->method, start, request->caller, why, &t->refusal))
+		return false;
+	if (t->config.limits.input_max > 0 && request->input.len > t->config.limits.input_max)
+		return refusal_set(why, CALL_BAD, "the input exceeds the server's max-in");
+	if (!build_record(request, record))
+		return refusal_set(why, CALL_BAD,
+				   "the key, the arguments or the input is too long");
+	r = job_store_open(t, true, &t->refusal);
+	if (r == 0)
+		return true;
+	if (!t->has_warned)
+		DAEMON_LOG(t->config.log, ERROR, "job", "unavailable", "reason", t->refusal.text);
+	t->has_warned = true;
+	job_table_wake(t, 0);
+	return refusal_set(why, r == -EBUSY || r == -ENOSPC ? CALL_BUSY : CALL_NO_STORE,
+			   t->refusal.text);
+}
+
+static bool may_rerun(const struct job_info *info, struct call_refused *why)
+{
+	if (!job_state_is_final(info->state))
+		return refusal_set(why, CALL_DENIED, "the job or its rerun has not ended");
+	return outcome_of(info) != JOB_OUTCOME_OK ||
+	       refusal_set(why, CALL_DENIED, "the job or its rerun has succeeded");
+}
+
+/* Return whether a request runs its command, given the state of its key. */
+static bool is_key_free(enum job_key_state state, const struct job_request *request)
+{
+	const struct call_start *start = request->start;
+
+	if (start->is_key_generated)
+		return false;
+	if (state == JOB_KEY_FAILED)
+		return !start->is_repeated && !request->is_webhook;
+	if (state == JOB_KEY_IN_DOUBT)
+		return request->method->is_idempotent;
+	return state == JOB_KEY_UNUSED;
+}
+
+/*
+ * Compare a request with the earlier job of its key. Return false and set *why to refuse it.
+ * Otherwise set *is_taken to whether it gets that job instead of a new one.
+ */
+static bool check_key(struct job_table *t, const struct job_request *request,
+		      const struct stored_job *earlier, const struct stored_job *record,
+		      bool *is_taken, struct call_refused *why)
+{
+	const struct call_start *start = request->start;
+	enum job_key_state state = job_key_state_of(&earlier->info);
+
+	if (state == JOB_KEY_UNUSED && job_is_in_doubt(earlier))
+		state = JOB_KEY_IN_DOUBT;
+	*is_taken = !is_key_free(state, request);
+	if (state == JOB_KEY_UNUSED)
+		return true;
+	if (memcmp(earlier->digest, record->digest, sizeof(record->digest)) != 0)
+		return refusal_set(why, CALL_KEY_REUSED, "");
+	if (request->rerun_id != 0) {
+		*is_taken = earlier->rerun_id == request->rerun_id; /* the reply was lost */
+		return *is_taken || may_rerun(&earlier->info, why);
+	}
+	if (strcmp(earlier->info.delivery, record->info.delivery) != 0)
+		return refusal_set(why, CALL_KEY_REUSED,
+				   "the body was already delivered under another ID");
+	if (!*is_taken)
+		return !start->is_lookup || refusal_set(why, CALL_KEY_FAILED, "");
+	if (state == JOB_KEY_IN_DOUBT &&
+	    (request->is_call || (!request->is_webhook && !start->is_repeated))) {
+		job_refuse_key(t, &earlier->info, why);
+		return false;
+	}
+	return state != JOB_KEY_PENDING || !request->never_waits ||
+	       refusal_set(why, CALL_KEY_RUNS, "");
+}
+
+bool job_submit(struct job_table *t, const struct job_request *request,
+		const struct job_callbacks *calls, struct job_watch **out, struct call_refused *why)
+{
+	struct stored_job record, earlier;
+	struct live_job *j;
+	bool is_taken = false;
+	int r;
+
+	if (!is_admitted(t, request, &record, why))
+		return false;
+	r = job_find_key(t, &record.info, &earlier);
+	if (r < 0 && r != -ENOENT)
+		return refusal_set(why, CALL_NO_STORE, "the server cannot read its database");
+	if (r == 0 && !check_key(t, request, &earlier, &record, &is_taken, why))
+		return false;
+	if (!is_taken && request->start->is_lookup)
+		return refusal_set(why, CALL_KEY_UNUSED, "");
+	if (is_taken) {
+		*out = job_watch_submission(t, job_find_live(t, earlier.info.id), &earlier.info,
+					    true, calls);
+		return true;
+	}
+	if (!has_room(t, request, &record, why))
+		return false;
+	j = add_job(t, request, &record);
+	*out = job_watch_submission(t, j, NULL, false, calls);
+	if (request->is_direct)
+		j->submitter = *out;
+	return true;
+}
+
+bool job_table_submit(struct job_table *t, const struct job_request *request,
+		      const struct job_callbacks *calls, struct job_watch **out,
+		      struct call_refused *why)
+{
+	const struct call_record call = { .caller = request->caller,
+					  .method = request->start->method,
+					  .is_known = request->method != NULL,
+					  .began_us = clock_now_us() };
+
+	if (job_submit(t, request, calls, out, why))
+		return true;
+	call_log_refusal(t->config.call_log, &call, why);
+	return false;
+}
+
+/* Read the input of a job that is to run again. Return false and set *why if it cannot run. */
+static bool read_input(struct job_table *t, const struct stored_job *r, struct buf *input,
+		       struct call_refused *why)
+{
+	const struct job_info *info = &r->info;
+	int fd, error;
+
+	if (info->arguments_bytes > 0 && info->arguments[info->arguments_bytes - 1] != '\0')
+		return refusal_set(why, CALL_DENIED,
+				   "the arguments of the job were too long to keep");
+	if (!may_rerun(info, why))
+		return false;
+	fd = job_spool_open(t->spool_fd, info->id, JOB_FILE_INPUT, O_RDONLY);
+	error = fd < 0 ? fd : file_read_fd(fd, input, NULL);
+	(void)fd_close(fd); /* it was only read */
+	if (error < 0 && error != -ENOENT)
+		return refusal_set(why, CALL_BUSY, "cannot read the input of the job");
+	if (r->lacks_input || input->size != r->input_bytes)
+		return refusal_set(why, CALL_DENIED,
+				   "the server has not kept the input of the job");
+	return true;
+}
+
+bool job_table_rerun(struct job_table *t, const struct caller *caller,
+		     const struct call_job_request *request, const struct job_callbacks *calls,
+		     struct job_watch **out, struct call_refused *why)
+{
+	struct buf input = BUF_INIT(JOB_INPUT_BYTES_MAX);
+	struct call_start start = { .count = 0 };
+	struct caller repeater = *caller;
+	struct job_request copy = { .start = &start,
+				    .caller = &repeater,
+				    .rerun_id = request->bytes | 1 };
+	char key[CALL_KEY_BYTES_MAX + 1];
+	struct stored_job r;
+	bool is_ok;
+
+	if (find_job(t, caller, request->id, &r) == 0)
+		return refusal_set(why, CALL_NO_JOB, "");
+	(void)snprintf(key, sizeof(key), "rerun-%s", r.info.id);
+	start.key = span_str(r.info.key[0] != '\0' ? r.info.key : key);
+	start.input_hash = r.input_hash;
+	start.method = span_str(r.info.method);
+	start.arguments = span_of(r.info.arguments, r.info.arguments_bytes);
+	for (size_t i = 0; i < start.arguments.len; i++)
+		start.count += start.arguments.data[i] == '\0';
+	repeater.is_rerun = true;
+	copy.owner = r.info.owner;
+	is_ok = read_input(t, &r, &input, why);
+	copy.method = methods_find(t->config.methods, start.method);
+	copy.delivery = span_str(r.info.delivery);
+	copy.event = span_str(r.info.event);
+	copy.input = buf_span(&input);
+	is_ok = is_ok && job_table_submit(t, &copy, calls, out, why);
+	buf_release(&input);
+	return is_ok;
+}
+
+/* --- The life of the table. */
+
+int job_table_open(struct job_table **out, const struct job_table_config *config, struct err *err)
+{
+	struct job_table *t = mem_alloc(sizeof(*t));
+	int r;
+
+	*t = (struct job_table){ .config = *config,
+				 .dir = mem_copy(config->dir, strlen(config->dir)),
+				 .rpc = tool_path("rpc"),
+				 .timer = loop_timer_new(config->loop, job_table_advance, t),
+				 .due_ms = UINT64_MAX,
+				 .jobs_end = &t->jobs,
+				 .dir_fd = -1,
+				 .lock_fd = -1,
+				 .spool_fd = -1,
+				 .sync_at_ms = UINT64_MAX };
+	r = job_store_open(t, config->is_required, &t->refusal);
+	if (r == -EBUSY && config->waits_for_lock) {
+		DAEMON_LOG(config->log, WARNING, "job", "waiting for the state directory",
+			   "directory", t->dir);
+		job_table_wake(t, 0);
+	} else if (r < 0 && (r != -ENOENT || config->is_required)) {
+		(void)err_set(err, r, "%s", t->refusal.text);
+		job_table_free(t);
+		return r;
+	}
+	executor_set_keeper(config->executor, &job_key_keeper, t);
+	*out = t;
+	return 0;
+}
+
+void job_table_free(struct job_table *t)
+{
+	if (t == NULL)
+		return;
+	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
+		if (j->phase == JOB_PHASE_ENDING)
+			save(j);
+	job_watch_free_all(t);
+	job_store_close(t);
+	loop_timer_free(t->timer);
+	mem_free(t->dir);
+	mem_free(t->rpc);
+	mem_free(t);
+}
+
+void job_table_reload(struct job_table *t, const struct job_limits *limits)
+{
+	for (struct live_job *j = t->jobs; j != NULL; j = j->next)
+		j->is_checked = false;
+	t->config.limits = *limits;
+	t->sweep_at_ms = 0;
+	job_table_wake(t, 0);
+}
+
+void job_table_drain(struct job_table *t, loop_fn *on_idle, void *arg)
+{
+	t->is_draining = true;
+	t->on_idle = on_idle;
+	t->idle_arg = arg;
+	job_table_wake(t, 0);
+}
+
+void job_table_write_metrics(const struct job_table *t, struct metrics_writer *w)
+{
+	metrics_begin(w, "jobs_total", METRICS_COUNTER, "Jobs that have ended, by outcome.");
+	for (int i = 0; i < JOB_OUTCOMES; i++)
+		metrics_sample(w, &(struct metrics_label){ "outcome", outcome_names[i] }, 1,
+			       t->outcomes[i]);
+	metrics_gauge(w, "running_jobs", "Jobs that have a runner.", t->runner_count);
+	metrics_gauge(w, "queued_jobs", "Jobs that have not started.", count_queued(t));
+	metrics_gauge(w, "queued_jobs_limit", "The value of --job-queue.",
+		      t->config.limits.queued_max);
+	metrics_gauge(w, "retained_jobs", "Jobs in the database.", t->record_count);
+	metrics_gauge(w, "job_disk_bytes", "Size of the records, input and output of jobs.",
+		      t->record_bytes + t->spool_bytes);
+	metrics_gauge(w, "job_disk_limit_bytes", "The value of --job-disk-max.",
+		      t->config.limits.total_max);
+	metrics_histogram(w, "job_sync_seconds", "Time taken to sync the database of jobs.",
+			  &t->sync_time);
+}

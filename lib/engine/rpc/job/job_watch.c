@@ -1,0 +1,219 @@
+/*
+ * A released subscription is only marked. The next pass frees it, so a callback can release any.
+ */
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "collections/list.h"
+#include "engine/rpc/job/job_private.h"
+#include "engine/rpc/job/job_spool.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	PASS_PIECES_MAX = 256, /* limits on the work for one subscription in one pass */
+	PASS_BYTES_MAX = 4 << 20
+};
+
+struct job_watch {
+	struct job_watch *next, **prev_next;
+	struct job_table *table;
+	struct live_job *job; /* NULL once info is final */
+	struct job_info info;
+	struct job_callbacks calls;
+	int fd; /* the output file, or -1 */
+	struct job_cursor at;
+	uint64_t skipped; /* output before this offset is not delivered */
+	bool awaits_acceptance, is_duplicate, is_rejected, is_paused, is_released;
+	bool is_direct; /* it has received the output of a direct job */
+};
+
+static struct job_watch *new_watch(struct job_table *t, struct live_job *j,
+				   const struct job_info *ended, const struct job_callbacks *calls)
+{
+	struct job_watch *w = mem_alloc(sizeof(*w));
+
+	*w = (struct job_watch){ .table = t, .calls = *calls, .fd = -1 };
+	if (j != NULL)
+		job_describe(j, &w->info);
+	else
+		w->info = *ended;
+	if (j != NULL && !j->is_settled)
+		w->job = j;
+	LIST_PUSH(&t->watches, w);
+	job_table_wake(t, 0);
+	return w;
+}
+
+struct job_watch *job_watch_submission(struct job_table *t, struct live_job *j,
+				       const struct job_info *ended, bool is_duplicate,
+				       const struct job_callbacks *calls)
+{
+	struct job_watch *w = new_watch(t, j, ended, calls);
+
+	w->awaits_acceptance = true;
+	w->is_duplicate = is_duplicate;
+	return w;
+}
+
+struct job_watch *job_table_follow(struct job_table *t, const struct job_info *job, uint64_t offset,
+				   const struct job_callbacks *calls)
+{
+	struct job_watch *w = new_watch(t, job_find_live(t, job->id), job, calls);
+
+	w->skipped = offset;
+	return w;
+}
+
+const char *job_watch_new_id(const struct job_watch *w)
+{
+	return w->is_duplicate ? "" : w->info.id;
+}
+
+bool job_watch_pass(struct job_watch *w, int stream, struct span piece)
+{
+	return w->calls.on_output == NULL || w->calls.on_output(w->calls.arg, stream, piece) ||
+	       w->is_released;
+}
+
+void job_watch_settle_all(struct live_job *j)
+{
+	for (struct job_watch *w = j->table->watches; w != NULL; w = w->next) {
+		if (w->job != j)
+			continue;
+		job_describe(j, &w->info);
+		w->is_rejected = j->is_new && j->record.info.state == CALL_JOB_REFUSED;
+		w->is_direct = j->submitter == w;
+		w->job = NULL;
+	}
+	j->submitter = NULL;
+}
+
+void job_watch_resume(struct job_watch *w)
+{
+	if (w->job != NULL && w->job->submitter == w && w->job->command != NULL) {
+		command_resume(w->job->command, STDOUT_FILENO);
+		command_resume(w->job->command, STDERR_FILENO);
+	}
+	if (w->is_paused)
+		job_table_wake(w->table, 0);
+	w->is_paused = false;
+}
+
+void job_watch_release(struct job_watch *w)
+{
+	if (w == NULL)
+		return;
+	job_watch_resume(w);
+	if (w->job != NULL && w->job->submitter == w)
+		w->job->submitter = NULL;
+	w->job = NULL;
+	w->is_released = true;
+	job_table_wake(w->table, 0);
+}
+
+/* Answer the submitter, if the job has become durable or has been rejected. */
+static void answer(struct job_watch *w)
+{
+	if (w->job != NULL && w->job->phase <= JOB_PHASE_ACCEPTING)
+		return;
+	w->awaits_acceptance = false;
+	w->is_released = w->is_rejected || w->calls.on_end == NULL;
+	if (w->is_rejected) {
+		w->calls.on_refused(w->calls.arg,
+				    &(struct call_refused){ .why = w->info.refusal,
+							    .text = span_str(w->info.reason) });
+		return;
+	}
+	if (w->job != NULL)
+		job_describe(w->job, &w->info);
+	w->calls.on_accepted(w->calls.arg, &w->info, w->is_duplicate);
+}
+
+/* Deliver spooled output. Return whether the end of the file has been reached. */
+static bool deliver(struct job_watch *w)
+{
+	const struct job_cursor from = w->at;
+	char *room;
+	size_t size = 1;
+	int stream;
+
+	if (w->job == NULL ? w->info.output_bytes == 0 : w->job->record.is_direct)
+		return true;
+	if (w->fd < 0)
+		w->fd = job_spool_open(w->table->spool_fd, w->info.id, JOB_FILE_OUTPUT, O_RDONLY);
+	if (w->fd < 0)
+		return true;
+	room = mem_alloc(JOB_OUTPUT_PIECE_BYTES);
+	while (size > 0 && !w->is_paused && !w->is_released) {
+		uint64_t offset = w->at.bytes;
+		size_t skip;
+
+		if (w->at.pieces - from.pieces >= PASS_PIECES_MAX ||
+		    offset - from.bytes >= PASS_BYTES_MAX) {
+			job_table_wake(w->table, 0);
+			break;
+		}
+		size = job_spool_read_piece(w->fd, &w->at, &stream, room);
+		if (size == 0 || w->at.bytes <= w->skipped)
+			continue;
+		skip = offset < w->skipped ? (size_t)(w->skipped - offset) : 0;
+		w->is_paused = !w->calls.on_output(w->calls.arg, stream,
+						   span_of(room + skip, size - skip));
+	}
+	mem_free(room);
+	return size == 0;
+}
+
+static void end(struct job_watch *w)
+{
+	struct job_info *info = &w->info;
+
+	if (w->calls.on_output != NULL && w->at.bytes < info->output_bytes) {
+		info->dropped_bytes += info->output_bytes - w->at.bytes; /* deleted or unreadable */
+		info->output_bytes = w->at.bytes;
+	}
+	if (w->is_direct)
+		info->dropped_bytes = 0;
+	info->end.is_cut = info->end.is_cut || info->dropped_bytes > 0;
+	if (w->is_direct)
+		info->end.is_cut = false;
+	w->is_released = true;
+	w->calls.on_end(w->calls.arg, info);
+}
+
+static void free_watch(struct job_watch *w)
+{
+	LIST_UNLINK(w);
+	(void)fd_close(w->fd); /* it was only read */
+	mem_free(w);
+}
+
+bool job_watch_advance_all(struct job_table *t)
+{
+	bool is_awaited = false;
+
+	for (struct job_watch *next, *w = t->watches; w != NULL; w = next) {
+		if (!w->is_released && w->awaits_acceptance)
+			answer(w);
+		if (!w->is_released && !w->awaits_acceptance && !w->is_paused &&
+		    (w->calls.on_output == NULL || deliver(w)) && w->job == NULL && !w->is_released)
+			end(w);
+		next = w->next;
+		if (w->is_released)
+			free_watch(w);
+		else
+			is_awaited = is_awaited || w->awaits_acceptance;
+	}
+	return is_awaited;
+}
+
+void job_watch_free_all(struct job_table *t)
+{
+	for (struct job_watch *next, *w = t->watches; w != NULL; w = next) {
+		next = w->next;
+		free_watch(w);
+	}
+}

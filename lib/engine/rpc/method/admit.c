@@ -1,0 +1,37 @@
+/*
+ * The caller is checked first, so that only authorized callers learn the conditions of a method or
+ * make the server evaluate them.
+ */
+#include "engine/rpc/method/admit.h"
+
+#include <errno.h>
+
+#include "engine/rpc/refusal.h"
+#include "os/log.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+bool admit_call(const struct method *method, const struct call_start *start,
+		const struct caller *caller, struct call_refused *why, struct err *reason)
+{
+	int r;
+
+	if (method == NULL)
+		return refusal_set(why, CALL_NO_METHOD, "");
+	if (!method_allows(method, caller)) {
+		(void)err_set(reason, 0, "the method does not allow %s", caller->name);
+		return refusal_set(why, CALL_DENIED, reason->text);
+	}
+	if (conditions_check_arguments(method->arguments, start->arguments, start->count, reason) <
+	    0)
+		return refusal_set(why, CALL_DENIED, reason->text);
+	if (start->is_repeated && start->key.len == 0 && !method->is_idempotent)
+		return refusal_set(why, CALL_NOT_REPEATABLE, "");
+	r = trust_check_program_path(method->words[0], method->uid, reason);
+	if (r != -EACCES)
+		return r == 0 || refusal_set(why, CALL_NOT_RUNNABLE, reason->text);
+	log_warning("not running method %s: %s", method->name, reason->text);
+	return refusal_set(why, CALL_NOT_RUNNABLE,
+			   "an untrusted user can modify the program; see the server's log");
+}

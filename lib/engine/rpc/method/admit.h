@@ -1,0 +1,26 @@
+/*
+ * The admission check that precedes every run of a method, whichever way the request has arrived.
+ */
+#ifndef ENGINE_RPC_METHOD_ADMIT_H
+#define ENGINE_RPC_METHOD_ADMIT_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "codec/protocol/call.h"
+#include "engine/rpc/method/methods.h"
+
+/*
+ * Return whether the caller may run the method with start->arguments. If not, set *why, whose text
+ * points into reason:
+ *
+ * CALL_NO_METHOD       method is NULL
+ * CALL_DENIED          the caller or an argument is not allowed
+ * CALL_NOT_REPEATABLE  a repeated call has no key, and the method is not idempotent
+ * CALL_NOT_RUNNABLE    the program fails trust_check_program_path
+ */
+bool admit_call(const struct method *method, const struct call_start *start,
+		const struct caller *caller, struct call_refused *why, struct err *reason)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,208 @@
+/*
+ * A regular expression is validated when it is parsed, and compiled again for each call.
+ */
+#include "engine/rpc/method/condition.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "codec/regex.h"
+#include "core/txn/command_words.h"
+#include "daemon/ini_syntax.h"
+
+#include "base/banned.h"
+
+#define FORMS "NAME any, NAME is TEXT, NAME in WORD... or NAME matches REGEX"
+
+static int parse_name(struct condition *c, struct span name, struct arena *a, struct err *err)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789._-";
+
+	c->is_optional = span_ends(name, SPAN_LITERAL("?"));
+	c->is_rest = span_ends(name, SPAN_LITERAL("..."));
+	name.len -= c->is_rest ? 3 : (size_t)c->is_optional;
+	c->name = arena_copy(a, name);
+	if (name.len == 0 || name.len > CONDITION_NAME_BYTES ||
+	    strspn(c->name, allowed) != name.len || c->name[name.len - 1] == '.')
+		return err_set(err, -EINVAL,
+			       "a name must be 1 to %d letters, digits, \".\", \"-\" and \"_\", "
+			       "optionally followed by \"?\" or \"...\"",
+			       CONDITION_NAME_BYTES);
+	return 0;
+}
+
+static int parse_words(struct condition *c, struct arena *a, struct err *err)
+{
+	struct command_words words;
+
+	if (command_words_split(c->operand, a, &words, NULL) < 0)
+		return err_set(err, -EINVAL,
+			       "expected 1 to %d words with balanced quotes, of which the first is "
+			       "not empty",
+			       COMMAND_WORDS_MAX);
+	c->words = words.items;
+	c->word_count = words.count;
+	return 0;
+}
+
+int condition_parse(struct condition *out, const char *text, struct arena *a, struct err *err)
+{
+	static const char *const operators[] = { [CONDITION_ANY] = "any",
+						 [CONDITION_IS] = "is",
+						 [CONDITION_IN] = "in",
+						 [CONDITION_MATCHES] = "matches" };
+	struct span rest = span_str(text), name, word;
+	struct condition c = { .kind = CONDITION_ANY };
+	size_t kind = 0;
+	int r;
+
+	if (!span_word(&rest, &name) || !span_word(&rest, &word))
+		return err_set(err, -EINVAL, "expected " FORMS);
+	while (kind <= CONDITION_MATCHES && !span_equal(word, span_str(operators[kind])))
+		kind++;
+	rest = span_trim(rest);
+	if (kind > CONDITION_MATCHES || (kind == CONDITION_ANY) != (rest.len == 0))
+		return err_set(err, -EINVAL, "expected " FORMS);
+	if (kind != CONDITION_IN && ini_syntax_is_quoted(rest))
+		return err_set(err, -EINVAL,
+			       "the quotes would be part of the value; hint: remove them");
+	c.kind = (enum condition_kind)kind;
+	c.operand = arena_copy(a, rest);
+	r = parse_name(&c, name, a, err);
+	if (r == 0 && c.kind == CONDITION_IN)
+		r = parse_words(&c, a, err);
+	if (r == 0 && c.kind == CONDITION_MATCHES)
+		r = regex_check(c.operand, err);
+	if (r == 0)
+		*out = c;
+	return r;
+}
+
+static bool is_listed(const struct condition *c, struct span value)
+{
+	for (size_t i = 0; i < c->word_count; i++)
+		if (span_equal(value, span_str(c->words[i])))
+			return true;
+	return false;
+}
+
+/* Check several values, and store the index of the first one that is refused. */
+static int check_values(const struct condition *c, const struct span *values, size_t count,
+			size_t *index_out, struct err *err)
+{
+	struct err limit;
+	int r;
+
+	for (size_t i = 0; i < count; i++) {
+		*index_out = i;
+		if (values[i].len > 0 && memchr(values[i].data, '\0', values[i].len) != NULL)
+			return err_set(err, -EACCES, "%s must not contain a NUL byte", c->name);
+		if (c->kind == CONDITION_IS && !span_equal(values[i], span_str(c->operand)))
+			return err_set(err, -EACCES, "%s must be %s", c->name, c->operand);
+		if (c->kind == CONDITION_IN && !is_listed(c, values[i]))
+			return err_set(err, -EACCES, "%s must be one of: %s", c->name, c->operand);
+	}
+	if (c->kind != CONDITION_MATCHES)
+		return 0;
+	r = regex_match_whole(c->operand, values, count, index_out, &limit);
+	if (r < 0)
+		return err_set(err, -EACCES, "matching %s exceeded %s", c->name, limit.text);
+	return r == 1 ? 0 : err_set(err, -EACCES, "%s must match %s", c->name, c->operand);
+}
+
+int condition_check(const struct condition *c, struct span value, struct err *err)
+{
+	size_t index;
+
+	return check_values(c, &value, 1, &index, err);
+}
+
+/* Refuse values that a command could take for options, unless the condition spells out the dash. */
+static int check_dashes(const struct condition *c, const struct span *values, size_t count,
+			size_t *index_out, struct err *err)
+{
+	if (c->kind == CONDITION_IS || c->kind == CONDITION_IN ||
+	    c->operand[c->operand[0] == '^'] == '-')
+		return 0;
+	for (*index_out = 0; *index_out < count; ++*index_out)
+		if (span_starts(values[*index_out], SPAN_LITERAL("-")))
+			return err_set(err, -EACCES, "%s must not start with \"-\"", c->name);
+	return 0;
+}
+
+int conditions_check_order(struct conditions list, struct err *err)
+{
+	for (size_t i = 1; i < list.count; i++) {
+		const struct condition *before = &list.items[i - 1], *c = &list.items[i];
+
+		if (before->is_rest)
+			return err_set(err, -EINVAL, "%s... must be the last argument",
+				       before->name);
+		if (before->is_optional && !c->is_optional && !c->is_rest)
+			return err_set(err, -EINVAL,
+				       "the required argument %s cannot follow the optional %s",
+				       c->name, before->name);
+	}
+	return 0;
+}
+
+static int check_count(struct conditions list, size_t count, struct err *err)
+{
+	struct buf usage = BUF_INIT(CONDITIONS_MAX * (CONDITION_NAME_BYTES + 8));
+	bool is_missing =
+		count < list.count && !list.items[count].is_optional && !list.items[count].is_rest;
+
+	if (list.count == 0)
+		return count == 0 ? 0 : err_set(err, -EACCES, "the method accepts no arguments");
+	if (!is_missing && (count <= list.count || list.items[list.count - 1].is_rest))
+		return 0;
+	conditions_write_usage(list, &usage);
+	if (is_missing)
+		(void)err_set(err, 0, "argument %zu is missing; expected: %s", count + 1,
+			      usage.data);
+	else
+		(void)err_set(err, 0, "too many arguments; expected: %s", usage.data);
+	buf_release(&usage);
+	return -EACCES;
+}
+
+int conditions_check_arguments(struct conditions list, struct span arguments, size_t count,
+			       struct err *err)
+{
+	struct span *values;
+	int r = check_count(list, count, err);
+
+	if (r < 0 || count == 0)
+		return r;
+	values = mem_zalloc(count, sizeof(values[0]));
+	for (size_t i = 0; i < count; i++)
+		(void)span_cut(&arguments, '\0', &values[i]); /* there are count strings */
+	for (size_t i = 0; r == 0 && i < list.count && i < count; i++) {
+		const struct condition *c = &list.items[i];
+		size_t index = 0, covered = c->is_rest ? count - i : 1;
+
+		r = check_values(c, values + i, covered, &index, err);
+		if (r == 0)
+			r = check_dashes(c, values + i, covered, &index, err);
+		if (r < 0)
+			(void)err_wrap(err, r, "argument %zu", i + index + 1);
+	}
+	mem_free(values);
+	return r;
+}
+
+void conditions_write_usage(struct conditions list, struct buf *out)
+{
+	for (size_t i = 0; i < list.count; i++) {
+		const struct condition *c = &list.items[i];
+
+		if (i > 0)
+			buf_add_char(out, ' ');
+		if (c->is_optional || c->is_rest)
+			buf_addf(out, "[%s%s]", c->name, c->is_rest ? "..." : "");
+		else
+			buf_add(out, span_str(c->name));
+	}
+}

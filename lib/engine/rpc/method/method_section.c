@@ -1,0 +1,307 @@
+/*
+ * Values are copied into the arena of the methods, so that they can outlive the sections.
+ */
+#include "engine/rpc/method/method_section.h"
+
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "core/txn/command_words.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	CONCURRENCY_MAX = 10000,
+	SETTINGS_BYTES = 64 << 10 /* half of what Linux allows for one variable */
+};
+
+struct values {
+	const char *command, *user, *directory;
+	struct opt_few_texts env, allow, operators, arguments, webhooks, matches, events;
+	uint64_t timeout_ms, concurrency;
+	int is_idempotent, has_json_result, webhook_reply, ignores_mismatch;
+};
+
+static const char *const webhook_replies[] = {
+	[METHOD_REPLY_ACCEPTED] = "accepted", [METHOD_REPLY_OUTPUT] = "output", NULL
+};
+
+static const char *const result_types[] = { "string", "json", NULL };
+
+static const char *const mismatch_actions[] = { "error", "ignore", NULL };
+
+/* clang-format off */
+#define KEY(key, type, member, placeholder, text) \
+	.name = key, .kind = type, .offset = offsetof(struct values, member), \
+	.argument = placeholder, .help = text
+
+static const struct opt method_keys[] = {
+	{ KEY("command", OPT_TEXT, command, "COMMAND", "the program and its first arguments") },
+	{ KEY("user", OPT_TEXT, user, "USER", "run the command as USER") },
+	{ KEY("directory", OPT_TEXT, directory, "DIR", "run the command in DIR") },
+	{ KEY("env", OPT_TEXTS, env, "NAME[=VALUE]", "set or pass an environment variable") },
+	{ KEY("timeout", OPT_DURATION, timeout_ms, "DURATION", "limit on the run time"),
+	  .min = 1, .max = (uint64_t)1 << 40 },
+	{ KEY("concurrency", OPT_NUMBER, concurrency, "N", "limit on simultaneous runs"),
+	  .min = 1, .max = CONCURRENCY_MAX },
+	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"),
+	  .value = 1 },
+	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"),
+	  .choices = result_types },
+	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") },
+	{ KEY("operator", OPT_TEXTS, operators, "CALLER", "let a caller manage all its jobs") },
+	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") },
+	{ KEY("webhook", OPT_TEXTS, webhooks, "SCHEME FILE", "accept webhooks with a secret") },
+	{ KEY("match", OPT_TEXTS, matches, "CONDITION", "require a field in a webhook's body") },
+	{ KEY("webhook-event", OPT_TEXTS, events, "NAME", "accept only these webhook events") },
+	{ KEY("webhook-mismatch", OPT_CHOICE, ignores_mismatch, "ACTION",
+	      "how to answer a webhook that does not match"), .choices = mismatch_actions },
+	{ KEY("webhook-reply", OPT_CHOICE, webhook_reply, "WHEN", "when to answer a webhook"),
+	  .choices = webhook_replies },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+const struct config_section_type method_section = { .name = "method",
+						    .options = method_keys,
+						    .size = sizeof(struct values),
+						    .secrets = "env webhook",
+						    .has_strict_values = true };
+
+static const char *copy(struct arena *a, const char *text)
+{
+	return arena_copy(a, span_str(text));
+}
+
+/* Prepend the place of a key to the message, and return r. */
+static int fail_at(const struct config_section *s, const char *key, int r, struct err *err)
+{
+	(void)config_section_error(s, key, err, "%s", err->text);
+	return r;
+}
+
+static int check_variable(struct span name, struct err *err)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_";
+
+	if (name.len == 0 || strspn(name.data, allowed) != name.len)
+		return err_set(err, -EINVAL,
+			       "env must be NAME or NAME=VALUE, without spaces in NAME");
+	return 0;
+}
+
+static int read_environment(struct method *m, const struct opt_few_texts *env, struct arena *a,
+			    struct err *err)
+{
+	struct buf settings = BUF_INIT(SETTINGS_BYTES);
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < env->count; i++) {
+		const char *text = env->items[i];
+		size_t size = strcspn(text, "=");
+
+		r = check_variable(span_of(text, size), err);
+		if (r == 0 && text[size] == '\0')
+			r = method_add_variable(m, text, err);
+		else if (r == 0)
+			buf_addf(&settings, "%s\n", text);
+	}
+	if (r == 0 && buf_error(&settings) < 0)
+		r = err_set(err, -EINVAL, "the values of env exceed %d bytes", SETTINGS_BYTES);
+	if (r == 0 && settings.size > 0)
+		m->settings = arena_copy(a, buf_span(&settings));
+	buf_release(&settings);
+	return r;
+}
+
+static int read_conditions(struct conditions *out, const struct opt_few_texts *texts,
+			   struct arena *a, struct err *err)
+{
+	struct condition *items = arena_zalloc(a, texts->count, sizeof(items[0]));
+
+	for (size_t i = 0; i < texts->count; i++) {
+		int r = condition_parse(&items[i], texts->items[i], a, err);
+
+		if (r < 0)
+			return err_wrap(err, r, "%.60s", texts->items[i]);
+	}
+	*out = (struct conditions){ .items = items, .count = texts->count };
+	return 0;
+}
+
+static int read_grants(struct method *m, const struct opt_few_texts *allow, struct arena *a,
+		       struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; r == 0 && i < allow->count; i++)
+		if (strcmp(allow->items[i], "any") == 0)
+			m->allows_any = true;
+		else
+			r = method_add_grant(m, copy(a, allow->items[i]), false, err);
+	return r;
+}
+
+static int read_directory(struct method *m, const char *path, struct arena *a, struct err *err)
+{
+	struct stat file;
+	int r = stat(path, &file) < 0 ? -errno : 0;
+
+	if (r == 0 && !S_ISDIR(file.st_mode))
+		r = -ENOTDIR;
+	if (r < 0) {
+		(void)err_set_errno(err, r);
+		return err_wrap(err, -ENOENT, "cannot use the working directory %s", path);
+	}
+	m->directory = copy(a, path);
+	return 0;
+}
+
+/* Read all keys except for command and those of webhooks. */
+static int read_attributes(struct method *m, const struct config_section *s, struct arena *a,
+			   struct err *err)
+{
+	const struct values *v = s->values;
+	int r;
+
+	m->timeout_ms = v->timeout_ms;
+	m->concurrency = v->concurrency;
+	m->is_idempotent = v->is_idempotent != 0;
+	m->has_json_result = v->has_json_result != 0;
+	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
+		return fail_at(s, "user", -EINVAL, err);
+	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)
+		return fail_at(s, "directory", -ENOENT, err);
+	if (read_environment(m, &v->env, a, err) < 0)
+		return fail_at(s, "env", -EINVAL, err);
+	if (read_grants(m, &v->allow, a, err) < 0)
+		return fail_at(s, "allow", -EINVAL, err);
+	for (size_t i = 0; i < v->operators.count; i++)
+		if (method_add_grant(m, copy(a, v->operators.items[i]), true, err) < 0)
+			return fail_at(s, "operator", -EINVAL, err);
+	r = read_conditions(&m->arguments, &v->arguments, a, err);
+	if (r == 0)
+		r = conditions_check_order(m->arguments, err);
+	return r < 0 ? fail_at(s, "argument", r, err) : 0;
+}
+
+static const char *const *copy_all(struct arena *a, const struct opt_few_texts *texts)
+{
+	const char **items = arena_zalloc(a, texts->count, sizeof(items[0]));
+
+	for (size_t i = 0; i < texts->count; i++)
+		items[i] = copy(a, texts->items[i]);
+	return items;
+}
+
+static int read_webhooks(struct method *m, const struct config_section *s, struct arena *a,
+			 struct err *err)
+{
+	static const char *const dependent_keys[] = { "match", "webhook-event", "webhook-mismatch",
+						      "webhook-reply", NULL };
+	const struct values *v = s->values;
+	int r = read_conditions(&m->matches, &v->matches, a, err);
+
+	if (r < 0)
+		return fail_at(s, "match", r, err);
+	for (const char *const *key = dependent_keys; *key != NULL; key++)
+		if (v->webhooks.count == 0 && config_section_has_key(s, *key))
+			return config_section_error(
+				s, *key, err, "%s applies only to webhooks, and requires webhook",
+				*key);
+	m->webhooks = copy_all(a, &v->webhooks);
+	m->webhook_count = v->webhooks.count;
+	m->events = copy_all(a, &v->events);
+	m->event_count = v->events.count;
+	m->ignores_mismatch = v->ignores_mismatch != 0;
+	m->webhook_reply = (enum method_reply)v->webhook_reply;
+	/* Two pushes in quick succession must not be deployed at the same time. */
+	if (m->webhook_count > 0 && m->concurrency == 0)
+		m->concurrency = 1;
+	return 0;
+}
+
+static int read_command(struct method *m, const char *command, struct arena *a, struct err *err)
+{
+	struct command_words words;
+
+	if (command == NULL)
+		return err_set(err, -EINVAL, "command is required");
+	if (command_words_split(command, a, &words, NULL) < 0 || words.count > METHOD_WORDS_MAX)
+		return err_set(err, -EINVAL,
+			       "the command must have 1 to %d words, with balanced quotes",
+			       METHOD_WORDS_MAX);
+	for (; m->count < words.count; m->count++)
+		m->words[m->count] = words.items[m->count];
+	return method_resolve_program(m, a, err);
+}
+
+/* Warn about the first word that the author probably expected a shell to interpret. */
+static void warn_about_shell_syntax(const struct method *m, const char *command)
+{
+	if (strpbrk(command, "'\"\\") != NULL)
+		return; /* the word may be quoted */
+	for (size_t i = 1; i < m->count; i++) {
+		const char *word = m->words[i];
+
+		if (strchr("#$`|&;", word[0]) == NULL &&
+		    strspn(word + strspn(word, "012"), "<>") == 0)
+			continue;
+		log_warning(
+			"method %s: %s is passed to %s as an argument, because no shell runs the "
+			"command; hint: put the command in a script, or quote the word",
+			m->name, word, m->words[0]);
+		return;
+	}
+}
+
+static int add_method(struct methods *all, const struct config_section *s, struct err *err)
+{
+	const struct values *v = s->values;
+	struct method m = { .name = copy(&all->memory, s->name) };
+	int r = read_attributes(&m, s, &all->memory, err);
+
+	if (r == 0)
+		r = read_webhooks(&m, s, &all->memory, err);
+	if (r < 0)
+		return r;
+	r = read_command(&m, v->command, &all->memory, err);
+	if (r < 0)
+		return fail_at(s, "command", r, err);
+	if (methods_add(all, &m, err) < 0)
+		return fail_at(s, NULL, -EINVAL, err);
+	warn_about_shell_syntax(&m, v->command);
+	return 0;
+}
+
+int method_section_add_option(struct methods *all, const char *text, struct err *err)
+{
+	const char *equals = strchr(text, '=');
+	struct method m = { .allows_trusted = true };
+	int r;
+
+	if (equals == NULL)
+		return err_set(err, -EINVAL, "--method %s: must be NAME=COMMAND", text);
+	m.name = arena_copy(&all->memory, span_of(text, (size_t)(equals - text)));
+	r = read_command(&m, equals + 1, &all->memory, err);
+	if (r == 0)
+		r = methods_add(all, &m, err);
+	if (r < 0)
+		return err_wrap(err, r, "--method %s", text);
+	warn_about_shell_syntax(&m, equals + 1);
+	return 0;
+}
+
+int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)
+{
+	const struct config_section *s = NULL;
+	int r = 0;
+
+	while (r == 0 && (s = config_sections_next(sections, &method_section, s)) != NULL)
+		r = s->is_pattern ? 0 : add_method(m, s, err);
+	return r;
+}

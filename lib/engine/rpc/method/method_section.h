@@ -1,0 +1,28 @@
+/*
+ * The [method NAME] sections of rpc.conf(5).
+ */
+#ifndef ENGINE_RPC_METHOD_METHOD_SECTION_H
+#define ENGINE_RPC_METHOD_METHOD_SECTION_H
+
+#include "base/err.h"
+#include "daemon/config_sections.h"
+#include "engine/rpc/method/methods.h"
+
+extern const struct config_section_type method_section;
+
+/*
+ * Add the methods of all sections to m, after those of the options. The strings are copied.
+ * Return 0, -ENOENT if a program or directory is missing, -EACCES if an untrusted user
+ * can modify it, or -EINVAL. The message starts with "FILE:LINE: ".
+ */
+int method_section_load(struct methods *m, const struct config_sections *sections, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Add the method of a --method option, "NAME=COMMAND", whose command is read like that of a
+ * section. Return 0, -EINVAL if the option is malformed, or -ENOENT if the program is missing.
+ */
+int method_section_add_option(struct methods *all, const char *text, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * Authenticates the caller on a new connection, according to its transport.
+ *
+ * On success, each function sets the caller's kind, name, key scope and privileges. On failure, the
+ * kind stays CALLER_UNKNOWN. Whether a caller may use a particular method is decided separately, by
+ * method_allows.
+ */
+#ifndef ENGINE_RPC_SERVER_AUTHENTICATE_H
+#define ENGINE_RPC_SERVER_AUTHENTICATE_H
+
+#include "engine/rpc/method/caller.h"
+#include "engine/rpc/server/connection.h"
+#include "net/tls/tls_session.h"
+
+/* Set the public members and leave the rest zero. */
+struct authenticator {
+	const struct rpc_server *server;
+	bool has_key; /* TLS uses shared keys rather than certificates */
+	bool is_insecure; /* accept TCP clients without authentication */
+	/* Private: the most recent user name, cached because a directory service may be slow. */
+	uint32_t uid;
+	char user[CALLER_NAME_BYTES - (sizeof("user:") - 1)];
+	uint64_t user_until_ms;
+};
+
+/*
+ * Authenticate the peer of a Unix socket by SO_PEERCRED. caller->uid is set even if the user is
+ * rejected. Return 0, -EAGAIN if the user's name cannot be looked up, or -EACCES unless the user is
+ * root, the server's user, or named by the allow key of a method.
+ */
+int authenticate_unix_peer(struct authenticator *a, int fd, struct caller *caller)
+	__attribute__((warn_unused_result));
+
+/*
+ * Authenticate a peer that has completed the TLS handshake. A peer that presented no credential is
+ * treated as by authenticate_anonymous. Return true on success.
+ */
+bool authenticate_tls_peer(const struct authenticator *a, const struct tls_session *tls,
+			   struct caller *caller);
+
+/* Accept a TCP peer without credentials if the server is insecure. Return true on success. */
+bool authenticate_anonymous(const struct authenticator *a, struct caller *caller);
+
+#endif

@@ -1,0 +1,69 @@
+/*
+ * The server side of a native rpc connection: decodes the frames of codec/protocol/call, and relays
+ * input and output between the client and its commands.
+ */
+#ifndef ENGINE_RPC_SERVER_CONNECTION_H
+#define ENGINE_RPC_SERVER_CONNECTION_H
+
+#include "base/buf.h"
+#include "daemon/audit.h"
+#include "daemon/metrics_server.h"
+#include "engine/rpc/exec/call_log.h"
+#include "engine/rpc/exec/executor.h"
+#include "engine/rpc/job/job_table.h"
+#include "engine/rpc/method/caller.h"
+#include "engine/rpc/method/methods.h"
+#include "net/loop.h"
+#include "net/stream.h"
+
+struct rpc_server {
+	struct loop *loop;
+	struct methods methods;
+	struct executor *executor;
+	struct job_table *jobs;
+	struct call_log *call_log;
+	struct audit *audit;
+	struct metrics_source metrics;
+	struct key_scope id; /* the scope of this server */
+	struct rpc_connection *connections; /* linked list */
+	size_t connection_count;
+	struct job_upload *uploads; /* submissions whose input is still arriving */
+	size_t partial_bytes; /* held in memory for incomplete frames */
+	/*
+	 * Run the built-in method rpc.NAME and append its output. If there is no such method, or
+	 * the caller may not use it, return false and set *why.
+	 */
+	bool (*call_builtin)(struct rpc_server *s, const struct caller *caller, struct span name,
+			     struct buf *out, struct call_refused *why);
+};
+
+struct rpc_connection;
+
+/*
+ * Serve an authenticated connection. Take ownership of stream, and copy caller. The connection
+ * frees itself when it ends.
+ */
+void rpc_connection_open(struct rpc_server *s, struct stream *stream, const struct caller *caller);
+
+/* Close and free a connection, and detach its commands (see command_detach). */
+void rpc_connection_free(struct rpc_connection *c);
+
+/* Return the number of the caller's native connections. */
+size_t rpc_connection_count_of(const struct rpc_server *s, const struct caller *caller);
+
+/* Close each connection after its queued frames have been sent. */
+void rpc_connection_finish_all(struct rpc_server *s);
+
+/*
+ * Close the connections with active calls whose host no longer responds, or whose credential has
+ * been withdrawn. Call it periodically.
+ */
+void rpc_connection_check_all(struct rpc_server *s);
+
+/*
+ * Close all connections whose credential a reload has withdrawn, including idle ones, and detach
+ * callers from the jobs to which they have lost access.
+ */
+void rpc_connection_close_revoked(struct rpc_server *s);
+
+#endif

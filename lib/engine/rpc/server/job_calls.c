@@ -1,0 +1,491 @@
+/*
+ * A submission is collected in memory and reaches the job table only at the end of its input, so a
+ * job never runs with partial input. The job table decides which jobs a caller may see.
+ */
+#include "engine/rpc/server/job_calls.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "engine/rpc/job/job_table.h"
+#include "engine/rpc/method/admit.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	CALLS_MAX = 64, /* per connection */
+	/* Of all incomplete submissions of the server. One small one per connection is exempt. */
+	COLLECTED_BYTES_MAX = 4 * JOB_INPUT_BYTES_MAX,
+	CALLER_BYTES_MAX = COLLECTED_BYTES_MAX / 2,
+	SMALL_BYTES = 16 << 10,
+	STALLED_MS = 60000 /* a submission loses its memory after this time, if another needs it */
+};
+
+static_assert((int)JOB_ID_BYTES <= (int)CALL_JOB_ID_BYTES_MAX, "a job's ID fits in a frame");
+
+/* The memory that a submission holds. It is in the server's list unless it is exempt. */
+struct job_upload {
+	struct job_upload *next, **prev_next;
+	struct job_call *call; /* NULL while it is not in the list */
+	size_t bytes;
+	uint64_t listed_ms;
+};
+
+struct job_call {
+	struct job_call *next, **prev_next;
+	struct job_calls *owner;
+	uint32_t number;
+	struct job_watch *watch; /* NULL while a submission is being collected */
+	char followed[JOB_ID_BYTES + 1]; /* the ID of the job that it follows, or empty */
+	int64_t credit[3]; /* output bytes that may still be sent, by stream */
+	struct buf submit, input; /* the payloads of SUBMIT and of INPUT */
+	struct job_upload upload;
+};
+
+static struct buf *queue_of(const struct job_call *call)
+{
+	return call_link_out(call->owner->link);
+}
+
+static void discard_submission(struct job_call *call)
+{
+	struct job_upload *upload = &call->upload;
+
+	if (upload->call != NULL)
+		LIST_UNLINK(upload);
+	*upload = (struct job_upload){ .call = NULL };
+	buf_release(&call->submit);
+	buf_release(&call->input);
+}
+
+static void free_call(struct job_call *call)
+{
+	job_watch_release(call->watch);
+	discard_submission(call);
+	LIST_UNLINK(call);
+	call->owner->count--;
+	mem_free(call);
+}
+
+static void refuse(struct job_call *call, const struct call_refused *why)
+{
+	call_write_refused(queue_of(call), call->number, why);
+	free_call(call);
+}
+
+static void refuse_with(struct job_call *call, enum call_refusal why, const char *text)
+{
+	refuse(call, &(struct call_refused){ .why = why, .text = span_str(text) });
+}
+
+static void succeed(struct job_call *call)
+{
+	call_write_end(queue_of(call), call->number, &(struct call_end){ .code = 0 });
+	free_call(call);
+}
+
+/* --- Submitting. */
+
+static struct call_start start_of(const struct job_call *call)
+{
+	struct call_start start;
+	int r = call_read_submit(buf_span(&call->submit), &start);
+
+	assert(r == 0); /* begin_submission has checked it */
+	return start;
+}
+
+/* Log and refuse a submission that has not reached the job table. */
+static void refuse_submission(struct job_call *call, enum call_refusal why, struct span text)
+{
+	struct rpc_server *s = call->owner->server;
+	struct span method = start_of(call).method;
+	const struct call_refused refused = { .why = why, .text = text };
+	const struct call_record record = { .caller = call->owner->caller,
+					    .method = method,
+					    .is_known = methods_find(&s->methods, method) != NULL,
+					    .is_canceled = why == CALL_LATE,
+					    .began_us = clock_now_us() };
+
+	call_log_refusal(s->call_log, &record, &refused);
+	refuse(call, &refused);
+}
+
+static void on_accepted(void *arg, const struct job_info *job, bool is_duplicate)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	call_write(queue_of(call), CALL_OUTPUT, call->number, span_str(job->id));
+	call_write_end(queue_of(call), call->number,
+		       &(struct call_end){ .is_replayed = is_duplicate });
+	free_call(call);
+}
+
+static void on_refused(void *arg, const struct call_refused *why)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	refuse(call, why);
+}
+
+static void submit(struct job_call *call)
+{
+	struct rpc_server *s = call->owner->server;
+	struct call_start start = start_of(call);
+	const struct job_request request = { .method = methods_find(&s->methods, start.method),
+					     .start = &start,
+					     .caller = call->owner->caller,
+					     .input = buf_span(&call->input) };
+	const struct job_callbacks calls = { .on_accepted = on_accepted,
+					     .on_refused = on_refused,
+					     .arg = call };
+	struct call_refused why;
+
+	start.input_hash = call_input_hash(request.input);
+	if (job_table_submit(s->jobs, &request, &calls, &call->watch, &why))
+		discard_submission(call);
+	else
+		refuse(call, &why);
+}
+
+static bool has_same_caller(const struct job_call *a, const struct job_call *b)
+{
+	return strcmp(a->owner->caller->name, b->owner->caller->name) == 0;
+}
+
+/* Return whether the uploads of the server, or of call's caller, fit after ending stalled ones. */
+static bool fit_uploads(const struct job_call *call, bool of_caller, size_t max)
+{
+	const struct rpc_server *s = call->owner->server;
+	size_t total = 0;
+
+	for (const struct job_upload *u = s->uploads; u != NULL; u = u->next)
+		if (!of_caller || has_same_caller(u->call, call))
+			total += u->bytes;
+	for (struct job_upload *next, *u = s->uploads; u != NULL && total > max; u = next) {
+		next = u->next;
+		if (u->call == call || (of_caller && !has_same_caller(u->call, call)) ||
+		    loop_now_ms(s->loop) < u->listed_ms + STALLED_MS)
+			continue;
+		total -= u->bytes;
+		refuse_submission(
+			u->call, CALL_BUSY,
+			SPAN_LITERAL("the input was too slow, and other jobs need the memory"));
+	}
+	return total <= max;
+}
+
+/* Count bytes that a submission holds in memory. Refuse it and return false if they do not fit. */
+static bool reserve(struct job_call *call, size_t bytes)
+{
+	struct rpc_server *s = call->owner->server;
+	struct job_upload *upload = &call->upload;
+
+	upload->bytes += bytes;
+	if (upload->bytes <= SMALL_BYTES && call->owner->count == 1)
+		return true;
+	if (upload->call == NULL) {
+		upload->call = call;
+		upload->listed_ms = loop_now_ms(s->loop);
+		LIST_PUSH(&s->uploads, upload);
+	}
+	if (fit_uploads(call, true, CALLER_BYTES_MAX) &&
+	    fit_uploads(call, false, COLLECTED_BYTES_MAX))
+		return true;
+	refuse_submission(call, CALL_BUSY,
+			  SPAN_LITERAL("too much input of other jobs is arriving"));
+	return false;
+}
+
+static void collect_input(struct job_call *call, struct span piece)
+{
+	if (piece.len > JOB_INPUT_BYTES_MAX - call->input.size) {
+		refuse_submission(call, CALL_BAD,
+				  SPAN_LITERAL("the input of a job is limited to 32 MiB"));
+		return;
+	}
+	if (!reserve(call, piece.len))
+		return;
+	buf_add(&call->input, piece);
+	call_write_credit(queue_of(call), call->number, STDIN_FILENO, (uint32_t)piece.len);
+}
+
+/* Authorize the call before its input arrives. The job table does so again. */
+static void begin_submission(struct job_call *call, struct span payload)
+{
+	const struct job_calls *all = call->owner;
+	struct call_start start;
+	struct call_refused why;
+	struct err reason;
+
+	buf_init(&call->submit, CALL_START_BYTES_MAX);
+	buf_init(&call->input, JOB_INPUT_BYTES_MAX);
+	buf_add(&call->submit, payload);
+	start = start_of(call);
+	if (!admit_call(methods_find(&all->server->methods, start.method), &start, all->caller,
+			&why, &reason)) {
+		refuse_submission(call, why.why, why.text);
+	} else if (all->count > CALLS_MAX) {
+		refuse_submission(call, CALL_BUSY, SPAN_LITERAL(""));
+	} else {
+		(void)reserve(call, payload.len); /* nothing follows either way */
+	}
+}
+
+/* --- Listing. */
+
+static void describe(const struct job_call *call, const struct job_info *job, uint64_t offset)
+{
+	call_write_job(
+		queue_of(call), call->number,
+		&(struct call_job){ .id = span_str(job->id),
+				    .method = span_str(job->method),
+				    .caller = span_str(job->caller),
+				    .delivery = span_str(job->delivery),
+				    .event = span_str(job->event),
+				    .arguments = span_of(job->arguments, job->arguments_bytes),
+				    .state = job->state,
+				    .submitted_ms = job->submitted_ms,
+				    .started_ms = job->started_ms,
+				    .ended_ms = job->ended_ms,
+				    .end = job->end,
+				    .refusal = job->refusal,
+				    .reason = span_str(job->reason),
+				    .output_bytes = job->output_bytes,
+				    .dropped_bytes = job->dropped_bytes,
+				    .offset = offset });
+}
+
+struct page {
+	const struct job_call *call;
+	size_t count;
+};
+
+static bool add_to_page(void *arg, const struct job_info *job)
+{
+	struct page *page = arg;
+
+	describe(page->call, job, 0);
+	return ++page->count < CALL_JOBS_PER_PAGE;
+}
+
+static void list(struct job_call *call, struct span after)
+{
+	struct page page = { .call = call };
+
+	if (!job_table_list(call->owner->server->jobs, call->owner->caller, after, add_to_page,
+			    &page))
+		refuse_with(call, CALL_NO_JOB, "");
+	else
+		succeed(call);
+}
+
+/* --- Following and canceling. */
+
+static bool has_room(const struct job_call *call)
+{
+	return call->credit[STDOUT_FILENO] > 0 && call->credit[STDERR_FILENO] > 0 &&
+	       !call_link_is_full(call->owner->link);
+}
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct job_call *call = arg;
+
+	call->credit[stream] -= (int64_t)piece.len;
+	call_write(queue_of(call), stream == STDOUT_FILENO ? CALL_OUTPUT : CALL_ERRORS,
+		   call->number, piece);
+	return has_room(call);
+}
+
+static void on_job_end(void *arg, const struct job_info *job)
+{
+	struct job_call *call = arg;
+
+	call->watch = NULL;
+	describe(call, job, job->output_bytes);
+	succeed(call);
+}
+
+static void follow(struct job_call *call, const struct job_info *job, uint64_t offset,
+		   bool wants_output)
+{
+	const struct job_callbacks calls = { .on_output = wants_output ? on_output : NULL,
+					     .on_end = on_job_end,
+					     .arg = call };
+
+	describe(call, job, offset);
+	memcpy(call->followed, job->id, sizeof(call->followed));
+	call->watch = job_table_follow(call->owner->server->jobs, job, offset, &calls);
+}
+
+static void cancel(struct job_call *call, const struct job_info *job)
+{
+	int r = job_table_cancel(call->owner->server->jobs, call->owner->caller, job->id);
+	struct err err;
+
+	if (r == 0) {
+		follow(call, job, 0, false);
+		return;
+	}
+	(void)err_wrap(&err, err_set_errno(&err, r), "cannot cancel the job");
+	refuse_with(call, CALL_BUSY, err.text);
+}
+
+static void resolve(struct job_call *call, const struct job_info *job, bool is_done)
+{
+	const struct job_calls *all = call->owner;
+	struct call_refused why;
+
+	if (job_table_resolve(all->server->jobs, all->caller, job->id, is_done, &why))
+		follow(call, job, 0, false);
+	else
+		refuse(call, &why);
+}
+
+static void on_rerun_accepted(void *arg, const struct job_info *job, bool is_duplicate)
+{
+	(void)is_duplicate; /* the client has lost the first response */
+	follow(arg, job, 0, true);
+}
+
+static void rerun(struct job_call *call, const struct call_job_request *request)
+{
+	const struct job_callbacks calls = { .on_accepted = on_rerun_accepted,
+					     .on_refused = on_refused,
+					     .arg = call };
+	struct call_refused why;
+
+	if (!job_table_rerun(call->owner->server->jobs, call->owner->caller, request, &calls,
+			     &call->watch, &why))
+		refuse(call, &why);
+}
+
+static void serve_request(struct job_call *call, const struct call_job_request *request)
+{
+	const struct job_calls *all = call->owner;
+	uint64_t bytes = request->bytes;
+	struct call_refused why;
+	struct job_info job;
+
+	if (all->count > CALLS_MAX || call_link_is_full(all->link)) {
+		refuse_with(call, CALL_BUSY, "");
+	} else if (!job_table_is_available(all->server->jobs, &why)) {
+		refuse(call, &why);
+	} else if (request->action == CALL_JOB_LIST) {
+		list(call, request->id);
+	} else if (request->action == CALL_JOB_RERUN) {
+		rerun(call, request);
+	} else if (!job_table_find(all->server->jobs, all->caller, request->id, &job)) {
+		refuse_with(call, CALL_NO_JOB, "");
+	} else if (request->action == CALL_JOB_ATTACH) {
+		follow(call, &job, bytes, true);
+	} else if (request->action == CALL_JOB_TAIL) {
+		follow(call, &job, job.output_bytes > bytes ? job.output_bytes - bytes : 0, true);
+	} else if (request->action == CALL_JOB_CANCEL) {
+		cancel(call, &job);
+	} else if (request->action == CALL_JOB_RESOLVE) {
+		resolve(call, &job, bytes == 0);
+	} else {
+		describe(call, &job, 0);
+		succeed(call);
+	}
+}
+
+static int add_credit(struct job_call *call, struct span payload)
+{
+	unsigned stream;
+	uint32_t bytes;
+
+	if (call_read_credit(payload, &stream, &bytes) < 0 || stream == STDIN_FILENO)
+		return -EBADMSG;
+	call->credit[stream] += bytes;
+	if (call->credit[stream] > 2 * CALL_WINDOW_BYTES)
+		return -EBADMSG;
+	if (has_room(call))
+		job_watch_resume(call->watch);
+	return 0;
+}
+
+/* --- Public interface. */
+
+int job_calls_start(struct job_calls *all, const struct call_frame *frame)
+{
+	struct call_job_request request = { .action = CALL_JOB_LIST };
+	struct call_start start;
+	struct job_call *call;
+
+	if ((frame->type == CALL_SUBMIT ? call_read_submit(frame->payload, &start)
+					: call_read_job_request(frame->payload, &request)) < 0)
+		return -EBADMSG;
+	call = mem_zalloc(1, sizeof(*call));
+	*call = (struct job_call){ .owner = all,
+				   .number = frame->call,
+				   .credit = { 0, CALL_WINDOW_BYTES, CALL_WINDOW_BYTES } };
+	LIST_PUSH(&all->first, call);
+	all->count++;
+	if (frame->type == CALL_SUBMIT)
+		begin_submission(call, frame->payload);
+	else
+		serve_request(call, &request);
+	return 0;
+}
+
+int job_calls_receive(struct job_calls *all, const struct call_frame *frame)
+{
+	struct job_call *call = all->first;
+
+	while (call != NULL && call->number != frame->call)
+		call = call->next;
+	if (call == NULL)
+		return 0;
+	if (call->watch != NULL) {
+		if (frame->type == CALL_CREDIT)
+			return add_credit(call, frame->payload);
+		/* The response is on its way, or comes when the job ends. */
+		return frame->type == CALL_CANCEL || frame->type == CALL_INPUT_END ? 0 : -EBADMSG;
+	}
+	if (frame->type == CALL_INPUT)
+		collect_input(call, frame->payload);
+	else if (frame->type == CALL_INPUT_END)
+		submit(call);
+	else if (frame->type == CALL_CANCEL)
+		refuse_submission(call, CALL_LATE, SPAN_LITERAL("its input was incomplete"));
+	else
+		return -EBADMSG;
+	return 0;
+}
+
+void job_calls_resume(struct job_calls *all)
+{
+	for (struct job_call *call = all->first; call != NULL; call = call->next)
+		if (call->watch != NULL && has_room(call))
+			job_watch_resume(call->watch);
+}
+
+void job_calls_end_revoked(struct job_calls *all)
+{
+	struct job_info job;
+
+	for (struct job_call *next, *call = all->first; call != NULL; call = next) {
+		next = call->next;
+		if (call->followed[0] != '\0' &&
+		    !job_table_find(all->server->jobs, all->caller, span_str(call->followed), &job))
+			refuse_with(
+				call, CALL_DENIED,
+				"access to the job has been withdrawn; it may still be running");
+	}
+}
+
+void job_calls_release(struct job_calls *all)
+{
+	while (all->first != NULL)
+		free_call(all->first);
+}

@@ -1,0 +1,175 @@
+/*
+ * A lookup narrows the text to the value of one path component at a time. An object is always read
+ * to its end, to detect a second member with the same name.
+ */
+#include "engine/rpc/webhook/payload.h"
+
+#include <errno.h>
+
+#include "base/num.h"
+#include "base/url.h"
+#include "base/utf8.h"
+#include "codec/json/json_pull.h"
+
+#include "base/banned.h"
+
+enum {
+	ESCAPE_BYTES_MAX = 6 /* JSON text for one byte of a string, as in \u0041 */
+};
+
+bool payload_is_path(struct span path)
+{
+	struct span component;
+
+	if (path.len == 0)
+		return false;
+	while (span_cut(&path, '.', &component))
+		if (component.len == 0)
+			return false;
+	return true;
+}
+
+/* Decode the value of a form's only field (application/x-www-form-urlencoded). */
+static int decode_form(struct payload *payload, struct span text, struct err *err)
+{
+	struct buf json = BUF_INIT(text.len);
+	bool is_valid;
+
+	if (span_find(text, '&') < text.len)
+		return err_set(err, -EBADMSG, "the form has other fields than payload");
+	is_valid = url_decode_form(text, &json);
+	payload->json = span_of(arena_copy(&payload->arena, buf_span(&json)), json.size);
+	buf_release(&json);
+	return is_valid ? 0 : err_set(err, -EBADMSG, "the form has an invalid %% escape");
+}
+
+static int check_syntax(struct span json, struct err *err)
+{
+	struct json_pull p;
+
+	json_pull_init(&p, json);
+	json_pull_skip(&p);
+	if (p.error != 0)
+		return err_set(err, -EBADMSG, "the body is not JSON: %s", p.reason.text);
+	if (!json_pull_is_end(&p))
+		return err_set(err, -EBADMSG, "the body is not JSON: text follows the value");
+	return 0;
+}
+
+int payload_open(struct payload *payload, struct span body, struct err *err)
+{
+	const struct span prefix = SPAN_LITERAL("payload=");
+	int r = 0;
+
+	*payload = (struct payload){ .json = body, .arena = ARENA_INIT };
+	if (span_starts(body, prefix))
+		r = decode_form(payload, span_from(body, prefix.len), err);
+	if (r == 0)
+		r = check_syntax(payload->json, err);
+	if (r < 0)
+		payload_release(payload);
+	return r;
+}
+
+/* Return whether the raw name of a member equals name once it is unescaped. */
+static bool is_named(struct span raw, struct span name)
+{
+	struct arena scratch = ARENA_INIT;
+	bool is_equal;
+
+	if (raw.len < name.len || raw.len / ESCAPE_BYTES_MAX > name.len)
+		return false;
+	is_equal = span_equal(json_pull_text(raw, &scratch), name);
+	arena_release(&scratch);
+	return is_equal;
+}
+
+/*
+ * Advance *at, which starts with a valid JSON value, to the start of a member or item of that
+ * value. Return 0, -ENOENT, or -EBADMSG for a duplicate name.
+ */
+static int descend(struct span *at, struct span component)
+{
+	struct json_pull p;
+	struct span raw;
+	enum json_pull_kind kind;
+	uint64_t index;
+	int r = -ENOENT;
+
+	json_pull_init(&p, *at);
+	kind = json_pull_value(&p, &raw);
+	if (kind == JSON_PULL_ARRAY && num_parse(component, 0, UINT64_MAX, &index) == 0) {
+		for (; json_pull_item(&p); json_pull_skip(&p)) {
+			if (index-- == 0) {
+				*at = p.rest;
+				return 0;
+			}
+		}
+	}
+	for (; kind == JSON_PULL_OBJECT && json_pull_member(&p, &raw); json_pull_skip(&p)) {
+		if (!is_named(raw, component))
+			continue;
+		if (r == 0)
+			return -EBADMSG;
+		*at = p.rest;
+		r = 0;
+	}
+	return r;
+}
+
+/* Copy the scalar at the start of `at`. A message is the predicate of a sentence about it. */
+static int read_scalar(struct payload *payload, struct span at, struct span *value_out,
+		       struct err *err)
+{
+	struct arena scratch = ARENA_INIT;
+	struct json_pull p;
+	struct span text;
+	enum json_pull_kind kind;
+	int r = 0;
+
+	json_pull_init(&p, at);
+	kind = json_pull_value(&p, &text);
+	if (kind == JSON_PULL_NULL)
+		return err_set(err, -ENOENT, "is null");
+	if (kind == JSON_PULL_OBJECT || kind == JSON_PULL_ARRAY)
+		return err_set(err, -EINVAL, "is an %s, not a string, number or boolean",
+			       kind == JSON_PULL_OBJECT ? "object" : "array");
+	if (text.len / ESCAPE_BYTES_MAX <= PAYLOAD_FIELD_BYTES_MAX)
+		text = json_pull_text(text, &scratch);
+	if (text.len > PAYLOAD_FIELD_BYTES_MAX)
+		r = err_set(err, -EMSGSIZE, "is longer than %d bytes", PAYLOAD_FIELD_BYTES_MAX);
+	else if (span_find(text, '\0') < text.len)
+		r = err_set(err, -EINVAL, "contains a NUL character");
+	else if (!utf8_is_valid(text))
+		r = err_set(err, -EINVAL, "is not valid UTF-8");
+	else
+		*value_out = span_of(arena_copy(&payload->arena, text), text.len);
+	arena_release(&scratch);
+	return r;
+}
+
+int payload_field(struct payload *payload, struct span path, struct span *value_out,
+		  struct err *err)
+{
+	struct span at = payload->json, rest = path, component;
+	struct err reason;
+	int r = 0;
+
+	while (r == 0 && span_cut(&rest, '.', &component))
+		r = descend(&at, component);
+	if (r == -ENOENT)
+		(void)err_set(&reason, r, "is missing");
+	else if (r < 0)
+		(void)err_set(&reason, r, "is ambiguous because of a duplicate key");
+	else
+		r = read_scalar(payload, at, value_out, &reason);
+	if (r < 0)
+		return err_set(err, r, "the field %.*s %s", (int)path.len, path.data, reason.text);
+	return 0;
+}
+
+void payload_release(struct payload *payload)
+{
+	arena_release(&payload->arena);
+	payload->json = SPAN_LITERAL("");
+}

@@ -1,0 +1,449 @@
+/*
+ * A file is a hash table on the gid. Numbers are big-endian, and hashes and checksums are XXH3.
+ *
+ *	header	earliest expiry, latest expiry, number of buckets, checksum of the header
+ *	slot	for each bucket: its offset, its size and its checksum
+ *	bucket	entries, each the hash of the gid and then, with a length, the body
+ *	body	transaction number, committed?, description, body of its TXN_RECORD_END
+ *
+ * Checksums are seeded with the numbers of the file and the bucket, which detects misplaced data.
+ */
+#include "engine/tpc-coord/log/archive.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "codec/hash/xxh.h"
+#include "codec/wire_buf.h"
+#include "engine/tpc-coord/log/timelines.h"
+#include "os/fd.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+enum {
+	HEADER_BYTES = 32,
+	SLOT_BYTES = 16,
+	BUCKET_ENTRIES = 8, /* on average */
+	SERVER_BYTES = 64, /* a longer identity is not kept */
+	STORE_BYTES = 4096, /* likewise for the URL of a store */
+	/* Enough for what reduce_participant keeps. */
+	BODY_BYTES = 1024 + STORE_BYTES + TXN_BRANCHES_MAX * 256,
+	END_BYTES = 8 + TXN_BRANCHES_MAX + 1,
+	ENTRIES_BYTES = 1 << 30 /* limit per file; a compaction normally adds about 1 MB */
+};
+
+struct archive_file {
+	int fd;
+	uint64_t number, size;
+	uint64_t earliest_s, latest_s, bucket_count;
+};
+
+/* Selects the entries to load. */
+struct query {
+	struct span gid; /* empty: all */
+	uint64_t hash; /* of the gid */
+	const struct branch_id *branch; /* NULL: named transactions */
+	/* If set, this receives each committed transaction, and the table stays empty. */
+	archive_fn *each_commit;
+	void *arg;
+};
+
+void archive_init(struct archive *a, const char *dir)
+{
+	*a = (struct archive){ .dir = mem_copy(dir, strlen(dir)),
+			       .pending = BUF_INIT(ENTRIES_BYTES) };
+}
+
+void archive_release(struct archive *a)
+{
+	mem_free(a->dir);
+	buf_release(&a->pending);
+}
+
+static char *path_of(const struct archive *a, uint64_t number)
+{
+	struct buf path = BUF_INIT(2 * PATH_MAX);
+
+	buf_addf(&path, "%s/archive.%" PRIu64, a->dir, number);
+	return buf_detach(&path, NULL);
+}
+
+static uint64_t bucket_checksum(struct span bucket, uint64_t file, uint64_t index)
+{
+	return xxh3(bucket, file << 32 | index);
+}
+
+/* --- Writing. */
+
+/* Reduce a participant to what an audit needs. The address then points into `tag`. */
+static void reduce_participant(struct txn_participant *part, bool is_auditable,
+			       char tag[static TIMELINES_TAG_BYTES])
+{
+	if (!is_auditable) {
+		part->address = part->server = part->evidence = span_str("");
+		return;
+	}
+	part->address = timelines_tag(part->address, tag);
+	part->server.len = span_find(part->server, '|');
+	if (part->server.len > SERVER_BYTES)
+		part->server.len = 0;
+}
+
+static void write_body(struct wire_writer *w, const struct txn_entry *t)
+{
+	struct txn_description d;
+	char tags[TXN_BRANCHES_MAX][TIMELINES_TAG_BYTES];
+	bool has_evidence = false;
+	uint8_t description[BODY_BYTES], end[END_BYTES];
+	struct wire_writer description_writer = wire_writer(description, sizeof(description));
+	struct wire_writer end_writer = wire_writer(end, sizeof(end));
+
+	txn_description_copy(&d, &t->description);
+	for (uint32_t i = 0; i < d.count; i++) {
+		reduce_participant(&d.parts[i], timelines_of_commit(t, i) != 0, tags[i]);
+		has_evidence = has_evidence || d.parts[i].evidence.len > 0;
+	}
+	if (!has_evidence || d.store.len > STORE_BYTES)
+		d.store = span_str("");
+	txn_description_write(&description_writer, &d);
+	txn_entry_copy_end(t, &end_writer);
+	wire_put_u64(w, t->number);
+	wire_put_bool(w, t->last == TXN_RECORD_COMMIT);
+	wire_put_bytes(w, span_of(description, description_writer.used));
+	wire_put_bytes(w, span_of(end, end_writer.used));
+}
+
+static int add_entry(struct buf *entries, uint64_t hash, struct span body)
+{
+	struct wire_writer w = wire_buf(entries);
+
+	wire_put_u64(&w, hash);
+	wire_put_bytes(&w, body);
+	return wire_end(&w);
+}
+
+/* Read the next entry. Return false at the end. */
+static bool next_entry(struct wire *entries, uint64_t *hash_out, struct span *body_out)
+{
+	*hash_out = wire_u64(entries);
+	*body_out = wire_bytes(entries, BODY_BYTES);
+	return wire_error(entries) == 0;
+}
+
+void archive_add(struct archive *a, const struct txn_entry *t)
+{
+	const struct txn_description *d = &t->description;
+	uint64_t expires_s = txn_description_branch(d, 0, 0).expires_s;
+	uint64_t kept_s = (t->ended_ms + d->retain_ms) / 1000;
+	uint8_t body[BODY_BYTES];
+	struct wire_writer w = wire_writer(body, sizeof(body));
+
+	if (a->pending_count++ == 0)
+		a->earliest_s = a->latest_s = expires_s;
+	if (expires_s < a->earliest_s)
+		a->earliest_s = expires_s;
+	if (expires_s > a->latest_s)
+		a->latest_s = expires_s;
+	if (kept_s > a->latest_s)
+		a->latest_s = kept_s;
+	write_body(&w, t);
+	if (wire_end(&w) < 0 || add_entry(&a->pending, xxh3(d->gid, 0), span_of(body, w.used)) < 0)
+		archive_raise_horizon(a, expires_s);
+}
+
+void archive_discard_pending(struct archive *a)
+{
+	buf_reset(&a->pending);
+	a->pending_count = 0;
+}
+
+/* Encode the pending entries as the next file. */
+static int encode_file(const struct archive *a, struct buf *out)
+{
+	size_t count = a->pending_count / BUCKET_ENTRIES + 1,
+	       offset = HEADER_BYTES + count * SLOT_BYTES;
+	struct buf *buckets = mem_zalloc(count, sizeof(buckets[0]));
+	struct wire entries = wire_reader(buf_span(&a->pending));
+	uint8_t header[HEADER_BYTES - sizeof(uint64_t)];
+	struct wire_writer w = wire_writer(header, sizeof(header));
+	struct span body;
+	uint64_t hash;
+
+	for (size_t i = 0; i < count; i++)
+		buf_init(&buckets[i], ENTRIES_BYTES);
+	while (next_entry(&entries, &hash, &body))
+		/* A bucket can hold all entries. */
+		(void)add_entry(&buckets[hash % count], hash, body);
+	wire_put_u64(&w, a->earliest_s);
+	wire_put_u64(&w, a->latest_s);
+	wire_put_u64(&w, count);
+	w = wire_buf(out);
+	wire_put_raw(&w, span_of(header, sizeof(header)));
+	wire_put_u64(&w, xxh3(span_of(header, sizeof(header)), a->next));
+	for (size_t i = 0; i < count; i++) {
+		wire_put_u32(&w, (uint32_t)offset);
+		wire_put_u32(&w, (uint32_t)buckets[i].size);
+		wire_put_u64(&w, bucket_checksum(buf_span(&buckets[i]), a->next, i));
+		offset += buckets[i].size;
+	}
+	for (size_t i = 0; i < count; i++) {
+		wire_put_raw(&w, buf_span(&buckets[i]));
+		buf_release(&buckets[i]);
+	}
+	mem_free(buckets);
+	return wire_end(&w);
+}
+
+int archive_flush(struct archive *a)
+{
+	struct buf bytes = BUF_INIT(2 * (size_t)ENTRIES_BYTES);
+	char *path;
+	int r;
+
+	if (a->pending_count == 0)
+		return 0;
+	path = path_of(a, a->next);
+	r = encode_file(a, &bytes);
+	if (r == 0)
+		r = file_write(path, buf_span(&bytes), NULL);
+	buf_release(&bytes);
+	mem_free(path);
+	if (r < 0)
+		return r;
+	a->next++;
+	archive_discard_pending(a);
+	return 0;
+}
+
+/* --- Reading. */
+
+static void close_file(const struct archive_file *f)
+{
+	if (f->fd >= 0)
+		(void)fd_close(f->fd); /* it was only read */
+}
+
+/* Open a file and verify its header. The caller calls close_file, also after a failure. */
+static bool open_file(const struct archive *a, uint64_t number, struct archive_file *f)
+{
+	uint8_t header[HEADER_BYTES];
+	char *path = path_of(a, number);
+	struct stat st;
+	struct wire w;
+
+	*f = (struct archive_file){ .fd = fd_open(path, O_RDONLY, 0), .number = number };
+	mem_free(path);
+	if (f->fd < 0 || fstat(f->fd, &st) < 0 ||
+	    fd_read_at(f->fd, header, sizeof(header), 0) != HEADER_BYTES)
+		return false;
+	f->size = (uint64_t)st.st_size;
+	w = wire_reader(span_of(header, sizeof(header)));
+	f->earliest_s = wire_u64(&w);
+	f->latest_s = wire_u64(&w);
+	f->bucket_count = wire_u64(&w);
+	return wire_u64(&w) == xxh3(span_of(header, HEADER_BYTES - sizeof(uint64_t)), number) &&
+	       f->bucket_count > 0 && f->bucket_count <= f->size / SLOT_BYTES;
+}
+
+static bool is_selected(const struct query *q, const struct txn_description *d, bool is_commit)
+{
+	if (q->each_commit != NULL)
+		return is_commit;
+	return q->branch != NULL ? txn_description_has_branch(d, q->branch) : d->is_named;
+}
+
+/* Add the transaction of an entry to the table if it matches the query. */
+static void load_entry(struct span body, const struct query *q, struct txn_table *out)
+{
+	struct wire w = wire_reader(body);
+	struct txn_log_record r = { .number = wire_u64(&w) };
+	struct txn_description d;
+
+	r.kind = wire_bool(&w) ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
+	r.body = wire_bytes(&w, BODY_BYTES);
+	if (txn_description_read(r.body, &d) < 0 || (q->gid.len > 0 && !span_equal(d.gid, q->gid)))
+		return;
+	if (!is_selected(q, &d, r.kind == TXN_RECORD_COMMIT))
+		return;
+	(void)txn_table_apply(out, &r); /* the checksum has been verified */
+	r.kind = TXN_RECORD_END;
+	r.body = wire_bytes(&w, END_BYTES);
+	(void)txn_table_apply(out, &r);
+	if (q->each_commit != NULL) {
+		q->each_commit(q->arg, txn_table_first(out));
+		txn_table_remove(out, txn_table_first(out));
+	}
+}
+
+static void load_entries(struct span entries, const struct query *q, struct txn_table *out)
+{
+	struct wire w = wire_reader(entries);
+	struct span body;
+	uint64_t hash;
+
+	while (next_entry(&w, &hash, &body))
+		if (q->gid.len == 0 || hash == q->hash)
+			load_entry(body, q, out);
+}
+
+/* Return false if the bucket is corrupt. */
+static bool load_bucket(const struct archive_file *f, uint64_t index, const struct query *q,
+			struct txn_table *out)
+{
+	uint8_t slot[SLOT_BYTES];
+	uint32_t offset, size;
+	struct wire w;
+	bool is_intact;
+	char *bytes;
+
+	if (fd_read_at(f->fd, slot, sizeof(slot), HEADER_BYTES + index * SLOT_BYTES) != SLOT_BYTES)
+		return false;
+	w = wire_reader(span_of(slot, sizeof(slot)));
+	offset = wire_u32(&w);
+	size = wire_u32(&w);
+	if (size > ENTRIES_BYTES || size > f->size)
+		return false;
+	bytes = mem_alloc(size + 1);
+	is_intact = fd_read_at(f->fd, bytes, size, offset) == size &&
+		    wire_u64(&w) == bucket_checksum(span_of(bytes, size), f->number, index);
+	if (is_intact)
+		load_entries(span_of(bytes, size), q, out);
+	mem_free(bytes);
+	return is_intact;
+}
+
+static bool may_contain(const struct archive_file *f, const struct query *q)
+{
+	return q->branch == NULL ||
+	       (q->branch->expires_s >= f->earliest_s && q->branch->expires_s <= f->latest_s);
+}
+
+static int load(const struct archive *a, const struct query *q, struct txn_table *out)
+{
+	int r = -ENOENT;
+
+	load_entries(buf_span(&a->pending), q, out);
+	for (uint64_t number = a->next; txn_table_first(out) == NULL && number-- > a->first;) {
+		struct archive_file f;
+
+		if (!open_file(a, number, &f) ||
+		    (may_contain(&f, q) && !load_bucket(&f, q->hash % f.bucket_count, q, out)))
+			r = -EBADMSG;
+		close_file(&f);
+	}
+	if (txn_table_first(out) == NULL)
+		return r;
+	/* After a name was released, a newer file may have the transaction that used it again. */
+	if (r == -EBADMSG && q->branch == NULL && txn_table_find_gid(out, q->gid)->is_released)
+		return r;
+	return 0;
+}
+
+int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)
+{
+	const struct query q = { .gid = gid, .hash = xxh3(gid, 0) };
+
+	return gid.len == 0 ? -ENOENT : load(a, &q, out);
+}
+
+int archive_load_branch(const struct archive *a, const struct branch_id *id, struct txn_table *out)
+{
+	const struct query q = { .gid = id->gid, .hash = xxh3(id->gid, 0), .branch = id };
+
+	return load(a, &q, out);
+}
+
+/* Return false if the file is missing or corrupt. */
+static bool load_file(const struct archive *a, uint64_t number, const struct query *q,
+		      struct txn_table *out)
+{
+	struct archive_file f;
+	bool has_header = open_file(a, number, &f), is_intact = has_header;
+
+	for (uint64_t i = 0; has_header && i < f.bucket_count; i++)
+		is_intact = load_bucket(&f, i, q, out) && is_intact;
+	close_file(&f);
+	return is_intact;
+}
+
+uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg)
+{
+	const struct query all = { .gid = SPAN_LITERAL("") };
+	uint64_t damaged = 0;
+
+	for (uint64_t number = a->first; number <= a->next; number++) {
+		struct txn_table j;
+
+		txn_table_init(&j);
+		if (number == a->next)
+			load_entries(buf_span(&a->pending), &all, &j);
+		else
+			damaged += !load_file(a, number, &all, &j);
+		for (struct txn_entry *t = txn_table_first(&j); t != NULL && each != NULL;
+		     t = txn_table_next(t))
+			each(arg, t);
+		txn_table_release(&j);
+	}
+	return damaged;
+}
+
+bool archive_scan_commits(const struct archive *a, uint64_t number, archive_fn *each, void *arg)
+{
+	const struct query commits = { .gid = SPAN_LITERAL(""), .each_commit = each, .arg = arg };
+	bool is_intact = true;
+	struct txn_table j;
+
+	txn_table_init(&j);
+	if (number == a->next)
+		load_entries(buf_span(&a->pending), &commits, &j);
+	else
+		is_intact = load_file(a, number, &commits, &j);
+	txn_table_release(&j);
+	return is_intact;
+}
+
+/* --- Expiry. */
+
+void archive_raise_horizon(struct archive *a, uint64_t expires_s)
+{
+	if (expires_s > a->horizon_s)
+		a->horizon_s = expires_s;
+}
+
+/* A file without a valid header, whose times are unknown, expires with the next intact one. */
+void archive_expire(struct archive *a, uint64_t now_s)
+{
+	for (uint64_t number = a->first; number < a->next; number++) {
+		struct archive_file f;
+		bool has_header = open_file(a, number, &f);
+
+		close_file(&f);
+		if (!has_header)
+			continue;
+		if (f.latest_s >= now_s)
+			return;
+		/* A damaged file may have had a longer retention period than this one. */
+		archive_raise_horizon(a, number == a->first ? f.latest_s
+							    : now_s + TXN_RETAIN_MS / 1000);
+		a->first = number + 1;
+	}
+}
+
+void archive_delete_before(const struct archive *a, uint64_t end)
+{
+	int r = 0;
+
+	for (uint64_t number = end; number > 0 && r == 0; number--) {
+		char *path = path_of(a, number - 1);
+
+		r = unlink(path);
+		mem_free(path);
+	}
+}

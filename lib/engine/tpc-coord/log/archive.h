@@ -1,0 +1,88 @@
+/*
+ * Retains the names and decisions of finished transactions outside the decision log.
+ *
+ * The names ensure that a named transaction runs only once. The decisions are needed because a
+ * participant that is failed over or restored can bring back a branch that was already committed.
+ * Every process replays the whole log, so both move to immutable files, DIR/archive.N, one for each
+ * compaction. Opening a log reads none of these files, and a lookup makes three small reads in
+ * each. Times are in seconds since 1970.
+ */
+#ifndef ENGINE_TPC_COORD_LOG_ARCHIVE_H
+#define ENGINE_TPC_COORD_LOG_ARCHIVE_H
+
+#include "base/buf.h"
+#include "core/txn/txn_table.h"
+
+struct archive {
+	/* The files first to next - 1 must exist. The owner persists these three fields. */
+	uint64_t first, next;
+	uint64_t horizon_s; /* decisions that expire at or before this time may be gone */
+	/* private */
+	char *dir;
+	struct buf pending; /* entries that are not in a file yet */
+	size_t pending_count;
+	uint64_t earliest_s, latest_s; /* bounds on their times of expiry */
+};
+
+/* Initialize an empty archive in the directory of a log. dir is copied. */
+void archive_init(struct archive *a, const char *dir);
+void archive_release(struct archive *a);
+
+/*
+ * Add a transaction that has ended as it was decided. It stays in memory until archive_flush.
+ * Of its participants only the names are kept, and for a committed PostgreSQL branch also the
+ * server, the evidence, the tag of the address (see timelines.h), and the URL of the store.
+ */
+void archive_add(struct archive *a, const struct txn_entry *t);
+
+/* Discard the transactions added since the last flush. Call this if a file already has them. */
+void archive_discard_pending(struct archive *a);
+
+/*
+ * Write the added transactions, if any, durably to the file a->next, and increment a->next. Blocks.
+ * Returns 0 or a negative errno, in which case they stay in memory.
+ */
+int archive_flush(struct archive *a) __attribute__((warn_unused_result));
+
+/* Raise horizon_s to at least expires_s. Call this when a decision with that expiry is dropped. */
+void archive_raise_horizon(struct archive *a, uint64_t expires_s);
+
+/*
+ * Advance `first` past the leading files in which every transaction has expired, and raise
+ * horizon_s accordingly. No file is deleted.
+ */
+void archive_expire(struct archive *a, uint64_t now_s);
+
+/*
+ * Delete files from number end - 1 downward, until one is missing or cannot be deleted. `end` must
+ * not exceed the durable value of `first`.
+ */
+void archive_delete_before(const struct archive *a, uint64_t end);
+
+/*
+ * Add to `out`, which must be empty, the latest named transaction with this gid, or the transaction
+ * of this branch. Returns 0, -ENOENT if there is none, or -EBADMSG if none was found but the part
+ * of the archive that may contain it is missing or corrupt. A transaction that has released its
+ * name does not hide such damage.
+ */
+int archive_load_name(const struct archive *a, struct span gid, struct txn_table *out)
+	__attribute__((warn_unused_result));
+int archive_load_branch(const struct archive *a, const struct branch_id *id, struct txn_table *out)
+	__attribute__((warn_unused_result));
+
+/* Receives one transaction, which is valid only during the call. */
+typedef void archive_fn(void *arg, const struct txn_entry *t);
+
+/*
+ * Read the whole archive, oldest file first, and call `each`, unless it is NULL, for every named
+ * transaction. Returns the number of files that are missing or corrupt.
+ */
+uint64_t archive_scan(const struct archive *a, archive_fn *each, void *arg);
+
+/*
+ * Call `each` for every committed transaction, named or not, in one file, or in memory if `number`
+ * is a->next. Returns false if the file is missing or corrupt.
+ */
+bool archive_scan_commits(const struct archive *a, uint64_t number, archive_fn *each, void *arg);
+
+#endif

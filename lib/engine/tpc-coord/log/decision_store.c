@@ -1,0 +1,327 @@
+/*
+ * Each store has a queue. Only the worker thread uses the connection, and only the loop changes the
+ * queue. The first request belongs to the worker until it is done.
+ */
+#include "engine/tpc-coord/log/decision_store.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "client/open/store_open.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct queued_request {
+	struct queued_request *next;
+	struct decision_request request;
+	struct decision_record record;
+	char *description, *reason;
+	enum decision_answer answer;
+	bool has_failed; /* the store did not carry out the request */
+	bool is_at_risk; /* a decision was recovered from a store that can lose decisions */
+	struct err why; /* the reason for has_failed or is_at_risk */
+};
+
+struct decision_store {
+	struct decision_store *next;
+	const struct decision_stores *all;
+	char *url;
+	struct store *store;
+	bool must_reconnect; /* the TLS options have been replaced */
+	bool has_warned; /* about is_at_risk */
+	struct queued_request *first;
+	decision_store_observer *observer; /* may be NULL */
+	void *observer_arg;
+};
+
+struct decision_stores {
+	struct loop *loop;
+	struct tls_options tls; /* owned */
+	struct decision_store *first;
+};
+
+int decision_store_connect(struct store **out, const char *url, struct tls_options tls,
+			   struct err *err)
+{
+	const struct store_settings settings = { .url = url,
+						 .timeout_ms = DECISION_STORE_TIMEOUT_MS,
+						 .tls = tls };
+
+	return store_open_with(out, settings, err);
+}
+
+int decision_store_check(const char *url, struct tls_options tls, struct err *err)
+{
+	const struct store_settings settings = { .url = url,
+						 .timeout_ms = DECISION_STORE_TIMEOUT_MS,
+						 .tls = tls,
+						 .requires_tls = tls_options_is_specified(tls) };
+	struct store *store = NULL;
+	int r = url == NULL ? 0 : store_open_with(&store, settings, err);
+
+	store_free(store);
+	return r;
+}
+
+enum store_result decision_store_check_durable(struct store *store, struct err *err)
+{
+	struct store_info info;
+	enum store_result result;
+
+	if (!store_has_failover_wait(store))
+		return STORE_DONE;
+	result = store_inspect(store, &info, err);
+	if (result == STORE_DONE && info.revision == 0) {
+		result = store_raise_revision(store, 1, err); /* creates the store */
+		if (result == STORE_DONE)
+			result = store_inspect(store, &info, err);
+	}
+	if (result != STORE_DONE)
+		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
+	if (!info.can_lose_writes)
+		return STORE_DONE;
+	(void)err_set(
+		err, 0,
+		"the store can lose an acknowledged decision: %s; hint: use a store for which "
+		"paxosctl health reports no risk of lost writes; see holdfast-stores(7)",
+		info.warning_count > 0 ? info.warnings[0] : "its writes are not durable");
+	return STORE_REFUSED;
+}
+
+struct decision_stores *decision_stores_new(struct loop *loop, struct tls_options tls)
+{
+	struct decision_stores *all = mem_zalloc(1, sizeof(*all));
+
+	all->loop = loop;
+	all->tls = tls_options_copy(tls);
+	return all;
+}
+
+void decision_stores_set_tls(struct decision_stores *all, struct tls_options tls)
+{
+	tls_options_release(&all->tls);
+	all->tls = tls_options_copy(tls);
+	for (struct decision_store *s = all->first; s != NULL; s = s->next)
+		s->must_reconnect = true;
+}
+
+static void free_request(struct queued_request *w)
+{
+	decision_record_release(&w->record);
+	mem_free(w->reason);
+	mem_free(w->description);
+	mem_free(w);
+}
+
+void decision_stores_free(struct decision_stores *all)
+{
+	struct decision_store *s;
+
+	if (all == NULL)
+		return;
+	while ((s = all->first) != NULL) {
+		all->first = s->next;
+		while (s->first != NULL) {
+			struct queued_request *next = s->first->next;
+
+			free_request(s->first);
+			s->first = next;
+		}
+		store_free(s->store);
+		mem_free(s->url);
+		mem_free(s);
+	}
+	tls_options_release(&all->tls);
+	mem_free(all);
+}
+
+const char *decision_store_url_validate(const char *url)
+{
+	if (strncmp(url, "local:", strlen("local:")) == 0)
+		return "a local store cannot be reached by other hosts";
+	if (strlen(url) > TXN_STORE_BYTES)
+		return "the URL is too long";
+	if (redact_has_password(url))
+		return "the URL is recorded with each transaction, so it cannot contain a "
+		       "password; hint: see SECRETS in holdfast(7)";
+	return store_url_validate(url);
+}
+
+struct decision_store *decision_stores_open(struct decision_stores *all, const char *url,
+					    struct err *err)
+{
+	struct decision_store *s;
+	struct store *store;
+
+	for (s = all->first; s != NULL; s = s->next)
+		if (strcmp(s->url, url) == 0)
+			return s;
+	if (decision_store_connect(&store, url, all->tls, err) < 0)
+		return NULL;
+	s = mem_zalloc(1, sizeof(*s));
+	s->all = all;
+	s->url = mem_copy(url, strlen(url));
+	s->store = store;
+	s->next = all->first;
+	all->first = s;
+	return s;
+}
+
+const char *decision_store_url(const struct decision_store *s)
+{
+	return s->url;
+}
+
+static enum decision_answer decide(struct store *store, struct queued_request *w)
+{
+	const struct decision_request *q = &w->request;
+
+	w->has_failed = decision_make(store, &q->txn, q->verb == DECISION_COMMIT, &w->record,
+				      &w->why) != STORE_DONE;
+	if (w->has_failed)
+		return DECISION_IS_UNKNOWN;
+	if (w->record.is_decided)
+		return w->record.outcome.is_commit ? DECISION_IS_COMMIT : DECISION_IS_ABORT;
+	if (clock_wall_ms() / 1000 <= q->expires_s)
+		return DECISION_IS_ABORT; /* it never reached the store */
+	(void)err_set(&w->why, 0, "the decision has expired; see tpc-coord forget --unfinished");
+	return DECISION_IS_UNKNOWN;
+}
+
+/* Execute the first request. This runs in a worker thread. */
+static void run_request(void *arg)
+{
+	struct decision_store *s = arg;
+	struct queued_request *w = s->first;
+	const struct decision_request *q = &w->request;
+	bool is_begun;
+
+	w->answer = DECISION_IS_UNKNOWN;
+	switch (q->verb) {
+	case DECISION_BEGIN:
+		w->has_failed = decision_store_check_durable(s->store, &w->why) != STORE_DONE ||
+				decision_begin(s->store, &q->txn, &is_begun, &w->why) != STORE_DONE;
+		if (!w->has_failed)
+			w->answer = is_begun ? DECISION_DONE : DECISION_IS_ABORT;
+		break;
+	case DECISION_COMMIT:
+	case DECISION_ABORT:
+		w->answer = decide(s->store, w);
+		if (q->verb == DECISION_ABORT && w->answer != DECISION_IS_UNKNOWN && !s->has_warned)
+			w->is_at_risk =
+				decision_store_check_durable(s->store, &w->why) == STORE_REFUSED;
+		break;
+	case DECISION_END:
+		w->has_failed = decision_end(s->store, &q->txn, &q->outcome, &w->why) != STORE_DONE;
+		if (!w->has_failed)
+			w->answer = DECISION_DONE;
+		break;
+	case DECISION_PROBE:
+		w->has_failed = decision_probe(s->store, &w->why) != STORE_DONE ||
+				decision_store_check_durable(s->store, &w->why) != STORE_DONE;
+		if (!w->has_failed)
+			w->answer = DECISION_DONE;
+		break;
+	}
+}
+
+static void reconnect(struct decision_store *s)
+{
+	struct store *store;
+	struct err err;
+
+	s->must_reconnect = false;
+	if (decision_store_connect(&store, s->url, s->all->tls, &err) < 0) {
+		log_warning("keeping the previous TLS options for a store: %s", err.text);
+		return;
+	}
+	store_free(s->store);
+	s->store = store;
+}
+
+static void on_done(void *arg);
+
+static void start_request(struct decision_store *s)
+{
+	if (s->must_reconnect)
+		reconnect(s);
+	loop_work(s->all->loop, run_request, on_done, s);
+}
+
+static void on_done(void *arg)
+{
+	struct decision_store *s = arg;
+	struct queued_request *w = s->first;
+	const struct decision_reply reply = { .answer = w->answer,
+					      .why = w->why.text,
+					      .description = buf_span(&w->record.description) };
+
+	if (w->is_at_risk) {
+		log_warning("recovering although %s", w->why.text);
+		s->has_warned = true;
+	}
+	s->first = w->next;
+	if (s->first != NULL)
+		start_request(s);
+	if (s->observer != NULL)
+		s->observer(s->observer_arg, w->has_failed ? w->why.text : NULL);
+	if (w->request.on_answer != NULL)
+		w->request.on_answer(w->request.arg, &reply);
+	free_request(w);
+}
+
+void decision_store_submit(struct decision_store *s, const struct decision_request *request)
+{
+	struct queued_request *w = mem_zalloc(1, sizeof(*w)), **at = &s->first;
+
+	w->request = *request;
+	w->description = mem_copy(request->txn.description.data, request->txn.description.len);
+	w->request.txn.description.data = w->description;
+	w->reason = mem_copy(request->txn.reason.data, request->txn.reason.len);
+	w->request.txn.reason.data = w->reason;
+	w->record = (struct decision_record)DECISION_RECORD_INIT;
+	while (*at != NULL)
+		at = &(*at)->next;
+	*at = w;
+	if (s->first == w)
+		start_request(s);
+}
+
+int decision_store_list(struct decision_store *s, decision_fn *each, void *arg, struct err *err)
+{
+	return decision_list(s->store, each, arg, err) == STORE_DONE ? 0 : -EIO;
+}
+
+static void count_one(void *arg, struct span id, struct span description)
+{
+	(void)id;
+	(void)description;
+	++*(size_t *)arg;
+}
+
+int decision_store_count_mixed(struct decision_store *s, size_t *count, struct err *err)
+{
+	return decision_list_mixed(s->store, count_one, count, err) == STORE_DONE ? 0 : -EIO;
+}
+
+void decision_store_observe(struct decision_store *s, decision_store_observer *observer, void *arg)
+{
+	s->observer = observer;
+	s->observer_arg = arg;
+}
+
+bool decision_store_is_idle(const struct decision_store *s)
+{
+	return s->first == NULL;
+}
+
+void decision_store_cancel_callbacks(struct decision_store *s, const void *arg)
+{
+	for (struct queued_request *w = s->first; w != NULL; w = w->next)
+		if (w->request.arg == arg)
+			w->request.on_answer = NULL;
+}

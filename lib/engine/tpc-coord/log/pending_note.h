@@ -1,0 +1,30 @@
+/*
+ * Records why an unfinished transaction is pending, so that other processes can show the reason.
+ *
+ * A note is a small text file in DIR/pending. It is only advisory: it is not synced, no decision
+ * depends on it, and a failure to write or read it is ignored.
+ */
+#ifndef ENGINE_TPC_COORD_LOG_PENDING_NOTE_H
+#define ENGINE_TPC_COORD_LOG_PENDING_NOTE_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+
+enum {
+	PENDING_NOTE_BYTES = 16384 /* buffer size for a note; writing does not enforce it */
+};
+
+struct pending_note {
+	const char *dir; /* the log directory */
+	uint64_t coordinator; /* as in branch ids */
+	uint64_t number; /* of the transaction in its log */
+};
+
+/* Replace the text of the note. Empty text removes the note. */
+void pending_note_write(const struct pending_note *note, struct span text);
+
+/* Append the text of the note to `out`, or nothing if there is no note. */
+void pending_note_read(const struct pending_note *note, struct buf *out);
+
+#endif

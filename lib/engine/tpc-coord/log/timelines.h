@@ -1,0 +1,59 @@
+/*
+ * Tracks, for each PostgreSQL participant of a log, the timeline on which its finished commits are
+ * known to exist. A promotion starts a new timeline, and may lose commits of earlier ones. Recovery
+ * compares the two timelines to learn, without reading the archive, whether an audit is needed; see
+ * recovery/commit_audit.h. This module does no I/O.
+ *
+ * Timelines are numbered from 1. A participant is identified by a tag, a short hash of its address,
+ * which the archive stores in place of the address. Every function accepts a tag as an address.
+ */
+#ifndef ENGINE_TPC_COORD_LOG_TIMELINES_H
+#define ENGINE_TPC_COORD_LOG_TIMELINES_H
+
+#include "core/txn/txn_table.h"
+
+enum {
+	TIMELINES_TAG_BYTES = 20,
+	TIMELINES_EVIDENCE_BYTES = 64, /* maximum length of valid evidence */
+	TIMELINES_RECORD_BYTES = 4 + TIMELINES_TAG_BYTES
+};
+
+struct timelines {
+	struct tree participants; /* private */
+};
+
+void timelines_init(struct timelines *s);
+void timelines_release(struct timelines *s);
+
+/* Return the tag of an address, which is stored in `room`. */
+struct span timelines_tag(struct span address, char room[static TIMELINES_TAG_BYTES]);
+
+/*
+ * Return the timeline of a PostgreSQL branch with changes that has ended and counts as committed,
+ * and otherwise 0. A nonzero result guarantees that the evidence is safe within an SQL string.
+ */
+uint32_t timelines_of_commit(const struct txn_entry *t, uint32_t branch);
+
+/* Account for the commits of a transaction that has just ended. */
+void timelines_add_commits(struct timelines *s, const struct txn_entry *t);
+
+/* Return whether the participant, which is now on this timeline, may have lost a commit. */
+bool timelines_needs_audit(const struct timelines *s, struct span address, uint32_t timeline);
+
+/* Note that an audit against this timeline begins. timelines_needs_audit must be true. */
+void timelines_begin_audit(struct timelines *s, struct span address, uint32_t timeline);
+
+/* Return whether a commit of another timeline has been added since timelines_begin_audit. */
+bool timelines_is_audit_outdated(const struct timelines *s, struct span address);
+
+/* Return the TXN_LOG_TIMELINE record that completes an audit. Its body is stored in `room`. */
+struct txn_log_record timelines_record(struct span address, uint32_t timeline,
+				       uint8_t room[static TIMELINES_RECORD_BYTES]);
+
+/* Apply the body of a TXN_LOG_TIMELINE record. Return false if it is invalid. */
+bool timelines_apply(struct timelines *s, struct span body);
+
+/* Emit records that reproduce the state. They must follow the copies of the transactions. */
+void timelines_copy(const struct timelines *s, txn_table_copy_fn *copy, void *arg);
+
+#endif

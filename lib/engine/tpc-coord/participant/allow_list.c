@@ -1,0 +1,89 @@
+/*
+ * The list is separate from tpc-coord.conf, because every verb and every user needs it.
+ */
+#include "engine/tpc-coord/participant/allow_list.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "client/open/config_search.h"
+#include "daemon/config_sources.h"
+#include "engine/tpc-coord/participant/participant.h"
+
+#include "base/banned.h"
+
+#define FILE_NAME "holdfast/tpc-coord-participants.conf"
+
+void allow_list_add(struct allow_list *list, struct span address)
+{
+	(void)tree_add(&list->addresses, address);
+}
+
+static int add_entry(void *arg, const struct ini_entry *entry, struct err *err)
+{
+	const struct participant_type *type;
+	const char *rest;
+
+	if (entry->key == NULL || strcmp(entry->key, "participant") != 0)
+		return err_set(err, -EINVAL, "expected participant = ADDRESS");
+	type = participant_type_find(entry->value, &rest);
+	if (type == NULL || !type->is_shared || (type->has_path && rest[0] != '/'))
+		return err_set(err, -EINVAL, "the address must begin with pg: or mysql:/");
+	allow_list_add(arg, span_str(entry->value));
+	return 0;
+}
+
+/* A directory that cannot be searched, such as another user's home, has no file for this user. */
+static int load_file(struct allow_list *list, const char *path)
+{
+	char *directory = path_dir(path);
+	const bool is_searchable = access(directory, X_OK) == 0;
+	struct config_sources sources;
+	int r;
+
+	mem_free(directory);
+	if (!is_searchable)
+		return 0;
+	r = config_sources_read(&sources, path, true, &list->err);
+	for (size_t i = 0; r == 0 && i < sources.count; i++)
+		r = ini_syntax_parse(&sources.items[i], add_entry, list, &list->err);
+	config_sources_release(&sources);
+	return r;
+}
+
+void allow_list_load(struct allow_list *list)
+{
+	char *own = config_search_user_path("XDG_CONFIG_HOME", ".config", FILE_NAME);
+
+	tree_init(&list->addresses);
+	list->error = load_file(list, "/etc/" FILE_NAME);
+	if (list->error == 0)
+		list->error = load_file(list, own);
+	mem_free(own);
+}
+
+int allow_list_check(const struct allow_list *list, struct span address, struct err *err)
+{
+	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
+
+	if (list->error < 0)
+		return err_set(err, list->error, "%s", list->err.text);
+	if (tree_find(&list->addresses, address) != NULL)
+		return 0;
+	txn_plan_redact_address(address, &shown);
+	(void)err_set(err, -EACCES,
+		      "the address is not listed for use with a store; hint: only if you trust it, "
+		      "add this line to /etc/" FILE_NAME ": participant = %s",
+		      shown.data);
+	buf_release(&shown);
+	return -EACCES;
+}
+
+void allow_list_release(struct allow_list *list)
+{
+	tree_release(&list->addresses);
+}

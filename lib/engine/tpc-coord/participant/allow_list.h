@@ -1,0 +1,33 @@
+/*
+ * The addresses that this host may use together with a store; see tpc-coord-participants.conf(5).
+ *
+ * An address configures a client library, and can make it load code. An address from a store
+ * therefore only selects an entry of this list, which it must match exactly.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_ALLOW_LIST_H
+#define ENGINE_TPC_COORD_PARTICIPANT_ALLOW_LIST_H
+
+#include "base/err.h"
+#include "base/span.h"
+#include "collections/tree.h"
+
+struct allow_list {
+	struct tree addresses; /* private */
+	int error; /* 0, or an error of config_sources_read or ini_syntax_parse */
+	struct err err; /* the reason for error */
+};
+
+/* Read the system's file and the user's, if they exist. A list with an error allows nothing. */
+void allow_list_load(struct allow_list *list);
+
+/* Allow an address that the user has specified on the command line. */
+void allow_list_add(struct allow_list *list, struct span address);
+
+/* Return 0 for a listed address, list->error, or -EACCES with the missing line in err. */
+int allow_list_check(const struct allow_list *list, struct span address, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Free the addresses. */
+void allow_list_release(struct allow_list *list);
+
+#endif

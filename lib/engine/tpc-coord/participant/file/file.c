@@ -1,0 +1,469 @@
+/*
+ * The file:DIR participant, which changes files in a directory. File operations block, so they run
+ * in the threads of a file_worker; file_stage.c implements them.
+ *
+ * A job is a call or a list, and belongs to the loop. An operation is what a thread does for one
+ * job, or for a batch of commits, and owns copies of its inputs. An overdue job is answered with
+ * TXN_UNKNOWN, while its operation may still complete; file_stage.c makes that safe.
+ */
+#include <limits.h>
+#include <stdatomic.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "collections/list.h"
+#include "collections/tree.h"
+#include "engine/tpc-coord/participant/file/file_sources.h"
+#include "engine/tpc-coord/participant/file/file_stage.h"
+#include "engine/tpc-coord/participant/file/file_worker.h"
+#include "engine/tpc-coord/participant/participant.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	OVERDUE_MS = 1000, /* a job is abandoned this long after its deadline */
+	RELEASE_MS = 2000, /* a release waits for an operation until it is this old */
+	CANCEL_MS = 500, /* time for a released prepare to kill its validator */
+	COMMITS_MAX = 500 /* per batch */
+};
+
+enum operation_kind {
+	OPERATION_OPEN,
+	OPERATION_LIST,
+	OPERATION_PREPARE,
+	OPERATION_COMMIT,
+	OPERATION_ROLLBACK
+};
+
+struct operation {
+	/* Only the loop uses these fields. */
+	struct file_participant *owner;
+	struct file_task *task;
+	uint64_t started_ms;
+	struct file_job **jobs; /* an entry is NULL once its job is overdue */
+	/* The thread uses these fields. */
+	enum operation_kind kind;
+	struct arena arena;
+	const char *address;
+	struct file_stage stage; /* dir is NULL until the address has been resolved */
+	struct span work;
+	struct file_commit *commits;
+	size_t count; /* of jobs, and of commits */
+	atomic_bool is_stopped;
+	enum txn_answer answer;
+	struct tree ids; /* result of a list */
+	struct err err;
+};
+
+struct file_participant {
+	const struct participant_host *host;
+	struct file_worker *worker;
+	char *address;
+	char *dir; /* absolute, because locks refer to it; NULL until it has been opened */
+	bool is_slow; /* a check has timed out */
+	/* Commits share their syncs. One batch runs at a time, and later commits form the next. */
+	struct operation *batch; /* the running batch, or NULL */
+	struct file_job *commits, **last_commit; /* queue for the next batch */
+	struct file_job *jobs; /* all unfinished jobs */
+	size_t prepares; /* number of prepares among them */
+};
+
+struct file_job {
+	struct file_participant *owner;
+	struct file_job *next, **prev_next;
+	enum operation_kind kind;
+	const struct participant_call *call; /* exactly one of call and list is set */
+	const struct participant_list *list;
+	const struct participant_call *after; /* a rollback that waits for this job to stop */
+	struct operation *operation; /* NULL while the job waits for a retry or for a batch */
+	struct file_job *next_commit;
+	unsigned attempts; /* that found a file locked */
+	struct loop_timer *retry, *overdue;
+};
+
+static void end_operation(void *arg);
+static void start_call(struct file_participant *f, const struct participant_call *call);
+
+/* --- Operations. */
+
+static void add_id(void *arg, struct span id)
+{
+	(void)tree_add(arg, id);
+}
+
+static bool is_canceled(void *arg)
+{
+	struct operation *op = arg;
+
+	return atomic_load(&op->is_stopped);
+}
+
+static const char *copy_text(struct operation *op, const char *text)
+{
+	return text == NULL ? NULL : arena_copy(&op->arena, span_str(text));
+}
+
+static void run_operation(void *arg)
+{
+	struct operation *op = arg;
+	struct file_changes changes;
+	char dir[PATH_MAX];
+
+	if (op->stage.dir == NULL) {
+		if (file_stage_init(op->address, dir, &op->err) < 0) {
+			err_wrap(&op->err, 0, "%s", op->address);
+			return;
+		}
+		op->stage.dir = copy_text(op, dir);
+	}
+	switch (op->kind) {
+	case OPERATION_OPEN:
+		break;
+	case OPERATION_LIST:
+		if (file_stage_list(op->stage.dir, add_id, &op->ids, &op->err) == 0)
+			op->answer = TXN_DONE;
+		break;
+	case OPERATION_PREPARE:
+		op->answer = file_changes_read(&changes, op->work, &op->arena, &op->err) == 0
+				     ? file_stage_prepare(&op->stage, &changes, &op->err)
+				     : TXN_REFUSED;
+		break;
+	case OPERATION_COMMIT:
+		file_stage_commit(op->stage.dir, op->commits, op->count);
+		break;
+	case OPERATION_ROLLBACK:
+		op->answer = file_stage_rollback(&op->stage, &op->err);
+		break;
+	}
+}
+
+static void free_operation(void *arg)
+{
+	struct operation *op = arg;
+
+	file_sources_free(op->stage.sources);
+	tree_release(&op->ids);
+	arena_release(&op->arena);
+	mem_free(op);
+}
+
+static struct operation *new_operation(struct file_participant *f, enum operation_kind kind,
+				       size_t count)
+{
+	struct operation *op = mem_zalloc(1, sizeof(*op));
+
+	op->owner = f;
+	op->kind = kind;
+	op->count = count;
+	op->jobs = arena_alloc(&op->arena, count, sizeof(op->jobs[0]));
+	op->address = copy_text(op, f->address);
+	op->stage = (struct file_stage){ .dir = copy_text(op, f->dir),
+					 .cancel = { is_canceled, op },
+					 .hides_credentials = f->host->hides_credentials };
+	op->answer = TXN_UNKNOWN;
+	tree_init(&op->ids);
+	return op;
+}
+
+static void submit(struct operation *op)
+{
+	static const struct file_task_type type = { .run = run_operation,
+						    .done = end_operation,
+						    .discard = free_operation };
+
+	op->started_ms = clock_now_ms();
+	op->task = file_worker_submit(op->owner->worker, &type, op);
+}
+
+/* Ask an operation to stop, wait for it until deadline_ms, and discard its result. */
+static void abandon(struct operation *op, uint64_t deadline_ms)
+{
+	atomic_store(&op->is_stopped, true);
+	(void)file_task_wait(op->task, deadline_ms); /* recovery finishes whatever is left */
+	file_task_abandon(op->task);
+}
+
+static void remember_directory(const struct operation *op)
+{
+	if (op->owner->dir == NULL && op->stage.dir != NULL)
+		op->owner->dir = mem_copy(op->stage.dir, strlen(op->stage.dir));
+}
+
+/* --- Jobs. */
+
+static void free_job(struct file_job *j)
+{
+	loop_timer_free(j->retry);
+	loop_timer_free(j->overdue);
+	mem_free(j);
+}
+
+static void finish(struct file_job *j, enum txn_answer answer, const char *why)
+{
+	LIST_UNLINK(j);
+	j->owner->prepares -= j->kind == OPERATION_PREPARE;
+	if (j->after != NULL)
+		start_call(j->owner, j->after);
+	if (j->list != NULL)
+		j->list->on_end(j->list->arg, answer, why);
+	else
+		j->call->on_answer(j->call->arg, answer, why);
+	free_job(j);
+}
+
+/* Start or retry a job other than a commit. */
+static void start_job(void *arg)
+{
+	struct file_job *j = arg;
+	struct operation *op;
+
+	if (j->after != NULL) {
+		finish(j, TXN_REFUSED, "a file is locked by another transaction");
+		return;
+	}
+	op = j->operation = new_operation(j->owner, j->kind, 1);
+	op->jobs[0] = j;
+	if (j->call != NULL)
+		op->stage.id = copy_text(op, j->call->id);
+	if (j->call != NULL && j->kind == OPERATION_PREPARE) {
+		op->work = span_of(arena_copy(&op->arena, j->call->work), j->call->work.len);
+		op->stage.sources = file_sources_share(j->call->sources);
+	}
+	submit(op);
+}
+
+static void dequeue_commit(struct file_job *j)
+{
+	struct file_job **link = &j->owner->commits;
+
+	while (*link != j)
+		link = &(*link)->next_commit;
+	*link = j->next_commit;
+	if (*link == NULL)
+		j->owner->last_commit = link;
+}
+
+static void start_batch(struct file_participant *f)
+{
+	struct operation *op;
+	size_t count = 0;
+
+	if (f->batch != NULL || f->commits == NULL)
+		return;
+	for (struct file_job *j = f->commits; j != NULL && count < COMMITS_MAX; j = j->next_commit)
+		count++;
+	op = f->batch = new_operation(f, OPERATION_COMMIT, count);
+	op->commits = arena_alloc(&op->arena, count, sizeof(op->commits[0]));
+	for (size_t i = 0; i < count; i++) {
+		struct file_job *j = op->jobs[i] = f->commits;
+
+		dequeue_commit(j);
+		j->operation = op;
+		op->commits[i] =
+			(struct file_commit){ .id = copy_text(op, j->call->id),
+					      .directory = copy_text(op, j->call->evidence),
+					      .is_first = j->call->attempt == 1 };
+	}
+	submit(op);
+}
+
+/* Retry a prepare that found a file locked, much as a database waits for a row lock. */
+static void wait_for_lock(struct file_job *j, const char *why)
+{
+	uint64_t again_ms = loop_now_ms(j->owner->host->loop) + FILE_STAGE_RETRY_MS;
+
+	if (j->after != NULL || again_ms >= j->call->deadline_ms) {
+		finish(j, TXN_REFUSED, why);
+		return;
+	}
+	if (++j->attempts == FILE_STAGE_WARNING_ATTEMPT)
+		log_warning("%s: waiting for %s", j->owner->dir, why);
+	loop_timer_set(j->retry, again_ms);
+}
+
+static void report_branches(const struct participant_list *list, const struct tree *ids)
+{
+	for (struct tree_node *n = tree_first_from(ids, list->prefix);
+	     n != NULL && span_starts(tree_key(n), list->prefix); n = tree_next(n))
+		list->on_branch(list->arg, tree_key(n));
+}
+
+static void end_operation(void *arg)
+{
+	struct operation *op = arg;
+	bool has_run = op->stage.dir != NULL;
+
+	remember_directory(op);
+	if (op->kind == OPERATION_COMMIT) {
+		op->owner->batch = NULL;
+		start_batch(op->owner);
+	}
+	for (size_t i = 0; i < op->count; i++) {
+		struct file_job *j = op->jobs[i];
+
+		if (j == NULL)
+			continue;
+		j->operation = NULL;
+		if (op->kind == OPERATION_LIST)
+			report_branches(j->list, &op->ids);
+		if (has_run && op->kind == OPERATION_COMMIT)
+			finish(j, op->commits[i].answer, op->commits[i].err.text);
+		else if (has_run && op->kind == OPERATION_PREPARE && op->answer == TXN_UNKNOWN)
+			wait_for_lock(j, op->err.text);
+		else
+			finish(j, op->answer, op->err.text);
+	}
+	free_operation(op);
+}
+
+static void on_overdue(void *arg)
+{
+	struct file_job *j = arg;
+	struct operation *op = j->operation;
+	struct err why;
+
+	for (size_t i = 0; op != NULL && i < op->count; i++)
+		if (op->jobs[i] == j)
+			op->jobs[i] = NULL;
+	if (j->kind == OPERATION_COMMIT && op == NULL)
+		dequeue_commit(j);
+	if (j->kind != OPERATION_COMMIT && op != NULL)
+		abandon(op, 0);
+	if (j->list != NULL && j->list->on_outage != NULL)
+		j->list->on_outage(j->list->arg);
+	err_set(&why, 0, "%s: the file system did not respond in time", j->owner->address);
+	finish(j, TXN_UNKNOWN, why.text);
+}
+
+static struct file_job *new_job(struct file_participant *f, enum operation_kind kind,
+				uint64_t deadline_ms)
+{
+	struct file_job *j = mem_zalloc(1, sizeof(*j));
+
+	j->owner = f;
+	j->kind = kind;
+	j->retry = loop_timer_new(f->host->loop, start_job, j);
+	j->overdue = loop_timer_new(f->host->loop, on_overdue, j);
+	loop_timer_set(j->overdue, deadline_ms + OVERDUE_MS);
+	LIST_PUSH(&f->jobs, j);
+	f->prepares += kind == OPERATION_PREPARE;
+	return j;
+}
+
+static void start_call(struct file_participant *f, const struct participant_call *call)
+{
+	enum operation_kind kind = call->verb == TXN_PREPARE  ? OPERATION_PREPARE
+				   : call->verb == TXN_COMMIT ? OPERATION_COMMIT
+							      : OPERATION_ROLLBACK;
+	struct file_job *j = new_job(f, kind, call->deadline_ms);
+
+	j->call = call;
+	if (kind != OPERATION_COMMIT) {
+		start_job(j);
+		return;
+	}
+	*f->last_commit = j;
+	f->last_commit = &j->next_commit;
+	start_batch(f);
+}
+
+/* --- The participant. */
+
+static void *create(const struct participant_host *host, const char *address, struct err *err)
+{
+	struct file_worker *worker = file_worker_new(host->loop, address, err);
+	struct file_participant *f;
+
+	if (worker == NULL)
+		return NULL;
+	f = mem_zalloc(1, sizeof(*f));
+	f->host = host;
+	f->worker = worker;
+	f->address = mem_copy(address, strlen(address));
+	f->last_commit = &f->commits;
+	return f;
+}
+
+static bool is_missing(void *participant, uint64_t deadline_ms, struct err *err)
+{
+	struct file_participant *f = participant;
+	struct operation *op;
+
+	if (f->dir != NULL || f->is_slow)
+		return false;
+	op = new_operation(f, OPERATION_OPEN, 0);
+	submit(op);
+	f->is_slow = !file_task_wait(op->task, deadline_ms);
+	if (!f->is_slow) {
+		remember_directory(op);
+		err_set(err, 0, "%s", op->err.text);
+	}
+	file_task_abandon(op->task);
+	return !f->is_slow && f->dir == NULL;
+}
+
+static void handle_call(void *participant, const struct participant_call *call)
+{
+	struct file_participant *f = participant;
+
+	if (call->verb != TXN_PREPARE && call->verb != TXN_COMMIT && call->verb != TXN_ROLLBACK) {
+		call->on_answer(call->arg, TXN_DONE, ""); /* prepare receives all of the work */
+		return;
+	}
+	for (struct file_job *j = f->jobs;
+	     j != NULL && call->verb == TXN_ROLLBACK && f->prepares > 0; j = j->next)
+		if (j->kind == OPERATION_PREPARE && strcmp(j->call->id, call->id) == 0) {
+			j->after = call;
+			if (j->operation != NULL)
+				atomic_store(&j->operation->is_stopped, true);
+			return;
+		}
+	start_call(f, call);
+}
+
+static void handle_list(void *participant, const struct participant_list *list)
+{
+	struct file_job *j = new_job(participant, OPERATION_LIST, list->deadline_ms);
+
+	j->list = list;
+	start_job(j);
+}
+
+static void release(void *participant)
+{
+	struct file_participant *f = participant;
+	uint64_t cancel_ms = clock_now_ms() + CANCEL_MS;
+
+	for (struct file_job *j = f->jobs; j != NULL; j = j->next)
+		if (j->operation != NULL)
+			atomic_store(&j->operation->is_stopped, true);
+	while (f->jobs != NULL) {
+		struct file_job *j = f->jobs;
+
+		f->jobs = j->next;
+		if (j->operation != NULL && j->kind != OPERATION_COMMIT)
+			abandon(j->operation, j->kind == OPERATION_PREPARE
+						      ? cancel_ms
+						      : j->operation->started_ms + RELEASE_MS);
+		free_job(j);
+	}
+	if (f->batch != NULL)
+		abandon(f->batch, f->batch->started_ms + RELEASE_MS);
+	file_worker_free(f->worker);
+	mem_free(f->address);
+	mem_free(f->dir);
+	mem_free(f);
+}
+
+const struct participant_type participant_file = {
+	.scheme = "file",
+	.has_path = true,
+	.capabilities = TXN_CAN_PREPARE | TXN_CAN_LIST,
+	.create = create,
+	.is_missing = is_missing,
+	.call = handle_call,
+	.list = handle_list,
+	.release = release,
+};

@@ -1,0 +1,34 @@
+/*
+ * Detects the conditions under which rename(2) or unlink(2) would fail at commit, so that prepare
+ * can vote no instead. No file is changed.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_CHECK_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_CHECK_H
+
+#include <stdint.h>
+
+#include "base/err.h"
+
+/*
+ * Check that a directory is not immutable, append-only or on a read-only file system. Call this
+ * before creating a file in it, which could not be removed from an append-only directory. Return 0
+ * or a negative errno.
+ */
+int file_check_directory(int dir_fd, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Check that the entry `name` can be replaced or deleted: it is not a directory, a mount point,
+ * immutable, append-only, or protected by a sticky directory. Return 0, -ENOENT if it does not
+ * exist, or another negative errno.
+ */
+int file_check_target(int dir_fd, const char *name, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Compute a number that identifies the entry `name` of dir_fd, and that survives a rename and a
+ * reboot. Return 0 or a negative errno.
+ */
+int file_check_identity(int dir_fd, const char *name, uint64_t *identity_out)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,195 @@
+/*
+ * The copy has mode 0600 until it is complete. Cancellation is checked before each block.
+ */
+#include "engine/tpc-coord/participant/file/file_copy.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "engine/tpc-coord/participant/file/file_owner.h"
+#include "os/fd.h"
+#include "os/log.h"
+#include "os/permissions.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	COPY_BYTES = 1 << 20
+};
+
+struct output {
+	int fd;
+	const struct file_cancel *cancel;
+};
+
+static int write_block(void *arg, struct span block)
+{
+	const struct output *to = arg;
+
+	return to->cancel->is_requested(to->cancel->arg) ? -ECANCELED : fd_write(to->fd, block);
+}
+
+int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
+{
+	struct output output = { to, cancel };
+	char *block = mem_alloc(COPY_BYTES);
+	int64_t n;
+	int r = 0;
+
+	while (r == 0 && (n = fd_read(from, block, COPY_BYTES)) != 0)
+		r = n < 0 ? (int)n : write_block(&output, span_of(block, (size_t)n));
+	mem_free(block);
+	return r;
+}
+
+/* Return whether the permissions of `target` admit a reader that those of `source` do not. */
+static bool adds_readers(const struct stat *source, const struct stat *target)
+{
+	bool is_same_group = (source->st_mode & S_IRGRP) != 0 && source->st_gid == target->st_gid;
+
+	if ((source->st_mode & S_IROTH) != 0)
+		return false;
+	if ((target->st_mode & S_IROTH) != 0 ||
+	    ((target->st_mode & S_IRGRP) != 0 && !is_same_group))
+		return true;
+	/* Only root can pass on the target's owner. */
+	return geteuid() == 0 && target->st_uid != 0 && target->st_uid != source->st_uid;
+}
+
+/* The source's group bits are valid only for the same group, and only without an ACL. */
+static int set_new_mode(int to, const struct stat *source, struct err *err)
+{
+	mode_t mode = source->st_mode & 0777;
+	struct stat copy;
+
+	if (fd_stat(to, &copy) < 0 || copy.st_gid != source->st_gid || permissions_has_acl(to))
+		mode = permissions_limit_group(mode);
+	return fchmod(to, mode) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+/* Replace the parts of a file's status that the options of the change specify. */
+static void apply_options(const struct file_change *change, struct stat *st)
+{
+	if (change->has_mode)
+		st->st_mode = change->mode;
+	if (change->has_uid)
+		st->st_uid = change->uid;
+	if (change->has_gid)
+		st->st_gid = change->gid;
+}
+
+/* A target that cannot be opened may have an ACL. */
+static bool may_have_acl(const struct file_copy *c)
+{
+	int fd = fd_open_at(c->dir_fd, c->target, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+	bool has_acl = fd < 0 || permissions_has_acl(fd);
+
+	(void)fd_close(fd); /* nothing was written */
+	return has_acl;
+}
+
+/*
+ * Set the permissions of a replacement that has options; `wanted` is the target's status with the
+ * options applied. The file never has the target's own permissions, even briefly, because a user
+ * who opened it in that moment would keep access.
+ */
+static int set_merged(const struct file_copy *c, int to, const struct stat *wanted, struct err *err)
+{
+	mode_t mode = wanted->st_mode & 0777;
+	bool has_group;
+	int r;
+
+	if (!c->change->has_mode && may_have_acl(c))
+		return err_set(err, -EACCES,
+			       "the existing file has an ACL or is unreadable; hint: add mode=");
+	has_group = fchown(to, wanted->st_uid, wanted->st_gid) == 0 ||
+		    fchown(to, (uid_t)-1, wanted->st_gid) == 0;
+	r = file_owner_set(to, c->change, err);
+	return r < 0 ? r
+		     : file_owner_set_mode(to, has_group ? mode : permissions_limit_group(mode),
+					   err);
+}
+
+static int set_new(const struct file_change *change, int to, const struct stat *source,
+		   struct err *err)
+{
+	int r = file_owner_set(to, change, err);
+
+	if (r < 0)
+		return r;
+	return change->has_mode ? file_owner_set_mode(to, change->mode, err)
+				: set_new_mode(to, source, err);
+}
+
+static int set_permissions(const struct file_copy *c, int to, struct stat *source, struct err *err)
+{
+	bool is_shared = trust_check_fd(c->dir_fd, ".", NULL) < 0, allow_acl;
+	struct stat old, wanted;
+	struct err lost;
+
+	apply_options(c->change, source); /* the readers that the options name are intended */
+	if (c->target == NULL || fstatat(c->dir_fd, c->target, &old, AT_SYMLINK_NOFOLLOW) < 0)
+		old.st_mode = 0;
+	if (S_ISLNK(old.st_mode))
+		log_warning("%s: replacing a symbolic link with a regular file", c->change->name);
+	if (!S_ISREG(old.st_mode))
+		return set_new(c->change, to, source, err);
+	if (permissions_copy_attributes(to, c->dir_fd, c->target, &old, &lost) < 0)
+		log_warning("%s: %s", c->change->name, lost.text);
+	wanted = old;
+	apply_options(c->change, &wanted);
+	/* Any user who can write to the directory could have put this target there. */
+	if (is_shared && adds_readers(source, &wanted))
+		return err_set(
+			err, -EACCES,
+			"the existing file is readable by more users than %s, and other users "
+			"can write to its directory; give both the same owner and mode",
+			c->change->source == NULL ? "its source" : c->change->source);
+	if ((c->change->has_mode || c->change->owner != NULL) &&
+	    !permissions_is_planted(c->dir_fd, &old)) /* permissions_inherit refuses that */
+		return set_merged(c, to, &wanted, err);
+	/* With an ACL, the group bits also admit every user and group that the ACL names. */
+	allow_acl = !is_shared || (source->st_mode & S_IROTH) != 0 || (old.st_mode & S_IRGRP) == 0;
+	return permissions_inherit(to, c->dir_fd, c->target, &old, allow_acl, err);
+}
+
+static int fill(const struct file_copy *c, int to, struct err *err)
+{
+	struct output output = { to, c->cancel };
+	struct file_source source = { .path = c->change->source,
+				      .on_block = write_block,
+				      .arg = &output };
+	int r;
+
+	if (c->cancel->is_requested(c->cancel->arg)) /* an empty source has no blocks */
+		return err_set_errno(err, -ECANCELED);
+	if (source.path != NULL) {
+		r = file_sources_read(c->sources, &source, err);
+		return r < 0 ? r : set_permissions(c, to, &source.st, err);
+	}
+	/* The user and the group of a source on another host mean nothing here. */
+	source.st = (struct stat){ .st_mode = c->change->source_mode,
+				   .st_uid = geteuid(),
+				   .st_gid = (gid_t)-1 };
+	r = fd_write(to, c->change->contents);
+	return r < 0 ? err_set_errno(err, r) : set_permissions(c, to, &source.st, err);
+}
+
+int file_copy(const struct file_copy *c, struct err *err)
+{
+	int to = fd_open_at(c->dir_fd, c->staged, O_WRONLY | O_CREAT | O_EXCL, 0600);
+	int r = to < 0 ? err_set_errno(err, to) : fill(c, to, err);
+
+	if (r == 0) {
+		r = fd_sync(to);
+		if (r < 0)
+			err_set_errno(err, r);
+	}
+	if (to >= 0 && fd_close(to) < 0 && r == 0)
+		r = err_set_errno(err, -EIO);
+	return r;
+}

@@ -1,0 +1,52 @@
+/*
+ * Copies the new contents of a file to a staging file in the same directory.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_COPY_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_COPY_H
+
+#include <stdbool.h>
+
+#include "base/err.h"
+#include "core/txn/file_changes.h"
+#include "engine/tpc-coord/participant/file/file_sources.h"
+
+/* A condition that long operations poll. They fail with -ECANCELED once it is true. */
+struct file_cancel {
+	bool (*is_requested)(void *arg);
+	void *arg;
+};
+
+/* Copy the remaining bytes of `from` to `to`. Return 0 or a negative errno. */
+int file_copy_bytes(int from, int to, const struct file_cancel *cancel)
+	__attribute__((warn_unused_result));
+
+struct file_copy {
+	const struct file_change *change; /* a put whose owner has been resolved */
+	int dir_fd;
+	const char *staged, *target; /* names in dir_fd; target is NULL in a new directory */
+	const struct file_cancel *cancel;
+	struct file_sources *sources; /* required if the change has a source path */
+};
+
+/*
+ * Create the file `staged` with the contents of the source, and sync it. The call blocks.
+ *
+ * If the target is a regular file, the copy inherits its permissions. Otherwise the copy gets the
+ * source's mode without the set-ID and sticky bits. In that case, the group gets no more access
+ * than other users if the copy and the source have different groups, or if the copy has an ACL.
+ * The options of the change override the mode and the owner, and fail if they cannot be applied.
+ * Replacing a link or losing an attribute is logged.
+ *
+ * Return 0 or a negative errno, including those of file_sources_read and:
+ *
+ * -EEXIST     `staged` already exists
+ * -ECANCELED  the copy was canceled
+ * -EACCES     the target's permissions are unsafe to inherit: other users can write to the
+ *             directory, and the target is readable by more users than the source or may have been
+ *             planted (see permissions_inherit)
+ *
+ * After a failure, the caller removes `staged`.
+ */
+int file_copy(const struct file_copy *c, struct err *err) __attribute__((warn_unused_result));
+
+#endif

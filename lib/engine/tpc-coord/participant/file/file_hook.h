@@ -1,0 +1,47 @@
+/*
+ * The receiving side of remote-file:, which applies changes from another host to one directory.
+ * Each call is a separate process. Calls can arrive late, twice or out of order, so DIR/.tpc/.calls
+ * has these empty files for a branch:
+ *
+ *	ID		locked for the duration of a call
+ *	ID+aborted	a rollback has arrived, so a prepare stops or is refused
+ *	ID+committed	the commit has begun, so a missing list means that it has finished
+ *	ID+mixed	the commit found staged changes missing
+ *
+ * They are deleted once they are 30 days old and the retention period of the transaction is over.
+ * All functions block.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_HOOK_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_HOOK_H
+
+#include <stddef.h>
+
+#include "base/err.h"
+#include "base/span.h"
+#include "core/txn/txn.h"
+
+struct file_hook {
+	const char *dir;
+	const char *id; /* must satisfy branch_id_read */
+	const char *const *validators; /* at most FILE_VALIDATORS_MAX shell commands */
+	size_t validator_count;
+	const char *const *allowed; /* restricted options that the caller may use, as NAME=VALUE */
+	size_t allowed_count;
+};
+
+/*
+ * Prepare the changes in an untrusted bundle (core/txn/file_bundle.h). Return TXN_DONE,
+ * TXN_READ_ONLY, or TXN_REFUSED with the reason in err. TXN_UNKNOWN means that the state of the
+ * branch could not be read.
+ */
+enum txn_answer file_hook_prepare(const struct file_hook *hook, struct span bundle,
+				  struct err *err);
+
+/*
+ * Commit or roll back the branch. Return TXN_DONE, or with the reason in err either a heuristic
+ * outcome or TXN_UNKNOWN, after which the caller should retry.
+ */
+enum txn_answer file_hook_commit(const struct file_hook *hook, struct err *err);
+enum txn_answer file_hook_rollback(const struct file_hook *hook, struct err *err);
+
+#endif

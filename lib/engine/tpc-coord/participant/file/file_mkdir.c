@@ -1,0 +1,198 @@
+/*
+ * Entries of a new directory get their final names immediately. They need no locks, because the
+ * lock of the directory covers them.
+ */
+#include "engine/tpc-coord/participant/file/file_mkdir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/path.h"
+#include "engine/tpc-coord/participant/file/file_owner.h"
+#include "engine/tpc-coord/participant/file/file_tree.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/permissions.h"
+
+#include "base/banned.h"
+
+int file_mkdir_exists(int dir_fd, const char *name, const struct file_change *c, struct err *err)
+{
+	struct stat st;
+
+	if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return errno == ENOENT ? 0 : err_set_errno(err, -errno);
+	if (!S_ISDIR(st.st_mode))
+		return err_set(err, -ENOTDIR, "exists and is not a directory");
+	if (permissions_is_planted(dir_fd, &st) && !(c->has_uid && st.st_uid == c->uid))
+		return err_set(err, -EACCES,
+			       "belongs to another user (uid %u) in a sticky directory",
+			       (unsigned)st.st_uid);
+	if ((c->has_mode && (st.st_mode & 07777) != c->mode) ||
+	    (c->has_uid && st.st_uid != c->uid) || (c->has_gid && st.st_gid != c->gid))
+		return err_set(
+			err, -EEXIST,
+			"the directory exists with mode=%03o owner=%u:%u, and mkdir does not "
+			"change an existing directory",
+			st.st_mode & 07777, (unsigned)st.st_uid, (unsigned)st.st_gid);
+	return 1;
+}
+
+int file_mkdir_open_holder(int dir_fd, const char *staged)
+{
+	int fd = file_tree_open(dir_fd, staged);
+	struct stat st;
+	int r = fd < 0 ? fd : fd_stat(fd, &st);
+
+	if (r == 0 && st.st_uid == geteuid() && (st.st_mode & 077) == 0)
+		return fd;
+	(void)fd_close(fd); /* nothing was written */
+	return r == 0 || r == -ENOTDIR ? -ENOENT : r;
+}
+
+/* Create a directory with the options of the change. Return its descriptor or a negative errno. */
+static int create_directory(int dir_fd, const char *name, const struct file_change *c,
+			    struct err *err)
+{
+	int fd = mkdirat(dir_fd, name, 0777) < 0 ? -errno : file_tree_open(dir_fd, name);
+	int r = fd < 0 ? err_set_errno(err, fd) : file_owner_set(fd, c, err);
+
+	if (r == 0 && c->has_mode)
+		r = file_owner_set_mode(fd, c->mode, err);
+	if (r < 0)
+		(void)fd_close(fd); /* the caller discards the directory */
+	return r < 0 ? r : fd;
+}
+
+static int create_entry(const struct file_copy *entry, struct err *err)
+{
+	const struct file_change *c = entry->change;
+	int fd;
+
+	switch (c->kind) {
+	case FILE_PUT:
+		return file_copy(entry, err);
+	case FILE_LINK:
+		return symlinkat(c->source, entry->dir_fd, entry->staged) < 0
+			       ? err_set_errno(err, -errno)
+			       : 0;
+	case FILE_MKDIR:
+		fd = create_directory(entry->dir_fd, entry->staged, c, err);
+		(void)fd_close(fd); /* sync_below syncs it */
+		return fd < 0 ? fd : 0;
+	case FILE_DELETE:
+		break;
+	}
+	return err_set_errno(err, -ENOENT);
+}
+
+/* Return the path of c relative to the directory `top`, or NULL if it is not below it. */
+static const char *path_below(const struct file_change *top, const struct file_change *c)
+{
+	size_t size = strlen(top->name);
+
+	return strncmp(c->name, top->name, size) == 0 && c->name[size] == '/' ? c->name + size + 1
+									      : NULL;
+}
+
+static int depth_of(const char *path)
+{
+	int depth = 0;
+
+	for (; *path != '\0'; path++)
+		depth += *path == '/';
+	return depth;
+}
+
+static int fill(int top_fd, const struct file_copy *top, const struct file_changes *all,
+		struct err *err)
+{
+	for (size_t i = 0; i < all->count; i++) {
+		const char *path = path_below(top->change, &all->items[i]);
+		struct file_copy entry = { .change = &all->items[i],
+					   .cancel = top->cancel,
+					   .sources = top->sources };
+		int r;
+
+		if (path == NULL)
+			continue;
+		if (depth_of(path) >= FILE_TREE_DEPTH_MAX)
+			return err_set(err, -ELOOP, "too many levels of new directories");
+		entry.dir_fd = file_tree_open_parent(top_fd, path);
+		entry.staged = path_name(path);
+		r = entry.dir_fd < 0 ? err_set_errno(err, entry.dir_fd) : create_entry(&entry, err);
+		(void)fd_close(entry.dir_fd); /* sync_below syncs it */
+		if (r == -EEXIST)
+			err_set(err, r, "the file appears twice in the work");
+		if (r < 0)
+			return err_wrap(err, r, "%s", path);
+	}
+	return 0;
+}
+
+/* Sync the new directories below the top one. */
+static int sync_below(int top_fd, const struct file_change *top, const struct file_changes *all)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < all->count && r == 0; i++) {
+		const char *path = path_below(top, &all->items[i]);
+		int fd;
+
+		if (path == NULL || all->items[i].kind != FILE_MKDIR)
+			continue;
+		fd = file_tree_open(top_fd, path); /* fill has created each component */
+		r = fd < 0 ? fd : fd_sync(fd);
+		(void)fd_close(fd); /* already synced */
+	}
+	return r;
+}
+
+int file_mkdir_stage(const struct file_copy *top, const struct file_changes *all, struct err *err)
+{
+	int holder = mkdirat(top->dir_fd, top->staged, 0700) < 0
+			     ? -errno
+			     : file_mkdir_open_holder(top->dir_fd, top->staged);
+	int fd = holder < 0 ? err_set_errno(err, holder)
+			    : create_directory(holder, FILE_MKDIR_ENTRY, top->change, err);
+	int r = fd < 0 ? fd : fill(fd, top, all, err);
+
+	/* Moving a directory to another parent rewrites its ".." entry. */
+	if (r == 0 && faccessat(fd, ".", W_OK, AT_EACCESS) < 0)
+		r = err_set_errno(err, -errno);
+	if (r == 0) {
+		r = sync_below(fd, top->change, all);
+		if (r == 0)
+			r = fd_sync(fd);
+		if (r == 0)
+			r = fd_sync(holder);
+		if (r < 0)
+			err_set_errno(err, r);
+	}
+	(void)fd_close(fd); /* both were synced, or will be discarded */
+	(void)fd_close(holder);
+	return r;
+}
+
+int file_mkdir_install(int dir_fd, const char *staged, const char *target)
+{
+	int holder = file_mkdir_open_holder(dir_fd, staged), r;
+
+	if (holder < 0)
+		return holder;
+	r = renameat(holder, FILE_MKDIR_ENTRY, dir_fd, target) < 0 ? -errno : fd_sync(holder);
+	(void)fd_close(holder); /* already synced */
+	return r;
+}
+
+int file_mkdir_discard(int dir_fd, const char *staged)
+{
+	int holder = file_mkdir_open_holder(dir_fd, staged);
+	int r = holder < 0 ? 0 : directory_remove(holder, FILE_MKDIR_ENTRY);
+
+	(void)fd_close(holder); /* the removal need not be durable */
+	return r == 0 && unlinkat(dir_fd, staged, AT_REMOVEDIR) < 0 ? -errno : r;
+}

@@ -1,0 +1,45 @@
+/*
+ * Stages a new directory together with its contents, so that a single rename commits all of them.
+ *
+ * The staging name is a holder: a directory with mode 700 whose only entry is the new directory.
+ * Other users therefore cannot read or change the new tree before the commit, whatever its own
+ * owner and mode are. The entry has a reserved name, so a user who renames another directory to the
+ * staging name cannot make a rollback delete its contents.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_MKDIR_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_MKDIR_H
+
+#include "base/err.h"
+#include "core/txn/file_changes.h"
+#include "engine/tpc-coord/participant/file/file_copy.h"
+
+#define FILE_MKDIR_ENTRY ".tpc-new"
+
+/*
+ * Return 1 if `name` is a directory that matches the options of the change, 0 if it does not exist,
+ * and otherwise a negative errno.
+ */
+int file_mkdir_exists(int dir_fd, const char *name, const struct file_change *change,
+		      struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Stage the mkdir in top->change, and each change in `all` that is below it. Everything is synced
+ * except top->dir_fd. Return 0 or a negative errno; after a failure, call file_mkdir_discard.
+ */
+int file_mkdir_stage(const struct file_copy *top, const struct file_changes *all, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Open a holder. Return a descriptor or a negative errno, which is -ENOENT if `staged` is missing
+ * or is not a private directory of this user.
+ */
+int file_mkdir_open_holder(int dir_fd, const char *staged) __attribute__((warn_unused_result));
+
+/* Rename the new directory to `target`. Return 0, -ENOENT if it is gone, or a negative errno. */
+int file_mkdir_install(int dir_fd, const char *staged, const char *target)
+	__attribute__((warn_unused_result));
+
+/* Remove a holder and the new directory, if that is still in it. Return 0 or a negative errno. */
+int file_mkdir_discard(int dir_fd, const char *staged);
+
+#endif

@@ -1,0 +1,26 @@
+/*
+ * Applies the mode= and owner= options of a change to a staged file or directory.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_OWNER_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_OWNER_H
+
+#include <sys/types.h>
+
+#include "base/err.h"
+#include "core/txn/file_changes.h"
+
+/*
+ * Look up change->owner on this host, and fill in the user and group IDs. A number stands for
+ * itself. Return 0, or -EINVAL if the user or the group is unknown.
+ */
+int file_owner_resolve(struct file_change *change, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Give an open file the resolved owner, if the change has one. Return 0 or a negative errno. */
+int file_owner_set(int fd, const struct file_change *change, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Give an open file exactly this mode, and no access ACL. Return 0 or a negative errno. */
+int file_owner_set_mode(int fd, mode_t mode, struct err *err) __attribute__((warn_unused_result));
+
+#endif

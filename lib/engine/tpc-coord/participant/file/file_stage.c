@@ -1,0 +1,936 @@
+/*
+ * A lock is a symbolic link to the list of its transaction, which identifies its owner. A dangling
+ * lock is stale: its transaction was lost in a crash before it was prepared.
+ *
+ * Prepare makes the staged files and the locks durable, and then the list. Commit makes the renames
+ * durable, and then marks the list as renamed. Only then does it remove the locks, and finally the
+ * list. Every step is idempotent. If the list is unmarked and a lock is missing, the prepared
+ * changes are not visible, for example because a file system is not mounted.
+ *
+ * An operation that was abandoned on a hung file system may resume at any time. Each operation
+ * therefore holds a flock(2) on its list. Otherwise a second attempt could finish the branch, and
+ * the late one would then rename or remove a file that the next transaction has staged.
+ *
+ * Other users may be able to write to DIR and the directories below it. Every operation therefore
+ * starts from an open descriptor of DIR and follows no symbolic link below it, staged files are
+ * created with O_EXCL, and lists and locks count only if they belong to the coordinator's user.
+ */
+#include "engine/tpc-coord/participant/file/file_stage.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/arena.h"
+#include "base/path.h"
+#include "codec/hash/xxh.h"
+#include "collections/tree.h"
+#include "core/txn/branch_id.h"
+#include "engine/tpc-coord/participant/file/file_check.h"
+#include "engine/tpc-coord/participant/file/file_copy.h"
+#include "engine/tpc-coord/participant/file/file_list.h"
+#include "engine/tpc-coord/participant/file/file_mkdir.h"
+#include "engine/tpc-coord/participant/file/file_owner.h"
+#include "engine/tpc-coord/participant/file/file_validate.h"
+#include "engine/tpc-coord/participant/report.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/file_lock.h"
+#include "os/permissions.h"
+#include "os/safe_path.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+#define LISTS ".tpc"
+#define NAME_LINK ".name"
+#define VIEW_PREFIX ".view-"
+#define MIXED_PREFIX ".mixed-"
+
+/* Suffixes of list names. A branch ID cannot contain a plus sign. */
+#define DRAFT "+draft"
+#define RENAMED "+renamed"
+static const char *const suffixes[] = { DRAFT, "", RENAMED }; /* in chronological order */
+
+/* The participant's directory, open for the duration of one operation. */
+struct root {
+	const char *path;
+	int fd, lists_fd; /* of DIR and DIR/.tpc */
+	const char *parent; /* the subdirectory that was opened last, relative to DIR; or NULL */
+	int parent_fd;
+	/* If set, open_parent refuses planted directories, except these (with a trailing slash). */
+	const struct tree *accepted;
+	struct arena arena;
+};
+
+/* The files of one change. All are valid until the next directory is opened. */
+struct change_paths {
+	int dir_fd;
+	const char *target, *lock, *staged; /* names in dir_fd */
+};
+
+/* Open DIR. If DIR/.tpc cannot be opened, lists_fd is a negative errno. Always close_root. */
+static int open_root(struct root *root, const char *path, struct err *err)
+{
+	*root = (struct root){ .path = path, .lists_fd = -1, .parent_fd = -1, .arena = ARENA_INIT };
+	root->fd = safe_path_open(arena_join(&root->arena, path, "/", ""), O_PATH | O_DIRECTORY, 0,
+				  err);
+	if (root->fd < 0)
+		return root->fd;
+	root->lists_fd = fd_open_at(root->fd, LISTS, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+	return 0;
+}
+
+static void close_root(struct root *root)
+{
+	(void)fd_close(root->fd); /* nothing is written through these descriptors */
+	(void)fd_close(root->lists_fd);
+	(void)fd_close(root->parent_fd);
+	arena_release(&root->arena);
+}
+
+/* Check that DIR/.tpc is open and that no other user can forge a list in it. */
+static int check_lists(const struct root *root, struct err *err)
+{
+	struct stat st;
+	int r = root->lists_fd < 0 ? root->lists_fd : fd_stat(root->lists_fd, &st);
+
+	if (r == -ENOENT && file_check_directory(root->fd, err) < 0)
+		return err_wrap(err, r, "cannot create %s/" LISTS, root->path);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "%s/" LISTS, root->path);
+	if (st.st_uid != geteuid() || trust_check_fd(root->lists_fd, LISTS, NULL) < 0)
+		return err_set(err, -EACCES,
+			       "%s/" LISTS " must belong to uid %u and not be writable by others",
+			       root->path, (unsigned)geteuid());
+	return 0;
+}
+
+static int open_trusted_root(struct root *root, const char *path, struct err *err)
+{
+	int r = open_root(root, path, err);
+
+	return r < 0 ? r : check_lists(root, err);
+}
+
+int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
+{
+	struct root root;
+	int r = open_root(&root, address, err);
+
+	if (r == 0 && realpath(address, dir) == NULL)
+		r = err_set_errno(err, -errno);
+	if (r == 0 && !fd_is_at(root.fd, dir))
+		r = err_set(err, -ESTALE, "the directory was replaced while it was being opened");
+	if (r == 0)
+		(void)mkdirat(root.fd, LISTS, 0700); /* prepare reports a failure */
+	close_root(&root);
+	return r;
+}
+
+/* The directory part of a relative name: "" for "x", and "a/b/" for "a/b/x". */
+static struct span parent_of(const char *name)
+{
+	return span_of(name, (size_t)(path_name(name) - name));
+}
+
+/* Replace *fd with its subdirectory `name`, or with a negative errno. */
+static void descend(int *fd, const char *name, bool refuses_planted, struct err *err)
+{
+	int next = fd_open_at(*fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW, 0);
+	struct stat st;
+
+	if (next < 0 && fstatat(*fd, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode))
+		err_set(err, next, "%s is a symbolic link; name the directory itself", name);
+	else if (next < 0)
+		err_set_errno(err, next);
+	if (next >= 0 && refuses_planted &&
+	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
+		(void)fd_close(next); /* nothing was written */
+		next = err_set(err, -EACCES,
+			       "%s belongs to another user in a sticky directory; hint: to "
+			       "accept it, add a mkdir line with its owner=",
+			       name);
+	}
+	(void)fd_close(*fd);
+	*fd = next;
+}
+
+/* Open a directory below DIR. Return a descriptor that the root owns, or a negative errno. */
+static int open_parent(struct root *root, struct span parent, struct err *err)
+{
+	struct span rest = parent, part;
+
+	if (parent.len == 0)
+		return root->fd;
+	if (root->parent_fd >= 0 && span_equal(span_str(root->parent), parent))
+		return root->parent_fd;
+	(void)fd_close(root->parent_fd);
+	root->parent = arena_copy(&root->arena, parent);
+	root->parent_fd = fd_open_at(root->fd, ".", O_PATH | O_DIRECTORY, 0);
+	if (root->parent_fd < 0)
+		return err_set_errno(err, root->parent_fd);
+	while (root->parent_fd >= 0 && span_cut(&rest, '/', &part)) {
+		struct span path = span_of(parent.data, parent.len - rest.len);
+
+		if (part.len > 0)
+			descend(&root->parent_fd, arena_copy(&root->arena, part),
+				root->accepted != NULL && tree_find(root->accepted, path) == NULL,
+				err);
+	}
+	return root->parent_fd;
+}
+
+static int open_change(struct root *root, const char *name, struct change_paths *p, struct err *err)
+{
+	char hash[24];
+
+	p->target = path_name(name);
+	(void)snprintf(hash, sizeof(hash), "%016llx",
+		       (unsigned long long)xxh64(span_str(p->target), 0));
+	p->lock = arena_join(&root->arena, ".tpc-", hash, "");
+	p->staged = arena_join(&root->arena, p->lock, "", ".new");
+	p->dir_fd = open_parent(root, parent_of(name), err);
+	return p->dir_fd < 0 ? p->dir_fd : 0;
+}
+
+/* The name of a list in DIR/.tpc. */
+static const char *list_name(struct root *root, const char *id, const char *suffix)
+{
+	return arena_join(&root->arena, id, "", suffix);
+}
+
+/* Compare only the id, because the directory may have had another path when it was locked. */
+static bool is_ours(const char *id, const struct change_paths *p)
+{
+	char owner[PATH_MAX] = "";
+	struct stat st;
+
+	return fstatat(p->dir_fd, p->lock, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	       st.st_uid == geteuid() &&
+	       readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) > 0 &&
+	       strcmp(path_name(owner), id) == 0;
+}
+
+/* Open the place of a change. Return 1 if `id` holds its lock, 0 if not, or a negative errno. */
+static int open_locked_change(struct root *root, const char *id, const char *name,
+			      struct change_paths *p, struct err *err)
+{
+	int r = open_change(root, name, p, err);
+
+	if (r == -ENOENT || r == -ENOTDIR)
+		return 0;
+	return r < 0 ? err_wrap(err, r, "%s", name) : is_ours(id, p);
+}
+
+/*
+ * Check the names in the order in which a list takes them, so that a concurrent rename cannot hide
+ * it.
+ */
+static bool is_gone(struct root *root, const char *list)
+{
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++)
+		if (faccessat(root->lists_fd, list_name(root, list, suffixes[i]), F_OK, 0) == 0 ||
+		    errno != ENOENT)
+			return false;
+	return true;
+}
+
+/*
+ * Return whether the lock's transaction has finished or was never prepared. If the directory was
+ * moved, the list is in the current DIR/.tpc rather than at the target of the link, so check both.
+ */
+static bool is_stale_lock(struct root *root, const struct change_paths *p)
+{
+	char owner[PATH_MAX] = "";
+	ssize_t size = readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1);
+
+	if (size <= 0)
+		return size < 0 && errno == ENOENT;
+	return is_gone(root, owner) && is_gone(root, path_name(owner));
+}
+
+/* Return -EBUSY, and name the lock's branch. Another user may have written the link. */
+static int fail_locked(const struct change_paths *p, struct err *err)
+{
+	char owner[PATH_MAX] = "";
+	struct branch_id id;
+
+	if (readlinkat(p->dir_fd, p->lock, owner, sizeof(owner) - 1) <= 0 ||
+	    !branch_id_read(span_str(path_name(owner)), &id))
+		return err_set(err, -EBUSY, "locked by another transaction");
+	return err_set(err, -EBUSY, "locked by the branch %s; hint: " PARTICIPANT_LOCK_HINT,
+		       path_name(owner));
+}
+
+static int lock_change(struct root *root, const char *id, const struct change_paths *p,
+		       struct err *err)
+{
+	const char *list = arena_join(&root->arena, root->path, "/" LISTS "/", id);
+	int r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
+
+	if (r == -EEXIST && is_stale_lock(root, p)) {
+		(void)unlinkat(p->dir_fd, p->lock, 0); /* another process may have removed it */
+		r = symlinkat(list, p->dir_fd, p->lock) < 0 ? -errno : 0;
+	}
+	if (r == -EEXIST && is_ours(id, p))
+		return err_set(err, r, "the file appears twice in the work");
+	if (r == -EEXIST)
+		return fail_locked(p, err);
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* --- Prepare. */
+
+/* One call of prepare. */
+struct preparation {
+	const struct file_stage *stage;
+	struct file_changes all; /* with their owners resolved */
+	/*
+	 * The changes that are locked, listed and renamed. This omits directories that already
+	 * exist, and the contents of new directories, which move with them.
+	 */
+	struct file_changes listed;
+};
+
+/*
+ * Check the directories above a change. Return 1 if it is a mkdir whose directory exists as
+ * requested, otherwise 0 or a negative errno.
+ */
+static int check_place(struct root *root, const struct file_change *c, struct err *err)
+{
+	struct change_paths p;
+	int r = open_change(root, c->name, &p, err);
+
+	return r < 0 || c->kind != FILE_MKDIR ? r : file_mkdir_exists(p.dir_fd, p.target, c, err);
+}
+
+/* Fill in work->all and work->listed, without changing any file. */
+static int select_changes(struct root *root, const struct file_changes *changes,
+			  struct preparation *work, struct err *err)
+{
+	struct tree created = TREE_INIT; /* new directories, each with a trailing slash */
+	struct tree existing = TREE_INIT; /* the other directories that a mkdir names */
+	int r = 0;
+
+	root->accepted = &existing;
+	work->all = *changes;
+	work->all.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
+	work->listed.items = arena_alloc(&root->arena, changes->count, sizeof(changes->items[0]));
+	for (size_t i = 0; i < changes->count && r >= 0; i++) {
+		struct file_change *c = &work->all.items[i];
+		bool is_nested = tree_find(&created, parent_of(changes->items[i].name)) != NULL;
+
+		*c = changes->items[i];
+		r = file_owner_resolve(c, err);
+		if (r == 0 && !is_nested)
+			r = check_place(root, c, err);
+		if (r >= 0 && c->kind == FILE_MKDIR)
+			(void)tree_add(r == 0 ? &created : &existing,
+				       span_str(arena_join(&root->arena, c->name, "/", "")));
+		if (r == 0 && !is_nested)
+			work->listed.items[work->listed.count++] = *c;
+		if (r < 0)
+			err_wrap(err, r, "%s", c->name);
+	}
+	root->accepted = NULL; /* the sticky bit keeps the checked directories in place */
+	tree_release(&existing);
+	tree_release(&created);
+	return r < 0 ? r : 0;
+}
+
+/* Remove a staged file or directory. Return 0, also if there is none, or a negative errno. */
+static int remove_staged(const struct change_paths *p)
+{
+	if (unlinkat(p->dir_fd, p->staged, 0) == 0 || errno == ENOENT)
+		return 0;
+	return errno == EISDIR ? file_mkdir_discard(p->dir_fd, p->staged) : -errno;
+}
+
+/* Stage one change, and check in advance for conditions that would make its commit fail. */
+static int stage_change(const struct preparation *work, const struct change_paths *p,
+			const struct file_change *c, struct err *err)
+{
+	const struct file_copy copy = { .change = c,
+					.dir_fd = p->dir_fd,
+					.staged = p->staged,
+					.target = p->target,
+					.cancel = &work->stage->cancel,
+					.sources = work->stage->sources };
+	int r = file_check_target(p->dir_fd, p->target, err);
+
+	if (c->kind == FILE_MKDIR && r != -ENOENT)
+		return err_set(err, -EBUSY, "created by another process"); /* so select again */
+	if (c->kind == FILE_DELETE || (r < 0 && r != -ENOENT))
+		return r;
+	/* An existing entry was left by a crash or planted by another user, so never reuse it. */
+	r = remove_staged(p);
+	if (r < 0)
+		return err_wrap(err, err_set_errno(err, r), "cannot remove %s", p->staged);
+	if (c->kind == FILE_MKDIR)
+		return file_mkdir_stage(&copy, &work->all, err);
+	if (c->kind == FILE_PUT)
+		return file_copy(&copy, err);
+	return symlinkat(c->source, p->dir_fd, p->staged) < 0 ? err_set_errno(err, -errno) : 0;
+}
+
+static int identify_staged(struct root *root, const struct change_paths *p, struct file_change *c,
+			   struct err *err)
+{
+	const char *entry = c->kind == FILE_MKDIR ? "/" FILE_MKDIR_ENTRY : "";
+	int r = file_check_identity(p->dir_fd, arena_join(&root->arena, p->staged, entry, ""),
+				    &c->identity);
+
+	return r < 0 ? err_set_errno(err, r) : 0;
+}
+
+/* Add the parent directory of each change to the set. */
+static void add_directories(const struct file_changes *changes, struct tree *directories)
+{
+	for (size_t i = 0; i < changes->count; i++)
+		(void)tree_add(directories, parent_of(changes->items[i].name));
+}
+
+static int sync_directories(struct root *root, const struct tree *directories, struct err *err)
+{
+	for (struct tree_node *n = tree_first(directories); n != NULL; n = tree_next(n)) {
+		struct span name = tree_key(n);
+		int parent = open_parent(root, name, NULL);
+		int fd = parent < 0 ? parent : fd_open_at(parent, ".", O_RDONLY | O_DIRECTORY, 0);
+		int r = fd < 0 ? fd : fd_sync(fd);
+
+		(void)fd_close(fd); /* already synced */
+		if (r < 0)
+			return err_wrap(err, err_set_errno(err, r), "%s/%s", root->path,
+					arena_copy(&root->arena, name));
+	}
+	return 0;
+}
+
+static int stage_all(struct root *root, const struct preparation *work, struct err *err)
+{
+	const struct file_changes *changes = &work->listed;
+	struct tree directories = TREE_INIT;
+	int r;
+
+	for (size_t i = 0; i < changes->count; i++) {
+		struct file_change *c = &changes->items[i];
+		struct change_paths p;
+
+		r = open_change(root, c->name, &p, err);
+		if (r == 0)
+			r = file_check_directory(p.dir_fd, err);
+		if (r == 0)
+			r = lock_change(root, work->stage->id, &p, err);
+		if (r == 0)
+			r = stage_change(work, &p, c, err);
+		if (r == 0 && c->kind != FILE_DELETE)
+			r = identify_staged(root, &p, c, err);
+		if (r < 0)
+			return err_wrap(err, r, "%s", c->name);
+	}
+	add_directories(changes, &directories);
+	r = sync_directories(root, &directories, err);
+	tree_release(&directories);
+	return r;
+}
+
+/* Apply one staged change to the copy of the tree. */
+static int show_change(struct root *root, const struct file_view *view, const struct file_change *c,
+		       struct err *err)
+{
+	struct change_paths p;
+	int r = open_change(root, c->name, &p, err), holder;
+
+	if (r < 0)
+		return r;
+	if (c->kind != FILE_MKDIR)
+		return file_view_replace(view, c->name, p.dir_fd,
+					 c->kind == FILE_DELETE ? NULL : p.staged, err);
+	holder = file_mkdir_open_holder(p.dir_fd, p.staged);
+	if (holder < 0)
+		return err_set_errno(err, holder);
+	r = file_view_replace(view, c->name, holder, FILE_MKDIR_ENTRY, err);
+	(void)fd_close(holder); /* it was only read */
+	return r;
+}
+
+static int remove_view(struct root *root, const char *id)
+{
+	return directory_remove(root->lists_fd, arena_join(&root->arena, VIEW_PREFIX, id, ""));
+}
+
+/* Run each validator in a fresh copy, so that none sees what an earlier one wrote. */
+static int validate(struct root *root, const struct preparation *work, const char *command,
+		    struct err *err)
+{
+	const struct file_stage *s = work->stage;
+	struct file_view view = { .dir = root->path, .dir_fd = root->fd, .cancel = &s->cancel };
+	int r = file_view_create(&view, root->lists_fd,
+				 arena_join(&root->arena, VIEW_PREFIX, s->id, ""), err);
+
+	for (size_t i = 0; i < work->listed.count && r == 0; i++)
+		r = show_change(root, &view, &work->listed.items[i], err);
+	if (r < 0)
+		err_wrap(err, r, "cannot copy %s for validation", root->path);
+	else
+		r = file_validate(&view, command, s->hides_credentials, err);
+	file_view_close(&view);
+	if (remove_view(root, s->id) < 0 && r == 0)
+		r = err_set(err, -EIO, "cannot remove the files that the validator left");
+	return r;
+}
+
+/* Read the identity of the directory into name->text. */
+static int read_name(const struct root *root, struct err *name)
+{
+	ssize_t size = readlinkat(root->lists_fd, NAME_LINK, name->text, sizeof(name->text) - 1);
+
+	name->text[size < 0 ? 0 : size] = '\0';
+	return size < 0 ? -errno : 0;
+}
+
+/* The identity of a directory is the ID of the first branch that was prepared in it. */
+static int assign_name(const struct root *root, const char *id, struct err *name)
+{
+	if (symlinkat(id, root->lists_fd, NAME_LINK) < 0 && errno != EEXIST)
+		return -errno;
+	return read_name(root, name);
+}
+
+static int roll_back(struct root *root, const char *id, struct err *err);
+
+static int prepare(struct root *root, const struct preparation *work, struct err *err)
+{
+	const struct file_stage *s = work->stage;
+	const char *draft = list_name(root, s->id, DRAFT);
+	int fd = file_lock_at(root->lists_fd, draft, O_RDWR | O_CREAT | O_TRUNC);
+	int r = fd < 0 ? fd : file_list_write(fd, &work->listed);
+
+	if (r < 0)
+		err_wrap(err, err_set_errno(err, r), "%s/" LISTS "/%s", root->path, draft);
+	/* A rollback that came before the draft has found nothing to wait for. */
+	if (r == 0 && s->cancel.is_requested(s->cancel.arg))
+		r = err_set(err, -ECANCELED, "the prepare was canceled");
+	if (r == 0)
+		r = stage_all(root, work, err);
+	for (size_t i = 0; i < work->all.validator_count && r == 0; i++)
+		r = validate(root, work, work->all.validators[i], err);
+	if (r == 0) {
+		/* Write the list again, now with the identities. Its size does not change. */
+		r = lseek(fd, 0, SEEK_SET) < 0 ? -errno : file_list_write(fd, &work->listed);
+		if (r == 0)
+			r = fd_sync(fd);
+		if (r == 0 && renameat(root->lists_fd, draft, root->lists_fd, s->id) < 0)
+			r = -errno;
+		if (r == 0)
+			r = assign_name(root, s->id, err);
+		if (r == 0)
+			r = fd_sync(root->lists_fd);
+		if (r < 0)
+			err_set_errno(err, r);
+	}
+	if (r < 0)
+		(void)roll_back(root, s->id, NULL);
+	(void)fd_close(fd); /* the draft was synced or removed */
+	return r;
+}
+
+enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file_changes *changes,
+				   struct err *err)
+{
+	struct preparation work = { .stage = s };
+	struct root root;
+	int r;
+
+	if (changes->count == 0 && changes->validator_count == 0)
+		return TXN_READ_ONLY;
+	r = open_trusted_root(&root, s->dir, err);
+	if (r == 0 && file_check_directory(root.lists_fd, err) < 0)
+		r = err_wrap(err, -EPERM, "%s/" LISTS, s->dir);
+	if (r == 0)
+		r = select_changes(&root, changes, &work, err);
+	if (r == 0)
+		r = prepare(&root, &work, err);
+	close_root(&root);
+	return r == -EBUSY ? TXN_UNKNOWN : r < 0 ? TXN_REFUSED : TXN_DONE;
+}
+
+/* --- The second phase. */
+
+/* Wait until no other operation uses the branch. Return a descriptor or a negative errno. */
+static int lock_list(struct root *root, const char *id, struct err *err)
+{
+	int fd = -ENOENT;
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && fd == -ENOENT; i++)
+		fd = file_lock_at(root->lists_fd, list_name(root, id, suffixes[i]), O_RDWR);
+	if (fd < 0 && fd != -ENOENT)
+		err_wrap(err, err_set_errno(err, fd), "cannot lock " LISTS "/%s", id);
+	return fd;
+}
+
+/* Lock the lists in the order of their IDs, so that two batches cannot deadlock. */
+static void lock_lists(struct root *root, struct file_commit *commits, size_t count)
+{
+	struct tree sorted = TREE_INIT;
+
+	for (size_t i = 0; i < count; i++)
+		tree_add(&sorted, span_str(commits[i].id))->value = &commits[i];
+	for (struct tree_node *n = tree_first(&sorted); n != NULL; n = tree_next(n)) {
+		struct file_commit *c = n->value;
+
+		c->lock_fd = lock_list(root, c->id, &c->err);
+	}
+	tree_release(&sorted);
+}
+
+static int check_locks(struct root *root, struct file_commit *c)
+{
+	for (size_t i = 0; i < c->changes.count; i++) {
+		const char *name = c->changes.items[i].name;
+		struct change_paths p;
+		int r = open_locked_change(root, c->id, name, &p, &c->err);
+
+		if (r < 0)
+			return r;
+		if (r == 0)
+			return err_set(&c->err, -ESTALE,
+				       "%s: the prepared change is missing (is its file system "
+				       "mounted?)",
+				       name);
+	}
+	return 0;
+}
+
+/*
+ * Rename the staged file over its target; return -ENOENT if it is gone. In a sticky directory,
+ * another user cannot replace the target, but can take the staging name once an interrupted commit
+ * has freed it. A genuine staged file belongs to the coordinator, to the owner that the change
+ * names, or to the owner of the target.
+ */
+static int install(const struct change_paths *p, const struct file_change *c)
+{
+	struct stat staged, target;
+
+	if (c->kind == FILE_MKDIR)
+		return file_mkdir_install(p->dir_fd, p->staged, p->target);
+	if (fstatat(p->dir_fd, p->staged, &staged, AT_SYMLINK_NOFOLLOW) < 0)
+		return -errno;
+	if (permissions_is_planted(p->dir_fd, &staged) &&
+	    !(c->has_uid && staged.st_uid == c->uid) &&
+	    (fstatat(p->dir_fd, p->target, &target, AT_SYMLINK_NOFOLLOW) < 0 ||
+	     target.st_uid != staged.st_uid))
+		return -ENOENT;
+	return renameat(p->dir_fd, p->staged, p->dir_fd, p->target) < 0 ? -errno : 0;
+}
+
+/* Return 0 if an earlier attempt applied the change, -ENOENT if not, or another negative errno. */
+static int check_applied(const struct change_paths *p, const struct file_change *c)
+{
+	uint64_t identity = 0;
+	int r;
+
+	if (c->kind == FILE_DELETE)
+		return 0;
+	r = file_check_identity(p->dir_fd, p->target, &identity);
+	return r == 0 && identity != c->identity ? -ENOENT : r;
+}
+
+/* Apply all changes. Return the number that were missing, or a negative errno. */
+static int rename_all(struct root *root, struct file_commit *commit)
+{
+	int gone = 0;
+
+	for (size_t i = 0; i < commit->changes.count; i++) {
+		const struct file_change *c = &commit->changes.items[i];
+		struct change_paths p;
+		int r = open_locked_change(root, commit->id, c->name, &p, &commit->err);
+
+		if (r < 0)
+			return r;
+		if (r == 0) {
+			gone++;
+			continue;
+		}
+		if (c->kind == FILE_DELETE)
+			r = unlinkat(p.dir_fd, p.target, 0) < 0 ? -errno : 0;
+		else
+			r = install(&p, c);
+		if (r == -ENOENT && !commit->is_first)
+			r = check_applied(&p, c);
+		if (r < 0 && r != -ENOENT)
+			return err_wrap(&commit->err, err_set_errno(&commit->err, r), "%s",
+					c->name);
+		gone += r < 0;
+	}
+	return gone;
+}
+
+/* Remove the locks. This need not be durable, because a lock without a list is stale. */
+static void drop_locks(struct root *root, const char *id, const struct file_changes *changes)
+{
+	for (size_t i = 0; i < changes->count; i++) {
+		struct change_paths p;
+
+		if (open_locked_change(root, id, changes->items[i].name, &p, NULL) <= 0)
+			continue;
+		(void)remove_staged(&p); /* the next change to this name tries again */
+		(void)unlinkat(p.dir_fd, p.lock, 0);
+	}
+}
+
+/*
+ * Read the list, and apply its changes unless it is already marked as renamed. Return the result of
+ * rename_all, or -ENOENT if there is no list.
+ */
+static int begin_commit(struct root *root, struct file_commit *c)
+{
+	int r;
+
+	if (c->lock_fd < 0 && c->lock_fd != -ENOENT)
+		return c->lock_fd;
+	r = file_list_read(root->lists_fd, c->id, &root->arena, &c->changes, &c->err);
+	c->is_marked = r == -ENOENT;
+	if (c->is_marked)
+		return file_list_read(root->lists_fd, list_name(root, c->id, RENAMED), &root->arena,
+				      &c->changes, &c->err);
+	if (r == 0 && (!c->is_first || c->may_have_rebooted))
+		r = check_locks(root, c);
+	return r < 0 ? r : rename_all(root, c);
+}
+
+/* Record missing changes too, because the coordinator may crash before it logs the answer. */
+static int mark_list(struct root *root, const struct file_commit *c)
+{
+	const char *mixed = arena_join(&root->arena, MIXED_PREFIX, c->id, "");
+
+	if (c->gone > 0 && symlinkat(c->id, root->lists_fd, mixed) < 0 && errno != EEXIST)
+		return -errno;
+	return renameat(root->lists_fd, c->id, root->lists_fd, list_name(root, c->id, RENAMED)) < 0
+		       ? -errno
+		       : 0;
+}
+
+/* Mark the lists once the renames are durable. A commit fails if its list cannot be marked. */
+static int mark_lists(struct root *root, struct file_commit *commits, size_t count)
+{
+	bool has_marks = false;
+
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+		int r = c->gone >= 0 && !c->is_marked ? mark_list(root, c) : 0;
+
+		if (r < 0) {
+			err_set_errno(&c->err, r);
+			c->gone = -EIO;
+		}
+		has_marks = has_marks || c->gone >= 0;
+	}
+	return has_marks ? fd_sync(root->lists_fd) : 0;
+}
+
+/* Remove the locks and the list, once the changes and the mark are durable. */
+static int end_commit(struct root *root, struct file_commit *c)
+{
+	drop_locks(root, c->id, &c->changes);
+	if (unlinkat(root->lists_fd, list_name(root, c->id, RENAMED), 0) < 0 && errno != ENOENT)
+		return err_set_errno(&c->err, -errno);
+	return 0;
+}
+
+/*
+ * A missing list means that the branch was committed earlier, provided that this is the directory
+ * in which it was prepared.
+ */
+static enum txn_answer classify_missing(const struct root *root, struct file_commit *c)
+{
+	struct err name;
+
+	if (c->directory[0] == '\0' ||
+	    (read_name(root, &name) == 0 && strcmp(name.text, c->directory) == 0))
+		return TXN_DONE;
+	err_set(&c->err, 0,
+		"a different directory is now at this path (is its file system "
+		"mounted?)");
+	return TXN_UNKNOWN;
+}
+
+static enum txn_answer classify_commit(struct file_commit *c, int r)
+{
+	if (r < 0)
+		return r == -ENOENT ? TXN_HEURISTIC_HAZARD : TXN_UNKNOWN;
+	if (c->gone == 0)
+		return TXN_DONE;
+	err_set(&c->err, 0, "%d staged changes are missing", c->gone);
+	return TXN_HEURISTIC_MIXED;
+}
+
+/* Return whether an earlier attempt found changes missing, and if so explain that in c->err. */
+static bool was_mixed(struct root *root, struct file_commit *c)
+{
+	struct stat st;
+
+	if (fstatat(root->lists_fd, arena_join(&root->arena, MIXED_PREFIX, c->id, ""), &st,
+		    AT_SYMLINK_NOFOLLOW) < 0)
+		return false;
+	err_set(&c->err, 0, "some staged changes were missing");
+	return true;
+}
+
+void file_stage_commit(const char *dir, struct file_commit *commits, size_t count)
+{
+	struct tree directories = TREE_INIT;
+	struct root root;
+	struct err err;
+	int opened = open_trusted_root(&root, dir, &err), synced;
+
+	for (size_t i = 0; i < count; i++)
+		commits[i].lock_fd = -ENOENT;
+	if (opened == 0)
+		lock_lists(&root, commits, count);
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+
+		c->gone = opened < 0 ? err_set(&c->err, opened, "%s", err.text)
+				     : begin_commit(&root, c);
+		if (c->gone >= 0 && !c->is_marked)
+			add_directories(&c->changes, &directories);
+	}
+	synced = sync_directories(&root, &directories, &err);
+	if (synced == 0) {
+		synced = mark_lists(&root, commits, count);
+		if (synced < 0)
+			err_set_errno(&err, synced);
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct file_commit *c = &commits[i];
+		int r = c->gone < 0 ? c->gone : 0;
+
+		if (r == 0 && synced < 0)
+			r = err_set(&c->err, -EIO, "%s", err.text);
+		if (r == 0)
+			r = end_commit(&root, c);
+		c->answer = r == -ENOENT && !c->is_first ? classify_missing(&root, c)
+							 : classify_commit(c, r);
+		if (c->answer == TXN_DONE && !c->is_first && was_mixed(&root, c))
+			c->answer = TXN_HEURISTIC_MIXED;
+		(void)fd_close(c->lock_fd); /* nothing was written */
+	}
+	tree_release(&directories);
+	close_root(&root);
+}
+
+static int roll_back(struct root *root, const char *id, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]) && r == 0; i++) {
+		const char *name = list_name(root, id, suffixes[i]);
+		struct file_changes changes = { .count = 0 };
+
+		r = file_list_read(root->lists_fd, name, &root->arena, &changes, err);
+		if (r == 0)
+			drop_locks(root, id, &changes);
+		if (r == 0 && i == 0)
+			(void)remove_view(root, id); /* a remnant cannot affect any transaction */
+		/*
+		 * Nothing is staged until the draft is complete, so a truncated draft is harmless.
+		 */
+		if (r == -EBADMSG && i == 0)
+			r = 0;
+		if (r == 0 && unlinkat(root->lists_fd, name, 0) < 0 && errno != ENOENT)
+			r = err_set_errno(err, -errno);
+		if (r == -ENOENT)
+			r = 0;
+	}
+	return r;
+}
+
+enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err)
+{
+	struct root root;
+	int r = open_trusted_root(&root, s->dir, err);
+	int fd = r < 0 ? r : lock_list(&root, s->id, err);
+
+	r = fd < 0 ? fd : roll_back(&root, s->id, err);
+	(void)fd_close(fd); /* nothing was written */
+	close_root(&root);
+	return r < 0 && r != -ENOENT ? TXN_UNKNOWN : TXN_DONE;
+}
+
+int file_stage_open_lists(const char *dir, struct err *err)
+{
+	struct root root;
+	int r = open_trusted_root(&root, dir, err);
+
+	if (r == 0) {
+		r = root.lists_fd;
+		root.lists_fd = -1;
+	}
+	close_root(&root);
+	return r;
+}
+
+int file_stage_is_prepared(int lists_fd, const char *id)
+{
+	char renamed[NAME_MAX + 1];
+
+	(void)snprintf(renamed, sizeof(renamed), "%s" RENAMED, id);
+	if (faccessat(lists_fd, id, F_OK, 0) == 0 ||
+	    (errno == ENOENT && faccessat(lists_fd, renamed, F_OK, 0) == 0))
+		return 1;
+	return errno == ENOENT ? 0 : -errno;
+}
+
+/* Roll back a draft whose process has died. This is safe because the branch never voted. */
+static void remove_stale_draft(struct root *root, const char *draft)
+{
+	const char *id = arena_copy(&root->arena, span_of(draft, strlen(draft) - strlen(DRAFT)));
+	int fd;
+
+	if (check_lists(root, NULL) < 0)
+		return; /* root may list the branches of another user, but not act on them */
+	fd = file_lock_at(root->lists_fd, draft, O_RDONLY | O_NONBLOCK);
+	if (fd >= 0)
+		(void)roll_back(root, id, NULL); /* the next list tries again */
+	(void)fd_close(fd); /* it was only read */
+}
+
+static int list_ids(struct root *root, file_stage_fn *fn, void *arg)
+{
+	struct directory d;
+
+	if (root->lists_fd < 0)
+		return root->lists_fd;
+	d = directory_open(root->lists_fd, ".");
+	while (directory_next(&d)) {
+		struct span id = span_str(d.name);
+
+		if (span_ends(id, span_str(DRAFT)))
+			remove_stale_draft(root, d.name);
+		else if (span_ends(id, span_str(RENAMED)))
+			fn(arg, span_of(id.data, id.len - strlen(RENAMED)));
+		else if (id.data[0] != '.')
+			fn(arg, id);
+	}
+	return directory_close(&d);
+}
+
+int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)
+{
+	struct root root;
+	int r = open_root(&root, dir, err);
+
+	if (r == 0)
+		r = list_ids(&root, fn, arg);
+	if (r < 0 && r != -ENOENT && root.fd >= 0)
+		err_wrap(err, err_set_errno(err, r), "%s/" LISTS, dir);
+	close_root(&root);
+	return r == -ENOENT ? 0 : r;
+}

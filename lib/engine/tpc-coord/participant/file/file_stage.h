@@ -1,0 +1,109 @@
+/*
+ * Two-phase changes to the files in a directory. Prepare stages each new file next to its target,
+ * and commit renames it.
+ *
+ *	DIR/.tpc/ID		list of a prepared branch; written last and removed last
+ *	DIR/.tpc/ID+draft	the list during prepare, locked by the preparing process
+ *	DIR/.tpc/ID+renamed	the list after all files have been renamed
+ *	DIR/.tpc/.name		a link that distinguishes DIR from another directory at the
+ *				same path, such as an empty mount point
+ *	DIR/.tpc/.mixed-ID	a link that records that the commit found changes missing
+ *	DIR/.tpc/.view-ID	the copy of the tree in which validators run (file_validate.h)
+ *	DIR/.tpc/.calls		records of the ready-made hook (file_hook.h)
+ *	SUBDIR/.tpc-HASH	a link that locks a file against other transactions
+ *	SUBDIR/.tpc-HASH.new	the staged contents of that file, or a directory (file_mkdir.h)
+ *
+ * All functions may block. They may run concurrently in several threads; operations on one
+ * branch wait for each other.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_STAGE_H
+#define ENGINE_TPC_COORD_PARTICIPANT_FILE_FILE_STAGE_H
+
+#include <limits.h>
+
+#include "base/err.h"
+#include "base/span.h"
+#include "core/txn/file_changes.h"
+#include "core/txn/txn.h"
+#include "engine/tpc-coord/participant/file/file_copy.h"
+
+enum {
+	FILE_STAGE_RETRY_MS = 50, /* interval between attempts to lock a file that is in use */
+	/* The attempt after which to warn, because an abort at the deadline names no lock. */
+	FILE_STAGE_WARNING_ATTEMPT = 20
+};
+
+struct file_stage {
+	const char *dir, *id; /* the path from file_stage_init, and the branch ID */
+	struct file_cancel cancel; /* required for prepare */
+	struct file_sources *sources; /* required to prepare a put that has a source path */
+	bool hides_credentials; /* remove HOLDFAST_USER from the environment of validators */
+};
+
+/*
+ * Resolve the participant's address to the absolute path that the other functions take as `dir`,
+ * and create DIR/.tpc if possible. Return 0 or a negative errno.
+ */
+int file_stage_init(const char *address, char dir[static PATH_MAX], struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Stage the changes durably, and run their validators. Return:
+ * - TXN_DONE on success, with the identity of the directory as the text of err;
+ * - TXN_READ_ONLY if there are neither changes nor validators;
+ * - TXN_REFUSED on failure, with the reason in err;
+ * - TXN_UNKNOWN if another transaction has locked a file. Nothing is left behind, and the caller
+ *   may retry.
+ */
+enum txn_answer file_stage_prepare(const struct file_stage *s, const struct file_changes *changes,
+				   struct err *err);
+
+struct file_commit {
+	const char *id;
+	const char *directory; /* identity of the directory at prepare; "" if unknown */
+	bool is_first; /* first attempt, so a missing file cannot be due to an earlier commit */
+	bool may_have_rebooted; /* wait for missing file systems even on the first attempt */
+	enum txn_answer answer;
+	struct err err;
+	struct file_changes changes; /* private, like the following fields */
+	int gone; /* number of missing changes, or a negative errno */
+	int lock_fd; /* of the list, or a negative errno */
+	bool is_marked;
+};
+
+/*
+ * Commit a batch of branches, syncing each changed directory only once. The caller sets id,
+ * directory and is_first. Files are replaced one by one, so a reader can see a partial commit. The
+ * result of each branch is stored in its `answer`, with the reason in `err`:
+ * - TXN_DONE on success, or if a later attempt finds the branch already committed;
+ * - TXN_HEURISTIC_MIXED if a staged file is missing, unless an earlier attempt installed it;
+ * - TXN_HEURISTIC_HAZARD if the first attempt finds no list;
+ * - TXN_UNKNOWN after any other failure. The caller should retry.
+ */
+void file_stage_commit(const char *dir, struct file_commit *commits, size_t count);
+
+/*
+ * Discard a branch. Return TXN_DONE, even if it does not exist, or TXN_UNKNOWN with the reason in
+ * err.
+ */
+enum txn_answer file_stage_rollback(const struct file_stage *s, struct err *err);
+
+/*
+ * Open DIR/.tpc, and check that no other user can write to it. Return a descriptor or a negative
+ * errno.
+ */
+int file_stage_open_lists(const char *dir, struct err *err) __attribute__((warn_unused_result));
+
+/* Return 1 if the branch is prepared or partly committed, 0 if not, or a negative errno. */
+int file_stage_is_prepared(int lists_fd, const char *id) __attribute__((warn_unused_result));
+
+typedef void file_stage_fn(void *arg, struct span id);
+
+/*
+ * Call fn with the ID of each prepared branch, and remove drafts that dead processes left. Return 0
+ * or a negative errno. A missing directory has no branches.
+ */
+int file_stage_list(const char *dir, file_stage_fn *fn, void *arg, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * Each level of a walk holds its directory open, so renaming a directory cannot redirect the walk.
+ */
+#include "engine/tpc-coord/participant/file/file_tree.h"
+
+#include <fcntl.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/directory.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+int file_tree_open(int dir_fd, const char *name)
+{
+	return fd_open_at(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+}
+
+int file_tree_open_parent(int dir_fd, const char *path)
+{
+	struct span rest = span_of(path, (size_t)(path_name(path) - path)), part;
+	int fd = file_tree_open(dir_fd, ".");
+
+	while (fd >= 0 && span_cut(&rest, '/', &part) && part.len > 0) {
+		char *name = mem_copy(part.data, part.len);
+		int next = file_tree_open(fd, name);
+
+		mem_free(name);
+		(void)fd_close(fd); /* it was only read */
+		fd = next;
+	}
+	return fd;
+}
+
+int file_tree_each(int dir_fd, file_tree_fn *fn, void *arg)
+{
+	struct directory d = directory_of_fd(file_tree_open(dir_fd, "."));
+
+	while (directory_next(&d))
+		d.error = fn(arg, d.fd, d.name);
+	return directory_close(&d);
+}

@@ -1,0 +1,592 @@
+/*
+ * Exit status 0 means yes, and any other status means that the call failed with an unknown effect.
+ * Other answers are a marked line on standard output (core/txn/hook_output.h).
+ *
+ * No branch state is kept between calls. A rollback that overtakes a prepare first terminates that
+ * call's process group.
+ */
+#include "engine/tpc-coord/participant/hook/hook.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/exit.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "collections/tree.h"
+#include "core/txn/hook_output.h"
+#include "engine/tpc-coord/participant/hook/hook_data.h"
+#include "engine/tpc-coord/participant/hook/hook_process.h"
+#include "os/fd.h"
+#include "os/log_queue.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_MIN = 4,
+	BATCH_MAX = 500,
+	HOOK_RUNNING_MAX = 32, /* concurrent calls per hook; further calls are queued */
+	HOOK_LIST_BYTES = 16 << 20
+};
+
+struct invocation {
+	struct hook *owner;
+	struct invocation *next, **prev_next; /* prev_next: only among the running calls */
+	const struct participant_call *call; /* exactly one of call, list and batch is set */
+	const struct participant_list *list;
+	struct invocation *batch; /* the calls that this one process answers */
+	const struct participant_call *after; /* a rollback that waits for this call to stop */
+	struct hook_process *process;
+	uint64_t timeout_ms; /* the time that the call had left when it was queued or launched */
+	bool asks_status; /* this is the status query that precedes a retry */
+	bool is_single; /* must not be batched again */
+	struct buf input; /* of a batch */
+	struct hook_output parser;
+	struct buf output; /* standard output, without the answer */
+};
+
+struct hook {
+	const struct participant_host *host;
+	struct hook_config config;
+	struct command_words command;
+	struct arena arena; /* owns the command */
+	bool has_no_status, has_no_batch; /* the hook lacks these optional verbs */
+	struct invocation *calls; /* running calls */
+	size_t count; /* number of running calls, excluding lists */
+	struct invocation *waiting, **last_waiting;
+	size_t waiting_prepares;
+	struct loop_timer *start_timer; /* starts queued calls */
+};
+
+static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms);
+static void start_waiting(struct hook *h);
+
+/* The answer of a hook that does not implement an optional verb. */
+#define UNSUPPORTED SPAN_LITERAL("unsupported")
+
+static const char *batch_verb_name(enum txn_verb verb)
+{
+	return verb == TXN_COMMIT ? "commit-many" : "rollback-many";
+}
+
+static void on_start_timer(void *arg)
+{
+	start_waiting(arg);
+}
+
+void *hook_create(const struct participant_host *host, const struct hook_config *config,
+		  struct err *err)
+{
+	struct hook *h = mem_zalloc(1, sizeof(*h));
+	int r;
+
+	*h = (struct hook){ .host = host, .config = *config, .arena = ARENA_INIT };
+	h->config.command = NULL; /* it belongs to the caller */
+	h->last_waiting = &h->waiting;
+	h->start_timer = loop_timer_new(host->loop, on_start_timer, h);
+	r = command_words_split(config->command, &h->arena, &h->command, err);
+	if (r == 0 && strchr(h->command.items[0], '/') != NULL &&
+	    access(h->command.items[0], X_OK) < 0) {
+		r = err_set_errno(err, -errno);
+		err_wrap(err, r, "cannot run %s", h->command.items[0]);
+	}
+	if (r == 0)
+		r = trust_check_program(h->command.items[0], err);
+	if (r == 0)
+		return h;
+	hook_release(h);
+	return NULL;
+}
+
+static void free_waiting(struct invocation *c)
+{
+	while (c != NULL) {
+		struct invocation *next = c->next;
+
+		mem_free(c);
+		c = next;
+	}
+}
+
+static void free_call(struct invocation *c)
+{
+	LIST_UNLINK(c);
+	hook_process_free(c->process);
+	free_waiting(c->batch);
+	buf_release(&c->output);
+	buf_release(&c->input);
+	mem_free(c);
+}
+
+/* Only list, status and the batch verbs return data, unless the output is a reason. */
+static bool returns_data(const struct invocation *c)
+{
+	return c->call == NULL || c->asks_status || c->owner->config.prints_reasons;
+}
+
+/* Copy output that is not data to standard error. */
+static void forward_output(struct invocation *c)
+{
+	if (!log_queue_write(buf_span(&c->output), false))
+		(void)!fd_write(STDERR_FILENO, buf_span(&c->output)); /* nowhere to report it */
+	buf_reset(&c->output);
+}
+
+/*
+ * Evaluate a hook that has exited. Return 0 if it succeeded, with its answer word in *word_out
+ * (empty if it gave none, and valid until c is freed). Otherwise return a negative errno.
+ */
+static int evaluate_exit(struct invocation *c, const struct child_result *result,
+			 struct span *word_out, struct err *err)
+{
+	int r = hook_output_end(&c->parser, &c->output, word_out, err);
+
+	if (!returns_data(c))
+		forward_output(c);
+	if (buf_error(&c->output) < 0)
+		return err_set(err, -EMSGSIZE, "output exceeds %d bytes", HOOK_LIST_BYTES);
+	if (result->is_late)
+		return err_set(err, -ETIMEDOUT, "timed out and %s terminated",
+			       result->has_survivors ? "could not be" : "was");
+	if (result->killed_by != 0)
+		return err_set(err, -EIO, "killed by signal %d", result->killed_by);
+	if (result->code != 0)
+		return err_set(err, -EIO, "exit status %u", result->code);
+	return r;
+}
+
+static enum txn_answer reject_answer(struct span word, const char *verb, struct err *why)
+{
+	(void)err_set(why, 0, "'%.*s' is not a valid answer to %s", (int)word.len, word.data, verb);
+	return TXN_UNKNOWN;
+}
+
+/* Interpret the answer word of a call that exited with status 0. */
+static enum txn_answer answer_of(const struct invocation *c, struct span word, struct err *why)
+{
+	enum txn_verb verb = c->call->verb;
+	int first = verb == TXN_PREPARE ? TXN_READ_ONLY : TXN_HEURISTIC_COMMIT;
+	int last = verb == TXN_PREPARE ? TXN_REFUSED : TXN_HEURISTIC_HAZARD;
+
+	if (word.len == 0 || (verb == TXN_FORGET && span_equal(word, UNSUPPORTED)))
+		return TXN_DONE;
+	for (int answer = first; answer <= last; answer++)
+		if (span_equal(word, span_str(txn_answer_names[answer])))
+			return (enum txn_answer)answer;
+	return reject_answer(word, txn_verb_names[verb], why);
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct invocation *c = arg;
+	const struct participant_call *call = c->call, *after = c->after;
+	struct hook *h = c->owner;
+	enum txn_answer answer = TXN_UNKNOWN;
+	struct err why = { "" };
+	struct span word;
+
+	if (evaluate_exit(c, result, &word, &why) == 0)
+		answer = answer_of(c, word, &why);
+	if (h->config.prints_reasons && answer != TXN_DONE && c->output.size > 1)
+		err_set(&why, 0, "%.*s", (int)c->output.size - 1, c->output.data); /* no newline */
+	else if (buf_error(&c->output) == 0)
+		forward_output(c); /* it may explain the failure */
+	free_call(c);
+	h->count--;
+	if (after != NULL)
+		start_call(h, after, after->deadline_ms);
+	else
+		start_waiting(h);
+	call->on_answer(call->arg, answer, why.text);
+}
+
+static struct invocation *add_call(struct hook *h)
+{
+	struct invocation *c = mem_zalloc(1, sizeof(*c));
+
+	c->owner = h;
+	buf_init(&c->output, HOOK_LIST_BYTES);
+	buf_init(&c->input, HOOK_LIST_BYTES);
+	LIST_PUSH(&h->calls, c);
+	return c;
+}
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	struct invocation *c = arg;
+
+	(void)stream; /* only standard output is a pipe */
+	hook_output_feed(&c->parser, piece, &c->output);
+	if (!returns_data(c))
+		forward_output(c);
+	if (buf_error(&c->output) < 0)
+		hook_process_stop(c->process);
+	return true;
+}
+
+/* Answer a call whose program was not started. */
+static void on_failure(void *arg, const char *why)
+{
+	struct invocation *c = arg;
+	const struct participant_call *call = c->call;
+	struct hook *h = c->owner;
+
+	free_call(c);
+	h->count--;
+	loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
+	call->on_answer(call->arg, call->verb == TXN_PREPARE ? TXN_REFUSED : TXN_UNKNOWN, why);
+}
+
+/* Complete the configuration, and start the program. On failure, set err and return false. */
+static bool spawn(struct invocation *c, struct hook_process_config *config, struct err *err)
+{
+	config->host = c->owner->host;
+	config->command = &c->owner->command;
+	config->callbacks.on_output = on_output;
+	config->callbacks.arg = c;
+	config->on_failure = on_failure;
+	c->process = hook_process_start(config, err);
+	return c->process != NULL;
+}
+
+static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+		   bool asks_status);
+
+/*
+ * Handle the result of `status`. Repeat the commit or rollback only if the branch has not already
+ * finished. That call has a timeout of its own, because `status` may have waited for a lock.
+ */
+static void on_status(void *arg, const struct child_result *result)
+{
+	struct invocation *c = arg;
+	const struct participant_call *call = c->call;
+	struct span word = SPAN_LITERAL("");
+	bool is_known = evaluate_exit(c, result, &word, NULL) == 0;
+	struct span state = span_trim(buf_span(&c->output));
+	bool is_commit = call->verb == TXN_COMMIT;
+	bool is_committed = is_known && span_starts(state, SPAN_LITERAL("committed"));
+	bool is_aborted = is_known && span_starts(state, SPAN_LITERAL("aborted"));
+	struct hook *h = c->owner;
+	uint64_t deadline_ms = loop_now_ms(h->host->loop) + c->timeout_ms;
+
+	h->has_no_status = h->has_no_status || (is_known && span_equal(word, UNSUPPORTED));
+	free_call(c);
+	h->count--;
+	if (!is_committed && !is_aborted) {
+		launch(h, call, deadline_ms, false);
+		return;
+	}
+	start_waiting(h);
+	call->on_answer(call->arg,
+			is_committed == is_commit ? TXN_DONE
+			: is_committed            ? TXN_HEURISTIC_COMMIT
+						  : TXN_HEURISTIC_ROLLBACK,
+			"reported by the hook's status verb");
+}
+
+static void start_call(struct hook *h, const struct participant_call *call, uint64_t deadline_ms)
+{
+	launch(h, call, deadline_ms,
+	       call->attempt > 1 && (call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK) &&
+		       !h->has_no_status);
+}
+
+static void launch(struct hook *h, const struct participant_call *call, uint64_t deadline_ms,
+		   bool asks_status)
+{
+	struct invocation *c = add_call(h);
+	uint64_t now_ms = loop_now_ms(h->host->loop);
+	bool has_data = call->verb == TXN_PREPARE;
+	struct hook_process_config config = {
+		.verb = asks_status ? "status" : txn_verb_names[call->verb],
+		.call = call,
+		.has_parameters = has_data && h->config.takes_parameters,
+		.deadline_ms = deadline_ms,
+		.callbacks.on_end = asks_status ? on_status : on_end
+	};
+	struct err err;
+
+	c->call = call;
+	c->asks_status = asks_status;
+	c->timeout_ms = deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+	h->count++;
+	if (has_data)
+		config.input = call->work;
+	if (!spawn(c, &config, &err))
+		on_failure(c, err.text);
+}
+
+/*
+ * --- The queue.
+ *
+ * After a crash thousands of calls may be waiting, and starting the hook takes longer than most of
+ * its work. Queued commits and rollbacks are therefore batched (commit-many, rollback-many) if the
+ * hook supports it. Branches that a batch does not confirm are retried individually.
+ */
+
+static bool is_second_phase(const struct participant_call *call)
+{
+	return call->verb == TXN_COMMIT || call->verb == TXN_ROLLBACK;
+}
+
+static void append(struct hook *h, struct invocation *c)
+{
+	c->next = NULL;
+	*h->last_waiting = c;
+	h->last_waiting = &c->next;
+	h->waiting_prepares += c->call->verb == TXN_PREPARE;
+}
+
+static void enqueue(struct hook *h, const struct participant_call *call)
+{
+	uint64_t now_ms = loop_now_ms(h->host->loop);
+	struct invocation *c = mem_zalloc(1, sizeof(*c));
+
+	c->owner = h;
+	c->call = call;
+	c->timeout_ms = call->deadline_ms > now_ms ? call->deadline_ms - now_ms : 0;
+	append(h, c);
+}
+
+static void dequeue(struct hook *h, struct invocation **at)
+{
+	struct invocation *c = *at;
+
+	*at = c->next;
+	if (c->next == NULL)
+		h->last_waiting = at;
+	h->waiting_prepares -= c->call->verb == TXN_PREPARE;
+	c->next = NULL;
+}
+
+/* Cancel the queued prepare that this rollback overtakes. Return false if there is none. */
+static bool cancel_waiting(struct hook *h, const struct participant_call *rollback)
+{
+	struct invocation **at = &h->waiting, *c;
+	const struct participant_call *call;
+
+	if (h->waiting_prepares == 0)
+		return false;
+	while (*at != NULL && strcmp((*at)->call->id, rollback->id) != 0)
+		at = &(*at)->next;
+	c = *at;
+	if (c == NULL)
+		return false;
+	call = c->call;
+	dequeue(h, at);
+	mem_free(c);
+	call->on_answer(call->arg, TXN_REFUSED, "");
+	rollback->on_answer(rollback->arg, TXN_DONE, "");
+	return true;
+}
+
+/* Collect the IDs in the output. Ignore an unterminated line, which may be truncated. */
+static void read_ids(struct span output, struct tree *ids)
+{
+	struct span line;
+
+	while (span_find(output, '\n') < output.len && span_cut(&output, '\n', &line))
+		if (line.len > 0)
+			(void)tree_add(ids, line);
+}
+
+/*
+ * Branches that the hook did not confirm are retried individually, unless it timed out. The output
+ * of a failed batch confirms nothing.
+ */
+static void on_batch_end(void *arg, const struct child_result *result)
+{
+	struct invocation *c = arg, *batch = c->batch, *next;
+	size_t count = 0;
+	bool was_asked = !result->is_late;
+	struct tree done = TREE_INIT;
+	struct err why = { "" };
+	struct hook *h = c->owner;
+	struct span word;
+
+	if (evaluate_exit(c, result, &word, &why) == 0 && word.len == 0)
+		read_ids(buf_span(&c->output), &done);
+	for (next = batch; next != NULL; next = next->next)
+		count += tree_find(&done, span_str(next->call->id)) != NULL;
+	h->has_no_batch = h->has_no_batch || (result->code == 0 && count == 0);
+	c->batch = NULL;
+	free_call(c);
+	h->count--;
+	for (; batch != NULL; batch = next) {
+		const struct participant_call *call = batch->call;
+		bool is_done = tree_find(&done, span_str(call->id)) != NULL;
+
+		next = batch->next;
+		if (!is_done && was_asked) {
+			batch->is_single = true;
+			append(h, batch);
+			continue;
+		}
+		mem_free(batch);
+		call->on_answer(call->arg, is_done ? TXN_DONE : TXN_UNKNOWN, why.text);
+	}
+	tree_release(&done);
+	start_waiting(h);
+}
+
+/* Count the calls at the head of the queue that can form one batch. */
+static size_t count_alike(const struct hook *h)
+{
+	enum txn_verb verb = h->waiting->call->verb;
+	size_t count = 0;
+
+	for (const struct invocation *c = h->waiting;
+	     c != NULL && count < BATCH_MAX && c->call->verb == verb && !c->is_single; c = c->next)
+		count++;
+	return count;
+}
+
+static void start_batch(struct hook *h, size_t count)
+{
+	struct invocation *c = add_call(h), **last = &c->batch;
+	const char *ids[BATCH_MAX];
+	struct hook_process_config config = { .verb = batch_verb_name(h->waiting->call->verb),
+					      .batch_ids = ids,
+					      .deadline_ms = loop_now_ms(h->host->loop) +
+							     h->waiting->timeout_ms,
+					      .callbacks.on_end = on_batch_end };
+	const struct child_result failure = { .code = EXIT_RETRY };
+
+	for (; count > 0; count--) {
+		struct invocation *one = h->waiting;
+
+		dequeue(h, &h->waiting);
+		buf_addf(&c->input, "%s\t%s\t%s\n", one->call->id, one->call->gid, one->call->name);
+		ids[config.batch_count++] = one->call->id;
+		*last = one;
+		last = &one->next;
+	}
+	h->count++;
+	config.input = buf_span(&c->input);
+	if (!spawn(c, &config, NULL))
+		on_batch_end(c, &failure);
+}
+
+/*
+ * Start the first queued call. The timeout of a commit or rollback excludes its time in the queue.
+ */
+static void start_one(struct hook *h)
+{
+	struct invocation *c = h->waiting;
+	const struct participant_call *call = c->call;
+	uint64_t deadline_ms = is_second_phase(call) ? loop_now_ms(h->host->loop) + c->timeout_ms
+						     : call->deadline_ms;
+
+	dequeue(h, &h->waiting);
+	mem_free(c);
+	start_call(h, call, deadline_ms);
+}
+
+static void start_waiting(struct hook *h)
+{
+	while (h->waiting != NULL && h->count < HOOK_RUNNING_MAX) {
+		size_t count =
+			is_second_phase(h->waiting->call) && !h->has_no_batch ? count_alike(h) : 0;
+
+		if (count < BATCH_MIN)
+			start_one(h);
+		else
+			start_batch(h, count);
+	}
+}
+
+/* --- Calls. */
+
+void hook_call(void *participant, const struct participant_call *call)
+{
+	struct hook *h = participant;
+
+	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
+		struct err why = { "" };
+		bool is_valid = !h->config.takes_parameters ||
+				hook_data_check_parameters(call->parameters, &why) == 0;
+
+		call->on_answer(call->arg, is_valid ? TXN_DONE : TXN_REFUSED, why.text);
+		return;
+	}
+	for (struct invocation *c = h->calls; c != NULL && call->verb == TXN_ROLLBACK; c = c->next)
+		if (c->call != NULL && c->call->verb == TXN_PREPARE &&
+		    strcmp(c->call->id, call->id) == 0) {
+			c->after = call;
+			hook_process_stop(c->process);
+			return;
+		}
+	if (call->verb == TXN_ROLLBACK && cancel_waiting(h, call))
+		return;
+	if (call->attempt > 1) /* defer, so that recovery's calls can be batched */
+		loop_timer_set(h->start_timer, loop_now_ms(h->host->loop));
+	if (h->count < HOOK_RUNNING_MAX && call->attempt == 1)
+		start_call(h, call, call->deadline_ms); /* may answer, which frees the call */
+	else
+		enqueue(h, call);
+}
+
+/* --- Lists. */
+
+/* A failed list is an outage. Only an explicit answer shows that the hook cannot list at all. */
+static enum txn_answer list_answer(struct invocation *c, const struct child_result *result,
+				   struct err *why)
+{
+	struct span word;
+
+	if (evaluate_exit(c, result, &word, why) < 0) {
+		(void)err_wrap(why, 0, "list failed");
+		return TXN_UNKNOWN;
+	}
+	if (word.len == 0)
+		return TXN_DONE;
+	return span_equal(word, UNSUPPORTED) ? TXN_REFUSED : reject_answer(word, "list", why);
+}
+
+static void on_list_end(void *arg, const struct child_result *result)
+{
+	struct invocation *c = arg;
+	const struct participant_list *list = c->list;
+	struct err why = { "" };
+	enum txn_answer answer = list_answer(c, result, &why);
+	struct span rest = buf_span(&c->output), line;
+
+	while (answer == TXN_DONE && rest.len > 0 && span_cut(&rest, '\n', &line))
+		if (span_starts(line, list->prefix))
+			list->on_branch(list->arg, line);
+	if ((result->code == EXIT_UNAVAILABLE || result->code == EXIT_RETRY) &&
+	    list->on_outage != NULL)
+		list->on_outage(list->arg);
+	free_call(c);
+	list->on_end(list->arg, answer, why.text);
+}
+
+void hook_list(void *participant, const struct participant_list *list)
+{
+	struct invocation *c = add_call(participant);
+	struct hook_process_config config = { .verb = "list",
+					      .deadline_ms = list->deadline_ms,
+					      .callbacks.on_end = on_list_end };
+	struct err err;
+
+	c->list = list;
+	if (!spawn(c, &config, &err)) {
+		free_call(c);
+		list->on_end(list->arg, TXN_UNKNOWN, err.text);
+	}
+}
+
+void hook_release(void *participant)
+{
+	struct hook *h = participant;
+
+	while (h->calls != NULL)
+		free_call(h->calls);
+	free_waiting(h->waiting);
+	loop_timer_free(h->start_timer);
+	arena_release(&h->arena);
+	mem_free(h);
+}

@@ -1,0 +1,25 @@
+/*
+ * The implementation of participants that are programs; see tpc-coord-hook(7). A participant type
+ * that is a hook calls hook_create from its `create`, and uses the other functions as they are.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_H
+#define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_H
+
+#include "engine/tpc-coord/participant/participant.h"
+
+struct hook_config {
+	const char *command; /* the program and its arguments; see core/txn/command_words.h */
+	bool takes_parameters; /* the program receives the parameters of the transaction */
+	bool prints_reasons; /* standard output is the reason for an answer other than yes */
+};
+
+/* Create a hook; config is copied. If the command is invalid, set err and return NULL. */
+void *hook_create(const struct participant_host *host, const struct hook_config *config,
+		  struct err *err);
+
+/* The members `call`, `list` and `release` of struct participant_type. */
+void hook_call(void *participant, const struct participant_call *call);
+void hook_list(void *participant, const struct participant_list *list);
+void hook_release(void *participant);
+
+#endif

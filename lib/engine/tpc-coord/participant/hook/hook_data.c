@@ -1,0 +1,79 @@
+/*
+ * Inherited TPC_VAR_ variables are removed, so that a hook cannot mistake them for parameters.
+ */
+#include "engine/tpc-coord/participant/hook/hook_data.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+#define PREFIX "TPC_VAR_"
+
+int hook_data_check_parameters(struct txn_parameters parameters, struct err *err)
+{
+	static const char hint[] = "hint: pass such data as work, with < FILE";
+	size_t total = 0;
+
+	for (size_t i = 0; i < parameters.count; i++) {
+		struct span name = parameters.items[i].name, value = parameters.items[i].value;
+
+		if (span_find(value, '\0') < value.len)
+			return err_set(err, -EINVAL,
+				       "cannot set " PREFIX
+				       "%.*s: the value contains a NUL byte; %s",
+				       (int)name.len, name.data, hint);
+		if (value.len > HOOK_VARIABLE_BYTES)
+			return err_set(err, -EINVAL,
+				       "cannot set " PREFIX "%.*s: the value exceeds %d bytes; %s",
+				       (int)name.len, name.data, HOOK_VARIABLE_BYTES, hint);
+		total += value.len;
+	}
+	if (total > HOOK_VARIABLES_BYTES)
+		return err_set(err, -EINVAL, "the parameters of a hook exceed %d bytes; %s",
+			       HOOK_VARIABLES_BYTES, hint);
+	return 0;
+}
+
+struct child_variable *hook_data_variables(const struct child_variable *given, size_t count,
+					   struct txn_parameters parameters, struct arena *arena)
+{
+	struct child_variable *all;
+	size_t inherited = 0;
+
+	while (environ != NULL && environ[inherited] != NULL)
+		inherited++;
+	all = arena_zalloc(arena, count + inherited + parameters.count + 1, sizeof(all[0]));
+	memcpy(all, given, count * sizeof(all[0]));
+	for (size_t i = 0; i < inherited; i++)
+		if (span_starts(span_str(environ[i]), SPAN_LITERAL(PREFIX)))
+			all[count++].name =
+				arena_copy(arena, span_of(environ[i], strcspn(environ[i], "=")));
+	for (size_t i = 0; i < parameters.count; i++) {
+		const struct txn_parameter *p = &parameters.items[i];
+		char *name = arena_zalloc(arena, sizeof(PREFIX) + p->name.len, 1);
+
+		memcpy(name, PREFIX, sizeof(PREFIX) - 1);
+		memcpy(name + sizeof(PREFIX) - 1, p->name.data, p->name.len);
+		all[count].name = name;
+		all[count++].value = arena_copy(arena, p->value);
+	}
+	return all;
+}
+
+int hook_data_open_input(struct span input)
+{
+	int fd = memfd_create("hook-input", MFD_CLOEXEC), r;
+
+	if (fd < 0)
+		return -errno;
+	r = input.len == 0 ? 0 : fd_write_at(fd, input, 0);
+	if (r == 0)
+		return fd;
+	(void)fd_close(fd); /* the first error is the one to report */
+	return r;
+}

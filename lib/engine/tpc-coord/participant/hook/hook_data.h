@@ -1,0 +1,33 @@
+/*
+ * Passes the data of a call to a hook: parameters in the environment, and the standard input in an
+ * anonymous file.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_DATA_H
+#define ENGINE_TPC_COORD_PARTICIPANT_HOOK_HOOK_DATA_H
+
+#include "engine/tpc-coord/participant/participant.h"
+
+/* Both limits stay well below those of execve(2). */
+enum {
+	HOOK_VARIABLE_BYTES = 64 << 10, /* one value */
+	HOOK_VARIABLES_BYTES = 512 << 10 /* all values together */
+};
+
+/* Check that the parameters fit into the environment. Return 0, or set err and return -EINVAL. */
+int hook_data_check_parameters(struct txn_parameters parameters, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return the `count` given variables, followed by entries that remove all inherited TPC_VAR_
+ * variables and set one for each parameter. The list is terminated, and allocated in the arena.
+ */
+struct child_variable *hook_data_variables(const struct child_variable *given, size_t count,
+					   struct txn_parameters parameters, struct arena *arena);
+
+/*
+ * Return a descriptor from which `input` can be read, or a negative errno. Unlike a pipe, it
+ * delivers all of the input even if this process dies.
+ */
+int hook_data_open_input(struct span input) __attribute__((warn_unused_result));
+
+#endif

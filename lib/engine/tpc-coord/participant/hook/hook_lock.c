@@ -1,0 +1,195 @@
+/*
+ * Only the process that owns a decision log makes calls for its branches, so the files need no
+ * protection against concurrent coordinators. They need no sync either, because no call survives a
+ * reboot. The branches of a batch are hard links to one file.
+ */
+#include "engine/tpc-coord/participant/hook/hook_lock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/wire.h"
+#include "os/clock.h"
+#include "os/fd.h"
+
+#include "base/banned.h"
+
+enum {
+	RECORD_BYTES = 3 * 8 + HOOK_LOCK_BOOT_ID_BYTES,
+	INHERITED_FD_MIN = 10 /* shell scripts use the lower numbers themselves */
+};
+
+struct hook_lock_name {
+	struct hook_lock_name *next;
+	const char *path;
+};
+
+/* The state of an earlier call. */
+enum holder_state {
+	HOLDER_GONE,
+	HOLDER_RUNNING,
+	HOLDER_OVERDUE /* running after its deadline, and identified with certainty */
+};
+
+void hook_lock_init(struct hook_lock *l, const char *directory)
+{
+	int fd = fd_open("/proc/sys/kernel/random/boot_id", O_RDONLY, 0);
+
+	*l = (struct hook_lock){ .directory = directory, .fd = -1, .arena = ARENA_INIT };
+	if (fd >= 0)
+		(void)!fd_read(fd, l->boot_id, sizeof(l->boot_id)); /* stays zero without /proc */
+	(void)fd_close(fd);
+}
+
+static enum holder_state read_holder(struct hook_lock *l, int fd)
+{
+	/* Test the lock first: once it is free, the record cannot change. */
+	bool is_locked = flock(fd, LOCK_EX | LOCK_NB) < 0;
+	char record[RECORD_BYTES];
+	struct wire w = wire_reader(span_of(record, sizeof(record)));
+	uint64_t pid, started;
+	bool is_late;
+
+	if (fd_read_at(fd, record, sizeof(record), 0) != RECORD_BYTES)
+		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
+	pid = wire_u64(&w);
+	started = wire_u64(&w);
+	is_late = clock_now_ms() >= wire_u64(&w);
+	if (pid == 0 || pid > INT32_MAX ||
+	    !span_equal(wire_raw(&w, sizeof(l->boot_id)), span_of(l->boot_id, sizeof(l->boot_id))))
+		return is_locked ? HOLDER_RUNNING : HOLDER_GONE;
+	l->earlier_pid = (pid_t)pid;
+	if (started != 0 && descendants_start_time(l->earlier_pid) == started)
+		return is_late ? HOLDER_OVERDUE : HOLDER_RUNNING;
+	/* Without /proc, the process ID may have been reused, so it must not be signaled. */
+	if (started == 0 && is_locked && kill(l->earlier_pid, 0) == 0)
+		return HOLDER_RUNNING;
+	return is_locked && !is_late ? HOLDER_RUNNING : HOLDER_GONE;
+}
+
+/* Examine the file of an earlier call, and remove it if that call is over. */
+static enum holder_state examine(struct hook_lock *l, const char *path)
+{
+	int fd = fd_open(path, O_RDWR | O_NOFOLLOW, 0);
+	enum holder_state state;
+
+	if (fd < 0)
+		return fd == -ENOENT || fd == -ENOTDIR ? HOLDER_GONE : HOLDER_RUNNING;
+	state = read_holder(l, fd);
+	(void)fd_close(fd); /* it was only read */
+	if (state == HOLDER_GONE)
+		(void)unlink(path); /* a failure shows when the file is created again */
+	return state;
+}
+
+/* Continue to terminate an overdue call. Return whether any of its processes is left. */
+static bool terminate(struct hook_lock *l)
+{
+	int number = l->kill_at_ms == 0 ? SIGTERM : clock_now_ms() >= l->kill_at_ms ? SIGKILL : 0;
+
+	if (l->kill_at_ms == 0)
+		l->kill_at_ms = clock_now_ms() + HOOK_GRACE_MS;
+	if (descendants_signal_tree(&l->earlier_tree, l->earlier_pid, number) > 0)
+		return true;
+	l->kill_at_ms = 0;
+	return false;
+}
+
+/* Create the file at path, or a further name for the file that exists. */
+static int create(struct hook_lock *l, const char *path)
+{
+	struct hook_lock_name *name;
+
+	if (l->names != NULL) {
+		if (link(l->names->path, path) < 0)
+			return -errno;
+	} else {
+		(void)mkdir(l->directory, 0700); /* it usually exists */
+		l->fd = fd_open(path, O_RDWR | O_CREAT | O_EXCL, 0600);
+		if (l->fd < 0)
+			return l->fd;
+		/* On a file system without locks, the recorded process is all there is. */
+		(void)flock(l->fd, LOCK_EX | LOCK_NB);
+	}
+	name = arena_alloc(&l->arena, 1, sizeof(*name));
+	name->path = arena_copy(&l->arena, span_str(path));
+	name->next = l->names;
+	l->names = name;
+	return 0;
+}
+
+int hook_lock_acquire(struct hook_lock *l, const char *id, struct err *err)
+{
+	char *path = path_join(span_str(l->directory), span_str(id));
+	enum holder_state state = l->kill_at_ms != 0 ? HOLDER_OVERDUE : examine(l, path);
+	int r;
+
+	if (state == HOLDER_OVERDUE && !terminate(l))
+		state = examine(l, path);
+	if (state != HOLDER_GONE && l->earlier_pid != 0) {
+		r = err_set(err, -EBUSY, "an earlier call is still running (process %d)",
+			    (int)l->earlier_pid);
+	} else if (state != HOLDER_GONE) {
+		r = err_set(err, -EBUSY, "an earlier call may still hold %s", path);
+	} else {
+		r = create(l, path);
+		if (r < 0) {
+			err_set_errno(err, r);
+			r = err_wrap(err, -ENOLCK, "cannot create %s", path);
+		}
+	}
+	mem_free(path);
+	return r;
+}
+
+bool hook_lock_add(struct hook_lock *l, const char *id)
+{
+	char *path = path_join(span_str(l->directory), span_str(id));
+	bool is_taken = examine(l, path) == HOLDER_GONE && create(l, path) == 0;
+
+	mem_free(path);
+	return is_taken;
+}
+
+int hook_lock_inherit(const struct hook_lock *l, uint64_t deadline_ms)
+{
+	char record[RECORD_BYTES];
+	struct wire_writer w = wire_writer(record, sizeof(record));
+	int r;
+
+	if (l->fd < 0)
+		return 0;
+	wire_put_u64(&w, (uint64_t)getpid());
+	wire_put_u64(&w, descendants_start_time(getpid()));
+	wire_put_u64(&w, deadline_ms);
+	wire_put_raw(&w, span_of(l->boot_id, sizeof(l->boot_id)));
+	r = fd_write(l->fd, span_of(record, sizeof(record)));
+	if (r == 0 && fcntl(l->fd, F_DUPFD, INHERITED_FD_MIN) < 0)
+		r = -errno;
+	return r;
+}
+
+void hook_lock_close(struct hook_lock *l)
+{
+	(void)fd_close(l->fd); /* this process has written nothing */
+	l->fd = -1;
+}
+
+void hook_lock_release(struct hook_lock *l, bool is_finished)
+{
+	hook_lock_close(l);
+	for (const struct hook_lock_name *name = l->names; name != NULL; name = name->next) {
+		if (is_finished)
+			(void)unlink(name->path); /* otherwise the next call removes it */
+		else
+			(void)examine(l, name->path);
+	}
+	mem_free(l->earlier_tree.items);
+	arena_release(&l->arena);
+}

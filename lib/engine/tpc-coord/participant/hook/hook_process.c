@@ -1,0 +1,215 @@
+/*
+ * A full disk must not keep branches prepared. If the lock cannot be created, a second-phase call
+ * therefore runs without it; only a call that starts new work is refused.
+ */
+#include "engine/tpc-coord/participant/hook/hook_process.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/num.h"
+#include "base/path.h"
+#include "client/open/options.h"
+#include "engine/tpc-coord/participant/hook/hook_data.h"
+#include "engine/tpc-coord/participant/hook/hook_lock.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/trust.h"
+
+#include "base/banned.h"
+
+enum {
+	POLL_MS = 20,
+	STUCK_MS = 2000 /* how long an earlier call is waited for after SIGKILL */
+};
+
+struct hook_process {
+	struct hook_process_config config;
+	uint64_t timeout_ms; /* 0: none */
+	char *directory; /* of locks; NULL if the host has no log directory */
+	struct hook_lock lock; /* valid if there is a directory */
+	struct loop_timer *poll;
+	struct child_task *task;
+	bool has_ended;
+	bool is_unrecorded; /* set by the child if it cannot write to the lock */
+};
+
+static bool is_prepare(const struct hook_process *p)
+{
+	return p->config.call != NULL && p->config.call->verb == TXN_PREPARE;
+}
+
+static bool on_output(void *arg, int stream, struct span piece)
+{
+	const struct hook_process *p = arg;
+
+	return p->config.callbacks.on_output(p->config.callbacks.arg, stream, piece);
+}
+
+static void on_end(void *arg, const struct child_result *result)
+{
+	struct hook_process *p = arg;
+
+	p->has_ended = true;
+	p->config.callbacks.on_end(p->config.callbacks.arg, result);
+}
+
+static int before_exec(void *arg)
+{
+	struct hook_process *p = arg;
+	uint64_t deadline_ms = p->timeout_ms == 0 ? UINT64_MAX : clock_now_ms() + p->timeout_ms;
+	int r = p->directory == NULL ? 0 : hook_lock_inherit(&p->lock, deadline_ms);
+
+	p->is_unrecorded = r < 0 && is_prepare(p);
+	return p->is_unrecorded ? r : 0;
+}
+
+static char *number_text(uint64_t number, struct arena *arena)
+{
+	char text[NUM_TEXT_BYTES];
+
+	return arena_copy(arena, span_of(text, num_put(number, text)));
+}
+
+static struct child_variable *make_variables(const struct hook_process *p, struct arena *arena)
+{
+	const struct participant_call *call = p->config.call;
+	struct txn_parameters parameters = { .count = 0 };
+	const struct child_variable given[] = {
+		{ "TPC_DEADLINE_MS", number_text(p->timeout_ms, arena) },
+		{ "TPC_GID", call == NULL ? NULL : call->gid },
+		{ "TPC_BRANCH", call == NULL ? NULL : call->name },
+		{ "TPC_ATTEMPT", call == NULL ? NULL : number_text(call->attempt, arena) },
+		{ STORE_USER_VARIABLE, NULL }, /* skipped unless credentials are hidden */
+	};
+	size_t count = sizeof(given) / sizeof(given[0]) - !p->config.host->hides_credentials;
+
+	if (call != NULL && p->config.has_parameters)
+		parameters = call->parameters;
+	return hook_data_variables(given, count, parameters, arena);
+}
+
+static char **make_arguments(const struct hook_process *p, struct arena *arena)
+{
+	const struct command_words *command = p->config.command;
+	char **argv = arena_zalloc(arena, command->count + 3, sizeof(argv[0]));
+
+	memcpy(argv, command->items, command->count * sizeof(argv[0]));
+	argv[command->count] = arena_copy(arena, span_str(p->config.verb));
+	if (p->config.call != NULL)
+		argv[command->count + 1] = arena_copy(arena, span_str(p->config.call->id));
+	return argv;
+}
+
+static int spawn(struct hook_process *p, struct err *err)
+{
+	const struct child_callbacks calls = { .on_output = on_output, .on_end = on_end, .arg = p };
+	struct child_config config = { .streams = { CHILD_DEV_NULL, CHILD_PIPE, CHILD_INHERIT },
+				       .has_only_streams = true,
+				       .has_group = true,
+				       .before_exec = before_exec,
+				       .arg = p,
+				       .timeout_ms = p->timeout_ms,
+				       .grace_ms = HOOK_GRACE_MS };
+	struct arena arena = ARENA_INIT;
+	int r = trust_check_program(p->config.command->items[0], err);
+
+	if (r < 0)
+		return r;
+	if (p->config.input.len > 0) {
+		r = hook_data_open_input(p->config.input);
+		if (r < 0)
+			return err_wrap(err, err_set_errno(err, r), "cannot pass the input");
+		config.streams[0] = r;
+	}
+	config.argv = make_arguments(p, &arena);
+	config.variables = make_variables(p, &arena);
+	r = child_loop_start(p->config.host->children, &config, &calls, &p->task);
+	(void)fd_close(config.streams[0]); /* the child has its own copy */
+	if (p->directory != NULL)
+		hook_lock_close(&p->lock);
+	arena_release(&arena);
+	if (r == 0)
+		return 0;
+	err_set_errno(err, r);
+	if (p->is_unrecorded)
+		return err_wrap(err, r, "cannot write a lock in %s", p->directory);
+	return err_wrap(err, r, "cannot run %s", p->config.command->items[0]);
+}
+
+static int acquire_lock(struct hook_process *p, struct err *err)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < p->config.batch_count; i++)
+		if (!hook_lock_add(&p->lock, p->config.batch_ids[i]))
+			return err_set(err, -ENOLCK, "cannot lock all branches of the batch");
+	if (p->config.call != NULL)
+		r = hook_lock_acquire(&p->lock, p->config.call->id, err);
+	return r == -ENOLCK && !is_prepare(p) ? 0 : r;
+}
+
+static void on_poll(void *arg);
+
+/* Start the program if the branch is free. Otherwise try again later, while there is time. */
+static int try_start(struct hook_process *p, struct err *err)
+{
+	struct loop *loop = p->config.host->loop;
+	int r = p->directory == NULL ? 0 : acquire_lock(p, err);
+	/* A termination is completed, because its remaining processes could not be found again. */
+	uint64_t until_ms =
+		p->lock.kill_at_ms != 0 ? p->lock.kill_at_ms + STUCK_MS : p->config.deadline_ms;
+
+	if (r == 0)
+		return spawn(p, err);
+	if (r != -EBUSY || is_prepare(p) || loop_now_ms(loop) >= until_ms)
+		return r;
+	if (p->poll == NULL)
+		p->poll = loop_timer_new(loop, on_poll, p);
+	loop_timer_set(p->poll, loop_now_ms(loop) + POLL_MS);
+	return 0;
+}
+
+static void on_poll(void *arg)
+{
+	struct hook_process *p = arg;
+	struct err err;
+
+	if (try_start(p, &err) < 0)
+		p->config.on_failure(p->config.callbacks.arg, err.text);
+}
+
+struct hook_process *hook_process_start(const struct hook_process_config *config, struct err *err)
+{
+	struct hook_process *p = mem_zalloc(1, sizeof(*p));
+	uint64_t now_ms = loop_now_ms(config->host->loop);
+
+	p->config = *config;
+	if (config->deadline_ms != UINT64_MAX)
+		p->timeout_ms = config->deadline_ms > now_ms ? config->deadline_ms - now_ms : 1;
+	if (config->host->log_dir != NULL && (config->call != NULL || config->batch_count > 0)) {
+		p->directory = path_join(span_str(config->host->log_dir), SPAN_LITERAL("calls"));
+		hook_lock_init(&p->lock, p->directory);
+	}
+	if (try_start(p, err) == 0)
+		return p;
+	hook_process_free(p);
+	return NULL;
+}
+
+void hook_process_stop(struct hook_process *p)
+{
+	child_task_stop(p->task);
+}
+
+void hook_process_free(struct hook_process *p)
+{
+	if (p == NULL)
+		return;
+	if (p->directory != NULL)
+		hook_lock_release(&p->lock, p->has_ended);
+	loop_timer_free(p->poll);
+	mem_free(p->directory);
+	mem_free(p);
+}

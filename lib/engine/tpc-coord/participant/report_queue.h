@@ -1,0 +1,22 @@
+/*
+ * Stores the reports of participants in a buffer, so that they can be passed to another thread or
+ * process and delivered there. The format is not durable.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_REPORT_QUEUE_H
+#define ENGINE_TPC_COORD_PARTICIPANT_REPORT_QUEUE_H
+
+#include "base/buf.h"
+#include "engine/tpc-coord/participant/report.h"
+
+/* name identifies the participant. Both arguments are valid only during the call. */
+typedef void report_queue_fn(void *arg, const char *name, const struct participant_report *report);
+
+/* Append a report. Return false, and leave the queue unchanged, if it does not fit. */
+bool report_queue_add(struct buf *queue, const char *name, const struct participant_report *report)
+	__attribute__((warn_unused_result));
+
+/* Call on_report for each report, in order. Return 0, or -EBADMSG at the first malformed one. */
+int report_queue_deliver(struct span queue, report_queue_fn *on_report, void *arg)
+	__attribute__((warn_unused_result));
+
+#endif

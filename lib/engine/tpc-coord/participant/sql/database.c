@@ -1,0 +1,863 @@
+/*
+ * Runs each participant call as a task: a sequence of steps, each of which is one message to the
+ * server. Work and prepare need the session in which the branch began; other steps can use any.
+ *
+ *	work	   work; if refused: undo
+ *	prepare	   prepare; if refused: undo
+ *	alone	   commit; if refused: undo
+ *	inquire	   fence -> lookup -> outcome -> confirm
+ *	commit	   commit; if it is missing: fence -> lookup -> commit, or outcome -> confirm
+ *	rollback   undo in its own session; or fence -> lookup -> rollback, or outcome
+ *
+ * A branch counts as missing only after the session that may still hold or prepare it has been
+ * terminated (fence), and the server then does not list it (lookup).
+ */
+#include "engine/tpc-coord/participant/sql/database.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "collections/list.h"
+#include "collections/tree.h"
+#include "engine/tpc-coord/participant/sql/database_work.h"
+#include "engine/tpc-coord/participant/sql/sql_pool.h"
+
+#include "base/banned.h"
+
+#define STALLED_REASON "the commit is waiting for a synchronous standby"
+
+enum {
+	TEXT_BYTES = 1 << 20,
+	FENCE_PAUSE_MS = 10,
+	SERVER_BYTES = 256,
+	VALUE_BYTES = DATABASE_WORK_VALUE_BYTES /* the evidence for a branch, or its outcome */
+};
+
+enum database_step {
+	STEP_WORK,
+	STEP_UNDO,
+	STEP_PREPARE,
+	STEP_COMMIT_ALONE,
+	STEP_COMMIT,
+	STEP_ROLLBACK,
+	STEP_FENCE,
+	STEP_LOOKUP,
+	STEP_OUTCOME,
+	STEP_OUTCOME_AFTER_PROMOTION,
+	STEP_CONFIRM,
+	STEP_LIST
+};
+
+struct database_branch {
+	struct tree_node *node; /* keyed by branch ID */
+	struct sql_pooled *session; /* the session that it holds between calls, or NULL */
+	struct database_task *task; /* the call in progress, or NULL */
+	char changes[VALUE_BYTES]; /* result of the dialect's `changes` query */
+	bool has_begun, may_have_voted, is_prepared;
+	bool reports_canceled_wait; /* a successful commit needs no confirmation */
+	bool has_ended_itself; /* its work ended the transaction, which cannot be rolled back */
+	bool has_lasting_changes; /* its work wrote to a non-transactional table */
+};
+
+struct database_task {
+	struct database *db;
+	struct database_task *next, **prev_next;
+	const struct participant_call *call; /* exactly one of call and list is set */
+	const struct participant_list *list;
+	struct database_branch *branch; /* NULL for a list */
+	struct sql_pooled *session;
+	struct database_work work;
+	struct sql_pool_wait wait;
+	bool is_own; /* the branch began in this session */
+	struct loop_timer *timer; /* fires at the deadline, or at the end of a pause */
+	enum database_step step;
+	bool is_pausing; /* waiting to repeat the fence */
+	bool has_row, is_listed;
+	char value[VALUE_BYTES]; /* first column of the last row */
+	char server[SERVER_BYTES]; /* identity of the server, from a list or lookup */
+	bool is_undoing; /* rolling back unprepared work; `answer` is delivered afterwards */
+	enum txn_answer answer;
+	struct err why;
+};
+
+struct database {
+	struct loop *loop;
+	const struct dialect *dialect;
+	char *address;
+	struct sql_pool *pool;
+	/* Sessions up to this number are connected to the server that was listed last. */
+	uint64_t listed_session;
+	bool has_reset; /* a session has been reused, so more transactions are likely */
+	struct tree branches;
+	struct database_task *tasks;
+};
+
+static void send_step(struct database_task *t, enum database_step step);
+static void send_step_in_any_session(struct database_task *t, enum database_step step);
+static void on_row(void *arg, const char *const *values, size_t count);
+static void on_step_answer(void *arg, const struct sql_answer *a);
+
+/* --- Branches. */
+
+static struct database_branch *add_branch(struct database *db, const char *id)
+{
+	struct tree_node *node = tree_add(&db->branches, span_str(id));
+
+	if (node->value == NULL) {
+		node->value = mem_zalloc(1, sizeof(struct database_branch));
+		((struct database_branch *)node->value)->node = node;
+	}
+	return node->value;
+}
+
+static void drop_branch(struct database *db, struct database_branch *b)
+{
+	if (b->session != NULL)
+		sql_pool_end(db->pool, b->session);
+	tree_remove(&db->branches, b->node);
+	mem_free(b);
+}
+
+/* --- Tasks. */
+
+static uint64_t deadline_of(const struct database_task *t)
+{
+	return t->call != NULL ? t->call->deadline_ms : t->list->deadline_ms;
+}
+
+static void free_task(struct database_task *t)
+{
+	LIST_UNLINK(t);
+	loop_timer_free(t->timer);
+	database_work_release(&t->work);
+	mem_free(t);
+}
+
+static void close_session(struct database_task *t)
+{
+	struct sql_pooled *s = t->session;
+
+	t->session = NULL;
+	sql_pool_cancel(&t->wait);
+	if (s != NULL)
+		sql_pool_end(t->db->pool, s);
+}
+
+/* Resume the task, if any, that acquired the session while it was being reset. */
+static void on_reset(void *arg, const struct sql_answer *a)
+{
+	struct sql_pooled *s = arg;
+	struct database_task *t = s->user;
+
+	s->is_resetting = false;
+	s->is_used = a->outcome != SQL_DONE;
+	s->user = NULL;
+	if (t == NULL)
+		return;
+	if (a->outcome == SQL_DONE) {
+		send_step(t, t->step);
+	} else {
+		close_session(t); /* the server probably closed the idle session */
+		send_step_in_any_session(t, t->step);
+	}
+}
+
+/* Discard the settings, locks and temporary tables of the previous transaction. */
+static void reset(struct database *db, struct sql_pooled *s)
+{
+	const struct sql_call call = { .on_answer = on_reset, .arg = s };
+
+	s->is_resetting = true;
+	db->has_reset = true;
+	db->dialect->driver->run(s->sql, &call);
+}
+
+/* Return whether this answer finishes the branch, so that no further call will come. */
+static bool is_last(const struct participant_call *call, enum txn_answer answer)
+{
+	if (answer == TXN_DONE)
+		return call->verb != TXN_WORK && call->verb != TXN_PREPARE;
+	return answer == TXN_REFUSED || (answer == TXN_READ_ONLY && call->verb == TXN_PREPARE);
+}
+
+/* Keep the session with its branch if later calls need it, or close it after a failure. */
+static void leave_session(struct database_task *t, enum txn_answer answer)
+{
+	enum txn_verb verb = t->call->verb;
+
+	bool is_good = answer == TXN_DONE || answer == TXN_READ_ONLY;
+
+	if ((verb == TXN_WORK && is_good) ||
+	    (verb == TXN_PREPARE && answer == TXN_DONE && t->db->dialect->is_attached)) {
+		t->branch->session = t->session;
+		t->session = NULL;
+	} else if (!is_good && t->is_own) {
+		close_session(t); /* its state is unknown */
+	}
+}
+
+/* A branch with lasting changes never aborts cleanly, and only a rollback can report that. */
+static enum txn_answer admit_lasting_changes(struct database_task *t, enum txn_answer answer)
+{
+	if (answer == TXN_REFUSED) {
+		close_session(t); /* it has the tag, which the rollback will fence */
+		return TXN_UNKNOWN;
+	}
+	/* Before the vote, the branch ends with its session, even if the server is unreachable. */
+	if (t->call->verb != TXN_ROLLBACK ||
+	    (answer != TXN_DONE && (t->branch->may_have_voted || !t->branch->has_begun)))
+		return answer;
+	(void)err_set(&t->why, 0,
+		      "changes to a non-transactional table (MyISAM, Aria or MEMORY) "
+		      "were not rolled back");
+	return TXN_HEURISTIC_HAZARD;
+}
+
+/* Deliver the answer and free the task. */
+static void finish_task(struct database_task *t, enum txn_answer answer)
+{
+	const struct participant_call *call = t->call;
+	const struct participant_list *list = t->list;
+	struct database *db = t->db;
+	struct err why;
+	struct sql_pooled *s;
+	bool is_finished;
+
+	if (call != NULL && t->branch->has_lasting_changes)
+		answer = admit_lasting_changes(t, answer);
+	why = t->why;
+	is_finished = call != NULL && is_last(call, answer);
+	if (call != NULL) {
+		t->branch->task = NULL;
+		if (t->session != NULL)
+			leave_session(t, answer);
+		if (is_finished)
+			drop_branch(db, t->branch);
+	}
+	s = t->session;
+	free_task(t);
+	/* Reset the session now, so that the next transaction does not have to wait for it. */
+	if (s != NULL && is_finished && db->has_reset && s->is_used)
+		reset(db, s);
+	if (s != NULL)
+		sql_pool_put(db->pool, s);
+	if (call != NULL)
+		call->on_answer(call->arg, answer, why.text);
+	else
+		list->on_end(list->arg, answer, why.text);
+}
+
+/* Set the text that accompanies the answer, unless it is already set. */
+static void set_reason(struct database_task *t, const char *why)
+{
+	if (t->why.text[0] == '\0')
+		(void)err_set(&t->why, 0, "%s", why);
+}
+
+static void delay_step(struct database_task *t, uint64_t pause_ms)
+{
+	t->is_pausing = true;
+	loop_timer_set(t->timer, loop_now_ms(t->db->loop) + pause_ms);
+}
+
+static void on_session(void *arg, struct sql_pooled *s)
+{
+	struct database_task *t = arg;
+
+	t->session = s;
+	if (t->step == STEP_WORK && s->is_used && !s->is_resetting)
+		reset(t->db, s);
+	if (s->is_resetting)
+		s->user = t;
+	else
+		send_step(t, t->step);
+}
+
+static void send_step_in_any_session(struct database_task *t, enum database_step step)
+{
+	t->step = step;
+	t->is_own = step == STEP_WORK;
+	t->wait = (struct sql_pool_wait){ .is_work = step == STEP_WORK,
+					  .on_session = on_session,
+					  .arg = t };
+	sql_pool_get(t->db->pool, &t->wait);
+}
+
+/* --- Steps. */
+
+static bool has_changes(const struct database_task *t)
+{
+	return t->db->dialect->changes == NULL || t->branch->changes[0] != '\0';
+}
+
+/* Return whether the step runs the user's SQL, which includes deferred triggers. */
+static bool is_voting(const struct database_task *t)
+{
+	return t->step == STEP_WORK || t->step == STEP_PREPARE || t->step == STEP_COMMIT_ALONE;
+}
+
+static const char *template_of(const struct database_task *t)
+{
+	const struct dialect *d = t->db->dialect;
+
+	switch (t->step) {
+	case STEP_WORK:
+		return t->branch->has_begun ? NULL : d->begin;
+	case STEP_UNDO:
+		return d->undo;
+	case STEP_PREPARE:
+		return has_changes(t) ? d->prepare : d->end_read_only;
+	case STEP_COMMIT_ALONE:
+		return d->commit_alone;
+	case STEP_COMMIT:
+		return d->commit;
+	case STEP_ROLLBACK:
+		return d->rollback;
+	case STEP_FENCE:
+		return d->fence;
+	case STEP_LOOKUP:
+		return d->list_one;
+	case STEP_OUTCOME:
+		return d->outcome;
+	case STEP_OUTCOME_AFTER_PROMOTION:
+		return d->outcome_after_promotion;
+	case STEP_CONFIRM:
+		return t->call->verb == TXN_INQUIRE ? d->confirm_alone : d->confirm;
+	case STEP_LIST:
+		return d->list;
+	}
+	return NULL;
+}
+
+static void send_step(struct database_task *t, enum database_step step)
+{
+	struct sql_call call = { .on_row = on_row, .on_answer = on_step_answer, .arg = t };
+	struct dialect_values values = { NULL, NULL };
+	struct buf text = BUF_INIT(TEXT_BYTES);
+
+	assert(t->session != NULL);
+	t->step = step;
+	t->has_row = t->is_listed = false;
+	t->value[0] = '\0';
+	if (t->branch != NULL)
+		values = (struct dialect_values){ t->call->id, t->branch->changes };
+	if (template_of(t) != NULL)
+		dialect_write(t->db->dialect, template_of(t), &values, &text);
+	if (step == STEP_WORK && !t->branch->has_begun)
+		lock_wait_write_timeout(t->db->dialect, t->call->lock_timeout_ms, &text);
+	if (is_voting(t) && t->work.lock_wait == NULL)
+		t->work.lock_wait =
+			lock_wait_start(t->db->loop, t->db->dialect, t->db->address, t->call);
+	call.text = text.data;
+	if (t->branch != NULL && t->is_own)
+		t->work.has_lasting_changes = call.has_lasting_changes =
+			&t->branch->has_lasting_changes;
+	if (t->branch != NULL && (step == STEP_PREPARE || step == STEP_COMMIT_ALONE))
+		t->branch->may_have_voted = true;
+	if (is_voting(t))
+		database_work_observe(&t->work, &call);
+	if (step == STEP_WORK && database_work_build(&t->work, &call, &t->why) < 0) {
+		finish_task(t, TXN_REFUSED);
+	} else {
+		if (step == STEP_WORK)
+			t->branch->has_begun = t->session->is_used = true;
+		t->db->dialect->driver->run(t->session->sql, &call);
+	}
+	buf_release(&text);
+}
+
+/* --- Answers to steps. */
+
+static void on_row(void *arg, const char *const *values, size_t count)
+{
+	struct database_task *t = arg;
+	const struct dialect *d = t->db->dialect;
+	struct span id;
+	const char *first = count > 0 && values[0] != NULL ? values[0] : "";
+	bool is_list = t->step == STEP_LIST || t->step == STEP_LOOKUP;
+	bool has_name = t->step == STEP_PREPARE || (is_list && t->has_row);
+
+	if (t->step == STEP_LIST && !t->has_row && d->read_replication != NULL &&
+	    t->list->on_replication != NULL)
+		t->list->on_replication(t->list->arg, d->read_replication(values, count));
+	if (t->step == STEP_ROLLBACK && d->incomplete_rollback != NULL && count > 1 &&
+	    values[1] != NULL && strcmp(values[1], d->incomplete_rollback) == 0)
+		t->branch->has_lasting_changes = true;
+	if (t->step == STEP_PREPARE && count > 1 && values[1] != NULL)
+		t->branch->reports_canceled_wait = strcmp(values[1], "t") == 0;
+	if (is_list && !t->has_row)
+		(void)snprintf(t->server, sizeof(t->server), "%s", first);
+	(void)snprintf(t->value, sizeof(t->value), "%s", first);
+	t->has_row = true;
+	if (!has_name || count <= d->list_column || values[d->list_column] == NULL)
+		return;
+	id = span_str(values[d->list_column]);
+	if (t->step != STEP_LIST)
+		t->is_listed = t->is_listed || span_equal(id, span_str(t->call->id));
+	else if (span_starts(id, t->list->prefix))
+		t->list->on_branch(t->list->arg, id);
+}
+
+/* Roll back the unprepared branch, and then deliver `answer`. */
+static void undo(struct database_task *t, enum txn_answer answer)
+{
+	t->is_undoing = true;
+	t->answer = answer;
+	send_step(t, STEP_UNDO);
+}
+
+static void refuse(struct database_task *t, const char *why)
+{
+	set_reason(t, why);
+	undo(t, TXN_REFUSED);
+}
+
+/* If the undo failed, close the session, which makes the server roll back. */
+static void end_undo(struct database_task *t, const struct sql_answer *a)
+{
+	if (t->step == STEP_UNDO && t->db->dialect->is_attached && t->session != NULL) {
+		send_step(t, STEP_ROLLBACK); /* regardless of the result of undo */
+		return;
+	}
+	t->is_undoing = false;
+	if (a->outcome == SQL_DONE) {
+		t->is_own = false; /* the session is clean and can be reused */
+		finish_task(t, t->answer);
+		return;
+	}
+	close_session(t);
+	if (t->call->verb == TXN_ROLLBACK)
+		send_step_in_any_session(t, STEP_FENCE);
+	else
+		finish_task(t, t->answer);
+}
+
+/* Handle a lost connection. The answer depends on what the server may have kept of the branch. */
+static void on_session_lost(struct database_task *t, const struct sql_answer *a)
+{
+	close_session(t);
+	if (t->is_undoing) {
+		end_undo(t, a);
+	} else {
+		set_reason(t, a->text);
+		/* The branch cannot be prepared unless a prepare was sent. */
+		finish_task(t, t->step == STEP_WORK ? TXN_REFUSED : TXN_UNKNOWN);
+	}
+}
+
+static bool is_state(const struct sql_answer *a, const char *state)
+{
+	return a->outcome == SQL_REFUSED && state[0] != '\0' && strcmp(a->state, state) == 0;
+}
+
+static bool is_foreign(const struct database_task *t, const struct sql_answer *a)
+{
+	return t->step == STEP_PREPARE && !has_changes(t) && is_state(a, t->db->dialect->foreign);
+}
+
+static void end_work(struct database_task *t, const struct sql_answer *a)
+{
+	struct database_branch *b = t->branch;
+
+	if (is_state(a, t->db->dialect->taken)) { /* an undo would hit the other branch */
+		set_reason(t, a->text);
+		close_session(t);
+		finish_task(t, TXN_REFUSED);
+		return;
+	}
+	if (a->outcome != SQL_DONE) {
+		refuse(t, a->text);
+		return;
+	}
+	if (strcmp(t->work.changes, DIALECT_STALLED) == 0) {
+		set_reason(t, "an earlier transaction is still waiting for a synchronous standby");
+		participant_send_outage(t->call, t->why.text);
+		undo(t, TXN_REFUSED);
+		return;
+	}
+	memcpy(b->changes, t->work.changes, sizeof(b->changes));
+	set_reason(t, b->changes);
+	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
+}
+
+static void end_prepare(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome != SQL_DONE && !has_changes(t)) {
+		refuse(t, is_foreign(t, a)
+				  ? "cannot change a foreign table; add its server to the plan "
+				    "instead"
+				  : a->text);
+		return;
+	}
+	if (a->outcome != SQL_DONE && a->place.done < t->db->dialect->prepare_steps) {
+		refuse(t, a->text);
+		return;
+	}
+	if (a->outcome == SQL_DONE && has_changes(t) && !t->is_listed) {
+		refuse(t, "the participant voted yes but does not list the branch");
+		return;
+	}
+	t->branch->is_prepared = true;
+	if (a->outcome != SQL_DONE) { /* prepared, but the list failed */
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+		return;
+	}
+	set_reason(t, t->branch->changes);
+	finish_task(t, has_changes(t) ? TXN_DONE : TXN_READ_ONLY);
+}
+
+/* An error from the server means that it has rolled back, unless the error follows the commit. */
+static void end_commit_alone(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome == SQL_DONE || a->has_left_transaction)
+		finish_task(t, TXN_DONE);
+	else
+		refuse(t, a->text);
+}
+
+/* Finish a call whose branch has ended as requested. A commit must also reach the standbys. */
+static void confirm(struct database_task *t)
+{
+	if (t->call->verb != TXN_ROLLBACK && t->db->dialect->confirm != NULL)
+		send_step(t, STEP_CONFIRM);
+	else
+		finish_task(t, TXN_DONE);
+}
+
+static void end_confirm(struct database_task *t, const struct sql_answer *a)
+{
+	if (a->outcome == SQL_DONE && strcmp(t->value, DIALECT_STALLED) != 0) {
+		finish_task(t, TXN_DONE);
+		return;
+	}
+	set_reason(t, a->outcome == SQL_DONE ? STALLED_REASON : a->text);
+	finish_task(t, TXN_UNKNOWN);
+}
+
+/* Handle the result of committing or rolling back a prepared branch. */
+static void end_second_phase(struct database_task *t, const struct sql_answer *a)
+{
+	const struct dialect *d = t->db->dialect;
+
+	if (a->outcome == SQL_DONE && !t->branch->reports_canceled_wait) {
+		confirm(t);
+	} else if (a->outcome == SQL_DONE || is_state(a, d->empty)) {
+		finish_task(t, TXN_DONE);
+	} else if (is_state(a, d->missing)) {
+		send_step(t, STEP_FENCE);
+	} else {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+static void end_fence(struct database_task *t, const struct sql_answer *a)
+{
+	const struct dialect *d = t->db->dialect;
+	bool is_clear = a->outcome == SQL_DONE ? d->no_session == 0 && !t->has_row
+					       : d->no_session != 0 && a->number == d->no_session;
+
+	if (is_clear) {
+		send_step(t, STEP_LOOKUP);
+	} else if (strcmp(t->value, DIALECT_STALLED) == 0) {
+		set_reason(t, STALLED_REASON);
+		finish_task(t, TXN_UNKNOWN);
+	} else if (a->outcome == SQL_DONE) {
+		delay_step(t, FENCE_PAUSE_MS);
+	} else {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+/*
+ * Finish a call whose branch is known to be gone, by comparing its outcome with the decision.
+ * outcome is NULL if the database cannot report outcomes. A database that can, but does not know
+ * this one, was restored from a backup.
+ */
+static void end_missing(struct database_task *t, const char *outcome)
+{
+	bool is_commit = t->call->verb == TXN_COMMIT;
+	bool is_committed = outcome != NULL && strcmp(outcome, "committed") == 0;
+
+	if (is_committed && !is_commit) {
+		finish_task(t, TXN_HEURISTIC_COMMIT);
+	} else if (is_committed || !is_commit || (outcome == NULL && t->call->attempt > 1)) {
+		confirm(t);
+	} else if (outcome != NULL && strcmp(outcome, "aborted") == 0) {
+		set_reason(t, "the prepared branch was rolled back without the coordinator");
+		finish_task(t, TXN_HEURISTIC_ROLLBACK);
+	} else if (outcome != NULL && strcmp(outcome, "lost") == 0) {
+		set_reason(t, "the prepared branch was lost in a failover");
+		finish_task(t, TXN_HEURISTIC_ROLLBACK);
+	} else {
+		set_reason(t, "the prepared branch is missing");
+		finish_task(t, TXN_HEURISTIC_HAZARD);
+	}
+}
+
+/*
+ * Determine the outcome of a one-phase commit whose answer was lost. After a server crash,
+ * "committed" may refer to another transaction that reused the ID.
+ */
+static void end_inquiry(struct database_task *t, const struct sql_answer *a)
+{
+	bool has_crashed = strcmp(t->call->server, t->server) != 0;
+
+	if (a->outcome == SQL_DONE && strcmp(t->value, "committed") == 0 && !has_crashed) {
+		confirm(t);
+	} else if (a->outcome == SQL_DONE &&
+		   (strcmp(t->value, "aborted") == 0 || strcmp(t->value, "lost") == 0)) {
+		set_reason(t, "the database did not commit");
+		finish_task(t, TXN_REFUSED);
+	} else {
+		set_reason(t, a->outcome == SQL_DONE
+				      ? "the database cannot determine whether it committed"
+				      : a->text);
+		finish_task(t, TXN_UNKNOWN);
+	}
+}
+
+/* Compare two server identities, ignoring the part after '|', which changes with each crash. */
+static bool is_same_server(const char *a, const char *b)
+{
+	size_t size = strcspn(a, "|");
+
+	return size == strcspn(b, "|") && memcmp(a, b, size) == 0;
+}
+
+static void end_lookup(struct database_task *t, const struct sql_answer *a)
+{
+	bool is_inquiry = t->call->verb == TXN_INQUIRE;
+
+	if (a->outcome != SQL_DONE) {
+		set_reason(t, a->text);
+		finish_task(t, TXN_UNKNOWN);
+	} else if (t->is_listed && !is_inquiry) {
+		send_step(t, t->call->verb == TXN_COMMIT ? STEP_COMMIT : STEP_ROLLBACK);
+	} else if (t->call->server[0] != '\0' && !is_same_server(t->call->server, t->server)) {
+		set_reason(t, "a different server is now at this address");
+		finish_task(t, TXN_UNKNOWN);
+	} else if (is_inquiry ||
+		   (t->branch->changes[0] != '\0' && t->db->dialect->outcome != NULL)) {
+		send_step(t, STEP_OUTCOME);
+	} else {
+		end_missing(t, NULL);
+	}
+}
+
+static void on_step_answer(void *arg, const struct sql_answer *a)
+{
+	struct database_task *t = arg;
+
+	if (t->step == STEP_WORK && a->has_left_transaction) {
+		t->branch->has_ended_itself = true;
+		set_reason(t, "the work ended the transaction and may have committed it");
+		finish_task(t, TXN_UNKNOWN); /* so that a rollback follows, which reports it */
+		return;
+	}
+	if (a->is_outage && t->list != NULL && t->list->on_outage != NULL)
+		t->list->on_outage(t->list->arg);
+	else if (a->is_outage && is_voting(t))
+		participant_send_outage(t->call, a->text);
+	else if (a->outcome == SQL_REFUSED && is_voting(t) && !is_foreign(t, a))
+		set_reason(t, database_work_report_failure(&t->work, a));
+	if (a->outcome == SQL_LOST || a->outcome == SQL_UNREACHABLE) {
+		on_session_lost(t, a);
+		return;
+	}
+	if (t->is_undoing) {
+		end_undo(t, a);
+		return;
+	}
+	switch (t->step) {
+	case STEP_WORK:
+		end_work(t, a);
+		break;
+	case STEP_PREPARE:
+		end_prepare(t, a);
+		break;
+	case STEP_UNDO:
+		assert(!"undoing");
+		break;
+	case STEP_COMMIT_ALONE:
+		end_commit_alone(t, a);
+		break;
+	case STEP_COMMIT:
+	case STEP_ROLLBACK:
+		end_second_phase(t, a);
+		break;
+	case STEP_FENCE:
+		end_fence(t, a);
+		break;
+	case STEP_LOOKUP:
+		end_lookup(t, a);
+		break;
+	case STEP_OUTCOME:
+	case STEP_OUTCOME_AFTER_PROMOTION:
+		if (strcmp(t->value, "promoted") == 0)
+			send_step(t, STEP_OUTCOME_AFTER_PROMOTION);
+		else if (t->call->verb == TXN_INQUIRE)
+			end_inquiry(t, a);
+		else
+			end_missing(t, t->value);
+		break;
+	case STEP_CONFIRM:
+		end_confirm(t, a);
+		break;
+	case STEP_LIST:
+		if (a->outcome == SQL_DONE)
+			t->db->listed_session = sql_pool_last(t->db->pool);
+		set_reason(t, a->outcome == SQL_DONE ? t->server : a->text);
+		finish_task(t, a->outcome == SQL_DONE ? TXN_DONE : TXN_UNKNOWN);
+		break;
+	}
+}
+
+/* --- Calls. */
+
+static void time_out(struct database_task *t)
+{
+	close_session(t);
+	set_reason(t, "timed out");
+	finish_task(t, TXN_UNKNOWN);
+}
+
+static void on_timer(void *arg)
+{
+	struct database_task *t = arg;
+
+	if (t->is_pausing && loop_now_ms(t->db->loop) < deadline_of(t)) {
+		t->is_pausing = false;
+		loop_timer_set(t->timer, deadline_of(t));
+		send_step(t, t->step);
+	} else {
+		time_out(t);
+	}
+}
+
+static struct database_task *add_task(struct database *db, uint64_t deadline_ms)
+{
+	struct database_task *t = mem_zalloc(1, sizeof(*t));
+
+	t->db = db;
+	LIST_PUSH(&db->tasks, t);
+	t->timer = loop_timer_new(db->loop, on_timer, t);
+	loop_timer_set(t->timer, deadline_ms);
+	return t;
+}
+
+/*
+ * Start a task. Any session can finish a prepared branch, but an unprepared branch is lost together
+ * with its own session.
+ */
+static void start(struct database_task *t)
+{
+	enum txn_verb verb = t->call->verb;
+	struct database_branch *b = t->branch;
+
+	t->session = b->session;
+	b->session = NULL;
+	if (t->session != NULL && !t->db->dialect->driver->is_open(t->session->sql))
+		close_session(t);
+	t->is_own = t->session != NULL;
+	if (verb == TXN_FORGET) {
+		finish_task(t, TXN_DONE);
+	} else if (verb == TXN_ROLLBACK && b->has_ended_itself) {
+		finish_task(t, TXN_HEURISTIC_HAZARD);
+	} else if (verb == TXN_ROLLBACK && t->is_own) {
+		undo(t, TXN_DONE);
+	} else if (t->is_own) {
+		send_step(t, verb == TXN_WORK           ? STEP_WORK
+			     : verb == TXN_PREPARE      ? STEP_PREPARE
+			     : verb == TXN_COMMIT_ALONE ? STEP_COMMIT_ALONE
+							: STEP_COMMIT);
+	} else if (verb == TXN_ROLLBACK) {
+		send_step_in_any_session(t, b->is_prepared ? STEP_ROLLBACK : STEP_FENCE);
+	} else if (verb == TXN_COMMIT) {
+		send_step_in_any_session(t, STEP_COMMIT);
+	} else if (verb == TXN_INQUIRE) {
+		send_step_in_any_session(t, STEP_FENCE);
+	} else if (verb == TXN_WORK && !b->has_begun) {
+		send_step_in_any_session(t, STEP_WORK);
+	} else {
+		set_reason(t, "the database session was lost");
+		participant_send_outage(t->call, t->why.text);
+		finish_task(t, TXN_REFUSED);
+	}
+}
+
+void database_call(void *participant, const struct participant_call *call)
+{
+	struct database *db = participant;
+	struct database_branch *b = add_branch(db, call->id);
+	struct database_task *t;
+
+	if (b->task != NULL) {
+		assert(call->verb == TXN_ROLLBACK);
+		time_out(b->task);
+		b = add_branch(db, call->id);
+	}
+	t = add_task(db, call->deadline_ms);
+	t->call = call;
+	t->work = (struct database_work){ .dialect = db->dialect, .call = call };
+	t->branch = b;
+	/* The evidence may come from a shared store, and becomes part of a statement. */
+	if (b->changes[0] == '\0' &&
+	    call->evidence[strspn(call->evidence, "0123456789ABCDEF:/")] == '\0')
+		(void)snprintf(b->changes, sizeof(b->changes), "%s", call->evidence);
+	b->task = t;
+	start(t);
+}
+
+void database_list(void *participant, const struct participant_list *list)
+{
+	struct database_task *t = add_task(participant, list->deadline_ms);
+
+	t->list = list;
+	send_step_in_any_session(t, STEP_LIST);
+}
+
+bool database_is_on_listed_server(const void *participant, const char *id)
+{
+	const struct database *db = participant;
+	const struct tree_node *node = tree_find(&db->branches, span_str(id));
+	const struct database_branch *b = node == NULL ? NULL : node->value;
+
+	return b != NULL && b->session != NULL && b->session->number <= db->listed_session;
+}
+
+void *database_create(const struct participant_host *host, const struct dialect *dialect,
+		      const char *address, struct err *err)
+{
+	struct database *db;
+
+	if (dialect->driver->check(address, err) < 0)
+		return NULL;
+	db = mem_zalloc(1, sizeof(*db));
+	db->loop = host->loop;
+	db->dialect = dialect;
+	db->address = mem_copy(address, strlen(address));
+	db->pool = sql_pool_open(host->sql_pools, host->loop, dialect->driver, address);
+	tree_init(&db->branches);
+	return db;
+}
+
+void database_release(void *participant)
+{
+	struct database *db = participant;
+	struct tree_node *node;
+
+	while (db->tasks != NULL) {
+		close_session(db->tasks);
+		free_task(db->tasks);
+	}
+	while ((node = tree_first(&db->branches)) != NULL)
+		drop_branch(db, node->value);
+	tree_release(&db->branches);
+	sql_pool_close(db->pool);
+	mem_free(db->address);
+	mem_free(db);
+}

@@ -1,0 +1,136 @@
+/*
+ * Idle sessions form a stack, so that surplus sessions stay idle until the server closes them.
+ */
+#include "engine/tpc-coord/participant/sql/sql_pool.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+
+#include "base/banned.h"
+
+struct sql_pool {
+	struct loop *loop;
+	const struct sql_driver *driver;
+	char *address;
+	struct sql_pooled *idle;
+	struct fifo waits; /* oldest first */
+	size_t count; /* number of open sessions */
+	uint64_t last; /* number of the newest session */
+	size_t users;
+	struct tree *shared; /* the tree that contains this pool, or NULL */
+};
+
+struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
+			       const struct sql_driver *driver, const char *address)
+{
+	struct tree_node *node = shared == NULL ? NULL : tree_add(shared, span_str(address));
+	struct sql_pool *p = node == NULL ? NULL : node->value;
+
+	if (p != NULL && p->driver == driver) {
+		p->users++;
+		return p;
+	}
+	p = mem_zalloc(1, sizeof(*p));
+	if (node != NULL && node->value == NULL) {
+		node->value = p;
+		p->shared = shared;
+	}
+	fifo_init(&p->waits);
+	p->users = 1;
+	p->loop = loop;
+	p->driver = driver;
+	p->address = mem_copy(address, strlen(address));
+	return p;
+}
+
+static void drop(struct sql_pool *p, struct sql_pooled *s)
+{
+	p->driver->disconnect(s->sql);
+	p->count--;
+	mem_free(s);
+}
+
+/* Return an idle or new session, or NULL if the limit has been reached. */
+static struct sql_pooled *find(struct sql_pool *p, bool is_work)
+{
+	struct sql_pooled *s;
+
+	while ((s = p->idle) != NULL) {
+		p->idle = s->next;
+		if (p->driver->is_open(s->sql))
+			return s;
+		drop(p, s);
+	}
+	if (p->count >= (is_work ? SQL_POOL_WORK_MAX : SQL_POOL_MAX))
+		return NULL;
+	p->count++;
+	s = mem_zalloc(1, sizeof(*s));
+	s->number = ++p->last;
+	s->sql = p->driver->connect(p->loop, p->address);
+	return s;
+}
+
+void sql_pool_close(struct sql_pool *p)
+{
+	struct sql_pooled *s;
+
+	if (--p->users > 0)
+		return;
+	if (p->shared != NULL)
+		tree_remove(p->shared, tree_find(p->shared, span_str(p->address)));
+	while ((s = p->idle) != NULL) {
+		p->idle = s->next;
+		drop(p, s);
+	}
+	mem_free(p->address);
+	mem_free(p);
+}
+
+uint64_t sql_pool_last(const struct sql_pool *p)
+{
+	return p->last;
+}
+
+void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait)
+{
+	struct sql_pooled *s = find(p, wait->is_work);
+
+	if (s != NULL)
+		wait->on_session(wait->arg, s);
+	else
+		fifo_push(&p->waits, &wait->link);
+}
+
+void sql_pool_cancel(struct sql_pool_wait *wait)
+{
+	fifo_remove(&wait->link);
+}
+
+/* Give a session to the oldest waiter that the limits allow. */
+static void serve_next(struct sql_pool *p)
+{
+	for (struct fifo_link *l = fifo_first(&p->waits); l != NULL; l = fifo_next(&p->waits, l)) {
+		struct sql_pool_wait *wait = FIFO_ITEM(l, struct sql_pool_wait, link);
+		struct sql_pooled *s = find(p, wait->is_work);
+
+		if (s == NULL)
+			continue;
+		fifo_remove(l);
+		wait->on_session(wait->arg, s);
+		return;
+	}
+}
+
+void sql_pool_put(struct sql_pool *p, struct sql_pooled *s)
+{
+	s->next = p->idle;
+	p->idle = s;
+	serve_next(p);
+}
+
+void sql_pool_end(struct sql_pool *p, struct sql_pooled *s)
+{
+	drop(p, s);
+	serve_next(p);
+}

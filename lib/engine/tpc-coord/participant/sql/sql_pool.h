@@ -1,0 +1,70 @@
+/*
+ * A connection pool for one database server. Sessions stay open between transactions. Their number
+ * is limited, and further requests wait for a free session.
+ */
+#ifndef ENGINE_TPC_COORD_PARTICIPANT_SQL_SQL_POOL_H
+#define ENGINE_TPC_COORD_PARTICIPANT_SQL_SQL_POOL_H
+
+#include "collections/fifo.h"
+#include "collections/tree.h"
+#include "net/sql/sql.h"
+
+enum {
+	SQL_POOL_WORK_MAX = 32, /* no new session is opened for work beyond this number */
+	SQL_POOL_MAX = 36 /* the remainder is reserved for finishing transactions */
+};
+
+struct sql_pooled {
+	struct sql_session *sql;
+	uint64_t number; /* increases with each session that is opened */
+	bool is_used; /* it has run work, which may have changed its settings */
+	bool is_resetting; /* a reset is running, so it cannot accept a call yet */
+	void *user; /* the holder that waits for the reset, or NULL */
+	/* private */
+	struct sql_pooled *next;
+};
+
+struct sql_pool_wait {
+	bool is_work; /* the session is for work, so SQL_POOL_WORK_MAX applies */
+	void (*on_session)(void *arg, struct sql_pooled *s);
+	void *arg;
+	/* private */
+	struct fifo_link link;
+};
+
+struct sql_pool;
+
+/*
+ * Return a reference to the pool for this address, to be released with sql_pool_close. Callers that
+ * pass the same `shared` tree, driver and address share a pool. The tree must start empty and
+ * outlive its pools. If it is NULL, the pool is private.
+ */
+struct sql_pool *sql_pool_open(struct tree *shared, struct loop *loop,
+			       const struct sql_driver *driver, const char *address);
+
+/* Release a reference. The last one closes all sessions, which must be idle. */
+void sql_pool_close(struct sql_pool *p);
+
+/*
+ * Request a session. on_session is called synchronously if one is available, and otherwise when one
+ * becomes free. `wait` must stay valid until then. The session may still be connecting or
+ * resetting. Give it back with sql_pool_put or sql_pool_end.
+ */
+void sql_pool_get(struct sql_pool *p, struct sql_pool_wait *wait);
+
+/* Withdraw a request, if it is waiting. */
+void sql_pool_cancel(struct sql_pool_wait *wait);
+
+/* Return the number of the most recently opened session, or 0 if there was none. */
+uint64_t sql_pool_last(const struct sql_pool *p);
+
+/*
+ * Return a session to the pool. It must have no open transaction, and no running call except a
+ * reset. This function and sql_pool_end may call a waiter's on_session before they return.
+ */
+void sql_pool_put(struct sql_pool *p, struct sql_pooled *s);
+
+/* Close a session instead of returning it to the pool. */
+void sql_pool_end(struct sql_pool *p, struct sql_pooled *s);
+
+#endif

@@ -1,0 +1,390 @@
+/*
+ * The sqlite:FILE participant. SQLite cannot prepare, so it is the last agent: it commits after all
+ * other branches are prepared, and its commit is the decision. The same commit inserts a row:
+ *
+ *	holdfast_tpc: id (the branch), is_committed, time
+ *
+ * If the answer to the commit is lost, an inquiry reads this row. If there is none, the inquiry
+ * inserts a "not committed" row, whose primary key makes any later commit fail.
+ *
+ * SQLite blocks, so each call runs in a worker thread. Waiting for another writer uses a timer
+ * instead, because that writer may need a thread in order to finish.
+ */
+#include <errno.h>
+#include <sqlite3.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/assert.h"
+#include "base/buf.h"
+#include "base/mem.h"
+#include "collections/tree.h"
+#include "engine/tpc-coord/participant/participant.h"
+#include "engine/tpc-coord/participant/sql/sqlite_work.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_PAUSE_MS = 5,
+	WORK_STEPS = 1000, /* virtual machine steps between checks for cancellation */
+	TEXT_BYTES = 1000
+};
+
+/* No SQL statement makes the checks of a commit, so this work stands for check_deferred_keys. */
+static const char deferred_checks[] = "-- holdfast: check the deferred foreign keys\n";
+
+struct sqlite_branch {
+	struct sqlite_participant *file;
+	struct tree_node *node; /* keyed by branch ID */
+	sqlite3 *db; /* NULL unless the database is open */
+	bool has_row; /* the open transaction has written its holdfast_tpc row */
+	const struct participant_call *call; /* the call in progress, or NULL */
+	const struct participant_call *after; /* a rollback that waits for that call to stop */
+	atomic_bool is_overtaken;
+	struct loop_timer *pause; /* delays the retry after SQLITE_BUSY */
+	bool is_pausing;
+	uint64_t busy_until_ms; /* when the call stops waiting for a lock */
+	struct sqlite_work *work; /* the work in progress, or NULL */
+	enum sqlite_work_state work_state;
+	int code; /* latest SQLite result code */
+	struct err why;
+	bool is_committed; /* value of the row that an inquiry has read */
+};
+
+struct sqlite_participant {
+	struct loop *loop;
+	char *path;
+	struct tree branches;
+};
+
+/* --- Functions that run in a worker thread. */
+
+static int execute(struct sqlite_branch *b, const char *text, sqlite3_callback on_row)
+{
+	char *why = NULL;
+
+	b->code = sqlite3_exec(b->db, text, on_row, b, &why);
+	if (b->code != SQLITE_OK)
+		(void)err_set(&b->why, 0, "%s", why != NULL ? why : sqlite3_errstr(b->code));
+	sqlite3_free(why);
+	return b->code;
+}
+
+static int should_interrupt(void *arg)
+{
+	struct sqlite_branch *b = arg;
+
+	return atomic_load(&b->is_overtaken);
+}
+
+/* Open the database and begin a transaction, unless one is already open. */
+static int begin(struct sqlite_branch *b)
+{
+	if (b->db == NULL) {
+		b->code = sqlite3_open_v2(b->file->path, &b->db,
+					  SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
+		if (b->code != SQLITE_OK) {
+			(void)err_set(&b->why, 0, "%s", sqlite3_errmsg(b->db));
+			return b->code;
+		}
+		sqlite3_progress_handler(b->db, WORK_STEPS, should_interrupt, b);
+		(void)sqlite3_extended_result_codes(b->db, 0);
+	}
+	if (!sqlite3_get_autocommit(b->db))
+		return SQLITE_OK;
+	/* With FULL, a power failure could bring back the journal and undo the decision. */
+	return execute(b, "PRAGMA synchronous = EXTRA; PRAGMA foreign_keys = ON; BEGIN IMMEDIATE",
+		       NULL);
+}
+
+/* Close the database, which rolls back any open transaction. */
+static void end(struct sqlite_branch *b)
+{
+	sqlite_work_free(b->work);
+	b->work = NULL;
+	(void)sqlite3_close(b->db);
+	b->db = NULL;
+	b->has_row = false;
+}
+
+/* Fail as COMMIT would if the transaction has left a foreign key violated. */
+static void check_deferred_keys(struct sqlite_branch *b)
+{
+	int is_violated = 0, peak;
+
+	b->code = sqlite3_db_status(b->db, SQLITE_DBSTATUS_DEFERRED_FKS, &is_violated, &peak, 0);
+	assert(b->code == SQLITE_OK);
+	if (is_violated) {
+		b->code = SQLITE_CONSTRAINT;
+		(void)err_set(&b->why, 0, "FOREIGN KEY constraint failed");
+	}
+}
+
+/* Run the next batch of the work. A busy statement is not retried; it fails the work. */
+static void work(struct sqlite_branch *b)
+{
+	if (b->work == NULL && begin(b) != SQLITE_OK)
+		return;
+	if (span_equal(b->call->work, span_str(deferred_checks))) {
+		check_deferred_keys(b);
+		return;
+	}
+	if (b->work == NULL)
+		b->work = sqlite_work_new(b->db, b->call);
+	b->work_state = sqlite_work_run(b->work, &b->why);
+}
+
+/*
+ * Insert the row of this branch. An existing row makes a commit fail, and is left in place for an
+ * inquiry.
+ */
+static int write_row(struct sqlite_branch *b, bool is_commit)
+{
+	struct buf text = BUF_INIT(TEXT_BYTES);
+
+	buf_addf(&text,
+		 "CREATE TABLE IF NOT EXISTS holdfast_tpc (id TEXT PRIMARY KEY, "
+		 "is_committed INTEGER, time INTEGER) WITHOUT ROWID;"
+		 "CREATE INDEX IF NOT EXISTS holdfast_tpc_time ON holdfast_tpc (time);"
+		 "DELETE FROM holdfast_tpc WHERE time < strftime('%%s', 'now', '-90 days') + 0;"
+		 "INSERT %s INTO holdfast_tpc VALUES ('%s', %d, strftime('%%s', 'now') + 0);",
+		 is_commit ? "" : "OR IGNORE", b->call->id, is_commit);
+	assert(buf_error(&text) == 0);
+	b->has_row = execute(b, text.data, NULL) == SQLITE_OK;
+	buf_release(&text);
+	return b->code;
+}
+
+static void commit(struct sqlite_branch *b)
+{
+	if (b->has_row || write_row(b, true) == SQLITE_OK)
+		execute(b, "COMMIT", NULL);
+}
+
+static int read_row(void *arg, int count, char **values, char **names)
+{
+	struct sqlite_branch *b = arg;
+
+	(void)names;
+	assert(count == 1);
+	b->is_committed = values[0][0] == '1';
+	return 0;
+}
+
+static void inquire(struct sqlite_branch *b)
+{
+	struct buf text = BUF_INIT(TEXT_BYTES);
+
+	if (begin(b) != SQLITE_OK || (!b->has_row && write_row(b, false) != SQLITE_OK))
+		return;
+	buf_addf(&text, "SELECT is_committed FROM holdfast_tpc WHERE id = '%s'; COMMIT",
+		 b->call->id);
+	if (execute(b, text.data, read_row) == SQLITE_OK)
+		(void)err_set(&b->why, 0, "the database did not commit");
+	buf_release(&text);
+}
+
+static void run_call(void *arg)
+{
+	struct sqlite_branch *b = arg;
+
+	b->code = SQLITE_OK;
+	switch (b->call->verb) {
+	case TXN_WORK:
+		work(b);
+		break;
+	case TXN_COMMIT_ALONE:
+		commit(b);
+		break;
+	case TXN_INQUIRE:
+		inquire(b);
+		break;
+	case TXN_PREPARE:
+	case TXN_COMMIT:
+	case TXN_ROLLBACK:
+	case TXN_FORGET:
+		break;
+	}
+	if (b->code != SQLITE_BUSY && (b->code != SQLITE_OK || b->call->verb != TXN_WORK))
+		end(b);
+}
+
+/* --- Functions that run on the event loop. */
+
+static void start(struct sqlite_branch *b, const struct participant_call *call);
+
+static void drop(struct sqlite_branch *b)
+{
+	loop_timer_free(b->pause);
+	tree_remove(&b->file->branches, b->node);
+	mem_free(b);
+}
+
+static void finish(struct sqlite_branch *b, enum txn_answer answer)
+{
+	const struct participant_call *call = b->call, *after = b->after;
+	struct err why = b->why;
+
+	b->call = b->after = NULL;
+	if (after == NULL && b->db == NULL)
+		drop(b);
+	call->on_answer(call->arg, answer, answer == TXN_DONE ? "" : why.text);
+	if (after != NULL)
+		start(b, after);
+}
+
+static enum txn_answer answer_of(const struct sqlite_branch *b)
+{
+	if (b->code == SQLITE_OK)
+		return b->call->verb == TXN_INQUIRE && !b->is_committed ? TXN_REFUSED : TXN_DONE;
+	/* An I/O error can occur after the commit has taken effect. */
+	return b->call->verb == TXN_WORK || b->code == SQLITE_CONSTRAINT ? TXN_REFUSED
+									 : TXN_UNKNOWN;
+}
+
+static void on_done(void *arg);
+
+static void on_batch_done(struct sqlite_branch *b)
+{
+	if (b->after == NULL)
+		sqlite_work_send_reports(b->work);
+	if (b->work_state == SQLITE_WORK_DONE) {
+		sqlite_work_free(b->work);
+		b->work = NULL;
+		finish(b, TXN_DONE);
+	} else if (b->work_state == SQLITE_WORK_PAUSED && b->after == NULL) {
+		loop_work(b->file->loop, run_call, on_done, b);
+	} else {
+		end(b);
+		finish(b, TXN_REFUSED);
+	}
+}
+
+static void report_lock_timeout(struct sqlite_branch *b)
+{
+	const struct participant_report report = {
+		.kind = PARTICIPANT_FAILURE,
+		.message = b->why.text,
+		.detail = b->call->verb == TXN_WORK
+				  ? "another connection is writing to the database"
+				  : "another connection is reading the database",
+		.is_retryable = true
+	};
+
+	participant_send_report(b->call, &report);
+}
+
+static void on_done(void *arg)
+{
+	struct sqlite_branch *b = arg;
+	uint64_t now_ms = loop_now_ms(b->file->loop);
+
+	if (b->work != NULL) {
+		on_batch_done(b);
+	} else if (b->code != SQLITE_BUSY) {
+		finish(b, answer_of(b));
+	} else if (b->after == NULL && now_ms < b->busy_until_ms) {
+		b->is_pausing = true;
+		loop_timer_set(b->pause, now_ms + BUSY_PAUSE_MS);
+	} else {
+		end(b); /* nothing is committed */
+		if (b->after == NULL && b->busy_until_ms < b->call->deadline_ms)
+			report_lock_timeout(b);
+		finish(b, b->call->verb == TXN_INQUIRE ? TXN_UNKNOWN : TXN_REFUSED);
+	}
+}
+
+static void on_pause(void *arg)
+{
+	struct sqlite_branch *b = arg;
+
+	b->is_pausing = false;
+	loop_work(b->file->loop, run_call, on_done, b);
+}
+
+static void start(struct sqlite_branch *b, const struct participant_call *call)
+{
+	uint64_t lock_end_ms = loop_now_ms(b->file->loop) + call->lock_timeout_ms;
+	bool has_lock_timeout = call->lock_timeout_ms > 0 && call->verb != TXN_INQUIRE &&
+				lock_end_ms < call->deadline_ms;
+
+	b->call = call;
+	b->busy_until_ms = has_lock_timeout ? lock_end_ms : call->deadline_ms;
+	b->why.text[0] = '\0';
+	atomic_store(&b->is_overtaken, false);
+	if (call->verb == TXN_ROLLBACK) {
+		end(b);
+		finish(b, TXN_DONE);
+	} else if (call->verb == TXN_COMMIT_ALONE && b->db == NULL) {
+		(void)err_set(&b->why, 0, "the database transaction is no longer open");
+		finish(b, TXN_REFUSED);
+	} else {
+		loop_work(b->file->loop, run_call, on_done, b);
+	}
+}
+
+static void handle_call(void *participant, const struct participant_call *call)
+{
+	struct sqlite_participant *f = participant;
+	struct tree_node *node = tree_add(&f->branches, span_str(call->id));
+	struct sqlite_branch *b = node->value;
+
+	if (b == NULL) {
+		node->value = b = mem_zalloc(1, sizeof(*b));
+		b->file = f;
+		b->node = node;
+		b->pause = loop_timer_new(f->loop, on_pause, b);
+	}
+	if (b->call == NULL) {
+		start(b, call);
+		return;
+	}
+	assert(call->verb == TXN_ROLLBACK);
+	b->after = call;
+	atomic_store(&b->is_overtaken, true);
+	if (b->is_pausing)
+		loop_timer_set(b->pause, loop_now_ms(f->loop)); /* ends the wait early */
+}
+
+/* A missing file is not created, because a mistyped path would give an empty database. */
+static void *create_participant(const struct participant_host *host, const char *address,
+				struct err *err)
+{
+	struct sqlite_participant *f;
+
+	/* Use access(), because closing the file would release this process's POSIX locks on it. */
+	if (access(address, R_OK | W_OK) < 0) {
+		(void)err_wrap(err, err_set_errno(err, -errno), "%s", address);
+		return NULL;
+	}
+	f = mem_zalloc(1, sizeof(*f));
+	f->loop = host->loop;
+	f->path = mem_copy(address, strlen(address));
+	tree_init(&f->branches);
+	return f;
+}
+
+static void release_participant(void *participant)
+{
+	struct sqlite_participant *f = participant;
+	struct tree_node *node;
+
+	while ((node = tree_first(&f->branches)) != NULL) {
+		end(node->value);
+		drop(node->value);
+	}
+	tree_release(&f->branches);
+	mem_free(f->path);
+	mem_free(f);
+}
+
+const struct participant_type participant_sqlite = {
+	.scheme = "sqlite",
+	.has_path = true,
+	.capabilities = TXN_CAN_COMMIT_ALONE,
+	.deferred_checks = deferred_checks,
+	.create = create_participant,
+	.call = handle_call,
+	.release = release_participant,
+};

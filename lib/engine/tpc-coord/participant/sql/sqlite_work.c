@@ -1,0 +1,409 @@
+/*
+ * SQLite recognizes :NAME itself, and would bind NULL to a parameter that has no value. Every
+ * parameter of a prepared statement is therefore looked up, and an unknown one is an error.
+ */
+#include "engine/tpc-coord/participant/sql/sqlite_work.h"
+
+#include <errno.h>
+#include <float.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "codec/sql_scan.h"
+#include "engine/tpc-coord/participant/report_queue.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_BYTES = 256 << 10,
+	ROW_BYTES = 64 << 20,
+	NUMBER_BYTES = 64 /* holds any REAL as text */
+};
+
+struct sqlite_work {
+	sqlite3 *db;
+	const struct participant_call *call;
+	struct sql_scan scan;
+	struct sql_statement statement;
+	sqlite3_stmt *prepared; /* NULL between statements */
+	uint64_t row_count; /* rows that the statement has returned */
+	sqlite3_int64 earlier_changes; /* rows changed before the statement */
+	struct buf rows; /* a report_queue */
+	struct participant_report failure; /* its message is NULL unless the work has failed */
+	struct err why;
+	struct buf dropped; /* the table that the current statement drops, if any */
+	bool would_cascade; /* dropping it would change another table */
+	bool suspends_keys; /* after PRAGMA foreign_keys=OFF, they are checked when the work ends */
+};
+
+/* --- Restrictions. */
+
+/*
+ * Return whether changing this pragma could break commit or rollback, or block other transactions.
+ */
+static bool is_fixed_pragma(const char *name)
+{
+	static const char *const names[] = {
+		"journal_mode",    "synchronous",     "fullfsync",           "checkpoint_fullfsync",
+		"locking_mode",    "writable_schema", "schema_version",      "busy_timeout",
+		"hard_heap_limit", "soft_heap_limit", "temp_store_directory"
+	};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (sqlite3_stricmp(name, names[i]) == 0)
+			return true;
+	return false;
+}
+
+static bool is_on(const char *value)
+{
+	return sqlite3_stricmp(value, "on") == 0 || sqlite3_stricmp(value, "true") == 0 ||
+	       sqlite3_stricmp(value, "yes") == 0 || strcmp(value, "1") == 0;
+}
+
+/*
+ * Return whether DROP TABLE is about to run an ON DELETE action. A migration that rebuilds a table
+ * does not expect that, because the sqlite3 program does not enforce foreign keys.
+ */
+static bool would_cascade(struct sqlite_work *w, int action, const char *table)
+{
+	if (action == SQLITE_DROP_TABLE && w->dropped.size == 0)
+		buf_add_str(&w->dropped, table);
+	else if (w->dropped.size > 0 && (action == SQLITE_DELETE || action == SQLITE_UPDATE) &&
+		 strcmp(table, w->dropped.data) != 0 && sqlite3_strnicmp(table, "sqlite_", 7) != 0)
+		w->would_cascade = true;
+	return w->would_cascade;
+}
+
+/*
+ * Prevent the work from ending the transaction, or from attaching a file that would commit
+ * separately.
+ */
+static int authorize(void *arg, int action, const char *name, const char *value, const char *schema,
+		     const char *trigger)
+{
+	struct sqlite_work *w = arg;
+
+	(void)schema, (void)trigger; /* the rules do not depend on these */
+	if (would_cascade(w, action, name))
+		return SQLITE_DENY;
+	if (action == SQLITE_PRAGMA && value != NULL) {
+		/* Turning defer_foreign_keys off would discard the pending violations. */
+		if (is_fixed_pragma(name) ||
+		    (sqlite3_stricmp(name, "defer_foreign_keys") == 0 && !is_on(value)))
+			return SQLITE_DENY;
+		w->suspends_keys |= sqlite3_stricmp(name, "foreign_keys") == 0 && !is_on(value);
+	}
+	return action == SQLITE_TRANSACTION || action == SQLITE_ATTACH ? SQLITE_DENY : SQLITE_OK;
+}
+
+/* --- Failures. Each function sets w->why and returns a negative errno. */
+
+static int database_error(struct sqlite_work *w)
+{
+	int code = sqlite3_errcode(w->db) & 0xff, offset = sqlite3_error_offset(w->db);
+
+	if (offset >= 0 && w->prepared == NULL)
+		w->failure.line = sql_statement_line_at(&w->statement, (size_t)offset);
+	w->failure.is_retryable = code == SQLITE_BUSY;
+	if (w->would_cascade || (w->dropped.size > 0 && code == SQLITE_CONSTRAINT))
+		w->failure.hint = "DROP TABLE would change or orphan the rows that refer to this "
+				  "table; to rebuild it, start with PRAGMA foreign_keys=OFF";
+	else if (code == SQLITE_AUTH)
+		w->failure.hint = "work cannot begin or end a transaction, attach a database, or "
+				  "change a setting on which commit depends";
+	return err_set(&w->why, -EIO, "%s", sqlite3_errmsg(w->db));
+}
+
+static int unknown_parameter(struct sqlite_work *w, struct span name)
+{
+	w->failure.hint = w->statement.is_verbatim
+				  ? "work from a file cannot use parameters"
+				  : "write :NAME, and give its value with -v NAME=VALUE";
+	return err_set(&w->why, -EINVAL, "unknown parameter %.*s", (int)name.len, name.data);
+}
+
+/* --- Parameters. */
+
+static bool is_token(const struct sql_token *token, const char *text)
+{
+	return token->text.len == strlen(text) &&
+	       sqlite3_strnicmp(token->text.data, text, (int)token->text.len) == 0;
+}
+
+/* Parse a decimal integer with an optional sign. */
+static bool parse_integer(struct span text, int64_t *out)
+{
+	bool is_negative = text.data[0] == '-';
+	uint64_t magnitude;
+
+	if (num_parse(span_from(text, is_negative || text.data[0] == '+'), 0,
+		      (uint64_t)INT64_MAX + is_negative, &magnitude) < 0)
+		return false;
+	*out = (int64_t)(is_negative ? 0 - magnitude : magnitude);
+	return true;
+}
+
+static int bind_number(struct sqlite_work *w, int index, const struct txn_parameter *p)
+{
+	size_t digits = 0;
+	int64_t integer;
+	int code;
+
+	for (size_t i = 0; i < p->value.len; i++)
+		digits += p->value.data[i] >= (digits == 0 ? '1' : '0');
+	if (parse_integer(p->value, &integer)) {
+		code = sqlite3_bind_int64(w->prepared, index, integer);
+	} else if (digits <= DBL_DIG) {
+		char *text = mem_copy(p->value.data, p->value.len);
+
+		code = sqlite3_bind_double(w->prepared, index, strtod(text, NULL));
+		mem_free(text);
+	} else {
+		return err_set(&w->why, -EINVAL, "SQLite would round :%.*s to %d digits",
+			       (int)p->name.len, p->name.data, DBL_DIG);
+	}
+	return code == SQLITE_OK ? 0 : database_error(w);
+}
+
+static int bind_value(struct sqlite_work *w, int index, const struct txn_parameter *p)
+{
+	const char *data = p->value.len > 0 ? p->value.data : ""; /* a null pointer binds NULL */
+	int size = (int)p->value.len, code;
+
+	if (txn_parameter_check_declared(p, &w->why) < 0)
+		return -EINVAL;
+	if (p->type == TXN_PARAMETER_NUMBER)
+		return bind_number(w, index, p);
+	if (p->type == TXN_PARAMETER_TEXT)
+		code = sqlite3_bind_text(w->prepared, index, data, size, SQLITE_STATIC);
+	else
+		code = sqlite3_bind_blob(w->prepared, index, data, size, SQLITE_STATIC);
+	return code == SQLITE_OK ? 0 : database_error(w);
+}
+
+static int bind_parameter(struct sqlite_work *w, int index)
+{
+	const char *name = sqlite3_bind_parameter_name(w->prepared, index);
+	const struct txn_parameter *parameter = NULL;
+
+	if (name != NULL && name[0] == ':' && !w->statement.is_verbatim)
+		parameter = txn_parameters_find(w->call->parameters, span_str(name + 1));
+	if (parameter == NULL)
+		return unknown_parameter(w, span_str(name == NULL ? "?" : name));
+	return bind_value(w, index, parameter);
+}
+
+/* --- Statements. */
+
+/* ?1 can stand for a named parameter, so the names of a prepared statement do not reveal it. */
+static int refuse_numbered(struct sqlite_work *w)
+{
+	struct span rest = w->statement.text;
+	struct sql_token token;
+
+	while (sql_text_next_token(&rest, SQL_TEXT_SQLITE, &token))
+		if (is_token(&token, "?"))
+			return unknown_parameter(w, token.text);
+	return 0;
+}
+
+static int prepare(struct sqlite_work *w)
+{
+	struct span source = w->statement.text;
+	char *text = mem_copy(source.data, source.len);
+	const char *tail = "";
+	int r = refuse_numbered(w);
+
+	buf_reset(&w->dropped);
+	if (r == 0 && strlen(text) < source.len)
+		r = err_set(&w->why, -EINVAL, "the statement contains a NUL byte");
+	if (r == 0 && sqlite3_prepare_v2(w->db, text, -1, &w->prepared, &tail) != SQLITE_OK)
+		r = database_error(w);
+	if (r == 0 && tail[0] != '\0')
+		r = err_set(&w->why, -EINVAL, "cannot determine where the statement ends");
+	mem_free(text);
+	for (int i = 1; r == 0 && i <= sqlite3_bind_parameter_count(w->prepared); i++)
+		r = bind_parameter(w, i);
+	w->row_count = 0;
+	w->earlier_changes = sqlite3_total_changes64(w->db);
+	return r;
+}
+
+/* Format a REAL that SQLite's 15 digits do not represent exactly. `text` has NUMBER_BYTES. */
+static struct span format_real(double real, char *text)
+{
+	(void)snprintf(text, NUMBER_BYTES, "%.16g", real);
+	if (strtod(text, NULL) != real)
+		(void)snprintf(text, NUMBER_BYTES, "%.17g", real);
+	if (strpbrk(text, ".e") == NULL)
+		(void)snprintf(text, NUMBER_BYTES, "%.1f", real);
+	return span_str(text);
+}
+
+static int add_row(struct sqlite_work *w)
+{
+	int count = sqlite3_column_count(w->prepared);
+	struct participant_column *columns = mem_zalloc((size_t)count, sizeof(*columns));
+	const struct participant_report row = { .kind = PARTICIPANT_ROW,
+						.line = w->statement.line,
+						.columns = columns,
+						.column_count = (size_t)count };
+	char(*reals)[NUMBER_BYTES] = mem_zalloc((size_t)count, sizeof(*reals));
+	bool is_added;
+
+	for (int i = 0; i < count; i++) {
+		const char *name = sqlite3_column_name(w->prepared, i);
+		int type = sqlite3_column_type(w->prepared, i);
+		double real = type == SQLITE_FLOAT ? sqlite3_column_double(w->prepared, i) : 0;
+		const void *value = type == SQLITE_BLOB ? sqlite3_column_blob(w->prepared, i)
+							: sqlite3_column_text(w->prepared, i);
+
+		columns[i].name = span_str(name == NULL ? "" : name);
+		columns[i].is_null = type == SQLITE_NULL;
+		columns[i].value = span_of(value == NULL ? "" : value,
+					   (size_t)sqlite3_column_bytes(w->prepared, i));
+		if (type == SQLITE_FLOAT && value != NULL && strtod(value, NULL) != real)
+			columns[i].value = format_real(real, reals[i]);
+	}
+	is_added = report_queue_add(&w->rows, "", &row);
+	mem_free(reals);
+	mem_free(columns);
+	w->row_count++;
+	return is_added ? 0 : err_set(&w->why, -EMSGSIZE, "a result row exceeds 64 MiB");
+}
+
+/* Get the row count of the statement that has just finished, or return false if it has none. */
+static bool count_rows(struct sqlite_work *w, uint64_t *count_out)
+{
+	struct span rest = w->statement.text;
+	struct sql_token first;
+
+	(void)sql_text_next_token(&rest, SQL_TEXT_SQLITE, &first); /* a statement is not empty */
+	*count_out = w->row_count;
+	/* ALTER TABLE can have the result columns of an internal check. */
+	if (sqlite3_column_count(w->prepared) > 0)
+		return !is_token(&first, "alter");
+	if (!is_token(&first, "insert") && !is_token(&first, "replace") &&
+	    !is_token(&first, "update") && !is_token(&first, "delete") && !is_token(&first, "with"))
+		return false;
+	*count_out = (uint64_t)sqlite3_changes64(w->db);
+	/* SQLite reports 0 for a view, whatever its INSTEAD OF triggers have changed. */
+	return *count_out > 0 || sqlite3_total_changes64(w->db) == w->earlier_changes;
+}
+
+/* SQLite ignores PRAGMA foreign_keys within a transaction, but obeys this setting. */
+static void enforce_keys(struct sqlite_work *w, int is_enforced)
+{
+	(void)sqlite3_db_config(w->db, SQLITE_DBCONFIG_ENABLE_FKEY, is_enforced, (int *)NULL);
+}
+
+/* Check the foreign keys if the work has suspended them. Return 1, or a negative errno. */
+static int finish_work(struct sqlite_work *w)
+{
+	int code;
+
+	if (!w->suspends_keys)
+		return 1;
+	enforce_keys(w, true);
+	w->failure.line = 0;
+	code = sqlite3_prepare_v2(w->db, "PRAGMA foreign_key_check", -1, &w->prepared, NULL);
+	if (code == SQLITE_OK)
+		code = sqlite3_step(w->prepared);
+	if (code == SQLITE_ROW)
+		return err_set(&w->why, -EINVAL, "a row of %s violates a foreign key",
+			       (const char *)sqlite3_column_text(w->prepared, 0));
+	return code == SQLITE_DONE ? 1 : database_error(w);
+}
+
+static int finish_statement(struct sqlite_work *w)
+{
+	uint64_t count;
+	bool has_count = count_rows(w, &count);
+
+	(void)sqlite3_finalize(w->prepared); /* it has succeeded */
+	w->prepared = NULL;
+	if (w->suspends_keys)
+		enforce_keys(w, false);
+	if (!has_count && w->statement.has_expectation)
+		return err_set(&w->why, -ERANGE, "the statement has no row count for \\expect");
+	return sql_statement_check_rows(&w->statement, count, &w->why);
+}
+
+/* Prepare the next statement, or take one step in the current one. Return 1 at the end. */
+static int step(struct sqlite_work *w)
+{
+	int r;
+
+	if (w->prepared != NULL) {
+		r = sqlite3_step(w->prepared);
+		return r == SQLITE_ROW    ? add_row(w)
+		       : r == SQLITE_DONE ? finish_statement(w)
+					  : database_error(w);
+	}
+	r = sql_scan_next(&w->scan, &w->statement, &w->why);
+	w->failure.line = r < 0 ? w->scan.error_line : w->statement.line;
+	return r < 0 ? r : r == 0 ? finish_work(w) : prepare(w);
+}
+
+struct sqlite_work *sqlite_work_new(struct sqlite3 *db, const struct participant_call *call)
+{
+	struct sqlite_work *w = mem_alloc(sizeof(*w));
+
+	*w = (struct sqlite_work){ .db = db,
+				   .call = call,
+				   .scan = { .work = call->work,
+					     .kind = SQL_TEXT_SQLITE,
+					     .is_verbatim = call->is_verbatim,
+					     .inline_size = call->inline_size },
+				   .rows = BUF_INIT(BATCH_BYTES + ROW_BYTES),
+				   .dropped = BUF_INIT(TXN_PLAN_BYTES),
+				   .failure.kind = PARTICIPANT_FAILURE };
+	(void)sqlite3_set_authorizer(db, authorize, w); /* it cannot fail */
+	return w;
+}
+
+enum sqlite_work_state sqlite_work_run(struct sqlite_work *w, struct err *err)
+{
+	int r = 0;
+
+	while (r == 0 && w->rows.size < BATCH_BYTES)
+		r = step(w);
+	if (r >= 0)
+		return r == 0 ? SQLITE_WORK_PAUSED : SQLITE_WORK_DONE;
+	w->failure.message = w->why.text;
+	*err = w->why;
+	return SQLITE_WORK_FAILED;
+}
+
+static void send_row(void *arg, const char *name, const struct participant_report *report)
+{
+	(void)name; /* the queue has only one participant */
+	participant_send_report(((struct sqlite_work *)arg)->call, report);
+}
+
+void sqlite_work_send_reports(struct sqlite_work *w)
+{
+	int r = report_queue_deliver(buf_span(&w->rows), send_row, w);
+
+	assert(r == 0);
+	buf_reset(&w->rows);
+	if (w->failure.message != NULL)
+		participant_send_report(w->call, &w->failure);
+}
+
+void sqlite_work_free(struct sqlite_work *w)
+{
+	if (w == NULL)
+		return;
+	(void)sqlite3_finalize(w->prepared); /* any error has been reported */
+	(void)sqlite3_set_authorizer(w->db, NULL, NULL);
+	buf_release(&w->rows);
+	buf_release(&w->dropped);
+	mem_free(w);
+}

@@ -1,0 +1,49 @@
+/*
+ * Logs are read without locking them, so counting never delays a transaction.
+ */
+#include "engine/tpc-coord/recovery/backlog.h"
+
+#include "engine/tpc-coord/recovery/inspect.h"
+
+#include "base/banned.h"
+
+/* begun_ms is 0 for a transaction whose description is damaged. */
+static void add_in_doubt(struct backlog *b, uint64_t begun_ms)
+{
+	b->in_doubt++;
+	if (begun_ms != 0 && (b->oldest_ms == 0 || begun_ms < b->oldest_ms))
+		b->oldest_ms = begun_ms;
+}
+
+void backlog_add_transaction(struct backlog *b, const struct transaction *t)
+{
+	if (transaction_is_in_doubt(t))
+		add_in_doubt(b, transaction_begun_ms(t));
+}
+
+void backlog_add_mixed(struct backlog *b, struct decision_log *log)
+{
+	const struct txn_entry *t = txn_table_first(decision_log_table(log));
+
+	for (; t != NULL; t = txn_table_next(t))
+		b->mixed += t->is_mixed;
+}
+
+void backlog_add_directory(struct backlog *b, const char *dir, const char *store)
+{
+	struct inspection s;
+
+	if (inspect_logs(&s, dir, NULL, 0, NULL) < 0)
+		return;
+	for (size_t i = 0; i < s.count; i++) {
+		const struct txn_entry *t = txn_table_first(decision_log_table(s.logs[i].log));
+
+		for (; t != NULL; t = txn_table_next(t)) {
+			if (store == NULL || !span_equal(t->description.store, span_str(store)))
+				b->mixed += t->is_mixed;
+			if (!t->is_ended && (!s.logs[i].is_used || t->last >= TXN_RECORD_AGENT))
+				add_in_doubt(b, t->description.begun_ms);
+		}
+	}
+	inspection_release(&s);
+}

@@ -1,0 +1,43 @@
+/*
+ * Finds the finished commits that a PostgreSQL participant has lost because a lagging standby was
+ * promoted, and gives their transactions a mixed outcome in the log, and in the store that decided
+ * them.
+ *
+ * An audit asks the server about every retained commit from another timeline, and then records the
+ * server's timeline, so it runs once for each promotion (see log/timelines.h). It holds the commits
+ * of one archive file in memory at a time. An audit that is interrupted or fails is repeated, and
+ * does not report a transaction twice.
+ */
+#ifndef ENGINE_TPC_COORD_RECOVERY_COMMIT_AUDIT_H
+#define ENGINE_TPC_COORD_RECOVERY_COMMIT_AUDIT_H
+
+#include "base/exit.h"
+#include "engine/tpc-coord/transaction/transaction.h"
+
+struct commit_audit;
+
+struct commit_audit_options {
+	uint64_t timeout_ms; /* of each query */
+	/* Called for each transaction that has lost a branch. It remains in the log's table. */
+	void (*on_lost)(void *arg, uint64_t number);
+	/*
+	 * Called once, later, from the loop. EXIT_YES means that the audit is complete and durable.
+	 * Otherwise the reason has been logged, and the status is EXIT_DENIED if the role lacks a
+	 * privilege, EXIT_MALFORMED if the archive is damaged, EXIT_IO, or EXIT_RETRY.
+	 */
+	void (*on_end)(void *arg, enum exit_code code);
+	void *arg;
+};
+
+/*
+ * Start an audit of a participant that has just been listed, or return NULL if it needs none.
+ * Transactions may begin and end during the audit.
+ */
+struct commit_audit *commit_audit_start(const struct coordinator *c,
+					const struct pooled_participant *participant,
+					const struct commit_audit_options *options);
+
+/* Free an audit that has ended, or whose loop has stopped. NULL is accepted. */
+void commit_audit_free(struct commit_audit *a);
+
+#endif

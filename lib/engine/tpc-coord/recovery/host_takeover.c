@@ -1,0 +1,205 @@
+/*
+ * Each transaction gets its own participant pool, because a pool serves a single coordinator. No
+ * local log is written: the store holds the decision and records the end.
+ */
+#include "engine/tpc-coord/recovery/host_takeover.h"
+
+#include "base/mem.h"
+#include "base/redact.h"
+#include "engine/tpc-coord/participant/allow_list.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct adopted_transaction {
+	struct adopted_transaction *next;
+	const struct tree_node *id; /* node in host_takeover.ids */
+	uint64_t coordinator;
+	struct buf description;
+	struct participant_pool *participants;
+	struct transaction *transaction; /* NULL if it is not overdue or cannot be recovered */
+};
+
+struct host_takeover {
+	struct host_takeover_options options;
+	struct decision_stores *stores;
+	struct allow_list allowed;
+	struct adopted_transaction *first;
+	struct tree ids;
+	size_t failures, mixed, not_due;
+	uint64_t last_due_ms; /* of the transactions that are not due */
+};
+
+/* Return the log of this coordinator if it is open in this process, or NULL. */
+static struct decision_log *find_own_log(const struct host_takeover *t, uint64_t coordinator)
+{
+	for (size_t i = 0; i < t->options.own_count; i++)
+		if (decision_log_coordinator(t->options.own[i]) == coordinator)
+			return t->options.own[i];
+	return NULL;
+}
+
+/* Coordinators register only databases. A writer to the store must not have a program run. */
+static bool can_finish(const struct txn_description *d)
+{
+	for (uint32_t i = 0; i < d->count; i++) {
+		const struct txn_participant *part = &d->parts[i];
+
+		if (participant_is_shared(part->address) &&
+		    (part->capabilities & TXN_CAN_PREPARE) != 0)
+			continue;
+		log_warning("cannot recover %.*s: %.*s is not a database server", (int)d->gid.len,
+			    d->gid.data, (int)part->name.len, part->name.data);
+		return false;
+	}
+	return true;
+}
+
+static void collect_transaction(void *arg, struct span id, struct span description)
+{
+	struct host_takeover *t = arg;
+	const struct txn_entry *known = NULL;
+	struct decision_log *own;
+	struct branch_id branch;
+	struct adopted_transaction *one;
+
+	if (!branch_id_read(id, &branch) ||
+	    (t->options.only_id != NULL && !span_equal(id, span_str(t->options.only_id))))
+		return;
+	own = find_own_log(t, branch.coordinator);
+	if (own != NULL)
+		known = txn_table_find_branch(decision_log_table(own), &branch);
+	if (known != NULL && !known->is_ended)
+		return; /* the session of that log finishes it */
+	one = mem_zalloc(1, sizeof(*one));
+	one->next = t->first;
+	one->id = tree_add(&t->ids, id);
+	one->coordinator = branch.coordinator;
+	buf_init(&one->description, description.len);
+	buf_add(&one->description, description);
+	t->first = one;
+}
+
+/*
+ * Start recovering a transaction if it is due. Return false if it is due but cannot be recovered.
+ */
+static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
+{
+	struct decision_log *own = find_own_log(t, one->coordinator);
+	struct txn_entry known = { .last = TXN_RECORD_BEGIN, .agent = TXN_NO_BRANCH };
+	const struct participant_pool_config participants = { .host = t->options.host,
+							      .allowed = &t->allowed,
+							      .coordinator = one->coordinator };
+	struct coordinator c = { .loop = t->options.host.loop,
+				 .stores = t->stores,
+				 .id = one->coordinator };
+	const struct transaction_options options = { .timeout_ms = t->options.timeout_ms,
+						     .on_change = t->options.on_change,
+						     .arg = t->options.arg };
+	struct err err;
+
+	if (txn_description_read(buf_span(&one->description), &known.description) < 0) {
+		log_warning("%s: %.*s is corrupt or was written by a newer version",
+			    redact_address(span_str(t->options.store)).text,
+			    (int)tree_key(one->id).len, tree_key(one->id).data);
+		return false;
+	}
+	if (own == NULL && t->options.only_id == NULL &&
+	    known.description.takeover_ms > clock_wall_ms()) {
+		t->not_due++;
+		if (known.description.takeover_ms > t->last_due_ms)
+			t->last_due_ms = known.description.takeover_ms;
+		return true;
+	}
+	if (!can_finish(&known.description))
+		return false;
+	/* The URL in the record could load code, or send the credentials to another server. */
+	known.description.store = span_str(t->options.store);
+	one->participants = c.participants = participant_pool_new(&participants);
+	one->transaction = transaction_restore(&c, &known, &options, &err);
+	if (one->transaction == NULL)
+		log_warning("cannot recover %.*s: %s", (int)known.description.gid.len,
+			    known.description.gid.data, err.text);
+	return one->transaction != NULL;
+}
+
+struct host_takeover *host_takeover_start(const struct host_takeover_options *options)
+{
+	struct host_takeover *t = mem_zalloc(1, sizeof(*t));
+	struct decision_store *store;
+	struct err err;
+
+	t->options = *options;
+	tree_init(&t->ids);
+	allow_list_load(&t->allowed);
+	t->stores = decision_stores_new(options->host.loop, options->tls);
+	store = decision_stores_open(t->stores, options->store, &err);
+	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0 ||
+	    decision_store_count_mixed(store, &t->mixed, &err) < 0) {
+		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);
+		t->failures++;
+	}
+	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)
+		t->failures += !finish_one(t, one);
+	return t;
+}
+
+void host_takeover_free(struct host_takeover *t)
+{
+	struct adopted_transaction *one;
+
+	if (t == NULL)
+		return;
+	for (one = t->first; one != NULL; one = one->next)
+		participant_pool_free(one->participants);
+	while ((one = t->first) != NULL) {
+		t->first = one->next;
+		transaction_free(one->transaction);
+		buf_release(&one->description);
+		mem_free(one);
+	}
+	decision_stores_free(t->stores);
+	tree_release(&t->ids);
+	allow_list_release(&t->allowed);
+	mem_free(t);
+}
+
+const struct tree *host_takeover_ids(const struct host_takeover *t)
+{
+	return t == NULL ? NULL : &t->ids;
+}
+
+void host_takeover_each(const struct host_takeover *t, host_takeover_fn *each, void *arg)
+{
+	for (const struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
+	     one = one->next)
+		if (one->transaction != NULL)
+			each(arg, one->transaction);
+}
+
+size_t host_takeover_unfinished_count(const struct host_takeover *t, size_t *waiting_out)
+{
+	size_t count = t == NULL ? 0 : t->failures;
+
+	*waiting_out = count;
+	for (const struct adopted_transaction *one = t == NULL ? NULL : t->first; one != NULL;
+	     one = one->next) {
+		if (one->transaction == NULL || transaction_is_ended(one->transaction))
+			continue;
+		count++;
+		*waiting_out += transaction_is_waiting(one->transaction);
+	}
+	return count;
+}
+
+size_t host_takeover_mixed_count(const struct host_takeover *t)
+{
+	return t == NULL ? 0 : t->mixed;
+}
+
+size_t host_takeover_not_due_count(const struct host_takeover *t, uint64_t *last_due_ms_out)
+{
+	*last_due_ms_out = t == NULL ? 0 : t->last_due_ms;
+	return t == NULL ? 0 : t->not_due;
+}

@@ -1,0 +1,292 @@
+/*
+ * The logs are read before the participants are queried. A listed branch that is in no log may
+ * therefore belong to a transaction that began in between.
+ */
+#include "engine/tpc-coord/recovery/inspect.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/tpc-coord/log/pending_note.h"
+#include "engine/tpc-coord/participant/participant.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BRANCHES_MAX = 1 << 20
+};
+
+/* A list request to one participant. */
+struct list_query {
+	struct inspection *inspection;
+	const struct participant_type *type;
+	void *participant;
+	const struct tree_node *address;
+	struct participant_list list;
+	struct loop *loop;
+	size_t *pending; /* shared count of unanswered requests */
+};
+
+static void mark_unreachable(struct inspection *s, struct span address, const char *why)
+{
+	struct tree_node *node = tree_add(&s->unreachable, address);
+
+	if (node->value == NULL)
+		node->value = mem_copy(why, strlen(why));
+}
+
+static void on_branch(void *arg, struct span id)
+{
+	struct list_query *q = arg;
+
+	if (q->inspection->branches.count < BRANCHES_MAX)
+		tree_add(&q->inspection->branches, id)->value = q->address->value;
+}
+
+static void on_replication(void *arg, struct participant_replication replication)
+{
+	struct list_query *q = arg;
+
+	tree_add(&q->inspection->timelines, tree_key(q->address))->value =
+		(void *)(uintptr_t)replication.timeline;
+}
+
+static void on_end(void *arg, enum txn_answer answer, const char *why)
+{
+	struct list_query *q = arg;
+
+	if (answer != TXN_DONE)
+		mark_unreachable(q->inspection, tree_key(q->address),
+				 answer == TXN_REFUSED ? "the participant does not support listing "
+							 "prepared branches"
+						       : why);
+	if (--*q->pending == 0)
+		loop_stop(q->loop);
+}
+
+static void query_participant(struct list_query *q, const struct participant_host *host,
+			      uint64_t timeout_ms)
+{
+	const char *address = q->address->value, *rest;
+	struct err err;
+
+	q->type = participant_type_find(address, &rest);
+	if (q->type == NULL) {
+		mark_unreachable(q->inspection, tree_key(q->address), "unknown participant type");
+		return;
+	}
+	if (q->type->list == NULL)
+		return; /* this type never has prepared branches */
+	q->participant = q->type->create(host, rest, &err);
+	if (q->participant == NULL) {
+		mark_unreachable(q->inspection, tree_key(q->address), err.text);
+		return;
+	}
+	q->list = (struct participant_list){ .prefix = SPAN_LITERAL("tpc."),
+					     .deadline_ms = loop_now_ms(host->loop) + timeout_ms,
+					     .on_branch = on_branch,
+					     .on_replication = on_replication,
+					     .on_end = on_end,
+					     .arg = q };
+	++*q->pending;
+	q->type->list(q->participant, &q->list);
+}
+
+static void query_all(struct inspection *s, uint64_t timeout_ms)
+{
+	struct list_query *questions = mem_zalloc(s->addresses.count, sizeof(questions[0])), *q;
+	struct participant_host host = { .loop = loop_new() };
+	size_t pending = 1;
+
+	host.children = child_loop_new(host.loop);
+	q = questions;
+	for (struct tree_node *n = tree_first(&s->addresses); n != NULL; n = tree_next(n)) {
+		*q = (struct list_query){
+			.inspection = s, .address = n, .loop = host.loop, .pending = &pending
+		};
+		query_participant(q++, &host, timeout_ms);
+	}
+	if (--pending > 0)
+		loop_run(host.loop);
+	child_loop_free(host.children);
+	while (q-- > questions)
+		if (q->participant != NULL)
+			q->type->release(q->participant);
+	loop_free(host.loop);
+	mem_free(questions);
+}
+
+static void add_address(struct inspection *s, struct span address)
+{
+	struct tree_node *node = tree_add(&s->addresses, address);
+
+	if (node->value == NULL)
+		node->value = mem_copy(address.data, address.len);
+}
+
+static void read_logs(struct inspection *s, const struct log_directory *directory)
+{
+	s->dir = mem_copy(directory->dir, strlen(directory->dir));
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
+		struct inspected_log *log = &s->logs[s->count];
+		const struct txn_table *table;
+		struct err err;
+		int r = log_directory_peek(directory, i, &log->log, &err);
+
+		s->location_ids[i] = log_directory_location_id(directory, i);
+		if (r < 0 && r != -ENOENT) {
+			s->unreadable++;
+			log_error("%s", err.text);
+		}
+		if (r < 0)
+			continue;
+		log->number = i;
+		log->is_used = log_directory_is_used(directory, i);
+		log->coordinator = decision_log_coordinator(log->log);
+		s->count++;
+		table = decision_log_table(log->log);
+		for (struct tree_node *n = tree_first(&table->participants); n != NULL;
+		     n = tree_next(n))
+			add_address(s, tree_key(n));
+	}
+}
+
+int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
+		 struct err *err)
+{
+	struct log_directory directory;
+	int r = log_directory_init_existing(&directory, dir, err);
+
+	*s = (struct inspection){ .branches = TREE_INIT,
+				  .unreachable = TREE_INIT,
+				  .addresses = TREE_INIT,
+				  .timelines = TREE_INIT };
+	if (r == 0) {
+		s->next_ms = log_directory_next_recovery(&directory);
+	} else if (r == -ENOENT && addresses != NULL && addresses[0] != NULL) {
+		/* The path of the directory still identifies the branches of its lost logs. */
+		log_warning("%s has no log; querying only the specified participants",
+			    directory.dir);
+		s->unreadable++;
+		r = 0;
+	}
+	if (r == 0)
+		read_logs(s, &directory);
+	log_directory_release(&directory);
+	if (r < 0)
+		return r;
+	for (size_t i = 0; addresses != NULL && addresses[i] != NULL; i++) {
+		char *address = participant_normalize_address(addresses[i]);
+
+		add_address(s, span_str(address));
+		mem_free(address);
+	}
+	if (timeout_ms > 0)
+		query_all(s, timeout_ms);
+	return 0;
+}
+
+void inspect_participants(struct inspection *s, const struct tree *addresses,
+			  const struct allow_list *allowed, uint64_t timeout_ms)
+{
+	*s = (struct inspection){ .branches = TREE_INIT,
+				  .unreachable = TREE_INIT,
+				  .addresses = TREE_INIT,
+				  .timelines = TREE_INIT };
+	if (timeout_ms == 0)
+		return;
+	for (struct tree_node *n = tree_first(addresses); n != NULL; n = tree_next(n)) {
+		struct err err;
+
+		if (allow_list_check(allowed, tree_key(n), &err) == 0) {
+			add_address(s, tree_key(n));
+		} else {
+			mark_unreachable(s, tree_key(n), err.text);
+			s->unlisted++;
+		}
+	}
+	query_all(s, timeout_ms);
+}
+
+static void release_texts(struct tree *t)
+{
+	for (struct tree_node *n = tree_first(t); n != NULL; n = tree_next(n))
+		mem_free(n->value);
+	tree_release(t);
+}
+
+void inspection_release(struct inspection *s)
+{
+	tree_release(&s->branches); /* its values belong to s->addresses */
+	tree_release(&s->timelines);
+	release_texts(&s->unreachable);
+	release_texts(&s->addresses);
+	mem_free(s->dir);
+	for (size_t i = 0; i < s->count; i++)
+		decision_log_close(s->logs[i].log);
+}
+
+bool inspection_is_prepared(const struct inspection *s, uint64_t coordinator,
+			    const struct txn_description *d, uint32_t branch)
+{
+	const struct branch_id id = txn_description_branch(d, coordinator, branch);
+	char text[BRANCH_ID_BYTES + 1];
+
+	branch_id_write(&id, text);
+	return tree_find(&s->branches, span_str(text)) != NULL;
+}
+
+void inspection_reason(const struct inspection *s, const struct inspected_log *log,
+		       const struct txn_entry *t, struct buf *out)
+{
+	const struct pending_note note = { .dir = s->dir,
+					   .coordinator = log->coordinator,
+					   .number = t->number };
+
+	if (!t->is_ended)
+		pending_note_read(&note, out);
+}
+
+bool inspection_is_unreachable(const struct inspection *s, struct span address)
+{
+	return tree_find(&s->unreachable, address) != NULL;
+}
+
+bool inspection_needs_audit(const struct inspection *s, const struct inspected_log *log)
+{
+	for (struct tree_node *n = tree_first(&s->timelines); n != NULL; n = tree_next(n))
+		if (timelines_needs_audit(decision_log_timelines(log->log), tree_key(n),
+					  (uint32_t)(uintptr_t)n->value))
+			return true;
+	return false;
+}
+
+void inspection_warn_unreachable(const struct inspection *s)
+{
+	for (struct tree_node *n = tree_first(&s->unreachable); n != NULL; n = tree_next(n)) {
+		struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
+
+		txn_plan_redact_address(tree_key(n), &shown);
+		log_warning("%s: %s", shown.data, (const char *)n->value);
+		buf_release(&shown);
+	}
+}
+
+const struct inspected_log *inspection_find_log(const struct inspection *s,
+						const struct branch_id *id)
+{
+	for (size_t i = 0; i < s->count; i++)
+		if (s->logs[i].coordinator == id->coordinator)
+			return &s->logs[i];
+	return NULL;
+}
+
+bool inspection_owns_branch(const struct inspection *s, const struct branch_id *id)
+{
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++)
+		if (id->coordinator >> 32 == s->location_ids[i])
+			return true;
+	return false;
+}

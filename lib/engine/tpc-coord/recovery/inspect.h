@@ -1,0 +1,85 @@
+/*
+ * Takes a read-only snapshot of all logs in a directory and of the branches that their participants
+ * have prepared. Other processes may be using the logs meanwhile.
+ */
+#ifndef ENGINE_TPC_COORD_RECOVERY_INSPECT_H
+#define ENGINE_TPC_COORD_RECOVERY_INSPECT_H
+
+#include "base/buf.h"
+#include "collections/tree.h"
+#include "core/txn/branch_id.h"
+#include "engine/tpc-coord/log/log_directory.h"
+#include "engine/tpc-coord/participant/allow_list.h"
+
+struct inspected_log {
+	unsigned number; /* number of the log in the directory */
+	bool is_used; /* a process has it open for writing */
+	uint64_t coordinator; /* as in branch IDs */
+	struct decision_log *log;
+};
+
+struct inspection {
+	struct inspected_log logs[LOG_DIRECTORY_LOGS_MAX];
+	size_t count; /* number of entries in logs, which has only the readable ones */
+	size_t unreadable; /* number of unreadable logs; the errors were logged */
+	size_t unlisted; /* number of addresses that are unreachable because they are not allowed */
+	uint64_t next_ms; /* see log_directory_next_recovery */
+	uint32_t location_ids[LOG_DIRECTORY_LOGS_MAX]; /* private */
+	struct tree branches; /* maps the ID of each prepared branch to its address */
+	struct tree unreachable; /* maps each address that did not answer to the reason */
+	struct tree addresses, timelines; /* private */
+	char *dir; /* private */
+};
+
+/*
+ * Read the logs in dir, and list the branches of their participants and of `addresses`, an optional
+ * NULL-terminated array. This blocks for up to timeout_ms; with 0, no participant is queried.
+ * Return 0, -ENOENT if the directory has no log, or another negative errno. Unreadable logs and
+ * unreachable participants are not errors; they are recorded in s. A NULL dir selects the default
+ * directory. After success, call inspection_release.
+ *
+ * If there are addresses, a missing or empty directory counts as an unreadable log instead.
+ */
+int inspect_logs(struct inspection *s, const char *dir, char *const *addresses, uint64_t timeout_ms,
+		 struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Like inspect_logs, but read no logs, and ask only the addresses that are the keys of this tree.
+ * They come from a store, so those that are not allowed count as unreachable.
+ */
+void inspect_participants(struct inspection *s, const struct tree *addresses,
+			  const struct allow_list *allowed, uint64_t timeout_ms);
+
+void inspection_release(struct inspection *s);
+
+/*
+ * Return whether the given branch of this transaction was listed as prepared. The result is also
+ * false if its participant did not answer.
+ */
+bool inspection_is_prepared(const struct inspection *s, uint64_t coordinator,
+			    const struct txn_description *d, uint32_t branch);
+
+/* Append the last recorded reason why an unfinished transaction is pending, if there is one. */
+void inspection_reason(const struct inspection *s, const struct inspected_log *log,
+		       const struct txn_entry *t, struct buf *out);
+
+/* Return whether the participant at this address failed to answer or refused to list. */
+bool inspection_is_unreachable(const struct inspection *s, struct span address);
+
+/* Return whether a participant that has answered may have lost commits of this log. */
+bool inspection_needs_audit(const struct inspection *s, const struct inspected_log *log);
+
+/* Log a warning with the reason for each participant that has not answered. */
+void inspection_warn_unreachable(const struct inspection *s);
+
+/* Return the log that created a branch, or NULL. */
+const struct inspected_log *inspection_find_log(const struct inspection *s,
+						const struct branch_id *id);
+
+/*
+ * Return whether the branch comes from a log, current or lost, that was created in this directory
+ * on this host. For a log that was moved here, use inspection_find_log.
+ */
+bool inspection_owns_branch(const struct inspection *s, const struct branch_id *id);
+
+#endif

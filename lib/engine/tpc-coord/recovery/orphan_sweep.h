@@ -1,0 +1,57 @@
+/*
+ * Resolves prepared branches that belong to no unfinished transaction of a log. They have two
+ * causes: a power cut lost the transaction's begin record, or a participant was failed over or
+ * restored and brought back a branch that had been finished. decision_log_verdict decides whether a
+ * branch is committed, rolled back or left for an operator. Branches of other logs are never
+ * touched.
+ *
+ * A sweep also runs a commit_audit for each participant that turns out to have been promoted.
+ */
+#ifndef ENGINE_TPC_COORD_RECOVERY_ORPHAN_SWEEP_H
+#define ENGINE_TPC_COORD_RECOVERY_ORPHAN_SWEEP_H
+
+#include "base/exit.h"
+#include "engine/tpc-coord/transaction/transaction.h"
+
+struct orphan_sweep;
+
+struct orphan_sweep_options {
+	uint64_t timeout_ms; /* timeout of each call */
+	const struct tree *excluded; /* IDs of transactions to leave alone; or NULL */
+	const struct tree *addresses; /* sweep only these participants; NULL: all */
+	loop_fn *on_end; /* is called once, later, from the loop */
+	void *arg;
+};
+
+/*
+ * Start a sweep of all participants in the log. Transactions may begin and end during the sweep if
+ * they are named, so that the log retains them. options->excluded must outlive the sweep.
+ *
+ * A full sweep that ends with no failures and no undecided branches also clears the log's stale
+ * flag and discards its damaged transactions.
+ */
+struct orphan_sweep *orphan_sweep_start(const struct coordinator *c,
+					const struct orphan_sweep_options *options);
+
+/* Free a sweep that has ended, or whose participant pool has been freed. NULL is accepted. */
+void orphan_sweep_free(struct orphan_sweep *s);
+
+/* Log a line for each participant at which branches were resolved, left prepared or lost. */
+void orphan_sweep_report(const struct orphan_sweep *s);
+
+/* Return the number of branches that stay prepared because their decision is unknown. */
+size_t orphan_sweep_undecided_count(const struct orphan_sweep *s);
+
+/*
+ * Return the number of failed commits and rollbacks, plus the number of participants that could not
+ * be listed or audited. Undecided branches are not included.
+ */
+size_t orphan_sweep_failure_count(const struct orphan_sweep *s);
+
+/* Return the worst status of the audits; see struct commit_audit_options. */
+enum exit_code orphan_sweep_audit_status(const struct orphan_sweep *s);
+
+/* Call `each` for every transaction that the audits have made mixed, and that is still mixed. */
+void orphan_sweep_each_lost(const struct orphan_sweep *s, archive_fn *each, void *arg);
+
+#endif

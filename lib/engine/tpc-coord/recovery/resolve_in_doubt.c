@@ -1,0 +1,294 @@
+/*
+ * Opens all free logs on one event loop, so that a participant that hangs delays only its own
+ * transactions.
+ */
+#include "engine/tpc-coord/recovery/resolve_in_doubt.h"
+
+#include <poll.h>
+#include <signal.h>
+
+#include "engine/tpc-coord/recovery/host_takeover.h"
+#include "engine/tpc-coord/recovery/inspect.h"
+#include "engine/tpc-coord/recovery/orphan_sweep.h"
+#include "engine/tpc-coord/recovery/store_orphan_sweep.h"
+#include "engine/tpc-coord/transaction/session.h"
+
+#include "base/banned.h"
+
+enum {
+	INSPECT_TIMEOUT_MS = 5000 /* limits how long an unreachable participant delays a pass */
+};
+
+struct pass {
+	const struct resolve_in_doubt_options *config;
+	struct participant_host host;
+	struct tree sql_pools;
+	struct loop_timer *check_done;
+	struct session *sessions[LOG_DIRECTORY_LOGS_MAX];
+	struct orphan_sweep *sweeps[LOG_DIRECTORY_LOGS_MAX];
+	struct host_takeover *takeover; /* transactions of other hosts, or NULL */
+	size_t count, sweeping;
+	struct resolve_in_doubt_state *state;
+	enum exit_code code;
+};
+
+/* End the pass once every participant has been tried. Those that failed are left for the next. */
+static void check_done(void *arg)
+{
+	struct pass *p = arg;
+	size_t waiting;
+
+	for (size_t i = 0; i < p->count; i++)
+		if (session_is_busy(p->sessions[i]))
+			return;
+	if (p->sweeping == 0 && host_takeover_unfinished_count(p->takeover, &waiting) == waiting)
+		loop_stop(p->host.loop);
+}
+
+/* Schedule a single check for all changes in this iteration of the loop. */
+static void schedule_check(struct pass *p)
+{
+	loop_timer_set(p->check_done, loop_now_ms(p->host.loop));
+}
+
+static void on_change(void *arg, struct transaction *t)
+{
+	(void)t;
+	schedule_check(arg);
+}
+
+static void on_swept(void *arg)
+{
+	struct pass *p = arg;
+
+	p->sweeping--;
+	schedule_check(p);
+}
+
+static void on_signal(void *arg)
+{
+	struct pass *p = arg;
+
+	p->state->is_interrupted = true;
+	loop_stop(p->host.loop);
+}
+
+static void on_stop_fd(void *arg, unsigned events)
+{
+	(void)events;
+	on_signal(arg);
+}
+
+static bool is_stop_requested(const struct pass *p)
+{
+	return poll(&(struct pollfd){ .fd = p->config->stop_fd, .events = POLLIN }, 1, 0) > 0;
+}
+
+/* Return the poll of stop_fd, or NULL if signals interrupt the pass. */
+static struct loop_poll *watch_for_stop(struct pass *p)
+{
+	struct loop_poll *stop =
+		p->config->stop_fd < 0
+			? NULL
+			: loop_poll_new(p->host.loop, p->config->stop_fd, on_stop_fd, p);
+
+	if (stop != NULL) {
+		loop_poll_set(stop, LOOP_READABLE);
+	} else {
+		loop_signal(p->host.loop, SIGTERM, on_signal, p);
+		loop_signal(p->host.loop, SIGINT, on_signal, p);
+	}
+	return stop;
+}
+
+static uint64_t inspect_timeout_ms(const struct pass *p)
+{
+	return p->config->timeout_ms < INSPECT_TIMEOUT_MS ? p->config->timeout_ms
+							  : INSPECT_TIMEOUT_MS;
+}
+
+static bool has_work(const struct inspection *s, const struct inspected_log *log)
+{
+	const struct txn_entry *t = txn_table_first(decision_log_table(log->log));
+	char prefix[BRANCH_PREFIX_BYTES + 1];
+	const struct tree_node *branch;
+
+	for (; t != NULL; t = txn_table_next(t))
+		if (!t->is_ended)
+			return true;
+	if (inspection_needs_audit(s, log))
+		return true;
+	branch_id_prefix(log->coordinator, prefix);
+	branch = tree_first_from(&s->branches, span_str(prefix));
+	return branch != NULL && span_starts(tree_key(branch), span_str(prefix));
+}
+
+/*
+ * Mark the logs that have no unfinished transaction, no prepared branch and no audit due. They are
+ * not opened, because a process that finds all logs locked creates another one.
+ */
+static void find_idle_logs(const struct pass *p, bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
+{
+	struct inspection s;
+
+	if (inspect_logs(&s, p->config->directory->dir, NULL, inspect_timeout_ms(p), NULL) < 0)
+		return;
+	for (size_t i = 0; i < s.count; i++)
+		is_idle[s.logs[i].number] = !has_work(&s, &s.logs[i]);
+	inspection_warn_unreachable(&s);
+	inspection_release(&s);
+}
+
+static void open_logs(struct pass *p, const bool is_idle[static LOG_DIRECTORY_LOGS_MAX])
+{
+	const struct session_options session = { .tls = p->config->tls,
+						 .timeout_ms = p->config->timeout_ms,
+						 .on_change = on_change,
+						 .arg = p };
+
+	for (unsigned i = 0; i < LOG_DIRECTORY_LOGS_MAX; i++) {
+		enum exit_code code;
+
+		if (is_idle[i] || !log_directory_has_log(p->config->directory, i))
+			continue;
+		code = session_open_log(&p->sessions[p->count], &session, &p->host,
+					p->config->directory, i);
+		if (code == EXIT_YES)
+			p->count++;
+		else if (code != EXIT_RETRY) /* EXIT_RETRY: a live process is using this log */
+			p->code = exit_worse(p->code, code);
+	}
+}
+
+static void start_sweeps(struct pass *p)
+{
+	const struct orphan_sweep_options sweep = { .timeout_ms = p->config->timeout_ms,
+						    .excluded = host_takeover_ids(p->takeover),
+						    .on_end = on_swept,
+						    .arg = p };
+
+	p->sweeping = p->count;
+	for (size_t i = 0; i < p->count; i++)
+		p->sweeps[i] = orphan_sweep_start(session_coordinator(p->sessions[i]), &sweep);
+}
+
+static void start_takeover(struct pass *p)
+{
+	struct decision_log *own[LOG_DIRECTORY_LOGS_MAX];
+	const struct host_takeover_options takeover = { .host = p->host,
+							.store = p->config->store,
+							.only_id = p->config->only_id,
+							.tls = p->config->tls,
+							.own = own,
+							.own_count = p->count,
+							.timeout_ms = p->config->timeout_ms,
+							.on_change = on_change,
+							.arg = p };
+
+	for (size_t i = 0; i < p->count; i++)
+		own[i] = session_coordinator(p->sessions[i])->log;
+	if (p->config->store != NULL)
+		p->takeover = host_takeover_start(&takeover);
+}
+
+static void report(void *arg, const struct transaction *t)
+{
+	struct pass *p = arg;
+
+	p->code = exit_worse(p->code, p->config->report(p->config->arg, t));
+}
+
+static void report_lost(void *arg, const struct txn_entry *t)
+{
+	struct pass *p = arg;
+
+	p->code = exit_worse(p->code, p->config->report_lost(p->config->arg, t));
+}
+
+static void report_taken_over(void *arg, const struct transaction *t)
+{
+	struct pass *p = arg;
+
+	backlog_add_transaction(&p->state->taken_over, t);
+	report(p, t);
+}
+
+static void close_logs(struct pass *p)
+{
+	const struct transaction *t;
+	size_t waiting;
+	bool is_done = host_takeover_unfinished_count(p->takeover, &waiting) == 0;
+
+	host_takeover_each(p->takeover, report_taken_over, p);
+	p->state->taken_over.mixed = host_takeover_mixed_count(p->takeover);
+	p->state->not_due = host_takeover_not_due_count(p->takeover, &p->state->last_due_ms);
+	p->state->is_swept = true;
+	for (size_t i = 0; i < p->count; i++) {
+		orphan_sweep_report(p->sweeps[i]);
+		p->state->is_swept =
+			p->state->is_swept && orphan_sweep_failure_count(p->sweeps[i]) == 0;
+		if (orphan_sweep_undecided_count(p->sweeps[i]) > 0 ||
+		    participant_pool_log_is_stale(
+			    session_coordinator(p->sessions[i])->participants))
+			p->code = exit_worse(p->code, EXIT_MALFORMED);
+		is_done = is_done && orphan_sweep_failure_count(p->sweeps[i]) == 0 &&
+			  session_unfinished_count(p->sessions[i]) == 0;
+		for (size_t j = 0; (t = session_restored_at(p->sessions[i], j)) != NULL; j++)
+			report(p, t);
+		orphan_sweep_each_lost(p->sweeps[i], report_lost, p);
+		p->code = exit_worse(p->code, orphan_sweep_audit_status(p->sweeps[i]));
+	}
+	child_loop_free(p->host.children);
+	host_takeover_free(p->takeover);
+	for (size_t i = 0; i < p->count; i++) {
+		session_stop(p->sessions[i]);
+		orphan_sweep_free(p->sweeps[i]);
+		session_close(p->sessions[i]);
+	}
+	/* Retrying cannot repair damage, or grant a privilege. */
+	if (!is_done && p->code != EXIT_MALFORMED && p->code != EXIT_DENIED)
+		p->code = exit_worse(p->code, EXIT_RETRY);
+}
+
+static enum exit_code run_pass(struct pass *p)
+{
+	bool is_idle[LOG_DIRECTORY_LOGS_MAX] = { false };
+	struct loop_poll *stop;
+
+	if (p->config->store != NULL && p->config->only_id == NULL)
+		p->code =
+			store_orphan_sweep(p->config->store, p->config->tls, inspect_timeout_ms(p));
+	else if (p->state->is_swept)
+		find_idle_logs(p, is_idle);
+	p->state->is_interrupted = is_stop_requested(p);
+	if (p->state->is_interrupted)
+		return EXIT_RETRY;
+	p->host.loop = loop_new();
+	p->host.children = child_loop_new(p->host.loop);
+	p->host.log_dir = p->config->directory == NULL ? NULL : p->config->directory->dir;
+	p->host.sql_pools = &p->sql_pools;
+	p->host.hides_credentials = p->config->store != NULL;
+	stop = watch_for_stop(p);
+	p->check_done = loop_timer_new(p->host.loop, check_done, p);
+	if (p->config->only_id == NULL)
+		open_logs(p, is_idle);
+	start_takeover(p);
+	start_sweeps(p);
+	schedule_check(p);
+	loop_run(p->host.loop);
+	close_logs(p);
+	tree_release(&p->sql_pools);
+	loop_poll_free(stop);
+	loop_timer_free(p->check_done);
+	loop_free(p->host.loop);
+	return p->code;
+}
+
+enum exit_code resolve_in_doubt(const struct resolve_in_doubt_options *options,
+				struct resolve_in_doubt_state *state)
+{
+	struct pass p = { .config = options, .state = state };
+
+	*state = (struct resolve_in_doubt_state){ .is_swept = state->is_swept };
+	return run_pass(&p);
+}

@@ -1,0 +1,112 @@
+/*
+ * Lists the branches of each shared participant, and looks up their outcomes in the store.
+ */
+#include "engine/tpc-coord/recovery/store_orphan_sweep.h"
+
+#include "base/mem.h"
+#include "engine/tpc-coord/recovery/inspect.h"
+#include "engine/tpc-coord/recovery/manual_resolve.h"
+#include "engine/tpc-coord/recovery/store_view.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Add each branch whose transaction has ended to `ended`, with its outcome as the value. */
+static enum exit_code find_ended(struct store_view *v, const struct inspection *s,
+				 struct tree *ended)
+{
+	enum exit_code code = EXIT_YES;
+
+	for (struct tree_node *n = tree_first(&s->branches); n != NULL && code == EXIT_YES;
+	     n = tree_next(n)) {
+		struct stored_transaction *t;
+		struct branch_id id;
+
+		if (!branch_id_read(tree_key(n), &id))
+			continue;
+		code = store_view_read(v, &id, &t);
+		if (code == EXIT_YES && t->record.is_decided && !t->record.is_unfinished)
+			tree_add(ended, tree_key(n))->value =
+				mem_copy(&t->record.outcome, sizeof(t->record.outcome));
+	}
+	return code;
+}
+
+static enum exit_code resolve_branch(struct span id, const char *address,
+				     const struct decision_outcome *outcome, uint64_t timeout_ms)
+{
+	char *text = mem_copy(id.data, id.len);
+	enum txn_verb verb = outcome->is_commit ? TXN_COMMIT : TXN_ROLLBACK;
+	enum exit_code code = EXIT_YES;
+
+	if (outcome->is_mixed) {
+		log_error("%s: the branch stays prepared because its transaction was mixed or "
+			  "abandoned; hint: use tpc-coord resolve --at",
+			  text);
+		code = EXIT_MALFORMED;
+	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
+		code = EXIT_RETRY;
+	} else {
+		log_warning("%s: the branch reappeared after its transaction ended, and is now %s",
+			    text, outcome->is_commit ? "committed" : "rolled back");
+	}
+	mem_free(text);
+	return code;
+}
+
+/* Most candidates have just been finished since the first list, so ask the servers again. */
+static enum exit_code resolve_ended(const struct store_view *v, const struct tree *addresses,
+				    const struct tree *ended, uint64_t timeout_ms)
+{
+	enum exit_code code = EXIT_YES;
+	struct inspection s;
+
+	inspect_participants(&s, addresses, &v->allowed, timeout_ms);
+	inspection_warn_unreachable(&s);
+	for (struct tree_node *n = tree_first(ended); n != NULL; n = tree_next(n)) {
+		const struct tree_node *branch = tree_find(&s.branches, tree_key(n));
+
+		if (branch != NULL)
+			code = exit_worse(code, resolve_branch(tree_key(n), branch->value, n->value,
+							       timeout_ms));
+	}
+	inspection_release(&s);
+	return code;
+}
+
+/*
+ * An unreachable server causes only a warning: it has no known pending work, and may be retired.
+ * An unlisted one is a failure, because no later pass would reach it either.
+ */
+enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint64_t timeout_ms)
+{
+	struct tree addresses = TREE_INIT, ended = TREE_INIT;
+	struct store_view view;
+	enum exit_code status = store_view_open(&view, url, tls), code = EXIT_YES;
+
+	if (status == EXIT_YES)
+		status = store_view_add_retained_addresses(&view, &addresses);
+	if (status == EXIT_YES) {
+		struct inspection s;
+
+		inspect_participants(&s, &addresses, &view.allowed, timeout_ms);
+		if (s.unlisted > 0)
+			code = EXIT_RETRY;
+		status = find_ended(&view, &s, &ended);
+		if (ended.count == 0)
+			inspection_warn_unreachable(&s);
+		inspection_release(&s);
+	}
+	if (ended.count > 0)
+		code = exit_worse(code, resolve_ended(&view, &addresses, &ended, timeout_ms));
+	if (status != EXIT_YES) {
+		log_error("cannot look for reappeared branches: %s", view.err.text);
+		code = exit_worse(code, EXIT_RETRY);
+	}
+	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))
+		mem_free(n->value);
+	tree_release(&ended);
+	tree_release(&addresses);
+	store_view_release(&view);
+	return code;
+}

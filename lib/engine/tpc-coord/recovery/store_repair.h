@@ -1,0 +1,41 @@
+/*
+ * An operator's changes to the transactions in a store, from any host.
+ *
+ * Each function blocks. It returns EXIT_YES, or sets v->err and returns EXIT_NO if the state of the
+ * transaction does not allow the change, or the status of a failure of the store.
+ */
+#ifndef ENGINE_TPC_COORD_RECOVERY_STORE_REPAIR_H
+#define ENGINE_TPC_COORD_RECOVERY_STORE_REPAIR_H
+
+#include "engine/tpc-coord/recovery/store_view.h"
+
+/*
+ * Make sure that the store has the requested decision, and update *t. An undecided transaction is
+ * aborted, and `reason` is recorded. No participant is contacted.
+ *
+ * An undecided transaction is never committed, even if all its branches are prepared: its
+ * coordinator may have timed out and reported an abort, which it does without asking the store.
+ */
+enum exit_code store_repair_decide(struct store_view *v, struct stored_transaction *t,
+				   bool is_commit, const char *reason);
+
+/*
+ * Check that finishing this one branch by hand would not contradict the store. A branch that the
+ * store would still know if it were its own is refused.
+ */
+enum exit_code store_repair_check_branch(struct store_view *v, const char *id, bool is_commit);
+
+/*
+ * Discard a heuristic outcome. With allows_unfinished, also end a decided transaction whose
+ * participants are pending.
+ */
+enum exit_code store_repair_forget(struct store_view *v, const struct stored_transaction *t,
+				   bool allows_unfinished);
+
+/*
+ * Remove a participant from those that recovery queries, unless a pending transaction has it.
+ * Return EXIT_NO_INPUT if the store does not know the address.
+ */
+enum exit_code store_repair_retire(struct store_view *v, const char *address);
+
+#endif

@@ -1,0 +1,124 @@
+/*
+ * Databases, directories and hooks find their other errors as they work or prepare. That can be
+ * rolled back, and is part of a dry run.
+ */
+#include "engine/tpc-coord/transaction/plan_check.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "codec/sql_scan.h"
+#include "core/txn/plan_work.h"
+#include "engine/tpc-coord/participant/allow_list.h"
+#include "engine/tpc-coord/participant/participant.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+static int add_location(const struct txn_plan *plan, uint32_t index, uint64_t line, struct err *err)
+{
+	struct txn_plan_location at = txn_plan_locate(plan, index, line);
+
+	return err_wrap(err, -EBADMSG, "%s:%" PRIu64 ": %s", at.file, at.line,
+			plan->parts[index].name);
+}
+
+static int no_value(struct span name, struct err *err)
+{
+	return err_set(err, -EBADMSG, "no value for :%.*s; hint: check the names given with -v",
+		       (int)name.len, name.data);
+}
+
+static bool is_name(const void *arg, struct span name)
+{
+	(void)arg; /* names without a value count too */
+	return txn_parameter_name_is_valid(name);
+}
+
+/*
+ * Set is_used[i] for each parameter that the participant can use. Fail if its SQL refers to one
+ * that lacks a value or a type.
+ */
+static int check_references(const struct txn_plan *plan, uint32_t index,
+			    struct txn_parameters parameters, bool *is_used, struct err *err)
+{
+	const struct txn_plan_participant *part = &plan->parts[index];
+	struct sql_scan scan = { .work = txn_plan_inline_work(part), .is_parameter = is_name };
+	bool is_sql = txn_plan_work_is_sql(part->address, &scan.kind);
+	struct sql_statement s;
+	const char *rest;
+	int r = -1,
+	    result = 0; /* a program may use any parameter; malformed SQL is reported later */
+
+	if (participant_type_find(part->address, &rest) == &participant_file)
+		return 0;
+	while (is_sql && (r = sql_scan_next(&scan, &s, NULL)) > 0) {
+		for (struct sql_reference ref = { 0 }; sql_scan_next_reference(&scan, &s, &ref);) {
+			const struct txn_parameter *p = txn_parameters_find(parameters, ref.name);
+
+			if (p != NULL)
+				is_used[p - parameters.items] = true;
+			if (result < 0)
+				continue;
+			result = p == NULL ? no_value(ref.name, err)
+					   : txn_parameter_check_declared(p, err);
+			if (result < 0)
+				result = add_location(plan, index,
+						      sql_statement_line_at(&s, ref.start), err);
+		}
+	}
+	for (size_t i = 0; r < 0 && i < parameters.count; i++)
+		is_used[i] = true;
+	return result;
+}
+
+static int check_listed(const struct txn_plan *plan, struct err *err)
+{
+	struct allow_list allowed;
+	int r = 0;
+
+	allow_list_load(&allowed);
+	for (uint32_t i = 0; r == 0 && i < plan->count; i++) {
+		char *address = participant_normalize_address(plan->parts[i].address);
+
+		if (allow_list_check(&allowed, span_str(address), err) < 0)
+			r = err_wrap(err, -EBADMSG, "%s", plan->parts[i].name);
+		mem_free(address);
+	}
+	allow_list_release(&allowed);
+	return r;
+}
+
+int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
+{
+	for (uint32_t i = 0; store != NULL && i < plan->count; i++)
+		if (!participant_is_shared(span_str(plan->parts[i].address)))
+			return err_set(err, -EBADMSG,
+				       "%s: cannot use this participant with --store: another "
+				       "host could not finish its branch; hint: use only pg: and "
+				       "mysql: participants, or omit --store",
+				       plan->parts[i].name);
+	return store == NULL ? 0 : check_listed(plan, err);
+}
+
+int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
+	       struct arena *arena, struct err *err)
+{
+	bool is_used[TXN_PARAMETERS_MAX] = { false };
+	int r = txn_parameters_set_types(parameters, plan->declarations, arena, err);
+
+	for (uint32_t i = 0; i < plan->count; i++)
+		if (check_references(plan, i, *parameters, is_used, r == 0 ? err : NULL) < 0)
+			r = -EBADMSG;
+	for (size_t i = 0; !is_interactive && i < parameters->count; i++)
+		if (!is_used[i])
+			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "
+				    "recognized only in inline SQL, outside quotes and comments",
+				    plan->path, (int)parameters->items[i].name.len,
+				    parameters->items[i].name.data);
+	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
+		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
+			r = no_value(plan->declarations.items[i].name, err);
+	return r;
+}

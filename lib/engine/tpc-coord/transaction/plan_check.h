@@ -1,0 +1,24 @@
+/*
+ * Finds the errors in a plan that depend only on its text and its parameters.
+ */
+#ifndef ENGINE_TPC_COORD_TRANSACTION_PLAN_CHECK_H
+#define ENGINE_TPC_COORD_TRANSACTION_PLAN_CHECK_H
+
+#include "core/txn/plan.h"
+
+/*
+ * Check a plan, and replace *parameters with a list in the arena that has the declared types. An
+ * interactive transaction may still lack the value of a declared parameter.
+ * Otherwise, warn about unused parameters. Return 0, or set err and return -EBADMSG.
+ */
+int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_parameters *parameters,
+	       struct arena *arena, struct err *err) __attribute__((warn_unused_result));
+
+/*
+ * Return 0 if `store` is NULL or all participants are database servers, whose branches other hosts
+ * can finish, and are listed (allow_list.h). Otherwise set err and return -EBADMSG.
+ */
+int plan_check_store(const struct txn_plan *plan, const char *store, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

@@ -1,0 +1,274 @@
+/*
+ * A store learns the participants before any of them prepares, and it makes the decision; the log
+ * only keeps a copy. Any host can therefore finish the transaction, and no host commits what
+ * another has rolled back. An unanswered request may have been decided, so it is retried.
+ */
+#include "engine/tpc-coord/transaction/recorder.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "codec/wire_buf.h"
+#include "collections/list.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	STORE_RETRY_MS = 200
+};
+
+struct record_wait {
+	struct recorder *owner;
+	struct txn_effect effect;
+	bool is_paused; /* a recovery waits for `retry` */
+	struct loop_timer *retry; /* NULL until the store fails */
+	struct record_wait *next, **prev_next;
+};
+
+static void submit(void *arg);
+
+static struct record_wait *add_wait(struct recorder *r, struct txn_effect e)
+{
+	struct record_wait *wait = mem_alloc(sizeof(*wait));
+
+	*wait = (struct record_wait){ .owner = r, .effect = e };
+	LIST_PUSH(&r->waits, wait);
+	return wait;
+}
+
+static void free_wait(struct record_wait *wait)
+{
+	LIST_UNLINK(wait);
+	loop_timer_free(wait->retry);
+	mem_free(wait);
+}
+
+static void finish_wait(struct record_wait *wait, const char *why)
+{
+	struct recorder *r = wait->owner;
+
+	free_wait(wait);
+	r->on_answer(r->arg, why);
+}
+
+bool recorder_releases_name(const struct recorder *r)
+{
+	return (r->description.is_retryable || r->description.is_repeatable) &&
+	       !r->txn->is_committed && !txn_is_mixed(r->txn) && !r->is_abandoned;
+}
+
+/* Encode the body of a record: the outcome for a last record, and otherwise the description. */
+static void encode(struct recorder *r, bool is_last, struct buf *out)
+{
+	struct wire_writer w = wire_buf(out);
+	int result;
+
+	if (is_last) {
+		txn_log_write_end(&w, clock_wall_ms(), r->txn,
+				  (r->is_late ? TXN_END_LATE : 0U) |
+					  (recorder_releases_name(r) ? TXN_END_RELEASED : 0U));
+	} else {
+		for (uint32_t i = 0; i < r->description.count; i++)
+			r->description.parts[i] = branch_describe(&r->branches[i]);
+		txn_description_write(&w, &r->description);
+	}
+	result = wire_end(&w);
+	assert(result == 0); /* the limits on plans guarantee that it fits */
+}
+
+/* --- The log. */
+
+static void on_durable(void *arg, enum decision_log_result result)
+{
+	struct record_wait *wait = arg;
+	struct recorder *r = wait->owner;
+	enum txn_record record = wait->effect.record;
+	bool is_durable = result == DECISION_LOG_DURABLE;
+	struct err err;
+
+	if (is_durable && r->store != NULL &&
+	    (record == TXN_RECORD_BEGIN || record == TXN_RECORD_END)) {
+		submit(wait);
+		return;
+	}
+	if (result == DECISION_LOG_UNKNOWN && record == TXN_RECORD_COMMIT)
+		r->is_unknown = true;
+	else if (record != TXN_RECORD_END)
+		txn_recorded(r->txn, &wait->effect, !is_durable);
+	if (!is_durable) {
+		err_set_errno(&err, decision_log_error(r->coordinator->log));
+		(void)err_wrap(&err, 0, "cannot write the log");
+	}
+	finish_wait(wait, is_durable ? NULL : err.text);
+}
+
+void recorder_write(struct recorder *r, const struct txn_effect *e)
+{
+	struct buf body = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct txn_log_record record = { .kind = (uint16_t)e->record, .number = r->number };
+	struct record_wait *wait = e->is_forced ? add_wait(r, *e) : NULL;
+	bool is_last = e->record == TXN_RECORD_END || e->record == TXN_RECORD_MIXED;
+
+	if (wait != NULL && r->store != NULL && e->record == TXN_RECORD_COMMIT) {
+		submit(wait); /* adopt_decision copies the decision to the log */
+		return;
+	}
+	if (e->record == TXN_RECORD_AGENT)
+		record.kind = (uint16_t)(TXN_LOG_AGENT + e->branch);
+	encode(r, is_last, &body);
+	record.body = buf_span(&body);
+	if (r->coordinator->log != NULL) {
+		decision_log_write(r->coordinator->log, &record, wait != NULL ? on_durable : NULL,
+				   wait);
+	} else if (wait != NULL) {
+		txn_recorded(r->txn, e, false);
+		finish_wait(wait, NULL);
+	}
+	if (r->store != NULL && is_last)
+		recorder_leave_store(r);
+	buf_release(&body);
+}
+
+/* --- The store. */
+
+static void on_begun(void *arg, const struct decision_reply *reply)
+{
+	struct record_wait *wait = arg;
+	struct recorder *r = wait->owner;
+	const char *why = reply->answer == DECISION_IS_UNKNOWN ? reply->why : NULL;
+
+	r->has_name = reply->answer == DECISION_DONE;
+	r->is_name_taken = reply->answer == DECISION_IS_ABORT && r->txn->state < TXN_ABORTING;
+	if (r->is_name_taken)
+		why = "another transaction in the store has this name";
+	if (why != NULL)
+		(void)txn_abort(r->txn); /* no branch is prepared yet, so this cannot fail */
+	txn_recorded(r->txn, &wait->effect, false);
+	finish_wait(wait, why);
+}
+
+/* The description from the beginning lacks the evidence that came with the votes. */
+static void recover_commit(struct recorder *r, struct span description)
+{
+	struct txn_description d;
+
+	if (txn_description_read(description, &d) == 0 && d.count == r->description.count)
+		for (uint32_t i = 0; i < d.count; i++)
+			branch_set_evidence(&r->branches[i], &d.parts[i]);
+	txn_restore(r->txn, TXN_RECORD_COMMIT, TXN_NO_BRANCH);
+}
+
+/* Handle the answer to a proposed commit, or to the abort that a recovery proposes. */
+static void adopt_decision(void *arg, const struct decision_reply *reply)
+{
+	const struct txn_effect commit = { .is_record = true, .record = TXN_RECORD_COMMIT };
+	struct record_wait *wait = arg;
+	struct recorder *r = wait->owner;
+	bool is_commit = reply->answer == DECISION_IS_COMMIT;
+	bool is_recovery = wait->effect.record == TXN_RECORD_ABORT;
+	struct err err;
+
+	if (reply->answer == DECISION_IS_UNKNOWN) {
+		if (wait->retry == NULL)
+			wait->retry = loop_timer_new(r->coordinator->loop, submit, wait);
+		loop_timer_set(wait->retry, loop_now_ms(r->coordinator->loop) + STORE_RETRY_MS);
+		wait->is_paused = is_recovery;
+		(void)err_set(&err, 0, "the store: %s", reply->why);
+		r->on_answer(r->arg, err.text);
+		return;
+	}
+	r->is_recovered = is_recovery;
+	if (!is_recovery)
+		txn_recorded(r->txn, &wait->effect, !is_commit);
+	else if (is_commit)
+		recover_commit(r, reply->description);
+	if (is_commit)
+		recorder_write(r, &commit); /* without this record, the log would show an abort */
+	finish_wait(wait, is_commit || is_recovery ? NULL : "another process rolled it back");
+}
+
+static void on_ended(void *arg, const struct decision_reply *reply)
+{
+	struct recorder *r = ((struct record_wait *)arg)->owner;
+
+	if (reply->answer != DECISION_DONE && (r->has_name || r->is_restored))
+		log_warning("%.*s: cannot record its completion in the store: %s; hint: run "
+			    "tpc-coord recover --store",
+			    (int)r->description.gid.len, r->description.gid.data, reply->why);
+	finish_wait(arg, NULL);
+}
+
+/* Whether a participant has not followed the decision, or an operator has abandoned a commit. */
+static bool needs_operator(const struct txn *t)
+{
+	for (uint32_t i = 0; t->is_committed && i < t->count; i++)
+		if (t->branches[i].state == TXN_PREPARED)
+			return true;
+	return txn_is_mixed(t);
+}
+
+/* Send the store the request that corresponds to the record of a wait. */
+static void submit(void *arg)
+{
+	static const struct decision_request requests[TXN_RECORDS] = {
+		[TXN_RECORD_BEGIN] = { .verb = DECISION_BEGIN, .on_answer = on_begun },
+		[TXN_RECORD_COMMIT] = { .verb = DECISION_COMMIT, .on_answer = adopt_decision },
+		[TXN_RECORD_ABORT] = { .verb = DECISION_ABORT, .on_answer = adopt_decision },
+		[TXN_RECORD_END] = { .verb = DECISION_END, .on_answer = on_ended }
+	};
+	struct record_wait *wait = arg;
+	struct recorder *r = wait->owner;
+	struct buf description = BUF_INIT(TXN_DESCRIPTION_BYTES);
+	struct buf reason = BUF_INIT(DECISION_REASON_BYTES);
+	struct decision_request request = requests[wait->effect.record];
+	bool is_mixed = needs_operator(r->txn);
+
+	encode(r, false, &description);
+	if (is_mixed)
+		branch_list_failures(r->txn, r->branches, &reason);
+	request.txn = (struct decision_txn){ .coordinator = r->coordinator->id,
+					     .description = buf_span(&description),
+					     .reason = buf_span(&reason) };
+	request.expires_s = (r->description.begun_ms + r->description.retain_ms) / 1000;
+	request.outcome = (struct decision_outcome){ .is_commit = r->txn->is_committed,
+						     .is_late = r->is_late,
+						     .releases_name = recorder_releases_name(r),
+						     .is_forgotten = r->is_abandoned,
+						     .is_mixed = is_mixed };
+	request.arg = wait;
+	wait->is_paused = false;
+	decision_store_submit(r->store, &request);
+	buf_release(&reason);
+	buf_release(&description);
+}
+
+void recorder_recover(struct recorder *r)
+{
+	submit(add_wait(r, (struct txn_effect){ .record = TXN_RECORD_ABORT }));
+}
+
+/* Until the log has a commit for certain, the store must keep it without an expiry. */
+void recorder_leave_store(struct recorder *r)
+{
+	struct record_wait *wait = add_wait(r, (struct txn_effect){ .record = TXN_RECORD_END });
+
+	if (r->coordinator->log != NULL && r->txn->is_committed)
+		decision_log_sync(r->coordinator->log, on_durable, wait);
+	else
+		submit(wait);
+}
+
+bool recorder_is_busy(const struct recorder *r)
+{
+	return r->waits != NULL && !r->waits->is_paused; /* a recovery is the oldest wait */
+}
+
+void recorder_release(struct recorder *r)
+{
+	while (r->waits != NULL) {
+		if (r->store != NULL)
+			decision_store_cancel_callbacks(r->store, r->waits);
+		free_wait(r->waits);
+	}
+}

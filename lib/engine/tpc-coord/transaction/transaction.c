@@ -1,0 +1,706 @@
+/*
+ * Carries out the effects that core/txn requests for one transaction: calls to participants, which
+ * branch.c makes, and records, which recorder.c writes.
+ */
+#include "engine/tpc-coord/transaction/transaction.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "engine/tpc-coord/log/pending_note.h"
+#include "engine/tpc-coord/participant/file/file_sources.h"
+#include "engine/tpc-coord/transaction/branch.h"
+#include "engine/tpc-coord/transaction/recorder.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	ADDRESS_CHECK_MS = 1000, /* for all participants of a plan together */
+	CLOCK_SKEW_MS = 10000 /* other hosts wait this long after the timeout before taking over */
+};
+
+struct transaction {
+	struct coordinator coordinator;
+	struct transaction_options options;
+	struct txn txn; /* valid once has_begun is set */
+	uint32_t count, jobs, probed_count;
+	char *gid;
+	uint64_t deadline_ms;
+	struct branch *branches;
+	struct file_sources *own_sources; /* NULL if the caller has supplied options.sources */
+	size_t call_count; /* unanswered calls of all branches */
+	struct recorder recorder;
+	struct loop_timer *deadline, *change;
+	unsigned probing_count; /* outstanding participant probes */
+	bool has_begun, wants_commit, wants_abort, is_advancing;
+	bool has_note; /* this process has written a pending_note */
+	char *why;
+	struct txn_failure failure; /* the first that a participant reported */
+	bool is_failure_retryable, has_lasting_changes;
+	struct arena failure_texts;
+};
+
+const char *const transaction_outcome_names[] = { "open",  "committed", "aborted",
+						  "mixed", "unknown",   NULL };
+
+static void advance(struct transaction *t);
+static void probe_more(struct transaction *t);
+
+/* Set the abort reason unless there already is one. `who` may be NULL. */
+static void set_abort_reason(struct transaction *t, const char *who, const char *why)
+{
+	struct err err; /* truncates a long reason */
+
+	if (t->why != NULL)
+		return;
+	(void)err_set(&err, 0, "%s%s%s", who == NULL ? "" : who, who == NULL ? "" : ": ", why);
+	t->why = mem_copy(err.text, strlen(err.text));
+}
+
+/* Keep a participant's failure, unless the transaction has already failed for another reason. */
+static void keep_failure(struct transaction *t, const struct branch *b,
+			 const struct participant_report *report)
+{
+	if (t->why != NULL || t->failure.participant.len > 0)
+		return;
+	t->failure = participant_report_copy(report, b->name, &t->failure_texts);
+	t->is_failure_retryable = report->is_retryable;
+	if (t->txn.is_checking)
+		t->failure.line = 0; /* the check is not in the plan */
+}
+
+/* Return whether the abort that is about to be recorded is retryable. */
+static bool is_abort_retryable(const struct transaction *t)
+{
+	if (t->recorder.is_late || t->has_lasting_changes || t->txn.is_resolved)
+		return false;
+	/* If the name was taken, the store answers for it, and its owner may still release it. */
+	return t->recorder.is_name_taken ||
+	       (t->is_failure_retryable &&
+		(t->options.is_awaited == NULL || t->options.is_awaited(t->options.arg)));
+}
+
+/* Complete the description for the abort record. Work that may have taken effect keeps its name. */
+static void describe_abort(struct transaction *t)
+{
+	struct txn_description *d = &t->recorder.description;
+	bool may_lack_commit = t->recorder.is_restored && t->recorder.store == NULL &&
+			       decision_log_is_stale(t->coordinator.log);
+
+	d->is_retryable = is_abort_retryable(t);
+	if (t->has_lasting_changes || t->txn.is_resolved || may_lack_commit)
+		d->is_repeatable = false;
+}
+
+static void on_recorder_answer(void *arg, const char *why)
+{
+	struct transaction *t = arg;
+
+	if (why != NULL)
+		set_abort_reason(t, NULL, why);
+	t->has_begun |= t->recorder.is_recovered;
+	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
+	advance(t);
+}
+
+/* --- Calls to participants. */
+
+static void write_note(struct transaction *t)
+{
+	const struct pending_note note = { .dir = t->coordinator.log_dir,
+					   .coordinator = t->coordinator.id,
+					   .number = t->recorder.number };
+	struct buf text = BUF_INIT(PENDING_NOTE_BYTES);
+
+	if (t->txn.state != TXN_ENDED)
+		transaction_list_failures(t, &text);
+	if (note.dir != NULL)
+		pending_note_write(&note, buf_span(&text));
+	t->has_note = text.size > 0;
+	buf_release(&text);
+}
+
+static void on_branch_answer(void *arg, struct branch *b, const struct branch_answer *a)
+{
+	struct transaction *t = arg;
+	bool was_open = t->txn.state < TXN_COMMITTING;
+
+	t->call_count--;
+	txn_answer(&t->txn, b->number, a->verb, a->answer);
+	if (was_open && (t->txn.state == TXN_ABORTING || t->txn.has_failed)) {
+		const struct participant_report plain = {
+			.message = a->why[0] == '\0' ? txn_answer_names[a->answer] : a->why
+		};
+
+		keep_failure(t, b, &plain);
+		set_abort_reason(t, b->name, plain.message);
+		/* The participant may notice the deadline a moment before this process. */
+		t->recorder.is_late |= !t->recorder.is_restored &&
+				       loop_now_ms(t->coordinator.loop) + 1 >= t->deadline_ms;
+	}
+	if (a->has_failure_changed && b->failure != NULL && t->coordinator.logs_failures)
+		log_warning("%s: %s: %s", t->gid, b->name, b->failure);
+	/* An existing note may still list this branch as unanswered. */
+	if (a->has_failure_changed || (t->has_note && a->answer == TXN_DONE))
+		write_note(t);
+	if (t->txn.branches[b->number].is_paused)
+		branch_schedule_retry(b);
+	advance(t);
+}
+
+static void on_branch_retry(void *arg, struct branch *b)
+{
+	struct transaction *t = arg;
+
+	txn_retry(&t->txn, b->number);
+	advance(t);
+}
+
+static void call_participant(struct transaction *t, const struct txn_effect *e)
+{
+	uint64_t deadline_ms = t->txn.state < TXN_DECIDING
+				       ? t->deadline_ms
+				       : loop_now_ms(t->coordinator.loop) + t->options.timeout_ms;
+
+	t->call_count++;
+	if (e->verb == TXN_WORK && t->txn.is_checking)
+		branch_check(&t->branches[e->branch], deadline_ms);
+	else
+		branch_call(&t->branches[e->branch], e->verb, deadline_ms);
+}
+
+/* Carry out all pending effects. An answer that arrives during a call continues the same loop. */
+static void advance(struct transaction *t)
+{
+	struct txn_effect e;
+
+	if (t->is_advancing || !t->has_begun)
+		return;
+	t->is_advancing = true;
+	while (!t->recorder.is_unknown && txn_next(&t->txn, &e)) {
+		if (e.is_record && e.record == TXN_RECORD_ABORT)
+			describe_abort(t);
+		if (e.is_record)
+			recorder_write(&t->recorder, &e);
+		else
+			call_participant(t, &e);
+	}
+	t->is_advancing = false;
+	if (t->txn.state == TXN_ENDED && (t->has_note || t->recorder.is_restored))
+		write_note(t); /* removes it, including one from an earlier process */
+	loop_timer_set(t->change, loop_now_ms(t->coordinator.loop));
+}
+
+/* --- Creation, and restoration after a crash. */
+
+static void on_deadline(void *arg)
+{
+	struct transaction *t = arg;
+
+	if (t->has_begun && t->txn.state >= TXN_DECIDING)
+		return;
+	t->recorder.is_late = true; /* set first, because the abort may write the end record */
+	(void)transaction_abort(t, "the deadline has passed"); /* succeeds while undecided */
+}
+
+static void on_change(void *arg)
+{
+	struct transaction *t = arg;
+
+	t->options.on_change(t->options.arg, t);
+}
+
+static void on_branch_report(void *arg, struct branch *b, const struct participant_report *report)
+{
+	struct transaction *t = arg;
+
+	t->has_lasting_changes = t->has_lasting_changes || report->has_lasting_changes;
+	if (report->kind == PARTICIPANT_FAILURE && t->txn.state < TXN_COMMITTING)
+		keep_failure(t, b, report);
+	if (t->options.on_report != NULL)
+		t->options.on_report(t->options.arg, t, b->name, report);
+}
+
+static struct branch *add_branch(struct transaction *t, const char *name,
+				 struct pooled_participant *participant)
+{
+	const struct branch_id id =
+		txn_description_branch(&t->recorder.description, t->coordinator.id, t->count);
+	const struct branch_config config = { .loop = t->coordinator.loop,
+					      .gid = t->gid,
+					      .is_restored = t->recorder.is_restored,
+					      .sources = t->options.sources,
+					      .lock_timeout_ms = t->options.lock_timeout_ms,
+					      .on_report = on_branch_report,
+					      .on_answer = on_branch_answer,
+					      .on_retry = on_branch_retry,
+					      .arg = t };
+	struct branch *b = &t->branches[t->count++];
+
+	branch_init(b, &config, &id, name, participant);
+	return b;
+}
+
+static struct transaction *new_transaction(const struct coordinator *c,
+					   const struct transaction_options *options,
+					   const struct txn_description *d)
+{
+	struct transaction *t = mem_zalloc(1, sizeof(*t));
+
+	t->coordinator = *c;
+	t->options = *options;
+	t->options.gid = t->gid = mem_copy(d->gid.data, d->gid.len);
+	if (options->sources == NULL)
+		t->options.sources = t->own_sources = file_sources_new();
+	t->branches = mem_zalloc(d->count, sizeof(t->branches[0]));
+	t->recorder = (struct recorder){ .coordinator = &t->coordinator,
+					 .txn = &t->txn,
+					 .branches = t->branches,
+					 .on_answer = on_recorder_answer,
+					 .arg = t };
+	txn_description_copy(&t->recorder.description, d);
+	t->recorder.description.gid = span_str(t->gid);
+	t->recorder.description.store = span_str(""); /* until open_store */
+	t->deadline = loop_timer_new(c->loop, on_deadline, t);
+	t->change = loop_timer_new(c->loop, on_change, t);
+	t->deadline_ms = loop_now_ms(c->loop) + options->timeout_ms;
+	return t;
+}
+
+static bool open_store(struct transaction *t, struct span url, struct err *err)
+{
+	char *text = mem_copy(url.data, url.len);
+
+	t->recorder.store = decision_stores_open(t->coordinator.stores, text, err);
+	mem_free(text);
+	if (t->recorder.store != NULL)
+		t->recorder.description.store = span_str(decision_store_url(t->recorder.store));
+	return t->recorder.store != NULL;
+}
+
+/* Start the state machine, once the capabilities of all participants are known. */
+static void begin(struct transaction *t)
+{
+	unsigned capabilities[TXN_BRANCHES_MAX];
+
+	for (uint32_t i = 0; i < t->count; i++) {
+		struct branch *b = &t->branches[i];
+
+		branch_warn_if_asynchronous(b);
+		capabilities[i] = pooled_participant_capabilities(b->participant);
+		if (b->is_new)
+			pooled_participant_log(b->participant, t->coordinator.log);
+		/* Force the begin record, by treating the participant as unable to list. */
+		if (b->is_new || t->recorder.store != NULL)
+			capabilities[i] &= ~(unsigned)TXN_CAN_LIST;
+		if (t->recorder.store != NULL)
+			capabilities[i] &= ~(unsigned)TXN_CAN_COMMIT_ALONE; /* the store decides */
+	}
+	txn_init(&t->txn, capabilities, t->count, t->options.is_named);
+	t->txn.is_dry_run = t->options.is_dry_run;
+	t->has_begun = true;
+	for (uint32_t i = 0; i < t->count; i++) {
+		if (t->branches[i].joins_previous)
+			txn_join(&t->txn, i, t->jobs);
+		if (t->branches[i].work.size > 0 || !t->options.is_interactive)
+			(void)txn_work(&t->txn, i); /* cannot fail while the transaction is open */
+	}
+	if (t->wants_abort)
+		(void)txn_abort(&t->txn); /* likewise */
+	else if (t->wants_commit)
+		txn_commit(&t->txn);
+	advance(t);
+}
+
+/*
+ * Each process lists a participant's branches before it prepares anything there. This shows whether
+ * the participant can list at all, and whether it has transactions that the log has lost.
+ */
+static void on_probed(void *arg, enum txn_answer answer, const char *why)
+{
+	struct branch *b = arg;
+	struct transaction *t = b->config.arg;
+
+	if (answer != TXN_DONE) {
+		const struct participant_report failure = {
+			.kind = PARTICIPANT_FAILURE,
+			.message = why,
+			.is_retryable = pooled_participant_has_outage(b->participant)
+		};
+
+		/* A timeout has no failure to report, so name the participant here. */
+		if (t->recorder.is_late && failure.is_retryable)
+			on_branch_report(t, b,
+					 &(struct participant_report){ .kind = PARTICIPANT_WARNING,
+								       .message = why });
+		on_branch_report(t, b, &failure);
+		set_abort_reason(t, b->name, why);
+		t->wants_abort = true;
+	}
+	t->probing_count--;
+	probe_more(t);
+}
+
+/* Probe up to `jobs` at a time, because a server may refuse a larger burst of connections. */
+static void probe_more(struct transaction *t)
+{
+	t->probing_count++; /* so that a synchronous answer does not begin the transaction */
+	while (t->probed_count < t->count && t->probing_count <= t->jobs) {
+		struct branch *b = &t->branches[t->probed_count++];
+
+		b->is_new = !pooled_participant_is_logged(b->participant, t->coordinator.log);
+		if (t->recorder.store != NULL || !pooled_participant_is_checked(b->participant)) {
+			t->probing_count++;
+			pooled_participant_verify(b->participant, NULL, t->deadline_ms, on_probed,
+						  b);
+		}
+	}
+	if (--t->probing_count == 0)
+		begin(t);
+}
+
+struct transaction *transaction_new(const struct coordinator *c, const struct txn_plan *plan,
+				    const struct transaction_options *options, struct err *err)
+{
+	struct pooled_participant *participants[TXN_BRANCHES_MAX];
+	unsigned capabilities[TXN_BRANCHES_MAX];
+	uint64_t now_ms = clock_wall_ms(), check_ms = clock_now_ms() + ADDRESS_CHECK_MS;
+	const struct txn_description d = { .gid = span_str(options->gid),
+					   .is_named = options->is_named,
+					   .is_repeatable =
+						   options->is_named && !options->is_interactive,
+					   .is_dry_run = options->is_dry_run,
+					   .epoch = decision_log_epoch(c->log),
+					   .begun_ms = now_ms,
+					   .retain_ms = c->retain_ms,
+					   .takeover_ms =
+						   now_ms + options->timeout_ms + CLOCK_SKEW_MS,
+					   .plan_hash = options->plan_hash,
+					   .count = plan->count };
+	struct transaction *t;
+
+	if (decision_log_is_stale(c->log)) {
+		err_set(err, 0,
+			"the log is an old copy; hint: see DAMAGED LOGS in "
+			"tpc-coord-recover(1)");
+		return NULL;
+	}
+	for (uint32_t i = 0; i < plan->count; i++) {
+		participants[i] =
+			participant_pool_open(c->participants, plan->parts[i].address, err);
+		if (participants[i] == NULL ||
+		    pooled_participant_is_missing(participants[i], check_ms, err)) {
+			err_wrap(err, 0, "%s", plan->parts[i].name);
+			return NULL;
+		}
+		capabilities[i] = pooled_participant_capabilities(participants[i]);
+	}
+	if (!txn_can_combine(capabilities, plan->count)) {
+		err_set(err, 0, "at most one participant may lack support for prepare");
+		return NULL;
+	}
+	t = new_transaction(c, options, &d);
+	if (c->store != NULL && !open_store(t, span_str(c->store), err)) {
+		transaction_free(t);
+		return NULL;
+	}
+	t->jobs = plan->jobs;
+	t->recorder.number = decision_log_number(c->log);
+	loop_timer_set(t->deadline, t->deadline_ms);
+	for (uint32_t i = 0; i < plan->count; i++) {
+		(void)add_branch(t, plan->parts[i].name, participants[i]);
+		buf_add(&t->branches[i].work, plan->parts[i].work);
+		t->branches[i].joins_previous = plan->parts[i].joins_previous;
+		t->branches[i].is_verbatim = plan->parts[i].work_file != NULL;
+		if (t->branches[i].is_verbatim)
+			t->branches[i].inline_size = txn_plan_inline_work(&plan->parts[i]).len;
+		t->branches[i].parameters = options->parameters;
+	}
+	probe_more(t);
+	return t;
+}
+
+static void restore_branch(struct transaction *t, const struct txn_participant *part)
+{
+	char *address = mem_copy(part->address.data, part->address.len);
+	char *name = mem_copy(part->name.data, part->name.len);
+	struct branch *b =
+		add_branch(t, name, participant_pool_reopen(t->coordinator.participants, address));
+
+	branch_set_evidence(b, part);
+	mem_free(name);
+	mem_free(address);
+}
+
+struct transaction *transaction_restore(const struct coordinator *c, const struct txn_entry *known,
+					const struct transaction_options *options, struct err *err)
+{
+	const struct txn_description *d = &known->description;
+	struct transaction *t = new_transaction(c, options, d);
+
+	t->recorder.number = known->number;
+	t->recorder.is_restored = true;
+	if (d->store.len > 0 && !open_store(t, d->store, err)) {
+		transaction_free(t);
+		return NULL;
+	}
+	for (uint32_t i = 0; i < d->count; i++)
+		restore_branch(t, &d->parts[i]);
+	if (!txn_entry_restore(known, &t->txn)) {
+		err_set(err, 0, "its records are damaged");
+		transaction_free(t);
+		return NULL;
+	}
+	if (t->recorder.store != NULL && known->last != TXN_RECORD_COMMIT &&
+	    known->last != TXN_RECORD_ABORT) {
+		recorder_recover(&t->recorder);
+		return t;
+	}
+	t->has_begun = true;
+	advance(t);
+	return t;
+}
+
+/* --- Commands and queries. */
+
+void transaction_free(struct transaction *t)
+{
+	if (t == NULL)
+		return;
+	recorder_release(&t->recorder);
+	for (uint32_t i = 0; i < t->count; i++)
+		branch_release(&t->branches[i]);
+	loop_timer_free(t->deadline);
+	loop_timer_free(t->change);
+	file_sources_free(t->own_sources);
+	mem_free(t->branches);
+	mem_free(t->gid);
+	mem_free(t->why);
+	arena_release(&t->failure_texts);
+	mem_free(t);
+}
+
+void transaction_commit(struct transaction *t)
+{
+	t->wants_commit = true;
+	if (t->has_begun)
+		txn_commit(&t->txn);
+	advance(t);
+}
+
+int transaction_work(struct transaction *t, struct span name, const struct branch_work *work,
+		     struct err *err)
+{
+	struct branch *b = t->branches, *end = b + t->count;
+	int r;
+
+	while (b < end && !span_equal(span_str(b->name), name))
+		b++;
+	if (b == end)
+		return err_set(err, -ENOENT, "the transaction has no such participant");
+	/* A call in progress points into the work buffer. */
+	if (branch_is_busy(b) || !t->has_begun)
+		return -EBUSY;
+	r = branch_check_work(b, work, t->options.parameters, err);
+	if (r == 0 && !txn_work(&t->txn, b->number))
+		r = err_set(err, -EINVAL, "it came after commit");
+	if (r < 0)
+		return err_wrap(err, r, "the work was rejected");
+	branch_add_work(b, work, t->options.parameters);
+	advance(t);
+	return 0;
+}
+
+bool transaction_abort(struct transaction *t, const char *why)
+{
+	bool is_aborted = !t->has_begun || txn_abort(&t->txn);
+
+	t->wants_abort = is_aborted;
+	if (is_aborted)
+		set_abort_reason(t, NULL, why);
+	advance(t);
+	return is_aborted;
+}
+
+bool transaction_resolve(struct transaction *t, bool is_commit, struct span reason)
+{
+	const struct txn_log_record record = { .kind = TXN_LOG_RESOLVED,
+					       .number = t->recorder.number,
+					       .body = reason };
+
+	if (t->recorder.store != NULL || !t->has_begun || !txn_resolve(&t->txn, is_commit))
+		return false;
+	decision_log_write(t->coordinator.log, &record, NULL, NULL); /* the decision follows */
+	advance(t);
+	return true;
+}
+
+void transaction_abandon(struct transaction *t)
+{
+	bool is_in_store = t->recorder.store != NULL && t->txn.state != TXN_ENDED;
+
+	t->has_begun = t->recorder.is_abandoned = true;
+	txn_abandon(&t->txn);
+	if (is_in_store)
+		recorder_leave_store(&t->recorder);
+	advance(t);
+}
+
+void transaction_set_call_timeout(struct transaction *t, uint64_t timeout_ms)
+{
+	t->options.timeout_ms = timeout_ms;
+}
+
+const char *transaction_gid(const struct transaction *t)
+{
+	return t->gid;
+}
+
+const char *transaction_id(const struct transaction *t)
+{
+	return t->branches[0].id;
+}
+
+const char *transaction_address(const struct transaction *t, struct span name)
+{
+	for (uint32_t i = 0; i < t->count; i++)
+		if (span_equal(span_str(t->branches[i].name), name))
+			return pooled_participant_address(t->branches[i].participant);
+	return "";
+}
+
+enum transaction_outcome transaction_outcome(const struct transaction *t)
+{
+	if (t->recorder.is_unknown)
+		return TRANSACTION_UNKNOWN;
+	if (!t->has_begun || !txn_is_decided(&t->txn))
+		return TRANSACTION_OPEN;
+	if (txn_is_mixed(&t->txn))
+		return TRANSACTION_MIXED;
+	return t->txn.is_committed ? TRANSACTION_COMMITTED : TRANSACTION_ABORTED;
+}
+
+bool transaction_is_ended(const struct transaction *t)
+{
+	return t->recorder.is_unknown ||
+	       (t->has_begun && t->txn.state == TXN_ENDED && t->call_count == 0 &&
+		(t->recorder.store == NULL || !recorder_is_busy(&t->recorder)));
+}
+
+bool transaction_work_is_done(const struct transaction *t)
+{
+	return t->has_begun && t->call_count == 0 && !transaction_is_aborting(t) &&
+	       (t->recorder.store == NULL || !recorder_is_busy(&t->recorder));
+}
+
+bool transaction_is_in_doubt(const struct transaction *t)
+{
+	return t->recorder.is_unknown ||
+	       (!transaction_is_ended(t) &&
+		(t->recorder.is_restored || (t->has_begun && t->txn.state >= TXN_DECIDING)));
+}
+
+uint64_t transaction_begun_ms(const struct transaction *t)
+{
+	return t->recorder.description.begun_ms;
+}
+
+bool transaction_has_log(const struct transaction *t)
+{
+	return t->coordinator.log != NULL;
+}
+
+bool transaction_owns_name(const struct transaction *t)
+{
+	return t->recorder.has_name;
+}
+
+bool transaction_is_name_taken(const struct transaction *t)
+{
+	return t->recorder.is_name_taken;
+}
+
+bool transaction_is_aborting(const struct transaction *t)
+{
+	return t->has_begun && t->txn.state == TXN_ABORTING;
+}
+
+bool transaction_is_waiting(const struct transaction *t)
+{
+	return t->call_count == 0 && !recorder_is_busy(&t->recorder) && t->probing_count == 0;
+}
+
+uint64_t transaction_deadline_ms(const struct transaction *t)
+{
+	return t->deadline_ms;
+}
+
+bool transaction_timed_out(const struct transaction *t)
+{
+	return t->recorder.is_late;
+}
+
+bool transaction_is_retryable(const struct transaction *t)
+{
+	return t->recorder.description.is_retryable &&
+	       transaction_outcome(t) == TRANSACTION_ABORTED;
+}
+
+bool transaction_releases_name(const struct transaction *t)
+{
+	return transaction_outcome(t) == TRANSACTION_ABORTED &&
+	       recorder_releases_name(&t->recorder);
+}
+
+bool transaction_has_passed(const struct transaction *t)
+{
+	return t->txn.has_passed && transaction_outcome(t) == TRANSACTION_ABORTED;
+}
+
+const char *transaction_abort_reason(const struct transaction *t)
+{
+	return t->why == NULL || t->txn.is_committed ? "" : t->why;
+}
+
+struct txn_failure transaction_failure(const struct transaction *t)
+{
+	const struct txn_failure none = { .line = 0 };
+
+	return t->txn.is_committed || t->recorder.is_late ? none : t->failure;
+}
+
+const struct txn *transaction_protocol(const struct transaction *t)
+{
+	return t->has_begun ? &t->txn : NULL;
+}
+
+void transaction_list_busy(const struct transaction *t, struct buf *text)
+{
+	for (uint32_t i = 0; i < t->count; i++)
+		branch_list_calls(&t->branches[i], text);
+}
+
+void transaction_list_failures(const struct transaction *t, struct buf *text)
+{
+	branch_list_failures(&t->txn, t->branches, text);
+}
+
+void transaction_list_pending(const struct transaction *t, struct buf *names)
+{
+	for (uint32_t i = 0; i < t->txn.count; i++) {
+		enum txn_branch_state state = t->txn.branches[i].state;
+
+		if (state == TXN_ACTIVE || state == TXN_PREPARED || state == TXN_MAYBE)
+			buf_addf(names, "%s%s", names->size == 0 ? "" : ",", t->branches[i].name);
+	}
+}
+
+void transaction_list_mixed(const struct transaction *t, struct buf *names)
+{
+	for (uint32_t i = 0; i < t->txn.count; i++)
+		if (t->txn.branches[i].state == TXN_HEURISTIC)
+			buf_addf(names, "%s%s", names->size == 0 ? "" : ",", t->branches[i].name);
+}

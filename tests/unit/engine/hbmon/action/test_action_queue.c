@@ -1,0 +1,209 @@
+/*
+ * Tests of the action queue. Each sender's actions run one at a time, failed actions are retried,
+ * and the queue is bounded.
+ */
+#include <stdio.h>
+
+#include "engine/hbmon/action/action_queue.h"
+#include "unit/unit.h"
+
+struct world {
+	struct loop *loop;
+	struct event_queue *events;
+	struct journal *journal;
+	struct action_queue *actions;
+	struct action_stats stats;
+	struct action_slot *running[ACTION_QUEUE_RUNNING_MAX + 1];
+	size_t running_count;
+	uint64_t ends; /* number of completion events */
+};
+
+static int start_action(void *arg, struct action_slot *a)
+{
+	struct world *w = arg;
+
+	assert_true(w->running_count < ACTION_QUEUE_RUNNING_MAX);
+	w->running[w->running_count++] = a;
+	loop_stop(w->loop);
+	return 0;
+}
+
+static void on_idle(void *arg)
+{
+	struct world *w = arg;
+
+	loop_stop(w->loop);
+}
+
+static void on_event(void *arg, struct event *e)
+{
+	struct world *w = arg;
+
+	w->ends += e->is_done;
+}
+
+static void begin(struct world *w, bool is_newest_only)
+{
+	*w = (struct world){ .loop = loop_new() };
+	w->events = event_queue_new(w->loop);
+	w->journal = journal_new(&(struct journal_config){ .loop = w->loop, .events = w->events });
+	w->actions = action_queue_new(
+		&(struct action_queue_config){ .loop = w->loop,
+					       .events = w->events,
+					       .journal = w->journal,
+					       .start = start_action,
+					       .start_arg = w,
+					       .policy.is_newest_only = is_newest_only,
+					       .stats = &w->stats,
+					       .on_idle = on_idle,
+					       .idle_arg = w });
+	event_queue_subscribe(w->events, on_event, w);
+}
+
+static void end(struct world *w)
+{
+	event_queue_free(w->events);
+	action_queue_free(w->actions);
+	journal_free(w->journal);
+	loop_free(w->loop);
+}
+
+static void announce(struct world *w, const char *name, uint64_t number)
+{
+	(void)event_queue_post(w->events, &(struct event){ .name = name,
+							   .state = PEER_DOWN,
+							   .number = number,
+							   .is_announced = true });
+}
+
+/* Finish the oldest running action and return its event number. is_again requests a retry. */
+static uint64_t end_first(struct world *w, bool is_again)
+{
+	struct action_slot *a = w->running[0];
+	uint64_t number = a->event->number;
+
+	memmove(w->running, w->running + 1, --w->running_count * sizeof(w->running[0]));
+	action_finish(a, (struct event_cause){ .kind = CAUSE_EXIT, .status = is_again ? 75 : 0 },
+		      span_of(NULL, 0));
+	return number;
+}
+
+static void test_action_queue__actions_are_serialized_per_sender(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, false);
+	announce(&w, "a", 1);
+	announce(&w, "b", 2);
+	announce(&w, "a", 3);
+	(void)loop_run(w.loop);
+	assert_int_equal(w.running_count, 2);
+	assert_int_equal(end_first(&w, false), 1);
+	(void)loop_run(w.loop);
+	assert_int_equal(end_first(&w, false), 2);
+	while (w.running_count == 0)
+		(void)loop_run(w.loop);
+	assert_int_equal(end_first(&w, false), 3);
+	event_queue_flush(w.events);
+	assert_true(action_queue_is_idle(w.actions));
+	assert_int_equal(w.ends, 3);
+	end(&w);
+}
+
+static void test_action_queue__a_job_does_not_supersede_a_sender_of_the_same_name(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, true);
+	announce(&w, "a", 1);
+	(void)event_queue_post(w.events, &(struct event){ .name = "a",
+							  .type = SUBJECT_JOB,
+							  .state = PEER_DOWN,
+							  .number = 2,
+							  .is_announced = true });
+	(void)loop_run(w.loop);
+	assert_int_equal(w.running_count, 2);
+	end(&w);
+}
+
+static void test_action_queue__a_superseded_action_is_not_retried(void **state)
+{
+	struct world w;
+
+	(void)state;
+	begin(&w, true);
+	announce(&w, "a", 1);
+	(void)loop_run(w.loop);
+	(void)end_first(&w, true); /* the retry is due in one second */
+	announce(&w, "a", 2);
+	announce(&w, "a", 3);
+	while (w.running_count == 0)
+		(void)loop_run(w.loop);
+	assert_int_equal(w.running[0]->attempt, 1);
+	assert_int_equal(end_first(&w, false), 3);
+	end(&w);
+}
+
+static uint64_t end_next(struct world *w)
+{
+	while (w->running_count == 0)
+		(void)loop_run(w->loop);
+	return end_first(w, false);
+}
+
+static void forget(struct world *w, const char *name, enum subject_type type)
+{
+	(void)event_queue_post(w->events, &(struct event){ .name = name, .type = type });
+	event_queue_flush(w->events);
+}
+
+static void test_action_queue__a_forgotten_name_is_dropped_after_its_last_action(void **state)
+{
+	static const char *const names[] = { "a", "b", "c" };
+	struct world w;
+
+	(void)state;
+	begin(&w, false);
+	for (size_t i = 0; i < 3; i++)
+		announce(&w, names[i], i + 1);
+	forget(&w, "b", SUBJECT_SENDER);
+	for (size_t i = 0; i < 3; i++)
+		assert_int_equal(end_next(&w), i + 1);
+	forget(&w, "a", SUBJECT_SENDER);
+	forget(&w, "c", SUBJECT_JOB);
+	/* Only the slot that was kept remembers its last action. */
+	for (size_t i = 0; i < 3; i++) {
+		announce(&w, names[i], i + 4);
+		while (w.running_count == 0)
+			(void)loop_run(w.loop);
+		assert_int_equal(w.running[0]->last_completed, i == 2 ? 3 : 0);
+		assert_int_equal(end_next(&w), i + 4);
+	}
+	end(&w);
+}
+
+static void test_action_queue__overflow_keeps_the_newest_event_of_a_sender(void **state)
+{
+	struct world w;
+	char name[16];
+
+	(void)state;
+	begin(&w, false);
+	for (uint64_t number = 1; number <= LIMIT_HOOKS; number++) {
+		(void)snprintf(name, sizeof(name), "s%u", (unsigned)(number % 100));
+		announce(&w, name, number);
+	}
+	announce(&w, "s7", LIMIT_HOOKS + 1);
+	event_queue_flush(w.events);
+	assert_int_equal(action_queue_pending_count(w.actions),
+			 LIMIT_HOOKS - LIMIT_HOOKS / 100 + 2);
+	/* Complete the first action of each of the 100 senders. */
+	for (uint64_t number = 1; number <= 100; number++)
+		assert_int_equal(end_next(&w), number);
+	/* All other events of s7 were replaced by its newest. */
+	for (uint64_t number = 101; number <= 107; number++)
+		assert_int_equal(end_next(&w), number == 107 ? LIMIT_HOOKS + 1 : number);
+	end(&w);
+}

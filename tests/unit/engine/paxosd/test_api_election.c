@@ -1,0 +1,241 @@
+/*
+ * Tests of the lock and election routes: the order of waiters, and that a client that disconnects
+ * or loses its lease leaves no key.
+ */
+#include "engine/paxosd/api.h"
+
+#include "unit/unit.h"
+
+#include "unit/api_ask.h"
+
+#define LEASES "{\"TTL\":\"100\",\"ID\":\"7\"}", "{\"TTL\":\"100\",\"ID\":\"8\"}"
+
+static void open_with_leases(void)
+{
+	static const char *leases[] = { LEASES };
+
+	open_api();
+	for (size_t i = 0; i < 2; i++)
+		change("/v3/lease/grant", leases[i]);
+}
+
+/* Send a request and check that it blocks. */
+static void wait_for(struct http_request *request, const char *path, const char *body)
+{
+	*request = request_of("POST", path, body);
+	send(request);
+	assert_false(host.is_ended);
+}
+
+static uint64_t key_count(void)
+{
+	struct kv_status status;
+
+	kv_status(host.kv, &status);
+	return status.key_count;
+}
+
+static void test_api_election__unlock_passes_the_lock_to_the_next_waiter(void **state)
+{
+	struct http_request second;
+
+	(void)state;
+	open_with_leases();
+	ask("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}", 200,
+	    "{" HEADER("2") ",\"key\":\"bC83\",\"create_revision\":\"2\"}");
+	ask("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}", 200,
+	    "{" HEADER("2") ",\"key\":\"bC83\",\"create_revision\":\"2\"}");
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	change("/v3/kv/put", "{\"key\":\"eA==\"}");
+	assert_false(host.is_ended);
+	/* The last response recorded is the one to the second waiter. */
+	ask("/v3/lock/unlock", "{\"key\":\"bC83\"}", 200,
+	    "{" HEADER("5") ",\"key\":\"bC84\",\"create_revision\":\"3\"}");
+	close_api();
+}
+
+static void test_api_election__invalid_requests_return_the_errors_of_etcd(void **state)
+{
+	(void)state;
+	open_with_leases();
+	ask("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"99\"}", 500,
+	    ERROR("etcdserver: requested lease not found", "2"));
+	ask("/v3/lock/unlock", "", 500, ERROR("etcdserver: key is not provided", "2"));
+	ask("/v3/election/leader", "{\"name\":\"ZQ==\"}", 500, ERROR("election: no leader", "2"));
+	ask("/v3/election/proclaim", "{\"value\":\"NQ==\"}", 500,
+	    ERROR("\\\"leader\\\" field must be provided", "2"));
+	ask("/v3/election/resign", "", 500, ERROR("\\\"leader\\\" field must be provided", "2"));
+	close_api();
+}
+
+static void test_api_election__a_disconnected_waiter_leaves_no_key(void **state)
+{
+	struct http_request second;
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	assert_int_equal(key_count(), 2);
+	second.on_gone(&second);
+	assert_int_equal(key_count(), 1);
+	/* The client disconnects while the write of its key is still in flight. */
+	host.is_silent = true;
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	second.on_gone(&second);
+	host.is_silent = false;
+	host_answer();
+	host_turn();
+	assert_int_equal(key_count(), 1);
+	close_api();
+}
+
+static void test_api_election__shutdown_frees_a_waiter_with_a_write_in_flight(void **state)
+{
+	struct http_request request;
+
+	(void)state;
+	open_with_leases();
+	host.is_silent = true;
+	wait_for(&request, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	request.on_gone(&request);
+	close_api();
+}
+
+static void test_api_election__a_waiter_times_out_and_leaves_no_key(void **state)
+{
+	struct http_request second =
+		request_of("POST", "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	second.timeout_ms = 300;
+	send(&second);
+	host_pass(299);
+	assert_false(host.is_ended);
+	host_pass(1);
+	assert_int_equal(host.status, 504);
+	expect_said(ERROR("context deadline exceeded", "4"));
+	assert_int_equal(key_count(), 1);
+	close_api();
+}
+
+static void test_api_election__a_waiter_fails_when_its_lease_is_revoked(void **state)
+{
+	struct http_request second;
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	ask("/v3/lease/revoke", "{\"ID\":\"8\"}", 500,
+	    ERROR("etcdserver: requested lease not found", "2"));
+	assert_int_equal(key_count(), 1);
+	close_api();
+}
+
+static void test_api_election__the_default_lease_lasts_a_minute(void **state)
+{
+	const struct kv_lease *lease;
+
+	(void)state;
+	open_api();
+	change("/v3/lock/lock", "{\"name\":\"bA==\"}");
+	lease = kv_lease_first(host.kv);
+	assert_non_null(lease);
+	assert_int_equal(lease->ttl_s, 60);
+	assert_int_equal(lease->key_count, 1);
+	close_api();
+}
+
+static void test_api_election__a_leader_can_campaign_proclaim_and_resign(void **state)
+{
+	static const char leader[] = "{\"name\":\"ZQ==\",\"key\":\"ZS83\","
+				     "\"rev\":\"2\",\"lease\":\"7\"}";
+	static const char told[] =
+		"{" HEADER("4") ",\"kv\":{\"key\":\"ZS83\","
+				"\"create_revision\":\"2\",\"mod_revision\":\"4\","
+				"\"version\":\"3\",\"value\":\"Mw==\",\"lease\":"
+				"\"7\"}}";
+	struct http_request observer;
+	char body[256];
+
+	(void)state;
+	open_with_leases();
+	wait_for(&observer, "/v3/election/observe", "{\"name\":\"ZQ==\"}");
+	expect_said("");
+	change("/v3/election/campaign", "{\"name\":\"ZQ==\",\"lease\":\"7\",\"value\":\"MQ==\"}");
+	expect_said(
+		RESULT(HEADER("2") ",\"kv\":{\"key\":\"ZS83\",\"create_revision\":\"2\","
+				   "\"mod_revision\":\"2\",\"version\":\"1\",\"value\":\"MQ==\","
+				   "\"lease\":\"7\"}"));
+	change("/v3/election/campaign", "{\"name\":\"ZQ==\",\"lease\":\"7\",\"value\":\"Mg==\"}");
+	expect_said(
+		RESULT(HEADER("3") ",\"kv\":{\"key\":\"ZS83\",\"create_revision\":\"2\","
+				   "\"mod_revision\":\"3\",\"version\":\"2\",\"value\":\"Mg==\","
+				   "\"lease\":\"7\"}"));
+	snprintf(body, sizeof(body), "{\"leader\":%s,\"value\":\"Mw==\"}", leader);
+	change("/v3/election/proclaim", body);
+	expect_said(
+		RESULT(HEADER("4") ",\"kv\":{\"key\":\"ZS83\",\"create_revision\":\"2\","
+				   "\"mod_revision\":\"4\",\"version\":\"3\",\"value\":\"Mw==\","
+				   "\"lease\":\"7\"}"));
+	observer.on_gone(&observer);
+	ask("/v3/election/leader", "{\"name\":\"ZQ==\"}", 200, told);
+	snprintf(body, sizeof(body), "{\"leader\":%s}", leader);
+	ask("/v3/election/resign", body, 200, "{" HEADER("5") "}");
+	ask("/v3/election/resign", body, 200, "{" HEADER("5") "}");
+	snprintf(body, sizeof(body), "{\"leader\":%s,\"value\":\"Mw==\"}", leader);
+	ask("/v3/election/proclaim", body, 500, ERROR("election: not leader", "2"));
+	close_api();
+}
+
+static void test_api_election__a_waiter_whose_predecessor_leaves_keeps_waiting(void **state)
+{
+	struct http_request second, third;
+
+	(void)state;
+	open_with_leases();
+	change("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"7\"}");
+	wait_for(&second, "/v3/lock/lock", "{\"name\":\"bA==\"}");
+	wait_for(&third, "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"8\"}");
+	second.on_gone(&second);
+	host_turn();
+	assert_false(host.is_ended);
+	ask("/v3/lock/unlock", "{\"key\":\"bC83\"}", 200,
+	    "{" HEADER("6") ",\"key\":\"bC84\",\"create_revision\":\"4\"}");
+	close_api();
+}
+
+/* Each lookup takes a millisecond, so a time slice is too short for all observers. */
+static void test_api_election__observers_yield_and_still_see_every_leader(void **state)
+{
+	static struct http_request observers[200];
+
+	(void)state;
+	open_api();
+	fake_clock_set_step_us(1000);
+	for (size_t i = 0; i < 200; i++)
+		wait_for(&observers[i], "/v3/election/observe", "{\"name\":\"ZQ==\"}");
+	for (int i = 0; i < 3; i++)
+		change("/v3/kv/put", "{\"key\":\"ZS83\"}");
+	assert_in_range(host.chunk_count, 1, 199);
+	for (int turn = 0; turn < 2000; turn++)
+		host_pass(1);
+	assert_int_equal(host.chunk_count, 3 * 200);
+	for (size_t i = 0; i < 200; i++)
+		observers[i].on_gone(&observers[i]);
+	close_api();
+}
+
+static void test_api_election__a_key_has_the_lease_in_hexadecimal(void **state)
+{
+	(void)state;
+	open_api();
+	change("/v3/lease/grant", "{\"TTL\":\"100\",\"ID\":\"9223372036854775807\"}");
+	/* The key is l/7fffffffffffffff. */
+	ask("/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":\"9223372036854775807\"}", 200,
+	    "{" HEADER("2") ",\"key\":\"bC83ZmZmZmZmZmZmZmZmZmZm\",\"create_revision\":\"2\"}");
+	close_api();
+}
