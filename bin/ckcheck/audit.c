@@ -100,7 +100,7 @@ static void on_digest(void *context, void *arg)
 	if (job->is_refused)
 		return; /* a link has no digest, and remains new */
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE) {
-		log_error("%s: %s", job->path, job->err.text);
+		log_error_cause(&job->err, "%s", job->path);
 		a->code = exit_worse(a->code, EXIT_IO);
 	}
 	if (id == MOVE_DETECT_NONE)
@@ -128,9 +128,8 @@ static void find_moved(struct audit *a)
 	if (a->algs == 0 || a->new_count == 0)
 		return;
 	if (hash_probe(a->algs, &err) < 0) {
-		log_error("cannot detect moved files, so they are reported as MISSING and NEW: "
-			  "%s",
-			  err.text);
+		log_error_cause(
+			&err, "cannot detect moved files, so they are reported as MISSING and NEW");
 		return;
 	}
 	hash_pool = hash_pool_open(&config);

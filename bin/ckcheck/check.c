@@ -70,10 +70,11 @@ static void log_repair_advice(const struct blocks *b, const char *path,
 	if (bad_files == 0)
 		return;
 	if (b->lost <= there)
-		log_error("%s: %zu of %zu files are not OK (%zu blocks lost, %zu recovery "
-			  "blocks)%s; hint: run 'ckcheck repair' to restore them",
-			  path, bad_files, v->set->file_count, b->lost, there,
-			  failure_sample_text(bad));
+		log_error_hint(LOG_TEXT("%s: %zu of %zu files are not OK (%zu blocks lost, %zu "
+					"recovery blocks)%s",
+					path, bad_files, v->set->file_count, b->lost, there,
+					failure_sample_text(bad)),
+			       "run 'ckcheck repair' to restore them");
 	else
 		log_error("%s: %zu of %zu files are not OK (%zu blocks lost, only %zu recovery "
 			  "blocks, %zu too few for a repair)%s",
@@ -101,7 +102,7 @@ static enum exit_code check_par2_set(const struct verify_config *config, const c
 	volumes_match_names(&v);
 	if (blocks_find(&b, &v, NULL, (struct opt_operands){ .count = 0 }, config->jobs, &err) <
 	    0) {
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		code = EXIT_IO;
 	}
 	for (size_t f = 0; f < v.set->file_count; f++) {
@@ -150,9 +151,9 @@ static enum exit_code check_raid_set(const struct verify_config *config, const c
 	if (names.count == 0 || config->is_status || raid_set_report_mismatch(&m, path))
 		;
 	else if (lost == 0)
-		log_error("%s: %zu of %zu files are not OK%s; hint: run 'ckcheck repair' to "
-			  "restore them",
-			  path, (size_t)names.count, m.count, failure_sample_text(&names));
+		log_error_hint(LOG_TEXT("%s: %zu of %zu files are not OK%s", path,
+					(size_t)names.count, m.count, failure_sample_text(&names)),
+			       "run 'ckcheck repair' to restore them");
 	else
 		log_error(
 			"%s: %zu of %zu files are not OK; %zu blocks are damaged in more than %zu "
@@ -185,9 +186,8 @@ static bool refuse_digest(struct opt_operands operands)
 			continue;
 		digest = hint_path(operands.items[i]);
 		file = hint_path(operands.count == 2 ? operands.items[1 - i] : "FILE");
-		log_error(
-			"check takes a manifest, not a digest; hint: ckcheck check --expect %s %s",
-			digest, file);
+		log_error_hint("check takes a manifest, not a digest",
+			       "ckcheck check --expect %s %s", digest, file);
 		mem_free(digest);
 		mem_free(file);
 		return true;
@@ -212,7 +212,8 @@ static bool refuse_data_file(struct opt_operands operands)
 		return false;
 	file = hint_path(operands.items[is_data[0] ? 0 : 1]);
 	manifest = hint_path(operands.items[is_data[0] ? 1 : 0]);
-	log_error("%s is not a manifest; hint: ckcheck check --only %s %s", file, file, manifest);
+	log_error_hint(LOG_TEXT("%s is not a manifest", file), "ckcheck check --only %s %s", file,
+		       manifest);
 	mem_free(file);
 	mem_free(manifest);
 	return true;

@@ -42,9 +42,8 @@ static void log_mismatch(const struct check_one *c, const struct hash_job *job)
 	char buffer[MANIFEST_DIGEST_TEXT_BYTES];
 
 	if (e->part_count > 0) { /* no digest exists if the number of parts differs */
-		log_error("%s: expected %s; hint: 'ckcheck sum --part-size SIZE' prints the actual "
-			  "checksum",
-			  c->path, c->digest);
+		log_error_hint(LOG_TEXT("%s: expected %s", c->path, c->digest),
+			       "'ckcheck sum --part-size SIZE' prints the actual checksum");
 		return;
 	}
 	for (size_t i = 0; i <= c->expected.count; i++) {
@@ -78,7 +77,7 @@ static void report(void *context, void *arg)
 	if (is_read)
 		log_mismatch(c, job);
 	else
-		log_error("%s: %s", c->path, job->err.text);
+		log_error_cause(&job->err, "%s", c->path);
 }
 
 enum exit_code check_one(const struct verify_config *config, const char *digest, const char *path,

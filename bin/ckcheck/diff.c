@@ -125,9 +125,9 @@ static enum exit_code load(struct diff *d, const struct verify_config *config,
 
 	if (code != EXIT_YES || !d->has_unsupported)
 		return code;
-	log_error("cannot compare %s: it has multipart or simple checksums; hint: recreate the "
-		  "manifest with 'ckcheck sum'",
-		  manifest.items[0]);
+	log_error_hint(LOG_TEXT("cannot compare %s: it has multipart or simple checksums",
+				manifest.items[0]),
+		       "recreate the manifest with 'ckcheck sum'");
 	return EXIT_MALFORMED;
 }
 
@@ -174,9 +174,9 @@ static bool judge_files(struct diff *d, struct opt_operands manifests)
 		if (file->verdict != VERDICT_INCOMPARABLE &&
 		    ((old & new) != 0 || old == 0 || new == 0))
 			continue;
-		log_error("cannot compare %s with %s: they use different algorithms; hint: create "
-			  "both with the same 'ckcheck sum -a ALG'",
-			  manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]);
+		log_error_hint(LOG_TEXT("cannot compare %s with %s: they use different algorithms",
+					manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]),
+			       "create both with the same 'ckcheck sum -a ALG'");
 		return false;
 	}
 	return true;

@@ -61,9 +61,10 @@ static bool is_named(const struct parity_set *set, struct span name)
 
 static enum exit_code reject_outside(const char *path)
 {
-	log_error("cannot use %s: not a relative path inside the base directory, without symbolic "
-		  "links; hint: set the base directory with -C DIR",
-		  path);
+	log_error_hint(LOG_TEXT("cannot use %s: not a relative path inside the base directory, "
+				"without symbolic links",
+				path),
+		       "set the base directory with -C DIR");
 	return EXIT_USAGE;
 }
 
@@ -140,9 +141,8 @@ static bool may_replace(const struct parity_context *m, const char *path, const 
 	else if (!is_raid_file(&m->tree, path))
 		log_error("cannot replace %s: not a parity file", path);
 	else if (!m->config->is_replacing)
-		log_error("cannot create %s: file exists; hint: verify the files with 'ckcheck "
-			  "check', then use --replace",
-			  path);
+		log_error_hint(LOG_TEXT("cannot create %s: file exists", path),
+			       "verify the files with 'ckcheck check', then use --replace");
 	else
 		return true;
 	return false;
@@ -153,8 +153,9 @@ static enum exit_code add_outputs(struct parity_context *m)
 	const struct opt_texts *outputs = &m->config->outputs;
 
 	if (outputs->count == 0 || outputs->count > PARITY_SUMS_MAX) {
-		log_error("-o FILE is required, once or twice; hint: a second parity file, on "
-			  "another disk, allows two lost files to be restored");
+		log_error_hint("-o FILE is required, once or twice",
+			       "a second parity file, on another disk, allows two lost files to be "
+			       "restored");
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; i < outputs->count; i++) {
@@ -303,7 +304,7 @@ static enum exit_code make_parity(struct parity_context *m, struct opt_operands 
 	r = write_outputs(m, &err);
 	progress_end(&m->progress);
 	if (r < 0)
-		log_error("cannot write %s: %s", m->config->outputs.items[0], err.text);
+		log_error_cause(&err, "cannot write %s", m->config->outputs.items[0]);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 

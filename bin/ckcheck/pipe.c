@@ -161,7 +161,7 @@ static enum exit_code search_manifest(struct manifest_search *s, const struct pi
 			manifest_file_close(fd);
 		}
 		if (r < 0) {
-			log_error("%s: %s", c->manifest, err.text);
+			log_error_cause(&err, "%s", c->manifest);
 			code = r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
 		}
 	}
@@ -205,9 +205,8 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 		return EXIT_NO_INPUT;
 	}
 	if (s.is_ambiguous) {
-		log_error("%s: more than one file is named %s; hint: include the directory in "
-			  "the name",
-			  c->manifest, name);
+		log_error_hint(LOG_TEXT("%s: more than one file is named %s", c->manifest, name),
+			       "include the directory in the name");
 		return EXIT_USAGE;
 	}
 	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
@@ -259,7 +258,8 @@ static enum exit_code verify_line(struct pipe_input *r, const struct manifest_en
 		return EXIT_UNAVAILABLE;
 	}
 	if (job.verdict != HASH_DONE) {
-		(void)err_set(err, -EIO, "cannot read the buffered input: %s", job.err.text);
+		(void)err_wrap(err, err_copy(err, -EIO, &job.err),
+			       "cannot read the buffered input");
 		return EXIT_IO;
 	}
 	if (hash_match(&job) != DIGEST_COUNT)

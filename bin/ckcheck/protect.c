@@ -220,9 +220,9 @@ static bool split_into_slices(struct protect *p)
 	if (size == 0)
 		size = choose_slice_size(p);
 	if (count_slices(p->set, size) > PAR2_SLICES_MAX) {
-		log_error("--block-size: would produce more than %d blocks; hint: use a larger "
-			  "size",
-			  PAR2_SLICES_MAX);
+		log_error_hint(LOG_TEXT("--block-size: would produce more than %d blocks",
+					PAR2_SLICES_MAX),
+			       "use a larger size");
 		return false;
 	}
 	par2_split(p->set, size);
@@ -297,7 +297,7 @@ static enum exit_code write_set(struct protect *p, const char *stem)
 		if (p->hash != NULL)
 			(void)protect_hash_end(p->hash, false);
 		if (r < 0)
-			log_error("cannot write %s.par2: %s", stem, err.text);
+			log_error_cause(&err, "cannot write %s.par2", stem);
 		code = r < 0 ? exit_not_written(r) : EXIT_YES;
 	}
 	progress_end(&progress);
@@ -311,9 +311,9 @@ static bool are_names_unused(const char *stem)
 	char **there = volumes_list(&subtree_own, stem, &count);
 
 	if (count > 0)
-		log_error("cannot create the set: %s exists; hint: remove the old set with all "
-			  "its volumes, or choose another name with -o",
-			  there[0]);
+		log_error_hint(
+			LOG_TEXT("cannot create the set: %s exists", there[0]),
+			"remove the old set with all its volumes, or choose another name with -o");
 	for (size_t i = 0; i < count; i++)
 		mem_free(there[i]);
 	mem_free(there);

@@ -163,10 +163,10 @@ static enum exit_code check_authority(const struct repair_context *j, const char
 
 	if (j->config->is_dry_run || authority_check_file(file, &err) == 0)
 		return EXIT_YES;
-	log_error("cannot repair from %s as root: %s; hint: run ckcheck as the owner of the files, "
-		  "or if you trust the set, copy it with 'cp --preserve=timestamps' to a directory "
-		  "that only root can write, and use -C",
-		  path, err.text);
+	log_error_hint(
+		LOG_TEXT("cannot repair from %s as root: %s", path, err.text),
+		"run ckcheck as the owner of the files, or if you trust the set, copy it with 'cp "
+		"--preserve=timestamps' to a directory that only root can write, and use -C");
 	return EXIT_DENIED;
 }
 

@@ -147,8 +147,8 @@ static enum exit_code write_status(const struct loaded_archive *a, const struct 
 	}
 	(void)row_flush(out); /* print rows before the problems; errors are reported at exit */
 	for (size_t i = 0; i < s->problem_count; i++)
-		log_error("%s: %s; hint: %s", a->lines.name, s->problems[i].text,
-			  s->problems[i].hint);
+		log_error_hint(LOG_TEXT("%s: %s", a->lines.name, s->problems[i].text), "%s",
+			       s->problems[i].hint);
 	return s->level == NAGIOS_OK ? EXIT_YES : EXIT_NO;
 }
 
@@ -180,7 +180,7 @@ static enum exit_code report_into_file(const struct status_config *c, struct opt
 	}
 	file_replace_release(&file);
 	if (r < 0)
-		log_error("cannot write %s: %s", c->output, err.text);
+		log_error_cause(&err, "cannot write %s", c->output);
 	return r < 0 ? exit_not_written(r) : code;
 }
 

@@ -150,9 +150,10 @@ static void sum_done(void *context, void *arg)
 	case HASH_DONE:
 		if (!s->config->is_json &&
 		    !manifest_can_name(s->style, s->config->is_zero != 0, span_str(job->path))) {
-			log_error("cannot list %s: this format cannot represent the name; "
-				  "hint: use --format tag",
-				  job->path);
+			log_error_hint(
+				LOG_TEXT("cannot list %s: this format cannot represent the name",
+					 job->path),
+				"use --format tag");
 			s->failures++;
 			break;
 		}
@@ -161,14 +162,14 @@ static void sum_done(void *context, void *arg)
 			write_record(s, job, i);
 		break;
 	case HASH_UNKNOWN: /* libcurl is missing; digests were probed at startup */
-		log_error("%s: %s", job->path, job->err.text);
+		log_error_cause(&job->err, "%s", job->path);
 		s->has_bad_operand = true;
 		s->code = exit_worse(s->code, EXIT_UNAVAILABLE);
 		break;
 	case HASH_MISSING:
 	case HASH_UNREADABLE:
 	case HASH_UNSTABLE:
-		log_error("%s: %s", job->path, job->err.text);
+		log_error_cause(&job->err, "%s", job->path);
 		if (job->verdict == HASH_MISSING &&
 		    (job->source == HASH_NAMED || job->source == HASH_FETCHED)) {
 			s->has_bad_operand = true;
@@ -242,7 +243,7 @@ static void sum_operand(struct sum *s, const char *path)
 	} else if (s->config->is_recursive) {
 		walk(path, &s->walk);
 	} else {
-		log_error("%s: is a directory; hint: use -r to include its files", path);
+		log_error_hint(LOG_TEXT("%s: is a directory", path), "use -r to include its files");
 		s->has_bad_operand = true;
 		s->code = exit_worse(s->code, EXIT_IO);
 	}
@@ -353,7 +354,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	mem_free(recovery);
 	r = file_replace_open(&file, path, &err);
 	if (r < 0) {
-		log_error("cannot write %s: %s", path, err.text);
+		log_error_cause(&err, "cannot write %s", path);
 		file_replace_release(&file);
 		return exit_not_written(r);
 	}
@@ -367,7 +368,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 	else if (s->key.size > 0)
 		r = mac_append(file.fd, buf_span(&s->key), s->config->is_zero != 0, &err);
 	if (r < 0) {
-		log_error("cannot write %s: %s", path, err.text);
+		log_error_cause(&err, "cannot write %s", path);
 		code = EXIT_IO;
 	} else if (s->has_bad_operand) {
 		log_error("cannot write %s: an operand could not be read", path);
@@ -375,7 +376,7 @@ static enum exit_code sum_into_file(struct sum *s, struct opt_operands operands)
 		log_error("cannot write %s: no files to list", path);
 		code = code == EXIT_YES ? EXIT_NO_INPUT : code;
 	} else if (file_replace_commit(&file, &err) < 0) {
-		log_error("cannot write %s: %s", path, err.text);
+		log_error_cause(&err, "cannot write %s", path);
 		code = EXIT_IO;
 	} else {
 		remove_state(path);
@@ -405,8 +406,9 @@ static bool check_encoding(const struct sum *s)
 		log_error("--format %s cannot be combined with %s", sum_formats[c->format],
 			  c->is_base64 ? "--base64" : "--part-size");
 	else if (c->part_size > 0 && (a->digests >> DIGEST_CRC64NVME & 1) != 0)
-		log_error("--part-size does not apply to crc64nvme, which S3 computes over the "
-			  "whole object; hint: use -a crc64nvme --base64");
+		log_error_hint("--part-size does not apply to crc64nvme, which S3 computes over "
+			       "the whole object",
+			       "use -a crc64nvme --base64");
 	else if (c->part_size > 0 && (a->checksum.kind != CHECKSUM_NONE ||
 				      (a->digests & ~(uint32_t)MULTIPART_ALGS) != 0))
 		log_error("--part-size requires md5, sha1, sha256, sha512, crc32 or crc32c");
@@ -441,8 +443,9 @@ static enum exit_code choose_format(struct sum *s)
 	if (f->algs == UINT32_MAX ||
 	    (a->count == 1 && ((f->algs & a->digests) != 0 || (f->algs == 0 && is_cksum))))
 		return EXIT_YES;
-	log_error("--format %s does not support %s; hint: use -a %s",
-		  sum_formats[s->config->format], text, f->usual);
+	log_error_hint(
+		LOG_TEXT("--format %s does not support %s", sum_formats[s->config->format], text),
+		"use -a %s", f->usual);
 	return EXIT_USAGE;
 }
 
@@ -485,7 +488,7 @@ static enum exit_code sum_run(const void *config, struct opt_operands operands, 
 	if (code != EXIT_YES)
 		return code;
 	if (hash_probe(s.algorithms.digests, &err) < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return EXIT_UNAVAILABLE;
 	}
 	for (size_t i = 0; i < operands.count && code == EXIT_YES; i++)

@@ -209,7 +209,7 @@ static void done(void *context, void *arg)
 		if (job->verdict != OK)
 			failure_sample_add(&t->bad, job->path);
 		if (job->verdict != OK && !t->config->is_status)
-			log_error("%s: %s", job->path, job->err.text);
+			log_error_cause(&job->err, "%s", job->path);
 	}
 	mem_free(job->path);
 	job->path = NULL;
@@ -256,12 +256,12 @@ static void test_operand(struct test *t, const char *path)
 		submit(t, path, false);
 	} else if ((error = subtree_stat(&subtree_anywhere, path, &st)) < 0) {
 		(void)err_set_errno(&err, error);
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		t->code = exit_worse(t->code, exit_from_errno(error));
 	} else if (!S_ISDIR(st.st_mode)) {
 		submit(t, path, false);
 	} else if (!t->config->is_recursive) {
-		log_error("%s: is a directory; hint: use -r to include its files", path);
+		log_error_hint(LOG_TEXT("%s: is a directory", path), "use -r to include its files");
 		t->code = exit_worse(t->code, EXIT_IO);
 	} else {
 		walk(path, &config);

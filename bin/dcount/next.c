@@ -78,11 +78,12 @@ static enum exit_code reserve_block(const struct next_config *c, const char *nam
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
 	if (code == EXIT_YES && store_recovery_ms(s) > 0)
-		log_warning(
-			"%s: the store is recovering from a failover or restart; if it has lost "
-			"writes, as an asynchronous standby can, numbers may repeat; hint: check "
-			"that the counter is past the last number used (see dcount(1))",
-			name);
+		log_warning_hint(
+			LOG_TEXT(
+				"%s: the store is recovering from a failover or restart; if it has "
+				"lost writes, as an asynchronous standby can, numbers may repeat",
+				name),
+			"check that the counter is past the last number used (see dcount(1))");
 	/*
 	 * Use change.after only: change.before is unreliable if the result was recovered or
 	 * replayed.
@@ -142,7 +143,7 @@ static enum exit_code report_file(const char *path, int error)
 	struct err err;
 
 	err_set_errno(&err, error);
-	log_error("%s: %s", path, err.text);
+	log_error_cause(&err, "%s", path);
 	return exit_not_written(error);
 }
 

@@ -70,7 +70,7 @@ static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l
 		return store_report(attempt->result, &err);
 	if (outcome != LOCK_ATTEMPT_TTL_TOO_LONG)
 		return EXIT_RETRY;
-	log_error("cannot acquire %s: %s", attempt->options.name, err.text);
+	log_error_cause(&err, "cannot acquire %s", attempt->options.name);
 	return EXIT_USAGE;
 }
 

@@ -190,8 +190,8 @@ static enum exit_code break_all(struct break_context *b, const char *name, uint6
 		enum store_result result = b->kind == LOCK_STUCK ? STORE_DONE : break_holder(b);
 
 		if (b->kind == LOCK_STUCK) {
-			log_error("cannot break %s: %s; hint: kill those processes as root", name,
-				  b->err.text);
+			log_error_hint(LOG_TEXT("cannot break %s: %s", name, b->err.text),
+				       "kill those processes as root");
 			is_any_stuck = true;
 			token = b->token + 1;
 		}

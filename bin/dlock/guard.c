@@ -73,7 +73,7 @@ static enum exit_code refuse(const char *what, int error)
 		err_set(&err, error, "corrupt, or not a guard file");
 	else
 		err_set_errno(&err, error);
-	log_error("%s: %s", what, err.text);
+	log_error_cause(&err, "%s", what);
 	return exit_from_errno(error == -EINVAL || error == -ERANGE ? -EBADMSG : error);
 }
 
@@ -85,7 +85,7 @@ static enum exit_code run_command(char *const *argv)
 	(void)execvp(argv[0], argv);
 	error = -errno;
 	err_set_errno(&err, error);
-	log_error("%s: %s", argv[0], err.text);
+	log_error_cause(&err, "%s", argv[0]);
 	return exit_not_run(error);
 }
 

@@ -209,16 +209,18 @@ static enum exit_code run_inherited(const struct run_config *c,
 					    .is_released = true };
 
 	if (in->missing != NULL) {
-		log_error("cannot add %s to the locks of the enclosing dlock, which holds %s; "
-			  "hint: add --also %s to the enclosing call",
-			  in->missing, in->held, in->missing);
+		log_error_hint(
+			LOG_TEXT(
+				"cannot add %s to the locks of the enclosing dlock, which holds %s",
+				in->missing, in->held),
+			"add --also %s to the enclosing call", in->missing);
 		return EXIT_USAGE;
 	}
 	if (in->weaker != NULL) {
-		log_error(
-			"cannot re-enter %s: the enclosing dlock shares it with holders that this "
-			"call excludes; hint: remove --shared or --slots from the enclosing call",
-			in->weaker);
+		log_error_hint(LOG_TEXT("cannot re-enter %s: the enclosing dlock shares it with "
+					"holders that this call excludes",
+					in->weaker),
+			       "remove --shared or --slots from the enclosing call");
 		return EXIT_USAGE;
 	}
 	write_status(c, hold->lock.name, "held", &result, EXIT_YES);
@@ -247,7 +249,7 @@ static void run_on_lost(const char *command, const char *name, uint64_t token)
 	r = child_run(&run, &result);
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_warning("--on-lost: cannot run the command: %s", err.text);
+		log_warning_cause(&err, "--on-lost: cannot run the command");
 	} else if (result.code != 0) {
 		log_warning("--on-lost: the command exited with status %u", result.code);
 	}
@@ -290,9 +292,8 @@ static bool has_command(const struct run_config *c, struct opt_operands operands
 	if (c->command != NULL && operands.count > 1)
 		log_error("%s: cannot run both --command and %s", name, operands.items[1]);
 	else if (c->command == NULL && operands.count == 1)
-		log_error("%s: missing command; hint: use dlock NAME -- COMMAND, or dlock "
-			  "acquire NAME in a script",
-			  name);
+		log_error_hint(LOG_TEXT("%s: missing command", name),
+			       "use dlock NAME -- COMMAND, or dlock acquire NAME in a script");
 	else
 		return true;
 	return false;
@@ -310,8 +311,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (!common_check_names(operands.items[0], &c->also) || !has_command(c, operands))
 		return EXIT_USAGE;
 	if (c->stops_on_failure && c->slots == 0) {
-		log_error("--stop-on-failure requires --slots; hint: add --slots 1 to run one "
-			  "command at a time");
+		log_error_hint("--stop-on-failure requires --slots",
+			       "add --slots 1 to run one command at a time");
 		return EXIT_USAGE;
 	}
 	code = run_locked(

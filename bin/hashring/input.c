@@ -42,8 +42,9 @@ static void cut_returns(struct input_context *r, struct span *records, size_t co
 			records[i].len -= r->choice->is_crlf ? 1 : 0;
 		}
 	if (!r->is_begun && !r->choice->is_crlf && returns == count)
-		log_warning("lines end with a carriage return, which counts as part of the "
-			    "key; hint: strip it with --crlf");
+		log_warning_hint(
+			"lines end with a carriage return, which counts as part of the key",
+			"strip it with --crlf");
 	r->is_begun = true;
 }
 
@@ -98,7 +99,7 @@ enum exit_code input_read(const struct record_choice *choice, struct out *out, i
 		struct err err;
 
 		err_set_errno(&err, (int)n);
-		log_error("cannot read standard input: %s", err.text);
+		log_error_cause(&err, "cannot read standard input");
 		code = EXIT_IO;
 	}
 	line_release(&r.line);

@@ -40,6 +40,6 @@ enum exit_code output_replace(const char *path, struct span text)
 	int r = file_write(path, text, &err);
 
 	if (r < 0)
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }

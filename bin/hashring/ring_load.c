@@ -26,7 +26,7 @@ static enum exit_code load_file(const char *path, int layout, struct ring_spec *
 		r = ring_spec_parse(spec, buf_span(&text), layout, &err);
 	buf_release(&text);
 	if (r < 0)
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
@@ -56,7 +56,7 @@ enum exit_code ring_load(const char *path, const char *nodes, int layout, struct
 		if (ring_spec_partitions(spec, span_str(given), (enum ring_layout)layout, &err) ==
 		    0)
 			return EXIT_YES;
-		log_error("%s: %s", given, err.text);
+		log_error_cause(&err, "%s", given);
 		return EXIT_USAGE;
 	}
 	if (path != NULL)
@@ -85,7 +85,7 @@ static enum exit_code build(const struct ring_spec *spec, const char *name, uint
 	struct err err;
 
 	if (make(out, spec, replicas, &err) < 0) {
-		log_error("%s: %s", name, err.text);
+		log_error_cause(&err, "%s", name);
 		return strcmp(name, "-N") == 0 ? EXIT_USAGE : EXIT_MALFORMED;
 	}
 	for (uint32_t i = 0; i < spec->node_count; i++)
@@ -176,10 +176,10 @@ void loaded_ring_check_order(const struct loaded_ring *l)
 	    layout == RING_LAYOUT_CARBON_FNV1A)
 		return;
 	if (!ring_has_failover_order(l->ring))
-		log_warning(
-			"--replicas: in layout %s, a key may fail over to another node than "
-			"its next replica; hint: see 'next' in hashring explain, or set state=down",
-			ring_layout_names[layout]);
+		log_warning_hint(LOG_TEXT("--replicas: in layout %s, a key may fail over to "
+					  "another node than its next replica",
+					  ring_layout_names[layout]),
+				 "see 'next' in hashring explain, or set state=down");
 }
 
 bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node)

@@ -74,10 +74,8 @@ static int number_active_zones(const struct loaded_ring *l, uint32_t *numbers, s
 		if (!loaded_ring_is_active(l, i))
 			continue;
 		if (n->zone == NULL) {
-			r = err_set(err, -EINVAL,
-				    "node %s has no zone; hint: add zone=NAME to its line in the "
-				    "ring file",
-				    n->address);
+			r = err_hint(err, err_set(err, -EINVAL, "node %s has no zone", n->address),
+				     "add zone=NAME to its line in the ring file");
 			continue;
 		}
 		(void)map_add(&zones, span_str(n->zone), zones.count); /* may be known */
@@ -102,9 +100,10 @@ int zones_try_spread(const struct loaded_ring *loaded, enum zones_rule rule, str
 			    "%u replicas need as many zones, but only %d receive%s keys", replicas,
 			    r, r == 1 ? "s" : "");
 	if (r >= 0 && ring_spread(loaded->ring, &loaded->spec, numbers, (uint32_t)r) < 0)
-		r = err_set(err, -EINVAL,
-			    "not supported by layout %s; hint: use layout ring or balanced",
-			    ring_layout_names[loaded->spec.layout]);
+		r = err_hint(err,
+			     err_set(err, -EINVAL, "not supported by layout %s",
+				     ring_layout_names[loaded->spec.layout]),
+			     "use layout ring or balanced");
 	mem_free(numbers);
 	return r;
 }
@@ -118,7 +117,7 @@ enum exit_code zones_spread(const struct loaded_ring *loaded, const char *name,
 	int r = zones_try_spread(loaded, rule, &err);
 
 	if (r < 0) {
-		log_error("%s%s--spread: %s", prefix, colon, err.text);
+		log_error_cause(&err, "%s%s--spread", prefix, colon);
 		return EXIT_USAGE;
 	}
 	if ((uint32_t)r < replicas)

@@ -162,7 +162,7 @@ static enum exit_code run_command(struct guard_context *r)
 	if (error == 0)
 		return status_of_recovery(&result);
 	err_set_errno(&err, error);
-	log_error("%s: cannot run %s: %s", r->name, r->argv[0], err.text);
+	log_error_cause(&err, "%s: cannot run %s", r->name, r->argv[0]);
 	return exit_not_run(error);
 }
 
@@ -289,9 +289,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (c.epoch == 0)
 		c.epoch = number_of("HBMON_INCARNATION");
 	if (c.epoch == 0) {
-		log_error("%s: cannot identify the incident; hint: run this in a hook of hbmon "
-			  "watch, or add --epoch N",
-			  operands.items[0]);
+		log_error_hint(LOG_TEXT("%s: cannot identify the incident", operands.items[0]),
+			       "run this in a hook of hbmon watch, or add --epoch N");
 		return EXIT_USAGE;
 	}
 	code = c.is_locked ? run_once(&c, operands.items[0], operands.items + 1)

@@ -75,7 +75,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	r = key_files_open_monitor(c->key_file, &hmac, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return exit_from_errno(r);
 	}
 	restrict_output_file();

@@ -408,7 +408,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 	if (error == 0)
 		error = event_log_read(c->state, read_line, &r, &err);
 	if (error < 0)
-		log_error("%s", err.text);
+		log_failure(&err);
 	code = error < 0 ? exit_from_errno(error) : write_report(&r, now_ms, out);
 	for (size_t i = 0; i < r.keys.count; i++)
 		mem_free(r.entries[i].name);

@@ -110,7 +110,7 @@ static void warn_spool(const struct run_context *r, int error)
 	struct err err;
 
 	(void)err_set_errno(&err, error);
-	log_warning("--spool: %s: %s", r->path, err.text);
+	log_warning_cause(&err, "--spool: %s", r->path);
 }
 
 /* The default directory is not in /var/tmp, where another user could take its name first. */
@@ -291,9 +291,10 @@ static void warn_undelivered(const struct run_context *r, size_t index, bool is_
 	struct span to = r->sender.monitors[index], name = r->sender.name;
 
 	if (d->is_undeclared)
-		log_warning("%.*s: the job is not monitored, because it has no schedule; hint: add "
-			    "a section [job %.*s] to hbmon.conf",
-			    (int)to.len, to.data, (int)name.len, name.data);
+		log_warning_hint(
+			LOG_TEXT("%.*s: the job is not monitored, because it has no schedule",
+				 (int)to.len, to.data),
+			"add a section [job %.*s] to hbmon.conf", (int)name.len, name.data);
 	else if (d->answered < r->outbox.reports.size)
 		log_warning("%.*s: %s%s", (int)to.len, to.data,
 			    d->why.text[0] == '\0' ? "no response" : d->why.text,
@@ -418,7 +419,7 @@ static void report_end(void *arg)
 		struct err err;
 
 		(void)err_set_errno(&err, job_output_error(r->output));
-		log_error("cannot write output: %s", err.text);
+		log_error_cause(&err, "cannot write output");
 		if (r->code == EXIT_YES)
 			r->code = EXIT_IO;
 	}
@@ -454,7 +455,7 @@ static enum exit_code start_command(struct run_context *r, char *const *argv)
 	if (error == 0)
 		return EXIT_YES;
 	(void)err_set_errno(&err, error);
-	log_error("%s: %s", argv[0], err.text);
+	log_error_cause(&err, "%s", argv[0]);
 	(void)err_wrap(&err, error, "cannot run %s", argv[0]);
 	job_output_append(r->output, span_str(err.text));
 	return exit_not_run(error);
@@ -510,7 +511,7 @@ static enum exit_code run_unmonitored(char *const *argv)
 	if (error == 0)
 		return child_cut_short_code(result.code, result.end_signal);
 	(void)err_set_errno(&err, error);
-	log_error("%s: %s", argv[0], err.text);
+	log_error_cause(&err, "%s", argv[0]);
 	return exit_not_run(error);
 }
 
@@ -534,8 +535,8 @@ static int prepare_sender(struct run_context *r, struct buf *key, struct err *er
 static bool has_required_options(const struct run_config *c)
 {
 	if (c->to == NULL) {
-		log_error("--to HOST:PORT is required; hint: specify the monitors as in --to "
-			  "mon1:7788,mon2:7788");
+		log_error_hint("--to HOST:PORT is required",
+			       "specify the monitors as in --to mon1:7788,mon2:7788");
 		return false;
 	}
 	if (c->name == NULL && c->key_file == NULL) {

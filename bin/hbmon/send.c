@@ -193,7 +193,7 @@ static void start_command(struct send_context *s, char *const *argv)
 	r = child_loop_start(s->commands, &command, &calls, &s->signals.command);
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("%s: %s", argv[0], err.text);
+		log_error_cause(&err, "%s", argv[0]);
 		finish_command(s, exit_not_run(r), false);
 	}
 }
@@ -229,7 +229,7 @@ static enum exit_code open_process(struct send_context *s, uint64_t pid)
 		return EXIT_UNAVAILABLE;
 	}
 	err_set_errno(&err, -code);
-	log_error("--pid %llu: %s", (unsigned long long)pid, err.text);
+	log_error_cause(&err, "--pid %llu", (unsigned long long)pid);
 	return code == ESRCH ? EXIT_NO_INPUT : EXIT_IO;
 }
 
@@ -256,7 +256,7 @@ static enum exit_code prepare(struct send_context *s, struct opt_operands operan
 	if (r == 0)
 		r = target_parse_monitors(&s->sender, operands.items[0], &err);
 	if (r < 0 && operands.count == 1) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
 	if (r < 0)

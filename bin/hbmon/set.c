@@ -98,7 +98,7 @@ static void wait_until_spread(const struct set_config *c)
 	if (r == 0)
 		warn_pending(buf_span(&text));
 	else
-		log_warning("cannot check that the change has reached all monitors: %s", err.text);
+		log_warning_cause(&err, "cannot check that the change has reached all monitors");
 	buf_release(&text);
 }
 
@@ -123,7 +123,7 @@ static enum exit_code send_request(const struct set_config *c, const char *reque
 	if (code == EXIT_NO_INPUT)
 		log_error("%s: no sender or job of that name is %s", name, wanted);
 	else if (r < 0)
-		log_error("%s: %s", control_target_name(&c->monitor), err.text);
+		log_error_cause(&err, "%s", control_target_name(&c->monitor));
 	else if (text.size == 1)
 		log_warning("%s: nothing matches yet; the request will apply to what appears later",
 			    name);
@@ -165,7 +165,8 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 	if (code != EXIT_YES || !w.is_maintenance)
 		return code;
 	if (w.is_on && !w.has_end)
-		log_warning("maintenance ends in 24 hours; hint: choose the time with until=+TIME");
+		log_warning_hint("maintenance ends in 24 hours",
+				 "choose the time with until=+TIME");
 	wait_until_spread(given);
 	return code;
 }

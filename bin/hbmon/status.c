@@ -242,7 +242,7 @@ static enum exit_code run(const void *given, struct opt_operands names, struct o
 		out_char(out, '\n');
 		code = (enum exit_code)NAGIOS_UNKNOWN;
 	} else if (r < 0) {
-		log_error("%s: %s", control_target_name(&c->monitor), err.text);
+		log_error_cause(&err, "%s", control_target_name(&c->monitor));
 	} else {
 		is_all = process_lines(c, buf_span(&text), names, &s, out);
 		code = c->is_plugin ? print_summary(&s, is_all, out)

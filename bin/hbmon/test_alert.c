@@ -170,10 +170,10 @@ static enum exit_code find_receivers(struct test_run *t)
 	}
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s: %s", control_target_name(&t->target), err.text);
+	log_error_cause(&err, "%s", control_target_name(&t->target));
 	if (r != -ESTALE)
 		return control_exit(r);
-	log_error("hint: reload the monitor, or test only the file with --no-monitor");
+	log_hint("reload the monitor, or test only the file with --no-monitor");
 	return EXIT_NO;
 }
 
@@ -215,7 +215,8 @@ static void send_through_monitor(struct test_run *t, const struct candidate *c,
 		       c->name);
 	target.work_ms = c->timeout_ms;
 	if (control_ask(&target, request, &text, &err) < 0) {
-		(void)err_set(&t->error, 0, "no result from the monitor: %s", err.text);
+		(void)err_wrap(&t->error, err_copy(&t->error, 0, &err),
+			       "no result from the monitor");
 	} else if (!span_equal(buf_span(&text), SPAN_LITERAL("ok\n"))) {
 		reason = span_from(buf_span(&text), span_find(buf_span(&text), '\t') + 1);
 		(void)err_set(&t->error, 0, "%.*s", (int)span_find(reason, '\n'),

@@ -258,7 +258,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 
 	(void)operands;
 	if (isatty(out->fd) == 0 || t.terminal < 0 || tcgetattr(t.terminal, &t.before) < 0) {
-		log_error("top requires a terminal; hint: use hbmon status in scripts");
+		log_error_hint("top requires a terminal", "use hbmon status in scripts");
 		(void)fd_close(t.terminal);
 		return EXIT_USAGE;
 	}

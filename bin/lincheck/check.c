@@ -161,7 +161,7 @@ static enum exit_code check_file(struct check_context *c, const char *path)
 
 	word.is_nil = span_equal(word.text, SPAN_LITERAL("nil"));
 	if (initial != NULL && history_set_initial(c->history, word, &err) < 0) {
-		log_error("--init %s: %s", initial, err.text);
+		log_error_cause(&err, "--init %s", initial);
 		return EXIT_USAGE;
 	}
 	code = load_history(c->history, path, (enum history_event_format)c->config->format);

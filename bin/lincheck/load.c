@@ -98,8 +98,8 @@ enum exit_code load_history(struct history *h, const char *path, enum history_ev
 	if (r == -ECANCELED)
 		return EXIT_IO; /* interrupted by a signal, which needs no message */
 	if (r < 0 && l.line > 0)
-		log_error("%s: line %llu: %s", path, (unsigned long long)l.line, l.err.text);
+		log_error_cause(&l.err, "%s: line %llu", path, (unsigned long long)l.line);
 	else if (r < 0)
-		log_error("%s: %s", path, l.err.text);
+		log_error_cause(&l.err, "%s", path);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }

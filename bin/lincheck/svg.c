@@ -61,7 +61,7 @@ enum exit_code svg_open(struct svg **out, const char *path)
 	r = file_replace_open(&svg->file, path, &err);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s: %s", path, err.text);
+	log_error_cause(&err, "%s", path);
 	return exit_not_written(r);
 }
 
@@ -86,7 +86,7 @@ enum exit_code svg_commit(struct svg *svg)
 	r = fd_write(svg->file.fd, buf_span(&svg->text));
 	r = r < 0 ? err_set_errno(&err, r) : file_replace_commit(&svg->file, &err);
 	if (r < 0)
-		log_error("%s: %s", svg->path, err.text);
+		log_error_cause(&err, "%s", svg->path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;
 }
 

@@ -45,8 +45,9 @@ enum exit_code once_find(struct once_run *run, bool wants_output)
 		url = arena_copy(&run->texts, span_str(choice.url)); /* the log hides a password */
 		store_choice_release(&choice);
 	}
-	log_error("%s: no such key in %s; hint: if it was run with --slot, try: %s", run->key, url,
-		  hint_for_verb(run, "list", RUNBOOK_SCRIPT));
+	log_error_hint(LOG_TEXT("%s: no such key in %s", run->key, url),
+		       "if it was run with --slot, try: %s",
+		       hint_for_verb(run, "list", RUNBOOK_SCRIPT));
 	return EXIT_NO;
 }
 
@@ -62,8 +63,8 @@ enum exit_code once_find_step(struct once_run *run, const char *path, uint32_t *
 	*out = once_run_find(run, span_str(path));
 	if (code != EXIT_YES || *out != RUNBOOK_SCRIPT)
 		return code;
-	log_error("%s: step %s: no such step; hint: %s", run->key, path,
-		  hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
+	log_error_hint(LOG_TEXT("%s: step %s: no such step", run->key, path), "%s",
+		       hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
 	return EXIT_NO;
 }
 

@@ -128,12 +128,12 @@ static void warn_of_abandoned(struct once_run *other)
 {
 	char age[NUM_TEXT_BYTES];
 
-	log_warning("%s: another run of this script is unfinished (%s %s ago); hint: see %s; "
-		    "resume it under that key, or give it up with: %s --unfinished",
-		    other->key, request_state_names[other->record.state],
-		    calendar_age(other->record.time_s * 1000, age),
-		    hint_for_verb(other, "steps", RUNBOOK_SCRIPT),
-		    hint_for_verb(other, "forget", RUNBOOK_SCRIPT));
+	log_warning_hint(LOG_TEXT("%s: another run of this script is unfinished (%s %s ago)",
+				  other->key, request_state_names[other->record.state],
+				  calendar_age(other->record.time_s * 1000, age)),
+			 "see %s; resume it under that key, or give it up with: %s --unfinished",
+			 hint_for_verb(other, "steps", RUNBOOK_SCRIPT),
+			 hint_for_verb(other, "forget", RUNBOOK_SCRIPT));
 }
 
 /* --- Steps. */
@@ -332,8 +332,9 @@ static void on_progress(void *arg, const struct run_progress *p)
 		show_skipped(d, p->step);
 		break;
 	case RUN_WAIT_TIMED_OUT:
-		log_error("step %s: not marked as done within its time limit; hint: %s",
-			  run->steps[p->step]->path, hint_for_mark(run, p->step));
+		log_error_hint(LOG_TEXT("step %s: not marked as done within its time limit",
+					run->steps[p->step]->path),
+			       "%s", hint_for_mark(run, p->step));
 		break;
 	case RUN_SAW_MISUSE:
 		note_misuse(d, p->text);

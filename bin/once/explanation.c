@@ -43,51 +43,52 @@ static const char *forget(const struct refusal *r)
 
 static void reached_twice(const struct refusal *r)
 {
-	log_error("step %s: the script has reached this name twice; hint: put the loop's variable "
-		  "in the name%s; to repeat a failed command, use --retries",
-		  r->path,
-		  runbook_is_done(&r->run->rules, r->subject)
-			  ? "; the first iteration is done, and would run again under a new name, "
-			    "so let it keep the old one in this run"
-			  : "");
+	log_error_hint(
+		LOG_TEXT("step %s: the script has reached this name twice", r->path),
+		"put the loop's variable in the name%s; to repeat a failed command, use --retries",
+		runbook_is_done(&r->run->rules, r->subject)
+			? "; the first iteration is done, and would run again under a new name, "
+			  "so let it keep the old one in this run"
+			: "");
 }
 
 static void undo_not_main(const struct refusal *r)
 {
-	log_error("%s: only a top-level step without --parallel can have an undo command; hint: "
-		  "give it to a step that encloses this one",
-		  r->name);
+	log_error_hint(
+		LOG_TEXT("%s: only a top-level step without --parallel can have an undo command",
+			 r->name),
+		"give it to a step that encloses this one");
 }
 
 static void permanent_nested(const struct refusal *r)
 {
-	log_error("%s: only a top-level step can have --permanent; "
-		  "hint: give it to the enclosing step",
-		  r->name);
+	log_error_hint(LOG_TEXT("%s: only a top-level step can have --permanent", r->name),
+		       "give it to the enclosing step");
 }
 
 static void follows_undeclared(const struct refusal *r)
 {
-	log_error("%s: it has an undo command, but the earlier step %s does not say what a "
-		  "rollback does with it; hint: give each earlier step one of these: --undo : to "
-		  "repeat it after a rollback, as a backup that an undo restores needs; --undo "
-		  "COMMAND to reverse it; or --permanent to keep it and never repeat it",
-		  r->name, r->path);
+	log_error_hint(LOG_TEXT("%s: it has an undo command, but the earlier step %s does not say "
+				"what a rollback does with it",
+				r->name, r->path),
+		       "give each earlier step one of these: --undo : to repeat it after a "
+		       "rollback, as a backup that an undo restores needs; --undo COMMAND to "
+		       "reverse it; or --permanent to keep it and never repeat it");
 }
 
 static void follows_impermanent(const struct refusal *r)
 {
-	log_error("%s: it has --permanent, but the earlier step %s does not; hint: give every "
-		  "earlier step --permanent; if no later step has an undo command, remove the "
-		  "option instead, and nothing is rolled back once this step is done",
-		  r->name, r->path);
+	log_error_hint(
+		LOG_TEXT("%s: it has --permanent, but the earlier step %s does not", r->name,
+			 r->path),
+		"give every earlier step --permanent; if no later step has an undo command, remove "
+		"the option instead, and nothing is rolled back once this step is done");
 }
 
 static void overlaps(const struct refusal *r)
 {
-	log_error("%s: not run, because step %s is still running; hint: wait for that step, or "
-		  "give both the same --parallel GROUP",
-		  r->name, r->path);
+	log_error_hint(LOG_TEXT("%s: not run, because step %s is still running", r->name, r->path),
+		       "wait for that step, or give both the same --parallel GROUP");
 }
 
 /* --- The call differs from the records. */
@@ -98,52 +99,54 @@ static void changed_command(const struct refusal *r)
 	bool may_repeat =
 		!r->run->rules.only_rolls_back && runbook_is_done(&r->run->rules, r->subject);
 
-	log_error("%s: it has run with a different command or input; hint: restore these, and read "
-		  "what changes, such as a date, in a step with --value%s%s; to accept the "
-		  "difference, %s",
-		  r->name, may_repeat ? "; to run the step again: " : "",
-		  may_repeat ? forget(r) : "", diverge(r, r->path));
+	log_error_hint(LOG_TEXT("%s: it has run with a different command or input", r->name),
+		       "restore these, and read what changes, such as a date, in a step with "
+		       "--value%s%s; to accept the difference, %s",
+		       may_repeat ? "; to run the step again: " : "", may_repeat ? forget(r) : "",
+		       diverge(r, r->path));
 }
 
 static void changed_undo(const struct refusal *r)
 {
 	if (r->run->rules.steps[r->subject].is_exempt)
-		log_error("%s: its kind of undo cannot change during a rollback; "
-			  "hint: restore the option",
-			  r->name);
+		log_error_hint(
+			LOG_TEXT("%s: its kind of undo cannot change during a rollback", r->name),
+			"restore the option");
 	else
-		log_error("%s: its --undo or --permanent differs from an earlier call; hint: "
-			  "restore it, and read what changes, such as the previous version, in a "
-			  "step with --value; only if the new one is right, %s",
-			  r->name, diverge(r, r->path));
+		log_error_hint(
+			LOG_TEXT("%s: its --undo or --permanent differs from an earlier call",
+				 r->name),
+			"restore it, and read what changes, such as the previous version, in a "
+			"step with --value; only if the new one is right, %s",
+			diverge(r, r->path));
 }
 
 static void changed_directory(const struct refusal *r)
 {
-	log_error("%s: its directory differs from an earlier call; hint: go back to that "
-		  "directory, or create a temporary one in a step with --value; only if the "
-		  "directory does not matter, %s",
-		  r->name, diverge(r, "PWD="));
+	log_error_hint(LOG_TEXT("%s: its directory differs from an earlier call", r->name),
+		       "go back to that directory, or create a temporary one in a step with "
+		       "--value; only if the directory does not matter, %s",
+		       diverge(r, "PWD="));
 }
 
 static void changed_variable(const struct refusal *r)
 {
 	const char *name = arena_copy(&r->run->texts, r->p->text);
 
-	log_error("%s: $%s differs from an earlier call; hint: restore its value, and read what "
-		  "changes, such as a date, in a step with --value; only if the done steps do not "
-		  "depend on it, %s",
-		  r->name, name, diverge(r, arena_join(&r->run->texts, name, "=", "")));
+	log_error_hint(LOG_TEXT("%s: $%s differs from an earlier call", r->name, name),
+		       "restore its value, and read what changes, such as a date, in a step with "
+		       "--value; only if the done steps do not depend on it, %s",
+		       diverge(r, arena_join(&r->run->texts, name, "=", "")));
 }
 
 static void unreached(const struct refusal *r)
 {
 	enum step_state state = once_run_record(r->run, r->subject)->state;
 
-	log_error(
-		"%s: %sthe script has not come back to step %s (%s); hint: %s; only if no work is "
-		"lost without that step, %s",
-		r->name, r->is_end ? "" : "not run: ", r->path, step_state_names[state],
+	log_error_hint(
+		LOG_TEXT("%s: %sthe script has not come back to step %s (%s)", r->name,
+			 r->is_end ? "" : "not run: ", r->path, step_state_names[state]),
+		"%s; only if no work is lost without that step, %s",
 		state == STEP_UNDONE
 			? "check whether the rollback has left something that makes a test skip it"
 			: "if a test or a list has changed, restore it, and for later runs make it "
@@ -154,12 +157,11 @@ static void unreached(const struct refusal *r)
 static void lacks_value(const struct refusal *r)
 {
 	r->run->steps[r->subject]->details.wants_value = true; /* the script may have added it */
-	log_error("%s: it is done, but its value is too large or is not stored; hint: to supply "
-		  "it, run: %s; %s: %s",
-		  r->name, hint_for_mark(r->run, r->subject),
-		  r->run->rules.only_rolls_back ? "or undo it by hand and run"
-						: "to repeat the step",
-		  forget(r));
+	log_error_hint(
+		LOG_TEXT("%s: it is done, but its value is too large or is not stored", r->name),
+		"to supply it, run: %s; %s: %s", hint_for_mark(r->run, r->subject),
+		r->run->rules.only_rolls_back ? "or undo it by hand and run" : "to repeat the step",
+		forget(r));
 }
 
 static void in_doubt(const struct refusal *r)
@@ -168,10 +170,10 @@ static void in_doubt(const struct refusal *r)
 
 	if ((r->p->flags & (STEP_MAY_RERUN | STEP_HAS_PROBE)) != 0)
 		return;
-	log_error(
-		"%s: its outcome is unknown (see %s); hint: %safter any remote command has "
-		"ended: if it %s, run: %s; otherwise: %s",
-		r->name, hint_for_verb(r->run, "show", r->subject),
+	log_error_hint(
+		LOG_TEXT("%s: its outcome is unknown (see %s)", r->name,
+			 hint_for_verb(r->run, "show", r->subject)),
+		"%safter any remote command has ended: if it %s, run: %s; otherwise: %s",
 		has_timed_out
 			? "a step that is safe to repeat can have --on-crash rerun; for any other, "
 			: "",
@@ -197,9 +199,9 @@ static void sibling_stopped(const struct refusal *r)
 static void script_exited(const struct refusal *r)
 {
 	if (r->is_end)
-		log_error("%s: the script exited before its steps had ended; hint: wait for steps "
-			  "that run in the background",
-			  r->name);
+		log_error_hint(
+			LOG_TEXT("%s: the script exited before its steps had ended", r->name),
+			"wait for steps that run in the background");
 	else
 		log_error("%s: not run, because its script has ended", r->name);
 }
@@ -208,39 +210,43 @@ static void script_exited(const struct refusal *r)
 
 static void blocked_by_doubt(const struct refusal *r)
 {
-	log_error("%s: not rolled back, because the outcome of step %s is unknown; hint: after "
-		  "any remote command has ended: if it took effect, run: %s; otherwise: %s",
-		  r->run->key, r->path, hint_for_mark(r->run, r->subject), forget(r));
+	log_error_hint(
+		LOG_TEXT("%s: not rolled back, because the outcome of step %s is unknown",
+			 r->run->key, r->path),
+		"after any remote command has ended: if it took effect, run: %s; otherwise: %s",
+		hint_for_mark(r->run, r->subject), forget(r));
 }
 
 /* A rollback enters no step, so it cannot see a new option of an inner one. */
 static void blocked_by_undeclared(const struct refusal *r)
 {
-	log_error("%s: not rolled back, because step %s is done and has no --undo; hint: to roll "
-		  "back, %sundo it by hand and run: %s; then %s",
-		  r->run->key, r->path,
-		  r->run->rules.steps[r->subject].outer == RUNBOOK_SCRIPT ? "give it one, or " : "",
-		  forget(r), hint_for_call(r->call, RUNBOOK_ROLL_BACK, NULL));
+	log_error_hint(LOG_TEXT("%s: not rolled back, because step %s is done and has no --undo",
+				r->run->key, r->path),
+		       "to roll back, %sundo it by hand and run: %s; then %s",
+		       r->run->rules.steps[r->subject].outer == RUNBOOK_SCRIPT ? "give it one, or "
+									       : "",
+		       forget(r), hint_for_call(r->call, RUNBOOK_ROLL_BACK, NULL));
 }
 
 static void blocked_by_unreached(const struct refusal *r)
 {
 	uint32_t next = runbook_next_undo(&r->run->rules);
 
-	log_error("%s: not rolled back, because the script has not reached the undo command of "
-		  "step %s; hint: let the script come back to that step, or undo the latest "
-		  "step, %s, by hand and run: %s",
-		  r->run->key, r->path, r->run->steps[next]->path,
-		  hint_for_verb(r->run, "forget", next));
+	log_error_hint(LOG_TEXT("%s: not rolled back, because the script has not reached the undo "
+				"command of step %s",
+				r->run->key, r->path),
+		       "let the script come back to that step, or undo the latest step, %s, by "
+		       "hand and run: %s",
+		       r->run->steps[next]->path, hint_for_verb(r->run, "forget", next));
 }
 
 static void rollback_unfinished(const struct refusal *r)
 {
 	if (r->p->kind == RUN_FINISHED &&
 	    once_run_record(r->run, r->subject)->state == STEP_UNDOING)
-		log_error("%s: the undo command of step %s has not succeeded; hint: if you undo "
-			  "that step by hand, run: %s",
-			  r->run->key, r->path, forget(r));
+		log_error_hint(LOG_TEXT("%s: the undo command of step %s has not succeeded",
+					r->run->key, r->path),
+			       "if you undo that step by hand, run: %s", forget(r));
 }
 
 /* --- Keys. */
@@ -249,18 +255,18 @@ static void refused_key(const struct refusal *r)
 {
 	bool has_expired = r->p->decision.reason == RUNBOOK_KEY_EXPIRED;
 
-	log_error("%s: an earlier attempt has used its key with %.*s, %s, so its work could be "
-		  "done twice; hint: %s%s: %s",
-		  r->name, (int)r->p->text.len, r->p->text.data,
-		  has_expired ? "and the key may have expired there"
-			      : "and the key is remembered only there",
-		  has_expired ? "" : "resume the run with that; or ",
-		  r->run->rules.only_rolls_back
-			  ? "undo the step by hand, and run"
-			  : arena_join(&r->run->texts, "if all its work is done, run: ",
-				       hint_for_mark(r->run, r->subject),
-				       "; to release the key and repeat all of it"),
-		  forget(r));
+	log_error_hint(LOG_TEXT("%s: an earlier attempt has used its key with %.*s, %s, so its "
+				"work could be done twice",
+				r->name, (int)r->p->text.len, r->p->text.data,
+				has_expired ? "and the key may have expired there"
+					    : "and the key is remembered only there"),
+		       "%s%s: %s", has_expired ? "" : "resume the run with that; or ",
+		       r->run->rules.only_rolls_back
+			       ? "undo the step by hand, and run"
+			       : arena_join(&r->run->texts, "if all its work is done, run: ",
+					    hint_for_mark(r->run, r->subject),
+					    "; to release the key and repeat all of it"),
+		       forget(r));
 }
 
 void explain_decision(struct once_call *call, const struct run_progress *p)
@@ -338,18 +344,19 @@ void explain_closed_run(struct once_call *call)
 	struct once_run *run = &call->run;
 
 	if (run->record.state == REQUEST_DONE) {
-		log_error("%s: cannot roll back a run that is done; hint: go back with a new run, "
-			  "under another key",
-			  run->key);
+		log_error_hint(LOG_TEXT("%s: cannot roll back a run that is done", run->key),
+			       "go back with a new run, under another key");
 	} else if (run->record.state != REQUEST_UNDONE) {
-		log_error("%s: cannot roll back: no steps are recorded under this key; hint: %s",
-			  run->key, hint_for_verb(run, "list", RUNBOOK_SCRIPT));
+		log_error_hint(
+			LOG_TEXT("%s: cannot roll back: no steps are recorded under this key",
+				 run->key),
+			"%s", hint_for_verb(run, "list", RUNBOOK_SCRIPT));
 	} else {
 		buf_add_str(&text, call->result == ONCE_CLOSED ? "nothing ran: it was rolled back"
 							       : "rolled back");
 		add_remains(run, &text);
-		log_error("%s: %s; hint: to try again, %s", run->key, text.data,
-			  hint_for_call(call, RUNBOOK_AGAIN, NULL));
+		log_error_hint(LOG_TEXT("%s: %s", run->key, text.data), "to try again, %s",
+			       hint_for_call(call, RUNBOOK_AGAIN, NULL));
 	}
 	buf_release(&text);
 }

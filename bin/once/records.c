@@ -124,8 +124,8 @@ static enum exit_code refer_to_steps(struct once_run *run)
 
 	if (code != EXIT_YES)
 		return code;
-	log_error("%s: only the steps of a runbook have output; hint: %s", run->key,
-		  hint_for_verb(run, step == RUNBOOK_SCRIPT ? "steps" : "show", step));
+	log_error_hint(LOG_TEXT("%s: only the steps of a runbook have output", run->key), "%s",
+		       hint_for_verb(run, step == RUNBOOK_SCRIPT ? "steps" : "show", step));
 	return EXIT_NO;
 }
 
@@ -217,10 +217,11 @@ static enum exit_code check_no_progress(struct once_run *run)
 	for (uint32_t i = 1; code == EXIT_YES && i < run->rules.count; i++) {
 		if (!runbook_is_done(&run->rules, i))
 			continue;
-		log_error("cannot forget %s: it is unfinished, and its done steps would run again; "
-			  "hint: to repeat one step, add its name; to give up the whole run, add "
-			  "--unfinished",
-			  run->key);
+		log_error_hint(LOG_TEXT("cannot forget %s: it is unfinished, and its done steps "
+					"would run again",
+					run->key),
+			       "to repeat one step, add its name; to give up the whole run, add "
+			       "--unfinished");
 		return EXIT_USAGE;
 	}
 	return code;
@@ -303,9 +304,9 @@ static enum exit_code collect(const struct records_config *c, struct store *s, c
 		if (run.record.is_expired || is_finished(&run.record) || c->takes_crashed)
 			code = delete_run(&run, &is_ours);
 		else if (run.record.has_steps)
-			log_warning("%s: kept, because it is unfinished; "
-				    "hint: resume it, or give it up with: %s --unfinished",
-				    key, hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
+			log_warning_hint(LOG_TEXT("%s: kept, because it is unfinished", key),
+					 "resume it, or give it up with: %s --unfinished",
+					 hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
 	}
 	if (is_ours) {
 		tsv_field(out, span_str(key));

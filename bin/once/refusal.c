@@ -176,15 +176,16 @@ static bool check_output(const struct step_line *line, int fd)
 	if (kind == STREAM_OWN || kind == (is_value ? STREAM_PIPE : STREAM_APPENDED))
 		return true;
 	if (line->config->is_manual) {
-		log_error("step %s: its output is redirected; hint: to read the --result of its "
-			  "mark, use $(once step NAME --manual --value)",
-			  line->name);
+		log_error_hint(
+			LOG_TEXT("step %s: its output is redirected", line->name),
+			"to read the --result of its mark, use $(once step NAME --manual --value)");
 		return false;
 	}
 	if (kind == STREAM_APPENDED) {
-		log_error("step %s: a resumption would append its value to the file again; "
-			  "hint: remove --value",
-			  line->name);
+		log_error_hint(
+			LOG_TEXT("step %s: a resumption would append its value to the file again",
+				 line->name),
+			"remove --value");
 		return false;
 	}
 	if (kind == STREAM_FILE)
@@ -205,9 +206,10 @@ static bool check_input(const struct step_line *line)
 	if (o->reads_input || line->config->is_manual)
 		return true;
 	if (kind_of(line, STDIN_FILENO) == STREAM_FILE && lseek(STDIN_FILENO, 0, SEEK_CUR) > 0) {
-		log_error("step %s: it could consume the rest of a file that the script is "
-			  "reading; hint: add </dev/null to the step",
-			  line->name);
+		log_error_hint(LOG_TEXT("step %s: it could consume the rest of a file that the "
+					"script is reading",
+					line->name),
+			       "add </dev/null to the step");
 		return false;
 	}
 	if (kind_of(line, STDIN_FILENO) != STREAM_PIPE &&
@@ -240,10 +242,11 @@ bool refusal_check_text(const struct step_line *line, struct span text)
 	if (id == NULL || !request_id_is_valid(span_str(id)) || text.len == 0 ||
 	    memmem(text.data, text.len, id, strlen(id)) == NULL)
 		return true;
-	log_error("step %s: the script has expanded $ONCE_ID, so that all steps would share "
-		  "one ID; hint: let the step expand its own, as in: "
-		  "once step NAME -c 'COMMAND \"$ONCE_ID\"'",
-		  line->name);
+	log_error_hint(
+		LOG_TEXT("step %s: the script has expanded $ONCE_ID, so that all steps would share "
+			 "one ID",
+			 line->name),
+		"let the step expand its own, as in: once step NAME -c 'COMMAND \"$ONCE_ID\"'");
 	return false;
 }
 
@@ -253,9 +256,10 @@ static bool check_words(const struct step_line *line)
 		if (!refusal_check_text(line, span_str(*word)))
 			return false;
 		if (names_pipe(*word)) {
-			log_error("step %s: its process substitution runs outside the step; hint: "
-				  "move it inside, as in: once step NAME -c 'COMMAND <(PRODUCER)'",
-				  line->name);
+			log_error_hint(
+				LOG_TEXT("step %s: its process substitution runs outside the step",
+					 line->name),
+				"move it inside, as in: once step NAME -c 'COMMAND <(PRODUCER)'");
 			return false;
 		}
 	}

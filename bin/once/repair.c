@@ -32,18 +32,20 @@ static enum exit_code refuse(struct once_run *run, struct runbook_decision d)
 	else if (d.reason == RUNBOOK_IS_RUNNING)
 		log_error("%s: its run is still running (%s)", name, run->record.where);
 	else if (d.reason == RUNBOOK_HAS_INNER)
-		log_error("%s: only the steps inside it can be marked; hint: %s", name,
-			  hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
+		log_error_hint(LOG_TEXT("%s: only the steps inside it can be marked", name), "%s",
+			       hint_for_verb(run, "steps", RUNBOOK_SCRIPT));
 	else if (d.reason == RUNBOOK_IS_UNDONE)
-		log_error("%s: it was rolled back; hint: to run it again, repeat the run's call%s",
-			  name, d.subject == RUNBOOK_SCRIPT ? " with --again" : "");
+		log_error_hint(LOG_TEXT("%s: it was rolled back", name),
+			       "to run it again, repeat the run's call%s",
+			       d.subject == RUNBOOK_SCRIPT ? " with --again" : "");
 	else if (d.subject == RUNBOOK_SCRIPT)
-		log_error("%s: a rollback is in progress; hint: repeat the run's call to finish it",
-			  name);
+		log_error_hint(LOG_TEXT("%s: a rollback is in progress", name),
+			       "repeat the run's call to finish it");
 	else
-		log_error("%s: a rollback is in progress at step %s; hint: repeat the run's call "
-			  "to finish it; if you have undone that step by hand, run: %s",
-			  run->key, path, hint_for_verb(run, "forget", d.subject));
+		log_error_hint(LOG_TEXT("%s: a rollback is in progress at step %s", run->key, path),
+			       "repeat the run's call to finish it; if you have undone that step "
+			       "by hand, run: %s",
+			       hint_for_verb(run, "forget", d.subject));
 	return run_reason_status(d.reason);
 }
 
@@ -84,23 +86,25 @@ static enum exit_code mark(const struct mark_config *c, struct once_run *run, ui
 	/* A script may have added --value to a command that is done. */
 	if (c->result != NULL && !s->details.wants_value &&
 	    (!adds_value || s->details.program[0] == '\0')) {
-		log_error("%s: step %s: it has no --value, so the script would ignore --result; "
-			  "hint: any mark lets the run continue; to decline, do not mark the step, "
-			  "and interrupt the run",
-			  run->key, s->path);
+		log_error_hint(LOG_TEXT("%s: step %s: it has no --value, so the script would "
+					"ignore --result",
+					run->key, s->path),
+			       "any mark lets the run continue; to decline, do not mark the step, "
+			       "and interrupt the run");
 		return EXIT_USAGE;
 	}
 	if (s->details.wants_value && c->result == NULL) {
-		log_error("%s: step %s: the script needs its value; hint: %s", run->key, s->path,
-			  hint_for_mark(run, step));
+		log_error_hint(
+			LOG_TEXT("%s: step %s: the script needs its value", run->key, s->path),
+			"%s", hint_for_mark(run, step));
 		return EXIT_USAGE;
 	}
 	code = run_repair_mark(run, step, sign_note(run, c->note),
 			       c->result == NULL ? NULL
 						 : arena_join(&run->texts, c->result, "\n", ""));
 	if (code == EXIT_YES && was_waiting && !has_call)
-		log_warning("%s: no call is waiting for this mark; hint: repeat the run's call",
-			    run->key);
+		log_warning_hint(LOG_TEXT("%s: no call is waiting for this mark", run->key),
+				 "repeat the run's call");
 	return code;
 }
 
@@ -141,9 +145,11 @@ static void warn_of_later_steps(struct once_run *run, uint32_t step)
 		if (!runbook_is_done(&run->rules, *later) ||
 		    once_run_record(run, *later)->position < once_run_record(run, step)->position)
 			continue;
-		log_warning("%s: the steps after %s stay done, including any approval; "
-			    "hint: repeat those that depend on it, as in: %s",
-			    run->key, run->steps[step]->path, hint_for_verb(run, "forget", *later));
+		log_warning_hint(
+			LOG_TEXT("%s: the steps after %s stay done, including any approval",
+				 run->key, run->steps[step]->path),
+			"repeat those that depend on it, as in: %s",
+			hint_for_verb(run, "forget", *later));
 		return;
 	}
 }

@@ -100,22 +100,24 @@ static enum exit_code refuse_reused(struct once_call *call)
 	struct once_run *run = &call->run;
 
 	(void)run_index_check_directory(run); /* only its warning is needed */
-	log_error("%s: key was used for a different command; hint: %s", run->key,
-		  run->record.has_steps
-			  ? "to resume the runbook, repeat its command line exactly, including any "
-			    "interpreter and its options; for other work, choose another key"
-		  : call->base_key != NULL
-			  ? "use the same command on all hosts; a changed command first "
-			    "runs in the next slot"
-			  : "choose another key, or free this one with once forget");
+	log_error_hint(
+		LOG_TEXT("%s: key was used for a different command", run->key), "%s",
+		run->record.has_steps
+			? "to resume the runbook, repeat its command line exactly, including any "
+			  "interpreter and its options; for other work, choose another key"
+		: call->base_key != NULL
+			? "use the same command on all hosts; a changed command first "
+			  "runs in the next slot"
+			: "choose another key, or free this one with once forget");
 	return EXIT_KEY_REUSED;
 }
 
 static enum exit_code refuse_crashed(struct once_call *call)
 {
-	log_error("%s: the previous run crashed, and its outcome is unknown; hint: if it "
-		  "took effect, repeat the call with --on-crash ask:true; otherwise: %s",
-		  call->run.key, hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
+	log_error_hint(
+		LOG_TEXT("%s: the previous run crashed, and its outcome is unknown", call->run.key),
+		"if it took effect, repeat the call with --on-crash ask:true; otherwise: %s",
+		hint_for_verb(&call->run, "forget", RUNBOOK_SCRIPT));
 	return EXIT_UNKNOWN;
 }
 

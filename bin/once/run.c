@@ -57,8 +57,8 @@ static enum exit_code prepare_input(const struct run_config *c, struct once_call
 	if (code != EXIT_YES || c->command.retries == 0 ||
 	    command_examine_input(CLOSE_WAIT_MS) == COMMAND_INPUT_REPEATABLE)
 		return code;
-	log_error("--retries cannot repeat input from a pipe; hint: if the command reads it, add "
-		  "--stdin; otherwise, add </dev/null");
+	log_error_hint("--retries cannot repeat input from a pipe",
+		       "if the command reads it, add --stdin; otherwise, add </dev/null");
 	return EXIT_USAGE;
 }
 
@@ -96,7 +96,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 	enum exit_code code;
 
 	if (c->text == NULL ? operands.count == 1 : c->text[0] == '\0') {
-		log_error("missing command; hint: add -- COMMAND or -c TEXT");
+		log_error_hint("missing command", "add -- COMMAND or -c TEXT");
 		return EXIT_USAGE;
 	}
 	if (c->slot != NULL && slot_parse(c->slot, &slot)) {

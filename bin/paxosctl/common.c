@@ -49,13 +49,14 @@ enum exit_code common_open_servers(const struct paxosctl_options *c, struct endp
 		r = store_open_servers_with(out, store_options_settings(&c->store, parsed.address),
 					    &err);
 	else if (r == 0)
-		r = err_set(
-			&err, -EINVAL,
-			"store %s: this command requires a server such as "
-			"http://HOST:2379; hint: to check any kind of store, use 'paxosctl health'",
-			choice.url);
+		r = err_hint(
+			&err,
+			err_set(&err, -EINVAL,
+				"store %s: this command requires a server such as http://HOST:2379",
+				choice.url),
+			"to check any kind of store, use 'paxosctl health'");
 	if (r < 0)
-		log_error("%s", err.text);
+		log_failure(&err);
 	else if (choice.cluster != 0)
 		endpoints_require_cluster(*out, choice.cluster);
 	mem_free(parsed.address);
@@ -72,9 +73,8 @@ static bool refuse_namespace(const struct paxosctl_options *c)
 		namespace_of_url(span_str(choice.url)).data != NULL;
 
 	if (has_namespace)
-		log_error("this command applies to the whole store, not to a namespace; hint: if "
-			  "that is intended, pass --store '%s'",
-			  choice.location);
+		log_error_hint("this command applies to the whole store, not to a namespace",
+			       "if that is intended, pass --store '%s'", choice.location);
 	store_choice_release(&choice);
 	return has_namespace;
 }
@@ -127,7 +127,7 @@ enum exit_code common_read_input(const struct paxosctl_options *c, struct buf *b
 	int r = file_read("-", input, &err);
 
 	if (r < 0) {
-		log_error("cannot read standard input: %s", err.text);
+		log_error_cause(&err, "cannot read standard input");
 		code = exit_from_errno(r);
 	} else if (input->size == 0) {
 		/* This is all that a failed command earlier in a pipeline leaves. */

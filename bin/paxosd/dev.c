@@ -81,9 +81,10 @@ static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
 	if (roster_load(&first, m->data, NULL) == 0)
 		before = cluster_members_find(&first, cluster_member_id(span_str(m->name)));
 	if (before != NULL && first.count != d->count)
-		return err_set(err, -EINVAL,
-			       "%s contains a cluster of %u members; hint: use --dev %u", d->dir,
-			       first.count, first.count);
+		return err_hint(err,
+				err_set(err, -EINVAL, "%s contains a cluster of %u members", d->dir,
+					first.count),
+				"use --dev %u", first.count);
 	if (before != NULL) {
 		client = cluster_member_address(before->client_urls);
 		peer = cluster_member_address(before->peer_urls);
@@ -164,7 +165,7 @@ static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
 	(void)prctl(PR_SET_NAME, m->name);
 	if (settings_resolve(&settings, &config, &config, &err) < 0) {
-		log_error("%s: %s", m->name, err.text);
+		log_error_cause(&err, "%s", m->name);
 	} else {
 		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
 		/* Listen even in a single-member cluster, since the port is reserved. */
@@ -298,7 +299,7 @@ enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, s
 		print_members(d, out);
 		supervise_members(d, &signals);
 	} else {
-		log_error("%s", err.text);
+		log_failure(&err);
 		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
 	}
 	stop_members(d);

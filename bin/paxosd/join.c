@@ -126,10 +126,11 @@ static int read_response(struct join *out, const struct settings *settings,
 	if (self->name[0] == '\0')
 		(void)snprintf(self->name, sizeof(self->name), "%s", settings->name);
 	if (settings->config->name != NULL && strcmp(self->name, settings->name) != 0)
-		return err_set(
-			err, -EINVAL,
-			"--name: the member at %s was added as %s, not %s; hint: omit --name",
-			self->peer_urls, self->name, settings->name);
+		return err_hint(err,
+				err_set(err, -EINVAL,
+					"--name: the member at %s was added as %s, not %s",
+					self->peer_urls, self->name, settings->name),
+				"omit --name");
 	return 1;
 }
 
@@ -193,10 +194,12 @@ static int suggest_join_cert(const struct run_config *c, int error, struct err *
 
 	if (c->join_cert != NULL || !credentials_has_certificate(c))
 		return error;
-	return err_set(err, error,
-		       "%.*s; hint: specify a client certificate with --join-cert and --join-key",
-		       (int)(hint == NULL ? strlen(cause.text) : (size_t)(hint - cause.text)),
-		       cause.text);
+	return err_hint(
+		err,
+		err_set(err, error, "%.*s",
+			(int)(hint == NULL ? strlen(cause.text) : (size_t)(hint - cause.text)),
+			cause.text),
+		"specify a client certificate with --join-cert and --join-key");
 }
 
 /* Write the comma-separated client URLs of the other members of --cluster. */

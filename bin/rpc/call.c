@@ -93,8 +93,8 @@ static void on_output(void *arg, int stream, struct span piece)
 	if (r == 0)
 		return;
 	(void)err_set_errno(&err, r);
-	log_error("cannot write to standard %s: %s", stream == STDOUT_FILENO ? "output" : "error",
-		  err.text);
+	log_error_cause(&err, "cannot write to standard %s",
+			stream == STDOUT_FILENO ? "output" : "error");
 	c->code = EXIT_IO;
 	loop_stop(c->targets.loop); /* the server terminates the command on disconnect */
 }
@@ -194,8 +194,9 @@ static void on_end(void *arg, const struct retry_result *result)
 		targets_report_unknown(&c->targets, targets_name(&c->targets, result->target),
 				       result->unknown_job);
 	else if (c->config->is_detached && result->code == EXIT_UNKNOWN)
-		log_error("%s: %s; hint: look for the job with: rpc jobs %s", c->method,
-			  result->why, targets_name(&c->targets, result->target));
+		log_error_hint(LOG_TEXT("%s: %s", c->method, result->why),
+			       "look for the job with: rpc jobs %s",
+			       targets_name(&c->targets, result->target));
 	else if (result->why[0] != '\0')
 		log_error("%s: %s", c->method, result->why);
 	else if (result->is_replayed && !c->config->is_quiet)
@@ -289,7 +290,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		operands.count--;
 	}
 	if (operands.count == 0) {
-		log_error("missing METHOD; hint: rpc call HOST METHOD [ARG...]");
+		log_error_hint("missing METHOD", "rpc call HOST METHOD [ARG...]");
 		return EXIT_USAGE;
 	}
 	c.binding = (struct call_binding){ .method = operands.items[0],
@@ -299,9 +300,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES)
 		code = targets_add(&c.targets, addresses);
 	if (code == EXIT_YES && c.config->via == NULL && c.targets.count != 1) {
-		log_error("cannot call %s: specify exactly one server; hint: call each by its own "
-			  "name, or use rpc fleet for all of them, or --via for any one",
-			  addresses);
+		log_error_hint(LOG_TEXT("cannot call %s: specify exactly one server", addresses),
+			       "call each by its own name, or use rpc fleet for all of them, or "
+			       "--via for any one");
 		code = EXIT_USAGE;
 	}
 	if (code == EXIT_YES)

@@ -103,8 +103,8 @@ static bool warn_of_ignored_input(const struct fleet_context *f)
 	    standard_input_is_at(f->hosts_path) || isatty(STDIN_FILENO) ||
 	    ioctl(STDIN_FILENO, FIONREAD, &waiting) < 0 || waiting == 0)
 		return false;
-	log_warning("standard input is ignored, and the commands get empty input; "
-		    "hint: use --input - to send it, or --no-input");
+	log_warning_hint("standard input is ignored, and the commands get empty input",
+			 "use --input - to send it, or --no-input");
 	return true;
 }
 
@@ -124,7 +124,7 @@ static enum exit_code read_file(const char *path, struct buf *text)
 
 	if (r == 0)
 		return EXIT_YES;
-	log_error("cannot read %s: %s", path, err.text);
+	log_error_cause(&err, "cannot read %s", path);
 	return exit_from_errno(r);
 }
 
@@ -136,7 +136,7 @@ static enum exit_code read_hosts(struct fleet_context *f)
 
 	if (code == EXIT_YES &&
 	    hosts_file_parse(&f->names, &f->marks, buf_span(&text), f->hosts_path, &err) < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		code = EXIT_MALFORMED;
 	}
 	buf_release(&text);
@@ -167,7 +167,7 @@ static enum exit_code find_hosts(struct fleet_context *f)
 		}
 		code = targets_find(&f->targets, line->key, &h->client, &err);
 		if (code != EXIT_YES) {
-			log_error("%s:%" PRIu64 ": %s", f->hosts_path, line->value, err.text);
+			log_error_cause(&err, "%s:%" PRIu64, f->hosts_path, line->value);
 			return code == EXIT_USAGE ? EXIT_MALFORMED : code;
 		}
 		h->timeout_ms = f->config->host_timeout_ms;
@@ -214,7 +214,7 @@ static enum exit_code write_retry_file(const struct fleet_context *f)
 	r = fleet_summary_write_retry_file(&f->run, f->config->retry_file, &err);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return exit_not_written(r);
 }
 
@@ -233,7 +233,7 @@ static enum exit_code run_hosts(struct fleet_context *f, struct out *out)
 	int r = fleet_output_open(&f->run.output, &output, &err);
 
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return exit_not_written(r);
 	}
 	code = write_retry_file(f); /* last of the preparations, because it may be the hosts file */

@@ -153,8 +153,8 @@ static void on_output(void *arg, int stream, struct span piece)
 	if (r == 0)
 		return;
 	(void)err_set_errno(&err, r);
-	log_error("cannot write to standard %s: %s", stream == STDOUT_FILENO ? "output" : "error",
-		  err.text);
+	log_error_cause(&err, "cannot write to standard %s",
+			stream == STDOUT_FILENO ? "output" : "error");
 	finish(c, EXIT_IO);
 }
 
@@ -178,9 +178,8 @@ static void on_interrupt(void *arg)
 
 	if (c->is_done)
 		return;
-	log_warning("stopped following job %s, which was not canceled; hint: rpc attach %s %s, "
-		    "or rpc cancel %s %s",
-		    c->id, c->host, c->id, c->host, c->id);
+	log_warning_hint(LOG_TEXT("stopped following job %s, which was not canceled", c->id),
+			 "rpc attach %s %s, or rpc cancel %s %s", c->host, c->id, c->host, c->id);
 	finish(c, (enum exit_code)(128 + SIGINT));
 }
 
@@ -228,7 +227,7 @@ static enum exit_code run_verb(const struct query_kind *kind, const struct jobs_
 				  .out = out };
 
 	if (operands.count > 1 && (c.id[0] == '\0' || strlen(c.id) > CALL_JOB_ID_BYTES_MAX)) {
-		log_error("invalid job ID '%s'; hint: rpc jobs %s", c.id, c.host);
+		log_error_hint(LOG_TEXT("invalid job ID '%s'", c.id), "rpc jobs %s", c.host);
 		return EXIT_USAGE;
 	}
 	c.code = targets_open(&c.targets, &config->target);
@@ -257,13 +256,13 @@ static enum exit_code report_failure(const struct jobs_context *c,
 				     const struct job_query_result *result)
 {
 	if (c->id[0] == '\0' && result->code == EXIT_NO_INPUT) {
-		log_error("cannot list all jobs: some have just expired; hint: try again");
+		log_error_hint("cannot list all jobs: some have just expired", "try again");
 		return EXIT_RETRY;
 	}
 	if (c->id[0] == '\0')
 		log_error("cannot list the jobs: %s", failure_text(result));
 	else if (result->code == EXIT_NO_INPUT)
-		log_error("job %s: %s; hint: rpc jobs %s", c->id, result->why, c->host);
+		log_error_hint(LOG_TEXT("job %s: %s", c->id, result->why), "rpc jobs %s", c->host);
 	else
 		log_error("job %s: %s", c->id, failure_text(result));
 	if (result->code == EXIT_DEADLINE || result->code == EXIT_YES)
@@ -388,9 +387,9 @@ static enum exit_code conclude_attach(struct jobs_context *c, const struct job_q
 		return report_end(c);
 	if (result->code != EXIT_DEADLINE || !result->was_sent)
 		return report_failure(c, result);
-	log_error("timed out waiting for job %s, which was not canceled%s%s; "
-		  "hint: rpc attach %s %s",
-		  c->id, result->why[0] == '\0' ? "" : ": ", result->why, c->host, c->id);
+	log_error_hint(LOG_TEXT("timed out waiting for job %s, which was not canceled%s%s", c->id,
+				result->why[0] == '\0' ? "" : ": ", result->why),
+		       "rpc attach %s %s", c->host, c->id);
 	return EXIT_RETRY;
 }
 
@@ -426,8 +425,9 @@ static enum exit_code conclude_rerun(struct jobs_context *c, const struct job_qu
 	if (c->id == c->copy_id || !result->was_sent ||
 	    (result->code != EXIT_DEADLINE && !result->was_lost))
 		return conclude_attach(c, result);
-	log_error("cannot tell whether job %s runs again: %s; hint: rpc jobs %s", c->id,
-		  failure_text(result), c->host);
+	log_error_hint(
+		LOG_TEXT("cannot tell whether job %s runs again: %s", c->id, failure_text(result)),
+		"rpc jobs %s", c->host);
 	return EXIT_UNKNOWN;
 }
 
@@ -459,8 +459,9 @@ static enum exit_code conclude_cancel(struct jobs_context *c, const struct job_q
 	}
 	if (c->job.state == 0 && !(is_unanswered && result->was_sent))
 		return report_failure(c, result);
-	log_error("cannot confirm that job %s has stopped: %s; hint: rpc jobs %s %s", c->id,
-		  result->why[0] == '\0' ? "timed out" : result->why, c->host, c->id);
+	log_error_hint(LOG_TEXT("cannot confirm that job %s has stopped: %s", c->id,
+				result->why[0] == '\0' ? "timed out" : result->why),
+		       "rpc jobs %s %s", c->host, c->id);
 	return EXIT_UNKNOWN;
 }
 
@@ -480,8 +481,9 @@ static enum exit_code conclude_resolve(struct jobs_context *c,
 {
 	if (result->was_sent && result->code != EXIT_YES &&
 	    (result->code == EXIT_DEADLINE || result->was_lost)) {
-		log_error("cannot confirm that job %s is resolved: %s; hint: repeat this command",
-			  c->id, failure_text(result));
+		log_error_hint(LOG_TEXT("cannot confirm that job %s is resolved: %s", c->id,
+					failure_text(result)),
+			       "repeat this command");
 		return EXIT_UNKNOWN;
 	}
 	if (result->code != EXIT_YES)

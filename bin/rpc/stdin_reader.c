@@ -59,7 +59,7 @@ static void read_piece(void *arg)
 	n = fd_read(STDIN_FILENO, i->piece, size);
 	if (n < 0) {
 		(void)err_set_errno(&err, (int)n);
-		log_error("cannot read standard input: %s", err.text);
+		log_error_cause(&err, "cannot read standard input");
 	}
 	i->wanted = 0;
 	i->is_busy = true;

@@ -158,7 +158,7 @@ enum exit_code targets_open(struct targets *t, const struct target_options *opti
 	if (options->credentials.key_file != NULL || asks_for_certificates(&options->credentials))
 		code = find_credentials(t, &none, &tls, &err);
 	if (code != EXIT_YES)
-		log_error("%s", err.text);
+		log_failure(&err);
 	return code;
 }
 
@@ -279,7 +279,7 @@ enum exit_code targets_add(struct targets *t, const char *addresses)
 	while (r == 0 && span_cut(&rest, ',', &part))
 		r = hosts_config_expand(part, add_name, t, &err);
 	if (r != 0)
-		log_error("%s", err.text);
+		log_failure(&err);
 	return r < 0 ? EXIT_USAGE : (enum exit_code)r;
 }
 
@@ -315,9 +315,10 @@ void targets_report_unknown(const struct targets *t, const char *host, const cha
 	shell_quote(&words, span_str(host));
 	buf_add_char(&words, ' ');
 	shell_quote(&words, span_str(job_id));
-	log_error("%s: the outcome of job %s is unknown; hint: if it took effect, run: "
-		  "rpc resolve %s done; otherwise: rpc resolve %s failed",
-		  host, job_id, words.data, words.data);
+	log_error_hint(
+		LOG_TEXT("%s: the outcome of job %s is unknown", host, job_id),
+		"if it took effect, run: rpc resolve %s done; otherwise: rpc resolve %s failed",
+		words.data, words.data);
 	buf_release(&words);
 }
 

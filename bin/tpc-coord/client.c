@@ -111,9 +111,10 @@ enum exit_code client_request(const char *log, const struct txn_request *request
 		return EXIT_UNAVAILABLE;
 	}
 	if (r < 0) {
-		log_error("%.*s: outcome unknown: the coordinator exited before it replied; "
-			  "hint: run tpc-coord list",
-			  (int)request->gid.len, request->gid.data);
+		log_error_hint(
+			LOG_TEXT("%.*s: outcome unknown: the coordinator exited before it replied",
+				 (int)request->gid.len, request->gid.data),
+			"run tpc-coord list");
 		*reply = (struct txn_reply){ .why = span_str("") };
 		return EXIT_UNKNOWN;
 	}
@@ -267,8 +268,8 @@ static enum exit_code read_work(const char *path, struct opt_operands operands, 
 		return EXIT_MALFORMED;
 	}
 	if (r < 0)
-		log_error("cannot read %s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
-			  err.text);
+		log_error_cause(&err, "cannot read %s",
+				strcmp(path, "-") == 0 ? "standard input" : path);
 	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 

@@ -35,7 +35,7 @@ static int check_allow_list(struct err *err)
 	int r;
 
 	allow_list_load(&allowed);
-	r = allowed.error < 0 ? err_set(err, allowed.error, "%s", allowed.err.text) : 0;
+	r = allowed.error < 0 ? err_copy(err, allowed.error, &allowed.err) : 0;
 	allow_list_release(&allowed);
 	return r;
 }

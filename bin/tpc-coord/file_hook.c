@@ -108,7 +108,7 @@ static enum exit_code list(const char *dir, struct out *out)
 
 	if (file_stage_list(dir, print_line, out, &err) == 0)
 		return EXIT_YES;
-	log_error("cannot list the branches in %s: %s", dir, err.text);
+	log_error_cause(&err, "cannot list the branches in %s", dir);
 	return EXIT_RETRY;
 }
 
@@ -128,7 +128,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 					.validator_count = c->validators.count,
 					.allowed = c->allowed.items,
 					.allowed_count = c->allowed.count };
-	struct err why = { "" };
+	struct err why = { .text = "" };
 	struct branch_id id;
 
 	if (strcmp(verb, "list") == 0)
@@ -137,7 +137,8 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		return print_word(out, "unsupported");
 	if (strcmp(verb, "prepare") != 0 && strcmp(verb, "commit") != 0 &&
 	    strcmp(verb, "rollback") != 0) {
-		log_error("'%s' is not a verb of a hook; hint: options must precede DIR", verb);
+		log_error_hint(LOG_TEXT("'%s' is not a verb of a hook", verb),
+			       "options must precede DIR");
 		return EXIT_USAGE;
 	}
 	if (!branch_id_read(span_str(hook.id), &id)) {

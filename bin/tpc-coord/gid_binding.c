@@ -75,7 +75,7 @@ static enum exit_code bind_store(struct key_binding *b, const struct session_opt
 	int r = decision_store_connect(&store, options->store, options->tls, &err);
 
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return store_open_exit(r);
 	}
 	code = key_binding_bind_store(b, store, "holdfast/tpc/identity", options->retain_ms);

@@ -43,9 +43,9 @@ static enum exit_code read_value(struct loader *l, struct txn_parameter *p)
 	if (r == -EMSGSIZE)
 		return report_too_large(p->name);
 	if (r < 0)
-		log_error("parameter %.*s: cannot read %s: %s; hint: --literal passes a value that "
-			  "starts with @",
-			  (int)p->name.len, p->name.data, path, err.text);
+		log_error_hint(LOG_TEXT("parameter %.*s: cannot read %s: %s", (int)p->name.len,
+					p->name.data, path, err.text),
+			       "--literal passes a value that starts with @");
 	return r < 0 ? plan_file_exit_code(r) : EXIT_YES;
 }
 

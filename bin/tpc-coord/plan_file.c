@@ -136,7 +136,7 @@ enum exit_code plan_file_load(const char *path, struct arena *arena, struct txn_
 	file_sources_free(l.files);
 	buf_release(&l.contents);
 	if (r < 0) {
-		log_error("%s: %s", path, l.err.text);
+		log_error_cause(&l.err, "%s", path);
 		return plan_file_exit_code(r);
 	}
 	l.plan->path = path;

@@ -103,7 +103,8 @@ static void suggest_recovery(struct span gid, const char *problem)
 
 	buf_add_str(&command, "tpc-coord recover");
 	add_source(&command, source_log, source_store);
-	log_error("%.*s: %s; hint: run %s", (int)gid.len, gid.data, problem, command.data);
+	log_error_hint(LOG_TEXT("%.*s: %s", (int)gid.len, gid.data, problem), "run %s",
+		       command.data);
 	buf_release(&command);
 }
 
@@ -115,10 +116,10 @@ static void suggest_repair(const struct transaction *t, const char *problem)
 
 	buf_add_str(&command, is_open ? "resolve --reason TEXT" : "forget --unfinished");
 	add_source(&command, has_log ? source_log : NULL, has_log ? NULL : source_store);
-	log_error("%s: %s; hint: try again later, or if a participant is permanently lost, run "
-		  "tpc-coord %s %s%s",
-		  transaction_gid(t), problem, command.data, transaction_gid(t),
-		  is_open ? " commit|abort" : "");
+	log_error_hint(
+		LOG_TEXT("%s: %s", transaction_gid(t), problem),
+		"try again later, or if a participant is permanently lost, run tpc-coord %s %s%s",
+		command.data, transaction_gid(t), is_open ? " commit|abort" : "");
 	buf_release(&command);
 }
 

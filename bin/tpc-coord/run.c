@@ -150,9 +150,10 @@ static uint64_t hash_plan(const struct txn_plan *p, struct txn_parameters parame
 		mem_free(normalized);
 	}
 	if (is_shared && relative != NULL)
-		log_warning("%s: with --store, --gid does not distinguish directories that have "
-			    "this relative address; hint: use an absolute path",
-			    relative);
+		log_warning_hint(LOG_TEXT("%s: with --store, --gid does not distinguish "
+					  "directories that have this relative address",
+					  relative),
+				 "use an absolute path");
 	for (size_t i = 0; i < parameters.count; i++) {
 		hash_field(x, parameters.items[i].name);
 		hash_field(x, parameters.items[i].value);
@@ -174,7 +175,7 @@ static enum exit_code load_plan(struct run_context *ctx, const char *path)
 	ctx->plan.jobs = (uint32_t)ctx->config->jobs;
 	if (plan_check_store(&ctx->plan, ctx->config->store, &err) < 0 ||
 	    plan_check(&ctx->plan, false, &ctx->parameters, &ctx->arena, &err) < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return EXIT_MALFORMED;
 	}
 	ctx->plan_hash = hash_plan(&ctx->plan, ctx->parameters,
@@ -277,7 +278,7 @@ static enum exit_code start(struct run_context *ctx)
 		transaction_new(session_coordinator(ctx->session), &ctx->plan, &transaction, &err);
 	ctx->wait.transaction = ctx->own;
 	if (ctx->own == NULL) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return decision_log_is_stale(session_coordinator(ctx->session)->log)
 			       ? EXIT_MALFORMED
 			       : EXIT_UNAVAILABLE;
@@ -351,10 +352,10 @@ static void warn_already_ran(const struct run_context *ctx)
 
 static enum exit_code refuse_other_plan(const struct run_context *ctx)
 {
-	log_error("%s: this name belongs to a transaction with a different "
-		  "plan, parameters or source files; hint: to see its "
-		  "outcome, run tpc-coord outcome %s",
-		  ctx->gid, ctx->gid);
+	log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different plan, "
+				"parameters or source files",
+				ctx->gid),
+		       "to see its outcome, run tpc-coord outcome %s", ctx->gid);
 	return EXIT_KEY_REUSED;
 }
 
@@ -399,8 +400,8 @@ static enum exit_code await_outcome(struct run_context *ctx, struct out *out)
 	if (!participant_pool_log_is_stale(session_coordinator(ctx->session)->participants))
 		return code;
 	ctx->should_repeat = false;
-	log_error("the log was lost or replaced by an old copy; hint: see DAMAGED LOGS in "
-		  "tpc-coord-recover(1)");
+	log_error_hint("the log was lost or replaced by an old copy",
+		       "see DAMAGED LOGS in tpc-coord-recover(1)");
 	return EXIT_MALFORMED;
 }
 
@@ -415,9 +416,10 @@ static enum exit_code report_known(struct run_context *ctx, const struct txn_ent
 	struct span store = span_str(ctx->config->store == NULL ? "" : ctx->config->store);
 
 	if (!span_equal(namespace_of_url(known->description.store), namespace_of_url(store))) {
-		log_error("%s: in this log, the name belongs to a transaction of another "
-			  "namespace; hint: give each namespace its own --log",
-			  ctx->gid);
+		log_error_hint(LOG_TEXT("%s: in this log, the name belongs to a transaction of "
+					"another namespace",
+					ctx->gid),
+			       "give each namespace its own --log");
 		return EXIT_KEY_REUSED;
 	}
 	ctx->is_other_plan = known->description.plan_hash != ctx->plan_hash;

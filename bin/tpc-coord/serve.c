@@ -223,7 +223,7 @@ static enum exit_code open_listeners(struct serve_context *s, const struct serve
 	s->service = service_new(s->session, path, &s->log, s->audit, &err);
 	mem_free(path);
 	if (s->service == NULL) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return EXIT_IO;
 	}
 	r = metrics_server_open(&s->metrics_server, s->loop, c->daemon.metrics, &source, &s->log,
@@ -296,7 +296,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	r = common_check_store(c->store, c->tls, &s.expiry, &err);
 	if (r < 0) {
 		code = store_open_exit(daemon_settings_locate(s.settings, r, &err));
-		log_error("%s", err.text);
+		log_failure(&err);
 	} else if (c->daemon.is_check) {
 		code = common_check_rest(s.settings, c->log, true, c->daemon.metrics);
 	} else {

@@ -40,7 +40,7 @@ enum exit_code store_query_check(const char *url, struct tls_options tls)
 
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return store_open_exit(r);
 }
 
@@ -61,7 +61,7 @@ enum exit_code store_query_check_durable(const char *url, struct tls_options tls
 	store_free(store);
 	if (!can_lose)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return EXIT_UNAVAILABLE;
 }
 
@@ -328,13 +328,13 @@ bool store_query_report_name(const struct store_query_name *q, struct out *out,
 		return false;
 	}
 	if (result != STORE_DONE) {
-		log_error("%s: cannot look up the name in the store: %s", q->gid, err.text);
+		log_error_cause(&err, "%s: cannot look up the name in the store", q->gid);
 		*code_out = status_of(result);
 	} else if (name.plan_hash != q->plan_hash) {
-		log_error("%s: this name belongs to a transaction with a different "
-			  "plan, parameters or source files; hint: to see its "
-			  "outcome, run tpc-coord outcome %s",
-			  q->gid, q->gid);
+		log_error_hint(LOG_TEXT("%s: this name belongs to a transaction with a different "
+					"plan, parameters or source files",
+					q->gid),
+			       "to see its outcome, run tpc-coord outcome %s", q->gid);
 		*code_out = EXIT_KEY_REUSED;
 	} else {
 		*code_out = report_record(q, &name.id, &record, out);
@@ -365,8 +365,8 @@ enum exit_code store_query_abandon(const struct txn_entry *t, uint64_t coordinat
 		result = decision_end(store, &txn, &record.outcome, &err);
 	}
 	if (result != STORE_DONE)
-		log_error("%.*s: cannot finish the transaction in the store: %s", (int)d->gid.len,
-			  d->gid.data, err.text);
+		log_error_cause(&err, "%.*s: cannot finish the transaction in the store",
+				(int)d->gid.len, d->gid.data);
 	else if (record.is_decided)
 		*decision_out = record.outcome.is_commit ? TXN_RECORD_COMMIT : TXN_RECORD_ABORT;
 	decision_record_release(&record);
@@ -388,7 +388,7 @@ enum exit_code store_query_resolve(const struct store_query_decision *q, struct 
 	if (code == EXIT_YES)
 		code = store_repair_decide(&view, t, q->is_commit, q->reason);
 	if (code != EXIT_YES) {
-		log_error("%s", view.err.text);
+		log_failure(&view.err);
 	} else {
 		code = finish(q, t->id, &t->record, out);
 		if (code == EXIT_NO || code == EXIT_DEADLINE)

@@ -15,25 +15,52 @@
 
 #include "base/banned.h"
 
-int err_set(struct err *err, int error, const char *format, ...)
+__attribute__((format(__printf__, 2, 0))) static void format_line(char line[static LIMIT_ERR_BYTES],
+								  const char *format, va_list args)
 {
 	char text[LIMIT_ERR_BYTES];
 	struct span rest;
+
+	(void)vsnprintf(text, sizeof(text), format, args); /* truncation is intended */
+	redact_urls(text);
+	rest = span_str(text);
+	line[printable_copy(line, LIMIT_ERR_BYTES - 1, &rest, false)] = '\0';
+}
+
+int err_set(struct err *err, int error, const char *format, ...)
+{
 	va_list args;
 
 	if (err == NULL)
 		return error;
 	va_start(args, format);
-	(void)vsnprintf(text, sizeof(text), format, args); /* truncation is intended */
+	format_line(err->text, format, args);
 	va_end(args);
-	redact_urls(text);
-	rest = span_str(text);
-	err->text[printable_copy(err->text, sizeof(err->text) - 1, &rest, false)] = '\0';
+	err->hint[0] = '\0';
+	return error;
+}
+
+int err_hint(struct err *err, int error, const char *format, ...)
+{
+	va_list args;
+
+	if (err == NULL)
+		return error;
+	va_start(args, format);
+	format_line(err->hint, format, args);
+	va_end(args);
+	return error;
+}
+
+int err_copy(struct err *err, int error, const struct err *from)
+{
+	if (err != NULL)
+		*err = *from;
 	return error;
 }
 
 /* Return an explanation for errors whose strerror text does not reveal the cause. */
-static const char *hint_of(int error)
+static const char *cause_of(int error)
 {
 	switch (error) {
 	case -EMFILE:
@@ -58,7 +85,7 @@ int err_set_errno(struct err *err, int error)
 	/* "No such file" becomes "no such file", but "RPC ..." and "I/O ..." are unchanged. */
 	if (first >= 'A' && first <= 'Z' && text[1] >= 'a' && text[1] <= 'z')
 		first = (char)(first - 'A' + 'a');
-	return err_set(err, error, "%c%s%s", first, first == '\0' ? "" : text + 1, hint_of(error));
+	return err_set(err, error, "%c%s%s", first, first == '\0' ? "" : text + 1, cause_of(error));
 }
 
 int err_wrap(struct err *err, int error, const char *format, ...)
@@ -73,5 +100,7 @@ int err_wrap(struct err *err, int error, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(outer, sizeof(outer), format, args); /* truncation is intended */
 	va_end(args);
-	return err_set(err, error, "%s: %s", outer, inner.text);
+	(void)err_set(err, error, "%s: %s", outer, inner.text);
+	memcpy(err->hint, inner.hint, sizeof(err->hint));
+	return error;
 }

@@ -16,11 +16,12 @@
 
 struct err {
 	char text[LIMIT_ERR_BYTES]; /* one line without a newline; truncated if too long */
+	char hint[LIMIT_ERR_BYTES]; /* the remedy, in the same form; empty if there is none */
 };
 
 /*
- * Set the message and return `error`, which allows "return err_set(err, -EINVAL, ...)". Control
- * characters are escaped, and passwords in URLs are hidden.
+ * Set the message, clear the hint, and return `error`, which allows "return err_set(err, -EINVAL,
+ * ...)". Control characters are escaped, and passwords in URLs are hidden.
  */
 int err_set(struct err *err, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
@@ -30,7 +31,14 @@ int err_set(struct err *err, int error, const char *format, ...)
  */
 int err_set_errno(struct err *err, int error);
 
-/* Prepend the formatted text and ": " to the existing message. Return `error`. */
+/* Set or replace the hint of an existing message, in the same way. Return `error`. */
+int err_hint(struct err *err, int error, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* Copy a message with its hint. Return `error`. */
+int err_copy(struct err *err, int error, const struct err *from);
+
+/* Prepend the formatted text and ": " to the message, and keep its hint. Return `error`. */
 int err_wrap(struct err *err, int error, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 

@@ -84,17 +84,18 @@ static void warn_of_late_options(const struct opt_verb *verb, struct opt_operand
 		name = span_from(name, 2);
 		name.len = span_find(name, '=');
 		if (opt_find(verb, name) != NULL)
-			log_warning(
-				"--%.*s is passed to the method as an argument; hint: put options "
-				"before the method, or put -- there if this is intended",
-				(int)name.len, name.data);
+			log_warning_hint(LOG_TEXT("--%.*s is passed to the method as an argument",
+						  (int)name.len, name.data),
+					 "put options before the method, or put -- there if this "
+					 "is intended");
 	}
 }
 
 static bool refuse_verb_as_name(const struct opt_tool *tool, const char *name)
 {
-	log_error("%s is a verb of %s; hint: to use it as a name, write: %s %s %s -- COMMAND", name,
-		  tool->name, tool->name, tool->default_verb, name);
+	log_error_hint(LOG_TEXT("%s is a verb of %s", name, tool->name),
+		       "to use it as a name, write: %s %s %s -- COMMAND", tool->name,
+		       tool->default_verb, name);
 	return false;
 }
 
@@ -129,9 +130,11 @@ static bool check_first_word(const struct opt_tool *tool, const struct opt_verb 
 	if (line.has_command)
 		return true;
 	near = opt_nearest_verb(tool, span_str(line.first));
-	log_error("unknown verb %s%s%s (see %s --help); hint: to run a command, write: %s %s",
-		  redact_address(span_str(line.first)).text, near == NULL ? "" : ": did you mean ",
-		  near == NULL ? "" : near, tool->name, tool->name, standard->operands);
+	log_error_hint(LOG_TEXT("unknown verb %s%s%s (see %s --help)",
+				redact_address(span_str(line.first)).text,
+				near == NULL ? "" : ": did you mean ", near == NULL ? "" : near,
+				tool->name),
+		       "to run a command, write: %s %s", tool->name, standard->operands);
 	return false;
 }
 
@@ -314,7 +317,7 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	r = fd_guard_standard();
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("cannot open /dev/null: %s", err.text);
+		log_error_cause(&err, "cannot open /dev/null");
 		return EXIT_IO;
 	}
 	out_open(&out, 1);
@@ -325,7 +328,7 @@ int opt_main(const struct opt_tool *tool, int argc, char **argv)
 	r = out_finish(&out);
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("cannot write output: %s", err.text);
+		log_error_cause(&err, "cannot write output");
 		code = exit_worse(code, EXIT_IO);
 	}
 	return (int)code;

@@ -154,7 +154,7 @@ static bool wait_for_store(struct store *s, enum store_result result, const stru
 		return false;
 	if (!s->has_reported_wait && err != NULL &&
 	    (s->wait_end_ms == UINT64_MAX || store_recovery_ms(s) > 0 || isatty(STDERR_FILENO)))
-		log_warning("waiting for the store: %s", err->text);
+		log_warning_cause(err, "waiting for the store");
 	s->has_reported_wait = true;
 	left_ms = s->wait_end_ms - now_ms;
 	return poll(&wake, 1, left_ms < RETRY_PAUSE_MS ? (int)left_ms : RETRY_PAUSE_MS) <= 0 &&

@@ -20,11 +20,11 @@ enum exit_code store_loss_report(const struct store *s, const char *subject)
 	struct buf url = BUF_INIT(LIMIT_REPLY_BYTES);
 
 	shell_quote(&url, span_str(s->shown_url));
-	log_error(
-		"%s: %s; hint: in every namespace, raise lost sequences with dcount set, and stop "
-		"the callers of finished jobs that must not repeat; then run: "
-		"paxosctl accept-loss --store %s",
-		subject, s->loss, url.data);
+	log_error_hint(
+		LOG_TEXT("%s: %s", subject, s->loss),
+		"in every namespace, raise lost sequences with dcount set, and stop the callers of "
+		"finished jobs that must not repeat; then run: paxosctl accept-loss --store %s",
+		url.data);
 	buf_release(&url);
 	return EXIT_UNAVAILABLE;
 }

@@ -214,7 +214,7 @@ int daemon_settings_reload(struct daemon_settings *s, daemon_apply_fn *apply, vo
 			   struct daemon_log *log)
 {
 	struct reload reload = { .merge.values = NULL };
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	int r = read_settings(s, &reload.merge, &reload.found, &err);
 
 	if (r == 0) {

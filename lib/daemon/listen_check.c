@@ -46,11 +46,12 @@ int listen_check_add_list(struct listen_check *c, const char *option,
 	for (uint32_t i = 0; i < list->count; i++)
 		for (size_t k = 0; k < c->count; k++)
 			if (conflict(&list->all[i], &c->addresses[k]))
-				return err_set(
-					err, -EINVAL,
-					"%s %s: conflicts with %s %s; hint: use another port",
-					option, address_text(&list->all[i], text), c->options[k],
-					address_text(&c->addresses[k], other));
+				return err_hint(err,
+						err_set(err, -EINVAL, "%s %s: conflicts with %s %s",
+							option, address_text(&list->all[i], text),
+							c->options[k],
+							address_text(&c->addresses[k], other)),
+						"use another port");
 	for (uint32_t i = 0; i < list->count && c->count < LISTEN_CHECK_MAX; i++) {
 		c->addresses[c->count] = list->all[i];
 		c->options[c->count++] = option;
@@ -83,9 +84,8 @@ int listen_check_socket(const char *option, const char *value, const char *path,
 		(void)err_wrap(err, err_set_errno(err, r), "%s %s: cannot use the directory %s",
 			       option, value, dir);
 	if (r < 0 && r != -ENOTDIR)
-		log_warning("%s; hint: create it before the daemon starts, for example with "
-			    "RuntimeDirectory= in a systemd unit",
-			    err->text);
+		log_warning_hint(err->text, "create it before the daemon starts, for example with "
+					    "RuntimeDirectory= in a systemd unit");
 	mem_free(dir);
 	return r == -ENOTDIR ? r : 0;
 }

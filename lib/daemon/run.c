@@ -92,6 +92,6 @@ enum exit_code daemon_exit_status(int error)
 
 enum exit_code daemon_fail(int error, const struct err *err)
 {
-	log_error("%s", err->text);
+	log_failure(err);
 	return daemon_exit_status(error);
 }

@@ -80,7 +80,7 @@ int name_query_result(const struct name_query *q, struct address_list *list, str
 
 	if (r == 0)
 		*list = q->list;
-	return r == 0 || r == -EINPROGRESS ? r : err_set(err, r, "%s", q->err.text);
+	return r == 0 || r == -EINPROGRESS ? r : err_copy(err, r, &q->err);
 }
 
 void name_query_free(struct name_query *q)

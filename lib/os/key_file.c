@@ -36,10 +36,9 @@ int key_file_read(const char *path, size_t size_min, struct buf *out, struct err
 
 	(void)fd_close(fd); /* read-only, so no data can be lost */
 	if (r == 0 && out->size < size_min)
-		r = err_set(err, -EBADMSG,
-			    "the key is shorter than %zu bytes; hint: create one with (umask "
-			    "077; openssl rand -hex 32 >FILE)",
-			    size_min);
+		r = err_hint(err,
+			     err_set(err, -EBADMSG, "the key is shorter than %zu bytes", size_min),
+			     "create one with (umask 077; openssl rand -hex 32 >FILE)");
 	return r < 0 ? err_wrap(err, r, "%s", path) : 0;
 }
 
@@ -49,5 +48,6 @@ int key_file_check_exists(const char *path, struct err *err)
 
 	if (r != -ENOENT && r != -ENAMETOOLONG && r != -ENOTDIR)
 		return 0; /* the caller reports other errors when it opens the file */
-	return err_set(err, r, "no such file; hint: specify the name of a file, not its content");
+	return err_hint(err, err_set(err, r, "no such file"),
+			"specify the name of a file, not its content");
 }

@@ -28,8 +28,6 @@ enum message_kind {
 	MESSAGE_PROGRESS
 };
 
-static const char hint_marker[] = "; hint: ";
-
 static const char *log_tool = "holdfast";
 static bool progress_is_shown;
 static bool answer_is_open; /* the last line of output has no newline yet */
@@ -51,13 +49,13 @@ void log_redirect(log_sink *sink, const void *arg)
 	pthread_mutex_unlock(&log_lock);
 }
 
-/* Pass a message to the sink, splitting text at its hint. Return false if there is no sink. */
-static bool send_to_sink(enum message_kind kind, char *text)
+/* Pass a message to the sink. Return false if there is no sink. */
+static bool send_to_sink(enum message_kind kind, const char *text, const char *hint)
 {
 	struct log_message message = { .tool = log_tool,
 				       .text = text,
+				       .hint = hint[0] == '\0' ? NULL : hint,
 				       .is_error = kind == MESSAGE_ERROR };
-	char *hint = strstr(text, hint_marker);
 	struct redirection to;
 
 	pthread_mutex_lock(&log_lock);
@@ -65,10 +63,6 @@ static bool send_to_sink(enum message_kind kind, char *text)
 	pthread_mutex_unlock(&log_lock);
 	if (to.sink == NULL)
 		return false;
-	if (hint != NULL) {
-		*hint = '\0';
-		message.hint = hint + strlen(hint_marker);
-	}
 	if (kind != MESSAGE_PROGRESS)
 		to.sink(to.arg, &message);
 	return true;
@@ -104,23 +98,18 @@ static size_t progress_room(void)
 	return size.ws_col == 0 ? 79 : size.ws_col - 1U;
 }
 
-__attribute__((format(printf, 2, 0))) static void write_message(enum message_kind kind,
-								const char *format, va_list args)
+/* The text and the hint have been redacted. */
+static void write_parts(enum message_kind kind, const char *text, const char *hint)
 {
 	const char *prefix = kind == MESSAGE_WARNING ? ": warning: " : ": ";
 	bool is_progress = kind == MESSAGE_PROGRESS;
-	char line[LIMIT_LOG_LINE_BYTES], text[LIMIT_LOG_LINE_BYTES];
+	char line[LIMIT_LOG_LINE_BYTES];
 	size_t room = sizeof(line) - 1; /* reserve one byte for the newline */
+	struct span rest = span_str(text);
 	size_t size = 0;
-	struct span rest;
-	const char *hint;
 
-	text[bounded(vsnprintf(text, sizeof(text), format, args), sizeof(text))] = '\0';
-	redact_urls(text);
-	if (send_to_sink(kind, text))
+	if (send_to_sink(kind, text, hint))
 		return;
-	hint = is_progress ? NULL : strstr(text, hint_marker);
-	rest = span_of(text, hint == NULL ? strlen(text) : (size_t)(hint - text));
 	pthread_mutex_lock(&log_lock);
 	if (is_progress && answer_is_open) {
 		pthread_mutex_unlock(&log_lock);
@@ -130,13 +119,15 @@ __attribute__((format(printf, 2, 0))) static void write_message(enum message_kin
 		size = bounded(snprintf(line, room, "\r\033[K"), room);
 	if (is_progress && progress_room() < room - size)
 		room = size + progress_room();
-	if (!span_starts(rest, SPAN_LITERAL("hint: ")))
+	if (text[0] != '\0' || hint[0] == '\0')
 		size += bounded(snprintf(line + size, room - size, "%s%s", log_tool, prefix),
 				room - size);
 	size += printable_copy(line + size, room - size, &rest, false);
-	if (hint != NULL && size < room) {
-		line[size++] = '\n';
-		rest = span_str(hint + strlen("; "));
+	if (hint[0] != '\0' && size < room) {
+		size += bounded(
+			snprintf(line + size, room - size, "%shint: ", text[0] == '\0' ? "" : "\n"),
+			room - size);
+		rest = span_str(hint);
 		size += printable_copy(line + size, room - size, &rest, false);
 	}
 	if (!is_progress)
@@ -144,6 +135,42 @@ __attribute__((format(printf, 2, 0))) static void write_message(enum message_kin
 	progress_is_shown = is_progress;
 	write_line(line, size);
 	pthread_mutex_unlock(&log_lock);
+}
+
+__attribute__((format(printf, 2, 0))) static const char *format_text(
+	char text[static LIMIT_LOG_LINE_BYTES], const char *format, va_list args)
+{
+	text[bounded(vsnprintf(text, LIMIT_LOG_LINE_BYTES, format, args), LIMIT_LOG_LINE_BYTES)] =
+		'\0';
+	redact_urls(text);
+	return text;
+}
+
+__attribute__((format(printf, 2, 0))) static void write_message(enum message_kind kind,
+								const char *format, va_list args)
+{
+	char text[LIMIT_LOG_LINE_BYTES];
+
+	write_parts(kind, format_text(text, format, args), "");
+}
+
+__attribute__((format(printf, 3, 0))) static void write_hinted(enum message_kind kind,
+							       const char *text, const char *format,
+							       va_list args)
+{
+	char hint[LIMIT_LOG_LINE_BYTES];
+
+	write_parts(kind, LOG_TEXT("%s", text), format_text(hint, format, args));
+}
+
+__attribute__((format(printf, 3, 0))) static void write_caused(enum message_kind kind,
+							       const struct err *cause,
+							       const char *format, va_list args)
+{
+	char context[LIMIT_LOG_LINE_BYTES];
+
+	write_parts(kind, LOG_TEXT("%s: %s", format_text(context, format, args), cause->text),
+		    cause->hint);
 }
 
 void log_error(const char *format, ...)
@@ -161,6 +188,66 @@ void log_warning(const char *format, ...)
 
 	va_start(args, format);
 	write_message(MESSAGE_WARNING, format, args);
+	va_end(args);
+}
+
+void log_error_hint(const char *text, const char *hint_format, ...)
+{
+	va_list args;
+
+	va_start(args, hint_format);
+	write_hinted(MESSAGE_ERROR, text, hint_format, args);
+	va_end(args);
+}
+
+void log_warning_hint(const char *text, const char *hint_format, ...)
+{
+	va_list args;
+
+	va_start(args, hint_format);
+	write_hinted(MESSAGE_WARNING, text, hint_format, args);
+	va_end(args);
+}
+
+const char *log_format_text(char text[static LIMIT_LOG_LINE_BYTES], const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	(void)format_text(text, format, args);
+	va_end(args);
+	return text;
+}
+
+void log_hint(const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	write_hinted(MESSAGE_ERROR, "", format, args);
+	va_end(args);
+}
+
+void log_failure(const struct err *err)
+{
+	log_error_hint(err->text, "%s", err->hint);
+}
+
+void log_error_cause(const struct err *cause, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	write_caused(MESSAGE_ERROR, cause, format, args);
+	va_end(args);
+}
+
+void log_warning_cause(const struct err *cause, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	write_caused(MESSAGE_WARNING, cause, format, args);
 	va_end(args);
 }
 

@@ -6,9 +6,8 @@
  * Control characters are escaped, URLs pass through redact_urls, and a message is truncated to
  * LIMIT_LOG_LINE_BYTES.
  *
- * A message may end in "; hint: REMEDY", also through the text of a struct err. That part is
- * written on a second line, as "hint: REMEDY". A message that starts with "hint: " is written in
- * that form too.
+ * A message may have a hint, which is written on a second line, as "hint: REMEDY". The hint is a
+ * separate argument, so that a name in the message cannot forge one. An empty hint is omitted.
  *
  * The tool's name is process-wide and set once, in main.
  */
@@ -17,6 +16,7 @@
 
 #include <stdbool.h>
 
+#include "base/err.h"
 #include "base/span.h"
 
 /*
@@ -26,7 +26,7 @@ void log_open(const char *tool);
 
 /* A message for a log_sink. URLs are already redacted, but control characters are not escaped. */
 struct log_message {
-	const char *tool, *text;
+	const char *tool, *text; /* the text is empty for log_hint */
 	const char *hint; /* the remedy, without "hint: "; or NULL */
 	bool is_error; /* otherwise it is a warning */
 };
@@ -45,6 +45,31 @@ void log_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* Report a condition that does not invalidate the result, as "tool: warning: ...". */
 void log_warning(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/*
+ * Report a message with a hint:
+ *
+ *	log_error_hint(LOG_TEXT("cannot open %s", path), "create it with: %s", command);
+ */
+void log_error_hint(const char *text, const char *hint_format, ...)
+	__attribute__((format(printf, 2, 3)));
+void log_warning_hint(const char *text, const char *hint_format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+/* Format a message. This is a macro so that the result lasts until the end of the block. */
+#define LOG_TEXT(...) log_format_text((char[LIMIT_LOG_LINE_BYTES]){ 0 }, __VA_ARGS__)
+const char *log_format_text(char text[static LIMIT_LOG_LINE_BYTES], const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+
+/* Report a hint that belongs to earlier messages or output. */
+void log_hint(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Report a struct err with its hint, either alone or as "CONTEXT: TEXT". */
+void log_failure(const struct err *err);
+void log_error_cause(const struct err *cause, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+void log_warning_cause(const struct err *cause, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 
 /*
  * Warn if standard input is a terminal. Call this before reading it, because the tool would

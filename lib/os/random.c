@@ -22,7 +22,7 @@ void random_fill(void *bytes, size_t size)
 
 		if (n < 0 && errno != EINTR) {
 			err_set_errno(&err, -errno);
-			log_error("cannot read random bytes: %s", err.text);
+			log_error_cause(&err, "cannot read random bytes");
 			log_queue_flush();
 			_exit(EXIT_IO);
 		}

@@ -176,10 +176,10 @@ static int await_command(struct run_context *r, struct recorded_result *out, str
 		const char *names = supervisor_awaited_names(r->supervisor);
 
 		if (names != NULL && !is_busy(r))
-			log_warning(
-				"waiting for processes that the failed command left running: %s; "
-				"hint: start daemons with setsid",
-				names);
+			log_warning_hint(LOG_TEXT("waiting for processes that the failed command "
+						  "left running: %s",
+						  names),
+					 "start daemons with setsid");
 		handle_events(r, supervisor_left_ms(r->supervisor));
 	}
 	pass_signals(r); /* a signal to the whole process group may have ended the command */

@@ -51,8 +51,8 @@ int replacement_block(const struct liveness_lock *marker, uint64_t timeout_ms, s
 	struct commit_mark mark;
 
 	if (liveness_lock_share_within(marker, LOCK_BYTE, timeout_ms) == -EBUSY)
-		return err_set(err, -EBUSY,
-			       "another process is repairing the store; hint: try again later");
+		return err_hint(err, err_set(err, -EBUSY, "another process is repairing the store"),
+				"try again later");
 	mark = mark_of(marker->fd);
 	if (!replacement_is_pending(&mark))
 		return 0;
@@ -117,9 +117,9 @@ int replacement_lock(struct replacement *p, const char *path, uint64_t timeout_m
 	r = p->marker.fd < 0 ? p->marker.fd
 			     : liveness_lock_hold_within(&p->marker, LOCK_BYTE, timeout_ms);
 	if (r == -EBUSY)
-		return err_set(err, r,
-			       "another process is repairing or changing the store; hint: try "
-			       "again later");
+		return err_hint(
+			err, err_set(err, r, "another process is repairing or changing the store"),
+			"try again later");
 	if (r < 0)
 		return err_set_errno(err, r);
 	mark = mark_of(p->marker.fd);

@@ -71,14 +71,17 @@ static int check_names(const struct safe_path *at, struct err *err)
 	if (fstatat(at->dir_fd, at->name, &info, 0) < 0)
 		return err_set_errno(err, -errno);
 	if (info.st_nlink > 1)
-		return err_set(err, -EMLINK,
-			       "the file has multiple hard links, whose users would not see "
-			       "each other's locks; hint: replace all but one with symbolic "
-			       "links");
+		return err_hint(err,
+				err_set(err, -EMLINK,
+					"the file has multiple hard links, whose users would not "
+					"see each other's locks"),
+				"replace all but one with symbolic links");
 	if (mount_point_is_at(at->dir_fd, at->name))
-		return err_set(err, -EMLINK,
-			       "the file is mounted without the directory that holds its log; "
-			       "hint: mount the directory instead");
+		return err_hint(
+			err,
+			err_set(err, -EMLINK,
+				"the file is mounted without the directory that holds its log"),
+			"mount the directory instead");
 	return 0;
 }
 
@@ -161,10 +164,8 @@ static void explain_missing_dir(const char *path, struct err *err)
 {
 	char *dir = path_dir(path);
 
-	err_set(err, 0,
-		"directory %s does not exist; hint: check the spelling, or create the "
-		"directory",
-		dir);
+	err_hint(err, err_set(err, 0, "directory %s does not exist", dir),
+		 "check the spelling, or create the directory");
 	mem_free(dir);
 }
 
@@ -180,12 +181,12 @@ int shared_file_find(const char *path, bool may_replace, struct err *err)
 	if (r == 0 && access(path, R_OK | W_OK) < 0)
 		r = errno == ENOENT ? 1 : err_set_errno(err, -errno);
 	if (r == 1 && !may_replace && has_existed)
-		r = err_set(err, -ENOENT,
-			    "the file is missing; hint: if the store was moved, update the "
-			    "configuration; otherwise restore it, or restart all sequences and "
-			    "forget all locks and completed commands by creating a new store "
-			    "with: dcount list --new-store -s 'local:%s'",
-			    path);
+		r = err_hint(
+			err, err_set(err, -ENOENT, "the file is missing"),
+			"if the store was moved, update the configuration; otherwise restore it, "
+			"or restart all sequences and forget all locks and completed commands by "
+			"creating a new store with: dcount list --new-store -s 'local:%s'",
+			path);
 	if (r == 1) {
 		r = make_file(&at, may_replace ? note : NULL, err);
 		if (r == 0)

@@ -103,7 +103,8 @@ void unlink_check_warn_temporary(const char *path)
 	const char *cleaned = unlink_check_temporary_dir(path);
 
 	if (cleaned != NULL)
-		log_warning("%s: the system cleans %s periodically, which would delete this "
-			    "new file; hint: use a directory under /var/lib",
-			    path, cleaned);
+		log_warning_hint(LOG_TEXT("%s: the system cleans %s periodically, which would "
+					  "delete this new file",
+					  path, cleaned),
+				 "use a directory under /var/lib");
 }

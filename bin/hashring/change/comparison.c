@@ -130,8 +130,8 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 	diff_add_keys(&p->diff, p->names, p->bytes, count);
 	if (buf_error(&p->held) == 0)
 		return EXIT_YES;
-	log_error("--max-move: cannot buffer more than 1 GiB of moves; hint: check the limit "
-		  "with --keys, then run --moves without --max-move");
+	log_error_hint("--max-move: cannot buffer more than 1 GiB of moves",
+		       "check the limit with --keys, then run --moves without --max-move");
 	return EXIT_MALFORMED;
 }
 
@@ -190,8 +190,8 @@ static void print_sums(const struct comparison_context *p)
 	else if (p->has_bytes)
 		log_error("%s move", num_format_size(t->bytes, size));
 	else if (p->config->rate > 0)
-		log_warning("--bandwidth: the input has no sizes; hint: use lines of the form "
-			    "KEY TAB BYTES");
+		log_warning_hint("--bandwidth: the input has no sizes",
+				 "use lines of the form KEY TAB BYTES");
 }
 
 static bool is_allowed(const struct comparison *config, double moved)

@@ -315,9 +315,10 @@ static bool can_hash_key(const struct export_config *c, const struct ring_spec *
 			  "'url_param id'",
 			  c->key);
 	else if (!balance_equal(&given, &s->balance))
-		log_error("--hash-key %s: haproxy would place keys differently from this ring; "
-			  "hint: set source or uri with a balance line in the ring file",
-			  c->key);
+		log_error_hint(LOG_TEXT("--hash-key %s: haproxy would place keys differently from "
+					"this ring",
+					c->key),
+			       "set source or uri with a balance line in the ring file");
 	else
 		return true;
 	return false;

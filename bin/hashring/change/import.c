@@ -39,22 +39,21 @@ static enum exit_code import_run(const void *config, struct opt_operands operand
 	if (r == 0)
 		out_add(out, buf_span(&ring));
 	else
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	if (r == 0 && c->section[0] == '\0' && section.skipped > 0)
 		log_warning("%s: imported section %.*s, and skipped %u other%s that no ring "
 			    "describes",
 			    path, (int)section.name.len, section.name.data, section.skipped,
 			    section.skipped == 1 ? "" : "s");
 	if (r == 0 && section.key.len > 0)
-		log_warning("%s: the configuration hashes only \"%.*s\"; hint: give hashring that "
-			    "value as the key",
-			    path, (int)section.key.len, section.key.data);
+		log_warning_hint(LOG_TEXT("%s: the configuration hashes only \"%.*s\"", path,
+					  (int)section.key.len, section.key.data),
+				 "give hashring that value as the key");
 	for (size_t i = 0; r == 0 && i < section.warning_count; i++)
 		log_warning("%s: %s", path, section.warnings[i].text);
 	if (r == 0 && section.layout == RING_LAYOUT_HAPROXY)
-		log_warning("%s: this ring is for haproxy 2; hint: for haproxy 3.0, add the line "
-			    "\"version 3\" after the layout",
-			    path);
+		log_warning_hint(LOG_TEXT("%s: this ring is for haproxy 2", path),
+				 "for haproxy 3.0, add the line \"version 3\" after the layout");
 	buf_release(&text);
 	buf_release(&ring);
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;

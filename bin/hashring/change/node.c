@@ -130,7 +130,7 @@ static enum exit_code load_text(const struct node_config *c, struct span text,
 	enum exit_code code;
 
 	if (ring_spec_parse(&l->spec, text, -1, &err) < 0) {
-		log_error("%s: %s", c->path, err.text);
+		log_error_cause(&err, "%s", c->path);
 		return EXIT_MALFORMED;
 	}
 	code = loaded_ring_build(l, c->path, &c->replicas);
@@ -194,13 +194,13 @@ static enum exit_code change_file(const struct node_config *c, const struct acti
 		action, ring_edit_count(buf_span(&old), span_str(operands.items[1])));
 
 	if (r < 0) {
-		log_error("%s: %s", c->path, err.text);
+		log_error_cause(&err, "%s", c->path);
 		code = exit_from_errno(r);
 	} else if (!is_ring_file(buf_span(&old))) {
-		log_error("cannot edit %s: it is a server list, not a ring file; hint: start "
-			  "it with the line 'hashring 1', and write each node as 'node ADDRESS "
-			  "weight=2'",
-			  c->path);
+		log_error_hint(
+			LOG_TEXT("cannot edit %s: it is a server list, not a ring file", c->path),
+			"start it with the line 'hashring 1', and write each node as 'node ADDRESS "
+			"weight=2'");
 		code = EXIT_MALFORMED;
 	} else if (problem != NULL) {
 		log_error("%s: %s %s", c->path, problem, operands.items[1]);
@@ -262,7 +262,7 @@ static bool check_operands(const struct action *a, struct opt_operands operands)
 
 static enum exit_code report_lock(const char *path, int error, const struct err *err)
 {
-	log_error("cannot lock %s: %s", path, err->text);
+	log_error_cause(err, "cannot lock %s", path);
 	return exit_from_errno(error);
 }
 

@@ -71,8 +71,8 @@ static enum exit_code plan_run(const void *config, struct opt_operands operands,
 	code = loaded_ring_open_replicated(&new, &choice, comparison.reads_keys, &c->replicas);
 	if (code == EXIT_YES) {
 		if (!comparison.reads_keys && c->steps == 0 && input_may_have_records())
-			log_warning("standard input is ignored; hint: use --keys to read keys "
-				    "from it");
+			log_warning_hint("standard input is ignored",
+					 "use --keys to read keys from it");
 		code = compare(c, &comparison, &old, &new, out);
 		loaded_ring_release(&new);
 	}

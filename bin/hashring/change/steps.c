@@ -164,10 +164,12 @@ static enum exit_code build_step(struct steps *s, uint64_t step, struct loaded_r
 		if (m->weight == 0 && (m->old == NULL || m->new == NULL))
 			continue; /* not added yet, or already removed */
 		if (m->weight > LIMIT_RING_WEIGHT) {
-			log_error("%s: node %s would need weight %llu, but the maximum is %d; "
-				  "hint: use fewer steps",
-				  name, (m->new != NULL ? m->new : m->old)->address,
-				  (unsigned long long)m->weight, LIMIT_RING_WEIGHT);
+			log_error_hint(
+				LOG_TEXT(
+					"%s: node %s would need weight %llu, but the maximum is %d",
+					name, (m->new != NULL ? m->new : m->old)->address,
+					(unsigned long long)m->weight, LIMIT_RING_WEIGHT),
+				"use fewer steps");
 			mem_free(l->spec.nodes);
 			return EXIT_USAGE;
 		}

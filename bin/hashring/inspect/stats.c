@@ -262,9 +262,9 @@ static bool check_options(const struct stats_config *c, const struct loaded_ring
 	}
 	for (uint32_t i = 0; c->is_by_zone && i < l->spec.node_count; i++)
 		if (l->spec.nodes[i].zone == NULL && loaded_ring_is_active(l, i)) {
-			log_error("--zones: node %s has no zone; hint: add zone=NAME to its line "
-				  "in the ring file",
-				  l->spec.nodes[i].address);
+			log_error_hint(
+				LOG_TEXT("--zones: node %s has no zone", l->spec.nodes[i].address),
+				"add zone=NAME to its line in the ring file");
 			return false;
 		}
 	return true;

@@ -104,8 +104,8 @@ static enum exit_code tune(const struct tune_config *c, struct ring_spec *spec, 
 	mem_free(wanted);
 	if (is_enough)
 		return EXIT_YES;
-	log_error("cannot reach the target with any number of points; hint: raise --above, or "
-		  "use layout balanced");
+	log_error_hint("cannot reach the target with any number of points",
+		       "raise --above, or use layout balanced");
 	return EXIT_NO;
 }
 

@@ -211,7 +211,7 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 		r = c->finds_capacity ? find_max_rate(c, cluster, load, result, &capacity, &err)
 				      : load_run(cluster, load, result, &err);
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		code = EXIT_UNAVAILABLE;
 	} else if (code == EXIT_YES) {
 		print(c, result, capacity, out);
@@ -222,8 +222,8 @@ static enum exit_code measure(const struct bench_config *c, struct endpoints *cl
 		if (result->latency.total == 0)
 			code = c->finds_capacity ? EXIT_NO : EXIT_UNAVAILABLE;
 		if (delete_keys(cluster, load->prefix, &err) != STORE_DONE)
-			log_warning("cannot delete the keys that start with %s: %s", load->prefix,
-				    err.text);
+			log_warning_cause(&err, "cannot delete the keys that start with %s",
+					  load->prefix);
 	}
 	mem_free(result);
 	return code;
@@ -257,7 +257,7 @@ static enum exit_code run_load(const struct bench_config *c, struct load_config 
 	}
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("%s: %s", c->history, err.text);
+		log_error_cause(&err, "%s", c->history);
 		code = EXIT_IO;
 	}
 	endpoints_free(cluster);

@@ -91,9 +91,9 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r == 0)
 		r = load(h, buf_span(&text), &line, &err);
 	if (r < 0 && line > 0)
-		log_error("%s: line %llu: %s", path, (unsigned long long)line, err.text);
+		log_error_cause(&err, "%s: line %llu", path, (unsigned long long)line);
 	else if (r < 0)
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	code = r < 0 ? exit_from_errno(r) : print_result(given, h, path, out);
 	history_free(h);
 	buf_release(&text);

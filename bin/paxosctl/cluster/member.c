@@ -96,9 +96,8 @@ static bool parse_url(const char *given, char url[static LIMIT_URL_BYTES])
 	if (url_scheme(given) == URL_HTTP)
 		address = url_after_scheme(address);
 	if (is_wildcard(address)) {
-		log_error("cannot use %s: it is a wildcard address; hint: specify an address that "
-			  "the other members can reach",
-			  given);
+		log_error_hint(LOG_TEXT("cannot use %s: it is a wildcard address", given),
+			       "specify an address that the other members can reach");
 		return false;
 	}
 	if (url_parse_host(address, &host) == NULL && host.port != 0 &&

@@ -22,9 +22,8 @@ enum {
 
 static enum exit_code report_no_match(const char *who)
 {
-	log_error("member %s: no such member, or more than one; hint: specify its ID or peer "
-		  "URL",
-		  who);
+	log_error_hint(LOG_TEXT("member %s: no such member, or more than one", who),
+		       "specify its ID or peer URL");
 	return EXIT_NO;
 }
 
@@ -67,8 +66,8 @@ static void suggest(const struct paxosctl_options *c, struct endpoints *cluster,
 		buf_add_char(&words, ' ');
 		shell_quote(&words, span_str(hint.url));
 	}
-	log_error("hint: %s, run: paxosctl member %s%.*s", hint.purpose, hint.action,
-		  (int)words.size, words.data);
+	log_hint("%s, run: paxosctl member %s%.*s", hint.purpose, hint.action, (int)words.size,
+		 words.data);
 	buf_release(&words);
 }
 
@@ -282,9 +281,9 @@ static enum exit_code update(const struct paxosctl_options *c, struct endpoints 
 	if (code == EXIT_YES)
 		code = store_report_answer(post(cluster, call, &err), &err);
 	if (code == EXIT_YES && is_running)
-		log_warning("member %s is running, and its peer URL was %s; hint: if you meant "
-			    "another member, change it back",
-			    label_of(old), old->peerurls[0]);
+		log_warning_hint(LOG_TEXT("member %s is running, and its peer URL was %s",
+					  label_of(old), old->peerurls[0]),
+				 "if you meant another member, change it back");
 	return code;
 }
 
@@ -307,10 +306,10 @@ enum exit_code member_update(const struct paxosctl_options *c, struct endpoints 
 static enum exit_code report_lagging(const struct paxosctl_options *c, struct endpoints *cluster,
 				     const char *who, const struct err *err)
 {
-	log_error("%s", err->text);
-	log_error("member %s has not caught up in time; hint: check that it was started with an "
-		  "empty data directory, --cluster and the cluster's key, and read its log",
-		  who);
+	log_failure(err);
+	log_error_hint(LOG_TEXT("member %s has not caught up in time", who),
+		       "check that it was started with an empty data directory, --cluster and the "
+		       "cluster's key, and read its log");
 	suggest(c, cluster, (struct hint){ "to keep waiting", "promote -t 1h", who, NULL });
 	return EXIT_NO;
 }
@@ -379,9 +378,8 @@ static enum exit_code check_stopped(const struct paxosctl_options *c, struct end
 
 	if (!is_running)
 		return code;
-	log_error("cannot replace %s: it is a running voter; hint: to move a healthy "
-		  "member, use 'member add' and then 'member remove'",
-		  label_of(voter));
+	log_error_hint(LOG_TEXT("cannot replace %s: it is a running voter", label_of(voter)),
+		       "to move a healthy member, use 'member add' and then 'member remove'");
 	return EXIT_NO;
 }
 
@@ -422,10 +420,9 @@ static enum exit_code replace(const struct paxosctl_options *c, struct endpoints
 	if (code == EXIT_NO || code == EXIT_DENIED)
 		return code;
 	if (code == EXIT_YES && old->islearner)
-		log_warning(
-			"member %s was still joining, and must begin again; hint: stop it, empty "
-			"its data directory, and start it",
-			label_of(old));
+		log_warning_hint(LOG_TEXT("member %s was still joining, and must begin again",
+					  label_of(old)),
+				 "stop it, empty its data directory, and start it");
 	if (code == EXIT_YES)
 		code = add(c, cluster, old->name, url, out, &id);
 	if (code == EXIT_YES)
@@ -444,9 +441,8 @@ enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints
 	const Api__Member *old = member_of_id(&list, id);
 
 	if (member_is_ambiguous(&list, who)) {
-		log_error("cannot replace %s: more than one member matches; hint: specify its ID "
-			  "or peer URL",
-			  who);
+		log_error_hint(LOG_TEXT("cannot replace %s: more than one member matches", who),
+			       "specify its ID or peer URL");
 		code = EXIT_NO;
 	}
 	if (url == NULL && old != NULL && old->n_peerurls == 1)
@@ -463,8 +459,9 @@ enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints
 	}
 	code = check_replaceable(c, cluster, &list, old);
 	if (code == EXIT_YES && url == NULL) {
-		log_error("cannot replace %s: it has %zu peer URLs; hint: specify one", who,
-			  old->n_peerurls);
+		log_error_hint(
+			LOG_TEXT("cannot replace %s: it has %zu peer URLs", who, old->n_peerurls),
+			"specify one");
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)

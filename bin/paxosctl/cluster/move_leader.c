@@ -116,9 +116,8 @@ static enum exit_code choose(const struct statuses *s, const char *wanted, uint6
 	if (wanted == NULL && *target_out == 0)
 		log_error("cannot move the leader: no other voter is reachable");
 	else if (*target_out == 0)
-		log_error("move-leader %s: no such member, or more than one; hint: specify its "
-			  "ID",
-			  wanted);
+		log_error_hint(LOG_TEXT("move-leader %s: no such member, or more than one", wanted),
+			       "specify its ID");
 	else if (member_of_id(s->list, *target_out)->islearner)
 		log_error("cannot move the leader to %s: it is still a learner", wanted);
 	else

@@ -159,10 +159,9 @@ static bool select_server(struct endpoints *c, struct snapshot *s)
 	if (s->result == STORE_DENIED || endpoints_is_split(c))
 		s->err = cause;
 	else
-		err_set(&s->err, 0,
-			"cannot take a snapshot: %s; hint: if a majority's data is permanently "
-			"lost, stop all members and use 'paxosctl restore'",
-			cause.text);
+		err_hint(&s->err, err_set(&s->err, 0, "cannot take a snapshot: %s", cause.text),
+			 "if a majority's data is permanently lost, stop all members and use "
+			 "'paxosctl restore'");
 	return false;
 }
 
@@ -193,13 +192,13 @@ static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
 				  clock_now_ms() < end_ms;
 	     rounds++) {
 		if (rounds == 0)
-			log_warning("snapshot: waiting for the server: %s", s->err.text);
+			log_warning_cause(&s->err, "snapshot: waiting for the server");
 		endpoints_wait(c, endpoints_pause_ms(c, rounds));
 		fetch_somewhere(c, s);
 	}
 	if (s->error < 0) {
 		err_set_errno(&s->err, s->error);
-		log_error("cannot write the snapshot: %s", s->err.text);
+		log_error_cause(&s->err, "cannot write the snapshot");
 		return EXIT_IO;
 	}
 	return store_report_answer(s->result, &s->err);
@@ -236,7 +235,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES && r == 0)
 		r = file_replace_commit(&file, &err);
 	if (r < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		code = exit_not_written(r);
 	}
 	if (code == EXIT_YES)

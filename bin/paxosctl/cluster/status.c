@@ -81,7 +81,7 @@ static void print_status(void *arg, const struct server_response *responses)
 
 	t->tls_refusals += responses->is_tls_refused;
 	if (status == NULL) {
-		log_error("%s", responses->err->text);
+		log_failure(responses->err);
 		return;
 	}
 	common_table_row(&row, t->common, t->out);
@@ -233,7 +233,7 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	row_optional(&row, "cluster", span_str(cluster));
 	row_close(&row);
 	if (is_down)
-		log_error("%s", h.failure.text);
+		log_failure(&h.failure);
 	else if (!is_healthy)
 		log_error("%s: %s", url, h.problem);
 	else
@@ -311,9 +311,8 @@ static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, cons
 		remaining += remains(r, r->list.all[i]->id);
 	}
 	if (r->stopped == 0)
-		log_error("--without %s: no such member, or more than one; hint: see 'paxosctl "
-			  "member list'",
-			  name);
+		log_error_hint(LOG_TEXT("--without %s: no such member, or more than one", name),
+			       "see 'paxosctl member list'");
 	else if (remaining <= voters / 2)
 		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
 			  "has only %zu besides it",
@@ -344,18 +343,19 @@ static enum exit_code judge_without(const struct status_output *t, struct endpoi
 static void advise(const struct status_output *t)
 {
 	if (t->is_split) {
-		log_error("health: these servers belong to different clusters; hint: check the "
-			  "store URL and the data directories: a member may have kept its "
-			  "directory from before a restore, or have created a new cluster");
+		log_error_hint(
+			"health: these servers belong to different clusters",
+			"check the store URL and the data directories: a member may have kept its "
+			"directory from before a restore, or have created a new cluster");
 	} else if (t->has_isolated && t->has_quorum) {
-		log_error("hint: the cluster has a quorum; see the failing member's log for why it "
-			  "cannot take part");
+		log_hint("the cluster has a quorum; see the failing member's log for why it cannot "
+			 "take part");
 	} else if (t->has_isolated) {
-		log_error("hint: a majority of the members must be running and connected; start "
-			  "those that are down, and check their logs");
-		log_error("hint: only if the data of a majority is permanently lost: stop all "
-			  "members, keep their data, and use 'paxosctl restore'; see DISASTER "
-			  "RECOVERY in paxosctl-cluster(1)");
+		log_hint("a majority of the members must be running and connected; start those "
+			 "that are down, and check their logs");
+		log_hint("only if the data of a majority is permanently lost: stop all members, "
+			 "keep their data, and use 'paxosctl restore'; see DISASTER RECOVERY in "
+			 "paxosctl-cluster(1)");
 	}
 }
 

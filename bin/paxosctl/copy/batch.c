@@ -104,16 +104,17 @@ static enum exit_code report_failure(const struct batch *b, enum store_result re
 	const struct kv_put *first = &b->changes[0].put;
 
 	if (result == STORE_DONE) {
-		log_error("cannot complete the copy: the destination was changed during it; "
-			  "hint: stop its clients, and repeat the copy");
+		log_error_hint("cannot complete the copy: the destination was changed during it",
+			       "stop its clients, and repeat the copy");
 		return EXIT_RETRY;
 	}
 	if (result != STORE_REFUSED || b->to->reply.error != KV_ERR_REQUEST_TOO_LARGE)
 		return side_report(b->to, result);
-	log_error("cannot copy %.*s: a value of %zu bytes is too large for the destination; "
-		  "hint: delete the key from the source, and repeat the copy",
-		  first->key.len < KEY_SHOWN_BYTES ? (int)first->key.len : KEY_SHOWN_BYTES,
-		  first->key.data, first->value.len);
+	log_error_hint(
+		LOG_TEXT("cannot copy %.*s: a value of %zu bytes is too large for the destination",
+			 first->key.len < KEY_SHOWN_BYTES ? (int)first->key.len : KEY_SHOWN_BYTES,
+			 first->key.data, first->value.len),
+		"delete the key from the source, and repeat the copy");
 	return EXIT_NO;
 }
 

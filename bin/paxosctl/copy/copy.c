@@ -88,7 +88,7 @@ static enum exit_code read_credentials(struct side *side, const char *path, stru
 	int r = file_read(path, out, &side->err);
 
 	if (r < 0) {
-		log_error("cannot read the credentials for the %s: %s", side->name, side->err.text);
+		log_error_cause(&side->err, "cannot read the credentials for the %s", side->name);
 		return exit_from_errno(r);
 	}
 	if (span_find(buf_span(out), ':') >= span_find(buf_span(out), '\n')) {
@@ -116,7 +116,7 @@ static enum exit_code open_side(struct side *side, const char *url, const struct
 		r = store_open_options(&store, &wanted, url, &side->err);
 	buf_release(&login);
 	if (r < 0) {
-		log_error("%s: %s", side->name, side->err.text);
+		log_error_cause(&side->err, "%s", side->name);
 		return store_open_exit(r);
 	}
 	if (code == EXIT_YES)

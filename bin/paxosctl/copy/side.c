@@ -25,7 +25,7 @@ enum exit_code side_report(const struct side *side, enum store_result result)
 {
 	if (result == STORE_DONE)
 		return EXIT_YES;
-	log_error("%s: %s", side->name, side->err.text);
+	log_error_cause(&side->err, "%s", side->name);
 	/* A copy can always be repeated, so a lost response leaves nothing in doubt. */
 	return result == STORE_UNKNOWN ? EXIT_UNAVAILABLE : store_exit(result);
 }

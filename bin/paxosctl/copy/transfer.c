@@ -57,9 +57,9 @@ static enum exit_code refuse_recovering(struct side *from)
 		return store_loss_report(from->store, "cannot copy"); /* the copy would hide it */
 	if (code != EXIT_YES || info.recovery_ms == 0)
 		return code;
-	log_error("cannot copy: the source is in a recovery period, so it may be in use by lock "
-		  "holders that it has forgotten; hint: repeat the copy in %" PRIu64 " s",
-		  (info.recovery_ms + 999) / 1000);
+	log_error_hint("cannot copy: the source is in a recovery period, so it may be in use by "
+		       "lock holders that it has forgotten",
+		       "repeat the copy in %" PRIu64 " s", (info.recovery_ms + 999) / 1000);
 	return EXIT_RETRY;
 }
 
@@ -75,12 +75,12 @@ static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revi
 	code = side_report(&c->to, store_inspect(c->to.store, &info, &c->to.err));
 	if (code != EXIT_YES || !span_starts(span_str(info.product), SPAN_LITERAL("etcd")))
 		return code;
-	log_error("cannot copy: fencing tokens would go back from %" PRIu64 " to %" PRIu64
-		  ", because etcd cannot skip revisions; hint: restore etcd with 'etcdutl snapshot "
-		  "restore --mark-compacted --bump-revision %" PRIu64
-		  "', or pass --allow-lower-tokens",
-		  c->start.revision, to_revision,
-		  c->start.revision - to_revision + REVISION_MARGIN);
+	log_error_hint(LOG_TEXT("cannot copy: fencing tokens would go back from %" PRIu64
+				" to %" PRIu64 ", because etcd cannot skip revisions",
+				c->start.revision, to_revision),
+		       "restore etcd with 'etcdutl snapshot restore --mark-compacted "
+		       "--bump-revision %" PRIu64 "', or pass --allow-lower-tokens",
+		       c->start.revision - to_revision + REVISION_MARGIN);
 	return EXIT_NO;
 }
 
@@ -112,9 +112,10 @@ static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bo
 
 static enum exit_code report_changed(void)
 {
-	log_error("cannot complete the copy: the source was changed during it; hint: stop its "
-		  "clients, and repeat the copy; if keys then differ, --overwrite replaces them, "
-		  "but also lowers counters that are higher in the destination");
+	log_error_hint(
+		"cannot complete the copy: the source was changed during it",
+		"stop its clients, and repeat the copy; if keys then differ, --overwrite replaces "
+		"them, but also lowers counters that are higher in the destination");
 	return EXIT_RETRY;
 }
 
@@ -125,22 +126,24 @@ static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, stru
 	if (code != EXIT_YES)
 		return code;
 	if (out->active > 0) {
-		log_error("cannot copy: the source is in use; hint: stop its clients, wait for "
-			  "their locks to end, and finish its transactions with 'tpc-coord "
-			  "recover'");
+		log_error_hint("cannot copy: the source is in use",
+			       "stop its clients, wait for their locks to end, and finish its "
+			       "transactions with 'tpc-coord recover'");
 		return EXIT_RETRY;
 	}
 	if (out->modified > 0)
 		return report_changed();
 	if (out->conflicts > 0 && kind != PASS_CHECK) {
-		log_error("cannot complete the copy: the stores differ after it; hint: stop the "
-			  "clients of both, and repeat the copy");
+		log_error_hint("cannot complete the copy: the stores differ after it",
+			       "stop the clients of both, and repeat the copy");
 		return EXIT_RETRY;
 	}
 	if (out->conflicts > 0) {
-		log_error("cannot copy: %" PRIu64 " %s in the destination; hint: delete each from "
-			  "one of the stores, or pass --overwrite, which can lower counters",
-			  out->conflicts, out->conflicts == 1 ? "key differs" : "keys differ");
+		log_error_hint(LOG_TEXT("cannot copy: %" PRIu64 " %s in the destination",
+					out->conflicts,
+					out->conflicts == 1 ? "key differs" : "keys differ"),
+			       "delete each from one of the stores, or pass --overwrite, which can "
+			       "lower counters");
 		return EXIT_NO;
 	}
 	return EXIT_YES;
@@ -192,9 +195,10 @@ static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
 	if (code == EXIT_YES && !allows_lower_tokens)
 		code = refuse_lower_etcd(c, to.revision);
 	if (code == EXIT_YES && c->start.key_count == 0) {
-		log_error("cannot copy: the source has no keys; hint: check the database and the "
-			  "namespace in its URL; if it served only locks, write any key to it "
-			  "with 'paxosctl put', so that the copy preserves the order of tokens");
+		log_error_hint("cannot copy: the source has no keys",
+			       "check the database and the namespace in its URL; if it served only "
+			       "locks, write any key to it with 'paxosctl put', so that the copy "
+			       "preserves the order of tokens");
 		return EXIT_NO_INPUT;
 	}
 	return code == EXIT_YES ? run_pass(c, PASS_CHECK, out) : code;
@@ -223,8 +227,7 @@ enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
 	if (code == EXIT_YES)
 		code = refuse_changed_source(c, &end);
 	if (code == EXIT_YES && is_lower)
-		log_warning("fencing tokens go back from %" PRIu64 "; hint: reset every resource "
-			    "that remembers the highest token",
-			    end.revision);
+		log_warning_hint(LOG_TEXT("fencing tokens go back from %" PRIu64, end.revision),
+				 "reset every resource that remembers the highest token");
 	return code;
 }

@@ -64,7 +64,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
 	if (fd < 0) {
 		err_set_errno(err, -errno);
-		log_error("lease keep: cannot create a timer: %s", err->text);
+		log_error_cause(err, "lease keep: cannot create a timer");
 		return EXIT_IO;
 	}
 	store_wake_on(s, fd);
@@ -77,7 +77,7 @@ static enum exit_code keep_alive(struct store *s, uint64_t id, struct err *err)
 	}
 	store_wake_on(s, -1);
 	(void)fd_close(fd); /* nothing to flush */
-	log_error("lease %llu is lost: %s", (unsigned long long)id, err->text);
+	log_error_cause(err, "lease %llu is lost", (unsigned long long)id);
 	return EXIT_LOST;
 }
 

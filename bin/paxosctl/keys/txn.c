@@ -69,7 +69,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (r == 0)
 		r = txn_text_read(&text, buf_span(&input), c->is_hex != 0, &err);
 	if (r < 0)
-		log_error("%s: %s", operands.count == 0 ? "standard input" : path, err.text);
+		log_error_cause(&err, "%s", operands.count == 0 ? "standard input" : path);
 	code = r < 0 ? exit_from_errno(r) : common_open(c, &s);
 	if (code == EXIT_YES)
 		code = store_report_answer(store_run(s, &text.program, &reply, &err), &err);

@@ -113,7 +113,7 @@ static enum exit_code run_command(struct watch_context *w, const struct kv_event
 		code = watch_command_run(c->command, event, fd, &w->status);
 	} else {
 		err_set_errno(&err, r);
-		log_error("--exec: cannot prepare the command's input: %s", err.text);
+		log_error_cause(&err, "--exec: cannot prepare the command's input");
 	}
 	(void)fd_close(fd); /* only the command used it */
 	return code;
@@ -248,7 +248,7 @@ static enum exit_code watch(struct watch_context *w)
 		clock_pause(AGAIN_MS);
 	}
 	if (result == STORE_REFUSED)
-		log_error("%s; hint: use --now to resynchronize automatically", err.text);
+		log_error_hint(err.text, "use --now to resynchronize automatically");
 	else if (result != STORE_DONE)
 		code = store_report_answer(result, &err);
 	else if (code == EXIT_YES)

@@ -50,7 +50,7 @@ enum exit_code watch_command_run(const char *command, const struct kv_event *eve
 
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("--exec: cannot run the command: %s", err.text);
+		log_error_cause(&err, "--exec: cannot run the command");
 		return EXIT_IO;
 	}
 	if (result.end_signal != 0)

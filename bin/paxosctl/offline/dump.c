@@ -167,7 +167,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	mem_free(path);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);
 }
 

@@ -65,8 +65,9 @@ static void warn(const struct kv_etcd_import_report *report, const struct kv *kv
 			"or it will discard history and may refuse writes",
 			(unsigned long long)(status.bytes >> 20));
 	if (!report->has_hash)
-		log_warning("restore: this etcd database has no checksum, and lacks any changes "
-			    "that were only in etcd's log; hint: use 'etcdctl snapshot save'");
+		log_warning_hint("restore: this etcd database has no checksum, and lacks any "
+				 "changes that were only in etcd's log",
+				 "use 'etcdctl snapshot save'");
 	if (report->has_no_space_alarm)
 		log_warning("restore: etcd's NOSPACE alarm is not carried over");
 	if (report->has_corrupt_alarm)
@@ -93,8 +94,8 @@ static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 		return err_set_errno(err, r);
 	/* A running etcd holds an exclusive lock on its database. */
 	if (flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK)
-		return err_set(err, -EBUSY,
-			       "etcd is using this database; hint: use 'etcdctl snapshot save'");
+		return err_hint(err, err_set(err, -EBUSY, "etcd is using this database"),
+				"use 'etcdctl snapshot save'");
 	bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
 	if (bytes == MAP_FAILED)
 		return err_set_errno(err, -errno);
@@ -105,9 +106,10 @@ static int load(int fd, bool needs_hash, struct kv **out, struct err *err)
 	if (needs_hash && !report.has_hash) {
 		kv_free(*out);
 		*out = NULL;
-		return err_set(err, -EBADMSG,
-			       "the etcd snapshot has no checksum, so it may be damaged; hint: use "
-			       "--skip-hash-check if it is a copy of member/snap/db");
+		return err_hint(err,
+				err_set(err, -EBADMSG,
+					"the etcd snapshot has no checksum, so it may be damaged"),
+				"use --skip-hash-check if it is a copy of member/snap/db");
 	}
 	warn(&report, *out);
 	return 0;

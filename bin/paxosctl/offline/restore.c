@@ -98,9 +98,10 @@ static void warn_if_ahead(const struct kv *kv, uint64_t clock_revision)
 
 	kv_status(kv, &status);
 	if (status.revision > clock_revision)
-		log_warning("restore: the revision is ahead of the clock, so restoring an older "
-			    "snapshot later can repeat fencing tokens; hint: check this host's "
-			    "clock, and take a new snapshot once the cluster runs");
+		log_warning_hint(
+			"restore: the revision is ahead of the clock, so restoring an older "
+			"snapshot later can repeat fencing tokens",
+			"check this host's clock, and take a new snapshot once the cluster runs");
 }
 
 /*
@@ -240,10 +241,10 @@ static void warn_of_age(uint64_t time_ms, size_t sequences, uint64_t raised)
 		log_warning("restore: restored the store as of %s; later changes are lost",
 			    clock_text(time_ms, text));
 	if (sequences > 0 && raised == 0)
-		log_warning("restore: %zu sequence%s of 'dcount next' may issue duplicate "
-			    "numbers; hint: use --raise N to skip the numbers issued since the "
-			    "backup",
-			    sequences, sequences == 1 ? "" : "s");
+		log_warning_hint(LOG_TEXT("restore: %zu sequence%s of 'dcount next' may issue "
+					  "duplicate numbers",
+					  sequences, sequences == 1 ? "" : "s"),
+				 "use --raise N to skip the numbers issued since the backup");
 }
 
 static void print(const struct paxosctl_options *c, const struct seed *seed, const char *dir,
@@ -314,7 +315,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	mem_free(path);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	if (r == -EBUSY)
 		return EXIT_RETRY;
 	return r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);

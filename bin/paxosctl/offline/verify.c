@@ -157,7 +157,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	}
 	data_directory_release(&directory);
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return r == -EBUSY ? EXIT_RETRY : exit_from_errno(r);
 	}
 	return l.faults > 0 ? EXIT_NO : EXIT_YES;

@@ -77,10 +77,11 @@ static enum exit_code set_wait(const struct paxosctl_options *c, struct store *s
 	/* A failover that restores a longer wait is harmless. */
 	if (code == EXIT_YES && !await_replicas(s, wait_s, c->store.timeout_ms) &&
 	    wait_s >= before.failover_wait_s)
-		log_warning("cannot confirm that the replicas have the new failover wait, so a "
-			    "failover may undo it; hint: check that they have caught up before you "
-			    "use a longer TTL; on PostgreSQL, the role needs pg_read_all_stats to "
-			    "see their progress");
+		log_warning_hint(
+			"cannot confirm that the replicas have the new failover wait, so a "
+			"failover may undo it",
+			"check that they have caught up before you use a longer TTL; on "
+			"PostgreSQL, the role needs pg_read_all_stats to see their progress");
 	return code;
 }
 

@@ -71,7 +71,7 @@ static const char *diagnose(struct store *s, const struct store_info *info)
 		return "lost";
 	}
 	if (!can_write(s, info, &err)) {
-		log_error("cannot write: %s", err.text);
+		log_error_cause(&err, "cannot write");
 		return "unhealthy";
 	}
 	if (info->recovery_ms == 0)
@@ -97,7 +97,7 @@ enum exit_code health_of_store(const struct paxosctl_options *c, const char *url
 	    check_primaries(url, c->store.timeout_ms, &err) < 0) {
 		store_free(s);
 		print_health(c, url, "split", clock_now_ms() - start_ms, out);
-		log_error("%s", err.text);
+		log_failure(&err);
 		return EXIT_NO;
 	}
 	if (code == EXIT_YES)

@@ -140,9 +140,8 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 
 		if (c->has_all &&
 		    decision_log_scan_archive(log->log, write_archived, &listing) > 0) {
-			log_error("the archive of log %u is damaged; hint: see DAMAGED LOGS in "
-				  "tpc-coord-recover(1)",
-				  log->number);
+			log_error_hint(LOG_TEXT("the archive of log %u is damaged", log->number),
+				       "see DAMAGED LOGS in tpc-coord-recover(1)");
 			s.unreadable++;
 		}
 		for (; t != NULL; t = txn_table_next(t)) {
@@ -153,8 +152,8 @@ static enum exit_code list_logs(const struct list_config *c, struct out *out)
 		}
 	}
 	if (waiting > 0 && s.next_ms == 0)
-		log_warning("no recovery service is running; hint: run tpc-coord recover "
-			    "--every 10s as a service");
+		log_warning_hint("no recovery service is running",
+				 "run tpc-coord recover --every 10s as a service");
 	code = s.unreadable > 0 ? EXIT_MALFORMED : EXIT_YES;
 	inspection_release(&s);
 	return code;
@@ -257,7 +256,7 @@ static enum exit_code list_store(const struct list_config *c, struct out *out)
 	if (code == EXIT_YES)
 		code = write_view(c, &view, out);
 	if (code != EXIT_YES)
-		log_error("%s", view.err.text);
+		log_failure(&view.err);
 	store_view_release(&view);
 	return code;
 }

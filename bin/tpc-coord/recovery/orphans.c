@@ -168,9 +168,8 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 		decision_log_health(s->logs[i].log, &health);
 		if (!health.may_have_lost_decisions)
 			continue;
-		log_error("log %u has lost records; hint: see DAMAGED LOGS in "
-			  "tpc-coord-recover(1)",
-			  s->logs[i].number);
+		log_error_hint(LOG_TEXT("log %u has lost records", s->logs[i].number),
+			       "see DAMAGED LOGS in tpc-coord-recover(1)");
 		c->unreachable++;
 	}
 }
@@ -178,9 +177,10 @@ static void count_branches(const struct inspection *s, struct counts *c, struct 
 static void warn_foreign(const struct counts *c)
 {
 	if (c->late_foreign > 0)
-		log_warning("branches of other logs, whose coordinators may still commit them: "
-			    "%zu; hint: see BRANCHES OF OTHER LOGS in tpc-coord-recover(1)",
-			    c->late_foreign);
+		log_warning_hint(LOG_TEXT("branches of other logs, whose coordinators may still "
+					  "commit them: %zu",
+					  c->late_foreign),
+				 "see BRANCHES OF OTHER LOGS in tpc-coord-recover(1)");
 }
 
 static enum exit_code summarize(const struct counts *c, struct out *out)

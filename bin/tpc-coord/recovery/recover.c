@@ -87,10 +87,10 @@ static void warn_not_due(const struct resolve_in_doubt_state *state)
 	uint64_t left_ms = state->last_due_ms > now_ms ? state->last_due_ms - now_ms : 0;
 
 	if (state->not_due > 0)
-		log_warning("transactions of other coordinators that are not due for takeover "
-			    "yet: %zu; the last is due in %" PRIu64
-			    "s; hint: run tpc-coord list --store URL",
-			    state->not_due, (left_ms + 999) / 1000);
+		log_warning_hint(LOG_TEXT("transactions of other coordinators that are not due for "
+					  "takeover yet: %zu; the last is due in %" PRIu64 "s",
+					  state->not_due, (left_ms + 999) / 1000),
+				 "run tpc-coord list --store URL");
 }
 
 static enum exit_code recover(struct daemon_settings *settings, struct tls_expiry expiry,
@@ -119,9 +119,9 @@ static enum exit_code recover(struct daemon_settings *settings, struct tls_expir
 		if (code == EXIT_YES && pass.state.not_due > 0)
 			code = EXIT_RETRY;
 		if (pass.state.taken_over.mixed > 0)
-			log_warning("the store has heuristic outcomes: %" PRIu64
-				    "; hint: run tpc-coord list --store",
-				    pass.state.taken_over.mixed);
+			log_warning_hint(LOG_TEXT("the store has heuristic outcomes: %" PRIu64,
+						  pass.state.taken_over.mixed),
+					 "run tpc-coord list --store");
 	} else {
 		code = recover_service_run(
 			&(struct recover_service_config){ .settings = settings,
@@ -138,10 +138,10 @@ static int check_options(const struct recover_config *c, struct tls_expiry *expi
 {
 	/* A service manager would restart a single pass forever, without a sign of the cause. */
 	if (c->every_ms == 0 && c->daemon.config != NULL && daemon_is_supervised())
-		return err_set(err, -EINVAL,
-			       "%s: a service requires the key \"every\"; hint: add the line: "
-			       "every = 10s",
-			       c->daemon.config);
+		return err_hint(err,
+				err_set(err, -EINVAL, "%s: a service requires the key \"every\"",
+					c->daemon.config),
+				"add the line: every = 10s");
 	if (c->every_ms == 0 && (c->daemon.metrics != NULL || c->daemon.ready_fd != 0 ||
 				 c->daemon.log_format != DAEMON_LOG_TEXT))
 		return err_set(err, -EINVAL,
@@ -171,7 +171,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	r = check_options(c, &expiry, &err);
 	if (r < 0) {
 		code = store_open_exit(daemon_settings_locate(settings, r, &err));
-		log_error("%s", err.text);
+		log_failure(&err);
 	} else if (c->daemon.is_check) {
 		code = common_check_rest(settings, c->log, may_create_log(c), c->daemon.metrics);
 	} else {

@@ -126,7 +126,7 @@ static void start_pass(void *arg)
 	if (r == 0)
 		return;
 	(void)err_set_errno(&err, r);
-	log_error("cannot start a recovery pass: %s", err.text);
+	log_error_cause(&err, "cannot start a recovery pass");
 	end_pass(s, false);
 }
 

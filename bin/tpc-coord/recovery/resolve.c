@@ -136,10 +136,10 @@ static enum exit_code change_log(const struct resolve_config *c, const char *gid
 	if (r == 0)
 		r = log_directory_open(&directory, &choice, &log, &err);
 	if (r == -EBUSY)
-		err_set(&err, r,
-			"%s: cannot open its log: in use by another process; hint: try again "
-			"later",
-			gid);
+		err_hint(
+			&err,
+			err_set(&err, r, "%s: cannot open its log: in use by another process", gid),
+			"try again later");
 	if (r == 0)
 		r = decision_log_find(log, span_str(gid), &t, &err);
 	if (r == 0 && t == NULL)
@@ -187,9 +187,9 @@ static enum exit_code decide(void *arg, struct decision_log *log, const struct t
 	if (t->last == TXN_RECORD_COMMIT || t->last == TXN_RECORD_ABORT)
 		return refuse_decided(t->description.gid, t->last == TXN_RECORD_COMMIT);
 	if (t->description.store.len > 0) {
-		log_error("%.*s: the decision belongs to the store %.*s; hint: run tpc-coord "
-			  "resolve --store",
-			  length, gid, (int)t->description.store.len, t->description.store.data);
+		log_error_hint(LOG_TEXT("%.*s: the decision belongs to the store %.*s", length, gid,
+					(int)t->description.store.len, t->description.store.data),
+			       "run tpc-coord resolve --store");
 		return EXIT_NO;
 	}
 	if (d->is_commit &&
@@ -204,7 +204,7 @@ static enum exit_code decide(void *arg, struct decision_log *log, const struct t
 	r = decision_log_write_blocking(log, &records[1]);
 	if (r < 0) {
 		err_set_errno(&err, r);
-		log_error("%.*s: cannot write the log: %s", length, gid, err.text);
+		log_error_cause(&err, "%.*s: cannot write the log", length, gid);
 		return EXIT_UNKNOWN;
 	}
 	return EXIT_YES;
@@ -309,9 +309,9 @@ static bool can_commit(struct manual_decision *d, const char *gid)
 			struct span name = t->description.parts[j].name;
 
 			if (why != NULL)
-				log_error("cannot commit %s: %.*s %s; hint: abort the "
-					  "transaction instead",
-					  gid, (int)name.len, name.data, why);
+				log_error_hint(LOG_TEXT("cannot commit %s: %.*s %s", gid,
+							(int)name.len, name.data, why),
+					       "abort the transaction instead");
 			is_possible = is_possible && why == NULL;
 		}
 	}
@@ -342,9 +342,9 @@ static enum exit_code check_branch(const struct resolve_config *c, const char *i
 	/* A store, or the log of which this is an old copy, may have the decision. */
 	if (is_commit && t != NULL && t->last < TXN_RECORD_COMMIT &&
 	    t->description.store.len == 0 && !decision_log_is_stale(log->log)) {
-		log_error("%s: the transaction is undecided; hint: run tpc-coord resolve %.*s "
-			  "commit, without --at",
-			  id, (int)branch.gid.len, branch.gid.data);
+		log_error_hint(LOG_TEXT("%s: the transaction is undecided", id),
+			       "run tpc-coord resolve %.*s commit, without --at",
+			       (int)branch.gid.len, branch.gid.data);
 		code = EXIT_NO;
 	}
 	inspection_release(&s);
@@ -363,7 +363,7 @@ static enum exit_code resolve_branch(const struct resolve_config *c, const char 
 		if (code == EXIT_YES)
 			code = store_repair_check_branch(&view, id, is_commit);
 		if (code != EXIT_YES)
-			log_error("%s", view.err.text);
+			log_failure(&view.err);
 		store_view_release(&view);
 	} else {
 		code = check_branch(c, id, is_commit);
@@ -408,8 +408,8 @@ static enum exit_code resolve(const void *given, struct opt_operands operands, s
 	if (!store_query_check_source(c->store, c->log))
 		return EXIT_USAGE;
 	if (decision.is_commit && is_dry_run(c, gid)) {
-		log_error("cannot commit %s: the transaction is a dry run; hint: abort it instead",
-			  gid);
+		log_error_hint(LOG_TEXT("cannot commit %s: the transaction is a dry run", gid),
+			       "abort it instead");
 		return EXIT_NO;
 	}
 	if (c->address != NULL)
@@ -485,9 +485,8 @@ static enum exit_code prepare_to_forget(const struct resolve_config *c, struct d
 	struct txn restored;
 
 	if (!t->is_ended && txn_entry_restore(t, &restored) && restored.state == TXN_DECIDING) {
-		log_error("%s: the transaction is undecided; hint: run tpc-coord recover or "
-			  "tpc-coord resolve",
-			  gid);
+		log_error_hint(LOG_TEXT("%s: the transaction is undecided", gid),
+			       "run tpc-coord recover or tpc-coord resolve");
 		return EXIT_NO;
 	}
 	if (t->is_mixed && t->description.store.len > 0) {
@@ -521,7 +520,7 @@ static enum exit_code forget_in_store(const struct resolve_config *c, const char
 			code = store_repair_forget(&view, t, c->has_unfinished);
 	}
 	if (code != EXIT_YES)
-		log_error("%s", view.err.text);
+		log_failure(&view.err);
 	store_view_release(&view);
 	return code;
 }

@@ -47,11 +47,10 @@ int server_urls_read(struct server_urls *out, const char *urls, struct err *err)
 
 	*out = (struct server_urls){ .count = 0 };
 	if (span_find(rest, '@') < rest.len)
-		return err_set(
-			err, -EINVAL,
-			"store %s: a URL cannot contain credentials; hint: set HOLDFAST_USER "
-			"instead",
-			redact_address(rest).text);
+		return err_hint(err,
+				err_set(err, -EINVAL, "store %s: a URL cannot contain credentials",
+					redact_address(rest).text),
+				"set HOLDFAST_USER instead");
 	while (r == 0 && span_cut(&rest, ',', &part))
 		r = add_url(out, &scheme, span_trim(part), err);
 	return r < 0 ? err_wrap(err, r, "store %s", urls) : 0;

@@ -232,7 +232,7 @@ int local_repair_open(struct local_state *l, const struct rows_config *config, s
 		return r;
 	}
 	if (r != -ESTALE)
-		log_warning("%s: %s", config->path, why.text);
+		log_warning_cause(&why, "%s", config->path);
 	r = replacement_lock(&p, config->path, config->timeout_ms, err);
 	if (r == 0)
 		r = repair_locked(&p, config, err);

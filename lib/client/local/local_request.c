@@ -123,16 +123,16 @@ int local_request_explain(const char *path, int error, struct err *err)
 		return error;
 	why = *err;
 	if (!local_repair_applies(path, error))
-		return err_set(err, error, "%s; hint: check the path, or move the file away",
-			       why.text);
+		return err_hint(err, err_set(err, error, "%s", why.text),
+				"check the path, or move the file away");
 	if (error == -EPROTO)
-		return err_set(err, error,
-			       "%s; hint: use the version that created it, or set it aside and "
-			       "restart all sequences in an empty store with: dcount list "
-			       "--new-store -s 'local:%s'",
-			       why.text, path);
-	return err_set(err, error,
-		       "corrupt: %s; hint: restore all its files from a backup, or keep the intact "
-		       "part with: dcount list --new-store -s 'local:%s'",
-		       why.text, path);
+		return err_hint(
+			err, err_set(err, error, "%s", why.text),
+			"use the version that created it, or set it aside and restart all "
+			"sequences in an empty store with: dcount list --new-store -s 'local:%s'",
+			path);
+	return err_hint(err, err_set(err, error, "corrupt: %s", why.text),
+			"restore all its files from a backup, or keep the intact part with: dcount "
+			"list --new-store -s 'local:%s'",
+			path);
 }

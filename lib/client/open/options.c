@@ -44,7 +44,8 @@ char *store_options_user(void)
 	if (user != NULL)
 		return mem_copy(user, strlen(user));
 	if (config_search_value(CONFIG_USER, &found, &err) < 0)
-		log_warning("%s", err.text); /* the store may not require authentication */
+		log_warning_hint(err.text, "%s",
+				 err.hint); /* the store may not require authentication */
 	return found;
 }
 
@@ -126,10 +127,12 @@ static int choose_by_config(struct store_choice *out, const char *standard, stru
 static int choose_by_wrapper(struct store_choice *c, const char *outer, struct err *err)
 {
 	if (c->named_by != NULL && !outer_store_matches(c->url)) {
-		(void)err_set(err, 0,
-			      "cannot choose a store: an enclosing command has --store %s but %s "
-			      "specifies another store; hint: give this command its own --store",
-			      outer, c->named_by);
+		(void)err_hint(err,
+			       err_set(err, 0,
+				       "cannot choose a store: an enclosing command has --store %s "
+				       "but %s specifies another store",
+				       outer, c->named_by),
+			       "give this command its own --store");
 		store_choice_release(c);
 		return -EINVAL;
 	}
@@ -199,7 +202,7 @@ enum exit_code store_options_show(const void *config, struct opt_operands operan
 
 	(void)operands; /* they belong to the verb, which does not run */
 	if (r < 0) {
-		log_error("%s", err.text);
+		log_failure(&err);
 		return store_open_exit(r);
 	}
 	redact_urls(choice.url);
@@ -280,9 +283,9 @@ static enum exit_code report(enum store_result result, enum exit_code refused,
 			     const struct err *err)
 {
 	if (result == STORE_UNKNOWN)
-		log_error("outcome unknown: %s", err->text);
+		log_error_cause(err, "outcome unknown");
 	else if (result != STORE_DONE)
-		log_error("%s", err->text);
+		log_failure(err);
 	return result == STORE_REFUSED ? refused : store_exit(result);
 }
 
@@ -312,6 +315,6 @@ enum exit_code store_open_or_log(struct store **out, const struct store_options 
 
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return store_open_exit(r);
 }

@@ -47,13 +47,16 @@ static int refuse(const char *url, struct span name, struct err *err)
 {
 	if (strchr(name.data, '@') != NULL ||
 	    memmem(url, (size_t)(name.data - url), "password=", strlen("password=")) != NULL)
-		return err_set(err, -EINVAL,
-			       "store URL: unknown parameter (not shown, as it may be part of a "
-			       "password); hint: percent-encode special characters, such as ? as "
-			       "%%3F, & as %%26 and @ as %%40");
-	return err_set(err, -EINVAL,
-		       "store URL: unknown parameter '%.*s'; hint: this store accepts only %s",
-		       (int)name.len, name.data, known_parameters(url));
+		return err_hint(err,
+				err_set(err, -EINVAL,
+					"store URL: unknown parameter (not shown, as it may be "
+					"part of a password)"),
+				"percent-encode special characters, such as ? as %%3F, & as %%26 "
+				"and @ as %%40");
+	return err_hint(err,
+			err_set(err, -EINVAL, "store URL: unknown parameter '%.*s'", (int)name.len,
+				name.data),
+			"this store accepts only %s", known_parameters(url));
 }
 
 static int parse_query(const char *url, bool *must_exist, struct buf *address, struct err *err)

@@ -510,10 +510,12 @@ int postgres_driver_check_primaries(const char *url, uint64_t timeout_ms, struct
 		if (first.value[0] == '\0')
 			first = found;
 		else if (found.value[0] != '\0' && strcmp(found.value, first.value) != 0)
-			r = err_set(err, -EEXIST,
-				    "both %s and %s accept writes, so locks may be granted twice; "
-				    "hint: shut down the former primary, or make it a standby",
-				    first.server, found.server);
+			r = err_hint(err,
+				     err_set(err, -EEXIST,
+					     "both %s and %s accept writes, so locks may be "
+					     "granted twice",
+					     first.server, found.server),
+				     "shut down the former primary, or make it a standby");
 	}
 	postgres_connection_release(&c);
 	return r;
@@ -546,9 +548,10 @@ static enum database_outcome call_server(struct database_driver *d,
 	enum database_outcome outcome = send_request(p, call, err);
 
 	if (outcome == DATABASE_MISSING && p->must_exist) {
-		err_set(err, 0,
-			"the store does not exist, and the URL has must_exist=yes; hint: check the "
-			"name of the database, or restore it");
+		err_hint(
+			err,
+			err_set(err, 0, "the store does not exist, and the URL has must_exist=yes"),
+			"check the name of the database, or restore it");
 		return DATABASE_UNUSABLE;
 	}
 	if (outcome == DATABASE_MISSING && call->may_create) {

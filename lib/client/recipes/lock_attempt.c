@@ -54,11 +54,13 @@ static void apply_limit(struct lock_attempt *a, uint64_t limit_s, struct err *er
 	if (needed_s <= limit_s)
 		return;
 	a->is_ttl_too_long = true;
-	err_set(err, 0,
-		"the TTL%s is %" PRIu64 "s, but the store's failover wait allows at most %" PRIu64
-		"s; hint: use a shorter --ttl%s, or run: paxosctl failover-wait %" PRIu64 "s",
-		o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s,
-		o->delay_s > 0 ? " or --delay" : "", needed_s);
+	err_hint(err,
+		 err_set(err, 0,
+			 "the TTL%s is %" PRIu64
+			 "s, but the store's failover wait allows at most %" PRIu64 "s",
+			 o->delay_s > 0 ? " plus the delay" : "", needed_s, limit_s),
+		 "use a shorter --ttl%s, or run: paxosctl failover-wait %" PRIu64 "s",
+		 o->delay_s > 0 ? " or --delay" : "", needed_s);
 }
 
 static enum store_result learn_limit(struct lock_attempt *a, struct err *err)
@@ -120,7 +122,7 @@ static void report_wait(struct lock_attempt *a, const struct err *why)
 	if (*has_reported || !(is_recovering(a) || is_busy || isatty(STDERR_FILENO)))
 		return;
 	*has_reported = true;
-	log_warning("waiting for the store: %s", why->text);
+	log_warning_cause(why, "waiting for the store");
 }
 
 static void pause_before_retry(const struct lock_attempt *a)
@@ -192,10 +194,11 @@ static void wait_in_queue(struct lock_attempt *a, struct lock *l, struct err *er
 	} else if (may_warn) {
 		bool is_whole = a->warn_ms % 1000 == 0;
 
-		log_warning("%s: still waiting, because --timeout limits only each store request; "
-			    "hint: to limit the wait for the lock, use --wait %" PRIu64 "%s",
-			    a->options.name, is_whole ? a->warn_ms / 1000 : a->warn_ms,
-			    is_whole ? "s" : "ms");
+		log_warning_hint(LOG_TEXT("%s: still waiting, because --timeout limits only each "
+					  "store request",
+					  a->options.name),
+				 "to limit the wait for the lock, use --wait %" PRIu64 "%s",
+				 is_whole ? a->warn_ms / 1000 : a->warn_ms, is_whole ? "s" : "ms");
 		a->warn_ms = 0;
 	}
 	lock_notice_wait(&a->notice, l, passed, timeout_ms, err);

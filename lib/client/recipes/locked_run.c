@@ -322,8 +322,9 @@ static void confirm_failure(struct run_context *h)
 	struct err err;
 
 	if (lock_confirm_marker(&h->lock, &err) != STORE_DONE)
-		log_warning("%s: cannot confirm that the store has recorded the failure: %s",
-			    h->options->lock.name, err.text);
+		log_warning_cause(&err,
+				  "%s: cannot confirm that the store has recorded the failure",
+				  h->options->lock.name);
 }
 
 /*
@@ -358,10 +359,11 @@ static void follow_command(struct run_context *h, struct supervisor_result *ende
 		const char *names = supervisor_awaited_names(h->supervisor);
 
 		if (names != NULL)
-			log_warning("%s: waiting for processes that the command left running: "
-				    "%s; hint: use --leftovers leave to release the lock "
-				    "without waiting",
-				    h->options->lock.name, names);
+			log_warning_hint(
+				LOG_TEXT("%s: waiting for processes that the command left running: "
+					 "%s",
+					 h->options->lock.name, names),
+				"use --leftovers leave to release the lock without waiting");
 		if (names != NULL && supervisor_has_failed(h->supervisor))
 			confirm_failure(h);
 		forward_signals(h);
@@ -415,9 +417,9 @@ static void record_outcome(struct run_context *h)
 	if (result->has_halted && store_has_failover_wait(h->store)) /* it can lose writes */
 		confirm_failure(h);
 	if (!result->has_halted && lock_remove_marker(&h->lock, &err) != STORE_DONE)
-		log_warning(
-			"%s: cannot record the success, so this call may count as a failure: %s",
-			name, err.text);
+		log_warning_cause(
+			&err, "%s: cannot record the success, so this call may count as a failure",
+			name);
 }
 
 static void release_lock(struct run_context *h)
@@ -503,10 +505,10 @@ static enum exit_code report_end(const struct locked_run_options *options,
 	case LOCKED_RUN_BUSY:
 		return EXIT_RETRY;
 	case LOCKED_RUN_HALTED:
-		log_error("%s: the command was not run: %s", name, result->err.text);
+		log_error_cause(&result->err, "%s: the command was not run", name);
 		return EXIT_MIXED;
 	case LOCKED_RUN_FAILED:
-		log_error("%s: the command was not run: %s", name, result->err.text);
+		log_error_cause(&result->err, "%s: the command was not run", name);
 		if (result->is_ttl_too_long)
 			return EXIT_USAGE;
 		return result->error < 0 ? store_open_exit(result->error)
@@ -515,7 +517,7 @@ static enum exit_code report_end(const struct locked_run_options *options,
 			       : store_exit(result->store);
 	case LOCKED_RUN_NOT_RUN:
 		err_set_errno(&err, result->error);
-		log_error("%s: cannot run %s: %s", options->lock.name, options->argv[0], err.text);
+		log_error_cause(&err, "%s: cannot run %s", options->lock.name, options->argv[0]);
 		return exit_not_run(result->error);
 	case LOCKED_RUN_LOST:
 		log_error("%s: the %s was lost, and the command %s%s%s", name,
@@ -537,8 +539,9 @@ enum exit_code locked_run_report(const struct locked_run_options *options,
 	enum exit_code code;
 
 	if (!result->is_released)
-		log_warning("cannot release %s, which expires in %" PRIu64 " s: %s", name,
-			    (result->expires_ms + 999) / 1000, result->kept_err.text);
+		log_warning_cause(&result->kept_err,
+				  "cannot release %s, which expires in %" PRIu64 " s", name,
+				  (result->expires_ms + 999) / 1000);
 	code = report_end(options, result);
 	if (result->has_halted)
 		log_error("%s: halted, as the command failed or was interrupted" LOCK_HALTED_HINT,

@@ -262,7 +262,8 @@ static int next_reply(struct redis_connection *c, struct resp_reply *reply, stru
 	if (r == -EMSGSIZE)
 		return err_set(err, r, "the reply is too large");
 	if (r == -EBADMSG)
-		return err_set(err, r, "the reply is malformed; hint: is this a Redis server?");
+		return err_hint(err, err_set(err, r, "the reply is malformed"),
+				"is this a Redis server?");
 	return r;
 }
 

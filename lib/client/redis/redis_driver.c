@@ -103,7 +103,8 @@ static enum database_outcome check_server(struct span info, struct err *err)
 		(void)err_set(err, 0, "the server must be Redis 7.0 or later, or Valkey");
 	else if (info_has(info, "redis_mode", "sentinel") ||
 		 info_has(info, "server_mode", "sentinel"))
-		(void)err_set(err, 0, "the server is a sentinel; hint: add ?sentinel=NAME");
+		(void)err_hint(err, err_set(err, 0, "the server is a sentinel"),
+			       "add ?sentinel=NAME");
 	else if (info_has(info, "cluster_enabled", "1"))
 		(void)err_set(err, 0, REDIS_CLUSTER_MESSAGE);
 	else
@@ -338,10 +339,10 @@ static int find_passwords(struct redis_url *url, const char *fallback, struct er
 	if (r == 0 && login->password == NULL && fallback != NULL)
 		login->password = mem_copy(fallback, strlen(fallback));
 	if (r == 0 && login->password == NULL && login->user != NULL)
-		r = err_set(err, -EINVAL,
-			    "the Redis URL has a user but no password; hint: set %s, add "
-			    "?password_file=FILE, or write USER:PASSWORD@ or :PASSWORD@",
-			    REDIS_PASSWORD_VARIABLE);
+		r = err_hint(
+			err, err_set(err, -EINVAL, "the Redis URL has a user but no password"),
+			"set %s, add ?password_file=FILE, or write USER:PASSWORD@ or :PASSWORD@",
+			REDIS_PASSWORD_VARIABLE);
 	return r;
 }
 

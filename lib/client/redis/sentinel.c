@@ -83,13 +83,12 @@ static void accept_error(struct query *q, struct span text)
 		(void)err_set(&q->err, 0, "a password is required; " LOGIN_HINT);
 	} else if (span_starts(text, SPAN_LITERAL("ERR No such master"))) {
 		fail(q, DATABASE_UNUSABLE);
-		(void)err_set(&q->err, 0,
-			      "it monitors no primary of that name; hint: compare sentinel=NAME "
-			      "with the output of SENTINEL MASTERS");
+		(void)err_hint(&q->err, err_set(&q->err, 0, "it monitors no primary of that name"),
+			       "compare sentinel=NAME with the output of SENTINEL MASTERS");
 	} else if (span_starts(text, SPAN_LITERAL("ERR unknown command"))) {
 		fail(q, DATABASE_UNUSABLE);
-		(void)err_set(&q->err, 0,
-			      "it is not a sentinel; hint: sentinels usually use port 26379");
+		(void)err_hint(&q->err, err_set(&q->err, 0, "it is not a sentinel"),
+			       "sentinels usually use port 26379");
 	} else {
 		fail(q, redis_error_explain(text.data, DATABASE_UNREACHABLE, &q->err));
 	}

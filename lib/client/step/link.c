@@ -90,13 +90,15 @@ enum exit_code step_link_check(const struct step_link *l)
 	if (l->fd >= 0)
 		return EXIT_YES;
 	if (l->address.socket != 0) {
-		log_error("cannot reach the enclosing run: it has ended, or belongs to another "
-			  "user or container; hint: put sudo, su or ssh inside the step");
+		log_error_hint("cannot reach the enclosing run: it has ended, or belongs to "
+			       "another user or container",
+			       "put sudo, su or ssh inside the step");
 		return EXIT_UNAVAILABLE;
 	}
-	log_error("a step must be part of a run; hint: start the script with once KEY -- SCRIPT, "
-		  "or begin it with: [ \"${ONCE_RUN-}\" ] || exec once \"NAME-${1:?}\" -- "
-		  "\"$(realpath \"$0\")\" \"$@\"");
+	log_error_hint(
+		"a step must be part of a run",
+		"start the script with once KEY -- SCRIPT, or begin it with: [ \"${ONCE_RUN-}\" ] "
+		"|| exec once \"NAME-${1:?}\" -- \"$(realpath \"$0\")\" \"$@\"");
 	return EXIT_USAGE;
 }
 

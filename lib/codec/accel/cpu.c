@@ -95,6 +95,6 @@ enum exit_code cpu_restrict_tool(const char *tool, const char *value)
 	if (r == 0)
 		return EXIT_YES;
 	log_open(tool);
-	log_error("HOLDFAST_CPU: %s", err.text);
+	log_error_cause(&err, "HOLDFAST_CPU");
 	return r == -ENOTSUP ? EXIT_UNAVAILABLE : EXIT_USAGE;
 }

@@ -289,10 +289,10 @@ static int verify_entry(struct zip *z, const struct entry *e, struct err *err)
 	if (r == 0)
 		return 0;
 	if (r != -EBADMSG && r != -ENOTSUP)
-		return err_set(err, r, "%s", why.text);
+		return err_copy(err, r, &why);
 	/* A damaged entry takes precedence over one that cannot be tested. */
 	if (z->damaged == 0 && (z->opaque == 0 || r == -EBADMSG))
-		(void)err_set(err, r, "%.*s: %s", (int)e->name.len, e->name.data, why.text);
+		(void)err_wrap(err, err_copy(err, r, &why), "%.*s", (int)e->name.len, e->name.data);
 	if (r == -EBADMSG)
 		z->damaged++;
 	else

@@ -99,14 +99,16 @@ int txn_plan_work_check(const struct txn_plan_participant *part, struct err *err
 
 		if (problem != NULL && cursor.scan.kind == SQL_TEXT_POSTGRES &&
 		    sql_text_has_ambiguous_string(work))
-			return err_set(err, -EBADMSG, "line %" PRIu32 ": %s; hint: %s",
-				       line->number, problem, SQL_TEXT_ESCAPE_RULE);
+			return err_hint(err,
+					err_set(err, -EBADMSG, "line %" PRIu32 ": %s", line->number,
+						problem),
+					"%s", SQL_TEXT_ESCAPE_RULE);
 		if (problem != NULL)
-			return err_set(err, -EBADMSG,
-				       "line %" PRIu32
-				       ": %s; hint: pass the value with -v NAME=VALUE "
-				       "and write :NAME, or read the work from a file with < FILE",
-				       line->number, problem);
+			return err_hint(err,
+					err_set(err, -EBADMSG, "line %" PRIu32 ": %s", line->number,
+						problem),
+					"pass the value with -v NAME=VALUE and write :NAME, or "
+					"read the work from a file with < FILE");
 	}
 	return 0;
 }

@@ -123,8 +123,8 @@ struct control_server *control_open_default(struct control_server_config config,
 	if (r == 0)
 		r = control_server_open(&server, &config, &err);
 	if (r < 0) {
-		log_warning("hbmon status will not find this process: %s", err.text);
-		log_warning("hint: choose another socket with --control PATH");
+		log_warning_cause(&err, "hbmon status will not find this process");
+		log_hint("choose another socket with --control PATH");
 	}
 	mem_free(path);
 	return server;

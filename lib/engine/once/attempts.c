@@ -62,8 +62,8 @@ static enum exit_code report_claim(struct attempts *a, enum store_result result,
 {
 	if (result != STORE_UNAVAILABLE || store_recovery_ms(a->run->store) == 0)
 		return store_report(result, err);
-	log_error("%s: not run: %s; hint: try again later, or use %s--wait", a->run->key, err->text,
-		  a->call->wait_ms > 0 ? "a longer " : "");
+	log_error_hint(LOG_TEXT("%s: not run: %s", a->run->key, err->text),
+		       "try again later, or use %s--wait", a->call->wait_ms > 0 ? "a longer " : "");
 	return EXIT_UNAVAILABLE;
 }
 
@@ -85,10 +85,10 @@ static enum exit_code grant_lease(struct attempts *a)
 		return report_claim(a, result, &err);
 	if (lost_ms == 0)
 		return report_claim(a, grant(a, info.failover_wait_s, &err), &err);
-	log_error("--lost-after is %" PRIu64
-		  "s, but the store's failover wait allows at most %" PRIu64
-		  "s; hint: use a shorter time, or run: paxosctl failover-wait %" PRIu64 "s",
-		  ttl_s, info.failover_wait_s, ttl_s);
+	log_error_hint(LOG_TEXT("--lost-after is %" PRIu64
+				"s, but the store's failover wait allows at most %" PRIu64 "s",
+				ttl_s, info.failover_wait_s),
+		       "use a shorter time, or run: paxosctl failover-wait %" PRIu64 "s", ttl_s);
 	return EXIT_USAGE;
 }
 
@@ -318,8 +318,8 @@ static enum exit_code store_final(struct attempts *a, enum request_state state)
 		return code;
 	(void)run_index_remove(a->run); /* or a later run does */
 	if (lease != 0 && run_store_set_lease(a->run, lease, &is_ours) != STORE_DONE)
-		log_warning("%s: its steps will not expire with it: %s", a->run->key,
-			    a->record->why.text);
+		log_warning_cause(&a->record->why, "%s: its steps will not expire with it",
+				  a->run->key);
 	return code;
 }
 

@@ -84,7 +84,7 @@ enum exit_code command_report_errno(const char *name, const char *what, int erro
 	struct err err;
 
 	err_set_errno(&err, error);
-	log_error("%s: %s: %s", name, what, err.text);
+	log_error_cause(&err, "%s: %s", name, what);
 	return EXIT_IO;
 }
 
@@ -111,8 +111,8 @@ enum exit_code command_read_input(const struct command_options *o, bool is_quiet
 	r = is_quiet && !isatty(STDERR_FILENO) ? file_read_fd(STDIN_FILENO, input, NULL)
 					       : stdin_wait_read(input, NULL);
 	if (r == -EMSGSIZE) {
-		log_error("the input of --stdin exceeds 64M; hint: redirect the input from a file, "
-			  "without --stdin");
+		log_error_hint("the input of --stdin exceeds 64M",
+			       "redirect the input from a file, without --stdin");
 		return EXIT_MALFORMED;
 	}
 	if (r == 0)
@@ -262,7 +262,7 @@ bool command_attempt(struct once_command *c)
 	c->output_error = output_relay_close(&c->relay, c->run.shelters);
 	if (error == 0)
 		return true;
-	log_error("cannot run %s: %s", c->run.argv[0], err.text);
+	log_error_cause(&err, "cannot run %s", c->run.argv[0]);
 	c->result = (struct recorded_result){ .code = error == -ENOSYS ? EXIT_UNAVAILABLE
 								       : exit_not_run(error) };
 	return false;

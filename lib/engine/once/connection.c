@@ -76,8 +76,8 @@ static bool greet(struct step_connection *c, uint64_t token)
 		c->outer = outer;
 		outer->has_inner = true;
 	} else if (outer != NULL) {
-		log_error("an undo command cannot contain steps; hint: give them a run of their "
-			  "own, with once KEY -- SCRIPT");
+		log_error_hint("an undo command cannot contain steps",
+			       "give them a run of their own, with once KEY -- SCRIPT");
 	}
 	++*sibling_count(c);
 	LIST_UNLINK(c); /* so that it precedes the enclosing step, whenever it has connected */

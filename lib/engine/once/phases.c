@@ -62,7 +62,7 @@ static bool is_outage(struct script *s, enum store_result result)
 	bool is_down = result == STORE_UNAVAILABLE || result == STORE_UNKNOWN;
 
 	if (is_down && s->outage_until_ms == 0)
-		log_warning("waiting for the store: %s", s->run->record.why.text);
+		log_warning_cause(&s->run->record.why, "waiting for the store");
 	s->outage_until_ms = is_down ? clock_now_ms() + OUTAGE_PAUSE_MS : 0;
 	return is_down;
 }

@@ -55,7 +55,8 @@ enum exit_code run_store_report_change(const struct once_run *run, enum store_re
 {
 	if (result != STORE_DONE || *is_ours)
 		return run_store_report(run, result);
-	log_error("%s: another process has changed the record; hint: try again", run->key);
+	log_error_hint(LOG_TEXT("%s: another process has changed the record", run->key),
+		       "try again");
 	return EXIT_RETRY;
 }
 
@@ -74,11 +75,12 @@ enum exit_code run_store_read(struct once_run *run, bool wants_output)
 
 static enum store_result refuse_malformed(struct once_run *run)
 {
-	err_set(&run->record.why, -EBADMSG,
-		"%s: the record of a step is malformed, or comes from another version of once; "
-		"hint: finish the run with that version, or give it up with once forget "
-		"--unfinished",
-		run->key);
+	err_hint(&run->record.why,
+		 err_set(&run->record.why, -EBADMSG,
+			 "%s: the record of a step is malformed, or comes from another version of "
+			 "once",
+			 run->key),
+		 "finish the run with that version, or give it up with once forget --unfinished");
 	return STORE_REFUSED;
 }
 

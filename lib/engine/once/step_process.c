@@ -138,9 +138,9 @@ static struct step_message attempt(struct step *s)
 	command_crash_if_requested(c, CRASH_RAN);
 	if (end.flags == 0 && end.code == EXIT_NOT_FOUND && s->config->text == NULL &&
 	    strchr(c->run.argv[0], '/') == NULL)
-		log_error("%s: only a program can follow --; hint: for a shell function, use "
-			  "export -f FUNCTION, and then: once step NAME -c FUNCTION",
-			  c->name);
+		log_error_hint(LOG_TEXT("%s: only a program can follow --", c->name),
+			       "for a shell function, use export -f FUNCTION, and then: once step "
+			       "NAME -c FUNCTION");
 	if (s->config->wants_value && !output_capture_is_cut(&c->out)) {
 		end.flags |= STEP_HAS_VALUE;
 		end.value = buf_span(&c->out.kept);
@@ -331,8 +331,9 @@ static enum exit_code describe_context(struct step *s, char *const *args)
 	s->enter.variables = move_to_arena(s, &variables);
 	if (count <= STEP_VARIABLES_MAX)
 		return EXIT_YES;
-	log_error("%s: it names more than %d variables; hint: pass long texts with --stdin",
-		  s->command.name, STEP_VARIABLES_MAX);
+	log_error_hint(LOG_TEXT("%s: it names more than %d variables", s->command.name,
+				STEP_VARIABLES_MAX),
+		       "pass long texts with --stdin");
 	return EXIT_USAGE;
 }
 

@@ -281,7 +281,7 @@ int download_close(struct download *d, struct err *err)
 		return 0;
 	(void)fd_close(d->ends[0]); /* the thread's next write fails */
 	(void)pthread_join(d->thread, NULL); /* cannot fail for a valid thread */
-	r = d->error < 0 ? err_set(err, d->error, "%s", d->err.text) : 0;
+	r = d->error < 0 ? err_copy(err, d->error, &d->err) : 0;
 	d->t.curl->curl_easy_cleanup(d->t.easy);
 	curl_tls_release(&d->tls);
 	buf_release(&d->version);

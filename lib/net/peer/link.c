@@ -172,7 +172,7 @@ static void reject_plain_hello(struct link *l)
 {
 	uint8_t bytes[FRAME_HELLO_BYTES_MAX];
 	int64_t n = stream_read(l->stream, bytes, sizeof(bytes));
-	struct err why = { "has no key, but this member has one" };
+	struct err why = { .text = "has no key, but this member has one" };
 	struct frame_hello hello;
 
 	if (n > FRAME_HEAD_BYTES &&

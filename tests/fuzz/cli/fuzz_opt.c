@@ -113,7 +113,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 				 .config = &config };
 	char *text = mem_copy(data, size), *argv[WORDS_MAX + 1], *words[WORDS_MAX + 1];
 	struct opt_operands operands;
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	enum exit_code code;
 	int argc = 0;
 

@@ -101,7 +101,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 						  .source_count = 2 };
 	struct cursor c = { .rest = sources[0].text, .section = SPAN_LITERAL("") };
 	struct config_merge merge;
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	int r;
 
 	if (ini_syntax_parse(&sources[0], compare_entry, &c, NULL) == 0)

@@ -23,7 +23,7 @@ static int record(void *arg, const struct ini_entry *e, struct err *err)
 static void expect(struct span text, int result, const char *wanted)
 {
 	struct buf entries = BUF_INIT(1 << 20);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 
 	assert_int_equal(
 		ini_syntax_parse(&(struct ini_source){ "f", text, 0 }, record, &entries, &err),

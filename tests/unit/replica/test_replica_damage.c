@@ -180,7 +180,7 @@ static void make(struct replicas *c, struct writer *w, const char *protocol)
 /* Start a member. If it refuses, restore the byte, start it again and return false. */
 static bool start(struct replicas *c, uint32_t at, const struct place *place)
 {
-	struct err err = { "" };
+	struct err err = { .text = "" };
 
 	if (replicas_start(c, at, &err) == 0)
 		return true;
@@ -397,7 +397,7 @@ static void test_replica_damage__a_member_that_lost_a_promise_does_not_start(voi
 	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		struct replicas c = { 0 };
-		struct err err = { "" };
+		struct err err = { .text = "" };
 
 		replicas_make(&c, protocols[i], 1);
 		replicas_stop(&c, 0);

@@ -72,7 +72,7 @@ bool authority_refuses_path(const char *path)
 
 	(void)fd_close(at.dir_fd); /* O_PATH descriptor */
 	if (is_refused)
-		log_error("cannot use %s: %s", path, err.text);
+		log_error_cause(&err, "cannot use %s", path);
 	return is_refused;
 }
 
@@ -97,10 +97,9 @@ void authority_log_hint(const struct manifest_edit *l)
 	struct buf files = BUF_INIT(SIZE_MAX);
 
 	if (!l->exists) {
-		log_error(
-			"hint: run ckcheck as the owner of the files, or keep the manifest and its "
-			"recovery data in a directory that only root can write, such as %s",
-			SUGGESTED_DIRECTORY);
+		log_hint("run ckcheck as the owner of the files, or keep the manifest and its "
+			 "recovery data in a directory that only root can write, such as %s",
+			 SUGGESTED_DIRECTORY);
 		return;
 	}
 	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
@@ -116,7 +115,7 @@ void authority_log_hint(const struct manifest_edit *l)
 		  " && cp -RL --preserve=timestamps %s" SUGGESTED_DIRECTORY
 		  " && chmod -R go-w " SUGGESTED_DIRECTORY,
 		  files.data);
-	log_error("hint: then name the copies in the update, scrub and status commands, run these "
-		  "in the same directory as before, and remove the originals");
+	log_hint("then name the copies in the update, scrub and status commands, run these in the "
+		 "same directory as before, and remove the originals");
 	buf_release(&files);
 }

@@ -89,7 +89,7 @@ static enum exit_code copy_and_free(const char *source, char *path, mode_t allow
 		}
 	}
 	if (r < 0)
-		log_error("cannot copy %s to %s: %s", source, path, err.text);
+		log_error_cause(&err, "cannot copy %s to %s", source, path);
 	file_replace_release(&file);
 	(void)fd_close(fd); /* read-only descriptor */
 	mem_free(blocks);

@@ -319,7 +319,8 @@ static void consider(struct search *s, const char *path,
 		root = own;
 	if (r == SUBTREE_OUTSIDE || r == SUBTREE_NOT_REGULAR) {
 		(void)subtree_explain(&err, r);
-		log_error("%s: %s; hint: if you trust this file, check it by name", path, err.text);
+		log_error_hint(LOG_TEXT("%s: %s", path, err.text),
+			       "if you trust this file, check it by name");
 		s->has_refused = true;
 	} else if (add_keys(s, path)) {
 		add_path(s->found, strcmp(path, "./-") == 0 ? span_str(path) : path_strip_dot(path),
@@ -413,7 +414,7 @@ static enum exit_code search_operand(struct search *s, const char *path)
 	    (S_ISDIR(st.st_mode) && realpath(path, s->root) == NULL)) {
 		int r = err_set_errno(&err, -errno);
 
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		return exit_from_errno(r);
 	}
 	if (!S_ISDIR(st.st_mode)) {
@@ -439,9 +440,11 @@ static enum exit_code search_operand(struct search *s, const char *path)
 		return EXIT_IO;
 	if (s->matches > 0)
 		return EXIT_YES;
-	log_error("%s: no %s found; hint: manifests are recognized by names such as SHA256SUMS and "
-		  "NAME.sha256; pass others as operands",
-		  path, s->config->hmac != NULL ? "manifests" : "manifests or recovery sets");
+	log_error_hint(
+		LOG_TEXT("%s: no %s found", path,
+			 s->config->hmac != NULL ? "manifests" : "manifests or recovery sets"),
+		"manifests are recognized by names such as SHA256SUMS and NAME.sha256; pass others "
+		"as operands");
 	return EXIT_NO_INPUT;
 }
 

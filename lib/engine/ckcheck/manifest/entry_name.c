@@ -137,9 +137,9 @@ bool entry_name_check_selection(const struct entry_selection *s, const char *ver
 	for (size_t i = 0; i < s->paths->count; i++) {
 		if (s->is_listed[i])
 			continue;
-		log_error("cannot %s %s: the manifest does not list it; hint: spell the path as in "
-			  "the manifest",
-			  verb, s->paths->items[i]);
+		log_error_hint(LOG_TEXT("cannot %s %s: the manifest does not list it", verb,
+					s->paths->items[i]),
+			       "spell the path as in the manifest");
 		is_complete = false;
 	}
 	return is_complete;
@@ -177,12 +177,13 @@ bool entry_name_warn_misnamed(const char *manifest, uint32_t algs, enum digest_i
 {
 	if (algs == 0 || (algs >> id & 1) != 0)
 		return false;
-	log_warning("%s: its name indicates %s, but a file was verified only with %s; hint: "
-		    "use -a ALG to require one algorithm",
-		    manifest,
-		    (algs & ~(uint32_t)DIGEST_SHA3_ALGS) == 0 ? "SHA-3"
-							      : digest_names[__builtin_ctz(algs)],
-		    id == DIGEST_COUNT ? "cksum" : digest_names[id]);
+	log_warning_hint(LOG_TEXT("%s: its name indicates %s, but a file was verified only with %s",
+				  manifest,
+				  (algs & ~(uint32_t)DIGEST_SHA3_ALGS) == 0
+					  ? "SHA-3"
+					  : digest_names[__builtin_ctz(algs)],
+				  id == DIGEST_COUNT ? "cksum" : digest_names[id]),
+			 "use -a ALG to require one algorithm");
 	return true;
 }
 

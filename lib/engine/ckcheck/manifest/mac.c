@@ -29,7 +29,7 @@ enum exit_code mac_read_key(const char *path, struct buf *key)
 	int r = path == NULL ? 0 : key_file_read(path, KEY_FILE_BYTES_MIN, key, &err);
 
 	if (r < 0)
-		log_error("--hmac: %s", err.text);
+		log_error_cause(&err, "--hmac");
 	return r < 0 ? exit_from_errno(r) : EXIT_YES;
 }
 
@@ -40,7 +40,7 @@ bool mac_accepts(uint32_t algs)
 		1u << DIGEST_SHA384 | 1u << DIGEST_BLAKE2B | 1u << DIGEST_BLAKE3 | DIGEST_SHA3_ALGS;
 
 	if ((algs & strong) == 0)
-		log_error("--hmac requires a collision-resistant algorithm; hint: use -a sha256");
+		log_error_hint("--hmac requires a collision-resistant algorithm", "use -a sha256");
 	return (algs & strong) != 0;
 }
 

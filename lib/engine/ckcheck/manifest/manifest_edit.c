@@ -383,9 +383,9 @@ static void on_record(void *context, struct span record, const struct manifest_e
 	load_entry(l, line, record, e);
 	if (l->mode == EDIT_MANIFEST && (line->has_extra || e->style == MANIFEST_HASHDEEP)) {
 		if (l->code == EXIT_YES)
-			log_error("cannot update %s: unsupported manifest format; hint: "
-				  "recreate the manifest with 'ckcheck sum'",
-				  l->name);
+			log_error_hint(
+				LOG_TEXT("cannot update %s: unsupported manifest format", l->name),
+				"recreate the manifest with 'ckcheck sum'");
 		l->code = EXIT_USAGE;
 		return;
 	}
@@ -432,9 +432,9 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 		return l->read_code == EXIT_YES ? code : EXIT_YES;
 	}
 	if (code == EXIT_YES && l->has_mac && l->key.size == 0) {
-		log_error("cannot update %s: a change would invalidate its HMAC; hint: use "
-			  "--hmac KEYFILE",
-			  l->name);
+		log_error_hint(
+			LOG_TEXT("cannot update %s: a change would invalidate its HMAC", l->name),
+			"use --hmac KEYFILE");
 		code = EXIT_NO;
 	}
 	return code;

@@ -75,7 +75,7 @@ static int fetch(const char *url, const struct download_tls *tls, struct err *er
 	if (r == 0 && memory >= 0)
 		return memory;
 	(void)fd_close(memory); /* the copy is discarded */
-	return r < 0 ? err_set(err, r, "%s", why.text) : err_set_errno(err, memory);
+	return r < 0 ? err_copy(err, r, &why) : err_set_errno(err, memory);
 }
 
 /*
@@ -201,10 +201,10 @@ static int copy_plain(int fd, struct span begin, const struct manifest_file_hand
 	if (r == -EBADMSG)
 		return err_set(err, r, "corrupt gzip data");
 	if (r == -EMSGSIZE && is_found)
-		return err_set(err, r,
-			       "refused: -r unpacks at most %d MiB; hint: if you trust "
-			       "this file, check it by name",
-			       MANIFEST_FOUND_BYTES_MAX >> 20);
+		return err_hint(err,
+				err_set(err, r, "refused: -r unpacks at most %d MiB",
+					MANIFEST_FOUND_BYTES_MAX >> 20),
+				"if you trust this file, check it by name");
 	return err_set_errno(err, r);
 }
 

@@ -101,12 +101,11 @@ static enum exit_code write_state(struct manifest_edit *l, const char *path,
 	file_replace_release(&file);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("cannot write %s: %s; hint: %s, or give update, scrub and status another "
-		  "location with --state FILE",
-		  path, err.text,
-		  r == -ENOSPC || r == -EDQUOT ? "free some space"
-		  : r == -EROFS                ? "check the disk"
-					       : "make its directory writable");
+	log_error_hint(LOG_TEXT("cannot write %s: %s", path, err.text),
+		       "%s, or give update, scrub and status another location with --state FILE",
+		       r == -ENOSPC || r == -EDQUOT ? "free some space"
+		       : r == -EROFS                ? "check the disk"
+						    : "make its directory writable");
 	return exit_not_written(r);
 }
 
@@ -115,8 +114,8 @@ static int commit_manifest(struct manifest_edit *l, struct file_replace *file, s
 	int r;
 
 	if (!is_unmodified(l))
-		return err_set(err, -EAGAIN,
-			       "modified by another process; hint: run the update again");
+		return err_hint(err, err_set(err, -EAGAIN, "modified by another process"),
+				"run the update again");
 	r = file_replace_commit(file, err);
 	if (r == 0)
 		l->exists = subtree_stat(&subtree_own, l->path, &l->before) == 0;
@@ -140,7 +139,7 @@ static enum exit_code save_manifest(struct manifest_edit *l)
 	file_replace_release(&file);
 	mem_free(pending);
 	if (r < 0) {
-		log_error("cannot write %s: %s", l->name, err.text);
+		log_error_cause(&err, "cannot write %s", l->name);
 		return r == -EAGAIN ? EXIT_RETRY : exit_not_written(r);
 	}
 	if (code == EXIT_YES) {

@@ -35,11 +35,11 @@ enum exit_code manifest_state_check_missing(const struct manifest_edit *l)
 	bool has_backup = subtree_has(&subtree_own, backup);
 
 	if (has_backup)
-		log_error("%s: the manifest is missing, but it has recovery data; hint: restore it "
-			  "with 'cp -p %s %s' and give it its former mode, or, for a new "
-			  "archive, use another "
-			  "--recovery-dir or remove %s",
-			  l->name, backup, l->name, l->recovery);
+		log_error_hint(
+			LOG_TEXT("%s: the manifest is missing, but it has recovery data", l->name),
+			"restore it with 'cp -p %s %s' and give it its former mode, or, for a new "
+			"archive, use another --recovery-dir or remove %s",
+			backup, l->name, l->recovery);
 	mem_free(backup);
 	return has_backup ? EXIT_NO_INPUT : EXIT_YES;
 }
@@ -65,9 +65,9 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 	}
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
-		log_error("cannot read %s: %s; hint: %s", l->state, err.text,
-			  r == -EACCES ? "give this user read access to it and to the manifest"
-				       : "choose another location with --state FILE");
+		log_error_hint(LOG_TEXT("cannot read %s: %s", l->state, err.text), "%s",
+			       r == -EACCES ? "give this user read access to it and to the manifest"
+					    : "choose another location with --state FILE");
 		return exit_from_errno(r);
 	}
 	return state_source_check_manifest(source, &paths, &l->identity, l->name) ? EXIT_YES

@@ -41,11 +41,11 @@ struct span manifest_tree_recorded_root(const struct manifest_edit_line *line)
 
 static enum exit_code refuse(const struct manifest_edit *l, const char *name)
 {
-	log_error(
-		"cannot use %s: it lists %s, which is outside the directories that were named; "
-		"hint: run update with its directory as an operand, name the top of the tree with "
-		"-C, or remove that entry",
-		l->name, name);
+	log_error_hint(LOG_TEXT("cannot use %s: it lists %s, which is outside the directories that "
+				"were named",
+				l->name, name),
+		       "run update with its directory as an operand, name the top of the tree with "
+		       "-C, or remove that entry");
 	return EXIT_DENIED;
 }
 
@@ -126,10 +126,11 @@ bool manifest_tree_claim_state(struct manifest_edit *l, bool is_forced)
 
 	l->is_other_tree = relation == TREE_OTHER && !is_forced;
 	if (l->is_other_tree) {
-		log_error("cannot use %s in this directory: it is the state of another tree; hint: "
-			  "name that tree with -C DIR; to verify a copy, give it its own state "
-			  "with --state FILE; if the tree has moved, run update once with --force",
-			  l->state);
+		log_error_hint(
+			LOG_TEXT("cannot use %s in this directory: it is the state of another tree",
+				 l->state),
+			"name that tree with -C DIR; to verify a copy, give it its own state with "
+			"--state FILE; if the tree has moved, run update once with --force");
 		return false;
 	}
 	if (relation != TREE_SAME)

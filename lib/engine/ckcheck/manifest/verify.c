@@ -288,12 +288,12 @@ static void check_done(void *context, void *arg)
 	case HASH_UNKNOWN:
 		verdict = "UNKNOWN";
 		if (c->tally.unknown++ == 0)
-			log_error("%s: %s", c->manifest, job->err.text);
+			log_error_cause(&job->err, "%s", c->manifest);
 		break;
 	}
 	coverage_add_verdict(c->config->coverage, job->path, alg != NULL);
 	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE)
-		log_error("%s: %s", shown_path(c, job->path), job->err.text);
+		log_error_cause(&job->err, "%s", shown_path(c, job->path));
 	write_verdict(c, verdict, job, alg);
 	if (alg == NULL)
 		failure_sample_add(&c->tally.bad, shown_path(c, job->path));
@@ -622,11 +622,11 @@ static int read_records(struct verifier *c, int fd, struct err *err)
 
 void verify_log_no_files(const char *manifest, const char *verb)
 {
-	log_error("cannot %s %s: all listed files are missing; hint: check that the disk is "
-		  "mounted, or set the base directory with -C DIR; if the files were moved, run "
-		  "update with their new DIRECTORY; if they were deleted or encrypted, restore "
-		  "them from a backup, and keep the manifest to verify them",
-		  verb, manifest);
+	log_error_hint(
+		LOG_TEXT("cannot %s %s: all listed files are missing", verb, manifest),
+		"check that the disk is mounted, or set the base directory with -C DIR; if the "
+		"files were moved, run update with their new DIRECTORY; if they were deleted or "
+		"encrypted, restore them from a backup, and keep the manifest to verify them");
 }
 
 /* Suggest why the files were not found: their names may be relative to another location. */
@@ -637,21 +637,21 @@ static void hint_at_directory(const struct verifier *c)
 	if (c->config->base != NULL || c->config->is_status)
 		;
 	else if (c->site != NULL)
-		log_error("%s: the names are URLs; hint: use --base %s/ to download the files",
-			  c->manifest, c->site);
+		log_error_hint(LOG_TEXT("%s: the names are URLs", c->manifest),
+			       "use --base %s/ to download the files", c->site);
 	else if (download_is_url(c->manifest))
-		log_error("%s: the files were not found on this host; hint: use --base %s/ to "
-			  "download them",
-			  c->manifest, directory);
+		log_error_hint(LOG_TEXT("%s: the files were not found on this host", c->manifest),
+			       "use --base %s/ to download them", directory);
 	else if (c->config->is_recursive)
-		log_error(
-			"%s: with -r, names are relative to the manifest's directory; hint: check "
-			"it separately with -C DIR, or skip it with --exclude",
-			c->manifest);
+		log_error_hint(
+			LOG_TEXT("%s: with -r, names are relative to the manifest's directory",
+				 c->manifest),
+			"check it separately with -C DIR, or skip it with --exclude");
 	else if (c->config->directory == NULL && !c->reader.is_release)
-		log_error("%s: names are relative to the current directory; hint: use -C %s to "
-			  "change that, or --basename to ignore their directories",
-			  c->manifest, strchr(c->manifest, '/') == NULL ? "DIR" : directory);
+		log_error_hint(
+			LOG_TEXT("%s: names are relative to the current directory", c->manifest),
+			"use -C %s to change that, or --basename to ignore their directories",
+			strchr(c->manifest, '/') == NULL ? "DIR" : directory);
 	mem_free(directory);
 }
 
@@ -663,18 +663,17 @@ static void hint_at_directory(const struct verifier *c)
 static void hint_at_xxhsum(const struct verifier *c, uint64_t files)
 {
 	if (c->tally.md5 == files && c->config->alg < 0 && c->reader.has_standard)
-		log_error("%s: checksums were assumed to be MD5; hint: if xxhsum wrote them, "
-			  "use -a xxh128",
-			  c->manifest);
+		log_error_hint(LOG_TEXT("%s: checksums were assumed to be MD5", c->manifest),
+			       "if xxhsum wrote them, use -a xxh128");
 }
 
 /* If several untagged checksums were verified and all failed, the algorithm may be the cause. */
 static void hint_at_algorithm(const struct verifier *c, uint64_t files)
 {
 	if (files > 1 && c->tally.untagged == files)
-		log_error("%s: no file matches; hint: the lines do not name their algorithm, and "
-			  "it may be one that is not supported",
-			  c->manifest);
+		log_error_hint(LOG_TEXT("%s: no file matches", c->manifest),
+			       "the lines do not name their algorithm, and it may be one that is "
+			       "not supported");
 }
 
 /* Report what a successful check of a Release file does not establish. */
@@ -713,14 +712,14 @@ static enum exit_code summarize(const struct verifier *c)
 		/* Print rows before the summary; errors are reported at exit. */
 		(void)out_flush(c->out);
 	if (c->has_refused && c->config->directory != NULL)
-		log_error("%s: only regular files below %s are read; hint: use -L to follow links "
-			  "that lead elsewhere",
-			  c->manifest, c->config->directory);
+		log_error_hint(LOG_TEXT("%s: only regular files below %s are read", c->manifest,
+					c->config->directory),
+			       "use -L to follow links that lead elsewhere");
 	else if (c->has_refused)
-		log_error(
-			"%s: only regular files below the searched directories are read; hint: if "
-			"you trust this manifest, check it by name",
-			c->manifest);
+		log_error_hint(
+			LOG_TEXT("%s: only regular files below the searched directories are read",
+				 c->manifest),
+			"if you trust this manifest, check it by name");
 	if (c->config->only.count > 0 && !c->has_selected)
 		return code; /* the paths may be in another manifest */
 	if ((t->missing == files || c->site != NULL) && (c->listener == NULL || files > 0))
@@ -802,7 +801,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 	int fd = manifest_file_open(source, path, buf_span(&c->key), &c->tls, &err), r;
 
 	if (fd < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		return fd == -EKEYREJECTED ? EXIT_NO : exit_from_errno(fd);
 	}
 	c->manifest = path;
@@ -829,7 +828,7 @@ static enum exit_code check_manifest(struct verifier *c, const char *path)
 		warn_about_release(c);
 	manifest_file_close(fd);
 	if (r < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 		return exit_from_errno(r);
 	}
 	return c->code == EXIT_YES ? summarize(c) : c->code;

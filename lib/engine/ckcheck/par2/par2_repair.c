@@ -131,8 +131,8 @@ static int write_lost(struct repair *r, size_t f, int fd, struct err *err)
 	int error = fd_stat(fd, &old);
 
 	if (error == 0 && restore_has_changed(&r->blocks.stats[f], &old))
-		return err_set(err, -EAGAIN,
-			       "it changed during the repair; hint: run the repair again");
+		return err_hint(err, err_set(err, -EAGAIN, "it changed during the repair"),
+				"run the repair again");
 	if (error == 0 && (uint64_t)old.st_size != file->size &&
 	    ftruncate(fd, (off_t)file->size) < 0)
 		error = -errno;
@@ -294,7 +294,7 @@ static int reconstruct_lost(struct repair *r, const char *path)
 	error = rebuild_solve(&r->rebuild, r->config->is_dry_run ? NULL : r->volumes->directory,
 			      r->config->jobs, &err);
 	if (error < 0)
-		log_error("cannot repair from %s: %s", path, err.text);
+		log_error_cause(&err, "cannot repair from %s", path);
 	return error;
 }
 
@@ -330,7 +330,7 @@ static enum exit_code restore_file(struct repair *r, size_t f, struct out *out)
 		return is_lost ? EXIT_NO : EXIT_IO;
 	}
 	if (repair_file(r, f, &err) < 0) {
-		log_error("cannot repair %s: %s", file->name, err.text);
+		log_error_cause(&err, "cannot repair %s", file->name);
 		write_verdict(r, out, "FAILED", f);
 		return EXIT_IO;
 	}
@@ -387,7 +387,7 @@ enum exit_code par2_repair(const struct volumes *volumes, const char *path,
 	struct err err;
 
 	if (blocks_find(&r.blocks, volumes, NULL, request->searched, r.config->jobs, &err) < 0) {
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	} else {
 		size_t newer = make_plans(&r, request);
 

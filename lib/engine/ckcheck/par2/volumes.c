@@ -201,7 +201,7 @@ static int read_volume(struct volumes *all, size_t number, struct err *err)
 		struct err why;
 
 		(void)subtree_explain(&why, v.fd);
-		log_warning("%s: skipped: %s", packets.path, why.text);
+		log_warning_cause(&why, "%s: skipped", packets.path);
 	} else {
 		packets.size = (uint64_t)st.st_size;
 		v.st = st;
@@ -345,7 +345,7 @@ enum exit_code volumes_open(struct volumes *v, const char *path,
 	r = load_set(v, path, config->directory, &err);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s: %s", path, err.text);
+	log_error_cause(&err, "%s", path);
 	volumes_release(v);
 	return exit_from_errno(r);
 }
@@ -365,5 +365,5 @@ void volumes_match_names(struct volumes *v)
 void volumes_log_no_recovery(const char *path)
 {
 	log_error("%s: no recovery blocks are left, so future damage cannot be repaired", path);
-	log_error("hint: remove the set and write a new one with 'ckcheck protect'");
+	log_hint("remove the set and write a new one with 'ckcheck protect'");
 }

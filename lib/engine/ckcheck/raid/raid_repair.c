@@ -169,9 +169,9 @@ static int rebuild_block(struct rebuild_context *x, size_t block, struct err *er
 	for (size_t f = 0; f < x->raid->count; f++)
 		if (x->is_rebuilt[f] && block < set->files[f].block_count &&
 		    crcs[f] != set->files[f].crcs[block])
-			return err_set(err, -EAGAIN,
-				       "a file changed during the repair; hint: run the "
-				       "repair again");
+			return err_hint(err,
+					err_set(err, -EAGAIN, "a file changed during the repair"),
+					"run the repair again");
 	return 0;
 }
 
@@ -189,7 +189,7 @@ static bool open_new(struct rebuild_context *x, size_t f)
 				      : restore_open(&x->files[f], &target, &err);
 
 	if (r < 0) {
-		log_error("cannot repair %s: %s", file->name, err.text);
+		log_error_cause(&err, "cannot repair %s", file->name);
 		x->is_refused[f] = true;
 		return false;
 	}
@@ -261,7 +261,7 @@ static enum exit_code commit(struct rebuild_context *x, const char *path, bool i
 
 		if (is_filled && x->is_rebuilt[f] && !x->config->is_dry_run &&
 		    restore_commit(&x->files[f], &err) < 0) {
-			log_error("cannot repair %s: %s", x->raid->set->files[f].name, err.text);
+			log_error_cause(&err, "cannot repair %s", x->raid->set->files[f].name);
 			is_done = false;
 		}
 		copies[copy_count] = restore_detach_copy(&x->files[f], x->config);
@@ -297,7 +297,7 @@ static enum exit_code repair_files(struct rebuild_context *x, const char *path, 
 	for (size_t s = 0; s < PARITY_SUMS_MAX; s++)
 		x->sums[s] = x->buffer + (x->raid->count + s) * PIECE_BYTES;
 	if (is_needed && !x->config->is_dry_run && rebuild_files(x, &err) < 0) {
-		log_error("cannot repair from %s: %s", path, err.text);
+		log_error_cause(&err, "cannot repair from %s", path);
 		is_filled = false;
 	}
 	code = commit(x, path, is_filled, out);

@@ -274,9 +274,10 @@ int raid_set_load(struct raid_set *m, const struct subtree *tree, const char *pa
 	m->oldest.st_mode = permissions_plain_mode(fd, st.st_mode);
 	r = read_first_table(fd, &m->table) || read_last_table(fd, &m->table)
 		    ? parity_read(m->set, buf_span(&m->table), err)
-		    : err_set(err, -EBADMSG,
-			      "both copies of the checksum table are corrupt; hint: use the "
-			      "other parity file, if the set has one");
+		    : err_hint(err,
+			       err_set(err, -EBADMSG,
+				       "both copies of the checksum table are corrupt"),
+			       "use the other parity file, if the set has one");
 	(void)fd_close(fd); /* read-only descriptor */
 	m->count = r < 0 ? 0 : m->set->data_count + m->set->parity_count;
 	return r;
@@ -342,7 +343,7 @@ enum exit_code raid_set_open(struct raid_set *m, const struct subtree *tree, con
 		return EXIT_MALFORMED;
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s: %s", path, err.text);
+	log_error_cause(&err, "%s", path);
 	return exit_from_errno(r);
 }
 
@@ -363,10 +364,11 @@ enum exit_code raid_set_place(struct raid_set *m, const char *path, const char *
 	for (size_t f = m->set->data_count; f < m->count && directory == NULL; f++) {
 		if (strchr(m->set->files[f].name, '/') == NULL)
 			continue;
-		log_error(
-			"cannot use %s: its parity files are not all in its base directory; hint: "
-			"name the directory in which the set was created with -C DIR",
-			path);
+		log_error_hint(
+			LOG_TEXT(
+				"cannot use %s: its parity files are not all in its base directory",
+				path),
+			"name the directory in which the set was created with -C DIR");
 		return EXIT_USAGE;
 	}
 	base = repair_base_directory(directory, path);
@@ -439,9 +441,8 @@ bool raid_set_report_mismatch(const struct raid_set *m, const char *path)
 	const char *other = find_other_table(m);
 
 	if (other != NULL)
-		log_error("%s and %s were written by different runs; hint: run 'ckcheck check' "
-			  "on each, remove the one that reports more FAILED files, and repair "
-			  "from the other",
-			  path, other);
+		log_error_hint(LOG_TEXT("%s and %s were written by different runs", path, other),
+			       "run 'ckcheck check' on each, remove the one that reports more "
+			       "FAILED files, and repair from the other");
 	return other != NULL;
 }

@@ -50,7 +50,7 @@ static int read_line(struct file_repair *s, struct manifest_edit_line *line,
 	manifest_edit_prepare_job(s->lines, line, &job);
 	hash_one(&job, s->options->progress);
 	if (job.verdict == HASH_UNKNOWN)
-		r = err_set(err, -ELIBACC, "%s", job.err.text);
+		r = err_copy(err, -ELIBACC, &job.err);
 	else
 		r = (int)line_verdict_record(s->lines, line, &job, before);
 	mem_free(job.path);
@@ -105,7 +105,7 @@ bool file_repair_examine(struct file_repair *s, struct repair_candidate *p)
 		s->has_distrusted = true;
 		t->outcome = OUTCOME_FAILED;
 	} else if (found < 0 || restore_check(&s->lines->tree, t->line->name, &err) < 0) {
-		log_error("cannot repair %s: %s", t->line->name, err.text);
+		log_error_cause(&err, "cannot repair %s", t->line->name);
 		t->outcome = OUTCOME_FAILED;
 	} else {
 		return true;
@@ -128,7 +128,7 @@ int file_repair_check(const struct manifest_edit *l, const struct manifest_edit_
 		job.source = HASH_OPEN;
 		hash_one(&job, NULL);
 		if (job.verdict != HASH_DONE)
-			return err_set(err, -EIO, "%s", job.err.text);
+			return err_copy(err, -EIO, &job.err);
 		if (hash_match(&job) == DIGEST_COUNT)
 			return err_set(err, -ENODATA,
 				       "the recovered contents do not match the manifest");
@@ -243,7 +243,7 @@ static int save_old_version(struct file_repair *s, const struct repair_candidate
 	file->discards_original = r == 0;
 	if (r == 0 || r == -EAGAIN)
 		return r;
-	log_warning("%s: %s", name, err->text);
+	log_warning_cause(err, "%s", name);
 	return 0;
 }
 
@@ -260,17 +260,17 @@ static void warn_of_owner(const struct repair_candidate *p, const struct stat *w
 		return;
 	path = hint_path(line->name);
 	if (written->st_uid == former->uid)
-		log_warning("%s: given back to uid %u; hint: if uid %u was the right owner, as "
-			    "after chown -R, run: chown -h %u:%u %s",
-			    line->name, (unsigned)former->uid, (unsigned)p->seen.st_uid,
-			    (unsigned)p->seen.st_uid, (unsigned)p->seen.st_gid, path);
+		log_warning_hint(
+			LOG_TEXT("%s: given back to uid %u", line->name, (unsigned)former->uid),
+			"if uid %u was the right owner, as after chown -R, run: chown -h %u:%u %s",
+			(unsigned)p->seen.st_uid, (unsigned)p->seen.st_uid,
+			(unsigned)p->seen.st_gid, path);
 	else
-		log_warning(
-			"%s: the repaired file belongs to uid %u instead of uid %u; hint: to give "
-			"it back, run as root: chown -h %u:%u %s",
-			line->name, (unsigned)written->st_uid, (unsigned)former->uid,
-			(unsigned)former->uid, (unsigned)(was_owned ? p->seen.st_gid : former->gid),
-			path);
+		log_warning_hint(
+			LOG_TEXT("%s: the repaired file belongs to uid %u instead of uid %u",
+				 line->name, (unsigned)written->st_uid, (unsigned)former->uid),
+			"to give it back, run as root: chown -h %u:%u %s", (unsigned)former->uid,
+			(unsigned)(was_owned ? p->seen.st_gid : former->gid), path);
 	mem_free(path);
 }
 
@@ -331,8 +331,8 @@ static void finish_pending(struct file_repair *s, struct pending_file *file, int
 	} else if (error != -EEXIST) {
 		file_repair_fail(s, p.target, err_set_errno(&err, error), &err);
 	} else if (file_repair_examine(s, &p)) { /* the file that has appeared may be intact */
-		error = err_set(&err, -EAGAIN,
-				"it changed during the repair; hint: run the repair again");
+		error = err_hint(&err, err_set(&err, -EAGAIN, "it changed during the repair"),
+				 "run the repair again");
 		file_repair_fail(s, p.target, error, &err);
 	}
 	restore_release(&file->restore);
@@ -418,9 +418,11 @@ static struct file_access choose_access(const struct repair_candidate *p)
 	struct file_access access = line->stamp.access;
 
 	if (((access.mode & 077) != 0 || access.acl_rights != 0) && has_changed_owner(p)) {
-		log_warning("%s: its owner had changed, so it is restored for uid %u alone; hint: "
-			    "check who can enter its directory before you restore the mode %03o",
-			    line->name, (unsigned)access.uid, access.mode & 0777u);
+		log_warning_hint(
+			LOG_TEXT("%s: its owner had changed, so it is restored for uid %u alone",
+				 line->name, (unsigned)access.uid),
+			"check who can enter its directory before you restore the mode %03o",
+			access.mode & 0777u);
 		access.mode = (uint16_t)(access.mode & ~077u);
 		access.acl_rights = 0;
 	}
@@ -478,10 +480,11 @@ void file_repair_fail(const struct file_repair *s, struct repair_target *target,
 	char *directory = file_repair_directory(&s->lines->tree, name);
 
 	if (hint == NULL || strstr(err->text, "hint:") != NULL)
-		log_error("cannot repair %s: %s", name, err->text);
+		log_error_cause(err, "cannot repair %s", name);
 	else
-		log_error("cannot repair %s: %s in the directory %s; hint: %s", name, err->text,
-			  directory, hint);
+		log_error_hint(LOG_TEXT("cannot repair %s: %s in the directory %s", name, err->text,
+					directory),
+			       "%s", hint);
 	target->outcome = error == -ENODATA ? OUTCOME_LOST : OUTCOME_FAILED;
 	mem_free(directory);
 }

@@ -34,7 +34,8 @@ bool other_copy_open(struct other_copy *c, const char *directory)
 	if (r >= 0)
 		return true;
 	(void)subtree_explain(&err, r);
-	log_error("cannot open %s: %s; hint: check that its disk is mounted", directory, err.text);
+	log_error_hint(LOG_TEXT("cannot open %s: %s", directory, err.text),
+		       "check that its disk is mounted");
 	other_copy_release(c);
 	return false;
 }
@@ -73,9 +74,9 @@ static int try_donor(const struct other_copy *c, const struct manifest_edit *l,
 	const bool has_size = line->stamp.ctime_ns != 0;
 
 	if (!identity_is_cryptographic(l, line))
-		return err_set(err, -EPERM,
-			       "the manifest has no cryptographic hash of it; hint: "
-			       "inspect that file, and copy it yourself");
+		return err_hint(
+			err, err_set(err, -EPERM, "the manifest has no cryptographic hash of it"),
+			"inspect that file, and copy it yourself");
 	donor->fd = subtree_open_regular(&c->tree, path, &donor->st);
 	if (donor->fd < 0)
 		return subtree_explain(err, donor->fd);

@@ -64,16 +64,16 @@ enum exit_code recovery_owner_claim(const struct recovery *r, bool is_dry_run)
 	buf_reset(&text);
 	buf_addf(&text, "%s\n", r->lines->path);
 	if (strcmp(owner, r->lines->path) != 0 && !may_take_over(r, owner)) {
-		log_error("cannot write to %s: it holds the recovery data of %s; hint: give each "
-			  "manifest its own directory with --recovery-dir DIR",
-			  r->directory, owner[0] == '\0' ? "another manifest" : owner);
+		log_error_hint(LOG_TEXT("cannot write to %s: it holds the recovery data of %s",
+					r->directory,
+					owner[0] == '\0' ? "another manifest" : owner),
+			       "give each manifest its own directory with --recovery-dir DIR");
 		code = EXIT_USAGE;
 	} else if (!is_dry_run) {
 		if (owner[0] == '\0' && r->set_count == 0 && r->lines->loaded_count > 0 &&
 		    !is_next_to_manifest(r))
-			log_warning("%s has no recovery data yet; hint: if it should have, check "
-				    "that its disk is mounted",
-				    r->directory);
+			log_warning_hint(LOG_TEXT("%s has no recovery data yet", r->directory),
+					 "if it should have, check that its disk is mounted");
 		code = set_files_refresh(r->directory, RECOVERY_OWNER_FILE, buf_span(&text));
 	}
 	mem_free(owner);

@@ -168,7 +168,7 @@ static void write_groups(struct renewal *n)
 	struct err err;
 
 	if (hash_probe(1u << DIGEST_MD5, &err) < 0) {
-		log_error("cannot write recovery data: %s", err.text);
+		log_error_cause(&err, "cannot write recovery data");
 		n->code = exit_worse(n->code, EXIT_UNAVAILABLE);
 		return;
 	}

@@ -64,7 +64,7 @@ static int solve(struct set_repair *s, struct err *err)
 		rebuild_init(&s->rebuild, &s->sources.blocks);
 		s->solve_result = 1;
 	}
-	return r < 0 ? err_set(err, r, "%s", s->solve_err.text) : 0;
+	return r < 0 ? err_copy(err, r, &s->solve_err) : 0;
 }
 
 static int fill(void *context, int fd, struct err *err)
@@ -136,10 +136,9 @@ static void log_changed_neighbors(const struct set_repair *s)
 			  "%s missing or edited%s",
 			  lost, count, count == 1 ? "" : "s", count == 1 ? "is" : "are",
 			  failure_sample_text(&names));
-		log_error(
-			"hint: the repair is still possible: if those files were moved within the "
-			"archive, run the usual update command; otherwise put them back as they "
-			"were; then repeat the repair");
+		log_hint("the repair is still possible: if those files were moved within the "
+			 "archive, run the usual update command; otherwise put them back as they "
+			 "were; then repeat the repair");
 	}
 }
 

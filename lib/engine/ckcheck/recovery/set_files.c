@@ -136,7 +136,7 @@ static enum exit_code remove_file(const char *path)
 	if (error == 0 || error == -ENOENT)
 		return EXIT_YES;
 	(void)err_set_errno(&err, error);
-	log_error("cannot remove %s: %s", path, err.text);
+	log_error_cause(&err, "cannot remove %s", path);
 	return exit_not_written(error);
 }
 
@@ -169,7 +169,7 @@ enum exit_code set_files_refresh(const char *directory, const char *name, struct
 	if (set_files_read(path, &old) < 0 || !span_equal(buf_span(&old), contents))
 		r = file_write(path, contents, &err);
 	if (r < 0)
-		log_error("cannot write %s: %s", path, err.text);
+		log_error_cause(&err, "cannot write %s", path);
 	buf_release(&old);
 	mem_free(path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;

@@ -148,7 +148,7 @@ bool set_sources_open(struct set_sources *s, const struct recovery *r,
 	match_members(s, set);
 	if (find_blocks(s, r, set, jobs, &err) == 0)
 		return true;
-	log_error("cannot repair from %s: %s", set->path, err.text);
+	log_error_cause(&err, "cannot repair from %s", set->path);
 	return false;
 }
 

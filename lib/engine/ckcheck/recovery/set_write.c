@@ -104,7 +104,7 @@ static void record_failure(struct manifest_edit *lines, const struct input_job *
 	if (job->hash.verdict == HASH_MISSING) {
 		line_verdict_set_missing(lines, line);
 	} else if (job->hash.verdict != HASH_DONE && job->hash.verdict != HASH_UNSTABLE) {
-		log_error("%s: %s", line->name, job->hash.err.text);
+		log_error_cause(&job->hash.err, "%s", line->name);
 		line_verdict_set_unreadable(lines, line, &job->hash);
 	} else if (kind != CHANGE_EDIT) {
 		line_verdict_set_failed(lines, line, &now, kind);

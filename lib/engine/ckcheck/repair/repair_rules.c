@@ -46,9 +46,9 @@ void repair_log_newer(const char *set, size_t count)
 		return;
 	log_error("%s: %zu %s newer than the set and may have been edited", set, count,
 		  count == 1 ? "file is" : "files are");
-	log_error("hint: to keep the edits, repair the other files and write a new set; to discard "
-		  "them, run 'ckcheck repair --overwrite-newer %s FILE...'",
-		  set);
+	log_hint("to keep the edits, repair the other files and write a new set; to discard them, "
+		 "run 'ckcheck repair --overwrite-newer %s FILE...'",
+		 set);
 }
 
 void repair_write_verdict(const struct repair_config *config, struct out *out, const char *verdict,

@@ -43,7 +43,7 @@ static void warn(const char *path, const char *what)
 	struct err err;
 
 	(void)err_set_errno(&err, -errno);
-	log_warning("%s %s: %s", what, path, err.text);
+	log_warning_cause(&err, "%s %s", what, path);
 }
 
 /*
@@ -231,9 +231,10 @@ int restore_access_apply(const struct file_replace *file, const char *path, cons
 		set_access(file->fd, path, *evidence->recorded, old->st_nlink > 0);
 		break;
 	case RULE_CALLER_ONLY:
-		log_warning("%s: its owner cannot read the set, and may have substituted it; hint: "
-			    "if it belongs to uid %u, give it back with chown",
-			    path, (unsigned)old->st_uid);
+		log_warning_hint(
+			LOG_TEXT("%s: its owner cannot read the set, and may have substituted it",
+				 path),
+			"if it belongs to uid %u, give it back with chown", (unsigned)old->st_uid);
 		set_access(file->fd, path, caller, true);
 		break;
 	case RULE_LIKE_RENAMED:

@@ -52,9 +52,8 @@ int writers_check_none(const struct subtree *tree, const char *path, struct err 
 	(void)fd_close(fd); /* also releases the lease */
 	if (r != -EAGAIN)
 		return 0;
-	return err_set(err, -EBUSY,
-		       "another process has it open for writing; hint: stop that process and "
-		       "run the repair again");
+	return err_hint(err, err_set(err, -EBUSY, "another process has it open for writing"),
+			"stop that process and run the repair again");
 }
 
 int writers_watch(int fd)

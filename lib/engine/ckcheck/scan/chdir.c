@@ -30,7 +30,7 @@ bool chdir_enter(struct chdir_scope *v, const char *dir, const struct subtree *v
 		return true;
 	chdir_leave(v);
 	(void)subtree_explain(&err, r);
-	log_error("-C %s: %s", dir, err.text);
+	log_error_cause(&err, "-C %s", dir);
 	return false;
 }
 

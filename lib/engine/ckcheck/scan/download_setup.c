@@ -31,6 +31,6 @@ enum exit_code download_setup(struct download_tls *tls, struct tls_options given
 					 &err);
 	if (r == 0)
 		return EXIT_YES;
-	log_error("%s", err.text);
+	log_failure(&err);
 	return tls_options_exit(r);
 }

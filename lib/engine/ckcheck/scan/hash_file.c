@@ -227,7 +227,7 @@ static int fetch_and_read(struct hasher *h, struct hash_job *job)
 	r = read_once(h, job, download_fd(download));
 	end = download_close(download, &err);
 	job->is_denied = end == -EACCES;
-	return end < 0 ? err_set(&job->err, end, "%s", err.text) : r;
+	return end < 0 ? err_copy(&job->err, end, &err) : r;
 }
 
 static int open_and_read(struct hasher *h, struct hash_job *job)

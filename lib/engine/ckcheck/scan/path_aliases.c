@@ -88,8 +88,9 @@ bool path_aliases_require_beneath(struct path_aliases_cache *cache, struct span 
 			return true;
 		}
 	}
-	log_error("cannot use %.*s: it is outside %s, the directory of -C; hint: create the "
-		  "manifest with relative names, as in 'ckcheck update -C / MANIFEST home'",
-		  (int)name.len, name.data, directory);
+	log_error_hint(LOG_TEXT("cannot use %.*s: it is outside %s, the directory of -C",
+				(int)name.len, name.data, directory),
+		       "create the manifest with relative names, as in 'ckcheck update -C / "
+		       "MANIFEST home'");
 	return false;
 }

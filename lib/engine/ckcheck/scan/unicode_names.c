@@ -79,8 +79,7 @@ static bool load_library(void)
 	if (dynlib_load(&library, &err) == 0)
 		return true;
 	if (!atomic_exchange(&has_warned, true))
-		log_warning("cannot match names that differ in Unicode normalization: %s",
-			    err.text);
+		log_warning_cause(&err, "cannot match names that differ in Unicode normalization");
 	return false;
 }
 

@@ -54,7 +54,7 @@ static void report_failure(struct walker *w, const char *path, int error)
 
 	(void)subtree_explain(&err, -error);
 	if (!w->config->is_silent)
-		log_error("%s: %s", path, err.text);
+		log_error_cause(&err, "%s", path);
 	w->config->failures++;
 }
 

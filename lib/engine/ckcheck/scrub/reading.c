@@ -77,7 +77,7 @@ static bool is_unknown(struct scrub *s, const struct hash_job *job)
 		log_error("%s: its name indicates %s, which is not supported", s->lines.name,
 			  s->unsupported);
 	else if (!s->has_logged_unknown)
-		log_error("%s: %s", s->lines.name, job->err.text);
+		log_error_cause(&job->err, "%s", s->lines.name);
 	s->has_logged_unknown = true;
 	return true;
 }

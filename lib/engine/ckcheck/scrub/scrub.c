@@ -125,10 +125,11 @@ static bool check_budget(const struct scrub *s)
 	add_argument(&arguments, "--recovery-dir ", c->recovery);
 	add_argument(&arguments, "--hmac ", c->check.hmac);
 	add_argument(&arguments, "", s->lines.name);
-	log_error("cannot scrub with a budget: %s belongs to another copy or disk; hint: give each "
-		  "backup disk a --state FILE that no job overwrites or deletes, or adopt this "
-		  "state once with: ckcheck scrub -q%s",
-		  s->lines.state, arguments.data);
+	log_error_hint(LOG_TEXT("cannot scrub with a budget: %s belongs to another copy or disk",
+				s->lines.state),
+		       "give each backup disk a --state FILE that no job overwrites or deletes, or "
+		       "adopt this state once with: ckcheck scrub -q%s",
+		       arguments.data);
 	buf_release(&arguments);
 	return false;
 }
@@ -198,7 +199,7 @@ static bool select_files(struct scrub *s)
 	if (entry_name_check_selection(&selection, is_restoring ? "restore" : "scrub"))
 		return true;
 	if (is_restoring)
-		log_error("hint: a deletion that update has recorded cannot be undone");
+		log_hint("a deletion that update has recorded cannot be undone");
 	return false;
 }
 
@@ -233,8 +234,8 @@ static enum exit_code load(struct scrub *s, struct opt_operands operands)
 	/* The files can be verified even while the disk with the recovery data is unavailable. */
 	s->code = recovery_open(&s->recovery, s->lines.recovery, &s->lines);
 	if (s->code == EXIT_YES && c->recovery != NULL && !s->recovery.exists) {
-		log_error("cannot open %s: no such directory; hint: check that its disk is mounted",
-			  c->recovery);
+		log_error_hint(LOG_TEXT("cannot open %s: no such directory", c->recovery),
+			       "check that its disk is mounted");
 		s->code = EXIT_NO_INPUT;
 	}
 	if (s->code != EXIT_YES) {

@@ -195,11 +195,13 @@ void set_check_resolve(struct scrub *s)
 	if (damaged == 0)
 		return;
 	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
-	log_error("%s: %llu damaged or missing recovery %s; hint: %s", s->lines.name,
-		  (unsigned long long)damaged, damaged == 1 ? "set" : "sets",
-		  s->config->is_repairing
-			  ? "deal with any FAILED files, and then run the usual update command, "
-			    "with --protect"
-			  : "run the scrub again with --repair");
+	log_error_hint(
+		LOG_TEXT("%s: %llu damaged or missing recovery %s", s->lines.name,
+			 (unsigned long long)damaged, damaged == 1 ? "set" : "sets"),
+		"%s",
+		s->config->is_repairing
+			? "deal with any FAILED files, and then run the usual update command, "
+			  "with --protect"
+			: "run the scrub again with --repair");
 	s->code = exit_worse(s->code, EXIT_NO);
 }

@@ -28,12 +28,11 @@ static void check_one(struct scrub *s, size_t index)
 			  l->name);
 	} else if (line->stamp.access.mode == 0 && geteuid() == 0) {
 		/* Programs trust root's links, and a user may have chosen this target. */
-		log_error("cannot restore %s: its owner is not recorded; hint: copy the link with "
-			  "'cp -a'",
-			  line->name);
+		log_error_hint(LOG_TEXT("cannot restore %s: its owner is not recorded", line->name),
+			       "copy the link with 'cp -a'");
 	} else if (restore_symlink(&l->tree, line->name, manifest_edit_target(line),
 				   &line->stamp.access, &err) < 0) {
-		log_error("cannot restore %s: %s", line->name, err.text);
+		log_error_cause(&err, "cannot restore %s", line->name);
 	} else if (symlinks_examine(l, line, &found) == CONDITION_GOOD) {
 		s->files[index].finding = FINDING_REPAIRED;
 		change_log_add(s->log, "REPAIRED", line->name, NULL);

@@ -129,28 +129,27 @@ static void log_failures(struct scrub *s, const struct totals *t)
 
 	(void)log_finding(s, t, FINDING_UNKNOWN, "", EXIT_UNAVAILABLE);
 	if (log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO))
-		log_error("hint: run the scrub again when no program is writing these files");
+		log_hint("run the scrub again when no program is writing these files");
 	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
 		log_error("hint: " VERIFY_UNREADABLE_HINT);
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
 		if (!has_tried)
-			log_error("hint: run the scrub again with --repair%s", from);
+			log_hint("run the scrub again with --repair%s", from);
 		else if (s->recovery.directory == NULL)
-			log_error("hint: run the scrub with --repair when the recovery "
-				  "directory can be read");
+			log_hint("run the scrub with --repair when the recovery directory can be "
+				 "read");
 		else
-			log_error("hint: if a file cannot be repaired, restore it from a backup");
+			log_hint("if a file cannot be repaired, restore it from a backup");
 	}
 	if (!log_finding(s, t, FINDING_DOUBTFUL,
 			 " (corrupt or edited; the timestamps do not show which)", EXIT_NO))
 		return;
 	if (s->lines.history.updated_s != 0)
-		log_error("hint: if you changed a file yourself, add --accept PATH to the usual "
-			  "update command once, or --accept-from FILE for many");
+		log_hint("if you changed a file yourself, add --accept PATH to the usual update "
+			 "command once, or --accept-from FILE for many");
 	if (!is_restoring)
-		log_error("hint: to restore a file, run the scrub with --restore PATH%s and "
-			  "without -b",
-			  from);
+		log_hint("to restore a file, run the scrub with --restore PATH%s and without -b",
+			 from);
 }
 
 void verdicts_finish(struct scrub *s)
@@ -191,12 +190,13 @@ void verdicts_finish(struct scrub *s)
 	if (are_changes_failures || has_vanished)
 		(void)log_finding(s, &t, FINDING_MISSING, "", EXIT_NO);
 	if (has_vanished)
-		log_error("%s: all listed files are missing from%s; hint: check that the disk is "
-			  "mounted; if the files were moved, the next update settles this; if they "
-			  "were deleted, run it once with --force",
-			  s->lines.name, failure_sample_text(&vanished) + 1);
+		log_error_hint(
+			LOG_TEXT("%s: all listed files are missing from%s", s->lines.name,
+				 failure_sample_text(&vanished) + 1),
+			"check that the disk is mounted; if the files were moved, the next update "
+			"settles this; if they were deleted, run it once with --force");
 	if (overdue != NULL)
-		log_error("%s: %s; hint: if the changes are deliberate, record them with the "
-			  "usual update command",
-			  s->lines.name, overdue);
+		log_error_hint(
+			LOG_TEXT("%s: %s", s->lines.name, overdue),
+			"if the changes are deliberate, record them with the usual update command");
 }

@@ -84,13 +84,14 @@ enum exit_code state_lock_acquire(struct state_lock *lock, char *path)
 			code = EXIT_RETRY;
 	}
 	if (code == EXIT_RETRY) {
-		log_error("cannot lock %s: another update or scrub has held it for %d hours; hint: "
-			  "find that process with: fuser -v %s",
-			  path, WAIT_HOURS, path);
+		log_error_hint(
+			LOG_TEXT("cannot lock %s: another update or scrub has held it for %d hours",
+				 path, WAIT_HOURS),
+			"find that process with: fuser -v %s", path);
 	} else if (fd != -ENOENT) {
 		(void)err_set_errno(&err, fd);
-		log_error("cannot lock %s: %s; hint: remove it if no update or scrub is running",
-			  path, err.text);
+		log_error_hint(LOG_TEXT("cannot lock %s: %s", path, err.text),
+			       "remove it if no update or scrub is running");
 		code = exit_from_errno(fd);
 	}
 	mem_free(path);

@@ -142,12 +142,12 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 		  "time",
 		  name);
 	if (manifest_identity_at(backup, &copy) == 0 && has_same_contents(&copy, recorded))
-		log_error("hint: restore its backup copy with: cp --preserve=timestamps %s %s",
-			  backup, name);
+		log_hint("restore its backup copy with: cp --preserve=timestamps %s %s", backup,
+			 name);
 	else if (subtree_has(&subtree_own, backup))
-		log_error("hint: compare it with the backup copy %s, which is another version; "
-			  "after correcting it, run: touch %s",
-			  backup, name);
+		log_hint("compare it with the backup copy %s, which is another version; after "
+			 "correcting it, run: touch %s",
+			 backup, name);
 	else
 		log_error("hint: restore it from a backup, or compare it with %s" SIDECAR_PREVIOUS
 			  "; if you changed it deliberately, run: touch %s",

@@ -42,7 +42,7 @@ enum exit_code update_load_accepted(struct update *u)
 	(void)fd_close(fd); /* read-only descriptor */
 	if (r == 0)
 		return EXIT_YES;
-	log_error("cannot read %s: %s", c->accepted_list, err.text);
+	log_error_cause(&err, "cannot read %s", c->accepted_list);
 	return exit_from_errno(r);
 }
 

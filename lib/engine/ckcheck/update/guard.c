@@ -193,22 +193,19 @@ static void log_stop(const struct update *u, const struct census *c, uint64_t li
 			  c->emptied.count == 1 ? "y" : "ies", failure_sample_text(&c->emptied));
 	if (u->edits.emptied.count > 0)
 		log_emptied_files(u, "");
-	log_error("stopped updating %s: no edit or deletion was recorded; hint: to list all "
-		  "changes, run the update with --dry-run and without -q",
-		  name);
-	log_error(
-		"hint: if they are not deliberate, do not use --force: the old checksums and any "
-		"recovery sets are untouched; mount the missing disk, or restore the files from a "
-		"backup and verify them with scrub");
-	log_error("hint: if they are deliberate, run it once with --force");
+	log_error_hint(LOG_TEXT("stopped updating %s: no edit or deletion was recorded", name),
+		       "to list all changes, run the update with --dry-run and without -q");
+	log_hint("if they are not deliberate, do not use --force: the old checksums and any "
+		 "recovery sets are untouched; mount the missing disk, or restore the files from a "
+		 "backup and verify them with scrub");
+	log_hint("if they are deliberate, run it once with --force");
 	if (has_lost_too_much(u, c))
-		log_error("hint: if such losses are normal, add --max-changes PERCENT to the cron "
-			  "line; --max-changes 100%% allows any");
+		log_hint("if such losses are normal, add --max-changes PERCENT to the cron line; "
+			 "--max-changes 100%% allows any");
 	else if (is_too_many)
-		log_error(
-			"hint: if so many changes are normal, add --max-changes N or --max-changes "
-			"PERCENT to the cron line, as in --max-changes %llu",
-			(unsigned long long)(u->edits.changed.count + c->vanished.count));
+		log_hint("if so many changes are normal, add --max-changes N or --max-changes "
+			 "PERCENT to the cron line, as in --max-changes %llu",
+			 (unsigned long long)(u->edits.changed.count + c->vanished.count));
 }
 
 bool guard_allows(struct update *u, struct opt_operands directories)

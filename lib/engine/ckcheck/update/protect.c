@@ -132,16 +132,16 @@ static enum exit_code prepare_directory(const struct update *u, const struct rec
 	if (r->exists)
 		return EXIT_YES;
 	if (u->config->recovery != NULL && u->lines.loaded_count > 0) {
-		log_error("cannot write recovery data to %s: no such directory; hint: check that "
-			  "its disk is mounted, or create it with 'mkdir -m 700'",
-			  u->config->recovery);
+		log_error_hint(LOG_TEXT("cannot write recovery data to %s: no such directory",
+					u->config->recovery),
+			       "check that its disk is mounted, or create it with 'mkdir -m 700'");
 		return EXIT_NO_INPUT;
 	}
 	error = u->config->is_dry_run ? 0 : make_directory(r->directory);
 	if (error == 0)
 		return EXIT_YES;
 	(void)err_set_errno(&err, error);
-	log_error("cannot create %s: %s", r->directory, err.text);
+	log_error_cause(&err, "cannot create %s", r->directory);
 	return exit_not_written(error);
 }
 
@@ -223,9 +223,10 @@ static enum exit_code require_cryptographic(const struct recovery *r)
 
 		if (!set_links_is_file(r, i) || identity_is_cryptographic(r->lines, line))
 			continue;
-		log_error("cannot write recovery data: %s has no cryptographic hash of %s; "
-			  "hint: check the files, and then create a new manifest with -a sha256",
-			  r->lines->name, line->name);
+		log_error_hint(
+			LOG_TEXT("cannot write recovery data: %s has no cryptographic hash of %s",
+				 r->lines->name, line->name),
+			"check the files, and then create a new manifest with -a sha256");
 		return EXIT_USAGE;
 	}
 	return EXIT_YES;
@@ -271,16 +272,18 @@ static void warn_if_stale(struct update *u)
 	if (is_open && r.set_count > 0)
 		recovery_summarize(&r, &summary);
 	if (summary.stale_sets + summary.unprotected_files > 0)
-		log_warning("%s: the recovery data is out of date (stale sets: %llu, unprotected "
-			    "files: %llu); hint: run the update with --protect PERCENT",
-			    u->lines.name, (unsigned long long)summary.stale_sets,
-			    (unsigned long long)summary.unprotected_files);
+		log_warning_hint(LOG_TEXT("%s: the recovery data is out of date (stale sets: %llu, "
+					  "unprotected files: %llu)",
+					  u->lines.name, (unsigned long long)summary.stale_sets,
+					  (unsigned long long)summary.unprotected_files),
+				 "run the update with --protect PERCENT");
 	if (is_open && recovery_record_applies(&r)) {
 		recovery_record_store(&r, false);
 		if (!r.exists && !u->lines.has_recovery_option) {
-			log_warning("%s is gone, so the files are no longer protected; hint: to "
-				    "protect them again, run the update with --protect PERCENT",
-				    r.directory);
+			log_warning_hint(
+				LOG_TEXT("%s is gone, so the files are no longer protected",
+					 r.directory),
+				"to protect them again, run the update with --protect PERCENT");
 			h->redundancy = h->sets = h->damaged_sets = h->is_renewing = 0;
 		}
 		(void)update_save(u); /* a failure is in u->code */

@@ -88,7 +88,7 @@ static bool check_read(struct update *u, const struct update_job *job)
 		on_unstable(u, job);
 		return false;
 	}
-	log_error("%s: %s", job->hash.path, job->hash.err.text);
+	log_error_cause(&job->hash.err, "%s", job->hash.path);
 	update_report_unreadable(u, job->hash.path);
 	return false;
 }
@@ -136,9 +136,10 @@ static void on_new_file(struct update *u, const struct update_job *job)
 	if ((job->hash.verdict == HASH_MISSING && !job->hash.is_denied) || !check_read(u, job))
 		return;
 	if (!manifest_can_name(u->lines.style, u->lines.is_zero, span_str(job->hash.path))) {
-		log_error("cannot list %s: the manifest's format cannot represent the name; "
-			  "hint: recreate the manifest with 'ckcheck sum'",
-			  job->hash.path);
+		log_error_hint(
+			LOG_TEXT("cannot list %s: the manifest's format cannot represent the name",
+				 job->hash.path),
+			"recreate the manifest with 'ckcheck sum'");
 		u->code = exit_worse(u->code, EXIT_IO);
 		return;
 	}
@@ -337,9 +338,9 @@ void read_new_files(struct update *u)
 		submit_unlisted(u, u->unlisted.data + at, NULL);
 	hash_pool_drain(u->pool);
 	if (!u->config->check.is_quiet && u->originals_skipped.count > 0)
-		log_warning("%llu damaged original%s of a repair skipped%s; hint: to list such a "
-			    "file anyway, use --accept PATH",
-			    (unsigned long long)u->originals_skipped.count,
-			    u->originals_skipped.count == 1 ? "" : "s",
-			    failure_sample_text(&u->originals_skipped));
+		log_warning_hint(LOG_TEXT("%llu damaged original%s of a repair skipped%s",
+					  (unsigned long long)u->originals_skipped.count,
+					  u->originals_skipped.count == 1 ? "" : "s",
+					  failure_sample_text(&u->originals_skipped)),
+				 "to list such a file anyway, use --accept PATH");
 }

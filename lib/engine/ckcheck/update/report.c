@@ -51,15 +51,15 @@ static void report_failures(struct update *u)
 		return;
 	u->code = exit_worse(u->code, EXIT_NO);
 	if (u->has_refused_accept)
-		log_error("hint: --accept DIRECTORY does not cover files that look corrupt; if you "
-			  "edited them and kept their modification times, list them with \"find "
-			  "DIRECTORY -type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the "
-			  "update with --accept-from FILE; otherwise restore them");
+		log_hint("--accept DIRECTORY does not cover files that look corrupt; if you edited "
+			 "them and kept their modification times, list them with \"find DIRECTORY "
+			 "-type f -newerct 'TIME BEFORE THE EDITS' >FILE\", and run the update "
+			 "with --accept-from FILE; otherwise restore them");
 	else
-		log_error("hint: the old checksums are kept; restore each corrupt file, with "
-			  "'ckcheck scrub --restore PATH' or from a backup, and accept each "
-			  "deliberate change by running the update again with --accept PATH, or "
-			  "many with --accept-from FILE");
+		log_hint("the old checksums are kept; restore each corrupt file, with 'ckcheck "
+			 "scrub --restore PATH' or from a backup, and accept each deliberate "
+			 "change by running the update again with --accept PATH, or many with "
+			 "--accept-from FILE");
 	log_error("hint: " VERIFY_FAILED_HINT);
 }
 
@@ -79,15 +79,15 @@ void update_report_summary(struct update *u, bool has_directories)
 		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
 			  (unsigned long long)u->unreadable);
 	if (u->unstable > 0)
-		log_error("%s: %llu UNSTABLE; hint: run the update again when no program is "
-			  "writing these files; if one always is, add --exclude PATTERN and "
-			  "--delete to the usual update command",
-			  name, (unsigned long long)u->unstable);
+		log_error_hint(LOG_TEXT("%s: %llu UNSTABLE", name, (unsigned long long)u->unstable),
+			       "run the update again when no program is writing these files; if "
+			       "one always is, add --exclude PATTERN and --delete to the usual "
+			       "update command");
 	if (u->missing.count > 0)
-		log_error("%s: %llu MISSING%s; hint: their entries are kept; use --delete to "
-			  "remove them%s",
-			  name, (unsigned long long)u->missing.count,
-			  failure_sample_text(&u->missing),
-			  has_directories ? ""
-					  : ", or specify a DIRECTORY to search for moved files");
+		log_error_hint(
+			LOG_TEXT("%s: %llu MISSING%s", name, (unsigned long long)u->missing.count,
+				 failure_sample_text(&u->missing)),
+			"their entries are kept; use --delete to remove them%s",
+			has_directories ? ""
+					: ", or specify a DIRECTORY to search for moved files");
 }

@@ -133,13 +133,14 @@ bool survey_choose_links(struct update *u)
 			failure_sample_add(&names, l->name);
 	}
 	if (names.count > 0)
-		log_error("cannot update %s: it lists %llu symbolic link%s or special file%s%s; "
-			  "hint: %s, or remove the entries with --force --delete",
-			  u->lines.name, (unsigned long long)names.count,
-			  names.count == 1 ? "" : "s", names.count == 1 ? "" : "s",
-			  failure_sample_text(&names),
-			  follows ? "take over other users' links with 'chown -h'"
-				  : "follow your own and root's links with -L");
+		log_error_hint(LOG_TEXT("cannot update %s: it lists %llu symbolic link%s or "
+					"special file%s%s",
+					u->lines.name, (unsigned long long)names.count,
+					names.count == 1 ? "" : "s", names.count == 1 ? "" : "s",
+					failure_sample_text(&names)),
+			       "%s, or remove the entries with --force --delete",
+			       follows ? "take over other users' links with 'chown -h'"
+				       : "follow your own and root's links with -L");
 	subtree_cursor_release(&cursor);
 	return names.count == 0;
 }

@@ -57,7 +57,7 @@ static enum exit_code probe_algorithms(const struct update *u)
 		algs |= u->lines.items[i].algs | u->lines.items[i].algs_fallback;
 	if (hash_probe(algs, &err) == 0)
 		return EXIT_YES;
-	log_error("cannot update %s: %s", u->lines.name, err.text);
+	log_error_cause(&err, "cannot update %s", u->lines.name);
 	return EXIT_UNAVAILABLE;
 }
 
@@ -68,9 +68,9 @@ static bool is_supported(struct update *u)
 
 	if (name == NULL)
 		return true;
-	log_error("cannot update %s: its name indicates %s, which is not supported; hint: if "
-		  "it uses another algorithm, specify that with -a",
-		  u->lines.name, name);
+	log_error_hint(LOG_TEXT("cannot update %s: its name indicates %s, which is not supported",
+				u->lines.name, name),
+		       "if it uses another algorithm, specify that with -a");
 	u->code = exit_worse(u->code, EXIT_UNAVAILABLE);
 	return false;
 }
@@ -147,16 +147,16 @@ static bool record_changes(struct update *u, struct opt_operands directories)
 static enum exit_code begin_manifest(struct update *u, struct opt_operands directories)
 {
 	if (u->config->is_deleting) {
-		log_error("cannot update %s: no such file (is a disk not mounted?); hint: if the "
-			  "manifest is lost, copy it back from a backup or the recovery directory; "
-			  "to start a new archive, run the update once without --delete",
-			  u->lines.name);
+		log_error_hint(
+			LOG_TEXT("cannot update %s: no such file (is a disk not mounted?)",
+				 u->lines.name),
+			"if the manifest is lost, copy it back from a backup or the recovery "
+			"directory; to start a new archive, run the update once without --delete");
 		return EXIT_NO_INPUT;
 	}
 	if (directories.count == 0) {
-		log_error("cannot update %s: no such file; hint: specify a DIRECTORY to create "
-			  "the manifest",
-			  u->lines.name);
+		log_error_hint(LOG_TEXT("cannot update %s: no such file", u->lines.name),
+			       "specify a DIRECTORY to create the manifest");
 		return EXIT_NO_INPUT;
 	}
 

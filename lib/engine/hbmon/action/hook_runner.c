@@ -137,7 +137,7 @@ static int start(void *arg, struct action_slot *a)
 	int r = trust_check_command(h->command, NULL, &err);
 
 	if (r < 0) {
-		log_error("not running the hook for %s: %s", a->event->name, err.text);
+		log_error_cause(&err, "not running the hook for %s", a->event->name);
 		return r;
 	}
 	while (run->action != NULL)

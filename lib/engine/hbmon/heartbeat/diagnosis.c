@@ -116,8 +116,9 @@ static bool is_network_proven(const struct diagnosis *d, const struct sender *s)
 static void warn_isolated(struct diagnosis *d)
 {
 	if (!d->is_reported)
-		log_warning("most hosts became silent together, so this monitor may be "
-			    "isolated; hint: add --canary or --observers for a faster verdict");
+		log_warning_hint(
+			"most hosts became silent together, so this monitor may be isolated",
+			"add --canary or --observers for a faster verdict");
 	d->is_reported = true;
 }
 

@@ -134,11 +134,11 @@ static void check_interval(struct sender *s)
 	if (s->is_reported || longer_us == detect_us)
 		return;
 	s->is_reported = true;
-	log_warning("%s: heartbeats are too infrequent: detection takes %s instead of %s; "
-		    "hint: use hbmon send --interval %s",
-		    s->name, num_duration_text(longer_us / 1000, now),
-		    num_duration_text(detect_us / 1000, wanted),
-		    num_duration_text(detect_us / 3000, interval));
+	log_warning_hint(
+		LOG_TEXT("%s: heartbeats are too infrequent: detection takes %s instead of %s",
+			 s->name, num_duration_text(longer_us / 1000, now),
+			 num_duration_text(detect_us / 1000, wanted)),
+		"use hbmon send --interval %s", num_duration_text(detect_us / 3000, interval));
 }
 
 /* Warn once if a sender answers over TCP while its UDP heartbeats do not arrive. */
@@ -150,9 +150,9 @@ static void check_udp_arrives(struct sender *s)
 	    clock_now_us() - s->peer.detector.last_at_us < wait_us)
 		return;
 	s->is_reported = true;
-	log_warning("%s: responds over TCP, but its heartbeats do not arrive; hint: check that "
-		    "the port is open for UDP",
-		    s->name);
+	log_warning_hint(
+		LOG_TEXT("%s: responds over TCP, but its heartbeats do not arrive", s->name),
+		"check that the port is open for UDP");
 }
 
 /* --- Pings. */

@@ -463,9 +463,10 @@ static void greet(void *arg)
 
 		if (o->number > 0 && to->fd >= 0 && !to->has_responded && !to->is_reported) {
 			to->is_reported = true;
-			log_warning("--observers: %.*s does not respond; hint: check that it "
-				    "is a monitor with the same --key-file and --observers",
-				    (int)to->text.len, to->text.data);
+			log_warning_hint(LOG_TEXT("--observers: %.*s does not respond",
+						  (int)to->text.len, to->text.data),
+					 "check that it is a monitor with the same --key-file and "
+					 "--observers");
 		}
 		to->is_silent = !to->has_answered;
 		to->has_answered = false;

@@ -362,7 +362,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 
 	if (fd < 0) {
 		err_set_errno(&err, fd);
-		log_error("cannot accept a connection: %s", err.text);
+		log_error_cause(&err, "cannot accept a connection");
 		return;
 	}
 	if (owner->pending_count == PENDING_MAX)

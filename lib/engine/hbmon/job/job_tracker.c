@@ -546,9 +546,10 @@ static void update(void *arg)
 	correct_own(e, now_ms);
 	read_view(e, now_ms, &v);
 	if (v.skewed_monitor != NULL && !j->has_warned_of_skew) {
-		log_warning("ignoring job reports from the monitor %s, because its clock is ahead; "
-			    "hint: synchronize the clocks of all monitors",
-			    v.skewed_monitor);
+		log_warning_hint(LOG_TEXT("ignoring job reports from the monitor %s, because its "
+					  "clock is ahead",
+					  v.skewed_monitor),
+				 "synchronize the clocks of all monitors");
 		j->has_warned_of_skew = true;
 	}
 	/* Until the view is settled, a write could replace a record that is about to come back. */

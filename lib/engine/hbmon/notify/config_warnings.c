@@ -65,8 +65,7 @@ void config_warnings_log_secrets(const struct config_sections *all)
 			continue;
 		(void)config_section_error(
 			s, key, &err, "%s is confidential, but the file is world-readable", key);
-		log_warning("%s; hint: give it the monitor's group, and chmod o-r %s", err.text,
-			    path);
+		log_warning_hint(err.text, "give it the monitor's group, and chmod o-r %s", path);
 	}
 	mem_free(seen);
 }
@@ -96,7 +95,7 @@ void config_warnings_log_patterns(const struct config_sections *all)
 		(void)config_section_error(s, NULL, &err,
 					   "has no effect, because it matches no declared %s",
 					   s->type->name);
-		log_warning("%s", err.text);
+		log_warning_hint(err.text, "%s", err.hint);
 	}
 }
 
@@ -133,7 +132,7 @@ static void check_groups(const struct config_sections *all, const struct config_
 			(void)config_section_error(receiver, "groups", &err,
 						   "groups: %s matches the group of no section",
 						   pattern);
-			log_warning("%s", err.text);
+			log_warning_hint(err.text, "%s", err.hint);
 		}
 		mem_free(pattern);
 	}
@@ -172,7 +171,7 @@ static void check_subjects(const struct config_sections *all)
 				   "no receiver matches its failures (group %s, severity %s)",
 				   group_of(first), severity_names[labels->severity]);
 	if (count == 1)
-		log_warning("%s", err.text);
+		log_warning_hint(err.text, "%s", err.hint);
 	else
 		log_warning("%s; %zu subjects in all have no receiver", err.text, count);
 }

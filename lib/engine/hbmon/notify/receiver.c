@@ -200,8 +200,8 @@ static void note_partial_failure(const struct attempt *a)
 	bool is_partial = a->accepted > 0 && a->failed > 0;
 
 	if (is_partial && !r->has_failing_member)
-		log_warning("[receiver %s]: %zu of %zu URLs failed: %s", r->name, a->failed,
-			    a->failed + a->accepted, a->error.text);
+		log_warning_cause(&a->error, "[receiver %s]: %zu of %zu URLs failed", r->name,
+				  a->failed, a->failed + a->accepted);
 	r->has_failing_member = is_partial;
 }
 

@@ -212,8 +212,8 @@ void job_output_free(struct job_output *o)
 			relay(p);
 		if (pid < 0) {
 			(void)err_set_errno(&err, -errno);
-			log_warning("cannot forward the output of background processes: %s",
-				    err.text);
+			log_warning_cause(&err,
+					  "cannot forward the output of background processes");
 		}
 		close_reader(p);
 	}

@@ -52,7 +52,7 @@ struct target {
 	bool is_reported; /* a failure to reach the monitor has been logged */
 };
 
-static void log_failure(struct target *t, const char *why)
+static void report_failure(struct target *t, const char *why)
 {
 	if (!t->is_reported)
 		log_warning("%.*s: %s; retrying every second", (int)t->text.len, t->text.data, why);
@@ -115,9 +115,9 @@ static void warn_of_duplicate(struct target *t, bool has_duplicate)
 	struct span name = t->sender->name;
 
 	if (has_duplicate && !t->has_duplicate)
-		log_warning("%.*s: another sender also uses the name %.*s; hint: give each sender "
-			    "its own --name",
-			    (int)t->text.len, t->text.data, (int)name.len, name.data);
+		log_warning_hint(LOG_TEXT("%.*s: another sender also uses the name %.*s",
+					  (int)t->text.len, t->text.data, (int)name.len, name.data),
+				 "give each sender its own --name");
 	t->has_duplicate = has_duplicate;
 }
 
@@ -174,7 +174,7 @@ static void fail(struct target *t, int error)
 		err_set_errno(&err, error);
 		if (!span_equal(t->text, span_str(address)))
 			err_wrap(&err, error, "%s", address);
-		log_failure(t, err.text);
+		report_failure(t, err.text);
 		resolve(t);
 	}
 	schedule_retry(t, t->at == 0 ? AGAIN_MS : 0);
@@ -205,7 +205,7 @@ static void on_link(void *arg, unsigned events)
 		struct err why;
 
 		if (heartbeat_check_version(frame, &why) < 0) {
-			log_failure(t, why.text);
+			report_failure(t, why.text);
 			break;
 		}
 		t->is_reported = false;
@@ -215,7 +215,7 @@ static void on_link(void *arg, unsigned events)
 	if (r == -EAGAIN)
 		return;
 	if (!t->is_asked)
-		log_failure(t, "the monitor closed the connection, possibly because the keys "
+		report_failure(t, "the monitor closed the connection, possibly because the keys "
 			       "do not match");
 	schedule_retry(t, AGAIN_MS);
 }
@@ -241,7 +241,7 @@ static void open_sockets(struct target *t)
 	int r = 0;
 
 	if (!target_is_allowed(t->sender, to)) {
-		log_failure(t, "a non-loopback monitor requires --key-file or --insecure");
+		report_failure(t, "a non-loopback monitor requires --key-file or --insecure");
 		schedule_retry(t, AGAIN_MS);
 		return;
 	}
@@ -349,7 +349,7 @@ static void on_resolved(void *arg, const struct lookup *found)
 	if (found->result == 0)
 		t = use_addresses(t, &found->list);
 	else if (t->list.count == 0)
-		log_failure(t, found->err.text);
+		report_failure(t, found->err.text);
 	/* Cleared last, so that an immediate connection failure cannot start a loop of lookups. */
 	((struct target *)arg)->is_resolving = false;
 	if (t->list.count == 0 || wait_ms < LOOKUP_MIN_MS)

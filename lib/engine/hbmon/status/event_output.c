@@ -54,7 +54,7 @@ static void on_written(void *arg)
 
 	if (writer_error(l->writer) < 0) {
 		err_set_errno(&err, writer_error(l->writer));
-		log_error("cannot write output: %s", err.text);
+		log_error_cause(&err, "cannot write output");
 		l->config.on_error(l->config.arg);
 		return;
 	}

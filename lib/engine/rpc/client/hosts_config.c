@@ -186,9 +186,8 @@ static int on_entry(void *arg, const struct ini_entry *entry, struct err *err)
 	struct reader *reader = arg;
 
 	if (entry->key != NULL && !reader->has_section)
-		return err_set(err, -EINVAL,
-			       "%s is outside a section; hint: put defaults under [host *]",
-			       entry->key);
+		return err_hint(err, err_set(err, -EINVAL, "%s is outside a section", entry->key),
+				"put defaults under [host *]");
 	reader->has_section = true;
 	return config_sections_add(reader->sections, reader->path, entry, err) < 0 ? -EINVAL : 0;
 }
@@ -253,10 +252,8 @@ static int load_default_file(struct hosts_config *c, const char *path, struct er
 	int r = access(directory, X_OK) == 0 ? load_file(c, path, true, err) : 0;
 
 	if (r == -EACCES && access(path, R_OK) < 0 && errno == EACCES)
-		(void)err_set(err, r,
-			      "cannot load %s: permission denied; hint: to call without it, set "
-			      "RPC_HOSTS_FILE=/dev/null",
-			      path);
+		(void)err_hint(err, err_set(err, r, "cannot load %s: permission denied", path),
+			       "to call without it, set RPC_HOSTS_FILE=/dev/null");
 	mem_free(directory);
 	return r;
 }

@@ -323,7 +323,7 @@ static void refuse_for(struct command *c, int error)
 		return;
 	}
 	if (!all->lacks_resources)
-		log_warning("cannot start commands for now: %s", err.text);
+		log_warning_cause(&err, "cannot start commands for now");
 	all->lacks_resources = true;
 	refuse(c, CALL_BUSY, "the server is out of file descriptors, memory or processes");
 }

@@ -250,11 +250,11 @@ static int enter(const char *user, char *directory, char **program, struct child
 		r = become_user(user, set, a);
 	if (r < 0) {
 		(void)err_set_errno(&err, r);
-		log_error("cannot run %s%s%s: %s", *program, user[0] == '\0' ? "" : " as user ",
-			  user, err.text);
+		log_error_cause(&err, "cannot run %s%s%s", *program,
+				user[0] == '\0' ? "" : " as user ", user);
 	} else if (directory[0] != '\0' && chdir(directory) < 0) {
 		r = err_set_errno(&err, -errno);
-		log_error("cannot run %s in %s: %s", *program, directory, err.text);
+		log_error_cause(&err, "cannot run %s in %s", *program, directory);
 	}
 	return r;
 }
@@ -279,7 +279,7 @@ static int launch(char **args, struct arena *a)
 	fd_close_others(NULL, 0);
 	r = child_exec(argv, launch_environment(set, names, a));
 	(void)err_set_errno(&err, r);
-	log_error("cannot run %s: %s", argv[0], err.text);
+	log_error_cause(&err, "cannot run %s", argv[0]);
 	return (int)exit_not_run(r);
 }
 

@@ -82,7 +82,7 @@ static void check_files(struct fleet_output *o, int result, const struct err *er
 	if (result == 0)
 		return;
 	if (!o->has_failed)
-		log_error("cannot write to %s: %s", o->config.directory, err->text);
+		log_error_cause(err, "cannot write to %s", o->config.directory);
 	o->has_failed = true;
 }
 
@@ -309,13 +309,15 @@ void fleet_output_end(struct fleet_output *o, size_t index)
 	if (o->config.directory != NULL)
 		check_files(o, fleet_files_finish(&c->files, o->dir_fd, h, &err), &err);
 	if (c->files.is_truncated)
-		log_warning("%s: output file truncated; hint: raise --max-file-size", h->name);
+		log_warning_hint(LOG_TEXT("%s: output file truncated", h->name),
+				 "raise --max-file-size");
 	if (c->group == 0)
 		reset(o, c);
 	if (h->is_truncated)
 		log_warning("%s: the stored output is truncated", h->name);
 	else if (is_truncated && c->group == 0)
-		log_warning("%s: output truncated at 1 MiB; hint: use --output-dir", h->name);
+		log_warning_hint(LOG_TEXT("%s: output truncated at 1 MiB", h->name),
+				 "use --output-dir");
 	if (h->reason.text[0] != '\0' && !(h->has_exited && c->group != 0))
 		log_error("%s: %s", h->name, h->reason.text);
 }

@@ -369,9 +369,9 @@ static void on_interrupt(void *arg)
 	}
 	remaining = withdraw_unsent(r, SIGINT);
 	if (remaining > 0)
-		log_warning("interrupted; waiting for %zu running host%s; "
-			    "hint: press Ctrl-C again to stop waiting",
-			    remaining, remaining == 1 ? "" : "s");
+		log_warning_hint(LOG_TEXT("interrupted; waiting for %zu running host%s", remaining,
+					  remaining == 1 ? "" : "s"),
+				 "press Ctrl-C again to stop waiting");
 }
 
 static void on_terminate(void *arg)

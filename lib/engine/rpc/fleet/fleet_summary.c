@@ -80,23 +80,21 @@ static void print_hints(const struct fleet_run_config *run, const struct totals 
 	bool has_key = run->key[0] != '\0';
 
 	if (t->keys_reused > 0)
-		log_error("hint: repeat the original arguments and input, or choose a new --id");
+		log_hint("repeat the original arguments and input, or choose a new --id");
 	if (t->held > 0)
-		log_error("hint: check the hosts that the list marks as unknown; "
-			  "then delete their lines, or leave only their names "
-			  "to run the command there");
+		log_hint("check the hosts that the list marks as unknown; then delete their lines, "
+			 "or leave only their names to run the command there");
 	if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed && has_key)
-		log_error("hint: run again with --id %s to collect the unknown results", run->key);
+		log_hint("run again with --id %s to collect the unknown results", run->key);
 	else if (t->hosts[FLEET_UNKNOWN] > t->held + t->crashed)
-		log_error("hint: the command may have run on the unknown hosts; check them first");
+		log_hint("the command may have run on the unknown hosts; check them first");
 	if (t->crashed > 0)
-		log_error(
-			"hint: resolve each job below, and then repeat this run with the same key");
+		log_hint("resolve each job below, and then repeat this run with the same key");
 	if (t->done_earlier == run->count)
-		log_warning(
-			"nothing ran: every host has replayed its stored result for the key %s; "
-			"hint: to run the command again, choose a new --id",
-			run->key);
+		log_warning_hint(LOG_TEXT("nothing ran: every host has replayed its stored result "
+					  "for the key %s",
+					  run->key),
+				 "to run the command again, choose a new --id");
 }
 
 void fleet_summary_print(const struct fleet_run_config *run, enum fleet_stop stop,

@@ -49,7 +49,8 @@ static int parse_line(struct hosts_line *l, struct span line, struct err *err)
 	if (!span_word(&line, &name) || name.data[0] == '#')
 		return 0;
 	if (span_word(&line, &next) && next.data[0] != '#')
-		return err_set(err, -EBADMSG, "more than one word; hint: write one host per line");
+		return err_hint(err, err_set(err, -EBADMSG, "more than one word"),
+				"write one host per line");
 	if (name.len > HOSTS_FILE_NAME_BYTES_MAX)
 		return err_set(err, -EBADMSG, "the name is longer than %d bytes",
 			       HOSTS_FILE_NAME_BYTES_MAX);

@@ -251,10 +251,10 @@ static void warn_about_shell_syntax(const struct method *m, const char *command)
 		if (strchr("#$`|&;", word[0]) == NULL &&
 		    strspn(word + strspn(word, "012"), "<>") == 0)
 			continue;
-		log_warning(
-			"method %s: %s is passed to %s as an argument, because no shell runs the "
-			"command; hint: put the command in a script, or quote the word",
-			m->name, word, m->words[0]);
+		log_warning_hint(LOG_TEXT("method %s: %s is passed to %s as an argument, because "
+					  "no shell runs the command",
+					  m->name, word, m->words[0]),
+				 "put the command in a script, or quote the word");
 		return;
 	}
 }

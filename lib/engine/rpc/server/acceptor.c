@@ -368,7 +368,7 @@ static void on_connection(void *arg, int fd, const struct address *from)
 
 	if (fd < 0) { /* the listener retries */
 		(void)err_set_errno(&err, fd);
-		log_warning("cannot accept connections for now: %s", err.text);
+		log_warning_cause(&err, "cannot accept connections for now");
 		return;
 	}
 	p = mem_zalloc(1, sizeof(*p));

@@ -104,7 +104,7 @@ static unsigned describe_job(const struct job_info *job, struct err *text)
 		explain_refusal(&(struct call_refused){ .why = job->refusal,
 							.text = span_str(job->reason) },
 				&why);
-		(void)err_set(text, 0, "job %s did not run: %s", job->id, why.text);
+		(void)err_wrap(text, err_copy(text, 0, &why), "job %s did not run", job->id);
 		return refusal_status(job->refusal);
 	case CALL_JOB_UNKNOWN:
 		break;

@@ -182,7 +182,7 @@ static void on_accept_failure(void *arg, int error)
 
 	(void)arg; /* the log is global */
 	(void)err_set_errno(&err, error);
-	log_warning("cannot accept webhook connections for now: %s", err.text);
+	log_warning_cause(&err, "cannot accept webhook connections for now");
 }
 
 /* --- Public interface. */
@@ -267,9 +267,11 @@ void hook_listener_adopt(struct hook_listener *l, struct hook_routes *routes,
 		log_warning("--hook-listen has no effect, because no method has a webhook");
 	for (const struct hook_route *route = l->routes.first; route != NULL; route = route->next)
 		if (route->has_token && l->tls == NULL && !l->is_loopback)
-			log_warning("method %s: the token of its webhook is sent in plain text; "
-				    "hint: set hook-tls-cert",
-				    route->method);
+			log_warning_hint(
+				LOG_TEXT(
+					"method %s: the token of its webhook is sent in plain text",
+					route->method),
+				"set hook-tls-cert");
 }
 
 bool hook_listener_has_secret(const struct hook_listener *l, const char *method, const char *id)

@@ -395,11 +395,12 @@ static int open_wal(struct decision_log *l, const char *dir, bool is_read_only, 
 		report.is_forgetful = true;
 	l->health.may_have_lost_decisions = r == 0 && report.is_forgetful;
 	if (r == 0 && report.is_forgetful && !is_read_only)
-		return err_set(err, -EBADMSG,
-			       "%s: %" PRIu64 " log records are lost and may include "
-			       "decisions; hint: see DAMAGED LOGS in "
-			       "tpc-coord-recover(1)",
-			       dir, report.lost_records);
+		return err_hint(err,
+				err_set(err, -EBADMSG,
+					"%s: %" PRIu64
+					" log records are lost and may include decisions",
+					dir, report.lost_records),
+				"see DAMAGED LOGS in tpc-coord-recover(1)");
 	if (r == 0 && !l->directory.has_log && !is_read_only)
 		r = data_directory_mark_log_created(&l->directory, dir, err);
 	return r;
@@ -625,9 +626,8 @@ int decision_log_find(struct decision_log *l, struct span gid, const struct txn_
 	clear_found(l);
 	if (archive_load_name(&l->archive, gid, &l->found) == -EBADMSG) {
 		clear_found(l);
-		return err_set(err, -EBADMSG,
-			       "the archive is damaged; hint: see DAMAGED LOGS in "
-			       "tpc-coord-recover(1)");
+		return err_hint(err, err_set(err, -EBADMSG, "the archive is damaged"),
+				"see DAMAGED LOGS in tpc-coord-recover(1)");
 	}
 	*out = txn_table_find_gid(&l->found, gid);
 	return 0;

@@ -84,11 +84,12 @@ enum store_result decision_store_check_durable(struct store *store, struct err *
 		return result == STORE_REFUSED ? STORE_UNAVAILABLE : result;
 	if (!info.can_lose_writes)
 		return STORE_DONE;
-	(void)err_set(
-		err, 0,
-		"the store can lose an acknowledged decision: %s; hint: use a store for which "
-		"paxosctl health reports no risk of lost writes; see holdfast-stores(7)",
-		info.warning_count > 0 ? info.warnings[0] : "its writes are not durable");
+	(void)err_hint(
+		err,
+		err_set(err, 0, "the store can lose an acknowledged decision: %s",
+			info.warning_count > 0 ? info.warnings[0] : "its writes are not durable"),
+		"use a store for which paxosctl health reports no risk of lost writes; see "
+		"holdfast-stores(7)");
 	return STORE_REFUSED;
 }
 
@@ -236,7 +237,7 @@ static void reconnect(struct decision_store *s)
 
 	s->must_reconnect = false;
 	if (decision_store_connect(&store, s->url, s->all->tls, &err) < 0) {
-		log_warning("keeping the previous TLS options for a store: %s", err.text);
+		log_warning_cause(&err, "keeping the previous TLS options for a store");
 		return;
 	}
 	store_free(s->store);

@@ -125,7 +125,7 @@ enum exit_code log_directory_exit_code(int error)
 
 enum exit_code log_directory_fail(int error, const struct err *err)
 {
-	log_error("%s", err->text);
+	log_failure(err);
 	return log_directory_exit_code(error);
 }
 

@@ -71,7 +71,7 @@ int allow_list_check(const struct allow_list *list, struct span address, struct 
 	struct buf shown = BUF_INIT(2 * TXN_PLAN_ADDRESS_BYTES);
 
 	if (list->error < 0)
-		return err_set(err, list->error, "%s", list->err.text);
+		return err_copy(err, list->error, &list->err);
 	if (tree_find(&list->addresses, address) != NULL)
 		return 0;
 	txn_plan_redact_address(address, &shown);

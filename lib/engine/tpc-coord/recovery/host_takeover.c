@@ -119,8 +119,8 @@ static bool finish_one(struct host_takeover *t, struct adopted_transaction *one)
 	one->participants = c.participants = participant_pool_new(&participants);
 	one->transaction = transaction_restore(&c, &known, &options, &err);
 	if (one->transaction == NULL)
-		log_warning("cannot recover %.*s: %s", (int)known.description.gid.len,
-			    known.description.gid.data, err.text);
+		log_warning_cause(&err, "cannot recover %.*s", (int)known.description.gid.len,
+				  known.description.gid.data);
 	return one->transaction != NULL;
 }
 
@@ -137,7 +137,7 @@ struct host_takeover *host_takeover_start(const struct host_takeover_options *op
 	store = decision_stores_open(t->stores, options->store, &err);
 	if (store == NULL || decision_store_list(store, collect_transaction, t, &err) < 0 ||
 	    decision_store_count_mixed(store, &t->mixed, &err) < 0) {
-		log_error("%s: %s", redact_address(span_str(options->store)).text, err.text);
+		log_error_cause(&err, "%s", redact_address(span_str(options->store)).text);
 		t->failures++;
 	}
 	for (struct adopted_transaction *one = t->first; one != NULL; one = one->next)

@@ -138,7 +138,7 @@ static void read_logs(struct inspection *s, const struct log_directory *director
 		s->location_ids[i] = log_directory_location_id(directory, i);
 		if (r < 0 && r != -ENOENT) {
 			s->unreadable++;
-			log_error("%s", err.text);
+			log_failure(&err);
 		}
 		if (r < 0)
 			continue;

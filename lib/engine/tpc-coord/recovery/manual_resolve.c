@@ -31,7 +31,7 @@ static void call_branch(const struct participant_host *host, const char *address
 {
 	const char *rest;
 	const struct participant_type *type = participant_type_find(address, &rest);
-	struct err err = { "unknown participant type" };
+	struct err err = { .text = "unknown participant type" };
 	void *participant = type == NULL ? NULL : type->create(host, rest, &err);
 
 	if (participant == NULL) {
@@ -65,7 +65,7 @@ enum exit_code manual_resolve_branch(const char *address, const char *id, enum t
 	struct branch_id branch;
 
 	if (!branch_id_read(span_str(id), &branch)) {
-		log_error("%s: not a branch ID; hint: run tpc-coord orphans --list", id);
+		log_error_hint(LOG_TEXT("%s: not a branch ID", id), "run tpc-coord orphans --list");
 		loop_free(host.loop);
 		return EXIT_USAGE;
 	}

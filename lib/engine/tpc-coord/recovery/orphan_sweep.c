@@ -167,9 +167,10 @@ static void fail_list(struct orphan_sweep *s, const char *shown, const char *why
 	shell_quote(&arguments, span_str(s->coordinator.log_dir));
 	buf_add_char(&arguments, ' ');
 	shell_quote(&arguments, span_str(shown));
-	log_warning("%s: cannot list prepared branches: %s; hint: if the participant is "
-		    "permanently lost, run tpc-coord forget --participant --log %s",
-		    shown, why, arguments.data);
+	log_warning_hint(LOG_TEXT("%s: cannot list prepared branches: %s", shown, why),
+			 "if the participant is permanently lost, run tpc-coord forget "
+			 "--participant --log %s",
+			 arguments.data);
 	buf_release(&arguments);
 }
 
@@ -300,17 +301,19 @@ void orphan_sweep_report(const struct orphan_sweep *s)
 			log_warning("%s: rolled back orphaned branches: %zu", shown,
 				    list->rolled_back);
 		if (list->failed > 0)
-			log_warning("%s: cannot resolve leftover branches: %zu: %s", shown,
-				    list->failed, list->why.text);
+			log_warning_cause(&list->why, "%s: cannot resolve leftover branches: %zu",
+					  shown, list->failed);
 		if (list->lost > 0)
-			log_error("%s: committed branches that were lost in a failover: %zu; hint: "
-				  "see FAILOVER AND RESTORE in tpc-coord-recover(1)",
-				  shown, list->lost);
+			log_error_hint(
+				LOG_TEXT("%s: committed branches that were lost in a failover: %zu",
+					 shown, list->lost),
+				"see FAILOVER AND RESTORE in tpc-coord-recover(1)");
 		if (list->undecided > 0)
-			log_error("%s: branches stay prepared because their decisions are "
-				  "unknown: %zu; hint: run tpc-coord orphans --list, and see "
-				  "DAMAGED LOGS in tpc-coord-recover(1)",
-				  shown, list->undecided);
+			log_error_hint(LOG_TEXT("%s: branches stay prepared because their "
+						"decisions are unknown: %zu",
+						shown, list->undecided),
+				       "run tpc-coord orphans --list, and see DAMAGED LOGS in "
+				       "tpc-coord-recover(1)");
 	}
 }
 

@@ -47,8 +47,9 @@ static enum exit_code write_removal(struct decision_log *log, struct span addres
 	int r;
 
 	if (is_needed(log, address)) {
-		log_error("cannot retire the participant: an unfinished transaction may need "
-			  "it; hint: run tpc-coord list");
+		log_error_hint(
+			"cannot retire the participant: an unfinished transaction may need it",
+			"run tpc-coord list");
 		return EXIT_NO;
 	}
 	buf_add_char(&body, 0); /* zero capabilities mark a retired participant */
@@ -90,8 +91,8 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 		return EXIT_MALFORMED;
 	}
 	if (has_prepared(s, address)) {
-		log_error("cannot retire the participant: it has prepared branches; hint: run "
-			  "tpc-coord orphans");
+		log_error_hint("cannot retire the participant: it has prepared branches",
+			       "run tpc-coord orphans");
 		return EXIT_NO;
 	}
 	for (size_t i = 0; i < s->count && (code == EXIT_YES || code == EXIT_NO_INPUT); i++) {
@@ -100,9 +101,9 @@ static enum exit_code remove_from_all(const struct inspection *s, const char *di
 		if (txn_table_capabilities(decision_log_table(log->log), address) == 0)
 			continue;
 		if (log->is_used) {
-			log_error("cannot retire the participant: log %u is in use; hint: stop "
-				  "tpc-coord serve, or try again later",
-				  log->number);
+			log_error_hint(LOG_TEXT("cannot retire the participant: log %u is in use",
+						log->number),
+				       "stop tpc-coord serve, or try again later");
 			return EXIT_RETRY;
 		}
 		code = remove_from(dir, log->number, address);

@@ -40,9 +40,10 @@ static enum exit_code resolve_branch(struct span id, const char *address,
 	enum exit_code code = EXIT_YES;
 
 	if (outcome->is_mixed) {
-		log_error("%s: the branch stays prepared because its transaction was mixed or "
-			  "abandoned; hint: use tpc-coord resolve --at",
-			  text);
+		log_error_hint(LOG_TEXT("%s: the branch stays prepared because its transaction was "
+					"mixed or abandoned",
+					text),
+			       "use tpc-coord resolve --at");
 		code = EXIT_MALFORMED;
 	} else if (manual_resolve_branch(address, text, verb, timeout_ms) != EXIT_YES) {
 		code = EXIT_RETRY;
@@ -100,7 +101,7 @@ enum exit_code store_orphan_sweep(const char *url, struct tls_options tls, uint6
 	if (ended.count > 0)
 		code = exit_worse(code, resolve_ended(&view, &addresses, &ended, timeout_ms));
 	if (status != EXIT_YES) {
-		log_error("cannot look for reappeared branches: %s", view.err.text);
+		log_error_cause(&view.err, "cannot look for reappeared branches");
 		code = exit_worse(code, EXIT_RETRY);
 	}
 	for (struct tree_node *n = tree_first(&ended); n != NULL; n = tree_next(n))

@@ -124,9 +124,11 @@ enum exit_code store_repair_retire(struct store_view *v, const char *address)
 
 	store_view_add_addresses(v, &needed);
 	if (code == EXIT_YES && tree_find(&needed, span_str(whole)) != NULL) {
-		(void)err_set(&v->err, 0,
-			      "cannot retire the participant: an unfinished or mixed transaction "
-			      "has it; hint: run tpc-coord list --store");
+		(void)err_hint(&v->err,
+			       err_set(&v->err, 0,
+				       "cannot retire the participant: an unfinished or mixed "
+				       "transaction has it"),
+			       "run tpc-coord list --store");
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)

@@ -78,10 +78,12 @@ static int check_consistent(const struct branch *b, const struct branch_work *wo
 		const struct txn_parameter *old = txn_parameters_find(b->parameters, p->name);
 
 		if (old != NULL && !span_equal(old->value, p->value))
-			return err_set(err, -EBADMSG,
-				       "the participant's earlier work has another value for %.*s; "
-				       "hint: use a different name",
-				       (int)p->name.len, p->name.data);
+			return err_hint(
+				err,
+				err_set(err, -EBADMSG,
+					"the participant's earlier work has another value for %.*s",
+					(int)p->name.len, p->name.data),
+				"use a different name");
 	}
 	if (work->is_verbatim != b->is_verbatim && b->parameters.count + work->parameters.count > 0)
 		return err_set(err, -EBADMSG,
@@ -134,7 +136,7 @@ static const char *server_of(const struct branch *b)
 static bool update_failure(struct branch *b, enum txn_verb verb, enum txn_answer answer,
 			   const char *why)
 {
-	struct err text = { "" };
+	struct err text = { .text = "" };
 
 	if (answer == TXN_UNKNOWN)
 		(void)err_set(&text, 0, "%s failed: %s", txn_verb_names[verb], why);

@@ -178,7 +178,7 @@ struct pooled_participant *participant_pool_reopen(struct participant_pool *p, c
 
 	if (entry != NULL)
 		return entry;
-	log_warning("%s", err.text);
+	log_warning_hint(err.text, "%s", err.hint);
 	entry = add_participant(p, address, &participant_missing,
 				mem_copy(err.text, strlen(err.text)));
 	entry->missing_reason = entry->instance;

@@ -26,8 +26,8 @@ static int add_location(const struct txn_plan *plan, uint32_t index, uint64_t li
 
 static int no_value(struct span name, struct err *err)
 {
-	return err_set(err, -EBADMSG, "no value for :%.*s; hint: check the names given with -v",
-		       (int)name.len, name.data);
+	return err_hint(err, err_set(err, -EBADMSG, "no value for :%.*s", (int)name.len, name.data),
+			"check the names given with -v");
 }
 
 static bool is_name(const void *arg, struct span name)
@@ -94,11 +94,12 @@ int plan_check_store(const struct txn_plan *plan, const char *store, struct err 
 {
 	for (uint32_t i = 0; store != NULL && i < plan->count; i++)
 		if (!participant_is_shared(span_str(plan->parts[i].address)))
-			return err_set(err, -EBADMSG,
-				       "%s: cannot use this participant with --store: another "
-				       "host could not finish its branch; hint: use only pg: and "
-				       "mysql: participants, or omit --store",
-				       plan->parts[i].name);
+			return err_hint(err,
+					err_set(err, -EBADMSG,
+						"%s: cannot use this participant with --store: "
+						"another host could not finish its branch",
+						plan->parts[i].name),
+					"use only pg: and mysql: participants, or omit --store");
 	return store == NULL ? 0 : check_listed(plan, err);
 }
 
@@ -113,10 +114,11 @@ int plan_check(const struct txn_plan *plan, bool is_interactive, struct txn_para
 			r = -EBADMSG;
 	for (size_t i = 0; !is_interactive && i < parameters->count; i++)
 		if (!is_used[i])
-			log_warning("%s: no participant uses the parameter %.*s; hint: :NAME is "
-				    "recognized only in inline SQL, outside quotes and comments",
-				    plan->path, (int)parameters->items[i].name.len,
-				    parameters->items[i].name.data);
+			log_warning_hint(LOG_TEXT("%s: no participant uses the parameter %.*s",
+						  plan->path, (int)parameters->items[i].name.len,
+						  parameters->items[i].name.data),
+					 ":NAME is recognized only in inline SQL, outside quotes "
+					 "and comments");
 	for (size_t i = 0; r == 0 && !is_interactive && i < plan->declarations.count; i++)
 		if (txn_parameters_find(*parameters, plan->declarations.items[i].name) == NULL)
 			r = no_value(plan->declarations.items[i].name, err);

@@ -193,9 +193,10 @@ static void on_ended(void *arg, const struct decision_reply *reply)
 	struct recorder *r = ((struct record_wait *)arg)->owner;
 
 	if (reply->answer != DECISION_DONE && (r->has_name || r->is_restored))
-		log_warning("%.*s: cannot record its completion in the store: %s; hint: run "
-			    "tpc-coord recover --store",
-			    (int)r->description.gid.len, r->description.gid.data, reply->why);
+		log_warning_hint(LOG_TEXT("%.*s: cannot record its completion in the store: %s",
+					  (int)r->description.gid.len, r->description.gid.data,
+					  reply->why),
+				 "run tpc-coord recover --store");
 	finish_wait(arg, NULL);
 }
 

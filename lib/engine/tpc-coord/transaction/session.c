@@ -56,8 +56,8 @@ static void restore_unfinished(struct session *s)
 		if (one != NULL)
 			s->restored[s->restored_count++] = one;
 		else
-			log_warning("cannot recover %.*s: %s", (int)t->description.gid.len,
-				    t->description.gid.data, err.text);
+			log_warning_cause(&err, "cannot recover %.*s", (int)t->description.gid.len,
+					  t->description.gid.data);
 	}
 }
 

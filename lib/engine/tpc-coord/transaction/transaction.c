@@ -383,9 +383,8 @@ struct transaction *transaction_new(const struct coordinator *c, const struct tx
 	struct transaction *t;
 
 	if (decision_log_is_stale(c->log)) {
-		err_set(err, 0,
-			"the log is an old copy; hint: see DAMAGED LOGS in "
-			"tpc-coord-recover(1)");
+		err_hint(err, err_set(err, 0, "the log is an old copy"),
+			 "see DAMAGED LOGS in tpc-coord-recover(1)");
 		return NULL;
 	}
 	for (uint32_t i = 0; i < plan->count; i++) {

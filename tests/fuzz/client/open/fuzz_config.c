@@ -10,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct config_file c;
 
 	if (config_parse(&c, span_of(data, size), &err) < 0) {

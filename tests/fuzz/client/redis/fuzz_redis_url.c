@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct redis_url url;
 
 	if (redis_url_parse(&url, span_of(data, size), &err) < 0) {

@@ -13,7 +13,7 @@ static bool convert(struct span file, struct buf *out)
 {
 	struct kv_etcd_import_report report;
 	struct kv_etcd_export *e;
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct kv *kv;
 	int r = kv_etcd_import(file, &kv, &report, &err);
 

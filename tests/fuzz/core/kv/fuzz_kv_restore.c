@@ -74,7 +74,7 @@ static void check_restored(struct kv *kv, struct span bytes)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct kv_restore *r = kv_restore_open(&(struct kv_restore_config){ .ignores_hash = true });
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct span bytes, left;
 	struct kv *kv = NULL;
 	int error = 0;

@@ -90,7 +90,7 @@ static void check_spec(const struct ring_spec *spec, struct span text)
 		return;
 	for (uint32_t replicas = 1; replicas <= REPLICAS_MAX; replicas++) {
 		struct ring *ring;
-		struct err err = { "" };
+		struct err err = { .text = "" };
 
 		if (ring_new(&ring, spec, replicas, &err) < 0) {
 			fuzz_require(err.text[0] != '\0');
@@ -105,7 +105,7 @@ static void check_spec(const struct ring_spec *spec, struct span text)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct ring_spec spec;
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	enum ring_layout layout;
 	struct span text;
 	int r;

@@ -23,7 +23,7 @@ static void refuse(enum history_model model, const char *text, uint64_t line, co
 	struct span rest = span_str(text), one;
 	struct history_event event;
 	uint64_t number = 0;
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	int code = 0;
 
 	r.format = HISTORY_EVENT_TSV;

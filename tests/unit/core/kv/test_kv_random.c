@@ -417,7 +417,7 @@ static void restore_b(struct world *w)
 {
 	struct kv_restore *r = kv_restore_open(&(struct kv_restore_config){ 0 });
 	struct span left = buf_span(&w->saved);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 
 	while (left.len > 0) {
 		size_t size = 1 + below(w, 2000);

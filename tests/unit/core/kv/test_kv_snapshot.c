@@ -249,7 +249,7 @@ static void test_kv_snapshot__every_corrupt_byte_is_rejected(void **state)
 {
 	struct kvs s = filled();
 	struct buf saved = save(s.kv, SAVED_MAX);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct kv *kv;
 
 	(void)state;

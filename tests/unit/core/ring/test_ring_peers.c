@@ -352,7 +352,7 @@ static void test_ring_peers__settings_invalid_for_the_layout_are_rejected(void *
 	(void)state;
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
 		struct ring_spec spec;
-		struct err err = { "" };
+		struct err err = { .text = "" };
 		char text[200];
 
 		(void)snprintf(text, sizeof(text), "hashring 1\n%s", bad[i].text);

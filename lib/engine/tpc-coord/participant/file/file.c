@@ -398,7 +398,7 @@ static bool is_missing(void *participant, uint64_t deadline_ms, struct err *err)
 	f->is_slow = !file_task_wait(op->task, deadline_ms);
 	if (!f->is_slow) {
 		remember_directory(op);
-		err_set(err, 0, "%s", op->err.text);
+		err_copy(err, 0, &op->err);
 	}
 	file_task_abandon(op->task);
 	return !f->is_slow && f->dir == NULL;

@@ -104,8 +104,9 @@ static int set_merged(const struct file_copy *c, int to, const struct stat *want
 	int r;
 
 	if (!c->change->has_mode && may_have_acl(c))
-		return err_set(err, -EACCES,
-			       "the existing file has an ACL or is unreadable; hint: add mode=");
+		return err_hint(
+			err, err_set(err, -EACCES, "the existing file has an ACL or is unreadable"),
+			"add mode=");
 	has_group = fchown(to, wanted->st_uid, wanted->st_gid) == 0 ||
 		    fchown(to, (uid_t)-1, wanted->st_gid) == 0;
 	r = file_owner_set(to, c->change, err);

@@ -171,9 +171,8 @@ static int check_allowed(const struct file_hook *hook, const char *name, const c
 	for (size_t i = 0; i < hook->allowed_count; i++)
 		if (strcmp(hook->allowed[i], option) == 0)
 			return 0;
-	return err_set(err, -EPERM,
-		       "%.100s: %s is not allowed; hint: run file-hook with --allow %s", name,
-		       option, option);
+	return err_hint(err, err_set(err, -EPERM, "%.100s: %s is not allowed", name, option),
+			"run file-hook with --allow %s", option);
 }
 
 /*
@@ -296,7 +295,7 @@ static enum txn_answer commit_prepared(const struct call_records *records,
 	if (commit.answer == TXN_HEURISTIC_MIXED)
 		(void)add_marker(records, MIXED, NULL); /* for a later rollback */
 	if (commit.answer != TXN_DONE)
-		err_set(err, 0, "%s", commit.err.text);
+		err_copy(err, 0, &commit.err);
 	return commit.answer;
 }
 

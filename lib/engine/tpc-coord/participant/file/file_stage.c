@@ -152,10 +152,10 @@ static void descend(int *fd, const char *name, bool refuses_planted, struct err 
 	if (next >= 0 && refuses_planted &&
 	    (fd_stat(next, &st) < 0 || permissions_is_planted(*fd, &st))) {
 		(void)fd_close(next); /* nothing was written */
-		next = err_set(err, -EACCES,
-			       "%s belongs to another user in a sticky directory; hint: to "
-			       "accept it, add a mkdir line with its owner=",
-			       name);
+		next = err_hint(err,
+				err_set(err, -EACCES,
+					"%s belongs to another user in a sticky directory", name),
+				"to accept it, add a mkdir line with its owner=");
 	}
 	(void)fd_close(*fd);
 	*fd = next;
@@ -797,8 +797,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 	for (size_t i = 0; i < count; i++) {
 		struct file_commit *c = &commits[i];
 
-		c->gone = opened < 0 ? err_set(&c->err, opened, "%s", err.text)
-				     : begin_commit(&root, c);
+		c->gone = opened < 0 ? err_copy(&c->err, opened, &err) : begin_commit(&root, c);
 		if (c->gone >= 0 && !c->is_marked)
 			add_directories(&c->changes, &directories);
 	}
@@ -813,7 +812,7 @@ void file_stage_commit(const char *dir, struct file_commit *commits, size_t coun
 		int r = c->gone < 0 ? c->gone : 0;
 
 		if (r == 0 && synced < 0)
-			r = err_set(&c->err, -EIO, "%s", err.text);
+			r = err_copy(&c->err, -EIO, &err);
 		if (r == 0)
 			r = end_commit(&root, c);
 		c->answer = r == -ENOENT && !c->is_first ? classify_missing(&root, c)

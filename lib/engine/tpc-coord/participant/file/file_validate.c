@@ -281,10 +281,12 @@ static int start_validator(struct child *child, struct child_config *config, con
 
 	if (r == -ENOTSUP) {
 		if (mentions(config->shell, dir))
-			return err_set(err, -EPERM,
-				       "validator '%.60s' would check the live files, because "
-				       "no mount namespace is available; hint: use relative paths",
-				       config->shell);
+			return err_hint(err,
+					err_set(err, -EPERM,
+						"validator '%.60s' would check the live files, "
+						"because no mount namespace is available",
+						config->shell),
+					"use relative paths");
 		log_warning("validator '%.60s': no mount namespace is available, so absolute paths "
 			    "into %s see the live files",
 			    config->shell, dir);

@@ -185,7 +185,7 @@ static void on_end(void *arg, const struct child_result *result)
 	const struct participant_call *call = c->call, *after = c->after;
 	struct hook *h = c->owner;
 	enum txn_answer answer = TXN_UNKNOWN;
-	struct err why = { "" };
+	struct err why = { .text = "" };
 	struct span word;
 
 	if (evaluate_exit(c, result, &word, &why) == 0)
@@ -403,7 +403,7 @@ static void on_batch_end(void *arg, const struct child_result *result)
 	size_t count = 0;
 	bool was_asked = !result->is_late;
 	struct tree done = TREE_INIT;
-	struct err why = { "" };
+	struct err why = { .text = "" };
 	struct hook *h = c->owner;
 	struct span word;
 
@@ -505,7 +505,7 @@ void hook_call(void *participant, const struct participant_call *call)
 	struct hook *h = participant;
 
 	if (call->verb == TXN_WORK) { /* prepare receives all of the work */
-		struct err why = { "" };
+		struct err why = { .text = "" };
 		bool is_valid = !h->config.takes_parameters ||
 				hook_data_check_parameters(call->parameters, &why) == 0;
 
@@ -550,7 +550,7 @@ static void on_list_end(void *arg, const struct child_result *result)
 {
 	struct invocation *c = arg;
 	const struct participant_list *list = c->list;
-	struct err why = { "" };
+	struct err why = { .text = "" };
 	enum txn_answer answer = list_answer(c, result, &why);
 	struct span rest = buf_span(&c->output), line;
 

@@ -14,7 +14,7 @@ enum {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct buf ring = BUF_INIT(RING_MAX);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	struct ring_import_section section = { .skipped = 0 };
 	struct ring_spec spec;
 

@@ -40,7 +40,7 @@ static int check_each(struct conditions list, struct span arguments, size_t coun
 
 static void compare(struct conditions list, struct span arguments)
 {
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	size_t count = 0;
 	int r, expected;
 

@@ -21,7 +21,7 @@ static void expect_ring(enum ring_import_format format, const char *text, const 
 			const char *wanted)
 {
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 	int r = import(format, text, name, &to, &err);
 
 	assert_string_equal(err.text, "");
@@ -33,7 +33,7 @@ static void expect_ring(enum ring_import_format format, const char *text, const 
 static void expect_refused(enum ring_import_format format, const char *text, const char *why)
 {
 	struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
-	struct err err = { "" };
+	struct err err = { .text = "" };
 
 	assert_int_equal(import(format, text, "", &to, &err), -EBADMSG);
 	assert_string_equal(err.text, why);
@@ -437,7 +437,7 @@ static void test_ring_import__mistakes_that_the_peer_rejects_are_errors(void **s
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
-		struct err err = { "" };
+		struct err err = { .text = "" };
 		int r = import(cases[i].format, cases[i].text, "", &to, &err);
 
 		expect_prefix(err.text, cases[i].wanted);
@@ -491,7 +491,7 @@ static void test_ring_import__lines_that_may_change_the_placement_cause_a_warnin
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct ring_import_section section = { .skipped = 0 };
 		struct buf to = BUF_INIT(LIMIT_CONFIG_BYTES);
-		struct err err = { "" };
+		struct err err = { .text = "" };
 		int r = ring_import(cases[i].format, span_str(cases[i].text), &section, &to, &err);
 
 		assert_string_equal(err.text, "");
