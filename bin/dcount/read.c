@@ -14,7 +14,6 @@
 
 struct read_config {
 	struct dcount_options common;
-	int is_stale;
 	const char *until;
 	uint64_t wait_ms;
 };
@@ -26,7 +25,7 @@ static struct read_config watch_config = { .common = COMMON_DEFAULTS };
 /* clang-format off */
 static const struct opt read_options[] = {
 	{ .name = "stale", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct read_config, is_stale),
+	  .offset = offsetof(struct read_config, common.store.may_be_stale),
 	  .help = "allow a possibly stale response from a single server" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -55,8 +54,6 @@ static enum exit_code run_get(const void *given, struct opt_operands operands, s
 	int64_t value = 0;
 	enum exit_code code = common_open(&c->common, name, &s);
 
-	if (code == EXIT_YES && c->is_stale)
-		store_allow_stale(s);
 	if (code == EXIT_YES)
 		code = counter_read(s, name, 0, &value, &revision);
 	if (code == EXIT_YES)
@@ -110,8 +107,6 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 	counter_key(&key, operands.count == 0 ? "" : operands.items[0], 0);
 	keys = store_prefix(buf_span(&key), &end);
 	code = common_open(&c->common, "all", &s);
-	if (code == EXIT_YES && c->is_stale)
-		store_allow_stale(s);
 	if (code == EXIT_YES)
 		code = store_report(pages_read_all(s, keys, &copies, &reply, &err), &err);
 	if (code == EXIT_YES)

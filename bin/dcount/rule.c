@@ -310,10 +310,8 @@ static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_
 {
 	enum store_result result = STORE_UNKNOWN;
 
-	store_own_leases(c->store, STORE_KEYS);
 	for (unsigned i = 0; i < UNKNOWN_MAX && result == STORE_UNKNOWN; i++)
-		result = store_lease_grant(c->store, &ttl_s, lease, &c->err);
-	store_own_leases(c->store, STORE_NOBODY);
+		result = store_lease_grant(c->store, STORE_KEYS, &ttl_s, lease, &c->err);
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 

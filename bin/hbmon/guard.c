@@ -170,7 +170,8 @@ static enum exit_code recover(struct guard_context *r)
 {
 	bool is_ours = false;
 	struct err err;
-	enum exit_code code = store_report(lease_grant(&r->lease, r->store, TTL_S, &err), &err);
+	enum exit_code code =
+		store_report(lease_grant(&r->lease, r->store, STORE_NOBODY, TTL_S, &err), &err);
 
 	if (code != EXIT_YES)
 		return code;

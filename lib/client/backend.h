@@ -10,14 +10,14 @@
 
 /*
  * Each member implements the store_ function of that name in client/store.h, except that `end`
- * implements store_free and `require` implements store_require_cluster.
+ * implements store_free.
  */
 struct store_backend {
 	void (*end)(struct store *s);
 	enum store_result (*run)(struct store *s, const struct kv_program *program,
 				 struct kv_reply *reply, struct err *err);
-	enum store_result (*lease_grant)(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-					 struct err *err);
+	enum store_result (*lease_grant)(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+					 uint64_t *lease_out, struct err *err);
 	enum store_result (*lease_renew)(struct store *s, uint64_t lease, uint64_t *ttl_s_out,
 					 struct err *err);
 	enum store_result (*lease_revoke)(struct store *s, uint64_t lease, struct err *err);
@@ -40,7 +40,6 @@ struct store_backend {
 					struct store_events *out, struct err *err);
 	void (*watch_free)(struct store_watch *w);
 	void (*wake_on)(struct store *s, int fd); /* NULL if setting wake_fd is enough */
-	void (*require)(struct store *s, uint64_t cluster); /* NULL if there is no cluster */
 	void (*set_liveness)(struct store *s, int fd); /* NULL if it cannot observe processes */
 };
 
@@ -48,8 +47,7 @@ struct store {
 	const struct store_backend *backend;
 	char prefix[NAMESPACE_PREFIX_BYTES]; /* set by store_set_key_prefix */
 	struct arena events; /* the latest events of a watch, without the prefix */
-	bool may_be_stale; /* set by store_allow_stale */
-	enum store_owner owner; /* owner of new leases */
+	bool may_be_stale; /* see struct store_settings */
 	int wake_fd; /* set by store_wake_on; -1: none */
 	uint64_t wait_end_ms; /* set by store_set_wait; 0: report an outage immediately */
 	bool waits_for_recovery; /* set by store_wait_for_recovery */

@@ -3,7 +3,6 @@
  */
 #include "client/store.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
@@ -59,24 +58,6 @@ void store_set_key_prefix(struct store *s, struct span prefix)
 struct span store_key_prefix(const struct store *s)
 {
 	return span_str(s->prefix);
-}
-
-int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
-{
-	if (s->backend->require == NULL)
-		return err_set(err, -EINVAL, "this kind of store does not belong to a cluster");
-	s->backend->require(s, cluster);
-	return 0;
-}
-
-void store_allow_stale(struct store *s)
-{
-	s->may_be_stale = true;
-}
-
-void store_own_leases(struct store *s, enum store_owner owner)
-{
-	s->owner = owner;
 }
 
 void store_set_liveness(struct store *s, int fd)
@@ -218,13 +199,13 @@ struct kv_keys store_prefix(struct span prefix, struct buf *b)
 	return (struct kv_keys){ .key = prefix, .end = span_of(b->data + start, size) };
 }
 
-enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				    struct err *err)
+enum store_result store_lease_grant(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				    uint64_t *lease_out, struct err *err)
 {
 	enum store_result result;
 
 	do
-		result = s->backend->lease_grant(s, ttl_s, lease_out, err);
+		result = s->backend->lease_grant(s, owner, ttl_s, lease_out, err);
 	while (wait_for_store(s, result, err));
 	return result;
 }

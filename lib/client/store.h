@@ -55,10 +55,6 @@ enum exit_code store_exit(enum store_result result);
 
 void store_free(struct store *s); /* s may be NULL */
 
-/* Accept only servers with this cluster ID from now on. Return -EINVAL for other stores. */
-int store_require_cluster(struct store *s, uint64_t cluster, struct err *err)
-	__attribute__((warn_unused_result));
-
 /*
  * Confine later requests to the keys that start with prefix, which is that of a namespace or empty.
  * The prefix is copied. No watch may be open.
@@ -67,9 +63,6 @@ void store_set_key_prefix(struct store *s, struct span prefix);
 
 /* Return that prefix, which is empty if the store has no namespace. */
 struct span store_key_prefix(const struct store *s);
-
-/* Allow a single server to answer later standalone range reads from its possibly stale state. */
-void store_allow_stale(struct store *s);
 
 /*
  * Interrupt waits whenever fd is readable, for callers that also wait for other events. An
@@ -115,31 +108,29 @@ enum store_result store_run_op(struct store *s, struct kv_op op, struct kv_reply
 struct kv_keys store_prefix(struct span prefix, struct buf *b);
 
 /*
- * Grant a lease for *ttl_s seconds, and update *ttl_s, because the store may grant more. The store
- * deletes a lease's keys if the lease is not renewed within its TTL. See client/recipes/lease.h for
- * keeping a lease alive.
- */
-enum store_result store_lease_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				    struct err *err);
-
-/*
  * The owner of a lease. A local store revokes a lease when its owner terminates for any reason;
  * other stores only let it expire. Leases that cannot outlive the host are not synced to disk.
  */
 enum store_owner {
-	STORE_NOBODY, /* the default: the lease ends only by expiry or revocation */
+	STORE_NOBODY, /* the lease ends only by expiry or revocation */
 	STORE_KEYS, /* the keys written next; the grant is deferred until that write */
 	STORE_HOLDER, /* like STORE_KEYS, for a held lock: the failover wait limits the TTL */
 	STORE_HOST, /* this host: the lease outlives the process */
 	STORE_PROCESS /* this process and those that share its store_set_liveness descriptor */
 };
 
-/* Set the owner of the leases that are granted from now on. */
-void store_own_leases(struct store *s, enum store_owner owner);
+/*
+ * Grant a lease for *ttl_s seconds, and update *ttl_s, because the store may grant more. The store
+ * deletes a lease's keys if the lease is not renewed within its TTL. See client/recipes/lease.h for
+ * keeping a lease alive.
+ */
+enum store_result store_lease_grant(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				    uint64_t *lease_out, struct err *err);
 
 /*
  * Use a descriptor from store_options_liveness to show that this process is alive. The caller keeps
- * ownership of fd. A negative fd is ignored.
+ * ownership of fd. A negative fd is ignored. This is not a setting of store_open_with, because the
+ * descriptor of a new store does not exist until the store has been opened.
  */
 void store_set_liveness(struct store *s, int fd);
 

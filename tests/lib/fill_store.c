@@ -29,7 +29,7 @@ static enum store_result put_batch(struct store *s, uint64_t first, uint32_t cou
 {
 	char keys[BATCH][KEY_BYTES];
 	uint64_t ttl_s = TTL_S, lease;
-	enum store_result result = store_lease_grant(s, &ttl_s, &lease, err);
+	enum store_result result = store_lease_grant(s, STORE_KEYS, &ttl_s, &lease, err);
 	struct kv_program p = { 0 };
 	struct kv_reply reply;
 
@@ -72,7 +72,6 @@ int main(int argc, char **argv)
 		fprintf(stderr, "fill_store: %s\n", err.text);
 		return EXIT_UNAVAILABLE;
 	}
-	store_own_leases(s, STORE_KEYS);
 	for (uint64_t done = 0; done < count && result == STORE_DONE; done += BATCH)
 		result = put_batch(s, done, count - done < BATCH ? (uint32_t)(count - done) : BATCH,
 				   &err);

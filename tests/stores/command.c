@@ -294,7 +294,7 @@ static void run_range(struct world *w, struct span rest)
 		if (span_equal(word, SPAN_LITERAL("full")))
 			is_full = true;
 		else if (span_equal(word, SPAN_LITERAL("stale")))
-			store_allow_stale(w->s); /* for the rest of the run */
+			w->s = w->stale_client;
 		else if (!read_range_option(w, word, &op.range))
 			break;
 	read_key(w, word, &op.range.keys);

@@ -43,7 +43,7 @@ static void run_call(struct world *w, struct span verb, struct span rest)
 		asked_s = ttl_s;
 	} else {
 		ttl_s = asked_s = number_of(span_trim(rest));
-		result = store_lease_grant(w->s, &ttl_s, lease, &w->err);
+		result = store_lease_grant(w->s, STORE_NOBODY, &ttl_s, lease, &w->err);
 	}
 	if (result != STORE_DONE)
 		say_result(w, result);
@@ -77,7 +77,7 @@ static void run_lapse(struct world *w, struct span key)
 
 	do {
 		ttl_s = LAPSE_S;
-		result = store_lease_grant(w->s, &ttl_s, &lease, &w->err);
+		result = store_lease_grant(w->s, STORE_NOBODY, &ttl_s, &lease, &w->err);
 		if (result == STORE_DONE)
 			result = put_with_lease(w, key, lease);
 	} while (result == STORE_REFUSED && w->reply.error == KV_ERR_LEASE_NOT_FOUND);
@@ -99,7 +99,7 @@ static bool outlives(struct world *w, struct span key, bool *is_telling_out)
 	uint64_t start_ms = clock_now_ms(), sent_ms = start_ms, ttl_s = LAPSE_S, lease;
 
 	*is_telling_out = true;
-	if (store_lease_grant(w->s, &ttl_s, &lease, &w->err) != STORE_DONE)
+	if (store_lease_grant(w->s, STORE_NOBODY, &ttl_s, &lease, &w->err) != STORE_DONE)
 		fail("%s", w->err.text);
 	(void)put_with_lease(w, key, lease); /* is_there() checks the result */
 	while (clock_now_ms() - start_ms < (LAPSE_S * 2 + 1) * 1000) {

@@ -70,6 +70,7 @@ static bool run_case(struct world *w, unsigned line_number, struct span text)
 int main(int argc, char **argv)
 {
 	struct world w = { .bytes = BUF_INIT(COMMAND_BYTES), .answer = BUF_INIT(COMMAND_BYTES) };
+	struct store_settings stale = { .timeout_ms = TIMEOUT_MS, .may_be_stale = true };
 	struct buf file = BUF_INIT(COMMAND_BYTES);
 	struct span rest, line;
 	unsigned line_number = 0, wrong = 0;
@@ -82,6 +83,9 @@ int main(int argc, char **argv)
 	for (size_t i = 0; i < CLIENTS; i++)
 		if (store_open(&w.clients[i], argv[1], TIMEOUT_MS, &w.err) < 0)
 			fail("%s", w.err.text);
+	stale.url = argv[1];
+	if (store_open_with(&w.stale_client, stale, &w.err) < 0)
+		fail("%s", w.err.text);
 	if (file_read(argv[2], &file, &w.err) < 0)
 		fail("%s", w.err.text);
 	for (rest = buf_span(&file); span_cut(&rest, '\n', &line);) {
@@ -94,6 +98,7 @@ int main(int argc, char **argv)
 	start_group(&w);
 	for (size_t i = 0; i < CLIENTS; i++)
 		store_free(w.clients[i]);
+	store_free(w.stale_client);
 	kv_reply_release(&w.reply);
 	buf_release(&w.bytes);
 	buf_release(&w.answer);

@@ -21,6 +21,7 @@ enum {
 
 struct world {
 	struct store *clients[CLIENTS];
+	struct store *stale_client; /* for "range stale" */
 	struct store *s; /* the client of the current command */
 	uint64_t base; /* revision at the start of the group, shown as +0 */
 	uint64_t leases[NAMES];

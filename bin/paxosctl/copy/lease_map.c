@@ -63,9 +63,10 @@ enum exit_code lease_map_translate(struct lease_map *m, uint64_t from, uint64_t 
 
 	if (pair->to == 0)
 		code = read_source(m, pair, &left_s);
+	/* With this owner, a local store writes the leases in batches. */
 	if (left_s > 0)
-		code = side_report(
-			m->to, store_lease_grant(m->to->store, &left_s, &pair->to, &m->to->err));
+		code = side_report(m->to, store_lease_grant(m->to->store, STORE_KEYS, &left_s,
+							    &pair->to, &m->to->err));
 	*out = pair->to;
 	return code;
 }

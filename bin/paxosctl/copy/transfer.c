@@ -33,7 +33,8 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 	code = side_measure(&c->from, &later);
 	if (code != EXIT_YES || to_revision > later.revision)
 		return code;
-	code = side_report(&c->to, store_lease_grant(c->to.store, &ttl_s, &lease, &c->to.err));
+	code = side_report(
+		&c->to, store_lease_grant(c->to.store, STORE_NOBODY, &ttl_s, &lease, &c->to.err));
 	if (code != EXIT_YES)
 		return code;
 	code = side_lease_left(&c->from, lease, &left_s);
@@ -214,7 +215,6 @@ enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
 
 	if (code != EXIT_YES || c->is_dry_run)
 		return code;
-	store_own_leases(c->to.store, STORE_KEYS); /* a local store then writes them in batches */
 	code = raise_tokens(c, c->start.revision, allows_lower_tokens, &is_lower);
 	if (code == EXIT_YES)
 		code = run_pass(c, PASS_WRITE, out);

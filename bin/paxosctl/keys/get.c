@@ -12,7 +12,7 @@
 
 struct get_config {
 	struct paxosctl_options common;
-	int has_prefix, is_long, is_raw, is_count, is_stale, is_keys;
+	int has_prefix, is_long, is_raw, is_count, is_keys;
 	uint64_t limit, revision;
 };
 
@@ -44,7 +44,7 @@ static const struct opt options[] = {
 	  .max = INT64_MAX, .offset = offsetof(struct get_config, revision),
 	  .help = "read the store as of this revision" },
 	{ .name = "stale", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct get_config, is_stale),
+	  .offset = offsetof(struct get_config, common.store.may_be_stale),
 	  .help = "allow a stale read from the server's local state" },
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -135,8 +135,6 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (code == EXIT_YES) {
 		if (c->has_prefix)
 			range.keys = store_prefix(range.keys.key, &end);
-		if (c->is_stale)
-			store_allow_stale(store);
 		code = get(c, store, range, out);
 	}
 	store_free(store);

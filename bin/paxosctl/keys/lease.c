@@ -41,7 +41,8 @@ static enum exit_code grant(const struct paxosctl_options *c, const char *text, 
 	ttl_s = (ttl_ms + 999) / 1000;
 	code = common_open(c, &s);
 	if (code == EXIT_YES)
-		code = store_report_answer(store_lease_grant(s, &ttl_s, &lease, &err), &err);
+		code = store_report_answer(store_lease_grant(s, STORE_NOBODY, &ttl_s, &lease, &err),
+					   &err);
 	if (code == EXIT_YES)
 		print(c, lease, ttl_s, out);
 	store_free(s);

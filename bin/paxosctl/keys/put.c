@@ -82,9 +82,9 @@ static enum exit_code put(const struct put_config *c, struct store *s, const str
 	struct err err;
 
 	kv_reply_init(&reply);
-	store_own_leases(s, STORE_KEYS);
 	if (c->ttl_ms != 0)
-		code = store_report_answer(store_lease_grant(s, &ttl_s, &lease, &err), &err);
+		code = store_report_answer(store_lease_grant(s, STORE_KEYS, &ttl_s, &lease, &err),
+					   &err);
 	if (code == EXIT_YES)
 		code = guard_run(
 			s, guard,

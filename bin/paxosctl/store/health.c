@@ -52,8 +52,8 @@ static bool can_write(struct store *s, const struct store_info *info, struct err
 
 	if (store_has_failover_wait(s) && info->revision == 0)
 		return database_store_can_create(s, err);
-	store_own_leases(s, STORE_KEYS); /* a recovery period allows this kind */
-	if (store_lease_grant(s, &ttl_s, &lease, err) != STORE_DONE)
+	/* A recovery period allows leases with this owner. */
+	if (store_lease_grant(s, STORE_KEYS, &ttl_s, &lease, err) != STORE_DONE)
 		return false;
 	(void)store_lease_revoke(s, lease, err); /* or it expires */
 	return true;

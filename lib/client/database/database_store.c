@@ -120,11 +120,11 @@ static const char *lease_kind(enum store_owner owner)
 	return owner == STORE_KEYS ? "keys" : "plain";
 }
 
-static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				     struct err *err)
+static enum store_result grant_lease(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				     uint64_t *lease_out, struct err *err)
 {
-	bool is_lock = s->owner == STORE_PROCESS || s->owner == STORE_HOST;
-	bool is_keys = s->owner == STORE_KEYS || s->owner == STORE_HOLDER;
+	bool is_lock = owner == STORE_PROCESS || owner == STORE_HOST;
+	bool is_keys = owner == STORE_KEYS || owner == STORE_HOLDER;
 	uint64_t id = random_lease_id(), granted_s = *ttl_s == 0 ? 1 : *ttl_s;
 	struct database_client *c = begin(s, "grant", id);
 	enum store_result result;
@@ -134,7 +134,7 @@ static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t 
 	if (!is_keys && clock_now_ms() < c->next_grant_ms)
 		return database_client_report_recovery(c, err);
 	database_request_add_number(&c->request, granted_s);
-	database_request_add(&c->request, span_str(lease_kind(s->owner)));
+	database_request_add(&c->request, span_str(lease_kind(owner)));
 	/* A lease whose ID the caller never learns has no keys, so nothing is in doubt. */
 	result = send_command(c, DATABASE_READ, err);
 	if (c->reply.status == DATABASE_STATUS_TTL)

@@ -49,14 +49,15 @@ static enum store_result send_request(struct store *s, struct etcd_call call,
 	return result;
 }
 
-static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				     struct err *err)
+static enum store_result grant_lease(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				     uint64_t *lease_out, struct err *err)
 {
 	Api__LeaseGrantRequest request = API__LEASE_GRANT_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/lease/grant", lease_grant, request);
 	const ProtobufCMessage *answer;
 	enum store_result result;
 
+	(void)owner; /* a cluster treats all leases alike */
 	request.ttl = (int64_t)*ttl_s;
 	result = send_request(s, call, &answer, err);
 	if (result == STORE_DONE) {
@@ -194,11 +195,6 @@ static void wake_on(struct store *s, int fd)
 	http_client_wake_on(endpoints_http(as_http_store(s)->cluster), fd);
 }
 
-static void require_cluster(struct store *s, uint64_t cluster)
-{
-	endpoints_require_cluster(as_http_store(s)->cluster, cluster);
-}
-
 static void http_store_free(struct store *s)
 {
 	struct http_store *h = as_http_store(s);
@@ -222,7 +218,6 @@ static const struct store_backend backend = {
 	.watch_next = http_watch_next,
 	.watch_free = http_watch_free,
 	.wake_on = wake_on,
-	.require = require_cluster,
 };
 
 struct store *http_store_new(struct endpoints *cluster)

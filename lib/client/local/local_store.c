@@ -205,8 +205,8 @@ static int grant_body(struct local_leases *leases, void *arg, enum kv_error *err
 	return r < 0 ? r : local_leases_start(leases, *lease, err);
 }
 
-static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				     struct err *err)
+static enum store_result grant_lease(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				     uint64_t *lease_out, struct err *err)
 {
 	struct local_store *l = as_local_store(s);
 	struct local_lease lease = { .ttl_s = *ttl_s };
@@ -215,12 +215,12 @@ static enum store_result grant_lease(struct store *s, uint64_t *ttl_s, uint64_t 
 		return refuse(KV_ERR_LEASE_TTL_TOO_LARGE, err);
 	random_fill(&lease.id, sizeof(lease.id));
 	lease.id = (lease.id & LOCAL_NUMBER_MAX) | 1;
-	lease.is_ephemeral = s->owner == STORE_PROCESS || s->owner == STORE_HOST;
+	lease.is_ephemeral = owner == STORE_PROCESS || owner == STORE_HOST;
 	*lease_out = lease.id;
-	if (s->owner == STORE_NOBODY || (s->owner == STORE_KEYS && l->grant_count >= DEFERRED_MAX))
+	if (owner == STORE_NOBODY || (owner == STORE_KEYS && l->grant_count >= DEFERRED_MAX))
 		return request(l, ROWS_WRITE, grant_body, &lease, err);
 	/* Without a liveness lock, the lease can only expire. */
-	if (s->owner == STORE_PROCESS &&
+	if (owner == STORE_PROCESS &&
 	    liveness_lock_hold(local_state_liveness(&l->state), lease.id) == 0)
 		lease.liveness = l->state.liveness.file;
 	l->grants = mem_room(l->grants, l->grant_count, &l->grant_cap, sizeof(l->grants[0]));

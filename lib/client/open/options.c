@@ -252,6 +252,7 @@ struct store_settings store_options_settings(const struct store_options *options
 					.timeout_ms = options->timeout_ms,
 					.tls = effective_tls(options),
 					.login = options->login,
+					.may_be_stale = options->may_be_stale,
 					.requires_tls = tls_options_is_specified(options->tls),
 					.may_recreate = options->is_new };
 }
@@ -262,17 +263,17 @@ int store_open_options(struct store **out, const struct store_options *options,
 	struct store_choice choice;
 	int r = store_options_choose(&choice, options, standard, err);
 
+	if (r == 0 && choice.cluster != 0 && !store_url_is_cluster(choice.url))
+		r = err_set(err, -EINVAL,
+			    "%s: cluster: this kind of store does not belong to a cluster",
+			    choice.named_by);
 	if (r == 0 && choice.is_own)
 		r = open_own(&choice, err);
-	if (r == 0)
-		r = store_open_with(out, store_options_settings(options, choice.url), err);
-	if (r == 0 && choice.cluster != 0) {
-		r = store_require_cluster(*out, choice.cluster, err);
-		if (r < 0) {
-			store_free(*out);
-			*out = NULL;
-			(void)err_wrap(err, r, "%s: cluster", choice.named_by);
-		}
+	if (r == 0) {
+		struct store_settings settings = store_options_settings(options, choice.url);
+
+		settings.cluster = choice.cluster;
+		r = store_open_with(out, settings, err);
 	}
 	store_choice_release(&choice);
 	return r;

@@ -25,6 +25,7 @@ struct store_options {
 	uint64_t timeout_ms; /* for each store request */
 	struct tls_options tls;
 	const char *login; /* see struct store_settings */
+	int may_be_stale; /* --stale, for the verbs that have it; see struct store_settings */
 	int is_new; /* --new-store */
 	int is_shown; /* --show-store */
 	int passes_credentials; /* commands inherit HOLDFAST_USER */

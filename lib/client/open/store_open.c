@@ -93,6 +93,8 @@ int store_open_servers_with(struct endpoints **out, struct store_settings settin
 	login = settings.login == NULL ? store_options_user() : NULL;
 	config.login = settings.login == NULL ? login : settings.login;
 	r = tls_file_error(endpoints_open(out, &config, err));
+	if (r == 0 && settings.cluster != 0)
+		endpoints_require_cluster(*out, settings.cluster);
 	tls_options_release(&config.tls);
 	mem_free(login);
 	return r;
@@ -180,9 +182,11 @@ static int open_backend(struct store **out, struct store_settings settings, bool
 		r = err_set(err, -EINVAL, "store %s: %s", redact_address(text).text,
 			    strchr(settings.url, '=') != NULL ? store_url_validate(settings.url)
 							      : "not " URL_EXAMPLES);
-	if (r == 0)
-		(*out)->wake_fd = -1;
-	return r;
+	if (r < 0)
+		return r;
+	(*out)->wake_fd = -1;
+	(*out)->may_be_stale = settings.may_be_stale;
+	return 0;
 }
 
 static void set_label(struct store *s, const char *url)

@@ -33,6 +33,8 @@ struct store_settings {
 	/* For https and rediss. Unspecified files come from the environment and holdfast.conf. */
 	struct tls_options tls;
 	const char *login; /* NAME:PASSWORD for http and https; NULL: see store_options_user */
+	uint64_t cluster; /* for http and https: accept only servers with this ID; 0: any */
+	bool may_be_stale; /* one server may answer a standalone range read from its own state */
 	bool requires_tls; /* refuse URLs to which `tls` does not apply */
 	/*
 	 * Accept a local store whose file is missing or corrupt: keep its intact part, or start a

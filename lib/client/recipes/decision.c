@@ -246,14 +246,14 @@ static enum store_result grant_lease(struct store *s, const struct buf *key, uin
 				     uint64_t *lease_out, struct err *err)
 {
 	uint64_t shared_s = retain_s < LEASE_SHARED_S ? retain_s : LEASE_SHARED_S, key_lease, ttl_s;
-	enum store_result result = store_lease_grant(s, &shared_s, &key_lease, err);
+	enum store_result result = store_lease_grant(s, STORE_KEYS, &shared_s, &key_lease, err);
 	char digits[2 * sizeof(uint64_t) + 1];
 	struct kv_reply reply;
 
 	if (result != STORE_DONE)
 		return result;
 	ttl_s = retain_s + shared_s + LEASE_MARGIN_S;
-	result = store_lease_grant(s, &ttl_s, lease_out, err);
+	result = store_lease_grant(s, STORE_KEYS, &ttl_s, lease_out, err);
 	if (result != STORE_DONE)
 		return result;
 	(void)snprintf(digits, sizeof(digits), "%016" PRIx64, *lease_out);
@@ -279,11 +279,8 @@ static enum store_result find_lease(struct store *s, uint64_t retain_ms, uint64_
 	kv_reply_init(&reply);
 	result = store_run_op(s, get_of(&key), &reply, err);
 	if (result == STORE_DONE &&
-	    (reply.item_count == 0 || hex_number(reply.items[0].value, lease_out) < 0)) {
-		store_own_leases(s, STORE_KEYS);
+	    (reply.item_count == 0 || hex_number(reply.items[0].value, lease_out) < 0))
 		result = grant_lease(s, &key, retain_s, lease_out, err);
-		store_own_leases(s, STORE_NOBODY);
-	}
 	kv_reply_release(&reply);
 	buf_release(&key);
 	return result;

@@ -46,13 +46,14 @@ void lease_set_margin(struct lease *l, uint64_t margin_s)
 	count_from(l, sent_ms);
 }
 
-enum store_result lease_grant(struct lease *l, struct store *s, uint64_t ttl_s, struct err *err)
+enum store_result lease_grant(struct lease *l, struct store *s, enum store_owner owner,
+			      uint64_t ttl_s, struct err *err)
 {
 	uint64_t sent_ms = clock_now_ms();
 	enum store_result result;
 
 	*l = (struct lease){ .store = s, .ttl_s = ttl_s };
-	result = store_lease_grant(s, &l->ttl_s, &l->id, err);
+	result = store_lease_grant(s, owner, &l->ttl_s, &l->id, err);
 	if (result == STORE_DONE)
 		count_from(l, sent_ms);
 	return result;

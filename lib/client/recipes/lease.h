@@ -5,7 +5,7 @@
  * last acknowledged renewal, so its deadline comes first regardless of network delays. The owner's
  * clock keeps running while its host is suspended (CLOCK_BOOTTIME).
  *
- *	result = lease_grant(&lease, store, 10, &err);
+ *	result = lease_grant(&lease, store, STORE_PROCESS, 10, &err);
  *	while (lease_left_ms(&lease) > 0) {
  *		...wait for work, at most lease_due_ms(&lease)...
  *		lease_renew_if_due(&lease, &err);
@@ -27,7 +27,8 @@ struct lease {
 };
 
 /* Grant a lease for ttl_s seconds. The store may grant more; l->ttl_s is the actual TTL. */
-enum store_result lease_grant(struct lease *l, struct store *s, uint64_t ttl_s, struct err *err);
+enum store_result lease_grant(struct lease *l, struct store *s, enum store_owner owner,
+			      uint64_t ttl_s, struct err *err);
 
 /* Take over an existing lease by renewing it. Return STORE_REFUSED if it does not exist. */
 enum store_result lease_adopt(struct lease *l, struct store *s, uint64_t id, struct err *err);

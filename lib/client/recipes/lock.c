@@ -254,14 +254,12 @@ static void add_part(struct lock *l, const char *name)
 static enum store_result grant_lease(struct lock *l, struct err *err)
 {
 	const struct lock_options *o = &l->options;
+	/* With a delay, the lock must stay held after this process terminates. */
+	enum store_owner owner = o->delay_s > 0 || o->outlives_process ? STORE_HOST : STORE_PROCESS;
 	enum store_result result;
 	struct lease lease;
 
-	/* With a delay, the lock must stay held after this process terminates. */
-	store_own_leases(l->store,
-			 o->delay_s > 0 || o->outlives_process ? STORE_HOST : STORE_PROCESS);
-	result = lease_grant(&lease, l->store, o->ttl_s + o->delay_s, err);
-	store_own_leases(l->store, STORE_NOBODY);
+	result = lease_grant(&lease, l->store, owner, o->ttl_s + o->delay_s, err);
 	if (result != STORE_DONE)
 		return result;
 	lease_set_margin(&lease, o->delay_s);
@@ -690,6 +688,7 @@ enum store_result lock_acquire_slot(struct lock *l, uint64_t *slot_out, struct e
 /* Move the entries to a new lease that is never renewed, then revoke the old lease. */
 enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 {
+	enum store_owner owner = l->options.is_renewed_by_token ? STORE_HOLDER : STORE_KEYS;
 	struct buf value = BUF_INIT(LIMIT_RECORD_BYTES);
 	uint32_t count = (uint32_t)l->part_count;
 	struct kv_program p = { 0 };
@@ -700,9 +699,7 @@ enum store_result lock_detach(struct lock *l, uint64_t time_s, struct err *err)
 	store_wake_on(l->store, -1);
 	l->options.kind = LOCK_KEPT;
 	write_value(l, &value);
-	store_own_leases(l->store, l->options.is_renewed_by_token ? STORE_HOLDER : STORE_KEYS);
-	result = store_lease_grant(l->store, &time_s, &lease, err);
-	store_own_leases(l->store, STORE_NOBODY);
+	result = store_lease_grant(l->store, owner, &time_s, &lease, err);
 	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 0 } });
 	for (size_t i = 0; i < count; i++)
 		kv_program_add_compare(&p,

@@ -456,10 +456,8 @@ enum store_result request_record_finish(struct request_record *r, enum request_s
 	r->is_permanent = kept_s == REQUEST_FOREVER;
 	if (r->is_permanent)
 		kept_s = 0;
-	store_own_leases(r->store, STORE_KEYS);
 	if (kept_s != 0)
-		result = store_lease_grant(r->store, &kept_s, &expected.lease, &r->why);
-	store_own_leases(r->store, STORE_NOBODY);
+		result = store_lease_grant(r->store, STORE_KEYS, &kept_s, &expected.lease, &r->why);
 	if (result != STORE_DONE)
 		return result;
 	r->time_s = clock_wall_ms() / 1000;

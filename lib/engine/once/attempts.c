@@ -48,11 +48,9 @@ static enum store_result grant(struct attempts *a, uint64_t ttl_s, struct err *e
 	enum store_result result;
 	unsigned count = 0;
 
-	store_own_leases(a->run->store, STORE_PROCESS);
 	do
-		result = lease_grant(&a->lease, a->run->store, ttl_s, err);
+		result = lease_grant(&a->lease, a->run->store, STORE_PROCESS, ttl_s, err);
 	while (result == STORE_UNKNOWN && ++count < GRANTS_MAX); /* an unused lease expires */
-	store_own_leases(a->run->store, STORE_NOBODY);
 	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
 }
 
@@ -99,15 +97,14 @@ static enum exit_code grant_lease(struct attempts *a)
 static enum store_result restore_claim(struct attempts *a)
 {
 	struct store *s = a->run->store;
+	/* A recovering store accepts no new key on the lease of a lock. */
+	enum store_owner owner = store_recovery_ms(s) > 0 ? STORE_KEYS : STORE_HOLDER;
 	enum store_result result;
 	bool is_ours = false;
 	struct lease lease;
 	struct err err;
 
-	/* A recovering store accepts no new key on the lease of a lock. */
-	store_own_leases(s, store_recovery_ms(s) > 0 ? STORE_KEYS : STORE_HOLDER);
-	result = lease_grant(&lease, s, a->lease.ttl_s, &err);
-	store_own_leases(s, STORE_NOBODY);
+	result = lease_grant(&lease, s, owner, a->lease.ttl_s, &err);
 	if (result == STORE_DONE)
 		result = request_record_restore(a->record, &lease, &is_ours);
 	if (result != STORE_DONE)

@@ -117,7 +117,7 @@ static void step_lease(struct comparison *c)
 	if (generate_below(&c->generator, 5) == 0)
 		return;
 	entry = (struct kv_entry){ .type = KV_ENTRY_LEASE_GRANT, .ttl_s = TTL_S };
-	if (!is_done(c, store_lease_grant(c->store, &entry.ttl_s, lease, &c->err)))
+	if (!is_done(c, store_lease_grant(c->store, STORE_NOBODY, &entry.ttl_s, lease, &c->err)))
 		fail_step(c, c->err.text);
 	entry.lease = *lease;
 	if (!apply(c, entry))

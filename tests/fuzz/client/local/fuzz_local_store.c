@@ -45,9 +45,8 @@ static void populate(const char *url)
 	struct err err;
 
 	fuzz_require(store_open(&s, url, TIMEOUT_MS, &err) == 0);
-	fuzz_require(store_lease_grant(s, &ttl_s, &durable, &err) == STORE_DONE);
-	store_own_leases(s, STORE_PROCESS);
-	fuzz_require(store_lease_grant(s, &ttl_s, &ephemeral, &err) == STORE_DONE);
+	fuzz_require(store_lease_grant(s, STORE_NOBODY, &ttl_s, &durable, &err) == STORE_DONE);
+	fuzz_require(store_lease_grant(s, STORE_PROCESS, &ttl_s, &ephemeral, &err) == STORE_DONE);
 	fuzz_require(put(s, "a", LARGE_BYTES, 0) && put(s, "a", 1, durable) &&
 		     put(s, "b", LARGE_BYTES, ephemeral));
 	store_free(s);

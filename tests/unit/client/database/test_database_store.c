@@ -152,8 +152,7 @@ static enum store_result grant(enum store_owner owner, uint64_t ttl_s)
 {
 	uint64_t lease;
 
-	store_own_leases(store, owner);
-	return store_lease_grant(store, &ttl_s, &lease, &err);
+	return store_lease_grant(store, owner, &ttl_s, &lease, &err);
 }
 
 /* --- Encoding and decoding. */

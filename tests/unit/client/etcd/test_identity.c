@@ -58,6 +58,9 @@ static uint64_t asks(const int *clusters, uint64_t required, struct err *err)
 {
 	struct http_server_child servers[SERVERS_MAX];
 	char urls[64 * SERVERS_MAX + 1] = "";
+	struct store_settings settings = { .url = urls,
+					   .timeout_ms = TIMEOUT_MS,
+					   .cluster = required };
 	uint64_t ttl_s = 0;
 	struct store *s;
 	size_t count = 0;
@@ -67,9 +70,7 @@ static uint64_t asks(const int *clusters, uint64_t required, struct err *err)
 		(void)snprintf(urls + strlen(urls), sizeof(urls) - strlen(urls), "%s%s",
 			       count == 0 ? "" : ",", servers[count].url);
 	}
-	s = open_store(urls);
-	if (required != 0)
-		assert_int_equal(store_require_cluster(s, required, err), 0);
+	assert_int_equal(store_open_with(&s, settings, err), 0);
 	if (store_lease_renew(s, 1, &ttl_s, err) != STORE_DONE)
 		ttl_s = 0;
 	store_free(s);

@@ -88,8 +88,7 @@ static uint64_t grant(struct fixture *f, enum store_owner owner)
 {
 	uint64_t ttl_s = TTL_S, lease;
 
-	store_own_leases(f->store, owner);
-	assert_int_equal(store_lease_grant(f->store, &ttl_s, &lease, NULL), STORE_DONE);
+	assert_int_equal(store_lease_grant(f->store, owner, &ttl_s, &lease, NULL), STORE_DONE);
 	return lease;
 }
 

@@ -208,9 +208,9 @@ static void test_local_store__any_handle_can_expire_a_lease(void **state)
 	fake_clock_start();
 	one = open_store(&shared);
 	two = open_store(&shared);
-	assert_int_equal(store_lease_grant(one, &long_s, &lasting, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(one, STORE_NOBODY, &long_s, &lasting, &err), STORE_DONE);
 	assert_true(put(one, "b", 2, lasting) > 0);
-	assert_int_equal(store_lease_grant(one, &short_s, &ending, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(one, STORE_NOBODY, &short_s, &ending, &err), STORE_DONE);
 	options.from_revision = put(one, "a", 1, ending) + 1;
 	assert_int_equal(store_watch_open(two, &options, &w, &err), STORE_DONE);
 	check_value(one, "a", "1");
@@ -237,8 +237,7 @@ static void hold(const struct shared *shared, int ready)
 	uint64_t ttl_s = 600, lease;
 	struct err err;
 
-	store_own_leases(s, STORE_PROCESS);
-	assert_int_equal(store_lease_grant(s, &ttl_s, &lease, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_PROCESS, &ttl_s, &lease, &err), STORE_DONE);
 	assert_true(put(s, "lock", 1, lease) > 0);
 	assert_int_equal(write(ready, "", 1), 1);
 	for (;;)
@@ -304,9 +303,8 @@ static void test_local_store__revisions_are_not_reused_after_a_reboot(void **sta
 	struct err err;
 
 	(void)state;
-	assert_int_equal(store_lease_grant(s, &long_s, &lasting, &err), STORE_DONE);
-	store_own_leases(s, STORE_PROCESS);
-	assert_int_equal(store_lease_grant(s, &long_s, &owned, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_NOBODY, &long_s, &lasting, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_PROCESS, &long_s, &owned, &err), STORE_DONE);
 	(void)put(s, "kept", 1, 0);
 	(void)put(s, "leased", 2, lasting);
 	revision = put(s, "lock", 3, owned);
@@ -369,8 +367,8 @@ static void test_local_store__a_running_holder_keeps_its_lock_if_the_wal_is_lost
 	struct err err;
 
 	(void)state;
-	store_own_leases(holder, STORE_PROCESS);
-	assert_int_equal(store_lease_grant(holder, &ttl_s, &lease, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(holder, STORE_PROCESS, &ttl_s, &lease, &err),
+			 STORE_DONE);
 	(void)put(holder, "lock", 1, lease);
 	assert_int_equal(sqlite3_open(shared.url + strlen("local:"), &db), SQLITE_OK);
 	assert_int_equal(sqlite3_exec(db, "PRAGMA wal_checkpoint(FULL)", NULL, NULL, NULL),

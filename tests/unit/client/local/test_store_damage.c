@@ -143,7 +143,7 @@ static void make_store(const char *url)
 	struct err err;
 
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), 0);
-	assert_int_equal(store_lease_grant(s, &ttl_s, &lease, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_NOBODY, &ttl_s, &lease, &err), STORE_DONE);
 	put(s, "a", "1", 0);
 	put(s, "b", "2", lease);
 	put(s, "large", memset(large, 'x', LARGE_BYTES), 0);
@@ -155,8 +155,7 @@ static void make_store(const char *url)
 	checkpoint(url);
 	assert_int_equal(store_open(&s, url, TIMEOUT_MS, &err), 0);
 	put(s, "a", "3", 0);
-	store_own_leases(s, STORE_HOST);
-	assert_int_equal(store_lease_grant(s, &ttl_s, &lease, &err), STORE_DONE);
+	assert_int_equal(store_lease_grant(s, STORE_HOST, &ttl_s, &lease, &err), STORE_DONE);
 	put(s, "lock", "4", lease);
 	store_free(s);
 }

@@ -31,10 +31,10 @@ static enum store_result lossy_run(struct store *s, const struct kv_program *pro
 	return STORE_UNKNOWN;
 }
 
-static enum store_result lossy_grant(struct store *s, uint64_t *ttl_s, uint64_t *lease_out,
-				     struct err *err)
+static enum store_result lossy_grant(struct store *s, enum store_owner owner, uint64_t *ttl_s,
+				     uint64_t *lease_out, struct err *err)
 {
-	return store_lease_grant(((struct lossy *)s)->file, ttl_s, lease_out, err);
+	return store_lease_grant(((struct lossy *)s)->file, owner, ttl_s, lease_out, err);
 }
 
 static enum store_result lossy_revoke(struct store *s, uint64_t lease, struct err *err)

@@ -33,7 +33,8 @@ static void open_world(struct world *w, bool is_late)
 	if (store_open(&w->lossy.file, url, TIMEOUT_MS, &err) < 0)
 		fail_msg("%s", err.text);
 	request_record_init(&w->record, &w->lossy.store, "test", "key");
-	assert_int_equal(lease_grant(&w->lease, &w->lossy.store, LEASE_S, &err), STORE_DONE);
+	assert_int_equal(lease_grant(&w->lease, &w->lossy.store, STORE_NOBODY, LEASE_S, &err),
+			 STORE_DONE);
 }
 
 static void close_world(struct world *w)
@@ -105,7 +106,8 @@ static void test_request_record__a_run_by_another_client_is_not_claimed(void **s
 
 	(void)state;
 	open_world(&w, false);
-	assert_int_equal(lease_grant(&lease, &w.lossy.store, LEASE_S, &err), STORE_DONE);
+	assert_int_equal(lease_grant(&lease, &w.lossy.store, STORE_NOBODY, LEASE_S, &err),
+			 STORE_DONE);
 	request_record_init(&other, &w.lossy.store, "test", "key");
 	assert_int_equal(request_record_start(&other, 1, &lease, &is_ours), STORE_DONE);
 	assert_true(is_ours);
@@ -181,8 +183,10 @@ static void test_request_record__an_unacknowledged_restore_can_be_repeated(void 
 	start(&w);
 	revision = w.record.revision;
 	assert_int_equal(store_lease_revoke(w.lossy.file, w.lease.id, NULL), STORE_DONE);
-	assert_int_equal(lease_grant(&second, &w.lossy.store, LEASE_S, NULL), STORE_DONE);
-	assert_int_equal(lease_grant(&third, &w.lossy.store, LEASE_S, NULL), STORE_DONE);
+	assert_int_equal(lease_grant(&second, &w.lossy.store, STORE_NOBODY, LEASE_S, NULL),
+			 STORE_DONE);
+	assert_int_equal(lease_grant(&third, &w.lossy.store, STORE_NOBODY, LEASE_S, NULL),
+			 STORE_DONE);
 	w.lossy.losses = UINT_MAX;
 	assert_int_equal(request_record_restore(&w.record, &second, &is_ours), STORE_UNKNOWN);
 	assert_int_equal(w.record.revision, revision);

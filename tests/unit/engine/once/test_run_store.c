@@ -21,7 +21,8 @@ static void claim(struct world *w, struct once_run *run)
 {
 	bool is_ours = false;
 
-	assert_int_equal(lease_grant(&w->lease, w->lossy.file, 3600, NULL), STORE_DONE);
+	assert_int_equal(lease_grant(&w->lease, w->lossy.file, STORE_NOBODY, 3600, NULL),
+			 STORE_DONE);
 	assert_int_equal(request_record_read(&run->record, false), STORE_DONE);
 	assert_int_equal(request_record_start(&run->record, 1, &w->lease, &is_ours), STORE_DONE);
 	assert_true(is_ours);
