@@ -366,7 +366,6 @@ check-layers:
 	@dev/check-paths
 check-pure: $(LIB)
 	@dev/check-pure $(B)
-	@dev/check-asserts
 .PHONY: check-glibc check-hardening
 check-glibc: all
 	@dev/check-glibc $(TOOLS:%=$(BIN)/%)

@@ -352,19 +352,6 @@ lines()
 	accepts dev/tidy tests/unit/a.c
 }
 
-# --- dev/check-words. The words are assembled from pieces, so that it does not flag this file.
-
-@test "words: a nonstandard word is refused in text and in identifiers, with the word to use" {
-	copy_tree dev/check-words
-	mkdir -p lib/base man
-	echo '/* An unfolder runs for every blank line. */' >lib/base/a.c
-	accepts dev/check-words
-	echo 'int data_fol''der;' >>lib/base/a.c
-	echo 'Some''body may hold it.' >man/a.1
-	refuses 'lib/base/a.c:2: "fol''der": write "directory"' dev/check-words
-	refuses 'man/a.1:1: "Some''body": name the subject' dev/check-words
-}
-
 # --- dev/check-glibc
 
 @test "glibc: a function that is newer than 2.34 is reported" {
@@ -426,7 +413,7 @@ lines()
 }
 
 @test "lint: a tool that is not installed is reported as skipped" {
-	copy_tree dev/lint dev/tidy dev/check-words
+	copy_tree dev/lint dev/tidy
 	mkdir -p lib/base bin tests path
 	printf '/* x */\n' >lib/base/a.c
 	for tool in sh dirname find sort mktemp rm awk tail od grep head sed; do

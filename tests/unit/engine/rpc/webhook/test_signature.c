@@ -10,10 +10,7 @@
 #include "net/http/http_parse.h"
 #include "unit/unit.h"
 
-/* The published secret is split because it has a word that dev/check-words rejects. */
-#define GITHUB_SECRET \
-	"It's a Secret to Every" \
-	"body"
+#define GITHUB_SECRET "It's a Secret to Everybody"
 #define GITHUB_BODY "Hello, World!"
 #define GITHUB_SUM "757107ea0eb2509fc211221cce984b8a37570b6d7586c22c46f4379c8b043e17"
 #define GITHUB_HEADER "X-Hub-Signature-256: sha256=" GITHUB_SUM "\r\n"
