@@ -5,8 +5,9 @@ ARG BASE=docker.io/library/debian:13-slim
 
 FROM $BASE AS build
 WORKDIR /src
-COPY dev/packages dev/packages.txt dev/environment.sh dev/progress dev/
-RUN dev/packages --install build && apt-get install -y --no-install-recommends make
+COPY dev/deps dev/deps
+COPY dev/build dev/build
+RUN dev/deps/packages --install build && apt-get install -y --no-install-recommends make
 COPY . .
 RUN make && strip build/bin/*
 

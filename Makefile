@@ -51,13 +51,13 @@ ifneq ($(if $(TOOLS),$(filter-out $(ALL_TOOLS),$(TOOLS)),none),)
 $(error TOOLS must be some of: $(ALL_TOOLS))
 endif
 OMITTED   := $(filter-out $(TOOLS),$(ALL_TOOLS))
-PACKAGES  := TOOLS='$(TOOLS)' CC='$(CC)' CPPFLAGS='$(CPPFLAGS)' PKG_CONFIG='$(PKG_CONFIG)' dev/packages
+PACKAGES  := TOOLS='$(TOOLS)' CC='$(CC)' CPPFLAGS='$(CPPFLAGS)' PKG_CONFIG='$(PKG_CONFIG)' dev/deps/packages
 NEEDED    := $(shell $(PACKAGES) --list build)
 # $(call needed,LIBRARY,TEXT): TEXT if one of the tools needs the library.
 needed     = $(if $(filter $(1),$(NEEDED)),$(2))
 # $(call of_tools,FILES): the files, except those that are named after an omitted tool.
 of_tools   = $(foreach f,$(1),$(if $(filter $(OMITTED:=.%) $(OMITTED:=-%),$(notdir $(f))),,$(f)))
-LIB_SRC   := $(if $(OMITTED),$(shell dev/sources '$(TOOLS)' '$(NEEDED)'),$(call find,lib,%.c))
+LIB_SRC   := $(if $(OMITTED),$(shell dev/build/sources '$(TOOLS)' '$(NEEDED)'),$(call find,lib,%.c))
 # The programs that database servers run, which the library contains as strings.
 EMBEDDED  := $(call find,lib,%.sql %.lua)
 HEADERS   := $(call find,lib bin,%.h)
@@ -118,7 +118,7 @@ WARNINGS      += -Wno-pedantic -Wno-cast-qual -Wno-conversion -Wno-missing-field
 endif
 MACHINE       := $(shell $(CC) -dumpmachine 2>/dev/null)
 X86           := $(findstring x86_64,$(MACHINE))
-# Hardening does not rely on the defaults of the compiler; dev/check-hardening verifies the result.
+# Hardening does not rely on the defaults of the compiler; dev/check/check-hardening verifies the result.
 # Older versions of clang have no stack clash protection for arm64, and warn about the option.
 STACK_CLASH   := $(shell $(CC) -Werror -fstack-clash-protection -fsyntax-only -x c /dev/null 2>/dev/null && \
                          echo -fstack-clash-protection)
@@ -187,10 +187,10 @@ $(B)/proto/%.pb-c.o: $(B)/proto/%.pb-c.c $(B)/flags
 	$(say) CC $<
 	$(Q)$(CC) $(ALL_CFLAGS) -w -fdata-sections -ffunction-sections -c -o $@ $<
 
-$(EMBEDDED:%=$(B)/%.c): $(B)/%.c: % dev/embed
+$(EMBEDDED:%=$(B)/%.c): $(B)/%.c: % dev/build/embed
 	@mkdir -p $(@D)
 	$(say) EMBED $<
-	$(Q)dev/embed $< >$@
+	$(Q)dev/build/embed $< >$@
 $(EMBEDDED:%=$(B)/%.o): %.o: %.c $(B)/flags
 	$(Q)$(CC) $(ALL_CFLAGS) -Wno-overlength-strings -c -o $@ $<
 
@@ -218,9 +218,9 @@ asan tsan cover:
 
 # --- Tests. Each unit test file is one program, whose list of cases is generated from its source.
 # The tests in tests/unit/bin/TOOL are also linked with the modules of that tool.
-$(B)/tests/unit/%.main.c: tests/unit/%.c dev/unit-main
+$(B)/tests/unit/%.main.c: tests/unit/%.c dev/test/unit-main
 	@mkdir -p $(@D)
-	$(Q)dev/unit-main $< >$@
+	$(Q)dev/test/unit-main $< >$@
 # Without optimization, the tests themselves compile in half the time.
 $(B)/tests/unit/%.main.o: $(B)/tests/unit/%.main.c $(B)/flags
 	$(say) CC $<
@@ -278,8 +278,8 @@ test-programs: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores $(B)/t
 export HOLDFAST_BIN   := $(CURDIR)/$(BIN)
 export HOLDFAST_BUILD := $(CURDIR)/$(B)
 export HOLDFAST_MODE  := $(MODE)
-# A prefix for commands that use the programs in build/unpacked. dev/run-bats does not need it.
-WITH_PEERS := HOLDFAST_SOURCE=$$PWD && . dev/environment.sh &&
+# A prefix for commands that use the programs in build/unpacked. dev/test/run-bats does not need it.
+WITH_PEERS := HOLDFAST_SOURCE=$$PWD && . dev/deps/environment.sh &&
 
 # --- The simulator: `make sim PROTOCOL=raft SEED=1 SEEDS=1000`, on every processor.
 PROTOCOL ?= raft
@@ -287,28 +287,28 @@ SEED     ?= 1
 SEEDS    ?= 200
 .PHONY: sim sim-ci sim-break check-sim
 sim: $(B)/tests/sim/sim
-	@dev/sim $(B) $(PROTOCOL) $(SEED) $(SEEDS)
+	@dev/test/sim $(B) $(PROTOCOL) $(SEED) $(SEEDS)
 check-sim: $(B)/tests/sim/sim
-	@for p in $$($< --protocols); do dev/sim $(B) $$p 1 60 || exit 1; done
+	@for p in $$($< --protocols); do dev/test/sim $(B) $$p 1 60 || exit 1; done
 sim-ci: $(B)/tests/sim/sim
-	@for p in $$($< --protocols); do dev/sim $(B) $$p 61 200 || exit 1; done
+	@for p in $$($< --protocols); do dev/test/sim $(B) $$p 61 200 || exit 1; done
 sim-break: $(B)/tests/sim/sim
 	@for p in $(if $(filter file,$(origin PROTOCOL)),$$($< --protocols),$(PROTOCOL)); do \
-		dev/sim-break $(B) $$p $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS) || exit 1; done
+		dev/test/sim-break $(B) $$p $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS) || exit 1; done
 
 # Measure the cost and failover time of each protocol, and write them to docs/PROTOCOLS.md.
 .PHONY: protocols
 protocols: $(B)/tests/figures/figures
-	@dev/figures $(B) --write
+	@dev/docs/figures $(B) --write
 
 # A scenario is a list of commands with its expected trace. sim-rewrite accepts the current traces.
 .PHONY: check-scenario sim-rewrite scenario-break
 check-scenario: $(B)/tests/scenario/scenario
-	@dev/scenario $(B) $(ONLY)
+	@dev/test/scenario $(B) $(ONLY)
 sim-rewrite: $(B)/tests/scenario/scenario
-	@dev/scenario $(B) --rewrite $(ONLY)
+	@dev/test/scenario $(B) --rewrite $(ONLY)
 scenario-break: $(B)/tests/scenario/scenario
-	@dev/scenario-break $(B) $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
+	@dev/test/scenario-break $(B) $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
 
 # Check the alerts of three monitors against random failures: `make alert-model STEPS=300 SEED=7`.
 STEPS ?= 100
@@ -325,12 +325,12 @@ runbook-model-ci: $(B)/tests/runbook/model
 runbook-sample: $(B)/tests/runbook/model
 	@$< sample 20000 $(SEED)
 runbook-break: $(B)/tests/runbook/model
-	@dev/sim-break $(B) runbook $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
+	@dev/test/sim-break $(B) runbook $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
 
 # Simulate 24 hours of faults, in longer runs.
 .PHONY: sim-day
 sim-day: $(B)/tests/sim/sim
-	@dev/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
+	@dev/test/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
 
 .PHONY: check-unit check-threads check-e2e check-fuzz check-layers check-pure check-docs check-headers check-quickstart
 ifeq ($(shell $(PKG_CONFIG) --exists cmocka 2>/dev/null && echo yes),)
@@ -338,17 +338,17 @@ check-unit:
 	@printf 'ok - all tests in %s # SKIP cmocka is not installed\n' $(UNITS)
 else
 check-unit: $(patsubst %,$(B)/tests/unit/%,$(if $(ONLY),$(filter $(ONLY) $(addprefix %/,$(ONLY)),$(UNITS)),$(UNITS)))
-	@dev/run-programs $^
+	@dev/test/run-programs $^
 endif
 # ThreadSanitizer runs only the programs that use threads or signals.
 check-threads: $(UNITS:%=$(B)/tests/unit/%)
-	+@$(MAKE) MODE=tsan UNITS="$$(dev/threaded $(filter-out %/test_child_missing,$^))" check-unit
+	+@$(MAKE) MODE=tsan UNITS="$$(dev/test/threaded $(filter-out %/test_child_missing,$^))" check-unit
 # The bats tag `slow` keeps a case, or a whole file, out of make test, and the further tag `ci` puts
 # it into make test-full. Each target gets only the files that concern it, because bats parses them
 # all before it starts.
 .PHONY: check-e2e-quick check-e2e-ci check-guides
 TEST_SECONDS ?= 300
-BATS          = BATS_TEST_TIMEOUT=$(TEST_SECONDS) dev/run-bats
+BATS          = BATS_TEST_TIMEOUT=$(TEST_SECONDS) dev/test/run-bats
 comma        := ,
 check-e2e: test-programs
 	@$(BATS) $(if $(TAGS),--tags '$(TAGS)') $(or $(subst $(comma), ,$(ONLY)),$(E2E))
@@ -357,30 +357,30 @@ check-e2e-quick: test-programs
 check-e2e-ci: test-programs
 	@$(BATS) $(or $(ONLY),--tags ci $$(grep -l '_tags=.*ci$$' $(E2E)))
 check-guides: test-programs
-	@dev/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
+	@dev/test/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
 check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
-	@dev/run-fuzz $^
+	@dev/test/run-fuzz $^
 check-layers:
-	@dev/check-layers
-	@dev/check-names
-	@dev/check-paths
+	@dev/check/check-layers
+	@dev/check/check-names
+	@dev/check/check-paths
 check-pure: $(LIB)
-	@dev/check-pure $(B)
+	@dev/check/check-pure $(B)
 .PHONY: check-glibc check-hardening
 check-glibc: all
-	@dev/check-glibc $(TOOLS:%=$(BIN)/%)
+	@dev/check/check-glibc $(TOOLS:%=$(BIN)/%)
 check-hardening: all
-	@dev/check-hardening $(TOOLS:%=$(BIN)/%)
+	@dev/check/check-hardening $(TOOLS:%=$(BIN)/%)
 check-docs: all $(B)/tests/figures/figures
-	@dev/check-docs
-	@dev/check-links
-	@dev/figures $(B)
+	@dev/check/check-docs
+	@dev/check/check-links
+	@dev/docs/figures $(B)
 check-headers: $(PROTO:%=%.h)
-	@dev/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
+	@dev/check/check-headers $(CC) $(ALL_CFLAGS) -- $(HEADERS)
 check-quickstart: all
 	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
 
-# --- The four test targets, which CONTRIBUTING.md describes, and their stages. dev/test-long.txt
+# --- The four test targets, which CONTRIBUTING.md describes, and their stages. dev/test/test-long.txt
 # lists those of make test-long.
 USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
                   $(if $(filter release,$(MODE)),check-hardening)
@@ -393,49 +393,49 @@ RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-par
 MINUTES        ?= 60
 .PHONY: check test test-full test-long test-release $(RELEASE_STAGES)
 check:
-	@dev/stages $(if $(TOOL),check-unit $(if $(FUZZERS),check-fuzz) check-e2e,$(SOURCE_STAGES))
+	@dev/test/stages $(if $(TOOL),check-unit $(if $(FUZZERS),check-fuzz) check-e2e,$(SOURCE_STAGES))
 test:
-	@dev/packages --install build
-	@dev/packages --try test
-	@dev/stages $(USER_STAGES)
+	@dev/deps/packages --install build
+	@dev/deps/packages --try test
+	@dev/test/stages $(USER_STAGES)
 test-full:
 	@rm -f build/log/totals
-	@dev/packages --install build test full
+	@dev/deps/packages --install build test full
 	-+@$(MAKE) test
-	@dev/stages --continue $(FULL_STAGES)
+	@dev/test/stages --continue $(FULL_STAGES)
 test-long:
-	@dev/packages --install build test full long
-	@dev/test-long $(MINUTES) $(TOOL)
+	@dev/deps/packages --install build test full long
+	@dev/test/test-long $(MINUTES) $(TOOL)
 test-release: export STAGE_SECONDS ?= 3600
 test-release: need-release-packages
-	@dev/stages $(RELEASE_STAGES)
+	@dev/test/stages $(RELEASE_STAGES)
 .PHONY: need-release-packages
 need-release-packages:
-	@dev/packages --check release 2>/dev/null || { \
+	@dev/deps/packages --check release 2>/dev/null || { \
 		echo 'This installs packages that start services on this host, such as patroni and podman.'; \
 		[ ! -t 0 ] || { printf 'Press Enter to continue, or Ctrl-C to stop. '; read -r answer; }; }
-	@dev/packages --install build test full long release
+	@dev/deps/packages --install build test full long release
 test-archives: test-programs
-	@dev/make-release
-	@dev/run-bats tests/system/release.bats
+	@dev/release/make-release
+	@dev/test/run-bats tests/system/release.bats
 .PHONY: test-etcdctl-check
 test-etcdctl-check: test-programs
 	@$(WITH_PEERS) tests/system/etcdctl-check
 # Roll a cluster from the commit in tests/system/baseline to the current code and back.
 test-upgrade: test-programs
 	+@tests/system/build-baseline
-	@dev/run-bats tests/system/upgrade.bats
+	@dev/test/run-bats tests/system/upgrade.bats
 # Build each tool with only its own libraries, or the one in TOOL, and all of them with clang.
 test-partial-build:
 	+@tests/system/partial-build $(TOOL)
 test-patroni: test-programs
-	@dev/run-bats tests/system/patroni.bats
+	@dev/test/run-bats tests/system/patroni.bats
 # Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
 test-mysql: test-programs
 	@tests/system/mysql
 # Send webhooks to rpc from a real Gitea (TEST_GITEA) and Alertmanager.
 test-senders: test-programs
-	@dev/run-bats tests/system/senders.bats
+	@dev/test/run-bats tests/system/senders.bats
 # Run a Kubernetes control plane on paxosd for eight minutes, or for KUBERNETES_SECONDS.
 test-kubernetes: test-programs
 	@$(WITH_PEERS) tests/system/kubernetes
@@ -453,7 +453,7 @@ test-production-archive: release
 	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.gz
 .PHONY: valgrind
 valgrind: all
-	@dev/run-valgrind
+	@dev/test/run-valgrind
 
 # These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
 test-container:
@@ -461,27 +461,27 @@ test-container:
 test-minimal:
 	@tests/system/minimal
 test-debian13:
-	@tests/system/debian-root trixie sh -c 'make test CI=1 && dev/packages --check test'
+	@tests/system/debian-root trixie sh -c 'make test CI=1 && dev/deps/packages --check test'
 
 # --- Quick start: install the dependencies, build, and run a demonstration.
 .PHONY: quickstart
 quickstart:
-	@dev/packages --install build
+	@dev/deps/packages --install build
 	@echo 'building the tools into $(BIN)'
-	+@dev/progress --show-failure build build/log/build.log $(MAKE) all
+	+@dev/build/progress --show-failure build build/log/build.log $(MAKE) all
 	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh $(TREE)
 
 # --- Quality
 .PHONY: lint format completions config-keys tags
 lint:
-	@dev/lint
+	@dev/check/lint
 format:
 	clang-format-19 -i $(C_FILES)
 completions: all
-	@dev/gen-completions --write
+	@dev/docs/gen-completions --write
 config-keys: all
-	@dev/gen-config-keys --write
-	@dev/gen-default-configs --write
+	@dev/docs/gen-config-keys --write
+	@dev/docs/gen-default-configs --write
 tags:
 	ctags -R lib bin tests
 
@@ -492,29 +492,29 @@ FUZZED   = $(or $(subst $(comma), ,$(ONLY)),$(FUZZERS))
 fuzz:
 	@command -v clang >/dev/null || { echo 'fuzz: clang is not installed (Debian: clang libclang-rt-dev)' >&2; exit 69; }
 	+$(Q)$(MAKE) MODE=fuzz CC=clang build/fuzz/libholdfast.a $(FUZZED:%=build/fuzz/bin/%)
-	@dev/fuzz $(SECONDS) $(FUZZED)
+	@dev/test/fuzz $(SECONDS) $(FUZZED)
 list-fuzzers:
 	@printf '%s\n' $(FUZZERS)
 
 # --- Benchmarks against peers
 .PHONY: bench bench-smoke
 bench: test-programs
-	@dev/packages --install build test full long bench
-	@dev/bench --write $(SUITE)
+	@dev/deps/packages --install build test full long bench
+	@dev/bench/bench --write $(SUITE)
 bench-smoke: test-programs
-	@dev/bench --smoke
+	@dev/bench/bench --smoke
 
 # --- The documentation site, and the pictures in the documents
 .PHONY: site pictures
 site:
-	@dev/packages --install site
+	@dev/deps/packages --install site
 	@rm -rf build/site
-	@dev/site build/site
-	@dev/check-site build/site
+	@dev/docs/site build/site
+	@dev/docs/check-site build/site
 	@echo build/site/index.html
 pictures: all
-	@dev/packages --install pictures
-	@$(WITH_PEERS) dev/pictures
+	@dev/deps/packages --install pictures
+	@$(WITH_PEERS) dev/docs/pictures
 
 # --- Install. Directory names may contain spaces. uninstall removes only what install created.
 # DOCDIR has the layout of the source tree, so that the links in the documents work.
@@ -552,7 +552,7 @@ install: all
 # of our programs, manuals, completions and units contains. Shared files go with the last tool.
 SHARED_PAGES := $(filter man/holdfast%,$(MAN_PAGES))
 IS_OURS       = LC_ALL=C grep -q -e ' (holdfast) [0-9]' -e '^\.Os holdfast' \
-                -e 'option table of .* by dev/gen-completions' -e 'man:holdfast-systemd(7)'
+                -e 'option table of .* by .*gen-completions' -e 'man:holdfast-systemd(7)'
 installed_pages = $(foreach p,$(1),"$(DESTDIR)$(MANDIR)/man$(subst .,,$(suffix $(p)))/$(notdir $(p))")
 uninstall:
 	$(Q)for file in $(foreach u,$(SYSTEMD_UNITS),"$(DESTDIR)$(UNITDIR)/$(u)") \
@@ -576,15 +576,15 @@ uninstall:
 		{ rmdir -p $(filter-out ./,$(sort $(dir $(DOCS)))) 2>/dev/null || :; }) || exit 1; \
 	rmdir "$(DESTDIR)$(DOCDIR)" 2>/dev/null || :
 deb: need-libraries
-	@dev/make-deb
+	@dev/release/make-deb
 dist:
-	@dev/make-dist $(VERSION)
+	@dev/release/make-dist $(VERSION)
 release:
-	@dev/make-release $(ARCHS)
+	@dev/release/make-release $(ARCHS)
 clean:
 	rm -rf build
 
 help:
-	@dev/help
+	@dev/build/help
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

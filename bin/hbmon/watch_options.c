@@ -18,7 +18,7 @@
 
 #include "base/banned.h"
 
-/* Print the type and the name of each key of the named sections, for dev/check-section-keys. */
+/* Print the type and name of each key of the named sections, for dev/check/check-section-keys. */
 static enum exit_code dump_sections(const void *config, struct opt_operands operands,
 				    struct out *out)
 {

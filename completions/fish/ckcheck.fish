@@ -1,4 +1,4 @@
-# Generated from the option table of ckcheck by dev/gen-completions --write; do not edit.
+# Generated from the option table of ckcheck by dev/docs/gen-completions --write; do not edit.
 complete -c ckcheck -f
 function __ckcheck_types
 	set --local words (commandline -opc)

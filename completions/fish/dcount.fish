@@ -1,4 +1,4 @@
-# Generated from the option table of dcount by dev/gen-completions --write; do not edit.
+# Generated from the option table of dcount by dev/docs/gen-completions --write; do not edit.
 complete -c dcount -f
 function __dcount_types
 	set --local words (commandline -opc)

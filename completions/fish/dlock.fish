@@ -1,4 +1,4 @@
-# Generated from the option table of dlock by dev/gen-completions --write; do not edit.
+# Generated from the option table of dlock by dev/docs/gen-completions --write; do not edit.
 complete -c dlock -f
 function __dlock_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of hashring by dev/gen-completions --write; do not edit.
+# Generated from the option table of hashring by dev/docs/gen-completions --write; do not edit.
 complete -c hashring -f
 function __hashring_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of hbmon by dev/gen-completions --write; do not edit.
+# Generated from the option table of hbmon by dev/docs/gen-completions --write; do not edit.
 complete -c hbmon -f
 function __hbmon_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of lincheck by dev/gen-completions --write; do not edit.
+# Generated from the option table of lincheck by dev/docs/gen-completions --write; do not edit.
 complete -c lincheck -f
 function __lincheck_types
 	set --local words (commandline -opc)

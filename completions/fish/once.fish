@@ -1,4 +1,4 @@
-# Generated from the option table of once by dev/gen-completions --write; do not edit.
+# Generated from the option table of once by dev/docs/gen-completions --write; do not edit.
 complete -c once -f
 function __once_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of paxosctl by dev/gen-completions --write; do not edit.
+# Generated from the option table of paxosctl by dev/docs/gen-completions --write; do not edit.
 complete -c paxosctl -f
 function __paxosctl_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of paxosd by dev/gen-completions --write; do not edit.
+# Generated from the option table of paxosd by dev/docs/gen-completions --write; do not edit.
 complete -c paxosd -f
 function __paxosd_types
 	set --local words (commandline -opc)

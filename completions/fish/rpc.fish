@@ -1,4 +1,4 @@
-# Generated from the option table of rpc by dev/gen-completions --write; do not edit.
+# Generated from the option table of rpc by dev/docs/gen-completions --write; do not edit.
 complete -c rpc -f
 function __rpc_types
 	set --local words (commandline -opc)

@@ -1,4 +1,4 @@
-# Generated from the option table of tpc-coord by dev/gen-completions --write; do not edit.
+# Generated from the option table of tpc-coord by dev/docs/gen-completions --write; do not edit.
 complete -c tpc-coord -f
 function __tpc_coord_types
 	set --local words (commandline -opc)

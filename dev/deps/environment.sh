@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Lets tests find third-party programs by name: those that dev/unpack has unpacked, and those that
-# distributions keep outside a user's PATH. Set HOLDFAST_SOURCE to the top of the tree, and source
-# this file.
+# Lets tests find third-party programs by name: those that dev/deps/unpack has unpacked, and those
+# that distributions keep outside a user's PATH. Set HOLDFAST_SOURCE to the top of the tree, and
+# source this file.
 
 peer_path=
 # Later directories take precedence, and so does the newest version of PostgreSQL.

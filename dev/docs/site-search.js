@@ -1,6 +1,6 @@
 /*
- * The search page of the documentation site. Lunr indexes and ranks SECTIONS, which dev/site writes
- * as a script, because a page that is opened from a file may not fetch other files.
+ * The search page of the documentation site. Lunr indexes and ranks SECTIONS, which dev/docs/site
+ * writes as a script, because a page that is opened from a file may not fetch other files.
  */
 "use strict";
 

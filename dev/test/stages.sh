@@ -1,10 +1,11 @@
 # shellcheck shell=sh
-# Runs stages and counts their results, for dev/stages and dev/test-long. A stage is one call of
-# make. Its TAP lines are counted, so a suite that ran nothing cannot pass. Its full output is in
-# build/log/NAME.log. A stage that takes longer than STAGE_SECONDS is terminated and has failed.
+# Runs stages and counts their results, for dev/test/stages and dev/test/test-long. A stage is one
+# call of make. Its TAP lines are counted, so a suite that ran nothing cannot pass. Its full output
+# is in build/log/NAME.log. A stage that takes longer than STAGE_SECONDS is terminated and has
+# failed.
 
-progress=$(cd "$(dirname "$0")" && pwd)/progress
-cd "${HOLDFAST_ROOT:-$(dirname "$0")/..}" || exit
+progress=$(cd "$(dirname "$0")/../build" && pwd)/progress
+cd "${HOLDFAST_ROOT:-$(dirname "$0")/../..}" || exit
 
 # Keep only the variables from the command line of the calling make, and not its job server.
 case ${MAKEFLAGS:-} in

@@ -1,4 +1,4 @@
-# Benchmarks of ckcheck. Sourced by dev/bench, which defines row and the input sizes.
+# Benchmarks of ckcheck. Sourced by dev/bench/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
 # find_par2 VERSION: print the first par2 on PATH whose version line starts with VERSION.

@@ -1,4 +1,4 @@
-# Benchmarks of the consensus cores. Sourced by dev/bench, which defines row. Debian has no
+# Benchmarks of the consensus cores. Sourced by dev/bench/bench, which defines row. Debian has no
 # comparable program, so the baseline is the target rate: 400,000 commits per second on one CPU.
 # shellcheck shell=sh disable=SC2154
 

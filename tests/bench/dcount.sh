@@ -1,7 +1,7 @@
-# Benchmarks of dcount. Sourced by dev/bench, which defines row. Processes increment one counter on
-# a single paxosd member, first one after another and then concurrently. The peer is etcdctl on a
-# single etcd member. It needs a compare-and-swap loop in general, but a counter that only ever
-# grows by one can be the version of a key, which takes a single put.
+# Benchmarks of dcount. Sourced by dev/bench/bench, which defines row. Processes increment one
+# counter on a single paxosd member, first one after another and then concurrently. The peer is
+# etcdctl on a single etcd member. It needs a compare-and-swap loop in general, but a counter that
+# only ever grows by one can be the version of a key, which takes a single put.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

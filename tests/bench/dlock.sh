@@ -1,6 +1,6 @@
-# Benchmarks of dlock. Sourced by dev/bench, which defines row. On one host, the peer is flock(1).
-# On a three-member store, it is etcdctl lock. Handover and takeover from a dead holder are compared
-# with fixed limits.
+# Benchmarks of dlock. Sourced by dev/bench/bench, which defines row. On one host, the peer is
+# flock(1). On a three-member store, it is etcdctl lock. Handover and takeover from a dead holder
+# are compared with fixed limits.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

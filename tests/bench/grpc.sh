@@ -1,4 +1,4 @@
-# Benchmarks of paxosd's gRPC API. Sourced by dev/bench.
+# Benchmarks of paxosd's gRPC API. Sourced by dev/bench/bench.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

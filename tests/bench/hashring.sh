@@ -1,4 +1,4 @@
-# Benchmarks of hashring. Sourced by dev/bench, which defines row and the input sizes.
+# Benchmarks of hashring. Sourced by dev/bench/bench, which defines row and the input sizes.
 # shellcheck shell=sh disable=SC2154
 
 keys=$bench_dir/keys

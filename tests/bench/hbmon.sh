@@ -1,6 +1,6 @@
-# Benchmarks of hbmon. Sourced by dev/bench. They measure the failure detection time, compared with
-# serf and keepalived, and the resources that a monitor uses, compared with blackbox_exporter. Each
-# program records its own time of detection.
+# Benchmarks of hbmon. Sourced by dev/bench/bench. They measure the failure detection time, compared
+# with serf and keepalived, and the resources that a monitor uses, compared with blackbox_exporter.
+# Each program records its own time of detection.
 # shellcheck shell=sh disable=SC2154,SC2016
 
 hbmon_helpers=${HOLDFAST_BUILD:-build/release}/tests/lib

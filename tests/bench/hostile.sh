@@ -1,5 +1,6 @@
-# Benchmarks of paxosd under attack by unauthenticated clients. Sourced by dev/bench. An attack may
-# raise the write latency of other clients at most fivefold. The short run has only one attack.
+# Benchmarks of paxosd under attack by unauthenticated clients. Sourced by dev/bench/bench. An
+# attack may raise the write latency of other clients at most fivefold. The short run has only one
+# attack.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

@@ -1,5 +1,6 @@
 # The pause in Kubernetes writes when the store's leader is killed, for paxosd and etcd 3.5. Sourced
-# by dev/bench. tests/system/kubernetes measures it, and describes how it finds Kubernetes and etcd.
+# by dev/bench/bench. tests/system/kubernetes measures it, and describes how it finds Kubernetes and
+# etcd.
 # shellcheck shell=sh disable=SC2154
 
 # kubernetes_row TITLE COLUMN TARGET [LIMIT]: add a row for the worst value in a column of the

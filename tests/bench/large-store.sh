@@ -1,6 +1,6 @@
-# Benchmarks of a member that joins, restarts or catches up in a large store. Sourced by dev/bench.
-# The keys are written in random order, and their values are random letters. LARGE_KEYS overrides
-# their number.
+# Benchmarks of a member that joins, restarts or catches up in a large store. Sourced by
+# dev/bench/bench. The keys are written in random order, and their values are random letters.
+# LARGE_KEYS overrides their number.
 # shellcheck shell=sh disable=SC2034,SC2154
 
 # shellcheck source=/dev/null

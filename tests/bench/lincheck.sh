@@ -1,5 +1,5 @@
-# Benchmarks of lincheck. Sourced by dev/bench, which defines row. Debian has no history checker, so
-# the baseline is a time limit.
+# Benchmarks of lincheck. Sourced by dev/bench/bench, which defines row. Debian has no history
+# checker, so the baseline is a time limit.
 # shellcheck shell=sh disable=SC2154
 
 make_history=${HOLDFAST_BUILD:-build/release}/tests/lib/make_history

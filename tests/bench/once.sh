@@ -1,4 +1,4 @@
-# Benchmarks of once. Sourced by dev/bench, which defines row.
+# Benchmarks of once. Sourced by dev/bench/bench, which defines row.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

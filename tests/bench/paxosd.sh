@@ -1,6 +1,7 @@
-# Benchmarks of paxosd. Sourced by dev/bench. Three local members with each protocol are compared
-# with three members of etcd, under the same load from wrk on the JSON API. Each measurement is a
-# line in $bench_dir/stores (store, metric, value), and figure turns them into rows.
+# Benchmarks of paxosd. Sourced by dev/bench/bench. Three local members with each protocol are
+# compared with three members of etcd, under the same load from wrk on the JSON API. Each
+# measurement is a line in $bench_dir/stores (store, metric, value), and figure turns them into
+# rows.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 # shellcheck source=/dev/null

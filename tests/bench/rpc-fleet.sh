@@ -1,6 +1,6 @@
-# Benchmark of rpc fleet against parallel-ssh. Sourced by dev/bench, which defines row. Each host is
-# a network namespace with an rpc server and an sshd, joined by a bridge to the namespace of the
-# client. Both clients call 32 hosts at a time, over encrypted connections.
+# Benchmark of rpc fleet against parallel-ssh. Sourced by dev/bench/bench, which defines row. Each
+# host is a network namespace with an rpc server and an sshd, joined by a bridge to the namespace of
+# the client. Both clients call 32 hosts at a time, over encrypted connections.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 # shellcheck source=/dev/null

@@ -1,4 +1,4 @@
-# Benchmarks of the webhooks of rpc serve against adnanh/webhook. Sourced by dev/bench, which
+# Benchmarks of the webhooks of rpc serve against adnanh/webhook. Sourced by dev/bench/bench, which
 # defines row. Both servers verify a GitHub signature, match the branch, pass the commit to echo and
 # respond with its output. Only rpc also records each delivery ID on disk.
 # shellcheck shell=sh disable=SC2154,SC2034

@@ -1,5 +1,5 @@
-# Benchmarks of rpc. Sourced by dev/bench, which defines row. Calls are compared with ssh(1), and
-# streams with socat(1). All TCP connections are encrypted.
+# Benchmarks of rpc. Sourced by dev/bench/bench, which defines row. Calls are compared with ssh(1),
+# and streams with socat(1). All TCP connections are encrypted.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 # shellcheck source=/dev/null

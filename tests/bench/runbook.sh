@@ -1,10 +1,11 @@
-# Benchmarks of runbooks against two workflow engines. Sourced by dev/bench, which defines row.
+# Benchmarks of runbooks against two workflow engines. Sourced by dev/bench/bench, which defines
+# row.
 #
 # Every step is a child process, and its result is synced before the next step starts. once and DBOS
 # use the same PostgreSQL server, and Temporal's development server uses SQLite. The peers' workers
 # are warm, whereas once starts and connects in every round.
 #
-# $HOLDFAST_WORKFLOW_PEERS names a directory like that of dev/fetch-workflow-peers. Without it,
+# $HOLDFAST_WORKFLOW_PEERS names a directory like that of dev/deps/fetch-workflow-peers. Without it,
 # --write downloads the peers, and the smoke run skips the suite.
 # shellcheck shell=sh disable=SC2154
 
@@ -21,7 +22,7 @@ book_dir=$bench_dir/workflows book_steps=100 engine_pids=''
 uses_engines() {
 	engines=${HOLDFAST_WORKFLOW_PEERS:-}
 	if [ -z "$engines" ] && [ "$mode" = --write ]; then
-		engines=$(dev/fetch-workflow-peers) ||
+		engines=$(dev/deps/fetch-workflow-peers) ||
 			unavailable 'cannot download DBOS and Temporal' || return
 	fi
 	[ -n "$engines" ] && [ -d "$engines/node_modules" ] && [ -x "$engines/env/bin/temporal" ] ||

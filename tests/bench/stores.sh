@@ -1,6 +1,6 @@
-# Benchmarks of the kinds of store. Sourced by dev/bench, which defines row. A call on a large store
-# is compared with the same call on an empty one, and a lock on a database with the cheapest call of
-# that database's own client.
+# Benchmarks of the kinds of store. Sourced by dev/bench/bench, which defines row. A call on a large
+# store is compared with the same call on an empty one, and a lock on a database with the cheapest
+# call of that database's own client.
 # shellcheck shell=sh disable=SC2154
 
 # shellcheck source=/dev/null

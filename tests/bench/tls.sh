@@ -1,4 +1,4 @@
-# Benchmarks of TLS. Sourced by dev/bench. Three members of paxosd with TLS on both ports are
+# Benchmarks of TLS. Sourced by dev/bench/bench. Three members of paxosd with TLS on both ports are
 # compared with themselves in plain text, and with three members of etcd with TLS on both ports.
 # wrk cannot present a certificate, so only the row for dlock uses mutual TLS.
 # shellcheck shell=sh disable=SC2154,SC2034

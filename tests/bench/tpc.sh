@@ -1,4 +1,4 @@
-# Benchmarks of tpc-coord. Sourced by dev/bench, which defines row. The baselines run the same
+# Benchmarks of tpc-coord. Sourced by dev/bench/bench, which defines row. The baselines run the same
 # statements without a coordinator, either through the database clients in a script or on persistent
 # sessions. The databases sync their commits, and every two-phase commit syncs its decision.
 # shellcheck shell=sh disable=SC2154

@@ -1,6 +1,7 @@
-# Benchmark of examples/two-copies.sh after the loss of one of four nodes. Sourced by dev/bench,
-# which defines row. The peer is given the lists of missing copies, which the script must find.
-# It also verifies the existing copies in the page cache, whereas scrub rereads them from the disk.
+# Benchmark of examples/two-copies.sh after the loss of one of four nodes. Sourced by
+# dev/bench/bench, which defines row. The peer is given the lists of missing copies, which the
+# script must find. It also verifies the existing copies in the page cache, whereas scrub rereads
+# them from the disk.
 # shellcheck shell=sh disable=SC2154
 
 # copies_share NODES NODE: print the lines of the manifest that belong on NODE.

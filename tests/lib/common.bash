@@ -8,7 +8,7 @@
 #	wait_until 60 test -s ready
 #	port=$(free_port)
 #
-# dev/run-bats sets HOLDFAST_BIN, HOLDFAST_BUILD, HOLDFAST_MODE and HOLDFAST_SOURCE from the
+# dev/test/run-bats sets HOLDFAST_BIN, HOLDFAST_BUILD, HOLDFAST_MODE and HOLDFAST_SOURCE from the
 # Makefile. Under plain bats, they default to the release build.
 # shellcheck disable=SC2154 # status, output and stderr are set by run
 
@@ -20,7 +20,7 @@ bats_require_minimum_version 1.5.0
 : "${HOLDFAST_MODE:=release}"
 export HOLDFAST_SOURCE HOLDFAST_BIN HOLDFAST_BUILD HOLDFAST_MODE
 # shellcheck source=/dev/null
-[ -v HOLDFAST_MISSING ] || . "${BASH_SOURCE[0]%/*}/../../dev/environment.sh"
+[ -v HOLDFAST_MISSING ] || . "${BASH_SOURCE[0]%/*}/../../dev/deps/environment.sh"
 export PATH="$HOLDFAST_BIN:$PATH"
 
 # Change to the test's directory. Disown the timeout process of bats, so that `wait` ignores it.

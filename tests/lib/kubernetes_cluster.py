@@ -212,7 +212,7 @@ class Guide:
     VARIABLES = f"pki=$PWD/{PKI} old=https://10.0.0.11:2379 db1=10.0.0.1 db2=10.0.0.2 db3=10.0.0.3"
 
     def __init__(self):
-        lines = run(str(ROOT / "dev/run-guide"), "--extract", str(GUIDE)).splitlines()
+        lines = run(str(ROOT / "dev/test/run-guide"), "--extract", str(GUIDE)).splitlines()
         self.commands = [json.loads(line) for line in lines]
 
     def block(self, text):

@@ -164,7 +164,7 @@ class Model:
         self.write_files()
 
     def write_files(self):
-        guide = output(SOURCE / "dev/run-guide", "--extract",
+        guide = output(SOURCE / "dev/test/run-guide", "--extract",
                        SOURCE / "docs/guide/howto/release.md")
         for command in (json.loads(line)["command"] for line in guide):
             if re.search(r">(release|shards\.txt)\b", command):

@@ -5,8 +5,8 @@
  *
  * Lines that start with a tab are the old trace, which is regenerated. Empty lines and lines that
  * start with # are copied. Every other line is a command (see command.c). The output therefore
- * equals the file as long as the protocol's behavior is unchanged. dev/scenario compares the two or
- * updates the file.
+ * equals the file as long as the protocol's behavior is unchanged. dev/test/scenario compares the
+ * two or updates the file.
  *
  * The exit status is 0 on success, 1 if an invariant was violated, and 64 for an unknown protocol,
  * an unreadable file or a command that cannot be run.

@@ -36,7 +36,7 @@ use_old_glibc()
 
 	if [ "$1" != "$(uname -m)" ]; then
 		# The emulator of Debian 12 refuses PR_SET_CHILD_SUBREAPER. That of 13 is static.
-		"$HOLDFAST_SOURCE/dev/fetch-packages" "$ARCHIVES/work/qemu" trixie \
+		"$HOLDFAST_SOURCE/dev/deps/fetch-packages" "$ARCHIVES/work/qemu" trixie \
 			"$(dpkg --print-architecture)" qemu-user
 		emulator=$ARCHIVES/work/qemu/usr/bin/qemu-$1
 	fi
@@ -108,7 +108,7 @@ smoke_with_error()
 	for arch in "${ARCHS[@]}"; do
 		cd "$BATS_FILE_TMPDIR/$arch"
 		# This check needs the symbols, which the archive does not have.
-		OBJDUMP=$arch-linux-gnu-objdump "$HOLDFAST_SOURCE/dev/check-hardening" \
+		OBJDUMP=$arch-linux-gnu-objdump "$HOLDFAST_SOURCE/dev/check/check-hardening" \
 			"$ARCHIVES/work/$arch"/source/build/bin/*
 		readelf --dynamic bin/* >"$BATS_TEST_TMPDIR/dynamic"
 		run -1 grep -P 'R(UN)?PATH|NEEDED(?!.*\[(lib(c|m|dl|pthread)\.so|ld-linux))' \
@@ -208,6 +208,6 @@ smoke_with_error()
 	echo 'CFLAGS := -O0' >config.mk
 	SYSROOT_X86_64=$ARCHIVES/work/x86_64/sysroot \
 		SYSROOT_AARCH64=$ARCHIVES/work/aarch64/sysroot SOURCE_DATE_EPOCH=$epoch \
-		TZ=Asia/Tokyo CPPFLAGS=-DNDEBUG CC_WRAPPER='' dev/make-release
+		TZ=Asia/Tokyo CPPFLAGS=-DNDEBUG CC_WRAPPER='' dev/release/make-release
 	diff "$ARCHIVES/SHA256SUMS" build/archives/SHA256SUMS
 }

@@ -1,5 +1,5 @@
-# Runs OpenSSH as the peer of rpc. Sourced by the suites of dev/bench. The sessions have an empty
-# home directory, so that the user's shell startup files are not part of the measured time.
+# Runs OpenSSH as the peer of rpc. Sourced by the suites of dev/bench/bench. The sessions have an
+# empty home directory, so that the user's shell startup files are not part of the measured time.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 ssh_dir=$bench_dir/ssh.$bench_suite

@@ -1,5 +1,5 @@
 # Measures how fast a lock passes from one waiter to the next, on the store $lock_url. Sourced by
-# the suites of dev/bench.
+# the suites of dev/bench/bench.
 # shellcheck shell=sh disable=SC2154
 
 # limited TITLE LIMIT SECONDS: add a row that compares the median of $bench_dir/times with SECONDS.

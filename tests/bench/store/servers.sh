@@ -1,4 +1,4 @@
-# Starts and stops the stores of a benchmark. Sourced by the suites of dev/bench.
+# Starts and stops the stores of a benchmark. Sourced by the suites of dev/bench/bench.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 # start_servers KIND: set $empty_url and $large_url to two new stores.

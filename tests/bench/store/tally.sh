@@ -1,4 +1,5 @@
-# Verifies that both sides of a row did the work that was timed. Sourced by the suites of dev/bench.
+# Verifies that both sides of a row did the work that was timed. Sourced by the suites of
+# dev/bench/bench.
 # shellcheck shell=sh disable=SC2034,SC2154
 
 # The number of times that row runs each side, including the warm-up.

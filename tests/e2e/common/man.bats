@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # Checks that the examples in every man page produce the documented output, and that the committed
-# completions are valid for their shells. dev/check-docs checks options and exit statuses.
+# completions are valid for their shells. dev/check/check-docs checks options and exit statuses.
 # bats file_tags=slow,ci
 
 load ../../lib/common
@@ -11,7 +11,7 @@ load ../../lib/store
 	for page in man/*.[1-8]; do
 		grep -q '^\.Sh EXAMPLES' "$page" || continue
 		[[ $page != man/paxosctl*.1 ]] || continue # needs a server; see below
-		dev/man-examples "$page" "$BATS_TEST_TMPDIR/${page##*/}"
+		dev/test/man-examples "$page" "$BATS_TEST_TMPDIR/${page##*/}"
 	done
 }
 
@@ -34,7 +34,7 @@ load ../../lib/store
 		for page in man/paxosctl*.1; do
 			grep -q '^\.Sh EXAMPLES' "$page" || continue
 			start_store "$kind"
-			HOLDFAST_STORE=$store_url dev/man-examples "$page" \
+			HOLDFAST_STORE=$store_url dev/test/man-examples "$page" \
 				"$BATS_TEST_TMPDIR/$kind-${page##*/}"
 			stop_store "$store_pid"
 		done

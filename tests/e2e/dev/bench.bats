@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Tests how dev/bench records its results, and how dev/bench-report renders them.
+# Tests how dev/bench/bench records its results, and how dev/bench/bench-report renders them.
 # bats file_tags=slow
 
 load ../../lib/dev
@@ -17,7 +17,7 @@ setup()
 
 record()
 {
-	HOLDFAST_ROOT=$PWD/root "$dev/bench" --write "$1"
+	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench" --write "$1"
 }
 
 # measure SUITE LINE...: commit a suite that consists of these lines, and record its results.
@@ -38,8 +38,8 @@ fake_program()
 }
 
 @test "bench: the committed page and chart show the recorded results" {
-	"$dev/bench-report" page | diff "$HOLDFAST_SOURCE/docs/BENCHMARKS.md" -
-	"$dev/bench-report" chart | diff "$HOLDFAST_SOURCE/docs/pictures/benchmarks.svg" -
+	"$dev/bench/bench-report" page | diff "$HOLDFAST_SOURCE/docs/BENCHMARKS.md" -
+	"$dev/bench/bench-report" chart | diff "$HOLDFAST_SOURCE/docs/pictures/benchmarks.svg" -
 }
 
 @test "bench: one suite replaces only its own rows" {
@@ -115,7 +115,7 @@ fake_program()
 	printf 'rpc\t20 encrypted calls\t%s\twall\t-\t%s\t%s\t1\t0\n' \
 		'ssh with defaults' 5 20 'ssh with ControlMaster' 2 0.5 telnet 3 4 \
 		>root/docs/benchmarks/rpc.tsv
-	HOLDFAST_ROOT=$PWD/root "$dev/bench-report" chart >chart.svg 2>warnings
+	HOLDFAST_ROOT=$PWD/root "$dev/bench/bench-report" chart >chart.svg 2>warnings
 	sed -n '/^<line/,$s/.*>\(.*\)<.text>/\1/p' chart.svg >texts
 	assert_file_is texts "$(printf '%s\n' 'run 20 remote commands' rpc '2.00 s' \
 		'ssh with defaults' '20.00 s' 'ssh with ControlMaster' '500 ms')"

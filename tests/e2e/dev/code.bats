@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Tests the source checks: dev/check-layers, dev/check-pure, dev/check-headers, base/banned.h,
-# dev/tidy and dev/lint. Each test violates a rule in a copy of the tree.
+# Tests the source checks: dev/check/check-layers, dev/check/check-pure, dev/check/check-headers,
+# base/banned.h, dev/check/tidy and dev/check/lint. Each test violates a rule in a copy of the tree.
 # bats file_tags=slow
 
 load ../../lib/dev
@@ -13,7 +13,7 @@ setup()
 
 cc_flags=(-std=c11 -D_GNU_SOURCE -Ilib -iquote . -O2 -pthread)
 
-# --- dev/check-layers
+# --- dev/check/check-layers
 
 layers_tree()
 {
@@ -22,13 +22,13 @@ layers_tree()
 
 @test "layers: the unmodified tree passes" {
 	layers_tree
-	accepts dev/check-layers
+	accepts dev/check/check-layers
 }
 
 @test "layers: base may not include codec" {
 	layers_tree
 	prepend lib/base/num.h '#include "codec/hex.h"'
-	refuses 'lib/base/num.h:1: base may not include "codec/hex.h"' dev/check-layers
+	refuses 'lib/base/num.h:1: base may not include "codec/hex.h"' dev/check/check-layers
 }
 
 @test "layers: core may not include net, and net may not include client" {
@@ -37,8 +37,8 @@ layers_tree()
 	touch lib/net/udp.h lib/client/store.h
 	prepend lib/core/ring/ring.h '#include "net/udp.h"'
 	prepend lib/net/udp.h '#include "client/store.h"'
-	refuses 'lib/core/ring/ring.h:1: core may not include "net/udp.h"' dev/check-layers
-	refuses 'lib/net/udp.h:1: net may not include "client/store.h"' dev/check-layers
+	refuses 'lib/core/ring/ring.h:1: core may not include "net/udp.h"' dev/check/check-layers
+	refuses 'lib/net/udp.h:1: net may not include "client/store.h"' dev/check/check-layers
 }
 
 @test "layers: only its own tool may include an engine" {
@@ -48,40 +48,41 @@ layers_tree()
 	prepend bin/lincheck/load.h '#include "engine/paxosd/api.h"'
 	echo '#include "engine/paxosd/api.h"' >bin/paxosd/api.h
 	refuses 'bin/lincheck/load.h:1: bin/lincheck/load.h may not include "engine/paxosd/api.h"' \
-		dev/check-layers
+		dev/check/check-layers
 	run ! grep -F 'bin/paxosd' <<<"$output"
 }
 
 @test "layers: a tool may not include another tool" {
 	layers_tree
 	prepend bin/lincheck/load.h '#include "../ckcheck/crew.h"' '#include "ckcheck/crew.h"'
-	refuses 'bin/lincheck/load.h:1: "../ckcheck/crew.h": .. is no layer' dev/check-layers
-	refuses 'bin/lincheck/load.h:2: "ckcheck/crew.h": ckcheck is no layer' dev/check-layers
+	refuses 'bin/lincheck/load.h:1: "../ckcheck/crew.h": .. is no layer' dev/check/check-layers
+	refuses 'bin/lincheck/load.h:2: "ckcheck/crew.h": ckcheck is no layer' \
+		dev/check/check-layers
 }
 
 @test "layers: an include without a slash must be in the same directory" {
 	layers_tree
 	prepend lib/codec/hex.h '#include "num.h"'
-	refuses 'lib/codec/hex.h:1: "num.h" is not in lib/codec/' dev/check-layers
+	refuses 'lib/codec/hex.h:1: "num.h" is not in lib/codec/' dev/check/check-layers
 }
 
 @test "layers: a third-party header may be included only by its designated files" {
 	layers_tree
 	prepend lib/codec/hex.h '#include <openssl/evp.h>'
-	refuses 'lib/codec/hex.h:1: <openssl/evp.h> belongs to the files' dev/check-layers
+	refuses 'lib/codec/hex.h:1: <openssl/evp.h> belongs to the files' dev/check/check-layers
 }
 
 @test "layers: an unlisted library is refused" {
 	layers_tree
 	prepend bin/lincheck/load.h '#include <zmq.h>'
-	refuses 'bin/lincheck/load.h:1: <zmq.h> is neither' dev/check-layers
+	refuses 'bin/lincheck/load.h:1: <zmq.h> is neither' dev/check/check-layers
 }
 
 @test "layers: a file includes its own header first and base/banned.h last" {
 	layers_tree
 	append lib/base/num.c '#include <errno.h>'
 	prepend lib/collections/map.c '#include <errno.h>'
-	refuses 'the last include is not "base/banned.h"' dev/check-layers
+	refuses 'the last include is not "base/banned.h"' dev/check/check-layers
 	grep -F 'lib/base/num.c' <<<"$output"
 	grep -F 'lib/collections/map.c:1: the first include is not its own "collections/map.h"' \
 		<<<"$output"
@@ -90,7 +91,7 @@ layers_tree()
 @test "layers: directories may not form a cycle" {
 	layers_tree
 	prepend lib/net/loop.h '#include "net/http/http_server.h"'
-	refuses 'a cycle between directories:' dev/check-layers
+	refuses 'a cycle between directories:' dev/check/check-layers
 	assert_output_has 'lib/net/http'
 }
 
@@ -98,43 +99,44 @@ layers_tree()
 	layers_tree
 	mkdir lib/base/many
 	touch lib/base/many/m{1..20}.h
-	accepts dev/check-layers
+	accepts dev/check/check-layers
 	touch lib/base/many/m21.h
-	refuses 'lib/base/many: 21 modules, 20 allowed' dev/check-layers
+	refuses 'lib/base/many: 21 modules, 20 allowed' dev/check/check-layers
 }
 
 @test "layers: no file is named util" {
 	layers_tree
 	echo '/* x */' >lib/base/util.h
-	refuses 'lib/base/util.h:1: a module is named for what it is' dev/check-layers
+	refuses 'lib/base/util.h:1: a module is named for what it is' dev/check/check-layers
 }
 
 @test "names: a public type or function of the library is defined only once" {
 	layers_tree
-	accepts dev/check-names
+	accepts dev/check/check-names
 	append bin/lincheck/load.c 'struct arena {' '};' 'static void span_find(void)' '{' '}'
-	refuses 'type arena is defined in bin/lincheck/load.c lib/base/arena.h' dev/check-names
-	refuses 'function span_find is defined in bin/lincheck/load.c' dev/check-names
+	refuses 'type arena is defined in bin/lincheck/load.c lib/base/arena.h' \
+		dev/check/check-names
+	refuses 'function span_find is defined in bin/lincheck/load.c' dev/check/check-names
 }
 
-# --- dev/check-paths
+# --- dev/check/check-paths
 
 @test "paths: no module may go around the rules for files" {
 	copy_tree lib/engine/ckcheck bin/ckcheck dev
-	accepts dev/check-paths
+	accepts dev/check/check-paths
 	append lib/engine/ckcheck/repair/restore.c 'unlink(path);'
-	refuses 'passes paths to the kernel' dev/check-paths
+	refuses 'passes paths to the kernel' dev/check/check-paths
 	append lib/engine/ckcheck/repair/restore.c 'file_replace_open(&file, path, err);'
-	refuses 'are replaced by path' dev/check-paths
+	refuses 'are replaced by path' dev/check/check-paths
 	append lib/engine/ckcheck/repair/restore.c 'subtree_remove(&subtree_anywhere, path);'
-	refuses 'with every link followed' dev/check-paths
+	refuses 'with every link followed' dev/check/check-paths
 	append lib/engine/ckcheck/repair/restore.c 'f(st.st_uid, S_IWOTH, realpath(path, real));'
-	refuses 'not ok - only os/trust tests the owner' dev/check-paths
-	refuses 'not ok - only os/trust tests who can write' dev/check-paths
-	refuses 'not ok - no other module resolves links' dev/check-paths
+	refuses 'not ok - only os/trust tests the owner' dev/check/check-paths
+	refuses 'not ok - only os/trust tests who can write' dev/check/check-paths
+	refuses 'not ok - no other module resolves links' dev/check/check-paths
 }
 
-# --- dev/check-pure
+# --- dev/check/check-pure
 
 # Copy the sources and their objects, so that single files can be recompiled.
 pure_tree()
@@ -152,7 +154,7 @@ compile()
 
 @test "pure: the unmodified objects pass" {
 	pure_tree
-	accepts dev/check-pure build/release
+	accepts dev/check/check-pure build/release
 }
 
 @test "pure: lib/core may not read the clock" {
@@ -160,7 +162,7 @@ compile()
 	append lib/core/ring/points.c 'uint64_t points_now(void);' \
 		'uint64_t points_now(void) { return (uint64_t)time(NULL); }'
 	compile lib/core/ring/points.c
-	refuses 'lib/core/ring/points.c: calls time' dev/check-pure build/release
+	refuses 'lib/core/ring/points.c: calls time' dev/check/check-pure build/release
 }
 
 @test "pure: lib/core may not log, read files or read the environment" {
@@ -170,8 +172,8 @@ compile()
 		'char *f(void);' \
 		'char *f(void) { log_error("x"); return getenv("HOME"); }' >lib/core/detect/phi.c
 	gcc "${cc_flags[@]}" -w -c -o build/release/lib/core/detect/phi.o lib/core/detect/phi.c
-	refuses 'lib/core/detect/phi.c: calls getenv' dev/check-pure build/release
-	refuses 'lib/core/detect/phi.c: calls log_error' dev/check-pure build/release
+	refuses 'lib/core/detect/phi.c: calls getenv' dev/check/check-pure build/release
+	refuses 'lib/core/detect/phi.c: calls log_error' dev/check/check-pure build/release
 }
 
 @test "pure: lib/core/consensus may not allocate, and other core areas may" {
@@ -179,12 +181,12 @@ compile()
 	printf '%s\n' '#include "base/mem.h"' 'void *f(void);' \
 		'void *f(void) { return mem_zalloc(1, 1); }' >lib/core/kv/bag.c
 	compile lib/core/kv/bag.c
-	accepts dev/check-pure build/release
+	accepts dev/check/check-pure build/release
 	mv lib/core/kv/bag.c lib/core/consensus/bag.c
 	compile lib/core/consensus/bag.c
-	refuses 'lib/core/consensus/bag.c: calls mem_zalloc' dev/check-pure build/release
+	refuses 'lib/core/consensus/bag.c: calls mem_zalloc' dev/check/check-pure build/release
 	rm lib/core/consensus/bag.c # its stale object file must be ignored
-	accepts dev/check-pure build/release
+	accepts dev/check/check-pure build/release
 }
 
 @test "pure: lib/ may not have mutable static variables at file or function scope" {
@@ -193,8 +195,9 @@ compile()
 		'static int counter;' \
 		'int num_next(void) { static int calls = 7; return ++counter + ++calls; }'
 	compile lib/base/num.c
-	refuses 'num.c: the variable counter can change (.bss)' dev/check-pure build/release
-	refuses 'lib/base/num.c: the variable calls can change (.data)' dev/check-pure build/release
+	refuses 'num.c: the variable counter can change (.bss)' dev/check/check-pure build/release
+	refuses 'lib/base/num.c: the variable calls can change (.data)' \
+		dev/check/check-pure build/release
 }
 
 @test "pure: a table of constant pointers does not count as mutable" {
@@ -202,23 +205,23 @@ compile()
 	append lib/base/num.c 'extern const char *const num_names[2];' \
 		'const char *const num_names[2] = { "a", "b" };'
 	gcc "${cc_flags[@]}" -fPIE -c -o build/release/lib/base/num.o lib/base/num.c
-	accepts dev/check-pure build/release
+	accepts dev/check/check-pure build/release
 }
 
 @test "pure: a build directory without objects fails" {
 	pure_tree
-	refuses 'there is no object' dev/check-pure build/none
+	refuses 'there is no object' dev/check/check-pure build/none
 }
 
-# --- dev/check-headers
+# --- dev/check/check-headers
 
 @test "headers: a header with a missing include is reported" {
 	copy_tree lib dev
 	printf '%s\n' '/* x */' '#ifndef BASE_LEAN_H' '#define BASE_LEAN_H' 'uint64_t lean(void);' \
 		'#endif' >lib/base/lean.h
-	accepts dev/check-headers gcc "${cc_flags[@]}" -- lib/base/num.h
+	accepts dev/check/check-headers gcc "${cc_flags[@]}" -- lib/base/num.h
 	refuses 'lib/base/lean.h does not compile alone' \
-		dev/check-headers gcc "${cc_flags[@]}" -- lib/base/num.h lib/base/lean.h
+		dev/check/check-headers gcc "${cc_flags[@]}" -- lib/base/num.h lib/base/lean.h
 }
 
 @test "headers: a missing or misnamed include guard is reported" {
@@ -226,9 +229,9 @@ compile()
 	printf '%s\n' '/* x */' '#include <stddef.h>' >lib/base/bare.h
 	sed -i 's/LINCHECK_LOAD_H/LOAD_H/' bin/lincheck/load.h
 	refuses 'lib/base/bare.h: the guard is missing, not BASE_BARE_H' \
-		dev/check-headers gcc "${cc_flags[@]}" -- lib/base/bare.h
+		dev/check/check-headers gcc "${cc_flags[@]}" -- lib/base/bare.h
 	refuses 'bin/lincheck/load.h: the guard is LOAD_H, not LINCHECK_LOAD_H' \
-		dev/check-headers gcc "${cc_flags[@]}" -- bin/lincheck/load.h
+		dev/check/check-headers gcc "${cc_flags[@]}" -- bin/lincheck/load.h
 }
 
 # --- base/banned.h
@@ -245,7 +248,7 @@ compile()
 	[[ $output == *'bin/hashring/filter/map.c'*'poisoned "malloc"'* ]]
 }
 
-# --- dev/tidy. Banned words are assembled from pieces, so that tidy does not flag this file.
+# --- dev/check/tidy. Banned words are assembled from pieces, so that tidy does not flag this file.
 
 tidy_tree()
 {
@@ -270,89 +273,89 @@ lines()
 		printf 'a\t/*%88s*/\n' ''
 		printf '/*%96s*/\n' '' | sed 's/ /é/g'
 	} >lib/base/a.c
-	accepts dev/tidy lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
 	printf 'int %096d;\n' 1 >>lib/base/a.c
-	refuses 'lib/base/a.c:5: 101 columns' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:5: 101 columns' dev/check/tidy lib/base/a.c
 }
 
 @test "tidy: a function is limited to 70 lines" {
 	tidy_tree
 	{ echo '/* x */'; echo 'int f(void)'; echo '{'; lines 68 ';'; echo '}'; } >lib/base/a.c
-	accepts dev/tidy lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
 	{ echo '/* x */'; echo 'int f(void)'; echo '{'; lines 69 ';'; echo '}'; } >lib/base/a.c
-	refuses 'lib/base/a.c:3: a function of 71 lines' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:3: a function of 71 lines' dev/check/tidy lib/base/a.c
 	{ printf '#!/bin/sh\n# x\nf() {\n'; lines 69 :; echo '}'; } >tests/e2e/a.bash
-	refuses 'tests/e2e/a.bash:3: a function of 71 lines' dev/tidy tests/e2e/a.bash
+	refuses 'tests/e2e/a.bash:3: a function of 71 lines' dev/check/tidy tests/e2e/a.bash
 }
 
 @test "tidy: a function may not be named take or tell" {
 	tidy_tree
 	printf '/* x */\nint a_mistake(void);\nvoid take_over(void);\n' >lib/base/a.c
-	accepts dev/tidy lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
 	echo 'static int take_line(void)' >>lib/base/a.c
-	refuses 'lib/base/a.c:4: take and tell' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:4: take and tell' dev/check/tidy lib/base/a.c
 }
 
 @test "tidy: a file is limited to 1000 lines, and a tool's main.c to 150" {
 	tidy_tree
 	{ echo '/* x */'; lines 999 ';'; } >lib/base/a.c
-	accepts dev/tidy lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
 	echo ';' >>lib/base/a.c
-	refuses 'lib/base/a.c:1001: 1001 lines, 1000 allowed' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:1001: 1001 lines, 1000 allowed' dev/check/tidy lib/base/a.c
 	{ echo '/* x */'; lines 150 ';'; } >bin/demo/main.c
-	refuses 'bin/demo/main.c:151: 151 lines, 150 allowed' dev/tidy bin/demo/main.c
+	refuses 'bin/demo/main.c:151: 151 lines, 150 allowed' dev/check/tidy bin/demo/main.c
 }
 
 @test "tidy: a to-do note needs an issue number" {
 	tidy_tree
 	printf '/* x */\n/* %s #12: later */\n/* mktemp XX%s */\n' 'TO''DO' 'XX' >lib/base/a.c
-	accepts dev/tidy lib/base/a.c
+	accepts dev/check/tidy lib/base/a.c
 	printf '/* %s: later */\n' 'FIX''ME' >>lib/base/a.c
-	refuses 'lib/base/a.c:4: a note of work to do' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:4: a note of work to do' dev/check/tidy lib/base/a.c
 }
 
 @test "tidy: a file starts with a comment" {
 	tidy_tree
 	echo 'int a;' >lib/base/a.c
 	printf '#!/usr/bin/env bats\n\nload x\n' >tests/e2e/a.bats
-	refuses 'lib/base/a.c:1: no comment at the head' dev/tidy
-	refuses 'tests/e2e/a.bats:1: no comment at the head' dev/tidy
+	refuses 'lib/base/a.c:1: no comment at the head' dev/check/tidy
+	refuses 'tests/e2e/a.bats:1: no comment at the head' dev/check/tidy
 }
 
 @test "tidy: trailing whitespace, a missing final newline and // comments are refused" {
 	tidy_tree
 	printf '/* http://x */\nchar *u = "http://x"; \nint a; // no\nint b;' >lib/base/a.c
-	refuses 'lib/base/a.c:2: trailing whitespace' dev/tidy lib/base/a.c
-	refuses 'lib/base/a.c:3: a // comment' dev/tidy lib/base/a.c
-	refuses 'lib/base/a.c:4: no newline at the end' dev/tidy lib/base/a.c
+	refuses 'lib/base/a.c:2: trailing whitespace' dev/check/tidy lib/base/a.c
+	refuses 'lib/base/a.c:3: a // comment' dev/check/tidy lib/base/a.c
+	refuses 'lib/base/a.c:4: no newline at the end' dev/check/tidy lib/base/a.c
 	[[ $output != *a.c:1:* && $output != *'a.c:2: a //'* ]]
 }
 
 @test "tidy: a test may wait only with wait_until" {
 	tidy_tree
 	printf '# x\nwait_until()\n{\n\tsle%s 1\n}\n' ep >tests/e2e/a.bash
-	accepts dev/tidy tests/e2e/a.bash
+	accepts dev/check/tidy tests/e2e/a.bash
 	printf '# x\nf()\n{\n\tx && sle%s 1\n}\n' ep >tests/e2e/a.bash
-	refuses 'tests/e2e/a.bash:4: a sle''ep in a test' dev/tidy tests/e2e/a.bash
+	refuses 'tests/e2e/a.bash:4: a sle''ep in a test' dev/check/tidy tests/e2e/a.bash
 }
 
 @test "tidy: banned calls are refused in tests and scripts, which base/banned.h does not cover" {
 	tidy_tree
 	printf '/* x */\nint f(void) { return sys%s("x"); }\n' tem >tests/unit/a.c
 	printf '# x\npk%s hashring\n' ill >tests/e2e/a.bash
-	refuses 'tests/unit/a.c:2: a banned call' dev/tidy tests/unit/a.c
-	refuses 'tests/e2e/a.bash:2: a banned command' dev/tidy tests/e2e/a.bash
+	refuses 'tests/unit/a.c:2: a banned call' dev/check/tidy tests/unit/a.c
+	refuses 'tests/e2e/a.bash:2: a banned command' dev/check/tidy tests/e2e/a.bash
 }
 
 @test "tidy: a unit test reads only a fake clock" {
 	tidy_tree
 	printf '/* x */\nint f(void) { return clock_now_ms(); }\n' >tests/unit/a.c
-	refuses 'tests/unit/a.c:2: a unit test reads the real clock' dev/tidy tests/unit/a.c
+	refuses 'tests/unit/a.c:2: a unit test reads the real clock' dev/check/tidy tests/unit/a.c
 	sed -i '1a #include "unit/fake_clock.h"' tests/unit/a.c
-	accepts dev/tidy tests/unit/a.c
+	accepts dev/check/tidy tests/unit/a.c
 }
 
-# --- dev/check-glibc
+# --- dev/check/check-glibc
 
 @test "glibc: a function that is newer than 2.34 is reported" {
 	local minor
@@ -361,18 +364,18 @@ lines()
 	[ "$minor" -ge 36 ] || skip 'this glibc has no arc4random'
 	printf '%s\n' '#include <stdlib.h>' 'int main(void) { return arc4random() == 1; }' >new.c
 	gcc -o new new.c
-	refuses 'new: arc4random needs glibc 2.36' "$HOLDFAST_SOURCE/dev/check-glibc" ./new
+	refuses 'new: arc4random needs glibc 2.36' "$HOLDFAST_SOURCE/dev/check/check-glibc" ./new
 }
 
 @test "glibc: old functions pass even if this glibc gives them a new name or version" {
 	printf '%s\n' '#include <math.h>' '#include <stdlib.h>' \
 		'int main(int n, char **v) { return hypot(n, fmod(strtol(*v, 0, 0), n)); }' >old.c
 	gcc -D_GNU_SOURCE -o old old.c -lm
-	accepts "$HOLDFAST_SOURCE/dev/check-glibc" ./old
-	refuses 'old.c: no versioned glibc symbols' "$HOLDFAST_SOURCE/dev/check-glibc" old.c
+	accepts "$HOLDFAST_SOURCE/dev/check/check-glibc" ./old
+	refuses 'old.c: no versioned glibc symbols' "$HOLDFAST_SOURCE/dev/check/check-glibc" old.c
 }
 
-# --- dev/check-hardening
+# --- dev/check/check-hardening
 
 @test "hardening: each missing protection is reported" {
 	local flags=(-O2 -fPIE -pie -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fcf-protection
@@ -382,10 +385,10 @@ lines()
 	printf '%s\n' '#include <stdio.h>' 'int main(int n, char **v)' \
 		'{ char s[9000]; sprintf(s, "%s%d", *v, n); return puts(s); }' >a.c
 	gcc "${flags[@]}" -o a a.c
-	accepts "$HOLDFAST_SOURCE/dev/check-hardening" a
+	accepts "$HOLDFAST_SOURCE/dev/check/check-hardening" a
 	while read -r flag name; do
 		gcc "${flags[@]}" "$flag" -o a a.c
-		refuses "a: lacks $name" "$HOLDFAST_SOURCE/dev/check-hardening" a
+		refuses "a: lacks $name" "$HOLDFAST_SOURCE/dev/check/check-hardening" a
 	done <<-EOF
 		-no-pie position independence
 		-Wl,-z,norelro read-only relocations
@@ -398,7 +401,7 @@ lines()
 	EOF
 }
 
-# --- dev/lint
+# --- dev/check/lint
 
 @test "lint: reports the file and line of each finding" {
 	copy_tree dev .clang-format
@@ -406,20 +409,20 @@ lines()
 	printf '/* x */\nint f(void) { int a[2]; a[2] = 1; return a[2]; }\n' >lib/base/a.c
 	# shellcheck disable=SC2016 # the quoted text is a script
 	printf '#!/bin/sh\n# x\necho $1\n' >dev/bad
-	refuses 'clang-format' dev/lint
+	refuses 'clang-format' dev/check/lint
 	grep -F 'lib/base/a.c:2' <<<"$output"
 	grep -F 'not ok - shellcheck' <<<"$output"
 	grep -F 'dev/bad line 3' <<<"$output"
 }
 
 @test "lint: a tool that is not installed is reported as skipped" {
-	copy_tree dev/lint dev/tidy
+	copy_tree dev/check/lint dev/check/tidy
 	mkdir -p lib/base bin tests path
 	printf '/* x */\n' >lib/base/a.c
 	for tool in sh dirname find sort mktemp rm awk tail od grep head sed; do
 		ln -s "$(command -v "$tool")" path/
 	done
-	run env PATH="$PWD/path" dev/lint
+	run env PATH="$PWD/path" dev/check/lint
 	assert_status 0
 	assert_output_has 'ok - clang-format-19 # SKIP not installed'
 	assert_output_has 'ok - shellcheck # SKIP not installed'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
-# Tests the documentation tools: dev/check-docs, dev/gen-completions and dev/man-examples. Each test
-# violates a rule in the files of a small demo tool.
+# Tests the documentation tools: dev/check/check-docs, dev/docs/gen-completions and
+# dev/test/man-examples. Each test violates a rule in the files of a small demo tool.
 # bats file_tags=slow
 
 load ../../lib/dev
@@ -32,7 +32,7 @@ setup()
 	printf '#!/bin/sh\ncat "%s"\n' "$PWD/table" >build/bin/demo
 	chmod +x build/bin/demo
 	export HOLDFAST_BIN=$PWD/build/bin
-	dev/gen-completions --write
+	dev/docs/gen-completions --write
 	demo_page >man/demo.1
 	holdfast_page >man/holdfast.7
 }
@@ -127,7 +127,7 @@ holdfast_page()
 }
 
 @test "docs: a tool with a page, a test, an example and completions passes" {
-	accepts dev/check-docs
+	accepts dev/check/check-docs
 	run ! grep -q SKIP <<<"$output"
 }
 
@@ -144,9 +144,9 @@ add_config_page()
 
 @test "docs: a configuration page needs the generated list of keys" {
 	add_config_page
-	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check-docs
-	dev/gen-config-keys --write
-	accepts dev/check-docs
+	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check/check-docs
+	dev/docs/gen-config-keys --write
+	accepts dev/check/check-docs
 	run grep -E '^(\.Sh|\.It|A change)' man/demo.conf.5
 	assert_output_is '.Sh NAME
 .Sh DESCRIPTION
@@ -161,43 +161,43 @@ A change to these keys needs a restart:
 
 @test "docs: a configuration page that is wrong about a restart fails" {
 	add_config_page
-	dev/gen-config-keys --write
+	dev/docs/gen-config-keys --write
 	sed -i 's/tag\treload/tag\trestart/' table
-	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check-docs
+	refuses 'the KEYS section of man/demo.conf.5 differs' dev/check/check-docs
 }
 
 @test "docs: an option missing from the man page fails" {
 	sed -i '/Fl -output/,+1d' man/demo.1
-	refuses 'man/demo.1: --output of go is missing' dev/check-docs
+	refuses 'man/demo.1: --output of go is missing' dev/check/check-docs
 }
 
 @test "docs: a documented option that the verb does not have fails" {
 	sed -i 's/Fl -output/Fl -outptu/' man/demo.1
-	refuses 'man/demo.1:20: --outptu of go is no option of demo' dev/check-docs
+	refuses 'man/demo.1:20: --outptu of go is no option of demo' dev/check/check-docs
 	demo_page | sed 's/^.It Fl g , Fl -tag/.It Fl k , Fl -key Ar FIELD/' >man/demo.1
-	refuses '--key of stay is no option of demo' dev/check-docs
+	refuses '--key of stay is no option of demo' dev/check/check-docs
 	grep -F -e '--tag of stay is missing' <<<"$output"
 }
 
 @test "docs: a wrong or missing argument name, or a wrong letter, fails" {
 	sed -i 's/-key Ar FIELD/-key Ar N/; s/-output Ar FILE/-output/; s/Fl l ,/Fl L ,/' man/demo.1
-	refuses '--key of go takes FIELD, the page says N' dev/check-docs
-	refuses '--output of go takes FILE, the page says -' dev/check-docs
-	refuses '--layout of go has the letter l, the page says L' dev/check-docs
+	refuses '--key of go takes FIELD, the page says N' dev/check/check-docs
+	refuses '--output of go takes FILE, the page says -' dev/check/check-docs
+	refuses '--layout of go has the letter l, the page says L' dev/check/check-docs
 }
 
 @test "docs: a letter with a different meaning in another verb or tool fails" {
 	sed -i 's/layout\tl/layout\tg/' table
-	refuses 'demo stay: -g is --tag, elsewhere --layout' dev/check-docs
+	refuses 'demo stay: -g is --tag, elsewhere --layout' dev/check/check-docs
 }
 
-# check_options 'TOOL NAME LETTER ARGUMENT'...: check these options against dev/options.txt.
+# check_options 'TOOL NAME LETTER ARGUMENT'...: check these options against dev/check/options.txt.
 check_options()
 {
 	printf '%s\n' "$@" | while read -r tool name letter argument; do
 		printf 'tool\t%s\noption\tgo\t%s\t%s\ttext\t-\t%s\t-\thelp\n' \
 			"$tool" "$name" "$letter" "$argument"
-	done | dev/check-options
+	done | dev/check/check-options
 }
 
 @test "options: a letter has one meaning in each group of tools, with listed exceptions" {
@@ -216,63 +216,63 @@ check_options()
 		check_options 'paxosd log - FORMAT' 'tpc-coord log - DIR'
 	refuses '--count takes N, elsewhere -' \
 		check_options 'paxosctl count - -' 'paxosctl count - N'
-	refuses '--wait takes -, dev/options.txt says TIME' check_options 'once wait - -'
+	refuses '--wait takes -, dev/check/options.txt says TIME' check_options 'once wait - -'
 }
 
 @test "docs: a hidden option may not be documented" {
 	sed -i 's/^.It Fl -tag$/.It Fl -fail-after Ar N\nHook.\n&/' man/demo.1
-	refuses '--fail-after of go is hidden' dev/check-docs
+	refuses '--fail-after of go is hidden' dev/check/check-docs
 }
 
 @test "docs: a verb without a section, or a section without a verb, fails" {
 	sed -i 's/^.Ss stay/.Ss stand/' man/demo.1
-	refuses '.Sh OPTIONS has no .Ss stay' dev/check-docs
-	refuses '.Ss stand: demo has no such verb' dev/check-docs
+	refuses '.Sh OPTIONS has no .Ss stay' dev/check/check-docs
+	refuses '.Ss stand: demo has no such verb' dev/check/check-docs
 }
 
 @test "docs: an exit status that is not in exit.h, or is out of order, fails" {
 	sed -i 's/^.It 64/.It 63/' man/demo.1
-	refuses 'man/demo.1:41: exit status 63 is not in lib/base/exit.h' dev/check-docs
+	refuses 'man/demo.1:41: exit status 63 is not in lib/base/exit.h' dev/check/check-docs
 	demo_page | sed 's/^.It 0/.It 65/' >man/demo.1
-	refuses 'exit status 64 stands behind 65' dev/check-docs
+	refuses 'exit status 64 stands behind 65' dev/check/check-docs
 }
 
 @test "docs: holdfast(7) lists every exit code" {
 	sed -i '/^.It 75/,+1d' man/holdfast.7
-	refuses 'man/holdfast.7: exit status 75 of lib/base/exit.h is missing' dev/check-docs
+	refuses 'man/holdfast.7: exit status 75 of lib/base/exit.h is missing' dev/check/check-docs
 }
 
 @test "docs: a missing page, section, test, guide or README entry fails" {
 	sed -i 's/^.Sh EXAMPLES/.Sh HISTORY/' man/demo.1
 	rm tests/e2e/demo/demo.bats docs/guide/demo.md
 	echo nothing >README.md
-	refuses 'man/demo.1: no section EXAMPLES' dev/check-docs
+	refuses 'man/demo.1: no section EXAMPLES' dev/check/check-docs
 	refuses 'demo lacks tests/e2e/demo/demo.bats, a mention in README.md, a guide' \
-		dev/check-docs
+		dev/check/check-docs
 	rm man/demo.1
-	refuses 'demo has no page man/demo.1' dev/check-docs
+	refuses 'demo has no page man/demo.1' dev/check/check-docs
 }
 
 @test "docs: an example that no document names fails" {
 	echo 'Run demo with other-demo.sh.' >docs/guide/demo.md
-	refuses 'no guide or manual names examples/demo.sh' dev/check-docs
+	refuses 'no guide or manual names examples/demo.sh' dev/check/check-docs
 }
 
 @test "docs: a build dependency missing from INSTALL fails" {
 	echo gcc >INSTALL
-	refuses 'INSTALL does not name libisal-dev' dev/check-docs
+	refuses 'INSTALL does not name libisal-dev' dev/check/check-docs
 }
 
 @test "docs: a mandoc warning fails" {
 	sed -i 's/^.Nd show things/.Nd show things./; s/^.Xr holdfast 7/.Fo/' man/demo.1
-	refuses 'man/demo.1' dev/check-docs
+	refuses 'man/demo.1' dev/check/check-docs
 }
 
 @test "docs: an edited or missing completion file fails" {
 	sed -i 's/--layout/--lay-out/' completions/bash/demo
 	rm completions/zsh/_demo
-	refuses 'completions/bash/demo is not what the option table says' dev/check-docs
-	refuses 'completions/zsh/_demo is missing' dev/check-docs
+	refuses 'completions/bash/demo is not what the option table says' dev/check/check-docs
+	refuses 'completions/zsh/_demo is missing' dev/check/check-docs
 }
 
 # --- completions
@@ -292,7 +292,7 @@ complete_bash()
 
 @test "completions: the files are marked as generated, omit test hooks and pass syntax checks" {
 	for file in completions/bash/demo completions/zsh/_demo completions/fish/demo.fish; do
-		head -n 2 "$file" | grep -qF 'dev/gen-completions --write'
+		head -n 2 "$file" | grep -qF 'dev/docs/gen-completions --write'
 		run ! grep -F fail-after "$file"
 	done
 	shellcheck completions/bash/demo
@@ -356,14 +356,14 @@ complete_bash()
 
 @test "docs: an option missing from the synopsis fails" {
 	sed -i '/^\.Cm go/s/ Fl -tag//' man/demo.1
-	refuses 'the synopsis lacks go --tag' dev/check-docs
+	refuses 'the synopsis lacks go --tag' dev/check/check-docs
 }
 
 # shellcheck disable=SC2016 # the lock name would run a command if it were expanded
 @test "completions: names come from the tool, followed by a command and its arguments" {
 	sed -i 's/^verb\tstay\t-\t-/verb\tstay\tNAME -- COMMAND [ARG...]\tname/
 		1a default\tstay' table
-	dev/gen-completions --write
+	dev/docs/gen-completions --write
 	shellcheck completions/bash/demo
 	zsh -n completions/zsh/_demo
 	cat >demo <<-'END'
@@ -394,8 +394,8 @@ complete_bash()
 
 @test "completions: the options of a default verb complete from the first word" {
 	sed -i '1a default\tgo' table
-	dev/gen-completions --write
-	accepts dev/check-docs
+	dev/docs/gen-completions --write
+	accepts dev/check/check-docs
 	completion=completions/bash/demo
 	touch file2
 	[ "$(complete_bash demo --la)" = --layout ]
@@ -418,7 +418,7 @@ complete_bash()
 
 @test "completions: zsh completes an option of a default verb" {
 	sed -i '1a default\tgo' table
-	dev/gen-completions --write
+	dev/docs/gen-completions --write
 	cat >type.zsh <<-END
 		zmodload zsh/zpty
 		zpty z "PS1= TERM=dumb HOME=$PWD zsh -f -i"
@@ -440,24 +440,24 @@ complete_bash()
 # --- examples
 
 @test "examples: the output of each command is compared with the man page" {
-	accepts dev/man-examples man/demo.1
+	accepts dev/test/man-examples man/demo.1
 	[ "$(grep -c '^ok' <<<"$output")" = 3 ]
 }
 
 @test "examples: different output fails with a diff" {
 	sed -i 's/^two$/three/' man/demo.1
-	refuses "man/demo.1:47: printf '%s\\n' one two" dev/man-examples man/demo.1
+	refuses "man/demo.1:47: printf '%s\\n' one two" dev/test/man-examples man/demo.1
 	assert_output_has '#   -three'
 	assert_output_has '#   +two'
 }
 
 @test "examples: a different exit status fails" {
 	sed -i 's/^(exit 1)$/(exit 2)/' man/demo.1
-	refuses 'false' dev/man-examples man/demo.1
+	refuses 'false' dev/test/man-examples man/demo.1
 	assert_output_has 'exit status 1, the page says 2'
 }
 
 @test "examples: a page without a command fails" {
 	sed -i 's/^\$ /% /' man/demo.1
-	refuses 'no command in its EXAMPLES' dev/man-examples man/demo.1
+	refuses 'no command in its EXAMPLES' dev/test/man-examples man/demo.1
 }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
-# Tests dev/run-guide, dev/check-guides and dev/check-links, mostly with pages that must fail.
+# Tests dev/test/run-guide, dev/test/check-guides and dev/check/check-links, mostly with pages that
+# must fail.
 # shellcheck disable=SC2016 # the pages contain shell syntax
 # bats file_tags=slow
 
@@ -9,7 +10,8 @@ setup()
 {
 	setup_directory
 	only_in_release
-	copy_tree dev/environment.sh dev/run-guide dev/check-guides dev/check-links
+	copy_tree dev/deps/environment.sh dev/test/run-guide dev/test/check-guides \
+		dev/check/check-links
 }
 
 teardown()
@@ -27,7 +29,7 @@ block()
 guide()
 {
 	block console "$@" >page.md
-	run_tool dev/run-guide page.md
+	run_tool dev/test/run-guide page.md
 }
 
 need_namespaces()
@@ -52,7 +54,7 @@ leaky_page()
 			'$ cat <<END' '> one' '>' '> two' '> END' one '' two \
 			'$ [[ -t 1 && $- == *i* ]]' '$ command -v dlock' "$HOLDFAST_BIN/dlock"
 	} >page.md
-	run_tool dev/run-guide page.md
+	run_tool dev/test/run-guide page.md
 	assert_status 0
 }
 
@@ -94,14 +96,14 @@ leaky_page()
 	assert_status 65
 	for text in '# Title' $'```console\n$ true' "$(block 'console db1' '$ true')"; do
 		echo "$text" >page.md
-		run_tool dev/run-guide page.md
+		run_tool dev/test/run-guide page.md
 		assert_status 65
 	done
 }
 
 @test "run-guide: a page that hangs times out" {
 	block console '$ cat' >page.md
-	run_tool dev/run-guide --timeout 2 page.md
+	run_tool dev/test/run-guide --timeout 2 page.md
 	[ "$status" -ne 0 ]
 	assert_stderr_has 'the page timed out'
 }
@@ -110,7 +112,7 @@ leaky_page()
 	for option in --verbose --no-namespace; do
 		for expected in 0 1; do
 			leaky_page "\$ (exit $expected)"
-			run_tool dev/run-guide "$option" page.md
+			run_tool dev/test/run-guide "$option" page.md
 			assert_status "$expected"
 			rm started
 			flock -n held true
@@ -121,7 +123,7 @@ leaky_page()
 @test "run-guide: a daemon is killed when the runner is terminated" {
 	leaky_page '$ cat'
 	for option in --verbose --no-namespace; do
-		dev/run-guide "$option" page.md 3>&- &
+		dev/test/run-guide "$option" page.md 3>&- &
 		wait_until 60 rm started
 		kill $!
 		wait_until 60 flock -n held true
@@ -134,11 +136,11 @@ leaky_page()
 	wait_until 60 socat /dev/null "TCP:127.0.0.1:$port"
 	block console "\$ socat /dev/null TCP:127.0.0.1:$port" ... '...Connection refused' \
 		'$ echo $?' 1 >page.md
-	run_tool dev/run-guide --no-namespace page.md
+	run_tool dev/test/run-guide --no-namespace page.md
 	assert_status 75
 	assert_stderr_has "port $port is in use"
 	need_namespaces
-	run_tool dev/run-guide page.md
+	run_tool dev/test/run-guide page.md
 	assert_status 0
 }
 
@@ -148,11 +150,11 @@ leaky_page()
 		block 'console db2' '$ echo $name' two
 		block 'console db1' '$ echo $name' one
 	} >page.md
-	run_tool dev/run-guide --host 'db1=env WHERE=one' --host 'db2=env WHERE=two' page.md
+	run_tool dev/test/run-guide --host 'db1=env WHERE=one' --host 'db2=env WHERE=two' page.md
 	assert_status 0
-	run_tool dev/run-guide --host 'db1=env WHERE=one' --host 'db2=env WHERE=one' page.md
+	run_tool dev/test/run-guide --host 'db1=env WHERE=one' --host 'db2=env WHERE=one' page.md
 	assert_status 1
-	dev/run-guide --extract page.md | head -n 2 |
+	dev/test/run-guide --extract page.md | head -n 2 |
 		jq -c '[.line, .hosts, .command, .output]' >json
 	assert_file_is json '[2,["db1","db2"],"name=$WHERE",[]]
 [5,["db2"],"echo $name",["two"]]'
@@ -162,16 +164,16 @@ leaky_page()
 	mkdir -p docs/guide/howto tests/system
 	echo '# Guides' >docs/guide/index.md
 	block console '$ true' >docs/guide/howto/good.md
-	accepts dev/check-guides
+	accepts dev/test/check-guides
 	block console '$ false' >docs/guide/howto/bad.md
-	refuses 'howto/bad.md' dev/check-guides
+	refuses 'howto/bad.md' dev/test/check-guides
 	block sh true >docs/guide/howto/bad.md
-	refuses 'bad.md has no commands' dev/check-guides
+	refuses 'bad.md has no commands' dev/test/check-guides
 	block 'console db1' '$ false' >docs/guide/howto/bad.md
 	printf '%s\n' '# follow bad' 'follow bad-luck' >tests/system/hosts
-	refuses 'no system test runs it' dev/check-guides
+	refuses 'no system test runs it' dev/test/check-guides
 	echo 'follow bad' >tests/system/hosts
-	accepts dev/check-guides
+	accepts dev/test/check-guides
 }
 
 @test "check-links: a missing file or heading is reported, but not in code or on another site" {
@@ -182,10 +184,10 @@ leaky_page()
 		block sh '[d](d.md)'
 	} >good
 	cp good README.md
-	accepts dev/check-links
+	accepts dev/check/check-links
 	for link in '[x](b.md)' '![x](b.svg)' '[x]: b.md' '<img src="b.svg">' '[x](/etc/passwd)' \
 		'[x](docs/a.md#second)' '[x](#second)'; do
 		echo "$link" | cat good - >README.md
-		refuses 'README.md:5' dev/check-links
+		refuses 'README.md:5' dev/check/check-links
 	done
 }

@@ -92,7 +92,7 @@ into_root()
 }
 
 @test "default configuration: lists exactly the keys of each daemon" {
-	"$HOLDFAST_SOURCE/dev/gen-default-configs" --check
+	"$HOLDFAST_SOURCE/dev/docs/gen-default-configs" --check
 	for tool in paxosd hbmon rpc tpc-coord; do
 		"$tool" --dump-options | awk '$1 == "key" { print $3 }' | sort -u >keys
 		# The sections at the end are only examples.
@@ -190,8 +190,8 @@ accepts_nghttp2()
 	GIT_COMMITTER_DATE=2020-01-01T00:00:00Z \
 		git -C first -c user.name=test -c user.email=test@example.org commit -qm test
 	(umask 077 && git clone -q -c tar.umask=077 -c core.autocrlf=true first second)
-	HOLDFAST_ROOT=first "$HOLDFAST_SOURCE/dev/make-dist" 1.0
-	TZ=Asia/Tokyo HOLDFAST_ROOT=second "$HOLDFAST_SOURCE/dev/make-dist" 1.0
+	HOLDFAST_ROOT=first "$HOLDFAST_SOURCE/dev/release/make-dist" 1.0
+	TZ=Asia/Tokyo HOLDFAST_ROOT=second "$HOLDFAST_SOURCE/dev/release/make-dist" 1.0
 	archive=build/dist/holdfast-1.0.tar.gz
 	cmp "first/$archive" "second/$archive"
 	tar -tvf "first/$archive" |
@@ -200,7 +200,7 @@ accepts_nghttp2()
 	[ "$(od -An -j4 -N4 -tu4 "first/$archive")" -eq 0 ]
 
 	mkdir first/unpacked
-	HOLDFAST_ROOT=first/unpacked run "$HOLDFAST_SOURCE/dev/make-dist" 1.0
+	HOLDFAST_ROOT=first/unpacked run "$HOLDFAST_SOURCE/dev/release/make-dist" 1.0
 	assert_status 66
 }
 
@@ -210,13 +210,13 @@ accepts_nghttp2()
 	mkdir docs
 	touch Makefile 'docs/a guide.md' docs/private.md config.mk
 	git add Makefile 'docs/a guide.md'
-	"$HOLDFAST_SOURCE/dev/copy-source" build/copy
+	"$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
 	[ "$(find build -type f | sort)" = $'build/copy/Makefile\nbuild/copy/docs/a guide.md' ]
 
 	rm Makefile
-	run ! "$HOLDFAST_SOURCE/dev/copy-source" build/copy
+	run ! "$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
 
 	rm -rf .git docs/private.md
-	"$HOLDFAST_SOURCE/dev/copy-source" build/copy
+	"$HOLDFAST_SOURCE/dev/release/copy-source" build/copy
 	[ "$(find build -type f)" = 'build/copy/docs/a guide.md' ]
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
-# Tests the scripts that run tests and install dependencies (dev/stages, dev/run-programs,
-# dev/unit-main, dev/run-fuzz, dev/packages, .ci/run and dev/help), and make install. A test that
-# fails, crashes or never runs must be reported.
+# Tests the scripts that run tests and install dependencies (dev/test/stages, dev/test/run-programs,
+# dev/test/unit-main, dev/test/run-fuzz, dev/deps/packages, .ci/run and dev/build/help), and make
+# install. A test that fails, crashes or never runs must be reported.
 # shellcheck disable=SC2016 # the fixtures contain shell code
 # bats file_tags=slow
 
@@ -32,7 +32,7 @@ setup()
 	[ "$(grep -c address starts)" = 5 ]
 }
 
-# --- dev/stages
+# --- dev/test/stages
 
 # stages_make LINE...: write a Makefile with these lines and a target `all` that succeeds.
 stages_make()
@@ -44,7 +44,7 @@ stages_make()
 @test "stages: passed, failed and skipped tests are counted at any indentation" {
 	printf '%s\n' 'ok 1 - a' '  ok 2 - b' 'not ok 3 - c' '# why' 'ok 4 # skip d' >tap
 	stages_make 'check-unit:' '	@cat tap; exit 1' 'lint:' '	@echo ok - clean'
-	run "$dev/stages" check-unit lint
+	run "$dev/test/stages" check-unit lint
 	assert_status 1
 	[[ ${lines[0]} == 'build: 1 passed, 0 failed, '*' s' ]]
 	[[ ${lines[1]} == 'check-unit: 2 passed, 1 failed, 1 skipped, '*' s' ]]
@@ -62,7 +62,7 @@ stages_make()
 		'# the cause' >e2e
 	printf '%s\n' '# test_a' 'ok 1 - a' '# test_b' 'not ok 1 - b' '# test_c' >unit
 	stages_make 'e2e unit: FORCE' '	@cat $@; exit 1' 'FORCE:' 'silent:' '	@echo why; exit 1'
-	run -1 "$dev/stages" MODE=asan:e2e unit silent
+	run -1 "$dev/test/stages" MODE=asan:e2e unit silent
 	output=${output#*failed in asan e2e:}
 	assert_output_has $'# the cause\n    rerun: make e2e MODE=asan ONLY=tests/e2e/x.bats:7\n'
 	assert_output_has $'not ok 1 - b\n    rerun: make unit ONLY=test_b\n'
@@ -74,7 +74,7 @@ stages_make()
 @test "stages: a running stage shows its progress" {
 	mkfifo gate
 	stages_make 'slow:' '	@echo 1..2; echo "not ok 1 # SKIP"; cat gate'
-	PROGRESS_SECONDS=0.1 "$dev/stages" slow 2>progress 3>&- &
+	PROGRESS_SECONDS=0.1 "$dev/test/stages" slow 2>progress 3>&- &
 	wait_until 60 grep '^  slow: 1 of 2 tests run, [0-9]* s$' progress
 	: >gate
 	wait $!
@@ -83,9 +83,9 @@ stages_make()
 @test "e2e: FILE:LINE runs one test, and --tags selects tests" {
 	printf '%s\n' '@test "a (1)" {' : '}' '# bats test_tags=slow' \
 		'@test "a (1) b" {' : '}' >x.bats
-	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/run-bats" "$PWD/x.bats:2"
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/test/run-bats" "$PWD/x.bats:2"
 	assert_output_is $'1..1\nok 1 a (1)'
-	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/run-bats" \
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin "$dev/test/run-bats" \
 		--tags slow "$PWD/x.bats"
 	assert_output_is $'1..1\nok 1 a (1) b'
 }
@@ -93,7 +93,7 @@ stages_make()
 # bats test_tags=ci
 @test "stages: exits 0 if all tests pass" {
 	stages_make 'check-pure:' '	@echo ok - a'
-	run "$dev/stages" check-pure
+	run "$dev/test/stages" check-pure
 	assert_status 0
 	[ "${lines[-1]}" = '2 passed, 0 failed' ]
 }
@@ -101,19 +101,19 @@ stages_make()
 # bats test_tags=ci
 @test "stages: --continue adds to the totals of the previous run, which must exist" {
 	stages_make 'good:' '	@echo ok - a' 'bad:' '	@echo not ok - b'
-	run -1 "$dev/stages" --continue good
-	run -1 "$dev/stages" bad
-	run -1 "$dev/stages" --continue good
+	run -1 "$dev/test/stages" --continue good
+	run -1 "$dev/test/stages" bad
+	run -1 "$dev/test/stages" --continue good
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
 	assert_output_has $'failed in bad:\n    not ok - b\n'
-	run -0 "$dev/stages" good
+	run -0 "$dev/test/stages" good
 	[[ $output != *'failed in'* ]]
 }
 
 # bats test_tags=ci
 @test "stages: a suite that runs nothing fails" {
 	stages_make 'check-unit check-e2e check-fuzz:' '	@echo 1..0' 'lint:' '	@:'
-	run "$dev/stages" check-unit check-e2e check-fuzz lint
+	run "$dev/test/stages" check-unit check-e2e check-fuzz lint
 	assert_status 1
 	assert_output_has 'not ok - nothing ran'
 	[ "${lines[-1]}" = '2 passed, 3 failed' ]
@@ -122,7 +122,7 @@ stages_make()
 # bats test_tags=ci
 @test "stages: a stage that fails silently counts as failed, and the next one runs" {
 	stages_make 'check-e2e:' '	@echo ok 1; exit 3' 'lint:' '	@echo ok 1'
-	run "$dev/stages" check-e2e lint
+	run "$dev/test/stages" check-e2e lint
 	assert_status 1
 	assert_output_has 'not ok - check-e2e ended with status 2'
 	[ "${lines[-1]}" = '3 passed, 1 failed' ]
@@ -141,7 +141,7 @@ stages_make()
 		wait
 	END
 	stages_make 'check-e2e:' '	@echo ok 1; exec sh hang' 'lint:' '	@echo ok 1'
-	STAGE_SECONDS=77 run "$dev/stages" check-e2e lint
+	STAGE_SECONDS=77 run "$dev/test/stages" check-e2e lint
 	kill "$(cat pid)"
 	assert_status 1
 	assert_output_has 'not ok - check-e2e took longer than 77 s'
@@ -153,7 +153,7 @@ stages_make()
 # bats test_tags=ci
 @test "stages: a compile error fails the build stage" {
 	printf '%s\n' 'all:' '	@echo "a.c:1: error: x" >&2; exit 1' >Makefile
-	run "$dev/stages" all
+	run "$dev/test/stages" all
 	[[ ${lines[0]} == 'build: 0 passed, 1 failed, '* ]]
 	assert_output_has 'a.c:1: error: x'
 }
@@ -161,7 +161,7 @@ stages_make()
 # bats test_tags=ci
 @test "stages: make inherits the mode and the user's variables, but not the jobserver" {
 	stages_make 'show:' '	@echo "ok - $(MODE) $(CC) $(MAKELEVEL)"' \
-		'check:' '	@"$(DEV)/stages" MODE=asan:show'
+		'check:' '	@"$(DEV)/test/stages" MODE=asan:show'
 	run make -j2 DEV="$dev" CC='my cc' check
 	assert_status 0
 	[[ $output == *'asan show: 1 passed, 0 failed'* ]]
@@ -169,35 +169,35 @@ stages_make()
 	run ! grep -r jobserver build/log
 }
 
-# --- dev/test-long, with a clock that only the stages advance
+# --- dev/test/test-long, with a clock that only the stages advance
 
 @test "test-long: divides its time, prints seeds, and lists what it did not reach" {
-	mkdir dev path
+	mkdir -p dev/test path
 	echo 0 >clock
 	stub date "cat '$PWD/clock'"
 	stages_make 'test-programs:' \
 		'short long other:' '	@echo $$(($$(cat clock) + $(COST))) >clock; echo $(NOT) ok'
 	printf '%s\n' 'a 1 rpc short COST=10 SEED=%s' 'b 1 - long COST=40 NOT=not' \
-		'c 1 hbmon other COST=1' >dev/test-long.txt
-	PATH=$PWD/path:$PATH run -1 "$dev/test-long" 2
+		'c 1 hbmon other COST=1' >dev/test/test-long.txt
+	PATH=$PWD/path:$PATH run -1 "$dev/test/test-long" 2
 	[ "$(grep '^make short COST=10 SEED=[0-9]' <<<"$output" | sort -u | wc -l)" = 8 ]
 	assert_output_has 'rerun: make long COST=40 NOT=not'
 	[[ $output != *'not reached'* ]]
-	PATH=$PWD/path:$PATH run -0 "$dev/test-long" 1 rpc
+	PATH=$PWD/path:$PATH run -0 "$dev/test/test-long" 1 rpc
 	[[ $output != *'make other'* ]]
-	printf '%s\n' 'a 1 - long COST=60' 'a 1 - long COST=61' >dev/test-long.txt
-	PATH=$PWD/path:$PATH run -0 "$dev/test-long" 1
+	printf '%s\n' 'a 1 - long COST=60' 'a 1 - long COST=61' >dev/test/test-long.txt
+	PATH=$PWD/path:$PATH run -0 "$dev/test/test-long" 1
 	assert_output_has $'not reached:\n    make long COST=6'
 }
 
-# --- dev/unit-main and dev/run-programs
+# --- dev/test/unit-main and dev/test/run-programs
 
 # unit_test NAME: write standard input to tests/unit/NAME.c and compile it.
 unit_test()
 {
 	mkdir -p tests/unit bin
 	cat >"tests/unit/$1.c"
-	"$dev/unit-main" "tests/unit/$1.c" >"$1.main.c"
+	"$dev/test/unit-main" "tests/unit/$1.c" >"$1.main.c"
 	gcc -D_GNU_SOURCE -I. -o "bin/$1" "$1.main.c" -lcmocka
 }
 
@@ -224,7 +224,7 @@ unit_test()
 			assert_int_equal(1, 2);
 		}
 	END
-	run "$dev/run-programs" bin/test_two
+	run "$dev/test/run-programs" bin/test_two
 	assert_status 1
 	assert_output_has 'ok 1 - test_two__good'
 	assert_output_has 'not ok 2 - test_two__bad'
@@ -242,7 +242,7 @@ unit_test()
 			abort();
 		}
 	END
-	run "$dev/run-programs" bin/test_dies
+	run "$dev/test/run-programs" bin/test_dies
 	assert_status 1
 	assert_output_has 'not ok - test_dies ended with status 134 (signal 6)'
 	assert_output_has 'last words'
@@ -251,7 +251,7 @@ unit_test()
 @test "unit: a sanitizer error after passing tests, or a missing program, is a failure" {
 	printf '#!/bin/sh\nprintf "1..1\\nok 1 - a\\n"; echo LeakSanitizer; exit 23\n' >leaks
 	chmod +x leaks
-	run "$dev/run-programs" ./leaks ./missing
+	run "$dev/test/run-programs" ./leaks ./missing
 	assert_status 1
 	assert_output_has 'not ok - leaks ended with status 23'
 	assert_output_has 'not ok - missing ended with status 127'
@@ -260,7 +260,7 @@ unit_test()
 @test "unit: fewer results than the TAP plan announced are a failure" {
 	printf '#!/bin/sh\nprintf "1..2\\nok 1 - a\\n"\n' >short
 	chmod +x short
-	run "$dev/run-programs" ./short
+	run "$dev/test/run-programs" ./short
 	assert_status 1
 	assert_output_has 'not ok - short ended with status 0'
 	assert_output_has '1 of 2 results'
@@ -270,34 +270,34 @@ unit_test()
 	printf '#!/bin/sh\nread -r x <fifo\n' >hangs
 	chmod +x hangs
 	mkfifo fifo
-	HOLDFAST_TEST_SECONDS=0.2 run "$dev/run-programs" ./hangs
+	HOLDFAST_TEST_SECONDS=0.2 run "$dev/test/run-programs" ./hangs
 	assert_status 1
 	assert_output_has 'not ok - hangs ended with status 124 (it ran too long)'
 }
 
 @test "unit: a source without tests, or with one that is not static, is refused" {
 	echo 'static int x;' >a.c
-	run "$dev/unit-main" a.c
+	run "$dev/test/unit-main" a.c
 	assert_status 65
 	printf 'static void test_a(void **state) {}\nvoid test_b(void **state) {}\n' >a.c
-	run "$dev/unit-main" a.c
+	run "$dev/test/unit-main" a.c
 	assert_status 65
 	assert_output_has 'a test must be static: test_b'
 }
 
 @test "unit and e2e: having nothing to run is a failure" {
-	run "$dev/run-programs"
+	run "$dev/test/run-programs"
 	assert_status 1
-	run "$dev/run-bats"
+	run "$dev/test/run-bats"
 	assert_status 1
-	run "$dev/run-bats" nothing
+	run "$dev/test/run-bats" nothing
 	assert_status 1
 	[ "$output" = 'not ok - there is no test file tests/e2e/nothing.bats' ]
-	run "$dev/run-fuzz"
+	run "$dev/test/run-fuzz"
 	assert_status 1
 }
 
-# --- dev/run-fuzz
+# --- dev/test/run-fuzz
 
 @test "fuzz: inputs are replayed and counted; an empty corpus or a failing program fails" {
 	mkdir -p tests/fuzz/corpus/line tests/fuzz/corpus/num
@@ -305,14 +305,14 @@ unit_test()
 	printf '#!/bin/sh\n[ $# -eq 2 ] && [ -f "$2" ]\n' >fuzz_line
 	printf '#!/bin/sh\necho heap-overflow; exit 1\n' >fuzz_num
 	chmod +x fuzz_line fuzz_num
-	run "$dev/run-fuzz" ./fuzz_line
+	run "$dev/test/run-fuzz" ./fuzz_line
 	assert_status 0
 	[ "$output" = 'ok - fuzz_line: 2 inputs' ]
-	run "$dev/run-fuzz" ./fuzz_num
+	run "$dev/test/run-fuzz" ./fuzz_num
 	assert_status 1
 	assert_output_has 'not ok - fuzz_num: no inputs in tests/fuzz/corpus/num'
 	touch tests/fuzz/corpus/num/1
-	run "$dev/run-fuzz" ./fuzz_num ./fuzz_line
+	run "$dev/test/run-fuzz" ./fuzz_num ./fuzz_line
 	assert_status 1
 	assert_output_has 'not ok - fuzz_num: status 1'
 	assert_output_has '#   heap-overflow'
@@ -329,14 +329,14 @@ unit_test()
 	assert_output_has 'assertion failed: 1 > 2'
 }
 
-# --- dev/packages, in a PATH where nothing else is
+# --- dev/deps/packages, in a PATH where nothing else is
 
 packages_tree()
 {
-	mkdir dev path
+	mkdir -p dev/deps path
 	printf '%s\n' '# a comment' 'build cmd gizmo gizmo-tool,gizmo-dev' \
 		'build pkg libwidget libwidget-dev' 'test cmd rare rare optional' \
-		'test cmd gizmo gizmo-tool' >dev/packages.txt
+		'test cmd gizmo gizmo-tool' >dev/deps/packages.txt
 	for program in env awk cat date dirname mkdir rm sed tr sleep; do
 		ln -s "$(command -v "$program")" path
 	done
@@ -357,7 +357,7 @@ stub()
 
 packages()
 {
-	run env -u DEBIAN_FRONTEND PATH="$PWD/path" FAKE_USER="$1" "$dev/packages" "${@:2}"
+	run env -u DEBIAN_FRONTEND PATH="$PWD/path" FAKE_USER="$1" "$dev/deps/packages" "${@:2}"
 }
 
 # bats test_tags=ci
@@ -388,7 +388,7 @@ packages()
 @test "packages: a library that is too old is reported with the packages of both systems" {
 	packages_tree
 	echo 'build pkg libwidget>=2.5 libwidget-dev fedora=widget-devel tools=rpc' \
-		>dev/packages.txt
+		>dev/deps/packages.txt
 	stub pkg-config 'case $* in *">= 2.5") exit 1 ;; --modversion*) echo 2.4 ;; esac'
 	packages 1000 --check build
 	assert_status 69
@@ -416,7 +416,7 @@ packages()
 # bats test_tags=ci
 @test "packages: the first alternative that the distribution has is installed" {
 	packages_tree
-	echo 'build cmd gizmo rare|gizmo-new|gizmo-old,rare|last' >dev/packages.txt
+	echo 'build cmd gizmo rare|gizmo-new|gizmo-old,rare|last' >dev/deps/packages.txt
 	packages 0 --install build
 	assert_status 0
 	assert_output_has '--no-remove gizmo-new last'
@@ -488,7 +488,7 @@ make_package()
 # bats test_tags=ci
 @test "packages: a server is unpacked from the host's sources with its libraries, not installed" {
 	needs_program apt-get apt-ftparchive
-	mkdir -p dev gizmod/usr/sbin libgizmo/usr/lib apt/etc/apt apt/var/{lib,cache}/apt
+	mkdir -p dev/deps gizmod/usr/sbin libgizmo/usr/lib apt/etc/apt apt/var/{lib,cache}/apt
 	echo 'int answer(void) { return 42; }' | cc -shared -x c -o libgizmo/usr/lib/libgizmo.so -
 	echo 'int answer(void); int main(void) { return answer(); }' |
 		cc -x c -o gizmod/usr/sbin/gizmod - -Llibgizmo/usr/lib -lgizmo
@@ -497,10 +497,10 @@ make_package()
 	(cd repository && apt-ftparchive packages . >Packages)
 	echo "deb [trusted=yes] copy:$PWD/repository ./" >apt/etc/apt/sources.list
 	echo "Dir \"$PWD/apt\"; Dir::State::Status \"/dev/null\";" >apt.conf
-	echo 'test cmd gizmod gizmod unpack' >dev/packages.txt
+	echo 'test cmd gizmod gizmod unpack' >dev/deps/packages.txt
 	mkdir path
 	stub sudo 'exec "$@"'
-	APT_CONFIG=$PWD/apt.conf PATH=$PWD/path:$PATH run -0 "$dev/packages" --install test
+	APT_CONFIG=$PWD/apt.conf PATH=$PWD/path:$PATH run -0 "$dev/deps/packages" --install test
 	[[ $output != *'apt-get install'* ]]
 	mv build/unpacked/gizmod 'moved away'
 	run -42 'moved away/bin/gizmod'
@@ -515,16 +515,17 @@ make_package()
 	servers+='|systemd'
 	run -0 awk -v pattern="(^|[,|])($servers)" \
 		'$1 ~ /^(build|test|full|long)$/ && $4 ~ pattern && $NF != "unpack"' \
-		"$dev/packages.txt"
+		"$dev/deps/packages.txt"
 	assert_output_is ''
 }
 
 @test "e2e: a test is skipped if one of its helpers needs a missing program" {
-	mkdir dev
-	echo 'test cmd gizmo gizmo' >dev/packages.txt
+	mkdir -p dev/deps
+	echo 'test cmd gizmo gizmo' >dev/deps/packages.txt
 	printf '%s\n' "load '$HOLDFAST_SOURCE/tests/lib/common'" 'helper() { gizmo; }' \
 		'@test "a: b" {' helper '}' '@test "c" {' : '}' >x.bats
-	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin HOLDFAST_ROOT="$PWD" "$dev/run-bats" x.bats
+	run -0 env -i HOME="$PWD" PATH=/usr/bin:/bin HOLDFAST_ROOT="$PWD" \
+		"$dev/test/run-bats" x.bats
 	assert_output_is $'1..2\nok 1 a: b # skip gizmo is not installed\nok 2 c'
 }
 
@@ -535,7 +536,7 @@ make_package()
 			$2 !~ /^(cmd|pkg|header|file)$/ || NF < 4 || NF > 6 ||
 			($1 == "build" ? $5 !~ /^fedora=/ : $5 !~ /^(optional|unpack)?$/) ||
 			$6 !~ /^(tools=.+|unpack)?$/ { print FILENAME ":" FNR ": " $0; bad++ }
-		END { exit bad > 0 }' "$dev/packages.txt"
+		END { exit bad > 0 }' "$dev/deps/packages.txt"
 }
 
 # --- make install
@@ -579,7 +580,7 @@ into_root()
 	[ ! -e "$docs" ]
 }
 
-# --- .ci/run, dev/help
+# --- .ci/run, dev/build/help
 
 @test "ci: installs make when it is missing, and runs make test-full" {
 	mkdir path checkout checkout/.ci
@@ -601,11 +602,11 @@ apt-get install -y --no-install-recommends --no-remove make'
 
 @test "help: fits on one screen, and lists only targets of the Makefile" {
 	unset HOLDFAST_ROOT
-	"$dev/help" | sed -n 's/^make \([a-z0-9-]*\) .*/\1/p' | sort -u | grep . >named
+	"$dev/build/help" | sed -n 's/^make \([a-z0-9-]*\) .*/\1/p' | sort -u | grep . >named
 	sed -n 's/^\.PHONY: //p' "$HOLDFAST_SOURCE/Makefile" | tr ' ' '\n' |
 		grep -v '^FORCE$\|^need-\|^all$' | sort -u >targets
 	[ -z "$(comm -23 named targets)" ]
-	"$dev/help" | awk 'NR > 23 || length > 80 { exit 1 }'
+	"$dev/build/help" | awk 'NR > 23 || length > 80 { exit 1 }'
 }
 
 @test "bench: the smoke run fails for a broken command, but not for a slow one" {
@@ -618,7 +619,7 @@ apt-get install -y --no-install-recommends --no-remove make'
 		must_equal different 1 2
 		must_equal empty '' ''
 	END
-	HOLDFAST_ROOT=$PWD/root run -1 "$dev/bench" --smoke
+	HOLDFAST_ROOT=$PWD/root run -1 "$dev/bench/bench" --smoke
 	grep -q '^ok - slow' <<<"$output"
 	grep -q '^ok - late' <<<"$output"
 	[ "$(grep -oP '^not ok - \K\w+' <<<"$output" | xargs)" = 'broken different empty' ]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# Tests the documentation site (dev/site) and its checker (dev/check-site).
+# Tests the documentation site (dev/docs/site) and its checker (dev/docs/check-site).
 # shellcheck disable=SC2016 # the fixtures contain Markdown
 # bats file_tags=slow
 
@@ -19,13 +19,13 @@ small_site()
 	echo '# holdfast' >root/README.md
 	cp "$HOLDFAST_SOURCE/man/lincheck-history.5" root/man/demo.5
 	printf '%s\n' '# A new guide' '' "$@" >root/docs/guide/howto/new.md
-	HOLDFAST_ROOT=$PWD/root "$dev/site" site
+	HOLDFAST_ROOT=$PWD/root "$dev/docs/site" site
 }
 
 # bats test_tags=ci
 @test "site: every link and anchor exists, and nothing is loaded from elsewhere" {
-	"$dev/site" site
-	"$dev/check-site" site
+	"$dev/docs/site" site
+	"$dev/docs/check-site" site
 	grep -q 'href="holdfast.7.html"' site/man/dlock.1.html
 	sed -n '/<nav/,/<\/nav>/p' site/index.html | grep -q 'href="docs/reference/dlock.html"'
 	[ -s site/examples/quickstart.sh.html ]
@@ -33,8 +33,8 @@ small_site()
 
 @test "site: no page scrolls sideways on a phone or a desktop" {
 	needs_program chromium
-	"$dev/site" site
-	"$dev/check-site" site 360 1280
+	"$dev/docs/site" site
+	"$dev/docs/check-site" site 360 1280
 }
 
 # search QUERY: print the addresses that the search page lists for a URL-encoded query.
@@ -59,7 +59,7 @@ search()
 
 @test "site: a new guide appears in the navigation, and the manual that it mentions links back" {
 	small_site 'See demo(5) and [below](#the---wait-option).' '## The `--wait` option'
-	"$dev/check-site" site
+	"$dev/docs/check-site" site
 	grep -q 'href="docs/guide/howto/new.html">A new guide<' site/index.html
 	grep -q 'href="../../../man/demo.5.html">demo(5)</a> and' site/docs/guide/howto/new.html
 	sed -n '/<aside>/,/<\/aside>/p' site/man/demo.5.html | grep -q 'A new guide'
@@ -83,7 +83,7 @@ text'
 @test "check-site: reports missing anchors, broken links, scripts and external resources" {
 	small_site '[a](../../../man/demo.5#NONE) ![b](https://example.org/b.png)'
 	echo '<script></script><a href="gone.html">' >site/orphan.html
-	run -1 "$dev/check-site" site
+	run -1 "$dev/docs/check-site" site
 	[ "$output" = 'docs/guide/howto/new.html: external resource: https://example.org/b.png
 docs/guide/howto/new.html: missing anchor: ../../../man/demo.5.html#NONE
 orphan.html: contains a script
@@ -95,6 +95,6 @@ orphan.html: cannot be reached from index.html' ]
 	needs_program chromium
 	mkdir site
 	echo '<!DOCTYPE html><body style="margin: 0; width: 500px">wide' >site/index.html
-	run -1 "$dev/check-site" site 360 1280
+	run -1 "$dev/docs/check-site" site 360 1280
 	[ "$output" = 'index.html: scrolls sideways by 140 pixels at a width of 360' ]
 }

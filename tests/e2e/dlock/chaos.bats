@@ -2,7 +2,7 @@
 # Twenty clients compete for three locks while the store's leaders are killed and paused. The
 # history must show one holder at a time, with increasing fencing tokens.
 #
-#	ROUNDS=100 FAULTS=200 dev/run-bats dlock/chaos      run longer
+#	ROUNDS=100 FAULTS=200 dev/test/run-bats dlock/chaos      run longer
 # shellcheck disable=SC2016 # expanded by the shell that the lock guards
 # bats file_tags=slow
 

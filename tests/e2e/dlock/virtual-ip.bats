@@ -109,7 +109,7 @@ follow()
 	mkdir bin config
 	echo "store = $HOLDFAST_STORE" >config/holdfast.conf
 	ln -s "$HOLDFAST_BIN"/* "$VIP_RECIPE" bin
-	HOLDFAST_BIN=$PWD/bin env -u HOLDFAST_STORE "$HOLDFAST_SOURCE/dev/run-guide" \
+	HOLDFAST_BIN=$PWD/bin env -u HOLDFAST_STORE "$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "web1=$settings nsenter -t ${host_pid[a]} -n" \
 		--host "web2=$settings nsenter -t ${host_pid[b]} -n" \
 		--host "client=nsenter -t ${host_pid[client]} -n" \

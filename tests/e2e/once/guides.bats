@@ -37,7 +37,7 @@ stop_at_approval()
 # Create the guide's database, without the invalid name, and its runbook.
 prepare()
 {
-	"$HOLDFAST_SOURCE/dev/run-guide" --extract "$guide" |
+	"$HOLDFAST_SOURCE/dev/test/run-guide" --extract "$guide" |
 		jq -r '.command | select(test("^(create|cat|chmod)|CREATE TABLE"))' >prepare
 	bash -e prepare
 }
@@ -50,7 +50,7 @@ databases()
 }
 
 @test "once: the guide to dumping and restoring works" {
-	"$HOLDFAST_SOURCE/dev/run-guide" \
+	"$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "db=env HOME=$PWD PGHOST=$PGHOST PGPORT=$PGPORT PGUSER=$PGUSER" "$guide"
 }
 

@@ -32,7 +32,7 @@ teardown()
 # follow NAME: run the guide of this name.
 follow()
 {
-	HOLDFAST_BIN=$PWD/bin "$HOLDFAST_SOURCE/dev/run-guide" \
+	HOLDFAST_BIN=$PWD/bin "$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "admin=env PGSERVICEFILE=$PGSERVICEFILE" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }

@@ -2,7 +2,7 @@
 # Clients use keys, a counter, a sequence and locks while they and the server are killed with
 # SIGKILL. The histories that they record must be linearizable.
 #
-#	ROUNDS=50 dev/run-bats stores/crashes      run longer
+#	ROUNDS=50 dev/test/run-bats stores/crashes      run longer
 # shellcheck disable=SC2016 # expanded by the shell that the lock guards
 # bats file_tags=slow,ci
 

@@ -28,7 +28,7 @@ teardown()
 follow()
 {
 	mkdir web1 web2
-	"$HOLDFAST_SOURCE/dev/run-guide" \
+	"$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "web1=$redirect env -u XDG_CONFIG_HOME HOME=$PWD/web1" \
 		--host "web2=$redirect env -u XDG_CONFIG_HOME HOME=$PWD/web2" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # The verbs that list keys must list all of them, even if one request cannot return that many.
 #
-#	LISTING_KEYS=100000 dev/run-bats tests/e2e/stores/listing.bats    as in make test-long
+#	LISTING_KEYS=100000 dev/test/run-bats tests/e2e/stores/listing.bats    as in make test-long
 #
 # By default, only Redis gets enough keys to exceed a request, because its limit is the lowest.
 # bats file_tags=slow

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # Every store must answer random programs, watches, revocations and compactions as core/kv does.
 #
-#	SEED=7 STEPS=100000 dev/run-bats stores/model      run longer
+#	SEED=7 STEPS=100000 dev/test/run-bats stores/model      run longer
 # bats file_tags=slow,ci
 
 bats_require_minimum_version 1.5.0

@@ -2,7 +2,7 @@
 # Rollouts with dlock --stop-on-failure, while commands, clients and servers fail at random. The
 # commands record which hosts are down, and the statuses and displayed states must agree with that.
 #
-#	ROUNDS=50 SEED=1 dev/run-bats stores/rollout      run longer
+#	ROUNDS=50 SEED=1 dev/test/run-bats stores/rollout      run longer
 # shellcheck disable=SC2154,SC2016,SC2030,SC2031 # set by run and by the helpers, in the same shell
 # bats file_tags=slow
 

@@ -2,7 +2,7 @@
 # Concurrent transfers with hostile values, missing accounts and overdrafts, while coordinators and
 # databases are killed and standbys are promoted. tests/lib/bank_model.py keeps the truth.
 #
-#	COMMITS=200 dev/run-bats tpc-coord/bank      more transfers between two faults
+#	COMMITS=200 dev/test/run-bats tpc-coord/bank      more transfers between two faults
 # shellcheck disable=SC2154 # set by run and by databases.bash
 # bats file_tags=slow,ci
 

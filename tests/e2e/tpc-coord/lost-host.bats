@@ -325,7 +325,8 @@ follow()
 	for host in web1 web2; do
 		hosts+=(--host "$host=env PGHOSTADDR=127.0.0.1 PGPORT=$port")
 	done
-	"$HOLDFAST_SOURCE/dev/run-guide" "${hosts[@]}" "$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
+	"$HOLDFAST_SOURCE/dev/test/run-guide" "${hosts[@]}" \
+		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
 
 # bats test_tags=ci

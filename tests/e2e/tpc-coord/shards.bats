@@ -105,7 +105,7 @@ follow()
 {
 	local path=$HOLDFAST_SOURCE/examples:$PATH
 
-	"$HOLDFAST_SOURCE/dev/run-guide" \
+	"$HOLDFAST_SOURCE/dev/test/run-guide" \
 		--host "admin=env PGSERVICEFILE=$PWD/services PATH=${path@Q}" \
 		"$HOLDFAST_SOURCE/docs/guide/howto/$1.md"
 }
