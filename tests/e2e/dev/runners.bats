@@ -603,7 +603,8 @@ apt-get install -y --no-install-recommends --no-remove make'
 @test "help: fits on one screen, and lists only targets of the Makefile" {
 	unset HOLDFAST_ROOT
 	"$dev/build/help" | sed -n 's/^make \([a-z0-9-]*\) .*/\1/p' | sort -u | grep . >named
-	sed -n 's/^\.PHONY: //p' "$HOLDFAST_SOURCE/Makefile" | tr ' ' '\n' |
+	sed -n 's/^\.PHONY: //p' "$HOLDFAST_SOURCE"/{Makefile,{tests,dev,dev/release}/rules.mk} |
+		tr ' ' '\n' |
 		grep -v '^FORCE$\|^need-\|^all$' | sort -u >targets
 	[ -z "$(comm -23 named targets)" ]
 	"$dev/build/help" | awk 'NR > 23 || length > 80 { exit 1 }'

@@ -1,0 +1,67 @@
+# Builds the package and the archives, and tests a release. Included by the Makefile.
+
+.PHONY: deb dist release
+deb: need-libraries
+	@dev/release/make-deb
+dist:
+	@dev/release/make-dist $(VERSION)
+release:
+	@dev/release/make-release $(ARCHS)
+
+# --- The tests of a release, which are in tests/system
+RELEASE_STAGES := test-minimal test-debian13 test-package test-archives test-partial-build test-container \
+                  test-units test-upgrade test-production test-production-archive test-mysql test-senders \
+                  test-patroni test-kubernetes
+.PHONY: test-release $(RELEASE_STAGES)
+test-release: export STAGE_SECONDS ?= 3600
+test-release: need-release-packages
+	@dev/test/stages $(RELEASE_STAGES)
+.PHONY: need-release-packages
+need-release-packages:
+	@dev/deps/packages --check release 2>/dev/null || { \
+		echo 'This installs packages that start services on this host, such as patroni and podman.'; \
+		[ ! -t 0 ] || { printf 'Press Enter to continue, or Ctrl-C to stop. '; read -r answer; }; }
+	@dev/deps/packages --install build test full long release
+test-archives: test-programs
+	@dev/release/make-release
+	@dev/test/run-bats tests/system/release.bats
+.PHONY: test-etcdctl-check
+test-etcdctl-check: test-programs
+	@$(WITH_PEERS) tests/system/etcdctl-check
+# Roll a cluster from the commit in tests/system/baseline to the current code and back.
+test-upgrade: test-programs
+	+@tests/system/build-baseline
+	@dev/test/run-bats tests/system/upgrade.bats
+# Build each tool with only its own libraries, or the one in TOOL, and all of them with clang.
+test-partial-build:
+	+@tests/system/partial-build $(TOOL)
+test-patroni: test-programs
+	@dev/test/run-bats tests/system/patroni.bats
+# Run the database tests of tpc-coord against MySQL: `make test-mysql TEST_MYSQLD=/usr/sbin/mysqld`.
+test-mysql: test-programs
+	@tests/system/mysql
+# Send webhooks to rpc from a real Gitea (TEST_GITEA) and Alertmanager.
+test-senders: test-programs
+	@dev/test/run-bats tests/system/senders.bats
+# Run a Kubernetes control plane on paxosd for eight minutes, or for KUBERNETES_SECONDS.
+test-kubernetes: test-programs
+	@$(WITH_PEERS) tests/system/kubernetes
+DEB = build/deb/holdfast_$(subst -,~,$(VERSION))_$(shell dpkg --print-architecture).deb
+test-package: deb
+	@tests/system/package $(DEB)
+# Debian 12 has systemd 252, and Debian 13 has 257. A package built on 13 cannot be installed on 12.
+test-units: test-programs deb
+	@tests/system/units $(DEB)
+	@grep -q trixie /etc/os-release || HOSTS_SUITE=trixie tests/system/units $(DEB)
+# Follow the production guides on hosts with systemd. This needs root.
+test-production: deb
+	@$(WITH_PEERS) tests/system/production $(DEB)
+test-production-archive: release
+	@$(WITH_PEERS) tests/system/production build/archives/holdfast-$(VERSION)-linux-$$(uname -m).tar.gz
+# These need root and a Debian mirror. Compiler warnings are errors in test-debian13.
+test-container:
+	@tests/system/container
+test-minimal:
+	@tests/system/minimal
+test-debian13:
+	@tests/system/debian-root trixie sh -c 'make test CI=1 && dev/deps/packages --check test'

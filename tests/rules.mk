@@ -1,0 +1,212 @@
+# Builds and runs the tests, simulators, fuzzers and benchmarks. Included by the Makefile.
+
+# tests/unit and tests/fuzz mirror lib/ and bin/. TOOL=NAME selects the tests of one tool: those in
+# its own directories and those of the library directories listed here.
+LIB_OF_ckcheck   := core/erasure codec/archive codec/crc codec/digest codec/hash codec/manifest
+LIB_OF_dcount    := client
+LIB_OF_dlock     := client process
+LIB_OF_hashring  := core/ring
+LIB_OF_hbmon     := core/alert core/detect
+LIB_OF_lincheck  := core/history
+LIB_OF_once      := client core/runbook
+LIB_OF_paxosctl  := client
+LIB_OF_paxosd    := net/grpc replica storage core/cluster core/consensus core/kv
+LIB_OF_tpc-coord := core/txn
+ifneq ($(filter-out $(TOOLS),$(TOOL)),)
+$(error TOOL must be one of: $(TOOLS))
+endif
+tests_in   = $(patsubst $(1)/%.c,%,$(call find,$(if $(TOOL),$(addprefix $(1)/,bin/$(TOOL) engine/$(TOOL) $(LIB_OF_$(TOOL))),$(1)),%.c))
+UNITS     := $(call tests_in,tests/unit)
+FUZZERS   := $(filter-out replay,$(call tests_in,tests/fuzz))
+E2E       := $(call find,tests/e2e$(TOOL:%=/%),%.bats)
+HELPERS   := $(patsubst tests/lib/%.c,%,$(wildcard tests/lib/*.c))
+
+# --- Test programs. Each unit test file is one program, with a generated list of its cases.
+# The tests in tests/unit/bin/TOOL are also linked with the modules of that tool.
+define TOOL_TEST_RULES
+$(B)/$(1).a: $(patsubst %.c,$(B)/%.o,$(filter-out %/main.c,$(call find,bin/$(1),%.c)))
+	$$(say) AR $$@
+	$$(Q)rm -f $$@ && ar rcs $$@ $$^
+$(filter $(B)/tests/unit/bin/$(1)/%,$(UNITS:%=$(B)/tests/unit/%)): $(B)/$(1).a
+endef
+$(foreach t,$(TOOLS),$(eval $(call TOOL_TEST_RULES,$(t))))
+$(B)/tests/unit/%.main.c: tests/unit/%.c dev/test/unit-main
+	@mkdir -p $(@D)
+	$(Q)dev/test/unit-main $< >$@
+# Without optimization, the tests themselves compile in half the time.
+$(B)/tests/unit/%.main.o: $(B)/tests/unit/%.main.c $(B)/flags
+	$(say) CC $<
+	$(Q)$(CC) $(ALL_CFLAGS) -O0 -U_FORTIFY_SOURCE $(UNKNOWN) -Wno-missing-prototypes -Itests -MMD -MP -c -o $@ $<
+$(B)/tests/unit/%: $(B)/tests/unit/%.main.o $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $(filter-out $(LIB),$^) $(LIB) -lcmocka -lcrypto $(PKG_LIBS)
+$(B)/tests/lib/%: tests/lib/%.c $(B)/flags $(LIB)
+	@mkdir -p $(@D)
+	$(say) CC $<
+	$(Q)$(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $< $(LIB) $(PKG_LIBS)
+$(B)/tests/fuzz/replay.o: ALL_CFLAGS += -Itests
+$(B)/tests/fuzz/%: tests/fuzz/%.c $(B)/tests/fuzz/replay.o $(wildcard tests/fuzz/*.h) $(LIB)
+	@mkdir -p $(@D)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_CFLAGS) -Itests $(ALL_LDFLAGS) -o $@ $< $(B)/tests/fuzz/replay.o $(LIB) -ljansson $(PKG_LIBS)
+build/fuzz/bin/%: tests/fuzz/%.c $(wildcard tests/fuzz/*.h) build/fuzz/libholdfast.a
+	@mkdir -p $(@D)
+	$(say) LINK $@
+	$(Q)clang $(ALL_CFLAGS) -Itests -fsanitize=fuzzer,address,undefined -o $@ $< build/fuzz/libholdfast.a -ljansson $(PKG_LIBS)
+SIM_SRC := $(wildcard tests/sim/*.c)
+$(B)/tests/sim/sim: $(SIM_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/sim/%.o: ALL_CFLAGS += -Itests -Wno-missing-prototypes -Wno-conversion
+RUNBOOK_SRC := $(wildcard tests/runbook/*.c)
+$(B)/tests/runbook/model: $(RUNBOOK_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/runbook/%.o: ALL_CFLAGS += -Itests -Wno-conversion
+SCENARIO_SRC := $(wildcard tests/scenario/*.c)
+$(B)/tests/scenario/scenario: $(SCENARIO_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/scenario/%.o: ALL_CFLAGS += -Itests
+STORES_SRC := $(wildcard tests/stores/*.c)
+$(B)/tests/stores/stores: $(STORES_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+STORE_MODEL_SRC := $(wildcard tests/stores/model/*.c)
+$(B)/tests/stores/model/model: $(STORE_MODEL_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/stores/%.o: ALL_CFLAGS += -Itests
+FIGURES_SRC := $(wildcard tests/figures/*.c)
+$(B)/tests/figures/figures: $(FIGURES_SRC:%.c=$(B)/%.o) $(LIB)
+	$(say) LINK $@
+	$(Q)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(PKG_LIBS)
+$(B)/tests/figures/%.o: ALL_CFLAGS += -Itests
+
+.PHONY: test-programs
+test-programs: all $(HELPERS:%=$(B)/tests/lib/%) $(B)/tests/stores/stores $(B)/tests/stores/model/model
+
+# --- The simulator: `make sim PROTOCOL=raft SEED=1 SEEDS=1000`, on every processor.
+PROTOCOL ?= raft
+SEED     ?= 1
+SEEDS    ?= 200
+.PHONY: sim sim-ci sim-break check-sim
+sim: $(B)/tests/sim/sim
+	@dev/test/sim $(B) $(PROTOCOL) $(SEED) $(SEEDS)
+check-sim: $(B)/tests/sim/sim
+	@for p in $$($< --protocols); do dev/test/sim $(B) $$p 1 60 || exit 1; done
+sim-ci: $(B)/tests/sim/sim
+	@for p in $$($< --protocols); do dev/test/sim $(B) $$p 61 200 || exit 1; done
+sim-break: $(B)/tests/sim/sim
+	@for p in $(if $(filter file,$(origin PROTOCOL)),$$($< --protocols),$(PROTOCOL)); do \
+		dev/test/sim-break $(B) $$p $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS) || exit 1; done
+
+# A scenario is a list of commands with its expected trace. sim-rewrite accepts the current traces.
+.PHONY: check-scenario sim-rewrite scenario-break
+check-scenario: $(B)/tests/scenario/scenario
+	@dev/test/scenario $(B) $(ONLY)
+sim-rewrite: $(B)/tests/scenario/scenario
+	@dev/test/scenario $(B) --rewrite $(ONLY)
+scenario-break: $(B)/tests/scenario/scenario
+	@dev/test/scenario-break $(B) $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
+
+# Check the alerts of three monitors against random failures: `make alert-model STEPS=300 SEED=7`.
+STEPS ?= 100
+.PHONY: alert-model
+alert-model: test-programs
+	@$(WITH_PEERS) tests/system/alert-model --steps $(STEPS) --seed $(SEED)
+
+# Check the rules of runbooks; tests/runbook/main.c explains the arguments.
+.PHONY: runbook-model runbook-model-ci runbook-sample runbook-break
+runbook-model: $(B)/tests/runbook/model
+	@$< all 2 3 && $< all 3 2
+runbook-model-ci: $(B)/tests/runbook/model
+	@$< all 1 4 && $< all 2 2 && $< all 3 2 16 $(SEED) && $< sample 3000 $(SEED)
+runbook-sample: $(B)/tests/runbook/model
+	@$< sample 20000 $(SEED)
+runbook-break: $(B)/tests/runbook/model
+	@dev/test/sim-break $(B) runbook $(CC) $(ALL_CFLAGS) -- $(PKG_LIBS)
+
+# Simulate 24 hours of faults, in longer runs.
+.PHONY: sim-day
+sim-day: $(B)/tests/sim/sim
+	@dev/test/sim $(B) $(PROTOCOL) $(SEED) 346 --seconds 250 --operations 2000
+
+# --- Unit, end-to-end and guide tests
+.PHONY: check-unit check-threads check-e2e check-fuzz check-quickstart
+ifeq ($(shell $(PKG_CONFIG) --exists cmocka 2>/dev/null && echo yes),)
+check-unit:
+	@printf 'ok - all tests in %s # SKIP cmocka is not installed\n' $(UNITS)
+else
+check-unit: $(patsubst %,$(B)/tests/unit/%,$(if $(ONLY),$(filter $(ONLY) $(addprefix %/,$(ONLY)),$(UNITS)),$(UNITS)))
+	@dev/test/run-programs $^
+endif
+# ThreadSanitizer runs only the programs that use threads or signals.
+check-threads: $(UNITS:%=$(B)/tests/unit/%)
+	+@$(MAKE) MODE=tsan UNITS="$$(dev/test/threaded $(filter-out %/test_child_missing,$^))" check-unit
+# The bats tag `slow` keeps a case, or a whole file, out of make test, and the further tag `ci` puts
+# it into make test-full. Each target gets only the files that concern it, because bats parses them
+# all before it starts.
+.PHONY: check-e2e-quick check-e2e-ci check-guides
+TEST_SECONDS ?= 300
+BATS          = BATS_TEST_TIMEOUT=$(TEST_SECONDS) dev/test/run-bats
+comma        := ,
+check-e2e: test-programs
+	@$(BATS) $(if $(TAGS),--tags '$(TAGS)') $(or $(subst $(comma), ,$(ONLY)),$(E2E))
+check-e2e-quick: test-programs
+	@$(BATS) $(or $(ONLY),--tags '!slow' $$(grep -L file_tags=slow $(E2E)))
+check-e2e-ci: test-programs
+	@$(BATS) $(or $(ONLY),--tags ci $$(grep -l '_tags=.*ci$$' $(E2E)))
+check-guides: test-programs
+	@dev/test/check-guides $(or $(ONLY),README.md $(call find,docs/guide,%.md))
+check-fuzz: $(FUZZERS:%=$(B)/tests/fuzz/%)
+	@dev/test/run-fuzz $^
+check-quickstart: all
+	@PATH="$$HOLDFAST_BIN:$$PATH" examples/quickstart.sh >/dev/null
+
+# --- The main test targets, which CONTRIBUTING.md describes, and their stages.
+# dev/test/test-long.txt lists those of make test-long.
+USER_STAGES    := check-unit check-e2e-quick check-quickstart check-scenario check-sim check-glibc \
+                  $(if $(filter release,$(MODE)),check-hardening)
+SOURCE_STAGES  := lint check-layers check-pure check-docs check-headers
+FULL_STAGES    := $(SOURCE_STAGES) check-guides check-e2e-ci MODE=asan:check-unit MODE=asan:check-fuzz sim-ci \
+                  runbook-model-ci
+MINUTES        ?= 60
+.PHONY: check test test-full test-long
+check:
+	@dev/test/stages $(if $(TOOL),check-unit $(if $(FUZZERS),check-fuzz) check-e2e,$(SOURCE_STAGES))
+test:
+	@dev/deps/packages --install build
+	@dev/deps/packages --try test
+	@dev/test/stages $(USER_STAGES)
+test-full:
+	@rm -f build/log/totals
+	@dev/deps/packages --install build test full
+	-+@$(MAKE) test
+	@dev/test/stages --continue $(FULL_STAGES)
+test-long:
+	@dev/deps/packages --install build test full long
+	@dev/test/test-long $(MINUTES) $(TOOL)
+
+.PHONY: valgrind
+valgrind: all
+	@dev/test/run-valgrind
+
+# --- Fuzzing with libFuzzer: SECONDS each; new inputs stay in build/fuzz/corpus.
+SECONDS ?= 30
+FUZZED   = $(or $(subst $(comma), ,$(ONLY)),$(FUZZERS))
+.PHONY: fuzz list-fuzzers
+fuzz:
+	@command -v clang >/dev/null || { echo 'fuzz: clang is not installed (Debian: clang libclang-rt-dev)' >&2; exit 69; }
+	+$(Q)$(MAKE) MODE=fuzz CC=clang build/fuzz/libholdfast.a $(FUZZED:%=build/fuzz/bin/%)
+	@dev/test/fuzz $(SECONDS) $(FUZZED)
+list-fuzzers:
+	@printf '%s\n' $(FUZZERS)
+
+# --- Benchmarks against peers
+.PHONY: bench bench-smoke
+bench: test-programs
+	@dev/deps/packages --install build test full long bench
+	@dev/bench/bench --write $(SUITE)
+bench-smoke: test-programs
+	@dev/bench/bench --smoke
