@@ -197,7 +197,7 @@ static enum exit_code find_digest(const struct pipe_config *c, const char *name,
 	if (s.has_mac && c->hmac == NULL)
 		mac_log_unchecked(c->manifest);
 	if (!is_found && s.unsupported.text[0] != '\0') {
-		log_error("cannot verify %s: %s", name, s.unsupported.text);
+		log_error_cause(&s.unsupported, "cannot verify %s", name);
 		return EXIT_UNAVAILABLE;
 	}
 	if (!is_found) {
@@ -350,9 +350,10 @@ static enum exit_code copy_if_verified(const struct pipe_config *c,
 		warn_if_misnamed(r);
 	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
 		code = EXIT_IO;
-	if (code != EXIT_YES)
-		log_error("%s", code == EXIT_NO ? "checksum mismatch: the input was discarded"
-						: err.text);
+	if (code == EXIT_NO)
+		log_error("checksum mismatch: the input was discarded");
+	else if (code != EXIT_YES)
+		log_failure(&err);
 	(void)fd_close(file); /* the temporary file is discarded */
 	mem_free(r);
 	return code;

@@ -63,9 +63,10 @@ struct protect {
 	enum exit_code code;
 };
 
-static void reject_file(struct protect *p, const char *path, const char *why, enum exit_code code)
+static void reject_file(struct protect *p, const char *path, const char *why, const char *hint,
+			enum exit_code code)
 {
-	log_error("%s: %s", path, why);
+	log_error_hint(LOG_TEXT("%s: %s", path, why), "%s", hint);
 	p->code = exit_worse(p->code, code);
 }
 
@@ -85,7 +86,7 @@ static bool resolve_prefix(struct protect *p, const char *path, size_t size)
 	p->prefix_size = size;
 	if (error < 0) {
 		(void)err_set_errno(&err, error);
-		reject_file(p, path, err.text, EXIT_IO);
+		reject_file(p, path, err.text, err.hint, EXIT_IO);
 	}
 	return error == 0;
 }
@@ -109,17 +110,13 @@ static void add_file(struct protect *p, const char *path, const struct stat *st)
 	size_t index = p->set->file_count;
 
 	if (name == NULL) {
-		reject_file(p, path,
-			    "outside the base directory of the set; hint: set the base directory "
-			    "with -C DIR",
-			    EXIT_USAGE);
+		reject_file(p, path, "outside the base directory of the set",
+			    "set the base directory with -C DIR", EXIT_USAGE);
 	} else if (st->st_size == 0) {
 		p->empty_files++;
 	} else if (index == PAR2_SLICES_MAX) {
-		reject_file(p, path,
-			    "a set is limited to 32768 files; hint: create one set "
-			    "per subdirectory",
-			    EXIT_USAGE);
+		reject_file(p, path, "a set is limited to 32768 files",
+			    "create one set per subdirectory", EXIT_USAGE);
 	} else if (map_add(&p->names, span_str(name), index)) {
 		struct par2_file *file = par2_add_file(p->set);
 
@@ -153,20 +150,18 @@ static void add_operand(struct protect *p, const char *path)
 
 	if (error < 0) {
 		(void)subtree_explain(&err, error);
-		reject_file(p, path, err.text, exit_from_errno(error));
+		reject_file(p, path, err.text, err.hint, exit_from_errno(error));
 	} else if (S_ISREG(st.st_mode) && subtree_lstat(&subtree_named, path, &st) == 0 &&
 		   S_ISLNK(st.st_mode)) {
-		reject_file(
-			p, path,
-			"is a symbolic link, and a repair follows none; hint: protect its target",
-			EXIT_USAGE);
+		reject_file(p, path, "is a symbolic link, and a repair follows none",
+			    "protect its target", EXIT_USAGE);
 	} else if (S_ISREG(st.st_mode)) {
 		if (resolve_prefix(p, path, (size_t)(path_name(path) - path)))
 			add_file(p, path, &st);
 	} else if (!S_ISDIR(st.st_mode)) {
-		reject_file(p, path, "not a regular file", EXIT_IO);
+		reject_file(p, path, "not a regular file", "", EXIT_IO);
 	} else if (!p->config->is_recursive) {
-		reject_file(p, path, "is a directory; hint: use -r to include its files", EXIT_IO);
+		reject_file(p, path, "is a directory", "use -r to include its files", EXIT_IO);
 	} else if (resolve_prefix(p, path, strlen(path))) {
 		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports an error */
 		walk(path, &walk_config);

@@ -62,8 +62,9 @@ static enum exit_code load_sets(struct loaded_archive *a, const struct status_co
 	in->recovery = r == 0 ? &a->recovery : NULL;
 	if (r == 0 || (r == -EACCES && !c->lists_sets && a->lines.has_state))
 		return EXIT_YES;
-	log_error("%s%s", err.text,
-		  r == -EACCES ? "; hint: run status as the user who runs update" : "");
+	if (r == -EACCES)
+		(void)err_hint(&err, r, "run status as the user who runs update");
+	log_failure(&err);
 	return exit_from_errno(r);
 }
 

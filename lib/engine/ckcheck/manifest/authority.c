@@ -5,7 +5,6 @@
 #include "engine/ckcheck/manifest/authority.h"
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/buf.h"
@@ -25,11 +24,7 @@
 /* Remove the hint from an error of os/trust, because it is meant for daemons. Return `r`. */
 static int without_hint(int r, struct err *err)
 {
-	char *hint = r < 0 ? strstr(err->text, "; hint: ") : NULL;
-
-	if (hint != NULL)
-		*hint = '\0';
-	return r;
+	return r < 0 ? err_hint(err, r, "%s", "") : r;
 }
 
 int authority_check_file(const char *path, struct err *err)
@@ -109,12 +104,12 @@ void authority_log_hint(const struct manifest_edit *l)
 			buf_addf(&files, "%s ", quoted);
 		mem_free(quoted);
 	}
-	log_error("hint: keep the manifest in a directory that only root can write, and that has "
-		  "room for the recovery data; if no user has tampered with these files, run: "
-		  "mkdir -m 755 " SUGGESTED_DIRECTORY
-		  " && cp -RL --preserve=timestamps %s" SUGGESTED_DIRECTORY
-		  " && chmod -R go-w " SUGGESTED_DIRECTORY,
-		  files.data);
+	log_hint("keep the manifest in a directory that only root can write, and that has "
+		 "room for the recovery data; if no user has tampered with these files, run: "
+		 "mkdir -m 755 " SUGGESTED_DIRECTORY
+		 " && cp -RL --preserve=timestamps %s" SUGGESTED_DIRECTORY
+		 " && chmod -R go-w " SUGGESTED_DIRECTORY,
+		 files.data);
 	log_hint("then name the copies in the update, scrub and status commands, run these in the "
 		 "same directory as before, and remove the originals");
 	buf_release(&files);

@@ -404,15 +404,14 @@ enum exit_code manifest_edit_read(struct manifest_edit *l, const struct verify_c
 {
 	const struct verify_listener listener = { .record = on_record, .context = l };
 	enum exit_code code;
-	const char *recoding = NULL;
+	struct err err;
 	struct state_source source;
 
 	l->is_zero = config->is_zero != 0;
 	l->is_alg_given = config->alg >= 0;
-	if (l->mode == EDIT_MANIFEST && S_ISREG(l->before.st_mode))
-		recoding = manifest_file_conversion_hint(l->path);
-	if (recoding != NULL) {
-		log_error("cannot update %s: %s", l->name, recoding);
+	if (l->mode == EDIT_MANIFEST && S_ISREG(l->before.st_mode) &&
+	    manifest_file_check_plain(l->path, &err) < 0) {
+		log_error_cause(&err, "cannot update %s", l->name);
 		return EXIT_USAGE;
 	}
 	code = manifest_state_open(l, &source);

@@ -148,17 +148,18 @@ static bool is_compressed(struct span begin)
 	return span_starts(begin, SPAN_LITERAL("\x1f\x8b"));
 }
 
-const char *manifest_file_conversion_hint(const char *path)
+int manifest_file_check_plain(const char *path, struct err *err)
 {
 	char begin[2];
 	const struct span text = subtree_read_head(&subtree_own, path, begin, sizeof(begin));
 
 	if (is_compressed(text))
-		return "the manifest is compressed; hint: decompress it with gunzip";
+		return err_hint(err, err_set(err, -EINVAL, "the manifest is compressed"),
+				"decompress it with gunzip");
 	if (utf8_is_utf16(text))
-		return "the manifest is in UTF-16; hint: convert it with iconv -f UTF-16 -t "
-		       "UTF-8";
-	return NULL;
+		return err_hint(err, err_set(err, -EINVAL, "the manifest is in UTF-16"),
+				"convert it with iconv -f UTF-16 -t UTF-8");
+	return 0;
 }
 
 /* Return a rewound memfd with the plain text. `begin` holds the bytes already read from fd. */

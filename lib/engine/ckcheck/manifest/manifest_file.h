@@ -68,9 +68,9 @@ int manifest_file_read(int fd, const struct manifest_file_handler *handler, stru
 void manifest_file_close(int fd);
 
 /*
- * Return a message that explains how to convert a compressed or UTF-16 manifest to plain text, or
- * NULL if it needs no conversion or cannot be read. The string is static.
+ * Return -EINVAL for a compressed or UTF-16 manifest, with a hint on how to convert it. Return 0
+ * if it is plain text or cannot be read.
  */
-const char *manifest_file_conversion_hint(const char *path);
+int manifest_file_check_plain(const char *path, struct err *err);
 
 #endif

@@ -52,10 +52,9 @@ enum exit_code manifest_state_open(struct manifest_edit *l, struct state_source 
 	struct err err;
 
 	if (r == -EIO) { /* parsing the manifest will report any other error */
-		log_error(
-			"cannot read %s: input/output error; hint: restore it from a backup, such "
-			"as %s/" RECOVERY_MANIFEST_COPY,
-			l->name, l->recovery);
+		log_error_hint(LOG_TEXT("cannot read %s: input/output error", l->name),
+			       "restore it from a backup, such as %s/" RECOVERY_MANIFEST_COPY,
+			       l->recovery);
 		return EXIT_IO;
 	}
 	r = state_source_open(source, &paths, &l->identity);

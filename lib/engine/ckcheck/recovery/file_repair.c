@@ -479,7 +479,7 @@ void file_repair_fail(const struct file_repair *s, struct repair_target *target,
 								  : NULL;
 	char *directory = file_repair_directory(&s->lines->tree, name);
 
-	if (hint == NULL || strstr(err->text, "hint:") != NULL)
+	if (hint == NULL || err->hint[0] != '\0')
 		log_error_cause(err, "cannot repair %s", name);
 	else
 		log_error_hint(LOG_TEXT("cannot repair %s: %s in the directory %s", name, err->text,

@@ -132,8 +132,8 @@ static void repair_from_any(struct file_repair *repair, struct repair_target *ta
 	for (size_t i = 0; i < o->other_count; i++) {
 		char *path = donor_path(&o->others[i], target->line->name);
 
-		log_warning("cannot repair %s from %s: %s", target->line->name, path,
-			    o->others[i].refusal.text);
+		log_warning_cause(&o->others[i].refusal, "cannot repair %s from %s",
+				  target->line->name, path);
 		mem_free(path);
 	}
 }

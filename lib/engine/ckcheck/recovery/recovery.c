@@ -204,8 +204,9 @@ enum exit_code recovery_open(struct recovery *r, const char *directory, struct m
 
 	if (error == 0)
 		return EXIT_YES;
-	log_error("%s%s", err.text,
-		  error == -EACCES ? "; hint: run all jobs as the user who owns its files" : "");
+	if (error == -EACCES)
+		(void)err_hint(&err, error, "run all jobs as the user who owns its files");
+	log_failure(&err);
 	return exit_from_errno(error);
 }
 

@@ -149,13 +149,12 @@ static int write_group(struct renewal *n, struct set_writer *writer, const struc
 		release_old_sets(n);
 	if (r >= 0)
 		return 0;
-	log_error(
-		"cannot write the recovery set for %s%s in %s: %s%s",
-		n->r->lines->items[lines[0]].name, g->count > 1 ? " and its neighbors" : "",
-		n->r->directory, err.text,
-		r == -ENOSPC || r == -EDQUOT
-			? "; hint: the old sets are kept; free some space and run the command again"
-			: "");
+	if (r == -ENOSPC || r == -EDQUOT)
+		(void)err_hint(&err, r,
+			       "the old sets are kept; free some space and run the command again");
+	log_error_cause(&err, "cannot write the recovery set for %s%s in %s",
+			n->r->lines->items[lines[0]].name, g->count > 1 ? " and its neighbors" : "",
+			n->r->directory);
 	n->code = exit_worse(n->code, exit_not_written(r));
 	return r;
 }

@@ -92,9 +92,10 @@ static enum finding record_job(struct scrub *s, const struct scrub_job *job)
 	finding = reading_finding_of(line_verdict_record(&s->lines, line, &job->hash, &job->stamp));
 	if (finding != FINDING_UNREADABLE)
 		return finding;
-	log_error("%s: %s", line->name,
-		  job->hash.verdict == HASH_DONE ? "changed while it was read"
-						 : job->hash.err.text);
+	if (job->hash.verdict == HASH_DONE)
+		log_error("%s: changed while it was read", line->name);
+	else
+		log_error_cause(&job->hash.err, "%s", line->name);
 	return job->hash.verdict == HASH_UNREADABLE ? FINDING_UNREADABLE : FINDING_UNSTABLE;
 }
 
@@ -233,12 +234,13 @@ void reading_note_outcomes(struct scrub *s, const struct repair_target *targets,
 				verdicts_write(s, line->first, NULL);
 			continue;
 		}
-		if (targets[i].outcome == OUTCOME_UNPROTECTED)
-			log_error("cannot repair %s: %s", line->name,
-				  s->recovery.directory == NULL
-					  ? "the recovery directory cannot be read"
-					  : "no recovery set holds it; hint: name another "
-					    "copy with --from DIR");
+		if (targets[i].outcome == OUTCOME_UNPROTECTED && s->recovery.directory == NULL)
+			log_error("cannot repair %s: the recovery directory cannot be read",
+				  line->name);
+		else if (targets[i].outcome == OUTCOME_UNPROTECTED)
+			log_error_hint(
+				LOG_TEXT("cannot repair %s: no recovery set holds it", line->name),
+				"name another copy with --from DIR");
 		if (targets[i].outcome == OUTCOME_INTACT)
 			log_warning("%s: OK when read again; the disk or the memory may be failing",
 				    line->name);

@@ -131,7 +131,7 @@ static void log_failures(struct scrub *s, const struct totals *t)
 	if (log_finding(s, t, FINDING_UNSTABLE, "", EXIT_IO))
 		log_hint("run the scrub again when no program is writing these files");
 	if (log_finding(s, t, FINDING_UNREADABLE, "", EXIT_IO))
-		log_error("hint: " VERIFY_UNREADABLE_HINT);
+		log_hint(VERIFY_UNREADABLE_HINT);
 	if (log_finding(s, t, FINDING_CORRUPT, " (corrupt)", EXIT_NO)) {
 		if (!has_tried)
 			log_hint("run the scrub again with --repair%s", from);
@@ -183,7 +183,7 @@ void verdicts_finish(struct scrub *s)
 	(void)out_flush(s->out); /* print rows before the summary; errors are reported at exit */
 	log_failures(s, &t);
 	if (t.files[FINDING_CORRUPT].count + t.files[FINDING_DOUBTFUL].count > 0)
-		log_error("hint: " VERIFY_FAILED_HINT);
+		log_hint(VERIFY_FAILED_HINT);
 	if (are_changes_failures)
 		(void)log_finding(s, &t, FINDING_EDITED, " (changed since the last update)",
 				  EXIT_NO);

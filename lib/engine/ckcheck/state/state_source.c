@@ -149,9 +149,9 @@ bool state_source_check_manifest(const struct state_source *s, const struct stat
 			 "correcting it, run: touch %s",
 			 backup, name);
 	else
-		log_error("hint: restore it from a backup, or compare it with %s" SIDECAR_PREVIOUS
-			  "; if you changed it deliberately, run: touch %s",
-			  name, name);
+		log_hint("restore it from a backup, or compare it with %s" SIDECAR_PREVIOUS
+			 "; if you changed it deliberately, run: touch %s",
+			 name, name);
 	mem_free(backup);
 	return false;
 }

@@ -232,8 +232,10 @@ enum exit_code change_log_save(struct change_log *log)
 	r = dir_fd < 0 ? err_set_errno(&err, dir_fd) : replace_log(log, dir_fd, path, &err);
 	log->has_save_failed = r < 0;
 	if (r < 0)
-		log_error("cannot write %s: %s; the changes are recorded, but not logged", path,
-			  err.text);
+		log_error_hint(
+			LOG_TEXT("cannot write %s: %s; the changes are recorded, but not logged",
+				 path, err.text),
+			"%s", err.hint);
 	(void)fd_close(dir_fd); /* O_PATH descriptor */
 	mem_free(path);
 	return r < 0 ? exit_not_written(r) : EXIT_YES;

@@ -147,12 +147,13 @@ static void count_files(struct census *c, struct update *u, struct opt_operands 
 		failure_sample_add(&c->emptied, ".");
 }
 
-static void log_emptied_files(const struct update *u, const char *ending)
+static void log_emptied_files(const struct update *u, const char *hint)
 {
-	log_error("%s: %llu file%s became empty%s%s", u->lines.name,
-		  (unsigned long long)u->edits.emptied.count,
-		  u->edits.emptied.count == 1 ? "" : "s", failure_sample_text(&u->edits.emptied),
-		  ending);
+	log_error_hint(LOG_TEXT("%s: %llu file%s became empty%s", u->lines.name,
+				(unsigned long long)u->edits.emptied.count,
+				u->edits.emptied.count == 1 ? "" : "s",
+				failure_sample_text(&u->edits.emptied)),
+		       "%s", hint);
 }
 
 static void log_too_many(const struct update *u, const struct census *c, uint64_t limit)
@@ -235,7 +236,7 @@ bool guard_allows(struct update *u, struct opt_operands directories)
 		(void)out_flush(u->out); /* print rows first; errors are reported at exit */
 		log_emptied_files(
 			u,
-			"; hint: the old checksums are kept; if a file was emptied "
+			"the old checksums are kept; if a file was emptied "
 			"deliberately, add --accept PATH to the usual update command once; "
 			"if that is normal for it, add --exclude PATTERN and --delete permanently; "
 			"otherwise restore it with scrub --restore PATH, or from a backup");

@@ -60,7 +60,7 @@ static void report_failures(struct update *u)
 			 "scrub --restore PATH' or from a backup, and accept each deliberate "
 			 "change by running the update again with --accept PATH, or many with "
 			 "--accept-from FILE");
-	log_error("hint: " VERIFY_FAILED_HINT);
+	log_hint(VERIFY_FAILED_HINT);
 }
 
 void update_report_summary(struct update *u, bool has_directories)
@@ -76,8 +76,9 @@ void update_report_summary(struct update *u, bool has_directories)
 			    u->former.path);
 	report_failures(u);
 	if (u->unreadable > 0)
-		log_error("%s: %llu UNREADABLE; hint: " VERIFY_UNREADABLE_HINT, name,
-			  (unsigned long long)u->unreadable);
+		log_error_hint(
+			LOG_TEXT("%s: %llu UNREADABLE", name, (unsigned long long)u->unreadable),
+			VERIFY_UNREADABLE_HINT);
 	if (u->unstable > 0)
 		log_error_hint(LOG_TEXT("%s: %llu UNSTABLE", name, (unsigned long long)u->unstable),
 			       "run the update again when no program is writing these files; if "

@@ -89,8 +89,9 @@ static bool warn_of_link(const struct update *u, const char *name)
 	if (r != SUBTREE_UNTRUSTED_LINK && r != SUBTREE_LINK)
 		return false;
 	(void)subtree_explain(&err, r);
-	log_warning("%s counts as missing: %s%s", name, err.text,
-		    r == SUBTREE_LINK ? "; hint: name the link as a DIRECTORY, or use -L" : "");
+	if (r == SUBTREE_LINK)
+		(void)err_hint(&err, r, "name the link as a DIRECTORY, or use -L");
+	log_warning_cause(&err, "%s counts as missing", name);
 	return true;
 }
 
