@@ -16,7 +16,7 @@
 #include "daemon/run.h"
 #include "engine/rpc/refusal.h"
 #include "engine/rpc/server/acceptor.h"
-#include "engine/rpc/server/jsonrpc.h"
+#include "engine/rpc/server/http_routes.h"
 #include "engine/rpc/webhook/hook_listener.h"
 #include "os/fd.h"
 #include "os/log.h"
@@ -446,7 +446,7 @@ static void create_modules(struct serve_context *s, const struct serve_config *c
 	s->http = http_server_new(&(struct http_server_config){
 		.loop = server->loop,
 		.connections_max = http_default_connections_max() / 2 + 1,
-		.handler = jsonrpc_serve,
+		.handler = http_routes_serve,
 		.arg = server,
 		.on_full = audit_connection_limit,
 		.full_arg = server->audit,

@@ -12,7 +12,6 @@
 struct refusal_meaning {
 	enum exit_code code; /* the exit status of rpc call */
 	bool may_retry; /* a later attempt, or another server, might accept the call */
-	unsigned http_status; /* of a JSON-RPC response */
 };
 
 /* Return the meaning of a refusal. An unknown one from a newer server is EXIT_UNAVAILABLE. */

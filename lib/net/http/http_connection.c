@@ -283,7 +283,6 @@ static void fill_request(struct http_connection *c, const char *data)
 		.path = http_parse_span(data, p->path),
 		.query = http_parse_span(data, p->query),
 		.authorization = http_parse_span(data, p->authorization),
-		.idempotency_key = http_parse_span(data, p->idempotency_key),
 		.body = http_parse_span(data, p->body),
 		.header_lines = http_parse_span(data, p->header_lines),
 		.timeout_ms = p->timeout_ms,

@@ -71,8 +71,6 @@ static void end_header(struct http_parse *p)
 		p->authorization = p->value;
 	else if (span_case_equal(name, SPAN_LITERAL("origin")))
 		p->origin = p->value;
-	else if (span_case_equal(name, SPAN_LITERAL("idempotency-key")))
-		p->idempotency_key = p->value;
 	else if (span_case_equal(name, SPAN_LITERAL("grpc-timeout")))
 		p->timeout_ms = http_parse_timeout(value);
 	else if (span_case_equal(name, SPAN_LITERAL("grpc-metadata-hasleader")) ||

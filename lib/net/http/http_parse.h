@@ -36,7 +36,7 @@ struct http_parse {
 	size_t body_bytes_max; /* the caller may change this after http_parse_start */
 	bool keeps_tail; /* set by the caller: drop the start of a larger body, and do not fail */
 	/* valid after HTTP_PARSE_DONE */
-	struct http_part method, path, query, authorization, origin, idempotency_key, body;
+	struct http_part method, path, query, authorization, origin, body;
 	struct http_part header_lines; /* for http_parse_header */
 	uint64_t timeout_ms; /* from Grpc-Timeout; 0: none */
 	bool requires_leader; /* Grpc-Metadata-Hasleader: true */

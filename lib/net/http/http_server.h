@@ -69,7 +69,7 @@ typedef void http_plaintext_fn(void *arg, const struct address *address);
 
 struct http_request {
 	/* Views that are valid only while the handler runs. The whole body has arrived. */
-	struct span method, path, query, authorization, idempotency_key, body;
+	struct span method, path, query, authorization, body;
 	struct span header_lines; /* for http_header */
 	uint64_t timeout_ms; /* the client's timeout (Grpc-Timeout); 0: none */
 	bool requires_leader; /* the client sent the gRPC metadata "hasleader: true" */

@@ -76,7 +76,7 @@ checks_host()
 	launch rpc serve --listen "127.0.0.1:$port" --insecure --listen unix:socket -m x=true \
 		--hook-listen "127.0.0.1:$hooks" --state-dir state
 	checks_host "$port" /metrics
-	checks_host "$port" / -d '{"jsonrpc":"2.0","id":1,"method":"x"}'
+	checks_host "$port" /readyz
 	checks_host "$metrics" /metrics
 	answers 200 any.example http://localhost/metrics --unix-socket socket
 	answers 200 proxy.example "http://127.0.0.1:$hooks/livez"

@@ -120,8 +120,8 @@ with_failed_job()
 	"$@" "$id"
 }
 
-# http LISTENER HTTP-METHOD PATH [METHOD [TOKEN]]: make a request as $peer, with a JSON-RPC call of
-# METHOD as its body. Print the response, and then the HTTP status on a line of its own.
+# http LISTENER HTTP-METHOD PATH [BODY [TOKEN]]: make a request as $peer. Print the response, and
+# then the HTTP status on a line of its own.
 http()
 {
 	identify
@@ -130,7 +130,7 @@ http()
 	metrics) url=http://$metrics ;;
 	hook) url=https://$hook ;;
 	esac
-	[ -z "${4:-}" ] || curl_options+=(-d '{"jsonrpc":"2.0","id":1,"method":"'"$4"'"}')
+	[ -z "${4:-}" ] || curl_options+=(-d "$4")
 	[ -z "${5:-}" ] || curl_options+=(-H "Authorization: Bearer $5")
 	[[ $url != https:* ]] || curl_options+=(--cacert ca.pem)
 	"${client[@]}" curl -qsS -w '\n%{http_code}' -X "$2" "${curl_options[@]}" "$url$3"

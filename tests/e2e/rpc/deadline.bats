@@ -127,12 +127,11 @@ assert_not_sent()
 	[ "$(rpc call --no-input --via "unix:closing,$server" hello)" = hello ]
 }
 
-@test "rpc: a JSON-RPC call that exceeds its time limit fails even if the command exits 0" {
+@test "rpc: a call that exceeds its method's time limit fails even if the command exits 0" {
 	echo 'trap "exit 0" TERM; touch trapped; tail -f /dev/null & wait' >job
 	offer job 'sh job' 'timeout = 500ms'
 	hold_clock_until trapped serve
-	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" >answer
-	[ "$(jq .error.code answer)" = 124 ]
+	run -124 rpc call --no-input "$server" job
 }
 
 @test "rpc: drain refuses a list of servers instead of draining only the first" {

@@ -145,12 +145,6 @@ serve_dying()
 	touch go
 	wait_until 30 has_count running 0
 	[ "$(wc -l <runs)" = 2 ]
-	# The command is also terminated when an HTTP client disconnects.
-	rm go
-	curl -s -d '{"jsonrpc":"2.0","method":"job","id":1}' "http://$server" &
-	wait_until 30 has_count running 1
-	kill "$!"
-	wait_until 30 has_count running 0
 }
 
 # memory_kib FIELD: print this field of the server's /proc/PID/status, in KiB.

@@ -38,17 +38,12 @@ assert_runs()
 	assert_runs 'A B'
 }
 
-@test "rpc: two callers do not share keys, over either protocol" {
+@test "rpc: two callers do not share keys" {
 	serve -l unix:socket -m who='printenv RPC_CALLER'
-	post()
-	{
-		curl -s -H 'Idempotency-Key: k' -d '{"jsonrpc":"2.0","method":"who","id":1}' "$@" |
-			jq -r .result
-	}
 	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
-	[ "$(post "http://$server")" = anonymous ]
 	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
-	[ "$(post --unix-socket socket http://localhost)" = "$(local_caller)" ]
+	[ "$(rpc call --no-input -i k "$server" who)" = anonymous ]
+	[ "$(rpc call --no-input -i k unix:socket who)" = "$(local_caller)" ]
 	has_count replayed 2
 }
 
@@ -178,8 +173,6 @@ assert_runs()
 	rpc call --no-input -i k "$server" count >first
 	seq 1000000 | cmp - first
 	run -74 rpc call --no-input -i k "$server" count
-	ask=(-d '{"jsonrpc":"2.0","method":"count","id":1}' -H 'Idempotency-Key: k')
-	[[ $(curl -s "${ask[@]}" "http://$server") == *-32603*'stored output is truncated'* ]]
 }
 
 @test "rpc: a keyed call runs once, even if the client and the server are killed" {

@@ -86,7 +86,7 @@ open_idle()
 	[ "$(call ops who) $(call kept who)" = 'key:other key:kept' ]
 }
 
-@test "keys: a reload ends a JSON-RPC request of a removed key" {
+@test "keys: a reload ends an HTTP connection of a removed key" {
 	make_key ci
 	make_key kept
 	rest=('[key kept]' 'file = kept' '[method block]' 'command = tail -f /dev/null'
@@ -94,18 +94,16 @@ open_idle()
 	configure '[key ci]' 'file = ci' "${rest[@]}"
 	serve_from_file
 	derive() { printf 'holdfast tls %s' "$1" | openssl dgst -sha256 -r -hmac "$(cat ci)"; }
-	body='{"jsonrpc":"2.0","method":"block","id":1}'
-	printf '%s\r\n' 'POST / HTTP/1.1' 'Host: localhost' 'Content-Type: application/json' \
-		"Content-Length: ${#body}" '' >request
-	printf %s "$body" >>request
+	printf '%s\r\n' 'GET /livez HTTP/1.1' 'Host: localhost' '' >request
 	openssl s_client -quiet -connect "$server" -psk "$(derive secret | cut -c 1-64)" \
-		-psk_identity "holdfast-$(derive identity | cut -c 1-16)" <request 3>&- 4>&- &
+		-psk_identity "holdfast-$(derive identity | cut -c 1-16)" \
+		<request >response 3>&- 4>&- &
 	pids+=($!)
-	wait_until 30 pgrep -x -P "$served" tail
+	wait_until 30 grep -q '200 OK' response
 	configure "${rest[@]}"
 	reload
 	log_has 'identity=key:ci .*key has been removed'
-	log_has 'method=block outcome=canceled'
+	wait "${pids[-1]}" || : # s_client exits when the server closes the connection
 }
 
 @test "keys: inconsistent keys are refused" {

@@ -37,7 +37,7 @@ check_config()
 	assert_stderr_has "$2"
 }
 
-@test "methods: conditions apply to native calls and JSON-RPC" {
+@test "methods: conditions apply to every argument" {
 	script record 'echo "$*" | tee -a runs'
 	configure <<-'END'
 		[method deploy]
@@ -58,8 +58,7 @@ check_config()
 	refuses 'too many arguments' deploy v1 staging more
 	refuses 'argument 3: unit must be one of' restart web db mail
 	for method in deploy restart; do
-		curl -s -d '{"jsonrpc":"2.0","id":1,"method":"'$method'","params":["-f"]}' \
-			"http://$server" | grep -q 'argument 1: '
+		refuses 'argument 1: ' "$method" -f
 	done
 	rpc call --no-input "$server" deploy v17 staging
 	rpc call --no-input "$server" restart web db

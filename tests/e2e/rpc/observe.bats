@@ -7,11 +7,6 @@ load ../../lib/common
 load ../../lib/rpc
 load ../../lib/tls
 
-post()
-{
-	curl -s -d "$1" "http://$server"
-}
-
 # Print the protocol, method, outcome and status of each call in a JSON log.
 logged_calls()
 {
@@ -35,9 +30,6 @@ logged_calls()
 	run -65 rpc call "$server" cat < <(seq 1000)
 	run -77 rpc drain "$server"
 	rpc ping "$server"
-	post '{"jsonrpc":"2.0","method":"echo","params":["secret"],"id":1}'
-	post '{"jsonrpc":"2.0","method":"echo","params":"secret","id":1}'
-	post 'secret'
 	diff - <(logged_calls) <<-END
 		rpc echo ok 0
 		rpc cat ok 0
@@ -51,9 +43,6 @@ logged_calls()
 		rpc cat invalid 65
 		rpc rpc.drain denied 77
 		rpc rpc.ping ok 0
-		http echo ok 0
-		http echo invalid 65
-		http  invalid 65
 	END
 	run -1 grep secret log
 	jq -es 'map(select(.area == "call")) | (.[4].duration_ms | tonumber >= 40) and
@@ -104,7 +93,7 @@ logged_calls()
 	grep -q '^rpc_tls_expiry_timestamp_seconds{file="cert"} [1-9]' metrics
 	run -1 grep invented metrics
 	# The metrics address runs no methods.
-	run -22 curl -sf -d '{"jsonrpc":"2.0","method":"a","id":1}' "$url"
+	run -22 curl -sf -X POST "$url/hooks/a"
 	diff <(awk '/^# TYPE rpc_/ { print $3 }' metrics | sort) \
 		<(awk '/^\.Sh/ { on = $2 == "METRICS" } on && /^\.It Li rpc_/ { print $3 }' \
 			"$HOLDFAST_SOURCE/man/rpc-serve.1" | sort)
@@ -121,15 +110,16 @@ logged_calls()
 }
 
 @test "log: refused calls are rate-limited and counted, and calls that run are not" {
-	serve -N 4 --queue 200 --per-peer 200 -m a=true
-	post "$(jq -nc '[range(1000) | {jsonrpc: "2.0", method: "a", params: ["x"], id: .}]')"
-	post "$(jq -nc '[range(110) | {jsonrpc: "2.0", method: "a", id: .}]')"
+	hold_clock_until called serve -m a=true
+	seq 110 | xargs -I {} rpc call --no-input "$server" a
+	run -123 xargs -n 1 rpc call --no-input "$server" a < <(seq 120)
+	touch called
 	stop_server
 	[ "$(grep -c 'call: finished.*outcome=ok' log)" = 110 ]
 	logged=$(grep -c 'call: finished.*outcome=denied' log)
 	suppressed=$(sed -n 's/.*call: not logged outcome=denied suppressed=//p' log)
 	[ "$logged" = 100 ]
-	[ "$suppressed" = 900 ]
+	[ "$suppressed" = 20 ]
 }
 
 @test "log: a stalled reader does not stop the server, and later receives the lines in order" {

@@ -276,69 +276,12 @@ load ../../lib/tls
 	[ "$(rpc call --no-input --via "$gone,$server" who -x)" = 'first -x' ]
 }
 
-# bats test_tags=slow
-@test "rpc: JSON-RPC 2.0 over HTTP is served on the same port" {
-	echo 'echo $(($1 - $2))' >subtract
-	echo 'echo $(($1 + $2 + $3))' >sum
-	echo "echo '[\"hello\", 5]'" >get_data
-	printf 'printf "a\\377"; echo no >&2; exit 9' >fail
-	echo 'touch begun; until [ -e go ]; do timeout 0.05 tail -f /dev/null; done' >slow
-	offer subtract 'sh subtract' 'argument = minuend any' 'argument = subtrahend any' \
-		'result = json'
-	offer sum 'sh sum' 'argument = word... any' 'result = json'
-	offer get_data 'sh get_data' 'result = json'
-	offer update true 'argument = word... any'
-	offer notify_sum true 'argument = word... any'
-	offer notify_hello 'touch hello' 'argument = word? any'
-	serve -m fail='sh fail' -m slow='sh slow'
-	ask()
-	{
-		curl -s -d "$1" "${@:2}" "http://$server"
-	}
-	count=0
-	while read -r kind text; do
-		case $kind in
-		'>') asked=$text ;;
-		'<')
-			: >body
-			answer="$(ask "$asked" -o body -w '%{http_code}') $(cat body)"
-			answer=${answer% }
-			[ "$answer" = "$text" ] || fail "$asked" "$answer" "$text" || return 1
-			count=$((count + 1))
-			;;
-		esac
-	done <"$HOLDFAST_SOURCE/tests/e2e/rpc/json.table"
-	[ "$count" -ge 12 ]
-	[ "$(ask '{"jsonrpc":"2.0","method":"update"}' -w '%{http_code}')" = 204 ]
-	wait_until 30 test -e hello
-	# A request with many parameters does not stall the server.
-	jq -nc '{jsonrpc: "2.0", method: "update", params: {word: [range(60000)]}, id: 1}' >many
-	[ "$(ask @many)" = '{"jsonrpc": "2.0", "result": "", "id": 1}' ]
-	(($(ps -o cputimes= -p "$served") < 5))
-	ask '{"jsonrpc":"2.0","method":"fail","id":7}' | jq -c .error.code,.error.data >failure
-	[ "$(cat failure)" = '9'$'\n''{"output_base64":"Yf8=","errors":"no\n"}' ]
-
-	# An idempotency key replays the first result and rejects a different request.
-	key=(-H 'Idempotency-Key: "8e03978e"' -w ' %{http_code}')
-	first='{"jsonrpc": "2.0", "result": 1, "id": 1} 200'
-	subtract()
-	{
-		ask '{"jsonrpc":"2.0","method":"subtract","params":'"$1"',"id":1}' "${key[@]}"
-	}
-	[ "$(subtract '[3,2]')" = "$first" ]
-	[ "$(subtract '[3,2]')" = "$first" ]
-	[[ $(subtract '[3,1]') == *' 422' ]]
-	key=(-H 'Idempotency-Key: slow' -w ' %{http_code}')
-	ask '{"jsonrpc":"2.0","method":"slow","id":1}' "${key[@]}" >first &
-	wait_until 30 test -e begun
-	ask '{"jsonrpc":"2.0","method":"slow","id":2}' -m 30 "${key[@]}" >second || :
-	touch go
-	wait "$!"
-	[[ $(cat first) == *' 200' ]]
-	[[ $(cat second) == *' 409' ]]
-	[ "$(ask '{}' -H 'Origin: http://evil' -o /dev/null -w '%{http_code}')" = 403 ]
+@test "rpc: the same port serves health and metrics over HTTP, but runs no method" {
+	serve -m deploy=true
 	[ "$(curl -s "http://$server/readyz")" = ok ]
 	curl -s "http://$server/metrics" | grep -qx 'rpc_running_calls 0'
+	[[ $(curl -s -w '%{http_code}' -d '{}' "http://$server/hooks/deploy") == *hook-listen*404 ]]
+	has_count started 0
 }
 
 # bats test_tags=slow

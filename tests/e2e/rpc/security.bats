@@ -74,15 +74,6 @@ refuses_to_start()
 	serve -m who='printenv RPC_CALLER'
 	[ "$(rpc call --no-input "$server" who)" = anonymous ]
 	run -77 rpc call --no-input "$server" mark
-	# The client has closed each socket by the time that the server accepts it.
-	body='{"jsonrpc":"2.0","method":"mark"}'
-	kill -STOP "$served"
-	for _ in {1..20}; do
-		printf 'POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s' \
-			"${#body}" "$body" >"/dev/tcp/${server/:/\/}"
-	done
-	kill -CONT "$served"
-	rpc ping "$server"
 	has_count started 1
 	[ ! -e marked ]
 }
@@ -208,9 +199,6 @@ refuses_to_start()
 	assert_status 77
 	assert_stderr_is 'rpc: when: not allowed: the method accepts no arguments'
 	run -77 rpc call --no-input -i key "$server" when -f secret
-	run_tool curl -s -d '{"jsonrpc":"2.0","method":"when","params":["-fsecret"],"id":1}' \
-		"http://$server"
-	assert_output_has 'accepts no arguments'
 	[ "$(rpc call --no-input "$server" two a b)" = 'a b' ]
 	run -77 rpc call --no-input "$server" two a b c
 }

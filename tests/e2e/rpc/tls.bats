@@ -175,17 +175,15 @@ serve_openssl()
 	assert_stderr_has 'the server does not use TLS'
 }
 
-@test "tls: curl calls methods over TLS 1.2 and 1.3, on new and reused connections" {
+@test "tls: curl is served over TLS 1.2 and 1.3, on new and reused connections" {
 	serve_tls
 	for version in 1.2 1.3; do
 		for connection in close keep-alive; do
 			curl_as alice "--tlsv$version" --tls-max "$version" -w '\n' \
-				-H "Connection: $connection" \
-				-d '{"jsonrpc":"2.0","method":"who","id":1}' \
-				"https://$server/?[1-3]"
+				-H "Connection: $connection" "https://$server/readyz?[1-3]"
 		done
 	done >answers
-	[ "$(grep -c '"result": "cert:alice"' answers)" = 12 ]
+	[ "$(grep -cx ok answers)" = 12 ]
 	run ! curl -sS --tls-max 1.2 --cacert ca.pem "https://$server/readyz"
 	log_has 'certificate is missing'
 }
@@ -217,8 +215,6 @@ serve_openssl()
 	echo >client-reads
 	wait "$client"
 	cmp data copy
-	curl_as alice --limit-rate 16M -d '{"jsonrpc":"2.0","method":"big","id":1}' \
-		"https://$server" | cut -d '"' -f 8 | sed 's/\\n/\n/g' | cmp - <(seq 600000)
 }
 
 @test "tls: garbage and stalled handshakes are bounded, and do not disturb a running call" {

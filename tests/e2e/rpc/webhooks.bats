@@ -190,7 +190,7 @@ guide_configuration()
 	path=/hooks/other bearer a -d ''
 	assert_reply 401 'token is wrong'
 	for name in /hooks/plain /hooks/rpc.drain /hooks/deploy/ /metrics /; do
-		path=$name bearer a -d '{"jsonrpc":"2.0","method":"plain","id":1}'
+		path=$name bearer a -d '{}'
 		assert_reply 404 'no such webhook'
 	done
 	bearer a

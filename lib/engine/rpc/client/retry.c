@@ -258,7 +258,6 @@ static bool record_outcome(struct retry *a, const struct call_result *result)
 		a->result.end = result->end;
 		return true;
 	case CALL_WAS_REFUSED:
-		a->lost += result->refused.why == CALL_KEY_RUNS;
 		if (a->config.is_lookup && (result->refused.why == CALL_KEY_UNUSED ||
 					    result->refused.why == CALL_KEY_FAILED))
 			a->lost = 0; /* the lookup has its answer */

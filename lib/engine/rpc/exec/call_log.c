@@ -98,7 +98,7 @@ static void write_line(const struct call_log *l, const struct call_record *call,
 		"call", "finished",
 		"caller", caller->name,
 		"address", address,
-		"protocol", caller->uses_http ? "http" : "rpc",
+		"protocol", caller->kind == CALLER_WEBHOOK ? "http" : "rpc",
 		"method", method,
 		"outcome", outcome_names[v->outcome],
 		"status", status,
@@ -144,7 +144,6 @@ static enum outcome judge_refusal(enum call_refusal why)
 	switch (why) {
 	case CALL_BUSY:
 	case CALL_LEAVING:
-	case CALL_KEY_RUNS:
 		return BUSY;
 	case CALL_DENIED:
 		return DENIED;

@@ -341,8 +341,6 @@ static void start_one(struct command *c, uint64_t now_ms)
 	c->owner->counts.waiting--;
 	c->owner->counts.running++;
 	c->owner->counts.started++;
-	if (c->calls.on_start != NULL && !c->is_detached)
-		c->calls.on_start(c->calls.arg);
 	write_input(c);
 }
 
@@ -504,11 +502,9 @@ bool executor_add(struct executor *all, const struct method *method, const struc
 					    .began_us = clock_now_us() };
 	uint64_t now_ms = loop_now_ms(all->config.loop);
 	struct command *c = mem_alloc(sizeof(*c));
-	struct key_claim claim = { .command = c,
-				   .method = method,
-				   .start = start,
-				   .caller = caller,
-				   .waits = calls->waits_for_key };
+	struct key_claim claim = {
+		.command = c, .method = method, .start = start, .caller = caller
+	};
 	struct keyed_call *key = NULL;
 
 	if (is_refused(all, method, start, caller, why) ||

@@ -1,7 +1,6 @@
 /*
  * Runs the commands of calls in a limited number of slots, and queues calls while all slots are
- * busy or their method is at its concurrency. Native connections and JSON-RPC requests both submit
- * their calls here.
+ * busy or their method is at its concurrency.
  *
  * A call with an idempotency key is also recorded for replay; see key_keeper.h. Such a
  * command can keep running after this process dies.
@@ -42,8 +41,6 @@ struct executor_config {
 };
 
 struct command_callbacks {
-	/* The process has started. May be NULL. */
-	void (*on_start)(void *arg);
 	/*
 	 * Learn whether a queued command has a turn and a slot. If so, return false to keep both
 	 * without starting, until command_retry. This is called repeatedly. May be NULL.
@@ -51,11 +48,10 @@ struct command_callbacks {
 	bool (*may_start)(void *arg, bool has_slot);
 	/* Receive output. Return false to pause this stream until command_resume. */
 	bool (*on_output)(void *arg, int stream, struct span piece);
-	void (*on_input_consumed)(void *arg, size_t bytes); /* may be NULL if there is no input */
+	void (*on_input_consumed)(void *arg, size_t bytes);
 	void (*on_end)(void *arg, const struct call_end *end);
 	void (*on_refused)(void *arg, const struct call_refused *why); /* replaces on_end */
 	void *arg;
-	bool waits_for_key; /* if a call with the same key is running, wait instead of refusing */
 	bool keeps_key; /* the submitter prevents duplicates, so the key only sets RPC_KEY */
 	const char *event; /* for RPC_EVENT; NULL: none */
 };

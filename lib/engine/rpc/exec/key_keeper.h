@@ -16,7 +16,6 @@ struct key_claim {
 	const struct method *method;
 	const struct call_start *start;
 	const struct caller *caller;
-	bool waits; /* for an earlier call with the key, instead of being refused */
 	bool is_taken; /* output: the call starts nothing, and gets an earlier call's result */
 };
 

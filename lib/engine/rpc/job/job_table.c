@@ -725,8 +725,7 @@ static bool check_key(struct job_table *t, const struct job_request *request,
 		job_refuse_key(t, &earlier->info, why);
 		return false;
 	}
-	return state != JOB_KEY_PENDING || !request->never_waits ||
-	       refusal_set(why, CALL_KEY_RUNS, "");
+	return true;
 }
 
 bool job_submit(struct job_table *t, const struct job_request *request,

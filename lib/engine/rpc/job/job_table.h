@@ -77,7 +77,6 @@ struct job_request {
 	struct span input; /* complete; at most JOB_INPUT_BYTES_MAX */
 	bool is_webhook; /* a repetition is an automatic retry */
 	bool is_call; /* the executor queues and starts it; see keyed_call.c */
-	bool never_waits; /* refuse it while the job of its key has not ended */
 	struct span
 		event; /* of a webhook, for RPC_EVENT; at most JOB_EVENT_BYTES_MAX, without NUL */
 	struct span delivery; /* the ID that the sender of a webhook shows */

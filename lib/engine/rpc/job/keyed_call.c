@@ -118,8 +118,7 @@ static struct keyed_call *open_call(void *table, struct key_claim *claim, struct
 	const struct job_request request = { .method = claim->method,
 					     .start = claim->start,
 					     .caller = claim->caller,
-					     .is_call = true,
-					     .never_waits = !claim->waits };
+					     .is_call = true };
 	const struct job_callbacks calls = {
 		.on_accepted = on_accepted, .on_refused = on_refused, .on_end = on_end, .arg = k
 	};

@@ -39,7 +39,6 @@ struct caller {
 	bool is_rerun; /* it repeats an earlier job, which an operator of the method may do */
 	uint64_t source; /* for --per-peer: a remote network or a local user; 0 for loopback TCP */
 	struct address address; /* its size is 0 on a Unix socket */
-	bool uses_http; /* rather than the native protocol */
 };
 
 /* Return whether a and b share their limits. Anonymous callers differ only by their source. */

@@ -22,14 +22,12 @@ struct values {
 	const char *command, *user, *directory;
 	struct opt_few_texts env, allow, operators, arguments, webhooks, matches, events;
 	uint64_t timeout_ms, concurrency;
-	int is_idempotent, has_json_result, webhook_reply, ignores_mismatch;
+	int is_idempotent, webhook_reply, ignores_mismatch;
 };
 
 static const char *const webhook_replies[] = {
 	[METHOD_REPLY_ACCEPTED] = "accepted", [METHOD_REPLY_OUTPUT] = "output", NULL
 };
-
-static const char *const result_types[] = { "string", "json", NULL };
 
 static const char *const mismatch_actions[] = { "error", "ignore", NULL };
 
@@ -49,8 +47,6 @@ static const struct opt method_keys[] = {
 	  .min = 1, .max = CONCURRENCY_MAX },
 	{ KEY("idempotent", OPT_FLAG, is_idempotent, NULL, "the command may safely run twice"),
 	  .value = 1 },
-	{ KEY("result", OPT_CHOICE, has_json_result, "TYPE", "type of the result in JSON-RPC"),
-	  .choices = result_types },
 	{ KEY("allow", OPT_TEXTS, allow, "CALLER", "authorize a caller") },
 	{ KEY("operator", OPT_TEXTS, operators, "CALLER", "let a caller manage all its jobs") },
 	{ KEY("argument", OPT_TEXTS, arguments, "CONDITION", "accept an argument") },
@@ -171,7 +167,6 @@ static int read_attributes(struct method *m, const struct config_section *s, str
 	m->timeout_ms = v->timeout_ms;
 	m->concurrency = v->concurrency;
 	m->is_idempotent = v->is_idempotent != 0;
-	m->has_json_result = v->has_json_result != 0;
 	if (v->user != NULL && method_set_user(m, copy(a, v->user), err) < 0)
 		return fail_at(s, "user", -EINVAL, err);
 	if (v->directory != NULL && read_directory(m, v->directory, a, err) < 0)

@@ -50,7 +50,6 @@ struct method {
 	struct conditions arguments;
 	uint64_t concurrency; /* maximum number of simultaneous runs; 0: no limit */
 	bool is_idempotent; /* may run twice for one call */
-	bool has_json_result; /* for JSON-RPC, the output is a JSON value rather than a string */
 	uint64_t timeout_ms; /* limit on the run time of the command; 0: none */
 	struct method_grant grants[METHOD_ALLOWED_MAX];
 	size_t grant_count; /* see method_allows */

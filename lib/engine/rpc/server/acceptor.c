@@ -258,7 +258,6 @@ static void hand_over(struct pending_connection *p, bool is_http)
 
 	assert(p->is_admitted);
 	p->stream = NULL;
-	p->caller.uses_http = is_http;
 	if (is_http) {
 		struct caller *caller = mem_alloc(sizeof(*caller));
 

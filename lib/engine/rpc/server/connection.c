@@ -180,8 +180,7 @@ static int start(struct rpc_connection *c, const struct call_frame *frame)
 	struct command_callbacks calls = { .on_output = on_output,
 					   .on_input_consumed = on_input_consumed,
 					   .on_end = on_command_end,
-					   .on_refused = on_refused,
-					   .waits_for_key = true };
+					   .on_refused = on_refused };
 	struct server_call *call;
 	int r = call_read_start(frame->payload, &start);
 

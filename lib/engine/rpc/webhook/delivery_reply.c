@@ -64,7 +64,7 @@ static unsigned refusal_status(enum call_refusal why)
 {
 	if (why == CALL_BUSY || why == CALL_LEAVING || why == CALL_NO_STORE || why == CALL_LATE)
 		return 503;
-	if (why == CALL_KEY_RUNS || why == CALL_KEY_REUSED)
+	if (why == CALL_KEY_REUSED)
 		return 409;
 	return why == CALL_DENIED || why == CALL_BAD ? 422 : 500;
 }

@@ -123,7 +123,6 @@ static void describe_delivery(const struct http_request *request, const struct h
 		.kind = CALLER_WEBHOOK,
 		.source = address_is_loopback(address) ? 0 : address_network(address),
 		.address = *address,
-		.uses_http = true,
 	};
 	(void)snprintf(d->caller.name, sizeof(d->caller.name), "webhook:%s",
 		       signature_scheme_name(sender->scheme));

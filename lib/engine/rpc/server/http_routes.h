@@ -1,0 +1,12 @@
+/*
+ * The HTTP routes on the addresses of --listen: /livez, /readyz and /metrics. None runs a method.
+ */
+#ifndef ENGINE_RPC_SERVER_HTTP_ROUTES_H
+#define ENGINE_RPC_SERVER_HTTP_ROUTES_H
+
+#include "net/http/http_server.h"
+
+/* Handle a request from http_server. arg is the rpc_server, and the peer is a struct caller. */
+void http_routes_serve(void *arg, struct http_request *request);
+
+#endif
