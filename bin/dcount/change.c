@@ -15,7 +15,7 @@
 struct change_config {
 	struct dcount_options common;
 	const char *call;
-	uint64_t kept_ms, shards, ttl_ms, per_ms;
+	uint64_t kept_ms, ttl_ms, per_ms;
 };
 
 #define CHANGE_DEFAULTS { .common = COMMON_DEFAULTS, .kept_ms = 86400000 }
@@ -43,9 +43,6 @@ static struct change_config del_config = CHANGE_DEFAULTS;
 /* clang-format off */
 static const struct opt sum_options[] = {
 	CALL_OPTIONS,
-	{ .name = "shards", .kind = OPT_NUMBER, .argument = "N", .min = 1, .max = 1000,
-	  .offset = offsetof(struct change_config, shards),
-	  .help = "spread the counter over N keys to reduce contention" },
 	TTL_OPTION,
 	COMMON_OPTIONS,
 	{ .name = NULL },
@@ -87,7 +84,6 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 	enum exit_code code;
 
 	rule.call = c->call;
-	rule.shards = c->call == NULL ? c->shards : 0; /* --id disables sharding */
 	rule.kept_s = (c->kept_ms + 999) / 1000;
 	rule.is_temporary = c->per_ms != 0;
 	rule.ttl_s = ((rule.is_temporary ? c->per_ms : c->ttl_ms) + 999) / 1000;

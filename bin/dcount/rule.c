@@ -423,10 +423,7 @@ enum exit_code rule_apply(struct store *s, const char *name, const struct rule *
 	enum exit_code code;
 
 	random_fill(&c.mark, sizeof(c.mark));
-	counter_key(&c.key, name,
-		    rule->is_temporary ? COUNTER_TEMPORARY + c.mark / 2
-		    : rule->shards > 1 ? c.mark % rule->shards
-				       : 0);
+	counter_key(&c.key, name, rule->is_temporary ? COUNTER_TEMPORARY + c.mark / 2 : 0);
 	c.all = counter_keys(&c.all_ends, name);
 	c.shards = counter_shards(&c.shard_ends, name);
 	if (rule->call != NULL)

@@ -17,7 +17,6 @@
 struct rule {
 	bool is_sum; /* add amount; otherwise amount is the new value */
 	int64_t amount;
-	uint64_t shards; /* number of keys to spread additions over; 0 or 1: no sharding */
 	bool has_expected; /* apply only if the value equals expected; not with is_sum */
 	bool has_most; /* apply only if the new value does not exceed most */
 	int64_t expected, most;

@@ -91,18 +91,16 @@ numbers_of_orders()
 times()
 {
 	yields 0 1 incr --ttl 1s "$c"
-	dcount incr --shards 8 --ttl 1s "$c-shards"
 	# A later change joins the lease of the first, which is revoked instead of waited for.
-	dcount incr --shards 8 --ttl 1h "$c-joined"
+	dcount incr --ttl 1h "$c-joined"
 	lease=$(paxosctl get --json --prefix "holdfast/count/$c-joined" | jq -rs '.[0].lease')
-	dcount incr --shards 8 "$c-joined"
+	dcount incr "$c-joined"
 	paxosctl lease revoke "$lease"
 	dcount set --ttl 1h "$c-set" 5
 	dcount set --ttl 1s "$c-set" 6
 	yields 0 1 limit --per 1h "$c-rate" 2
 	yields 0 2 limit --per 3s "$c-rate" 2
 	dcount watch --wait 60s --until 'eq 1' "$c-rate" # the second change has expired
-	dcount watch --wait 60s --until 'eq 0' "$c-shards"
 	dcount watch --wait 60s --until 'eq 0' "$c-set"
 	dcount watch --wait 60s --until 'eq 0' "$c"
 	yields 0 2 limit --per 1h "$c-rate" 2
@@ -166,27 +164,27 @@ shards()
 	yields 0 1 incr "$c"
 	for i in 1 2 3 4 5 6; do
 		for _ in 1 2 3; do
-			dcount incr --shards 4 "$c"
+			dcount limit --per 1h "$c" 100
 		done >>"seen$i" &
 	done
 	wait
 	yields 0 19 get "$c"
 	[ "$(sort -n seen? | uniq | wc -l)" = 18 ]
 	rm seen?
-	yields 0 17 decr --shards 4 "$c" 2
+	yields 0 17 decr "$c" 2
 	yields 0 "$c"$'\t17' list "$c"
 	yields 1 '' limit "$c" 17
 	yields 0 18 limit "$c" 18
-	yields 0 19 incr --id x --shards 8 "$c"
+	yields 0 19 incr --id x "$c"
 	yields 1 '' cas "$c" 18 50
 	yields 0 50 cas "$c" 19 50
-	yields 0 51 incr --shards 8 "$c"
+	yields 0 51 limit --per 1h "$c" 100
 	yields 0 51 reset "$c"
 	yields 0 0 get "$c"
 }
 
 # bats test_tags=slow
-@test "dcount: a sharded counter behaves like a single counter" {
+@test "dcount: the shards of limit --per behave like a single counter" {
 	on_each_store shards
 }
 
@@ -197,7 +195,7 @@ watched_shards()
 	dcount watch --until 'ge 12' "$c" >seen &
 	watcher=$!
 	for i in 1 2 3 4 5 6; do
-		dcount incr --shards 4 "$c" 2 >/dev/null
+		dcount limit --per 1h "$c" 100 2 >/dev/null
 	done
 	wait "$watcher"
 	[ "$(tail -n 1 seen)" = 12 ]

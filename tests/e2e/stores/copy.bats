@@ -106,7 +106,7 @@ finish_copy()
 	once --keep-for 1d job -- sh -c 'echo result; echo warning >&2'
 	once --keep-for 1d other -- true
 	dcount next --id order-1 invoice
-	for _ in 1 2 3; do dcount incr --shards 16 visits; done
+	for _ in 1 2 3; do dcount limit --per 1h visits 3; done
 	paxosctl decide leader one
 	paxosctl put -x 00ff 000a
 	pad "$a" new
