@@ -5,10 +5,10 @@
 #include <stddef.h>
 
 #include "core/kv/limit.h"
+#include "engine/dcount/counter.h"
+#include "engine/dcount/rule.h"
 #include "os/log.h"
 #include "common.h"
-#include "counter.h"
-#include "rule.h"
 
 #include "base/banned.h"
 

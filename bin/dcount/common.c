@@ -5,8 +5,8 @@
 
 #include "base/limit.h"
 #include "cli/row.h"
+#include "engine/dcount/counter.h"
 #include "os/log.h"
-#include "counter.h"
 
 #include "base/banned.h"
 

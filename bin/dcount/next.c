@@ -15,12 +15,12 @@
 #include "base/limit.h"
 #include "codec/crc/crc.h"
 #include "core/kv/limit.h"
+#include "engine/dcount/counter.h"
+#include "engine/dcount/rule.h"
 #include "os/fd.h"
 #include "os/file_lock.h"
 #include "os/log.h"
 #include "common.h"
-#include "counter.h"
-#include "rule.h"
 
 #include "base/banned.h"
 

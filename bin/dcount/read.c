@@ -5,10 +5,10 @@
 
 #include "client/pages.h"
 #include "core/kv/limit.h"
+#include "engine/dcount/counter.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "common.h"
-#include "counter.h"
 
 #include "base/banned.h"
 

@@ -11,13 +11,13 @@
 #include "base/mem.h"
 #include "cli/progress.h"
 #include "core/kv/limit.h"
+#include "engine/paxosctl/bench/load.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/safe_path.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
-#include "load.h"
 
 #include "base/banned.h"
 

@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "base/shell_quote.h"
+#include "engine/paxosctl/cluster/request.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "member_list.h"
-#include "request.h"
 
 #include "base/banned.h"
 

@@ -15,6 +15,8 @@
 #include "codec/bolt/bolt_read.h"
 #include "core/kv/clock_revision.h"
 #include "core/kv/snapshot.h"
+#include "engine/paxosctl/offline/etcd_file.h"
+#include "engine/paxosctl/offline/sequence.h"
 #include "os/clock.h"
 #include "os/directory.h"
 #include "os/fd.h"
@@ -25,9 +27,7 @@
 #include "bin/paxosctl/cluster/member_list.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
-#include "etcd_file.h"
 #include "salvage.h"
-#include "sequence.h"
 
 #include "base/banned.h"
 

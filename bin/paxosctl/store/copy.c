@@ -1,0 +1,210 @@
+/*
+ * paxosctl copy: copies the keys of one store to another.
+ */
+#include <errno.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/limit.h"
+#include "engine/paxosctl/copy/transfer.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "bin/paxosctl/common.h"
+#include "bin/paxosctl/verbs.h"
+
+#include "base/banned.h"
+
+/* How to connect to one of the stores. */
+struct side_config {
+	struct tls_options tls;
+	const char *credentials; /* a file with NAME:PASSWORD */
+};
+
+struct copy_config {
+	struct side_config from, to;
+	uint64_t timeout_ms;
+	int is_dry_run, may_overwrite, allows_lower_tokens, is_json, is_hex;
+};
+
+/* A request may have to count a million keys. */
+static struct copy_config config = { .timeout_ms = 30000 };
+
+/* clang-format off */
+#define SIDE_OPTIONS(side, text) \
+	{ .name = #side "-credentials", .kind = OPT_TEXT, .argument = "FILE", \
+	  .hint = OPT_HINT_FILE, .offset = offsetof(struct copy_config, side.credentials), \
+	  .help = "read NAME:PASSWORD for " text " from FILE" }, \
+	TLS_FILE_OPTION(#side "-tls-ca", offsetof(struct copy_config, side.tls), ca, \
+			"CA certificates for verifying " text), \
+	TLS_FILE_OPTION(#side "-tls-cert", offsetof(struct copy_config, side.tls), cert, \
+			"certificate to present to " text), \
+	TLS_FILE_OPTION(#side "-tls-key", offsetof(struct copy_config, side.tls), key, \
+			"private key for --" #side "-tls-cert"), \
+	TLS_FILE_OPTION(#side "-tls-crl", offsetof(struct copy_config, side.tls), crl, \
+			"certificate revocation lists for " text)
+
+static const struct opt options[] = {
+	{ .name = "dry-run", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct copy_config, is_dry_run),
+	  .help = "compare the stores, and change nothing" },
+	{ .name = "overwrite", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct copy_config, may_overwrite),
+	  .help = "replace keys that differ, but never undo a sequence or result" },
+	{ .name = "allow-lower-tokens", .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct copy_config, allows_lower_tokens),
+	  .help = "copy even if fencing tokens go backwards, as on etcd" },
+	SIDE_OPTIONS(from, "the source"),
+	SIDE_OPTIONS(to, "the destination"),
+	{ .name = "timeout", .letter = 't', .kind = OPT_SECONDS, .argument = "TIME", .min = 1,
+	  .max = 86400000, .offset = offsetof(struct copy_config, timeout_ms),
+	  .help = "timeout for each store request (default: 30s)" },
+	OPT_JSON(copy_config),
+	{ .name = "hex", .letter = 'x', .kind = OPT_FLAG, .value = 1,
+	  .offset = offsetof(struct copy_config, is_hex), .help = "print keys in hexadecimal" },
+	{ .name = NULL },
+};
+/* clang-format on */
+
+/* Return whether url names a local store that opening would create. */
+static bool is_missing_file(const char *url)
+{
+	const struct span scheme = SPAN_LITERAL(STORE_DEFAULT_LOCAL);
+	struct store_choice choice;
+	bool is_missing = false;
+	struct stat status;
+
+	if (store_options_choose(&choice, &(struct store_options){ .url = url }, url, NULL) == 0 &&
+	    span_starts(span_str(choice.url), scheme))
+		is_missing = stat(choice.location + scheme.len, &status) == 0 ? status.st_size == 0
+									      : errno == ENOENT;
+	store_choice_release(&choice);
+	return is_missing;
+}
+
+/* Read NAME:PASSWORD, without its trailing newline. */
+static enum exit_code read_credentials(struct side *side, const char *path, struct buf *out)
+{
+	int r = file_read(path, out, &side->err);
+
+	if (r < 0) {
+		log_error_cause(&side->err, "cannot read the credentials for the %s", side->name);
+		return exit_from_errno(r);
+	}
+	if (span_find(buf_span(out), ':') >= span_find(buf_span(out), '\n')) {
+		log_error("%s: the first line is not NAME:PASSWORD", path);
+		return EXIT_MALFORMED;
+	}
+	out->data[strcspn(out->data, "\n")] = '\0';
+	return EXIT_YES;
+}
+
+static enum exit_code open_side(struct side *side, const char *url, const struct side_config *given,
+				uint64_t timeout_ms)
+{
+	struct store_options wanted = { .url = url, .timeout_ms = timeout_ms, .tls = given->tls };
+	struct buf login = BUF_INIT(LIMIT_CONFIG_BYTES);
+	enum exit_code code = EXIT_YES;
+	struct store *store;
+	int r = 0;
+
+	if (given->credentials != NULL) {
+		code = read_credentials(side, given->credentials, &login);
+		wanted.login = login.data;
+	}
+	if (code == EXIT_YES)
+		r = store_open_options(&store, &wanted, url, &side->err);
+	buf_release(&login);
+	if (r < 0) {
+		log_error_cause(&side->err, "%s", side->name);
+		return store_open_exit(r);
+	}
+	if (code == EXIT_YES)
+		side->store = store;
+	return code;
+}
+
+static enum exit_code open_sides(const struct copy_config *c, const char *from, const char *to,
+				 struct pass_context *out)
+{
+	const char *from_error = store_url_validate(from), *to_error = store_url_validate(to);
+	enum exit_code code;
+
+	if (from_error != NULL || to_error != NULL) {
+		log_error("%s: %s", from_error != NULL ? out->from.name : out->to.name,
+			  from_error != NULL ? from_error : to_error);
+		return EXIT_USAGE;
+	}
+	if (is_missing_file(from)) {
+		log_error("cannot copy: the source %s does not exist", from);
+		return EXIT_NO_INPUT;
+	}
+	code = open_side(&out->from, from, &c->from, c->timeout_ms);
+	if (code != EXIT_YES || (c->is_dry_run && is_missing_file(to)))
+		return code;
+	return open_side(&out->to, to, &c->to, c->timeout_ms);
+}
+
+static void print_totals(const struct pass_context *c, const struct pass_counts *counts)
+{
+	struct row row;
+
+	row_open(&row, c->out, c->row_form | ROW_TABLE);
+	row_text(&row, "status", span_str(c->is_dry_run ? "dry-run" : "done"));
+	row_number(&row, "copied", counts->copied);
+	row_number(&row, "unchanged", counts->unchanged);
+	row_number(&row, "replaced", counts->replaced);
+	row_number(&row, "kept", counts->kept);
+	row_close(&row);
+}
+
+static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
+{
+	const struct copy_config *c = given;
+	struct pass_context context = {
+		.from.name = "source",
+		.to.name = "destination",
+		.leases = { .from = &context.from, .to = &context.to },
+		.may_overwrite = c->may_overwrite,
+		.is_dry_run = c->is_dry_run,
+		.out = out,
+		.row_form = (c->is_json ? ROW_JSON : 0U) | (c->is_hex ? ROW_HEX : 0U),
+	};
+	struct pass_counts counts;
+	enum exit_code code;
+
+	kv_reply_init(&context.from.reply);
+	kv_reply_init(&context.to.reply);
+	code = open_sides(c, operands.items[0], operands.items[1], &context);
+	if (code == EXIT_YES)
+		code = transfer_run(&context, c->allows_lower_tokens, &counts);
+	if (code == EXIT_YES)
+		print_totals(&context, &counts);
+	lease_map_release(&context.leases);
+	kv_reply_release(&context.from.reply);
+	kv_reply_release(&context.to.reply);
+	store_free(context.from.store);
+	store_free(context.to.store);
+	return code;
+}
+
+static const struct opt_group option_groups[] = {
+	{ .title = "Copying", .first = "dry-run" },
+	{ .title = "Source", .first = "from-credentials" },
+	{ .title = "Destination", .first = "to-credentials" },
+	{ .title = "Requests and output", .first = "timeout" },
+	{ .title = NULL },
+};
+
+const struct opt_verb copy_verb = {
+	.name = "copy",
+	.summary = "Copy counters, results and keys to another store.",
+	.page = "paxosctl-copy",
+	.operands = "FROM TO",
+	.operands_min = 2,
+	.operands_max = 2,
+	.options = options,
+	.groups = option_groups,
+	.config = &config,
+	.run = run,
+};

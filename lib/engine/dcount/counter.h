@@ -1,0 +1,75 @@
+/*
+ * The layout of counters in a store, and functions to read and delete them.
+ *
+ * The key holdfast/count/NAME holds "VALUE MARK", where MARK is a random ID of the call that wrote
+ * it. A sequence (dcount next) holds "VALUE next MARK".
+ *
+ * A counter may also have shards, whose keys are the counter's key, a NUL and a shard number. The
+ * counter's value is the sum of all its keys. Names cannot contain a NUL, so one key range covers
+ * exactly one counter.
+ *
+ * A temporary change (limit --per) is a shard with its own lease and a number of at least
+ * COUNTER_TEMPORARY. All other keys of a counter share one lease, if any, and so expire together.
+ */
+#ifndef ENGINE_DCOUNT_COUNTER_H
+#define ENGINE_DCOUNT_COUNTER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/exit.h"
+#include "base/span.h"
+#include "client/store.h"
+
+#define COUNTER_PREFIX "holdfast/count/"
+
+enum {
+	COUNTER_TEMPORARY = 1000000
+};
+
+/* Prefix of idempotency keys. It is followed by NAME, a NUL and the value of --id. */
+#define COUNTER_CALL_PREFIX "holdfast/count-call/"
+
+/* Append the key of a shard to key. Shard 0 is the counter's main key. */
+void counter_key(struct buf *key, const char *name, uint64_t shard);
+
+/*
+ * Return the range of all keys of a counter. ends is an initialized scratch buffer: its contents
+ * are replaced, and the result points into it.
+ */
+struct kv_keys counter_keys(struct buf *ends, const char *name);
+
+/* Like counter_keys, but exclude the main key. */
+struct kv_keys counter_shards(struct buf *ends, const char *name);
+
+/* Return whether key, which belongs to the named counter, holds a temporary change. */
+bool counter_is_temporary(const char *name, struct span key);
+
+/* Parse a signed 64-bit decimal integer. Return false if text is anything else. */
+bool counter_parse(struct span text, int64_t *out);
+
+/* Parse the number in a stored value. Log an error and return false if it is malformed. */
+bool counter_value(struct span value, int64_t *out);
+
+/*
+ * Sum the items of result; no items give 0. Log an error and return false if a value is malformed
+ * or the sum overflows.
+ */
+bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, int64_t *out);
+
+/*
+ * Read a counter at revision, or its current value if revision is 0. A missing counter reads as 0.
+ * *revision_out is the store's current revision. On failure, log the reason and return the exit
+ * status.
+ */
+enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
+			    int64_t *value_out, uint64_t *revision_out);
+
+/*
+ * Delete a counter and its idempotency keys. Return EXIT_NO if the counter does not exist, unless a
+ * lost response forced a retry, which then returns EXIT_YES. Log any other failure.
+ */
+enum exit_code counter_delete(struct store *s, const char *name);
+
+#endif

@@ -1,0 +1,449 @@
+/*
+ * Each attempt is one store transaction, whose failure branch reads what the next attempt needs.
+ * The condition is the key's last modification revision. Revisions never repeat, so an attempt
+ * whose response was lost cannot take effect after another attempt has succeeded.
+ *
+ * A plain addition depends only on its own shard, so additions to other shards do not conflict with
+ * it. The transaction reads the whole counter after its write, so the reported value is exact.
+ * Every other change requires that no key of the counter has changed.
+ *
+ * Leases are granted only after the rule's conditions pass, and are revoked if they go unused.
+ */
+#include "engine/dcount/rule.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/backoff.h"
+#include "base/buf.h"
+#include "base/err.h"
+#include "client/open/options.h"
+#include "client/step/binding.h"
+#include "client/store_loss.h"
+#include "core/kv/limit.h"
+#include "engine/dcount/counter.h"
+#include "os/clock.h"
+#include "os/log.h"
+#include "os/random.h"
+
+#include "base/banned.h"
+
+enum {
+	UNKNOWN_MAX = 5, /* consecutive lost responses */
+	VALUE_BYTES = 48,
+	PAUSE_MS_MAX = 64
+};
+
+/*
+ * Beyond this magnitude, concurrent additions could overflow the sum unnoticed, so every change
+ * checks all shards.
+ */
+#define FREE_MAX ((int64_t)1 << 62)
+
+/* The state of one change in progress. */
+struct change_context {
+	struct store *store;
+	const char *name;
+	const struct rule *rule;
+	struct buf key, call_key, all_ends, shard_ends, last_key;
+	struct kv_keys all, shards; /* all keys of the counter; all except the main key */
+	/* For the idempotency key and the counter; 0: not granted. */
+	uint64_t call_lease, new_lease;
+	uint64_t lease; /* the counter's current lease */
+	uint64_t old_lease; /* a lease that the change has left without keys */
+	bool has_put; /* the new leases have, or may have, keys attached */
+	bool may_have_changed; /* an attempt has succeeded, or its response was lost */
+	uint64_t mark;
+	int64_t now, own; /* value of the whole counter, and of this change's key */
+	int64_t own_after;
+	uint64_t revision; /* last modification of this change's key; 0: it does not exist */
+	uint64_t last; /* last modification of any key of the counter, namely last_key */
+	uint64_t seen; /* store revision at which these were read */
+	bool has_shards;
+	bool is_unsure; /* an attempt may have taken effect after revision unsure_from */
+	uint64_t unsure_from;
+	struct kv_reply reply;
+	struct err err;
+};
+
+/* Update the context from a read of all the counter's keys. */
+static bool read_range(struct change_context *c, const struct kv_result *result)
+{
+	c->own = 0;
+	c->revision = c->last = c->lease = 0;
+	c->seen = c->reply.revision;
+	c->has_shards = false;
+	for (size_t i = 0; i < result->item_count; i++) {
+		const struct kv_item *item = &c->reply.items[result->first_item + i];
+
+		if (item->mod_revision > c->last) {
+			c->last = item->mod_revision;
+			buf_reset(&c->last_key);
+			buf_add(&c->last_key, item->key);
+		}
+		c->has_shards = c->has_shards || item->key.len > c->all.key.len;
+		if (!counter_is_temporary(c->name, item->key))
+			c->lease = item->lease;
+		if (!span_equal(item->key, buf_span(&c->key)))
+			continue;
+		c->revision = item->mod_revision;
+		if (!counter_value(item->value, &c->own))
+			return false;
+	}
+	return counter_sum(&c->reply, result, &c->now);
+}
+
+static enum exit_code read_counter(struct change_context *c)
+{
+	struct kv_op op = { .type = KV_OP_RANGE, .range.keys = c->all };
+	enum store_result result = store_run_op(c->store, op, &c->reply, &c->err);
+
+	if (result != STORE_DONE)
+		return store_report(result, &c->err);
+	return read_range(c, &c->reply.results[0]) ? EXIT_YES : EXIT_MALFORMED;
+}
+
+/* Compute the new value. Return EXIT_NO if a condition of the rule fails. */
+static enum exit_code compute_new(struct change_context *c, int64_t *out)
+{
+	const struct rule *rule = c->rule;
+
+	*out = c->own_after = rule->amount;
+	if (rule->has_expected && c->now != rule->expected)
+		return EXIT_NO;
+	if (rule->is_sum && (__builtin_add_overflow(c->now, rule->amount, out) ||
+			     __builtin_add_overflow(c->own, rule->amount, &c->own_after))) {
+		log_error("%" PRId64 " + %" PRId64 ": 64-bit overflow", c->now, rule->amount);
+		return EXIT_MALFORMED;
+	}
+	return rule->has_most && *out > rule->most ? EXIT_NO : EXIT_YES;
+}
+
+/* Return whether this change needs a new lease, for the counter or for a temporary key. */
+static bool wants_lease(const struct change_context *c)
+{
+	return c->rule->ttl_s != 0 && (c->lease == 0 || c->rule->is_temporary || !c->rule->is_sum);
+}
+
+/*
+ * Return whether the counter's other keys may change concurrently. They may not if this key is new,
+ * because it must get the same lease as they have.
+ */
+static bool is_free(const struct change_context *c, int64_t value)
+{
+	int64_t own = c->own_after;
+
+	return c->rule->is_sum && !c->rule->has_most && c->rule->call == NULL && c->revision != 0 &&
+	       !wants_lease(c) && value < FREE_MAX && value > -FREE_MAX && own < FREE_MAX &&
+	       own > -FREE_MAX;
+}
+
+static void add_get(struct kv_program *p, struct kv_keys keys)
+{
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys = keys });
+}
+
+/* Add the transaction's comparisons, and return their number. */
+static uint32_t add_conditions(struct change_context *c, struct kv_program *p, bool is_free_now)
+{
+	uint32_t count = 1;
+
+	kv_program_add_compare(p, (struct kv_compare){ .keys.key = buf_span(&c->key),
+						       .target = KV_COMPARE_MOD,
+						       .number = (int64_t)c->revision });
+	if (!is_free_now) {
+		kv_program_add_compare(p, (struct kv_compare){ .keys = c->all,
+							       .target = KV_COMPARE_MOD,
+							       .result = KV_COMPARE_LESS,
+							       .number = (int64_t)c->seen + 1 });
+		count++;
+	}
+	if (!is_free_now && c->last != c->revision) { /* detect a deletion of last_key */
+		kv_program_add_compare(p, (struct kv_compare){ .keys.key = buf_span(&c->last_key),
+							       .target = KV_COMPARE_MOD,
+							       .number = (int64_t)c->last });
+		count++;
+	}
+	if (c->rule->call != NULL) {
+		kv_program_add_compare(p, (struct kv_compare){ .keys.key = buf_span(&c->call_key),
+							       .target = KV_COMPARE_CREATE });
+		count++;
+	}
+	return count;
+}
+
+/*
+ * Run one transaction: if nothing has changed, write the value and the idempotency key. Both
+ * branches then read the counter.
+ */
+static enum store_result attempt(struct change_context *c, int64_t value)
+{
+	bool is_named = c->rule->call != NULL, gathers = !c->rule->is_sum && c->has_shards;
+	struct kv_program p = { 0 };
+	struct kv_txn txn = { .success_count = 2U + is_named + gathers,
+			      .failure_count = 1U + is_named };
+	char text[VALUE_BYTES], total[VALUE_BYTES];
+	enum store_result result;
+
+	(void)snprintf(text, sizeof(text), "%" PRId64 "%s %016" PRIx64, c->own_after,
+		       c->rule->is_sequence ? " next" : "", c->mark);
+	(void)snprintf(total, sizeof(total), "%" PRId64 " %016" PRIx64, value, c->mark);
+	txn.compare_count = add_conditions(c, &p, is_free(c, value));
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = txn });
+	kv_program_add_op(
+		&p, (struct kv_op){ .type = KV_OP_PUT,
+				    .put = { .key = buf_span(&c->key),
+					     .value = span_str(text),
+					     .lease = wants_lease(c) ? c->new_lease : c->lease } });
+	if (is_named)
+		kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
+						      .put = { .key = buf_span(&c->call_key),
+							       .value = span_str(total),
+							       .lease = c->call_lease } });
+	if (gathers)
+		kv_program_add_op(&p,
+				  (struct kv_op){ .type = KV_OP_DELETE, .del.keys = c->shards });
+	add_get(&p, c->all);
+	add_get(&p, c->all);
+	if (is_named)
+		add_get(&p, (struct kv_keys){ .key = buf_span(&c->call_key) });
+	result = store_run(c->store, &p, &c->reply, &c->err);
+	kv_program_release(&p);
+	return result;
+}
+
+static bool has_own_mark(const struct change_context *c, struct span value)
+{
+	char mark[VALUE_BYTES];
+
+	(void)snprintf(mark, sizeof(mark), " %016" PRIx64, c->mark);
+	return span_ends(value, span_str(mark));
+}
+
+/*
+ * Search the history since the first unanswered attempt for this call's mark. Return EXIT_YES and
+ * the resulting value if the attempt took effect, or EXIT_NO if it did not and no longer can.
+ */
+static enum exit_code find_own_change(struct change_context *c, int64_t *value_out)
+{
+	struct store_watch_options options = { .keys = c->all,
+					       .from_revision = c->unsure_from + 1 };
+	uint64_t until = c->last, seen = 0, found = 0;
+	struct store_watch *w = NULL;
+	struct store_events events;
+	enum store_result result = store_watch_open(c->store, &options, &w, &c->err);
+
+	while (result == STORE_DONE && found == 0 && seen < until && until > c->unsure_from) {
+		result = store_watch_next(w, UINT64_MAX, &events, &c->err);
+		for (size_t i = 0; result == STORE_DONE && i < events.count; i++) {
+			const struct kv_item *item = &events.items[i].item;
+
+			seen = item->mod_revision;
+			if (has_own_mark(c, item->value))
+				found = seen;
+		}
+	}
+	store_watch_free(w);
+	if (found > 0)
+		return counter_read(c->store, c->name, found, value_out, &seen);
+	if (result == STORE_DONE && until > c->unsure_from)
+		return EXIT_NO;
+	if (until <= c->unsure_from)
+		err_set(&c->err, 0, "the counter was deleted concurrently");
+	return store_report(STORE_UNKNOWN, &c->err);
+}
+
+/* Sleep with exponential backoff and jitter, to spread out contending callers. */
+static void pause_between(unsigned failures, uint64_t mark)
+{
+	uint64_t delay_ms = backoff_ms(1, PAUSE_MS_MAX, failures);
+
+	clock_pause(backoff_jitter_ms(delay_ms, mark ^ clock_now_us()));
+}
+
+/*
+ * Handle a failed comparison. Set *is_done if an earlier attempt or call already made this change;
+ * otherwise adopt the counter's current state.
+ */
+static enum exit_code catch_up(struct change_context *c, struct change *out, bool *is_done)
+{
+	const struct kv_result *results = c->reply.results;
+	bool is_searched = c->is_unsure && c->rule->call == NULL;
+	enum exit_code code = EXIT_YES;
+
+	*is_done = false;
+	if (c->rule->call != NULL && results[2].item_count > 0) {
+		*is_done = true;
+		c->has_put = has_own_mark(c, c->reply.items[results[2].first_item].value);
+		return counter_value(c->reply.items[results[2].first_item].value, &out->after)
+			       ? EXIT_YES
+			       : EXIT_MALFORMED;
+	}
+	if (!read_range(c, &results[1]))
+		return EXIT_MALFORMED;
+	if (is_searched) {
+		code = find_own_change(c, &out->after);
+		*is_done = code == EXIT_YES;
+	}
+	/*
+	 * An attempt that is not in the history did not happen, and its condition can never hold
+	 * again.
+	 */
+	c->is_unsure = false;
+	c->has_put = code != EXIT_NO && is_searched;
+	return code == EXIT_NO ? EXIT_YES : code;
+}
+
+/* Read the new value from the last result of a successful transaction. */
+static enum exit_code read_final_value(struct change_context *c, struct change *out)
+{
+	if (!c->rule->is_temporary)
+		c->old_lease = wants_lease(c) ? c->lease : c->new_lease;
+	return counter_sum(&c->reply, &c->reply.results[c->reply.result_count - 1], &out->after)
+		       ? EXIT_YES
+		       : EXIT_MALFORMED;
+}
+
+/* Grant a lease. Retrying is safe, because a lease whose response was lost simply expires. */
+static enum store_result grant(struct change_context *c, uint64_t ttl_s, uint64_t *lease)
+{
+	enum store_result result = STORE_UNKNOWN;
+
+	for (unsigned i = 0; i < UNKNOWN_MAX && result == STORE_UNKNOWN; i++)
+		result = store_lease_grant(c->store, STORE_KEYS, &ttl_s, lease, &c->err);
+	return result == STORE_UNKNOWN ? STORE_UNAVAILABLE : result;
+}
+
+/* Grant the leases that the next attempt needs. */
+static enum store_result grant_leases(struct change_context *c)
+{
+	enum store_result result = STORE_DONE;
+
+	if (c->rule->call != NULL && c->rule->kept_s != 0 && c->call_lease == 0)
+		result = grant(c, c->rule->kept_s, &c->call_lease);
+	if (result == STORE_DONE && wants_lease(c) && c->new_lease == 0)
+		result = grant(c, c->rule->ttl_s, &c->new_lease);
+	return result;
+}
+
+/* Revoke the leases that have no keys. Any that cannot be revoked will expire. */
+static void revoke_leases(struct change_context *c)
+{
+	uint64_t leases[] = { c->old_lease, c->has_put ? 0 : c->call_lease,
+			      c->has_put ? 0 : c->new_lease };
+
+	for (size_t i = 0; i < sizeof(leases) / sizeof(leases[0]); i++)
+		if (leases[i] != 0)
+			(void)store_lease_revoke(c->store, leases[i], &c->err);
+}
+
+static bool may_repeat_number(const struct change_context *c)
+{
+	return c->rule->is_sequence && store_loss_is_pending(c->store);
+}
+
+static enum exit_code run(struct change_context *c, struct change *out)
+{
+	unsigned failures = 0, unknown = 0;
+	enum store_result result;
+	enum exit_code code;
+	bool is_done = false;
+
+	for (;;) {
+		if (may_repeat_number(c))
+			return store_loss_report(c->store, c->name);
+		out->before = c->now;
+		code = compute_new(c, &out->after);
+		if (code != EXIT_YES)
+			return code;
+		result = grant_leases(c);
+		if (result == STORE_DONE)
+			result = attempt(c, out->after);
+		c->may_have_changed |= result == STORE_UNKNOWN ||
+				       (result == STORE_DONE && c->reply.results[0].succeeded);
+		if (result == STORE_UNKNOWN && ++unknown < UNKNOWN_MAX) {
+			c->unsure_from = c->is_unsure ? c->unsure_from : c->seen;
+			c->is_unsure = true;
+			continue;
+		}
+		if (result == STORE_REFUSED && c->reply.error == KV_ERR_LEASE_NOT_FOUND &&
+		    !c->is_unsure) {
+			/* The counter's lease, or one granted by this call, has expired. */
+			c->call_lease = c->new_lease = 0;
+			code = read_counter(c);
+			if (code != EXIT_YES)
+				return code;
+			continue;
+		}
+		c->has_put = result == STORE_DONE || c->is_unsure;
+		if (result != STORE_DONE)
+			return store_report(c->is_unsure ? STORE_UNKNOWN : result, &c->err);
+		if (c->reply.results[0].succeeded)
+			return may_repeat_number(c) ? store_loss_report(c->store, c->name)
+						    : read_final_value(c, out);
+		unknown = 0;
+		code = catch_up(c, out, &is_done);
+		if (code != EXIT_YES || is_done)
+			return code;
+		pause_between(failures++, c->mark);
+	}
+}
+
+/* Read the stored result for the idempotency key if there is one, and otherwise the counter. */
+static enum exit_code prepare(struct change_context *c, struct change *out, bool *is_done)
+{
+	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&c->call_key) };
+	enum store_result result;
+
+	if (c->rule->call == NULL)
+		return read_counter(c);
+	result = store_run_op(c->store, op, &c->reply, &c->err);
+	if (result != STORE_DONE)
+		return store_report(result, &c->err);
+	*is_done = c->reply.item_count > 0;
+	if (!*is_done)
+		return read_counter(c);
+	return counter_value(c->reply.items[0].value, &out->after) ? EXIT_YES : EXIT_MALFORMED;
+}
+
+enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
+			  struct change *out)
+{
+	struct change_context c = { .store = s,
+				    .name = name,
+				    .rule = rule,
+				    .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .call_key = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .all_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .shard_ends = BUF_INIT(LIMIT_KV_KEY_BYTES),
+				    .last_key = BUF_INIT(LIMIT_KV_KEY_BYTES) };
+	struct key_binding binding = { 0 };
+	bool is_done = false;
+	enum exit_code code;
+
+	random_fill(&c.mark, sizeof(c.mark));
+	counter_key(&c.key, name, rule->is_temporary ? COUNTER_TEMPORARY + c.mark / 2 : 0);
+	c.all = counter_keys(&c.all_ends, name);
+	c.shards = counter_shards(&c.shard_ends, name);
+	if (rule->call != NULL)
+		buf_addf(&c.call_key, COUNTER_CALL_PREFIX "%s%c%s", name, '\0', rule->call);
+	kv_reply_init(&c.reply);
+	code = prepare(&c, out, &is_done);
+	if (code == EXIT_YES && !is_done &&
+	    key_binding_init(&binding, rule->call, "dcount %s", name))
+		code = key_binding_bind_store(&binding, s, "holdfast/count-identity",
+					      rule->kept_s * 1000);
+	if (code == EXIT_YES && !is_done)
+		code = run(&c, out);
+	if (code != EXIT_YES && !c.may_have_changed)
+		key_binding_cancel(&binding);
+	revoke_leases(&c);
+	kv_reply_release(&c.reply);
+	buf_release(&c.key);
+	buf_release(&c.call_key);
+	buf_release(&c.all_ends);
+	buf_release(&c.shard_ends);
+	buf_release(&c.last_key);
+	return code;
+}

@@ -1,0 +1,48 @@
+/*
+ * Applies a change to a counter with optimistic concurrency control: a read, followed by a write
+ * that succeeds only if nothing changed in between.
+ *
+ * Each write carries a random mark. If the response is lost, the key's history shows whether the
+ * write took effect, so a change is never applied twice.
+ */
+#ifndef ENGINE_DCOUNT_RULE_H
+#define ENGINE_DCOUNT_RULE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/exit.h"
+#include "client/store.h"
+
+struct rule {
+	bool is_sum; /* add amount; otherwise amount is the new value */
+	int64_t amount;
+	bool has_expected; /* apply only if the value equals expected; not with is_sum */
+	bool has_most; /* apply only if the new value does not exceed most */
+	int64_t expected, most;
+	const char *call; /* idempotency key, or NULL; a repeat returns the first result */
+	uint64_t kept_s; /* retention of the idempotency key; 0: forever */
+	uint64_t ttl_s; /* time to live; 0: unchanged. An addition keeps an existing expiry. */
+	bool is_sequence; /* the counter issues unique numbers, so a restore must raise it */
+	bool is_temporary; /* ttl_s applies only to this change, which gets its own key */
+};
+
+/* The counter's value before and after a change. */
+struct change {
+	int64_t before, after;
+};
+
+/*
+ * Apply rule to the named counter, treating a missing counter as 0. Return:
+ * - EXIT_YES if the change was applied. out->after is exact. out->before is unreliable if the
+ *   result is replayed for an idempotency key, or if other shards changed concurrently.
+ * - EXIT_NO if has_expected or has_most prevents the change. out->before is the current value.
+ * - EXIT_UNKNOWN if the change may or may not have been applied.
+ * - EXIT_MALFORMED for an overflow or a malformed stored value, or the status of a store error.
+ *
+ * Failures other than EXIT_NO are logged.
+ */
+enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
+			  struct change *out);
+
+#endif

@@ -1,0 +1,245 @@
+/*
+ * Schedules requests. Without a rate, a client sends its next request as soon as the previous one
+ * completes. With a rate, requests are due at even intervals, and time spent waiting for a free
+ * client counts as latency.
+ */
+#include "engine/paxosctl/bench/load.h"
+
+#include <errno.h>
+#include <signal.h>
+
+#include "base/limit.h"
+#include "base/mem.h"
+#include "engine/paxosctl/bench/load_client.h"
+#include "engine/paxosctl/bench/load_watch.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	TIMEOUT_MS = 10000, /* per request */
+	PROGRESS_US = 500000
+};
+
+/* Set by SIGINT and SIGTERM. */
+static volatile sig_atomic_t is_interrupted;
+
+static void start(struct load_client *c, uint64_t due_us);
+
+static void wait_for_work(struct load_client *c)
+{
+	c->next = c->load->waiting;
+	c->load->waiting = c;
+}
+
+static bool is_over(const struct load *l, uint64_t now_us)
+{
+	const struct load_config *config = l->config;
+
+	return now_us >= l->end_us || is_interrupted ||
+	       (config->operations_max != 0 && l->started >= config->operations_max);
+}
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct load_client *c = arg;
+	struct load *l = c->load;
+	bool may_go_on = load_client_count(c, answer);
+	uint64_t now_us = clock_now_us();
+
+	l->running--;
+	if (!may_go_on)
+		c->due_us = now_us + 1000 * endpoints_pause_ms(l->cluster, c->failures);
+	if (may_go_on && l->config->rate == 0 && !is_over(l, now_us))
+		start(c, now_us);
+	else
+		wait_for_work(c);
+}
+
+static void start(struct load_client *c, uint64_t due_us)
+{
+	struct load *l = c->load;
+
+	c->due_us = due_us;
+	l->started++;
+	l->running++;
+	load_client_send(c);
+	http_client_start(endpoints_http(l->cluster),
+			  &(struct http_call){ .url = c->url.data,
+					       .body = buf_span(&c->body),
+					       .authorization = l->authorization,
+					       .timeout_ms = TIMEOUT_MS,
+					       .on_done = on_done,
+					       .arg = c });
+}
+
+/* Take an idle client that is not in backoff, or return NULL. Failed clients retry first. */
+static struct load_client *remove_waiting(struct load *l, uint64_t now_us)
+{
+	struct load_client **found = NULL, *c;
+
+	for (struct load_client **at = &l->waiting; *at != NULL; at = &(*at)->next) {
+		if ((*at)->failures > 0 && (*at)->due_us > now_us)
+			continue;
+		if (found == NULL || (*at)->failures > 0)
+			found = at;
+		if ((*at)->failures > 0)
+			break;
+	}
+	if (found == NULL)
+		return NULL;
+	c = *found;
+	*found = c->next;
+	return c;
+}
+
+static void start_due(struct load *l, uint64_t now_us)
+{
+	uint64_t rate = l->config->rate;
+	struct load_client *c;
+
+	while (!is_over(l, now_us) && (rate == 0 || l->next_us <= now_us)) {
+		c = remove_waiting(l, now_us);
+		if (c == NULL)
+			return;
+		start(c, rate == 0 ? now_us : l->next_us);
+		if (rate != 0)
+			l->next_us = l->start_us + l->started * 1000000 / rate;
+	}
+}
+
+/* Return the time until the next scheduled event, rounded up to whole milliseconds. */
+static uint64_t wait_ms(const struct load *l, uint64_t now_us)
+{
+	uint64_t until_us = l->end_us;
+
+	if (l->config->rate != 0 && l->next_us < until_us)
+		until_us = l->next_us;
+	if (l->waiting != NULL && l->config->rate == 0)
+		until_us = now_us + 1000;
+	return until_us > now_us ? (until_us - now_us + 999) / 1000 : 1;
+}
+
+static void show(const struct load *l, uint64_t now_us)
+{
+	const struct latency *latency = &l->result->latency;
+	uint64_t took_us = now_us - l->start_us + 1;
+
+	log_progress("%llu s, %llu responses, %llu/s, p99 %llu us, %llu failed",
+		     (unsigned long long)(took_us / 1000000), (unsigned long long)latency->total,
+		     (unsigned long long)(latency->total * 1000000 / took_us),
+		     (unsigned long long)latency_at(latency, 990000),
+		     (unsigned long long)(l->result->refused + l->result->unknown));
+}
+
+/* Run until a limit is reached and every request has completed, so the history is complete. */
+static int run(struct load *l, struct err *err)
+{
+	uint64_t now_us = l->start_us, shown_us = l->start_us;
+
+	while (!is_over(l, now_us) || l->running > 0) {
+		int r;
+
+		start_due(l, now_us);
+		r = http_client_run(endpoints_http(l->cluster),
+				    is_over(l, now_us) ? UINT64_MAX : wait_ms(l, now_us));
+		if (r < 0)
+			return err_set_errno(err, r);
+		now_us = clock_now_us();
+		if (now_us - shown_us < PROGRESS_US)
+			continue;
+		shown_us = now_us;
+		if (l->config->shows_progress)
+			show(l, now_us);
+		if (l->config->history != NULL)
+			(void)out_flush(l->config->history); /* errors are reported at exit */
+	}
+	l->result->took_us = now_us - l->start_us;
+	if (l->config->shows_progress)
+		log_progress_end();
+	return 0;
+}
+
+static void open_clients(struct load *l)
+{
+	/* The watch workload has a single writer; its other clients are streams. */
+	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
+
+	l->clients = mem_zalloc(count, sizeof(l->clients[0]));
+	for (uint64_t i = count; i-- > 0;) {
+		struct load_client *c = &l->clients[i];
+
+		c->load = l;
+		c->process = i;
+		c->server = (size_t)(i % endpoints_count(l->cluster));
+		buf_init(&c->url, 2 * LIMIT_URL_BYTES);
+		buf_init(&c->body, LIMIT_REPLY_BYTES);
+		wait_for_work(c);
+	}
+}
+
+static void release(struct load *l)
+{
+	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
+
+	for (uint64_t i = 0; i < count; i++) {
+		buf_release(&l->clients[i].url);
+		buf_release(&l->clients[i].body);
+	}
+	mem_free(l->clients);
+	mem_free(l->keys);
+	mem_free(l->value);
+	kv_reply_release(&l->reply);
+	arena_release(&l->arena);
+}
+
+static void on_interrupt(int number)
+{
+	(void)number;
+	is_interrupted = true;
+}
+
+/* Make the first signal end the run with its results. The second terminates the process. */
+static void catch_signal(int number)
+{
+	struct sigaction action = { .sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND };
+	struct sigaction old;
+
+	if (sigaction(number, NULL, &old) == 0 && old.sa_handler == SIG_IGN)
+		return;
+	sigemptyset(&action.sa_mask);
+	(void)sigaction(number, &action, NULL); /* cannot fail for these signals */
+}
+
+int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
+	     struct err *err)
+{
+	struct load l = { .cluster = c,
+			  .authorization = endpoints_authorization(c),
+			  .config = config,
+			  .result = out };
+	struct load_watch *watch = NULL;
+	int r = 0;
+
+	*out = (struct load_result){ 0 };
+	l.keys = mem_zalloc(config->keys, sizeof(l.keys[0]));
+	l.value = mem_zalloc(config->value_bytes + 1, 1);
+	memset(l.value, 'v', config->value_bytes);
+	kv_reply_init(&l.reply);
+	l.draws = clock_now_us();
+	open_clients(&l);
+	if (!is_interrupted) {
+		catch_signal(SIGINT);
+		catch_signal(SIGTERM);
+	}
+	if (config->kind == LOAD_WATCH)
+		r = load_watch_open(&watch, &l, err);
+	l.start_us = l.next_us = clock_now_us();
+	l.end_us = config->time_ms == 0 ? UINT64_MAX : l.start_us + config->time_ms * 1000;
+	if (r == 0)
+		r = run(&l, err);
+	load_watch_free(watch);
+	release(&l);
+	return r;
+}

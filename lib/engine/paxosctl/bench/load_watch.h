@@ -1,0 +1,20 @@
+/*
+ * The watchers of the watch workload. Every stream receives every change, and measures its latency
+ * from the send time stored in the value.
+ */
+#ifndef ENGINE_PAXOSCTL_BENCH_LOAD_WATCH_H
+#define ENGINE_PAXOSCTL_BENCH_LOAD_WATCH_H
+
+#include "engine/paxosctl/bench/load_client.h"
+
+struct load_watch;
+
+/*
+ * Open one stream per client and wait until all are established. Return 0, or -ETIMEDOUT if a
+ * stream fails or they take more than 10 seconds. The caller frees *out in either case, and l must
+ * outlive it.
+ */
+int load_watch_open(struct load_watch **out, struct load *l, struct err *err);
+void load_watch_free(struct load_watch *w); /* w may be NULL */
+
+#endif

@@ -1,0 +1,138 @@
+/*
+ * The conditions make a transaction safe to send again after a lost response. If the repetition
+ * fails, the first key shows whether the earlier attempt took effect.
+ */
+#include "engine/paxosctl/copy/batch.h"
+
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BATCH_BYTES = 512 << 10, /* a larger change is written alone */
+	KEY_SHOWN_BYTES = 256,
+	ATTEMPTS_MAX = 5 /* consecutive lost responses */
+};
+
+void batch_release(struct batch *b)
+{
+	arena_release(&b->bytes);
+}
+
+enum exit_code batch_add(struct batch *b, struct batch_change change)
+{
+	size_t size = 2 * change.put.key.len + change.put.value.len;
+	enum exit_code code = EXIT_YES;
+
+	if (b->count == BATCH_CHANGES_MAX || b->size + size > BATCH_BYTES)
+		code = batch_flush(b);
+	change.put.key.data = arena_copy(&b->bytes, change.put.key);
+	change.put.value.data = arena_copy(&b->bytes, change.put.value);
+	b->changes[b->count++] = change;
+	b->size += size;
+	return code;
+}
+
+static void build(const struct batch *b, struct kv_program *p)
+{
+	uint32_t count = (uint32_t)b->count;
+
+	kv_program_add_op(p, (struct kv_op){ .type = KV_OP_TXN, .txn = { count, count, 1, 0 } });
+	for (size_t i = 0; i < b->count; i++) {
+		const struct batch_change *change = &b->changes[i];
+		struct kv_op op = { .type = KV_OP_PUT, .put = change->put };
+
+		if (change->is_deletion)
+			op = (struct kv_op){ .type = KV_OP_DELETE,
+					     .del.keys.key = change->put.key };
+		kv_program_add_op(p, op);
+		kv_program_add_compare(p,
+				       (struct kv_compare){ .keys.key = change->put.key,
+							    .target = KV_COMPARE_MOD,
+							    .number = (int64_t)change->revision });
+	}
+	kv_program_add_op(
+		p, (struct kv_op){ .type = KV_OP_RANGE, .range.keys.key = b->changes[0].put.key });
+}
+
+static bool is_applied(const struct batch_change *change, const struct kv_reply *found)
+{
+	if (found->item_count == 0)
+		return change->is_deletion;
+	return !change->is_deletion && span_equal(found->items[0].value, change->put.value) &&
+	       found->items[0].lease == change->put.lease;
+}
+
+/* Send the transaction. On STORE_DONE, *is_written is false if a key had changed. */
+static enum store_result send_changes(struct batch *b, bool *is_written)
+{
+	struct kv_program p = { 0 };
+	struct side *to = b->to;
+	enum store_result result;
+	unsigned lost = 0;
+
+	build(b, &p);
+	do
+		result = store_run(to->store, &p, &to->reply, &to->err);
+	while (result == STORE_UNKNOWN && ++lost < ATTEMPTS_MAX);
+	kv_program_release(&p);
+	*is_written = result == STORE_DONE && (to->reply.results[0].succeeded ||
+					       (lost > 0 && is_applied(b->changes, &to->reply)));
+	return result;
+}
+
+/* Remove the changes whose lease no longer exists. */
+static enum exit_code drop_expired(struct batch *b)
+{
+	enum exit_code code = EXIT_YES;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < b->count && code == EXIT_YES; i++) {
+		uint64_t left_s = 1;
+
+		if (b->changes[i].put.lease != 0)
+			code = side_lease_left(b->to, b->changes[i].put.lease, &left_s);
+		if (left_s > 0)
+			b->changes[kept++] = b->changes[i];
+	}
+	b->count = kept;
+	return code;
+}
+
+static enum exit_code report_failure(const struct batch *b, enum store_result result)
+{
+	const struct kv_put *first = &b->changes[0].put;
+
+	if (result == STORE_DONE) {
+		log_error_hint("cannot complete the copy: the destination was changed during it",
+			       "stop its clients, and repeat the copy");
+		return EXIT_RETRY;
+	}
+	if (result != STORE_REFUSED || b->to->reply.error != KV_ERR_REQUEST_TOO_LARGE)
+		return side_report(b->to, result);
+	log_error_hint(
+		LOG_TEXT("cannot copy %.*s: a value of %zu bytes is too large for the destination",
+			 first->key.len < KEY_SHOWN_BYTES ? (int)first->key.len : KEY_SHOWN_BYTES,
+			 first->key.data, first->value.len),
+		"delete the key from the source, and repeat the copy");
+	return EXIT_NO;
+}
+
+enum exit_code batch_flush(struct batch *b)
+{
+	enum exit_code code = EXIT_YES;
+	bool is_written = false;
+
+	for (size_t round = 0; b->count > 0 && !is_written && code == EXIT_YES; round++) {
+		enum store_result result = send_changes(b, &is_written);
+
+		if (result == STORE_REFUSED && b->to->reply.error == KV_ERR_LEASE_NOT_FOUND &&
+		    round < BATCH_CHANGES_MAX)
+			code = drop_expired(b);
+		else if (!is_written)
+			code = report_failure(b, result);
+	}
+	b->count = b->size = 0;
+	arena_reset(&b->bytes);
+	return code;
+}

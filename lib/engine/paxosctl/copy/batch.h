@@ -1,0 +1,42 @@
+/*
+ * Collects changes to the destination and writes them as one transaction. Each change requires that
+ * its key is still as it was read, so a concurrent write is never overwritten.
+ */
+#ifndef ENGINE_PAXOSCTL_COPY_BATCH_H
+#define ENGINE_PAXOSCTL_COPY_BATCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/arena.h"
+#include "engine/paxosctl/copy/side.h"
+
+enum {
+	BATCH_CHANGES_MAX = 100 /* etcd allows 128 operations in a transaction */
+};
+
+struct batch_change {
+	struct kv_put put;
+	bool is_deletion; /* of put.key */
+	uint64_t revision; /* the key's last modification in the destination; 0: it is absent */
+};
+
+struct batch {
+	struct side *to;
+	struct batch_change changes[BATCH_CHANGES_MAX]; /* private and zeroed from here on */
+	size_t count, size;
+	struct arena bytes;
+};
+
+void batch_release(struct batch *b);
+
+/* Add a copy of a change. If the batch has no room for it, write the earlier changes first. */
+enum exit_code batch_add(struct batch *b, struct batch_change change);
+
+/*
+ * Write the collected changes, except for keys whose lease has expired in the meantime. Return
+ * EXIT_RETRY if another client has changed one of the keys.
+ */
+enum exit_code batch_flush(struct batch *b);
+
+#endif

@@ -1,0 +1,120 @@
+/*
+ * Recognizes the keys of the tools by their names.
+ */
+#include "engine/paxosctl/copy/layout.h"
+
+#include "base/num.h"
+#include "client/namespace.h"
+#include "client/recipes/lock_queue.h"
+#include "codec/hex.h"
+#include "core/kv/limit.h"
+
+#include "base/banned.h"
+
+enum {
+	FIRST_TEMPORARY_SHARD = 1000000
+};
+
+/* Return a key as the tools of its namespace see it. */
+static struct span inner_key(struct span key)
+{
+	return span_from(key, namespace_prefix_of_key(key).len);
+}
+
+/* A candidate in an election, or in a lock of etcd, has the key NAME/LEASE. */
+static bool is_candidate(const struct kv_item *item)
+{
+	size_t start = item->key.len;
+	uint64_t lease;
+
+	while (start > 0 && item->key.data[start - 1] != '/')
+		start--;
+	return item->lease != 0 && start > 0 &&
+	       hex_number(span_from(item->key, start), &lease) == 0 && lease == item->lease;
+}
+
+enum layout_kind layout_kind_of(const struct kv_item *item)
+{
+	static const char *const active[] = { LOCK_PREFIX,           "holdfast/lock-slot/",
+					      "holdfast/once-run/",  "holdfast/once-slot/",
+					      "holdfast/hbmon-run/", "holdfast/tpc/begun/" };
+	struct span key = inner_key(item->key);
+
+	if (span_starts(key, SPAN_LITERAL(LOCK_PREFIX)) && item->lease == 0)
+		return LAYOUT_DATA; /* a marker */
+	for (size_t i = 0; i < sizeof(active) / sizeof(active[0]); i++)
+		if (span_starts(key, span_str(active[i])))
+			return LAYOUT_ACTIVE;
+	if (span_starts(key, SPAN_LITERAL("holdfast/tpc/lease/")))
+		return LAYOUT_CACHE;
+	return is_candidate(item) ? LAYOUT_ACTIVE : LAYOUT_DATA;
+}
+
+struct span layout_counter_of(struct span key)
+{
+	bool is_counter = span_starts(inner_key(key), SPAN_LITERAL("holdfast/count/"));
+
+	return span_of(key.data, is_counter ? span_find(key, '\0') : 0);
+}
+
+bool layout_is_temporary_shard(struct span key)
+{
+	size_t name_size = layout_counter_of(key).len;
+	uint64_t shard;
+
+	return name_size > 0 && name_size < key.len &&
+	       num_parse(span_from(key, name_size + 1), FIRST_TEMPORARY_SHARD, UINT64_MAX,
+			 &shard) == 0;
+}
+
+const char *layout_request_of(struct span key, struct span *name)
+{
+	static const struct {
+		const char *prefix, *kind;
+	} parts[] = { { "holdfast/once/", "once" },
+		      { "holdfast/once-out/", "once" },
+		      { "holdfast/once-err/", "once" },
+		      { "holdfast/once-step/", "once" },
+		      { "holdfast/once-step-value/", "once" },
+		      { "holdfast/once-step-log/", "once" },
+		      { "holdfast/once-step-binding/", "once" },
+		      { "holdfast/hbmon/", "hbmon" },
+		      { "holdfast/hbmon-out/", "hbmon" },
+		      { "holdfast/hbmon-err/", "hbmon" } };
+
+	if (span_find(key, '\0') < key.len || key.len + sizeof("-run") > LIMIT_KV_KEY_BYTES)
+		return NULL; /* no tool writes such a key */
+	key = inner_key(key);
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+		struct span prefix = span_str(parts[i].prefix);
+
+		if (span_starts(key, prefix)) {
+			*name = span_from(key, prefix.len);
+			if (span_starts(key, SPAN_LITERAL("holdfast/once-step")))
+				name->len = span_find(*name, '\t');
+			return parts[i].kind;
+		}
+	}
+	return NULL;
+}
+
+struct layout_counter layout_counter_sum(const struct kv_reply *keys)
+{
+	bool is_sequence = false;
+	uint64_t sum = 0; /* unsigned, because it may wrap around */
+
+	for (size_t i = 0; i < keys->item_count; i++) {
+		struct span rest = keys->items[i].value, word;
+		bool is_negative;
+		uint64_t number;
+
+		if (!span_word(&rest, &word))
+			continue;
+		is_negative = span_starts(word, SPAN_LITERAL("-"));
+		if (num_parse(span_from(word, is_negative), 0, UINT64_MAX, &number) == 0)
+			sum += is_negative ? 0 - number : number;
+		if (span_word(&rest, &word) && span_equal(word, SPAN_LITERAL("next")))
+			is_sequence = true;
+	}
+	return (struct layout_counter){ (int64_t)sum, is_sequence };
+}

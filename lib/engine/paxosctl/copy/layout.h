@@ -1,0 +1,50 @@
+/*
+ * What a copy needs to know about the keys of the tools. The layouts are described in
+ * client/recipes and in bin/dcount/counter.h.
+ *
+ * A copy without a namespace includes all namespaces, so a key may start with the prefix of one.
+ *
+ * No tool depends on a key's version or revisions between calls, except that the create revision of
+ * a lock is its token. Only locks, elections and one key of tpc-coord contain a lease ID.
+ *
+ * The marker of dlock --stop-on-failure is data, so a halted lock stays halted in the destination.
+ * It contains its token, and while its holder runs, the queue entry is active.
+ */
+#ifndef ENGINE_PAXOSCTL_COPY_LAYOUT_H
+#define ENGINE_PAXOSCTL_COPY_LAYOUT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "core/kv/reply.h"
+
+enum layout_kind {
+	LAYOUT_DATA,
+	LAYOUT_ACTIVE, /* a lock, an election, a running request or an unfinished transaction */
+	LAYOUT_CACHE /* valid only in its own store, and recreated when it is needed */
+};
+
+/* Classify a key. */
+enum layout_kind layout_kind_of(const struct kv_item *item);
+
+/* Return the main key of the counter to which key belongs, or an empty span for other keys. */
+struct span layout_counter_of(struct span key);
+
+/* Return whether key is a shard that expires on its own, as those of dcount limit --per do. */
+bool layout_is_temporary_shard(struct span key);
+
+/*
+ * If key is the record, the output or a step of a request, return the request's kind, as for
+ * request_record_init, and set *name to its idempotency key. Otherwise, return NULL.
+ */
+const char *layout_request_of(struct span key, struct span *name);
+
+struct layout_counter {
+	int64_t value;
+	bool is_sequence; /* dcount next has issued its numbers */
+};
+
+/* Sum all keys of a counter. Malformed values count as 0. */
+struct layout_counter layout_counter_sum(const struct kv_reply *keys);
+
+#endif

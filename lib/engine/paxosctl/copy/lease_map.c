@@ -1,0 +1,118 @@
+/*
+ * The remaining time is read before the new lease is granted, so a copied key never expires earlier
+ * than its original, however long the process is paused in between.
+ */
+#include "engine/paxosctl/copy/lease_map.h"
+
+#include "base/mem.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	PRECISION_S = 2 /* both stores round the remaining time to seconds */
+};
+
+struct lease_pair {
+	uint64_t from, to; /* to is 0 until a lease has been granted or matched */
+	uint64_t alive_until_ms; /* the source's lease does not expire before this time */
+	int64_t balance;
+};
+
+void lease_map_release(struct lease_map *m)
+{
+	key_table_release(&m->table);
+	mem_free(m->pairs);
+}
+
+static struct span key_of(const void *pairs, size_t place)
+{
+	return span_of(&((const struct lease_pair *)pairs)[place].from, sizeof(uint64_t));
+}
+
+/* Find or add a pair. The pointer is valid until another pair is added. */
+static struct lease_pair *pair_of(struct lease_map *m, uint64_t from)
+{
+	struct span key = span_of(&from, sizeof(from));
+	size_t place = key_table_find(&m->table, key_of, m->pairs, key);
+
+	if (place == KEY_TABLE_NONE) {
+		place = m->table.count;
+		m->pairs = mem_room(m->pairs, place, &m->cap, sizeof(*m->pairs));
+		(void)key_table_add(&m->table, key_of, m->pairs, key); /* the key is new */
+		m->pairs[place] = (struct lease_pair){ .from = from };
+	}
+	return &m->pairs[place];
+}
+
+static enum exit_code read_source(struct lease_map *m, struct lease_pair *pair, uint64_t *left_s)
+{
+	uint64_t now_ms = clock_now_ms();
+	enum exit_code code = side_lease_left(m->from, pair->from, left_s);
+
+	if (*left_s > PRECISION_S)
+		pair->alive_until_ms = now_ms + (*left_s - PRECISION_S) * 1000;
+	return code;
+}
+
+enum exit_code lease_map_translate(struct lease_map *m, uint64_t from, uint64_t *out)
+{
+	struct lease_pair *pair = pair_of(m, from);
+	enum exit_code code = EXIT_YES;
+	uint64_t left_s = 0;
+
+	if (pair->to == 0)
+		code = read_source(m, pair, &left_s);
+	/* With this owner, a local store writes the leases in batches. */
+	if (left_s > 0)
+		code = side_report(m->to, store_lease_grant(m->to->store, STORE_KEYS, &left_s,
+							    &pair->to, &m->to->err));
+	*out = pair->to;
+	return code;
+}
+
+enum exit_code lease_map_match(struct lease_map *m, uint64_t from, uint64_t to, bool *is_match)
+{
+	struct lease_pair *pair = pair_of(m, from);
+	enum exit_code code = EXIT_YES;
+
+	if (pair->to == 0) {
+		uint64_t from_s = 0, to_s;
+
+		/* In this order, a pause cannot make the destination's lease look too short. */
+		code = side_lease_left(m->to, to, &to_s);
+		if (code == EXIT_YES)
+			code = read_source(m, pair, &from_s);
+		if (code == EXIT_YES && to_s + PRECISION_S >= from_s)
+			pair->to = to;
+	}
+	*is_match = pair->to == to;
+	return code;
+}
+
+enum exit_code lease_map_is_ending(struct lease_map *m, uint64_t from, bool *is_ending)
+{
+	uint64_t left_s;
+	enum exit_code code = side_lease_left(m->from, from, &left_s);
+
+	*is_ending = left_s <= PRECISION_S;
+	return code;
+}
+
+void lease_map_count(struct lease_map *m, uint64_t from, int step)
+{
+	pair_of(m, from)->balance += step;
+}
+
+bool lease_map_has_surplus(const struct lease_map *m)
+{
+	uint64_t now_ms = clock_now_ms();
+
+	for (size_t i = 0; i < m->table.count; i++) {
+		const struct lease_pair *pair = &m->pairs[i];
+
+		if (pair->balance > 0 && (pair->from == 0 || pair->alive_until_ms > now_ms))
+			return true;
+	}
+	return false;
+}

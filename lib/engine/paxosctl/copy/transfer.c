@@ -1,0 +1,233 @@
+/*
+ * The revision is raised before the first key is written, so tokens are safe wherever the copy is
+ * interrupted, and a compare-and-swap with a revision of the source cannot succeed by accident.
+ */
+#include "engine/paxosctl/copy/transfer.h"
+
+#include <inttypes.h>
+
+#include "client/store_loss.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	/*
+	 * The destination starts this far above the source, so that a client that still uses the
+	 * source gets the lower tokens and can be fenced out. The revision of a database must not
+	 * get far ahead of its clock in microseconds, so the margin is only a second of that.
+	 */
+	REVISION_MARGIN = 1000000,
+	PROBE_TTL_S = 3600
+};
+
+/* Different URLs can name one store. If they do, a new lease in one appears in the other. */
+static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revision)
+{
+	uint64_t ttl_s = PROBE_TTL_S, lease, left_s = 0;
+	struct side_size later;
+	enum exit_code code;
+
+	if (to_revision == 0 || to_revision < c->start.revision) /* 0: it does not exist yet */
+		return EXIT_YES;
+	code = side_measure(&c->from, &later);
+	if (code != EXIT_YES || to_revision > later.revision)
+		return code;
+	code = side_report(
+		&c->to, store_lease_grant(c->to.store, STORE_NOBODY, &ttl_s, &lease, &c->to.err));
+	if (code != EXIT_YES)
+		return code;
+	code = side_lease_left(&c->from, lease, &left_s);
+	(void)store_lease_revoke(c->to.store, lease, &c->to.err); /* otherwise it expires */
+	if (left_s == 0)
+		return code;
+	log_error("cannot copy: the source and the destination are the same store");
+	return EXIT_USAGE;
+}
+
+/* During a recovery period, the holder of a lock that the source has lost may still be running. */
+static enum exit_code refuse_recovering(struct side *from)
+{
+	struct store_info info;
+	enum exit_code code;
+
+	if (!store_has_failover_wait(from->store))
+		return EXIT_YES;
+	code = side_report(from, store_inspect(from->store, &info, &from->err));
+	if (code == EXIT_YES && store_loss_is_pending(from->store))
+		return store_loss_report(from->store, "cannot copy"); /* the copy would hide it */
+	if (code != EXIT_YES || info.recovery_ms == 0)
+		return code;
+	log_error_hint("cannot copy: the source is in a recovery period, so it may be in use by "
+		       "lock holders that it has forgotten",
+		       "repeat the copy in %" PRIu64 " s", (info.recovery_ms + 999) / 1000);
+	return EXIT_RETRY;
+}
+
+/* --- Tokens. */
+
+static enum exit_code refuse_lower_etcd(struct pass_context *c, uint64_t to_revision)
+{
+	struct store_info info;
+	enum exit_code code;
+
+	if (c->to.store == NULL || to_revision >= c->start.revision)
+		return EXIT_YES;
+	code = side_report(&c->to, store_inspect(c->to.store, &info, &c->to.err));
+	if (code != EXIT_YES || !span_starts(span_str(info.product), SPAN_LITERAL("etcd")))
+		return code;
+	log_error_hint(LOG_TEXT("cannot copy: fencing tokens would go back from %" PRIu64
+				" to %" PRIu64 ", because etcd cannot skip revisions",
+				c->start.revision, to_revision),
+		       "restore etcd with 'etcdutl snapshot restore --mark-compacted "
+		       "--bump-revision %" PRIu64 "', or pass --allow-lower-tokens",
+		       c->start.revision - to_revision + REVISION_MARGIN);
+	return EXIT_NO;
+}
+
+/*
+ * Raise the destination above a revision of the source. If it refuses but is already there, only
+ * the margin is missing. *is_lower is set if the user has accepted that it stays below.
+ */
+static enum exit_code raise_tokens(struct pass_context *c, uint64_t revision, bool allows_lower,
+				   bool *is_lower)
+{
+	enum store_result result =
+		store_raise_revision(c->to.store, revision + REVISION_MARGIN, &c->to.err);
+	struct err reason = c->to.err;
+	struct side_size size;
+	enum exit_code code;
+
+	*is_lower = false;
+	if (result != STORE_REFUSED && result != STORE_DENIED)
+		return side_report(&c->to, result);
+	code = side_measure(&c->to, &size);
+	*is_lower = size.revision < revision;
+	if (code != EXIT_YES || !*is_lower || allows_lower)
+		return code;
+	log_error("cannot raise the revision of the destination: %s", reason.text);
+	return store_exit(result);
+}
+
+/* --- Findings. */
+
+static enum exit_code report_changed(void)
+{
+	log_error_hint(
+		"cannot complete the copy: the source was changed during it",
+		"stop its clients, and repeat the copy; if keys then differ, --overwrite replaces "
+		"them, but also lowers counters that are higher in the destination");
+	return EXIT_RETRY;
+}
+
+static enum exit_code run_pass(struct pass_context *c, enum pass_kind kind, struct pass_counts *out)
+{
+	enum exit_code code = pass_run(c, kind, out);
+
+	if (code != EXIT_YES)
+		return code;
+	if (out->active > 0) {
+		log_error_hint("cannot copy: the source is in use",
+			       "stop its clients, wait for their locks to end, and finish its "
+			       "transactions with 'tpc-coord recover'");
+		return EXIT_RETRY;
+	}
+	if (out->modified > 0)
+		return report_changed();
+	if (out->conflicts > 0 && kind != PASS_CHECK) {
+		log_error_hint("cannot complete the copy: the stores differ after it",
+			       "stop the clients of both, and repeat the copy");
+		return EXIT_RETRY;
+	}
+	if (out->conflicts > 0) {
+		log_error_hint(LOG_TEXT("cannot copy: %" PRIu64 " %s in the destination",
+					out->conflicts,
+					out->conflicts == 1 ? "key differs" : "keys differ"),
+			       "delete each from one of the stores, or pass --overwrite, which can "
+			       "lower counters");
+		return EXIT_NO;
+	}
+	return EXIT_YES;
+}
+
+/*
+ * Check that nothing but expiry has changed the source since the start. An expiry takes one
+ * revision and deletes at least one key, so more revisions reveal even a lock that came and went.
+ * That does not hold in a namespace, because the other namespaces take revisions too.
+ */
+static enum exit_code refuse_changed_source(struct pass_context *c, const struct side_size *end)
+{
+	struct kv_range newer = { .keys = side_all_keys(),
+				  .min_mod = c->start.revision + 1,
+				  .limit = 1,
+				  .is_keys_only = true };
+	bool is_whole = store_key_prefix(c->from.store).len == 0;
+	enum store_result result;
+
+	if (end->revision == c->start.revision)
+		return EXIT_YES;
+	if (end->revision < c->start.revision || end->key_count > c->start.key_count ||
+	    (is_whole && end->revision - c->start.revision > c->start.key_count - end->key_count) ||
+	    lease_map_has_surplus(&c->leases))
+		return report_changed();
+	/* Find a write behind the last pass, if the store allows a request to scan all keys. */
+	result = side_read(&c->from, newer);
+	if (result == STORE_DONE && c->from.reply.item_count > 0)
+		return report_changed();
+	return result == STORE_REFUSED ? EXIT_YES : side_report(&c->from, result);
+}
+
+/* --- The steps. */
+
+static enum exit_code check(struct pass_context *c, bool allows_lower_tokens,
+			    struct pass_counts *out)
+{
+	struct side_size to = { 0 };
+	enum exit_code code = side_settle(&c->from);
+
+	if (code == EXIT_YES)
+		code = side_measure(&c->from, &c->start);
+	if (code == EXIT_YES)
+		code = refuse_recovering(&c->from);
+	if (code == EXIT_YES)
+		code = side_measure(&c->to, &to);
+	if (code == EXIT_YES)
+		code = refuse_same_store(c, to.revision);
+	if (code == EXIT_YES && !allows_lower_tokens)
+		code = refuse_lower_etcd(c, to.revision);
+	if (code == EXIT_YES && c->start.key_count == 0) {
+		log_error_hint("cannot copy: the source has no keys",
+			       "check the database and the namespace in its URL; if it served only "
+			       "locks, write any key to it with 'paxosctl put', so that the copy "
+			       "preserves the order of tokens");
+		return EXIT_NO_INPUT;
+	}
+	return code == EXIT_YES ? run_pass(c, PASS_CHECK, out) : code;
+}
+
+enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
+			    struct pass_counts *out)
+{
+	enum exit_code code = check(c, allows_lower_tokens, out);
+	struct pass_counts verified;
+	struct side_size end = { 0 };
+	bool is_lower = false;
+
+	if (code != EXIT_YES || c->is_dry_run)
+		return code;
+	code = raise_tokens(c, c->start.revision, allows_lower_tokens, &is_lower);
+	if (code == EXIT_YES)
+		code = run_pass(c, PASS_WRITE, out);
+	if (code == EXIT_YES)
+		code = run_pass(c, PASS_VERIFY, &verified);
+	if (code == EXIT_YES)
+		code = side_measure(&c->from, &end);
+	if (code == EXIT_YES)
+		code = raise_tokens(c, end.revision, allows_lower_tokens, &is_lower);
+	if (code == EXIT_YES)
+		code = refuse_changed_source(c, &end);
+	if (code == EXIT_YES && is_lower)
+		log_warning_hint(LOG_TEXT("fencing tokens go back from %" PRIu64, end.revision),
+				 "reset every resource that remembers the highest token");
+	return code;
+}

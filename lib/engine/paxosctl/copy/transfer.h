@@ -1,0 +1,19 @@
+/*
+ * The steps of a copy between two open stores, and the decision whether it has succeeded.
+ */
+#ifndef ENGINE_PAXOSCTL_COPY_TRANSFER_H
+#define ENGINE_PAXOSCTL_COPY_TRANSFER_H
+
+#include <stdbool.h>
+
+#include "engine/paxosctl/copy/pass.h"
+
+/*
+ * Copy c->from to c->to, or only check that it is possible if c->is_dry_run is set. *out is valid
+ * after EXIT_YES. With allows_lower_tokens, a destination whose revision cannot be raised is
+ * accepted with a warning.
+ */
+enum exit_code transfer_run(struct pass_context *c, bool allows_lower_tokens,
+			    struct pass_counts *out);
+
+#endif

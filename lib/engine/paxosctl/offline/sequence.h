@@ -1,0 +1,22 @@
+/*
+ * Advances the sequences of `dcount next` in a restored store. A sequence is a key under
+ * holdfast/count/ whose value is the last number issued, the word "next" and a marker.
+ */
+#ifndef ENGINE_PAXOSCTL_OFFLINE_SEQUENCE_H
+#define ENGINE_PAXOSCTL_OFFLINE_SEQUENCE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/err.h"
+#include "core/kv/kv.h"
+
+/*
+ * Add `by` to every sequence, and store the number of sequences in *count_out. If `by` is 0, only
+ * count them. Return 0, or -ERANGE if a sequence would exceed INT64_MAX; the sequences before it
+ * then stay advanced.
+ */
+int sequences_raise(struct kv *kv, uint64_t by, size_t *count_out, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif
