@@ -1,6 +1,6 @@
 /*
  * Implements dcount incr, decr, set, cas, limit, reset and del. Each verb except del is expressed
- * as a struct rule.
+ * as a struct counter_rule.
  */
 #include <stddef.h>
 
@@ -76,10 +76,10 @@ static const struct opt options[] = {
 /* clang-format on */
 
 /* Apply the rule and print the new value, or for reset the previous one. */
-static enum exit_code change(const struct change_config *c, const char *name, struct rule rule,
-			     struct out *out)
+static enum exit_code change(const struct change_config *c, const char *name,
+			     struct counter_rule rule, struct out *out)
 {
-	struct change change = { 0 };
+	struct counter_change change = { 0 };
 	struct store *s = NULL;
 	enum exit_code code;
 
@@ -101,7 +101,7 @@ static enum exit_code change(const struct change_config *c, const char *name, st
 
 static enum exit_code run_sum(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct rule rule = { .is_sum = true, .amount = 1 };
+	struct counter_rule rule = { .is_sum = true, .amount = 1 };
 
 	if (operands.count == 2 && !common_parse_number(operands.items[1], &rule.amount))
 		return EXIT_USAGE;
@@ -115,7 +115,7 @@ static enum exit_code run_sum(const void *given, struct opt_operands operands, s
 
 static enum exit_code run_set(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct rule rule = { 0 };
+	struct counter_rule rule = { 0 };
 
 	if (!common_parse_number(operands.items[1], &rule.amount))
 		return EXIT_USAGE;
@@ -124,7 +124,7 @@ static enum exit_code run_set(const void *given, struct opt_operands operands, s
 
 static enum exit_code run_cas(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct rule rule = { .has_expected = true };
+	struct counter_rule rule = { .has_expected = true };
 
 	if (!common_parse_number(operands.items[1], &rule.expected) ||
 	    !common_parse_number(operands.items[2], &rule.amount))
@@ -134,7 +134,7 @@ static enum exit_code run_cas(const void *given, struct opt_operands operands, s
 
 static enum exit_code run_limit(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct rule rule = { .is_sum = true, .amount = 1, .has_most = true };
+	struct counter_rule rule = { .is_sum = true, .amount = 1, .has_most = true };
 
 	if (!common_parse_number(operands.items[1], &rule.most) ||
 	    (operands.count == 3 && !common_parse_number(operands.items[2], &rule.amount)))
@@ -144,7 +144,7 @@ static enum exit_code run_limit(const void *given, struct opt_operands operands,
 
 static enum exit_code run_reset(const void *given, struct opt_operands operands, struct out *out)
 {
-	return change(given, operands.items[0], (struct rule){ 0 }, out);
+	return change(given, operands.items[0], (struct counter_rule){ 0 }, out);
 }
 
 /*

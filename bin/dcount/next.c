@@ -66,12 +66,12 @@ struct state {
 static enum exit_code reserve_block(const struct next_config *c, const char *name, uint64_t size,
 				    struct state *out)
 {
-	struct rule rule = { .is_sum = true,
-			     .is_sequence = true,
-			     .amount = (int64_t)size,
-			     .call = c->call,
-			     .kept_s = (c->kept_ms + 999) / 1000 };
-	struct change change = { 0 };
+	struct counter_rule rule = { .is_sum = true,
+				     .is_sequence = true,
+				     .amount = (int64_t)size,
+				     .call = c->call,
+				     .kept_s = (c->kept_ms + 999) / 1000 };
+	struct counter_change change = { 0 };
 	struct store *s = NULL;
 	enum exit_code code = common_open(&c->common, name, &s);
 

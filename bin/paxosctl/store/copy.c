@@ -83,7 +83,7 @@ static bool is_missing_file(const char *url)
 }
 
 /* Read NAME:PASSWORD, without its trailing newline. */
-static enum exit_code read_credentials(struct side *side, const char *path, struct buf *out)
+static enum exit_code read_credentials(struct copy_side *side, const char *path, struct buf *out)
 {
 	int r = file_read(path, out, &side->err);
 
@@ -99,8 +99,8 @@ static enum exit_code read_credentials(struct side *side, const char *path, stru
 	return EXIT_YES;
 }
 
-static enum exit_code open_side(struct side *side, const char *url, const struct side_config *given,
-				uint64_t timeout_ms)
+static enum exit_code open_side(struct copy_side *side, const char *url,
+				const struct side_config *given, uint64_t timeout_ms)
 {
 	struct store_options wanted = { .url = url, .timeout_ms = timeout_ms, .tls = given->tls };
 	struct buf login = BUF_INIT(LIMIT_CONFIG_BYTES);

@@ -45,7 +45,7 @@ enum {
 struct change_context {
 	struct store *store;
 	const char *name;
-	const struct rule *rule;
+	const struct counter_rule *rule;
 	struct buf key, call_key, all_ends, shard_ends, last_key;
 	struct kv_keys all, shards; /* all keys of the counter; all except the main key */
 	/* For the idempotency key and the counter; 0: not granted. */
@@ -107,7 +107,7 @@ static enum exit_code read_counter(struct change_context *c)
 /* Compute the new value. Return EXIT_NO if a condition of the rule fails. */
 static enum exit_code compute_new(struct change_context *c, int64_t *out)
 {
-	const struct rule *rule = c->rule;
+	const struct counter_rule *rule = c->rule;
 
 	*out = c->own_after = rule->amount;
 	if (rule->has_expected && c->now != rule->expected)
@@ -266,7 +266,7 @@ static void pause_between(unsigned failures, uint64_t mark)
  * Handle a failed comparison. Set *is_done if an earlier attempt or call already made this change;
  * otherwise adopt the counter's current state.
  */
-static enum exit_code catch_up(struct change_context *c, struct change *out, bool *is_done)
+static enum exit_code catch_up(struct change_context *c, struct counter_change *out, bool *is_done)
 {
 	const struct kv_result *results = c->reply.results;
 	bool is_searched = c->is_unsure && c->rule->call == NULL;
@@ -296,7 +296,7 @@ static enum exit_code catch_up(struct change_context *c, struct change *out, boo
 }
 
 /* Read the new value from the last result of a successful transaction. */
-static enum exit_code read_final_value(struct change_context *c, struct change *out)
+static enum exit_code read_final_value(struct change_context *c, struct counter_change *out)
 {
 	if (!c->rule->is_temporary)
 		c->old_lease = wants_lease(c) ? c->lease : c->new_lease;
@@ -343,7 +343,7 @@ static bool may_repeat_number(const struct change_context *c)
 	return c->rule->is_sequence && store_loss_is_pending(c->store);
 }
 
-static enum exit_code run(struct change_context *c, struct change *out)
+static enum exit_code run(struct change_context *c, struct counter_change *out)
 {
 	unsigned failures = 0, unknown = 0;
 	enum store_result result;
@@ -391,7 +391,7 @@ static enum exit_code run(struct change_context *c, struct change *out)
 }
 
 /* Read the stored result for the idempotency key if there is one, and otherwise the counter. */
-static enum exit_code prepare(struct change_context *c, struct change *out, bool *is_done)
+static enum exit_code prepare(struct change_context *c, struct counter_change *out, bool *is_done)
 {
 	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&c->call_key) };
 	enum store_result result;
@@ -407,8 +407,8 @@ static enum exit_code prepare(struct change_context *c, struct change *out, bool
 	return counter_value(c->reply.items[0].value, &out->after) ? EXIT_YES : EXIT_MALFORMED;
 }
 
-enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
-			  struct change *out)
+enum exit_code rule_apply(struct store *s, const char *name, const struct counter_rule *rule,
+			  struct counter_change *out)
 {
 	struct change_context c = { .store = s,
 				    .name = name,

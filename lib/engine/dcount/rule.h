@@ -14,7 +14,7 @@
 #include "base/exit.h"
 #include "client/store.h"
 
-struct rule {
+struct counter_rule {
 	bool is_sum; /* add amount; otherwise amount is the new value */
 	int64_t amount;
 	bool has_expected; /* apply only if the value equals expected; not with is_sum */
@@ -28,7 +28,7 @@ struct rule {
 };
 
 /* The counter's value before and after a change. */
-struct change {
+struct counter_change {
 	int64_t before, after;
 };
 
@@ -42,7 +42,7 @@ struct change {
  *
  * Failures other than EXIT_NO are logged.
  */
-enum exit_code rule_apply(struct store *s, const char *name, const struct rule *rule,
-			  struct change *out);
+enum exit_code rule_apply(struct store *s, const char *name, const struct counter_rule *rule,
+			  struct counter_change *out);
 
 #endif

@@ -33,7 +33,7 @@ static void wait_for_work(struct load_client *c)
 	c->load->waiting = c;
 }
 
-static bool is_over(const struct load *l, uint64_t now_us)
+static bool is_over(const struct bench_load *l, uint64_t now_us)
 {
 	const struct load_config *config = l->config;
 
@@ -44,7 +44,7 @@ static bool is_over(const struct load *l, uint64_t now_us)
 static void on_done(void *arg, const struct http_answer *answer)
 {
 	struct load_client *c = arg;
-	struct load *l = c->load;
+	struct bench_load *l = c->load;
 	bool may_go_on = load_client_count(c, answer);
 	uint64_t now_us = clock_now_us();
 
@@ -59,7 +59,7 @@ static void on_done(void *arg, const struct http_answer *answer)
 
 static void start(struct load_client *c, uint64_t due_us)
 {
-	struct load *l = c->load;
+	struct bench_load *l = c->load;
 
 	c->due_us = due_us;
 	l->started++;
@@ -75,7 +75,7 @@ static void start(struct load_client *c, uint64_t due_us)
 }
 
 /* Take an idle client that is not in backoff, or return NULL. Failed clients retry first. */
-static struct load_client *remove_waiting(struct load *l, uint64_t now_us)
+static struct load_client *remove_waiting(struct bench_load *l, uint64_t now_us)
 {
 	struct load_client **found = NULL, *c;
 
@@ -94,7 +94,7 @@ static struct load_client *remove_waiting(struct load *l, uint64_t now_us)
 	return c;
 }
 
-static void start_due(struct load *l, uint64_t now_us)
+static void start_due(struct bench_load *l, uint64_t now_us)
 {
 	uint64_t rate = l->config->rate;
 	struct load_client *c;
@@ -110,7 +110,7 @@ static void start_due(struct load *l, uint64_t now_us)
 }
 
 /* Return the time until the next scheduled event, rounded up to whole milliseconds. */
-static uint64_t wait_ms(const struct load *l, uint64_t now_us)
+static uint64_t wait_ms(const struct bench_load *l, uint64_t now_us)
 {
 	uint64_t until_us = l->end_us;
 
@@ -121,7 +121,7 @@ static uint64_t wait_ms(const struct load *l, uint64_t now_us)
 	return until_us > now_us ? (until_us - now_us + 999) / 1000 : 1;
 }
 
-static void show(const struct load *l, uint64_t now_us)
+static void show(const struct bench_load *l, uint64_t now_us)
 {
 	const struct latency *latency = &l->result->latency;
 	uint64_t took_us = now_us - l->start_us + 1;
@@ -134,7 +134,7 @@ static void show(const struct load *l, uint64_t now_us)
 }
 
 /* Run until a limit is reached and every request has completed, so the history is complete. */
-static int run(struct load *l, struct err *err)
+static int run(struct bench_load *l, struct err *err)
 {
 	uint64_t now_us = l->start_us, shown_us = l->start_us;
 
@@ -161,7 +161,7 @@ static int run(struct load *l, struct err *err)
 	return 0;
 }
 
-static void open_clients(struct load *l)
+static void open_clients(struct bench_load *l)
 {
 	/* The watch workload has a single writer; its other clients are streams. */
 	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
@@ -179,7 +179,7 @@ static void open_clients(struct load *l)
 	}
 }
 
-static void release(struct load *l)
+static void release(struct bench_load *l)
 {
 	uint64_t count = l->config->kind == LOAD_WATCH ? 1 : l->config->clients;
 
@@ -215,10 +215,10 @@ static void catch_signal(int number)
 int load_run(struct endpoints *c, const struct load_config *config, struct load_result *out,
 	     struct err *err)
 {
-	struct load l = { .cluster = c,
-			  .authorization = endpoints_authorization(c),
-			  .config = config,
-			  .result = out };
+	struct bench_load l = { .cluster = c,
+				.authorization = endpoints_authorization(c),
+				.config = config,
+				.result = out };
 	struct load_watch *watch = NULL;
 	int r = 0;
 

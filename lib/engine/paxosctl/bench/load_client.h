@@ -16,7 +16,7 @@ struct load_key {
 	char last[LOAD_VALUE_BYTES]; /* the last value seen, or "" */
 };
 
-struct load;
+struct bench_load;
 
 enum load_op {
 	LOAD_GET,
@@ -28,7 +28,7 @@ enum load_op {
 };
 
 struct load_client {
-	struct load *load;
+	struct bench_load *load;
 	uint64_t process; /* ID in the history; changes after each unknown outcome */
 	uint64_t number; /* operations started */
 	size_t server; /* index in load.cluster; advances after each failure */
@@ -43,7 +43,7 @@ struct load_client {
 };
 
 /* The state that all clients share. */
-struct load {
+struct bench_load {
 	struct endpoints *cluster;
 	const char *authorization; /* owned by cluster */
 	const struct load_config *config;

@@ -24,7 +24,7 @@ struct watch_stream {
 };
 
 struct load_watch {
-	struct load *load;
+	struct bench_load *load;
 	struct buf url, body;
 	struct watch_stream *streams;
 	uint64_t begun, ended;
@@ -80,7 +80,7 @@ static void on_end(void *arg, const struct http_answer *answer)
 		       answer->reason == NULL ? "closed by the server" : answer->reason);
 }
 
-int load_watch_open(struct load_watch **out, struct load *l, struct err *err)
+int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *err)
 {
 	struct load_watch *w = mem_zalloc(1, sizeof(*w));
 	uint64_t count = l->config->clients, end_ms = clock_now_ms() + OPEN_MS;

@@ -14,7 +14,7 @@ struct load_watch;
  * stream fails or they take more than 10 seconds. The caller frees *out in either case, and l must
  * outlive it.
  */
-int load_watch_open(struct load_watch **out, struct load *l, struct err *err);
+int load_watch_open(struct load_watch **out, struct bench_load *l, struct err *err);
 void load_watch_free(struct load_watch *w); /* w may be NULL */
 
 #endif

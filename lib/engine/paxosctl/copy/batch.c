@@ -14,12 +14,12 @@ enum {
 	ATTEMPTS_MAX = 5 /* consecutive lost responses */
 };
 
-void batch_release(struct batch *b)
+void batch_release(struct copy_batch *b)
 {
 	arena_release(&b->bytes);
 }
 
-enum exit_code batch_add(struct batch *b, struct batch_change change)
+enum exit_code batch_add(struct copy_batch *b, struct batch_change change)
 {
 	size_t size = 2 * change.put.key.len + change.put.value.len;
 	enum exit_code code = EXIT_YES;
@@ -33,7 +33,7 @@ enum exit_code batch_add(struct batch *b, struct batch_change change)
 	return code;
 }
 
-static void build(const struct batch *b, struct kv_program *p)
+static void build(const struct copy_batch *b, struct kv_program *p)
 {
 	uint32_t count = (uint32_t)b->count;
 
@@ -64,10 +64,10 @@ static bool is_applied(const struct batch_change *change, const struct kv_reply 
 }
 
 /* Send the transaction. On STORE_DONE, *is_written is false if a key had changed. */
-static enum store_result send_changes(struct batch *b, bool *is_written)
+static enum store_result send_changes(struct copy_batch *b, bool *is_written)
 {
 	struct kv_program p = { 0 };
-	struct side *to = b->to;
+	struct copy_side *to = b->to;
 	enum store_result result;
 	unsigned lost = 0;
 
@@ -82,7 +82,7 @@ static enum store_result send_changes(struct batch *b, bool *is_written)
 }
 
 /* Remove the changes whose lease no longer exists. */
-static enum exit_code drop_expired(struct batch *b)
+static enum exit_code drop_expired(struct copy_batch *b)
 {
 	enum exit_code code = EXIT_YES;
 	size_t kept = 0;
@@ -99,7 +99,7 @@ static enum exit_code drop_expired(struct batch *b)
 	return code;
 }
 
-static enum exit_code report_failure(const struct batch *b, enum store_result result)
+static enum exit_code report_failure(const struct copy_batch *b, enum store_result result)
 {
 	const struct kv_put *first = &b->changes[0].put;
 
@@ -118,7 +118,7 @@ static enum exit_code report_failure(const struct batch *b, enum store_result re
 	return EXIT_NO;
 }
 
-enum exit_code batch_flush(struct batch *b)
+enum exit_code batch_flush(struct copy_batch *b)
 {
 	enum exit_code code = EXIT_YES;
 	bool is_written = false;

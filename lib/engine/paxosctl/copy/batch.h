@@ -21,22 +21,22 @@ struct batch_change {
 	uint64_t revision; /* the key's last modification in the destination; 0: it is absent */
 };
 
-struct batch {
-	struct side *to;
+struct copy_batch {
+	struct copy_side *to;
 	struct batch_change changes[BATCH_CHANGES_MAX]; /* private and zeroed from here on */
 	size_t count, size;
 	struct arena bytes;
 };
 
-void batch_release(struct batch *b);
+void batch_release(struct copy_batch *b);
 
 /* Add a copy of a change. If the batch has no room for it, write the earlier changes first. */
-enum exit_code batch_add(struct batch *b, struct batch_change change);
+enum exit_code batch_add(struct copy_batch *b, struct batch_change change);
 
 /*
  * Write the collected changes, except for keys whose lease has expired in the meantime. Return
  * EXIT_RETRY if another client has changed one of the keys.
  */
-enum exit_code batch_flush(struct batch *b);
+enum exit_code batch_flush(struct copy_batch *b);
 
 #endif

@@ -15,7 +15,7 @@
 #include "engine/paxosctl/copy/side.h"
 
 struct lease_map {
-	struct side *from, *to;
+	struct copy_side *from, *to;
 	struct lease_pair *pairs; /* this and the following members are private, and start zeroed */
 	size_t cap;
 	struct key_table table;

@@ -30,7 +30,7 @@ struct pass {
 	struct pass_context *c;
 	enum pass_kind kind;
 	struct pass_counts counts;
-	struct batch batch;
+	struct copy_batch batch;
 	struct buf counter; /* the counter of the latest source key, if any */
 	struct buf judged; /* the counter to which is_ahead applies */
 	bool is_ahead;
@@ -71,7 +71,7 @@ static void show_progress(struct pass *p)
 
 /* --- Sequences. */
 
-static enum exit_code read_counter(struct side *side, struct span counter,
+static enum exit_code read_counter(struct copy_side *side, struct span counter,
 				   struct layout_counter *out)
 {
 	struct buf end = BUF_INIT(LIMIT_KV_KEY_BYTES + 1);
@@ -133,7 +133,7 @@ static bool is_result_ahead(const struct request_record *from, const struct requ
 }
 
 /* Read the record to which key belongs. A side without a namespace enters that of the key. */
-static enum exit_code read_record(struct side *side, struct span key, struct request_record *r)
+static enum exit_code read_record(struct copy_side *side, struct span key, struct request_record *r)
 {
 	bool is_whole = store_key_prefix(side->store).len == 0;
 	enum store_result result;

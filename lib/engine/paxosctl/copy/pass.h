@@ -19,7 +19,7 @@ enum pass_kind {
 
 /* What the passes of a copy share. */
 struct pass_context {
-	struct side from, to;
+	struct copy_side from, to;
 	struct lease_map leases;
 	struct side_size start; /* of the source, before the first pass */
 	bool may_overwrite, is_dry_run;

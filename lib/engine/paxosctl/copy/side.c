@@ -21,7 +21,7 @@ enum {
 	SETTLE_READS_MAX = 100000
 };
 
-enum exit_code side_report(const struct side *side, enum store_result result)
+enum exit_code side_report(const struct copy_side *side, enum store_result result)
 {
 	if (result == STORE_DONE)
 		return EXIT_YES;
@@ -30,7 +30,7 @@ enum exit_code side_report(const struct side *side, enum store_result result)
 	return result == STORE_UNKNOWN ? EXIT_UNAVAILABLE : store_exit(result);
 }
 
-enum store_result side_read(struct side *side, struct kv_range range)
+enum store_result side_read(struct copy_side *side, struct kv_range range)
 {
 	return store_run_op(side->store, (struct kv_op){ .type = KV_OP_RANGE, .range = range },
 			    &side->reply, &side->err);
@@ -41,7 +41,7 @@ struct kv_keys side_all_keys(void)
 	return (struct kv_keys){ .key = SPAN_LITERAL("\0"), .end = SPAN_LITERAL("\0") };
 }
 
-enum exit_code side_settle(struct side *side)
+enum exit_code side_settle(struct copy_side *side)
 {
 	struct kv_range any = { .keys.key = SPAN_LITERAL("\0"), .is_keys_only = true };
 	enum store_result result = STORE_DONE;
@@ -56,7 +56,7 @@ enum exit_code side_settle(struct side *side)
 	return side_report(side, result);
 }
 
-enum exit_code side_measure(struct side *side, struct side_size *out)
+enum exit_code side_measure(struct copy_side *side, struct side_size *out)
 {
 	struct kv_range all = { .keys = side_all_keys(), .is_count_only = true };
 	enum store_result result;
@@ -70,7 +70,7 @@ enum exit_code side_measure(struct side *side, struct side_size *out)
 	return side_report(side, result);
 }
 
-enum exit_code side_lease_left(struct side *side, uint64_t lease, uint64_t *left_s_out)
+enum exit_code side_lease_left(struct copy_side *side, uint64_t lease, uint64_t *left_s_out)
 {
 	uint64_t ttl_s, left_s;
 	enum store_result result =
@@ -82,7 +82,7 @@ enum exit_code side_lease_left(struct side *side, uint64_t lease, uint64_t *left
 	return result == STORE_REFUSED ? EXIT_YES : side_report(side, result);
 }
 
-void side_scan_init(struct side_scan *scan, struct side *side)
+void side_scan_init(struct side_scan *scan, struct copy_side *side)
 {
 	*scan = (struct side_scan){ .side = side,
 				    .limit = ITEMS_MIN,
@@ -125,7 +125,7 @@ static void keep_page(struct side_scan *scan, const struct kv_reply *reply)
 static enum exit_code read_page(struct side_scan *scan)
 {
 	struct kv_range range = { .keys = side_all_keys(), .limit = scan->limit };
-	struct side *side = scan->side;
+	struct copy_side *side = scan->side;
 	enum store_result result;
 
 	range.keys.key = buf_span(&scan->from);

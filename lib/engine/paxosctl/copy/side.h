@@ -15,7 +15,7 @@
 #include "base/exit.h"
 #include "client/store.h"
 
-struct side {
+struct copy_side {
 	const char *name; /* "source" or "destination" */
 	struct store *store; /* NULL: a file that a dry run must not create; it counts as empty */
 	struct kv_reply reply; /* of the last request */
@@ -27,10 +27,10 @@ struct side_size {
 };
 
 /* Log side->err unless result is STORE_DONE, and return the exit status. */
-enum exit_code side_report(const struct side *side, enum store_result result);
+enum exit_code side_report(const struct copy_side *side, enum store_result result);
 
 /* Read a range into side->reply. The store must exist. */
-enum store_result side_read(struct side *side, struct kv_range range);
+enum store_result side_read(struct copy_side *side, struct kv_range range);
 
 /* Return the range of all keys. */
 struct kv_keys side_all_keys(void);
@@ -39,17 +39,17 @@ struct kv_keys side_all_keys(void);
  * Read until the revision stands still. A database hides the keys of expired leases at once, but
  * deletes only a few per request, and those deletions would later look like the work of a client.
  */
-enum exit_code side_settle(struct side *side);
+enum exit_code side_settle(struct copy_side *side);
 
 /* Read the revision, and the number of keys at that revision. */
-enum exit_code side_measure(struct side *side, struct side_size *out);
+enum exit_code side_measure(struct copy_side *side, struct side_size *out);
 
 /* Read the time left in a lease, rounded up. *left_s_out is 0 if the lease does not exist. */
-enum exit_code side_lease_left(struct side *side, uint64_t lease, uint64_t *left_s_out);
+enum exit_code side_lease_left(struct copy_side *side, uint64_t lease, uint64_t *left_s_out);
 
 /* A scan in key order. Other requests may be made during it, and it holds one page in memory. */
 struct side_scan {
-	struct side *side; /* all members are private */
+	struct copy_side *side; /* all members are private */
 	struct arena page;
 	struct kv_item *items;
 	size_t count, next;
@@ -58,7 +58,7 @@ struct side_scan {
 	bool is_last_page;
 };
 
-void side_scan_init(struct side_scan *scan, struct side *side);
+void side_scan_init(struct side_scan *scan, struct copy_side *side);
 void side_scan_release(struct side_scan *scan);
 
 /* Set *out to the next key, or to NULL at the end. The item is valid until the next call. */

@@ -46,7 +46,7 @@ static enum exit_code refuse_same_store(struct pass_context *c, uint64_t to_revi
 }
 
 /* During a recovery period, the holder of a lock that the source has lost may still be running. */
-static enum exit_code refuse_recovering(struct side *from)
+static enum exit_code refuse_recovering(struct copy_side *from)
 {
 	struct store_info info;
 	enum exit_code code;
