@@ -89,7 +89,7 @@ static enum exit_code change(const struct change_config *c, const char *name,
 	rule.ttl_s = ((rule.is_temporary ? c->per_ms : c->ttl_ms) + 999) / 1000;
 	if (!common_check_call_id(c->call))
 		return EXIT_USAGE;
-	code = common_open(&c->common, name, &s);
+	code = counter_open_store(&c->common.store, name, &s);
 	if (code == EXIT_YES)
 		code = rule_apply(s, name, &rule, &change);
 	if (code == EXIT_YES)
@@ -155,7 +155,7 @@ static enum exit_code run_del(const void *given, struct opt_operands operands, s
 {
 	const struct change_config *c = given;
 	struct store *s = NULL;
-	enum exit_code code = common_open(&c->common, operands.items[0], &s);
+	enum exit_code code = counter_open_store(&c->common.store, operands.items[0], &s);
 
 	(void)out; /* the exit status is the only result */
 	if (code == EXIT_YES)

@@ -1,5 +1,5 @@
 /*
- * Opens the store, validates operands and prints values for all dcount verbs.
+ * Validates operands and prints values for all dcount verbs.
  */
 #include "common.h"
 
@@ -9,15 +9,6 @@
 #include "os/log.h"
 
 #include "base/banned.h"
-
-enum exit_code common_open(const struct dcount_options *c, const char *name, struct store **out)
-{
-	if (name[0] == '\0' || strlen(name) > LIMIT_NAME_BYTES) {
-		log_error("invalid counter name: must be 1 to %d bytes", LIMIT_NAME_BYTES);
-		return EXIT_USAGE;
-	}
-	return store_open_or_log(out, &c->store, STORE_DEFAULT_LOCAL);
-}
 
 bool common_check_call_id(const char *call)
 {

@@ -29,12 +29,6 @@ struct dcount_options {
 
 #define COMMON_DEFAULTS { .store = STORE_OPTIONS_DEFAULTS }
 
-/*
- * Validate the counter name and open the configured store, which the caller frees with store_free.
- * On failure, log the reason and return the exit status.
- */
-enum exit_code common_open(const struct dcount_options *c, const char *name, struct store **out);
-
 /* Return whether call is NULL or a valid --id value. Log an error otherwise. */
 bool common_check_call_id(const char *call);
 

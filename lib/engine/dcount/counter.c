@@ -9,6 +9,7 @@
 #include "base/limit.h"
 #include "base/num.h"
 #include "client/open/options.h"
+#include "client/pages.h"
 #include "core/kv/limit.h"
 #include "os/log.h"
 
@@ -17,6 +18,16 @@
 enum {
 	LOST_MAX = 5 /* consecutive lost responses */
 };
+
+enum exit_code counter_open_store(const struct store_options *options, const char *name,
+				  struct store **out)
+{
+	if (name[0] == '\0' || strlen(name) > LIMIT_NAME_BYTES) {
+		log_error("invalid counter name: must be 1 to %d bytes", LIMIT_NAME_BYTES);
+		return EXIT_USAGE;
+	}
+	return store_open_or_log(out, options, STORE_DEFAULT_LOCAL);
+}
 
 void counter_key(struct buf *key, const char *name, uint64_t shard)
 {
@@ -118,6 +129,57 @@ enum exit_code counter_read(struct store *s, const char *name, uint64_t revision
 		*revision_out = reply.revision;
 	kv_reply_release(&reply);
 	buf_release(&ends);
+	return code;
+}
+
+/* Return the counter name in a key, without any shard suffix. */
+static struct span name_of(const struct kv_item *item)
+{
+	struct span name = span_from(item->key, sizeof(COUNTER_PREFIX) - 1);
+
+	return span_of(name.data, span_find(name, '\0'));
+}
+
+/* Report each counter's sum. Shards sort directly after their counter's main key. */
+static enum exit_code sum_each(const struct kv_reply *reply, counter_fn *each, void *arg)
+{
+	struct kv_result part = { 0 };
+	int64_t value;
+
+	for (size_t i = 0; i < reply->item_count; i += part.item_count) {
+		struct span name = name_of(&reply->items[i]);
+
+		part.first_item = i;
+		part.item_count = 1;
+		while (i + part.item_count < reply->item_count &&
+		       span_equal(name_of(&reply->items[i + part.item_count]), name))
+			part.item_count++;
+		if (!counter_sum(reply, &part, &value))
+			return EXIT_MALFORMED;
+		each(arg, name, value);
+	}
+	return EXIT_YES;
+}
+
+enum exit_code counter_list(struct store *s, const char *prefix, counter_fn *each, void *arg)
+{
+	struct buf key = BUF_INIT(LIMIT_KV_KEY_BYTES), end = BUF_INIT(LIMIT_KV_KEY_BYTES);
+	struct arena copies = ARENA_INIT;
+	struct kv_keys keys;
+	struct kv_reply reply;
+	enum exit_code code;
+	struct err err;
+
+	kv_reply_init(&reply);
+	counter_key(&key, prefix, 0);
+	keys = store_prefix(buf_span(&key), &end);
+	code = store_report(pages_read_all(s, keys, &copies, &reply, &err), &err);
+	if (code == EXIT_YES)
+		code = sum_each(&reply, each, arg);
+	arena_release(&copies);
+	kv_reply_release(&reply);
+	buf_release(&key);
+	buf_release(&end);
 	return code;
 }
 

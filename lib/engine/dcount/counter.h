@@ -20,6 +20,7 @@
 #include "base/buf.h"
 #include "base/exit.h"
 #include "base/span.h"
+#include "client/open/options.h"
 #include "client/store.h"
 
 #define COUNTER_PREFIX "holdfast/count/"
@@ -30,6 +31,13 @@ enum {
 
 /* Prefix of idempotency keys. It is followed by NAME, a NUL and the value of --id. */
 #define COUNTER_CALL_PREFIX "holdfast/count-call/"
+
+/*
+ * Validate the counter name and open the configured store, which the caller frees with store_free.
+ * On failure, log the reason and return the exit status.
+ */
+enum exit_code counter_open_store(const struct store_options *options, const char *name,
+				  struct store **out);
 
 /* Append the key of a shard to key. Shard 0 is the counter's main key. */
 void counter_key(struct buf *key, const char *name, uint64_t shard);
@@ -65,6 +73,12 @@ bool counter_sum(const struct kv_reply *reply, const struct kv_result *result, i
  */
 enum exit_code counter_read(struct store *s, const char *name, uint64_t revision,
 			    int64_t *value_out, uint64_t *revision_out);
+
+/* Receives a counter's value. name is valid only during the call. */
+typedef void counter_fn(void *arg, struct span name, int64_t value);
+
+/* Call each for every counter whose name starts with prefix, in order. Failures are logged. */
+enum exit_code counter_list(struct store *s, const char *prefix, counter_fn *each, void *arg);
 
 /*
  * Delete a counter and its idempotency keys. Return EXIT_NO if the counter does not exist, unless a

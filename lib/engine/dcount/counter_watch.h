@@ -1,0 +1,37 @@
+/*
+ * Follows a counter's value. With a condition, this is a barrier.
+ *
+ * A watch that falls behind a compaction skips to the current value.
+ */
+#ifndef ENGINE_DCOUNT_COUNTER_WATCH_H
+#define ENGINE_DCOUNT_COUNTER_WATCH_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "engine/dcount/counter.h"
+#include "os/out.h"
+
+struct wait_condition {
+	bool is_there; /* false: never satisfied */
+	bool less, equal, greater; /* which comparisons with number satisfy it */
+	int64_t number;
+};
+
+struct counter_watch {
+	const char *name;
+	struct wait_condition until;
+	uint64_t wait_ms; /* 0: no limit */
+	counter_fn *print;
+	void *arg;
+	struct out *out; /* where print writes; flushed after each value */
+};
+
+/*
+ * Print the current value and each later one, and return EXIT_YES once the condition holds. Return
+ * EXIT_DEADLINE after wait_ms, and EXIT_IO if out fails or loses its reader. Other failures are
+ * logged. This changes the store's wait and wake descriptor.
+ */
+enum exit_code counter_watch_run(const struct counter_watch *watch, struct store *s);
+
+#endif

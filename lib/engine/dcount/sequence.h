@@ -1,0 +1,29 @@
+/*
+ * Sequences: counters that issue unique numbers.
+ *
+ * A caller can reserve a block of numbers and issue them from a file. If the file is lost, the rest
+ * of its block is never issued.
+ */
+#ifndef ENGINE_DCOUNT_SEQUENCE_H
+#define ENGINE_DCOUNT_SEQUENCE_H
+
+#include <stdint.h>
+
+#include "base/exit.h"
+#include "client/open/options.h"
+
+struct sequence_options {
+	const struct store_options *store; /* opened only if numbers must be reserved */
+	const char *file; /* caches a block of numbers, or NULL */
+	uint64_t block; /* numbers to reserve at a time for file */
+	const char *call; /* idempotency key, or NULL; not with file */
+	uint64_t kept_s; /* retention of the idempotency key; 0: forever */
+};
+
+/*
+ * Issue the next number of the named sequence. Failures are logged. The status is that of
+ * rule_apply or of a file error; EXIT_MALFORMED if the file is corrupt or not this counter's.
+ */
+enum exit_code sequence_next(const struct sequence_options *c, const char *name, int64_t *out);
+
+#endif
