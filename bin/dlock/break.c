@@ -1,20 +1,8 @@
 /*
  * Implements dlock break, which terminates the command that holds a lock, and clears the failures
  * that --stop-on-failure has recorded.
- *
- * The request is written to the holder's own key. The holder then terminates its command and
- * releases the lock, so mutual exclusion is preserved. A holder that cannot reach the store loses
- * its lease, and has terminated its command by then, unless it has --keep-running. A holder
- * that may not signal its command keeps the lock, and says so in its key.
  */
-#include <inttypes.h>
-
-#include "base/limit.h"
-#include "base/mem.h"
-#include "client/recipes/lock_queue.h"
-#include "core/kv/limit.h"
-#include "os/clock.h"
-#include "os/log.h"
+#include "engine/dlock/lock_break.h"
 #include "common.h"
 
 #include "base/banned.h"
@@ -36,211 +24,9 @@ static const struct opt options[] = {
 };
 /* clang-format on */
 
-struct break_context {
-	struct store *store;
-	uint64_t timeout_ms;
-	struct kv_reply reply;
-	struct buf key, value;
-	uint64_t lease, token;
-	uint64_t revision; /* store revision at which the holder was read */
-	enum lock_kind kind;
-	struct err err;
-};
-
-static void note_if_stuck(struct break_context *b, const struct lock_entry *entry)
-{
-	if (entry->kind != LOCK_STUCK)
-		return;
-	b->kind = LOCK_STUCK;
-	err_set(&b->err, 0, "process %" PRIu64 " on %.*s is not permitted to terminate %.*s",
-		entry->pid, (int)entry->host.len, entry->host.data, (int)entry->command.len,
-		entry->command.data);
-}
-
-/*
- * Copy the oldest holder whose token is in [first, *last] into b, and lower *last to the newest
- * such token. b->token is 0 if there is no such holder.
- */
-static enum exit_code find_holder(struct break_context *b, const char *name, uint64_t first,
-				  uint64_t *last)
-{
-	struct lock_entry *entries = NULL;
-	uint64_t limit = *last;
-	size_t count = 0;
-	enum store_result result =
-		lock_queue_read(b->store, name, &b->reply, &entries, &count, &b->err);
-
-	b->token = 0;
-	b->revision = b->reply.revision;
-	for (size_t i = 0; i < count; i++) {
-		if (!entries[i].is_holder || entries[i].token < first || entries[i].token > limit)
-			continue;
-		*last = entries[i].token;
-		if (b->token != 0)
-			continue;
-		b->token = entries[i].token;
-		b->lease = entries[i].lease;
-		b->kind = entries[i].kind;
-		note_if_stuck(b, &entries[i]);
-		entries[i].kind = LOCK_BROKEN;
-		buf_reset(&b->key);
-		buf_reset(&b->value);
-		lock_entry_write(&entries[i], &b->value);
-		buf_add(&b->key, entries[i].key);
-	}
-	mem_free(entries);
-	return store_report(result, &b->err);
-}
-
-/*
- * Ask the holder to release the lock. The write is idempotent, so it is retried if its response is
- * lost. A detached lock has no process to ask, so its lease is revoked instead.
- */
-static enum store_result notify_holder(struct break_context *b)
-{
-	uint64_t start_ms = clock_now_ms();
-	struct kv_program p = { 0 };
-	enum store_result result;
-
-	if (b->kind == LOCK_KEPT)
-		return store_lease_revoke(b->store, b->lease, &b->err);
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN, .txn = { 2, 1, 0 } });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
-							.target = KV_COMPARE_MOD,
-							.result = KV_COMPARE_LESS,
-							.number = (int64_t)b->revision + 1 });
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = buf_span(&b->key),
-							.target = KV_COMPARE_CREATE,
-							.number = (int64_t)b->token });
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_PUT,
-					      .put = { .key = buf_span(&b->key),
-						       .value = buf_span(&b->value),
-						       .lease = b->lease } });
-	do
-		result = store_run(b->store, &p, &b->reply, &b->err);
-	while (result == STORE_UNKNOWN && clock_now_ms() - start_ms < b->timeout_ms);
-	kv_program_release(&p);
-	return result;
-}
-
-/*
- * Wait until the holder's key is deleted or says that the holder is stuck. A
- * watch waits for its server indefinitely, so when it is idle, a read checks that the store is
- * still reachable.
- */
-static enum store_result wait_for_end(struct break_context *b)
-{
-	struct store_watch_options watched = { .keys.key = buf_span(&b->key),
-					       .from_revision = b->revision + 1 };
-	struct kv_op look = { .type = KV_OP_RANGE, .range.keys.key = buf_span(&b->key) };
-	struct store_watch *w = NULL;
-	struct store_events events;
-	bool is_gone = false;
-	enum store_result result = store_watch_open(b->store, &watched, &w, &b->err);
-
-	while (result == STORE_DONE && !is_gone && b->kind != LOCK_STUCK) {
-		result = store_watch_next(w, b->timeout_ms, &events, &b->err);
-		for (size_t i = 0; result == STORE_DONE && i < events.count; i++) {
-			struct lock_entry entry;
-
-			is_gone = is_gone || events.items[i].is_deletion;
-			if (!is_gone && lock_entry_parse(&events.items[i].item, &entry))
-				note_if_stuck(b, &entry);
-		}
-		if (result == STORE_DONE && events.count == 0)
-			result = store_run_op(b->store, look, &b->reply, &b->err);
-	}
-	store_watch_free(w);
-	return result;
-}
-
-/*
- * Break the holder in b. The end of a holder that outlasts its lease is certain only if its key is
- * deleted before that lease can have expired.
- */
-static enum store_result break_holder(struct break_context *b)
-{
-	uint64_t start_ms = clock_now_ms(), ttl_s, left_s = 0;
-	enum store_result result = STORE_DONE;
-
-	if (b->kind == LOCK_OUTLASTS)
-		result = store_lease_remaining(b->store, b->lease, &ttl_s, &left_s, &b->err);
-	if (result == STORE_DONE)
-		result = notify_holder(b);
-	/* A refusal means that the holder has just released the lock. */
-	if (result == STORE_DONE || result == STORE_REFUSED)
-		result = wait_for_end(b);
-	if (result != STORE_DONE || b->kind != LOCK_OUTLASTS ||
-	    clock_now_ms() - start_ms + 1000 < left_s * 1000) /* a store may round up */
-		return result;
-	err_set(&b->err, 0, "it has --keep-running, and its lock may merely have expired");
-	return STORE_UNKNOWN;
-}
-
-/* Break the holder with this token, or all current holders if it is 0, but never a successor. */
-static enum exit_code break_all(struct break_context *b, const char *name, uint64_t token)
-{
-	uint64_t last = token == 0 ? UINT64_MAX : token;
-	enum exit_code code = find_holder(b, name, token, &last);
-	bool is_any_stuck = false;
-
-	if (code == EXIT_YES && b->token == 0)
-		return EXIT_NO;
-	while (code == EXIT_YES && b->token != 0) {
-		enum store_result result = b->kind == LOCK_STUCK ? STORE_DONE : break_holder(b);
-
-		if (b->kind == LOCK_STUCK) {
-			log_error_hint(LOG_TEXT("cannot break %s: %s", name, b->err.text),
-				       "kill those processes as root");
-			is_any_stuck = true;
-			token = b->token + 1;
-		}
-		if (result == STORE_UNAVAILABLE || result == STORE_UNKNOWN) {
-			result = STORE_UNKNOWN;
-			err_wrap(&b->err, 0, "cannot confirm that the holder of %s has terminated",
-				 name);
-		}
-		code = store_report(result, &b->err);
-		if (code == EXIT_YES)
-			code = find_holder(b, name, token, &last);
-	}
-	return is_any_stuck ? EXIT_DENIED : code;
-}
-
-static enum exit_code clear_failure(struct break_context *b, const char *name, uint64_t token)
-{
-	struct kv_op op = { .type = KV_OP_DELETE };
-
-	buf_reset(&b->key);
-	lock_marker_key(name, token, &b->key);
-	op.del.keys.key = buf_span(&b->key);
-	return store_report(store_run_op(b->store, op, &b->reply, &b->err), &b->err);
-}
-
-/*
- * Break the holders, and then clear the failures that existed before. A holder that is broken here
- * may become a new failure, so in this order the lock stays halted throughout.
- */
-static enum exit_code break_and_clear(struct break_context *b, const char *name, uint64_t token)
-{
-	struct lock_entry *before = NULL;
-	size_t count = 0;
-	enum exit_code code = store_report(
-		lock_queue_read(b->store, name, &b->reply, &before, &count, &b->err), &b->err);
-
-	if (code == EXIT_YES)
-		code = break_all(b, name, token);
-	for (size_t i = 0; i < count && (code == EXIT_YES || code == EXIT_NO); i++)
-		if (before[i].has_failed && (token == 0 || before[i].token == token))
-			code = clear_failure(b, name, before[i].token);
-	mem_free(before);
-	return code == EXIT_NO ? store_report_no_holder(b->store) : code;
-}
-
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct break_context b = { .key = BUF_INIT(LIMIT_KV_KEY_BYTES),
-				   .value = BUF_INIT(LIMIT_RECORD_BYTES) };
+	struct store *s = NULL;
 	const struct break_config *c = given;
 	enum exit_code code;
 	uint64_t token = 0;
@@ -249,16 +35,11 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	if (!common_check_name(operands.items[0]) ||
 	    (c->token != NULL && !common_parse_token(c->token, &token)))
 		return EXIT_USAGE;
-	code = store_open_or_log(&b.store, &c->store, STORE_DEFAULT_LOCAL);
+	code = store_open_or_log(&s, &c->store, STORE_DEFAULT_LOCAL);
 	if (code != EXIT_YES)
 		return code;
-	b.timeout_ms = c->store.timeout_ms;
-	kv_reply_init(&b.reply);
-	code = break_and_clear(&b, operands.items[0], token);
-	kv_reply_release(&b.reply);
-	buf_release(&b.key);
-	buf_release(&b.value);
-	store_free(b.store);
+	code = lock_break(s, operands.items[0], token, c->store.timeout_ms);
+	store_free(s);
 	return code;
 }
 

@@ -44,14 +44,3 @@ bool common_parse_token(const char *text, uint64_t *out)
 	log_error("%s: invalid fencing token", text);
 	return false;
 }
-
-enum exit_code common_confirm_lease(struct store *s, uint64_t lease, bool renews)
-{
-	bool is_held = false;
-	struct err err;
-	enum store_result result = store_lease_confirm(s, lease, renews, &is_held, &err);
-
-	if (result == STORE_DONE)
-		return is_held ? EXIT_YES : EXIT_NO;
-	return store_report_answer(result, &err);
-}

@@ -51,10 +51,4 @@ uint64_t common_given_timeout_ms(const struct opt_verb *verb, struct opt_operand
 /* Parse a fencing token, from 1 to INT64_MAX. Log an error and return false if text is invalid. */
 bool common_parse_token(const char *text, uint64_t *out);
 
-/*
- * Confirm that a holder's lease is valid, and renew it if renews is set. Return EXIT_NO if it is
- * not, and EXIT_UNAVAILABLE if the store cannot tell because of a failover. Errors are logged.
- */
-enum exit_code common_confirm_lease(struct store *s, uint64_t lease, bool renews);
-
 #endif

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cli/row.h"
 #include "client/recipes/lock_queue.h"
+#include "engine/dlock/detached.h"
 #include "os/log.h"
 #include "common.h"
 
@@ -88,7 +89,8 @@ static enum exit_code run_query(const struct query_config *c, const struct query
 	for (size_t i = 0; i < count; i++) {
 		if (!matches(q, &entries[i]))
 			continue;
-		code = q->token == 0 ? EXIT_YES : common_confirm_lease(s, entries[i].lease, false);
+		code = q->token == 0 ? EXIT_YES
+				     : detached_confirm_lease(s, entries[i].lease, false);
 		if (out != NULL)
 			print(c, &entries[i], out);
 	}

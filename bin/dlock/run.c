@@ -1,18 +1,16 @@
 /*
  * Implements dlock run, which runs a command under a lock and reports the outcome.
  */
-#define BANNED_HOME_OF_ENVIRONMENT
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/mem.h"
 #include "base/num.h"
 #include "cli/row.h"
 #include "client/recipes/lock_queue.h"
 #include "client/recipes/locked_run.h"
+#include "engine/dlock/inheritance.h"
 #include "os/log.h"
 #include "process/child_run.h"
 #include "common.h"
@@ -123,82 +121,6 @@ static void write_status(const struct run_config *c, const char *name, const cha
 		log_warning("cannot write to --status-fd");
 }
 
-static uint64_t number_of(const char *variable)
-{
-	const char *text = getenv(variable);
-	uint64_t number = 0;
-
-	return text != NULL && num_parse(span_str(text), 1, UINT64_MAX, &number) == 0 ? number : 0;
-}
-
-/* The requested locks, divided by whether the enclosing dlock holds them. */
-struct inheritance {
-	const char *held, *missing; /* a name of each kind, or NULL if there is none */
-	const char *weaker; /* a name that is held, but not in a sufficient mode, or NULL */
-	const struct lock_options *wanted;
-	uint64_t token;
-	enum store_result result; /* of the last read */
-	struct err err;
-};
-
-/* Return whether a holder excludes every client that the wanted lock would. */
-static bool is_sufficient(const struct lock_entry *holder, const struct lock_options *wanted)
-{
-	return holder->mode == LOCK_EXCLUSIVE ||
-	       (holder->mode == wanted->mode &&
-		(holder->mode != LOCK_SLOTS || holder->slots <= wanted->slots));
-}
-
-static void classify(struct inheritance *in, struct store *s, const char *name, uint64_t lease)
-{
-	struct lock_entry *entries = NULL;
-	struct kv_reply reply;
-	bool is_held = false;
-	size_t count = 0;
-
-	kv_reply_init(&reply);
-	in->result = lock_queue_read(s, name, &reply, &entries, &count, &in->err);
-	for (size_t i = 0; i < count; i++) {
-		if (!entries[i].is_holder || entries[i].token != in->token ||
-		    entries[i].lease != lease)
-			continue;
-		is_held = true;
-		if (!is_sufficient(&entries[i], in->wanted))
-			in->weaker = name;
-	}
-	if (is_held)
-		in->held = name;
-	else
-		in->missing = name;
-	mem_free(entries);
-	kv_reply_release(&reply);
-}
-
-/*
- * Find out which of the locks the innermost enclosing dlock holds. That dlock would also terminate
- * this process if they were lost.
- *
- * The environment may be stale, or may refer to another store with the same token values, so the
- * store must confirm a holder with both this token and this lease.
- */
-static void find_inheritance(const struct run_config *c, const struct lock_options *wanted,
-			     struct inheritance *out)
-{
-	uint64_t lease = number_of("DLOCK_LEASE");
-	struct store *s = NULL;
-
-	*out = (struct inheritance){ .wanted = wanted, .token = number_of("DLOCK_TOKEN") };
-	if (out->token == 0 || lease == 0 ||
-	    store_open_options(&s, &c->store, STORE_DEFAULT_LOCAL, NULL) < 0)
-		return; /* the attempt to acquire the lock reports store errors */
-	if (!c->is_try && c->wait_ms != UINT64_MAX)
-		store_set_wait(s, c->wait_ms);
-	classify(out, s, wanted->name, lease);
-	for (size_t i = 0; i < c->also.count && out->result == STORE_DONE; i++)
-		classify(out, s, c->also.items[i], lease);
-	store_free(s);
-}
-
 /* Run the command in place of this process, if the enclosing dlock holds all the locks. */
 static enum exit_code run_inherited(const struct run_config *c,
 				    const struct locked_run_options *hold,
@@ -263,7 +185,7 @@ static enum exit_code run_locked(const struct run_config *c, const struct locked
 	enum exit_code code;
 
 	if (c->is_reentrant)
-		find_inheritance(c, &hold->lock, &inheritance);
+		inheritance_find(hold, &inheritance);
 	/* Without the store's answer, this call could queue behind the holder that encloses it. */
 	if (inheritance.result != STORE_DONE)
 		result = (struct locked_run_result){ .end = LOCKED_RUN_FAILED,

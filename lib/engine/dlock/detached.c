@@ -1,0 +1,109 @@
+/*
+ * A token is resolved to its holder's lease, which is then renewed or revoked.
+ */
+#include "engine/dlock/detached.h"
+
+#include "base/mem.h"
+#include "client/open/options.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+/* Wait until the lock is held. After any other result, l has been released. */
+static enum exit_code wait_for_lock(struct lock_attempt *attempt, struct lock *l)
+{
+	enum lock_attempt_outcome outcome;
+	struct err err;
+
+	do
+		outcome = lock_attempt_step(attempt, l, &err);
+	while (outcome == LOCK_ATTEMPT_PENDING);
+	if (outcome == LOCK_ATTEMPT_HELD)
+		return EXIT_YES;
+	(void)lock_leave(l, NULL); /* on failure, the lease expires */
+	if (outcome == LOCK_ATTEMPT_FAILED)
+		return store_report(attempt->result, &err);
+	if (outcome != LOCK_ATTEMPT_TTL_TOO_LONG)
+		return EXIT_RETRY;
+	log_error_cause(&err, "cannot acquire %s", attempt->options.name);
+	return EXIT_USAGE;
+}
+
+/* Find the lease of the holder with this token. Return EXIT_NO if there is no such holder. */
+static enum exit_code find_lease(struct store *s, const char *name, uint64_t token, uint64_t *out)
+{
+	struct lock_entry *entries = NULL;
+	enum exit_code code;
+	struct kv_reply reply;
+	size_t count = 0;
+	struct err err;
+
+	kv_reply_init(&reply);
+	code = store_report(lock_queue_read(s, name, &reply, &entries, &count, &err), &err);
+	if (code == EXIT_YES)
+		code = EXIT_NO;
+	for (size_t i = 0; i < count; i++)
+		if (entries[i].token == token && entries[i].is_holder) {
+			*out = entries[i].lease;
+			code = EXIT_YES;
+		}
+	mem_free(entries);
+	kv_reply_release(&reply);
+	return code;
+}
+
+enum exit_code detached_acquire(struct lock_attempt *attempt, uint64_t *token_out)
+{
+	struct err err;
+	struct lock l;
+	enum exit_code code = wait_for_lock(attempt, &l);
+
+	if (code != EXIT_YES)
+		return code;
+	/* A caller that is willing to wait does so for as long as the lock is held. */
+	if (attempt->wait_ms > 0)
+		store_set_wait(attempt->store, lease_left_ms(&l.lease));
+	*token_out = l.token;
+	return store_report(lock_detach(&l, attempt->kept_s, &err), &err);
+}
+
+enum exit_code detached_confirm_lease(struct store *s, uint64_t lease, bool renews)
+{
+	bool is_held = false;
+	struct err err;
+	enum store_result result = store_lease_confirm(s, lease, renews, &is_held, &err);
+
+	if (result == STORE_DONE)
+		return is_held ? EXIT_YES : EXIT_NO;
+	return store_report_answer(result, &err);
+}
+
+enum exit_code detached_renew(struct store *s, const char *name, uint64_t token)
+{
+	uint64_t lease = 0;
+	enum exit_code code = find_lease(s, name, token, &lease);
+
+	return code == EXIT_YES ? detached_confirm_lease(s, lease, true) : code;
+}
+
+enum exit_code detached_release(struct store *s, const char *name, uint64_t token)
+{
+	enum store_result result;
+	uint64_t lease = 0;
+	struct err err;
+	enum exit_code code = find_lease(s, name, token, &lease);
+
+	if (code != EXIT_YES)
+		return code;
+	result = store_lease_revoke(s, lease, &err);
+	/* The lease may have expired since it was looked up. */
+	return result == STORE_REFUSED ? EXIT_NO : store_report(result, &err);
+}
+
+void detached_abandon(struct store *s, const char *name, uint64_t token)
+{
+	uint64_t lease = 0;
+
+	if (find_lease(s, name, token, &lease) == EXIT_YES)
+		(void)store_lease_revoke(s, lease, NULL); /* or it expires */
+}

@@ -1,0 +1,37 @@
+/*
+ * Detached locks, which outlive the process that acquired them and are identified by their token.
+ *
+ * No supervisor is involved: the lock expires after its TTL even if the script is still running, so
+ * the protected resource must check the fencing token.
+ */
+#ifndef ENGINE_DLOCK_DETACHED_H
+#define ENGINE_DLOCK_DETACHED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/exit.h"
+#include "client/recipes/lock_attempt.h"
+
+/*
+ * Acquire a lock, and leave it held for attempt->kept_s. *token_out is valid after EXIT_YES. Return
+ * EXIT_RETRY if the lock stays busy. Errors are logged.
+ */
+enum exit_code detached_acquire(struct lock_attempt *attempt, uint64_t *token_out);
+
+/* Renew a lock for another TTL. Return EXIT_NO if token does not hold it. Errors are logged. */
+enum exit_code detached_renew(struct store *s, const char *name, uint64_t token);
+
+/* Release a lock. Return EXIT_NO if token does not hold it. Errors are logged. */
+enum exit_code detached_release(struct store *s, const char *name, uint64_t token);
+
+/* Like detached_release, but silently leave the lock to expire if it cannot be revoked. */
+void detached_abandon(struct store *s, const char *name, uint64_t token);
+
+/*
+ * Confirm that a holder's lease is valid, and renew it if renews is set. Return EXIT_NO if it is
+ * not, and EXIT_UNAVAILABLE if the store cannot tell because of a failover. Errors are logged.
+ */
+enum exit_code detached_confirm_lease(struct store *s, uint64_t lease, bool renews);
+
+#endif

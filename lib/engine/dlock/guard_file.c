@@ -1,0 +1,99 @@
+/*
+ * The file is one line of fixed length, with a checksum, that is overwritten in place.
+ */
+#include "engine/dlock/guard_file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/num.h"
+#include "codec/hash/xxh.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/file_lock.h"
+#include "os/log.h"
+#include "storage/unlink_check.h"
+
+#include "base/banned.h"
+
+enum {
+	TOKEN_DIGITS = 20,
+	LINE_BYTES = TOKEN_DIGITS + 1 + 16 + 1 /* token, checksum and newline; one write */
+};
+
+static void write_line(uint64_t token, char line[static LINE_BYTES + 1])
+{
+	(void)snprintf(line, TOKEN_DIGITS + 1, "%0*" PRIu64, TOKEN_DIGITS, token);
+	(void)snprintf(line + TOKEN_DIGITS, LINE_BYTES + 1 - TOKEN_DIGITS, " %016" PRIx64 "\n",
+		       xxh64(span_of(line, TOKEN_DIGITS), 0));
+}
+
+/* Read the token in the file, or 0 if the file is empty. */
+static int read_token(int fd, uint64_t *out)
+{
+	char line[LINE_BYTES], whole[LINE_BYTES + 1];
+	int64_t size = fd_read_at(fd, line, sizeof(line), 0);
+	int r;
+
+	*out = 0;
+	if (size <= 0)
+		return (int)size;
+	if (size != LINE_BYTES)
+		return -EBADMSG;
+	r = num_parse(span_of(line, TOKEN_DIGITS), 0, UINT64_MAX, out);
+	write_line(*out, whole);
+	return r == 0 && memcmp(line, whole, LINE_BYTES) != 0 ? -EBADMSG : r;
+}
+
+static int write_token(int fd, uint64_t token, const char *path, bool is_new)
+{
+	char line[LINE_BYTES + 1];
+	int r;
+
+	write_line(token, line);
+	r = fd_write_at(fd, span_of(line, LINE_BYTES), 0);
+	if (r == 0)
+		r = fd_sync(fd);
+	return r == 0 && is_new ? file_sync_parent(path) : r;
+}
+
+static enum exit_code refuse(const char *what, int error)
+{
+	struct err err;
+
+	if (error == -EBADMSG || error == -EINVAL || error == -ERANGE)
+		err_set(&err, error, "corrupt, or not a guard file");
+	else
+		err_set_errno(&err, error);
+	log_error_cause(&err, "%s", what);
+	return exit_from_errno(error == -EINVAL || error == -ERANGE ? -EBADMSG : error);
+}
+
+enum exit_code guard_file_admit(const char *path, uint64_t token)
+{
+	uint64_t highest = 0;
+	int fd, r;
+
+	fd = file_lock_path(path, O_RDWR | O_CREAT, 0666);
+	if (fd < 0)
+		return refuse(path, fd);
+	r = read_token(fd, &highest);
+	if (r == 0 && highest == 0)
+		unlink_check_warn_temporary(path);
+	if (r == 0 && token < highest) {
+		log_error("%s: fencing token %" PRIu64 " is stale: token %" PRIu64
+			  " has already been used",
+			  path, token, highest);
+		return EXIT_LOST;
+	}
+	if (r == 0 && token > highest)
+		r = write_token(fd, token, path, highest == 0);
+	/* The command and its descendants inherit the descriptor, and with it the file lock. */
+	if (r == 0 && fcntl(fd, F_SETFD, 0) < 0)
+		r = -errno;
+	return r < 0 ? refuse(path, r) : EXIT_YES;
+}

@@ -1,0 +1,23 @@
+/*
+ * The resource's side of fencing.
+ *
+ * A file records the highest token accepted so far, and stays locked while the command runs. A
+ * former holder can therefore neither start after its successor nor run concurrently with it.
+ */
+#ifndef ENGINE_DLOCK_GUARD_FILE_H
+#define ENGINE_DLOCK_GUARD_FILE_H
+
+#include <stdint.h>
+
+#include "base/exit.h"
+
+/*
+ * Lock the file, creating it if necessary, and record token durably. Return EXIT_LOST if the file
+ * has a higher token. Failures are logged.
+ *
+ * The descriptor is never closed: the caller must execute the command after EXIT_YES, which
+ * inherits the lock, and must exit otherwise.
+ */
+enum exit_code guard_file_admit(const char *path, uint64_t token);
+
+#endif
