@@ -11,16 +11,10 @@
 #include "client/open/store_url.h"
 #include "client/open/store_open.h"
 #include "codec/hex.h"
-#include "os/clock.h"
 #include "os/file.h"
 #include "os/log.h"
 
 #include "base/banned.h"
-
-enum {
-	BUSY_MS = 1000,
-	BUSY_STEP_MS = 20
-};
 
 struct paxosctl_options common_config = COMMON_DEFAULTS;
 
@@ -160,15 +154,4 @@ void common_row(struct row *row, const struct paxosctl_options *c, struct out *o
 void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out)
 {
 	row_open(row, out, row_form(c) | ROW_TABLE);
-}
-
-int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err)
-{
-	uint64_t until_ms = clock_now_ms() + BUSY_MS;
-	int r = data_directory_inspect(directory, dir, err);
-
-	for (; r == -EBUSY && clock_now_ms() < until_ms;
-	     r = data_directory_inspect(directory, dir, err))
-		clock_pause(BUSY_STEP_MS);
-	return r;
 }

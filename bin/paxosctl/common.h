@@ -20,7 +20,6 @@
 #include "client/open/options.h"
 #include "client/store.h"
 #include "os/out.h"
-#include "storage/data_directory.h"
 
 struct paxosctl_options {
 	struct store_options store;
@@ -87,11 +86,5 @@ void common_row(struct row *row, const struct paxosctl_options *c, struct out *o
 
 /* Like common_row, for a row of a table: see ROW_TABLE. */
 void common_table_row(struct row *row, const struct paxosctl_options *c, struct out *out);
-
-/*
- * Like data_directory_inspect, but retry for up to a second while the directory is locked (-EBUSY),
- * because a killed member takes a moment to release its lock.
- */
-int common_inspect_directory(struct data_directory *directory, const char *dir, struct err *err);
 
 #endif

@@ -13,6 +13,7 @@
 #include "bin/paxosctl/verbs.h"
 #include "member_change.h"
 #include "member_list.h"
+#include "member_row.h"
 
 #include "base/banned.h"
 
@@ -56,20 +57,36 @@ static enum exit_code print_all(const struct paxosctl_options *c, struct endpoin
 	return code;
 }
 
+struct member_printer {
+	const struct paxosctl_options *options;
+	struct out *out;
+};
+
+static void print_added(void *arg, const Api__Member *member, const char *name)
+{
+	const struct member_printer *p = arg;
+
+	member_print(p->options, member, name, p->out);
+	(void)row_flush(p->out); /* errors are reported at exit */
+}
+
 static enum exit_code change(const struct paxosctl_options *c, struct endpoints *cluster,
 			     enum member_action action, char *const *words, struct out *out)
 {
+	struct member_printer printer = { c, out };
+	struct member_listener listener = { print_added, &printer };
+
 	switch (action) {
 	case ADD:
-		return member_add(c, cluster, words[0], words[1], out);
+		return member_add(&c->store, cluster, words[0], words[1], &listener);
 	case REMOVE:
 		return member_remove(cluster, words[0]);
 	case PROMOTE:
-		return member_promote(c, cluster, words[0]);
+		return member_promote(&c->store, cluster, words[0]);
 	case UPDATE:
-		return member_update(c, cluster, words[0], words[1]);
+		return member_update(&c->store, cluster, words[0], words[1]);
 	case REPLACE:
-		return member_replace(c, cluster, words[0], words[1], out);
+		return member_replace(&c->store, cluster, words[0], words[1], &listener);
 	case LIST:
 	case WHATS:
 		break;

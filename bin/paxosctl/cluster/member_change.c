@@ -52,11 +52,11 @@ struct hint {
 };
 
 /* Print a hint whose command addresses the same servers as this one. */
-static void suggest(const struct paxosctl_options *c, struct endpoints *cluster, struct hint hint)
+static void suggest(const struct store_options *c, struct endpoints *cluster, struct hint hint)
 {
 	struct buf words = BUF_INIT(SIZE_MAX / 2); /* bounded by the arguments and one response */
 
-	for (size_t i = 0; c->store.url != NULL && i < endpoints_count(cluster); i++) {
+	for (size_t i = 0; c->url != NULL && i < endpoints_count(cluster); i++) {
 		buf_add_str(&words, i == 0 ? " -s " : ",");
 		shell_quote(&words, span_str(endpoints_url(cluster, i)));
 	}
@@ -121,10 +121,10 @@ static void read_id(void *arg, const struct server_response *responses)
 }
 
 /* Return whether a member responds at one of its client URLs. */
-static bool is_alive(const struct paxosctl_options *c, const struct endpoints *cluster,
+static bool is_alive(const struct store_options *c, const struct endpoints *cluster,
 		     const Api__Member *member)
 {
-	struct store_options options = c->store;
+	struct store_options options = *c;
 	char url[LIMIT_URL_BYTES];
 	uint64_t id = 0;
 
@@ -145,7 +145,7 @@ static bool is_linked(const Api__StatusResponse *status, const Api__Member *memb
 }
 
 /* Find out whether a member runs. Ask the cluster too, because this host may not reach it. */
-static enum exit_code probe(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code probe(const struct store_options *c, struct endpoints *cluster,
 			    const Api__Member *member, bool *is_running_out)
 {
 	struct arena arena = ARENA_INIT;
@@ -185,8 +185,9 @@ static enum exit_code check_new_member(struct endpoints *cluster, const char *na
 }
 
 /* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
-static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cluster,
-			  const char *name, const char *url, struct out *out, uint64_t *id_out)
+static enum exit_code add(const struct store_options *c, struct endpoints *cluster,
+			  const char *name, const char *url, const struct member_listener *listener,
+			  uint64_t *id_out)
 {
 	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/add", member_add, request);
@@ -211,8 +212,7 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 	if (added != NULL && (added->name[0] == '\0' || strcmp(added->name, name) == 0)) {
 		result = STORE_DONE;
 		*id_out = added->id;
-		member_print(c, added, name, out);
-		(void)row_flush(out); /* errors are reported at exit */
+		listener->on_added(listener->arg, added, name);
 	} else if (result == STORE_DONE) {
 		err = list_err;
 		result = STORE_UNKNOWN;
@@ -221,12 +221,12 @@ static enum exit_code add(const struct paxosctl_options *c, struct endpoints *cl
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_add(const struct paxosctl_options *c, struct endpoints *cluster,
-			  const char *name, const char *url, struct out *out)
+enum exit_code member_add(const struct store_options *c, struct endpoints *cluster,
+			  const char *name, const char *url, const struct member_listener *listener)
 {
 	uint64_t id;
 
-	return add(c, cluster, name, url, out, &id);
+	return add(c, cluster, name, url, listener, &id);
 }
 
 /* --- Removing */
@@ -263,7 +263,7 @@ enum exit_code member_remove(struct endpoints *cluster, const char *who)
 /* --- Updating and promoting */
 
 /* A running member may have moved already, or may have been named by mistake, so only warn. */
-static enum exit_code update(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code update(const struct store_options *c, struct endpoints *cluster,
 			     const Api__Member *old, const char *url)
 {
 	Api__MemberUpdateRequest request = API__MEMBER_UPDATE_REQUEST__INIT;
@@ -287,7 +287,7 @@ static enum exit_code update(const struct paxosctl_options *c, struct endpoints 
 	return code;
 }
 
-enum exit_code member_update(const struct paxosctl_options *c, struct endpoints *cluster,
+enum exit_code member_update(const struct store_options *c, struct endpoints *cluster,
 			     const char *who, const char *url)
 {
 	enum exit_code code;
@@ -303,7 +303,7 @@ enum exit_code member_update(const struct paxosctl_options *c, struct endpoints 
 }
 
 /* Report a learner that has not caught up. The cause is usually on the new member's host. */
-static enum exit_code report_lagging(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code report_lagging(const struct store_options *c, struct endpoints *cluster,
 				     const char *who, const struct err *err)
 {
 	log_failure(err);
@@ -327,7 +327,7 @@ static enum store_result promote_id(struct endpoints *cluster, uint64_t id, stru
  * Wait until the member with this ID is a voter. If id is 0, first wait for a member that matches
  * who, because a member of etcd has no name until it joins.
  */
-static enum exit_code await_voter(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code await_voter(const struct store_options *c, struct endpoints *cluster,
 				  const char *who, uint64_t id)
 {
 	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
@@ -361,7 +361,7 @@ static enum exit_code await_voter(const struct paxosctl_options *c, struct endpo
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints *cluster,
+enum exit_code member_promote(const struct store_options *c, struct endpoints *cluster,
 			      const char *who)
 {
 	return await_voter(c, cluster, who, 0);
@@ -370,7 +370,7 @@ enum exit_code member_promote(const struct paxosctl_options *c, struct endpoints
 /* --- Replacing */
 
 /* Refuse a running voter. */
-static enum exit_code check_stopped(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code check_stopped(const struct store_options *c, struct endpoints *cluster,
 				    const Api__Member *voter)
 {
 	bool is_running = false;
@@ -384,7 +384,7 @@ static enum exit_code check_stopped(const struct paxosctl_options *c, struct end
 }
 
 /* Check that old may be removed, and that the cluster will then have room for a learner. */
-static enum exit_code check_replaceable(const struct paxosctl_options *c, struct endpoints *cluster,
+static enum exit_code check_replaceable(const struct store_options *c, struct endpoints *cluster,
 					const struct member_list *list, const Api__Member *old)
 {
 	for (size_t i = 0; i < list->count; i++) {
@@ -402,8 +402,8 @@ static enum exit_code check_replaceable(const struct paxosctl_options *c, struct
 	return old->islearner ? EXIT_YES : check_stopped(c, cluster, old);
 }
 
-static void suggest_add(const struct paxosctl_options *c, struct endpoints *cluster,
-			const char *name, const char *url)
+static void suggest_add(const struct store_options *c, struct endpoints *cluster, const char *name,
+			const char *url)
 {
 	suggest(c, cluster,
 		(struct hint){ "if it was removed and has not been added again", "add", name,
@@ -411,8 +411,9 @@ static void suggest_add(const struct paxosctl_options *c, struct endpoints *clus
 }
 
 /* Remove the old member first, because it raises the size of the quorum without voting. */
-static enum exit_code replace(const struct paxosctl_options *c, struct endpoints *cluster,
-			      const Api__Member *old, const char *url, struct out *out)
+static enum exit_code replace(const struct store_options *c, struct endpoints *cluster,
+			      const Api__Member *old, const char *url,
+			      const struct member_listener *listener)
 {
 	enum exit_code code = remove_id(cluster, old->id);
 	uint64_t id = 0;
@@ -424,15 +425,16 @@ static enum exit_code replace(const struct paxosctl_options *c, struct endpoints
 					  label_of(old)),
 				 "stop it, empty its data directory, and start it");
 	if (code == EXIT_YES)
-		code = add(c, cluster, old->name, url, out, &id);
+		code = add(c, cluster, old->name, url, listener, &id);
 	if (code == EXIT_YES)
 		return await_voter(c, cluster, old->name[0] == '\0' ? url : old->name, id);
 	suggest_add(c, cluster, old->name, url);
 	return code;
 }
 
-enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints *cluster,
-			      const char *who, const char *url, struct out *out)
+enum exit_code member_replace(const struct store_options *c, struct endpoints *cluster,
+			      const char *who, const char *url,
+			      const struct member_listener *listener)
 {
 	struct member_list list = { .count = 0 };
 	struct err err;
@@ -465,7 +467,7 @@ enum exit_code member_replace(const struct paxosctl_options *c, struct endpoints
 		code = EXIT_NO;
 	}
 	if (code == EXIT_YES)
-		code = replace(c, cluster, old, url, out);
+		code = replace(c, cluster, old, url, listener);
 out:
 	member_list_release(&list);
 	return code;

@@ -1,5 +1,5 @@
 /*
- * Fetches, searches and prints a cluster's member list.
+ * Fetches and searches a cluster's member list.
  *
  *	struct member_list list = { .count = 0 };
  *	if (member_list_read(&list, cluster, &err) == STORE_DONE)
@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "bin/paxosctl/common.h"
+#include "client/etcd/endpoints.h"
 
 struct member_list {
 	size_t count;
@@ -43,9 +43,5 @@ const Api__Member *member_at_url(const struct member_list *list, const char *url
  * host names, and so may block. A name that cannot be resolved is compared as text.
  */
 bool member_is_same_address(const char *url, const char *other_url);
-
-/* Print a member's row. name is used if the member has not reported its own name yet. */
-void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
-		  struct out *out);
 
 #endif

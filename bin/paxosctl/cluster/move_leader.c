@@ -14,6 +14,7 @@
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 #include "member_list.h"
+#include "member_row.h"
 
 #include "base/banned.h"
 

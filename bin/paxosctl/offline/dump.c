@@ -9,6 +9,7 @@
 #include "core/cluster/batch.h"
 #include "core/consensus/core.h"
 #include "core/kv/entry.h"
+#include "engine/paxosctl/offline/stopped_member.h"
 #include "os/log.h"
 #include "storage/data_directory.h"
 #include "storage/wal.h"
@@ -154,7 +155,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	struct data_directory directory;
 	struct wal *wal;
 	struct err err;
-	int r = common_inspect_directory(&directory, dir, &err);
+	int r = stopped_member_inspect(&directory, dir, &err);
 
 	if (r == 0) {
 		how.seed = directory.secret;

@@ -8,12 +8,12 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "engine/paxosctl/offline/stopped_member.h"
 #include "os/log.h"
 #include "replica/snapshot_load.h"
 #include "storage/data_directory.h"
 #include "storage/snapshot_file.h"
 #include "storage/wal.h"
-#include "bin/paxosctl/common.h"
 
 #include "base/banned.h"
 
@@ -121,7 +121,7 @@ int salvage(const char *dir, struct kv_restore *to,
 	struct wal *wal = NULL;
 	struct data_directory directory;
 	uint64_t last = 0;
-	int r = common_inspect_directory(&directory, dir, err);
+	int r = stopped_member_inspect(&directory, dir, err);
 
 	if (r == 0) {
 		memcpy(protocol_out, directory.protocol, sizeof(directory.protocol));

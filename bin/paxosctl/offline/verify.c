@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/path.h"
+#include "engine/paxosctl/offline/stopped_member.h"
 #include "os/log.h"
 #include "replica/snapshot_load.h"
 #include "storage/data_directory.h"
@@ -140,7 +141,7 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 	const char *dir = operands.items[0];
 	struct data_directory directory;
 	struct err err;
-	int r = common_inspect_directory(&directory, dir, &err);
+	int r = stopped_member_inspect(&directory, dir, &err);
 
 	if (r == -EBADMSG) {
 		/* The log cannot be read without the metadata. */

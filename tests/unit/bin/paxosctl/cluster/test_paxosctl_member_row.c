@@ -1,7 +1,7 @@
 /*
  * Tests that a member's row is complete however many URLs it has.
  */
-#include "bin/paxosctl/cluster/member_list.h"
+#include "bin/paxosctl/cluster/member_row.h"
 
 #include "base/buf.h"
 #include "base/limit.h"
@@ -12,7 +12,7 @@ enum {
 	URLS = 200
 };
 
-static void test_member_list__a_row_has_every_url_of_a_member(void **state)
+static void test_member_row__a_row_has_every_url_of_a_member(void **state)
 {
 	char url[] = "http://member-with-a-long-name.example.org:2380";
 	char *urls[URLS];

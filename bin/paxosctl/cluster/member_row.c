@@ -1,0 +1,47 @@
+/*
+ * Formats a member's ID, name, role and URLs.
+ */
+#include "member_row.h"
+
+#include "codec/json/json_string.h"
+
+#include "base/banned.h"
+
+/* Add the URLs as a JSON array, or else as one field in which commas separate them. */
+static void add_urls(struct row *row, bool is_json, const char *name, char *const *urls,
+		     size_t count)
+{
+	struct buf all = BUF_INIT(SIZE_MAX / 2); /* bounded by the size of one response */
+
+	if (is_json) {
+		buf_add_char(&all, '[');
+		for (size_t i = 0; i < count; i++) {
+			buf_add(&all, span_str(i == 0 ? "" : ","));
+			json_string_write(&all, span_str(urls[i]));
+		}
+		buf_add_char(&all, ']');
+		row_json(row, name, buf_span(&all));
+	} else {
+		for (size_t i = 0; i < count; i++)
+			buf_addf(&all, "%s%s", i == 0 ? "" : ",", urls[i]);
+		row_text(row, name, buf_span(&all));
+	}
+	buf_release(&all);
+}
+
+void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
+		  struct out *out)
+{
+	struct row row;
+
+	common_table_row(&row, c, out);
+	row_id(&row, "member", member->id);
+	if (member->name[0] == '\0' && name[0] == '\0' && c->is_json)
+		row_nothing(&row, "name");
+	else
+		row_text(&row, "name", span_str(member->name[0] != '\0' ? member->name : name));
+	row_text(&row, "role", span_str(member->islearner ? "learner" : "voter"));
+	add_urls(&row, c->is_json, "client_urls", member->clienturls, member->n_clienturls);
+	add_urls(&row, c->is_json, "peer_urls", member->peerurls, member->n_peerurls);
+	row_close(&row);
+}

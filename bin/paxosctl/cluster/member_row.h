@@ -1,0 +1,13 @@
+/*
+ * The output row of a cluster's member.
+ */
+#ifndef PAXOSCTL_CLUSTER_MEMBER_ROW_H
+#define PAXOSCTL_CLUSTER_MEMBER_ROW_H
+
+#include "bin/paxosctl/common.h"
+
+/* Print a member's row. name is used if the member has not reported its own name yet. */
+void member_print(const struct paxosctl_options *c, const Api__Member *member, const char *name,
+		  struct out *out);
+
+#endif
