@@ -8,11 +8,11 @@
 #include "base/redact.h"
 #include "base/url.h"
 #include "core/cluster/members.h"
+#include "engine/paxosctl/cluster/member_change.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "net/address.h"
 #include "os/log.h"
 #include "bin/paxosctl/verbs.h"
-#include "member_change.h"
-#include "member_list.h"
 #include "member_row.h"
 
 #include "base/banned.h"
@@ -78,7 +78,7 @@ static enum exit_code change(const struct paxosctl_options *c, struct endpoints 
 
 	switch (action) {
 	case ADD:
-		return member_add(&c->store, cluster, words[0], words[1], &listener);
+		return member_add(cluster, words[0], words[1], &listener);
 	case REMOVE:
 		return member_remove(cluster, words[0]);
 	case PROMOTE:

@@ -9,11 +9,11 @@
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
 #include "client/open/store_open.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "engine/paxosctl/cluster/request.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
-#include "member_list.h"
 #include "member_row.h"
 
 #include "base/banned.h"

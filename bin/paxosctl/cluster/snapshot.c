@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 
 #include "base/limit.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
-#include "member_list.h"
 
 #include "base/banned.h"
 

@@ -9,13 +9,13 @@
 
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "engine/paxosctl/cluster/request.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/store/health.h"
 #include "bin/paxosctl/verbs.h"
-#include "member_list.h"
 
 #include "base/banned.h"
 

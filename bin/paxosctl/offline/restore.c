@@ -15,7 +15,9 @@
 #include "codec/bolt/bolt_read.h"
 #include "core/kv/clock_revision.h"
 #include "core/kv/snapshot.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "engine/paxosctl/offline/etcd_file.h"
+#include "engine/paxosctl/offline/salvage.h"
 #include "engine/paxosctl/offline/sequence.h"
 #include "os/clock.h"
 #include "os/directory.h"
@@ -24,10 +26,8 @@
 #include "os/log.h"
 #include "os/random.h"
 #include "replica/seed.h"
-#include "bin/paxosctl/cluster/member_list.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
-#include "salvage.h"
 
 #include "base/banned.h"
 

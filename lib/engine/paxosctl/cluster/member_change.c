@@ -2,16 +2,16 @@
  * The cluster assigns a member's ID. paxosd records a new member's name at once, and etcd only when
  * the member joins. Names are resolved to IDs here, using the current member list.
  */
-#include "member_change.h"
+#include "engine/paxosctl/cluster/member_change.h"
 
 #include <errno.h>
 #include <string.h>
 
 #include "base/shell_quote.h"
+#include "engine/paxosctl/cluster/member_list.h"
 #include "engine/paxosctl/cluster/request.h"
 #include "os/clock.h"
 #include "os/log.h"
-#include "member_list.h"
 
 #include "base/banned.h"
 
@@ -185,9 +185,8 @@ static enum exit_code check_new_member(struct endpoints *cluster, const char *na
 }
 
 /* Add a learner. If a retry is refused after a lost response, the list shows that it succeeded. */
-static enum exit_code add(const struct store_options *c, struct endpoints *cluster,
-			  const char *name, const char *url, const struct member_listener *listener,
-			  uint64_t *id_out)
+static enum exit_code add(struct endpoints *cluster, const char *name, const char *url,
+			  const struct member_listener *listener, uint64_t *id_out)
 {
 	Api__MemberAddRequest request = API__MEMBER_ADD_REQUEST__INIT;
 	struct etcd_call call = ETCD_CALL("/v3/cluster/member/add", member_add, request);
@@ -221,12 +220,12 @@ static enum exit_code add(const struct store_options *c, struct endpoints *clust
 	return store_report_answer(result, &err);
 }
 
-enum exit_code member_add(const struct store_options *c, struct endpoints *cluster,
-			  const char *name, const char *url, const struct member_listener *listener)
+enum exit_code member_add(struct endpoints *cluster, const char *name, const char *url,
+			  const struct member_listener *listener)
 {
 	uint64_t id;
 
-	return add(c, cluster, name, url, listener, &id);
+	return add(cluster, name, url, listener, &id);
 }
 
 /* --- Removing */
@@ -425,7 +424,7 @@ static enum exit_code replace(const struct store_options *c, struct endpoints *c
 					  label_of(old)),
 				 "stop it, empty its data directory, and start it");
 	if (code == EXIT_YES)
-		code = add(c, cluster, old->name, url, listener, &id);
+		code = add(cluster, old->name, url, listener, &id);
 	if (code == EXIT_YES)
 		return await_voter(c, cluster, old->name[0] == '\0' ? url : old->name, id);
 	suggest_add(c, cluster, old->name, url);

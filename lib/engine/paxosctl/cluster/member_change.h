@@ -5,8 +5,8 @@
  * Each function prints its errors and returns an exit status. who is a member's name, ID or peer
  * URL. The status is EXIT_NO unless exactly one member matches.
  */
-#ifndef PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
-#define PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
+#ifndef ENGINE_PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
+#define ENGINE_PAXOSCTL_CLUSTER_MEMBER_CHANGE_H
 
 #include "base/exit.h"
 #include "client/etcd/endpoints.h"
@@ -22,8 +22,7 @@ struct member_listener {
  * Add a learner (a non-voting member) with the given peer URL and report it. Return EXIT_NO if
  * the name or URL is in use.
  */
-enum exit_code member_add(const struct store_options *c, struct endpoints *cluster,
-			  const char *name, const char *url,
+enum exit_code member_add(struct endpoints *cluster, const char *name, const char *url,
 			  const struct member_listener *listener);
 
 /* Remove a member. */

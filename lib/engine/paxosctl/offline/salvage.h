@@ -4,8 +4,8 @@
  * last ones were committed. The result may therefore include writes that were never acknowledged,
  * and lack writes that this member had not received.
  */
-#ifndef PAXOSCTL_OFFLINE_SALVAGE_H
-#define PAXOSCTL_OFFLINE_SALVAGE_H
+#ifndef ENGINE_PAXOSCTL_OFFLINE_SALVAGE_H
+#define ENGINE_PAXOSCTL_OFFLINE_SALVAGE_H
 
 #include "base/err.h"
 #include "core/kv/snapshot.h"

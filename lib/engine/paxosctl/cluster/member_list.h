@@ -6,8 +6,8 @@
  *		id = member_find(&list, name);
  *	member_list_release(&list);
  */
-#ifndef PAXOSCTL_CLUSTER_MEMBER_LIST_H
-#define PAXOSCTL_CLUSTER_MEMBER_LIST_H
+#ifndef ENGINE_PAXOSCTL_CLUSTER_MEMBER_LIST_H
+#define ENGINE_PAXOSCTL_CLUSTER_MEMBER_LIST_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /*
  * Requests the member list and matches members by ID, name or address.
  */
-#include "member_list.h"
+#include "engine/paxosctl/cluster/member_list.h"
 
 #include <string.h>
 

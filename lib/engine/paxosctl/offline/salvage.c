@@ -1,7 +1,7 @@
 /*
  * Loads the newest intact snapshot and applies the log entries that follow it.
  */
-#include "salvage.h"
+#include "engine/paxosctl/offline/salvage.h"
 
 #include <errno.h>
 #include <string.h>
