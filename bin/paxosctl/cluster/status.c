@@ -1,7 +1,6 @@
 /*
  * paxosctl status and health: query each server of the store URL individually.
  */
-#include <errno.h>
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -9,20 +8,14 @@
 
 #include "base/limit.h"
 #include "client/etcd/server_urls.h"
-#include "engine/paxosctl/cluster/member_list.h"
+#include "engine/paxosctl/cluster/quorum.h"
 #include "engine/paxosctl/cluster/request.h"
-#include "os/clock.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/store/health.h"
 #include "bin/paxosctl/verbs.h"
 
 #include "base/banned.h"
-
-enum {
-	LINK_POLL_MS = 100,
-	DIAGNOSIS_MS = 1000 /* the timeout for the status of a server that has just failed a read */
-};
 
 struct health_config {
 	struct paxosctl_options common;
@@ -40,17 +33,6 @@ static const struct opt health_options[] = {
 	{ .name = NULL },
 };
 /* clang-format on */
-
-/* What the requests to one server have shown. */
-struct server_health {
-	bool has_quorum; /* it completed or denied a linearizable request */
-	bool needs_read; /* the member list did not show whether the server has a quorum */
-	bool is_tls_refused;
-	uint64_t cluster, member; /* 0: unknown */
-	uint64_t took_ms;
-	struct err failure; /* of the linearizable request */
-	char problem[LIMIT_ERR_BYTES]; /* the check that fails according to the server, or "" */
-};
 
 struct status_output {
 	const struct paxosctl_options *common;
@@ -125,80 +107,6 @@ static enum exit_code run_status(const void *given, struct opt_operands operands
 	return code;
 }
 
-/* Record the result of a linearizable request. A denial shows a quorum too. */
-static void read_quorum(void *arg, const struct server_response *responses)
-{
-	struct server_health *h = arg;
-
-	h->is_tls_refused = responses->is_tls_refused;
-	h->has_quorum = responses->answer != NULL ||
-			(responses->result == STORE_DENIED && !responses->is_tls_refused);
-	h->took_ms = responses->took_ms;
-	if (!h->has_quorum)
-		h->failure = *responses->err;
-	if (responses->answer != NULL)
-		h->cluster = etcd_header(responses->answer)->cluster_id;
-}
-
-/* Like read_quorum, for the member list. Only paxosd reports a protocol. */
-static void read_list(void *arg, const struct server_response *responses)
-{
-	const Api__MemberListResponse *list = (const Api__MemberListResponse *)responses->answer;
-	struct server_health *h = arg;
-
-	read_quorum(h, responses);
-	h->needs_read = h->has_quorum && (list == NULL || list->protocol[0] == '\0');
-}
-
-/* Record the server's own verdict. etcd reports only alarms, and may demand a permission. */
-static void read_problem(void *arg, const struct server_response *responses)
-{
-	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
-	struct server_health *h = arg;
-
-	if (status == NULL) {
-		if (h->has_quorum && responses->result != STORE_DENIED)
-			read_quorum(h, responses); /* the server has failed in the meantime */
-		return;
-	}
-	h->cluster = status->header->cluster_id;
-	h->member = status->header->member_id;
-	(void)snprintf(h->problem, sizeof(h->problem), "%s",
-		       status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0
-			       ? status->errors[0]
-			       : status->problem);
-}
-
-/*
- * Probe a server with a linearizable request, which needs a leader and a quorum, and completes only
- * when the server has caught up. Then ask for its status. The member list needs no permission, so
- * it causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is
- * also asked for a key.
- */
-static void probe(struct store_options options, const char *url, struct server_health *h)
-{
-	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
-	struct etcd_call list = { .path = "/v3/cluster/member/list",
-				  .request = &request.base,
-				  .answer = &api__member_list_response__descriptor,
-				  .kind = ETCD_READ };
-	struct kv_op op = { .type = KV_OP_RANGE,
-			    .range = { .keys.key = SPAN_LITERAL("health"), .is_keys_only = true } };
-	struct kv_program question = { .ops = &op, .op_count = 1 };
-	struct arena arena = ARENA_INIT;
-
-	request.linearizable = true;
-	(void)request_one(&options, url, list, read_list, h);
-	if (h->needs_read)
-		(void)request_one(&options, url, etcd_call_of(&question, false, &arena),
-				  read_quorum, h);
-	arena_release(&arena);
-	if (!h->has_quorum && options.timeout_ms > DIAGNOSIS_MS)
-		options.timeout_ms = DIAGNOSIS_MS;
-	if (!h->is_tls_refused)
-		(void)request_one(&options, url, ask_status, read_problem, h);
-}
-
 /* Remove the hint that is meant for a client of one server. Return whether it was present. */
 static bool remove_majority_hint(struct err *failure)
 {
@@ -217,7 +125,7 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	char cluster[17] = "";
 	struct row row;
 
-	probe(t->common->store, url, &h);
+	quorum_probe(t->common->store, url, &h);
 	if (h.has_quorum)
 		t->has_quorum = true;
 	else if (remove_majority_hint(&h.failure) || h.member != 0)
@@ -243,100 +151,6 @@ static void examine(struct status_output *t, size_t position, const char *url)
 	t->tls_refusals += h.is_tls_refused;
 	t->is_split = t->is_split || (h.cluster != 0 && t->cluster != 0 && h.cluster != t->cluster);
 	t->cluster = t->cluster == 0 ? h.cluster : t->cluster;
-}
-
-/* The cluster as it would be after a member has stopped. */
-struct stop_plan {
-	const struct status_output *health;
-	struct member_list list;
-	uint64_t stopped;
-	struct err missing_link; /* its text is empty if no link is known to be missing */
-};
-
-/* Return whether a member is a healthy voter, and is not the one to be stopped. */
-static bool remains(const struct stop_plan *r, uint64_t id)
-{
-	const Api__Member *member = member_of_id(&r->list, id);
-
-	if (id == 0 || id == r->stopped || member == NULL || member->islearner)
-		return false;
-	for (size_t i = 0; i < LIMIT_ENDPOINTS; i++)
-		if (r->health->healthy_ids[i] == id)
-			return true;
-	return false;
-}
-
-/* Record a remaining voter that the server cannot reach. etcd does not report its links. */
-static void read_links(void *arg, const struct server_response *responses)
-{
-	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
-	struct stop_plan *r = arg;
-
-	if (status == NULL && responses->result != STORE_DENIED)
-		r->missing_link = *responses->err;
-	for (size_t i = 0; status != NULL && i < status->n_unlinked; i++)
-		if (remains(r, member_find(&r->list, status->unlinked[i])))
-			(void)err_set(&r->missing_link, -ENOTCONN, "%s has no link to %s",
-				      status->name, status->unlinked[i]);
-}
-
-/*
- * Wait until the remaining voters have links to each other, and return false after the timeout.
- * Followers are healthy without those links, but need them to elect another leader.
- */
-static bool await_links(struct stop_plan *r, struct endpoints *cluster)
-{
-	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
-
-	for (;;) {
-		r->missing_link.text[0] = '\0';
-		for (size_t i = 0; i < endpoints_count(cluster); i++)
-			if (remains(r, r->health->healthy_ids[i]))
-				(void)request_one(&r->health->common->store,
-						  endpoints_url(cluster, i), ask_status, read_links,
-						  r);
-		if (r->missing_link.text[0] == '\0' || clock_now_ms() >= end_ms)
-			return r->missing_link.text[0] == '\0';
-		endpoints_wait(cluster, LINK_POLL_MS);
-	}
-}
-
-/* Return whether the remaining voters are a connected majority. If not, report the reason. */
-static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, const char *name)
-{
-	size_t voters = 0, remaining = 0;
-
-	for (size_t i = 0; i < r->list.count; i++) {
-		voters += !r->list.all[i]->islearner;
-		remaining += remains(r, r->list.all[i]->id);
-	}
-	if (r->stopped == 0)
-		log_error_hint(LOG_TEXT("--without %s: no such member, or more than one", name),
-			       "see 'paxosctl member list'");
-	else if (remaining <= voters / 2)
-		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
-			  "has only %zu besides it",
-			  name, voters / 2 + 1, remaining);
-	else if (!await_links(r, cluster))
-		log_error("do not stop %s: %s", name, r->missing_link.text);
-	else
-		return true;
-	return false;
-}
-
-/* Return EXIT_YES if the named member can be stopped. */
-static enum exit_code judge_without(const struct status_output *t, struct endpoints *cluster,
-				    const char *name)
-{
-	struct stop_plan r = { .health = t };
-	struct err err;
-	enum exit_code code = store_report_answer(member_list_read(&r.list, cluster, &err), &err);
-
-	r.stopped = member_find(&r.list, name);
-	if (code == EXIT_YES && !has_quorum_left(&r, cluster, name))
-		code = EXIT_NO;
-	member_list_release(&r.list);
-	return code;
 }
 
 /* Print the advice that follows from the responses of all servers together. */
@@ -373,7 +187,8 @@ static enum exit_code health_of_cluster(const struct health_config *c, struct ou
 	if (t.down == endpoints_count(cluster))
 		code = exit_of(&t, 0, t.down);
 	else if (c->without.count > 0)
-		code = judge_without(&t, cluster, c->without.items[0]);
+		code = quorum_check_without(&c->common.store, cluster, t.healthy_ids,
+					    c->without.items[0]);
 	else
 		code = t.healthy == endpoints_count(cluster) ? EXIT_YES : EXIT_NO;
 	endpoints_free(cluster);

@@ -1,0 +1,228 @@
+/*
+ * A server streams the snapshot as lines of JSON. Another server is tried only until data arrives.
+ */
+#include "engine/paxosctl/cluster/backup.h"
+
+#include <errno.h>
+
+#include "base/limit.h"
+#include "client/open/options.h"
+#include "engine/paxosctl/cluster/member_list.h"
+#include "os/clock.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_MS_MAX = 600000 /* time to wait for a server that is writing another snapshot */
+};
+
+struct snapshot {
+	int fd;
+	struct buf input; /* an incomplete line */
+	struct arena arena; /* holds the latest message */
+	uint64_t bytes, remaining;
+	size_t selected; /* index of the server that last proved to be up to date, or SIZE_MAX */
+	bool is_heard; /* data has arrived since this was last cleared */
+	bool is_busy; /* a server is already writing a snapshot */
+	bool is_done;
+	enum store_result result;
+	int error; /* from writing the file */
+	struct err err;
+};
+
+static bool read_message(struct snapshot *s, struct span line)
+{
+	const Api__SnapshotResponse *piece;
+	struct etcd_refusal refusal;
+
+	arena_reset(&s->arena);
+	piece = (const Api__SnapshotResponse *)message_read_answer(
+		&api__snapshot_response__descriptor, line, &s->arena, NULL);
+	if (piece == NULL) {
+		etcd_refusal_of(&refusal, 200, line);
+		err_set(&s->err, 0, "%s", refusal.text);
+		return false;
+	}
+	s->error = fd_write(s->fd, message_span(piece->blob));
+	s->bytes += piece->blob.len;
+	s->remaining = piece->remaining_bytes;
+	return s->error == 0;
+}
+
+static bool on_piece(void *arg, struct span piece)
+{
+	struct snapshot *s = arg;
+	size_t taken = 0;
+	struct span line;
+
+	s->is_heard = true;
+	buf_add(&s->input, piece);
+	while (buf_cut_line(&s->input, &taken, &line))
+		if (span_trim(line).len > 0 && !read_message(s, line))
+			return false;
+	return buf_error(&s->input) == 0;
+}
+
+static void on_done(void *arg, const struct http_answer *answer)
+{
+	struct snapshot *s = arg;
+	struct etcd_refusal refusal;
+
+	s->is_done = true;
+	s->result = STORE_UNAVAILABLE;
+	if (answer->status != 0 && answer->status != 200) {
+		etcd_refusal_of(&refusal, answer->status, buf_span(&s->input));
+		err_set(&s->err, 0, "%s", refusal.text);
+		s->is_busy = s->is_busy || refusal.is_retryable;
+		if (refusal.result != STORE_UNKNOWN) /* a read has no unknown outcome */
+			s->result = refusal.result;
+	} else if (s->err.text[0] != '\0' || s->error < 0) {
+		return; /* on_piece has recorded the error */
+	} else if (answer->outcome != HTTP_ANSWERED) {
+		err_set(&s->err, 0, "%s", answer->reason);
+	} else if (s->bytes == 0 || s->remaining != 0) {
+		err_set(&s->err, 0, "the snapshot is truncated");
+	} else {
+		s->result = STORE_DONE;
+	}
+}
+
+/* Wait until the stream ends, or until no data has arrived for the request timeout. */
+static void wait_for_pieces(struct endpoints *c, struct http_exchange *exchange, struct snapshot *s)
+{
+	uint64_t most_ms = endpoints_timeout_ms(c), now = clock_now_ms(), heard = now;
+
+	while (!s->is_done && now - heard < most_ms) {
+		s->is_heard = false;
+		if (http_client_run(endpoints_http(c), most_ms - (now - heard)) < 0)
+			break;
+		now = clock_now_ms();
+		if (s->is_heard)
+			heard = now; /* do not count the time spent writing */
+	}
+	if (s->is_done)
+		return;
+	http_client_cancel(endpoints_http(c), exchange);
+	err_set(&s->err, 0, "%s: timed out waiting for data",
+		endpoints_url(c, endpoints_current(c)));
+	s->result = STORE_UNAVAILABLE;
+}
+
+/* Fetch from the current server. There is no overall timeout, because the store may be large. */
+static void fetch_here(struct endpoints *c, struct snapshot *s)
+{
+	struct buf url = BUF_INIT(2 * LIMIT_URL_BYTES);
+	struct http_exchange *exchange;
+
+	s->is_done = false;
+	s->err.text[0] = '\0';
+	buf_reset(&s->input);
+	buf_addf(&url, "%s/v3/maintenance/snapshot", endpoints_url(c, endpoints_current(c)));
+	exchange = http_client_start(
+		endpoints_http(c),
+		&(struct http_call){ .url = url.data,
+				     .body = SPAN_LITERAL("{}"),
+				     .authorization = endpoints_authorization(c),
+				     .connect_timeout_ms = endpoints_timeout_ms(c),
+				     .on_body = on_piece,
+				     .on_done = on_done,
+				     .arg = s });
+	wait_for_pieces(c, exchange, s);
+	buf_release(&url);
+}
+
+/*
+ * Make a server that has every acknowledged write the current one, by means of a linearizable read.
+ * Unlike paxosd, etcd sends a snapshot even if it is stale. Return false if the read fails.
+ */
+static bool select_server(struct endpoints *c, struct snapshot *s)
+{
+	struct member_list list = { .count = 0 };
+	struct err cause;
+
+	s->result = member_list_read(&list, c, &cause);
+	if (s->result == STORE_DONE && endpoints_authorization(c) == NULL) {
+		size_t checked = endpoints_current(c);
+
+		(void)endpoints_log_in(c, &cause); /* a failure shows up as a refusal later */
+		if (endpoints_current(c) != checked)
+			s->result = member_list_read(&list, c, &cause);
+	}
+	member_list_release(&list);
+	if (s->result == STORE_DONE)
+		return true;
+	if (s->result == STORE_DENIED || endpoints_is_split(c))
+		s->err = cause;
+	else
+		err_hint(&s->err, err_set(&s->err, 0, "cannot take a snapshot: %s", cause.text),
+			 "if a majority's data is permanently lost, stop all members and use "
+			 "'paxosctl restore'");
+	return false;
+}
+
+/* Try the up-to-date servers in turn until one sends data. */
+static void fetch_somewhere(struct endpoints *c, struct snapshot *s)
+{
+	s->result = STORE_UNAVAILABLE;
+	s->is_busy = false;
+	for (size_t i = 0; i < endpoints_count(c) && s->result == STORE_UNAVAILABLE; i++) {
+		if (i > 0)
+			endpoints_skip(c);
+		if (endpoints_current(c) != s->selected && !select_server(c, s))
+			break;
+		s->selected = endpoints_current(c);
+		fetch_here(c, s);
+		if (s->bytes > 0 || s->error < 0)
+			break;
+	}
+}
+
+/* Fetch a snapshot. Without a quorum, fail, so that a stale copy never replaces a backup. */
+static enum exit_code fetch(struct endpoints *c, struct snapshot *s)
+{
+	uint64_t end_ms = clock_now_ms() + BUSY_MS_MAX;
+
+	fetch_somewhere(c, s);
+	for (unsigned rounds = 0; s->result == STORE_UNAVAILABLE && s->bytes == 0 && s->is_busy &&
+				  clock_now_ms() < end_ms;
+	     rounds++) {
+		if (rounds == 0)
+			log_warning_cause(&s->err, "snapshot: waiting for the server");
+		endpoints_wait(c, endpoints_pause_ms(c, rounds));
+		fetch_somewhere(c, s);
+	}
+	if (s->error < 0) {
+		err_set_errno(&s->err, s->error);
+		log_error_cause(&s->err, "cannot write the snapshot");
+		return EXIT_IO;
+	}
+	return store_report_answer(s->result, &s->err);
+}
+
+enum exit_code backup_save(struct endpoints *cluster, const char *path, uint64_t *size_out)
+{
+	struct snapshot s = { .input = BUF_INIT(LIMIT_RECORD_BYTES), .selected = SIZE_MAX };
+	struct file_replace file = FILE_REPLACE_INIT;
+	enum exit_code code = EXIT_YES;
+	struct err err;
+	int r = file_replace_open_secret(&file, path, &err);
+
+	s.fd = file.fd;
+	if (r == 0)
+		code = fetch(cluster, &s);
+	if (code == EXIT_YES && r == 0)
+		r = file_replace_commit(&file, &err);
+	if (r < 0) {
+		log_error_cause(&err, "%s", path);
+		code = exit_not_written(r);
+	}
+	if (code == EXIT_YES)
+		*size_out = s.bytes;
+	file_replace_release(&file);
+	buf_release(&s.input);
+	arena_release(&s.arena);
+	return code;
+}

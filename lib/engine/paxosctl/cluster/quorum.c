@@ -1,0 +1,187 @@
+/*
+ * Queries each server individually, so that failover cannot hide a faulty one.
+ */
+#include "engine/paxosctl/cluster/quorum.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "engine/paxosctl/cluster/member_list.h"
+#include "engine/paxosctl/cluster/request.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	LINK_POLL_MS = 100,
+	DIAGNOSIS_MS = 1000 /* the timeout for the status of a server that has just failed a read */
+};
+
+/* Record the result of a linearizable request. A denial shows a quorum too. */
+static void read_quorum(void *arg, const struct server_response *responses)
+{
+	struct server_health *h = arg;
+
+	h->is_tls_refused = responses->is_tls_refused;
+	h->has_quorum = responses->answer != NULL ||
+			(responses->result == STORE_DENIED && !responses->is_tls_refused);
+	h->took_ms = responses->took_ms;
+	if (!h->has_quorum)
+		h->failure = *responses->err;
+	if (responses->answer != NULL)
+		h->cluster = etcd_header(responses->answer)->cluster_id;
+}
+
+/* Like read_quorum, for the member list. Only paxosd reports a protocol. */
+static void read_list(void *arg, const struct server_response *responses)
+{
+	const Api__MemberListResponse *list = (const Api__MemberListResponse *)responses->answer;
+	struct server_health *h = arg;
+
+	read_quorum(h, responses);
+	h->needs_read = h->has_quorum && (list == NULL || list->protocol[0] == '\0');
+}
+
+/* Record the server's own verdict. etcd reports only alarms, and may demand a permission. */
+static void read_problem(void *arg, const struct server_response *responses)
+{
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	struct server_health *h = arg;
+
+	if (status == NULL) {
+		if (h->has_quorum && responses->result != STORE_DENIED)
+			read_quorum(h, responses); /* the server has failed in the meantime */
+		return;
+	}
+	h->cluster = status->header->cluster_id;
+	h->member = status->header->member_id;
+	(void)snprintf(h->problem, sizeof(h->problem), "%s",
+		       status->problem[0] == '\0' && h->has_quorum && status->n_errors > 0
+			       ? status->errors[0]
+			       : status->problem);
+}
+
+/*
+ * Probe a server with a linearizable request, which needs a leader and a quorum, and completes only
+ * when the server has caught up. Then ask for its status. The member list needs no permission, so
+ * it causes no refusal in the audit log. etcd 3.4 lists its members without a quorum, so etcd is
+ * also asked for a key.
+ */
+void quorum_probe(struct store_options options, const char *url, struct server_health *h)
+{
+	Api__MemberListRequest request = API__MEMBER_LIST_REQUEST__INIT;
+	struct etcd_call list = { .path = "/v3/cluster/member/list",
+				  .request = &request.base,
+				  .answer = &api__member_list_response__descriptor,
+				  .kind = ETCD_READ };
+	struct kv_op op = { .type = KV_OP_RANGE,
+			    .range = { .keys.key = SPAN_LITERAL("health"), .is_keys_only = true } };
+	struct kv_program question = { .ops = &op, .op_count = 1 };
+	struct arena arena = ARENA_INIT;
+
+	request.linearizable = true;
+	(void)request_one(&options, url, list, read_list, h);
+	if (h->needs_read)
+		(void)request_one(&options, url, etcd_call_of(&question, false, &arena),
+				  read_quorum, h);
+	arena_release(&arena);
+	if (!h->has_quorum && options.timeout_ms > DIAGNOSIS_MS)
+		options.timeout_ms = DIAGNOSIS_MS;
+	if (!h->is_tls_refused)
+		(void)request_one(&options, url, ask_status, read_problem, h);
+}
+
+/* The cluster as it would be after a member has stopped. */
+struct stop_plan {
+	const struct store_options *options;
+	const uint64_t *healthy_ids;
+	struct member_list list;
+	uint64_t stopped;
+	struct err missing_link; /* its text is empty if no link is known to be missing */
+};
+
+/* Return whether a member is a healthy voter, and is not the one to be stopped. */
+static bool remains(const struct stop_plan *r, uint64_t id)
+{
+	const Api__Member *member = member_of_id(&r->list, id);
+
+	if (id == 0 || id == r->stopped || member == NULL || member->islearner)
+		return false;
+	for (size_t i = 0; i < LIMIT_ENDPOINTS; i++)
+		if (r->healthy_ids[i] == id)
+			return true;
+	return false;
+}
+
+/* Record a remaining voter that the server cannot reach. etcd does not report its links. */
+static void read_links(void *arg, const struct server_response *responses)
+{
+	const Api__StatusResponse *status = (const Api__StatusResponse *)responses->answer;
+	struct stop_plan *r = arg;
+
+	if (status == NULL && responses->result != STORE_DENIED)
+		r->missing_link = *responses->err;
+	for (size_t i = 0; status != NULL && i < status->n_unlinked; i++)
+		if (remains(r, member_find(&r->list, status->unlinked[i])))
+			(void)err_set(&r->missing_link, -ENOTCONN, "%s has no link to %s",
+				      status->name, status->unlinked[i]);
+}
+
+/*
+ * Wait until the remaining voters have links to each other, and return false after the timeout.
+ * Followers are healthy without those links, but need them to elect another leader.
+ */
+static bool await_links(struct stop_plan *r, struct endpoints *cluster)
+{
+	uint64_t end_ms = clock_now_ms() + endpoints_timeout_ms(cluster);
+
+	for (;;) {
+		r->missing_link.text[0] = '\0';
+		for (size_t i = 0; i < endpoints_count(cluster); i++)
+			if (remains(r, r->healthy_ids[i]))
+				(void)request_one(r->options, endpoints_url(cluster, i), ask_status,
+						  read_links, r);
+		if (r->missing_link.text[0] == '\0' || clock_now_ms() >= end_ms)
+			return r->missing_link.text[0] == '\0';
+		endpoints_wait(cluster, LINK_POLL_MS);
+	}
+}
+
+/* Return whether the remaining voters are a connected majority. If not, report the reason. */
+static bool has_quorum_left(struct stop_plan *r, struct endpoints *cluster, const char *name)
+{
+	size_t voters = 0, remaining = 0;
+
+	for (size_t i = 0; i < r->list.count; i++) {
+		voters += !r->list.all[i]->islearner;
+		remaining += remains(r, r->list.all[i]->id);
+	}
+	if (r->stopped == 0)
+		log_error_hint(LOG_TEXT("--without %s: no such member, or more than one", name),
+			       "see 'paxosctl member list'");
+	else if (remaining <= voters / 2)
+		log_error("do not stop %s: the cluster needs %zu healthy voters, but the store URL "
+			  "has only %zu besides it",
+			  name, voters / 2 + 1, remaining);
+	else if (!await_links(r, cluster))
+		log_error("do not stop %s: %s", name, r->missing_link.text);
+	else
+		return true;
+	return false;
+}
+
+enum exit_code quorum_check_without(const struct store_options *options, struct endpoints *cluster,
+				    const uint64_t healthy_ids[static LIMIT_ENDPOINTS],
+				    const char *name)
+{
+	struct stop_plan r = { .options = options, .healthy_ids = healthy_ids };
+	struct err err;
+	enum exit_code code = store_report_answer(member_list_read(&r.list, cluster, &err), &err);
+
+	r.stopped = member_find(&r.list, name);
+	if (code == EXIT_YES && !has_quorum_left(&r, cluster, name))
+		code = EXIT_NO;
+	member_list_release(&r.list);
+	return code;
+}

@@ -1,0 +1,141 @@
+/*
+ * Reads the metadata, the member lists, every snapshot, and then the log.
+ */
+#include "engine/paxosctl/offline/damage.h"
+
+#include <errno.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "engine/paxosctl/offline/stopped_member.h"
+#include "replica/snapshot_load.h"
+#include "storage/mirrored_file.h"
+#include "storage/snapshot_file.h"
+#include "storage/wal.h"
+
+#include "base/banned.h"
+
+enum {
+	LIST_BYTES_MAX = 64 << 10
+};
+
+struct damage_search {
+	damage_fn *report;
+	void *arg;
+	uint64_t snapshot; /* index of the newest intact snapshot, or 0 */
+};
+
+/*
+ * Verify the member list and the incarnations. A restored member has neither file until its first
+ * start, but its snapshot contains the members.
+ */
+static int verify_lists(struct damage_search *l, const char *dir, struct err *err)
+{
+	static const char *const names[] = { "members", "incarnations" };
+	int r = 0;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && r >= 0; i++) {
+		struct buf b = BUF_INIT(LIST_BYTES_MAX);
+
+		r = mirrored_file_load(dir, names[i], &b, err);
+		if (r == 1)
+			l->report(l->arg, names[i], "copies", 1,
+				  "damaged, the other copy is whole");
+		else if (r == -EBADMSG)
+			l->report(l->arg, names[i], "copies", 2, "damaged");
+		else if (r == -ENOENT && i == 0 && snapshot_find(dir, UINT64_MAX) == 0)
+			l->report(l->arg, names[i], "copies", 2, "missing");
+		r = r == -ENOENT || r == -EBADMSG ? 0 : r;
+		buf_release(&b);
+	}
+	return r < 0 ? r : 0;
+}
+
+static void verify_snapshots(struct damage_search *l, const char *dir)
+{
+	uint64_t index = UINT64_MAX;
+
+	while ((index = snapshot_find(dir, index)) != 0) {
+		char *path = snapshot_path(dir, index);
+		struct cluster_state state;
+
+		if (snapshot_load(path, &state) < 0)
+			l->report(l->arg, path_name(path), "snapshot", index, "damaged");
+		else if (l->snapshot == 0)
+			l->snapshot = index;
+		cluster_state_release(&state);
+		mem_free(path);
+	}
+}
+
+static void on_record(void *arg, const struct wal_record *record)
+{
+	struct damage_search *l = arg;
+
+	if (record->is_lost)
+		l->report(l->arg, "log", record->type == WAL_ENTRY ? "entry" : "state",
+			  record->index, "damaged");
+}
+
+static int verify_log(struct damage_search *l, const char *dir,
+		      const struct data_directory *directory, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("log"));
+	struct wal_config how = { .dir = path,
+				  .seed = directory->secret,
+				  .was_begun = directory->has_log,
+				  .snapshot_index = l->snapshot,
+				  .is_read_only = true,
+				  .replay = on_record,
+				  .arg = l };
+	struct wal_report report;
+	struct wal *wal = NULL;
+	uint64_t gone;
+	int r = wal_open(&wal, &how, &report, err);
+
+	mem_free(path);
+	if (r == -ENOENT) {
+		l->report(l->arg, "log", "files", 0, "missing");
+		return 0;
+	}
+	if (r < 0)
+		return r;
+	wal_close(wal);
+	if (report.repaired_copies > 0)
+		l->report(l->arg, "log", "copies", report.repaired_copies,
+			  "damaged, the other copy is whole");
+	gone = report.gone_index > report.base_index ? report.gone_index : report.base_index;
+	if (report.lost_records > 0)
+		l->report(l->arg, "log", "records", report.lost_records, "lost");
+	else if (report.is_new && report.is_forgetful)
+		l->report(l->arg, "log", "files", 0, "missing");
+	else if (gone > l->snapshot)
+		l->report(l->arg, "log", "entries", gone,
+			  "missing up to here, and no snapshot has them");
+	else if (report.is_forgetful)
+		l->report(l->arg, "log", "files", 1, "damaged, or the latest state is lost");
+	return 0;
+}
+
+int damage_find(const char *dir, damage_fn *report, void *arg, struct err *err)
+{
+	struct damage_search l = { .report = report, .arg = arg };
+	struct data_directory directory;
+	int r = stopped_member_inspect(&directory, dir, err);
+
+	if (r == -EBADMSG) {
+		/* The log cannot be read without the metadata. */
+		report(arg, "meta", "copies", 2, "damaged or missing");
+		return 0;
+	}
+	if (r == 0 && directory.has_bad_copy)
+		report(arg, "meta", "copies", 1, "damaged, the other copy is whole");
+	if (r == 0)
+		r = verify_lists(&l, dir, err);
+	if (r == 0) {
+		verify_snapshots(&l, dir);
+		r = verify_log(&l, dir, &directory, err);
+	}
+	data_directory_release(&directory);
+	return r;
+}

@@ -1,0 +1,262 @@
+/*
+ * The directories are built under a temporary name and renamed once all are complete and on disk.
+ */
+#include "engine/paxosctl/offline/new_cluster.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "codec/bolt/bolt_read.h"
+#include "core/kv/clock_revision.h"
+#include "core/kv/snapshot.h"
+#include "engine/paxosctl/cluster/member_list.h"
+#include "engine/paxosctl/offline/etcd_file.h"
+#include "engine/paxosctl/offline/salvage.h"
+#include "engine/paxosctl/offline/sequence.h"
+#include "os/clock.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/random.h"
+#include "replica/seed.h"
+#include "storage/data_directory.h"
+
+#include "base/banned.h"
+
+enum {
+	READ_BYTES = 1 << 20,
+	BUMP = 1000000000 /* exceeds the changes between a snapshot and the cluster's loss */
+};
+
+/* Feed a snapshot file to restore. */
+static int read_file(const char *path, struct kv_restore *restore, struct err *err)
+{
+	int fd = fd_open(path, O_RDONLY, 0);
+	char *bytes;
+	int64_t n;
+	int r = 0;
+
+	if (fd < 0)
+		return err_set_errno(err, fd);
+	bytes = mem_alloc(READ_BYTES);
+	for (bool is_first = true; r == 0 && (n = fd_read_full(fd, bytes, READ_BYTES)) != 0;
+	     is_first = false) {
+		if (n < 0)
+			r = err_set_errno(err, (int)n);
+		else if (is_first && bolt_has_signature(span_of(bytes, (size_t)n)))
+			r = err_set(err, -EINVAL, "an etcd snapshot must be a regular file");
+		else
+			r = kv_restore_add(restore, span_of(bytes, (size_t)n), err);
+	}
+	mem_free(bytes);
+	(void)fd_close(fd); /* read only */
+	return r;
+}
+
+static void warn_if_ahead(const struct kv *kv, uint64_t clock_revision)
+{
+	struct kv_status status;
+
+	kv_status(kv, &status);
+	if (status.revision > clock_revision)
+		log_warning_hint(
+			"restore: the revision is ahead of the clock, so restoring an older "
+			"snapshot later can repeat fencing tokens",
+			"check this host's clock, and take a new snapshot once the cluster runs");
+}
+
+/*
+ * Load the store and raise its revision. The same snapshot may be restored again if the restored
+ * cluster is lost too, and revisions must still not repeat. The revision therefore follows the wall
+ * clock, which advances it faster than a cluster can make changes.
+ */
+static int read_store(const char *path, struct kv **out, char *protocol_out, struct err *err)
+{
+	struct kv_restore_config how = { .revision_bump = BUMP,
+					 .clock_revision = kv_clock_revision(clock_wall_ms()) };
+	struct kv_restore *restore = kv_restore_open(&how);
+	struct stat st;
+	int r = stat(path, &st) == 0 && S_ISDIR(st.st_mode)
+			? salvage(path, restore, protocol_out, err)
+			: read_file(path, restore, err);
+
+	if (r == 0)
+		r = kv_restore_end(restore, out, err);
+	if (r == 0)
+		warn_if_ahead(*out, how.clock_revision);
+	kv_restore_free(restore);
+	return r;
+}
+
+/*
+ * Load the store and give it a new key for signing tokens. A migration from etcd keeps the
+ * revisions, because clients such as Kubernetes store them.
+ */
+static int read_source(const char *path, bool may_lack_hash, struct kv **out, char *protocol_out,
+		       struct err *err)
+{
+	int r = etcd_file_is_at(path) ? etcd_file_load(path, may_lack_hash, out, err)
+				      : read_store(path, out, protocol_out, err);
+	uint8_t secret[32];
+
+	if (r < 0)
+		return err_wrap(err, r, "%s", path);
+	random_fill(secret, sizeof(secret));
+	kv_auth_set_secret(*out, span_of(secret, sizeof(secret)));
+	return 0;
+}
+
+static int check_addresses(const struct cluster_members *members, struct err *err)
+{
+	const struct cluster_member *all = members->all;
+
+	for (uint32_t i = 0; i < members->count; i++)
+		for (uint32_t k = 0; k < i; k++)
+			if (member_is_same_address(all[k].peer_urls, all[i].peer_urls))
+				return err_set(err, -EINVAL,
+					       "--cluster: %s and %s have the same address",
+					       all[k].name, all[i].name);
+	return 0;
+}
+
+static int read_members(const struct new_cluster *c, struct cluster_members *members,
+			struct err *err)
+{
+	static const char name[] = "default"; /* paxosd's default member name */
+	struct cluster_member alone = { .id = cluster_member_id(span_str(name)),
+					.role = CORE_VOTER };
+	int r;
+
+	*members = (struct cluster_members){ .count = 0 };
+	if (c->cluster == NULL) {
+		memcpy(alone.name, name, sizeof(name));
+		(void)cluster_members_put(members, &alone); /* an empty list has room */
+		return 0;
+	}
+	r = cluster_members_parse(members, span_str(c->cluster), err);
+	for (uint32_t i = 0; i < members->count && r == 0; i++)
+		if (strchr(members->all[i].name, '/') != NULL || members->all[i].name[0] == '.')
+			r = err_set(err, -EINVAL,
+				    "--cluster: %s cannot be used as a directory name",
+				    members->all[i].name);
+	return r < 0 ? r : check_addresses(members, err);
+}
+
+/* Return a member's directory, which the caller frees: top/NAME with --cluster, or else top. */
+static char *directory_of(const struct seed *seed, const struct cluster_member *m, const char *top)
+{
+	return seed->has_addresses ? path_join(span_str(top), span_str(m->name))
+				   : mem_copy(top, strlen(top));
+}
+
+static int write_directories(const struct seed *seed, const char *top, struct err *err)
+{
+	int r = 0;
+
+	for (uint32_t i = 0; i < seed->members->count && r == 0; i++) {
+		char *dir = directory_of(seed, &seed->members->all[i], top);
+
+		r = seed_write(seed, seed->members->all[i].id, dir, err);
+		mem_free(dir);
+	}
+	if (r == 0 && (r = file_sync_path(top)) < 0)
+		(void)err_set_errno(err, r);
+	return r;
+}
+
+/* Write all directories under a temporary name, then rename it to dir. */
+static int write_all(const struct seed *seed, const char *dir, struct err *err)
+{
+	static const char end[] = ".part.XXXXXX";
+	struct buf name = BUF_INIT(strlen(dir) + sizeof(end));
+	int r;
+
+	buf_addf(&name, "%s%s", dir, end);
+	r = buf_error(&name);
+	if (r == 0 && mkdtemp(name.data) == NULL)
+		r = -errno;
+	if (r < 0) {
+		err_set_errno(err, r);
+	} else {
+		r = write_directories(seed, name.data, err);
+		if (r == 0) {
+			r = rename(name.data, dir) < 0 ? -errno : file_sync_parent(dir);
+			if (r < 0)
+				err_set_errno(err, r);
+		}
+		if (r < 0) /* leftovers are recognizable by their name */
+			(void)directory_remove(AT_FDCWD, name.data);
+	}
+	if (r < 0)
+		(void)err_wrap(err, r, "cannot create %s", dir);
+	buf_release(&name);
+	return r;
+}
+
+/* Warn about lost changes and about sequences that may repeat numbers. */
+static void warn_of_age(uint64_t time_ms, size_t sequences, uint64_t raised)
+{
+	char text[CLOCK_TEXT_BYTES];
+
+	if (time_ms > 0)
+		log_warning("restore: restored the store as of %s; later changes are lost",
+			    clock_text(time_ms, text));
+	if (sequences > 0 && raised == 0)
+		log_warning_hint(LOG_TEXT("restore: %zu sequence%s of 'dcount next' may issue "
+					  "duplicate numbers",
+					  sequences, sequences == 1 ? "" : "s"),
+				 "use --raise N to skip the numbers issued since the backup");
+}
+
+static void report_members(const struct new_cluster *c, const struct seed *seed, const char *dir)
+{
+	struct kv_status status;
+
+	kv_status(seed->kv, &status);
+	for (uint32_t i = 0; i < seed->members->count; i++) {
+		const struct cluster_member *m = &seed->members->all[i];
+		char *path = directory_of(seed, m, dir);
+
+		c->on_member(c->arg, m->name, path, &status);
+		mem_free(path);
+	}
+}
+
+int new_cluster_create(const struct new_cluster *c, const char *snapshot, const char *dir,
+		       struct err *err)
+{
+	struct cluster_members members;
+	char source_protocol[DATA_DIRECTORY_PROTOCOL_BYTES] = ""; /* only a directory has one */
+	struct seed seed = { .protocol = c->protocol == NULL ? source_protocol : c->protocol,
+			     .members = &members,
+			     .has_addresses = c->cluster != NULL };
+	struct kv_status status;
+	size_t sequences = 0;
+	struct stat st;
+	int r = read_members(c, &members, err);
+
+	if (r < 0)
+		return r;
+	if (lstat(dir, &st) == 0)
+		return err_set(err, -EEXIST, "%s already exists", dir);
+	random_fill(&seed.cluster, sizeof(seed.cluster));
+	seed.cluster |= 1;
+	r = read_source(snapshot, c->may_lack_hash, &seed.kv, source_protocol, err);
+	if (r == 0)
+		r = sequences_raise(seed.kv, c->raise, &sequences, err);
+	if (r == 0)
+		r = write_all(&seed, dir, err);
+	if (r == 0) {
+		kv_status(seed.kv, &status);
+		warn_of_age(status.time_ms, sequences, c->raise);
+		report_members(c, &seed, dir);
+	}
+	kv_free(seed.kv);
+	return r;
+}
