@@ -1,24 +1,17 @@
 /*
  * paxosctl decide: single-value consensus through a write-once register. Every proposer learns the
  * same decided value.
- *
- * The value is written to a key only if the key does not exist. This is idempotent, so a proposal
- * whose response was lost is retried and then finds its own value.
  */
 #include <stddef.h>
 
 #include "base/limit.h"
 #include "core/kv/limit.h"
-#include "os/clock.h"
+#include "engine/paxosctl/keys/write_once.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
 
 #include "base/banned.h"
-
-enum {
-	PAUSE_MS = 50 /* delay before retrying after an unknown outcome */
-};
 
 struct decide_config {
 	struct paxosctl_options common;
@@ -66,125 +59,29 @@ static void print(const struct decide_config *c, const struct kv_item *item, str
 	row_close(&row);
 }
 
-/* Atomically write the value if the key is absent, and read the key. */
-static enum store_result propose_once(struct store *s, struct span key, struct span value,
-				      struct kv_reply *reply, struct err *err)
+struct decide_printer {
+	const struct decide_config *config;
+	struct out *out;
+	struct span proposal;
+	bool is_different; /* the decided value is not the proposal */
+};
+
+static void on_decided(void *arg, const struct kv_item *item)
 {
-	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
-	struct kv_program p = { 0 };
-	enum store_result result;
+	struct decide_printer *p = arg;
 
-	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
-					      .txn = { .compare_count = 1,
-						       .success_count = 2,
-						       .failure_count = 1 } });
-	kv_program_add_op(
-		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
-	kv_program_add_op(&p, get);
-	kv_program_add_op(&p, get);
-	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = key,
-							.target = KV_COMPARE_CREATE,
-							.result = KV_COMPARE_EQUAL });
-	result = store_run(s, &p, reply, err);
-	kv_program_release(&p);
-	return result;
-}
-
-static enum exit_code propose(const struct decide_config *c, struct store *s, struct span key,
-			      struct span value, struct out *out)
-{
-	uint64_t end_ms = clock_now_ms() + c->common.store.timeout_ms;
-	enum store_result result;
-	enum exit_code code;
-	bool is_unknown = false;
-	struct kv_reply reply;
-	struct err err;
-
-	kv_reply_init(&reply);
-	do {
-		if (is_unknown)
-			clock_pause(PAUSE_MS);
-		result = propose_once(s, key, value, &reply, &err);
-		is_unknown = is_unknown || result == STORE_UNKNOWN;
-	} while ((result == STORE_UNKNOWN || (is_unknown && result == STORE_UNAVAILABLE)) &&
-		 clock_now_ms() < end_ms);
-	if (is_unknown && result == STORE_UNAVAILABLE)
-		result = STORE_UNKNOWN;
-	code = store_report_answer(result, &err);
-	if (code == EXIT_YES && reply.item_count == 0) {
-		log_error("decide: the store did not return the value");
-		code = EXIT_UNKNOWN;
-	}
-	if (code == EXIT_YES) {
-		print(c, &reply.items[0], out);
-		if (c->has_status && !span_equal(reply.items[0].value, value))
-			code = EXIT_NO;
-	}
-	kv_reply_release(&reply);
-	return code;
-}
-
-/*
- * Wait for the first change to the key, which did not exist before wanted->from_revision. Return
- * EXIT_RETRY if the watch cannot resume, for example after a compaction.
- */
-static enum exit_code wait_for_decision(const struct decide_config *c, struct store *s,
-					const struct store_watch_options *wanted, uint64_t end_ms,
-					struct out *out)
-{
-	struct store_watch *w = NULL;
-	struct store_events events = { .count = 0 };
-	uint64_t now_ms = clock_now_ms();
-	struct err err;
-	enum store_result result = store_watch_open(s, wanted, &w, &err);
-	bool is_open = result == STORE_DONE;
-	enum exit_code code;
-
-	if (is_open)
-		result = store_watch_next(w, end_ms > now_ms ? end_ms - now_ms : 0, &events, &err);
-	if (is_open && result == STORE_REFUSED) {
-		store_watch_free(w);
-		return EXIT_RETRY;
-	}
-	code = store_report_answer(result, &err);
-	if (result == STORE_REFUSED)
-		code = EXIT_UNAVAILABLE; /* status 1 would mean that there is no decision */
-	if (code == EXIT_YES && events.count == 0)
-		code = EXIT_DEADLINE;
-	else if (code == EXIT_YES)
-		print(c, &events.items[0].item, out);
-	store_watch_free(w);
-	return code;
-}
-
-static enum exit_code read_decision(const struct decide_config *c, struct store *s, struct span key,
-				    struct out *out)
-{
-	struct store_watch_options wanted = { .keys.key = key };
-	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = key };
-	uint64_t end_ms = clock_now_ms() + c->wait_ms;
-	struct kv_reply reply;
-	enum exit_code code;
-	struct err err;
-
-	store_set_wait(s, c->wait_ms);
-	kv_reply_init(&reply);
-	do {
-		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
-		wanted.from_revision = reply.revision + 1;
-		if (code == EXIT_YES && reply.item_count > 0)
-			print(c, &reply.items[0], out);
-		else if (code == EXIT_YES)
-			code = c->wait_ms == 0 ? EXIT_NO
-					       : wait_for_decision(c, s, &wanted, end_ms, out);
-	} while (code == EXIT_RETRY);
-	kv_reply_release(&reply);
-	return code;
+	print(p->config, item, p->out);
+	p->is_different = !span_equal(item->value, p->proposal);
 }
 
 static enum exit_code run(const void *given, struct opt_operands operands, struct out *out)
 {
 	const struct decide_config *c = given;
+	struct decide_printer printer = { .config = c, .out = out };
+	struct write_once how = { .timeout_ms = c->common.store.timeout_ms,
+				  .wait_ms = c->wait_ms,
+				  .on_decided = on_decided,
+				  .arg = &printer };
 	bool is_proposal = operands.count == 2 || c->is_input != 0;
 	bool is_input = c->is_input || (is_proposal && strcmp(operands.items[1], "-") == 0);
 	struct buf bytes = BUF_INIT(LIMIT_RECORD_BYTES), key = BUF_INIT(LIMIT_KV_KEY_BYTES);
@@ -211,9 +108,12 @@ static enum exit_code run(const void *given, struct opt_operands operands, struc
 		log_error("decide: the name is too long");
 		code = EXIT_USAGE;
 	}
+	printer.proposal = value;
 	if (code == EXIT_YES)
-		code = is_proposal ? propose(c, s, buf_span(&key), value, out)
-				   : read_decision(c, s, buf_span(&key), out);
+		code = is_proposal ? write_once_propose(&how, s, buf_span(&key), value)
+				   : write_once_read(&how, s, buf_span(&key));
+	if (c->has_status && printer.is_different)
+		code = EXIT_NO;
 	store_free(s);
 	buf_release(&bytes);
 	buf_release(&digits);

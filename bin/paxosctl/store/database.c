@@ -1,13 +1,12 @@
 /*
  * paxosctl schema, failover-wait and accept-loss: administer a store in PostgreSQL or Redis.
  */
-#include <poll.h>
 #include <stddef.h>
 
 #include "base/num.h"
 #include "client/postgres/postgres_driver.h"
 #include "client/store_loss.h"
-#include "os/clock.h"
+#include "engine/paxosctl/store/failover_wait.h"
 #include "os/log.h"
 #include "bin/paxosctl/common.h"
 #include "bin/paxosctl/verbs.h"
@@ -15,7 +14,6 @@
 #include "base/banned.h"
 
 enum {
-	POLL_MS = 100,
 	WAIT_MS_MAX = 7 * 24 * 3600 * 1000
 };
 
@@ -46,48 +44,10 @@ static enum exit_code print_wait(const struct paxosctl_options *c, struct store 
 	return EXIT_YES;
 }
 
-/* Wait until the replicas have the new failover wait. Return whether that is certain. */
-static bool await_replicas(struct store *s, uint64_t wait_s, uint64_t timeout_ms)
-{
-	uint64_t deadline_ms = clock_now_ms() + timeout_ms, target = UINT64_MAX;
-	struct store_info info;
-
-	while (store_inspect(s, &info, NULL) == STORE_DONE && info.knows_replicated &&
-	       info.failover_wait_s == wait_s) {
-		target = info.written < target ? info.written : target;
-		if (info.replicated >= target)
-			return true;
-		if (clock_now_ms() >= deadline_ms)
-			break;
-		(void)poll(NULL, 0, POLL_MS);
-	}
-	return false;
-}
-
-static enum exit_code set_wait(const struct paxosctl_options *c, struct store *s, uint64_t wait_s)
-{
-	struct store_info before = { .failover_wait_s = 0 };
-	enum exit_code code = EXIT_YES;
-	struct err err;
-
-	if (store_has_failover_wait(s))
-		code = store_report(store_inspect(s, &before, &err), &err);
-	if (code == EXIT_YES)
-		code = store_report_answer(store_set_failover_wait(s, wait_s, &err), &err);
-	/* A failover that restores a longer wait is harmless. */
-	if (code == EXIT_YES && !await_replicas(s, wait_s, c->store.timeout_ms) &&
-	    wait_s >= before.failover_wait_s)
-		log_warning_hint(
-			"cannot confirm that the replicas have the new failover wait, so a "
-			"failover may undo it",
-			"check that they have caught up before you use a longer TTL; on "
-			"PostgreSQL, the role needs pg_read_all_stats to see their progress");
-	return code;
-}
-
 static enum exit_code run_failover_wait(const void *given, struct opt_operands operands,
 					struct out *out)
 {
+	const struct paxosctl_options *c = given;
 	struct store *s = NULL;
 	uint64_t wait_ms = 0;
 	enum exit_code code;
@@ -101,7 +61,7 @@ static enum exit_code run_failover_wait(const void *given, struct opt_operands o
 	if (code == EXIT_YES && wait_ms == 0)
 		code = print_wait(given, s, out);
 	else if (code == EXIT_YES)
-		code = set_wait(given, s, (wait_ms + 999) / 1000);
+		code = failover_wait_change(&c->store, s, (wait_ms + 999) / 1000);
 	store_free(s);
 	return code;
 }

@@ -1,0 +1,125 @@
+/*
+ * The value is written to a key only if the key does not exist. This is idempotent, so a proposal
+ * whose response was lost is retried and then finds its own value.
+ */
+#include "engine/paxosctl/keys/write_once.h"
+
+#include "client/open/options.h"
+#include "os/clock.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PAUSE_MS = 50 /* delay before retrying after an unknown outcome */
+};
+
+/* Atomically write the value if the key is absent, and read the key. */
+static enum store_result propose_once(struct store *s, struct span key, struct span value,
+				      struct kv_reply *reply, struct err *err)
+{
+	struct kv_op get = { .type = KV_OP_RANGE, .range.keys.key = key };
+	struct kv_program p = { 0 };
+	enum store_result result;
+
+	kv_program_add_op(&p, (struct kv_op){ .type = KV_OP_TXN,
+					      .txn = { .compare_count = 1,
+						       .success_count = 2,
+						       .failure_count = 1 } });
+	kv_program_add_op(
+		&p, (struct kv_op){ .type = KV_OP_PUT, .put = { .key = key, .value = value } });
+	kv_program_add_op(&p, get);
+	kv_program_add_op(&p, get);
+	kv_program_add_compare(&p, (struct kv_compare){ .keys.key = key,
+							.target = KV_COMPARE_CREATE,
+							.result = KV_COMPARE_EQUAL });
+	result = store_run(s, &p, reply, err);
+	kv_program_release(&p);
+	return result;
+}
+
+enum exit_code write_once_propose(const struct write_once *c, struct store *s, struct span key,
+				  struct span value)
+{
+	uint64_t end_ms = clock_now_ms() + c->timeout_ms;
+	enum store_result result;
+	enum exit_code code;
+	bool is_unknown = false;
+	struct kv_reply reply;
+	struct err err;
+
+	kv_reply_init(&reply);
+	do {
+		if (is_unknown)
+			clock_pause(PAUSE_MS);
+		result = propose_once(s, key, value, &reply, &err);
+		is_unknown = is_unknown || result == STORE_UNKNOWN;
+	} while ((result == STORE_UNKNOWN || (is_unknown && result == STORE_UNAVAILABLE)) &&
+		 clock_now_ms() < end_ms);
+	if (is_unknown && result == STORE_UNAVAILABLE)
+		result = STORE_UNKNOWN;
+	code = store_report_answer(result, &err);
+	if (code == EXIT_YES && reply.item_count == 0) {
+		log_error("decide: the store did not return the value");
+		code = EXIT_UNKNOWN;
+	}
+	if (code == EXIT_YES)
+		c->on_decided(c->arg, &reply.items[0]);
+	kv_reply_release(&reply);
+	return code;
+}
+
+/*
+ * Wait for the first change to the key, which did not exist before wanted->from_revision. Return
+ * EXIT_RETRY if the watch cannot resume, for example after a compaction.
+ */
+static enum exit_code wait_for_decision(const struct write_once *c, struct store *s,
+					const struct store_watch_options *wanted, uint64_t end_ms)
+{
+	struct store_watch *w = NULL;
+	struct store_events events = { .count = 0 };
+	uint64_t now_ms = clock_now_ms();
+	struct err err;
+	enum store_result result = store_watch_open(s, wanted, &w, &err);
+	bool is_open = result == STORE_DONE;
+	enum exit_code code;
+
+	if (is_open)
+		result = store_watch_next(w, end_ms > now_ms ? end_ms - now_ms : 0, &events, &err);
+	if (is_open && result == STORE_REFUSED) {
+		store_watch_free(w);
+		return EXIT_RETRY;
+	}
+	code = store_report_answer(result, &err);
+	if (result == STORE_REFUSED)
+		code = EXIT_UNAVAILABLE; /* status 1 would mean that there is no decision */
+	if (code == EXIT_YES && events.count == 0)
+		code = EXIT_DEADLINE;
+	else if (code == EXIT_YES)
+		c->on_decided(c->arg, &events.items[0].item);
+	store_watch_free(w);
+	return code;
+}
+
+enum exit_code write_once_read(const struct write_once *c, struct store *s, struct span key)
+{
+	struct store_watch_options wanted = { .keys.key = key };
+	struct kv_op op = { .type = KV_OP_RANGE, .range.keys.key = key };
+	uint64_t end_ms = clock_now_ms() + c->wait_ms;
+	struct kv_reply reply;
+	enum exit_code code;
+	struct err err;
+
+	store_set_wait(s, c->wait_ms);
+	kv_reply_init(&reply);
+	do {
+		code = store_report_answer(store_run_op(s, op, &reply, &err), &err);
+		wanted.from_revision = reply.revision + 1;
+		if (code == EXIT_YES && reply.item_count > 0)
+			c->on_decided(c->arg, &reply.items[0]);
+		else if (code == EXIT_YES)
+			code = c->wait_ms == 0 ? EXIT_NO : wait_for_decision(c, s, &wanted, end_ms);
+	} while (code == EXIT_RETRY);
+	kv_reply_release(&reply);
+	return code;
+}
