@@ -1,8 +1,10 @@
 /*
- * tpc-coord recover --every. A pass blocks on stores, participants and the disk, so it runs in its
+ * A pass blocks on stores, participants and the disk, so it runs in its
  * own thread, while the main thread handles signals and serves metrics. The threads share nothing:
  * a pass works on a copy of the settings, and its results are read after the thread has ended.
  */
+#include "recover_service.h"
+
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -13,12 +15,12 @@
 #include "daemon/audit.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
-#include "bin/tpc-coord/daemon_common.h"
 #include "os/clock.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/log_queue.h"
-#include "recover.h"
+#include "bin/tpc-coord/daemon_common.h"
+#include "recover_pass.h"
 
 #include "base/banned.h"
 

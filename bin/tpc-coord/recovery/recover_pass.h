@@ -1,9 +1,8 @@
 /*
- * The parts of tpc-coord recover that a single pass (recover.c) and the service
- * (recover_service.c) share.
+ * One pass of tpc-coord recover, which the verb runs once and the service repeats.
  */
-#ifndef TPC_COORD_RECOVERY_RECOVER_H
-#define TPC_COORD_RECOVERY_RECOVER_H
+#ifndef TPC_COORD_RECOVERY_RECOVER_PASS_H
+#define TPC_COORD_RECOVERY_RECOVER_PASS_H
 
 #include "daemon/config_file.h"
 #include "engine/tpc-coord/recovery/resolve_in_doubt.h"
@@ -28,15 +27,5 @@ struct recover_pass {
 
 /* Run a pass, print a line for each of its transactions, and return its exit status. */
 enum exit_code recover_run_pass(struct recover_pass *pass);
-
-struct recover_service_config {
-	struct daemon_settings *settings; /* its values are a struct recover_config */
-	const struct log_directory *directory;
-	struct tls_expiry expiry; /* of the TLS files at start-up */
-	struct out *out;
-};
-
-/* Run passes until SIGTERM or SIGINT arrives or the output fails, and return the exit status. */
-enum exit_code recover_service_run(const struct recover_service_config *config);
 
 #endif

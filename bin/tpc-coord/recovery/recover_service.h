@@ -1,0 +1,21 @@
+/*
+ * tpc-coord recover --every: repeats recovery passes as a daemon.
+ */
+#ifndef TPC_COORD_RECOVERY_RECOVER_SERVICE_H
+#define TPC_COORD_RECOVERY_RECOVER_SERVICE_H
+
+#include "daemon/config_file.h"
+#include "engine/tpc-coord/log/log_directory.h"
+#include "net/tls/tls_credentials.h"
+
+struct recover_service_config {
+	struct daemon_settings *settings; /* its values are a struct recover_config */
+	const struct log_directory *directory;
+	struct tls_expiry expiry; /* of the TLS files at start-up */
+	struct out *out;
+};
+
+/* Run passes until SIGTERM or SIGINT arrives or the output fails, and return the exit status. */
+enum exit_code recover_service_run(const struct recover_service_config *config);
+
+#endif
