@@ -8,7 +8,7 @@
 #ifndef HASHRING_ATTAINABLE_H
 #define HASHRING_ATTAINABLE_H
 
-#include "ring_load.h"
+#include "loaded_ring.h"
 
 /*
  * Return each node's share of all replicas in the most even placement that obeys both rules. With

@@ -52,7 +52,7 @@ static void side_release(struct diff_side *s)
 	mem_free(s->nodes);
 }
 
-static void match_nodes(struct diff *d)
+static void match_nodes(struct ring_diff *d)
 {
 	const struct ring_spec *old = &d->old.loaded->spec, *new = &d->new.loaded->spec;
 	uint64_t *old_places = pairs_placement_sums(old), *new_places = pairs_placement_sums(new);
@@ -79,24 +79,24 @@ static void match_nodes(struct diff *d)
 	mem_free(new_places);
 }
 
-void diff_init(struct diff *d, const struct loaded_ring *old, const struct loaded_ring *new)
+void diff_init(struct ring_diff *d, const struct loaded_ring *old, const struct loaded_ring *new)
 {
 	assert(ring_replicas(old->ring) == ring_replicas(new->ring));
-	*d = (struct diff){ .replicas = ring_replicas(old->ring) };
+	*d = (struct ring_diff){ .replicas = ring_replicas(old->ring) };
 	moves_init(&d->moves);
 	side_init(&d->old, old);
 	side_init(&d->new, new);
 	match_nodes(d);
 }
 
-void diff_release(struct diff *d)
+void diff_release(struct ring_diff *d)
 {
 	moves_release(&d->moves);
 	side_release(&d->old);
 	side_release(&d->new);
 }
 
-void diff_listen(struct diff *d, diff_copy_fn *fn, void *arg)
+void diff_listen(struct ring_diff *d, diff_copy_fn *fn, void *arg)
 {
 	d->listener = fn;
 	d->listener_arg = arg;
@@ -115,7 +115,7 @@ static uint32_t subtract(const struct diff_side *s, const uint32_t *nodes, const
 }
 
 /* Reorder dropped so that as many of its nodes as possible are in the zone of the added node. */
-static void pair_by_zone(const struct diff *d, const uint32_t *added, uint32_t *dropped,
+static void pair_by_zone(const struct ring_diff *d, const uint32_t *added, uint32_t *dropped,
 			 uint32_t count)
 {
 	bool is_paired[LIMIT_RING_REPLICAS] = { false };
@@ -134,7 +134,7 @@ static void pair_by_zone(const struct diff *d, const uint32_t *added, uint32_t *
 }
 
 /* Return true if a node of the old ring is down in the new ring. */
-static bool has_failed(const struct diff *d, uint32_t old)
+static bool has_failed(const struct ring_diff *d, uint32_t old)
 {
 	uint32_t new = d->old.others[old];
 
@@ -142,7 +142,7 @@ static bool has_failed(const struct diff *d, uint32_t old)
 }
 
 /* Return the first of a key's old nodes that has not failed, or PAIRS_NONE. */
-static uint32_t find_survivor(const struct diff *d, const uint32_t *old)
+static uint32_t find_survivor(const struct ring_diff *d, const uint32_t *old)
 {
 	for (uint32_t i = 0; i < d->replicas; i++)
 		if (!has_failed(d, old[i]))
@@ -150,9 +150,9 @@ static uint32_t find_survivor(const struct diff *d, const uint32_t *old)
 	return PAIRS_NONE;
 }
 
-static void add_copy(struct diff *d, const struct placement *p, const struct route *route)
+static void add_copy(struct ring_diff *d, const struct placement *p, const struct ring_route *route)
 {
-	struct move *move = moves_of(&d->moves, route);
+	struct ring_move *move = moves_of(&d->moves, route);
 
 	move->share += p->weight;
 	move->keys++;
@@ -162,7 +162,7 @@ static void add_copy(struct diff *d, const struct placement *p, const struct rou
 		d->listener(d->listener_arg, p->key, route);
 }
 
-static void add_placement(struct diff *d, const struct placement *p)
+static void add_placement(struct ring_diff *d, const struct placement *p)
 {
 	uint32_t added[LIMIT_RING_REPLICAS], dropped[LIMIT_RING_REPLICAS], survivor;
 	uint32_t count = subtract(&d->new, p->new, p->old, d->replicas, added), dropped_count;
@@ -180,7 +180,9 @@ static void add_placement(struct diff *d, const struct placement *p)
 	if (survivor == PAIRS_NONE)
 		d->totals.stranded += p->weight;
 	for (uint32_t i = 0; i < count; i++) {
-		struct route route = { .from = dropped[i], .to = added[i], .drop = dropped[i] };
+		struct ring_route route = { .from = dropped[i],
+					    .to = added[i],
+					    .drop = dropped[i] };
 
 		if (has_failed(d, route.drop) && survivor != PAIRS_NONE)
 			route.from = survivor;
@@ -188,7 +190,8 @@ static void add_placement(struct diff *d, const struct placement *p)
 	}
 }
 
-void diff_add_keys(struct diff *d, const struct span *keys, const uint64_t *bytes, size_t count)
+void diff_add_keys(struct ring_diff *d, const struct span *keys, const uint64_t *bytes,
+		   size_t count)
 {
 	assert(count <= INPUT_BATCH);
 	ring_map(d->old.loaded->ring, keys, count, d->old.nodes);
@@ -220,7 +223,7 @@ static void add_random_keys(void *arg, const struct span *keys, size_t count)
 	diff_add_keys(arg, keys, NULL, count);
 }
 
-void diff_add_all(struct diff *d)
+void diff_add_all(struct ring_diff *d)
 {
 	assert(d->listener == NULL);
 	if (ring_compare(d->old.loaded->ring, d->new.loaded->ring, add_arc, d) == 0)
@@ -229,7 +232,7 @@ void diff_add_all(struct diff *d)
 	keys_draw(add_random_keys, d);
 }
 
-static double ideal_share(const struct diff *d)
+static double ideal_share(const struct ring_diff *d)
 {
 	double *old = attainable_shares(d->old.loaded), *new = attainable_shares(d->new.loaded);
 	double sum = 0;
@@ -245,14 +248,14 @@ static double ideal_share(const struct diff *d)
 	return sum;
 }
 
-void diff_finish(struct diff *d)
+void diff_finish(struct ring_diff *d)
 {
 	struct diff_totals *t = &d->totals;
 	double all = t->keys > 0 ? (double)t->keys : 1;
 
 	moves_sort(&d->moves);
 	for (size_t i = 0; i < d->moves.count; i++) {
-		struct move *m = &d->moves.items[i];
+		struct ring_move *m = &d->moves.items[i];
 
 		m->share /= all * d->replicas;
 		t->moved += m->share;
@@ -267,7 +270,7 @@ void diff_finish(struct diff *d)
 	t->ideal = ideal_share(d);
 }
 
-bool diff_is_needless(const struct diff *d, const struct route *route)
+bool diff_is_needless(const struct ring_diff *d, const struct ring_route *route)
 {
 	return d->old.is_unchanged[route->drop] && d->new.is_unchanged[route->to];
 }

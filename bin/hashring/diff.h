@@ -16,8 +16,8 @@
 #include <stdint.h>
 
 #include "base/span.h"
+#include "loaded_ring.h"
 #include "moves.h"
-#include "ring_load.h"
 
 struct diff_totals {
 	/* Fractions of all replicas: */
@@ -36,7 +36,7 @@ struct diff_totals {
 };
 
 /* A callback for each copy that diff_add_keys finds. key is an index into its batch. */
-typedef void diff_copy_fn(void *arg, size_t key, const struct route *route);
+typedef void diff_copy_fn(void *arg, size_t key, const struct ring_route *route);
 
 struct diff_side {
 	const struct loaded_ring *loaded;
@@ -45,7 +45,7 @@ struct diff_side {
 	uint32_t *nodes; /* private: lookup results for one batch */
 };
 
-struct diff {
+struct ring_diff {
 	struct diff_side old, new;
 	uint32_t replicas;
 	struct moves moves; /* complete and sorted after diff_finish */
@@ -58,22 +58,23 @@ struct diff {
  * Start comparing two rings, which must have the same number of replicas and outlive d. Release d
  * with diff_release.
  */
-void diff_init(struct diff *d, const struct loaded_ring *old, const struct loaded_ring *new);
-void diff_release(struct diff *d);
+void diff_init(struct ring_diff *d, const struct loaded_ring *old, const struct loaded_ring *new);
+void diff_release(struct ring_diff *d);
 
 /* Make diff_add_keys call fn for each copy. */
-void diff_listen(struct diff *d, diff_copy_fn *fn, void *arg);
+void diff_listen(struct ring_diff *d, diff_copy_fn *fn, void *arg);
 
 /* Count at most INPUT_BATCH keys. bytes has the size of each, or is NULL. */
-void diff_add_keys(struct diff *d, const struct span *keys, const uint64_t *bytes, size_t count);
+void diff_add_keys(struct ring_diff *d, const struct span *keys, const uint64_t *bytes,
+		   size_t count);
 
 /* Count the whole key space: exactly if the rings' arcs can be compared, or else by random keys. */
-void diff_add_all(struct diff *d);
+void diff_add_all(struct ring_diff *d);
 
 /* Compute the shares and totals. Nothing can be added afterwards. */
-void diff_finish(struct diff *d);
+void diff_finish(struct ring_diff *d);
 
 /* Return true if a replica on this route leaves one unchanged node for another. */
-bool diff_is_needless(const struct diff *d, const struct route *route);
+bool diff_is_needless(const struct ring_diff *d, const struct ring_route *route);
 
 #endif

@@ -11,7 +11,11 @@
 #include "base/exit.h"
 #include "base/span.h"
 #include "os/out.h"
-#include "verbs.h"
+
+/* The options that select the record terminator. */
+struct record_choice {
+	int is_zero, is_crlf; /* records end with NUL; strip a carriage return from each line */
+};
 
 enum {
 	INPUT_BATCH = 1024

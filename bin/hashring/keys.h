@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/exit.h"
 #include "base/span.h"
-#include "cli/opt.h"
 #include "core/ring/ring.h"
 
 struct key_choice {
@@ -16,32 +16,6 @@ struct key_choice {
 	char separator;
 	int is_manifest; /* the key is the path in a line of a checksum manifest */
 };
-
-/*
- * The options --key, --separator and --manifest. struct config must have a struct key_choice member
- * named key, whose separator is initially '\t'.
- */
-#define KEY_OPTIONS(config) \
-	{ .name = "key", \
-	  .letter = 'k', \
-	  .kind = OPT_NUMBER, \
-	  .argument = "FIELD", \
-	  .min = 1, \
-	  .max = 65535, \
-	  .offset = offsetof(struct config, key.field), \
-	  .help = "use this field as the key; the whole record is still printed" }, \
-		{ .name = "separator", \
-		  .letter = 't', \
-		  .kind = OPT_CHAR, \
-		  .argument = "SEP", \
-		  .offset = offsetof(struct config, key.separator), \
-		  .help = "field separator (default: tab)" }, \
-		{ .name = "manifest", \
-		  .kind = OPT_FLAG, \
-		  .value = 1, \
-		  .conflicts = "key separator", \
-		  .offset = offsetof(struct config, key.is_manifest), \
-		  .help = "read a checksum manifest, and use each line's path as the key" }
 
 /* Extracts the keys from the records of one input. */
 struct key_reader;

@@ -22,7 +22,7 @@ void moves_release(struct moves *m)
 	m->items = NULL;
 }
 
-struct move *moves_of(struct moves *m, const struct route *route)
+struct ring_move *moves_of(struct moves *m, const struct ring_route *route)
 {
 	uint32_t nodes[] = { route->from, route->to, route->drop };
 	struct span key = span_of(nodes, sizeof(nodes));
@@ -32,14 +32,14 @@ struct move *moves_of(struct moves *m, const struct route *route)
 		return &m->items[*place];
 	m->items = mem_room(m->items, m->count, &m->cap, sizeof(m->items[0]));
 	(void)map_add(&m->index, key, m->count); /* the key is new */
-	m->items[m->count] = (struct move){ .route = *route };
+	m->items[m->count] = (struct ring_move){ .route = *route };
 	return &m->items[m->count++];
 }
 
 static int compare_moves(const void *left, const void *right)
 {
-	const struct route *a = &((const struct move *)left)->route;
-	const struct route *b = &((const struct move *)right)->route;
+	const struct ring_route *a = &((const struct ring_move *)left)->route;
+	const struct ring_route *b = &((const struct ring_move *)right)->route;
 
 	if (a->from != b->from)
 		return a->from < b->from ? -1 : 1;

@@ -9,20 +9,20 @@
 #include "collections/map.h"
 
 /* The nodes involved in moving one replica. With one replica per key, drop equals from. */
-struct route {
+struct ring_route {
 	uint32_t from; /* index in the old ring of the node to copy from */
 	uint32_t to; /* index in the new ring of the node that gains the replica */
 	uint32_t drop; /* index in the old ring of the node that no longer needs its replica */
 };
 
-struct move {
-	struct route route;
+struct ring_move {
+	struct ring_route route;
 	double share; /* fraction of all replicas */
 	uint64_t keys, bytes; /* number and total size of the keys that move */
 };
 
 struct moves {
-	struct move *items;
+	struct ring_move *items;
 	size_t count;
 	struct map index; /* private: maps a route to its index in items */
 	size_t cap; /* private */
@@ -36,7 +36,7 @@ void moves_release(struct moves *m);
  * Return the totals for a route, creating them as zero if necessary. The pointer is valid
  * until the next call.
  */
-struct move *moves_of(struct moves *m, const struct route *route);
+struct ring_move *moves_of(struct moves *m, const struct ring_route *route);
 
 /* Sort the items by from, to and drop. moves_of must not be called afterwards. */
 void moves_sort(struct moves *m);

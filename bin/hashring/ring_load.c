@@ -181,14 +181,3 @@ void loaded_ring_check_order(const struct loaded_ring *l)
 					  ring_layout_names[layout]),
 				 "see 'next' in hashring explain, or set state=down");
 }
-
-bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node)
-{
-	return l->spec.nodes[node].state == RING_STATE_UP && ring_point_count(l->ring, node) > 0;
-}
-
-void loaded_ring_release(struct loaded_ring *l)
-{
-	ring_free(l->ring);
-	ring_spec_release(&l->spec);
-}

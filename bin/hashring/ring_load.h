@@ -6,8 +6,7 @@
 #define HASHRING_RING_LOAD_H
 
 #include "base/exit.h"
-#include "core/ring/ring.h"
-#include "core/ring/spec.h"
+#include "loaded_ring.h"
 #include "verbs.h"
 
 /*
@@ -16,12 +15,6 @@
  * may be a number of partitions instead. On success, the caller calls ring_spec_release.
  */
 enum exit_code ring_load(const char *path, const char *nodes, int layout, struct ring_spec *spec);
-
-/* A ring and the specification from which it was built. */
-struct loaded_ring {
-	struct ring_spec spec;
-	struct ring *ring;
-};
 
 /*
  * Load and build the ring that choice selects. Set reads_keys if the verb reads keys from standard
@@ -50,11 +43,5 @@ enum exit_code loaded_ring_begin(struct loaded_ring *l, const struct ring_choice
 
 /* Warn if a key's list of replicas could be mistaken for its failover order. */
 void loaded_ring_check_order(const struct loaded_ring *l);
-
-/* Return true if the node is up and has enough weight to receive keys. */
-bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node);
-
-/* Free the ring and its specification. */
-void loaded_ring_release(struct loaded_ring *l);
 
 #endif

@@ -8,6 +8,9 @@
 
 #include "cli/opt.h"
 #include "core/ring/spec.h"
+#include "input.h"
+#include "keys.h"
+#include "zones.h"
 
 extern const struct opt_verb map_verb, explain_verb, grep_verb, split_verb, stats_verb, plan_verb,
 	node_verb, lint_verb, import_verb, export_verb, tune_verb, dump_verb, plot_verb;
@@ -27,11 +30,6 @@ struct replica_choice {
 };
 
 #define REPLICA_DEFAULTS { .count = 1, .spread = -1 }
-
-/* The options that select the record terminator. */
-struct record_choice {
-	int is_zero, is_crlf; /* records end with NUL; strip a carriage return from each line */
-};
 
 /*
  * The options that select a ring. struct config must have a struct ring_choice member named ring.
@@ -87,5 +85,51 @@ struct record_choice {
 		  .value = 1, \
 		  .offset = offsetof(struct config, records.is_crlf), \
 		  .help = "strip a trailing carriage return from each line" }
+
+/*
+ * The options --replicas and --spread. struct config must have a struct replica_choice member named
+ * replicas, which is initially REPLICA_DEFAULTS.
+ */
+#define REPLICA_OPTIONS(config) \
+	{ .name = "replicas", \
+	  .letter = 'R', \
+	  .kind = OPT_NUMBER, \
+	  .argument = "R", \
+	  .min = 1, \
+	  .max = LIMIT_RING_REPLICAS, \
+	  .offset = offsetof(struct config, replicas.count), \
+	  .help = "place R replicas of each key, as map does (default: 1)" }, \
+		{ .name = "spread", \
+		  .kind = OPT_CHOICE, \
+		  .argument = "RULE", \
+		  .choices = zones_rule_names, \
+		  .offset = offsetof(struct config, replicas.spread), \
+		  .help = "put replicas in different zones: zone (best effort) or zone=strict" }
+
+/*
+ * The options --key, --separator and --manifest. struct config must have a struct key_choice member
+ * named key, whose separator is initially '\t'.
+ */
+#define KEY_OPTIONS(config) \
+	{ .name = "key", \
+	  .letter = 'k', \
+	  .kind = OPT_NUMBER, \
+	  .argument = "FIELD", \
+	  .min = 1, \
+	  .max = 65535, \
+	  .offset = offsetof(struct config, key.field), \
+	  .help = "use this field as the key; the whole record is still printed" }, \
+		{ .name = "separator", \
+		  .letter = 't', \
+		  .kind = OPT_CHAR, \
+		  .argument = "SEP", \
+		  .offset = offsetof(struct config, key.separator), \
+		  .help = "field separator (default: tab)" }, \
+		{ .name = "manifest", \
+		  .kind = OPT_FLAG, \
+		  .value = 1, \
+		  .conflicts = "key separator", \
+		  .offset = offsetof(struct config, key.is_manifest), \
+		  .help = "read a checksum manifest, and use each line's path as the key" }
 
 #endif

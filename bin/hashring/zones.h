@@ -9,8 +9,9 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "base/exit.h"
 #include "collections/map.h"
-#include "ring_load.h"
+#include "loaded_ring.h"
 
 enum zones_rule {
 	ZONES_PREFERRED, /* with too few zones, warn and let replicas share a zone */
@@ -19,26 +20,6 @@ enum zones_rule {
 
 /* The arguments of --spread, indexed by enum zones_rule and terminated by NULL. */
 extern const char *const zones_rule_names[];
-
-/*
- * The options --replicas and --spread. struct config must have a struct replica_choice member named
- * replicas, which is initially REPLICA_DEFAULTS.
- */
-#define REPLICA_OPTIONS(config) \
-	{ .name = "replicas", \
-	  .letter = 'R', \
-	  .kind = OPT_NUMBER, \
-	  .argument = "R", \
-	  .min = 1, \
-	  .max = LIMIT_RING_REPLICAS, \
-	  .offset = offsetof(struct config, replicas.count), \
-	  .help = "place R replicas of each key, as map does (default: 1)" }, \
-		{ .name = "spread", \
-		  .kind = OPT_CHOICE, \
-		  .argument = "RULE", \
-		  .choices = zones_rule_names, \
-		  .offset = offsetof(struct config, replicas.spread), \
-		  .help = "put replicas in different zones: zone (best effort) or zone=strict" }
 
 enum {
 	ZONES_NONE = UINT32_MAX

@@ -30,7 +30,7 @@ enum {
 /* A replica that moves. In the buffer `held`, the len bytes of the key follow this header. */
 struct moved_key {
 	uint64_t bytes;
-	struct route route;
+	struct ring_route route;
 	size_t len;
 };
 
@@ -38,7 +38,7 @@ struct comparison_context {
 	const struct comparison *config;
 	struct out *out;
 	const struct loaded_ring *old, *new;
-	struct diff diff;
+	struct ring_diff diff;
 	struct buf held; /* moves buffered until max_move has been checked */
 	bool has_bytes;
 	struct span names[INPUT_BATCH];
@@ -50,7 +50,8 @@ static struct span address_of(const struct loaded_ring *l, uint32_t node)
 	return span_str(l->spec.nodes[node].address);
 }
 
-static void add_route(const struct comparison_context *p, struct row *row, const struct route *r)
+static void add_route(const struct comparison_context *p, struct row *row,
+		      const struct ring_route *r)
 {
 	row_text(row, "from", address_of(p->old, r->from));
 	row_text(row, "to", address_of(p->new, r->to));
@@ -93,7 +94,7 @@ static void list_key(struct comparison_context *p, const struct moved_key *k, co
  * Print a move, or buffer it if max_move may still reject the plan. A consumer of the list may act
  * on each line immediately.
  */
-static void list_or_hold(void *arg, size_t i, const struct route *route)
+static void list_or_hold(void *arg, size_t i, const struct ring_route *route)
 {
 	struct comparison_context *p = arg;
 	struct moved_key k = { .bytes = p->bytes[i], .route = *route, .len = p->names[i].len };
@@ -139,7 +140,7 @@ static enum exit_code count_records(void *arg, struct span *records, size_t coun
 static void print_moves(const struct comparison_context *p)
 {
 	for (size_t i = 0; i < p->diff.moves.count; i++) {
-		const struct move *m = &p->diff.moves.items[i];
+		const struct ring_move *m = &p->diff.moves.items[i];
 		struct row row;
 
 		row_open(&row, p->out, p->config->is_json ? ROW_JSON : ROW_TABLE);

@@ -274,7 +274,7 @@ static enum exit_code report_step(struct steps *s, uint64_t step, const struct l
 				  const struct loaded_ring *after)
 {
 	char digits[NUM_TEXT_BYTES];
-	struct diff diff;
+	struct ring_diff diff;
 
 	print_weights(s, step, after);
 	diff_init(&diff, before, after);

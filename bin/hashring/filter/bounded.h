@@ -13,7 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "bin/hashring/ring_load.h"
+#include "base/exit.h"
+#include "bin/hashring/loaded_ring.h"
 
 struct bounded;
 

@@ -55,7 +55,7 @@ struct flow_side {
 
 struct flow_chart {
 	struct canvas *canvas;
-	const struct diff *diff;
+	const struct ring_diff *diff;
 	struct flow_side from, to;
 	double scale; /* pixels per share */
 };
@@ -91,7 +91,7 @@ static struct flow_end *list_nodes(const struct flow_side *s, const struct moves
 	uint32_t all = s->zones.node_count, count = 0;
 	struct flow_end *nodes = mem_zalloc(all, sizeof(*nodes));
 
-	for (const struct move *m = moves->items; m < moves->items + moves->count; m++)
+	for (const struct ring_move *m = moves->items; m < moves->items + moves->count; m++)
 		nodes[s->is_sender ? m->route.from : m->route.to].share += m->share;
 	for (uint32_t i = 0; i < all; i++)
 		if (nodes[i].share > 0)
@@ -150,7 +150,7 @@ static void sort_ends(struct flow_side *s, const struct flow_end *nodes, uint32_
 		s->end_of[nodes[i].node] = places[s->end_of[nodes[i].node]];
 }
 
-static void side_init(struct flow_side *s, const struct diff *d, bool is_sender)
+static void side_init(struct flow_side *s, const struct ring_diff *d, bool is_sender)
 {
 	struct flow_end *nodes;
 	uint32_t count, named;
@@ -276,7 +276,7 @@ static void draw_bands(struct flow_chart *f)
 	const struct moves *moves = &f->diff->moves;
 	double shares[ENDS_MAX][ENDS_MAX][2] = { 0 }; /* the last index is 1 for needless moves */
 
-	for (const struct move *m = moves->items; m < moves->items + moves->count; m++)
+	for (const struct ring_move *m = moves->items; m < moves->items + moves->count; m++)
 		shares[f->from.end_of[m->route.from]][f->to.end_of[m->route.to]]
 		      [diff_is_needless(f->diff, &m->route)] += m->share;
 	for (uint32_t i = 0; i < f->from.count; i++)
@@ -311,14 +311,14 @@ static double margin_of(const struct canvas *c, const struct flow_side *s)
 
 static const char *explanation_of(const struct moves *moves)
 {
-	for (const struct move *m = moves->items; m < moves->items + moves->count; m++)
+	for (const struct ring_move *m = moves->items; m < moves->items + moves->count; m++)
 		if (m->route.from != m->route.drop)
 			return "Percentages refer to all stored data. The data of a node that is "
 			       "down is copied from the other replicas.";
 	return "Percentages refer to all stored data.";
 }
 
-void flow_chart_draw(struct canvas *c, const struct diff *diff)
+void flow_chart_draw(struct canvas *c, const struct ring_diff *diff)
 {
 	struct flow_chart f = { .canvas = c, .diff = diff };
 	double height;

@@ -8,6 +8,6 @@
 #include "canvas.h"
 
 /* Add the chart to the canvas. diff must be finished, and have at least one move. */
-void flow_chart_draw(struct canvas *c, const struct diff *diff);
+void flow_chart_draw(struct canvas *c, const struct ring_diff *diff);
 
 #endif

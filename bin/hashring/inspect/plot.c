@@ -149,7 +149,7 @@ static void draw_change(struct canvas *c, const struct ring_loads *old,
 			const struct ring_loads *new)
 {
 	const struct diff_totals *t;
-	struct diff diff;
+	struct ring_diff diff;
 
 	diff_init(&diff, old->loaded, new->loaded);
 	diff_add_all(&diff);

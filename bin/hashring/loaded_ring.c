@@ -1,0 +1,17 @@
+/*
+ * A node that is up receives no keys if its weight is too small for a point.
+ */
+#include "loaded_ring.h"
+
+#include "base/banned.h"
+
+bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node)
+{
+	return l->spec.nodes[node].state == RING_STATE_UP && ring_point_count(l->ring, node) > 0;
+}
+
+void loaded_ring_release(struct loaded_ring *l)
+{
+	ring_free(l->ring);
+	ring_spec_release(&l->spec);
+}

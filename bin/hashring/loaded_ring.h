@@ -1,0 +1,21 @@
+/*
+ * A ring together with the specification from which it was built.
+ */
+#ifndef HASHRING_LOADED_RING_H
+#define HASHRING_LOADED_RING_H
+
+#include "core/ring/ring.h"
+#include "core/ring/spec.h"
+
+struct loaded_ring {
+	struct ring_spec spec;
+	struct ring *ring;
+};
+
+/* Return true if the node is up and has enough weight to receive keys. */
+bool loaded_ring_is_active(const struct loaded_ring *l, uint32_t node);
+
+/* Free the ring and its specification. */
+void loaded_ring_release(struct loaded_ring *l);
+
+#endif
