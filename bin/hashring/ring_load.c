@@ -10,9 +10,9 @@
 #include "base/err.h"
 #include "base/limit.h"
 #include "cli/standard_input.h"
+#include "engine/hashring/zones.h"
 #include "os/file.h"
 #include "os/log.h"
-#include "zones.h"
 
 #include "base/banned.h"
 

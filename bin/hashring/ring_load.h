@@ -6,7 +6,7 @@
 #define HASHRING_RING_LOAD_H
 
 #include "base/exit.h"
-#include "loaded_ring.h"
+#include "engine/hashring/loaded_ring.h"
 #include "verbs.h"
 
 /*

@@ -8,9 +8,9 @@
 
 #include "cli/opt.h"
 #include "core/ring/spec.h"
-#include "input.h"
-#include "keys.h"
-#include "zones.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/zones.h"
 
 extern const struct opt_verb map_verb, explain_verb, grep_verb, split_verb, stats_verb, plan_verb,
 	node_verb, lint_verb, import_verb, export_verb, tune_verb, dump_verb, plot_verb;

@@ -13,11 +13,11 @@
 #include "base/num.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
+#include "engine/hashring/diff.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/modulo.h"
 #include "os/log.h"
-#include "bin/hashring/diff.h"
-#include "bin/hashring/input.h"
-#include "bin/hashring/keys.h"
-#include "modulo.h"
 
 #include "base/banned.h"
 

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "cli/opt.h"
-#include "bin/hashring/diff.h"
+#include "engine/hashring/diff.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
 

@@ -12,6 +12,7 @@
 #include "base/limit.h"
 #include "base/utf8.h"
 #include "core/ring/edit.h"
+#include "engine/hashring/zones.h"
 #include "os/fd.h"
 #include "os/file.h"
 #include "os/file_lock.h"
@@ -20,7 +21,6 @@
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 #include "comparison.h"
 
 #include "base/banned.h"

@@ -3,12 +3,12 @@
  */
 #include <string.h>
 
+#include "engine/hashring/input.h"
+#include "engine/hashring/zones.h"
 #include "os/log.h"
-#include "bin/hashring/input.h"
 #include "bin/hashring/output.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 #include "comparison.h"
 #include "steps.h"
 

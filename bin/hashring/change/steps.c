@@ -18,11 +18,11 @@
 #include "cli/row.h"
 #include "collections/map.h"
 #include "core/ring/layout.h"
+#include "engine/hashring/diff.h"
+#include "engine/hashring/pairs.h"
+#include "engine/hashring/shares.h"
 #include "os/log.h"
-#include "bin/hashring/diff.h"
 #include "bin/hashring/output.h"
-#include "bin/hashring/pairs.h"
-#include "bin/hashring/shares.h"
 
 #include "base/banned.h"
 

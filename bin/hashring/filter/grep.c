@@ -5,12 +5,12 @@
 
 #include "base/mem.h"
 #include "core/ring/ring.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/zones.h"
 #include "os/log.h"
-#include "bin/hashring/input.h"
-#include "bin/hashring/keys.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 

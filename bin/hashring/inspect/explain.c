@@ -10,10 +10,10 @@
 #include "cli/row.h"
 #include "core/ring/ring.h"
 #include "core/ring/shifted.h"
-#include "bin/hashring/keys.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/zones.h"
 #include "bin/hashring/ring_load.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 

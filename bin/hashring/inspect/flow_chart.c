@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "bin/hashring/pairs.h"
-#include "bin/hashring/shares.h"
-#include "bin/hashring/zones.h"
+#include "engine/hashring/pairs.h"
+#include "engine/hashring/shares.h"
+#include "engine/hashring/zones.h"
 
 #include "base/banned.h"
 

@@ -4,7 +4,7 @@
 #ifndef HASHRING_INSPECT_FLOW_CHART_H
 #define HASHRING_INSPECT_FLOW_CHART_H
 
-#include "bin/hashring/diff.h"
+#include "engine/hashring/diff.h"
 #include "canvas.h"
 
 /* Add the chart to the canvas. diff must be finished, and have at least one move. */

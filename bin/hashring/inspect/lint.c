@@ -8,11 +8,11 @@
 #include "base/mem.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
-#include "bin/hashring/attainable.h"
+#include "engine/hashring/attainable.h"
+#include "engine/hashring/shares.h"
+#include "engine/hashring/zones.h"
 #include "bin/hashring/ring_load.h"
-#include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 

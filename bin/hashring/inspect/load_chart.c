@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "bin/hashring/pairs.h"
-#include "bin/hashring/shares.h"
+#include "engine/hashring/pairs.h"
+#include "engine/hashring/shares.h"
 
 #include "base/banned.h"
 

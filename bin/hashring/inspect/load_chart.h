@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "engine/hashring/zones.h"
 #include "bin/hashring/ring_load.h"
-#include "bin/hashring/zones.h"
 #include "canvas.h"
 
 /* The measured balance of one ring. */

@@ -10,13 +10,13 @@
 #include "base/num.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/shares.h"
+#include "engine/hashring/zones.h"
 #include "os/log.h"
-#include "bin/hashring/input.h"
-#include "bin/hashring/keys.h"
 #include "bin/hashring/ring_load.h"
-#include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
-#include "bin/hashring/zones.h"
 
 #include "base/banned.h"
 

@@ -7,9 +7,9 @@
 #include "base/mem.h"
 #include "cli/row.h"
 #include "core/ring/ring.h"
+#include "engine/hashring/shares.h"
 #include "os/log.h"
 #include "bin/hashring/ring_load.h"
-#include "bin/hashring/shares.h"
 #include "bin/hashring/verbs.h"
 
 #include "base/banned.h"

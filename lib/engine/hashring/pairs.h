@@ -1,8 +1,8 @@
 /*
  * Matches the nodes of two rings by address.
  */
-#ifndef HASHRING_PAIRS_H
-#define HASHRING_PAIRS_H
+#ifndef ENGINE_HASHRING_PAIRS_H
+#define ENGINE_HASHRING_PAIRS_H
 
 #include <stdint.h>
 

@@ -3,13 +3,13 @@
  * holds a common level times its weight, except where a limit applies, and bisection finds the
  * level at which all replicas are placed. Amounts are in replicas per key.
  */
-#include "attainable.h"
+#include "engine/hashring/attainable.h"
 
 #include <math.h>
 
 #include "base/mem.h"
-#include "shares.h"
-#include "zones.h"
+#include "engine/hashring/shares.h"
+#include "engine/hashring/zones.h"
 
 #include "base/banned.h"
 

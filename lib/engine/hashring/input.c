@@ -1,7 +1,7 @@
 /*
  * Reads standard input in blocks and splits the blocks into records.
  */
-#include "input.h"
+#include "engine/hashring/input.h"
 
 #include <poll.h>
 #include <sys/stat.h>

@@ -1,8 +1,8 @@
 /*
  * Computes what a change would move under layout modulo, as a baseline for consistent hashing.
  */
-#ifndef HASHRING_CHANGE_MODULO_H
-#define HASHRING_CHANGE_MODULO_H
+#ifndef ENGINE_HASHRING_MODULO_H
+#define ENGINE_HASHRING_MODULO_H
 
 #include "core/ring/spec.h"
 

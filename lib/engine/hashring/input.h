@@ -1,8 +1,8 @@
 /*
  * Reads records from standard input in batches, for the verbs that process keys.
  */
-#ifndef HASHRING_INPUT_H
-#define HASHRING_INPUT_H
+#ifndef ENGINE_HASHRING_INPUT_H
+#define ENGINE_HASHRING_INPUT_H
 
 #include <stdbool.h>
 #include <stddef.h>

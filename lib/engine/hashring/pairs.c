@@ -1,7 +1,7 @@
 /*
  * Matches the nodes of two rings through a hash table of addresses.
  */
-#include "pairs.h"
+#include "engine/hashring/pairs.h"
 
 #include <stddef.h>
 

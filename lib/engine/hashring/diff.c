@@ -2,18 +2,18 @@
  * Compares the old and new nodes of each key, or of each arc on which all keys have the same nodes.
  * Until diff_finish, a key has the weight 1, and an arc has its fraction of the circle.
  */
-#include "diff.h"
+#include "engine/hashring/diff.h"
 
 #include <string.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "attainable.h"
-#include "input.h"
-#include "keys.h"
-#include "pairs.h"
-#include "shares.h"
+#include "engine/hashring/attainable.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
+#include "engine/hashring/pairs.h"
+#include "engine/hashring/shares.h"
 
 #include "base/banned.h"
 

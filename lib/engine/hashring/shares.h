@@ -1,8 +1,8 @@
 /*
  * Computes each node's fair and actual share of the keys, as fractions from 0 to 1.
  */
-#ifndef HASHRING_SHARES_H
-#define HASHRING_SHARES_H
+#ifndef ENGINE_HASHRING_SHARES_H
+#define ENGINE_HASHRING_SHARES_H
 
 #include <stdbool.h>
 #include <stdint.h>

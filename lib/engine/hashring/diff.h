@@ -8,16 +8,16 @@
  *
  * Call diff_init, then diff_add_all or diff_add_keys, and then diff_finish.
  */
-#ifndef HASHRING_DIFF_H
-#define HASHRING_DIFF_H
+#ifndef ENGINE_HASHRING_DIFF_H
+#define ENGINE_HASHRING_DIFF_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/span.h"
-#include "loaded_ring.h"
-#include "moves.h"
+#include "engine/hashring/loaded_ring.h"
+#include "engine/hashring/moves.h"
 
 struct diff_totals {
 	/* Fractions of all replicas: */

@@ -4,11 +4,11 @@
  * remainders if and only if they are congruent modulo the greatest common divisor of the two
  * totals, and all such pairs are equally likely.
  */
-#include "modulo.h"
+#include "engine/hashring/modulo.h"
 
 #include "base/mem.h"
-#include "bin/hashring/pairs.h"
-#include "bin/hashring/shares.h"
+#include "engine/hashring/pairs.h"
+#include "engine/hashring/shares.h"
 
 #include "base/banned.h"
 

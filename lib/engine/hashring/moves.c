@@ -1,7 +1,7 @@
 /*
  * Stores moves in a hash table, because few of the possible routes occur.
  */
-#include "moves.h"
+#include "engine/hashring/moves.h"
 
 #include <stdlib.h>
 

@@ -1,14 +1,14 @@
 /*
  * Measures shares by summing arcs or, for layouts without arcs, by sampling keys.
  */
-#include "shares.h"
+#include "engine/hashring/shares.h"
 
 #include <string.h>
 
 #include "base/mem.h"
 #include "core/ring/slots.h"
-#include "input.h"
-#include "keys.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/keys.h"
 
 #include "base/banned.h"
 

@@ -5,10 +5,10 @@
  * only after every zone has one. Both rules can make the fair shares unattainable: with three
  * replicas in three zones, each zone holds a third of the data, whatever its weight.
  */
-#ifndef HASHRING_ATTAINABLE_H
-#define HASHRING_ATTAINABLE_H
+#ifndef ENGINE_HASHRING_ATTAINABLE_H
+#define ENGINE_HASHRING_ATTAINABLE_H
 
-#include "loaded_ring.h"
+#include "engine/hashring/loaded_ring.h"
 
 /*
  * Return each node's share of all replicas in the most even placement that obeys both rules. With

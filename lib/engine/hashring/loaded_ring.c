@@ -1,7 +1,7 @@
 /*
  * A node that is up receives no keys if its weight is too small for a point.
  */
-#include "loaded_ring.h"
+#include "engine/hashring/loaded_ring.h"
 
 #include "base/banned.h"
 

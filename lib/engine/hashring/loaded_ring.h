@@ -1,8 +1,8 @@
 /*
  * A ring together with the specification from which it was built.
  */
-#ifndef HASHRING_LOADED_RING_H
-#define HASHRING_LOADED_RING_H
+#ifndef ENGINE_HASHRING_LOADED_RING_H
+#define ENGINE_HASHRING_LOADED_RING_H
 
 #include "core/ring/ring.h"
 #include "core/ring/spec.h"

@@ -2,7 +2,7 @@
  * Converts zone names to numbers. With --spread, a node without a zone is an error, because its
  * failure domain is unknown.
  */
-#include "zones.h"
+#include "engine/hashring/zones.h"
 
 #include <errno.h>
 

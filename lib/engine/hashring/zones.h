@@ -2,8 +2,8 @@
  * Groups nodes by zone, and implements --spread, which places the replicas of a key in different
  * zones.
  */
-#ifndef HASHRING_ZONES_H
-#define HASHRING_ZONES_H
+#ifndef ENGINE_HASHRING_ZONES_H
+#define ENGINE_HASHRING_ZONES_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/exit.h"
 #include "collections/map.h"
-#include "loaded_ring.h"
+#include "engine/hashring/loaded_ring.h"
 
 enum zones_rule {
 	ZONES_PREFERRED, /* with too few zones, warn and let replicas share a zone */

@@ -1,8 +1,8 @@
 /*
  * A table that totals the replicas that move, by the nodes involved.
  */
-#ifndef HASHRING_MOVES_H
-#define HASHRING_MOVES_H
+#ifndef ENGINE_HASHRING_MOVES_H
+#define ENGINE_HASHRING_MOVES_H
 
 #include <stdint.h>
 

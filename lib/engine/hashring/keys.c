@@ -1,7 +1,7 @@
 /*
  * Key extraction and pseudorandom sample keys.
  */
-#include "keys.h"
+#include "engine/hashring/keys.h"
 
 #include "base/buf.h"
 #include "base/limit.h"
@@ -10,8 +10,8 @@
 #include "base/path.h"
 #include "base/splitmix.h"
 #include "codec/manifest/manifest.h"
+#include "engine/hashring/input.h"
 #include "os/log.h"
-#include "input.h"
 
 #include "base/banned.h"
 

@@ -3,15 +3,15 @@
  * loaded node, so a lookup never fails. Each replica counts as a key, and no node gets two replicas
  * of the same key.
  */
-#include "bounded.h"
+#include "engine/hashring/bounded.h"
 
 #include <stdbool.h>
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "engine/hashring/input.h"
+#include "engine/hashring/shares.h"
 #include "os/log.h"
-#include "bin/hashring/input.h"
-#include "bin/hashring/shares.h"
 
 #include "base/banned.h"
 

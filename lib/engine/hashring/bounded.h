@@ -7,14 +7,14 @@
  * next few nodes are full too, the key goes to the least loaded node. Replicas need distinct nodes,
  * which can push a node over the cap.
  */
-#ifndef HASHRING_FILTER_BOUNDED_H
-#define HASHRING_FILTER_BOUNDED_H
+#ifndef ENGINE_HASHRING_BOUNDED_H
+#define ENGINE_HASHRING_BOUNDED_H
 
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/exit.h"
-#include "bin/hashring/loaded_ring.h"
+#include "engine/hashring/loaded_ring.h"
 
 struct bounded;
 

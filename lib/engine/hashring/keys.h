@@ -1,8 +1,8 @@
 /*
  * Extracts keys from input records, and generates random keys for estimates.
  */
-#ifndef HASHRING_KEYS_H
-#define HASHRING_KEYS_H
+#ifndef ENGINE_HASHRING_KEYS_H
+#define ENGINE_HASHRING_KEYS_H
 
 #include <stddef.h>
 #include <stdint.h>
