@@ -54,12 +54,12 @@ static struct span listed_client_address(const struct settings *settings,
 	return cluster_member_address(found->client_urls);
 }
 
-const char *advertise_scheme(const struct run_config *config)
+const char *advertise_scheme(const struct paxosd_config *config)
 {
 	return credentials_has_certificate(config) ? "https" : "http";
 }
 
-void advertise_urls(const struct settings *settings, const struct run_config *config,
+void advertise_urls(const struct settings *settings, const struct paxosd_config *config,
 		    const struct cluster_member *self, char urls[static CORE_ADDRESS_BYTES_MAX + 1])
 {
 	struct span peer = cluster_member_address(self->peer_urls),

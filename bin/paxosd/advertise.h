@@ -19,14 +19,14 @@
 bool advertise_is_local(struct span address);
 
 /* Return "https" if the member has a certificate, even with --allow-plaintext, or else "http". */
-const char *advertise_scheme(const struct run_config *config);
+const char *advertise_scheme(const struct paxosd_config *config);
 
 /*
  * Write the comma-separated client URLs to urls, or "" if there are none. config is
  * settings->config, or its replacement during a reload. self is this member's entry, with the
  * peer address that it uses. URLs that do not fit are omitted.
  */
-void advertise_urls(const struct settings *settings, const struct run_config *config,
+void advertise_urls(const struct settings *settings, const struct paxosd_config *config,
 		    const struct cluster_member *self,
 		    char urls[static CORE_ADDRESS_BYTES_MAX + 1]);
 

@@ -12,13 +12,13 @@
 
 #include "base/banned.h"
 
-bool credentials_has_certificate(const struct run_config *config)
+bool credentials_has_certificate(const struct paxosd_config *config)
 {
 	return tls_options_with_environment(config->tls).cert != NULL;
 }
 
 /* Return the name of an option that is set but has no effect without a certificate, or NULL. */
-static const char *find_tls_option(const struct run_config *c)
+static const char *find_tls_option(const struct paxosd_config *c)
 {
 	if (c->tls.ca != NULL)
 		return "--tls-ca";
@@ -32,7 +32,8 @@ static const char *find_tls_option(const struct run_config *c)
 	return NULL;
 }
 
-static int open_for_clients(struct credentials *c, const struct run_config *config, struct err *err)
+static int open_for_clients(struct credentials *c, const struct paxosd_config *config,
+			    struct err *err)
 {
 	const struct tls_credentials_config tls = {
 		.files = tls_options_with_environment(config->tls),
@@ -55,7 +56,8 @@ static int open_for_clients(struct credentials *c, const struct run_config *conf
 }
 
 /* Read the keys of --key-file, or else the one in the host's holdfast.conf, if any. */
-static int open_for_peers(struct credentials *c, const struct run_config *config, struct err *err)
+static int open_for_peers(struct credentials *c, const struct paxosd_config *config,
+			  struct err *err)
 {
 	struct tls_credentials_config tls = { .key_files = config->key_files.items,
 					      .key_file_count = config->key_files.count };
@@ -71,7 +73,7 @@ static int open_for_peers(struct credentials *c, const struct run_config *config
 	return r;
 }
 
-int credentials_open(struct credentials *c, const struct run_config *config, struct err *err)
+int credentials_open(struct credentials *c, const struct paxosd_config *config, struct err *err)
 {
 	int r;
 

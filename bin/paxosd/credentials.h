@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "net/tls/tls_credentials.h"
-#include "run.h"
+#include "config.h"
 
 struct credentials {
 	struct tls_credentials *clients; /* NULL: clients use plain text */
@@ -19,13 +19,13 @@ struct credentials {
 };
 
 /* Return whether the options or the environment specify a certificate. */
-bool credentials_has_certificate(const struct run_config *config);
+bool credentials_has_certificate(const struct paxosd_config *config);
 
 /*
  * Read the certificates and keys that config specifies. Return 0, -EINVAL if the options contradict
  * each other, or another error of tls_credentials_open. Call credentials_release in either case.
  */
-int credentials_open(struct credentials *c, const struct run_config *config, struct err *err)
+int credentials_open(struct credentials *c, const struct paxosd_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*

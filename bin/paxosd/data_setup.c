@@ -33,7 +33,7 @@ enum {
  */
 static bool may_create_store(const struct settings *settings)
 {
-	const struct run_config *c = settings->config;
+	const struct paxosd_config *c = settings->config;
 	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
 			strcmp(settings->name, RUN_NAME) == 0 &&
 			memcmp(c, settings->given, sizeof(*c)) == 0;

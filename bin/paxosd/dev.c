@@ -42,7 +42,7 @@ struct dev_member {
 };
 
 struct dev {
-	const struct run_config *config;
+	const struct paxosd_config *config;
 	struct daemon_settings *source;
 	struct daemon_log *log;
 	struct dev_member members[MEMBERS_MAX];
@@ -151,7 +151,7 @@ static int prepare(struct dev *d, struct err *err)
 /* Run a member in the child process. This function does not return. */
 static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
 {
-	struct run_config config = *d->config;
+	struct paxosd_config config = *d->config;
 	enum exit_code code = EXIT_USAGE;
 	struct settings settings;
 	struct err err;
@@ -267,7 +267,7 @@ static void stop_members(struct dev *d)
 
 enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, struct out *out)
 {
-	const struct run_config *config = daemon_settings_values(source);
+	const struct paxosd_config *config = daemon_settings_values(source);
 	struct dev *d = mem_zalloc(1, sizeof(*d));
 	enum exit_code code = EXIT_YES;
 	struct sigaction hangup;

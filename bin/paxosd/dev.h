@@ -7,7 +7,7 @@
 #include "daemon/config_file.h"
 #include "daemon/log.h"
 #include "os/out.h"
-#include "run.h"
+#include "config.h"
 
 /*
  * Run the cluster until SIGTERM, SIGINT or SIGHUP (unless ignored), and return the exit status.

@@ -178,7 +178,7 @@ static int query_members(struct join *out, const struct settings *settings,
  * Return whether the member joins with its server certificate. The other members presumably have
  * the same settings, so they need a certificate only if this member would.
  */
-static bool presents_server_certificate(const struct run_config *c)
+static bool presents_server_certificate(const struct paxosd_config *c)
 {
 	return c->join_cert == NULL && credentials_has_certificate(c) &&
 	       tls_options_with_environment(c->tls).ca != NULL &&
@@ -187,7 +187,7 @@ static bool presents_server_certificate(const struct run_config *c)
 }
 
 /* Replace the hint of an error that a client certificate would avoid, and return error. */
-static int suggest_join_cert(const struct run_config *c, int error, struct err *err)
+static int suggest_join_cert(const struct paxosd_config *c, int error, struct err *err)
 {
 	const struct err cause = *err;
 	const char *hint = strstr(cause.text, "; hint: ");
@@ -227,7 +227,7 @@ bool join_has_servers(const struct settings *settings)
 
 static int open_cluster(struct endpoints **out, const struct settings *settings, struct err *err)
 {
-	const struct run_config *config = settings->config;
+	const struct paxosd_config *config = settings->config;
 	struct store_settings store = { .timeout_ms = ANSWER_MS,
 					.tls = tls_options_with_environment(config->tls) };
 	struct buf urls = BUF_INIT(CORE_MEMBERS_MAX * (CORE_ADDRESS_BYTES_MAX + 2));
@@ -250,7 +250,7 @@ static int open_cluster(struct endpoints **out, const struct settings *settings,
 
 int join_check(const struct settings *settings, struct err *err)
 {
-	const struct run_config *c = settings->config;
+	const struct paxosd_config *c = settings->config;
 	struct endpoints *cluster = NULL;
 	bool is_set = c->join_cert != NULL || c->join_key != NULL;
 	int r = is_set && join_has_servers(settings) ? open_cluster(&cluster, settings, err) : 0;

@@ -10,7 +10,7 @@
 
 #include "base/banned.h"
 
-static struct run_config config;
+static struct paxosd_config config;
 
 static opt_run start;
 

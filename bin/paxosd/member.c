@@ -528,7 +528,7 @@ static void set_client_policy(struct member_context *m)
 	api_set_watch_progress_ms(m->api, settings->config->watch_progress_ms);
 }
 
-static int reconfigure_replica(struct member_context *m, const struct run_config *c,
+static int reconfigure_replica(struct member_context *m, const struct paxosd_config *c,
 			       struct err *err)
 {
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
@@ -553,7 +553,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 	struct member_context *m = arg;
 	struct settings *settings = m->settings;
 	/* A member of --dev has no file, and keeps the settings that its parent chose. */
-	const struct run_config *config =
+	const struct paxosd_config *config =
 		settings->config->dev_members != 0 ? settings->config : values;
 	struct credentials fresh;
 	int r = credentials_open(&fresh, config, err);
@@ -580,7 +580,7 @@ static int on_reload(void *arg, const void *values, struct err *err)
 
 static int open_replica(struct member_context *m, struct err *err)
 {
-	const struct run_config *c = m->settings->config;
+	const struct paxosd_config *c = m->settings->config;
 	int r;
 	struct replica_config config = {
 		.loop = m->loop,

@@ -8,25 +8,25 @@
 #include "base/limit.h"
 #include "core/kv/limit.h"
 #include "replica/replica.h"
-#include "run.h"
+#include "config.h"
 #include "settings.h"
 
 #include "base/banned.h"
 
-#define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct run_config, field)
-#define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct run_config, field)
-#define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct run_config, field)
+#define TEXT(field) .kind = OPT_TEXT, .offset = offsetof(struct paxosd_config, field)
+#define TEXTS(field) .kind = OPT_TEXTS, .offset = offsetof(struct paxosd_config, field)
+#define FLAG(field) .kind = OPT_FLAG, .value = 1, .offset = offsetof(struct paxosd_config, field)
 #define NUMBER(field, least, most) \
 	.kind = OPT_NUMBER, .min = (least), .max = (most), \
-	.offset = offsetof(struct run_config, field)
+	.offset = offsetof(struct paxosd_config, field)
 #define SIZE(field, least) \
 	.kind = OPT_SIZE, .argument = "SIZE", .min = (least), .max = (uint64_t)1 << 50, \
-	.offset = offsetof(struct run_config, field)
+	.offset = offsetof(struct paxosd_config, field)
 #define TIME(field, least) \
 	.kind = OPT_DURATION, .argument = "TIME", .min = (least), .max = UINT64_MAX / 2, \
-	.offset = offsetof(struct run_config, field)
+	.offset = offsetof(struct paxosd_config, field)
 #define CHOICE(field, names) \
-	.kind = OPT_CHOICE, .choices = (names), .offset = offsetof(struct run_config, field)
+	.kind = OPT_CHOICE, .choices = (names), .offset = offsetof(struct paxosd_config, field)
 #define RELOADABLE .is_reloadable = true
 
 static const char *const auto_compact_names[] = {
@@ -61,9 +61,9 @@ const struct opt run_options[] = {
 	{ .name = "max-request-bytes", .kind = OPT_SIZE, .argument = "SIZE",
 	  .help = "maximum size of a request, up to 4M (default: 1536K)",
 	  .min = LIMIT_REQUEST_BYTES, .max = LIMIT_REQUEST_BYTES_CEILING,
-	  .offset = offsetof(struct run_config, request_bytes_max) },
-	TLS_OPTIONS(offsetof(struct run_config, tls)),
-	TLS_CLIENT_AUTH_OPTION(offsetof(struct run_config, tls_client_auth)),
+	  .offset = offsetof(struct paxosd_config, request_bytes_max) },
+	TLS_OPTIONS(offsetof(struct paxosd_config, tls)),
+	TLS_CLIENT_AUTH_OPTION(offsetof(struct paxosd_config, tls_client_auth)),
 	{ .name = "allow-plaintext", .help = "also serve clients without TLS, for a migration",
 	  FLAG(allows_plaintext), RELOADABLE },
 	{ .name = "listen-peer", .argument = "ADDRESS", .validate = settings_check_address,
@@ -110,7 +110,7 @@ const struct opt run_options[] = {
 	{ .name = "dev", .argument = "N", .is_command_line_only = true, .conflicts = "config",
 	  .help = "run a development cluster of N members on this host",
 	  NUMBER(dev_members, 1, 9) },
-	DAEMON_OPTIONS(offsetof(struct run_config, daemon)),
+	DAEMON_OPTIONS(offsetof(struct paxosd_config, daemon)),
 	{ .name = NULL },
 };
 /* clang-format on */

@@ -6,7 +6,7 @@
 
 #include "cli/opt.h"
 
-/* The offsets refer to struct run_config. */
+/* The offsets refer to struct paxosd_config. */
 extern const struct opt run_options[];
 
 /* The headings of run_options in --help. */

@@ -22,7 +22,7 @@
 #include "base/banned.h"
 
 /* Reject options that --dev would silently override, and credentials that no member could use. */
-static int validate_dev_options(const struct run_config *c, struct err *err)
+static int validate_dev_options(const struct paxosd_config *c, struct err *err)
 {
 	struct credentials credentials;
 	int r;
@@ -41,7 +41,7 @@ static int validate_dev_options(const struct run_config *c, struct err *err)
 static enum exit_code run_dev(struct daemon_settings *source, struct daemon_log *log,
 			      struct out *out)
 {
-	const struct run_config *config = daemon_settings_values(source);
+	const struct paxosd_config *config = daemon_settings_values(source);
 	struct err err;
 	int r = validate_dev_options(config, &err);
 
@@ -65,7 +65,7 @@ static int check_ports(const struct settings *p, struct err *err)
 /* Do for --check-config what a running member does with its entry in the data directory. */
 static void check_certificate(const struct settings *settings, struct daemon_log *log)
 {
-	const struct run_config *c = settings->config;
+	const struct paxosd_config *c = settings->config;
 	const struct cluster_member *self = settings_find_listed(settings, settings->name);
 	bool is_unlisted = c->cluster != NULL && self == NULL;
 	char urls[CORE_ADDRESS_BYTES_MAX + 1];
@@ -84,10 +84,10 @@ static void check_certificate(const struct settings *settings, struct daemon_log
 	advertise_check_certificate(settings, urls, log);
 }
 
-static enum exit_code run_member(struct daemon_settings *source, const struct run_config *given,
+static enum exit_code run_member(struct daemon_settings *source, const struct paxosd_config *given,
 				 struct daemon_log *log)
 {
-	const struct run_config *config = daemon_settings_values(source);
+	const struct paxosd_config *config = daemon_settings_values(source);
 	enum exit_code code = EXIT_YES;
 	struct settings settings;
 	struct err err;
@@ -113,7 +113,7 @@ static enum exit_code run_member(struct daemon_settings *source, const struct ru
 
 enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, struct out *out)
 {
-	const struct run_config *given = verb->config;
+	const struct paxosd_config *given = verb->config;
 	const struct daemon_settings_spec spec = { .tool = "paxosd",
 						   .verb = verb,
 						   .size = sizeof(*given),

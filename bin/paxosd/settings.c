@@ -60,7 +60,7 @@ const char *settings_check_protocol(const char *text)
 	return "unknown protocol; hint: use paxos, raft or zab";
 }
 
-int settings_validate_timeouts(const struct run_config *config, struct err *err)
+int settings_validate_timeouts(const struct paxosd_config *config, struct err *err)
 {
 	uint64_t election_ms = config->election_ms == 0 ? REPLICA_ELECTION_MS : config->election_ms;
 
@@ -104,7 +104,7 @@ static int find_name(struct settings *p, struct err *err)
 /* Set p->name. p->members holds the list of --cluster, if there is one. */
 static int choose_name(struct settings *p, struct err *err)
 {
-	const struct run_config *c = p->config;
+	const struct paxosd_config *c = p->config;
 	struct cluster_member stored;
 
 	if (c->name != NULL)
@@ -150,7 +150,7 @@ static bool is_marked_new(const char *dir)
 
 static int resolve_identity(struct settings *p, struct err *err)
 {
-	const struct run_config *c = p->config;
+	const struct paxosd_config *c = p->config;
 	char path[sizeof(p->name) + 16];
 	struct cluster_member stored;
 	int r = c->cluster == NULL ? 0
@@ -270,8 +270,8 @@ static void add_self(struct settings *p, struct span peer)
 	(void)cluster_members_put(&p->members, &self); /* an empty list has room */
 }
 
-int settings_resolve(struct settings *p, const struct run_config *config,
-		     const struct run_config *given, struct err *err)
+int settings_resolve(struct settings *p, const struct paxosd_config *config,
+		     const struct paxosd_config *given, struct err *err)
 {
 	struct span peer = span_of(NULL, 0);
 	struct cluster_member stored;

@@ -16,14 +16,14 @@
 #include "base/err.h"
 #include "core/cluster/members.h"
 #include "net/address.h"
+#include "config.h"
 #include "credentials.h"
-#include "run.h"
 
 #define SETTINGS_NEW_FILE "new" /* in the data directory */
 
 struct settings {
-	const struct run_config *config; /* the settings in effect; a reload replaces them */
-	const struct run_config *given; /* the command line alone */
+	const struct paxosd_config *config; /* the settings in effect; a reload replaces them */
+	const struct paxosd_config *given; /* the command line alone */
 	char name[CORE_ADDRESS_BYTES_MAX + 1]; /* of this member */
 	uint64_t cluster, self; /* IDs; cluster is 0 unless --cluster describes this member */
 	bool is_new; /* --new, or the file SETTINGS_NEW_FILE, allows creating a cluster */
@@ -50,8 +50,8 @@ const char *settings_check_protocol(const char *text);
  * Return 0, -EINVAL for a usage error, or another negative errno, for example from reading a key
  * file. Call settings_release in either case.
  */
-int settings_resolve(struct settings *p, const struct run_config *config,
-		     const struct run_config *given, struct err *err)
+int settings_resolve(struct settings *p, const struct paxosd_config *config,
+		     const struct paxosd_config *given, struct err *err)
 	__attribute__((warn_unused_result));
 
 /* Return the entry of --cluster with this name, or NULL. */
@@ -61,7 +61,7 @@ const struct cluster_member *settings_find_listed(const struct settings *p, cons
 void settings_release(struct settings *p);
 
 /* Return -EINVAL unless the heartbeat interval is shorter than the election timeout. */
-int settings_validate_timeouts(const struct run_config *config, struct err *err)
+int settings_validate_timeouts(const struct paxosd_config *config, struct err *err)
 	__attribute__((warn_unused_result));
 
 /*
