@@ -4,8 +4,8 @@
 #include "explanation.h"
 
 #include "codec/protocol/step_message.h"
+#include "engine/once/calendar.h"
 #include "os/log.h"
-#include "calendar.h"
 #include "hint.h"
 
 #include "base/banned.h"

@@ -6,11 +6,11 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "engine/once/calendar.h"
 #include "engine/once/run_store.h"
 #include "os/fd.h"
 #include "os/log.h"
 #include "os/terminal.h"
-#include "calendar.h"
 #include "common.h"
 #include "explanation.h"
 #include "hint.h"

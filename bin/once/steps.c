@@ -9,10 +9,10 @@
 
 #include "base/mem.h"
 #include "base/printable.h"
+#include "engine/once/calendar.h"
 #include "os/clock.h"
 #include "os/log.h"
 #include "os/terminal.h"
-#include "calendar.h"
 
 #include "base/banned.h"
 

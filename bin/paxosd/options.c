@@ -7,9 +7,9 @@
 
 #include "base/limit.h"
 #include "core/kv/limit.h"
+#include "engine/paxosd/member/config.h"
+#include "engine/paxosd/member/settings.h"
 #include "replica/replica.h"
-#include "config.h"
-#include "settings.h"
 
 #include "base/banned.h"
 

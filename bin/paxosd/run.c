@@ -8,16 +8,16 @@
 #include <stdlib.h>
 
 #include "daemon/config_file.h"
-#include "daemon/log.h"
 #include "daemon/listen_check.h"
+#include "daemon/log.h"
 #include "daemon/metrics_server.h"
 #include "daemon/run.h"
-#include "advertise.h"
-#include "dev.h"
-#include "join.h"
-#include "member.h"
+#include "engine/paxosd/member/advertise.h"
+#include "engine/paxosd/member/dev.h"
+#include "engine/paxosd/member/join.h"
+#include "engine/paxosd/member/member.h"
+#include "engine/paxosd/member/settings.h"
 #include "os/fd.h"
-#include "settings.h"
 
 #include "base/banned.h"
 

@@ -5,7 +5,7 @@
 #define PAXOSD_RUN_H
 
 #include "cli/opt.h"
-#include "config.h"
+#include "engine/paxosd/member/config.h"
 
 /* Run the verb, whose config is a struct paxosd_config that holds the command line. */
 enum exit_code run(const struct opt_verb *verb, struct opt_operands operands, struct out *out);

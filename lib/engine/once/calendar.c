@@ -1,0 +1,93 @@
+/*
+ * A local calendar day lasts 23 to 25 hours, so a fixed 24-hour period in UTC cannot replace it.
+ * When daylight saving time begins, two runs of a 01:30 job in Berlin fall into the same such
+ * period.
+ */
+#include "engine/once/calendar.h"
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "base/num.h"
+#include "base/span.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+enum {
+	HOUR_MS = 3600000,
+	TEXT_BYTES = 32
+};
+
+const char *const slot_names[] = { "day", "week", "month", NULL };
+
+bool slot_parse(const char *text, struct slot *out)
+{
+	/* In the order of slot_names, with an extra hour for the end of daylight saving time. */
+	static const struct slot parts[] = {
+		{ "%Y-%m-%d", (uint64_t)25 * HOUR_MS },
+		{ "%G-W%V", (uint64_t)(7 * 24 + 1) * HOUR_MS },
+		{ "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS },
+	};
+
+	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+		if (span_equal(span_str(text), span_str(slot_names[i]))) {
+			*out = parts[i];
+			return true;
+		}
+	*out = (struct slot){ .format = NULL };
+	return num_parse_duration(span_str(text), 1000, (uint64_t)1 << 40, &out->span_ms) == 0;
+}
+
+static void add_local(const char *format, uint64_t time_s, struct buf *out)
+{
+	time_t seconds = (time_t)time_s;
+	char text[TEXT_BYTES] = "";
+	struct tm parts = { 0 };
+
+	(void)localtime_r(&seconds, &parts); /* fails only if the year overflows */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* all formats are constants in this file */
+	(void)strftime(text, sizeof(text), format, &parts);
+#pragma GCC diagnostic pop
+	buf_add_str(out, text);
+}
+
+void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out)
+{
+	buf_addf(out, "%s.", key);
+	if (slot->format != NULL)
+		add_local(slot->format, now_ms / 1000, out);
+	else
+		buf_addf(out, "%" PRIu64, now_ms / slot->span_ms * slot->span_ms / 1000);
+}
+
+void calendar_add_time(uint64_t time_s, struct buf *out)
+{
+	add_local("%Y-%m-%d %H:%M", time_s, out);
+}
+
+const char *calendar_age(uint64_t then_ms, char text[static NUM_TEXT_BYTES])
+{
+	static const uint64_t units_s[] = { 86400, 3600, 60, 1 };
+	uint64_t age_s = (num_max(clock_wall_ms(), then_ms) - then_ms) / 1000;
+	size_t i = 0;
+
+	while (units_s[i] > 1 && age_s < 2 * units_s[i])
+		i++;
+	(void)snprintf(text, NUM_TEXT_BYTES, "%u%c", (unsigned)(age_s / units_s[i]), "dhms"[i]);
+	return text;
+}
+
+const char *calendar_duration(uint64_t ms, char text[static NUM_TEXT_BYTES])
+{
+	unsigned s = (unsigned)(ms / 1000);
+
+	if (s < 60)
+		(void)snprintf(text, NUM_TEXT_BYTES, "%us", s);
+	else if (s < 3600)
+		(void)snprintf(text, NUM_TEXT_BYTES, "%um%02us", s / 60, s % 60);
+	else
+		(void)snprintf(text, NUM_TEXT_BYTES, "%uh%02um", s / 3600, s / 60 % 60);
+	return text;
+}

@@ -1,0 +1,45 @@
+/*
+ * Calendar periods for --slot, and formatting of local times. Days, weeks, months and formatted
+ * times follow the host's time zone (TZ), including daylight saving time. Periods given as a
+ * duration are aligned to the Unix epoch instead.
+ */
+#ifndef ENGINE_ONCE_CALENDAR_H
+#define ENGINE_ONCE_CALENDAR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/num.h"
+
+struct slot {
+	/* strftime(3) format of a calendar period; NULL: a fixed period in UTC. */
+	const char *format;
+	uint64_t span_ms; /* maximum length of the period */
+};
+
+/* The names of the calendar periods, terminated by NULL. */
+extern const char *const slot_names[];
+
+/*
+ * Parse "day", "week" (ISO 8601), "month" or a duration of at least 1s. Return false if text is
+ * invalid.
+ */
+bool slot_parse(const char *text, struct slot *out);
+
+/*
+ * Append key and the name of the period that contains now_ms (Unix time) to out, as in
+ * "nightly.2026-12-24". A fixed period is named by its start in seconds since the epoch.
+ */
+void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out);
+
+/* Append time_s, in seconds since the epoch, as a local time such as "2026-12-24 13:30". */
+void calendar_add_time(uint64_t time_s, struct buf *out);
+
+/* Format the time since then_ms (Unix time) in one rounded unit, such as "23h". Return text. */
+const char *calendar_age(uint64_t then_ms, char text[static NUM_TEXT_BYTES]);
+
+/* Format a duration in at most two units, such as "41s" or "3m05s". Return text. */
+const char *calendar_duration(uint64_t ms, char text[static NUM_TEXT_BYTES]);
+
+#endif

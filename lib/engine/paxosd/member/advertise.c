@@ -1,0 +1,138 @@
+/*
+ * Converts listening addresses to client URLs.
+ */
+#include "engine/paxosd/member/advertise.h"
+
+#include <string.h>
+
+#include "base/banned.h"
+
+/* Return the port of an address with its colon, such as ":2379". */
+static struct span port_of(struct span address)
+{
+	size_t at = address.len;
+
+	while (at > 0 && address.data[at - 1] != ':')
+		at--;
+	return span_from(address, at == 0 ? address.len : at - 1);
+}
+
+bool advertise_is_local(struct span address)
+{
+	struct address number;
+
+	return address.len == 0 || span_starts(address, SPAN_LITERAL("localhost:")) ||
+	       (address_parse(address, &number) && address_is_loopback(&number));
+}
+
+/* Append a URL, or omit it if it does not fit: clients need only one address. */
+static void append_url(char urls[static CORE_ADDRESS_BYTES_MAX + 1], const char *scheme,
+		       struct span host, struct span port)
+{
+	size_t used = strlen(urls), room = CORE_ADDRESS_BYTES_MAX + 1 - used;
+	int size = snprintf(urls + used, room, "%s%s://%.*s%.*s", used == 0 ? "" : ",", scheme,
+			    (int)host.len, host.data, (int)port.len, port.data);
+
+	if ((size_t)size >= room)
+		urls[used] = '\0';
+}
+
+/* Return the client address that follows the slash in --cluster, or an empty span. */
+static struct span listed_client_address(const struct settings *settings,
+					 const struct cluster_member *self)
+{
+	const struct cluster_member *found = cluster_members_find(&settings->members, self->id);
+	const struct cluster_member *listed = settings_find_listed(settings, self->name);
+
+	if (listed != NULL && !cluster_member_has_url(self, span_str(listed->peer_urls)))
+		return span_of(NULL, 0); /* the entry is outdated */
+	if (listed != NULL)
+		found = listed;
+	/* An entry without a peer address is not from --cluster, and has only a default. */
+	if (found == NULL || found->peer_urls[0] == '\0')
+		return span_of(NULL, 0);
+	return cluster_member_address(found->client_urls);
+}
+
+const char *advertise_scheme(const struct paxosd_config *config)
+{
+	return credentials_has_certificate(config) ? "https" : "http";
+}
+
+void advertise_urls(const struct settings *settings, const struct paxosd_config *config,
+		    const struct cluster_member *self, char urls[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	struct span peer = cluster_member_address(self->peer_urls),
+		    given = listed_client_address(settings, self);
+	struct span none = span_of(NULL, 0), peer_host = peer;
+	const char *scheme = advertise_scheme(config);
+	bool is_alone = advertise_is_local(peer);
+	char text[ADDRESS_TEXT_BYTES];
+
+	urls[0] = '\0';
+	peer_host.len -= port_of(peer).len;
+	if (peer_host.len == 0)
+		peer_host = SPAN_LITERAL("127.0.0.1");
+	for (size_t i = 0; i < config->advertise.count; i++)
+		append_url(urls, scheme, span_str(config->advertise.items[i]), none);
+	for (uint32_t i = 0; i < settings->clients.count && config->advertise.count == 0; i++) {
+		const struct address *address = &settings->clients.all[i];
+		struct span one = span_str(address_text(address, text)), port = port_of(one);
+
+		if (address_is_any(address) && given.len > 0 && span_ends(given, port))
+			append_url(urls, scheme, given, none);
+		else if (address_is_any(address))
+			append_url(urls, scheme, peer_host, port);
+		else if ((is_alone || !address_is_loopback(address)) &&
+			 span_find(one, '%') == one.len) /* skip link-local: fe80::1%eth0 */
+			append_url(urls, scheme, one, none);
+	}
+	if (urls[0] == '\0' && given.len > 0)
+		append_url(urls, scheme, given, none);
+}
+
+void advertise_guess_url(const struct settings *settings, const struct cluster_member *other,
+			 char url[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	struct span host = cluster_member_address(other->client_urls), port = span_of(NULL, 0);
+	char text[ADDRESS_TEXT_BYTES];
+
+	if (host.len == 0) {
+		host = cluster_member_address(other->peer_urls);
+		host.len -= port_of(host).len;
+		port = port_of(span_str(address_text(&settings->clients.all[0], text)));
+	}
+	url[0] = '\0';
+	append_url(url, advertise_scheme(settings->config), host, port);
+}
+
+static bool matches_url(const struct tls_credentials *tls, struct span url)
+{
+	char text[CORE_ADDRESS_BYTES_MAX + 1];
+	struct span host;
+
+	(void)snprintf(text, sizeof(text), "%.*s", (int)url.len, url.data);
+	host = cluster_member_address(text);
+	host.len -= port_of(host).len;
+	if (span_starts(host, SPAN_LITERAL("[")))
+		host = span_of(host.data + 1, span_find(host, ']') - 1);
+	host.len -= span_ends(host, SPAN_LITERAL(".")); /* a fully qualified name */
+	memmove(text, host.data, host.len);
+	text[host.len] = '\0';
+	return tls_credentials_match_host(tls, text);
+}
+
+void advertise_check_certificate(const struct settings *settings, const char *urls,
+				 const struct daemon_log *log)
+{
+	struct span rest = span_str(urls), url;
+
+	if (settings->credentials.clients == NULL || rest.len == 0)
+		return;
+	while (rest.len > 0 && span_cut(&rest, ',', &url))
+		if (matches_url(settings->credentials.clients, url))
+			return;
+	DAEMON_LOG(log, WARNING, "config", "the certificate matches no advertised address", "urls",
+		   urls, "hint",
+		   "install this member's certificate, or set --advertise to a name in it");
+}

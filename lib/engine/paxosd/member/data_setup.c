@@ -1,0 +1,247 @@
+/*
+ * An existing data directory determines the member's identity. For a new directory, the identity
+ * comes from the options or from the cluster being joined.
+ */
+#include "engine/paxosd/member/data_setup.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "core/consensus/core.h"
+#include "engine/paxosd/member/join.h"
+#include "os/clock.h"
+#include "os/random.h"
+#include "os/trust.h"
+#include "replica/roster.h"
+#include "storage/snapshot_file.h"
+
+#include "base/banned.h"
+
+enum {
+	BUSY_MS = 10000, /* time for a killed process to release its lock */
+	BUSY_STEP_MS = 50
+};
+
+/*
+ * Return whether an empty directory may become a new store. It could be the mount point of a
+ * missing disk, so this requires a start that is marked as new, or the default configuration
+ * without any setting from a file.
+ */
+static bool may_create_store(const struct settings *settings)
+{
+	const struct paxosd_config *c = settings->config;
+	bool is_plain = c->data == NULL && c->listen_peer == NULL && c->cluster == NULL &&
+			strcmp(settings->name, RUN_NAME) == 0 &&
+			memcmp(c, settings->given, sizeof(*c)) == 0;
+
+	return settings->is_new || is_plain;
+}
+
+/* Choose the identity for a new directory: from the running cluster, or as a new cluster. */
+static int choose_identity(struct data_setup *h, const struct settings *settings,
+			   struct data_directory_identity *identity, struct err *err)
+{
+	struct join join = { .cluster = 0 };
+	int r;
+
+	if (!settings->is_new && join_has_servers(settings)) {
+		r = join_query(&join, settings, err);
+		h->first = join.members;
+		identity->cluster = join.cluster;
+		identity->member = join.self;
+		identity->protocol = join.protocol;
+		return r;
+	}
+	if (!may_create_store(settings))
+		return err_set(err, -ENOMEDIUM, "data directory %s is empty; is its disk mounted?",
+			       settings->data);
+	h->first = settings->members;
+	if (identity->cluster == 0)
+		random_fill(&identity->cluster, sizeof(identity->cluster));
+	identity->cluster = settings->cluster == 0 ? identity->cluster | 1 : settings->cluster;
+	return 0;
+}
+
+/* Check the name against an existing directory, and take the member ID from the directory. */
+static int check_identity(struct data_setup *h, const struct settings *settings,
+			  struct data_directory_identity *identity, struct err *err)
+{
+	const struct cluster_member *self = cluster_members_find(&h->first, h->directory.member);
+
+	if (self == NULL || strcmp(self->name, settings->name) != 0)
+		return err_set(err, -EINVAL, "data directory %s belongs to member %s, not %s",
+			       settings->data, self == NULL ? "?" : self->name, settings->name);
+	identity->member = h->directory.member;
+	return 0;
+}
+
+/*
+ * Handle a missing member list. A restored directory needs none, because its snapshot has the
+ * members. A lost list is rebuilt from --cluster if that hashes to the cluster ID. A member that
+ * has known other members must never assume that it is alone, because it would elect itself.
+ */
+static int recover_roster(struct data_setup *h, const struct settings *settings, struct err *err)
+{
+	int r = incarnation_file_load(&h->incarnations, settings->data, err);
+	bool is_list = settings->cluster != 0 && settings->cluster == h->directory.cluster;
+
+	h->first = settings->members;
+	if (r < 0)
+		return r;
+	if (settings->cluster == 0 && h->directory.member != settings->self)
+		return err_set(err, -EINVAL,
+			       "data directory %s does not belong to member %s; check --name",
+			       settings->data, settings->name);
+	if (!is_list && snapshot_find(settings->data, UINT64_MAX) != 0)
+		return 0;
+	if (is_list || h->incarnations.known.count == 0)
+		return roster_save(&h->first, settings->data, err);
+	return err_set(err, -EBADMSG,
+		       "%s has lost its member list; pass the original --cluster, or replace "
+		       "the member",
+		       settings->data);
+}
+
+/* Compare names and peer URLs. IDs are ignored, because a replaced member has a new one. */
+static bool are_same_members(const struct cluster_members *a, const struct cluster_members *b)
+{
+	uint32_t found = 0;
+
+	for (uint32_t i = 0; i < a->count; i++)
+		for (uint32_t k = 0; k < b->count; k++)
+			found += strcmp(a->all[i].name, b->all[k].name) == 0 &&
+				 strcmp(a->all[i].peer_urls, b->all[k].peer_urls) == 0;
+	return a->count == b->count && found == a->count;
+}
+
+/*
+ * Return whether --cluster is absent or matches the directory's initial member list. Comparing
+ * cluster IDs is not enough, because a restored cluster has a new ID.
+ */
+static bool matches_cluster_option(const struct data_setup *h, const struct settings *settings)
+{
+	struct cluster_members first;
+
+	return settings->cluster == 0 || settings->cluster == h->directory.cluster ||
+	       (roster_load(&first, settings->data, NULL) == 0 &&
+		are_same_members(&first, &settings->members));
+}
+
+/* The list may be edited later, so it must match only to create a cluster or a lost list. */
+static bool is_cluster_option_binding(const struct settings *settings)
+{
+	struct cluster_members first;
+
+	return settings->is_new || !roster_peek(&first, settings->data);
+}
+
+static int reject_cluster_option(const struct settings *settings, struct err *err)
+{
+	return err_set(err, -EINVAL,
+		       "--cluster: %s was created with a different member list; pass that list, "
+		       "or delete the directory if that cluster never started",
+		       settings->data);
+}
+
+static int check_directory(const char *dir, struct err *err)
+{
+	int r = trust_check_state(dir, TRUST_ALLOW_LINKS, err);
+
+	return r < 0 ? err_wrap(err, r, "cannot use data directory %s", dir) : 0;
+}
+
+/* Save the member list before the identity, so that a log never exists without the list. */
+static int create_roster(struct data_setup *h, const struct settings *settings, struct err *err)
+{
+	int r;
+
+	if (mkdir(settings->data, 0700) < 0 && errno != EEXIST) {
+		r = err_set_errno(err, -errno);
+		return err_wrap(err, r, "cannot create directory %s", settings->data);
+	}
+	r = check_directory(settings->data, err); /* another user may have created it first */
+	return r < 0 ? r : roster_save(&h->first, settings->data, err);
+}
+
+static int open_directory(struct data_setup *h, const struct settings *settings, struct err *err)
+{
+	struct data_directory_identity identity = { .cluster = settings->cluster,
+						    .member = settings->self,
+						    .protocol = settings->config->protocol };
+	int r = check_directory(settings->data, err);
+
+	h->directory = (struct data_directory){ .lock_fd = -1 };
+	if (r == 0)
+		r = data_directory_inspect(&h->directory, settings->data, err);
+	if (r == 0 && is_cluster_option_binding(settings) && !matches_cluster_option(h, settings)) {
+		r = reject_cluster_option(settings, err);
+	} else if (r == 0) {
+		identity.cluster = h->directory.cluster;
+		r = roster_load(&h->first, settings->data, err);
+		if (r == -ENOENT)
+			r = recover_roster(h, settings, err);
+		else if (r == 0)
+			r = check_identity(h, settings, &identity, err);
+	} else if (r == -ENOENT) {
+		r = choose_identity(h, settings, &identity, err);
+		if (r == 0)
+			r = create_roster(h, settings, err);
+	}
+	if (identity.protocol == NULL && h->directory.protocol[0] == '\0')
+		identity.protocol = "paxos"; /* the directory is new or has just been restored */
+	data_directory_release(&h->directory);
+	return r < 0 ? r : data_directory_open(&h->directory, settings->data, &identity, err);
+}
+
+/* Remove the mark of a first start. If that fails, the next start tries again. */
+static void remove_new_file(const char *dir)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL(SETTINGS_NEW_FILE));
+
+	(void)unlink(path);
+	mem_free(path);
+}
+
+int data_setup_open(struct data_setup *h, const struct settings *settings,
+		    const struct daemon_log *log, struct err *err)
+{
+	uint64_t until_ms = clock_now_ms() + BUSY_MS;
+	int r = open_directory(h, settings, err);
+
+	if (r == -EBUSY)
+		DAEMON_LOG(log, WARNING, "daemon",
+			   "waiting for another process to release the data directory", "data",
+			   settings->data);
+	for (; r == -EBUSY && clock_now_ms() < until_ms; r = open_directory(h, settings, err))
+		clock_pause(BUSY_STEP_MS);
+	if (r == 0 && settings->is_new)
+		remove_new_file(settings->data);
+	if (r == 0 && h->directory.is_new)
+		DAEMON_LOG(log, INFO, "daemon", "initialized an empty data directory", "data",
+			   settings->data);
+	if (r == 0 && settings->config->is_new && settings->config->dev_members == 0 &&
+	    !h->directory.is_new)
+		DAEMON_LOG(log, WARNING, "daemon",
+			   "the data directory already has a store; remove --new, which would "
+			   "create an empty store if the disk were not mounted",
+			   "data", settings->data);
+	return r < 0 ? r : incarnation_file_load(&h->incarnations, settings->data, err);
+}
+
+bool data_setup_is_known(struct data_setup *h, uint64_t commit)
+{
+	uint64_t self = h->directory.member;
+	bool is_confirmed = incarnations_find(&h->incarnations.known, self) != NULL;
+
+	h->newcomer = newcomer_begin(&h->first, self, commit > 0 || is_confirmed);
+	return h->newcomer.first == NULL;
+}
+
+void data_setup_close(struct data_setup *h)
+{
+	data_directory_release(&h->directory);
+}

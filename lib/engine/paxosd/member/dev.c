@@ -1,0 +1,308 @@
+/*
+ * Ports are reserved before any member starts, so they stay the same across restarts. The
+ * supervisor has no event loop; it only waits for signals, including SIGCHLD.
+ */
+#define BANNED_HOME_OF_ENVIRONMENT
+#include "engine/paxosd/member/dev.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "engine/paxosd/member/advertise.h"
+#include "engine/paxosd/member/member.h"
+#include "net/socket.h"
+#include "os/directory.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+#include "os/log_queue.h"
+#include "os/random.h"
+#include "replica/roster.h"
+
+#include "base/banned.h"
+
+enum {
+	MEMBERS_MAX = 9,
+	PATH_BYTES = 4096,
+	KEY_BYTES = 32,
+	REST_MS = 500 /* delay before restarting a dead member */
+};
+
+struct dev_member {
+	char name[24];
+	char data[PATH_BYTES + 32];
+	struct address client, peer;
+	int reserved[2]; /* sockets that hold the ports */
+	pid_t pid;
+};
+
+struct dev {
+	const struct paxosd_config *config;
+	struct daemon_settings *source;
+	struct daemon_log *log;
+	struct dev_member members[MEMBERS_MAX];
+	size_t count;
+	char dir[PATH_BYTES];
+	bool is_temporary;
+	struct buf cluster; /* the member list in the syntax of --cluster */
+	char key_file[PATH_BYTES + 32]; /* used if no other key file is configured */
+};
+
+/* Bind a socket to address, so that no other process can take the port. */
+static int reserve_address(struct span address, int *fd_out, struct address *out, struct err *err)
+{
+	if (!address_parse(address, out))
+		return err_set(err, -EINVAL, "%.*s: not an address", (int)address.len,
+			       address.data);
+	*fd_out = socket_reserve(out, out);
+	if (*fd_out >= 0)
+		return 0;
+	(void)err_set_errno(err, *fd_out);
+	return err_wrap(err, *fd_out, "cannot listen on %.*s", (int)address.len, address.data);
+}
+
+/*
+ * Reserve a member's ports. A new member gets free ports. A member with an existing directory gets
+ * its previous ports, because the other members know it by those and the list cannot change.
+ */
+static int reserve_ports(struct dev *d, struct dev_member *m, struct err *err)
+{
+	struct span client = SPAN_LITERAL("127.0.0.1:0"), peer = client;
+	const struct cluster_member *before = NULL;
+	struct cluster_members first = { .count = 0 };
+	char text[ADDRESS_TEXT_BYTES];
+	int r;
+
+	if (roster_load(&first, m->data, NULL) == 0)
+		before = cluster_members_find(&first, cluster_member_id(span_str(m->name)));
+	if (before != NULL && first.count != d->count)
+		return err_hint(err,
+				err_set(err, -EINVAL, "%s contains a cluster of %u members", d->dir,
+					first.count),
+				"use --dev %u", first.count);
+	if (before != NULL) {
+		client = cluster_member_address(before->client_urls);
+		peer = cluster_member_address(before->peer_urls);
+	}
+	r = reserve_address(client, &m->reserved[0], &m->client, err);
+	if (r == 0)
+		r = reserve_address(peer, &m->reserved[1], &m->peer, err);
+	if (r < 0)
+		return r;
+	buf_addf(&d->cluster, "%s%s=%s", d->cluster.size == 0 ? "" : ",", m->name,
+		 address_text(&m->peer, text));
+	buf_addf(&d->cluster, "/%s", address_text(&m->client, text));
+	return buf_error(&d->cluster);
+}
+
+/* Generate a key, so that other local users cannot impersonate a member. */
+static int make_key(struct dev *d, struct err *err)
+{
+	struct file_replace file = FILE_REPLACE_INIT;
+	uint8_t key[KEY_BYTES];
+	mode_t mask = umask(077);
+	int r;
+
+	random_fill(key, sizeof(key));
+	(void)snprintf(d->key_file, sizeof(d->key_file), "%s/dev.key", d->dir);
+	r = file_replace_open_secret(&file, d->key_file, err);
+	(void)umask(mask);
+	if (r == 0 && (r = fd_write(file.fd, span_of(key, sizeof(key)))) < 0)
+		(void)err_set_errno(err, r);
+	if (r == 0)
+		r = file_replace_commit(&file, err);
+	file_replace_release(&file);
+	return r < 0 ? err_wrap(err, r, "cannot write the members' key") : 0;
+}
+
+static int prepare(struct dev *d, struct err *err)
+{
+	const char *temp = d->config->temp_dir;
+	int r = 0;
+
+	d->is_temporary = d->config->data == NULL;
+	if (d->is_temporary) {
+		(void)snprintf(d->dir, sizeof(d->dir), "%s/paxosd-XXXXXX",
+			       temp == NULL || temp[0] == '\0' ? "/tmp" : temp);
+		r = mkdtemp(d->dir) == NULL ? -errno : 0;
+	} else {
+		(void)snprintf(d->dir, sizeof(d->dir), "%s", d->config->data);
+		r = mkdir(d->dir, 0700) < 0 && errno != EEXIST ? -errno : 0;
+	}
+	if (r < 0) {
+		(void)err_set_errno(err, r);
+		return err_wrap(err, r, "cannot create directory %s", d->dir);
+	}
+	for (size_t i = 0; i < d->count && r == 0; i++) {
+		struct dev_member *m = &d->members[i];
+
+		(void)snprintf(m->name, sizeof(m->name), "n%zu", i + 1);
+		(void)snprintf(m->data, sizeof(m->data), "%s/%s", d->dir, m->name);
+		r = reserve_ports(d, m, err);
+	}
+	return r < 0 ? r : make_key(d, err);
+}
+
+/* Run a member in the child process. This function does not return. */
+static void run_member(struct dev *d, struct dev_member *m, int ready_fd)
+{
+	struct paxosd_config config = *d->config;
+	enum exit_code code = EXIT_USAGE;
+	struct settings settings;
+	struct err err;
+
+	config.name = m->name;
+	config.data = m->data;
+	config.cluster = d->cluster.data;
+	config.is_new = true;
+	config.daemon.ready_fd = ready_fd;
+	config.dev_key_file = d->key_file;
+	(void)unsetenv("NOTIFY_SOCKET"); /* one member does not make the cluster ready */
+	(void)prctl(PR_SET_NAME, m->name);
+	if (settings_resolve(&settings, &config, &config, &err) < 0) {
+		log_error_cause(&err, "%s", m->name);
+	} else {
+		settings.clients = (struct address_list){ .count = 1, .all = { m->client } };
+		/* Listen even in a single-member cluster, since the port is reserved. */
+		settings.peers = (struct address_list){ .count = 1, .all = { m->peer } };
+		code = member_run(&settings, d->source, d->log);
+	}
+	settings_release(&settings);
+	log_queue_flush();
+	_exit((int)code);
+}
+
+/* Start a member and wait until it is ready. Return 0, or a negative errno if it failed. */
+static int start(struct dev *d, struct dev_member *m)
+{
+	pid_t parent = getpid();
+	sigset_t none;
+	int ends[2];
+	char byte;
+	int64_t n;
+
+	if (pipe(ends) < 0)
+		return -errno;
+	m->pid = fork();
+	if (m->pid == 0) {
+		sigemptyset(&none);
+		(void)sigprocmask(SIG_SETMASK, &none, NULL);
+		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+		(void)fd_close(ends[0]);
+		if (getppid() != parent)
+			_exit(EXIT_IO); /* the parent died before prctl */
+		run_member(d, m, ends[1]);
+	}
+	(void)fd_close(ends[1]);
+	n = m->pid < 0 ? -EAGAIN : fd_read(ends[0], &byte, 1);
+	(void)fd_close(ends[0]);
+	return n == 1 ? 0 : -ECHILD;
+}
+
+static void print_members(const struct dev *d, struct out *out)
+{
+	char text[ADDRESS_TEXT_BYTES], line[ADDRESS_TEXT_BYTES + 64];
+
+	for (size_t i = 0; i < d->count; i++) {
+		const struct dev_member *m = &d->members[i];
+		int size = snprintf(line, sizeof(line), "%s\t%s://%s\t%d\n", m->name,
+				    advertise_scheme(d->config), address_text(&m->client, text),
+				    (int)m->pid);
+
+		out_add(out, span_of(line, (size_t)size));
+	}
+	(void)out_flush(out); /* errors are reported at exit */
+}
+
+/* Restart members that die, until this process receives a termination signal. */
+static void supervise_members(struct dev *d, const sigset_t *signals)
+{
+	struct timespec rest = { .tv_nsec = REST_MS * 1000000 };
+	pid_t pid;
+
+	for (;;) {
+		int number = sigwaitinfo(signals, NULL);
+
+		if (number < 0)
+			continue; /* interrupted by a stop or a suspend */
+		if (number != SIGCHLD)
+			return;
+		while ((pid = waitpid(-1, NULL, WNOHANG)) > 0) {
+			for (size_t i = 0; i < d->count; i++) {
+				struct dev_member *m = &d->members[i];
+
+				if (m->pid != pid)
+					continue;
+				DAEMON_LOG(d->log, WARNING, "dev", "member died", "member",
+					   m->name);
+				(void)nanosleep(&rest, NULL);
+				(void)start(d, m); /* a failure raises SIGCHLD again */
+			}
+		}
+	}
+}
+
+static void stop_members(struct dev *d)
+{
+	for (size_t i = 0; i < d->count; i++)
+		if (d->members[i].pid > 0)
+			(void)kill(d->members[i].pid, SIGTERM);
+	for (size_t i = 0; i < d->count; i++) {
+		struct dev_member *m = &d->members[i];
+
+		if (m->pid > 0)
+			(void)waitpid(m->pid, NULL, 0);
+		(void)fd_close(m->reserved[0]);
+		(void)fd_close(m->reserved[1]);
+	}
+	if (d->is_temporary)
+		(void)directory_remove(AT_FDCWD, d->dir); /* leftovers only waste space */
+	buf_release(&d->cluster);
+}
+
+enum exit_code dev_run(struct daemon_settings *source, struct daemon_log *log, struct out *out)
+{
+	const struct paxosd_config *config = daemon_settings_values(source);
+	struct dev *d = mem_zalloc(1, sizeof(*d));
+	enum exit_code code = EXIT_YES;
+	struct sigaction hangup;
+	sigset_t signals;
+	struct err err;
+	int r;
+
+	*d = (struct dev){ .config = config,
+			   .source = source,
+			   .log = log,
+			   .count = config->dev_members,
+			   .cluster = BUF_INIT(1 << 16) };
+	for (size_t i = 0; i < d->count; i++)
+		d->members[i].reserved[0] = d->members[i].reserved[1] = -1;
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGCHLD);
+	if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+		sigaddset(&signals, SIGHUP); /* exit with the terminal, unless under nohup */
+	(void)sigprocmask(SIG_BLOCK, &signals, NULL);
+	r = prepare(d, &err);
+	if (r == 0)
+		daemon_log_open(log, (enum daemon_log_format)config->daemon.log_format);
+	for (size_t i = 0; i < d->count && r == 0; i++)
+		if ((r = start(d, &d->members[i])) < 0)
+			(void)err_set(&err, r, "member %s did not start", d->members[i].name);
+	if (r == 0) {
+		print_members(d, out);
+		supervise_members(d, &signals);
+	} else {
+		log_failure(&err);
+		code = r == -EINVAL ? EXIT_USAGE : exit_from_errno(r);
+	}
+	stop_members(d);
+	mem_free(d);
+	return code;
+}

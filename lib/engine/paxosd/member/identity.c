@@ -1,0 +1,190 @@
+/*
+ * An address is local if an interface has it. Trying to bind it would not tell, because hosts with
+ * floating addresses often allow binding any address (net.ipv4.ip_nonlocal_bind).
+ */
+#include "engine/paxosd/member/identity.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "replica/roster.h"
+#include "storage/data_directory.h"
+
+#include "base/banned.h"
+
+bool identity_read(struct cluster_member *out, const char *dir)
+{
+	const struct cluster_member *self = NULL;
+	struct data_directory directory;
+	struct cluster_members first;
+
+	if (data_directory_peek(&directory, dir, NULL) == 0 && roster_peek(&first, dir))
+		self = cluster_members_find(&first, directory.member);
+	if (self != NULL)
+		*out = *self;
+	data_directory_release(&directory);
+	return self != NULL;
+}
+
+/* --- Names. */
+
+static void read_host_name(char name[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	memset(name, 0, CORE_ADDRESS_BYTES_MAX + 1);
+	(void)gethostname(name, CORE_ADDRESS_BYTES_MAX); /* the name stays empty on failure */
+}
+
+void identity_host_name(char name[static CORE_ADDRESS_BYTES_MAX + 1])
+{
+	read_host_name(name);
+	name[strcspn(name, ".")] = '\0';
+}
+
+/* Compare host names without regard to case. A name without a domain matches in any domain. */
+static bool is_same_host_name(struct span a, struct span b)
+{
+	if (span_find(a, '.') == a.len || span_find(b, '.') == b.len) {
+		a.len = span_find(a, '.');
+		b.len = span_find(b, '.');
+	}
+	return a.len > 0 && span_case_equal(a, b);
+}
+
+static bool has_host_name(const struct cluster_member *member)
+{
+	struct span peer = cluster_member_address(member->peer_urls);
+	char host[CORE_ADDRESS_BYTES_MAX + 1];
+	struct address number;
+
+	read_host_name(host);
+	return is_same_host_name(span_str(member->name), span_str(host)) ||
+	       (!address_parse(peer, &number) &&
+		is_same_host_name(span_of(peer.data, span_find(peer, ':')), span_str(host)));
+}
+
+/* --- Addresses. */
+
+static bool is_on_interface(const struct address *address)
+{
+	bool is_found = address_is_loopback(address);
+	struct ifaddrs *all;
+
+	if (is_found || getifaddrs(&all) < 0)
+		return is_found;
+	for (const struct ifaddrs *i = all; i != NULL && !is_found; i = i->ifa_next) {
+		int family = i->ifa_addr == NULL ? AF_UNSPEC : i->ifa_addr->sa_family;
+		struct address own = { .size = family == AF_INET ? sizeof(struct sockaddr_in)
+								 : sizeof(struct sockaddr_in6) };
+
+		if (family != AF_INET && family != AF_INET6)
+			continue;
+		memcpy(own.bytes, i->ifa_addr, own.size);
+		is_found = address_is_same_host(&own, address);
+	}
+	freeifaddrs(all);
+	return is_found;
+}
+
+static bool is_same_port(const struct address *a, const struct address *b)
+{
+	char a_text[ADDRESS_TEXT_BYTES], b_text[ADDRESS_TEXT_BYTES];
+
+	return strcmp(strrchr(address_text(a, a_text), ':'),
+		      strrchr(address_text(b, b_text), ':')) == 0;
+}
+
+/* Return whether one of the listening addresses accepts connections to the local address. */
+static bool is_covered(const struct address *address, const struct address_list *listening)
+{
+	for (uint32_t i = 0; i < listening->count; i++) {
+		const struct address *one = &listening->all[i];
+
+		if (address_is_any(one) ? is_same_port(one, address) : address_equal(one, address))
+			return true;
+	}
+	return false;
+}
+
+bool identity_is_local(const struct cluster_member *member, const char *listen_peer)
+{
+	struct address_list peer = { .count = 0 }, listening = { .count = 0 };
+
+	if (address_resolve_urls(span_str(member->peer_urls), &peer, NULL) < 0 ||
+	    (listen_peer != NULL && address_resolve(span_str(listen_peer), &listening, NULL) < 0))
+		return false;
+	for (uint32_t i = 0; i < peer.count; i++)
+		if (is_on_interface(&peer.all[i]) &&
+		    (listen_peer == NULL || is_covered(&peer.all[i], &listening)))
+			return true;
+	return false;
+}
+
+/* Store the members for which identity_is_local holds, and return their number. */
+static size_t find_local(const struct cluster_member *found[static CORE_MEMBERS_MAX],
+			 const struct cluster_members *members, const char *listen_peer)
+{
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < members->count; i++)
+		if (identity_is_local(&members->all[i], listen_peer))
+			found[count++] = &members->all[i];
+	return count;
+}
+
+/* Return an error if a member's address cannot be resolved, because it may be that of this host. */
+static int check_resolvable(const struct cluster_members *members, struct err *err)
+{
+	for (uint32_t i = 0; i < members->count; i++) {
+		struct address_list list = { .count = 0 };
+		int r = address_resolve_urls(span_str(members->all[i].peer_urls), &list, err);
+
+		if (r == -EHOSTUNREACH)
+			return err_wrap(err, r, "--cluster: cannot tell which member is this host");
+	}
+	return 0;
+}
+
+int identity_find(char name[static CORE_ADDRESS_BYTES_MAX + 1],
+		  const struct cluster_members *members, const char *listen_peer, struct err *err)
+{
+	const struct cluster_member *found[CORE_MEMBERS_MAX], *narrowed[CORE_MEMBERS_MAX];
+	size_t count = 0;
+
+	for (uint32_t i = 0; i < members->count; i++)
+		if (has_host_name(&members->all[i]))
+			found[count++] = &members->all[i];
+	if (count != 1) {
+		/* Check first, so that a name server that returns in between is harmless. */
+		int r = check_resolvable(members, err);
+
+		count = find_local(found, members, NULL);
+		if (count == 0 && r < 0)
+			return r;
+	}
+	if (count > 1 && listen_peer != NULL && find_local(narrowed, members, listen_peer) == 1) {
+		found[0] = narrowed[0];
+		count = 1;
+	}
+	if (count > 1)
+		return err_hint(
+			err,
+			err_set(err, -EINVAL,
+				"--cluster: both %s and %s have a peer address on this host",
+				found[0]->name, found[1]->name),
+			"select one with --name");
+	if (count == 0) {
+		read_host_name(name);
+		return err_hint(err,
+				err_set(err, -ENOENT,
+					"--cluster: no member has the name of this host (%s) or "
+					"one of its addresses",
+					name),
+				"specify --name");
+	}
+	memcpy(name, found[0]->name, sizeof(found[0]->name));
+	return 0;
+}

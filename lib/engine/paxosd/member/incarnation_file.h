@@ -1,0 +1,52 @@
+/*
+ * Keeps a member's table of incarnations (core/cluster/incarnations) in its data directory.
+ *
+ * The table also has a record of the member itself, once enough peers have confirmed that it is new
+ * (core/cluster/newcomer). Generations are saved in the thread pool, so that no request waits for
+ * them.
+ */
+#ifndef ENGINE_PAXOSD_MEMBER_INCARNATION_FILE_H
+#define ENGINE_PAXOSD_MEMBER_INCARNATION_FILE_H
+
+#include <pthread.h>
+
+#include "base/err.h"
+#include "core/cluster/incarnations.h"
+#include "net/loop.h"
+
+/* Report the end of a background save. err is NULL if `saved` is now durable. */
+typedef void incarnation_saved_fn(void *arg, const struct incarnations *saved,
+				  const struct err *err);
+
+struct incarnation_file {
+	struct incarnations known;
+	bool is_dirty; /* set by the caller when it changes `known` */
+	/* Set by the caller before the first background save. */
+	struct loop *loop;
+	incarnation_saved_fn *on_saved;
+	void *arg;
+	/* Private. */
+	const char *dir;
+	pthread_mutex_t mutex; /* protects the file and `saved` */
+	struct incarnations saved;
+	bool is_saving, is_requested;
+	int result;
+	struct err err;
+};
+
+/*
+ * Load the table from dir, which must outlive f. A missing file yields an empty table. The file
+ * holds two copies, and is rewritten if one is corrupt. Return 0, -EBADMSG if both copies are
+ * corrupt or the format is unsupported, or another negative errno.
+ */
+int incarnation_file_load(struct incarnation_file *f, const char *dir, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Write the table durably, and wait for that. Return 0 or a negative errno. */
+int incarnation_file_save(struct incarnation_file *f, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Save the table in the background if it is dirty. After a failure, it is dirty again. */
+void incarnation_file_flush(struct incarnation_file *f);
+
+#endif

@@ -1,0 +1,40 @@
+/*
+ * Asks the other members of --cluster for this member's identity and the current member list.
+ */
+#ifndef ENGINE_PAXOSD_MEMBER_JOIN_H
+#define ENGINE_PAXOSD_MEMBER_JOIN_H
+
+#include "base/err.h"
+#include "engine/paxosd/member/settings.h"
+
+struct join {
+	uint64_t cluster, self; /* IDs of the cluster and of this member */
+	const char *protocol; /* a name from core_protocols */
+	struct cluster_members members; /* includes this member, with its name */
+};
+
+/* Return whether --cluster lists a member other than this one. */
+bool join_has_servers(const struct settings *settings);
+
+/* Validate --join-cert, if it is specified, without connecting. Return 0 or a negative errno. */
+int join_check(const struct settings *settings, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Poll the other members (advertise_guess_url) until the member list includes this member. This
+ * member is the learner that has its name, or whose peer URL matches --listen-peer or is local. It
+ * takes the name that it was added with, or else settings->name.
+ *
+ * For https URLs, the member presents --join-cert, or else its server certificate if its own
+ * settings require client certificates.
+ *
+ * Return 0 or a negative errno, including:
+ * - -EHOSTUNREACH: no server responds, or the member has not been added after about ten seconds.
+ * - -EPERM: the cluster has a voter of this name, which has therefore lost its data.
+ * - -EACCES: a certificate was refused.
+ * - -EINVAL: the response is unusable, or contradicts --protocol or --name.
+ */
+int join_query(struct join *out, const struct settings *settings, struct err *err)
+	__attribute__((warn_unused_result));
+
+#endif

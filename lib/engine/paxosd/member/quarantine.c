@@ -1,0 +1,38 @@
+/*
+ * The mark is the file DIR/quarantine. Only its existence matters; its text is for the operator.
+ */
+#include "engine/paxosd/member/quarantine.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "os/file.h"
+
+#include "base/banned.h"
+
+int quarantine_mark(const char *dir, const char *why, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("quarantine"));
+	int r = file_write(path, span_str(why), err);
+
+	if (r < 0)
+		r = err_wrap(err, r, "cannot write %s", path);
+	mem_free(path);
+	return r;
+}
+
+int quarantine_check(const char *dir, struct err *err)
+{
+	char *path = path_join(span_str(dir), SPAN_LITERAL("quarantine"));
+	int r = 0;
+
+	if (access(path, F_OK) == 0)
+		r = err_set(err, -EBADMSG,
+			    "this member's data cannot be trusted, for the reason in %s; if the "
+			    "others have a quorum, use 'paxosctl member replace'",
+			    path);
+	mem_free(path);
+	return r;
+}

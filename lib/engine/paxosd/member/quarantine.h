@@ -1,0 +1,17 @@
+/*
+ * Marks a data directory that can no longer be trusted, so that its member never serves again, even
+ * after a restart at which no peer can report the fault.
+ */
+#ifndef ENGINE_PAXOSD_MEMBER_QUARANTINE_H
+#define ENGINE_PAXOSD_MEMBER_QUARANTINE_H
+
+#include "base/err.h"
+
+/* Mark dir durably, with the reason for the operator. Return 0 or a negative errno. */
+int quarantine_mark(const char *dir, const char *why, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return -EBADMSG if dir is marked, and 0 otherwise. */
+int quarantine_check(const char *dir, struct err *err) __attribute__((warn_unused_result));
+
+#endif

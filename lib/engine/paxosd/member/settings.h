@@ -1,0 +1,77 @@
+/*
+ * Turns the options into a member's settings: resolves addresses, derives IDs, reads the
+ * credentials, and validates everything that does not depend on the data directory.
+ *
+ * With --cluster, a member's ID is a hash of its name and the cluster's ID is a hash of the member
+ * list, so the members of a new cluster agree on them without communicating. An existing data
+ * directory or the cluster that is joined overrides these IDs (data_setup.h).
+ *
+ * The list stays in a configuration while members come and go. It therefore creates a cluster only
+ * at a first start that is marked as new. Otherwise it merely tells a member with an empty data
+ * directory where to find the cluster (join.h), and supplies changed addresses (addresses.h).
+ */
+#ifndef ENGINE_PAXOSD_MEMBER_SETTINGS_H
+#define ENGINE_PAXOSD_MEMBER_SETTINGS_H
+
+#include "base/err.h"
+#include "core/cluster/members.h"
+#include "engine/paxosd/member/config.h"
+#include "engine/paxosd/member/credentials.h"
+#include "net/address.h"
+
+#define SETTINGS_NEW_FILE "new" /* in the data directory */
+
+struct settings {
+	const struct paxosd_config *config; /* the settings in effect; a reload replaces them */
+	const struct paxosd_config *given; /* the command line alone */
+	char name[CORE_ADDRESS_BYTES_MAX + 1]; /* of this member */
+	uint64_t cluster, self; /* IDs; cluster is 0 unless --cluster describes this member */
+	bool is_new; /* --new, or the file SETTINGS_NEW_FILE, allows creating a cluster */
+	struct cluster_members members; /* from --cluster, or else only this member */
+	struct cluster_members listed; /* --cluster, even if it does not describe this member */
+	struct address_list clients, peers; /* listening addresses; peers may be empty */
+	int reserved_fds[ADDRESS_LIST_MAX + 1]; /* sockets that hold ports chosen for ":0" */
+	size_t reserved_count;
+	char *data; /* path of the data directory */
+	struct credentials credentials;
+};
+
+/* Validate the value of an option. Return NULL, or the reason why the value is invalid. */
+const char *settings_check_name(const char *text);
+const char *settings_check_address(const char *text);
+const char *settings_check_origin(const char *text);
+const char *settings_check_cluster(const char *text);
+const char *settings_check_protocol(const char *text);
+
+/*
+ * Fill p from config, which is the command line (given) merged with the configuration file. Both
+ * must outlive p. The data directory may be read, but is neither locked nor changed.
+ *
+ * Return 0, -EINVAL for a usage error, or another negative errno, for example from reading a key
+ * file. Call settings_release in either case.
+ */
+int settings_resolve(struct settings *p, const struct paxosd_config *config,
+		     const struct paxosd_config *given, struct err *err)
+	__attribute__((warn_unused_result));
+
+/* Return the entry of --cluster with this name, or NULL. */
+const struct cluster_member *settings_find_listed(const struct settings *p, const char *name);
+
+/* Free the settings and release the reserved ports. */
+void settings_release(struct settings *p);
+
+/* Return -EINVAL unless the heartbeat interval is shorter than the election timeout. */
+int settings_validate_timeouts(const struct paxosd_config *config, struct err *err)
+	__attribute__((warn_unused_result));
+
+/*
+ * Return whether the member listens for clients on a non-loopback address without --insecure, so
+ * that remote clients must authenticate.
+ */
+bool settings_needs_passwords(const struct settings *p);
+
+/* Return -EINVAL if other hosts can reach an address in list and there is no key; otherwise 0. */
+int settings_validate_peers(const struct settings *p, const struct address_list *list,
+			    struct err *err) __attribute__((warn_unused_result));
+
+#endif
