@@ -91,7 +91,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 				  .has_default_wait = !has_wait && !c->never_waits };
 	struct buf slot_key = BUF_INIT(LIMIT_KV_KEY_BYTES);
 	const char *key = operands.items[0];
-	struct slot slot = { .span_ms = 0 };
+	struct calendar_slot slot = { .span_ms = 0 };
 	struct display display;
 	enum exit_code code;
 
@@ -132,7 +132,7 @@ static enum exit_code run_run(const void *given, struct opt_operands operands, s
 
 static const char *validate_slot(const char *text)
 {
-	struct slot slot;
+	struct calendar_slot slot;
 
 	return slot_parse(text, &slot) ? NULL : "must be day, week, month or a TIME such as 1h";
 }

@@ -21,10 +21,10 @@ enum {
 
 const char *const slot_names[] = { "day", "week", "month", NULL };
 
-bool slot_parse(const char *text, struct slot *out)
+bool slot_parse(const char *text, struct calendar_slot *out)
 {
 	/* In the order of slot_names, with an extra hour for the end of daylight saving time. */
-	static const struct slot parts[] = {
+	static const struct calendar_slot parts[] = {
 		{ "%Y-%m-%d", (uint64_t)25 * HOUR_MS },
 		{ "%G-W%V", (uint64_t)(7 * 24 + 1) * HOUR_MS },
 		{ "%Y-%m", (uint64_t)(31 * 24 + 1) * HOUR_MS },
@@ -35,7 +35,7 @@ bool slot_parse(const char *text, struct slot *out)
 			*out = parts[i];
 			return true;
 		}
-	*out = (struct slot){ .format = NULL };
+	*out = (struct calendar_slot){ .format = NULL };
 	return num_parse_duration(span_str(text), 1000, (uint64_t)1 << 40, &out->span_ms) == 0;
 }
 
@@ -53,7 +53,8 @@ static void add_local(const char *format, uint64_t time_s, struct buf *out)
 	buf_add_str(out, text);
 }
 
-void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out)
+void slot_add_key(const struct calendar_slot *slot, const char *key, uint64_t now_ms,
+		  struct buf *out)
 {
 	buf_addf(out, "%s.", key);
 	if (slot->format != NULL)

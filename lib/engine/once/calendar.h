@@ -12,7 +12,7 @@
 #include "base/buf.h"
 #include "base/num.h"
 
-struct slot {
+struct calendar_slot {
 	/* strftime(3) format of a calendar period; NULL: a fixed period in UTC. */
 	const char *format;
 	uint64_t span_ms; /* maximum length of the period */
@@ -25,13 +25,14 @@ extern const char *const slot_names[];
  * Parse "day", "week" (ISO 8601), "month" or a duration of at least 1s. Return false if text is
  * invalid.
  */
-bool slot_parse(const char *text, struct slot *out);
+bool slot_parse(const char *text, struct calendar_slot *out);
 
 /*
  * Append key and the name of the period that contains now_ms (Unix time) to out, as in
  * "nightly.2026-12-24". A fixed period is named by its start in seconds since the epoch.
  */
-void slot_add_key(const struct slot *slot, const char *key, uint64_t now_ms, struct buf *out);
+void slot_add_key(const struct calendar_slot *slot, const char *key, uint64_t now_ms,
+		  struct buf *out);
 
 /* Append time_s, in seconds since the epoch, as a local time such as "2026-12-24 13:30". */
 void calendar_add_time(uint64_t time_s, struct buf *out);

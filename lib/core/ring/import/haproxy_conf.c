@@ -34,7 +34,7 @@ struct haproxy_server {
 };
 
 /* The settings of a section, which a backend can inherit. */
-struct settings {
+struct haproxy_settings {
 	bool is_hashing, is_consistent, is_avalanched, is_http, uses_all_backups;
 	struct span balance; /* arguments of "balance", without any comment */
 	struct span function; /* hash function; empty for the default */
@@ -57,12 +57,12 @@ struct server_index {
 struct haproxy_parser {
 	struct sections *sections;
 	struct server_index *index;
-	struct settings now; /* settings of the current section */
+	struct haproxy_settings now; /* settings of the current section */
 	struct haproxy_server *servers; /* of the current section */
 	size_t server_count, server_cap;
 	bool is_in_defaults, is_in_proxy; /* a proxy is a frontend, backend, listen or defaults */
 	struct span dual_stack, source_rewrite, uri_rewrite; /* such a line in any section */
-	struct settings *defaults; /* all completed defaults sections */
+	struct haproxy_settings *defaults; /* all completed defaults sections */
 	size_t count, cap;
 	struct map places; /* maps a name to its index in defaults */
 };
@@ -290,7 +290,7 @@ bool haproxy_is_hashing(struct span balance)
 /* Parse "hash-type METHOD [FUNCTION [avalanche]]", which overrides all three settings. */
 static void read_hash_type(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
-	struct settings *s = &r->now;
+	struct haproxy_settings *s = &r->now;
 	struct span method = SPAN_LITERAL(""), modifier;
 
 	(void)cut_word(&rest, &method); /* a missing method is rejected below */
@@ -306,7 +306,7 @@ static void read_hash_type(struct haproxy_parser *r, struct span keyword, struct
 
 static void read_balance(struct haproxy_parser *r, struct span rest)
 {
-	struct settings *s = &r->now;
+	struct haproxy_settings *s = &r->now;
 	struct span word;
 
 	s->is_hashing = haproxy_is_hashing(rest);
@@ -361,7 +361,7 @@ static bool continues_with(struct span rest, const char *list)
 static void read_setting(struct haproxy_parser *r, struct span keyword, struct span rest)
 {
 	const struct span none = span_of(NULL, 0);
-	struct settings *s = &r->now;
+	struct haproxy_settings *s = &r->now;
 
 	if (keywords_have("default-server", keyword))
 		read_server_words(r, &s->server, rest);
@@ -444,7 +444,7 @@ static void warn_key_changes(const struct haproxy_parser *r)
 }
 
 /* Report the settings of a backend that a ring cannot express. */
-static void check_settings(struct sections *m, const struct settings *s)
+static void check_settings(struct sections *m, const struct haproxy_settings *s)
 {
 	if (s->unread.data != NULL)
 		sections_add_unread(m, s->unread);
@@ -472,7 +472,7 @@ static void check_settings(struct sections *m, const struct settings *s)
 static void end_section(struct haproxy_parser *r)
 {
 	struct sections *m = r->sections;
-	const struct settings *s = &r->now;
+	const struct haproxy_settings *s = &r->now;
 
 	if (r->is_in_defaults) {
 		r->defaults = mem_room(r->defaults, r->count, &r->cap, sizeof(r->defaults[0]));
@@ -510,11 +510,12 @@ static void begin_section(struct haproxy_parser *r, struct span kind, struct spa
 	r->is_in_defaults = keywords_have("defaults", kind);
 	r->is_in_proxy = is_backend || keywords_have("defaults frontend", kind);
 	r->now = is_backend && r->count > 0 ? r->defaults[r->count - 1]
-					    : (struct settings){ .is_hashing = false };
+					    : (struct haproxy_settings){ .is_hashing = false };
 	if (count >= 2 && keywords_have("from", words[count - 2])) {
 		const uint64_t *place = map_find(&r->places, words[count - 1]);
 
-		r->now = place != NULL ? r->defaults[*place] : (struct settings){ .unread = kind };
+		r->now = place != NULL ? r->defaults[*place]
+				       : (struct haproxy_settings){ .unread = kind };
 		count -= 2;
 	}
 	if (is_backend && count > 0)

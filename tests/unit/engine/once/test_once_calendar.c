@@ -17,7 +17,7 @@ enum {
 static void key_is(const char *slot, uint64_t time_s, const char *key)
 {
 	struct buf b = BUF_INIT(100);
-	struct slot s;
+	struct calendar_slot s;
 
 	assert_int_equal(setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1), 0);
 	tzset();
@@ -42,7 +42,7 @@ static void test_once_calendar__days_stay_distinct_when_dst_begins(void **state)
 static void test_once_calendar__a_25_hour_day_is_one_slot(void **state)
 {
 	const uint64_t midnight = 1792879200; /* 2026-10-25 00:00 in Berlin */
-	struct slot day;
+	struct calendar_slot day;
 
 	(void)state;
 	key_is("day", midnight - 1, "job.2026-10-24");
@@ -63,7 +63,7 @@ static void test_once_calendar__weeks_and_months_have_calendar_keys(void **state
 
 static void test_once_calendar__invalid_slot_names_are_rejected(void **state)
 {
-	struct slot s;
+	struct calendar_slot s;
 
 	(void)state;
 	assert_false(slot_parse("", &s));
