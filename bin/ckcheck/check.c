@@ -15,11 +15,11 @@
 #include "engine/ckcheck/scan/failure_sample.h"
 #include "engine/ckcheck/scan/hint_path.h"
 #include "engine/ckcheck/set/set_kind.h"
+#include "engine/ckcheck/single/check_one.h"
+#include "engine/ckcheck/single/expected.h"
 #include "net/http/download.h"
 #include "os/log.h"
-#include "check_one.h"
 #include "common_options.h"
-#include "expected.h"
 #include "inputs.h"
 
 #include "base/banned.h"
@@ -232,7 +232,7 @@ static enum exit_code check_run(const void *arg, struct opt_operands operands, s
 		return EXIT_USAGE;
 	}
 	if (options->expected != NULL)
-		return check_one(config, options->expected, operands.items[0], out);
+		return check_one_file(config, options->expected, operands.items[0], out);
 	/* With a key, nothing is parsed before it has been authenticated. */
 	if (refuse_digest(operands) ||
 	    (!config->is_recursive && config->hmac == NULL && refuse_data_file(operands)))

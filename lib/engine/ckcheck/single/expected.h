@@ -1,8 +1,8 @@
 /*
  * The digests that one input must match, and their syntax on the command line.
  */
-#ifndef CKCHECK_EXPECTED_H
-#define CKCHECK_EXPECTED_H
+#ifndef ENGINE_CKCHECK_SINGLE_EXPECTED_H
+#define ENGINE_CKCHECK_SINGLE_EXPECTED_H
 
 #include "base/exit.h"
 #include "codec/manifest/manifest.h"

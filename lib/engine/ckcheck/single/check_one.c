@@ -2,15 +2,15 @@
  * Unlike a name in a manifest, the path is never respelled: the file that is verified must be the
  * one that the user's next command opens.
  */
-#include "check_one.h"
+#include "engine/ckcheck/single/check_one.h"
 
 #include <string.h>
 
 #include "cli/standard_input.h"
 #include "codec/manifest/manifest_digest.h"
 #include "engine/ckcheck/scan/hash_pool.h"
+#include "engine/ckcheck/single/expected.h"
 #include "os/log.h"
-#include "expected.h"
 
 #include "base/banned.h"
 
@@ -80,8 +80,8 @@ static void report(void *context, void *arg)
 		log_error_cause(&job->err, "%s", c->path);
 }
 
-enum exit_code check_one(const struct verify_config *config, const char *digest, const char *path,
-			 struct out *out)
+enum exit_code check_one_file(const struct verify_config *config, const char *digest,
+			      const char *path, struct out *out)
 {
 	struct check_one c = {
 		.config = config, .digest = digest, .path = path, .out = out, .code = EXIT_INTERNAL

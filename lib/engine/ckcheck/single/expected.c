@@ -1,7 +1,7 @@
 /*
  * Apart from its prefix, a digest is parsed like a manifest line that has no name.
  */
-#include "expected.h"
+#include "engine/ckcheck/single/expected.h"
 
 #include <string.h>
 

@@ -1,0 +1,239 @@
+/*
+ * An audit first verifies the listed files, and then walks the directories for unlisted ones.
+ * An unlisted file counts as moved if it has the digest of a missing file. Each missing file
+ * matches at most one unlisted file, so further copies are reported as new.
+ */
+#include "engine/ckcheck/compare/audit.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/move_detect.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/hash_pool.h"
+#include "engine/ckcheck/scan/path_aliases.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct missing_file {
+	char *path;
+	bool has_moved;
+};
+
+struct tree_audit {
+	const struct verify_config *config;
+	struct out *out;
+	struct sidecars sidecars;
+	struct map listed; /* known names -> index into missing + 1, or 0 if not missing */
+	struct path_aliases directory; /* the directory being walked */
+	struct move_detect moves; /* digests of missing files -> index into missing */
+	struct missing_file *missing;
+	size_t missing_count, missing_cap;
+	uint32_t algs; /* bit set of the missing files' algorithms */
+	char **new_files; /* unlisted paths; NULL once identified as moved */
+	size_t new_count, new_cap;
+	size_t next; /* index into new_files of the next hash result */
+	uint64_t new_bytes;
+	uint64_t moved;
+	enum exit_code code;
+};
+
+/* Note a verified entry. Return true to defer its verdict, as a missing file may have moved. */
+static bool on_entry(void *context, const struct hash_job *job)
+{
+	struct tree_audit *a = context;
+	uint32_t algs = job->algs | job->algs_fallback;
+	uint64_t *number;
+
+	(void)map_add(&a->listed, path_strip_dot(job->path), 0); /* a name may have several lines */
+	if (job->verdict != HASH_MISSING)
+		return false;
+	number = map_find(&a->listed, path_strip_dot(job->path));
+	if (*number == 0) {
+		a->missing = mem_room(a->missing, a->missing_count, &a->missing_cap,
+				      sizeof(*a->missing));
+		a->missing[a->missing_count++] =
+			(struct missing_file){ .path = mem_copy(job->path, strlen(job->path)) };
+		*number = a->missing_count;
+	}
+	if (algs == 0)
+		return true; /* a link has no digest, and a simple checksum is too weak */
+	a->algs |= algs;
+	move_detect_add(
+		&a->moves,
+		span_of(job->expected, digest_alg((enum digest_id)__builtin_ctz(algs))->size),
+		*number - 1);
+	return true;
+}
+
+static bool on_file(void *context, const char *path, const struct stat *st)
+{
+	struct tree_audit *a = context;
+
+	for (size_t i = 0; i < a->directory.count; i++)
+		if (map_find(&a->listed, path_aliases_name(&a->directory, i, path)) != NULL)
+			return true;
+	if (sidecars_has(&a->sidecars, st) ||
+	    !map_add(&a->listed, path_strip_dot(path), 0)) /* directories may overlap */
+		return true;
+	a->new_files = mem_room(a->new_files, a->new_count, &a->new_cap, sizeof(*a->new_files));
+	a->new_files[a->new_count++] = mem_copy(path, strlen(path));
+	a->new_bytes += (uint64_t)st->st_size;
+	return true;
+}
+
+/* Check whether an unlisted file is a moved one. Results arrive in the order of new_files. */
+static void on_digest(void *context, void *arg)
+{
+	struct tree_audit *a = context;
+	const struct hash_job *job = arg;
+	char **path = &a->new_files[a->next++];
+	int64_t id = job->verdict == HASH_DONE ? move_detect_pop(&a->moves, job) : MOVE_DETECT_NONE;
+
+	if (job->is_refused)
+		return; /* a link has no digest, and remains new */
+	if (job->verdict == HASH_UNREADABLE || job->verdict == HASH_UNSTABLE) {
+		log_error_cause(&job->err, "%s", job->path);
+		a->code = exit_worse(a->code, EXIT_IO);
+	}
+	if (id == MOVE_DETECT_NONE)
+		return;
+	a->missing[id].has_moved = true;
+	a->moved++;
+	verify_write_row(a->config, a->out, "MOVED", *path, a->missing[id].path);
+	mem_free(*path);
+	*path = NULL;
+}
+
+static void find_moved(struct tree_audit *a)
+{
+	struct hash_pool_config config = { .jobs = a->config->jobs,
+					   .job_size = sizeof(struct hash_job),
+					   .done = on_digest,
+					   .out = a->out,
+					   .context = a,
+					   .progress = (enum progress_mode)a->config->progress,
+					   .reading = (enum hash_cache_mode)a->config->reading,
+					   .bytes_total = a->new_bytes };
+	struct hash_pool *hash_pool;
+	struct err err;
+
+	if (a->algs == 0 || a->new_count == 0)
+		return;
+	if (hash_probe(a->algs, &err) < 0) {
+		log_error_cause(
+			&err, "cannot detect moved files, so they are reported as MISSING and NEW");
+		return;
+	}
+	hash_pool = hash_pool_open(&config);
+	for (size_t i = 0; i < a->new_count; i++) {
+		struct hash_job *job = hash_pool_job(hash_pool, span_str(a->new_files[i]));
+
+		job->source = a->config->follows_links ? HASH_LISTED : HASH_CONFINED;
+		job->tree = a->config->tree;
+		job->algs = a->algs;
+		hash_pool_submit(hash_pool);
+	}
+	hash_pool_close(hash_pool);
+}
+
+static void walk_directories(struct tree_audit *a, struct opt_operands directories)
+{
+	struct walk_config config = { .tree = a->config->tree,
+				      .fn = on_file,
+				      .link_fn = on_file,
+				      .context = a,
+				      .limits = &a->config->limits,
+				      .sidecars = &a->sidecars,
+				      .follows_links = a->config->follows_links != 0 };
+
+	for (size_t i = 0; i == 0 || i < directories.count; i++) {
+		const char *directory = directories.count == 0 ? "." : directories.items[i];
+
+		path_aliases_find(&a->directory, directory);
+		walk(directory, &config);
+	}
+	if (config.failures > 0)
+		a->code = exit_worse(a->code, EXIT_IO);
+}
+
+/* Report the missing and new files that were not matched as moves, followed by a summary. */
+static void report_remaining(struct tree_audit *a, const char *manifest)
+{
+	uint64_t missing = a->missing_count - a->moved, new_files = a->new_count - a->moved;
+
+	for (size_t i = 0; i < a->missing_count; i++)
+		if (!a->missing[i].has_moved)
+			verify_write_row(a->config, a->out, "MISSING", a->missing[i].path, NULL);
+	for (size_t i = 0; i < a->new_count; i++)
+		if (a->new_files[i] != NULL)
+			verify_write_row(a->config, a->out, "NEW", a->new_files[i], NULL);
+	if (missing + new_files + a->moved == 0)
+		return;
+	a->code = exit_worse(a->code, EXIT_NO);
+	(void)out_flush(a->out); /* print rows before the summary; errors are reported at exit */
+	if (!a->config->is_status)
+		log_error("%s: %llu MISSING, %llu MOVED, %llu NEW", manifest,
+			  (unsigned long long)missing, (unsigned long long)a->moved,
+			  (unsigned long long)new_files);
+}
+
+static void release(struct tree_audit *a)
+{
+	for (size_t i = 0; i < a->missing_count; i++)
+		mem_free(a->missing[i].path);
+	for (size_t i = 0; i < a->new_count; i++)
+		mem_free(a->new_files[i]);
+	mem_free(a->missing);
+	mem_free(a->new_files);
+	map_release(&a->listed);
+	move_detect_release(&a->moves);
+}
+
+enum exit_code audit_tree(const struct verify_config *config, struct opt_operands operands,
+			  struct out *out)
+{
+	struct verify_config confined = *config;
+	struct tree_audit a = { .config = &confined, .out = out };
+	const struct verify_listener listener = { .entry = on_entry, .context = &a };
+	const struct opt_operands manifest = { .items = operands.items, .count = 1 };
+	const struct opt_operands directories = { .items = operands.items + 1,
+						  .count = operands.count - 1 };
+	const struct subtree *via = confined.follows_links ? &subtree_anywhere : &subtree_named;
+	struct chdir_scope visit;
+	struct subtree tree;
+
+	if (!chdir_enter(&visit, confined.directory, via))
+		return EXIT_NO_INPUT;
+	subtree_init(&tree, SUBTREE_NO_LINKS);
+	(void)subtree_add(&tree, ".", via); /* opening a file reports the error */
+	/* With -C, an operand must not be a link, which could lead from a copy to its original. */
+	for (size_t i = 0; i < directories.count && confined.directory == NULL; i++)
+		(void)subtree_add(&tree, directories.items[i], via); /* the walk reports an error */
+	chdir_leave(&visit);
+	confined.tree = confined.follows_links ? &subtree_anywhere : &tree;
+	map_init(&a.listed, 0);
+	move_detect_init(&a.moves);
+	sidecars_add_manifest(&a.sidecars, operands.items[0]);
+	a.code = verify_with_listener(a.config, manifest, out, &listener);
+	/*
+	 * Skip the walk if the manifest could not be read, or every file would be reported as new.
+	 */
+	if (a.listed.count > 0 && a.code != EXIT_NO_INPUT && a.code != EXIT_DENIED) {
+		if (chdir_enter(&visit, a.config->directory, via)) {
+			walk_directories(&a, directories);
+			find_moved(&a);
+			chdir_leave(&visit);
+		}
+		report_remaining(&a, operands.items[0]);
+	}
+	release(&a);
+	subtree_release(&tree);
+	return a.code;
+}

@@ -1,0 +1,17 @@
+/*
+ * Compares a manifest with the files in a tree, including those that it does not list.
+ */
+#ifndef ENGINE_CKCHECK_COMPARE_AUDIT_H
+#define ENGINE_CKCHECK_COMPARE_AUDIT_H
+
+#include "cli/opt.h"
+#include "engine/ckcheck/manifest/verify.h"
+
+/*
+ * Verify the manifest that is the first operand, and search the other operands, or else ".", for
+ * new and moved files. Write the verdicts to out. Log any error, and return the exit status.
+ */
+enum exit_code audit_tree(const struct verify_config *config, struct opt_operands operands,
+			  struct out *out);
+
+#endif

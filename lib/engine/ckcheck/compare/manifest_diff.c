@@ -1,0 +1,258 @@
+/*
+ * Loads both manifests into one table of names, and then judges each name. No verdict
+ * is printed before both manifests are known to be complete and comparable.
+ */
+#include "engine/ckcheck/compare/manifest_diff.h"
+
+#include <string.h>
+
+#include "base/arena.h"
+#include "base/assert.h"
+#include "base/mem.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/move_detect.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/scan/name_index.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum side {
+	SIDE_OLD,
+	SIDE_NEW,
+	SIDE_COUNT
+};
+
+enum {
+	ALG_SYMLINK = 1 << DIGEST_COUNT
+};
+
+enum verdict {
+	VERDICT_CHANGED, /* these four are printed, in this order */
+	VERDICT_MOVED,
+	VERDICT_MISSING,
+	VERDICT_NEW,
+	VERDICT_NONE, /* unchanged, or the old name of a moved file */
+	VERDICT_INCOMPARABLE
+};
+
+/* The digest of one line, or the target of a link. A manifest may have several lines for a file. */
+struct listed_digest {
+	struct listed_digest *next;
+	uint32_t algs; /* bit set of the algorithms that the line may have, or ALG_SYMLINK */
+	uint32_t size;
+	uint8_t bytes[];
+};
+
+struct listed_file {
+	const char *name; /* without "./" */
+	struct listed_digest *digests[SIDE_COUNT]; /* NULL if that manifest lacks the file */
+	enum verdict verdict;
+	uint32_t from; /* for VERDICT_MOVED, the index of the old name */
+};
+
+struct diff {
+	struct arena arena;
+	struct listed_file *files;
+	size_t count, cap;
+	size_t next; /* index of the file after that of the previous line */
+	struct name_index names;
+	enum side side; /* the manifest being read */
+	uint32_t algs[SIDE_COUNT]; /* bit set of the algorithms that each manifest may have */
+	bool has_unsupported;
+};
+
+static struct span name_at(const void *files, size_t index)
+{
+	return span_str(((const struct listed_file *)files)[index].name);
+}
+
+static struct span bytes_of(const struct listed_digest *digest)
+{
+	return span_of(digest->bytes, digest->size);
+}
+
+static struct listed_file *find_or_add(struct diff *d, struct span name)
+{
+	uint32_t *number;
+
+	/* The manifests usually have the same order, which saves a cache miss in the index. */
+	if (d->next < d->count && span_equal(name_at(d->files, d->next), name))
+		return &d->files[d->next++];
+	number = name_index_add(&d->names, name_at, d->files, name);
+	if (*number == 0) {
+		assert(d->count < UINT32_MAX);
+		d->files = mem_room(d->files, d->count, &d->cap, sizeof(*d->files));
+		d->files[d->count++] = (struct listed_file){ .name = arena_copy(&d->arena, name) };
+		*number = (uint32_t)d->count;
+	}
+	d->next = *number;
+	return &d->files[*number - 1];
+}
+
+static void on_record(void *context, struct span record, const struct manifest_entry *e)
+{
+	struct diff *d = context;
+	struct listed_digest *digest;
+	struct listed_file *file;
+	struct span bytes;
+
+	(void)record;
+	if (e == NULL)
+		return;
+	bytes = e->target.len > 0 ? e->target : span_of(e->digest, e->digest_size);
+	file = find_or_add(d, entry_name_strip_dot(e->name));
+	digest = arena_alloc(&d->arena, 1, sizeof(*digest) + bytes.len);
+	digest->next = file->digests[d->side];
+	digest->algs = ALG_SYMLINK;
+	digest->size = (uint32_t)bytes.len;
+	memcpy(digest->bytes, bytes.data, bytes.len);
+	file->digests[d->side] = digest;
+	if (e->target.len > 0)
+		return;
+	digest->algs = e->algs | e->algs_fallback | manifest_guess_algs(e->style, e->digest_size);
+	d->has_unsupported |= e->algs == 0 || e->part_count > 0;
+	d->algs[d->side] |= digest->algs;
+}
+
+static enum exit_code load(struct diff *d, const struct verify_config *config,
+			   struct opt_operands manifest, struct out *out)
+{
+	const struct verify_listener listener = { .record = on_record, .context = d };
+	enum exit_code code = verify_with_listener(config, manifest, out, &listener);
+
+	if (code != EXIT_YES || !d->has_unsupported)
+		return code;
+	log_error_hint(LOG_TEXT("cannot compare %s: it has multipart or simple checksums",
+				manifest.items[0]),
+		       "recreate the manifest with 'ckcheck sum'");
+	return EXIT_MALFORMED;
+}
+
+/* Return bit 0 if the lines list a file, and bit 1 if they list a symbolic link. */
+static unsigned types_of(const struct listed_digest *digest)
+{
+	unsigned types = 0;
+
+	for (; digest != NULL; digest = digest->next)
+		types |= digest->algs == ALG_SYMLINK ? 2 : 1;
+	return types;
+}
+
+/* A file is unchanged only if all its digests that can be compared are equal. */
+static enum verdict judge(const struct listed_file *file)
+{
+	const struct listed_digest *old = file->digests[SIDE_OLD], *new = file->digests[SIDE_NEW];
+	enum verdict verdict = VERDICT_INCOMPARABLE;
+
+	if (old == NULL || new == NULL)
+		return old == NULL ? VERDICT_NEW : VERDICT_MISSING;
+	if (types_of(old) != types_of(new))
+		return VERDICT_CHANGED;
+	for (; old != NULL; old = old->next)
+		for (new = file->digests[SIDE_NEW]; new != NULL; new = new->next) {
+			if ((old->algs & new->algs) == 0)
+				continue;
+			if (!span_equal(bytes_of(old), bytes_of(new)))
+				return VERDICT_CHANGED;
+			verdict = VERDICT_NONE;
+		}
+	return verdict;
+}
+
+/* Give each file its verdict. Return false, after logging, if the algorithms prevent that. */
+static bool judge_files(struct diff *d, struct opt_operands manifests)
+{
+	const uint32_t old = d->algs[SIDE_OLD], new = d->algs[SIDE_NEW]; /* 0: only links */
+
+	for (size_t i = 0; i < d->count; i++) {
+		struct listed_file *file = &d->files[i];
+
+		file->verdict = judge(file);
+		if (file->verdict != VERDICT_INCOMPARABLE &&
+		    ((old & new) != 0 || old == 0 || new == 0))
+			continue;
+		log_error_hint(LOG_TEXT("cannot compare %s with %s: they use different algorithms",
+					manifests.items[SIDE_OLD], manifests.items[SIDE_NEW]),
+			       "create both with the same 'ckcheck sum -a ALG'");
+		return false;
+	}
+	return true;
+}
+
+static void find_moved(struct diff *d)
+{
+	const struct listed_digest *digest;
+	struct move_detect moves;
+
+	move_detect_init(&moves);
+	/* The last file added is matched first, so identical files are paired in their order. */
+	for (size_t i = d->count; i-- > 0;)
+		for (digest = d->files[i].digests[SIDE_OLD];
+		     d->files[i].verdict == VERDICT_MISSING && digest != NULL;
+		     digest = digest->next)
+			move_detect_add(&moves, bytes_of(digest), i);
+	for (size_t i = 0; i < d->count; i++) {
+		struct listed_file *file = &d->files[i];
+
+		for (digest = file->digests[SIDE_NEW];
+		     file->verdict == VERDICT_NEW && digest != NULL; digest = digest->next) {
+			int64_t from = move_detect_pop_digest(&moves, bytes_of(digest));
+
+			if (from == MOVE_DETECT_NONE)
+				continue;
+			file->verdict = VERDICT_MOVED;
+			file->from = (uint32_t)from;
+			d->files[from].verdict = VERDICT_NONE;
+		}
+	}
+	move_detect_release(&moves);
+}
+
+static enum exit_code report(const struct diff *d, const struct verify_config *config,
+			     struct opt_operands manifests, struct out *out)
+{
+	static const char *const names[VERDICT_NONE] = { "CHANGED", "MOVED", "MISSING", "NEW" };
+	unsigned long long counts[VERDICT_NONE] = { 0 };
+	enum exit_code code = EXIT_YES;
+
+	for (enum verdict v = 0; v < VERDICT_NONE; v++)
+		for (const struct listed_file *f = d->files; f < d->files + d->count; f++) {
+			if (f->verdict != v)
+				continue;
+			counts[v]++;
+			code = EXIT_NO;
+			verify_write_row(config, out, names[v], f->name,
+					 v == VERDICT_MOVED ? d->files[f->from].name : NULL);
+		}
+	(void)out_flush(out); /* print rows before the summary; errors are reported at exit */
+	if (code != EXIT_YES && !config->is_status)
+		log_error("%s and %s differ: %llu CHANGED, %llu MOVED, %llu MISSING, %llu NEW",
+			  manifests.items[SIDE_OLD], manifests.items[SIDE_NEW],
+			  counts[VERDICT_CHANGED], counts[VERDICT_MOVED], counts[VERDICT_MISSING],
+			  counts[VERDICT_NEW]);
+	return code;
+}
+
+enum exit_code manifest_diff(const struct verify_config *config, struct opt_operands operands,
+			     struct out *out)
+{
+	struct diff d = { .arena = ARENA_INIT };
+	enum exit_code code = EXIT_YES;
+
+	for (d.side = SIDE_OLD; d.side < SIDE_COUNT && code == EXIT_YES; d.side++) {
+		const struct opt_operands one = { .items = operands.items + d.side, .count = 1 };
+
+		code = load(&d, config, one, out);
+	}
+	name_index_release(&d.names);
+	if (code == EXIT_YES && !judge_files(&d, operands))
+		code = EXIT_MALFORMED;
+	if (code == EXIT_YES) {
+		find_moved(&d);
+		code = report(&d, config, operands, out);
+	}
+	arena_release(&d.arena);
+	mem_free(d.files);
+	return code;
+}

@@ -1,0 +1,17 @@
+/*
+ * Compares two manifests without reading the listed files.
+ */
+#ifndef ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
+#define ENGINE_CKCHECK_COMPARE_MANIFEST_DIFF_H
+
+#include "cli/opt.h"
+#include "engine/ckcheck/manifest/verify.h"
+
+/*
+ * Write a row for each file that differs between the two operands, of which the first is the older.
+ * Return EXIT_NO if there is one, or EXIT_MALFORMED if they cannot be compared. Log any error.
+ */
+enum exit_code manifest_diff(const struct verify_config *config, struct opt_operands operands,
+			     struct out *out);
+
+#endif

@@ -1,0 +1,17 @@
+/*
+ * Verifies the checksums that compressed files and other containers hold.
+ */
+#ifndef ENGINE_CKCHECK_CONTAINER_CONTAINER_TEST_H
+#define ENGINE_CKCHECK_CONTAINER_CONTAINER_TEST_H
+
+#include "cli/opt.h"
+#include "engine/ckcheck/manifest/verify.h"
+
+/*
+ * Test the operands, and write their verdicts to out. The default is standard input, or "." with
+ * is_recursive. Log any error, and return the exit status.
+ */
+enum exit_code container_test_files(const struct verify_config *config,
+				    struct opt_operands operands, struct out *out);
+
+#endif

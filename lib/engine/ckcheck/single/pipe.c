@@ -1,0 +1,362 @@
+/*
+ * Spools the input to an unnamed temporary file, and copies it to standard output
+ * only if the digest matches. The next program in the pipeline never sees a partial or altered
+ * download.
+ */
+#include "engine/ckcheck/single/pipe.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/progress.h"
+#include "codec/manifest/manifest.h"
+#include "engine/ckcheck/manifest/entry_name.h"
+#include "engine/ckcheck/manifest/mac.h"
+#include "engine/ckcheck/manifest/manifest_file.h"
+#include "engine/ckcheck/manifest/verify.h"
+#include "engine/ckcheck/manifest/verify_count.h"
+#include "engine/ckcheck/scan/download_setup.h"
+#include "engine/ckcheck/scan/unicode_names.h"
+#include "engine/ckcheck/single/expected.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	PIECE_BYTES = 256 << 10
+};
+
+static const char keep_failure[] = "cannot buffer the input in TMPDIR (default: /tmp)";
+
+/* --- The expected digests. */
+
+/* How well a manifest name matches the name to look up, from worst to best. */
+enum name_match {
+	MATCH_NONE,
+	MATCH_EQUIVALENT_END, /* "equivalent" names differ in Unicode normalization */
+	MATCH_END,
+	MATCH_EQUIVALENT,
+	MATCH_EXACT
+};
+
+struct manifest_search {
+	const char *manifest;
+	struct manifest_reader reader;
+	struct buf names;
+	struct span name; /* the name to look up */
+	struct expected_digests *out;
+	struct buf decoded; /* scratch space for a decoded BagIt name */
+	bool is_bagit;
+	struct buf found; /* manifest name of the entries in `out`; empty if none yet */
+	enum name_match match; /* of `found` */
+	bool is_ambiguous; /* another manifest name matches equally well */
+	struct buf normal_name, normal_entry; /* scratch space for match_name */
+	bool has_mac;
+	struct err unsupported; /* why an entry for the name was skipped; empty if none was */
+};
+
+/* Return whether `name` ends with a slash and `end`. */
+static bool ends_with_name(struct span name, struct span end)
+{
+	return name.len > end.len && span_ends(name, end) &&
+	       name.data[name.len - end.len - 1] == '/';
+}
+
+static enum name_match match_name(struct manifest_search *s, struct span name)
+{
+	bool is_end = ends_with_name(name, s->name);
+	struct span wanted, normal;
+
+	if (span_equal(name, s->name))
+		return MATCH_EXACT;
+	wanted = unicode_names_normalize(s->name, &s->normal_name);
+	/* An ASCII name needs no library, whatever else the manifest lists. */
+	normal = unicode_names_is_ascii(wanted) ? name
+						: unicode_names_normalize(name, &s->normal_entry);
+	if (span_equal(normal, wanted))
+		return MATCH_EQUIVALENT;
+	if (is_end)
+		return MATCH_END;
+	return ends_with_name(normal, wanted) ? MATCH_EQUIVALENT_END : MATCH_NONE;
+}
+
+/* Collect the entry unless another matches better. "x.tar" also matches "dist/x.tar". */
+static void compare_name(struct manifest_search *s, const struct manifest_entry *e)
+{
+	struct span name = entry_name_strip_dot(
+		s->is_bagit ? entry_name_decode_bagit(e->name, &s->decoded) : e->name);
+	enum name_match match;
+
+	if (!span_equal(name, s->name))
+		name = entry_name_resolve_stdin(name, s->manifest);
+	match = match_name(s, name);
+	if (match == MATCH_NONE || match < s->match)
+		return;
+	if (!span_equal(name, buf_span(&s->found))) {
+		s->is_ambiguous = match == s->match;
+		s->match = match;
+		s->out->count = 0;
+		buf_reset(&s->found);
+		buf_add(&s->found, name); /* cannot overflow: the name came from a record */
+	}
+	if (s->out->count++ < EXPECTED_MAX)
+		s->out->lines[s->out->count - 1] = *e;
+}
+
+static bool on_record(void *context, struct span record, uint64_t number)
+{
+	struct manifest_search *s = context;
+	struct manifest_entry entry;
+	const char *why;
+
+	(void)number; /* malformed lines are ignored */
+	s->has_mac |= span_starts(record, SPAN_LITERAL(MAC_LINE));
+	if (manifest_read(&s->reader, record, &s->names, &entry, &why) == MANIFEST_ENTRY)
+		compare_name(s, &entry);
+	else if (entry.is_unsupported && match_name(s, entry.name) != MATCH_NONE)
+		(void)err_set(&s->unsupported, -ENOTSUP, "%s", why);
+	return true;
+}
+
+/* Authenticate the manifest if there is a key, and scan all of it. Log any error. */
+static enum exit_code search_manifest(struct manifest_search *s, const struct pipe_config *c)
+{
+	const struct manifest_file_handler reading = { .record = on_record,
+						       .context = s,
+						       .is_zero = &s->reader.is_zero,
+						       .joins_lines = true,
+						       .refuses_signed = true };
+	struct buf key = BUF_INIT(LIMIT_KEY_FILE_BYTES);
+	enum exit_code code = mac_read_key(c->hmac, &key);
+	struct download_tls tls = { .credentials = NULL };
+	struct err err;
+	int fd, r;
+
+	if (code == EXIT_YES)
+		code = download_setup(&tls, c->tls, c->manifest);
+	if (code == EXIT_YES) {
+		fd = r = manifest_file_open(&subtree_anywhere, c->manifest, buf_span(&key), &tls,
+					    &err);
+		if (fd >= 0) {
+			r = manifest_file_read(fd, &reading, &err);
+			manifest_file_close(fd);
+		}
+		if (r < 0) {
+			log_error_cause(&err, "%s", c->manifest);
+			code = r == -EKEYREJECTED ? EXIT_NO : exit_from_errno(r);
+		}
+	}
+	download_tls_release(&tls);
+	buf_release(&key);
+	return code;
+}
+
+static enum exit_code find_digest(const struct pipe_config *c, const char *name,
+				  struct expected_digests *out)
+{
+	const struct verify_config options = { .alg = c->alg };
+	struct manifest_search s = { .reader = verify_manifest_reader(&options, c->manifest),
+				     .manifest = c->manifest,
+				     .names = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .found = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .decoded = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .normal_name = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .normal_entry = BUF_INIT(LIMIT_RECORD_BYTES),
+				     .is_bagit = entry_name_is_bagit_manifest(c->manifest),
+				     .name = path_strip_dot(name),
+				     .out = out };
+	enum exit_code code = search_manifest(&s, c);
+	bool is_found = s.found.size > 0;
+
+	buf_release(&s.names);
+	buf_release(&s.found);
+	buf_release(&s.decoded);
+	buf_release(&s.normal_name);
+	buf_release(&s.normal_entry);
+	if (code != EXIT_YES)
+		return code;
+	if (s.has_mac && c->hmac == NULL)
+		mac_log_unchecked(c->manifest);
+	if (!is_found && s.unsupported.text[0] != '\0') {
+		log_error_cause(&s.unsupported, "cannot verify %s", name);
+		return EXIT_UNAVAILABLE;
+	}
+	if (!is_found) {
+		log_error("%s: no entry for %s", c->manifest, name);
+		return EXIT_NO_INPUT;
+	}
+	if (s.is_ambiguous) {
+		log_error_hint(LOG_TEXT("%s: more than one file is named %s", c->manifest, name),
+			       "include the directory in the name");
+		return EXIT_USAGE;
+	}
+	if (c->alg < 0 && out->count == 1 && (out->lines[0].algs & s.reader.algs_hint) == 0)
+		out->algs_guess =
+			manifest_guess_algs(out->lines[0].style, out->lines[0].digest_size);
+	out->manifest = c->manifest;
+	out->algs_named = c->alg < 0 ? s.reader.algs_hint : 0;
+	if (c->alg < 0 && manifest_is_untagged(out->lines))
+		out->unsupported = manifest_unsupported(span_str(path_name(c->manifest)),
+							out->lines[0].digest_size);
+	if (out->count <= EXPECTED_MAX)
+		return EXIT_YES;
+	log_error("%s: more than %d entries for %s", c->manifest, EXPECTED_MAX, name);
+	return EXIT_MALFORMED;
+}
+
+/* --- The actual input. */
+
+struct pipe_input {
+	const struct expected_digests *expected;
+	uint64_t part_size;
+	uint32_t matched; /* mask of the algorithms that have matched */
+	struct progress progress;
+	char piece[PIECE_BYTES];
+};
+
+/* Check that the algorithms are available, before any input is consumed. */
+static int probe_algorithms(const struct expected_digests *e, struct err *err)
+{
+	uint32_t algs = 0;
+
+	for (size_t i = 0; i < e->count; i++)
+		algs |= e->lines[i].algs | e->lines[i].algs_fallback;
+	return hash_probe(algs, err);
+}
+
+/* Compare the temporary file with one entry. Set err for a status other than yes or no. */
+static enum exit_code verify_line(struct pipe_input *r, const struct manifest_entry *line, int file,
+				  struct err *err)
+{
+	struct hash_job job = { .path = (char[]){ "" }, .source = HASH_OPEN, .fd = file };
+
+	verify_expect(&job, line, r->part_size);
+	if (line->part_count == 0 && line->encoding != MANIFEST_INTEGRITY)
+		job.algs_guess = r->expected->algs_guess;
+	hash_one(&job, NULL);
+	if (job.verdict == HASH_UNKNOWN) {
+		*err = job.err;
+		return EXIT_UNAVAILABLE;
+	}
+	if (job.verdict != HASH_DONE) {
+		(void)err_wrap(err, err_copy(err, -EIO, &job.err),
+			       "cannot read the buffered input");
+		return EXIT_IO;
+	}
+	if (hash_match(&job) != DIGEST_COUNT)
+		r->matched |= 1u << hash_match(&job);
+	return hash_match_name(&job) != NULL ? EXIT_YES : EXIT_NO;
+}
+
+/* Like verify_line, for all expected digests. */
+static enum exit_code verify_input(struct pipe_input *r, int file, struct err *err)
+{
+	enum exit_code code = EXIT_YES;
+
+	for (size_t i = 0; i < r->expected->count; i++) {
+		const enum exit_code own = verify_line(r, &r->expected->lines[i], file, err);
+
+		if (own == EXIT_YES && r->expected->is_choice)
+			return EXIT_YES;
+		code = exit_worse(code, own);
+	}
+	if (code != EXIT_NO || r->expected->unsupported == NULL)
+		return code;
+	(void)err_set(err, -ENOTSUP,
+		      "cannot verify the input: the manifest's name indicates %s, which is not "
+		      "supported",
+		      r->expected->unsupported);
+	return EXIT_UNAVAILABLE;
+}
+
+/* Warn if no entry has matched by the algorithm that the manifest's name indicates. */
+static void warn_if_misnamed(const struct pipe_input *r)
+{
+	const struct expected_digests *e = r->expected;
+	int id = r->matched == 0 ? DIGEST_COUNT : __builtin_ctz(r->matched);
+
+	if ((r->matched & e->algs_named) == 0 && manifest_is_untagged(e->lines))
+		(void)entry_name_warn_misnamed(e->manifest, e->algs_named, (enum digest_id)id);
+}
+
+static int spool_input(struct pipe_input *r, int file, struct err *err)
+{
+	int64_t n = 0;
+	int written = 0;
+
+	while (written == 0 && (n = fd_read(STDIN_FILENO, r->piece, PIECE_BYTES)) > 0) {
+		struct span piece = span_of(r->piece, (size_t)n);
+
+		written = fd_write(file, piece);
+		progress_add(&r->progress, "standard input", piece.len);
+	}
+	if (n < 0)
+		return err_wrap(err, err_set_errno(err, (int)n), "standard input");
+	return written < 0 ? err_wrap(err, err_set_errno(err, written), keep_failure) : 0;
+}
+
+static int copy_to_output(struct pipe_input *r, int file, struct out *out, struct err *err)
+{
+	uint64_t at = 0;
+	int64_t n;
+
+	while ((n = fd_read_at(file, r->piece, PIECE_BYTES, at)) > 0) {
+		out_add(out, span_of(r->piece, (size_t)n));
+		at += (uint64_t)n;
+	}
+	return n < 0 ? err_wrap(err, err_set_errno(err, (int)n),
+				"cannot read the buffered input, so the output is incomplete")
+		     : 0;
+}
+
+static enum exit_code copy_if_verified(const struct pipe_config *c,
+				       const struct expected_digests *expected, struct out *out)
+{
+	struct pipe_input *r = mem_zalloc(1, sizeof(*r));
+	enum exit_code code = EXIT_IO;
+	struct err err;
+	int file = file_open_temporary();
+
+	r->expected = expected;
+	r->part_size = c->part_size;
+	progress_start(&r->progress, (enum progress_mode)c->progress);
+	if (file < 0)
+		(void)err_wrap(&err, err_set_errno(&err, file), keep_failure);
+	else if (probe_algorithms(expected, &err) < 0)
+		code = EXIT_UNAVAILABLE;
+	else if (spool_input(r, file, &err) == 0)
+		code = verify_input(r, file, &err);
+	progress_end(&r->progress);
+	if (code == EXIT_YES)
+		warn_if_misnamed(r);
+	if (code == EXIT_YES && copy_to_output(r, file, out, &err) < 0)
+		code = EXIT_IO;
+	if (code == EXIT_NO)
+		log_error("checksum mismatch: the input was discarded");
+	else if (code != EXIT_YES)
+		log_failure(&err);
+	(void)fd_close(file); /* the temporary file is discarded */
+	mem_free(r);
+	return code;
+}
+
+enum exit_code pipe_verify(const struct pipe_config *c, const char *operand, struct out *out)
+{
+	struct expected_digests expected = { .count = 1 };
+	enum exit_code code;
+
+	code = c->manifest == NULL ? expected_parse(operand, c->alg, &expected)
+				   : find_digest(c, operand, &expected);
+	if (code != EXIT_YES)
+		return code;
+	log_if_stdin_is_terminal();
+	return copy_if_verified(c, &expected, out);
+}

@@ -1,0 +1,396 @@
+/*
+ * File names are stored relative to a base directory, normally the one that
+ * contains the set, so that the set and its files can be moved together. The set is committed only
+ * once it is complete, and never overwrites an existing set.
+ */
+#include "engine/ckcheck/standalone/par2_create.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/path.h"
+#include "cli/progress.h"
+#include "collections/map.h"
+#include "engine/ckcheck/par2/protect_hash.h"
+#include "engine/ckcheck/par2/protect_write.h"
+#include "engine/ckcheck/par2/volumes.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/file_access.h"
+#include "engine/ckcheck/scan/hash_source.h"
+#include "engine/ckcheck/scan/sidecars.h"
+#include "engine/ckcheck/scan/walk.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+enum {
+	BLOCK_BYTES_MIN = 4096,
+	BLOCKS = 2000 /* approximate default number of blocks */
+};
+
+struct protect {
+	const struct protect_config *config;
+	struct out *out;
+	struct par2_set *set;
+	char directory[PATH_MAX]; /* absolute path of the base directory */
+	struct subtree tree; /* the base directory */
+	/* The directory of the current operand, or the operand itself if it is a directory. */
+	char real[PATH_MAX]; /* its absolute path, without links */
+	size_t prefix_size; /* the length of its spelling in the paths of its files */
+	struct map names; /* name -> index into stats */
+	struct stat *stats; /* taken before reading */
+	char **paths; /* in the order of set->files */
+	struct protect_hash *hash; /* background MD5 computation; NULL once finished */
+	uint64_t bytes, empty_files;
+	enum exit_code code;
+};
+
+static void reject_file(struct protect *p, const char *path, const char *why, const char *hint,
+			enum exit_code code)
+{
+	log_error_hint(LOG_TEXT("%s: %s", path, why), "%s", hint);
+	p->code = exit_worse(p->code, code);
+}
+
+/*
+ * Resolve the directory with which the paths of an operand's files begin. This is done only once,
+ * because the directories below it may be renamed during the walk.
+ */
+static bool resolve_prefix(struct protect *p, const char *path, size_t size)
+{
+	char *prefix = size == 0 ? mem_copy(".", 1) : mem_copy(path, size);
+	int error = realpath(prefix, p->real) == NULL ? -errno : 0;
+	struct err err;
+
+	mem_free(prefix);
+	while (size > 1 && path[size - 1] == '/')
+		size--;
+	p->prefix_size = size;
+	if (error < 0) {
+		(void)err_set_errno(&err, error);
+		reject_file(p, path, err.text, err.hint, EXIT_IO);
+	}
+	return error == 0;
+}
+
+/* Return path relative to the base directory, or NULL if it is outside. The caller frees it. */
+static char *name_of(const struct protect *p, const char *path)
+{
+	const char *rest = path + p->prefix_size;
+	char *full = path_join(span_str(p->real), span_str(rest + strspn(rest, "/"))), *name = NULL;
+	size_t size = strcmp(p->directory, "/") == 0 ? 0 : strlen(p->directory);
+
+	if (strncmp(full, p->directory, size) == 0 && full[size] == '/')
+		name = mem_copy(full + size + 1, strlen(full + size + 1));
+	mem_free(full);
+	return name;
+}
+
+static void add_file(struct protect *p, const char *path, const struct stat *st)
+{
+	char *name = name_of(p, path);
+	size_t index = p->set->file_count;
+
+	if (name == NULL) {
+		reject_file(p, path, "outside the base directory of the set",
+			    "set the base directory with -C DIR", EXIT_USAGE);
+	} else if (st->st_size == 0) {
+		p->empty_files++;
+	} else if (index == PAR2_SLICES_MAX) {
+		reject_file(p, path, "a set is limited to 32768 files",
+			    "create one set per subdirectory", EXIT_USAGE);
+	} else if (map_add(&p->names, span_str(name), index)) {
+		struct par2_file *file = par2_add_file(p->set);
+
+		file->name = name;
+		file->size = (uint64_t)st->st_size;
+		p->stats = mem_resize(p->stats, index + 1, sizeof(*p->stats));
+		memcpy(&p->stats[index], st, sizeof(*st));
+		file_access_make_plain(&p->tree, path, &p->stats[index]);
+		p->bytes += file->size;
+		return;
+	}
+	mem_free(name);
+}
+
+static bool add_walked(void *context, const char *path, const struct stat *st)
+{
+	struct protect *p = context;
+
+	add_file(p, path, st);
+	return p->code == EXIT_YES;
+}
+
+static void add_operand(struct protect *p, const char *path)
+{
+	struct walk_config walk_config = {
+		.tree = &p->tree, .fn = add_walked, .context = p, .limits = &p->config->limits
+	};
+	struct stat st;
+	struct err err;
+	int error = subtree_stat(&subtree_named, path, &st);
+
+	if (error < 0) {
+		(void)subtree_explain(&err, error);
+		reject_file(p, path, err.text, err.hint, exit_from_errno(error));
+	} else if (S_ISREG(st.st_mode) && subtree_lstat(&subtree_named, path, &st) == 0 &&
+		   S_ISLNK(st.st_mode)) {
+		reject_file(p, path, "is a symbolic link, and a repair follows none",
+			    "protect its target", EXIT_USAGE);
+	} else if (S_ISREG(st.st_mode)) {
+		if (resolve_prefix(p, path, (size_t)(path_name(path) - path)))
+			add_file(p, path, &st);
+	} else if (!S_ISDIR(st.st_mode)) {
+		reject_file(p, path, "not a regular file", "", EXIT_IO);
+	} else if (!p->config->is_recursive) {
+		reject_file(p, path, "is a directory", "use -r to include its files", EXIT_IO);
+	} else if (resolve_prefix(p, path, strlen(path))) {
+		(void)subtree_add(&p->tree, path, &subtree_named); /* the walk reports an error */
+		walk(path, &walk_config);
+		if (walk_config.links_skipped > 0)
+			log_warning("symbolic links skipped: %llu",
+				    (unsigned long long)walk_config.links_skipped);
+		if (walk_config.failures > 0)
+			p->code = exit_worse(p->code, EXIT_IO);
+	}
+}
+
+static uint64_t count_slices(const struct par2_set *set, uint64_t slice_size)
+{
+	uint64_t count = 0;
+
+	for (size_t f = 0; f < set->file_count; f++)
+		count += par2_slices_of(set->files[f].size, slice_size);
+	return count;
+}
+
+/*
+ * Choose a slice size that gives about BLOCKS slices. Reduce it while padding would add more than
+ * an eighth to the data, as with many small files, and increase it to stay within PAR2_SLICES_MAX.
+ */
+static uint64_t choose_slice_size(const struct protect *p)
+{
+	const uint64_t unit = BLOCK_BYTES_MIN;
+	uint64_t size = (p->bytes / BLOCKS + unit) / unit * unit;
+
+	while (size > unit && count_slices(p->set, size) * size > p->bytes + p->bytes / 8) {
+		uint64_t half = (size / 2 + unit - 1) / unit * unit;
+
+		if (half == size || count_slices(p->set, half) > PAR2_SLICES_MAX)
+			break;
+		size = half;
+	}
+	while (count_slices(p->set, size) > PAR2_SLICES_MAX)
+		size *= 2;
+	return size;
+}
+
+/* Set the slice size and allocate the slices. Return false, after logging, if it is invalid. */
+static bool split_into_slices(struct protect *p)
+{
+	uint64_t size = p->config->block_size;
+
+	if (size % 4 != 0) {
+		log_error("--block-size: not a multiple of 4");
+		return false;
+	}
+	if (size == 0)
+		size = choose_slice_size(p);
+	if (count_slices(p->set, size) > PAR2_SLICES_MAX) {
+		log_error_hint(LOG_TEXT("--block-size: would produce more than %d blocks",
+					PAR2_SLICES_MAX),
+			       "use a larger size");
+		return false;
+	}
+	par2_split(p->set, size);
+	return true;
+}
+
+static void make_paths(struct protect *p)
+{
+	for (size_t f = 0; f < p->set->file_count; f++) {
+		if (p->paths[f] != NULL)
+			mem_free(p->paths[f]);
+		p->paths[f] = path_join(span_str(p->directory), span_str(p->set->files[f].name));
+	}
+}
+
+/* Wait for the file hashes, and check that no file has changed since it was added to the set. */
+static int confirm(void *context, struct err *err)
+{
+	struct protect *p = context;
+	bool is_hashed = protect_hash_end(p->hash, true);
+
+	p->hash = NULL;
+	if (!is_hashed)
+		return err_set(err, -EIO, "some input files could not be read");
+	for (size_t f = 0; f < p->set->file_count; f++) {
+		const char *name = p->set->files[f].name;
+		const struct stat *old = &p->stats[*map_find(&p->names, span_str(name))];
+		struct stat now;
+
+		if (subtree_stat(&p->tree, p->paths[f], &now) < 0 ||
+		    hash_source_has_changed(old, &now, p->set->files[f].size))
+			return err_set(err, -EAGAIN, "%s changed while it was being read", name);
+	}
+	return 0;
+}
+
+static size_t recovery_count(const struct protect *p)
+{
+	uint64_t count = (p->set->slice_count * p->config->redundancy + 50) / 100;
+
+	return count == 0 ? 1 : (size_t)count;
+}
+
+static enum exit_code write_set(struct protect *p, const char *stem)
+{
+	/* Each file is read twice: once for its MD5, and once slice by slice. */
+	struct progress progress = { .bytes_total = 2 * p->bytes };
+	struct protect_write write_config = { .set = p->set,
+					      .tree = &p->tree,
+					      .stats = p->stats,
+					      .stem = stem,
+					      .jobs = p->config->jobs,
+					      .progress = &progress,
+					      .json = p->config->is_json ? p->out : NULL,
+					      .confirm = confirm,
+					      .context = p };
+	enum exit_code code = EXIT_IO;
+	struct err err;
+	int r;
+
+	p->paths = mem_zalloc(p->set->file_count, sizeof(*p->paths));
+	make_paths(p);
+	progress_start(&progress, (enum progress_mode)p->config->progress);
+	if (protect_hash_first(p->set, &p->tree, p->paths, p->config->jobs, &progress)) {
+		par2_seal(p->set);
+		make_paths(p); /* sealing has reordered the files */
+		p->hash =
+			protect_hash_begin(p->set, &p->tree, p->paths, p->config->jobs, &progress);
+		write_config.paths = p->paths;
+		write_config.recovery_count = recovery_count(p);
+		r = protect_write(&write_config, &err);
+		if (p->hash != NULL)
+			(void)protect_hash_end(p->hash, false);
+		if (r < 0)
+			log_error_cause(&err, "cannot write %s.par2", stem);
+		code = r < 0 ? exit_not_written(r) : EXIT_YES;
+	}
+	progress_end(&progress);
+	return code;
+}
+
+/* Return whether no volume with this stem exists yet. Otherwise, log an error. */
+static bool are_names_unused(const char *stem)
+{
+	size_t count;
+	char **there = volumes_list(&subtree_own, stem, &count);
+
+	if (count > 0)
+		log_error_hint(
+			LOG_TEXT("cannot create the set: %s exists", there[0]),
+			"remove the old set with all its volumes, or choose another name with -o");
+	for (size_t i = 0; i < count; i++)
+		mem_free(there[i]);
+	mem_free(there);
+	return count == 0;
+}
+
+static enum exit_code protect_operands(struct protect *p, struct opt_operands operands,
+				       const char *stem)
+{
+	for (size_t i = 0; i < operands.count; i++)
+		add_operand(p, operands.items[i]);
+	if (p->code != EXIT_YES)
+		return p->code;
+	if (p->empty_files > 0)
+		log_warning("empty files skipped: %llu (PAR2 cannot protect them)",
+			    (unsigned long long)p->empty_files);
+	if (p->set->file_count == 0) {
+		log_error("cannot write %s.par2: no files to protect", stem);
+		return EXIT_NO_INPUT;
+	}
+	return split_into_slices(p) ? write_set(p, stem) : EXIT_USAGE;
+}
+
+/*
+ * Return the output path without ".par2", made absolute if -C is used. The caller frees it. Return
+ * NULL, after logging, if -o is required but missing.
+ */
+static char *choose_stem(const struct protect_config *c, struct opt_operands operands)
+{
+	const char *output = c->output != NULL ? c->output : operands.items[0];
+	struct span name = span_str(output);
+	char *named, *stem, *absolute;
+
+	if (c->output == NULL && operands.count > 1) {
+		log_error("-o FILE is required with more than one operand");
+		return NULL;
+	}
+	while (name.len > 1 && name.data[name.len - 1] == '/')
+		name.len--;
+	named = mem_copy(name.data, name.len);
+	stem = c->output != NULL ? volumes_stem(named) : mem_copy(named, name.len);
+	mem_free(named);
+	if (c->directory == NULL)
+		return stem;
+	absolute = sidecars_path(stem, "");
+	mem_free(stem);
+	return absolute;
+}
+
+/* Return false, after logging, if the base directory cannot be opened. */
+static bool open_base(struct protect *p, const char *directory)
+{
+	struct err err;
+	int r;
+
+	subtree_init(&p->tree, SUBTREE_NO_LINKS);
+	r = subtree_add(&p->tree, directory, &subtree_named);
+	if (r == 0 && realpath(directory, p->directory) == NULL)
+		r = -errno;
+	if (r < 0) {
+		(void)subtree_explain(&err, r);
+		log_error("%s: %s", directory, r == -ENOENT ? "no such directory" : err.text);
+	}
+	return r == 0;
+}
+
+enum exit_code par2_create(const struct protect_config *config, struct opt_operands operands,
+			   struct out *out)
+{
+	struct protect p = { .config = config, .out = out, .code = EXIT_YES };
+	char *stem = choose_stem(p.config, operands);
+	char *directory = stem == NULL ? NULL : path_dir(stem);
+	struct chdir_scope visit = { .left = -1 };
+	enum exit_code code = EXIT_USAGE;
+
+	p.set = par2_new();
+	map_init(&p.names, 0);
+	if (stem != NULL && !are_names_unused(stem)) {
+		code = EXIT_NO;
+	} else if (stem != NULL) {
+		code = EXIT_NO_INPUT;
+		if (chdir_enter(&visit, p.config->directory, &subtree_named) &&
+		    open_base(&p, p.config->directory != NULL ? "." : directory))
+			code = protect_operands(&p, operands, stem);
+		chdir_leave(&visit);
+	}
+	for (size_t f = 0; p.paths != NULL && f < p.set->file_count; f++)
+		mem_free(p.paths[f]);
+	mem_free(p.paths);
+	mem_free(p.stats);
+	subtree_release(&p.tree);
+	map_release(&p.names);
+	par2_free(p.set);
+	mem_free(directory);
+	mem_free(stem);
+	return code;
+}

@@ -1,0 +1,336 @@
+/*
+ * Reads all input files in a single interleaved pass. It commits the parity files
+ * only if no input changed during that pass, because parity over a mixture of two versions could
+ * restore neither.
+ */
+#include "engine/ckcheck/standalone/parity_create.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/path.h"
+#include "cli/progress.h"
+#include "codec/manifest/parity.h"
+#include "engine/ckcheck/par2/protect_write.h"
+#include "engine/ckcheck/raid/raid_set.h"
+#include "engine/ckcheck/repair/encode.h"
+#include "engine/ckcheck/repair/restore_access.h"
+#include "engine/ckcheck/repair/slices.h"
+#include "engine/ckcheck/scan/chdir.h"
+#include "engine/ckcheck/scan/file_access.h"
+#include "engine/ckcheck/scan/hash_source.h"
+#include "engine/ckcheck/set/set_kind.h"
+#include "os/fd.h"
+#include "os/file.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct parity_context {
+	const struct parity_config *config;
+	struct parity_set *set;
+	struct stat stats[PARITY_DATA_MAX]; /* of the inputs, taken before reading */
+	struct file_replace outputs[PARITY_SUMS_MAX];
+	uint64_t offset; /* where the parity data starts in a parity file */
+	struct subtree tree; /* the base directory */
+	struct slice_reader reader;
+	struct progress progress;
+};
+
+/* --- Input and output files. */
+
+static bool is_named(const struct parity_set *set, struct span name)
+{
+	for (size_t f = 0; f < set->data_count + set->parity_count; f++)
+		if (span_equal(span_str(set->files[f].name), name))
+			return true;
+	return false;
+}
+
+static enum exit_code reject_outside(const char *path)
+{
+	log_error_hint(LOG_TEXT("cannot use %s: not a relative path inside the base directory, "
+				"without symbolic links",
+				path),
+		       "set the base directory with -C DIR");
+	return EXIT_USAGE;
+}
+
+static enum exit_code check_name(const struct parity_context *m, const char *path)
+{
+	struct stat st;
+
+	if (!path_is_inside(path_strip_dot(path)) ||
+	    subtree_stat(&m->tree, path, &st) == SUBTREE_LINK)
+		return reject_outside(path);
+	if (is_named(m->set, path_strip_dot(path))) {
+		log_error("cannot use %s: specified twice", path);
+		return EXIT_USAGE;
+	}
+	return EXIT_YES;
+}
+
+/* Reject a second name for the same file: one damaged block would count as two lost blocks. */
+static enum exit_code reject_duplicates(const char *path, const char *other)
+{
+	log_error("cannot use %s: same file as %s", path, other);
+	return EXIT_USAGE;
+}
+
+static enum exit_code add_operands(struct parity_context *m, struct opt_operands operands)
+{
+	uint64_t largest = 0;
+
+	if (operands.count > PARITY_DATA_MAX) {
+		log_error("cannot create parity for more than %d files", PARITY_DATA_MAX);
+		return EXIT_USAGE;
+	}
+	for (size_t i = 0; i < operands.count; i++) {
+		const char *path = operands.items[i];
+		int r = subtree_stat_regular(&m->tree, path, &m->stats[i]);
+
+		if (r == SUBTREE_OUTSIDE || r == SUBTREE_LINK)
+			return reject_outside(path);
+		if (r < 0) {
+			subtree_log_error(path, r);
+			return exit_from_errno(r == SUBTREE_NOT_REGULAR ? -EINVAL : r);
+		}
+		file_access_make_plain(&m->tree, path, &m->stats[i]);
+		for (size_t j = 0; j < i; j++)
+			if (m->stats[j].st_dev == m->stats[i].st_dev &&
+			    m->stats[j].st_ino == m->stats[i].st_ino)
+				return reject_duplicates(path, operands.items[j]);
+		if ((uint64_t)m->stats[i].st_size > largest)
+			largest = (uint64_t)m->stats[i].st_size;
+	}
+	m->set->block_size = parity_block_size(largest);
+	for (size_t i = 0; i < operands.count; i++) {
+		enum exit_code code = check_name(m, operands.items[i]);
+
+		if (code != EXIT_YES)
+			return code;
+		parity_add(m->set, path_strip_dot(operands.items[i]), (uint64_t)m->stats[i].st_size,
+			   false);
+		m->progress.bytes_total += (uint64_t)m->stats[i].st_size;
+	}
+	return EXIT_YES;
+}
+
+/* Return whether an existing file may be replaced by parity. If not, log the reason. */
+static bool may_replace(const struct parity_context *m, const char *path, const struct stat *st)
+{
+	bool is_protected = false;
+
+	for (size_t f = 0; f < m->set->data_count; f++)
+		is_protected |=
+			m->stats[f].st_dev == st->st_dev && m->stats[f].st_ino == st->st_ino;
+	if (is_protected)
+		log_error("cannot replace %s: it is one of the input files", path);
+	else if (!is_raid_file(&m->tree, path))
+		log_error("cannot replace %s: not a parity file", path);
+	else if (!m->config->is_replacing)
+		log_error_hint(LOG_TEXT("cannot create %s: file exists", path),
+			       "verify the files with 'ckcheck check', then use --replace");
+	else
+		return true;
+	return false;
+}
+
+static enum exit_code add_outputs(struct parity_context *m)
+{
+	const struct opt_texts *outputs = &m->config->outputs;
+
+	if (outputs->count == 0 || outputs->count > PARITY_SUMS_MAX) {
+		log_error_hint("-o FILE is required, once or twice",
+			       "a second parity file, on another disk, allows two lost files to be "
+			       "restored");
+		return EXIT_USAGE;
+	}
+	for (size_t i = 0; i < outputs->count; i++) {
+		enum exit_code code = check_name(m, outputs->items[i]);
+		struct stat st;
+
+		if (code == EXIT_YES)
+			code = raid_file_check_version(&m->tree, outputs->items[i]);
+		if (code != EXIT_YES)
+			return code;
+		if (set_kind_of(&m->tree, outputs->items[i]) == SET_PAR2) {
+			log_error("cannot use %s: it would be read as a PAR2 file",
+				  outputs->items[i]);
+			return EXIT_USAGE;
+		}
+		if (subtree_stat(&m->tree, outputs->items[i], &st) == 0 &&
+		    !may_replace(m, outputs->items[i], &st))
+			return EXIT_NO;
+		parity_add(m->set, path_strip_dot(outputs->items[i]), parity_length(m->set), true);
+	}
+	return EXIT_YES;
+}
+
+/* --- Computing the parity. */
+
+static int load(void *context, size_t index, uint64_t at, char *to, size_t size)
+{
+	struct parity_context *m = context;
+	struct parity_file *file = &m->set->files[index];
+	uint64_t left = at < file->size ? file->size - at : 0;
+	int r;
+
+	if (left == 0)
+		return 0;
+	r = slice_read(&m->reader, file->name, at, file->size, to, size);
+	if (r < 0)
+		return r;
+	left = left < size ? left : size;
+	parity_add_crc(file, m->set->block_size, at, span_of(to, (size_t)left));
+	return 1;
+}
+
+static int write_parity(void *context, uint64_t at, char *const *sums, size_t size,
+			struct thread_pool *pool)
+{
+	struct parity_context *m = context;
+	int r = 0;
+
+	(void)pool;
+	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
+		const struct span bytes = span_of(sums[i], size);
+
+		parity_add_crc(&m->set->files[m->set->data_count + i], m->set->block_size, at,
+			       bytes);
+		r = fd_write_at(m->outputs[i].fd, bytes, m->offset + at);
+	}
+	return r;
+}
+
+/* Return 0 if no input has changed since it was first examined, or else -EAGAIN. */
+static int check_unchanged(const struct parity_context *m, struct err *err)
+{
+	for (size_t f = 0; f < m->set->data_count; f++) {
+		const struct stat *old = &m->stats[f];
+		struct stat now;
+
+		if (subtree_stat(&m->tree, m->set->files[f].name, &now) < 0 ||
+		    hash_source_has_changed(old, &now, m->set->files[f].size))
+			return err_set(err, -EAGAIN, "%s changed while it was being read",
+				       m->set->files[f].name);
+	}
+	return 0;
+}
+
+/* Open a new parity file, which is no more accessible than any input or the file it replaces. */
+static int open_output(struct parity_context *m, size_t index, struct err *err)
+{
+	const char *path = m->config->outputs.items[index];
+	const int dir_fd = subtree_open_parent(&m->tree, path);
+	struct file_replace *file = &m->outputs[index];
+	int r = dir_fd < 0 ? subtree_explain(err, dir_fd)
+			   : file_replace_open_at(file, dir_fd, path, err);
+	struct stat old;
+
+	(void)fd_close(dir_fd); /* O_PATH descriptor */
+	if (r == 0)
+		r = file_set_default_mode(file->fd, err);
+	if (r == 0)
+		restore_access_restrict(file->fd, path, m->stats, m->set->data_count);
+	if (r == 0 && subtree_stat(&m->tree, path, &old) == 0) {
+		file_access_make_plain(&m->tree, path, &old);
+		restore_access_restrict(file->fd, path, &old, 1);
+	}
+	return r;
+}
+
+static int write_outputs(struct parity_context *m, struct err *err)
+{
+	const uint16_t exponents[PARITY_SUMS_MAX] = { 0, 1 };
+	const struct encode_job recode = { .jobs = m->config->jobs,
+					   .slice_count = m->set->data_count,
+					   .slice_size = parity_length(m->set),
+					   .exponents = exponents,
+					   .sum_count = m->set->parity_count,
+					   .context = m,
+					   .load = load,
+					   .done = write_parity };
+	struct buf table = BUF_INIT(LIMIT_PARITY_TABLE_BYTES);
+	int r = parity_write(m->set, &table); /* only to determine the table's size */
+
+	if (r < 0)
+		r = err_set(err, r, "the table of file names and checksums is too large");
+	m->offset = parity_offset(table.size);
+	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
+		r = open_output(m, i, err);
+	if (r == 0) {
+		r = encode_run(&recode);
+		r = r < 0 ? err_set_errno(err, r) : check_unchanged(m, err);
+	}
+	buf_reset(&table);
+	if (r == 0)
+		r = parity_write(m->set, &table);
+	for (size_t i = 0; i < m->set->parity_count && r == 0; i++) {
+		r = raid_set_write_table(m->outputs[i].fd, buf_span(&table), recode.slice_size);
+		if (r == 0) /* sync first, so that the two commits are close together */
+			r = fd_sync(m->outputs[i].fd);
+		r = r < 0 ? err_set_errno(err, r) : 0;
+	}
+	for (size_t i = 0; i < m->set->parity_count && r == 0; i++)
+		r = file_replace_commit(&m->outputs[i], err);
+	buf_release(&table);
+	return r;
+}
+
+static enum exit_code make_parity(struct parity_context *m, struct opt_operands operands)
+{
+	enum exit_code code = add_operands(m, operands);
+	struct err err;
+	int r;
+
+	if (code == EXIT_YES)
+		code = add_outputs(m);
+	if (code != EXIT_YES)
+		return code;
+	progress_start(&m->progress, (enum progress_mode)m->config->progress);
+	r = write_outputs(m, &err);
+	progress_end(&m->progress);
+	if (r < 0)
+		log_error_cause(&err, "cannot write %s", m->config->outputs.items[0]);
+	return r < 0 ? exit_not_written(r) : EXIT_YES;
+}
+
+static void write_rows(const struct parity_context *m, struct out *out)
+{
+	for (size_t i = 0; i < m->set->parity_count; i++)
+		protect_write_row(out, m->config->outputs.items[i],
+				  m->set->files[m->set->data_count + i].block_count,
+				  m->set->block_size);
+}
+
+enum exit_code parity_create(const struct parity_config *config, struct opt_operands operands,
+			     struct out *out)
+{
+	struct parity_context m = { .config = config,
+				    .reader = SLICE_READER_INIT(&m.tree, &m.progress) };
+	struct chdir_scope visit;
+	enum exit_code code = EXIT_NO_INPUT;
+
+	m.set = parity_new();
+	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
+		m.outputs[i] = (struct file_replace)FILE_REPLACE_INIT;
+	if (chdir_enter(&visit, m.config->directory, &subtree_named)) {
+		subtree_init(&m.tree, SUBTREE_NO_LINKS);
+		(void)subtree_add(&m.tree, ".",
+				  &subtree_named); /* opening a file reports the error */
+		code = make_parity(&m, operands);
+		if (code == EXIT_YES && m.config->is_json)
+			write_rows(&m, out);
+		chdir_leave(&visit);
+	}
+	slice_reader_release(&m.reader);
+	subtree_release(&m.tree);
+	for (size_t i = 0; i < PARITY_SUMS_MAX; i++)
+		file_replace_release(&m.outputs[i]);
+	parity_free(m.set);
+	return code;
+}

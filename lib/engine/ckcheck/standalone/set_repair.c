@@ -1,0 +1,382 @@
+/*
+ * Sorts the operands into sets, files of those sets, and other files to search for blocks. All sets
+ * are opened before anything is repaired, so that a mistyped file name changes nothing.
+ *
+ * Only add_directory adds a root to the tree, and it uses nothing but the command line.
+ */
+#include "engine/ckcheck/standalone/set_repair.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/path.h"
+#include "collections/map.h"
+#include "engine/ckcheck/manifest/authority.h"
+#include "engine/ckcheck/par2/par2_repair.h"
+#include "engine/ckcheck/raid/raid_repair.h"
+#include "engine/ckcheck/repair/repair_rules.h"
+#include "engine/ckcheck/set/set_kind.h"
+#include "os/log.h"
+
+#include "base/banned.h"
+
+struct open_set {
+	const char *path;
+	struct raid_set *raid; /* of a parity set; NULL for a PAR2 set */
+	struct volumes volumes;
+	bool *is_named; /* for each file: whether an operand selects it */
+	bool has_named;
+};
+
+struct repair_context {
+	const struct repair_config *config;
+	struct progress progress;
+	struct subtree tree; /* the base directories of the sets, and those of `searched` */
+	struct open_set *sets;
+	size_t set_count;
+	struct map set_files; /* resolved paths of the volumes and parity files of open sets */
+	char **files; /* the operands that are not sets */
+	size_t file_count;
+	struct map named; /* resolved paths of `files` -> 1 if a set has a file at or below it */
+	bool has_named;
+	char **searched; /* the `files` that belong to no set */
+	size_t searched_count;
+	bool *is_used; /* for each of `searched`: whether it supplied a block */
+	enum exit_code code;
+};
+
+/* Call realpath without a buffer on the stack, since resolve recurses. Return NULL on failure. */
+static char *real_path(const char *path)
+{
+	char *buffer = mem_alloc(PATH_MAX);
+
+	if (realpath(path, buffer) != NULL)
+		return buffer;
+	mem_free(buffer);
+	return NULL;
+}
+
+/*
+ * Return an absolute form of a path that need not exist; the caller frees it. Symbolic links are
+ * resolved in directories only, because a link may have replaced a file of a set.
+ */
+static char *resolve(const char *path)
+{
+	char *plain = mem_copy(path, strlen(path)), *dir, *parent, *resolved;
+	struct stat st;
+
+	for (size_t size = strlen(plain); size > 1 && plain[size - 1] == '/'; size--)
+		plain[size - 1] = '\0';
+	resolved = subtree_stat(&subtree_anywhere, plain, &st) == 0 && S_ISDIR(st.st_mode)
+			   ? real_path(plain)
+			   : NULL;
+	if (resolved != NULL) {
+		mem_free(plain);
+		return resolved;
+	}
+	dir = path_dir(plain);
+	if (strcmp(dir, plain) == 0 || strlen(plain) >= PATH_MAX) {
+		mem_free(dir);
+		return plain;
+	}
+	parent = resolve(dir);
+	resolved = path_join(span_str(parent), span_str(path_name(plain)));
+	mem_free(parent);
+	mem_free(dir);
+	mem_free(plain);
+	return resolved;
+}
+
+/* Resolve `name` relative to `base`, or to the current directory if `base` is NULL. */
+static char *resolve_in(const char *base, const char *name)
+{
+	bool is_relative = base != NULL && name[0] != '/' && name[0] != '\0';
+	char *path = path_join(span_str(is_relative ? base : ""), span_str(name));
+	char *resolved = resolve(path);
+
+	mem_free(path);
+	return resolved;
+}
+
+static void add_path(struct map *paths, const char *base, const char *name)
+{
+	char *resolved = resolve_in(base, name);
+
+	(void)map_add(paths, span_str(resolved), 0); /* a path may be given twice */
+	mem_free(resolved);
+}
+
+static const uint64_t *find_path(const struct map *paths, const char *base, const char *name)
+{
+	char *resolved = resolve_in(base, name);
+	const uint64_t *value = map_find(paths, span_str(resolved));
+
+	mem_free(resolved);
+	return value;
+}
+
+/* --- Sets. */
+
+static bool has_parity_set(const struct repair_context *j, const struct raid_set *m)
+{
+	for (size_t i = 0; i < j->set_count; i++)
+		if (j->sets[i].raid != NULL &&
+		    span_equal(buf_span(&j->sets[i].raid->table), buf_span(&m->table)))
+			return true;
+	return false;
+}
+
+static void release_set(struct open_set *s)
+{
+	if (s->raid == NULL)
+		volumes_release(&s->volumes);
+	else
+		raid_set_release(s->raid);
+	mem_free(s->raid);
+	mem_free(s->is_named);
+}
+
+/* Add `directory` to the tree, or the directory of `path` if that is NULL. Log any error. */
+static enum exit_code add_directory(struct repair_context *j, const char *directory,
+				    const char *path)
+{
+	char *root = repair_base_directory(directory, path);
+	int r = subtree_add(&j->tree, root, &subtree_named);
+
+	if (r < 0)
+		subtree_log_error(root, r);
+	mem_free(root);
+	return r < 0 ? exit_from_errno(r) : EXIT_YES;
+}
+
+/*
+ * Check `file`, from which the set at `path` was read. A user who can change it would choose the
+ * names and contents of the files that root writes. Log a refusal.
+ */
+static enum exit_code check_authority(const struct repair_context *j, const char *path,
+				      const char *file)
+{
+	struct err err;
+
+	if (j->config->is_dry_run || authority_check_file(file, &err) == 0)
+		return EXIT_YES;
+	log_error_hint(
+		LOG_TEXT("cannot repair from %s as root: %s", path, err.text),
+		"run ckcheck as the owner of the files, or if you trust the set, copy it with 'cp "
+		"--preserve=timestamps' to a directory that only root can write, and use -C");
+	return EXIT_DENIED;
+}
+
+static void open_parity_set(struct repair_context *j, const char *path)
+{
+	struct open_set s = { .path = path, .raid = mem_alloc(sizeof(struct raid_set)) };
+	enum exit_code code = raid_set_open(s.raid, &subtree_own, path, &j->progress);
+
+	if (code == EXIT_YES)
+		code = check_authority(j, path, path);
+	if (code == EXIT_YES)
+		code = raid_set_place(s.raid, path, j->config->directory);
+	j->code = exit_worse(j->code, code);
+	if (code != EXIT_YES || has_parity_set(j, s.raid)) {
+		release_set(&s);
+		return;
+	}
+	for (size_t f = s.raid->set->data_count; f < s.raid->count; f++)
+		add_path(&j->set_files, NULL, s.raid->set->files[f].name);
+	j->sets[j->set_count++] = s;
+}
+
+/* `repair *.par2` names every volume of a set, but the set is read only once. */
+static void open_par2_set(struct repair_context *j, const char *path)
+{
+	const struct volumes_config opening = { .tree = &j->tree,
+						.volume_tree = &subtree_own,
+						.directory = j->config->directory,
+						.progress = &j->progress };
+	struct open_set s = { .path = path };
+	enum exit_code code;
+
+	if (find_path(&j->set_files, NULL, path) != NULL)
+		return;
+	code = volumes_open(&s.volumes, path, &opening);
+	for (size_t i = 0; i < s.volumes.count && code == EXIT_YES; i++)
+		code = check_authority(j, path, s.volumes.paths[i]);
+	j->code = exit_worse(j->code, code);
+	if (code != EXIT_YES) {
+		release_set(&s);
+		return;
+	}
+	volumes_match_names(&s.volumes);
+	for (size_t i = 0; i < s.volumes.count && !s.volumes.has_foreign_packets; i++)
+		add_path(&j->set_files, NULL, s.volumes.paths[i]);
+	j->sets[j->set_count++] = s;
+}
+
+static void open_set(struct repair_context *j, const char *path, enum set_kind kind)
+{
+	const enum exit_code code = add_directory(j, j->config->directory, path);
+
+	if (code != EXIT_YES)
+		j->code = exit_worse(j->code, code);
+	else if (kind == SET_PARITY)
+		open_parity_set(j, path);
+	else
+		open_par2_set(j, path);
+}
+
+static void open_sets(struct repair_context *j, struct opt_operands operands)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < operands.count; i++) {
+		const enum set_kind kind = set_kind_of(&subtree_own, operands.items[i]);
+
+		if (i == 0 || kind != SET_NONE)
+			open_set(j, operands.items[i], kind);
+		else
+			j->files[count++] = operands.items[i];
+	}
+	/* A parity file that is lost or unrecognizable still names its set, not just itself. */
+	for (size_t i = 0; i < count; i++)
+		if (find_path(&j->set_files, NULL, j->files[i]) == NULL)
+			j->files[j->file_count++] = j->files[i];
+}
+
+/* --- Named files. */
+
+/* Return whether an operand names this file or a directory above it, and mark all that do. */
+static bool match_file(struct repair_context *j, const char *base, const char *name)
+{
+	char *resolved = resolve_in(base, name);
+	size_t size = strlen(resolved);
+	bool is_named = false;
+
+	for (size_t end = 1; end <= size; end++) {
+		uint64_t *is_matched = NULL;
+
+		if (end == 1 || end == size || resolved[end] == '/')
+			is_matched = map_find(&j->named, span_of(resolved, end));
+		if (is_matched != NULL) {
+			*is_matched = 1;
+			is_named = true;
+		}
+	}
+	mem_free(resolved);
+	return is_named;
+}
+
+static void match_set(struct repair_context *j, struct open_set *s)
+{
+	bool is_parity = s->raid != NULL;
+	size_t count = is_parity ? s->raid->count : s->volumes.set->file_count;
+
+	s->is_named = mem_zalloc(count, sizeof(*s->is_named));
+	for (size_t f = 0; f < count; f++) {
+		s->is_named[f] = is_parity ? match_file(j, NULL, s->raid->set->files[f].name)
+					   : match_file(j, s->volumes.directory,
+							s->volumes.set->files[f].name);
+		s->has_named |= s->is_named[f];
+	}
+	j->has_named |= s->has_named;
+}
+
+/* Return false, after a message, if an operand is neither in a set nor a file to search. */
+static bool sort_files(struct repair_context *j)
+{
+	bool is_valid = true;
+
+	/* With -C, a name may be given as the shell completes it or as the set has it. */
+	for (size_t i = 0; i < j->file_count; i++) {
+		add_path(&j->named, NULL, j->files[i]);
+		add_path(&j->named, j->config->directory, j->files[i]);
+	}
+	for (size_t i = 0; i < j->set_count && j->file_count > 0; i++)
+		match_set(j, &j->sets[i]);
+	for (size_t i = 0; i < j->file_count; i++) {
+		const uint64_t *here = find_path(&j->named, NULL, j->files[i]);
+		const uint64_t *there = find_path(&j->named, j->config->directory, j->files[i]);
+		struct stat st;
+
+		if ((here != NULL && *here != 0) || (there != NULL && *there != 0))
+			continue;
+		if (subtree_stat_regular(&subtree_named, j->files[i], &st) == 0 &&
+		    add_directory(j, NULL, j->files[i]) == EXIT_YES) {
+			j->searched[j->searched_count++] = j->files[i];
+			continue;
+		}
+		log_error("cannot repair %s: not in any of the given sets", j->files[i]);
+		is_valid = false;
+	}
+	return is_valid;
+}
+
+/* --- Running the repair. */
+
+static enum exit_code repair_set(struct repair_context *j, struct open_set *s, struct out *out)
+{
+	const struct par2_repair_request request = {
+		.config = j->config,
+		.is_named = j->has_named ? s->is_named : NULL,
+		.searched = { .items = j->searched, .count = j->searched_count },
+		.is_used = j->is_used,
+	};
+
+	if (j->file_count > 0 && !s->has_named && (s->raid != NULL || j->searched_count == 0))
+		return EXIT_YES;
+	if (s->raid == NULL)
+		return par2_repair(&s->volumes, s->path, &request, out);
+	if (raid_set_check(s->raid, &j->tree, j->config->jobs) != EXIT_YES)
+		return EXIT_MALFORMED;
+	return raid_repair(s->raid, s->path, j->config, s->is_named, out);
+}
+
+static void repair_sets(struct repair_context *j, struct out *out)
+{
+	/* This precedes sort_files, which adds directories that are only read. */
+	subtree_restrict_writes(&j->tree, NULL, 0);
+	if (!sort_files(j)) {
+		j->code = exit_worse(j->code, EXIT_NO_INPUT);
+		return;
+	}
+	for (size_t i = 0; i < j->set_count; i++)
+		j->code = exit_worse(j->code, repair_set(j, &j->sets[i], out));
+	for (size_t i = 0; i < j->searched_count; i++) {
+		if (j->is_used[i])
+			continue;
+		log_error("cannot repair %s: not in any of the given sets, and not needed as a "
+			  "source of blocks",
+			  j->searched[i]);
+		j->code = exit_worse(j->code, EXIT_NO);
+	}
+}
+
+enum exit_code set_repair(const struct repair_config *config, struct opt_operands operands,
+			  struct out *out)
+{
+	struct repair_context j = { .config = config,
+				    .sets = mem_zalloc(operands.count, sizeof(struct open_set)),
+				    .files = mem_zalloc(operands.count, sizeof(char *)),
+				    .searched = mem_zalloc(operands.count, sizeof(char *)),
+				    .is_used = mem_zalloc(operands.count, sizeof(bool)) };
+
+	subtree_init(&j.tree, SUBTREE_NO_LINKS);
+	map_init(&j.set_files, 0);
+	map_init(&j.named, 0);
+	progress_start(&j.progress, (enum progress_mode)j.config->progress);
+	open_sets(&j, operands);
+	if (j.set_count > 0)
+		repair_sets(&j, out);
+	progress_end(&j.progress);
+	for (size_t i = 0; i < j.set_count; i++)
+		release_set(&j.sets[i]);
+	subtree_release(&j.tree);
+	map_release(&j.set_files);
+	map_release(&j.named);
+	mem_free(j.sets);
+	mem_free(j.files);
+	mem_free(j.searched);
+	mem_free(j.is_used);
+	return j.code;
+}
