@@ -8,7 +8,7 @@
 
 #include "cli/row.h"
 #include "codec/tsv.h"
-#include "os/clock.h"
+#include "engine/once/gc.h"
 #include "os/log.h"
 #include "os/terminal.h"
 #include "hint.h"
@@ -17,14 +17,11 @@
 
 #include "base/banned.h"
 
-#define GC_AGE_MS ((uint64_t)30 * 86400 * 1000)
-
 struct records_config {
 	struct once_options common;
 	const char *where; /* forget: HOST:PID of the only run that may be forgotten; NULL: any */
 	int takes_unfinished; /* forget: also an unfinished runbook with done steps */
-	uint64_t older_ms; /* gc: minimum age of the records to delete; UINT64_MAX: not set */
-	int takes_crashed; /* gc: also delete crashed runs and unfinished runbooks */
+	struct gc_policy gc;
 };
 
 /* An operation on an existing run, or on its step unless that is RUNBOOK_SCRIPT. */
@@ -194,18 +191,6 @@ static enum exit_code run_list(const void *given, struct opt_operands operands, 
 
 /* --- Deleting. */
 
-/* Delete a run and its steps, unless the record has changed since it was read. */
-static enum exit_code delete_run(struct once_run *run, bool *is_ours)
-{
-	struct request_record *r = &run->record;
-	enum exit_code code = run_store_report(run, request_record_forget(r, is_ours));
-	bool is_absent;
-
-	if (code != EXIT_YES || !*is_ours || !r->has_steps)
-		return code;
-	return run_store_report(run, run_store_delete_steps(run, &is_absent));
-}
-
 /* Refuse to lose the progress of a runbook, because the user may only have omitted STEP. */
 static enum exit_code check_no_progress(struct once_run *run)
 {
@@ -251,7 +236,7 @@ static enum exit_code forget(const struct records_config *c, struct once_run *ru
 		return repair_forget(run, step);
 	code = c->takes_unfinished ? EXIT_YES : check_no_progress(run);
 	if (code == EXIT_YES)
-		code = delete_run(run, &is_ours);
+		code = gc_delete_run(run, &is_ours);
 	return code == EXIT_YES ? run_store_report_change(run, STORE_DONE, &is_ours) : code;
 }
 
@@ -260,85 +245,37 @@ static enum exit_code run_forget(const void *given, struct opt_operands operands
 	return with_record(given, operands, forget, out);
 }
 
-struct gc_context {
-	const struct records_config *config;
-	struct buf keys; /* each terminated by a NUL */
-};
-
-/* Only an explicit --older shortens a lifetime that the user has chosen. */
-static bool is_old(const struct records_config *c, const struct request_record *r)
+static void print_deleted(void *out, struct once_run *run)
 {
-	if (r->state == REQUEST_NONE || r->state == REQUEST_RUNNING)
-		return r->is_expired;
-	if (c->older_ms != UINT64_MAX)
-		return r->time_s * 1000 + c->older_ms <= clock_wall_ms();
-	return r->until_s == 0 && !r->is_permanent &&
-	       r->time_s * 1000 + GC_AGE_MS <= clock_wall_ms();
+	tsv_field(out, span_str(run->key));
+	out_char(out, '\n');
 }
 
-/* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
-static bool is_finished(const struct request_record *r)
+static void warn_unfinished(void *out, struct once_run *run)
 {
-	return request_record_has_result(r) && !(r->state == REQUEST_FAILED && r->has_steps);
-}
-
-static void add_garbage(void *arg, const char *key, const struct request_record *r)
-{
-	struct gc_context *search = arg;
-
-	if (is_old(search->config, r))
-		buf_add(&search->keys, span_of(key, strlen(key) + 1));
-}
-
-/* Read the record again, because a list does not show whether it has steps. */
-static enum exit_code collect(const struct records_config *c, struct store *s, const char *key,
-			      struct out *out)
-{
-	struct once_run run;
-	bool is_ours = false;
-	enum exit_code code;
-
-	once_run_init(&run, &c->common.store, s, key);
-	code = run_store_read(&run, false);
-	if (code == EXIT_YES && is_old(c, &run.record)) {
-		if (run.record.is_expired || is_finished(&run.record) || c->takes_crashed)
-			code = delete_run(&run, &is_ours);
-		else if (run.record.has_steps)
-			log_warning_hint(LOG_TEXT("%s: kept, because it is unfinished", key),
-					 "resume it, or give it up with: %s --unfinished",
-					 hint_for_verb(&run, "forget", RUNBOOK_SCRIPT));
-	}
-	if (is_ours) {
-		tsv_field(out, span_str(key));
-		out_char(out, '\n');
-	}
-	once_run_release(&run);
-	return code;
+	(void)out; /* only deleted keys are printed */
+	log_warning_hint(LOG_TEXT("%s: kept, because it is unfinished", run->key),
+			 "resume it, or give it up with: %s --unfinished",
+			 hint_for_verb(run, "forget", RUNBOOK_SCRIPT));
 }
 
 static enum exit_code run_gc(const void *given, struct opt_operands operands, struct out *out)
 {
-	struct gc_context search = { .config = given, .keys = BUF_INIT(LIMIT_REPLY_BYTES) };
-	struct span rest, key;
-	struct store *s;
-	enum exit_code code =
-		store_open_or_log(&s, &search.config->common.store, STORE_DEFAULT_LOCAL);
+	const struct records_config *c = given;
 
-	if (code != EXIT_YES)
-		return code;
-	code = each_record(s, operands, add_garbage, &search);
-	rest = buf_span(&search.keys);
-	while (code == EXIT_YES && span_cut(&rest, '\0', &key) && key.len > 0)
-		code = collect(search.config, s, key.data, out); /* key.data is NUL-terminated */
-	store_free(s);
-	buf_release(&search.keys);
-	return code;
+	return gc_collect(
+		&(struct gc_request){ .store = &c->common.store,
+				      .prefix = operands.count == 0 ? "" : operands.items[0],
+				      .policy = c->gc,
+				      .on_deleted = print_deleted,
+				      .on_unfinished = warn_unfinished,
+				      .arg = out });
 }
 
 /* --- Options. */
 
 static struct records_config config = { .common = { .store = STORE_OPTIONS_DEFAULTS },
-					.older_ms = UINT64_MAX };
+					.gc.older_ms = UINT64_MAX };
 
 /* clang-format off */
 static const struct opt table_options[] = {
@@ -365,11 +302,11 @@ static const struct opt forget_options[] = {
 
 static const struct opt gc_options[] = {
 	{ .name = "older", .kind = OPT_DURATION, .argument = "TIME", .max = (uint64_t)1 << 40,
-	  .offset = offsetof(struct records_config, older_ms),
+	  .offset = offsetof(struct records_config, gc.older_ms),
 	  .help = "delete all results of this age (default: after 30d, those without "
 		  "--keep-for or --slot)" },
 	{ .name = "crashed", .kind = OPT_FLAG, .value = 1,
-	  .offset = offsetof(struct records_config, takes_crashed),
+	  .offset = offsetof(struct records_config, gc.takes_crashed),
 	  .help = "also delete crashed runs and unfinished runbooks, which can then run again" },
 	STORE_OPTIONS,
 	{ .name = NULL },

@@ -1,0 +1,97 @@
+/*
+ * Lists the old keys first, and then judges and deletes each run separately.
+ */
+#include "engine/once/gc.h"
+
+#include <string.h>
+
+#include "engine/once/run_store.h"
+#include "os/clock.h"
+
+#include "base/banned.h"
+
+#define GC_AGE_MS ((uint64_t)30 * 86400 * 1000)
+
+enum exit_code gc_delete_run(struct once_run *run, bool *is_ours)
+{
+	struct request_record *r = &run->record;
+	enum exit_code code = run_store_report(run, request_record_forget(r, is_ours));
+	bool is_absent;
+
+	if (code != EXIT_YES || !*is_ours || !r->has_steps)
+		return code;
+	return run_store_report(run, run_store_delete_steps(run, &is_absent));
+}
+
+struct gc_context {
+	const struct gc_policy *policy;
+	struct buf keys; /* each terminated by a NUL */
+};
+
+/* Only an explicit --older shortens a lifetime that the user has chosen. */
+static bool is_old(const struct gc_policy *c, const struct request_record *r)
+{
+	if (r->state == REQUEST_NONE || r->state == REQUEST_RUNNING)
+		return r->is_expired;
+	if (c->older_ms != UINT64_MAX)
+		return r->time_s * 1000 + c->older_ms <= clock_wall_ms();
+	return r->until_s == 0 && !r->is_permanent &&
+	       r->time_s * 1000 + GC_AGE_MS <= clock_wall_ms();
+}
+
+/* Deleting a crashed run or an unfinished runbook lets work run again that may have been done. */
+static bool is_finished(const struct request_record *r)
+{
+	return request_record_has_result(r) && !(r->state == REQUEST_FAILED && r->has_steps);
+}
+
+static void add_garbage(void *arg, const char *key, const struct request_record *r)
+{
+	struct gc_context *search = arg;
+
+	if (is_old(search->policy, r))
+		buf_add(&search->keys, span_of(key, strlen(key) + 1));
+}
+
+/* Read the record again, because a list does not show whether it has steps. */
+static enum exit_code collect(const struct gc_request *gc, struct store *s, const char *key)
+{
+	const struct gc_policy *c = &gc->policy;
+	struct once_run run;
+	bool is_ours = false;
+	enum exit_code code;
+
+	once_run_init(&run, gc->store, s, key);
+	code = run_store_read(&run, false);
+	if (code == EXIT_YES && is_old(c, &run.record)) {
+		if (run.record.is_expired || is_finished(&run.record) || c->takes_crashed)
+			code = gc_delete_run(&run, &is_ours);
+		else if (run.record.has_steps)
+			gc->on_unfinished(gc->arg, &run);
+	}
+	if (is_ours)
+		gc->on_deleted(gc->arg, &run);
+	once_run_release(&run);
+	return code;
+}
+
+enum exit_code gc_collect(const struct gc_request *gc)
+{
+	struct gc_context search = { .policy = &gc->policy, .keys = BUF_INIT(LIMIT_REPLY_BYTES) };
+	struct span rest, key;
+	struct store *s;
+	struct err err;
+	enum exit_code code = store_open_or_log(&s, gc->store, STORE_DEFAULT_LOCAL);
+
+	if (code != EXIT_YES)
+		return code;
+	code = store_report(
+		request_record_list(s, ONCE_RUN_KIND, gc->prefix, add_garbage, &search, &err),
+		&err);
+	rest = buf_span(&search.keys);
+	while (code == EXIT_YES && span_cut(&rest, '\0', &key) && key.len > 0)
+		code = collect(gc, s, key.data); /* key.data is NUL-terminated */
+	store_free(s);
+	buf_release(&search.keys);
+	return code;
+}

@@ -1,0 +1,32 @@
+/*
+ * Deletes runs, and decides which are old enough for once gc. Both functions log a failure of the
+ * store, and return the exit status.
+ */
+#ifndef ENGINE_ONCE_GC_H
+#define ENGINE_ONCE_GC_H
+
+#include "engine/once/run.h"
+
+struct gc_policy {
+	uint64_t older_ms; /* minimum age of the records to delete; UINT64_MAX: not set */
+	int takes_crashed; /* also delete crashed runs and unfinished runbooks */
+};
+
+typedef void gc_run_fn(void *arg, struct once_run *run);
+
+struct gc_request {
+	const struct store_options *store;
+	const char *prefix; /* of the keys to consider */
+	struct gc_policy policy;
+	gc_run_fn *on_deleted;
+	gc_run_fn *on_unfinished; /* for an old runbook that is kept */
+	void *arg;
+};
+
+/* Open the store, and delete the runs that the policy selects. */
+enum exit_code gc_collect(const struct gc_request *gc);
+
+/* Delete a run and its steps. *is_ours is false if the record has changed since it was read. */
+enum exit_code gc_delete_run(struct once_run *run, bool *is_ours);
+
+#endif
